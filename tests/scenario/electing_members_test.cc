@@ -129,5 +129,23 @@ TEST_CASE("Members: without a leader those that serve are asked, though they hav
   }
 }
 
+TEST_CASE(
+    "Race 55: a tail check behind a seal says so, also where a slow disk does not prove it yet") {
+  for (const auto& kind : {loglets::raft::RaftReplicaKind(), loglets::paxos::PaxosReplicaKind()}) {
+    for (uint64_t seed = 1; seed <= kSeeds; ++seed) {
+      CAPTURE(kind.stream_kind, seed);
+      Scene s(seed, 3, kind);
+      s.Fill(0, 3);
+      std::unique_ptr<KindClient> sealer = s.w.NewClient("c2");
+      std::shared_ptr<Loglet> sealed = s.w.Open(*sealer, s.params);
+      s.w.image(1).SetLatency(std::chrono::milliseconds(120), std::chrono::milliseconds(140));
+      REQUIRE(s.w.Run(*sealer, sealed->Seal("")).ok());
+      StatusOr<loglets::Tail> tail = s.w.Run(*s.client, s.log->CheckTail());
+      REQUIRE(tail.ok());
+      CHECK(tail->sealed);
+    }
+  }
+}
+
 }  // namespace
 }  // namespace vlog::testing

@@ -419,5 +419,26 @@ TEST_CASE("Electing rehome: records that nobody has any more are lost, with thei
       1);
 }
 
+TEST_CASE("Race 55: a copy that is half filled tells no tail to a client with the old chain") {
+  ForEachKind([](const ReplicaKind& kind, uint64_t seed) {
+    Scene s(seed, kind);
+    s.Fill(30);
+    s.Seal();
+    s.w.CrashNode(3);
+    RehomeRequest plan = s.Request();
+    plan.only_plan = true;
+    Params params =
+        *loglets::electing::DecodeParams(s.w.Run(*s.client, s.client->kind->Rehome(plan))->params);
+    params.first_leader = NodeId(4);
+    std::unique_ptr<KindClient> mover = s.w.NewClient("c2");
+    StartTask(mover->env, mover->kind->Rehome(s.Request()));
+    REQUIRE(s.w.Until([&] { return s.Copy(4).tail() > Offset(); }));
+    mover->env.Crash();
+    for (uint64_t node : {1, 2}) s.w.CrashNode(node);
+    std::shared_ptr<Loglet> stale = s.w.Open(*s.client, loglets::electing::EncodeParams(params));
+    CHECK(absl::IsUnavailable(s.w.Run(*s.client, stale->CheckTail()).status()));
+  });
+}
+
 }  // namespace
 }  // namespace vlog::testing

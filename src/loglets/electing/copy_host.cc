@@ -57,6 +57,11 @@ void CopyHost::Serve(Verb verb, ReplicaRequest request, rpc::Responder respond) 
     case kAppendVerb:
       reply.results.assign(request.batches.size(), {Code::kSealed, Offset()});
       break;
+    case kTailVerb:
+    case kSealVerb:
+      // How far it has been filled is neither a tail nor the end.
+      if (!reply.word.sealed) reply.word.code = Code::kNotLeader;
+      [[fallthrough]];
     default:
       reply.offset = reply.word.applied_end;
   }

@@ -134,6 +134,8 @@ class ReplicaCore {
   virtual Offset trim_point() const = 0;
   // SEAL is applied here, and this disk proves it without the others.
   virtual bool sealed() const = 0;
+  // SEAL is applied here, proven or not yet: another segment may have records by now.
+  virtual bool seal_applied() const { return sealed(); }
   virtual const std::string& proposal() const = 0;
   // Who leads, as far as this replica knows; node 0: nobody it knows of.
   virtual NodeId leader() const = 0;

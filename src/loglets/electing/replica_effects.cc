@@ -148,6 +148,8 @@ void HostedReplica::Answer(const electing::Answer& answer) {
   ReplicaReply reply;
   if (asked.append == nullptr) {
     reply.word = Now(code);
+    // Behind SEAL a core tells its end without asking anybody, and that is no tail of the log.
+    reply.word.sealed = core_->seal_applied();
     if (asked.wants_proposal) reply.word.proposal = core_->proposal();
     reply.offset = offset;
     return asked.respond(Encode(reply));

@@ -38,6 +38,7 @@ class PaxosReplica final : public electing::ReplicaCore {
   Offset applied_end() const override { return core_.log().applied().end(); }
   Offset trim_point() const override { return core_.log().mapped().trim(); }
   bool sealed() const override { return core_.log().seal_proven(); }
+  bool seal_applied() const override { return core_.log().applied().sealed(); }
   const std::string& proposal() const override { return core_.log().applied().proposal(); }
   NodeId leader() const override { return core_.leader(); }
   std::string role() const override { return core_.role(); }
