@@ -95,6 +95,8 @@ class Connection {
 
   // The peer's address, for messages.
   virtual std::string remote() const = 0;
+  // The address of this machine at which the peer reaches it, without the port; "": not known.
+  virtual std::string local_host() const { return ""; }
   // What the peer has proven to be; null on a plain connection, and on an accepted one until
   // something was read.
   virtual std::shared_ptr<const Certificate> certificate() const { return nullptr; }

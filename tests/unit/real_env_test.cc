@@ -37,5 +37,17 @@ TEST_CASE("Real timers: one that is cancelled by another that is due with it doe
   CHECK_FALSE(ran);
 }
 
+TEST_CASE("Real clocks: the one that counts suspension is never behind the other, nor goes back") {
+  boost::asio::io_context loop;
+  std::unique_ptr<Env> env = NewRealEnv(loop.get_executor(), ".");
+  Instant plain = env->scheduler().Now();
+  Instant first = env->NowWithSleep();
+  constexpr std::chrono::milliseconds kWait(2);
+  env->scheduler().StartTimer(env->scheduler().Now() + kWait, [] {});
+  loop.run();
+  CHECK(first >= plain);
+  CHECK(env->NowWithSleep() - first >= kWait);
+}
+
 }  // namespace
 }  // namespace vlog::env

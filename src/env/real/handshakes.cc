@@ -23,6 +23,11 @@ void Handshakes::Start(Step step, async::Work work, const boost::asio::any_io_ex
   wake_.notify_one();
 }
 
+bool Handshakes::Full(Step step) {
+  std::lock_guard lock(mutex_);
+  return jobs_[static_cast<size_t>(step)].size() >= kMostWaiting;
+}
+
 void Handshakes::Close() {
   std::deque<Job> dropped[kSteps];
   {

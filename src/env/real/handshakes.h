@@ -23,6 +23,7 @@ namespace vlog::env {
 class Handshakes {
  public:
   static constexpr size_t kMostOpen = 64;
+  static constexpr size_t kMostWaiting = 4096;  // about as many as are done before they give up
   static constexpr std::chrono::milliseconds kStalled{250};
 
   enum class Step {
@@ -38,6 +39,8 @@ class Handshakes {
   // Runs `work` on the thread, then `ended` on `executor`, whose loop goes on until then.
   void Start(Step step, async::Work work, const boost::asio::any_io_executor& executor,
              async::Work ended);
+  // kMostWaiting steps of this kind wait: who comes now is turned away.
+  bool Full(Step step);
   // Waits for the step that runs, and drops the others. Idempotent.
   void Close();
 

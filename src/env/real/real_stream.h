@@ -69,6 +69,7 @@ class RealStream : public std::enable_shared_from_this<RealStream> {
   // The connection object is gone.
   void Abandon();
   const std::string& remote() const { return remote_; }
+  std::string local_host() const;
 
  private:
   // The handshake; in real_stream_shake.cc.

@@ -53,7 +53,7 @@ void RealStream::Meet() {
     MeetStranger();
     return;
   }
-  if (cipher_.available() > kMostShaking) {
+  if (received_ - cipher_.available() > kMostShaking || cipher_.available() > kMostShaking) {
     Fail(DisconnectError(Disconnect::kReset, remote_ + ": the handshake has no end"));
     return;
   }
@@ -98,6 +98,10 @@ void RealStream::TakeStep() {
   bool known = protection_->nodes.contains(socket_.remote_endpoint(gone).address());
   auto turn = begins ? Handshakes::Step::kBegin : Handshakes::Step::kGoOn;
   if (!called_ || known) turn = Handshakes::Step::kUrgent;
+  if (begins && protection_->handshakes.Full(turn)) {
+    Fail(DisconnectError(Disconnect::kReset, remote_ + ": too many handshakes wait"));
+    return;
+  }
   protection_->handshakes.Start(
       turn, [step] { step->Run(); }, socket_.get_executor(),
       [self = shared_from_this(), step] { self->OnStep(*step); });

@@ -181,8 +181,12 @@ StatusOr<std::string> Authority::Sign(const std::string& request, Validity valid
   return Certify(X509_REQ_get0_pubkey(read->get()), {UriOf(*whose)}, validity);
 }
 
-Request NewRequest(const std::string& uri) {
-  KeyPtr key = NewKey();
+Request NewRequest(const std::string& uri) { return *NewRequest(uri, PemOf(NewKey().get())); }
+
+StatusOr<Request> NewRequest(const std::string& uri, const std::string& key_text) {
+  StatusOr<KeyPtr> read = ReadKey(key_text);
+  VLOG_RETURN_IF_ERROR(read);
+  KeyPtr key = *std::move(read);
   X509RequestPtr request(X509_REQ_new());
   StatusOr<Certificate> whose = ParseUri(uri);
   VLOG_CHECK(whose.ok(), "a request is for somebody");
@@ -197,7 +201,7 @@ Request NewRequest(const std::string& uri) {
   X509_REQ_sign(request.get(), key.get(), EVP_sha256());
   BioPtr out(BIO_new(BIO_s_mem()));
   PEM_write_bio_X509_REQ(out.get(), request.get());
-  return {TextOf(out.get()), PemOf(key.get())};
+  return Request{TextOf(out.get()), key_text};
 }
 
 StatusOr<Certificate> NameIn(const std::string& request) {

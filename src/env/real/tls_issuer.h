@@ -51,6 +51,8 @@ struct Request {
   std::string key;
 };
 Request NewRequest(const std::string& uri);
+// The same for a key that there is. kInvalidArgument: it cannot be read.
+StatusOr<Request> NewRequest(const std::string& uri, const std::string& key);
 // Whose certificate it asks for. kInvalidArgument: it cannot be read, or names nobody.
 StatusOr<Certificate> NameIn(const std::string& request);
 

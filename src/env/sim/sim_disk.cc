@@ -67,6 +67,25 @@ void SimDiskImage::FlipBit(const std::string& name, uint64_t offset) {
   Count("bit rot");
 }
 
+void SimDiskImage::Truncate(const std::string& name, uint64_t size) {
+  Inode& inode = *names_.at(name);
+  for (std::string* bytes : {&inode.current, &inode.durable}) *bytes = bytes->substr(0, size);
+  Count(size == 0 ? "lost file" : "truncated file");
+  if (size > 0) return;
+  names_.erase(name);
+  durable_names_.erase(name);
+}
+
+void SimDiskImage::Misdirect(const std::string& name, uint64_t from, uint64_t to) {
+  Inode& inode = *names_.at(name);
+  std::string sector = inode.current.substr(from - from % kSectorBytes, kSectorBytes);
+  to -= to % kSectorBytes;
+  for (std::string* bytes : {&inode.current, &inode.durable}) {
+    if (to < bytes->size()) sector.copy(bytes->data() + to, bytes->size() - to);
+  }
+  Count("misdirected write");
+}
+
 void SimDiskImage::Apply(const NameChange& change, Names& names) {
   for (const auto& [name, inode] : change.now) {
     if (inode == nullptr) {

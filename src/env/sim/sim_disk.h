@@ -44,6 +44,10 @@ class SimDiskImage {
   void SetLatency(Duration min, Duration max) { min_latency_ = min, max_latency_ = max; }
   // Flips one bit at rest. REQUIRES: the file is longer than `offset`.
   void FlipBit(const std::string& name, uint64_t offset);
+  // At rest as well: no more than `size` bytes are left of a file; of none, not even its name.
+  void Truncate(const std::string& name, uint64_t size);
+  // The sector at `to` holds what that at `from` does. REQUIRES: both lie in the file.
+  void Misdirect(const std::string& name, uint64_t from, uint64_t to);
 
   std::vector<std::string> names() const;
   std::string contents(const std::string& name) const;

@@ -27,6 +27,9 @@ class SimEnv final : public Env {
   // How far this machine's wall clock is off. It may be set at any time: the clock jumps. Timers
   // and the monotonic clock do not notice.
   void SetWallClockError(Duration error) { wall_error_ = error; }
+  // The machine has been suspended for so long, just now: timers do not notice, the wall clock and
+  // NowWithSleep() do.
+  void Suspend(Duration time) { slept_ += time; }
   bool alive() const { return alive_; }
   // For new connections of a host that has a certificate (SimFabric::SetCertificate).
   void SetTls(SimTls rules) { network_->SetTls(rules); }
@@ -35,6 +38,7 @@ class SimEnv final : public Env {
   Disk& disk() override { return disk_; }
   Network& network() override { return *network_; }
   WallTime WallNow() override;
+  Instant NowWithSleep() override { return world_.now() + slept_; }
   uint64_t RandomId() override;
   std::unique_ptr<Worker> NewWorker() override;
   std::string ProcessName() override { return name_; }
@@ -63,6 +67,7 @@ class SimEnv final : public Env {
   LifeId life_;
   bool alive_ = true;
   Duration wall_error_{0};
+  Duration slept_{0};
   SimScheduler scheduler_;
   SimDisk disk_;
   std::unique_ptr<SimFabric> own_fabric_;
