@@ -22,6 +22,13 @@ Task<Status> AcceptLoss(virtuallog::SharedLog& log, LostRange range) {
     co_return absl::InvalidArgumentError(
         absl::StrCat("entry ", there->value(), " is not lost; name the range that replicas name"));
   }
+  StatusOr<FoundImage> image = co_await FindImage(log, range.to, *tail);
+  VLOG_CO_RETURN_IF_ERROR(image);
+  if (*image) {
+    co_return absl::InvalidArgumentError(
+        absl::StrCat("nothing is lost: the image at entry ", (*image)->at.value(),
+                     " holds what these entries did, and replicas go on from there"));
+  }
   std::unique_ptr<virtuallog::Appender> appender = log.NewAppender();
   // It tells no time: this program does not know the log's clock.
   std::string record = EncodeRecord(RecordKind::kLoss, WallTime{0}, EncodeRange(range));

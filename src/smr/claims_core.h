@@ -59,6 +59,8 @@ class ClaimsCore {
   bool Answered(Lsn claim) const { return last_ == claim && !here_.empty(); }
   uint64_t commands() const { return commands_; }
   uint64_t image_bytes() const { return image_bytes_; }
+  // After how many bytes the last claimant wants an image; 0: there was none.
+  uint64_t every() const { return every_; }
 
   void EncodeTo(std::string* out) const;
   // False: malformed.

@@ -125,13 +125,14 @@ Task<Status> Replica::Sync(Instant deadline) { return Impl::Sync(impl_, deadline
 Task<Status> Replica::SyncWithin(Duration age, Instant deadline) {
   std::shared_ptr<Impl> impl = impl_;
   std::optional<Impl::Checked> checked = impl->checked;
-  bool young = checked && impl->scheduler.Now() - checked->began <= age;
+  bool young = checked && impl->log.env().NowWithSleep() - checked->began <= age;
   if (!young) co_return co_await Impl::Sync(impl, deadline);
-  while (!impl->ended() && impl->place().position < checked->tail) {
+  while (!impl->ended() && impl->halted.ok() && impl->place().position < checked->tail) {
     Status waited = co_await impl->moved.Wait(deadline);
     VLOG_CO_RETURN_IF_ERROR(waited);
   }
-  co_return impl->WhyEnded();
+  if (impl->ended()) co_return impl->WhyEnded();
+  co_return impl->halted;
 }
 
 Task<Status> Replica::SyncAndVisit(absl::AnyInvocable<void()> visit, Instant deadline) {
@@ -153,7 +154,9 @@ ReplicaStatus Replica::status() const {
     status.commands_to_replay -= newest->commands;
   }
   status.version = place.version;
-  status.image_due_after = std::max(impl_->options.image_every_bytes, place.claims.image_bytes());
+  uint64_t every = impl_->options.image_every_bytes;
+  if (impl_->reads_only() && place.claims.every() > 0) every = place.claims.every();
+  status.image_due_after = std::max(every, place.claims.image_bytes());
   status.differs = impl_->differs;
   status.stats = impl_->Stats();
   return status;

@@ -32,6 +32,8 @@ struct ReplicaOptions {
   uint64_t image_every_bytes = 256 << 20;
   // So long an image waits for another replica that compares it.
   Duration image_grace = std::chrono::seconds(10);
+  // For whoever wants status() alone: the machine is given no image, and nothing is written.
+  bool only_status = false;
 };
 
 // Of this replica, since its start, and what is before it now.
@@ -74,8 +76,8 @@ class Replica {
   // REQUIRES: `machine` is empty, as a new one, or a StoredMachine. It loads the newest image, or
   // opens its store, and applies what follows.
   // OK: all is applied that was in the log at the call. An error names the entry and the reason:
-  // this program is too old, the range is lost, or trimmed without an image, the store belongs to
-  // another log.
+  // this program is too old, the range is lost, or trimmed without an image, the store fails or
+  // belongs to another log.
   static Task<StatusOr<std::unique_ptr<Replica>>> Start(virtuallog::SharedLog& log,
                                                         Machine& machine,
                                                         ReplicaOptions options = ReplicaOptions());

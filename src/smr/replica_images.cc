@@ -100,7 +100,7 @@ bool Replica::Impl::ClaimDue() {
   const ClaimsCore& claims = place().claims;
   const ClaimsCore::Claim* newest = claims.newest();
   // There is one, or it is being made.
-  if (wanted && newest != nullptr && newest->at > *wanted) wanted.reset();
+  if (wanted && newest != nullptr && newest->at >= *wanted) wanted.reset();
   if (wanted) return claims.in_force() < wanted;
   return claims.Due(options.image_every_bytes);
 }

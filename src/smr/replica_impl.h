@@ -16,18 +16,12 @@
 #include "smr/image_pieces.h"
 #include "smr/log_clock.h"
 #include "smr/replica.h"
+#include "smr/retry.h"
 #include "smr/stored_turn.h"
 
 namespace vlog::smr {
 
 class ImageReader;
-// Between two attempts at what may pass.
-inline constexpr Duration kRetry = std::chrono::milliseconds(10);
-// Waits that nobody ends are looked at after this.
-inline constexpr Duration kLook = std::chrono::milliseconds(200);
-inline bool MayPass(const Status& status) {
-  return absl::IsUnavailable(status) || absl::IsDeadlineExceeded(status) || absl::IsUnknown(status);
-}
 
 // Thread rule: as Replica.
 struct Replica::Impl : std::enable_shared_from_this<Replica::Impl> {
@@ -53,7 +47,7 @@ struct Replica::Impl : std::enable_shared_from_this<Replica::Impl> {
     return !stopped.ok() || !log.closing() ? stopped : absl::CancelledError("the log is closed");
   }
 
-  bool reads_only() const { return log.read_only() || options.only_reads; }
+  bool reads_only() const { return log.read_only() || options.only_reads || options.only_status; }
   ReplicaStats Stats() const;
   // Up to where entries are applied, and committed if the machine has a store.
   const Place& place() const { return stored == nullptr ? applier.place() : published; }
@@ -93,6 +87,8 @@ struct Replica::Impl : std::enable_shared_from_this<Replica::Impl> {
   // ---- a machine with a store: `applier` and machine belong to its thread ----
 
   static Task<Status> Open(Self self, Lsn tail);
+  // On the machine's thread: its rows, and the applier stands there.
+  StatusOr<StorePlace> OpenStore();
   // Whether it was this log whose entries the store holds.
   static Task<Status> CheckOrigin(Self self, RecordId last);
   void StartTurn();
@@ -198,7 +194,7 @@ struct Replica::Impl : std::enable_shared_from_this<Replica::Impl> {
   FreshReads reads;
   bool checking = false;
   struct Checked {
-    Instant began;
+    Instant began;  // by NowWithSleep()
     Lsn tail;
   };
   std::optional<Checked> checked;  // the last tail check
@@ -230,6 +226,7 @@ struct Replica::Impl : std::enable_shared_from_this<Replica::Impl> {
   // Of a machine with a store.
   std::unique_ptr<env::Worker> worker;
   std::unique_ptr<env::Worker> persister;
+  Status whole;  // of the machine's thread: else it holds what no Commit() has taken
   Place published;
   WallTime published_wakes{INT64_MAX};
   bool turning = false;    // a turn is under way, or the state is replaced

@@ -81,6 +81,8 @@ Task<Status> Replica::Impl::Load(Self self, std::shared_ptr<ImageReader> image) 
   StatusOr<Place> place = co_await image->ReadPlace();
   VLOG_CO_RETURN_IF_ERROR(place);
   if (self->stored != nullptr) co_return co_await Replace(self, *std::move(place), image);
+  if (self->ended()) co_return self->WhyEnded();
+  if (self->options.only_status) co_return self->applier.Reset(*std::move(place));
   LoadedImage whole;
   for (bool more = true; more;) {
     StatusOr<std::string> piece = co_await image->Next();
@@ -149,6 +151,7 @@ void Replica::Impl::StartLoading(std::shared_ptr<Loading> loading) {
     FedImage image(*loading->feed);
     loading->result =
         ReplaceState(*self->stored, self->applier, from, std::move(loading->place), image);
+    self->whole = loading->result.status();
   };
   auto ended = [self, loading] {
     loading->ended = true;

@@ -50,9 +50,12 @@ Task<Status> Replica::Impl::Skip(Self self, Lsn to) {
     self->applier.Skip(to);
     co_return absl::OkStatus();
   }
-  absl::AnyInvocable<Status()> skip = [self, to] {
+  absl::AnyInvocable<Status()> skip = [self, to, ranges = self->void_here] {
     self->applier.Skip(to);
-    return self->stored->Commit(EncodeRows({self->applier.place(), std::nullopt, false}));
+    StorePlace stands{self->applier.place(), std::nullopt};
+    stands.skipped = ranges;  // it may meet the operator's word only in its next life
+    self->whole = self->stored->Commit(EncodeRows(stands));
+    return self->whole;
   };
   Status skipped = co_await self->worker->Call<Status>(std::move(skip));
   if (self->ended()) co_return self->WhyEnded();
@@ -66,7 +69,10 @@ Task<Status> Replica::Impl::Skip(Self self, Lsn to) {
 void Replica::Impl::OnLost(const Applied& applied) {
   if (!applied.lost) return;
   if (*applied.image == RecordKind::kWanted) {
-    wanted = place().position;
+    // He asks again and again, and another claim would end the image that is on its way.
+    bool comes = place().claims.in_force() >= applied.lost->to &&
+                 scheduler.Now() - image_heard < kAskAgain + options.image_grace;
+    if (!comes) wanted = place().position;
     return;
   }
   auto covers = [&](const LostRange& passed) {

@@ -42,7 +42,7 @@ Task<void> Replica::Impl::Check(Self self) {
     bool told = false;
     if (self->wakes() <= self->clock.Now()) told = co_await Tick(self);
     if (told) continue;
-    Instant began = self->scheduler.Now();
+    Instant began = self->log.env().NowWithSleep();
     StatusOr<Lsn> tail = co_await self->log.CheckTail();
     if (self->ended()) break;
     if (!tail.ok()) {

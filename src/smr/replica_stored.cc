@@ -14,23 +14,21 @@ constexpr Duration kLongestReopen = std::chrono::minutes(1);
 
 }  // namespace
 
-// On the machine's thread: its rows, and the applier stands there.
-static StatusOr<StorePlace> OpenStore(StoredMachine& machine, Applier& applier) {
-  StatusOr<Rows> rows = machine.Open();
+StatusOr<StorePlace> Replica::Impl::OpenStore() {
+  StatusOr<Rows> rows = stored->Open();
   VLOG_RETURN_IF_ERROR(rows);
-  StatusOr<StorePlace> stored = DecodeRows(*rows);
-  VLOG_RETURN_IF_ERROR(stored);
-  Status set = applier.Reset(stored->place);
+  StatusOr<StorePlace> stands = DecodeRows(*rows);
+  VLOG_RETURN_IF_ERROR(stands);
+  Status set = applier.Reset(stands->place);
   VLOG_RETURN_IF_ERROR(set);
-  stored->wakes = machine.wakes();
-  return stored;
+  stands->wakes = stored->wakes();
+  whole = stands->loading ? absl::UnavailableError("an image is half loaded") : absl::OkStatus();
+  return stands;
 }
 
 Task<Status> Replica::Impl::Open(Self self, Lsn tail) {
   if (self->ended()) co_return self->WhyEnded();
-  absl::AnyInvocable<StatusOr<StorePlace>()> open = [self] {
-    return OpenStore(*self->stored, self->applier);
-  };
+  absl::AnyInvocable<StatusOr<StorePlace>()> open = [self] { return self->OpenStore(); };
   StatusOr<StorePlace> stored = co_await self->worker->Call<StatusOr<StorePlace>>(std::move(open));
   if (!stored.ok()) co_return Annotate(stored.status(), "the machine's store");
   if (self->ended()) co_return self->WhyEnded();
@@ -41,6 +39,7 @@ Task<Status> Replica::Impl::Open(Self self, Lsn tail) {
                      tail.value(), ": it belongs to another log"));
   }
   self->Publish(*stored);
+  self->void_here = stored->skipped;
   self->load_first = stored->loading || position == Lsn();
   self->must_load = stored->loading;
   if (!stored->last || stored->loading) co_return absl::OkStatus();
@@ -64,7 +63,9 @@ Task<Status> Replica::Impl::CheckOrigin(Self self, RecordId last) {
 
 Task<Status> Replica::Impl::Visit(Self self, absl::AnyInvocable<void()> visit) {
   if (self->worker == nullptr) co_return self->WhyEnded();
-  absl::AnyInvocable<Status()> call = [visit = std::move(visit)]() mutable {
+  absl::AnyInvocable<Status()> call = [self, visit = std::move(visit)]() mutable {
+    // The turn behind which it has waited may have failed.
+    if (!self->whole.ok()) return Annotate(self->whole, "the machine's store");
     visit();
     return absl::OkStatus();
   };
@@ -78,7 +79,7 @@ void Replica::Impl::Publish(StorePlace stands) {
 }
 
 void Replica::Impl::StartTurn() {
-  if (turning || ended() || !halted.ok()) return;
+  if (turning || must_load || ended() || !halted.ok()) return;
   auto turn = std::make_shared<StoredTurn>();
   Lsn next = place().position;
   size_t bytes = 0;
@@ -93,8 +94,11 @@ void Replica::Impl::StartTurn() {
   if (appender != nullptr) turn->own = appender->writer();
   turning = true;
   Self self = shared_from_this();
-  worker->Start([self, turn] { RunTurn(self->applier, *self->stored, *turn); },
-                [self, turn, bytes] { self->EndTurn(*turn, bytes); });
+  auto run = [self, turn] {
+    RunTurn(self->applier, *self->stored, *turn);
+    self->whole = turn->committed;
+  };
+  worker->Start(std::move(run), [self, turn, bytes] { self->EndTurn(*turn, bytes); });
 }
 
 void Replica::Impl::EndTurn(StoredTurn& turn, size_t bytes) {
@@ -126,7 +130,9 @@ void Replica::Impl::Persist() {
 }
 
 void Replica::Impl::StoreFails(Status why) {
-  Halt(Annotate(why, "the machine's store"));
+  why = Annotate(why, "the machine's store");
+  if (!started) return Stop(why);  // nobody could ask why Start() does not end
+  Halt(why);
   memory.clear();
   log.Spawn(Reopen(shared_from_this()));
 }
@@ -140,13 +146,12 @@ Task<void> Replica::Impl::Reopen(Self self) {
       if (absl::IsCancelled(waited)) co_return;
     }
     if (self->ended()) co_return;
-    absl::AnyInvocable<StatusOr<StorePlace>()> open = [self] {
-      return OpenStore(*self->stored, self->applier);
-    };
+    absl::AnyInvocable<StatusOr<StorePlace>()> open = [self] { return self->OpenStore(); };
     StatusOr<StorePlace> stored =
         co_await self->worker->Call<StatusOr<StorePlace>>(std::move(open));
     if (self->ended()) co_return;
     if (stored.ok()) {
+      self->must_load = stored->loading;
       self->Publish(*std::move(stored));
       self->TellCovered();
       if (self->ended()) co_return;

@@ -8,6 +8,7 @@ namespace {
 constexpr char kPlaceRow[] = "place";
 constexpr char kLastRow[] = "last";
 constexpr char kLoadingRow[] = "loading";
+constexpr char kSkippedRow[] = "skipped";
 
 }  // namespace
 
@@ -20,6 +21,10 @@ Rows EncodeRows(const StorePlace& stored) {
     PutFixed(&last, stored.last->seq.value());
   }
   rows[kLoadingRow] = stored.loading ? "yes" : "";
+  for (const LostRange& range : stored.skipped) {
+    PutFixed(&rows[kSkippedRow], range.from.value());
+    PutFixed(&rows[kSkippedRow], range.to.value());
+  }
   return rows;
 }
 
@@ -41,6 +46,12 @@ StatusOr<StorePlace> DecodeRows(const Rows& rows) {
   }
   auto loading = rows.find(kLoadingRow);
   stored.loading = loading != rows.end() && !loading->second.empty();
+  auto skipped = rows.find(kSkippedRow);
+  if (skipped == rows.end()) return stored;
+  for (Decoder in(skipped->second); !in.done();) {
+    stored.skipped.push_back({Lsn(in.Fixed<uint64_t>()), Lsn(in.Fixed<uint64_t>())});
+    if (!in.ok()) return absl::DataLossError("a row of the replica's is damaged");
+  }
   return stored;
 }
 

@@ -20,6 +20,8 @@ struct StorePlace {
   std::optional<RecordId> last;  // the record right below it: a store belongs to one log
   bool loading = false;          // an image was about to replace the state, and may have in part
   WallTime wakes = {INT64_MAX};  // the machine's; no row
+  std::vector<LostRange> skipped =
+      {};  // lost, and passed as void; if empty, its row stays as it is
 };
 Rows EncodeRows(const StorePlace& stored);
 // kDataLoss: malformed; kFailedPrecondition: a newer program wrote them.

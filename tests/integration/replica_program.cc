@@ -1,6 +1,6 @@
 // A replica in a process of its own, for replicas_test.py: proposes commands "NAME NUMBER" until it
-// gets SIGUSR1, and prints for each answer where it was applied and the state then; at SIGTERM the
-// last word on the state, behind how often it loaded an image.
+// gets SIGUSR1, and prints for each command and each answer where it was applied and the state
+// then; at SIGTERM the last word on the state, behind how often it loaded an image.
 //   replica-program NODES NAME
 #include <csignal>
 #include <cstdio>
@@ -29,6 +29,8 @@ class Sums final : public vlog::smr::SmallMachine {
     if (!good || number <= last) ++wrong_;
     last = number;
     sum_ = vlog::Crc64(entry.command, sum_);
+    std::puts(
+        absl::StrCat("applied ", entry.lsn.value(), " ", words[0], " ", number, " ", sum_).c_str());
     return absl::StrCat(entry.lsn.value(), " ", sum_);
   }
   std::string Save() const override {

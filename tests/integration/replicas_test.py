@@ -71,17 +71,14 @@ class Replica:
 class Replicas(vlogd_test.Vlogd):
     """See above."""
 
-    def swap(self, kind: str) -> None:
-        """The log goes on in a loglet of this kind."""
-        subprocess.run([VLOG, "--cluster", self.place, "reconfigure", "--to", kind], check=True,
-                       stdout=subprocess.DEVNULL, timeout=PATIENCE, env=environment())
+    def vlog(self, *arguments: str) -> str:
+        """What a command prints."""
+        return subprocess.run([VLOG, "--cluster", self.place, *arguments], check=True, text=True,
+                              capture_output=True, timeout=PATIENCE, env=environment()).stdout
 
-    def has_image(self) -> bool:
-        """Whether a replica that starts now finds one."""
-        shown = subprocess.run([VLOG, "--cluster", self.place, "smr", "status", "--format", "json"],
-                               check=True, capture_output=True, timeout=PATIENCE,
-                               env=environment())
-        return "image" in json.loads(shown.stdout)
+    def trim_point(self) -> int:
+        """Nothing below it can be read."""
+        return int(json.loads(self.vlog("chain", "--format", "json"))["trim_point"])
 
     def test_all_states_are_equal_and_every_answer_is_right(self) -> None:
         """Whatever died meanwhile."""
@@ -98,10 +95,11 @@ class Replicas(vlogd_test.Vlogd):
             poll(lambda: "\n1 " in replica.output(0), lambda: "nothing is answered")
         away = replicas[2]  # for longer than the trims reach
         away.kill()
+        left_at = int(self.vlog("tail"))
         end = time.monotonic() + float(os.environ.get("SECONDS", "8"))
         rounds = 0
         while time.monotonic() < end:
-            self.swap(KINDS[rounds % len(KINDS)])
+            self.vlog("reconfigure", "--to", KINDS[rounds % len(KINDS)])
             victim = replicas[dice.randrange(2)]
             if dice.random() < 0.5:
                 victim.send(signal.SIGSTOP)
@@ -113,10 +111,15 @@ class Replicas(vlogd_test.Vlogd):
                 victim.start()
             time.sleep(dice.random())
             rounds += 1
-        poll(self.has_image, lambda: "no image is made")
+        poll(lambda: self.trim_point() > left_at, lambda: "nothing is trimmed")
         away.start()
         poll(lambda: "started" in away.output(away.lives - 1), lambda: "it does not come back")
         self.check(replicas)
+        status = json.loads(self.vlog("smr", "status", "--format", "json"))
+        self.assertGreater(status["image"], left_at)
+        self.assertEqual(status["image_due_after"], 30_000)
+        kinds = {json.loads(line).get("smr") for line in self.vlog("read", "--format", "json").splitlines()}
+        self.assertLessEqual({"command", "claim", "chunk", "end", "good"}, kinds)
 
     def check(self, replicas: list[Replica]) -> None:
         """What they were told and what they hold fits one order."""
@@ -127,18 +130,23 @@ class Replicas(vlogd_test.Vlogd):
         states = [replica.state() for replica in replicas]
         self.assertEqual(len({state for _, state in states}), 1, states)
         self.assertGreater(states[2][0], 0, "who was away loads an image")
-        sums: dict[int, str] = {}
-        for replica in replicas:
-            for life in range(replica.lives):
-                answers = [line.split() for line in replica.output(life).splitlines()
-                           if line[0].isdigit()]
-                places = [int(answer[1]) for answer in answers]
-                self.assertEqual(places, sorted(set(places)))
-                for answer in answers:
-                    self.assertNotIn(int(answer[1]), sums)
-                    sums[int(answer[1])] = answer[2]
-        self.assertEqual(states[0][1].split(" ")[1], "0", "no command was applied twice")
-        self.assertGreater(len(sums), 0)
+        _, wrong, *lasts = states[0][1].split(" ")
+        self.assertEqual(wrong, "0", "no command was applied twice")
+        last = dict(zip(lasts[::2], map(int, lasts[1::2])))
+        said = {"p%d.%d" % (replica.number, life): list(map(str.split, replica.output(life).splitlines()))
+                for replica in replicas for life in range(replica.lives)}
+        applied: dict[str, list[str]] = {}  # by place: whose command, its number, the sum then
+        for lines in said.values():
+            for _, place, *what in (line for line in lines if line[0] == "applied"):
+                self.assertEqual(applied.setdefault(place, what), what)
+        for name, lines in said.items():
+            answers = [line for line in lines if line[0].isdigit()]
+            places = [int(answer[1]) for answer in answers]
+            self.assertEqual(places, sorted(set(places)))
+            for number, place, total in answers:
+                self.assertEqual(applied[place], [name, number, total])
+                self.assertLessEqual(int(number), last[name])
+        self.assertGreater(len(applied), 0)
 
 
 if __name__ == "__main__":

@@ -4,6 +4,7 @@
 #include "base/coding.h"
 #include "base/crc64.h"
 #include "scenario/replica_world.h"
+#include "smr/image_records.h"
 
 namespace vlog::testing {
 namespace {
@@ -234,6 +235,31 @@ TEST_CASE("Images: a claimant or a checker that dies leaves no image, and the ne
     CHECK(d->machine.restored == 1);
     CHECK(d->machine.sum == c->machine.sum);
   }
+}
+
+TEST_CASE("Images: one is made for who wants one, however often he asks meanwhile") {
+  Replicas r(GENERATE(1, 2, 3), Small());
+  auto a = r.Start("a");
+  auto b = r.Start("b");
+  auto c = r.Start("c");
+  Fill(r, "a", *a, 3);
+  auto append = [&r](smr::RecordKind kind, const std::string& body) {
+    return r.w.Append("other", smr::EncodeRecord(kind, WallTime{1}, body));
+  };
+  std::string hole = smr::EncodeRange({Lsn(0), Lsn(1)});
+  // Somebody is at a long one.
+  Lsn claim = append(smr::RecordKind::kClaim, smr::EncodeClaim({smr::ReplicaId(7), 20'000, true}));
+  for (uint32_t chunk = 0; chunk < 4; ++chunk) {
+    append(smr::RecordKind::kChunk, smr::EncodeChunk({claim, chunk, "..."}));
+    append(smr::RecordKind::kWanted, hole);
+    r.w.Pass(seconds(20));
+  }
+  CHECK_FALSE(a->replica->status().image.has_value());
+  // He has died.
+  r.w.Pass(seconds(20));
+  append(smr::RecordKind::kWanted, hole);
+  r.w.Pass(seconds(20));
+  CHECK(a->replica->status().image > claim);
 }
 
 }  // namespace

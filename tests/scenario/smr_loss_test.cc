@@ -2,10 +2,12 @@
 #include <catch2/catch.hpp>
 
 #include "embedded/directory.h"
+#include "env/sim/sim_blocking_file.h"
 #include "env/sim/sim_env.h"
 #include "smr/accept_loss.h"
 #include "smr/replica.h"
 #include "testing/run_task.h"
+#include "testing/stored_map.h"
 
 namespace vlog::testing {
 namespace {
@@ -38,10 +40,10 @@ struct Rotten {
     REQUIRE(found.ok());
     log = *found;
   }
-  StatusOr<std::unique_ptr<smr::Replica>> Start(Numbers& numbers) {
+  StatusOr<std::unique_ptr<smr::Replica>> Start(smr::Machine& machine) {
     smr::ReplicaOptions options;
     options.image_grace = seconds(1);
-    return Run(smr::Replica::Start(*log, numbers, options));
+    return Run(smr::Replica::Start(*log, machine, options));
   }
   // Commands from..to.
   void Fill(smr::Replica& replica, int from, int to) {
@@ -61,6 +63,13 @@ struct Rotten {
       }
     }
     FAIL("no segment is so long");
+  }
+  smr::LostRange Hole() {
+    for (auto reader = log->NewReader(Lsn());;) {
+      StatusOr<virtuallog::ReadItem> item = Run(reader->Next());
+      REQUIRE(item.ok());
+      if (item->gap) return {item->gap->begin, item->gap->end};
+    }
   }
   template <typename T>
   T Run(Task<T> task) {
@@ -92,10 +101,9 @@ TEST_CASE("Lost entries: a start names them, and goes on once an operator calls 
   Status lost = r.Start(second).status();
   INFO(lost.ToString());
   REQUIRE(absl::IsDataLoss(lost));
-  // "the entries [a, b) are lost"
-  std::string text = Message(lost);
-  uint64_t from = std::stoull(text.substr(text.find('[') + 1));
-  uint64_t to = std::stoull(text.substr(text.find(", ") + 2));
+  uint64_t from = r.Hole().from.value();
+  uint64_t to = r.Hole().to.value();
+  CHECK(Message(lost) == absl::StrCat("the entries [", from, ", ", to, ") are lost"));
   Status wrong = r.Run(smr::AcceptLoss(*r.log, {Lsn(from - 1), Lsn(to)}));
   CHECK(absl::IsInvalidArgument(wrong));
   REQUIRE(r.Run(smr::AcceptLoss(*r.log, {Lsn(from), Lsn(to)})).ok());
@@ -131,7 +139,34 @@ TEST_CASE("Lost entries: an image from behind them serves, and no order counts a
   INFO(replica.status().ToString());
   REQUIRE(replica.ok());
   CHECK(second.all == all);
+  CHECK_THAT(Message(r.Run(smr::AcceptLoss(*r.log, r.Hole()))), Catch::Contains("nothing is lost"));
   replica->reset();
+  r.Close();
+}
+
+TEST_CASE("Lost entries: a store that passed them remembers it in its next life") {
+  Rotten r;
+  r.Open();
+  Numbers first;
+  auto replica = r.Start(first);
+  REQUIRE(replica.ok());
+  for (int i = 0; i < 40; ++i) {
+    REQUIRE(r.Run((*replica)->Propose(absl::StrCat(i, ". ", std::string(4000, 'x')))).ok());
+  }
+  replica->reset();
+  r.Close();
+  r.Rot(40'000);
+  r.Open();
+  REQUIRE(r.Run(smr::AcceptLoss(*r.log, r.Hole())).ok());
+  env::SimDiskImage disk(r.world);
+  // It is full between the hole and the operator's word.
+  for (uint64_t room : {uint64_t{50'000}, UINT64_MAX}) {
+    disk.SetCapacity(room);
+    StoredMap map(std::make_unique<env::SimBlockingFile>(disk, "map"));
+    Status started = r.Start(map).status();
+    INFO(started.ToString());
+    CHECK(started.ok() == (room == UINT64_MAX));
+  }
   r.Close();
 }
 

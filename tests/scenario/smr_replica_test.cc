@@ -255,5 +255,39 @@ TEST_CASE("Replicas: one that dies in between leaves each of its commands applie
   }
 }
 
+TEST_CASE("Replicas: a check is as old as the machine was suspended since") {
+  Replicas r;
+  auto a = r.Start("a");
+  REQUIRE(r.Sync("a", *a).ok());
+  r.w.cluster.SetLoss(1);
+  auto within_a_minute = [&] {
+    return r.w.Run("a", a->replica->SyncWithin(seconds(60), r.w.world.now() + seconds(1)));
+  };
+  CHECK(within_a_minute().ok());
+  r.w.Env("a").Suspend(std::chrono::hours(1));
+  CHECK(absl::IsDeadlineExceeded(within_a_minute()));
+}
+
+TEST_CASE("Replicas: the log's clock goes on while the machine is suspended") {
+  Replicas r;
+  auto a = r.Start("a");
+  REQUIRE(r.Propose("a", *a, "x").ok());
+  WallTime before = a->replica->status().time;
+  r.w.Env("a").Suspend(seconds(1000));
+  REQUIRE(r.Propose("a", *a, "y").ok());
+  CHECK((a->replica->status().time.unix_millis - before.unix_millis) / 1000 == 1000);
+}
+
+TEST_CASE("Replicas: one that is closed has told all its answers") {
+  Replicas r;
+  auto a = r.Start("a");
+  auto answers = std::make_shared<std::vector<StatusOr<std::string>>>();
+  for (int i = 0; i < 5; ++i) Replicas::ProposeSoon(*a, "x", answers);
+  REQUIRE(r.w.Run("a", a->replica->Close()).ok());
+  REQUIRE(answers->size() == 5);
+  CHECK(answers->back().value_or("") == "4");
+  CHECK(absl::IsFailedPrecondition(r.Propose("a", *a, "y").status()));
+}
+
 }  // namespace
 }  // namespace vlog::testing

@@ -229,5 +229,53 @@ TEST_CASE("Stored replicas: an image that is not what its end says never counts 
   CHECK_FALSE(machine.rows.at("loading").empty());
 }
 
+TEST_CASE("Stored replicas: a start ends with the reason if the store takes nothing") {
+  RaceWorld w(1);
+  Holder a(w, "a");
+  Holder b(w, "b");
+  REQUIRE(a.Start().ok());
+  a.Fill(5);
+  b.disk.SetCapacity(500);
+  CHECK_THAT(Message(b.Start()), Catch::Contains("the machine's store"));
+  b.disk.SetCapacity(UINT64_MAX);
+  REQUIRE(b.Start().ok());
+  CHECK(a.Values() == b.Values());
+}
+
+// Its tenth command and those behind it are never committed.
+class Failing final : public smr::StoredMachine {
+ public:
+  std::string Apply(const smr::Entry&) override { return std::to_string(++applied); }
+  std::unique_ptr<smr::Image> Freeze() override { return nullptr; }
+  Status Load(smr::Image&) override { return absl::OkStatus(); }
+  StatusOr<smr::Rows> Open() override { return smr::Rows(); }
+  Status Commit(const smr::Rows&) override {
+    return applied < 10 ? absl::OkStatus() : absl::InternalError("broken");
+  }
+  Status Persist() override { return absl::OkStatus(); }
+
+  int applied = 0;
+};
+
+TEST_CASE("Stored replicas: no read sees what a commit has failed to take") {
+  for (uint64_t seed = 1; seed <= 30; ++seed) {
+    CAPTURE(seed);
+    RaceWorld w(seed);
+    Failing machine;
+    auto replica = w.Run("a", Replica::Start(w.Log("a"), machine));
+    REQUIRE(replica.ok());
+    int most = 0;
+    auto read = [&] { return most = std::max(most, machine.applied); };
+    while ((*replica)->status().stopped.ok()) {
+      StartTask(w.Env("a"), (*replica)->Read(read));
+      (*replica)->Propose("x", [](const StatusOr<std::string>&) {});
+      w.Pass(std::chrono::microseconds(300));
+    }
+    w.Pass(milliseconds(100));
+    CHECK(most < 10);
+    CHECK_FALSE(w.Run("a", (*replica)->SyncWithin(seconds(60))).ok());
+  }
+}
+
 }  // namespace
 }  // namespace vlog::testing

@@ -41,7 +41,7 @@ Task<int> ShowMachine(Shell& shell) {
   if (!log.ok()) co_return Fail(log.status());
   AnyMachine machine;
   smr::ReplicaOptions options;
-  options.only_reads = true;
+  options.only_status = true;
   auto replica = co_await smr::Replica::Start(**log, machine, options);
   if (!replica.ok()) co_return Fail(replica.status());
   smr::ReplicaStatus status = (*replica)->status();
