@@ -17,8 +17,8 @@ vlog_library(kv
           commands/stream_groups.cc commands/stream_ids.cc commands/stream_info.cc
           commands/stream_pending.cc commands/stream_reads.cc commands/streams.cc
           commands/strings.cc database.cc glob.cc keyed_hash.cc numbers.cc reply.cc request.cc
-          run.cc script/json.cc script/lua_values.cc script/sandbox.cc script/script.cc
-          script/sha1.cc snapshot.cc sorted_set.cc stream.cc value.cc
+          run.cc script/json.cc script/lua_values.cc script/message_pack.cc script/sandbox.cc
+          script/script.cc script/sha1.cc snapshot.cc sorted_set.cc stream.cc value.cc
   DEPS vlog_base absl::flat_hash_map $<BUILD_INTERFACE:${LUA51_LIBRARY}> $<INSTALL_INTERFACE:lua5.1-c++>)
 target_include_directories(vlog_kv SYSTEM PRIVATE ${LUA51_INCLUDE_DIR})
 # The server over a replica.

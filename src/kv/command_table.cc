@@ -239,6 +239,16 @@ const Command* FindCommand(std::string_view name) {
   return found != std::end(kCommands) && found->name == wanted ? found : nullptr;
 }
 
+void RunCommand(const Command& command, Call& call) {
+  if ((command.flags & kWrites) != 0) return command.run(call);
+  // A few bytes can ask for one large value again and again.
+  constexpr size_t kMostBytes = 1 << 30;
+  size_t begin = call.reply.text().size();
+  call.reply.BeginLimit(kMostBytes);
+  command.run(call);
+  if (!call.reply.EndLimit(begin)) call.reply.Error("ERR the answer is larger than 1 GiB");
+}
+
 bool ArityFits(const Command& command, size_t words) {
   auto given = static_cast<int>(words);
   return command.arity >= 0 ? given == command.arity : given >= -command.arity;

@@ -33,6 +33,9 @@ struct Command {
 std::span<const Command> AllCommands();  // sorted by name
 // Null: there is none. In any case.
 const Command* FindCommand(std::string_view name);
+// One that only reads is refused if its answer is too large to lie in memory. REQUIRES: it has
+// `run`.
+void RunCommand(const Command& command, Call& call);
 bool ArityFits(const Command& command, size_t words);
 // Those among the arguments that are keys, also where they need counting. Nothing: the command is
 // malformed.

@@ -17,6 +17,7 @@
 #include "absl/container/btree_map.h"
 #include "absl/container/btree_set.h"
 #include "kv/changes.h"
+#include "kv/rules.h"
 #include "kv/value.h"
 
 namespace vlog::kv {
@@ -67,6 +68,9 @@ class Database {
   void Advance(int64_t now, uint64_t position);
   int64_t now() const { return now_; }
   uint64_t position() const { return position_; }
+  // Those in force there.
+  void set_rules(uint32_t rules) { rules_ = rules; }
+  uint32_t rules() const { return rules_; }
   // When the next key is due; kNever.
   int64_t next_due() const { return due_.empty() ? kNever : due_.begin()->at; }
   // How many it deleted.
@@ -166,6 +170,7 @@ class Database {
   uint64_t seed_ = 0;
   int64_t now_ = 0;
   uint64_t position_ = 0;
+  uint32_t rules_ = kNewestRules;
   Keys keys_;
   absl::btree_set<Due> due_;
   std::array<size_t, kDatabases> sizes_{};

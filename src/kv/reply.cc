@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <charconv>
+#include <utility>
 
 #include "kv/numbers.h"
 
@@ -122,9 +123,9 @@ void Reply::Line(char type, std::string_view text) {
 
 void Reply::Header(char type, size_t count) { AppendHeader(type, count, &out_); }
 
-void Reply::Error(std::string_view text) {
+void Reply::OneLine(char type, std::string_view text) {
   size_t begin = out_.size() + 1;
-  Line('-', text);
+  Line(type, text);
   std::replace_if(
       out_.begin() + static_cast<ptrdiff_t>(begin), out_.end() - 2,
       [](char c) { return c == '\r' || c == '\n'; }, ' ');
@@ -138,7 +139,15 @@ void Reply::Integer(int64_t value) {
 
 void Reply::Double(double value) { Line(',', FormatDouble(value)); }
 
-void Reply::Bulk(std::string_view bytes) { AppendBulk(bytes, &out_); }
+void Reply::Bulk(std::string_view bytes) {
+  if (out_.size() < most_) AppendBulk(bytes, &out_);
+}
+
+bool Reply::EndLimit(size_t begin) {
+  bool whole = out_.size() < std::exchange(most_, SIZE_MAX);
+  if (!whole) out_.resize(begin);
+  return whole;
+}
 
 void Reply::Verbatim(std::string_view text) {
   AppendHeader('=', text.size() + 4, &out_);

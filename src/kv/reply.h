@@ -19,10 +19,10 @@ enum class Protocol { kResp2 = 2, kResp3 = 3 };
 
 class Reply {
  public:
-  void Ok() { Simple("OK"); }
-  void Simple(std::string_view text) { Line('+', text); }
+  void Ok() { Line('+', "OK"); }
+  void Simple(std::string_view text) { OneLine('+', text); }
   // "CODE text", on one line.
-  void Error(std::string_view text);
+  void Error(std::string_view text) { OneLine('-', text); }
   void Integer(int64_t value);
   void Double(double value);
   void Bool(bool value) { Line('#', value ? "t" : "f"); }
@@ -44,14 +44,22 @@ class Reply {
   // What another Reply holds.
   void Append(std::string_view neutral) { out_.append(neutral); }
 
+  // Between these two it takes no more texts once it has `bytes`. False: some were left out, and
+  // all from `begin` on is dropped.
+  void BeginLimit(size_t bytes) { most_ = bytes; }
+  bool EndLimit(size_t begin);
+
   const std::string& text() const { return out_; }
   std::string Take() { return std::move(out_); }
   bool failed() const { return out_.starts_with('-'); }
 
  private:
   void Line(char type, std::string_view text);
+  // Of a text that may have line ends.
+  void OneLine(char type, std::string_view text);
   void Header(char type, size_t count);
   std::string out_;
+  size_t most_ = SIZE_MAX;
 };
 
 // Appends to `out` what a client of this protocol reads.

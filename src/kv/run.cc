@@ -31,7 +31,7 @@ void Run(Database& data, int database, const Args& args, Random& random, int64_t
     return reply.Error("ERR unknown command '" + std::string(args[0]) + "'");
   }
   Call call{data, database, args, random, reply, clock};
-  command->run(call);
+  RunCommand(*command, call);
 }
 
 void RunNext(Decoder* in, Database& data, Random& random, Reply& reply) {

@@ -118,6 +118,42 @@ std::string JudgeCounter(const Calls& calls) {
 
 // ---- queues ----
 
+// REQUIRES: each element came out once at most.
+std::string JudgeOrder(const Calls& calls) {
+  std::map<std::string, const KeyCall*> pops;  // by what they got
+  uint64_t first_unknown = kNeverEnded;
+  std::map<uint64_t, const KeyCall*> pushes;  // by their ends
+  for (const KeyCall* call : calls) {
+    if (call->waits) return "";
+    bool told = call->ended != kNeverEnded;
+    if (call->what == What::kPush && told) pushes[call->ended] = call;
+    if (call->what == What::kPop && told) pops[call->value] = call;
+    if (call->what == What::kPop && !told) first_unknown = std::min(first_unknown, call->began);
+  }
+  // Up to when one of the elements that were pushed by some moment is certainly in the queue.
+  std::map<uint64_t, uint64_t> held = {{0, 0}};
+  for (const auto& [ended, push] : pushes) {
+    auto pop = pops.find(push->value);
+    uint64_t until = pop == pops.end() ? first_unknown : pop->second->began;
+    held.emplace(ended, std::max(held.rbegin()->second, until));
+  }
+  auto held_until = [&held](uint64_t moment) {
+    return std::prev(held.upper_bound(moment))->second;
+  };
+  for (const KeyCall* call : calls) {
+    if (call->what == What::kPush) {
+      auto pop = pops.find(call->value);
+      bool overtook = pop != pops.end() && pop->second->ended < held_until(call->began);
+      if (overtook) return absl::StrCat("'", call->value, "' came out before an older element");
+    } else if (call->value.empty() && call->ended != kNeverEnded) {
+      uint64_t empty = call->began;
+      while (empty < call->ended && held_until(empty) > empty) empty = held_until(empty);
+      if (empty > call->ended) return "it was called empty while it held an element";
+    }
+  }
+  return "";
+}
+
 std::string JudgeQueue(const Calls& calls) {
   std::map<std::string, const KeyCall*> pushed;
   std::set<std::string> popped;
@@ -131,6 +167,7 @@ std::string JudgeQueue(const Calls& calls) {
       ++unknown;
       continue;
     }
+    if (call->value.empty()) continue;
     auto push = pushed.find(call->value);
     if (push == pushed.end() || push->second->began > call->ended) {
       return absl::StrCat("'", call->value, "' came out, and nobody had put it in");
@@ -144,7 +181,7 @@ std::string JudgeQueue(const Calls& calls) {
     ++lost;
     if (first.empty()) first = value;
   }
-  if (lost <= unknown) return "";
+  if (lost <= unknown) return JudgeOrder(calls);
   return absl::StrCat(lost, " elements are gone, '", first, "' among them, and ", unknown,
                       " calls at most can have them");
 }

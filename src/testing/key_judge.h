@@ -19,7 +19,7 @@ struct KeyCall {
     kAdd,    // one to a counter; `count` is the sum
     kCount,  // the counter
     kPush,   // an element, each only once, to a queue
-    kPop,    // one from the queue; a call that got none is left out
+    kPop,    // one from the queue; "": it was empty
   };
   What what = What::kGet;
   std::string key = {};
@@ -28,11 +28,15 @@ struct KeyCall {
   // Of one clock; no two moments are equal.
   uint64_t began = 0;
   uint64_t ended = kNeverEnded;  // nobody was told whether it was done; then it has no result
+  // A pop that waits: if its client goes the element is put back, so the queue has no order. One
+  // that got none is left out.
+  bool waits = false;
 };
 
 // "": an order exists for each key; else what no order explains. Exact for registers and counters,
 // in the time of a sort. Of a queue it says that no element comes twice, from nowhere or, unless a
-// pop that never ended may have it, not at all; that needs pops until the queue is empty.
+// pop that never ended may have it, not at all; that needs pops until the queue is empty. Where no
+// pop waits, also that none overtakes another, and that it is not called empty while it holds one.
 std::string JudgeKeys(const std::vector<KeyCall>& calls);
 
 }  // namespace vlog::testing

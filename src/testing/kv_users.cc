@@ -86,6 +86,7 @@ void KvUsers::End(size_t number, const StatusOr<std::string>& answer) {
 Task<StatusOr<std::string>> KvUsers::Call(RedisClient& server, What what, std::string key) {
   bool brings = what == What::kSet || what == What::kPush;
   size_t call = Begin(what, key, brings ? NewValue() : "");
+  calls_.at(call).waits = what == What::kPop;
   server.Send(Line(calls_.at(call)) + "\r\n");
   StatusOr<std::string> answer = co_await server.Hear();
   End(call, answer);

@@ -3,7 +3,7 @@
 tests/integration/kv_test.py VLOGD VLOG VLOG-KV KEY-JUDGE [TEST...]
 
 SECONDS=N lets the test with faults go on for so long (default 8). What is not installed (redis-cli,
-redis-benchmark, python3-redis for the system's Python) is skipped and said.
+redis-benchmark, a client library) is skipped and said.
 """
 
 import os
@@ -23,9 +23,11 @@ sys.dont_write_bytecode = True
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 
 import vlogd_test  # noqa: E402
+from partitions import Partitions  # noqa: E402
 from vlogd_test import PATIENCE, environment, poll  # noqa: E402
 
 VLOG, PROGRAM, JUDGE = "", "", ""
+CLIENTS = os.path.join(os.path.dirname(os.path.abspath(__file__)), "kv_clients")
 KINDS = ["sequencer", "paxos", "raft"]
 # What JUDGE calls them, and their keys.
 COMMANDS = {"set": ("SET", "register"), "get": ("GET", "register"), "add": ("INCR", "counter"),
@@ -146,13 +148,11 @@ class Using(threading.Thread):
             client.close()
             raise
         ended = time.monotonic_ns()
-        if what == "pop" and answer is None:
-            return False
         if what in ("get", "pop"):
             value = answer or ""
         count = int(answer or 0) if what in ("add", "count") else 0
         self.note(what, key, value, count, began, ended)
-        return True
+        return answer is not None
 
     def note(self, what: str, key: str, value: str, count: int, began: int,
              ended: int | None) -> None:
@@ -191,6 +191,15 @@ class Kv(vlogd_test.Vlogd):
         self.assertEqual(server.end(signal.SIGTERM), 0)
         server.start()
 
+    def test_a_log_of_a_release_gives_the_same_data(self) -> None:
+        """Version 0.1.3 wrote an image with one value of each type, and commands behind it."""
+        shutil.unpack_archive(os.path.join(CLIENTS, "../../released/kv.tar.xz"), self.folder)
+        client = Client(self.alone().port)
+        held = {"GET text": "ab", "LRANGE list 0 -1": ["1", "2"], "HGETALL hash": ["f", "v"],
+                "SMEMBERS set": ["m"], "ZSCORE sorted m": "1.5", "EXPIRETIME text": 99999999999,
+                "XRANGE stream - +": [["1-1", ["f", "v"]]], "GET packed": "3"}
+        self.assertEqual({command: client.ask(*command.split()) for command in held}, held)
+
     def test_wrong_arguments_are_told(self) -> None:
         """And nothing listens where strangers could come."""
         cases: list[tuple[list[str], str]] = [
@@ -227,45 +236,66 @@ class Kv(vlogd_test.Vlogd):
                                capture_output=True, text=True, timeout=4 * PATIENCE, check=True)
         self.assertGreater(len(re.findall(r"requests per second", shown.stdout)), 10, shown.stdout)
 
-    def test_a_client_library_goes_to_the_next_server(self) -> None:
-        """Each server is its own Sentinel."""
-        python = "/usr/bin/python3"
-        known = subprocess.run([python, "-c", "import redis"], capture_output=True, check=False)
-        if known.returncode != 0:
-            self.skipTest("python3-redis is not installed")
-        nodes = self.start(3)
-        place = ",".join("127.0.0.1:%d" % node.rpc_port for node in nodes)
-        servers = [self.server("kv%d" % i, "--cluster", place) for i in range(2)]
-        code = """
-import sys, redis, redis.sentinel
-ports = [int(port) for port in sys.argv[1:]]
-master = redis.sentinel.Sentinel([("127.0.0.1", port) for port in ports]).master_for("mymaster")
-print(master.set("k", 1), flush=True)
-with master.lock("lock", timeout=5):
-    counted = master.incr("k")
-print(counted, flush=True)
-sys.stdin.readline()
-for _ in range(100):
-    try:
-        print(master.incr("k"), flush=True)
-        break
-    except redis.ConnectionError:  # its end was not seen yet; nothing was done
-        pass
-"""
-        with subprocess.Popen([python, "-c", code, *(str(s.port) for s in servers)],
+    def need(self, package: str, *proof: str) -> None:
+        """Skips the test unless this command succeeds."""
+        if not shutil.which(proof[0]) or subprocess.run(proof, capture_output=True).returncode != 0:
+            self.skipTest(package + " is not installed")
+
+    def check_fail_over(self, *client: str) -> None:
+        """Each server is its own Sentinel, so one of kv_clients goes to the next."""
+        place = ",".join("127.0.0.1:%d" % node.rpc_port for node in self.start(3))
+        servers = [self.server("kv%d" % i, "--cluster", place) for i in range(3)]
+        with subprocess.Popen([*client, *(str(server.port) for server in servers)],
                               stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as program:
             assert program.stdin is not None and program.stdout is not None
-            self.assertEqual(program.stdout.readline(), "True\n")
-            self.assertEqual(program.stdout.readline(), "2\n")
-            servers[0].end()
-            program.stdin.write("\n")
-            program.stdin.flush()
-            self.assertEqual(program.stdout.readline(), "3\n")
+            for count, server in enumerate(servers, 1):
+                print(file=program.stdin, flush=True)
+                self.assertEqual(program.stdout.readline(), "%d\n" % count)
+                server.end()
+
+    def test_redis_py_goes_to_the_next_server(self) -> None:
+        """With its lock, which is a script."""
+        self.need("python3-redis", "/usr/bin/python3", "-c", "import redis")
+        self.check_fail_over("/usr/bin/python3", os.path.join(CLIENTS, "with_redis_py.py"))
+
+    def test_redis_rb_goes_to_the_next_server(self) -> None:
+        """Without an error."""
+        self.need("ruby-redis", "/usr/bin/ruby", "-e", "require 'redis'")
+        self.check_fail_over("/usr/bin/ruby", os.path.join(CLIENTS, "with_ruby.rb"))
+
+    def test_hiredis_goes_to_the_next_server(self) -> None:
+        """By asking for it."""
+        self.need("libhiredis-dev", "pkgconf", "--exists", "hiredis")
+        program = os.path.join(self.folder, "with_hiredis")
+        subprocess.run(["cc", "-Wall", "-Werror", os.path.join(CLIENTS, "with_hiredis.c"),
+                        "-lhiredis", "-o", program], check=True)
+        self.check_fail_over(program)
+
+    def test_sentinels_name_an_address_that_the_client_reaches(self) -> None:
+        """Not the one that stands for all of them."""
+        password = os.path.join(self.folder, "password")
+        with open(password, "wb") as file:
+            file.write(b"written on Windows\r\n")
+        cases: list[list[str]] = [[], ["--announce", "kv.example:7000"]]
+        for more in cases:
+            server = self.server("kv", "--dir", os.path.join(self.folder, "data"), "--bind", "0.0.0.0",
+                                 "--password-file", password, *more)
+            client = Client(server.port)
+            client.ask("AUTH", "written on Windows")
+            self.assertEqual(":".join(client.ask("SENTINEL", "get-master-addr-by-name", "any")),
+                             more[1] if more else "127.0.0.1:%d" % server.port)
+            client.close()
+            server.end()
 
     def test_one_order_explains_each_key_while_servers_and_nodes_die(self) -> None:
-        """And the log is swapped, and a node stands still."""
-        nodes = self.start(3)
-        place = ",".join("127.0.0.1:%d" % node.rpc_port for node in nodes)
+        """And the log is swapped, and its leader is cut off, and stands still."""
+        nodes = self.make(3)
+        network = Partitions(nodes)
+        for node in nodes:
+            network.start(node)
+        for node in nodes:
+            node.await_ready()
+        place = ",".join(network.addresses.values())
         servers = [self.server("kv%d" % i, "--cluster", place) for i in range(3)]
         until = time.monotonic() + float(os.environ.get("SECONDS", "8"))
         users = [Using([s.port for s in servers], i, until) for i in range(6)]
@@ -273,18 +303,23 @@ for _ in range(100):
             each.start()
         turn = 0
         while time.monotonic() < until:
-            subprocess.run([VLOG, "--cluster", place, "--log", "kv", "reconfigure", "--to",
-                            KINDS[turn % len(KINDS)]], check=True, stdout=subprocess.DEVNULL,
-                           timeout=PATIENCE, env=environment())
             victim, node = servers[turn % len(servers)], nodes[turn % len(nodes)]
+            swap = [VLOG, "--cluster", place, "--log", "kv", "reconfigure", "--to",
+                    KINDS[turn % len(KINDS)], "--sequencer", str(node.number)]
+            # A fail-over that is still under way may be first.
+            poll(lambda: subprocess.run(swap, stdout=subprocess.DEVNULL, timeout=PATIENCE,
+                                        env=environment()).returncode == 0, lambda: "no swap")
             victim.end()
+            network.alone = node
+            time.sleep(1)
+            network.alone = None
             node.process.send_signal(signal.SIGSTOP)
             time.sleep(0.3)
             node.process.send_signal(signal.SIGCONT)
             victim.start()
             if turn % 3 == 1:
                 node.stop(signal.SIGKILL)
-                node.start()
+                network.start(node)
                 node.await_ready()
             turn += 1
         for each in users:
@@ -298,6 +333,7 @@ for _ in range(100):
         client.close()
         calls = [call for each in [*users, last] for call in each.calls]
         self.assertGreater(len(calls), 300)
+        self.assertGreater(network.held, 0)
         judged = subprocess.run([JUDGE], input="\n".join(calls) + "\n", capture_output=True,
                                 text=True, timeout=PATIENCE, check=False)
         self.assertEqual(judged.stdout, "one order explains each key\n")

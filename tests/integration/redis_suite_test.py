@@ -159,6 +159,7 @@ class Suite(kv_test.Kv):
                 ended = self.run_unit(unit, server.port, skips)
                 # Some of them wait only so long, which a busy machine cannot meet each time.
                 if not GOOD.issuperset(ended.values()):
+                    print("once more, for", [name for name in ended if ended[name] not in GOOD])
                     again = self.run_unit(unit, server.port, skips)
                     merged = {name: "ok" if again.get(name) == "ok" else result
                               for name, result in ended.items()}

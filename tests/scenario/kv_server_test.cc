@@ -1,6 +1,7 @@
 // Two servers on one log, and their clients.
 #include <catch2/catch.hpp>
 
+#include "kv/run.h"
 #include "scenario/kv_world.h"
 
 namespace vlog::testing {
@@ -87,7 +88,7 @@ TEST_CASE("Kv servers: an element that nobody takes any more goes back") {
 
 TEST_CASE("Kv servers: an element on its way to a client that is killed is not lost") {
   int heard = 0;
-  constexpr int kMoments = 40;
+  constexpr int kMoments = 100;
   for (int moment = 0; moment < kMoments; ++moment) {
     CAPTURE(moment);
     KvWorld world;
@@ -97,7 +98,7 @@ TEST_CASE("Kv servers: an element on its way to a client that is killed is not l
     CHECK(world.Hear("ann").empty());
     CHECK(world.Ask("bob", "a", "CLIENT ID") == ":2");
     world.Send("cat", "b", "RPUSH k x\r\n");
-    world.w.Pass(std::chrono::microseconds(100 * moment));
+    world.w.Pass(std::chrono::microseconds(200 * moment));
     CHECK(world.Ask("bob", "a", "CLIENT KILL ID 1") == ":1");
     std::string got = world.Hear("ann");
     CHECK((got == "*2 $k $x" || got == "closed"));
@@ -152,6 +153,7 @@ TEST_CASE("Kv servers: a new one begins where the others are, whoever has died")
   KvWorld world;
   world.Start("a");
   CHECK(world.Ask("ann", "a", "RPUSH k 1 2 3") == ":3");
+  world.w.fabric.SetCrashNews(env::CrashNews::kReset);
   world.Kill("a");
   CHECK(world.Hear("ann") == "closed");
   world.Start("b");
@@ -170,6 +172,67 @@ TEST_CASE("Kv servers: strangers say who they are first") {
   world.Send("bob", "a", "*100\r\n");
   CHECK(world.Hear("bob") == "-ERR Protocol error: unauthenticated multibulk length");
   CHECK(world.Hear("bob") == "closed");
+}
+
+TEST_CASE("Kv servers: what follows AUTH in one pipeline is no stranger's") {
+  KvWorld world;
+  kv::ServerOptions options = KvWorld::Options();
+  options.password = "secret";
+  world.Start("a", options);
+  std::string large = "*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$20000\r\n" + std::string(20000, 'v');
+  CHECK(world.Ask("ann", "a", "AUTH secret\r\n" + large) == "+OK");
+  CHECK(world.Hear("ann") == "+OK");
+}
+
+TEST_CASE("Kv servers: a transaction that no record can hold is refused while it grows") {
+  KvWorld world;
+  world.Start("a");
+  CHECK(world.Ask("ann", "a", "MULTI") == "+OK");
+  std::string last;
+  for (int i = 0; i < 30; ++i) last = world.Ask("ann", "a", "SET k " + std::string(50'000, 'v'));
+  CHECK(last.starts_with("-ERR a transaction has up to"));
+  CHECK(world.Ask("ann", "a", "EXEC").starts_with("-EXECABORT"));
+  CHECK(world.Ask("ann", "a", "GET k") == "$-1");
+}
+
+TEST_CASE(
+    "Kv servers: without the log only READONLY is answered, and refused writes are not done") {
+  KvWorld world;
+  world.Start("a");
+  CHECK(world.Ask("ann", "a", "SET k 1") == "+OK");
+  CHECK(world.Ask("ann", "a", "GET k") == "$1");
+  world.w.world.Pause(world.w.cluster.life(), world.w.world.now() + seconds(8));
+  world.Send("bob", "a", "INCR k\r\n");
+  world.Send("ann", "a", "READONLY\r\nGET k\r\nREADWRITE\r\nGET k\r\n");
+  for (const char* answer : {"+OK", "$1", "+OK"}) CHECK(world.Hear("ann") == answer);
+  CHECK(world.Hear("bob").empty());
+  CHECK(world.Hear("ann").starts_with("-TRYAGAIN"));
+  CHECK(world.Ask("ann", "a", "SET k 7").starts_with("-TRYAGAIN"));
+  world.w.Pass(seconds(10));
+  CHECK(world.Hear("bob") == ":2");
+  CHECK(world.Ask("ann", "a", "GET k") == "$2");
+}
+
+TEST_CASE("Kv servers: one that has not read its data says so") {
+  KvWorld world;
+  auto server = world.w.Run("a", kv::Server::Listen(world.w.Env("a"), KvWorld::Options()));
+  REQUIRE(server.ok());
+  CHECK(world.Ask("ann", "a", "GET k").starts_with("-LOADING"));
+  CHECK(world.Ask("ann", "a", "SET k 1").starts_with("-LOADING"));
+}
+
+TEST_CASE("Kv servers: an old log keeps its rules until it is upgraded, its records for ever") {
+  KvWorld world;
+  world.w.Append("old",
+                 smr::EncodeRecord(smr::RecordKind::kCommand, WallTime{1}, kv::SeedRecord(7)));
+  world.Start("a");
+  std::string script = "EVAL \"return redis.call('incrby', 'n', #cmsgpack.pack(1))\" 0";
+  CHECK(world.Ask("ann", "a", script).starts_with("-ERR"));
+  kv::ServerOptions options = KvWorld::Options();
+  options.upgrade = true;
+  world.Start("b", options);
+  CHECK(world.Ask("ann", "a", script) == ":1");
+  CHECK(world.Ask("bob", "b", script) == ":2");
 }
 
 }  // namespace vlog::testing

@@ -66,5 +66,18 @@ TEST_CASE("Judge of keys: an element of a queue comes out once") {
   CHECK_FALSE(JudgeKeys({Pop("a", 1, 2), Push("a", 3, 4)}).empty());
 }
 
+TEST_CASE("Judge of keys: a queue keeps its order, and is empty only when it is") {
+  CHECK(JudgeKeys({Push("a", 1, 3), Push("b", 2, 4), Pop("b", 5, 6), Pop("a", 7, 8)}).empty());
+  CHECK_FALSE(
+      JudgeKeys({Push("a", 1, 2), Push("b", 3, 4), Pop("b", 5, 6), Pop("a", 7, 8)}).empty());
+  CHECK(JudgeKeys({Push("a", 1, 2), Pop("", 3, 5), Pop("a", 4, 6)}).empty());
+  CHECK(JudgeKeys({Push("a", 1, 2), Pop("", 3, kNeverEnded), Pop("", 4, 5)}).empty());
+  CHECK_FALSE(JudgeKeys({Push("a", 1, 2), Pop("", 3, 4), Pop("a", 5, 6)}).empty());
+  // At no moment of the call are both out.
+  CHECK_FALSE(
+      JudgeKeys({Push("a", 1, 2), Pop("", 3, 8), Push("b", 4, 5), Pop("a", 6, 7), Pop("b", 9, 10)})
+          .empty());
+}
+
 }  // namespace
 }  // namespace vlog::testing

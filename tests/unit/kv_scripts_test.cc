@@ -73,4 +73,58 @@ TEST_CASE("Kv scripts: they are known by their names") {
   CHECK(world.Do("EVALSHA " + name + " 0").starts_with("NOSCRIPT"));
 }
 
+TEST_CASE("Kv scripts: one that goes wrong ends with an error, and the server goes on") {
+  using Catch::Contains;
+  World world;
+  CHECK_THAT(Eval(world, "error(_G)"), Contains("the script failed"));
+  CHECK_THAT(Eval(world, "local t = {} t[1] = t t[2] = t return t"), Contains("too large"));
+  CHECK_THAT(Eval(world, "local function f() while true do end end xpcall(f, f)"),
+             Contains("too many steps"));
+  CHECK(Eval(world, "return {xpcall(function() error('x', 0) end, string.upper)}") == "[nil X]");
+  CHECK(Eval(world, "return {xpcall(function() return 2, 3 end, error)}") == "[1 2 3]");
+  CHECK(Eval(world, "return {ok = 'a\\r\\n$99'}") == "a  $99");
+  std::string wide = "local t = ('x'):rep(1e6) for i = 1, 15 do t = {t, t} end ";
+  CHECK_THAT(Eval(world, wide + "cmsgpack.pack(t)"), Contains("not enough memory"));
+  CHECK_THAT(Eval(world, wide + "cjson.encode(t)"), Contains("not enough memory"));
+  Eval(world, "redis.call('sadd', 's', ('x'):rep(1e6))");
+  CHECK(world.Do("SRANDMEMBER s -1000000") == "ERR the answer is larger than 1 GiB");
+}
+
+TEST_CASE("Kv scripts: nothing is done in an order that depends on addresses") {
+  World world;
+  std::string begin = "local t, f = {1, [{}] = 2}, function() redis.call('incr', 'n') end ";
+  for (const char* use :
+       {"for k in pairs(t) do f() end", "table.foreach(t, f)", "cmsgpack.pack(t)"}) {
+    CHECK_THAT(Eval(world, begin + use), Catch::Contains("no order"));
+  }
+  CHECK(world.Do("GET n") == "nil");
+}
+
+TEST_CASE("Kv scripts: MessagePack has the narrowest form of each value, and gives it back") {
+  World world;
+  Dialog forms = {{"127", "7f"},
+                  {"128", "cc80"},
+                  {"65536", "ce00010000"},
+                  {"-32", "e0"},
+                  {"-128", "d080"},
+                  {"-129", "d1ff7f"},
+                  {"-2^63", "d38000000000000000"},
+                  {"1.5", "ca3fc00000"},
+                  {"0.1", "cb3fb999999999999a"},
+                  {"'ab'", "a26162"},
+                  {"{}", "90"},
+                  {"{true, {false}}", "92c391c2"},
+                  {"{[2] = 1}", "810201"}};
+  for (const auto& [value, hex] : forms) {
+    CHECK(Eval(world, "local again = cmsgpack.unpack(cmsgpack.pack(" + std::string(value) +
+                          ")) return (cmsgpack.pack(again):gsub('.', "
+                          "function(c) return ('%02x'):format(c:byte()) end))") == hex);
+  }
+  CHECK(Eval(world, "return #cmsgpack.unpack(cmsgpack.pack(('x'):rep(70000)))") == "70000");
+  CHECK(Eval(world, "return {cmsgpack.unpack_one(cmsgpack.pack(7, 8, 9), 1)}") == "[2 8]");
+  CHECK_THAT(Eval(world, "cmsgpack.unpack('\\221\\255\\255\\255\\255')"),
+             Catch::Contains("Missing"));
+  CHECK_THAT(Eval(world, "cmsgpack.unpack(('\\145'):rep(1e5))"), Catch::Contains("so deep"));
+}
+
 }  // namespace vlog::kv

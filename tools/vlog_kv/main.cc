@@ -32,6 +32,9 @@ constexpr char kHelp[] =
     "  --bind HOST           the address for clients (127.0.0.1); any other needs a password\n"
     "  --password-file FILE  its first line is the password; or set VLOG_KV_PASSWORD\n"
     "  --max-clients N       connections at once (10000)\n"
+    "  --announce HOST:PORT  where Sentinel clients are sent, behind NAT (where they came)\n"
+    "  --stale MILLISECONDS  how old reads may be after READONLY (1000)\n"
+    "  --upgrade             all servers of the log have this version: use what it has added\n"
     "  --version, --help\n"
     "\n"
     "Exit codes: 0 stopped in good order, 1 failed (standard error says why), 2 wrong arguments.\n";
@@ -44,6 +47,9 @@ struct Arguments {
   uint16_t port = 6379;
   std::string password_file;
   size_t max_clients = 10000;
+  std::string announce;
+  uint32_t stale_millis = 1000;
+  bool upgrade = false;
   bool help = false;
   bool version = false;
 };
@@ -64,6 +70,9 @@ void Declare(CLI::App* app, Arguments* arguments) {
   app->add_option("--port", arguments->port);
   app->add_option("--password-file", arguments->password_file);
   app->add_option("--max-clients", arguments->max_clients);
+  app->add_option("--announce", arguments->announce);
+  app->add_option("--stale", arguments->stale_millis);
+  app->add_flag("--upgrade", arguments->upgrade);
 }
 
 StatusOr<std::string> Password(const std::string& file_name) {
@@ -73,7 +82,9 @@ StatusOr<std::string> Password(const std::string& file_name) {
   }
   std::ifstream file(file_name);
   std::string line;
-  if (!std::getline(file, line) || line.empty()) {
+  std::getline(file, line);
+  if (line.ends_with('\r')) line.pop_back();
+  if (line.empty()) {
     return absl::InvalidArgumentError(file_name + " has no password in its first line");
   }
   return line;
@@ -110,6 +121,13 @@ int Main(int argc, char** argv) {
   options.listen = {arguments.host, arguments.port};
   options.password = *password;
   options.max_clients = arguments.max_clients;
+  if (!arguments.announce.empty()) {
+    StatusOr<env::Address> address = env::Address::Parse(arguments.announce);
+    if (!address.ok()) return Complain("--announce: " + Message(address.status()));
+    options.announce = *address;
+  }
+  options.stale = std::chrono::milliseconds(arguments.stale_millis);
+  options.upgrade = arguments.upgrade;
   options.alone = !arguments.directory.empty();
   options.program_version = VLOG_VERSION;
   options.process_use = ReadProcessUse;

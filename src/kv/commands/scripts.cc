@@ -30,7 +30,7 @@ class Host final : public ScriptHost {
       RunLocal(command->name, args, reply);
     } else {
       Call inner{call_.data, database_, args, call_.random, reply, call_.clock};
-      command->run(inner);
+      RunCommand(*command, inner);
       Observer* observer = call_.data.observer();
       if (observer != nullptr && (command->flags & kWrites) != 0) observer->Ran(args);
     }
@@ -116,6 +116,7 @@ void RunBody(Call& call, std::string_view body, bool may_write) {
   }
   Script script;
   script.body = body;
+  script.rules = call.data.rules();
   if (body.starts_with("#!")) {
     size_t end = std::min(body.size(), body.find('\n'));
     std::string error = ReadShebang(body.substr(0, end), &may_write);

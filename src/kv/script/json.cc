@@ -113,6 +113,7 @@ void WriteTable(lua_State* lua, int depth, std::string* out) {
 
 // What stands on top of the stack; pops it.
 void Write(lua_State* lua, int depth, std::string* out) {
+  CheckTextSize(lua, out->size());
   switch (lua_type(lua, -1)) {
     case LUA_TSTRING:
       WriteText(TextAt(lua, -1), out);

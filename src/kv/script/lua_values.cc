@@ -66,8 +66,23 @@ bool TextField(lua_State* lua, const char* name, std::string* text) {
   return found;
 }
 
+// What an answer may still cost, in bytes that are copied.
+class Budget {
+ public:
+  void Spend(lua_State* lua, size_t bytes) {
+    if (bytes > left_) luaL_error(lua, "the answer is too large");
+    left_ -= bytes;
+  }
+
+ private:
+  size_t left_ = 4 * kMostScriptBytes;
+};
+constexpr size_t kValueCost = 32;
+
+void Tell(lua_State* lua, Budget& budget, Reply& reply);
+
 // {map = ...} and {set = ...}. False: it is neither.
-bool TellTable(lua_State* lua, const char* name, Reply& reply) {
+bool TellTable(lua_State* lua, const char* name, Budget& budget, Reply& reply) {
   lua_pushstring(lua, name);
   lua_rawget(lua, -2);
   bool map = name == std::string_view("map");
@@ -80,8 +95,8 @@ bool TellTable(lua_State* lua, const char* name, Reply& reply) {
   lua_pushnil(lua);
   while (lua_next(lua, -2) != 0) {
     lua_pushvalue(lua, -2);
-    TellValue(lua, items);
-    map ? TellValue(lua, items) : lua_pop(lua, 1);
+    Tell(lua, budget, items);
+    map ? Tell(lua, budget, items) : lua_pop(lua, 1);
     ++count;
   }
   lua_pop(lua, 1);
@@ -90,7 +105,7 @@ bool TellTable(lua_State* lua, const char* name, Reply& reply) {
   return true;
 }
 
-void TellArray(lua_State* lua, Reply& reply) {
+void TellArray(lua_State* lua, Budget& budget, Reply& reply) {
   Reply items;
   size_t count = 0;
   for (int i = 1;; ++i) {
@@ -99,14 +114,14 @@ void TellArray(lua_State* lua, Reply& reply) {
       lua_pop(lua, 1);
       break;
     }
-    TellValue(lua, items);
+    Tell(lua, budget, items);
     ++count;
   }
   reply.Array(count);
   reply.Append(items.text());
 }
 
-void TellTableValue(lua_State* lua, Reply& reply) {
+void TellTableValue(lua_State* lua, Budget& budget, Reply& reply) {
   std::string text;
   if (TextField(lua, "err", &text)) return reply.Error(text);
   if (TextField(lua, "ok", &text)) return reply.Simple(text);
@@ -116,11 +131,48 @@ void TellTableValue(lua_State* lua, Reply& reply) {
   double value = lua_tonumber(lua, -1);
   lua_pop(lua, 1);
   if (number) return reply.Double(value);
-  if (TellTable(lua, "map", reply) || TellTable(lua, "set", reply)) return;
-  TellArray(lua, reply);
+  if (TellTable(lua, "map", budget, reply) || TellTable(lua, "set", budget, reply)) return;
+  TellArray(lua, budget, reply);
+}
+
+void Tell(lua_State* lua, Budget& budget, Reply& reply) {
+  if (lua_checkstack(lua, 8) == 0) {
+    lua_pop(lua, 1);
+    return reply.Error("ERR reached lua stack limit");
+  }
+  size_t before = reply.text().size();
+  switch (lua_type(lua, -1)) {
+    case LUA_TSTRING:
+      reply.Bulk(TextAt(lua, -1));
+      break;
+    case LUA_TBOOLEAN:
+      lua_toboolean(lua, -1) != 0 ? reply.Integer(1) : reply.Null();
+      break;
+    case LUA_TNUMBER:
+      reply.Integer(static_cast<int64_t>(lua_tonumber(lua, -1)));
+      break;
+    case LUA_TTABLE:
+      TellTableValue(lua, budget, reply);
+      break;
+    default:
+      reply.Null();
+  }
+  budget.Spend(lua, kValueCost + reply.text().size() - before);
+  lua_pop(lua, 1);
 }
 
 }  // namespace
+
+void CheckTextSize(lua_State* lua, size_t bytes) {
+  if (bytes > kMostScriptBytes) luaL_error(lua, "not enough memory");
+}
+
+void CheckOrdered(lua_State* lua, int index) {
+  for (lua_pushnil(lua); lua_next(lua, index) != 0; lua_pop(lua, 1)) {
+    if (lua_isstring(lua, -2) != 0 || lua_isboolean(lua, -2)) continue;
+    luaL_error(lua, "tables with keys that are no text, number or boolean have no order");
+  }
+}
 
 void PushText(lua_State* lua, std::string_view text) {
   lua_pushlstring(lua, text.data(), text.size());
@@ -175,27 +227,8 @@ void PushAnswer(lua_State* lua, std::string_view* neutral, Protocol protocol) {
 }
 
 void TellValue(lua_State* lua, Reply& reply) {
-  if (lua_checkstack(lua, 8) == 0) {
-    lua_pop(lua, 1);
-    return reply.Error("ERR reached lua stack limit");
-  }
-  switch (lua_type(lua, -1)) {
-    case LUA_TSTRING:
-      reply.Bulk(TextAt(lua, -1));
-      break;
-    case LUA_TBOOLEAN:
-      lua_toboolean(lua, -1) != 0 ? reply.Integer(1) : reply.Null();
-      break;
-    case LUA_TNUMBER:
-      reply.Integer(static_cast<int64_t>(lua_tonumber(lua, -1)));
-      break;
-    case LUA_TTABLE:
-      TellTableValue(lua, reply);
-      break;
-    default:
-      reply.Null();
-  }
-  lua_pop(lua, 1);
+  Budget budget;
+  Tell(lua, budget, reply);
 }
 
 }  // namespace vlog::kv

@@ -10,9 +10,18 @@
 
 namespace vlog::kv {
 
+// Of one run, and so of each text that is made for it.
+inline constexpr size_t kMostScriptBytes = 256 << 20;
+// A Lua error if a text of this size cannot be given to the script.
+void CheckTextSize(lua_State* lua, size_t bytes);
+// A Lua error if the order of the table at `index` (from the bottom) depends on addresses, which
+// differ between servers.
+void CheckOrdered(lua_State* lua, int index);
+
 // Takes the first element off `neutral` and pushes it, as scripts see it that chose this protocol.
 void PushAnswer(lua_State* lua, std::string_view* neutral, Protocol protocol);
-// What the value on top of the stack says to the client; pops it.
+// What the value on top of the stack says to the client; pops it. A Lua error if it is too
+// large, as tables are that hold themselves twice.
 void TellValue(lua_State* lua, Reply& reply);
 void PushText(lua_State* lua, std::string_view text);
 // The string at `index`, which stays there.

@@ -77,11 +77,12 @@ void OpenBits(lua_State* lua) {
 }
 
 const char kSandbox[] = R"lua(
-local redis, draw, floor = redis, redis.draw, math.floor
+local stricter = ...
+local redis, draw, ordered, floor = redis, redis.draw, redis.ordered, math.floor
 local type, error, next_, rawset_, setmetatable_ = type, error, next, rawset, setmetatable
 local getmetatable_, tostring_, pairs_ = getmetatable, tostring, pairs
 
-redis.draw = nil
+redis.draw, redis.ordered = nil, nil
 redis.error_reply = function(text)
   if type(text) ~= "string" then error("wrong number or type of arguments", 0) end
   if text:sub(1, 1) == "-" then text = text:sub(2) end
@@ -132,6 +133,27 @@ next = function(all, key)
   return found, value
 end
 pairs = function(all) return next, all, nil end
+
+if stricter then
+  -- Refused before the first key: what is written until then would stay.
+  local foreach_ = table.foreach
+  table.foreach = function(all, visit)
+    ordered(all)
+    return foreach_(all, visit)
+  end
+  pairs = function(all)
+    ordered(all)
+    return next, all, nil
+  end
+
+  -- Lua's own would call the handler where no steps are counted.
+  local pcall, select = pcall, select
+  local function handled(handler, ok, ...)
+    if ok then return true, ... end
+    return false, (select(2, pcall(handler, ...)))
+  end
+  xpcall = function(call, handler) return handled(handler, pcall(call)) end
+end
 
 local world = _G
 for _, name in pairs_({"os", "io", "debug", "package", "require", "module", "dofile", "loadfile",

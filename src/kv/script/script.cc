@@ -9,6 +9,7 @@
 #include "kv/numbers.h"
 #include "kv/script/json.h"
 #include "kv/script/lua_values.h"
+#include "kv/script/message_pack.h"
 #include "kv/script/sandbox.h"
 #include "kv/script/sha1.h"
 
@@ -17,7 +18,6 @@ namespace {
 
 constexpr int kStepsAtOnce = 1'000'000;
 constexpr int kMostSteps = 200;  // times kStepsAtOnce
-constexpr size_t kMostMemory = 256 << 20;
 
 // What the C functions of one run need; they find it by the allocator's argument.
 struct Run {
@@ -30,7 +30,7 @@ struct Run {
 void* Allocate(void* data, void* old, size_t old_size, size_t size) {
   auto* run = static_cast<Run*>(data);
   size_t after = run->memory - old_size + size;
-  if (size > old_size && after > kMostMemory) return nullptr;
+  if (size > old_size && after > kMostScriptBytes) return nullptr;
   run->memory = after;
   if (size > 0) return std::realloc(old, size);
   std::free(old);
@@ -125,9 +125,15 @@ int DrawNumber(lua_State* lua) {
   return 1;
 }
 
-constexpr luaL_Reg kFunctions[] = {{"call", RedisCall},  {"pcall", RedisPCall},
-                                   {"setresp", SetResp}, {"sha1hex", RedisSha1},
-                                   {"draw", DrawNumber}, {nullptr, nullptr}};
+int Ordered(lua_State* lua) {
+  luaL_checktype(lua, 1, LUA_TTABLE);
+  CheckOrdered(lua, 1);
+  return 0;
+}
+
+constexpr luaL_Reg kFunctions[] = {
+    {"call", RedisCall},  {"pcall", RedisPCall}, {"setresp", SetResp}, {"sha1hex", RedisSha1},
+    {"draw", DrawNumber}, {"ordered", Ordered},  {nullptr, nullptr}};
 
 void SetList(lua_State* lua, const char* name, const std::vector<std::string_view>& texts) {
   lua_createtable(lua, static_cast<int>(texts.size()), 0);
@@ -142,6 +148,7 @@ void SetList(lua_State* lua, const char* name, const std::vector<std::string_vie
 struct Start {
   const Script* script;
   std::string name;  // of the script, for messages
+  Reply answer = {};
 };
 int Prepare(lua_State* lua) {
   auto* start = static_cast<Start*>(lua_touserdata(lua, 1));
@@ -150,10 +157,12 @@ int Prepare(lua_State* lua) {
   lua_pop(lua, 1);
   OpenJson(lua);
   OpenBits(lua);
+  if (start->script->rules >= kRulesWithMessagePack) OpenMessagePack(lua);
   SetList(lua, "KEYS", start->script->keys);
   SetList(lua, "ARGV", start->script->args);
   if (luaL_loadbuffer(lua, kSandbox, std::strlen(kSandbox), "=sandbox") != 0) lua_error(lua);
-  lua_call(lua, 0, 0);
+  lua_pushboolean(lua, start->script->rules >= kRulesWithMessagePack ? 1 : 0);
+  lua_call(lua, 1, 0);
   return 0;
 }
 
@@ -171,13 +180,19 @@ bool Compile(lua_State* lua, std::string_view body) {
   return luaL_loadbuffer(lua, body.data(), body.size(), "@user_script") == 0;
 }
 
+std::string CompileError(lua_State* lua) {
+  return "ERR Error compiling script (new function): " + std::string(TextAt(lua, -1));
+}
+
 // Of the error on top of the stack.
 std::string ErrorText(lua_State* lua, const std::string& name) {
   std::string text, line;
   if (lua_type(lua, -1) == LUA_TTABLE) {
-    lua_getfield(lua, -1, "err");
+    lua_pushliteral(lua, "err");
+    lua_rawget(lua, -2);
     if (lua_isstring(lua, -1) != 0) text = std::string(TextAt(lua, -1));
-    lua_getfield(lua, -2, "line");
+    lua_pushliteral(lua, "line");
+    lua_rawget(lua, -3);
     if (lua_isstring(lua, -1) != 0) line = std::string(TextAt(lua, -1));
     lua_pop(lua, 2);
   } else if (lua_isstring(lua, -1) != 0) {
@@ -187,12 +202,27 @@ std::string ErrorText(lua_State* lua, const std::string& name) {
   return text + " script: " + name + (line.empty() ? "" : ", " + line);
 }
 
+// Runs inside lua_cpcall() as well: an error outside of one ends the process, of every server and
+// at every start.
+int RunAndTell(lua_State* lua) {
+  auto* start = static_cast<Start*>(lua_touserdata(lua, 1));
+  if (!Compile(lua, start->script->body)) {
+    start->answer.Error(CompileError(lua));
+    return 0;
+  }
+  lua_sethook(lua, CountSteps, LUA_MASKCOUNT, kStepsAtOnce);
+  bool failed = lua_pcall(lua, 0, 1, 0) != 0;
+  lua_sethook(lua, nullptr, 0, 0);
+  failed ? start->answer.Error(ErrorText(lua, start->name)) : TellValue(lua, start->answer);
+  return 0;
+}
+
 }  // namespace
 
 std::string CheckScript(std::string_view body) {
   LuaPointer lua(luaL_newstate());
   if (Compile(lua.get(), body)) return "";
-  return "ERR Error compiling script (new function): " + std::string(TextAt(lua.get(), -1));
+  return CompileError(lua.get());
 }
 
 std::string RunScript(const Script& script, ScriptHost& host) {
@@ -206,17 +236,8 @@ std::string RunScript(const Script& script, ScriptHost& host) {
     reply.Error("ERR the script cannot start: " + std::string(TextAt(lua, -1)));
     return reply.Take();
   }
-  if (!Compile(lua, script.body)) {
-    reply.Error("ERR Error compiling script (new function): " + std::string(TextAt(lua, -1)));
-    return reply.Take();
-  }
-  lua_sethook(lua, CountSteps, LUA_MASKCOUNT, kStepsAtOnce);
-  if (lua_pcall(lua, 0, 1, 0) != 0) {
-    reply.Error(ErrorText(lua, start.name));
-  } else {
-    lua_sethook(lua, nullptr, 0, 0);
-    TellValue(lua, reply);
-  }
+  if (lua_cpcall(lua, RunAndTell, &start) == 0) return start.answer.Take();
+  reply.Error("ERR " + std::string(TextAt(lua, -1)) + " script: " + start.name);
   return reply.Take();
 }
 

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "kv/keyed_hash.h"
+#include "kv/rules.h"
 
 namespace vlog::kv {
 
@@ -24,6 +25,7 @@ struct Script {
   std::string_view body;
   std::vector<std::string_view> keys;
   std::vector<std::string_view> args;
+  uint32_t rules = kNewestRules;
 };
 
 // The neutral answer. A script that takes too many steps or too much memory ends with an error;

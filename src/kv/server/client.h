@@ -25,6 +25,7 @@ struct Transaction {
   bool open = false;
   bool failed = false;  // a command was refused: EXEC will do nothing
   std::vector<Queued> queued;
+  size_t bytes = 0;  // of their words
 };
 
 struct Client {

@@ -46,6 +46,7 @@ std::string StatsPart(Shared& shared) {
   return absl::StrCat(
       "# Stats\r\ntotal_connections_received:", counts.connections,
       "\r\ntotal_commands_processed:", counts.commands,
+      "\r\ninstantaneous_ops_per_sec:", counts.in_second_before,
       "\r\ntotal_net_input_bytes:", counts.bytes_in,
       "\r\ntotal_net_output_bytes:", counts.bytes_out, "\r\nrejected_connections:", counts.refused,
       "\r\nexpired_keys:", shared.machine.expired(),
@@ -95,7 +96,7 @@ std::string VlogPart(Shared& shared) {
   if (shared.log->replica() == nullptr) return text;
   smr::ReplicaStatus status = shared.log->replica()->status();
   absl::StrAppend(&text, "vlog_position:", status.position.value(),
-                  "\r\nvlog_stopped:", Message(status.stopped),
+                  "\r\nvlog_rules:", status.version, "\r\nvlog_stopped:", Message(status.stopped),
                   "\r\nvlog_differs:", status.differs ? 1 : 0,
                   "\r\nvlog_bytes_behind_image:", status.commands_to_replay, "\r\n");
   return text;

@@ -6,7 +6,6 @@ namespace vlog::kv {
 namespace {
 
 constexpr Duration kPatience = std::chrono::seconds(2);
-constexpr Duration kStale = std::chrono::seconds(1);
 
 }  // namespace
 
@@ -36,10 +35,10 @@ void LogAccess::Propose(std::string_view record, smr::Done done) {
   replica_->Propose(record, std::move(told));
 }
 
-Task<Status> LogAccess::Fresh(bool stale) {
+Task<Status> LogAccess::Fresh(Duration stale) {
   if (replica_ == nullptr) co_return absl::UnavailableError("the data are being read");
   Instant deadline = env_.scheduler().Now() + kPatience;
-  if (stale) co_return co_await replica_->SyncWithin(kStale, deadline);
+  if (stale > Duration(0)) co_return co_await replica_->SyncWithin(stale, deadline);
   co_return co_await replica_->Sync(deadline);
 }
 

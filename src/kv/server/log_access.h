@@ -24,8 +24,8 @@ class LogAccess : public std::enable_shared_from_this<LogAccess> {
 
   // See Replica::Propose(). kUnavailable: older ones have waited for too long.
   void Propose(std::string_view record, smr::Done done);
-  // OK: the data hold all that anybody was told before the call; `stale`: up to a second ago.
-  Task<Status> Fresh(bool stale);
+  // OK: the data hold all that anybody was told before the call; or up to `stale` ago.
+  Task<Status> Fresh(Duration stale);
 
  private:
   struct Waiting {

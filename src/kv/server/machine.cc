@@ -27,6 +27,7 @@ class FrozenData final : public smr::Image {
 
 void Machine::Advance(const smr::Entry& entry, size_t most_due) {
   data_.Advance(entry.time.unix_millis, entry.lsn.value() + 1);
+  data_.set_rules(version());
   if (clock_ != nullptr) clock_->Reached(entry.time);
   expired_ += data_.DeleteDue(most_due);
 }

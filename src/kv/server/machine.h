@@ -15,7 +15,12 @@ namespace vlog::kv {
 
 class Machine final : public smr::Machine {
  public:
-  Database& data() { return data_; }
+  uint32_t known_version() const override { return kNewestRules; }
+
+  Database& data() {
+    data_.set_rules(version());  // no machine is told when it changes
+    return data_;
+  }
   uint64_t expired() const { return expired_; }
   // Is told the time of each entry; it outlives this.
   void set_clock(smr::LogClock* clock) { clock_ = clock; }

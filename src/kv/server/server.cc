@@ -71,6 +71,12 @@ Task<Status> Server::Load(virtuallog::SharedLog* log) {
   StatusOr<std::unique_ptr<smr::Replica>> replica =
       co_await smr::Replica::Start(*log, shared_->machine);
   VLOG_CO_RETURN_IF_ERROR(replica);
+  // Servers of an older version stop there; of a new log, or one in a folder, there are none.
+  bool may = shared_->options.upgrade || shared_->options.alone || shared_->data().seed() == 0;
+  if (may && shared_->machine.version() < kNewestRules) {
+    Status enabled = co_await (*replica)->Enable(kNewestRules);
+    VLOG_CO_RETURN_IF_ERROR(enabled);
+  }
   Status seeded = co_await GiveSeed(shared_, replica->get());
   VLOG_CO_RETURN_IF_ERROR(seeded);
   shared_->log->Open(*std::move(replica));

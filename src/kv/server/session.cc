@@ -19,9 +19,14 @@ Session::Session(std::shared_ptr<Shared> shared, std::shared_ptr<env::Connection
       changed_(shared_->env.scheduler()) {
   client.id = id;
   client.remote = connection_->remote();
-  client.local = shared_->address.ToString();
+  client.local = local().ToString();
   client.since = client.active = shared_->env.scheduler().Now();
   client.known = shared_->options.password.empty();
+}
+
+env::Address Session::local() const {
+  std::string host = connection_->local_host();
+  return {host.empty() ? shared_->address.host : host, shared_->address.port};
 }
 
 Task<void> Session::Serve(Ptr self) {
@@ -39,12 +44,13 @@ Task<void> Session::Serve(Ptr self) {
   self->Leave();
 }
 
-// How many bytes are left for the next time.
+// How many bytes are left that are no whole request.
 size_t Session::Parse(const Bytes& got) {
   std::string_view input = got.view();
   RequestLimits limits = client.known ? RequestLimits() : kStrangerLimits;
   bool broken = false;
-  while (!broken) {
+  bool pauses = false;  // a stranger's request may be the one that makes him known
+  while (!broken && !pauses) {
     RequestParser::Found found = parser_.Next(&input, limits);
     if (found == RequestParser::Found::kNothing) break;
     Request request;
@@ -58,16 +64,23 @@ size_t Session::Parse(const Bytes& got) {
     }
     for (const std::string& word : request.words) queued_bytes_ += word.size();
     queue_.push_back(std::move(request));
+    pauses = !client.known;
   }
   size_t taken = got.size() - input.size();
   connection_->Consume(taken);
   shared_->counts.bytes_in += taken;
   client.active = shared_->env.scheduler().Now();
-  return input.size();
+  return pauses ? 0 : input.size();
 }
 
 Task<void> Session::Drain(Ptr self) {
   while (!self->queue_.empty() && !self->ended_) {
+    if (self->connection_->unsent() + self->out_.size() > kMostUnread) {
+      self->Flush();
+      Status sent = co_await self->connection_->AwaitUnsent(kMostUnread / 2);
+      if (!sent.ok()) self->End();
+      if (self->ended_) break;
+    }
     Request request = std::move(self->queue_.front());
     self->queue_.pop_front();
     for (const std::string& word : request.words) self->queued_bytes_ -= word.size();
@@ -99,7 +112,7 @@ Task<void> Session::Drain(Ptr self) {
 }
 
 bool Session::MustWait(const Command& command) const {
-  if (fence_ || connection_->unsent() + out_.size() > kMostUnread) return true;
+  if (fence_) return true;
   bool looks = (command.flags & (kReads | kBlocks)) != 0;
   if (!looks) return under_way_ >= ((command.flags & kWrites) != 0 ? kMostUnderWay : 1);
   bool due = shared_->machine.wakes() <= shared_->clock.Now();
@@ -108,18 +121,16 @@ bool Session::MustWait(const Command& command) const {
 
 Task<Status> Session::Ready(Ptr self, const Command* command, uint64_t number) {
   Shared& shared = *self->shared_;
-  if (self->connection_->unsent() + self->out_.size() > kMostUnread) {
-    self->Flush();
-    Status sent = co_await self->connection_->AwaitUnsent(kMostUnread / 2);
-    if (!sent.ok()) self->End();
-  }
   bool looks = (command->flags & (kReads | kBlocks)) != 0;
   bool due = shared.machine.wakes() <= shared.clock.Now();
-  if (looks && (due || (!shared.options.alone && number >= self->covered_))) {
+  bool covered = number < self->covered_ && (self->client.stale || !self->covered_stale_);
+  if (looks && (due || (!shared.options.alone && !covered))) {
     uint64_t parsed = self->parsed_;
-    Status fresh = co_await shared.log->Fresh(self->client.stale);
+    Duration stale = self->client.stale ? shared.options.stale : Duration(0);
+    Status fresh = co_await shared.log->Fresh(stale);
     VLOG_CO_RETURN_IF_ERROR(fresh);
     self->covered_ = parsed;
+    self->covered_stale_ = stale > Duration(0);
   }
   bool one_of_many = (command->flags & kWrites) != 0 && !looks && !self->fence_;
   size_t allowed = one_of_many ? kMostUnderWay - 1 : 0;

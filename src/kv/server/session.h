@@ -35,6 +35,8 @@ class Session final : public Subscriber, public std::enable_shared_from_this<Ses
   // For commands that the server answers by itself.
   Shared& shared() { return *shared_; }
   Client client;
+  // Where the client has reached this server.
+  env::Address local() const;
   void Answer(std::string neutral);
   void Exec();
   // False: it does not wait for an element.
@@ -96,11 +98,12 @@ class Session final : public Subscriber, public std::enable_shared_from_this<Ses
   RequestParser parser_;
   std::deque<Request> queue_;
   size_t queued_bytes_ = 0;
-  uint64_t parsed_ = 0;   // requests
-  uint64_t covered_ = 0;  // those below it came before a look at the log that has ended
-  bool working_ = false;  // somebody takes requests off the queue
-  size_t under_way_ = 0;  // own writes without an outcome
-  bool fence_ = false;    // nothing begins before they have one
+  uint64_t parsed_ = 0;         // requests
+  uint64_t covered_ = 0;        // those below it came before a look at the log that has ended
+  bool covered_stale_ = false;  // one that will do for READONLY alone
+  bool working_ = false;        // somebody takes requests off the queue
+  size_t under_way_ = 0;        // own writes without an outcome
+  bool fence_ = false;          // nothing begins before they have one
 
   std::deque<Slot> slots_;
   uint64_t first_slot_ = 0;

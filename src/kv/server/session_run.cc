@@ -34,6 +34,9 @@ std::string Session::Refusal(const Request& request, const Command* command) con
       (command->flags & kAtOnce) == 0) {
     return "ERR Command not allowed inside a transaction";
   }
+  if ((command->flags & kAtOnce) == 0 && client.transaction.bytes > smr::kMaxCommandBytes) {
+    return absl::StrCat("ERR a transaction has up to ", smr::kMaxCommandBytes, " bytes");
+  }
   bool needs_data = (command->flags & (kReads | kWrites)) != 0;
   if (needs_data && shared_->log->replica() == nullptr) {
     return "LOADING Redis is loading the dataset in memory";
@@ -42,7 +45,7 @@ std::string Session::Refusal(const Request& request, const Command* command) con
 }
 
 const Command* Session::Admit(Request& request) {
-  ++shared_->counts.commands;
+  shared_->counts.CountCommand(client.active);
   muted_ = TakeMuted();
   if (!request.broken.empty()) {
     Answer(ErrorReply(request.broken));
@@ -61,6 +64,7 @@ const Command* Session::Admit(Request& request) {
   }
   client.last_command = command->name;
   if (!client.transaction.open || (command->flags & kAtOnce) != 0) return command;
+  for (const std::string& word : request.words) client.transaction.bytes += word.size() + 1;
   client.transaction.queued.push_back({command, std::move(request.words)});
   Reply queued;
   queued.Simple("QUEUED");

@@ -86,7 +86,7 @@ std::string Settings::Set(std::string_view name, std::string_view value) {
   bool fixed = std::find(std::begin(kFixed), std::end(kFixed), wanted) != std::end(kFixed);
   if (fixed && found->second != value) {
     return "ERR CONFIG SET failed (possibly related to argument '" + wanted +
-           "') - it can only be set when the server starts";
+           "') - can't set immutable config";
   }
   if (wanted != "notify-keyspace-events") {
     found->second = value;

@@ -4,6 +4,17 @@
 
 namespace vlog::kv {
 
+void Counts::CountCommand(Instant now) {
+  int64_t at = std::chrono::duration_cast<std::chrono::seconds>(now.since_start()).count();
+  if (at > second) {
+    in_second_before = at == second + 1 ? in_second : 0;
+    in_second = 0;
+    second = at;
+  }
+  ++commands;
+  ++in_second;
+}
+
 Shared::Shared(env::Env& world, ServerOptions given)
     : env(world),
       options(std::move(given)),

@@ -5,6 +5,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 
 #include "async/task_group.h"
@@ -36,6 +37,10 @@ struct ServerOptions {
   bool alone = false;
   std::string program_version = {};
   std::function<ProcessUse()> process_use = [] { return ProcessUse(); };
+  Duration stale = std::chrono::seconds(1);  // so old may be what is read after READONLY
+  // Where Sentinel clients are sent; none: where each has reached this server.
+  std::optional<env::Address> announce = {};
+  bool upgrade = false;  // all servers of the log know the newest rules, see rules.h
 };
 
 struct CommandCounts {
@@ -52,6 +57,12 @@ struct Counts {
   uint64_t hits = 0;
   uint64_t misses = 0;
   std::map<std::string_view, CommandCounts> by_command = {};
+  // Commands of one second of the clock, and of the one before.
+  int64_t second = 0;
+  uint64_t in_second = 0;
+  uint64_t in_second_before = 0;
+
+  void CountCommand(Instant now);
 };
 
 // Thread rule: the Env's executor.
