@@ -6,6 +6,7 @@
 #include <functional>
 #include <memory>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "base/ids.h"
@@ -28,6 +29,8 @@ struct HostContext {
   std::function<bool(const LogletId& id)> takes_new = {};
   // Whether a chain that this node knows holds the loglet, or intends it. Null: nobody knows.
   std::function<bool(const LogletId& id)> in_chain = {};
+  // The same, and these are its parameters there.
+  std::function<bool(const LogletId& id, std::string_view params)> as_in_chain = {};
 
   Status Takes(const LogletId& id) const {
     if (takes_new == nullptr || takes_new(id)) return absl::OkStatus();
@@ -38,10 +41,20 @@ struct HostContext {
   // The same for what `request` asks for. Only nodes make loglets: one that a client names is there
   // already, or stands in its log's chain.
   Status Takes(const rpc::Request& request, const LogletId& id) const {
-    bool proven = request.peer != nullptr && request.peer->certificate != nullptr;
-    bool client = proven && request.peer->certificate->kind != env::PeerKind::kNode;
-    if (!client || in_chain == nullptr || in_chain(id)) return Takes(id);
+    if (!OfClient(request) || in_chain == nullptr || in_chain(id)) return Takes(id);
     return absl::UnavailableError("this node does not know yet that the log has this loglet");
+  }
+  // Before a loglet is set to work by the parameters in a request: no client chooses its members.
+  Status Believes(const rpc::Request& request, const LogletId& id, std::string_view params) const {
+    if (!OfClient(request) || as_in_chain == nullptr || as_in_chain(id, params))
+      return absl::OkStatus();
+    return absl::UnavailableError("this node does not know yet that the loglet has these members");
+  }
+
+ private:
+  static bool OfClient(const rpc::Request& request) {
+    bool proven = request.peer != nullptr && request.peer->certificate != nullptr;
+    return proven && request.peer->certificate->kind != env::PeerKind::kNode;
   }
 };
 

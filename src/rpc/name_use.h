@@ -27,6 +27,8 @@ class RateBucket {
     filled_at_ = now;
     return rate_ <= 0 || level_ > 0;
   }
+  // As a new one is.
+  bool Full(Instant now) { return Open(now) && (rate_ <= 0 || level_ >= rate_ * kBurstSeconds); }
 
  private:
   static constexpr double kBurstSeconds = 0.25;
@@ -45,6 +47,8 @@ struct NameUse {
     append.SetRate(rates.append);
     read.SetRate(rates.read);
   }
+  // To forget it gives the client nothing that he has not anyway.
+  bool Rested(Instant now) { return append.Full(now) && read.Full(now); }
   // Both are asked, so that both fill up.
   bool WithinRates(Instant now) {
     bool appends = append.Open(now);

@@ -47,6 +47,14 @@ class PeerHealth {
 
   PeerDisks& disks() { return disks_; }
 
+  // Whether a node that was called and has this certificate is believed. Asked at the handshake,
+  // and again and again while the connection lasts. Null: each one.
+  using Trust = std::function<Status(const env::Certificate&)>;
+  void SetTrust(Trust trust) { trust_ = std::move(trust); }
+  Status Trusts(const env::Certificate& node) const {
+    return trust_ ? trust_(node) : absl::OkStatus();
+  }
+
  private:
   // What is known of `node`, made if there is nothing. Of strangers the one that was heard longest
   // ago makes room.
@@ -55,6 +63,7 @@ class PeerHealth {
     if (changed_) changed_();
   }
 
+  Trust trust_;
   std::function<void()> changed_;
   std::map<uint64_t, std::function<void(NodeId)>> refused_;
   uint64_t next_listener_ = 1;

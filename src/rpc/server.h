@@ -33,6 +33,7 @@ struct ServerOptions {
   std::function<Status(const env::Certificate& who)> admit = {};
   std::function<NameRates(const env::Certificate& who)> rates = {};
   std::function<void(const env::Certificate& who, const std::string& address)> connected = {};
+  std::function<void(const Peer& who, const Status& why)> turned_away = {};
 };
 
 // Counts since the start; each is one line of the metrics page.

@@ -35,11 +35,12 @@ size_t ServerBudget::FreeFor(bool client) const {
   return std::min(share - std::min(share, own), max_bytes - std::min(max_bytes, bytes));
 }
 
-std::shared_ptr<NameUse> ServerBudget::UseOf(const std::string& name) {
-  std::erase_if(names, [](const auto& entry) { return entry.second.expired(); });
-  std::shared_ptr<NameUse> use = names[name].lock();
-  if (use == nullptr) use = std::make_shared<NameUse>();
-  names[name] = use;
+std::shared_ptr<NameUse> ServerBudget::UseOf(const std::string& name, Instant now) {
+  std::shared_ptr<NameUse> use = names[name];
+  if (use == nullptr) names[name] = use = std::make_shared<NameUse>();
+  std::erase_if(names, [now](const auto& entry) {
+    return entry.second.use_count() == 1 && entry.second->Rested(now);
+  });
   return use;
 }
 
@@ -70,6 +71,7 @@ Status ServerLink::Admit(const Identity& peer) {
   client_ = peer.node == NodeId();
   Status admitted = AdmitOwner();
   Use(unsent_);
+  if (!admitted.ok()) TellTurnedAway(admitted);
   VLOG_RETURN_IF_ERROR(admitted);
   if (client_ && budget_->clients >= budget_->max_clients) {
     return WithRefusal(absl::ResourceExhaustedError(
@@ -94,7 +96,7 @@ Status ServerLink::AdmitOwner() {
   }
   if (owner_->kind == env::PeerKind::kClient) {
     std::string name = env::NameOf(*owner_);
-    std::shared_ptr<NameUse> use = budget_->UseOf(name);
+    std::shared_ptr<NameUse> use = budget_->UseOf(name, env_.scheduler().Now());
     if (use->connections >= limits_.max_name_connections) {
       return WithRefusal(absl::ResourceExhaustedError(absl::StrCat(
                              name, " has its ", limits_.max_name_connections,
@@ -114,7 +116,18 @@ void ServerLink::Recheck() {
   if (owner_ == nullptr || ended()) return;
   if (name_ != nullptr && options.rates) name_->SetRates(options.rates(*owner_));
   Status admitted = options.admit ? options.admit(*owner_) : absl::OkStatus();
-  if (!admitted.ok()) End(WithRefusal(admitted, Refusal::kCertificate));
+  if (admitted.ok()) return;
+  TellTurnedAway(admitted);
+  End(WithRefusal(admitted, Refusal::kCertificate));
+}
+
+void ServerLink::TellTurnedAway(const Status& why) const {
+  std::shared_ptr<env::Connection> connection = connection_.lock();
+  if (connection == nullptr || !budget_->options.turned_away) return;
+  Peer who;
+  who.certificate = owner_;
+  who.address = connection->remote();
+  budget_->options.turned_away(who, why);
 }
 
 Task<void> ServerLink::Serve() {

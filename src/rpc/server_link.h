@@ -36,15 +36,15 @@ struct ServerBudget {
   ServerStats stats;
   std::map<uint64_t, ServerLink*> links;  // by their number, which only grows
   uint64_t next_link = 1;
-  // Of clients with certificates, while they have connections; by env::NameOf().
-  std::map<std::string, std::weak_ptr<NameUse>> names;
+  // Of clients with certificates, while they have connections or a debt; by env::NameOf().
+  std::map<std::string, std::shared_ptr<NameUse>> names;
   async::Event changed;  // `bytes` or `requests` fell
 
   // Brings `bytes` up to date with what the system has taken meanwhile.
   void Recount();
   // Room that clients, or nodes, may still use.
   size_t FreeFor(bool client) const;
-  std::shared_ptr<NameUse> UseOf(const std::string& name);
+  std::shared_ptr<NameUse> UseOf(const std::string& name, Instant now);
   // Of the clients, or nodes, whose frames trickle in the one with the largest loses its
   // connection.
   void EndSlowest(bool client);
@@ -79,6 +79,7 @@ class ServerLink : public std::enable_shared_from_this<ServerLink> {
  private:
   Status Admit(const Identity& peer);
   Status AdmitOwner();
+  void TellTurnedAway(const Status& why) const;
   Task<Status> TakeOne();
   Task<Status> AwaitRoom(size_t bytes);
   bool HasRoom(size_t bytes);

@@ -112,6 +112,7 @@ Status Session::Judge(const Hello& hello, const Admission& admit) {
   Status checked = CheckHello(hello, self_, options_.expected_node);
   std::shared_ptr<const env::Certificate> proven = connection_->certificate();
   if (checked.ok() && proven != nullptr) checked = CheckProven(hello.identity, *proven);
+  if (checked.ok()) checked = CheckCalled();
   if (checked.ok() && admit) checked = admit(hello.identity);
   VLOG_RETURN_IF_ERROR(checked);
   if (options_.health == nullptr || hello.identity.node == NodeId()) return absl::OkStatus();
@@ -271,6 +272,7 @@ void Session::ArmTick() {
 void Session::Tick() {
   if (!ended_.ok()) return;
   Status protection = CheckProtection();
+  if (protection.ok()) protection = CheckCalled();
   if (!protection.ok()) {
     End(protection);
     return;
@@ -293,6 +295,14 @@ void Session::Tick() {
   if (written_ == written_at_check_) Send(FrameType::kPing, 0, 0, "", Payload());
   written_at_check_ = written_;
   ArmTick();
+}
+
+// Of those who call, a server has its own word.
+Status Session::CheckCalled() const {
+  std::shared_ptr<const env::Certificate> proven = connection_->certificate();
+  if (options_.server || options_.health == nullptr || proven == nullptr) return absl::OkStatus();
+  Status trusted = options_.health->Trusts(*proven);
+  return trusted.ok() ? trusted : WithRefusal(trusted, Refusal::kCertificate);
 }
 
 Status Session::CheckProtection() const {

@@ -75,6 +75,7 @@ class Session : public std::enable_shared_from_this<Session> {
   Status TakePing(const Frame& ping);
   // Whether the connection is still protected as it has to be.
   Status CheckProtection() const;
+  Status CheckCalled() const;
   void Ended(const Status& why);
   void Heard();
   void ArmTick();

@@ -22,10 +22,11 @@ Status NotYet() { return absl::UnavailableError("this node does not serve yet, o
 
 }  // namespace
 
-ActServer::ActServer(env::Env& env, rpc::Dispatcher& dispatcher, Audit& audit)
+ActServer::ActServer(env::Env& env, rpc::Dispatcher& dispatcher, Audit& audit, OwnDirectory own)
     : env_(env),
       dispatcher_(dispatcher),
       audit_(audit),
+      own_(std::move(own)),
       stop_(env.scheduler()),
       idle_(env.scheduler()),
       tasks_(env.scheduler()) {
@@ -67,11 +68,7 @@ void ActServer::Begin(rpc::Peers& peers, loglets::LogletFactory& factory, ActOpt
   peers_ = &peers;
   factory_ = &factory;
   options_ = std::move(acts);
-  if (options_.known) directory_ = std::make_shared<const Directory>(*options_.known);
-  // Without certificates nobody has to ask a node, and nobody's rights are checked.
-  if (env_.network().certificate() == nullptr) return;
-  Open();
-  tasks_.Spawn(Follow());
+  if (env_.network().certificate() != nullptr) NeedRules();
 }
 
 void ActServer::Open() {
@@ -101,6 +98,18 @@ Task<void> ActServer::Stop() {
 
 // ---- rights ----
 
+// From the first certificate on, which may come before the node has joined, or long after it was
+// started without any.
+void ActServer::NeedRules() {
+  if (own_ != nullptr) {
+    std::optional<Directory> known = std::exchange(own_, nullptr)();
+    if (known) directory_ = std::make_shared<const Directory>(*std::move(known));
+  }
+  if (peers_ == nullptr || stopping_ || std::exchange(following_, true)) return;
+  if (store_ == nullptr) Open();
+  tasks_.Spawn(Follow());
+}
+
 Task<void> ActServer::Follow() {
   Version seen;
   while (!stopping_) {
@@ -125,11 +134,12 @@ Status ActServer::Check(const env::Certificate& who, Right right, const std::str
   return absl::UnavailableError("this node does not know yet who may do what");
 }
 
-bool ActServer::InChain(const LogletId& id) {
-  return chains_ != nullptr && !stopping_ && chains_->Holds(id);
+bool ActServer::InChain(const LogletId& id, std::optional<std::string_view> params) {
+  return chains_ != nullptr && !stopping_ && chains_->Holds(id, params);
 }
 
-Status ActServer::Admit(const env::Certificate& who) const {
+Status ActServer::Admit(const env::Certificate& who) {
+  NeedRules();
   bool revoked = directory_ != nullptr && metastore::IsRevoked(directory_->access, who.serial);
   if (!revoked) return absl::OkStatus();
   return absl::PermissionDeniedError("the certificate " + who.serial + " of " + env::NameOf(who) +
@@ -355,6 +365,7 @@ Task<StatusOr<ActReply>> ActServer::ChangeMembers(rpc::Request request, ActReque
   Status may = request.Check(Right::kOperate, rpc::kCluster);
   VLOG_CO_RETURN_IF_ERROR(may);
   if (act.what == What::kChangeAcceptors) {
+    audit_.Acts(request, "moves the votes", act.log, act.reason);
     StatusOr<Version> changed =
         co_await store_->ChangeAcceptors(act.log, std::move(act.acceptors), act.version);
     VLOG_CO_RETURN_IF_ERROR(changed);

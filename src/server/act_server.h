@@ -24,9 +24,7 @@
 namespace vlog::server {
 
 struct ActOptions {
-  std::vector<NodeId> nodes;  // of the cluster
-  // The directory as the node's own acceptor knows it; none if it never heard of one.
-  std::optional<metastore::Directory> known;
+  std::vector<NodeId> nodes;                            // of the cluster
   std::function<void()> changed;                        // who may do what has changed
   std::function<std::vector<std::string>()> connected;  // names of the clients that are here now
 };
@@ -41,8 +39,12 @@ struct ActOptions {
 // is given; Stop() is awaited before it is destroyed (a crash drops all).
 class ActServer {
  public:
+  // The directory as the node's own acceptor knows it; none if it never heard of one. It may be
+  // old, and is better than nothing while no majority answers.
+  using OwnDirectory = std::function<std::optional<metastore::Directory>()>;
+
   // Registers its methods.
-  ActServer(env::Env& env, rpc::Dispatcher& dispatcher, Audit& audit);
+  ActServer(env::Env& env, rpc::Dispatcher& dispatcher, Audit& audit, OwnDirectory own);
   ~ActServer();
 
   // The node has joined its cluster.
@@ -52,11 +54,10 @@ class ActServer {
 
   // As rpc::AskRight. kUnavailable until the rules are known.
   Status Check(const env::Certificate& who, rpc::Right right, const std::string& log) const;
-  // Whether the chain of the log has this loglet, or intends it; false also while that is looked
-  // up.
-  bool InChain(const LogletId& id);
+  // As KnownChains::Holds().
+  bool InChain(const LogletId& id, std::optional<std::string_view> params);
   // Whether the owner may be connected at all.
-  Status Admit(const env::Certificate& who) const;
+  Status Admit(const env::Certificate& who);
   rpc::NameRates RatesOf(const env::Certificate& who) const;
 
  private:
@@ -88,11 +89,13 @@ class ActServer {
   Task<Status> HelpOnce(std::shared_ptr<virtuallog::SharedLog> log, SegmentIndex segment);
   metastore::Act NewAct(const rpc::Request& request, std::string what, std::string why) const;
   void Open();
+  void NeedRules();
   Task<void> Follow();
 
   env::Env& env_;
   rpc::Dispatcher& dispatcher_;
   Audit& audit_;
+  OwnDirectory own_;  // null once it was asked
   std::vector<rpc::Method> methods_;
   rpc::Peers* peers_ = nullptr;  // null: the node has not joined
   loglets::LogletFactory* factory_ = nullptr;
@@ -104,6 +107,7 @@ class ActServer {
   ActOptions options_;
   std::map<std::pair<std::string, SegmentIndex>, std::shared_ptr<Helping>> helping_;
   size_t running_ = 0;
+  bool following_ = false;
   bool stopping_ = false;
   async::Event stop_;
   async::Event idle_;

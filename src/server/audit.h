@@ -18,7 +18,8 @@ class Audit {
   Audit(async::Scheduler& scheduler, Logger log) : scheduler_(scheduler), log_(std::move(log)) {}
 
   void Connected(const env::Certificate& who, const std::string& address);
-  // One line a minute for each name and method; the next one tells how many were left out.
+  // One line a minute for each name and method; the next one tells how many were left out. Method
+  // 0 is the connection itself.
   void Refused(const rpc::Peer& peer, rpc::Method method, const Status& why);
   // `what` changes `about`, a log or the cluster, because somebody asked for it.
   void Acts(const rpc::Request& request, const std::string& what, const std::string& about,

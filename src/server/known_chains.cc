@@ -1,8 +1,6 @@
 #include "server/known_chains.h"
 
-#include <algorithm>
 #include <utility>
-#include <vector>
 
 namespace vlog::server {
 namespace {
@@ -12,23 +10,23 @@ constexpr size_t kMostReads = 32;   // at once
 // A log whose chain lacks the loglet is read again after this.
 constexpr Duration kAgain = std::chrono::milliseconds(20);
 
-bool HoldsOrIntends(const virtuallog::Chain& chain, const LogletId& id) {
-  auto same = [&id](const virtuallog::Segment& segment) {
-    return segment.index == id.segment && segment.made.id == id.proposal;
-  };
-  const std::vector<virtuallog::Segment>& segments = chain.segments();
-  bool intended = chain.intent() && chain.intent()->successor.id == id.proposal;
-  return intended || std::any_of(segments.begin(), segments.end(), same);
+// Null: the chain neither holds nor intends a segment of this index.
+const virtuallog::Proposal* ProposalAt(const virtuallog::Chain& chain, SegmentIndex index) {
+  if (const virtuallog::Segment* segment = chain.Find(index)) return &segment->made;
+  bool intended = chain.intent() && chain.intent()->replaces.value() + 1 == index.value();
+  return intended ? &chain.intent()->successor : nullptr;
 }
 
 }  // namespace
 
-bool KnownChains::Holds(const LogletId& id) {
+bool KnownChains::Holds(const LogletId& id, std::optional<std::string_view> params) {
   if (logs_.size() > kMostLogs) {
     std::erase_if(logs_, [](const auto& entry) { return !entry.second.reading; });
   }
   Known& known = logs_[id.log];
-  if (known.chain && HoldsOrIntends(*known.chain, id)) return true;
+  const virtuallog::Proposal* made = known.chain ? ProposalAt(*known.chain, id.segment) : nullptr;
+  if (made != nullptr && made->id == id.proposal && (!params || made->params == *params))
+    return true;
   Instant now = env_.scheduler().Now();
   bool fresh = known.read_at != Instant() && now - known.read_at < kAgain;
   if (known.reading || fresh || reads_ >= kMostReads) return false;
@@ -39,7 +37,7 @@ bool KnownChains::Holds(const LogletId& id) {
 }
 
 Task<void> KnownChains::Read(std::string log) {
-  StatusOr<metastore::Versioned> read = co_await metastore_.Read(log);
+  StatusOr<metastore::Versioned> read = co_await metastore_.ReadKnown(log);
   Known& known = logs_[log];
   known.reading = false;
   known.read_at = env_.scheduler().Now();

@@ -5,6 +5,7 @@
 #include <map>
 #include <optional>
 #include <string>
+#include <string_view>
 
 #include "async/task_group.h"
 #include "env/env.h"
@@ -20,9 +21,9 @@ class KnownChains {
   KnownChains(env::Env& env, metastore::Metastore& metastore)
       : env_(env), metastore_(metastore), reading_(env.scheduler()) {}
 
-  // True: its log's chain holds the loglet, or intends it. False: it does not, or that is being
-  // looked up: whoever asks again a moment later is told.
-  bool Holds(const LogletId& id);
+  // True: its log's chain holds the loglet, or intends it, with these `params` if there are any.
+  // False: it does not, or that is being looked up: whoever asks again a moment later is told.
+  bool Holds(const LogletId& id, std::optional<std::string_view> params);
   // Waits for what is being read. REQUIRES: the metastore was closed.
   Task<void> Join() { return reading_.Join(); }
 

@@ -150,9 +150,7 @@ Task<Status> Node::StartHosts() {
       std::make_unique<metastore::AcceptorServer>(env_, *journal_, dispatcher_, std::move(voting));
   join_ = std::make_unique<ClusterJoin>(env_, identity(), ConfiguredNodes(config_), dispatcher_,
                                         *peers_, *acceptor_, log_.Component("join"));
-  audit_ = std::make_unique<Audit>(env_.scheduler(), log_.Component("audit"));
-  acts_ = std::make_unique<ActServer>(env_, dispatcher_, *audit_);
-  dispatcher_.SetGuard(MakeGuard());
+  BeginToGuard();
   RegisterMethods();
   // What it says before it knows that its disk is not an old copy may contradict what it said.
   dispatcher_.SetGate([this](rpc::Method method) {
@@ -170,7 +168,10 @@ Task<Status> Node::StartHosts() {
     context.takes_new = [this](const LogletId& id) {
       return watch_ == nullptr || watch_->sweep().Takes(id);
     };
-    context.in_chain = [this](const LogletId& id) { return acts_->InChain(id); };
+    context.in_chain = [this](const LogletId& id) { return acts_->InChain(id, std::nullopt); };
+    context.as_in_chain = [this](const LogletId& id, std::string_view params) {
+      return acts_->InChain(id, params);
+    };
     HostedKind hosted;
     hosted.name = kind->name();
     hosted.host = kind->Host(context);

@@ -84,6 +84,8 @@ class Node {
   // known here.
   Members members() const;
 
+  // kPermissionDenied: the certificate is revoked.
+  Status Admits(const env::Certificate& who) const;
   // What others may call, and for whom it is.
   std::map<rpc::Method, rpc::Access> methods() const { return dispatcher_.methods(); }
 
@@ -102,6 +104,7 @@ class Node {
   Task<void> Join();
   void TellJoined();
   void StartWatch();
+  void BeginToGuard();
   void BeginToAct();
   Task<void> WatchJournal();
   Task<void> WatchDisk();

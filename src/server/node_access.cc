@@ -44,20 +44,34 @@ rpc::Guard Node::MakeGuard() const {
 
 rpc::ServerOptions Node::MakeServerOptions() const {
   rpc::ServerOptions options = ServerOptionsOf(config_);
-  options.admit = [this](const env::Certificate& who) { return acts_->Admit(who); };
+  options.admit = [this](const env::Certificate& who) { return Admits(who); };
   options.rates = [this](const env::Certificate& who) { return acts_->RatesOf(who); };
   options.connected = [this](const env::Certificate& who, const std::string& address) {
     audit_->Connected(who, address);
   };
+  options.turned_away = [this](const rpc::Peer& who, const Status& why) {
+    audit_->Refused(who, 0, why);
+  };
   return options;
 }
 
+Status Node::Admits(const env::Certificate& who) const { return acts_->Admit(who); }
+
+void Node::BeginToGuard() {
+  auto known = [this]() -> std::optional<metastore::Directory> {
+    KnownDirectory own = DirectoryKnownTo(acceptor_->core());
+    if (own.version == Version()) return std::nullopt;
+    return std::move(own.directory);
+  };
+  audit_ = std::make_unique<Audit>(env_.scheduler(), log_.Component("audit"));
+  acts_ = std::make_unique<ActServer>(env_, dispatcher_, *audit_, std::move(known));
+  dispatcher_.SetGuard(MakeGuard());
+  peers_->health().SetTrust([this](const env::Certificate& who) { return Admits(who); });
+}
+
 void Node::BeginToAct() {
-  // What its own acceptor knows may be old, and is better than nothing while no majority answers.
-  KnownDirectory known = DirectoryKnownTo(acceptor_->core());
   ActOptions options;
   options.nodes = ConfiguredNodes(config_);
-  if (known.version != Version()) options.known = std::move(known.directory);
   options.changed = [this] { server_->Recheck(); };
   options.connected = [this] { return ConnectedClients(*server_); };
   acts_->Begin(*peers_, client_factory_, std::move(options));

@@ -84,8 +84,9 @@ void TlsWatch::Look(bool now) {
   }
   told_ = std::move(told);
   for (const auto& [peer, refusals] : security_->TakeRefusals()) {
-    log_.Warning("no protected connection comes about",
-                 {{"peer", peer}, {"times", refusals.count}, {"reason", refusals.why}});
+    log_.Component("audit").Warning(
+        "no protected connection comes about",
+        {{"peer", peer}, {"times", refusals.count}, {"reason", refusals.why}});
   }
 }
 

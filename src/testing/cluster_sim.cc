@@ -41,6 +41,11 @@ class ClusterSim {
     nodes_.SetSegmentBytes(kSegmentBytes);
     nodes_.SetRehomeAfter(kRehomeAfter);
     if (keep_history) history_.KeepLines();
+    for (uint64_t node = 1; node <= kNodes && scenario_.certificates; ++node) {
+      nodes_.fabric.SetCertificate(
+          NodeWorld::Host(node),
+          NodeWorld::CertificateOf(env::PeerKind::kNode, std::to_string(node)));
+    }
   }
 
   SimVerdict Run() {
@@ -51,6 +56,7 @@ class ClusterSim {
     uint64_t steps = scenario_.steps_a_life * static_cast<uint64_t>(scenario_.lives);
     for (uint64_t step = 0; step < steps && Fine(); ++step) {
       if (step % 1000 == 0) TurnKnobs();
+      if (step % 1000 == 0 && scenario_.certificates) Secure(4 * step / steps);
       AdvanceClients();
       faults_.Watch();
       if (!world().Step()) verdict_.Fail("nothing moves any more");
@@ -67,6 +73,9 @@ class ClusterSim {
 
   void StartClient(int number) {
     std::string host = "c" + std::to_string(number) + "." + std::to_string(generation_++);
+    if (scenario_.certificates && (number > 0 || all_proven_)) {
+      nodes_.fabric.SetCertificate(host, NodeWorld::CertificateOf(env::PeerKind::kClient, host));
+    }
     clients_[static_cast<size_t>(number)] = std::make_unique<Client>(nodes_, host, kNodes, kLog);
   }
 
@@ -117,6 +126,17 @@ class ClusterSim {
       ++verdict_.faults["client clock jump"];
     }
     if (scenario_.competing_swaps && world().Chance(0.1)) Compete();
+  }
+
+  // As an operator brings certificates to a running cluster, by the quarter of the run.
+  void Secure(uint64_t quarter) {
+    if (quarter >= 1 && !std::exchange(all_proven_, true)) {
+      clients_[0].reset();
+      StartClient(0);
+    }
+    for (uint64_t node = 1; node <= kNodes; ++node) {
+      if (nodes_.IsUp(node)) nodes_.env(node).SetTls({.allows_plain = quarter < 2});
+    }
   }
 
   // Everybody wants another sequencer, other nodes or another quorum, at once.
@@ -204,6 +224,7 @@ class ClusterSim {
   WorkloadCounts counts_;
   std::vector<std::unique_ptr<Client>> clients_;
   uint64_t generation_ = 0;
+  bool all_proven_ = false;
 };
 
 }  // namespace

@@ -26,6 +26,18 @@ NodeWorld::~NodeWorld() {
   for (auto& [number, machine] : machines_) Crash(number);
 }
 
+std::shared_ptr<const env::Certificate> NodeWorld::CertificateOf(env::PeerKind kind,
+                                                                 const std::string& name) {
+  auto certificate = std::make_shared<env::Certificate>();
+  certificate->cluster = kCluster;
+  certificate->kind = kind;
+  certificate->name = name;
+  if (kind == env::PeerKind::kNode) certificate->node = NodeId(std::stoull(name));
+  certificate->serial = "5e" + name;
+  certificate->ends = WallTime{4'000'000'000'000};
+  return certificate;
+}
+
 void NodeWorld::Format(uint64_t node) {
   Machine& machine = machines_[node];
   VLOG_CHECK(machine.env == nullptr, "a disk is formatted while its node is down");
@@ -35,7 +47,7 @@ void NodeWorld::Format(uint64_t node) {
   server::FormatRequest request;
   request.node = NodeId(node);
   request.cluster_name = "orders";
-  request.cluster = cluster_;
+  request.cluster = kCluster;
   auto formatted = RunTask(world, env, server::FormatDataDirectory(env, std::move(request)));
   VLOG_CHECK(formatted && formatted->ok(), "an empty disk can be formatted");
   env.Crash();

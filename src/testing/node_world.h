@@ -45,6 +45,10 @@ class NodeWorld {
   static std::string Host(uint64_t node) { return "n" + std::to_string(node); }
   static env::Address AddressOf(uint64_t node) { return {Host(node), 7400}; }
 
+  // Of this cluster, with the serial "5e" + name; it does not end. A node's name is its number.
+  static std::shared_ptr<const env::Certificate> CertificateOf(env::PeerKind kind,
+                                                               const std::string& name);
+
   // Makes an empty disk, with an identity on it. REQUIRES: it is down.
   void Format(uint64_t node);
   // Peers that a node is configured with from its next start on; all nodes unless set.
@@ -92,7 +96,7 @@ class NodeWorld {
   env::SimEnv& env(uint64_t node) { return *machines_.at(node).env; }
   env::SimDiskImage& image(uint64_t node) { return *machines_.at(node).image; }
   std::string log() const { return log_; }  // of all nodes
-  ClusterId cluster() const { return cluster_; }
+  ClusterId cluster() const { return kCluster; }
 
   // True when all nodes that are up have joined; false after a minute.
   bool AwaitJoined();
@@ -127,7 +131,7 @@ class NodeWorld {
   std::map<uint64_t, std::vector<uint64_t>> peers_;
   std::map<uint64_t, Protocols> protocols_;
   std::map<uint64_t, Machine> machines_;
-  ClusterId cluster_{0xc105};
+  static constexpr ClusterId kCluster{0xc105};
   uint64_t segment_bytes_ = 0;  // 0: as configured
   Duration replace_after_{0};   // 0: as configured
   Duration rehome_after_{0};    // the same

@@ -106,6 +106,10 @@ std::vector<SimScenario> Clusters() {
   sealed.about = "the same, with the faults of cluster-disks";
   sealed.disk_faults = true;
   for (const char* fault : {"wiped disk", "segment moved"}) sealed.expected_faults.push_back(fault);
+  SimScenario secure = kinds;
+  secure.name = "cluster-certificates";
+  secure.about = "cluster-kinds, where nodes act for clients; certificates become required";
+  secure.certificates = true;
   SimScenario replicas = kinds;
   replicas.name = "replicas";
   replicas.about = "replicas of a state machine on cluster-kinds; some sleep behind the trims";
@@ -121,6 +125,7 @@ std::vector<SimScenario> Clusters() {
   kv.world = SimScenario::World::kKeyValue;
   kv.expected_faults = {"crash", "server crash"};
   all.push_back(std::move(sealed));
+  all.push_back(std::move(secure));
   all.push_back(std::move(replicas));
   if (kSimulatesKv) all.push_back(std::move(kv));
   return all;

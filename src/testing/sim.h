@@ -41,6 +41,8 @@ struct SimScenario {
   std::vector<std::string> kinds = {""};  // that swaps go to
   // Fault counters that must be above zero over all seeds of a run.
   std::vector<std::string> expected_faults;
+  // Nodes have them and take both kinds of clients; then all clients get one; then it is required.
+  bool certificates = false;
 };
 
 const std::vector<SimScenario>& SimScenarios();

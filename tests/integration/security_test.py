@@ -6,6 +6,7 @@ import concurrent.futures
 import http.client
 import json
 import os
+import pathlib
 import re
 import signal
 import socket
@@ -153,6 +154,23 @@ class Security(vlogd_test.Vlogd):
         self.assertIn("TLS is needed here", self.vlog("tail", code=1, certs=False)[1])
         self.check_all()
 
+    def test_a_node_that_began_without_certificates_follows_the_rules(self) -> None:
+        (node,) = self.make(1)
+        self.vlog("cert", "make", self.certs, "--nodes", "1", "--cluster-id", self.cluster)
+        self.configure("off")
+        node.start()
+        node.await_log("msg=ready ")
+        self.configure("required")
+        node.process.send_signal(signal.SIGHUP)
+        node.await_log("was=off is=required")
+        self.vlog("access", "remove", "*", "append,trim,reconfigure", "*")
+        self.vlog("access", "allow", "billing", "append,reconfigure", "orders")
+        self.vlog("access", "limit", "billing", "--append", "50MB/s")
+        self.assertIn('"append":50000000', self.vlog("access", "--format", "json")[0])
+        self.vlog("cert", "client", "billing")
+        self.vlog("--as", "billing", "--log", "orders", "append", "1")
+        self.assertIn("vlog access allow", self.vlog("--as", "billing", "append", "1", code=1)[1])
+
     def test_a_client_with_a_certificate_is_told_by_a_plain_node(self) -> None:
         self.start(1)
         self.vlog("cert", "make", self.certs, "--cluster-id", self.cluster)
@@ -210,6 +228,9 @@ class Security(vlogd_test.Vlogd):
         self.assertEqual([get(page, False) for page in ("/livez", "/readyz", "/metrics", "/status")],
                          [200, 200, 200, 403])
         self.assertEqual(get("/status", True), 200)
+        self.vlog("cert", "client", "operator/bob")
+        self.vlog("--as", "bob", "access", "revoke", os.path.join(self.certs, pair + ".crt"))
+        poll(lambda: get("/status", True) == 403, lambda: "who is revoked reads on")
         plain = http.client.HTTPConnection("127.0.0.1", port, timeout=PATIENCE)
         plain.request("GET", "/livez")
         answer = plain.getresponse()
@@ -259,6 +280,14 @@ class Security(vlogd_test.Vlogd):
         self.assertEqual(request, os.path.join(far, "client-billing.csr"))
         self.vlog("cert", "sign", request)
         self.assertIn("/client/billing", self.vlog("cert", "show", request[:-3] + "crt")[0])
+        # It stays as it is when another certificate is asked for.
+        key = pathlib.Path(far, "client-billing.key")
+        before = key.read_text()
+        self.vlog("--certs", far, "cert", "request", "billing")
+        self.assertEqual(key.read_text(), before)
+        # Nobody becomes an operator by the name of a file.
+        os.rename(self.vlog("--certs", far, "cert", "request", "operator/eve")[0].strip(), request)
+        self.assertIn("asks to be operator/eve", self.vlog("cert", "sign", request, code=2)[1])
 
 
 if __name__ == "__main__":

@@ -6,6 +6,7 @@ Exits with 3 where the first release cannot be built, because its commit is not 
 """
 
 import os
+import signal
 import subprocess
 import sys
 import threading
@@ -108,6 +109,48 @@ class Upgrade(vlogd_test.Vlogd):
         for writer in self.writers:
             self.assertEqual(writer.stop()[0], 0, (writer.log, writer.name))
         self.check_all()
+
+    def test_old_programs_go_on_beside_certificates_until_these_are_required(self) -> None:
+        vlogd_test.VLOGD = PROGRAMS["old"][0]
+        *upgraded, old = self.start(3)
+        self.place = ["--cluster", ",".join("127.0.0.1:%d" % node.rpc_port for node in upgraded)]
+        certs = os.path.join(self.folder, "certs")
+        subprocess.run([PROGRAMS["new"][1], "cert", "make", certs, "--nodes", "3", "--cluster-id",
+                        self.cluster], capture_output=True, env=environment(), check=True)
+        self.log("old", "").run("create", "swapped")
+        self.writers.append(Writer(PROGRAMS["old"][1], self.place, "swapped", "old"))
+        vlogd_test.VLOGD = PROGRAMS["new"][0]
+        config = os.path.join(self.folder, "nodes.toml")
+        with open(config) as file:
+            peers = file.read()
+
+        def configure(mode: str) -> None:
+            with open(config, "w") as file:
+                file.write(peers + ('[tls]\ndir = "%s"\nmode = "%s"\n' % (certs, mode) if mode else ""))
+
+        configure("both")
+        for node, kind in zip(upgraded, ["raft", "sequencer"]):
+            self.assertEqual(node.stop(), 0)
+            self.swap("old", "paxos")  # which needs the old node
+            node.start()
+            node.await_ready()
+            self.swap("old", kind)
+        self.assertEqual(self.writers[0].stop()[0], 0)
+        self.assertEqual(old.stop(), 0)
+        configure("required")
+        for node in upgraded:
+            node.process.send_signal(signal.SIGHUP)
+            node.await_log("was=both is=required")
+        refused = subprocess.run([PROGRAMS["old"][1], *self.place, "--log", "swapped", "tail"],
+                                 capture_output=True, text=True, timeout=PATIENCE,
+                                 env=environment(), check=False)
+        self.assertIn("TLS is needed here: set VLOG_CERTS", refused.stderr)
+        configure("")
+        vlogd_test.VLOGD = PROGRAMS["old"][0]
+        old.start()
+        poll(lambda: "a node needs tls.dir" in old.log() + old.get("/status")[1], old.log)
+        self.place += ["--certs", certs]
+        self.assertEqual(len(self.log("new", "swapped").read()), len(self.writers[0].lsns))
 
     def check_that_nothing_is_deleted(self):
         """A chain that says so is nothing that nodes of the first release could read."""

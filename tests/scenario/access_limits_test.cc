@@ -73,5 +73,19 @@ TEST_CASE("Limits: one name has so many connections to a node, whatever they cal
   env.Crash();
 }
 
+TEST_CASE("Limits: to come back on other connections pays no debt") {
+  AccessWorld world(1);
+  auto ann = world.Operator("ann");
+  AccessChange change;
+  change.rates = {{"client/greedy", 10'000, 0}};
+  REQUIRE(world.Change(*ann, std::move(change)).ok());
+  Instant began = world.nodes.world.now();
+  for (int life = 0; life < 10; ++life) {
+    TimeToAppend(*world.Client("greedy"), 1);
+    world.nodes.RunFor(std::chrono::milliseconds(100));
+  }
+  CHECK(world.nodes.world.now() - began > seconds(8));
+}
+
 }  // namespace
 }  // namespace vlog::testing

@@ -3,6 +3,7 @@
 #include <map>
 #include <set>
 
+#include "loglets/electing/params.h"
 #include "loglets/electing/wire.h"
 #include "loglets/sequencer/wire.h"
 #include "metastore/paxos/register_wire.h"
@@ -124,12 +125,15 @@ struct Caller {
   }
   ~Caller() { env->Crash(); }
 
-  bool IsRefused(rpc::Method method, const rpc::Message& request) {
+  Status Call(rpc::Method method, const rpc::Message& request) {
     Instant deadline = env->scheduler().Now() + std::chrono::seconds(5);
     rpc::Call call(method, request.header, request.payload, deadline);
     auto reply = RunTask(world.nodes.world, *env, channel->Run(std::move(call)));
     REQUIRE(reply.has_value());
-    return absl::IsPermissionDenied(reply->status());
+    return reply->status();
+  }
+  bool IsRefused(rpc::Method method, const rpc::Message& request) {
+    return absl::IsPermissionDenied(Call(method, request));
   }
 
   AccessWorld& world;
@@ -196,6 +200,53 @@ TEST_CASE("Access: every method is called by every kind of peer") {
       CHECK(clients[i]->IsRefused(method, row.request) == !allowed.contains(names[i]));
     }
   }
+  // Those that change members and rules.
+  server::ActRequest changes;
+  for (auto what : {changes.what, server::ActRequest::What::kChangeAcceptors}) {
+    changes.what = what;
+    for (rpc::Method method : {server::kMembersActMethod, server::kAccessMethod}) {
+      for (auto& client : clients) CHECK(client->IsRefused(method, server::Encode(changes)));
+      CHECK_FALSE(someone.IsRefused(method, server::Encode(changes)));
+    }
+  }
+}
+
+TEST_CASE("Access: a client makes no loglet and chooses no members, and reads the last copy") {
+  namespace electing = loglets::electing;
+  AccessWorld world(1);
+  auto ann = world.Operator("ann");
+  client::NewLog raft;
+  raft.kind = "raft";
+  auto log = ann->Run(ann->cluster->OpenOrCreateLog("orders", raft));
+  REQUIRE(log.ok());
+  virtuallog::Segment segment = (*log)->known_chain()->last();
+  world.nodes.RunFor(std::chrono::seconds(1));
+  ann.reset();
+  // It has forgotten who the members are, and none is there to tell it.
+  for (uint64_t node : {1, 2, 3}) world.nodes.Crash(node);
+  for (uint64_t node : {1, 2}) world.nodes.Start(node);
+  REQUIRE(world.nodes.AwaitJoined());
+  world.nodes.Crash(2);
+  Caller reader(world, PeerKind::kClient, "reader");
+  electing::ReplicaRequest request;
+  request.loglet = {"orders", segment.index, segment.made.id};
+  request.disk = world.nodes.node(1)->identity().disk;
+  request.params = segment.made.params;
+  auto is_served = [&](const electing::ReplicaRequest& asked) {
+    rpc::Method method = rpc::kRaftLogletBase + electing::kStatusVerb;
+    if (reader.Call(method, electing::Encode(asked)).ok()) return true;
+    world.nodes.RunFor(std::chrono::seconds(15));
+    return reader.Call(method, electing::Encode(asked)).ok();
+  };
+  electing::ReplicaRequest other = request;
+  other.loglet.proposal = ProposalId(7);
+  CHECK_FALSE(is_served(other));
+  electing::Params params = *electing::DecodeParams(request.params);
+  params.first_leader = NodeId(params.first_leader.value() % 3 + 1);
+  other = request;
+  other.params = electing::EncodeParams(params);
+  CHECK_FALSE(is_served(other));
+  CHECK(is_served(request));
 }
 
 }  // namespace

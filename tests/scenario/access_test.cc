@@ -217,5 +217,27 @@ TEST_CASE("Access: operators drain nodes and plan swaps, and the cluster remembe
   CHECK(directory.access.acts[0].what.find("out of service: node 2") == 0);
 }
 
+TEST_CASE("Access: a node that is revoked is neither heard nor called, after a restart too") {
+  AccessWorld world(GENERATE(1, 2, 3));
+  auto ann = world.Operator("ann");
+  AccessChange change;
+  change.revoke = {{"5e3", WallTime{4'000'000'000'000}}};
+  REQUIRE(world.Change(*ann, std::move(change)).ok());
+  world.nodes.RunFor(seconds(2));
+  Instant revoked = world.nodes.world.now();
+  world.nodes.Crash(1);
+  world.nodes.Start(1);
+  world.nodes.RunFor(seconds(40));
+  for (uint64_t node : {1, 2}) {
+    CHECK(world.nodes.node(node)->peers().health().Of(NodeId(3)).last_heard < revoked);
+  }
+  CHECK_THAT(world.nodes.log(), Catch::Contains("msg=refuses name=node/3 serial=5e3 address=n3"));
+  CHECK_THAT(world.nodes.log(), Catch::Contains("msg=connects name=operator/ann serial=5eann"));
+  CHECK_THAT(world.nodes.log(), Catch::Contains("msg=acts name=operator/ann serial=5eann"));
+  world.nodes.Crash(3);  // clients know of no revocations
+  auto app = world.Client("app");
+  CHECK(app->Run(Make(*app, "orders")->NewAppender()->Append("a")).ok());
+}
+
 }  // namespace
 }  // namespace vlog::testing

@@ -11,14 +11,7 @@ namespace vlog::testing {
 
 inline std::shared_ptr<const env::Certificate> CertificateOf(env::PeerKind kind,
                                                              const std::string& name) {
-  auto certificate = std::make_shared<env::Certificate>();
-  certificate->cluster = ClusterId(0xc105);  // as NodeWorld has it
-  certificate->kind = kind;
-  certificate->name = name;
-  if (kind == env::PeerKind::kNode) certificate->node = NodeId(std::stoull(name));
-  certificate->serial = "5e" + name;
-  certificate->ends = WallTime{4'000'000'000'000};
-  return certificate;
+  return NodeWorld::CertificateOf(kind, name);
 }
 
 struct AccessWorld {

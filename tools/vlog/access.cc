@@ -23,8 +23,8 @@ using metastore::AccessRule;
 constexpr int64_t kDayMillis = int64_t{24} * 3600 * 1000;
 // tls.grace is shorter.
 constexpr int64_t kGraceMillis = 366 * kDayMillis;
-// Longer than any certificate of 'vlog cert' is valid.
-constexpr int64_t kRevokedMillis = 3 * 366 * kDayMillis;
+// A serial does not tell when its certificate ends.
+constexpr int64_t kRevokedMillis = 100 * 366 * kDayMillis;
 
 std::string Rate(uint64_t bytes) {
   return bytes == 0 ? "no limit" : server::SizeText(bytes) + "/s";
@@ -35,6 +35,13 @@ StatusOr<uint64_t> ParseRate(const std::string& flag, std::string text) {
   if (text == "0") return 0;
   StatusOr<uint64_t> rate = server::ParseSize(text);
   if (rate.ok()) return rate;
+  uint64_t factor = 1;
+  for (const char* unit : {"KB", "MB", "GB"}) {
+    factor *= 1000;
+    if (!text.ends_with(unit)) continue;
+    StatusOr<uint64_t> count = server::ParseInteger(text.substr(0, text.size() - 2));
+    if (count.ok() && *count <= UINT64_MAX / factor) return *count * factor;
+  }
   return absl::InvalidArgumentError(flag + " is '" + text +
                                     "'; write '50MiB/s', or 0 for no limit");
 }

@@ -25,7 +25,7 @@ void AddAccess(CommandLine& line) {
       "cluster takes them. A change counts at once, on open connections as well.\n",
       [arguments](Shell& shell) { return shell.Run(Access(shell, *arguments)); });
   access->add_option("ACTION", arguments->action, "what to do")
-      ->required()
+      ->default_val("list")
       ->check(CLI::IsMember({"list", "allow", "remove", "explain", "limit", "revoke"}));
   access->add_option("WHO", arguments->who, "a client; revoke: a certificate, or its serial");
   access->add_option("RIGHTS", arguments->rights, "with commas between them");

@@ -90,9 +90,14 @@ Status MakeRequest(Shell& shell, const CertArguments& arguments, const std::stri
   StatusOr<env::Certificate> whose = env::ParseUri(uri);
   VLOG_RETURN_IF_ERROR(whose);
   std::string path = where + "/" + env::FileNameOf(*whose);
-  env::Request made = env::NewRequest(uri);
-  Status written = env::WriteSmallFile(path + ".key", made.key, 0600);
-  if (written.ok()) written = env::WriteSmallFile(path + ".csr", made.request, 0644);
+  // A key that is there stays: its certificate is in use until the new one comes.
+  StatusOr<std::string> key = env::ReadSmallFile(path + ".key");
+  if (!key.ok() && !absl::IsNotFound(key.status())) return key.status();
+  StatusOr<env::Request> made = key.ok() ? env::NewRequest(uri, *key) : env::NewRequest(uri);
+  if (!made.ok()) return Annotate(made.status(), path + ".key");
+  Status written;
+  if (!key.ok()) written = env::WriteSmallFile(path + ".key", made->key, 0600);
+  if (written.ok()) written = env::WriteSmallFile(path + ".csr", made->request, 0644);
   VLOG_RETURN_IF_ERROR(written);
   shell.Answer(path + ".csr", JsonObject().Text("file", path + ".csr"));
   Say("take it to where ca.key is, 'vlog cert sign' it there, and bring the certificate back; the "
@@ -105,6 +110,15 @@ Status Sign(Shell& shell, const CertArguments& arguments, const std::string& whe
   VLOG_RETURN_IF_ERROR(folder);
   StatusOr<std::string> request = env::ReadSmallFile(arguments.what);
   VLOG_RETURN_IF_ERROR(request);
+  StatusOr<env::Certificate> whose = env::NameIn(*request);
+  if (!whose.ok()) return Annotate(whose.status(), arguments.what);
+  // Whoever signs has seen no more than the name of the file.
+  std::string expected = env::FileNameOf(*whose) + ".csr";
+  if (whose->kind != env::PeerKind::kClient && !("/" + arguments.what).ends_with("/" + expected)) {
+    return absl::InvalidArgumentError(arguments.what + " asks to be " + env::NameOf(*whose) +
+                                      ", who may do everything; if that is meant, call it " +
+                                      expected);
+  }
   StatusOr<std::string> signed_now = folder->Sign(*request);
   if (!signed_now.ok()) return Annotate(signed_now.status(), arguments.what);
   env::CertificateFolder::Made made;
@@ -114,6 +128,7 @@ Status Sign(Shell& shell, const CertArguments& arguments, const std::string& whe
   Status written = env::WriteSmallFile(made.path, *signed_now, 0644);
   VLOG_RETURN_IF_ERROR(written);
   Print(shell, made);
+  Say("whoever has its key is " + env::NameOf(*whose));
   return absl::OkStatus();
 }
 

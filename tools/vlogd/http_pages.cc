@@ -54,7 +54,8 @@ void RoutePages(env::HttpServer& http, const server::Node& node, const std::stri
   auto guarded = [&](const std::string& path, HttpResponse (*page)(const server::Node&)) {
     bool for_all = open.find(path) != std::string::npos;
     http.Route(path, [&node, for_all, page](const HttpRequest& request) {
-      bool known = for_all || !request.secure || request.who != nullptr;
+      bool proven = request.who != nullptr && node.Admits(*request.who).ok();
+      bool known = for_all || !request.secure || proven;
       return known ? page(node) : NeedsCertificate();
     });
   };

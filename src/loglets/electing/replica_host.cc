@@ -116,6 +116,10 @@ void ReplicaHost::Serve(Verb verb, rpc::Request in, rpc::Responder respond) {
   if (!takes.ok()) return respond(takes);
   if (verb == kFillVerb) return copies_->Fill(*std::move(request), std::move(respond));
   if (IsCopy(request->loglet)) return copies_->Serve(verb, *std::move(request), std::move(respond));
+  if (!replicas_.contains(request->loglet)) {
+    Status believed = context_.Believes(in, request->loglet, request->params);
+    if (!believed.ok()) return respond(believed);
+  }
   StatusOr<std::shared_ptr<HostedReplica>> replica = Find(verb, *request);
   if (absl::IsNotFound(replica.status())) return respond(Only(Code::kLost));
   if (!replica.ok()) return respond(replica.status());

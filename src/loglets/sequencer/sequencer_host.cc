@@ -85,6 +85,7 @@ StatusOr<std::shared_ptr<SequencerLife>> SequencerHost::Get(const rpc::Request& 
   auto known = sequencers_.find(request.loglet);
   if (known != sequencers_.end()) return known->second;
   Status takes = context_.Takes(in, request.loglet);
+  if (takes.ok()) takes = context_.Believes(in, request.loglet, request.params);
   VLOG_RETURN_IF_ERROR(takes);
   StatusOr<Params> params = DecodeParams(request.params);
   if (!params.ok()) return absl::InvalidArgumentError(Message(params.status()));
