@@ -11,6 +11,9 @@ namespace {
 // An intent that nobody finished by then may be cleared; a planned swap takes milliseconds.
 constexpr int64_t kIntentMillis = 10'000;
 constexpr int64_t kGraceMillis = 20;
+// Before that, where a plan stands: its owner is most likely at work, and two who write the chain
+// outbid each other.
+constexpr Duration kOwnersTime = std::chrono::milliseconds(20);
 // For the chain to be read once somebody else has changed it.
 constexpr Duration kShow = std::chrono::seconds(1);
 
@@ -98,6 +101,8 @@ Task<Status> Reconfigurer::Reconfigure(ReconfigureRequest request) {
     }
     VLOG_CO_RETURN_IF_ERROR(declared);
     times.Planned(Now());
+    // Half of the chain's next write is done while appends still flow.
+    context_.tasks().Spawn(ReserveBeside());
     Status prepared = co_await Prepare(proposal, SegmentIndex(last.index.value() + 1));
     if (!prepared.ok()) co_return co_await Withdraw(proposal, last, prepared);
     times.Prepared(Now());
@@ -257,27 +262,31 @@ Task<StatusOr<Reconfigurer::Choice>> Reconfigurer::ChooseSuccessor(Segment last,
 Task<Status> Reconfigurer::Help(SegmentIndex sealed_segment) {
   // What is known to be passed needs no metastore, which may be away.
   if (context_.chain()->last().index > sealed_segment) co_return absl::OkStatus();
-  Status fresh = co_await context_.Refresh();
-  VLOG_CO_RETURN_IF_ERROR(fresh);
-  if (context_.chain()->last().index > sealed_segment) co_return absl::OkStatus();
+  // Nobody waits for a read: one that meets the chain half written pauses, a watch is told at once.
+  if (!context_.watching() || !context_.chain()->intent()) context_.RefreshSoon();
   int64_t grace = 1 + static_cast<int64_t>(context_.env().RandomBelow(kGraceMillis));
-  Instant until = context_.env().scheduler().Now() + std::chrono::milliseconds(grace);
+  Instant until = Now() + std::chrono::milliseconds(grace);
   Status changed;
   do {
-    changed = co_await context_.AwaitChange(context_.version(), until);
+    Duration more = context_.chain()->intent() ? kOwnersTime : Duration(0);
+    changed = co_await context_.AwaitChange(context_.version(), until + more);
     if (context_.chain()->last().index > sealed_segment) co_return absl::OkStatus();
   } while (changed.ok());
   if (!absl::IsDeadlineExceeded(changed)) co_return changed;
+  Status fresh = co_await context_.Refresh();
+  VLOG_CO_RETURN_IF_ERROR(fresh);
+  if (context_.chain()->last().index > sealed_segment) co_return absl::OkStatus();
   if (context_.read_only()) co_return absl::UnavailableError("waiting for the writing process");
   if (context_.acts() != nullptr) co_return co_await AskForHelp(sealed_segment);
   for (;;) {
-    fresh = co_await context_.Refresh();
-    VLOG_CO_RETURN_IF_ERROR(fresh);
     Segment last = context_.chain()->last();
     if (last.index > sealed_segment) co_return absl::OkStatus();
     Status finished = co_await Finish(last, std::string());
     // Superseded is as good if the chain has moved on; else another intent came: follow that one.
     if (!finished.ok() && !absl::IsAborted(finished)) co_return finished;
+    if (context_.chain()->last().index > sealed_segment) co_return absl::OkStatus();
+    fresh = co_await context_.Refresh();
+    VLOG_CO_RETURN_IF_ERROR(fresh);
   }
 }
 

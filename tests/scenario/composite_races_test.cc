@@ -111,8 +111,10 @@ TEST_CASE("Race 18: one part of a composite is sealed and the writers go on in t
     REQUIRE(log.race.Until([&] { return seal->has_value(); }));
     CHECK(log.AllAcknowledged());
     auto chain = log.race.ReadChain("w");
-    REQUIRE(chain->segments().size() > 1);
-    ++(*chain->EndOf(SegmentIndex(0)) < Lsn(4) ? in_first : in_second);
+    // A first segment that ended empty has left the chain.
+    const virtuallog::Segment* second = chain->Find(SegmentIndex(1));
+    REQUIRE(second != nullptr);
+    ++(second->base < Lsn(4) ? in_first : in_second);
     CHECK(log.Judge() == "");
   }
   CHECK(in_first > 5);

@@ -150,7 +150,13 @@ Task<StatusOr<RegisterReply>> AcceptorServer::Decide(RegisterRequest request,
     if (output.persist.empty()) co_return std::move(output.send);
     if (closing_) co_return absl::UnavailableError("stopping");
     if (busy_.insert(request.log).second) {
+      // It is decided whatever becomes of this disk, so watchers need not wait for it.
+      if (request.announce && !output.persist.front().ballot.none()) {
+        decided_[request.log] = {output.send.version, core().open_slot(request.log).value};
+        Tell(request.log);
+      }
       Status written = co_await Persist(std::move(output.persist), entry_class);
+      decided_.erase(request.log);
       busy_.erase(request.log);
       Tell(request.log);
       VLOG_CO_RETURN_IF_ERROR(written);
@@ -160,6 +166,11 @@ Task<StatusOr<RegisterReply>> AcceptorServer::Decide(RegisterRequest request,
     Status waited = co_await AwaitNews(request.log, Instant::Max());
     VLOG_CO_RETURN_IF_ERROR(waited);
   }
+}
+
+AcceptorServer::Decided AcceptorServer::Newest(const std::string& log) const {
+  auto early = decided_.find(log);
+  return early != decided_.end() ? early->second : Decided{core().version(log), core().chosen(log)};
 }
 
 void AcceptorServer::Tell(const std::string& log) {
@@ -222,7 +233,7 @@ Task<StatusOr<rpc::Message>> AcceptorServer::Watch(rpc::Request request) {
   Instant deadline = now + call->wait;
   Instant accepted_since = now;
   auto accepted = [&] { return !core().open_slot(call->log).accepted.none(); };
-  while (!closing_ && core().version(call->log) <= call->known && now < deadline) {
+  while (!closing_ && Newest(call->log).version <= call->known && now < deadline) {
     if (!accepted()) accepted_since = now;
     Instant stalled_at = accepted_since + options_.stalled_after;
     if (accepted() && now >= stalled_at) break;
@@ -234,9 +245,9 @@ Task<StatusOr<rpc::Message>> AcceptorServer::Watch(rpc::Request request) {
   --running_;
   if (closing_) stopped_.NotifyAll();
   WatchResult result;
-  result.version = core().version(call->log);
+  result.version = Newest(call->log).version;
   result.stalled = accepted() && now >= accepted_since + options_.stalled_after;
-  if (result.version > call->known) result.chosen = core().chosen(call->log);
+  if (result.version > call->known) result.chosen = Newest(call->log).value;
   co_return EncodeWatchResult(result);
 }
 

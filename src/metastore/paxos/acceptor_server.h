@@ -71,6 +71,11 @@ class AcceptorServer {
   Task<Status> Persist(std::vector<AcceptorChange> changes, storage::EntryClass entry_class);
   Status CheckCluster(ClusterId cluster) const;
   Task<Status> Forget(std::string log);
+  struct Decided {
+    Version version;
+    Bytes value;
+  };
+  Decided Newest(const std::string& log) const;
   void Tell(const std::string& log);
   Task<Status> AwaitNews(std::string log, Instant deadline);
 
@@ -79,8 +84,9 @@ class AcceptorServer {
   rpc::Dispatcher& dispatcher_;
   const AcceptorServerOptions options_;
   storage::StreamId stream_;
-  std::set<std::string> busy_;     // logs whose state is being written
-  std::set<std::string> created_;  // the directory named them
+  std::set<std::string> busy_;              // logs whose state is being written
+  std::map<std::string, Decided> decided_;  // of those: what was announced
+  std::set<std::string> created_;           // the directory named them
   // A write of the log ended: what waits looks again. Only of logs that somebody waits for.
   std::map<std::string, std::shared_ptr<async::Event>> news_;
   async::Event stopped_;  // a request ended while closing
