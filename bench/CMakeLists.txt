@@ -1,5 +1,5 @@
 # What both programs share: groups, rows, scratch folders.
-add_library(vlog_bench_rows STATIC floor.cc group.cc program.cc report.cc run_on.cc scratch.cc)
+add_library(vlog_bench_rows STATIC floor.cc group.cc program.cc report.cc run_on.cc scratch.cc swap_costs.cc)
 target_include_directories(vlog_bench_rows PUBLIC ${CMAKE_CURRENT_SOURCE_DIR})
 target_compile_options(vlog_bench_rows PUBLIC ${VLOG_WARNINGS})
 target_link_libraries(vlog_bench_rows PUBLIC vlog_async)

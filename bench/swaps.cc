@@ -1,9 +1,6 @@
 // What a log costs that was swapped again and again and never trimmed: each segment stays, with a
 // record or two. All of it is to grow with the swaps, none of it with their square.
-#include <sys/stat.h>
-
 #include <cstdio>
-#include <filesystem>
 
 #include "clock.h"
 #include "fresh_process.h"
@@ -11,14 +8,12 @@
 #include "opened_log.h"
 #include "report.h"
 #include "scratch.h"
+#include "swap_costs.h"
 
 namespace vlog::bench {
 namespace {
 
-constexpr uint64_t kTimes = 10;
-constexpr double kAim = 1.5;  // times as much as swaps
 constexpr int kProbes = 5;
-constexpr double kMebi = 1 << 20;
 
 struct Cost {
   double disk = 0;      // MiB
@@ -26,16 +21,6 @@ struct Cost {
   double millis = 0;    // a swap, in the mean
   double start_up = 0;  // ms
 };
-
-double DiskMebibytes(const std::string& path) {
-  double bytes = 0;
-  for (const auto& entry : std::filesystem::recursive_directory_iterator(path)) {
-    struct stat info {};
-    if (::stat(entry.path().c_str(), &info) == 0)
-      bytes += static_cast<double>(info.st_blocks) * 512;
-  }
-  return bytes / kMebi;
-}
 
 StatusOr<Cost> Measure(const std::string& path, uint64_t swaps) {
   StatusOr<FreshProcess> child = FreshProcess::Start({"swaps-fill", path, std::to_string(swaps)});
@@ -53,22 +38,6 @@ StatusOr<Cost> Measure(const std::string& path, uint64_t swaps) {
   }
   cost.start_up = Median(std::move(millis));
   return cost;
-}
-
-void PrintCost(const std::string& what, const std::string& unit, uint64_t swaps, double many,
-               double few, bool has_aim) {
-  Row row;
-  row.name = absl::StrFormat("%s, %d swaps without a trim", what, swaps);
-  row.unit = unit;
-  row.ours = many;
-  row.reference_name = absl::StrFormat("%d swaps", swaps / kTimes);
-  row.reference = few;
-  row.ratio = few > 0 ? many / few : 0;
-  if (has_aim) {
-    row.aim = absl::StrFormat("<= %.0fx", kAim * kTimes);
-    row.verdict = MetIf(many <= kAim * kTimes * few);
-  }
-  Print(row);
 }
 
 Task<Status> Swap(boost::asio::any_io_executor executor, std::string path, uint64_t swaps) {

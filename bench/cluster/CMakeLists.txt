@@ -37,8 +37,8 @@ endif()
 
 add_executable(vlog-cluster-bench
   ack_load.cc bare_stream.cc degraded.cc fault_row.cc flood.cc idle.cc kill.cc kinds.cc main.cc memory.cc moves.cc
-  opened_cluster.cc pause.cc process.cc reading.cc sides.cc speed.cc
-  tls.cc)
+  opened_cluster.cc pairs.cc pause.cc process.cc reading.cc sides.cc speed.cc
+  swaps.cc tls.cc)
 target_link_libraries(vlog-cluster-bench PRIVATE vlog_bench_etcd vlog_client vlog_loglet_sequencer)
 # It runs the nodes as processes of their own.
 add_dependencies(vlog-cluster-bench vlogd)

@@ -17,6 +17,8 @@ Status RunClusterPause(const Settings& settings);
 Status RunClusterDegraded(const Settings& settings);
 Status RunClusterMemory(const Settings& settings);
 Status RunClusterIdle(const Settings& settings);
+Status RunClusterPairs(const Settings& settings);
+Status RunClusterSwaps(const Settings& settings);
 Status RunClusterTls(const Settings& settings);
 
 // Opens three nodes in a scratch folder of their own, runs `measure` on them, and closes and

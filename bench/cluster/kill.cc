@@ -8,7 +8,7 @@ namespace vlog::bench {
 namespace {
 
 // From the signal on, and as long before it for the comparison.
-constexpr Duration kWindow = std::chrono::milliseconds(1000);
+constexpr Duration kWindow = std::chrono::milliseconds(300);
 constexpr Duration kWarmUp = std::chrono::milliseconds(300);
 
 struct Kills {
@@ -37,14 +37,14 @@ Task<Status> KillOnce(OpenedCluster* cluster, AckLoad* load, Kills* kills) {
 
 void PrintSequencer(const Kills& kills, const std::string& note) {
   const std::string name = "cluster, SIGKILL of the sequencer";
-  PrintGapRow(name + ", gap", kills.gaps, {0.5, 50}, note);
+  PrintGapRow(name + ", gap", kills.gaps, {0.5, 20}, note);
   PrintGapRow(name + ", gap", kills.gaps, {1, 300}, "etcd on a machine like ours: 1.06 to 1.56 s");
   PrintFailedRow(name, kills.gaps);
 }
 
 void PrintElected(const std::string& kind, const Kills& kills, const std::string& note) {
   const std::string name = kind + ", SIGKILL of the leader";
-  PrintGapRow(name + ", gap", kills.gaps, {0.5, kMostElectionMillis}, note);
+  PrintGapRow(name + ", gap", kills.gaps, {0.5, 100}, note);
   PrintGapRow(name + ", gap", kills.gaps, {1, 0}, "etcd on a machine like ours: 1.06 to 1.56 s");
   PrintChainRow(name, kills.gaps);
   PrintFailedRow(name, kills.gaps);
@@ -59,6 +59,10 @@ Task<Status> MeasureKind(OpenedCluster* cluster, AckLoad* load, std::string kind
   for (int i = 0; i < count; ++i) {
     Status done = co_await KillOnce(cluster, load, &kills);
     VLOG_CO_RETURN_IF_ERROR(done);
+    // Or a fast machine would fill its disk.
+    StatusOr<Lsn> trimmed = co_await cluster->log->Trim(kMaxLsn);
+    VLOG_CO_RETURN_IF_ERROR(trimmed);
+    co_await cluster->Sleep(kWarmUp);
   }
   std::string note =
       absl::StrFormat("%d kills; a node is back in %.0f ms (median), %.0f (worst)", count,

@@ -155,7 +155,7 @@ Task<StatusOr<OpenedCluster>> OpenCluster(boost::asio::any_io_executor executor,
                                           OpenedCluster::Certificates certificates) {
   OpenedCluster opened;
   local_cluster::LocalClusterOptions options;
-  options.directory = std::move(directory);
+  options.directory = opened.directory = std::move(directory);
   options.cluster = certificates.cluster;
   if (!certificates.folder.empty()) {
     options.config = "[tls]\ndir = \"" + certificates.folder + "\"\n";

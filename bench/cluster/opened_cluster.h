@@ -23,6 +23,7 @@ struct OpenedCluster {
     ClusterId cluster;
   };
 
+  std::string directory;  // of all nodes
   std::unique_ptr<local_cluster::LocalCluster> nodes;
   std::unique_ptr<client::Cluster> client;
   virtuallog::SharedLog* log = nullptr;

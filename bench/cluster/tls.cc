@@ -2,6 +2,7 @@
 // same disk; and many clients that connect to one node at once.
 #include <sys/resource.h>
 
+#include <fstream>
 #include <future>
 
 #include "async/task_group.h"
@@ -9,6 +10,7 @@
 #include "cluster/sides.h"
 #include "env/real/real_env.h"
 #include "env/real/tls_folder.h"
+#include "server/node_wire.h"
 
 namespace vlog::bench {
 namespace {
@@ -25,8 +27,8 @@ constexpr size_t kStrangers = 100;
 constexpr Duration kCrowdStays = std::chrono::seconds(3);
 constexpr char kOperator[] = "operator/bench";
 
-StatusOr<ClusterId> MakeCertificates(const std::string& path) {
-  StatusOr<env::CertificateFolder> folder = env::CertificateFolder::OpenOrMake(path, std::nullopt);
+StatusOr<ClusterId> MakeCertificates(const std::string& path, std::optional<ClusterId> cluster) {
+  StatusOr<env::CertificateFolder> folder = env::CertificateFolder::OpenOrMake(path, cluster);
   VLOG_RETURN_IF_ERROR(folder);
   for (const char* name : {"node/1", "node/2", "node/3", kOperator}) {
     Status made = folder->Provide(name).status();
@@ -60,17 +62,25 @@ Row RowOf(const Case& what, const Results& results) {
 
 struct Crowd {
   size_t connected = 0;
-  Status first_failure;  // of those that the node knows
-  std::vector<std::shared_ptr<env::Connection>> connections;
+  Status first_failure;    // of those that the node knows
+  size_t turned_away = 0;  // of the others, by the node
+  std::vector<std::shared_ptr<rpc::Channel>> connections;
 };
 
+// With all that a client does until it has its first answer.
 Task<void> ConnectOne(env::Env* env, bool known, env::Address to, Crowd* crowd) {
-  Instant deadline = env->scheduler().Now() + 5 * kCrowdStays;
-  StatusOr<std::shared_ptr<env::Connection>> made =
-      co_await env->network().Connect(std::move(to), deadline);
-  crowd->connected += made.ok();
-  if (made.ok()) crowd->connections.push_back(*std::move(made));
-  if (known) crowd->first_failure.Update(made.status());
+  rpc::Identity identity;
+  identity.instance = env->RandomId();
+  rpc::ChannelOptions options;
+  options.address = std::move(to);
+  std::shared_ptr<rpc::Channel> channel = rpc::NewChannel(*env, identity, options, nullptr);
+  crowd->connections.push_back(channel);
+  rpc::Call call(server::kMembersMethod, "", rpc::Payload(),
+                 env->scheduler().Now() + 5 * kCrowdStays);
+  StatusOr<rpc::Reply> answer = co_await channel->Run(std::move(call));
+  crowd->connected += answer.ok();
+  crowd->turned_away += Message(answer.status()).find(kOperator) != std::string::npos;
+  if (known) crowd->first_failure.Update(answer.status());
 }
 
 Task<Status> ConnectAll(env::Env* known, env::Env* strangers, env::Address to, Crowd* crowd) {
@@ -124,9 +134,9 @@ Task<Status> MeasureCrowd(OpenedCluster* cluster, std::string certificates, std:
   row.name = "cluster, 1,000 clients connect to one node, fail-overs";
   row.ours = static_cast<double>((*chain)->last().index.value() - before.value());
   row.aim = "0";
-  row.verdict = MetIf(row.ours == 0);
-  row.note = absl::StrFormat("%d of another authority; %d connected; longest gap %.0f ms",
-                             kStrangers, came->connected, ours->acks.longest_gap_millis);
+  row.verdict = MetIf(row.ours == 0 && came->connected == kCrowd - kStrangers);
+  row.note = absl::StrFormat("%d of another authority refused; %d answered; longest gap %.0f ms",
+                             came->turned_away, came->connected, ours->acks.longest_gap_millis);
   if (!came->first_failure.ok()) AddNote(&row, "FAILED: " + Message(came->first_failure));
   Print(row);
   co_return absl::OkStatus();
@@ -157,11 +167,14 @@ Task<Status> Measure(OpenedCluster& plain, Settings settings) {
   OpenedCluster::Certificates certificates;
   certificates.folder = (*scratch)->Path("certificates");
   std::string others = (*scratch)->Path("others");
-  StatusOr<ClusterId> cluster = MakeCertificates(certificates.folder);
+  StatusOr<ClusterId> cluster = MakeCertificates(certificates.folder, std::nullopt);
   VLOG_CO_RETURN_IF_ERROR(cluster);
   certificates.cluster = *cluster;
-  StatusOr<ClusterId> other = MakeCertificates(others);
+  StatusOr<ClusterId> other = MakeCertificates(others, *cluster);
   VLOG_CO_RETURN_IF_ERROR(other);
+  // They believe the nodes, or they would never show what they have.
+  std::ofstream(others + "/ca.crt", std::ios::app)
+      << std::ifstream(certificates.folder + "/ca.crt").rdbuf();
   std::string crowds = certificates.folder;
   StatusOr<OpenedCluster> secured = co_await OpenCluster(
       plain.scheduler().executor(), (*scratch)->Path("nodes"), std::move(certificates));
