@@ -98,8 +98,9 @@ vlog_test_library(test_certificates SOURCES unit/test_certificates.cc DEPS vlog_
 vlog_test(network SOURCES contract/net_world.cc contract/network_contract_test.cc
                   unit/name_lookup_test.cc
           DEPS vlog_test_certificates vlog_env_sim)
-vlog_test(tls SOURCES unit/tls_security_test.cc unit/tls_session_test.cc unit/trust_test.cc
-          DEPS vlog_test_certificates)
+vlog_test(tls SOURCES unit/tls_security_test.cc unit/tls_session_test.cc unit/tls_watch_test.cc
+                  unit/trust_test.cc
+          DEPS vlog_test_certificates vlog_node_tls)
 vlog_test(rpc
           SOURCES contract/net_world.cc unit/disk_life_test.cc unit/rpc_call_test.cc
                   unit/rpc_fault_test.cc unit/rpc_frame_test.cc
@@ -232,7 +233,8 @@ vlog_test(exhaustive SOURCES sim/exhaustive_test.cc DEPS vlog_testing)
 vlog_test(bench
           SOURCES unit/bench_measure_test.cc unit/bench_plan_test.cc unit/bench_result_test.cc unit/bench_verifier_test.cc
           DEPS vlog_bench_core vlog_checker)  # the checker holds the code of Boost.JSON
-vlog_test(smr SOURCES scenario/smr_images_test.cc scenario/smr_loss_test.cc
+vlog_test(smr SOURCES contract/handles_contract_test.cc
+                      scenario/smr_images_test.cc scenario/smr_loss_test.cc
                       scenario/smr_replica_test.cc
                       scenario/smr_stored_test.cc scenario/smr_upgrade_test.cc
                       unit/smr_images_test.cc unit/smr_test.cc
@@ -374,13 +376,14 @@ if(TARGET vlog-kv)
   vlog_extra_test(redis-suite Python3::Interpreter
                   ${PROJECT_SOURCE_DIR}/tests/integration/redis_suite_test.py
                   $<TARGET_FILE:vlogd> $<TARGET_FILE:vlog> $<TARGET_FILE:vlog-kv>)
-  set_tests_properties(redis-suite PROPERTIES SKIP_RETURN_CODE 3)
   # Some of it while the log is swapped each second and nodes die; all of it takes ten minutes.
   vlog_extra_test(redis-suite-swapped Python3::Interpreter
                   ${PROJECT_SOURCE_DIR}/tests/integration/redis_suite_test.py
                   $<TARGET_FILE:vlogd> $<TARGET_FILE:vlog> $<TARGET_FILE:vlog-kv> --swap
                   multi type/list type/hash)
-  set_tests_properties(redis-suite-swapped PROPERTIES SKIP_RETURN_CODE 3)
+  # Both fetch and change the same source.
+  set_tests_properties(redis-suite redis-suite-swapped PROPERTIES SKIP_RETURN_CODE 3
+                       RESOURCE_LOCK redis-source)
   vlog_extra_test(kv-demo Python3::Interpreter
                   ${PROJECT_SOURCE_DIR}/tests/integration/kv_demo_test.py $<TARGET_FILE:vlog-kv>)
   set_tests_properties(kv-demo PROPERTIES SKIP_RETURN_CODE 3)
@@ -395,10 +398,14 @@ vlog_extra_test(readme Python3::Interpreter
                 ${PROJECT_SOURCE_DIR}/tests/integration/readme_test.py ${PROJECT_SOURCE_DIR}
                 $<TARGET_FILE:vlog>)
 # What the documentation offers to play with.
-file(GLOB scenario_files CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/docs/examples/scenarios/*.vlog)
-vlog_extra_test(scenario-files $<TARGET_FILE:vlog-sim> --seeds 2 --shrink 0 ${scenario_files})
+vlog_extra_test(scenario-files sh -c "exec \"$0\" --seeds 4 --shrink 0 --coverage *.vlog"
+                $<TARGET_FILE:vlog-sim>)
+set_tests_properties(scenario-files PROPERTIES PROCESSORS 2
+                     WORKING_DIRECTORY ${PROJECT_SOURCE_DIR}/docs/examples/scenarios)
 # The pages as a browser shows them, and the types of their scripts.
 vlog_extra_test(pages Python3::Interpreter ${PROJECT_SOURCE_DIR}/tests/pages/report_test.py
+                $<TARGET_FILE:vlog>)
+vlog_extra_test(lab-pages Python3::Interpreter ${PROJECT_SOURCE_DIR}/tests/pages/lab_test.py
                 $<TARGET_FILE:vlog>)
 vlog_extra_test(console-page Python3::Interpreter
                 ${PROJECT_SOURCE_DIR}/tests/integration/console_test.py $<TARGET_FILE:vlogd>
@@ -406,7 +413,7 @@ vlog_extra_test(console-page Python3::Interpreter
 vlog_extra_test(page-types ${PROJECT_SOURCE_DIR}/tests/pages/check_types)
 # Models of the protocols, in all their states.
 vlog_extra_test(models Python3::Interpreter ${PROJECT_SOURCE_DIR}/tests/spec/check.py)
-set_tests_properties(console-page models pages page-types PROPERTIES SKIP_RETURN_CODE 3)
+set_tests_properties(console-page lab-pages models pages page-types PROPERTIES SKIP_RETURN_CODE 3)
 vlog_extra_test(lint ${PROJECT_SOURCE_DIR}/tools/lint --root ${PROJECT_SOURCE_DIR})
 vlog_extra_test(lint-examples Python3::Interpreter
                 ${PROJECT_SOURCE_DIR}/tests/lint/run_examples.py)

@@ -46,6 +46,7 @@ struct NamesChecker {
     return from.ok() ? CheckNodes(scenario, e.to) : from;
   }
   Status operator()(const Disk& e) const { return CheckNode(scenario, e.node); }
+  Status operator()(const Restart& e) const { return CheckNode(scenario, e.node); }
   Status operator()(const Clock& e) const { return CheckNode(scenario, e.node); }
   template <typename Other>
   Status operator()(const Other&) const {

@@ -91,7 +91,7 @@ struct Kill {  // `kill leader for 10..300ms`: SIGKILL, and a new start afterwar
 };
 
 struct Pause {  // `pause 1 for 2s`: SIGSTOP and SIGCONT
-  Process who;  // a node or the leader
+  Process who;  // a node, the leader or a client
   std::optional<Span> lasts;
   friend bool operator==(const Pause&, const Pause&) = default;
 };
@@ -115,10 +115,12 @@ struct Disk {  // `disk 2 full for 1s`
   enum class State {
     kSlow,
     kFull,
-    kFails,  // a write or sync ends with an error
-    kRots,   // bytes change where they lie
-    kWiped,  // the node starts again with an empty disk
-    kOld,    // the node starts again with an earlier copy of its disk
+    kFails,       // a write or sync ends with an error
+    kRots,        // bytes change where they lie
+    kWiped,       // the node starts again with an empty disk
+    kOld,         // the node starts again with an earlier copy of its disk
+    kTruncated,   // the node starts again, and a file has lost its end, or is gone
+    kMisdirects,  // a sector holds what was written for another one
   };
   NodeId node;
   State state = State::kSlow;
@@ -130,6 +132,16 @@ struct Clock {  // `clock 2 +1h`: the wall clock of a node jumps
   NodeId node;
   Duration by{0};  // not 0; < 0: back
   friend bool operator==(const Clock&, const Clock&) = default;
+};
+
+struct Trim {  // `trim`: a client trims the log, somewhere below its tail
+  friend bool operator==(const Trim&, const Trim&) = default;
+};
+
+struct Restart {  // `restart 2`: its process ends and starts again at once
+  NodeId node;
+  bool older = false;  // `restart 2 as older`: it speaks the first protocol from then on
+  friend bool operator==(const Restart&, const Restart&) = default;
 };
 
 struct Phase {  // `phase NAME` begins a part of the run, which expectations can name
@@ -145,7 +157,8 @@ struct End {  // `10s end`: only at a time
   friend bool operator==(const End&, const End&) = default;
 };
 
-using Event = std::variant<Swap, Kill, Pause, Cut, Lose, Disk, Clock, Phase, Heal, End>;
+using Event =
+    std::variant<Swap, Kill, Pause, Cut, Lose, Disk, Clock, Phase, Heal, End, Trim, Restart>;
 
 // What happens the nth time, from 0: of a swap to several kinds the one whose turn it is, and all
 // else as it stands there.

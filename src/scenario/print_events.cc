@@ -38,6 +38,10 @@ std::string Text(Disk::State state) {
       return "rots";
     case Disk::State::kWiped:
       return "wiped";
+    case Disk::State::kTruncated:
+      return "truncated";
+    case Disk::State::kMisdirects:
+      return "misdirects";
     case Disk::State::kOld:
       break;
   }
@@ -65,6 +69,10 @@ struct EventPrinter {
     return absl::StrCat("clock ", e.node.value(), back ? " -" : " +",
                         scenario::Text(back ? -e.by : e.by));
   }
+  std::string operator()(const Restart& e) const {
+    return absl::StrCat("restart ", e.node.value(), e.older ? " as older" : "");
+  }
+  std::string operator()(const Trim&) const { return "trim"; }
   std::string operator()(const Phase& e) const { return "phase " + e.name; }
   std::string operator()(const Heal&) const { return "heal"; }
   std::string operator()(const End&) const { return "end"; }

@@ -31,12 +31,12 @@ Event ReadSwap(LineReader& in) {
   return swap;
 }
 
-// `N` or `leader`; of those that may be killed also `operator` and `client N`.
+// `N`, `leader` or `client N`; of those that may be killed also `operator`.
 Process ReadProcess(LineReader& in, bool killed) {
   using Role = Process::Role;
   if (in.Accept("leader")) return {Role::kLeader, 0};
   if (killed && in.Accept("operator")) return {Role::kOperator, 0};
-  if (killed && in.Accept("client")) {
+  if (in.Accept("client")) {
     return {Role::kClient, static_cast<uint32_t>(ReadWhole(in, kClients))};
   }
   return {Role::kNode, static_cast<uint32_t>(ReadNode(in).value())};
@@ -73,6 +73,8 @@ Disk::State ReadDiskState(LineReader& in) {
   if (in.Accept("full")) return State::kFull;
   if (in.Accept("fails")) return State::kFails;
   if (in.Accept("rots")) return State::kRots;
+  if (in.Accept("misdirects")) return State::kMisdirects;
+  if (in.Accept("truncated")) return State::kTruncated;
   if (in.Accept("wiped")) return State::kWiped;
   in.Expect("old");
   return State::kOld;
@@ -97,6 +99,13 @@ Event ReadClock(LineReader& in) {
   return clock;
 }
 
+Event ReadRestart(LineReader& in) {
+  Restart restart{ReadNode(in)};
+  restart.older = in.Accept("as");
+  if (restart.older) in.Expect("older");
+  return restart;
+}
+
 Event ReadEvent(LineReader& in) {
   if (in.Accept("swap")) return ReadSwap(in);
   if (in.Accept("kill")) {
@@ -111,6 +120,8 @@ Event ReadEvent(LineReader& in) {
   if (in.Accept("lose")) return ReadLose(in);
   if (in.Accept("disk")) return ReadDisk(in);
   if (in.Accept("clock")) return ReadClock(in);
+  if (in.Accept("restart")) return ReadRestart(in);
+  if (in.Accept("trim")) return Trim{};
   if (in.Accept("phase")) return Phase{in.ExpectName("a name for what begins")};
   if (in.Accept("heal")) return Heal{};
   in.Expect("end");

@@ -18,7 +18,7 @@ namespace vlog::scenario {
 
 // `log raft, led by 1`: the first segment.
 struct Log {
-  std::string kind;
+  std::string kind = "sequencer";
   Place place;
   friend bool operator==(const Log&, const Log&) = default;
 };

@@ -61,12 +61,10 @@ Status ScenarioReader::Read(const Line& line) {
 
 Status ScenarioReader::Check(const Vocabulary& known, size_t* wrong) const {
   *wrong = 0;
-  for (const char* needed : {"log", "end"}) {
-    if (once_.count(needed) > 0) continue;
-    const char* example = std::string_view(needed) == "log" ? "log raft" : "10s end";
-    return absl::InvalidArgumentError(absl::StrCat("a line as ", Quoted(example), " is missing"));
+  if (!once_.contains("end")) {
+    return absl::InvalidArgumentError("a line as " + Quoted("10s end") + " is missing");
   }
-  *wrong = once_.at("log");
+  if (once_.contains("log")) *wrong = once_.at("log");
   Status log = CheckLog(scenario_);
   if (log.ok()) log = CheckWords(known, scenario_.log);
   VLOG_RETURN_IF_ERROR(log);

@@ -5,10 +5,10 @@ vlog_library(key_judge SOURCES key_judge.cc DEPS vlog_base)
 vlog_library(contract_world SOURCES contract_world.cc DEPS vlog_env_real vlog_env_sim)
 vlog_library(testing
   SOURCES chain_watch.cc cluster_faults.cc cluster_sim.cc embedded_sim.cc
-          fake_quorum.cc fake_quorum_client.cc history_recorder.cc log_process.cc log_workload.cc
+          fake_quorum.cc fake_quorum_client.cc log_process.cc log_workload.cc
           machine_judge.cc node_world.cc quorum_sim.cc reader_process.cc redis_client.cc
           replica_machines.cc replica_process.cc replica_sim.cc sim.cc
-  DEPS vlog_contract_world vlog_checker vlog_embedded vlog_metastore_memory
+  DEPS vlog_contract_world vlog_history vlog_embedded vlog_metastore_memory
        vlog_client vlog_node vlog_stored_map)
 if(TARGET vlog_kv_server)  # where Lua is
   target_sources(vlog_testing PRIVATE kv_sim.cc kv_users.cc)

@@ -115,6 +115,23 @@ class Console(vlogd_test.Vlogd):
         self.await_page(lambda: re.search(r"drain node \d: ", self.text("#orders")))
         self.assertEqual(CHROMIUM.complaints(), [])
 
+    def test_only_nodes_of_its_own_are_killed(self) -> None:
+        """Those of a bench."""
+        refused = subprocess.run([VLOG, "--cluster", "127.0.0.1:%d" % self.start(1)[0].rpc_port, "console",
+                                  "--allow", "strike"], capture_output=True, timeout=PATIENCE)
+        self.assertEqual(refused.returncode, 2)
+        bench = subprocess.Popen([VLOG, "bench", "--calm", "--rate", "100", "--time", "600s", "--console",
+                                  "--allow", "strike"], stdout=subprocess.DEVNULL, stderr=subprocess.PIPE,
+                                 text=True, cwd=self.folder, env=environment())
+        self.addCleanup(bench.communicate)
+        self.addCleanup(bench.send_signal, signal.SIGINT)
+        assert bench.stderr is not None
+        CHROMIUM.look()
+        self.visit(next(line for line in bench.stderr if "a live page" in line).split()[-1])
+        self.await_page(lambda: "All nodes serve" in self.text("#sentence"))
+        self.await_page(lambda: CHROMIUM.run(PRESS, "Kill"))
+        self.await_page(lambda: "Node 1 is away. The log goes on" in self.text("#sentence"))
+
 
 def main(arguments: list[str]) -> int:
     """Returns the exit code."""

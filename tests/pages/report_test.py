@@ -71,6 +71,9 @@ class Page(unittest.TestCase):
         made = subprocess.run([VLOG, "report", *inputs, "-o", page], capture_output=True, text=True)
         self.assertEqual(made.returncode, 0, made.stderr)
         self.assertLess(os.path.getsize(page), MOST_BYTES)
+        self.look_at(page, width, dark)
+
+    def look_at(self, page: str, width: int = 1280, dark: bool = False) -> None:
         CHROMIUM.look(width, dark=dark)
         CHROMIUM.open(page)
         self.pages += 1

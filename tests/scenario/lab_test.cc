@@ -97,5 +97,11 @@ TEST_CASE("Experiment: somebody looks after a log as soon as it is made") {
   }
 }
 
+TEST_CASE("Experiment: a node goes on when the last of two pauses has ended") {
+  RunReport report = Run(
+      "nodes 1\n500ms pause 1 for 300ms\n600ms pause 1 for 700ms\n3s end\nexpect pause < 1500ms");
+  CHECK(report.longest_pause > std::chrono::milliseconds(750));
+}
+
 }  // namespace
 }  // namespace vlog::testing

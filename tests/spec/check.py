@@ -25,9 +25,11 @@ FLAG = re.compile(r"-D\w+")
 
 def explore(model: str, flags: list[str]) -> str:
     """What Spin says of all states of a model."""
+    # What breaks does so in less time than the optimizer takes.
+    level = "-O0" if any("BUG_" in flag for flag in flags) else "-O2"
     with tempfile.TemporaryDirectory(prefix="vlog-spec-") as folder:
         for command in (["spin", "-a", *flags, model],
-                        ["gcc", "-O2", "-w", "-DSAFETY", "-DCOLLAPSE", "-DMEMLIM=" + MOST_MEGABYTES,
+                        ["gcc", level, "-w", "-DSAFETY", "-DCOLLAPSE", "-DMEMLIM=" + MOST_MEGABYTES,
                          "-o", "pan", "pan.c"]):
             done = subprocess.run(command, cwd=folder, capture_output=True, text=True, check=False)
             if done.returncode != 0:

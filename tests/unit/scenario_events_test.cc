@@ -63,6 +63,11 @@ TEST_CASE("Scenario: each event is read as what it says") {
       {"clock 2 +1h", Clock{two, hours(1)}},
       {"clock 2 -30s", Clock{two, -seconds(30)}},
       {"phase calm", Phase{"calm"}},
+      {"disk 2 truncated", Disk{two, Disk::State::kTruncated, {}}},
+      {"disk 2 misdirects", Disk{two, Disk::State::kMisdirects, {}}},
+      {"restart 2", Restart{two}},
+      {"restart 2 as older", Restart{two, true}},
+      {"trim", Trim{}},
       {"heal", Heal{}},
       {"end", End{}},
   };
@@ -134,7 +139,8 @@ struct Wrong {
 };
 
 TEST_CASE("Scenario: what is wrong with an event is said, and what is allowed there") {
-  const std::string events = "swap, kill, pause, cut, lose, disk, clock, phase, heal, end";
+  const std::string events =
+      "swap, kill, pause, cut, lose, disk, clock, restart, trim, phase, heal, end";
   CHECK(Error("10s swop to raft") ==
         "found \"swop\" after \"10s\"; did you mean swap? Allowed: " + events);
   CHECK(Error("10s") == "found nothing after \"10s\"; allowed: " + events);
@@ -151,7 +157,8 @@ TEST_CASE("Scenario: what is wrong with an event is said, and what is allowed th
       {"10s kill leader 2s",
        "found \"2\" after \"10s kill leader\"; allowed: for, the end of the line"},
       {"10s pause operator",
-       "found \"operator\" after \"10s pause\"; allowed: leader, the number of a node, from 1"},
+       "found \"operator\" after \"10s pause\"; allowed: leader, client, the number of a node, "
+       "from 1"},
       {"10s cut 1 2 3", "found nothing after \"1 2 3\"; allowed: another node, \">\", \"|\""},
       {"10s cut 1 | 2 1",
        "found \"2 1\" after \"cut 1 |\"; allowed: nodes that are not on the other side as well"},
@@ -209,7 +216,7 @@ TEST_CASE("Scenario: a user's text stays text in a message") {
         "found \"\\u001b\" after \"1s swap to\"; allowed: a kind");
   CHECK(Error("1s \xff") ==
         "found \"\\ufffd\" after \"1s\"; allowed: swap, kill, pause, cut, lose, "
-        "disk, clock, phase, heal, end");
+        "disk, clock, restart, trim, phase, heal, end");
   std::string error = Error("1s " + std::string(1'000'000, 'x'));
   CHECK(error.size() < 200);
   CHECK(error.starts_with("found \"" + std::string(60, 'x') + "...\" after \"1s\"; allowed: swap"));

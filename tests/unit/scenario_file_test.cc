@@ -144,7 +144,7 @@ TEST_CASE("Scenario file: an error names its line and what is allowed") {
     const char* error;
   };
   const std::vector<Row> rows = {
-      {"", ": a line as \"log raft\" is missing"},
+      {"", ": a line as \"10s end\" is missing"},
       {"log raft", ": a line as \"10s end\" is missing"},
       {"log raft\n\nnods 3",
        ":3: found \"nods\"; did you mean nodes? Allowed: nodes, log, write, read, delay, expect, "

@@ -87,4 +87,4 @@ set_source_files_properties(access_commands.cc bench/flags.cc command_line.cc co
 target_compile_definitions(vlog PRIVATE VLOG_VERSION="${PROJECT_VERSION}")
 target_link_libraries(vlog PRIVATE vlog_bench_core vlog_console_core vlog_embedded vlog_client
                       vlog_checker vlog_http_server
-                      vlog_local_cluster vlog_report vlog_stop_signals vlog_trace)
+                      vlog_local_cluster vlog_report vlog_stop_signals vlog_history vlog_trace)

@@ -30,11 +30,13 @@ struct Actions::Doing {
 
   Status operator()(const scenario::Swap& swap) const {
     self.operators_.Swap(swap);
-    self.NoteRaces();
+    self.NoteRaces(swap);
     return absl::OkStatus();
   }
   Status operator()(const scenario::Kill& kill) const { return self.Kill(kill.who, lasts); }
   Status operator()(const scenario::Pause& pause) const {
+    if (pause.who.role == scenario::Process::Role::kClient)
+      return self.PauseClient(pause.who.number, lasts);
     Status paused = self.faults_.Pause(pause.who, lasts);
     if (paused.ok()) self.Tell("paused node");
     return paused;
@@ -49,6 +51,14 @@ struct Actions::Doing {
   Status operator()(const scenario::Disk& disk) const { return self.faults_.Break(disk, lasts); }
   Status operator()(const scenario::Clock& clock) const {
     self.faults_.JumpClock(clock);
+    return absl::OkStatus();
+  }
+  Status operator()(const scenario::Restart& restart) const {
+    return self.faults_.Restart(restart);
+  }
+  Status operator()(const scenario::Trim&) const {
+    if (!self.clients_.Trim()) return absl::FailedPreconditionError("no client works");
+    self.Tell("trim");
     return absl::OkStatus();
   }
   Status operator()(const scenario::Heal&) const {
@@ -89,8 +99,19 @@ Status Actions::KillClient(uint32_t number, Faults::Lasts lasts) {
   return absl::OkStatus();
 }
 
+Status Actions::PauseClient(uint32_t number, Faults::Lasts lasts) {
+  if (!clients_.IsUp(number)) return absl::FailedPreconditionError("it is down");
+  Tell("a client takes nothing");
+  faults_.Freeze(clients_.LifeOf(number), lasts);
+  return absl::OkStatus();
+}
+
 // What makes a race out of a swap, and is no event itself.
-void Actions::NoteRaces() {
+void Actions::NoteRaces(const scenario::Swap& swap) {
+  const auto& segments = seen_.segments();
+  if (!segments.empty() && segments.rbegin()->second.segment.made.kind != swap.kinds.front()) {
+    Tell("swap to another kind");
+  }
   if (operators_.swapping() > 1) Tell("competing swaps");
   if (seen_.HasOpenAppends()) Tell("appends open at a swap");
   for (uint64_t node = 1; node <= count_; ++node) {

@@ -34,7 +34,8 @@ class Actions {
   struct Doing;
   Status Kill(const scenario::Process& who, Faults::Lasts lasts);
   Status KillClient(uint32_t number, Faults::Lasts lasts);
-  void NoteRaces();
+  Status PauseClient(uint32_t number, Faults::Lasts lasts);
+  void NoteRaces(const scenario::Swap& swap);
   // A fault that nobody else counts.
   void Tell(const std::string& fault) { nodes_.world.TellFault(fault); }
 

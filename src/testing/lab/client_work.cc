@@ -99,10 +99,22 @@ Task<void> ClientWork::LookOften() {
     StatusOr<Lsn> tail = co_await log_.CheckTail();
     if (tail.ok()) {
       history_.Ok(log_.name(), Op::kTail, id, *tail);
+      seen_tail_ = *tail;
     } else {
       history_.Failed(log_.name(), Op::kTail, id, tail.status());
     }
     co_await LookAtChain();
+  }
+}
+
+Task<void> ClientWork::TrimOnce() {
+  Lsn to = random_.Chance(0.3) ? seen_tail_ : Lsn(random_.Below(seen_tail_.value() + 1));
+  uint64_t id = history_.InvokeTrim(log_.name(), absl::StrCat(life_, ".trim", ++trims_), to);
+  StatusOr<Lsn> point = co_await log_.Trim(to);
+  if (point.ok()) {
+    history_.Ok(log_.name(), Op::kTrim, id, *point);
+  } else {
+    history_.Failed(log_.name(), Op::kTrim, id, absl::UnknownError(Message(point.status())));
   }
 }
 

@@ -43,11 +43,14 @@ class ClientWork {
   void Read(Lsn* position) { tasks_.Spawn(ReadAll(position)); }
   // Now and then: the tail and the chain.
   void Look() { tasks_.Spawn(LookOften()); }
+  // Once, up to the tail that it saw last, or to a place below.
+  void Trim() { tasks_.Spawn(TrimOnce()); }
 
  private:
   Task<void> WriteAll(WritePlan plan);
   Task<void> ReadAll(Lsn* position);
   Task<void> LookOften();
+  Task<void> TrimOnce();
   Task<void> LookAtChain();
   void AppendOne(virtuallog::Appender& appender, const WritePlan& plan);
   // False: the process stops.
@@ -59,6 +62,8 @@ class ClientWork {
   HistoryRecorder& history_;
   AppendWatch& watch_;
   const std::string life_;
+  Lsn seen_tail_;
+  uint64_t trims_ = 0;
   uint64_t open_appends_ = 0;
   bool refused_ = false;  // the last append was: the next one waits a moment
   async::Event progress_;

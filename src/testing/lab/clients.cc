@@ -58,6 +58,15 @@ bool Clients::Kill(uint32_t number) {
   return true;
 }
 
+bool Clients::Trim() {
+  for (Client& client : all_) {
+    if (client.work == nullptr) continue;
+    client.work->Trim();
+    return true;
+  }
+  return false;
+}
+
 void Clients::Stop() {
   stopped_ = true;
   for (uint32_t number = 1; number <= all_.size(); ++number) Kill(number);

@@ -27,11 +27,15 @@ class Clients {
   void StartAll();
   // False: it is down already.
   bool Kill(uint32_t number);
+  // The first one that works does it. False: there is none.
+  bool Trim();
   void Stop();
   // After each step of the world: who has the log open begins to work.
   void Turn();
 
   bool IsUp(uint32_t number) const { return all_.at(number - 1).client != nullptr; }
+  // REQUIRES: it is up.
+  env::LifeId LifeOf(uint32_t number) const { return all_.at(number - 1).client->env().life(); }
   bool AllWork() const;
   std::vector<virtuallog::SharedLog*> logs() const;
   static std::string HostOf(const scenario::Scenario& scenario, uint32_t number);

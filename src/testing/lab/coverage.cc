@@ -9,15 +9,19 @@ const std::vector<std::string>& AllFaults() {
       // processes and machines
       "killed process", "power loss", "killed client", "a swapper died", "paused node",
       "silent crash of a peer", "crash of a peer with a reset", "clock jump",
+      "a client takes nothing", "a replaced leader comes back", "no majority, no metastore",
+      "all nodes down", "mixed versions",
       // disks
       "lost unsynced write", "torn write", "lost name change", "failed sync", "disk full",
-      "slow disk", "bit rot", "wiped disk", "old disk", "old disk refused",
+      "slow disk", "bit rot", "misdirected write", "truncated file", "lost file", "wiped disk",
+      "old disk", "old disk refused",
       // the network
       "cut", "one-way cut", "bytes lost in a cut", "bytes held by a cut", "connect into a cut",
       "connection refused", "lost piece, sent again", "stalled connection", "duplicated message",
       "late bytes of a dropped connection",
       // swaps
-      "appends open at a swap", "competing swaps", "swap without one node"};
+      "appends open at a swap", "competing swaps", "swap without one node", "swap to another kind",
+      "trim"};
   return all;
 }
 

@@ -65,7 +65,25 @@ void Faults::Turn() {
 std::function<void()> Faults::Tell(Trouble::Kind kind, uint64_t node, std::string words) {
   size_t number = troubles_.size();
   troubles_.push_back({kind, node, std::move(words), world_.now()});
-  return [this, number] { troubles_[number].to = std::min(troubles_[number].to, world_.now()); };
+  if (kind != Trouble::Kind::kDisk && node != 0) NoteWhoIsAway();
+  bool lives = kind == Trouble::Kind::kPaused || kind == Trouble::Kind::kCut;
+  bool leads = lives && node != 0 && leader_() == node;
+  return [this, number, node, leads] {
+    troubles_[number].to = std::min(troubles_[number].to, world_.now());
+    if (leads && leader_() != node) world_.TellFault("a replaced leader comes back");
+  };
+}
+
+void Faults::NoteWhoIsAway() {
+  std::set<uint64_t> away;
+  std::set<uint64_t> down;
+  for (const Trouble& each : troubles_) {
+    if (each.to != Instant::Max() || each.node == 0 || each.kind == Trouble::Kind::kDisk) continue;
+    away.insert(each.node);
+    if (each.kind == Trouble::Kind::kDown) down.insert(each.node);
+  }
+  if (2 * away.size() >= count_) world_.TellFault("no majority, no metastore");
+  if (down.size() == count_) world_.TellFault("all nodes down");
 }
 
 // ---- nodes ----
@@ -98,17 +116,30 @@ Status Faults::Kill(const scenario::Process& who, bool power, Lasts lasts) {
 }
 
 Status Faults::Pause(const scenario::Process& who, Lasts lasts) {
-  // No timer of a node lies so far ahead.
-  constexpr Duration kForever = std::chrono::hours(123'456);
   StatusOr<uint64_t> node = Find(who);
   VLOG_RETURN_IF_ERROR(node);
-  env::LifeId life = nodes_.env(*node).life();
-  world_.Pause(life, world_.now() + kForever);
-  std::function<void()> over = Tell(Trouble::Kind::kPaused, *node, "paused");
-  UndoAt(EndOf(world_.now(), lasts), [this, life, over] {
-    over();
-    world_.Resume(life);
+  UndoAt(EndOf(world_.now(), lasts), Tell(Trouble::Kind::kPaused, *node, "paused"));
+  Freeze(nodes_.env(*node).life(), lasts);
+  return absl::OkStatus();
+}
+
+void Faults::Freeze(env::LifeId life, Lasts lasts) {
+  // No timer of a process lies so far ahead.
+  constexpr Duration kForever = std::chrono::hours(123'456);
+  if (pauses_[life]++ == 0) world_.Pause(life, world_.now() + kForever);
+  UndoAt(EndOf(world_.now(), lasts), [this, life] {
+    if (--pauses_[life] == 0) world_.Resume(life);
   });
+}
+
+Status Faults::Restart(const scenario::Restart& restart) {
+  uint64_t node = restart.node.value();
+  if (!nodes_.IsUp(node)) return NotNow("it is away");
+  nodes_.Kill(node);
+  nodes_.SetProtocols(node,
+                      restart.older ? Protocols{kFirstProtocol, kFirstProtocol} : Protocols());
+  nodes_.Start(node);
+  if (restart.older) world_.TellFault("mixed versions");
   return absl::OkStatus();
 }
 
@@ -225,7 +256,13 @@ Status Faults::Break(const Disk& disk, Lasts lasts) {
       image.FailNextSync();
       return absl::OkStatus();
     case Disk::State::kRots:
-      Rot(node);
+    case Disk::State::kMisdirects:
+      Damage(node, disk.state);
+      return absl::OkStatus();
+    case Disk::State::kTruncated:
+      nodes_.Crash(node);
+      Damage(node, disk.state);
+      nodes_.Start(node);
       return absl::OkStatus();
     case Disk::State::kWiped:
       Wipe(node);
@@ -242,8 +279,8 @@ Status Faults::Break(const Disk& disk, Lasts lasts) {
   return absl::OkStatus();
 }
 
-// One bit of one file of the journal, anywhere.
-void Faults::Rot(uint64_t node) {
+// One file of the journal, anywhere.
+void Faults::Damage(uint64_t node, Disk::State how) {
   env::SimDiskImage& image = nodes_.image(node);
   std::vector<std::string> files;
   for (const std::string& name : image.names()) {
@@ -251,7 +288,11 @@ void Faults::Rot(uint64_t node) {
   }
   if (files.empty()) return;
   const std::string& name = files[random_.Below(files.size())];
-  image.FlipBit(name, random_.Below(image.contents(name).size()));
+  uint64_t size = image.contents(name).size();
+  uint64_t at = random_.Below(size);
+  if (how == Disk::State::kRots) image.FlipBit(name, at);
+  if (how == Disk::State::kMisdirects) image.Misdirect(name, random_.Below(size), at);
+  if (how == Disk::State::kTruncated) image.Truncate(name, random_.Chance(0.5) ? at : 0);
 }
 
 void Faults::Wipe(uint64_t node) {

@@ -40,6 +40,8 @@ class Faults {
   using Lasts = std::optional<Duration>;
   Status Kill(const scenario::Process& who, bool power, Lasts lasts);
   Status Pause(const scenario::Process& who, Lasts lasts);
+  void Freeze(env::LifeId life, Lasts lasts);
+  Status Restart(const scenario::Restart& restart);
   Status Cut(const scenario::Cut& cut, Lasts lasts);
   Status Lose(double share, Lasts lasts);
   Status Break(const scenario::Disk& disk, Lasts lasts);
@@ -66,9 +68,11 @@ class Faults {
   void Start(uint64_t node);
   // Returns a function that ends the trouble.
   std::function<void()> Tell(Trouble::Kind kind, uint64_t node, std::string words);
+  // What troubles come to together.
+  void NoteWhoIsAway();
   void WatchNodes();
   void OnFailure(uint64_t node, const Status& why);
-  void Rot(uint64_t node);
+  void Damage(uint64_t node, scenario::Disk::State how);
   void Wipe(uint64_t node);
   void PutOldDiskIn(uint64_t node);
   void SetLoss();
@@ -81,6 +85,7 @@ class Faults {
   const env::LifeId life_;  // of the timers that let time stand still where something is due
   std::list<Undo> undos_;
   std::map<std::pair<uint64_t, uint64_t>, int> cuts_;  // how many cuts hold each direction
+  std::map<env::LifeId, int> pauses_;                  // how many hold each process
   std::multiset<double> losses_;
   std::map<uint64_t, Duration> clocks_;
   std::set<uint64_t> bad_disks_;  // nodes that may give up

@@ -123,7 +123,7 @@ int Play::PlayScenario(const std::string& file, const scenario::Scenario& scenar
   const BrokenRule* broken = result.FirstFailure();
   uint64_t shown = broken != nullptr ? broken->seed : first;
   if (broken != nullptr) TellHowToRepeat(file, scenario, shown);
-  Status written = WriteRun(file, scenario, shown);
+  Status written = WriteRun(file, scenario, shown, broken != nullptr);
   if (!written.ok()) return Refuse(Message(written));
   if (broken != nullptr) TellSmallest(scenario, *broken, result.seeds());
   return result.exit_code();
@@ -137,9 +137,12 @@ void Play::TellHowToRepeat(const std::string& file, const scenario::Scenario& sc
   Say(absl::StrCat("  again: ", options_.program, " ", file, " --replay ", Print(key), "\n"));
 }
 
-Status Play::WriteRun(const std::string& file, const scenario::Scenario& scenario, uint64_t seed) {
-  if (written_ || (options_.trace.empty() && options_.history.empty())) return absl::OkStatus();
+Status Play::WriteRun(const std::string& file, const scenario::Scenario& scenario, uint64_t seed,
+                      bool failed) {
+  bool late = failed ? failure_written_ : written_;
+  if (late || (options_.trace.empty() && options_.history.empty())) return absl::OkStatus();
   written_ = true;
+  failure_written_ = failed;
   Status written;
   Runs(true, NameOf(file, scenario))
       .Run(scenario, From(seed, 1), [&](uint64_t, const RunReport& report) {
@@ -173,13 +176,15 @@ void Play::TellSmallest(const scenario::Scenario& scenario, const BrokenRule& br
                    " of ", shrunk.seeds, " seeds, as ", shrunk.seed, " (", shrunk.runs, " runs, ",
                    took, " s):\n\n", Indented(text), "\n"));
   if (options_.smallest.empty()) return;
-  Status written = WriteSmallest(shrunk.scenario);
+  Status written =
+      WriteSmallest(shrunk.scenario, absl::StrCat("# Fails in ", shrunk.failed, " of ",
+                                                  shrunk.seeds, " seeds, as ", shrunk.seed, ".\n"));
   if (!written.ok()) std::fprintf(stderr, "%s\n", Message(written).c_str());
 }
 
-Status Play::WriteSmallest(const scenario::Scenario& smallest) const {
+Status Play::WriteSmallest(const scenario::Scenario& smallest, const std::string& head) const {
   return env::WriteTextFile(options_.smallest,
-                            scenario::Print(smallest, scenario::Settings::kUnusual));
+                            head + scenario::Print(smallest, scenario::Settings::kUnusual));
 }
 
 int Play::TellCoverage() const {

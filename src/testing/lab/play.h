@@ -42,11 +42,13 @@ class Play {
   int PlayScenario(const std::string& file, const scenario::Scenario& scenario, uint64_t first,
                    uint64_t seeds);
   void TellHowToRepeat(const std::string& file, const scenario::Scenario& scenario, uint64_t seed);
-  // What was asked for of the run with this seed, unless another scenario was first.
-  Status WriteRun(const std::string& file, const scenario::Scenario& scenario, uint64_t seed);
+  // What was asked for of the run with this seed, if it is the first that failed, or the first
+  // of all.
+  Status WriteRun(const std::string& file, const scenario::Scenario& scenario, uint64_t seed,
+                  bool failed);
   // `seeds`: that were played.
   void TellSmallest(const scenario::Scenario& scenario, const BrokenRule& broken, uint64_t seeds);
-  Status WriteSmallest(const scenario::Scenario& smallest) const;
+  Status WriteSmallest(const scenario::Scenario& smallest, const std::string& head = "") const;
   int TellCoverage() const;
   SeedRuns Runs(bool recorded = false, const std::string& title = "") const;
 
@@ -54,6 +56,7 @@ class Play {
   const PlayOptions options_;
   std::map<std::string, FaultCount> faults_;
   bool written_ = false;  // the files of a run
+  bool failure_written_ = false;
 };
 
 }  // namespace vlog::testing

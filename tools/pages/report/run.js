@@ -45,6 +45,7 @@
  * @property {number} [failed]
  * @property {number} [unknown]
  * @property {number} [low_tails] tail checks that told less than was acknowledged
+ * @property {number} [violations] that the checker found in the history of a plan
  */
 
 /**

@@ -13,7 +13,8 @@ function violations() {
   const verdict = run.verdict;
   /** @type {[number | undefined, string][]} */
   const found = [[verdict.lost, 'lost'], [verdict.twice, 'doubled'], [verdict.reordered, 'reordered'],
-    [verdict.foreign, 'that nobody wrote'], [verdict.low_tails, 'tail checks too low']];
+    [verdict.foreign, 'that nobody wrote'], [verdict.low_tails, 'tail checks too low'],
+    [verdict.violations, 'violation in its history']];
   return found.flatMap(([times, what]) => (times ? [`${count(times)} ${what}`] : []));
 }
 

@@ -114,12 +114,12 @@ function drawAway(c) {
     c.stroke();
     c.setLineDash([]);
     if (end < left || start > width) continue;
-    const text = printable(words ?? (down ? 'killed' : 'away'), 60);
+    const text = (down ? '✕ ' : '') + printable(words ?? (down ? 'killed' : 'away'), 60);
     const x = Math.max(start, left) + 10;
     c.fillStyle = computedColour('--page');
     c.fillRect(x - 3, y - 26, c.measureText(text).width + 6, 16);
     c.fillStyle = bad;
-    c.fillText(`${down ? '✕ ' : ''}${text}`, x, y - 14);
+    c.fillText(text, x, y - 14);
   }
 }
 
@@ -129,12 +129,23 @@ function drawAway(c) {
  */
 function drawAppends(c) {
   const marked = new Set(run.violation?.ops ?? []);
+  const usual = new Path2D();
+  /** @type {Map<number, number>} up to where each row is drawn */
+  const drawn = new Map();
   run.ops.forEach(([lane, sent, ended, at, failed], i) => {
     const until = ended >= 0 ? ended : Math.min(run.end, sent + 3e5);
     if (until < view.from || sent > view.to) return;
     const y = laneY[lane] - 7 - appendRows[i] * 4.6;
     const good = ended >= 0 && !failed;
-    c.strokeStyle = computedColour(good && !marked.has(i) ? '--soft' : '--bad');
+    if (good && !marked.has(i)) {
+      const start = Math.max(xOf(sent), drawn.get(y) ?? -Infinity);
+      if (xOf(until) < start) return;
+      const end = Math.max(xOf(until), start + 1);
+      usual.rect(start, y - 0.8, end - start, 1.6);
+      drawn.set(y, end);
+      return;
+    }
+    c.strokeStyle = computedColour('--bad');
     c.globalAlpha = marked.size > 0 && !marked.has(i) ? 0.35 : 0.8;
     c.lineWidth = marked.has(i) ? 5 : 1.6;
     c.setLineDash(good ? [] : [4, 3]);
@@ -149,6 +160,10 @@ function drawAppends(c) {
     c.fillText(`acknowledged at position ${at}`, xOf(until) + 10, y + 4);
   });
   c.setLineDash([]);
+  c.globalAlpha = marked.size > 0 ? 0.35 : 0.8;
+  c.fillStyle = computedColour('--soft');
+  c.fill(usual);
+  c.globalAlpha = 1;
 }
 
 /** @param {Canvas} c */

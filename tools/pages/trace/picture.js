@@ -16,6 +16,21 @@ function addHead(heads, x, y, direction) {
 }
 
 /**
+ * Where there are more messages than pixels, each pixel is drawn once.
+ * @param {Canvas} c
+ * @param {Uint8Array} crossed by column and lane: a message passes from there to the next lane
+ */
+function drawUpright(c, crossed) {
+  for (let lane = 0; lane + 1 < laneY.length; ++lane) {
+    for (let x = 0; x < width; ++x) {
+      const from = x;
+      while (crossed[x * laneY.length + lane]) ++x;
+      if (x > from) c.fillRect(from, laneY[lane], x - from, laneY[lane + 1] - laneY[lane]);
+    }
+  }
+}
+
+/**
  * @param {Canvas} c
  * @param {number} what class
  * @param {number} from
@@ -24,6 +39,7 @@ function addHead(heads, x, y, direction) {
 function drawClass(c, what, from, to) {
   const [lines, heads, lost] = [new Path2D(), new Path2D(), new Path2D()];
   const close = (view.to - view.from) / width < 120;
+  const upright = to - from > width ? new Uint8Array(width * laneY.length) : null;
   for (let i = from; i < to; ++i) {
     const [sent, arrived, sender, receiver, kind] = messages[i];
     if (kind !== what || !isDrawn(i)) continue;
@@ -34,6 +50,11 @@ function drawClass(c, what, from, to) {
       continue;
     }
     const bx = xOf(arrived);
+    if (upright && bx - ax < 3) {
+      const column = Math.round(ax) * laneY.length;
+      if (column >= 0) upright.fill(1, column + Math.min(sender, receiver), column + Math.max(sender, receiver));
+      continue;
+    }
     lines.moveTo(ax, ay);
     lines.lineTo(bx, by);
     if (close) addHead(heads, bx, by, Math.atan2(by - ay, bx - ax));
@@ -43,6 +64,7 @@ function drawClass(c, what, from, to) {
   c.strokeStyle = c.fillStyle = computedColour(tone);
   c.lineWidth = wide;
   c.stroke(lines);
+  if (upright) drawUpright(c, upright);
   c.fill(heads);
   c.setLineDash([3, 3]);
   c.stroke(lost);

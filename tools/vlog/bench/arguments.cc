@@ -49,7 +49,7 @@ Status Check(const Arguments& arguments) {
   const Setup& setup = arguments.setup;
   if (setup.writers < 1 || setup.writers > kMostWriters) return Bad("--writers is 1 to 1000");
   // One always follows, for it is what verifies.
-  if (setup.readers < 1 || setup.readers > kMostReaders) return Bad("--readers is 1 to 100");
+  if (setup.readers > kMostReaders) return Bad("--readers is 0 to 100");
   if (setup.record_bytes < RecordHead::kBytes || setup.record_bytes > kMostBytes) {
     return Bad(absl::StrCat("--size is ", RecordHead::kBytes,
                             " B to 1MiB: each record begins with what tells it from all others"));

@@ -73,6 +73,10 @@ std::string DrawingOf(const Result& result, trace::SeenFrames frames) {
   const Pause& gap = measure.longest_gap();
   run.gaps.push_back({gap.from, gap.from + gap.length});
   run.acked = measure.acked();
+  if (!result.findings.clean() || !result.violation.empty()) {
+    run.rule = "the log is not what its writers were told";
+    run.why = result.violation;
+  }
   return trace::Print(run);
 }
 

@@ -27,7 +27,7 @@ void AddLoad(CLI::App* bench, bench::Setup* setup) {
       ->each([setup](const std::string&) { setup->rate = 0; });
   AddNumber(bench, "--writers", &setup->writers, "append handles (default: 8)");
   AddNumber(bench, "--readers", &setup->readers,
-            "that follow the log and verify each record (default: 1)");
+            "that follow and verify the log; 0: it is read after the run (default: 1)");
   bench
       ->add_option_function<std::string>(
           "--tails",

@@ -15,12 +15,16 @@ Task<Status> Follower::Run() {
   Instant last = scheduler.Now();
   while (reader->position() < end_) {
     Instant now = scheduler.Now();
+    uint64_t call = 0;
+    if (history_ != nullptr) call = history_->InvokeRead(log_.name(), "reader", reader->position());
     StatusOr<virtuallog::ReadItem> item = co_await reader->Next(now + kLook);
     if (item.ok()) {
+      if (history_ != nullptr) history_->OkRead(log_.name(), call, *item);
       See(*item);
       last = scheduler.Now();
       continue;
     }
+    if (history_ != nullptr) history_->Failed(log_.name(), checker::Op::kRead, call, item.status());
     bool again = absl::IsDeadlineExceeded(item.status()) || absl::IsUnavailable(item.status());
     if (!again) co_return item.status();
     // Before the end is known, the writers may just have nothing to write.

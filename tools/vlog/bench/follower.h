@@ -2,6 +2,7 @@
 #ifndef VLOG_TOOLS_VLOG_BENCH_FOLLOWER_H_
 #define VLOG_TOOLS_VLOG_BENCH_FOLLOWER_H_
 
+#include "trace/history_recorder.h"
 #include "virtuallog/shared_log.h"
 #include "vlog/bench/verifier.h"
 
@@ -16,6 +17,8 @@ class Follower {
   // Reads until EndAt() says where it ends, and that far. Errors: it cannot be read;
   // kDeadlineExceeded when nothing has come for 30 s although there is more.
   Task<Status> Run();
+  // What it reads goes there too, from before Run() on.
+  void RecordIn(trace::HistoryRecorder* history) { history_ = history; }
   void EndAt(Lsn end) { end_ = end; }
   // What it found. Where it could not read to the end, what it had not come to yet is not lost.
   Findings Judge(const std::vector<Written>& written) const {
@@ -27,6 +30,7 @@ class Follower {
 
   virtuallog::SharedLog& log_;
   Verifier verifier_;
+  trace::HistoryRecorder* history_ = nullptr;
   Lsn end_ = kMaxLsn;
   bool read_all_ = false;  // up to the end
 };

@@ -76,14 +76,17 @@ Judgement Judge(const scenario::Expectation& expectation, const Result& result) 
 }
 
 ExitCode ExitCodeOf(const Result& result, const std::vector<Judgement>& judgements) {
-  bool damaged = !result.findings.clean() || result.low_tails > 0;
+  bool damaged = !result.findings.clean() || result.low_tails > 0 || !result.violation.empty();
   if (damaged || absl::IsDataLoss(result.read_back)) return kDamage;
   bool planned = result.setup.planned;
   if (result.unknown > 0 || (!planned && SwapEndedWith(result, absl::StatusCode::kUnknown))) {
     return kUnknownOutcome;
   }
   for (const DoneEvent& event : result.events) {
-    if (!event.status.ok() && !(planned && event.swap())) return kNotDone;
+    // As in the simulator: among random faults a swap may fail, and a victim be away already.
+    bool misses =
+        event.swap() || ((event.kind == "kill" || event.kind == "pause") && !event.measured);
+    if (!event.status.ok() && !(planned && misses)) return kNotDone;
   }
   for (const Judgement& judgement : judgements) {
     if (!judgement.met) return kNotDone;

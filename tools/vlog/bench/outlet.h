@@ -6,6 +6,7 @@
 #include <string_view>
 #include <vector>
 
+#include "trace/history_recorder.h"
 #include "virtuallog/shared_log.h"
 
 namespace vlog::cli::bench {
@@ -22,8 +23,8 @@ class Outlet {
 
 using Outlets = std::vector<std::unique_ptr<Outlet>>;
 
-// Handles of one log, which outlives them.
-Outlets OutletsOf(virtuallog::SharedLog& log, uint32_t writers);
+// Handles of one log, which outlives them, as does `history`; that may be null.
+Outlets OutletsOf(virtuallog::SharedLog& log, uint32_t writers, trace::HistoryRecorder* history);
 
 }  // namespace vlog::cli::bench
 

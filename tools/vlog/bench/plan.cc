@@ -107,10 +107,15 @@ scenario::Event KillLeaderFor(Duration lasts) {
 }  // namespace
 
 bool IsForSimulator(const scenario::Event& event) {
-  const auto* kill = std::get_if<scenario::Kill>(&event);
+  auto of_client = [](const auto* each) {
+    return each != nullptr && each->who.role == scenario::Process::Role::kClient;
+  };
   return std::holds_alternative<scenario::Disk>(event) ||
          std::holds_alternative<scenario::Clock>(event) ||
-         (kill != nullptr && kill->who.role == scenario::Process::Role::kClient);
+         std::holds_alternative<scenario::Trim>(event) ||
+         std::holds_alternative<scenario::Restart>(event) ||
+         of_client(std::get_if<scenario::Kill>(&event)) ||
+         of_client(std::get_if<scenario::Pause>(&event));
 }
 
 bool NeedsWires(const std::vector<Action>& actions) {

@@ -107,6 +107,7 @@ struct Result {
   Histogram tails{kLatencyScale};  // how long tail checks took
   bool tails_behind = false;       // more were asked for than one after the other can do
   uint64_t low_tails = 0;          // that lay below what was acknowledged before
+  std::string violation;           // that the checker found in the history of a plan
   std::vector<DoneEvent> events;
   std::vector<ChainSegment> segments;
   std::vector<PeerResult> beside;

@@ -87,6 +87,7 @@ class Writer {
     if (LostIsKnown(result_)) json.Number("lost", findings.lost);
     json.Number("reordered", findings.reordered).Number("foreign", findings.foreign);
     json.Number("failed", result_.failed).Number("unknown", result_.unknown);
+    json.Number("violations", result_.violation.empty() ? 0 : 1);
     return json.Number("low_tails", result_.low_tails).Finish();
   }
 

@@ -69,6 +69,7 @@ std::string Verdict(const Result& result) {
     absl::StrAppend(&out, "The log could not be read to its end, so the rest was not checked: ",
                     Message(result.read_back), "\n");
   }
+  if (!result.violation.empty()) absl::StrAppend(&out, "VIOLATION of ", result.violation, "\n");
   if (result.low_tails > 0) {
     absl::StrAppend(&out, result.low_tails,
                     " TAIL CHECKS lay below what was acknowledged before.\n");

@@ -9,6 +9,11 @@ namespace {
 
 constexpr Duration kLookEvery = std::chrono::milliseconds(250);  // at the chain
 
+std::unique_ptr<trace::HistoryRecorder> NewHistory(async::Scheduler& scheduler) {
+  return std::make_unique<trace::HistoryRecorder>([&scheduler] { return scheduler.Now(); },
+                                                  checker::Options());
+}
+
 }  // namespace
 
 BenchRun::BenchRun(client::Cluster& cluster, virtuallog::SharedLog& log, Means means,
@@ -18,7 +23,9 @@ BenchRun::BenchRun(client::Cluster& cluster, virtuallog::SharedLog& log, Means m
       scheduler_(cluster.env().scheduler()),
       result_(result),
       measure_(&result->measure),
-      load_(scheduler_, OutletsOf(log, result->setup.writers), cluster.env().RandomId(), result),
+      history_(result->setup.planned ? NewHistory(scheduler_) : nullptr),
+      load_(scheduler_, OutletsOf(log, result->setup.writers, history_.get()),
+            cluster.env().RandomId(), result),
       director_(cluster, log, means, measure_),
       live_(scheduler_, result, [this] { return LastPause(); }),
       ended_(scheduler_),
@@ -28,6 +35,7 @@ BenchRun::BenchRun(client::Cluster& cluster, virtuallog::SharedLog& log, Means m
   for (uint32_t i = 0; i < std::max<uint32_t>(result->setup.readers, 1); ++i) {
     followers_.push_back(std::make_unique<Follower>(log, load_.run(), result->setup.writers));
   }
+  followers_.front()->RecordIn(history_.get());
 }
 
 void BenchRun::Stop() {
@@ -43,7 +51,7 @@ Task<void> BenchRun::Run(std::vector<Action> actions) {
   looking_.Spawn(WatchChain());
   looking_.Spawn(live_.Run());
   if (result_->setup.tails > 0) looking_.Spawn(CheckTails(end));
-  for (const auto& follower : followers_) reading_.Spawn(Read(follower.get()));
+  for (uint32_t i = 0; i < result_->setup.readers; ++i) reading_.Spawn(Read(followers_[i].get()));
   acting_.Spawn(director_.Run(std::move(actions), start));
   co_await load_.Run(start, end);
   director_.Stop();
@@ -69,6 +77,7 @@ Task<void> BenchRun::ReadBack() {
   Lsn end = load_.acked_end();
   if (tail.ok()) end = std::max(end, *tail);
   for (const auto& follower : followers_) follower->EndAt(end);
+  if (result_->setup.readers == 0) reading_.Spawn(Read(followers_.front().get()));
   co_await reading_.Join();
   std::vector<Written> written = load_.TakeWritten();
   for (const auto& follower : followers_) {
@@ -130,6 +139,10 @@ std::optional<double> BenchRun::LastPause() const {
 }
 
 void BenchRun::Conclude() {
+  if (history_ != nullptr && result_->read_back.ok()) {
+    const checker::Report& judged = history_->Finish();
+    if (!judged.ok) result_->violation = judged.violation + ": " + judged.explanation;
+  }
   result_->events = director_.done();
   std::stable_sort(result_->events.begin(), result_->events.end(),
                    [](const DoneEvent& a, const DoneEvent& b) { return a.at < b.at; });

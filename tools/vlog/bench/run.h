@@ -37,7 +37,8 @@ class BenchRun {
   virtuallog::SharedLog& log_;
   async::Scheduler& scheduler_;
   Result* const result_;
-  Measure* const measure_;  // the result's
+  Measure* const measure_;                           // the result's
+  std::unique_ptr<trace::HistoryRecorder> history_;  // of a plan: it grows with the run
   Load load_;
   Director director_;
   std::vector<std::unique_ptr<Follower>> followers_;

@@ -21,7 +21,7 @@ constexpr char kShape[] = R"({
   "title?": "", "command?": null, "version?": null, "machine?": null,
   "setup?": {"*": null},
   "verdict": {"acked": 0, "read?": 0, "lost?": 0, "twice?": 0, "reordered?": 0, "foreign?": 0,
-              "failed?": 0, "unknown?": 0, "low_tails?": 0},
+              "failed?": 0, "unknown?": 0, "low_tails?": 0, "violations?": 0},
   "got_per_second?": 0, "rate_reached?": null, "generator_late_ms?": [0,0,0],
   "duration_ms": 0, "tick_ms": 0, "acked": [0],
   "buckets_per_octave?": 0, "latency_tick_ms?": 0, "latency?": [[[0,0]]], "kinds?": {"*": [[0,0]]},

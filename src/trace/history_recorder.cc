@@ -1,9 +1,9 @@
-#include "testing/history_recorder.h"
+#include "trace/history_recorder.h"
 
 #include "base/json_text.h"
 #include "checker/history_format.h"
 
-namespace vlog::testing {
+namespace vlog::trace {
 
 using checker::Event;
 using checker::EventType;
@@ -11,7 +11,7 @@ using checker::Op;
 
 Event HistoryRecorder::Begin(const std::string& log, Op op, EventType type, uint64_t id) {
   Event event;
-  event.t = world_.now().since_start().count();
+  event.t = now_().since_start().count();
   event.log = log;
   event.op = op;
   event.type = type;
@@ -22,7 +22,7 @@ Event HistoryRecorder::Begin(const std::string& log, Op op, EventType type, uint
 void HistoryRecorder::Note(const std::string& text) {
   if (!keep_lines_) return;
   lines_.push_back(JsonObject()
-                       .Number("t", static_cast<uint64_t>(world_.now().since_start().count()))
+                       .Number("t", static_cast<uint64_t>(now_().since_start().count()))
                        .Text("type", "info")
                        .Text("op", "note")
                        .Text("text", text)
@@ -128,4 +128,4 @@ void HistoryRecorder::Failed(const std::string& log, Op op, uint64_t id, const S
   Add(Begin(log, op, open ? EventType::kInfo : EventType::kFail, id));
 }
 
-}  // namespace vlog::testing
+}  // namespace vlog::trace
