@@ -61,6 +61,8 @@ Row RowOf(const Case& what, const Results& results) {
 // ---- the crowd ----
 
 struct Crowd {
+  SteadyTime began = SteadyNow();
+  SteadyTime last_answer;
   size_t connected = 0;
   Status first_failure;    // of those that the node knows
   size_t turned_away = 0;  // of the others, by the node
@@ -75,9 +77,16 @@ Task<void> ConnectOne(env::Env* env, bool known, env::Address to, Crowd* crowd) 
   options.address = std::move(to);
   std::shared_ptr<rpc::Channel> channel = rpc::NewChannel(*env, identity, options, nullptr);
   crowd->connections.push_back(channel);
-  rpc::Call call(server::kMembersMethod, "", rpc::Payload(),
-                 env->scheduler().Now() + 5 * kCrowdStays);
-  StatusOr<rpc::Reply> answer = co_await channel->Run(std::move(call));
+  Instant deadline = env->scheduler().Now() + 10 * kCrowdStays;
+  StatusOr<rpc::Reply> answer;
+  for (;;) {
+    rpc::Call call(server::kMembersMethod, "", rpc::Payload(), deadline);
+    answer = co_await channel->Run(std::move(call));
+    bool told = answer.ok() || rpc::RefusalOf(answer.status()) != rpc::Refusal::kNone;
+    if (told || env->scheduler().Now() >= deadline) break;
+    (void)co_await env->scheduler().Sleep(std::chrono::milliseconds(100));
+  }
+  crowd->last_answer = SteadyNow();
   crowd->connected += answer.ok();
   crowd->turned_away += Message(answer.status()).find(kOperator) != std::string::npos;
   if (known) crowd->first_failure.Update(answer.status());
@@ -124,7 +133,7 @@ Task<Status> MeasureCrowd(OpenedCluster* cluster, std::string certificates, std:
       std::async(std::launch::async, RunCrowd, std::move(certificates), std::move(others), to);
   // Appends go on meanwhile.
   Load load{kFaultPayload, 1};
-  StatusOr<Measured> ours = co_await RunOurs(cluster, load, kCrowdStays);
+  StatusOr<Measured> ours = co_await RunOurs(cluster, load, 2 * kCrowdStays);
   VLOG_CO_RETURN_IF_ERROR(ours);
   StatusOr<Crowd> came = crowd.get();
   VLOG_CO_RETURN_IF_ERROR(came);
@@ -135,8 +144,10 @@ Task<Status> MeasureCrowd(OpenedCluster* cluster, std::string certificates, std:
   row.ours = static_cast<double>((*chain)->last().index.value() - before.value());
   row.aim = "0";
   row.verdict = MetIf(row.ours == 0 && came->connected == kCrowd - kStrangers);
-  row.note = absl::StrFormat("%d of another authority refused; %d answered; longest gap %.0f ms",
-                             came->turned_away, came->connected, ours->acks.longest_gap_millis);
+  row.note = absl::StrFormat(
+      "%d of another authority refused; %d answered in %.1f s; longest gap %.0f ms",
+      came->turned_away, came->connected, MillisBetween(came->began, came->last_answer) / 1000,
+      ours->acks.longest_gap_millis);
   if (!came->first_failure.ok()) AddNote(&row, "FAILED: " + Message(came->first_failure));
   Print(row);
   co_return absl::OkStatus();

@@ -17,13 +17,13 @@ void Replica::Impl::Propose(RecordKind kind, std::string_view body, Done done) {
   }
   SeqNo seq = appender->next_seq();
   proposals.Add(seq, body.size() + kRecordHeaderBytes, std::move(done));
-  auto appended = [weak = weak_from_this(), seq](const StatusOr<Lsn>& lsn) {
-    Self self = weak.lock();
-    if (self == nullptr || self->gone || !self->proposals.Waits(seq)) return;
+  // Follow() keeps all this until the appender is closed; and two words need no allocation.
+  auto appended = [this, seq](const StatusOr<Lsn>& lsn) {
+    if (gone || !proposals.Waits(seq)) return;
     // What is in the log is told once it is applied.
-    if (lsn.ok() && *lsn >= self->place().position) return self->proposals.Placed(seq, *lsn);
-    self->proposals.Tell(seq, lsn.ok() ? Covered() : lsn.status());
-    if (!self->gone) self->moved.NotifyAll();
+    if (lsn.ok() && *lsn >= place().position) return proposals.Placed(seq, *lsn);
+    proposals.Tell(seq, lsn.ok() ? Covered() : lsn.status());
+    if (!gone) moved.NotifyAll();
   };
   appender->Append(EncodeRecord(kind, clock.Now(), body), std::move(appended));
 }

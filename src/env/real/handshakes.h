@@ -15,9 +15,10 @@
 
 namespace vlog::env {
 
-// Steps run one at a time: those of this process' own connections and of nodes first, then what
-// ends a handshake, then what begins one. At most kMostOpen begun ones wait for their peers, beside
-// those whose peers have been silent for kStalled.
+// Steps run one at a time: those of this process' own connections and of nodes first, and of
+// either sort what ends a handshake before what begins one, or in a crowd all would end too late.
+// At most kMostOpen begun ones wait for their peers, beside those whose peers have been silent for
+// kStalled.
 //
 // Thread rule: all but the steps belongs to one executor.
 class Handshakes {
@@ -27,9 +28,10 @@ class Handshakes {
   static constexpr std::chrono::milliseconds kStalled{250};
 
   enum class Step {
-    kUrgent,  // of a node, or of a connection that was made here
-    kGoOn,    // the peer has answered
-    kBegin,   // the peer is new here
+    kUrgentGoOn,  // of a node, or of a connection that was made here: the peer has answered
+    kUrgent,      // the first step of such a one
+    kGoOn,        // the peer has answered
+    kBegin,       // the peer is new here
   };
 
   Handshakes() = default;
@@ -51,7 +53,7 @@ class Handshakes {
     async::Work ended;
     boost::asio::any_io_executor executor;
   };
-  static constexpr size_t kSteps = 3;
+  static constexpr size_t kSteps = 4;
 
   void Run();
   // The step whose turn it is; none: there is nothing to do now.

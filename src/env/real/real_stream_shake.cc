@@ -97,7 +97,9 @@ void RealStream::TakeStep() {
   ErrorCode gone;
   bool known = protection_->nodes.contains(socket_.remote_endpoint(gone).address());
   auto turn = begins ? Handshakes::Step::kBegin : Handshakes::Step::kGoOn;
-  if (!called_ || known) turn = Handshakes::Step::kUrgent;
+  if (!called_ || known) {
+    turn = begins || received_ == 0 ? Handshakes::Step::kUrgent : Handshakes::Step::kUrgentGoOn;
+  }
   if (begins && protection_->handshakes.Full(turn)) {
     Fail(DisconnectError(Disconnect::kReset, remote_ + ": too many handshakes wait"));
     return;
