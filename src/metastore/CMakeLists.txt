@@ -9,5 +9,5 @@ vlog_library(metastore_paxos
           paxos/register_lookup.cc
           paxos/register_value.cc paxos/register_wire.cc paxos/slot/acceptor.cc paxos/slot/proposer.cc
           paxos/slot/query_tally.cc paxos/value_delta.cc
-  DEPS vlog_metastore vlog_consensus vlog_rpc vlog_storage
+  DEPS vlog_metastore vlog_consensus vlog_rpc vlog_storage absl::flat_hash_map
   PROTOS paxos/register.proto)

@@ -347,6 +347,22 @@ class Operations(vlogd_test.Vlogd):
         out, _ = self.vlog("--log", "a", "explain", "2")
         self.assertIn("stored", out)
 
+    def test_a_chain_that_is_full_takes_appends_and_a_trim_makes_room(self) -> None:
+        self.start(3)
+        for swap in range(39):
+            self.append("a")
+            self.vlog("--log", "a", "reconfigure", "--reason", "%04d" % swap * 12_500)
+        one_more = ("--log", "a", "reconfigure", "--reason", "x" * 50_000)
+        self.assertIn("trim the log", self.refused(*one_more, code=2))
+        for node in self.nodes:
+            self.assertEqual(node.stop(), 0)
+            node.start()
+            node.await_ready()
+        self.append("a")
+        self.check_all("a")
+        self.vlog("--log", "a", "trim", "50")
+        self.vlog(*one_more)
+
     def test_a_drained_node_stops_without_notice_and_comes_back(self):
         self.start(3)
         self.vlog("create", "a", "--sequencer", "3")

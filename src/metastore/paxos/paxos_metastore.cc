@@ -137,9 +137,9 @@ Task<StatusOr<Version>> PaxosMetastore::Write(std::string log, std::string value
   Status fine = CheckCall(log);
   VLOG_CO_RETURN_IF_ERROR(fine);
   if (value.size() > options_.max_value_bytes) {
-    co_return absl::InvalidArgumentError(absl::StrCat("a value of ", value.size(),
-                                                      " bytes is larger than the limit of ",
-                                                      options_.max_value_bytes));
+    co_return absl::InvalidArgumentError(
+        absl::StrCat("a value of ", value.size(), " bytes is larger than the limit of ",
+                     options_.max_value_bytes, ": trim the log, which shortens its chain"));
   }
   Instant deadline = Patience();
   std::shared_ptr<RunningOperation> orphan = TakeOrphan(log, value, expected);

@@ -31,7 +31,7 @@ struct PaxosMetastoreOptions {
   Duration patience = std::chrono::seconds(10);
   // How long one watch of AwaitChange() stays at the acceptors.
   Duration watch = std::chrono::minutes(1);
-  size_t max_value_bytes = 1 << 20;
+  size_t max_value_bytes = 2'000'000;  // a vote carries two values, a frame 4 MiB
   // A node that votes because clients ask it to: they may want to make room on full disks.
   bool for_clients = false;
   RegisterTiming timing;

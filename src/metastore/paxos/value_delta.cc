@@ -2,8 +2,8 @@
 
 #include <algorithm>
 #include <cstring>
-#include <unordered_map>
 
+#include "absl/container/flat_hash_map.h"
 #include "base/coding.h"
 #include "base/crc32c.h"
 
@@ -34,7 +34,7 @@ void PutPiece(std::string* out, std::string_view own, size_t from, size_t length
 }  // namespace
 
 std::string EncodeDelta(std::string_view before, std::string_view after) {
-  std::unordered_map<uint64_t, size_t> blocks;
+  absl::flat_hash_map<uint64_t, size_t> blocks;
   blocks.reserve(before.size() / kBlock);
   for (size_t at = 0; at + kBlock <= before.size(); at += kBlock) {
     blocks.emplace(HashBlock(before.data() + at), at);
