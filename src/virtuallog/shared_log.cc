@@ -65,7 +65,8 @@ Task<Status> SharedLog::Create(OpenOptions options) {
     loglets::ProposeRequest same = propose;
     StatusOr<std::string> possible = co_await (*kind)->ProposeParams(std::move(same));
     VLOG_CO_RETURN_IF_ERROR(possible);
-    // A drain moves the logs whose names it finds: nodes that were chosen before that may have left.
+    // A drain moves the logs whose names it finds: nodes that were chosen before that may have
+    // left.
     Status named = co_await context_.Reserve();
     VLOG_CO_RETURN_IF_ERROR(named);
   }
@@ -185,6 +186,13 @@ Task<StatusOr<Lsn>> SharedLog::Trim(Lsn to) {
   for (int attempt = 0;; ++attempt) {
     // Whoever does not know the tail learns it first: unknown is not empty (race 13).
     StatusOr<Lsn> tail = co_await CheckTail();
+    if (absl::IsInvalidArgument(tail.status())) {
+      // Sealed, and the register has no room for a successor. Segments that have ended make it.
+      Status shortened = co_await Truncate(std::min(to, context_.chain()->last().base));
+      if (!shortened.ok()) co_return PartlyDone(shortened);
+      tail = co_await CheckTail();
+      if (!tail.ok()) co_return PartlyDone(tail.status());
+    }
     VLOG_CO_RETURN_IF_ERROR(tail);
     to = std::min(to, *tail);
     Status fresh = co_await context_.Refresh();

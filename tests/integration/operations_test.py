@@ -347,21 +347,28 @@ class Operations(vlogd_test.Vlogd):
         out, _ = self.vlog("--log", "a", "explain", "2")
         self.assertIn("stored", out)
 
-    def test_a_chain_that_is_full_takes_appends_and_a_trim_makes_room(self) -> None:
+    def test_a_chain_that_is_full_says_so_and_a_trim_makes_room(self) -> None:
         self.start(3)
-        for swap in range(39):
-            self.append("a")
-            self.vlog("--log", "a", "reconfigure", "--reason", "%04d" % swap * 12_500)
         one_more = ("--log", "a", "reconfigure", "--reason", "x" * 50_000)
-        self.assertIn("trim the log", self.refused(*one_more, code=2))
+        for _ in range(60):
+            self.append("a")
+            if "trim the log" in self.vlog(*one_more, code=None)[1]:
+                break
+        self.assertGreaterEqual(len(self.appended), 5 * 39)
         for node in self.nodes:
             self.assertEqual(node.stop(), 0)
             node.start()
             node.await_ready()
         self.append("a")
         self.check_all("a")
+        # A plan that just fits, where its segment does not: sealed without a successor.
+        excess = int(self.refused(*one_more, code=2).split()[4]) - 2_000_000
+        _, said = self.vlog(*one_more[:-1], "x" * (50_000 - excess - 4), code=None)
+        self.assertIn("trim the log", said)
         self.vlog("--log", "a", "trim", "50")
-        self.vlog(*one_more)
+        self.append("a")
+        out, _ = self.vlog("--log", "a", "read", "--from", "50")
+        self.assertEqual(out.splitlines(), self.appended[50:])
 
     def test_a_drained_node_stops_without_notice_and_comes_back(self):
         self.start(3)
