@@ -222,6 +222,14 @@ class Kv(vlogd_test.Vlogd):
             self.assertEqual(good.ask("INCR", "n") > 0, True)
             client.close()
 
+    def test_a_long_queue_that_moves_is_not_refused(self) -> None:
+        """More scripts than are let in at once, with work for several seconds."""
+        client = Client(self.alone().port)
+        self.addCleanup(client.close)
+        for _ in range(6000):
+            client.send("EVAL", "for i = 1, 150000 do end return redis.call('incr', 'x')", 0)
+        self.assertEqual([client.read() for _ in range(6000)], list(range(1, 6001)))
+
     def test_redis_cli_and_redis_benchmark(self) -> None:
         """As their manuals use them."""
         if not shutil.which("redis-cli"):

@@ -1,5 +1,6 @@
 #include "kv/server/log_access.h"
 
+#include <algorithm>
 #include <utility>
 
 namespace vlog::kv {
@@ -19,7 +20,8 @@ void LogAccess::Told(uint64_t number) {
 
 void LogAccess::Propose(std::string_view record, smr::Done done) {
   Instant now = env_.scheduler().Now();
-  bool late = !waiting_.empty() && now - waiting_.front().began > kPatience;
+  // A long queue that moves is no reason: a pipeline of scripts makes one.
+  bool late = !waiting_.empty() && now - std::max(waiting_.front().began, answered_) > kPatience;
   if (late || replica_ == nullptr) {
     Status refused = absl::UnavailableError(late ? "the log has not answered for two seconds"
                                                  : "the data are being read");
@@ -29,6 +31,7 @@ void LogAccess::Propose(std::string_view record, smr::Done done) {
   waiting_.push_back({now});
   auto told = [self = shared_from_this(), number,
                done = std::move(done)](StatusOr<std::string> result) mutable {
+    if (result.ok()) self->answered_ = self->env_.scheduler().Now();
     self->Told(number);
     done(std::move(result));
   };

@@ -22,7 +22,7 @@ class LogAccess : public std::enable_shared_from_this<LogAccess> {
   // Null while the data are being read.
   smr::Replica* replica() const { return replica_.get(); }
 
-  // See Replica::Propose(). kUnavailable: older ones have waited for too long.
+  // See Replica::Propose(). kUnavailable: older ones wait, and nothing has moved for too long.
   void Propose(std::string_view record, smr::Done done);
   // OK: the data hold all that anybody was told before the call; or up to `stale` ago.
   Task<Status> Fresh(Duration stale);
@@ -38,6 +38,7 @@ class LogAccess : public std::enable_shared_from_this<LogAccess> {
   std::unique_ptr<smr::Replica> replica_;
   std::deque<Waiting> waiting_;
   uint64_t first_ = 0;  // the number of waiting_.front()
+  Instant answered_;    // when the log last gave a result
 };
 
 // What a client reads of an error. REQUIRES: not kUnknown, which no reply can say.
