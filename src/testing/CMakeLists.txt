@@ -10,7 +10,7 @@ vlog_library(testing
           replica_machines.cc replica_process.cc replica_sim.cc sim.cc
   DEPS vlog_contract_world vlog_history vlog_embedded vlog_metastore_memory
        vlog_client vlog_node vlog_stored_map)
-if(TARGET vlog_kv_server)  # where Lua is
+if(TARGET vlog_testing AND TARGET vlog_kv_server)  # where Protobuf and Lua are
   target_sources(vlog_testing PRIVATE kv_sim.cc kv_users.cc)
   target_compile_definitions(vlog_testing PRIVATE VLOG_SIMULATES_KV)
   target_link_libraries(vlog_testing PUBLIC vlog_kv_server vlog_key_judge)

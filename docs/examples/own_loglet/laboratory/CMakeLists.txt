@@ -6,4 +6,5 @@ add_subdirectory(.. kind EXCLUDE_FROM_ALL)  # the kind; it finds VirtualLog
 find_package(VirtualLog 0.1 REQUIRED)
 
 add_executable(single-sim sim_main.cc)
+target_include_directories(single-sim PRIVATE ..)
 target_link_libraries(single-sim PRIVATE single_loglet VirtualLog::lab)
