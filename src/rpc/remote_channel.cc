@@ -178,7 +178,9 @@ Task<StatusOr<std::shared_ptr<Session>>> RemoteChannel::State::Connect() {
   StatusOr<std::shared_ptr<env::Connection>> connection =
       co_await env_.network().Connect(address, Now() + options_.limits.connect_timeout);
   if (absl::IsPermissionDenied(connection.status())) {
-    co_return WithRefusal(connection.status(), Refusal::kCertificate);
+    // A node that cannot be trusted is as one that is away: the others may serve.
+    co_return WithRefusal(absl::UnavailableError(connection.status().message()),
+                          Refusal::kCertificate);
   }
   VLOG_CO_RETURN_IF_ERROR(connection);
   SessionOptions options;

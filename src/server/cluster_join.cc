@@ -64,6 +64,11 @@ struct ClusterJoin::Round {
   bool proven = false;         // `refused` holds for ever
   Status other;                // some node hears another process of this disk
   std::set<NodeId> strangers;  // of another cluster
+  std::map<NodeId, std::string> distrust;  // what is wrong with their certificate, or with ours
+
+  std::string WithDistrust(const std::string& waiting) const {
+    return distrust.empty() ? waiting : waiting + "; " + distrust.begin()->second;
+  }
 };
 
 ClusterJoin::ClusterJoin(env::Env& env, NodeIdentity self, std::vector<NodeId> configured,
@@ -140,7 +145,8 @@ Task<Status> ClusterJoin::FindOrigin() {
     OriginVerdict verdict = SettleOrigin(self_.replica(), configured_, round->answers);
     if (!verdict.first_acceptors.empty()) co_return co_await Settle(std::move(verdict));
     bool strange = !strangers_.empty();
-    Tell(strange ? StrangersText() : verdict.waiting, strange || verdict.conflict);
+    Tell(strange ? StrangersText() : round->WithDistrust(verdict.waiting),
+         strange || verdict.conflict);
     Status paused = co_await Pause(kJoinPause);
     VLOG_CO_RETURN_IF_ERROR(paused);
   }
@@ -181,7 +187,7 @@ Task<Status> ClusterJoin::Show() {
         witnesses.size(), everybody.size(), voters.size());
     if (!strangers_.empty()) waiting += "; " + StrangersText();
     if (!round->other.ok()) waiting = Message(round->other);
-    Tell(waiting, /*conflict=*/!strangers_.empty());
+    Tell(round->WithDistrust(waiting), /*conflict=*/!strangers_.empty());
     Status paused = co_await Pause(kJoinPause);
     VLOG_CO_RETURN_IF_ERROR(paused);
   }
@@ -256,6 +262,9 @@ Task<void> ClusterJoin::AskOne(std::shared_ptr<rpc::Channel> channel, NodeId nod
     round->other = Annotate(reply.status(), absl::StrCat("node ", node.value()));
   }
   if (rpc::RefusalOf(reply.status()) == rpc::Refusal::kOtherCluster) round->strangers.insert(node);
+  if (rpc::RefusalOf(reply.status()) == rpc::Refusal::kCertificate) {
+    round->distrust[node] = Message(reply.status());
+  }
   if (!reply.ok() || reply->peer == nullptr) co_return;
   StatusOr<Origin> origin = DecodeOrigin(*reply);
   if (!origin.ok()) co_return;

@@ -21,7 +21,8 @@ struct Search {
   void Take(const env::Address& seed, StatusOr<Members> answer) {
     --waiting;
     bool final = answer.ok() || absl::IsAborted(answer.status());
-    refused = refused || absl::IsPermissionDenied(answer.status());
+    refused = refused || absl::IsPermissionDenied(answer.status()) ||
+              rpc::RefusalOf(answer.status()) == rpc::Refusal::kCertificate;
     if (!answer.ok()) answer = Annotate(answer.status(), seed.ToString());
     if (!final) reasons += (reasons.empty() ? "" : "; ") + Message(answer.status());
     if (final && !found) found = std::move(answer);

@@ -77,9 +77,9 @@ class Upgrade(vlogd_test.Vlogd):
     def log(self, version, name):
         return data.Log(PROGRAMS[version][1], self.place, name)
 
-    def swap(self, version, kind):
+    def swap(self, version, kind, *flags):
         """Everybody goes on in the segment that follows."""
-        self.log(version, "swapped").run("reconfigure", "--to", kind)
+        self.log(version, "swapped").run("reconfigure", "--to", kind, *flags)
         before = [len(writer.lsns) for writer in self.writers]
         poll(lambda: all(len(writer.lsns) > count for writer, count in zip(self.writers, before)),
              lambda: "after a swap to %s by the %s client nothing is appended" % (kind, version))
@@ -129,12 +129,13 @@ class Upgrade(vlogd_test.Vlogd):
                 file.write(peers + ('[tls]\ndir = "%s"\nmode = "%s"\n' % (certs, mode) if mode else ""))
 
         configure("both")
-        for node, kind in zip(upgraded, ["raft", "sequencer"]):
+        for node, kind in zip(upgraded, ["paxos", "raft"]):
             self.assertEqual(node.stop(), 0)
-            self.swap("old", "paxos")  # which needs the old node
             node.start()
             node.await_ready()
-            self.swap("old", kind)
+            # No append without the old node.
+            self.swap("old", "sequencer", "--nodes", "1,2,3", "--replication", "3/3")
+            self.swap("old", kind, "--nodes", "1,2,3", "--replication", "2/3", "--allow-fewer-copies")
         self.assertEqual(self.writers[0].stop()[0], 0)
         self.assertEqual(old.stop(), 0)
         configure("required")
@@ -148,9 +149,17 @@ class Upgrade(vlogd_test.Vlogd):
         configure("")
         vlogd_test.VLOGD = PROGRAMS["old"][0]
         old.start()
-        poll(lambda: "a node needs tls.dir" in old.log() + old.get("/status")[1], old.log)
+        old.await_log("has not joined")
         self.place += ["--certs", certs]
-        self.assertEqual(len(self.log("new", "swapped").read()), len(self.writers[0].lsns))
+        # The old program does not print why it is refused. It is in nobody's way.
+        poll(lambda: b"give the node a tls.dir" in self.log("new", "swapped").run("status", code=None),
+             old.log)
+        self.log("new", "swapped").append([b"one more"])
+        self.assertEqual(len(self.log("new", "swapped").read()), len(self.writers[0].lsns) + 1)
+        old.stop()
+        vlogd_test.VLOGD = PROGRAMS["new"][0]
+        old.start()
+        old.await_log("a node needs tls.dir")
 
     def check_that_nothing_is_deleted(self):
         """A chain that says so is nothing that nodes of the first release could read."""
