@@ -15,8 +15,8 @@ constexpr size_t kMost = 16384;
 constexpr double kRecordsAim = 1e6;
 constexpr double kRocksAim = 40;
 constexpr size_t kRocksThreads = 64;
-// RocksDB with 64 threads on a quiet machine (docs/benchmarks.md); less than 0.8x of that is no
-// fair reference.
+// RocksDB with 64 threads on a quiet machine (docs/reference/benchmarks.md); less than 0.8x of that
+// is no fair reference.
 constexpr double kRocksKnown = 22600;
 constexpr double kRocksShare = 0.8;
 

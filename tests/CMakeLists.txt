@@ -61,12 +61,12 @@ vlog_test(checker_chain SOURCES unit/checker_chain_test.cc DEPS vlog_checker)
 vlog_test(checker_bruteforce SOURCES unit/checker_bruteforce_test.cc DEPS vlog_checker)
 vlog_test(checker_format SOURCES unit/checker_format_test.cc DEPS vlog_checker)
 target_compile_definitions(test_checker_format PRIVATE
-                           HISTORY_DOC_PATH="${PROJECT_SOURCE_DIR}/docs/history.md")
+                           HISTORY_DOC_PATH="${PROJECT_SOURCE_DIR}/docs/reference/history.md")
 vlog_test(scenario_text SOURCES unit/scenario_doc_test.cc unit/scenario_events_test.cc
                   unit/scenario_file_test.cc
           DEPS vlog_scenario_text)
 target_compile_definitions(test_scenario_text PRIVATE
-                           SCENARIOS_DOC_PATH="${PROJECT_SOURCE_DIR}/docs/scenarios.md")
+                           SCENARIOS_DOC_PATH="${PROJECT_SOURCE_DIR}/docs/experiment/scenarios.md")
 
 if(TARGET vlog_kv)
 vlog_test(kv

@@ -10,7 +10,8 @@ constexpr double kCpuAimMicros = 4;
 
 struct Case {
   Load load;
-  double known_etcd;  // Puts a second on a quiet machine (docs/benchmarks.md); 0: not measured
+  double known_etcd;  // Puts a second on a quiet machine (docs/reference/benchmarks.md); 0: not
+                      // measured
   double aim;         // times etcd; 0: none
 };
 constexpr Case kCases[] = {

@@ -1,6 +1,6 @@
 // Which versions of the programs work together. A protocol version stands for all that programs of
 // one cluster say to each other, and for the formats of what they store in common: chains, the
-// directory, the parameters of loglets. docs/formats.md says what each brought. Pure.
+// directory, the parameters of loglets. docs/reference/formats.md says what each brought. Pure.
 //
 // Rules: a connection speaks the newest version that both ends know. What an older program would
 // not read, or not answer, is written only when every node in service knows it.

@@ -11,8 +11,8 @@
 
 namespace vlog::checker {
 
-// Reads histories: one JSON object a line, as docs/history.md defines it. Keeps its buffers from
-// line to line. Not thread-safe.
+// Reads histories: one JSON object a line, as docs/reference/history.md defines it. Keeps its
+// buffers from line to line. Not thread-safe.
 class EventParser {
  public:
   EventParser();

@@ -1,4 +1,5 @@
-// The text of scenarios: docs/scenarios.md is its reference. Pure: who calls has read the file.
+// The text of scenarios: docs/experiment/scenarios.md is its reference. Pure: who calls has read
+// the file.
 //
 // What Print() gives, the parser reads back as the same value, if a text could say it at all.
 // Errors are kInvalidArgument; they say what was found, where, and what is allowed there. Nothing

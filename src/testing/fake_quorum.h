@@ -3,9 +3,9 @@
 // real ones exist: two sealers learn different tails, stores are cut off, sequencers go on as
 // zombies.
 //
-// It follows the rules of a seal (docs/races.md): a seal and its tail are one reply; the tail is
-// the highest of a seal quorum and is repaired before it is told; a sealed store takes nothing from
-// a sequencer, not even a duplicate.
+// It follows the rules of a seal (docs/internals/races.md): a seal and its tail are one reply; the
+// tail is the highest of a seal quorum and is repaired before it is told; a sealed store takes
+// nothing from a sequencer, not even a duplicate.
 #ifndef VLOG_TESTING_FAKE_QUORUM_H_
 #define VLOG_TESTING_FAKE_QUORUM_H_
 

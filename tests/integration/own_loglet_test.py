@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """Installs the library, and builds and runs the example of a loglet that lives outside of this
-repository: by the commands of docs/writing_a_loglet.md, as they stand there.
+repository: by the commands of docs/develop/writing_a_loglet.md, as they stand there.
 
 usage: own_loglet_test.py SOURCE_DIR BUILD_DIR COMPILER
 """
@@ -18,7 +18,7 @@ import tempfile
 import unittest
 
 SOURCE, BUILD, COMPILER = map(os.path.abspath, sys.argv[1:4])
-GUIDE = os.path.join(SOURCE, "docs", "writing_a_loglet.md")
+GUIDE = os.path.join(SOURCE, "docs", "develop", "writing_a_loglet.md")
 HEADERS = os.path.join(SOURCE, "cmake", "public_headers.txt")
 CASES = 24 * 10  # of the suite: each case with each seed
 

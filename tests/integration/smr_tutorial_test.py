@@ -22,7 +22,7 @@ DOCS, PROGRAMS = "", ""
 
 def blocks(language: str) -> list[str]:
     """What the page shows in this language."""
-    with open(os.path.join(DOCS, "state_machines.md"), encoding="utf-8") as page:
+    with open(os.path.join(DOCS, "develop", "state_machines.md"), encoding="utf-8") as page:
         return re.findall(r"```%s\n(.*?)```" % language, page.read(), re.S)
 
 

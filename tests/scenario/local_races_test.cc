@@ -1,4 +1,4 @@
-// Races of one process and its disk, by name (docs/races.md).
+// Races of one process and its disk, by name (docs/internals/races.md).
 #include <catch2/catch.hpp>
 
 #include "embedded/directory.h"

@@ -1,5 +1,5 @@
-// The races of docs/races.md that concern Paxos loglets, with nodes, disks and a network. What
-// single messages do to each other is told in tests/golden/paxos/.
+// The races of docs/internals/races.md that concern Paxos loglets, with nodes, disks and a network.
+// What single messages do to each other is told in tests/golden/paxos/.
 #include <algorithm>
 #include <catch2/catch.hpp>
 #include <vector>

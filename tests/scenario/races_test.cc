@@ -1,4 +1,4 @@
-// The races that a virtual log must win, by name (docs/races.md).
+// The races that a virtual log must win, by name (docs/internals/races.md).
 #include <algorithm>
 #include <catch2/catch.hpp>
 

@@ -1,5 +1,5 @@
-// The races of docs/races.md that concern Raft, by name, on whole simulated nodes. The finer ones
-// are told in tests/golden/raft/.
+// The races of docs/internals/races.md that concern Raft, by name, on whole simulated nodes. The
+// finer ones are told in tests/golden/raft/.
 #include <algorithm>
 #include <catch2/catch.hpp>
 #include <vector>

@@ -1,6 +1,6 @@
 /* Two reconfigurers seal one sequencer loglet at once and write the chain, while its sequencer, which
  * has heard of nothing, goes on storing and acknowledging, and others read and check the tail
- * (protocols 4.1, 4.3 and 6.2; rules R1 to R6 of docs/races.md).
+ * (protocols 4.1, 4.3 and 6.2; rules R1 to R6 of docs/internals/races.md).
  *
  * Three log servers, W = 2 and S = 2; a server that a reconfigurer never asks is one that is down.
  * Offsets stand for records, which the sequencer has assigned from the start. */

@@ -1,4 +1,4 @@
-// docs/scenarios.md: each line and each example that it shows is read.
+// docs/experiment/scenarios.md: each line and each example that it shows is read.
 #include <algorithm>
 #include <catch2/catch.hpp>
 #include <fstream>

@@ -6,12 +6,12 @@ from collections.abc import Iterator
 from lint_rules.source import Finding, Tree
 
 RULES = {
-    "dead-reference": "'protocols N', 'race N' and rule 'RN' exist in docs/protocols.md and "
-                      "docs/races.md.",
+    "dead-reference": "'protocols N', 'race N' and rule 'RN' exist in docs/internals/protocols.md and "
+                      "docs/internals/races.md.",
 }
 
-_PROTOCOLS = "docs/protocols.md"
-_RACES = "docs/races.md"
+_PROTOCOLS = "docs/internals/protocols.md"
+_RACES = "docs/internals/races.md"
 _HEADING = re.compile(r"^#+ (\d+(?:\.\d+)?)\.? ", re.MULTILINE)
 _ROW = re.compile(r"^\| (R?\d+) \|", re.MULTILINE)
 _SECTION = re.compile(r"\bprotocols ((?:\d+(?:\.\d+)?(?:, | and )?)+)")

@@ -1,4 +1,4 @@
-// vlog check: judges a history file (docs/history.md).
+// vlog check: judges a history file (docs/reference/history.md).
 #include <algorithm>
 #include <cerrno>
 #include <cstring>

@@ -13,9 +13,10 @@ namespace {
 
 void AddCheck(CommandLine& line) {
   auto arguments = std::make_shared<CheckArguments>();
-  CLI::App* check = line.Add("check", "judge a history (docs/history.md); needs no directory",
-                             "  vlog check history.jsonl\n",
-                             [arguments](Shell& shell) { return Check(shell, *arguments); });
+  CLI::App* check =
+      line.Add("check", "judge a history (docs/reference/history.md); needs no directory",
+               "  vlog check history.jsonl\n",
+               [arguments](Shell& shell) { return Check(shell, *arguments); });
   check->add_option("HISTORY", arguments->history, "one JSON object a line")->required();
   check->add_flag("--allow-data-loss", arguments->allow_data_loss,
                   "damage was injected beyond what the log tolerates");
@@ -82,14 +83,14 @@ void AddCert(CommandLine& line) {
 
 void AddReport(CommandLine& line) {
   auto arguments = std::make_shared<ReportArguments>();
-  CLI::App* report =
-      line.Add("report",
-               "draw what a run measured as a page for a browser (docs/report.md); needs no "
-               "directory",
-               "  vlog report run.json                 # writes run.html, and prints its name\n"
-               "  vlog report new.json old.json -o difference.html\n"
-               "  vlog demo words.txt --keep result && vlog report result\n",
-               [arguments](Shell& shell) { return Report(shell, *arguments); });
+  CLI::App* report = line.Add(
+      "report",
+      "draw what a run measured as a page for a browser (docs/experiment/report.md); needs no "
+      "directory",
+      "  vlog report run.json                 # writes run.html, and prints its name\n"
+      "  vlog report new.json old.json -o difference.html\n"
+      "  vlog demo words.txt --keep result && vlog report result\n",
+      [arguments](Shell& shell) { return Report(shell, *arguments); });
   report
       ->add_option("RUN", arguments->run,
                    "what 'vlog bench --json' wrote, or the folder of 'vlog demo --keep'")

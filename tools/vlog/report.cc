@@ -1,4 +1,4 @@
-// vlog report: draws what a run measured as a page (docs/report.md).
+// vlog report: draws what a run measured as a page (docs/experiment/report.md).
 #include "vlog/report/page.h"
 
 #include <filesystem>

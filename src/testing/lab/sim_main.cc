@@ -10,7 +10,8 @@ namespace vlog::testing {
 
 void AddArguments(CLI::App& app, LabArguments* arguments) {
   PlayOptions& play = arguments->play;
-  app.add_option("FILE", play.files, "scenario files, as docs/scenarios.md describes them");
+  app.add_option("FILE", play.files,
+                 "scenario files, as docs/experiment/scenarios.md describes them");
   app.add_option("--seeds", arguments->seeds,
                  "run so many seeds of each scenario, or those from A..B");
   app.add_option("--set", play.set, "NAME=VALUE: of a line 'each NAME', only this value")

@@ -1,4 +1,4 @@
-// What the console tells, and what the page remembers of it (docs/console.md).
+// What the console tells, and what the page remembers of it (docs/experiment/console.md).
 
 /** @typedef {{ node: number, address: string, serves: boolean, leads: boolean, drained: boolean,
  *   state: string, problem: string, behind?: number, syncs?: number }} NodeState */

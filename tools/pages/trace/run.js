@@ -1,4 +1,4 @@
-// An experiment as vlog-sim writes it (docs/scenarios.md). Times are microseconds since its start.
+// An experiment as vlog-sim writes it (docs/experiment/scenarios.md). Times are microseconds since its start.
 
 /**
  * `to`: -1 if it never arrived. `answer`: 0 for a question, 2 if it says no. `segment`: -1 for none.

@@ -120,7 +120,8 @@ void AddBenchCommand(CommandLine& line) {
       "Without --cluster it starts three nodes of its own; without any flag it also writes\n"
       "bench.html. On a cluster that runs it uses a log of its own, does nothing to the nodes,\n"
       "and deletes the log afterwards. Ends with 1 if a swap failed or something was not as\n"
-      "expected, with 4 if a record was lost, doubled or reordered. More: docs/bench.md\n",
+      "expected, with 4 if a record was lost, doubled or reordered. More: "
+      "docs/experiment/bench.md\n",
       [arguments](Shell& shell) { return RunBench(shell, *arguments); });
   AddLoad(command, &arguments->setup);
   AddEvents(command, arguments.get());

@@ -32,7 +32,7 @@ void AddConsoleCommand(CommandLine& line) {
       "  vlog --cluster localhost:7001 --log orders console --allow swap,drain\n\n"
       "Prints the address for a browser and serves it until it is interrupted. It only shows,\n"
       "unless --allow says more: then the address holds a key, and whoever has it may do that.\n"
-      "More: docs/console.md\n",
+      "More: docs/experiment/console.md\n",
       [arguments](Shell& shell) { return RunConsole(shell, *arguments); });
   command
       ->add_option_function<std::vector<std::string>>(

@@ -1,4 +1,4 @@
-// A run as a page: one HTML file that needs no network (docs/report.md). Pure.
+// A run as a page: one HTML file that needs no network (docs/experiment/report.md). Pure.
 #ifndef VLOG_TOOLS_VLOG_REPORT_PAGE_H_
 #define VLOG_TOOLS_VLOG_REPORT_PAGE_H_
 

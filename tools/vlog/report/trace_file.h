@@ -1,4 +1,4 @@
-// An experiment of the simulator as a page: vlog-trace/1 (docs/scenarios.md). Pure.
+// An experiment of the simulator as a page: vlog-trace/1 (docs/experiment/scenarios.md). Pure.
 #ifndef VLOG_TOOLS_VLOG_REPORT_TRACE_FILE_H_
 #define VLOG_TOOLS_VLOG_REPORT_TRACE_FILE_H_
 
