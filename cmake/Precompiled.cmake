@@ -5,9 +5,6 @@ if(PROJECT_IS_TOP_LEVEL)
 elseif(NOT DEFINED VLOG_PRECOMPILE)
   set(VLOG_PRECOMPILE ON)
 endif()
-if(CMAKE_POSITION_INDEPENDENT_CODE)
-  set(VLOG_PRECOMPILE OFF)  # programs and libraries are then compiled in two ways
-endif()
 
 # vlog_precompiled(TARGET [TEST]): this library or program reads the shared headers precompiled.
 function(vlog_precompiled target)
@@ -19,9 +16,6 @@ function(vlog_precompiled target)
     set(headers vlog_test_headers)
   endif()
   target_precompile_headers(${target} REUSE_FROM ${headers})
-  # In precompiled headers g++ 12 no longer sees that std::string is not ours, and is wrong about it.
-  target_compile_options(${target} PRIVATE -Wno-array-bounds -Wno-stringop-overflow
-                         -Wno-stringop-overread -Wno-restrict)
 endfunction()
 
 # The libraries that do nothing but hold them. They are never linked.

@@ -1,5 +1,10 @@
-# The tests' own code is not what has to be fast, and takes a third less time to compile so.
-string(REPLACE "-O2" "-O1" CMAKE_CXX_FLAGS "${CMAKE_CXX_FLAGS}")
+# The tests' own code need not be fast, and compiles in two thirds of the time with -O1.
+if(CMAKE_CXX_COMPILER_ID STREQUAL GNU)
+  string(REPLACE "-O2" "-O1" CMAKE_CXX_FLAGS "${CMAKE_CXX_FLAGS}")
+endif()
+if(Catch2_VERSION VERSION_GREATER_EQUAL 3)
+  include_directories(catch2_v3)
+endif()
 vlog_precompile(vlog_test_headers HEADERS ${PROJECT_SOURCE_DIR}/cmake/precompiled.h <catch2/catch.hpp>
                 DEPS Catch2::Catch2)
 
@@ -10,9 +15,8 @@ function(vlog_test name)
   cmake_parse_arguments(ARG "" "" "SOURCES;DEPS" ${ARGN})
   add_executable(test_${name} ${ARG_SOURCES})
   target_include_directories(test_${name} PRIVATE ${PROJECT_SOURCE_DIR}/tests)
-  target_compile_options(test_${name} PRIVATE ${VLOG_WARNINGS})
   target_link_libraries(test_${name} PRIVATE ${ARG_DEPS} Catch2::Catch2WithMain)
-  vlog_precompiled(test_${name} TEST)
+  vlog_compile(test_${name} TEST)
   catch_discover_tests(test_${name} TEST_PREFIX "${name}: " PROPERTIES TIMEOUT 600)
   set_property(GLOBAL APPEND PROPERTY VLOG_TEST_PROGRAMS $<TARGET_FILE:test_${name}>)
 endfunction()
@@ -22,235 +26,152 @@ function(vlog_test_library name)
   cmake_parse_arguments(ARG "" "" "SOURCES;DEPS" ${ARGN})
   add_library(vlog_${name} STATIC ${ARG_SOURCES})
   target_include_directories(vlog_${name} PUBLIC ${PROJECT_SOURCE_DIR}/tests)
-  target_compile_options(vlog_${name} PRIVATE ${VLOG_WARNINGS})
   target_link_libraries(vlog_${name} PUBLIC ${ARG_DEPS} Catch2::Catch2)
-  vlog_precompiled(vlog_${name} TEST)
+  vlog_compile(vlog_${name} TEST)
 endfunction()
 
 # A test that is no Catch2 program.
 function(vlog_extra_test name)
   add_test(NAME ${name} COMMAND ${ARGN})
   set_property(GLOBAL APPEND PROPERTY VLOG_EXTRA_TESTS ${name})
-  set_tests_properties(${name} PROPERTIES TIMEOUT 900)
+  set_tests_properties(${name} PROPERTIES TIMEOUT 900 SKIP_RETURN_CODE 77)
+endfunction()
+
+# Reports the tests of an optional library as skipped, so that their absence is visible.
+function(vlog_not_built name package)
+  vlog_extra_test(${name} sh -c "echo 'skipped: configured without ${package}' && exit 77")
 endfunction()
 
 # The contract suite of loglets as others use it, for kinds that live elsewhere.
 add_library(vlog_loglet_suite STATIC contract/loglet_suite.cc)
 target_include_directories(vlog_loglet_suite PUBLIC $<BUILD_INTERFACE:${PROJECT_SOURCE_DIR}/tests>
                                                     "$<INSTALL_INTERFACE:${VLOG_HEADER_DIRS}>")
-target_link_libraries(vlog_loglet_suite PUBLIC vlog_testing Catch2::Catch2WithMain)
-vlog_precompiled(vlog_loglet_suite TEST)
+target_link_libraries(vlog_loglet_suite PUBLIC vlog_harness Catch2::Catch2WithMain)
+vlog_compile(vlog_loglet_suite TEST)
 vlog_export(loglet_suite SUITE)
+if(Catch2_VERSION VERSION_GREATER_EQUAL 3)
+  install(DIRECTORY catch2_v3/catch2 DESTINATION ${CMAKE_INSTALL_INCLUDEDIR}/vlog)
+endif()
 # Worlds with nodes and clients of one kind or of several.
 vlog_test_library(scenario
                   SOURCES contract/kind_contract.cc scenario/acceptor_node.cc
                           scenario/cluster_world.cc scenario/kind_node.cc scenario/kind_world.cc
                           scenario/race_world.cc scenario/electing_solo.cc
                           scenario/electing_world.cc
-                  DEPS vlog_loglet_suite vlog_loglet_electing vlog_loglet_sequencer
-                       vlog_metastore_paxos)
-vlog_test_library(raft_cluster SOURCES unit/raft_cluster.cc unit/raft_cluster_rules.cc
-                  DEPS vlog_loglet_raft_core)
-
-vlog_test(base SOURCES unit/base_test.cc DEPS vlog_base)
-vlog_test(real_env SOURCES unit/real_env_test.cc DEPS vlog_env_real)
-vlog_test(real_system SOURCES unit/real_system_test.cc DEPS vlog_env_real)
-target_link_libraries(test_real_system PRIVATE ${CMAKE_DL_LIBS})
-vlog_test(checker_rules SOURCES unit/checker_rules_test.cc DEPS vlog_checker)
-vlog_test(checker_chain SOURCES unit/checker_chain_test.cc DEPS vlog_checker)
-vlog_test(checker_bruteforce SOURCES unit/checker_bruteforce_test.cc DEPS vlog_checker)
-vlog_test(checker_format SOURCES unit/checker_format_test.cc DEPS vlog_checker)
-target_compile_definitions(test_checker_format PRIVATE
-                           HISTORY_DOC_PATH="${PROJECT_SOURCE_DIR}/docs/reference/history.md")
-vlog_test(scenario_text SOURCES unit/scenario_doc_test.cc unit/scenario_events_test.cc
-                  unit/scenario_file_test.cc
-          DEPS vlog_scenario_text)
-target_compile_definitions(test_scenario_text PRIVATE
-                           SCENARIOS_DOC_PATH="${PROJECT_SOURCE_DIR}/docs/experiment/scenarios.md")
-
-if(TARGET vlog_kv)
-vlog_test(kv
-          SOURCES unit/kv_keys_test.cc unit/kv_lists_test.cc unit/kv_members_test.cc
-                  unit/kv_protocol_test.cc unit/kv_scripts_test.cc unit/kv_sorted_test.cc
-                  unit/kv_streams_test.cc unit/kv_strings_test.cc
-                  unit/kv_world.cc
-          DEPS vlog_kv)
-endif()
-vlog_test(key_judge SOURCES unit/key_judge_test.cc DEPS vlog_key_judge)
-vlog_test(storage
-          SOURCES unit/checkpoint_test.cc unit/format_test.cc unit/journal_full_disk_test.cc
-                  unit/journal_test.cc unit/segment_index_test.cc unit/state_file_test.cc
-          DEPS vlog_storage vlog_env_sim)
-vlog_test(virtuallog SOURCES unit/appender_core_test.cc unit/chain_test.cc
-                  unit/monitor_core_test.cc unit/sealed_copies_core_test.cc
-                  scenario/monitor_test.cc
-                  scenario/appender_resolution_test.cc scenario/lost_write_test.cc
-                  scenario/reconfigure_times_test.cc scenario/retired_nodes_test.cc
-          DEPS vlog_virtuallog vlog_testing)
-vlog_test(lab SOURCES scenario/lab_test.cc unit/lab_parts_test.cc DEPS vlog_lab)
-vlog_test(consensus SOURCES unit/consensus_rules_test.cc DEPS vlog_consensus)
-vlog_test(paxos_register SOURCES unit/paxos_register_test.cc unit/paxos_register_model_test.cc
-                  unit/paxos_slot_test.cc unit/paxos_wire_test.cc unit/value_delta_test.cc
-          DEPS vlog_metastore_paxos)
-vlog_test(disk SOURCES contract/disk_contract_test.cc DEPS vlog_testing)
-vlog_test(worker SOURCES contract/worker_contract_test.cc DEPS vlog_contract_world)
-vlog_test_library(test_certificates SOURCES unit/test_certificates.cc DEPS vlog_env_tls)
-vlog_test(network SOURCES contract/net_world.cc contract/network_contract_test.cc
-                  unit/name_lookup_test.cc
-          DEPS vlog_test_certificates vlog_env_sim)
-vlog_test(tls SOURCES unit/tls_security_test.cc unit/tls_session_test.cc unit/tls_watch_test.cc
-                  unit/trust_test.cc
-          DEPS vlog_test_certificates vlog_node_tls)
-vlog_test(rpc
-          SOURCES contract/net_world.cc unit/disk_life_test.cc unit/rpc_call_test.cc
-                  unit/rpc_fault_test.cc unit/rpc_frame_test.cc
-          DEPS vlog_rpc vlog_env_real vlog_env_sim)
-vlog_test(rpc_mutation SOURCES unit/rpc_corpus.cc unit/rpc_mutation_test.cc
-          DEPS vlog_rpc vlog_env_sim)
-option(VLOG_FUZZ "Build the libFuzzer target (needs clang)" OFF)
-if(VLOG_FUZZ)
-  add_executable(fuzz_rpc fuzz/rpc_fuzz.cc unit/rpc_corpus.cc)
-  target_include_directories(fuzz_rpc PRIVATE ${PROJECT_SOURCE_DIR}/tests)
-  target_compile_options(fuzz_rpc PRIVATE -fsanitize=fuzzer)
-  target_compile_options(vlog_rpc PRIVATE -fsanitize=fuzzer-no-link)
-  target_link_options(fuzz_rpc PRIVATE -fsanitize=fuzzer)
-  target_link_libraries(fuzz_rpc PRIVATE vlog_rpc)
-endif()
-vlog_test(metastore
-          SOURCES contract/metastore_contract_test.cc
-          DEPS vlog_scenario vlog_metastore_file vlog_metastore_memory vlog_metastore_paxos)
-vlog_test(loglets
-          SOURCES contract/loglet_contract_test.cc unit/dead_segments_test.cc
-                  unit/writers_table_test.cc
-          DEPS vlog_loglet_suite vlog_loglet_local vlog_loglet_memory)
-
-vlog_test(sequencer
-          SOURCES unit/sequencer_core_test.cc unit/sequencer_log_server_test.cc
-                  unit/sequencer_rules_test.cc unit/sequencer_seal_test.cc
-          DEPS vlog_loglet_sequencer_core)
-vlog_test(sequencer_model SOURCES unit/sequencer_model_test.cc DEPS vlog_loglet_sequencer_core)
-vlog_test(paxos_loglet_model
-          SOURCES unit/paxos_loglet_model.cc unit/paxos_loglet_model_clients.cc
-                  unit/paxos_loglet_model_end.cc unit/paxos_loglet_model_test.cc
-                  unit/paxos_loglet_truth.cc
-          DEPS vlog_loglet_paxos_core)
-vlog_test(paxos_loglet
-          SOURCES golden/golden.cc golden/paxos_golden_test.cc golden/paxos_world.cc
-                  unit/paxos_loglet_cluster.cc unit/paxos_loglet_rest_test.cc
-                  unit/paxos_loglet_rules_test.cc unit/paxos_loglet_state_test.cc
-                  unit/paxos_loglet_truth.cc
-          DEPS vlog_loglet_paxos_core)
-target_compile_definitions(test_paxos_loglet PRIVATE
-                           GOLDEN_FOLDER="${PROJECT_SOURCE_DIR}/tests/golden")
-vlog_test(paxos_loglet_wire SOURCES unit/paxos_loglet_wire_test.cc DEPS vlog_loglet_paxos)
-vlog_test(paxos_loglet_races
-          SOURCES scenario/paxos_loglet_races_test.cc
-          DEPS vlog_scenario vlog_loglet_paxos vlog_loglet_sequencer)
-vlog_test(paxos_contract
-          SOURCES contract/paxos_contract_test.cc
-          DEPS vlog_scenario vlog_loglet_suite vlog_loglet_paxos vlog_loglet_sequencer)
-
-vlog_test(sequencer_wire SOURCES unit/sequencer_wire_test.cc DEPS vlog_loglet_sequencer)
-vlog_test(sequencer_contract
-          SOURCES contract/sequencer_contract_test.cc
-          DEPS vlog_scenario vlog_loglet_suite vlog_loglet_sequencer)
-
-vlog_test(sequencer_bounds
-          SOURCES scenario/sequencer_bounds_test.cc scenario/sequencer_placement_test.cc
-          DEPS vlog_scenario vlog_loglet_sequencer)
-
-vlog_test(sequencer_races
-          SOURCES scenario/sequencer_races_test.cc
-          DEPS vlog_scenario vlog_loglet_sequencer)
-
-vlog_test(sequencer_rehome
-          SOURCES scenario/sequencer_rehome_test.cc unit/rehome_core_test.cc
-          DEPS vlog_scenario vlog_loglet_sequencer)
-
-vlog_test(electing_core SOURCES unit/electing_copy_state_test.cc unit/electing_core_test.cc
-          DEPS vlog_loglet_electing_core)
-vlog_test(electing_wire
-          SOURCES unit/electing_placement_test.cc unit/electing_wire_test.cc
-          DEPS vlog_loglet_electing)
-vlog_test(electing_contract
-          SOURCES contract/electing_contract_test.cc
-          DEPS vlog_scenario vlog_loglet_suite vlog_loglet_electing vlog_loglet_sequencer)
-vlog_test(electing_failover
-          SOURCES scenario/electing_failover_test.cc
-                  scenario/electing_members_test.cc
-          DEPS vlog_scenario vlog_loglet_paxos vlog_loglet_raft vlog_loglet_sequencer)
-vlog_test(electing_rehome
-          SOURCES scenario/electing_rehome_test.cc
-          DEPS vlog_scenario vlog_loglet_paxos vlog_loglet_raft vlog_loglet_sequencer)
-vlog_test(electing_shell
-          SOURCES scenario/electing_shell_test.cc
-          DEPS vlog_scenario vlog_loglet_electing vlog_loglet_sequencer)
-
-vlog_test(raft
-          SOURCES unit/raft_core_test.cc unit/raft_election_rules_test.cc
-                  unit/raft_rest_test.cc unit/raft_rules_test.cc
-          DEPS vlog_raft_cluster vlog_loglet_raft_core)
-
-vlog_test(raft_golden
-          SOURCES golden/golden.cc golden/golden_test.cc golden/raft_golden_test.cc
-                  golden/raft_world.cc
-          DEPS vlog_raft_cluster vlog_loglet_raft_core)
-target_compile_definitions(test_raft_golden PRIVATE
-                           GOLDEN_FOLDER="${PROJECT_SOURCE_DIR}/tests/golden")
-vlog_test(raft_model
-          SOURCES unit/raft_model_test.cc
-          DEPS vlog_raft_cluster vlog_loglet_raft_core)
-
-vlog_test(raft_wire
-          SOURCES unit/raft_wire_test.cc
-          DEPS vlog_raft_cluster vlog_loglet_raft)
-vlog_test(raft_races
-          SOURCES scenario/raft_races_test.cc
-          DEPS vlog_scenario vlog_loglet_raft vlog_loglet_sequencer)
-vlog_test(raft_contract
-          SOURCES contract/raft_contract_test.cc
-          DEPS vlog_scenario vlog_loglet_suite vlog_loglet_raft vlog_loglet_sequencer)
-
-vlog_test(cluster_races
-          SOURCES scenario/cluster_intent_test.cc scenario/cluster_races_client_test.cc
-                  scenario/cluster_races_swap_test.cc scenario/cluster_races_test.cc
-                  scenario/cluster_scene.cc scenario/dying_swapper.cc
-          DEPS vlog_testing)
-
-vlog_test(races
-          SOURCES scenario/local_races_test.cc scenario/races_test.cc
-          DEPS vlog_scenario)
-vlog_test(composite_races
-          SOURCES contract/striped_contract_test.cc scenario/composite_races_test.cc
-                  scenario/striped_kind.cc scenario/striped_loglet.cc
-          DEPS vlog_scenario vlog_loglet_suite vlog_loglet_local)
-vlog_test(metastore_races
-          SOURCES scenario/metastore_competition_test.cc
-                  scenario/metastore_races_test.cc scenario/metastore_world.cc
-          DEPS vlog_scenario vlog_metastore_paxos)
-vlog_test(exhaustive SOURCES sim/exhaustive_test.cc DEPS vlog_testing)
-
-vlog_test(bench
-          SOURCES unit/bench_measure_test.cc unit/bench_plan_test.cc unit/bench_result_test.cc unit/bench_verifier_test.cc
-          DEPS vlog_bench_core vlog_checker)  # the checker holds the code of Boost.JSON
-vlog_test(smr SOURCES contract/handles_contract_test.cc
-                      scenario/smr_images_test.cc scenario/smr_loss_test.cc
-                      scenario/smr_replica_test.cc
-                      scenario/smr_stored_test.cc scenario/smr_upgrade_test.cc
-                      unit/smr_images_test.cc unit/smr_test.cc
-          DEPS vlog_scenario vlog_check_machine vlog_stored_map)
-if(TARGET vlog_kv)
-vlog_test(kv_server SOURCES scenario/kv_server_test.cc scenario/kv_world.cc unit/kv_machine_test.cc
-          DEPS vlog_scenario vlog_check_machine vlog_kv_server)
-endif()
-add_library(vlog_machine_runner STATIC contract/machine_runner.cc)
+                  DEPS vlog_loglet_suite vlog_testing)
+vlog_library(machine_runner SOURCES contract/machine_runner.cc DEPS vlog_stored_map)
 target_include_directories(vlog_machine_runner PUBLIC ${PROJECT_SOURCE_DIR}/tests)
-target_compile_options(vlog_machine_runner PRIVATE ${VLOG_WARNINGS})
-target_link_libraries(vlog_machine_runner PUBLIC vlog_stored_map)
-vlog_precompiled(vlog_machine_runner)
 vlog_test_library(machine_suite SOURCES contract/machine_suite.cc DEPS vlog_machine_runner)
-vlog_test(stored_machines SOURCES contract/stored_map_test.cc
-          DEPS vlog_machine_suite vlog_check_machine vlog_env_real vlog_env_sim)
+
+# Each test file has a namespace of its own, because the files of a program are compiled together.
+vlog_test(storage
+  SOURCES unit/base_test.cc unit/checkpoint_test.cc unit/consensus_rules_test.cc
+          unit/format_test.cc unit/journal_full_disk_test.cc unit/journal_test.cc
+          unit/segment_index_test.cc unit/state_file_test.cc
+  DEPS vlog_consensus vlog_storage vlog_env_sim)
+vlog_test(rpc
+  SOURCES unit/disk_life_test.cc unit/rpc_call_test.cc unit/rpc_fault_test.cc
+          unit/rpc_frame_test.cc unit/rpc_mutation_test.cc contract/net_world.cc
+          unit/rpc_corpus.cc
+  DEPS vlog_rpc vlog_env_real vlog_env_sim)
+vlog_test(env
+  SOURCES contract/disk_contract_test.cc contract/network_contract_test.cc
+          contract/worker_contract_test.cc unit/name_lookup_test.cc unit/real_env_test.cc
+          unit/tls_security_test.cc unit/tls_session_test.cc unit/tls_watch_test.cc
+          unit/trust_test.cc contract/net_world.cc unit/test_certificates.cc
+  DEPS vlog_harness vlog_node_tls)
+vlog_test(tools
+  SOURCES scenario/lab_test.cc unit/bench_measure_test.cc unit/bench_plan_test.cc
+          unit/bench_result_test.cc unit/bench_verifier_test.cc unit/checker_bruteforce_test.cc
+          unit/checker_chain_test.cc unit/checker_format_test.cc unit/checker_rules_test.cc
+          unit/console_test.cc unit/key_judge_test.cc unit/lab_parts_test.cc unit/report_test.cc
+          unit/scenario_doc_test.cc unit/scenario_events_test.cc unit/scenario_file_test.cc
+  DEPS vlog_lab vlog_key_judge vlog_bench_engine vlog_console_core vlog_report)
+vlog_test(virtuallog
+  SOURCES contract/loglet_contract_test.cc contract/striped_contract_test.cc
+          scenario/appender_resolution_test.cc scenario/composite_races_test.cc
+          scenario/local_races_test.cc scenario/lost_write_test.cc scenario/monitor_test.cc
+          scenario/races_test.cc scenario/reconfigure_times_test.cc scenario/retired_nodes_test.cc
+          sim/exhaustive_test.cc unit/appender_core_test.cc unit/chain_test.cc
+          unit/dead_segments_test.cc unit/monitor_core_test.cc unit/sealed_copies_core_test.cc
+          unit/writers_table_test.cc scenario/striped_kind.cc scenario/striped_loglet.cc
+  DEPS vlog_scenario)
+vlog_test(metastore
+  SOURCES contract/metastore_contract_test.cc scenario/metastore_competition_test.cc
+          scenario/metastore_races_test.cc unit/paxos_register_model_test.cc
+          unit/paxos_register_test.cc unit/paxos_slot_test.cc unit/paxos_wire_test.cc
+          unit/value_delta_test.cc scenario/metastore_world.cc
+  DEPS vlog_scenario)
+vlog_test(sequencer
+  SOURCES contract/sequencer_contract_test.cc scenario/sequencer_bounds_test.cc
+          scenario/sequencer_placement_test.cc scenario/sequencer_races_test.cc
+          scenario/sequencer_rehome_test.cc unit/rehome_core_test.cc unit/sequencer_core_test.cc
+          unit/sequencer_log_server_test.cc unit/sequencer_model_test.cc
+          unit/sequencer_rules_test.cc unit/sequencer_seal_test.cc unit/sequencer_wire_test.cc
+  DEPS vlog_scenario)
+vlog_test(electing
+  SOURCES contract/electing_contract_test.cc scenario/electing_failover_test.cc
+          scenario/electing_members_test.cc scenario/electing_rehome_test.cc
+          scenario/electing_shell_test.cc unit/electing_copy_state_test.cc
+          unit/electing_core_test.cc unit/electing_placement_test.cc unit/electing_wire_test.cc
+  DEPS vlog_scenario)
+vlog_test(paxos
+  SOURCES contract/paxos_contract_test.cc golden/paxos_golden_test.cc
+          scenario/paxos_loglet_races_test.cc unit/paxos_loglet_model_test.cc
+          unit/paxos_loglet_rest_test.cc unit/paxos_loglet_rules_test.cc
+          unit/paxos_loglet_state_test.cc unit/paxos_loglet_wire_test.cc golden/golden.cc
+          golden/paxos_world.cc unit/paxos_loglet_cluster.cc unit/paxos_loglet_model.cc
+          unit/paxos_loglet_model_clients.cc unit/paxos_loglet_model_end.cc
+          unit/paxos_loglet_truth.cc
+  DEPS vlog_scenario)
+vlog_test(raft
+  SOURCES contract/raft_contract_test.cc golden/golden_test.cc golden/raft_golden_test.cc
+          scenario/raft_races_test.cc unit/raft_core_test.cc unit/raft_election_rules_test.cc
+          unit/raft_model_test.cc unit/raft_rest_test.cc unit/raft_rules_test.cc
+          unit/raft_wire_test.cc golden/golden.cc golden/raft_world.cc unit/raft_cluster.cc
+          unit/raft_cluster_rules.cc
+  DEPS vlog_scenario)
+vlog_test(node
+  SOURCES scenario/access_limits_test.cc scenario/access_methods_test.cc scenario/access_test.cc
+          scenario/certificates_test.cc scenario/delete_test.cc scenario/node_sweep_test.cc
+          scenario/node_test.cc scenario/old_disk_test.cc unit/access_table_test.cc
+          unit/complaints_test.cc unit/connection_health_test.cc unit/membership_plan_test.cc
+          unit/node_origin_test.cc unit/node_pages_test.cc unit/own_lives_test.cc
+          unit/server_config_test.cc unit/server_identity_test.cc unit/server_log_test.cc
+          unit/server_metrics_test.cc
+  DEPS vlog_testing)
+vlog_test(cluster
+  SOURCES scenario/cluster_intent_test.cc scenario/cluster_races_client_test.cc
+          scenario/cluster_races_swap_test.cc scenario/cluster_races_test.cc
+          scenario/full_disk_test.cc scenario/leader_death_test.cc scenario/operations_test.cc
+          scenario/rehome_test.cc scenario/cluster_scene.cc scenario/dying_swapper.cc
+  DEPS vlog_testing)
+vlog_test(smr
+  SOURCES contract/handles_contract_test.cc contract/stored_map_test.cc
+          scenario/smr_images_test.cc scenario/smr_loss_test.cc scenario/smr_replica_test.cc
+          scenario/smr_stored_test.cc scenario/smr_upgrade_test.cc unit/smr_images_test.cc
+          unit/smr_test.cc
+  DEPS vlog_scenario vlog_check_machine vlog_machine_suite)
+# These two cannot share a program: one replaces functions of libc, the other links libvlog.so.
+vlog_test(real_system SOURCES unit/real_system_test.cc DEPS vlog_env_real ${CMAKE_DL_LIBS})
+vlog_test(c_interface SOURCES unit/c_interface_test.cc DEPS vlog_c vlog_env_real)
+target_compile_definitions(test_tools PRIVATE
+  HISTORY_DOC_PATH="${PROJECT_SOURCE_DIR}/docs/reference/history.md"
+  SCENARIOS_DOC_PATH="${PROJECT_SOURCE_DIR}/docs/experiment/scenarios.md")
+target_compile_definitions(test_node PRIVATE NODE_TOML_PATH="${PROJECT_SOURCE_DIR}/docs/node.toml")
+foreach(program test_paxos test_raft)
+  target_compile_definitions(${program} PRIVATE GOLDEN_FOLDER="${PROJECT_SOURCE_DIR}/tests/golden")
+endforeach()
+if(TARGET vlog_kv)
+  vlog_test(kv
+    SOURCES scenario/kv_server_test.cc unit/kv_keys_test.cc unit/kv_lists_test.cc
+            unit/kv_machine_test.cc unit/kv_members_test.cc unit/kv_protocol_test.cc
+            unit/kv_scripts_test.cc unit/kv_sorted_test.cc unit/kv_streams_test.cc
+            unit/kv_strings_test.cc scenario/kv_world.cc unit/kv_world.cc
+    DEPS vlog_scenario vlog_check_machine vlog_kv_server)
+else()
+  vlog_not_built(kv liblua5.1-0-dev)
+endif()
 if(TARGET vlog_smr_rocks)
   add_library(vlog_rocks_store STATIC contract/filling_disk.cc)
   target_compile_options(vlog_rocks_store PRIVATE ${VLOG_WARNINGS} -fno-rtti)
@@ -262,34 +183,18 @@ if(TARGET vlog_smr_rocks)
             DEPS vlog_machine_suite vlog_rocks_store vlog_env_sim)
   target_compile_definitions(test_rocks PRIVATE ROCKS_WRITER="$<TARGET_FILE:rocks-writer>")
   add_dependencies(test_rocks rocks-writer)
+else()
+  vlog_not_built(rocks librocksdb-dev)
 endif()
-
-vlog_test(console SOURCES unit/console_test.cc DEPS vlog_console_core)
-vlog_test(report SOURCES unit/report_test.cc DEPS vlog_report vlog_env_real)
-vlog_test(server_config SOURCES unit/server_config_test.cc DEPS vlog_server vlog_node)
-target_compile_definitions(test_server_config PRIVATE
-                           NODE_TOML_PATH="${PROJECT_SOURCE_DIR}/docs/node.toml")
-vlog_test(server_identity SOURCES unit/server_identity_test.cc DEPS vlog_server vlog_testing)
-vlog_test(server_health SOURCES unit/connection_health_test.cc DEPS vlog_health vlog_testing)
-vlog_test(server_output SOURCES unit/server_log_test.cc unit/server_metrics_test.cc DEPS vlog_server)
-vlog_test(client SOURCES unit/membership_plan_test.cc DEPS vlog_client)
-vlog_test(c_interface SOURCES unit/c_interface_test.cc DEPS vlog_c vlog_env_real)
-vlog_test(operations SOURCES scenario/full_disk_test.cc scenario/leader_death_test.cc
-                            scenario/operations_test.cc
-                            scenario/rehome_test.cc
-          DEPS vlog_testing)
-vlog_test(certificates SOURCES scenario/certificates_test.cc DEPS vlog_testing)
-vlog_test(access
-          SOURCES scenario/access_limits_test.cc scenario/access_methods_test.cc
-                  scenario/access_test.cc
-                  unit/access_table_test.cc
-          DEPS vlog_testing)
-vlog_test(node
-          SOURCES scenario/delete_test.cc scenario/node_sweep_test.cc scenario/node_test.cc
-                  scenario/old_disk_test.cc
-                  unit/complaints_test.cc unit/node_origin_test.cc unit/node_pages_test.cc
-                  unit/own_lives_test.cc
-          DEPS vlog_node vlog_testing)
+option(VLOG_FUZZ "Build the libFuzzer target (needs clang)" OFF)
+if(VLOG_FUZZ)
+  add_executable(fuzz_rpc fuzz/rpc_fuzz.cc unit/rpc_corpus.cc)
+  target_include_directories(fuzz_rpc PRIVATE ${PROJECT_SOURCE_DIR}/tests)
+  target_compile_options(fuzz_rpc PRIVATE -fsanitize=fuzzer)
+  target_compile_options(vlog_rpc PRIVATE -fsanitize=fuzzer-no-link)
+  target_link_options(fuzz_rpc PRIVATE -fsanitize=fuzzer)
+  target_link_libraries(fuzz_rpc PRIVATE vlog_rpc)
+endif()
 
 # On a slow machine a scenario ends after half a second a seed, with fewer seeds. No semicolon here:
 # CMake would cut the command in two, and its first half always passes.

@@ -9,8 +9,8 @@
 #include "cluster/groups.h"
 #include "cluster/sides.h"
 #include "env/real/real_env.h"
-#include "env/real/tls_folder.h"
-#include "server/node_wire.h"
+#include "env/real/tls/tls_folder.h"
+#include "admin/node_wire.h"
 
 namespace vlog::bench {
 namespace {

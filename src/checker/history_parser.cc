@@ -135,7 +135,7 @@ absl::Status EventParser::Parse(std::string_view line, uint64_t line_number, Eve
   json::monotonic_resource nodes(buffers_->nodes, sizeof(buffers_->nodes));
   json::parser& parser = buffers_->parser;
   parser.reset(&nodes);
-  json::error_code error;
+  boost::system::error_code error;
   parser.write(line.data(), line.size(), error);
   std::string why;
   if (error) {

@@ -3,5 +3,10 @@ vlog_library(client
           credentials.cc drain_plan.cc home.cc kinds.cc log_health.cc look.cc open_replica.cc
           operations.cc placement_plan.cc plan_parts.cc rehome.cc replace_disk_plan.cc
           sealed_copies.cc swap.cc
-  DEPS vlog_smr_blocking vlog_node vlog_env_tls vlog_virtuallog vlog_metastore_paxos
+  DEPS vlog_smr_blocking vlog_admin vlog_env_tls vlog_virtuallog vlog_metastore_paxos
        vlog_loglet_sequencer vlog_loglet_raft vlog_loglet_paxos)
+vlog_cold(vlog_client)
+# The client uses nothing of the node, but released programs host a node and link only the client.
+if(TARGET vlog_client AND TARGET vlog_node)
+  target_link_libraries(vlog_client INTERFACE vlog_node)
+endif()

@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "server/act_wire.h"
+#include "admin/act_wire.h"
 
 namespace vlog::client {
 namespace {

@@ -1,4 +1,4 @@
-// Asks nodes to do what only nodes do (server/act_wire.h): any of them will do, and the next one if
+// Asks nodes to do what only nodes do (admin/act_wire.h): any of them will do, and the next one if
 // it is away.
 #ifndef VLOG_CLIENT_ACT_CALLER_H_
 #define VLOG_CLIENT_ACT_CALLER_H_
@@ -12,7 +12,7 @@
 #include "async/event.h"
 #include "env/env.h"
 #include "rpc/peers.h"
-#include "server/act_wire.h"
+#include "admin/act_wire.h"
 
 namespace vlog::client {
 

@@ -12,7 +12,7 @@
 #include "env/env.h"
 #include "loglets/factory.h"
 #include "metastore/paxos/cluster_metastore.h"
-#include "server/node_client.h"
+#include "admin/node_client.h"
 #include "virtuallog/shared_log.h"
 
 namespace vlog::client {

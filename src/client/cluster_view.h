@@ -11,7 +11,7 @@
 #include "loglets/copies.h"
 #include "loglets/placement.h"
 #include "metastore/paxos/directory.h"
-#include "server/node_status.h"
+#include "admin/node_status.h"
 
 namespace vlog::virtuallog {
 class Chain;

@@ -2,8 +2,8 @@
 
 #include <utility>
 
-#include "env/real/tls_files.h"
-#include "env/real/tls_security.h"
+#include "env/real/tls/tls_files.h"
+#include "env/real/tls/tls_security.h"
 
 namespace vlog::client {
 

@@ -1,3 +1,2 @@
 vlog_library(embedded SOURCES blocking_log.cc directory.cc home.cc open_replica.cc
-             DEPS vlog_smr_blocking vlog_env_real vlog_loglet_local vlog_loglet_memory
-                  vlog_metastore_file vlog_virtuallog)
+             DEPS vlog_smr_blocking vlog_env_real vlog_virtuallog)

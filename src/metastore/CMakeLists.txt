@@ -1,8 +1,8 @@
-add_library(vlog_metastore INTERFACE)  # the contract: a header
-target_link_libraries(vlog_metastore INTERFACE vlog_async)
-vlog_export(metastore)
-vlog_library(metastore_memory SOURCES memory/memory_metastore.cc DEPS vlog_metastore)
-vlog_library(metastore_file SOURCES file/file_metastore.cc DEPS vlog_metastore vlog_storage)
+# The contract, and the metastores that need no network.
+vlog_library(metastore
+  SOURCES file/file_metastore.cc memory/memory_metastore.cc
+  DEPS vlog_storage
+  ALIASES metastore_file metastore_memory)
 vlog_library(metastore_paxos
   SOURCES paxos/access_table.cc paxos/acceptor_core.cc paxos/acceptor_encoding.cc paxos/acceptor_server.cc paxos/directory.cc
           paxos/operation_core.cc paxos/paxos_metastore.cc paxos/register_changes.cc paxos/register_client.cc
@@ -10,4 +10,5 @@ vlog_library(metastore_paxos
           paxos/register_value.cc paxos/register_wire.cc paxos/slot/acceptor.cc paxos/slot/proposer.cc
           paxos/slot/query_tally.cc paxos/value_delta.cc
   DEPS vlog_metastore vlog_consensus vlog_rpc vlog_storage absl::flat_hash_map
-  PROTOS paxos/register.proto)
+  PROTOS paxos/register.proto
+  ALIASES metastore_paxos_proto)

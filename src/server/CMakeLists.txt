@@ -11,16 +11,16 @@ vlog_library(server
           node_identity_core.cc
   DEPS vlog_env_real vlog_storage)
 target_include_directories(vlog_server SYSTEM PRIVATE ${TOMLPLUSPLUS_INCLUDE})
-# What connections show of the lives of nodes, for the monitor.
-vlog_library(health SOURCES connection_health.cc health_wire.cc DEPS vlog_rpc vlog_virtuallog
-             PROTOS health.proto)
+vlog_cold(vlog_server)
 # The node itself, apart from its configuration, log and metrics.
 vlog_library(node
-  SOURCES act_rights.cc act_server.cc act_wire.cc audit.cc cluster_join.cc cluster_watch.cc complaints.cc kinds.cc
-          known_chains.cc known_directory.cc lives_format.cc node.cc node_access.cc node_client.cc node_limits.cc
-          node_lives.cc node_metrics.cc node_pages.cc node_report.cc node_wire.cc open_logs.cc
-          origin_core.cc own_lives.cc peer_memory.cc segment_sweep.cc
-  DEPS vlog_server vlog_health vlog_rpc vlog_metastore_paxos vlog_loglet_sequencer vlog_loglet_raft
-       vlog_loglet_paxos vlog_storage
-  PROTOS acts.proto node.proto)
+  SOURCES act_rights.cc act_server.cc audit.cc cluster_join.cc cluster_watch.cc complaints.cc
+          connection_health.cc health_wire.cc kinds.cc known_chains.cc known_directory.cc
+          lives_format.cc node.cc node_access.cc node_limits.cc node_lives.cc node_metrics.cc
+          node_pages.cc node_report.cc open_logs.cc origin_core.cc own_lives.cc peer_memory.cc
+          segment_sweep.cc
+  PROTOS health.proto
+  DEPS vlog_server vlog_admin vlog_loglet_sequencer vlog_loglet_raft vlog_loglet_paxos
+  ALIASES health health_proto)
+vlog_cold(vlog_node)
 vlog_library(node_tls SOURCES tls_watch.cc DEPS vlog_node vlog_env_tls)

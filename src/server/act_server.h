@@ -16,7 +16,7 @@
 #include "metastore/paxos/paxos_metastore.h"
 #include "rpc/dispatcher.h"
 #include "rpc/server.h"
-#include "server/act_wire.h"
+#include "admin/act_wire.h"
 #include "server/audit.h"
 #include "server/known_chains.h"
 #include "server/open_logs.h"

@@ -6,20 +6,12 @@
 #include <map>
 #include <string>
 
+#include "admin/node_wire.h"
 #include "base/ids.h"
 #include "base/time.h"
 #include "env/network.h"
 
 namespace vlog::server {
-
-// What a node says of its own connection to the one that asks. Neither connected nor tried: it does
-// not know.
-struct ConnectionWord {
-  bool connected = false;
-  std::string tried;  // "HOST:PORT", where it looked for the node in vain
-  std::string error;  // what came of that
-  friend bool operator==(const ConnectionWord&, const ConnectionWord&) = default;
-};
 
 class Complaints {
  public:

@@ -6,7 +6,7 @@
 #include "server/audit.h"
 #include "server/health_wire.h"
 #include "server/node_limits.h"
-#include "server/node_wire.h"
+#include "admin/node_wire.h"
 
 namespace vlog::server {
 namespace {

@@ -24,7 +24,7 @@
 #include "server/config.h"
 #include "server/log.h"
 #include "server/node_identity.h"
-#include "server/node_status.h"
+#include "admin/node_status.h"
 #include "server/own_lives.h"
 #include "server/peer_memory.h"
 

@@ -15,24 +15,12 @@
 #include <optional>
 #include <string>
 
+#include "admin/node_status.h"
 #include "base/ids.h"
 #include "env/env.h"
 #include "storage/state_file.h"
 
 namespace vlog::server {
-
-struct NodeIdentity {
-  ClusterId cluster;
-  std::string cluster_name;  // for messages only
-  NodeId node;
-  DiskId disk;
-  Incarnation incarnation;  // 0: formatted and never started
-  // A journal lies beside it, and may hold what this replica promised: without it the disk is lost.
-  bool has_journal = false;
-
-  Replica replica() const { return Replica{node, disk}; }
-  friend bool operator==(const NodeIdentity&, const NodeIdentity&) = default;
-};
 
 // What the operator says that the directory is.
 struct ExpectedIdentity {

@@ -4,7 +4,7 @@
 
 #include <string>
 
-#include "server/node_status.h"
+#include "admin/node_status.h"
 
 namespace vlog::server {
 

@@ -25,25 +25,6 @@ std::vector<std::string> PlainPeers(const rpc::Server& server) {
 
 }  // namespace
 
-const char* ToString(NodeState state) {
-  switch (state) {
-    case NodeState::kJoining:
-      return "joining";
-    case NodeState::kServing:
-      return "serving";
-    case NodeState::kStopping:
-      return "stopping";
-    case NodeState::kFailed:
-      return "failed";
-  }
-  return "unknown";  // of a later version
-}
-
-std::string FullDiskText(std::optional<uint64_t> free_bytes) {
-  std::string free = free_bytes ? absl::StrCat(" (", *free_bytes, " bytes are free)") : "";
-  return "the disk is full" + free + ": free space on it, or trim logs";
-}
-
 // A node that was told to take any port can only be reached under the one that it got.
 std::string Node::Advertised() const {
   bool derived = config_.network.advertise == config_.network.listen;

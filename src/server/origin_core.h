@@ -15,7 +15,7 @@
 #include <vector>
 
 #include "base/ids.h"
-#include "server/node_wire.h"
+#include "admin/node_wire.h"
 
 namespace vlog::server {
 

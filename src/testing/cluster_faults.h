@@ -11,7 +11,7 @@
 #include <memory>
 #include <string>
 
-#include "testing/node_world.h"
+#include "harness/node_world.h"
 #include "testing/sim.h"
 
 namespace vlog::testing {

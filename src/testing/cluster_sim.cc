@@ -3,10 +3,10 @@
 #include <memory>
 
 #include "testing/cluster_faults.h"
-#include "testing/history_recorder.h"
+#include "harness/history_recorder.h"
 #include "testing/log_process.h"
-#include "testing/log_workload.h"
-#include "testing/node_world.h"
+#include "harness/log_workload.h"
+#include "harness/node_world.h"
 
 namespace vlog::testing {
 namespace {

@@ -7,7 +7,7 @@
 #include "testing/cluster_faults.h"
 #include "testing/kv_users.h"
 #include "testing/log_process.h"
-#include "testing/run_task.h"
+#include "harness/run_task.h"
 
 namespace vlog::testing {
 namespace {

@@ -3,7 +3,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "testing/run_task.h"
+#include "harness/run_task.h"
 
 namespace vlog::testing {
 namespace {

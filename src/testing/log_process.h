@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "client/cluster.h"
-#include "testing/node_world.h"
+#include "harness/node_world.h"
 #include "testing/sim.h"
 
 namespace vlog::testing {

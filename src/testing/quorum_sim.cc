@@ -4,9 +4,9 @@
 
 #include "testing/chain_watch.h"
 #include "testing/fake_quorum.h"
-#include "testing/history_recorder.h"
-#include "testing/log_workload.h"
-#include "testing/run_task.h"
+#include "harness/history_recorder.h"
+#include "harness/log_workload.h"
+#include "harness/run_task.h"
 #include "virtuallog/shared_log.h"
 
 namespace vlog::testing {

@@ -2,8 +2,8 @@
 
 #include <memory>
 
-#include "testing/log_workload.h"
-#include "testing/run_task.h"
+#include "harness/log_workload.h"
+#include "harness/run_task.h"
 
 namespace vlog::testing {
 namespace {

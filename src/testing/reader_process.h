@@ -7,7 +7,7 @@
 
 #include "embedded/directory.h"
 #include "env/sim/sim_env.h"
-#include "testing/history_recorder.h"
+#include "harness/history_recorder.h"
 
 namespace vlog::testing {
 

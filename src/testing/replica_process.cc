@@ -4,7 +4,7 @@
 
 #include "base/coding.h"
 #include "env/sim/sim_blocking_file.h"
-#include "testing/run_task.h"
+#include "harness/run_task.h"
 
 namespace vlog::testing {
 namespace {

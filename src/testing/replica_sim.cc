@@ -4,7 +4,7 @@
 
 #include "testing/cluster_faults.h"
 #include "testing/replica_process.h"
-#include "testing/run_task.h"
+#include "harness/run_task.h"
 
 namespace vlog::testing {
 namespace {

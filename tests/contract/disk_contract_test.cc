@@ -6,9 +6,9 @@
 #include <string>
 
 #include "env/sim/sim_env.h"
-#include "testing/contract_world.h"
+#include "harness/contract_world.h"
 
-namespace vlog::testing {
+namespace vlog::testing::disk_contract_test {
 namespace {
 
 using env::Disk;
@@ -233,4 +233,4 @@ TEST_CASE(
 }
 
 }  // namespace
-}  // namespace vlog::testing
+}  // namespace vlog::testing::disk_contract_test

@@ -5,7 +5,7 @@
 #include "scenario/electing_solo.h"
 #include "scenario/electing_world.h"
 
-namespace vlog::testing {
+namespace vlog::testing::electing_contract_test {
 namespace {
 
 TEST_CASE("Loglet contract: one replica in the simulated world") {
@@ -17,4 +17,4 @@ TEST_CASE("Loglet contract: one replica in the real world") {
 }
 
 }  // namespace
-}  // namespace vlog::testing
+}  // namespace vlog::testing::electing_contract_test

@@ -3,7 +3,7 @@
 
 #include "scenario/race_world.h"
 
-namespace vlog::testing {
+namespace vlog::testing::handles_contract_test {
 namespace {
 
 using std::chrono::seconds;
@@ -88,4 +88,4 @@ TEST_CASE("Readers: to wait for more reads nothing, and a skip goes on just ther
 }
 
 }  // namespace
-}  // namespace vlog::testing
+}  // namespace vlog::testing::handles_contract_test

@@ -6,7 +6,7 @@
 #include "loglets/local/local_host.h"
 #include "loglets/memory/memory_loglet.h"
 
-namespace vlog::testing {
+namespace vlog::testing::loglet_contract_test {
 namespace {
 
 struct MemoryProcess final : LogletProcess {
@@ -59,4 +59,4 @@ TEST_CASE("Loglet contract: local in the real world") {
 }
 
 }  // namespace
-}  // namespace vlog::testing
+}  // namespace vlog::testing::loglet_contract_test

@@ -7,7 +7,7 @@
 #include <string>
 
 #include "loglets/kind.h"
-#include "testing/contract_world.h"
+#include "harness/contract_world.h"
 
 namespace vlog::testing {
 

@@ -11,9 +11,9 @@
 #include "metastore/memory/memory_metastore.h"
 #include "metastore/paxos/paxos_metastore.h"
 #include "scenario/acceptor_node.h"
-#include "testing/contract_world.h"
+#include "harness/contract_world.h"
 
-namespace vlog::testing {
+namespace vlog::testing::metastore_contract_test {
 namespace {
 
 using metastore::FileMetastore;
@@ -344,4 +344,4 @@ TEST_CASE("File metastore: a reader beside the writer sees what is durable") {
 }
 
 }  // namespace
-}  // namespace vlog::testing
+}  // namespace vlog::testing::metastore_contract_test

@@ -12,7 +12,7 @@
 #include "env/network.h"
 #include "unit/test_certificates.h"
 
-namespace vlog::testing {
+namespace vlog::testing::network_contract_test {
 namespace {
 
 using env::Address;
@@ -331,4 +331,4 @@ TEST_CASE("Addresses: host and port are parsed and printed, IPv6 in brackets") {
 }
 
 }  // namespace
-}  // namespace vlog::testing
+}  // namespace vlog::testing::network_contract_test

@@ -7,7 +7,7 @@
 #include "loglets/paxos/paxos_replica.h"
 #include "scenario/electing_world.h"
 
-namespace vlog::testing {
+namespace vlog::testing::paxos_contract_test {
 namespace {
 
 using loglets::electing::CoreSetup;
@@ -49,4 +49,4 @@ TEST_CASE("Loglet contract: Paxos with roles apart in the simulated world") {
 }
 
 }  // namespace
-}  // namespace vlog::testing
+}  // namespace vlog::testing::paxos_contract_test

@@ -5,7 +5,7 @@
 #include "loglets/raft/raft_replica.h"
 #include "scenario/electing_world.h"
 
-namespace vlog::testing {
+namespace vlog::testing::raft_contract_test {
 namespace {
 
 TEST_CASE("Loglet contract: raft in the simulated world") {
@@ -17,4 +17,4 @@ TEST_CASE("Loglet contract: raft in the real world") {
 }
 
 }  // namespace
-}  // namespace vlog::testing
+}  // namespace vlog::testing::raft_contract_test

@@ -4,7 +4,7 @@
 #include "contract/kind_contract.h"
 #include "scenario/cluster_world.h"
 
-namespace vlog::testing {
+namespace vlog::testing::sequencer_contract_test {
 namespace {
 
 TEST_CASE("Loglet contract: sequencer in the simulated world") {
@@ -16,4 +16,4 @@ TEST_CASE("Loglet contract: sequencer in the real world") {
 }
 
 }  // namespace
-}  // namespace vlog::testing
+}  // namespace vlog::testing::sequencer_contract_test

@@ -10,7 +10,7 @@
 #include "env/sim/sim_blocking_file.h"
 #include "testing/check_machine.h"
 
-namespace vlog::testing {
+namespace vlog::testing::stored_map_test {
 namespace {
 
 class SimMapStore final : public MachineStore {
@@ -96,4 +96,4 @@ TEST_CASE("Stored machines: CheckMachine opens and commits them") {
 }
 
 }  // namespace
-}  // namespace vlog::testing
+}  // namespace vlog::testing::stored_map_test

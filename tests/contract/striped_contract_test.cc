@@ -7,7 +7,7 @@
 #include "loglets/local/local_host.h"
 #include "scenario/striped_kind.h"
 
-namespace vlog::testing {
+namespace vlog::testing::striped_contract_test {
 namespace {
 
 struct StripedProcess final : LogletProcess {
@@ -41,4 +41,4 @@ TEST_CASE("Loglet contract: striped in the simulated world") {
 }
 
 }  // namespace
-}  // namespace vlog::testing
+}  // namespace vlog::testing::striped_contract_test

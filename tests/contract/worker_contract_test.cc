@@ -8,9 +8,9 @@
 #include <thread>
 #include <vector>
 
-#include "testing/contract_world.h"
+#include "harness/contract_world.h"
 
-namespace vlog::testing {
+namespace vlog::testing::worker_contract_test {
 namespace {
 
 using env::Worker;
@@ -258,4 +258,4 @@ TEST_CASE("Real workers: a call that waits for more ends with its worker") {
 }
 
 }  // namespace
-}  // namespace vlog::testing
+}  // namespace vlog::testing::worker_contract_test

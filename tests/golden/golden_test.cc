@@ -2,7 +2,7 @@
 
 #include <catch2/catch.hpp>
 
-namespace vlog::golden {
+namespace vlog::golden::golden_test {
 namespace {
 
 // Adds numbers: enough of a protocol for the runner itself.
@@ -54,4 +54,4 @@ TEST_CASE("Golden traces: what an earlier run wrote does not count, only its com
 }
 
 }  // namespace
-}  // namespace vlog::golden
+}  // namespace vlog::golden::golden_test

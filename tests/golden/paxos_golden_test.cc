@@ -5,7 +5,7 @@
 
 #include "golden/paxos_world.h"
 
-namespace vlog::golden {
+namespace vlog::golden::paxos_golden_test {
 namespace {
 
 TEST_CASE("Paxos: the golden scenarios happen as they are told") {
@@ -25,4 +25,4 @@ TEST_CASE("Paxos: no golden scenario tells of a broken rule") {
 }
 
 }  // namespace
-}  // namespace vlog::golden
+}  // namespace vlog::golden::paxos_golden_test

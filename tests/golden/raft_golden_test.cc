@@ -5,7 +5,7 @@
 
 #include "golden/raft_world.h"
 
-namespace vlog::golden {
+namespace vlog::golden::raft_golden_test {
 namespace {
 
 TEST_CASE("Raft: the golden scenarios happen as they are told") {
@@ -25,4 +25,4 @@ TEST_CASE("Raft: no golden scenario tells of a broken rule") {
 }
 
 }  // namespace
-}  // namespace vlog::golden
+}  // namespace vlog::golden::raft_golden_test

@@ -7,7 +7,7 @@
 #include <string>
 
 #include "base/json_text.h"
-#include "env/real/http_server.h"
+#include "env/real/http/http_server.h"
 #include "server/metrics.h"
 
 int main() {

@@ -54,7 +54,7 @@ def free_ports():
 
 def public_headers(text=None):
     lines = (text or read(HEADERS)).splitlines()
-    return [line for line in lines if line and not line.startswith("#")]
+    return [line.split()[0] for line in lines if line and not line.startswith("#")]
 
 
 class OwnLoglet(unittest.TestCase):

@@ -2,9 +2,9 @@
 #include <catch2/catch.hpp>
 
 #include "scenario/access_world.h"
-#include "server/node_wire.h"
+#include "admin/node_wire.h"
 
-namespace vlog::testing {
+namespace vlog::testing::access_limits_test {
 namespace {
 
 using metastore::AccessChange;
@@ -88,4 +88,4 @@ TEST_CASE("Limits: to come back on other connections pays no debt") {
 }
 
 }  // namespace
-}  // namespace vlog::testing
+}  // namespace vlog::testing::access_limits_test

@@ -8,11 +8,11 @@
 #include "loglets/sequencer/wire.h"
 #include "metastore/paxos/register_wire.h"
 #include "scenario/access_world.h"
-#include "server/act_wire.h"
+#include "admin/act_wire.h"
 #include "server/health_wire.h"
-#include "server/node_wire.h"
+#include "admin/node_wire.h"
 
-namespace vlog::testing {
+namespace vlog::testing::access_methods_test {
 namespace {
 
 using env::PeerKind;
@@ -250,4 +250,4 @@ TEST_CASE("Access: a client makes no loglet and chooses no members, and reads th
 }
 
 }  // namespace
-}  // namespace vlog::testing
+}  // namespace vlog::testing::access_methods_test

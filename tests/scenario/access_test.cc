@@ -7,7 +7,7 @@
 #include "client/swap.h"
 #include "scenario/access_world.h"
 
-namespace vlog::testing {
+namespace vlog::testing::access_test {
 namespace {
 
 using metastore::AccessChange;
@@ -240,4 +240,4 @@ TEST_CASE("Access: a node that is revoked is neither heard nor called, after a r
 }
 
 }  // namespace
-}  // namespace vlog::testing
+}  // namespace vlog::testing::access_test

@@ -5,10 +5,10 @@
 #include "env/sim/sim_env.h"
 #include "loglets/memory/memory_loglet.h"
 #include "metastore/memory/memory_metastore.h"
-#include "testing/run_task.h"
+#include "harness/run_task.h"
 #include "virtuallog/shared_log.h"
 
-namespace vlog::testing {
+namespace vlog::testing::appender_resolution_test {
 namespace {
 
 using loglets::AppendDone;
@@ -236,4 +236,4 @@ TEST_CASE("Log: whoever only reads needs no copies to trim, and who trims is tol
 }
 
 }  // namespace
-}  // namespace vlog::testing
+}  // namespace vlog::testing::appender_resolution_test

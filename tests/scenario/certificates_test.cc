@@ -4,7 +4,7 @@
 
 #include "scenario/operator_world.h"
 
-namespace vlog::testing {
+namespace vlog::testing::certificates_test {
 namespace {
 
 using std::chrono::seconds;
@@ -151,4 +151,4 @@ TEST_CASE("Certificates: a cluster gets them while it is used, and then takes no
 }
 
 }  // namespace
-}  // namespace vlog::testing
+}  // namespace vlog::testing::certificates_test

@@ -3,7 +3,7 @@
 
 #include "scenario/dying_swapper.h"
 
-namespace vlog::testing {
+namespace vlog::testing::cluster_intent_test {
 namespace {
 
 using std::chrono::seconds;
@@ -161,4 +161,4 @@ TEST_CASE("Race 2: a plan that was on its way counts if whoever reads the chain 
 }
 
 }  // namespace
-}  // namespace vlog::testing
+}  // namespace vlog::testing::cluster_intent_test

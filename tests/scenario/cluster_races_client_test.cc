@@ -5,7 +5,7 @@
 #include "scenario/cluster_scene.h"
 #include "testing/sim.h"
 
-namespace vlog::testing {
+namespace vlog::testing::cluster_races_client_test {
 namespace {
 
 using std::chrono::milliseconds;
@@ -133,4 +133,4 @@ TEST_CASE("Race 29: a run of a cluster in which nothing happened is told by its 
 }
 
 }  // namespace
-}  // namespace vlog::testing
+}  // namespace vlog::testing::cluster_races_client_test

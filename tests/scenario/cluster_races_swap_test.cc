@@ -5,7 +5,7 @@
 #include "loglets/sequencer/params.h"
 #include "scenario/cluster_scene.h"
 
-namespace vlog::testing {
+namespace vlog::testing::cluster_races_swap_test {
 namespace {
 
 using std::chrono::hours;
@@ -350,4 +350,4 @@ TEST_CASE("Race 54: two monitors that each see another half do not fight for eve
 }
 
 }  // namespace
-}  // namespace vlog::testing
+}  // namespace vlog::testing::cluster_races_swap_test

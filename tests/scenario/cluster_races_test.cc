@@ -5,7 +5,7 @@
 
 #include "scenario/cluster_scene.h"
 
-namespace vlog::testing {
+namespace vlog::testing::cluster_races_test {
 namespace {
 
 using std::chrono::milliseconds;
@@ -229,4 +229,4 @@ TEST_CASE("Race 44: a tail check on a cluster does not join a round that began b
 }
 
 }  // namespace
-}  // namespace vlog::testing
+}  // namespace vlog::testing::cluster_races_test

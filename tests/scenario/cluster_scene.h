@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "testing/log_process.h"
-#include "testing/log_workload.h"
+#include "harness/log_workload.h"
 
 namespace vlog::testing {
 

@@ -6,7 +6,7 @@
 #include "scenario/race_world.h"
 #include "scenario/striped_kind.h"
 
-namespace vlog::testing {
+namespace vlog::testing::composite_races_test {
 namespace {
 
 using loglets::Tail;
@@ -245,4 +245,4 @@ TEST_CASE("Race 18: two sealers begin at different parts of a composite while ap
 }
 
 }  // namespace
-}  // namespace vlog::testing
+}  // namespace vlog::testing::composite_races_test

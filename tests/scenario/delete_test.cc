@@ -5,7 +5,7 @@
 
 #include "operator_world.h"
 
-namespace vlog::testing {
+namespace vlog::testing::delete_test {
 namespace {
 
 using std::chrono::milliseconds;
@@ -202,4 +202,4 @@ TEST_CASE("Delete: a log whose copies are lost goes only when that is asked for"
 }
 
 }  // namespace
-}  // namespace vlog::testing
+}  // namespace vlog::testing::delete_test

@@ -8,7 +8,7 @@
 #include "loglets/raft/raft_kind.h"
 #include "scenario/electing_world.h"
 
-namespace vlog::testing {
+namespace vlog::testing::electing_failover_test {
 namespace {
 
 using loglets::Loglet;
@@ -419,4 +419,4 @@ TEST_CASE("Fail-over: a reader who waits hears of an append at once, at whicheve
 }
 
 }  // namespace
-}  // namespace vlog::testing
+}  // namespace vlog::testing::electing_failover_test

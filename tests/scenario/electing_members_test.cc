@@ -7,7 +7,7 @@
 #include "loglets/raft/raft_kind.h"
 #include "scenario/electing_world.h"
 
-namespace vlog::testing {
+namespace vlog::testing::electing_members_test {
 namespace {
 
 using loglets::CopyWord;
@@ -148,4 +148,4 @@ TEST_CASE(
 }
 
 }  // namespace
-}  // namespace vlog::testing
+}  // namespace vlog::testing::electing_members_test

@@ -7,7 +7,7 @@
 #include "loglets/raft/raft_kind.h"
 #include "scenario/electing_world.h"
 
-namespace vlog::testing {
+namespace vlog::testing::electing_rehome_test {
 namespace {
 
 using loglets::Loglet;
@@ -441,4 +441,4 @@ TEST_CASE("Race 55: a copy that is half filled tells no tail to a client with th
 }
 
 }  // namespace
-}  // namespace vlog::testing
+}  // namespace vlog::testing::electing_rehome_test

@@ -6,7 +6,7 @@
 #include "scenario/electing_solo.h"
 #include "scenario/electing_world.h"
 
-namespace vlog::testing {
+namespace vlog::testing::electing_shell_test {
 namespace {
 
 using loglets::Loglet;
@@ -415,4 +415,4 @@ TEST_CASE("Electing shell: who waits for news gets them when they are there") {
 }
 
 }  // namespace
-}  // namespace vlog::testing
+}  // namespace vlog::testing::electing_shell_test

@@ -4,7 +4,7 @@
 
 #include "scenario/operator_world.h"
 
-namespace vlog::testing {
+namespace vlog::testing::full_disk_test {
 namespace {
 
 using std::chrono::minutes;
@@ -129,4 +129,4 @@ TEST_CASE("Full disks: one of three stops nobody, whichever it is") {
 }
 
 }  // namespace
-}  // namespace vlog::testing
+}  // namespace vlog::testing::full_disk_test

@@ -14,7 +14,7 @@
 #include "env/sim/sim_env.h"
 #include "loglets/factory.h"
 #include "scenario/kind_node.h"
-#include "testing/run_task.h"
+#include "harness/run_task.h"
 
 namespace vlog::testing {
 

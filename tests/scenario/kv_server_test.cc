@@ -4,7 +4,7 @@
 #include "kv/run.h"
 #include "scenario/kv_world.h"
 
-namespace vlog::testing {
+namespace vlog::testing::kv_server_test {
 
 using std::chrono::seconds;
 
@@ -235,4 +235,4 @@ TEST_CASE("Kv servers: an old log keeps its rules until it is upgraded, its reco
   CHECK(world.Ask("bob", "b", script) == ":2");
 }
 
-}  // namespace vlog::testing
+}  // namespace vlog::testing::kv_server_test

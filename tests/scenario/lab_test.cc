@@ -5,9 +5,9 @@
 #include <string>
 
 #include "scenario/parse.h"
-#include "testing/lab/experiment.h"
+#include "lab/experiment.h"
 
-namespace vlog::testing {
+namespace vlog::testing::lab_test {
 namespace {
 
 using std::chrono::seconds;
@@ -104,4 +104,4 @@ TEST_CASE("Experiment: a node goes on when the last of two pauses has ended") {
 }
 
 }  // namespace
-}  // namespace vlog::testing
+}  // namespace vlog::testing::lab_test

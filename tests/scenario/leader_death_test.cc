@@ -4,7 +4,7 @@
 #include "client/log_health.h"
 #include "testing/log_process.h"
 
-namespace vlog::testing {
+namespace vlog::testing::leader_death_test {
 namespace {
 
 using std::chrono::hours;
@@ -101,4 +101,4 @@ TEST_CASE("Leader death: a short replace_after swaps the log away, a long one wa
 }
 
 }  // namespace
-}  // namespace vlog::testing
+}  // namespace vlog::testing::leader_death_test

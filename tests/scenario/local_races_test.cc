@@ -6,10 +6,10 @@
 #include "loglets/local/local_core.h"
 #include "loglets/local/local_host.h"
 #include "metastore/memory/memory_metastore.h"
-#include "testing/run_task.h"
+#include "harness/run_task.h"
 #include "testing/sim.h"
 
-namespace vlog::testing {
+namespace vlog::testing::local_races_test {
 namespace {
 
 using embedded::Directory;
@@ -266,4 +266,4 @@ TEST_CASE("Close: a handle and a directory close while appends are on their way"
 }
 
 }  // namespace
-}  // namespace vlog::testing
+}  // namespace vlog::testing::local_races_test

@@ -4,10 +4,10 @@
 
 #include "env/sim/sim_env.h"
 #include "metastore/memory/memory_metastore.h"
-#include "testing/run_task.h"
+#include "harness/run_task.h"
 #include "virtuallog/log_context.h"
 
-namespace vlog::virtuallog {
+namespace vlog::virtuallog::lost_write_test {
 namespace {
 
 // Loses the replies to the next writes, and some of the writes.
@@ -88,4 +88,4 @@ TEST_CASE("Lost write: who was overtaken while the reply was lost is told so") {
 }
 
 }  // namespace
-}  // namespace vlog::virtuallog
+}  // namespace vlog::virtuallog::lost_write_test

@@ -7,7 +7,7 @@
 
 #include "scenario/metastore_world.h"
 
-namespace vlog::testing {
+namespace vlog::testing::metastore_competition_test {
 namespace {
 
 using metastore::Versioned;
@@ -281,4 +281,4 @@ TEST_CASE("Metastore: competing writers under crashes, cuts, losses and moves") 
 }
 
 }  // namespace
-}  // namespace vlog::testing
+}  // namespace vlog::testing::metastore_competition_test

@@ -7,7 +7,7 @@
 #include "metastore/paxos/register_wire.h"
 #include "scenario/metastore_world.h"
 
-namespace vlog::testing {
+namespace vlog::testing::metastore_races_test {
 namespace {
 
 using metastore::Versioned;
@@ -694,4 +694,4 @@ TEST_CASE("Metastore: a write that finds its reservation under way takes it over
 }
 
 }  // namespace
-}  // namespace vlog::testing
+}  // namespace vlog::testing::metastore_races_test

@@ -13,7 +13,7 @@
 #include "metastore/paxos/paxos_metastore.h"
 #include "rpc/peers.h"
 #include "scenario/acceptor_node.h"
-#include "testing/run_task.h"
+#include "harness/run_task.h"
 
 namespace vlog::testing {
 

@@ -10,9 +10,9 @@
 #include "env/sim/sim_env.h"
 #include "loglets/memory/memory_loglet.h"
 #include "metastore/memory/memory_metastore.h"
-#include "testing/run_task.h"
+#include "harness/run_task.h"
 
-namespace vlog::virtuallog {
+namespace vlog::virtuallog::monitor_test {
 namespace {
 
 using std::chrono::milliseconds;
@@ -681,4 +681,4 @@ TEST_CASE("Monitor: it stops at any moment") {
 }
 
 }  // namespace
-}  // namespace vlog::virtuallog
+}  // namespace vlog::virtuallog::monitor_test

@@ -4,9 +4,9 @@
 #include "client/cluster.h"
 #include "loglets/electing/wire.h"
 #include "loglets/sequencer/wire.h"
-#include "testing/node_world.h"
+#include "harness/node_world.h"
 
-namespace vlog::testing {
+namespace vlog::testing::node_sweep_test {
 namespace {
 
 using std::chrono::seconds;
@@ -350,4 +350,4 @@ TEST_CASE("Node: elected loglets that no log has are sealed, then swept, where t
 }
 
 }  // namespace
-}  // namespace vlog::testing
+}  // namespace vlog::testing::node_sweep_test

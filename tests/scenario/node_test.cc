@@ -2,9 +2,9 @@
 #include <catch2/catch.hpp>
 
 #include "async/event.h"
-#include "testing/node_world.h"
+#include "harness/node_world.h"
 
-namespace vlog::testing {
+namespace vlog::testing::node_test {
 namespace {
 
 using server::Node;
@@ -519,4 +519,4 @@ TEST_CASE("Node: what has arrived at a kind is answered and durable before the n
 }
 
 }  // namespace
-}  // namespace vlog::testing
+}  // namespace vlog::testing::node_test

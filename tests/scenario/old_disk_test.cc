@@ -2,9 +2,9 @@
 // out, and the node that they were copied from does not suffer.
 #include <catch2/catch.hpp>
 
-#include "testing/node_world.h"
+#include "harness/node_world.h"
 
-namespace vlog::testing {
+namespace vlog::testing::old_disk_test {
 namespace {
 
 using std::chrono::milliseconds;
@@ -166,4 +166,4 @@ TEST_CASE("Old disk: nodes that all lose power at any moment know each other aga
 }
 
 }  // namespace
-}  // namespace vlog::testing
+}  // namespace vlog::testing::old_disk_test

@@ -8,7 +8,7 @@
 #include "client/swap.h"
 #include "scenario/operator_world.h"
 
-namespace vlog::testing {
+namespace vlog::testing::operations_test {
 namespace {
 
 using client::Cluster;
@@ -460,4 +460,4 @@ TEST_CASE("Explain: where nobody answers it says so, and what the chain knows") 
 }
 
 }  // namespace
-}  // namespace vlog::testing
+}  // namespace vlog::testing::operations_test

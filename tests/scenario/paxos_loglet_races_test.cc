@@ -7,7 +7,7 @@
 #include "loglets/paxos/paxos_kind.h"
 #include "scenario/electing_world.h"
 
-namespace vlog::testing {
+namespace vlog::testing::paxos_loglet_races_test {
 namespace {
 
 using loglets::Loglet;
@@ -257,4 +257,4 @@ TEST_CASE("Paxos: acceptors, proposers and learners live on different nodes") {
 }
 
 }  // namespace
-}  // namespace vlog::testing
+}  // namespace vlog::testing::paxos_loglet_races_test

@@ -9,8 +9,8 @@
 #include <vector>
 
 #include "testing/fake_quorum.h"
-#include "testing/history_recorder.h"
-#include "testing/run_task.h"
+#include "harness/history_recorder.h"
+#include "harness/run_task.h"
 #include "virtuallog/shared_log.h"
 
 namespace vlog::testing {

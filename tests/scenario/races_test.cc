@@ -4,7 +4,7 @@
 
 #include "scenario/race_world.h"
 
-namespace vlog::testing {
+namespace vlog::testing::races_test {
 namespace {
 
 using std::chrono::milliseconds;
@@ -339,4 +339,4 @@ TEST_CASE("Race 50: a truncate between intent and compare-and-set spoils neither
 }
 
 }  // namespace
-}  // namespace vlog::testing
+}  // namespace vlog::testing::races_test

@@ -7,7 +7,7 @@
 #include "loglets/raft/raft_replica.h"
 #include "scenario/electing_world.h"
 
-namespace vlog::testing {
+namespace vlog::testing::raft_races_test {
 namespace {
 
 using loglets::Loglet;
@@ -222,4 +222,4 @@ TEST_CASE("Raft: a sealed loglet that all have seen costs nothing") {
 }
 
 }  // namespace
-}  // namespace vlog::testing
+}  // namespace vlog::testing::raft_races_test

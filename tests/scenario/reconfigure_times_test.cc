@@ -4,10 +4,10 @@
 #include "env/sim/sim_env.h"
 #include "loglets/memory/memory_loglet.h"
 #include "metastore/memory/memory_metastore.h"
-#include "testing/run_task.h"
+#include "harness/run_task.h"
 #include "virtuallog/shared_log.h"
 
-namespace vlog::virtuallog {
+namespace vlog::virtuallog::reconfigure_times_test {
 namespace {
 
 using std::chrono::milliseconds;
@@ -99,4 +99,4 @@ TEST_CASE("Reconfigure: it tells when it had planned, prepared, sealed and writt
 }
 
 }  // namespace
-}  // namespace vlog::virtuallog
+}  // namespace vlog::virtuallog::reconfigure_times_test

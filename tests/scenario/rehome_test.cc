@@ -4,7 +4,7 @@
 #include "client/operations.h"
 #include "scenario/operator_world.h"
 
-namespace vlog::testing {
+namespace vlog::testing::rehome_test {
 namespace {
 
 using client::RehomeOptions;
@@ -302,4 +302,4 @@ TEST_CASE("Rehome: the nodes replace one that is away for long, and not before")
 }
 
 }  // namespace
-}  // namespace vlog::testing
+}  // namespace vlog::testing::rehome_test

@@ -9,10 +9,10 @@
 #include "env/sim/sim_env.h"
 #include "loglets/memory/memory_loglet.h"
 #include "metastore/memory/memory_metastore.h"
-#include "testing/run_task.h"
+#include "harness/run_task.h"
 #include "virtuallog/shared_log.h"
 
-namespace vlog::virtuallog {
+namespace vlog::virtuallog::retired_nodes_test {
 namespace {
 
 using loglets::Loglet;
@@ -494,4 +494,4 @@ TEST_CASE("Retired: whoever meets a seal without a sealer helps within a moment"
 }
 
 }  // namespace
-}  // namespace vlog::virtuallog
+}  // namespace vlog::virtuallog::retired_nodes_test

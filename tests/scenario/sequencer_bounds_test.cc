@@ -6,7 +6,7 @@
 #include "loglets/sequencer/log_server_state_core.h"
 #include "scenario/cluster_world.h"
 
-namespace vlog::testing {
+namespace vlog::testing::sequencer_bounds_test {
 namespace {
 
 using loglets::HostedLoglet;
@@ -315,4 +315,4 @@ TEST_CASE("Log server: whoever waits for news of loglets that do not exist leave
 }
 
 }  // namespace
-}  // namespace vlog::testing
+}  // namespace vlog::testing::sequencer_bounds_test

@@ -4,7 +4,7 @@
 #include "loglets/sequencer/params.h"
 #include "scenario/cluster_world.h"
 
-namespace vlog::testing {
+namespace vlog::testing::sequencer_placement_test {
 namespace {
 
 using loglets::ProposeRequest;
@@ -247,4 +247,4 @@ TEST_CASE("Placement: a successor that shrank can be sealed by those that it was
 }
 
 }  // namespace
-}  // namespace vlog::testing
+}  // namespace vlog::testing::sequencer_placement_test

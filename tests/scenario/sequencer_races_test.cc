@@ -6,7 +6,7 @@
 #include "loglets/sequencer/wire.h"
 #include "scenario/cluster_world.h"
 
-namespace vlog::testing {
+namespace vlog::testing::sequencer_races_test {
 namespace {
 
 using loglets::Loglet;
@@ -622,4 +622,4 @@ TEST_CASE("Sequencer: a node that stops in good order answers what it has and le
 }
 
 }  // namespace
-}  // namespace vlog::testing
+}  // namespace vlog::testing::sequencer_races_test

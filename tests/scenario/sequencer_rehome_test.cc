@@ -5,7 +5,7 @@
 #include "loglets/sequencer/log_server_state_core.h"
 #include "scenario/cluster_world.h"
 
-namespace vlog::testing {
+namespace vlog::testing::sequencer_rehome_test {
 namespace {
 
 using loglets::Loglet;
@@ -354,4 +354,4 @@ TEST_CASE("Rehome: records that no server has any more are lost, with their rang
 }
 
 }  // namespace
-}  // namespace vlog::testing
+}  // namespace vlog::testing::sequencer_rehome_test

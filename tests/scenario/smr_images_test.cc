@@ -6,7 +6,7 @@
 #include "scenario/replica_world.h"
 #include "smr/image_records.h"
 
-namespace vlog::testing {
+namespace vlog::testing::smr_images_test {
 namespace {
 
 using std::chrono::milliseconds;
@@ -263,4 +263,4 @@ TEST_CASE("Images: one is made for who wants one, however often he asks meanwhil
 }
 
 }  // namespace
-}  // namespace vlog::testing
+}  // namespace vlog::testing::smr_images_test

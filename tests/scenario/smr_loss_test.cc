@@ -6,10 +6,10 @@
 #include "env/sim/sim_env.h"
 #include "smr/accept_loss.h"
 #include "smr/replica.h"
-#include "testing/run_task.h"
+#include "harness/run_task.h"
 #include "testing/stored_map.h"
 
-namespace vlog::testing {
+namespace vlog::testing::smr_loss_test {
 namespace {
 
 using std::chrono::seconds;
@@ -171,4 +171,4 @@ TEST_CASE("Lost entries: a store that passed them remembers it in its next life"
 }
 
 }  // namespace
-}  // namespace vlog::testing
+}  // namespace vlog::testing::smr_loss_test

@@ -5,7 +5,7 @@
 #include "env/real/temp_directory.h"
 #include "scenario/replica_world.h"
 
-namespace vlog::testing {
+namespace vlog::testing::smr_replica_test {
 namespace {
 
 using smr::Replica;
@@ -290,4 +290,4 @@ TEST_CASE("Replicas: one that is closed has told all its answers") {
 }
 
 }  // namespace
-}  // namespace vlog::testing
+}  // namespace vlog::testing::smr_replica_test

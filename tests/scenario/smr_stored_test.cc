@@ -8,7 +8,7 @@
 #include "smr/replica.h"
 #include "testing/stored_map.h"
 
-namespace vlog::testing {
+namespace vlog::testing::smr_stored_test {
 namespace {
 
 using smr::Replica;
@@ -278,4 +278,4 @@ TEST_CASE("Stored replicas: no read sees what a commit has failed to take") {
 }
 
 }  // namespace
-}  // namespace vlog::testing
+}  // namespace vlog::testing::smr_stored_test

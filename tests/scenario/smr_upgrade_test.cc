@@ -4,7 +4,7 @@
 #include "absl/strings/numbers.h"
 #include "scenario/replica_world.h"
 
-namespace vlog::testing {
+namespace vlog::testing::smr_upgrade_test {
 namespace {
 
 // By the old rules a command counts one, by the new ones ten; each has a format of its own.
@@ -70,4 +70,4 @@ TEST_CASE("Upgrades: rules change for all at one entry, and an older program sto
 }
 
 }  // namespace
-}  // namespace vlog::testing
+}  // namespace vlog::testing::smr_upgrade_test

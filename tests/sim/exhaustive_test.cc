@@ -6,12 +6,12 @@
 
 #include "embedded/directory.h"
 #include "env/sim/sim_env.h"
-#include "testing/history_recorder.h"
-#include "testing/log_workload.h"
+#include "harness/history_recorder.h"
+#include "harness/log_workload.h"
 #include "testing/reader_process.h"
-#include "testing/run_task.h"
+#include "harness/run_task.h"
 
-namespace vlog::testing {
+namespace vlog::testing::exhaustive_test {
 namespace {
 
 using checker::Op;
@@ -131,4 +131,4 @@ TEST_CASE(
 }
 
 }  // namespace
-}  // namespace vlog::testing
+}  // namespace vlog::testing::exhaustive_test

@@ -3,7 +3,7 @@
 
 #include "metastore/paxos/directory.h"
 
-namespace vlog::metastore {
+namespace vlog::metastore::access_table_test {
 namespace {
 
 using rpc::Right;
@@ -176,4 +176,4 @@ TEST_CASE("Rules: a change survives the way to a node, and one that was cut does
 }
 
 }  // namespace
-}  // namespace vlog::metastore
+}  // namespace vlog::metastore::access_table_test

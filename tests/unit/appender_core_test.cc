@@ -9,7 +9,7 @@
 #include <set>
 #include <string>
 
-namespace vlog::virtuallog {
+namespace vlog::virtuallog::appender_core_test {
 namespace {
 
 constexpr WriterId kWriter(7);
@@ -639,4 +639,4 @@ TEST_CASE("Appender core: every record has one fate, and the model's log holds i
 }
 
 }  // namespace
-}  // namespace vlog::virtuallog
+}  // namespace vlog::virtuallog::appender_core_test

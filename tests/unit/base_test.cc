@@ -16,7 +16,7 @@
 #include "base/status.h"
 #include "base/time.h"
 
-namespace vlog {
+namespace vlog::base_test {
 namespace {
 
 using std::chrono::hours;
@@ -395,4 +395,4 @@ TEST_CASE("Status: a note in front keeps the code and leaves success alone") {
 }
 
 }  // namespace
-}  // namespace vlog
+}  // namespace vlog::base_test

@@ -6,7 +6,7 @@
 
 #include "vlog/bench/open_loop.h"
 
-namespace vlog::cli::bench {
+namespace vlog::cli::bench::bench_measure_test {
 namespace {
 
 using std::chrono::microseconds;
@@ -186,4 +186,4 @@ TEST_CASE("Measure: a record counts for the kind of the segment that holds it") 
 }
 
 }  // namespace
-}  // namespace vlog::cli::bench
+}  // namespace vlog::cli::bench::bench_measure_test

@@ -6,7 +6,7 @@
 #include "vlog/bench/plan.h"
 #include "vlog/bench/plan_file.h"
 
-namespace vlog::cli::bench {
+namespace vlog::cli::bench::bench_plan_test {
 namespace {
 
 TEST_CASE("Bench plan: a file says load, nodes, events and expectations") {
@@ -76,4 +76,4 @@ TEST_CASE("Bench plan: random moments and messages have their place") {
 }
 
 }  // namespace
-}  // namespace vlog::cli::bench
+}  // namespace vlog::cli::bench::bench_plan_test

@@ -11,7 +11,7 @@
 #include "vlog/bench/result_json.h"
 #include "vlog/bench/result_text.h"
 
-namespace vlog::cli::bench {
+namespace vlog::cli::bench::bench_result_test {
 namespace {
 
 using std::chrono::milliseconds;
@@ -351,4 +351,4 @@ TEST_CASE("Bench screen: no line is wider than the terminal") {
 }
 
 }  // namespace
-}  // namespace vlog::cli::bench
+}  // namespace vlog::cli::bench::bench_result_test

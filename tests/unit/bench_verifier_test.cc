@@ -5,7 +5,7 @@
 #include <catch2/catch.hpp>
 #include <random>
 
-namespace vlog::cli::bench {
+namespace vlog::cli::bench::bench_verifier_test {
 namespace {
 
 constexpr uint64_t kRun = 0x1234567890;
@@ -144,4 +144,4 @@ TEST_CASE("Number set: agrees with a plain list of flags") {
 }
 
 }  // namespace
-}  // namespace vlog::cli::bench
+}  // namespace vlog::cli::bench::bench_verifier_test

@@ -10,7 +10,7 @@
 #include "base/coding.h"
 #include "base/crc32c.h"
 
-namespace vlog::virtuallog {
+namespace vlog::virtuallog::chain_test {
 namespace {
 
 Proposal Propose(uint64_t id, std::string kind = "local") {
@@ -687,4 +687,4 @@ TEST_CASE("Chain: random walks agree with a naive model") {
 }
 
 }  // namespace
-}  // namespace vlog::virtuallog
+}  // namespace vlog::virtuallog::chain_test

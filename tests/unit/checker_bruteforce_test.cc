@@ -13,7 +13,7 @@
 #include "checker/checker.h"
 #include "checker/event.h"
 
-namespace vlog::checker {
+namespace vlog::checker::checker_bruteforce_test {
 namespace {
 
 constexpr int kHistories = 150'000;
@@ -317,4 +317,4 @@ TEST_CASE("Checker: agrees with a search over all orders on small random histori
 }
 
 }  // namespace
-}  // namespace vlog::checker
+}  // namespace vlog::checker::checker_bruteforce_test

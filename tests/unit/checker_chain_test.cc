@@ -5,7 +5,7 @@
 
 #include "checker_history.h"
 
-namespace vlog::checker {
+namespace vlog::checker::checker_chain_test {
 namespace {
 
 using H = HistoryText;
@@ -154,4 +154,4 @@ TEST_CASE("Checker: an empty segment is replaced at its base and takes no append
 }
 
 }  // namespace
-}  // namespace vlog::checker
+}  // namespace vlog::checker::checker_chain_test

@@ -8,7 +8,7 @@
 #include "checker/history.h"
 #include "checker/history_format.h"
 
-namespace vlog::checker {
+namespace vlog::checker::checker_format_test {
 namespace {
 
 std::string Error(const std::string& line) {
@@ -181,4 +181,4 @@ TEST_CASE("History: every line of the documentation parses and together they are
 }
 
 }  // namespace
-}  // namespace vlog::checker
+}  // namespace vlog::checker::checker_format_test

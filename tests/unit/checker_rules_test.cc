@@ -6,7 +6,7 @@
 
 #include "checker_history.h"
 
-namespace vlog::checker {
+namespace vlog::checker::checker_rules_test {
 namespace {
 
 using H = HistoryText;
@@ -381,4 +381,4 @@ TEST_CASE("Checker: the report counts what the history exercised") {
 }
 
 }  // namespace
-}  // namespace vlog::checker
+}  // namespace vlog::checker::checker_rules_test

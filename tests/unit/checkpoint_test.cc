@@ -5,7 +5,7 @@
 
 #include "base/crc32c.h"
 
-namespace vlog::storage {
+namespace vlog::storage::checkpoint_test {
 namespace {
 
 // A stream that knows its range and nothing else.
@@ -198,4 +198,4 @@ TEST_CASE("Checkpoint: stream states that end early are data loss, and unknown k
 }
 
 }  // namespace
-}  // namespace vlog::storage
+}  // namespace vlog::storage::checkpoint_test

@@ -3,7 +3,7 @@
 
 #include <catch2/catch.hpp>
 
-namespace vlog::server {
+namespace vlog::server::complaints_test {
 namespace {
 
 using std::chrono::seconds;
@@ -62,4 +62,4 @@ TEST_CASE("Complaints: whoever listens on loopback by a host's name is told, nob
 }
 
 }  // namespace
-}  // namespace vlog::server
+}  // namespace vlog::server::complaints_test

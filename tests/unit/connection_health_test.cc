@@ -7,9 +7,9 @@
 #include "env/sim/sim_fabric.h"
 #include "rpc/server.h"
 #include "server/health_wire.h"
-#include "testing/run_task.h"
+#include "harness/run_task.h"
 
-namespace vlog::server {
+namespace vlog::server::connection_health_test {
 namespace {
 
 using std::chrono::milliseconds;
@@ -231,4 +231,4 @@ TEST_CASE("Health: questions that make no sense are refused") {
 }
 
 }  // namespace
-}  // namespace vlog::server
+}  // namespace vlog::server::connection_health_test

@@ -6,7 +6,7 @@
 #include "consensus/ballot.h"
 #include "consensus/quorum.h"
 
-namespace vlog::consensus {
+namespace vlog::consensus::consensus_rules_test {
 namespace {
 
 Ballot B(uint64_t round, uint64_t node = 1) { return {round, NodeId(node), Incarnation(5)}; }
@@ -70,4 +70,4 @@ TEST_CASE("Quorums: what a count of servers reaches") {
 }
 
 }  // namespace
-}  // namespace vlog::consensus
+}  // namespace vlog::consensus::consensus_rules_test

@@ -5,7 +5,7 @@
 #include "vlog/console/picture.h"
 #include "vlog/console/samples.h"
 
-namespace vlog::cli::console {
+namespace vlog::cli::console::console_test {
 namespace {
 
 constexpr char kJson[] = "application/json; charset=utf-8";
@@ -93,4 +93,4 @@ TEST_CASE("Console: samples are told once, and never go back") {
 }
 
 }  // namespace
-}  // namespace vlog::cli::console
+}  // namespace vlog::cli::console::console_test

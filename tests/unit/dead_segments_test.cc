@@ -7,7 +7,7 @@
 
 #include "loglets/tombstones.h"
 
-namespace vlog::loglets {
+namespace vlog::loglets::dead_segments_test {
 namespace {
 
 LogletId IdOf(uint64_t segment, const std::string& log = "a") {
@@ -71,4 +71,4 @@ TEST_CASE("Tombstones: their stream keeps them over checkpoints and restarts") {
 }
 
 }  // namespace
-}  // namespace vlog::loglets
+}  // namespace vlog::loglets::dead_segments_test

@@ -4,7 +4,7 @@
 #include "rpc/message.h"
 #include "rpc/peer_disks.h"
 
-namespace vlog::rpc {
+namespace vlog::rpc::disk_life_test {
 namespace {
 
 constexpr Duration kLively = std::chrono::milliseconds(1500);
@@ -221,4 +221,4 @@ TEST_CASE("Peer disks: what changes is told, and the progress of a life is in no
 }
 
 }  // namespace
-}  // namespace vlog::rpc
+}  // namespace vlog::rpc::disk_life_test

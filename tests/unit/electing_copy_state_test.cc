@@ -4,7 +4,7 @@
 #include "base/crc32c.h"
 #include "loglets/electing/copy_state_core.h"
 
-namespace vlog::loglets::electing {
+namespace vlog::loglets::electing::electing_copy_state_test {
 namespace {
 
 StoredBatch BatchAt(uint64_t first, uint32_t count) {
@@ -112,4 +112,4 @@ TEST_CASE("Copy: an entry that no version of this program wrote is refused, not 
 }
 
 }  // namespace
-}  // namespace vlog::loglets::electing
+}  // namespace vlog::loglets::electing::electing_copy_state_test

@@ -9,7 +9,7 @@
 #include "loglets/electing/log_map.h"
 #include "loglets/electing/params.h"
 
-namespace vlog::loglets::electing {
+namespace vlog::loglets::electing::electing_core_test {
 namespace {
 
 using Outcome = AppliedState::Outcome;
@@ -447,4 +447,4 @@ TEST_CASE("Applied history: a checkpoint has all of it") {
 }
 
 }  // namespace
-}  // namespace vlog::loglets::electing
+}  // namespace vlog::loglets::electing::electing_core_test

@@ -3,7 +3,7 @@
 
 #include "loglets/electing/placement_core.h"
 
-namespace vlog::loglets::electing {
+namespace vlog::loglets::electing::electing_placement_test {
 namespace {
 
 Census Answering(std::initializer_list<uint64_t> nodes) {
@@ -252,4 +252,4 @@ TEST_CASE("Electing placement: roles that make no sense are refused") {
 }
 
 }  // namespace
-}  // namespace vlog::loglets::electing
+}  // namespace vlog::loglets::electing::electing_placement_test

@@ -5,7 +5,7 @@
 #include "loglets/electing/params.h"
 #include "loglets/electing/wire.h"
 
-namespace vlog::loglets::electing {
+namespace vlog::loglets::electing::electing_wire_test {
 namespace {
 
 const LogletId kLoglet{"orders", SegmentIndex(3), ProposalId(0x9f)};
@@ -234,4 +234,4 @@ TEST_CASE("Electing wire: no damaged message crashes a decoder") {
 }
 
 }  // namespace
-}  // namespace vlog::loglets::electing
+}  // namespace vlog::loglets::electing::electing_wire_test

@@ -16,7 +16,7 @@ struct Catch::StringMaker<vlog::storage::JournalPosition> {
   }
 };
 
-namespace vlog::storage {
+namespace vlog::storage::format_test {
 namespace {
 
 constexpr JournalId kJournal(0x1234'5678'9abc);
@@ -681,4 +681,4 @@ TEST_CASE("Recovery: valid frames are found whatever lies between them") {
 }
 
 }  // namespace
-}  // namespace vlog::storage
+}  // namespace vlog::storage::format_test

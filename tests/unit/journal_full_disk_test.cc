@@ -3,7 +3,7 @@
 
 #include "unit/journal_node.h"
 
-namespace vlog::storage {
+namespace vlog::storage::journal_full_disk_test {
 namespace {
 
 TEST_CASE("Journal: a full disk refuses data, takes control entries, and recovers") {
@@ -171,4 +171,4 @@ TEST_CASE("Journal: a segment that a listing left out is not written over") {
 }
 
 }  // namespace
-}  // namespace vlog::storage
+}  // namespace vlog::storage::journal_full_disk_test

@@ -11,7 +11,7 @@
 #include "base/crc32c.h"
 #include "env/sim/sim_env.h"
 #include "storage/journal_view.h"
-#include "testing/run_task.h"
+#include "harness/run_task.h"
 
 namespace vlog::storage {
 

@@ -8,10 +8,10 @@
 #include "base/crc32c.h"
 #include "env/sim/sim_env.h"
 #include "storage/journal_view.h"
-#include "testing/run_task.h"
+#include "harness/run_task.h"
 #include "unit/journal_node.h"
 
-namespace vlog::storage {
+namespace vlog::storage::journal_test {
 namespace {
 
 // What the test knows about one stream: everything below `acked` was acknowledged.
@@ -486,4 +486,4 @@ TEST_CASE("Journal: a follower whose segment was recycled is told to open the jo
 }
 
 }  // namespace
-}  // namespace vlog::storage
+}  // namespace vlog::storage::journal_test

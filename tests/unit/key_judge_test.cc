@@ -3,7 +3,7 @@
 
 #include <catch2/catch.hpp>
 
-namespace vlog::testing {
+namespace vlog::testing::key_judge_test {
 namespace {
 
 using What = KeyCall::What;
@@ -80,4 +80,4 @@ TEST_CASE("Judge of keys: a queue keeps its order, and is empty only when it is"
 }
 
 }  // namespace
-}  // namespace vlog::testing
+}  // namespace vlog::testing::key_judge_test

@@ -5,7 +5,7 @@
 #include "kv/snapshot.h"
 #include "unit/kv_world.h"
 
-namespace vlog::kv {
+namespace vlog::kv::kv_keys_test {
 
 TEST_CASE("Kv keys: deleted, renamed, copied") {
   World world;
@@ -183,4 +183,4 @@ TEST_CASE("Kv images: hold what was there, whatever happens while they are taken
   }
 }
 
-}  // namespace vlog::kv
+}  // namespace vlog::kv::kv_keys_test

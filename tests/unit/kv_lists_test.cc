@@ -2,7 +2,7 @@
 
 #include "unit/kv_world.h"
 
-namespace vlog::kv {
+namespace vlog::kv::kv_lists_test {
 
 TEST_CASE("Kv lists: pushed, popped, looked at") {
   World world;
@@ -98,4 +98,4 @@ TEST_CASE("Kv lists: pops from the first of several keys that has something") {
                  {"BLMPOP 0 2 a b RIGHT", "[a [x]]"}});
 }
 
-}  // namespace vlog::kv
+}  // namespace vlog::kv::kv_lists_test

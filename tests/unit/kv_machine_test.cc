@@ -5,7 +5,7 @@
 #include "kv/server/machine.h"
 #include "testing/check_machine.h"
 
-namespace vlog::kv {
+namespace vlog::kv::kv_machine_test {
 namespace {
 
 // Commands over a few keys, so that they meet; many are refused for a wrong type.
@@ -67,4 +67,4 @@ TEST_CASE("Kv machine: results and bytes are the same, with images and restarts 
   }
 }
 
-}  // namespace vlog::kv
+}  // namespace vlog::kv::kv_machine_test

@@ -4,7 +4,7 @@
 
 #include "unit/kv_world.h"
 
-namespace vlog::kv {
+namespace vlog::kv::kv_members_test {
 
 TEST_CASE("Kv hashes: fields are set, read and deleted") {
   World world;
@@ -110,4 +110,4 @@ TEST_CASE("Kv sets: unions, intersections, differences") {
           {"SINTER none s", "WRONGTYPE Operation against a key holding the wrong kind of value"}});
 }
 
-}  // namespace vlog::kv
+}  // namespace vlog::kv::kv_members_test

@@ -7,7 +7,7 @@
 #include "kv/reply.h"
 #include "kv/request.h"
 
-namespace vlog::kv {
+namespace vlog::kv::kv_protocol_test {
 namespace {
 
 using Found = RequestParser::Found;
@@ -140,4 +140,4 @@ TEST_CASE("Kv commands: sorted, and their keys are found") {
   CHECK_FALSE(keys({"LMPOP", "9", "a", "b", "LEFT"}));
 }
 
-}  // namespace vlog::kv
+}  // namespace vlog::kv::kv_protocol_test

@@ -3,7 +3,7 @@
 #include "kv/script/sha1.h"
 #include "unit/kv_world.h"
 
-namespace vlog::kv {
+namespace vlog::kv::kv_scripts_test {
 namespace {
 
 std::string Eval(World& world, std::string_view body, std::string_view rest = "0") {
@@ -127,4 +127,4 @@ TEST_CASE("Kv scripts: MessagePack has the narrowest form of each value, and giv
   CHECK_THAT(Eval(world, "cmsgpack.unpack(('\\145'):rep(1e5))"), Catch::Contains("so deep"));
 }
 
-}  // namespace vlog::kv
+}  // namespace vlog::kv::kv_scripts_test

@@ -3,7 +3,7 @@
 #include "kv/sorted_set.h"
 #include "unit/kv_world.h"
 
-namespace vlog::kv {
+namespace vlog::kv::kv_sorted_test {
 
 TEST_CASE("Kv sorted sets: ZADD and its conditions") {
   World world;
@@ -135,4 +135,4 @@ TEST_CASE("Kv sorted sets: many members keep their order") {
   CHECK(rank == model.size());
 }
 
-}  // namespace vlog::kv
+}  // namespace vlog::kv::kv_sorted_test

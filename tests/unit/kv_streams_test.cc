@@ -2,7 +2,7 @@
 
 #include "unit/kv_world.h"
 
-namespace vlog::kv {
+namespace vlog::kv::kv_streams_test {
 
 TEST_CASE("Kv streams: entries come in the order of their ids") {
   World world;
@@ -59,4 +59,4 @@ TEST_CASE("Kv streams: a group shares the entries out") {
                  {"XGROUP DESTROY s g", "1"}});
 }
 
-}  // namespace vlog::kv
+}  // namespace vlog::kv::kv_streams_test

@@ -2,7 +2,7 @@
 
 #include "unit/kv_world.h"
 
-namespace vlog::kv {
+namespace vlog::kv::kv_strings_test {
 
 TEST_CASE("Kv strings: SET with its conditions, GET and the old value") {
   World world;
@@ -142,4 +142,4 @@ TEST_CASE("Kv strings: another type is refused and stays") {
           {"TYPE l", "string"}});
 }
 
-}  // namespace vlog::kv
+}  // namespace vlog::kv::kv_strings_test

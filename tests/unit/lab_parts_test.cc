@@ -7,14 +7,14 @@
 #include <vector>
 
 #include "scenario/parse.h"
-#include "testing/lab/agenda.h"
-#include "testing/lab/coverage.h"
-#include "testing/lab/judge.h"
-#include "testing/lab/play_result.h"
-#include "testing/lab/run_key.h"
-#include "testing/lab/shrink.h"
+#include "lab/agenda.h"
+#include "lab/coverage.h"
+#include "lab/judge.h"
+#include "lab/play_result.h"
+#include "lab/run_key.h"
+#include "lab/shrink.h"
 
-namespace vlog::testing {
+namespace vlog::testing::lab_parts_test {
 namespace {
 
 using scenario::Scenario;
@@ -240,4 +240,4 @@ TEST_CASE("Coverage: a fault that never fired is named") {
 }
 
 }  // namespace
-}  // namespace vlog::testing
+}  // namespace vlog::testing::lab_parts_test

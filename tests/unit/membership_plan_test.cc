@@ -8,7 +8,7 @@
 #include "client/placement_plan.h"
 #include "metastore/paxos/acceptor_core.h"
 
-namespace vlog::client {
+namespace vlog::client::membership_plan_test {
 namespace {
 
 Replica Disk(uint64_t node, uint64_t life = 0) { return {NodeId(node), DiskId(100 * node + life)}; }
@@ -711,4 +711,4 @@ TEST_CASE("Policy: roles stay until other ones are named or the kind changes") {
 }
 
 }  // namespace
-}  // namespace vlog::client
+}  // namespace vlog::client::membership_plan_test

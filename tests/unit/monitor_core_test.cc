@@ -7,7 +7,7 @@
 #include "base/coding.h"
 #include "base/crc32c.h"
 
-namespace vlog::virtuallog {
+namespace vlog::virtuallog::monitor_core_test {
 namespace {
 
 using loglets::Needs;
@@ -253,4 +253,4 @@ TEST_CASE("Chain: a chain of the first format is read, without counts of fail-ov
 }
 
 }  // namespace
-}  // namespace vlog::virtuallog
+}  // namespace vlog::virtuallog::monitor_core_test

@@ -13,7 +13,7 @@
 #include "contract/net_world.h"
 #include "env/real/real_network.h"
 
-namespace vlog::env {
+namespace vlog::env::name_lookup_test {
 namespace {
 
 using std::chrono::milliseconds;
@@ -101,4 +101,4 @@ TEST_CASE("Names: a silent address does not hide a good one that follows") {
 }
 
 }  // namespace
-}  // namespace vlog::env
+}  // namespace vlog::env::name_lookup_test

@@ -3,7 +3,7 @@
 
 #include "server/origin_core.h"
 
-namespace vlog::server {
+namespace vlog::server::node_origin_test {
 namespace {
 
 using Nodes = std::vector<NodeId>;
@@ -97,4 +97,4 @@ TEST_CASE("Origin: two lists in one cluster are reported and none is taken") {
 }
 
 }  // namespace
-}  // namespace vlog::server
+}  // namespace vlog::server::node_origin_test

@@ -2,9 +2,9 @@
 #include <catch2/catch.hpp>
 
 #include "server/node_pages.h"
-#include "server/node_wire.h"
+#include "admin/node_wire.h"
 
-namespace vlog::server {
+namespace vlog::server::node_pages_test {
 namespace {
 
 // Every field is set, to a value of its own.
@@ -157,4 +157,4 @@ TEST_CASE("NodePages: only a node that serves is healthy, the others say why not
 }
 
 }  // namespace
-}  // namespace vlog::server
+}  // namespace vlog::server::node_pages_test

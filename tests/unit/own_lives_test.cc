@@ -5,9 +5,9 @@
 #include "env/sim/sim_env.h"
 #include "server/own_lives.h"
 #include "server/peer_memory.h"
-#include "testing/run_task.h"
+#include "harness/run_task.h"
 
-namespace vlog::server {
+namespace vlog::server::own_lives_test {
 namespace {
 
 using testing::RunTask;
@@ -174,4 +174,4 @@ TEST_CASE("Peer memory: what is known of others outlives the process, and its fi
 }
 
 }  // namespace
-}  // namespace vlog::server
+}  // namespace vlog::server::own_lives_test

@@ -4,7 +4,7 @@
 
 #include <catch2/catch.hpp>
 
-namespace vlog::loglets::paxos {
+namespace vlog::loglets::paxos::paxos_loglet_model_test {
 namespace {
 
 TEST_CASE("Paxos loglet: random schedules break no rule") {
@@ -34,4 +34,4 @@ TEST_CASE("Paxos loglet: random schedules break no rule") {
 }
 
 }  // namespace
-}  // namespace vlog::loglets::paxos
+}  // namespace vlog::loglets::paxos::paxos_loglet_model_test

@@ -3,7 +3,7 @@
 
 #include "unit/paxos_loglet_cluster.h"
 
-namespace vlog::loglets::paxos {
+namespace vlog::loglets::paxos::paxos_loglet_rest_test {
 namespace {
 
 using std::chrono::milliseconds;
@@ -149,4 +149,4 @@ TEST_CASE("Paxos at rest: who does not say that it bears silence gets the usual 
 }
 
 }  // namespace
-}  // namespace vlog::loglets::paxos
+}  // namespace vlog::loglets::paxos::paxos_loglet_rest_test

@@ -7,7 +7,7 @@
 #include "loglets/paxos/reach_core.h"
 #include "unit/paxos_loglet_cluster.h"
 
-namespace vlog::loglets::paxos {
+namespace vlog::loglets::paxos::paxos_loglet_rules_test {
 namespace {
 
 Ballot MakeBallot(uint64_t round, uint64_t node) { return {round, NodeId(node), Incarnation(1)}; }
@@ -572,4 +572,4 @@ TEST_CASE("Paxos: rounds and slots that nobody can have counted up to are not be
 }
 
 }  // namespace
-}  // namespace vlog::loglets::paxos
+}  // namespace vlog::loglets::paxos::paxos_loglet_rules_test

@@ -4,7 +4,7 @@
 #include "loglets/paxos/paxos_state_core.h"
 #include "unit/paxos_loglet_cluster.h"
 
-namespace vlog::loglets::paxos {
+namespace vlog::loglets::paxos::paxos_loglet_state_test {
 namespace {
 
 const Ballot kFirst{1, NodeId(1), Incarnation(1)};
@@ -122,4 +122,4 @@ TEST_CASE("Paxos state: a log that was moved says what it lacks") {
 }
 
 }  // namespace
-}  // namespace vlog::loglets::paxos
+}  // namespace vlog::loglets::paxos::paxos_loglet_state_test

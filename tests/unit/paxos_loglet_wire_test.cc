@@ -5,7 +5,7 @@
 
 #include "loglets/paxos/paxos_kind.h"
 
-namespace vlog::loglets::paxos {
+namespace vlog::loglets::paxos::paxos_loglet_wire_test {
 namespace {
 
 const Ballot kBallot{7, NodeId(2), Incarnation(9)};
@@ -176,4 +176,4 @@ TEST_CASE("Paxos wire: what nobody can have counted up to is answered like what 
 }
 
 }  // namespace
-}  // namespace vlog::loglets::paxos
+}  // namespace vlog::loglets::paxos::paxos_loglet_wire_test

@@ -12,7 +12,7 @@
 #include "metastore/paxos/acceptor_core.h"
 #include "metastore/paxos/operation_core.h"
 
-namespace vlog::metastore {
+namespace vlog::metastore::paxos_register_model_test {
 namespace {
 
 using consensus::Ballot;
@@ -380,4 +380,4 @@ TEST_CASE("Register model: notices an acceptor that forgets its floor") {
 }
 
 }  // namespace
-}  // namespace vlog::metastore
+}  // namespace vlog::metastore::paxos_register_model_test

@@ -8,7 +8,7 @@
 #include "metastore/paxos/acceptor_core.h"
 #include "metastore/paxos/operation_core.h"
 
-namespace vlog::metastore {
+namespace vlog::metastore::paxos_register_test {
 namespace {
 
 using consensus::Ballot;
@@ -533,4 +533,4 @@ TEST_CASE("Register: one that is forgotten is as if nobody had ever voted on it"
 }
 
 }  // namespace
-}  // namespace vlog::metastore
+}  // namespace vlog::metastore::paxos_register_test

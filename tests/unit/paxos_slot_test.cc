@@ -6,7 +6,7 @@
 #include "metastore/paxos/slot/proposer.h"
 #include "metastore/paxos/slot/query_tally.h"
 
-namespace vlog::metastore {
+namespace vlog::metastore::paxos_slot_test {
 namespace {
 
 using consensus::Ballot;
@@ -217,4 +217,4 @@ TEST_CASE("Query: one ballot on a majority is chosen, one value under two ballot
 }
 
 }  // namespace
-}  // namespace vlog::metastore
+}  // namespace vlog::metastore::paxos_slot_test

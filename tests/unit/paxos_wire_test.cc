@@ -5,7 +5,7 @@
 #include "metastore/paxos/directory.h"
 #include "metastore/paxos/register_wire.h"
 
-namespace vlog::metastore {
+namespace vlog::metastore::paxos_wire_test {
 namespace {
 
 const std::vector<Replica> kThree = {
@@ -170,4 +170,4 @@ TEST_CASE("Directory: what cannot be done is refused and says why, it is no succ
 }
 
 }  // namespace
-}  // namespace vlog::metastore
+}  // namespace vlog::metastore::paxos_wire_test

@@ -2,7 +2,7 @@
 
 #include "unit/raft_cluster.h"
 
-namespace vlog::loglets::raft {
+namespace vlog::loglets::raft::raft_core_test {
 namespace {
 
 TEST_CASE("Raft: the first leader is up after one round, and appends become durable on all") {
@@ -99,4 +99,4 @@ TEST_CASE("Raft: a seal waits for none that cannot be reached, and not for long 
 }
 
 }  // namespace
-}  // namespace vlog::loglets::raft
+}  // namespace vlog::loglets::raft::raft_core_test

@@ -2,7 +2,7 @@
 // elections and who takes part in them.
 #include "unit/raft_one.h"
 
-namespace vlog::loglets::raft {
+namespace vlog::loglets::raft::raft_election_rules_test {
 namespace {
 
 using std::chrono::milliseconds;
@@ -182,4 +182,4 @@ TEST_CASE(
 }
 
 }  // namespace
-}  // namespace vlog::loglets::raft
+}  // namespace vlog::loglets::raft::raft_election_rules_test

@@ -6,7 +6,7 @@
 
 #include "unit/raft_cluster.h"
 
-namespace vlog::loglets::raft {
+namespace vlog::loglets::raft::raft_model_test {
 namespace {
 
 using std::chrono::milliseconds;
@@ -266,4 +266,4 @@ TEST_CASE("Raft model: many random schedules keep every safety rule of the paper
 }
 
 }  // namespace
-}  // namespace vlog::loglets::raft
+}  // namespace vlog::loglets::raft::raft_model_test

@@ -1,7 +1,7 @@
 // A Raft loglet that nobody uses: what it costs, and how it is there again.
 #include "unit/raft_one.h"
 
-namespace vlog::loglets::raft {
+namespace vlog::loglets::raft::raft_rest_test {
 namespace {
 
 using std::chrono::milliseconds;
@@ -139,4 +139,4 @@ TEST_CASE("Raft at rest: who does not say that it bears silence gets the usual h
 }
 
 }  // namespace
-}  // namespace vlog::loglets::raft
+}  // namespace vlog::loglets::raft::raft_rest_test

@@ -3,7 +3,7 @@
 #include "consensus/reachable.h"
 #include "unit/raft_one.h"
 
-namespace vlog::loglets::raft {
+namespace vlog::loglets::raft::raft_rules_test {
 namespace {
 
 using std::chrono::milliseconds;
@@ -548,4 +548,4 @@ TEST_CASE("Raft: whoever came to the last term of all stands for no election") {
 }
 
 }  // namespace
-}  // namespace vlog::loglets::raft
+}  // namespace vlog::loglets::raft::raft_rules_test

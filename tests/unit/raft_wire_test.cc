@@ -5,7 +5,7 @@
 #include "loglets/raft/wire.h"
 #include "unit/raft_cluster.h"
 
-namespace vlog::loglets::raft {
+namespace vlog::loglets::raft::raft_wire_test {
 namespace {
 
 using electing::PeerMessage;
@@ -161,4 +161,4 @@ TEST_CASE("Raft kind: parameters in which not all vote, or too few write, are re
 }
 
 }  // namespace
-}  // namespace vlog::loglets::raft
+}  // namespace vlog::loglets::raft::raft_wire_test

@@ -5,7 +5,7 @@
 
 #include "env/real/real_env.h"
 
-namespace vlog::env {
+namespace vlog::env::real_env_test {
 namespace {
 
 TEST_CASE("Real timers: one that is due again at once keeps nobody else from running") {
@@ -50,4 +50,4 @@ TEST_CASE("Real clocks: the one that counts suspension is never behind the other
 }
 
 }  // namespace
-}  // namespace vlog::env
+}  // namespace vlog::env::real_env_test

@@ -3,7 +3,7 @@
 
 #include "unit/sequencer_fixture.h"
 
-namespace vlog::loglets::sequencer {
+namespace vlog::loglets::sequencer::rehome_core_test {
 namespace {
 
 // Nodes that answer, each with the disk that ThreeServers() knows.
@@ -101,4 +101,4 @@ TEST_CASE("Home: fewer than W living servers are none") {
 }
 
 }  // namespace
-}  // namespace vlog::loglets::sequencer
+}  // namespace vlog::loglets::sequencer::rehome_core_test

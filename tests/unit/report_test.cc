@@ -9,10 +9,10 @@
 #include "vlog/report/trace_file.h"
 #include "vlog/report/whole_file.h"
 
-namespace vlog::report {
+namespace vlog::report::report_test {
 namespace {
 
-using Catch::Matchers::Contains;
+using Catch::Contains;
 
 // Fields, as "a":1, are added behind those that a run must have.
 std::string Run(const std::string& events, const std::string& more = "") {
@@ -192,4 +192,4 @@ TEST_CASE("Report: an experiment names only what it has") {
 }
 
 }  // namespace
-}  // namespace vlog::report
+}  // namespace vlog::report::report_test

@@ -6,7 +6,7 @@
 #include "contract/net_world.h"
 #include "unit/rpc_service.h"
 
-namespace vlog::testing {
+namespace vlog::testing::rpc_call_test {
 namespace {
 
 using env::Disconnect;
@@ -387,4 +387,4 @@ TEST_CASE("Rpc: peers reach each other, themselves, and a node whose address com
 }
 
 }  // namespace
-}  // namespace vlog::testing
+}  // namespace vlog::testing::rpc_call_test

@@ -7,10 +7,10 @@
 #include "rpc/frame.h"
 #include "rpc/handshake.h"
 #include "rpc/server_link.h"
-#include "testing/run_task.h"
+#include "harness/run_task.h"
 #include "unit/rpc_service.h"
 
-namespace vlog::testing {
+namespace vlog::testing::rpc_fault_test {
 namespace {
 
 using env::Disconnect;
@@ -561,4 +561,4 @@ TEST_CASE("Rpc faults: the same seed gives the same run") {
 }
 
 }  // namespace
-}  // namespace vlog::testing
+}  // namespace vlog::testing::rpc_fault_test

@@ -6,7 +6,7 @@
 #include "rpc/handshake.h"
 #include "rpc/peer_health.h"
 
-namespace vlog::rpc {
+namespace vlog::rpc::rpc_frame_test {
 namespace {
 
 constexpr FrameLimits kLimits = {1000, 100'000};
@@ -263,4 +263,4 @@ TEST_CASE("Peer health: an old copy of a disk is refused, a new disk is not") {
 }
 
 }  // namespace
-}  // namespace vlog::rpc
+}  // namespace vlog::rpc::rpc_frame_test

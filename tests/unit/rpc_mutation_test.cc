@@ -7,11 +7,11 @@
 
 #include "env/sim/sim_env.h"
 #include "rpc/frame.h"
-#include "testing/run_task.h"
+#include "harness/run_task.h"
 #include "unit/rpc_corpus.h"
 #include "unit/rpc_service.h"
 
-namespace vlog::testing {
+namespace vlog::testing::rpc_mutation_test {
 namespace {
 
 using std::chrono::seconds;
@@ -143,4 +143,4 @@ TEST_CASE("Rpc mutations: a server closes what is malformed, counts it and serve
 }
 
 }  // namespace
-}  // namespace vlog::testing
+}  // namespace vlog::testing::rpc_mutation_test

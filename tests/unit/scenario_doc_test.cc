@@ -8,7 +8,7 @@
 
 #include "scenario/parse.h"
 
-namespace vlog::scenario {
+namespace vlog::scenario::scenario_doc_test {
 namespace {
 
 std::vector<std::string> DocLines() {
@@ -76,4 +76,4 @@ TEST_CASE("Scenario documentation: the message that it shows is the one") {
 }
 
 }  // namespace
-}  // namespace vlog::scenario
+}  // namespace vlog::scenario::scenario_doc_test

@@ -7,7 +7,7 @@
 
 #include "scenario/parse.h"
 
-namespace vlog::scenario {
+namespace vlog::scenario::scenario_events_test {
 namespace {
 
 using std::chrono::hours;
@@ -264,4 +264,4 @@ TEST_CASE("Scenario: expectations are read and printed") {
 }
 
 }  // namespace
-}  // namespace vlog::scenario
+}  // namespace vlog::scenario::scenario_events_test

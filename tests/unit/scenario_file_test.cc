@@ -7,7 +7,7 @@
 
 #include "scenario/parse.h"
 
-namespace vlog::scenario {
+namespace vlog::scenario::scenario_file_test {
 namespace {
 
 using std::chrono::microseconds;
@@ -339,4 +339,4 @@ TEST_CASE("Scenario file: a text that was damaged is read or refused") {
 }
 
 }  // namespace
-}  // namespace vlog::scenario
+}  // namespace vlog::scenario::scenario_file_test

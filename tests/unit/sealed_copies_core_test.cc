@@ -3,7 +3,7 @@
 
 #include <catch2/catch.hpp>
 
-namespace vlog::virtuallog {
+namespace vlog::virtuallog::sealed_copies_core_test {
 namespace {
 
 using std::chrono::seconds;
@@ -124,4 +124,4 @@ TEST_CASE("Sealed copies: a place is taken by a node without a copy, or by the s
 }
 
 }  // namespace
-}  // namespace vlog::virtuallog
+}  // namespace vlog::virtuallog::sealed_copies_core_test

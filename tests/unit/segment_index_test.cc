@@ -7,7 +7,7 @@
 
 #include "storage/stream_places.h"
 
-namespace vlog::storage {
+namespace vlog::storage::segment_index_test {
 namespace {
 
 void CheckSame(const SegmentIndex& a, const SegmentIndex& b) {
@@ -166,4 +166,4 @@ TEST_CASE("Stream places: segments that are gone are forgotten") {
 }
 
 }  // namespace
-}  // namespace vlog::storage
+}  // namespace vlog::storage::segment_index_test

@@ -5,7 +5,7 @@
 #include "loglets/sequencer/sequencer_core.h"
 #include "unit/sequencer_fixture.h"
 
-namespace vlog::loglets::sequencer {
+namespace vlog::loglets::sequencer::sequencer_core_test {
 namespace {
 
 // A sequencer, its messages so far, and what became of each append.
@@ -582,4 +582,4 @@ TEST_CASE("Sequencer: race 8, a server with another disk is no replica any more"
 }
 
 }  // namespace
-}  // namespace vlog::loglets::sequencer
+}  // namespace vlog::loglets::sequencer::sequencer_core_test

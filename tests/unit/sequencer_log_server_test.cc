@@ -6,7 +6,7 @@
 #include "storage/stream_table.h"
 #include "unit/sequencer_fixture.h"
 
-namespace vlog::loglets::sequencer {
+namespace vlog::loglets::sequencer::sequencer_log_server_test {
 namespace {
 
 TEST_CASE("Log server: stores pipeline at the accepted tail and only the durable tail is told") {
@@ -492,4 +492,4 @@ TEST_CASE("Formats: parameters of an older version are refused with their format
 }
 
 }  // namespace
-}  // namespace vlog::loglets::sequencer
+}  // namespace vlog::loglets::sequencer::sequencer_log_server_test

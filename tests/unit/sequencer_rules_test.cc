@@ -8,7 +8,7 @@
 #include "loglets/sequencer/trim_core.h"
 #include "unit/sequencer_fixture.h"
 
-namespace vlog::loglets::sequencer {
+namespace vlog::loglets::sequencer::sequencer_rules_test {
 namespace {
 
 TEST_CASE("Sequencer params: survive encoding and default to a majority") {
@@ -198,4 +198,4 @@ TEST_CASE("Sequencer lives: races 7 and 33, a process makes a loglet's sequencer
 }
 
 }  // namespace
-}  // namespace vlog::loglets::sequencer
+}  // namespace vlog::loglets::sequencer::sequencer_rules_test

@@ -7,7 +7,7 @@
 #include "loglets/sequencer/seal_core.h"
 #include "unit/sequencer_fixture.h"
 
-namespace vlog::loglets::sequencer {
+namespace vlog::loglets::sequencer::sequencer_seal_test {
 namespace {
 
 // One sealer and the servers of the loglet.
@@ -472,4 +472,4 @@ TEST_CASE("Repair: chunks are bounded and a target that fails is left out") {
 }
 
 }  // namespace
-}  // namespace vlog::loglets::sequencer
+}  // namespace vlog::loglets::sequencer::sequencer_seal_test

@@ -5,7 +5,7 @@
 #include "base/coding.h"
 #include "loglets/sequencer/wire.h"
 
-namespace vlog::loglets::sequencer {
+namespace vlog::loglets::sequencer::sequencer_wire_test {
 namespace {
 
 const LogletId kLoglet{"orders", SegmentIndex(3), ProposalId(0x9f)};
@@ -191,4 +191,4 @@ TEST_CASE("Sequencer wire: no damaged header crashes a decoder") {
 }
 
 }  // namespace
-}  // namespace vlog::loglets::sequencer
+}  // namespace vlog::loglets::sequencer::sequencer_wire_test

@@ -12,7 +12,7 @@
 #include "server/config/values.h"
 #include "server/node_limits.h"
 
-namespace vlog::server {
+namespace vlog::server::server_config_test {
 namespace {
 
 using std::chrono::milliseconds;
@@ -455,4 +455,4 @@ TEST_CASE("Config: connections leave a node the files that it needs for itself")
 }
 
 }  // namespace
-}  // namespace vlog::server
+}  // namespace vlog::server::server_config_test

@@ -7,10 +7,10 @@
 #include "env/sim/sim_env.h"
 #include "server/node_identity.h"
 #include "server/node_identity_core.h"
-#include "testing/contract_world.h"
-#include "testing/run_task.h"
+#include "harness/contract_world.h"
+#include "harness/run_task.h"
 
-namespace vlog::server {
+namespace vlog::server::server_identity_test {
 namespace {
 
 using env::SimDiskImage;
@@ -405,4 +405,4 @@ TEST_CASE("Identity: it works on a real folder, made on the way") {
 }
 
 }  // namespace
-}  // namespace vlog::server
+}  // namespace vlog::server::server_identity_test

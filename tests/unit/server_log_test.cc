@@ -12,7 +12,7 @@
 #include "server/config/keys.h"
 #include "server/log_line.h"
 
-namespace vlog::server {
+namespace vlog::server::server_log_test {
 namespace {
 
 using std::chrono::milliseconds;
@@ -257,4 +257,4 @@ TEST_CASE("Log: with nobody reading it lines are lost, and once somebody reads i
 }
 
 }  // namespace
-}  // namespace vlog::server
+}  // namespace vlog::server::server_log_test

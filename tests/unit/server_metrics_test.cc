@@ -11,7 +11,7 @@
 
 #include "base/json_text.h"
 
-namespace vlog::server {
+namespace vlog::server::server_metrics_test {
 namespace {
 
 // --- A small reader of the format, written from its rules ---------------------------------------
@@ -324,4 +324,4 @@ TEST_CASE("JSON: malformed text is told from text") {
 }
 
 }  // namespace
-}  // namespace vlog::server
+}  // namespace vlog::server::server_metrics_test

@@ -5,7 +5,7 @@
 #include "smr/applier.h"
 #include "smr/image_pieces.h"
 
-namespace vlog::smr {
+namespace vlog::smr::smr_image_records_test {
 namespace {
 
 constexpr ReplicaId kA(1);
@@ -235,4 +235,4 @@ TEST_CASE("Images: a place that is cut off or of a newer format is refused") {
 }
 
 }  // namespace
-}  // namespace vlog::smr
+}  // namespace vlog::smr::smr_image_records_test

@@ -12,7 +12,7 @@
 #include "smr/proposals.h"
 #include "testing/check_machine.h"
 
-namespace vlog::smr {
+namespace vlog::smr::smr_test {
 namespace {
 
 // Adds up the lengths of its commands; wakes every 10 ms of the log's time, and counts that.
@@ -217,4 +217,4 @@ TEST_CASE("State machines: the check passes a sound machine and finds an unorder
 }
 
 }  // namespace
-}  // namespace vlog::smr
+}  // namespace vlog::smr::smr_test

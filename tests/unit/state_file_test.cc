@@ -6,9 +6,9 @@
 #include <catch2/catch.hpp>
 
 #include "env/sim/sim_env.h"
-#include "testing/run_task.h"
+#include "harness/run_task.h"
 
-namespace vlog::storage {
+namespace vlog::storage::state_file_test {
 namespace {
 
 using env::OpenMode;
@@ -438,4 +438,4 @@ TEST_CASE("State file: a reader that opens the file sees no larger value that is
 }
 
 }  // namespace
-}  // namespace vlog::storage
+}  // namespace vlog::storage::state_file_test

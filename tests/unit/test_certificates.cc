@@ -4,7 +4,7 @@
 #include <catch2/catch.hpp>
 #include <filesystem>
 
-#include "env/real/tls_files.h"
+#include "env/real/tls/tls_files.h"
 
 namespace vlog::testing {
 namespace {

@@ -7,8 +7,8 @@
 #include <string>
 
 #include "env/real/temp_directory.h"
-#include "env/real/tls_issuer.h"
-#include "env/real/tls_security.h"
+#include "env/real/tls/tls_issuer.h"
+#include "env/real/tls/tls_security.h"
 
 namespace vlog::testing {
 

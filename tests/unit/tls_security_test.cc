@@ -1,15 +1,15 @@
-// The files of a process' certificates, and how new ones come into use (env/real/tls_security.h).
-#include "env/real/tls_security.h"
+// The files of a process' certificates, and how new ones come into use (env/real/tls/tls_security.h).
+#include "env/real/tls/tls_security.h"
 
 #include <sys/stat.h>
 
 #include <catch2/catch.hpp>
 #include <filesystem>
 
-#include "env/real/tls_files.h"
+#include "env/real/tls/tls_files.h"
 #include "unit/test_certificates.h"
 
-namespace vlog::testing {
+namespace vlog::testing::tls_security_test {
 namespace {
 
 using env::Security;
@@ -120,4 +120,4 @@ TEST_CASE("TLS files: a request is signed for the one name that it asks for") {
 }
 
 }  // namespace
-}  // namespace vlog::testing
+}  // namespace vlog::testing::tls_security_test

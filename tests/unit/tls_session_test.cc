@@ -1,13 +1,13 @@
-// TLS between bytes and bytes, without any socket (env/real/tls_session.h).
-#include "env/real/tls_session.h"
+// TLS between bytes and bytes, without any socket (env/real/tls/tls_session.h).
+#include "env/real/tls/tls_session.h"
 
 #include <algorithm>
 #include <catch2/catch.hpp>
 
-#include "env/real/tls_files.h"
+#include "env/real/tls/tls_files.h"
 #include "unit/test_certificates.h"
 
-namespace vlog::testing {
+namespace vlog::testing::tls_session_test {
 namespace {
 
 using env::SealedBytes;
@@ -171,4 +171,4 @@ TEST_CASE("TLS: what is no TLS ends the handshake with an error") {
 }
 
 }  // namespace
-}  // namespace vlog::testing
+}  // namespace vlog::testing::tls_session_test

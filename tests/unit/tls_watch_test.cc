@@ -3,13 +3,13 @@
 
 #include <catch2/catch.hpp>
 
-#include "env/real/tls_files.h"
-#include "env/real/tls_folder.h"
-#include "env/real/tls_text.h"
+#include "env/real/tls/tls_files.h"
+#include "env/real/tls/tls_folder.h"
+#include "env/real/tls/tls_text.h"
 #include "env/trust.h"
 #include "unit/test_certificates.h"
 
-namespace vlog::testing {
+namespace vlog::testing::tls_watch_test {
 namespace {
 
 using std::chrono::hours;
@@ -55,4 +55,4 @@ TEST_CASE("TLS dates: a new certificate is taken where the clock is a day off") 
 }
 
 }  // namespace
-}  // namespace vlog::testing
+}  // namespace vlog::testing::tls_watch_test

@@ -3,7 +3,7 @@
 
 #include <catch2/catch.hpp>
 
-namespace vlog::env {
+namespace vlog::env::trust_test {
 namespace {
 
 constexpr int64_t kDay = 24 * 3600 * 1000;
@@ -90,4 +90,4 @@ TEST_CASE("Trust: dates count, and between nodes an ended certificate has its gr
 }
 
 }  // namespace
-}  // namespace vlog::env
+}  // namespace vlog::env::trust_test

@@ -3,7 +3,7 @@
 #include <catch2/catch.hpp>
 #include <random>
 
-namespace vlog::metastore {
+namespace vlog::metastore::value_delta_test {
 namespace {
 
 std::string RandomText(std::mt19937_64& random, size_t length) {
@@ -66,4 +66,4 @@ TEST_CASE("Value delta: on another value, cut short or damaged it is data loss")
 }
 
 }  // namespace
-}  // namespace vlog::metastore
+}  // namespace vlog::metastore::value_delta_test

@@ -6,7 +6,7 @@
 #include <set>
 #include <vector>
 
-namespace vlog::loglets {
+namespace vlog::loglets::writers_table_test {
 namespace {
 
 constexpr uint64_t kFirst = UINT64_MAX;  // as `prev`: marked as the first in this loglet
@@ -195,4 +195,4 @@ TEST_CASE("Writers' table: bytes that end early are data loss") {
 }
 
 }  // namespace
-}  // namespace vlog::loglets
+}  // namespace vlog::loglets::writers_table_test

@@ -6,7 +6,7 @@
 #include <cstdio>
 #include <string>
 
-#include "testing/lab/arguments.h"
+#include "lab/arguments.h"
 #include "vlog_sim/runner.h"
 
 namespace {

@@ -2,7 +2,7 @@
 
 #include <unistd.h>
 
-#include "env/real/tls_files.h"
+#include "env/real/tls/tls_files.h"
 #include "env/trust.h"
 #include "server/config/values.h"
 #include "server/tls_watch.h"

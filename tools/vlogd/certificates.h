@@ -4,7 +4,7 @@
 
 #include <memory>
 
-#include "env/real/tls_security.h"
+#include "env/real/tls/tls_security.h"
 #include "server/config.h"
 
 namespace vlog::vlogd {

@@ -4,7 +4,7 @@
 
 #include <string>
 
-#include "env/real/http_server.h"
+#include "env/real/http/http_server.h"
 #include "server/node.h"
 
 namespace vlog::vlogd {

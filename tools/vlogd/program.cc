@@ -14,7 +14,7 @@
 #include "async/task_group.h"
 #include "certificates.h"
 #include "client/kinds.h"
-#include "env/real/http_server.h"
+#include "env/real/http/http_server.h"
 #include "env/real/real_env.h"
 #include "file_limit.h"
 #include "http_pages.h"

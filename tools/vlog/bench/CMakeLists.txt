@@ -4,4 +4,3 @@ vlog_library(bench_core
           measure.cc number_set.cc open_loop.cc pause_finder.cc plan.cc plan_file.cc result.cc result_json.cc
           result_text.cc verifier.cc
   DEPS vlog_base vlog_scenario_text)
-target_include_directories(vlog_bench_core PUBLIC ${PROJECT_SOURCE_DIR}/tools)

@@ -12,4 +12,4 @@ add_custom_command(OUTPUT ${page}
 vlog_library(console_core
   SOURCES order.cc picture.cc samples.cc ${page}
   DEPS vlog_client vlog_checker)  # the checker holds the code of Boost.JSON
-target_include_directories(vlog_console_core PUBLIC ${PROJECT_SOURCE_DIR}/tools)
+vlog_cold(vlog_console_core)

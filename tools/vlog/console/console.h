@@ -6,7 +6,7 @@
 #include <set>
 #include <string>
 
-#include "env/real/http_server.h"
+#include "env/real/http/http_server.h"
 #include "vlog/console/order_book.h"
 #include "vlog/console/watch.h"
 

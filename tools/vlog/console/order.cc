@@ -43,7 +43,7 @@ StatusOr<Order> ParseOrder(std::string_view content_type, const std::string& bod
   if (!content_type.starts_with("application/json")) {
     return absl::InvalidArgumentError("an order is application/json");
   }
-  json::error_code error;
+  boost::system::error_code error;
   json::value parsed = json::parse(json::string_view(body.data(), body.size()), error);
   if (error || !parsed.is_object()) return absl::InvalidArgumentError("an order is a JSON object");
   const json::object& object = parsed.get_object();

@@ -18,4 +18,4 @@ vlog_library(report
   SOURCES demo_run.cc page.cc run_file.cc shape.cc thin.cc trace_file.cc
           whole_file.cc ${page_sources}
   DEPS vlog_base vlog_checker)  # the checker holds the code of Boost.JSON
-target_include_directories(vlog_report PUBLIC ${PROJECT_SOURCE_DIR}/tools)
+vlog_cold(vlog_report)

@@ -91,7 +91,7 @@ class Story {
 
 // Of a log whose swaps keep its kind.
 std::string KindIn(const json::value& chain) {
-  json::error_code error;
+  boost::system::error_code error;
   const json::value* kind = chain.find_pointer("/segments/0/kind", error);
   return kind != nullptr && kind->is_string() ? json::value_to<std::string>(*kind) : "loglet";
 }

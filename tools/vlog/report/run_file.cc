@@ -48,7 +48,7 @@ StatusOr<json::value> ParseJson(std::string_view text) {
     return NoRun("it is empty: has the run that writes it ended?");
   }
   json::parser parser;
-  json::error_code error;
+  boost::system::error_code error;
   size_t read = parser.write_some(text.data(), text.size(), error);
   if (error == json::error::incomplete) {
     return NoRun(absl::StrCat("it is cut off after ", text.size(),

@@ -66,7 +66,7 @@ bool HasAllThatItNames(const json::object& run) {
 bool IsTrace(std::string_view text) { return text.substr(0, kHead).find(kFormat) != text.npos; }
 
 StatusOr<std::string> TracePage(std::string_view text) {
-  json::error_code error;
+  boost::system::error_code error;
   json::value run = json::parse(json::string_view(text.data(), text.size()), error);
   if (error) return absl::InvalidArgumentError("it is no whole JSON file: " + error.message());
   Status fits = FitTo(kShape, &run);

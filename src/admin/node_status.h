@@ -1,0 +1,135 @@
+// What a node says about itself: one snapshot, from which the status page, the metrics and the
+// answers to the command line are made.
+#ifndef VLOG_ADMIN_NODE_STATUS_H_
+#define VLOG_ADMIN_NODE_STATUS_H_
+
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "loglets/host.h"
+#include "rpc/server.h"
+
+namespace vlog::server {
+
+struct NodeIdentity {
+  ClusterId cluster;
+  std::string cluster_name;  // for messages only
+  NodeId node;
+  DiskId disk;
+  Incarnation incarnation;  // 0: formatted and never started
+  // A journal lies beside it, and may hold what this replica promised: without it the disk is lost.
+  bool has_journal = false;
+
+  Replica replica() const { return Replica{node, disk}; }
+  friend bool operator==(const NodeIdentity&, const NodeIdentity&) = default;
+};
+
+enum class NodeState {
+  kJoining = 1,   // waits for the other nodes; it answers only who asks about the node itself
+  kServing = 2,   // all of it works
+  kStopping = 3,  // in good order
+  kFailed = 4,    // cannot go on; it stops
+};
+const char* ToString(NodeState state);  // "joining", ...
+
+// Another node, as this one sees it.
+struct PeerStatus {
+  NodeId node;
+  std::string name;
+  std::string address;
+  Incarnation incarnation;          // of the last handshake; 0: none
+  DiskId disk;                      // of the last handshake; 0: none
+  std::optional<Duration> silence;  // since it was last heard; none: never heard
+  std::string failure;              // of the last connection, if none worked since; else ""
+  friend bool operator==(const PeerStatus&, const PeerStatus&) = default;
+};
+
+// How connections to and from this node are protected.
+struct TlsStatus {
+  std::string mode;  // "off", "both" or "required"; "": of an older version
+  struct End {
+    std::string name;  // "node/3", "ca"
+    WallTime ends;
+    friend bool operator==(const End&, const End&) = default;
+  };
+  std::vector<End> certificates;      // that are in use here
+  std::vector<std::string> problems;  // each with what to do about it
+  std::vector<std::string> plain;     // processes that are connected without a certificate
+  friend bool operator==(const TlsStatus&, const TlsStatus&) = default;
+};
+
+struct LogletStatus {
+  std::string kind;
+  loglets::HostedLoglet loglet;
+};
+
+struct JournalStatus {
+  storage::JournalStats stats;
+  uint64_t segments = 0;
+  uint64_t damaged = 0;  // stretches that were found damaged when it was opened
+  std::string problem;   // why it stopped for good; "" while it works
+  // Set while the disk has no room for records: what to do about it.
+  std::string full;
+  std::optional<uint64_t> disk_free;  // bytes, as the system tells
+};
+
+// "the disk is full: ..." and what to do about it.
+std::string FullDiskText(std::optional<uint64_t> free_bytes);
+
+// A status shows at most so many loglets, those that are not sealed first.
+inline constexpr size_t kMostLogletsShown = 1000;
+inline constexpr size_t kMostPeersShown = 1000;
+
+struct NodeStatus {
+  NodeIdentity identity;
+  std::string name;     // by the configuration
+  std::string process;  // Env::ProcessName()
+  std::string version;  // of the program
+  NodeState state = NodeState::kJoining;
+  std::string problem;    // what it waits for, or why it failed; else ""
+  std::string unreached;  // why others do not reach it, as they say; else ""
+  Duration uptime{0};
+  std::string listen;                    // with the port that it got
+  std::string advertise;                 // under which others reach it
+  std::vector<Replica> first_acceptors;  // of the cluster's register; empty while joining
+  Version directory_version;             // of the cluster's register, as far as it is known here
+  std::vector<Replica> voters;           // on the version after that
+  bool votes = false;                    // it is one of them, and its acceptor lost nothing
+  bool lost_votes = false;               // its acceptor lost entries: it never votes again
+  JournalStatus journal;
+  rpc::ServerStats rpc;
+  TlsStatus tls;
+  std::vector<PeerStatus> peers;  // by node
+  uint64_t loglet_count = 0;      // all, shown or not
+  std::vector<LogletStatus> loglets;
+};
+
+struct Member {
+  std::string name;     // "" if only the cluster's register knows it
+  std::string address;  // "HOST:PORT"
+  friend bool operator==(const Member&, const Member&) = default;
+};
+
+// What a log is like whose maker does not say: the node's [new_logs]. "" and 0: as the client has
+// it.
+struct NewLogs {
+  std::string kind;
+  uint32_t replicas = 0;
+  uint32_t write_quorum = 0;
+  friend bool operator==(const NewLogs&, const NewLogs&) = default;
+};
+
+// The nodes that one node knows, itself included.
+struct Members {
+  ClusterId cluster;
+  std::string cluster_name;
+  std::map<NodeId, Member> nodes;
+  NewLogs new_logs;
+  friend bool operator==(const Members&, const Members&) = default;
+};
+
+}  // namespace vlog::server
+
+#endif  // VLOG_ADMIN_NODE_STATUS_H_

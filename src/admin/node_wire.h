@@ -1,0 +1,48 @@
+// The messages of the node's own rpc service, as plain values and as bytes.
+#ifndef VLOG_ADMIN_NODE_WIRE_H_
+#define VLOG_ADMIN_NODE_WIRE_H_
+
+#include <string>
+#include <vector>
+
+#include "rpc/message.h"
+#include "rpc/methods.h"
+#include "admin/node_status.h"
+
+namespace vlog::server {
+
+// Requests are empty.
+inline constexpr rpc::Method kStatusMethod = rpc::kNodeBase + 1;
+inline constexpr rpc::Method kMembersMethod = rpc::kNodeBase + 2;
+inline constexpr rpc::Method kOriginMethod = rpc::kNodeBase + 3;
+
+// What a node says of its own connection to the one that asks. Neither connected nor tried: it does
+// not know.
+struct ConnectionWord {
+  bool connected = false;
+  std::string tried;  // "HOST:PORT", where it looked for the node in vain
+  std::string error;  // what came of that
+  friend bool operator==(const ConnectionWord&, const ConnectionWord&) = default;
+};
+
+// What a node knows about the beginning of its cluster.
+struct Origin {
+  std::vector<NodeId> configured;        // nodes of its configuration, itself included; sorted
+  std::vector<Replica> first_acceptors;  // durable there; empty: not settled yet
+  std::vector<Replica> retired;          // disks that were replaced, as far as it knows
+  ConnectionWord connection;             // to the node that asks
+  friend bool operator==(const Origin&, const Origin&) = default;
+};
+
+rpc::Message EncodeStatus(const NodeStatus& status);
+rpc::Message EncodeMembers(const Members& members);
+rpc::Message EncodeOrigin(const Origin& origin);
+
+// kInvalidArgument: not what this version understands.
+StatusOr<NodeStatus> DecodeStatus(const rpc::Reply& reply);
+StatusOr<Members> DecodeMembers(const rpc::Reply& reply);
+StatusOr<Origin> DecodeOrigin(const rpc::Reply& reply);
+
+}  // namespace vlog::server
+
+#endif  // VLOG_ADMIN_NODE_WIRE_H_

@@ -1,0 +1,30 @@
+#include "env/real/http/http_request.h"
+
+#include <algorithm>
+#include <boost/asio/ip/address.hpp>
+
+#include "env/network.h"
+
+namespace vlog::env {
+
+HttpRequest SplitTarget(std::string_view target) {
+  HttpRequest request;
+  size_t question = std::min(target.find('?'), target.size());
+  request.path = std::string(target.substr(0, question));
+  request.query = std::string(target.substr(std::min(question + 1, target.size())));
+  return request;
+}
+
+bool IsKnownHost(const std::string& host, const std::vector<std::string>& known) {
+  if (known.empty() || host.empty()) return true;
+  StatusOr<Address> with_port = Address::Parse(host);
+  std::string name = with_port.ok() ? with_port->host : host;
+  if (name.size() > 2 && name.front() == '[') name = name.substr(1, name.size() - 2);
+  boost::system::error_code no_address;
+  boost::asio::ip::make_address(name, no_address);
+  // A page of a stranger can give his own name this machine's address, not the address his name.
+  return !no_address || name == "localhost" ||
+         std::find(known.begin(), known.end(), name) != known.end();
+}
+
+}  // namespace vlog::env

@@ -1,0 +1,52 @@
+// Carries out the events of an experiment, whomever they are about.
+#ifndef VLOG_LAB_ACTIONS_H_
+#define VLOG_LAB_ACTIONS_H_
+
+#include <optional>
+#include <string>
+
+#include "scenario/event.h"
+#include "lab/clients.h"
+#include "lab/faults.h"
+#include "lab/observations.h"
+#include "lab/operators.h"
+
+namespace vlog::testing {
+
+// Thread rule: the world's; nothing here runs inside a step of it.
+class Actions {
+ public:
+  // All of them outlive the run.
+  Actions(NodeWorld& nodes, uint64_t count, Faults& faults, const Observations& seen,
+          Operators& operators, Clients& clients)
+      : nodes_(nodes),
+        count_(count),
+        faults_(faults),
+        seen_(seen),
+        operators_(operators),
+        clients_(clients) {}
+
+  // Draws from `random` how long the event lasts, and writes that down in it.
+  // kFailedPrecondition: it cannot happen now, and has not.
+  Status Do(scenario::Event* event, env::RandomStream& random);
+
+ private:
+  struct Doing;
+  Status Kill(const scenario::Process& who, Faults::Lasts lasts);
+  Status KillClient(uint32_t number, Faults::Lasts lasts);
+  Status PauseClient(uint32_t number, Faults::Lasts lasts);
+  void NoteRaces(const scenario::Swap& swap);
+  // A fault that nobody else counts.
+  void Tell(const std::string& fault) { nodes_.world.TellFault(fault); }
+
+  NodeWorld& nodes_;
+  const uint64_t count_;
+  Faults& faults_;
+  const Observations& seen_;
+  Operators& operators_;
+  Clients& clients_;
+};
+
+}  // namespace vlog::testing
+
+#endif  // VLOG_LAB_ACTIONS_H_

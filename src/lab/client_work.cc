@@ -1,0 +1,131 @@
+#include "lab/client_work.h"
+
+#include <utility>
+
+namespace vlog::testing {
+
+using checker::Op;
+
+namespace {
+
+constexpr Duration kLookAtLeast = std::chrono::milliseconds(10);
+constexpr Duration kLookAtMost = std::chrono::milliseconds(100);
+constexpr Duration kReadWait = std::chrono::milliseconds(50);
+
+}  // namespace
+
+ClientWork::ClientWork(LabClient& client, env::RandomStream& random, HistoryRecorder& history,
+                       AppendWatch& watch, std::string life)
+    : client_(client),
+      log_(client.log()),
+      random_(random),
+      history_(history),
+      watch_(watch),
+      life_(std::move(life)),
+      progress_(client.env().scheduler()),
+      tasks_(client.env().scheduler()) {}
+
+Task<bool> ClientWork::Sleep(Duration time) {
+  Status slept = co_await client_.env().scheduler().Sleep(time);
+  co_return slept.ok();
+}
+
+void ClientWork::AppendOne(virtuallog::Appender& appender, const WritePlan& plan) {
+  SeqNo seq = appender.next_seq();
+  std::string value = life_ + "." + std::to_string(seq.value());
+  uint64_t size = plan.bytes.least + random_.Below(plan.bytes.most - plan.bytes.least + 1);
+  if (value.size() < size) value.resize(size, '~');
+  uint64_t id = history_.InvokeAppend(log_.name(), life_, seq, value);
+  uint64_t number = watch_.OnAppend(client_.env().ProcessName());
+  ++open_appends_;
+  appender.Append(std::string_view(value), [this, id, number](StatusOr<Lsn> result) {
+    --open_appends_;
+    if (result.ok()) {
+      history_.Ok(log_.name(), Op::kAppend, id, *result);
+    } else {
+      history_.Failed(log_.name(), Op::kAppend, id, result.status());
+      refused_ = true;
+    }
+    watch_.OnAppended(number, result);
+    progress_.NotifyAll();
+  });
+}
+
+Task<void> ClientWork::WriteAll(WritePlan plan) {
+  std::unique_ptr<virtuallog::Appender> appender = log_.NewAppender();
+  Instant due = client_.env().scheduler().Now();
+  for (;;) {
+    if (plan.period > Duration(0)) {
+      due = due + plan.period;
+      Status slept = co_await client_.env().scheduler().SleepUntil(due);
+      if (!slept.ok()) co_return;
+    }
+    while (plan.period == Duration(0) && open_appends_ >= plan.outstanding) {
+      Status waited = co_await progress_.Wait();
+      if (!waited.ok()) co_return;
+    }
+    if (std::exchange(refused_, false)) {
+      bool goes_on = co_await Sleep(std::chrono::milliseconds(1));
+      if (!goes_on) co_return;
+    }
+    AppendOne(*appender, plan);
+  }
+}
+
+Task<void> ClientWork::ReadAll(Lsn* position) {
+  std::unique_ptr<virtuallog::Reader> reader = log_.NewReader(*position);
+  std::string handle = life_ + ".r";
+  for (;;) {
+    uint64_t id = history_.InvokeRead(log_.name(), handle, reader->position());
+    Instant deadline = client_.env().scheduler().Now() + kReadWait;
+    StatusOr<virtuallog::ReadItem> item = co_await reader->Next(deadline);
+    if (item.ok()) {
+      history_.OkRead(log_.name(), id, *item);
+      *position = reader->position();
+      continue;
+    }
+    history_.Failed(log_.name(), Op::kRead, id, item.status());
+    bool goes_on = co_await Sleep(std::chrono::milliseconds(1));
+    if (!goes_on) co_return;
+  }
+}
+
+Task<void> ClientWork::LookOften() {
+  for (;;) {
+    Duration pause = kLookAtLeast + env::DrawUpTo(random_, kLookAtMost - kLookAtLeast);
+    bool goes_on = co_await Sleep(pause);
+    if (!goes_on) co_return;
+    uint64_t id = history_.Invoke(log_.name(), Op::kTail, life_ + ".t");
+    StatusOr<Lsn> tail = co_await log_.CheckTail();
+    if (tail.ok()) {
+      history_.Ok(log_.name(), Op::kTail, id, *tail);
+      seen_tail_ = *tail;
+    } else {
+      history_.Failed(log_.name(), Op::kTail, id, tail.status());
+    }
+    co_await LookAtChain();
+  }
+}
+
+Task<void> ClientWork::TrimOnce() {
+  Lsn to = random_.Chance(0.3) ? seen_tail_ : Lsn(random_.Below(seen_tail_.value() + 1));
+  uint64_t id = history_.InvokeTrim(log_.name(), absl::StrCat(life_, ".trim", ++trims_), to);
+  StatusOr<Lsn> point = co_await log_.Trim(to);
+  if (point.ok()) {
+    history_.Ok(log_.name(), Op::kTrim, id, *point);
+  } else {
+    history_.Failed(log_.name(), Op::kTrim, id, absl::UnknownError(Message(point.status())));
+  }
+}
+
+Task<void> ClientWork::LookAtChain() {
+  uint64_t id = history_.Invoke(log_.name(), Op::kChain, life_ + ".c");
+  StatusOr<std::shared_ptr<const virtuallog::Chain>> chain = co_await log_.ReadChain();
+  if (chain.ok()) {
+    history_.OkChain(log_.name(), id, log_.chain_version(), **chain);
+  } else {
+    history_.Failed(log_.name(), Op::kChain, id, chain.status());
+  }
+}
+
+}  // namespace vlog::testing

@@ -1,0 +1,64 @@
+// The writers and readers of an experiment, numbered from 1, writers first.
+#ifndef VLOG_LAB_CLIENTS_H_
+#define VLOG_LAB_CLIENTS_H_
+
+#include <functional>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "scenario/scenario.h"
+#include "lab/client_work.h"
+
+namespace vlog::testing {
+
+// What each writer of `load` does; `number` from 0. REQUIRES: number < load.writers.
+WritePlan PlanOf(const scenario::Writers& load, uint32_t number);
+
+class Clients {
+ public:
+  using NewClient = std::function<std::unique_ptr<LabClient>(const std::string& host)>;
+  Clients(const scenario::Scenario& scenario, env::SimWorld& world, HistoryRecorder& history,
+          AppendWatch& watch, NewClient new_client);
+  ~Clients() { Stop(); }
+
+  // REQUIRES: the client is down. Nothing happens after Stop().
+  void Start(uint32_t number);
+  void StartAll();
+  // False: it is down already.
+  bool Kill(uint32_t number);
+  // The first one that works does it. False: there is none.
+  bool Trim();
+  void Stop();
+  // After each step of the world: who has the log open begins to work.
+  void Turn();
+
+  bool IsUp(uint32_t number) const { return all_.at(number - 1).client != nullptr; }
+  // REQUIRES: it is up.
+  env::LifeId LifeOf(uint32_t number) const { return all_.at(number - 1).client->env().life(); }
+  bool AllWork() const;
+  std::vector<virtuallog::SharedLog*> logs() const;
+  static std::string HostOf(const scenario::Scenario& scenario, uint32_t number);
+
+ private:
+  struct Client {
+    int lives = 0;
+    std::unique_ptr<LabClient> client;  // null: it is down
+    std::unique_ptr<ClientWork> work;
+    Lsn read_to;
+  };
+  void Work(uint32_t number);
+
+  const scenario::Scenario& scenario_;
+  env::SimWorld& world_;
+  HistoryRecorder& history_;
+  AppendWatch& watch_;
+  const NewClient new_client_;
+  std::vector<Client> all_;
+  bool stopped_ = false;
+  size_t opening_ = 0;  // those that have no work yet
+};
+
+}  // namespace vlog::testing
+
+#endif  // VLOG_LAB_CLIENTS_H_

@@ -1,0 +1,314 @@
+#include "lab/experiment.h"
+
+#include <algorithm>
+#include <memory>
+#include <set>
+
+#include "absl/strings/str_join.h"
+#include "scenario/parse.h"
+#include "lab/actions.h"
+#include "lab/agenda.h"
+#include "lab/clients.h"
+#include "lab/faults.h"
+#include "lab/frame_tap.h"
+#include "lab/judge.h"
+#include "lab/leader.h"
+#include "lab/trace.h"
+#include "harness/log_workload.h"
+
+namespace vlog::testing {
+namespace {
+
+using scenario::Event;
+using scenario::TimedEvent;
+
+constexpr Duration kStartLimit = std::chrono::minutes(1);
+// Connections are made again and dead leaders replaced within this; then everything must work.
+constexpr Duration kRecovery = std::chrono::seconds(5);
+constexpr Duration kFinalLimit = std::chrono::minutes(5);
+// Only a livelock takes so many steps for a second of virtual time.
+constexpr uint64_t kMostStepsASecond = 5'000'000;
+constexpr uint64_t kSegmentBytes = 64 << 10;  // so that the journals use files again and again
+constexpr uint64_t kLookEvery = 16;           // steps
+
+bool WaitsForMessage(const TimedEvent& event) {
+  return std::holds_alternative<scenario::WhenReaches>(event.when);
+}
+
+class Experiment {
+ public:
+  Experiment(const scenario::Scenario& scenario, uint64_t seed, const RunOptions& options)
+      : scenario_(scenario),
+        options_(options),
+        nodes_(seed, scenario.nodes, options.kinds.hosted, env::Draws::kNamedStreams),
+        history_(world(), checker::Options()),
+        seen_(world(), history_),
+        faults_(nodes_, scenario.nodes, [this] { return LeaderNow(); }),
+        times_(scenario.events.size()),
+        life_(world().BeginLife()) {
+    if (options.history) history_.KeepLines();
+    nodes_.SetClientKinds(options.kinds.clients);
+    nodes_.SetSegmentBytes(kSegmentBytes);
+    nodes_.fabric.SetDelay(scenario.delay.least, scenario.delay.most);
+    bool waits = std::any_of(scenario.events.begin(), scenario.events.end(), WaitsForMessage);
+    if (waits || options.trace) {
+      tap_ = std::make_unique<FrameTap>(world(), options.trace,
+                                        [this](const trace::SeenFrame& frame) { OnFrame(frame); });
+      nodes_.fabric.SetTap(tap_.get());
+    }
+    world().SetFaultHook([this](const std::string& fault) {
+      seen_.OnFault(fault, operators_ != nullptr && operators_->swapping() > 0);
+    });
+  }
+  ~Experiment() {
+    StopClients();
+    nodes_.fabric.SetTap(nullptr);
+    world().SetFaultHook(nullptr);
+  }
+
+  RunReport Run() {
+    if (Begin()) Play();
+    report_.ended = seen_.started() ? world().now() - seen_.start() : Duration(0);
+    StopClients();
+    if (Fine()) Recover();
+    Finish();
+    return std::move(report_);
+  }
+
+ private:
+  env::SimWorld& world() { return nodes_.world; }
+  bool Fine() { return report_.ok() && history_.ok() && faults_.violation().ok(); }
+
+  std::unique_ptr<LabClient> NewClient(const std::string& host, bool makes_log) {
+    virtuallog::OpenOptions open;
+    if (makes_log) {
+      open.create_with_kind = scenario_.log.kind;
+      open.create_placement.nodes = scenario_.log.place.on;
+      open.create_placement.sequencer = scenario_.log.place.led_by;
+    }
+    return std::make_unique<LabClient>(nodes_, host, scenario_.nodes, options_.kinds.clients,
+                                       std::move(open));
+  }
+
+  void StopClients() {
+    if (clients_ != nullptr) clients_->Stop();
+    if (operators_ != nullptr) operators_->Stop();
+  }
+
+  // ---- before the start ----
+
+  bool Begin() {
+    nodes_.StartAll();
+    if (!nodes_.AwaitJoined()) return Fail("start", "the nodes do not find together");
+    faults_.CopyDisks(scenario_.events);
+    operators_ = std::make_unique<Operators>(
+        [this](const std::string& host) { return NewClient(host, true); });
+    if (!RunUntil([this] { return !operators_->logs().empty() || !operators_->problem().ok(); })) {
+      return Fail("start", "the log cannot be made");
+    }
+    if (!operators_->problem().ok()) return Fail("start", Message(operators_->problem()));
+    clients_ = std::make_unique<Clients>(
+        scenario_, world(), history_, seen_,
+        [this](const std::string& host) { return NewClient(host, false); });
+    clients_->StartAll();
+    if (!RunUntil([this] { return clients_->AllWork(); })) {
+      return Fail("start", "a client cannot open the log");
+    }
+    return true;
+  }
+
+  bool Fail(const std::string& rule, const std::string& why) {
+    report_.Fail(rule, why);
+    return false;
+  }
+
+  // Steps the world, with all that comes after each step, until then.
+  bool RunUntil(std::function<bool()> done, Duration limit = kStartLimit) {
+    Instant late = world().now() + limit;
+    while (!done()) {
+      if (world().now() > late || !Fine() || !Step()) return false;
+    }
+    return true;
+  }
+
+  bool Step() {
+    auto seconds = static_cast<uint64_t>(world().now().since_start() / std::chrono::seconds(1));
+    if (world().steps() > (seconds + 2) * kMostStepsASecond) {
+      return Fail("livelock", "time does not go on");
+    }
+    if (!world().Step()) return Fail("start", "nothing moves any more");
+    faults_.Turn();
+    if (operators_ != nullptr) operators_->Turn();
+    if (clients_ != nullptr) clients_->Turn();
+    if (world().steps() % kLookEvery == 0) LookAtChains();
+    return true;
+  }
+
+  // ---- from the start to the end ----
+
+  void Play() {
+    seen_.Start();
+    Instant end = world().now() + scenario_.end;
+    std::vector<DueEvent> agenda = MakeAgenda(scenario_, [this](size_t event) {
+      constexpr double kUnit = 0x1.0p-53;
+      return static_cast<double>(RandomOf(event).Next() >> 11) * kUnit;
+    });
+    // Time stops at each of these moments.
+    for (const DueEvent& due : agenda) world().StartTimer(life_, seen_.start() + due.at, [] {});
+    world().StartTimer(life_, end, [] {});
+    Actions actions(nodes_, scenario_.nodes, faults_, seen_, *operators_, *clients_);
+    size_t next = 0;
+    while (world().now() < end && Fine()) {
+      while (next < agenda.size() && seen_.start() + agenda[next].at <= world().now()) {
+        Happen(agenda[next++].event, actions);
+      }
+      for (size_t event : std::exchange(reached_, {})) Happen(event, actions);
+      if (!Step()) return;
+    }
+  }
+
+  env::RandomStream& RandomOf(size_t event) {
+    return world().Stream("event " + scenario::Print(scenario_.events[event]));
+  }
+
+  // A message has come to where some event waits for one like it.
+  void OnFrame(const trace::SeenFrame& frame) {
+    if (!seen_.started() || frame.fixed.type != rpc::FrameType::kRequest) return;
+    for (size_t i = 0; i < scenario_.events.size(); ++i) {
+      const auto* when = std::get_if<scenario::WhenReaches>(&scenario_.events[i].when);
+      bool here =
+          when != nullptr && times_[i] == 0 && frame.to == NodeWorld::Host(when->node.value());
+      if (!here) continue;
+      trace::MessageName name =
+          trace::NameOf(frame.fixed.method, frame.header, options_.kinds.messages);
+      bool new_one = std::find(reached_.begin(), reached_.end(), i) == reached_.end();
+      if (name.word == when->message && new_one) reached_.push_back(i);
+    }
+  }
+
+  void Happen(size_t number, Actions& actions) {
+    Event event = scenario::Turn(scenario_.events[number].event, times_[number]);
+    Duration at = world().now() - seen_.start();  // some take a while
+    Status done = actions.Do(&event, RandomOf(number));
+    if (!done.ok()) return;
+    ++times_[number];
+    history_.Note(scenario::Print(event));
+    seen_.OnEvent(number, event);
+    report_.happened.emplace_back(number, scenario::Print(TimedEvent{scenario::At{at}, event}));
+  }
+
+  const std::vector<SwapRun>& Swaps() const {
+    static const std::vector<SwapRun> kNone;
+    return operators_ == nullptr ? kNone : operators_->runs();
+  }
+
+  uint64_t LeaderNow() {
+    if (seen_.segments().empty()) return 0;
+    return FindLeader(nodes_, scenario_.nodes, seen_.segments().rbegin()->second.segment);
+  }
+
+  // The newest chain that any client knows.
+  void LookAtChains() {
+    auto look = [this](virtuallog::SharedLog* log) {
+      if (log->chain_version() > chain_seen_) {
+        chain_seen_ = log->chain_version();
+        seen_.OnChain(chain_seen_, *log->known_chain());
+      }
+    };
+    if (operators_ != nullptr) {
+      for (virtuallog::SharedLog* log : operators_->logs()) look(log);
+    }
+    if (clients_ != nullptr) {
+      for (virtuallog::SharedLog* log : clients_->logs()) look(log);
+    }
+  }
+
+  // ---- after the end ----
+
+  void Recover() {
+    faults_.Heal();
+    auto joined = [this] {
+      for (uint64_t node = 1; node <= scenario_.nodes; ++node) {
+        server::Node* running = nodes_.IsUp(node) ? nodes_.node(node) : nullptr;
+        if (running == nullptr || !running->joined()) return false;
+      }
+      return true;
+    };
+    if (!RunUntil(joined)) {
+      if (Fine()) Fail("recovery", "the nodes do not find together after all is healed");
+      return;
+    }
+    Instant ready = world().now() + kRecovery;
+    if (!RunUntil([this, ready] { return world().now() >= ready; })) return;
+    std::unique_ptr<LabClient> client = NewClient("last", false);
+    RunUntil([&] { return client->opened().has_value(); }, kFinalLimit);
+    if (!client->opened().has_value() || !client->opened()->ok()) {
+      Fail("recovery", "the log cannot be opened after all is healed");
+      return;
+    }
+    seen_.OnChain(client->log().chain_version(), *client->log().known_chain());
+    open_kind_ = client->log().known_chain()->last().made.kind;
+    WorkloadCounts counts;
+    LogWorkload last(client->env(), world(), client->log(), history_, "last", WorkloadOptions(),
+                     counts);
+    Outcome<Status> checked = StartTask(client->env(), last.FinalCheck());
+    RunUntil([&] { return checked->has_value(); }, kFinalLimit);
+    client->Crash();
+    if (!Fine()) return;
+    if (!checked->has_value()) Fail("recovery", "the last append, swap or read does not end");
+    if (checked->has_value() && !(*checked)->ok()) Fail("recovery", Message(**checked));
+  }
+
+  void Finish() {
+    const checker::Report& judged = history_.Finish();
+    if (!judged.ok) report_.Fail(judged.violation, judged.explanation);
+    if (!faults_.violation().ok()) report_.Fail("a node gives up", Message(faults_.violation()));
+    if (report_.ok() && scenario_.write.writers > 0 && seen_.acks().count() == 0) {
+      Fail("vacuous", "no append was acknowledged");
+    }
+    RunFacts facts{seen_.acks(), {}, 0, open_kind_, report_.ended};
+    for (const SeenEvent& each : seen_.events()) {
+      facts.events.push_back({each.at - seen_.start(), each.event});
+    }
+    for (const SwapRun& run : Swaps()) facts.swaps += run.result && run.result->ok();
+    Judge(scenario_, facts, &report_);
+    report_.trace_hash = world().trace_hash();
+    report_.steps = world().steps();
+    report_.acked = seen_.acks().count();
+    report_.swaps = facts.swaps;
+    std::vector<AckTimes::Gap> gaps = seen_.acks().Gaps(Duration(0), report_.ended, report_.ended);
+    if (!gaps.empty()) report_.longest_pause = gaps.front().length();
+    report_.faults = seen_.Faults();
+    if (options_.history) report_.history = absl::StrJoin(history_.lines(), "\n") + "\n";
+    if (options_.trace) {
+      TraceInput input{scenario_,     seen_,        Swaps(),     faults_.troubles(), tap_->frames(),
+                       report_.ended, report_.rule, report_.why, judged.lines,       options_};
+      report_.trace = MakeTrace(input);
+    }
+  }
+
+  const scenario::Scenario& scenario_;
+  const RunOptions& options_;
+  std::unique_ptr<FrameTap> tap_;
+  NodeWorld nodes_;
+  HistoryRecorder history_;
+  Observations seen_;
+  Faults faults_;
+  std::vector<uint64_t> times_;  // how often each event has happened
+  const env::LifeId life_;       // of the timers that stop time where an event is due
+  std::unique_ptr<Operators> operators_;
+  std::unique_ptr<Clients> clients_;
+  std::vector<size_t> reached_;  // events whose message has come just now
+  Version chain_seen_;
+  std::string open_kind_;
+  RunReport report_;
+};
+
+}  // namespace
+
+RunReport RunExperiment(const scenario::Scenario& scenario, uint64_t seed,
+                        const RunOptions& options) {
+  return Experiment(scenario, seed, options).Run();
+}
+
+}  // namespace vlog::testing

@@ -1,0 +1,312 @@
+#include "lab/faults.h"
+
+#include <algorithm>
+
+namespace vlog::testing {
+namespace {
+
+using scenario::Disk;
+
+constexpr Duration kRestartAfter = std::chrono::milliseconds(500);  // of a node that ended itself
+constexpr uint64_t kWatchEvery = 64;                                // turns
+// After so many starts that failed an operator puts an empty disk in.
+constexpr int kMostStarts = 3;
+constexpr Duration kLongestStall = std::chrono::milliseconds(500);
+
+Status NotNow(const std::string& why) { return absl::FailedPreconditionError(why); }
+
+}  // namespace
+
+Faults::Faults(NodeWorld& nodes, uint64_t count, std::function<uint64_t()> leader)
+    : nodes_(nodes),
+      world_(nodes.world),
+      count_(count),
+      leader_(std::move(leader)),
+      random_(world_.Stream("faults")),
+      life_(world_.BeginLife()) {}
+
+void Faults::CopyDisks(const std::vector<scenario::TimedEvent>& events) {
+  for (const scenario::TimedEvent& event : events) {
+    const auto* disk = std::get_if<Disk>(&event.event);
+    if (disk == nullptr || disk->state != Disk::State::kOld) continue;
+    uint64_t node = disk->node.value();
+    old_disks_[node] = nodes_.image(node).Copy();
+  }
+}
+
+// ---- what lasts ----
+
+Instant Faults::EndOf(Instant now, Lasts lasts) { return lasts ? now + *lasts : Instant::Max(); }
+
+void Faults::UndoAt(Instant when, std::function<void()> undo) {
+  undos_.push_back({when, std::move(undo)});
+  // So that the world stops at this moment and not at the next one that matters to somebody.
+  if (when != Instant::Max()) world_.StartTimer(life_, when, [] {});
+}
+
+void Faults::Heal() {
+  std::list<Undo> all = std::exchange(undos_, {});
+  for (Undo& undo : all) undo.run();
+}
+
+void Faults::Turn() {
+  for (auto undo = undos_.begin(); undo != undos_.end();) {
+    if (undo->when > world_.now()) {
+      ++undo;
+      continue;
+    }
+    std::function<void()> run = std::move(undo->run);
+    undo = undos_.erase(undo);
+    run();
+  }
+  if (++turns_ % kWatchEvery == 0) WatchNodes();
+}
+
+std::function<void()> Faults::Tell(Trouble::Kind kind, uint64_t node, std::string words) {
+  size_t number = troubles_.size();
+  troubles_.push_back({kind, node, std::move(words), world_.now()});
+  if (kind != Trouble::Kind::kDisk && node != 0) NoteWhoIsAway();
+  bool lives = kind == Trouble::Kind::kPaused || kind == Trouble::Kind::kCut;
+  bool leads = lives && node != 0 && leader_() == node;
+  return [this, number, node, leads] {
+    troubles_[number].to = std::min(troubles_[number].to, world_.now());
+    if (leads && leader_() != node) world_.TellFault("a replaced leader comes back");
+  };
+}
+
+void Faults::NoteWhoIsAway() {
+  std::set<uint64_t> away;
+  std::set<uint64_t> down;
+  for (const Trouble& each : troubles_) {
+    if (each.to != Instant::Max() || each.node == 0 || each.kind == Trouble::Kind::kDisk) continue;
+    away.insert(each.node);
+    if (each.kind == Trouble::Kind::kDown) down.insert(each.node);
+  }
+  if (2 * away.size() >= count_) world_.TellFault("no majority, no metastore");
+  if (down.size() == count_) world_.TellFault("all nodes down");
+}
+
+// ---- nodes ----
+
+StatusOr<uint64_t> Faults::Find(const scenario::Process& who) const {
+  uint64_t node = who.role == scenario::Process::Role::kLeader ? leader_() : who.number;
+  if (node == 0) return NotNow("nobody leads the log");
+  if (!nodes_.IsUp(node)) return NotNow("node " + std::to_string(node) + " is away already");
+  return node;
+}
+
+void Faults::Start(uint64_t node) {
+  if (!nodes_.IsUp(node)) nodes_.Start(node);
+}
+
+Status Faults::Kill(const scenario::Process& who, bool power, Lasts lasts) {
+  StatusOr<uint64_t> node = Find(who);
+  VLOG_RETURN_IF_ERROR(node);
+  if (power) {
+    nodes_.Crash(*node);
+  } else {
+    nodes_.Kill(*node);
+  }
+  std::function<void()> over = Tell(Trouble::Kind::kDown, *node, power ? "no power" : "killed");
+  UndoAt(EndOf(world_.now(), lasts), [this, node = *node, over] {
+    over();
+    Start(node);
+  });
+  return absl::OkStatus();
+}
+
+Status Faults::Pause(const scenario::Process& who, Lasts lasts) {
+  StatusOr<uint64_t> node = Find(who);
+  VLOG_RETURN_IF_ERROR(node);
+  UndoAt(EndOf(world_.now(), lasts), Tell(Trouble::Kind::kPaused, *node, "paused"));
+  Freeze(nodes_.env(*node).life(), lasts);
+  return absl::OkStatus();
+}
+
+void Faults::Freeze(env::LifeId life, Lasts lasts) {
+  // No timer of a process lies so far ahead.
+  constexpr Duration kForever = std::chrono::hours(123'456);
+  if (pauses_[life]++ == 0) world_.Pause(life, world_.now() + kForever);
+  UndoAt(EndOf(world_.now(), lasts), [this, life] {
+    if (--pauses_[life] == 0) world_.Resume(life);
+  });
+}
+
+Status Faults::Restart(const scenario::Restart& restart) {
+  uint64_t node = restart.node.value();
+  if (!nodes_.IsUp(node)) return NotNow("it is away");
+  nodes_.Kill(node);
+  nodes_.SetProtocols(node,
+                      restart.older ? Protocols{kFirstProtocol, kFirstProtocol} : Protocols());
+  nodes_.Start(node);
+  if (restart.older) world_.TellFault("mixed versions");
+  return absl::OkStatus();
+}
+
+void Faults::WatchNodes() {
+  for (uint64_t node = 1; node <= count_; ++node) {
+    if (!nodes_.IsUp(node)) continue;
+    Status failure = nodes_.Failure(node);
+    if (!failure.ok()) OnFailure(node, failure);
+    if (failure.ok() && nodes_.node(node) != nullptr) failed_starts_.erase(node);
+  }
+}
+
+void Faults::OnFailure(uint64_t node, const Status& why) {
+  if (!bad_disks_.contains(node)) {
+    violation_ = Annotate(why, "node " + std::to_string(node) + " gives up without a reason");
+    return;
+  }
+  bool started = nodes_.node(node) != nullptr;
+  nodes_.Crash(node);
+  auto real = real_disks_.find(node);
+  if (real != real_disks_.end() && absl::IsDataLoss(why)) {
+    // The old copy is refused: whoever put it in finds the right disk.
+    world_.TellFault("old disk refused");
+    nodes_.SwapDisk(node, std::move(real->second));
+    real_disks_.erase(real);
+  } else if (!started && ++failed_starts_[node] >= kMostStarts) {
+    world_.TellFault("disk replaced");
+    failed_starts_.erase(node);
+    nodes_.Format(node);
+  }
+  std::function<void()> over = Tell(Trouble::Kind::kDown, node, "ended itself");
+  UndoAt(world_.now() + kRestartAfter, [this, node, over] {
+    over();
+    Start(node);
+  });
+}
+
+// ---- the network and clocks ----
+
+Status Faults::Cut(const scenario::Cut& cut, Lasts lasts) {
+  std::vector<std::pair<uint64_t, uint64_t>> directions;
+  for (NodeId from : cut.from) {
+    for (NodeId to : cut.to) {
+      directions.emplace_back(from.value(), to.value());
+      if (!cut.one_way) directions.emplace_back(to.value(), from.value());
+    }
+  }
+  for (auto [from, to] : directions) {
+    if (cuts_[{from, to}]++ == 0) nodes_.fabric.Cut(NodeWorld::Host(from), NodeWorld::Host(to));
+  }
+  uint64_t alone = cut.from.size() == 1 ? cut.from.front().value() : 0;
+  if (alone == 0 && cut.to.size() == 1) alone = cut.to.front().value();
+  std::function<void()> over =
+      Tell(Trouble::Kind::kCut, alone, cut.one_way ? "not heard" : "cut off");
+  UndoAt(EndOf(world_.now(), lasts), [this, directions, over] {
+    over();
+    for (auto [from, to] : directions) {
+      if (--cuts_[{from, to}] == 0) {
+        nodes_.fabric.Heal(NodeWorld::Host(from), NodeWorld::Host(to));
+      }
+    }
+  });
+  return absl::OkStatus();
+}
+
+void Faults::SetLoss() {
+  double share = losses_.empty() ? 0 : *losses_.rbegin();
+  nodes_.fabric.SetLoss(share, kLongestStall);
+  nodes_.fabric.SetDuplication(share);
+  nodes_.fabric.SetStragglers(share > 0 ? 0.3 : 0, std::chrono::milliseconds(50));
+}
+
+Status Faults::Lose(double share, Lasts lasts) {
+  losses_.insert(share);
+  SetLoss();
+  UndoAt(EndOf(world_.now(), lasts), [this, share] {
+    losses_.erase(losses_.find(share));
+    SetLoss();
+  });
+  return absl::OkStatus();
+}
+
+void Faults::JumpClock(const scenario::Clock& clock) {
+  uint64_t node = clock.node.value();
+  clocks_[node] += clock.by;
+  nodes_.SetWallClockError(node, clocks_[node]);
+  world_.TellFault("clock jump");
+}
+
+// ---- disks ----
+
+Status Faults::Break(const Disk& disk, Lasts lasts) {
+  uint64_t node = disk.node.value();
+  if (!nodes_.HasDisk(node)) return NotNow("the node has no disk");
+  bool restarts = disk.state == Disk::State::kWiped || disk.state == Disk::State::kOld;
+  if (restarts && real_disks_.contains(node)) return NotNow("an old disk is in already");
+  bad_disks_.insert(node);
+  env::SimDiskImage& image = nodes_.image(node);
+  std::function<void()> undo;
+  switch (disk.state) {
+    case Disk::State::kSlow:
+      image.SetLatency(std::chrono::milliseconds(5), std::chrono::milliseconds(50));
+      world_.TellFault("slow disk");
+      undo = [this, node] {
+        nodes_.image(node).SetLatency(std::chrono::microseconds(50),
+                                      std::chrono::microseconds(300));
+      };
+      break;
+    case Disk::State::kFull:
+      image.SetCapacity(image.used() + random_.Below(1000));
+      undo = [this, node] { nodes_.image(node).SetCapacity(UINT64_MAX); };
+      break;
+    case Disk::State::kFails:
+      image.FailNextSync();
+      return absl::OkStatus();
+    case Disk::State::kRots:
+    case Disk::State::kMisdirects:
+      Damage(node, disk.state);
+      return absl::OkStatus();
+    case Disk::State::kTruncated:
+      nodes_.Crash(node);
+      Damage(node, disk.state);
+      nodes_.Start(node);
+      return absl::OkStatus();
+    case Disk::State::kWiped:
+      Wipe(node);
+      return absl::OkStatus();
+    case Disk::State::kOld:
+      PutOldDiskIn(node);
+      return absl::OkStatus();
+  }
+  std::string words = disk.state == Disk::State::kSlow ? "slow disk" : "full disk";
+  UndoAt(EndOf(world_.now(), lasts), [undo, over = Tell(Trouble::Kind::kDisk, node, words)] {
+    over();
+    undo();
+  });
+  return absl::OkStatus();
+}
+
+// One file of the journal, anywhere.
+void Faults::Damage(uint64_t node, Disk::State how) {
+  env::SimDiskImage& image = nodes_.image(node);
+  std::vector<std::string> files;
+  for (const std::string& name : image.names()) {
+    if (name.ends_with(".seg") && !image.contents(name).empty()) files.push_back(name);
+  }
+  if (files.empty()) return;
+  const std::string& name = files[random_.Below(files.size())];
+  uint64_t size = image.contents(name).size();
+  uint64_t at = random_.Below(size);
+  if (how == Disk::State::kRots) image.FlipBit(name, at);
+  if (how == Disk::State::kMisdirects) image.Misdirect(name, random_.Below(size), at);
+  if (how == Disk::State::kTruncated) image.Truncate(name, random_.Chance(0.5) ? at : 0);
+}
+
+void Faults::Wipe(uint64_t node) {
+  nodes_.Crash(node);
+  nodes_.Format(node);
+  nodes_.Start(node);
+  world_.TellFault("wiped disk");
+}
+
+void Faults::PutOldDiskIn(uint64_t node) {
+  nodes_.Crash(node);
+  real_disks_[node] = nodes_.SwapDisk(node, old_disks_.at(node)->Copy());
+  nodes_.Start(node);
+  world_.TellFault("old disk");
+}
+
+}  // namespace vlog::testing

@@ -1,0 +1,102 @@
+// Makes happen to the nodes of an experiment what its events say, and undoes it again.
+#ifndef VLOG_LAB_FAULTS_H_
+#define VLOG_LAB_FAULTS_H_
+
+#include <functional>
+#include <list>
+#include <map>
+#include <memory>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "scenario/event.h"
+#include "harness/node_world.h"
+
+namespace vlog::testing {
+
+// What is wrong with whom, for drawings. `node` 0: nobody alone.
+struct Trouble {
+  enum class Kind { kDown, kPaused, kCut, kDisk, kOther };
+  Kind kind = Kind::kOther;
+  uint64_t node = 0;
+  std::string words;
+  Instant from;
+  Instant to = Instant::Max();
+};
+
+// Thread rule: the world's; nothing here runs inside a step of it.
+class Faults {
+ public:
+  // `leader`: who leads the log's last segment now; 0: nobody.
+  Faults(NodeWorld& nodes, uint64_t count, std::function<uint64_t()> leader);
+
+  // Keeps what `disk N old` puts back.
+  void CopyDisks(const std::vector<scenario::TimedEvent>& events);
+
+  // Each begins now and lasts for so long; none: until Heal(). kFailedPrecondition: it cannot
+  // happen now, as a node that is away already cannot be killed.
+  using Lasts = std::optional<Duration>;
+  Status Kill(const scenario::Process& who, bool power, Lasts lasts);
+  Status Pause(const scenario::Process& who, Lasts lasts);
+  void Freeze(env::LifeId life, Lasts lasts);
+  Status Restart(const scenario::Restart& restart);
+  Status Cut(const scenario::Cut& cut, Lasts lasts);
+  Status Lose(double share, Lasts lasts);
+  Status Break(const scenario::Disk& disk, Lasts lasts);
+  void JumpClock(const scenario::Clock& clock);
+  // Undone at that time, or by Heal(), whichever comes first.
+  void UndoAt(Instant when, std::function<void()> undo);
+  void Heal();
+
+  // After each step: undoes what is due, and lets a node that cannot go on end and start again, as
+  // a service manager does.
+  void Turn();
+  // A node gave up that had no reason to. OK so far.
+  const Status& violation() const { return violation_; }
+  const std::vector<Trouble>& troubles() const { return troubles_; }
+
+ private:
+  struct Undo {
+    Instant when;
+    std::function<void()> run;
+  };
+
+  StatusOr<uint64_t> Find(const scenario::Process& who) const;
+  static Instant EndOf(Instant now, Lasts lasts);
+  void Start(uint64_t node);
+  // Returns a function that ends the trouble.
+  std::function<void()> Tell(Trouble::Kind kind, uint64_t node, std::string words);
+  // What troubles come to together.
+  void NoteWhoIsAway();
+  void WatchNodes();
+  void OnFailure(uint64_t node, const Status& why);
+  void Damage(uint64_t node, scenario::Disk::State how);
+  void Wipe(uint64_t node);
+  void PutOldDiskIn(uint64_t node);
+  void SetLoss();
+
+  NodeWorld& nodes_;
+  env::SimWorld& world_;
+  const uint64_t count_;
+  const std::function<uint64_t()> leader_;
+  env::RandomStream& random_;
+  const env::LifeId life_;  // of the timers that let time stand still where something is due
+  std::list<Undo> undos_;
+  std::map<std::pair<uint64_t, uint64_t>, int> cuts_;  // how many cuts hold each direction
+  std::map<env::LifeId, int> pauses_;                  // how many hold each process
+  std::multiset<double> losses_;
+  std::map<uint64_t, Duration> clocks_;
+  std::set<uint64_t> bad_disks_;  // nodes that may give up
+  std::map<uint64_t, int> failed_starts_;
+  std::map<uint64_t, std::unique_ptr<env::SimDiskImage>> old_disks_;
+  std::map<uint64_t, std::unique_ptr<env::SimDiskImage>> real_disks_;  // while an old one is in
+  std::vector<Trouble> troubles_;
+  uint64_t turns_ = 0;
+  Status violation_;
+};
+
+}  // namespace vlog::testing
+
+#endif  // VLOG_LAB_FAULTS_H_

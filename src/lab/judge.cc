@@ -1,0 +1,102 @@
+#include "lab/judge.h"
+
+#include <algorithm>
+
+#include "scenario/parse.h"
+#include "scenario/values.h"
+
+namespace vlog::testing {
+namespace {
+
+bool IsTrouble(const scenario::Event& event) {
+  return !std::holds_alternative<scenario::Phase>(event) &&
+         !std::holds_alternative<scenario::Heal>(event);
+}
+
+std::string Millis(Duration time) {
+  return absl::StrFormat("%.1f ms", static_cast<double>(time.count()) / 1e6);
+}
+
+// What was not as expected; "": all of it was.
+struct Judges {
+  const RunFacts& facts;
+
+  std::string operator()(const scenario::PauseBelow& wanted) const {
+    Duration from{0};
+    Duration to = facts.end;
+    if (!wanted.phase.empty()) {
+      // From the start of the phase to the next one.
+      from = to;
+      for (const HappenedEvent& each : facts.events) {
+        const auto* phase = std::get_if<scenario::Phase>(&each.event);
+        if (phase == nullptr) continue;
+        if (phase->name == wanted.phase) {
+          from = each.at;
+        } else if (from < each.at) {
+          to = std::min(to, each.at);
+        }
+      }
+      if (from == facts.end) return "the phase never began";
+    }
+    std::vector<AckTimes::Gap> gaps = facts.acks.Gaps(from, to, facts.end);
+    if (gaps.empty() || gaps.front().length() < wanted.limit) return "";
+    return "nothing was acknowledged for " + Millis(gaps.front().length()) + ", from " +
+           scenario::Text(gaps.front().from) + " on";
+  }
+
+  std::string operator()(const scenario::AppendsWithin& wanted) const {
+    for (const HappenedEvent& each : facts.events) {
+      if (!IsTrouble(each.event) || facts.end - each.at < wanted.limit) continue;
+      std::optional<Duration> next = facts.acks.After(each.at);
+      if (next && *next - each.at <= wanted.limit) continue;
+      std::string after =
+          "after '" + scenario::Print(each.event) + "' at " + scenario::Text(each.at) + " it took ";
+      return after + (next ? Millis(*next - each.at) : "until the end");
+    }
+    return "";
+  }
+
+  std::string operator()(const scenario::CountAtLeast& wanted) const {
+    auto same = [&](const HappenedEvent& each) {
+      return scenario::Print(each.event).starts_with(wanted.event + " ");
+    };
+    auto count =
+        static_cast<uint64_t>(std::count_if(facts.events.begin(), facts.events.end(), same));
+    if (wanted.event == "swap") count = facts.swaps;
+    return count >= wanted.least ? "" : absl::StrCat("there were ", count);
+  }
+
+  std::string operator()(const scenario::IsOpen& wanted) const {
+    return facts.open_kind == wanted.kind ? "" : facts.open_kind + " is";
+  }
+
+  std::string operator()(const scenario::Violates&) const { return ""; }
+};
+
+}  // namespace
+
+void Judge(const scenario::Scenario& scenario, const RunFacts& facts, RunReport* report) {
+  auto fail = [&](size_t number, const std::string& why) {
+    report->Fail("expected " + scenario::Print(scenario.expect[number]), why);
+    if (number < scenario.lines.expect.size()) report->line = scenario.lines.expect[number];
+  };
+  for (size_t i = 0; i < scenario.expect.size(); ++i) {
+    const auto* violates = std::get_if<scenario::Violates>(&scenario.expect[i]);
+    if (violates == nullptr) continue;
+    std::string invariant = absl::StrCat("I", violates->invariant, " ");
+    if (!report->rule.starts_with(invariant)) {
+      fail(i, "the run kept that rule");
+      return;
+    }
+    report->rule.clear();
+    report->why.clear();
+    return;  // after it nothing else means much
+  }
+  if (!report->ok()) return;
+  for (size_t i = 0; i < scenario.expect.size(); ++i) {
+    std::string missed = std::visit(Judges{facts}, scenario.expect[i]);
+    if (!missed.empty()) return fail(i, missed);
+  }
+}
+
+}  // namespace vlog::testing

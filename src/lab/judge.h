@@ -1,0 +1,33 @@
+// Whether a run went as its scenario expects. Pure.
+#ifndef VLOG_LAB_JUDGE_H_
+#define VLOG_LAB_JUDGE_H_
+
+#include <string>
+
+#include "scenario/scenario.h"
+#include "lab/ack_times.h"
+#include "lab/run_report.h"
+
+namespace vlog::testing {
+
+struct HappenedEvent {
+  Duration at{0};
+  scenario::Event event;
+};
+
+// What expectations are about. Times are since the start.
+struct RunFacts {
+  const AckTimes& acks;
+  std::vector<HappenedEvent> events;  // by time
+  uint64_t swaps = 0;                 // that were done
+  std::string open_kind;              // of the last segment, at the end
+  Duration end{0};
+};
+
+// The first expectation that was not met becomes the report's rule, unless it has one. A violation
+// that was expected is none: the run fails without it.
+void Judge(const scenario::Scenario& scenario, const RunFacts& facts, RunReport* report);
+
+}  // namespace vlog::testing
+
+#endif  // VLOG_LAB_JUDGE_H_

@@ -1,0 +1,52 @@
+// One client process of an experiment, with its log open, whatever kinds the log is made of.
+#ifndef VLOG_LAB_LAB_CLIENT_H_
+#define VLOG_LAB_LAB_CLIENT_H_
+
+#include <memory>
+#include <string>
+
+#include "harness/node_world.h"
+#include "virtuallog/shared_log.h"
+
+namespace vlog::testing {
+
+inline constexpr char kLabLog[] = "log";
+
+// Whatever is built on its log goes before it does, and after Crash().
+class LabClient {
+ public:
+  // Begins to find the cluster, through nodes 1 to `seeds`, and to open the log, which `options`
+  // may make.
+  LabClient(NodeWorld& nodes, const std::string& host, uint64_t seeds, NodeWorld::ClientKinds kinds,
+            virtuallog::OpenOptions options);
+  LabClient(const LabClient&) = delete;
+  LabClient& operator=(const LabClient&) = delete;
+  ~LabClient() { Crash(); }
+
+  // Nothing of it runs again.
+  void Crash() {
+    if (env_.alive()) env_.Crash();
+  }
+
+  // None: it is on its way.
+  const std::optional<Status>& opened() const { return *opened_; }
+  env::SimEnv& env() { return env_; }
+  // Once opened() is OK.
+  virtuallog::SharedLog& log() { return *log_; }
+
+ private:
+  static Task<Status> Open(LabClient* self, NodeWorld::ClientKinds kinds,
+                           virtuallog::OpenOptions options);
+
+  env::SimDiskImage image_;
+  env::SimEnv env_;
+  server::NodeClient nodes_;
+  std::unique_ptr<metastore::PaxosMetastore> store_;
+  loglets::LogletFactory factory_;
+  std::unique_ptr<virtuallog::SharedLog> log_;
+  Outcome<Status> opened_;
+};
+
+}  // namespace vlog::testing
+
+#endif  // VLOG_LAB_LAB_CLIENT_H_

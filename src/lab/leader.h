@@ -1,0 +1,15 @@
+// Who leads a segment of the experiment's log, as the nodes themselves see it.
+#ifndef VLOG_LAB_LEADER_H_
+#define VLOG_LAB_LEADER_H_
+
+#include "harness/node_world.h"
+#include "virtuallog/chain.h"
+
+namespace vlog::testing {
+
+// Of a kind without leaders the only node that has the loglet. 0: nobody, or more than one says so.
+uint64_t FindLeader(NodeWorld& nodes, uint64_t count, const virtuallog::Segment& segment);
+
+}  // namespace vlog::testing
+
+#endif  // VLOG_LAB_LEADER_H_

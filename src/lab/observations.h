@@ -1,0 +1,80 @@
+// What can be seen of a run: appends, events, faults and the chain, each with its time. The judge,
+// the coverage and the drawing are made from it.
+#ifndef VLOG_LAB_OBSERVATIONS_H_
+#define VLOG_LAB_OBSERVATIONS_H_
+
+#include <map>
+#include <string>
+#include <vector>
+
+#include "scenario/event.h"
+#include "harness/history_recorder.h"
+#include "lab/ack_times.h"
+#include "lab/client_work.h"
+#include "lab/run_report.h"
+
+namespace vlog::testing {
+
+struct SeenAppend {
+  std::string host;
+  Instant sent;
+  std::optional<Instant> ended;
+  std::optional<Lsn> at;  // if it was acknowledged
+  // Where it stands in the history: what was written down before it, and before its end.
+  uint64_t sent_line = 0;
+  uint64_t ended_line = 0;
+};
+
+struct SeenSegment {
+  virtuallog::Segment segment;
+  Instant from;  // somebody knew of it
+};
+
+struct SeenEvent {
+  Instant at;
+  size_t number = 0;  // of the scenario's events
+  scenario::Event event;
+};
+
+class Observations final : public AppendWatch {
+ public:
+  Observations(env::SimWorld& world, const HistoryRecorder& history)
+      : world_(world), history_(history) {}
+
+  // The run begins now; times before it do not count.
+  void Start();
+  Instant start() const { return start_; }
+  bool started() const { return started_; }
+
+  uint64_t OnAppend(const std::string& host) override;
+  void OnAppended(uint64_t append, const StatusOr<Lsn>& result) override;
+  void OnGone(const std::string& host) override { open_.erase(host); }
+  void OnEvent(size_t number, const scenario::Event& event);
+  void OnFault(const std::string& fault, bool during_swap);
+  void OnChain(Version version, const virtuallog::Chain& chain);
+
+  const AckTimes& acks() const { return acks_; }
+  const std::vector<SeenAppend>& appends() const { return appends_; }
+  const std::vector<SeenEvent>& events() const { return events_; }
+  // By index.
+  const std::map<SegmentIndex, SeenSegment>& segments() const { return segments_; }
+  bool HasOpenAppends() const;
+  std::map<std::string, FaultCount> Faults() const;
+
+ private:
+  env::SimWorld& world_;
+  const HistoryRecorder& history_;
+  Instant start_;
+  bool started_ = false;
+  AckTimes acks_;
+  std::vector<SeenAppend> appends_;
+  std::map<std::string, uint64_t> open_;  // by host
+  std::vector<SeenEvent> events_;
+  std::map<std::string, FaultCount> faults_;  // acked_after: how many were acknowledged before
+  Version version_;
+  std::map<SegmentIndex, SeenSegment> segments_;
+};
+
+}  // namespace vlog::testing
+
+#endif  // VLOG_LAB_OBSERVATIONS_H_

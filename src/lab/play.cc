@@ -1,0 +1,197 @@
+#include "lab/play.h"
+
+#include <algorithm>
+#include <cstdio>
+#include <optional>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_replace.h"
+#include "env/real/child_runs.h"
+#include "env/real/text_file.h"
+#include "scenario/parse.h"
+#include "lab/coverage.h"
+#include "lab/run_key.h"
+#include "lab/shrink.h"
+#include "lab/shrink_run.h"
+#include "lab/status_line.h"
+#include "trace/messages.h"
+
+namespace vlog::testing {
+namespace {
+
+constexpr int kUsage = 2;
+constexpr uint64_t kSeedsForARepeat = 10;  // fewer are for a quick look
+
+void Say(const std::string& text) {
+  std::fputs(text.c_str(), stdout);
+  std::fflush(stdout);
+}
+
+int Refuse(const std::string& why) {
+  std::fprintf(stderr, "%s\n", why.c_str());
+  return kUsage;
+}
+
+std::string Indented(const std::string& text) {
+  return "    " + absl::StrReplaceAll(text, {{"\n", "\n    "}});
+}
+
+SeedRuns::NextSeed From(uint64_t first, uint64_t count) {
+  return [seed = first, end = first + count]() mutable -> std::optional<uint64_t> {
+    return seed < end ? std::optional<uint64_t>(seed++) : std::nullopt;
+  };
+}
+
+scenario::Vocabulary WordsOf(const LabKinds& kinds) {
+  scenario::Vocabulary known;
+  for (const auto& kind : kinds.hosted()) known.kinds.push_back(kind->name());
+  known.messages = trace::MessageWords(kinds.messages);
+  return known;
+}
+
+}  // namespace
+
+Play::Play(LabKinds kinds, PlayOptions options)
+    : kinds_(std::move(kinds)), options_(std::move(options)) {}
+
+SeedRuns Play::Runs(bool recorded, const std::string& title) const {
+  RunOptions options{kinds_, recorded, recorded, title};
+  return SeedRuns(std::move(options), options_.jobs > 0 ? options_.jobs : env::Processors());
+}
+
+int Play::Run() {
+  int code = 0;
+  for (const std::string& file : options_.files) {
+    int played = PlayFile(file);
+    if (played == kUsage) return kUsage;
+    code = std::max(code, played);
+  }
+  return options_.coverage ? std::max(code, TellCoverage()) : code;
+}
+
+int Play::PlayFile(const std::string& file) {
+  StatusOr<std::string> text = env::ReadTextFile(file);
+  if (!text.ok()) return Refuse(Message(text.status()));
+  StatusOr<std::vector<scenario::Scenario>> all =
+      scenario::ParseScenarios(*text, file, options_.set, WordsOf(kinds_));
+  if (!all.ok()) return Refuse(Message(all.status()));
+  if (!options_.replay.empty()) return Replay(file, *all);
+  int code = 0;
+  for (const scenario::Scenario& each : *all) {
+    code = std::max(code, PlayScenario(file, each, options_.first, options_.seeds));
+  }
+  return code;
+}
+
+int Play::Replay(const std::string& file, const std::vector<scenario::Scenario>& all) {
+  StatusOr<RunKey> key = ParseRunKey(options_.replay);
+  if (!key.ok()) return Refuse(Message(key.status()));
+  StatusOr<uint32_t> program = ChecksumOfProgram();
+  if (!program.ok()) return Refuse(Message(program.status()));
+  if (key->program != *program) {
+    return Refuse("that run was one of another program: in this one the same seed is another run");
+  }
+  auto same = [&](const scenario::Scenario& each) { return ChecksumOf(each) == key->scenario; };
+  auto found = std::find_if(all.begin(), all.end(), same);
+  if (found == all.end()) return Refuse(file + ": the scenario is not the one of that run");
+  return PlayScenario(file, *found, key->seed, 1);
+}
+
+int Play::PlayScenario(const std::string& file, const scenario::Scenario& scenario, uint64_t first,
+                       uint64_t seeds) {
+  PlayResult result(file, scenario);
+  SeedRuns runs = Runs();
+  StatusLine status;
+  uint64_t first_hash = 0;
+  runs.Run(scenario, From(first, seeds), [&](uint64_t seed, const RunReport& report) {
+    if (seed == first) first_hash = report.trace_hash;
+    result.Add(seed, report);
+    status.Show(absl::StrCat(NameOf(file, scenario), ": ", result.seeds(), " of ", seeds,
+                             " seeds, ", result.failed(), " failed"));
+    return true;
+  });
+  if (result.ok() && seeds >= kSeedsForARepeat) {
+    runs.Run(scenario, From(first, 1), [&](uint64_t seed, const RunReport& report) {
+      if (report.trace_hash != first_hash) result.AddUnlike(seed);
+      return true;
+    });
+  }
+  result.Finish();
+  status.Clear();
+  Say(result.Text());
+  for (const auto& [fault, count] : result.faults()) faults_[fault].Add(count);
+  const BrokenRule* broken = result.FirstFailure();
+  uint64_t shown = broken != nullptr ? broken->seed : first;
+  if (broken != nullptr) TellHowToRepeat(file, scenario, shown);
+  Status written = WriteRun(file, scenario, shown, broken != nullptr);
+  if (!written.ok()) return Refuse(Message(written));
+  if (broken != nullptr) TellSmallest(scenario, *broken, result.seeds());
+  return result.exit_code();
+}
+
+void Play::TellHowToRepeat(const std::string& file, const scenario::Scenario& scenario,
+                           uint64_t seed) {
+  StatusOr<uint32_t> program = ChecksumOfProgram();
+  if (!program.ok()) return;
+  RunKey key{seed, ChecksumOf(scenario), *program};
+  Say(absl::StrCat("  again: ", options_.program, " ", file, " --replay ", Print(key), "\n"));
+}
+
+Status Play::WriteRun(const std::string& file, const scenario::Scenario& scenario, uint64_t seed,
+                      bool failed) {
+  bool late = failed ? failure_written_ : written_;
+  if (late || (options_.trace.empty() && options_.history.empty())) return absl::OkStatus();
+  written_ = true;
+  failure_written_ = failed;
+  Status written;
+  Runs(true, NameOf(file, scenario))
+      .Run(scenario, From(seed, 1), [&](uint64_t, const RunReport& report) {
+        if (!options_.trace.empty()) written = env::WriteTextFile(options_.trace, report.trace);
+        if (written.ok() && !options_.history.empty()) {
+          written = env::WriteTextFile(options_.history, report.history);
+        }
+        return true;
+      });
+  return written;
+}
+
+void Play::TellSmallest(const scenario::Scenario& scenario, const BrokenRule& broken,
+                        uint64_t seeds) {
+  if (options_.shrink_for <= Duration(0) || !CanShrink(broken.report.rule)) return;
+  StatusLine status;
+  auto tell = [&](const scenario::Scenario& smaller, uint64_t runs) {
+    status.Show(absl::StrCat("  making it smaller: ", smaller.events.size(), " events left after ",
+                             runs, " runs"));
+    if (!options_.smallest.empty()) (void)WriteSmallest(smaller);
+  };
+  double share = static_cast<double>(broken.seeds) / static_cast<double>(seeds);
+  Instant start = env::ProgramTime();
+  SeedRuns runs = Runs();
+  Shrunk shrunk = ShrinkByRunning(
+      runs, {scenario, broken.seed, broken.report, share, options_.shrink_for, tell});
+  status.Clear();
+  auto took = std::chrono::duration_cast<std::chrono::seconds>(env::ProgramTime() - start).count();
+  std::string text = scenario::Print(shrunk.scenario, scenario::Settings::kUnusual);
+  Say(absl::StrCat("  The smallest scenario that was found to fail so, with ", shrunk.failed,
+                   " of ", shrunk.seeds, " seeds, as ", shrunk.seed, " (", shrunk.runs, " runs, ",
+                   took, " s):\n\n", Indented(text), "\n"));
+  if (options_.smallest.empty()) return;
+  Status written =
+      WriteSmallest(shrunk.scenario, absl::StrCat("# Fails in ", shrunk.failed, " of ",
+                                                  shrunk.seeds, " seeds, as ", shrunk.seed, ".\n"));
+  if (!written.ok()) std::fprintf(stderr, "%s\n", Message(written).c_str());
+}
+
+Status Play::WriteSmallest(const scenario::Scenario& smallest, const std::string& head) const {
+  return env::WriteTextFile(options_.smallest,
+                            head + scenario::Print(smallest, scenario::Settings::kUnusual));
+}
+
+int Play::TellCoverage() const {
+  Coverage coverage = CoverageOf(faults_);
+  Say("\n" + coverage.text);
+  for (const std::string& fault : coverage.never) Say("never fired: " + fault + "\n");
+  return coverage.never.empty() ? 0 : 1;
+}
+
+}  // namespace vlog::testing

@@ -1,0 +1,64 @@
+// Plays the scenarios of a file and tells a person what came of them: the verdict, which line was
+// not met, how to see the same run again, and the smallest scenario that fails in the same way.
+#ifndef VLOG_LAB_PLAY_H_
+#define VLOG_LAB_PLAY_H_
+
+#include <cstdint>
+#include <map>
+#include <string>
+#include <vector>
+
+#include "lab/lab_kinds.h"
+#include "lab/play_result.h"
+#include "lab/seed_runs.h"
+
+namespace vlog::testing {
+
+struct PlayOptions {
+  std::string program;  // as it was called
+  std::vector<std::string> files;
+  std::vector<std::string> set;  // "kind=raft"
+  uint64_t first = 1;            // seed
+  uint64_t seeds = 10;
+  int jobs = 0;            // 0: as many as there are processors
+  std::string replay;      // the key of a run, which the same program and file must have
+  std::string trace;       // a file for the first run that failed, or else the first one
+  std::string history;     // the same
+  std::string smallest;    // a file for the scenario that shrinking finds
+  Duration shrink_for{0};  // 0: not at all
+  bool coverage = false;   // tell all kinds of faults; one that never fired is a failure
+};
+
+class Play {
+ public:
+  Play(LabKinds kinds, PlayOptions options);
+  // Returns the exit code: 0; 1: not as expected; 2: a file, a choice or a key is wrong; 4: a
+  // promise of the log was broken.
+  int Run();
+
+ private:
+  int PlayFile(const std::string& file);
+  int Replay(const std::string& file, const std::vector<scenario::Scenario>& all);
+  int PlayScenario(const std::string& file, const scenario::Scenario& scenario, uint64_t first,
+                   uint64_t seeds);
+  void TellHowToRepeat(const std::string& file, const scenario::Scenario& scenario, uint64_t seed);
+  // What was asked for of the run with this seed, if it is the first that failed, or the first
+  // of all.
+  Status WriteRun(const std::string& file, const scenario::Scenario& scenario, uint64_t seed,
+                  bool failed);
+  // `seeds`: that were played.
+  void TellSmallest(const scenario::Scenario& scenario, const BrokenRule& broken, uint64_t seeds);
+  Status WriteSmallest(const scenario::Scenario& smallest, const std::string& head = "") const;
+  int TellCoverage() const;
+  SeedRuns Runs(bool recorded = false, const std::string& title = "") const;
+
+  const LabKinds kinds_;
+  const PlayOptions options_;
+  std::map<std::string, FaultCount> faults_;
+  bool written_ = false;  // the files of a run
+  bool failure_written_ = false;
+};
+
+}  // namespace vlog::testing
+
+#endif  // VLOG_LAB_PLAY_H_

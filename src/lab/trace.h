@@ -1,0 +1,35 @@
+// A run of the laboratory as a drawing needs it.
+#ifndef VLOG_LAB_TRACE_H_
+#define VLOG_LAB_TRACE_H_
+
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "scenario/scenario.h"
+#include "lab/faults.h"
+#include "lab/observations.h"
+#include "lab/operators.h"
+#include "lab/run_options.h"
+#include "trace/trace.h"
+
+namespace vlog::testing {
+
+struct TraceInput {
+  const scenario::Scenario& scenario;
+  const Observations& seen;
+  const std::vector<SwapRun>& swaps;
+  const std::vector<Trouble>& troubles;
+  const trace::SeenFrames& frames;
+  Duration end;      // of the run
+  std::string rule;  // that was broken; "": none
+  std::string why;
+  std::vector<uint64_t> lines;  // of the history that show it
+  const RunOptions& options;
+};
+
+std::string MakeTrace(const TraceInput& input);
+
+}  // namespace vlog::testing
+
+#endif  // VLOG_LAB_TRACE_H_
