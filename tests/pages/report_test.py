@@ -96,9 +96,9 @@ class Page(unittest.TestCase):
 class Looks(Page):
     def test_all_parts_are_there(self) -> None:
         self.open(many_swaps(12, 20))
-        self.assertRegex(self.text("h1"), r"^12 live swaps: writers paused [\d.]+ ms in the median, "
-                         r"[\d.]+ ms at worst \([a-z]+\s→\s[a-z]+\)\.$")
-        self.assertIn("Nothing lost, nothing doubled.", self.text("#verdict"))
+        self.assertRegex(self.text("h1"), r"^12 live swaps: median write stall [\d.]+ ms, "
+                         r"maximum [\d.]+ ms \([a-z]+\s→\s[a-z]+\)\.$")
+        self.assertIn("No records lost or duplicated.", self.text("#verdict"))
         self.assertIn("20,000 read back", self.text("#verdict"))
         self.assertEqual(self.texts("#warnings li"), [])
         self.assertEqual(len(self.texts("#cards .card")), 12)
@@ -211,7 +211,7 @@ class Content(Page):
         self.assertIn("not checked", self.text("#verdict"))
         self.open(pauses([0.0, 0.0]))
         self.open(make_run([swap("raft", "paxos", 500, None)]))
-        self.assertIn("1 swap met no writer with anything to write", self.text("#warnings"))
+        self.assertIn("1 swap occurred while the writers were idle", self.text("#warnings"))
 
     def test_failures_come_first(self) -> None:
         verdict = {"acked": 10_000, "read": 9_998, "lost": 2, "twice": 1}
@@ -221,12 +221,12 @@ class Content(Page):
         back = {"kind": "return", "node": 1, "at_ms": 6000}
         events = [swap("paxos", "raft", 1000, 15), bad, kill, back]
         self.open(make_run(events, verdict=verdict, generator_late_ms=[1, 25.1, 80]))
-        self.assertEqual(self.text("h1"), "The log broke its promises: 2 lost, 1 doubled.")
+        self.assertEqual(self.text("h1"), "Correctness check failed: 2 lost, 1 duplicated.")
         late, failed = self.texts("#warnings li")
-        self.assertIn("up to 25.1 ms late", late)
+        self.assertIn("25.1 ms behind schedule", late)
         self.assertIn("Swap 2 (raft → paxos) failed: node 3 is away", failed)
-        self.assertIn("SIGKILL of node 1 cost 91.5 ms.", self.text("#verdict"))
-        self.assertNotIn("Nothing lost", self.text("#verdict"))
+        self.assertIn("SIGKILL of node 1 stalled writes for 91.5 ms.", self.text("#verdict"))
+        self.assertNotIn("No records lost", self.text("#verdict"))
         self.assertIn("plan 1.00 ms", self.text("#parts"))
 
     def test_other_systems_stand_below_this_log(self) -> None:
@@ -237,7 +237,7 @@ class Content(Page):
                  {"name": "floor", "got_per_second": 2000}]
         self.open(make_run([], beside=peers, got_per_second=1000))
         self.assertEqual(self.texts("#beside-table tbody th"),
-                         ["this log", "etcd 3.4.23", "redis", "floor"])
+                         ["VirtualLog", "etcd 3.4.23", "redis", "floor"])
         self.assertIn("1.50 ms", self.text("#beside-table"))
         self.assertIn("redis is not installed", self.text("#beside-table"))
         self.assertEqual(self.texts("#beside-notes li"), ["etcd 3.4.23: synced by a majority."])
@@ -248,7 +248,7 @@ class Content(Page):
         setup = {"loop": "open", "rate": 50_000, "seconds": 10}
         self.open(make_run([swap("paxos", "raft", 1000, 15)], setup=setup, rate_reached=False,
                            got_per_second=41_200))
-        self.assertIn("Asked 50,000/s, got 41,200/s", self.text("#warnings"))
+        self.assertIn("50,000/s, but the run reached 41,200/s", self.text("#warnings"))
         self.assertFalse(self.shown("latency"))
         self.assertNotIn("p99", self.text("output"))
 

@@ -5,7 +5,7 @@ function ownRow() {
   const all = merged(servingKinds().map(([, histogram]) => histogram));
   /** @type {(share: number) => number} */
   const at = (share) => bucketMs(bucketAt(all, share) ?? 0, octave);
-  const own = { name: 'this log', got_per_second: run.got_per_second };
+  const own = { name: 'VirtualLog', got_per_second: run.got_per_second };
   return all.length === 0 ? own
     : { ...own, latency_ms: { p50: at(0.5), p99: at(0.99), p999: at(0.999), max: at(1) } };
 }
@@ -45,5 +45,5 @@ function writePeers() {
   for (const peer of peers.filter((each) => each.terms)) {
     html('li', {}, notes, `${peerName(peer)}: ${printable(peer.terms ?? '', 500)}.`);
   }
-  if (run.events.length > 0) html('li', {}, notes, 'Only this log had swaps and faults meanwhile.');
+  if (run.events.length > 0) html('li', {}, notes, 'Swaps and faults were applied only to VirtualLog.');
 }

@@ -14,10 +14,10 @@ function addHead(table, columns) {
 function writeEvents() {
   const listed = run.events.filter((event) => !endings.includes(event.kind));
   byId('events').hidden = listed.length === 0;
-  byId('events-title').textContent = `All ${counted(listed.length, 'event')} as a table`;
+  byId('events-title').textContent = `Event table (${counted(listed.length, 'event')})`;
   const timed = swaps.some((swap) => swap.parts_ms);
   /** @type {[string, string][]} */
-  const columns = [['at', ''], ['what', 'text'], ['pause', ''], ['call', '']];
+  const columns = [['time', ''], ['event', 'text'], ['write stall', ''], ['call duration', '']];
   if (timed) for (const [, name] of partNames) columns.push([name, '']);
   const failed = listed.some((event) => event.error !== undefined);
   if (failed) columns.push(['error', 'text']);

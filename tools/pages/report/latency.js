@@ -73,7 +73,7 @@ function drawKinds() {
 
 function writeKinds() {
   const shown = shares.slice(0, 4);
-  const body = addHead(byId('latency-table'), [['kind', ''], ['records', ''],
+  const body = addHead(byId('latency-table'), [['protocol', ''], ['records', ''],
     ...shown.map((share) => /** @type {[string, string]} */ ([`p${shareText(share).replace(' %', '')}`, ''])), ['max', '']]);
   for (const [kind, histogram] of servingKinds()) {
     const row = html('tr', {}, body);

@@ -104,7 +104,7 @@ function writePair(svg, pair, x, y) {
  */
 function writeCost(svg, pair, place) {
   const cost = el('text', { ...place, class: 'strong' }, svg, pair.now.length > 0 ? ms(median(pausesOf(pair.now))) : '');
-  const times = pair.now.length > 12 ? ` of ${count(pair.now.length)}` : '';
+  const times = pair.now.length > 12 ? ` (n=${count(pair.now.length)})` : '';
   el('tspan', { style: 'fill:var(--soft);font-weight:400' }, cost, `${times}  ${pairNote(pair)}`);
 }
 
@@ -124,7 +124,7 @@ function drawPairs() {
   const head = narrow ? 22 : 0;
   const row = head + (older ? 38 : 26);
   const height = pairs.length * row + 24;
-  const svg = el('svg', { width, height, role: 'group', 'aria-label': 'Pause by pair of protocols' }, box);
+  const svg = el('svg', { width, height, role: 'group', 'aria-label': 'Write stall by protocol pair' }, box);
   const low = all.reduce((a, b) => Math.min(a, b)) * 0.7;
   const high = Math.max(all.reduce((a, b) => Math.max(a, b)) * 1.25, low * 4);
   const x = logarithmic(low, high, left, right);
@@ -141,11 +141,12 @@ function drawPairs() {
 }
 
 function notePairs() {
-  const words = ['The longest time without an acknowledgement. A dot is a swap, the line their median.'];
+  const words = ['The write stall is the longest time without an acknowledgement during a swap. '
+    + 'Each dot is one swap, and the line marks the median.'];
   if (older) {
     words.push(`Filled: this run${run.title ? `, ${printable(run.title, 60)}` : ''}. Hollow: ${
-      older.title ? printable(older.title, 60) : 'the older run'}. A difference is told only if the middle `
-      + `halves of both do not overlap, each of ${enough} swaps at least.`);
+      older.title ? printable(older.title, 60) : 'the older run'}. A difference is reported only if both runs `
+      + `have at least ${enough} swaps of that pair and their interquartile ranges do not overlap.`);
   }
   byId('pairs-note').textContent = words.join(' ');
 }

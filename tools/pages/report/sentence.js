@@ -12,30 +12,30 @@ function rate(value) {
 function violations() {
   const verdict = run.verdict;
   /** @type {[number | undefined, string][]} */
-  const found = [[verdict.lost, 'lost'], [verdict.twice, 'doubled'], [verdict.reordered, 'reordered'],
-    [verdict.foreign, 'that nobody wrote'], [verdict.low_tails, 'tail checks too low'],
-    [verdict.violations, 'violation in its history']];
+  const found = [[verdict.lost, 'lost'], [verdict.twice, 'duplicated'], [verdict.reordered, 'reordered'],
+    [verdict.foreign, 'read but never written'], [verdict.low_tails, 'stale tail checks'],
+    [verdict.violations, 'violation in the history']];
   return found.flatMap(([times, what]) => (times ? [`${count(times)} ${what}`] : []));
 }
 
 /** @returns {string} */
 function sentence() {
   const broken = violations();
-  if (broken.length > 0) return `The log broke its promises: ${broken.join(', ')}.`;
+  if (broken.length > 0) return `Correctness check failed: ${broken.join(', ')}.`;
   if (run.verdict.acked === 0) return 'No record was acknowledged.';
   const worst = worstSwaps[0];
   if (worst) {
     const pair = `${printable(worst.from, 30)}\u00a0→\u00a0${printable(worst.to, 30)}`;
     const live = `${count(swaps.length - failedSwaps.length)} live swaps`;
-    if (worstSwaps.length === 1) return `A live swap (${pair}): writers paused ${ms(worst.gap_ms)}.`;
+    if (worstSwaps.length === 1) return `1 live swap (${pair}): write stall ${ms(worst.gap_ms)}.`;
     const middle = median(worstSwaps.map((swap) => swap.gap_ms));
-    return `${live}: writers paused ${ms(middle)} in the median, ${ms(worst.gap_ms)} at worst (${pair}).`;
+    return `${live}: median write stall ${ms(middle)}, maximum ${ms(worst.gap_ms)} (${pair}).`;
   }
   if (swaps.length > 0 && failedSwaps.length === swaps.length) {
     return swaps.length === 1 ? 'The swap failed.' : `All ${count(swaps.length)} swaps failed.`;
   }
   const fault = faults.find((event) => typeof event.gap_ms === 'number');
-  if (fault) return `${capital(faultText(fault))}: writers paused ${ms(fault.gap_ms)}.`;
+  if (fault) return `${capital(faultText(fault))}: write stall ${ms(fault.gap_ms)}.`;
   return `${counted(run.verdict.acked, 'record')} in ${ms(run.duration_ms)}, ${
     rate(run.verdict.acked / run.duration_ms * 1000)}; no live swap.`;
 }
@@ -53,26 +53,26 @@ function warnings() {
   const found = [];
   const late = run.generator_late_ms?.[1] ?? 0;
   if (late > 5) {
-    found.push(`The load generator itself was up to ${ms(late)} late (p99): the machine was busy `
-      + 'with other work, and all times below are too long.');
+    found.push(`The load generator ran ${ms(late)} behind schedule (p99). The machine was `
+      + 'overloaded, so the times below are inflated.');
   }
   if (missedRate) {
     const asked = typeof run.setup?.rate === 'number' ? run.setup.rate : 0;
     const got = run.got_per_second ?? run.verdict.acked / run.duration_ms * 1000;
-    found.push(`Asked ${rate(asked)}, got ${rate(got)}: latencies of such a run grow with its length and `
-      + 'say nothing, so none are shown.');
+    found.push(`The target rate was ${rate(asked)}, but the run reached ${rate(got)}. Latencies are omitted `
+      + 'because under overload they grow with the length of the run.');
   }
   for (const swap of failedSwaps.slice(0, 3)) {
     found.push(`Swap ${swap.number} (${printable(swap.from, 30)} → ${printable(swap.to, 30)}) failed: ${
       printable(swap.error ?? '', 500)}`);
   }
   if (failedSwaps.length > 3) {
-    found.push(`${counted(failedSwaps.length - 3, 'more swap')} failed; the table of all swaps says why.`);
+    found.push(`${counted(failedSwaps.length - 3, 'more swap')} failed; see the event table for the errors.`);
   }
   const idle = swaps.length - failedSwaps.length - worstSwaps.length;
   if (idle > 0) {
-    found.push(`${counted(idle, 'swap')} met no writer with anything to write, and ${
-      idle === 1 ? 'is' : 'are'} not counted as a pause.`);
+    found.push(`${counted(idle, 'swap')} occurred while the writers were idle and ${
+      idle === 1 ? 'is' : 'are'} excluded from the write stall statistics.`);
   }
   return found;
 }
@@ -85,17 +85,17 @@ function writeVerdict() {
   if (broken.length > 0) {
     html('strong', { class: 'bad' }, place, `✕ ${capital(broken.join(', '))}. `);
   } else if (verdict.read !== undefined && verdict.lost !== undefined) {
-    html('strong', { class: 'good' }, place, '✓ Nothing lost, nothing doubled. ');
+    html('strong', { class: 'good' }, place, '✓ No records lost or duplicated. ');
   } else {
-    html('strong', {}, place, 'It was not checked whether records were lost. ');
+    html('strong', {}, place, 'This run was not checked for lost records. ');
   }
   const read = verdict.read === undefined ? '' : `, ${count(verdict.read)} read back`;
   place.append(`${counted(verdict.acked, 'record')} acknowledged${read}. `);
   if (verdict.failed) place.append(`${counted(verdict.failed, 'append')} failed. `);
-  if (verdict.unknown) place.append(`The outcome of ${counted(verdict.unknown, 'append')} stayed unknown. `);
+  if (verdict.unknown) place.append(`The outcome of ${counted(verdict.unknown, 'append')} is unknown. `);
   const worst = faults.filter((fault) => typeof fault.gap_ms === 'number')
     .sort((a, b) => (b.gap_ms ?? 0) - (a.gap_ms ?? 0))[0];
-  if (worst) place.append(`${capital(faultText(worst))} cost ${ms(worst.gap_ms)}.`);
+  if (worst) place.append(`${capital(faultText(worst))} stalled writes for ${ms(worst.gap_ms)}.`);
 }
 
 function writeSentence() {

@@ -2,8 +2,8 @@
 // and below it what the swap did.
 
 /** @type {[keyof Parts, string][]} */
-const partNames = [['plan', 'plan'], ['prepare', 'prepare the successor'], ['seal', 'seal, learn the tail'],
-  ['write_chain', 'write the chain'], ['first_append', 'first append']];
+const partNames = [['plan', 'plan'], ['prepare', 'prepare next loglet'], ['seal', 'seal and find tail'],
+  ['write_chain', 'write chain'], ['first_append', 'first append']];
 
 /**
  * The parts by their shade, and how long each took in the median of all swaps.
@@ -77,7 +77,7 @@ function addCard(event, name, id, span, latencies) {
   html('span', {}, title, name);
   html('strong', {}, title, ms(event.gap_ms));
   const svg = el('svg', { viewBox: '0 0 286 120', width: '100%', role: 'img',
-    'aria-label': `${name}, writers paused ${ms(event.gap_ms)}` }, card);
+    'aria-label': `${name}, write stall ${ms(event.gap_ms)}` }, card);
   const zero = event.seal_at_ms ?? event.at_ms;
   const x = linear(-span * 0.2, span, 2, 284);
   const y = logarithmic(latencies[0], latencies[1], 88, 8);
@@ -121,12 +121,12 @@ function drawCards() {
 
 function noteSwaps() {
   const all = closeSwaps.length === detailedSwaps.length;
-  byId('swaps-title').textContent = all ? 'Each swap' : `The worst ${closeSwaps.length} of ${count(detailedSwaps.length)} swaps`;
+  byId('swaps-title').textContent = all ? 'Swap details' : `The worst ${closeSwaps.length} of ${count(detailedSwaps.length)} swaps`;
   const dots = [...closeSwaps, ...faults].some((event) => event.acks?.length)
-    ? 'A dot is an acknowledgement: when it came, and how long its record had waited. ' : '';
-  const thinned = run.events.some((event) => event.acks_in_all) ? 'Of very many, only the slowest and quickest are drawn. ' : '';
+    ? 'Each dot is an acknowledgement, plotted by arrival time and latency. ' : '';
+  const thinned = run.events.some((event) => event.acks_in_all) ? 'Dense plots show only the slowest and fastest appends. ' : '';
   const parts = swaps.some((swap) => swap.parts_ms)
-    ? 'Below, what the swap did, with the median of all swaps:' : '';
-  byId('swaps-note').textContent = `The pause is shaded. ${dots}${thinned}${parts}`;
+    ? 'The bar under each plot shows the phases of the swap. Median durations over all swaps:' : '';
+  byId('swaps-note').textContent = `The write stall is shaded. ${dots}${thinned}${parts}`;
   writeParts();
 }

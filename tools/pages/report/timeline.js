@@ -93,7 +93,7 @@ function nameKinds(box, kinds) {
 function segmentText(segment) {
   const leader = segment.leader === undefined ? '' : ` led by node ${segment.leader}`;
   const range = segment.base === undefined ? ''
-    : `, LSN ${count(segment.base)} to ${typeof segment.end === 'number' ? count(segment.end) : 'the end'}`;
+    : `, LSN ${count(segment.base)} to ${typeof segment.end === 'number' ? count(segment.end) : 'the tail'}`;
   const why = segment.why ? `: ${printable(segment.why, 200)}` : '';
   return `${printable(segment.kind, 40)}${leader}${range}${why}`;
 }
@@ -190,7 +190,7 @@ function drawLatency(svg, canvas, frame) {
  */
 function drawPauses(svg, frame) {
   const events = run.events.filter((event) => typeof event.gap_ms === 'number' && event.gap_ms > 0);
-  el('text', { x: 0, y: frame.top - 9, class: 'strong' }, svg, 'pause');
+  el('text', { x: 0, y: frame.top - 9, class: 'strong' }, svg, 'write stall');
   if (events.length === 0) return;
   const pauses = events.map((event) => event.gap_ms ?? 0);
   const low = pauses.reduce((a, b) => Math.min(a, b)) * 0.6;
@@ -294,7 +294,7 @@ function drawSwaps(svg, frame) {
     if (room) el('text', { x: at, y: frame.chain - 7, 'text-anchor': 'middle', class: look }, place, text);
     el('title', {}, place, `swap ${swap.number}: ${swapText(swap)}`);
   }
-  if (swaps.length > 0) el('text', { x: 0, y: frame.chain - 7 }, svg, 'pause ms');
+  if (swaps.length > 0) el('text', { x: 0, y: frame.chain - 7 }, svg, 'stall ms');
 }
 
 /**
@@ -304,7 +304,7 @@ function drawSwaps(svg, frame) {
 function swapText(swap) {
   const what = `${printable(swap.from, 30)} → ${printable(swap.to, 30)}`;
   if (swap.error !== undefined) return `${what}, failed`;
-  return paused(swap) ? `${what}, writers paused ${ms(swap.gap_ms)}` : `${what}, with nothing to write`;
+  return paused(swap) ? `${what}, write stall ${ms(swap.gap_ms)}` : `${what}, writers idle`;
 }
 
 /**
@@ -320,7 +320,7 @@ function drawFaults(svg, frame) {
     el('rect', { x: begin, y: 2, width: Math.max(frame.x(faultEnd(fault)) - begin, 2), height: 5,
       fill: 'var(--bad)', rx: 1 }, group);
     el('line', { x1: begin, x2: begin, y1: 2, y2: frame.base, stroke: 'var(--bad)', 'stroke-width': 1.4 }, group);
-    el('title', {}, group, `${faultText(fault)}: ${ms(fault.gap_ms)} without an acknowledgement`);
+    el('title', {}, group, `${faultText(fault)}: write stall ${ms(fault.gap_ms)}`);
     const sign = fault.kind === 'kill' ? '✕' : fault.kind === 'pause' ? '‖' : printable(fault.kind, 12);
     const node = fault.node === undefined ? '' : ` n${fault.node}`;
     const text = `${sign}${node}${typeof fault.gap_ms === 'number' ? ` ${ms(fault.gap_ms)}` : ''}`;
@@ -367,11 +367,11 @@ function addMoment(box, svg, frame) {
     visibility: 'hidden' }, svg);
   const style = `margin-left:${frame.left - 8}px;width:${frame.right - frame.left + 16}px`;
   const slider = html('input', { type: 'range', min: 0, max: 1000, value: 0, style,
-    'aria-label': 'A moment of the run' }, box);
+    'aria-label': 'Time in the run' }, box);
   const seen = byId('timeline').clientWidth;
   const told = html('output', { class: 'soft', style: `max-width:${seen}px` }, box,
-    `${hasLatency ? 'Thick line: half of the records waited less. Thin line: 99 % did. ' : ''}Point at a moment, or `
-    + 'move the slider, to read its figures.');
+    `${hasLatency ? 'Thick line: median latency. Thin line: p99. ' : ''}Hover over the chart or `
+    + 'move the slider to see the values at that time.');
   const show = () => {
     const time = Number(slider.value) / 1000 * run.duration_ms;
     const text = momentText(time);
@@ -398,7 +398,7 @@ function drawTimeline() {
   const chart = html('div', { class: 'chart', style: `width:${width}px` }, box);
   const canvas = html('canvas', { width: width * 2, height: height * 2, style: `width:${width}px;height:${height}px` }, chart);
   const svg = el('svg', { width, height, viewBox: `0 0 ${width} ${height}`, role: 'group',
-    'aria-label': 'The run over time' }, chart);
+    'aria-label': 'Timeline' }, chart);
   const nameless = drawChain(svg, frame);
   if (hasLatency) drawLatency(svg, canvas, frame);
   else drawPauses(svg, frame);
