@@ -105,7 +105,7 @@ class Console(vlogd_test.Vlogd):
         CHROMIUM.look()
         self.visit(address)
         self.await_page(lambda: CHROMIUM.run(PRESS, "raft"))
-        self.await_page(lambda: "nothing speaks against it" in self.text("#plan"))
+        self.await_page(lambda: "the dry run found no problems" in self.text("#plan"))
         self.assertIn("vlog --log default reconfigure --to raft", self.text("#plan"))
         self.await_page(lambda: CHROMIUM.run(PRESS, "Swap now"))
         self.await_page(lambda: "swap to raft: done" in self.text("#orders"))

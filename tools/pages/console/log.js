@@ -44,7 +44,7 @@ function drawChain(tail) {
   place.replaceChildren();
   if (chain.length === 0) return;
   const width = place.clientWidth;
-  const label = `the chain: ${counted(chain.length, 'segment')}, the last one is ${chain[chain.length - 1][2]}`;
+  const label = `Chain: ${counted(chain.length, 'segment')}, the active segment uses ${chain[chain.length - 1][2]}`;
   const svg = el('svg', { width, height: chainHigh + 26, role: 'img', 'aria-label': label }, place);
   let free = 0;
   for (const { from, to, base, kind, merged } of chainBoxes(width, tail)) {
@@ -76,7 +76,7 @@ function drawFlow(now) {
   const place = byId('flow');
   place.replaceChildren();
   const width = place.clientWidth;
-  const svg = el('svg', { width, height: flowHigh + 18, role: 'img', 'aria-label': 'records a second' }, place);
+  const svg = el('svg', { width, height: flowHigh + 18, role: 'img', 'aria-label': 'Records per second' }, place);
   const end = samples.length > 0 ? samples[samples.length - 1][0] : now;
   const step = span * 1000 / bars;
   const rates = Array.from({ length: bars }, (_, i) => {

@@ -34,7 +34,7 @@ async function turn() {
   try {
     if (!document.hidden) show(await askFeed());
   } catch (error) {
-    sayAll('This console does not answer. ', 'Was it stopped? The log goes on without it.');
+    sayAll('The console server is not responding. ', 'It may have stopped. The log does not depend on it.');
     wait = retryMs;
   }
   setTimeout(turn, wait);

@@ -31,7 +31,7 @@ function rowOf(node) {
  */
 function roleOf(node) {
   if (!node.serves) return node.problem ? `${node.state}: ${node.problem}` : node.state;
-  const words = node.behind === undefined ? 'has no copy' : 'holds a copy';
+  const words = node.behind === undefined ? 'no replica' : 'replica';
   return node.drained ? `${words}, drained` : words;
 }
 
@@ -42,7 +42,7 @@ function roleOf(node) {
 function figuresOf(node) {
   const parts = [];
   if (node.behind !== undefined) parts.push(node.behind > 0 ? `${count(node.behind)} behind` : 'up to date');
-  if (node.syncs !== undefined) parts.push(`${count(node.syncs)} syncs/s`);
+  if (node.syncs !== undefined) parts.push(`${count(node.syncs)} fsyncs/s`);
   return parts.join(', ');
 }
 
@@ -82,7 +82,7 @@ function showNodes(feed) {
     row.title = node.address;
     role.className = node.leads ? 'role badge' : 'role';
     role.style.background = node.leads ? colour(kind) : '';
-    role.textContent = printable(node.leads ? `leads ${kind}` : roleOf(node), 200);
+    role.textContent = printable(node.leads ? `${kind} leader` : roleOf(node), 200);
     bar.hidden = node.behind === undefined;
     fill.style.width = `${Math.min(100, (node.behind ?? 0) / most * 100)}%`;
     figures.textContent = figuresOf(node);

@@ -35,7 +35,7 @@ function sayPlan(text) {
 async function judgeWish() {
   plan = 0;
   if (wish.kind === '') return sayPlan('Choose a protocol.');
-  sayPlan('Asking the nodes…');
+  sayPlan('Checking the nodes…');
   const asked = { ...wish };
   try {
     const number = await order({ do: 'plan', ...wish });
@@ -83,7 +83,7 @@ function showSwap(feed) {
   go.disabled = !judged || !judged.over || judged.error !== '';
   if (!judged || !judged.over) return;
   const command = judged.command.replace(' --dry-run', '');
-  sayPlan(`${command}: ${judged.error || 'nothing speaks against it. Writers will pause for some milliseconds.'}`);
+  sayPlan(`${command}: ${judged.error || 'the dry run found no problems. Writes will stall for a few milliseconds.'}`);
 }
 
 /** @param {{ do: string, kind?: string, node?: number }} wanted */

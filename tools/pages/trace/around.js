@@ -114,7 +114,7 @@ function drawAway(c) {
     c.stroke();
     c.setLineDash([]);
     if (end < left || start > width) continue;
-    const text = (down ? '✕ ' : '') + printable(words ?? (down ? 'killed' : 'away'), 60);
+    const text = (down ? '✕ ' : '') + printable(words ?? (down ? 'killed' : 'unreachable'), 60);
     const x = Math.max(start, left) + 10;
     c.fillStyle = computedColour('--page');
     c.fillRect(x - 3, y - 26, c.measureText(text).width + 6, 16);

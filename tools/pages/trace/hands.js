@@ -55,8 +55,8 @@ function pointAt(x, y) {
   const [sent, arrived, from, to, , name, answer, segment, bytes] = messages[found];
   tip.style.left = `${Math.max(0, Math.min(x + 14, width - 280))}px`;
   tip.style.top = `${y + 12}px`;
-  tip.textContent = [`${printable(run.names[name], 200)}${answer === 1 ? ' (answer)' : ''}`,
-    `${printable(run.lanes[from].label)} → ${printable(run.lanes[to].label)}, ${clock(sent)}, on its way ${clock(arrived - sent)}`,
+  tip.textContent = [`${printable(run.names[name], 200)}${answer === 1 ? ' (response)' : ''}`,
+    `${printable(run.lanes[from].label)} → ${printable(run.lanes[to].label)}, ${clock(sent)}, in transit for ${clock(arrived - sent)}`,
     `${count(bytes)} bytes${segment >= 0 ? `, segment ${segment}` : ''}`].join('\n');
 }
 

@@ -1,28 +1,29 @@
 // Says what came of it, offers what can be chosen, and draws.
 
 /**
- * "2 swaps, 1 cut and 3 faults"
+ * "2 swaps, 1 partition and 3 faults"
  * @returns {string}
  */
 function happenings() {
   const number = (/** @type {string[]} */ ...kinds) => run.marks.filter((mark) => kinds.includes(mark.kind)).length;
-  const parts = [[number('swap'), 'swap'], [number('cut'), 'cut'], [number('crash'), 'kill'],
+  const parts = [[number('swap'), 'swap'], [number('cut'), 'partition'], [number('crash'), 'kill'],
     [number('pause', 'fault'), 'other fault']].filter(([times]) => Number(times) > 0)
     .map(([times, name]) => counted(Number(times), String(name)));
-  return parts.join(', ').replace(/, ([^,]*)$/, ' and $1') || 'nothing special';
+  return parts.join(', ').replace(/, ([^,]*)$/, ' and $1') || 'a run without swaps or faults';
 }
 
 function writeSentence() {
   const title = byId('sentence');
-  const pause = run.gaps.length > 0 ? `Longest pause ${ms(run.gaps[0][0] / 1000)}. ` : '';
+  const pause = run.gaps.length > 0 ? `Longest write stall: ${ms(run.gaps[0][0] / 1000)}. ` : '';
   title.textContent = `${count(run.acked)} appends acknowledged through ${happenings()}: no violation.`;
   if (run.violation) {
     title.className = 'bad';
     const wanted = run.violation.rule.startsWith('expected ');
-    title.textContent = `${wanted ? 'Not so' : 'Violation'}: ${printable(run.violation.rule, 300)}.`;
+    title.textContent = `${wanted ? 'Expectation failed' : 'Violation'}: ${printable(run.violation.rule, 300)}.`;
   }
   byId('verdict').textContent = `${run.violation ? `${printable(run.violation.why, 1000)}. ` : pause}`
-    + 'Drag to move, wheel or + and − to zoom; click a message to see what led to it, Escape ends that.';
+    + 'Drag to pan. Scroll or press + and − to zoom. Click a message to show its causal history, '
+    + 'and press Escape to clear the selection.';
 }
 
 function offerClasses() {
