@@ -62,53 +62,56 @@ Row Count(uint64_t min, uint64_t max, Row row) {
 std::vector<Row> PlaceRows() {
   Row id = Count(
       1, kMaxNodeId,
-      Name("node.id", "", "This node's number, unique in the cluster for ever. It has no default.",
+      Name("node.id", "",
+           "Node ID. It must be unique in the cluster and must never be reused for another node.",
            VLOG_CONFIG_FIELD(node.id)));
   id.key.required = true;
   id.key.example = "1";
   Row data_dir = Name("node.data_dir", "/var/lib/vlogd",
-                      "The folder that holds all that the node stores. 'vlogd --init' formats it.",
+                      "Directory for all of the node's data. Initialize it with 'vlogd --init'.",
                       VLOG_CONFIG_FIELD(node.data_dir));
   data_dir.key.type = ConfigType::kPath;
   Row listen = Name("network.listen", "127.0.0.1:7400",
-                    "Where the node takes connections of clients and of other nodes. Without "
-                    "tls.dir whoever reaches it may do everything.",
+                    "Address to listen on for clients and other nodes. Without tls.dir there is no "
+                    "authentication, and anyone who can connect has full access.",
                     VLOG_CONFIG_FIELD(network.listen));
   listen.key.type = ConfigType::kAddress;
-  Row advertise =
-      Optional(Name("network.advertise", "",
-                    "The address under which others reach this node; \"\" is network.listen.",
-                    VLOG_CONFIG_FIELD(network.advertise)),
-               ConfigType::kAddress);
+  Row advertise = Optional(Name("network.advertise", "",
+                                "Address that clients and other nodes use to reach this node. If "
+                                "empty, network.listen is used.",
+                                VLOG_CONFIG_FIELD(network.advertise)),
+                           ConfigType::kAddress);
   advertise.key.min = 1;
   return {
       std::move(id),
-      Optional(Name("node.name", "", "What messages call this node; \"\" is \"node-ID\".",
-                    VLOG_CONFIG_FIELD(node.name)),
-               ConfigType::kName),
+      Optional(
+          Name("node.name", "", "Node name used in messages. If empty, the name is \"node-ID\".",
+               VLOG_CONFIG_FIELD(node.name)),
+          ConfigType::kName),
       std::move(data_dir),
-      Name("cluster.name", "vlog", "What messages and metrics call the cluster.",
+      Name("cluster.name", "vlog", "Cluster name used in messages and metrics.",
            VLOG_CONFIG_FIELD(cluster.name)),
-      Optional(Name("cluster.id", "",
-                    "The cluster's id, 16 hexadecimal digits. With \"\", --init makes a new one, "
-                    "and later starts take the one in the data directory. With an id, a "
-                    "directory of another cluster is refused.",
-                    VLOG_CONFIG_FIELD(cluster.id)),
-               ConfigType::kHexId),
+      Optional(
+          Name("cluster.id", "",
+               "Cluster ID (16 hexadecimal digits). If empty, --init takes the ID from the node's "
+               "certificate or generates one, and later starts read it from the data directory. If "
+               "set, the node rejects a data directory that belongs to another cluster.",
+               VLOG_CONFIG_FIELD(cluster.id)),
+          ConfigType::kHexId),
       std::move(listen),
       std::move(advertise),
-      Optional(Name("network.http", "127.0.0.1:7480",
-                    "Where /livez, /readyz, /status and /metrics are served; \"\" turns them off. "
-                    "Beyond this machine they need HTTPS once there is tls.dir.",
-                    VLOG_CONFIG_FIELD(network.http)),
-               ConfigType::kAddress),
       Optional(
-          Choice({"/metrics", "/status", "/metrics,/status"},
-                 Name("network.http_open", "",
-                      "Pages that are served over HTTPS without a certificate, too; /livez and "
-                      "/readyz always are.",
-                      VLOG_CONFIG_FIELD(network.http_open))),
-          ConfigType::kChoice),
+          Name("network.http", "127.0.0.1:7480",
+               "Address of the HTTP endpoints /livez, /readyz, /status and /metrics. An empty "
+               "value disables them. If tls.dir is set, a non-loopback address requires HTTPS.",
+               VLOG_CONFIG_FIELD(network.http)),
+          ConfigType::kAddress),
+      Optional(Choice({"/metrics", "/status", "/metrics,/status"},
+                      Name("network.http_open", "",
+                           "HTTPS endpoints that do not require a client certificate. /livez and "
+                           "/readyz never require one.",
+                           VLOG_CONFIG_FIELD(network.http_open))),
+               ConfigType::kChoice),
   };
 }
 
@@ -116,22 +119,23 @@ std::vector<Row> TlsRows() {
   return {
       Optional(
           Name("tls.dir", "",
-               "The folder with ca.crt, node-ID.crt and node-ID.key, as 'vlog cert make' makes "
-               "it. New files in it are used within a minute, or at once after SIGHUP.",
+               "Directory containing ca.crt, node-ID.crt and node-ID.key, as created by 'vlog cert "
+               "make'. The node reloads changed files within a minute, or immediately on SIGHUP.",
                VLOG_CONFIG_FIELD(tls.dir)),
           ConfigType::kPath),
       Optional(Choice({"off", "both", "required"},
                       Name("tls.mode", "",
-                           "Whether connections need certificates on both ends. \"both\" is for a "
-                           "cluster on its way there: it takes plain ones too, which is no safer "
-                           "than \"off\". \"\" is \"required\" with tls.dir, else \"off\". SIGHUP "
-                           "reads it again.",
+                           "Whether connections require mutual TLS. \"both\" is for migrating a "
+                           "cluster to TLS: it also accepts plaintext connections, so it is no "
+                           "more secure than \"off\". If empty, the mode is \"required\" when "
+                           "tls.dir is set and \"off\" otherwise. Reloaded on SIGHUP.",
                            VLOG_CONFIG_FIELD(tls.mode))),
                ConfigType::kChoice),
       Time(Duration(0), hours(8760),
            Name("tls.grace", "720h",
-                "So long after its end a certificate is still taken between nodes: a date must not "
-                "stop a cluster. The log tells of it each hour.",
+                "How long nodes accept a peer's certificate after it expires. The expiry is logged "
+                "every hour. Clients grant no grace period and reject a node whose certificate has "
+                "expired.",
                 VLOG_CONFIG_FIELD(tls.grace))),
   };
 }
@@ -140,51 +144,54 @@ std::vector<Row> SizeRows() {
   return {
       Bytes(4 * kMiB, 4 * kGiB,
             Name("storage.segment_size", "64MiB",
-                 "Size of one file of the journal; at least four times limits.record.",
+                 "Size of each journal (write-ahead log) file. Must be at least four times "
+                 "limits.record.",
                  VLOG_CONFIG_FIELD(storage.segment_size))),
       Name("new_logs.kind", "sequencer",
-           "The kind of loglet that a log starts with whose maker does not say: \"sequencer\", "
-           "\"raft\" or \"paxos\". Clients take these three from the node that they ask first, so "
-           "give all nodes the same.",
+           "Default loglet type for new logs: \"sequencer\", \"raft\" or \"paxos\". Clients read "
+           "the new_logs settings from the first node they contact, so use the same values on all "
+           "nodes.",
            VLOG_CONFIG_FIELD(new_logs.kind)),
       Count(0, 15,
             Name("new_logs.replicas", "0",
-                 "How many nodes hold each record of such a log, or fewer while fewer are in "
-                 "service; 0 is every node in service when it is made.",
+                 "Default replication factor for new logs, capped at the number of nodes in "
+                 "service. 0 means all nodes that are in service when the log is created.",
                  VLOG_CONFIG_FIELD(new_logs.replicas))),
       Count(0, 15,
             Name("new_logs.write_quorum", "0",
-                 "How many of them must have synced a record before it is acknowledged; 0 is a "
-                 "majority.",
+                 "Default number of replicas that must fsync a record before it is acknowledged. 0 "
+                 "means a majority.",
                  VLOG_CONFIG_FIELD(new_logs.write_quorum))),
       Bytes(kKiB, 64 * kMiB,
-            Name("limits.record", "1MiB", "The largest record that is taken.",
+            Name("limits.record", "1MiB",
+                 "Record size used to validate storage.segment_size and limits.frame. The node "
+                 "does not enforce it on appends.",
                  VLOG_CONFIG_FIELD(limits.record))),
       Bytes(64 * kKiB, kGiB,
             Name("limits.frame", "8MiB",
-                 "The largest message that is taken; at least limits.record and 64KiB.",
+                 "Maximum size of a network message. Must be at least limits.record plus 64KiB.",
                  VLOG_CONFIG_FIELD(limits.frame))),
-      Bytes(
-          kMiB, 64 * kGiB,
-          Name("limits.in_flight", "256MiB",
-               "Bytes of all requests that the node works on at one time, and 2KiB for each; what "
-               "comes on top waits. Clients have three quarters at most. At least limits.frame.",
-               VLOG_CONFIG_FIELD(limits.in_flight))),
+      Bytes(kMiB, 64 * kGiB,
+            Name("limits.in_flight", "256MiB",
+                 "Maximum total size of the requests in flight on this node, counting 2KiB of "
+                 "overhead for each. Further requests wait. Clients can use at most three quarters "
+                 "of it. Must be at least limits.frame.",
+                 VLOG_CONFIG_FIELD(limits.in_flight))),
       Count(8, 1'000'000,
             Name("limits.connections", "4096",
-                 "Connections at one time, some of them for nodes alone; fewer where the system "
-                 "lets the process open fewer files.",
+                 "Maximum number of connections, some of which are reserved for other nodes. It is "
+                 "reduced if the process's open file limit is too low.",
                  VLOG_CONFIG_FIELD(limits.connections))),
       Count(1, 10'000,
-            Name("limits.http_connections", "64", "Connections to network.http at one time.",
+            Name("limits.http_connections", "64", "Maximum number of connections to network.http.",
                  VLOG_CONFIG_FIELD(limits.http_connections))),
       Count(1, 1'000'000,
             Name("limits.client_connections", "256",
-                 "Connections at one time of all clients whose certificates have the same name.",
+                 "Maximum number of connections per client certificate name.",
                  VLOG_CONFIG_FIELD(limits.client_connections))),
       Bytes(kMiB, 64 * kGiB,
             Name("limits.client_in_flight", "64MiB",
-                 "Bytes of all their requests that the node works on at one time.",
+                 "Maximum total size of the requests in flight per client certificate name.",
                  VLOG_CONFIG_FIELD(limits.client_in_flight))),
   };
 }
@@ -192,46 +199,45 @@ std::vector<Row> SizeRows() {
 std::vector<Row> OtherRows() {
   return {
       Time(milliseconds(1), hours(1),
-           Name("timeouts.keep_alive", "100ms",
-                "After so long a silence a node says that it is alive.",
+           Name("timeouts.keep_alive", "100ms", "Idle time after which a node sends a heartbeat.",
                 VLOG_CONFIG_FIELD(timeouts.keep_alive))),
       Time(milliseconds(2), hours(1),
            Name("timeouts.suspect_min", "300ms",
-                "The silence after which a node is suspected adapts to what is usual, and is "
-                "never shorter than this; at least twice timeouts.keep_alive.",
+                "Lower bound of the adaptive timeout after which an unresponsive node is suspected "
+                "to have failed. Must be at least twice timeouts.keep_alive.",
                 VLOG_CONFIG_FIELD(timeouts.suspect_min))),
       Time(milliseconds(2), hours(1),
-           Name("timeouts.suspect_max", "3s", "Nor is it ever longer than this.",
+           Name("timeouts.suspect_max", "3s",
+                "Upper bound of the adaptive failure detection timeout.",
                 VLOG_CONFIG_FIELD(timeouts.suspect_max))),
       Time(milliseconds(10), hours(1),
            Name("timeouts.http_idle", "10s",
-                "An HTTP connection that needs longer for a request, or to take the answer, is "
-                "closed.",
+                "Time an HTTP client has to send a request or read the response before the node "
+                "closes the connection.",
                 VLOG_CONFIG_FIELD(timeouts.http_idle))),
       Time(milliseconds(100), hours(1000),
            Name("monitor.replace_after", "10s",
-                "A log whose loglet elects its leaders itself (raft, paxos) goes on without a "
-                "member that is away, its leader too: the others elect another one within a "
-                "second. When the member has been away for so long, or for twice as long as it "
-                "was before, at most six times as long as is said here, another node in service "
-                "takes its place by a swap, if one serves. A short time swaps such a log away from "
-                "a dead leader quickly, and costs a swap for every restart that takes longer; a "
-                "long one leaves it to its election, with a copy less meanwhile. Other logs are "
-                "moved at once, as soon as they cannot go on.",
+                "How long a member of a Raft or Paxos log may be unreachable before a swap "
+                "replaces it with another node in service, if one is available. The delay rises to "
+                "twice the member's longest previous outage, up to six times this value. The log "
+                "stays available meanwhile, and elects a new leader within a second if needed. A "
+                "low value replaces failed members sooner but causes a swap for every slow "
+                "restart; a high value leaves the log one replica short for longer. Other loglet "
+                "types are reconfigured as soon as they cannot make progress.",
                 VLOG_CONFIG_FIELD(monitor.replace_after))),
       Time(milliseconds(100), hours(1000),
            Name("monitor.rehome_after", "5min",
-                "When a node with copies of sealed segments has been away for so long, or its disk "
-                "was replaced so long ago, other nodes in service get these copies, if there are "
-                "any. What was sealed with too few copies gets the missing ones as soon as enough "
-                "of its nodes serve.",
+                "How long after a node becomes unreachable, or its disk is replaced, its sealed "
+                "segments are re-replicated to other nodes in service, if there are any. A segment "
+                "that was under-replicated when it was sealed is repaired as soon as enough of its "
+                "nodes are available.",
                 VLOG_CONFIG_FIELD(monitor.rehome_after))),
       Choice({"debug", "info", "warning", "error"},
-             Name("logging.level", "info", "The least level of the lines that are written.",
+             Name("logging.level", "info", "Minimum severity of log messages.",
                   VLOG_CONFIG_FIELD(logging.level))),
-      Choice({"logfmt", "json"},
-             Name("logging.format", "logfmt", "How a line is written to stderr.",
-                  VLOG_CONFIG_FIELD(logging.format))),
+      Choice({"logfmt", "json"}, Name("logging.format", "logfmt",
+                                      "Format of the log messages written to standard error.",
+                                      VLOG_CONFIG_FIELD(logging.format))),
   };
 }
 
@@ -257,12 +263,12 @@ std::vector<ConfigRow<PeerConfig>> MakePeerRows() {
   rows[0].field = [](PeerConfig& peer) -> ConfigField { return &peer.id; };
   rows[1].key = {.key = "name",
                  .type = ConfigType::kName,
-                 .help = "What messages call it; \"\" is \"node-ID\".",
+                 .help = "Peer name used in messages. If empty, the name is \"node-ID\".",
                  .optional = true};
   rows[1].field = [](PeerConfig& peer) -> ConfigField { return &peer.name; };
   rows[2].key = {.key = "address",
                  .type = ConfigType::kAddress,
-                 .help = "Its network.advertise.",
+                 .help = "The peer's network.advertise address.",
                  .min = 1,
                  .required = true,
                  .example = "127.0.0.1:7401"};

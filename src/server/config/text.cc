@@ -42,7 +42,7 @@ std::string ShownValue(const ConfigKey& key) {
 std::string RangeText(const ConfigKey& key) {
   bool ranged = key.type == ConfigType::kInteger || key.type == ConfigType::kSize ||
                 key.type == ConfigType::kDuration || key.type == ConfigType::kChoice;
-  return ranged ? " Takes " + DescribeConfigType(key) + "." : "";
+  return ranged ? " Accepts " + DescribeConfigType(key) + "." : "";
 }
 
 void AppendSetting(const ConfigKey& key, std::string* out) {
@@ -51,15 +51,13 @@ void AppendSetting(const ConfigKey& key, std::string* out) {
 }
 
 constexpr char kExampleHead[] =
-    "# Each setting of a node, with its default. 'vlogd --check-config' prints what is in force "
-    "and\n"
-    "# where it comes from. A flag (--node-id 3) beats an environment variable (VLOG_NODE_ID=3),\n"
-    "# which beats this file, which beats the default; the names follow those in here.\n"
-    "# Only node.id must be set.\n";
+    "# All node settings, with their defaults. Only node.id is required.\n"
+    "# Precedence, highest first: flag (--node-id 3), environment variable (VLOG_NODE_ID=3),\n"
+    "# this file, default. Flag and variable names are derived from the keys in this file.\n"
+    "# 'vlogd --check-config' prints the effective value and the source of each setting.\n";
 constexpr char kPeersHead[] =
-    "\n# The nodes to ask first when this one starts, once the cluster is larger than one. This "
-    "node\n"
-    "# may stand here too, so that all nodes can share the list.\n";
+    "\n# The nodes to contact at startup in a cluster of more than one node. The list may include\n"
+    "# this node, so that all nodes can share it.\n";
 
 }  // namespace
 
