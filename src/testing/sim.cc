@@ -22,41 +22,39 @@ constexpr bool kSimulatesKv = false;
 std::vector<SimScenario> SmallWorlds() {
   return {
       {.name = "crashes",
-       .about = "the process is killed and started again; unsynced writes are lost or torn",
+       .about = "process crashes and restarts that lose or tear unsynced writes",
        .expected_faults = {"crash", "crash while opening", "torn write", "lost unsynced write",
                            "lost name change"}},
       {.name = "full-disk",
-       .about = "the disk is full now and then, and the process is killed",
+       .about = "an intermittently full disk, with process crashes",
        .full_disk = true,
        .expected_faults = {"crash", "disk full"}},
       {.name = "slow-disk",
-       .about = "the disk is slow now and then, and the process is killed",
+       .about = "an intermittently slow disk, with process crashes",
        .slow_disk = true,
        .expected_faults = {"crash", "slow disk"}},
       {.name = "failed-syncs",
-       .about = "syncs fail and lose what they covered; the process is killed",
+       .about = "fsync failures that lose the affected writes, with process crashes",
        .failed_syncs = true,
        .expected_faults = {"crash", "failed sync"}},
       {.name = "bit-rot",
-       .about = "bits of the journal flip while the process is down",
+       .about = "journal corruption (bit flips) while the process is down",
        .bit_rot = true,
        .expected_faults = {"crash", "bit rot"}},
       {.name = "recycled",
-       .about = "small segments are used again and again, and the process is killed",
+       .about = "frequent reuse of small journal files, with process crashes",
        .lives = 30,
        .steps_a_life = 1200,
        .recycling = true,
        .expected_faults = {"crash", "torn write"}},
-      {.name = "calm",
-       .about = "no faults: the process stops in good order and starts again",
-       .crashes = false},
+      {.name = "calm", .about = "clean shutdowns and restarts, without faults", .crashes = false},
       {.name = "quorum",
-       .about = "competing clients on a quorum loglet; late messages and client crashes",
+       .about = "competing clients on a quorum loglet, with message delays and client crashes",
        .world = kQuorum,
        .steps_a_life = 15'000,
        .expected_faults = {"crash"}},
       {.name = "quorum-lossy",
-       .about = "the same, with lost replies and stores that are cut off",
+       .about = "'quorum' with lost replies and unreachable stores",
        .world = kQuorum,
        .steps_a_life = 15'000,
        .message_loss = true,
@@ -69,7 +67,7 @@ std::vector<SimScenario> SmallWorlds() {
 std::vector<SimScenario> Clusters() {
   std::vector<SimScenario> all = {
       {.name = "cluster",
-       .about = "three nodes; one of them at a time is killed, cut off or stopped; clocks jump",
+       .about = "three nodes, killed, partitioned or paused one at a time, with clock jumps",
        .world = kCluster,
        .steps_a_life = 25'000,
        .partitions = true,
@@ -80,7 +78,7 @@ std::vector<SimScenario> Clusters() {
   const SimScenario cluster = all.back();
   SimScenario& network = all.emplace_back(cluster);
   network.name = "cluster-lossy";
-  network.about = "the same on a network that loses, delays, doubles and tears";
+  network.about = "'cluster' with lost, delayed, duplicated and truncated messages";
   network.message_loss = true;
   for (const char* fault : {"duplicated message", "lost piece, sent again", "stalled connection",
                             "late bytes of a dropped connection"}) {
@@ -88,7 +86,7 @@ std::vector<SimScenario> Clusters() {
   }
   SimScenario& disks = all.emplace_back(cluster);
   disks.name = "cluster-disks";
-  disks.about = "the same, and one disk is slow, full, fails, is wiped, or is put back as it was";
+  disks.about = "'cluster' with one slow, full, failing, wiped or stale disk";
   disks.disk_faults = true;
   for (const char* fault :
        {"slow disk", "disk full", "failed sync", "wiped disk", "disk put back by lives",
@@ -97,22 +95,22 @@ std::vector<SimScenario> Clusters() {
   }
   SimScenario& kinds = all.emplace_back(cluster);
   kinds.name = "cluster-kinds";
-  kinds.about = "the same, and the log is swapped live between all kinds";
+  kinds.about = "'cluster' with live swaps between all loglet types";
   kinds.kinds.clear();
   for (const auto& kind : server::HostableKinds()) kinds.kinds.push_back(kind->name());
   kinds.steps_a_life = 40'000;  // a swap that must wait for an election takes its time
   SimScenario sealed = kinds;
   sealed.name = "cluster-kinds-disks";
-  sealed.about = "the same, with the faults of cluster-disks";
+  sealed.about = "'cluster-kinds' with the disk faults of 'cluster-disks'";
   sealed.disk_faults = true;
   for (const char* fault : {"wiped disk", "segment moved"}) sealed.expected_faults.push_back(fault);
   SimScenario secure = kinds;
   secure.name = "cluster-certificates";
-  secure.about = "cluster-kinds, where nodes act for clients; certificates become required";
+  secure.about = "'cluster-kinds' with admin requests and a migration to required certificates";
   secure.certificates = true;
   SimScenario replicas = kinds;
   replicas.name = "replicas";
-  replicas.about = "replicas of a state machine on cluster-kinds; some sleep behind the trims";
+  replicas.about = "state machine replicas on 'cluster-kinds'; some fall behind the trim point";
   replicas.world = SimScenario::World::kReplicas;
   replicas.competing_swaps = false;
   replicas.steps_a_life = 25'000;
@@ -121,7 +119,7 @@ std::vector<SimScenario> Clusters() {
       "upgraded"};
   SimScenario kv = replicas;
   kv.name = "kv";
-  kv.about = "servers of Redis' protocol on cluster-kinds; each key is judged";
+  kv.about = "vlog-kv servers on 'cluster-kinds', with a consistency check of every key";
   kv.world = SimScenario::World::kKeyValue;
   kv.expected_faults = {"crash", "server crash"};
   all.push_back(std::move(sealed));

@@ -9,32 +9,40 @@ namespace {
 
 void AddAccess(CommandLine& line) {
   auto arguments = std::make_shared<AccessArguments>();
-  CLI::App* access = line.Add(
-      "access", "show and change which client may do what",
-      "  vlog access list\n"
-      "  vlog access allow billing append orders        # reads too\n"
-      "  vlog access allow 'report*' read '*'\n"
-      "  vlog access remove '*' append,trim,reconfigure '*'   # the rule of a new cluster\n"
-      "  vlog access explain billing append orders\n"
-      "  vlog access limit billing --append 50MiB/s --read 200MiB/s\n"
-      "  vlog access revoke client-billing.crt\n\n"
-      "WHO is the name in a client's certificate, or its beginning and '*'. Rights on a LOG: "
-      "read,\n"
-      "append, trim, and reconfigure, to create, swap and delete it; on the cluster: operate.\n"
-      "Rules only add. Operators may do everything, and clients without certificates too, where a\n"
-      "cluster takes them. A change counts at once, on open connections as well.\n",
-      [arguments](Shell& shell) { return shell.Run(Access(shell, *arguments)); });
-  access->add_option("ACTION", arguments->action, "what to do")
+  CLI::App* access =
+      line.Add("access", "Show or change client permissions and rate limits",
+               "  vlog access list\n"
+               "  vlog access allow billing append orders        # append implies read\n"
+               "  vlog access allow 'report*' read '*'\n"
+               "  vlog access remove '*' append,trim,reconfigure '*'   # remove the default entry\n"
+               "  vlog access explain billing append orders\n"
+               "  vlog access limit billing --append 50MiB/s --read 200MiB/s\n"
+               "  vlog access revoke client-billing.crt\n\n"
+               "WHO is the name in a client certificate, or a prefix followed by '*'. The\n"
+               "permissions on a LOG are read, append, trim and reconfigure (create, swap and\n"
+               "delete). The operate permission applies to the whole cluster. ACL entries only\n"
+               "grant access; there are no deny entries. Operators have all permissions, as do\n"
+               "unauthenticated clients if the cluster accepts them. Changes also apply to open\n"
+               "connections. See docs/operate/security.md.\n",
+               [arguments](Shell& shell) { return shell.Run(Access(shell, *arguments)); });
+  access->add_option("ACTION", arguments->action, "Action to perform")
       ->default_val("list")
       ->check(CLI::IsMember({"list", "allow", "remove", "explain", "limit", "revoke"}));
-  access->add_option("WHO", arguments->who, "a client; revoke: a certificate, or its serial");
-  access->add_option("RIGHTS", arguments->rights, "with commas between them");
-  access->add_option("LOG", arguments->log, "a log, or the beginning of its name and '*'");
-  access->add_option("--append", arguments->append, "limit: bytes a second to each node; 0: none")
+  access->add_option("WHO", arguments->who,
+                     "Client name; for revoke, a certificate file or its serial number in\n"
+                     "hexadecimal, including any leading zero");
+  access->add_option("RIGHTS", arguments->rights, "Comma-separated permissions");
+  access->add_option("LOG", arguments->log, "Log name, or a prefix followed by '*'");
+  access
+      ->add_option("--append", arguments->append,
+                   "For limit: bytes appended per second and node (0: unlimited)")
       ->type_name("RATE");
-  access->add_option("--read", arguments->read, "limit: the same from each node")
+  access
+      ->add_option("--read", arguments->read,
+                   "For limit: bytes read per second and node (0: unlimited)")
       ->type_name("RATE");
-  access->add_option("--why", arguments->why, "for 'vlog audit'")->type_name("TEXT");
+  access->add_option("--why", arguments->why, "Reason for the change, shown by 'vlog audit'")
+      ->type_name("TEXT");
   line.AddFormat(access);
 }
 
@@ -42,12 +50,12 @@ void AddAccess(CommandLine& line) {
 
 void AddAccessCommands(CommandLine& line) {
   AddAccess(line);
-  CLI::App* audit = line.Add(
-      "audit", "show who changed the nodes and the rules of a cluster",
-      "  vlog --cluster localhost:7001 audit\n\n"
-      "The last 200 changes; who changed a log, and why, 'vlog chain' shows. What was refused is\n"
-      "in the logs of the nodes: component=audit.\n",
-      [](Shell& shell) { return shell.Run(ShowAudit(shell)); });
+  CLI::App* audit =
+      line.Add("audit", "Show who changed the cluster's nodes and permissions",
+               "  vlog --cluster localhost:7400 audit\n\n"
+               "Shows the last 200 changes. Use 'vlog chain' to see who reconfigured a log and\n"
+               "why. Nodes log denied requests with component=audit.\n",
+               [](Shell& shell) { return shell.Run(ShowAudit(shell)); });
   line.AddFormat(audit, "table");
 }
 

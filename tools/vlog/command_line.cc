@@ -29,40 +29,42 @@ uint64_t ParseNumber(const std::string& text) {
 }
 
 CommandLine::CommandLine()
-    : app_(
-          "A shared log in a directory or on a cluster, which swaps its protocol while it "
-          "runs.") {
+    : app_("Read, write and manage VirtualLog shared logs in a local directory or on a cluster.") {
   app_.require_subcommand(1);
   app_.fallthrough();
-  CLI::Option* dir = app_.add_option("--dir", arguments_.directory,
-                                     "the directory that holds the logs (default: $VLOG_DIR)");
+  CLI::Option* dir =
+      app_.add_option("--dir", arguments_.directory, "Local data directory (default: $VLOG_DIR)");
   dir->type_name("DIR");
   // Plain text: CLI11 must not split it.
   app_.add_option("--cluster", arguments_.cluster,
-                  "nodes of the cluster that holds the logs (default: $VLOG_CLUSTER)")
+                  "Addresses of one or more cluster nodes (default: $VLOG_CLUSTER)")
       ->type_name("HOST:PORT,...")
       ->excludes(dir);
   app_.add_option("--certs", arguments_.credentials.folder,
-                  "certificates for the cluster, see 'vlog cert' (default: $VLOG_CERTS)")
+                  "TLS certificate directory; see 'vlog cert' (default: $VLOG_CERTS)")
       ->type_name("DIR");
   app_.add_option("--as", arguments_.credentials.name,
-                  "which of them is yours (default: $VLOG_AS, or the only one)")
+                  "Certificate to authenticate with (default: $VLOG_AS, or the only one\n"
+                  "in the directory)")
       ->type_name("NAME");
-  app_.add_option("--log", arguments_.log, "which log (default: default)");
+  app_.add_option("--log", arguments_.log, "Log name (default: \"default\")");
   AddSize("--segment-size", &arguments_.segment_bytes,
-          "size of a journal file; at least 4MiB (default: 64MiB)");
+          "Size of each journal (write-ahead log) file, at least 4MiB\n"
+          "(default: 64MiB)");
   app_.set_version_flag("--version", VLOG_VERSION);
   app_.footer(
-      "Exit codes: 0 done, 1 certainly not done, 2 wrong usage or input file, 3 outcome "
-      "unknown,\n"
-      "4 damage, a gap or a violation was found, 130 interrupted.\n\n"
+      "An LSN (log sequence number) is the position of a record in the log. Run\n"
+      "'vlog COMMAND --help' for the options of a command.\n\n"
+      "Exit codes: 0 success, 1 definite failure, 2 invalid arguments or input file,\n"
+      "3 outcome unknown (the operation may have taken effect), 4 corruption, a gap or a\n"
+      "consistency violation was found, 130 interrupted.\n\n"
       "Examples:\n"
       "  vlog --dir d append 'a record'\n"
       "  vlog --dir d append --lines words.txt\n"
       "  vlog --dir d read --follow\n"
       "  vlog --dir d reconfigure && vlog --dir d chain\n"
-      "  vlog --cluster localhost:7001 status\n"
-      "  vlog --cluster localhost:7001 append 'a record'\n"
+      "  vlog --cluster localhost:7400 status\n"
+      "  vlog --cluster localhost:7400 append 'a record'\n"
       "  vlog demo words.txt\n"
       "  vlog bench\n");
   AddRecordCommands(*this);
@@ -87,7 +89,7 @@ void CommandLine::AddFormat(CLI::App* command, const std::string& people) {
   command
       ->add_option_function<std::string>(
           "--format", [this](const std::string& name) { arguments_.json = name == "json"; },
-          people + " or json")
+          people + " or json output")
       ->check(CLI::IsMember({people, std::string("json")}));
 }
 

@@ -17,18 +17,22 @@ void AddPlacement(CLI::App* command, loglets::Placement* placement) {
               placement->nodes.emplace_back(ParseNumber(number));
             }
           },
-          "nodes that hold copies (cluster; default: as before, at first all)")
+          "Nodes that store replicas (cluster only; default: unchanged, or all\n"
+          "nodes for a new log)")
       ->type_name("1,2,...");
   AddNumber(command, "--write-quorum", &placement->write_quorum,
-            "copies before an acknowledgement (cluster; default: a majority)");
+            "Replicas that must fsync a record before it is acknowledged (cluster\n"
+            "only; default: a majority)");
   AddNumber(command, "--sequencer", &placement->sequencer,
-            "node that orders appends, or leads first (cluster; default: as before)");
+            "Sequencer node or initial leader (cluster only; default for an\n"
+            "existing log: unchanged)");
   command
       ->add_option("--roles", placement->options,
-                   "who does what: \"acceptors=1,2\" only vote and keep what is decided, "
-                   "\"learners=4,5\" only\nserve reads and may lead; either or both in one word, "
-                   "others do everything; \"all\": nobody is\nset apart any more (cluster, "
-                   "paxos; default: as before, at first all)")
+                   "Paxos roles, as one argument: \"acceptors=1,2\" only vote and store\n"
+                   "decided records; \"learners=4,5\" only serve reads and may lead. Give\n"
+                   "either or both. Unlisted nodes have all roles, and \"all\" resets every\n"
+                   "node to all roles (cluster only; default: unchanged, or \"all\" for a\n"
+                   "new log)")
       ->type_name("ROLES");
 }
 
@@ -58,11 +62,13 @@ void AddReplication(CLI::App* command, loglets::Placement* placement, uint32_t* 
           [placement, copies](const std::string& text) {
             ParseReplication(text, placement, copies);
           },
-          "W copies before an acknowledgement, of N copies (cluster; default: a majority of all)")
+          "Write quorum W and replication factor N (cluster only; default: a\n"
+          "majority of all replicas)")
       ->type_name("W/N")
       ->excludes("--write-quorum");
   AddNumber(command, "--least-copies", least_copies,
-            "a fail-over may go on with so few before an acknowledgement (cluster; default: W)");
+            "Smallest write quorum that a failover may fall back to (cluster only;\n"
+            "default: W)");
 }
 
 void AddMachine(CommandLine& line) {
@@ -71,123 +77,134 @@ void AddMachine(CommandLine& line) {
     Lsn from, to;
   };
   auto arguments = std::make_shared<Arguments>();
-  CLI::App* machine = line.Add(
-      "smr", "show how far the state machine on the log is, or give up entries that it lost",
-      "  vlog --dir d --log counter smr status\n"
-      "  vlog --dir d --log counter smr accept-loss 100 120\n\n"
-      "Replicas that stand before entries which nobody can read wait for an image from behind "
-      "them.\n"
-      "Where there is none left, accept-loss says that [FROM, TO) are void, and they go on. A "
-      "replica\n"
-      "that had applied them stops and has to be started again.\n",
-      [arguments](Shell& shell) {
-        bool status = arguments->what == "status";
-        return shell.Run(status ? ShowMachine(shell)
-                                : AcceptLoss(shell, arguments->from, arguments->to));
-      });
-  machine->add_option("WHAT", arguments->what, "status or accept-loss")
+  CLI::App* machine =
+      line.Add("smr", "Show the status of a log's state machine, or skip lost entries",
+               "  vlog --dir d --log counter smr status\n"
+               "  vlog --dir d --log counter smr accept-loss 100 120\n\n"
+               "A replica that reaches unreadable entries waits for a snapshot taken after them.\n"
+               "If there is no such snapshot, accept-loss marks the entries in [FROM, TO) as\n"
+               "no-ops so that replicas can continue. Any replica that had already applied them\n"
+               "stops and must be restarted.\n",
+               [arguments](Shell& shell) {
+                 bool status = arguments->what == "status";
+                 return shell.Run(status ? ShowMachine(shell)
+                                         : AcceptLoss(shell, arguments->from, arguments->to));
+               });
+  machine->add_option("WHAT", arguments->what, "Action to perform")
       ->required()
       ->check(CLI::IsMember({"status", "accept-loss"}));
-  AddNumber(machine, "FROM", &arguments->from, "the first lost entry (accept-loss)");
-  AddNumber(machine, "TO", &arguments->to, "the first one behind them (accept-loss)");
+  AddNumber(machine, "FROM", &arguments->from, "For accept-loss: LSN of the first lost entry");
+  AddNumber(machine, "TO", &arguments->to, "For accept-loss: first LSN after the lost entries");
   line.AddFormat(machine);
 }
 
 void AddPositions(CommandLine& line) {
-  line.AddFormat(line.Add("tail", "print the first LSN that is not written",
+  line.AddFormat(line.Add("tail", "Print the tail (the first unwritten LSN)",
                           "  vlog --dir d tail\n",
                           [](Shell& shell) { return shell.Run(Tail(shell)); }));
   auto trim_to = std::make_shared<Lsn>();
   CLI::App* trim =
-      line.Add("trim", "give up the records below an LSN; prints the trim point in force",
-               "  vlog --dir d trim 1000\n",
+      line.Add("trim", "Discard the records below an LSN and print the trim point",
+               "  vlog --dir d trim 1000\n\n"
+               "Trimming cannot be undone. Do not trim the log of a state machine or of vlog-kv:\n"
+               "its replicas trim it themselves, and a manual trim can destroy their state.\n",
                [trim_to](Shell& shell) { return shell.Run(Trim(shell, *trim_to)); });
-  AddNumber(trim, "LSN", trim_to.get(), "the first record to keep")->required();
+  AddNumber(trim, "LSN", trim_to.get(), "First record to keep")->required();
   line.AddFormat(trim);
   CLI::App* chain =
-      line.Add("chain", "show the segments of the log", "  vlog --dir d chain\n",
+      line.Add("chain", "Show the log's chain of segments", "  vlog --dir d chain\n",
                [](Shell& shell) { return shell.Run(ShowChain(shell, shell.json())); });
   line.AddFormat(chain, "table");
   AddMachine(line);
   auto explained = std::make_shared<Lsn>();
   CLI::App* explain = line.Add(
-      "explain", "say where a record is, whether its copies are there, and who put it there",
+      "explain", "Show a record's segment, its origin and the state of its replicas",
       "  vlog --dir d explain 1000\n"
-      "  vlog --cluster localhost:7001 --log orders explain 1000 --format json\n\n"
-      "Each node that has a copy is asked now. Ends with 0 also where there is no record,\n"
-      "with 1 if nobody who could tell answers, with 4 if the record is lost.\n",
+      "  vlog --cluster localhost:7400 --log orders explain 1000 --format json\n\n"
+      "Queries every node that stores a replica. Exits with status 0 even if there is no\n"
+      "record at the LSN, 1 if none of the relevant nodes responds, and 4 if the record\n"
+      "is lost.\n",
       [explained](Shell& shell) { return shell.Run(Explain(shell, *explained, shell.json())); });
-  AddNumber(explain, "LSN", explained.get(), "of the record")->required();
+  AddNumber(explain, "LSN", explained.get(), "Position of the record")->required();
   line.AddFormat(explain, "table");
 }
 
 void AddReconfigure(CommandLine& line) {
   auto swap = std::make_shared<ReconfigureArguments>();
   CLI::App* reconfigure = line.Add(
-      "reconfigure", "seal the last segment and start another; prints its index, base and kind",
+      "reconfigure", "Seal the active segment and start a new one (a live swap)",
       "  vlog --dir d reconfigure --to local --reason 'fresh segment'\n"
-      "  vlog --cluster localhost:7001 --log orders reconfigure --sequencer 2 --dry-run\n"
-      "  vlog --cluster localhost:7001 --log orders reconfigure --nodes 2,3,4\n"
-      "  vlog --cluster localhost:7001 --log orders reconfigure --replication 2/3\n"
-      "  vlog --cluster localhost:7001 --log orders reconfigure --to paxos "
-      "--nodes 1,2,3,4 --roles 'acceptors=3 learners=4'\n\n"
-      "On a cluster it is refused if the log could not go on: too few of the nodes serve, or\n"
-      "the sequencer's node does not answer. What is asked for with --to, --nodes,\n"
-      "--replication, --write-quorum, --least-copies and --roles is the log's policy from then "
-      "on, for\n"
-      "successors that nobody asks for as well; 'vlog chain' shows it.\n",
+      "  vlog --cluster localhost:7400 --log orders reconfigure --sequencer 2 --dry-run\n"
+      "  vlog --cluster localhost:7400 --log orders reconfigure --nodes 2,3,4\n"
+      "  vlog --cluster localhost:7400 --log orders reconfigure --replication 2/3\n"
+      "  vlog --cluster localhost:7400 --log orders reconfigure --to paxos --nodes 1,2,3,4 --roles "
+      "'acceptors=3 learners=4'\n\n"
+      "Prints the index, base LSN and loglet type of the new segment. On a cluster, the\n"
+      "request is rejected if too few of the chosen nodes are available or the sequencer\n"
+      "node does not respond. The values of --to, --nodes, --replication, --write-quorum,\n"
+      "--least-copies and --roles become the log's policy, which also applies to\n"
+      "automatic reconfigurations. 'vlog chain' shows the policy.\n",
       [swap](Shell& shell) { return shell.Run(Reconfigure(shell, *swap)); });
-  reconfigure->add_option("--to", swap->request.kind, "its kind (default: the same)");
-  reconfigure->add_option("--reason", swap->request.reason, "why, for people");
+  reconfigure->add_option("--to", swap->request.kind,
+                          "Loglet type of the new segment (default: unchanged)");
+  reconfigure->add_option("--reason", swap->request.reason,
+                          "Reason for the change, shown by 'vlog chain'");
   AddPlacement(reconfigure, &swap->request.placement);
   AddReplication(reconfigure, &swap->request.placement, &swap->copies, &swap->least_copies);
   reconfigure->add_flag("--dry-run", swap->dry_run,
-                        "say what would happen and what speaks against it (cluster)");
+                        "Show the plan and any problems without applying it (cluster only)");
   reconfigure->add_flag("--allow-fewer-copies", swap->allow_fewer_copies,
-                        "the write quorum may become smaller (cluster)");
+                        "Allow a smaller write quorum (cluster only)");
   line.AddFormat(reconfigure);
 }
 
 void AddSeal(CommandLine& line) {
   auto reason = std::make_shared<std::string>();
-  CLI::App* seal = line.Add("seal", "end the log for good; prints where",
-                            "  vlog --dir d seal --reason 'moved to another machine'\n",
-                            [reason](Shell& shell) { return shell.Run(Seal(shell, *reason)); });
-  seal->add_option("--reason", *reason, "why, for those who append later")->required();
+  CLI::App* seal =
+      line.Add("seal", "Make the log permanently read-only and print its tail",
+               "  vlog --dir d seal --reason 'moved to another machine'\n\n"
+               "This cannot be undone. To start a new segment instead, use 'vlog reconfigure'.\n",
+               [reason](Shell& shell) { return shell.Run(Seal(shell, *reason)); });
+  seal->add_option("--reason", *reason, "Reason, reported to clients that try to append")
+      ->required();
   line.AddFormat(seal);
 }
 
 void AddDelete(CommandLine& line) {
   auto arguments = std::make_shared<DeleteArguments>();
-  CLI::App* remove = line.Add(
-      "delete", "give up a log and all its records for good",
-      "  vlog --dir d delete orders\n"
-      "  vlog --cluster localhost:7001 delete orders --yes\n\n"
-      "Asks first. Whoever has the log open gets an error; its storage comes back within\n"
-      "seconds, on nodes that are away when they return. Its name can be used for a new log.\n"
-      "Run it again whenever it was interrupted.\n",
-      [arguments](Shell& shell) { return shell.Run(DeleteLog(shell, *arguments)); });
-  remove->add_option("LOG", arguments->name, "its name")->required();
-  remove->add_flag("--yes", arguments->yes, "do not ask");
-  remove->add_option("--reason", arguments->order.reason, "why, for those who have it open");
+  CLI::App* remove =
+      line.Add("delete", "Permanently delete a log and all its records",
+               "  vlog --dir d delete orders\n"
+               "  vlog --cluster localhost:7400 delete orders --yes\n\n"
+               "Asks for confirmation. Clients that have the log open receive an error, and the\n"
+               "name can be reused. Nodes release the records within seconds, or when they come\n"
+               "back online. A journal file is freed only when no other log has records in it. If\n"
+               "the command is interrupted, run it again.\n",
+               [arguments](Shell& shell) { return shell.Run(DeleteLog(shell, *arguments)); });
+  remove->add_option("LOG", arguments->name, "Log name")->required();
+  remove->add_flag("--yes", arguments->yes, "Do not ask for confirmation");
+  remove->add_option("--reason", arguments->order.reason,
+                     "Reason, reported to clients that have the log open");
   remove->add_flag("--lost", arguments->order.unsealed,
-                   "also a log whose copies do not answer; what others append at this moment may "
-                   "be acknowledged and is gone (cluster)");
+                   "Delete the log even if its replicas are unreachable; concurrent\n"
+                   "appends may be acknowledged and then lost (cluster only)");
   line.AddFormat(remove);
 }
 
 void AddCreate(CommandLine& line) {
   auto arguments = std::make_shared<CreateArguments>();
-  CLI::App* create =
-      line.Add("create", "make a log on a cluster",
-               "  vlog --cluster localhost:7001 create orders --replication 2/3\n"
-               "  vlog --cluster localhost:7001 create orders --nodes 1,2,3 --sequencer 2\n\n"
-               "Without --nodes it lives on nodes in service: all of them, or the first N that\n"
-               "answer. Ends with 1 if there is such a log already.\n",
-               [arguments](Shell& shell) { return shell.Run(CreateLog(shell, *arguments)); });
-  create->add_option("LOG", arguments->name, "its name")->required();
+  CLI::App* create = line.Add(
+      "create", "Create a log on a cluster",
+      "  vlog --cluster localhost:7400 create orders --replication 2/3\n"
+      "  vlog --cluster localhost:7400 create orders --nodes 1,2,3 --sequencer 2\n\n"
+      "Without --nodes, the log is placed on all nodes in service, or on the first N that\n"
+      "respond if a replication factor is set. Exits with status 1 if the log already\n"
+      "exists.\n",
+      [arguments](Shell& shell) { return shell.Run(CreateLog(shell, *arguments)); });
+  create->add_option("LOG", arguments->name, "Log name")->required();
   create->add_option("--kind", arguments->made.kind,
-                     "kind of the first loglet (default: as the nodes' [new_logs] says)");
+                     "Initial loglet type: sequencer, raft or paxos (default: the nodes'\n"
+                     "new_logs.kind setting)");
   AddPlacement(create, &arguments->made.placement);
   AddReplication(create, &arguments->made.placement, &arguments->copies, &arguments->least_copies);
   line.AddFormat(create);
@@ -199,10 +216,10 @@ void AddLogCommands(CommandLine& line) {
   AddPositions(line);
   AddReconfigure(line);
   AddSeal(line);
-  line.AddFormat(line.Add("logs", "list the logs", "  vlog --dir d logs\n",
+  line.AddFormat(line.Add("logs", "List the logs", "  vlog --dir d logs\n",
                           [](Shell& shell) { return shell.Run(ListLogs(shell)); }));
   AddDelete(line);
-  line.AddFormat(line.Add("verify", "read everything that is stored and say what is damaged",
+  line.AddFormat(line.Add("verify", "Read all stored records and report corruption",
                           "  vlog --dir d verify\n",
                           [](Shell& shell) { return shell.Run(Verify(shell)); }));
   AddCreate(line);

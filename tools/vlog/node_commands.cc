@@ -8,67 +8,72 @@ namespace vlog::cli {
 namespace {
 
 void AddStatus(CommandLine& line) {
-  CLI::App* status = line.Add(
-      "status", "show the nodes of a cluster, what they do, and how its logs fare",
-      "  vlog --cluster localhost:7001 status\n"
-      "  vlog --cluster localhost:7001,localhost:7002 status --format json\n\n"
-      "LEADER: the sequencer, or whom the nodes elected. LAG: records that a copy is behind.\n"
-      "A voter whose disk was replaced does not vote: PROBLEM says so. Ends with 0 while the "
-      "quorums live, though nodes\n"
-      "may be away: a majority of the metastore's voters and the write quorum of each log;\n"
-      "else with 1.\n",
-      [](Shell& shell) { return shell.Run(ShowStatus(shell, shell.json())); });
+  CLI::App* status =
+      line.Add("status", "Show the health of a cluster's nodes and logs",
+               "  vlog --cluster localhost:7400 status\n"
+               "  vlog --cluster db1:7400,db2:7400 status --format json\n\n"
+               "LEADER is the sequencer or the elected leader. LAG is the number of records by\n"
+               "which a replica is behind. A voter whose disk was replaced cannot vote and is\n"
+               "reported under PROBLEM.\n\n"
+               "Exits with status 0 if a majority of the metastore voters and a write quorum of\n"
+               "every log are available, even if some nodes are down. Otherwise exits with\n"
+               "status 1.\n",
+               [](Shell& shell) { return shell.Run(ShowStatus(shell, shell.json())); });
   line.AddFormat(status, "table");
 }
 
 void AddOperations(CommandLine& line) {
   auto node = std::make_shared<NodeId>();
   CLI::App* drain = line.Add(
-      "drain", "move everything away from a node, so that it can be stopped",
-      "  vlog --cluster localhost:7001 drain 3\n\n"
-      "Moves sequencers, copies of what is yet to be appended, and votes to other nodes, and\n"
-      "lists the sealed segments that have a copy there: 'vlog rehome' copies them elsewhere.\n"
-      "Ends with 0 and 'safe to stop', or with 1 and the reason. New logs avoid the node;\n"
-      "'vlog undrain' is the way back. Run it again whenever it was interrupted.\n",
+      "drain", "Take a node out of service so that it can be stopped",
+      "  vlog --cluster localhost:7400 drain 3\n\n"
+      "Moves sequencers, replicas of active segments and metastore votes to other nodes.\n"
+      "Lists the sealed segments that still have a replica on the node; use 'vlog rehome'\n"
+      "to move them. New logs avoid the node until you run 'vlog undrain'.\n\n"
+      "Prints 'safe to stop' and exits with status 0, or prints the reason and exits with\n"
+      "status 1. With TLS, run it as an operator, because it checks only the logs that\n"
+      "the caller can see. If the command is interrupted, run it again.\n",
       [node](Shell& shell) { return shell.Run(DrainNode(shell, *node)); });
-  AddNumber(drain, "NODE", node.get(), "its number")->required();
+  AddNumber(drain, "NODE", node.get(), "Node ID")->required();
   CLI::App* undrain = line.Add(
-      "undrain", "take a drained node, or a new one, into service",
-      "  vlog --cluster localhost:7001 undrain 3\n"
-      "  vlog --cluster newhost:7001 undrain 4     # a node that the others do not know yet\n\n"
-      "It votes again, new logs may use it, and logs that a drain left with few copies get\n"
-      "one there.\n",
+      "undrain", "Put a drained or new node into service",
+      "  vlog --cluster localhost:7400 undrain 3\n"
+      "  vlog --cluster newhost:7400 undrain 4     # add a new node\n\n"
+      "The node becomes a metastore voter and is available to new logs. Logs that a drain\n"
+      "left under-replicated get a replica on it.\n",
       [node](Shell& shell) { return shell.Run(UndrainNode(shell, *node)); });
-  AddNumber(undrain, "NODE", node.get(), "its number")->required();
+  AddNumber(undrain, "NODE", node.get(), "Node ID")->required();
   CLI::App* replace = line.Add(
-      "replace-disk", "let a node's new disk take the place of one that was lost or wiped",
+      "replace-disk", "Register a node's new disk in place of a lost or wiped one",
       "  vlogd --init --node-id 3 --node-data-dir v/3 --cluster-id ID   # on the empty disk\n"
       "  vlogd --config nodes.toml --node-id 3 --node-data-dir v/3 ... &\n"
-      "  vlog --cluster localhost:7001 replace-disk 3\n\n"
-      "The old disk never counts again: a node that comes back with it is refused. Run it\n"
-      "again whenever it was interrupted.\n",
+      "  vlog --cluster localhost:7400 replace-disk 3\n\n"
+      "The old disk is retired permanently: the cluster rejects a node that starts with\n"
+      "it. If the command is interrupted, run it again.\n",
       [node](Shell& shell) { return shell.Run(ReplaceDisk(shell, *node)); });
-  AddNumber(replace, "NODE", node.get(), "its number")->required();
+  AddNumber(replace, "NODE", node.get(), "Node ID")->required();
   for (CLI::App* each : {drain, undrain, replace}) line.AddFormat(each);
 }
 
 void AddRehome(CommandLine& line) {
   auto options = std::make_shared<client::RehomeOptions>();
   CLI::App* rehome = line.Add(
-      "rehome", "copy sealed segments to where their copies should be",
-      "  vlog --cluster localhost:7001 rehome --dry-run\n"
-      "  vlog --cluster localhost:7001 rehome              # all logs\n"
-      "  vlog --cluster localhost:7001 --log orders rehome --segment 3\n\n"
-      "Moves the segments with too few copies and those with a copy on a node that was drained,\n"
-      "does not answer now, or has another disk. A line for each; ends with 1 if one of them\n"
-      "stays. The log is used meanwhile. Run it again whenever it was interrupted.\n",
+      "rehome", "Re-replicate sealed segments onto healthy nodes",
+      "  vlog --cluster localhost:7400 rehome --dry-run\n"
+      "  vlog --cluster localhost:7400 rehome              # all logs\n"
+      "  vlog --cluster localhost:7400 --log orders rehome --segment 3\n\n"
+      "Moves segments that are under-replicated or have a replica on a node that is\n"
+      "drained, is unreachable or has a new disk. The log stays available. Prints one\n"
+      "line per segment and exits with status 1 if any segment could not be moved. If the\n"
+      "command is interrupted, run it again.\n",
       [options](Shell& shell) {
         bool one = options->segment || shell.arguments().log_named;
         if (one) options->only = shell.arguments().log;
         return shell.Run(RehomeSegments(shell, *options));
       });
-  AddNumber(rehome, "--segment", &options->segment, "only this one of the log (see 'chain')");
-  rehome->add_flag("--dry-run", options->dry_run, "say what would be moved, and do nothing");
+  AddNumber(rehome, "--segment", &options->segment,
+            "Move only the segment with this index (see 'vlog chain')");
+  rehome->add_flag("--dry-run", options->dry_run, "Show what would be moved without moving it");
   line.AddFormat(rehome);
 }
 

@@ -14,12 +14,16 @@ namespace {
 void AddCheck(CommandLine& line) {
   auto arguments = std::make_shared<CheckArguments>();
   CLI::App* check =
-      line.Add("check", "judge a history (docs/reference/history.md); needs no directory",
-               "  vlog check history.jsonl\n",
+      line.Add("check", "Check a recorded history for consistency violations",
+               "  vlog check history.jsonl\n\n"
+               "Does not need --dir or --cluster. See docs/reference/history.md for the file\n"
+               "format.\n",
                [arguments](Shell& shell) { return Check(shell, *arguments); });
-  check->add_option("HISTORY", arguments->history, "one JSON object a line")->required();
+  check->add_option("HISTORY", arguments->history, "History file with one JSON object per line")
+      ->required();
   check->add_flag("--allow-data-loss", arguments->allow_data_loss,
-                  "damage was injected beyond what the log tolerates");
+                  "Accept data loss, for runs that injected more corruption than the log\n"
+                  "can tolerate");
   line.AddFormat(check);
 }
 
@@ -33,22 +37,23 @@ int RunDemo(Shell& shell, const DemoArguments& arguments) {
 void AddDemo(CommandLine& line) {
   auto arguments = std::make_shared<DemoArguments>();
   CLI::App* demo =
-      line.Add("demo",
-               "many writers on three nodes, swaps under load, the sequencer killed, a "
-               "live reader, exact comparison",
+      line.Add("demo", "Run three nodes through live swaps and a sequencer crash",
                "  vlog demo words.txt --writers 8 --swaps 50\n"
                "  vlog demo words.txt --keep result\n"
-               "  vlog demo words.txt --embedded\n",
+               "  vlog demo words.txt --embedded\n\n"
+               "Concurrent writers append the input while a reader follows the log. At the end,\n"
+               "the records read are compared with the input.\n",
                [arguments](Shell& shell) { return RunDemo(shell, *arguments); });
-  demo->add_option("FILE", arguments->file, "the text")->required();
-  AddNumber(demo, "--writers", &arguments->writers, "append handles (default: 8)");
-  AddNumber(demo, "--swaps", &arguments->swaps, "reconfigurations under load (default: 50)");
+  demo->add_option("FILE", arguments->file, "Text file to append")->required();
+  AddNumber(demo, "--writers", &arguments->writers, "Number of concurrent writers (default: 8)");
+  AddNumber(demo, "--swaps", &arguments->swaps,
+            "Number of reconfigurations under load (default: 50)");
   demo->add_option("--keep", arguments->keep,
-                   "leave input.txt, read.txt, chain.json, summary.json and the nodes' logs in "
-                   "this folder");
+                   "Save input.txt, read.txt, chain.json, summary.json and the nodes' log\n"
+                   "files in this directory");
   demo->add_flag("--embedded", arguments->embedded,
-                 "in this process instead of on nodes of its own; --dir and --cluster name a "
-                 "log that is used as it is");
+                 "Run the log in this process instead of starting nodes; to use an\n"
+                 "existing log, give --dir or --cluster");
   AddConsoleFlags(demo, &arguments->console);
   line.AddFormat(demo);
 }
@@ -56,49 +61,52 @@ void AddDemo(CommandLine& line) {
 void AddCert(CommandLine& line) {
   auto arguments = std::make_shared<CertArguments>();
   CLI::App* cert = line.Add(
-      "cert", "make and show the certificates by which nodes and clients know each other",
-      "  vlog cert make v/certs --nodes 3     # a new cluster: authority, nodes, and you as "
-      "operator\n"
-      "  vlog cert make v/certs               # again: renews what has less than a third left\n"
+      "cert", "Create and inspect TLS certificates for nodes and clients",
+      "  vlog cert make v/certs --nodes 3     # create CA, node and operator certificates\n"
+      "  vlog cert make v/certs               # renew those in the last third of validity\n"
       "  vlog --certs v/certs cert client billing\n"
       "  vlog cert show v/certs/node-1.crt\n"
-      "  vlog cert show db1:7400              # what the node shows now\n"
-      "  vlog cert request billing            # where the key is to stay; writes "
-      "client-billing.csr\n"
-      "  vlog cert sign client-billing.csr    # where ca.key is\n\n"
-      "A name is CLIENT, client/NAME, operator/NAME or node/NUMBER. A node needs ca.crt and its "
-      "own\n"
-      "pair, node-NUMBER.crt and .key; a client the same with its name. ca.key stays where\n"
-      "certificates are made. A running cluster gets certificates with --cluster-id.\n",
+      "  vlog cert show db1:7400              # show a running node's certificate\n"
+      "  vlog cert request billing            # on the client: write client-billing.csr\n"
+      "  vlog cert sign client-billing.csr    # on the machine that has ca.key\n\n"
+      "A name has the form CLIENT, client/NAME, operator/NAME or node/NUMBER. A node\n"
+      "needs ca.crt, node-NUMBER.crt and node-NUMBER.key. A client needs ca.crt and its\n"
+      "own certificate and key. Keep ca.key on the machine that issues certificates. Use\n"
+      "--cluster-id to create certificates for an existing cluster.\n"
+      "See docs/operate/security.md.\n",
       [arguments](Shell& shell) { return Cert(shell, *arguments); });
-  cert->add_option("ACTION", arguments->action, "what to do")
+  cert->add_option("ACTION", arguments->action, "Action to perform")
       ->required()
       ->check(CLI::IsMember({"make", "client", "show", "request", "sign"}));
-  cert->add_option("WHAT", arguments->what, "a folder, a name, a file, or HOST:PORT")->required();
-  AddNumber(cert, "--nodes", &arguments->nodes, "make: certificates for nodes 1 to NUMBER");
-  cert->add_option("--cluster-id", arguments->cluster, "make, request: of a cluster that exists")
+  cert->add_option("WHAT", arguments->what,
+                   "Directory, name, file or HOST:PORT, depending on the action")
+      ->required();
+  AddNumber(cert, "--nodes", &arguments->nodes,
+            "For make: create certificates for nodes 1 to NUMBER");
+  cert->add_option("--cluster-id", arguments->cluster,
+                   "For make and request: ID of an existing cluster")
       ->type_name("ID");
   line.AddFormat(cert);
 }
 
 void AddReport(CommandLine& line) {
   auto arguments = std::make_shared<ReportArguments>();
-  CLI::App* report = line.Add(
-      "report",
-      "draw what a run measured as a page for a browser (docs/experiment/report.md); needs no "
-      "directory",
-      "  vlog report run.json                 # writes run.html, and prints its name\n"
-      "  vlog report new.json old.json -o difference.html\n"
-      "  vlog demo words.txt --keep result && vlog report result\n",
-      [arguments](Shell& shell) { return Report(shell, *arguments); });
+  CLI::App* report =
+      line.Add("report", "Create an HTML report from a benchmark, demo or simulation run",
+               "  vlog report run.json                 # writes run.html and prints its name\n"
+               "  vlog report new.json old.json -o difference.html\n"
+               "  vlog demo words.txt --keep result && vlog report result\n\n"
+               "Does not need --dir or --cluster. See docs/experiment/report.md.\n",
+               [arguments](Shell& shell) { return Report(shell, *arguments); });
   report
       ->add_option("RUN", arguments->run,
-                   "what 'vlog bench --json' wrote, or the folder of 'vlog demo --keep'")
+                   "File from 'vlog bench --json' or 'vlog-sim --json', or directory from\n"
+                   "'vlog demo --keep'")
       ->required();
-  report->add_option("OLDER", arguments->older, "another one, to compare with");
+  report->add_option("OLDER", arguments->older, "Earlier run to compare with");
   report
       ->add_option("-o,--output", arguments->output,
-                   "the page; - is standard output (default: beside RUN)")
+                   "Output file, or - for standard output (default: next to RUN)")
       ->type_name("FILE");
   line.AddFormat(report);
 }
@@ -106,8 +114,8 @@ void AddReport(CommandLine& line) {
 void AddCompletion(CommandLine& line) {
   auto shell_name = std::make_shared<std::string>();  // there is only one
   CLI::App* completion =
-      line.Add("completion", "print what makes a shell complete the words of vlog",
-               "  . <(vlog completion bash)      # for this shell; or in ~/.bashrc\n",
+      line.Add("completion", "Print a shell completion script",
+               "  . <(vlog completion bash)      # run in this shell, or add to ~/.bashrc\n",
                [shell_name](Shell& shell) {
                  shell.out().Write(BashCompletion());
                  shell.out().Flush();

@@ -18,7 +18,7 @@ int RunAppend(Shell& shell, const AppendArguments& arguments) {
 
 void AddAppend(CommandLine& line) {
   auto arguments = std::make_shared<AppendArguments>();
-  CLI::App* command = line.Add("append", "append records; prints the first and last LSN",
+  CLI::App* command = line.Add("append", "Append records and print the first and last LSN",
                                "  vlog --dir d append '[1,2]'\n"
                                "  vlog --dir d append -- --starts-with-a-dash\n"
                                "  journalctl -f | vlog --dir d append --lines - --acks\n"
@@ -40,26 +40,27 @@ void AddAppend(CommandLine& line) {
     };
   };
   // Not in an option group: CLI11 would not see that "--" stands before a TEXT.
-  CLI::Option* text =
-      command->add_option_function<std::string>("TEXT", take(Source::kText), "one record");
+  CLI::Option* text = command->add_option_function<std::string>("TEXT", take(Source::kText),
+                                                                "Text to append as one record");
   CLI::Option* lines = command->add_option_function<std::string>(
-      "--lines", take(Source::kLines), "each line of a file is a record; - is standard input");
+      "--lines", take(Source::kLines),
+      "Append each line of FILE as a record (- for standard input)");
   CLI::Option* file = command->add_option_function<std::string>(
-      "--file", take(Source::kFile), "a file is one record; - is standard input");
+      "--file", take(Source::kFile), "Append all of FILE as one record (- for standard input)");
   lines->type_name("FILE");
   file->type_name("FILE");
   text->type_name("")->excludes(lines)->excludes(file);
   lines->excludes(file);
-  command->add_flag("--acks", arguments->acks, "print each LSN as soon as its record is durable");
+  command->add_flag("--acks", arguments->acks, "Print each LSN as soon as its record is durable");
   using Missing = GlobalArguments::Missing;
   Missing& missing = line.arguments().missing;
   CLI::Option* make = command->add_flag_callback(
       "--create", [&missing] { missing = Missing::kMake; },
-      "make the log if there is none, and do not mention it (default: mention it)");
+      "Create a missing log silently (default: create it with a notice)");
   command
       ->add_flag_callback(
           "--no-create", [&missing] { missing = Missing::kRefuse; },
-          "a log that does not exist is a mistake")
+          "Fail if the log does not exist")
       ->excludes(make);
   line.AddFormat(command);
 }
@@ -73,14 +74,14 @@ int RunRead(Shell& shell, const ReadArguments& arguments) {
 
 void AddRead(CommandLine& line) {
   auto arguments = std::make_shared<ReadArguments>();
-  CLI::App* command = line.Add("read", "print records",
+  CLI::App* command = line.Add("read", "Print records",
                                "  vlog --dir d read --from 100 --to 200\n"
                                "  vlog --dir d read --follow --format json\n"
                                "  vlog --dir d read --from 7 --to 8 --format raw > picture.png\n",
                                [arguments](Shell& shell) { return RunRead(shell, *arguments); });
-  AddNumber(command, "--from", &arguments->from, "first LSN (default: the trim point)");
-  AddNumber(command, "--to", &arguments->to, "LSN to stop before (default: the tail)");
-  command->add_flag("--follow", arguments->follow, "wait for more");
+  AddNumber(command, "--from", &arguments->from, "First LSN to read (default: the trim point)");
+  AddNumber(command, "--to", &arguments->to, "Stop before this LSN (default: the tail)");
+  command->add_flag("--follow", arguments->follow, "Wait for new records at the tail");
   using Format = ReadArguments::Format;
   std::map<std::string, Format> formats = {
       {"lines", Format::kLines}, {"json", Format::kJson}, {"raw", Format::kRaw}};
@@ -88,7 +89,8 @@ void AddRead(CommandLine& line) {
       ->add_option_function<std::string>(
           "--format",
           [arguments, formats](const std::string& name) { arguments->format = formats.at(name); },
-          "lines, json (a line each), or raw (only the records' bytes)")
+          "Output format: lines, json (one object per line) or raw (record bytes\n"
+          "only)")
       ->check(CLI::IsMember({"lines", "json", "raw"}));
 }
 

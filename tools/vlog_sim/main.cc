@@ -60,9 +60,8 @@ bool RunSeed(const std::string& name, uint64_t seed, bool trace) {
 
 int main(int argc, char** argv) {
   CLI::App app{
-      "Runs logs in a simulated world with faults and virtual time: scenario files, or one of the "
-      "built-in\nsimulations (--list). The same scenario and seed give the same run, in every "
-      "process."};
+      "Run scenario files or built-in simulations (--list) in a deterministic simulator with\n"
+      "fault injection and virtual time. The same scenario and seed always produce the same run."};
   uint64_t seed = 0;
   SimRun run;
   std::string name;
@@ -70,23 +69,25 @@ int main(int argc, char** argv) {
   bool list = false;
   LabArguments lab;
   AddArguments(app, &lab);
-  app.add_option("--seed", seed, "run this seed alone")->excludes("--seeds");
-  app.add_flag("--trace", trace, "with --seed: print the history, one event a line");
+  app.add_option("--seed", seed, "Run only this seed")->excludes("--seeds");
+  app.add_flag("--trace", trace, "With --seed: print the history, one event per line");
   std::string built_in = "Built-in simulations";
-  app.add_option("--scenario", name, "only this one (see --list)")->group(built_in);
-  app.add_option("--seconds", run.seconds, "with --seeds: at most so long a simulation")
+  app.add_option("--scenario", name, "Run only this simulation (see --list)")->group(built_in);
+  app.add_option("--seconds", run.seconds,
+                 "With --seeds: time limit for each simulation, in real seconds")
       ->group(built_in);
-  app.add_option("--first", run.first, "with --seeds: the first seed")
+  app.add_option("--first", run.first, "With --seeds: first seed to run")
       ->capture_default_str()
       ->group(built_in);
   app.add_flag("--stop-at-failure", run.stop_at_failure,
-               "with --seeds: name each seed before it runs, stop at the first that fails")
+               "With --seeds: print each seed before running it, and stop at the first\n"
+               "failure")
       ->group(built_in);
   app.add_option("--swaps-a-pair", run.swaps_a_pair,
-                 "with --seeds: stop once each kind was swapped for each kind so often under load; "
-                 "fail if\nthe seeds do not reach it (cluster-kinds)")
+                 "With --seeds: stop after this many swaps under load for every pair of\n"
+                 "loglet types; fail if the seeds run out first (cluster-kinds)")
       ->group(built_in);
-  app.add_flag("--list", list, "list them")->group(built_in);
+  app.add_flag("--list", list, "List the built-in simulations")->group(built_in);
   app.footer(
       "Examples:\n  vlog-sim race.vlog --seeds 100\n  vlog-sim --seeds 200\n"
       "  vlog-sim --scenario crashes --seed 17 --trace");

@@ -10,26 +10,29 @@ namespace vlog::testing {
 
 void AddArguments(CLI::App& app, LabArguments* arguments) {
   PlayOptions& play = arguments->play;
-  app.add_option("FILE", play.files,
-                 "scenario files, as docs/experiment/scenarios.md describes them");
+  app.add_option("FILE", play.files, "Scenario files (see docs/experiment/scenarios.md)");
   app.add_option("--seeds", arguments->seeds,
-                 "run so many seeds of each scenario, or those from A..B");
-  app.add_option("--set", play.set, "NAME=VALUE: of a line 'each NAME', only this value")
+                 "Number of seeds to run for each scenario, or a range A..B");
+  app.add_option("--set", play.set,
+                 "NAME=VALUE: run only this value of the variable in 'each NAME'")
       ->take_all()
       ->expected(1);
-  app.add_option("--jobs", play.jobs, "so many runs at once (default: one a processor)")
+  app.add_option("--jobs", play.jobs, "Number of parallel runs (default: one per processor)")
       ->check(CLI::Range(1, 64));
-  app.add_option("--replay", play.replay, "run again what a failure named so");
+  app.add_option("--replay", play.replay,
+                 "Replay a failed run, using the key printed with the failure");
   app.add_option("--json", play.trace,
-                 "the first run that fails, else the first one, for 'vlog report'");
-  app.add_option("--history", play.history, "the history of that run, for 'vlog verify'");
+                 "Write a trace of the first failed run (or the first run, if none\n"
+                 "fails) to this file, for 'vlog report'");
+  app.add_option("--history", play.history,
+                 "Write the history of the same run to this file, for 'vlog check'");
   app.add_option("--shrink", arguments->shrink_minutes,
-                 "look so many minutes for a smaller scenario that fails; 0: not at all")
+                 "Minutes to spend minimizing a failing scenario (0 disables this)")
       ->capture_default_str()
       ->check(CLI::Range(0.0, 1e6));
-  app.add_option("--smallest", play.smallest, "write the smallest one to this file as well");
+  app.add_option("--smallest", play.smallest, "Also write the minimized scenario to this file");
   app.add_flag("--coverage", play.coverage,
-               "tell how often each kind of fault fired; fail if one never did");
+               "Count the injected faults by type, and fail if a type never occurred");
 }
 
 StatusOr<PlayOptions> ReadArguments(const LabArguments& arguments) {
@@ -52,7 +55,8 @@ StatusOr<PlayOptions> ReadArguments(const LabArguments& arguments) {
 }
 
 int SimMain(int argc, char** argv, LabKinds kinds) {
-  CLI::App app{"Plays scenarios on simulated nodes: the same file and seed give the same run."};
+  CLI::App app{
+      "Run scenarios on simulated nodes. The same file and seed always produce the same run."};
   LabArguments arguments;
   AddArguments(app, &arguments);
   app.get_option("FILE")->required();
