@@ -7,31 +7,30 @@
 #include <ctime>
 #include <filesystem>
 
+#include "env/real/temp_directory.h"
 #include "floor.h"
 #include "groups.h"
 #include "load.h"
 #include "report.h"
-#include "scratch.h"
 
 namespace vlog::bench {
 namespace {
 
-constexpr size_t kPayload = 4096;
-constexpr size_t kOutstanding = 4096;
+constexpr size_t kLargePayload = 4096;
+constexpr size_t kLargeOutstanding = 4096;
 constexpr size_t kFloorWrite = 1 << 20;
 constexpr uint64_t kFloorFiles = 4;  // as many as a trimmed log cycles through
-constexpr double kAim = 0.7;
-constexpr double kMega = 1e6;
+constexpr double kBandwidthAim = 0.7;
 // What a trimmed log keeps; its older segments are recycled.
 constexpr uint64_t kKeptBytes = 128 << 20;
 constexpr Duration kTrimEvery = std::chrono::milliseconds(20);
 
-struct Plan {
+struct BandwidthPlan {
   int rounds;
   uint64_t round_bytes;
 };
 
-Plan PlanOf(const Settings& settings) {
+BandwidthPlan BandwidthPlanOf(const Settings& settings) {
   if (settings.quick) return {4, uint64_t{192} << 20};
   return {16, uint64_t{512} << 20};
 }
@@ -41,8 +40,8 @@ Task<void> TrimBehind(OpenedLog* opened, const bool* stop, Status* result) {
   while (!*stop) {
     Status slept = co_await opened->scheduler().Sleep(kTrimEvery);
     StatusOr<Lsn> tail = co_await opened->log->CheckTail();
-    if (tail.ok() && tail->value() > kKeptBytes / kPayload) {
-      tail = co_await opened->log->Trim(Lsn(tail->value() - kKeptBytes / kPayload));
+    if (tail.ok() && tail->value() > kKeptBytes / kLargePayload) {
+      tail = co_await opened->log->Trim(Lsn(tail->value() - kKeptBytes / kLargePayload));
     }
     *result = slept.ok() ? tail.status() : slept;
     if (!result->ok()) break;
@@ -63,8 +62,8 @@ std::string FreshSegments(const std::string& journal, time_t since) {
   return absl::StrFormat("%d of %d segments made during it", fresh, all);
 }
 
-Task<Status> Measure(boost::asio::any_io_executor executor, std::string path, FloorFile* floor,
-                     bool recycle, Plan plan) {
+Task<Status> MeasureBandwidth(boost::asio::any_io_executor executor, std::string path,
+                              FloorFile* floor, bool recycle, BandwidthPlan plan) {
   StatusOr<OpenedLog> opened = co_await OpenLog(std::move(executor), path);
   VLOG_CO_RETURN_IF_ERROR(opened);
   bool stop = false;
@@ -72,15 +71,15 @@ Task<Status> Measure(boost::asio::any_io_executor executor, std::string path, Fl
   async::TaskGroup background(opened->scheduler());
   if (recycle) background.Spawn(TrimBehind(&*opened, &stop, &trimmed));
   Load load;
-  load.payload_bytes = kPayload;
-  load.outstanding = kOutstanding;
-  load.records = std::max(3 * kKeptBytes, plan.round_bytes) / kPayload;
+  load.payload_bytes = kLargePayload;
+  load.outstanding = kLargeOutstanding;
+  load.records = std::max(3 * kKeptBytes, plan.round_bytes) / kLargePayload;
   if (!recycle) load.records /= 4;
   StatusOr<LoadResult> ours = co_await RunLoad(&*opened, Style::kCallbacks, load);  // warms up
   VLOG_CO_RETURN_IF_ERROR(ours);
   co_await opened->Settle();
   time_t begin = ::time(nullptr);
-  load.records = plan.round_bytes / kPayload;
+  load.records = plan.round_bytes / kLargePayload;
   Rounds rounds;
   uint64_t syncs = 0;
   uint64_t bytes = 0;
@@ -92,7 +91,7 @@ Task<Status> Measure(boost::asio::any_io_executor executor, std::string path, Fl
     co_await opened->Settle();
     StatusOr<FloorResult> theirs = floor->RunTotal(kFloorWrite, plan.round_bytes);
     VLOG_CO_RETURN_IF_ERROR(theirs);
-    rounds.Add(ours->RecordsPerSecond() * kPayload / kMega,
+    rounds.Add(ours->RecordsPerSecond() * kLargePayload / kMega,
                theirs->SyncsPerSecond() * kFloorWrite / kMega);
     syncs += ours->syncs;
     bytes += ours->synced_bytes;
@@ -110,7 +109,7 @@ Task<Status> Measure(boost::asio::any_io_executor executor, std::string path, Fl
   row.reference_name = recycle ? "overwriting" : "growing file";
   row.Take(rounds);
   row.aim = ">= 0.7x";
-  row.verdict = MetIf(row.ratio >= kAim);
+  row.verdict = MetIf(row.ratio >= kBandwidthAim);
   row.syncs_per_second = static_cast<double>(syncs) / seconds;
   row.bytes_per_sync = static_cast<double>(bytes) / static_cast<double>(syncs);
   row.note = absl::StrFormat("CPU %.2f s a GiB; %s", cpu * (1 << 30) / total,
@@ -122,7 +121,7 @@ Task<Status> Measure(boost::asio::any_io_executor executor, std::string path, Fl
 }  // namespace
 
 Status RunBandwidth(const Settings& settings) {
-  StatusOr<std::unique_ptr<Scratch>> scratch = Scratch::Make(settings.directory);
+  auto scratch = env::TempDirectory::Make(settings.directory);
   VLOG_RETURN_IF_ERROR(scratch);
   for (bool recycle : {false, true}) {
     Progress(recycle ? "4 KiB records, recycled segments" : "4 KiB records, fresh segments");
@@ -131,10 +130,11 @@ Status RunBandwidth(const Settings& settings) {
         FloorFile::Make((*scratch)->Path("floor"), kind, kFloorFiles);
     VLOG_RETURN_IF_ERROR(floor);
     boost::asio::io_context context(1);
-    Status measured = RunOn(context, Measure(context.get_executor(), (*scratch)->Path("log"),
-                                             floor->get(), recycle, PlanOf(settings)));
+    Status measured =
+        RunOn(context, MeasureBandwidth(context.get_executor(), (*scratch)->Path("log"),
+                                        floor->get(), recycle, BandwidthPlanOf(settings)));
     VLOG_RETURN_IF_ERROR(measured);
-    scratch = Scratch::Make(settings.directory);
+    scratch = env::TempDirectory::Make(settings.directory);
     VLOG_RETURN_IF_ERROR(scratch);
   }
   return absl::OkStatus();

@@ -46,11 +46,11 @@ void BareLoglet::Append(std::string_view payload, Done done) {
   PumpSoon();
 }
 
-Task<StatusOr<Offset>> BareLoglet::Append(std::string payload) {
-  auto start = [this, payload = std::move(payload)](async::Completer<StatusOr<Offset>> completer) {
+Task<StatusOr<Lsn>> BareLoglet::Append(std::string payload) {
+  auto start = [this, payload = std::move(payload)](async::Completer<StatusOr<Lsn>> completer) {
     Append(std::string_view(payload), Done(std::move(completer)));
   };
-  return async::Completer<StatusOr<Offset>>::Await(scheduler(), std::move(start));
+  return async::Completer<StatusOr<Lsn>>::Await(scheduler(), std::move(start));
 }
 
 void BareLoglet::PumpSoon() {
@@ -80,7 +80,7 @@ void BareLoglet::Pump() {
 
 void BareLoglet::Finish(std::vector<Done> done, StatusOr<Offset> result) {
   for (Done& each : done) {
-    each(result);
+    each(result.ok() ? StatusOr<Lsn>(Lsn(result->value())) : result.status());
     if (result.ok()) *result += 1;
   }
 }

@@ -22,7 +22,7 @@ namespace vlog::bench {
 // of chains, of swaps, of the outcome "unknown".
 class BareLoglet {
  public:
-  using Done = absl::AnyInvocable<void(StatusOr<Offset>)>;
+  using Done = absl::AnyInvocable<void(StatusOr<Lsn>)>;
 
   static Task<StatusOr<std::unique_ptr<BareLoglet>>> Open(boost::asio::any_io_executor executor,
                                                           std::string path);
@@ -30,7 +30,7 @@ class BareLoglet {
   const storage::JournalStats& stats() const { return journal_->stats(); }
 
   void Append(std::string_view payload, Done done);
-  Task<StatusOr<Offset>> Append(std::string payload);
+  Task<StatusOr<Lsn>> Append(std::string payload);
   // Nothing is under way any more.
   Task<Status> Close();
 

@@ -13,6 +13,7 @@ class StopWatch {
   double Seconds() const {
     return std::chrono::duration<double>(std::chrono::steady_clock::now() - start_).count();
   }
+  double Millis() const { return Seconds() * 1e3; }
   double Micros() const { return Seconds() * 1e6; }
 
  private:

@@ -6,7 +6,8 @@
 
 #include <array>
 #include <cerrno>
-#include <fstream>
+
+#include "local_cluster/process.h"
 
 namespace vlog::bench {
 
@@ -65,13 +66,7 @@ StatusOr<Opened> ProbeOpening(const std::string& path, const std::string& probe)
 }
 
 double ResidentMebibytes() {
-  std::ifstream status("/proc/self/status");
-  std::string word;
-  while (status >> word) {
-    double kibibytes = 0;
-    if (word == "VmRSS:" && status >> kibibytes) return kibibytes / 1024;
-  }
-  return 0;
+  return static_cast<double>(local_cluster::ResidentBytes(::getpid())) / (1 << 20);
 }
 
 }  // namespace vlog::bench

@@ -2,9 +2,9 @@
 
 #include <algorithm>
 #include <cstdio>
+#include <filesystem>
 
 #include "report.h"
-#include "scratch.h"
 
 namespace vlog::bench {
 namespace {
@@ -12,6 +12,16 @@ namespace {
 int Fail(const std::string& program, const Status& status) {
   std::fprintf(stderr, "%s: %s\n", program.c_str(), Message(status).c_str());
   return 1;
+}
+
+Status CheckFreeSpace(const std::string& directory, uint64_t bytes, const std::string& group) {
+  std::error_code error;
+  uint64_t available = std::filesystem::space(directory, error).available;
+  if (error) return absl::UnavailableError("look at " + directory + ": " + error.message());
+  if (available >= bytes) return absl::OkStatus();
+  return absl::ResourceExhaustedError(absl::StrFormat(
+      "'%s' needs %d GiB in %s, which has %d; free some, choose another --dir or use --quick",
+      group, bytes >> 30, directory, available >> 30));
 }
 
 }  // namespace

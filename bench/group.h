@@ -10,6 +10,10 @@
 
 namespace vlog::bench {
 
+inline constexpr size_t kPayload = 100;  // bytes of a record, unless a row names another size
+inline constexpr double kMega = 1e6;
+inline constexpr double kMebi = 1 << 20;
+
 struct Settings {
   std::string directory = ".";  // an existing folder for scratch data
   bool quick = false;           // small sizes

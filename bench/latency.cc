@@ -3,18 +3,18 @@
 
 #include "clock.h"
 #include "embedded/blocking_log.h"
+#include "env/real/temp_directory.h"
 #include "floor.h"
 #include "groups.h"
 #include "load.h"
 #include "report.h"
-#include "scratch.h"
 
 namespace vlog::bench {
 namespace {
 
 constexpr double kCoroutineAim = 1.3;
 constexpr double kBlockingAim = 1.6;
-constexpr Duration kSettle = std::chrono::milliseconds(50);
+constexpr Duration kBlockingSettle = std::chrono::milliseconds(50);
 
 struct Sizes {
   int rounds;
@@ -106,7 +106,7 @@ Status MeasureBlocking(const std::string& path, FloorFile* floor, size_t payload
   for (int round = 0; round < sizes.rounds; ++round) {
     ours = SampleBlocking(log->get(), payload_bytes, sizes.samples);
     VLOG_RETURN_IF_ERROR(ours);
-    std::this_thread::sleep_for(kSettle);
+    std::this_thread::sleep_for(kBlockingSettle);
     StatusOr<std::vector<double>> theirs = floor->Sample(payload_bytes, ours->size());
     VLOG_RETURN_IF_ERROR(theirs);
     measured.Add(*ours, *theirs);
@@ -119,7 +119,7 @@ Status MeasureBlocking(const std::string& path, FloorFile* floor, size_t payload
 }  // namespace
 
 Status RunLatency(const Settings& settings) {
-  StatusOr<std::unique_ptr<Scratch>> scratch = Scratch::Make(settings.directory);
+  auto scratch = env::TempDirectory::Make(settings.directory);
   VLOG_RETURN_IF_ERROR(scratch);
   StatusOr<std::unique_ptr<FloorFile>> floor =
       FloorFile::Make((*scratch)->Path("floor"), FloorFile::Kind::kWrittenBefore);

@@ -16,7 +16,7 @@ struct Load {
   size_t outstanding = 1;
   // Ends after this many records or this long, whichever is first; then awaits what is under way.
   uint64_t records = UINT64_MAX;
-  Duration duration = Duration::max();
+  Duration duration = std::chrono::hours(24);
 };
 
 struct LoadResult {

@@ -1,16 +1,15 @@
 // Many outstanding appends of 100 B, in both ways of awaiting them, against bare writes of the same
 // bytes a sync, and against RocksDB.
 #include "db_bench.h"
+#include "env/real/temp_directory.h"
 #include "floor.h"
 #include "groups.h"
 #include "load.h"
 #include "report.h"
-#include "scratch.h"
 
 namespace vlog::bench {
 namespace {
 
-constexpr size_t kPayload = 100;
 constexpr size_t kMost = 16384;
 constexpr double kRecordsAim = 1e6;
 constexpr double kRocksAim = 40;
@@ -20,14 +19,14 @@ constexpr size_t kRocksThreads = 64;
 constexpr double kRocksKnown = 22600;
 constexpr double kRocksShare = 0.8;
 
-struct Plan {
+struct ManyPlan {
   int rounds;
   Duration ours;
   Duration floor;
   uint64_t rocks_writes;  // a thread
 };
 
-Plan PlanOf(const Settings& settings) {
+ManyPlan ManyPlanOf(const Settings& settings) {
   using std::chrono::milliseconds;
   if (settings.quick) return {13, milliseconds(100), milliseconds(60), 1000};
   return {31, milliseconds(500), milliseconds(250), 8000};
@@ -57,7 +56,7 @@ void TakeSyncs(const std::vector<LoadResult>& results, Row* row) {
 }
 
 Task<Status> MeasureLoad(boost::asio::any_io_executor executor, std::string path, FloorFile* floor,
-                         Style style, size_t outstanding, Plan plan) {
+                         Style style, size_t outstanding, ManyPlan plan) {
   StatusOr<OpenedLog> opened = co_await OpenLog(std::move(executor), std::move(path));
   VLOG_CO_RETURN_IF_ERROR(opened);
   Load load;
@@ -107,7 +106,7 @@ Task<Status> MeasureOnce(boost::asio::any_io_executor executor, std::string path
 }  // namespace
 
 Status RunMany(const Settings& settings) {
-  StatusOr<std::unique_ptr<Scratch>> scratch = Scratch::Make(settings.directory);
+  auto scratch = env::TempDirectory::Make(settings.directory);
   VLOG_RETURN_IF_ERROR(scratch);
   StatusOr<std::unique_ptr<FloorFile>> floor =
       FloorFile::Make((*scratch)->Path("floor"), FloorFile::Kind::kWrittenBefore);
@@ -118,7 +117,7 @@ Status RunMany(const Settings& settings) {
       boost::asio::io_context context(1);
       Status measured =
           RunOn(context, MeasureLoad(context.get_executor(), (*scratch)->Path("log"), floor->get(),
-                                     style, outstanding, PlanOf(settings)));
+                                     style, outstanding, ManyPlanOf(settings)));
       (*scratch)->Remove("log");
       VLOG_RETURN_IF_ERROR(measured);
     }
@@ -127,9 +126,9 @@ Status RunMany(const Settings& settings) {
 }
 
 Status RunRocks(const Settings& settings) {
-  StatusOr<std::unique_ptr<Scratch>> scratch = Scratch::Make(settings.directory);
+  auto scratch = env::TempDirectory::Make(settings.directory);
   VLOG_RETURN_IF_ERROR(scratch);
-  Plan plan = PlanOf(settings);
+  ManyPlan plan = ManyPlanOf(settings);
   for (size_t outstanding : {kRocksThreads, kMost}) {
     Progress("db_bench and " + Numerals(outstanding) + " outstanding appends, in turns");
     Rounds rounds;

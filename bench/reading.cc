@@ -4,17 +4,16 @@
 #include <filesystem>
 
 #include "clock.h"
+#include "env/real/temp_directory.h"
 #include "floor.h"
 #include "groups.h"
 #include "load.h"
 #include "report.h"
-#include "scratch.h"
 
 namespace vlog::bench {
 namespace {
 
 constexpr size_t kBareRead = 256 * 1024;
-constexpr double kMega = 1e6;
 
 struct Case {
   std::string name;
@@ -120,7 +119,7 @@ Task<Status> Measure(boost::asio::any_io_executor executor, std::string path, Ca
 Status RunReading(const Settings& settings) {
   for (const Case& what : CasesOf(settings)) {
     Progress(what.name);
-    StatusOr<std::unique_ptr<Scratch>> scratch = Scratch::Make(settings.directory);
+    auto scratch = env::TempDirectory::Make(settings.directory);
     VLOG_RETURN_IF_ERROR(scratch);
     boost::asio::io_context context(1);
     Status measured = RunOn(context, Measure(context.get_executor(), (*scratch)->Path("log"), what,

@@ -6,18 +6,17 @@
 
 #include "base/crc64.h"
 #include "clock.h"
+#include "env/real/temp_directory.h"
 #include "fresh_process.h"
 #include "groups.h"
 #include "load.h"
 #include "report.h"
-#include "scratch.h"
 
 namespace vlog::bench {
 namespace {
 
-constexpr size_t kPayload = 100;
-constexpr size_t kOutstanding = 16;
-constexpr double kLatencyAim = 2;
+constexpr size_t kImageOutstanding = 16;
+constexpr double kImageLatencyAim = 2;
 constexpr double kStartAim = 1.5;
 constexpr uint64_t kMebi = 1 << 20;
 
@@ -113,7 +112,7 @@ Task<StatusOr<std::vector<double>>> SampleWhile(async::Scheduler* scheduler, smr
                                                 Task<Status> meanwhile) {
   Samples samples;
   async::TaskGroup callers(*scheduler);
-  for (size_t i = 0; i < kOutstanding; ++i) callers.Spawn(SampleInLoop(replica, &samples));
+  for (size_t i = 0; i < kImageOutstanding; ++i) callers.Spawn(SampleInLoop(replica, &samples));
   Status done = co_await std::move(meanwhile);
   samples.over = true;
   co_await callers.Join();
@@ -160,7 +159,7 @@ Task<Status> CompareWithImages(boost::asio::any_io_executor executor, std::strin
   row.reference_name = "without";
   row.Take(p99);
   row.aim = "<= 2x";
-  row.verdict = MetIf(row.ratio <= kLatencyAim);
+  row.verdict = MetIf(row.ratio <= kImageLatencyAim);
   row.note = absl::StrFormat("p50 %.0f us against %.0f us; an image took %.1f s", Median(p50.ours),
                              Median(p50.reference), Median(seconds));
   Print(row);
@@ -219,7 +218,7 @@ Status FillIn(const std::string& path, uint64_t commands) {
   return child->Wait() == 0 ? absl::OkStatus() : absl::UnavailableError("could not fill " + path);
 }
 
-Status CompareStarts(const Scratch& scratch, uint64_t commands, int rounds) {
+Status CompareStarts(const env::TempDirectory& scratch, uint64_t commands, int rounds) {
   constexpr uint64_t kFew = 100'000;
   Progress(absl::StrFormat("the start of a replica after %d and %d commands", kFew, commands));
   std::string few = scratch.Path("few");
@@ -252,7 +251,7 @@ Status CompareStarts(const Scratch& scratch, uint64_t commands, int rounds) {
   return absl::OkStatus();
 }
 
-int Report(const Status& status) {
+int ReportImageProbe(const Status& status) {
   if (status.ok()) return 0;
   std::fprintf(stderr, "vlog-bench: %s\n", Message(status).c_str());
   return 1;
@@ -262,16 +261,16 @@ int Report(const Status& status) {
 
 int FillReplica(const std::string& directory, uint64_t commands) {
   boost::asio::io_context context(1);
-  return Report(RunOn(context, Fill(context.get_executor(), directory, commands)));
+  return ReportImageProbe(RunOn(context, Fill(context.get_executor(), directory, commands)));
 }
 
 int ProbeReplica(const std::string& directory) {
   boost::asio::io_context context(1);
-  return Report(RunOn(context, StartAndReport(context.get_executor(), directory)));
+  return ReportImageProbe(RunOn(context, StartAndReport(context.get_executor(), directory)));
 }
 
 Status RunImages(const Settings& settings) {
-  StatusOr<std::unique_ptr<Scratch>> scratch = Scratch::Make(settings.directory);
+  auto scratch = env::TempDirectory::Make(settings.directory);
   VLOG_RETURN_IF_ERROR(scratch);
   Status compared =
       CompareStarts(**scratch, settings.quick ? 2'000'000 : 50'000'000, settings.quick ? 5 : 15);

@@ -1,28 +1,27 @@
 // What a state machine on a log costs: commands against bare appends of the same bytes, and how
 // many callers a fresh read serves.
 #include "clock.h"
+#include "env/real/temp_directory.h"
 #include "groups.h"
 #include "load.h"
 #include "report.h"
-#include "scratch.h"
 
 namespace vlog::bench {
 namespace {
 
-constexpr size_t kPayload = 100;
-constexpr double kThroughputAim = 0.7;
-constexpr double kLatencyAim = 1.1;
+constexpr double kCommandThroughputAim = 0.7;
+constexpr double kCommandLatencyAim = 1.1;
 constexpr double kSyncsAim = 500'000;  // a second
 constexpr size_t kReaders = 1000;
 
-struct Plan {
+struct ReplicaPlan {
   int latency_rounds;
   size_t samples;
   int rounds;
   Duration duration;
 };
 
-Plan PlanOf(const Settings& settings) {
+ReplicaPlan ReplicaPlanOf(const Settings& settings) {
   using std::chrono::milliseconds;
   if (settings.quick) return {15, 300, 15, milliseconds(100)};
   return {31, 1000, 31, milliseconds(200)};
@@ -43,7 +42,7 @@ class Adder final : public smr::SmallMachine {
   uint64_t total_ = 0;
 };
 
-Task<Status> CompareLatency(OpenedLog* log, smr::Replica* replica, Plan plan) {
+Task<Status> CompareLatency(OpenedLog* log, smr::Replica* replica, ReplicaPlan plan) {
   Progress("one outstanding command");
   Rounds medians;
   for (int round = 0; round <= plan.latency_rounds; ++round) {
@@ -59,12 +58,12 @@ Task<Status> CompareLatency(OpenedLog* log, smr::Replica* replica, Plan plan) {
   row.reference_name = "bare append";
   row.Take(medians);
   row.aim = "<= 1.1x";
-  row.verdict = MetIf(row.ratio <= kLatencyAim);
+  row.verdict = MetIf(row.ratio <= kCommandLatencyAim);
   Print(row);
   co_return absl::OkStatus();
 }
 
-Task<Status> CompareThroughput(OpenedLog* log, smr::Replica* replica, Plan plan) {
+Task<Status> CompareThroughput(OpenedLog* log, smr::Replica* replica, ReplicaPlan plan) {
   Progress("1,024 outstanding commands");
   Load load;
   load.payload_bytes = kPayload;
@@ -89,7 +88,7 @@ Task<Status> CompareThroughput(OpenedLog* log, smr::Replica* replica, Plan plan)
   row.reference_name = "bare appends";
   row.Take(rounds);
   row.aim = ">= 0.7x";
-  row.verdict = MetIf(row.ratio >= kThroughputAim);
+  row.verdict = MetIf(row.ratio >= kCommandThroughputAim);
   row.note = absl::StrFormat("CPU %.2f us a command, %.2f us an append", Median(our_nanos) / 1000,
                              Median(bare_nanos) / 1000);
   Print(row);
@@ -113,7 +112,7 @@ Task<void> SyncInLoop(smr::Replica* replica, Reads* reads) {
   }
 }
 
-Task<Status> CompareReads(OpenedLog* log, smr::Replica* replica, Plan plan) {
+Task<Status> CompareReads(OpenedLog* log, smr::Replica* replica, ReplicaPlan plan) {
   Progress("fresh reads");
   double seconds = std::chrono::duration<double>(plan.duration).count();
   Rounds rounds;
@@ -141,7 +140,7 @@ Task<Status> CompareReads(OpenedLog* log, smr::Replica* replica, Plan plan) {
   co_return absl::OkStatus();
 }
 
-Task<Status> Compare(boost::asio::any_io_executor executor, std::string path, Plan plan) {
+Task<Status> Compare(boost::asio::any_io_executor executor, std::string path, ReplicaPlan plan) {
   StatusOr<OpenedLog> log = co_await OpenLog(std::move(executor), std::move(path));
   VLOG_CO_RETURN_IF_ERROR(log);
   // A log of its own, in the same journal.
@@ -163,10 +162,11 @@ Task<Status> Compare(boost::asio::any_io_executor executor, std::string path, Pl
 }  // namespace
 
 Status RunReplicas(const Settings& settings) {
-  StatusOr<std::unique_ptr<Scratch>> scratch = Scratch::Make(settings.directory);
+  auto scratch = env::TempDirectory::Make(settings.directory);
   VLOG_RETURN_IF_ERROR(scratch);
   boost::asio::io_context context(1);
-  return RunOn(context, Compare(context.get_executor(), (*scratch)->Path("log"), PlanOf(settings)));
+  return RunOn(context,
+               Compare(context.get_executor(), (*scratch)->Path("log"), ReplicaPlanOf(settings)));
 }
 
 }  // namespace vlog::bench

@@ -7,17 +7,16 @@
 #include <cstdio>
 
 #include "clock.h"
+#include "env/real/temp_directory.h"
 #include "fresh_process.h"
 #include "load.h"
 #include "report.h"
-#include "scratch.h"
 
 namespace vlog::bench {
 namespace {
 
 constexpr uint64_t kFew = 1000;
 constexpr double kAim = 1.5;
-constexpr size_t kPayload = 100;
 constexpr size_t kOutstanding = 16384;
 
 Status Fill(const std::string& path, uint64_t records, bool close) {
@@ -131,7 +130,7 @@ int FillLog(const std::string& directory, uint64_t records, bool close) {
 }
 
 Status RunStartup(const Settings& settings) {
-  StatusOr<std::unique_ptr<Scratch>> scratch = Scratch::Make(settings.directory);
+  auto scratch = env::TempDirectory::Make(settings.directory);
   VLOG_RETURN_IF_ERROR(scratch);
   uint64_t records = settings.quick ? 2000000 : 50000000;
   std::string few = (*scratch)->Path("few");

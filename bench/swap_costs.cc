@@ -11,7 +11,6 @@ namespace vlog::bench {
 namespace {
 
 constexpr double kAim = 1.5;  // times as much as swaps
-constexpr double kMebi = 1 << 20;
 
 }  // namespace
 

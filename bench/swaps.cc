@@ -3,11 +3,11 @@
 #include <cstdio>
 
 #include "clock.h"
+#include "env/real/temp_directory.h"
 #include "fresh_process.h"
 #include "groups.h"
 #include "opened_log.h"
 #include "report.h"
-#include "scratch.h"
 #include "swap_costs.h"
 
 namespace vlog::bench {
@@ -70,7 +70,7 @@ int FillWithSwaps(const std::string& directory, uint64_t swaps) {
 }
 
 Status RunSwaps(const Settings& settings) {
-  StatusOr<std::unique_ptr<Scratch>> scratch = Scratch::Make(settings.directory);
+  auto scratch = env::TempDirectory::Make(settings.directory);
   VLOG_RETURN_IF_ERROR(scratch);
   uint64_t swaps = settings.quick ? 2000 : 10000;
   Progress(absl::StrFormat("%d swaps without a trim", swaps));

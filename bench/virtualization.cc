@@ -1,15 +1,14 @@
 // What the virtual log costs: the same loglet with it and without it, in turns.
 #include "bare_loglet.h"
 #include "clock.h"
+#include "env/real/temp_directory.h"
 #include "groups.h"
 #include "load.h"
 #include "report.h"
-#include "scratch.h"
 
 namespace vlog::bench {
 namespace {
 
-constexpr size_t kPayload = 100;
 constexpr size_t kSamplesPerRound = 200;
 constexpr double kMaxRoundSeconds = 0.2;
 constexpr double kLatencyAim = 5;  // microseconds
@@ -44,7 +43,7 @@ Task<Status> CompareLatency(OpenedLog* with, BareLoglet* without, Plan plan) {
       ours.push_back(ours_watch.Micros());
       std::string second(kPayload, 'r');
       StopWatch bare_watch;
-      StatusOr<Offset> offset = co_await without->Append(std::move(second));
+      StatusOr<Lsn> offset = co_await without->Append(std::move(second));
       VLOG_CO_RETURN_IF_ERROR(offset);
       bare.push_back(bare_watch.Micros());
     }
@@ -129,7 +128,7 @@ Task<Status> Compare(boost::asio::any_io_executor executor, std::string with_pat
 }  // namespace
 
 Status RunVirtualization(const Settings& settings) {
-  StatusOr<std::unique_ptr<Scratch>> scratch = Scratch::Make(settings.directory);
+  auto scratch = env::TempDirectory::Make(settings.directory);
   VLOG_RETURN_IF_ERROR(scratch);
   boost::asio::io_context context(1);
   return RunOn(context, Compare(context.get_executor(), (*scratch)->Path("with"),

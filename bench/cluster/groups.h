@@ -21,17 +21,10 @@ Status RunClusterPairs(const Settings& settings);
 Status RunClusterSwaps(const Settings& settings);
 Status RunClusterTls(const Settings& settings);
 
-// Opens three nodes in a scratch folder of their own, runs `measure` on them, and closes and
-// removes them.
-using Measurement = Task<Status> (*)(OpenedCluster& cluster, Settings settings);
-Status MeasureCluster(const Settings& settings, Measurement measure);
-
-// A loglet that elects its leaders is to be without one for less than this, in the median.
-inline constexpr double kMostElectionMillis = 500;
-
-// What every row under fault is loaded with.
-inline constexpr size_t kFaultPayload = 100;
-inline constexpr size_t kFaultOutstanding = 1024;
+// The part of cluster-tls in which 1,000 clients connect at once.
+Status RunClusterCrowd(const Settings& settings);
+// The process that overloads the nodes for cluster-memory. It runs until it is killed.
+int RunFlood(const std::vector<std::string>& addresses, size_t clients);
 
 }  // namespace vlog::bench
 

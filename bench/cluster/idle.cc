@@ -1,9 +1,7 @@
 // What logs cost that nobody uses: one a tenant, say.
 #include <algorithm>
 
-#include "cluster/ack_tally.h"
 #include "cluster/groups.h"
-#include "cluster/process.h"
 #include "report.h"
 
 namespace vlog::bench {
@@ -13,23 +11,23 @@ constexpr size_t kMakers = 8;
 // After they were made: their loglets then have nearly stopped to send heartbeats.
 constexpr Duration kSettle = std::chrono::minutes(2);
 constexpr Duration kWatch = std::chrono::seconds(20);
-constexpr double kMebi = 1 << 20;
 // Of one core, for each node and a thousand logs.
 constexpr double kMostPercent = 1;
 
-struct Cost {
+struct IdleCost {
   double percent = 0;  // of a core, all nodes together
   double mebi = 0;     // resident, the largest node
 };
 
-Task<Cost> CostOf(OpenedCluster* cluster) {
-  double before = CpuSecondsOf(cluster->Processes());
+Task<IdleCost> CostOf(OpenedCluster* cluster) {
+  double before = local_cluster::CpuSecondsOf(cluster->Processes());
   co_await cluster->Sleep(kWatch);
-  Cost cost;
+  IdleCost cost;
   double seconds = std::chrono::duration<double>(kWatch).count();
-  cost.percent = 100 * (CpuSecondsOf(cluster->Processes()) - before) / seconds;
+  cost.percent = 100 * (local_cluster::CpuSecondsOf(cluster->Processes()) - before) / seconds;
   for (pid_t node : cluster->Processes()) {
-    cost.mebi = std::max(cost.mebi, static_cast<double>(ResidentBytes(node)) / kMebi);
+    cost.mebi =
+        std::max(cost.mebi, static_cast<double>(local_cluster::ResidentBytes(node)) / kMebi);
   }
   co_return cost;
 }
@@ -61,10 +59,8 @@ Task<void> MakeLogs(client::Cluster* maker, std::shared_ptr<Making> making) {
 
 // By a client that goes away afterwards: whoever has a log open watches it.
 Task<Status> Fill(OpenedCluster* cluster, size_t count) {
-  client::ClusterOptions options;
-  options.seeds = cluster->nodes->addresses();
   StatusOr<std::unique_ptr<client::Cluster>> maker =
-      co_await client::Cluster::Connect(cluster->scheduler().executor(), std::move(options));
+      co_await client::Cluster::Connect(cluster->scheduler().executor(), cluster->options);
   VLOG_CO_RETURN_IF_ERROR(maker);
   auto making = std::make_shared<Making>();
   making->count = count;
@@ -75,17 +71,17 @@ Task<Status> Fill(OpenedCluster* cluster, size_t count) {
   co_return making->failed;
 }
 
-Task<Status> Measure(OpenedCluster& cluster, Settings settings) {
+Task<Status> MeasureIdle(OpenedCluster& cluster, Settings settings) {
   size_t logs = settings.quick ? 300 : 10'000;
   Progress("three nodes without any use");
-  Cost without = co_await CostOf(&cluster);
+  IdleCost without = co_await CostOf(&cluster);
   Progress(absl::StrCat("making ", logs, " logs"));
-  SteadyTime begin = SteadyNow();
+  StopWatch watch;
   Status filled = co_await Fill(&cluster, logs);
   VLOG_CO_RETURN_IF_ERROR(filled);
-  double made_millis = MillisBetween(begin, SteadyNow());
+  double made_millis = watch.Millis();
   co_await cluster.Sleep(kSettle);
-  Cost with = co_await CostOf(&cluster);
+  IdleCost with = co_await CostOf(&cluster);
   auto nodes = static_cast<double>(cluster.Processes().size());
   double more = (with.percent - without.percent) / nodes;
   Row row;
@@ -105,6 +101,6 @@ Task<Status> Measure(OpenedCluster& cluster, Settings settings) {
 
 }  // namespace
 
-Status RunClusterIdle(const Settings& settings) { return MeasureCluster(settings, Measure); }
+Status RunClusterIdle(const Settings& settings) { return MeasureCluster(settings, MeasureIdle); }
 
 }  // namespace vlog::bench

@@ -1,8 +1,6 @@
 // vlog-cluster-bench: three real nodes against a three-node etcd, and under faults.
-#include "cluster/flood.h"
 #include "cluster/groups.h"
 #include "program.h"
-#include "scratch.h"
 
 namespace vlog::bench {
 namespace {
@@ -34,28 +32,7 @@ const std::vector<Group>& ClusterGroups() {
   return groups;
 }
 
-Task<Status> OpenAndMeasure(boost::asio::any_io_executor executor, std::string directory,
-                            Settings settings, Measurement measure) {
-  OpenedCluster::Certificates none;
-  StatusOr<OpenedCluster> cluster =
-      co_await OpenCluster(std::move(executor), std::move(directory), std::move(none));
-  VLOG_CO_RETURN_IF_ERROR(cluster);
-  Status measured = co_await measure(*cluster, std::move(settings));
-  Status closed = co_await cluster->Close();
-  VLOG_CO_RETURN_IF_ERROR(measured);
-  co_return closed;
-}
-
 }  // namespace
-
-Status MeasureCluster(const Settings& settings, Measurement measure) {
-  StatusOr<std::unique_ptr<Scratch>> scratch = Scratch::Make(settings.directory);
-  VLOG_RETURN_IF_ERROR(scratch);
-  boost::asio::io_context context(1);
-  return RunOn(context, OpenAndMeasure(context.get_executor(), (*scratch)->Path("nodes"), settings,
-                                       measure));
-}
-
 }  // namespace vlog::bench
 
 int main(int argc, char** argv) {

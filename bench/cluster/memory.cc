@@ -3,17 +3,14 @@
 #include <algorithm>
 #include <filesystem>
 #include <fstream>
+#include <iostream>
 
-#include "cluster/ack_tally.h"
 #include "cluster/groups.h"
-#include "cluster/process.h"
 #include "report.h"
-#include "scratch.h"
 
 namespace vlog::bench {
 namespace {
 
-constexpr double kMebi = 1 << 20;
 // Twice what a node takes in unanswered requests (limits.in_flight, 256 MiB): they, and what of the
 // receive buffers and of the journal's queue they keep alive.
 constexpr double kBoundMebi = 512;
@@ -34,8 +31,10 @@ Task<void> Watch(OpenedCluster* cluster, pid_t node, pid_t flood, Duration durat
   Instant end = cluster->scheduler().Now() + duration;
   while (cluster->scheduler().Now() < end) {
     co_await cluster->Sleep(kLookEvery);
-    seen->most = std::max(seen->most, static_cast<double>(ResidentBytes(node)) / kMebi);
-    seen->flood = std::max(seen->flood, static_cast<double>(ResidentBytes(flood)) / kMebi);
+    seen->most =
+        std::max(seen->most, static_cast<double>(local_cluster::ResidentBytes(node)) / kMebi);
+    seen->flood =
+        std::max(seen->flood, static_cast<double>(local_cluster::ResidentBytes(flood)) / kMebi);
   }
 }
 
@@ -45,7 +44,7 @@ StatusOr<local_cluster::ChildProcess> StartFlood(const OpenedCluster& cluster, s
   std::string self = std::filesystem::read_symlink("/proc/self/exe", error);
   local_cluster::Command command;
   command.words = {self, "flood", std::to_string(clients)};
-  for (const env::Address& address : cluster.nodes->addresses()) {
+  for (const env::Address& address : cluster.own->processes().addresses()) {
     command.words.push_back(address.ToString());
   }
   command.output = output;
@@ -55,8 +54,8 @@ StatusOr<local_cluster::ChildProcess> StartFlood(const OpenedCluster& cluster, s
 
 Task<Status> AwaitFlood(OpenedCluster* cluster, local_cluster::ChildProcess* flood,
                         std::string output) {
-  SteadyTime begin = SteadyNow();
-  while (flood->Running() && MillisBetween(begin, SteadyNow()) < kPatienceMillis) {
+  StopWatch watch;
+  while (flood->Running() && watch.Millis() < kPatienceMillis) {
     std::ifstream file(output);
     std::string word;
     if (file >> word) co_return absl::OkStatus();
@@ -66,24 +65,23 @@ Task<Status> AwaitFlood(OpenedCluster* cluster, local_cluster::ChildProcess* flo
 }
 
 Task<Status> Overload(OpenedCluster* cluster, local_cluster::ChildProcess* flood, Seen* seen) {
-  StatusOr<NodeId> sequencer = cluster->Sequencer();
-  VLOG_CO_RETURN_IF_ERROR(sequencer);
-  pid_t node = cluster->nodes->pid(*sequencer);
+  pid_t node = cluster->own->processes().pid(NodeId(1));
   co_await Watch(cluster, node, flood->pid(), kFlooded, seen);
-  for (NodeId other : cluster->nodes->nodes()) {
-    if (other != *sequencer) cluster->nodes->Pause(other);
+  for (NodeId other : cluster->own->processes().nodes()) {
+    if (other != NodeId(1)) cluster->own->processes().Pause(other);
   }
   co_await Watch(cluster, node, flood->pid(), kStopped, seen);
-  for (NodeId other : cluster->nodes->nodes()) cluster->nodes->Resume(other);
+  for (NodeId other : cluster->own->processes().nodes()) cluster->own->processes().Resume(other);
   co_await Watch(cluster, node, flood->pid(), kFlooded, seen);
   flood->Kill();
-  SteadyTime begin = SteadyNow();
-  std::string payload(kFaultPayload, 'r');
+  StopWatch watch;
+  std::string payload(100, 'r');
   Instant deadline = cluster->scheduler().Now() + std::chrono::seconds(60);
   StatusOr<Lsn> appended = co_await cluster->appender->Append(std::move(payload), deadline);
-  seen->append_millis = MillisBetween(begin, SteadyNow());
-  seen->most = std::max(seen->most, static_cast<double>(PeakResidentBytes(node)) / kMebi);
-  seen->after = static_cast<double>(ResidentBytes(node)) / kMebi;
+  seen->append_millis = watch.Millis();
+  seen->most =
+      std::max(seen->most, static_cast<double>(local_cluster::PeakResidentBytes(node)) / kMebi);
+  seen->after = static_cast<double>(local_cluster::ResidentBytes(node)) / kMebi;
   co_return appended.status();
 }
 
@@ -104,17 +102,15 @@ void PrintMemory(const Seen& seen, size_t clients) {
   Print(row);
 }
 
-Task<Status> Measure(OpenedCluster& cluster, Settings settings) {
+Task<Status> MeasureMemory(OpenedCluster& cluster, Settings settings) {
   size_t clients = 32;
   if (settings.quick) clients = 12;
   Progress("overload of one node while the others are stopped");
   Seen seen;
-  StatusOr<NodeId> sequencer = cluster.Sequencer();
-  VLOG_CO_RETURN_IF_ERROR(sequencer);
-  seen.before = static_cast<double>(ResidentBytes(cluster.nodes->pid(*sequencer))) / kMebi;
-  StatusOr<std::unique_ptr<Scratch>> scratch = Scratch::Make(settings.directory);
-  VLOG_CO_RETURN_IF_ERROR(scratch);
-  std::string output = (*scratch)->Path("flood");
+  seen.before =
+      static_cast<double>(local_cluster::ResidentBytes(cluster.own->processes().pid(NodeId(1)))) /
+      kMebi;
+  std::string output = cluster.directory + "/flood";
   StatusOr<local_cluster::ChildProcess> flood = StartFlood(cluster, clients, output);
   VLOG_CO_RETURN_IF_ERROR(flood);
   Status flooding = co_await AwaitFlood(&cluster, &*flood, output);
@@ -125,8 +121,46 @@ Task<Status> Measure(OpenedCluster& cluster, Settings settings) {
   co_return absl::OkStatus();
 }
 
+// One client with 48 MiB in flight: 20 handles with full windows, within a connection's 64 MiB.
+Task<void> FloodAsOneClient(client::Cluster* client, virtuallog::SharedLog* log) {
+  cli::bench::Result result;
+  result.setup = {.outstanding = 800, .record_bytes = 64 << 10, .timed = false};
+  cli::bench::Load load(client->env().scheduler(), cli::bench::OutletsOf(*log, 20, nullptr), 0,
+                        &result);
+  co_await load.Run(Instant(), Instant::Max());
+  co_await load.Finish();
+}
+
+Task<Status> Flood(boost::asio::any_io_executor executor, client::ClusterOptions options,
+                   size_t count) {
+  std::vector<std::pair<std::unique_ptr<client::Cluster>, virtuallog::SharedLog*>> clients;
+  while (clients.size() < count) {
+    auto client = co_await client::Cluster::Connect(executor, options);
+    VLOG_CO_RETURN_IF_ERROR(client);
+    auto log = co_await (*client)->OpenLog(kLogName);
+    VLOG_CO_RETURN_IF_ERROR(log);
+    clients.emplace_back(*std::move(client), *log);
+  }
+  async::TaskGroup loads(clients.front().first->env().scheduler());
+  for (auto& [client, log] : clients) loads.Spawn(FloodAsOneClient(client.get(), log));
+  std::cout << "flooding" << std::endl;
+  co_await loads.Join();
+  co_return absl::UnavailableError("appends failed");
+}
+
 }  // namespace
 
-Status RunClusterMemory(const Settings& settings) { return MeasureCluster(settings, Measure); }
+int RunFlood(const std::vector<std::string>& addresses, size_t clients) {
+  client::ClusterOptions options;
+  for (const std::string& text : addresses)
+    options.seeds.push_back(env::Address::Parse(text).value());
+  boost::asio::io_context context(1);
+  std::cerr << "flood: " << RunOn(context, Flood(context.get_executor(), options, clients)) << "\n";
+  return 1;
+}
+
+Status RunClusterMemory(const Settings& settings) {
+  return MeasureCluster(settings, MeasureMemory);
+}
 
 }  // namespace vlog::bench

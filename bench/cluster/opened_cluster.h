@@ -3,72 +3,59 @@
 #ifndef VLOG_BENCH_CLUSTER_OPENED_CLUSTER_H_
 #define VLOG_BENCH_CLUSTER_OPENED_CLUSTER_H_
 
-#include <memory>
-#include <string>
-#include <vector>
+#include <functional>
 
-#include "client/cluster.h"
-#include "local_cluster/local_cluster.h"
+#include "clock.h"
+#include "group.h"
+#include "local_cluster/process.h"
+#include "vlog/bench/run.h"
 
 namespace vlog::bench {
 
-// The name of the one log.
 inline constexpr char kLogName[] = "bench";
+inline constexpr const char* kLogletTypes[] = {"sequencer", "paxos", "raft"};
 
-// Thread rule: the main thread, which runs the client's loop. What changes processes blocks the
-// loop, for the time of a fork at most, except where a method says otherwise.
+// One run of the benchmark engine with a closed loop.
+struct Trial {
+  std::string kind = "sequencer";  // of the first segment, which node 1 leads
+  uint32_t writers = 1;
+  uint64_t outstanding = 1024;
+  uint64_t record_bytes = 100;
+  Duration time = std::chrono::seconds(1);
+  std::vector<std::string> events;  // in the scenario language
+  bool tls = false;
+};
+
+struct TrialResult {
+  cli::bench::Result run;
+  double cpu_micros = 0;          // per record, of the client and the nodes
+  storage::JournalStats journal;  // of node 1, if the trial has no events
+};
+
+// Thread rule: the main thread, which runs the client's loop.
 struct OpenedCluster {
-  struct Certificates {
-    std::string folder;  // of the nodes and this client; "": connections are plain
-    ClusterId cluster;
-  };
-
-  std::string directory;  // of all nodes
-  std::unique_ptr<local_cluster::LocalCluster> nodes;
+  std::string directory;  // of all nodes, and of the certificates in "certs"
+  client::ClusterOptions options;
+  std::unique_ptr<cli::OwnNodes> own;
   std::unique_ptr<client::Cluster> client;
   virtuallog::SharedLog* log = nullptr;
   std::unique_ptr<virtuallog::Appender> appender;
 
   async::Scheduler& scheduler() const { return client->env().scheduler(); }
-  // Of the log's last segment, as far as this client knows.
-  StatusOr<NodeId> Sequencer() const;
-  // Who orders the records of the last segment: its sequencer, or whoever leads it, as the nodes
-  // say. kUnavailable: nobody, or more than one, for 10 s.
-  Task<StatusOr<NodeId>> Leader();
-  // That nodes host, the sequencer kind first.
-  std::vector<std::string> Kinds() const;
-  // The first node but this one.
-  NodeId NodeBeside(NodeId node) const;
   std::vector<pid_t> Processes() const;
-
-  // Of all nodes together: groups, each of which is one sync, and their bytes.
-  Task<StatusOr<storage::JournalStats>> JournalStats();
-
-  // SIGKILL, without waiting for the process to be gone.
-  void KillSoon(NodeId node);
-  // REQUIRES: it was killed. Starts it, and AwaitBack().
-  Task<Status> RestartAndAwait(NodeId node);
-  // Waits until the node serves and its copy holds what was committed before the call, so that it
-  // is worth as much as the others again. kUnavailable: it takes longer than 30 s.
-  Task<Status> AwaitBack(NodeId node);
-  // A planned move of the log's last segment. Its errors are those of Reconfigure().
-  Task<Status> MoveTo(NodeId sequencer);
-  // A planned swap to another kind, or to a new loglet of the same.
-  Task<Status> SwapTo(std::string kind);
   Task<void> Sleep(Duration duration);
-
-  Task<Status> Close();
-
- private:
-  Task<std::vector<NodeId>> LeadersOf(LogletId id);
-  // Whether the node serves and holds the last segment up to `tail`.
-  Task<bool> HasUpTo(NodeId node, Lsn tail);
+  // Fails if an append or a swap fails, or a record is not read back. REQUIRES: the log is empty.
+  Task<Status> Run(Trial trial, TrialResult* result);
 };
 
-// Starts the nodes in `directory`, which is made.
-Task<StatusOr<OpenedCluster>> OpenCluster(boost::asio::any_io_executor executor,
-                                          std::string directory,
-                                          OpenedCluster::Certificates certificates);
+// Starts three nodes for `trial` in a temporary folder, runs `measure`, and removes them.
+using Measurement = std::function<Task<Status>(OpenedCluster& cluster, Settings settings)>;
+Status MeasureCluster(const Settings& settings, Measurement measure, Trial trial = {});
+// Runs the trial on a new cluster, as `vlog bench` does.
+Status RunTrial(const Settings& settings, const Trial& trial, TrialResult* result);
+
+// Creates a CA and certificates for three nodes and "operator/bench".
+StatusOr<ClusterId> MakeCertificates(const std::string& path, std::optional<ClusterId> cluster);
 
 }  // namespace vlog::bench
 

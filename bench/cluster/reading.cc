@@ -1,26 +1,12 @@
 // Sequential reading through the cluster, record by record, against a bare stream of the same bytes
 // over loopback.
 #include "clock.h"
-#include "cluster/ack_load.h"
 #include "cluster/bare_stream.h"
 #include "cluster/groups.h"
-#include "cluster/process.h"
 #include "report.h"
 
 namespace vlog::bench {
 namespace {
-
-struct Case {
-  size_t payload_bytes;
-  size_t outstanding;  // while it was written, which decides how large the batches are
-  uint64_t records;
-};
-
-std::vector<Case> CasesOf(const Settings& settings) {
-  uint64_t scale = 5;
-  if (settings.quick) scale = 1;
-  return {{100, 1024, scale * 300'000}, {4096, 1024, scale * 20'000}};
-}
 
 Task<Status> ReadRange(virtuallog::SharedLog* log, Lsn from, Lsn to, uint64_t* bytes) {
   std::unique_ptr<virtuallog::Reader> reader = log->NewReader(from);
@@ -35,37 +21,25 @@ Task<Status> ReadRange(virtuallog::SharedLog* log, Lsn from, Lsn to, uint64_t* b
   co_return absl::OkStatus();
 }
 
-// Appends at least `records` and returns the tail.
-Task<StatusOr<Lsn>> Fill(OpenedCluster* cluster, Case what) {
-  AckLoad load(cluster->appender.get(), cluster->scheduler(), what.payload_bytes, what.outstanding);
-  load.Start();
-  while (load.Read().acknowledged < what.records && load.Read().failed == 0) {
-    co_await cluster->Sleep(std::chrono::milliseconds(10));
-  }
-  co_await load.Stop();
-  VLOG_CO_RETURN_IF_ERROR(load.Read().first_failure);
-  co_return co_await cluster->log->CheckTail();
-}
-
-Task<Status> MeasureCase(OpenedCluster* cluster, Case what, int rounds) {
-  StatusOr<Lsn> begin = co_await cluster->log->CheckTail();
-  VLOG_CO_RETURN_IF_ERROR(begin);
-  StatusOr<Lsn> end = co_await Fill(cluster, what);
-  VLOG_CO_RETURN_IF_ERROR(end);
-  auto records = static_cast<double>(*end - *begin);
+Task<Status> MeasureReading(OpenedCluster* cluster, Trial what, int rounds) {
+  TrialResult filled;
+  Status ran = co_await cluster->Run(what, &filled);
+  VLOG_CO_RETURN_IF_ERROR(ran);
+  Lsn end(filled.run.measure.acked());
+  auto records = static_cast<double>(end.value());
   Rounds speed;
   std::vector<double> cpu;
   for (int round = 0; round <= rounds; ++round) {
     uint64_t bytes = 0;
-    double cpu_before = CpuSeconds() + CpuSecondsOf(cluster->Processes());
+    double cpu_before = CpuSeconds() + local_cluster::CpuSecondsOf(cluster->Processes());
     StopWatch watch;
-    Status read = co_await ReadRange(cluster->log, *begin, *end, &bytes);
+    Status read = co_await ReadRange(cluster->log, Lsn(0), end, &bytes);
     VLOG_CO_RETURN_IF_ERROR(read);
     double seconds = watch.Seconds();
-    if (bytes != (*end - *begin) * what.payload_bytes) {
+    if (bytes != end.value() * what.record_bytes) {
       co_return absl::DataLossError("records are missing");
     }
-    double used = CpuSeconds() + CpuSecondsOf(cluster->Processes()) - cpu_before;
+    double used = CpuSeconds() + local_cluster::CpuSecondsOf(cluster->Processes()) - cpu_before;
     StatusOr<double> bare = StreamOverLoopback(bytes);
     VLOG_CO_RETURN_IF_ERROR(bare);
     if (round == 0) continue;  // warms up
@@ -73,29 +47,26 @@ Task<Status> MeasureCase(OpenedCluster* cluster, Case what, int rounds) {
     cpu.push_back(used * 1e9 / records);
   }
   Row row;
-  row.name = absl::StrFormat("cluster, read %d B records", what.payload_bytes);
+  row.name = absl::StrFormat("cluster, read %d B records", what.record_bytes);
   row.unit = "/s";
   row.reference_name = "bare stream";
   row.Take(speed);
   row.note = absl::StrFormat("%.0f MB/s; CPU %.0f ns a record, client and nodes",
-                             row.ours * static_cast<double>(what.payload_bytes) / 1e6, Median(cpu));
+                             row.ours * static_cast<double>(what.record_bytes) / 1e6, Median(cpu));
   Print(row);
-  co_return absl::OkStatus();
-}
-
-Task<Status> Measure(OpenedCluster& cluster, Settings settings) {
-  int rounds = 9;
-  if (settings.quick) rounds = 5;
-  for (const Case& what : CasesOf(settings)) {
-    Progress(absl::StrFormat("reading %d B records", what.payload_bytes));
-    Status done = co_await MeasureCase(&cluster, what, rounds);
-    VLOG_CO_RETURN_IF_ERROR(done);
-  }
   co_return absl::OkStatus();
 }
 
 }  // namespace
 
-Status RunClusterReading(const Settings& settings) { return MeasureCluster(settings, Measure); }
+Status RunClusterReading(const Settings& settings) {
+  Trial trial{.time = std::chrono::milliseconds(settings.quick ? 500 : 2500)};
+  auto measure = [&trial](OpenedCluster& cluster, const Settings& given) {
+    return MeasureReading(&cluster, trial, given.quick ? 5 : 9);
+  };
+  Status small = MeasureCluster(settings, measure);
+  trial.record_bytes = 4096;
+  return small.ok() ? MeasureCluster(settings, measure) : small;
+}
 
 }  // namespace vlog::bench

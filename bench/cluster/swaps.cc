@@ -1,7 +1,5 @@
 // What a log costs its nodes that was swapped again and again and never trimmed.
-#include "cluster/ack_tally.h"
 #include "cluster/groups.h"
-#include "cluster/process.h"
 #include "report.h"
 #include "swap_costs.h"
 
@@ -15,21 +13,20 @@ struct Cost {
 };
 
 Task<StatusOr<Cost>> SwapOften(OpenedCluster* cluster, uint64_t swaps) {
-  std::vector<std::string> kinds = cluster->Kinds();
-  SteadyTime begin = SteadyNow();
+  StopWatch watch;
   for (uint64_t i = 0; i < swaps; ++i) {
     if (i % 1000 == 0) Progress(absl::StrCat(swaps - i, " more swaps"));
     StatusOr<Lsn> appended = co_await cluster->appender->Append(std::string("a record"));
     VLOG_CO_RETURN_IF_ERROR(appended);
-    Status swapped = co_await cluster->SwapTo(kinds[i % kinds.size()]);
+    Status swapped = co_await cluster->log->Reconfigure(kLogletTypes[i % 3], "benchmark");
     VLOG_CO_RETURN_IF_ERROR(swapped);
   }
   Cost cost;
-  cost.millis = MillisBetween(begin, SteadyNow()) / static_cast<double>(swaps);
+  cost.millis = watch.Millis() / static_cast<double>(swaps);
   auto nodes = static_cast<double>(cluster->Processes().size());
   cost.disk = DiskMebibytes(cluster->directory) / nodes;
   for (pid_t node : cluster->Processes()) {
-    cost.memory += static_cast<double>(ResidentBytes(node)) / (1 << 20) / nodes;
+    cost.memory += static_cast<double>(local_cluster::ResidentBytes(node)) / (1 << 20) / nodes;
   }
   co_return cost;
 }

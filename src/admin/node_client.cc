@@ -4,9 +4,9 @@
 #include <optional>
 #include <utility>
 
+#include "admin/node_wire.h"
 #include "async/event.h"
 #include "base/check.h"
-#include "admin/node_wire.h"
 
 namespace vlog::server {
 namespace {

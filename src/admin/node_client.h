@@ -6,8 +6,8 @@
 #include <string>
 #include <vector>
 
-#include "rpc/peers.h"
 #include "admin/node_status.h"
+#include "rpc/peers.h"
 
 namespace vlog::server {
 

@@ -5,9 +5,9 @@
 #include <string>
 #include <vector>
 
+#include "admin/node_status.h"
 #include "rpc/message.h"
 #include "rpc/methods.h"
-#include "admin/node_status.h"
 
 namespace vlog::server {
 

@@ -9,10 +9,10 @@
 #include <string>
 #include <vector>
 
+#include "admin/act_wire.h"
 #include "async/event.h"
 #include "env/env.h"
 #include "rpc/peers.h"
-#include "admin/act_wire.h"
 
 namespace vlog::client {
 

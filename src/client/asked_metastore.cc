@@ -16,7 +16,7 @@ constexpr Duration kNodeAnswers = std::chrono::seconds(2);
 // Longer waits are made of several.
 constexpr Duration kLongestWait = std::chrono::seconds(50);
 
-ActCall CallOf(rpc::Method method, std::string log, ActRequest::What what) {
+ActCall MetastoreCallOf(rpc::Method method, std::string log, ActRequest::What what) {
   ActCall call;
   call.method = method;
   call.request.log = std::move(log);
@@ -25,7 +25,7 @@ ActCall CallOf(rpc::Method method, std::string log, ActRequest::What what) {
 }
 
 ActCall ReadOf(std::string log) {
-  ActCall call = CallOf(server::kReadChainMethod, std::move(log), ActRequest::What::kLook);
+  ActCall call = MetastoreCallOf(server::kReadChainMethod, std::move(log), ActRequest::What::kLook);
   call.node_patience = kNodeAnswers;
   return call;
 }
@@ -75,7 +75,7 @@ Task<StatusOr<metastore::Versioned>> AskedMetastore::AwaitNewer(std::string log,
 }
 
 Task<StatusOr<std::vector<std::string>>> AskedMetastore::List() {
-  ActCall call = CallOf(server::kListLogsMethod, std::string(), ActRequest::What::kLook);
+  ActCall call = MetastoreCallOf(server::kListLogsMethod, std::string(), ActRequest::What::kLook);
   StatusOr<ActReply> reply = co_await caller_.Run(std::move(call));
   VLOG_CO_RETURN_IF_ERROR(reply);
   co_return std::move(reply->names);
@@ -84,8 +84,8 @@ Task<StatusOr<std::vector<std::string>>> AskedMetastore::List() {
 Task<StatusOr<Version>> AskedMetastore::ChangeAcceptors(std::string log,
                                                         std::vector<Replica> acceptors,
                                                         Version expected) {
-  ActCall call =
-      CallOf(server::kMembersActMethod, std::move(log), ActRequest::What::kChangeAcceptors);
+  ActCall call = MetastoreCallOf(server::kMembersActMethod, std::move(log),
+                                 ActRequest::What::kChangeAcceptors);
   call.request.acceptors = std::move(acceptors);
   call.request.version = expected;
   call.repeatable = false;
@@ -95,7 +95,7 @@ Task<StatusOr<Version>> AskedMetastore::ChangeAcceptors(std::string log,
 }
 
 Task<Status> AskedMetastore::ChangeMembers(metastore::MemberChange change) {
-  ActCall call = CallOf(server::kMembersActMethod, std::string(), ActRequest::What::kDo);
+  ActCall call = MetastoreCallOf(server::kMembersActMethod, std::string(), ActRequest::What::kDo);
   if (change.act) call.request.reason = std::move(change.act->why);
   call.request.members = std::move(change);
   StatusOr<ActReply> reply = co_await caller_.Run(std::move(call));
@@ -104,7 +104,7 @@ Task<Status> AskedMetastore::ChangeMembers(metastore::MemberChange change) {
 
 // Who did it the node writes, from the certificate.
 Task<Status> AskedMetastore::ChangeAccess(metastore::AccessChange change, metastore::Act act) {
-  ActCall call = CallOf(server::kAccessMethod, std::string(), ActRequest::What::kDo);
+  ActCall call = MetastoreCallOf(server::kAccessMethod, std::string(), ActRequest::What::kDo);
   call.request.access = std::move(change);
   call.request.reason = std::move(act.why);
   StatusOr<ActReply> reply = co_await caller_.Run(std::move(call));
@@ -112,7 +112,7 @@ Task<Status> AskedMetastore::ChangeAccess(metastore::AccessChange change, metast
 }
 
 Task<StatusOr<metastore::Directory>> AskedMetastore::ReadDirectory() {
-  ActCall call = CallOf(server::kMembersActMethod, std::string(), ActRequest::What::kLook);
+  ActCall call = MetastoreCallOf(server::kMembersActMethod, std::string(), ActRequest::What::kLook);
   StatusOr<ActReply> reply = co_await caller_.Run(std::move(call));
   VLOG_CO_RETURN_IF_ERROR(reply);
   co_return metastore::DecodeDirectory(reply->value, {});
@@ -125,7 +125,8 @@ Task<StatusOr<std::vector<NodeId>>> AskedMetastore::NodesInService() {
 }
 
 Task<StatusOr<metastore::Anchor>> AskedMetastore::ReadAcceptors(std::string log) {
-  ActCall call = CallOf(server::kMembersActMethod, std::move(log), ActRequest::What::kAcceptors);
+  ActCall call =
+      MetastoreCallOf(server::kMembersActMethod, std::move(log), ActRequest::What::kAcceptors);
   StatusOr<ActReply> reply = co_await caller_.Run(std::move(call));
   VLOG_CO_RETURN_IF_ERROR(reply);
   metastore::Anchor anchor;

@@ -8,11 +8,11 @@
 #include <string>
 #include <vector>
 
+#include "admin/node_client.h"
 #include "client/credentials.h"
 #include "env/env.h"
 #include "loglets/factory.h"
 #include "metastore/paxos/cluster_metastore.h"
-#include "admin/node_client.h"
 #include "virtuallog/shared_log.h"
 
 namespace vlog::client {

@@ -8,10 +8,10 @@
 #include <string>
 #include <vector>
 
+#include "admin/node_status.h"
 #include "loglets/copies.h"
 #include "loglets/placement.h"
 #include "metastore/paxos/directory.h"
-#include "admin/node_status.h"
 
 namespace vlog::virtuallog {
 class Chain;

@@ -10,7 +10,7 @@ bool Serves(const ClusterView& view, NodeId node) {
   return view.Lives({node, Incarnation(), DiskId()});
 }
 
-bool Contains(const std::vector<NodeId>& nodes, NodeId node) {
+bool HasNode(const std::vector<NodeId>& nodes, NodeId node) {
   return std::find(nodes.begin(), nodes.end(), node) != nodes.end();
 }
 
@@ -145,7 +145,7 @@ std::vector<std::string> ReasonsAgainst(const ClusterView& view, const Swap& swa
   std::vector<NodeId> nodes = NodesOf(swap.after.some_of);
   std::vector<NodeId> copies = NodesWithCopies(swap.after);
   for (NodeId node : swap.wish.nodes) {
-    if (Contains(copies, node)) continue;
+    if (HasNode(copies, node)) continue;
     reasons.push_back(absl::StrCat("node ", node.value(), " ", Why(view, node),
                                    ", and nobody else knows its disk; start it or leave it out"));
   }

@@ -10,12 +10,12 @@
 #include <string>
 #include <vector>
 
+#include "admin/node_client.h"
 #include "env/sim/sim_env.h"
+#include "harness/run_task.h"
 #include "metastore/paxos/paxos_metastore.h"
 #include "server/kinds.h"
 #include "server/node.h"
-#include "admin/node_client.h"
-#include "harness/run_task.h"
 
 namespace vlog::testing {
 

@@ -5,11 +5,11 @@
 #include <optional>
 #include <string>
 
-#include "scenario/event.h"
 #include "lab/clients.h"
 #include "lab/faults.h"
 #include "lab/observations.h"
 #include "lab/operators.h"
+#include "scenario/event.h"
 
 namespace vlog::testing {
 

@@ -7,9 +7,9 @@
 #include <string>
 
 #include "async/task_group.h"
-#include "scenario/scenario.h"
 #include "harness/history_recorder.h"
 #include "lab/lab_client.h"
+#include "scenario/scenario.h"
 
 namespace vlog::testing {
 

@@ -7,8 +7,8 @@
 #include <string>
 #include <vector>
 
-#include "scenario/scenario.h"
 #include "lab/client_work.h"
+#include "scenario/scenario.h"
 
 namespace vlog::testing {
 

@@ -5,7 +5,7 @@
 #include <set>
 
 #include "absl/strings/str_join.h"
-#include "scenario/parse.h"
+#include "harness/log_workload.h"
 #include "lab/actions.h"
 #include "lab/agenda.h"
 #include "lab/clients.h"
@@ -14,7 +14,7 @@
 #include "lab/judge.h"
 #include "lab/leader.h"
 #include "lab/trace.h"
-#include "harness/log_workload.h"
+#include "scenario/parse.h"
 
 namespace vlog::testing {
 namespace {
@@ -68,6 +68,7 @@ class Experiment {
 
   RunReport Run() {
     if (Begin()) Play();
+    seen_.End();
     report_.ended = seen_.started() ? world().now() - seen_.start() : Duration(0);
     StopClients();
     if (Fine()) Recover();
@@ -263,10 +264,10 @@ class Experiment {
     const checker::Report& judged = history_.Finish();
     if (!judged.ok) report_.Fail(judged.violation, judged.explanation);
     if (!faults_.violation().ok()) report_.Fail("a node gives up", Message(faults_.violation()));
-    if (report_.ok() && scenario_.write.writers > 0 && seen_.acks().count() == 0) {
+    if (report_.ok() && scenario_.write.writers > 0 && seen_.acked() == 0) {
       Fail("vacuous", "no append was acknowledged");
     }
-    RunFacts facts{seen_.acks(), {}, 0, open_kind_, report_.ended};
+    RunFacts facts{seen_.Pauses(), seen_.start(), {}, 0, open_kind_, report_.ended};
     for (const SeenEvent& each : seen_.events()) {
       facts.events.push_back({each.at - seen_.start(), each.event});
     }
@@ -274,10 +275,9 @@ class Experiment {
     Judge(scenario_, facts, &report_);
     report_.trace_hash = world().trace_hash();
     report_.steps = world().steps();
-    report_.acked = seen_.acks().count();
+    report_.acked = seen_.acked();
     report_.swaps = facts.swaps;
-    std::vector<AckTimes::Gap> gaps = seen_.acks().Gaps(Duration(0), report_.ended, report_.ended);
-    if (!gaps.empty()) report_.longest_pause = gaps.front().length();
+    report_.longest_pause = facts.pauses.Longest()->length;
     report_.faults = seen_.Faults();
     if (options_.history) report_.history = absl::StrJoin(history_.lines(), "\n") + "\n";
     if (options_.trace) {

@@ -7,9 +7,9 @@
 #ifndef VLOG_LAB_EXPERIMENT_H_
 #define VLOG_LAB_EXPERIMENT_H_
 
-#include "scenario/scenario.h"
 #include "lab/run_options.h"
 #include "lab/run_report.h"
+#include "scenario/scenario.h"
 
 namespace vlog::testing {
 

@@ -11,8 +11,8 @@
 #include <utility>
 #include <vector>
 
-#include "scenario/event.h"
 #include "harness/node_world.h"
+#include "scenario/event.h"
 
 namespace vlog::testing {
 

@@ -22,36 +22,22 @@ struct Judges {
   const RunFacts& facts;
 
   std::string operator()(const scenario::PauseBelow& wanted) const {
-    Duration from{0};
-    Duration to = facts.end;
-    if (!wanted.phase.empty()) {
-      // From the start of the phase to the next one.
-      from = to;
-      for (const HappenedEvent& each : facts.events) {
-        const auto* phase = std::get_if<scenario::Phase>(&each.event);
-        if (phase == nullptr) continue;
-        if (phase->name == wanted.phase) {
-          from = each.at;
-        } else if (from < each.at) {
-          to = std::min(to, each.at);
-        }
-      }
-      if (from == facts.end) return "the phase never began";
-    }
-    std::vector<AckTimes::Gap> gaps = facts.acks.Gaps(from, to, facts.end);
-    if (gaps.empty() || gaps.front().length() < wanted.limit) return "";
-    return "nothing was acknowledged for " + Millis(gaps.front().length()) + ", from " +
-           scenario::Text(gaps.front().from) + " on";
+    std::optional<trace::Pause> longest = facts.pauses.Longest(wanted.phase);
+    if (!longest) return "the phase never began";
+    if (longest->length < wanted.limit) return "";
+    return "nothing was acknowledged for " + Millis(longest->length) + ", from " +
+           scenario::Text(longest->from - facts.start) + " on";
   }
 
   std::string operator()(const scenario::AppendsWithin& wanted) const {
-    for (const HappenedEvent& each : facts.events) {
+    for (size_t i = 0; i < facts.events.size(); ++i) {
+      const HappenedEvent& each = facts.events[i];
       if (!IsTrouble(each.event) || facts.end - each.at < wanted.limit) continue;
-      std::optional<Duration> next = facts.acks.After(each.at);
-      if (next && *next - each.at <= wanted.limit) continue;
+      std::optional<Instant> next = facts.pauses.answered_at(i);
+      if (next && *next - facts.start - each.at <= wanted.limit) continue;
       std::string after =
           "after '" + scenario::Print(each.event) + "' at " + scenario::Text(each.at) + " it took ";
-      return after + (next ? Millis(*next - each.at) : "until the end");
+      return after + (next ? Millis(*next - facts.start - each.at) : "until the end");
     }
     return "";
   }

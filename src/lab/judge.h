@@ -4,9 +4,9 @@
 
 #include <string>
 
-#include "scenario/scenario.h"
-#include "lab/ack_times.h"
 #include "lab/run_report.h"
+#include "scenario/scenario.h"
+#include "trace/pause_finder.h"
 
 namespace vlog::testing {
 
@@ -17,7 +17,8 @@ struct HappenedEvent {
 
 // What expectations are about. Times are since the start.
 struct RunFacts {
-  const AckTimes& acks;
+  trace::PauseFinder pauses;  // its events are numbered as `events`
+  Instant start;
   std::vector<HappenedEvent> events;  // by time
   uint64_t swaps = 0;                 // that were done
   std::string open_kind;              // of the last segment, at the end

@@ -6,8 +6,8 @@
 #include <string>
 
 #include "client/kinds.h"
-#include "server/kinds.h"
 #include "harness/node_world.h"
+#include "server/kinds.h"
 
 namespace vlog::testing {
 

@@ -1,7 +1,7 @@
 #include "lab/leader.h"
 
-#include "loglets/sequencer/params.h"
 #include "lab/lab_client.h"
+#include "loglets/sequencer/params.h"
 
 namespace vlog::testing {
 

@@ -7,6 +7,13 @@ namespace vlog::testing {
 void Observations::Start() {
   start_ = world_.now();
   started_ = true;
+  pauses_.Start(start_);
+}
+
+trace::PauseFinder Observations::Pauses() const {
+  trace::PauseFinder pauses = pauses_;
+  if (started_) pauses.Finish(end_);
+  return pauses;
 }
 
 uint64_t Observations::OnAppend(const std::string& host) {
@@ -25,7 +32,9 @@ void Observations::OnAppended(uint64_t number, const StatusOr<Lsn>& result) {
   --open_[append.host];
   if (!result.ok()) return;
   append.at = *result;
-  if (started_) acks_.Note(append.sent - start_, world_.now() - start_);
+  if (!started_) return;
+  ++acked_;
+  if (pauses_.last_ack() < end_) pauses_.NoteAck(append.sent, world_.now());
 }
 
 bool Observations::HasOpenAppends() const {
@@ -34,12 +43,15 @@ bool Observations::HasOpenAppends() const {
 
 void Observations::OnEvent(size_t number, const scenario::Event& event) {
   events_.push_back({world_.now(), number, event});
+  pauses_.End(pauses_.Begin(trace::PauseFinder::Until::kAnswer, world_.now()), world_.now());
+  const auto* phase = std::get_if<scenario::Phase>(&event);
+  if (phase != nullptr) pauses_.BeginPhase(phase->name, world_.now());
 }
 
 void Observations::OnFault(const std::string& fault, bool during_swap) {
   if (!started_) return;
   FaultCount& count = faults_[fault];
-  if (count.fired++ == 0) count.acked_after = acks_.count();
+  if (count.fired++ == 0) count.acked_after = acked_;
   count.during_swaps += during_swap;
 }
 
@@ -53,7 +65,7 @@ void Observations::OnChain(Version version, const virtuallog::Chain& chain) {
 
 std::map<std::string, FaultCount> Observations::Faults() const {
   std::map<std::string, FaultCount> faults = faults_;
-  for (auto& [name, count] : faults) count.acked_after = acks_.count() - count.acked_after;
+  for (auto& [name, count] : faults) count.acked_after = acked_ - count.acked_after;
   return faults;
 }
 

@@ -7,11 +7,11 @@
 #include <string>
 #include <vector>
 
-#include "scenario/event.h"
 #include "harness/history_recorder.h"
-#include "lab/ack_times.h"
 #include "lab/client_work.h"
 #include "lab/run_report.h"
+#include "scenario/event.h"
+#include "trace/pause_finder.h"
 
 namespace vlog::testing {
 
@@ -43,6 +43,8 @@ class Observations final : public AppendWatch {
 
   // The run begins now; times before it do not count.
   void Start();
+  // The scenario is over. Pauses that begin later do not count.
+  void End() { end_ = world_.now(); }
   Instant start() const { return start_; }
   bool started() const { return started_; }
 
@@ -53,7 +55,9 @@ class Observations final : public AppendWatch {
   void OnFault(const std::string& fault, bool during_swap);
   void OnChain(Version version, const virtuallog::Chain& chain);
 
-  const AckTimes& acks() const { return acks_; }
+  uint64_t acked() const { return acked_; }
+  // Its events are numbered as events(). REQUIRES: End() was called.
+  trace::PauseFinder Pauses() const;
   const std::vector<SeenAppend>& appends() const { return appends_; }
   const std::vector<SeenEvent>& events() const { return events_; }
   // By index.
@@ -66,7 +70,9 @@ class Observations final : public AppendWatch {
   const HistoryRecorder& history_;
   Instant start_;
   bool started_ = false;
-  AckTimes acks_;
+  Instant end_ = Instant::Max();
+  uint64_t acked_ = 0;
+  trace::PauseFinder pauses_;
   std::vector<SeenAppend> appends_;
   std::map<std::string, uint64_t> open_;  // by host
   std::vector<SeenEvent> events_;

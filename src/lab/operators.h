@@ -9,8 +9,8 @@
 #include <utility>
 #include <vector>
 
-#include "scenario/event.h"
 #include "lab/lab_client.h"
+#include "scenario/event.h"
 
 namespace vlog::testing {
 

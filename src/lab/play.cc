@@ -8,12 +8,12 @@
 #include "absl/strings/str_replace.h"
 #include "env/real/child_runs.h"
 #include "env/real/text_file.h"
-#include "scenario/parse.h"
 #include "lab/coverage.h"
 #include "lab/run_key.h"
 #include "lab/shrink.h"
 #include "lab/shrink_run.h"
 #include "lab/status_line.h"
+#include "scenario/parse.h"
 #include "trace/messages.h"
 
 namespace vlog::testing {

@@ -8,8 +8,8 @@
 #include <utility>
 #include <vector>
 
-#include "scenario/scenario.h"
 #include "lab/run_report.h"
+#include "scenario/scenario.h"
 
 namespace vlog::testing {
 

@@ -7,9 +7,9 @@
 #include <functional>
 #include <optional>
 
-#include "scenario/scenario.h"
 #include "lab/run_options.h"
 #include "lab/run_report.h"
+#include "scenario/scenario.h"
 
 namespace vlog::testing {
 

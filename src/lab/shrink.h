@@ -7,8 +7,8 @@
 #include <string>
 
 #include "base/status.h"
-#include "scenario/scenario.h"
 #include "lab/run_report.h"
+#include "scenario/scenario.h"
 
 namespace vlog::testing {
 

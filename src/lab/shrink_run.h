@@ -7,9 +7,9 @@
 #include <cstdint>
 #include <functional>
 
-#include "scenario/scenario.h"
 #include "lab/run_report.h"
 #include "lab/seed_runs.h"
+#include "scenario/scenario.h"
 
 namespace vlog::testing {
 

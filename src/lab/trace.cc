@@ -7,8 +7,6 @@
 namespace vlog::testing {
 namespace {
 
-constexpr size_t kMostGaps = 4;
-
 std::vector<trace::Lane> LanesOf(const TraceInput& input) {
   std::vector<trace::Lane> lanes;
   uint32_t clients = input.scenario.write.writers + input.scenario.readers;
@@ -73,12 +71,13 @@ std::string MakeTrace(const TraceInput& input) {
     run.segments[index] = {index, segment.base, segment.made.kind, segment.made.reason, seen.from};
   }
   run.marks = MarksOf(input);
-  const AckTimes& acks = input.seen.acks();
   for (const SwapRun& swap : input.swaps) {
     if (!swap.result || !swap.result->ok()) continue;
-    std::optional<Duration> first = acks.After(swap.times->written - start);
     trace::Change change{swap.segment, *swap.times, std::nullopt};
-    if (first) change.first = start + *first;
+    for (const SeenAppend& append : input.seen.appends()) {
+      bool later = append.at && append.sent > swap.times->written;
+      if (later && (!change.first || append.ended < change.first)) change.first = append.ended;
+    }
     run.changes.push_back(std::move(change));
   }
   for (const Trouble& trouble : input.troubles) {
@@ -87,10 +86,10 @@ std::string MakeTrace(const TraceInput& input) {
     run.away.push_back(
         {NodeWorld::Host(trouble.node), trouble.from, trouble.to, down, trouble.words});
   }
-  std::vector<AckTimes::Gap> gaps = acks.Gaps(Duration(0), input.end, input.end);
-  gaps.resize(std::min(gaps.size(), kMostGaps));
-  for (const AckTimes::Gap& gap : gaps) run.gaps.push_back({start + gap.from, start + gap.to});
-  run.acked = acks.count();
+  trace::PauseFinder pauses = input.seen.Pauses();
+  for (const trace::Pause& gap : pauses.longest())
+    run.gaps.push_back({gap.from, gap.from + gap.length});
+  run.acked = input.seen.acked();
   run.rule = input.rule;
   run.why = input.why;
   return trace::Print(run);

@@ -6,11 +6,11 @@
 #include <string>
 #include <vector>
 
-#include "scenario/scenario.h"
 #include "lab/faults.h"
 #include "lab/observations.h"
 #include "lab/operators.h"
 #include "lab/run_options.h"
+#include "scenario/scenario.h"
 #include "trace/trace.h"
 
 namespace vlog::testing {

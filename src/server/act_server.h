@@ -11,12 +11,12 @@
 #include <utility>
 #include <vector>
 
+#include "admin/act_wire.h"
 #include "async/task_group.h"
 #include "loglets/factory.h"
 #include "metastore/paxos/paxos_metastore.h"
 #include "rpc/dispatcher.h"
 #include "rpc/server.h"
-#include "admin/act_wire.h"
 #include "server/audit.h"
 #include "server/known_chains.h"
 #include "server/open_logs.h"

@@ -2,11 +2,11 @@
 
 #include <utility>
 
+#include "admin/node_wire.h"
 #include "server/act_server.h"
 #include "server/audit.h"
 #include "server/health_wire.h"
 #include "server/node_limits.h"
-#include "admin/node_wire.h"
 
 namespace vlog::server {
 namespace {

@@ -14,6 +14,7 @@
 #include <string>
 #include <vector>
 
+#include "admin/node_status.h"
 #include "async/task_group.h"
 #include "loglets/host.h"
 #include "metastore/paxos/acceptor_server.h"
@@ -24,7 +25,6 @@
 #include "server/config.h"
 #include "server/log.h"
 #include "server/node_identity.h"
-#include "admin/node_status.h"
 #include "server/own_lives.h"
 #include "server/peer_memory.h"
 

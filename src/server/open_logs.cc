@@ -7,7 +7,7 @@ namespace vlog::server {
 namespace {
 
 constexpr Duration kIdle = std::chrono::seconds(30);
-constexpr Duration kLook = std::chrono::seconds(5);
+constexpr Duration kIdleLook = std::chrono::seconds(5);
 
 }  // namespace
 
@@ -44,7 +44,7 @@ Task<StatusOr<std::shared_ptr<virtuallog::SharedLog>>> OpenLogs::Open(std::strin
 // Once nobody uses it any more.
 Task<void> OpenLogs::CloseOne(std::shared_ptr<virtuallog::SharedLog> log) {
   while (log.use_count() > 1) {
-    Status waited = co_await stop_.Wait(env_.scheduler().Now() + kLook);
+    Status waited = co_await stop_.Wait(env_.scheduler().Now() + kIdleLook);
     if (absl::IsCancelled(waited)) break;
   }
   co_await log->Close();
@@ -52,7 +52,7 @@ Task<void> OpenLogs::CloseOne(std::shared_ptr<virtuallog::SharedLog> log) {
 
 Task<void> OpenLogs::CloseIdle() {
   while (!closing_) {
-    Status waited = co_await stop_.Wait(env_.scheduler().Now() + kLook);
+    Status waited = co_await stop_.Wait(env_.scheduler().Now() + kIdleLook);
     if (absl::IsCancelled(waited)) co_return;
     std::vector<std::shared_ptr<virtuallog::SharedLog>> idle;
     for (auto it = logs_.begin(); it != logs_.end();) {

@@ -14,8 +14,8 @@
 #include <string>
 #include <vector>
 
-#include "base/ids.h"
 #include "admin/node_wire.h"
+#include "base/ids.h"
 
 namespace vlog::server {
 

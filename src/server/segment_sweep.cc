@@ -7,7 +7,7 @@ namespace vlog::server {
 namespace {
 
 // Between two sweeps; about, so that nodes do not ask together.
-constexpr Duration kPause = std::chrono::seconds(1);
+constexpr Duration kSweepPause = std::chrono::seconds(1);
 // A register is read again after this although nothing seems to have changed; later where there are
 // many logs.
 constexpr Duration kReadEvery = std::chrono::minutes(1);
@@ -52,8 +52,9 @@ Task<void> SegmentSweep::Stop() {
 Task<void> SegmentSweep::Run() {
   Duration pause(0);
   while (!stopping_) {
-    Duration jitter(static_cast<int64_t>(env_.RandomBelow(static_cast<uint64_t>(kPause.count()))));
-    Instant until = env_.scheduler().Now() + std::max(kPause, pause) + jitter;
+    Duration jitter(
+        static_cast<int64_t>(env_.RandomBelow(static_cast<uint64_t>(kSweepPause.count()))));
+    Instant until = env_.scheduler().Now() + std::max(kSweepPause, pause) + jitter;
     Status waited = co_await stop_.Wait(until);
     if (!absl::IsDeadlineExceeded(waited)) break;
     Instant began = env_.scheduler().Now();

@@ -8,9 +8,9 @@
 #include <string>
 #include <vector>
 
+#include "admin/node_status.h"
 #include "env/real/tls/tls_security.h"
 #include "server/log.h"
-#include "admin/node_status.h"
 
 namespace vlog::server {
 

@@ -8,7 +8,7 @@
 namespace vlog::smr {
 namespace {
 
-constexpr Duration kAskAgain = std::chrono::seconds(30);
+constexpr Duration kAskAboutLossAgain = std::chrono::seconds(30);
 constexpr Duration kLookAgain = std::chrono::seconds(2);
 // At a start an image from the others is awaited for so long, beside its grace.
 constexpr Duration kHelp = std::chrono::seconds(10);
@@ -34,7 +34,7 @@ Task<StatusOr<bool>> Replica::Impl::PassHole(Self self) {
     }
     Instant now = self->scheduler.Now();
     if (!self->started && now - began > kHelp + 2 * self->options.image_grace) co_return false;
-    if (!asked || now - *asked >= kAskAgain) {
+    if (!asked || now - *asked >= kAskAboutLossAgain) {
       asked = now;
       self->AppendImageRecord(RecordKind::kWanted, EncodeRange(hole), [](const StatusOr<Lsn>&) {});
     }
@@ -71,7 +71,7 @@ void Replica::Impl::OnLost(const Applied& applied) {
   if (*applied.image == RecordKind::kWanted) {
     // He asks again and again, and another claim would end the image that is on its way.
     bool comes = place().claims.in_force() >= applied.lost->to &&
-                 scheduler.Now() - image_heard < kAskAgain + options.image_grace;
+                 scheduler.Now() - image_heard < kAskAboutLossAgain + options.image_grace;
     if (!comes) wanted = place().position;
     return;
   }

@@ -6,7 +6,7 @@
 namespace vlog::smr {
 namespace {
 
-constexpr size_t kTurnBytes = 1 << 20;
+constexpr size_t kStoredTurnBytes = 1 << 20;
 // What a crash may have to apply again.
 constexpr uint64_t kPersistBytes = 64 << 20;
 constexpr Duration kFirstReopen = std::chrono::seconds(1);
@@ -83,7 +83,7 @@ void Replica::Impl::StartTurn() {
   auto turn = std::make_shared<StoredTurn>();
   Lsn next = place().position;
   size_t bytes = 0;
-  while (!memory.empty() && memory.begin()->first <= next && bytes < kTurnBytes) {
+  while (!memory.empty() && memory.begin()->first <= next && bytes < kStoredTurnBytes) {
     virtuallog::RecordRun run = std::move(memory.extract(memory.begin()).mapped());
     if (run.end <= next) continue;
     next = run.end;

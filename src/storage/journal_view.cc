@@ -8,7 +8,7 @@
 namespace vlog::storage {
 namespace {
 
-constexpr uint64_t kChunk = 256 * 1024;
+constexpr uint64_t kViewChunk = 256 * 1024;
 // A writer that lives and has room leaves a mark within JournalOptions::idle_mark.
 constexpr Duration kPatience = std::chrono::milliseconds(30);
 constexpr Duration kLook = std::chrono::milliseconds(5);
@@ -128,7 +128,7 @@ Task<StatusOr<bool>> JournalView::TakeGroup() {
 
 Task<StatusOr<std::vector<JournalView::Seen>>> JournalView::ReadGroup(JournalPosition start) {
   std::vector<Seen> group;
-  StatusOr<Bytes> data = co_await file_->Read(start.offset, kChunk);
+  StatusOr<Bytes> data = co_await file_->Read(start.offset, kViewChunk);
   VLOG_CO_RETURN_IF_ERROR(data);
   Frame frame;
   FrameState state = DecodeFrame(contents_.id, start, *data, &frame);

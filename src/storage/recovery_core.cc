@@ -7,14 +7,14 @@
 namespace vlog::storage {
 namespace {
 
-struct Found {
+struct FoundGroup {
   Frame frame;
   FrameState state;
 };
 
 // Every frame of the segment, resynchronizing byte row by byte row after what is invalid.
-std::vector<Found> FindFrames(JournalId journal, const SegmentBytes& segment) {
-  std::vector<Found> found;
+std::vector<FoundGroup> FindFrames(JournalId journal, const SegmentBytes& segment) {
+  std::vector<FoundGroup> found;
   size_t offset = 0;
   while (offset + kFrameHeaderBytes <= segment.data.size()) {
     if (!MayBeFrame(segment.data.view().substr(offset))) {
@@ -22,7 +22,7 @@ std::vector<Found> FindFrames(JournalId journal, const SegmentBytes& segment) {
       continue;
     }
     JournalPosition at{segment.start.segment, segment.start.offset + offset};
-    Found next;
+    FoundGroup next;
     next.state = DecodeFrame(journal, at, segment.data.Slice(offset, segment.data.size() - offset),
                              &next.frame);
     if (next.state == FrameState::kInvalid) {
@@ -42,17 +42,17 @@ class Planner {
     plan_.ordinal = ordinal;
   }
 
-  RecoveryPlan Run(std::vector<std::vector<Found>> segments,
+  RecoveryPlan Run(std::vector<std::vector<FoundGroup>> segments,
                    std::optional<JournalPosition> reader_synced) {
     DropBeyondSegmentEnds(segments);
     if (reader_synced) plan_.synced = std::max(plan_.synced, *reader_synced);
     for (auto& segment : segments) {
-      for (Found& found : segment) {
+      for (FoundGroup& found : segment) {
         if (!found.frame.group) continue;
         plan_.synced = std::max(plan_.synced, found.frame.group->synced_up_to);
       }
     }
-    std::vector<Found> all;
+    std::vector<FoundGroup> all;
     for (auto& segment : segments)
       std::move(segment.begin(), segment.end(), std::back_inserter(all));
     size_t next = TakeDurable(all);
@@ -65,14 +65,15 @@ class Planner {
  private:
   // The first group of a segment tells where the one before it ended; what looks valid behind that
   // is a group whose write failed, also where a whole segment was passed over for it.
-  static void DropBeyondSegmentEnds(std::vector<std::vector<Found>>& segments) {
+  static void DropBeyondSegmentEnds(std::vector<std::vector<FoundGroup>>& segments) {
     for (size_t next = 1; next < segments.size(); ++next) {
       if (segments[next].empty()) continue;
       const Frame& first = segments[next].front().frame;
       if (!first.group || first.at.offset > 0) continue;
       JournalPosition end = first.group->previous_end;
       for (size_t i = 0; i < next; ++i) {
-        std::erase_if(segments[i], [end](const Found& found) { return found.frame.at >= end; });
+        std::erase_if(segments[i],
+                      [end](const FoundGroup& found) { return found.frame.at >= end; });
       }
     }
   }
@@ -102,10 +103,10 @@ class Planner {
     plan_.ordinal = frame.group->ordinal;
   }
 
-  size_t TakeDurable(const std::vector<Found>& all) {
+  size_t TakeDurable(const std::vector<FoundGroup>& all) {
     size_t i = 0;
     for (; i < all.size() && all[i].frame.at < plan_.synced; ++i) {
-      const Found& found = all[i];
+      const FoundGroup& found = all[i];
       if (!Continues(found.frame)) NoteDamage(found.frame.at);
       if (found.state == FrameState::kBadPayload) {
         // The header still tells which positions are lost; the next group's ordinal confirms it.
@@ -128,7 +129,7 @@ class Planner {
     return i;
   }
 
-  size_t TakeWholeGroups(const std::vector<Found>& all, size_t i) {
+  size_t TakeWholeGroups(const std::vector<FoundGroup>& all, size_t i) {
     while (i < all.size()) {
       const Frame& group = all[i].frame;
       if (!group.group || !Continues(group) || group.group->ordinal != plan_.ordinal) break;
@@ -152,7 +153,7 @@ class Planner {
 
 std::vector<Frame> ValidFrames(JournalId journal, const SegmentBytes& segment) {
   std::vector<Frame> frames;
-  for (Found& found : FindFrames(journal, segment)) {
+  for (FoundGroup& found : FindFrames(journal, segment)) {
     if (found.state == FrameState::kValid) frames.push_back(std::move(found.frame));
   }
   return frames;
@@ -161,7 +162,7 @@ std::vector<Frame> ValidFrames(JournalId journal, const SegmentBytes& segment) {
 RecoveryPlan PlanRecovery(JournalId journal, const std::vector<SegmentBytes>& segments,
                           uint64_t ordinal, std::optional<JournalPosition> reader_synced) {
   VLOG_CHECK(!segments.empty(), "recovery starts at a checkpoint");
-  std::vector<std::vector<Found>> found;
+  std::vector<std::vector<FoundGroup>> found;
   for (const SegmentBytes& segment : segments) found.push_back(FindFrames(journal, segment));
   return Planner(segments, ordinal).Run(std::move(found), reader_synced);
 }

@@ -8,7 +8,7 @@
 namespace vlog::testing {
 namespace {
 
-constexpr uint64_t kNodes = 3;
+constexpr uint64_t kFaultNodes = 3;
 // A process on an old copy of a disk is refused within this, while the others hear it.
 constexpr Duration kNoticed = std::chrono::seconds(10);
 // After a cut or a pause, nodes may take so long to notice which of their connections are dead.
@@ -34,7 +34,7 @@ ClusterFaults::ClusterFaults(NodeWorld& nodes, const SimScenario& scenario,
       fabric_(nodes.fabric),
       scenario_(scenario),
       counts_(counts),
-      bad_disk_(1 + world_.RandomBelow(kNodes)) {}
+      bad_disk_(1 + world_.RandomBelow(kFaultNodes)) {}
 
 void ClusterFaults::Watch() {
   if (!scenario_.disk_faults || !nodes_.IsUp(bad_disk_)) return;
@@ -48,7 +48,7 @@ void ClusterFaults::Watch() {
 }
 
 void ClusterFaults::CheckHealthy() {
-  for (uint64_t node = 1; node <= kNodes; ++node) {
+  for (uint64_t node = 1; node <= kFaultNodes; ++node) {
     if (!nodes_.IsUp(node) || (scenario_.disk_faults && node == bad_disk_)) continue;
     Status failure = nodes_.Failure(node);
     if (!failure.ok()) violation_ = Annotate(failure, "a node gives up although its disk is well");
@@ -83,7 +83,7 @@ void ClusterFaults::Begin() {
   if (scenario_.disk_faults && world_.Chance(0.5)) {
     BreakDisk();
   } else {
-    SendAway(1 + world_.RandomBelow(kNodes));
+    SendAway(1 + world_.RandomBelow(kFaultNodes));
   }
 }
 
@@ -146,7 +146,7 @@ void ClusterFaults::CutOff(uint64_t node) {
     return;
   }
   // One way: it hears the others, and they do not hear it.
-  for (uint64_t other = 1; other <= kNodes; ++other) {
+  for (uint64_t other = 1; other <= kFaultNodes; ++other) {
     if (other != node) fabric_.Cut(NodeWorld::Host(node), NodeWorld::Host(other));
   }
   ++counts_["one-way cut"];
@@ -154,7 +154,7 @@ void ClusterFaults::CutOff(uint64_t node) {
 
 // Two nodes do not hear each other, or one of them not the other; everybody else hears both.
 void ClusterFaults::CutPair(uint64_t node) {
-  uint64_t other = 1 + (node - 1 + 1 + world_.RandomBelow(kNodes - 1)) % kNodes;
+  uint64_t other = 1 + (node - 1 + 1 + world_.RandomBelow(kFaultNodes - 1)) % kFaultNodes;
   VLOG_CHECK(other != node, "a pair is two nodes");
   if (world_.Chance(0.3)) {
     fabric_.Refuse(NodeWorld::Host(node), NodeWorld::Host(other));
@@ -177,7 +177,7 @@ void ClusterFaults::TurnNetwork() {
 void ClusterFaults::JumpClock() {
   bool right = world_.Chance(0.3);
   Duration error = right ? Duration(0) : RandomClockError(world_);
-  nodes_.SetWallClockError(1 + world_.RandomBelow(kNodes), error);
+  nodes_.SetWallClockError(1 + world_.RandomBelow(kFaultNodes), error);
   ++counts_["clock jump"];
 }
 
@@ -220,7 +220,7 @@ void ClusterFaults::BreakDisk() {
 }
 
 bool ClusterFaults::AllJoined() {
-  for (uint64_t number = 1; number <= kNodes; ++number) {
+  for (uint64_t number = 1; number <= kFaultNodes; ++number) {
     server::Node* node = nodes_.node(number);
     if (node == nullptr || !node->joined()) return false;
   }
@@ -230,7 +230,7 @@ bool ClusterFaults::AllJoined() {
 // Whoever is silent for long may lose its place to a copy that has all that it had.
 bool ClusterFaults::AllHear(uint64_t node) {
   if (!AllJoined() || world_.now() < calm_from_) return false;
-  for (uint64_t number = 1; number <= kNodes; ++number) {
+  for (uint64_t number = 1; number <= kFaultNodes; ++number) {
     if (number == node) continue;
     rpc::NodeHealth health = nodes_.node(number)->peers().health().Of(NodeId(node));
     if (world_.now() - health.last_heard > Milliseconds(600)) return false;
@@ -256,7 +256,7 @@ bool ClusterFaults::AllKnowThatItIsOld() {
   // A copy may hold one group more than the journal had told of.
   if (same_life && node->journal().stats().groups < groups_copied_ + 2) return false;
   if (forgets_from_ == 0) forgets_from_ = server::ReachOf(node->journal().durable_end());
-  for (uint64_t number = 1; number <= kNodes; ++number) {
+  for (uint64_t number = 1; number <= kFaultNodes; ++number) {
     if (number == node_) continue;
     const rpc::PeerDisks::Known& known = nodes_.node(number)->peers().health().disks().known();
     auto life = known.find(self.replica());
@@ -287,7 +287,7 @@ void ClusterFaults::PutOldDiskIn() {
   trouble_ = Trouble::kOldDisk;
   // One of the two who know better may have to remember it.
   if (world_.Chance(0.5)) {
-    uint64_t other = 1 + node_ % kNodes;
+    uint64_t other = 1 + node_ % kFaultNodes;
     nodes_.Crash(other);
     nodes_.Start(other);
   }

@@ -2,11 +2,11 @@
 
 #include <memory>
 
-#include "testing/cluster_faults.h"
 #include "harness/history_recorder.h"
-#include "testing/log_process.h"
 #include "harness/log_workload.h"
 #include "harness/node_world.h"
+#include "testing/cluster_faults.h"
+#include "testing/log_process.h"
 
 namespace vlog::testing {
 namespace {

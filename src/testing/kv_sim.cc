@@ -3,26 +3,26 @@
 #include <array>
 #include <memory>
 
+#include "harness/run_task.h"
 #include "kv/server/server.h"
 #include "testing/cluster_faults.h"
 #include "testing/kv_users.h"
 #include "testing/log_process.h"
-#include "harness/run_task.h"
 
 namespace vlog::testing {
 namespace {
 
-constexpr uint64_t kNodes = 3;
+constexpr uint64_t kKvNodes = 3;
 constexpr size_t kServers = 2;
-constexpr int kClients = 6;
+constexpr int kKvClients = 6;
 constexpr uint16_t kPort = 6379;
-constexpr Duration kLimit = std::chrono::minutes(2);
-constexpr Duration kRecovery = std::chrono::seconds(10);
+constexpr Duration kKvLimit = std::chrono::minutes(2);
+constexpr Duration kKvRecovery = std::chrono::seconds(10);
 
 // One vlog-kv: it serves once it has the log, and nobody else listens on its host.
 class KvProcess : public LogProcess {
  public:
-  KvProcess(NodeWorld& nodes, const std::string& host) : LogProcess(nodes, host, kNodes, "kv") {}
+  KvProcess(NodeWorld& nodes, const std::string& host) : LogProcess(nodes, host, kKvNodes, "kv") {}
   ~KvProcess() {
     Crash();
     server_.reset();
@@ -61,7 +61,7 @@ class KvSim {
  public:
   KvSim(const SimScenario& scenario, uint64_t seed)
       : scenario_(scenario),
-        nodes_(seed, kNodes),
+        nodes_(seed, kKvNodes),
         faults_(nodes_, scenario_, verdict_.faults),
         users_(nodes_.world, nodes_.fabric) {}
 
@@ -69,7 +69,7 @@ class KvSim {
     nodes_.StartAll();
     if (!nodes_.AwaitJoined()) verdict_.Fail("the nodes do not find together");
     for (size_t i = 0; i < kServers; ++i) Start(i);
-    users_.Start(kClients);
+    users_.Start(kKvClients);
     uint64_t steps = scenario_.steps_a_life * static_cast<uint64_t>(scenario_.lives);
     for (uint64_t step = 0; Fine(); ++step) {
       bool proven = swaps_.all >= kLeastSwaps || step >= 3 * steps;
@@ -142,7 +142,7 @@ class KvSim {
       return;
     }
     for (size_t i = 0; i < kServers; ++i) Start(i);
-    nodes_.RunFor(kRecovery);
+    nodes_.RunFor(kKvRecovery);
     auto serve = [this] {
       bool all = true;
       for (auto& process : processes_) {
@@ -151,12 +151,12 @@ class KvSim {
       }
       return all;
     };
-    world().RunUntil(serve, world().now() + kLimit);
+    world().RunUntil(serve, world().now() + kKvLimit);
     if (!serve()) {
       verdict_.Fail("a server does not start after healing");
       return;
     }
-    std::optional<Status> read = RunTask(world(), users_.env(), users_.ReadAll(), kLimit);
+    std::optional<Status> read = RunTask(world(), users_.env(), users_.ReadAll(), kKvLimit);
     if (!read || !read->ok()) {
       verdict_.Fail("the last reads fail: " + (read ? read->ToString() : "they do not end"));
     }

@@ -2,28 +2,29 @@
 
 #include <memory>
 
-#include "testing/chain_watch.h"
-#include "testing/fake_quorum.h"
 #include "harness/history_recorder.h"
 #include "harness/log_workload.h"
 #include "harness/run_task.h"
+#include "testing/chain_watch.h"
+#include "testing/fake_quorum.h"
 #include "virtuallog/shared_log.h"
 
 namespace vlog::testing {
 namespace {
 
-constexpr int kClients = 3;
-constexpr Duration kLimit = std::chrono::minutes(2);
-constexpr char kLog[] = "shared";
+constexpr int kQuorumClients = 3;
+constexpr Duration kQuorumLimit = std::chrono::minutes(2);
+constexpr char kQuorumLog[] = "shared";
 
 // One client process: its own world, register access, factory and log.
-struct Client {
-  Client(env::SimWorld& world, env::SimDiskImage& image, FakeCluster& cluster, std::string name)
+struct QuorumSimClient {
+  QuorumSimClient(env::SimWorld& world, env::SimDiskImage& image, FakeCluster& cluster,
+                  std::string name)
       : env(world, image, std::move(name)), metastore(NewFakeMetastore(env, cluster)) {
     factory.Register(NewFakeQuorumKind(env, cluster));
   }
   // A crash: nothing of the process runs again, then its memory goes.
-  ~Client() { env.Crash(); }
+  ~QuorumSimClient() { env.Crash(); }
 
   env::SimEnv env;
   std::unique_ptr<metastore::Metastore> metastore;
@@ -45,8 +46,8 @@ class QuorumSim {
   }
 
   SimVerdict Run() {
-    clients_.resize(kClients);
-    for (int i = 0; i < kClients; ++i) StartClient(i);
+    clients_.resize(kQuorumClients);
+    for (int i = 0; i < kQuorumClients; ++i) StartClient(i);
     uint64_t steps = scenario_.steps_a_life * static_cast<uint64_t>(scenario_.lives);
     for (uint64_t step = 0; step < steps && Fine(); ++step) {
       if (step % 400 == 0) TurnKnobs();
@@ -64,18 +65,18 @@ class QuorumSim {
 
   void StartClient(int number) {
     std::string name = "c" + std::to_string(number) + "." + std::to_string(generation_++);
-    auto client = std::make_unique<Client>(world_, image_, cluster_, name);
+    auto client = std::make_unique<QuorumSimClient>(world_, image_, cluster_, name);
     virtuallog::OpenOptions options;
     options.create_with_kind = kFakeQuorumKind;
     client->opened =
         StartTask(client->env, virtuallog::SharedLog::Open(client->env, *client->metastore,
-                                                           client->factory, kLog, options));
+                                                           client->factory, kQuorumLog, options));
     clients_[static_cast<size_t>(number)] = std::move(client);
   }
 
   // Clients whose log has been opened begin to work.
   void AdvanceClients() {
-    for (int number = 0; number < kClients; ++number) {
+    for (int number = 0; number < kQuorumClients; ++number) {
       auto& client = clients_[static_cast<size_t>(number)];
       if (client->workload != nullptr || !client->opened->has_value()) continue;
       Status opened = (*client->opened)->status();
@@ -111,7 +112,7 @@ class QuorumSim {
       }
     }
     if (scenario_.crashes && world_.Chance(0.08)) {
-      int victim = static_cast<int>(world_.RandomBelow(kClients));
+      int victim = static_cast<int>(world_.RandomBelow(kQuorumClients));
       clients_[static_cast<size_t>(victim)].reset();
       ++verdict_.faults["crash"];
       StartClient(victim);
@@ -123,8 +124,8 @@ class QuorumSim {
     for (int number = 0; number < kStores; ++number) cluster_.SetStoreDown(number, false);
     for (auto& client : clients_) client.reset();
     StartClient(0);
-    Client& client = *clients_[0];
-    world_.RunUntil([&] { return client.opened->has_value(); }, world_.now() + kLimit);
+    QuorumSimClient& client = *clients_[0];
+    world_.RunUntil([&] { return client.opened->has_value(); }, world_.now() + kQuorumLimit);
     if (!client.opened->has_value() || !(*client.opened)->ok()) {
       verdict_.Fail("cannot open after healing");
       return;
@@ -132,7 +133,8 @@ class QuorumSim {
     client.log = **std::move(*client.opened);
     LogWorkload workload(client.env, world_, *client.log, history_, client.env.ProcessName(),
                          WorkloadOptions(), counts_);
-    std::optional<Status> checked = RunTask(world_, client.env, workload.FinalCheck(), kLimit);
+    std::optional<Status> checked =
+        RunTask(world_, client.env, workload.FinalCheck(), kQuorumLimit);
     if (!Fine()) return;
     if (!checked) {
       verdict_.Fail("the final check does not end");
@@ -162,7 +164,7 @@ class QuorumSim {
   HistoryRecorder history_;
   WorkloadCounts counts_;
   SimVerdict verdict_;
-  std::vector<std::unique_ptr<Client>> clients_;
+  std::vector<std::unique_ptr<QuorumSimClient>> clients_;
   uint64_t generation_ = 0;
 };
 

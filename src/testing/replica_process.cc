@@ -12,7 +12,7 @@ namespace {
 using std::chrono::milliseconds;
 using std::chrono::seconds;
 
-constexpr char kLog[] = "machine";
+constexpr char kMachineLog[] = "machine";
 constexpr int kWorkers = 3;
 constexpr size_t kCommandBytes = 60;
 
@@ -33,7 +33,7 @@ std::unique_ptr<JudgedMachine> NewMachine(MachineJudge& judge, ReplicaProgram pr
 
 ReplicaProcess::ReplicaProcess(NodeWorld& nodes, const std::string& host, uint64_t seeds,
                                MachineJudge& judge, ReplicaCounts& counts, ReplicaProgram program)
-    : LogProcess(nodes, host, seeds, kLog),
+    : LogProcess(nodes, host, seeds, kMachineLog),
       host_(host),
       judge_(judge),
       counts_(counts),

@@ -2,23 +2,25 @@
 
 #include <memory>
 
+#include "harness/run_task.h"
 #include "testing/cluster_faults.h"
 #include "testing/replica_process.h"
-#include "harness/run_task.h"
 
 namespace vlog::testing {
 namespace {
 
-constexpr uint64_t kNodes = 3;
+constexpr uint64_t kReplicaNodes = 3;
 constexpr size_t kReplicas = 3;
-constexpr Duration kLimit = std::chrono::minutes(5);
-constexpr Duration kRecovery = std::chrono::seconds(10);
+constexpr Duration kReplicaLimit = std::chrono::minutes(5);
+constexpr Duration kReplicaRecovery = std::chrono::seconds(10);
 constexpr uint64_t kLongestSleepSeconds = 20;
 
 class ReplicaSim {
  public:
   ReplicaSim(const SimScenario& scenario, uint64_t seed)
-      : scenario_(scenario), nodes_(seed, kNodes), faults_(nodes_, scenario_, verdict_.faults) {
+      : scenario_(scenario),
+        nodes_(seed, kReplicaNodes),
+        faults_(nodes_, scenario_, verdict_.faults) {
     if (seed % 2 == 0) return;  // their states are in memory
     for (auto& store : stores_) store = std::make_unique<env::SimDiskImage>(world());
   }
@@ -66,7 +68,7 @@ class ReplicaSim {
       program.store = stores_[number].get();
     }
     processes_[number] =
-        std::make_unique<ReplicaProcess>(nodes_, host, kNodes, judge_, counts_, program);
+        std::make_unique<ReplicaProcess>(nodes_, host, kReplicaNodes, judge_, counts_, program);
   }
   void Count(size_t number) {
     const auto& process = processes_[number];
@@ -138,7 +140,7 @@ class ReplicaSim {
       verdict_.Fail("the nodes do not find together after healing");
       return;
     }
-    nodes_.RunFor(kRecovery);
+    nodes_.RunFor(kReplicaRecovery);
     for (size_t i = 0; i < kReplicas && Fine(); ++i) {
       Start(i);
       ReplicaProcess& process = *processes_[i];
@@ -146,13 +148,14 @@ class ReplicaSim {
         StatusOr<bool> advanced = process.Advance();
         return !advanced.ok() || *advanced;
       };
-      world().RunUntil(started, world().now() + kLimit);
+      world().RunUntil(started, world().now() + kReplicaLimit);
       StatusOr<bool> advanced = process.Advance();
       if (!advanced.ok() || !*advanced) {
         verdict_.Fail("a replica does not start after healing: " + advanced.status().ToString());
         return;
       }
-      std::optional<Status> checked = RunTask(world(), *process.env, process.FinalCheck(), kLimit);
+      std::optional<Status> checked =
+          RunTask(world(), *process.env, process.FinalCheck(), kReplicaLimit);
       if (!checked || !checked->ok()) {
         verdict_.Fail("the final check fails: " +
                       (checked ? checked->ToString() : std::string("it does not end")));

@@ -7,7 +7,7 @@
 namespace vlog::virtuallog {
 namespace {
 
-constexpr Duration kPatience = std::chrono::seconds(3);
+constexpr Duration kExplainTimeout = std::chrono::seconds(3);
 
 void Locate(const Chain& chain, Explanation* explanation) {
   explanation->policy = chain.policy();
@@ -84,7 +84,7 @@ void TakeItem(const ReadItem& item, Explanation* explanation) {
 Task<void> ReadIt(LogContext& context, Reconfigurer& reconfigurer, Explanation* explanation) {
   Reader reader(context, reconfigurer, explanation->lsn);
   reader.set_read_bytes(1);
-  Instant deadline = context.env().scheduler().Now() + kPatience;
+  Instant deadline = context.env().scheduler().Now() + kExplainTimeout;
   StatusOr<ReadItem> item = co_await reader.Next(deadline);
   if (item.ok()) {
     explanation->problem.clear();

@@ -7,7 +7,7 @@ namespace {
 
 // A watch on the register ends and begins again this often, so that an idle log costs nothing.
 constexpr Duration kWatch = std::chrono::minutes(1);
-constexpr Duration kRetry = std::chrono::milliseconds(10);
+constexpr Duration kChainRetry = std::chrono::milliseconds(10);
 // The same for whoever may not read the chain any more.
 constexpr Duration kForbidden = std::chrono::seconds(1);
 // Loglets that stay open although nobody uses them.
@@ -167,7 +167,7 @@ Task<Status> LogContext::CompareAndSet(Version expected, Chain next) {
     }
     if (!absl::IsUnknown(written.status())) co_return written.status();
     unknown = true;
-    Status slept = co_await env_.scheduler().Sleep(kRetry);
+    Status slept = co_await env_.scheduler().Sleep(kChainRetry);
     if (!slept.ok()) co_return absl::UnknownError(Message(slept));
   }
 }
@@ -198,7 +198,7 @@ Task<void> LogContext::Watch() {
     if (newer.ok()) learnt = LearnValue(*newer);
     if (learnt.ok() || absl::IsDeadlineExceeded(learnt)) continue;
     // What failed shows again in the next round.
-    Duration pause = absl::IsPermissionDenied(learnt) ? kForbidden : kRetry;
+    Duration pause = absl::IsPermissionDenied(learnt) ? kForbidden : kChainRetry;
     Status slept = co_await env_.scheduler().Sleep(pause);
     if (!slept.ok()) break;
   }

@@ -10,7 +10,7 @@ namespace {
 
 constexpr int kReadsAtOnce = 32;
 // After this no more registers are read.
-constexpr Duration kPatience = std::chrono::seconds(2);
+constexpr Duration kListTimeout = std::chrono::seconds(2);
 
 // Reads the registers of those that are left, one after the other.
 Task<void> Sift(env::Env& env, metastore::Metastore& metastore, Instant until,
@@ -33,7 +33,7 @@ Task<void> Sift(env::Env& env, metastore::Metastore& metastore, Instant until,
 Task<std::vector<std::string>> NotDeleted(env::Env& env, metastore::Metastore& metastore,
                                           std::vector<std::string> names) {
   std::vector<std::string> there;
-  Instant until = env.scheduler().Now() + kPatience;
+  Instant until = env.scheduler().Now() + kListTimeout;
   async::TaskGroup reading(env.scheduler());
   for (int i = 0; i < kReadsAtOnce; ++i) {
     reading.Spawn(Sift(env, metastore, until, &names, &there));

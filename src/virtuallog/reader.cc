@@ -6,8 +6,8 @@ namespace vlog::virtuallog {
 namespace {
 
 // Without anything new for so long the tail is checked; doubles while all stays quiet.
-constexpr Duration kPatience = std::chrono::milliseconds(300);
-constexpr Duration kMostPatience = std::chrono::seconds(5);
+constexpr Duration kReadTimeout = std::chrono::milliseconds(300);
+constexpr Duration kMaxReadTimeout = std::chrono::seconds(5);
 
 class Reading {
  public:
@@ -84,7 +84,7 @@ Task<StatusOr<std::optional<ReadItem>>> Reader::TryNext(Instant deadline, What w
   Instant now = context_.env().scheduler().Now();
   if (!quiet_since_) {
     quiet_since_ = now;
-    patience_ = kPatience;
+    patience_ = kReadTimeout;
   }
   Instant look_at = *quiet_since_ + patience_;
   StatusOr<loglets::Tail> tail = co_await loglet->AwaitTail(at, std::min(deadline, look_at));
@@ -105,7 +105,7 @@ Task<StatusOr<std::optional<ReadItem>>> Reader::TryNext(Instant deadline, What w
 
 Task<Status> Reader::LookAgain(std::shared_ptr<loglets::Loglet> loglet, Segment segment) {
   quiet_since_ = context_.env().scheduler().Now();
-  patience_ = std::min(2 * patience_, kMostPatience);
+  patience_ = std::min(2 * patience_, kMaxReadTimeout);
   context_.RefreshSoon();
   if (context_.read_only()) co_return absl::OkStatus();
   // What it finds shows in the hint. Without an answer there is nothing to do but to wait on: the

@@ -6,8 +6,8 @@
 #include <memory>
 #include <string>
 
-#include "loglets/kind.h"
 #include "harness/contract_world.h"
+#include "loglets/kind.h"
 
 namespace vlog::testing {
 

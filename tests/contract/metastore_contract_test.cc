@@ -7,11 +7,11 @@
 #include <set>
 #include <string>
 
+#include "harness/contract_world.h"
 #include "metastore/file/file_metastore.h"
 #include "metastore/memory/memory_metastore.h"
 #include "metastore/paxos/paxos_metastore.h"
 #include "scenario/acceptor_node.h"
-#include "harness/contract_world.h"
 
 namespace vlog::testing::metastore_contract_test {
 namespace {

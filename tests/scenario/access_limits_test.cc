@@ -1,8 +1,8 @@
 // What all connections of one name may use of a node.
 #include <catch2/catch.hpp>
 
-#include "scenario/access_world.h"
 #include "admin/node_wire.h"
+#include "scenario/access_world.h"
 
 namespace vlog::testing::access_limits_test {
 namespace {

@@ -3,14 +3,14 @@
 #include <map>
 #include <set>
 
+#include "admin/act_wire.h"
+#include "admin/node_wire.h"
 #include "loglets/electing/params.h"
 #include "loglets/electing/wire.h"
 #include "loglets/sequencer/wire.h"
 #include "metastore/paxos/register_wire.h"
 #include "scenario/access_world.h"
-#include "admin/act_wire.h"
 #include "server/health_wire.h"
-#include "admin/node_wire.h"
 
 namespace vlog::testing::access_methods_test {
 namespace {

@@ -7,8 +7,8 @@
 #include <string>
 #include <vector>
 
-#include "testing/log_process.h"
 #include "harness/log_workload.h"
+#include "testing/log_process.h"
 
 namespace vlog::testing {
 

@@ -4,8 +4,8 @@
 #include <chrono>
 #include <string>
 
-#include "scenario/parse.h"
 #include "lab/experiment.h"
+#include "scenario/parse.h"
 
 namespace vlog::testing::lab_test {
 namespace {

@@ -8,9 +8,9 @@
 #include <string>
 #include <vector>
 
-#include "testing/fake_quorum.h"
 #include "harness/history_recorder.h"
 #include "harness/run_task.h"
+#include "testing/fake_quorum.h"
 #include "virtuallog/shared_log.h"
 
 namespace vlog::testing {

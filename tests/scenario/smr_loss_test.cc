@@ -4,9 +4,9 @@
 #include "embedded/directory.h"
 #include "env/sim/sim_blocking_file.h"
 #include "env/sim/sim_env.h"
+#include "harness/run_task.h"
 #include "smr/accept_loss.h"
 #include "smr/replica.h"
-#include "harness/run_task.h"
 #include "testing/stored_map.h"
 
 namespace vlog::testing::smr_loss_test {

@@ -8,8 +8,8 @@
 #include "env/sim/sim_env.h"
 #include "harness/history_recorder.h"
 #include "harness/log_workload.h"
-#include "testing/reader_process.h"
 #include "harness/run_task.h"
+#include "testing/reader_process.h"
 
 namespace vlog::testing::exhaustive_test {
 namespace {

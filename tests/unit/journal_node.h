@@ -10,8 +10,8 @@
 
 #include "base/crc32c.h"
 #include "env/sim/sim_env.h"
-#include "storage/journal_view.h"
 #include "harness/run_task.h"
+#include "storage/journal_view.h"
 
 namespace vlog::storage {
 

@@ -7,8 +7,8 @@
 
 #include "base/crc32c.h"
 #include "env/sim/sim_env.h"
-#include "storage/journal_view.h"
 #include "harness/run_task.h"
+#include "storage/journal_view.h"
 #include "unit/journal_node.h"
 
 namespace vlog::storage::journal_test {

@@ -6,13 +6,13 @@
 #include <string>
 #include <vector>
 
-#include "scenario/parse.h"
 #include "lab/agenda.h"
 #include "lab/coverage.h"
 #include "lab/judge.h"
 #include "lab/play_result.h"
 #include "lab/run_key.h"
 #include "lab/shrink.h"
+#include "scenario/parse.h"
 
 namespace vlog::testing::lab_parts_test {
 namespace {
@@ -45,17 +45,20 @@ TEST_CASE("Agenda: each event is due as its line says") {
 }
 
 // Acknowledgements every 10 ms, but for one gap.
-AckTimes AcksWithGap(Duration from, Duration to) {
-  AckTimes acks;
+trace::PauseFinder AcksWithGap(Duration from, Duration to) {
+  trace::PauseFinder acks;
   for (Duration at(0); at < seconds(3); at += milliseconds(10)) {
-    if (at <= from || at >= to) acks.Note(at, at);
+    if (at <= from || at >= to) acks.NoteAck(Instant(at), Instant(at));
+    if (at == seconds(1)) acks.Begin(trace::PauseFinder::Until::kAnswer, Instant(at));
+    if (at == milliseconds(1500)) acks.BeginPhase("late", Instant(at));
   }
   return acks;
 }
 
-RunReport Judged(const std::string& expect, const AckTimes& acks, const std::string& rule = "") {
+RunReport Judged(const std::string& expect, const trace::PauseFinder& acks,
+                 const std::string& rule = "") {
   Scenario scenario = Parsed("log raft\n1s swap to paxos\n1.5s phase late\n3s end\n" + expect);
-  RunFacts facts{acks, {{seconds(1), scenario.events[0].event}}, 1, "paxos", seconds(3)};
+  RunFacts facts{acks, Instant(), {{seconds(1), scenario.events[0].event}}, 1, "paxos", seconds(3)};
   facts.events.push_back({milliseconds(1500), scenario.events[1].event});
   RunReport report;
   report.rule = rule;
@@ -64,7 +67,7 @@ RunReport Judged(const std::string& expect, const AckTimes& acks, const std::str
 }
 
 TEST_CASE("Judge: an expectation that was not met is named with its line") {
-  AckTimes acks = AcksWithGap(seconds(1), milliseconds(1400));
+  trace::PauseFinder acks = AcksWithGap(seconds(1), milliseconds(1400));
   CHECK(Judged("expect pause < 500ms", acks).ok());
   CHECK(Judged("expect pause < 100ms in late", acks).ok());
   CHECK(Judged("expect appends within 500ms of each event", acks).ok());
@@ -81,7 +84,7 @@ TEST_CASE("Judge: an expectation that was not met is named with its line") {
 }
 
 TEST_CASE("Judge: a violation that was expected is none, and its absence is one") {
-  AckTimes acks = AcksWithGap(Duration(0), Duration(0));
+  trace::PauseFinder acks = AcksWithGap(Duration(0), Duration(0));
   CHECK(Judged("expect violation I4", acks, "I4 sealed segment grew").ok());
   CHECK(Judged("expect violation I4", acks).rule == "expected violation I4");
   CHECK(Judged("expect violation I4", acks, "I1 acknowledged append lost").rule ==

@@ -1,8 +1,8 @@
 // A node's status as pages and on the wire: nothing gets lost or mixed up on the way.
 #include <catch2/catch.hpp>
 
-#include "server/node_pages.h"
 #include "admin/node_wire.h"
+#include "server/node_pages.h"
 
 namespace vlog::server::node_pages_test {
 namespace {

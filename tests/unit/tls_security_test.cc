@@ -1,4 +1,5 @@
-// The files of a process' certificates, and how new ones come into use (env/real/tls/tls_security.h).
+// The files of a process' certificates, and how new ones come into use
+// (env/real/tls/tls_security.h).
 #include "env/real/tls/tls_security.h"
 
 #include <sys/stat.h>

@@ -9,7 +9,7 @@
 namespace vlog::cli {
 namespace {
 
-constexpr char kAgain[] =
+constexpr char kDeleteAgain[] =
     "run the same command again when the cause is gone, it goes on there; a log whose copies are "
     "lost for good goes with --lost";
 
@@ -63,7 +63,7 @@ Task<int> DeleteLog(Shell& shell, DeleteArguments arguments) {
   std::string name = arguments.name;
   Status deleted = co_await DeleteNow(shell, std::move(arguments));
   if (absl::IsNotFound(deleted)) co_return Fail(log.ok() ? deleted : log.status());
-  if (!deleted.ok()) co_return Fail(deleted, kAgain);
+  if (!deleted.ok()) co_return Fail(deleted, kDeleteAgain);
   if (!log.ok()) Say("the log '" + name + "' was deleted before");
   shell.Answer(name, JsonObject().Text("deleted", name));
   co_return kDone;

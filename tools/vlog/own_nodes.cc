@@ -9,22 +9,8 @@ constexpr Duration kLookEvery = std::chrono::milliseconds(10);
 
 }  // namespace
 
-Task<StatusOr<client::Cluster*>> OwnNodes::Start() {
-  auto started = local_cluster::LocalCluster::Start(options_);
-  VLOG_CO_RETURN_IF_ERROR(started);
-  processes_ = *std::move(started);
-  std::string addresses;
-  for (const env::Address& address : processes_->addresses()) {
-    absl::StrAppend(&addresses, addresses.empty() ? "" : ",", address.ToString());
-  }
-  shell_.UseCluster(std::move(addresses));
-  StatusOr<client::Cluster*> opened = co_await shell_.OpenCluster();
-  if (opened.ok()) cluster_ = *opened;
-  co_return opened;
-}
-
 Task<StatusOr<Duration>> OwnNodes::Return(NodeId node) {
-  async::Scheduler& scheduler = shell_.scheduler();
+  async::Scheduler& scheduler = cluster_->env().scheduler();
   Instant begin = scheduler.Now();
   Status started = processes_->Restart(node);
   VLOG_CO_RETURN_IF_ERROR(started);

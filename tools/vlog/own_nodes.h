@@ -1,38 +1,33 @@
-// Three nodes of a command's own, on this machine, as the cluster that its shell works on.
+// Nodes that this process started, and its client of them.
 #ifndef VLOG_TOOLS_VLOG_OWN_NODES_H_
 #define VLOG_TOOLS_VLOG_OWN_NODES_H_
 
 #include <memory>
 #include <string>
 
+#include "client/cluster.h"
 #include "local_cluster/local_cluster.h"
-#include "shell.h"
 
 namespace vlog::cli {
 
-// Thread rule: the shell's loop, on the main thread. The shell outlives it, and is closed first.
-// The nodes end with it.
+// Thread rule: the client's loop, on the main thread. Close the client first: the nodes end with
+// this object.
 class OwnNodes {
  public:
-  OwnNodes(Shell& shell, local_cluster::LocalClusterOptions options)
-      : shell_(shell), options_(std::move(options)) {}
+  OwnNodes(std::unique_ptr<local_cluster::LocalCluster> processes, client::Cluster* cluster)
+      : processes_(std::move(processes)), cluster_(cluster) {}
 
-  // Starts the nodes and opens them as the shell's cluster. Errors as LocalCluster::Start().
-  Task<StatusOr<client::Cluster*>> Start();
   // Starts a node that was killed. Returns how long it took until it served and this process, which
-  // tried in vain before, had a connection to it again. Does not block the loop. REQUIRES: Start()
-  // was OK.
+  // tried in vain before, had a connection to it again. Does not block the loop.
   Task<StatusOr<Duration>> Return(NodeId node);
 
-  // REQUIRES: Start() was OK.
+  client::Cluster& cluster() { return *cluster_; }
   local_cluster::LocalCluster& processes() { return *processes_; }
   const local_cluster::LocalCluster& processes() const { return *processes_; }
 
  private:
-  Shell& shell_;
-  const local_cluster::LocalClusterOptions options_;
   std::unique_ptr<local_cluster::LocalCluster> processes_;
-  client::Cluster* cluster_ = nullptr;  // the shell's
+  client::Cluster* cluster_;
 };
 
 }  // namespace vlog::cli

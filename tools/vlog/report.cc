@@ -22,7 +22,7 @@ struct Input {
   std::vector<std::string> files;
 };
 
-StatusOr<Input> ReadRun(const std::string& path) {
+StatusOr<Input> ReadRunFile(const std::string& path) {
   std::error_code error;
   bool folder = fs::is_directory(path, error);
   std::string file = folder ? path + "/summary.json" : path;
@@ -99,12 +99,12 @@ int Report(Shell& shell, const ReportArguments& arguments) {
     StatusOr<std::string> text = report::ReadWholeFile(arguments.run);
     if (text.ok() && report::IsTrace(*text)) return DrawTrace(shell, arguments, *text);
   }
-  StatusOr<Input> run = ReadRun(arguments.run);
+  StatusOr<Input> run = ReadRunFile(arguments.run);
   if (!run.ok()) return Fail(run.status(), kNextStep);
   std::vector<std::string> files = run->files;
   StatusOr<Input> older = absl::NotFoundError("not asked for");
   if (!arguments.older.empty()) {
-    older = ReadRun(arguments.older);
+    older = ReadRunFile(arguments.older);
     if (!older.ok()) return Fail(older.status(), kNextStep);
     files.insert(files.end(), older->files.begin(), older->files.end());
   }

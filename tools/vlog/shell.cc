@@ -59,6 +59,19 @@ Task<StatusOr<client::Cluster*>> Shell::OpenCluster() {
   co_return cluster_.get();
 }
 
+Task<StatusOr<std::unique_ptr<OwnNodes>>> Shell::StartOwnNodes(
+    local_cluster::LocalClusterOptions options) {
+  auto started = local_cluster::LocalCluster::Start(std::move(options));
+  VLOG_CO_RETURN_IF_ERROR(started);
+  for (const env::Address& address : (*started)->addresses()) {
+    absl::StrAppend(&arguments_.cluster, on_cluster() ? "," : "", address.ToString());
+  }
+  arguments_.credentials = client::Credentials();
+  StatusOr<client::Cluster*> opened = co_await OpenCluster();
+  VLOG_CO_RETURN_IF_ERROR(opened);
+  co_return std::make_unique<OwnNodes>(*std::move(started), *opened);
+}
+
 Task<Status> Shell::Close() {
   if (cluster_ != nullptr) co_await cluster_->Close();
   if (directory_ == nullptr) co_return absl::OkStatus();

@@ -11,6 +11,7 @@
 #include "client/cluster.h"
 #include "embedded/directory.h"
 #include "output.h"
+#include "own_nodes.h"
 
 namespace vlog::cli {
 
@@ -59,11 +60,9 @@ class Shell {
   const GlobalArguments& arguments() const { return arguments_; }
   void UseLog(std::string name) { arguments_.log = std::move(name); }
   void UseDirectory(std::string path) { arguments_.directory = std::move(path); }
-  // Of nodes that know no certificates.
-  void UseCluster(std::string addresses) {
-    arguments_.cluster = std::move(addresses);
-    arguments_.credentials = client::Credentials();
-  }
+  // Starts nodes without TLS and opens them as the cluster. Errors as LocalCluster::Start().
+  Task<StatusOr<std::unique_ptr<OwnNodes>>> StartOwnNodes(
+      local_cluster::LocalClusterOptions options);
   const client::Credentials& credentials() const { return arguments_.credentials; }
   boost::asio::any_io_executor executor() { return context_.get_executor(); }
   // REQUIRES: a directory or a cluster is open.

@@ -8,17 +8,17 @@
 namespace vlog::env {
 namespace {
 
-constexpr size_t kPageBytes = 4096;
+constexpr size_t kSecurePageBytes = 4096;
 
-char* NewPages(size_t bytes) {
-  void* memory = std::aligned_alloc(kPageBytes, bytes);
+char* NewSecurePages(size_t bytes) {
+  void* memory = std::aligned_alloc(kSecurePageBytes, bytes);
   VLOG_CHECK(memory != nullptr, "there is memory to send from");
   return static_cast<char*>(memory);
 }
 
 }  // namespace
 
-SealedBytes::SealedBytes() : memory_(NewPages(kCapacity)) {}
+SealedBytes::SealedBytes() : memory_(NewSecurePages(kCapacity)) {}
 
 SealedBytes::~SealedBytes() { std::free(memory_); }
 

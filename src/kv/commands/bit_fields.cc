@@ -24,7 +24,7 @@ struct Step {
   Wide highest() const { return (Wide{1} << (has_sign ? width - 1 : width)) - 1; }
 };
 
-bool Fail(Call& call, std::string_view error) {
+bool FailField(Call& call, std::string_view error) {
   call.reply.Error(error);
   return false;
 }
@@ -35,9 +35,9 @@ bool ReadType(Call& call, std::string_view text, Step* step) {
   bool valid = (step->has_sign || text.starts_with('u')) && width && *width >= 1 &&
                *width <= (step->has_sign ? 64 : 63);
   if (!valid) {
-    return Fail(call,
-                "ERR Invalid bitfield type. Use something like i16 u8. Note that u64 is not "
-                "supported but i64 is.");
+    return FailField(call,
+                     "ERR Invalid bitfield type. Use something like i16 u8. Note that u64 is not "
+                     "supported but i64 is.");
   }
   step->width = static_cast<int>(*width);
   return true;
@@ -50,7 +50,7 @@ bool ReadOffset(Call& call, std::string_view text, Step* step) {
   if (!call.Integer(text.substr(counted ? 1 : 0), &step->offset, kError)) return false;
   bool valid = step->offset >= 0 && step->offset < kMostBits;
   if (counted) step->offset *= step->width;
-  return (valid && step->offset + step->width <= kMostBits) || Fail(call, kError);
+  return (valid && step->offset + step->width <= kMostBits) || FailField(call, kError);
 }
 
 bool ReadSteps(Call& call, std::vector<Step>* steps) {
@@ -62,7 +62,7 @@ bool ReadSteps(Call& call, std::vector<Step>* steps) {
       ++i;
       bool saturates = call.Is(i, "sat"), fails = call.Is(i, "fail");
       if (!saturates && !fails && !call.Is(i, "wrap")) {
-        return Fail(call, "ERR Invalid OVERFLOW type specified");
+        return FailField(call, "ERR Invalid OVERFLOW type specified");
       }
       overflow = saturates ? Overflow::kSaturate : fails ? Overflow::kFail : Overflow::kWrap;
       continue;
@@ -72,7 +72,7 @@ bool ReadSteps(Call& call, std::vector<Step>* steps) {
     else if (call.Is(i, "incrby") && more >= 3)
       step.what = 'i';
     else if (!call.Is(i, "get") || more < 2)
-      return Fail(call, kSyntax);
+      return FailField(call, kSyntax);
     if (!ReadType(call, call.arg(i + 1), &step) || !ReadOffset(call, call.arg(i + 2), &step)) {
       return false;
     }
@@ -115,7 +115,7 @@ bool Fit(const Step& step, Wide* value) {
   return true;
 }
 
-void Run(Call& call, bool may_write) {
+void RunFields(Call& call, bool may_write) {
   std::vector<Step> steps;
   if (!ReadSteps(call, &steps)) return;
   int64_t end = 0;
@@ -150,7 +150,7 @@ void Run(Call& call, bool may_write) {
 
 }  // namespace
 
-void BitField(Call& call) { Run(call, true); }
-void BitFieldRo(Call& call) { Run(call, false); }
+void BitField(Call& call) { RunFields(call, true); }
+void BitFieldRo(Call& call) { RunFields(call, false); }
 
 }  // namespace vlog::kv

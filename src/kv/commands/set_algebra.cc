@@ -6,7 +6,7 @@
 namespace vlog::kv {
 namespace {
 
-enum class Operation { kUnion, kIntersection, kDifference };
+enum class SetOperation { kUnion, kIntersection, kDifference };
 using Names = std::vector<std::string_view>;
 
 // The sets from argument `first` on, null for keys that are not there.
@@ -57,12 +57,12 @@ Names Subtract(const std::vector<const Set*>& sets) {
   return names;
 }
 
-Names Combine(Operation operation, const std::vector<const Set*>& sets) {
-  if (operation == Operation::kUnion) return Union(sets);
-  return operation == Operation::kIntersection ? Intersect(sets, 0) : Subtract(sets);
+Names Combine(SetOperation operation, const std::vector<const Set*>& sets) {
+  if (operation == SetOperation::kUnion) return Union(sets);
+  return operation == SetOperation::kIntersection ? Intersect(sets, 0) : Subtract(sets);
 }
 
-void Tell(Call& call, Operation operation) {
+void Tell(Call& call, SetOperation operation) {
   std::vector<const Set*> sets;
   if (!LookAll(call, 1, call.size() - 1, &sets)) return;
   Names names = Combine(operation, sets);
@@ -70,7 +70,7 @@ void Tell(Call& call, Operation operation) {
   for (std::string_view name : names) call.reply.Bulk(name);
 }
 
-void Store(Call& call, Operation operation) {
+void Store(Call& call, SetOperation operation) {
   std::vector<const Set*> sets;
   if (!LookAll(call, 2, call.size() - 2, &sets)) return;
   auto stored = std::make_unique<Set>();
@@ -85,12 +85,12 @@ void Store(Call& call, Operation operation) {
 
 }  // namespace
 
-void SUnion(Call& call) { Tell(call, Operation::kUnion); }
-void SInter(Call& call) { Tell(call, Operation::kIntersection); }
-void SDiff(Call& call) { Tell(call, Operation::kDifference); }
-void SUnionStore(Call& call) { Store(call, Operation::kUnion); }
-void SInterStore(Call& call) { Store(call, Operation::kIntersection); }
-void SDiffStore(Call& call) { Store(call, Operation::kDifference); }
+void SUnion(Call& call) { Tell(call, SetOperation::kUnion); }
+void SInter(Call& call) { Tell(call, SetOperation::kIntersection); }
+void SDiff(Call& call) { Tell(call, SetOperation::kDifference); }
+void SUnionStore(Call& call) { Store(call, SetOperation::kUnion); }
+void SInterStore(Call& call) { Store(call, SetOperation::kIntersection); }
+void SDiffStore(Call& call) { Store(call, SetOperation::kDifference); }
 
 bool ReadCardinality(Call& call, size_t* keys, size_t* most) {
   constexpr std::string_view kKeys = "ERR numkeys should be greater than 0";

@@ -7,7 +7,7 @@
 namespace vlog::kv {
 namespace {
 
-struct Plan {
+struct SortPlan {
   std::optional<std::string_view> by;
   std::vector<std::string_view> get;
   std::optional<std::string_view> store;
@@ -23,7 +23,7 @@ struct Item {
   std::optional<std::string> text;
 };
 
-bool ReadPlan(Call& call, bool may_store, Plan* plan) {
+bool ReadPlan(Call& call, bool may_store, SortPlan* plan) {
   for (size_t i = 2; i < call.size(); ++i) {
     size_t more = call.size() - i - 1;
     if (call.Is(i, "asc") || call.Is(i, "desc")) {
@@ -70,7 +70,7 @@ std::optional<std::string> LookUp(Call& call, std::string_view pattern, std::str
 }
 
 // False: the key holds what cannot be sorted.
-bool ReadItems(Call& call, const Plan& plan, std::vector<Item>* items) {
+bool ReadItems(Call& call, const SortPlan& plan, std::vector<Item>* items) {
   const Database::Entry* entry = call.data.Find(call.database, call.arg(1));
   if (entry == nullptr) return true;
   if (auto* list = std::get_if<std::unique_ptr<List>>(&entry->value)) {
@@ -89,7 +89,7 @@ bool ReadItems(Call& call, const Plan& plan, std::vector<Item>* items) {
   return true;
 }
 
-bool Weigh(Call& call, const Plan& plan, std::vector<Item>* items) {
+bool Weigh(Call& call, const SortPlan& plan, std::vector<Item>* items) {
   for (Item& item : *items) {
     item.text = plan.by ? LookUp(call, *plan.by, item.element) : std::string(item.element);
     if (plan.by_text || !item.text) continue;
@@ -103,7 +103,7 @@ bool Weigh(Call& call, const Plan& plan, std::vector<Item>* items) {
   return true;
 }
 
-void SortItems(const Plan& plan, std::vector<Item>* items) {
+void SortItems(const SortPlan& plan, std::vector<Item>* items) {
   auto before = [&](const Item& a, const Item& b) {
     if (plan.by_text && a.text != b.text) return a.text < b.text;
     if (!plan.by_text && a.number != b.number) return a.number < b.number;
@@ -114,7 +114,7 @@ void SortItems(const Plan& plan, std::vector<Item>* items) {
   });
 }
 
-void Cut(const Plan& plan, std::vector<Item>* items) {
+void Cut(const SortPlan& plan, std::vector<Item>* items) {
   auto size = static_cast<int64_t>(items->size());
   int64_t first = std::clamp<int64_t>(plan.offset, 0, size);
   int64_t count = plan.count < 0 ? size - first : std::min(plan.count, size - first);
@@ -123,7 +123,7 @@ void Cut(const Plan& plan, std::vector<Item>* items) {
 }
 
 void SortKey(Call& call, bool may_store) {
-  Plan plan;
+  SortPlan plan;
   std::vector<Item> items;
   if (!ReadPlan(call, may_store, &plan) || !ReadItems(call, plan, &items)) return;
   if (!plan.unsorted()) {

@@ -29,7 +29,7 @@ void Tell(Call& call, const Popped& popped) {
   call.reply.Double(popped.score);
 }
 
-void Pop(Call& call, bool low) {
+void PopSorted(Call& call, bool low) {
   constexpr std::string_view kPositive = "ERR value is out of range, must be positive";
   int64_t count = 1;
   if (call.size() > 3) return call.reply.Error(kSyntax);
@@ -47,7 +47,7 @@ void Pop(Call& call, bool low) {
   }
 }
 
-void PopFirst(Call& call, bool low) {
+void PopFirstSorted(Call& call, bool low) {
   for (size_t i = 1; i + 1 < call.size(); ++i) {
     SortedSet* sorted = nullptr;
     if (!call.Look(call.arg(i), &sorted)) return;
@@ -59,7 +59,7 @@ void PopFirst(Call& call, bool low) {
   call.reply.NullArray();
 }
 
-void PopMany(Call& call, size_t at) {
+void PopManySorted(Call& call, size_t at) {
   ManyKeys many;
   if (!ReadManyKeys(call, at, "min", "max", &many)) return;
   for (size_t i = many.first; i < many.first + many.keys; ++i) {
@@ -81,11 +81,11 @@ void PopMany(Call& call, size_t at) {
 
 }  // namespace
 
-void ZPopMin(Call& call) { Pop(call, true); }
-void ZPopMax(Call& call) { Pop(call, false); }
-void BZPopMin(Call& call) { PopFirst(call, true); }
-void BZPopMax(Call& call) { PopFirst(call, false); }
-void ZMPop(Call& call) { PopMany(call, 1); }
-void BZMPop(Call& call) { PopMany(call, 2); }
+void ZPopMin(Call& call) { PopSorted(call, true); }
+void ZPopMax(Call& call) { PopSorted(call, false); }
+void BZPopMin(Call& call) { PopFirstSorted(call, true); }
+void BZPopMax(Call& call) { PopFirstSorted(call, false); }
+void ZMPop(Call& call) { PopManySorted(call, 1); }
+void BZMPop(Call& call) { PopManySorted(call, 2); }
 
 }  // namespace vlog::kv

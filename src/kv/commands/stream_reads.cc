@@ -5,7 +5,7 @@
 namespace vlog::kv {
 namespace {
 
-struct Source {
+struct StreamSource {
   std::string_view key;
   Stream* stream = nullptr;
   StreamGroup* group = nullptr;
@@ -19,10 +19,10 @@ struct Reading {
   bool no_ack = false;
   size_t count = SIZE_MAX;
   size_t first = 0;  // key
-  std::vector<Source> sources;
+  std::vector<StreamSource> sources;
 };
 
-bool Fail(Call& call, std::string_view error) {
+bool FailRead(Call& call, std::string_view error) {
   call.reply.Error(error);
   return false;
 }
@@ -38,32 +38,32 @@ bool ReadOptions(Call& call, Reading* reading) {
       if (!call.Integer(call.arg(++i), &number, "ERR timeout is not an integer or out of range")) {
         return false;
       }
-      if (number < 0) return Fail(call, "ERR timeout is negative");
+      if (number < 0) return FailRead(call, "ERR timeout is negative");
     } else if (call.Is(i, "count") && more > 0) {
       if (!call.Integer(call.arg(++i), &number)) return false;
       if (number > 0) reading->count = static_cast<size_t>(number);
     } else if (call.Is(i, "streams") && more > 0) {
       reading->first = i + 1;
       if (more % 2 == 0) return true;
-      return Fail(call,
-                  "ERR Unbalanced " + std::string(reading->grouped ? "XREADGROUP" : "XREAD") +
-                      " list of streams: for each stream key an ID or '$' must be specified.");
+      return FailRead(call,
+                      "ERR Unbalanced " + std::string(reading->grouped ? "XREADGROUP" : "XREAD") +
+                          " list of streams: for each stream key an ID or '$' must be specified.");
     } else if (call.Is(i, "group") && more > 1) {
-      if (!reading->grouped) return Fail(call, "ERR The GROUP" + std::string(kOnlyGroups));
+      if (!reading->grouped) return FailRead(call, "ERR The GROUP" + std::string(kOnlyGroups));
       reading->group = call.arg(i + 1);
       reading->consumer = call.arg(i + 2);
       i += 2;
     } else if (call.Is(i, "noack")) {
-      if (!reading->grouped) return Fail(call, "ERR The NOACK" + std::string(kOnlyGroups));
+      if (!reading->grouped) return FailRead(call, "ERR The NOACK" + std::string(kOnlyGroups));
       reading->no_ack = true;
     } else {
       break;
     }
   }
-  return Fail(call, kSyntax);
+  return FailRead(call, kSyntax);
 }
 
-bool ReadSource(Call& call, const Reading& reading, std::string_view id, Source* source) {
+bool ReadSource(Call& call, const Reading& reading, std::string_view id, StreamSource* source) {
   if (!call.Look(source->key, &source->stream)) return false;
   if (reading.grouped) {
     if (source->stream != nullptr) {
@@ -71,32 +71,34 @@ bool ReadSource(Call& call, const Reading& reading, std::string_view id, Source*
       if (found != source->stream->groups.end()) source->group = &found->second;
     }
     if (source->group == nullptr) {
-      return Fail(call, "NOGROUP No such key '" + std::string(source->key) +
-                            "' or consumer group '" + std::string(reading.group) +
-                            "' in XREADGROUP with GROUP option");
+      return FailRead(call, "NOGROUP No such key '" + std::string(source->key) +
+                                "' or consumer group '" + std::string(reading.group) +
+                                "' in XREADGROUP with GROUP option");
     }
   }
   if (id == "$") {
     if (source->stream != nullptr) source->after = source->stream->last;
     return !reading.grouped ||
-           Fail(call,
-                "ERR The $ ID is meaningless in the context of XREADGROUP: you want to read the "
-                "history of this consumer by specifying a proper ID, or use the > ID to get new "
-                "messages. The $ ID would just return an empty result set.");
+           FailRead(
+               call,
+               "ERR The $ ID is meaningless in the context of XREADGROUP: you want to read the "
+               "history of this consumer by specifying a proper ID, or use the > ID to get new "
+               "messages. The $ ID would just return an empty result set.");
   }
   if (id != ">") return ReadStreamId(call, id, 0, &source->after);
   source->fresh = true;
   if (reading.grouped) source->after = source->group->last;
   return reading.grouped ||
-         Fail(call,
-              "ERR The > ID can be specified only when calling XREADGROUP using the GROUP <group> "
-              "<consumer> option.");
+         FailRead(
+             call,
+             "ERR The > ID can be specified only when calling XREADGROUP using the GROUP <group> "
+             "<consumer> option.");
 }
 
 bool ReadSources(Call& call, Reading* reading) {
   size_t count = (call.size() - reading->first) / 2;
   for (size_t i = 0; i < count; ++i) {
-    Source& source = reading->sources.emplace_back();
+    StreamSource& source = reading->sources.emplace_back();
     source.key = call.arg(reading->first + i);
     if (!ReadSource(call, *reading, call.arg(reading->first + count + i), &source)) return false;
   }
@@ -104,7 +106,7 @@ bool ReadSources(Call& call, Reading* reading) {
 }
 
 // Entries that the consumer was given and has not acknowledged.
-void TellHistory(Call& call, const Reading& reading, const Source& source) {
+void TellHistory(Call& call, const Reading& reading, const StreamSource& source) {
   StreamGroup& group = *source.group;
   StreamConsumer& consumer = group.Consumer(std::string(reading.consumer), call.data.now());
   Reply entries;
@@ -127,7 +129,7 @@ void TellHistory(Call& call, const Reading& reading, const Source& source) {
   call.reply.Append(entries.text());
 }
 
-void Deliver(Call& call, const Reading& reading, const Source& source, StreamId id) {
+void Deliver(Call& call, const Reading& reading, const StreamSource& source, StreamId id) {
   StreamGroup& group = *source.group;
   const Stream& stream = *source.stream;
   if (group.read && !stream.HasHoleFrom(id)) {
@@ -142,7 +144,7 @@ void Deliver(Call& call, const Reading& reading, const Source& source, StreamId 
   pending.deliveries = 1;
 }
 
-void TellNew(Call& call, const Reading& reading, const Source& source) {
+void TellNew(Call& call, const Reading& reading, const StreamSource& source) {
   if (reading.grouped) {
     source.group->Consumer(std::string(reading.consumer), call.data.now());
   }
@@ -157,7 +159,7 @@ void TellNew(Call& call, const Reading& reading, const Source& source) {
   call.reply.Append(entries.text());
 }
 
-bool HasNew(const Source& source) {
+bool HasNew(const StreamSource& source) {
   const Stream* stream = source.stream;
   return stream != nullptr && !stream->entries.empty() &&
          stream->entries.rbegin()->first > source.after;
@@ -171,14 +173,14 @@ void Read(Call& call, bool grouped) {
     return call.reply.Error("ERR Missing GROUP option for XREADGROUP");
   }
   if (!ReadSources(call, &reading)) return;
-  std::vector<const Source*> told;
-  for (const Source& source : reading.sources) {
+  std::vector<const StreamSource*> told;
+  for (const StreamSource& source : reading.sources) {
     bool history = grouped && !source.fresh;
     if (history || HasNew(source)) told.push_back(&source);
   }
   if (told.empty()) return call.reply.NullArray();
   call.reply.Table(told.size());
-  for (const Source* source : told) {
+  for (const StreamSource* source : told) {
     call.reply.Row();
     call.reply.Bulk(source->key);
     grouped && !source->fresh ? TellHistory(call, reading, *source)

@@ -6,7 +6,7 @@ namespace vlog::kv {
 namespace {
 
 // "~" leaves what does not fill a block of so many.
-constexpr int64_t kBlock = 100;
+constexpr int64_t kTrimBlock = 100;
 
 struct Trim {
   enum class By { kNothing, kLength, kId };
@@ -96,9 +96,9 @@ int64_t Apply(const Trim& trim, Stream& stream) {
     surplus = std::distance(stream.entries.begin(), stream.entries.lower_bound(trim.id));
   }
   if (trim.about) {
-    surplus = surplus / kBlock * kBlock;
-    int64_t limit = trim.limit.value_or(100 * kBlock);
-    if (limit != 0) surplus = std::min(surplus, limit / kBlock * kBlock);
+    surplus = surplus / kTrimBlock * kTrimBlock;
+    int64_t limit = trim.limit.value_or(100 * kTrimBlock);
+    if (limit != 0) surplus = std::min(surplus, limit / kTrimBlock * kTrimBlock);
   }
   auto end = std::next(stream.entries.begin(), static_cast<ptrdiff_t>(surplus));
   stream.entries.erase(stream.entries.begin(), end);

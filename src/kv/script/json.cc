@@ -307,23 +307,23 @@ int OddNumbers(lua_State* lua) {
 }
 int Ignore(lua_State*) { return 0; }
 
-constexpr luaL_Reg kFunctions[] = {{"encode", Encode},
-                                   {"decode", Decode},
-                                   {"encode_max_depth", EncodeDepth},
-                                   {"decode_max_depth", DecodeDepth},
-                                   {"encode_invalid_numbers", OddNumbers},
-                                   {"decode_invalid_numbers", Ignore},
-                                   {"encode_keep_buffer", Ignore},
-                                   {"encode_sparse_array", Ignore},
-                                   {"encode_number_precision", Ignore},
-                                   {nullptr, nullptr}};
+constexpr luaL_Reg kJsonFunctions[] = {{"encode", Encode},
+                                       {"decode", Decode},
+                                       {"encode_max_depth", EncodeDepth},
+                                       {"decode_max_depth", DecodeDepth},
+                                       {"encode_invalid_numbers", OddNumbers},
+                                       {"decode_invalid_numbers", Ignore},
+                                       {"encode_keep_buffer", Ignore},
+                                       {"encode_sparse_array", Ignore},
+                                       {"encode_number_precision", Ignore},
+                                       {nullptr, nullptr}};
 
 }  // namespace
 
 void OpenJson(lua_State* lua) {
   lua_newtable(lua);
   new (lua_newuserdata(lua, sizeof(Limits))) Limits();
-  for (const luaL_Reg* each = kFunctions; each->name != nullptr; ++each) {
+  for (const luaL_Reg* each = kJsonFunctions; each->name != nullptr; ++each) {
     lua_pushvalue(lua, -1);
     lua_pushcclosure(lua, each->func, 1);
     lua_setfield(lua, -3, each->name);

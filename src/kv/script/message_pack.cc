@@ -47,7 +47,7 @@ void PutNarrow(uint64_t tag, int bytes, uint64_t value, uint64_t bits, std::stri
   Put(tag, value, bytes, out);
 }
 
-void WriteNumber(double number, std::string* out) {
+void PackNumber(double number, std::string* out) {
   if (number >= -0x1p63 && number < 0x1p63 && number == std::floor(number)) {
     auto bits = static_cast<uint64_t>(static_cast<int64_t>(number));
     if (number >= -32 && number < 128) return Put(bits, 0, 0, out);
@@ -61,15 +61,15 @@ void WriteNumber(double number, std::string* out) {
   Put(kDouble, std::bit_cast<uint64_t>(number), 8, out);
 }
 
-void WriteText(std::string_view text, std::string* out) {
+void PackText(std::string_view text, std::string* out) {
   size_t size = text.size();
   size < 32 ? Put(kShortText + size, 0, 0, out) : PutNarrow(kText8, 1, size, size, out);
   out->append(text);
 }
 
-void Write(lua_State* lua, int depth, std::string* out);
+void PackValue(lua_State* lua, int depth, std::string* out);
 
-void WriteTable(lua_State* lua, int depth, std::string* out) {
+void PackTable(lua_State* lua, int depth, std::string* out) {
   luaL_checkstack(lua, 8, "a table that deep");
   CheckOrdered(lua, lua_gettop(lua));
   size_t count = 0;
@@ -87,29 +87,29 @@ void WriteTable(lua_State* lua, int depth, std::string* out) {
   if (array) {
     for (size_t i = 1; i <= count; ++i) {
       lua_rawgeti(lua, -1, static_cast<int>(i));
-      Write(lua, depth, out);
+      PackValue(lua, depth, out);
     }
     return;
   }
   for (lua_pushnil(lua); lua_next(lua, -2) != 0;) {
     lua_pushvalue(lua, -2);
-    Write(lua, depth, out);
-    Write(lua, depth, out);
+    PackValue(lua, depth, out);
+    PackValue(lua, depth, out);
   }
 }
 
 // What stands on top of the stack; pops it.
-void Write(lua_State* lua, int depth, std::string* out) {
+void PackValue(lua_State* lua, int depth, std::string* out) {
   CheckTextSize(lua, out->size());
   int type = lua_type(lua, -1);
   if (type == LUA_TSTRING) {
-    WriteText(TextAt(lua, -1), out);
+    PackText(TextAt(lua, -1), out);
   } else if (type == LUA_TNUMBER) {
-    WriteNumber(lua_tonumber(lua, -1), out);
+    PackNumber(lua_tonumber(lua, -1), out);
   } else if (type == LUA_TBOOLEAN) {
     Put(lua_toboolean(lua, -1) != 0 ? kTrue : kFalse, 0, 0, out);
   } else if (type == LUA_TTABLE && depth < kDeepestWritten) {
-    WriteTable(lua, depth + 1, out);
+    PackTable(lua, depth + 1, out);
   } else {
     Put(kNil, 0, 0, out);
   }
@@ -121,7 +121,7 @@ int Pack(lua_State* lua) {
   std::string bytes;
   for (int i = 1; i <= lua_gettop(lua); ++i) {
     lua_pushvalue(lua, i);
-    Write(lua, 0, &bytes);
+    PackValue(lua, 0, &bytes);
   }
   PushText(lua, bytes);
   return 1;
@@ -129,9 +129,9 @@ int Pack(lua_State* lua) {
 
 // ---- from bytes ----
 
-class Reader {
+class Unpacker {
  public:
-  Reader(lua_State* lua, std::string_view bytes) : lua_(lua), rest_(bytes) {}
+  Unpacker(lua_State* lua, std::string_view bytes) : lua_(lua), rest_(bytes) {}
   size_t left() const { return rest_.size(); }
 
   // Pushes up to so many values; how many.
@@ -198,7 +198,7 @@ class Reader {
 
 int Unpack(lua_State* lua) {
   luaL_checkstring(lua, 1);
-  return Reader(lua, TextAt(lua, 1)).ReadValues(INT32_MAX);
+  return Unpacker(lua, TextAt(lua, 1)).ReadValues(INT32_MAX);
 }
 
 // Returns where the rest begins, or -1 at the end, and then the values.
@@ -208,7 +208,7 @@ int UnpackSome(lua_State* lua, lua_Integer most, lua_Integer from) {
   if (most < 0 || from < 0 || static_cast<size_t>(from) > bytes.size()) {
     return luaL_error(lua, "the limit is negative, or the offset is outside of the input");
   }
-  Reader reader(lua, bytes.substr(static_cast<size_t>(from)));
+  Unpacker reader(lua, bytes.substr(static_cast<size_t>(from)));
   int count = reader.ReadValues(most);
   lua_pushnumber(lua, reader.left() == 0 ? -1 : static_cast<double>(bytes.size() - reader.left()));
   lua_insert(lua, -count - 1);
@@ -221,16 +221,16 @@ int UnpackLimit(lua_State* lua) {
   return UnpackSome(lua, most, luaL_optinteger(lua, 3, 0));
 }
 
-constexpr luaL_Reg kFunctions[] = {{"pack", Pack},
-                                   {"unpack", Unpack},
-                                   {"unpack_one", UnpackOne},
-                                   {"unpack_limit", UnpackLimit},
-                                   {nullptr, nullptr}};
+constexpr luaL_Reg kPackFunctions[] = {{"pack", Pack},
+                                       {"unpack", Unpack},
+                                       {"unpack_one", UnpackOne},
+                                       {"unpack_limit", UnpackLimit},
+                                       {nullptr, nullptr}};
 
 }  // namespace
 
 void OpenMessagePack(lua_State* lua) {
-  luaL_register(lua, "cmsgpack", kFunctions);
+  luaL_register(lua, "cmsgpack", kPackFunctions);
   lua_pop(lua, 1);
 }
 

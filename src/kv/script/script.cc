@@ -20,7 +20,7 @@ constexpr int kStepsAtOnce = 1'000'000;
 constexpr int kMostSteps = 200;  // times kStepsAtOnce
 
 // What the C functions of one run need; they find it by the allocator's argument.
-struct Run {
+struct ScriptRun {
   ScriptHost* host = nullptr;
   size_t memory = 0;
   int steps = 0;
@@ -28,7 +28,7 @@ struct Run {
 };
 
 void* Allocate(void* data, void* old, size_t old_size, size_t size) {
-  auto* run = static_cast<Run*>(data);
+  auto* run = static_cast<ScriptRun*>(data);
   size_t after = run->memory - old_size + size;
   if (size > old_size && after > kMostScriptBytes) return nullptr;
   run->memory = after;
@@ -37,10 +37,10 @@ void* Allocate(void* data, void* old, size_t old_size, size_t size) {
   return nullptr;
 }
 
-Run& RunOf(lua_State* lua) {
+ScriptRun& RunOf(lua_State* lua) {
   void* data = nullptr;
   lua_getallocf(lua, &data);
-  return *static_cast<Run*>(data);
+  return *static_cast<ScriptRun*>(data);
 }
 
 // Each step behind the limit fails, so no pcall() goes on for long.
@@ -227,7 +227,7 @@ std::string CheckScript(std::string_view body) {
 
 std::string RunScript(const Script& script, ScriptHost& host) {
   Reply reply;
-  Run run;
+  ScriptRun run;
   run.host = &host;
   LuaPointer owner(lua_newstate(Allocate, &run));
   lua_State* lua = owner.get();

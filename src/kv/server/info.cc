@@ -6,12 +6,12 @@
 namespace vlog::kv {
 namespace {
 
-int64_t Seconds(Duration duration) {
+int64_t WholeSeconds(Duration duration) {
   return std::chrono::duration_cast<std::chrono::seconds>(duration).count();
 }
 
 std::string ServerPart(Shared& shared) {
-  int64_t uptime = Seconds(shared.env.scheduler().Now() - shared.started);
+  int64_t uptime = WholeSeconds(shared.env.scheduler().Now() - shared.started);
   return absl::StrCat("# Server\r\nredis_version:7.2.0\r\nredis_mode:standalone\r\nos:Linux\r\n",
                       "arch_bits:64\r\nprocess_id:", shared.options.process_use().id,
                       "\r\nrun_id:", absl::StrFormat("%040x", shared.run_id),

@@ -7,7 +7,7 @@
 namespace vlog::kv {
 namespace {
 
-struct Named {
+struct NamedEvent {
   std::string_view command;
   char kind;
   std::string_view event;
@@ -16,78 +16,78 @@ struct Named {
   bool takes = false;
 };
 
-constexpr Named kNamed[] = {{"append", '$', "append"},
-                            {"blmove", 'l', "", ""},
-                            {"blmpop", 'l', "", "", true},
-                            {"blpop", 'l', "lpop", "", true},
-                            {"brpop", 'l', "rpop", "", true},
-                            {"brpoplpush", 'l', "rpop", "lpush", true},
-                            {"bzmpop", 'z', "", "", true},
-                            {"bzpopmax", 'z', "zpopmax", "", true},
-                            {"bzpopmin", 'z', "zpopmin", "", true},
-                            {"copy", 'g', "copy_to"},
-                            {"decr", '$', "incrby"},
-                            {"decrby", '$', "incrby"},
-                            {"expire", 'g', "expire"},
-                            {"expireat", 'g', "expire"},
-                            {"getdel", 'g', "del"},
-                            {"getex", 'g', "expire"},
-                            {"getset", '$', "set"},
-                            {"hdel", 'h', "hdel", "", true},
-                            {"hincrby", 'h', "hincrby"},
-                            {"hincrbyfloat", 'h', "hincrbyfloat"},
-                            {"hmset", 'h', "hset"},
-                            {"hset", 'h', "hset"},
-                            {"hsetnx", 'h', "hset"},
-                            {"incr", '$', "incrby"},
-                            {"incrby", '$', "incrby"},
-                            {"incrbyfloat", '$', "incrbyfloat"},
-                            {"linsert", 'l', "linsert"},
-                            {"lmove", 'l', "", ""},
-                            {"lmpop", 'l', "", "", true},
-                            {"lpop", 'l', "lpop", "", true},
-                            {"lpush", 'l', "lpush"},
-                            {"lpushx", 'l', "lpush"},
-                            {"lrem", 'l', "lrem", "", true},
-                            {"lset", 'l', "lset"},
-                            {"ltrim", 'l', "ltrim", "", true},
-                            {"mset", '$', "set"},
-                            {"msetnx", '$', "set"},
-                            {"persist", 'g', "persist"},
-                            {"pexpire", 'g', "expire"},
-                            {"pexpireat", 'g', "expire"},
-                            {"psetex", '$', "set"},
-                            {"rename", 'g', "rename_from", "rename_to"},
-                            {"renamenx", 'g', "rename_from", "rename_to"},
-                            {"rpop", 'l', "rpop", "", true},
-                            {"rpoplpush", 'l', "rpop", "lpush", true},
-                            {"rpush", 'l', "rpush"},
-                            {"rpushx", 'l', "rpush"},
-                            {"sadd", 's', "sadd"},
-                            {"sdiffstore", 's', "sdiffstore"},
-                            {"set", '$', "set"},
-                            {"setbit", '$', "setbit"},
-                            {"setex", '$', "set"},
-                            {"setnx", '$', "set"},
-                            {"setrange", '$', "setrange"},
-                            {"sinterstore", 's', "sinterstore"},
-                            {"smove", 's', "srem", "sadd", true},
-                            {"spop", 's', "spop", "", true},
-                            {"srem", 's', "srem", "", true},
-                            {"sunionstore", 's', "sunionstore"},
-                            {"zadd", 'z', "zadd"},
-                            {"zdiffstore", 'z', "zdiffstore"},
-                            {"zincrby", 'z', "zincr"},
-                            {"zinterstore", 'z', "zinterstore"},
-                            {"zmpop", 'z', "", "", true},
-                            {"zpopmax", 'z', "zpopmax", "", true},
-                            {"zpopmin", 'z', "zpopmin", "", true},
-                            {"zrangestore", 'z', "zrangestore"},
-                            {"zrem", 'z', "zrem", "", true},
-                            {"zremrangebylex", 'z', "zremrangebylex", "", true},
-                            {"zremrangebyrank", 'z', "zremrangebyrank", "", true},
-                            {"zremrangebyscore", 'z', "zremrangebyscore", "", true},
-                            {"zunionstore", 'z', "zunionstore"}};
+constexpr NamedEvent kNamed[] = {{"append", '$', "append"},
+                                 {"blmove", 'l', "", ""},
+                                 {"blmpop", 'l', "", "", true},
+                                 {"blpop", 'l', "lpop", "", true},
+                                 {"brpop", 'l', "rpop", "", true},
+                                 {"brpoplpush", 'l', "rpop", "lpush", true},
+                                 {"bzmpop", 'z', "", "", true},
+                                 {"bzpopmax", 'z', "zpopmax", "", true},
+                                 {"bzpopmin", 'z', "zpopmin", "", true},
+                                 {"copy", 'g', "copy_to"},
+                                 {"decr", '$', "incrby"},
+                                 {"decrby", '$', "incrby"},
+                                 {"expire", 'g', "expire"},
+                                 {"expireat", 'g', "expire"},
+                                 {"getdel", 'g', "del"},
+                                 {"getex", 'g', "expire"},
+                                 {"getset", '$', "set"},
+                                 {"hdel", 'h', "hdel", "", true},
+                                 {"hincrby", 'h', "hincrby"},
+                                 {"hincrbyfloat", 'h', "hincrbyfloat"},
+                                 {"hmset", 'h', "hset"},
+                                 {"hset", 'h', "hset"},
+                                 {"hsetnx", 'h', "hset"},
+                                 {"incr", '$', "incrby"},
+                                 {"incrby", '$', "incrby"},
+                                 {"incrbyfloat", '$', "incrbyfloat"},
+                                 {"linsert", 'l', "linsert"},
+                                 {"lmove", 'l', "", ""},
+                                 {"lmpop", 'l', "", "", true},
+                                 {"lpop", 'l', "lpop", "", true},
+                                 {"lpush", 'l', "lpush"},
+                                 {"lpushx", 'l', "lpush"},
+                                 {"lrem", 'l', "lrem", "", true},
+                                 {"lset", 'l', "lset"},
+                                 {"ltrim", 'l', "ltrim", "", true},
+                                 {"mset", '$', "set"},
+                                 {"msetnx", '$', "set"},
+                                 {"persist", 'g', "persist"},
+                                 {"pexpire", 'g', "expire"},
+                                 {"pexpireat", 'g', "expire"},
+                                 {"psetex", '$', "set"},
+                                 {"rename", 'g', "rename_from", "rename_to"},
+                                 {"renamenx", 'g', "rename_from", "rename_to"},
+                                 {"rpop", 'l', "rpop", "", true},
+                                 {"rpoplpush", 'l', "rpop", "lpush", true},
+                                 {"rpush", 'l', "rpush"},
+                                 {"rpushx", 'l', "rpush"},
+                                 {"sadd", 's', "sadd"},
+                                 {"sdiffstore", 's', "sdiffstore"},
+                                 {"set", '$', "set"},
+                                 {"setbit", '$', "setbit"},
+                                 {"setex", '$', "set"},
+                                 {"setnx", '$', "set"},
+                                 {"setrange", '$', "setrange"},
+                                 {"sinterstore", 's', "sinterstore"},
+                                 {"smove", 's', "srem", "sadd", true},
+                                 {"spop", 's', "spop", "", true},
+                                 {"srem", 's', "srem", "", true},
+                                 {"sunionstore", 's', "sunionstore"},
+                                 {"zadd", 'z', "zadd"},
+                                 {"zdiffstore", 'z', "zdiffstore"},
+                                 {"zincrby", 'z', "zincr"},
+                                 {"zinterstore", 'z', "zinterstore"},
+                                 {"zmpop", 'z', "", "", true},
+                                 {"zpopmax", 'z', "zpopmax", "", true},
+                                 {"zpopmin", 'z', "zpopmin", "", true},
+                                 {"zrangestore", 'z', "zrangestore"},
+                                 {"zrem", 'z', "zrem", "", true},
+                                 {"zremrangebylex", 'z', "zremrangebylex", "", true},
+                                 {"zremrangebyrank", 'z', "zremrangebyrank", "", true},
+                                 {"zremrangebyscore", 'z', "zremrangebyscore", "", true},
+                                 {"zunionstore", 'z', "zunionstore"}};
 
 bool Says(const Args& args, std::string_view word) {
   return std::any_of(args.begin() + 1, args.end(),
@@ -107,7 +107,7 @@ bool SetsTime(std::string_view name, const Args& args) {
 }
 
 // Which end LMOVE, LMPOP and ZMPOP take from.
-Named Chosen(Named named, const Args& args) {
+NamedEvent Chosen(NamedEvent named, const Args& args) {
   if (named.command.ends_with("move") && args.size() >= 5) {
     named.event = EqualsIgnoreCase(args[3], "left") ? "lpop" : "rpop";
     named.second = EqualsIgnoreCase(args[4], "left") ? "lpush" : "rpush";
@@ -125,9 +125,10 @@ Named Chosen(Named named, const Args& args) {
 std::vector<KeyEvent> KeyEvents(const Args& args, const std::vector<ChangedKey>& changed) {
   std::vector<KeyEvent> events;
   std::string name = Lower(args[0]);
-  const Named* found = std::find_if(std::begin(kNamed), std::end(kNamed),
-                                    [&](const Named& each) { return each.command == name; });
-  Named named{name, 'g', "del"};
+  const NamedEvent* found =
+      std::find_if(std::begin(kNamed), std::end(kNamed),
+                   [&](const NamedEvent& each) { return each.command == name; });
+  NamedEvent named{name, 'g', "del"};
   if (found != std::end(kNamed)) named = found->event.empty() ? Chosen(*found, args) : *found;
   for (size_t i = 0; i < changed.size(); ++i) {
     const ChangedKey& key = changed[i];

@@ -8,7 +8,7 @@
 namespace vlog::loglets::electing {
 namespace {
 
-constexpr uint8_t kFormatVersion = 1;
+constexpr uint8_t kParamsVersion = 1;
 constexpr uint8_t kVotes = 1;
 constexpr uint8_t kServes = 2;
 
@@ -89,7 +89,7 @@ Status Validate(const Params& params) {
 
 std::string EncodeParams(const Params& params) {
   std::string out;
-  PutFixed(&out, kFormatVersion);
+  PutFixed(&out, kParamsVersion);
   PutFixed(&out, params.write_quorum);
   PutFixed(&out, params.first_leader.value());
   PutFixed(&out, static_cast<uint32_t>(params.members.size()));
@@ -106,9 +106,9 @@ std::string EncodeParams(const Params& params) {
 StatusOr<Params> DecodeParams(std::string_view data) {
   Decoder in(data);
   auto version = in.Fixed<uint8_t>();
-  if (in.ok() && version != kFormatVersion) {
+  if (in.ok() && version != kParamsVersion) {
     return Invalid(absl::StrCat("its parameters are in format ", int{version},
-                                "; this program reads ", int{kFormatVersion}));
+                                "; this program reads ", int{kParamsVersion}));
   }
   Params params;
   params.write_quorum = in.Fixed<uint32_t>();

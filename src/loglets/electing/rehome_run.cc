@@ -9,8 +9,8 @@ namespace {
 // A trim that comes in between ends an attempt.
 constexpr int kAttempts = 3;
 
-struct Poll {
-  explicit Poll(async::Scheduler& scheduler) : heard(scheduler) {}
+struct RehomePoll {
+  explicit RehomePoll(async::Scheduler& scheduler) : heard(scheduler) {}
   async::Event heard;
   size_t waiting = 0;
 };
@@ -92,7 +92,7 @@ Offset RehomeRun::trimmed() const {
 }
 
 Task<Status> RehomeRun::Ask(Verb verb, ReplicaRequest request, Duration patience, Whom whom) {
-  auto poll = std::make_shared<Poll>(scheduler_);
+  auto poll = std::make_shared<RehomePoll>(scheduler_);
   for (size_t i = 0; i < seats_.size(); ++i) {
     if (!whom(seats_[i])) continue;
     ++poll->waiting;

@@ -9,7 +9,7 @@ namespace {
 constexpr Duration kStopBound = std::chrono::seconds(1);
 constexpr Duration kStopPoll = std::chrono::milliseconds(5);
 
-rpc::Message Only(Code code) {
+rpc::Message CodeReply(Code code) {
   ReplicaReply reply;
   reply.word.code = code;
   return Encode(reply);
@@ -107,9 +107,9 @@ void ReplicaHost::Serve(Verb verb, rpc::Request in, rpc::Responder respond) {
   // What replicas still tell each other lets the last appends end.
   bool refused = shared_->closing && verb != kPeerVerb;
   if (refused) return respond(absl::UnavailableError("this node is stopping"));
-  if (tombstones_.dead().Contains(request->loglet)) return respond(Only(Code::kGone));
-  if (leaving_.Has(request->loglet)) return respond(Only(Code::kUnavailable));
-  if (request->disk != shared_->self().disk) return respond(Only(Code::kLost));
+  if (tombstones_.dead().Contains(request->loglet)) return respond(CodeReply(Code::kGone));
+  if (leaving_.Has(request->loglet)) return respond(CodeReply(Code::kUnavailable));
+  if (request->disk != shared_->self().disk) return respond(CodeReply(Code::kLost));
   bool known = replicas_.contains(request->loglet) || HasReplica(request->loglet) ||
                copies_->Find(request->loglet) != nullptr;
   Status takes = known ? absl::OkStatus() : context_.Takes(in, request->loglet);
@@ -121,11 +121,11 @@ void ReplicaHost::Serve(Verb verb, rpc::Request in, rpc::Responder respond) {
     if (!believed.ok()) return respond(believed);
   }
   StatusOr<std::shared_ptr<HostedReplica>> replica = Find(verb, *request);
-  if (absl::IsNotFound(replica.status())) return respond(Only(Code::kLost));
+  if (absl::IsNotFound(replica.status())) return respond(CodeReply(Code::kLost));
   if (!replica.ok()) return respond(replica.status());
   Replica from{in.peer->node, in.peer->disk};
   bool stranger = verb == kPeerVerb && !(*replica)->HasMember(from);
-  if (stranger) return respond(Only(Code::kMalformed));
+  if (stranger) return respond(CodeReply(Code::kMalformed));
   LogletId id = request->loglet;
   (*replica)->Serve(verb, *std::move(request), from, std::move(respond));
   ForgetIfEmpty(id);

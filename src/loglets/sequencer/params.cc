@@ -10,7 +10,7 @@
 namespace vlog::loglets::sequencer {
 namespace {
 
-constexpr uint16_t kFormatVersion = 2;
+constexpr uint16_t kParamsVersion = 2;
 
 }  // namespace
 
@@ -56,7 +56,7 @@ Status Validate(const Params& params) {
 
 std::string EncodeParams(const Params& params) {
   std::string out;
-  PutFixed(&out, kFormatVersion);
+  PutFixed(&out, kParamsVersion);
   PutFixed(&out, params.write_quorum);
   PutFixed(&out, params.sequencer.node.value());
   PutFixed(&out, params.sequencer.incarnation.value());
@@ -72,12 +72,12 @@ std::string EncodeParams(const Params& params) {
 StatusOr<Params> DecodeParams(std::string_view data) {
   Decoder in(data);
   auto version = in.Fixed<uint16_t>();
-  if (in.ok() && version != kFormatVersion) {
-    bool older = version < kFormatVersion;
+  if (in.ok() && version != kParamsVersion) {
+    bool older = version < kParamsVersion;
     return absl::InvalidArgumentError(
         absl::StrCat("parameters of a sequencer loglet in format ", version, ", of ",
                      older ? "an older" : "a newer",
-                     " version of this program, which reads format ", kFormatVersion,
+                     " version of this program, which reads format ", kParamsVersion,
                      older ? ": read this log with that version and append it to a new one"
                            : ": use that version"));
   }

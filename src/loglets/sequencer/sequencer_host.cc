@@ -9,7 +9,7 @@ namespace vlog::loglets::sequencer {
 namespace {
 
 // Beside the body: the batch's header, and where it came from.
-constexpr size_t kEntryOverhead = 256;
+constexpr size_t kHostEntryOverhead = 256;
 constexpr Duration kStopBound = std::chrono::seconds(1);
 constexpr Duration kStopPoll = std::chrono::milliseconds(5);
 // A log server that is silent for so long is not reached.
@@ -102,7 +102,7 @@ void SequencerHost::Append(rpc::Request in, rpc::Responder respond) {
   StatusOr<SequencerRequest> request = DecodeAppend(in.header, in.payload);
   if (!request.ok()) return respond(request.status());
   if (Status may = in.Check(request->loglet.log); !may.ok()) return respond(may);
-  size_t most = context_.journal.MaxEntryBytes() - kEntryOverhead;
+  size_t most = context_.journal.MaxEntryBytes() - kHostEntryOverhead;
   if (request->batch.body.size() > most) {
     return respond(
         absl::InvalidArgumentError(absl::StrCat("a batch of ", request->batch.body.size(),

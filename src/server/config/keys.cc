@@ -13,7 +13,7 @@ constexpr uint64_t kMiB = 1 << 20;
 constexpr uint64_t kGiB = 1 << 30;
 constexpr uint64_t kMaxNodeId = UINT32_MAX;
 
-uint64_t Nanoseconds(Duration duration) { return static_cast<uint64_t>(duration.count()); }
+uint64_t InNanoseconds(Duration duration) { return static_cast<uint64_t>(duration.count()); }
 
 using Row = ConfigRow<NodeConfig>;
 
@@ -46,7 +46,7 @@ Row Choice(std::vector<std::string> choices, Row row) {
 }
 
 Row Time(Duration min, Duration max, Row row) {
-  return Ranged(ConfigType::kDuration, Nanoseconds(min), Nanoseconds(max), std::move(row));
+  return Ranged(ConfigType::kDuration, InNanoseconds(min), InNanoseconds(max), std::move(row));
 }
 
 Row Bytes(uint64_t min, uint64_t max, Row row) {

@@ -30,7 +30,7 @@ void AppendWrapped(std::string_view text, const std::string& prefix, size_t widt
   if (!empty) *out += line + "\n";
 }
 
-std::string TableOf(const std::string& key) { return key.substr(0, key.find('.')); }
+std::string SectionOf(const std::string& key) { return key.substr(0, key.find('.')); }
 std::string NameOf(const std::string& key) { return key.substr(key.find('.') + 1); }
 
 // The default, or an example where there is none, as a TOML file has it.
@@ -65,8 +65,8 @@ std::string ExampleConfigText() {
   std::string out = kExampleHead;
   std::string table;
   for (const auto& row : NodeRows()) {
-    if (TableOf(row.key.key) != table) {
-      table = TableOf(row.key.key);
+    if (SectionOf(row.key.key) != table) {
+      table = SectionOf(row.key.key);
       out += "\n[" + table + "]\n";
     }
     AppendSetting(row.key, &out);
@@ -101,9 +101,9 @@ std::string EffectiveConfigText(const LoadedConfig& loaded) {
     out += absl::StrFormat("%-40s # %s\n", name + " = " + value, from);
   };
   for (const auto& row : NodeRows()) {
-    if (TableOf(row.key.key) != table) {
+    if (SectionOf(row.key.key) != table) {
       out += table.empty() ? "" : "\n";
-      table = TableOf(row.key.key);
+      table = SectionOf(row.key.key);
       out += "[" + table + "]\n";
     }
     append(NameOf(row.key.key), ConfigFieldText(row.key, row.field(config)), origin(row.key.key));

@@ -1,6 +1,11 @@
-# What the bench measures, decides and says; pure. What runs is a part of vlog itself.
-vlog_library(bench_core
-  SOURCES ../output.cc ack_samples.cc ack_series.cc arguments.cc judge.cc latency.cc live_text.cc
-          measure.cc number_set.cc open_loop.cc pause_finder.cc plan.cc plan_file.cc result.cc result_json.cc
-          result_text.cc verifier.cc
-  DEPS vlog_base vlog_scenario_text)
+# The benchmark engine: load, events, measurement and verdicts. `vlog bench`, `vlog demo` and the
+# programs in bench/ are its front ends.
+vlog_library(bench_engine
+  SOURCES ack_samples.cc ack_series.cc arguments.cc director.cc drawing.cc follower.cc judge.cc
+          latency.cc live.cc live_text.cc load.cc machine.cc measure.cc number_set.cc open_loop.cc
+          outlet.cc plan.cc plan_file.cc result.cc result_json.cc result_text.cc run.cc screen.cc
+          segment_facts.cc swapper.cc verifier.cc beside/etcd.cc beside/floor.cc
+          beside/floor_server.cc beside/grpc_calls.cc beside/hpack.cc beside/peer.cc
+          beside/processes.cc beside/redis.cc beside/run.cc beside/writer.cc beside/zookeeper.cc
+          ../wires/pipe.cc ../wires/wires.cc ../output.cc ../own_nodes.cc
+  DEPS vlog_client vlog_history vlog_local_cluster vlog_trace)

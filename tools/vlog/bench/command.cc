@@ -6,6 +6,7 @@
 #include <random>
 
 #include "absl/strings/str_join.h"
+#include "env/real/temp_directory.h"
 #include "stop_signals/stop_signals.h"
 #include "trace/messages.h"
 #include "vlog/bench/beside/floor_server.h"
@@ -23,7 +24,6 @@
 #include "vlog/console/beside.h"
 #include "vlog/exit_code.h"
 #include "vlog/report/whole_file.h"
-#include "vlog/scratch.h"
 
 namespace vlog::cli::bench {
 namespace {
@@ -78,7 +78,7 @@ class BenchCommand {
     {
       std::unique_ptr<Swapper> swapper = MakeSwapper(*cluster, *actions);
       Means means{own_.get(), wires_.get(), swapper.get()};
-      BenchRun run(**cluster, **log, means, &result_);
+      BenchRun run(**log, means, &result_);
       run_ = &run;
       co_await run.Run(*std::move(actions));
       run_ = nullptr;
@@ -122,7 +122,7 @@ class BenchCommand {
     std::vector<std::string> nodes;
     for (const env::Address& node : own_->processes().addresses()) nodes.push_back(node.ToString());
     return std::make_unique<Swapper>(cluster->env().scheduler(), absl::StrJoin(nodes, ","), log_,
-                                     scratch_.path() + "/operators.log");
+                                     scratch_->path() + "/operators.log");
   }
 
   void Interrupt() {
@@ -136,7 +136,7 @@ class BenchCommand {
     for (const std::string& name : arguments_.beside) {
       if (interrupted_) co_return;
       beside::PeerRun run(shell_.executor(), beside::PeerNamed(name), result_.setup,
-                          scratch_.path() + "/" + name);
+                          scratch_->path() + "/" + name);
       peer_ = &run;
       PeerResult result = co_await run.Run();
       peer_ = nullptr;
@@ -164,19 +164,22 @@ class BenchCommand {
 
   Task<StatusOr<client::Cluster*>> OpenNodes() {
     if (!on_own_nodes_) co_return co_await shell_.OpenCluster();
-    Status made = scratch_.Make("", "vlog-bench");
+    auto made = env::TempDirectory::Make("", "vlog-bench");
     VLOG_CO_RETURN_IF_ERROR(made);
-    result_.setup.in_memory = IsInMemory(scratch_.path());
+    scratch_ = *std::move(made);
+    result_.setup.in_memory = env::IsInMemory(scratch_->path());
     local_cluster::LocalClusterOptions options;
-    options.directory = scratch_.path();
+    options.directory = scratch_->path();
     options.nodes = arguments_.nodes;
     if (wires_ != nullptr) {
       options.reached_at = [this](NodeId node, env::Address real) {
         return wires_->Lead(node, std::move(real));
       };
     }
-    own_ = std::make_unique<OwnNodes>(shell_, std::move(options));
-    co_return co_await own_->Start();
+    auto own = co_await shell_.StartOwnNodes(std::move(options));
+    VLOG_CO_RETURN_IF_ERROR(own);
+    own_ = *std::move(own);
+    co_return &own_->cluster();
   }
 
   // A new one, so that nobody else's records are in it.
@@ -219,7 +222,8 @@ class BenchCommand {
 
   // Prints and writes the results; returns the exit code.
   int Tell() {
-    std::vector<Judgement> judgements;
+    result_.left_out = arguments_.left_out;
+    std::vector<Judgement>& judgements = result_.expectations;
     for (const scenario::Expectation& expectation : arguments_.expect) {
       judgements.push_back(Judge(expectation, result_));
     }
@@ -233,9 +237,6 @@ class BenchCommand {
       }
     } else {
       shell_.out().Write(ResultText(result_));
-      for (const Judgement& judgement : judgements) {
-        shell_.out().Line((judgement.met ? "ok: " : "NOT SO: ") + judgement.text);
-      }
     }
     shell_.out().Flush();
     std::string messages;
@@ -254,7 +255,7 @@ class BenchCommand {
   tools::GracefulStop stop_{shell_.executor(), [this] { Interrupt(); }};
   const Arguments arguments_;
   const bool on_own_nodes_;
-  Scratch scratch_;
+  std::unique_ptr<env::TempDirectory> scratch_;
   std::unique_ptr<Wires> wires_;  // null: the processes speak to each other as usual
   std::unique_ptr<OwnNodes> own_;
   trace::SeenFrames frames_;

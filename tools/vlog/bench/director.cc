@@ -13,11 +13,9 @@ constexpr int kSwapAttempts = 5;
 
 }  // namespace
 
-Director::Director(client::Cluster& cluster, virtuallog::SharedLog& log, Means means,
-                   Measure* measure)
-    : cluster_(cluster),
-      log_(log),
-      scheduler_(cluster.env().scheduler()),
+Director::Director(virtuallog::SharedLog& log, Means means, Measure* measure)
+    : log_(means.other_client != nullptr ? *means.other_client : log),
+      scheduler_(log.env().scheduler()),
       means_(means),
       measure_(measure),
       changed_(scheduler_),
@@ -55,7 +53,7 @@ Task<void> Director::RunSwaps(std::vector<Action> swaps, Instant start) {
   for (const Action& action : swaps) {
     bool now = co_await Await(start + action.at);
     if (now) {
-      co_await Do(std::get<scenario::Swap>(action.event));
+      co_await Do(action.event);
       continue;
     }
     // One whose time had come waited for the swap before it.
@@ -70,7 +68,7 @@ Task<void> Director::RunOthers(std::vector<Action> others, Instant start) {
   for (const Action& action : others) {
     bool now = co_await Await(start + action.at);
     if (!now) break;
-    co_await DoOther(action.event);
+    co_await Do(action.event);
   }
 }
 
@@ -88,9 +86,7 @@ Task<void> Director::RunReached(std::vector<Action> waiting) {
       if (first == waiting.end()) continue;
       scenario::Event event = std::move(first->event);
       waiting.erase(first);
-      const auto* swap = std::get_if<scenario::Swap>(&event);
-      if (swap != nullptr) co_await Do(*swap);
-      if (swap == nullptr) co_await DoOther(event);
+      co_await Do(event);
     }
     if (!reached_.empty()) continue;
     Status waited = co_await changed_.Wait();
@@ -102,8 +98,12 @@ Task<void> Director::RunReached(std::vector<Action> waiting) {
   }
 }
 
-Task<void> Director::DoOther(scenario::Event event) {
-  if (const auto* phase = std::get_if<scenario::Phase>(&event)) phase_ = phase->name;
+Task<void> Director::Do(scenario::Event event) {
+  if (const auto* phase = std::get_if<scenario::Phase>(&event)) {
+    phase_ = phase->name;
+    measure_->BeginPhase(phase_, scheduler_.Now());
+  }
+  if (const auto* swap = std::get_if<scenario::Swap>(&event)) co_await Swap(*swap);
   if (const auto* kill = std::get_if<scenario::Kill>(&event)) {
     co_await Strike(event, kill->who, kill->lasts);
   }
@@ -129,7 +129,7 @@ void Director::End(DoneEvent event, const Status& status) {
   done_.push_back(std::move(event));
 }
 
-Task<void> Director::Do(scenario::Swap swap) {
+Task<void> Director::Swap(scenario::Swap swap) {
   DoneEvent event = Begin("swap", swap);
   event.measured = measure_->BeginEvent(PauseFinder::Until::kNextAck, event.at);
   Status done;
@@ -164,7 +164,7 @@ Task<Status> Director::SwapOnce(scenario::Swap swap, DoneEvent* event) {
   request.kind = event->to;
   request.placement.nodes = swap.place.on;
   request.placement.sequencer = swap.place.led_by;
-  request.reason = "bench: " + scenario::Print(scenario::Event(swap));
+  request.reason = means_.reason + scenario::Print(scenario::Event(swap));
   request.times = &event->times;
   Status done = co_await log_.Reconfigure(std::move(request));
   if (done.ok()) event->segment = log_.known_chain()->last().index;
@@ -174,7 +174,7 @@ Task<Status> Director::SwapOnce(scenario::Swap swap, DoneEvent* event) {
 std::optional<Instant> Director::EndOf(const std::optional<scenario::Span>& lasts) {
   if (!lasts) return std::nullopt;
   auto range = static_cast<uint64_t>((lasts->most - lasts->least).count()) + 1;
-  Duration drawn(static_cast<int64_t>(cluster_.env().RandomBelow(range)));
+  Duration drawn(static_cast<int64_t>(log_.env().RandomBelow(range)));
   return scheduler_.Now() + lasts->least + drawn;
 }
 
@@ -183,7 +183,8 @@ Task<void> Director::Strike(scenario::Event asked, scenario::Process who,
   if (who.role == scenario::Process::Role::kOperator) co_return KillOperator(std::move(asked));
   bool kill = std::holds_alternative<scenario::Kill>(asked);
   StatusOr<NodeId> node = NodeId(who.number);
-  if (who.role == scenario::Process::Role::kLeader) node = co_await FindLeader(cluster_, log_);
+  if (who.role == scenario::Process::Role::kLeader)
+    node = co_await FindLeader(means_.own->cluster(), log_);
   DoneEvent event = Begin(kill ? "kill" : "pause", std::move(asked));
   if (!node.ok()) co_return End(std::move(event), node.status());
   event.node = *node;
@@ -219,7 +220,10 @@ void Director::Cut(scenario::Cut cut) {
 }
 
 void Director::Lose(scenario::Lose lose) {
+  EndLoss();
   DoneEvent event = Begin("lose", lose);
+  event.measured = measure_->BeginEvent(PauseFinder::Until::kAnswer, event.at);
+  loss_ = event;
   constexpr double kWhole = 100;  // percent
   means_.wires->Lose(lose.percent.value() / kWhole);
   std::optional<Instant> end = EndOf(lose.lasts);
@@ -231,11 +235,26 @@ Task<void> Director::MendAt(scenario::Event event, Instant time) {
   bool now = co_await Await(time);
   if (!now) co_return;
   const auto* cut = std::get_if<scenario::Cut>(&event);
-  if (cut == nullptr) co_return means_.wires->Lose(0);
+  if (loss_ && loss_->asked == event) EndLoss();
+  if (cut == nullptr) co_return;
   auto same = std::find(cuts_.begin(), cuts_.end(), *cut);
   if (same == cuts_.end()) co_return;  // healed
   cuts_.erase(same);
-  means_.wires->Mend(*cut);
+  EndCut(*cut);
+}
+
+void Director::EndCut(const scenario::Cut& cut) {
+  means_.wires->Mend(cut);
+  if (!stopped_) End(Begin("heal", cut), absl::OkStatus());
+}
+
+// Message loss can stall the writers at any time, so it is charged for as long as it lasts.
+void Director::EndLoss() {
+  if (!loss_) return;
+  means_.wires->Lose(0);
+  measure_->EndEvent(*loss_->measured, scheduler_.Now());
+  if (!stopped_) End(Begin("heal", loss_->asked), absl::OkStatus());
+  loss_.reset();
 }
 
 // When the run is over it is Heal() that does it.
@@ -269,8 +288,8 @@ void Director::TellBack(const std::string& kind, NodeId node, const Status& stat
 }
 
 Task<void> Director::Heal() {
-  for (const scenario::Cut& cut : std::exchange(cuts_, {})) means_.wires->Mend(cut);
-  if (means_.wires != nullptr) means_.wires->Lose(0);
+  for (const scenario::Cut& cut : std::exchange(cuts_, {})) EndCut(cut);
+  EndLoss();
   std::set<NodeId> away = paused_;
   away.insert(killed_.begin(), killed_.end());
   for (NodeId node : away) co_await Return(node);

@@ -21,6 +21,8 @@ struct Means {
   OwnNodes* own = nullptr;     // null where the nodes are somebody else's: nothing but swaps there
   Wires* wires = nullptr;      // between own nodes; null where no event needs them
   Swapper* swapper = nullptr;  // who swaps; null: this process
+  virtuallog::SharedLog* other_client = nullptr;  // swaps the log; null: the writers' client does
+  const char* reason = "bench: ";  // prefix of the reason that a swap records in the chain
 };
 
 // Swaps follow each other; faults happen at their time, also during a swap.
@@ -28,11 +30,13 @@ struct Means {
 // Thread rule: the shell's loop, on the main thread. All that it is given outlives it.
 class Director {
  public:
-  Director(client::Cluster& cluster, virtuallog::SharedLog& log, Means means, Measure* measure);
+  Director(virtuallog::SharedLog& log, Means means, Measure* measure);
 
   // Returns when all has happened, nodes that were to return later included. What was not begun
   // when Stop() is called does not happen.
   Task<void> Run(std::vector<Action> actions, Instant start);
+  // Performs one event now.
+  Task<void> Do(scenario::Event event);
   void Stop();
   // Such a message has come to its node.
   void Reached(const scenario::WhenReaches& message);
@@ -47,11 +51,10 @@ class Director {
   Task<void> RunOthers(std::vector<Action> others, Instant start);
   // Those that wait for a message, in the order in which these come.
   Task<void> RunReached(std::vector<Action> waiting);
-  Task<void> DoOther(scenario::Event event);
   // Whether that time has come, and not Stop().
   Task<bool> Await(Instant time);
 
-  Task<void> Do(scenario::Swap swap);
+  Task<void> Swap(scenario::Swap swap);
   Task<Status> SwapOnce(scenario::Swap swap, DoneEvent* event);
   // Kills or pauses a node.
   Task<void> Strike(scenario::Event event, scenario::Process who,
@@ -59,6 +62,8 @@ class Director {
   void KillOperator(scenario::Event event);
   void Cut(scenario::Cut cut);
   void Lose(scenario::Lose lose);
+  void EndCut(const scenario::Cut& cut);
+  void EndLoss();
   // When what begins now is over; none: not before Heal().
   std::optional<Instant> EndOf(const std::optional<scenario::Span>& lasts);
   Task<void> MendAt(scenario::Event event, Instant time);
@@ -69,7 +74,6 @@ class Director {
   DoneEvent Begin(const std::string& kind, std::optional<scenario::Event> asked = std::nullopt);
   void End(DoneEvent event, const Status& status);
 
-  client::Cluster& cluster_;
   virtuallog::SharedLog& log_;
   async::Scheduler& scheduler_;
   const Means means_;
@@ -79,6 +83,7 @@ class Director {
   std::set<NodeId> paused_;
   std::set<NodeId> returning_;  // killed, and being started
   std::vector<scenario::Cut> cuts_;
+  std::optional<DoneEvent> loss_;               // the message loss that is in effect
   std::vector<scenario::WhenReaches> reached_;  // and not looked at yet
   std::vector<DoneEvent> done_;
   bool stopped_ = false;

@@ -66,11 +66,11 @@ std::string DrawingOf(const Result& result, trace::SeenFrames frames) {
     run.segments[seen.index] = {seen.index, seen.base, seen.kind, std::move(why), seen.from};
   }
   for (const DoneEvent& event : result.events) {
-    if (event.asked) run.marks.push_back({event.at, "", *event.asked});
+    if (event.asked && event.kind != "heal") run.marks.push_back({event.at, "", *event.asked});
   }
   run.changes = ChangesIn(result);
   run.away = AwayIn(result);
-  const Pause& gap = measure.longest_gap();
+  Pause gap = *measure.pauses().Longest();
   run.gaps.push_back({gap.from, gap.from + gap.length});
   run.acked = measure.acked();
   if (!result.findings.clean() || !result.violation.empty()) {

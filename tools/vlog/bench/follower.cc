@@ -5,7 +5,7 @@ namespace {
 
 constexpr Duration kLook = std::chrono::milliseconds(200);
 constexpr Duration kRetry = std::chrono::milliseconds(5);
-constexpr Duration kPatience = std::chrono::seconds(30);
+constexpr Duration kReadTimeout = std::chrono::seconds(30);
 
 }  // namespace
 
@@ -29,7 +29,7 @@ Task<Status> Follower::Run() {
     if (!again) co_return item.status();
     // Before the end is known, the writers may just have nothing to write.
     if (end_ == kMaxLsn) last = now;
-    if (now > last + kPatience) co_return Annotate(item.status(), "nothing came for 30 s");
+    if (now > last + kReadTimeout) co_return Annotate(item.status(), "nothing came for 30 s");
     Status slept = co_await scheduler.Sleep(kRetry);
     VLOG_CO_RETURN_IF_ERROR(slept);
   }
@@ -40,7 +40,8 @@ Task<Status> Follower::Run() {
 // What lies in a gap is missed by the verifier.
 void Follower::See(const virtuallog::ReadItem& item) {
   for (const virtuallog::RecordRun& run : item.runs) {
-    run.ForEach([this](Lsn, std::string_view payload) { verifier_.See(payload); });
+    run.ForEach(
+        [this](Lsn, std::string_view payload) { sink_ ? sink_(payload) : verifier_.See(payload); });
   }
 }
 

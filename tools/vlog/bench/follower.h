@@ -19,6 +19,8 @@ class Follower {
   Task<Status> Run();
   // What it reads goes there too, from before Run() on.
   void RecordIn(trace::HistoryRecorder* history) { history_ = history; }
+  // Records go to `sink` instead of the verifier.
+  void PassTo(std::function<void(std::string_view)> sink) { sink_ = std::move(sink); }
   void EndAt(Lsn end) { end_ = end; }
   // What it found. Where it could not read to the end, what it had not come to yet is not lost.
   Findings Judge(const std::vector<Written>& written) const {
@@ -30,6 +32,7 @@ class Follower {
 
   virtuallog::SharedLog& log_;
   Verifier verifier_;
+  std::function<void(std::string_view)> sink_;
   trace::HistoryRecorder* history_ = nullptr;
   Lsn end_ = kMaxLsn;
   bool read_all_ = false;  // up to the end

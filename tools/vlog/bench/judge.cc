@@ -11,17 +11,9 @@ struct Judges {
   const Result& result;
 
   Judgement operator()(const scenario::PauseBelow& wanted) const {
-    Duration longest{0};
-    bool any = false;
-    for (const DoneEvent& event : result.events) {
-      bool counts = event.measured && (wanted.phase.empty() || event.phase == wanted.phase);
-      if (!counts) continue;
-      any = true;
-      std::optional<Pause> pause = PauseOf(result, event);
-      if (pause) longest = std::max(longest, pause->length);
-    }
-    if (!any && !wanted.phase.empty()) return {"there was no event in that phase", false};
-    if (!any) longest = result.measure.longest_gap().length;
+    std::optional<Pause> pause = result.measure.pauses().Longest(wanted.phase);
+    if (!pause) return {"the phase never began", false};
+    Duration longest = pause->length;
     return {absl::StrFormat("the longest was %.1f ms", Millis(longest)), longest < wanted.limit};
   }
 
@@ -30,12 +22,12 @@ struct Judges {
     for (const DoneEvent& event : result.events) {
       if (!event.measured) continue;
       const PauseFinder& pauses = result.measure.pauses();
-      if (!pauses.settled(*event.measured)) {
-        // The run was over, and nobody had anything to write.
-        if (result.failed == 0) continue;
-        return {"none came after " + event.kind, false};
-      }
-      longest = std::max(longest, pauses.settled_at(*event.measured) - event.at);
+      std::optional<Instant> next;
+      if (pauses.settled(*event.measured)) next = pauses.settled_at(*event.measured);
+      if (!event.swap()) next = pauses.answered_at(*event.measured);
+      if (!next && result.failed > 0) return {"none came after " + event.kind, false};
+      // If the run ended first, the writers waited until the last acknowledgement.
+      longest = std::max(longest, next.value_or(pauses.last_ack()) - event.at);
     }
     return {absl::StrFormat("it took up to %.1f ms", Millis(longest)), longest <= wanted.limit};
   }

@@ -11,15 +11,9 @@
 
 namespace vlog::cli::bench {
 
-struct Judgement {
-  std::string text;  // "expected pause < 50ms: the longest was 61.2 ms"
-  bool met = false;
-};
-
 // kInvalidArgument: only a simulation can tell.
 Status CheckExpectation(const scenario::Expectation& expectation);
-// REQUIRES: CheckExpectation() was OK. A pause is that of an event; in a run without events, the
-// longest time between two acknowledgements.
+// REQUIRES: CheckExpectation() was OK.
 Judgement Judge(const scenario::Expectation& expectation, const Result& result);
 
 // kDamage: a record was lost, doubled or reordered. kUnknownOutcome: of an append or a swap.

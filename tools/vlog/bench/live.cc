@@ -22,7 +22,7 @@ void Live::End() {
 
 Task<void> Live::Run() {
   Instant next = measure_->started();
-  while (!over_) {
+  while (!over_ && setup_.live) {
     next = next + Screen::kPeriod;
     Status waited = co_await ended_.Wait(next);
     if (absl::IsCancelled(waited) || over_) break;

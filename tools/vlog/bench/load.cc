@@ -73,15 +73,36 @@ Instant Load::SendDue(OpenLoop* loop) {
 
 Task<void> Load::RunClosed(Instant end) {
   refills_ = true;
-  for (uint64_t i = 0; i < setup_.outstanding; ++i) {
-    Instant now = scheduler_.Now();
-    Send(&writers_[i % writers_.size()], now, now);
-  }
-  while (!stopped_ && scheduler_.Now() < end) {
+  Refill(nullptr, scheduler_.Now());
+  while (!stopped_ && ended_ < setup_.records && scheduler_.Now() < end) {
     Status waited = co_await changed_.Wait(end);
     if (!waited.ok() && !absl::IsDeadlineExceeded(waited)) break;
   }
   refills_ = false;
+}
+
+void Load::Pace(uint64_t outstanding, uint64_t until, uint64_t afterwards) {
+  window_ = outstanding;
+  window_until_ = until;
+  window_afterwards_ = afterwards;
+  Refill(nullptr, scheduler_.Now());
+}
+
+Task<void> Load::AwaitEnded(uint64_t records) {
+  awaited_ = std::min(records, setup_.records);
+  while (!stopped_ && ended_ < awaited_) {
+    Status waited = co_await changed_.Wait();
+    if (!waited.ok()) break;
+  }
+}
+
+void Load::Refill(Writer* freed, Instant now) {
+  while (refills_ && !stopped_ && sent_ < setup_.records &&
+         sent_ - ended_ < (sent_ < window_until_ ? window_ : window_afterwards_)) {
+    Writer* writer = freed != nullptr && !source_ ? freed : &writers_[sent_ % writers_.size()];
+    if (source_ && !HasRoom(*writer)) break;
+    Send(writer, now, now);
+  }
 }
 
 bool Load::HasRoom(const Writer& writer) const {
@@ -92,8 +113,13 @@ void Load::Send(Writer* writer, Instant due, Instant now) {
   auto index = static_cast<uint32_t>(writer - writers_.data());
   Sent sent{writer, writer->next++, due, now, result_->appends.size()};
   if (setup_.keeps_appends) result_->appends.push_back({now});
-  PutHead(RecordHead{run_, index, sent.number}, &writer->record);
+  if (source_) source_(&writer->record);
+  if (!source_) PutHead(RecordHead{run_, index, sent.number}, &writer->record);
   ++sent_;
+  if (!setup_.timed) {  // This callback is small enough to need no allocation.
+    auto done = [this, writer](const StatusOr<Lsn>& result) { OnEnd({writer}, result); };
+    return writer->outlet->Append(writer->record, done);
+  }
   writer->outlet->Append(writer->record,
                          [this, sent](const StatusOr<Lsn>& result) { OnEnd(sent, result); });
 }
@@ -106,17 +132,17 @@ void Load::OnEnd(const Sent& sent, const StatusOr<Lsn>& result) {
     if (result.ok()) append.at = *result;
   }
   if (result.ok()) {
-    Instant now = scheduler_.Now();
+    Instant now = setup_.timed ? scheduler_.Now() : Instant();
     acked_end_ = std::max(acked_end_, *result + 1);
-    measure_->NoteAck(Ack{sent.due, sent.sent, *result}, now);
-    if (refills_ && !stopped_) Send(sent.writer, now, now);
+    if (setup_.timed) measure_->NoteAck(Ack{sent.due, sent.sent, *result}, now);
+    Refill(sent.writer, now);
   } else {
     if (result_->failed++ == 0) result_->failure = result.status();
     if (absl::IsUnknown(result.status())) ++result_->unknown;
     sent.writer->refused.Add(sent.number, sent.number + 1);
     Stop();
   }
-  if (AllEnded()) changed_.NotifyAll();
+  if (AllEnded() || ended_ == awaited_) changed_.NotifyAll();
 }
 
 Task<void> Load::Finish() {

@@ -3,6 +3,7 @@
 #ifndef VLOG_TOOLS_VLOG_BENCH_LOAD_H_
 #define VLOG_TOOLS_VLOG_BENCH_LOAD_H_
 
+#include <functional>
 #include <memory>
 #include <string>
 #include <vector>
@@ -20,13 +21,23 @@ class Load {
   // A writer for each of `outlets`. `run` stands in each record. `result` has its setup.
   Load(async::Scheduler& scheduler, Outlets outlets, uint64_t run, Result* result);
 
-  // Sends until `end`, or until Stop() or the first append that fails.
+  // Replaces the generated records of a closed loop. Record i goes to writer i mod writers.
+  void TakeRecordsFrom(std::function<void(std::string*)> source) { source_ = std::move(source); }
+  // With such a source: keeps `outstanding` records in flight until `until` were sent in total, and
+  // `afterwards` from then on.
+  void Pace(uint64_t outstanding, uint64_t until = UINT64_MAX, uint64_t afterwards = 1);
+  // Returns when this many appends have ended, or the load has stopped.
+  Task<void> AwaitEnded(uint64_t records);
+
+  // Sends until `end`, the setup's last record, Stop() or the first append that fails.
   Task<void> Run(Instant start, Instant end);
   void Stop();
   // Waits until all that was sent has its answer; gives up when none has come for 30 s, and what is
   // open has an unknown outcome. The result has all that a load can tell then.
   Task<void> Finish();
 
+  uint64_t sent() const { return sent_; }
+  uint64_t ended() const { return ended_; }
   uint64_t run() const { return run_; }
   std::vector<Written> TakeWritten();
   // Above all that was acknowledged.
@@ -52,6 +63,8 @@ class Load {
   // on.
   Instant SendDue(OpenLoop* loop);
   Task<void> RunClosed(Instant end);
+  // Fills the window of a closed loop. `freed`: the writer whose append has just ended, or null.
+  void Refill(Writer* freed, Instant now);
   void Send(Writer* writer, Instant due, Instant now);
   void OnEnd(const Sent& sent, const StatusOr<Lsn>& result);
   // Whether the writer's backlog leaves room for one more.
@@ -67,6 +80,11 @@ class Load {
   size_t most_waiting_bytes_;  // a writer, of an open loop
   bool stopped_ = false;
   bool refills_ = false;  // a closed loop: each acknowledgement starts the next append
+  std::function<void(std::string*)> source_;
+  uint64_t window_ = setup_.outstanding;
+  uint64_t window_until_ = UINT64_MAX;
+  uint64_t window_afterwards_ = 1;
+  uint64_t awaited_ = 0;  // by AwaitEnded()
   uint64_t sent_ = 0;
   uint64_t ended_ = 0;
   Lsn acked_end_;

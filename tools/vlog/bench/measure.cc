@@ -17,8 +17,6 @@ void Measure::Start(Instant now) {
 void Measure::NoteAck(const Ack& ack, Instant now) {
   Duration latency = std::max(now - ack.due, Duration(0));
   auto nanoseconds = static_cast<uint64_t>(latency.count());
-  Duration gap = now - pauses_.last_ack();
-  if (gap > longest_gap_.length) longest_gap_ = Pause{pauses_.last_ack(), gap};
   acks_.Add(now);
   latency_series_.Add(latency, now);
   latency_.Record(nanoseconds);

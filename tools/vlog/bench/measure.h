@@ -9,12 +9,15 @@
 #include <vector>
 
 #include "base/ids.h"
+#include "trace/pause_finder.h"
 #include "vlog/bench/ack_samples.h"
 #include "vlog/bench/ack_series.h"
 #include "vlog/bench/latency.h"
-#include "vlog/bench/pause_finder.h"
 
 namespace vlog::cli::bench {
+
+using trace::Pause;
+using trace::PauseFinder;
 
 // A record that was acknowledged.
 struct Ack {
@@ -41,6 +44,7 @@ class Measure {
   void NoteSegment(SegmentIndex index, Lsn base, const std::string& kind, Instant now);
   size_t BeginEvent(PauseFinder::Until until, Instant now);
   void EndEvent(size_t event, Instant now) { pauses_.End(event, now); }
+  void BeginPhase(const std::string& name, Instant now) { pauses_.BeginPhase(name, now); }
   // As PauseFinder::Finish().
   void Finish(Instant now);
 
@@ -56,8 +60,6 @@ class Measure {
   const PauseFinder& pauses() const { return pauses_; }
   const AckSamples& samples() const { return samples_; }
   const std::vector<SeenSegment>& segments() const { return segments_; }
-  // The longest time between two acknowledgements in the whole run.
-  const Pause& longest_gap() const { return longest_gap_; }
 
  private:
   SeenSegment& SegmentOf(Lsn lsn);
@@ -69,7 +71,6 @@ class Measure {
   Histogram recent_{kLatencyScale};
   std::map<std::string, Histogram> by_kind_;
   PauseFinder pauses_;
-  Pause longest_gap_;
   AckSamples samples_;
   std::vector<size_t> unsettled_;  // events of which samples_ does not know that they are over
   std::vector<SeenSegment> segments_;

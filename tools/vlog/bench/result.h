@@ -29,6 +29,9 @@ struct Setup {
   double tails = 0;          // tail checks a second
   uint64_t record_bytes = 100;
   Duration time = std::chrono::seconds(30);
+  uint64_t records = UINT64_MAX;  // a closed loop ends after this many
+  bool timed = true;  // false: acknowledgements are only counted, for loads of millions a second
+  bool live = true;   // shows progress on standard error
   bool in_memory = false;  // the nodes' folder lies where a sync costs nothing
   bool keeps_appends = false;
   // A scenario file says what is to come of it: a swap that is refused among its faults is no
@@ -45,12 +48,13 @@ struct SentAppend {
 
 // Something that was done to the log or its nodes.
 struct DoneEvent {
-  std::string kind;   // "swap", "kill", "return", "pause", "resume", "cut", "lose"
+  std::string kind;   // "swap", "kill", "return", "pause", "resume", "cut", "lose", "heal"
   std::string phase;  // that was under way; "": none was begun
   Instant at;
   Status status;  // not OK: it did not happen, or not to its end
   NodeId node;    // that it was done to; 0: none
-  // What was asked for; none: it came of something else, as a return does.
+  // What was asked for; none: it came of something else, as a return does. Of "heal": the
+  // fault that ended.
   std::optional<scenario::Event> asked = {};
   // Its number in the measure; none: it is no reason for a pause.
   std::optional<size_t> measured = {};
@@ -87,8 +91,14 @@ struct PeerResult {
   std::string terms;  // its settings, and what it has done when it acknowledges
   Status status;      // not OK: there are no figures
   double per_second = 0;
+  double cpu_micros = 0;  // per record, of the client and the servers
   bool rate_reached = true;
   Histogram latency{kLatencyScale};
+};
+
+struct Judgement {
+  std::string text;  // "expected pause < 50ms: the longest was 61.2 ms"
+  bool met = false;
 };
 
 struct Result {
@@ -110,6 +120,8 @@ struct Result {
   std::string violation;           // that the checker found in the history of a plan
   std::vector<DoneEvent> events;
   std::vector<ChainSegment> segments;
+  std::vector<Judgement> expectations;
+  std::vector<std::string> left_out;  // lines of the plan that only the simulator can run
   std::vector<PeerResult> beside;
   std::vector<SentAppend> appends;  // if the setup keeps them; by their beginning
 };

@@ -4,6 +4,7 @@
 #include <set>
 
 #include "base/json_text.h"
+#include "scenario/parse.h"
 
 namespace vlog::cli::bench {
 namespace {
@@ -48,6 +49,7 @@ class Writer {
     json.Text("version", setup.version).Raw("machine", MachineJson());
     json.Number("buckets_per_octave", kBucketsPerOctave);
     json.Raw("setup", SetupJson()).Raw("verdict", VerdictJson());
+    AddOutcome(&json);
     AddRate(&json);
     json.Raw("duration_ms", Short(Millis(std::max(result_.took, result_.ran))));
     AddSeries(&json);
@@ -89,6 +91,19 @@ class Writer {
     json.Number("failed", result_.failed).Number("unknown", result_.unknown);
     json.Number("violations", result_.violation.empty() ? 0 : 1);
     return json.Number("low_tails", result_.low_tails).Finish();
+  }
+
+  void AddOutcome(JsonObject* json) const {
+    Pause longest = *measure_.pauses().Longest();
+    json->Raw("longest_gap_ms", Short(Millis(longest.length)));
+    json->Raw("longest_gap_at_ms", At(longest.from));
+    JsonArray expectations;
+    for (const Judgement& each : result_.expectations) {
+      expectations.Raw(JsonObject().Text("text", each.text).Bool("met", each.met).Finish());
+    }
+    JsonArray left_out;
+    for (const std::string& line : result_.left_out) left_out.Raw(JsonString(line));
+    json->Raw("expectations", expectations.Finish()).Raw("left_out", left_out.Finish());
   }
 
   void AddRate(JsonObject* json) const {
@@ -150,6 +165,7 @@ class Writer {
     for (const DoneEvent& event : result_.events) {
       JsonObject json;
       json.Text("kind", event.kind).Raw("at_ms", At(event.at));
+      if (event.asked) json.Text("what", scenario::Print(*event.asked));
       if (!event.phase.empty()) json.Text("phase", event.phase);
       if (!event.status.ok()) json.Text("error", Message(event.status));
       if (event.swap()) AddSwap(event, &json);

@@ -81,7 +81,25 @@ std::string Verdict(const Result& result) {
   return out;
 }
 
+std::string LongestPauseLine(const Result& result) {
+  Pause longest = *result.measure.pauses().Longest();
+  return absl::StrFormat("The longest write stall of the run was %.1f ms, at %.2f s.\n",
+                         Millis(longest.length),
+                         Millis(longest.from - result.measure.started()) / 1000);
+}
+
+std::string ExpectationLines(const Result& result) {
+  std::string out;
+  for (const std::string& line : result.left_out)
+    out += "left out (simulator only): " + line + "\n";
+  for (const Judgement& each : result.expectations) {
+    out += (each.met ? "ok: " : "NOT SO: ") + each.text + "\n";
+  }
+  return out;
+}
+
 std::string NameOf(const DoneEvent& event) {
+  if (event.kind == "heal") return "end of " + scenario::Print(*event.asked);
   if (!event.swap() && event.node != NodeId()) {
     return absl::StrCat(event.kind, " of node ", event.node.value());
   }
@@ -205,8 +223,9 @@ std::string LoadLines(const Result& result) {
 }  // namespace
 
 std::string ResultText(const Result& result) {
-  return absl::StrCat(Warnings(result), Headline(result), Verdict(result), EventTable(result),
-                      LatencyTable(result), LoadLines(result), BesideTable(result));
+  return absl::StrCat(Warnings(result), Headline(result), Verdict(result), LongestPauseLine(result),
+                      EventTable(result), LatencyTable(result), LoadLines(result),
+                      BesideTable(result), ExpectationLines(result));
 }
 
 }  // namespace vlog::cli::bench

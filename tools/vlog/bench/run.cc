@@ -16,17 +16,15 @@ std::unique_ptr<trace::HistoryRecorder> NewHistory(async::Scheduler& scheduler) 
 
 }  // namespace
 
-BenchRun::BenchRun(client::Cluster& cluster, virtuallog::SharedLog& log, Means means,
-                   Result* result)
-    : cluster_(cluster),
-      log_(log),
-      scheduler_(cluster.env().scheduler()),
+BenchRun::BenchRun(virtuallog::SharedLog& log, Means means, Result* result)
+    : log_(log),
+      scheduler_(log.env().scheduler()),
       result_(result),
       measure_(&result->measure),
       history_(result->setup.planned ? NewHistory(scheduler_) : nullptr),
-      load_(scheduler_, OutletsOf(log, result->setup.writers, history_.get()),
-            cluster.env().RandomId(), result),
-      director_(cluster, log, means, measure_),
+      load_(scheduler_, OutletsOf(log, result->setup.writers, history_.get()), log.env().RandomId(),
+            result),
+      director_(log, means, measure_),
       live_(scheduler_, result, [this] { return LastPause(); }),
       ended_(scheduler_),
       reading_(scheduler_),

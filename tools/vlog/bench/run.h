@@ -16,7 +16,7 @@ namespace vlog::cli::bench {
 class BenchRun {
  public:
   // `result` has its setup, and gets all else but the machine.
-  BenchRun(client::Cluster& cluster, virtuallog::SharedLog& log, Means means, Result* result);
+  BenchRun(virtuallog::SharedLog& log, Means means, Result* result);
 
   Task<void> Run(std::vector<Action> actions);
   // Nothing more is sent, and nothing more happens; what was written is still read back.
@@ -33,7 +33,6 @@ class BenchRun {
   Task<void> ReadBack();
   void Conclude();
 
-  client::Cluster& cluster_;
   virtuallog::SharedLog& log_;
   async::Scheduler& scheduler_;
   Result* const result_;

@@ -7,8 +7,8 @@ namespace vlog::cli::bench {
 namespace {
 
 constexpr Duration kAnswer = std::chrono::milliseconds(500);
-constexpr Duration kLookEvery = std::chrono::milliseconds(20);
-constexpr Duration kPatience = std::chrono::seconds(5);
+constexpr Duration kLeaderPoll = std::chrono::milliseconds(20);
+constexpr Duration kLeaderTimeout = std::chrono::seconds(5);
 
 // The nodes that say of themselves that they lead the loglet.
 Task<std::vector<NodeId>> LeadersOf(client::Cluster& cluster, LogletId id) {
@@ -47,14 +47,14 @@ SegmentFacts FactsOf(const virtuallog::Segment& segment) {
 
 Task<StatusOr<NodeId>> FindLeader(client::Cluster& cluster, virtuallog::SharedLog& log) {
   async::Scheduler& scheduler = cluster.env().scheduler();
-  Instant end = scheduler.Now() + kPatience;
+  Instant end = scheduler.Now() + kLeaderTimeout;
   while (scheduler.Now() < end) {
     virtuallog::Segment last = log.known_chain()->last();
     if (last.made.kind == "sequencer") co_return FactsOf(last).leader;
     LogletId id{log.name(), last.index, last.made.id};
     std::vector<NodeId> leaders = co_await LeadersOf(cluster, std::move(id));
     if (leaders.size() == 1) co_return leaders.front();
-    Status slept = co_await scheduler.Sleep(kLookEvery);
+    Status slept = co_await scheduler.Sleep(kLeaderPoll);
     VLOG_CO_RETURN_IF_ERROR(slept);
   }
   co_return absl::UnavailableError("nobody leads the log, or more than one node");

@@ -10,7 +10,7 @@ namespace vlog::cli::bench {
 namespace {
 
 constexpr char kThisProgram[] = "/proc/self/exe";
-constexpr Duration kLookEvery = std::chrono::milliseconds(1);
+constexpr Duration kExitPoll = std::chrono::milliseconds(1);
 
 }  // namespace
 
@@ -38,7 +38,7 @@ Task<Status> Swapper::Swap(scenario::Swap swap) {
   VLOG_CO_RETURN_IF_ERROR(started);
   process_ = *std::move(started);
   while (process_.Running()) {
-    Status slept = co_await scheduler_.Sleep(kLookEvery);
+    Status slept = co_await scheduler_.Sleep(kExitPoll);
     VLOG_CO_RETURN_IF_ERROR(slept);
   }
   if (killed_) co_return absl::CancelledError("who did it was killed");

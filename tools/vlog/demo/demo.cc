@@ -8,15 +8,14 @@
 #include <filesystem>
 #include <fstream>
 
+#include "env/real/temp_directory.h"
 #include "report.h"
 #include "run.h"
-#include "stage.h"
 #include "stop_signals/stop_signals.h"
 #include "text.h"
 #include "vlog/commands.h"
 #include "vlog/console/beside.h"
 #include "vlog/exit_code.h"
-#include "vlog/scratch.h"
 
 namespace vlog::cli {
 namespace {
@@ -52,7 +51,7 @@ class DemoCommand {
     Status done = PrepareFolders();
     if (done.ok()) done = co_await RunUntilStopped();
     Status closed = co_await shell_.Close();
-    stage_.reset();
+    own_.reset();
     if (interrupted_) co_return kInterrupted;
     if (done.ok()) done = closed;
     if (done.ok()) done = Compare();
@@ -83,7 +82,7 @@ class DemoCommand {
           arguments_.file, " has a line of ", size.longest, " bytes, more than a record may have"));
     }
     report_.file = arguments_.file;
-    report_.lines = size.lines;
+    report_.lines = report_.result.setup.records = size.lines;
     report_.text_bytes = text_.view().size();
     report_.writers = arguments_.writers;
     std::error_code error;
@@ -91,24 +90,30 @@ class DemoCommand {
     if (error) {
       return absl::InvalidArgumentError("cannot make " + arguments_.keep + ": " + error.message());
     }
-    Status made = scratch_.Make(arguments_.keep, "vlog-demo");
+    auto made = env::TempDirectory::Make(arguments_.keep, "vlog-demo");
     VLOG_RETURN_IF_ERROR(made);
-    kept_ = arguments_.keep.empty() ? scratch_.path() : arguments_.keep;
-    SetStage();
+    scratch_ = *std::move(made);
+    kept_ = arguments_.keep.empty() ? scratch_->path() : arguments_.keep;
     return absl::OkStatus();
   }
 
-  void SetStage() {
-    // A log that was named is written where it is.
+  // A log that was named is written where it is.
+  Task<StatusOr<virtuallog::SharedLog*>> OpenLog() {
     bool named = shell_.on_cluster() || !shell_.arguments().directory.empty();
-    if (!named && !arguments_.embedded) {
-      std::string folder = scratch_.path() + "/cluster";
-      report_.in_memory = IsInMemory(scratch_.path());
-      stage_ = NewClusterStage(shell_, folder, kept_);
-      return;
+    if (!named && arguments_.embedded) shell_.UseDirectory(scratch_->Path("log"));
+    if (named || arguments_.embedded) co_return co_await shell_.OpenLog(Shell::Access::kAppend);
+    report_.in_memory = env::IsInMemory(scratch_->path());
+    local_cluster::LocalClusterOptions options{.directory = scratch_->Path("cluster"),
+                                               .logs = kept_};
+    auto own = co_await shell_.StartOwnNodes(std::move(options));
+    VLOG_CO_RETURN_IF_ERROR(own);
+    own_ = *std::move(own);
+    for (const env::Address& address : own_->processes().addresses()) {
+      NodeId node(report_.nodes.size() + 1);
+      report_.nodes.push_back({node, own_->processes().pid(node), address.ToString()});
     }
-    if (!named) shell_.UseDirectory(scratch_.path() + "/log");
-    stage_ = NewPlainStage(shell_);
+    client::NewLog made;
+    co_return co_await own_->cluster().OpenOrCreateLog(shell_.arguments().log, std::move(made));
   }
 
   // From here on an interrupt ends the demo in good order.
@@ -121,7 +126,7 @@ class DemoCommand {
   }
 
   Task<Status> RunOnLog() {
-    StatusOr<virtuallog::SharedLog*> opened = co_await stage_->Open();
+    StatusOr<virtuallog::SharedLog*> opened = co_await OpenLog();
     VLOG_CO_RETURN_IF_ERROR(opened);
     virtuallog::SharedLog& log = **opened;
     TellNodes();
@@ -131,7 +136,7 @@ class DemoCommand {
       co_return absl::InvalidArgumentError("the log '" + log.name() +
                                            "' is not empty; the demo needs one of its own");
     }
-    if (!shell_.on_cluster()) report_.in_memory = IsInMemory(shell_.arguments().directory);
+    if (!shell_.on_cluster()) report_.in_memory = env::IsInMemory(shell_.arguments().directory);
     Status shown = co_await OpenConsole();
     VLOG_CO_RETURN_IF_ERROR(shown);
     Status ran = co_await WriteAndRead(log);
@@ -153,7 +158,7 @@ class DemoCommand {
     if (!arguments_.console.open) co_return absl::OkStatus();
     StatusOr<client::Cluster*> cluster = co_await shell_.OpenCluster();
     VLOG_CO_RETURN_IF_ERROR(cluster);
-    auto opened = OpenBeside(arguments_.console, **cluster, shell_.arguments().log, stage_->own());
+    auto opened = OpenBeside(arguments_.console, **cluster, shell_.arguments().log, own_.get());
     VLOG_CO_RETURN_IF_ERROR(opened);
     console_ = *std::move(opened);
     co_return absl::OkStatus();
@@ -161,7 +166,6 @@ class DemoCommand {
 
   // At once: whoever looks on may want to watch the processes.
   void TellNodes() {
-    report_.nodes = stage_->nodes();
     if (report_.nodes.empty() || shell_.json()) return;
     shell_.out().Line(NodesText(report_.nodes));
     shell_.out().Flush();
@@ -175,15 +179,12 @@ class DemoCommand {
       co_return absl::InvalidArgumentError("cannot write " + path + ": " + std::strerror(errno));
     }
     Output read_out(descriptor);
-    DemoRun::Options options{arguments_.writers, arguments_.swaps, report_.lines};
-    {
-      DemoRun run(*stage_, log, shell_.scheduler(), text_.view(), read_out, options);
-      run_ = &run;
-      report_.result = co_await run.Run();
-      run_ = nullptr;
-    }
+    DemoRun run(log, own_.get(), &report_);
+    run_ = &run;
+    Status ran = co_await run.Run(LineCursor(text_.view()), arguments_.swaps, &read_out);
+    run_ = nullptr;
     ::close(descriptor);
-    co_return report_.result.status;
+    co_return ran;
   }
 
   std::string ReadPath() const { return kept_ + "/read.txt"; }
@@ -204,9 +205,9 @@ class DemoCommand {
 
   Shell& shell_;
   DemoArguments arguments_;
-  Scratch scratch_;
+  std::unique_ptr<env::TempDirectory> scratch_;
   std::string kept_;  // folder of what --keep keeps, or else the scratch folder
-  std::unique_ptr<DemoStage> stage_;
+  std::unique_ptr<OwnNodes> own_;
   std::unique_ptr<console::Console> console_;
   MappedFile text_;
   DemoReport report_;

@@ -4,19 +4,105 @@
 #include <cmath>
 
 #include "base/json_text.h"
-#include "timeline.h"
 #include "vlog/output.h"
 
 namespace vlog::cli {
 namespace {
 
+constexpr int64_t kMostSlices = 40;
+constexpr uint64_t kBarWidth = 40;
+constexpr size_t kMostNames = 3;  // of events in a row
 constexpr size_t kChainRows = 12;
 constexpr char kHeldBack[] =
     "Where an event outlasts its share of the text the writers are held back, so that the next "
     "one\n"
     "finds lines to write as well.\n\n";
 
-double Millis(Duration time) { return std::chrono::duration<double, std::milli>(time).count(); }
+using bench::Millis;
+double Seconds(Duration time) { return Millis(time) / 1000; }
+
+std::string NamesOf(const std::vector<DemoEvent>& events, Duration begin, Duration end) {
+  std::string names;
+  size_t count = 0;
+  for (const DemoEvent& event : events) {
+    if (event.at < begin || event.at >= end) continue;
+    if (++count <= kMostNames) absl::StrAppend(&names, count > 1 ? ", " : "", event.what);
+  }
+  if (count > kMostNames) absl::StrAppend(&names, " and ", count - kMostNames, " more");
+  return names;
+}
+
+// A multiple of the measure's tick that cuts the run into at most kMostSlices.
+Duration SliceOf(const DemoReport& report) {
+  Duration slice = report.result.measure.acks().tick();
+  for (int step = 0; report.result.took > slice * kMostSlices; ++step) {
+    slice = step % 3 == 1 ? slice * 5 / 2 : slice * 2;
+  }
+  return slice;
+}
+
+std::vector<uint64_t> AcksBySlice(const DemoReport& report, Duration slice) {
+  auto ticks = static_cast<size_t>(slice / report.result.measure.acks().tick());
+  const std::vector<uint64_t>& acks = report.result.measure.acks().ticks();
+  std::vector<uint64_t> slices((acks.size() + ticks - 1) / ticks);
+  for (size_t i = 0; i < acks.size(); ++i) slices[i / ticks] += acks[i];
+  return slices;
+}
+
+std::string TimelineText(const DemoReport& report) {
+  Duration slice = SliceOf(report);
+  std::vector<uint64_t> slices = AcksBySlice(report, slice);
+  uint64_t highest = 1;
+  for (uint64_t acks : slices) highest = std::max(highest, acks);
+  std::string out =
+      absl::StrFormat("%8s  %11s  %-*s  %s\n", "SECONDS", "RECORDS/S", kBarWidth, "", "EVENTS");
+  for (size_t i = 0; i < slices.size(); ++i) {
+    Duration begin = slice * static_cast<int64_t>(i);
+    auto rate = static_cast<uint64_t>(static_cast<double>(slices[i]) / Seconds(slice));
+    std::string bar((slices[i] * kBarWidth + highest - 1) / highest, '#');
+    std::string row = absl::StrFormat("%8.2f  %11s  %-*s  %s", Seconds(begin), Grouped(rate),
+                                      kBarWidth, bar, NamesOf(report.events, begin, begin + slice));
+    row.erase(row.find_last_not_of(' ') + 1);
+    out += row + "\n";
+  }
+  return out;
+}
+
+std::string EventTable(const std::vector<DemoEvent>& events) {
+  if (events.empty()) return "";
+  size_t width = 5;
+  for (const DemoEvent& event : events) width = std::max(width, event.what.size());
+  std::string out = absl::StrFormat("%8s  %-*s  %9s  %13s  %10s\n", "SECONDS", width, "EVENT",
+                                    "IN FLIGHT", "APPEND GAP ms", "CALL ms");
+  for (const DemoEvent& event : events) {
+    std::string gap = event.under_load ? absl::StrFormat("%.2f", Millis(event.gap)) : "no load";
+    absl::StrAppendFormat(&out, "%8.2f  %-*s  %9s  %13s  %10.2f\n", Seconds(event.at), width,
+                          event.what, Grouped(event.in_flight), gap, Millis(event.call));
+  }
+  return out;
+}
+
+std::string TimelineJson(const DemoReport& report) {
+  Duration slice = SliceOf(report);
+  std::string records;
+  for (uint64_t acks : AcksBySlice(report, slice)) {
+    absl::StrAppend(&records, records.empty() ? "" : ",", acks);
+  }
+  return absl::StrFormat("{\"slice_ms\":%.0f,\"records\":[%s]}", Millis(slice), records);
+}
+
+std::string EventsJson(const std::vector<DemoEvent>& events) {
+  std::string out;
+  for (const DemoEvent& event : events) {
+    std::string gap = event.under_load ? absl::StrFormat("%.3f", Millis(event.gap)) : "null";
+    absl::StrAppendFormat(&out,
+                          "%s{\"kind\":\"%s\",\"what\":%s,\"at_ms\":%.3f,\"in_flight\":%d,"
+                          "\"append_gap_ms\":%s,\"call_ms\":%.3f}",
+                          out.empty() ? "" : ",", event.kind, JsonString(event.what),
+                          Millis(event.at), event.in_flight, gap, Millis(event.call));
+  }
+  return "[" + out + "]";
+}
 
 // Of the swaps under load, sorted, in milliseconds.
 struct Distribution {
@@ -32,8 +118,8 @@ struct Distribution {
 
 Distribution SwapsUnderLoad(const DemoReport& report, Duration DemoEvent::*figure) {
   Distribution result;
-  for (const DemoEvent& event : report.result.measure.events()) {
-    bool counts = event.kind == DemoEventKind::kSwap && event.under_load;
+  for (const DemoEvent& event : report.events) {
+    bool counts = event.kind == "swap" && event.under_load;
     if (counts) result.values.push_back(Millis(event.*figure));
   }
   std::sort(result.values.begin(), result.values.end());
@@ -55,13 +141,11 @@ std::string Json(const Distribution& d) {
                          d.At(0), d.At(0.5), d.At(0.9), d.At(0.99), d.At(1));
 }
 
-double Seconds(const DemoReport& report) {
-  return std::max(std::chrono::duration<double>(report.result.measure.took()).count(), 1e-9);
-}
+double Seconds(const DemoReport& report) { return std::max(Seconds(report.result.took), 1e-9); }
 
 size_t Swaps(const DemoReport& report) {
-  const std::vector<DemoEvent>& events = report.result.measure.events();
-  auto is_swap = [](const DemoEvent& event) { return event.kind == DemoEventKind::kSwap; };
+  const std::vector<DemoEvent>& events = report.events;
+  auto is_swap = [](const DemoEvent& event) { return event.kind == "swap"; };
   return static_cast<size_t>(std::count_if(events.begin(), events.end(), is_swap));
 }
 
@@ -74,12 +158,12 @@ size_t FailOvers(const DemoReport& report) {
 
 std::string CrashLine(const DemoReport& report) {
   std::string line;
-  for (const DemoEvent& event : report.result.measure.events()) {
-    if (event.kind == DemoEventKind::kKill) {
+  for (const DemoEvent& event : report.events) {
+    if (event.kind == "kill") {
       absl::StrAppendFormat(&line, "SIGKILL      gap %.2f ms with %s appends in flight%s",
                             Millis(event.gap), Grouped(event.in_flight),
                             event.in_flight < 1000 ? " (the text had no more)" : "");
-    } else if (event.kind == DemoEventKind::kReturn) {
+    } else if (event.kind == "return") {
       absl::StrAppendFormat(&line, "; the node is in use again after %.2f ms, gap %.2f ms\n",
                             Millis(event.call), Millis(event.gap));
     }
@@ -88,11 +172,7 @@ std::string CrashLine(const DemoReport& report) {
 }
 
 std::string Summary(const DemoReport& report) {
-  const DemoResult& result = report.result;
-  std::string range = "none";
-  if (result.acked > 0) {
-    range = absl::StrCat("[", result.first.value(), ", ", result.last.value() + 1, ")");
-  }
+  std::string range = report.lines > 0 ? absl::StrCat("[0, ", report.lines, ")") : "none";
   std::string out;
   absl::StrAppendFormat(&out, "lines        %s, %s, by %d writers\n", Grouped(report.lines),
                         Megabytes(report.text_bytes), report.writers);
@@ -102,8 +182,8 @@ std::string Summary(const DemoReport& report) {
       Swaps(report), Gaps(report).values.size(), report.chain.chain->segments().size(),
       FailOvers(report));
   absl::StrAppendFormat(&out, "throughput   %s records/s, %.1f MB/s, in %.2f s%s\n",
-                        Grouped(static_cast<uint64_t>(result.acked / Seconds(report))),
-                        result.bytes / 1e6 / Seconds(report), Seconds(report),
+                        Grouped(static_cast<uint64_t>(report.lines / Seconds(report))),
+                        report.record_bytes / 1e6 / Seconds(report), Seconds(report),
                         report.in_memory ? " (on a file system in memory: syncs cost nothing)"
                                          : ", all of it durable");
   absl::StrAppend(&out, Line("append gap  ", Gaps(report)), Line("swap call   ", Calls(report)),
@@ -111,7 +191,7 @@ std::string Summary(const DemoReport& report) {
   absl::StrAppendFormat(&out,
                         "read back    %s records while they were written; each writer's in "
                         "order, and sorted they are the text, byte for byte\n",
-                        Grouped(result.read));
+                        Grouped(report.read));
   return out;
 }
 
@@ -136,27 +216,23 @@ std::string NodesText(const std::vector<DemoNode>& nodes) {
 }
 
 std::string DemoText(const DemoReport& report) {
-  const DemoMeasure& measure = report.result.measure;
-  return absl::StrCat(TimelineText(measure), kHeldBack, EventTable(measure.events()), "\n",
+  return absl::StrCat(TimelineText(report), kHeldBack, EventTable(report.events), "\n",
                       ChainTable(report.chain, kChainRows), "\n", Summary(report));
 }
 
 std::string DemoJson(const DemoReport& report) {
-  const DemoResult& result = report.result;
   return absl::StrCat(
       "{\"file\":", JsonString(report.file), ",\"lines\":", report.lines,
       ",\"text_bytes\":", report.text_bytes, ",\"writers\":", report.writers,
       ",\"nodes\":", NodesJson(report.nodes), ",\"swaps\":", Swaps(report),
       ",\"swaps_under_load\":", Gaps(report).values.size(),
       ",\"segments\":", report.chain.chain->segments().size(),
-      ",\"fail_overs\":", FailOvers(report), ",\"first_lsn\":", result.first.value(),
-      ",\"end_lsn\":", result.acked > 0 ? result.last.value() + 1 : 0,
-      ",\"records_read\":", result.read, absl::StrFormat(",\"seconds\":%.6f", Seconds(report)),
-      absl::StrFormat(",\"records_per_second\":%.0f", result.acked / Seconds(report)),
-      absl::StrFormat(",\"mb_per_second\":%.3f", result.bytes / 1e6 / Seconds(report)),
+      ",\"fail_overs\":", FailOvers(report), ",\"first_lsn\":", 0, ",\"end_lsn\":", report.lines,
+      ",\"records_read\":", report.read, absl::StrFormat(",\"seconds\":%.6f", Seconds(report)),
+      absl::StrFormat(",\"records_per_second\":%.0f", report.lines / Seconds(report)),
+      absl::StrFormat(",\"mb_per_second\":%.3f", report.record_bytes / 1e6 / Seconds(report)),
       ",\"append_gap_ms\":", Json(Gaps(report)), ",\"swap_call_ms\":", Json(Calls(report)),
-      ",\"events\":", EventsJson(result.measure.events()),
-      ",\"timeline\":", TimelineJson(result.measure),
+      ",\"events\":", EventsJson(report.events), ",\"timeline\":", TimelineJson(report),
       ",\"in_memory\":", report.in_memory ? "true" : "false", ",\"text_identical\":true}");
 }
 

@@ -5,19 +5,20 @@
 #include <string>
 #include <vector>
 
-#include "measure.h"
+#include "vlog/bench/result.h"
 #include "vlog/chain_text.h"
 
 namespace vlog::cli {
 
-struct DemoResult {
-  Status status;  // the first thing that went wrong
-  DemoMeasure measure;
-  uint64_t acked = 0;
-  uint64_t read = 0;
-  uint64_t bytes = 0;  // of the records
-  Lsn first;           // acknowledged
-  Lsn last;
+struct DemoEvent {
+  std::string kind;        // "swap", "kill" or "return"
+  std::string what;        // for people
+  Duration at{0};          // since the start
+  Duration call{0};        // until it was done: swapped, failed over, serving again
+  uint64_t in_flight = 0;  // when it began
+  bool under_load = false;
+  size_t measured = 0;  // its number in the measure
+  Duration gap{0};      // the write stall
 };
 
 // A process of the demo's own cluster, as it was started first.
@@ -33,7 +34,10 @@ struct DemoReport {
   uint64_t text_bytes = 0;
   uint64_t writers = 0;
   std::vector<DemoNode> nodes;
-  DemoResult result;
+  bench::Result result;
+  std::vector<DemoEvent> events;
+  uint64_t record_bytes = 0;
+  uint64_t read = 0;
   ChainState chain;
   bool in_memory = false;  // the directory lies on a file system without a disk
 };

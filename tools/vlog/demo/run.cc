@@ -2,212 +2,140 @@
 
 #include <algorithm>
 
-#include "text.h"
+#include "vlog/bench/segment_facts.h"
 
 namespace vlog::cli {
-namespace {
 
-constexpr uint64_t kMaxOutstanding = 4096;    // records a writer
-constexpr size_t kMaxWaitingBytes = 4 << 20;  // a writer
-constexpr uint64_t kInFlightAtKill = 1000;    // at least, if the text has so many left
-constexpr int kMostFillings = 10;
-constexpr uint64_t kNoLine = UINT64_MAX;
-constexpr uint64_t kTrickle = 200;  // of an event's share of the text, one part goes on
-constexpr Duration kReadPatience = std::chrono::milliseconds(200);
-constexpr Duration kRetry = std::chrono::milliseconds(5);
+constexpr uint64_t kDemoWindow = 4096;  // records in flight per writer
 
-}  // namespace
+DemoRun::DemoRun(virtuallog::SharedLog& log, OwnNodes* own, DemoReport* report)
+    : log_(log),
+      scheduler_(log.env().scheduler()),
+      own_(own),
+      report_(report),
+      load_(scheduler_, bench::OutletsOf(log, report->writers, nullptr), 0, &report->result),
+      director_(log, {.own = own, .reason = "demo: "}, &report->result.measure),
+      follower_(log, 0, 0) {}
 
-DemoRun::DemoRun(DemoStage& stage, virtuallog::SharedLog& log, async::Scheduler& scheduler,
-                 std::string_view text, Output& read_out, Options options)
-    : stage_(stage),
-      log_(log),
-      scheduler_(scheduler),
-      text_(text),
-      read_out_(read_out),
-      options_(options),
-      plan_(PlanEvents(options.swaps, stage.can_crash())),
-      hold_from_(kNoLine),
-      changed_(scheduler),
-      tasks_(scheduler) {
-  SetShare(options.lines / (plan_.size() + 1));
-  for (uint64_t i = 0; i < options.writers; ++i) writers_.push_back({log.NewAppender(), 0});
-}
-
-Task<DemoResult> DemoRun::Run() {
-  result_.measure.Start(scheduler_.Now());
-  tasks_.Spawn(Feed());
-  tasks_.Spawn(DoEvents());
-  tasks_.Spawn(Follow());
-  co_await tasks_.Join();
-  for (Writer& writer : writers_) co_await writer.appender->Close();
-  progress_.Clear();
-  co_return std::move(result_);
-}
-
-void DemoRun::Stop(Status why) {
-  if (result_.status.ok()) result_.status = std::move(why);
-  changed_.NotifyAll();
-}
-
-Task<void> DemoRun::WaitForChange() {
-  Status waited = co_await changed_.Wait();
-  if (!waited.ok()) Stop(waited);
-}
-
-Task<void> DemoRun::Feed() {
-  LineCursor cursor(text_);
-  while (!cursor.at_end() && !stopped()) {
-    if (!MustWait(writers_[cursor.number() % options_.writers], cursor.number())) {
-      Submit(cursor.number(), cursor.line());
-      cursor.Advance(1);
-      continue;
-    }
-    if (filling_) {  // there cannot be more in flight than now
-      filling_ = false;
-      changed_.NotifyAll();
-    }
-    co_await WaitForChange();
-  }
-  fed_ = cursor.at_end();
-  changed_.NotifyAll();
-}
-
-void DemoRun::SetShare(uint64_t share) {
-  share_ = share;
-  // All writers together stay within half the way from one event to the next: else a short text
-  // would be written before the events begin.
-  max_outstanding_ = std::clamp<uint64_t>(share / 2 / options_.writers, 1, kMaxOutstanding);
-}
-
-bool DemoRun::MustWait(const Writer& writer, uint64_t line) const {
-  uint64_t most = max_outstanding_;
-  // Acknowledgements do not come to all writers alike, so each may have twice its share.
-  if (filling_) most = std::max(most, 2 * least_in_flight_ / options_.writers);
-  if (writer.outstanding >= most) return true;
-  if (writer.appender->waiting_bytes() >= kMaxWaitingBytes) return true;
-  // A few are in flight in any case: an event may need them to go on.
-  return line >= hold_from_ && in_flight() > share_ / kTrickle;
-}
-
-void DemoRun::Submit(uint64_t number, std::string_view line) {
-  record_.clear();
-  absl::StrAppend(&record_, number, "\t");
-  record_.append(line);
-  ++submitted_;
-  Writer& writer = writers_[number % options_.writers];
-  ++writer.outstanding;
-  writer.appender->Append(record_, [this, &writer, bytes = record_.size()](StatusOr<Lsn> result) {
-    OnAck(writer, std::move(result), bytes);
+Task<Status> DemoRun::Run(LineCursor text, uint64_t swaps, Output* read_out) {
+  load_.TakeRecordsFrom([this, &text](std::string* record) {
+    record->assign(std::to_string(text.number())).append("\t").append(text.line());
+    report_->record_bytes += record->size();
+    text.Advance(1);
   });
-}
-
-void DemoRun::OnAck(Writer& writer, StatusOr<Lsn> result, size_t bytes) {
-  --writer.outstanding;
-  WakeSoon();
-  if (!result.ok()) {
-    Stop(Annotate(result.status(), "append"));
-    return;
-  }
-  result_.first = result_.acked == 0 ? *result : std::min(result_.first, *result);
-  result_.last = std::max(result_.last, *result);
-  ++result_.acked;
-  result_.bytes += bytes;
-  result_.measure.NoteAck(scheduler_.Now());
-}
-
-void DemoRun::WakeSoon() {
-  if (wake_posted_) return;
-  wake_posted_ = true;
-  scheduler_.Post([this] {
-    wake_posted_ = false;
-    changed_.NotifyAll();
-    if (progress_.Due(scheduler_.Now())) ShowProgress();
+  Progress progress;
+  follower_.PassTo([this, read_out, &progress](std::string_view record) {
+    if (report_->read++ > 0) read_out->Write("\n");
+    read_out->Write(record);
+    if (report_->read % 1024 != 0 || !progress.Due(scheduler_.Now())) return;
+    progress.Show(Grouped(report_->read) + " of " + Grouped(report_->lines) + " lines");
   });
-}
-
-void DemoRun::ShowProgress() {
-  uint64_t behind = result_.acked - std::min(result_.acked, result_.read);
-  progress_.Show(absl::StrFormat("%s of %s lines, %d of %d events, reader %s behind",
-                                 Grouped(result_.acked), Grouped(options_.lines),
-                                 result_.measure.events().size(), plan_.size(), Grouped(behind)));
-}
-
-Task<void> DemoRun::DoEvents() {
-  for (size_t i = 0; i < plan_.size() && !stopped(); ++i) {
-    // What is left of the text is shared by the events that are left.
-    SetShare((options_.lines - result_.acked) / (plan_.size() - i + 1));
-    co_await AwaitAcked(result_.acked + share_);
-    least_in_flight_ = 0;
-    if (plan_[i] == DemoEventKind::kKill) least_in_flight_ = kInFlightAtKill;
-    co_await FillUp();
-    if (!stopped()) co_await DoEvent(plan_[i]);
+  std::vector<std::string> plan(swaps, "swap");
+  if (own_ != nullptr) {  // A node is down for the middle fifth of the swaps.
+    uint64_t down = (swaps + 4) / 5;
+    plan.insert(plan.insert(plan.begin() + (swaps - down) / 2, "kill") + down + 1, "return");
   }
-}
-
-Task<void> DemoRun::AwaitAcked(uint64_t due) {
-  while (!stopped() && result_.acked < options_.lines &&
-         (result_.acked < due || !result_.measure.settled())) {
-    co_await WaitForChange();
+  Instant start = scheduler_.Now();
+  report_->result.measure.Start(start);
+  report_->result.measure.NoteSegment(Last().index, Lsn(0), Last().made.kind, start);
+  async::TaskGroup tasks(scheduler_);
+  tasks.Spawn(load_.Run(start, Instant::Max()));
+  tasks.Spawn(Follow());
+  for (size_t i = 0; i < plan.size() && status_.ok(); ++i)
+    co_await Perform(plan[i], plan.size() - i);
+  load_.Pace(kDemoWindow * report_->writers);
+  co_await load_.AwaitEnded(report_->lines);
+  co_await load_.Finish();
+  status_.Update(report_->result.failure);
+  follower_.EndAt(status_.ok() ? load_.acked_end() : Lsn(0));
+  co_await tasks.Join();
+  for (DemoEvent& event : report_->events) {
+    event.gap = report_->result.measure.pauses().pause(event.measured).length;
   }
+  read_out->Flush();
+  co_return status_.ok() ? read_out->status() : status_;
 }
 
-Task<void> DemoRun::FillUp() {
-  for (int i = 0; i < kMostFillings; ++i) {
-    filling_ = true;
-    changed_.NotifyAll();
-    while (filling_ && !fed_ && !stopped()) co_await WaitForChange();
-    // Acknowledgements may have come since Feed() could submit no more.
-    if (fed_ || in_flight() >= least_in_flight_) break;
-  }
-  filling_ = false;
-}
-
-Task<void> DemoRun::DoEvent(DemoEventKind kind) {
-  uint64_t acked = result_.acked;
-  // Also where a swap takes longer than its share of the text the next one finds lines to write.
-  // The few other events take what they need, up to a third of what is left.
-  bool swap = kind == DemoEventKind::kSwap;
-  hold_from_ = acked + (swap ? share_ + share_ / 2 : (options_.lines - acked) / 3);
-  result_.measure.BeginEvent(kind, in_flight(), scheduler_.Now());
-  StatusOr<std::string> what = co_await stage_.Perform(kind);
-  result_.measure.EndEvent(what.ok() ? *what : "", submitted_ > acked, scheduler_.Now());
-  hold_from_ = kNoLine;
-  changed_.NotifyAll();
-  if (!what.ok()) Stop(what.status());
+void DemoRun::Stop(const Status& why) {
+  status_.Update(why);
+  if (!why.ok()) load_.Stop();
 }
 
 Task<void> DemoRun::Follow() {
-  std::unique_ptr<virtuallog::Reader> reader = log_.NewReader(Lsn(0));
-  while (result_.read < options_.lines && !stopped()) {
-    Instant deadline = scheduler_.Now() + kReadPatience;
-    StatusOr<virtuallog::ReadItem> item = co_await reader->Next(deadline);
-    if (item.ok()) {
-      Status printed = Print(*item);
-      if (!printed.ok()) Stop(printed);
-    } else if (absl::IsUnavailable(item.status())) {
-      Status slept = co_await scheduler_.Sleep(kRetry);
-      if (!slept.ok()) Stop(slept);
-    } else if (!absl::IsDeadlineExceeded(item.status())) {
-      Stop(Annotate(item.status(), "read"));
-    }
-  }
-  read_out_.Flush();
-  if (!read_out_.status().ok()) Stop(read_out_.status());
+  Status read = co_await follower_.Run();
+  Stop(read);
 }
 
-Status DemoRun::Print(const virtuallog::ReadItem& item) {
-  if (item.gap) {
-    return absl::DataLossError(absl::StrCat("the reader met a gap: [", item.gap->begin.value(),
-                                            ", ", item.gap->end.value(), ")"));
+Task<void> DemoRun::Perform(std::string kind, uint64_t left) {
+  // At most half a share is in flight, or a short text would be written before the events begin.
+  uint64_t share = (report_->lines - load_.ended()) / (left + 1);
+  uint64_t window = std::clamp<uint64_t>(share / 2, 1, kDemoWindow * report_->writers);
+  uint64_t due = load_.ended() + std::max<uint64_t>(share, 1);
+  load_.Pace(window, due + window);
+  co_await load_.AwaitEnded(due);
+  Stop(report_->result.failure);
+  while (kind == "kill" && status_.ok() && Last().made.kind != "sequencer") co_await SwapToNext();
+  if (!status_.ok()) co_return;
+  // During a slow event the load drops to a trickle, so that text remains for the later events.
+  uint64_t acked = load_.ended();
+  uint64_t budget = kind == "swap" ? share * 3 / 2 : (report_->lines - acked) / 3;
+  if (kind == "kill") window = std::max<uint64_t>(window, 1000);
+  load_.Pace(window, acked + std::max(budget, window), share / 200 + 1);
+  bench::Measure& measure = report_->result.measure;
+  Instant begin = scheduler_.Now();
+  DemoEvent event{.kind = kind, .at = begin - measure.started(), .in_flight = load_.sent() - acked};
+  event.measured = measure.BeginEvent(bench::PauseFinder::Until::kNextAck, begin);
+  if (kind == "swap") event.what = co_await SwapToNext();
+  if (kind == "kill") event.what = co_await KillSequencer();
+  if (kind == "return") event.what = co_await RestartNode();
+  measure.EndEvent(event.measured, scheduler_.Now());
+  event.call = scheduler_.Now() - begin;
+  event.under_load = load_.sent() > acked;
+  report_->events.push_back(std::move(event));
+}
+
+Task<void> DemoRun::Direct(scenario::Event event) {
+  co_await director_.Do(std::move(event));
+  Stop(director_.done().back().status);
+}
+
+Task<std::string> DemoRun::SwapToNext() {
+  std::string from = Last().made.kind;
+  std::string what = absl::StrCat("swap ", report_->events.size() + 1);
+  scenario::Swap swap{.kinds = {from}};
+  if (own_ != nullptr) {
+    uint64_t leader = bench::FactsOf(Last()).leader.value();
+    uint64_t next = leader % 3 + 1;
+    if (NodeId(next) == killed_) next = next % 3 + 1;
+    swap.kinds = {from == "sequencer" ? "paxos" : from == "paxos" ? "raft" : "sequencer"};
+    swap.place.led_by = NodeId(next);
+    what = absl::StrCat(from, " ", leader, " -> ", swap.kinds.front(), " ", next);
   }
-  for (const virtuallog::RecordRun& run : item.runs) {
-    run.ForEach([this](Lsn, std::string_view payload) {
-      if (result_.read++ > 0) read_out_.Write("\n");
-      read_out_.Write(payload);
-    });
+  co_await Direct(std::move(swap));
+  co_return what;
+}
+
+Task<std::string> DemoRun::KillSequencer() {
+  SegmentIndex broken = Last().index;
+  scenario::Kill kill{.who = {scenario::Process::Role::kLeader}};
+  co_await Direct(kill);
+  killed_ = director_.done().back().node;
+  Instant deadline = scheduler_.Now() + std::chrono::seconds(60);
+  while (status_.ok() && Last().index == broken) {
+    Status changed = co_await log_.AwaitChainChange(log_.chain_version(), deadline);
+    if (!changed.ok()) Stop(Annotate(changed, "waiting for another sequencer"));
   }
-  return read_out_.status();
+  co_return absl::StrCat("SIGKILL of node ", killed_.value(), ", then sequencer ",
+                         bench::FactsOf(Last()).leader.value());
+}
+
+Task<std::string> DemoRun::RestartNode() {
+  Instant begin = scheduler_.Now();
+  scenario::Heal heal;
+  co_await Direct(heal);
+  NodeId node = std::exchange(killed_, NodeId());
+  co_return absl::StrFormat("node %d returns as pid %d, serves after %.0f ms", node.value(),
+                            own_->processes().pid(node), bench::Millis(scheduler_.Now() - begin));
 }
 
 }  // namespace vlog::cli

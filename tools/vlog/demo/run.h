@@ -1,83 +1,47 @@
-// The work of the demo: writers, events under them, and a reader that follows, all at once.
+// The demo's script for the benchmark engine: the text is the load, and events are spread over it.
 #ifndef VLOG_TOOLS_VLOG_DEMO_RUN_H_
 #define VLOG_TOOLS_VLOG_DEMO_RUN_H_
 
-#include <memory>
-#include <string_view>
-#include <vector>
-
-#include "async/event.h"
-#include "async/task_group.h"
-#include "measure.h"
-#include "stage.h"
-#include "virtuallog/shared_log.h"
+#include "report.h"
+#include "text.h"
+#include "vlog/bench/director.h"
+#include "vlog/bench/follower.h"
+#include "vlog/bench/load.h"
 #include "vlog/output.h"
 
 namespace vlog::cli {
 
-// Thread rule: the loop's. The log is empty; stage, log, text and `read_out` outlive it.
+// Thread rule: the log's loop. All arguments outlive it.
 class DemoRun {
  public:
-  struct Options {
-    uint64_t writers;
-    uint64_t swaps;
-    uint64_t lines;  // of the text
-  };
-  DemoRun(DemoStage& stage, virtuallog::SharedLog& log, async::Scheduler& scheduler,
-          std::string_view text, Output& read_out, Options options);
+  // The log is empty, and the report has its setup. Without `own` the log keeps its loglet type and
+  // no node is killed.
+  DemoRun(virtuallog::SharedLog& log, OwnNodes* own, DemoReport* report);
 
-  // Line i goes to writer i mod writers as "i<TAB>line"; what the reader sees goes to `read_out`.
-  // The events are spread evenly over the text.
-  Task<DemoResult> Run();
-  // Nothing more is submitted; what is in flight ends.
-  void Stop(Status why);
+  // Line i goes to writer i mod writers as "i<TAB>line". The reader's records go to `read_out`.
+  Task<Status> Run(LineCursor text, uint64_t swaps, Output* read_out);
+  void Stop(const Status& why);
 
  private:
-  struct Writer {
-    std::unique_ptr<virtuallog::Appender> appender;
-    uint64_t outstanding = 0;
-  };
-
-  Task<void> Feed();
-  Task<void> DoEvents();
-  Task<void> DoEvent(DemoEventKind kind);
-  Task<void> AwaitAcked(uint64_t due);
-  // Until there is as much in flight as may be.
-  Task<void> FillUp();
-  Task<void> WaitForChange();
   Task<void> Follow();
+  // Waits for the event's share of the text and performs it. `left` counts this event too.
+  Task<void> Perform(std::string kind, uint64_t left);
+  // These return a description of what happened.
+  Task<std::string> SwapToNext();
+  Task<std::string> KillSequencer();
+  Task<std::string> RestartNode();
+  Task<void> Direct(scenario::Event event);
+  virtuallog::Segment Last() const { return log_.known_chain()->last(); }
 
-  void SetShare(uint64_t share);
-  bool MustWait(const Writer& writer, uint64_t line) const;
-  uint64_t in_flight() const { return submitted_ - result_.acked; }
-  void Submit(uint64_t number, std::string_view line);
-  void OnAck(Writer& writer, StatusOr<Lsn> result, size_t bytes);
-  void WakeSoon();
-  void ShowProgress();
-  Status Print(const virtuallog::ReadItem& item);
-  bool stopped() const { return !result_.status.ok(); }
-
-  DemoStage& stage_;
   virtuallog::SharedLog& log_;
   async::Scheduler& scheduler_;
-  std::string_view text_;
-  Output& read_out_;
-  Options options_;
-  const std::vector<DemoEventKind> plan_;
-  uint64_t share_ = 0;        // lines from the last event to the next
-  uint64_t max_outstanding_;  // a writer
-  std::vector<Writer> writers_;
-  std::string record_;
-  uint64_t submitted_ = 0;
-  bool fed_ = false;              // the whole text is submitted
-  bool filling_ = false;          // Feed() may still submit; for FillUp()
-  uint64_t least_in_flight_ = 0;  // that the next event needs
-  uint64_t hold_from_;            // while an event runs: lines from here on wait
-  DemoResult result_;
-  bool wake_posted_ = false;
-  Progress progress_;
-  async::Event changed_;
-  async::TaskGroup tasks_;
+  OwnNodes* const own_;
+  DemoReport* const report_;
+  bench::Load load_;
+  bench::Director director_;
+  bench::Follower follower_;
+  NodeId killed_;  // 0: all nodes are up
+  Status status_;  // the first failure
 };
 
 }  // namespace vlog::cli

@@ -13,7 +13,7 @@ namespace {
 
 namespace json = boost::json;
 
-constexpr char kShape[] = R"({
+constexpr char kDemoShape[] = R"({
   "file": "", "lines": 0, "text_bytes": 0, "writers": 0, "nodes": [null], "records_read": 0,
   "seconds": 0, "in_memory?": null, "text_identical": null,
   "events": [{"kind": "", "what": "", "at_ms": 0, "call_ms": 0, "append_gap_ms?": 0}],
@@ -104,7 +104,7 @@ bool IsDemo(const json::object& summary) {
 }
 
 StatusOr<json::value> RunOfDemo(json::value summary, const json::value& chain) {
-  Status fits = FitTo(kShape, &summary);
+  Status fits = FitTo(kDemoShape, &summary);
   VLOG_RETURN_IF_ERROR(fits);
   const json::object& demo = summary.get_object();
   double duration = demo.at("seconds").to_number<double>() * 1000;

@@ -11,12 +11,12 @@ namespace {
 
 namespace json = boost::json;
 
-constexpr std::string_view kFormat = R"("vlog-trace/1")";
+constexpr std::string_view kTraceFormat = R"("vlog-trace/1")";
 constexpr size_t kHead = 50;  // bytes in which the format stands
-constexpr std::string_view kRunMark = "@RUN@";
+constexpr std::string_view kTraceMark = "@RUN@";
 
 // What the page reads.
-constexpr char kShape[] = R"({
+constexpr char kTraceShape[] = R"({
   "title?": "", "end": 0, "lanes": [{"id": "", "label": "", "kind": ""}], "classes": [""], "names": [""],
   "messages": [[0,0,0,0,0,0,0,0,0]], "ops": [[0]],
   "segments": [{"index": 0, "kind": "", "from": 0, "to": 0, "why?": ""}],
@@ -63,21 +63,23 @@ bool HasAllThatItNames(const json::object& run) {
 
 }  // namespace
 
-bool IsTrace(std::string_view text) { return text.substr(0, kHead).find(kFormat) != text.npos; }
+bool IsTrace(std::string_view text) {
+  return text.substr(0, kHead).find(kTraceFormat) != text.npos;
+}
 
 StatusOr<std::string> TracePage(std::string_view text) {
   boost::system::error_code error;
   json::value run = json::parse(json::string_view(text.data(), text.size()), error);
   if (error) return absl::InvalidArgumentError("it is no whole JSON file: " + error.message());
-  Status fits = FitTo(kShape, &run);
+  Status fits = FitTo(kTraceShape, &run);
   VLOG_RETURN_IF_ERROR(fits);
   const json::object& fields = run.get_object();
   bool good = fields.at("end").to_number<double>() > 0 && HasAllThatItNames(fields);
   if (!good) return absl::InvalidArgumentError("it names processes or messages that it lacks");
-  size_t mark = kTraceTemplate.find(kRunMark);
+  size_t mark = kTraceTemplate.find(kTraceMark);
   std::string page(kTraceTemplate.substr(0, mark));
   page += ForScript(json::serialize(run));
-  return page + std::string(kTraceTemplate.substr(mark + kRunMark.size()));
+  return page + std::string(kTraceTemplate.substr(mark + kTraceMark.size()));
 }
 
 }  // namespace vlog::report

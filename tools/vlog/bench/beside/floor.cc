@@ -8,7 +8,7 @@
 namespace vlog::cli::bench::beside {
 namespace {
 
-constexpr size_t kAnswer = 8;
+constexpr size_t kAnswerBytes = 8;
 
 class FloorDialog final : public Dialog {
  public:
@@ -21,9 +21,9 @@ class FloorDialog final : public Dialog {
 
   // Each answer counts from the beginning, so that the last one says it all.
   StatusOr<size_t> Receive(std::string_view bytes, std::vector<Answer>* answers) override {
-    size_t whole = bytes.size() / kAnswer * kAnswer;
+    size_t whole = bytes.size() / kAnswerBytes * kAnswerBytes;
     if (whole == 0) return 0;
-    uint64_t stored = GetBig(bytes, whole - kAnswer, kAnswer);
+    uint64_t stored = GetBig(bytes, whole - kAnswerBytes, kAnswerBytes);
     for (; !ends_.empty() && ends_.front() <= stored; ends_.pop_front()) {
       answers->push_back({answered_++, absl::OkStatus()});
     }
@@ -55,7 +55,7 @@ class FloorPeer final : public Peer {
   std::string HealthQuestion() const override { return "?"; }
   Health ReadHealth(std::string_view answer) const override {
     Health health;
-    health.ready = health.leads = answer.size() >= kAnswer;
+    health.ready = health.leads = answer.size() >= kAnswerBytes;
     return health;
   }
 

@@ -11,7 +11,7 @@ namespace {
 
 constexpr char kPreface[] = "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n";
 constexpr size_t kFrameHead = 9;
-constexpr size_t kLargestAnswer = 16'384;  // a frame; nobody was told that more is taken
+constexpr size_t kLargestFrame = 16'384;  // a frame; nobody was told that more is taken
 constexpr uint32_t kReceiveWindow = 16 << 20;
 constexpr size_t kTellEvery = 1 << 20;  // bytes of data
 
@@ -126,7 +126,7 @@ StatusOr<size_t> GrpcCalls::Receive(std::string_view bytes, std::vector<Answer>*
   size_t taken = 0;
   while (bytes.size() - taken >= kFrameHead) {
     size_t length = GetBig(bytes, taken, 3);
-    if (length > kLargestAnswer) return Broken("the server does not speak it");
+    if (length > kLargestFrame) return Broken("the server does not speak it");
     if (bytes.size() - taken < kFrameHead + length) break;
     Frame frame;
     frame.type = static_cast<uint8_t>(bytes[taken + 3]);

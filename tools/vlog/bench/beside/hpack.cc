@@ -31,7 +31,7 @@ constexpr CodesOfLength kCodes[] = {
 };
 constexpr int kLongestCode = 19;
 
-Status Broken(const std::string& what) { return absl::InvalidArgumentError("HPACK: " + what); }
+Status BadHeader(const std::string& what) { return absl::InvalidArgumentError("HPACK: " + what); }
 
 class BlockReader {
  public:
@@ -42,25 +42,25 @@ class BlockReader {
 
   // An integer whose first byte has `bits` bits for it.
   StatusOr<uint64_t> Integer(int bits) {
-    if (left_.empty()) return Broken("a number is missing");
+    if (left_.empty()) return BadHeader("a number is missing");
     uint64_t most = (uint64_t{1} << bits) - 1;
     uint64_t value = Byte() & most;
     if (value < most) return value;
     for (int shift = 0; shift < 35; shift += 7) {
-      if (left_.empty()) return Broken("a number is cut off");
+      if (left_.empty()) return BadHeader("a number is cut off");
       uint8_t byte = Byte();
       value += uint64_t{byte & 0x7fU} << shift;
       if (byte < 0x80) return value;
     }
-    return Broken("a number is too large");
+    return BadHeader("a number is too large");
   }
 
   StatusOr<std::string> String() {
-    if (left_.empty()) return Broken("a string is missing");
+    if (left_.empty()) return BadHeader("a string is missing");
     bool huffman = first() >= 0x80;
     StatusOr<uint64_t> length = Integer(7);
     VLOG_RETURN_IF_ERROR(length);
-    if (*length > left_.size()) return Broken("a string is cut off");
+    if (*length > left_.size()) return BadHeader("a string is cut off");
     std::string_view text = left_.substr(0, *length);
     left_.remove_prefix(*length);
     return huffman ? ReadHuffman(text) : std::string(text);
@@ -81,7 +81,7 @@ StatusOr<HeaderField> ReadLiteral(int bits, BlockReader* reader) {
   HeaderField field;
   StatusOr<uint64_t> number = reader->Integer(bits);
   VLOG_RETURN_IF_ERROR(number);
-  if (*number > kStaticFields) return Broken("a field that was not to be remembered");
+  if (*number > kStaticFields) return BadHeader("a field that was not to be remembered");
   if (*number == 0) {
     StatusOr<std::string> name = reader->String();
     VLOG_RETURN_IF_ERROR(name);
@@ -114,7 +114,7 @@ StatusOr<std::vector<HeaderField>> ReadFields(std::string_view block) {
       StatusOr<uint64_t> number = reader.Integer(numbered ? 7 : 5);
       VLOG_RETURN_IF_ERROR(number);
       if (numbered && *number > kStaticFields) {
-        return Broken("a field that was not to be remembered");
+        return BadHeader("a field that was not to be remembered");
       }
       continue;
     }
@@ -158,7 +158,7 @@ StatusOr<std::string> ReadHuffman(std::string_view coded) {
   // The last byte is filled up with ones.
   uint64_t rest = (uint64_t{1} << have) - 1;
   if (have < 8 && (bits & rest) == rest) return text;
-  return Broken("a string is no printable text");
+  return BadHeader("a string is no printable text");
 }
 
 }  // namespace vlog::cli::bench::beside

@@ -8,6 +8,7 @@
 
 #include "absl/strings/str_split.h"
 #include "local_cluster/loopback.h"
+#include "local_cluster/process.h"
 
 namespace vlog::cli::bench::beside {
 namespace {
@@ -51,6 +52,12 @@ StatusOr<std::string> FindProgram(const Peer& peer) {
 
 Processes::Processes(env::Env& env, const Peer& peer, std::string folder) : env_(env), peer_(peer) {
   place_.folder = std::move(folder);
+}
+
+double Processes::CpuSeconds() const {
+  std::vector<pid_t> pids = {::getpid()};
+  for (const local_cluster::ChildProcess& process : processes_) pids.push_back(process.pid());
+  return local_cluster::CpuSecondsOf(pids);
 }
 
 Task<Status> Processes::Start() {

@@ -29,6 +29,8 @@ class Processes {
   // Where records go: one server, or all.
   const std::vector<env::Address>& targets() const { return targets_; }
   const std::string& version() const { return version_; }
+  // CPU time of the servers and this process so far.
+  double CpuSeconds() const;
 
  private:
   Status Launch(size_t number, const Server& server);

@@ -47,8 +47,10 @@ Task<Status> PeerRun::Measure(PeerResult* result) {
   Status written = co_await Write(std::min(kWarmUp, setup_.time), &warm_up);
   VLOG_CO_RETURN_IF_ERROR(written);
   Result run;
+  double cpu = processes_.CpuSeconds();
   written = co_await Write(setup_.time, &run);
   VLOG_CO_RETURN_IF_ERROR(written);
+  result->cpu_micros = (processes_.CpuSeconds() - cpu) * 1e6 / run.measure.acked();
   result->per_second = GotPerSecond(run);
   result->rate_reached = RateReached(run);
   result->latency = run.measure.latency();

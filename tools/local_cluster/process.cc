@@ -1,4 +1,4 @@
-#include "cluster/process.h"
+#include "local_cluster/process.h"
 
 #include <unistd.h>
 
@@ -8,7 +8,7 @@
 
 #include "absl/strings/str_cat.h"
 
-namespace vlog::bench {
+namespace vlog::local_cluster {
 namespace {
 
 // Fields of /proc/PID/stat behind the name, which may hold blanks and ends with the last ')'.
@@ -53,4 +53,4 @@ double CpuSecondsOf(const std::vector<pid_t>& processes) {
 uint64_t ResidentBytes(pid_t process) { return StatusBytes(process, "VmRSS:"); }
 uint64_t PeakResidentBytes(pid_t process) { return StatusBytes(process, "VmHWM:"); }
 
-}  // namespace vlog::bench
+}  // namespace vlog::local_cluster
