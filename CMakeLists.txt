@@ -42,6 +42,7 @@ find_package(ISAL REQUIRED)
 
 if(PROJECT_IS_TOP_LEVEL)
   include(CTest)
+  set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
 endif()
 include(Install)
 include(PublicHeaders)

@@ -14,13 +14,21 @@ function(vlog_page program section see_also)
 endfunction()
 vlog_page(vlog 1 "vlogd(8)")
 vlog_page(vlogd 8 "vlog(1)")
+vlog_page(vlog-sim 1 "vlog(1)")
+set(programs vlog vlogd vlog-sim)
+set(pages vlog.1 vlogd.8 vlog-sim.1)
+if(TARGET vlog-kv)
+  vlog_page(vlog-kv 1 "vlog(1)")
+  list(APPEND programs vlog-kv)
+  list(APPEND pages vlog-kv.1)
+endif()
 set(completion ${CMAKE_CURRENT_BINARY_DIR}/completion.bash)
 add_custom_command(OUTPUT ${completion} COMMAND vlog completion bash > ${completion}
                    DEPENDS vlog VERBATIM)
-add_custom_target(manuals ALL DEPENDS vlog.1 vlogd.8 ${completion})
-add_dependencies(installable vlog vlogd manuals)
+add_custom_target(manuals ALL DEPENDS ${pages} ${completion})
+add_dependencies(installable ${programs} manuals)
 
-install(TARGETS vlog vlogd RUNTIME COMPONENT programs)
+install(TARGETS ${programs} RUNTIME COMPONENT programs)
 install(FILES ${completion} DESTINATION ${CMAKE_INSTALL_DATADIR}/bash-completion/completions
         RENAME vlog COMPONENT programs)
 
@@ -31,7 +39,7 @@ set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${example})
 file(READ ${example} settings)
 string(REGEX REPLACE "\n([a-z_]+ = |\\[\\[)" "\n#\\1" settings "${settings}")
 file(CONFIGURE OUTPUT node.toml @ONLY
-     CONTENT "# Settings that begin with '#' are not in force: take it away to change one.\n#\n@settings@")
+     CONTENT "# Each setting is commented out and shows its default. Remove the '#' to change it.\n#\n@settings@")
 
 # What has its place on a Debian system only. A plain 'cmake --install' leaves it out.
 install(FILES ${CMAKE_CURRENT_BINARY_DIR}/node.toml DESTINATION /etc/vlogd
@@ -62,9 +70,10 @@ set(CPACK_DEBIAN_VLOG_PACKAGE_NAME vlog)
 set(CPACK_DEBIAN_VLOG_PACKAGE_SECTION database)
 set(CPACK_DEBIAN_VLOG_DESCRIPTION "shared log that swaps its protocol while it runs
 One totally ordered, durable, append-only log, in a directory or on a cluster.
-This package has the node, vlogd, and the command line, vlog.")
+This package contains the node (vlogd), the command line (vlog), the
+Redis-compatible server (vlog-kv) and the simulator (vlog-sim).")
 set(CPACK_DEBIAN_VLOG_PACKAGE_SHLIBDEPS ON)
-set(CPACK_DEBIAN_VLOG_PACKAGE_DEPENDS adduser)
+set(CPACK_DEBIAN_VLOG_PACKAGE_DEPENDS "adduser, procps")
 set(CPACK_DEBIAN_VLOG_PACKAGE_CONTROL_STRICT_PERMISSION ON)
 foreach(file conffiles postinst postrm prerm)
   list(APPEND CPACK_DEBIAN_VLOG_PACKAGE_CONTROL_EXTRA ${CMAKE_CURRENT_SOURCE_DIR}/${file})
@@ -88,8 +97,8 @@ set(CPACK_DEBIAN_DEV_PACKAGE_SECTION libdevel)
 set(CPACK_DEBIAN_DEV_DESCRIPTION "shared log that swaps its protocol while it runs (development files)
 Headers and libraries for C++ programs that use logs in a directory or on a
 cluster, or that bring kinds of loglets of their own; for CMake and pkg-config.")
-set(CPACK_DEBIAN_DEV_PACKAGE_DEPENDS "${absl}, ${protobuf}, ${boost}, libisal-dev")
-set(CPACK_DEBIAN_DEV_PACKAGE_SUGGESTS "catch2, librocksdb-dev, pkgconf, vlog")
+set(CPACK_DEBIAN_DEV_PACKAGE_DEPENDS "${absl}, ${protobuf}, ${boost}, libisal-dev, libssl-dev")
+set(CPACK_DEBIAN_DEV_PACKAGE_SUGGESTS "catch2, liblua5.1-0-dev, librocksdb-dev, pkgconf, vlog")
 if(TARGET vlog_c)
   add_dependencies(installable vlog_c)
   # The shared library needs others; packages of programs that link it find out that they need it.

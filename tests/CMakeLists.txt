@@ -34,12 +34,18 @@ endfunction()
 function(vlog_extra_test name)
   add_test(NAME ${name} COMMAND ${ARGN})
   set_property(GLOBAL APPEND PROPERTY VLOG_EXTRA_TESTS ${name})
-  set_tests_properties(${name} PROPERTIES TIMEOUT 900 SKIP_RETURN_CODE 77)
+  set_tests_properties(${name} PROPERTIES TIMEOUT 900 SKIP_RETURN_CODE 3)
+endfunction()
+
+find_package(Python3 REQUIRED COMPONENTS Interpreter)
+function(vlog_script_test name script)
+  vlog_extra_test(${name} Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/run_script.py
+                  ${CMAKE_CURRENT_SOURCE_DIR}/${script} ${ARGN})
 endfunction()
 
 # Reports the tests of an optional library as skipped, so that their absence is visible.
 function(vlog_not_built name package)
-  vlog_extra_test(${name} sh -c "echo 'skipped: configured without ${package}' && exit 77")
+  vlog_extra_test(${name} sh -c "echo 'skipped: configured without ${package}' && exit 3")
 endfunction()
 
 # The contract suite of loglets as others use it, for kinds that live elsewhere.
@@ -176,9 +182,7 @@ if(TARGET vlog_smr_rocks)
   add_library(vlog_rocks_store STATIC contract/filling_disk.cc)
   target_compile_options(vlog_rocks_store PRIVATE ${VLOG_WARNINGS} -fno-rtti)
   target_link_libraries(vlog_rocks_store PUBLIC vlog_machine_runner vlog_smr_rocks vlog_env_real)
-  add_executable(rocks-writer contract/rocks_writer.cc)
-  target_compile_options(rocks-writer PRIVATE ${VLOG_WARNINGS})
-  target_link_libraries(rocks-writer PRIVATE vlog_rocks_store)
+  vlog_program(rocks-writer SOURCES contract/rocks_writer.cc DEPS vlog_rocks_store)
   vlog_test(rocks SOURCES contract/rocks_test.cc
             DEPS vlog_machine_suite vlog_rocks_store vlog_env_sim)
   target_compile_definitions(test_rocks PRIVATE ROCKS_WRITER="$<TARGET_FILE:rocks-writer>")
@@ -196,111 +200,74 @@ if(VLOG_FUZZ)
   target_link_libraries(fuzz_rpc PRIVATE vlog_rpc)
 endif()
 
-# On a slow machine a scenario ends after half a second a seed, with fewer seeds. No semicolon here:
-# CMake would cut the command in two, and its first half always passes.
-vlog_extra_test(simulation sh -c
-                "s=\"\${SEEDS:-60}\" && exec $<TARGET_FILE:vlog-sim> --jobs 2 --seeds $s --seconds $((s / 2 + 1))")
+vlog_extra_test(simulation sh -c "exec \"$0\" --jobs 2 --seeds \${SEEDS:-60}" $<TARGET_FILE:vlog-sim>)
 set_tests_properties(simulation PROPERTIES TIMEOUT 86400 PROCESSORS 2)
 # Other seeds than those of the simulation.
 vlog_extra_test(swaps-of-kinds $<TARGET_FILE:vlog-sim> --scenario cluster-kinds --first 100001
                 --seeds 300 --swaps-a-pair 50)
 
-find_package(Python3 REQUIRED COMPONENTS Interpreter)
-vlog_extra_test(examples Python3::Interpreter
-                ${PROJECT_SOURCE_DIR}/tests/integration/examples_test.py
+vlog_script_test(examples integration/examples_test.py
                 $<TARGET_FILE:example-coroutines> $<TARGET_FILE:example-blocking>
                 $<TARGET_FILE:example-counter>)
-vlog_extra_test(smr-tutorial Python3::Interpreter
-                ${PROJECT_SOURCE_DIR}/tests/integration/smr_tutorial_test.py $<TARGET_FILE:vlogd>
+vlog_script_test(smr-tutorial integration/smr_tutorial_test.py $<TARGET_FILE:vlogd>
                 ${PROJECT_SOURCE_DIR}/docs $<TARGET_FILE:example-counter>)
 if(TARGET example-accounts)
-  vlog_extra_test(example-accounts Python3::Interpreter
-                  ${PROJECT_SOURCE_DIR}/tests/integration/accounts_test.py
+  vlog_script_test(example-accounts integration/accounts_test.py
                   $<TARGET_FILE:example-accounts>)
 endif()
 # The other examples, and libvlog.so on real nodes.
-vlog_extra_test(c-interface Python3::Interpreter
-                ${PROJECT_SOURCE_DIR}/tests/integration/c_interface_test.py ${PROJECT_SOURCE_DIR}
+vlog_script_test(c-interface integration/c_interface_test.py ${PROJECT_SOURCE_DIR}
                 $<TARGET_FILE:vlog_c> $<TARGET_FILE:vlogd> $<TARGET_FILE:example-plain-c>
                 $<TARGET_FILE:example-cluster>)
 # Installs what was built, and builds and runs docs/examples/own_loglet by its guide.
-vlog_extra_test(own-loglet Python3::Interpreter
-                ${PROJECT_SOURCE_DIR}/tests/integration/own_loglet_test.py ${PROJECT_SOURCE_DIR}
+vlog_script_test(own-loglet integration/own_loglet_test.py ${PROJECT_SOURCE_DIR}
                 ${CMAKE_BINARY_DIR} ${CMAKE_CXX_COMPILER})
 set_tests_properties(own-loglet PROPERTIES PROCESSORS 2 TIMEOUT 1800)
 # The library as a part of another project, fetched with git.
-vlog_extra_test(subproject Python3::Interpreter
-                ${PROJECT_SOURCE_DIR}/tests/integration/subproject_test.py ${PROJECT_SOURCE_DIR}
+vlog_script_test(subproject integration/subproject_test.py ${PROJECT_SOURCE_DIR}
                 ${CMAKE_CXX_COMPILER})
-set_tests_properties(subproject PROPERTIES PROCESSORS 2 SKIP_RETURN_CODE 3)
+set_tests_properties(subproject PROPERTIES PROCESSORS 2)
 # The Debian packages of what was built.
-vlog_extra_test(debian-packages Python3::Interpreter
-                ${PROJECT_SOURCE_DIR}/tests/integration/package_test.py ${PROJECT_SOURCE_DIR}
+vlog_script_test(debian-packages integration/package_test.py ${PROJECT_SOURCE_DIR}
                 ${CMAKE_BINARY_DIR} ${CMAKE_CXX_COMPILER})
-set_tests_properties(debian-packages PROPERTIES PROCESSORS 2 SKIP_RETURN_CODE 3)
-vlog_extra_test(build-output Python3::Interpreter
-                ${PROJECT_SOURCE_DIR}/tests/integration/build_test.py ${PROJECT_SOURCE_DIR})
-vlog_extra_test(command-line Python3::Interpreter
-                ${PROJECT_SOURCE_DIR}/tests/integration/cli_test.py $<TARGET_FILE:vlog>)
-add_executable(http-probe integration/http_probe.cc)
-target_link_libraries(http-probe PRIVATE vlog_server vlog_http_server)
-vlog_extra_test(http Python3::Interpreter
-                ${PROJECT_SOURCE_DIR}/tests/integration/http_test.py $<TARGET_FILE:http-probe>)
-vlog_extra_test(node-program Python3::Interpreter
-                ${PROJECT_SOURCE_DIR}/tests/integration/vlogd_test.py $<TARGET_FILE:vlogd>)
-vlog_extra_test(security Python3::Interpreter
-                ${PROJECT_SOURCE_DIR}/tests/integration/security_test.py $<TARGET_FILE:vlogd>
+set_tests_properties(debian-packages PROPERTIES PROCESSORS 2)
+vlog_script_test(build-output integration/build_test.py ${PROJECT_SOURCE_DIR})
+vlog_script_test(command-line integration/cli_test.py $<TARGET_FILE:vlog>)
+vlog_program(http-probe SOURCES integration/http_probe.cc DEPS vlog_server vlog_http_server)
+vlog_script_test(http integration/http_test.py $<TARGET_FILE:http-probe>)
+vlog_script_test(node-program integration/vlogd_test.py $<TARGET_FILE:vlogd>)
+vlog_script_test(security integration/security_test.py $<TARGET_FILE:vlogd>
                 $<TARGET_FILE:vlog>)
 # It runs the vlogd that lies beside vlog.
-vlog_extra_test(demo Python3::Interpreter
-                ${PROJECT_SOURCE_DIR}/tests/integration/demo_test.py $<TARGET_FILE:vlog>)
-vlog_extra_test(bench Python3::Interpreter
-                ${PROJECT_SOURCE_DIR}/tests/integration/bench_test.py $<TARGET_FILE:vlog>)
-vlog_extra_test(operations-on-nodes Python3::Interpreter
-                ${PROJECT_SOURCE_DIR}/tests/integration/operations_test.py $<TARGET_FILE:vlogd>
+vlog_script_test(demo integration/demo_test.py $<TARGET_FILE:vlog>)
+vlog_script_test(bench integration/bench_test.py $<TARGET_FILE:vlog>)
+vlog_script_test(operations-on-nodes integration/operations_test.py $<TARGET_FILE:vlogd>
                 $<TARGET_FILE:vlog>)
-vlog_extra_test(released-data Python3::Interpreter
-                ${PROJECT_SOURCE_DIR}/tests/integration/released_data_test.py $<TARGET_FILE:vlogd>
+vlog_script_test(released-data integration/released_data_test.py $<TARGET_FILE:vlogd>
                 $<TARGET_FILE:vlog>)
 # Programs that were written against the first release, and that other tests build and run: what
 # they use stays as it is. A new example gets a new file.
 vlog_extra_test(released-programs sha256sum --check --quiet tests/released/programs.sha256)
 set_tests_properties(released-programs PROPERTIES WORKING_DIRECTORY ${PROJECT_SOURCE_DIR})
-add_executable(replica-program integration/replica_program.cc)
-target_compile_options(replica-program PRIVATE ${VLOG_WARNINGS})
-target_link_libraries(replica-program PRIVATE vlog_client)
-vlog_extra_test(replicas Python3::Interpreter
-                ${PROJECT_SOURCE_DIR}/tests/integration/replicas_test.py $<TARGET_FILE:vlogd>
+vlog_program(replica-program SOURCES integration/replica_program.cc DEPS vlog_client)
+vlog_script_test(replicas integration/replicas_test.py $<TARGET_FILE:vlogd>
                 $<TARGET_FILE:vlog> $<TARGET_FILE:replica-program>)
 if(TARGET vlog-kv)
-  add_executable(key-judge integration/key_judge.cc)
-  target_link_libraries(key-judge PRIVATE vlog_key_judge)
-  vlog_extra_test(kv-programs Python3::Interpreter
-                  ${PROJECT_SOURCE_DIR}/tests/integration/kv_test.py $<TARGET_FILE:vlogd>
+  vlog_program(key-judge SOURCES integration/key_judge.cc DEPS vlog_key_judge)
+  vlog_script_test(kv-programs integration/kv_test.py $<TARGET_FILE:vlogd>
                   $<TARGET_FILE:vlog> $<TARGET_FILE:vlog-kv> $<TARGET_FILE:key-judge>)
-  vlog_extra_test(redis-suite Python3::Interpreter
-                  ${PROJECT_SOURCE_DIR}/tests/integration/redis_suite_test.py
+  vlog_script_test(redis-suite integration/redis_suite_test.py
                   $<TARGET_FILE:vlogd> $<TARGET_FILE:vlog> $<TARGET_FILE:vlog-kv>)
   # Some of it while the log is swapped each second and nodes die; all of it takes ten minutes.
-  vlog_extra_test(redis-suite-swapped Python3::Interpreter
-                  ${PROJECT_SOURCE_DIR}/tests/integration/redis_suite_test.py
+  vlog_script_test(redis-suite-swapped integration/redis_suite_test.py
                   $<TARGET_FILE:vlogd> $<TARGET_FILE:vlog> $<TARGET_FILE:vlog-kv> --swap
                   multi type/list type/hash)
   # Both fetch and change the same source.
-  set_tests_properties(redis-suite redis-suite-swapped PROPERTIES SKIP_RETURN_CODE 3
-                       RESOURCE_LOCK redis-source)
-  vlog_extra_test(kv-demo Python3::Interpreter
-                  ${PROJECT_SOURCE_DIR}/tests/integration/kv_demo_test.py $<TARGET_FILE:vlog-kv>)
-  set_tests_properties(kv-demo PROPERTIES SKIP_RETURN_CODE 3)
+  set_tests_properties(redis-suite redis-suite-swapped PROPERTIES RESOURCE_LOCK redis-source)
+  vlog_script_test(kv-demo integration/kv_demo_test.py $<TARGET_FILE:vlog-kv>)
 endif()
-# Builds the first release as well. Without the repository's history it is skipped.
-vlog_extra_test(rolling-upgrade Python3::Interpreter
-                ${PROJECT_SOURCE_DIR}/tests/integration/upgrade_test.py $<TARGET_FILE:vlogd>
-                $<TARGET_FILE:vlog>)
-set_tests_properties(rolling-upgrade PROPERTIES PROCESSORS 2 SKIP_RETURN_CODE 3)
 # The vlogd beside vlog as well.
-vlog_extra_test(readme Python3::Interpreter
-                ${PROJECT_SOURCE_DIR}/tests/integration/readme_test.py ${PROJECT_SOURCE_DIR}
+vlog_script_test(readme integration/readme_test.py ${PROJECT_SOURCE_DIR}
                 $<TARGET_FILE:vlog>)
 # What the documentation offers to play with.
 vlog_extra_test(scenario-files sh -c "exec \"$0\" --seeds 4 --shrink 0 --coverage *.vlog"
@@ -308,27 +275,44 @@ vlog_extra_test(scenario-files sh -c "exec \"$0\" --seeds 4 --shrink 0 --coverag
 set_tests_properties(scenario-files PROPERTIES PROCESSORS 2
                      WORKING_DIRECTORY ${PROJECT_SOURCE_DIR}/docs/examples/scenarios)
 # The pages as a browser shows them, and the types of their scripts.
-vlog_extra_test(pages Python3::Interpreter ${PROJECT_SOURCE_DIR}/tests/pages/report_test.py
+vlog_script_test(pages pages/report_test.py
                 $<TARGET_FILE:vlog>)
-vlog_extra_test(lab-pages Python3::Interpreter ${PROJECT_SOURCE_DIR}/tests/pages/lab_test.py
+vlog_script_test(lab-pages pages/lab_test.py
                 $<TARGET_FILE:vlog>)
-vlog_extra_test(console-page Python3::Interpreter
-                ${PROJECT_SOURCE_DIR}/tests/integration/console_test.py $<TARGET_FILE:vlogd>
+vlog_script_test(console-page integration/console_test.py $<TARGET_FILE:vlogd>
                 $<TARGET_FILE:vlog>)
 vlog_extra_test(page-types ${PROJECT_SOURCE_DIR}/tests/pages/check_types)
 # Models of the protocols, in all their states.
-vlog_extra_test(models Python3::Interpreter ${PROJECT_SOURCE_DIR}/tests/spec/check.py)
-set_tests_properties(console-page lab-pages models pages page-types PROPERTIES SKIP_RETURN_CODE 3)
+vlog_script_test(models spec/check.py)
 vlog_extra_test(lint ${PROJECT_SOURCE_DIR}/tools/lint --root ${PROJECT_SOURCE_DIR})
-vlog_extra_test(lint-examples Python3::Interpreter
-                ${PROJECT_SOURCE_DIR}/tests/lint/run_examples.py)
+vlog_script_test(lint-examples lint/run_examples.py)
+vlog_extra_test(lint-new ${PROJECT_SOURCE_DIR}/tools/lint_new --build ${CMAKE_BINARY_DIR})
+vlog_script_test(checks lint/checks_test.py)
 vlog_extra_test(mutations-apply ${PROJECT_SOURCE_DIR}/tools/mutate --check)
-vlog_extra_test(test-count Python3::Interpreter ${PROJECT_SOURCE_DIR}/tests/lint/count_tests.py
+vlog_script_test(test-count lint/count_tests.py
                 ${CMAKE_BINARY_DIR})
 
-# These compile programs of others, and take half of the time of all tests: tools/test leaves them
-# out when the run is late.
-set_tests_properties(debian-packages own-loglet rolling-upgrade subproject PROPERTIES LABELS compiles)
+# The commands and snippets of the manual.
+set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS docs)
+file(GLOB manual_tests RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} docs/*_test.py)
+foreach(script ${manual_tests})
+  string(REGEX REPLACE "docs/(.*)_test.py" "docs-\\1" name ${script})
+  vlog_script_test(${name} ${script} ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
+endforeach()
+
+# Too slow for every change: `tools/test --full` runs these, with `ctest -C full`.
+function(vlog_full_test name)
+  add_test(NAME ${name} CONFIGURATIONS full COMMAND ${ARGN} WORKING_DIRECTORY ${PROJECT_SOURCE_DIR})
+  set_tests_properties(${name} PROPERTIES TIMEOUT 172800 SKIP_RETURN_CODE 3 RUN_SERIAL ON)
+endfunction()
+set(bin ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
+vlog_full_test(rolling-upgrade Python3::Interpreter tests/integration/upgrade_test.py ${bin}/vlogd ${bin}/vlog)
+vlog_full_test(toolchains ${PROJECT_SOURCE_DIR}/tools/toolchains)
+vlog_full_test(soak-redis-suite Python3::Interpreter tests/integration/redis_suite_test.py
+               ${bin}/vlogd ${bin}/vlog ${bin}/vlog-kv --swap)
+vlog_full_test(soak-swaps ${bin}/vlog bench --time 600s --at "every 1s swap to raft paxos sequencer"
+               --at "every 20500ms kill leader for 3s")
+vlog_full_test(mutations ${PROJECT_SOURCE_DIR}/tools/mutate --baseline 200)
 
 get_property(programs GLOBAL PROPERTY VLOG_TEST_PROGRAMS)
 get_property(extra GLOBAL PROPERTY VLOG_EXTRA_TESTS)

@@ -17,3 +17,4 @@ vlog_library(checker
     absl::status
     absl::statusor
     absl::strings)
+vlog_cold(vlog_checker)

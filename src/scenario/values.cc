@@ -33,8 +33,8 @@ Duration ToTime(LineReader& in, size_t start, std::string_view number, const Uni
   auto most = static_cast<uint64_t>(kLongestTime.count());
   std::optional<uint64_t> time = Scaled(number, unit.nanoseconds, most);
   if (time && Duration(*time) >= least) return Duration(*time);
-  in.WrongSince(start, absl::StrCat("a time from ", Text(least), " to ", Text(kLongestTime),
-                                    ", in whole ns"));
+  in.WrongSince(start, absl::StrCat("a time from ", scenario::Text(least), " to ",
+                                    scenario::Text(kLongestTime), ", in whole ns"));
   return least;
 }
 

@@ -24,3 +24,4 @@ vlog_library(node
   ALIASES health health_proto)
 vlog_cold(vlog_node)
 vlog_library(node_tls SOURCES tls_watch.cc DEPS vlog_node vlog_env_tls)
+vlog_cold(vlog_node_tls)

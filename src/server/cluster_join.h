@@ -30,6 +30,7 @@
 #include "metastore/paxos/acceptor_server.h"
 #include "metastore/paxos/directory.h"
 #include "rpc/peers.h"
+#include "server/complaints.h"
 #include "server/log.h"
 #include "server/node_identity.h"
 #include "server/origin_core.h"

@@ -3,14 +3,13 @@
 #include <algorithm>
 
 #include "smr/record.h"
+#include "smr/retry.h"
 
 namespace vlog::smr {
 namespace {
 
 constexpr uint64_t kFirstStep = 1024;  // records
 constexpr uint64_t kStepGrows = 4;
-constexpr Duration kRetry = std::chrono::milliseconds(10);
-constexpr Duration kLook = std::chrono::milliseconds(200);
 
 // What of a record matters for whether there are images.
 void Note(Lsn at, const Record& record, ClaimsCore* claims) {

@@ -504,7 +504,7 @@ class TwoProcesses(Cli):
         self.assertEqual(reader.stdout.read(), lines)
         self.assertEqual(reader.wait(timeout=20), 0)
 
-    @unittest.skipIf(os.geteuid() != 0, "only root writes in the folders of others")
+    @unittest.skipIf(os.geteuid() != 0, "only root writes in the folders of others (environment)")
     def test_what_root_writes_into_a_folder_belongs_to_its_owner(self):
         self.vlog("append", "mine")
         for path in self.files():

@@ -5,6 +5,7 @@ repository: by the commands of docs/develop/writing_a_loglet.md, as they stand t
 usage: own_loglet_test.py SOURCE_DIR BUILD_DIR COMPILER
 """
 import concurrent.futures
+import glob
 import json
 import os
 import re
@@ -185,6 +186,10 @@ class OwnLoglet(unittest.TestCase):
     def test_5_the_laboratory_finds_cuts_and_draws_the_planted_bug(self):
         code, output = self.run_block("sim")
         self.assertEqual(code, 0, output)
+        links = glob.glob(self.work + "/**/single-sim.dir/link.txt", recursive=True)
+        links += glob.glob(self.work + "/*/build.ninja")
+        self.assertIn("libvlog_lab.a", "".join(map(read, links)))
+        self.assertNotRegex("".join(map(read, links)), "libvlog_kv|-llua")
         code, output = self.run_block("hunt")
         self.assertEqual(code, 0, output)
         lines = read(os.path.join(self.work, "smallest.vlog")).splitlines()

@@ -66,9 +66,9 @@ class Package(unittest.TestCase):
 
     def test_there_are_two_packages_that_say_what_they_need(self) -> None:
         self.assertEqual(sorted(self.packages), ["libvlog-dev", "vlog"])
-        for package, needs in (("vlog", ("adduser", "libabsl", "libc6", "libisal", "libprotobuf")),
+        for package, needs in (("vlog", ("adduser", "procps", "liblua5.1", "libabsl", "libc6", "libisal", "libprotobuf")),
                                ("libvlog-dev", ("libabsl-dev", "libboost", "libisal-dev",
-                                                "libprotobuf-dev"))):
+                                                "libprotobuf-dev", "libssl-dev"))):
             self.assertEqual(self.field(package, "Version"), run(self.vlog, "--version").strip())
             depends = self.field(package, "Depends")
             for need in needs:
@@ -82,6 +82,35 @@ class Package(unittest.TestCase):
             self.assertTrue(os.access(os.path.join(control, script), os.X_OK), script)
             run("sh", "-n", os.path.join(control, script))
 
+    def test_scripts_keep_the_unit_enabled_and_the_mode_of_the_data_directory(self) -> None:
+        stubs, data = self.path("stubs"), self.path("data")
+        os.mkdir(stubs)
+        os.mkdir(data)
+        for name in ("adduser", "deb-systemd-invoke", "install", "systemctl"):
+            with open(os.path.join(stubs, name), "w") as file:
+                file.write('#!/bin/sh\necho "called %s $*"\n' % name)
+            os.chmod(file.name, 0o755)
+        said = ""
+        for script, *arguments in (("prerm", "remove"), ("postrm", "remove"),
+                                   ("postinst", "configure", "0.1.3")):
+            text = run("dpkg-deb", "--info", self.packages["vlog"], script)
+            text = text.replace("/run/systemd/system", stubs).replace("/var/lib/vlogd", data)
+            said += run("/bin/sh", "-c", text, script, *arguments, PATH=stubs)
+        self.assertIn("called deb-systemd-invoke stop vlogd.service", said)
+        self.assertNotRegex(said, "disable|called install")
+
+    def test_the_simulator_and_the_key_value_server_run(self) -> None:
+        scenario = os.path.join(self.usr, "share/doc/vlog/docs/examples/scenarios/unrest.vlog")
+        run(self.vlog + "-sim", scenario, "--seeds", "1")
+        self.assertIn(run(self.vlog, "--version"), run(self.vlog + "-kv", "--version"))
+
+    def test_a_missing_certificate_is_not_retried_by_systemd(self) -> None:
+        unit = read(os.path.join(self.usr, "lib/systemd/system/vlogd.service"))
+        self.assertIn("RestartPreventExitStatus=2", unit)
+        config = self.configuration(id="1", data_dir='"%s"' % self.path("no-node"))
+        said = run(self.vlogd, "--config", config, "--tls-dir", self.folder, code=2)
+        self.assertIn("vlog cert make", said)
+
     def test_each_file_has_its_place_and_its_owner(self) -> None:
         for package in self.packages:
             listed = run("dpkg-deb", "-c", self.packages[package])
@@ -92,7 +121,7 @@ class Package(unittest.TestCase):
                              read(os.path.join(SOURCE, "LICENSE")))
         for header in read(os.path.join(SOURCE, "cmake/public_headers.txt")).splitlines():
             if header and not header.startswith("#"):
-                self.assertTrue(os.path.exists(os.path.join(self.usr, "include/vlog", header)))
+                self.assertTrue(os.path.exists(os.path.join(self.usr, "include/vlog", header.split()[0])))
 
     def test_nothing_is_there_for_debuggers(self) -> None:
         self.assertNotIn(".symtab", run("readelf", "-SW", self.vlog, self.vlogd))
@@ -101,7 +130,7 @@ class Package(unittest.TestCase):
 
     def test_the_manual_has_each_command_and_flag(self) -> None:
         pages = {}
-        for name in ("man1/vlog.1", "man8/vlogd.8"):
+        for name in ("man1/vlog.1", "man8/vlogd.8", "man1/vlog-kv.1", "man1/vlog-sim.1"):
             path = os.path.join(self.usr, "share/man", name + ".gz")
             with gzip.open(path, "rt") as file:
                 pages[name] = file.read().replace(r"\-", "-")
@@ -180,7 +209,7 @@ class Package(unittest.TestCase):
     def flags(self, package: str) -> list[str]:
         # Only the package's own folder is added: the others are where Debian has them.
         found, = glob.glob(os.path.join(self.usr, "lib/**/%s.pc" % package), recursive=True)
-        return run("pkg-config", "--cflags", "--libs", "--static", package,
+        return run("pkg-config", "--cflags", "--libs", package,
                    PKG_CONFIG_PATH=os.path.dirname(found)).split()
 
     def build(self, package: str, source: str) -> str:

@@ -44,6 +44,16 @@ RESULT = re.compile(r"^\[(ok|err|exception|skip|timeout)\]: (.*?)(?: in tests/\S
 COLOUR = re.compile(r"\x1b\[[\d;]*m")
 
 
+def configured_sources() -> str:
+    """The deb-src lines for the Debian mirrors that apt is configured with."""
+    # Without release information this also works where the package lists were deleted.
+    targets = subprocess.run(["apt-get", "indextargets", "--no-release-info", "--format",
+                              "deb-src $(REPO_URI) $(RELEASE) main", "Created-By: Packages",
+                              "Component: main", "Release: bookworm"],
+                             capture_output=True, text=True, check=False).stdout
+    return "".join(sorted(set(targets.splitlines(keepends=True))))
+
+
 def fetch(folder: str) -> str:
     """Where the source is; "" if it cannot be had."""
     found = [name for name in os.listdir(folder) if name.startswith("redis-")] if os.path.isdir(
@@ -52,7 +62,7 @@ def fetch(folder: str) -> str:
         os.makedirs(os.path.join(folder, "lists", "partial"), exist_ok=True)
         sources = os.path.join(folder, "sources.list")
         with open(sources, "w", encoding="utf-8") as file:
-            file.write("deb-src http://deb.debian.org/debian bookworm main\n")
+            file.write(configured_sources())
         apt = ["apt-get", "-o", "Dir::Etc::SourceList=" + sources, "-o",
                "Dir::Etc::SourceParts=/dev/null", "-o", "Dir::State::Lists=" + folder + "/lists", "-o",
                "Dir::Cache=" + folder]
@@ -195,7 +205,8 @@ def main() -> int:
     build = os.path.dirname(os.path.dirname(programs[0]))
     source = fetch(os.path.join(build, "redis")) if shutil.which("tclsh") else ""
     if not source:
-        print("skipped: tclsh or the source of Debian's redis is missing")
+        print("skipped: tcl is not installed" if not shutil.which("tclsh") else
+              "skipped: apt's mirror did not deliver the source of redis (environment)")
         return SKIPPED
     Suite.source, Suite.swaps, Suite.keep = source, given.swap, given.keep
     Suite.units = given.units or UNITS

@@ -52,6 +52,7 @@ if __name__ == "__main__":
     found = subprocess.run(["git", "-C", SOURCE, "rev-parse", "HEAD"], capture_output=True,
                            text=True)
     if found.returncode != 0:
+        print("skipped: the sources are not a git repository (environment)")
         sys.exit(3)
     COMMIT = found.stdout.strip()
     unittest.main(argv=sys.argv[:1])

@@ -50,6 +50,9 @@ def program_names(program):
     """The test cases that a Catch2 program lists (hidden ones are not, nor does CTest get them)."""
     try:
         result = subprocess.run([program, "--list-test-names-only"], capture_output=True, text=True)
+        if "Unrecognised token" in result.stderr:  # Catch2 3
+            result = subprocess.run([program, "--list-tests", "--verbosity", "quiet"],
+                                    capture_output=True, text=True)
     except OSError as error:
         fail(f"cannot run {program}: {error.strerror} (build it first)")
     # Catch2 2.13 exits with the number of tests, Catch2 3 with 0; only a signal means failure.

@@ -93,6 +93,29 @@ class Page(unittest.TestCase):
         return bool(CHROMIUM.run("return document.getElementById(arguments[0]).checkVisibility()", identity))
 
 
+class Verdicts(Page):
+    def test_a_real_run_shows_what_failed_what_was_left_out_and_when_each_fault_ended(self) -> None:
+        plan, page = (os.path.join(self.folder, name) for name in ("plan.vlog", "page.html"))
+        with open(plan, "w", encoding="utf-8") as file:
+            file.write("log raft\n200ms cut 3 | 1 2 for 1s\n400ms lose 5 % for 200ms\n"
+                       "1s trim\n4s end\nexpect paxos is open\n")
+        ran = subprocess.run([VLOG, "bench", "--plan", plan, "--report", page], capture_output=True,
+                             text=True)
+        self.assertEqual(ran.returncode, 1, ran.stdout + ran.stderr)
+        self.look_at(page)
+        self.assertEqual(self.text("h1.bad"), "Failed: expected paxos is open: raft is.")
+        self.assertRegex(self.text("#warnings"), "Left out .*: 1s trim")
+        self.assertIn("cut 3 | 1 2", self.text("#events-table"))
+        ends = CHROMIUM.run("return Object.fromEntries(faults.map((f) => [f.what, faultEnd(f)]))")
+        heals = CHROMIUM.run("return run.events.filter((event) => event.kind === 'heal')")
+        self.assertEqual(len(ends), 2)
+        self.assertEqual(ends, {heal["what"]: heal["at_ms"] for heal in heals})
+
+    def test_the_headline_names_a_stall_that_no_swap_caused(self) -> None:
+        self.open({**many_swaps(2, 20), "longest_gap_ms": 3200})
+        self.assertRegex(self.text("h1"), r"Longest stall of the run: 3\.20?\ss\.$")
+
+
 class Looks(Page):
     def test_all_parts_are_there(self) -> None:
         self.open(many_swaps(12, 20))

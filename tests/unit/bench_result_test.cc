@@ -309,6 +309,29 @@ TEST_CASE("Bench result: expectations and exit codes") {
   CHECK(ExitCodeOf(result, {}) == kDamage);
 }
 
+TEST_CASE("Bench result: expectations cover stalls that belong to no event") {
+  Result result = GoodResult();
+  auto judged = [&result](const std::string& text) {
+    return Judge(scenario::ParseExpectation(text).value(), result);
+  };
+  result.measure.BeginPhase("calm", At(2000));
+  result.measure.NoteAck(Ack{At(2000), At(2000), Lsn(2000)}, At(2001));
+  result.measure.BeginPhase("stuck", At(2001));
+  result.measure.BeginPhase("still", At(3000));
+  // The only append in flight is older than this fault, and the run ends with it.
+  DoneEvent cut{.kind = "cut", .at = At(3000)};
+  cut.measured = result.measure.BeginEvent(PauseFinder::Until::kAnswer, cut.at);
+  result.measure.NoteAck(Ack{At(2001), At(2001), Lsn(2001)}, At(5201));
+  CHECK(judged("pause < 400ms").text == "expected pause < 400ms: the longest was 3200.0 ms");
+  CHECK_FALSE(judged("pause < 400ms").met);
+  CHECK(judged("pause < 2ms in calm").met);
+  CHECK_FALSE(judged("pause < 3s in stuck").met);
+  CHECK_FALSE(judged("pause < 3s in still").met);
+  CHECK_FALSE(judged("pause < 1h in other").met);
+  result.events.push_back(cut);
+  CHECK_FALSE(judged("appends within 2s of each event").met);
+}
+
 TEST_CASE("Bench result: an event after the last record is charged only if appends failed") {
   Result result = GoodResult();
   DoneEvent kill;

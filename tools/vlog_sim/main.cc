@@ -62,6 +62,7 @@ int main(int argc, char** argv) {
   CLI::App app{
       "Run scenario files or built-in simulations (--list) in a deterministic simulator with\n"
       "fault injection and virtual time. The same scenario and seed always produce the same run."};
+  app.name("vlog-sim")->set_version_flag("--version", VLOG_VERSION);
   uint64_t seed = 0;
   SimRun run;
   std::string name;

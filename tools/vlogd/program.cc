@@ -236,9 +236,9 @@ class Program {
   ExitCode exit_code_ = kGood;
 };
 
-ExitCode Complain(const Status& why) {
+ExitCode Complain(const Status& why, ExitCode code = kFailed) {
   std::fprintf(stderr, "vlogd: %s\n", Message(why).c_str());
-  return kFailed;
+  return code;
 }
 
 Task<void> Format(env::Env& env, server::FormatRequest request,
@@ -253,7 +253,7 @@ ExitCode RunNode(server::LoadedConfig loaded, Reload reload) {
   std::signal(SIGHUP, SIG_IGN);
   FitFileLimit(&loaded);
   StatusOr<std::shared_ptr<env::TlsSecurity>> security = OpenCertificates(&loaded);
-  if (!security.ok()) return Complain(security.status());
+  if (!security.ok()) return Complain(security.status(), kUsage);
   boost::asio::io_context loop(1);
   Program program(loaded, *std::move(security), std::move(reload), loop);
   return program.Run();
@@ -261,7 +261,7 @@ ExitCode RunNode(server::LoadedConfig loaded, Reload reload) {
 
 ExitCode FormatNode(server::LoadedConfig loaded) {
   StatusOr<std::shared_ptr<env::TlsSecurity>> security = OpenCertificates(&loaded);
-  if (!security.ok()) return Complain(security.status());
+  if (!security.ok()) return Complain(security.status(), kUsage);
   const server::NodeConfig& config = loaded.config;
   boost::asio::io_context loop(1);
   std::unique_ptr<env::Env> env = env::NewRealEnv(loop.get_executor(), config.node.data_dir);

@@ -94,7 +94,7 @@ Wide Get(const std::string& text, const Step& step) {
   return value > step.highest() ? value - (Wide{1} << step.width) : value;
 }
 
-void Set(std::string* text, const Step& step, Wide value) {
+void SetBits(std::string* text, const Step& step, Wide value) {
   for (int64_t bit = step.offset + step.width - 1; bit >= step.offset; --bit, value >>= 1) {
     char mask = static_cast<char>(0x80 >> (bit % 8));
     char& byte = (*text)[static_cast<size_t>(bit / 8)];
@@ -138,7 +138,7 @@ void RunFields(Call& call, bool may_write) {
     } else if (!Fit(step, &after)) {
       call.reply.Null();
     } else {
-      Set(&text, step, after);
+      SetBits(&text, step, after);
       call.reply.Integer(static_cast<int64_t>(step.what == 'i' ? after : before));
     }
   }

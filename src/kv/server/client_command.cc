@@ -54,7 +54,7 @@ bool ReadType(const std::string& text, Filter* filter, Reply& reply) {
   return false;
 }
 
-void List(Session& session, const Words& words, Reply& reply) {
+void ListClients(Session& session, const Words& words, Reply& reply) {
   std::vector<Filter> filters(1);
   if (words.size() > 3 && EqualsIgnoreCase(words[2], "id")) {
     filters.clear();
@@ -194,9 +194,9 @@ struct Subcommand {
   LocalCommand run;
 };
 constexpr Subcommand kSubcommands[] = {
-    {"getname", 2, 2, TellName}, {"id", 2, 2, TellId},        {"info", 2, 2, TellInfo},
-    {"kill", 3, 99, Kill},       {"list", 2, 9999, List},     {"no-evict", 3, 3, Accept},
-    {"no-touch", 3, 3, Accept},  {"reply", 3, 3, SetReplies}, {"setinfo", 4, 4, SetInfo},
+    {"getname", 2, 2, TellName}, {"id", 2, 2, TellId},           {"info", 2, 2, TellInfo},
+    {"kill", 3, 99, Kill},       {"list", 2, 9999, ListClients}, {"no-evict", 3, 3, Accept},
+    {"no-touch", 3, 3, Accept},  {"reply", 3, 3, SetReplies},    {"setinfo", 4, 4, SetInfo},
     {"setname", 3, 3, SetName},  {"unblock", 3, 4, Unblock}};
 
 }  // namespace

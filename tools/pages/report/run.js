@@ -8,6 +8,7 @@
  * @typedef {object} RunEvent
  * @property {string} kind 'swap', 'kill', 'pause', 'return', ...
  * @property {number} at_ms when it began, since the start of the run
+ * @property {string} [what] the event in the scenario language; of a heal, the fault that ended
  * @property {number} [call_ms] until it was done
  * @property {string} [from] of a swap: the kind of loglet before
  * @property {string} [to] of a swap: the kind after
@@ -73,6 +74,10 @@
  * @property {Histogram[]} [latency] in each of these ticks
  * @property {{ [kind: string]: Histogram }} [kinds]
  * @property {number} [buckets_per_octave]
+ * @property {number} [longest_gap_ms] the longest write stall of the whole run
+ * @property {number} [longest_gap_at_ms]
+ * @property {{ text: string, met: unknown }[]} [expectations]
+ * @property {string[]} [left_out] lines of the plan that only the simulator can run
  * @property {Peer[]} [beside]
  */
 /** @typedef {RunFields & Origin} Run */
@@ -140,6 +145,7 @@ const closeSwaps = detailedSwaps.length <= 12 ? [...detailedSwaps].sort((a, b) =
  */
 function faultText(fault) {
   const node = fault.node === undefined ? '' : ` node ${fault.node}`;
+  if (!node && fault.what) return `“${printable(fault.what, 60)}”`;
   if (fault.kind === 'kill') return node ? `SIGKILL of${node}` : 'SIGKILL';
   return fault.kind === 'pause' ? `pause of${node || ' a node'}` : printable(fault.kind, 40) + node;
 }
@@ -150,8 +156,11 @@ function faultText(fault) {
  */
 function faultEnd(fault) {
   const over = run.events.find((event) => endings.includes(event.kind) && event.at_ms > fault.at_ms
-    && event.node === fault.node && event.error === undefined);
-  return over ? over.at_ms : run.duration_ms;
+    && event.node === fault.node && event.error === undefined
+    && (event.kind !== 'heal' || event.what === fault.what));
+  // A killed operator has no node and no end.
+  const instant = fault.what && !fault.node && fault.kind.startsWith('kill');
+  return over?.at_ms ?? (instant ? fault.at_ms : run.duration_ms);
 }
 
 /** Latencies of a run that did not get its rate grow with its length and say nothing. */

@@ -18,11 +18,22 @@ function violations() {
   return found.flatMap(([times, what]) => (times ? [`${count(times)} ${what}`] : []));
 }
 
+const unmet = (run.expectations ?? []).filter((expectation) => expectation.met !== true);
+
 /** @returns {string} */
 function sentence() {
   const broken = violations();
   if (broken.length > 0) return `Correctness check failed: ${broken.join(', ')}.`;
   if (run.verdict.acked === 0) return 'No record was acknowledged.';
+  if (unmet[0]) return `Failed: ${printable(unmet[0].text, 200)}.`;
+  const text = eventSentence();
+  const longest = run.longest_gap_ms;
+  return !longest || text.includes(` ${ms(longest)}`) ? text
+    : `${text} Longest stall of the run: ${ms(longest)}.`;
+}
+
+/** @returns {string} */
+function eventSentence() {
   const worst = worstSwaps[0];
   if (worst) {
     const pair = `${printable(worst.from, 30)}\u00a0→\u00a0${printable(worst.to, 30)}`;
@@ -50,7 +61,14 @@ function capital(text) {
 
 /** @returns {string[]} what makes the figures worth less, the worst first */
 function warnings() {
-  const found = [];
+  const found = unmet.map((expectation) => `Failed: ${printable(expectation.text, 200)}.`)
+    .filter((text) => text !== sentence());
+  for (const line of run.left_out ?? []) {
+    found.push(`Left out because only the simulator supports it: ${printable(line, 200)}`);
+  }
+  for (const event of run.events.filter((each) => each.kind !== 'swap' && each.error).slice(0, 3)) {
+    found.push(`${capital(faultText(event))} did not happen: ${printable(event.error ?? '', 200)}`);
+  }
   const late = run.generator_late_ms?.[1] ?? 0;
   if (late > 5) {
     found.push(`The load generator ran ${ms(late)} behind schedule (p99). The machine was `
@@ -102,7 +120,7 @@ function writeSentence() {
   const text = sentence();
   const heading = byId('sentence');
   heading.textContent = text;
-  if (violations().length > 0) heading.className = 'bad';
+  if (violations().length + unmet.length > 0) heading.className = 'bad';
   document.title = run.title ? `${printable(run.title, 80)} – VirtualLog` : `VirtualLog: ${text}`;
   for (const warning of warnings()) html('li', {}, byId('warnings'), warning);
   writeVerdict();
