@@ -1,75 +1,61 @@
 #!/usr/bin/env python3
-"""The tutorial of state machines: its code is that of the examples, and its commands say what it
-shows: tests/integration/smr_tutorial_test.py VLOGD DOCS EXAMPLE-COUNTER
+"""Runs the state machine tutorial and compares the output with the page:
+tests/integration/smr_tutorial_test.py VLOGD DOCS EXAMPLE-COUNTER
 
-The other examples lie beside the counter. Without RocksDB there is no example-accounts.
+All programs must be in one directory. Without RocksDB there is no example-accounts.
 """
 
-import os
+import pathlib
 import re
-import shlex
-import subprocess
 import sys
+import unittest
 
 sys.dont_write_bytecode = True
-sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "docs"))
 
-import vlogd_test  # noqa: E402
-from vlogd_test import PATIENCE, environment  # noqa: E402
+import manual  # noqa: E402
 
-DOCS, PROGRAMS = "", ""
-
-
-def blocks(language: str) -> list[str]:
-    """What the page shows in this language."""
-    with open(os.path.join(DOCS, "develop", "state_machines.md"), encoding="utf-8") as page:
-        return re.findall(r"```%s\n(.*?)```" % language, page.read(), re.S)
+PAGE = "docs/develop/state_machines.md"
 
 
-class Tutorial(vlogd_test.Vlogd):
-    """See above."""
+class Tutorial(manual.TestCase):
+    def test_the_project_configures_and_its_source_compiles(self) -> None:
+        """subproject_test.py covers building and linking the library, which takes minutes."""
+        (self.folder / "virtuallog").symlink_to(manual.ROOT)
+        (self.folder / "counter.cc").write_text(manual.blocks(PAGE, "cpp", "Write a counter")[0])
+        (self.folder / "CMakeLists.txt").write_text(manual.blocks(PAGE, "cmake")[0])
+        build = "cmake --build build"
+        commands = manual.script(PAGE, "Build and run")
+        self.assertIn(build, commands)
+        only_counter = " --target CMakeFiles/example-counter.dir/counter.cc.o"
+        self.shell(commands.replace(build, build + only_counter))
 
-    def run_example(self, command: str) -> str:
-        """All that it prints."""
-        words = shlex.split(command)
-        words[0] = os.path.join(PROGRAMS, words[0])
-        done = subprocess.run(words, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
-                              timeout=2 * PATIENCE, cwd=self.folder, env=environment())
-        return done.stdout
+    def test_the_commands_print_what_the_page_shows(self) -> None:
+        """On the page, "..." stands for any text."""
+        self.shell(manual.script("docs/quick_start.md", "Start a cluster"))
+        self.environment["VLOG_CERTS"] = str(self.folder / "v" / "certs")
+        transcript = "".join(manual.blocks(PAGE, "console"))
+        steps = re.findall(r"^\$ (.*)\n((?:[^$\n].*\n)*)", transcript, re.M)
+        self.assertGreater(len(steps), 5)
+        for command, expected in steps:
+            program = manual.BIN_DIR / command.split()[0]
+            if program.name == "example-accounts" and not program.exists():
+                continue
+            pattern = re.escape(expected).replace(r"\.\.\.", ".*")
+            output = self.shell(command + " || true")  # The page also shows a failure.
+            self.assertRegex(output, re.compile(rf"\A{pattern}\Z", re.S), command)
 
-    def test_the_code_is_that_of_the_examples(self) -> None:
-        """Which the tests build and run."""
-        sources = []
-        for name in ("counter", "upgraded_counter", "accounts"):
-            with open(os.path.join(DOCS, "examples", name + ".cc"), encoding="utf-8") as source:
-                sources.append(source.read())
-        shown = blocks("cpp")
-        self.assertGreaterEqual(len(shown), 5)
-        for code in shown:
-            self.assertTrue(any(code in source for source in sources), code)
-
-    def test_the_commands_say_what_the_page_shows(self) -> None:
-        """In its order; "..." stands for anything."""
-        nodes = self.start(3)
-        ran = 0
-        for block in blocks("console"):
-            for command, expected in re.findall(r"^\$ (.*)\n((?:[^$\n].*\n)*)", block, re.M):
-                if not os.path.exists(os.path.join(PROGRAMS, command.split()[0])):
-                    self.assertTrue(command.startswith("example-accounts"), command)
-                    continue
-                command = command.replace("127.0.0.1:7401", "127.0.0.1:%d" % nodes[0].rpc_port)
-                pattern = re.escape(expected).replace(r"\.\.\.", ".*")
-                said = self.run_example(command)
-                self.assertRegex(said, re.compile(r"\A%s\Z" % pattern, re.S), command)
-                ran += 1
-        self.assertGreater(ran, 5)
+    def test_the_upgraded_counter_runs_on_a_cluster(self) -> None:
+        output = self.shell(manual.script("docs/quick_start.md", "Start a cluster") +
+                            "example-upgraded-counter 127.0.0.1:7401")
+        self.assertEqual(output.splitlines()[-1], "15")
 
     def test_the_counter_is_deterministic(self) -> None:
-        """It says nothing then."""
-        self.assertEqual(self.run_example("example-upgraded-counter check"), "")
+        self.assertEqual(self.shell("example-upgraded-counter check"), "")
 
 
 if __name__ == "__main__":
-    vlogd_test.VLOGD, DOCS = sys.argv[1:3]
-    PROGRAMS = os.path.dirname(os.path.abspath(sys.argv[3]))
-    vlogd_test.unittest.main(argv=sys.argv[:1] + sys.argv[4:])
+    if len(sys.argv) < 4:
+        sys.exit(__doc__)
+    manual.BIN_DIR = pathlib.Path(sys.argv[3]).absolute().parent
+    unittest.main(argv=sys.argv[:1] + sys.argv[4:])
