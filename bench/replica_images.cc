@@ -18,7 +18,7 @@ namespace {
 constexpr size_t kImageOutstanding = 16;
 constexpr double kImageLatencyAim = 2;
 constexpr double kStartAim = 1.5;
-constexpr uint64_t kMebi = 1 << 20;
+constexpr uint64_t kMebibyte = 1 << 20;
 
 // A state of equal blocks. Who freezes it shares them; a command replaces one.
 class Blocks final : public smr::Machine {
@@ -84,7 +84,7 @@ class Blocks final : public smr::Machine {
 
 smr::ReplicaOptions Alone() {
   smr::ReplicaOptions options;
-  options.image_every_bytes = 64 * kMebi;
+  options.image_every_bytes = 64 * kMebibyte;
   options.image_grace = std::chrono::milliseconds(1);  // nobody else compares images here
   return options;
 }
@@ -123,7 +123,7 @@ Task<StatusOr<std::vector<double>>> SampleWhile(async::Scheduler* scheduler, smr
 
 Task<Status> CompareWithImages(boost::asio::any_io_executor executor, std::string path,
                                uint64_t bytes, int rounds) {
-  Progress(absl::StrFormat("commands while an image of %d MiB is made", bytes / kMebi));
+  Progress(absl::StrFormat("commands while an image of %d MiB is made", bytes / kMebibyte));
   StatusOr<OpenedLog> log = co_await OpenLog(std::move(executor), std::move(path));
   VLOG_CO_RETURN_IF_ERROR(log);
   Blocks blocks(bytes);
@@ -154,7 +154,7 @@ Task<Status> CompareWithImages(boost::asio::any_io_executor executor, std::strin
   }
   Row row;
   row.name =
-      absl::StrFormat("p99 of 16 outstanding while an image of %d MiB is made", bytes / kMebi);
+      absl::StrFormat("p99 of 16 outstanding while an image of %d MiB is made", bytes / kMebibyte);
   row.unit = "us";
   row.reference_name = "without";
   row.Take(p99);
@@ -169,7 +169,7 @@ Task<Status> CompareWithImages(boost::asio::any_io_executor executor, std::strin
 
 // ---- a start after a long log ----
 
-constexpr uint64_t kStateBytes = 16 * kMebi;
+constexpr uint64_t kStateBytes = 16 * kMebibyte;
 constexpr uint64_t kBehindImage = 100'000;  // commands
 
 Task<Status> Fill(boost::asio::any_io_executor executor, std::string path, uint64_t commands) {
@@ -276,7 +276,7 @@ Status RunImages(const Settings& settings) {
       CompareStarts(**scratch, settings.quick ? 2'000'000 : 50'000'000, settings.quick ? 5 : 15);
   VLOG_RETURN_IF_ERROR(compared);
   boost::asio::io_context context(1);
-  uint64_t bytes = settings.quick ? 64 * kMebi : 1024 * kMebi;
+  uint64_t bytes = settings.quick ? 64 * kMebibyte : 1024 * kMebibyte;
   return RunOn(context, CompareWithImages(context.get_executor(), (*scratch)->Path("log"), bytes,
                                           settings.quick ? 3 : 2));
 }

@@ -182,7 +182,7 @@ TEST_CASE("Measure: a record counts for the kind of the segment that holds it") 
   CHECK(measure.segments()[1].first_ack == At(6));
   // From when it was due, not from when it was sent.
   CHECK(measure.latency().Quantile(1) / 1e6 == Approx(5).epsilon(0.07));
-  CHECK(Millis(measure.longest_gap().length) == Approx(3));
+  CHECK(Millis(measure.pauses().Longest()->length) == Approx(3));
 }
 
 }  // namespace

@@ -7,7 +7,7 @@
 
 #include "base/crc32c.h"
 
-namespace vlog::loglets::sequencer::sequencer_model_test {
+namespace vlog::loglets::sequencer {
 
 ModelWorld::ModelWorld(uint64_t seed, ModelCounts& counts)
     : random_(seed * 0x9e3779b97f4a7c15), counts_(counts), trims_([&] {
@@ -723,4 +723,4 @@ TEST_CASE("Sequencer model: no schedule loses, doubles or shows what is not comm
 }
 
 }  // namespace
-}  // namespace vlog::loglets::sequencer::sequencer_model_test
+}  // namespace vlog::loglets::sequencer

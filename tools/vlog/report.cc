@@ -17,12 +17,12 @@ constexpr char kNextStep[] =
     "'vlog bench --json RUN.json' writes such a file, 'vlog demo FILE --keep DIR' such a folder";
 
 // A run and the files that it came from.
-struct Input {
+struct ReportInput {
   report::RunFile run;
   std::vector<std::string> files;
 };
 
-StatusOr<Input> ReadRunFile(const std::string& path) {
+StatusOr<ReportInput> ReadRunFile(const std::string& path) {
   std::error_code error;
   bool folder = fs::is_directory(path, error);
   std::string file = folder ? path + "/summary.json" : path;
@@ -39,7 +39,7 @@ StatusOr<Input> ReadRunFile(const std::string& path) {
   }
   StatusOr<report::RunFile> run = report::RunFile::Parse(*text, chain);
   if (!run.ok()) return Annotate(run.status(), "cannot use " + file);
-  return Input{*std::move(run), std::move(files)};
+  return ReportInput{*std::move(run), std::move(files)};
 }
 
 // Beside the run; "" if it came through a pipe.
@@ -99,10 +99,10 @@ int Report(Shell& shell, const ReportArguments& arguments) {
     StatusOr<std::string> text = report::ReadWholeFile(arguments.run);
     if (text.ok() && report::IsTrace(*text)) return DrawTrace(shell, arguments, *text);
   }
-  StatusOr<Input> run = ReadRunFile(arguments.run);
+  StatusOr<ReportInput> run = ReadRunFile(arguments.run);
   if (!run.ok()) return Fail(run.status(), kNextStep);
   std::vector<std::string> files = run->files;
-  StatusOr<Input> older = absl::NotFoundError("not asked for");
+  StatusOr<ReportInput> older = absl::NotFoundError("not asked for");
   if (!arguments.older.empty()) {
     older = ReadRunFile(arguments.older);
     if (!older.ok()) return Fail(older.status(), kNextStep);
