@@ -1,3 +1,4 @@
+#!/usr/bin/env python3
 """Runs the commands of the deployment, monitoring, troubleshooting, upgrade and console pages."""
 
 import re

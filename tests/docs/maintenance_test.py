@@ -1,3 +1,4 @@
+#!/usr/bin/env python3
 """Runs the procedures of docs/operate/maintenance.md."""
 
 import re

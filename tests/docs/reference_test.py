@@ -1,3 +1,4 @@
+#!/usr/bin/env python3
 """Compares the reference pages and the troubleshooting tables with the programs."""
 
 import re

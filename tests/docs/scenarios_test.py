@@ -1,3 +1,4 @@
+#!/usr/bin/env python3
 """Follows docs/experiment/scenarios.md. tests/unit/scenario_doc_test.cc parses its tables.
 
 That test reads every fenced block as a scenario, so the page indents its shell commands.
