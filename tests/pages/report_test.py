@@ -98,12 +98,12 @@ class Verdicts(Page):
         plan, page = (os.path.join(self.folder, name) for name in ("plan.vlog", "page.html"))
         with open(plan, "w", encoding="utf-8") as file:
             file.write("log raft\n200ms cut 3 | 1 2 for 1s\n400ms lose 5 % for 200ms\n"
-                       "1s trim\n4s end\nexpect paxos is open\n")
+                       "1s trim\n4s end\nexpect swaps >= 1\n")
         ran = subprocess.run([VLOG, "bench", "--plan", plan, "--report", page], capture_output=True,
                              text=True)
         self.assertEqual(ran.returncode, 1, ran.stdout + ran.stderr)
         self.look_at(page)
-        self.assertEqual(self.text("h1.bad"), "Failed: expected paxos is open: raft is.")
+        self.assertEqual(self.text("h1.bad"), "Failed: expected swaps >= 1: there were 0.")
         self.assertRegex(self.text("#warnings"), "Left out .*: 1s trim")
         self.assertIn("cut 3 | 1 2", self.text("#events-table"))
         ends = CHROMIUM.run("return Object.fromEntries(faults.map((f) => [f.what, faultEnd(f)]))")
