@@ -69,9 +69,13 @@ class Client:
         self.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         self.file: BinaryIO = self.socket.makefile("rb")
 
+    def send(self, *words: str | int) -> None:
+        """Sends a request without waiting for its reply."""
+        self.socket.sendall(request(*words))
+
     def ask(self, *words: str | int) -> Reply:
         """Raises Refused, or OSError if the connection ended: then nobody knows what was done."""
-        self.socket.sendall(request(*words))
+        self.send(*words)
         return self.read()
 
     def ask_all(self, requests: list[bytes], at_once: int = 500) -> list[Reply]:

@@ -9,8 +9,15 @@
 namespace vlog {
 namespace {
 
-// Letters to insert, delete or replace, and neighbours to swap, to make one of the other.
-size_t Distance(const std::string& a, const std::string& b) {
+std::string Lower(std::string text) {
+  auto lower = [](unsigned char c) { return static_cast<char>(std::tolower(c)); };
+  std::transform(text.begin(), text.end(), text.begin(), lower);
+  return text;
+}
+
+}  // namespace
+
+size_t EditDistance(const std::string& a, const std::string& b) {
   // Of the beginning of `a` before the last letter, with it, and with the next one.
   std::vector<size_t> before(b.size() + 1);
   std::vector<size_t> row(b.size() + 1);
@@ -28,14 +35,6 @@ size_t Distance(const std::string& a, const std::string& b) {
   return row.back();
 }
 
-std::string Lower(std::string text) {
-  auto lower = [](unsigned char c) { return static_cast<char>(std::tolower(c)); };
-  std::transform(text.begin(), text.end(), text.begin(), lower);
-  return text;
-}
-
-}  // namespace
-
 std::vector<std::string> NearWords(const std::string& word, const std::vector<std::string>& words) {
   std::string wanted = Lower(word);
   std::vector<std::string> result;
@@ -45,7 +44,7 @@ std::vector<std::string> NearWords(const std::string& word, const std::vector<st
     size_t most = each.size() <= 2 ? 0 : each.size() <= 4 ? 1 : 2;
     // So many letters are missing or too many.
     size_t longer = std::max(wanted.size(), each.size()) - std::min(wanted.size(), each.size());
-    size_t distance = longer > most ? longer : Distance(wanted, each);
+    size_t distance = longer > most ? longer : EditDistance(wanted, each);
     bool begun = wanted.size() >= 2 && each.starts_with(wanted);
     if (begun) {
       result.push_back(each);

@@ -7,6 +7,9 @@
 
 namespace vlog {
 
+// The insertions, deletions, replacements and swaps of neighbours that turn `a` into `b`.
+size_t EditDistance(const std::string& a, const std::string& b);
+
 // Those of `words` that `word` begins, and the nearest of those that are a few letters away.
 std::vector<std::string> NearWords(const std::string& word, const std::vector<std::string>& words);
 

@@ -4,8 +4,8 @@
 find_path(LUA51_INCLUDE_DIR lua.hpp PATH_SUFFIXES lua5.1)
 find_library(LUA51_LIBRARY lua5.1-c++)
 mark_as_advanced(LUA51_INCLUDE_DIR LUA51_LIBRARY)
-if(NOT LUA51_INCLUDE_DIR OR NOT LUA51_LIBRARY)
-  message(STATUS "vlog-kv is not built: Lua 5.1 is not found (liblua5.1-0-dev)")
+if(NOT LUA51_INCLUDE_DIR OR NOT LUA51_LIBRARY OR NOT TARGET OpenSSL::Crypto)
+  message(STATUS "vlog-kv is not built: it needs Lua 5.1 (liblua5.1-0-dev) and OpenSSL (libssl-dev)")
   return()
 endif()
 vlog_library(kv
@@ -19,7 +19,8 @@ vlog_library(kv
           commands/strings.cc database.cc glob.cc keyed_hash.cc numbers.cc reply.cc request.cc
           run.cc script/json.cc script/lua_values.cc script/message_pack.cc script/sandbox.cc
           script/script.cc script/sha1.cc snapshot.cc sorted_set.cc stream.cc value.cc
-  DEPS vlog_base absl::flat_hash_map $<BUILD_INTERFACE:${LUA51_LIBRARY}> $<INSTALL_INTERFACE:lua5.1-c++>)
+  DEPS vlog_base absl::flat_hash_map OpenSSL::Crypto
+       $<BUILD_INTERFACE:${LUA51_LIBRARY}> $<INSTALL_INTERFACE:lua5.1-c++>)
 target_include_directories(vlog_kv SYSTEM PRIVATE ${LUA51_INCLUDE_DIR})
 # The server over a replica.
 vlog_library(kv_server

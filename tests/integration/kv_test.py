@@ -11,18 +11,18 @@ import random
 import re
 import shutil
 import signal
-import socket
 import subprocess
 import sys
 import threading
 import time
 import unittest
-from typing import Any, BinaryIO
 
 sys.dont_write_bytecode = True
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
+sys.path.insert(0, os.path.join(sys.path[0], "..", "..", "tools"))
 
 import vlogd_test  # noqa: E402
+from kv_servers import Client, Refused  # noqa: E402
 from partitions import Partitions  # noqa: E402
 from vlogd_test import PATIENCE, environment, poll  # noqa: E402
 
@@ -32,54 +32,6 @@ KINDS = ["sequencer", "paxos", "raft"]
 # What JUDGE calls them, and their keys.
 COMMANDS = {"set": ("SET", "register"), "get": ("GET", "register"), "add": ("INCR", "counter"),
             "count": ("GET", "counter"), "push": ("RPUSH", "queue"), "pop": ("LPOP", "queue")}
-
-
-class Refused(Exception):
-    """An error reply: certainly not done."""
-
-
-class Client:
-    """A connection that speaks RESP2."""
-
-    def __init__(self, port: int) -> None:
-        self.socket = socket.create_connection(("127.0.0.1", port), PATIENCE)
-        self.file: BinaryIO = self.socket.makefile("rb")
-
-    def send(self, *words: Any) -> None:
-        """A request, without waiting."""
-        texts = [str(word).encode() for word in words]
-        lines = [b"*%d" % len(texts)]
-        for text in texts:
-            lines += [b"$%d" % len(text), text]
-        self.socket.sendall(b"\r\n".join(lines) + b"\r\n")
-
-    def read(self) -> Any:
-        """The next answer. OSError: the connection ended, and nobody knows what was done."""
-        line = self.file.readline()
-        if not line.endswith(b"\r\n"):
-            raise ConnectionError("closed")
-        kind, text = line[:1], line[1:-2].decode()
-        if kind == b"-":
-            raise Refused(text)
-        if kind == b"+":
-            return text
-        if kind == b":":
-            return int(text)
-        if int(text) < 0:
-            return None
-        if kind == b"*":
-            return [self.read() for _ in range(int(text))]
-        return self.file.read(int(text) + 2)[:-2].decode()
-
-    def ask(self, *words: Any) -> Any:
-        """One request and its answer."""
-        self.send(*words)
-        return self.read()
-
-    def close(self) -> None:
-        """The end."""
-        self.file.close()
-        self.socket.close()
 
 
 class Server:

@@ -5,6 +5,8 @@
 #include <cctype>
 #include <charconv>
 
+#include "base/near_words.h"
+
 namespace vlog::server {
 namespace {
 
@@ -120,22 +122,6 @@ bool IsLoopback(const env::Address& address) {
 }
 
 namespace {
-
-// Insertions, deletions, replacements and swaps of neighbours that turn one into the other.
-size_t EditDistance(std::string_view a, std::string_view b) {
-  std::vector<std::vector<size_t>> cost(a.size() + 1, std::vector<size_t>(b.size() + 1));
-  for (size_t i = 0; i <= a.size(); ++i) cost[i][0] = i;
-  for (size_t j = 0; j <= b.size(); ++j) cost[0][j] = j;
-  for (size_t i = 1; i <= a.size(); ++i) {
-    for (size_t j = 1; j <= b.size(); ++j) {
-      size_t replace = cost[i - 1][j - 1] + (a[i - 1] == b[j - 1] ? 0 : 1);
-      cost[i][j] = std::min({replace, cost[i - 1][j] + 1, cost[i][j - 1] + 1});
-      bool swapped = i > 1 && j > 1 && a[i - 1] == b[j - 2] && a[i - 2] == b[j - 1];
-      if (swapped) cost[i][j] = std::min(cost[i][j], cost[i - 2][j - 2] + 1);
-    }
-  }
-  return cost[a.size()][b.size()];
-}
 
 // '-' for '_' and another case are no reason to miss what was meant.
 std::string Folded(std::string_view word) {
