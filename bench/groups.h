@@ -21,19 +21,20 @@ Status RunImages(const Settings& settings);
 inline const std::vector<Group>& Groups() {
   constexpr uint64_t kGiB = uint64_t{1} << 30;
   static const std::vector<Group> groups = {
-      {"latency", "one outstanding append: coroutines, blocking facade", kGiB, kGiB, RunLatency},
+      {"latency", "one append in flight: coroutine and blocking APIs", kGiB, kGiB, RunLatency},
       {"virtualization", "the same loglet with and without the virtual log", 4 * kGiB, 24 * kGiB,
        RunVirtualization},
-      {"startup", "start-up and memory, 1,000 against 50 M records", kGiB, 8 * kGiB, RunStartup},
-      {"replicas", "commands of a state machine against appends, and fresh reads", kGiB, 8 * kGiB,
-       RunReplicas},
-      {"images", "images of a state: commands meanwhile, a start after a long log", 2 * kGiB,
-       8 * kGiB, RunImages},
-      {"swaps", "10,000 swaps without a trim: disk, memory, start-up", kGiB, kGiB, RunSwaps},
-      {"rocksdb", "RocksDB's synced write-ahead log, by db_bench", 4 * kGiB, 12 * kGiB, RunRocks},
-      {"many", "1 to 16,384 outstanding appends of 100 B", 4 * kGiB, 24 * kGiB, RunMany},
+      {"startup", "startup time and memory with 1,000 and 50 M records", kGiB, 8 * kGiB,
+       RunStartup},
+      {"replicas", "state machine commands and linearizable reads", kGiB, 8 * kGiB, RunReplicas},
+      {"images", "snapshots: command latency, and startup after a long log", 2 * kGiB, 8 * kGiB,
+       RunImages},
+      {"swaps", "10,000 swaps without a trim: disk, memory, startup", kGiB, kGiB, RunSwaps},
+      {"rocksdb", "RocksDB's fsynced write-ahead log, with db_bench", 4 * kGiB, 12 * kGiB,
+       RunRocks},
+      {"many", "1 to 16,384 appends of 100 B in flight", 4 * kGiB, 24 * kGiB, RunMany},
       {"reading", "sequential reading from the page cache", 2 * kGiB, 4 * kGiB, RunReading},
-      {"bandwidth", "4 KiB records over 8 GiB: fresh and recycled segments", 3 * kGiB, 20 * kGiB,
+      {"bandwidth", "4 KiB records over 8 GiB: new and recycled journal files", 3 * kGiB, 20 * kGiB,
        RunBandwidth},
   };
   return groups;

@@ -6,11 +6,9 @@ int main(int argc, char** argv) {
   vlog::bench::ProgramText text;
   text.name = "vlog-bench";
   text.about =
-      "Measures the embedded log. Every row is a ratio within one run: ours and the reference "
-      "take\n"
-      "turns on the same disk, and the ratio is the median over the rounds. All appends are "
-      "synced.";
-  text.quick = "small sizes: less than two minutes in all";
+      "Benchmark the embedded log. Each row alternates between VirtualLog and a baseline on the\n"
+      "same disk, and reports the median ratio over the rounds. All appends are fsynced.";
+  text.quick = "Use small sizes for a short run";
   text.examples =
       "Examples:\n  vlog-bench --quick\n  vlog-bench --only latency --only many --dir DIR";
   vlog::bench::Program program(std::move(text), vlog::bench::Groups());

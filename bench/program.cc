@@ -7,13 +7,13 @@ namespace vlog::bench {
 Program::Program(ProgramText text, const std::vector<Group>& groups)
     : text_(std::move(text)), groups_(groups), app_(text_.about) {
   app_.add_option("--dir", settings_.directory,
-                  "a folder on the disk to measure; scratch data goes here")
+                  "Directory for temporary data, on the disk to measure")
       ->check(CLI::ExistingDirectory)
       ->capture_default_str();
-  app_.add_option("--only", only_, "only these groups (see --list)")
+  app_.add_option("--only", only_, "Run only these groups (see --list)")
       ->check(CLI::IsMember(NamesOf(groups_)));
   app_.add_flag("--quick", settings_.quick, text_.quick);
-  app_.add_flag("--list", list_, "list the groups");
+  app_.add_flag("--list", list_, "List the groups");
   app_.footer(text_.examples);
 }
 

@@ -8,26 +8,26 @@ namespace {
 const std::vector<Group>& ClusterGroups() {
   constexpr uint64_t kGiB = uint64_t{1} << 30;
   static const std::vector<Group> groups = {
-      {"cluster-speed", "appends against etcd: 1 to 1,024 outstanding, latency, CPU", 8 * kGiB,
-       24 * kGiB, RunClusterSpeed},
-      {"cluster-kinds", "each kind of loglet and etcd side by side, 1 and 1,024 outstanding",
-       8 * kGiB, 24 * kGiB, RunClusterKinds},
+      {"cluster-speed", "appends compared with etcd: throughput, latency, CPU", 8 * kGiB, 24 * kGiB,
+       RunClusterSpeed},
+      {"cluster-kinds", "each loglet type and etcd, with 1 and 1,024 appends in flight", 8 * kGiB,
+       24 * kGiB, RunClusterKinds},
       {"cluster-reading", "sequential reading through the cluster", 4 * kGiB, 8 * kGiB,
        RunClusterReading},
       {"cluster-moves", "planned moves of the sequencer under load", 4 * kGiB, 8 * kGiB,
        RunClusterMoves},
-      {"cluster-pairs", "planned swaps from each kind to each", 4 * kGiB, 4 * kGiB,
+      {"cluster-pairs", "planned swaps between all loglet types", 4 * kGiB, 4 * kGiB,
        RunClusterPairs},
-      {"cluster-swaps", "what many swaps without a trim cost", kGiB, 4 * kGiB, RunClusterSwaps},
+      {"cluster-swaps", "cost of many swaps without a trim", kGiB, 4 * kGiB, RunClusterSwaps},
       {"cluster-kill", "SIGKILL of the sequencer's or the leader's node under load", 4 * kGiB,
        16 * kGiB, RunClusterKill},
       {"cluster-pause", "SIGSTOP of the sequencer's or the leader's node under load", 4 * kGiB,
        8 * kGiB, RunClusterPause},
-      {"cluster-degraded", "one dead, one slow log server", 8 * kGiB, 16 * kGiB,
+      {"cluster-degraded", "one failed or one slow log server", 8 * kGiB, 16 * kGiB,
        RunClusterDegraded},
       {"cluster-memory", "memory of a node under overload", 4 * kGiB, 4 * kGiB, RunClusterMemory},
-      {"cluster-idle", "what logs cost that nobody uses", kGiB, 16 * kGiB, RunClusterIdle},
-      {"cluster-tls", "certificates against plain connections", 4 * kGiB, 8 * kGiB, RunClusterTls},
+      {"cluster-idle", "resource use of idle logs", kGiB, 16 * kGiB, RunClusterIdle},
+      {"cluster-tls", "TLS compared with plaintext", 4 * kGiB, 8 * kGiB, RunClusterTls},
   };
   return groups;
 }
@@ -39,9 +39,9 @@ int main(int argc, char** argv) {
   vlog::bench::ProgramText text;
   text.name = "vlog-cluster-bench";
   text.about =
-      "Measures a cluster of three vlogd processes on loopback, with this process as its client.\n"
-      "All appends are single records, durable on two nodes and awaited one by one.";
-  text.quick = "fewer rounds and faults";
+      "Benchmark a cluster of three vlogd processes on loopback, with this process as its client.\n"
+      "Each append is one record, fsynced on two nodes and acknowledged individually.";
+  text.quick = "Run fewer rounds and faults";
   text.examples = "Example:\n  vlog-cluster-bench --quick --only cluster-speed --dir DIR";
   vlog::bench::Program program(std::move(text), vlog::bench::ClusterGroups());
 
