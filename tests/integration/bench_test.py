@@ -134,7 +134,7 @@ class Bench(unittest.TestCase):
                              "--beside", "redis", "--json", "run.json", "--report", "run.html")
         beside = {peer["name"]: peer for peer in self.run_file()["beside"]}
         self.assertEqual(list(beside), ["floor", "etcd", "redis"])
-        self.assertIn("no log at all", out)
+        self.assertIn("baseline without a log", out)
         for name, peer in beside.items():
             if "is not installed" in peer.get("error", ""):
                 self.assertIn("left out: " + name, err)

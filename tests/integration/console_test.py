@@ -80,13 +80,13 @@ class Console(vlogd_test.Vlogd):
         self.assertRegex(address, r"^http://127\.0\.0\.1:\d+/$")
         CHROMIUM.look(360, dark=True)
         self.visit(address)
-        self.await_page(lambda: "All nodes serve. Node" in self.text("#sentence"))
+        self.await_page(lambda: "All nodes are up. Node" in self.text("#sentence"))
         self.assertEqual(len(CHROMIUM.run("return [...document.querySelectorAll('.node')]")), 3)
         self.assertFalse(CHROMIUM.run("return document.getElementById('swap').checkVisibility()"))
         self.assertLessEqual(CHROMIUM.run("return document.documentElement.scrollWidth"), 360)
         victim = int(re.search(r"ode (\d) leads", self.text("#sentence"))[1]) % 3  # type: ignore
         self.nodes[victim].stop(signal.SIGKILL)
-        self.await_page(lambda: "Node %d is away. The log goes on" % (victim + 1) in
+        self.await_page(lambda: "Node %d is unavailable. The log is available" % (victim + 1) in
                         self.text("#sentence"))
         self.assertEqual(CHROMIUM.complaints(), [])
         connection = http.client.HTTPConnection(address[len("http://"):-1], timeout=PATIENCE)
@@ -128,9 +128,10 @@ class Console(vlogd_test.Vlogd):
         assert bench.stderr is not None
         CHROMIUM.look()
         self.visit(next(line for line in bench.stderr if "a live page" in line).split()[-1])
-        self.await_page(lambda: "All nodes serve" in self.text("#sentence"))
+        self.await_page(lambda: "All nodes are up" in self.text("#sentence"))
         self.await_page(lambda: CHROMIUM.run(PRESS, "Kill"))
-        self.await_page(lambda: "Node 1 is away. The log goes on" in self.text("#sentence"))
+        self.await_page(lambda: "Node 1 is unavailable. The log is available" in
+                        self.text("#sentence"))
 
 
 def main(arguments: list[str]) -> int:

@@ -63,16 +63,16 @@ client::ClusterView TwoNodes() {
 
 TEST_CASE("Console: the sentence says first what is bad") {
   Picture picture{TwoNodes(), {}};
-  CHECK(Tell(picture).text() == "The log is not found.");
+  CHECK(Tell(picture).text() == "The log was not found.");
   picture.view.nodes[NodeId(2)].answer = absl::UnavailableError("silent");
   picture.view.metastore = absl::UnavailableError("no majority answers");
-  CHECK(Tell(picture).bad == "Node 2 is away. The log is not found: no majority answers");
+  CHECK(Tell(picture).bad == "Node 2 is unavailable. The log was not found: no majority answers");
   CHECK(Tell(picture).rest.empty());
   client::LogView log;
   log.name = "a";
   log.deleted = true;
   picture.view.logs.push_back(log);
-  CHECK(Tell(picture).bad == "Node 2 is away. Somebody deleted the log.");
+  CHECK(Tell(picture).bad == "Node 2 is unavailable. The log was deleted.");
 }
 
 TEST_CASE("Console: samples are told once, and never go back") {

@@ -74,7 +74,7 @@ std::string DrawingOf(const Result& result, trace::SeenFrames frames) {
   run.gaps.push_back({gap.from, gap.from + gap.length});
   run.acked = measure.acked();
   if (!result.findings.clean() || !result.violation.empty()) {
-    run.rule = "the log is not what its writers were told";
+    run.rule = "the log does not match the acknowledged appends";
     run.why = result.violation;
   }
   return trace::Print(run);

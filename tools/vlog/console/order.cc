@@ -41,29 +41,31 @@ StatusOr<Order> ParseOrder(std::string_view content_type, const std::string& bod
                            const std::string& key, const std::set<std::string>& allowed) {
   // A page of somebody else cannot send this type without being asked first whether it may.
   if (!content_type.starts_with("application/json")) {
-    return absl::InvalidArgumentError("an order is application/json");
+    return absl::InvalidArgumentError("the content type must be application/json");
   }
   boost::system::error_code error;
   json::value parsed = json::parse(json::string_view(body.data(), body.size()), error);
-  if (error || !parsed.is_object()) return absl::InvalidArgumentError("an order is a JSON object");
+  if (error || !parsed.is_object())
+    return absl::InvalidArgumentError("the body is not a JSON object");
   const json::object& object = parsed.get_object();
   if (key.empty() || TextIn(object, "key") != key) {
-    return absl::PermissionDeniedError("the key is another one: open the address that was printed");
+    return absl::PermissionDeniedError("wrong access key; open the URL that the console printed");
   }
   std::string name = TextIn(object, "do");
   const Word* word = std::find_if(std::begin(kWords), std::end(kWords),
                                   [&name](const Word& each) { return name == each.word; });
-  if (word == std::end(kWords)) return absl::InvalidArgumentError("there is no such order");
+  if (word == std::end(kWords)) return absl::InvalidArgumentError("unknown action");
   if (!allowed.contains(word->group)) {
-    return absl::PermissionDeniedError("this console was not allowed to " + name);
+    return absl::PermissionDeniedError("--allow does not enable the action " + name);
   }
   Order order{word->what, TextIn(object, "kind"), NodeId()};
   const json::value* node = object.if_contains("node");
   if (node != nullptr && node->is_int64() && node->get_int64() > 0) {
     order.node = NodeId(static_cast<uint64_t>(node->get_int64()));
   }
-  if (IsSwap(order) && order.kind.empty()) return absl::InvalidArgumentError("to which kind?");
-  if (!IsSwap(order) && order.node == NodeId()) return absl::InvalidArgumentError("which node?");
+  if (IsSwap(order) && order.kind.empty()) return absl::InvalidArgumentError("missing loglet type");
+  if (!IsSwap(order) && order.node == NodeId())
+    return absl::InvalidArgumentError("missing node ID");
   return order;
 }
 

@@ -24,7 +24,7 @@ OrderBook::OrderBook(client::Cluster& cluster, std::string log, OwnNodes* own,
 
 StatusOr<uint64_t> OrderBook::Begin(Order order) {
   if (tasks_.active() >= kMostAtOnce) {
-    return absl::UnavailableError("enough is under way; wait for its end");
+    return absl::UnavailableError("too many actions are in progress; try again later");
   }
   auto entry = std::make_shared<Entry>(Entry{++last_, std::move(order)});
   entries_.push_back(entry);
@@ -110,7 +110,7 @@ Task<Status> OrderBook::Strike(Order order) {
   if (order.what == What::kResume) own_->processes().Resume(order.node);
   if (order.what != What::kStart) co_return absl::OkStatus();
   if (own_->processes().Running(order.node)) {
-    co_return absl::FailedPreconditionError("it runs already");
+    co_return absl::FailedPreconditionError("the node is already running");
   }
   StatusOr<Duration> served = co_await own_->Return(order.node);
   co_return served.status();

@@ -65,31 +65,31 @@ Sentence Tell(const Picture& picture) {
     if (!node.serves()) away.push_back(number);
   }
   Sentence told;
-  if (!away.empty()) told.bad = Subject(away) + " away. ";
+  if (!away.empty()) told.bad = Subject(away) + " unavailable. ";
   const LogView* log = LogOf(picture);
   if (log == nullptr) {
     const Status& why = picture.view.metastore;
-    told.bad += "The log is not found" + (why.ok() ? "." : ": " + Message(why));
+    told.bad += "The log was not found" + (why.ok() ? "." : ": " + Message(why));
     return told;
   }
   if (log->deleted) {
-    told.bad += "Somebody deleted the log.";
+    told.bad += "The log was deleted.";
     return told;
   }
   if (log->open_segment() == nullptr) {
-    told.rest = "The log has ended: it takes no more records.";
+    told.rest = "The log is sealed and permanently read-only.";
     return told;
   }
   LogHealth health = HealthOf(picture);
   std::vector<NodeId> leaders = LeadersOf(picture.view, health);
   if (!health.has_quorum || leaders.empty()) {
-    told.bad += "The log takes no records now" +
+    told.bad += "The log is not accepting appends" +
                 (health.problem.empty() ? "." : ": " + health.problem + ".");
     return told;
   }
   std::string leads =
       "ode " + client::Listed(leaders) + " leads (" + log->open_segment()->kind + ").";
-  told.rest = away.empty() ? "All nodes serve. N" + leads : "The log goes on: n" + leads;
+  told.rest = away.empty() ? "All nodes are up. N" + leads : "The log is available: n" + leads;
   return told;
 }
 

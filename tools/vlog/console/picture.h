@@ -15,8 +15,8 @@ struct Picture {
   std::map<NodeId, double> syncs;  // of the nodes' disks, a second
 };
 
-// What there is to know, first what is bad: "Node 1 is away. " "The log goes on: node 2 leads
-// (sequencer)."
+// What there is to know, first what is bad: "Node 1 is unavailable. " "The log is available: node
+// 2 leads (sequencer)."
 struct Sentence {
   std::string bad;
   std::string rest;

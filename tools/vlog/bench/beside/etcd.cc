@@ -83,7 +83,7 @@ class EtcdPeer final : public Peer {
     return std::make_unique<EtcdDialog>(address);
   }
   std::string Terms(const std::string&) const override {
-    return "three members with etcd's own settings; a put over gRPC to the leader, synced by a "
+    return "three members with default settings; a put over gRPC to the leader, fsynced by a "
            "majority";
   }
 };

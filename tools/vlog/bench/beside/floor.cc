@@ -66,8 +66,8 @@ class FloorPeer final : public Peer {
     return std::make_unique<FloorDialog>();
   }
   std::string Terms(const std::string&) const override {
-    return "no log at all: three processes write and sync what has arrived, and two of them are "
-           "awaited";
+    return "baseline without a log; three processes write and fsync each record, and the client "
+           "waits for two";
   }
 };
 

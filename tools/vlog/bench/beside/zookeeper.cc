@@ -164,7 +164,7 @@ class ZooKeeperPeer final : public Peer {
     return std::make_unique<ZooKeeperDialog>(writer);
   }
   std::string Terms(const std::string&) const override {
-    return "an ensemble of three with ZooKeeper's own settings; setData to the leader, synced by a "
+    return "an ensemble of three with default settings; setData to the leader, fsynced by a "
            "majority";
   }
 };
