@@ -21,7 +21,7 @@ class Counter final : public vlog::smr::SmallMachine {
     total += 1 + std::count(entry.command.begin(), entry.command.end(), ' ');
     return std::to_string(total);
   }
-  std::string Save() const override {  // as all programs read it that know this version
+  std::string Save() const override {  // in the format of the active version
     if (version() == 0) return std::to_string(total);
     return std::to_string(total) + " " + std::to_string(commands);
   }

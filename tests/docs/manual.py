@@ -2,7 +2,7 @@
 
     class QuickStart(manual.TestCase):
         def test_cluster(self):
-            output = self.shell(manual.script("docs/quick_start.md", "A three-node cluster"))
+            output = self.shell(manual.script("docs/quick_start.md", "Start a cluster"))
 
     if __name__ == "__main__":
         manual.main()
