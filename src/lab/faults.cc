@@ -107,7 +107,7 @@ Status Faults::Kill(const scenario::Process& who, bool power, Lasts lasts) {
   } else {
     nodes_.Kill(*node);
   }
-  std::function<void()> over = Tell(Trouble::Kind::kDown, *node, power ? "no power" : "killed");
+  std::function<void()> over = Tell(Trouble::Kind::kDown, *node, power ? "power loss" : "killed");
   UndoAt(EndOf(world_.now(), lasts), [this, node = *node, over] {
     over();
     Start(node);
@@ -170,7 +170,7 @@ void Faults::OnFailure(uint64_t node, const Status& why) {
     failed_starts_.erase(node);
     nodes_.Format(node);
   }
-  std::function<void()> over = Tell(Trouble::Kind::kDown, node, "ended itself");
+  std::function<void()> over = Tell(Trouble::Kind::kDown, node, "shut down");
   UndoAt(world_.now() + kRestartAfter, [this, node, over] {
     over();
     Start(node);
@@ -193,7 +193,7 @@ Status Faults::Cut(const scenario::Cut& cut, Lasts lasts) {
   uint64_t alone = cut.from.size() == 1 ? cut.from.front().value() : 0;
   if (alone == 0 && cut.to.size() == 1) alone = cut.to.front().value();
   std::function<void()> over =
-      Tell(Trouble::Kind::kCut, alone, cut.one_way ? "not heard" : "cut off");
+      Tell(Trouble::Kind::kCut, alone, cut.one_way ? "one-way partition" : "partitioned");
   UndoAt(EndOf(world_.now(), lasts), [this, directions, over] {
     over();
     for (auto [from, to] : directions) {

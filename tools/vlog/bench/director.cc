@@ -189,9 +189,10 @@ Task<void> Director::Strike(scenario::Event asked, scenario::Process who,
   if (!node.ok()) co_return End(std::move(event), node.status());
   event.node = *node;
   bool away = killed_.contains(*node) || paused_.contains(*node);
-  if (away)
+  if (away) {
     co_return End(std::move(event),
                   absl::FailedPreconditionError("the node is already killed or paused"));
+  }
   event.measured = measure_->BeginEvent(PauseFinder::Until::kAnswer, event.at);
   (kill ? killed_ : paused_).insert(*node);
   Status closed;

@@ -45,8 +45,9 @@ StatusOr<Order> ParseOrder(std::string_view content_type, const std::string& bod
   }
   boost::system::error_code error;
   json::value parsed = json::parse(json::string_view(body.data(), body.size()), error);
-  if (error || !parsed.is_object())
+  if (error || !parsed.is_object()) {
     return absl::InvalidArgumentError("the body is not a JSON object");
+  }
   const json::object& object = parsed.get_object();
   if (key.empty() || TextIn(object, "key") != key) {
     return absl::PermissionDeniedError("wrong access key; open the URL that the console printed");
@@ -64,8 +65,9 @@ StatusOr<Order> ParseOrder(std::string_view content_type, const std::string& bod
     order.node = NodeId(static_cast<uint64_t>(node->get_int64()));
   }
   if (IsSwap(order) && order.kind.empty()) return absl::InvalidArgumentError("missing loglet type");
-  if (!IsSwap(order) && order.node == NodeId())
+  if (!IsSwap(order) && order.node == NodeId()) {
     return absl::InvalidArgumentError("missing node ID");
+  }
   return order;
 }
 

@@ -66,7 +66,7 @@ class FloorPeer final : public Peer {
     return std::make_unique<FloorDialog>();
   }
   std::string Terms(const std::string&) const override {
-    return "baseline without a log; three processes write and fsync each record, and the client "
+    return "baseline without a log; three processes write and fsync the records, and the client "
            "waits for two";
   }
 };

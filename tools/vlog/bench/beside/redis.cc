@@ -146,8 +146,9 @@ class RedisPeer final : public Peer {
   }
   std::string Terms(const std::string& version) const override {
     std::string terms = "a primary and two replicas, appendfsync always; SET in pipelines, ";
-    if (TellsDisk(version))
+    if (TellsDisk(version)) {
       return terms + "each with WAITAOF 1 1: fsynced by the primary and one replica";
+    }
     return terms +
            "each with WAIT 1: fsynced by the primary and received by one replica, whose fsync "
            "this version cannot confirm";
