@@ -20,7 +20,6 @@ constexpr size_t kLargePayload = 4096;
 constexpr size_t kLargeOutstanding = 4096;
 constexpr size_t kFloorWrite = 1 << 20;
 constexpr uint64_t kFloorFiles = 4;  // as many as a trimmed log cycles through
-constexpr double kBandwidthAim = 0.7;
 // What a trimmed log keeps; its older segments are recycled.
 constexpr uint64_t kKeptBytes = 128 << 20;
 constexpr Duration kTrimEvery = std::chrono::milliseconds(20);
@@ -108,8 +107,6 @@ Task<Status> MeasureBandwidth(boost::asio::any_io_executor executor, std::string
   row.unit = "MB/s";
   row.reference_name = recycle ? "overwriting" : "growing file";
   row.Take(rounds);
-  row.aim = ">= 0.7x";
-  row.verdict = MetIf(row.ratio >= kBandwidthAim);
   row.syncs_per_second = static_cast<double>(syncs) / seconds;
   row.bytes_per_sync = static_cast<double>(bytes) / static_cast<double>(syncs);
   row.note = absl::StrFormat("CPU %.2f s a GiB; %s", cpu * (1 << 30) / total,

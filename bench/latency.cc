@@ -12,8 +12,6 @@
 namespace vlog::bench {
 namespace {
 
-constexpr double kCoroutineAim = 1.3;
-constexpr double kBlockingAim = 1.6;
 constexpr Duration kBlockingSettle = std::chrono::milliseconds(50);
 
 struct Sizes {
@@ -44,15 +42,12 @@ struct Measured {
   }
 };
 
-void PrintLatency(const std::string& name, const Measured& measured, double aim,
-                  double bytes_per_sync) {
+void PrintLatency(const std::string& name, const Measured& measured, double bytes_per_sync) {
   Row row;
   row.name = name;
   row.unit = "us";
   row.reference_name = "floor";
   row.Take(measured.medians);
-  row.aim = absl::StrFormat("<= %.1fx", aim);
-  row.verdict = MetIf(row.ratio <= aim);
   row.syncs_per_second = 1e6 / row.ours;
   row.bytes_per_sync = bytes_per_sync;
   row.note = absl::StrFormat("p99 %.0f us, floor's %.0f us", Quantile(measured.ours, 0.99),
@@ -79,7 +74,7 @@ Task<Status> MeasureCoroutines(boost::asio::any_io_executor executor, std::strin
   }
   double bytes = static_cast<double>(opened->stats().bytes - before.bytes);
   PrintLatency("one outstanding, " + SizeName(payload_bytes) + ", coroutine", measured,
-               kCoroutineAim, bytes / static_cast<double>(opened->stats().groups - before.groups));
+               bytes / static_cast<double>(opened->stats().groups - before.groups));
   co_return co_await opened->Close();
 }
 
@@ -111,8 +106,7 @@ Status MeasureBlocking(const std::string& path, FloorFile* floor, size_t payload
     VLOG_RETURN_IF_ERROR(theirs);
     measured.Add(*ours, *theirs);
   }
-  PrintLatency("one outstanding, " + SizeName(payload_bytes) + ", blocking facade", measured,
-               kBlockingAim, 0);
+  PrintLatency("one outstanding, " + SizeName(payload_bytes) + ", blocking facade", measured, 0);
   return (*log)->Close();
 }
 

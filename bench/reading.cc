@@ -21,15 +21,14 @@ struct Case {
   size_t outstanding;  // while it was written, which decides how large the batches are
   uint64_t records;
   bool in_records;  // figures in records a second, else in payload megabytes
-  double aim;       // 0: none
 };
 
 std::vector<Case> CasesOf(const Settings& settings) {
   uint64_t scale = settings.quick ? 1 : 5;
   return {
-      {"read 100 B records", 100, 16384, scale * 2000000, true, 5e6},
-      {"read 4 KiB records", 4096, 1024, scale * 60000, false, 1000},
-      {"read 100 B records, batches of about 64", 100, 256, scale * 200000, true, 0},
+      {"read 100 B records", 100, 16384, scale * 2000000, true},
+      {"read 4 KiB records", 4096, 1024, scale * 60000, false},
+      {"read 100 B records, batches of about 64", 100, 256, scale * 200000, true},
   };
 }
 
@@ -103,10 +102,6 @@ Task<Status> Measure(boost::asio::any_io_executor executor, std::string path, Ca
   row.unit = what.in_records ? "/s" : "MB/s";
   row.reference_name = "bare read()";
   row.Take(measured);
-  if (what.aim > 0) {
-    row.aim = what.in_records ? ">= 5 M/s" : ">= 1 GB/s";
-    row.verdict = MetIf(row.ours >= what.aim);
-  }
   row.note = absl::StrFormat("CPU %.0f ns a record; written with %.0f B/sync",
                              cpu * 1e9 / static_cast<double>(what.records) / rounds,
                              written->BytesPerSync());

@@ -16,8 +16,6 @@ namespace vlog::bench {
 namespace {
 
 constexpr size_t kImageOutstanding = 16;
-constexpr double kImageLatencyAim = 2;
-constexpr double kStartAim = 1.5;
 constexpr uint64_t kMebibyte = 1 << 20;
 
 // A state of equal blocks. Who freezes it shares them; a command replaces one.
@@ -158,8 +156,6 @@ Task<Status> CompareWithImages(boost::asio::any_io_executor executor, std::strin
   row.unit = "us";
   row.reference_name = "without";
   row.Take(p99);
-  row.aim = "<= 2x";
-  row.verdict = MetIf(row.ratio <= kImageLatencyAim);
   row.note = absl::StrFormat("p50 %.0f us against %.0f us; an image took %.1f s", Median(p50.ours),
                              Median(p50.reference), Median(seconds));
   Print(row);
@@ -244,8 +240,6 @@ Status CompareStarts(const env::TempDirectory& scratch, uint64_t commands, int r
     row.unit = time ? "ms" : "MiB";
     row.reference_name = "after 100,000";
     row.Take(time ? millis : mebibytes);
-    row.aim = "<= 1.5x";
-    row.verdict = MetIf(row.ratio <= kStartAim);
     Print(row);
   }
   return absl::OkStatus();

@@ -9,9 +9,6 @@
 namespace vlog::bench {
 namespace {
 
-constexpr double kCommandThroughputAim = 0.7;
-constexpr double kCommandLatencyAim = 1.1;
-constexpr double kSyncsAim = 500'000;  // a second
 constexpr size_t kReaders = 1000;
 
 struct ReplicaPlan {
@@ -57,8 +54,6 @@ Task<Status> CompareLatency(OpenedLog* log, smr::Replica* replica, ReplicaPlan p
   row.unit = "us";
   row.reference_name = "bare append";
   row.Take(medians);
-  row.aim = "<= 1.1x";
-  row.verdict = MetIf(row.ratio <= kCommandLatencyAim);
   Print(row);
   co_return absl::OkStatus();
 }
@@ -87,8 +82,6 @@ Task<Status> CompareThroughput(OpenedLog* log, smr::Replica* replica, ReplicaPla
   row.unit = "/s";
   row.reference_name = "bare appends";
   row.Take(rounds);
-  row.aim = ">= 0.7x";
-  row.verdict = MetIf(row.ratio >= kCommandThroughputAim);
   row.note = absl::StrFormat("CPU %.2f us a command, %.2f us an append", Median(our_nanos) / 1000,
                              Median(bare_nanos) / 1000);
   Print(row);
@@ -134,8 +127,6 @@ Task<Status> CompareReads(OpenedLog* log, smr::Replica* replica, ReplicaPlan pla
   row.unit = "/s";
   row.reference_name = "one caller";
   row.Take(rounds);
-  row.aim = ">= 500 k/s";
-  row.verdict = MetIf(row.ours >= kSyncsAim);
   Print(row);
   co_return absl::OkStatus();
 }

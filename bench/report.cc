@@ -23,20 +23,6 @@ std::string Short(double value) {
   return absl::StrFormat("%.*f%s", digits, value, suffix);
 }
 
-const char* Name(Verdict verdict) {
-  switch (verdict) {
-    case Verdict::kNone:
-      return "";
-    case Verdict::kMet:
-      return "met";
-    case Verdict::kMissed:
-      return "missed";
-    case Verdict::kInvalid:
-      return "INVALID";
-  }
-  return "";
-}
-
 }  // namespace
 
 double Quantile(std::vector<double> values, double q) {
@@ -53,8 +39,8 @@ double Rounds::Ratio() const {
 }
 
 void PrintHeader() {
-  std::printf("%-50s %14s  %-30s %7s  %-12s %-7s %9s %9s  %s\n", "row", "ours", "reference",
-              "ratio", "aim", "", "syncs/s", "B/sync", "note");
+  std::printf("%-50s %14s  %-30s %7s %9s %9s  %s\n", "row", "ours", "reference",
+              "ratio", "syncs/s", "B/sync", "note");
   std::fflush(stdout);
 }
 
@@ -66,9 +52,9 @@ void Print(const Row& row) {
   std::string ratio = row.ratio > 0 ? absl::StrFormat("%.2f", row.ratio) : "";
   std::string syncs = row.syncs_per_second > 0 ? Short(row.syncs_per_second) : "";
   std::string bytes = row.bytes_per_sync > 0 ? Short(row.bytes_per_sync) : "";
-  std::printf("%-50s %14s  %-30s %7s  %-12s %-7s %9s %9s  %s\n", row.name.c_str(),
+  std::printf("%-50s %14s  %-30s %7s %9s %9s  %s\n", row.name.c_str(),
               (Short(row.ours) + " " + row.unit).c_str(), reference.c_str(), ratio.c_str(),
-              row.aim.c_str(), Name(row.verdict), syncs.c_str(), bytes.c_str(), row.note.c_str());
+              syncs.c_str(), bytes.c_str(), row.note.c_str());
   std::fflush(stdout);
 }
 

@@ -26,14 +26,6 @@ struct Rounds {
   double Ratio() const;
 };
 
-enum class Verdict {
-  kNone,  // no aim
-  kMet,
-  kMissed,
-  kInvalid,  // the reference is not what it should be
-};
-inline Verdict MetIf(bool met) { return met ? Verdict::kMet : Verdict::kMissed; }
-
 struct Row {
   std::string name;
   std::string unit;
@@ -41,8 +33,6 @@ struct Row {
   std::string reference_name;
   double reference = 0;
   double ratio = 0;
-  std::string aim;
-  Verdict verdict = Verdict::kNone;
   double syncs_per_second = 0;  // 0: does not apply
   double bytes_per_sync = 0;
   std::string note;

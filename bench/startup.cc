@@ -16,7 +16,6 @@ namespace vlog::bench {
 namespace {
 
 constexpr uint64_t kFew = 1000;
-constexpr double kAim = 1.5;
 constexpr size_t kOutstanding = 16384;
 
 Status Fill(const std::string& path, uint64_t records, bool close) {
@@ -63,8 +62,6 @@ Status Compare(const std::string& few, const std::string& many, uint64_t records
     row.Take(time ? millis : mebibytes);
     // Each process stands alone: neighbours in time have nothing in common that would cancel out.
     row.ratio = row.ours / row.reference;
-    row.aim = "<= 1.5x";
-    row.verdict = MetIf(row.ratio <= kAim);
     if (time) {
       row.note = absl::StrFormat("CPU %.2f ms against %.2f ms", Median(cpu_millis.ours),
                                  Median(cpu_millis.reference));

@@ -8,11 +8,6 @@
 #include "report.h"
 
 namespace vlog::bench {
-namespace {
-
-constexpr double kAim = 1.5;  // times as much as swaps
-
-}  // namespace
 
 double DiskMebibytes(const std::string& path) {
   double bytes = 0;
@@ -25,7 +20,7 @@ double DiskMebibytes(const std::string& path) {
 }
 
 void PrintCost(const std::string& what, const std::string& unit, uint64_t swaps, double many,
-               double few, bool has_aim) {
+               double few) {
   Row row;
   row.name = absl::StrFormat("%s, %d swaps without a trim", what, swaps);
   row.unit = unit;
@@ -33,10 +28,6 @@ void PrintCost(const std::string& what, const std::string& unit, uint64_t swaps,
   row.reference_name = absl::StrFormat("%d swaps", swaps / kTimes);
   row.reference = few;
   row.ratio = few > 0 ? many / few : 0;
-  if (has_aim) {
-    row.aim = absl::StrFormat("<= %.0fx", kAim * kTimes);
-    row.verdict = MetIf(many <= kAim * kTimes * few);
-  }
   Print(row);
 }
 

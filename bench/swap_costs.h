@@ -11,9 +11,8 @@ inline constexpr uint64_t kTimes = 10;  // as many swaps as those that they are 
 
 // Of all below a folder.
 double DiskMebibytes(const std::string& path);
-// The aim: it grows about as the swaps do.
 void PrintCost(const std::string& what, const std::string& unit, uint64_t swaps, double many,
-               double few, bool has_aim);
+               double few);
 
 }  // namespace vlog::bench
 

@@ -78,10 +78,10 @@ Status RunSwaps(const Settings& settings) {
   VLOG_RETURN_IF_ERROR(few);
   StatusOr<Cost> many = Measure((*scratch)->Path("many"), swaps);
   VLOG_RETURN_IF_ERROR(many);
-  PrintCost("disk", "MiB", swaps, many->disk, few->disk, true);
-  PrintCost("memory", "MiB", swaps, many->memory, few->memory, true);
-  PrintCost("start-up", "ms", swaps, many->start_up, few->start_up, true);
-  PrintCost("a swap", "ms", swaps, many->millis, few->millis, false);
+  PrintCost("disk", "MiB", swaps, many->disk, few->disk);
+  PrintCost("memory", "MiB", swaps, many->memory, few->memory);
+  PrintCost("start-up", "ms", swaps, many->start_up, few->start_up);
+  PrintCost("a swap", "ms", swaps, many->millis, few->millis);
   return absl::OkStatus();
 }
 

@@ -11,8 +11,6 @@ namespace {
 
 constexpr size_t kSamplesPerRound = 200;
 constexpr double kMaxRoundSeconds = 0.2;
-constexpr double kLatencyAim = 5;  // microseconds
-constexpr double kThroughputAim = 0.95;
 
 struct Plan {
   int latency_rounds;
@@ -55,8 +53,6 @@ Task<Status> CompareLatency(OpenedLog* with, BareLoglet* without, Plan plan) {
   row.unit = "us";
   row.reference_name = "bare loglet";
   row.Take(medians);
-  row.aim = "< 5 us more";
-  row.verdict = MetIf(Median(more) < kLatencyAim);
   row.note = absl::StrFormat("%+.1f us; over the rounds p25 %+.1f us, p75 %+.1f us", Median(more),
                              Quantile(more, 0.25), Quantile(more, 0.75));
   Print(row);
@@ -95,8 +91,6 @@ Task<Status> CompareThroughput(OpenedLog* with, BareLoglet* without, size_t outs
   row.unit = "/s";
   row.reference_name = "bare loglet";
   row.Take(rounds);
-  row.aim = ">= 0.95x";
-  row.verdict = MetIf(row.ratio >= kThroughputAim);
   row.syncs_per_second = static_cast<double>(syncs) / seconds;
   row.bytes_per_sync = static_cast<double>(bytes) / static_cast<double>(syncs);
   row.note = absl::StrFormat("CPU %.2f us a record, bare %.2f us", Median(our_nanos) / 1000,

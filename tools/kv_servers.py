@@ -150,11 +150,12 @@ class Server:
                 raise Failed(f"{self.name} does not become ready:\n{self.said()}")
             time.sleep(0.02)
 
-    def kill(self) -> None:
-        """SIGKILL; nothing if it has ended."""
-        if self.process is not None:
-            self.process.kill()
-            self.process.wait()
+    def kill(self, how: signal.Signals = signal.SIGKILL) -> int | None:
+        """Signals the process, if it runs, and returns its exit status."""
+        if self.process is None:
+            return None
+        self.process.send_signal(how)
+        return self.process.wait(PATIENCE)
 
 
 def says(words: str) -> Callable[[Server], bool]:

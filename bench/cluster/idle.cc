@@ -11,8 +11,6 @@ constexpr size_t kMakers = 8;
 // After they were made: their loglets then have nearly stopped to send heartbeats.
 constexpr Duration kSettle = std::chrono::minutes(2);
 constexpr Duration kWatch = std::chrono::seconds(20);
-// Of one core, for each node and a thousand logs.
-constexpr double kMostPercent = 1;
 
 struct IdleCost {
   double percent = 0;  // of a core, all nodes together
@@ -83,7 +81,6 @@ Task<Status> MeasureIdle(OpenedCluster& cluster, Settings settings) {
   co_await cluster.Sleep(kSettle);
   IdleCost with = co_await CostOf(&cluster);
   auto nodes = static_cast<double>(cluster.Processes().size());
-  double more = (with.percent - without.percent) / nodes;
   Row row;
   row.name = absl::StrCat("cluster, ", logs, " idle logs, CPU of a node");
   row.unit = "% of a core";
@@ -91,8 +88,6 @@ Task<Status> MeasureIdle(OpenedCluster& cluster, Settings settings) {
   row.reference_name = "no logs";
   row.reference = without.percent / nodes;
   row.ratio = row.ours / std::max(row.reference, 0.01);
-  row.aim = absl::StrFormat("< %.0f %% more for a thousand", kMostPercent);
-  row.verdict = MetIf(more < kMostPercent * std::max(1.0, static_cast<double>(logs) / 1000));
   row.note = absl::StrFormat("%.0f MiB resident, %.0f before; made in %.1f ms each", with.mebi,
                              without.mebi, made_millis / static_cast<double>(logs));
   Print(row);

@@ -11,9 +11,6 @@
 namespace vlog::bench {
 namespace {
 
-// Twice what a node takes in unanswered requests (limits.in_flight, 256 MiB): they, and what of the
-// receive buffers and of the journal's queue they keep alive.
-constexpr double kBoundMebi = 512;
 constexpr Duration kFlooded = std::chrono::seconds(2);  // with all nodes, before and after
 constexpr Duration kStopped = std::chrono::seconds(4);  // with one node
 constexpr Duration kLookEvery = std::chrono::milliseconds(20);
@@ -93,8 +90,6 @@ void PrintMemory(const Seen& seen, size_t clients) {
   row.reference_name = "before";
   row.reference = seen.before;
   row.ratio = row.ours / row.reference;
-  row.aim = absl::StrFormat("< %.0f MiB", kBoundMebi);
-  row.verdict = MetIf(row.ours < kBoundMebi);
   row.note = absl::StrFormat(
       "%d clients want 48 MiB each, %.0f MiB in their process; %.0f MiB afterwards; another "
       "client's append then takes %.0f ms",

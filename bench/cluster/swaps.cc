@@ -37,9 +37,9 @@ Task<Status> Measure(OpenedCluster& cluster, Settings settings) {
   VLOG_CO_RETURN_IF_ERROR(few);
   StatusOr<Cost> many = co_await SwapOften(&cluster, swaps - swaps / kTimes);
   VLOG_CO_RETURN_IF_ERROR(many);
-  PrintCost("cluster, disk of a node", "MiB", swaps, many->disk, few->disk, true);
-  PrintCost("cluster, memory of a node", "MiB", swaps, many->memory, few->memory, true);
-  PrintCost("cluster, a swap", "ms", swaps, many->millis, few->millis, false);
+  PrintCost("cluster, disk of a node", "MiB", swaps, many->disk, few->disk);
+  PrintCost("cluster, memory of a node", "MiB", swaps, many->memory, few->memory);
+  PrintCost("cluster, a swap", "ms", swaps, many->millis, few->millis);
   co_return absl::OkStatus();
 }
 

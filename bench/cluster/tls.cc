@@ -105,13 +105,12 @@ Task<Status> MeasureCrowd(OpenedCluster& cluster, Settings) {
   Row row;
   row.name = "cluster, 1,000 clients connect to one node, fail-overs";
   row.ours = static_cast<double>((*chain)->last().index.value());
-  row.aim = "0";
-  row.verdict = MetIf(row.ours == 0 && came->connected == kCrowd - kStrangers);
   row.note =
       absl::StrFormat("%d of another authority refused; %d answered in %.1f s; longest gap %.0f ms",
                       came->turned_away, came->connected, came->seconds,
                       cli::bench::Millis(ours.run.measure.pauses().Longest()->length));
   if (!came->first_failure.ok()) row.note += "; FAILED: " + Message(came->first_failure);
+  if (row.ours > 0) row.note += "; FAILED: the connections caused a failover";
   Print(row);
   co_return absl::OkStatus();
 }

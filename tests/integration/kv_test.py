@@ -22,7 +22,7 @@ sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 sys.path.insert(0, os.path.join(sys.path[0], "..", "..", "tools"))
 
 import vlogd_test  # noqa: E402
-from kv_servers import Client, Refused  # noqa: E402
+from kv_servers import Client, Refused, Server, says  # noqa: E402
 from partitions import Partitions  # noqa: E402
 from vlogd_test import PATIENCE, environment, poll  # noqa: E402
 
@@ -32,32 +32,6 @@ KINDS = ["sequencer", "paxos", "raft"]
 # What JUDGE calls them, and their keys.
 COMMANDS = {"set": ("SET", "register"), "get": ("GET", "register"), "add": ("INCR", "counter"),
             "count": ("GET", "counter"), "push": ("RPUSH", "queue"), "pop": ("LPOP", "queue")}
-
-
-class Server:
-    """A vlog-kv, one life after the other."""
-
-    def __init__(self, name: str, folder: str, port: int, *arguments: str) -> None:
-        self.log_name, self.port = os.path.join(folder, name), port
-        self.arguments = [PROGRAM, "--port", str(port), *arguments]
-        self.process: subprocess.Popen[bytes] | None = None
-
-    def start(self) -> None:
-        """Returns when it is ready."""
-        with open(self.log_name, "wb") as log:
-            self.process = subprocess.Popen(self.arguments, stderr=log, env=environment())
-        poll(lambda: "ready on" in self.log(), lambda: "not ready: " + self.log())
-
-    def log(self) -> str:
-        """What this life has said."""
-        with open(self.log_name, encoding="utf-8") as file:
-            return file.read()
-
-    def end(self, how: signal.Signals = signal.SIGKILL) -> int:
-        """This life is over; its exit code."""
-        assert self.process is not None
-        self.process.send_signal(how)
-        return self.process.wait(PATIENCE)
 
 
 class Using(threading.Thread):
@@ -120,9 +94,11 @@ class Kv(vlogd_test.Vlogd):
     def server(self, name: str, *arguments: str) -> Server:
         """One that runs; killed at the end of the test."""
         port, = vlogd_test.free_ports(1)
-        server = Server(name, self.folder, port, *arguments)
+        server = Server(name, port, [PROGRAM, "--port", str(port), *arguments],
+                        os.path.join(self.folder, name), says("ready on"))
         server.start()
-        self.addCleanup(server.end)
+        server.await_ready()
+        self.addCleanup(server.kill)
         return server
 
     def alone(self) -> Server:
@@ -135,13 +111,15 @@ class Kv(vlogd_test.Vlogd):
         client = Client(server.port)
         self.assertEqual(client.ask("RPUSH", "list", "a", "b"), 2)
         self.assertEqual(client.ask("SET", "k", "v", "EX", "100"), "OK")
-        server.end()
+        server.kill()
         server.start()
+        server.await_ready()
         client = Client(server.port)
         self.assertEqual(client.ask("LRANGE", "list", "0", "-1"), ["a", "b"])
         self.assertIn(client.ask("TTL", "k"), range(50, 101))
-        self.assertEqual(server.end(signal.SIGTERM), 0)
+        self.assertEqual(server.kill(signal.SIGTERM), 0)
         server.start()
+        server.await_ready()
 
     def test_a_log_of_a_release_gives_the_same_data(self) -> None:
         """Version 0.1.3 wrote an image with one value of each type, and commands behind it."""
@@ -211,7 +189,7 @@ class Kv(vlogd_test.Vlogd):
             for count, server in enumerate(servers, 1):
                 print(file=program.stdin, flush=True)
                 self.assertEqual(program.stdout.readline(), "%d\n" % count)
-                server.end()
+                server.kill()
 
     def test_redis_py_goes_to_the_next_server(self) -> None:
         """With its lock, which is a script."""
@@ -245,7 +223,7 @@ class Kv(vlogd_test.Vlogd):
             self.assertEqual(":".join(client.ask("SENTINEL", "get-master-addr-by-name", "any")),
                              more[1] if more else "127.0.0.1:%d" % server.port)
             client.close()
-            server.end()
+            server.kill()
 
     def test_one_order_explains_each_key_while_servers_and_nodes_die(self) -> None:
         """And the log is swapped, and its leader is cut off, and stands still."""
@@ -269,7 +247,7 @@ class Kv(vlogd_test.Vlogd):
             # A fail-over that is still under way may be first.
             poll(lambda: subprocess.run(swap, stdout=subprocess.DEVNULL, timeout=PATIENCE,
                                         env=environment()).returncode == 0, lambda: "no swap")
-            victim.end()
+            victim.kill()
             network.alone = node
             time.sleep(1)
             network.alone = None
@@ -277,6 +255,7 @@ class Kv(vlogd_test.Vlogd):
             time.sleep(0.3)
             node.process.send_signal(signal.SIGCONT)
             victim.start()
+            victim.await_ready()
             if turn % 3 == 1:
                 node.stop(signal.SIGKILL)
                 network.start(node)
