@@ -128,6 +128,12 @@ class Bench(unittest.TestCase):
         self.assertEqual(self.vlog(*cluster, "logs")[0], "")
         self.assertIsNone(node.process.poll())
 
+    def test_a_fault_that_the_end_of_the_run_cuts_short_gets_a_warning(self):
+        _, err = self.vlog("bench", "--rate", "100", "--time", "1s",
+                           "--at", "100ms pause 2 for 100ms", "--at", "900ms pause 3 for 5s")
+        self.assertIn("the end of the run cuts 'pause 3 for 5s' short", err)
+        self.assertNotIn("cuts 'pause 2", err)
+
     def test_other_systems_get_the_same_load(self):
         out, err = self.vlog("bench", "--calm", "--time", "1s", "--outstanding", "16",
                              "--writers", "2", "--beside", "floor", "--beside", "etcd",

@@ -5,6 +5,7 @@
 #include "scenario/parse.h"
 #include "vlog/bench/plan.h"
 #include "vlog/bench/plan_file.h"
+#include "vlog/bench/result.h"
 
 namespace vlog::cli::bench::bench_plan_test {
 namespace {
@@ -44,6 +45,22 @@ TEST_CASE("Bench plan: what only the simulator can do is left out, with what cou
   CHECK(arguments.events.size() == 1);
   CHECK(arguments.expect.size() == 1);
   CHECK(arguments.left_out.size() == 5);
+}
+
+TEST_CASE("Bench plan: a count of events that the plan lacks is still checked") {
+  Arguments arguments;
+  REQUIRE(TakePlan("1s end\nexpect swaps >= 1\n", "a.vlog", &arguments).ok());
+  CHECK(arguments.expect.size() == 1);
+  CHECK(arguments.left_out.empty());
+}
+
+TEST_CASE("Bench result: a run with failed appends has not reached its rate") {
+  Result result;
+  result.setup.rate = 300;
+  result.setup.time = result.took = std::chrono::seconds(6);
+  CHECK(RateReached(result));
+  result.failed = 1;
+  CHECK_FALSE(RateReached(result));
 }
 
 TEST_CASE("Bench plan: of several scenarios one has to be chosen") {

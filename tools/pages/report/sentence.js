@@ -109,7 +109,7 @@ function writeVerdict() {
   }
   const read = verdict.read === undefined ? '' : `, ${count(verdict.read)} read back`;
   place.append(`${counted(verdict.acked, 'record')} acknowledged${read}. `);
-  if (verdict.failed) place.append(`${counted(verdict.failed, 'append')} failed. `);
+  if (verdict.failed) html('strong', { class: 'bad' }, place, `${counted(verdict.failed, 'append')} failed. `);
   if (verdict.unknown) place.append(`The outcome of ${counted(verdict.unknown, 'append')} is unknown. `);
   const worst = faults.filter((fault) => typeof fault.gap_ms === 'number')
     .sort((a, b) => (b.gap_ms ?? 0) - (a.gap_ms ?? 0))[0];

@@ -7,6 +7,7 @@
 
 #include "absl/strings/str_join.h"
 #include "env/real/temp_directory.h"
+#include "scenario/parse.h"
 #include "stop_signals/stop_signals.h"
 #include "trace/messages.h"
 #include "vlog/bench/beside/floor_server.h"
@@ -159,7 +160,14 @@ class BenchCommand {
     stage.kinds = std::move(kinds);
     if (arguments_.calm) return std::vector<Action>();
     if (arguments_.events.empty()) return UsualActions(stage);
-    return PlanActions(arguments_.events, stage);
+    StatusOr<std::vector<Action>> actions = PlanActions(arguments_.events, stage);
+    VLOG_RETURN_IF_ERROR(actions);
+    for (const Action& action : *actions) {
+      if (!OutlastsRun(action, stage.time)) continue;
+      Say("warning: the end of the run cuts '" + scenario::Print(action.event) +
+          "' short; raise --time to measure all of it");
+    }
+    return actions;
   }
 
   Task<StatusOr<client::Cluster*>> OpenNodes() {

@@ -164,6 +164,8 @@ Task<void> Load::Finish() {
   // Else nobody waited any more: there was nothing left to write.
   if (result_->failed > 0) measure_->Finish(scheduler_.Now());
   result_->took = measure_->pauses().last_ack() - measure_->started();
+  // An outage that lasts to the end of the run counts against the rate.
+  if (result_->failed > 0) result_->took = std::max(result_->took, result_->ran);
 }
 
 std::vector<Written> Load::TakeWritten() {

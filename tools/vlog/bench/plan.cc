@@ -118,6 +118,14 @@ bool IsForSimulator(const scenario::Event& event) {
          of_client(std::get_if<scenario::Pause>(&event));
 }
 
+bool OutlastsRun(const Action& action, Duration time) {
+  auto outlasts = [left = time - action.at](const auto& event) {
+    if constexpr (requires { event.lasts; }) return event.lasts && event.lasts->least > left;
+    return false;
+  };
+  return std::visit(outlasts, action.event);
+}
+
 bool NeedsWires(const std::vector<Action>& actions) {
   return std::any_of(actions.begin(), actions.end(), [](const Action& action) {
     return action.when || std::holds_alternative<scenario::Cut>(action.event) ||

@@ -32,6 +32,9 @@ struct Stage {
 // Whether the simulator alone can do it, on any stage.
 bool IsForSimulator(const scenario::Event& event);
 
+// Whether the action is a fault whose duration reaches past the end of a run of this length.
+bool OutlastsRun(const Action& action, Duration time);
+
 // Whether it needs all messages to go through this process.
 bool NeedsWires(const std::vector<Action>& actions);
 // Whether somebody who swaps is to be killed, so that swaps need processes of their own.

@@ -34,12 +34,12 @@ void TakeLoad(const scenario::Scenario& plan, Setup* setup) {
   }
 }
 
-// Whether something that is counted is left to happen.
-bool Counts(const scenario::Expectation& expectation, const Arguments& arguments) {
+// False if the expectation counts events of which the plan has some that only the simulator runs.
+bool Counts(const scenario::Expectation& expectation, const scenario::Scenario& plan) {
   const auto* count = std::get_if<scenario::CountAtLeast>(&expectation);
   if (count == nullptr) return true;
-  return std::any_of(arguments.events.begin(), arguments.events.end(), [count](const auto& event) {
-    return scenario::Print(event.event).starts_with(count->event);
+  return std::none_of(plan.events.begin(), plan.events.end(), [count](const auto& event) {
+    return IsForSimulator(event.event) && scenario::Print(event.event).starts_with(count->event);
   });
 }
 
@@ -63,7 +63,7 @@ Status TakePlan(std::string_view text, const std::string& name, Arguments* argum
     if (!possible) arguments->left_out.push_back(scenario::Print(event));
   }
   for (const scenario::Expectation& expectation : plan.expect) {
-    bool possible = CheckExpectation(expectation).ok() && Counts(expectation, *arguments);
+    bool possible = CheckExpectation(expectation).ok() && Counts(expectation, plan);
     if (possible) arguments->expect.push_back(expectation);
     if (!possible) arguments->left_out.push_back("expect " + scenario::Print(expectation));
   }

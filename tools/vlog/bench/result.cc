@@ -14,7 +14,7 @@ double GotPerSecond(const Result& result) {
 bool RateReached(const Result& result) {
   const Setup& setup = result.setup;
   if (setup.rate == 0) return true;
-  return !result.fell_behind && result.took <= setup.time + Grace(setup.time);
+  return !result.fell_behind && result.failed == 0 && result.took <= setup.time + Grace(setup.time);
 }
 
 bool LostIsKnown(const Result& result) { return result.read_back.ok() || result.findings.lost > 0; }
