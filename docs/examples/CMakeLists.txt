@@ -22,4 +22,5 @@ endforeach()
 add_executable(example-plain-c plain_c.c)
 target_link_libraries(example-plain-c PRIVATE vlog_c)
 set_target_properties(example-plain-c PROPERTIES C_STANDARD 99 C_EXTENSIONS OFF)
-target_compile_options(example-plain-c PRIVATE -Wall -Wextra -Wpedantic -Werror)
+target_compile_options(example-plain-c PRIVATE -Wall -Wextra -Wpedantic
+                       $<$<BOOL:${VIRTUALLOG_WERROR}>:-Werror>)

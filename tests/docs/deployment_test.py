@@ -16,7 +16,10 @@ class Deployment(example_cluster.TestCase):
     def test_service_configuration_is_valid(self):
         [configuration] = manual.blocks(example_cluster.DEPLOY, "toml")
         (self.folder / "node.toml").write_text(configuration, encoding="utf-8")
-        self.assertNotIn("warning", self.shell("vlogd --config node.toml --check-config"))
+        check = "vlogd --config node.toml --check-config --tls-dir certs"
+        self.assertIn("warning: the node will not start", self.shell(check))
+        self.assertNotIn("warning", self.shell(
+            f"vlog cert make certs --nodes 3 > /dev/null 2>&1; rm certs/ca.key; {check}"))
 
     def test_monitoring_and_troubleshooting(self):
         page = "docs/operate/monitoring.md"

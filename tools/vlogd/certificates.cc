@@ -30,7 +30,8 @@ StatusOr<std::shared_ptr<env::TlsSecurity>> OpenCertificates(server::LoadedConfi
   StatusOr<std::shared_ptr<env::TlsSecurity>> security = env::TlsSecurity::Open(std::move(options));
   if (absl::IsNotFound(security.status())) {
     return absl::NotFoundError(Message(security.status()) +
-                               "; 'vlog cert make DIR --nodes N' makes certificates for N nodes");
+                               "; copy the node's files and ca.crt from the directory that holds "
+                               "ca.key, where 'vlog cert make DIR --nodes N' creates them");
   }
   VLOG_RETURN_IF_ERROR(security);
   std::string cluster = server::HexIdText((*security)->certificate()->cluster.value());

@@ -6,6 +6,7 @@
 #include <optional>
 #include <sstream>
 
+#include "certificates.h"
 #include "program.h"
 #include "server/config.h"
 #include "server/config/keys.h"
@@ -139,7 +140,10 @@ int Run(const Arguments& arguments) {
                     "\n  'vlogd --help' lists the settings and shows how to begin");
   }
   if (arguments.check_config) {
-    for (const std::string& warning : loaded->warnings) Complain("warning: " + warning);
+    server::LoadedConfig checked = *loaded;
+    Status usable = OpenCertificates(&checked).status();
+    if (!usable.ok()) checked.warnings.push_back("the node will not start: " + Message(usable));
+    for (const std::string& warning : checked.warnings) Complain("warning: " + warning);
     std::printf("%s", server::EffectiveConfigText(*loaded).c_str());
     return kGood;
   }
