@@ -75,8 +75,8 @@ class Using(threading.Thread):
             raise
         ended = time.monotonic_ns()
         if what in ("get", "pop"):
-            value = answer or ""
-        count = int(answer or 0) if what in ("add", "count") else 0
+            value = str(answer or "")
+        count = int(str(answer or 0)) if what in ("add", "count") else 0
         self.note(what, key, value, count, began, ended)
         return answer is not None
 
