@@ -149,7 +149,7 @@ class Kv(vlogd_test.Vlogd):
                     b"GET \"a\r\n", os.urandom(5000)):
             client = Client(server.port)
             client.socket.sendall(bad)
-            self.assertEqual(good.ask("INCR", "n") > 0, True)
+            self.assertGreater(int(str(good.ask("INCR", "n"))), 0)
             client.close()
 
     def test_a_long_queue_that_moves_is_not_refused(self) -> None:
@@ -220,8 +220,8 @@ class Kv(vlogd_test.Vlogd):
                                  "--password-file", password, *more)
             client = Client(server.port)
             client.ask("AUTH", "written on Windows")
-            self.assertEqual(":".join(client.ask("SENTINEL", "get-master-addr-by-name", "any")),
-                             more[1] if more else "127.0.0.1:%d" % server.port)
+            self.assertEqual(client.ask("SENTINEL", "get-master-addr-by-name", "any"),
+                             (more[1] if more else "127.0.0.1:%d" % server.port).split(":"))
             client.close()
             server.kill()
 

@@ -40,10 +40,12 @@ KeyPtr NewKey() {
   return key;
 }
 
-void SetSubject(X509_NAME* name, const std::string& text) {
-  X509_NAME_add_entry_by_txt(name, "CN", MBSTRING_UTF8,
+std::unique_ptr<X509_NAME, Freed<X509_NAME_free>> CommonName(const std::string& text) {
+  std::unique_ptr<X509_NAME, Freed<X509_NAME_free>> name(X509_NAME_new());
+  X509_NAME_add_entry_by_txt(name.get(), "CN", MBSTRING_UTF8,
                              reinterpret_cast<const unsigned char*>(text.data()),
                              static_cast<int>(text.size()), -1, 0);
+  return name;
 }
 
 // `authority`: what vouches for it, or the certificate itself.
@@ -88,7 +90,7 @@ X509Ptr NewCertificate(EVP_PKEY* key, const std::string& subject, Validity valid
   BN_free(serial);
   ASN1_TIME_set(X509_getm_notBefore(certificate.get()), validity.begins.unix_millis / 1000);
   ASN1_TIME_set(X509_getm_notAfter(certificate.get()), validity.ends.unix_millis / 1000);
-  SetSubject(X509_get_subject_name(certificate.get()), subject);
+  X509_set_subject_name(certificate.get(), CommonName(subject).get());
   X509_set_pubkey(certificate.get(), key);
   return certificate;
 }
@@ -190,7 +192,7 @@ StatusOr<Request> NewRequest(const std::string& uri, const std::string& key_text
   X509RequestPtr request(X509_REQ_new());
   StatusOr<Certificate> whose = ParseUri(uri);
   VLOG_CHECK(whose.ok(), "a request is for somebody");
-  SetSubject(X509_REQ_get_subject_name(request.get()), NameOf(*whose));
+  X509_REQ_set_subject_name(request.get(), CommonName(NameOf(*whose)).get());
   X509_REQ_set_pubkey(request.get(), key.get());
   STACK_OF(X509_EXTENSION)* extensions = nullptr;
   GENERAL_NAMES* names = NamesOf({uri});
