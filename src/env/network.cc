@@ -61,7 +61,9 @@ const char* ToString(Disconnect reason) {
 
 Status DisconnectError(Disconnect reason, const std::string& message) {
   Status status = absl::UnavailableError(message);
-  status.SetPayload(kReasonUrl, absl::Cord(std::to_string(static_cast<int>(reason))));
+  // Not a temporary: clang and g++ mangle that constructor of Cord differently.
+  const std::string number = std::to_string(static_cast<int>(reason));
+  status.SetPayload(kReasonUrl, absl::Cord(number));
   return status;
 }
 

@@ -35,7 +35,8 @@ Status WithDetail(Status status, const std::string& detail) {
 std::string DetailOf(const Status& status) { return GetPayload(status, kDetailUrl); }
 
 Status WithRefusal(Status status, Refusal refusal) {
-  status.SetPayload(kRefusalUrl, absl::Cord(std::string(1, static_cast<char>(refusal))));
+  const std::string code(1, static_cast<char>(refusal));
+  status.SetPayload(kRefusalUrl, absl::Cord(code));
   return status;
 }
 

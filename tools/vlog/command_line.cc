@@ -1,6 +1,7 @@
 #include "command_line.h"
 
 #include "absl/strings/numbers.h"
+#include "help/layout.h"
 #include "server/config/values.h"
 
 namespace vlog::cli {
@@ -30,6 +31,7 @@ uint64_t ParseNumber(const std::string& text) {
 
 CommandLine::CommandLine()
     : app_("Read, write and manage VirtualLog shared logs in a local directory or on a cluster.") {
+  app_.formatter(std::make_shared<tools::HelpLayout>());
   app_.require_subcommand(1);
   app_.fallthrough();
   CLI::Option* dir =

@@ -6,6 +6,7 @@
 #include <cstdio>
 #include <string>
 
+#include "help/layout.h"
 #include "lab/arguments.h"
 #include "vlog_sim/runner.h"
 
@@ -62,6 +63,7 @@ int main(int argc, char** argv) {
   CLI::App app{
       "Run scenario files or built-in simulations (--list) in a deterministic simulator with\n"
       "fault injection and virtual time. The same scenario and seed always produce the same run."};
+  app.formatter(std::make_shared<vlog::tools::HelpLayout>());
   app.name("vlog-sim")->set_version_flag("--version", VLOG_VERSION);
   uint64_t seed = 0;
   SimRun run;
