@@ -35,7 +35,7 @@ std::vector<Case> CasesOf(const Settings& settings) {
 struct Seen {
   uint64_t records = 0;
   uint64_t bytes = 0;
-  uint64_t first_bytes = 0;
+  uint64_t last_bytes = 0;
 };
 
 Task<Status> ReadAll(virtuallog::SharedLog* log, Lsn tail, Seen* seen) {
@@ -48,7 +48,7 @@ Task<Status> ReadAll(virtuallog::SharedLog* log, Lsn tail, Seen* seen) {
       run.ForEach([seen](Lsn, std::string_view payload) {
         ++seen->records;
         seen->bytes += payload.size();
-        seen->first_bytes += static_cast<unsigned char>(payload.front());
+        seen->last_bytes += static_cast<unsigned char>(payload.back());
       });
     }
   }
@@ -88,7 +88,7 @@ Task<Status> Measure(boost::asio::any_io_executor executor, std::string path, Ca
     double seconds = watch.Seconds();
     bool complete = seen.records == what.records &&
                     seen.bytes == what.records * what.payload_bytes &&
-                    seen.first_bytes == what.records * 'r';
+                    seen.last_bytes == what.records * '.';
     if (!complete) co_return absl::DataLossError("records are missing");
     if (round > 0) cpu += CpuSeconds() - cpu_before;
     StatusOr<double> bare = ReadFiles(files, kBareRead);
