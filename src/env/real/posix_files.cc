@@ -147,6 +147,12 @@ Status SyncFolder(const std::string& path) {
   return absl::InternalError(absl::StrCat("sync ", path, ": ", std::strerror(errno)));
 }
 
+std::string AbsolutePath(const std::string& path) {
+  std::error_code error;
+  std::filesystem::path absolute = std::filesystem::absolute(path, error);
+  return error ? path : absolute.string();
+}
+
 std::string FolderOf(const std::string& path) {
   std::filesystem::path parent = std::filesystem::path(path).parent_path();
   return parent.empty() ? "." : parent.string();

@@ -44,6 +44,8 @@ std::optional<Bytes> ReadCached(int fd, uint64_t offset, size_t length);
 // False: it was there. A new one is durable once the folder around it is synced.
 StatusOr<bool> MakeFolder(const std::string& root, const std::string& path);
 std::string FolderOf(const std::string& path);
+// `path` from the current directory; unchanged if that directory no longer exists.
+std::string AbsolutePath(const std::string& path);
 
 // As SyncDirectory(), List(), FreeBytes() and Lock() of a Disk.
 Status SyncFolder(const std::string& path);

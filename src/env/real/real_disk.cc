@@ -95,8 +95,9 @@ class RealFile final : public File {
 }  // namespace
 
 RealDisk::RealDisk(async::Scheduler& scheduler, std::string root)
-    : scheduler_(scheduler), root_(std::move(root)), writer_("vlog-disk"), reader_("vlog-read") {
-  while (root_.size() > 1 && root_.back() == '/') root_.pop_back();
+    : scheduler_(scheduler), name_(std::move(root)), writer_("vlog-disk"), reader_("vlog-read") {
+  while (name_.size() > 1 && name_.back() == '/') name_.pop_back();
+  root_ = AbsolutePath(name_);
 }
 
 RealDisk::~RealDisk() = default;

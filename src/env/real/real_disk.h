@@ -28,13 +28,14 @@ class RealDisk final : public Disk {
   Task<Status> SyncDirectory(std::string name) override;
   Task<StatusOr<uint64_t>> FreeBytes() override;
   Task<StatusOr<std::unique_ptr<DiskLock>>> Lock(std::string name) override;
-  std::string RootName() const override { return root_; }
+  std::string RootName() const override { return name_; }
 
  private:
   std::string Path(const std::string& name) const;
 
   async::Scheduler& scheduler_;
-  std::string root_;
+  std::string name_;               // as the caller gave it
+  std::string root_;               // absolute, so that chdir() does not move an open directory
   DescriptorReserve descriptors_;  // before the threads, which use it
   DiskThread writer_;
   DiskThread reader_;

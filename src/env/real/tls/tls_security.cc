@@ -3,6 +3,7 @@
 #include <chrono>
 #include <cstdlib>
 
+#include "env/real/posix_files.h"
 #include "env/real/tls/tls_files.h"
 #include "env/real/tls/tls_folder.h"
 #include "env/real/tls/tls_session.h"
@@ -23,6 +24,8 @@ StatusOr<std::shared_ptr<TlsSecurity>> TlsSecurity::Open(TlsOptions options) {
   StatusOr<std::shared_ptr<const TlsContext>> context = security->Read();
   VLOG_RETURN_IF_ERROR(context);
   security->context_ = *std::move(context);
+  // Reloads must find the same files after a chdir().
+  security->options_.folder = AbsolutePath(opened.folder);
   return security;
 }
 
