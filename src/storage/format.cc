@@ -113,6 +113,12 @@ bool MayBeFrame(std::string_view data) {
   return kind == kGroupKind || kind == kEntryKind;
 }
 
+uint64_t ClaimedFrameBytes(std::string_view data) {
+  uint64_t meta = GetFixed<uint16_t>(data.data() + 6);
+  uint64_t payload = GetFixed<uint32_t>(data.data() + 8);
+  return Padded(kFrameHeaderBytes + meta + payload);
+}
+
 FrameState DecodeFrame(JournalId journal, JournalPosition at, const Bytes& data, Frame* frame) {
   std::string_view view = data.view();
   if (view.size() < kFrameHeaderBytes || !MayBeFrame(view)) return FrameState::kInvalid;

@@ -83,6 +83,9 @@ enum class FrameState { kValid, kBadPayload, kInvalid };
 // A quick look that rules most positions out. REQUIRES: kFrameHeaderBytes readable bytes.
 bool MayBeFrame(std::string_view data);
 
+// The length that a frame claims to have; not checked. REQUIRES: as MayBeFrame().
+uint64_t ClaimedFrameBytes(std::string_view data);
+
 // Reads the frame at the start of `data`, which lies at `at`. kBadPayload: an entry whose header
 // and meta are intact but whose payload is not. kInvalid also if `data` ends before the frame does.
 FrameState DecodeFrame(JournalId journal, JournalPosition at, const Bytes& data, Frame* frame);

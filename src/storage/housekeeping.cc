@@ -1,6 +1,7 @@
 // The journal's work in the background: segments made ready and recycled, checkpoints.
 #include <algorithm>
 
+#include "storage/compactor.h"
 #include "storage/journal.h"
 
 namespace vlog::storage {
@@ -52,9 +53,11 @@ Task<void> Journal::HousekeepLoop() {
       if (more) reclaim_ = true;
     } else if (ExtensionDue()) {
       co_await ExtendActive();
+    } else if (CompactionDue() <= env_.scheduler().Now()) {
+      co_await CompactStep();
     } else {
-      Instant until = Instant::Max();
-      if (!MayWriteIndex()) until = index_retry_;
+      Instant until = CompactionDue();
+      if (!MayWriteIndex()) until = std::min(until, index_retry_);
       if (!full_.ok()) until = std::min(until, make_retry_);
       co_await housekeeping_.Wait(until);
       // Space may have returned.
@@ -70,10 +73,13 @@ Task<void> Journal::MakeNextSegment() {
   Status made;
   if (there) {
     made = co_await env_.disk().SyncDirectory(contents_.files.directory());
+  } else if (compactor_->reserve_in_use()) {
+    made = absl::ResourceExhaustedError("compaction is using the last free space");
   } else {
     made = co_await contents_.files.Make(next);
     if (made.ok()) contents_.segments.push_back(next);
   }
+  if (absl::IsResourceExhausted(made) && full_.ok()) compactor_->Wake();
   next_ready_ = made.ok();
   make_status_ = made;
   full_ = absl::IsResourceExhausted(made) ? made : absl::OkStatus();
@@ -124,6 +130,7 @@ Task<void> Journal::WriteCheckpoint() {
   reach_[older] = checkpoint.at;
   checkpoint_bytes_ = size;
   since_checkpoint_ -= covered;
+  compactor_->Wake();
 }
 
 bool Journal::NoteWritten(const Status& written) {
@@ -138,7 +145,8 @@ bool Journal::NoteWritten(const Status& written) {
 bool Journal::MayWriteIndex() const { return env_.scheduler().Now() >= index_retry_; }
 
 void Journal::ReclaimSoon() {
-  reclaim_ = true;
+  reclaim_ = trimmed_ = true;
+  compactor_->Wake();
   housekeeping_.NotifyAll();
 }
 
@@ -164,6 +172,7 @@ Task<bool> Journal::ReclaimOne() {
   std::vector<uint64_t> segments = contents_.segments;
   for (uint64_t segment : segments) {
     if (segment >= last_end_.segment) break;
+    if (compactor_->Reads(segment)) continue;
     auto held = held_by_.find(segment);
     if (held != held_by_.end()) {
       Stream* stream = contents_.streams.Find(held->second.first);
@@ -186,6 +195,37 @@ Task<bool> Journal::ReclaimOne() {
     co_return discarded.ok();
   }
   co_return false;
+}
+
+// Only a life that has written compacts, because that has raised the format version.
+Instant Journal::CompactionDue() const {
+  return marked_dirty_ ? compactor_->due() : Instant::Max();
+}
+
+Task<void> Journal::CompactStep() {
+  bool used_reserve = compactor_->reserve_in_use();
+  std::vector<uint64_t> replaced = co_await compactor_->Step(ReclaimableBelow(), !full_.ok());
+  const Status& stepped = compactor_->status();
+  if (absl::IsInternal(stepped)) StopForGood(std::vector<Pending>(), stepped);
+  if (used_reserve && !compactor_->reserve_in_use()) make_status_ = absl::OkStatus();
+  // Trims of the inputs were skipped while they were copied.
+  if (!replaced.empty() || !stepped.ok()) reclaim_ = true;
+  for (uint64_t segment : replaced) {
+    held_by_.erase(segment);
+    std::erase_if(closed_, [segment](const auto& closed) { return closed->segment() == segment; });
+  }
+}
+
+Task<void> Journal::CompactBeforeClose() {
+  Instant deadline = env_.scheduler().Now() + options_.compact_at_close;
+  // On a full disk, the reserve and the first pack may each fail once before the reserve is used.
+  int errors = 0;
+  while (trimmed_ && errors < 3 && stopped_.ok() && CompactionDue() != Instant::Max() &&
+         env_.scheduler().Now() < deadline) {
+    co_await CompactStep();
+    errors += !compactor_->status().ok();
+  }
+  co_await compactor_->Abandon();
 }
 
 Task<void> Journal::ReclaimAll() {

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "storage/compactor.h"
+
 namespace vlog::storage {
 namespace {
 
@@ -19,6 +21,7 @@ Journal::Journal(env::Env& env, std::string directory, JournalOptions options, S
       options_(options),
       contents_(env, std::move(directory), options.segment_bytes, std::move(factory)),
       reader_(contents_),
+      compactor_(std::make_unique<Compactor>(env.scheduler(), contents_, reader_)),
       work_(env.scheduler()),
       delivery_(env.scheduler()),
       housekeeping_(env.scheduler()),
@@ -161,6 +164,7 @@ Task<Status> Journal::PrepareToWrite(uint64_t bytes, EntryClass entry_class) {
     Status dirty = co_await WriteMeta(std::nullopt);
     VLOG_CO_RETURN_IF_ERROR(dirty);
     marked_dirty_ = true;
+    housekeeping_.NotifyAll();
   }
   for (;;) {
     uint64_t end = write_end_.offset + bytes;
@@ -342,6 +346,7 @@ Task<Status> Journal::Close() {
   while (!closed_.empty() && MayWriteIndex()) co_await WriteClosedIndex();
   if (MayWriteIndex()) co_await WriteCheckpoint();
   co_await ReclaimAll();
+  co_await CompactBeforeClose();
   VLOG_CO_RETURN_IF_ERROR(stopped_);
   // Also where a full disk had no room for the checkpoint: no mark follows the last group, and this
   // takes no space.

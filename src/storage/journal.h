@@ -2,7 +2,8 @@
 //
 // Whatever waits is written as one group and synced once; what a finished sync covered is applied
 // to the streams' states and acknowledged, in order. Segments are made ready before they are used
-// and recycled when nothing in them is needed. A failed sync is final: the journal stops. A full
+// and recycled when nothing in them is needed; sparse ones are compacted (compactor.h).
+// A failed sync is final: the journal stops. A full
 // disk refuses data and still takes control entries (seals, promises) for a while, and trims for
 // longer: they are what makes room.
 //
@@ -28,6 +29,8 @@
 
 namespace vlog::storage {
 
+class Compactor;
+
 struct JournalOptions {
   uint64_t segment_bytes = 64 << 20;
   // Bytes handed to the disk at once, about 2 ms' worth, so that a seal never queues behind more;
@@ -40,6 +43,9 @@ struct JournalOptions {
   // When idle for this long, an empty group makes the last "synced up to" durable, which shows the
   // last entries to readers in other processes.
   Duration idle_mark = std::chrono::milliseconds(10);
+  // After a trim, Close() continues compaction for at most this long, so that short-lived processes
+  // free space too.
+  Duration compact_at_close = std::chrono::seconds(5);
 };
 
 // From the first to be refused on a full disk to the last.
@@ -149,6 +155,9 @@ class Journal {
   bool NoteWritten(const Status& written);  // of an index or a checkpoint
   Task<bool> ReclaimOne();
   Task<void> ReclaimAll();
+  Instant CompactionDue() const;
+  Task<void> CompactStep();
+  Task<void> CompactBeforeClose();
   bool IsNeeded(const SegmentIndex& index);
   uint64_t ReclaimableBelow() const;
   bool ExtensionDue() const;
@@ -159,6 +168,7 @@ class Journal {
   JournalOptions options_;
   JournalContents contents_;
   JournalReader reader_;
+  std::unique_ptr<Compactor> compactor_;
   std::unique_ptr<StateFile> meta_;
   uint64_t boot_ = 0;
   bool marked_dirty_ = false;  // the meta file says that this life has written
@@ -191,6 +201,7 @@ class Journal {
   Instant index_retry_;                // after a failure, no index or checkpoint is written before
   std::deque<std::shared_ptr<SegmentIndex>> closed_;  // indexes that are not yet on disk
   bool reclaim_ = false;
+  bool trimmed_ = false;  // in this life
   std::map<uint64_t, std::pair<StreamId, uint64_t>>
       held_by_;  // segment -> stream and its end there
 

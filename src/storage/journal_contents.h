@@ -39,7 +39,8 @@ struct JournalContents {
   // Takes a durable entry of the group that starts at `group_offset` of the active segment.
   Status Apply(const Entry& entry, uint64_t group_offset) {
     if (entry.count > 0) {
-      active->Add(entry.stream, entry.first, entry.first + entry.count, group_offset);
+      active->Add(entry.stream, entry.first, entry.first + entry.count, group_offset,
+                  EntryFrameBytes(entry));
     }
     Status applied = streams.Apply(entry);
     Stream* stream = entry.count > 0 ? streams.Find(entry.stream) : nullptr;

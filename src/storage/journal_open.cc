@@ -7,8 +7,8 @@
 namespace vlog::storage {
 namespace {
 
-constexpr uint32_t kFormatVersion = 2;
-constexpr uint32_t kOldestFormat = 1;  // the same, and other checkpoints; see checkpoint.h
+constexpr uint32_t kFormatVersion = 3;  // packs, and byte counts in indexes
+constexpr uint32_t kOldestFormat = 1;   // the same, and other checkpoints; see checkpoint.h
 
 }  // namespace
 

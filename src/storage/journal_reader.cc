@@ -13,12 +13,7 @@ constexpr size_t kHints = 1024;
 constexpr uint64_t kChunk = 256 * 1024;
 constexpr size_t kOverhead = 1024;  // beside the payload of a small read
 
-// The length a frame claims to have; not checked. REQUIRES: kFrameHeaderBytes readable.
-uint64_t ClaimedBytes(std::string_view data) {
-  uint64_t meta = GetFixed<uint16_t>(data.data() + 6);
-  uint64_t payload = GetFixed<uint32_t>(data.data() + 8);
-  return (kFrameHeaderBytes + meta + payload + 7) / 8 * 8;
-}
+Status FileWasReplaced() { return absl::NotFoundError("the journal file was compacted"); }
 
 }  // namespace
 
@@ -62,28 +57,40 @@ void JournalReader::Forget(uint64_t segment) {
   std::erase_if(hints_, [&](const auto& hint) { return hint.second.at.segment == segment; });
 }
 
+void JournalReader::FilesChanged(const std::vector<uint64_t>& segments) {
+  ++changes_;
+  for (uint64_t segment : segments) {
+    Forget(segment);
+    std::erase_if(rebuilt_, [segment](const auto& index) { return index->segment() == segment; });
+  }
+}
+
 Task<StatusOr<std::shared_ptr<env::File>>> JournalReader::FileOf(uint64_t segment) {
   for (auto it = open_files_.begin(); it != open_files_.end(); ++it) {
     if (it->first != segment) continue;
     open_files_.splice(open_files_.begin(), open_files_, it);
     co_return open_files_.front().second;
   }
+  uint64_t changes = changes_;
   StatusOr<std::shared_ptr<env::File>> file =
       co_await contents_.files.Open(segment, env::OpenMode::kRead);
   VLOG_CO_RETURN_IF_ERROR(file);
+  if (changes != changes_) co_return FileWasReplaced();
   open_files_.emplace_front(segment, *file);
   if (open_files_.size() > kOpenFiles) open_files_.pop_back();
   co_return file;
 }
 
 Task<StatusOr<std::shared_ptr<SegmentIndex>>> JournalReader::IndexOf(uint64_t segment) {
-  if (segment == contents_.active->segment()) co_return contents_.active;
+  if (IsActive(segment)) co_return contents_.active;
   for (auto it = indexes_.begin(); it != indexes_.end(); ++it) {
     if ((*it)->segment() != segment) continue;
     indexes_.splice(indexes_.begin(), indexes_, it);
     co_return indexes_.front();
   }
+  uint64_t changes = changes_;
   StatusOr<Bytes> data = co_await contents_.files.ReadIndex(segment);
+  if (changes != changes_) co_return FileWasReplaced();
   if (data.ok()) {
     StatusOr<SegmentIndex> read = DecodeIndexFile(contents_.id, data->view());
     if (read.ok()) {
@@ -92,10 +99,17 @@ Task<StatusOr<std::shared_ptr<SegmentIndex>>> JournalReader::IndexOf(uint64_t se
       co_return index;
     }
   }
-  co_return co_await Rebuild(segment);
+  co_return co_await Rebuild(segment, nullptr);
+}
+
+Task<StatusOr<std::shared_ptr<SegmentIndex>>> JournalReader::SizedIndexOf(uint64_t segment) {
+  StatusOr<std::shared_ptr<SegmentIndex>> index = co_await IndexOf(segment);
+  if (!index.ok() || (*index)->sized()) co_return index;
+  co_return co_await Rebuild(segment, *index);
 }
 
 Task<StatusOr<std::optional<uint64_t>>> JournalReader::EndOfSegment(uint64_t segment) {
+  if (contents_.files.IsPack(segment)) co_return std::optional<uint64_t>();
   StatusOr<std::shared_ptr<env::File>> file =
       co_await contents_.files.Open(segment + 1, env::OpenMode::kRead);
   if (absl::IsNotFound(file.status())) co_return std::optional<uint64_t>();
@@ -113,7 +127,9 @@ Task<StatusOr<std::optional<uint64_t>>> JournalReader::EndOfSegment(uint64_t seg
   co_return std::optional<uint64_t>(end.segment < segment ? 0 : end.offset);
 }
 
-Task<StatusOr<std::shared_ptr<SegmentIndex>>> JournalReader::Rebuild(uint64_t segment) {
+Task<StatusOr<std::shared_ptr<SegmentIndex>>> JournalReader::Rebuild(
+    uint64_t segment, std::shared_ptr<SegmentIndex> known) {
+  uint64_t changes = changes_;
   // What looks valid behind the last group is a group whose write failed.
   StatusOr<std::optional<uint64_t>> end = co_await EndOfSegment(segment);
   VLOG_CO_RETURN_IF_ERROR(end);
@@ -125,13 +141,19 @@ Task<StatusOr<std::shared_ptr<SegmentIndex>>> JournalReader::Rebuild(uint64_t se
   bytes.start = {segment, 0};
   StatusOr<Bytes> data = co_await (*file)->Read(0, *size);
   VLOG_CO_RETURN_IF_ERROR(data);
+  if (changes != changes_) co_return FileWasReplaced();
   bytes.data = *std::move(data);
   auto index = std::make_shared<SegmentIndex>(segment);
   for (const Frame& frame : ValidFrames(contents_.id, bytes)) {
     const Entry& entry = frame.entry;
     if (frame.at.offset >= end->value_or(UINT64_MAX)) break;
     if (frame.group || entry.count == 0) continue;
-    index->Add(entry.stream, entry.first, entry.first + entry.count, frame.at.offset);
+    uint64_t entry_end = entry.first + entry.count;
+    if (known != nullptr) {
+      auto last = known->ends().find(entry.stream);
+      if (last == known->ends().end() || entry_end > last->second) continue;
+    }
+    index->Add(entry.stream, entry.first, entry_end, frame.at.offset, frame.bytes);
   }
   Remember(index);
   if (rebuilt_.size() < kCachedIndexes) rebuilt_.push_back(index);
@@ -149,7 +171,9 @@ Task<StatusOr<JournalPosition>> JournalReader::Locate(StreamId stream, uint64_t 
   // The last segment that holds a position at or below `from`. A local copy: the list may change
   // while an index is read.
   std::vector<uint64_t> segments = contents_.segments;
-  std::erase_if(segments, [&](uint64_t s) { return s < places->first || s > places->last; });
+  std::erase_if(segments, [&](uint64_t s) {
+    return contents_.files.LastOf(s) < places->first || s > places->last;
+  });
   if (segments.empty()) co_return JournalPosition{places->first, 0};  // recycled
   size_t best = 0;
   size_t low = 1;
@@ -182,6 +206,16 @@ Task<StatusOr<JournalPosition>> JournalReader::Locate(StreamId stream, uint64_t 
 
 Task<StatusOr<JournalRead>> JournalReader::Read(StreamId stream, uint64_t from, uint64_t to,
                                                 size_t max_bytes) {
+  for (;;) {
+    uint64_t changes = changes_;
+    StatusOr<JournalRead> read = co_await ReadOnce(stream, from, to, max_bytes);
+    if (changes == changes_) co_return read;
+    hints_.erase(stream);
+  }
+}
+
+Task<StatusOr<JournalRead>> JournalReader::ReadOnce(StreamId stream, uint64_t from, uint64_t to,
+                                                    size_t max_bytes) {
   Scan scan{.stream = stream, .next = from, .to = to, .bytes_left = std::max<size_t>(max_bytes, 1)};
   StatusOr<JournalPosition> at = co_await Locate(stream, from);
   VLOG_CO_RETURN_IF_ERROR(at);
@@ -217,7 +251,8 @@ Task<StatusOr<bool>> JournalReader::ScanSegment(Scan* scan, JournalPosition at) 
   if (at.offset == 0) at.offset = (*index)->Seek(scan->stream, scan->next).value_or(0);
   uint64_t want = std::min<uint64_t>(kChunk, scan->bytes_left + kOverhead);
   for (;;) {
-    bool durable_ends_here = at.segment == contents_.durable_end.segment;
+    bool durable_ends_here =
+        at.segment == contents_.durable_end.segment && !contents_.files.IsPack(at.segment);
     uint64_t limit = durable_ends_here ? contents_.durable_end.offset : UINT64_MAX;
     if (at.offset >= limit) co_return false;
     uint64_t asked = std::min(want, limit - at.offset);
@@ -226,14 +261,14 @@ Task<StatusOr<bool>> JournalReader::ScanSegment(Scan* scan, JournalPosition at) 
     if (data->size() < kFrameHeaderBytes) co_return false;
     // The segment may have been closed meanwhile; what lies behind its last group is not to be
     // read.
-    bool closed = at.segment != contents_.active->segment();
+    bool closed = !IsActive(at.segment);
     scan->segment_end = closed ? (*index)->ends().at(scan->stream) : UINT64_MAX;
     bool more_behind = data->size() == asked && asked < limit - at.offset;
     uint64_t used = ScanChunk(scan, at, *data, more_behind);
     if (scan->complete) co_return true;
     if (closed && scan->next >= scan->segment_end) co_return false;
     want = kChunk;
-    if (used == 0) want = std::max(kChunk, ClaimedBytes(data->view()));
+    if (used == 0) want = std::max(kChunk, ClaimedFrameBytes(data->view()));
     at.offset += used;
   }
 }
@@ -247,7 +282,7 @@ uint64_t JournalReader::ScanChunk(Scan* scan, JournalPosition at, const Bytes& d
       used += 8;
       continue;
     }
-    uint64_t claimed = ClaimedBytes(rest);
+    uint64_t claimed = ClaimedFrameBytes(rest);
     bool cut = claimed > rest.size() && more_behind && claimed <= contents_.files.segment_bytes();
     if (cut && (used > 0 || claimed > data.size())) return used;
     Frame frame;

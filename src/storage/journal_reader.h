@@ -32,12 +32,16 @@ class JournalReader {
 
   // The index of a closed segment; rebuilt by a scan if its file is damaged.
   Task<StatusOr<std::shared_ptr<SegmentIndex>>> IndexOf(uint64_t segment);
+  // The same with byte counts; an index without them is rebuilt.
+  Task<StatusOr<std::shared_ptr<SegmentIndex>>> SizedIndexOf(uint64_t segment);
   // Where the last group of a closed segment ends, as the next segment's first group says; none if
   // that is not there or damaged.
   Task<StatusOr<std::optional<uint64_t>>> EndOfSegment(uint64_t segment);
   // A closed segment's index that is at hand.
   void Remember(std::shared_ptr<SegmentIndex> index);
   void Forget(uint64_t segment);
+  // A pack has replaced these files. Reads that are in progress start again.
+  void FilesChanged(const std::vector<uint64_t>& segments);
   // Indexes that had to be made again since the last call, some of them if they are many: whoever
   // writes this journal writes them.
   std::vector<std::shared_ptr<SegmentIndex>> TakeRebuilt() { return std::exchange(rebuilt_, {}); }
@@ -48,15 +52,24 @@ class JournalReader {
     JournalPosition at;
   };
   struct Scan;
+  Task<StatusOr<JournalRead>> ReadOnce(StreamId stream, uint64_t from, uint64_t to,
+                                       size_t max_bytes);
+  // A view may lag so far that the segment it takes for the active one has been compacted.
+  bool IsActive(uint64_t segment) const {
+    return segment == contents_.active->segment() && !contents_.files.IsPack(segment);
+  }
   Task<StatusOr<JournalPosition>> Locate(StreamId stream, uint64_t from);
   Task<StatusOr<std::shared_ptr<env::File>>> FileOf(uint64_t segment);
   // Scans one segment forward; true when the read is complete.
   Task<StatusOr<bool>> ScanSegment(Scan* scan, JournalPosition at);
   // Scans the bytes at `at`; returns how many it is done with. 0: the first frame is cut off.
   uint64_t ScanChunk(Scan* scan, JournalPosition at, const Bytes& data, bool more_behind);
-  Task<StatusOr<std::shared_ptr<SegmentIndex>>> Rebuild(uint64_t segment);
+  // `known`, if not null, is an earlier index, which tells where each stream ends.
+  Task<StatusOr<std::shared_ptr<SegmentIndex>>> Rebuild(uint64_t segment,
+                                                        std::shared_ptr<SegmentIndex> known);
 
   JournalContents& contents_;
+  uint64_t changes_ = 0;  // calls of FilesChanged(); what was loaded across one is not cached
   std::list<std::shared_ptr<SegmentIndex>> indexes_;  // most recently used first
   std::list<std::pair<uint64_t, std::shared_ptr<env::File>>> open_files_;
   std::map<StreamId, Hint> hints_;

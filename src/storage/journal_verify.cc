@@ -15,7 +15,8 @@ Task<StatusOr<std::vector<Damage>>> JournalView::Verify() {
     if (absl::IsNotFound(index.status())) continue;
     VLOG_CO_RETURN_IF_ERROR(index);
     Status intact = DecodeIndexFile(contents_.id, index->view()).status();
-    if (absl::IsDataLoss(intact)) damage.push_back({{}, {}, 0, SegmentFiles::IndexName(segment)});
+    if (absl::IsDataLoss(intact))
+      damage.push_back({{}, {}, 0, contents_.files.IndexNameOf(segment)});
   }
   for (size_t i = 0; i < SegmentFiles::kCheckpoints; ++i) {
     StatusOr<Bytes> checkpoint = co_await contents_.files.ReadCheckpoint(i);
@@ -49,7 +50,7 @@ Task<Status> JournalView::VerifySegment(uint64_t segment, std::vector<Damage>* d
   if (segment != end.segment) {
     StatusOr<std::optional<uint64_t>> closed = co_await reader_.EndOfSegment(segment);
     VLOG_CO_RETURN_IF_ERROR(closed);
-    end = {segment, closed->value_or(expected.offset)};
+    end = {segment, closed->value_or(contents_.files.IsPack(segment) ? *size : expected.offset)};
   }
   if (expected < end) damage->push_back({expected, end, 0});
   co_return absl::OkStatus();

@@ -55,6 +55,30 @@ Task<StatusOr<std::unique_ptr<JournalView>>> JournalView::Open(env::Env& env, st
   co_return std::move(view);
 }
 
+// What seems lost may have been moved into a pack by the writer.
+Task<StatusOr<JournalRead>> JournalView::Read(StreamId stream, uint64_t from, uint64_t to,
+                                              size_t max_bytes) {
+  for (;;) {
+    std::map<uint64_t, PackName> packs = contents_.files.packs();
+    StatusOr<JournalRead> read = co_await reader_.Read(stream, from, to, max_bytes);
+    if (!read.ok() || !read->entries.empty()) co_return read;
+    StatusOr<std::vector<uint64_t>> listed = co_await Relist();
+    VLOG_CO_RETURN_IF_ERROR(listed);
+    if (packs == contents_.files.packs()) co_return read;
+  }
+}
+
+Task<StatusOr<std::vector<uint64_t>>> JournalView::Relist() {
+  std::map<uint64_t, PackName> packs = contents_.files.packs();
+  StatusOr<std::vector<uint64_t>> segments = co_await contents_.files.List(true);
+  VLOG_CO_RETURN_IF_ERROR(segments);
+  if (packs != contents_.files.packs()) {
+    reader_.FilesChanged(contents_.segments);
+    contents_.segments = *segments;
+  }
+  co_return segments;
+}
+
 Task<Status> JournalView::Refresh() {
   while (refreshing_) {
     Status waited = co_await refreshed_.Wait();
@@ -112,6 +136,7 @@ Task<Status> JournalView::SettleDoubt() {
 
 Task<StatusOr<bool>> JournalView::TakeGroup() {
   if (file_ == nullptr) {
+    if (contents_.files.IsPack(scan_end_.segment)) co_return OpenAgain();
     StatusOr<std::shared_ptr<env::File>> file =
         co_await contents_.files.Open(scan_end_.segment, env::OpenMode::kRead);
     if (absl::IsNotFound(file.status())) co_return OpenAgain();
@@ -158,14 +183,17 @@ Task<StatusOr<std::vector<JournalView::Seen>>> JournalView::ReadGroup(JournalPos
 
 Task<StatusOr<bool>> JournalView::EnterNextSegment() {
   for (uint64_t next = scan_end_.segment + 1;; ++next) {
+    if (contents_.files.IsPack(next)) co_return OpenAgain();
     StatusOr<std::shared_ptr<env::File>> file =
         co_await contents_.files.Open(next, env::OpenMode::kRead);
     if (absl::IsNotFound(file.status())) {
-      // The writer has the next segment ready before it needs it, unless its disk is full or both
-      // are long gone.
-      bool alone = next == scan_end_.segment + 1;
-      if (alone) file = co_await contents_.files.Open(scan_end_.segment, env::OpenMode::kRead);
-      if (alone && absl::IsNotFound(file.status())) co_return OpenAgain();
+      // The writer has the next segment ready before it needs it, unless its disk is full or that
+      // one is long gone.
+      if (next > scan_end_.segment + 1) co_return false;
+      StatusOr<std::vector<uint64_t>> listed = co_await Relist();
+      VLOG_CO_RETURN_IF_ERROR(listed);
+      bool made_since = std::binary_search(listed->begin(), listed->end(), next);
+      if (listed->empty() || (listed->back() > next && !made_since)) co_return OpenAgain();
       co_return false;
     }
     VLOG_CO_RETURN_IF_ERROR(file);

@@ -30,9 +30,7 @@ class JournalView {
   // Takes what became durable since; what is in doubt may take some calls, kPatience apart.
   // kUnavailable: the writer recycled what this view stood on; open a new one.
   Task<Status> Refresh();
-  Task<StatusOr<JournalRead>> Read(StreamId stream, uint64_t from, uint64_t to, size_t max_bytes) {
-    return reader_.Read(stream, from, to, max_bytes);
-  }
+  Task<StatusOr<JournalRead>> Read(StreamId stream, uint64_t from, uint64_t to, size_t max_bytes);
   const StreamTable& streams() const { return contents_.streams; }
   const std::vector<Damage>& damage() const { return contents_.damage; }
   // Reads every segment from its start, and its index, and reports all damage below what is
@@ -49,6 +47,8 @@ class JournalView {
   Task<StatusOr<std::vector<Seen>>> ReadGroup(JournalPosition at);
   Task<StatusOr<bool>> TakeGroup();
   Task<StatusOr<bool>> EnterNextSegment();
+  // Lists the directory again, to learn of new packs. Returns the segments.
+  Task<StatusOr<std::vector<uint64_t>>> Relist();
   Task<Status> TakeNew();
   Task<Status> SettleDoubt();
   bool in_doubt() const { return synced_ < doubt_end_; }

@@ -45,7 +45,8 @@ Task<StatusOr<std::vector<SegmentBytes>>> ReadSegments(JournalContents* contents
   uint64_t expected = start.segment;
   for (uint64_t segment : contents->segments) {
     if (segment < start.segment) continue;
-    if (segment != expected++) break;
+    // A pack lacks the entries that change the streams' states, so it counts as missing here.
+    if (segment != expected++ || contents->files.IsPack(segment)) break;
     SegmentBytes bytes;
     bytes.start = {segment, segment == start.segment ? start.offset : 0};
     StatusOr<std::shared_ptr<env::File>> file =

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <charconv>
+#include <tuple>
 
 #include "absl/strings/str_format.h"
 #include "storage/atomic_file.h"
@@ -12,20 +13,45 @@ namespace {
 constexpr uint64_t kFirstStretch = 256 * 1024;
 constexpr uint64_t kZeroBlock = 1 << 20;
 
-bool ParseName(const std::string& name, const std::string& suffix, uint64_t* segment) {
-  if (name.size() != 16 + suffix.size() || name.substr(16) != suffix) return false;
-  auto [end, error] = std::from_chars(name.data(), name.data() + 16, *segment, 16);
-  return error == std::errc() && end == name.data() + 16;
+std::string StemOf(const PackName& name) {
+  if (name.generation == 0) return absl::StrFormat("%016x", name.first);
+  return absl::StrFormat("%016x-%016x-%x", name.first, name.last, name.generation);
+}
+
+std::string DataFileOf(const PackName& name) {
+  return StemOf(name) + (name.generation == 0 ? ".seg" : ".pack");
+}
+
+std::string IndexFileOf(const PackName& name) { return StemOf(name) + ".idx"; }
+
+// The numbers with which a file name begins. The caller checks the rest.
+PackName ParseStem(const std::string& file) {
+  PackName name;
+  const char* at = file.data();
+  const char* end = at + file.size();
+  for (uint64_t* number : {&name.first, &name.last, &name.generation}) {
+    at = std::from_chars(at, end, *number, 16).ptr;
+    if (at == end || *at++ != '-') break;
+  }
+  if (name.generation == 0) name.last = name.first;
+  return name;
 }
 
 }  // namespace
 
-std::string SegmentFiles::Name(uint64_t segment) const {
-  return directory_ + "/" + absl::StrFormat("%016x.seg", segment);
+PackName SegmentFiles::NameOf(uint64_t segment) const {
+  auto pack = packs_.find(segment);
+  return pack == packs_.end() ? PackName{segment, segment, 0} : pack->second;
 }
 
-std::string SegmentFiles::IndexName(uint64_t segment) {
-  return absl::StrFormat("%016x.idx", segment);
+std::string SegmentFiles::Name(uint64_t segment) const {
+  return directory_ + "/" + DataFileOf(NameOf(segment));
+}
+
+std::string SegmentFiles::IndexName(uint64_t segment) { return IndexFileOf({segment, segment, 0}); }
+
+std::string SegmentFiles::IndexNameOf(uint64_t segment) const {
+  return IndexFileOf(NameOf(segment));
 }
 
 std::string SegmentFiles::CheckpointName(size_t number) {
@@ -35,17 +61,45 @@ std::string SegmentFiles::CheckpointName(size_t number) {
 Task<StatusOr<std::vector<uint64_t>>> SegmentFiles::List(bool read_only) {
   StatusOr<std::vector<std::string>> names = co_await env_.disk().List(directory_);
   VLOG_CO_RETURN_IF_ERROR(names);
-  std::vector<uint64_t> segments;
+  std::vector<PackName> found;
   for (const std::string& name : *names) {
-    uint64_t segment = 0;
-    if (ParseName(name, ".seg", &segment)) segments.push_back(segment);
+    if (DataFileOf(ParseStem(name)) == name) found.push_back(ParseStem(name));
     if (name == "spare") has_spare_ = true;
-    if (name.ends_with(".new") && !read_only) {
-      Status removed = co_await env_.disk().Remove(directory_ + "/" + name);
-      VLOG_CO_RETURN_IF_ERROR(removed);
+  }
+  // Ranges are nested or disjoint, so this puts each file before those that it supersedes.
+  std::sort(found.begin(), found.end(), [](const PackName& a, const PackName& b) {
+    return std::tie(a.first, b.generation) < std::tie(b.first, a.generation);
+  });
+  std::vector<uint64_t> segments;
+  std::vector<std::string> leftovers;
+  packs_.clear();
+  for (const PackName& name : found) {
+    if (!segments.empty() && name.first <= LastOf(segments.back())) {
+      leftovers.push_back(IndexFileOf(name));
+      leftovers.push_back(DataFileOf(name));
+      continue;
     }
+    segments.push_back(name.first);
+    if (name.generation > 0) packs_[name.first] = name;
+  }
+  if (read_only) co_return segments;
+  for (const std::string& name : *names) {
+    PackName stem = ParseStem(name);
+    bool orphan = stem.generation > 0 && name == IndexFileOf(stem) && NameOf(stem.first) != stem;
+    if (!orphan && !name.ends_with(".new")) continue;
+    Status removed = co_await RemoveIfThere(name);
+    VLOG_CO_RETURN_IF_ERROR(removed);
+  }
+  if (!leftovers.empty()) {
+    Status removed = co_await RemoveSuperseded(std::move(leftovers));
+    VLOG_CO_RETURN_IF_ERROR(removed);
   }
   co_return segments;
+}
+
+Task<Status> SegmentFiles::RemoveIfThere(std::string file) {
+  Status removed = co_await env_.disk().Remove(directory_ + "/" + file);
+  co_return absl::IsNotFound(removed) ? absl::OkStatus() : removed;
 }
 
 Task<StatusOr<std::shared_ptr<env::File>>> SegmentFiles::Open(uint64_t segment,
@@ -110,25 +164,91 @@ Task<Status> SegmentFiles::GiveFile(std::string name) {
 
 Task<Status> SegmentFiles::Discard(uint64_t segment) {
   std::string name = Name(segment);
+  std::string index = IndexNameOf(segment);
+  bool is_pack = packs_.erase(segment) > 0;
   Status done;
-  if (!has_spare_) {
+  if (!has_spare_ && !is_pack) {
     done = co_await env_.disk().Rename(name, Spare());
     has_spare_ = done.ok();
   } else {
     done = co_await env_.disk().Remove(name);
   }
   VLOG_CO_RETURN_IF_ERROR(done);
-  done = co_await env_.disk().Remove(directory_ + "/" + IndexName(segment));
-  if (!done.ok() && !absl::IsNotFound(done)) co_return done;
+  done = co_await RemoveIfThere(std::move(index));
+  VLOG_CO_RETURN_IF_ERROR(done);
   co_return co_await env_.disk().SyncDirectory(directory_);
 }
 
+PackName SegmentFiles::NextPack(const std::vector<uint64_t>& inputs) const {
+  PackName pack{inputs.front(), LastOf(inputs.back()), 1};
+  for (uint64_t input : inputs) {
+    pack.generation = std::max(pack.generation, NameOf(input).generation + 1);
+  }
+  return pack;
+}
+
+Task<StatusOr<std::shared_ptr<env::File>>> SegmentFiles::CreatePack(PackName pack) {
+  return CreateTemporary(env_, directory_ + "/" + DataFileOf(pack) + ".new");
+}
+
+// What cannot be removed now is removed by the next List().
+Task<void> SegmentFiles::DropPack(PackName pack) {
+  (void)co_await RemoveIfThere(DataFileOf(pack) + ".new");
+  (void)co_await RemoveIfThere(IndexFileOf(pack));
+}
+
+Task<Status> SegmentFiles::PublishPack(PackName pack, std::string index) {
+  Status indexed =
+      co_await ReplaceFile(env_, directory_ + "/" + IndexFileOf(pack), std::move(index));
+  VLOG_CO_RETURN_IF_ERROR(indexed);
+  std::string name = directory_ + "/" + DataFileOf(pack);
+  co_return co_await env_.disk().Rename(name + ".new", name);
+}
+
+std::vector<std::string> SegmentFiles::AdoptPack(const PackName& pack,
+                                                 const std::vector<uint64_t>& inputs) {
+  std::vector<std::string> names;
+  for (uint64_t input : inputs) {
+    names.push_back(IndexNameOf(input));
+    names.push_back(DataFileOf(NameOf(input)));
+    packs_.erase(input);
+  }
+  packs_[pack.first] = pack;
+  return names;
+}
+
+Task<Status> SegmentFiles::RemoveSuperseded(std::vector<std::string> names) {
+  Status done = co_await env_.disk().SyncDirectory(directory_);
+  VLOG_CO_RETURN_IF_ERROR(done);
+  for (std::string& name : names) {
+    done = co_await RemoveIfThere(std::move(name));
+    VLOG_CO_RETURN_IF_ERROR(done);
+  }
+  co_return co_await env_.disk().SyncDirectory(directory_);
+}
+
+Task<StatusOr<bool>> SegmentFiles::GrowReserve() {
+  std::string name = directory_ + "/reserve";
+  StatusOr<std::shared_ptr<env::File>> file =
+      co_await env_.disk().Open(name, env::OpenMode::kReadWrite);
+  if (absl::IsNotFound(file.status()))
+    file = co_await env_.disk().Open(name, env::OpenMode::kCreate);
+  VLOG_CO_RETURN_IF_ERROR(file);
+  StatusOr<uint64_t> size = co_await (*file)->Size();
+  VLOG_CO_RETURN_IF_ERROR(size);
+  if (*size >= segment_bytes_ / 2) co_return true;
+  Status grown =
+      co_await WriteZeros(*file, *size, std::min(*size + kZeroBlock, segment_bytes_ / 2));
+  VLOG_CO_RETURN_IF_ERROR(grown);
+  co_return false;
+}
+
 Task<Status> SegmentFiles::WriteIndex(uint64_t segment, std::string contents) {
-  return ReplaceFile(env_, directory_ + "/" + IndexName(segment), std::move(contents));
+  return ReplaceFile(env_, directory_ + "/" + IndexNameOf(segment), std::move(contents));
 }
 
 Task<StatusOr<Bytes>> SegmentFiles::ReadIndex(uint64_t segment) {
-  return ReadWhole(directory_ + "/" + IndexName(segment));
+  return ReadWhole(directory_ + "/" + IndexNameOf(segment));
 }
 
 Task<Status> SegmentFiles::WriteCheckpoint(size_t number, std::string contents) {
@@ -136,8 +256,8 @@ Task<Status> SegmentFiles::WriteCheckpoint(size_t number, std::string contents) 
 }
 
 Task<Status> SegmentFiles::WriteCheckpointInstead(size_t number, std::string contents) {
-  Status removed = co_await env_.disk().Remove(directory_ + "/" + CheckpointName(number));
-  if (!removed.ok() && !absl::IsNotFound(removed)) co_return removed;
+  Status removed = co_await RemoveIfThere(CheckpointName(number));
+  VLOG_CO_RETURN_IF_ERROR(removed);
   co_return co_await WriteCheckpoint(number, std::move(contents));
 }
 

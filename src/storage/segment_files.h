@@ -12,10 +12,20 @@
 
 namespace vlog::storage {
 
+struct PackName {
+  uint64_t first = 0;
+  uint64_t last = 0;
+  uint64_t generation = 0;  // above that of every file that it supersedes; 0: a plain segment
+  friend bool operator==(const PackName&, const PackName&) = default;
+};
+
 // A segment is DIR/<number>.seg, and once it is closed DIR/<number>.idx beside it; numbers are 16
 // hex digits, so that the listing is in order. Checkpoints lie in DIR/checkpoint-1.idx and
 // DIR/checkpoint-2.idx. At most one spare file waits to become a later segment: its blocks are
 // written already, which makes syncs cheap.
+//
+// Compaction replaces the segments from FIRST to LAST with DIR/<FIRST>-<LAST>-<generation>.pack and
+// an index of the same stem. All calls refer to a pack by the number FIRST.
 //
 // Thread rule: the Env's executor; calls do not overlap, except Open().
 class SegmentFiles {
@@ -23,7 +33,8 @@ class SegmentFiles {
   SegmentFiles(env::Env& env, std::string directory, uint64_t segment_bytes)
       : env_(env), directory_(std::move(directory)), segment_bytes_(segment_bytes) {}
 
-  // The segments that exist, in order; also finds the spare and removes unfinished files.
+  // The segments that exist, in order; also finds the spare and removes unfinished files and
+  // those that a pack supersedes.
   Task<StatusOr<std::vector<uint64_t>>> List(bool read_only);
   Task<StatusOr<std::shared_ptr<env::File>>> Open(uint64_t segment, env::OpenMode mode);
 
@@ -35,6 +46,24 @@ class SegmentFiles {
   // The segment is not needed any more: becomes the spare, or goes.
   Task<Status> Discard(uint64_t segment);
 
+  const std::map<uint64_t, PackName>& packs() const { return packs_; }
+  bool IsPack(uint64_t segment) const { return packs_.contains(segment); }
+  // The last segment number that this file stands for.
+  uint64_t LastOf(uint64_t segment) const { return NameOf(segment).last; }
+  PackName NextPack(const std::vector<uint64_t>& inputs) const;
+  // The life of a pack: created under a temporary name, then dropped or published with its index.
+  Task<StatusOr<std::shared_ptr<env::File>>> CreatePack(PackName pack);
+  Task<void> DropPack(PackName pack);
+  Task<Status> PublishPack(PackName pack, std::string index);
+  // Resolves pack.first to the published pack from now on. Returns the names of its inputs' files.
+  std::vector<std::string> AdoptPack(const PackName& pack, const std::vector<uint64_t>& inputs);
+  // Makes the pack's name durable first. The files are never recycled: readers may have them open.
+  Task<Status> RemoveSuperseded(std::vector<std::string> names);
+
+  // Adds up to 1 MiB to DIR/reserve. True: it has half the size of a segment.
+  Task<StatusOr<bool>> GrowReserve();
+  Task<Status> DropReserve() { return RemoveIfThere("reserve"); }
+
   static constexpr size_t kCheckpoints = 2;
 
   // These are replaced as a whole, durably. Reading: kNotFound if there is none.
@@ -45,14 +74,17 @@ class SegmentFiles {
   // and after an error there may be none. REQUIRES: the other checkpoint is there.
   Task<Status> WriteCheckpointInstead(size_t number, std::string contents);
   Task<StatusOr<Bytes>> ReadCheckpoint(size_t number);
-  static std::string IndexName(uint64_t segment);
+  static std::string IndexName(uint64_t segment);  // of a plain segment
+  std::string IndexNameOf(uint64_t segment) const;
   static std::string CheckpointName(size_t number);  // 0 is the first
 
   const std::string& directory() const { return directory_; }
   uint64_t segment_bytes() const { return segment_bytes_; }
 
  private:
+  PackName NameOf(uint64_t segment) const;
   std::string Name(uint64_t segment) const;
+  Task<Status> RemoveIfThere(std::string file);
   Task<StatusOr<Bytes>> ReadWhole(std::string name);
   Task<Status> CheckFree(std::string name);
   Task<Status> GiveFile(std::string name);
@@ -61,6 +93,7 @@ class SegmentFiles {
   env::Env& env_;
   std::string directory_;
   uint64_t segment_bytes_;
+  std::map<uint64_t, PackName> packs_;  // by first segment
   bool has_spare_ = false;
   uint64_t named_ = 0;  // the last segment that was given its file, durably or not yet
 };

@@ -10,12 +10,22 @@ constexpr uint64_t kPointSpacing = 32 * 1024;
 
 }  // namespace
 
-void SegmentIndex::Add(StreamId stream, uint64_t first, uint64_t end, uint64_t offset) {
+void SegmentIndex::Add(StreamId stream, uint64_t first, uint64_t end, uint64_t offset,
+                       uint64_t bytes) {
   ends_[stream] = end;
   std::vector<Point>& points = points_[stream];
   if (points.empty() || offset >= points.back().offset + kPointSpacing) {
     points.push_back({first, offset});
   }
+  points.back().bytes += bytes;
+}
+
+uint64_t SegmentIndex::BytesFrom(StreamId stream, uint64_t position) const {
+  uint64_t bytes = 0;
+  for (const Point& point : points_.at(stream)) {
+    bytes = point.bytes + (point.first <= position ? 0 : bytes);
+  }
+  return bytes;
 }
 
 std::optional<uint64_t> SegmentIndex::StartOf(StreamId stream) const {
@@ -48,6 +58,10 @@ void SegmentIndex::EncodeTo(std::string* out) const {
       PutFixed(out, point.offset);
     }
   }
+  if (!sized_) return;
+  for (const auto& [stream, points] : points_) {
+    for (const Point& point : points) PutFixed(out, point.bytes);
+  }
 }
 
 void SegmentIndex::DecodePoints(Decoder& in) {
@@ -62,6 +76,11 @@ void SegmentIndex::DecodePoints(Decoder& in) {
       auto first = in.Fixed<uint64_t>();
       points.push_back({first, in.Fixed<uint64_t>()});
     }
+  }
+  sized_ = points_.empty() || in.remaining() > 0;
+  if (!sized_) return;
+  for (auto& [stream, points] : points_) {
+    for (Point& point : points) point.bytes = in.Fixed<uint64_t>();
   }
 }
 

@@ -18,8 +18,9 @@ class SegmentIndex {
  public:
   explicit SegmentIndex(uint64_t segment) : segment_(segment) {}
 
-  // A group that starts at `offset` holds an entry of `stream` that covers [first, end).
-  void Add(StreamId stream, uint64_t first, uint64_t end, uint64_t offset);
+  // A group that starts at `offset` holds an entry of `stream` that covers [first, end). Its frame
+  // has `bytes`.
+  void Add(StreamId stream, uint64_t first, uint64_t end, uint64_t offset, uint64_t bytes = 0);
 
   uint64_t segment() const { return segment_; }
   // The stream's first position in this segment; none if it holds none. An index of format 1 also
@@ -31,6 +32,12 @@ class SegmentIndex {
   // The streams that the segment holds positions of, and the end of those positions.
   const std::map<StreamId, uint64_t>& ends() const { return ends_; }
 
+  // False for an index that was begun before journal format 3, which has no byte counts.
+  bool sized() const { return sized_; }
+  // The bytes of the stream's frames from `position` on, and of at most 32 KiB and one frame more.
+  // REQUIRES: sized(), and the segment holds the stream.
+  uint64_t BytesFrom(StreamId stream, uint64_t position) const;
+
   void EncodeTo(std::string* out) const;
   // kDataLoss.
   static StatusOr<SegmentIndex> Decode(std::string_view data);
@@ -40,10 +47,12 @@ class SegmentIndex {
   struct Point {
     uint64_t first;
     uint64_t offset;
+    uint64_t bytes = 0;  // of the stream's frames up to its next point
   };
   void DecodePoints(Decoder& in);
 
   uint64_t segment_;
+  bool sized_ = true;
   std::map<StreamId, uint64_t> starts_;  // only in format 1
   std::map<StreamId, uint64_t> ends_;
   std::map<StreamId, std::vector<Point>> points_;  // rising in both members

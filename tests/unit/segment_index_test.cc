@@ -101,7 +101,9 @@ TEST_CASE("Segment index: bytes that end early or late are data loss") {
   index.EncodeTo(&encoded);
   CHECK(SegmentIndex::Decode(encoded).ok());
   for (size_t length = 0; length < encoded.size(); ++length) {
-    REQUIRE(absl::IsDataLoss(SegmentIndex::Decode(encoded.substr(0, length)).status()));
+    bool is_format_2 = length == encoded.size() - 2 * sizeof(uint64_t);  // without byte counts
+    REQUIRE(absl::IsDataLoss(SegmentIndex::Decode(encoded.substr(0, length)).status()) !=
+            is_format_2);
   }
   CHECK(absl::IsDataLoss(SegmentIndex::Decode(encoded + "x").status()));
 }
