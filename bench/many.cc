@@ -12,7 +12,7 @@ namespace {
 
 constexpr size_t kMost = 16384;
 constexpr size_t kRocksThreads = 64;
-// RocksDB with 64 threads on a quiet machine (docs/reference/benchmarks.md); less than 0.8x of that
+// RocksDB with 64 threads on a quiet machine with two cores; less than 0.8x of that
 // is no fair reference.
 constexpr double kRocksKnown = 22600;
 constexpr double kRocksShare = 0.8;

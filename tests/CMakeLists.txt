@@ -150,8 +150,8 @@ vlog_test(node
 vlog_test(cluster
   SOURCES scenario/cluster_intent_test.cc scenario/cluster_races_client_test.cc
           scenario/cluster_races_swap_test.cc scenario/cluster_races_test.cc
-          scenario/full_disk_test.cc scenario/leader_death_test.cc scenario/operations_test.cc
-          scenario/rehome_test.cc scenario/cluster_scene.cc scenario/dying_swapper.cc
+          scenario/full_disk_test.cc scenario/leader_death_test.cc scenario/membership_test.cc
+          scenario/operations_test.cc scenario/rehome_test.cc scenario/cluster_scene.cc scenario/dying_swapper.cc
   DEPS vlog_testing)
 vlog_test(smr
   SOURCES contract/handles_contract_test.cc contract/stored_map_test.cc
@@ -313,6 +313,7 @@ vlog_full_test(soak-redis-suite Python3::Interpreter tests/integration/redis_sui
                ${bin}/vlogd ${bin}/vlog ${bin}/vlog-kv --swap)
 vlog_full_test(soak-swaps ${bin}/vlog bench --time 600s --at "every 1s swap to raft paxos sequencer"
                --at "every 20500ms kill leader for 3s")
+vlog_full_test(benchmarks ${PROJECT_SOURCE_DIR}/bench/run --quick)
 vlog_full_test(mutations ${PROJECT_SOURCE_DIR}/tools/mutate --baseline 200)
 
 get_property(programs GLOBAL PROPERTY VLOG_TEST_PROGRAMS)

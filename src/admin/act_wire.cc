@@ -112,6 +112,8 @@ rpc::Message Encode(const ActRequest& request) {
       std::chrono::duration_cast<std::chrono::milliseconds>(request.wait).count()));
   out.set_may_be_old(request.may_be_old);
   if (request.segment) out.set_segment(request.segment->value());
+  if (request.born) out.set_born(request.born->value());
+  out.set_repair(request.repair);
   out.set_lsn(request.lsn.value());
   out.set_kind(request.kind);
   out.set_reason(request.reason);
@@ -138,6 +140,8 @@ StatusOr<ActRequest> DecodeActRequest(const rpc::Request& received) {
   request.wait = std::chrono::milliseconds(std::min(in.wait_ms(), kMostWaitMillis));
   request.may_be_old = in.may_be_old();
   if (in.has_segment()) request.segment = SegmentIndex(in.segment());
+  if (in.has_born()) request.born = SegmentIndex(in.born());
+  request.repair = in.repair();
   request.lsn = Lsn(in.lsn());
   request.kind = in.kind();
   request.reason = in.reason();

@@ -58,6 +58,9 @@ struct ActRequest {
   std::vector<Replica> acceptors;
   metastore::MemberChange members;
   metastore::AccessChange access;
+  std::optional<SegmentIndex>
+      born;             // Chain::born() of the log that is meant; none: the current one
+  bool repair = false;  // ReconfigureRequest::repair
 };
 rpc::Message Encode(const ActRequest& request);
 // kInvalidArgument: not what this version understands.

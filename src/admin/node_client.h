@@ -15,7 +15,9 @@ namespace vlog::server {
 Task<StatusOr<NodeStatus>> AskStatus(std::shared_ptr<rpc::Channel> channel, Instant deadline);
 Task<StatusOr<Members>> AskMembers(std::shared_ptr<rpc::Channel> channel, Instant deadline);
 
-// Finds a cluster by the address of any of its nodes.
+class MemberFollower;
+
+// Finds a cluster by the address of any of its nodes, and follows its membership from then on.
 //
 // Thread rule: the Env's executor. The Env outlives it.
 class NodeClient {
@@ -35,17 +37,25 @@ class NodeClient {
   // The status of one node. REQUIRES: FindMembers() was OK. Errors as AskStatus().
   Task<StatusOr<NodeStatus>> StatusOf(NodeId node, Instant deadline);
 
+  // The members as they are known now. The three below REQUIRE: FindMembers() was OK.
+  const Members& members() const;
+  // Asks for them now, rather than within a minute or after the next failure.
+  Task<void> Refresh();
+  // `lost` is called once, with kDataLoss, if a majority of the voters turns out to be rolled back
+  // or to belong to another incarnation of the cluster. No connection is made after that.
+  void OnLost(std::function<void(const Status&)> lost);
+
   // For whatever else is asked of the cluster. REQUIRES: FindMembers() was OK.
   rpc::Peers& peers() { return *peers_; }
 
  private:
   rpc::Identity IdentityIn(ClusterId cluster);
-  Task<StatusOr<Members>> AskSeeds(Instant deadline);
 
   env::Env& env_;
   const std::vector<env::Address> seeds_;
   const ClusterId cluster_;
   std::unique_ptr<rpc::Peers> peers_;
+  std::shared_ptr<MemberFollower> follower_;
 };
 
 }  // namespace vlog::server

@@ -127,6 +127,10 @@ struct Members {
   std::string cluster_name;
   std::map<NodeId, Member> nodes;
   NewLogs new_logs;
+  // The next three are empty if the node is of an older version.
+  uint64_t cluster_incarnation = 0;  // see rpc::Identity
+  std::vector<NodeId> voters = {};
+  std::vector<NodeId> removed = {};
   friend bool operator==(const Members&, const Members&) = default;
 };
 

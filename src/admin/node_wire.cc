@@ -1,6 +1,7 @@
 #include "admin/node_wire.h"
 
 #include "admin/node.pb.h"
+#include "metastore/paxos/directory.h"
 
 namespace vlog::server {
 namespace {
@@ -155,6 +156,21 @@ rpc::ServerStats Get(const pb::RpcStatus& in) {
   return stats;
 }
 
+void Put(const std::map<NodeId, std::string>& addresses,
+         google::protobuf::RepeatedPtrField<pb::Member>* out) {
+  for (const auto& [node, address] : addresses) {
+    pb::Member* added = out->Add();
+    added->set_node(node.value());
+    added->set_address(address);
+  }
+}
+
+std::map<NodeId, std::string> Get(const google::protobuf::RepeatedPtrField<pb::Member>& in) {
+  std::map<NodeId, std::string> addresses;
+  for (const pb::Member& member : in) addresses[NodeId(member.node())] = member.address();
+  return addresses;
+}
+
 template <typename T>
 Status Parse(std::string_view data, T* out) {
   if (out->ParseFromArray(data.data(), static_cast<int>(data.size()))) return absl::OkStatus();
@@ -226,7 +242,18 @@ StatusOr<NodeStatus> DecodeStatus(const rpc::Reply& reply) {
   return status;
 }
 
-rpc::Message EncodeMembers(const Members& members) {
+std::vector<NodeId> Roster::Removed() const {
+  std::vector<NodeId> removed;
+  for (const Replica& each : retired) {
+    auto same = [&each](const Replica& voter) { return voter.node == each.node; };
+    // An older program may have let the node join again without erasing the mark.
+    bool votes = std::any_of(voters.begin(), voters.end(), same);
+    if (each == metastore::RemovalOf(each.node) && !votes) removed.push_back(each.node);
+  }
+  return removed;
+}
+
+rpc::Message EncodeMembers(const Members& members, const Vitals& vitals) {
   pb::MembersReply out;
   out.set_cluster(members.cluster.value());
   out.set_cluster_name(members.cluster_name);
@@ -239,10 +266,22 @@ rpc::Message EncodeMembers(const Members& members) {
   out.mutable_new_logs()->set_kind(members.new_logs.kind);
   out.mutable_new_logs()->set_replicas(members.new_logs.replicas);
   out.mutable_new_logs()->set_write_quorum(members.new_logs.write_quorum);
+  out.set_cluster_incarnation(members.cluster_incarnation);
+  for (NodeId node : members.voters) out.add_voters(node.value());
+  for (NodeId node : members.removed) out.add_removed(node.value());
+  out.set_round_trip_ns(static_cast<uint64_t>(vitals.round_trip.count()));
+  for (const auto& [replica, life] : vitals.served) {
+    pb::ServedLife* added = out.add_served();
+    added->set_node(replica.node.value());
+    added->set_disk(replica.disk.value());
+    added->set_incarnation(life.incarnation.value());
+    added->set_instance(life.instance);
+    added->set_reached(life.reached);
+  }
   return rpc::Message(out.SerializeAsString());
 }
 
-StatusOr<Members> DecodeMembers(const rpc::Reply& reply) {
+StatusOr<Members> DecodeMembers(const rpc::Reply& reply, Vitals* vitals) {
   pb::MembersReply in;
   Status parsed = Parse(reply.header, &in);
   VLOG_RETURN_IF_ERROR(parsed);
@@ -255,6 +294,15 @@ StatusOr<Members> DecodeMembers(const rpc::Reply& reply) {
   members.new_logs.kind = in.new_logs().kind();
   members.new_logs.replicas = in.new_logs().replicas();
   members.new_logs.write_quorum = in.new_logs().write_quorum();
+  members.cluster_incarnation = in.cluster_incarnation();
+  for (uint64_t node : in.voters()) members.voters.emplace_back(node);
+  for (uint64_t node : in.removed()) members.removed.emplace_back(node);
+  if (vitals == nullptr) return members;
+  vitals->round_trip = GetDuration(in.round_trip_ns());
+  for (const pb::ServedLife& life : in.served()) {
+    vitals->served[{NodeId(life.node()), DiskId(life.disk())}] = {
+        Incarnation(life.incarnation()), life.instance(), /*named=*/true, life.reached()};
+  }
   return members;
 }
 
@@ -266,6 +314,11 @@ rpc::Message EncodeOrigin(const Origin& origin) {
   out.mutable_connection()->set_connected(origin.connection.connected);
   out.mutable_connection()->set_tried(origin.connection.tried);
   out.mutable_connection()->set_error(origin.connection.error);
+  out.set_catalog_version(origin.roster.version.value());
+  Put(origin.roster.voters, out.mutable_voters());
+  Put(origin.roster.addresses, out.mutable_addresses());
+  Put(origin.configured_addresses, out.mutable_configured_addresses());
+  out.set_round_trip_ns(static_cast<uint64_t>(origin.round_trip.count()));
   return rpc::Message(out.SerializeAsString());
 }
 
@@ -279,6 +332,10 @@ StatusOr<Origin> DecodeOrigin(const rpc::Reply& reply) {
   origin.retired = Get(in.retired());
   const pb::ConnectionWord& word = in.connection();
   origin.connection = {word.connected(), word.tried(), word.error()};
+  origin.roster = {Version(in.catalog_version()), Get(in.voters()), Get(in.addresses()),
+                   origin.retired};
+  origin.configured_addresses = Get(in.configured_addresses());
+  origin.round_trip = GetDuration(in.round_trip_ns());
   return origin;
 }
 

@@ -8,6 +8,7 @@
 #include "admin/node_status.h"
 #include "rpc/message.h"
 #include "rpc/methods.h"
+#include "rpc/peer_disks.h"
 
 namespace vlog::server {
 
@@ -25,22 +26,42 @@ struct ConnectionWord {
   friend bool operator==(const ConnectionWord&, const ConnectionWord&) = default;
 };
 
+// What one version of the log catalog says about the members.
+struct Roster {
+  Version version;
+  std::vector<Replica> voters;
+  std::map<NodeId, std::string> addresses;
+  std::vector<Replica> retired;
+
+  std::vector<NodeId> Removed() const;
+  friend bool operator==(const Roster&, const Roster&) = default;
+};
+
+// What changes from moment to moment, and comes with the members.
+struct Vitals {
+  Duration round_trip{0};        // rpc::PeerHealth::longest_round_trip()
+  rpc::PeerDisks::Known served;  // the last life of each disk that is known to have served
+};
+
 // What a node knows about the beginning of its cluster.
 struct Origin {
   std::vector<NodeId> configured;        // nodes of its configuration, itself included; sorted
   std::vector<Replica> first_acceptors;  // durable there; empty: not settled yet
   std::vector<Replica> retired;          // disks that were replaced, as far as it knows
   ConnectionWord connection;             // to the node that asks
+  Roster roster = {};                    // its `retired` is the list above
+  std::map<NodeId, std::string> configured_addresses = {};
+  Duration round_trip{0};  // as in Vitals
   friend bool operator==(const Origin&, const Origin&) = default;
 };
 
 rpc::Message EncodeStatus(const NodeStatus& status);
-rpc::Message EncodeMembers(const Members& members);
+rpc::Message EncodeMembers(const Members& members, const Vitals& vitals = {});
 rpc::Message EncodeOrigin(const Origin& origin);
 
 // kInvalidArgument: not what this version understands.
 StatusOr<NodeStatus> DecodeStatus(const rpc::Reply& reply);
-StatusOr<Members> DecodeMembers(const rpc::Reply& reply);
+StatusOr<Members> DecodeMembers(const rpc::Reply& reply, Vitals* vitals = nullptr);
 StatusOr<Origin> DecodeOrigin(const rpc::Reply& reply);
 
 }  // namespace vlog::server

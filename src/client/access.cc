@@ -14,7 +14,8 @@ Task<void> AskClients(Cluster& cluster, NodeId node, std::set<std::string>* clie
   server::ActRequest request;
   request.what = server::ActRequest::What::kLook;
   rpc::Message message = server::Encode(request);
-  Instant deadline = cluster.env().scheduler().Now() + kAnswer;
+  Instant deadline =
+      cluster.env().scheduler().Now() + cluster.nodes().peers().round_trip().Nested(kAnswer);
   rpc::Call call(server::kAccessMethod, std::move(message.header), rpc::Payload(), deadline);
   StatusOr<rpc::Reply> reply = co_await cluster.nodes().peers().To(node)->Run(std::move(call));
   if (!reply.ok()) co_return;

@@ -14,34 +14,41 @@ bool MayGoOn(const Status& status, bool repeatable) {
 
 }  // namespace
 
-ActCaller::ActCaller(env::Env& env, rpc::Peers& peers, std::vector<NodeId> nodes)
-    : env_(env), peers_(peers), nodes_(std::move(nodes)) {
-  if (nodes_.empty()) return;
+ActCaller::ActCaller(env::Env& env, rpc::Peers& peers) : env_(env), peers_(peers) {
+  std::vector<NodeId> nodes = peers_.Nodes();
   // Not all clients ask the same one.
-  auto first = static_cast<std::ptrdiff_t>(env_.RandomBelow(nodes_.size()));
-  std::rotate(nodes_.begin(), nodes_.begin() + first, nodes_.end());
+  if (!nodes.empty()) preferred_ = nodes[env_.RandomBelow(nodes.size())];
 }
 
 std::vector<NodeId> ActCaller::InOrder() const {
-  std::vector<NodeId> order = nodes_;
+  std::vector<NodeId> order = peers_.Nodes();
+  std::rotate(order.begin(), std::lower_bound(order.begin(), order.end(), preferred_), order.end());
   std::stable_partition(order.begin(), order.end(),
                         [this](NodeId node) { return peers_.To(node)->last_error().ok(); });
   return order;
 }
 
 Task<StatusOr<server::ActReply>> ActCaller::Run(ActCall call) {
-  Instant deadline = env_.scheduler().Now() + call.patience;
+  RoundTrip trip = peers_.round_trip();
+  Instant deadline = env_.scheduler().Now() + trip.Operation(call.patience);
+  Duration node_patience = call.repeatable ? trip.Handover(call.node_patience) : Duration::max();
   Status failed = absl::UnavailableError("the cluster has no nodes");
-  for (NodeId node : InOrder()) {
+  std::vector<NodeId> order = InOrder();
+  for (size_t i = 0; i < order.size(); ++i) {
+    NodeId node = order[i];
     Instant now = env_.scheduler().Now();
     if (closed_ || now >= deadline) break;
-    Instant until = std::min(deadline, now + call.node_patience);
-    StatusOr<rpc::Reply> reply = co_await Ask(node, &call, until);
+    bool connecting = peers_.To(node)->last_heard() == Instant();
+    StatusOr<rpc::Reply> reply =
+        co_await Ask(node, &call, now + std::min(deadline - now, node_patience));
     if (reply.ok()) {
-      auto found = std::find(nodes_.begin(), nodes_.end(), node);
-      std::rotate(nodes_.begin(), found, nodes_.end());
+      preferred_ = node;
       co_return server::DecodeActReply(*reply);
     }
+    // A first connection that timed out gets another turn, with a longer timeout.
+    bool slow = env::DisconnectOf(reply.status()) == env::Disconnect::kSilent &&
+                env_.scheduler().Now() > now;
+    if (connecting && slow) order.push_back(node);
     // What may have been done once is not said to be undone because the next node is away.
     bool lost = absl::IsUnknown(failed) && absl::IsUnavailable(reply.status());
     if (!lost) failed = reply.status();

@@ -19,7 +19,8 @@ namespace vlog::client {
 struct ActCall {
   rpc::Method method = 0;
   server::ActRequest request = {};
-  // For the whole of it, and for one node: a read does not wait for one that is silent.
+  // For the whole of it, and for one node: a read does not wait for one that is silent. Both are
+  // for a local network.
   Duration patience = std::chrono::seconds(10);
   Duration node_patience = std::chrono::seconds(10);
   // May be done twice: also a call whose answer was lost goes to the next node.
@@ -30,7 +31,7 @@ struct ActCall {
 // awaited before it is destroyed.
 class ActCaller {
  public:
-  ActCaller(env::Env& env, rpc::Peers& peers, std::vector<NodeId> nodes);
+  ActCaller(env::Env& env, rpc::Peers& peers);
 
   // Errors as the node has them, and kUnavailable: nothing was done; kUnknown: the answer was lost.
   Task<StatusOr<server::ActReply>> Run(ActCall call);
@@ -52,7 +53,7 @@ class ActCaller {
 
   env::Env& env_;
   rpc::Peers& peers_;
-  std::vector<NodeId> nodes_;  // the one that answered last comes first
+  NodeId preferred_;  // it answered last
   std::list<std::shared_ptr<Pending>> pending_;
   bool closed_ = false;
 };

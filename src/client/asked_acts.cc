@@ -11,14 +11,6 @@ using What = server::ActRequest::What;
 // For what reads and copies many records.
 constexpr Duration kLongWork = std::chrono::hours(1);
 
-ActCall CallOf(rpc::Method method, std::string log, What what) {
-  ActCall call;
-  call.method = method;
-  call.request.log = std::move(log);
-  call.request.what = what;
-  return call;
-}
-
 // The node's clock began elsewhere: the steps took as long as it says, up to now.
 void Put(const virtuallog::ReconfigureTimes& told, Instant now,
          virtuallog::ReconfigureTimes* times) {
@@ -32,6 +24,21 @@ void Put(const virtuallog::ReconfigureTimes& told, Instant now,
 }
 
 }  // namespace
+
+std::unique_ptr<virtuallog::Acts> AskedActs::For(SegmentIndex born) {
+  auto bound = std::make_unique<AskedActs>(env_, caller_);
+  bound->born_ = born;
+  return bound;
+}
+
+ActCall AskedActs::CallOf(rpc::Method method, std::string log, What what) const {
+  ActCall call;
+  call.method = method;
+  call.request.log = std::move(log);
+  call.request.what = what;
+  call.request.born = born_;
+  return call;
+}
 
 Task<Status> AskedActs::Help(std::string log, SegmentIndex sealed_segment) {
   ActCall call = CallOf(server::kHelpMethod, std::move(log), What::kDo);
@@ -55,6 +62,7 @@ Task<Status> AskedActs::Reconfigure(std::string log, virtuallog::ReconfigureRequ
   call.request.reason = std::move(request.reason);
   call.request.placement = std::move(request.placement);
   call.request.segment = request.replaces;
+  call.request.repair = request.repair;
   call.request.policy = std::move(request.policy);
   call.patience = call.node_patience = std::chrono::seconds(30);
   call.repeatable = false;

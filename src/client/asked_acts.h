@@ -15,6 +15,7 @@ class AskedActs final : public virtuallog::Acts {
  public:
   AskedActs(env::Env& env, ActCaller& caller) : env_(env), caller_(caller) {}
 
+  std::unique_ptr<Acts> For(SegmentIndex born) override;
   Task<Status> Help(std::string log, SegmentIndex sealed_segment) override;
   Task<StatusOr<bool>> AwaitCopies(std::string log, SegmentIndex segment) override;
   Task<Status> Reconfigure(std::string log, virtuallog::ReconfigureRequest request) override;
@@ -31,8 +32,11 @@ class AskedActs final : public virtuallog::Acts {
                                             loglets::ProposeRequest request);
 
  private:
+  ActCall CallOf(rpc::Method method, std::string log, server::ActRequest::What what) const;
+
   env::Env& env_;
   ActCaller& caller_;
+  std::optional<SegmentIndex> born_;
 };
 
 }  // namespace vlog::client

@@ -78,23 +78,23 @@ Task<StatusOr<std::unique_ptr<Cluster>>> Cluster::ConnectOn(std::shared_ptr<env:
 Task<Status> Cluster::Find() {
   nodes_ = std::make_unique<server::NodeClient>(*env_, options_.seeds, options_.cluster);
   Instant deadline = env_->scheduler().Now() + options_.patience;
-  StatusOr<server::Members> members = co_await nodes_->FindMembers(deadline);
-  VLOG_CO_RETURN_IF_ERROR(members);
-  members_ = *std::move(members);
-  std::vector<NodeId> nodes;
-  for (const auto& [node, member] : members_.nodes) nodes.push_back(node);
+  StatusOr<server::Members> found = co_await nodes_->FindMembers(deadline);
+  VLOG_CO_RETURN_IF_ERROR(found);
+  nodes_->OnLost([this](const Status& why) {
+    lost_ = why;
+    for (auto& [name, log] : logs_) log->Abandon(why);
+  });
   if (env_->network().certificate() != nullptr) {
-    caller_ = std::make_unique<ActCaller>(*env_, nodes_->peers(), nodes);
+    caller_ = std::make_unique<ActCaller>(*env_, nodes_->peers());
     acts_ = std::make_unique<AskedActs>(*env_, *caller_);
     metastore_ = std::make_unique<AskedMetastore>(*env_, *caller_);
   } else {
     metastore::PaxosMetastoreOptions options;
-    options.cluster = members_.cluster;
-    options.seeds = nodes;
+    options.cluster = members().cluster;
     metastore_ = std::make_unique<metastore::PaxosMetastore>(*env_, nodes_->peers(), options);
   }
   auto in_service = [this] { return metastore_->NodesInService(); };
-  RegisterKinds(*env_, nodes_->peers(), nodes, in_service, &factory_);
+  RegisterKinds(*env_, nodes_->peers(), nodes_->peers().Nodes(), in_service, &factory_);
   factory_.TellFullDisks([this] { return AskFullDisks(); });
   co_return absl::OkStatus();
 }
@@ -102,8 +102,8 @@ Task<Status> Cluster::Find() {
 Task<loglets::FullDisks> Cluster::AskFullDisks() {
   loglets::FullDisks full;
   async::TaskGroup asking(env_->scheduler());
-  Instant deadline = env_->scheduler().Now() + kDiskAnswer;
-  for (const auto& [node, member] : members_.nodes) {
+  Instant deadline = env_->scheduler().Now() + nodes_->peers().round_trip().Nested(kDiskAnswer);
+  for (const auto& [node, member] : members().nodes) {
     asking.Spawn(AskDisk(*nodes_, node, deadline, &full.nodes));
   }
   co_await asking.Join();
@@ -155,7 +155,7 @@ Task<StatusOr<std::string>> Cluster::ProposeParams(std::string log, std::string 
 }
 
 std::string Cluster::UsualKind() const {
-  const std::string& told = members_.new_logs.kind;
+  const std::string& told = members().new_logs.kind;
   return told.empty() ? kFirstKind : told;
 }
 
@@ -166,13 +166,14 @@ virtuallog::OpenOptions Cluster::OptionsOf(NewLog made) const {
   options.create_with_kind = made.kind.empty() ? UsualKind() : std::move(made.kind);
   NewPlacement named;
   named.wish = made.placement;
-  options.create_policy = made.policy.value_or(PolicyOf(WithUsual(named, members_.new_logs)));
+  options.create_policy = made.policy.value_or(PolicyOf(WithUsual(named, members().new_logs)));
   options.create_placement = std::move(made.placement);
   return options;
 }
 
 Task<StatusOr<virtuallog::SharedLog*>> Cluster::Open(std::string name,
                                                      virtuallog::OpenOptions options) {
+  VLOG_CO_RETURN_IF_ERROR(lost_);
   auto it = logs_.find(name);
   if (it != logs_.end() && !it->second->deleted()) co_return it->second.get();
   if (it != logs_.end()) {
@@ -183,6 +184,7 @@ Task<StatusOr<virtuallog::SharedLog*>> Cluster::Open(std::string name,
   StatusOr<std::unique_ptr<virtuallog::SharedLog>> log =
       co_await virtuallog::SharedLog::Open(*env_, *metastore_, factory_, name, std::move(options));
   VLOG_CO_RETURN_IF_ERROR(log);
+  if (!lost_.ok()) (*log)->Abandon(lost_);
   // Another caller may have opened it meanwhile; its object counts.
   auto [entry, added] = logs_.emplace(name, nullptr);
   if (added) {

@@ -81,8 +81,8 @@ class Cluster {
                                             loglets::ProposeRequest request);
   // The kind of a new log of which nobody said it.
   std::string UsualKind() const;
-  // The nodes, as the first seed that answered told.
-  const server::Members& members() const { return members_; }
+  // The nodes as they are known now. The list may change whenever the caller awaits something.
+  const server::Members& members() const { return nodes_->members(); }
   env::Env& env() { return *env_; }
 
   // Close the handles first.
@@ -98,7 +98,7 @@ class Cluster {
   std::shared_ptr<env::Env> env_;
   ClusterOptions options_;
   std::unique_ptr<server::NodeClient> nodes_;
-  server::Members members_;
+  Status lost_;  // see NodeClient::OnLost()
   // Both of a program with a certificate, for which nodes act; else null.
   std::unique_ptr<ActCaller> caller_;
   std::unique_ptr<AskedActs> acts_;

@@ -67,20 +67,6 @@ void DrainLogs(const ClusterView& view, NodeId node, MembershipPlan* plan) {
   }
 }
 
-// The address of a node that others do not know from their configuration.
-void AddAddress(const ClusterView& view, NodeId node, MembershipPlan* plan) {
-  const std::string& address = view.nodes.at(node).status.advertise;
-  for (const auto& [number, other] : view.nodes) {
-    if (number == node || !other.answer.ok()) continue;
-    auto knows = [&](const server::PeerStatus& peer) {
-      return peer.node == node && peer.address == address;
-    };
-    const std::vector<server::PeerStatus>& peers = other.status.peers;
-    bool known = std::any_of(peers.begin(), peers.end(), knows);
-    if (!known) plan->members.addresses[node] = address;
-  }
-}
-
 void WidenLogs(const ClusterView& view, NodeId node, MembershipPlan* plan) {
   LogMover mover(view, absl::StrCat("undrain of node ", node.value()), plan);
   for (const LogView& log : view.logs) {
@@ -148,7 +134,7 @@ MembershipPlan PlanUndrain(const ClusterView& view, NodeId node) {
     return plan;
   }
   plan.members.join.push_back(self);
-  AddAddress(view, node, &plan);
+  RecordAddresses(view, node, &plan);
   JudgeMembers(view, &plan);
   auto with = [self](std::vector<Replica> acceptors) {
     if (!Contains(NodesOf(acceptors), self.node)) acceptors.push_back(self);

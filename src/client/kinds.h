@@ -11,7 +11,7 @@
 
 namespace vlog::client {
 
-// One line a kind. `nodes`: where loglets live if nobody says so, as far as they are in service.
+// One line a kind. Loglets live on the nodes that are in service; without `in_service`, on `nodes`.
 // Env and peers, and what `in_service` asks, outlive the factory.
 void RegisterKinds(env::Env& env, rpc::Peers& peers, std::vector<NodeId> nodes,
                    loglets::NodesInService in_service, loglets::LogletFactory* factory);

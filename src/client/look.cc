@@ -17,6 +17,19 @@ Task<void> AskNode(Cluster& cluster, NodeId node, Instant deadline, NodeView* vi
   if (status.ok()) view->status = *std::move(status);
 }
 
+// Those that are not in the view yet.
+Task<void> AskNodes(Cluster& cluster, Duration patience, ClusterView* view) {
+  async::Scheduler& scheduler = cluster.env().scheduler();
+  Instant deadline = scheduler.Now() + cluster.nodes().peers().round_trip().Nested(patience);
+  async::TaskGroup asking(scheduler);
+  for (const auto& [node, member] : cluster.members().nodes) {
+    auto [each, added] = view->nodes.try_emplace(node);
+    each->second.member = member;
+    if (added) asking.Spawn(AskNode(cluster, node, deadline, &each->second));
+  }
+  co_await asking.Join();
+}
+
 // Without the metastore: the voters of the newest directory that any node knows.
 void GuessVoters(ClusterView* view) {
   for (const auto& [number, node] : view->nodes) {
@@ -135,15 +148,14 @@ LogView ViewOf(const Cluster& cluster, std::string name, const virtuallog::Chain
 Task<ClusterView> Look(Cluster& cluster, LookOptions options) {
   ClusterView view;
   view.cluster = cluster.members().cluster;
-  Instant deadline = cluster.env().scheduler().Now() + options.answer;
-  async::TaskGroup asking(cluster.env().scheduler());
-  for (const auto& [node, member] : cluster.members().nodes) {
-    NodeView& each = view.nodes[node];
-    each.member = member;
-    asking.Spawn(AskNode(cluster, node, deadline, &each));
-  }
-  co_await asking.Join();
+  co_await AskNodes(cluster, options.answer, &view);
   GuessVoters(&view);
+  auto unknown = [&view](const Replica& voter) { return !view.nodes.contains(voter.node); };
+  if (std::any_of(view.voters.acceptors.begin(), view.voters.acceptors.end(), unknown)) {
+    co_await cluster.nodes().Refresh();
+    co_await AskNodes(cluster, options.answer, &view);
+    GuessVoters(&view);
+  }
   view.metastore = CheckVoters(view);
   if (view.metastore.ok()) {
     view.metastore = co_await AskMetastore(cluster, options, &view);

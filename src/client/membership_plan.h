@@ -55,6 +55,12 @@ MembershipPlan PlanUndrain(const ClusterView& view, NodeId node);
 // to the new disk, and the old one is retired for good.
 MembershipPlan PlanReplaceDisk(const ClusterView& view, NodeId node);
 
+// The two halves of a removal, between which the node's sealed segments are re-replicated. The
+// first is a drain, refused if the other nodes cannot hold all replicas. The second retires the
+// node's disk and drops its address, and is refused while anything still names the node.
+MembershipPlan PlanDrainToRemove(const ClusterView& view, NodeId node);
+MembershipPlan PlanRemove(const ClusterView& view, NodeId node);
+
 // A sealed segment that has a copy on a disk which is going or gone.
 struct SealedCopy {
   std::string log;

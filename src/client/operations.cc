@@ -1,6 +1,7 @@
 #include "client/operations.h"
 
 #include "absl/strings/str_join.h"
+#include "client/rehome.h"
 
 namespace vlog::client {
 namespace {
@@ -38,6 +39,7 @@ Task<Status> MoveLog(Cluster& cluster, LogMove move, Progress tell) {
   virtuallog::ReconfigureRequest request;
   request.reason = move.reason;
   request.replaces = move.replaces;
+  request.repair = true;
   request.placement = std::move(move.to);
   std::string nodes = Listed(request.placement.nodes);
   std::string sequencer;
@@ -45,7 +47,8 @@ Task<Status> MoveLog(Cluster& cluster, LogMove move, Progress tell) {
     sequencer = absl::StrCat(", its sequencer on node ", request.placement.sequencer.value());
   }
   async::Scheduler& scheduler = cluster.env().scheduler();
-  Instant deadline = scheduler.Now() + kMovePatience;
+  Instant deadline =
+      scheduler.Now() + cluster.nodes().peers().round_trip().Operation(kMovePatience);
   Status done = co_await (*log)->Reconfigure(request);
   while (absl::IsUnavailable(done) && scheduler.Now() < deadline) {
     Status slept = co_await scheduler.Sleep(kBetweenRounds);
@@ -67,10 +70,11 @@ std::string Text(const metastore::MemberChange& change) {
     parts.push_back(absl::StrCat("new logs avoid node ", each.node.value()));
   }
   for (const Replica& each : change.retire) {
+    if (each == metastore::RemovalOf(each.node)) continue;
     parts.push_back(absl::StrFormat("disk %016x of node %d never counts again", each.disk.value(),
                                     each.node.value()));
   }
-  return absl::StrJoin(parts, "; ");
+  return parts.empty() ? "the member list is updated" : absl::StrJoin(parts, "; ");
 }
 
 Task<Status> CarryOut(Cluster& cluster, MembershipPlan plan, Progress tell) {
@@ -134,6 +138,20 @@ Task<StatusOr<OperationResult>> Drain(Cluster& cluster, NodeId node, Progress te
 Task<StatusOr<OperationResult>> Undrain(Cluster& cluster, NodeId node, Progress tell) {
   OperationResult result;
   StatusOr<ClusterView> view = co_await Run(cluster, node, PlanUndrain, std::move(tell), &result);
+  VLOG_CO_RETURN_IF_ERROR(view);
+  co_return std::move(result);
+}
+
+Task<StatusOr<OperationResult>> Remove(Cluster& cluster, NodeId node, Progress tell) {
+  OperationResult result;
+  StatusOr<ClusterView> view = co_await Run(cluster, node, PlanDrainToRemove, tell, &result);
+  VLOG_CO_RETURN_IF_ERROR(view);
+  RehomeOptions options;
+  options.node = node;
+  // What stays on the node is named by the plan that follows.
+  StatusOr<RehomeResult> moved = co_await Rehome(cluster, std::move(options), tell);
+  VLOG_CO_RETURN_IF_ERROR(moved);
+  view = co_await Run(cluster, node, PlanRemove, tell, &result);
   VLOG_CO_RETURN_IF_ERROR(view);
   co_return std::move(result);
 }

@@ -34,6 +34,8 @@ struct OperationResult {
 Task<StatusOr<OperationResult>> Drain(Cluster& cluster, NodeId node, Progress tell);
 Task<StatusOr<OperationResult>> Undrain(Cluster& cluster, NodeId node, Progress tell);
 Task<StatusOr<OperationResult>> ReplaceDisk(Cluster& cluster, NodeId node, Progress tell);
+// Drains the node, re-replicates its sealed segments, retires its disk and forgets its address.
+Task<StatusOr<OperationResult>> Remove(Cluster& cluster, NodeId node, Progress tell);
 
 }  // namespace vlog::client
 

@@ -21,7 +21,7 @@ std::string WhyUnknown(const ClusterView& view, NodeId node) {
   std::vector<NodeId> all;
   for (const auto& [number, each] : view.nodes) all.push_back(number);
   return absl::StrCat("there is no node ", node.value(), " in this cluster; its nodes are ",
-                      Listed(all));
+                      Listed(all), ". For a new node, give --cluster its address");
 }
 
 std::string WhyUnusable(const ClusterView& view, NodeId number) {
@@ -132,6 +132,27 @@ void MoveRegisters(const ClusterView& view,
     for (const LogView& log : *logs) move(log.name, log.acceptors, log.anchored);
   }
   move(metastore::kDirectoryLog, view.voters, true);
+}
+
+void RecordAddresses(const ClusterView& view, NodeId node, MembershipPlan* plan) {
+  const std::string& address = view.nodes.at(node).status.advertise;
+  auto stored = view.directory.addresses.find(node);
+  bool moved = stored != view.directory.addresses.end() && stored->second != address;
+  for (const auto& [number, other] : view.nodes) {
+    auto knows = [&](const server::PeerStatus& peer) {
+      return peer.node == node && peer.address == address;
+    };
+    const std::vector<server::PeerStatus>& peers = other.status.peers;
+    if (number != node && other.answer.ok())
+      moved |= std::none_of(peers.begin(), peers.end(), knows);
+  }
+  if (!moved && Contains(view.InService(), node)) return;
+  for (const auto& [number, each] : view.nodes) {
+    bool member = number == node || Contains(view.InService(), number);
+    if (member && !each.status.advertise.empty()) {
+      plan->members.addresses[number] = each.status.advertise;
+    }
+  }
 }
 
 void JudgeMembers(const ClusterView& view, MembershipPlan* plan) {

@@ -54,6 +54,10 @@ void MoveRegisters(const ClusterView& view,
                    const std::function<std::vector<Replica>(std::vector<Replica>)>& next,
                    MembershipPlan* plan);
 
+// If `node` comes into service or has moved, records where all nodes that answer listen, so that
+// any one of them is enough as a seed.
+void RecordAddresses(const ClusterView& view, NodeId node, MembershipPlan* plan);
+
 // Notes whether the plan's change of members is one; refuses what the directory would refuse.
 void JudgeMembers(const ClusterView& view, MembershipPlan* plan);
 

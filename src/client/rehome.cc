@@ -65,6 +65,11 @@ std::vector<Misplaced> FindMisplaced(const ClusterView& view, const RehomeOption
     for (const SegmentView& segment : log.segments) {
       if (!segment.end || (options.segment && *options.segment != segment.index)) continue;
       std::string why = WhyMisplaced(view, segment);
+      if (options.node != NodeId()) {
+        std::vector<NodeId> nodes = NodesWithCopies(segment.needs);
+        if (std::find(nodes.begin(), nodes.end(), options.node) == nodes.end()) continue;
+        why = absl::StrCat("node ", options.node.value(), " is being removed");
+      }
       if (why.empty() && !options.segment) continue;
       found.push_back({log.name, segment.index, segment.base, *segment.end, why});
     }

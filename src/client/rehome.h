@@ -15,6 +15,7 @@ struct RehomeOptions {
   std::string only;                     // this log and no other; "": all
   std::optional<SegmentIndex> segment;  // of that log, whatever its state; none: those that need it
   bool dry_run = false;                 // says what would be done
+  NodeId node = {};                     // only segments with a copy on this node; 0: all
 };
 
 // A sealed segment that should be moved.

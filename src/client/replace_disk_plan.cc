@@ -63,6 +63,7 @@ MembershipPlan PlanReplaceDisk(const ClusterView& view, NodeId node) {
   }
   if (Contains(NodesOf(view.directory.default_acceptors), node)) plan.members.join.push_back(self);
   plan.members.retire = FormerDisks(view, node);
+  if (!plan.members.retire.empty()) RecordAddresses(view, node, &plan);
   JudgeMembers(view, &plan);
   auto replaced = [self](std::vector<Replica> acceptors) {
     for (Replica& each : acceptors) {

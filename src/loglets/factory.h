@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "base/ids.h"
+#include "base/round_trip.h"
 #include "loglets/copies.h"
 #include "loglets/kind.h"
 #include "loglets/loglet.h"
@@ -40,9 +41,15 @@ class LogletFactory {
   void TellFullDisks(AskFullDisks ask) { full_disks_ = std::move(ask); }
   const AskFullDisks& full_disks() const { return full_disks_; }
 
+  // The network between this process and its loglets, for the timeouts of the virtual log. Not set:
+  // a local one.
+  void TellRoundTrip(std::function<RoundTrip()> ask) { round_trip_ = std::move(ask); }
+  RoundTrip round_trip() const { return round_trip_ ? round_trip_() : RoundTrip(); }
+
  private:
   std::map<std::string, std::unique_ptr<LogletKind>> kinds_;
   AskFullDisks full_disks_;
+  std::function<RoundTrip()> round_trip_;
 };
 
 }  // namespace vlog::loglets

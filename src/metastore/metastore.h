@@ -79,6 +79,9 @@ class Metastore {
   // What AwaitChange() and EndWaits() are asked about to learn when List() may say something new;
   // "": nobody tells, ask again now and then.
   virtual std::string names_log() const { return ""; }
+
+  // The largest value that Write() accepts; SIZE_MAX: there is no limit.
+  virtual size_t max_value_bytes() const { return SIZE_MAX; }
 };
 
 }  // namespace vlog::metastore

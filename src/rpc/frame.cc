@@ -129,7 +129,7 @@ Status DecodeError(std::string_view header) {
   }
   Status status(static_cast<absl::StatusCode>(error.code()), error.message());
   if (!error.detail().empty()) status = WithDetail(std::move(status), error.detail());
-  if (error.refusal() == 0 || error.refusal() > static_cast<uint32_t>(Refusal::kCertificate)) {
+  if (error.refusal() == 0 || error.refusal() > static_cast<uint32_t>(Refusal::kOtherBootstrap)) {
     return status;
   }
   return WithRefusal(std::move(status), static_cast<Refusal>(error.refusal()));

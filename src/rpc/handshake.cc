@@ -15,6 +15,10 @@ std::string NameOf(const Identity& who) {
   return absl::StrCat("node ", who.node.value(), " (", who.process, ")");
 }
 
+uint64_t ClusterIncarnationOf(const Identity& who) {
+  return who.cluster_incarnation == nullptr ? 0 : *who.cluster_incarnation;
+}
+
 // "node 3 (host:4711) speaks protocol versions 1 to 2"
 std::string Spoken(const Identity& who) {
   return absl::StrCat(NameOf(who), " speaks protocol versions ", who.protocols.oldest.value(),
@@ -28,6 +32,7 @@ std::string EncodeHello(const Identity& self, NodeId expected_node) {
   hello.set_oldest(static_cast<uint32_t>(self.protocols.oldest.value()));
   hello.set_newest(static_cast<uint32_t>(self.protocols.newest.value()));
   hello.set_cluster(self.cluster.value());
+  hello.set_cluster_incarnation(ClusterIncarnationOf(self));
   hello.set_node(self.node.value());
   hello.set_incarnation(self.incarnation.value());
   hello.set_disk(self.disk.value());
@@ -56,6 +61,7 @@ StatusOr<Hello> DecodeHello(std::string_view header) {
   protocols.oldest = Protocol(parsed.oldest());
   protocols.newest = std::max(protocols.oldest, Protocol(parsed.newest()));
   hello.identity.cluster = ClusterId(parsed.cluster());
+  hello.identity.cluster_incarnation = std::make_shared<uint64_t>(parsed.cluster_incarnation());
   hello.identity.node = NodeId(parsed.node());
   hello.identity.incarnation = Incarnation(parsed.incarnation());
   hello.identity.disk = DiskId(parsed.disk());
@@ -88,6 +94,15 @@ Status CheckHello(const Hello& hello, const Identity& self, NodeId expected) {
             "node's directory if it shall change clusters",
             peer.process, peer.cluster.value(), self.process, self.cluster.value())),
         Refusal::kOtherCluster);
+  }
+  uint64_t theirs = ClusterIncarnationOf(peer);
+  uint64_t ours = ClusterIncarnationOf(self);
+  if (theirs != 0 && ours != 0 && theirs != ours) {
+    return WithRefusal(
+        absl::AbortedError(absl::StrCat(NameOf(peer), " and ", NameOf(self),
+                                        " belong to two clusters that were created separately with "
+                                        "one ID; check the addresses")),
+        Refusal::kOtherBootstrap);
   }
   if (expected != NodeId() && peer.node != expected) {
     return WithRefusal(absl::NotFoundError(absl::StrCat(

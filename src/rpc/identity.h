@@ -24,6 +24,9 @@ struct Identity {
   // before it serves, and for others. The node keeps it up to date, and every new connection to a
   // node begins with it.
   std::shared_ptr<const uint64_t> reached;
+  // Tells apart clusters that were bootstrapped separately with one ID. Null or 0: not known yet;
+  // matches any. A node sets it when it joins.
+  std::shared_ptr<const uint64_t> cluster_incarnation;
 };
 
 }  // namespace vlog::rpc

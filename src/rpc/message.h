@@ -109,6 +109,7 @@ enum class Refusal {
   kOldDisk,           // the same, proven by what its disk has forgotten: it never serves again
   kOtherProcess,      // another process of the peer's disk is heard
   kCertificate,       // the peer's certificate, or this end's, is not taken
+  kOtherBootstrap,    // the same cluster ID, but another cluster incarnation
 };
 Status WithRefusal(Status status, Refusal refusal);
 Refusal RefusalOf(const Status& status);

@@ -41,9 +41,18 @@ std::map<Replica, Protocol> PeerDisks::protocols() const {
   return protocols;
 }
 
-Status PeerDisks::CheckDescent(const Identity& peer) const {
-  auto known = known_.find(ReplicaOf(peer));
-  if (known == known_.end()) return absl::OkStatus();
+void PeerDisks::ExpectLives(const Known& served) {
+  for (const auto& [replica, life] : served) {
+    if (!Expects(replica.node)) continue;
+    KnownLife& known = served_[replica];
+    bool further = life.instance == known.instance && life.reached > known.reached;
+    if (further || life.incarnation > known.incarnation) known = life;
+  }
+}
+
+Status PeerDisks::CheckDescent(const Known& lives, const Identity& peer) {
+  auto known = lives.find(ReplicaOf(peer));
+  if (known == lives.end()) return absl::OkStatus();
   std::string last = absl::StrCat("life ", known->second.incarnation.value());
   switch (CompareLives(known->second, peer)) {
     case Descent::kGoesOn:
@@ -102,7 +111,9 @@ KnownLife& PeerDisks::Life(const Identity& peer) {
 }
 
 Status PeerDisks::Admit(const Identity& peer, Instant now) {
-  Status descent = CheckDescent(peer);
+  if (!refusal_.ok()) return WithRefusal(absl::AbortedError(refusal_.message()), Refusal::kOldDisk);
+  Status descent = CheckDescent(served_, peer);
+  if (descent.ok()) descent = CheckDescent(known_, peer);
   // The first version of the program knows no other reason.
   bool tells = remembers_ && peer.past.begin > 0;
   if (!tells && !descent.ok()) return descent;
@@ -142,7 +153,7 @@ Status PeerDisks::Serves(const Presence& who, uint64_t reached) {
   VLOG_RETURN_IF_ERROR(believed);
   const Identity& peer = who.who;
   // Another one may have served since the handshake.
-  Status descent = CheckDescent(peer);
+  Status descent = CheckDescent(known_, peer);
   VLOG_RETURN_IF_ERROR(descent);
   KnownLife& known = Life(peer);
   bool same = known.instance == peer.instance;

@@ -44,6 +44,12 @@ class PeerDisks {
   Protocol ProtocolOf(const Replica& replica) const;
   std::map<Replica, Protocol> protocols() const;
 
+  // For clients: nodes have reported that these lives served. A later process of such a disk is
+  // admitted only if it descends from that life.
+  void ExpectLives(const Known& served);
+  // From now on Admit() fails with this error.
+  void RefuseAll(Status why) { refusal_ = std::move(why); }
+
   // Judges the process that a handshake told. REQUIRES: a node.
   //   kAborted, kOtherProcess  another process of its disk is heard: the one that was here first
   //                            stays, and nothing is said against the disk of either
@@ -58,7 +64,7 @@ class PeerDisks {
   Status Serves(const Presence& who, uint64_t reached);
 
  private:
-  Status CheckDescent(const Identity& peer) const;
+  static Status CheckDescent(const Known& lives, const Identity& peer);
   std::vector<std::shared_ptr<Presence>> OthersThan(const Identity& peer);
   bool IsPresent(const Replica& replica) const;
   KnownLife& Life(const Identity& peer);
@@ -66,6 +72,8 @@ class PeerDisks {
   bool remembers_ = false;
   std::function<void(bool)> changed_;
   Known known_;
+  Known served_;
+  Status refusal_;
   std::set<NodeId> expected_;
   std::map<Replica, std::vector<std::weak_ptr<Presence>>> present_;
 };

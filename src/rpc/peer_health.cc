@@ -5,6 +5,7 @@
 namespace vlog::rpc {
 namespace {
 
+constexpr size_t kRoundTripSamples = 5;
 constexpr int kFade = 64;  // an unusual silence is forgotten after some times so many signs of life
 
 }  // namespace
@@ -62,6 +63,37 @@ void PeerHealth::Failed(NodeId node, env::Disconnect why, Instant now) {
 uint64_t PeerHealth::OnRefused(std::function<void(NodeId)> refused) {
   refused_[next_listener_] = std::move(refused);
   return next_listener_++;
+}
+
+void PeerHealth::Sample(NodeId node, Duration round_trip) {
+  if (!disks_.Expects(node)) return;
+  std::vector<Duration>& samples = distances_[node].samples;
+  if (samples.size() == kRoundTripSamples) samples.erase(samples.begin());
+  samples.push_back(round_trip);
+  UpdateRoundTrip();
+}
+
+void PeerHealth::Reported(NodeId node, Duration round_trip) {
+  if (!disks_.Expects(node)) return;
+  distances_[node].reported = round_trip;
+  UpdateRoundTrip();
+}
+
+void PeerHealth::Forget(NodeId node) {
+  if (distances_.erase(node) > 0) UpdateRoundTrip();
+}
+
+void PeerHealth::UpdateRoundTrip() {
+  longest_ = Duration(0);
+  Duration reported(0);
+  for (const auto& [node, distance] : distances_) {
+    const std::vector<Duration>& samples = distance.samples;
+    if (!samples.empty()) {
+      longest_ = std::max(longest_, *std::min_element(samples.begin(), samples.end()));
+    }
+    reported = std::max(reported, distance.reported);
+  }
+  round_trip_ = RoundTrip(std::max(longest_, reported));
 }
 
 NodeHealth PeerHealth::Of(NodeId node) const {

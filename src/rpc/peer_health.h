@@ -5,8 +5,10 @@
 #include <functional>
 #include <map>
 #include <optional>
+#include <vector>
 
 #include "base/ids.h"
+#include "base/round_trip.h"
 #include "base/status.h"
 #include "base/time.h"
 #include "env/network.h"
@@ -45,6 +47,25 @@ class PeerHealth {
   // All zero (and no failure) for a node that was never heard of.
   NodeHealth Of(NodeId node) const;
 
+  // Times one exchange with a node that answered at once. A node's round-trip time is the minimum
+  // of its last few samples, which ignores pauses and queues.
+  void Sample(NodeId node, Duration round_trip);
+  // What that node has measured itself: its own longest_round_trip().
+  void Reported(NodeId node, Duration round_trip);
+  // Of this process to any node.
+  Duration longest_round_trip() const { return longest_; }
+  // The longest that was measured or reported, for all timeouts of this process.
+  RoundTrip round_trip() const { return round_trip_; }
+  // The node has left the cluster.
+  void Forget(NodeId node);
+
+  // Called when a connection fails for any reason, and when a reply comes after its deadline: the
+  // members or the distances may have changed. At most one; null: none.
+  void OnTrouble(std::function<void()> trouble) { trouble_ = std::move(trouble); }
+  void Trouble() const {
+    if (trouble_) trouble_();
+  }
+
   PeerDisks& disks() { return disks_; }
 
   // Whether a node that was called and has this certificate is believed. Asked at the handshake,
@@ -63,6 +84,16 @@ class PeerHealth {
     if (changed_) changed_();
   }
 
+  struct Distance {
+    std::vector<Duration> samples;  // oldest first
+    Duration reported{0};
+  };
+  void UpdateRoundTrip();
+
+  std::map<NodeId, Distance> distances_;  // of nodes that have an address
+  Duration longest_{0};
+  RoundTrip round_trip_;
+  std::function<void()> trouble_;
   Trust trust_;
   std::function<void()> changed_;
   std::map<uint64_t, std::function<void(NodeId)>> refused_;

@@ -23,12 +23,47 @@ Peers::Peers(env::Env& env, Identity identity, Dispatcher* local, PeersOptions o
 Peers::~Peers() = default;
 
 void Peers::SetAddress(NodeId node, env::Address address) {
-  addresses_[node] = address;
+  configured_.insert(node);
+  Redirect(node, addresses_[node] = std::move(address));
+}
+
+void Peers::LearnAddress(NodeId node, env::Address address) {
+  if (configured_.contains(node) || removed_.contains(node)) return;
+  Redirect(node, addresses_[node] = std::move(address));
+}
+
+void Peers::SuggestAddress(NodeId node, env::Address address) {
+  if (!addresses_.contains(node) || !LastErrorOf(node).ok()) LearnAddress(node, std::move(address));
+}
+
+void Peers::Redirect(NodeId node, const env::Address& address) {
   health_.disks().Expect(node);
+  for (const auto* channels : {&channels_, &beside_}) {
+    auto it = channels->find(node);
+    if (it != channels->end()) it->second->SetAddress(address);
+  }
+}
+
+void Peers::SetRemoved(const std::vector<NodeId>& nodes) {
+  removed_ = std::set<NodeId>(nodes.begin(), nodes.end());
+  for (NodeId node : nodes) {
+    health_.Forget(node);
+    if (!configured_.contains(node) && addresses_.erase(node) > 0) Redirect(node, env::Address());
+  }
+}
+
+std::vector<NodeId> Peers::Nodes() const {
+  std::set<NodeId> nodes;
+  if (local_ != nullptr) nodes.insert(identity_.node);
+  for (const auto& [node, address] : addresses_) {
+    if (!removed_.contains(node)) nodes.insert(node);
+  }
+  return {nodes.begin(), nodes.end()};
+}
+
+Status Peers::LastErrorOf(NodeId node) const {
   auto it = channels_.find(node);
-  if (it != channels_.end()) it->second->SetAddress(address);
-  auto beside = beside_.find(node);
-  if (beside != beside_.end()) beside->second->SetAddress(std::move(address));
+  return it == channels_.end() ? absl::OkStatus() : it->second->last_error();
 }
 
 std::optional<env::Address> Peers::AddressOf(NodeId node) const {

@@ -5,6 +5,8 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
+#include <vector>
 
 #include "rpc/channel.h"
 #include "rpc/dispatcher.h"
@@ -31,7 +33,17 @@ class Peers {
   // Where `node` listens. A changed address closes the connection to the old one; the channel stays
   // and makes another.
   void SetAddress(NodeId node, env::Address address);
+  // The same for an address from the cluster; one that was given to SetAddress() stays.
+  void LearnAddress(NodeId node, env::Address address);
+  // As LearnAddress(), but only if there is no address yet or the last attempt there failed.
+  void SuggestAddress(NodeId node, env::Address address);
   std::optional<env::Address> AddressOf(NodeId node) const;
+  // Nodes that have left the cluster. Their addresses are forgotten, unless SetAddress() gave them.
+  void SetRemoved(const std::vector<NodeId>& nodes);
+  // The member table: this node and all that have an address, without the removed ones. Sorted.
+  std::vector<NodeId> Nodes() const;
+  // Channel::last_error(), without making a channel.
+  Status LastErrorOf(NodeId node) const;
   // The disk that `node` has as the cluster's register says, whether or not it answers; 0: it was
   // not asked yet.
   void SetDisk(NodeId node, DiskId disk) { disks_[node] = disk; }
@@ -54,17 +66,21 @@ class Peers {
   size_t channels() const { return channels_.size(); }
   // What was heard of the nodes, also by a server that was given this.
   PeerHealth& health() { return health_; }
+  RoundTrip round_trip() const { return health_.round_trip(); }
 
  private:
   std::shared_ptr<RemoteChannel> NewRemote(NodeId node);
   RemoteChannel& RemoteTo(NodeId node);
   void MakeRoom();
+  void Redirect(NodeId node, const env::Address& address);
 
   env::Env& env_;
   Identity identity_;
   PeersOptions options_;
   PeerHealth health_;
   std::map<NodeId, env::Address> addresses_;
+  std::set<NodeId> configured_;  // by SetAddress()
+  std::set<NodeId> removed_;
   std::map<NodeId, DiskId> disks_;
   std::map<NodeId, std::shared_ptr<RemoteChannel>> channels_;
   std::map<NodeId, std::shared_ptr<RemoteChannel>> beside_;  // of clients, made when needed

@@ -20,6 +20,7 @@ namespace {
 constexpr Duration kRefusedPause = std::chrono::seconds(1);
 constexpr Duration kLongestRefusedPause = std::chrono::seconds(20);
 constexpr Duration kLookForCertificate = std::chrono::seconds(1);
+constexpr int kMostDoublings = 3;
 
 }  // namespace
 
@@ -63,6 +64,7 @@ class RemoteChannel::State : public std::enable_shared_from_this<State> {
   void Up(std::shared_ptr<Session> session);
   void Failed(const Status& why);
   void Pause();
+  Duration ConnectTimeout() const;
   // A refused certificate is shown again after a long pause, or once there is another one.
   bool MayConnect() const;
   bool RefusedByCertificate() const { return RefusalOf(last_error_) == Refusal::kCertificate; }
@@ -81,6 +83,8 @@ class RemoteChannel::State : public std::enable_shared_from_this<State> {
   Instant retry_at_;                               // no attempt before
   std::shared_ptr<const env::Certificate> shown_;  // at the last attempt
   bool got_reply_ = false;
+  bool was_up_ = false;
+  int timeouts_ = 0;  // of attempts before the first connection
   Instant up_since_;
   bool shut_ = false;
   async::Event wake_;
@@ -176,7 +180,7 @@ Task<StatusOr<std::shared_ptr<Session>>> RemoteChannel::State::Connect() {
   env::Address address = options_.address;
   shown_ = env_.network().certificate();
   StatusOr<std::shared_ptr<env::Connection>> connection =
-      co_await env_.network().Connect(address, Now() + options_.limits.connect_timeout);
+      co_await env_.network().Connect(address, Now() + ConnectTimeout());
   if (absl::IsPermissionDenied(connection.status())) {
     // A node that cannot be trusted is as one that is away: the others may serve.
     co_return WithRefusal(absl::UnavailableError(connection.status().message()),
@@ -190,8 +194,10 @@ Task<StatusOr<std::shared_ptr<Session>>> RemoteChannel::State::Connect() {
   options.expected_node = options_.expected_node;
   options.health = health_;
   auto session = std::make_shared<Session>(env_, identity_, *std::move(connection), options);
-  Status shaken = co_await session->Handshake(Now() + options_.limits.connect_timeout);
+  Instant began = Now();
+  Status shaken = co_await session->Handshake(began + ConnectTimeout());
   VLOG_CO_RETURN_IF_ERROR(shaken);
+  if (health_ != nullptr && !shut_) health_->Sample(options_.expected_node, Now() - began);
   if (address != options_.address) {
     session->End(absl::UnavailableError("another address is in force"));
     co_return env::DisconnectError(Disconnect::kClosedHere, "the address has changed");
@@ -202,6 +208,8 @@ Task<StatusOr<std::shared_ptr<Session>>> RemoteChannel::State::Connect() {
 void RemoteChannel::State::Up(std::shared_ptr<Session> session) {
   session_ = std::move(session);
   last_error_ = absl::OkStatus();
+  was_up_ = true;
+  timeouts_ = 0;
   got_reply_ = false;
   up_since_ = Now();
   std::deque<Queued> queue = std::exchange(queue_, {});
@@ -228,6 +236,7 @@ Task<Status> RemoteChannel::State::ReadReplies(std::shared_ptr<Session> session)
     got_reply_ = true;
     Frame taken = *std::move(frame);
     uint64_t id = taken.fixed.request_id;
+    if (health_ != nullptr && !calls_->Has(id)) health_->Trouble();
     if (taken.fixed.type == FrameType::kError) {
       calls_->Finish(id, DecodeError(taken.header));
       continue;
@@ -244,6 +253,9 @@ Task<Status> RemoteChannel::State::ReadReplies(std::shared_ptr<Session> session)
 void RemoteChannel::State::Failed(const Status& why) {
   last_error_ = why;
   std::optional<Disconnect> reason = env::DisconnectOf(why);
+  if (!was_up_ && reason == Disconnect::kSilent)
+    timeouts_ = std::min(timeouts_ + 1, kMostDoublings);
+  if (health_ != nullptr) health_->Trouble();
   if (health_ != nullptr && reason.has_value()) {
     health_->Failed(options_.expected_node, *reason, Now());
   }
@@ -270,6 +282,13 @@ void RemoteChannel::State::Pause() {
   backoff_ = std::clamp(backoff_ * 2, limits.min_backoff, most);
 }
 
+// A client's first connection may be one of many that a busy node accepts at once.
+Duration RemoteChannel::State::ConnectTimeout() const {
+  Duration timeout = options_.limits.connect_timeout;
+  if (identity_.node == NodeId()) timeout *= 1 << timeouts_;
+  return health_ == nullptr || shut_ ? timeout : health_->round_trip().Nested(timeout);
+}
+
 bool RemoteChannel::State::MayConnect() const {
   if (Now() >= retry_at_) return true;
   return RefusedByCertificate() && env_.network().certificate() != shown_;
@@ -278,6 +297,7 @@ bool RemoteChannel::State::MayConnect() const {
 void RemoteChannel::State::SetAddress(env::Address address) {
   if (address == options_.address) return;
   options_.address = std::move(address);
+  last_error_ = absl::OkStatus();
   retry_at_ = Instant();
   backoff_ = Duration(0);
   if (session_ != nullptr) session_->End(absl::UnavailableError("another address is in force"));

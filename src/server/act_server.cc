@@ -75,7 +75,6 @@ void ActServer::Open() {
   metastore::PaxosMetastoreOptions options;
   options.cluster = peers_->identity().cluster;
   options.node = peers_->identity().node;
-  options.seeds = options_.nodes;
   options.for_clients = true;
   store_ = std::make_unique<metastore::PaxosMetastore>(env_, *peers_, std::move(options));
   logs_ = std::make_unique<OpenLogs>(env_, *store_, *factory_);
@@ -198,7 +197,7 @@ Task<StatusOr<ActReply>> ActServer::Help(rpc::Request request, ActRequest act) {
   bool reads = !may.ok() && request.Check(Right::kRead, act.log).ok();
   if (!may.ok() && !reads) co_return may;
   if (!act.segment) co_return absl::InvalidArgumentError("which segment?");
-  StatusOr<std::shared_ptr<virtuallog::SharedLog>> log = co_await logs_->Open(act.log);
+  auto log = co_await logs_->Open(act.log, act.born);
   VLOG_CO_RETURN_IF_ERROR(log);
   ActReply reply;
   reply.done = true;
@@ -237,7 +236,7 @@ Task<StatusOr<ActReply>> ActServer::Trim(rpc::Request request, ActRequest act) {
   bool looks = act.what == What::kLook;
   Status may = looks ? MayLook(request, act.log) : request.Check(act.log);
   VLOG_CO_RETURN_IF_ERROR(may);
-  StatusOr<std::shared_ptr<virtuallog::SharedLog>> log = co_await logs_->Open(act.log);
+  auto log = co_await logs_->Open(act.log, act.born);
   VLOG_CO_RETURN_IF_ERROR(log);
   if (!looks) audit_.Acts(request, absl::StrCat("trims to ", act.lsn.value()), act.log, "");
   Task<StatusOr<Lsn>> task = looks ? (*log)->TrimPoint() : (*log)->Trim(act.lsn);
@@ -267,7 +266,7 @@ Task<StatusOr<ActReply>> ActServer::Reconfigure(rpc::Request request, ActRequest
 }
 
 Task<StatusOr<ActReply>> ActServer::Swap(std::string who, ActRequest act) {
-  StatusOr<std::shared_ptr<virtuallog::SharedLog>> log = co_await logs_->Open(act.log);
+  auto log = co_await logs_->Open(act.log, act.born);
   VLOG_CO_RETURN_IF_ERROR(log);
   ActReply reply;
   virtuallog::ReconfigureRequest request;
@@ -275,6 +274,7 @@ Task<StatusOr<ActReply>> ActServer::Swap(std::string who, ActRequest act) {
   request.reason = std::move(act.reason);
   request.placement = std::move(act.placement);
   request.replaces = act.segment;
+  request.repair = act.repair;
   request.policy = std::move(act.policy);
   request.who = std::move(who);
   request.times = &reply.times;
@@ -309,7 +309,7 @@ Task<StatusOr<ActReply>> ActServer::Delete(std::string who, ActRequest act) {
 
 Task<StatusOr<ActReply>> ActServer::Rehome(std::string who, ActRequest act) {
   if (!act.segment) co_return absl::InvalidArgumentError("which segment?");
-  StatusOr<std::shared_ptr<virtuallog::SharedLog>> log = co_await logs_->Open(act.log);
+  auto log = co_await logs_->Open(act.log, act.born);
   VLOG_CO_RETURN_IF_ERROR(log);
   virtuallog::RehomeOrder order;
   order.segment = *act.segment;

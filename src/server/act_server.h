@@ -24,7 +24,6 @@
 namespace vlog::server {
 
 struct ActOptions {
-  std::vector<NodeId> nodes;                            // of the cluster
   std::function<void()> changed;                        // who may do what has changed
   std::function<std::vector<std::string>()> connected;  // names of the clients that are here now
 };

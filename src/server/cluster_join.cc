@@ -6,7 +6,7 @@
 
 #include "async/task_group.h"
 #include "consensus/quorum.h"
-#include "server/known_directory.h"
+#include "server/member_table.h"
 #include "server/node_identity_core.h"
 
 namespace vlog::server {
@@ -39,8 +39,19 @@ bool HasMajority(const std::set<NodeId>& witnesses, const std::set<NodeId>& of) 
 
 }  // namespace
 
-// A disk that came back after it was replaced: what it promised and stored, others have now.
-Status RefuseRetired(const std::string& who, const NodeIdentity& self) {
+// Refuses a disk that came back after it was retired: what it promised and stored, others have now.
+Status CheckRetired(const std::string& who, const std::vector<Replica>& retired,
+                    const NodeIdentity& self) {
+  auto has = [&retired](const Replica& each) {
+    return std::find(retired.begin(), retired.end(), each) != retired.end();
+  };
+  if (!has(self.replica())) return absl::OkStatus();
+  if (has(metastore::RemovalOf(self.node))) {
+    return absl::DataLossError(absl::StrFormat(
+        "%s says that this node was removed by 'vlog remove %d'. Its records are on other nodes, "
+        "so its directory can be deleted",
+        who, self.node.value()));
+  }
   return absl::DataLossError(absl::StrFormat(
       "%s says that this disk, %016x, was replaced by 'vlog replace-disk %d': it must not serve "
       "again. Give the node its new disk back; or empty this directory, format it with 'vlogd "
@@ -58,34 +69,46 @@ Status RefuseOld(NodeId by, const Status& why, const NodeIdentity& self) {
 
 // What came back of one round. Shared with tasks that may end after it.
 struct ClusterJoin::Round {
-  NodeIdentity self;
   std::map<NodeId, OriginAnswer> answers;
   Status refused;              // some node knows a later state of this disk, or that it was retired
   bool proven = false;         // `refused` holds for ever
   Status other;                // some node hears another process of this disk
   std::set<NodeId> strangers;  // of another cluster
-  std::map<NodeId, std::string> distrust;  // what is wrong with their certificate, or with ours
+  std::map<NodeId, std::string> distrust;  // why they and this node do not accept each other
 
+  void Refuse(const Status& retired) {
+    if (retired.ok()) return;
+    refused = retired;
+    proven = true;
+  }
   std::string WithDistrust(const std::string& waiting) const {
     return distrust.empty() ? waiting : waiting + "; " + distrust.begin()->second;
   }
 };
 
-ClusterJoin::ClusterJoin(env::Env& env, NodeIdentity self, std::vector<NodeId> configured,
-                         rpc::Dispatcher& dispatcher, rpc::Peers& peers,
-                         metastore::AcceptorServer& acceptor, Logger log)
+ClusterJoin::ClusterJoin(env::Env& env, NodeIdentity self, MemberTable& members,
+                         std::shared_ptr<uint64_t> incarnation, rpc::Dispatcher& dispatcher,
+                         rpc::Peers& peers, metastore::AcceptorServer& acceptor, Logger log)
     : env_(env),
       self_(std::move(self)),
-      configured_(std::move(configured)),
+      members_(members),
+      incarnation_(std::move(incarnation)),
       peers_(peers),
       acceptor_(acceptor),
       log_(std::move(log)),
       stop_(env.scheduler()) {
+  *incarnation_ = ClusterIncarnation(acceptor_.record().acceptors);
+  std::set<NodeId> configured{self_.node};
+  for (const auto& [node, address] : members_.configured()) configured.insert(node);
+  configured_.assign(configured.begin(), configured.end());
   auto tell = [this](const rpc::Request& request, rpc::Responder respond) {
     Origin origin;
     origin.configured = configured_;
     origin.first_acceptors = acceptor_.record().acceptors;
-    origin.retired = DirectoryKnownTo(acceptor_.core()).directory.retired;
+    origin.roster = members_.roster();
+    origin.retired = origin.roster.retired;
+    origin.configured_addresses = members_.configured();
+    origin.round_trip = peers_.health().longest_round_trip();
     if (request.peer != nullptr) origin.connection = ConnectionTo(request.peer->node);
     respond(EncodeOrigin(origin));
   };
@@ -155,20 +178,19 @@ Task<Status> ClusterJoin::FindOrigin() {
 
 std::set<NodeId> ClusterJoin::KnownVoters() const {
   std::set<NodeId> voters;
-  for (const Replica& voter : DirectoryKnownTo(acceptor_.core()).voters) voters.insert(voter.node);
+  for (const Replica& voter : members_.roster().voters) voters.insert(voter.node);
   return voters;
 }
 
 std::set<NodeId> ClusterJoin::Everybody() const {
   std::set<NodeId> nodes = KnownVoters();
   nodes.insert(configured_.begin(), configured_.end());
+  for (NodeId removed : members_.roster().Removed()) nodes.erase(removed);
   nodes.insert(self_.node);
   return nodes;
 }
 
 Task<Status> ClusterJoin::Show() {
-  std::set<NodeId> voters = KnownVoters();
-  std::set<NodeId> everybody = Everybody();
   std::set<NodeId> witnesses{self_.node};
   while (!stopped_) {
     // Once in any case: whoever is there may know better, also where nobody's word is needed.
@@ -176,6 +198,8 @@ Task<Status> ClusterJoin::Show() {
     Status judged = JudgeRound(*round);
     VLOG_CO_RETURN_IF_ERROR(judged);
     for (const auto& [node, answer] : round->answers) witnesses.insert(node);
+    std::set<NodeId> voters = KnownVoters();
+    std::set<NodeId> everybody = Everybody();
     bool enough = HasMajority(witnesses, voters) || HasMajority(witnesses, everybody);
     if (enough && round->other.ok()) {
       waiting_for_.clear();
@@ -219,26 +243,13 @@ void ClusterJoin::Stop() {
   stop_.NotifyAll();
 }
 
-void ClusterJoin::FindAddresses(const metastore::Directory& directory) {
-  for (const auto& [node, text] : directory.addresses) {
-    StatusOr<env::Address> address = env::Address::Parse(text);
-    if (address.ok() && !peers_.AddressOf(node)) peers_.SetAddress(node, *std::move(address));
-  }
-}
-
 Task<std::shared_ptr<ClusterJoin::Round>> ClusterJoin::AskAll(Duration timeout) {
-  Instant deadline = env_.scheduler().Now() + timeout;
+  Instant deadline = env_.scheduler().Now() + peers_.round_trip().Exchange(timeout);
   auto round = std::make_shared<Round>();
-  round->self = self_;
-  KnownDirectory known = DirectoryKnownTo(acceptor_.core());
-  if (known.IsRetired(self_.replica())) {
-    round->refused = RefuseRetired("the cluster's register", self_);
-    round->proven = true;
-  }
-  FindAddresses(known.directory);
+  round->Refuse(CheckRetired("the cluster's register", members_.roster().retired, self_));
   async::TaskGroup asking(env_.scheduler());
   for (NodeId node : Everybody()) {
-    if (node != self_.node) asking.Spawn(AskOne(peers_.To(node), node, deadline, round));
+    if (node != self_.node) asking.Spawn(AskOne(node, deadline, round));
   }
   co_await asking.Join();
   strangers_.insert(round->strangers.begin(), round->strangers.end());
@@ -249,30 +260,32 @@ Task<std::shared_ptr<ClusterJoin::Round>> ClusterJoin::AskAll(Duration timeout) 
   co_return round;
 }
 
-Task<void> ClusterJoin::AskOne(std::shared_ptr<rpc::Channel> channel, NodeId node, Instant deadline,
-                               std::shared_ptr<Round> round) {
+Task<void> ClusterJoin::AskOne(NodeId node, Instant deadline, std::shared_ptr<Round> round) {
+  std::shared_ptr<rpc::Channel> channel = peers_.To(node);
+  bool connected = channel->peer() != nullptr;
+  Instant began = env_.scheduler().Now();
   rpc::Call call(kOriginMethod, std::string(), rpc::Payload(), deadline);
   StatusOr<rpc::Reply> reply = co_await channel->Run(std::move(call));
-  rpc::Refusal refusal = RefusalOfSelf(reply.status(), round->self.node);
+  rpc::Refusal refusal = RefusalOfSelf(reply.status(), self_.node);
   if (refusal == rpc::Refusal::kOldDisk || refusal == rpc::Refusal::kOldCopy) {
-    round->refused = RefuseOld(node, reply.status(), round->self);
+    round->refused = RefuseOld(node, reply.status(), self_);
     round->proven |= refusal == rpc::Refusal::kOldDisk;
   }
   if (refusal == rpc::Refusal::kOtherProcess) {
     round->other = Annotate(reply.status(), absl::StrCat("node ", node.value()));
   }
   if (rpc::RefusalOf(reply.status()) == rpc::Refusal::kOtherCluster) round->strangers.insert(node);
-  if (rpc::RefusalOf(reply.status()) == rpc::Refusal::kCertificate) {
+  if (rpc::RefusalOf(reply.status()) == rpc::Refusal::kCertificate ||
+      rpc::RefusalOf(reply.status()) == rpc::Refusal::kOtherBootstrap) {
     round->distrust[node] = Message(reply.status());
   }
   if (!reply.ok() || reply->peer == nullptr) co_return;
   StatusOr<Origin> origin = DecodeOrigin(*reply);
   if (!origin.ok()) co_return;
-  const std::vector<Replica>& retired = origin->retired;
-  if (std::find(retired.begin(), retired.end(), round->self.replica()) != retired.end()) {
-    round->refused = RefuseRetired(absl::StrCat("node ", node.value()), round->self);
-    round->proven = true;
-  }
+  if (connected) peers_.health().Sample(node, env_.scheduler().Now() - began);
+  peers_.health().Reported(node, origin->round_trip);
+  members_.Hear(*origin);
+  round->Refuse(CheckRetired(absl::StrCat("node ", node.value()), origin->retired, self_));
   OriginAnswer& answer = round->answers[node];
   answer.disk = reply->peer->disk;
   answer.origin = *std::move(origin);
@@ -285,6 +298,7 @@ Task<Status> ClusterJoin::Settle(OriginVerdict verdict) {
   record.acceptors = verdict.first_acceptors;
   Status durable = co_await acceptor_.Format(std::move(record));
   VLOG_CO_RETURN_IF_ERROR(durable);
+  *incarnation_ = ClusterIncarnation(verdict.first_acceptors);
   waiting_for_.clear();
   const std::vector<Replica>& first = verdict.first_acceptors;
   bool votes = std::find(first.begin(), first.end(), self_.replica()) != first.end();

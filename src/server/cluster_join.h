@@ -4,7 +4,7 @@
 // then this process runs on an old copy, which would have forgotten what it promised
 // (rpc/disk_life.h). Later it shows itself now and then.
 //
-// It serves once most of the voters that its disk knows of, or most of these and of the configured
+// It serves once most of the current voters, or most of these and of the configured
 // nodes together, have seen it, itself included: nodes that were drained and stopped hold up
 // nobody.
 //
@@ -37,15 +37,16 @@
 
 namespace vlog::server {
 
-// Thread rule: the Env's executor. Env, dispatcher, peers and acceptor outlive it; Join() and
-// Watch() have ended before it is destroyed (a crash drops both).
+class MemberTable;
+
+// Thread rule: the Env's executor. Env, members, dispatcher, peers and acceptor outlive it; Join()
+// and Watch() have ended before it is destroyed (a crash drops both).
 class ClusterJoin {
  public:
-  // Answers the others from now on. `configured`: the nodes of the configuration, this one
-  // included, sorted.
-  ClusterJoin(env::Env& env, NodeIdentity self, std::vector<NodeId> configured,
-              rpc::Dispatcher& dispatcher, rpc::Peers& peers, metastore::AcceptorServer& acceptor,
-              Logger log);
+  // Answers the others from now on. It sets `incarnation` as soon as the cluster's is known.
+  ClusterJoin(env::Env& env, NodeIdentity self, MemberTable& members,
+              std::shared_ptr<uint64_t> incarnation, rpc::Dispatcher& dispatcher, rpc::Peers& peers,
+              metastore::AcceptorServer& acceptor, Logger log);
 
   // OK: the acceptor has its list, from this life or an earlier one, and enough of the others have
   // seen this life. kCancelled: stopped. kAlreadyExists: another process runs on this disk or on a
@@ -68,8 +69,7 @@ class ClusterJoin {
  private:
   struct Round;
   Task<std::shared_ptr<Round>> AskAll(Duration timeout);
-  static Task<void> AskOne(std::shared_ptr<rpc::Channel> channel, NodeId node, Instant deadline,
-                           std::shared_ptr<Round> round);
+  Task<void> AskOne(NodeId node, Instant deadline, std::shared_ptr<Round> round);
   ConnectionWord ConnectionTo(NodeId node);
   Status CheckRecord() const;
   Status JudgeRound(const Round& round);
@@ -78,8 +78,6 @@ class ClusterJoin {
   std::set<NodeId> KnownVoters() const;
   // Who is asked: these, the configured ones, and itself.
   std::set<NodeId> Everybody() const;
-  // Of nodes that only the cluster's register knows.
-  void FindAddresses(const metastore::Directory& directory);
   Task<Status> Pause(Duration duration);
   Task<Status> Settle(OriginVerdict verdict);
   void Tell(const std::string& waiting, bool conflict);
@@ -88,7 +86,9 @@ class ClusterJoin {
 
   env::Env& env_;
   const NodeIdentity self_;
-  const std::vector<NodeId> configured_;
+  MemberTable& members_;
+  const std::shared_ptr<uint64_t> incarnation_;
+  std::vector<NodeId> configured_;  // this node included; sorted
   rpc::Peers& peers_;
   metastore::AcceptorServer& acceptor_;
   Logger log_;

@@ -3,10 +3,9 @@
 namespace vlog::server {
 
 ClusterWatch::ClusterWatch(env::Env& env, rpc::Peers& peers, loglets::LogletFactory& factory,
-                           std::vector<loglets::KindHost*> hosts, std::vector<NodeId> nodes,
-                           WatchOptions options, Logger log)
+                           std::vector<loglets::KindHost*> hosts, WatchOptions options, Logger log)
     : log_(std::move(log)),
-      metastore_(env, peers, MetastoreOptions(peers, std::move(nodes))),
+      metastore_(env, peers, MetastoreOptions(peers)),
       health_(env, peers, options.bounds),
       monitor_(env, metastore_, factory, health_, MakeOptions(peers, options)),
       sweep_(env, metastore_, std::move(hosts), std::move(options.sweep), log_),
@@ -17,12 +16,10 @@ void ClusterWatch::Start() {
   sweep_.Start();
 }
 
-metastore::PaxosMetastoreOptions ClusterWatch::MetastoreOptions(const rpc::Peers& peers,
-                                                                std::vector<NodeId> nodes) {
+metastore::PaxosMetastoreOptions ClusterWatch::MetastoreOptions(const rpc::Peers& peers) {
   metastore::PaxosMetastoreOptions options;
   options.cluster = peers.identity().cluster;
   options.node = peers.identity().node;
-  options.seeds = std::move(nodes);
   return options;
 }
 

@@ -30,11 +30,10 @@ struct WatchOptions {
 // is destroyed (a crash drops all).
 class ClusterWatch {
  public:
-  // `nodes`: of the cluster. `factory`: the kinds, as clients of this node's peers see them.
+  // `factory`: the kinds, as clients of this node's peers see them.
   // `hosts`: of this node; they stop after this.
   ClusterWatch(env::Env& env, rpc::Peers& peers, loglets::LogletFactory& factory,
-               std::vector<loglets::KindHost*> hosts, std::vector<NodeId> nodes,
-               WatchOptions options, Logger log);
+               std::vector<loglets::KindHost*> hosts, WatchOptions options, Logger log);
   void Start();
   Task<void> Stop();
 
@@ -45,8 +44,7 @@ class ClusterWatch {
   const SegmentSweep& sweep() const { return sweep_; }
 
  private:
-  static metastore::PaxosMetastoreOptions MetastoreOptions(const rpc::Peers& peers,
-                                                           std::vector<NodeId> nodes);
+  static metastore::PaxosMetastoreOptions MetastoreOptions(const rpc::Peers& peers);
   virtuallog::MonitorOptions MakeOptions(const rpc::Peers& peers, const WatchOptions& watch);
 
   Logger log_;

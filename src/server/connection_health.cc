@@ -67,7 +67,7 @@ Liveness ConnectionHealth::Of(const loglets::NodeLife& life) {
   Note(life.node);
   rpc::NodeHealth health = peers_.health().Of(life.node);
   health.last_heard = std::max(health.last_heard, began_);
-  return Judge(health, life, env_.scheduler().Now(), bounds_);
+  return Judge(health, life, env_.scheduler().Now(), bounds_.Stretched(peers_.round_trip()));
 }
 
 void ConnectionHealth::Note(NodeId node) {
@@ -77,7 +77,7 @@ void ConnectionHealth::Note(NodeId node) {
   rpc::NodeHealth health = peers_.health().Of(node);
   health.last_heard = std::max(health.last_heard, began_);
   loglets::NodeLife any{node, Incarnation(), DiskId()};
-  Liveness now = Judge(health, any, env_.scheduler().Now(), bounds_);
+  Liveness now = Judge(health, any, env_.scheduler().Now(), bounds_.Stretched(peers_.round_trip()));
   auto [noted, added] = noted_.emplace(node, now);
   if (!added && noted->second != now) changed_.NotifyAll();
   noted->second = now;
@@ -103,7 +103,7 @@ void ConnectionHealth::LookSoon() {
 Task<std::vector<virtuallog::Testimony>> ConnectionHealth::Ask(
     std::vector<NodeId> witnesses, std::vector<loglets::NodeLife> lives) {
   auto hearing = std::make_shared<Hearing>(env_.scheduler());
-  Instant deadline = env_.scheduler().Now() + kTestimony;
+  Instant deadline = env_.scheduler().Now() + peers_.round_trip().Exchange(kTestimony);
   for (NodeId witness : witnesses) {
     ++hearing->waiting;
     auto heard = [hearing, witness](StatusOr<rpc::Reply> reply) {

@@ -6,6 +6,7 @@
 #include <optional>
 
 #include "async/event.h"
+#include "base/round_trip.h"
 #include "env/env.h"
 #include "rpc/peers.h"
 #include "virtuallog/node_health.h"
@@ -16,6 +17,13 @@ namespace vlog::server {
 struct SuspicionBounds {
   Duration shortest = std::chrono::milliseconds(300);
   Duration longest = std::chrono::seconds(3);
+
+  SuspicionBounds Stretched(RoundTrip trip) const {
+    SuspicionBounds out = *this;
+    out.shortest = trip.Exchange(shortest);
+    out.longest = trip.Exchange(longest);
+    return out;
+  }
 };
 
 // What one look at a node says. Pure.

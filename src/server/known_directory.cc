@@ -1,23 +1,8 @@
 #include "server/known_directory.h"
 
-#include <algorithm>
-
 #include "metastore/paxos/register_value.h"
 
 namespace vlog::server {
-namespace {
-
-bool Contains(const std::vector<Replica>& list, const Replica& replica) {
-  return std::find(list.begin(), list.end(), replica) != list.end();
-}
-
-}  // namespace
-
-bool KnownDirectory::Votes(const Replica& replica) const { return Contains(voters, replica); }
-
-bool KnownDirectory::IsRetired(const Replica& replica) const {
-  return Contains(directory.retired, replica);
-}
 
 KnownDirectory DirectoryKnownTo(const metastore::AcceptorCore& acceptor) {
   KnownDirectory known;

@@ -13,9 +13,6 @@ struct KnownDirectory {
   Version version;              // of the register; 0: as the cluster began
   std::vector<Replica> voters;  // on its next version; empty while the node has not joined
   metastore::Directory directory;
-
-  bool Votes(const Replica& replica) const;
-  bool IsRetired(const Replica& replica) const;
 };
 
 // One that cannot be read, of a later version of the program, counts as none.

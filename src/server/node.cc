@@ -6,6 +6,7 @@
 #include "server/act_server.h"
 #include "server/audit.h"
 #include "server/health_wire.h"
+#include "server/member_table.h"
 #include "server/node_limits.h"
 
 namespace vlog::server {
@@ -99,6 +100,7 @@ Task<Status> Node::OpenJournal() {
   VLOG_CO_RETURN_IF_ERROR(there);
   storage::JournalOptions options;
   options.segment_bytes = config_.storage.segment_size;
+  options.compact_at_close = Duration(0);
   auto factory = [this](const std::string& kind) { return NewStreamState(kind); };
   StatusOr<std::unique_ptr<storage::Journal>> journal =
       co_await storage::Journal::Open(env_, kJournalDirectory, options, factory);
@@ -130,6 +132,7 @@ Task<Status> Node::OpenPeers() {
   self.protocols = protocols_;
   self.past = lives_->past();
   self.reached = reached_;
+  self.cluster_incarnation = cluster_incarnation_;
   peers_ =
       std::make_unique<rpc::Peers>(env_, std::move(self), &dispatcher_, PeersOptionsOf(config_));
   for (const PeerConfig& peer : config_.peers) {
@@ -143,13 +146,17 @@ Task<Status> Node::OpenPeers() {
 Task<Status> Node::StartHosts() {
   metastore::AcceptorServerOptions voting;
   voting.protocols = [this] { return peers_->health().disks().protocols(); };
+  voting.round_trip = [this] { return peers_->round_trip(); };
   voting.report = [log = log_.Component("metastore")](const std::string& name, const Status& why) {
     log.Error("refuses what no sound program asks for", {{"log", name}, {"reason", why}});
   };
   acceptor_ =
       std::make_unique<metastore::AcceptorServer>(env_, *journal_, dispatcher_, std::move(voting));
-  join_ = std::make_unique<ClusterJoin>(env_, identity(), ConfiguredNodes(config_), dispatcher_,
-                                        *peers_, *acceptor_, log_.Component("join"));
+  std::map<NodeId, std::string> configured;
+  for (const PeerConfig& peer : config_.peers) configured[peer.id] = peer.address;
+  members_ = std::make_unique<MemberTable>(*peers_, *acceptor_, std::move(configured));
+  join_ = std::make_unique<ClusterJoin>(env_, identity(), *members_, cluster_incarnation_,
+                                        dispatcher_, *peers_, *acceptor_, log_.Component("join"));
   BeginToGuard();
   RegisterMethods();
   // What it says before it knows that its disk is not an old copy may contradict what it said.
@@ -190,7 +197,7 @@ void Node::RegisterMethods() {
     respond(EncodeStatus(StatusFor(request)));
   };
   auto tell_members = [this](const rpc::Request&, rpc::Responder respond) {
-    respond(EncodeMembers(members()));
+    respond(EncodeMembers(members(), vitals()));
   };
   dispatcher_.Register(kStatusMethod, rpc::Access::kAnybody, std::move(tell_status));
   dispatcher_.Register(kMembersMethod, rpc::Access::kAnybody, std::move(tell_members));
@@ -243,9 +250,9 @@ void Node::TellJoined() {
 }
 
 void Node::StartWatch() {
-  std::vector<NodeId> nodes = ConfiguredNodes(config_);
   auto in_service = [this] { return watch_->NodesInService(); };
-  client_kinds_(env_, *peers_, nodes, in_service, &client_factory_);
+  client_factory_.TellRoundTrip([this] { return peers_->round_trip(); });
+  client_kinds_(env_, *peers_, peers_->Nodes(), in_service, &client_factory_);
   WatchOptions options;
   options.bounds = {config_.timeouts.suspect_min, config_.timeouts.suspect_max};
   options.replace_after = config_.monitor.replace_after;
@@ -260,8 +267,8 @@ void Node::StartWatch() {
   options.sweep.bounds = sweep_;
   std::vector<loglets::KindHost*> hosts;
   for (const HostedKind& hosted : hosts_) hosts.push_back(hosted.host.get());
-  watch_ = std::make_unique<ClusterWatch>(env_, *peers_, client_factory_, std::move(hosts),
-                                          std::move(nodes), options, log_.Component("monitor"));
+  watch_ = std::make_unique<ClusterWatch>(env_, *peers_, client_factory_, std::move(hosts), options,
+                                          log_.Component("monitor"));
   watch_->Start();
 }
 

@@ -32,6 +32,7 @@ namespace vlog::server {
 
 class ActServer;
 class Audit;
+class MemberTable;
 
 // The folder of the journal in the data directory.
 inline constexpr char kJournalDirectory[] = "journal";
@@ -80,8 +81,7 @@ class Node {
   env::Address address() const { return server_->address(); }
   bool joined() const { return serving_; }
   NodeStatus status() const;
-  // The nodes of the configuration and those that the cluster's register names, as far as it is
-  // known here.
+  // The nodes of the configuration and those that the log catalog names, without removed ones.
   Members members() const;
 
   // kPermissionDenied: the certificate is revoked.
@@ -128,6 +128,7 @@ class Node {
   std::string Advertised() const;
   std::string Unreached() const;  // NodeStatus::unreached
   std::vector<PeerStatus> PeerStatuses() const;
+  Vitals vitals() const;
   void AddLoglets(NodeStatus* status) const;
 
   struct HostedKind {
@@ -162,6 +163,8 @@ class Node {
   PeerMemory memory_;
   std::unique_ptr<rpc::Peers> peers_;
   std::unique_ptr<metastore::AcceptorServer> acceptor_;
+  const std::shared_ptr<uint64_t> cluster_incarnation_ = std::make_shared<uint64_t>(0);
+  std::unique_ptr<MemberTable> members_;
   std::unique_ptr<ClusterJoin> join_;
   std::vector<HostedKind> hosts_;
   std::shared_ptr<rpc::Server> server_;

@@ -71,7 +71,6 @@ void Node::BeginToGuard() {
 
 void Node::BeginToAct() {
   ActOptions options;
-  options.nodes = ConfiguredNodes(config_);
   options.changed = [this] { server_->Recheck(); };
   options.connected = [this] { return ConnectedClients(*server_); };
   acts_->Begin(*peers_, client_factory_, std::move(options));

@@ -70,10 +70,4 @@ std::string FitOpenFiles(uint64_t files, NodeConfig* config) {
                       "; raise the limit ('ulimit -n', LimitNOFILE)");
 }
 
-std::vector<NodeId> ConfiguredNodes(const NodeConfig& config) {
-  std::set<NodeId> nodes{config.node.id};
-  for (const PeerConfig& peer : config.peers) nodes.insert(peer.id);
-  return std::vector<NodeId>(nodes.begin(), nodes.end());
-}
-
 }  // namespace vlog::server

@@ -20,9 +20,6 @@ rpc::PeersOptions PeersOptionsOf(const NodeConfig& config);
 // open keeps enough for its journal and its peers. Says what it lowered; "" if all fits.
 std::string FitOpenFiles(uint64_t files, NodeConfig* config);
 
-// This node and its peers, sorted.
-std::vector<NodeId> ConfiguredNodes(const NodeConfig& config);
-
 }  // namespace vlog::server
 
 #endif  // VLOG_SERVER_NODE_LIMITS_H_

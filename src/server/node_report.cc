@@ -2,7 +2,7 @@
 #include <algorithm>
 #include <set>
 
-#include "server/known_directory.h"
+#include "server/member_table.h"
 #include "server/node.h"
 
 namespace vlog::server {
@@ -77,11 +77,12 @@ NodeStatus Node::status() const {
   }
   status.advertise = Advertised();
   status.first_acceptors = acceptor_->record().acceptors;
-  KnownDirectory known = DirectoryKnownTo(acceptor_->core());
-  status.directory_version = known.version;
-  status.votes = acceptor_->core().votes() && known.Votes(identity().replica());
+  const Roster& roster = members_->roster();
+  status.directory_version = roster.version;
+  status.votes = acceptor_->core().votes() &&
+                 std::count(roster.voters.begin(), roster.voters.end(), identity().replica()) > 0;
   status.lost_votes = acceptor_->core().formatted() && !acceptor_->core().votes();
-  status.voters = std::move(known.voters);
+  status.voters = roster.voters;
   status.journal.stats = journal_->stats();
   status.journal.segments = journal_->segment_count();
   status.journal.damaged = journal_->damage().size();
@@ -129,15 +130,35 @@ void Node::AddLoglets(NodeStatus* status) const {
   if (status->loglets.size() > kMostLogletsShown) status->loglets.resize(kMostLogletsShown);
 }
 
+Vitals Node::vitals() const {
+  Vitals vitals;
+  vitals.round_trip = peers_->health().longest_round_trip();
+  for (const auto& [replica, life] : peers_->health().disks().known()) {
+    if (life.named && peers_->AddressOf(replica.node)) vitals.served[replica] = life;
+  }
+  const rpc::Identity& self = peers_->identity();
+  if (*reached_ > 0) {
+    vitals.served[identity().replica()] = {self.incarnation, self.instance, /*named=*/true,
+                                           *reached_};
+  }
+  return vitals;
+}
+
 Members Node::members() const {
   Members members;
   members.cluster = identity().cluster;
   members.cluster_name = identity().cluster_name;
-  for (const PeerConfig& peer : config_.peers) members.nodes[peer.id] = {peer.name, peer.address};
-  // The cluster's register knows better than a file that may be old.
-  KnownDirectory known = DirectoryKnownTo(acceptor_->core());
-  for (const auto& [node, address] : known.directory.addresses) {
-    members.nodes[node].address = address;
+  members.cluster_incarnation = *cluster_incarnation_;
+  const Roster& roster = members_->roster();
+  for (const Replica& voter : roster.voters) members.voters.push_back(voter.node);
+  members.removed = roster.Removed();
+  // This node may be a successor of the removed one, and about to be put into service.
+  std::erase(members.removed, identity().node);
+  for (NodeId node : peers_->Nodes()) {
+    members.nodes[node].address = peers_->AddressOf(node).value_or(env::Address()).ToString();
+  }
+  for (const PeerConfig& peer : config_.peers) {
+    if (members.nodes.contains(peer.id)) members.nodes[peer.id] = {peer.name, peer.address};
   }
   members.nodes[identity().node] = {config_.node.name, Advertised()};
   members.new_logs.kind = config_.new_logs.kind;

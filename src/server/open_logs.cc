@@ -20,9 +20,12 @@ OpenLogs::OpenLogs(env::Env& env, metastore::Metastore& metastore, loglets::Logl
   tasks_.Spawn(CloseIdle());
 }
 
-Task<StatusOr<std::shared_ptr<virtuallog::SharedLog>>> OpenLogs::Open(std::string name) {
+Task<StatusOr<std::shared_ptr<virtuallog::SharedLog>>> OpenLogs::Open(
+    std::string name, std::optional<SegmentIndex> born) {
   auto found = logs_.find(name);
   bool open = found != logs_.end() && !found->second.log->deleted();
+  // The caller may have seen a re-creation that this node has not noticed yet.
+  if (open && born) open = found->second.log->known_chain()->born() >= *born;
   if (!open) {
     StatusOr<std::unique_ptr<virtuallog::SharedLog>> opened =
         co_await virtuallog::SharedLog::Open(env_, metastore_, factory_, name);
@@ -38,6 +41,9 @@ Task<StatusOr<std::shared_ptr<virtuallog::SharedLog>>> OpenLogs::Open(std::strin
   }
   Entry& entry = logs_[name];
   entry.used = env_.scheduler().Now();
+  if (born && entry.log->known_chain()->born() != *born) {
+    co_return absl::NotFoundError("the log '" + name + "' was deleted, and its name was reused");
+  }
   co_return entry.log;
 }
 

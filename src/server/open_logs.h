@@ -20,8 +20,10 @@ class OpenLogs {
  public:
   OpenLogs(env::Env& env, metastore::Metastore& metastore, loglets::LogletFactory& factory);
 
-  // Held for as long as it is used. Errors as SharedLog::Open().
-  Task<StatusOr<std::shared_ptr<virtuallog::SharedLog>>> Open(std::string name);
+  // Held for as long as it is used. Errors as SharedLog::Open(); kNotFound also if the log of this
+  // name is not the one with this Chain::born().
+  Task<StatusOr<std::shared_ptr<virtuallog::SharedLog>>> Open(std::string name,
+                                                              std::optional<SegmentIndex> born);
   // REQUIRES: nobody holds any.
   Task<void> Close();
 

@@ -32,20 +32,7 @@ std::vector<NodeId> NodesOf(const std::vector<Replica>& replicas) {
   return nodes;
 }
 
-// A cluster that began without this node is one to join only if most of the nodes that this one
-// was told of belong to it. Else a node that was misconfigured has begun a cluster by itself.
-bool MayTake(NodeId self, const std::vector<NodeId>& configured,
-             const std::vector<NodeId>& acceptors) {
-  auto is_one = [&](NodeId node) {
-    return std::find(acceptors.begin(), acceptors.end(), node) != acceptors.end();
-  };
-  if (is_one(self)) return true;
-  auto known = static_cast<size_t>(std::count_if(configured.begin(), configured.end(), is_one));
-  return known * 2 > configured.size() - 1;
-}
-
-OriginVerdict TakeSettled(const Replica& self, const std::vector<NodeId>& configured, NodeId from,
-                          const std::map<NodeId, OriginAnswer>& answers) {
+OriginVerdict TakeSettled(NodeId from, const std::map<NodeId, OriginAnswer>& answers) {
   const std::vector<Replica>& list = answers.at(from).origin.first_acceptors;
   for (const auto& [node, answer] : answers) {
     const std::vector<Replica>& other = answer.origin.first_acceptors;
@@ -56,13 +43,6 @@ OriginVerdict TakeSettled(const Replica& self, const std::vector<NodeId>& config
                                  ": empty the directory of the one that is wrong, correct its "
                                  "peers and format it again"));
   }
-  if (!MayTake(self.node, configured, NodesOf(list))) {
-    return Conflict(absl::StrCat(
-        "node ", from.value(), " began the cluster with nodes ", Listed(NodesOf(list)),
-        ", this node is configured with ", Listed(configured),
-        ": empty the directory of that node, correct its peers and format it again; or, to join "
-        "it, let the peers of this node name only nodes of that cluster"));
-  }
   OriginVerdict verdict;
   verdict.first_acceptors = list;
   return verdict;
@@ -70,11 +50,17 @@ OriginVerdict TakeSettled(const Replica& self, const std::vector<NodeId>& config
 
 }  // namespace
 
+uint64_t ClusterIncarnation(const std::vector<Replica>& first_acceptors) {
+  uint64_t sum = 0;  // Disk IDs are random, so they need no mixing.
+  for (const Replica& each : first_acceptors) sum += each.disk.value();
+  return first_acceptors.empty() ? 0 : std::max<uint64_t>(sum, 1);
+}
+
 OriginVerdict SettleOrigin(const Replica& self, const std::vector<NodeId>& configured,
                            const std::map<NodeId, OriginAnswer>& answers) {
   for (const auto& [node, answer] : answers) {
     if (!answer.origin.first_acceptors.empty()) {
-      return TakeSettled(self, configured, node, answers);
+      return TakeSettled(node, answers);
     }
   }
   std::vector<NodeId> missing;

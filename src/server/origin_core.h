@@ -6,7 +6,8 @@
 // register. Hence one node settles it, the one with the lowest number, and only after it has heard
 // from every configured node that none of them has a list yet. It makes the list durable and only
 // then tells it; the others take it from whoever has it. A node whose disk was replaced, and one
-// that joins later, find it with the others in the same way.
+// that joins later, find it with any seed. That is safe because such a node has no vote until
+// an operator gives it one.
 #ifndef VLOG_SERVER_ORIGIN_CORE_H_
 #define VLOG_SERVER_ORIGIN_CORE_H_
 
@@ -33,6 +34,9 @@ struct OriginVerdict {
   // `waiting` needs the operator; time alone will not help.
   bool conflict = false;
 };
+
+// For rpc::Identity::cluster_incarnation; 0 without a list.
+uint64_t ClusterIncarnation(const std::vector<Replica>& first_acceptors);
 
 // What `self` concludes from one round of answers. `configured`: the nodes of its configuration,
 // itself included, sorted. `answers`: of other nodes only, all from this round; those that are

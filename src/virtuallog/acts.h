@@ -4,6 +4,7 @@
 #ifndef VLOG_VIRTUALLOG_ACTS_H_
 #define VLOG_VIRTUALLOG_ACTS_H_
 
+#include <memory>
 #include <string>
 
 #include "virtuallog/reconfigurer.h"
@@ -19,6 +20,10 @@ namespace vlog::virtuallog {
 class Acts {
  public:
   virtual ~Acts() = default;
+
+  // The same requests, bound to the log whose chain has this Chain::born(). They fail with
+  // kNotFound for a later log of the same name. Null: this implementation cannot bind them.
+  virtual std::unique_ptr<Acts> For(SegmentIndex /*born*/) { return nullptr; }
 
   // Reconfigurer::Help(), kUnavailable also for somebody who may only read, while the log waits for
   // a writer.

@@ -84,7 +84,7 @@ void TakeItem(const ReadItem& item, Explanation* explanation) {
 Task<void> ReadIt(LogContext& context, Reconfigurer& reconfigurer, Explanation* explanation) {
   Reader reader(context, reconfigurer, explanation->lsn);
   reader.set_read_bytes(1);
-  Instant deadline = context.env().scheduler().Now() + kExplainTimeout;
+  Instant deadline = context.env().scheduler().Now() + context.round_trip().Nested(kExplainTimeout);
   StatusOr<ReadItem> item = co_await reader.Next(deadline);
   if (item.ok()) {
     explanation->problem.clear();

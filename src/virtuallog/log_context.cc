@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "virtuallog/acts.h"
+
 namespace vlog::virtuallog {
 namespace {
 
@@ -41,6 +43,7 @@ void LogContext::Learn(Version version, std::shared_ptr<const Chain> chain) {
   if (chain_ != nullptr && version <= version_) return;
   version_ = version;
   if (version > broken_version_) broken_ = absl::OkStatus();
+  if (chain_ == nullptr && acts_ != nullptr) bound_acts_ = acts_->For(chain->born());
   if (!deleted()) {
     bool same = chain_ == nullptr || (!chain->deleted() && chain->born() == chain_->born());
     if (!same) chain = std::make_shared<const Chain>(EndOfDeleted(*chain_, *chain));
@@ -50,7 +53,28 @@ void LogContext::Learn(Version version, std::shared_ptr<const Chain> chain) {
   for (auto& [id, loglet] : open_) loglet->ChainChanged();
 }
 
+void LogContext::Abandon(Status why) {
+  if (deleted()) return;
+  abandoned_ = std::move(why);
+  Proposal end;
+  end.kind = kMarkerKind;
+  Learn(Version(version_.value() + 1),
+        std::make_shared<const Chain>(chain_->Delete(std::move(end), env_.WallNow())));
+}
+
+Status LogContext::CheckRoomForSwap() const {
+  size_t limit = metastore_.max_value_bytes();
+  if (limit == SIZE_MAX) return absl::OkStatus();
+  size_t bytes = chain_->Encode().size();
+  if (bytes <= limit - limit / 8) return absl::OkStatus();
+  return absl::InvalidArgumentError(
+      absl::StrCat("the chain of '", log_, "' takes ", bytes, " of ", limit,
+                   " bytes, and the rest is kept for failovers: trim the log, which shortens its "
+                   "chain"));
+}
+
 Status LogContext::Deleted() const {
+  VLOG_RETURN_IF_ERROR(abandoned_);
   const Proposal& why = chain_->last().made;
   return absl::NotFoundError(absl::StrCat("the log '", log_, "' was deleted",
                                           why.who.empty() ? "" : " by ", why.who,
@@ -90,6 +114,7 @@ Status LogContext::LearnValue(const metastore::Versioned& read) {
 }
 
 Task<Status> LogContext::Refresh() {
+  VLOG_CO_RETURN_IF_ERROR(abandoned_);
   StatusOr<metastore::Versioned> read = co_await metastore_.Read(log_);
   VLOG_CO_RETURN_IF_ERROR(read);
   may_be_old_ = false;
@@ -97,6 +122,7 @@ Task<Status> LogContext::Refresh() {
 }
 
 Task<Status> LogContext::Look() {
+  VLOG_CO_RETURN_IF_ERROR(abandoned_);
   StatusOr<metastore::Versioned> read = co_await metastore_.ReadKnown(log_);
   VLOG_CO_RETURN_IF_ERROR(read);
   may_be_old_ = read->may_be_old;
@@ -189,7 +215,7 @@ Task<Status> LogContext::AwaitChange(Version known, Instant deadline) {
 }
 
 Task<void> LogContext::Watch() {
-  while (!closing_ && !env_.scheduler().stopping()) {
+  while (!closing_ && abandoned_.ok() && !env_.scheduler().stopping()) {
     Instant until = env_.scheduler().Now() + kWatch;
     // What is broken does not mend itself: only a newer version is news.
     Version known = std::max(version_, broken_version_);

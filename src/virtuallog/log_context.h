@@ -28,11 +28,12 @@ class LogContext {
 
   env::Env& env() { return env_; }
   loglets::LogletFactory& factory() { return factory_; }
+  RoundTrip round_trip() const { return factory_.round_trip(); }
   const std::string& log() const { return log_; }
   bool read_only() const { return read_only_; }
   // Who is asked for what changes the log; null: it is done here. Outlives the context.
   void set_acts(Acts* acts) { acts_ = acts; }
-  Acts* acts() const { return acts_; }
+  Acts* acts() const { return bound_acts_ != nullptr ? bound_acts_.get() : acts_; }
 
   // The newest chain that was learnt. Whoever awaits something takes it again afterwards.
   std::shared_ptr<const Chain> chain() const { return chain_; }
@@ -44,6 +45,8 @@ class LogContext {
   bool deleted() const { return chain_ != nullptr && chain_->deleted(); }
   // kNotFound, and who did it. REQUIRES: deleted().
   Status Deleted() const;
+  // Ends the log in this process, as a deletion does, but with this error.
+  void Abandon(Status why);
   // Of the first segment of a new log of this name. REQUIRES: there is none.
   SegmentIndex NextIndex() const;
 
@@ -68,6 +71,8 @@ class LogContext {
   // Writes `next` if the chain is still at `expected`; OK only if it is now in force. A write whose
   // reply was lost is proposed again until it is decided. kAborted: another won; refresh.
   Task<Status> CompareAndSet(Version expected, Chain next);
+  // kInvalidArgument if the chain is so large that its remaining room must be kept for failovers.
+  Status CheckRoomForSwap() const;
   // Prepares the metastore for a compare-and-set on the newest known version; see Metastore.
   Task<Status> Reserve() { return metastore_.Reserve(log_, version_); }
   // Before anything comes into the chain that only programs which speak `protocol` can use. OK: all
@@ -108,6 +113,8 @@ class LogContext {
   std::string log_;
   bool read_only_;
   Acts* acts_ = nullptr;
+  std::shared_ptr<Acts> bound_acts_;  // to this log, once its chain is known
+  Status abandoned_;
   bool may_be_old_ = false;
   Status broken_;
   Version broken_version_;

@@ -240,7 +240,7 @@ Task<Diagnosis> Monitor::AwaitTurn(SharedLog* log, loglets::Needs needs, Diagnos
   for (;;) {
     Liveness before = diagnosis.state;
     int64_t wait = MillisToWait(*log->known_chain(), before, env_.WallNow());
-    Duration turn = TurnOf(options_.self, needs, liveness_);
+    Duration turn = TurnOf(options_.self, needs, liveness_, factory_.round_trip());
     Instant until = began + std::max(turn, Duration(std::chrono::milliseconds(wait)));
     diagnosis = co_await Linger(log, needs, diagnosis, until);
     bool same = diagnosis.state == before || diagnosis.state == Liveness::kAlive;
@@ -315,7 +315,7 @@ Task<Status> Monitor::ReplaceMembers(Watched* watched, loglets::Needs needs) {
   std::vector<NodeId> nodes =
       Replaced(needs, gone, *std::move(spares), chain->policy().candidates, liveness_);
   if (nodes.empty()) co_return absl::OkStatus();
-  co_await Pause(TurnOf(options_.self, needs, liveness_));
+  co_await Pause(TurnOf(options_.self, needs, liveness_, factory_.round_trip()));
   gone = co_await ConfirmGone(needs, std::move(gone));
   if (gone.empty() || stopping_) co_return absl::OkStatus();
   spares = co_await options_.spares();
@@ -329,6 +329,7 @@ Task<Status> Monitor::ReplaceMembers(Watched* watched, loglets::Needs needs) {
   if (request.placement.nodes.empty()) co_return absl::OkStatus();  // nobody could take the place
   request.reason = ReasonFor(gone, watched->absences, env_.scheduler().Now());
   request.replaces = narrow;
+  request.repair = true;
   std::string what = request.reason;
   Status replaced = co_await log->Reconfigure(std::move(request));
   if (absl::IsAborted(replaced)) co_return absl::OkStatus();  // somebody else did
@@ -352,7 +353,7 @@ Task<Status> Monitor::Widen(Watched* watched, loglets::Needs needs) {
   if (Widened(needs, chain->policy(), *spares, liveness_).empty()) co_return absl::OkStatus();
   // The first of the living members acts; the others find it done. An operator who has just let a
   // node in does it as well.
-  co_await Pause(kWidenPause + TurnOf(options_.self, needs, liveness_));
+  co_await Pause(kWidenPause + TurnOf(options_.self, needs, liveness_, factory_.round_trip()));
   spares = co_await options_.spares();
   chain = log->known_chain();
   bool passed = stopping_ || !spares.ok() || chain->last().index != narrow;
@@ -363,6 +364,7 @@ Task<Status> Monitor::Widen(Watched* watched, loglets::Needs needs) {
   request.reason = absl::StrCat("copies added: it had ", copies, " of the ",
                                 loglets::CopiesWanted(chain->policy()), " that it wants");
   request.replaces = narrow;
+  request.repair = true;
   std::string what = request.reason;
   Status widened = co_await log->Reconfigure(std::move(request));
   if (absl::IsAborted(widened)) co_return absl::OkStatus();  // somebody else did

@@ -211,12 +211,12 @@ int64_t MillisToWait(const Chain& chain, Liveness state, WallTime now) {
   return std::max<int64_t>(0, kPauses[number - 1] - std::max<int64_t>(0, since));
 }
 
-Duration TurnOf(NodeId self, const loglets::Needs& needs, const LivenessOf& of) {
+Duration TurnOf(NodeId self, const loglets::Needs& needs, const LivenessOf& of, RoundTrip trip) {
   std::set<NodeId> before;
   for (const loglets::NodeLife& life : needs.some_of) {
     if (life.node < self && of(life) == Liveness::kAlive) before.insert(life.node);
   }
-  return kTurn * static_cast<int64_t>(before.size());
+  return trip.Handover(kTurn) * static_cast<int64_t>(before.size());
 }
 
 std::string ReasonFor(const std::vector<loglets::NodeLife>& gone, const Absences& absences,

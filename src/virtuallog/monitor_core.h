@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "base/round_trip.h"
 #include "base/time.h"
 #include "loglets/copies.h"
 #include "loglets/placement.h"
@@ -102,7 +103,8 @@ int64_t MillisToWait(const Chain& chain, Liveness state, WallTime now);
 
 // Monitors of several nodes see the same: the first of the living acts at once, each further one a
 // step later, if the chain has not changed by then.
-Duration TurnOf(NodeId self, const loglets::Needs& needs, const LivenessOf& of);
+Duration TurnOf(NodeId self, const loglets::Needs& needs, const LivenessOf& of,
+                RoundTrip trip = {});
 
 }  // namespace vlog::virtuallog
 

@@ -84,7 +84,7 @@ Task<StatusOr<std::optional<ReadItem>>> Reader::TryNext(Instant deadline, What w
   Instant now = context_.env().scheduler().Now();
   if (!quiet_since_) {
     quiet_since_ = now;
-    patience_ = kReadTimeout;
+    patience_ = context_.round_trip().Nested(kReadTimeout);
   }
   Instant look_at = *quiet_since_ + patience_;
   StatusOr<loglets::Tail> tail = co_await loglet->AwaitTail(at, std::min(deadline, look_at));

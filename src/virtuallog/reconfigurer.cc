@@ -9,7 +9,7 @@ namespace vlog::virtuallog {
 namespace {
 
 // An intent that nobody finished by then may be cleared; a planned swap takes milliseconds.
-constexpr int64_t kIntentMillis = 10'000;
+constexpr Duration kIntentTime = std::chrono::seconds(10);
 constexpr int64_t kGraceMillis = 20;
 // Before that, where a plan stands: its owner is most likely at work, and two who write the chain
 // outbid each other.
@@ -53,13 +53,17 @@ Task<Status> Reconfigurer::Reconfigure(ReconfigureRequest request) {
   ReconfigureTimes unasked;
   ReconfigureTimes& times = request.times != nullptr ? *request.times : unasked;
   times.Began(Now());
-  if (Acts* acts = context_.acts()) {
-    Status asked = co_await acts->Reconfigure(context_.log(), std::move(request));
-    co_await context_.RefreshWithin(kShow);
-    co_return asked;
-  }
   Status fresh = co_await context_.Refresh();
   VLOG_CO_RETURN_IF_ERROR(fresh);
+  if (Acts* acts = context_.acts()) {
+    Status asked = co_await acts->Reconfigure(context_.log(), std::move(request));
+    co_await context_.RefreshWithin(context_.round_trip().Nested(kShow));
+    co_return asked;
+  }
+  if (!request.repair && request.kind != kMarkerKind) {
+    Status room = context_.CheckRoomForSwap();
+    VLOG_CO_RETURN_IF_ERROR(room);
+  }
   Proposal proposal;
   std::optional<SegmentIndex> proposed_on;
   for (;;) {
@@ -149,7 +153,9 @@ Task<Status> Reconfigurer::DeclareIntent(Proposal proposal) {
   Intent intent;
   intent.replaces = chain->last().index;
   intent.successor = std::move(proposal);
-  intent.deadline = WallTime{context_.env().WallNow().unix_millis + kIntentMillis};
+  Duration lasts = context_.round_trip().Operation(kIntentTime);
+  intent.deadline =
+      WallTime{context_.env().WallNow().unix_millis + lasts / std::chrono::milliseconds(1)};
   StatusOr<Chain> next = chain->WithIntent(std::move(intent));
   VLOG_CO_RETURN_IF_ERROR(next);
   co_return co_await context_.CompareAndSet(version, *std::move(next));
@@ -265,10 +271,11 @@ Task<Status> Reconfigurer::Help(SegmentIndex sealed_segment) {
   // Nobody waits for a read: one that meets the chain half written pauses, a watch is told at once.
   if (!context_.watching() || !context_.chain()->intent()) context_.RefreshSoon();
   int64_t grace = 1 + static_cast<int64_t>(context_.env().RandomBelow(kGraceMillis));
-  Instant until = Now() + std::chrono::milliseconds(grace);
+  Instant until = Now() + context_.round_trip().Exchange(std::chrono::milliseconds(grace));
   Status changed;
   do {
-    Duration more = context_.chain()->intent() ? kOwnersTime : Duration(0);
+    Duration more =
+        context_.chain()->intent() ? context_.round_trip().Handover(kOwnersTime) : Duration(0);
     changed = co_await context_.AwaitChange(context_.version(), until + more);
     if (context_.chain()->last().index > sealed_segment) co_return absl::OkStatus();
   } while (changed.ok());

@@ -25,6 +25,8 @@ struct ReconfigureRequest {
   // Filled in while Reconfigure() runs, which it must outlive; complete when that returns OK.
   ReconfigureTimes* times = nullptr;
   std::string who = {};  // "": this process
+  // It restores replicas or moves them off a node, so it may use the chain's room for failovers.
+  bool repair = false;
 };
 
 // Thread rule: the context's. The context outlives it. Calls overlap.

@@ -104,7 +104,7 @@ Task<StatusOr<RehomeReport>> RehomeSegment(LogContext& context, RehomeOrder orde
 
 Task<bool> AwaitCopies(LogContext& context, SegmentIndex segment) {
   async::Scheduler& scheduler = context.env().scheduler();
-  Instant until = scheduler.Now() + kCopiesPatience;
+  Instant until = scheduler.Now() + context.round_trip().Handover(kCopiesPatience);
   bool asks = context.acts() != nullptr && !HasCopies(*context.chain(), segment);
   if (asks) {
     StatusOr<bool> there = co_await context.acts()->AwaitCopies(context.log(), segment);

@@ -68,9 +68,10 @@ void SegmentLoglet::ChainChanged() {
   for (auto& [number, over] : races_) over->NotifyAll();
   if (flights_->empty()) return;
   async::Scheduler& scheduler = context_.env().scheduler();
-  scheduler.StartTimer(scheduler.Now() + kGrace, [weak = weak_from_this()] {
-    if (std::shared_ptr<SegmentLoglet> self = weak.lock()) self->Flush();
-  });
+  scheduler.StartTimer(scheduler.Now() + context_.round_trip().Exchange(kGrace),
+                       [weak = weak_from_this()] {
+                         if (std::shared_ptr<SegmentLoglet> self = weak.lock()) self->Flush();
+                       });
 }
 
 void SegmentLoglet::Flush() {
@@ -101,7 +102,7 @@ void SegmentLoglet::Tick() {
   if (!flights_->empty()) oldest = flights_->begin()->second.since;
   if (!calls_.empty()) oldest = std::min(oldest, calls_.begin()->second);
   if (now - oldest >= kNotice) context_.WatchSoon();
-  if (now - oldest >= kBound) context_.RefreshSoon();
+  if (now - oldest >= context_.round_trip().Nested(kBound)) context_.RefreshSoon();
   Guard();
 }
 
@@ -161,7 +162,7 @@ Task<StatusOr<Tail>> SegmentLoglet::CheckTail() {
   Task<StatusOr<Tail>> call = loglet->CheckTail();
   std::optional<StatusOr<Tail>> tail = co_await Race<Tail>(loglet, std::move(call));
   if (tail && tail->ok()) co_return **tail;
-  if (!ended_) co_await context_.RefreshWithin(kBound);
+  if (!ended_) co_await context_.RefreshWithin(context_.round_trip().Nested(kBound));
   if (ended_) co_return SealedTail();
   co_return tail->status();
 }
@@ -179,7 +180,7 @@ Task<StatusOr<Tail>> SegmentLoglet::AwaitTail(Offset beyond, Instant deadline) {
   async::Scheduler& scheduler = context_.env().scheduler();
   while (!ended_) {
     std::shared_ptr<Loglet> loglet = loglet_;
-    Instant until = std::min(deadline, scheduler.Now() + kPiece);
+    Instant until = std::min(deadline, scheduler.Now() + context_.round_trip().Nested(kPiece));
     Task<StatusOr<Tail>> call = loglet->AwaitTail(beyond, until);
     std::optional<StatusOr<Tail>> tail = co_await Race<Tail>(loglet, std::move(call));
     if (!tail) break;
@@ -197,7 +198,7 @@ Task<StatusOr<Sealed>> SegmentLoglet::Seal(std::string proposal) {
   Task<StatusOr<Sealed>> call = loglet->Seal(std::move(proposal));
   std::optional<StatusOr<Sealed>> sealed = co_await Race<Sealed>(loglet, std::move(call));
   if (sealed && sealed->ok()) co_return *std::move(sealed);
-  if (!ended_) co_await context_.RefreshWithin(kBound);
+  if (!ended_) co_await context_.RefreshWithin(context_.round_trip().Nested(kBound));
   if (ended_) co_return Ended();
   co_return sealed->status();
 }
@@ -212,7 +213,7 @@ Task<StatusOr<Offset>> SegmentLoglet::Trim(Offset to) {
     Task<StatusOr<Offset>> call = (*loglet)->Trim(to);
     std::optional<StatusOr<Offset>> trimmed = co_await Race<Offset>(*loglet, std::move(call));
     bool failed = trimmed && !trimmed->ok() && !absl::IsOutOfRange(trimmed->status());
-    if (failed && !ended_) co_await context_.RefreshWithin(kBound);
+    if (failed && !ended_) co_await context_.RefreshWithin(context_.round_trip().Nested(kBound));
     // Who learns the end in between asks again: the loglet did not know how far it may go.
     if (ended_ != ended) continue;
     if (failed && Dropped()) co_return Trimmed();
@@ -241,7 +242,7 @@ Task<StatusOr<ReadResult>> SegmentLoglet::Read(Offset from, Offset to, size_t ma
       Status fresh = co_await context_.Refresh();
       VLOG_CO_RETURN_IF_ERROR(fresh);
     } else {
-      co_await context_.RefreshWithin(kBound);
+      co_await context_.RefreshWithin(context_.round_trip().Nested(kBound));
     }
     if (Dropped()) co_return Trimmed();
     if (HomeNow() == home) co_return read;

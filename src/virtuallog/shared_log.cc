@@ -182,7 +182,12 @@ Task<StatusOr<Lsn>> SharedLog::CheckTail() {
 }
 
 Task<StatusOr<Lsn>> SharedLog::Trim(Lsn to) {
-  if (context_.acts() != nullptr) co_return co_await context_.acts()->Trim(name(), to);
+  if (context_.acts() != nullptr) {
+    // Nodes of older versions do not check which log of this name is meant.
+    Status same = co_await context_.Refresh();
+    VLOG_CO_RETURN_IF_ERROR(same);
+    co_return co_await context_.acts()->Trim(name(), to);
+  }
   for (int attempt = 0;; ++attempt) {
     // Whoever does not know the tail learns it first: unknown is not empty (race 13).
     StatusOr<Lsn> tail = co_await CheckTail();
@@ -305,8 +310,10 @@ Task<StatusOr<bool>> SharedLog::FailOver(SegmentIndex broken, ReconfigureRequest
 }
 
 Task<StatusOr<RehomeReport>> SharedLog::Rehome(RehomeOrder order) {
-  if (context_.acts() != nullptr) return context_.acts()->Rehome(name(), std::move(order));
-  return RehomeSegment(context_, std::move(order));
+  if (context_.acts() == nullptr) co_return co_await RehomeSegment(context_, std::move(order));
+  Status same = co_await context_.Refresh();
+  VLOG_CO_RETURN_IF_ERROR(same);
+  co_return co_await context_.acts()->Rehome(name(), std::move(order));
 }
 
 Task<Status> SharedLog::SealLog(std::string reason) {

@@ -115,6 +115,8 @@ class SharedLog {
   bool read_only() const { return context_.read_only(); }
   // All that is left to do is to close it.
   bool deleted() const { return context_.deleted(); }
+  // Ends the log in this process only: deleted() becomes true, and all calls fail with `why`.
+  void Abandon(Status why) { context_.Abandon(std::move(why)); }
   // For what is built on a log and may be let go of while something is under way: Close() waits for
   // these tasks, and they end soon once closing() is true.
   void Spawn(Task<void> task) { context_.tasks().Spawn(std::move(task)); }

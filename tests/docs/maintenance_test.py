@@ -26,7 +26,7 @@ class Maintenance(example_cluster.TestCase):
         self.on_cluster(replace, "stop_node 1", CHECK_LOG, tls=False)
 
     def test_change_an_address(self):
-        self.on_cluster(manual.script(PAGE, "Change a node's address"), "stop_node 1", CHECK_LOG)
+        self.on_cluster(manual.script(PAGE, "Change addresses"), "stop_node 1", CHECK_LOG)
 
     def test_add_and_remove_a_node(self):
         self.on_cluster(manual.script(PAGE, "Add a node", "Remove a node"), "stop_node 1", CHECK_LOG)
@@ -36,7 +36,7 @@ class Maintenance(example_cluster.TestCase):
         self.assertEqual(re.findall(r"^orders .* 100 +(\d/\d)", output, re.M), ["3/4", "2/3"])
 
     def test_replace_a_failed_node_with_a_new_id(self):
-        steps = manual.script(PAGE, "Add a node", "Remove a node").replace("stop_node 3", "")
+        steps = manual.script(PAGE, "Add a node", "Remove a node")
         self.on_cluster("stop_node 3", steps, "stop_node 1", CHECK_LOG)
 
     def test_free_disk_space(self):

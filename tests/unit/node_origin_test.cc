@@ -71,11 +71,9 @@ TEST_CASE("Origin: nodes that were told of different peers begin nothing") {
   CHECK(verdict.conflict);
 }
 
-TEST_CASE("Origin: a node that began alone is not followed by the others") {
-  Answers answers{{NodeId(1), Unsettled(10)}, {NodeId(3), Settled(30, {R(3, 30)})}};
-  OriginVerdict verdict = SettleOrigin(R(2, 20), kThree, answers);
-  Says(verdict, "node 3 began the cluster with nodes 3, this node is configured with 1, 2, 3");
-  CHECK(verdict.conflict);
+TEST_CASE("Origin: an empty node joins the cluster of any seed, whoever founded it") {
+  Answers answers{{NodeId(1), Unsettled(10)}, {NodeId(3), Settled(30, {R(7, 70)})}};
+  CHECK(SettleOrigin(R(2, 20), kThree, answers).first_acceptors == std::vector<Replica>{R(7, 70)});
 }
 
 TEST_CASE("Origin: a cluster of which most of the peers are members is joined") {

@@ -32,6 +32,7 @@ Task<void> AppendRun::AppendOne(std::string record) {
 
 Task<Status> AppendRun::AppendLines(LineReader& lines) {
   Status read;
+  input_ = &lines.input();
   while (read.ok() && !stopping() && !lines.at_end()) {
     std::string_view line;
     while (HasRoom() && lines.Next(&line)) Submit(line);
@@ -43,6 +44,7 @@ Task<Status> AppendRun::AppendLines(LineReader& lines) {
       if (!waited.ok()) break;
     }
   }
+  input_ = nullptr;
   co_await End();
   co_return absl::IsCancelled(read) ? absl::OkStatus() : read;
 }
@@ -76,6 +78,7 @@ void AppendRun::Submit(std::string_view record) {
 void AppendRun::OnDone(StatusOr<Lsn> result, size_t bytes) {
   if (!result.ok()) {
     if (failed_++ == 0) failure_ = result.status();
+    if (input_ != nullptr) std::exchange(input_, nullptr)->Cancel();
     if (absl::IsUnknown(result.status())) ++unknown_;
   } else {
     if (acked_++ == 0) first_ = *result;

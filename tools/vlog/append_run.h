@@ -48,6 +48,7 @@ class AppendRun {
   int ReportFailure();
 
   Shell& shell_;
+  Input* input_ = nullptr;  // while lines are read; a failed append ends the wait for more
   std::unique_ptr<virtuallog::Appender> appender_;
   const bool acks_;
   const Instant started_;

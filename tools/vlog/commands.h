@@ -72,6 +72,7 @@ Task<int> CreateLog(Shell& shell, CreateArguments arguments);
 Task<int> ShowStatus(Shell& shell, bool json);
 Task<int> DrainNode(Shell& shell, NodeId node);
 Task<int> UndrainNode(Shell& shell, NodeId node);
+Task<int> RemoveNode(Shell& shell, NodeId node);
 Task<int> ReplaceDisk(Shell& shell, NodeId node);
 Task<int> RehomeSegments(Shell& shell, client::RehomeOptions options);
 

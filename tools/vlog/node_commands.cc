@@ -43,6 +43,14 @@ void AddOperations(CommandLine& line) {
       "left under-replicated get a replica on it.\n",
       [node](Shell& shell) { return shell.Run(UndrainNode(shell, *node)); });
   AddNumber(undrain, "NODE", node.get(), "Node ID")->required();
+  CLI::App* remove = line.Add(
+      "remove", "Permanently remove a node from the cluster",
+      "  vlog --cluster localhost:7400 remove 3\n\n"
+      "Drains the node, re-replicates its sealed segments, retires its disk and forgets its\n"
+      "address. The node then stops by itself. The remaining nodes must be able to hold all\n"
+      "replicas. The node may be down. If the command is interrupted, run it again.\n",
+      [node](Shell& shell) { return shell.Run(RemoveNode(shell, *node)); });
+  AddNumber(remove, "NODE", node.get(), "Node ID")->required();
   CLI::App* replace = line.Add(
       "replace-disk", "Register a node's new disk in place of a lost or wiped one",
       "  vlogd --init --node-id 3 --node-data-dir v/3 --cluster-id ID   # on the empty disk\n"
@@ -52,7 +60,7 @@ void AddOperations(CommandLine& line) {
       "it. If the command is interrupted, run it again.\n",
       [node](Shell& shell) { return shell.Run(ReplaceDisk(shell, *node)); });
   AddNumber(replace, "NODE", node.get(), "Node ID")->required();
-  for (CLI::App* each : {drain, undrain, replace}) line.AddFormat(each);
+  for (CLI::App* each : {drain, undrain, remove, replace}) line.AddFormat(each);
 }
 
 void AddRehome(CommandLine& line) {

@@ -1,4 +1,4 @@
-// Operations on the nodes of a cluster: drain, undrain, replace-disk, rehome.
+// Operations on the nodes of a cluster: drain, undrain, remove, replace-disk, rehome.
 #include "client/operations.h"
 #include "commands.h"
 #include "exit_code.h"
@@ -103,6 +103,19 @@ Task<int> UndrainNode(Shell& shell, NodeId node) {
   if (!result.ok()) co_return Fail(result.status(), kAgain);
   if (!shell.json()) PrintNotes(*result, shell.out());
   std::string end = result->changed ? " is in service" : " was in service already";
+  shell.Answer(absl::StrCat("node ", node.value(), end), ResultJson(node, *result));
+  co_return kDone;
+}
+
+Task<int> RemoveNode(Shell& shell, NodeId node) {
+  StatusOr<client::Cluster*> cluster = co_await shell.OpenCluster();
+  if (!cluster.ok()) co_return Fail(cluster.status());
+  client::Progress tell = PrintTo(shell);
+  StatusOr<client::OperationResult> result =
+      co_await client::Remove(**cluster, node, std::move(tell));
+  if (!result.ok()) co_return Fail(result.status(), kAgain);
+  if (!shell.json()) PrintNotes(*result, shell.out());
+  std::string end = result->changed ? " is removed" : " was removed already";
   shell.Answer(absl::StrCat("node ", node.value(), end), ResultJson(node, *result));
   co_return kDone;
 }

@@ -118,6 +118,31 @@ std::string TlsText(const ClusterView& view) {
   return text;
 }
 
+// Nodes that wait for a command of the operator.
+std::string MembershipText(const ClusterView& view) {
+  std::string text;
+  for (const auto& [number, node] : view.nodes) {
+    if (!node.serves() || !view.metastore.ok()) continue;
+    const std::vector<Replica>& in_service = view.directory.default_acceptors;
+    auto listed =
+        std::find_if(in_service.begin(), in_service.end(),
+                     [number = number](const Replica& each) { return each.node == number; });
+    auto stored = view.directory.addresses.find(number);
+    uint64_t id = number.value();
+    if (listed == in_service.end()) {
+      absl::StrAppend(&text, "node ", id, ": is not in service; 'vlog undrain ", id, "' adds it\n");
+    } else if (listed->disk != view.DiskOf(number)) {
+      absl::StrAppend(&text, "node ", id, ": has a new disk; run 'vlog replace-disk ", id, "'\n");
+    } else if (stored != view.directory.addresses.end() &&
+               stored->second != node.status.advertise) {
+      absl::StrAppend(&text, "node ", id,
+                      ": the catalog has another address for it; 'vlog undrain ", id, "' records ",
+                      Printable(node.status.advertise), "\n");
+    }
+  }
+  return text;
+}
+
 std::string CopiesText(const LogHealth& health) {
   std::string text;
   for (const CopyHealth& copy : health.copies) {
@@ -182,7 +207,7 @@ std::string StatusTable(const ClusterView& view) {
   std::vector<LogHealth> logs = HealthOfAll(view);
   std::string text = "cluster " + server::HexIdText(view.cluster.value()) + "\n" +
                      Printable(MetastoreLine(view)) + "\n\n" + NodeTable(view, logs);
-  text += TlsText(view);
+  text += MembershipText(view) + TlsText(view);
   if (!logs.empty()) text += "\n" + LogTable(view, logs);
   for (const LogView& log : view.logs) {
     for (const client::SegmentView& segment : log.segments) text += FlagText(log, segment);

@@ -77,7 +77,7 @@ void AppendQueue::SendOne() {
   size_t member = sent.member;
   auto answered = [self = shared_from_this(), sent = std::move(sent)](
                       StatusOr<ReplicaReply> reply) { self->Answered(sent, std::move(reply)); };
-  client_->Ask(member, kAppendVerb, std::move(request), client_->timing.append,
+  client_->Ask(member, kAppendVerb, std::move(request), client_->timing().append,
                std::move(answered));
 }
 
@@ -88,6 +88,12 @@ void AppendQueue::Answered(const Sent& sent, StatusOr<ReplicaReply> reply) {
   heard_at_ = client_->Now();
   const Word& word = reply->word;
   if (word.code == Code::kGone) {
+    // Without results, the replica was dropped while it held these batches, and may have stored
+    // them.
+    for (uint64_t number : sent.numbers) {
+      Pending* pending = outbox_->Find(number);
+      if (pending != nullptr && !reply->results.empty()) --pending->open_attempts;
+    }
     return EndAll(absl::FailedPreconditionError("gone: this loglet was dropped"));
   }
   if (word.code == Code::kLost) return Failed(sent, absl::NotFoundError("this member is lost"));
@@ -191,7 +197,7 @@ void AppendQueue::Break(bool at_once) {
   unsent_ = outbox_->first();
   if (pausing_) return;
   pausing_ = true;
-  const ClientTiming& timing = client_->timing;
+  const ClientTiming timing = client_->timing();
   Duration backoff{0};
   if (failures_ > 0 || !at_once) {
     backoff = on_nodes::Backoff(timing.min_backoff, timing.max_backoff, failures_);
@@ -234,10 +240,10 @@ void AppendQueue::WatchLeader() {
     self->watching_ = false;
     bool owes = !self->outbox_->empty() && !self->pausing_ && !self->searching_;
     Duration silence = self->client_->Now() - self->heard_at_;
-    if (owes && silence >= self->client_->timing.doubt) self->search_->Doubt();
+    if (owes && silence >= self->client_->timing().doubt) self->search_->Doubt();
     self->WatchLeader();
   };
-  client_->env.scheduler().StartTimer(client_->Now() + client_->timing.doubt, std::move(look));
+  client_->env.scheduler().StartTimer(client_->Now() + client_->timing().doubt, std::move(look));
 }
 
 void AppendQueue::EndAll(const Status& why) {

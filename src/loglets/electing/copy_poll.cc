@@ -72,7 +72,7 @@ Task<std::vector<CopyWord>> PollCopies(std::shared_ptr<ReplicaClient> client, Of
     auto heard = [poll, number, member, offset](StatusOr<ReplicaReply> reply) {
       poll->Take(number, WordOf(member, reply, offset));
     };
-    client->Ask(number, kReadVerb, std::move(request), client->timing.read, std::move(heard));
+    client->Ask(number, kReadVerb, std::move(request), client->timing().read, std::move(heard));
   }
   return on_nodes::CopyPoll::Await(std::move(poll));
 }

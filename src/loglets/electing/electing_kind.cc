@@ -88,7 +88,8 @@ class ElectingKind final : public LogletKind {
     StatusOr<Params> decoded = electing::DecodeParams(params);
     VLOG_CO_RETURN_IF_ERROR(decoded);
     std::shared_ptr<ReplicaClient> client = NewClient(std::move(id), *decoded);
-    Status prepared = co_await ElectingLoglet::Prepare(std::move(client), options_.prepare);
+    Status prepared = co_await ElectingLoglet::Prepare(
+        std::move(client), peers_.round_trip().Operation(options_.prepare));
     co_return prepared;
   }
 
@@ -131,7 +132,8 @@ class ElectingKind final : public LogletKind {
       order.somebody_silent = order.somebody_silent || !census->nodes.contains(replica.node);
     }
     order.give_up = std::move(request.give_up);
-    auto run = std::make_shared<RehomeRun>(std::move(order), options_.rehome);
+    auto run = std::make_shared<RehomeRun>(std::move(order),
+                                           options_.rehome.Stretched(peers_.round_trip()));
     StatusOr<electing::RehomeResult> result = co_await RehomeRun::Run(std::move(run));
     VLOG_CO_RETURN_IF_ERROR(result);
     rehomed.bytes = result->bytes;

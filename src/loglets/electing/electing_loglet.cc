@@ -56,8 +56,8 @@ size_t ElectingLoglet::NextServing(size_t member) const {
 
 Task<void> ElectingLoglet::WarmUp(std::shared_ptr<ReplicaClient> client) {
   ReplicaRequest request;
-  std::shared_ptr<Poll> poll = AskAll(client, kStatusVerb, request, client->timing.answer);
-  Instant deadline = client->Now() + client->timing.grace;
+  std::shared_ptr<Poll> poll = AskAll(client, kStatusVerb, request, client->timing().answer);
+  Instant deadline = client->Now() + client->timing().grace;
   while (poll->answers < client->params.write_quorum && poll->waiting > 0) {
     Status waited = co_await poll->heard.Wait(deadline);
     if (!waited.ok()) break;
@@ -70,14 +70,14 @@ Task<Status> ElectingLoglet::Prepare(std::shared_ptr<ReplicaClient> client, Dura
   // The first to lead is asked alone for a moment, then the search begins at all of them.
   ReplicaRequest campaign;
   campaign.at_once = true;
-  campaign.wait = client->timing.campaign;
+  campaign.wait = client->timing().campaign;
   StatusOr<ReplicaReply> led =
-      co_await client->Run(first, kCampaignVerb, campaign, 2 * client->timing.campaign);
+      co_await client->Run(first, kCampaignVerb, campaign, 2 * client->timing().campaign);
   if (absl::IsInvalidArgument(led.status())) co_return led.status();
   if (client->sealed()) co_return Gone();
   auto search = std::make_shared<LeaderSearch>(client);
   if (!led.ok()) search->Failed(first);
-  Duration rest = std::max(deadline - client->Now(), client->timing.campaign);
+  Duration rest = std::max(deadline - client->Now(), client->timing().campaign);
   ReplicaRequest check;
   StatusOr<ReplicaReply> tail =
       co_await LeaderSearch::AskLeader(search, kTailVerb, std::move(check), rest);
@@ -97,7 +97,7 @@ Task<void> ElectingLoglet::RunTailRound() {
   ++rounds_started_;
   ReplicaRequest request;
   StatusOr<ReplicaReply> reply = co_await LeaderSearch::AskLeader(
-      search_, kTailVerb, std::move(request), client_->timing.tail_check);
+      search_, kTailVerb, std::move(request), client_->timing().tail_check);
   if (!reply.ok()) {
     round_result_ = reply.status();
   } else {
@@ -146,12 +146,12 @@ void ElectingLoglet::Watch() {
   size_t member = watched_;
   ReplicaRequest request;
   request.from = client_->known_tail();
-  request.wait = client_->timing.watch;
+  request.wait = client_->timing().watch;
   Offset beyond = request.from;
   auto answered = [weak = weak_from_this(), member, beyond](StatusOr<ReplicaReply> reply) {
     if (std::shared_ptr<ElectingLoglet> self = weak.lock()) self->Watched(member, beyond, reply);
   };
-  Duration patience = request.wait + client_->timing.answer;
+  Duration patience = request.wait + client_->timing().answer;
   client_->Ask(member, kWatchVerb, std::move(request), patience, std::move(answered));
 }
 
@@ -176,7 +176,7 @@ void ElectingLoglet::Watched(size_t member, Offset beyond, const StatusOr<Replic
   };
   // Who refuses at once must not be asked at once.
   Instant when = client_->Now();
-  if (!served) when = when + client_->timing.min_backoff;
+  if (!served) when = when + client_->timing().min_backoff;
   client_->env.scheduler().StartTimer(when, std::move(again));
 }
 
@@ -195,7 +195,7 @@ Task<StatusOr<ReadResult>> ElectingLoglet::ReadOnce(ReplicaRequest request) {
   do {
     if (request.from < TrimHint()) co_return Trimmed();
     StatusOr<ReplicaReply> reply =
-        co_await client->Run(member, kReadVerb, request, client->timing.answer);
+        co_await client->Run(member, kReadVerb, request, client->timing().answer);
     size_t asked = member;
     member = NextServing(member);
     if (absl::IsPermissionDenied(reply.status())) co_return reply.status();
@@ -230,14 +230,14 @@ Task<StatusOr<ReadResult>> ElectingLoglet::Read(Offset from, Offset to, size_t m
   request.from = from;
   request.to = to;
   request.max_bytes = std::max<size_t>(max_bytes, 1);
-  Instant deadline = client->Now() + client->timing.read;
+  Instant deadline = client->Now() + client->timing().read;
   for (;;) {
     StatusOr<ReadResult> read = co_await ReadOnce(request);
     bool retry = absl::IsUnavailable(read.status()) && client->Now() < deadline;
     if (!retry) co_return read;
     // After a restart nobody may know yet what is committed: somebody has to lead.
     search_->Poke();
-    Status slept = co_await client->env.scheduler().Sleep(client->timing.campaign);
+    Status slept = co_await client->env.scheduler().Sleep(client->timing().campaign);
     VLOG_CO_RETURN_IF_ERROR(slept);
   }
 }
@@ -254,18 +254,18 @@ Task<StatusOr<Offset>> ElectingLoglet::Trim(Offset to) {
     to = std::min(to, client->known_tail());
   }
   size_t needed = client->params.write_quorum;
-  Instant deadline = client->Now() + client->timing.trim;
+  Instant deadline = client->Now() + client->timing().trim;
   ReplicaRequest request;
   request.to = to;
-  request.wait = client->timing.lead;
+  request.wait = client->timing().lead;
   do {
     std::shared_ptr<Poll> poll =
-        AskAll(client, kTrimVerb, request, request.wait + client->timing.answer);
+        AskAll(client, kTrimVerb, request, request.wait + client->timing().answer);
     Instant start = client->Now();
     auto done = [&] { return poll->answers >= needed && client->trim_in_force() >= to; };
     while (poll->waiting > 0) {
       // Those beyond W get a moment, so that the point in force is told as it is.
-      Instant until = done() ? start + client->timing.grace : deadline;
+      Instant until = done() ? start + client->timing().grace : deadline;
       Status waited = co_await poll->heard.Wait(until);
       if (absl::IsDeadlineExceeded(waited)) break;
       VLOG_CO_RETURN_IF_ERROR(waited);
@@ -273,7 +273,7 @@ Task<StatusOr<Offset>> ElectingLoglet::Trim(Offset to) {
     if (done()) co_return client->trim_in_force();
     // Those that are behind must hear of what was decided.
     search_->Poke();
-    Status slept = co_await client->env.scheduler().Sleep(client->timing.pause);
+    Status slept = co_await client->env.scheduler().Sleep(client->timing().pause);
     VLOG_CO_RETURN_IF_ERROR(slept);
   } while (client->Now() < deadline);
   co_return absl::UnavailableError(
@@ -286,7 +286,7 @@ Task<StatusOr<Sealed>> ElectingLoglet::Seal(std::string proposal) {
   ReplicaRequest request;
   request.proposal = std::move(proposal);
   StatusOr<ReplicaReply> reply = co_await LeaderSearch::AskLeader(
-      search_, kSealVerb, std::move(request), client_->timing.seal);
+      search_, kSealVerb, std::move(request), client_->timing().seal);
   VLOG_CO_RETURN_IF_ERROR(reply);
   client_->LearnSealed();
   if (reply->word.code == Code::kGone) co_return Gone();

@@ -66,11 +66,11 @@ void LeaderSearch::Ask(std::optional<size_t> at_once) {
     ReplicaRequest request;
     request.at_once = at_once == member;
     if (failed_) request.except = client_->NodeOf(*failed_);
-    request.wait = client_->timing.campaign;
+    request.wait = client_->timing().campaign;
     auto heard = [weak = weak_from_this(), member, round = round_](StatusOr<ReplicaReply> reply) {
       if (std::shared_ptr<LeaderSearch> self = weak.lock()) self->Heard(member, round, reply);
     };
-    Duration patience = client_->timing.campaign + client_->timing.answer;
+    Duration patience = client_->timing().campaign + client_->timing().answer;
     client_->Ask(member, kCampaignVerb, std::move(request), patience, std::move(heard));
   }
 }
@@ -109,7 +109,7 @@ void LeaderSearch::EndRound() {
   };
   // Where nobody answers at all, nobody is asked a hundred times a second.
   silent_rounds_ = std::exchange(heard_, false) ? 0 : std::min(silent_rounds_ + 1, kMostDoublings);
-  Duration pause = client_->timing.pause * (1 << silent_rounds_);
+  Duration pause = client_->timing().pause * (1 << silent_rounds_);
   client_->env.scheduler().StartTimer(client_->Now() + pause, std::move(again));
 }
 
@@ -141,7 +141,7 @@ Task<StatusOr<ReplicaReply>> LeaderSearch::AskLeader(std::shared_ptr<LeaderSearc
       continue;
     }
     size_t member = *self->leader_;
-    Duration patience = std::min(client->timing.lead, deadline - client->Now());
+    Duration patience = std::min(client->timing().lead, deadline - client->Now());
     StatusOr<ReplicaReply> reply = co_await client->Run(member, verb, request, patience);
     if (!reply.ok()) {
       if (client->env.scheduler().stopping()) co_return reply.status();
@@ -163,7 +163,7 @@ Task<StatusOr<ReplicaReply>> LeaderSearch::AskLeader(std::shared_ptr<LeaderSearc
     }
     if (code == Code::kMalformed) co_return absl::InvalidArgumentError("malformed request");
     why = absl::UnavailableError("the leader could not tell");
-    Status slept = co_await client->env.scheduler().Sleep(client->timing.min_backoff);
+    Status slept = co_await client->env.scheduler().Sleep(client->timing().min_backoff);
     VLOG_CO_RETURN_IF_ERROR(slept);
   }
   co_return absl::UnavailableError("no leader answered: " + Message(why));

@@ -117,7 +117,7 @@ Task<Status> RehomeRun::Ask(Verb verb, ReplicaRequest request, Duration patience
 Task<Status> RehomeRun::Survey() {
   ReplicaRequest request;
   auto lives = [this](const Seat& seat) { return Lives(seat); };
-  return Ask(kStatusVerb, std::move(request), order_.before->timing.answer, lives);
+  return Ask(kStatusVerb, std::move(request), order_.before->timing().answer, lives);
 }
 
 // Who was away when the loglet was sealed hears the end from the others, as long as a quorum of
@@ -128,7 +128,7 @@ Task<Status> RehomeRun::WakeLaggards() {
   if (std::none_of(seats_.begin(), seats_.end(), behind)) co_return absl::OkStatus();
   while (std::any_of(seats_.begin(), seats_.end(), behind) && scheduler_.Now() < deadline) {
     ReplicaRequest request;
-    request.wait = order_.before->timing.campaign;
+    request.wait = order_.before->timing().campaign;
     Status woken = co_await Ask(kCampaignVerb, std::move(request), timing_.answer, behind);
     VLOG_CO_RETURN_IF_ERROR(woken);
     Status slept = co_await scheduler_.Sleep(timing_.pace);
@@ -204,7 +204,7 @@ Task<StatusOr<std::vector<StoredBatch>>> RehomeRun::ReadAt(Offset at, size_t max
     silent = silent || (!seat.word && Lives(seat));
     if (!seat.word) continue;
     StatusOr<ReplicaReply> reply =
-        co_await seat.client->Run(seat.member, kReadVerb, request, order_.before->timing.answer);
+        co_await seat.client->Run(seat.member, kReadVerb, request, order_.before->timing().answer);
     silent = silent || !reply.ok();
     if (!reply.ok()) continue;
     if (reply->word.code == Code::kTrimmed) co_return absl::OutOfRangeError("trimmed");

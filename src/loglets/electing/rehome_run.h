@@ -18,6 +18,7 @@
 #include <optional>
 #include <vector>
 
+#include "base/round_trip.h"
 #include "loglets/electing/replica_client.h"
 #include "loglets/on_nodes/home_core.h"
 
@@ -30,6 +31,13 @@ struct RehomeTiming {
   Duration answer = std::chrono::seconds(2);  // to a piece that is written
   // For members that may hear of the end from the others.
   Duration catch_up = std::chrono::seconds(2);
+
+  RehomeTiming Stretched(RoundTrip trip) const {
+    RehomeTiming out = *this;
+    out.answer = trip.Handover(answer);
+    out.catch_up = trip.Operation(catch_up);
+    return out;
+  }
 };
 
 struct RehomeResult {

@@ -46,13 +46,14 @@ HostedReplica::HostedReplica(std::shared_ptr<ReplicaContext> context, LogletId i
   core_ = kind.new_core({params_, context_->self(), *recovered,
                          context_->peers.identity().incarnation, std::move(random)});
   trimmed_ = core_->trim_point();
+  FollowRoundTrip();
 }
 
 bool HostedReplica::forgettable() const {
   if (stream_ != storage::StreamId(0) || !asked_.empty()) return false;
   if (!waiters_.empty() || !peers_waiting_.empty() || settling_soon_) return false;
   bool pristine = core_->next_tick() == Instant::Max() && core_->leader() == NodeId();
-  return pristine || Clock() - asked_at_ >= kLinger;
+  return pristine || Clock() - asked_at_ >= trip_.Operation(kLinger);
 }
 
 HostedLoglet HostedReplica::Row() const {

@@ -131,6 +131,7 @@ class HostedReplica : public std::enable_shared_from_this<HostedReplica> {
   void AnswerAll(const std::function<void(rpc::Responder&)>& answer);
   News TellNews() const;
 
+  void FollowRoundTrip();
   void SettleSoon();
   void Settle();
   void Persist(ReplicaCore::Persist persist);
@@ -159,6 +160,7 @@ class HostedReplica : public std::enable_shared_from_this<HostedReplica> {
   const std::string encoded_params_;
   storage::StreamId stream_;  // 0: not created yet
   std::unique_ptr<ReplicaCore> core_;
+  RoundTrip trip_;  // as the core knows it
   Stage stage_ = Stage::kLive;
   bool settling_soon_ = false;
   Instant armed_ = Instant::Max();

@@ -14,7 +14,7 @@ ReplicaClient::ReplicaClient(env::Env& env, rpc::Peers& peers, rpc::Method base,
       id(std::move(id)),
       params(std::move(params)),
       encoded_params(EncodeParams(this->params)),
-      timing(timing),
+      timing_(timing),
       trims_(this->params.members.size()),
       changed_(env.scheduler()) {}
 

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "async/event.h"
+#include "base/round_trip.h"
 #include "env/env.h"
 #include "loglets/electing/params.h"
 #include "loglets/electing/wire.h"
@@ -37,6 +38,21 @@ struct ClientTiming {
   Duration trim = std::chrono::seconds(2);
   // For those beyond the W replicas that hold a trim, and for all when a loglet is opened.
   Duration grace = std::chrono::milliseconds(100);
+
+  ClientTiming Stretched(RoundTrip trip) const {
+    ClientTiming out = *this;
+    out.append = trip.Handover(append);
+    out.doubt = trip.Nested(doubt);
+    out.campaign = trip.Nested(campaign);
+    out.answer = trip.Nested(answer);
+    out.lead = trip.Handover(lead);
+    out.tail_check = trip.Operation(tail_check);
+    out.seal = trip.Operation(seal);
+    out.read = trip.Handover(read);
+    out.trim = trip.Operation(trim);
+    out.grace = trip.Nested(grace);
+    return out;
+  }
 };
 
 using ReplyDone = absl::AnyInvocable<void(StatusOr<ReplicaReply>)>;
@@ -73,6 +89,7 @@ class ReplicaClient : public std::enable_shared_from_this<ReplicaClient> {
   Task<StatusOr<ReplicaReply>> Run(size_t member, Verb verb, ReplicaRequest request,
                                    Duration patience);
 
+  ClientTiming timing() const { return timing_.Stretched(peers.round_trip()); }
   Instant Now() const { return env.scheduler().Now(); }
   NodeId NodeOf(size_t member) const { return params.members[member].replica.node; }
   size_t members() const { return params.members.size(); }
@@ -83,12 +100,12 @@ class ReplicaClient : public std::enable_shared_from_this<ReplicaClient> {
   const LogletId id;
   const Params params;
   const std::string encoded_params;
-  const ClientTiming timing;
 
  private:
   void Learn(size_t member, const Word& word);
   StatusOr<ReplicaReply> Take(size_t member, Verb verb, StatusOr<rpc::Reply> reply);
 
+  const ClientTiming timing_;
   Offset known_tail_;
   bool sealed_ = false;
   std::vector<Offset> trims_;  // by member

@@ -20,6 +20,7 @@
 #include "base/batch.h"
 #include "base/bytes.h"
 #include "base/ids.h"
+#include "base/round_trip.h"
 #include "base/status.h"
 #include "base/time.h"
 #include "storage/format.h"
@@ -96,6 +97,8 @@ class ReplicaCore {
   // nobody behind, or one that never heard of anybody, must cost nothing).
   virtual void Tick(Instant now) = 0;
   virtual Instant next_tick() const = 0;
+  // For the timeouts that are set from now on.
+  virtual void SetRoundTrip(RoundTrip /*trip*/) {}
 
   // --- Replicas ---
   // Each request gets one reply, later or at once; a malformed one an empty header, and nothing

@@ -40,8 +40,14 @@ void HostedReplica::SettleSoon() {
   });
 }
 
+void HostedReplica::FollowRoundTrip() {
+  RoundTrip trip = context_->peers.round_trip();
+  if (std::exchange(trip_, trip) != trip) core_->SetRoundTrip(trip);
+}
+
 void HostedReplica::Settle() {
   if (ended()) return;
+  FollowRoundTrip();
   ReplicaCore::Output output = core_->TakeOutput();
   for (ReplicaCore::Persist& persist : output.persist) Persist(std::move(persist));
   for (ReplicaCore::Send& send : output.send) Send(std::move(send));

@@ -9,8 +9,10 @@ namespace {
 constexpr Duration kStopBound = std::chrono::seconds(1);
 constexpr Duration kStopPoll = std::chrono::milliseconds(5);
 
-rpc::Message CodeReply(Code code) {
+// `rejected`: the number of batches that were refused on arrival, and so were certainly not stored.
+rpc::Message CodeReply(Code code, size_t rejected = 0) {
   ReplicaReply reply;
+  reply.results.assign(std::min(rejected, kMaxBatches), {code, Offset()});
   reply.word.code = code;
   return Encode(reply);
 }
@@ -107,7 +109,9 @@ void ReplicaHost::Serve(Verb verb, rpc::Request in, rpc::Responder respond) {
   // What replicas still tell each other lets the last appends end.
   bool refused = shared_->closing && verb != kPeerVerb;
   if (refused) return respond(absl::UnavailableError("this node is stopping"));
-  if (tombstones_.dead().Contains(request->loglet)) return respond(CodeReply(Code::kGone));
+  if (tombstones_.dead().Contains(request->loglet)) {
+    return respond(CodeReply(Code::kGone, request->batches.size()));
+  }
   if (leaving_.Has(request->loglet)) return respond(CodeReply(Code::kUnavailable));
   if (request->disk != shared_->self().disk) return respond(CodeReply(Code::kLost));
   bool known = replicas_.contains(request->loglet) || HasReplica(request->loglet) ||

@@ -34,7 +34,8 @@ struct Asked {
 Task<StatusOr<CensusResult>> TakeCensus(env::Env& env, rpc::Peers& peers, CensusRequest request) {
   async::Scheduler& scheduler = env.scheduler();
   auto asked = std::make_shared<Asked>(scheduler);
-  Instant deadline = scheduler.Now() + request.patience;
+  Instant deadline = scheduler.Now() + peers.round_trip().Nested(request.patience);
+  Duration stragglers = peers.round_trip().Exchange(request.stragglers);
   for (NodeId node : request.nodes) {
     ++asked->waiting;
     auto answered = [asked, node](StatusOr<rpc::Reply> reply) { asked->Take(node, reply); };
@@ -43,7 +44,7 @@ Task<StatusOr<CensusResult>> TakeCensus(env::Env& env, rpc::Peers& peers, Census
   }
   while (asked->waiting > 0) {
     bool enough = request.enough && request.enough(asked->result.nodes);
-    if (enough) deadline = std::min(deadline, scheduler.Now() + request.stragglers);
+    if (enough) deadline = std::min(deadline, scheduler.Now() + stragglers);
     Status waited = co_await asked->heard.Wait(deadline);
     if (absl::IsDeadlineExceeded(waited)) break;
     VLOG_CO_RETURN_IF_ERROR(waited);

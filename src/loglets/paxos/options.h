@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "base/ids.h"
+#include "base/round_trip.h"
 #include "base/time.h"
 #include "consensus/quorum.h"
 #include "loglets/electing/rest_core.h"
@@ -44,6 +45,19 @@ struct PaxosOptions {
   size_t cache_bytes = 4 << 20;  // of applied commands, for laggards
   // Beyond: seals itself, so that a successor takes over; this table fits into one message.
   size_t max_writers = 10'000;
+
+  PaxosOptions Stretched(RoundTrip trip) const {
+    PaxosOptions out = *this;
+    out.silence_min = trip.ElectionMin(silence_min);
+    out.silence_max = trip.ElectionMax(silence_max);
+    out.turn = trip.Exchange(turn);
+    out.prepare_bound = trip.ElectionMax(prepare_bound);
+    out.patience = trip.Handover(patience);
+    out.beat_patience = trip.Nested(beat_patience);
+    out.forget_silent = trip.Handover(forget_silent);
+    out.seal_patience = trip.Nested(seal_patience);
+    return out;
+  }
 };
 
 // Who takes part. A member that votes is an acceptor; one that serves is proposer and learner, and

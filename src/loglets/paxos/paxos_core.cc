@@ -19,7 +19,7 @@ Overloaded(Ts...) -> Overloaded<Ts...>;
 PaxosCore::PaxosCore(Group group, PaxosOptions options, const PaxosState& recovered,
                      Incarnation incarnation, RandomSource random)
     : group_(std::move(group)),
-      options_(options),
+      local_options_(options),
       log_(recovered, options_.cache_bytes),
       acceptor_(log_, group_.members[group_.self].votes, options_.window_bytes),
       learner_(log_, options_),

@@ -21,6 +21,7 @@ class PaxosReplica final : public electing::ReplicaCore {
   Output TakeOutput() override;
   void Tick(Instant now) override { core_.Tick(now); }
   Instant next_tick() const override { return core_.next_tick(); }
+  void SetRoundTrip(RoundTrip trip) override { core_.SetRoundTrip(trip); }
   void OnRequest(const Replica& from, electing::PeerMessage message, electing::ReplyTo to,
                  Instant now) override;
   void OnReply(electing::CallId call, StatusOr<electing::PeerMessage> reply, Instant now) override;

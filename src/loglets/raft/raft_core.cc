@@ -9,7 +9,7 @@ namespace vlog::loglets::raft {
 
 RaftCore::RaftCore(RaftConfig config, RaftOptions options, RaftState recovered, Random random)
     : config_(std::move(config)),
-      options_(options),
+      local_options_(options),
       random_(std::move(random)),
       log_(std::move(recovered), 0),
       votes_(config_.voters) {

@@ -36,6 +36,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/round_trip.h"
 #include "base/time.h"
 #include "consensus/quorum.h"
 #include "loglets/raft/follower_flow_core.h"
@@ -68,6 +69,19 @@ struct RaftOptions {
   // A leader that knows so many writers seals the loglet when another one comes: the table of its
   // successor starts empty (protocols 4.2), and this one fits into one message.
   size_t most_writers = 10'000;
+
+  RaftOptions Stretched(RoundTrip trip) const {
+    RaftOptions out = *this;
+    out.election_min = trip.ElectionMin(election_min);
+    out.election_max = trip.ElectionMax(election_max);
+    out.election_turn = trip.Exchange(election_turn);
+    out.check_quorum = trip.ElectionMax(check_quorum);
+    out.silent_after = trip.Handover(silent_after);
+    out.seal_patience = trip.Nested(seal_patience);
+    out.vote_patience = trip.Nested(vote_patience);
+    out.append_patience = trip.Handover(append_patience);
+    return out;
+  }
 };
 
 struct RaftConfig {
@@ -105,6 +119,7 @@ class RaftCore {
   // --- As electing::ReplicaCore, which see ---
   void Tick(Instant now);
   Instant next_tick() const;
+  void SetRoundTrip(RoundTrip trip) { options_ = local_options_.Stretched(trip); }
   void OnRequest(const Replica& from, RequestMessage request, ReplyTo to, Instant now);
   void OnReply(CallId call, const StatusOr<ReplyMessage>& reply, Instant now);
   void Append(Batch batch, Token token, Instant now);
@@ -200,7 +215,8 @@ class RaftCore {
   void FailClients();
 
   RaftConfig config_;
-  RaftOptions options_;
+  const RaftOptions local_options_;
+  RaftOptions options_ = local_options_;
   Random random_;
   RaftLog log_;
   Role role_ = Role::kFollower;

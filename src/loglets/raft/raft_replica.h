@@ -27,6 +27,7 @@ class RaftReplica final : public ReplicaCore {
   Output TakeOutput() override;
   void Tick(Instant now) override { core_.Tick(now); }
   Instant next_tick() const override { return core_.next_tick(); }
+  void SetRoundTrip(RoundTrip trip) override { core_.SetRoundTrip(trip); }
   void OnRequest(const Replica& from, electing::PeerMessage message, ReplyTo to,
                  Instant now) override;
   void OnReply(CallId call, StatusOr<electing::PeerMessage> reply, Instant now) override;

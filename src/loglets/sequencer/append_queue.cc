@@ -44,7 +44,7 @@ void AppendQueue::Send(uint64_t number) {
   auto answered = [self = shared_from_this(), number, epoch = epoch_](StatusOr<rpc::Reply> reply) {
     self->Answered(number, epoch, std::move(reply));
   };
-  client_->AskSequencer(kAppendMethod, pending.batch, std::string(), client_->timing.append,
+  client_->AskSequencer(kAppendMethod, pending.batch, std::string(), client_->timing().append,
                         std::move(answered));
 }
 
@@ -97,7 +97,7 @@ void AppendQueue::Refused(Pending& pending, uint64_t epoch, const Status& status
 void AppendQueue::Break() {
   ++epoch_;
   pausing_ = true;
-  const ClientTiming& timing = client_->timing;
+  const ClientTiming timing = client_->timing();
   Duration backoff = on_nodes::Backoff(timing.min_backoff, timing.max_backoff, ++failures_);
   Probe();
   auto resume = [self = shared_from_this()] { self->Resume(); };
@@ -123,7 +123,7 @@ void AppendQueue::Probe() {
       if (self == nullptr || !over || self->failures_ == 0) return;
       self->EndAll(absl::FailedPreconditionError("sealed; this batch was not stored"));
     };
-    client_->Ask(server, kTailMethod, request, client_->timing.answer, std::move(answered));
+    client_->Ask(server, kTailMethod, request, client_->timing().answer, std::move(answered));
   }
 }
 

@@ -11,7 +11,7 @@ LogletClient::LogletClient(env::Env& env, rpc::Peers& peers, LogletId id, Params
       id(std::move(id)),
       params(std::move(params)),
       encoded_params(EncodeParams(this->params)),
-      timing(timing),
+      timing_(timing),
       trims_(this->params),
       changed_(env.scheduler()) {}
 
@@ -75,7 +75,7 @@ void LogletClient::AskRead(size_t server, ReadRequest request, ReadDone done) {
   const Replica& replica = params.replicas[server];
   request.disk = replica.disk;
   rpc::Message message = Encode(id, request);
-  rpc::Call call(kReadMethod, std::move(message.header), rpc::Payload(), Now() + timing.answer);
+  rpc::Call call(kReadMethod, std::move(message.header), rpc::Payload(), Now() + timing().answer);
   call.disk = replica.disk;
   auto answered = [self = shared_from_this(), server,
                    done = std::move(done)](StatusOr<rpc::Reply> reply) mutable {

@@ -6,6 +6,7 @@
 #include <string>
 
 #include "async/event.h"
+#include "base/round_trip.h"
 #include "env/env.h"
 #include "loglets/sequencer/seal_core.h"
 #include "loglets/sequencer/tail_check_core.h"
@@ -34,6 +35,18 @@ struct ClientTiming {
   Duration trim = std::chrono::seconds(2);
   // For those beyond the W servers that hold a trim, and for all when a loglet is opened.
   Duration grace = std::chrono::milliseconds(100);
+
+  ClientTiming Stretched(RoundTrip trip) const {
+    ClientTiming out = *this;
+    out.tail_check = tail_check.Stretched(trip);
+    out.seal = seal.Stretched(trip);
+    out.append = trip.Handover(append);
+    out.answer = trip.Nested(answer);
+    out.refresh = trip.Exchange(refresh);
+    out.trim = trip.Nested(trim);
+    out.grace = trip.Nested(grace);
+    return out;
+  }
 };
 
 using ServerDone = absl::AnyInvocable<void(StatusOr<ServerAnswer>)>;
@@ -73,6 +86,7 @@ class LogletClient : public std::enable_shared_from_this<LogletClient> {
   void AskSequencer(rpc::Method method, Batch batch, std::string proposal, Duration patience,
                     rpc::CallDone done);
 
+  ClientTiming timing() const { return timing_.Stretched(peers.round_trip()); }
   Instant Now() const { return env.scheduler().Now(); }
 
   env::Env& env;
@@ -80,7 +94,6 @@ class LogletClient : public std::enable_shared_from_this<LogletClient> {
   const LogletId id;
   const Params params;
   const std::string encoded_params;
-  const ClientTiming timing;
 
  private:
   void Start(size_t server, rpc::Method method, rpc::Message message, Duration patience,
@@ -88,6 +101,7 @@ class LogletClient : public std::enable_shared_from_this<LogletClient> {
   void Learn(size_t server, const ServerWord& word);
   void Call(NodeId node, rpc::Call call, rpc::CallDone done);
 
+  const ClientTiming timing_;
   Offset known_tail_;
   bool sealed_ = false;
   TrimCore trims_;

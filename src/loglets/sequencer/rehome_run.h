@@ -19,6 +19,7 @@
 #include <optional>
 #include <vector>
 
+#include "base/round_trip.h"
 #include "loglets/sequencer/loglet_client.h"
 #include "loglets/sequencer/rehome_core.h"
 
@@ -29,6 +30,13 @@ struct RehomeTiming {
   // Between two reads of repair.chunk_bytes: what a re-homing leaves of disks and links to others.
   Duration pace = std::chrono::milliseconds(20);
   Duration answer = std::chrono::seconds(2);  // to a seal or a trim
+
+  RehomeTiming Stretched(RoundTrip trip) const {
+    RehomeTiming out = *this;
+    out.repair = repair.Stretched(trip);
+    out.answer = trip.Nested(answer);
+    return out;
+  }
 };
 
 struct RehomeResult {

@@ -19,6 +19,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/round_trip.h"
 #include "base/time.h"
 #include "loglets/sequencer/messages.h"
 
@@ -28,6 +29,13 @@ struct RepairOptions {
   size_t chunk_bytes = 1 << 20;                      // of bodies read and written at once
   Duration answer = std::chrono::milliseconds(300);  // a server that is silent for longer is lost
   Duration gather = std::chrono::milliseconds(300);  // for more servers while fewer than W hold
+
+  RepairOptions Stretched(RoundTrip trip) const {
+    RepairOptions out = *this;
+    out.answer = trip.Nested(answer);
+    out.gather = trip.Exchange(gather);
+    return out;
+  }
 };
 
 // A repair that moves a sealed segment: the chain says that all of [K, T) is committed.

@@ -26,6 +26,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/round_trip.h"
 #include "base/status.h"
 #include "base/time.h"
 #include "loglets/sequencer/messages.h"
@@ -40,6 +41,15 @@ struct SealOptions {
   Duration pause = std::chrono::milliseconds(50);    // between two attempts
   Duration give_up = std::chrono::seconds(10);       // with fewer than S answers
   int attempts = 3;
+
+  SealOptions Stretched(RoundTrip trip) const {
+    SealOptions out = *this;
+    out.repair = repair.Stretched(trip);
+    out.hedge = trip.Nested(hedge);
+    out.resend = trip.Exchange(resend);
+    out.give_up = trip.Operation(give_up);
+    return out;
+  }
 };
 
 // All answers to requests of an attempt name it.

@@ -46,7 +46,7 @@ void SealRun::AskSequencer() {
     self->core_.OnHandOver(hand_over, self->client_->Now());
     self->Moved();
   };
-  client_->AskSequencer(kHandOverMethod, Batch(), core_.proposal(), client_->timing.append,
+  client_->AskSequencer(kHandOverMethod, Batch(), core_.proposal(), client_->timing().append,
                         std::move(answered));
 }
 
@@ -57,7 +57,8 @@ void SealRun::Send(SealCore::Seal seal) {
     self->core_.OnSealReply(server, attempt, answer->word, answer->held, self->client_->Now());
     self->Moved();
   };
-  client_->Ask(seal.server, kSealMethod, seal.request, client_->timing.append, std::move(answered));
+  client_->Ask(seal.server, kSealMethod, seal.request, client_->timing().append,
+               std::move(answered));
 }
 
 void SealRun::Send(RepairCore::Read read, Attempt attempt) {
@@ -76,7 +77,7 @@ void SealRun::Send(RepairCore::Write write, Attempt attempt) {
     self->core_.OnWritten(attempt, id, answer->word, self->client_->Now());
     self->Moved();
   };
-  client_->Ask(write.server, kRepairMethod, write.request, client_->timing.append,
+  client_->Ask(write.server, kRepairMethod, write.request, client_->timing().append,
                std::move(answered));
 }
 

@@ -136,8 +136,8 @@ bool SequencerCore::lacks_room() const {
 
 void SequencerCore::Settle(Instant now) {
   if (lacks_room()) waiting_since_ = now;
-  bool stuck =
-      state_ == State::kRunning && log_.waiting() && now >= waiting_since_ + options_.commit_bound;
+  bool stuck = state_ == State::kRunning && log_.waiting() &&
+               now >= waiting_since_ + trip_.Nested(options_.commit_bound);
   if (stuck) BeginDrain("nothing was committed for too long", now);
   Pump(now);
   SettleDrain(now);
@@ -189,7 +189,7 @@ void SequencerCore::PumpSeals() {
 void SequencerCore::BeginDrain(const std::string& why, Instant now) {
   if (state_ != State::kRunning) return;  // a hand-over expects its servers to be sealed
   state_ = State::kDraining;
-  drain_until_ = now + options_.drain_bound;
+  drain_until_ = now + trip_.Nested(options_.drain_bound);
   seal_wanted_ = true;
   stop_reason_ = why;
   CutUnsent();
@@ -238,7 +238,7 @@ bool SequencerCore::hopeful() const {
 
 void SequencerCore::HandOverTo(std::string proposal, HandOverToken token, Instant now) {
   if (hand_overs_.empty()) {
-    hand_over_until_ = now + options_.drain_bound;
+    hand_over_until_ = now + trip_.Nested(options_.drain_bound);
     proposal_ = std::move(proposal);
   }
   hand_overs_.push_back(token);
@@ -281,7 +281,7 @@ Instant SequencerCore::next_tick() const {
   Instant next = Instant::Max();
   for (const ServerFlowCore& flow : flows_) next = std::min(next, flow.due());
   if (state_ == State::kRunning && log_.waiting()) {
-    next = std::min(next, waiting_since_ + options_.commit_bound);
+    next = std::min(next, waiting_since_ + trip_.Nested(options_.commit_bound));
   }
   bool ending = state_ == State::kDraining || state_ == State::kHandingOver;
   if (ending) next = std::min(next, drain_until_);

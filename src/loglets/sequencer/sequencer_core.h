@@ -28,6 +28,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/round_trip.h"
 #include "base/status.h"
 #include "base/time.h"
 #include "loglets/sequencer/batch_log_core.h"
@@ -54,6 +55,8 @@ class SequencerCore {
 
   // REQUIRES: params are valid and name this process; this is its first core for the loglet.
   SequencerCore(Params params, SequencerOptions options);
+
+  void SetRoundTrip(RoundTrip trip) { trip_ = trip; }
 
   struct Store {
     size_t server;
@@ -147,6 +150,7 @@ class SequencerCore {
 
   const Params params_;
   const SequencerOptions options_;
+  RoundTrip trip_;
   State state_ = State::kRunning;
   BatchLogCore log_;
   WritersTable writers_;

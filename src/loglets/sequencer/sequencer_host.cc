@@ -151,7 +151,7 @@ void SequencerHost::Reach(rpc::Request in, rpc::Responder respond) {
 }
 
 Task<void> SequencerHost::AnswerReach(Params params, rpc::Responder respond) {
-  Instant deadline = context_.env.scheduler().Now() + kReach;
+  Instant deadline = context_.env.scheduler().Now() + context_.peers.round_trip().Nested(kReach);
   Status reached = co_await AwaitReach(context_.env, context_.peers, std::move(params), deadline);
   if (reached.ok()) {
     respond(rpc::Message());
@@ -167,7 +167,8 @@ void SequencerHost::SealWanted(const LogletId& id) {
 }
 
 Task<void> SequencerHost::FinishSeal(LogletId id, Params params) {
-  Status waited = co_await closed_.Wait(context_.env.scheduler().Now() + timing_.grace);
+  Duration grace = timing_.Stretched(context_.peers.round_trip()).grace;
+  Status waited = co_await closed_.Wait(context_.env.scheduler().Now() + grace);
   if (closing_ || !absl::IsDeadlineExceeded(waited)) co_return;
   auto client = std::make_shared<LogletClient>(context_.env, context_.peers, id, std::move(params),
                                                ClientTiming());

@@ -92,7 +92,8 @@ class SequencerKind final : public LogletKind {
     VLOG_CO_RETURN_IF_ERROR(decoded);
     auto client = NewClient(std::move(id), *decoded);
     using Completer = async::Completer<StatusOr<rpc::Reply>>;
-    auto start = [client, patience = options_.prepare](Completer completer) {
+    auto start = [client,
+                  patience = peers_.round_trip().Handover(options_.prepare)](Completer completer) {
       client->AskSequencer(sequencer::kPrepareMethod, Batch(), std::string(), patience,
                            std::move(completer));
     };
@@ -174,8 +175,8 @@ class SequencerKind final : public LogletKind {
     rehomed.what = home.what;
     if (request.only_plan) co_return std::move(moved);
     auto client = NewClient(request.id, RehomeRun::Union(home));
-    auto run =
-        std::make_shared<RehomeRun>(client, home, request.end, options_.rehome, request.give_up);
+    auto run = std::make_shared<RehomeRun>(
+        client, home, request.end, options_.rehome.Stretched(peers_.round_trip()), request.give_up);
     StatusOr<sequencer::RehomeResult> result = co_await RehomeRun::Run(std::move(run));
     VLOG_CO_RETURN_IF_ERROR(result);
     rehomed.bytes = result->bytes;
@@ -201,6 +202,7 @@ class SequencerKind final : public LogletKind {
 
   Task<std::vector<NodeId>> FindCandidates(Wanted wanted) const {
     std::vector<NodeId> spares = options_.nodes;
+    if (spares.empty() && options_.in_service) spares = peers_.Nodes();
     // A fail-over of a log that lives everywhere needs nobody's word.
     bool at_home = wanted.HoldsAll(wanted.wish.nodes.empty() ? spares : wanted.wish.nodes);
     if (at_home) spares.clear();
@@ -217,7 +219,7 @@ class SequencerKind final : public LogletKind {
     using Answer = std::optional<Status>;
     auto answers = std::make_shared<std::vector<Answer>>(sequencers.size());
     auto heard = std::make_shared<async::Event>(env_.scheduler());
-    Instant deadline = env_.scheduler().Now() + options_.prepare;
+    Instant deadline = env_.scheduler().Now() + peers_.round_trip().Handover(options_.prepare);
     std::string refusals = sequencers.empty() ? "; nobody who may be the sequencer answers" : "";
     for (size_t i = 0; i < sequencers.size(); ++i) {
       StatusOr<Params> params =

@@ -17,7 +17,8 @@ namespace vlog::loglets {
 inline constexpr char kSequencerKind[] = "sequencer";
 
 struct SequencerKindOptions {
-  // Where a loglet lives if neither a wish nor its predecessor says so.
+  // Where a loglet lives if neither a wish nor its predecessor says so. None, with `in_service`:
+  // the members that the Peers know at the time.
   std::vector<NodeId> nodes;
   // Which of them may hold copies that they do not hold yet; null: all.
   NodesInService in_service = {};

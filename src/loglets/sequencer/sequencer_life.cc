@@ -100,12 +100,12 @@ std::vector<SequencerLife::Held> SequencerLife::TakeHeld() {
 
 void SequencerLife::ReleaseHeld() {
   bool hold = MustHold();
-  bool wait = hold && outage_ && Now() < *outage_ + timing_.outage;
+  bool wait = hold && outage_ && Now() < *outage_ + timing().outage;
   if (!hold) outage_.reset();
   if (held_.empty()) return;
   if (!wait) {
     for (Held& held : TakeHeld()) core_.Append(std::move(held.batch), held.token, Now());
-  } else if (Now() >= held_.front().since + timing_.hold) {
+  } else if (Now() >= held_.front().since + timing().hold) {
     // All of them: what follows a batch that was refused is of no use.
     for (Held& held : TakeHeld()) {
       Status why = absl::UnavailableError("too few log servers are connected");
@@ -142,13 +142,13 @@ void SequencerLife::Disconnect(size_t server) {
   auto reconnect = [weak = weak_from_this(), server] {
     if (std::shared_ptr<SequencerLife> self = weak.lock()) self->Connect(server);
   };
-  context_.env.scheduler().StartTimer(Now() + timing_.reconnect, std::move(reconnect));
+  context_.env.scheduler().StartTimer(Now() + timing().reconnect, std::move(reconnect));
   Settle();
 }
 
 rpc::Call SequencerLife::CallTo(size_t server, rpc::Method method, rpc::Message message) const {
   rpc::Call call(method, std::move(message.header), std::move(message.payload),
-                 Now() + timing_.answer);
+                 Now() + timing().answer);
   call.disk = core_.params().replicas[server].disk;
   return call;
 }
@@ -202,6 +202,7 @@ std::optional<ServerWord> SequencerLife::WordOf(size_t server, uint64_t epoch,
 
 void SequencerLife::Settle() {
   if (ended_) return;
+  core_.SetRoundTrip(context_.peers.round_trip());
   ReleaseHeld();
   if (core_.successor_wanted() && !std::exchange(successor_asked_, true)) {
     core_.HandOverTo(std::string(), kOwnWish, Now());
@@ -232,7 +233,7 @@ void SequencerLife::Rest() {
     if (self->idle()) return self->owner_.Over(self->id_);
     self->Settle();
   };
-  context_.env.scheduler().StartTimer(Now() + timing_.linger, std::move(over));
+  context_.env.scheduler().StartTimer(Now() + timing().linger, std::move(over));
 }
 
 void SequencerLife::Answer(SequencerCore::Appended appended) {
@@ -262,7 +263,7 @@ void SequencerLife::Answer(SequencerCore::HandedOver handed_over) {
 void SequencerLife::Arm() {
   Instant next = core_.next_tick();
   if (!held_.empty()) {
-    next = std::min({next, held_.front().since + timing_.hold, *outage_ + timing_.outage});
+    next = std::min({next, held_.front().since + timing().hold, *outage_ + timing().outage});
   }
   if (finished() || next >= armed_) return;
   armed_ = next;
@@ -297,7 +298,7 @@ Task<Status> SequencerLife::Prepare(std::shared_ptr<SequencerLife> self) {
     if (answer->word.code == ServerCode::kOk && !answer->word.sealed) return absl::OkStatus();
     return absl::UnavailableError("it is sealed or gone there");
   };
-  Instant deadline = self->Now() + self->timing_.prepare;
+  Instant deadline = self->Now() + self->timing().prepare;
   Status reached = co_await AwaitQuorum(self->context_.env, self->context_.peers,
                                         self->core_.params(), std::move(question), deadline);
   co_return reached;

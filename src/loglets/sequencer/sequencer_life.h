@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "async/event.h"
+#include "base/round_trip.h"
 #include "loglets/host.h"
 #include "loglets/open_questions.h"
 #include "loglets/sequencer/sequencer_core.h"
@@ -34,6 +35,17 @@ struct SequencerTiming {
   Duration grace = std::chrono::milliseconds(500);
   // How long one that has ended still answers by what it knows. Its batches are given up at once.
   Duration linger = std::chrono::seconds(10);
+
+  SequencerTiming Stretched(RoundTrip trip) const {
+    SequencerTiming out = *this;
+    out.answer = trip.Nested(answer);
+    out.hold = trip.ElectionMax(hold);
+    out.outage = trip.Handover(outage);
+    out.prepare = trip.ElectionMax(prepare);
+    out.grace = trip.Handover(grace);
+    out.linger = trip.Operation(linger);
+    return out;
+  }
 };
 
 // Who keeps the sequencers of a process.
@@ -108,6 +120,7 @@ class SequencerLife : public std::enable_shared_from_this<SequencerLife> {
   void Answer(SequencerCore::HandedOver handed_over);
   void Arm();
   bool finished() const { return core_.state() == SequencerCore::State::kStopped && idle(); }
+  SequencerTiming timing() const { return timing_.Stretched(context_.peers.round_trip()); }
   Instant Now() const { return context_.env.scheduler().Now(); }
 
   HostContext context_;

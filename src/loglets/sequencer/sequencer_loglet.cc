@@ -28,7 +28,7 @@ void AskOne(const std::shared_ptr<LogletClient>& client, size_t server, rpc::Met
     if (speaks) ++poll->answers;
     poll->heard.NotifyAll();
   };
-  client->Ask(server, method, request, client->timing.trim, std::move(answered));
+  client->Ask(server, method, request, client->timing().trim, std::move(answered));
 }
 
 template <typename Request>
@@ -59,7 +59,7 @@ Task<void> SequencerLoglet::WarmUp(std::shared_ptr<LogletClient> client) {
   }
   auto poll = std::make_shared<Poll>(client->env.scheduler());
   AskAll(client, kTailMethod, requests, poll);
-  Instant deadline = client->Now() + client->timing.grace;
+  Instant deadline = client->Now() + client->timing().grace;
   while (poll->answers < client->params.write_quorum && poll->waiting > 0) {
     Status waited = co_await poll->heard.Wait(deadline);
     if (!waited.ok()) break;
@@ -85,7 +85,7 @@ Task<void> SequencerLoglet::RefreshTailHint() {
   request.tail.disk = client->params.replicas[server].disk;
   auto poll = std::make_shared<Poll>(client->env.scheduler());
   AskOne(client, server, kTailMethod, request, poll);
-  Instant deadline = client->Now() + client->timing.refresh;
+  Instant deadline = client->Now() + client->timing().refresh;
   while (poll->waiting > 0) {
     Status waited = co_await poll->heard.Wait(deadline);
     if (!waited.ok()) break;
@@ -114,17 +114,17 @@ void SequencerLoglet::Watch() {
   request.tail.disk = client_->params.replicas[watched_].disk;
   request.tail.wait = WaitFor::kKnown;
   request.tail.beyond = client_->known_tail();
-  request.wait = client_->timing.watch;
+  request.wait = client_->timing().watch;
   auto answered = [weak = weak_from_this()](StatusOr<ServerAnswer> answer) {
     if (std::shared_ptr<SequencerLoglet> self = weak.lock()) self->Watched(std::move(answer));
   };
-  Duration patience = request.wait + client_->timing.answer;
+  Duration patience = request.wait + client_->timing().answer;
   client_->Ask(watched_, kTailMethod, request, patience, std::move(answered));
 }
 
 void SequencerLoglet::Watched(StatusOr<ServerAnswer> answer) {
   // One that is cut off from the sequencer hears no news (race 53).
-  bool well = answer.ok() && answer->silence && *answer->silence <= client_->timing.stale;
+  bool well = answer.ok() && answer->silence && *answer->silence <= client_->timing().stale;
   if (!well) watched_ = (watched_ + 1) % client_->params.replica_count();
   auto again = [weak = weak_from_this()] {
     std::shared_ptr<SequencerLoglet> self = weak.lock();
@@ -135,7 +135,7 @@ void SequencerLoglet::Watched(StatusOr<ServerAnswer> answer) {
   // Who refuses at once must not be asked at once.
   bool served = answer.ok() && answer->word.code == ServerCode::kOk;
   Instant when = client_->Now();
-  if (!served) when = when + client_->timing.min_backoff;
+  if (!served) when = when + client_->timing().min_backoff;
   client_->env.scheduler().StartTimer(when, std::move(again));
 }
 
@@ -204,7 +204,7 @@ Task<StatusOr<Offset>> SequencerLoglet::Trim(Offset to) {
   auto done = [&] { return poll->answers >= needed && client->trims().Holds(to); };
   while (poll->waiting > 0) {
     // Those beyond W get a moment, so that the point in force is told as it is.
-    Duration patience = done() ? client->timing.grace : client->timing.trim;
+    Duration patience = done() ? client->timing().grace : client->timing().trim;
     Status waited = co_await poll->heard.Wait(start + patience);
     if (absl::IsDeadlineExceeded(waited)) break;
     VLOG_CO_RETURN_IF_ERROR(waited);

@@ -19,6 +19,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/round_trip.h"
 #include "base/status.h"
 #include "base/time.h"
 #include "loglets/sequencer/messages.h"
@@ -28,6 +29,13 @@ namespace vlog::loglets::sequencer {
 struct TailCheckOptions {
   Duration bound = std::chrono::seconds(1);          // then kUnavailable: reconfigure
   Duration resend = std::chrono::milliseconds(100);  // questions or notices get lost
+
+  TailCheckOptions Stretched(RoundTrip trip) const {
+    TailCheckOptions out = *this;
+    out.bound = trip.Nested(bound);
+    out.resend = trip.Exchange(resend);
+    return out;
+  }
 };
 
 class TailCheckCore {

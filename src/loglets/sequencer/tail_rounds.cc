@@ -18,13 +18,13 @@ Task<StatusOr<Tail>> TailRounds::Check(std::shared_ptr<TailRounds> self) {
 
 void TailRounds::Begin(uint64_t round) {
   round_ = round;
-  core_.emplace(client_->params, client_->timing.tail_check, client_->Now());
+  core_.emplace(client_->params, client_->timing().tail_check, client_->Now());
   Pump();
 }
 
 void TailRounds::Pump() {
   for (const TailCheckCore::Ask& ask : core_->TakeOutput()) {
-    TimedTailRequest request{ask.request, client_->timing.tail_check.bound};
+    TimedTailRequest request{ask.request, client_->timing().tail_check.bound};
     auto answered = [self = shared_from_this(), round = round_,
                      server = ask.server](StatusOr<ServerAnswer> answer) {
       bool old = self->round_ != round || self->finished_ == round;
@@ -34,7 +34,7 @@ void TailRounds::Pump() {
       self->core_->OnWord(server, answer->word, self->client_->Now());
       self->Pump();
     };
-    Duration patience = request.wait + client_->timing.answer;
+    Duration patience = request.wait + client_->timing().answer;
     client_->Ask(ask.server, kTailMethod, request, patience, std::move(answered));
   }
   if (core_->result()) return Finish(*core_->result());

@@ -235,7 +235,7 @@ Task<StatusOr<rpc::Message>> AcceptorServer::Watch(rpc::Request request) {
   auto accepted = [&] { return !core().open_slot(call->log).accepted.none(); };
   while (!closing_ && Newest(call->log).version <= call->known && now < deadline) {
     if (!accepted()) accepted_since = now;
-    Instant stalled_at = accepted_since + options_.stalled_after;
+    Instant stalled_at = accepted_since + options_.round_trip().Nested(options_.stalled_after);
     if (accepted() && now >= stalled_at) break;
     Instant until = accepted() ? std::min(deadline, stalled_at) : deadline;
     Status waited = co_await AwaitNews(call->log, until);
@@ -246,7 +246,8 @@ Task<StatusOr<rpc::Message>> AcceptorServer::Watch(rpc::Request request) {
   if (closing_) stopped_.NotifyAll();
   WatchResult result;
   result.version = Newest(call->log).version;
-  result.stalled = accepted() && now >= accepted_since + options_.stalled_after;
+  result.stalled =
+      accepted() && now >= accepted_since + options_.round_trip().Nested(options_.stalled_after);
   if (result.version > call->known) result.chosen = Newest(call->log).value;
   co_return EncodeWatchResult(result);
 }

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "async/event.h"
+#include "base/round_trip.h"
 #include "metastore/paxos/acceptor_core.h"
 #include "rpc/dispatcher.h"
 #include "storage/journal.h"
@@ -24,6 +25,7 @@ std::unique_ptr<storage::StreamState> NewAcceptorStreamState(const std::string& 
 struct AcceptorServerOptions {
   // What was accepted and not heard of again for so long is told to those who wait for a change.
   Duration stalled_after = std::chrono::milliseconds(300);
+  std::function<RoundTrip()> round_trip = [] { return RoundTrip(); };
   // What the node knows of the versions of others, for NodeInfo. May be null.
   std::function<std::map<Replica, Protocol>()> protocols = {};
   // Requests that no sound program sends, for the node's log. May be null.

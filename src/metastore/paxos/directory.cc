@@ -47,7 +47,9 @@ StatusOr<Directory> Change(Directory directory, const MemberChange& change) {
   directory.default_acceptors = std::move(voters);
   for (const Replica& disk : change.retire) {
     if (!Contains(directory.retired, disk)) directory.retired.push_back(disk);
+    if (disk == RemovalOf(disk.node)) directory.addresses.erase(disk.node);
   }
+  for (const Replica& joining : change.join) std::erase(directory.retired, RemovalOf(joining.node));
   std::sort(directory.retired.begin(), directory.retired.end());
   for (const auto& [node, address] : change.addresses) directory.addresses[node] = address;
   return directory;
@@ -57,6 +59,10 @@ std::string ToString(const MemberChange& change) {
   std::string text;
   auto add = [&text](const char* what, const std::vector<Replica>& replicas) {
     for (const Replica& each : replicas) {
+      if (each == RemovalOf(each.node)) {
+        absl::StrAppend(&text, text.empty() ? "" : "; ", "removed: node ", each.node.value());
+        continue;
+      }
       absl::StrAppendFormat(&text, "%s%s node %d, disk %016x", text.empty() ? "" : "; ", what,
                             each.node.value(), each.disk.value());
     }

@@ -40,6 +40,10 @@ struct Directory {
   friend bool operator==(const Directory&, const Directory&) = default;
 };
 
+// The entry in Directory::retired that marks a node as removed from the cluster. Retiring it drops
+// the node's address, and a disk of the node that joins erases it. Older programs ignore it.
+inline Replica RemovalOf(NodeId node) { return {node, DiskId()}; }
+
 // What an operator changes about who belongs to the cluster.
 struct MemberChange {
   std::vector<Replica>

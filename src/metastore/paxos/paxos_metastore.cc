@@ -77,8 +77,9 @@ Task<StatusOr<Versioned>> PaxosMetastore::Read(std::string log) {
 Task<StatusOr<Versioned>> PaxosMetastore::ReadKnown(std::string log) {
   Status fine = CheckCall(log);
   VLOG_CO_RETURN_IF_ERROR(fine);
-  Instant now = env_.scheduler().Now();
-  StatusOr<Chosen> chosen = co_await ReadLog(log, now + std::min(kSoon, options_.patience));
+  Instant deadline = Patience();
+  Instant soon = env_.scheduler().Now() + context_->peers.round_trip().Handover(kSoon);
+  StatusOr<Chosen> chosen = co_await ReadLog(log, std::min(soon, deadline));
   // Who voted in vain has told what was decided before, also one that lost its votes.
   auto known = known_.find(log);
   bool told = known != known_.end() && known->second.version != Version();
@@ -87,7 +88,7 @@ Task<StatusOr<Versioned>> PaxosMetastore::ReadKnown(std::string log) {
     chosen = known->second;
     result.may_be_old = true;
   } else if (absl::IsUnavailable(chosen.status())) {
-    chosen = co_await ReadLog(log, now + options_.patience);
+    chosen = co_await ReadLog(log, deadline);
   }
   VLOG_CO_RETURN_IF_ERROR(chosen);
   result.version = chosen->version;
@@ -169,7 +170,7 @@ Task<StatusOr<Version>> PaxosMetastore::WriteRegister(std::string log, Chosen kn
   auto reserving = reserving_.find(log);
   if (reserving != reserving_.end()) {
     std::shared_ptr<RunningOperation> reserve = reserving->second;
-    Instant until = std::min(deadline, env_.scheduler().Now() + options_.timing.retry);
+    Instant until = std::min(deadline, env_.scheduler().Now() + context_->timing().retry);
     co_await RunningOperation::Await(reserve, until);
     reserve->Stop();
     TakeReservation(log, *reserve);
@@ -319,7 +320,7 @@ Task<Status> PaxosMetastore::AwaitRegister(std::string log, Version known, Insta
   auto it = known_.find(log);
   if (it == known_.end()) {
     // Nobody who knows it answers: try again after a while.
-    Instant later = env_.scheduler().Now() + options_.timing.longest_retry;
+    Instant later = env_.scheduler().Now() + context_->timing().longest_retry;
     co_return co_await env_.scheduler().SleepUntil(std::min(later, deadline));
   }
   Duration wait = std::min(options_.watch, deadline - env_.scheduler().Now());
@@ -357,7 +358,7 @@ Task<Status> PaxosMetastore::AwaitRegister(std::string log, Version known, Insta
     co_return read.status();
   }
   if (absl::IsUnavailable(read.status())) {
-    Instant later = env_.scheduler().Now() + options_.timing.retry;
+    Instant later = env_.scheduler().Now() + context_->timing().retry;
     co_return co_await env_.scheduler().SleepUntil(std::min(later, deadline));
   }
   co_return absl::OkStatus();

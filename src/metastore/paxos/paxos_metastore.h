@@ -22,7 +22,7 @@ struct PaxosMetastoreOptions {
   // 0: of whichever seed answers first. Another cluster's nodes are refused.
   ClusterId cluster;
   // Nodes to ask first, with addresses in the Peers; any one that lives will do, it tells the
-  // rest.
+  // rest. None: the members that the Peers know at the time.
   std::vector<NodeId> seeds;
   // This process' node, for ballots in messages; 0 for a client.
   NodeId node;
@@ -60,6 +60,7 @@ class PaxosMetastore final : public ClusterMetastore {
   void EndWaits(const std::string& log) override;
   Task<StatusOr<std::vector<std::string>>> List() override;
   std::string names_log() const override { return kDirectoryLog; }
+  size_t max_value_bytes() const override { return options_.max_value_bytes; }
 
   Task<StatusOr<Version>> ChangeAcceptors(std::string log, std::vector<Replica> acceptors,
                                           Version expected) override;
@@ -88,7 +89,9 @@ class PaxosMetastore final : public ClusterMetastore {
     std::shared_ptr<RunningOperation> operation;
   };
 
-  Instant Patience() const { return env_.scheduler().Now() + options_.patience; }
+  Instant Patience() const {
+    return env_.scheduler().Now() + context_->peers.round_trip().Operation(options_.patience);
+  }
   Status CheckCall(const std::string& log) const;
 
   // Finding registers; in register_lookup.cc.

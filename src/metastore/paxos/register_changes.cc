@@ -138,7 +138,7 @@ Task<Status> PaxosMetastore::CheckReachable(std::vector<Replica> acceptors) {
   // If some of the first who answer are of no use, the others count.
   for (size_t enough : {majority, acceptors.size()}) {
     std::vector<NodeInfo> infos =
-        co_await AskNodes(context_, acceptors, enough, options_.timing.call_timeout);
+        co_await AskNodes(context_, acceptors, enough, context_->timing().call_timeout);
     auto count = std::count_if(infos.begin(), infos.end(), may_vote);
     if (static_cast<size_t>(count) >= majority) co_return absl::OkStatus();
   }

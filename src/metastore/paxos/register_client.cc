@@ -28,7 +28,7 @@ Task<void> RunningOperation::Drive(std::shared_ptr<RunningOperation> self, Insta
 }
 
 Duration RunningOperation::NextWait() {
-  const RegisterTiming& timing = context_->timing;
+  const RegisterTiming timing = context_->timing();
   int doublings = std::min(pausing_ ? core_.attempts() : quiet_rounds_++, 20);
   Duration base = pausing_ ? timing.pause : timing.retry;
   for (int i = 0; i < doublings && base < timing.longest_retry; ++i) base *= 2;
@@ -81,7 +81,7 @@ void RunningOperation::Send(RegisterOutgoing outgoing) {
   Replica to = outgoing.to;
   VoteCall vote{context_->cluster, std::move(outgoing.request), context_->for_clients};
   rpc::Message message = EncodeVoteCall(vote);
-  Instant deadline = context_->env.scheduler().Now() + context_->timing.call_timeout;
+  Instant deadline = context_->env.scheduler().Now() + context_->timing().call_timeout;
   rpc::Call call(kVoteMethod, std::move(message.header), std::move(message.payload), deadline);
   call.disk = to.disk;
   auto answered = [self = shared_from_this(), to](StatusOr<rpc::Reply> reply) {
@@ -167,7 +167,7 @@ Task<void> AwaitNews(std::shared_ptr<RegisterContext> context, std::shared_ptr<N
   WatchCall watch{context->cluster, news->log, known, wait};
   for (const Replica& replica : acceptors) {
     rpc::Call call(kWatchMethod, EncodeWatchCall(watch).header, rpc::Payload(),
-                   end + context->timing.call_timeout);
+                   end + context->timing().call_timeout);
     call.disk = replica.disk;
     ++news->waiting;
     auto heard = [news, known](StatusOr<rpc::Reply> reply) {

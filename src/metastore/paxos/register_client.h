@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "async/event.h"
+#include "base/round_trip.h"
 #include "env/env.h"
 #include "metastore/paxos/operation_core.h"
 #include "metastore/paxos/register_wire.h"
@@ -22,6 +23,15 @@ struct RegisterTiming {
   Duration pause = std::chrono::milliseconds(10);
   // One call; a peer that is silent for so long is asked again on the next retry.
   Duration call_timeout = std::chrono::seconds(2);
+
+  RegisterTiming Stretched(RoundTrip trip) const {
+    RegisterTiming out = *this;
+    out.retry = trip.Exchange(retry);
+    out.longest_retry = trip.Nested(longest_retry);
+    out.pause = trip.Exchange(pause);
+    out.call_timeout = trip.Nested(call_timeout);
+    return out;
+  }
 };
 
 // What all operations of one client share. Kept by each running operation, so that a late answer
@@ -31,13 +41,15 @@ struct RegisterContext {
                   bool for_clients = false)
       : env(env),
         peers(peers),
-        timing(timing),
+        local_timing(timing),
         for_clients(for_clients),
         ballots(node, Incarnation(env.RandomId())) {}
 
+  RegisterTiming timing() const { return local_timing.Stretched(peers.round_trip()); }
+
   env::Env& env;
   rpc::Peers& peers;
-  const RegisterTiming timing;
+  const RegisterTiming local_timing;
   const bool for_clients;
   ClusterId cluster;  // 0 until it is known
   // A life of its own for each context: no ballot is used twice, whatever a restart forgets.

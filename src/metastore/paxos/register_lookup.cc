@@ -11,13 +11,14 @@ namespace vlog::metastore {
 // which answer know. Any of them will do: a stale one costs a jump.
 Task<Status> PaxosMetastore::Join(Instant deadline) {
   std::vector<Replica> seeds;
-  for (NodeId node : options_.seeds) seeds.push_back({node, DiskId()});
+  for (NodeId node : options_.seeds.empty() ? context_->peers.Nodes() : options_.seeds)
+    seeds.push_back({node, DiskId()});
   // A node on a fresh disk knows only who voted first, and perhaps none of those disks is left: so
   // the newest word of several counts. Whoever is here again could not use what he was told: ask
   // all.
   size_t enough = first_acceptors_.empty() ? consensus::Majority(seeds.size()) : seeds.size();
   for (;;) {
-    Duration wait = std::min(options_.timing.call_timeout, deadline - env_.scheduler().Now());
+    Duration wait = std::min(context_->timing().call_timeout, deadline - env_.scheduler().Now());
     std::vector<NodeInfo> infos = co_await AskNodes(context_, seeds, enough, wait);
     if (context_->closed) co_return absl::CancelledError("the metastore is closed");
     Status refused;
@@ -27,7 +28,7 @@ Task<Status> PaxosMetastore::Join(Instant deadline) {
     }
     if (!first_acceptors_.empty() && known_.contains(kDirectoryLog)) co_return absl::OkStatus();
     VLOG_CO_RETURN_IF_ERROR(refused);
-    Status slept = co_await env_.scheduler().Sleep(options_.timing.retry);
+    Status slept = co_await env_.scheduler().Sleep(context_->timing().retry);
     VLOG_CO_RETURN_IF_ERROR(slept);
     if (env_.scheduler().Now() >= deadline) {
       co_return absl::UnavailableError("no node of the cluster answers");
@@ -68,7 +69,7 @@ StatusOr<std::shared_ptr<const Directory>> PaxosMetastore::Decode(const Chosen& 
   for (const auto& [node, text] : directory->addresses) {
     if (context_->peers.AddressOf(node)) continue;  // the operator's word on the spot counts more
     StatusOr<env::Address> address = env::Address::Parse(text);
-    if (address.ok()) context_->peers.SetAddress(node, *address);
+    if (address.ok()) context_->peers.LearnAddress(node, *address);
   }
   decoded_ = std::make_shared<const Directory>(*std::move(directory));
   decoded_version_ = chosen.version;
@@ -176,7 +177,7 @@ Task<Status> PaxosMetastore::CheckProtocol(Protocol protocol) {
   if (std::none_of(members.begin(), members.end(), is_older)) co_return absl::OkStatus();
   // It may have another version by now, and whoever answers remembers those that do not.
   std::vector<NodeInfo> infos =
-      co_await AskNodes(context_, members, members.size(), options_.timing.call_timeout);
+      co_await AskNodes(context_, members, members.size(), context_->timing().call_timeout);
   for (const NodeInfo& info : infos) {
     for (const auto& [member, heard] : info.protocols) {
       spoken[member] = std::max(spoken[member], heard);

@@ -1,0 +1,144 @@
+#include "admin/member_follower.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "async/task_group.h"
+#include "consensus/quorum.h"
+
+namespace vlog::server {
+namespace {
+
+constexpr Duration kRefreshEvery = std::chrono::minutes(1);
+// Between refreshes while failures go on; doubles from the first to the second.
+constexpr Duration kShortestRefreshPause = std::chrono::milliseconds(100);
+constexpr Duration kLongestRefreshPause = std::chrono::seconds(2);
+constexpr Duration kMembersTimeout = std::chrono::seconds(2);
+// The round trips in SeedAnswer::took: TCP, the hello and the request.
+constexpr int kSeedRoundTrips = 3;
+
+}  // namespace
+
+MemberFollower::MemberFollower(env::Env& env, rpc::Peers& peers, std::vector<env::Address> seeds,
+                               const SeedAnswer& first)
+    : env_(env),
+      peers_(&peers),
+      seeds_(std::move(seeds)),
+      members_(first.members),
+      wake_(env.scheduler()) {
+  TakeMembers(first.members);
+  TakeVitals(first.node, first.vitals);
+  peers.health().Sample(first.node, first.took / kSeedRoundTrips);
+  peers.health().OnTrouble([this] {
+    wanted_ = true;
+    wake_.NotifyAll();
+  });
+}
+
+void MemberFollower::Stop() {
+  std::exchange(peers_, nullptr)->health().OnTrouble(nullptr);
+  wake_.NotifyAll();
+}
+
+Task<void> MemberFollower::Follow(std::shared_ptr<MemberFollower> self) {
+  if (self->peers_ == nullptr) co_return;
+  async::Scheduler& scheduler = self->env_.scheduler();
+  // The first samples may have measured a busy machine rather than the network.
+  Duration calm = self->peers_->round_trip() == RoundTrip() ? kRefreshEvery : kLongestRefreshPause;
+  Duration pause = kShortestRefreshPause;
+  Status suspected;
+  while (self->peers_ != nullptr) {
+    if (!self->wanted_) {
+      pause = std::max(pause / 4, kShortestRefreshPause);
+      Status woken = co_await self->wake_.Wait(scheduler.Now() + calm);
+      if (absl::IsCancelled(woken)) co_return;
+    }
+    calm = kRefreshEvery;
+    co_await Refresh(self);
+    if (self->peers_ == nullptr) co_return;
+    // Twice in a row, because the seeds may have just told new addresses.
+    Status before = std::exchange(suspected, self->CheckHistory());
+    if (!before.ok() && !suspected.ok()) {
+      self->peers_->health().disks().RefuseAll(suspected);
+      if (self->on_lost_) self->on_lost_(suspected);
+      co_return;
+    }
+    self->wanted_ = !suspected.ok();  // Its own failed requests are no reason to ask again.
+    Status slept = co_await scheduler.Sleep(pause);
+    if (!slept.ok()) co_return;
+    pause = std::min(2 * pause, kLongestRefreshPause);
+  }
+}
+
+Task<void> MemberFollower::Refresh(std::shared_ptr<MemberFollower> self) {
+  if (self->peers_ == nullptr) co_return;
+  size_t answers = 0;
+  async::TaskGroup asking(self->env_.scheduler());
+  for (NodeId node : self->peers_->Nodes()) asking.Spawn(Ask(self, node, &answers));
+  co_await asking.Join();
+  if (answers > 0 || self->peers_ == nullptr) co_return;
+  Instant deadline =
+      self->env_.scheduler().Now() + self->peers_->round_trip().Nested(kMembersTimeout);
+  StatusOr<SeedAnswer> found =
+      co_await AskSeeds(self->env_, self->peers_->identity(), self->seeds_, deadline);
+  // A seed's disk has not been checked, so only its addresses are taken.
+  if (found.ok() && self->peers_ != nullptr) self->TakeMembers(found->members);
+}
+
+Task<void> MemberFollower::Ask(std::shared_ptr<MemberFollower> self, NodeId node, size_t* answers) {
+  if (self->peers_ == nullptr) co_return;
+  std::shared_ptr<rpc::Channel> channel = self->peers_->To(node);
+  bool idle = channel->peer() != nullptr && channel->pending_bytes() < rpc::kSmallRequest;
+  Instant began = self->env_.scheduler().Now();
+  Instant deadline = began + self->peers_->round_trip().Nested(kMembersTimeout);
+  rpc::Call call(kMembersMethod, std::string(), rpc::Payload(), deadline);
+  // The task must not keep the channel open once the peers are gone.
+  Task<StatusOr<rpc::Reply>> asked = std::exchange(channel, nullptr)->Run(std::move(call));
+  StatusOr<rpc::Reply> reply = co_await std::move(asked);
+  if (!reply.ok() || self->peers_ == nullptr) co_return;
+  Vitals vitals;
+  StatusOr<Members> members = DecodeMembers(*reply, &vitals);
+  if (!members.ok()) co_return;
+  ++*answers;
+  if (idle) self->peers_->health().Sample(node, self->env_.scheduler().Now() - began);
+  self->TakeMembers(*members);
+  self->TakeVitals(node, std::move(vitals));
+}
+
+void MemberFollower::TakeMembers(const Members& told) {
+  peers_->SetRemoved(told.removed);
+  members_.removed = told.removed;
+  for (NodeId node : told.removed) members_.nodes.erase(node);
+  if (!told.voters.empty()) members_.voters = told.voters;
+  for (const auto& [node, member] : told.nodes) {
+    StatusOr<env::Address> address = env::Address::Parse(member.address);
+    if (!address.ok()) continue;
+    peers_->SuggestAddress(node, *address);
+    if (peers_->AddressOf(node) == *address) members_.nodes[node] = member;
+  }
+}
+
+void MemberFollower::TakeVitals(NodeId from, Vitals vitals) {
+  peers_->health().Reported(from, vitals.round_trip);
+  std::erase_if(vitals.served, [this](const auto& life) { return IsRolledBack(life.first.node); });
+  peers_->health().disks().ExpectLives(vitals.served);
+}
+
+bool MemberFollower::IsRolledBack(NodeId node) const {
+  rpc::Refusal refusal = rpc::RefusalOf(peers_->LastErrorOf(node));
+  return refusal == rpc::Refusal::kOldDisk || refusal == rpc::Refusal::kOldCopy ||
+         refusal == rpc::Refusal::kOtherBootstrap;
+}
+
+Status MemberFollower::CheckHistory() const {
+  std::vector<NodeId> voters = members_.voters.empty() ? peers_->Nodes() : members_.voters;
+  auto refused = static_cast<size_t>(std::count_if(
+      voters.begin(), voters.end(), [this](NodeId node) { return IsRolledBack(node); }));
+  if (voters.empty() || refused < consensus::Majority(voters.size())) return absl::OkStatus();
+  return absl::DataLossError(absl::StrCat(
+      "the cluster was restored from a copy or created again: ", refused, " of its ", voters.size(),
+      " voters no longer have the state that this client has seen. Discard what the client has "
+      "read, and restart it"));
+}
+
+}  // namespace vlog::server

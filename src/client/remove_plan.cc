@@ -1,0 +1,72 @@
+// Plans for a node that leaves the cluster permanently.
+#include "client/membership_plan.h"
+#include "client/plan_parts.h"
+
+namespace vlog::client {
+namespace {
+
+// Calls `visit` for each segment that names the node as one of its replicas.
+template <typename Visit>
+void ForSegmentsOn(const ClusterView& view, NodeId node, const Visit& visit) {
+  for (const LogView& log : view.logs) {
+    for (const SegmentView& segment : log.segments) {
+      if (Contains(NodesWithCopies(segment.needs), node)) visit(log, segment);
+    }
+  }
+}
+
+// As the node itself says, or else as its peers last saw it.
+std::vector<Replica> DisksOf(const ClusterView& view, NodeId node) {
+  std::vector<Replica> disks;
+  auto take = [&disks, node](DiskId disk) {
+    if (disk != DiskId() && !Contains(disks, Replica{node, disk})) disks.push_back({node, disk});
+  };
+  take(view.DiskOf(node));
+  for (const auto& [number, other] : view.nodes) {
+    for (const server::PeerStatus& peer : other.status.peers) {
+      if (peer.node == node) take(peer.disk);
+    }
+  }
+  return disks;
+}
+
+bool WasRemoved(const ClusterView& view, NodeId node) {
+  return Contains(view.directory.retired, metastore::RemovalOf(node)) &&
+         !Contains(NodesOf(view.voters.acceptors), node) && !Contains(view.InService(), node);
+}
+
+}  // namespace
+
+MembershipPlan PlanDrainToRemove(const ClusterView& view, NodeId node) {
+  if (WasRemoved(view, node)) return MembershipPlan();
+  MembershipPlan plan = PlanDrain(view, node);
+  std::vector<NodeId> others = view.InService();
+  std::erase(others, node);
+  const LogView* told = nullptr;
+  ForSegmentsOn(view, node, [&](const LogView& log, const SegmentView& segment) {
+    size_t copies = NodesWithCopies(segment.needs).size();
+    if (copies <= others.size() || std::exchange(told, &log) == &log) return;
+    plan.refusals.push_back(absl::StrCat(
+        "log ", log.name, ": segment ", segment.index.value(), " has ", copies,
+        " replicas, but only ", others.size(),
+        " nodes would remain; add a node first, or lower the log's replication factor and trim the "
+        "older records"));
+  });
+  return plan;
+}
+
+MembershipPlan PlanRemove(const ClusterView& view, NodeId node) {
+  MembershipPlan plan = PlanDrainToRemove(view, node);
+  if (WasRemoved(view, node) || !plan.refusals.empty() || !plan.nothing_to_do()) return plan;
+  ForSegmentsOn(view, node, [&](const LogView& log, const SegmentView& segment) {
+    plan.refusals.push_back(absl::StrCat("log ", log.name, ": segment ", segment.index.value(),
+                                         " still has a replica on node ", node.value()));
+  });
+  for (const std::string& unknown : UnknownCopies(view)) plan.refusals.push_back(unknown);
+  plan.members.retire = DisksOf(view, node);
+  plan.members.retire.push_back(metastore::RemovalOf(node));
+  JudgeMembers(view, &plan);
+  return plan;
+}
+
+}  // namespace vlog::client
