@@ -53,13 +53,16 @@ Task<Status> Reconfigurer::Reconfigure(ReconfigureRequest request) {
   ReconfigureTimes unasked;
   ReconfigureTimes& times = request.times != nullptr ? *request.times : unasked;
   times.Began(Now());
-  Status fresh = co_await context_.Refresh();
-  VLOG_CO_RETURN_IF_ERROR(fresh);
   if (Acts* acts = context_.acts()) {
+    // Nodes of older versions do not check which log of this name is meant.
+    Status same = co_await context_.Look();
+    VLOG_CO_RETURN_IF_ERROR(same);
     Status asked = co_await acts->Reconfigure(context_.log(), std::move(request));
     co_await context_.RefreshWithin(context_.round_trip().Nested(kShow));
     co_return asked;
   }
+  Status fresh = co_await context_.Refresh();
+  VLOG_CO_RETURN_IF_ERROR(fresh);
   if (!request.repair && request.kind != kMarkerKind) {
     Status room = context_.CheckRoomForSwap();
     VLOG_CO_RETURN_IF_ERROR(room);

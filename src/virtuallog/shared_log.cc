@@ -184,7 +184,7 @@ Task<StatusOr<Lsn>> SharedLog::CheckTail() {
 Task<StatusOr<Lsn>> SharedLog::Trim(Lsn to) {
   if (context_.acts() != nullptr) {
     // Nodes of older versions do not check which log of this name is meant.
-    Status same = co_await context_.Refresh();
+    Status same = co_await context_.Look();
     VLOG_CO_RETURN_IF_ERROR(same);
     co_return co_await context_.acts()->Trim(name(), to);
   }
@@ -311,7 +311,7 @@ Task<StatusOr<bool>> SharedLog::FailOver(SegmentIndex broken, ReconfigureRequest
 
 Task<StatusOr<RehomeReport>> SharedLog::Rehome(RehomeOrder order) {
   if (context_.acts() == nullptr) co_return co_await RehomeSegment(context_, std::move(order));
-  Status same = co_await context_.Refresh();
+  Status same = co_await context_.Look();
   VLOG_CO_RETURN_IF_ERROR(same);
   co_return co_await context_.acts()->Rehome(name(), std::move(order));
 }

@@ -97,10 +97,11 @@ class Bench(unittest.TestCase):
         self.assertEqual([lane["label"] for lane in drawn["lanes"]],
                          ["writers", "operator", "node 1", "node 2", "node 3"])
         self.assertIn("seal", drawn["names"])
-        self.assertEqual([mark["text"] for mark in drawn["marks"]],
-                         ["swap to raft, led by 2", "kill operator", "cut 1 | 2 3 for 300ms"])
+        marks = {mark["text"]: mark["t"] for mark in drawn["marks"]}
+        self.assertCountEqual(marks,
+                              ["swap to raft, led by 2", "kill operator", "cut 1 | 2 3 for 300ms"])
         # None from the one that was cut off went to another node meanwhile.
-        begin = drawn["marks"][2]["t"]
+        begin = marks["cut 1 | 2 3 for 300ms"]
         passed = [each for each in drawn["messages"]
                   if each[2] == 2 and each[3] > 2 and begin + 50_000 < each[1] < begin + 250_000]
         self.assertEqual(passed, [])

@@ -354,18 +354,17 @@ class Operations(vlogd_test.Vlogd):
             self.append("a")
             if "trim the log" in self.vlog(*one_more, code=None)[1]:
                 break
-        self.assertGreaterEqual(len(self.appended), 5 * 39)
+        self.assertGreaterEqual(len(self.appended), 5 * 34)
+        # The restart forces a failover, for which planned swaps have left room.
         for node in self.nodes:
             self.assertEqual(node.stop(), 0)
             node.start()
             node.await_ready()
         self.append("a")
         self.check_all("a")
-        # A plan that just fits, where its segment does not: sealed without a successor.
-        excess = int(self.refused(*one_more, code=2).split()[4]) - 2_000_000
-        _, said = self.vlog(*one_more[:-1], "x" * (50_000 - excess - 4), code=None)
-        self.assertIn("trim the log", said)
+        self.assertIn("kept for failovers", self.refused(*one_more, code=2))
         self.vlog("--log", "a", "trim", "50")
+        self.vlog(*one_more)
         self.append("a")
         out, _ = self.vlog("--log", "a", "read", "--from", "50")
         self.assertEqual(out.splitlines(), self.appended[50:])

@@ -117,6 +117,7 @@ TEST_CASE("Access: a right that is taken away under load ends appends on open co
     refused = at.status();
     acknowledged += at.ok() ? 1 : 0;
   }
+  world.nodes.RunFor(seconds(1));  // the nodes may apply the change before its author hears of it
   REQUIRE(changed->has_value());
   CHECK((*changed)->ok());
   CHECK(absl::IsPermissionDenied(refused));

@@ -464,7 +464,7 @@ TEST_CASE("Undrain: what a drain made narrow is as wide as before, and nothing e
   MembershipPlan plan = PlanUndrain(view, NodeId(3));
   CHECK(plan.refusals.empty());
   CHECK(plan.members.join == Disks({3}));
-  CHECK(plan.members.addresses.empty());
+  CHECK(plan.members.addresses.size() == 3);
   REQUIRE(plan.logs.size() == 1);
   CHECK(plan.logs[0].to.nodes == Nodes({1, 2, 3}));
   CHECK(plan.logs[0].to.sequencer == NodeId(2));

@@ -36,10 +36,10 @@
 #include <utility>
 #include <vector>
 
-#include "base/round_trip.h"
 #include "base/time.h"
 #include "consensus/quorum.h"
 #include "loglets/raft/follower_flow_core.h"
+#include "loglets/raft/options.h"
 #include "loglets/raft/read_rounds_core.h"
 
 namespace vlog::loglets::raft {
@@ -47,42 +47,6 @@ namespace vlog::loglets::raft {
 using electing::Answer;
 using electing::ReplyTo;
 using electing::Token;
-
-struct RaftOptions {
-  FlowOptions flow;
-  // Silence after which a follower campaigns; a random value between the two each time.
-  Duration election_min = std::chrono::milliseconds(150);
-  Duration election_max = std::chrono::milliseconds(300);
-  // Between the turns of followers whose leader is gone by all signs.
-  Duration election_turn = std::chrono::milliseconds(20);
-  // A leader that has not heard of a majority for this long gives up.
-  Duration check_quorum = std::chrono::milliseconds(300);
-  // A sealed loglet's leader forgets followers that were silent for this long, until they speak.
-  Duration silent_after = std::chrono::seconds(3);
-  // A seal waits for followers for no longer, and for none that was silent for so long.
-  Duration seal_patience = std::chrono::milliseconds(100);
-  Duration vote_patience = std::chrono::milliseconds(300);
-  Duration append_patience = std::chrono::seconds(1);
-  size_t cache_bytes = 4 << 20;           // of a leader, for followers that are a little behind
-  size_t max_undecided_bytes = 64 << 20;  // then appends are refused
-  size_t max_load_bytes = 512 << 10;      // read back at once for one follower
-  // A leader that knows so many writers seals the loglet when another one comes: the table of its
-  // successor starts empty (protocols 4.2), and this one fits into one message.
-  size_t most_writers = 10'000;
-
-  RaftOptions Stretched(RoundTrip trip) const {
-    RaftOptions out = *this;
-    out.election_min = trip.ElectionMin(election_min);
-    out.election_max = trip.ElectionMax(election_max);
-    out.election_turn = trip.Exchange(election_turn);
-    out.check_quorum = trip.ElectionMax(check_quorum);
-    out.silent_after = trip.Handover(silent_after);
-    out.seal_patience = trip.Nested(seal_patience);
-    out.vote_patience = trip.Nested(vote_patience);
-    out.append_patience = trip.Handover(append_patience);
-    return out;
-  }
-};
 
 struct RaftConfig {
   Replica self;
