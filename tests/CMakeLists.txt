@@ -100,7 +100,7 @@ vlog_test(virtuallog
           scenario/local_races_test.cc scenario/lost_write_test.cc scenario/monitor_test.cc
           scenario/races_test.cc scenario/reconfigure_times_test.cc scenario/retired_nodes_test.cc
           sim/exhaustive_test.cc unit/appender_core_test.cc unit/chain_test.cc
-          unit/dead_segments_test.cc unit/monitor_core_test.cc unit/sealed_copies_core_test.cc
+          unit/dead_segments_test.cc unit/monitor_core_test.cc unit/reconciler_core_test.cc
           unit/writers_table_test.cc scenario/striped_kind.cc scenario/striped_loglet.cc
   DEPS vlog_scenario)
 vlog_test(metastore
@@ -151,8 +151,9 @@ vlog_test(cluster
   SOURCES scenario/cluster_intent_test.cc scenario/cluster_races_client_test.cc
           scenario/cluster_races_swap_test.cc scenario/cluster_races_test.cc
           scenario/full_disk_test.cc scenario/leader_death_test.cc scenario/membership_test.cc
-          scenario/operations_test.cc scenario/rehome_test.cc scenario/cluster_scene.cc scenario/dying_swapper.cc
-  DEPS vlog_testing)
+          scenario/operations_test.cc scenario/rehome_test.cc scenario/cluster_scene.cc
+          scenario/dying_swapper.cc scenario/lifecycle_test.cc
+  DEPS vlog_backup vlog_testing)
 vlog_test(smr
   SOURCES contract/handles_contract_test.cc contract/stored_map_test.cc
           scenario/smr_images_test.cc scenario/smr_loss_test.cc scenario/smr_replica_test.cc
@@ -244,6 +245,7 @@ vlog_script_test(demo integration/demo_test.py $<TARGET_FILE:vlog>)
 vlog_script_test(bench integration/bench_test.py $<TARGET_FILE:vlog>)
 vlog_script_test(operations-on-nodes integration/operations_test.py $<TARGET_FILE:vlogd>
                 $<TARGET_FILE:vlog>)
+vlog_script_test(backup integration/backup_test.py $<TARGET_FILE:vlogd> $<TARGET_FILE:vlog>)
 vlog_script_test(released-data integration/released_data_test.py $<TARGET_FILE:vlogd>
                 $<TARGET_FILE:vlog>)
 # Programs that were written against the first release, and that other tests build and run: what

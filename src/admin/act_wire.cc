@@ -123,6 +123,8 @@ rpc::Message Encode(const ActRequest& request) {
   out.set_previous_params(request.previous_params);
   out.set_unsealed(request.unsealed);
   out.set_only_plan(request.only_plan);
+  out.set_fewest_replicas(request.fewest_replicas);
+  out.set_grow(request.grow);
   out.set_keep_silent(request.keep_silent);
   Put(request.acceptors, out.mutable_acceptors());
   Put(request.members, out.mutable_members());
@@ -151,6 +153,8 @@ StatusOr<ActRequest> DecodeActRequest(const rpc::Request& received) {
   request.previous_params = in.previous_params();
   request.unsealed = in.unsealed();
   request.only_plan = in.only_plan();
+  request.fewest_replicas = in.fewest_replicas();
+  request.grow = in.grow();
   request.keep_silent = in.keep_silent();
   request.acceptors = GetReplicas(in.acceptors());
   request.members = Get(in.members());

@@ -54,7 +54,9 @@ struct ActRequest {
   std::string previous_params;
   bool unsealed = false;
   bool only_plan = false;
-  bool keep_silent = false;  // rehome: does not replace nodes that are silent
+  uint32_t fewest_replicas = 0;  // rehome: as virtuallog::RehomeOrder
+  bool grow = false;             // the same
+  bool keep_silent = false;      // rehome: does not replace nodes that are silent
   std::vector<Replica> acceptors;
   metastore::MemberChange members;
   metastore::AccessChange access;

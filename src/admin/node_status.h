@@ -104,6 +104,8 @@ struct NodeStatus {
   std::vector<PeerStatus> peers;  // by node
   uint64_t loglet_count = 0;      // all, shown or not
   std::vector<LogletStatus> loglets;
+  // By problem, the number of segments that this node repairs. Only for its own metrics page.
+  std::map<std::string, uint64_t> segment_problems;
 };
 
 struct Member {

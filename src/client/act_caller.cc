@@ -9,7 +9,10 @@ namespace {
 // Whether another node may do better.
 bool MayGoOn(const Status& status, bool repeatable) {
   bool lost = absl::IsUnknown(status) && repeatable;
-  return absl::IsUnavailable(status) || lost;
+  // A configured peer may be a node of another cluster, such as the original of a restored one.
+  bool stranger = rpc::RefusalOf(status) == rpc::Refusal::kOtherBootstrap ||
+                  rpc::RefusalOf(status) == rpc::Refusal::kOtherCluster;
+  return absl::IsUnavailable(status) || lost || stranger;
 }
 
 }  // namespace

@@ -102,6 +102,8 @@ Task<StatusOr<virtuallog::RehomeReport>> AskedActs::Rehome(std::string log,
   ActCall call = CallOf(server::kReconfigureMethod, std::move(log), What::kRehome);
   call.request.segment = order.segment;
   call.request.reason = std::move(order.reason);
+  call.request.fewest_replicas = order.fewest_replicas;
+  call.request.grow = order.grow;
   call.request.keep_silent = !order.replace_silent;
   call.request.only_plan = order.only_plan;
   call.patience = call.node_patience = kLongWork;

@@ -12,10 +12,7 @@
 #include "loglets/copies.h"
 #include "loglets/placement.h"
 #include "metastore/paxos/directory.h"
-
-namespace vlog::virtuallog {
-class Chain;
-}
+#include "virtuallog/reconciler_core.h"
 
 namespace vlog::client {
 
@@ -30,15 +27,10 @@ struct NodeView {
 };
 
 // One segment of a log, as an operator sees it.
-struct SegmentView {
-  SegmentIndex index;
-  Lsn base;
-  std::optional<Lsn> end;  // none: it may still grow
+struct SegmentView : virtuallog::SegmentState {
   std::string kind;
   ProposalId proposal;
-  loglets::Needs needs;  // nobody, if this program does not know the kind
-  // As the chain's flag: fewer copies of each record than were promised, this many; 0: no flag.
-  uint32_t least_copies = 0;
+  std::string params;
 
   bool under_replicated() const { return least_copies != 0; }
   // Each record is on so many of the nodes at least, once the segment is sealed.
@@ -99,6 +91,7 @@ struct LookOptions {
   bool logs = true;                           // else only the nodes, the voters and the directory
   std::string only;                           // this log and no other; "": all
   Duration answer = std::chrono::seconds(2);  // how long a node is waited for
+  bool survey = false;                        // asks the replicas of every segment what they hold
 };
 
 // Asks every node and, if a majority of the voters serves, the metastore. It never fails because

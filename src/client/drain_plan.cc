@@ -51,19 +51,22 @@ void DrainMembers(const ClusterView& view, NodeId node, MembershipPlan* plan) {
   JudgeMembers(view, plan);
 }
 
-void DrainLogs(const ClusterView& view, NodeId node, MembershipPlan* plan) {
+void DrainLogs(const ClusterView& view, NodeId node, bool allow_fewer_copies,
+               MembershipPlan* plan) {
   LogMover mover(view, absl::StrCat("drain of node ", node.value()), plan);
   for (const LogView& log : view.logs) {
     if (log.open_segment() == nullptr) continue;
     const Needs& needs = log.open_segment()->needs;
     std::vector<NodeId> nodes = NodesWithCopies(needs);
+    size_t quorum = needs.acknowledging();
     // What was planned before the node left would bring it back.
     bool returns = HasNode(log.planned.all_of, node) || HasNode(log.planned.some_of, node);
     if (HasNode(needs.all_of, node) || Contains(nodes, node) || returns) {
       nodes = NodesWithout(view, log, node);
-      mover.Move(log, nodes, node);
+      quorum = virtuallog::QuorumAfterDrain(log.policy, needs, nodes.size(), allow_fewer_copies);
+      mover.Move(log, nodes, node, quorum);
     }
-    NoteNarrow("log " + log.name, nodes, needs.acknowledging(), plan);
+    NoteNarrow("log " + log.name, nodes, quorum, plan);
   }
 }
 
@@ -79,9 +82,9 @@ void WidenLogs(const ClusterView& view, NodeId node, MembershipPlan* plan) {
                             log.open_segment()->kind + "' loglet lives; it gets no copy there");
       continue;
     }
-    bool narrow = copies + 1 < 2 * needs.acknowledging();
-    if (log.policy.copies > 0) narrow = copies < log.policy.copies;
-    if (!narrow || Contains(nodes, node)) continue;
+    virtuallog::Target target = virtuallog::TargetOf(log.policy, needs);
+    if (copies >= target.replicas || Contains(nodes, node)) continue;
+    if (copies + 1 < target.first_step) continue;  // the monitor adds several replicas at once
     nodes.push_back(node);
     mover.Move(log, std::move(nodes), NodeId());
   }
@@ -90,6 +93,10 @@ void WidenLogs(const ClusterView& view, NodeId node, MembershipPlan* plan) {
 }  // namespace
 
 MembershipPlan PlanDrain(const ClusterView& view, NodeId node) {
+  return PlanDrainAllowing(view, node, /*allow_fewer_copies=*/false);
+}
+
+MembershipPlan PlanDrainAllowing(const ClusterView& view, NodeId node, bool allow_fewer_copies) {
   MembershipPlan plan;
   // A node that nobody knows the address of may still be counted on.
   bool counted = Contains(NodesOf(view.voters.acceptors), node);
@@ -106,7 +113,7 @@ MembershipPlan PlanDrain(const ClusterView& view, NodeId node) {
   if (!voters.empty()) {
     NoteNarrow("metastore", voters, consensus::Majority(voters.size()), &plan);
   }
-  DrainLogs(view, node, &plan);
+  DrainLogs(view, node, allow_fewer_copies, &plan);
   for (const LogView& log : view.unfinished) {
     if (log.deleted) continue;
     plan.notes.push_back("log " + log.name + " is being made, or its creation never ended: 'vlog " +

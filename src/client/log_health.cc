@@ -7,6 +7,8 @@ namespace {
 
 using loglets::HostedLoglet;
 using loglets::NodeLife;
+using virtuallog::Fault;
+using virtuallog::Liveness;
 
 // What a node says about its parts of the open segment.
 std::vector<HostedLoglet> PartsOn(const ClusterView& view, const LogView& log, NodeId node) {
@@ -130,17 +132,28 @@ std::string FlagsText(const std::vector<SegmentView>& flagged) {
                       " fewer copies than were promised");
 }
 
-// "it has 2 of the 3 copies that it wants"
-std::string NarrowText(const ClusterView& view, const LogView& log) {
-  const loglets::Needs& needs = log.open_segment()->needs;
-  size_t copies = needs.some_of.size() + needs.beside.size();
-  size_t in_service = view.InService().size();
-  size_t wanted = loglets::CopiesWanted(log.policy);
-  if (log.policy.copies == 0) wanted = std::min(wanted, in_service);
-  if (copies == 0 || copies >= wanted || !view.metastore.ok()) return "";
-  std::string text = absl::StrCat("it has ", copies, " of the ", wanted, " copies that it wants");
-  if (in_service < wanted) absl::StrAppend(&text, ": only ", in_service, " nodes are in service");
+// The problems of the active segment that its replicas' liveness and lag do not show.
+std::string PolicyText(const ClusterView& view, const LogView& log) {
+  std::string text;
+  for (const virtuallog::Problem& problem : VerdictOf(view, log, *log.open_segment()).problems) {
+    bool shown = problem.fault == Fault::kTooFew || problem.fault == Fault::kLowQuorum ||
+                 problem.fault == Fault::kIncomplete;
+    if (shown && view.metastore.ok())
+      absl::StrAppend(&text, text.empty() ? "" : "; ", problem.text);
+  }
   return text;
+}
+
+bool IsTailKnown(const ClusterView& view, const LogView& log) {
+  if (log.open_segment() == nullptr || !virtuallog::ElectsItsLeader(log.open_segment()->needs)) {
+    return true;
+  }
+  for (const auto& [node, each] : view.nodes) {
+    for (const HostedLoglet& part : PartsOn(view, log, node)) {
+      if (part.role == "leader") return true;
+    }
+  }
+  return false;
 }
 
 void AddProblem(const std::string& text, LogHealth* health) {
@@ -149,6 +162,40 @@ void AddProblem(const std::string& text, LogHealth* health) {
 }
 
 }  // namespace
+
+virtuallog::Verdict VerdictOf(const ClusterView& view, const LogView& log,
+                              const SegmentView& segment) {
+  virtuallog::ClusterState cluster;
+  cluster.in_service = view.InService();
+  cluster.liveness = [&view](const NodeLife& life) {
+    if (view.Lives(life)) return Liveness::kAlive;
+    DiskId disk = view.DiskOf(life.node);
+    return disk != DiskId() && disk != life.disk ? Liveness::kDead : Liveness::kSuspected;
+  };
+  const SegmentView* open = log.open_segment();
+  virtuallog::SegmentState state = static_cast<const virtuallog::SegmentState&>(segment);
+  if (&segment == open) state.committed = Committed(view, log);
+  loglets::Needs active = open == nullptr ? loglets::Needs() : open->needs;
+  return virtuallog::Reconcile(virtuallog::TargetOf(log.policy, active), state, cluster);
+}
+
+std::vector<LogProblem> ProblemsOf(const ClusterView& view, const LogView& log) {
+  std::vector<LogProblem> problems;
+  for (const SegmentView& segment : log.segments) {
+    for (const virtuallog::Problem& problem : VerdictOf(view, log, segment).problems) {
+      auto same = std::find_if(
+          problems.begin(), problems.end(),
+          [&problem](const LogProblem& each) { return each.problem.text == problem.text; });
+      if (same == problems.end()) same = problems.insert(same, LogProblem{problem, {}});
+      same->segments.push_back(segment.index);
+    }
+  }
+  if (!IsTailKnown(view, log)) {
+    problems.push_back(
+        {{Fault::kUnknown, "it has no leader that knows its tail"}, {log.open_segment()->index}});
+  }
+  return problems;
+}
 
 LogHealth HealthOf(const ClusterView& view, const LogView& log) {
   LogHealth health;
@@ -163,6 +210,7 @@ LogHealth HealthOf(const ClusterView& view, const LogView& log) {
   const loglets::Needs& needs = log.open_segment()->needs;
   Offset committed = Committed(view, log);
   health.tail = log.open_segment()->base + committed.value();
+  health.tail_known = IsTailKnown(view, log);
   health.write_quorum = needs.acknowledging();
   health.sequencers = needs.all_of;
   for (const NodeLife& life : needs.some_of) {
@@ -171,7 +219,7 @@ LogHealth HealthOf(const ClusterView& view, const LogView& log) {
   health.leader = LeaderOf(view, log);
   std::string no_room = NoRoomText(health);
   health.has_quorum = Counting(health) >= needs.least && no_room.empty();
-  AddProblem(NarrowText(view, log), &health);
+  AddProblem(PolicyText(view, log), &health);
   AddProblem(Problem(view, health, needs.least), &health);
   AddProblem(no_room, &health);
   return health;

@@ -26,6 +26,8 @@ struct CopyHealth {
 struct LogHealth {
   // At least this much is committed, by the highest word of any node; more may be by now.
   Lsn tail;
+  // False: no leader was elected since the nodes started, so `tail` may be far too low.
+  bool tail_known = true;
   size_t write_quorum = 0;
   std::vector<CopyHealth> copies;
   std::vector<loglets::NodeLife> sequencers;
@@ -37,6 +39,18 @@ struct LogHealth {
   std::vector<SegmentView> under_replicated;
   std::string problem;  // what is wrong, for people; "" if nothing is
 };
+
+// What the reconciler says of one segment.
+virtuallog::Verdict VerdictOf(const ClusterView& view, const LogView& log,
+                              const SegmentView& segment);
+
+// A problem that one or more segments of a log have.
+struct LogProblem {
+  virtuallog::Problem problem;
+  std::vector<SegmentIndex> segments;
+};
+// All of them. The view must come from a survey; otherwise every replica is unknown.
+std::vector<LogProblem> ProblemsOf(const ClusterView& view, const LogView& log);
 
 // For a log that has ended: its tail, and what is wrong with its segments.
 LogHealth HealthOf(const ClusterView& view, const LogView& log);

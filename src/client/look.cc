@@ -93,6 +93,31 @@ Task<void> LookAtLogs(Cluster& cluster, std::vector<std::string>* left, ClusterV
   }
 }
 
+// Surveys the segments that are left, one after the other.
+Task<void> SurveySegments(Cluster& cluster, const ClusterView* view,
+                          std::vector<std::pair<std::string, SegmentView*>>* left) {
+  while (!left->empty()) {
+    SegmentView* segment = left->back().second;
+    LogletId id{std::move(left->back().first), segment->index, segment->proposal};
+    left->pop_back();
+    StatusOr<loglets::LogletKind*> kind = cluster.factory().Find(segment->kind);
+    if (!kind.ok()) continue;
+    std::vector<NodeId> nodes = NodesWithCopies(segment->needs);
+    std::erase_if(nodes, [view](NodeId node) { return view->DiskOf(node) == DiskId(); });
+    segment->inventories = co_await (*kind)->Survey(id, segment->params, std::move(nodes));
+  }
+}
+
+Task<void> Survey(Cluster& cluster, ClusterView* view) {
+  std::vector<std::pair<std::string, SegmentView*>> left;
+  for (LogView& log : view->logs) {
+    for (SegmentView& segment : log.segments) left.emplace_back(log.name, &segment);
+  }
+  async::TaskGroup asking(cluster.env().scheduler());
+  for (int i = 0; i < kLooksAtOnce; ++i) asking.Spawn(SurveySegments(cluster, view, &left));
+  co_await asking.Join();
+}
+
 Task<Status> AskMetastore(Cluster& cluster, LookOptions options, ClusterView* view) {
   StatusOr<metastore::Anchor> voters =
       co_await cluster.metastore().ReadAcceptors(metastore::kDirectoryLog);
@@ -134,6 +159,7 @@ LogView ViewOf(const Cluster& cluster, std::string name, const virtuallog::Chain
     view.end = chain.EndOf(segment.index);
     view.kind = segment.made.kind;
     view.proposal = segment.made.id;
+    view.params = segment.made.params;
     view.needs = NeedsOf(cluster.factory(), segment.made);
     view.least_copies = segment.least_copies;
     log.segments.push_back(std::move(view));
@@ -160,6 +186,7 @@ Task<ClusterView> Look(Cluster& cluster, LookOptions options) {
   if (view.metastore.ok()) {
     view.metastore = co_await AskMetastore(cluster, options, &view);
   }
+  if (options.survey) co_await Survey(cluster, &view);
   co_return std::move(view);
 }
 

@@ -41,14 +41,14 @@ struct MembershipPlan {
 };
 
 // `node` takes part in nothing any more: no vote, no sequencer, no copies of what is yet to be
-// appended. The write quorums stay; a log gets another node in service for it, or fewer copies,
-// never fewer than its write quorum. Refused if a log or the metastore could not go on without the
+// appended. A log gets another node in service for it, or fewer copies; its write quorum follows
+// virtuallog::QuorumAfterDrain(). Refused if a log or the metastore could not go on without the
 // node. The node itself may be dead.
 MembershipPlan PlanDrain(const ClusterView& view, NodeId node);
+MembershipPlan PlanDrainAllowing(const ClusterView& view, NodeId node, bool allow_fewer_copies);
 
 // The way back, and the way in for a node that joined late: it votes again, new logs may use it,
-// and logs that have fewer copies than their policy wants get one there; without a policy, those
-// with fewer copies than their write quorum is the majority of.
+// and logs that have fewer copies than their target get one there.
 MembershipPlan PlanUndrain(const ClusterView& view, NodeId node);
 
 // `node` runs on another disk than the one that the cluster counts on: votes and open segments move
@@ -56,10 +56,10 @@ MembershipPlan PlanUndrain(const ClusterView& view, NodeId node);
 MembershipPlan PlanReplaceDisk(const ClusterView& view, NodeId node);
 
 // The two halves of a removal, between which the node's sealed segments are re-replicated. The
-// first is a drain, refused if the other nodes cannot hold all replicas. The second retires the
+// first is a drain, refused if the other nodes cannot hold enough replicas. The second retires the
 // node's disk and drops its address, and is refused while anything still names the node.
-MembershipPlan PlanDrainToRemove(const ClusterView& view, NodeId node);
-MembershipPlan PlanRemove(const ClusterView& view, NodeId node);
+MembershipPlan PlanDrainToRemove(const ClusterView& view, NodeId node, bool allow_fewer_copies);
+MembershipPlan PlanRemove(const ClusterView& view, NodeId node, bool allow_fewer_copies);
 
 // A sealed segment that has a copy on a disk which is going or gone.
 struct SealedCopy {

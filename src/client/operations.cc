@@ -13,7 +13,7 @@ constexpr Duration kBetweenRounds = std::chrono::milliseconds(100);
 // A node that has just come back is not reached by everybody at once.
 constexpr Duration kMovePatience = std::chrono::seconds(3);
 
-using MakePlan = MembershipPlan (*)(const ClusterView&, NodeId);
+using MakePlan = std::function<MembershipPlan(const ClusterView&, NodeId)>;
 
 std::string Counted(size_t count, const std::string& what) {
   return absl::StrCat(count, " ", what, count == 1 ? "" : "s");
@@ -142,16 +142,24 @@ Task<StatusOr<OperationResult>> Undrain(Cluster& cluster, NodeId node, Progress 
   co_return std::move(result);
 }
 
-Task<StatusOr<OperationResult>> Remove(Cluster& cluster, NodeId node, Progress tell) {
+Task<StatusOr<OperationResult>> Remove(Cluster& cluster, NodeId node, Progress tell,
+                                       bool allow_fewer_copies) {
   OperationResult result;
-  StatusOr<ClusterView> view = co_await Run(cluster, node, PlanDrainToRemove, tell, &result);
+  MakePlan drain = [allow_fewer_copies](const ClusterView& now, NodeId going) {
+    return PlanDrainToRemove(now, going, allow_fewer_copies);
+  };
+  MakePlan retire = [allow_fewer_copies](const ClusterView& now, NodeId going) {
+    return PlanRemove(now, going, allow_fewer_copies);
+  };
+  StatusOr<ClusterView> view = co_await Run(cluster, node, drain, tell, &result);
   VLOG_CO_RETURN_IF_ERROR(view);
   RehomeOptions options;
   options.node = node;
+  options.allow_fewer_copies = allow_fewer_copies;
   // What stays on the node is named by the plan that follows.
   StatusOr<RehomeResult> moved = co_await Rehome(cluster, std::move(options), tell);
   VLOG_CO_RETURN_IF_ERROR(moved);
-  view = co_await Run(cluster, node, PlanRemove, tell, &result);
+  view = co_await Run(cluster, node, retire, tell, &result);
   VLOG_CO_RETURN_IF_ERROR(view);
   co_return std::move(result);
 }

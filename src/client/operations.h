@@ -35,7 +35,9 @@ Task<StatusOr<OperationResult>> Drain(Cluster& cluster, NodeId node, Progress te
 Task<StatusOr<OperationResult>> Undrain(Cluster& cluster, NodeId node, Progress tell);
 Task<StatusOr<OperationResult>> ReplaceDisk(Cluster& cluster, NodeId node, Progress tell);
 // Drains the node, re-replicates its sealed segments, retires its disk and forgets its address.
-Task<StatusOr<OperationResult>> Remove(Cluster& cluster, NodeId node, Progress tell);
+// `allow_fewer_copies`: logs may be left with fewer than three replicas, or than their policy.
+Task<StatusOr<OperationResult>> Remove(Cluster& cluster, NodeId node, Progress tell,
+                                       bool allow_fewer_copies = false);
 
 }  // namespace vlog::client
 

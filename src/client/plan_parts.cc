@@ -54,7 +54,8 @@ LogMover::LogMover(const ClusterView& view, std::string reason, MembershipPlan* 
   }
 }
 
-void LogMover::Move(const LogView& log, std::vector<NodeId> nodes, NodeId avoid) {
+void LogMover::Move(const LogView& log, std::vector<NodeId> nodes, NodeId avoid,
+                    size_t write_quorum) {
   LogMove move;
   move.log = log.name;
   move.replaces = log.open_segment()->index;
@@ -65,7 +66,10 @@ void LogMover::Move(const LogView& log, std::vector<NodeId> nodes, NodeId avoid)
     bool stays = view_.Lives(sequencer) && sequencer.node != avoid;
     move.to.sequencer = stays ? sequencer.node : LeastLoaded(nodes);
   }
-  Check(log, nodes);
+  if (write_quorum == 0) write_quorum = needs.acknowledging();
+  if (write_quorum != needs.acknowledging())
+    move.to.write_quorum = static_cast<uint32_t>(write_quorum);
+  Check(log, nodes, write_quorum);
   move.to.nodes = std::move(nodes);
   plan_->logs.push_back(std::move(move));
 }
@@ -82,7 +86,7 @@ NodeId LogMover::LeastLoaded(const std::vector<NodeId>& nodes) {
 }
 
 // Enough of the open segment must live to seal it, and enough nodes for the next one.
-void LogMover::Check(const LogView& log, const std::vector<NodeId>& nodes) {
+void LogMover::Check(const LogView& log, const std::vector<NodeId>& nodes, size_t quorum) {
   const Needs& needs = log.open_segment()->needs;
   size_t seal = needs.to_seal;
   size_t living = view_.Living(needs.some_of);
@@ -94,12 +98,12 @@ void LogMover::Check(const LogView& log, const std::vector<NodeId>& nodes) {
   }
   auto serves = [this](NodeId node) { return NodeServes(view_, node); };
   auto next = static_cast<size_t>(std::count_if(nodes.begin(), nodes.end(), serves));
-  size_t quorum = needs.acknowledging();
   if (next >= quorum) return;
   plan_->refusals.push_back(absl::StrCat(
       "log ", log.name, ": its write quorum is ", quorum, ", and only ", next, " of nodes ",
       Listed(nodes), " serve; start or add a node, or give it a smaller write quorum with 'vlog ",
-      "--log ", log.name, " reconfigure --write-quorum NUMBER --allow-fewer-copies'"));
+      "--log ", log.name, " reconfigure --replication ", next / 2 + 1, "/",
+      std::max<size_t>(next, 1), " --allow-fewer-copies'"));
 }
 
 void MoveRegisters(const ClusterView& view,

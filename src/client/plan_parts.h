@@ -35,12 +35,12 @@ class LogMover {
 
   // The log's open segment is to live on `nodes` next; its sequencer stays where it is if it lives
   // and is not on `avoid`. Adds what speaks against it to the plan's refusals.
-  // REQUIRES: it has an open segment.
-  void Move(const LogView& log, std::vector<NodeId> nodes, NodeId avoid);
+  // A `write_quorum` of 0 keeps the log's. REQUIRES: it has an open segment.
+  void Move(const LogView& log, std::vector<NodeId> nodes, NodeId avoid, size_t write_quorum = 0);
 
  private:
   NodeId LeastLoaded(const std::vector<NodeId>& nodes);
-  void Check(const LogView& log, const std::vector<NodeId>& nodes);
+  void Check(const LogView& log, const std::vector<NodeId>& nodes, size_t quorum);
 
   const ClusterView& view_;
   const std::string reason_;

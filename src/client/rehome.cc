@@ -1,5 +1,9 @@
 #include "client/rehome.h"
 
+#include <set>
+
+#include "client/log_health.h"
+
 #include <algorithm>
 
 namespace vlog::client {
@@ -8,16 +12,9 @@ namespace {
 // Somebody else, or a swap, may come in between.
 constexpr int kAttempts = 3;
 
-std::string WhyMisplaced(const ClusterView& view, const SegmentView& segment) {
-  if (segment.under_replicated()) return "too few copies were made when it was sealed";
-  std::vector<NodeId> in_service = view.InService();
-  for (const loglets::NodeLife& life : segment.needs.some_of) {
-    std::string node = absl::StrCat("node ", life.node.value());
-    bool drained = std::find(in_service.begin(), in_service.end(), life.node) == in_service.end();
-    if (drained) return node + " is not in service";
-    if (view.Lives(life)) continue;
-    bool other = view.DiskOf(life.node) != DiskId() && view.DiskOf(life.node) != life.disk;
-    return node + (other ? " has another disk" : " does not answer");
+std::string WhyMisplaced(const ClusterView& view, const LogView& log, const SegmentView& segment) {
+  for (const virtuallog::Problem& problem : VerdictOf(view, log, segment).problems) {
+    if (problem.fault != virtuallog::Fault::kUnknown) return problem.text;
   }
   return "";
 }
@@ -42,13 +39,17 @@ std::string Told(const virtuallog::RehomeReport& report, const Misplaced& each, 
   return text;
 }
 
-Task<StatusOr<virtuallog::RehomeReport>> Move(Cluster& cluster, Misplaced each, bool dry_run) {
+Task<StatusOr<virtuallog::RehomeReport>> Move(Cluster& cluster, Misplaced each,
+                                              RehomeOptions options) {
   StatusOr<virtuallog::SharedLog*> log = co_await cluster.OpenLog(each.log);
   VLOG_CO_RETURN_IF_ERROR(log);
   virtuallog::RehomeOrder order;
   order.segment = each.index;
   order.reason = "vlog rehome";
-  order.only_plan = dry_run;
+  order.only_plan = options.dry_run;
+  order.grow = true;
+  order.fewest_replicas =
+      static_cast<uint32_t>(virtuallog::FewestReplicas(each.policy, options.allow_fewer_copies));
   StatusOr<virtuallog::RehomeReport> report = co_await (*log)->Rehome(order);
   for (int i = 1; i < kAttempts && absl::IsAborted(report.status()); ++i) {
     report = co_await (*log)->Rehome(order);
@@ -64,14 +65,14 @@ std::vector<Misplaced> FindMisplaced(const ClusterView& view, const RehomeOption
     if (!options.only.empty() && log.name != options.only) continue;
     for (const SegmentView& segment : log.segments) {
       if (!segment.end || (options.segment && *options.segment != segment.index)) continue;
-      std::string why = WhyMisplaced(view, segment);
+      std::string why = WhyMisplaced(view, log, segment);
       if (options.node != NodeId()) {
         std::vector<NodeId> nodes = NodesWithCopies(segment.needs);
         if (std::find(nodes.begin(), nodes.end(), options.node) == nodes.end()) continue;
         why = absl::StrCat("node ", options.node.value(), " is being removed");
       }
       if (why.empty() && !options.segment) continue;
-      found.push_back({log.name, segment.index, segment.base, *segment.end, why});
+      found.push_back({log.name, segment.index, segment.base, *segment.end, why, log.policy});
     }
   }
   return found;
@@ -80,6 +81,7 @@ std::vector<Misplaced> FindMisplaced(const ClusterView& view, const RehomeOption
 Task<StatusOr<RehomeResult>> Rehome(Cluster& cluster, RehomeOptions options, Progress tell) {
   LookOptions look;
   look.only = options.only;
+  look.survey = true;
   ClusterView view = co_await Look(cluster, look);
   if (!view.metastore.ok()) co_return view.metastore;
   for (const UnreadableLog& log : view.unreadable) {
@@ -93,19 +95,32 @@ Task<StatusOr<RehomeResult>> Rehome(Cluster& cluster, RehomeOptions options, Pro
         absl::StrCat("log ", options.only, " has no sealed segment ", options.segment->value()));
   }
   RehomeResult result;
+  std::set<std::pair<std::string, SegmentIndex>> unchanged;
   for (const Misplaced& each : misplaced) {
-    StatusOr<virtuallog::RehomeReport> report = co_await Move(cluster, each, options.dry_run);
+    StatusOr<virtuallog::RehomeReport> report = co_await Move(cluster, each, options);
     bool idle = report.ok() && !report->changed && report->bytes == 0;
+    if (idle && !each.why.empty()) {
+      unchanged.emplace(each.log, each.index);
+      continue;
+    }
     if (!report.ok()) {
       tell(NameOf(each) + "stays: " + (each.why.empty() ? "" : each.why + "; ") +
            Message(report.status()));
     } else {
       tell(NameOf(each) + Told(*report, each, options.dry_run));
     }
-    bool stays = !report.ok() || (idle && !each.why.empty()) ||
-                 (report->least_copies > 0 && !options.dry_run);
+    bool stays = !report.ok() || (report->least_copies > 0 && !options.dry_run);
     if (stays) ++result.stayed;
     if (report.ok() && !idle) ++result.moved;
+  }
+  if (unchanged.empty()) co_return result;
+  // Either nothing can be done, or a monitor was quicker.
+  view = co_await Look(cluster, look);
+  if (view.metastore.ok() && view.unreadable.empty()) misplaced = FindMisplaced(view, options);
+  for (const Misplaced& each : misplaced) {
+    if (each.why.empty() || !unchanged.contains({each.log, each.index})) continue;
+    tell(NameOf(each) + Told(virtuallog::RehomeReport(), each, options.dry_run));
+    ++result.stayed;
   }
   co_return result;
 }

@@ -16,6 +16,7 @@ struct RehomeOptions {
   std::optional<SegmentIndex> segment;  // of that log, whatever its state; none: those that need it
   bool dry_run = false;                 // says what would be done
   NodeId node = {};                     // only segments with a copy on this node; 0: all
+  bool allow_fewer_copies = false;      // than three, or than the log's policy
 };
 
 // A sealed segment that should be moved.
@@ -24,10 +25,10 @@ struct Misplaced {
   SegmentIndex index;
   Lsn base;
   Lsn end;
-  std::string why;  // for people
+  std::string why;              // for people
+  loglets::Policy policy = {};  // of the log
 };
-// Those that were sealed with too few copies, and those with a copy on a node that is not in
-// service, does not answer, or has another disk now. Pure.
+// Those in which the reconciler finds a problem. Pure.
 std::vector<Misplaced> FindMisplaced(const ClusterView& view, const RehomeOptions& options);
 
 struct RehomeResult {

@@ -37,26 +37,26 @@ bool WasRemoved(const ClusterView& view, NodeId node) {
 
 }  // namespace
 
-MembershipPlan PlanDrainToRemove(const ClusterView& view, NodeId node) {
+MembershipPlan PlanDrainToRemove(const ClusterView& view, NodeId node, bool allow_fewer_copies) {
   if (WasRemoved(view, node)) return MembershipPlan();
-  MembershipPlan plan = PlanDrain(view, node);
+  MembershipPlan plan = PlanDrainAllowing(view, node, allow_fewer_copies);
   std::vector<NodeId> others = view.InService();
   std::erase(others, node);
   const LogView* told = nullptr;
   ForSegmentsOn(view, node, [&](const LogView& log, const SegmentView& segment) {
     size_t copies = NodesWithCopies(segment.needs).size();
-    if (copies <= others.size() || std::exchange(told, &log) == &log) return;
-    plan.refusals.push_back(absl::StrCat(
-        "log ", log.name, ": segment ", segment.index.value(), " has ", copies,
-        " replicas, but only ", others.size(),
-        " nodes would remain; add a node first, or lower the log's replication factor and trim the "
-        "older records"));
+    size_t fewest = virtuallog::FewestReplicas(log.policy, allow_fewer_copies);
+    if (std::min(copies, fewest) <= others.size() || std::exchange(told, &log) == &log) return;
+    plan.refusals.push_back(absl::StrCat("log ", log.name, ": segment ", segment.index.value(),
+                                         " has ", copies, " replicas, but only ", others.size(),
+                                         " nodes would remain; add a node first, or accept fewer "
+                                         "replicas with --allow-fewer-copies"));
   });
   return plan;
 }
 
-MembershipPlan PlanRemove(const ClusterView& view, NodeId node) {
-  MembershipPlan plan = PlanDrainToRemove(view, node);
+MembershipPlan PlanRemove(const ClusterView& view, NodeId node, bool allow_fewer_copies) {
+  MembershipPlan plan = PlanDrainToRemove(view, node, allow_fewer_copies);
   if (WasRemoved(view, node) || !plan.refusals.empty() || !plan.nothing_to_do()) return plan;
   ForSegmentsOn(view, node, [&](const LogView& log, const SegmentView& segment) {
     plan.refusals.push_back(absl::StrCat("log ", log.name, ": segment ", segment.index.value(),

@@ -50,6 +50,27 @@ struct CopyWord {
 };
 const char* ToString(CopyWord::State state);  // "yes", "no", "trimmed", "gone", "no answer"
 
+// What one replica of a loglet holds.
+struct Inventory {
+  enum class State {
+    kSilent,     // it did not answer
+    kLost,       // the node answered, but the disk or the replica's state is gone
+    kOnlyVotes,  // a voter that is not meant to serve records
+    kServes,     // it holds every record of [holds_from, tail) that is not trimmed
+  };
+  NodeId node;
+  State state = State::kSilent;
+  Offset trim = {};
+  Offset holds_from = {};
+  Offset tail = {};
+};
+
+// How far a move may change the number of a sealed segment's replicas.
+struct Resize {
+  size_t most = 0;    // replicas are added up to this number
+  size_t fewest = 0;  // replicas on nodes out of service are dropped down to this; 0: none are
+};
+
 // A sealed segment whose copies are to be where they should be.
 struct RehomeRequest {
   LogletId id;
@@ -62,6 +83,7 @@ struct RehomeRequest {
   bool only_plan = false;  // says what it would do, and does nothing
   // Asked now and then while it copies: true ends it soon, with kCancelled. May be null.
   std::function<bool()> give_up = {};
+  Resize resize = {};
 };
 
 // What became of it.

@@ -11,6 +11,7 @@
 
 #include "base/ids.h"
 #include "env/env.h"
+#include "loglets/remains.h"
 #include "rpc/dispatcher.h"
 #include "rpc/peers.h"
 #include "storage/journal.h"
@@ -102,6 +103,12 @@ class HostableKind {
   // The states of this kind's journal streams; null for a stream kind that is not its own.
   virtual std::unique_ptr<storage::StreamState> NewStreamState(const std::string& kind) const = 0;
   virtual std::unique_ptr<KindHost> Host(HostContext context) = 0;
+  // Optional: what the streams of a stopped node hold of a loglet, for 'vlogd --recover'.
+  virtual std::vector<Remains> Salvage(const storage::StreamTable& streams,
+                                       const LogletId& id) const {
+    (void)streams, (void)id;
+    return {};
+  }
 };
 
 }  // namespace vlog::loglets

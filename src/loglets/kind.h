@@ -52,6 +52,14 @@ class LogletKind {
     (void)id, (void)params, (void)offset;
     co_return std::vector<CopyWord>();
   }
+  // Asks the replicas on `nodes` what they hold, without starting an election. The result is empty
+  // for a type that cannot tell.
+  virtual Task<std::vector<Inventory>> Survey(LogletId id, std::string params,
+                                              std::vector<NodeId> nodes) {
+    (void)id, (void)params, (void)nodes;
+    co_return std::vector<Inventory>();
+  }
+
   // Proves that the loglet would work now and warms it up. A loglet that was never prepared works
   // all the same. Errors say why it would not.
   virtual Task<Status> Prepare(LogletId id, std::string params) = 0;

@@ -311,10 +311,9 @@ Task<StatusOr<ActReply>> ActServer::Rehome(std::string who, ActRequest act) {
   if (!act.segment) co_return absl::InvalidArgumentError("which segment?");
   auto log = co_await logs_->Open(act.log, act.born);
   VLOG_CO_RETURN_IF_ERROR(log);
-  virtuallog::RehomeOrder order;
-  order.segment = *act.segment;
-  order.reason = std::move(act.reason);
-  order.who = std::move(who);
+  virtuallog::RehomeOrder order{*act.segment, std::move(act.reason), std::move(who)};
+  order.fewest_replicas = act.fewest_replicas;
+  order.grow = act.grow;
   order.replace_silent = !act.keep_silent;
   order.only_plan = act.only_plan;
   order.give_up = [this] { return stopping_; };

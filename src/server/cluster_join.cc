@@ -63,7 +63,9 @@ Status CheckRetired(const std::string& who, const std::vector<Replica>& retired,
 Status RefuseOld(NodeId by, const Status& why, const NodeIdentity& self) {
   return absl::DataLossError(absl::StrFormat(
       "node %d refuses this one: %s. Empty this directory, format it with 'vlogd --init', start "
-      "the node and run 'vlog replace-disk %d'",
+      "the node and run 'vlog replace-disk %d'. But if most nodes run on file copies, keep them "
+      "all "
+      "and use 'vlogd --recover'",
       by.value(), Message(why), self.node.value()));
 }
 

@@ -41,6 +41,7 @@ class ClusterWatch {
   Task<StatusOr<std::vector<NodeId>>> NodesInService() { return metastore_.NodesInService(); }
   // How this node finds the others.
   ConnectionHealth& health() { return health_; }
+  const virtuallog::Monitor& monitor() const { return monitor_; }
   const SegmentSweep& sweep() const { return sweep_; }
 
  private:

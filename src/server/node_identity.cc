@@ -60,6 +60,11 @@ Task<StatusOr<NodeIdentity>> FormatDataDirectory(env::Env& env, FormatRequest re
   identity.cluster_name = request.cluster_name;
   identity.node = request.node;
   identity.disk = DiskId(env.RandomId());
+  if (request.fill) {
+    Status filled = co_await request.fill(identity);
+    VLOG_CO_RETURN_IF_ERROR(filled);
+    identity.has_journal = true;
+  }
   std::string value = EncodeIdentity(identity);
   // Refuses a file that another process made between the look and the lock.
   StatusOr<std::unique_ptr<StateFile>> file =

@@ -11,6 +11,7 @@
 #ifndef VLOG_SERVER_NODE_IDENTITY_H_
 #define VLOG_SERVER_NODE_IDENTITY_H_
 
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -32,6 +33,8 @@ struct FormatRequest {
   NodeId node;
   std::string cluster_name;
   std::optional<ClusterId> cluster;  // none: the first node of a new cluster
+  // Writes the node's journal before the identity makes the directory usable. May be null.
+  std::function<Task<Status>(NodeIdentity)> fill = {};
 };
 
 // Formats the disk's root, which is created if it does not exist and must be empty; what a crashed

@@ -122,6 +122,11 @@ void AddPeers(const std::vector<PeerStatus>& peers, Page* page) {
 }
 
 void AddLoglets(const NodeStatus& status, Page* page) {
+  for (const auto& [problem, segments] : status.segment_problems) {
+    page->Measure("vlog_segment_problems",
+                  "Segments with this replication problem, of those that this node repairs.",
+                  segments, {{"problem", problem}});
+  }
   page->Measure("vlog_loglets", "Loglets on this node; those beyond 1000 have no lines here.",
                 status.loglet_count);
   for (const LogletStatus& each : status.loglets) {

@@ -94,6 +94,11 @@ NodeStatus Node::status() const {
   if (status.tls.mode == "both" && server_ != nullptr) status.tls.plain = PlainPeers(*server_);
   status.peers = PeerStatuses();
   AddLoglets(&status);
+  virtuallog::FaultCounts faults = {};
+  if (watch_ != nullptr) faults = watch_->monitor().faults();
+  for (size_t i = 0; i < faults.size(); ++i) {
+    status.segment_problems[virtuallog::kFaultNames[i]] = faults[i];
+  }
   return status;
 }
 

@@ -10,16 +10,12 @@ constexpr Duration kShortestDoubt = std::chrono::milliseconds(5);
 // Until then they may not have noticed yet what it is about.
 constexpr Duration kToldDoubt = 4 * kShortestDoubt;
 constexpr Duration kLongestDoubt = std::chrono::milliseconds(400);
-// So often the metastore is asked, for all logs together, who could replace a member that is gone.
-constexpr Duration kReplaceEvery = std::chrono::seconds(1);
-// The same for a log that lacks copies, and how long somebody else has for it.
-constexpr Duration kWidenEvery = std::chrono::seconds(2);
-constexpr Duration kWidenPause = std::chrono::milliseconds(500);
 // For news that the metastore tells by itself.
 constexpr Duration kAwaitNews = std::chrono::minutes(1);
 
-CopyKeeperOptions KeeperOptions(const MonitorOptions& monitor) {
-  CopyKeeperOptions options;
+RepairerOptions RepairOptions(const MonitorOptions& monitor) {
+  RepairerOptions options;
+  options.replace_after = monitor.replace_after;
   options.self = monitor.self;
   options.look_every = monitor.rehome_look_every;
   options.rehome_after = monitor.rehome_after;
@@ -38,7 +34,7 @@ Monitor::Monitor(env::Env& env, metastore::Metastore& metastore, loglets::Loglet
       health_(health),
       options_(std::move(options)),
       liveness_([this](const loglets::NodeLife& life) { return health_.Of(life); }),
-      keeper_(env, factory, health, KeeperOptions(options_)),
+      repairer_(env, factory, health, RepairOptions(options_)),
       stop_(env.scheduler()),
       tasks_(env.scheduler()) {}
 
@@ -48,7 +44,7 @@ Task<void> Monitor::Stop() {
   for (auto& [log, news] : watched_) news->Tell();
   for (const std::string& log : absent_) metastore_.EndWaits(log);
   metastore_.EndWaits(metastore_.names_log());
-  keeper_.Stop();
+  repairer_.Stop();
   co_await tasks_.Join();
 }
 
@@ -70,7 +66,7 @@ Task<void> Monitor::FindLogs() {
       for (const std::string& log : *logs) {
         auto [entry, added] = watched_.emplace(log, nullptr);
         if (!added) continue;
-        entry->second = std::make_shared<News>(env_.scheduler());
+        entry->second = std::make_shared<LogNews>(env_.scheduler());
         tasks_.Spawn(Watch(log));
       }
       // The Watch() of some may have ended already.
@@ -107,16 +103,16 @@ Task<void> Monitor::Watch(std::string name) {
     Forget(name);  // it is found again
     co_return;
   }
-  Watched watched{*std::move(opened), watched_[name], Duration(0),
-                  Absences(options_.replace_after)};
+  Watched watched{*std::move(opened), watched_[name], Duration(0)};
   SharedLog* log = watched.log.get();
   async::TaskGroup keeping(env_.scheduler());
   async::TaskGroup telling(env_.scheduler());
-  keeping.Spawn(keeper_.Mind(log));
+  keeping.Spawn(repairer_.Mind(log, watched.news));
   telling.Spawn(TellChain(&watched));
   co_await LookOn(&watched);
   // A new log may have its name already, and is to be found soon.
   if (log->deleted()) Forget(name);
+  watched.news->Tell();
   co_await keeping.Join();
   co_await log->Close();
   co_await telling.Join();
@@ -162,6 +158,7 @@ Task<void> Monitor::TellHealth() {
     Status changed = co_await health_.AwaitChange(env_.scheduler().Now() + options_.look_every);
     if (absl::IsCancelled(changed)) co_return;
     if (!changed.ok()) continue;
+    repairer_.NoteLivenessChange();
     for (auto& [log, news] : watched_) news->Tell();
   }
 }
@@ -183,10 +180,7 @@ Duration Monitor::Calm(SharedLog* log) const {
   };
   bool calm = std::none_of(needs->all_of.begin(), needs->all_of.end(), amiss) &&
               std::none_of(needs->some_of.begin(), needs->some_of.end(), amiss);
-  if (!calm) return options_.look_every;
-  size_t copies = needs->some_of.size() + needs->beside.size();
-  bool narrow = copies > 0 && copies < loglets::CopiesWanted(log->known_chain()->policy());
-  return narrow ? kWidenEvery : options_.calm_look_every;
+  return calm ? options_.calm_look_every : options_.look_every;
 }
 
 StatusOr<loglets::Needs> Monitor::NeedsOf(const Chain& chain) const {
@@ -204,15 +198,9 @@ Task<Status> Monitor::LookAfter(Watched* watched) {
   VLOG_CO_RETURN_IF_ERROR(needs);
   SegmentIndex broken = chain->last().index;
   Diagnosis diagnosis = Diagnose(*needs, liveness_);
-  if (ElectsItsLeader(*needs)) watched->absences.Note(*needs, liveness_, env_.scheduler().Now());
   if (diagnosis.state == Liveness::kAlive) {
     watched->doubt = Duration(0);
-    if (!options_.spares) co_return absl::OkStatus();
-    if (ElectsItsLeader(*needs)) {
-      Status replaced = co_await ReplaceMembers(watched, *needs);
-      VLOG_CO_RETURN_IF_ERROR(replaced);
-    }
-    co_return co_await Widen(watched, *std::move(needs));
+    co_return absl::OkStatus();
   }
   diagnosis = co_await AwaitTurn(log, *needs, diagnosis);
   if (IsDoubtful(diagnosis.state)) diagnosis = co_await Confirm(watched, *needs, diagnosis);
@@ -270,107 +258,6 @@ Task<Diagnosis> Monitor::Confirm(Watched* watched, loglets::Needs needs, Diagnos
   diagnosis = co_await Linger(log, needs, diagnosis, until);
   if (diagnosis.state == Liveness::kDead) co_return diagnosis;
   co_return Diagnosis();
-}
-
-Task<std::vector<loglets::NodeLife>> Monitor::ConfirmGone(loglets::Needs needs,
-                                                          std::vector<loglets::NodeLife> gone) {
-  std::erase_if(
-      gone, [this](const loglets::NodeLife& life) { return liveness_(life) == Liveness::kAlive; });
-  auto doubtful = [this](const loglets::NodeLife& life) { return IsDoubtful(liveness_(life)); };
-  if (std::none_of(gone.begin(), gone.end(), doubtful)) co_return std::move(gone);
-  std::vector<NodeId> witnesses = WitnessesOf(options_.self, needs, liveness_);
-  std::vector<loglets::NodeLife> suspects = SuspectsOf(needs, liveness_);
-  std::vector<Testimony> testimonies =
-      co_await health_.Ask(std::move(witnesses), std::move(suspects));
-  LivenessOf confirmed = ConfirmedBy(options_.self, needs, liveness_, std::move(testimonies));
-  std::erase_if(gone, [&confirmed](const loglets::NodeLife& life) {
-    return confirmed(life) == Liveness::kAlive;
-  });
-  co_return std::move(gone);
-}
-
-Task<StatusOr<std::vector<NodeId>>> Monitor::LikelySpares() {
-  Instant now = env_.scheduler().Now();
-  if (now < spares_until_) co_return likely_spares_;
-  // Whoever asks while this is under way gets the old answer.
-  spares_until_ = now + kReplaceEvery;
-  StatusOr<std::vector<NodeId>> told = co_await options_.spares();
-  VLOG_CO_RETURN_IF_ERROR(told);
-  likely_spares_ = *std::move(told);
-  co_return likely_spares_;
-}
-
-Task<Status> Monitor::ReplaceMembers(Watched* watched, loglets::Needs needs) {
-  SharedLog* log = watched->log.get();
-  Instant now = env_.scheduler().Now();
-  std::vector<loglets::NodeLife> gone = watched->absences.Overdue(now);
-  if (gone.empty() || now < watched->replace_at) co_return absl::OkStatus();
-  // The first of the living members acts; the others find it done.
-  watched->replace_at = now + kReplaceEvery;
-  std::shared_ptr<const Chain> chain = log->known_chain();
-  SegmentIndex narrow = chain->last().index;
-  // While nobody could take the place, nobody else is asked anything.
-  StatusOr<std::vector<NodeId>> spares = co_await LikelySpares();
-  if (!spares.ok()) co_return absl::OkStatus();
-  std::vector<NodeId> nodes =
-      Replaced(needs, gone, *std::move(spares), chain->policy().candidates, liveness_);
-  if (nodes.empty()) co_return absl::OkStatus();
-  co_await Pause(TurnOf(options_.self, needs, liveness_, factory_.round_trip()));
-  gone = co_await ConfirmGone(needs, std::move(gone));
-  if (gone.empty() || stopping_) co_return absl::OkStatus();
-  spares = co_await options_.spares();
-  // Without the metastore nobody can be let in; the log goes on as it is.
-  if (!spares.ok()) co_return absl::OkStatus();
-  chain = log->known_chain();
-  if (stopping_ || chain->last().index != narrow) co_return absl::OkStatus();
-  ReconfigureRequest request;
-  request.placement.nodes =
-      Replaced(needs, gone, *std::move(spares), chain->policy().candidates, liveness_);
-  if (request.placement.nodes.empty()) co_return absl::OkStatus();  // nobody could take the place
-  request.reason = ReasonFor(gone, watched->absences, env_.scheduler().Now());
-  request.replaces = narrow;
-  request.repair = true;
-  std::string what = request.reason;
-  Status replaced = co_await log->Reconfigure(std::move(request));
-  if (absl::IsAborted(replaced)) co_return absl::OkStatus();  // somebody else did
-  VLOG_CO_RETURN_IF_ERROR(replaced);
-  ++replacements_;
-  if (options_.report) options_.report(log->name(), what, absl::OkStatus());
-  co_return absl::OkStatus();
-}
-
-Task<Status> Monitor::Widen(Watched* watched, loglets::Needs needs) {
-  SharedLog* log = watched->log.get();
-  Instant now = env_.scheduler().Now();
-  std::shared_ptr<const Chain> chain = log->known_chain();
-  SegmentIndex narrow = chain->last().index;
-  size_t copies = needs.some_of.size() + needs.beside.size();
-  bool lacks = copies > 0 && copies < loglets::CopiesWanted(chain->policy());
-  if (!lacks || now < watched->widen_at) co_return absl::OkStatus();
-  watched->widen_at = now + kWidenEvery;
-  StatusOr<std::vector<NodeId>> spares = co_await LikelySpares();
-  if (!spares.ok()) co_return absl::OkStatus();
-  if (Widened(needs, chain->policy(), *spares, liveness_).empty()) co_return absl::OkStatus();
-  // The first of the living members acts; the others find it done. An operator who has just let a
-  // node in does it as well.
-  co_await Pause(kWidenPause + TurnOf(options_.self, needs, liveness_, factory_.round_trip()));
-  spares = co_await options_.spares();
-  chain = log->known_chain();
-  bool passed = stopping_ || !spares.ok() || chain->last().index != narrow;
-  if (passed) co_return absl::OkStatus();
-  ReconfigureRequest request;
-  request.placement.nodes = Widened(needs, chain->policy(), *std::move(spares), liveness_);
-  if (request.placement.nodes.empty()) co_return absl::OkStatus();
-  request.reason = absl::StrCat("copies added: it had ", copies, " of the ",
-                                loglets::CopiesWanted(chain->policy()), " that it wants");
-  request.replaces = narrow;
-  request.repair = true;
-  std::string what = request.reason;
-  Status widened = co_await log->Reconfigure(std::move(request));
-  if (absl::IsAborted(widened)) co_return absl::OkStatus();  // somebody else did
-  VLOG_CO_RETURN_IF_ERROR(widened);
-  if (options_.report) options_.report(log->name(), what, absl::OkStatus());
-  co_return absl::OkStatus();
 }
 
 Task<Status> Monitor::FailOver(SharedLog* log, SegmentIndex broken, Diagnosis diagnosis) {

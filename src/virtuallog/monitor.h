@@ -1,8 +1,7 @@
 // Watches over all logs of a metastore and lets another loglet follow where one can take no more
 // appends, without being asked (protocols 4.4). Every node runs one; that they see different halves
 // of the cluster costs time, never safety: the chain's compare-and-set picks who was right. A
-// loglet that elects its leaders itself is left alone while it can go on, and gets another member
-// when one is gone for long.
+// loglet that can go on is left to the Repairer, which restores its replicas.
 #ifndef VLOG_VIRTUALLOG_MONITOR_H_
 #define VLOG_VIRTUALLOG_MONITOR_H_
 
@@ -12,8 +11,8 @@
 #include <string>
 
 #include "async/task_group.h"
-#include "virtuallog/copy_keeper.h"
 #include "virtuallog/monitor_core.h"
+#include "virtuallog/repairer.h"
 #include "virtuallog/shared_log.h"
 
 namespace vlog::virtuallog {
@@ -30,9 +29,8 @@ struct MonitorOptions {
   // After an attempt that failed; doubles up to the longest, with jitter.
   Duration min_backoff = std::chrono::milliseconds(100);
   Duration max_backoff = std::chrono::seconds(2);
-  // A member of a loglet that goes on without it, because it elects its leaders itself, is replaced
-  // once it has been away for so long and somebody can take its place (Absences). Loglets that
-  // cannot elect are helped at once, and only when they need it.
+  // A replica of the active segment is replaced once it has been away for so long and another node
+  // can take its place (Absences).
   Duration replace_after = std::chrono::seconds(10);
   // A sealed segment's server that has been away for so long is replaced as well; its records are
   // copied. A segment that was sealed with too few of them gets what is missing at once.
@@ -58,29 +56,17 @@ class Monitor {
 
   // That this monitor brought about; what others did does not count.
   uint64_t fail_overs() const { return fail_overs_; }
-  uint64_t replacements() const { return replacements_; }
+  uint64_t replacements() const { return repairer_.replacements(); }
+  // Of the segments that this node is in charge of.
+  FaultCounts faults() const { return repairer_.faults(); }
 
  private:
   // One log under watch.
-  // A log's chain changed, or the liveness of any node.
-  struct News {
-    explicit News(async::Scheduler& scheduler) : told(scheduler) {}
-    void Tell() {
-      ++count;
-      told.NotifyAll();
-    }
-    uint64_t count = 0;
-    async::Event told;
-  };
   struct Watched {
     std::unique_ptr<SharedLog> log;
-    std::shared_ptr<News> news;
+    std::shared_ptr<LogNews> news;
     // While nobody shares a suspicion: how long until the others are asked again; 0: none.
     Duration doubt{0};
-    Absences absences;
-    // When it is looked next whether there is somebody to replace a member that is gone.
-    Instant replace_at = Instant();
-    Instant widen_at = Instant();  // the same for a copy that the log lacks
   };
   Task<void> FindLogs();
   // Waits until there may be new logs. False: nobody can tell, or it has been long.
@@ -98,16 +84,6 @@ class Monitor {
   // One look at a log; OK if it fares well or was helped.
   Task<Status> LookAfter(Watched* watched);
   Task<Status> FailOver(SharedLog* log, SegmentIndex broken, Diagnosis diagnosis);
-  // Restores the copies of a loglet whose members are gone for too long.
-  Task<Status> ReplaceMembers(Watched* watched, loglets::Needs needs);
-  // A log that was made while nodes were away, or before there were enough, gets the copies that it
-  // wants.
-  Task<Status> Widen(Watched* watched, loglets::Needs needs);
-  // Who is in service, by a word that may be a little old.
-  Task<StatusOr<std::vector<NodeId>>> LikelySpares();
-  // Of the suspects among `gone` only those that the others do not hear either.
-  Task<std::vector<loglets::NodeLife>> ConfirmGone(loglets::Needs needs,
-                                                   std::vector<loglets::NodeLife> gone);
   // Waits until the turn to act on `diagnosis`, with the pause that it is due; returns what is the
   // case then. Alive: there is nothing to do any more.
   Task<Diagnosis> AwaitTurn(SharedLog* log, loglets::Needs needs, Diagnosis diagnosis);
@@ -125,13 +101,10 @@ class Monitor {
   NodeHealth& health_;
   const MonitorOptions options_;
   LivenessOf liveness_;
-  CopyKeeper keeper_;
-  std::map<std::string, std::shared_ptr<News>> watched_;  // by log
+  Repairer repairer_;
+  std::map<std::string, std::shared_ptr<LogNews>> watched_;  // by log
   std::set<std::string> absent_;  // of those: there is no such log, a new one is waited for
-  std::vector<NodeId> likely_spares_;
-  Instant spares_until_ = Instant();  // when they are asked for again
   uint64_t fail_overs_ = 0;
-  uint64_t replacements_ = 0;
   bool stopping_ = false;
   async::Event stop_;
   async::TaskGroup tasks_;

@@ -29,24 +29,6 @@ const char* StateText(Liveness state) {
   return state == Liveness::kRefused ? " refuses connections" : " is silent";
 }
 
-// Up to `copies` nodes: of `spares` those that live and are no members, preferred ones first. False
-// if there was none.
-bool AddSpares(const std::set<NodeId>& members, size_t copies, std::vector<NodeId> spares,
-               const std::vector<NodeId>& preferred, const LivenessOf& of,
-               std::vector<NodeId>* nodes) {
-  auto is_preferred = [&preferred](NodeId node) {
-    return std::find(preferred.begin(), preferred.end(), node) != preferred.end();
-  };
-  std::stable_partition(spares.begin(), spares.end(), is_preferred);
-  size_t kept = nodes->size();
-  for (NodeId spare : spares) {
-    bool fits =
-        !members.contains(spare) && of({spare, Incarnation(), DiskId()}) == Liveness::kAlive;
-    if (fits && nodes->size() < copies) nodes->push_back(spare);
-  }
-  return nodes->size() > kept;
-}
-
 // How long the last segment lives by now. Whoever made it wrote down the time, any time.
 int64_t AgeMillis(const Chain& chain, WallTime now) {
   return now.unix_millis - std::max<int64_t>(0, chain.last().made_at.unix_millis);
@@ -166,38 +148,6 @@ Duration Absences::TimeAway(const loglets::NodeLife& member, Instant now) const 
   return away ? now - *known->second.since : Duration(0);
 }
 
-std::vector<NodeId> Replaced(const loglets::Needs& needs,
-                             const std::vector<loglets::NodeLife>& gone, std::vector<NodeId> spares,
-                             const std::vector<NodeId>& preferred, const LivenessOf& of) {
-  std::set<NodeId> members = ServersOf(needs);
-  std::vector<NodeId> nodes;
-  for (const loglets::NodeLife& life : needs.beside) {
-    members.insert(life.node);
-    nodes.push_back(life.node);
-  }
-  size_t copies = nodes.size() + needs.some_of.size();
-  for (const loglets::NodeLife& life : needs.some_of) {
-    if (std::find(gone.begin(), gone.end(), life) == gone.end()) nodes.push_back(life.node);
-  }
-  if (!AddSpares(members, copies, std::move(spares), preferred, of, &nodes)) return {};
-  for (const loglets::NodeLife& life : gone) {
-    if (nodes.size() < needs.some_of.size()) nodes.push_back(life.node);
-  }
-  return nodes;
-}
-
-std::vector<NodeId> Widened(const loglets::Needs& needs, const loglets::Policy& policy,
-                            std::vector<NodeId> in_service, const LivenessOf& of) {
-  std::vector<NodeId> nodes;
-  for (const auto* lives : {&needs.some_of, &needs.beside}) {
-    for (const loglets::NodeLife& life : *lives) nodes.push_back(life.node);
-  }
-  std::set<NodeId> members(nodes.begin(), nodes.end());
-  size_t wanted = loglets::CopiesWanted(policy);
-  if (!AddSpares(members, wanted, std::move(in_service), policy.candidates, of, &nodes)) return {};
-  return nodes;
-}
-
 uint32_t NextFailOver(const Chain& chain, WallTime now) {
   uint32_t before = std::min(chain.last().made.fail_overs, UINT32_MAX - 1);
   return AgeMillis(chain, now) > kCalmMillis ? 1 : before + 1;
@@ -217,17 +167,6 @@ Duration TurnOf(NodeId self, const loglets::Needs& needs, const LivenessOf& of, 
     if (life.node < self && of(life) == Liveness::kAlive) before.insert(life.node);
   }
   return trip.Handover(kTurn) * static_cast<int64_t>(before.size());
-}
-
-std::string ReasonFor(const std::vector<loglets::NodeLife>& gone, const Absences& absences,
-                      Instant now) {
-  std::string text = "copies restored:";
-  for (const loglets::NodeLife& life : gone) {
-    auto away = std::chrono::duration_cast<std::chrono::seconds>(absences.TimeAway(life, now));
-    absl::StrAppend(&text, &life == &gone.front() ? "" : ",", " node ", life.node.value(),
-                    " is away for ", away.count(), " s");
-  }
-  return text;
 }
 
 }  // namespace vlog::virtuallog

@@ -45,13 +45,12 @@ Diagnosis DiagnoseConfirmed(NodeId self, const loglets::Needs& needs, const Live
                             const std::vector<Testimony>& testimonies);
 
 // A loglet without any node that it cannot do without elects its leaders itself, so nobody need act
-// when one dies. But it has a copy less for as long as a member is away: in the end another node is
-// to take the place.
+// when one dies.
 inline bool ElectsItsLeader(const loglets::Needs& needs) {
   return needs.all_of.empty() && !needs.some_of.empty();
 }
 
-// How long the members of such a loglet have been away, and how long each may be: the patience, and
+// How long the members of a loglet have been away, and how long each may be: the patience, and
 // more for one that used to come back after longer, so that a slow restart costs no copy. Pure.
 class Absences {
  public:
@@ -73,24 +72,6 @@ class Absences {
   Duration patience_;
   std::map<loglets::NodeLife, Member> members_;
 };
-
-// The nodes for the next segment where `gone` are to be replaced: the other members, and of
-// `spares` those that live and are no members, preferred ones first, as many as are gone. With too
-// few of these some that are gone stay members, or the log would be narrower for good. Empty: no
-// spare lives.
-std::vector<NodeId> Replaced(const loglets::Needs& needs,
-                             const std::vector<loglets::NodeLife>& gone, std::vector<NodeId> spares,
-                             const std::vector<NodeId>& preferred, const LivenessOf& of);
-
-// Why they were replaced, for people.
-std::string ReasonFor(const std::vector<loglets::NodeLife>& gone, const Absences& absences,
-                      Instant now);
-
-// The nodes for the next segment of a log that has fewer copies than it wants: its members, and of
-// those in service others that live, preferred ones first. Empty: it has them, or nobody lives who
-// could take one.
-std::vector<NodeId> Widened(const loglets::Needs& needs, const loglets::Policy& policy,
-                            std::vector<NodeId> in_service, const LivenessOf& of);
 
 // The number of the next fail-over in a row: 1, unless the last segment comes from one that is not
 // long ago, whoever made it.

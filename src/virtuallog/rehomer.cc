@@ -1,5 +1,7 @@
 #include "virtuallog/rehomer.h"
 
+#include "virtuallog/reconciler_core.h"
+
 #include <utility>
 
 #include "virtuallog/acts.h"
@@ -79,6 +81,13 @@ Task<StatusOr<RehomeReport>> RehomeSegment(LogContext& context, RehomeOrder orde
   request.replace_silent = order.replace_silent;
   request.only_plan = order.only_plan;
   request.give_up = order.give_up;
+  request.resize.fewest = order.fewest_replicas;
+  if (order.grow) {
+    const Proposal& last = chain->last().made;
+    StatusOr<loglets::LogletKind*> active = context.factory().Find(last.kind);
+    loglets::Needs needs = active.ok() ? (*active)->NeedsOf(last.params) : loglets::Needs();
+    request.resize.most = TargetOf(chain->policy(), needs).replicas;
+  }
   StatusOr<loglets::Rehomed> rehomed = co_await (*kind)->Rehome(request);
   if (absl::IsFailedPrecondition(rehomed.status())) {
     co_return absl::AbortedError(Message(rehomed.status()));  // a truncate was quicker

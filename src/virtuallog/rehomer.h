@@ -23,6 +23,9 @@ struct RehomeOrder {
   bool replace_silent = true;          // as loglets::RehomeRequest
   bool only_plan = false;              // the same
   std::function<bool()> give_up = {};  // the same
+  // Replicas on nodes out of service may be dropped down to this number; 0: none may.
+  uint32_t fewest_replicas = 0;
+  bool grow = false;  // adds replicas up to the log's target
 };
 
 struct RehomeReport {

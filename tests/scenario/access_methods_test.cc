@@ -45,8 +45,9 @@ void AddSequencer(Rows* rows) {
   (*rows)[sequencer::kReadMethod] = {Access::kRead, sequencer::Encode(kLoglet, read)};
   for (rpc::Method method :
        {sequencer::kStoreMethod, sequencer::kSealMethod, sequencer::kRepairMethod,
-        sequencer::kTrimMethod, sequencer::kWelcomeMethod, sequencer::kNodeMethod,
-        sequencer::kHandOverMethod, sequencer::kPrepareMethod, sequencer::kReachMethod}) {
+        sequencer::kPatchMethod, sequencer::kTrimMethod, sequencer::kWelcomeMethod,
+        sequencer::kNodeMethod, sequencer::kHandOverMethod, sequencer::kPrepareMethod,
+        sequencer::kReachMethod}) {
     (*rows)[method] = {Access::kNode, rpc::Message()};
   }
 }

@@ -2,45 +2,16 @@
 #include <catch2/catch.hpp>
 
 #include "client/kinds.h"
-#include "client/operations.h"
 #include "metastore/paxos/paxos_metastore.h"
 #include "scenario/access_world.h"
+#include "scenario/lifecycle.h"
 
 namespace vlog::testing::membership_test {
 namespace {
 
+using namespace lifecycle;  // NOLINT(google-build-using-namespace)
 using std::chrono::milliseconds;
 using std::chrono::seconds;
-
-client::NewLog OfKind(const std::string& kind) {
-  client::NewLog made;
-  made.kind = kind;
-  return made;
-}
-
-using Operation = Task<StatusOr<client::OperationResult>> (*)(client::Cluster&, NodeId,
-                                                              client::Progress);
-
-// As the command line does it: with a new client that knows one address.
-Status Operate(NodeWorld& nodes, uint64_t seed, Operation operation, uint64_t node) {
-  Person person(nodes, "operator");
-  person.Connect(seed);
-  return person.Run(operation(*person.cluster, NodeId(node), Ignore)).status();
-}
-
-void StartEmpty(NodeWorld& nodes, uint64_t node, uint64_t seed) {
-  nodes.Format(node);
-  nodes.SetPeers(node, {seed});
-  nodes.Start(node);
-  REQUIRE(nodes.AwaitJoined());
-}
-
-void Add(NodeWorld& nodes, uint64_t node, uint64_t seed) {
-  StartEmpty(nodes, node, seed);
-  Status added = Operate(nodes, node, client::Undrain, node);
-  INFO(added.ToString());
-  REQUIRE(added.ok());
-}
 
 std::vector<uint64_t> Numbers(const server::Members& members) {
   std::vector<uint64_t> numbers;
@@ -58,10 +29,10 @@ TEST_CASE("Membership: a running client outlives every node that it first knew")
     Add(world.nodes, old + 3, old + 2);
     world.Append();
     if (old == 2) world.nodes.Crash(old);  // A dead node can be removed too.
-    Status removed = Operate(world.nodes, old + 3, client::Remove, old);
+    Status removed = Operate(world.nodes, old + 3, Remove, old);
     INFO(removed.ToString());
     REQUIRE(removed.ok());
-    CHECK(Operate(world.nodes, old + 3, client::Remove, old).ok());
+    CHECK(Operate(world.nodes, old + 3, Remove, old).ok());
     if (old == 2) world.nodes.Start(old);
     REQUIRE(world.nodes.RunUntil([&] { return !world.nodes.Failure(old).ok(); }));
     CHECK_THAT(Message(world.nodes.Failure(old)), Catch::Contains("was removed"));
@@ -96,10 +67,104 @@ TEST_CASE("Membership: one node grows to three, of which each knows only the fir
   world.Append();
 }
 
+TEST_CASE("Replication: 1 to 3 to 5 to 3 to 1 nodes, and every record has its replicas") {
+  uint64_t seed = GENERATE(range(1, 5));
+  std::string kind = GENERATE("sequencer", "raft", "paxos");
+  CAPTURE(seed, kind);
+  OperatorWorld world(seed, 1, OfKind(kind));
+  auto expect_replicas = [&world](const std::vector<uint64_t>& nodes) {
+    world.Append();
+    world.nodes.RunFor(seconds(40));
+    CHECK(Problems(world).empty());
+    CHECK(FewestStoredReplicas(world, nodes) == nodes.size());
+    CHECK(world.OpenNeeds().acknowledging() == nodes.size() / 2 + 1);
+    world.CheckAll();
+  };
+  auto remove = [&world](Operation operation, uint64_t node) {
+    world.Append();
+    Status removed = Operate(world.nodes, 3, operation, node);
+    INFO(removed.ToString());
+    REQUIRE(removed.ok());
+    world.nodes.Crash(node);
+  };
+  world.Append();
+  for (uint64_t node : {2, 3}) {
+    Add(world.nodes, node, 1);
+    world.Append();
+  }
+  CHECK_THAT(Problems(world), Catch::Contains("1 of the 3 copies"));
+  expect_replicas({1, 2, 3});
+
+  for (uint64_t node : {4, 5}) Add(world.nodes, node, 3);
+  virtuallog::ReconfigureRequest wider;
+  wider.placement.nodes = {NodeId(1), NodeId(2), NodeId(3), NodeId(4), NodeId(5)};
+  REQUIRE(world.user.Run(world.log->Reconfigure(wider)).ok());
+  expect_replicas({1, 2, 3, 4, 5});
+
+  remove(Remove, 1);
+  world.nodes.Crash(4);
+  remove(Remove, 4);
+  expect_replicas({2, 3, 5});
+
+  remove(RemoveAnyway, 2);
+  remove(RemoveAnyway, 5);
+  world.nodes.Crash(3);
+  world.nodes.Start(3);
+  REQUIRE(world.nodes.AwaitJoined());
+  expect_replicas({3});
+}
+
+TEST_CASE("Replication: a node gets the records that it missed, and serves them alone") {
+  uint64_t seed = GENERATE(range(1, 3));
+  OperatorWorld world(seed, 3, OfKind("sequencer"), seconds(20));
+  NodeWorld& nodes = world.nodes;
+  uint64_t away = world.OpenNeeds().all_of[0].node == NodeId(3) ? 2 : 3;
+  for (int hole = 0; hole < 2; ++hole) {
+    world.Append();
+    nodes.Crash(away);
+    for (int i = 0; i < 12; ++i) {
+      world.acknowledged.emplace_back(900'000, static_cast<char>('a' + i));
+      REQUIRE(world.user.Run(world.appender->Append(world.acknowledged.back())).ok());
+    }
+    nodes.Start(away);
+    REQUIRE(nodes.AwaitJoined());
+    world.Append();
+    nodes.RunFor(seconds(2));
+  }
+  CHECK_THAT(Problems(world), Catch::Contains("lacks records"));
+  CHECK(FewestStoredReplicas(world, {1, 2, 3}) == 2);
+  nodes.RunFor(seconds(60));
+  CHECK(Problems(world).empty());
+  CHECK(FewestStoredReplicas(world, {1, 2, 3}) == 3);
+
+  nodes.Crash(away);
+  nodes.Start(away);
+  REQUIRE(nodes.AwaitJoined());
+  for (uint64_t other = 1; other <= 3; ++other) {
+    if (other != away) nodes.Crash(other);
+  }
+  world.CheckAll();
+}
+
+TEST_CASE("Replication: a dead follower is replaced, so the log survives a second failure") {
+  client::NewLog made = OfKind(GENERATE("sequencer", "raft", "paxos"));
+  made.placement.nodes = {NodeId(1), NodeId(2), NodeId(3)};
+  OperatorWorld world(3, 5, made, seconds(20));
+  for (uint64_t node : {3, 2}) {
+    world.Append();
+    world.nodes.Crash(node);
+    world.nodes.RunFor(seconds(60));
+    world.Append();
+  }
+  world.nodes.RunFor(seconds(1));
+  CHECK(Problems(world).empty());
+  CHECK(FewestStoredReplicas(world, {1, 4, 5}) == 3);
+}
+
 TEST_CASE("Membership: a removal that would leave too few nodes changes nothing") {
   OperatorWorld world(1);
   world.Append();
-  Status refused = Operate(world.nodes, 1, client::Remove, 3);
+  Status refused = Operate(world.nodes, 1, Remove, 3);
   CHECK_THAT(Message(refused), Catch::Contains("only 2 nodes would remain"));
   CHECK(world.nodes.node(1)->status().voters.size() == 3);
 }

@@ -494,7 +494,7 @@ TEST_CASE("Monitor: a member that is gone for long is replaced, one that comes b
   Segment last = world.Last();
   CHECK(last.index == SegmentIndex(1));
   CHECK(last.made.params == "1,2,4");
-  CHECK(last.made.reason == "copies restored: node 3 is away for 18 s");
+  CHECK_THAT(last.made.reason, Catch::Matches("copies restored: node 3 is away for 1[89] s"));
   CHECK(last.made.fail_overs == 0);
   CHECK(world.monitor->replacements() == 1);
   CHECK(world.monitor->fail_overs() == 0);

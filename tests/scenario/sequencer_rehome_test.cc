@@ -3,6 +3,7 @@
 #include <catch2/catch.hpp>
 
 #include "loglets/sequencer/log_server_state_core.h"
+#include "loglets/sequencer/wire.h"
 #include "scenario/cluster_world.h"
 
 namespace vlog::testing::sequencer_rehome_test {
@@ -126,7 +127,7 @@ TEST_CASE("Rehome: what one server alone had when it was sealed comes to those t
   }
 }
 
-TEST_CASE("Rehome: a server that lacks records in the middle is replaced while the flag is up") {
+TEST_CASE("Rehome: a server that lacks records in the middle gets them as a patch") {
   for (uint64_t seed = 1; seed <= kSeeds; ++seed) {
     CAPTURE(seed);
     Scene s(seed, 3);
@@ -138,19 +139,23 @@ TEST_CASE("Rehome: a server that lacks records in the middle is replaced while t
     REQUIRE(s.Seal().least_copies == 1);
     for (uint64_t node : {1, 2, 3}) s.w.RestartNode(node);  // the sequencer brings it to nobody
     s.w.RunFor(seconds(5));
-    // Trimmed beyond what they have: to them the rest counts as skipped, and cannot be filled in.
+    // Trimmed beyond what they have: to them the rest counts as skipped.
     std::shared_ptr<Loglet> knows = s.w.Open(*s.client, s.params, s.end);
     uint64_t to = s.records + 2;
     REQUIRE(s.w.Run(*s.client, knows->Trim(Offset(to))).ok());
     Rehomed rehomed = s.MustRehome();
     CHECK(rehomed.least_copies == 0);
-    CHECK(s.Nodes() == std::vector<uint64_t>{1, 4, 5});
+    CHECK(s.Nodes() == std::vector<uint64_t>{1, 2, 3});
+    CHECK(s.MustRehome().bytes == 0);
+    s.w.RestartNode(3);
+    s.w.RunFor(seconds(10));
     s.w.CrashNode(1);
+    s.w.CrashNode(2);
     s.CheckAll(to);
   }
 }
 
-TEST_CASE("Rehome: a flag stays while fewer than W servers hold all, and nobody can take a place") {
+TEST_CASE("Rehome: a flag stays while fewer than W servers can be given all of it") {
   Scene s(2, 3, 3);
   s.Fill(5);
   s.w.CrashNode(2);
@@ -162,6 +167,9 @@ TEST_CASE("Rehome: a flag stays while fewer than W servers hold all, and nobody 
   s.w.RunFor(seconds(5));
   std::shared_ptr<Loglet> knows = s.w.Open(*s.client, s.params, s.end);
   REQUIRE(s.w.Run(*s.client, knows->Trim(Offset(s.records + 2))).ok());
+  // Nodes of 0.1.3 cannot fill holes.
+  for (uint64_t node : {2, 3})
+    s.w.node(node)->dispatcher.Unregister(loglets::sequencer::kPatchMethod);
   CHECK(s.MustRehome().least_copies == 1);
   CHECK(s.Nodes() == std::vector<uint64_t>{1, 2, 3});
 }

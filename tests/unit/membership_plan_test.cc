@@ -460,6 +460,7 @@ TEST_CASE("Undrain: what a drain made narrow is as wide as before, and nothing e
   ClusterView view = View(3);
   AddLog(view, "a", NeedsOf(Disks({1, 2, 3}), 2, 3));
   AddLog(view, "narrow", NeedsOf(Disks({1, 2}), 1, 1));
+  view.logs.back().policy.copies = 2;
   view = After(view, PlanDrain(view, NodeId(3)));
   MembershipPlan plan = PlanUndrain(view, NodeId(3));
   CHECK(plan.refusals.empty());

@@ -207,31 +207,6 @@ TEST_CASE("Monitor: a member may be away for a time, and for longer if it used t
   CHECK(away(2061).empty());
 }
 
-TEST_CASE("Monitor: who replaces a member lives, holds no copy, and is preferred by the policy") {
-  Needs needs = ThreeVoters();
-  std::vector<NodeLife> gone = {needs.some_of[1]};
-  auto spares = [&](std::map<uint64_t, Liveness> states, std::vector<NodeId> preferred) {
-    return Replaced(needs, gone, {NodeId(1), NodeId(2), NodeId(4), NodeId(5)}, preferred,
-                    Script(states));
-  };
-  using Nodes = std::vector<NodeId>;
-  CHECK(spares({}, {}) == Nodes{NodeId(1), NodeId(3), NodeId(4)});
-  CHECK(spares({}, {NodeId(5)}) == Nodes{NodeId(1), NodeId(3), NodeId(5)});
-  CHECK(spares({{4, Liveness::kSuspected}}, {}) == Nodes{NodeId(1), NodeId(3), NodeId(5)});
-  CHECK(spares({{4, Liveness::kDead}, {5, Liveness::kDead}}, {}).empty());
-}
-
-TEST_CASE("Monitor: with fewer spares than members that are gone a log keeps its width") {
-  Needs needs = ThreeVoters();
-  needs.some_of.push_back({NodeId(4), Incarnation(), DiskId(4)});
-  needs.some_of.push_back({NodeId(5), Incarnation(), DiskId(5)});
-  std::vector<NodeLife> gone = {needs.some_of[1], needs.some_of[4]};
-  using Nodes = std::vector<NodeId>;
-  CHECK(Replaced(needs, gone, {NodeId(6)}, {}, Script({})) ==
-        Nodes{NodeId(1), NodeId(3), NodeId(4), NodeId(6), NodeId(2)});
-  CHECK(Replaced(needs, gone, {}, {}, Script({})).empty());
-}
-
 TEST_CASE("Chain: a chain of the first format is read, without counts of fail-overs") {
   std::string data;
   PutFixed(&data, uint32_t{1});  // format

@@ -81,13 +81,30 @@ TEST_CASE("Home: a node with a new disk takes the place of its old one, but not 
   CHECK(NodesOf(home->params) == Nodes{1, 2, 4});
 }
 
-TEST_CASE("Home: a server that cannot be made whole is replaced if somebody can take its place") {
-  HomeWanted wanted = Wanting({1, 2, 3, 4});
-  wanted.unfit = {NodeId(2), NodeId(3)};
-  StatusOr<Home> home = ChooseHome(wanted, Answering({1, 2, 3, 4}));
+TEST_CASE("Home: the number of servers changes only if all that result answer") {
+  HomeWanted wanted = Wanting({1, 2, 3, 4, 5, 6});
+  wanted.resize.most = 5;
+  wanted.replace_silent = false;
+  StatusOr<Home> home = ChooseHome(wanted, Answering({1, 2, 3, 4, 5, 6}));
   REQUIRE(home.ok());
-  CHECK(NodesOf(home->params) == Nodes{1, 4, 3});
-  CHECK(home->leaving == std::vector<Replica>{{NodeId(2), DiskId(102)}});
+  CHECK(NodesOf(home->params) == Nodes{1, 2, 3, 4, 5});
+  CHECK(home->params.write_quorum == 3);
+  CHECK(NodesOf(ChooseHome(wanted, Answering({1, 2, 4, 5, 6}))->params) == Nodes{1, 2, 3});
+}
+
+TEST_CASE("Home: only servers out of service are dropped, and only as far as allowed") {
+  HomeWanted wanted = Wanting({2});
+  CHECK(NodesOf(ChooseHome(wanted, Answering({1, 2, 3}))->params) == Nodes{1, 2, 3});
+  wanted.resize.fewest = 2;
+  CHECK(NodesOf(ChooseHome(wanted, Answering({1, 2, 3}))->params) == Nodes{1, 2});
+  wanted.resize.fewest = 1;
+  StatusOr<Home> home = ChooseHome(wanted, Answering({2, 3}));
+  REQUIRE(home.ok());
+  CHECK(NodesOf(home->params) == Nodes{2});
+  CHECK(home->params.write_quorum == 1);
+  CHECK(home->leaving == std::vector<Replica>{{NodeId(3), DiskId(103)}});
+  wanted.in_service = {NodeId(1), NodeId(2), NodeId(3)};
+  CHECK(NodesOf(ChooseHome(wanted, Answering({2, 3}))->params) == Nodes{1, 2, 3});
 }
 
 TEST_CASE("Home: fewer than W living servers are none") {

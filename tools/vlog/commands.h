@@ -60,6 +60,7 @@ struct DeleteArguments {
 };
 Task<int> DeleteLog(Shell& shell, DeleteArguments arguments);
 Task<int> Verify(Shell& shell);
+int BackUp(Shell& shell, const std::string& path);
 
 // Only on a cluster.
 struct CreateArguments {
@@ -69,10 +70,10 @@ struct CreateArguments {
   uint32_t least_copies = 0;  // 0: not given
 };
 Task<int> CreateLog(Shell& shell, CreateArguments arguments);
-Task<int> ShowStatus(Shell& shell, bool json);
+Task<int> ShowStatus(Shell& shell, bool json, bool check);
 Task<int> DrainNode(Shell& shell, NodeId node);
 Task<int> UndrainNode(Shell& shell, NodeId node);
-Task<int> RemoveNode(Shell& shell, NodeId node);
+Task<int> RemoveNode(Shell& shell, NodeId node, bool allow_fewer_copies);
 Task<int> ReplaceDisk(Shell& shell, NodeId node);
 Task<int> RehomeSegments(Shell& shell, client::RehomeOptions options);
 

@@ -223,6 +223,20 @@ void AddLogCommands(CommandLine& line) {
                           "  vlog --dir d verify\n",
                           [](Shell& shell) { return shell.Run(Verify(shell)); }));
   AddCreate(line);
+  auto target = std::make_shared<std::string>();
+  CLI::App* backup =
+      line.Add("backup", "Copy all logs into a new directory while they stay in use",
+               "  vlog --cluster localhost:7400 backup /backups/monday\n"
+               "  vlog --dir /backups/monday verify\n\n"
+               "The backup holds every record that was acknowledged before the command began and\n"
+               "is not trimmed. 'vlog --dir' reads it, and 'vlogd --init --restore' makes a new\n"
+               "cluster from it. With TLS, run it as an operator. With --log, only that log is\n"
+               "copied.\n",
+               [target](Shell& shell) { return BackUp(shell, *target); });
+  backup->add_option("DIR", *target, "A directory that is empty or does not exist")
+      ->required()
+      ->check([](const std::string& path) { return path.empty() ? "must not be empty" : ""; });
+  line.AddFormat(backup);
 }
 
 }  // namespace vlog::cli

@@ -7,18 +7,24 @@
 namespace vlog::cli {
 namespace {
 
+constexpr char kFewerCopiesHelp[] =
+    "Allow fewer than three replicas, or fewer than a log's policy, if too few nodes remain";
+
 void AddStatus(CommandLine& line) {
-  CLI::App* status =
-      line.Add("status", "Show the health of a cluster's nodes and logs",
-               "  vlog --cluster localhost:7400 status\n"
-               "  vlog --cluster db1:7400,db2:7400 status --format json\n\n"
-               "LEADER is the sequencer or the elected leader. LAG is the number of records by\n"
-               "which a replica is behind. A voter whose disk was replaced cannot vote and is\n"
-               "reported under PROBLEM.\n\n"
-               "Exits with status 0 if a majority of the metastore voters and a write quorum of\n"
-               "every log are available, even if some nodes are down. Otherwise exits with\n"
-               "status 1.\n",
-               [](Shell& shell) { return shell.Run(ShowStatus(shell, shell.json())); });
+  auto check = std::make_shared<bool>(false);
+  CLI::App* status = line.Add(
+      "status", "Show the health of a cluster's nodes and logs",
+      "  vlog --cluster localhost:7400 status\n"
+      "  vlog --cluster db1:7400,db2:7400 status --format json\n\n"
+      "LEADER is the sequencer or the elected leader. LAG is the number of records by\n"
+      "which a replica is behind. A voter whose disk was replaced cannot vote and is\n"
+      "reported under PROBLEM.\n\n"
+      "Exits with status 0 if a majority of the metastore voters and a write quorum of\n"
+      "every log are available, even if some nodes are down. Otherwise exits with\n"
+      "status 1. With --check, exits with status 0 only if every record has all its\n"
+      "replicas and nothing is unknown.\n",
+      [check](Shell& shell) { return shell.Run(ShowStatus(shell, shell.json(), *check)); });
+  status->add_flag("--check", *check, "Fail on any replication problem");
   line.AddFormat(status, "table");
 }
 
@@ -43,13 +49,15 @@ void AddOperations(CommandLine& line) {
       "left under-replicated get a replica on it.\n",
       [node](Shell& shell) { return shell.Run(UndrainNode(shell, *node)); });
   AddNumber(undrain, "NODE", node.get(), "Node ID")->required();
+  auto fewer = std::make_shared<bool>(false);
   CLI::App* remove = line.Add(
       "remove", "Permanently remove a node from the cluster",
       "  vlog --cluster localhost:7400 remove 3\n\n"
       "Drains the node, re-replicates its sealed segments, retires its disk and forgets its\n"
-      "address. The node then stops by itself. The remaining nodes must be able to hold all\n"
-      "replicas. The node may be down. If the command is interrupted, run it again.\n",
-      [node](Shell& shell) { return shell.Run(RemoveNode(shell, *node)); });
+      "address. The node then stops by itself. The node may be down. If the command is\n"
+      "interrupted, run it again.\n",
+      [node, fewer](Shell& shell) { return shell.Run(RemoveNode(shell, *node, *fewer)); });
+  remove->add_flag("--allow-fewer-copies", *fewer, kFewerCopiesHelp);
   AddNumber(remove, "NODE", node.get(), "Node ID")->required();
   CLI::App* replace = line.Add(
       "replace-disk", "Register a node's new disk in place of a lost or wiped one",
@@ -70,7 +78,7 @@ void AddRehome(CommandLine& line) {
       "  vlog --cluster localhost:7400 rehome --dry-run\n"
       "  vlog --cluster localhost:7400 rehome              # all logs\n"
       "  vlog --cluster localhost:7400 --log orders rehome --segment 3\n\n"
-      "Moves segments that are under-replicated or have a replica on a node that is\n"
+      "Repairs segments that lack replicas or records, or have a replica on a node that is\n"
       "drained, is unreachable or has a new disk. The log stays available. Prints one\n"
       "line per segment and exits with status 1 if any segment could not be moved. If the\n"
       "command is interrupted, run it again.\n",
@@ -81,6 +89,7 @@ void AddRehome(CommandLine& line) {
       });
   AddNumber(rehome, "--segment", &options->segment,
             "Move only the segment with this index (see 'vlog chain')");
+  rehome->add_flag("--allow-fewer-copies", options->allow_fewer_copies, kFewerCopiesHelp);
   rehome->add_flag("--dry-run", options->dry_run, "Show what would be moved without moving it");
   line.AddFormat(rehome);
 }

@@ -107,12 +107,12 @@ Task<int> UndrainNode(Shell& shell, NodeId node) {
   co_return kDone;
 }
 
-Task<int> RemoveNode(Shell& shell, NodeId node) {
+Task<int> RemoveNode(Shell& shell, NodeId node, bool allow_fewer_copies) {
   StatusOr<client::Cluster*> cluster = co_await shell.OpenCluster();
   if (!cluster.ok()) co_return Fail(cluster.status());
   client::Progress tell = PrintTo(shell);
   StatusOr<client::OperationResult> result =
-      co_await client::Remove(**cluster, node, std::move(tell));
+      co_await client::Remove(**cluster, node, std::move(tell), allow_fewer_copies);
   if (!result.ok()) co_return Fail(result.status(), kAgain);
   if (!shell.json()) PrintNotes(*result, shell.out());
   std::string end = result->changed ? " is removed" : " was removed already";

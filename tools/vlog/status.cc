@@ -1,21 +1,62 @@
 // vlog status: the nodes of a cluster, what they do, and how its logs fare.
+#include "client/log_health.h"
 #include "commands.h"
 #include "exit_code.h"
 #include "status_text.h"
 
 namespace vlog::cli {
 
-Task<int> ShowStatus(Shell& shell, bool json) {
+namespace {
+
+constexpr int kCheckRounds = 10;
+constexpr Duration kCheckPause = std::chrono::milliseconds(200);
+
+// The logs whose only problems may pass in a moment: a replica lags, or no leader is elected.
+std::vector<std::string> UnsettledLogs(const client::ClusterView& view) {
+  auto may_pass = [](const client::LogProblem& each) {
+    return each.problem.fault == virtuallog::Fault::kLagging ||
+           each.problem.fault == virtuallog::Fault::kUnknown;
+  };
+  std::vector<std::string> names;
+  for (const client::LogView& log : view.logs) {
+    std::vector<client::LogProblem> problems = client::ProblemsOf(view, log);
+    if (!problems.empty() && std::all_of(problems.begin(), problems.end(), may_pass)) {
+      names.push_back(log.name);
+    }
+  }
+  return names;
+}
+
+// A tail check makes an idle log elect a leader, which brings its followers up to date.
+Task<void> WakeLogs(client::Cluster* cluster, std::vector<std::string> names) {
+  for (const std::string& name : names) {
+    StatusOr<virtuallog::SharedLog*> log = co_await cluster->OpenLog(name);
+    if (log.ok()) (void)co_await (*log)->CheckTail();
+  }
+  (void)co_await cluster->env().scheduler().Sleep(kCheckPause);
+}
+
+}  // namespace
+
+Task<int> ShowStatus(Shell& shell, bool json, bool check) {
   StatusOr<client::Cluster*> opened = co_await shell.OpenCluster();
   if (!opened.ok()) co_return Fail(opened.status());
   client::LookOptions options;
+  options.survey = true;
   client::ClusterView view = co_await client::Look(**opened, options);
+  for (int round = 1; check && round < kCheckRounds; ++round) {
+    std::vector<std::string> unsettled = UnsettledLogs(view);
+    if (unsettled.empty()) break;
+    co_await WakeLogs(*opened, std::move(unsettled));
+    view = co_await client::Look(**opened, options);
+  }
   if (json) {
     shell.out().Line(ClusterStatusJson(view));
   } else {
-    shell.out().Write(StatusTable(view));
+    shell.out().Write(StatusTable(view, check));
   }
-  co_return QuorumsLive(view) ? kDone : kNotDone;
+  bool good = check ? IsReplicated(view) : QuorumsLive(view);
+  co_return good ? kDone : kNotDone;
 }
 
 }  // namespace vlog::cli

@@ -106,10 +106,23 @@ std::string CopyJson(const CopyHealth& copy) {
   return json.Finish();
 }
 
+std::string ProblemsJson(const ClusterView& view, const LogView& log) {
+  JsonArray problems;
+  for (const client::LogProblem& each : client::ProblemsOf(view, log)) {
+    JsonArray segments;
+    for (SegmentIndex index : each.segments) segments.Raw(std::to_string(index.value()));
+    JsonObject one;
+    one.Text("problem", ToString(each.problem.fault)).Text("text", each.problem.text);
+    problems.Raw(one.Raw("segments", segments.Finish()).Finish());
+  }
+  return problems.Finish();
+}
+
 std::string LogJson(const ClusterView& view, const LogView& log, const LogHealth& health) {
   JsonObject json;
   json.Text("log", log.name).Bool("ok", health.has_quorum).Text("problem", health.problem);
   json.Bool("ended", log.ended).Number("tail", health.tail.value());
+  json.Bool("tail_known", health.tail_known).Raw("problems", ProblemsJson(view, log));
   JsonArray flagged;
   for (const client::SegmentView& segment : health.under_replicated) {
     JsonObject one;
@@ -161,7 +174,7 @@ std::string ClusterStatusJson(const ClusterView& view) {
     if (!log.deleted) unfinished.Raw(JsonString(log.name));
   }
   json.Raw("logs", logs.Finish()).Raw("unreadable", unreadable.Finish());
-  json.Raw("unfinished", unfinished.Finish());
+  json.Raw("unfinished", unfinished.Finish()).Bool("replicated", IsReplicated(view));
   return json.Finish();
 }
 

@@ -176,13 +176,34 @@ std::string LogTable(const ClusterView& view, const std::vector<LogHealth>& logs
     }
     std::vector<NodeId> leaders = client::NodesOf(health.sequencers);
     if (health.leader) leaders.push_back(*health.leader);
-    rows.push_back({log.name, std::to_string(log.open_segment()->index.value()),
-                    log.open_segment()->kind, std::to_string(health.tail.value()),
-                    absl::StrCat(health.write_quorum, "/", health.copies.size()),
-                    WantedText(log.policy), leaders.empty() ? "-" : client::Listed(leaders),
-                    CopiesText(health), health.problem});
+    rows.push_back(
+        {log.name, std::to_string(log.open_segment()->index.value()), log.open_segment()->kind,
+         health.tail_known ? std::to_string(health.tail.value()) : "?",
+         absl::StrCat(health.write_quorum, "/", health.copies.size()), WantedText(log.policy),
+         leaders.empty() ? "-" : client::Listed(leaders), CopiesText(health), health.problem});
   }
   return Table(rows, {"SEGMENT", "TAIL", "LEADER"});
+}
+
+// "log a: segments 0, 1, 2: node 3 lacks records"
+std::string ProblemsText(const ClusterView& view, const LogView& log, bool all) {
+  constexpr size_t kMostListed = 8;
+  std::string text;
+  for (client::LogProblem& each : client::ProblemsOf(view, log)) {
+    if (!all && each.problem.fault == virtuallog::Fault::kUnknown) continue;
+    if (!all && log.open_segment() != nullptr) std::erase(each.segments, log.open_segment()->index);
+    if (each.segments.empty()) continue;
+    absl::StrAppend(&text, "log ", log.name,
+                    each.segments.size() == 1 ? ": segment " : ": segments ");
+    for (size_t i = 0; i < std::min(each.segments.size(), kMostListed); ++i) {
+      absl::StrAppend(&text, i == 0 ? "" : ", ", each.segments[i].value());
+    }
+    if (each.segments.size() > kMostListed) {
+      absl::StrAppend(&text, " and ", each.segments.size() - kMostListed, " more");
+    }
+    absl::StrAppend(&text, ": ", each.problem.text, "\n");
+  }
+  return text;
 }
 
 std::string FlagText(const LogView& log, const client::SegmentView& segment) {
@@ -203,13 +224,19 @@ bool QuorumsLive(const ClusterView& view) {
          std::all_of(logs.begin(), logs.end(), live);
 }
 
-std::string StatusTable(const ClusterView& view) {
+bool IsReplicated(const ClusterView& view) {
+  auto is_clean = [&view](const LogView& log) { return client::ProblemsOf(view, log).empty(); };
+  return QuorumsLive(view) && std::all_of(view.logs.begin(), view.logs.end(), is_clean);
+}
+
+std::string StatusTable(const ClusterView& view, bool all_problems) {
   std::vector<LogHealth> logs = HealthOfAll(view);
   std::string text = "cluster " + server::HexIdText(view.cluster.value()) + "\n" +
                      Printable(MetastoreLine(view)) + "\n\n" + NodeTable(view, logs);
   text += MembershipText(view) + TlsText(view);
   if (!logs.empty()) text += "\n" + LogTable(view, logs);
   for (const LogView& log : view.logs) {
+    text += ProblemsText(view, log, all_problems);
     for (const client::SegmentView& segment : log.segments) text += FlagText(log, segment);
   }
   for (const LogView& log : view.unfinished) {

@@ -12,7 +12,11 @@ namespace vlog::cli {
 // log's open segment as its write quorum has. Single nodes may be away.
 bool QuorumsLive(const client::ClusterView& view);
 
-std::string StatusTable(const client::ClusterView& view);
+// The same, and the reconciler finds no problem and nothing unknown in any segment.
+bool IsReplicated(const client::ClusterView& view);
+
+// `all_problems`: also those that the tables show, and what is unknown.
+std::string StatusTable(const client::ClusterView& view, bool all_problems = false);
 // One object; fields are added to it, never renamed.
 std::string ClusterStatusJson(const client::ClusterView& view);
 

@@ -8,6 +8,7 @@
 
 #include "certificates.h"
 #include "program.h"
+#include "recovery.h"
 #include "server/config.h"
 #include "server/config/keys.h"
 #include "server/config/values.h"
@@ -26,6 +27,11 @@ constexpr char kHelpHead[] =
     "       vlogd [--config FILE] [settings] --check-config\n"
     "                                                   print the effective settings and\n"
     "                                                   their sources, then exit\n"
+    "       vlogd [--config FILE] [settings] --init --restore DIR\n"
+    "                                                   initialize the first node of a new\n"
+    "                                                   cluster from the backup in DIR\n"
+    "       vlogd --recover DIR DATA_DIR...             write a backup to DIR from the data\n"
+    "                                                   directories of stopped nodes\n"
     "       vlogd --help | --version\n"
     "\n"
     "To run three nodes with mutual TLS on one machine, first create the certificates, which\n"
@@ -64,6 +70,8 @@ constexpr char kEmptyStandIn[] = "\x01";
 struct Arguments {
   std::string config_file;
   std::map<std::string, std::string> flags;
+  std::string restore;
+  std::vector<std::string> recover;  // the target, then the data directories
   bool init = false;
   bool check_config = false;
   bool help = false;
@@ -84,6 +92,8 @@ void Declare(CLI::App* app, Arguments* arguments) {
   // Of a flag that is given twice the last one counts, so that scripts can add to what they got.
   auto last = CLI::MultiOptionPolicy::TakeLast;
   app->add_option("--config", arguments->config_file)->multi_option_policy(last);
+  app->add_option("--restore", arguments->restore)->multi_option_policy(last);
+  app->add_option("--recover", arguments->recover);
   for (const auto& row : server::NodeRows()) {
     std::string name = row.key.FlagName();
     auto take = [arguments, name](const std::string& text) {
@@ -134,6 +144,17 @@ int Run(const Arguments& arguments) {
   if (arguments.init && arguments.check_config) {
     return Complain("--init and --check-config are two different things; give one of them");
   }
+  if (!arguments.recover.empty()) {
+    const std::vector<std::string>& paths = arguments.recover;
+    bool other = arguments.init || arguments.check_config || !arguments.restore.empty();
+    if (other || paths.size() < 2 || std::count(paths.begin(), paths.end(), kEmptyStandIn) > 0) {
+      return Complain("use 'vlogd --recover DIR DATA_DIR...', where DIR is the backup to write");
+    }
+    return RecoverDisks(paths[0], {paths.begin() + 1, paths.end()});
+  }
+  if (!arguments.restore.empty() && (!arguments.init || arguments.restore == kEmptyStandIn)) {
+    return Complain("use 'vlogd --init --restore DIR', which formats an empty data directory");
+  }
   StatusOr<server::LoadedConfig> loaded = Load(arguments);
   if (!loaded.ok()) {
     return Complain(Message(loaded.status()) +
@@ -147,7 +168,7 @@ int Run(const Arguments& arguments) {
     std::printf("%s", server::EffectiveConfigText(*loaded).c_str());
     return kGood;
   }
-  if (arguments.init) return FormatNode(*loaded);
+  if (arguments.init) return FormatNode(*loaded, arguments.restore);
   return RunNode(*loaded, [arguments] { return Load(arguments); });
 }
 

@@ -12,6 +12,7 @@
 #include <optional>
 
 #include "async/task_group.h"
+#include "backup/restore.h"
 #include "certificates.h"
 #include "client/kinds.h"
 #include "env/real/http/http_server.h"
@@ -241,9 +242,9 @@ ExitCode Complain(const Status& why, ExitCode code = kFailed) {
   return code;
 }
 
-Task<void> Format(env::Env& env, server::FormatRequest request,
+Task<void> Format(Task<StatusOr<server::NodeIdentity>> formatting,
                   std::shared_ptr<StatusOr<server::NodeIdentity>> result) {
-  *result = co_await server::FormatDataDirectory(env, std::move(request));
+  *result = co_await std::move(formatting);
 }
 
 }  // namespace
@@ -259,7 +260,7 @@ ExitCode RunNode(server::LoadedConfig loaded, Reload reload) {
   return program.Run();
 }
 
-ExitCode FormatNode(server::LoadedConfig loaded) {
+ExitCode FormatNode(server::LoadedConfig loaded, const std::string& backup) {
   StatusOr<std::shared_ptr<env::TlsSecurity>> security = OpenCertificates(&loaded);
   if (!security.ok()) return Complain(security.status(), kUsage);
   const server::NodeConfig& config = loaded.config;
@@ -272,7 +273,16 @@ ExitCode FormatNode(server::LoadedConfig loaded) {
   bool is_new = !request.cluster.has_value();
   Status none = absl::UnknownError("not formatted");
   auto result = std::make_shared<StatusOr<server::NodeIdentity>>(none);
-  async::SpawnRoot(loop.get_executor(), Format(*env, std::move(request), result));
+  std::shared_ptr<env::Env> source;
+  if (!backup.empty()) source = env::NewRealEnv(loop.get_executor(), backup);
+  auto tell = [](const backup::SavedLog& log) {
+    std::fprintf(stderr, "vlogd: %s\n", backup::DescribeRanges(log).c_str());
+  };
+  Task<StatusOr<server::NodeIdentity>> formatting =
+      source == nullptr
+          ? server::FormatDataDirectory(*env, request)
+          : backup::Restore(env.get(), source, request, config.storage.segment_size, tell);
+  async::SpawnRoot(loop.get_executor(), Format(std::move(formatting), result));
   loop.run();
   if (!result->ok()) return Complain(result->status());
   std::string id = server::HexIdText((*result)->cluster.value());

@@ -16,7 +16,8 @@ enum ExitCode {
 };
 
 // Prints the cluster's id to stdout, and nothing else there.
-ExitCode FormatNode(server::LoadedConfig loaded);
+// With `backup`, the node begins a new cluster with the logs in that directory.
+ExitCode FormatNode(server::LoadedConfig loaded, const std::string& backup);
 // `reload` reads the configuration again, after a SIGHUP; only tls.mode comes into force then.
 ExitCode RunNode(server::LoadedConfig loaded,
                  std::function<StatusOr<server::LoadedConfig>()> reload);

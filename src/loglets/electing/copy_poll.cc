@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "loglets/on_nodes/copies_core.h"
 #include "loglets/on_nodes/copy_poll.h"
 
 namespace vlog::loglets::electing {
@@ -75,6 +76,28 @@ Task<std::vector<CopyWord>> PollCopies(std::shared_ptr<ReplicaClient> client, Of
     client->Ask(number, kReadVerb, std::move(request), client->timing().read, std::move(heard));
   }
   return on_nodes::CopyPoll::Await(std::move(poll));
+}
+
+Task<std::vector<Inventory>> SurveyMembers(std::shared_ptr<ReplicaClient> client,
+                                           std::vector<NodeId> nodes) {
+  std::vector<Inventory> inventories;
+  for (size_t member = 0; member < client->members(); ++member) {
+    if (!on_nodes::Contains(nodes, client->NodeOf(member))) continue;
+    ReplicaRequest request;
+    StatusOr<ReplicaReply> reply =
+        co_await client->Run(member, kStatusVerb, std::move(request), client->timing().read);
+    Inventory& inventory = inventories.emplace_back();
+    inventory.node = client->NodeOf(member);
+    if (!reply.ok()) continue;
+    const Word& word = reply->word;
+    if (word.code == Code::kLost) inventory.state = Inventory::State::kLost;
+    if (word.code != Code::kOk && word.code != Code::kGone) continue;
+    bool serves = client->params.members[member].serves;
+    inventory.state = serves ? Inventory::State::kServes : Inventory::State::kOnlyVotes;
+    inventory.trim = word.code == Code::kGone ? kMaxOffset : word.trim;
+    inventory.tail = word.applied_end;
+  }
+  co_return inventories;
 }
 
 }  // namespace vlog::loglets::electing

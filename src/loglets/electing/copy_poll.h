@@ -14,6 +14,10 @@ namespace vlog::loglets::electing {
 // what is applied is certain to be what was decided.
 Task<std::vector<CopyWord>> PollCopies(std::shared_ptr<ReplicaClient> client, Offset offset);
 
+// As LogletKind::Survey().
+Task<std::vector<Inventory>> SurveyMembers(std::shared_ptr<ReplicaClient> client,
+                                           std::vector<NodeId> nodes);
+
 }  // namespace vlog::loglets::electing
 
 #endif  // VLOG_LOGLETS_ELECTING_COPY_POLL_H_

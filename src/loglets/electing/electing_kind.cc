@@ -84,6 +84,14 @@ class ElectingKind final : public LogletKind {
     co_return co_await electing::PollCopies(std::move(client), offset);
   }
 
+  Task<std::vector<Inventory>> Survey(LogletId id, std::string params,
+                                      std::vector<NodeId> nodes) override {
+    StatusOr<Params> decoded = electing::DecodeParams(params);
+    if (!decoded.ok()) co_return std::vector<Inventory>();
+    std::shared_ptr<ReplicaClient> client = NewClient(std::move(id), *decoded);
+    co_return co_await electing::SurveyMembers(std::move(client), std::move(nodes));
+  }
+
   Task<Status> Prepare(LogletId id, std::string params) override {
     StatusOr<Params> decoded = electing::DecodeParams(params);
     VLOG_CO_RETURN_IF_ERROR(decoded);
@@ -114,6 +122,7 @@ class ElectingKind final : public LogletKind {
     wanted.least = from->write_quorum;
     wanted.preferred = request.policy.candidates;
     wanted.replace_silent = request.replace_silent;
+    wanted.resize = request.resize;
     wanted.in_service = co_await InService();
     if (wanted.in_service.empty()) {
       co_return absl::UnavailableError("nobody tells which nodes are in service");
@@ -199,6 +208,22 @@ class ElectingKind final : public LogletKind {
   const ElectingKindOptions options_;
 };
 
+Remains RemainsOfCopy(const electing::CopyState* copy) {
+  Remains remains;
+  remains.trim = copy->trim_point();
+  remains.committed = remains.tail = copy->tail();
+  remains.find = [copy](Offset from, Offset to) {
+    auto [begin, end] = copy->Find(from, to);
+    return Remains::Place{begin, end};
+  };
+  remains.to_batch = [](const storage::Entry& entry) -> std::optional<StoredBatch> {
+    StatusOr<StoredBatch> batch = electing::CopyState::ToBatch(entry);
+    if (!batch.ok()) return std::nullopt;
+    return *std::move(batch);
+  };
+  return remains;
+}
+
 class ElectingHostable final : public HostableKind {
  public:
   explicit ElectingHostable(ReplicaKind kind) : kind_(std::move(kind)) {}
@@ -211,6 +236,21 @@ class ElectingHostable final : public HostableKind {
   }
   std::unique_ptr<KindHost> Host(HostContext context) override {
     return std::make_unique<electing::ReplicaHost>(context, kind_);
+  }
+
+  std::vector<Remains> Salvage(const storage::StreamTable& streams,
+                               const LogletId& id) const override {
+    std::vector<Remains> all;
+    if (const storage::Stream* copy = streams.Find(electing::ReplicaStreamKey(kind_.copies, id))) {
+      all.push_back(RemainsOfCopy(static_cast<const electing::CopyState*>(copy->state.get())));
+      all.back().stream = copy->id;
+    }
+    const storage::Stream* own = streams.Find(electing::ReplicaStreamKey(kind_.stream_kind, id));
+    if (own != nullptr && kind_.salvage) {
+      all.push_back(kind_.salvage(*own->state));
+      all.back().stream = own->id;
+    }
+    return all;
   }
 
  private:

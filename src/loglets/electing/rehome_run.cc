@@ -21,10 +21,12 @@ RehomeRun::RehomeRun(Order order, RehomeTiming timing)
     : order_(std::move(order)), timing_(timing), scheduler_(order_.before->env.scheduler()) {
   const on_nodes::Home& home = order_.home;
   for (size_t place = 0; place < home.replicas.size(); ++place) {
-    seats_.push_back({home.comes[place] ? order_.after : order_.before, place, true, {}, false});
+    bool comes = home.comes[place];
+    seats_.push_back(
+        {comes ? order_.after : order_.before, comes ? place : home.was[place], place, {}, false});
   }
   for (const Replica& replica : home.leaving) {
-    seats_.push_back({order_.before, *order_.before->params.Find(replica), false, {}, false});
+    seats_.push_back({order_.before, *order_.before->params.Find(replica), {}, {}, false});
   }
   result_.holds.resize(home.replicas.size());
 }
@@ -32,15 +34,23 @@ RehomeRun::RehomeRun(Order order, RehomeTiming timing)
 // Whoever comes has the roles of who leaves. It is no replica, however much its node lost.
 Params RehomeRun::ParamsOf(const Params& before, const on_nodes::Home& home) {
   Params params = before;
-  for (size_t place = 0; place < params.members.size(); ++place) {
-    if (!home.comes[place]) continue;
-    Member& member = params.members[place];
-    if (member.replica.node == params.first_leader) {
-      params.first_leader = home.replicas[place].node;
+  params.members.clear();
+  for (size_t place = 0; place < home.replicas.size(); ++place) {
+    Member member = place < home.was.size() ? before.members[home.was[place]] : Member();
+    if (home.comes[place]) {
+      if (member.replica.node == params.first_leader) {
+        params.first_leader = home.replicas[place].node;
+      }
+      member.replica = home.replicas[place];
+      member.born = Incarnation();
     }
-    member.replica = home.replicas[place];
-    member.born = Incarnation();
+    params.members.push_back(member);
   }
+  if (!home.resized) return params;
+  // Every member holds all records now, so roles are no longer needed.
+  for (Member& member : params.members) member.votes = member.serves = true;
+  params.write_quorum = static_cast<uint32_t>(params.members.size() / 2 + 1);
+  if (!params.Find(params.first_leader)) params.first_leader = home.replicas.front().node;
   return params;
 }
 
@@ -73,7 +83,7 @@ Task<StatusOr<RehomeRun::Outcome>> RehomeRun::Attempt() {
 // ---- who has what ----
 
 bool RehomeRun::Lives(const Seat& seat) const {
-  return !seat.at_home || order_.home.lives[seat.member];
+  return !seat.place || order_.home.lives[*seat.place];
 }
 
 bool RehomeRun::IsWhole(const Seat& seat) const {
@@ -82,7 +92,7 @@ bool RehomeRun::IsWhole(const Seat& seat) const {
 }
 
 bool RehomeRun::IsBehind(const Seat& seat) const {
-  bool member = seat.at_home && !order_.home.comes[seat.member];
+  bool member = seat.place && !order_.home.comes[*seat.place];
   return member && seat.word && seat.word->code == Code::kOk && !IsWhole(seat);
 }
 
@@ -149,7 +159,7 @@ Task<StatusOr<Offset>> RehomeRun::FindBegin(Offset trim) {
 }
 
 Task<StatusOr<RehomeRun::Outcome>> RehomeRun::Copy(Offset begin) {
-  for (Seat& seat : seats_) seat.fills = seat.at_home && seat.word && !IsWhole(seat);
+  for (Seat& seat : seats_) seat.fills = seat.place && seat.word && !IsWhole(seat);
   // How far an earlier one came.
   std::vector<StoredBatch> nothing;
   Status begun = co_await Fill(begin, begin, std::move(nothing));
@@ -227,14 +237,15 @@ Task<Status> RehomeRun::SettleHome() {
   for (size_t place = 0; place < result_.holds.size(); ++place) {
     Seat& seat = seats_[place];
     seat.client = order_.after;
+    seat.member = place;
     whole.push_back(IsWhole(seat));
   }
-  Whom holds = [this](const Seat& seat) { return seat.at_home && IsWhole(seat); };
+  Whom holds = [this](const Seat& seat) { return seat.place && IsWhole(seat); };
   Status asked = co_await Ask(kTrimVerb, std::move(request), timing_.answer, holds);
   VLOG_CO_RETURN_IF_ERROR(asked);
   for (size_t place = 0; place < whole.size(); ++place) {
     result_.holds[place] = IsWhole(seats_[place]) && seats_[place].word->trim >= trim;
-    bool needed = whole[place] || order_.home.comes[place];
+    bool needed = whole[place] || order_.home.comes[place] || order_.home.resized;
     if (!needed || result_.holds[place]) continue;
     const char* why = whole[place] ? " does not serve it" : " did not take all of it";
     co_return absl::UnavailableError(

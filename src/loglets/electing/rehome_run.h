@@ -69,9 +69,9 @@ class RehomeRun : public std::enable_shared_from_this<RehomeRun> {
   struct Seat {
     std::shared_ptr<ReplicaClient> client;
     size_t member = 0;
-    bool at_home = false;      // of the new home
-    std::optional<Word> word;  // its last one; none: it does not answer
-    bool fills = false;        // it lacks a part, and is given it
+    std::optional<size_t> place;  // in the new home; none: it leaves
+    std::optional<Word> word;     // its last one; none: it does not answer
+    bool fills = false;           // it lacks a part, and is given it
   };
   using Whom = std::function<bool(const Seat&)>;
   Task<StatusOr<Outcome>> Attempt();

@@ -121,6 +121,9 @@ void ReplicaHost::Serve(Verb verb, rpc::Request in, rpc::Responder respond) {
   if (verb == kFillVerb) return copies_->Fill(*std::move(request), std::move(respond));
   if (IsCopy(request->loglet)) return copies_->Serve(verb, *std::move(request), std::move(respond));
   if (!replicas_.contains(request->loglet)) {
+    std::optional<ReplicaReply> stored;
+    if (verb == kStatusVerb) stored = SealedStatus(request->loglet);
+    if (stored) return respond(Encode(*stored));
     Status believed = context_.Believes(in, request->loglet, request->params);
     if (!believed.ok()) return respond(believed);
   }
@@ -138,6 +141,20 @@ void ReplicaHost::Serve(Verb verb, rpc::Request in, rpc::Responder respond) {
 bool ReplicaHost::HasReplica(const LogletId& id) const {
   std::string key = ReplicaStreamKey(shared_->kind.stream_kind, id);
   return context_.journal.streams().Find(key) != nullptr;
+}
+
+std::optional<ReplicaReply> ReplicaHost::SealedStatus(const LogletId& id) const {
+  const ReplicaKind& kind = shared_->kind;
+  const storage::Stream* stream =
+      context_.journal.streams().Find(ReplicaStreamKey(kind.stream_kind, id));
+  if (stream == nullptr || !context_.journal.damage().empty()) return std::nullopt;
+  StateView view = kind.view(*stream->state);
+  if (!view.sealed) return std::nullopt;
+  ReplicaReply reply;
+  reply.offset = reply.word.applied_end = view.applied_end;
+  reply.word.trim = view.trim;
+  reply.word.sealed = true;
+  return reply;
 }
 
 bool ReplicaHost::IsCopy(const LogletId& id) const {

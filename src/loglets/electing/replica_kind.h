@@ -10,6 +10,7 @@
 
 #include "loglets/electing/params.h"
 #include "loglets/electing/replica_core.h"
+#include "loglets/remains.h"
 #include "rpc/message.h"
 #include "storage/stream_table.h"
 
@@ -50,6 +51,8 @@ struct ReplicaKind {
   // What this kind cannot do with parameters that are valid for others (roles apart, quorums of any
   // size): kInvalidArgument says so. Null: it takes all.
   std::function<Status(const Params& params)> check;
+  // For HostableKind::Salvage(), without the stream's id. May be null.
+  std::function<Remains(const storage::StreamState& state)> salvage;
 };
 
 }  // namespace vlog::loglets::electing

@@ -20,8 +20,7 @@ bool Serves(const Census& answers, const Replica& replica) {
 std::string WhyLeave(const HomeWanted& wanted, const Census& answers, const Replica& replica) {
   if (!answers.contains(replica.node)) return wanted.replace_silent ? "does not answer" : "";
   if (!Serves(answers, replica)) return "has another disk";
-  if (!Contains(wanted.in_service, replica.node)) return "is not in service";
-  return wanted.unfit.contains(replica.node) ? "lacks records in the middle" : "";
+  return Contains(wanted.in_service, replica.node) ? "" : "is not in service";
 }
 
 // Nodes without a copy that could take one, the preferred first.
@@ -49,6 +48,35 @@ std::optional<Replica> SuccessorOf(const HomeWanted& wanted, const Census& answe
   return first;
 }
 
+void NoteChange(NodeId node, const std::string& what, Home* home) {
+  absl::StrAppend(&home->what, home->what.empty() ? "" : "; ", "node ", node.value(), " ", what);
+}
+
+// Drops the replicas that are out of service and have no successor, or adds some from `spares`.
+Home Resized(const HomeWanted& wanted, const std::vector<Replica>& spares, Home home) {
+  for (size_t place = home.replicas.size(); place-- > 0;) {
+    Replica replica = home.replicas[place];
+    bool may = wanted.resize.fewest > 0 && home.replicas.size() > wanted.resize.fewest;
+    if (!may || Contains(wanted.in_service, replica.node)) continue;
+    NoteChange(replica.node, "is not in service and gives up its replica", &home);
+    if (home.lives[place]) home.leaving.push_back(replica);
+    auto at = static_cast<std::ptrdiff_t>(place);
+    home.replicas.erase(home.replicas.begin() + at);
+    home.lives.erase(home.lives.begin() + at);
+    home.comes.erase(home.comes.begin() + at);
+    home.was.erase(home.was.begin() + at);
+  }
+  for (const Replica& spare : spares) {
+    if (home.replicas.size() >= wanted.resize.most) break;
+    NoteChange(spare.node, "gets a replica", &home);
+    home.replicas.push_back(spare);
+    home.lives.push_back(true);
+    home.comes.push_back(true);
+  }
+  home.resized = home.replicas.size() != wanted.from.size();
+  return home;
+}
+
 }  // namespace
 
 std::vector<NodeId> HomeCandidates(const HomeWanted& wanted) {
@@ -73,14 +101,18 @@ StatusOr<Home> ChooseHome(const HomeWanted& wanted, const Census& answers) {
     std::optional<Replica> successor;
     if (!why.empty()) successor = SuccessorOf(wanted, answers, replica, &spares);
     if (successor) {
-      absl::StrAppend(&home.what, home.what.empty() ? "" : "; ", "node ", replica.node.value(), " ",
-                      why, ", node ", successor->node.value(), " takes its place");
+      NoteChange(replica.node,
+                 absl::StrCat(why, ", node ", successor->node.value(), " takes its place"), &home);
       if (Serves(answers, replica)) home.leaving.push_back(replica);
       replica = *successor;
     }
+    home.was.push_back(home.was.size());
     home.comes.push_back(successor.has_value());
     home.lives.push_back(Serves(answers, replica));
   }
+  Home resized = Resized(wanted, spares, home);
+  bool all_live = std::count(resized.lives.begin(), resized.lives.end(), false) == 0;
+  if (resized.resized && all_live) return resized;
   auto living = static_cast<size_t>(std::count(home.lives.begin(), home.lives.end(), true));
   if (living < wanted.least) {
     return absl::UnavailableError(absl::StrCat(

@@ -3,12 +3,12 @@
 #ifndef VLOG_LOGLETS_ON_NODES_HOME_CORE_H_
 #define VLOG_LOGLETS_ON_NODES_HOME_CORE_H_
 
-#include <set>
 #include <string>
 #include <vector>
 
 #include "base/ids.h"
 #include "base/status.h"
+#include "loglets/copies.h"
 #include "loglets/on_nodes/copies_core.h"
 
 namespace vlog::loglets::on_nodes {
@@ -19,15 +19,19 @@ struct HomeWanted {
   std::vector<NodeId> in_service;  // may hold copies that they do not hold yet
   std::vector<NodeId> preferred;   // those of them that come first
   bool replace_silent = true;      // false: who does not answer keeps its place
-  std::set<NodeId> unfit = {};     // hold a part that cannot be made whole any more
+  Resize resize = {};
 };
 
 struct Home {
-  std::vector<Replica> replicas;  // as many as before, each in its own place or its successor's
+  std::vector<Replica> replicas;  // in their old order; those that are added come last
   std::vector<bool> lives;        // by place: it answers
   std::vector<bool> comes;        // by place: it is new
+  std::vector<size_t> was;        // by place, but for those that are added: its old place
   std::vector<Replica> leaving;   // that answer: their copies are read, nothing is written there
   std::string what;               // who left and why, and who came; "" if nobody did
+  // The number of replicas changes, and so do the quorums. Each replica must then be complete and
+  // sealed before the chain names it: two that lag could otherwise form a new majority.
+  bool resized = false;
 };
 
 // Who may be asked whether they live.
@@ -36,6 +40,7 @@ std::vector<NodeId> HomeCandidates(const HomeWanted& wanted);
 // A copy stays as long as its node answers with its disk and is in service. Else a node that
 // answers and is in service takes its place: itself with its new disk, then the preferred ones.
 // Without one it stays, whatever became of it: the others may still hold what they held.
+// The number of replicas changes only if all that result answer.
 // kUnavailable: fewer than `least` would live.
 StatusOr<Home> ChooseHome(const HomeWanted& wanted, const Census& answers);
 

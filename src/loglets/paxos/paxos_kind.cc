@@ -7,6 +7,49 @@
 
 namespace vlog::loglets {
 
+namespace {
+
+// The accepted commands count as a leader would choose them, with no-ops in the gaps.
+Remains RemainsOfAcceptor(const storage::StreamState& state) {
+  const auto* acceptor = static_cast<const paxos::PaxosState*>(&state);
+  auto suffix = std::make_shared<std::map<Offset, Remains::Place>>();  // by first offset
+  auto offsets = std::make_shared<std::map<uint64_t, Offset>>();       // by position
+  electing::AppliedState applied = acceptor->applied();
+  std::pair<uint64_t, uint64_t> rank(0, acceptor->log().end().slot.value());
+  for (const auto& [slot, accepted] : acceptor->accepted()) {
+    Offset first = applied.end();
+    electing::AppliedState::Result result{};
+    uint32_t records = paxos::ApplyCommand(applied, accepted.command, &result);
+    rank = {std::max(rank.first, accepted.ballot.round), slot.value() + 1};
+    if (records == 0) continue;
+    (*suffix)[first] = {accepted.position, accepted.position + records};
+    (*offsets)[accepted.position] = first;
+  }
+  Remains remains;
+  remains.trim = acceptor->log().trim();
+  remains.committed = acceptor->applied().end();
+  remains.tail = applied.end();
+  remains.rank = rank;
+  remains.find = [acceptor, suffix](Offset from, Offset to) {
+    if (from >= acceptor->applied().end()) return std::prev(suffix->upper_bound(from))->second;
+    electing::ReplicaCore::Place place = acceptor->log().FindRecords(from, to);
+    return Remains::Place{place.from, place.to, place.next};
+  };
+  remains.to_batch = [acceptor,
+                      offsets](const storage::Entry& entry) -> std::optional<StoredBatch> {
+    StatusOr<paxos::SlotEntry> read = paxos::PaxosState::ToSlotEntry(entry);
+    if (!read.ok() || read->command.kind != paxos::Command::Kind::kBatch) return std::nullopt;
+    auto undecided = offsets->find(entry.first);
+    std::optional<Offset> first = acceptor->log().OffsetOf(read->slot, entry.first);
+    if (undecided != offsets->end()) first = undecided->second;
+    if (!first) return std::nullopt;
+    return StoredBatch{*first, read->command.ToBatch()};
+  };
+  return remains;
+}
+
+}  // namespace
+
 electing::ReplicaKind paxos::PaxosReplicaKind(PaxosOptions options) {
   electing::ReplicaKind kind;
   kind.name = "paxos";
@@ -22,6 +65,7 @@ electing::ReplicaKind paxos::PaxosReplicaKind(PaxosOptions options) {
     const auto& paxos = static_cast<const paxos::PaxosState&>(state);
     return electing::StateView{paxos.log().trim(), paxos.applied().end(), paxos.applied().sealed()};
   };
+  kind.salvage = RemainsOfAcceptor;
   return kind;
 }
 

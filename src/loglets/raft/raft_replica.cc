@@ -118,6 +118,24 @@ electing::ReplicaKind RaftReplicaKind(RaftOptions options) {
     const AppliedState& applied = raft.log().applied();
     return electing::StateView{raft.trim_point(), applied.end(), applied.sealed()};
   };
+  kind.salvage = [](const storage::StreamState& state) {
+    const auto* raft = static_cast<const RaftState*>(&state);
+    Remains remains;
+    remains.trim = raft->trim_point();
+    remains.committed = raft->log().applied().end();
+    remains.tail = raft->log().end();
+    remains.rank.emplace(raft->last_term().value(), raft->last().value());
+    remains.find = [raft](Offset from, Offset to) {
+      std::optional<RaftState::Place> place = raft->FindRecords(from, to);
+      return place ? Remains::Place{place->from, place->to} : Remains::Place();
+    };
+    remains.to_batch = [](const storage::Entry& entry) -> std::optional<StoredBatch> {
+      StatusOr<StoredEntry> stored = RaftState::ToStored(entry);
+      if (!stored.ok() || stored->entry.type != EntryType::kBatch) return std::nullopt;
+      return StoredBatch{stored->begin, std::move(stored->entry.batch)};
+    };
+    return remains;
+  };
   kind.check = CheckParams;
   kind.majority = true;
   return kind;

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "loglets/on_nodes/copies_core.h"
 #include "loglets/on_nodes/copy_poll.h"
 
 namespace vlog::loglets::sequencer {
@@ -67,6 +68,34 @@ Task<std::vector<CopyWord>> PollCopies(std::shared_ptr<LogletClient> client, Off
     client->AskRead(server, request, std::move(heard));
   }
   return on_nodes::CopyPoll::Await(std::move(poll));
+}
+
+Task<std::vector<Inventory>> SurveyServers(std::shared_ptr<LogletClient> client,
+                                           std::vector<NodeId> nodes) {
+  using Completer = async::Completer<StatusOr<ServerAnswer>>;
+  std::vector<Inventory> inventories;
+  for (size_t server = 0; server < client->params.replica_count(); ++server) {
+    Replica replica = client->params.replicas[server];
+    if (!on_nodes::Contains(nodes, replica.node)) continue;
+    auto start = [client, server, disk = replica.disk](Completer completer) {
+      TimedTailRequest request;
+      request.tail.disk = disk;
+      client->Ask(server, kTailMethod, request, client->timing().trim, std::move(completer));
+    };
+    StatusOr<ServerAnswer> answer =
+        co_await Completer::Await(client->env.scheduler(), std::move(start));
+    Inventory& inventory = inventories.emplace_back();
+    inventory.node = replica.node;
+    if (!answer.ok()) continue;
+    const ServerWord& word = answer->word;
+    bool lost = word.code == ServerCode::kWrongDisk;
+    inventory.state = lost ? Inventory::State::kLost : Inventory::State::kServes;
+    if (lost) continue;
+    inventory.trim = word.code == ServerCode::kGone ? kMaxOffset : word.trim;
+    inventory.holds_from = word.holds_from;
+    inventory.tail = word.durable_tail;
+  }
+  co_return inventories;
 }
 
 }  // namespace vlog::loglets::sequencer

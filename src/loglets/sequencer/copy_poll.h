@@ -13,6 +13,10 @@ namespace vlog::loglets::sequencer {
 // By server.
 Task<std::vector<CopyWord>> PollCopies(std::shared_ptr<LogletClient> client, Offset offset);
 
+// As LogletKind::Survey().
+Task<std::vector<Inventory>> SurveyServers(std::shared_ptr<LogletClient> client,
+                                           std::vector<NodeId> nodes);
+
 }  // namespace vlog::loglets::sequencer
 
 #endif  // VLOG_LOGLETS_SEQUENCER_COPY_POLL_H_

@@ -51,6 +51,11 @@ void LogServerHost::Start() {
   Register(kRepairMethod, rpc::Access::kNode, [this](rpc::Request in, rpc::Responder respond) {
     Serve(in, DecodeRepair(in.header, in.payload), &ServedLoglet::Repair, std::move(respond));
   });
+  Register(kPatchMethod, rpc::Access::kNode, [this](rpc::Request in, rpc::Responder respond) {
+    StatusOr<Addressed<RepairRequest>> request = DecodeRepair(in.header, in.payload);
+    if (request.ok() && dead().Contains(request->loglet)) return respond(GoneRead());
+    Serve(in, std::move(request), &ServedLoglet::Patch, std::move(respond));
+  });
   Register(kTrimMethod, rpc::Access::kNode, [this](rpc::Request in, rpc::Responder respond) {
     Serve(in, DecodeTrim(in.header), &ServedLoglet::Trim, std::move(respond));
   });
@@ -173,6 +178,8 @@ void LogServerHost::DropDead() {
   for (const auto& [id, stream] : context_.journal.streams().streams()) {
     bool ours = stream->kind == kLogServerStreamKind;
     if (ours && dead().Contains(ParseLogServerStreamKey(stream->key))) dropped.push_back(id);
+    bool patch = stream->kind == kPatchStreamKind;
+    if (patch && dead().Contains(ParsePatchStreamKey(stream->key))) dropped.push_back(id);
   }
   for (auto it = loglets_.begin(); it != loglets_.end();) {
     if (dead().Contains(it->first)) {

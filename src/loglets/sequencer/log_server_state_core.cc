@@ -259,8 +259,8 @@ void LogServerState::CheckInvariants() const {
 }
 
 std::unique_ptr<storage::StreamState> NewSequencerStreamState(const std::string& kind) {
-  if (kind == kLogServerStreamKind) return std::make_unique<LogServerState>();
-  return nullptr;
+  if (kind != kLogServerStreamKind && kind != kPatchStreamKind) return nullptr;
+  return std::make_unique<LogServerState>();
 }
 
 }  // namespace vlog::loglets::sequencer

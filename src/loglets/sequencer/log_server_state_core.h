@@ -22,6 +22,7 @@
 namespace vlog::loglets::sequencer {
 
 inline constexpr char kLogServerStreamKind[] = "sequencer";
+inline constexpr char kPatchStreamKind[] = "sequencer-patch";  // see patches.h
 
 enum LogServerEntryType : uint16_t {
   kStoreEntry = 1,   // a batch from the sequencer

@@ -72,10 +72,14 @@ void LogletClient::Start(size_t server, rpc::Method method, rpc::Message message
 }
 
 void LogletClient::AskRead(size_t server, ReadRequest request, ReadDone done) {
+  request.disk = params.replicas[server].disk;
+  StartRead(server, kReadMethod, Encode(id, request), timing().answer, std::move(done));
+}
+
+void LogletClient::StartRead(size_t server, rpc::Method method, rpc::Message message,
+                             Duration patience, ReadDone done) {
   const Replica& replica = params.replicas[server];
-  request.disk = replica.disk;
-  rpc::Message message = Encode(id, request);
-  rpc::Call call(kReadMethod, std::move(message.header), rpc::Payload(), Now() + timing().answer);
+  rpc::Call call(method, std::move(message.header), std::move(message.payload), Now() + patience);
   call.disk = replica.disk;
   auto answered = [self = shared_from_this(), server,
                    done = std::move(done)](StatusOr<rpc::Reply> reply) mutable {
@@ -98,6 +102,18 @@ Task<StatusOr<ReadReply>> LogletClient::Read(size_t server, ReadRequest request)
   using Completer = async::Completer<StatusOr<ReadReply>>;
   auto start = [self = shared_from_this(), server, request](Completer completer) {
     self->AskRead(server, request, std::move(completer));
+  };
+  return Completer::Await(env.scheduler(), std::move(start));
+}
+
+Task<StatusOr<ReadReply>> LogletClient::Patch(size_t server, RepairRequest request,
+                                              Duration patience) {
+  using Completer = async::Completer<StatusOr<ReadReply>>;
+  request.disk = params.replicas[server].disk;
+  auto start = [self = shared_from_this(), server, request = std::move(request),
+                patience](Completer completer) {
+    self->StartRead(server, kPatchMethod, Encode(self->id, request), patience,
+                    std::move(completer));
   };
   return Completer::Await(env.scheduler(), std::move(start));
 }

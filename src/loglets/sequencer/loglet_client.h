@@ -83,6 +83,8 @@ class LogletClient : public std::enable_shared_from_this<LogletClient> {
   // The same for a read.
   void AskRead(size_t server, ReadRequest request, ReadDone done);
   Task<StatusOr<ReadReply>> Read(size_t server, ReadRequest request);
+  // See kPatchMethod.
+  Task<StatusOr<ReadReply>> Patch(size_t server, RepairRequest request, Duration patience);
   void AskSequencer(rpc::Method method, Batch batch, std::string proposal, Duration patience,
                     rpc::CallDone done);
 
@@ -98,6 +100,8 @@ class LogletClient : public std::enable_shared_from_this<LogletClient> {
  private:
   void Start(size_t server, rpc::Method method, rpc::Message message, Duration patience,
              ServerDone done);
+  void StartRead(size_t server, rpc::Method method, rpc::Message message, Duration patience,
+                 ReadDone done);
   void Learn(size_t server, const ServerWord& word);
   void Call(NodeId node, rpc::Call call, rpc::CallDone done);
 

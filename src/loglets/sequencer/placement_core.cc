@@ -41,6 +41,10 @@ StatusOr<Copies> ChooseCopies(const Wanted& wanted, const std::vector<NodeId>& c
       std::count_if(copies.replicas.begin(), copies.replicas.end(),
                     [&census](const Replica& replica) { return census.contains(replica.node); }));
   copies.write_quorum = QuorumOf(wanted, before, copies.replicas.size());
+  // A restored log begins below its policy, and must fail over before the cluster has grown.
+  bool restored = wanted.wish.write_quorum == 0 && before.voters > 0 &&
+                  before.write_quorum == before.voters && before.voters <= count;
+  if (restored && copies.write_quorum > count) copies.write_quorum = static_cast<uint32_t>(count);
   uint32_t least = wanted.policy.least_copies;
   bool shrinks = wanted.wish.write_quorum == 0 && least > 0 && alive >= least;
   if (shrinks && alive < copies.write_quorum) {

@@ -7,7 +7,7 @@ namespace {
 
 on_nodes::HomeWanted CopiesOf(const HomeWanted& wanted) {
   return {wanted.from.replicas, wanted.from.write_quorum, wanted.in_service,
-          wanted.preferred,     wanted.replace_silent,    wanted.unfit};
+          wanted.preferred,     wanted.replace_silent,    wanted.resize};
 }
 
 }  // namespace
@@ -22,6 +22,10 @@ StatusOr<Home> ChooseHome(const HomeWanted& wanted, const on_nodes::Census& cens
   Home home;
   home.params = wanted.from;
   home.params.replicas = std::move(copies->replicas);
+  home.resized = copies->resized;
+  if (home.resized) {
+    home.params.write_quorum = static_cast<uint32_t>(home.params.replica_count() / 2 + 1);
+  }
   home.lives = std::move(copies->lives);
   home.comes = std::move(copies->comes);
   home.leaving = std::move(copies->leaving);

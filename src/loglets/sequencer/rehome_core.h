@@ -18,16 +18,17 @@ struct HomeWanted {
   std::vector<NodeId> in_service;
   std::vector<NodeId> preferred;
   bool replace_silent = true;
-  std::set<NodeId> unfit = {};
+  Resize resize = {};
 };
 
 // As on_nodes::Home.
 struct Home {
-  Params params;  // with as many servers as before, and the same W
+  Params params;  // W stays, or is a majority if the number of servers changes
   std::vector<bool> lives;
   std::vector<bool> comes;
   std::vector<Replica> leaving;
   std::string what;
+  bool resized = false;
 };
 
 std::vector<NodeId> HomeCandidates(const HomeWanted& wanted);

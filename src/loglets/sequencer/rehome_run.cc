@@ -56,13 +56,18 @@ Task<StatusOr<RehomeRun::Outcome>> RehomeRun::Attempt() {
   VLOG_CO_RETURN_IF_ERROR(begin);
   Status behind = co_await TrimBehind(*begin);
   VLOG_CO_RETURN_IF_ERROR(behind);
+  for (size_t server = 0; member(server); ++server) {
+    Status patched = co_await PatchHoles(server, trim);
+    VLOG_CO_RETURN_IF_ERROR(patched);
+  }
   StatusOr<Outcome> copied = co_await Copy(*begin, trim);
   VLOG_CO_RETURN_IF_ERROR(copied);
   if (*copied == Outcome::kAgain) co_return Outcome::kAgain;
   Status trimmed = co_await TrimHolders(end_);
   VLOG_CO_RETURN_IF_ERROR(trimmed);
   for (size_t server = 0; server < home_.comes.size(); ++server) {
-    if (!home_.comes[server] || result_.holds[server]) continue;
+    bool needed = home_.comes[server] || home_.resized;
+    if (!needed || result_.holds[server]) continue;
     co_return absl::UnavailableError(absl::StrCat(
         "node ", home_.params.replicas[server].node.value(), " did not take all of it"));
   }
@@ -151,6 +156,54 @@ Task<Status> RehomeRun::TrimHolders(Offset end) {
     result_.holds[server] = result_.holds[server] && words_[server].has_value();
   }
   co_return absl::OkStatus();
+}
+
+// ---- holes ----
+
+Task<Status> RehomeRun::PatchHoles(size_t server, Offset trim) {
+  if (!words_[server] || words_[server]->holds_from <= trim) co_return absl::OkStatus();
+  RepairRequest request;
+  request.known_tail = trim;
+  for (;;) {
+    Offset from = request.known_tail;
+    uint64_t bytes = 0;
+    for (const PlacedBatch& placed : request.batches) bytes += placed.batch.body.size();
+    StatusOr<ReadReply> reply = co_await client_->Patch(server, request, timing_.answer);
+    // A server of an older version or with a full disk keeps its holes, and counts as incomplete.
+    if (!reply.ok() || reply->code != ReadCode::kLacks) co_return absl::OkStatus();
+    result_.bytes += bytes;
+    words_[server] = reply->word;
+    Offset at = std::max(reply->next, from);
+    if (at >= end_) co_return absl::OkStatus();
+    if (give_up_ && give_up_()) co_return absl::CancelledError("given up");
+    Status slept = co_await client_->env.scheduler().Sleep(timing_.pace);
+    VLOG_CO_RETURN_IF_ERROR(slept);
+    request = co_await ReadPatch(server, at);
+  }
+}
+
+Task<RepairRequest> RehomeRun::ReadPatch(size_t server, Offset at) {
+  ReadRequest read;
+  read.from = at;
+  read.to = end_;
+  read.max_bytes = timing_.repair.chunk_bytes;
+  RepairRequest patch;
+  patch.known_tail = end_;
+  for (size_t source = 0; source < words_.size(); ++source) {
+    if (source == server || !words_[source]) continue;
+    StatusOr<ReadReply> reply = co_await client_->Read(source, read);
+    if (!reply.ok()) continue;
+    std::vector<PlacedBatch>& batches = reply->batches;
+    std::erase_if(batches, [this](const PlacedBatch& placed) { return placed.end() > end_; });
+    if (!batches.empty() && batches.back().end() > at) {
+      patch.known_tail = batches.back().end();
+      patch.batches = std::move(batches);
+      break;
+    }
+    Offset next = reply->code == ReadCode::kTrimmed ? reply->word.trim : reply->next;
+    if (next > at) patch.known_tail = std::min(patch.known_tail, next);
+  }
+  co_return patch;
 }
 
 // ---- the copy ----

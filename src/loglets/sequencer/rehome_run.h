@@ -5,6 +5,7 @@
 //          trimmed     copied                              written to those of the new home
 //
 //   seal all (a server that never heard of it makes it, sealed) -> trim those behind to b
+//     -> patch holes
 //     -> RepairCore over [b, end), with b as known tail -> trim all that hold it to the trim point
 //
 // Rules: nothing above the end is copied, for a server may hold what the chain excludes; batches go
@@ -67,6 +68,10 @@ class RehomeRun : public std::enable_shared_from_this<RehomeRun> {
   // Where the batch that covers `trim` begins.
   Task<StatusOr<Offset>> FindBegin(Offset trim);
   Task<Status> TrimBehind(Offset begin);
+  // Fills the holes of `server` from `trim` on, as far as other servers have the records.
+  Task<Status> PatchHoles(size_t server, Offset trim);
+  // The next chunk for a hole at `at`. If nobody has it, the request only says where to go on.
+  Task<RepairRequest> ReadPatch(size_t server, Offset at);
   Task<StatusOr<Outcome>> Copy(Offset begin, Offset trim);
   Task<Status> TrimHolders(Offset end);
   Task<Status> AwaitAnswers();

@@ -87,6 +87,14 @@ class SequencerKind final : public LogletKind {
     co_return co_await sequencer::PollCopies(std::move(client), offset);
   }
 
+  Task<std::vector<Inventory>> Survey(LogletId id, std::string params,
+                                      std::vector<NodeId> nodes) override {
+    StatusOr<Params> decoded = sequencer::DecodeParams(params);
+    if (!decoded.ok()) co_return std::vector<Inventory>();
+    auto client = NewClient(std::move(id), *std::move(decoded));
+    co_return co_await sequencer::SurveyServers(std::move(client), std::move(nodes));
+  }
+
   Task<Status> Prepare(LogletId id, std::string params) override {
     StatusOr<Params> decoded = sequencer::DecodeParams(params);
     VLOG_CO_RETURN_IF_ERROR(decoded);
@@ -110,7 +118,8 @@ class SequencerKind final : public LogletKind {
   Task<StatusOr<Rehomed>> Rehome(RehomeRequest request) override {
     StatusOr<Params> from = sequencer::DecodeParams(request.params);
     VLOG_CO_RETURN_IF_ERROR(from);
-    HomeWanted wanted{*from, options_.nodes, request.policy.candidates, request.replace_silent};
+    HomeWanted wanted{*from, options_.nodes, request.policy.candidates, request.replace_silent,
+                      request.resize};
     if (options_.in_service) {
       StatusOr<std::vector<NodeId>> told = co_await options_.in_service();
       VLOG_CO_RETURN_IF_ERROR(told);
@@ -121,14 +130,7 @@ class SequencerKind final : public LogletKind {
     VLOG_CO_RETURN_IF_ERROR(census);
     StatusOr<Home> home = ChooseHome(wanted, census->nodes);
     VLOG_CO_RETURN_IF_ERROR(home);
-    StatusOr<Moved> moved = co_await Move(request, *home);
-    VLOG_CO_RETURN_IF_ERROR(moved);
-    wanted.unfit = moved->unfit;
-    StatusOr<Home> better = ChooseHome(wanted, census->nodes);
-    bool again = better.ok() && better->params != home->params;
-    if (again) moved = co_await Move(request, *std::move(better));
-    VLOG_CO_RETURN_IF_ERROR(moved);
-    co_return std::move(moved->rehomed);
+    co_return co_await Move(std::move(request), *std::move(home));
   }
 
   Task<StatusOr<std::shared_ptr<Loglet>>> Open(LogletId id, std::string params,
@@ -162,18 +164,12 @@ class SequencerKind final : public LogletKind {
     return on_nodes::TakeCensus(env_, peers_, std::move(request));
   }
 
-  struct Moved {
+  Task<StatusOr<Rehomed>> Move(RehomeRequest request, Home home) {
     Rehomed rehomed;
-    // Servers of a segment that stays flagged which serve, and cannot be given all of it.
-    std::set<NodeId> unfit;
-  };
-  Task<StatusOr<Moved>> Move(RehomeRequest request, Home home) {
-    Moved moved;
-    Rehomed& rehomed = moved.rehomed;
     rehomed.params = sequencer::EncodeParams(home.params);
     rehomed.least_copies = request.least_copies;
     rehomed.what = home.what;
-    if (request.only_plan) co_return std::move(moved);
+    if (request.only_plan) co_return std::move(rehomed);
     auto client = NewClient(request.id, RehomeRun::Union(home));
     auto run = std::make_shared<RehomeRun>(
         client, home, request.end, options_.rehome.Stretched(peers_.round_trip()), request.give_up);
@@ -181,16 +177,12 @@ class SequencerKind final : public LogletKind {
     VLOG_CO_RETURN_IF_ERROR(result);
     rehomed.bytes = result->bytes;
     // Who left was replaced by one that holds all: no record has fewer copies than before.
-    if (request.least_copies == 0) co_return std::move(moved);
+    if (request.least_copies == 0) co_return std::move(rehomed);
     auto whole =
         static_cast<uint32_t>(std::count(result->holds.begin(), result->holds.end(), true));
     bool enough = whole >= home.params.write_quorum;
     rehomed.least_copies = enough ? 0 : std::max(request.least_copies, whole);
-    for (size_t server = 0; !enough && server < home.lives.size(); ++server) {
-      bool unfit = home.lives[server] && !result->holds[server];
-      if (unfit) moved.unfit.insert(home.params.replicas[server].node);
-    }
-    co_return std::move(moved);
+    co_return std::move(rehomed);
   }
 
   static std::optional<Params> PreviousOf(const ProposeRequest& request) {

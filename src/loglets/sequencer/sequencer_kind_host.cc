@@ -54,6 +54,25 @@ class SequencerKindHost final : public KindHost {
   SequencerHost sequencers_;
 };
 
+Remains RemainsOf(const storage::Stream& stream) {
+  const auto* state = static_cast<const sequencer::LogServerState*>(stream.state.get());
+  Remains remains;
+  remains.stream = stream.id;
+  remains.trim = state->trim_point();
+  remains.committed = state->known_tail();
+  remains.tail = state->journal_end();
+  remains.find = [state](Offset from, Offset to) {
+    return Remains::Place{from.value(), std::min(state->HeldUntil(from), to).value(),
+                          state->NextHeld(from)};
+  };
+  remains.to_batch = [](const storage::Entry& entry) -> std::optional<StoredBatch> {
+    StatusOr<StoredBatch> batch = sequencer::LogServerState::ToBatch(entry);
+    if (!batch.ok()) return std::nullopt;
+    return *std::move(batch);
+  };
+  return remains;
+}
+
 class SequencerHostable final : public HostableKind {
  public:
   explicit SequencerHostable(sequencer::SequencerOptions options) : options_(options) {}
@@ -64,6 +83,17 @@ class SequencerHostable final : public HostableKind {
   }
   std::unique_ptr<KindHost> Host(HostContext context) override {
     return std::make_unique<SequencerKindHost>(context, options_);
+  }
+
+  std::vector<Remains> Salvage(const storage::StreamTable& streams,
+                               const LogletId& id) const override {
+    std::vector<Remains> all;
+    const storage::Stream* main = streams.Find(sequencer::LogServerStreamKey(id));
+    if (main != nullptr) all.push_back(RemainsOf(*main));
+    for (const storage::Stream* patch : sequencer::FindPatches(streams, id)) {
+      all.push_back(RemainsOf(*patch));
+    }
+    return all;
   }
 
  private:

@@ -34,7 +34,8 @@ std::vector<PlacedBatch> ToBatches(const std::vector<storage::Entry>& entries) {
 ServedLoglet::ServedLoglet(std::shared_ptr<ServingContext> context, LogletId id)
     : context_(std::move(context)),
       id_(std::move(id)),
-      core_(context_->disk, StateOf(context_->journal, id_)) {}
+      core_(context_->disk, StateOf(context_->journal, id_)),
+      patches_(context_->journal, id_) {}
 
 void ServedLoglet::Recover(bool new_for_sure) {
   const storage::StreamTable& streams = context_->journal.streams();
@@ -141,6 +142,7 @@ void ServedLoglet::Release() {
 }
 
 void ServedLoglet::MarkGone() {
+  gone_ = true;
   core_.MarkGone();
   Flush();
 }
@@ -170,6 +172,7 @@ void ServedLoglet::Persisted(Ticket ticket, bool trim, const Status& status) {
   if (status.ok()) {
     core_.Persisted(ticket);
     if (trim) context_->journal.ReclaimSoon();
+    if (trim && !gone_) patches_.Trim(core_.durable().trim_point());
   } else if (absl::IsResourceExhausted(status) || absl::IsUnavailable(status)) {
     core_.Refused(ticket);  // certainly not done, and the journal goes on
   } else {
@@ -181,6 +184,7 @@ void ServedLoglet::Persisted(Ticket ticket, bool trim, const Status& status) {
 ServerAnswer ServedLoglet::Now(ServerWord word) const {
   ServerAnswer answer;
   answer.word = std::move(word);
+  if (!patches_.empty()) answer.word.holds_from = patches_.HoldsFrom(core_.durable());
   if (core_.sequencer_heard_at()) {
     answer.silence = context_->env.scheduler().Now() - *core_.sequencer_heard_at();
   }
@@ -222,20 +226,19 @@ Task<void> ServedLoglet::AnswerSeal(std::shared_ptr<ServedLoglet> self, ServerWo
 }
 
 void ServedLoglet::Read(ReadRequest request, rpc::Responder respond) {
-  ReadReply reply = core_.Plan(request);
-  if (reply.code != ReadCode::kBatches) return respond(Encode(reply));
+  ReadReply reply = PlanRead(request);
+  bool patched = reply.code == ReadCode::kLacks && reply.next == request.from;
+  if (reply.code != ReadCode::kBatches && !patched) return respond(Encode(reply));
   context_->tasks.Spawn(AnswerRead(shared_from_this(), request, std::move(respond)));
 }
 
 Task<void> ServedLoglet::AnswerRead(std::shared_ptr<ServedLoglet> self, ReadRequest request,
                                     rpc::Responder respond) {
   // It may have been trimmed or dropped since it was asked.
-  ReadReply plan = self->core_.Plan(request);
-  if (plan.code != ReadCode::kBatches) {
-    respond(Encode(plan));
-    co_return;
-  }
-  StatusOr<ReadReply> reply = co_await self->ReadJournal(request, plan.next);
+  StatusOr<ReadReply> reply = self->PlanRead(request);
+  if (reply->code == ReadCode::kBatches) reply = co_await self->ReadJournal(request, reply->next);
+  bool lacks = reply.ok() && reply->code == ReadCode::kLacks;
+  if (lacks && !self->patches_.empty()) reply = co_await self->ReadPatches(request);
   if (reply.ok()) {
     respond(Encode(*reply));
   } else {
@@ -259,9 +262,67 @@ Task<StatusOr<ReadReply>> ServedLoglet::ReadJournal(ReadRequest request, Offset 
     core_.NoteHole(request.from, lost_end);
     co_return core_.Plan(request);
   }
-  reply.word = core_.Word();
+  reply.word = Now(core_.Word()).word;
   reply.next = reply.batches.back().end();
   co_return reply;
+}
+
+// ---- patches ----
+
+ReadReply ServedLoglet::PlanRead(const ReadRequest& request) const {
+  ReadReply reply = core_.Plan(request);
+  if (patches_.empty()) return reply;
+  reply.word = Now(reply.word).word;
+  if (reply.code == ReadCode::kLacks) reply.next = patches_.NextHeld(core_.durable(), request.from);
+  return reply;
+}
+
+Task<StatusOr<ReadReply>> ServedLoglet::ReadPatches(ReadRequest request) {
+  auto entries = co_await patches_.Read(request.from, request.to, request.max_bytes);
+  ReadReply reply = PlanRead(request);  // it may have been trimmed or dropped meanwhile
+  if (reply.code != ReadCode::kLacks) co_return reply;
+  VLOG_CO_RETURN_IF_ERROR(entries);
+  reply.batches = ToBatches(*entries);
+  if (reply.batches.empty()) co_return reply;
+  reply.code = ReadCode::kBatches;
+  reply.next = reply.batches.back().end();
+  co_return reply;
+}
+
+void ServedLoglet::Patch(RepairRequest request, rpc::Responder respond) {
+  const std::vector<PlacedBatch>& batches = request.batches;
+  bool valid = request.disk == context_->disk && core_.durable().seal_recorded() && Fits(batches);
+  for (size_t i = 0; i < batches.size(); ++i) {
+    bool follows = i == 0 || batches[i].first == batches[i - 1].end();
+    valid = valid && follows && batches[i].end() > batches[i].first &&
+            ValidateBatch(batches[i].batch).ok();
+  }
+  if (!valid) return respond(absl::InvalidArgumentError("this patch does not fit the replica"));
+  context_->tasks.Spawn(AnswerPatch(shared_from_this(), std::move(request), std::move(respond)));
+}
+
+Task<void> ServedLoglet::AnswerPatch(std::shared_ptr<ServedLoglet> self, RepairRequest request,
+                                     rpc::Responder respond) {
+  const LogServerState& main = self->core_.durable();
+  // Only the batches from the first to the last missing one are stored.
+  auto is_missing = [&](const PlacedBatch& placed) {
+    return self->patches_.NextMissing(main, placed.first) < placed.end();
+  };
+  std::vector<PlacedBatch>& batches = request.batches;
+  batches.erase(batches.begin(), std::find_if(batches.begin(), batches.end(), is_missing));
+  while (!batches.empty() && !is_missing(batches.back())) batches.pop_back();
+  if (self->gone_) batches.clear();
+  async::Scheduler* scheduler = &self->context_->env.scheduler();
+  Status stored = co_await self->patches_.Store(scheduler, std::move(batches));
+  if (!stored.ok()) {
+    respond(stored);
+    co_return;
+  }
+  ReadReply reply;
+  reply.code = self->gone_ ? ReadCode::kGone : ReadCode::kLacks;
+  reply.word = self->Now(self->core_.Word()).word;
+  reply.next = self->patches_.NextMissing(main, request.known_tail);
+  respond(Encode(reply));
 }
 
 }  // namespace vlog::loglets::sequencer

@@ -11,6 +11,7 @@
 #include "async/task_group.h"
 #include "loglets/host.h"
 #include "loglets/sequencer/log_server_core.h"
+#include "loglets/sequencer/patches.h"
 #include "loglets/sequencer/wire.h"
 
 namespace vlog::loglets::sequencer {
@@ -49,6 +50,7 @@ class ServedLoglet : public std::enable_shared_from_this<ServedLoglet> {
   // The same for a client, who may want to trim: on a full disk it has room that nodes have not.
   void SealForClient(SealRequest request, rpc::Responder respond);
   void Repair(RepairRequest request, rpc::Responder respond);
+  void Patch(RepairRequest request, rpc::Responder respond);
   void Trim(TrimRequest request, rpc::Responder respond);
   void Tail(TimedTailRequest request, rpc::Responder respond);
   void Read(ReadRequest request, rpc::Responder respond);
@@ -82,12 +84,19 @@ class ServedLoglet : public std::enable_shared_from_this<ServedLoglet> {
                                rpc::Responder respond);
   static Task<void> AnswerRead(std::shared_ptr<ServedLoglet> self, ReadRequest request,
                                rpc::Responder respond);
+  static Task<void> AnswerPatch(std::shared_ptr<ServedLoglet> self, RepairRequest request,
+                                rpc::Responder respond);
+  // As the core's plan, but `word` and `next` count the patches.
+  ReadReply PlanRead(const ReadRequest& request) const;
+  Task<StatusOr<ReadReply>> ReadPatches(ReadRequest request);
   Task<StatusOr<ReadReply>> ReadJournal(ReadRequest request, Offset until);
 
   std::shared_ptr<ServingContext> context_;
   const LogletId id_;
   storage::StreamId stream_;  // 0: not created yet
   LogServerCore core_;
+  Patches patches_;
+  bool gone_ = false;
   std::map<ReplyTo, Asked> asked_;
   ReplyTo next_reply_ = 1;
 };

@@ -25,6 +25,9 @@ inline constexpr rpc::Method kReadMethod = rpc::kLogServerBase + 6;
 inline constexpr rpc::Method kWelcomeMethod = rpc::kLogServerBase + 7;
 // Which disk and which life the node is.
 inline constexpr rpc::Method kNodeMethod = rpc::kLogServerBase + 8;
+// Fills holes of a sealed loglet. The request is a RepairRequest whose known tail says where to
+// search on. The answer is a ReadReply with kLacks, whose `next` is the next offset in a hole.
+inline constexpr rpc::Method kPatchMethod = rpc::kLogServerBase + 9;
 // Of a sequencer.
 inline constexpr rpc::Method kAppendMethod = rpc::kSequencerBase + 1;
 inline constexpr rpc::Method kHandOverMethod = rpc::kSequencerBase + 2;

@@ -38,6 +38,19 @@ std::unique_ptr<storage::StreamState> NewAcceptorStreamState(const std::string& 
   return std::make_unique<AcceptorStream>();
 }
 
+const AcceptorCore* FindAcceptor(const storage::StreamTable& streams) {
+  const storage::Stream* stream = streams.Find(std::string(kAcceptorStreamKind));
+  return stream == nullptr ? nullptr : &static_cast<const AcceptorStream&>(*stream->state).core();
+}
+
+storage::Entry AcceptorEntry(const std::vector<AcceptorChange>& changes) {
+  storage::Entry entry;
+  entry.type = kChangesEntry;
+  entry.payload = EncodeChanges(changes);
+  entry.payload_crc = Crc32c(entry.payload.view());
+  return entry;
+}
+
 AcceptorServer::AcceptorServer(env::Env& env, storage::Journal& journal,
                                rpc::Dispatcher& dispatcher, AcceptorServerOptions options)
     : env_(env),
@@ -76,9 +89,8 @@ Task<void> AcceptorServer::Close() {
 
 const AcceptorCore& AcceptorServer::core() const {
   static const AcceptorCore kNotFormatted;
-  storage::Stream* stream = journal_.streams().Find(std::string(kAcceptorStreamKind));
-  if (stream == nullptr) return kNotFormatted;
-  return static_cast<const AcceptorStream&>(*stream->state).core();
+  const AcceptorCore* found = FindAcceptor(journal_.streams());
+  return found == nullptr ? kNotFormatted : *found;
 }
 
 Task<Status> AcceptorServer::Format(ClusterRecord record) {
@@ -108,11 +120,8 @@ Task<Status> AcceptorServer::Format(ClusterRecord record) {
 
 Task<Status> AcceptorServer::Persist(std::vector<AcceptorChange> changes,
                                      storage::EntryClass entry_class) {
-  storage::Entry entry;
+  storage::Entry entry = AcceptorEntry(changes);
   entry.stream = stream_;
-  entry.type = kChangesEntry;
-  entry.payload = EncodeChanges(changes);
-  entry.payload_crc = Crc32c(entry.payload.view());
   co_return co_await journal_.AppendControl(std::move(entry), entry_class);
 }
 

@@ -22,6 +22,11 @@ inline constexpr char kAcceptorStreamKind[] = "metastore-acceptor";
 // The state of this kind's stream, for the journal's StateFactory; null for another kind.
 std::unique_ptr<storage::StreamState> NewAcceptorStreamState(const std::string& kind);
 
+// The acceptor in a journal's streams; null if there is none.
+const AcceptorCore* FindAcceptor(const storage::StreamTable& streams);
+// The entry of an acceptor's stream that makes these changes, without its stream.
+storage::Entry AcceptorEntry(const std::vector<AcceptorChange>& changes);
+
 struct AcceptorServerOptions {
   // What was accepted and not heard of again for so long is told to those who wait for a change.
   Duration stalled_after = std::chrono::milliseconds(300);

@@ -78,8 +78,15 @@ StatusOr<std::shared_ptr<const Directory>> PaxosMetastore::Decode(const Chosen& 
 
 // A decided version of the log from which its newest can be found; kNotFound: no such log.
 Task<StatusOr<Chosen>> PaxosMetastore::Locate(std::string log, Instant deadline) {
+  // A former acceptor tells where the register has moved, unless all were removed from the cluster.
+  auto has_member = [&peers = context_->peers](const std::vector<Replica>& acceptors) {
+    return std::any_of(acceptors.begin(), acceptors.end(), [&peers](const Replica& each) {
+      return each.node == peers.identity().node || peers.AddressOf(each.node).has_value();
+    });
+  };
   auto known = known_.find(log);
-  if (known != known_.end()) co_return known->second;
+  if (known != known_.end() && has_member(known->second.value.acceptors)) co_return known->second;
+  if (known != known_.end()) Forget(log);
   if (!known_.contains(kDirectoryLog)) {
     Status joined = co_await Join(deadline);
     VLOG_CO_RETURN_IF_ERROR(joined);
@@ -89,7 +96,8 @@ Task<StatusOr<Chosen>> PaxosMetastore::Locate(std::string log, Instant deadline)
   if (log == kDirectoryLog) co_return known->second;
   StatusOr<std::shared_ptr<const Directory>> directory = Decode(known->second);
   VLOG_CO_RETURN_IF_ERROR(directory);
-  if (!(*directory)->logs.contains(log)) {
+  auto cached = (*directory)->logs.find(log);
+  if (cached == (*directory)->logs.end() || !has_member(cached->second.acceptors)) {
     // What is cached may be old; only the register itself says that there is no such log.
     StatusOr<Chosen> newest = co_await ReadDirectoryRegister(deadline);
     VLOG_CO_RETURN_IF_ERROR(newest);
@@ -207,6 +215,7 @@ Task<StatusOr<Anchor>> PaxosMetastore::ReadAcceptors(std::string log) {
   StatusOr<Chosen> known = co_await Locate(log, deadline);
   VLOG_CO_RETURN_IF_ERROR(known);
   StatusOr<Chosen> read = co_await ReadRegister(log, *std::move(known), deadline);
+  if (absl::IsUnavailable(read.status())) Forget(log);
   VLOG_CO_RETURN_IF_ERROR(read);
   Anchor anchor;
   anchor.version = read->version;

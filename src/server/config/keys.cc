@@ -217,13 +217,13 @@ std::vector<Row> OtherRows() {
                 VLOG_CONFIG_FIELD(timeouts.http_idle))),
       Time(milliseconds(100), hours(1000),
            Name("monitor.replace_after", "10s",
-                "How long a member of a Raft or Paxos log may be unreachable before a swap "
-                "replaces it with another node in service, if one is available. The delay rises to "
-                "twice the member's longest previous outage, up to six times this value. The log "
-                "stays available meanwhile, and elects a new leader within a second if needed. A "
-                "low value replaces failed members sooner but causes a swap for every slow "
-                "restart; a high value leaves the log one replica short for longer. Other loglet "
-                "types are reconfigured as soon as they cannot make progress.",
+                "How long a replica of an open segment may be unreachable before a swap replaces "
+                "it with another node in service, if one is available. The delay rises to twice "
+                "the replica's longest previous outage, up to six times this value. A low value "
+                "replaces failed replicas sooner but causes a swap for every slow restart; a high "
+                "value leaves the log one replica short for longer. A log that cannot make "
+                "progress is reconfigured at once. Sealed segments are checked for missing "
+                "records this long after a node returns.",
                 VLOG_CONFIG_FIELD(monitor.replace_after))),
       Time(milliseconds(100), hours(1000),
            Name("monitor.rehome_after", "5min",

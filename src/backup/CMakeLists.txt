@@ -1,0 +1,7 @@
+if(NOT TARGET vlog_node)
+  return()
+endif()
+vlog_library(backup
+  SOURCES backup.cc log_copy.cc manifest.cc recover.cc restore.cc salvaged_log.cc
+  DEPS vlog_client vlog_embedded vlog_node)
+vlog_cold(vlog_backup)

@@ -1,0 +1,178 @@
+#include "backup/backup.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "absl/strings/str_join.h"
+#include "base/crc32c.h"
+#include "loglets/local/local_core.h"
+#include "loglets/local/local_host.h"
+#include "metastore/file/file_metastore.h"
+
+namespace vlog::backup {
+namespace {
+
+// The layout of an embedded directory.
+constexpr char kBackupJournal[] = "journal";
+constexpr char kBackupChains[] = "chains";
+constexpr char kBackupLock[] = "LOCK";
+
+SegmentFormat LocalFormat() {
+  SegmentFormat format;
+  format.sealed.kind = loglets::kLocalKind;
+  format.sealed.reason = "backup";
+  format.active = format.sealed;
+  format.stream_kind = loglets::kLocalStreamKind;
+  format.stream_key = loglets::LocalStreamKey;
+  format.batch_entry = [](const loglets::StoredBatch& stored) {
+    storage::Entry entry;
+    entry.type = loglets::kBatchEntry;
+    entry.first = stored.first.value();
+    entry.count = stored.batch.header.count;
+    entry.meta = EncodeBatchHeader(stored.batch.header);
+    entry.payload = stored.batch.body;
+    entry.payload_crc = stored.batch.body_crc;
+    return entry;
+  };
+  format.seal_entries = [](Offset end) {
+    std::vector<storage::Entry> entries(1);
+    entries[0].type = loglets::kSealEntry;
+    entries[0].first = end.value();
+    entries[0].payload_crc = Crc32c(std::string_view());
+    return entries;
+  };
+  return format;
+}
+
+Task<StatusOr<std::unique_ptr<env::DiskLock>>> ClaimEmpty(env::Env* target) {
+  env::Disk& disk = target->disk();
+  Status made = co_await disk.MakeDirectory("");
+  VLOG_CO_RETURN_IF_ERROR(made);
+  StatusOr<std::vector<std::string>> names = co_await disk.List("");
+  VLOG_CO_RETURN_IF_ERROR(names);
+  std::erase(*names, "lost+found");
+  if (!names->empty()) {
+    co_return absl::InvalidArgumentError(
+        disk.RootName() +
+        " is not empty, and a backup never overwrites files; name a new directory");
+  }
+  co_return co_await disk.Lock(kBackupLock);
+}
+
+Task<StatusOr<CopiedLog>> CopyOne(env::Env* target, storage::Journal* journal,
+                                  const BackupSource* source, std::string name) {
+  StatusOr<std::unique_ptr<LogSource>> log = co_await source->open(name);
+  VLOG_CO_RETURN_IF_ERROR(log);
+  SegmentFormat format = LocalFormat();
+  loglets::Policy none;
+  co_return co_await CopyLog(target, journal, std::move(format), name, log->get(), none);
+}
+
+Task<Status> CopyAll(env::Env* target, storage::Journal* journal, const BackupSource* source,
+                     LogProgress tell, Manifest* manifest) {
+  for (const std::string& name : source->logs) {
+    StatusOr<CopiedLog> copied = co_await CopyOne(target, journal, source, name);
+    if (absl::IsNotFound(copied.status())) continue;
+    if (!copied.ok()) co_return Annotate(copied.status(), "log " + name);
+    // One metastore for all logs would keep a file open for each.
+    metastore::FileMetastore chains(*target, kBackupChains,
+                                    metastore::FileMetastore::Access::kReadWrite);
+    StatusOr<Version> stored = co_await chains.Write(name, copied->chain, Version());
+    if (!stored.ok()) co_return Annotate(stored.status(), "log " + name);
+    tell(copied->summary);
+    manifest->logs.push_back(std::move(copied->summary));
+  }
+  co_return absl::OkStatus();
+}
+
+Task<StatusOr<std::unique_ptr<LogSource>>> ReadOpened(Task<StatusOr<virtuallog::SharedLog*>> open) {
+  StatusOr<virtuallog::SharedLog*> log = co_await std::move(open);
+  VLOG_CO_RETURN_IF_ERROR(log);
+  co_return ReadLiveLog(*log);
+}
+
+Task<Status> WriteChosen(env::Env* target, BackupSource source, std::string only,
+                         LogProgress tell) {
+  if (!only.empty()) {
+    StatusOr<std::unique_ptr<LogSource>> log = co_await source.open(only);
+    VLOG_CO_RETURN_IF_ERROR(log);
+    source.logs.assign(1, only);
+  }
+  co_return co_await WriteBackup(target, std::move(source), std::move(tell));
+}
+
+}  // namespace
+
+Task<Status> WriteBackup(env::Env* target, BackupSource source, LogProgress tell) {
+  StatusOr<std::unique_ptr<env::DiskLock>> lock = co_await ClaimEmpty(target);
+  VLOG_CO_RETURN_IF_ERROR(lock);
+  Status made = co_await target->disk().MakeDirectory(kBackupChains);
+  VLOG_CO_RETURN_IF_ERROR(made);
+  storage::JournalOptions options;
+  StatusOr<std::unique_ptr<storage::Journal>> journal = co_await storage::Journal::Open(
+      *target, kBackupJournal, options, loglets::NewLocalStreamState);
+  VLOG_CO_RETURN_IF_ERROR(journal);
+  Manifest manifest;
+  manifest.cluster = source.cluster;
+  manifest.taken = target->WallNow();
+  manifest.access = source.access;
+  Status copied = co_await CopyAll(target, journal->get(), &source, std::move(tell), &manifest);
+  Status closed = co_await (*journal)->Close();
+  VLOG_CO_RETURN_IF_ERROR(copied);
+  VLOG_CO_RETURN_IF_ERROR(closed);
+  co_return co_await WriteManifest(*target, std::move(manifest));
+}
+
+Task<Status> BackUpCluster(env::Env* target, client::Cluster* cluster, std::string only,
+                           LogProgress tell) {
+  std::shared_ptr<const env::Certificate> certificate = cluster->env().network().certificate();
+  if (certificate != nullptr && certificate->kind == env::PeerKind::kClient) {
+    co_return absl::PermissionDeniedError(
+        "a backup needs an operator's certificate, because a client may not see every log");
+  }
+  StatusOr<metastore::Directory> directory = co_await cluster->metastore().ReadDirectory();
+  VLOG_CO_RETURN_IF_ERROR(directory);
+  BackupSource source;
+  source.cluster = cluster->members().cluster;
+  source.access = directory->access;
+  for (const auto& [name, anchor] : directory->logs) source.logs.push_back(name);
+  source.open = [cluster](std::string name) {
+    return ReadOpened(cluster->OpenLog(std::move(name)));
+  };
+  co_return co_await WriteChosen(target, std::move(source), std::move(only), std::move(tell));
+}
+
+Task<Status> BackUpDirectory(env::Env* target, embedded::Directory* directory, std::string only,
+                             LogProgress tell) {
+  StatusOr<std::vector<std::string>> logs = co_await directory->Logs();
+  VLOG_CO_RETURN_IF_ERROR(logs);
+  BackupSource source;
+  source.logs = *std::move(logs);
+  source.open = [directory](std::string name) {
+    return ReadOpened(directory->OpenLog(std::move(name), /*create=*/false));
+  };
+  co_return co_await WriteChosen(target, std::move(source), std::move(only), std::move(tell));
+}
+
+std::string DescribeRanges(const SavedLog& log) {
+  std::vector<std::string> parts;
+  auto add = [&parts](const char* what, Lsn begin, Lsn end) {
+    if (begin < end)
+      parts.push_back(absl::StrCat(what, " [", begin.value(), ", ", end.value(), ")"));
+  };
+  auto add_records = [&](Lsn begin, Lsn end) {
+    add("confirmed", begin, std::min(end, log.confirmed));
+    add("unconfirmed", std::max(begin, log.confirmed), end);
+  };
+  Lsn at = log.records.begin;
+  for (const LsnRange& range : log.missing) {
+    add_records(at, range.begin);
+    add("missing", range.begin, range.end);
+    at = range.end;
+  }
+  add_records(at, log.records.end);
+  if (parts.empty()) parts.push_back(absl::StrCat("empty at LSN ", at.value()));
+  return "log " + log.name + ": " + absl::StrJoin(parts, ", ");
+}
+
+}  // namespace vlog::backup

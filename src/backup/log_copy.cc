@@ -1,0 +1,285 @@
+#include "backup/log_copy.h"
+
+#include <algorithm>
+#include <map>
+#include <utility>
+
+#include "base/crc32c.h"
+
+namespace vlog::backup {
+namespace {
+
+using virtuallog::Chain;
+using virtuallog::Gap;
+using virtuallog::Proposal;
+using virtuallog::ReadItem;
+using virtuallog::RecordRun;
+
+constexpr Duration kReadPatience = std::chrono::seconds(30);
+constexpr Duration kReadRetry = std::chrono::milliseconds(200);
+constexpr int kMostRestarts = 20;
+// A local loglet remembers every writer of a segment until it is sealed.
+constexpr size_t kMostWriters = 10'000;
+
+class LiveLog final : public LogSource {
+ public:
+  LiveLog(virtuallog::SharedLog* log, std::optional<Lsn> tail)
+      : log_(log), reader_(log->NewReader(Lsn())), tail_(tail) {}
+
+  Task<StatusOr<Extent>> Measure() override {
+    StatusOr<Lsn> tail = co_await log_->CheckTail();
+    VLOG_CO_RETURN_IF_ERROR(tail);
+    std::shared_ptr<const Chain> chain = log_->known_chain();
+    Extent extent;
+    extent.tail = extent.confirmed = std::min(*tail, tail_.value_or(*tail));
+    extent.policy = chain->policy();
+    if (chain->ended() && chain->last().base == extent.tail)
+      extent.ended = chain->last().made.reason;
+    co_return extent;
+  }
+
+  Task<StatusOr<ReadItem>> Next() override {
+    async::Scheduler& scheduler = log_->env().scheduler();
+    Instant deadline = scheduler.Now() + kReadPatience;
+    for (;;) {
+      StatusOr<ReadItem> item = co_await reader_->Next(deadline);
+      if (!absl::IsUnavailable(item.status()) || scheduler.Now() >= deadline) co_return item;
+      Status slept = co_await scheduler.Sleep(kReadRetry);
+      VLOG_CO_RETURN_IF_ERROR(slept);
+    }
+  }
+
+ private:
+  virtuallog::SharedLog* log_;
+  std::unique_ptr<virtuallog::Reader> reader_;
+  const std::optional<Lsn> tail_;
+};
+
+// The records of `run` as a batch of their own. The body is shared if it holds exactly these.
+Batch BatchOf(const RecordRun& run) {
+  Batch batch;
+  batch.header.writer = run.first_id.writer;
+  batch.header.first = run.first_id.seq;
+  batch.header.count = static_cast<uint32_t>(run.end - run.begin);
+  batch.body = run.body;
+  if (run.skipped == 0 && HoldsItsRecords(batch)) {
+    batch.body_crc = Crc32c(batch.body.view());
+    return batch;
+  }
+  BatchBuilder builder(batch.header.writer, batch.header.first);
+  run.ForEach([&builder](Lsn, std::string_view payload) { builder.Add(payload); });
+  return std::move(builder).Finish();
+}
+
+// Writes one log. Lost ranges get segments of their own, so that the others can be replicated.
+class SegmentWriter {
+ public:
+  SegmentWriter(env::Env* env, storage::Journal* journal, SegmentFormat format, std::string name)
+      : env_(env), journal_(journal), format_(std::move(format)) {
+    summary_.name = std::move(name);
+  }
+
+  Lsn position() const { return summary_.records.end; }
+  bool empty() const { return segments_.empty(); }
+
+  // Discards what was written; the log begins at `first`.
+  void Restart(Lsn first) {
+    for (const Written& segment : segments_) {
+      journal_->DropStream(segment.stream,
+                           [journal = journal_](const Status&) { journal->ReclaimSoon(); });
+    }
+    segments_.clear();
+    open_ = false;
+    summary_.records = {first, first};
+    summary_.missing.clear();
+    summary_.checksum = 0;
+  }
+
+  Task<Status> Write(std::vector<RecordRun> runs, Lsn tail) {
+    for (RecordRun& run : runs) {
+      if (run.begin >= tail) break;
+      run.end = std::min(run.end, tail);
+      Batch batch = BatchOf(run);
+      auto known = writers_.find(batch.header.writer);
+      bool fits = known == writers_.end() ? writers_.size() < kMostWriters
+                                          : batch.header.first > known->second;
+      if (!open_ || !fits || lost_) {
+        Status begun = co_await Begin(/*lost=*/false);
+        VLOG_CO_RETURN_IF_ERROR(begun);
+      }
+      Add(std::move(batch));
+    }
+    co_return co_await Flush();
+  }
+
+  Task<Status> Lose(Lsn end) {
+    if (!open_ || !lost_) {
+      Status begun = co_await Begin(/*lost=*/true);
+      VLOG_CO_RETURN_IF_ERROR(begun);
+      summary_.missing.push_back({position(), end});
+    }
+    summary_.records.end = summary_.missing.back().end = end;
+    co_return absl::OkStatus();
+  }
+
+  Task<Status> Seal() {
+    if (!std::exchange(open_, false)) co_return absl::OkStatus();
+    for (storage::Entry& entry : format_.seal_entries(Offset(position() - segments_.back().base))) {
+      entries_.push_back(std::move(entry));
+    }
+    co_return co_await Flush();
+  }
+
+  // REQUIRES: the last segment is sealed.
+  StatusOr<CopiedLog> Finish(const LogSource::Extent& extent, const loglets::Policy& policy) {
+    summary_.policy = extent.policy;
+    summary_.confirmed = std::clamp(extent.confirmed, summary_.records.begin, position());
+    WallTime now = env_->WallNow();
+    // A chain begins at LSN 0, so segment 0 stands for what is trimmed, and is dropped at once.
+    Proposal trimmed = Propose(format_.active);
+    trimmed.policy = policy;
+    StatusOr<Chain> chain = Chain::Begin(std::move(trimmed), now);
+    for (const Written& segment : segments_) {
+      chain = chain->Extend(chain->last().index, segment.base, segment.made, now);
+      VLOG_RETURN_IF_ERROR(chain);
+    }
+    Proposal last = Propose(format_.active);
+    if (extent.ended) {
+      last.kind = virtuallog::kMarkerKind;
+      last.params.clear();
+      last.reason = *extent.ended;
+    }
+    chain = chain->Extend(chain->last().index, position(), std::move(last), now);
+    VLOG_RETURN_IF_ERROR(chain);
+    ProposalId truncation(env_->RandomId());
+    return CopiedLog{summary_, chain->Truncate(summary_.records.begin, truncation).Encode()};
+  }
+
+ private:
+  struct Written {
+    Lsn base;
+    Proposal made;
+    storage::StreamId stream;
+  };
+
+  Proposal Propose(Proposal proposal) {
+    proposal.id = ProposalId(env_->RandomId());
+    proposal.who = env_->ProcessName();
+    return proposal;
+  }
+
+  Task<Status> Begin(bool lost) {
+    Status sealed = co_await Seal();
+    VLOG_CO_RETURN_IF_ERROR(sealed);
+    Proposal made = Propose(format_.sealed);
+    LogletId id{summary_.name, SegmentIndex(segments_.size() + 1), made.id};
+    // If the stream cannot be created, its entries fail too.
+    storage::StreamId stream =
+        journal_->CreateStream(format_.stream_kind, format_.stream_key(id), [](const Status&) {});
+    segments_.push_back({position(), std::move(made), stream});
+    writers_.clear();
+    open_ = true;
+    lost_ = lost;
+    co_return absl::OkStatus();
+  }
+
+  void Add(Batch batch) {
+    std::string summed = EncodeBatchHeader(batch.header);
+    PutFixed(&summed, summary_.checksum);
+    PutFixed(&summed, position().value());
+    PutFixed(&summed, batch.body_crc);
+    summary_.checksum = Crc32c(summed);
+    auto [writer, first] = writers_.try_emplace(batch.header.writer);
+    batch.header.first_in_loglet = first;
+    if (!first) batch.header.prev = writer->second;
+    writer->second = batch.header.last();
+    loglets::StoredBatch stored{Offset(position() - segments_.back().base), std::move(batch)};
+    entries_.push_back(format_.batch_entry(stored));
+    summary_.records.end += stored.batch.header.count;
+  }
+
+  Task<Status> Flush() {
+    if (entries_.empty()) co_return absl::OkStatus();
+    std::vector<storage::Entry> entries;
+    entries.swap(entries_);
+    co_return co_await AppendEntries(env_, journal_, segments_.back().stream, std::move(entries));
+  }
+
+  env::Env* env_;
+  storage::Journal* journal_;
+  const SegmentFormat format_;
+  SavedLog summary_;
+  std::vector<Written> segments_;
+  // Of the last segment.
+  bool open_ = false;
+  bool lost_ = false;
+  std::map<WriterId, SeqNo> writers_;
+  std::vector<storage::Entry> entries_;
+};
+
+}  // namespace
+
+std::unique_ptr<LogSource> ReadLiveLog(virtuallog::SharedLog* log, std::optional<Lsn> tail) {
+  return std::make_unique<LiveLog>(log, tail);
+}
+
+Task<Status> AppendEntries(env::Env* env, storage::Journal* journal, storage::StreamId stream,
+                           std::vector<storage::Entry> entries) {
+  struct Pending {
+    size_t left = 0;
+    Status status;
+    async::Completer<Status> done;
+  };
+  // One entry that is refused alone would leave a hole before those that follow.
+  for (const storage::Entry& entry : entries) {
+    if (entry.payload.size() + entry.meta.size() <= journal->MaxEntryBytes()) continue;
+    co_return absl::InvalidArgumentError(
+        "a batch does not fit a journal file; raise the segment size");
+  }
+  if (entries.empty()) co_return absl::OkStatus();
+  auto append = [journal, stream, &entries](async::Completer<Status> done) {
+    auto pending = std::make_shared<Pending>();
+    pending->left = entries.size();
+    pending->done = std::move(done);
+    for (storage::Entry& entry : entries) {
+      entry.stream = stream;
+      journal->Append(std::move(entry), storage::EntryClass::kData,
+                      [pending](const Status& status) {
+                        pending->status.Update(status);
+                        if (--pending->left == 0) pending->done(pending->status);
+                      });
+    }
+  };
+  co_return co_await async::Completer<Status>::Await(env->scheduler(), std::move(append));
+}
+
+Task<StatusOr<CopiedLog>> CopyLog(env::Env* env, storage::Journal* journal, SegmentFormat format,
+                                  std::string name, LogSource* source, loglets::Policy policy) {
+  SegmentWriter writer(env, journal, std::move(format), std::move(name));
+  StatusOr<LogSource::Extent> extent = co_await source->Measure();
+  int restarts = 0;
+  while (extent.ok() && writer.position() < extent->tail) {
+    StatusOr<ReadItem> item = co_await source->Next();
+    VLOG_CO_RETURN_IF_ERROR(item);
+    Status written;
+    if (!item->gap) {
+      written = co_await writer.Write(std::move(item->runs), extent->tail);
+    } else if (item->gap->why == Gap::Why::kDataLoss) {
+      Lsn end = std::min(item->gap->end, extent->tail);
+      written = co_await writer.Lose(end);
+    } else {
+      if (!writer.empty() && ++restarts > kMostRestarts) {
+        co_return absl::UnavailableError("it is trimmed faster than it can be copied");
+      }
+      writer.Restart(item->gap->end);
+      extent = co_await source->Measure();
+    }
+    VLOG_CO_RETURN_IF_ERROR(written);
+  }
+  VLOG_CO_RETURN_IF_ERROR(extent);
+  Status sealed = co_await writer.Seal();
+  VLOG_CO_RETURN_IF_ERROR(sealed);
+  co_return writer.Finish(*extent, policy);
+}
+
+}  // namespace vlog::backup

@@ -1,0 +1,21 @@
+// Makes a backup from the disks that are left of a cluster that has lost its majority.
+#ifndef VLOG_BACKUP_RECOVER_H_
+#define VLOG_BACKUP_RECOVER_H_
+
+#include <functional>
+#include <string>
+#include <vector>
+
+#include "backup/backup.h"
+
+namespace vlog::backup {
+
+// Only reads `disks`, the data directories of stopped nodes. All run on the caller's executor.
+// `warn` is told of logs that the disks know by name only. kInvalidArgument: the disks are not of
+// one cluster. Other errors are those of ReadIdentity() and WriteBackup().
+Task<Status> Recover(env::Env* target, std::vector<env::Env*> disks, LogProgress tell,
+                     std::function<void(const std::string&)> warn);
+
+}  // namespace vlog::backup
+
+#endif  // VLOG_BACKUP_RECOVER_H_

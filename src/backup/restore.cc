@@ -1,0 +1,168 @@
+#include "backup/restore.h"
+
+#include <utility>
+#include <vector>
+
+#include "loglets/electing/params.h"
+#include "loglets/sequencer/log_server_state_core.h"
+#include "loglets/sequencer/sequencer_kind.h"
+#include "metastore/paxos/acceptor_server.h"
+#include "server/kinds.h"
+#include "server/node.h"
+
+namespace vlog::backup {
+namespace {
+
+using metastore::AcceptorChange;
+
+// Records go into sequencer segments. The active segment has the log's own type where that exists
+// on nodes.
+SegmentFormat NodeFormat(Replica self, const std::string& kind) {
+  namespace sequencer = loglets::sequencer;
+  using sequencer::LogServerState;
+  SegmentFormat format;
+  format.sealed.kind = loglets::kSequencerKind;
+  format.sealed.reason = "restored from a backup";
+  format.sealed.params =
+      sequencer::EncodeParams({{self}, 1, {self.node, Incarnation(1), self.disk}});
+  format.active = format.sealed;
+  if (kind == "raft" || kind == "paxos") {
+    format.active.kind = kind;
+    format.active.params =
+        loglets::electing::EncodeParams({{{self, Incarnation(1)}}, 1, self.node});
+  }
+  format.stream_kind = sequencer::kLogServerStreamKind;
+  format.stream_key = sequencer::LogServerStreamKey;
+  format.batch_entry = [](const loglets::StoredBatch& stored) {
+    return LogServerState::BatchEntry(sequencer::kRepairEntry, stored, stored.first, {});
+  };
+  format.seal_entries = [](Offset end) {
+    return std::vector<storage::Entry>{LogServerState::SkipEntry(end, end),
+                                       LogServerState::SealEntry(end, "")};
+  };
+  return format;
+}
+
+class Restorer {
+ public:
+  Restorer(env::Env* target, embedded::Directory* backup, Manifest manifest, uint64_t segment_bytes,
+           LogProgress tell)
+      : target_(target),
+        backup_(backup),
+        manifest_(std::move(manifest)),
+        segment_bytes_(segment_bytes),
+        tell_(std::move(tell)) {}
+
+  Task<Status> Fill(server::NodeIdentity identity) {
+    self_ = identity.replica();
+    storage::JournalOptions options;
+    options.segment_bytes = segment_bytes_;
+    storage::StateFactory states = NodeStreamStates();
+    auto journal =
+        co_await storage::Journal::Open(*target_, server::kJournalDirectory, options, states);
+    VLOG_CO_RETURN_IF_ERROR(journal);
+    journal_ = journal->get();
+    Status written = co_await WriteAll(identity.cluster);
+    Status closed = co_await journal_->Close();
+    written.Update(closed);
+    if (written.ok()) co_return written;
+    co_return Status(written.code(), Message(written) + "; nothing is restored, so empty " +
+                                         target_->disk().RootName() + " before you try again");
+  }
+
+ private:
+  Task<Status> WriteAll(ClusterId cluster) {
+    acceptor_ = journal_->CreateStream(metastore::kAcceptorStreamKind,
+                                       metastore::kAcceptorStreamKind, [](const Status&) {});
+    AcceptorChange format;
+    format.record = {cluster, self_, {self_}};
+    Status written = co_await Persist(std::move(format));
+    VLOG_CO_RETURN_IF_ERROR(written);
+    metastore::Directory directory;
+    directory.default_acceptors = {self_};
+    directory.access = manifest_.access;
+    for (const SavedLog& saved : manifest_.logs) {
+      written = co_await WriteLog(saved);
+      if (!written.ok()) co_return Annotate(written, "log " + saved.name);
+      directory.logs[saved.name] = {Version(), {self_}};
+    }
+    co_return co_await Decide(metastore::kDirectoryLog, metastore::EncodeDirectory(directory));
+  }
+
+  Task<Status> WriteLog(SavedLog saved) {
+    StatusOr<virtuallog::SharedLog*> log = co_await backup_->OpenLog(saved.name, /*create=*/false);
+    VLOG_CO_RETURN_IF_ERROR(log);
+    std::unique_ptr<LogSource> source = ReadLiveLog(*log, saved.records.end);
+    SegmentFormat format = NodeFormat(self_, saved.policy.kind);
+    StatusOr<CopiedLog> copied = co_await CopyLog(target_, journal_, std::move(format), saved.name,
+                                                  source.get(), saved.policy);
+    VLOG_CO_RETURN_IF_ERROR(copied);
+    if (copied->summary.records != saved.records || copied->summary.checksum != saved.checksum) {
+      co_return absl::DataLossError(
+          "the backup is corrupt or was changed. 'vlog --dir BACKUP backup NEW' saves what can "
+          "still "
+          "be read");
+    }
+    tell_(copied->summary);
+    co_return co_await Decide(saved.name, std::move(copied->chain));
+  }
+
+  // Makes `value` the first version of a register.
+  Task<Status> Decide(std::string log, std::string value) {
+    AcceptorChange change;
+    change.kind = AcceptorChange::Kind::kAdvance;
+    change.log = std::move(log);
+    change.slot = Version(1);
+    change.value = metastore::EncodeRegisterValue(metastore::NextValue(
+        metastore::Bootstrap({self_}), ProposalId(target_->RandomId()), std::move(value)));
+    return Persist(std::move(change));
+  }
+
+  Task<Status> Persist(AcceptorChange change) {
+    return AppendEntries(target_, journal_, acceptor_,
+                         {metastore::AcceptorEntry({std::move(change)})});
+  }
+
+  env::Env* target_;
+  embedded::Directory* backup_;
+  const Manifest manifest_;
+  const uint64_t segment_bytes_;
+  const LogProgress tell_;
+  Replica self_;
+  storage::Journal* journal_ = nullptr;
+  storage::StreamId acceptor_;
+};
+
+}  // namespace
+
+storage::StateFactory NodeStreamStates() {
+  auto kinds = std::make_shared<decltype(server::HostableKinds())>(server::HostableKinds());
+  return [kinds](const std::string& kind) {
+    std::unique_ptr<storage::StreamState> state = metastore::NewAcceptorStreamState(kind);
+    for (const auto& hostable : *kinds) {
+      if (state == nullptr) state = hostable->NewStreamState(kind);
+    }
+    return state;
+  };
+}
+
+Task<StatusOr<server::NodeIdentity>> Restore(env::Env* target, std::shared_ptr<env::Env> backup,
+                                             server::FormatRequest request, uint64_t segment_bytes,
+                                             LogProgress tell) {
+  StatusOr<Manifest> manifest = co_await ReadManifest(*backup);
+  VLOG_CO_RETURN_IF_ERROR(manifest);
+  embedded::DirectoryOptions options;
+  options.access = embedded::DirectoryOptions::Access::kRead;
+  auto directory = co_await embedded::Directory::OpenOn(std::move(backup), options);
+  VLOG_CO_RETURN_IF_ERROR(directory);
+  Restorer restorer(target, directory->get(), *std::move(manifest), segment_bytes, std::move(tell));
+  request.fill = [&restorer](server::NodeIdentity identity) {
+    return restorer.Fill(std::move(identity));
+  };
+  StatusOr<server::NodeIdentity> identity =
+      co_await server::FormatDataDirectory(*target, std::move(request));
+  (void)co_await (*directory)->Close();
+  co_return identity;
+}
+
+}  // namespace vlog::backup

@@ -1,0 +1,27 @@
+// A log read from the journals of stopped nodes.
+#ifndef VLOG_BACKUP_SALVAGED_LOG_H_
+#define VLOG_BACKUP_SALVAGED_LOG_H_
+
+#include <memory>
+#include <vector>
+
+#include "backup/log_copy.h"
+#include "loglets/remains.h"
+#include "storage/journal_view.h"
+
+namespace vlog::backup {
+
+// What one stream of one disk holds of a segment.
+struct SalvagedPart {
+  storage::JournalView* journal = nullptr;
+  loglets::Remains remains;
+};
+
+// `parts` has one entry for each segment of `chain`. Committed records are merged from all parts.
+// The last segment also keeps the undecided suffix of the replica that would win an election.
+std::unique_ptr<LogSource> ReadSalvagedLog(const virtuallog::Chain& chain,
+                                           std::vector<std::vector<SalvagedPart>> parts);
+
+}  // namespace vlog::backup
+
+#endif  // VLOG_BACKUP_SALVAGED_LOG_H_

@@ -1,0 +1,39 @@
+// What the journal of a stopped node holds of one loglet, for offline recovery.
+#ifndef VLOG_LOGLETS_REMAINS_H_
+#define VLOG_LOGLETS_REMAINS_H_
+
+#include <functional>
+#include <optional>
+#include <utility>
+
+#include "loglets/loglet.h"
+#include "storage/stream_table.h"
+
+namespace vlog::loglets {
+
+// One journal stream. The functions refer to the stream's state, which must outlive them.
+struct Remains {
+  // Records lie at the stream positions [from, to). If that is empty, the record asked for is not
+  // here, and `next` is the next one that may be.
+  struct Place {
+    uint64_t from = 0;
+    uint64_t to = 0;
+    Offset next = kMaxOffset;
+  };
+
+  storage::StreamId stream;
+  Offset trim;
+  Offset committed;  // as far as this replica knew
+  Offset tail;       // of what it stored, committed or not
+  // Replicas may differ above `committed`; the one with the highest rank would win an election.
+  // None: all replicas have the same record at an offset.
+  std::optional<std::pair<uint64_t, uint64_t>> rank;
+  // REQUIRES: trim <= from < to <= tail.
+  std::function<Place(Offset from, Offset to)> find;
+  // None: the entry is no batch that counts.
+  std::function<std::optional<StoredBatch>(const storage::Entry&)> to_batch;
+};
+
+}  // namespace vlog::loglets
+
+#endif  // VLOG_LOGLETS_REMAINS_H_

@@ -1,0 +1,237 @@
+#include "virtuallog/reconciler_core.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace vlog::virtuallog {
+namespace {
+
+using loglets::Inventory;
+using loglets::NodeLife;
+
+std::vector<NodeLife> ReplicasOf(const loglets::Needs& needs) {
+  std::vector<NodeLife> replicas = needs.some_of;
+  replicas.insert(replicas.end(), needs.beside.begin(), needs.beside.end());
+  return replicas;
+}
+
+bool IsListed(const std::vector<NodeId>& nodes, NodeId node) {
+  return std::find(nodes.begin(), nodes.end(), node) != nodes.end();
+}
+
+std::string AboutNode(NodeId node, const std::string& what) {
+  return absl::StrCat("node ", node.value(), " ", what);
+}
+
+// What is wrong with the records on a node that answers.
+std::optional<Problem> JudgeRecords(const SegmentState& segment, NodeId node) {
+  const Inventory* own = nullptr;
+  Offset trim;
+  for (const Inventory& each : segment.inventories) {
+    if (each.node == node) own = &each;
+    trim = std::max(trim, each.trim);
+  }
+  if (own == nullptr || own->state == Inventory::State::kSilent) {
+    return Problem{Fault::kUnknown, AboutNode(node, "has not said what it holds")};
+  }
+  Offset end = segment.end ? Offset(*segment.end - segment.base) : segment.committed;
+  if (own->state == Inventory::State::kOnlyVotes || (segment.end && trim >= end)) {
+    return std::nullopt;
+  }
+  bool lacks = own->state == Inventory::State::kLost || own->holds_from > trim;
+  if (lacks || (segment.end && own->tail < end)) {
+    return Problem{Fault::kIncomplete, AboutNode(node, "lacks records")};
+  }
+  if (own->tail >= end) return std::nullopt;
+  return Problem{Fault::kLagging, AboutNode(node, "is behind")};
+}
+
+void FindProblems(const Target& target, const SegmentState& segment, const ClusterState& cluster,
+                  std::vector<Problem>* problems) {
+  if (segment.least_copies > 0) {
+    problems->push_back({Fault::kIncomplete, "too few copies were made when it was sealed"});
+  }
+  std::vector<NodeLife> replicas = ReplicasOf(segment.needs);
+  for (const NodeLife& life : replicas) {
+    if (cluster.in_service && !IsListed(*cluster.in_service, life.node)) {
+      problems->push_back({Fault::kNotInService, AboutNode(life.node, "is not in service")});
+    }
+    Liveness state = cluster.liveness(life);
+    if (state != Liveness::kAlive) {
+      const char* what = state == Liveness::kDead ? "has another disk" : "does not answer";
+      problems->push_back({Fault::kUnavailable, AboutNode(life.node, what)});
+    } else if (std::optional<Problem> problem = JudgeRecords(segment, life.node)) {
+      problems->push_back(*std::move(problem));
+    }
+  }
+  size_t nodes = cluster.in_service ? cluster.in_service->size() : target.replicas;
+  size_t wanted = target.policy.copies > 0 ? target.replicas : std::min(target.replicas, nodes);
+  if (replicas.size() < wanted) {
+    std::string text =
+        absl::StrCat("it has ", replicas.size(), " of the ", wanted, " copies that it wants");
+    if (nodes < wanted) absl::StrAppend(&text, ": only ", nodes, " nodes are in service");
+    problems->push_back({Fault::kTooFew, text});
+  }
+  if (!segment.end && segment.needs.acknowledging() < target.policy.write_quorum) {
+    problems->push_back(
+        {Fault::kLowQuorum, absl::StrCat("its write quorum is ", segment.needs.acknowledging(),
+                                         " and not ", target.policy.write_quorum)});
+  }
+}
+
+const Problem* FindFault(const Verdict& verdict, Fault fault) {
+  for (const Problem& problem : verdict.problems) {
+    if (problem.fault == fault) return &problem;
+  }
+  return nullptr;
+}
+
+// The step that replaces the overdue replicas, if there are any.
+Step ReplacementOf(const loglets::Needs& needs, const ClusterState& cluster) {
+  Step step{Fault::kUnavailable, ""};
+  for (const NodeLife& life : needs.some_of) {
+    auto away = cluster.overdue.find(life);
+    if (away == cluster.overdue.end() || cluster.liveness(life) == Liveness::kAlive) continue;
+    absl::StrAppend(&step.reason, step.gone.empty() ? "" : ", ", "node ", life.node.value(),
+                    " is away for ", away->second / std::chrono::seconds(1), " s");
+    step.gone.push_back(life);
+  }
+  return step;
+}
+
+// `nodes`, followed by the nodes in service that answer and have no replica, preferred ones first,
+// up to `count` in all. Empty if there is no such node.
+std::vector<NodeId> WithSpares(std::vector<NodeId> nodes, size_t count, const Target& target,
+                               const loglets::Needs& needs, const ClusterState& cluster) {
+  std::vector<NodeId> spares = cluster.in_service.value_or(std::vector<NodeId>());
+  for (const NodeLife& life : ReplicasOf(needs)) std::erase(spares, life.node);
+  std::stable_partition(spares.begin(), spares.end(), [&target](NodeId node) {
+    return IsListed(target.policy.candidates, node);
+  });
+  size_t kept = nodes.size();
+  for (NodeId spare : spares) {
+    bool lives = cluster.liveness({spare, Incarnation(), DiskId()}) == Liveness::kAlive;
+    if (lives && nodes.size() < count) nodes.push_back(spare);
+  }
+  return nodes.size() > kept ? nodes : std::vector<NodeId>();
+}
+
+std::optional<Step> StepForActive(const Target& target, const loglets::Needs& needs,
+                                  const ClusterState& cluster, const Verdict& verdict) {
+  // A segment that takes no appends is left to the failover.
+  if (Diagnose(needs, cluster.liveness).state != Liveness::kAlive) return std::nullopt;
+  std::vector<NodeId> members;
+  for (const NodeLife& life : ReplicasOf(needs)) members.push_back(life.node);
+  Step replace = ReplacementOf(needs, cluster);
+  std::vector<NodeId> staying = members;
+  for (const NodeLife& life : replace.gone) std::erase(staying, life.node);
+  replace.nodes = WithSpares(std::move(staying), members.size(), target, needs, cluster);
+  if (!replace.nodes.empty()) {
+    // With too few spares some absent nodes stay, or the log would have fewer replicas for good.
+    for (const NodeLife& life : replace.gone) {
+      if (replace.nodes.size() < members.size()) replace.nodes.push_back(life.node);
+    }
+    replace.reason = "copies restored: " + replace.reason;
+    return replace;
+  }
+  std::vector<NodeId> wider = WithSpares(members, target.replicas, target, needs, cluster);
+  if (!wider.empty() && wider.size() >= target.first_step) {
+    return Step{Fault::kTooFew,
+                absl::StrCat("copies added: it had ", members.size(), " of the ", target.replicas,
+                             " that it wants"),
+                wider};
+  }
+  if (verdict.living < members.size()) return std::nullopt;
+  const Problem* low = FindFault(verdict, Fault::kLowQuorum);
+  if (low != nullptr && needs.some_of.size() >= target.first_step) {
+    return Step{low->fault, "write quorum restored: " + low->text, members};
+  }
+  // Holes can be filled only in a sealed segment.
+  const Problem* hole = FindFault(verdict, Fault::kIncomplete);
+  if (hole == nullptr) return std::nullopt;
+  return Step{hole->fault, "sealed for a repair: " + hole->text, members};
+}
+
+std::optional<Step> StepForSealed(const Target& target, const SegmentState& segment,
+                                  const ClusterState& cluster, const Verdict& verdict) {
+  const loglets::Needs& needs = segment.needs;
+  size_t replicas = ReplicasOf(needs).size();
+  bool has_spare = !WithSpares({}, 1, target, needs, cluster).empty();
+  // A replica that has been away only briefly may return, and a rehome would replace it too.
+  Step replace = ReplacementOf(needs, cluster);
+  auto is_away = [&](const NodeLife& life) { return cluster.liveness(life) != Liveness::kAlive; };
+  auto away =
+      static_cast<size_t>(std::count_if(needs.some_of.begin(), needs.some_of.end(), is_away));
+  auto has_new_disk = [&cluster](const NodeLife& life) {
+    return cluster.in_service && IsListed(*cluster.in_service, life.node) &&
+           cluster.liveness({life.node, Incarnation(), DiskId()}) == Liveness::kAlive;
+  };
+  bool can_replace =
+      has_spare || std::any_of(replace.gone.begin(), replace.gone.end(), has_new_disk);
+  if (away > 0 && replace.gone.size() == away && can_replace) return replace;
+  if (needs.some_of.size() - away < needs.least) return std::nullopt;
+  if (segment.least_copies > 0) return Step{Fault::kIncomplete, "too few lived when it was sealed"};
+  if (const Problem* lacks = FindFault(verdict, Fault::kIncomplete)) {
+    return Step{lacks->fault, lacks->text};
+  }
+  const Problem* few = FindFault(verdict, Fault::kTooFew);
+  bool known = verdict.living == replicas && FindFault(verdict, Fault::kUnknown) == nullptr;
+  if (few == nullptr || !known || !has_spare) return std::nullopt;
+  return Step{few->fault, few->text};
+}
+
+}  // namespace
+
+Target TargetOf(const loglets::Policy& policy, const loglets::Needs& active) {
+  Target target{policy, loglets::CopiesWanted(policy)};
+  if (active.acknowledging() < policy.write_quorum) {
+    size_t quorum = policy.write_quorum;
+    target.first_step = std::max(quorum, std::min(target.replicas, 2 * quorum - 2));
+  }
+  if (policy.copies > 0) return target;
+  target.replicas = std::max(target.replicas, ReplicasOf(active).size());
+  bool majority = policy.write_quorum == 0 && policy.options.empty();
+  if (majority && active.acknowledging() > 0) {
+    target.replicas = std::max(target.replicas, 2 * active.acknowledging() - 1);
+  }
+  return target;
+}
+
+size_t FewestReplicas(const loglets::Policy& policy, bool allow_fewer_copies) {
+  return allow_fewer_copies ? 1 : loglets::CopiesWanted(policy);
+}
+
+size_t QuorumAfterDrain(const loglets::Policy& policy, const loglets::Needs& active,
+                        size_t replicas, bool allow_fewer_copies) {
+  bool fixed = policy.write_quorum > 0 || !policy.options.empty();
+  bool shrinks = replicas < ReplicasOf(active).size() &&
+                 replicas >= FewestReplicas(policy, allow_fewer_copies);
+  if (fixed || !shrinks) return active.acknowledging();
+  return std::min(active.acknowledging(), replicas / 2 + 1);
+}
+
+std::vector<NodeId> LivingReplicas(const loglets::Needs& needs, const LivenessOf& of) {
+  std::vector<NodeId> nodes;
+  for (const NodeLife& life : ReplicasOf(needs)) {
+    if (of(life) == Liveness::kAlive) nodes.push_back(life.node);
+  }
+  return nodes;
+}
+
+Verdict Reconcile(const Target& target, const SegmentState& segment, const ClusterState& cluster) {
+  Verdict verdict;
+  if (segment.needs.some_of.empty()) {
+    verdict.problems.push_back({Fault::kUnknown, "this program does not know its replicas"});
+    return verdict;
+  }
+  verdict.living = LivingReplicas(segment.needs, cluster.liveness).size();
+  FindProblems(target, segment, cluster, &verdict.problems);
+  verdict.step = segment.end ? StepForSealed(target, segment, cluster, verdict)
+                             : StepForActive(target, segment.needs, cluster, verdict);
+  bool overdue = !ReplacementOf(segment.needs, cluster).gone.empty();
+  verdict.wants_nodes =
+      !cluster.in_service && (overdue || FindFault(verdict, Fault::kTooFew) != nullptr);
+  return verdict;
+}
+
+}  // namespace vlog::virtuallog

@@ -1,0 +1,93 @@
+// The reconciler compares a log's policy with what the nodes hold of one segment, and returns the
+// problems and the next repair step. The monitor, status, metrics, drain and rehome all use it.
+// Pure.
+#ifndef VLOG_VIRTUALLOG_RECONCILER_CORE_H_
+#define VLOG_VIRTUALLOG_RECONCILER_CORE_H_
+
+#include <array>
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "virtuallog/monitor_core.h"
+
+namespace vlog::virtuallog {
+
+// The replication that all segments of a log should have.
+struct Target {
+  loglets::Policy policy;
+  size_t replicas = 0;  // with enough nodes in service
+  // An active segment is not widened to fewer replicas, on which the policy's write quorum would be
+  // more than a majority.
+  size_t first_step = 0;
+};
+
+// Without an explicit policy a log grows to three replicas, and keeps more if its active segment
+// has them or has their write quorum. Failures therefore never lower the target.
+Target TargetOf(const loglets::Policy& policy, const loglets::Needs& active);
+// The number of replicas that an operator may reduce a segment to.
+size_t FewestReplicas(const loglets::Policy& policy, bool allow_fewer_copies);
+// The write quorum of an active segment that an operator moves to `replicas` nodes.
+size_t QuorumAfterDrain(const loglets::Policy& policy, const loglets::Needs& active,
+                        size_t replicas, bool allow_fewer_copies);
+
+struct SegmentState {
+  SegmentIndex index;
+  Lsn base;
+  std::optional<Lsn> end;  // none: it may still grow
+  loglets::Needs needs;    // nobody, if this program does not know the loglet type
+  // As the chain's flag: fewer copies of each record than were promised, this many; 0: no flag.
+  uint32_t least_copies = 0;
+  std::vector<loglets::Inventory> inventories;  // a replica without one is unknown
+  Offset committed;  // of an active segment: known before the inventories were taken
+};
+
+struct ClusterState {
+  LivenessOf liveness;
+  std::optional<std::vector<NodeId>> in_service;  // none: not asked
+  std::map<loglets::NodeLife, Duration> overdue;  // replicas that have been away for too long
+};
+
+enum class Fault {
+  kIncomplete,    // a replica lacks records and will not get them by itself
+  kNotInService,  // a replica is on a drained node
+  kUnavailable,   // a replica's node does not answer, or has another disk
+  kTooFew,        // the segment has fewer replicas than the target
+  kLowQuorum,     // the active segment has a lower write quorum than the policy
+  kLagging,       // a replica of the active segment is behind
+  kUnknown,       // a replica has not said what it holds
+};
+inline constexpr std::array<const char*, 7> kFaultNames = {
+    "incomplete", "not_in_service", "unavailable", "too_few", "low_quorum", "lagging", "unknown"};
+inline const char* ToString(Fault fault) { return kFaultNames[static_cast<size_t>(fault)]; }
+
+struct Problem {
+  Fault fault;
+  std::string text;
+};
+
+// A swap for an active segment, and a rehome for a sealed one.
+struct Step {
+  Fault cause;
+  std::string reason;
+  std::vector<NodeId> nodes = {};            // of a swap: where the successor is placed
+  std::vector<loglets::NodeLife> gone = {};  // the replicas that are replaced
+};
+
+struct Verdict {
+  std::vector<Problem> problems;
+  std::optional<Step> step;
+  size_t living = 0;  // replicas; segments with the fewest are repaired first
+  // The verdict depends on which nodes are in service, and ClusterState did not say.
+  bool wants_nodes = false;
+};
+
+Verdict Reconcile(const Target& target, const SegmentState& segment, const ClusterState& cluster);
+
+// The nodes with a replica that answer, voters first.
+std::vector<NodeId> LivingReplicas(const loglets::Needs& needs, const LivenessOf& of);
+
+}  // namespace vlog::virtuallog
+
+#endif  // VLOG_VIRTUALLOG_RECONCILER_CORE_H_

@@ -1,0 +1,123 @@
+// Runs the reconciler's steps for the logs that a monitor watches. It never delays a failover.
+//
+// Of a segment's replicas, the one on the lowest living node acts and counts the problems. Safety
+// does not depend on that: every step ends in a compare-and-set of the chain.
+#ifndef VLOG_VIRTUALLOG_REPAIRER_H_
+#define VLOG_VIRTUALLOG_REPAIRER_H_
+
+#include <array>
+#include <functional>
+#include <map>
+#include <memory>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "async/event.h"
+#include "virtuallog/reconciler_core.h"
+#include "virtuallog/shared_log.h"
+
+namespace vlog::virtuallog {
+
+// As in MonitorOptions.
+struct RepairerOptions {
+  NodeId self;
+  Duration replace_after{};
+  Duration rehome_after{};
+  Duration look_every{};  // at sealed segments, while one has a problem
+  loglets::NodesInService spares = {};
+  std::function<void(const std::string& log, const std::string& what, const Status&)> report;
+};
+
+// A log's chain changed, or the liveness of any node.
+struct LogNews {
+  explicit LogNews(async::Scheduler& scheduler) : told(scheduler) {}
+  void Tell() {
+    ++count;
+    told.NotifyAll();
+  }
+
+  uint64_t count = 0;
+  async::Event told;
+};
+
+// The number of segments with each fault.
+using FaultCounts = std::array<uint64_t, kFaultNames.size()>;
+
+// Thread rule: the Env's executor. Factory and health outlive it.
+class Repairer {
+ public:
+  Repairer(env::Env& env, loglets::LogletFactory& factory, NodeHealth& health,
+           RepairerOptions options);
+
+  // Looks after one log until it is deleted or Stop() is called; `news` must be told of both.
+  Task<void> Mind(SharedLog* log, std::shared_ptr<LogNews> news);
+  void Stop();
+  // A node may have restarted or missed records, so inventories are taken again.
+  void NoteLivenessChange() { ++epoch_; }
+
+  uint64_t replacements() const { return replacements_; }
+  FaultCounts faults() const;
+
+ private:
+  struct Tracked {
+    std::string params;  // that `state` was made from
+    SegmentState state;
+    uint64_t epoch = 0;  // when the next survey was scheduled
+    Instant survey_at;
+    Instant rest_until;  // after a step
+    Duration rest{0};
+  };
+  struct Minded {
+    Minded(SharedLog* log, Duration replace_after) : log(log), absences(replace_after) {}
+
+    SharedLog* log;
+    std::map<SegmentIndex, Tracked> sealed;
+    std::map<loglets::NodeLife, Instant> away_since;  // replicas of sealed segments
+    FaultCounts sealed_faults = {};
+    Tracked active;
+    Absences absences;                             // replicas of the active segment
+    std::optional<std::pair<Fault, Instant>> due;  // the cause of its step, and since when
+    FaultCounts active_faults = {};
+  };
+
+  loglets::Needs NeedsOf(const Segment& segment) const;
+  bool InCharge(const loglets::Needs& needs) const;
+  // Brings `tracked` up to date with the chain.
+  void Track(const Chain& chain, const Segment& segment, Tracked* tracked);
+  Task<void> Survey(SharedLog* log, Segment segment, Tracked* tracked);
+  // From a cache that all logs share; none if the metastore does not answer.
+  Task<std::optional<std::vector<NodeId>>> LikelyInService();
+  // The verdict just before a step: with the current members, and only with absences that other
+  // nodes confirm.
+  Task<Verdict> Confirm(Target target, SegmentState segment, ClusterState cluster);
+
+  // Each returns the time until the next look.
+  Task<Duration> RepairActive(Minded* minded);
+  Task<Duration> RepairSealed(Minded* minded);
+  Task<void> MindSealed(Minded* minded);
+  ClusterState TrackSealed(const Chain& chain, Minded* minded);
+  Task<void> Swap(Minded* minded, Target target, ClusterState cluster);
+  Task<void> Rehome(SharedLog* log, Step step, Tracked* tracked);
+  void Report(SharedLog* log, const std::string& what, const Status& status) const;
+  Instant Now() const { return env_.scheduler().Now(); }
+
+  env::Env& env_;
+  loglets::LogletFactory& factory_;
+  NodeHealth& health_;
+  const RepairerOptions options_;
+  LivenessOf liveness_;
+  std::set<const Minded*> minded_;
+  std::optional<std::vector<NodeId>> in_service_;
+  Instant in_service_until_;
+  uint64_t epoch_ = 0;
+  uint64_t replacements_ = 0;
+  size_t surveys_ = 0;    // that are running
+  bool copying_ = false;  // one segment of all logs is copied at a time
+  bool stopping_ = false;
+  async::Event stop_;
+};
+
+}  // namespace vlog::virtuallog
+
+#endif  // VLOG_VIRTUALLOG_REPAIRER_H_
