@@ -1,0 +1,61 @@
+# Prometheus alert rules for vlogd. They expect the nodes in a scrape job named "vlogd".
+groups:
+  - name: virtuallog
+    rules:
+      - alert: VlogNodeDown
+        expr: up{job="vlogd"} == 0 or vlog_node_state{state="serving"} == 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} does not serve. Read its log, then restart or replace it."
+      - alert: VlogPeerUnreachable
+        expr: vlog_peer_failed == 1 or vlog_node_unreached == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has lost a connection to a peer. Check the peer and the network."
+      - alert: VlogUnderReplicated
+        expr: sum by (job, problem) (vlog_segment_problems{problem=~"incomplete|unavailable|too_few|low_quorum"}) > 0
+        for: 15m
+        labels: {severity: critical}
+        annotations:
+          summary: "Segments have the problem '{{ $labels.problem }}'. Run 'vlog status --check'."
+      - alert: VlogReplicationUnknown
+        expr: sum by (job) (vlog_segment_problems{problem="unknown"}) > 0
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: "Replicas do not say what they hold. Run 'vlog status --check'."
+      - alert: VlogNodeNotVoting
+        expr: vlog_metastore_votes == 0
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has no vote. Undrain it, replace its disk or remove it."
+      - alert: VlogDiskFull
+        expr: vlog_disk_full == 1
+        labels: {severity: critical}
+        annotations:
+          summary: "The disk of {{ $labels.instance }} is full. Trim logs or add space."
+      - alert: VlogDiskFillsUp
+        expr: predict_linear(vlog_disk_free_bytes[1h], 6 * 3600) < 0
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: "The disk of {{ $labels.instance }} will be full within six hours. Trim logs or add space."
+      - alert: VlogJournalCorrupt
+        expr: vlog_journal_damaged > 0 or vlog_journal_stopped == 1
+        labels: {severity: critical}
+        annotations:
+          summary: "The disk of {{ $labels.instance }} has corruption or I/O errors. Replace it."
+      - alert: VlogCertificateExpires
+        expr: vlog_certificate_ends_seconds - time() < 30 * 86400
+        labels: {severity: warning}
+        annotations:
+          summary: "A certificate of {{ $labels.instance }} expires within 30 days. Renew it."
+      - alert: VlogUnauthenticatedClients
+        expr: vlog_tls_required == 0
+        for: 1h
+        labels: {severity: info}
+        annotations:
+          summary: "{{ $labels.instance }} accepts clients without a certificate. Check tls.mode."

@@ -1,0 +1,45 @@
+#!/usr/bin/env python3
+"""Checks docs/operate/alerts.yml with promtool, and against the metrics that a node exports."""
+
+import json
+import re
+from pathlib import Path
+
+import example_cluster
+import manual
+
+RULES = Path(__file__).resolve().parents[2] / "docs/operate/alerts.yml"
+
+
+class Alerts(example_cluster.TestCase):
+    def test_only_a_lasting_replication_problem_raises_the_alert(self):
+        def series(node, problem, values):
+            return {"series": f'vlog_segment_problems{{job="vlogd",instance="{node}",problem="{problem}"}}',
+                    "values": values}
+
+        raised = {"exp_labels": {"severity": "critical", "job": "vlogd", "problem": "too_few"},
+                  "exp_annotations": {
+                      "summary": "Segments have the problem 'too_few'. Run 'vlog status --check'."}}
+        test = {"interval": "1m",
+                # The second node takes over the repair, which must not restart the alert's timer.
+                "input_series": [series(1, "too_few", "2x9 0x20"), series(2, "too_few", "0x9 2x20"),
+                                 series(1, "unavailable", "1x5 0x24")],
+                "alert_rule_test": [
+                    {"eval_time": "10m", "alertname": "VlogUnderReplicated", "exp_alerts": []},
+                    {"eval_time": "20m", "alertname": "VlogUnderReplicated", "exp_alerts": [raised]}]}
+        (self.folder / "test.yml").write_text(json.dumps({"rule_files": [str(RULES)], "tests": [test]}))
+        output = self.shell(f"promtool check rules '{RULES}'; promtool test rules test.yml")
+        self.assertEqual(output.count("SUCCESS"), 2)
+
+    def test_a_node_exports_everything_that_the_rules_use(self):
+        page = self.on_cluster("curl -sf http://127.0.0.1:7481/metrics")
+        rules = RULES.read_text(encoding="utf-8")
+        for metric in set(re.findall(r"\bvlog_\w+", rules)):
+            self.assertRegex(page, rf"(?m)^{metric}\b")
+        for problems in re.findall(r'problem=~?"([^"]+)"', rules):
+            for problem in problems.split("|"):
+                self.assertIn(f'vlog_segment_problems{{problem="{problem}"}} ', page)
+
+
+if __name__ == "__main__":
+    manual.main()
