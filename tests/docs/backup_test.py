@@ -9,21 +9,18 @@ PAGE = "docs/operate/backup.md"
 
 
 class Backup(example_cluster.TestCase):
-    def check_restore(self, backup: str):
-        self.on_cluster(manual.script(PAGE, backup), "vlog --log orders append 'after the backup'",
-                        manual.script(PAGE, "Restore"), CHECK_LOG)
+    def test_backup_and_restore(self):
+        self.on_cluster("vlog access allow billing read orders", manual.script(PAGE, "Back up"),
+                        "vlog --log orders append 'after the backup'", manual.script(PAGE, "Restore"),
+                        "vlog access list > rules", "stop_node 1", CHECK_LOG)
+        self.assertIn("billing", self.text_of("rules"))
 
-    def test_offline_backup(self):
-        self.check_restore("Offline backup")
+    def test_restore_from_file_copies(self):
+        self.on_cluster(manual.script(PAGE, "File copies"), manual.script(PAGE, "Restore"), CHECK_LOG)
 
-    def test_rolling_backup(self):
-        self.check_restore("Rolling backup")
-
-    def test_export_from_a_survivor(self):
-        self.on_cluster("until [[ $(vlog status) == *' 100 '*' 1:0'* ]]; do sleep 0.1; done",  # No lag.
-                        "stop_node 2; stop_node 3",
-                        manual.script(PAGE, "Quorum loss").strip() + " || test $? = 1")
-        self.assertEqual(len(self.text_of("orders.jsonl").splitlines()), 100)
+    def test_recover_from_a_survivor(self):
+        self.on_cluster("until vlog status --check; do sleep 0.1; done", "stop_node 2; stop_node 3",
+                        manual.script(PAGE, "Quorum loss"), manual.script(PAGE, "Restore"), CHECK_LOG)
 
     def test_embedded_backup(self):
         self.shell(manual.script(PAGE, "Embedded logs"))

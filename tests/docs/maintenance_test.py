@@ -31,6 +31,9 @@ class Maintenance(example_cluster.TestCase):
     def test_add_and_remove_a_node(self):
         self.on_cluster(manual.script(PAGE, "Add a node", "Remove a node"), "stop_node 1", CHECK_LOG)
 
+    def test_shrink_to_one_node(self):
+        self.on_cluster(manual.script(PAGE, "Shrink below three nodes"), CHECK_LOG)
+
     def test_change_the_replication_factor(self):
         output = self.on_cluster(manual.script(PAGE, "Add a node", "Change the replication factor"))
         self.assertEqual(re.findall(r"^orders .* 100 +(\d/\d)", output, re.M), ["3/4", "2/3"])
