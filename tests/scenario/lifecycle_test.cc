@@ -42,6 +42,12 @@ class Schedule {
   uint64_t AnyMember() { return members_[Below(members_.size())]; }
   uint64_t OtherThan(uint64_t node) { return members_[members_[0] == node ? 1 : 0]; }
 
+  bool ClientKnowsOtherThan(uint64_t node) {
+    return std::any_of(members_.begin(), members_.end(), [&](uint64_t other) {
+      return other != node && world_.user.cluster->members().nodes.contains(NodeId(other));
+    });
+  }
+
   // Operators repeat a command that was refused or interrupted.
   void Insist(Operation operation, uint64_t node, uint64_t seed) {
     Status done = Operate(nodes_, seed, operation, node);
@@ -86,12 +92,12 @@ class Schedule {
       bool dead = redundant && Below(2) == 0;
       Note(dead ? "remove dead" : "remove", node);
       if (dead) AwaitClean();
+      // An idle client refreshes its members once a minute, and must know one that stays.
+      if (!ClientKnowsOtherThan(node)) nodes_.RunFor(seconds(61));
       if (dead) nodes_.Crash(node);
       Insist(members_.size() > 3 ? Remove : RemoveAnyway, node, OtherThan(node));
       nodes_.Crash(node);
       std::erase(members_, node);
-      // The client must learn of new nodes before all that it knows are gone.
-      (void)world_.user.Run(world_.log->CheckTail());
     } else if (event == 3 && redundant) {
       Note("drain", node);
       Insist(client::Drain, node, node);
