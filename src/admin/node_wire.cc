@@ -319,6 +319,8 @@ rpc::Message EncodeOrigin(const Origin& origin) {
   Put(origin.roster.addresses, out.mutable_addresses());
   Put(origin.configured_addresses, out.mutable_configured_addresses());
   out.set_round_trip_ns(static_cast<uint64_t>(origin.round_trip.count()));
+  out.set_started_without_peers(origin.started_without_peers);
+  out.set_stale(origin.stale);
   return rpc::Message(out.SerializeAsString());
 }
 
@@ -336,6 +338,8 @@ StatusOr<Origin> DecodeOrigin(const rpc::Reply& reply) {
                    origin.retired};
   origin.configured_addresses = Get(in.configured_addresses());
   origin.round_trip = GetDuration(in.round_trip_ns());
+  origin.started_without_peers = in.started_without_peers();
+  origin.stale = in.stale();
   return origin;
 }
 

@@ -51,7 +51,9 @@ struct Origin {
   ConnectionWord connection;             // to the node that asks
   Roster roster = {};                    // its `retired` is the list above
   std::map<NodeId, std::string> configured_addresses = {};
-  Duration round_trip{0};  // as in Vitals
+  Duration round_trip{0};              // as in Vitals
+  bool started_without_peers = false;  // its data directory had no file "peers"
+  bool stale = false;                  // its disk was refused as stale, and it does not serve
   friend bool operator==(const Origin&, const Origin&) = default;
 };
 

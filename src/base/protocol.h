@@ -23,7 +23,9 @@ inline constexpr Protocol kDeletesLogs{2};  // chains of deleted logs, and of th
 // Clients may ask nodes for what only nodes do; the directory may hold who may do what.
 inline constexpr Protocol kKnowsAccess{3};
 
-inline constexpr Protocol kNewestProtocol{3};
+// A move of a sealed segment fails if a node has deleted a surplus replica since the move began.
+inline constexpr Protocol kDeletesReplicas{4};
+inline constexpr Protocol kNewestProtocol{4};
 
 // What one program speaks: all from the oldest to the newest.
 struct Protocols {

@@ -73,8 +73,11 @@ struct SealedCopy {
   bool flagged = false;        // which are fewer than were promised
   // Of the copies, with this one, those on silent nodes and those on disks that lost something.
   size_t lost = 0;
+  // The replicas were surveyed, and the reconciler finds none of `others` complete.
+  bool incomplete = false;
+
   // True if each record is on another copy, whichever servers had it.
-  bool readable() const { return least > lost; }
+  bool readable() const { return least > lost && !incomplete; }
 };
 // On any disk of `node`.
 std::vector<SealedCopy> SealedCopiesOn(const ClusterView& view, NodeId node);

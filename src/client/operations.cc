@@ -130,7 +130,17 @@ Task<StatusOr<OperationResult>> Drain(Cluster& cluster, NodeId node, Progress te
   OperationResult result;
   StatusOr<ClusterView> view = co_await Run(cluster, node, PlanDrain, std::move(tell), &result);
   VLOG_CO_RETURN_IF_ERROR(view);
-  result.sealed = SealedCopiesOn(*view, node);
+  LookOptions options;
+  options.survey = true;
+  // Followers learn of a seal a moment after their leader.
+  for (int round = 0; round < kMostRounds; ++round) {
+    *view = co_await Look(cluster, options);
+    result.sealed = SealedCopiesOn(*view, node);
+    auto is_late = [](const SealedCopy& copy) { return copy.incomplete && copy.least > copy.lost; };
+    if (std::none_of(result.sealed.begin(), result.sealed.end(), is_late)) break;
+    Status slept = co_await cluster.env().scheduler().Sleep(kBetweenRounds);
+    VLOG_CO_RETURN_IF_ERROR(slept);
+  }
   result.unsafe = ReasonsToKeep(*view, node);
   co_return std::move(result);
 }

@@ -9,8 +9,8 @@
 namespace vlog::client {
 namespace {
 
-// Somebody else, or a swap, may come in between.
-constexpr int kAttempts = 3;
+// Another move, or a node that deletes a surplus replica, may come in between.
+constexpr int kAttempts = 5;
 
 std::string WhyMisplaced(const ClusterView& view, const LogView& log, const SegmentView& segment) {
   for (const virtuallog::Problem& problem : VerdictOf(view, log, segment).problems) {

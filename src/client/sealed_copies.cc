@@ -46,6 +46,9 @@ std::vector<SealedCopy> SealedCopies(const ClusterView& view, const IsGoing& goi
         if (lost) ++copy.lost;
         if (!lost) copy.others.push_back(life.node);
       }
+      auto complete = [&segment](NodeId node) { return virtuallog::IsComplete(segment, node); };
+      copy.incomplete = !segment.inventories.empty() &&
+                        std::none_of(copy.others.begin(), copy.others.end(), complete);
       copies.push_back(std::move(copy));
     }
   }
@@ -104,6 +107,12 @@ std::vector<std::string> ReasonsToKeep(const ClusterView& view, NodeId node) {
   }
   for (const SealedCopy& copy : SealedCopiesOn(view, node)) {
     if (copy.readable()) continue;
+    if (copy.least > copy.lost) {
+      reasons.push_back(absl::StrCat("log ", copy.log,
+                                     ": no other node has all records of segment ",
+                                     copy.index.value(), "; run 'vlog rehome', and drain again"));
+      continue;
+    }
     reasons.push_back(absl::StrCat("log ", copy.log, ": records of [", copy.base.value(), ", ",
                                    copy.end.value(), ") may have no copy elsewhere (segment ",
                                    copy.index.value(), ": on at least ", copy.least, " of ",

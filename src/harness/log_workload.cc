@@ -6,12 +6,18 @@ namespace vlog::testing {
 
 using checker::Op;
 
+std::string HistoryNameOf(const virtuallog::SharedLog& log) {
+  uint64_t born = log.known_chain()->born().value();
+  return born == 0 ? log.name() : log.name() + "@" + std::to_string(born);
+}
+
 LogWorkload::LogWorkload(env::Env& env, env::SimWorld& world, virtuallog::SharedLog& log,
                          HistoryRecorder& history, std::string life, WorkloadOptions options,
                          WorkloadCounts& counts)
     : env_(env),
       world_(world),
       log_(log),
+      name_(HistoryNameOf(log)),
       history_(history),
       life_(std::move(life)),
       options_(std::move(options)),
@@ -48,7 +54,7 @@ void LogWorkload::AppendOne(virtuallog::Appender& appender, const std::string& h
   } else if (world_.Chance(0.05)) {
     value.resize(value.size() + world_.RandomBelow(2000), '~');
   }
-  uint64_t id = history_.InvokeAppend(log_.name(), handle, seq, value);
+  uint64_t id = history_.InvokeAppend(name_, handle, seq, value);
   ++open_appends_;
   ++appends_begun_;
   appender.Append(std::string_view(value), [this, id](StatusOr<Lsn> result) {
@@ -56,9 +62,9 @@ void LogWorkload::AppendOne(virtuallog::Appender& appender, const std::string& h
     if (result.ok()) {
       ++counts_.acked;
       highest_ = std::max(highest_, *result + 1);
-      history_.Ok(log_.name(), Op::kAppend, id, *result);
+      history_.Ok(name_, Op::kAppend, id, *result);
     } else {
-      history_.Failed(log_.name(), Op::kAppend, id, result.status());
+      history_.Failed(name_, Op::kAppend, id, result.status());
     }
     progress_.NotifyAll();
   });
@@ -90,13 +96,13 @@ Task<void> LogWorkload::Read(int number) {
     reader->set_read_bytes(200 + world_.RandomBelow(3000));
     uint64_t reads = 1 + world_.RandomBelow(40);
     for (uint64_t i = 0; i < reads && !stopping_; ++i) {
-      uint64_t id = history_.InvokeRead(log_.name(), handle, reader->position());
+      uint64_t id = history_.InvokeRead(name_, handle, reader->position());
       Instant deadline = env_.scheduler().Now() + std::chrono::milliseconds(20);
       StatusOr<virtuallog::ReadItem> item = co_await reader->Next(deadline);
       if (item.ok()) {
-        history_.OkRead(log_.name(), id, *item);
+        history_.OkRead(name_, id, *item);
       } else {
-        history_.Failed(log_.name(), Op::kRead, id, item.status());
+        history_.Failed(name_, Op::kRead, id, item.status());
         co_await Pause();
       }
     }
@@ -107,19 +113,19 @@ Task<void> LogWorkload::Read(int number) {
 Task<void> LogWorkload::CheckTails() {
   while (!stopping_) {
     co_await Pause();
-    uint64_t id = history_.Invoke(log_.name(), Op::kTail, life_ + ".t");
+    uint64_t id = history_.Invoke(name_, Op::kTail, life_ + ".t");
     StatusOr<Lsn> tail = co_await log_.CheckTail();
     if (tail.ok()) {
-      history_.Ok(log_.name(), Op::kTail, id, *tail);
+      history_.Ok(name_, Op::kTail, id, *tail);
     } else {
-      history_.Failed(log_.name(), Op::kTail, id, tail.status());
+      history_.Failed(name_, Op::kTail, id, tail.status());
     }
-    id = history_.Invoke(log_.name(), Op::kChain, life_ + ".c");
+    id = history_.Invoke(name_, Op::kChain, life_ + ".c");
     StatusOr<std::shared_ptr<const virtuallog::Chain>> chain = co_await log_.ReadChain();
     if (chain.ok()) {
-      history_.OkChain(log_.name(), id, log_.chain_version(), **chain);
+      history_.OkChain(name_, id, log_.chain_version(), **chain);
     } else {
-      history_.Failed(log_.name(), Op::kChain, id, chain.status());
+      history_.Failed(name_, Op::kChain, id, chain.status());
     }
   }
 }
@@ -130,13 +136,13 @@ Task<void> LogWorkload::Trims() {
     // Mostly a bit behind the tail, sometimes past it.
     Lsn to(world_.RandomBelow(highest_.value() + 1));
     if (world_.Chance(0.05)) to = highest_ + 10;
-    uint64_t id = history_.InvokeTrim(log_.name(), options_.trim_handle, to);
+    uint64_t id = history_.InvokeTrim(name_, options_.trim_handle, to);
     StatusOr<Lsn> point = co_await log_.Trim(to);
     if (point.ok()) {
-      history_.Ok(log_.name(), Op::kTrim, id, *point);
+      history_.Ok(name_, Op::kTrim, id, *point);
     } else {
       Status unknown = absl::UnknownError(Message(point.status()));
-      history_.Failed(log_.name(), Op::kTrim, id, unknown);
+      history_.Failed(name_, Op::kTrim, id, unknown);
     }
   }
 }
@@ -196,10 +202,10 @@ loglets::Placement LogWorkload::Wish() {
 }
 
 Task<Status> LogWorkload::ReadWhole(std::string handle) {
-  uint64_t id = history_.Invoke(log_.name(), Op::kTail, handle);
+  uint64_t id = history_.Invoke(name_, Op::kTail, handle);
   StatusOr<Lsn> tail = co_await log_.CheckTail();
   VLOG_CO_RETURN_IF_ERROR(tail);
-  history_.Ok(log_.name(), Op::kTail, id, *tail);
+  history_.Ok(name_, Op::kTail, id, *tail);
   co_return co_await ReadAll(handle + ".all." + std::to_string(tail->value()), *tail);
 }
 
@@ -215,16 +221,16 @@ Task<Status> LogWorkload::FinalCheck() {
   AppendOne(*appender, life_ + ".last");
   co_await appender->Close();
   if (counts_.acked != acked + 1) co_return absl::InternalError("the final append failed");
-  uint64_t id = history_.Invoke(log_.name(), Op::kChain, life_ + ".final");
+  uint64_t id = history_.Invoke(name_, Op::kChain, life_ + ".final");
   StatusOr<std::shared_ptr<const virtuallog::Chain>> chain = co_await log_.ReadChain();
   VLOG_CO_RETURN_IF_ERROR(chain);
-  history_.OkChain(log_.name(), id, log_.chain_version(), **chain);
+  history_.OkChain(name_, id, log_.chain_version(), **chain);
   co_return co_await ReadWhole(life_ + ".end");
 }
 
 Task<Status> LogWorkload::ReadAll(std::string handle, Lsn tail) {
   std::unique_ptr<virtuallog::Reader> reader = log_.NewReader(Lsn(0));
-  uint64_t id = history_.InvokeRead(log_.name(), handle, Lsn(0));
+  uint64_t id = history_.InvokeRead(name_, handle, Lsn(0));
   std::vector<checker::ReadItem> items;
   while (reader->position() < tail) {
     Instant deadline = env_.scheduler().Now() + std::chrono::seconds(60);
@@ -233,7 +239,7 @@ Task<Status> LogWorkload::ReadAll(std::string handle, Lsn tail) {
     for (checker::ReadItem& each : HistoryRecorder::Items(*item)) items.push_back(std::move(each));
   }
   items.push_back(checker::ReadItem::Unwritten(tail.value()));
-  history_.OkReadToEnd(log_.name(), id, std::move(items));
+  history_.OkReadToEnd(name_, id, std::move(items));
   co_return absl::OkStatus();
 }
 

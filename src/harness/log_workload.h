@@ -15,6 +15,9 @@
 
 namespace vlog::testing {
 
+// The name of a log in a history. A log that is deleted and created again is another log.
+std::string HistoryNameOf(const virtuallog::SharedLog& log);
+
 struct WorkloadOptions {
   int writers = 3;
   int readers = 2;
@@ -75,6 +78,7 @@ class LogWorkload {
   env::Env& env_;
   env::SimWorld& world_;
   virtuallog::SharedLog& log_;
+  const std::string name_;  // in the history
   HistoryRecorder& history_;
   std::string life_;
   WorkloadOptions options_;

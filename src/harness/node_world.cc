@@ -53,15 +53,21 @@ void NodeWorld::Format(uint64_t node) {
   env.Crash();
 }
 
+env::Address NodeWorld::CurrentAddressOf(uint64_t node) const {
+  env::Address address = AddressOf(node);
+  if (port_changes_.contains(node)) address.port += port_changes_.at(node);
+  return address;
+}
+
 server::NodeConfig NodeWorld::ConfigOf(uint64_t node) {
   uint64_t runs = machines_.at(node).node;
-  std::string text =
-      absl::StrCat("[node]\nid = ", runs, "\n[network]\nlisten = \"", AddressOf(node).ToString(),
-                   "\"\nadvertise = \"", AddressOf(runs).ToString(), "\"\nhttp = \"\"\n",
-                   "[storage]\nsegment_size = \"4MiB\"\n");
+  std::string text = absl::StrCat("[node]\nid = ", runs, "\n[network]\nlisten = \"",
+                                  CurrentAddressOf(node).ToString(), "\"\nadvertise = \"",
+                                  CurrentAddressOf(runs).ToString(), "\"\nhttp = \"\"\n",
+                                  "[storage]\nsegment_size = \"4MiB\"\n");
   for (uint64_t peer : peers_[node]) {
-    absl::StrAppend(&text, "[[peers]]\nid = ", peer, "\naddress = \"", AddressOf(peer).ToString(),
-                    "\"\n");
+    absl::StrAppend(&text, "[[peers]]\nid = ", peer, "\naddress = \"",
+                    CurrentAddressOf(peer).ToString(), "\"\n");
   }
   server::ConfigInput input;
   input.file_name = "node.toml";

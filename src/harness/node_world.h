@@ -45,6 +45,10 @@ class NodeWorld {
   static std::string Host(uint64_t node) { return "n" + std::to_string(node); }
   static env::Address AddressOf(uint64_t node) { return {Host(node), 7400}; }
 
+  // Where the node listens from its next start on; AddressOf() unless its port was changed.
+  env::Address CurrentAddressOf(uint64_t node) const;
+  void ChangePort(uint64_t node) { ++port_changes_[node]; }
+
   // Of this cluster, with the serial "5e" + name; it does not end. A node's name is its number.
   static std::shared_ptr<const env::Certificate> CertificateOf(env::PeerKind kind,
                                                                const std::string& name);
@@ -77,7 +81,7 @@ class NodeWorld {
   // In good order; the node is down then.
   Status Stop(uint64_t node);
 
-  bool IsUp(uint64_t node) { return machines_.at(node).env != nullptr; }
+  bool IsUp(uint64_t node) { return machines_.contains(node) && machines_.at(node).env != nullptr; }
   // Puts another disk in, or none for now, and returns the one that was there. REQUIRES: it is
   // down.
   std::unique_ptr<env::SimDiskImage> SwapDisk(uint64_t node,
@@ -129,6 +133,7 @@ class NodeWorld {
   MakeKinds kinds_;
   ClientKinds client_kinds_;
   std::map<uint64_t, std::vector<uint64_t>> peers_;
+  std::map<uint64_t, uint16_t> port_changes_;
   std::map<uint64_t, Protocols> protocols_;
   std::map<uint64_t, Machine> machines_;
   static constexpr ClusterId kCluster{0xc105};

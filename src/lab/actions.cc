@@ -42,6 +42,7 @@ struct Actions::Doing {
     return paused;
   }
   Status operator()(const scenario::Cut& cut) const {
+    if (cut.from.empty()) return absl::FailedPreconditionError("there is only one node");
     if (cut.one_way) self.Tell("one-way cut");
     return self.faults_.Cut(cut, lasts);
   }
@@ -49,10 +50,9 @@ struct Actions::Doing {
     return self.faults_.Lose(lose.percent.value() / 100, lasts);
   }
   Status operator()(const scenario::Disk& disk) const { return self.faults_.Break(disk, lasts); }
-  Status operator()(const scenario::Clock& clock) const {
-    self.faults_.JumpClock(clock);
-    return absl::OkStatus();
-  }
+  Status operator()(const scenario::Clock& clock) const { return self.faults_.JumpClock(clock); }
+  Status operator()(const scenario::Slow& slow) const { return self.Slow(slow, lasts); }
+  Status operator()(const scenario::Admin& admin) const { return self.lifecycle_.Do(admin, lasts); }
   Status operator()(const scenario::Restart& restart) const {
     return self.faults_.Restart(restart);
   }
@@ -71,7 +71,46 @@ struct Actions::Doing {
 
 Status Actions::Do(scenario::Event* event, env::RandomStream& random) {
   Faults::Lasts lasts = DrawLasts(event, random);
+  DrawChoices(event, random);
   return std::visit(Doing{*this, lasts}, *event);
+}
+
+void Actions::DrawChoices(scenario::Event* event, env::RandomStream& random) const {
+  using Role = scenario::Process::Role;
+  auto any = [&] {
+    return *std::next(members_.begin(), static_cast<ptrdiff_t>(random.Below(members_.size())));
+  };
+  std::visit(
+      [&](auto& each) {
+        if constexpr (requires { each.who; }) {
+          if (each.who.role == Role::kAny) each.who = {Role::kNode, static_cast<uint32_t>(any())};
+        }
+      },
+      *event);
+  auto* cut = std::get_if<scenario::Cut>(event);
+  if (cut != nullptr && cut->from.empty() && members_.size() > 1) {
+    cut->from.emplace_back(any());
+    for (uint64_t node : members_) {
+      if (NodeId(node) != cut->from.front()) cut->to.emplace_back(node);
+    }
+  }
+  if (auto* slow = std::get_if<scenario::Slow>(event)) {
+    slow->by.most = slow->by.least += env::DrawUpTo(random, slow->by.most - slow->by.least);
+  }
+  if (auto* admin = std::get_if<scenario::Admin>(event)) {
+    auto& [least, most] = admin->replicas;
+    most = least += static_cast<uint32_t>(random.Below(most - least + 1));
+  }
+}
+
+Status Actions::Slow(const scenario::Slow& slow, Faults::Lasts lasts) {
+  if (slow.who.role == scenario::Process::Role::kClient) {
+    faults_.Slow(clients_.HostOf(slow.who.number), slow.to, slow.by.least, lasts);
+    return absl::OkStatus();
+  }
+  StatusOr<uint64_t> node = faults_.NumberOf(slow.who);
+  if (node.ok()) faults_.Slow(NodeWorld::Host(*node), slow.to, slow.by.least, lasts);
+  return node.status();
 }
 
 Status Actions::Kill(const scenario::Process& who, Faults::Lasts lasts) {
@@ -114,7 +153,7 @@ void Actions::NoteRaces(const scenario::Swap& swap) {
   }
   if (operators_.swapping() > 1) Tell("competing swaps");
   if (seen_.HasOpenAppends()) Tell("appends open at a swap");
-  for (uint64_t node = 1; node <= count_; ++node) {
+  for (uint64_t node : members_) {
     if (!nodes_.IsUp(node)) return Tell("swap without one node");
   }
 }

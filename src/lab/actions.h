@@ -7,6 +7,7 @@
 
 #include "lab/clients.h"
 #include "lab/faults.h"
+#include "lab/lifecycle.h"
 #include "lab/observations.h"
 #include "lab/operators.h"
 #include "scenario/event.h"
@@ -17,16 +18,17 @@ namespace vlog::testing {
 class Actions {
  public:
   // All of them outlive the run.
-  Actions(NodeWorld& nodes, uint64_t count, Faults& faults, const Observations& seen,
-          Operators& operators, Clients& clients)
+  Actions(NodeWorld& nodes, const std::set<uint64_t>& members, Faults& faults, Lifecycle& lifecycle,
+          const Observations& seen, Operators& operators, Clients& clients)
       : nodes_(nodes),
-        count_(count),
+        members_(members),
         faults_(faults),
+        lifecycle_(lifecycle),
         seen_(seen),
         operators_(operators),
         clients_(clients) {}
 
-  // Draws from `random` how long the event lasts, and writes that down in it.
+  // Draws from `random` what the event leaves open, and writes that down in it.
   // kFailedPrecondition: it cannot happen now, and has not.
   Status Do(scenario::Event* event, env::RandomStream& random);
 
@@ -35,13 +37,16 @@ class Actions {
   Status Kill(const scenario::Process& who, Faults::Lasts lasts);
   Status KillClient(uint32_t number, Faults::Lasts lasts);
   Status PauseClient(uint32_t number, Faults::Lasts lasts);
+  Status Slow(const scenario::Slow& slow, Faults::Lasts lasts);
+  void DrawChoices(scenario::Event* event, env::RandomStream& random) const;
   void NoteRaces(const scenario::Swap& swap);
   // A fault that nobody else counts.
   void Tell(const std::string& fault) { nodes_.world.TellFault(fault); }
 
   NodeWorld& nodes_;
-  const uint64_t count_;
+  const std::set<uint64_t>& members_;
   Faults& faults_;
+  Lifecycle& lifecycle_;
   const Observations& seen_;
   Operators& operators_;
   Clients& clients_;

@@ -1,6 +1,7 @@
 #include "lab/client_work.h"
 
 #include <utility>
+#include "harness/log_workload.h"
 
 namespace vlog::testing {
 
@@ -18,6 +19,7 @@ ClientWork::ClientWork(LabClient& client, env::RandomStream& random, HistoryReco
                        AppendWatch& watch, std::string life)
     : client_(client),
       log_(client.log()),
+      name_(HistoryNameOf(log_)),
       random_(random),
       history_(history),
       watch_(watch),
@@ -26,6 +28,8 @@ ClientWork::ClientWork(LabClient& client, env::RandomStream& random, HistoryReco
       tasks_(client.env().scheduler()) {}
 
 Task<bool> ClientWork::Sleep(Duration time) {
+  // The handles of a deleted log go on slowly, to show that they never reach the next one.
+  if (log_.deleted()) time = std::chrono::seconds(1);
   Status slept = co_await client_.env().scheduler().Sleep(time);
   co_return slept.ok();
 }
@@ -35,15 +39,16 @@ void ClientWork::AppendOne(virtuallog::Appender& appender, const WritePlan& plan
   std::string value = life_ + "." + std::to_string(seq.value());
   uint64_t size = plan.bytes.least + random_.Below(plan.bytes.most - plan.bytes.least + 1);
   if (value.size() < size) value.resize(size, '~');
-  uint64_t id = history_.InvokeAppend(log_.name(), life_, seq, value);
+  uint64_t id = history_.InvokeAppend(name_, life_, seq, value);
   uint64_t number = watch_.OnAppend(client_.env().ProcessName());
   ++open_appends_;
   appender.Append(std::string_view(value), [this, id, number](StatusOr<Lsn> result) {
     --open_appends_;
     if (result.ok()) {
-      history_.Ok(log_.name(), Op::kAppend, id, *result);
+      served_at_ = client_.env().scheduler().Now();
+      history_.Ok(name_, Op::kAppend, id, *result);
     } else {
-      history_.Failed(log_.name(), Op::kAppend, id, result.status());
+      history_.Failed(name_, Op::kAppend, id, result.status());
       refused_ = true;
     }
     watch_.OnAppended(number, result);
@@ -64,7 +69,7 @@ Task<void> ClientWork::WriteAll(WritePlan plan) {
       Status waited = co_await progress_.Wait();
       if (!waited.ok()) co_return;
     }
-    if (std::exchange(refused_, false)) {
+    if (std::exchange(refused_, false) || log_.deleted()) {
       bool goes_on = co_await Sleep(std::chrono::milliseconds(1));
       if (!goes_on) co_return;
     }
@@ -76,15 +81,16 @@ Task<void> ClientWork::ReadAll(Lsn* position) {
   std::unique_ptr<virtuallog::Reader> reader = log_.NewReader(*position);
   std::string handle = life_ + ".r";
   for (;;) {
-    uint64_t id = history_.InvokeRead(log_.name(), handle, reader->position());
+    uint64_t id = history_.InvokeRead(name_, handle, reader->position());
     Instant deadline = client_.env().scheduler().Now() + kReadWait;
     StatusOr<virtuallog::ReadItem> item = co_await reader->Next(deadline);
     if (item.ok()) {
-      history_.OkRead(log_.name(), id, *item);
-      *position = reader->position();
+      history_.OkRead(name_, id, *item);
+      served_at_ = client_.env().scheduler().Now();
+      if (!log_.deleted()) *position = reader->position();
       continue;
     }
-    history_.Failed(log_.name(), Op::kRead, id, item.status());
+    history_.Failed(name_, Op::kRead, id, item.status());
     bool goes_on = co_await Sleep(std::chrono::milliseconds(1));
     if (!goes_on) co_return;
   }
@@ -95,13 +101,13 @@ Task<void> ClientWork::LookOften() {
     Duration pause = kLookAtLeast + env::DrawUpTo(random_, kLookAtMost - kLookAtLeast);
     bool goes_on = co_await Sleep(pause);
     if (!goes_on) co_return;
-    uint64_t id = history_.Invoke(log_.name(), Op::kTail, life_ + ".t");
+    uint64_t id = history_.Invoke(name_, Op::kTail, life_ + ".t");
     StatusOr<Lsn> tail = co_await log_.CheckTail();
     if (tail.ok()) {
-      history_.Ok(log_.name(), Op::kTail, id, *tail);
+      history_.Ok(name_, Op::kTail, id, *tail);
       seen_tail_ = *tail;
     } else {
-      history_.Failed(log_.name(), Op::kTail, id, tail.status());
+      history_.Failed(name_, Op::kTail, id, tail.status());
     }
     co_await LookAtChain();
   }
@@ -109,22 +115,22 @@ Task<void> ClientWork::LookOften() {
 
 Task<void> ClientWork::TrimOnce() {
   Lsn to = random_.Chance(0.3) ? seen_tail_ : Lsn(random_.Below(seen_tail_.value() + 1));
-  uint64_t id = history_.InvokeTrim(log_.name(), absl::StrCat(life_, ".trim", ++trims_), to);
+  uint64_t id = history_.InvokeTrim(name_, absl::StrCat(life_, ".trim", ++trims_), to);
   StatusOr<Lsn> point = co_await log_.Trim(to);
   if (point.ok()) {
-    history_.Ok(log_.name(), Op::kTrim, id, *point);
+    history_.Ok(name_, Op::kTrim, id, *point);
   } else {
-    history_.Failed(log_.name(), Op::kTrim, id, absl::UnknownError(Message(point.status())));
+    history_.Failed(name_, Op::kTrim, id, absl::UnknownError(Message(point.status())));
   }
 }
 
 Task<void> ClientWork::LookAtChain() {
-  uint64_t id = history_.Invoke(log_.name(), Op::kChain, life_ + ".c");
+  uint64_t id = history_.Invoke(name_, Op::kChain, life_ + ".c");
   StatusOr<std::shared_ptr<const virtuallog::Chain>> chain = co_await log_.ReadChain();
   if (chain.ok()) {
-    history_.OkChain(log_.name(), id, log_.chain_version(), **chain);
+    history_.OkChain(name_, id, log_.chain_version(), **chain);
   } else {
-    history_.Failed(log_.name(), Op::kChain, id, chain.status());
+    history_.Failed(name_, Op::kChain, id, chain.status());
   }
 }
 

@@ -46,6 +46,9 @@ class ClientWork {
   // Once, up to the tail that it saw last, or to a place below.
   void Trim() { tasks_.Spawn(TrimOnce()); }
 
+  // When an append or a read last succeeded.
+  Instant served_at() const { return served_at_; }
+
  private:
   Task<void> WriteAll(WritePlan plan);
   Task<void> ReadAll(Lsn* position);
@@ -58,10 +61,12 @@ class ClientWork {
 
   LabClient& client_;
   virtuallog::SharedLog& log_;
+  const std::string name_;  // of the log, in the history
   env::RandomStream& random_;
   HistoryRecorder& history_;
   AppendWatch& watch_;
   const std::string life_;
+  Instant served_at_;
   Lsn seen_tail_;
   uint64_t trims_ = 0;
   uint64_t open_appends_ = 0;

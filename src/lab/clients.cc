@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <utility>
+#include "harness/log_workload.h"
 
 namespace vlog::testing {
 
@@ -53,6 +54,7 @@ bool Clients::Kill(uint32_t number) {
   opening_ -= client.work == nullptr;
   client.client->Crash();
   client.work.reset();
+  client.old_work.clear();
   client.client.reset();
   watch_.OnGone(HostOf(scenario_, number));
   return true;
@@ -78,6 +80,8 @@ void Clients::Work(uint32_t number) {
   client.work =
       std::make_unique<ClientWork>(*client.client, world_.Stream("client " + host), history_,
                                    watch_, host + "." + std::to_string(client.lives));
+  std::string log = HistoryNameOf(client.client->log());
+  if (std::exchange(client.log, log) != log) client.read_to = Lsn();
   client.work->Look();
   bool writes = number <= scenario_.write.writers;
   if (writes) client.work->Write(PlanOf(scenario_.write, number - 1));
@@ -85,6 +89,13 @@ void Clients::Work(uint32_t number) {
 }
 
 void Clients::Turn() {
+  for (Client& client : all_) {
+    if (client.work == nullptr || !client.client->log().deleted()) continue;
+    client.old_work.push_back(std::move(client.work));
+    client.client->Reopen();
+    ++client.lives;
+    ++opening_;
+  }
   for (uint32_t number = 1; opening_ > 0 && number <= all_.size(); ++number) {
     Client& client = all_[number - 1];
     bool opening = client.client != nullptr && client.work == nullptr;
@@ -103,6 +114,20 @@ void Clients::Turn() {
 bool Clients::AllWork() const {
   return std::all_of(all_.begin(), all_.end(),
                      [](const Client& each) { return each.work != nullptr; });
+}
+
+bool Clients::AllKnow(uint64_t node, const env::Address& address) const {
+  return std::all_of(all_.begin(), all_.end(), [&](const Client& each) {
+    return each.work == nullptr || each.client->Knows(node, address);
+  });
+}
+
+std::string Clients::FindStuck(Instant since) const {
+  for (uint32_t number = 1; number <= all_.size() && scenario_.write.writers > 0; ++number) {
+    const ClientWork* work = all_[number - 1].work.get();
+    if (work == nullptr || work->served_at() < since) return HostOf(scenario_, number);
+  }
+  return "";
 }
 
 std::vector<virtuallog::SharedLog*> Clients::logs() const {

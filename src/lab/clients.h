@@ -37,14 +37,21 @@ class Clients {
   // REQUIRES: it is up.
   env::LifeId LifeOf(uint32_t number) const { return all_.at(number - 1).client->env().life(); }
   bool AllWork() const;
+  // Whether every client that works has the node's address.
+  bool AllKnow(uint64_t node, const env::Address& address) const;
+  // The host of a client whose appends or reads have not succeeded since then; "" if there is none.
+  std::string FindStuck(Instant since) const;
   std::vector<virtuallog::SharedLog*> logs() const;
   static std::string HostOf(const scenario::Scenario& scenario, uint32_t number);
+  std::string HostOf(uint32_t number) const { return HostOf(scenario_, number); }
 
  private:
   struct Client {
     int lives = 0;
     std::unique_ptr<LabClient> client;  // null: it is down
     std::unique_ptr<ClientWork> work;
+    std::vector<std::unique_ptr<ClientWork>> old_work;  // on logs that were deleted
+    std::string log;                                    // that `read_to` is about
     Lsn read_to;
   };
   void Work(uint32_t number);

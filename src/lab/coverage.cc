@@ -21,7 +21,10 @@ const std::vector<std::string>& AllFaults() {
       "late bytes of a dropped connection",
       // swaps
       "appends open at a swap", "competing swaps", "swap without one node", "swap to another kind",
-      "trim"};
+      "trim",
+      // the cluster's lifecycle
+      "slow link", "add", "remove", "drain", "replace", "move", "rehome", "policy", "recreate",
+      "clean status"};
   return all;
 }
 

@@ -28,11 +28,19 @@ constexpr Duration kRecovery = std::chrono::seconds(5);
 constexpr Duration kFinalLimit = std::chrono::minutes(5);
 // Only a livelock takes so many steps for a second of virtual time.
 constexpr uint64_t kMostStepsASecond = 5'000'000;
+// monitor.rehome_after in runs with lifecycle events, so that nodes re-replicate within a run.
+constexpr Duration kRehomeAfter = std::chrono::seconds(15);
 constexpr uint64_t kSegmentBytes = 64 << 10;  // so that the journals use files again and again
 constexpr uint64_t kLookEvery = 16;           // steps
 
 bool WaitsForMessage(const TimedEvent& event) {
   return std::holds_alternative<scenario::WhenReaches>(event.when);
+}
+
+std::set<uint64_t> FirstNodes(uint64_t count) {
+  std::set<uint64_t> nodes;
+  for (uint64_t node = 1; node <= count; ++node) nodes.insert(node);
+  return nodes;
 }
 
 class Experiment {
@@ -43,12 +51,18 @@ class Experiment {
         nodes_(seed, scenario.nodes, options.kinds.hosted, env::Draws::kNamedStreams),
         history_(world(), checker::Options()),
         seen_(world(), history_),
-        faults_(nodes_, scenario.nodes, [this] { return LeaderNow(); }),
+        members_(FirstNodes(scenario.nodes)),
+        faults_(nodes_, members_, [this] { return LeaderNow(); }),
+        lifecycle_(nodes_, scenario, members_, faults_, report_,
+                   [this](uint64_t node) {
+                     return clients_->AllKnow(node, nodes_.CurrentAddressOf(node));
+                   }),
         times_(scenario.events.size()),
         life_(world().BeginLife()) {
     if (options.history) history_.KeepLines();
     nodes_.SetClientKinds(options.kinds.clients);
     nodes_.SetSegmentBytes(kSegmentBytes);
+    if (Lifecycle::IsIn(scenario)) nodes_.SetRehomeAfter(kRehomeAfter);
     nodes_.fabric.SetDelay(scenario.delay.least, scenario.delay.most);
     bool waits = std::any_of(scenario.events.begin(), scenario.events.end(), WaitsForMessage);
     if (waits || options.trace) {
@@ -70,8 +84,12 @@ class Experiment {
     if (Begin()) Play();
     seen_.End();
     report_.ended = seen_.started() ? world().now() - seen_.start() : Duration(0);
+    bool changes = Lifecycle::IsIn(scenario_);
+    if (changes && Fine()) FinishChanges();
     StopClients();
     if (Fine()) Recover();
+    if (changes && Fine()) lifecycle_.Settle();
+    if (changes && Fine()) AwaitOperator();
     Finish();
     return std::move(report_);
   }
@@ -87,7 +105,7 @@ class Experiment {
       open.create_placement.nodes = scenario_.log.place.on;
       open.create_placement.sequencer = scenario_.log.place.led_by;
     }
-    return std::make_unique<LabClient>(nodes_, host, scenario_.nodes, options_.kinds.clients,
+    return std::make_unique<LabClient>(nodes_, host, members_, options_.kinds.clients,
                                        std::move(open));
   }
 
@@ -139,6 +157,7 @@ class Experiment {
     }
     if (!world().Step()) return Fail("start", "nothing moves any more");
     faults_.Turn();
+    lifecycle_.Turn();
     if (operators_ != nullptr) operators_->Turn();
     if (clients_ != nullptr) clients_->Turn();
     if (world().steps() % kLookEvery == 0) LookAtChains();
@@ -157,7 +176,7 @@ class Experiment {
     // Time stops at each of these moments.
     for (const DueEvent& due : agenda) world().StartTimer(life_, seen_.start() + due.at, [] {});
     world().StartTimer(life_, end, [] {});
-    Actions actions(nodes_, scenario_.nodes, faults_, seen_, *operators_, *clients_);
+    Actions actions(nodes_, members_, faults_, lifecycle_, seen_, *operators_, *clients_);
     size_t next = 0;
     while (world().now() < end && Fine()) {
       while (next < agenda.size() && seen_.start() + agenda[next].at <= world().now()) {
@@ -189,6 +208,9 @@ class Experiment {
 
   void Happen(size_t number, Actions& actions) {
     Event event = scenario::Turn(scenario_.events[number].event, times_[number]);
+    // A repeating procedure is skipped while another runs, or the queue would grow without bound.
+    bool repeats = scenario::Repeats(scenario_.events[number].when);
+    if (repeats && std::holds_alternative<scenario::Admin>(event) && lifecycle_.busy()) return;
     Duration at = world().now() - seen_.start();  // some take a while
     Status done = actions.Do(&event, RandomOf(number));
     if (!done.ok()) return;
@@ -205,7 +227,7 @@ class Experiment {
 
   uint64_t LeaderNow() {
     if (seen_.segments().empty()) return 0;
-    return FindLeader(nodes_, scenario_.nodes, seen_.segments().rbegin()->second.segment);
+    return FindLeader(nodes_, members_, seen_.segments().rbegin()->second.segment);
   }
 
   // The newest chain that any client knows.
@@ -226,10 +248,25 @@ class Experiment {
 
   // ---- after the end ----
 
+  void AwaitOperator() {
+    bool done = RunUntil([this] { return !lifecycle_.busy(); }, kFinalLimit);
+    if (!done && Fine()) Fail("lifecycle", "after all is healed, " + lifecycle_.Waiting());
+  }
+
+  // The clients that lived through the changes must still be served.
+  void FinishChanges() {
+    faults_.Heal();
+    AwaitOperator();
+    Instant since = world().now();
+    bool served = RunUntil([&] { return clients_->FindStuck(since).empty(); });
+    if (served || !Fine()) return;
+    Fail("lifecycle", clients_->FindStuck(since) + " is not served after all is healed");
+  }
+
   void Recover() {
     faults_.Heal();
     auto joined = [this] {
-      for (uint64_t node = 1; node <= scenario_.nodes; ++node) {
+      for (uint64_t node : members_) {
         server::Node* running = nodes_.IsUp(node) ? nodes_.node(node) : nullptr;
         if (running == nullptr || !running->joined()) return false;
       }
@@ -281,8 +318,17 @@ class Experiment {
     report_.faults = seen_.Faults();
     if (options_.history) report_.history = absl::StrJoin(history_.lines(), "\n") + "\n";
     if (options_.trace) {
-      TraceInput input{scenario_,     seen_,        Swaps(),     faults_.troubles(), tap_->frames(),
-                       report_.ended, report_.rule, report_.why, judged.lines,       options_};
+      TraceInput input{scenario_,
+                       seen_,
+                       Swaps(),
+                       faults_.troubles(),
+                       tap_->frames(),
+                       report_.ended,
+                       report_.rule,
+                       report_.why,
+                       judged.lines,
+                       options_,
+                       lifecycle_.highest_node()};
       report_.trace = MakeTrace(input);
     }
   }
@@ -293,7 +339,10 @@ class Experiment {
   NodeWorld nodes_;
   HistoryRecorder history_;
   Observations seen_;
+  RunReport report_;
+  std::set<uint64_t> members_;
   Faults faults_;
+  Lifecycle lifecycle_;
   std::vector<uint64_t> times_;  // how often each event has happened
   const env::LifeId life_;       // of the timers that stop time where an event is due
   std::unique_ptr<Operators> operators_;
@@ -301,7 +350,6 @@ class Experiment {
   std::vector<size_t> reached_;  // events whose message has come just now
   Version chain_seen_;
   std::string open_kind_;
-  RunReport report_;
 };
 
 }  // namespace

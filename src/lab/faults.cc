@@ -17,10 +17,11 @@ Status NotNow(const std::string& why) { return absl::FailedPreconditionError(why
 
 }  // namespace
 
-Faults::Faults(NodeWorld& nodes, uint64_t count, std::function<uint64_t()> leader)
+Faults::Faults(NodeWorld& nodes, const std::set<uint64_t>& members,
+               std::function<uint64_t()> leader)
     : nodes_(nodes),
       world_(nodes.world),
-      count_(count),
+      members_(members),
       leader_(std::move(leader)),
       random_(world_.Stream("faults")),
       life_(world_.BeginLife()) {}
@@ -30,7 +31,7 @@ void Faults::CopyDisks(const std::vector<scenario::TimedEvent>& events) {
     const auto* disk = std::get_if<Disk>(&event.event);
     if (disk == nullptr || disk->state != Disk::State::kOld) continue;
     uint64_t node = disk->node.value();
-    old_disks_[node] = nodes_.image(node).Copy();
+    if (members_.contains(node)) old_disks_[node] = nodes_.image(node).Copy();
   }
 }
 
@@ -82,21 +83,26 @@ void Faults::NoteWhoIsAway() {
     away.insert(each.node);
     if (each.kind == Trouble::Kind::kDown) down.insert(each.node);
   }
-  if (2 * away.size() >= count_) world_.TellFault("no majority, no metastore");
-  if (down.size() == count_) world_.TellFault("all nodes down");
+  if (2 * away.size() >= members_.size()) world_.TellFault("no majority, no metastore");
+  if (down.size() == members_.size()) world_.TellFault("all nodes down");
 }
 
 // ---- nodes ----
 
-StatusOr<uint64_t> Faults::Find(const scenario::Process& who) const {
+StatusOr<uint64_t> Faults::NumberOf(const scenario::Process& who) const {
   uint64_t node = who.role == scenario::Process::Role::kLeader ? leader_() : who.number;
   if (node == 0) return NotNow("nobody leads the log");
-  if (!nodes_.IsUp(node)) return NotNow("node " + std::to_string(node) + " is away already");
   return node;
 }
 
+StatusOr<uint64_t> Faults::Find(const scenario::Process& who) const {
+  StatusOr<uint64_t> node = NumberOf(who);
+  if (!node.ok() || nodes_.IsUp(*node)) return node;
+  return NotNow("node " + std::to_string(*node) + " is away already");
+}
+
 void Faults::Start(uint64_t node) {
-  if (!nodes_.IsUp(node)) nodes_.Start(node);
+  if (members_.contains(node) && !nodes_.IsUp(node)) nodes_.Start(node);
 }
 
 Status Faults::Kill(const scenario::Process& who, bool power, Lasts lasts) {
@@ -144,7 +150,7 @@ Status Faults::Restart(const scenario::Restart& restart) {
 }
 
 void Faults::WatchNodes() {
-  for (uint64_t node = 1; node <= count_; ++node) {
+  for (uint64_t node : members_) {
     if (!nodes_.IsUp(node)) continue;
     Status failure = nodes_.Failure(node);
     if (!failure.ok()) OnFailure(node, failure);
@@ -153,6 +159,7 @@ void Faults::WatchNodes() {
 }
 
 void Faults::OnFailure(uint64_t node, const Status& why) {
+  if (leaving_.contains(node) && absl::IsDataLoss(why)) return nodes_.Crash(node);
   if (!bad_disks_.contains(node)) {
     violation_ = Annotate(why, "node " + std::to_string(node) + " gives up without a reason");
     return;
@@ -222,18 +229,32 @@ Status Faults::Lose(double share, Lasts lasts) {
   return absl::OkStatus();
 }
 
-void Faults::JumpClock(const scenario::Clock& clock) {
+void Faults::Slow(const std::string& host, const std::vector<NodeId>& to, Duration by,
+                  Lasts lasts) {
+  auto add = [this, host, to](Duration more) {
+    if (to.empty()) nodes_.fabric.AddDelay(host, "", more);
+    for (NodeId node : to) nodes_.fabric.AddDelay(host, NodeWorld::Host(node.value()), more);
+  };
+  add(by);
+  UndoAt(EndOf(world_.now(), lasts), [add, by] { add(-by); });
+  world_.TellFault("slow link");
+}
+
+Status Faults::JumpClock(const scenario::Clock& clock) {
   uint64_t node = clock.node.value();
+  if (!members_.contains(node)) return NotNow("the node is no member");
   clocks_[node] += clock.by;
   nodes_.SetWallClockError(node, clocks_[node]);
   world_.TellFault("clock jump");
+  return absl::OkStatus();
 }
 
 // ---- disks ----
 
 Status Faults::Break(const Disk& disk, Lasts lasts) {
   uint64_t node = disk.node.value();
-  if (!nodes_.HasDisk(node)) return NotNow("the node has no disk");
+  if (!members_.contains(node) || !nodes_.HasDisk(node)) return NotNow("the node has no disk");
+  if (disk.state == Disk::State::kOld && !old_disks_.contains(node)) return NotNow("it is new");
   bool restarts = disk.state == Disk::State::kWiped || disk.state == Disk::State::kOld;
   if (restarts && real_disks_.contains(node)) return NotNow("an old disk is in already");
   bad_disks_.insert(node);

@@ -30,7 +30,7 @@ struct Trouble {
 class Faults {
  public:
   // `leader`: who leads the log's last segment now; 0: nobody.
-  Faults(NodeWorld& nodes, uint64_t count, std::function<uint64_t()> leader);
+  Faults(NodeWorld& nodes, const std::set<uint64_t>& members, std::function<uint64_t()> leader);
 
   // Keeps what `disk N old` puts back.
   void CopyDisks(const std::vector<scenario::TimedEvent>& events);
@@ -45,7 +45,13 @@ class Faults {
   Status Cut(const scenario::Cut& cut, Lasts lasts);
   Status Lose(double share, Lasts lasts);
   Status Break(const scenario::Disk& disk, Lasts lasts);
-  void JumpClock(const scenario::Clock& clock);
+  Status JumpClock(const scenario::Clock& clock);
+  void Slow(const std::string& host, const std::vector<NodeId>& to, Duration by, Lasts lasts);
+
+  // The node is being removed, so it may stop by itself.
+  void Excuse(uint64_t node) { leaving_.insert(node); }
+  // kFailedPrecondition: nobody leads the log.
+  StatusOr<uint64_t> NumberOf(const scenario::Process& who) const;
   // Undone at that time, or by Heal(), whichever comes first.
   void UndoAt(Instant when, std::function<void()> undo);
   void Heal();
@@ -79,7 +85,7 @@ class Faults {
 
   NodeWorld& nodes_;
   env::SimWorld& world_;
-  const uint64_t count_;
+  const std::set<uint64_t>& members_;
   const std::function<uint64_t()> leader_;
   env::RandomStream& random_;
   const env::LifeId life_;  // of the timers that let time stand still where something is due
@@ -89,6 +95,7 @@ class Faults {
   std::multiset<double> losses_;
   std::map<uint64_t, Duration> clocks_;
   std::set<uint64_t> bad_disks_;  // nodes that may give up
+  std::set<uint64_t> leaving_;
   std::map<uint64_t, int> failed_starts_;
   std::map<uint64_t, std::unique_ptr<env::SimDiskImage>> old_disks_;
   std::map<uint64_t, std::unique_ptr<env::SimDiskImage>> real_disks_;  // while an old one is in

@@ -5,19 +5,19 @@
 namespace vlog::testing {
 namespace {
 
-std::vector<env::Address> Seeds(uint64_t count) {
+std::vector<env::Address> Seeds(const NodeWorld& world, const std::set<uint64_t>& nodes) {
   std::vector<env::Address> seeds;
-  for (uint64_t node = 1; node <= count; ++node) seeds.push_back(NodeWorld::AddressOf(node));
+  for (uint64_t node : nodes) seeds.push_back(world.CurrentAddressOf(node));
   return seeds;
 }
 
 }  // namespace
 
-LabClient::LabClient(NodeWorld& nodes, const std::string& host, uint64_t seeds,
+LabClient::LabClient(NodeWorld& nodes, const std::string& host, const std::set<uint64_t>& seeds,
                      NodeWorld::ClientKinds kinds, virtuallog::OpenOptions options)
     : image_(nodes.world),
       env_(nodes.world, image_, host, &nodes.fabric),
-      nodes_(env_, Seeds(seeds), ClusterId()) {
+      nodes_(env_, Seeds(nodes, seeds), ClusterId()) {
   opened_ = StartTask(env_, Open(this, std::move(kinds), std::move(options)));
 }
 
@@ -30,7 +30,6 @@ Task<Status> LabClient::Open(LabClient* self, NodeWorld::ClientKinds kinds,
   for (const auto& [node, member] : members->nodes) nodes.push_back(node);
   metastore::PaxosMetastoreOptions store;
   store.cluster = members->cluster;
-  store.seeds = nodes;
   self->store_ = std::make_unique<metastore::PaxosMetastore>(self->env_, self->nodes_.peers(),
                                                              std::move(store));
   auto in_service = [self] { return self->store_->NodesInService(); };
@@ -41,6 +40,20 @@ Task<Status> LabClient::Open(LabClient* self, NodeWorld::ClientKinds kinds,
   VLOG_CO_RETURN_IF_ERROR(log);
   self->log_ = *std::move(log);
   co_return absl::OkStatus();
+}
+
+Task<Status> LabClient::OpenAgain(LabClient* self) {
+  self->deleted_.push_back(std::move(self->log_));
+  for (;;) {
+    StatusOr<std::unique_ptr<virtuallog::SharedLog>> log =
+        co_await virtuallog::SharedLog::Open(self->env_, *self->store_, self->factory_, kLabLog);
+    if (log.ok()) {
+      self->log_ = *std::move(log);
+      co_return absl::OkStatus();
+    }
+    Status slept = co_await self->env_.scheduler().Sleep(std::chrono::milliseconds(100));
+    VLOG_CO_RETURN_IF_ERROR(slept);
+  }
 }
 
 }  // namespace vlog::testing

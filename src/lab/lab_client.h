@@ -3,7 +3,9 @@
 #define VLOG_LAB_LAB_CLIENT_H_
 
 #include <memory>
+#include <set>
 #include <string>
+#include <vector>
 
 #include "harness/node_world.h"
 #include "virtuallog/shared_log.h"
@@ -15,10 +17,10 @@ inline constexpr char kLabLog[] = "log";
 // Whatever is built on its log goes before it does, and after Crash().
 class LabClient {
  public:
-  // Begins to find the cluster, through nodes 1 to `seeds`, and to open the log, which `options`
+  // Begins to find the cluster, through the nodes `seeds`, and to open the log, which `options`
   // may make.
-  LabClient(NodeWorld& nodes, const std::string& host, uint64_t seeds, NodeWorld::ClientKinds kinds,
-            virtuallog::OpenOptions options);
+  LabClient(NodeWorld& nodes, const std::string& host, const std::set<uint64_t>& seeds,
+            NodeWorld::ClientKinds kinds, virtuallog::OpenOptions options);
   LabClient(const LabClient&) = delete;
   LabClient& operator=(const LabClient&) = delete;
   ~LabClient() { Crash(); }
@@ -33,8 +35,15 @@ class LabClient {
   env::SimEnv& env() { return env_; }
   // Once opened() is OK.
   virtuallog::SharedLog& log() { return *log_; }
+  // Whether it has the node's address. REQUIRES: opened() is OK.
+  bool Knows(uint64_t node, const env::Address& address) {
+    return nodes_.peers().AddressOf(NodeId(node)) == address;
+  }
+  // Waits for the next log of this name, after log() was deleted. The old one stays valid.
+  void Reopen() { opened_ = StartTask(env_, OpenAgain(this)); }
 
  private:
+  static Task<Status> OpenAgain(LabClient* self);
   static Task<Status> Open(LabClient* self, NodeWorld::ClientKinds kinds,
                            virtuallog::OpenOptions options);
 
@@ -44,6 +53,7 @@ class LabClient {
   std::unique_ptr<metastore::PaxosMetastore> store_;
   loglets::LogletFactory factory_;
   std::unique_ptr<virtuallog::SharedLog> log_;
+  std::vector<std::unique_ptr<virtuallog::SharedLog>> deleted_;
   Outcome<Status> opened_;
 };
 

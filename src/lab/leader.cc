@@ -5,7 +5,8 @@
 
 namespace vlog::testing {
 
-uint64_t FindLeader(NodeWorld& nodes, uint64_t count, const virtuallog::Segment& segment) {
+uint64_t FindLeader(NodeWorld& nodes, const std::set<uint64_t>& members,
+                    const virtuallog::Segment& segment) {
   if (segment.made.kind == "sequencer") {
     auto params = loglets::sequencer::DecodeParams(segment.made.params);
     return params.ok() ? params->sequencer.node.value() : 0;
@@ -13,7 +14,7 @@ uint64_t FindLeader(NodeWorld& nodes, uint64_t count, const virtuallog::Segment&
   LogletId id{kLabLog, segment.index, segment.made.id};
   std::vector<uint64_t> leaders;
   std::vector<uint64_t> homes;
-  for (uint64_t number = 1; number <= count; ++number) {
+  for (uint64_t number : members) {
     server::Node* node = nodes.IsUp(number) ? nodes.node(number) : nullptr;
     if (node == nullptr) continue;
     server::NodeStatus status = node->status();

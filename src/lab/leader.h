@@ -8,7 +8,8 @@
 namespace vlog::testing {
 
 // Of a kind without leaders the only node that has the loglet. 0: nobody, or more than one says so.
-uint64_t FindLeader(NodeWorld& nodes, uint64_t count, const virtuallog::Segment& segment);
+uint64_t FindLeader(NodeWorld& nodes, const std::set<uint64_t>& members,
+                    const virtuallog::Segment& segment);
 
 }  // namespace vlog::testing
 

@@ -70,6 +70,10 @@ void Operators::Turn() {
   for (auto each = all_.begin(); each != all_.end();) {
     const std::optional<Status>& opened = each->client->opened();
     if (each->run && each->result->has_value()) End(*each);
+    if (IsReady(*each) && each->client->log().deleted()) {
+      each = all_.erase(each);
+      continue;
+    }
     if (opened && !opened->ok()) {
       bool later = absl::IsUnavailable(*opened) || absl::IsUnknown(*opened);
       if (!later) problem_ = *opened;

@@ -13,11 +13,6 @@ namespace {
 using scenario::Scenario;
 using scenario::TimedEvent;
 
-bool IsRepeated(const TimedEvent& event) {
-  return std::holds_alternative<scenario::Every>(event.when) ||
-         std::holds_alternative<scenario::Sometimes>(event.when);
-}
-
 // To the next of these above or at it.
 Duration RoundUp(Duration time, Duration unit) { return (time + unit - Duration(1)) / unit * unit; }
 
@@ -164,10 +159,10 @@ Scenario WrittenOut(const Scenario& scenario, const RunReport& run) {
   });
   out.events.clear();
   for (const TimedEvent& event : scenario.events) {
-    if (!IsRepeated(event)) out.events.push_back(event);
+    if (!scenario::Repeats(event.when)) out.events.push_back(event);
   }
   for (const auto& [number, line] : run.happened) {
-    if (!IsRepeated(scenario.events[number])) continue;
+    if (!scenario::Repeats(scenario.events[number].when)) continue;
     StatusOr<TimedEvent> event = scenario::ParseTimedEvent(line);
     VLOG_CHECK(event.ok(), "what is printed can be read");
     out.events.push_back(*std::move(event));

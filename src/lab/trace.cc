@@ -23,7 +23,7 @@ std::vector<trace::Lane> LanesOf(const TraceInput& input) {
     std::string label = number == 1 ? "operator" : "operator " + std::to_string(number);
     lanes.push_back({host, number == 1 ? "admin" : host, label});
   }
-  for (uint64_t node = 1; node <= input.scenario.nodes; ++node) {
+  for (uint64_t node = 1; node <= input.nodes; ++node) {
     std::string host = NodeWorld::Host(node);
     lanes.push_back({host, host, "node " + std::to_string(node), true});
   }

@@ -26,6 +26,7 @@ struct TraceInput {
   std::string why;
   std::vector<uint64_t> lines;  // of the history that show it
   const RunOptions& options;
+  uint64_t nodes = 0;  // with those that were added
 };
 
 std::string MakeTrace(const TraceInput& input);

@@ -69,6 +69,7 @@ struct HostedLoglet {
   bool sealed = false;
   size_t bytes_in_memory = 0;  // of batches
   std::string no_vote = {};    // why its voice counts for nothing; "" while it counts
+  bool stored = true;          // false for a role that has no replica, such as a sequencer
 };
 
 // All loglets of one kind on one node. Thread rule: the executor of its Env.
@@ -92,6 +93,14 @@ class KindHost {
     (void)id;
     co_return absl::OkStatus();
   }
+  // Optional. Stops serving this node's replica and awaits `release`. If that is OK, deletes the
+  // replica; the node then answers like a replaced disk and admits only a new, sealed copy.
+  // Otherwise it serves the replica again. REQUIRES: started.
+  virtual Task<Status> Vacate(LogletId id, Task<Status> release) {
+    (void)id, (void)release;
+    co_return absl::UnimplementedError("this loglet type keeps surplus replicas");
+  }
+
   virtual std::vector<HostedLoglet> Loglets() const = 0;
 };
 

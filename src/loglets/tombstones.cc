@@ -1,11 +1,15 @@
 #include "loglets/tombstones.h"
 
+#include <algorithm>
+
 #include "base/check.h"
+#include "loglets/stream_key.h"
 
 namespace vlog::loglets {
 namespace {
 
 constexpr uint16_t kDropEntry = 1;
+constexpr char kMarkerSuffix[] = "-replica";
 
 }  // namespace
 
@@ -58,23 +62,77 @@ Task<Status> Tombstones::Add(std::string log, SegmentIndex from, SegmentIndex to
   co_return written;
 }
 
-Task<Status> Leaving::Drop(LogletId id, std::vector<std::string> keys, std::function<void()> end) {
-  std::vector<storage::StreamId> streams;
-  for (const std::string& key : keys) {
-    if (const storage::Stream* stream = journal_.streams().Find(key)) streams.push_back(stream->id);
+bool IsTombstoneKind(const std::string& kind, const std::string& name) {
+  return kind == name || kind == name + kMarkerSuffix;
+}
+
+Leaving::Leaving(async::Scheduler& scheduler, storage::Journal& journal, const std::string& name)
+    : scheduler_(scheduler), journal_(journal), marker_kind_(name + kMarkerSuffix) {
+  for (const auto& [number, stream] : journal.streams().streams()) {
+    if (stream->kind == marker_kind_) vacated_.insert(ParseStreamKey(marker_kind_, stream->key));
   }
-  if (streams.empty() || !ids_.insert(id).second) co_return absl::OkStatus();
+}
+
+bool Leaving::HasAny(const std::vector<std::string>& keys) const {
+  return std::any_of(keys.begin(), keys.end(), [this](const std::string& key) {
+    return journal_.streams().Find(key) != nullptr;
+  });
+}
+
+Task<Status> Leaving::Drop(LogletId id, std::vector<std::string> keys, std::function<void()> end) {
+  if (!HasAny(keys) || !ids_.insert(id).second) co_return absl::OkStatus();
   end();
-  Status dropped;
-  for (storage::StreamId stream : streams) {
-    storage::Entry entry = storage::StreamTable::DropEntry(stream);
-    if (dropped.ok()) {
-      dropped = co_await journal_.AppendControl(std::move(entry), storage::EntryClass::kRelief);
-    }
+  Status dropped = co_await DropStreams(std::move(keys));
+  ids_.erase(id);
+  co_return dropped;
+}
+
+Task<Status> Leaving::Vacate(LogletId id, std::vector<std::string> keys, std::function<void()> end,
+                             Task<Status> release) {
+  if (!HasAny(keys) || !ids_.insert(id).second) co_return absl::OkStatus();
+  Status done = co_await std::move(release);
+  if (done.ok()) done = co_await Mark(id);
+  if (done.ok()) {
+    end();
+    done = co_await DropStreams(std::move(keys));
   }
   ids_.erase(id);
-  if (dropped.ok()) journal_.ReclaimSoon();
-  co_return dropped;
+  co_return done;
+}
+
+Task<Status> Leaving::Mark(LogletId id) {
+  std::string key = StreamKey(marker_kind_, id);
+  if (journal_.streams().Find(key) == nullptr) {
+    auto create = [this, &key](async::Completer<Status> done) {
+      journal_.CreateStream(marker_kind_, key, std::move(done), storage::EntryClass::kRelief);
+    };
+    Status created = co_await async::Completer<Status>::Await(scheduler_, std::move(create));
+    VLOG_CO_RETURN_IF_ERROR(created);
+  }
+  vacated_.insert(id);
+  co_return absl::OkStatus();
+}
+
+Task<Status> Leaving::DropStreams(std::vector<std::string> keys) {
+  for (const std::string& key : keys) {
+    const storage::Stream* stream = journal_.streams().Find(key);
+    if (stream == nullptr) continue;
+    storage::Entry entry = storage::StreamTable::DropEntry(stream->id);
+    Status dropped =
+        co_await journal_.AppendControl(std::move(entry), storage::EntryClass::kRelief);
+    VLOG_CO_RETURN_IF_ERROR(dropped);
+  }
+  journal_.ReclaimSoon();
+  co_return absl::OkStatus();
+}
+
+void Leaving::DropMarkers(const DeadSegments& dead) {
+  std::erase_if(vacated_, [&](const LogletId& id) {
+    if (!dead.Contains(id)) return false;
+    const storage::Stream* marker = journal_.streams().Find(StreamKey(marker_kind_, id));
+    if (marker != nullptr) journal_.DropStream(marker->id, [](const Status&) {});
+    return true;
+  });
 }
 
 }  // namespace vlog::loglets

@@ -57,19 +57,42 @@ class Tombstones {
   std::shared_ptr<storage::StreamId> stream_;
 };
 
-// The streams with these keys, and the loglets on their way out with them.
+// Whether streams of this kind have a TombstoneState, for a host whose tombstones have this name.
+bool IsTombstoneKind(const std::string& kind, const std::string& name);
+
+// Deletes the replicas of single loglets, which other nodes may still serve.
+//
+// A vacated replica leaves a marker, an empty stream, until its segment is dropped. Without it a
+// stale leader could create the replica again and acknowledge writes. A tombstone would not do,
+// because readers take it for a trim.
 class Leaving {
  public:
-  explicit Leaving(storage::Journal& journal) : journal_(journal) {}
+  // `name`: as of the host's Tombstones.
+  Leaving(async::Scheduler& scheduler, storage::Journal& journal, const std::string& name);
+
   // To be asked before any loglet is looked up or made: it is neither here nor gone yet.
   bool Has(const LogletId& id) const { return ids_.contains(id); }
+  bool IsVacated(const LogletId& id) const { return vacated_.contains(id); }
+
   // Drops those streams that are there; OK when that is durable. `end` is called before, if there
   // are any, to end whoever writes to them.
   Task<Status> Drop(LogletId id, std::vector<std::string> keys, std::function<void()> end);
+  // The same, but only if `release` is OK, and after the marker is durable.
+  Task<Status> Vacate(LogletId id, std::vector<std::string> keys, std::function<void()> end,
+                      Task<Status> release);
+  // Drops the markers that tombstones have made unnecessary.
+  void DropMarkers(const DeadSegments& dead);
 
  private:
+  bool HasAny(const std::vector<std::string>& keys) const;
+  Task<Status> Mark(LogletId id);
+  Task<Status> DropStreams(std::vector<std::string> keys);
+
+  async::Scheduler& scheduler_;
   storage::Journal& journal_;
+  const std::string marker_kind_;
   std::set<LogletId> ids_;
+  std::set<LogletId> vacated_;
 };
 
 }  // namespace vlog::loglets

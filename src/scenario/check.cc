@@ -16,9 +16,22 @@ namespace {
 
 Status Refused(const std::string& why) { return absl::InvalidArgumentError(why); }
 
+// With those that the events add.
+uint64_t HighestNode(const Scenario& scenario) {
+  uint64_t highest = scenario.nodes;
+  for (const TimedEvent& each : scenario.events) {
+    const auto* admin = std::get_if<Admin>(&each.event);
+    if (admin == nullptr || admin->verb != Admin::Verb::kAdd) continue;
+    if (Repeats(each.when)) return UINT64_MAX;
+    ++highest;
+  }
+  return highest;
+}
+
 Status CheckNode(const Scenario& scenario, NodeId node) {
-  if (node.value() <= scenario.nodes) return absl::OkStatus();
-  return Refused(absl::StrCat("there is no node ", node.value(), "; nodes: 1 to ", scenario.nodes));
+  uint64_t highest = HighestNode(scenario);
+  if (node.value() <= highest) return absl::OkStatus();
+  return Refused(absl::StrCat("there is no node ", node.value(), "; nodes: 1 to ", highest));
 }
 
 Status CheckNodes(const Scenario& scenario, const std::vector<NodeId>& nodes) {
@@ -45,6 +58,11 @@ struct NamesChecker {
     Status from = CheckNodes(scenario, e.from);
     return from.ok() ? CheckNodes(scenario, e.to) : from;
   }
+  Status operator()(const Slow& e) const {
+    Status who = Check(e.who);
+    return who.ok() ? CheckNodes(scenario, e.to) : who;
+  }
+  Status operator()(const Admin& e) const { return Check(e.who); }
   Status operator()(const Disk& e) const { return CheckNode(scenario, e.node); }
   Status operator()(const Restart& e) const { return CheckNode(scenario, e.node); }
   Status operator()(const Clock& e) const { return CheckNode(scenario, e.node); }
@@ -157,7 +175,11 @@ Status CheckEvent(const Scenario& scenario, const TimedEvent& event) {
   return std::visit(NamesChecker{scenario}, event.event);
 }
 
-Status CheckLog(const Scenario& scenario) { return CheckPlace(scenario, scenario.log.place); }
+Status CheckLog(const Scenario& scenario) {
+  Scenario at_start;
+  at_start.nodes = scenario.nodes;
+  return CheckPlace(at_start, scenario.log.place);
+}
 
 Status CheckExpectation(const Scenario& scenario, const Expectation& expectation) {
   return std::visit(ExpectationChecker{scenario}, expectation);

@@ -22,7 +22,7 @@ Status CheckWords(const Vocabulary& known, const Log& log);
 Status CheckWords(const Vocabulary& known, const TimedEvent& event);
 
 // kInvalidArgument: it names a node or client that `scenario` does not have, or comes after its
-// end. Of `scenario` only the settings and the end count.
+// end. Of `scenario` only the settings, the end and the `add` events count.
 Status CheckEvent(const Scenario& scenario, const TimedEvent& event);
 
 // kInvalidArgument: the first segment is to live where no node is.

@@ -3,9 +3,11 @@
 #ifndef VLOG_SCENARIO_EVENT_H_
 #define VLOG_SCENARIO_EVENT_H_
 
+#include <array>
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <variant>
 #include <vector>
 
@@ -55,6 +57,10 @@ struct Sometimes {   // `sometimes E, 2/s`: at random moments, so often in the m
 
 using When = std::variant<At, Every, WhenReaches, Sometimes>;
 
+inline bool Repeats(const When& when) {
+  return std::holds_alternative<Every>(when) || std::holds_alternative<Sometimes>(when);
+}
+
 // ---- What ---------------------------------------------------------------------------------------
 // `lasts`: how long until it is undone; without it, until `heal` or the end of the run.
 
@@ -78,6 +84,7 @@ struct Process {
     kLeader,    // the node that leads the last segment at that moment
     kOperator,  // who swaps
     kClient,
+    kAny,  // a member of the cluster, chosen at random each time
   };
   Role role = Role::kNode;
   uint32_t number = 0;  // from 1, of a node or client; else 0
@@ -97,7 +104,7 @@ struct Pause {  // `pause 1 for 2s`: SIGSTOP and SIGCONT
 };
 
 struct Cut {  // `cut 1 | 2 3 for 2s`: no message passes between the two sides
-  // Neither is empty, and no node is on both.
+  // No node is on both sides. Both are empty for `cut any`, which isolates a random member.
   std::vector<NodeId> from;
   std::vector<NodeId> to;
   bool one_way = false;  // `cut 1 > 2`: what 1 sends does not reach 2
@@ -144,6 +151,39 @@ struct Restart {  // `restart 2`: its process ends and starts again at once
   friend bool operator==(const Restart&, const Restart&) = default;
 };
 
+struct Slow {   // `slow 1 | 2 3 by 100ms for 2s`: these links take longer in each direction
+  Process who;  // a node, the leader or a client
+  std::vector<NodeId> to;  // empty: all of its links
+  Span by;
+  std::optional<Span> lasts;
+  friend bool operator==(const Slow&, const Slow&) = default;
+};
+
+// An operator's procedure. They run one after the other, and each is repeated until it succeeds.
+struct Admin {
+  enum class Verb {
+    kAdd,       // a node with the next free number
+    kRemove,    // `remove 2`
+    kDrain,     // `drain 2 for 1s`, and undrain it afterwards
+    kReplace,   // `replace 2`: the node gets an empty disk
+    kMove,      // `move 2`: the node gets another address
+    kRehome,    // of all sealed segments
+    kPolicy,    // `policy 5 replicas`
+    kRecreate,  // deletes the log and creates it again
+    kStatus,    // only checks that a clean status is true
+  };
+  Verb verb = Verb::kStatus;
+  Process who = {};                // of the four verbs that name a node
+  Range<uint32_t> replicas = {};   // of kPolicy
+  std::optional<Span> lasts = {};  // of kDrain
+
+  bool names_node() const { return verb >= Verb::kRemove && verb <= Verb::kMove; }
+  friend bool operator==(const Admin&, const Admin&) = default;
+};
+// By Admin::Verb.
+inline constexpr std::array<std::string_view, 9> kAdminVerbs = {
+    "add", "remove", "drain", "replace", "move", "rehome", "policy", "recreate", "status"};
+
 struct Phase {  // `phase NAME` begins a part of the run, which expectations can name
   std::string name;
   friend bool operator==(const Phase&, const Phase&) = default;
@@ -157,8 +197,8 @@ struct End {  // `10s end`: only at a time
   friend bool operator==(const End&, const End&) = default;
 };
 
-using Event =
-    std::variant<Swap, Kill, Pause, Cut, Lose, Disk, Clock, Phase, Heal, End, Trim, Restart>;
+using Event = std::variant<Swap, Kill, Pause, Cut, Lose, Disk, Clock, Phase, Heal, End, Trim,
+                           Restart, Slow, Admin>;
 
 // What happens the nth time, from 0: of a swap to several kinds the one whose turn it is, and all
 // else as it stands there.

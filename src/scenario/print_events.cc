@@ -18,6 +18,8 @@ std::string Text(const Process& who) {
       return "leader";
     case Process::Role::kOperator:
       return "operator";
+    case Process::Role::kAny:
+      return "any";
     case Process::Role::kClient:
       return absl::StrCat("client ", who.number);
     case Process::Role::kNode:
@@ -55,6 +57,7 @@ struct EventPrinter {
   std::string operator()(const Kill& e) const { return "kill " + Text(e.who) + Lasts(e.lasts); }
   std::string operator()(const Pause& e) const { return "pause " + Text(e.who) + Lasts(e.lasts); }
   std::string operator()(const Cut& e) const {
+    if (e.from.empty()) return "cut any" + Lasts(e.lasts);
     return absl::StrCat("cut ", scenario::Text(e.from), e.one_way ? " > " : " | ",
                         scenario::Text(e.to), Lasts(e.lasts));
   }
@@ -71,6 +74,18 @@ struct EventPrinter {
   }
   std::string operator()(const Restart& e) const {
     return absl::StrCat("restart ", e.node.value(), e.older ? " as older" : "");
+  }
+  std::string operator()(const Slow& e) const {
+    return absl::StrCat("slow ", Text(e.who), e.to.empty() ? "" : " | " + scenario::Text(e.to),
+                        " by ", scenario::Text(e.by), Lasts(e.lasts));
+  }
+  std::string operator()(const Admin& e) const {
+    std::string text(kAdminVerbs[static_cast<size_t>(e.verb)]);
+    if (e.names_node()) return text + " " + Text(e.who) + Lasts(e.lasts);
+    if (e.verb != Admin::Verb::kPolicy) return text;
+    absl::StrAppend(&text, " ", e.replicas.least);
+    if (e.replicas.most != e.replicas.least) absl::StrAppend(&text, "..", e.replicas.most);
+    return text + (e.replicas.most == 1 ? " replica" : " replicas");
   }
   std::string operator()(const Trim&) const { return "trim"; }
   std::string operator()(const Phase& e) const { return "phase " + e.name; }

@@ -31,10 +31,11 @@ Event ReadSwap(LineReader& in) {
   return swap;
 }
 
-// `N`, `leader` or `client N`; of those that may be killed also `operator`.
+// `N`, `leader`, `any` or `client N`; of those that may be killed also `operator`.
 Process ReadProcess(LineReader& in, bool killed) {
   using Role = Process::Role;
   if (in.Accept("leader")) return {Role::kLeader, 0};
+  if (in.Accept("any")) return {Role::kAny, 0};
   if (killed && in.Accept("operator")) return {Role::kOperator, 0};
   if (in.Accept("client")) {
     return {Role::kClient, static_cast<uint32_t>(ReadWhole(in, kClients))};
@@ -44,6 +45,10 @@ Process ReadProcess(LineReader& in, bool killed) {
 
 Event ReadCut(LineReader& in) {
   Cut cut;
+  if (in.Accept("any")) {
+    cut.lasts = ReadLasts(in);
+    return cut;
+  }
   cut.from = ReadNodes(in);
   cut.one_way = in.Accept(">");
   if (!cut.one_way) in.Expect("|");
@@ -106,6 +111,38 @@ Event ReadRestart(LineReader& in) {
   return restart;
 }
 
+Event ReadSlow(LineReader& in) {
+  Slow slow;
+  slow.who = ReadProcess(in, false);
+  if (in.Accept("|")) slow.to = ReadNodes(in);
+  in.Expect("by");
+  slow.by = ReadSpan(in, Duration(1));
+  slow.lasts = ReadLasts(in);
+  return slow;
+}
+
+Event ReadAdmin(LineReader& in, Admin::Verb verb) {
+  using Role = Process::Role;
+  Admin admin{verb};
+  if (admin.names_node()) {
+    if (in.Accept("leader")) {
+      admin.who.role = Role::kLeader;
+    } else if (in.Accept("any")) {
+      admin.who.role = Role::kAny;
+    } else {
+      admin.who.number = static_cast<uint32_t>(ReadNode(in).value());
+    }
+  }
+  if (verb == Admin::Verb::kDrain) admin.lasts = ReadLasts(in);
+  if (verb != Admin::Verb::kPolicy) return admin;
+  Limits limits{1, 15, "1 to 15 replicas, the smaller number first"};
+  limits.least = admin.replicas.least = static_cast<uint32_t>(ReadWhole(in, limits));
+  admin.replicas.most =
+      static_cast<uint32_t>(in.Accept("..") ? ReadWhole(in, limits) : limits.least);
+  if (!in.Accept("replica")) in.Expect("replicas");
+  return admin;
+}
+
 Event ReadEvent(LineReader& in) {
   if (in.Accept("swap")) return ReadSwap(in);
   if (in.Accept("kill")) {
@@ -122,6 +159,10 @@ Event ReadEvent(LineReader& in) {
   if (in.Accept("clock")) return ReadClock(in);
   if (in.Accept("restart")) return ReadRestart(in);
   if (in.Accept("trim")) return Trim{};
+  if (in.Accept("slow")) return ReadSlow(in);
+  for (size_t verb = 0; verb < kAdminVerbs.size(); ++verb) {
+    if (in.Accept(kAdminVerbs[verb])) return ReadAdmin(in, static_cast<Admin::Verb>(verb));
+  }
   if (in.Accept("phase")) return Phase{in.ExpectName("a name for what begins")};
   if (in.Accept("heal")) return Heal{};
   in.Expect("end");
@@ -169,12 +210,10 @@ TimedEvent ReadTimedEvent(LineReader& in) {
   event.event = ReadEvent(in);
   bool once = std::holds_alternative<Phase>(event.event);
   bool at_a_time = std::holds_alternative<End>(event.event);
-  bool repeats =
-      std::holds_alternative<Every>(event.when) || std::holds_alternative<Sometimes>(event.when);
   if (at_a_time && !std::holds_alternative<At>(event.when)) {
     in.WrongSince(what, "'end' at a time, as 10s end");
   }
-  if (once && repeats) in.WrongSince(what, "what can happen again");
+  if (once && Repeats(event.when)) in.WrongSince(what, "what can happen again");
   if (auto* sometimes = std::get_if<Sometimes>(&event.when)) {
     in.Expect(",");
     sometimes->a_second = ReadDecimal(in, kASecond);

@@ -19,7 +19,7 @@ vlog_library(node
           lives_format.cc member_table.cc
           node.cc node_access.cc node_limits.cc node_lives.cc node_metrics.cc
           node_pages.cc node_report.cc open_logs.cc origin_core.cc own_lives.cc peer_memory.cc
-          segment_sweep.cc
+          segment_sweep.cc surplus_replicas.cc
   PROTOS health.proto
   DEPS vlog_server vlog_admin vlog_loglet_sequencer vlog_loglet_raft vlog_loglet_paxos
   ALIASES health health_proto)

@@ -8,6 +8,7 @@
 #include "consensus/quorum.h"
 #include "server/member_table.h"
 #include "server/node_identity_core.h"
+#include "server/own_lives.h"
 
 namespace vlog::server {
 namespace {
@@ -62,11 +63,11 @@ Status CheckRetired(const std::string& who, const std::vector<Replica>& retired,
 // What this disk has forgotten others may count on.
 Status RefuseOld(NodeId by, const Status& why, const NodeIdentity& self) {
   return absl::DataLossError(absl::StrFormat(
-      "node %d refuses this one: %s. Empty this directory, format it with 'vlogd --init', start "
-      "the node and run 'vlog replace-disk %d'. But if most nodes run on file copies, keep them "
-      "all "
-      "and use 'vlogd --recover'",
-      by.value(), Message(why), self.node.value()));
+      "node %d %s: %s. If only this node runs on a copy, empty its directory, format it with "
+      "'vlogd --init', start it and run 'vlog replace-disk %d'. If all nodes were restored from "
+      "file copies, keep them: stop all, delete the file 'peers' in every data directory and start "
+      "them again. If most were, use 'vlogd --recover'",
+      by.value(), kRefusedAsStale, Message(why), self.node.value()));
 }
 
 // What came back of one round. Shared with tasks that may end after it.
@@ -88,11 +89,12 @@ struct ClusterJoin::Round {
   }
 };
 
-ClusterJoin::ClusterJoin(env::Env& env, NodeIdentity self, MemberTable& members,
+ClusterJoin::ClusterJoin(env::Env& env, NodeIdentity self, OwnLives& lives, MemberTable& members,
                          std::shared_ptr<uint64_t> incarnation, rpc::Dispatcher& dispatcher,
                          rpc::Peers& peers, metastore::AcceptorServer& acceptor, Logger log)
     : env_(env),
       self_(std::move(self)),
+      lives_(lives),
       members_(members),
       incarnation_(std::move(incarnation)),
       peers_(peers),
@@ -111,6 +113,8 @@ ClusterJoin::ClusterJoin(env::Env& env, NodeIdentity self, MemberTable& members,
     origin.retired = origin.roster.retired;
     origin.configured_addresses = members_.configured();
     origin.round_trip = peers_.health().longest_round_trip();
+    origin.started_without_peers = lives_.without_peers();
+    origin.stale = lives_.stale();
     if (request.peer != nullptr) origin.connection = ConnectionTo(request.peer->node);
     respond(EncodeOrigin(origin));
   };
@@ -142,6 +146,7 @@ Task<Status> ClusterJoin::Join() {
   Status found = has_record() ? CheckRecord() : absl::OkStatus();
   VLOG_CO_RETURN_IF_ERROR(found);
   if (!has_record()) found = co_await FindOrigin();
+  if (found.ok() && lives_.stale()) found = co_await AwaitRestore();
   VLOG_CO_RETURN_IF_ERROR(found);
   Status shown = co_await Show();
   co_return shown;
@@ -178,6 +183,33 @@ Task<Status> ClusterJoin::FindOrigin() {
   co_return absl::CancelledError("the node stops");
 }
 
+Task<Status> ClusterJoin::AwaitRestore() {
+  while (!stopped_) {
+    std::shared_ptr<Round> round = co_await AskAll(kAnswerTimeout);
+    Status judged = JudgeRound(*round);
+    VLOG_CO_RETURN_IF_ERROR(judged);
+    std::string missing;
+    for (const Replica& voter : members_.roster().voters) {
+      auto answer = round->answers.find(voter.node);
+      bool restored = answer != round->answers.end() && answer->second.disk == voter.disk &&
+                      answer->second.origin.started_without_peers;
+      if (!restored && voter != self_.replica()) absl::StrAppend(&missing, " ", voter.node.value());
+    }
+    if (missing.empty()) {
+      log_.Warning("admits its stale disk, because all voters started without the file 'peers'");
+      co_return co_await lives_.Admit();
+    }
+    Tell(
+        "its disk was refused as stale, and serves only when all voters have started without "
+        "the file 'peers'; it waits for nodes" +
+            missing,
+        /*conflict=*/true);
+    Status paused = co_await Pause(kJoinPause);
+    VLOG_CO_RETURN_IF_ERROR(paused);
+  }
+  co_return absl::CancelledError("the node stops");
+}
+
 std::set<NodeId> ClusterJoin::KnownVoters() const {
   std::set<NodeId> voters;
   for (const Replica& voter : members_.roster().voters) voters.insert(voter.node);
@@ -199,7 +231,9 @@ Task<Status> ClusterJoin::Show() {
     std::shared_ptr<Round> round = co_await AskAll(kShowTimeout);
     Status judged = JudgeRound(*round);
     VLOG_CO_RETURN_IF_ERROR(judged);
-    for (const auto& [node, answer] : round->answers) witnesses.insert(node);
+    for (const auto& [node, answer] : round->answers) {
+      if (!answer.origin.stale) witnesses.insert(node);
+    }
     std::set<NodeId> voters = KnownVoters();
     std::set<NodeId> everybody = Everybody();
     bool enough = HasMajority(witnesses, voters) || HasMajority(witnesses, everybody);

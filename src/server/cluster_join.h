@@ -38,13 +38,14 @@
 namespace vlog::server {
 
 class MemberTable;
+class OwnLives;
 
 // Thread rule: the Env's executor. Env, members, dispatcher, peers and acceptor outlive it; Join()
 // and Watch() have ended before it is destroyed (a crash drops both).
 class ClusterJoin {
  public:
   // Answers the others from now on. It sets `incarnation` as soon as the cluster's is known.
-  ClusterJoin(env::Env& env, NodeIdentity self, MemberTable& members,
+  ClusterJoin(env::Env& env, NodeIdentity self, OwnLives& lives, MemberTable& members,
               std::shared_ptr<uint64_t> incarnation, rpc::Dispatcher& dispatcher, rpc::Peers& peers,
               metastore::AcceptorServer& acceptor, Logger log);
 
@@ -75,6 +76,8 @@ class ClusterJoin {
   Status JudgeRound(const Round& round);
   bool has_record() const { return acceptor_.record().cluster != ClusterId(); }
   Task<Status> FindOrigin();
+  // For a stale disk: waits until every voter runs on its known disk and started without "peers".
+  Task<Status> AwaitRestore();
   std::set<NodeId> KnownVoters() const;
   // Who is asked: these, the configured ones, and itself.
   std::set<NodeId> Everybody() const;
@@ -86,6 +89,7 @@ class ClusterJoin {
 
   env::Env& env_;
   const NodeIdentity self_;
+  OwnLives& lives_;
   MemberTable& members_;
   const std::shared_ptr<uint64_t> incarnation_;
   std::vector<NodeId> configured_;  // this node included; sorted

@@ -8,7 +8,9 @@ ClusterWatch::ClusterWatch(env::Env& env, rpc::Peers& peers, loglets::LogletFact
       metastore_(env, peers, MetastoreOptions(peers)),
       health_(env, peers, options.bounds),
       monitor_(env, metastore_, factory, health_, MakeOptions(peers, options)),
-      sweep_(env, metastore_, std::move(hosts), std::move(options.sweep), log_),
+      surplus_(env, metastore_, factory,
+               {{peers.identity().node, peers.identity().disk}, options.rehome_after}, log_),
+      sweep_(env, metastore_, std::move(hosts), surplus_, std::move(options.sweep), log_),
       stopping_(env.scheduler()) {}
 
 void ClusterWatch::Start() {

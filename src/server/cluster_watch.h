@@ -52,6 +52,7 @@ class ClusterWatch {
   metastore::PaxosMetastore metastore_;
   ConnectionHealth health_;
   virtuallog::Monitor monitor_;
+  SurplusReplicas surplus_;
   SegmentSweep sweep_;
   async::TaskGroup stopping_;
 };

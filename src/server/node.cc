@@ -155,7 +155,7 @@ Task<Status> Node::StartHosts() {
   std::map<NodeId, std::string> configured;
   for (const PeerConfig& peer : config_.peers) configured[peer.id] = peer.address;
   members_ = std::make_unique<MemberTable>(*peers_, *acceptor_, std::move(configured));
-  join_ = std::make_unique<ClusterJoin>(env_, identity(), *members_, cluster_incarnation_,
+  join_ = std::make_unique<ClusterJoin>(env_, identity(), *lives_, *members_, cluster_incarnation_,
                                         dispatcher_, *peers_, *acceptor_, log_.Component("join"));
   BeginToGuard();
   RegisterMethods();

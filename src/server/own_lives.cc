@@ -20,6 +20,9 @@ uint64_t ReachOf(const storage::JournalPosition& position) {
 
 Task<StatusOr<std::unique_ptr<OwnLives>>> OwnLives::Open(env::Env& env) {
   std::unique_ptr<OwnLives> lives(new OwnLives(env));
+  StatusOr<std::shared_ptr<env::File>> peers =
+      co_await env.disk().Open(kPeersFile, env::OpenMode::kReadWrite);
+  lives->without_peers_ = absl::IsNotFound(peers.status());
   std::string name = env.disk().RootName() + "/" + kLivesFile;
   StatusOr<std::unique_ptr<storage::StateFile>> file =
       co_await storage::StateFile::Open(env, kLivesFile, env::OpenMode::kReadWrite);
@@ -31,9 +34,11 @@ Task<StatusOr<std::unique_ptr<OwnLives>>> OwnLives::Open(env::Env& env) {
   if (absl::IsDataLoss(record.status()))
     co_return absl::DataLossError(name + " is damaged" + kAdvice);
   if (!record.ok()) co_return Annotate(record.status(), name);
-  if (!record->refused.empty()) {
-    co_return absl::DataLossError(env.disk().RootName() +
-                                  " was refused for good in an earlier life: " + record->refused);
+  bool stale = record->refused.find(kRefusedAsStale) != std::string::npos;
+  if (!record->refused.empty() && !(stale && lives->without_peers_)) {
+    const char* how = stale ? " was refused as stale" : " was refused for good";
+    co_return absl::DataLossError(env.disk().RootName() + how +
+                                  " in an earlier life: " + record->refused);
   }
   lives->record_ = *std::move(record);
   lives->file_ = *std::move(file);

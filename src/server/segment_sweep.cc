@@ -24,10 +24,12 @@ bool IsStranger(const LogletId& id, const std::optional<virtuallog::Chain>& chai
 }  // namespace
 
 SegmentSweep::SegmentSweep(env::Env& env, metastore::Metastore& metastore,
-                           std::vector<loglets::KindHost*> hosts, Options options, Logger log)
+                           std::vector<loglets::KindHost*> hosts, SurplusReplicas& surplus,
+                           Options options, Logger log)
     : env_(env),
       metastore_(metastore),
       hosts_(std::move(hosts)),
+      surplus_(surplus),
       options_(std::move(options)),
       log_(std::move(log)),
       read_every_(kReadEvery),
@@ -38,7 +40,7 @@ SegmentSweep::SegmentSweep(env::Env& env, metastore::Metastore& metastore,
 
 void SegmentSweep::Start() {
   for (auto& [log, hosted] : FindHosted()) {
-    for (Hosted& each : hosted) inherited_.insert(std::move(each.id));
+    for (Hosted& each : hosted) inherited_.insert(std::move(each.loglet.id));
   }
   tasks_.Spawn(Run());
 }
@@ -63,6 +65,7 @@ Task<void> SegmentSweep::Run() {
     Prune(logs);
     pause = std::min(kShare * (env_.scheduler().Now() - began), kReadEvery);
     read_every_ = kReadEvery * (1 + static_cast<int64_t>(logs.size() / kManyLogs));
+    co_await surplus_.DeleteSome(&logs, &stopping_);
     for (auto& [log, hosted] : logs) {
       if (stopping_) break;
       if (!IsDue(log)) continue;
@@ -89,11 +92,12 @@ bool SegmentSweep::Takes(const LogletId& id) const {
   return exists || options_.known_version(id.log) != Version();
 }
 
-SegmentSweep::HostedLogs SegmentSweep::FindHosted() const {
+HostedLogs SegmentSweep::FindHosted() const {
   HostedLogs logs;
   for (loglets::KindHost* host : hosts_) {
     for (loglets::HostedLoglet& hosted : host->Loglets()) {
-      logs[hosted.id.log].push_back({host, std::move(hosted.id)});
+      std::vector<Hosted>& of_log = logs[hosted.id.log];
+      of_log.push_back({host, std::move(hosted)});
     }
   }
   return logs;
@@ -102,7 +106,7 @@ SegmentSweep::HostedLogs SegmentSweep::FindHosted() const {
 void SegmentSweep::Prune(const HostedLogs& logs) {
   auto gone = [&logs](const LogletId& id) {
     auto hosted = logs.find(id.log);
-    auto same = [&id](const Hosted& each) { return each.id == id; };
+    auto same = [&id](const Hosted& each) { return each.loglet.id == id; };
     return hosted == logs.end() || std::none_of(hosted->second.begin(), hosted->second.end(), same);
   };
   std::erase_if(swept_, [&](const auto& entry) { return !logs.contains(entry.first); });
@@ -146,6 +150,7 @@ Task<Status> SegmentSweep::Sweep(std::string log, std::vector<Hosted> hosted) {
   VLOG_CO_RETURN_IF_ERROR(decoded);
   swept.judged_at = now;
   chain = *std::move(decoded);
+  surplus_.Note(hosted, *chain);
   Status done = co_await ForgetStrangers(std::move(hosted), chain);
   if (done.ok() && newer) done = co_await CarryOut(log, *std::move(chain));
   VLOG_CO_RETURN_IF_ERROR(done);
@@ -175,19 +180,20 @@ Task<Status> SegmentSweep::ForgetStrangers(std::vector<Hosted> hosted,
                                            std::optional<virtuallog::Chain> chain) {
   Instant now = env_.scheduler().Now();
   for (const Hosted& each : hosted) {
-    if (!IsStranger(each.id, chain)) {
-      strangers_.erase(each.id);
-      leaving_.erase(each.id);
-      inherited_.erase(each.id);
+    if (!IsStranger(each.loglet.id, chain)) {
+      strangers_.erase(each.loglet.id);
+      leaving_.erase(each.loglet.id);
+      inherited_.erase(each.loglet.id);
       continue;
     }
-    Instant since = strangers_.try_emplace(each.id, now).first->second;
+    Instant since = strangers_.try_emplace(each.loglet.id, now).first->second;
     bool many = strangers_.size() - leaving_.size() > options_.bounds.strangers;
-    bool goes = leaving_.contains(each.id) || (many && now - since >= options_.bounds.forget_after);
+    bool goes =
+        leaving_.contains(each.loglet.id) || (many && now - since >= options_.bounds.forget_after);
     if (!goes || stopping_) continue;
     // It may take several calls until it is gone, and no other one goes in its place.
-    leaving_.insert(each.id);
-    Status forgotten = co_await each.host->Forget(each.id);
+    leaving_.insert(each.loglet.id);
+    Status forgotten = co_await each.host->Forget(each.loglet.id);
     VLOG_CO_RETURN_IF_ERROR(forgotten);
   }
   co_return absl::OkStatus();

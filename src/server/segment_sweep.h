@@ -24,6 +24,7 @@
 #include "loglets/host.h"
 #include "metastore/metastore.h"
 #include "server/log.h"
+#include "server/surplus_replicas.h"
 #include "virtuallog/chain.h"
 
 namespace vlog::server {
@@ -35,8 +36,8 @@ struct SweepBounds {
   Duration forget_after = std::chrono::hours(1);  // no other goes sooner
 };
 
-// Thread rule: the Env's executor. Env, metastore and hosts outlive it; Stop() is awaited before it
-// is destroyed (a crash drops all).
+// Thread rule: the Env's executor. Env, metastore, hosts and surplus outlive it; Stop() is awaited
+// before it is destroyed (a crash drops all).
 class SegmentSweep {
  public:
   struct Options {
@@ -51,7 +52,8 @@ class SegmentSweep {
     SweepBounds bounds;
   };
   SegmentSweep(env::Env& env, metastore::Metastore& metastore,
-               std::vector<loglets::KindHost*> hosts, Options options, Logger log);
+               std::vector<loglets::KindHost*> hosts, SurplusReplicas& surplus, Options options,
+               Logger log);
   void Start();
   // Ends when what it has asked of the metastore and of the hosts has ended.
   Task<void> Stop();
@@ -60,12 +62,7 @@ class SegmentSweep {
   bool Takes(const LogletId& id) const;
 
  private:
-  // What this node hosts, by log.
-  struct Hosted {
-    loglets::KindHost* host;
-    LogletId id;
-  };
-  using HostedLogs = std::map<std::string, std::vector<Hosted>>;
+  using Hosted = HostedReplica;
 
   Task<void> Run();
   HostedLogs FindHosted() const;
@@ -82,6 +79,7 @@ class SegmentSweep {
   env::Env& env_;
   metastore::Metastore& metastore_;
   const std::vector<loglets::KindHost*> hosts_;
+  SurplusReplicas& surplus_;
   const Options options_;
   Logger log_;
   Duration read_every_;    // each register

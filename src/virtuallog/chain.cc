@@ -328,6 +328,9 @@ StatusOr<Chain> Chain::Modify(SegmentIndex index, const std::string& from, std::
   Segment& moved = next.segments_[static_cast<size_t>(found - segments_.data())];
   moved.made.params = std::move(params);
   moved.least_copies = least_copies;
+  if (moved.rehomed) {
+    rehoming.at.unix_millis = std::max(rehoming.at.unix_millis, moved.rehomed->at.unix_millis + 1);
+  }
   moved.rehomed = std::move(rehoming);
   next.Remember(proposal);
   next.CheckInvariants();

@@ -123,6 +123,7 @@ class Chain {
 
   // The sealed segment `index` lives as `params` say from now on, where it lived as `from` said,
   // and is flagged with `least_copies` unless that is 0. Nothing else changes: the intent stays.
+  // The time of its last move always rises, so it identifies this change.
   // kAborted also for a segment that may still grow, that is gone, or that somebody else moved.
   StatusOr<Chain> Modify(SegmentIndex index, const std::string& from, std::string params,
                          uint32_t least_copies, Rehoming rehoming, ProposalId proposal) const;

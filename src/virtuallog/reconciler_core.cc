@@ -9,6 +9,8 @@ namespace {
 using loglets::Inventory;
 using loglets::NodeLife;
 
+constexpr const char* kFlagged = "too few copies were made when it was sealed";
+
 std::vector<NodeLife> ReplicasOf(const loglets::Needs& needs) {
   std::vector<NodeLife> replicas = needs.some_of;
   replicas.insert(replicas.end(), needs.beside.begin(), needs.beside.end());
@@ -19,8 +21,8 @@ bool IsListed(const std::vector<NodeId>& nodes, NodeId node) {
   return std::find(nodes.begin(), nodes.end(), node) != nodes.end();
 }
 
-std::string AboutNode(NodeId node, const std::string& what) {
-  return absl::StrCat("node ", node.value(), " ", what);
+Problem AboutNode(Fault fault, NodeId node, const std::string& what) {
+  return {fault, absl::StrCat("node ", node.value(), " ", what), node};
 }
 
 // What is wrong with the records on a node that answers.
@@ -32,7 +34,7 @@ std::optional<Problem> JudgeRecords(const SegmentState& segment, NodeId node) {
     trim = std::max(trim, each.trim);
   }
   if (own == nullptr || own->state == Inventory::State::kSilent) {
-    return Problem{Fault::kUnknown, AboutNode(node, "has not said what it holds")};
+    return AboutNode(Fault::kUnknown, node, "has not said what it holds");
   }
   Offset end = segment.end ? Offset(*segment.end - segment.base) : segment.committed;
   if (own->state == Inventory::State::kOnlyVotes || (segment.end && trim >= end)) {
@@ -40,26 +42,24 @@ std::optional<Problem> JudgeRecords(const SegmentState& segment, NodeId node) {
   }
   bool lacks = own->state == Inventory::State::kLost || own->holds_from > trim;
   if (lacks || (segment.end && own->tail < end)) {
-    return Problem{Fault::kIncomplete, AboutNode(node, "lacks records")};
+    return AboutNode(Fault::kIncomplete, node, "lacks records");
   }
   if (own->tail >= end) return std::nullopt;
-  return Problem{Fault::kLagging, AboutNode(node, "is behind")};
+  return AboutNode(Fault::kLagging, node, "is behind");
 }
 
 void FindProblems(const Target& target, const SegmentState& segment, const ClusterState& cluster,
                   std::vector<Problem>* problems) {
-  if (segment.least_copies > 0) {
-    problems->push_back({Fault::kIncomplete, "too few copies were made when it was sealed"});
-  }
+  if (segment.least_copies > 0) problems->push_back({Fault::kIncomplete, kFlagged});
   std::vector<NodeLife> replicas = ReplicasOf(segment.needs);
   for (const NodeLife& life : replicas) {
     if (cluster.in_service && !IsListed(*cluster.in_service, life.node)) {
-      problems->push_back({Fault::kNotInService, AboutNode(life.node, "is not in service")});
+      problems->push_back(AboutNode(Fault::kNotInService, life.node, "is not in service"));
     }
     Liveness state = cluster.liveness(life);
     if (state != Liveness::kAlive) {
       const char* what = state == Liveness::kDead ? "has another disk" : "does not answer";
-      problems->push_back({Fault::kUnavailable, AboutNode(life.node, what)});
+      problems->push_back(AboutNode(Fault::kUnavailable, life.node, what));
     } else if (std::optional<Problem> problem = JudgeRecords(segment, life.node)) {
       problems->push_back(*std::move(problem));
     }
@@ -208,6 +208,30 @@ size_t QuorumAfterDrain(const loglets::Policy& policy, const loglets::Needs& act
                  replicas >= FewestReplicas(policy, allow_fewer_copies);
   if (fixed || !shrinks) return active.acknowledging();
   return std::min(active.acknowledging(), replicas / 2 + 1);
+}
+
+bool IsComplete(const SegmentState& segment, NodeId node) {
+  auto serves = [node](const Inventory& each) {
+    return each.node == node && each.state == Inventory::State::kServes;
+  };
+  return std::any_of(segment.inventories.begin(), segment.inventories.end(), serves) &&
+         !JudgeRecords(segment, node);
+}
+
+bool IsSurplus(const SegmentState& segment, const Replica& replica) {
+  std::vector<NodeLife> named = ReplicasOf(segment.needs);
+  auto is_it = [&replica](const NodeLife& life) {
+    return life.node == replica.node && (life.disk == DiskId() || life.disk == replica.disk);
+  };
+  return segment.end && !named.empty() && std::none_of(named.begin(), named.end(), is_it);
+}
+
+std::optional<Problem> FindIncomplete(const SegmentState& segment) {
+  if (segment.least_copies > 0) return Problem{Fault::kIncomplete, kFlagged};
+  for (const NodeLife& life : ReplicasOf(segment.needs)) {
+    if (std::optional<Problem> problem = JudgeRecords(segment, life.node)) return problem;
+  }
+  return std::nullopt;
 }
 
 std::vector<NodeId> LivingReplicas(const loglets::Needs& needs, const LivenessOf& of) {

@@ -65,6 +65,7 @@ inline const char* ToString(Fault fault) { return kFaultNames[static_cast<size_t
 struct Problem {
   Fault fault;
   std::string text;
+  NodeId node = {};  // of the replica that it is about; 0: of none
 };
 
 // A swap for an active segment, and a rehome for a sealed one.
@@ -84,6 +85,13 @@ struct Verdict {
 };
 
 Verdict Reconcile(const Target& target, const SegmentState& segment, const ClusterState& cluster);
+
+// Whether the inventory of the replica on `node` shows every record of the segment.
+bool IsComplete(const SegmentState& segment, NodeId node);
+// Whether the segment is sealed and does not name this replica, which its node then deletes.
+bool IsSurplus(const SegmentState& segment, const Replica& replica);
+// Why a surplus replica must stay: a named one is incomplete or has not said what it holds.
+std::optional<Problem> FindIncomplete(const SegmentState& segment);
 
 // The nodes with a replica that answer, voters first.
 std::vector<NodeId> LivingReplicas(const loglets::Needs& needs, const LivenessOf& of);

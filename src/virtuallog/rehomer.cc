@@ -21,6 +21,11 @@ bool HasCopies(const Chain& chain, SegmentIndex index) {
   return least > 0 && segment->least_copies >= least;
 }
 
+std::optional<int64_t> LastMoveOf(const Segment& segment) {
+  if (!segment.rehomed) return std::nullopt;
+  return segment.rehomed->at.unix_millis;
+}
+
 // Makes it count. Appends, swaps and truncates that come in between only cost another attempt.
 Task<Status> WriteChain(LogContext& context, Segment old, loglets::Rehomed rehomed,
                         Rehoming rehoming) {
@@ -28,6 +33,11 @@ Task<Status> WriteChain(LogContext& context, Segment old, loglets::Rehomed rehom
   for (;;) {
     std::shared_ptr<const Chain> chain = context.chain();
     Version version = context.version();
+    // A node may have deleted a replica that this move counts on, with the parameters unchanged.
+    const Segment* now = chain->Find(old.index);
+    if (now != nullptr && LastMoveOf(*now) != LastMoveOf(old)) {
+      co_return absl::AbortedError("superseded: the segment's replicas changed meanwhile");
+    }
     StatusOr<Chain> next = chain->Modify(old.index, old.made.params, rehomed.params,
                                          rehomed.least_copies, rehoming, proposal);
     VLOG_CO_RETURN_IF_ERROR(next);
@@ -109,6 +119,47 @@ Task<StatusOr<RehomeReport>> RehomeSegment(LogContext& context, RehomeOrder orde
   VLOG_CO_RETURN_IF_ERROR(written);
   co_await CarryTrim(context, segment, request.end);
   co_return std::move(report);
+}
+
+Task<Status> ReleaseReplica(LogContext& context, LogletId id, Replica self, Offset trim) {
+  Status ready = co_await context.CheckProtocol(kDeletesReplicas);
+  if (ready.ok()) ready = co_await context.Refresh();
+  VLOG_CO_RETURN_IF_ERROR(ready);
+  std::shared_ptr<const Chain> chain = context.chain();
+  const Segment* found = chain->Find(id.segment);
+  if (found == nullptr) co_return absl::AbortedError("the chain holds no such segment");
+  // Another proposal won this index, so no chain will ever name the loglet.
+  if (found->made.id != id.proposal) co_return absl::OkStatus();
+  Segment segment = *found;
+  StatusOr<loglets::LogletKind*> kind = context.factory().Find(segment.made.kind);
+  VLOG_CO_RETURN_IF_ERROR(kind);
+  SegmentState state;
+  state.base = segment.base;
+  state.end = chain->EndOf(segment.index);
+  state.needs = (*kind)->NeedsOf(segment.made.params);
+  state.least_copies = segment.least_copies;
+  if (!IsSurplus(state, self)) co_return absl::AbortedError("the chain names this replica");
+
+  if (trim > Offset()) {
+    // A mover that crashed may not have carried the last trim over.
+    StatusOr<std::shared_ptr<loglets::Loglet>> loglet = co_await context.Open(segment);
+    VLOG_CO_RETURN_IF_ERROR(loglet);
+    StatusOr<Offset> carried = co_await (*loglet)->Trim(trim);
+    VLOG_CO_RETURN_IF_ERROR(carried);
+  }
+  LivenessOf all = [](const loglets::NodeLife&) { return Liveness::kAlive; };
+  std::vector<NodeId> nodes = LivingReplicas(state.needs, all);
+  state.inventories = co_await (*kind)->Survey(id, segment.made.params, std::move(nodes));
+  if (std::optional<Problem> problem = FindIncomplete(state)) {
+    co_return absl::UnavailableError(problem->text);
+  }
+
+  loglets::Rehomed same;
+  same.params = segment.made.params;
+  Rehoming rehoming{absl::StrCat("node ", self.node.value(), " deleted a surplus replica"),
+                    context.env().ProcessName(), context.env().WallNow()};
+  if (segment.rehomed) rehoming = *segment.rehomed;
+  co_return co_await WriteChain(context, std::move(segment), std::move(same), std::move(rehoming));
 }
 
 Task<bool> AwaitCopies(LogContext& context, SegmentIndex segment) {

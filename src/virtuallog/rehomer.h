@@ -4,8 +4,8 @@
 //
 //   chain vN: #3 on {1, 2, 3}  --copy--> {1, 2, 4}  --CAS--> chain vN+1: #3 on {1, 2, 4}
 //
-// Whoever dies in between leaves copies that nobody asks for: the next one goes on with them, and
-// the nodes delete them with the segment.
+// A mover that crashes in between leaves replicas that the chain does not name. The next move goes
+// on with them, or their nodes delete them (ReleaseReplica).
 #ifndef VLOG_VIRTUALLOG_REHOMER_H_
 #define VLOG_VIRTUALLOG_REHOMER_H_
 
@@ -44,6 +44,11 @@ struct RehomeReport {
 //   kCancelled           it was given up
 //   kUnknown             the write of the chain is in doubt; look again
 Task<StatusOr<RehomeReport>> RehomeSegment(LogContext& context, RehomeOrder order);
+
+// Decides whether `self` may delete its replica of `id`, which is trimmed to `trim`. OK: the chain
+// does not name it, the named replicas are complete, and every move that counted on it will fail.
+// REQUIRES: the node has stopped serving the replica, and serves it again only after an error.
+Task<Status> ReleaseReplica(LogContext& context, LogletId id, Replica self, Offset trim);
 
 // Whether each record of a sealed segment is on as many servers as the log promises, or on as few
 // as its policy puts up with. Has what is missing copied to those of the segment's own servers that

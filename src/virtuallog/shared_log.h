@@ -85,6 +85,10 @@ class SharedLog {
   Task<StatusOr<bool>> FailOver(SegmentIndex broken, ReconfigureRequest request, bool proven);
   // Moves the copies of a sealed segment, live; see RehomeSegment().
   Task<StatusOr<RehomeReport>> Rehome(RehomeOrder order);
+  // For nodes; see virtuallog::ReleaseReplica().
+  Task<Status> ReleaseReplica(LogletId id, Replica self, Offset trim) {
+    return virtuallog::ReleaseReplica(context_, std::move(id), self, trim);
+  }
   // What others ask this process to do for them: see Reconfigurer::Help() and AwaitCopies().
   Task<Status> Help(SegmentIndex sealed_segment) { return reconfigurer_.Help(sealed_segment); }
   Task<bool> AwaitCopies(SegmentIndex segment) {

@@ -374,7 +374,7 @@ class Directories(Vlogd):
                 first.stop()
             second.start()
             self.assertEqual(second.wait(), 1)
-            self.assertIn("refused for good in an earlier life", second.log())
+            self.assertIn("refused as stale in an earlier life", second.log())
 
     def test_a_copy_beside_the_original_ends_and_the_original_goes_on(self):
         first, second, third = self.start(3)

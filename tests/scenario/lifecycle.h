@@ -6,12 +6,11 @@
 #include <string>
 #include <vector>
 
-#include "backup/restore.h"
 #include "client/log_health.h"
 #include "client/operations.h"
+#include "harness/stored_replicas.h"
 #include "scenario/operator_world.h"
 #include "server/kinds.h"
-#include "storage/journal_view.h"
 
 namespace vlog::testing::lifecycle {
 
@@ -56,34 +55,19 @@ inline std::string Problems(OperatorWorld& world) {
   return text;
 }
 
-// The oracle: on how many of `nodes` the journal itself holds the record that is on the fewest.
-inline size_t FewestStoredReplicas(OperatorWorld& world, const std::vector<uint64_t>& nodes) {
-  std::shared_ptr<const virtuallog::Chain> chain = *world.user.Run(world.log->ReadChain());
-  auto kinds = server::HostableKinds();
-  std::vector<size_t> replicas(world.acknowledged.size());
-  for (uint64_t node : nodes) {
-    env::SimEnv& env = world.nodes.env(node);
-    auto journal = RunTask(world.nodes.world, env,
-                           storage::JournalView::Open(env, "journal", backup::NodeStreamStates()));
-    REQUIRE(journal.has_value());
-    REQUIRE(journal->ok());
-    std::set<uint64_t> held;
-    for (const virtuallog::Segment& segment : chain->segments()) {
-      uint64_t end = chain->EndOf(segment.index).value_or(Lsn(replicas.size())) - segment.base;
-      for (const auto& kind : kinds) {
-        if (kind->name() != segment.made.kind) continue;
-        LogletId id{"a", segment.index, segment.made.id};
-        for (const loglets::Remains& part : kind->Salvage((**journal)->streams(), id)) {
-          for (Offset at = part.trim; at < std::min(part.tail, Offset(end)); at += 1) {
-            loglets::Remains::Place place = part.find(at, at + 1);
-            if (place.from < place.to) held.insert(segment.base.value() + at.value());
-          }
-        }
-      }
-    }
-    for (uint64_t lsn : held) ++replicas[lsn];
-  }
-  return *std::min_element(replicas.begin(), replicas.end());
+inline client::LogView OnlyLog(OperatorWorld& world) {
+  client::ClusterView view = world.user.Run(client::Look(*world.user.cluster, {}));
+  REQUIRE(view.logs.size() == 1);
+  return view.logs[0];
+}
+
+// On how many of `nodes` the journal itself holds the record that is on the fewest.
+inline size_t FewestStoredReplicas(OperatorWorld& world, const std::set<uint64_t>& nodes) {
+  client::LogView log = OnlyLog(world);
+  StoredReplicas stored(world.nodes, nodes);
+  size_t count = nodes.size();
+  while (!stored.FindUnderReplicated(log, Lsn(world.acknowledged.size()), count).empty()) --count;
+  return count;
 }
 
 inline void StartEmpty(NodeWorld& nodes, uint64_t node, uint64_t seed) {

@@ -2,6 +2,7 @@
 #include <catch2/catch.hpp>
 
 #include "client/kinds.h"
+#include "client/rehome.h"
 #include "metastore/paxos/paxos_metastore.h"
 #include "scenario/access_world.h"
 #include "scenario/lifecycle.h"
@@ -72,7 +73,7 @@ TEST_CASE("Replication: 1 to 3 to 5 to 3 to 1 nodes, and every record has its re
   std::string kind = GENERATE("sequencer", "raft", "paxos");
   CAPTURE(seed, kind);
   OperatorWorld world(seed, 1, OfKind(kind));
-  auto expect_replicas = [&world](const std::vector<uint64_t>& nodes) {
+  auto expect_replicas = [&world](const std::set<uint64_t>& nodes) {
     world.Append();
     world.nodes.RunFor(seconds(40));
     CHECK(Problems(world).empty());
@@ -144,6 +145,32 @@ TEST_CASE("Replication: a node gets the records that it missed, and serves them 
     if (other != away) nodes.Crash(other);
   }
   world.CheckAll();
+}
+
+TEST_CASE("Replication: a drain is not safe while every other replica has a hole") {
+  client::NewLog made = OfKind("sequencer");
+  made.placement.sequencer = NodeId(1);
+  OperatorWorld world(1, 3, made);
+  for (uint64_t away : {2, 3}) {
+    world.Append();
+    world.nodes.Crash(away);
+    for (int i = 0; i < 12; ++i) {
+      world.acknowledged.emplace_back(900'000, 'a');
+      REQUIRE(world.user.Run(world.appender->Append(world.acknowledged.back())).ok());
+    }
+    world.nodes.Start(away);
+    REQUIRE(world.nodes.AwaitJoined());
+    world.Append();
+    world.nodes.RunFor(seconds(2));
+  }
+  auto drain = [&] {
+    return *world.user.Run(client::Drain(*world.user.cluster, NodeId(1), Ignore));
+  };
+  std::vector<std::string> unsafe = drain().unsafe;
+  REQUIRE(unsafe.size() == 1);
+  CHECK_THAT(unsafe[0], Catch::Contains("no other node has all records"));
+  REQUIRE(world.user.Run(client::Rehome(*world.user.cluster, {}, Ignore)).ok());
+  CHECK(drain().unsafe.empty());
 }
 
 TEST_CASE("Replication: a dead follower is replaced, so the log survives a second failure") {

@@ -88,10 +88,48 @@ TEST_CASE("Old disk: one that is put back to a moment of its newest life is refu
   cluster.Start(1);
   Status refused = StartUntilOver(cluster, 3);
   CHECK(absl::IsDataLoss(refused));
-  CHECK(Says(refused, "refused for good in an earlier life"));
+  CHECK(Says(refused, "refused as stale in an earlier life"));
   cluster.Crash(3);
   cluster.SwapDisk(3, std::move(real));
   CHECK(StartUntilOver(cluster, 3).ok());
+}
+
+TEST_CASE("Old disk: a refused copy serves again only when all voters start without their peers") {
+  Cluster cluster(GENERATE(range(1, 4)));
+  std::unique_ptr<env::SimDiskImage> old = cluster.image(3).Copy();
+  cluster.StartAgain(3);
+  cluster.RunFor(seconds(2));
+  cluster.Crash(3);
+  cluster.SwapDisk(3, std::move(old));
+  REQUIRE(Says(StartUntilOver(cluster, 3), "delete the file 'peers'"));
+  auto start_without_peers = [&cluster](uint64_t node) {
+    cluster.Crash(node);
+    if (std::ranges::count(cluster.image(node).names(), "peers") > 0) {
+      cluster.image(node).Truncate("peers", 0);
+    }
+    cluster.Start(node);
+    cluster.RunFor(seconds(10));
+  };
+  for (uint64_t node : {1, 2, 3}) cluster.Crash(node);
+  start_without_peers(3);
+  start_without_peers(1);
+  CHECK(cluster.Failure(3).ok());
+  CHECK_FALSE(HasJoined(cluster, 3));
+  CHECK_FALSE(HasJoined(cluster, 1));  // A stale disk is no witness for another node.
+
+  // Node 2 with an empty disk is not the voter.
+  std::unique_ptr<env::SimDiskImage> second = cluster.SwapDisk(2, nullptr);
+  cluster.Format(2);
+  cluster.Start(2);
+  cluster.RunFor(seconds(10));
+  CHECK_FALSE(HasJoined(cluster, 3));
+  cluster.Crash(2);
+  cluster.SwapDisk(2, std::move(second));
+
+  start_without_peers(2);
+  CHECK(HasJoined(cluster, 3));
+  cluster.StartAgain(3);
+  CHECK(cluster.Failure(3).ok());
 }
 
 TEST_CASE("Old disk: a copy beside the original ends by itself, and the original goes on") {

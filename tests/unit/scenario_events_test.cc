@@ -68,6 +68,13 @@ TEST_CASE("Scenario: each event is read as what it says") {
       {"restart 2", Restart{two}},
       {"restart 2 as older", Restart{two, true}},
       {"trim", Trim{}},
+      {"cut any", Cut{}},
+      {"slow any | 2 by 1s", Slow{{Process::Role::kAny}, {two}, {seconds(1), seconds(1)}, {}}},
+      {"add", Admin{Admin::Verb::kAdd}},
+      {"remove leader", Admin{Admin::Verb::kRemove, leader}},
+      {"drain 2 for 1s",
+       Admin{Admin::Verb::kDrain, {Process::Role::kNode, 2}, {}, Span{seconds(1), seconds(1)}}},
+      {"policy 1..5 replicas", Admin{Admin::Verb::kPolicy, {}, {1, 5}}},
       {"heal", Heal{}},
       {"end", End{}},
   };
@@ -140,7 +147,8 @@ struct Wrong {
 
 TEST_CASE("Scenario: what is wrong with an event is said, and what is allowed there") {
   const std::string events =
-      "swap, kill, pause, cut, lose, disk, clock, restart, trim, phase, heal, end";
+      "swap, kill, pause, cut, lose, disk, clock, restart, trim, slow, add, remove, drain, "
+      "replace, move, rehome, policy, recreate, status, phase, heal, end";
   CHECK(Error("10s swop to raft") ==
         "found \"swop\" after \"10s\"; did you mean swap? Allowed: " + events);
   CHECK(Error("10s") == "found nothing after \"10s\"; allowed: " + events);
@@ -157,8 +165,10 @@ TEST_CASE("Scenario: what is wrong with an event is said, and what is allowed th
       {"10s kill leader 2s",
        "found \"2\" after \"10s kill leader\"; allowed: for, the end of the line"},
       {"10s pause operator",
-       "found \"operator\" after \"10s pause\"; allowed: leader, client, the number of a node, "
-       "from 1"},
+       "found \"operator\" after \"10s pause\"; allowed: leader, any, client, the number of a "
+       "node, from 1"},
+      {"10s policy 5..3 replicas",
+       "found \"3\" after \"policy 5..\"; allowed: 1 to 15 replicas, the smaller number first"},
       {"10s cut 1 2 3", "found nothing after \"1 2 3\"; allowed: another node, \">\", \"|\""},
       {"10s cut 1 | 2 1",
        "found \"2 1\" after \"cut 1 |\"; allowed: nodes that are not on the other side as well"},

@@ -47,7 +47,11 @@ Task<int> RunBackup(Shell* shell, env::Env* target) {
   Status written = co_await WriteBackupTo(shell, target, std::move(tell));
   if (absl::IsInvalidArgument(written)) co_return Fail(written);
   if (!written.ok()) {
-    co_return Fail(written, "no backup was made; delete what it has written and run it again");
+    std::string advice = "no backup was made; delete what it has written and run it again";
+    if (absl::IsUnavailable(written) || absl::IsDeadlineExceeded(written)) {
+      advice += " when 'vlog status' shows no problem, or copy the other logs with --log NAME";
+    }
+    co_return Fail(written, advice);
   }
   Say(absl::StrCat("backed up ", logs, logs == 1 ? " log" : " logs", " to ",
                    target->disk().RootName()));

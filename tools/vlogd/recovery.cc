@@ -1,7 +1,12 @@
 #include "recovery.h"
 
+#include <fcntl.h>
+#include <sys/file.h>
+#include <unistd.h>
+
 #include <algorithm>
 #include <boost/asio/io_context.hpp>
+#include <cerrno>
 #include <cstdio>
 #include <filesystem>
 #include <memory>
@@ -10,6 +15,7 @@
 #include "async/task_group.h"
 #include "backup/recover.h"
 #include "env/real/real_env.h"
+#include "server/node_identity_core.h"
 
 namespace vlog::vlogd {
 namespace {
@@ -22,6 +28,15 @@ bool IsInside(const std::string& path, const std::string& directory) {
   return !error && !relative.empty() && *relative.begin() != "..";
 }
 
+// Does not write to the directory, as taking its lock would.
+bool IsInUse(const std::string& directory) {
+  int fd = ::open((directory + "/" + server::kLockFile).c_str(), O_RDONLY | O_CLOEXEC);
+  if (fd < 0) return false;
+  bool held = ::flock(fd, LOCK_SH | LOCK_NB) != 0 && errno == EWOULDBLOCK;
+  ::close(fd);
+  return held;
+}
+
 }  // namespace
 
 ExitCode RecoverDisks(const std::string& target, const std::vector<std::string>& directories) {
@@ -29,6 +44,12 @@ ExitCode RecoverDisks(const std::string& target, const std::vector<std::string>&
   if (std::any_of(directories.begin(), directories.end(), holds_target)) {
     std::fprintf(stderr, "vlogd: %s is inside a data directory; write the backup elsewhere\n",
                  target.c_str());
+    return kUsage;
+  }
+  auto running = std::find_if(directories.begin(), directories.end(), IsInUse);
+  if (running != directories.end()) {
+    std::fprintf(stderr, "vlogd: %s is in use; stop its node, or use 'vlog backup' instead\n",
+                 running->c_str());
     return kUsage;
   }
   boost::asio::io_context loop(1);

@@ -102,7 +102,14 @@ RandomStream& SimFabric::RandomOf(const std::string& from, const std::string& to
 Duration SimFabric::DrawDelay(const std::string& from, const std::string& to) {
   auto it = delays_.find({from, to});
   auto [min, max] = it == delays_.end() ? delay_ : it->second;
-  return min + DrawUpTo(RandomOf(from, to), max - min);
+  Duration delay = min + DrawUpTo(RandomOf(from, to), max - min);
+  for (const auto& [link, more] : added_delays_) {
+    auto joins = [&link = link](const std::string& a, const std::string& b) {
+      return a != b && link.first == a && (link.second.empty() || link.second == b);
+    };
+    if (joins(from, to) || joins(to, from)) delay += more;
+  }
+  return delay;
 }
 
 // ---- connections ----

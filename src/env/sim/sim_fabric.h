@@ -58,7 +58,12 @@ class SimFabric {
   void SetDelay(Duration min, Duration max) { delay_ = {min, max}; }
   void SetDelay(const std::string& from, const std::string& to, Duration min, Duration max) {
     delays_[{from, to}] = {min, max};
+  }  // Adds to the delay in both directions, or takes back with a negative time. "": any other
+     // host.
+  void AddDelay(const std::string& a, const std::string& b, Duration more) {
+    added_delays_[{a, b}] += more;
   }
+
   // Nothing gets from one host to the other until Heal(). A connection whose bytes met the cut
   // either delivers them after the healing or never delivers anything again, by the seed. New
   // connections are not made while either direction is cut.
@@ -144,6 +149,7 @@ class SimFabric {
   std::pair<Duration, Duration> delay_{std::chrono::microseconds(50),
                                        std::chrono::microseconds(500)};
   std::map<Direction, std::pair<Duration, Duration>> delays_;
+  std::map<Direction, Duration> added_delays_;
   std::map<Direction, RandomStream*> random_;
   SimTap* tap_ = nullptr;
   std::set<Direction> cuts_;

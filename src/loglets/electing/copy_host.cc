@@ -72,7 +72,7 @@ void CopyHost::Serve(Verb verb, ReplicaRequest request, rpc::Responder respond) 
 ReplicaReply CopyHost::PlanRead(const ReplicaRequest& request) const {
   ReplicaReply reply = Now(request.loglet);
   if (Find(request.loglet) == nullptr) {
-    reply.word.code = Code::kGone;
+    reply.word.code = Code::kLost;
   } else if (request.from < reply.word.trim) {
     reply.word.code = Code::kTrimmed;
   } else if (request.from >= reply.word.applied_end) {
@@ -136,7 +136,7 @@ void CopyHost::Answer(const LogletId& id, const Status& written, rpc::Responder 
                  absl::IsInvalidArgument(written);
   if (!written.ok() && !refused) return respond(written);  // the journal has stopped
   ReplicaReply reply = Now(id, refused ? Code::kFull : Code::kOk);
-  if (Find(id) == nullptr && !refused) reply.word.code = Code::kGone;  // dropped meanwhile
+  if (Find(id) == nullptr && !refused) reply.word.code = Code::kLost;  // deleted meanwhile
   reply.offset = reply.word.trim;
   respond(Encode(reply));
 }

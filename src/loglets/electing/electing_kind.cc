@@ -229,7 +229,7 @@ class ElectingHostable final : public HostableKind {
   explicit ElectingHostable(ReplicaKind kind) : kind_(std::move(kind)) {}
   std::string name() const override { return kind_.name; }
   std::unique_ptr<storage::StreamState> NewStreamState(const std::string& kind) const override {
-    if (kind == kind_.tombstones) return std::make_unique<TombstoneState>();
+    if (IsTombstoneKind(kind, kind_.tombstones)) return std::make_unique<TombstoneState>();
     if (kind == kind_.stream_kind) return kind_.new_state();
     if (kind == kind_.copies) return std::make_unique<electing::CopyState>();
     return nullptr;

@@ -40,7 +40,7 @@ ReplicaHost::ReplicaHost(HostContext context, ReplicaKind kind)
       shared_(std::make_shared<ReplicaContext>(context, std::move(kind))),
       copies_(std::make_shared<CopyHost>(shared_)),
       tombstones_(context.journal, shared_->kind.tombstones),
-      leaving_(context.journal) {
+      leaving_(context.env.scheduler(), context.journal, shared_->kind.tombstones) {
   shared_->forget = [this](const LogletId& id) { ForgetIfEmpty(id); };
   listener_ = context_.peers.health().OnRefused([this](NodeId node) {
     for (auto& [id, replica] : replicas_) replica->NodeGone(node);
@@ -114,6 +114,8 @@ void ReplicaHost::Serve(Verb verb, rpc::Request in, rpc::Responder respond) {
   }
   if (leaving_.Has(request->loglet)) return respond(CodeReply(Code::kUnavailable));
   if (request->disk != shared_->self().disk) return respond(CodeReply(Code::kLost));
+  bool vacant = leaving_.IsVacated(request->loglet) && copies_->Find(request->loglet) == nullptr;
+  if (vacant && verb != kFillVerb) return respond(CodeReply(Code::kLost));
   bool known = replicas_.contains(request->loglet) || HasReplica(request->loglet) ||
                copies_->Find(request->loglet) != nullptr;
   Status takes = known ? absl::OkStatus() : context_.Takes(in, request->loglet);
@@ -140,7 +142,7 @@ void ReplicaHost::Serve(Verb verb, rpc::Request in, rpc::Responder respond) {
 
 bool ReplicaHost::HasReplica(const LogletId& id) const {
   std::string key = ReplicaStreamKey(shared_->kind.stream_kind, id);
-  return context_.journal.streams().Find(key) != nullptr;
+  return context_.journal.streams().Find(key) != nullptr && !leaving_.IsVacated(id);
 }
 
 std::optional<ReplicaReply> ReplicaHost::SealedStatus(const LogletId& id) const {
@@ -234,18 +236,28 @@ Task<Status> ReplicaHost::Forget(LogletId id) {
     replica->second->MarkGone();
     replicas_.erase(replica);
   };
-  const ReplicaKind& kind = shared_->kind;
-  std::vector<std::string> keys;
-  keys.push_back(ReplicaStreamKey(kind.stream_kind, id));
-  keys.push_back(ReplicaStreamKey(kind.copies, id));
+  std::vector<std::string> keys = StreamKeysOf(id);
   co_return co_await leaving_.Drop(id, std::move(keys), std::move(end));
+}
+
+Task<Status> ReplicaHost::Vacate(LogletId id, Task<Status> release) {
+  auto end = [this, id] {
+    auto replica = replicas_.extract(id);
+    if (!replica.empty()) replica.mapped()->Stop();
+  };
+  return leaving_.Vacate(id, StreamKeysOf(id), std::move(end), std::move(release));
+}
+
+std::vector<std::string> ReplicaHost::StreamKeysOf(const LogletId& id) const {
+  const ReplicaKind& kind = shared_->kind;
+  return {ReplicaStreamKey(kind.stream_kind, id), ReplicaStreamKey(kind.copies, id)};
 }
 
 // Most replicas know the end: no object is made for them.
 void ReplicaHost::OnSealed(const std::string& kind, const LogletId& id, const std::string& params) {
   const ReplicaKind& ours = shared_->kind;
   if (kind != ours.name || !Ready().ok() || tombstones_.dead().Contains(id)) return;
-  if (leaving_.Has(id)) return;
+  if (leaving_.Has(id) || leaving_.IsVacated(id)) return;
   if (IsCopy(id)) return;
   std::string key = ReplicaStreamKey(ours.stream_kind, id);
   const storage::Stream* stream = context_.journal.streams().Find(key);
@@ -263,9 +275,12 @@ void ReplicaHost::DropDead() {
   std::vector<storage::StreamId> dropped;
   for (const auto& [id, stream] : context_.journal.streams().streams()) {
     bool ours = stream->kind == kind.stream_kind || stream->kind == kind.copies;
-    if (!ours || !dead.Contains(ParseReplicaStreamKey(stream->kind, stream->key))) continue;
-    dropped.push_back(id);
+    if (!ours) continue;
+    LogletId loglet = ParseReplicaStreamKey(stream->kind, stream->key);
+    bool vacated = stream->kind == kind.stream_kind && leaving_.IsVacated(loglet);
+    if (vacated || dead.Contains(loglet)) dropped.push_back(id);
   }
+  leaving_.DropMarkers(dead);
   for (auto it = replicas_.begin(); it != replicas_.end();) {
     if (dead.Contains(it->first)) {
       it->second->MarkGone();

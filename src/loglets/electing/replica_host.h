@@ -34,6 +34,7 @@ class ReplicaHost final : public KindHost {
   Task<void> Stop() override;
   Task<Status> Drop(std::string log, SegmentIndex from, SegmentIndex to) override;
   Task<Status> Forget(LogletId id) override;
+  Task<Status> Vacate(LogletId id, Task<Status> release) override;
   void OnSealed(const std::string& kind, const LogletId& id, const std::string& params) override;
   // Those that the journal has.
   std::vector<HostedLoglet> Loglets() const override;
@@ -54,6 +55,7 @@ class ReplicaHost final : public KindHost {
   StatusOr<std::shared_ptr<HostedReplica>> Find(Verb verb, const ReplicaRequest& request);
   StatusOr<std::shared_ptr<HostedReplica>> Make(const ReplicaRequest& request);
   void ForgetIfEmpty(const LogletId& id);
+  std::vector<std::string> StreamKeysOf(const LogletId& id) const;
   void DropDead();
   bool Idle() const;
 

@@ -28,7 +28,7 @@ ServerWord LogServerCore::Word(ServerCode code) const {
 
 bool LogServerCore::Admit(DiskId disk, ReplyTo to) {
   if (gone_) {
-    Send(to, ServerCode::kGone);
+    Send(to, *gone_);
     return false;
   }
   if (disk != disk_) {
@@ -125,9 +125,9 @@ ReadReply LogServerCore::Plan(const ReadRequest& request) const {
   reply.word = Word();
   reply.next = kMaxOffset;
   Offset until = std::min(durable_.HeldUntil(request.from), request.to);
-  if (gone_) {
+  if (gone_ == ServerCode::kGone) {
     reply.code = ReadCode::kGone;
-  } else if (request.disk != disk_) {
+  } else if (gone_ || request.disk != disk_) {
     reply.code = ReadCode::kWrongDisk;
   } else if (request.from < durable_.trim_point()) {
     reply.code = ReadCode::kTrimmed;
@@ -296,15 +296,11 @@ void LogServerCore::SealAsLost(Offset bound) {
   EnsureSeal(std::string());
 }
 
-void LogServerCore::MarkGone() {
-  gone_ = true;
-  for (const PendingStore& pending : std::exchange(stores_, {})) {
-    Send(pending.to, ServerCode::kGone);
-  }
-  for (const PendingEntry& pending : std::exchange(entries_, {})) {
-    Send(pending.to, ServerCode::kGone);
-  }
-  for (const Waiter& waiter : std::exchange(waiters_, {})) Send(waiter.to, ServerCode::kGone);
+void LogServerCore::MarkGone(ServerCode code) {
+  gone_ = code;
+  for (const PendingStore& pending : std::exchange(stores_, {})) Send(pending.to, code);
+  for (const PendingEntry& pending : std::exchange(entries_, {})) Send(pending.to, code);
+  for (const Waiter& waiter : std::exchange(waiters_, {})) Send(waiter.to, code);
 }
 
 void LogServerCore::CheckInvariants() const {

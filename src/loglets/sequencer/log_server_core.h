@@ -76,8 +76,9 @@ class LogServerCore {
   void SealAsLost(Offset bound);
   // A read of the journal found [from, to) unreadable.
   void NoteHole(Offset from, Offset to) { durable_.NoteHole(from, to); }
-  // It was deleted: every request, those that wait too, is answered kGone from now on.
-  void MarkGone();
+  // It was deleted: every request, those that wait too, is answered `code` from now on. That is
+  // kWrongDisk if other nodes still serve the loglet.
+  void MarkGone(ServerCode code = ServerCode::kGone);
 
   // --- For readers and waiters on this node ---
   ServerWord Word(ServerCode code = ServerCode::kOk) const;
@@ -128,7 +129,7 @@ class LogServerCore {
 
   DiskId disk_;
   LogServerState durable_;  // after the entries that are durable
-  bool gone_ = false;
+  std::optional<ServerCode> gone_;
 
   // Accepted, not all of it durable.
   Offset journaled_;                      // the end of what entries cover, those on their way too

@@ -6,15 +6,15 @@
 namespace vlog::loglets::sequencer {
 namespace {
 
-rpc::Message Gone() {
+rpc::Message Gone(ServerCode code = ServerCode::kGone) {
   ServerAnswer answer;
-  answer.word.code = ServerCode::kGone;
+  answer.word.code = code;
   return Encode(answer);
 }
 
-rpc::Message GoneRead() {
+rpc::Message GoneRead(ReadCode code = ReadCode::kGone) {
   ReadReply reply;
-  reply.code = ReadCode::kGone;
+  reply.code = code;
   return Encode(reply);
 }
 
@@ -24,7 +24,7 @@ LogServerHost::LogServerHost(HostContext context)
     : context_(context),
       serving_(std::make_shared<ServingContext>(context)),
       tombstones_(context.journal, kTombstones),
-      leaving_(context.journal) {
+      leaving_(context.env.scheduler(), context.journal, kTombstones) {
   serving_->forget = [this](const LogletId& id) { ForgetIfEmpty(id); };
 }
 
@@ -54,6 +54,7 @@ void LogServerHost::Start() {
   Register(kPatchMethod, rpc::Access::kNode, [this](rpc::Request in, rpc::Responder respond) {
     StatusOr<Addressed<RepairRequest>> request = DecodeRepair(in.header, in.payload);
     if (request.ok() && dead().Contains(request->loglet)) return respond(GoneRead());
+    if (request.ok() && IsVacant(request->loglet)) return respond(GoneRead(ReadCode::kWrongDisk));
     Serve(in, std::move(request), &ServedLoglet::Patch, std::move(respond));
   });
   Register(kTrimMethod, rpc::Access::kNode, [this](rpc::Request in, rpc::Responder respond) {
@@ -82,7 +83,7 @@ Task<void> LogServerHost::Stop() {
 
 Status LogServerHost::Ready(const LogletId& id) const {
   if (serving_->closing) return absl::UnavailableError("this node is stopping");
-  if (leaving_.Has(id)) return absl::UnavailableError("this loglet of no log is being deleted");
+  if (leaving_.Has(id)) return absl::UnavailableError("this replica is being deleted");
   bool known =
       loglets_.contains(id) || context_.journal.streams().Find(LogServerStreamKey(id)) != nullptr;
   if (Status takes = known ? absl::OkStatus() : context_.Takes(id); !takes.ok()) return takes;
@@ -96,6 +97,9 @@ void LogServerHost::Serve(const rpc::Request& in, StatusOr<Addressed<Request>> r
   if (Status may = in.Check(request->loglet.log); !may.ok()) return respond(may);
   if (Status ready = Ready(request->loglet); !ready.ok()) return respond(ready);
   if (dead().Contains(request->loglet)) return respond(Gone());
+  if (!std::is_same_v<Request, SealRequest> && IsVacant(request->loglet)) {
+    return respond(Gone(ServerCode::kWrongDisk));
+  }
   std::shared_ptr<ServedLoglet> loglet = Find(request->loglet, false);
   ((*loglet).*verb)(std::move(request->request), std::move(respond));
   ForgetIfEmpty(request->loglet);
@@ -107,6 +111,7 @@ void LogServerHost::ServeRead(const rpc::Request& in, rpc::Responder respond) {
   if (Status may = in.Check(request->loglet.log); !may.ok()) return respond(may);
   if (Status ready = Ready(request->loglet); !ready.ok()) return respond(ready);
   if (dead().Contains(request->loglet)) return respond(GoneRead());
+  if (IsVacant(request->loglet)) return respond(GoneRead(ReadCode::kWrongDisk));
   Find(request->loglet, false)->Read(request->request, std::move(respond));
   ForgetIfEmpty(request->loglet);
 }
@@ -115,6 +120,7 @@ void LogServerHost::ServeWelcome(StatusOr<Addressed<DiskId>> request, rpc::Respo
   if (!request.ok()) return respond(request.status());
   if (Status ready = Ready(request->loglet); !ready.ok()) return respond(ready);
   if (dead().Contains(request->loglet)) return respond(Gone());
+  if (IsVacant(request->loglet)) return respond(Gone(ServerCode::kWrongDisk));
   std::shared_ptr<ServedLoglet> loglet = Find(request->loglet, true);
   bool other_disk = request->request != serving_->disk;
   // After damage only what was seen to be new counts as new, also in the next life.
@@ -163,17 +169,35 @@ Task<Status> LogServerHost::Forget(LogletId id) {
   bool writes = known != loglets_.end() && known->second->core().bytes_in_flight() > 0;
   bool used = state.journal_end() > Offset() || state.known_tail() > Offset();
   if (writes || used) co_return absl::OkStatus();
-  std::function<void()> end = [this, id] {
-    auto served = loglets_.find(id);
-    if (served == loglets_.end()) return;
-    served->second->MarkGone();
-    loglets_.erase(served);
-  };
+  std::function<void()> end = [this, id] { EndServed(id, ServerCode::kGone); };
   std::vector<std::string> keys(1, LogServerStreamKey(id));
   co_return co_await leaving_.Drop(id, std::move(keys), std::move(end));
 }
 
+Task<Status> LogServerHost::Vacate(LogletId id, Task<Status> release) {
+  std::vector<std::string> keys;
+  for (const storage::Stream* patch : FindPatches(context_.journal.streams(), id)) {
+    keys.push_back(patch->key);
+  }
+  // Last, because after a crash only this stream shows that something is left.
+  keys.push_back(LogServerStreamKey(id));
+  auto end = [this, id] { EndServed(id, ServerCode::kWrongDisk); };
+  return leaving_.Vacate(id, std::move(keys), std::move(end), std::move(release));
+}
+
+bool LogServerHost::IsVacant(const LogletId& id) const {
+  if (!leaving_.IsVacated(id)) return false;
+  const storage::Stream* stream = context_.journal.streams().Find(LogServerStreamKey(id));
+  return stream == nullptr || !static_cast<const LogServerState&>(*stream->state).sealed();
+}
+
+void LogServerHost::EndServed(const LogletId& id, ServerCode code) {
+  auto served = loglets_.extract(id);
+  if (!served.empty()) served.mapped()->MarkGone(code);
+}
+
 void LogServerHost::DropDead() {
+  leaving_.DropMarkers(dead());
   std::vector<storage::StreamId> dropped;
   for (const auto& [id, stream] : context_.journal.streams().streams()) {
     bool ours = stream->kind == kLogServerStreamKind;

@@ -33,6 +33,8 @@ class LogServerHost {
   Task<Status> Drop(std::string log, SegmentIndex from, SegmentIndex to);
   // As KindHost::Forget().
   Task<Status> Forget(LogletId id);
+  // As KindHost::Vacate().
+  Task<Status> Vacate(LogletId id, Task<Status> release);
   const DeadSegments& dead() const { return tombstones_.dead(); }
   // Those that the journal has.
   std::vector<HostedLoglet> Loglets() const;
@@ -52,6 +54,9 @@ class LogServerHost {
   void ForgetIfEmpty(const LogletId& id);
   void ForgetEmpty();
   Status Ready(const LogletId& id) const;
+  // The replica was deleted, and no new copy has begun. A copy begins with a seal.
+  bool IsVacant(const LogletId& id) const;
+  void EndServed(const LogletId& id, ServerCode code);
   void DropDead();
 
   HostContext context_;

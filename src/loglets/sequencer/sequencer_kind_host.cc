@@ -43,9 +43,16 @@ class SequencerKindHost final : public KindHost {
     return log_servers_.Forget(std::move(id));
   }
 
+  Task<Status> Vacate(LogletId id, Task<Status> release) override {
+    return log_servers_.Vacate(std::move(id), std::move(release));
+  }
+
   std::vector<HostedLoglet> Loglets() const override {
     std::vector<HostedLoglet> all = log_servers_.Loglets();
-    for (HostedLoglet& hosted : sequencers_.Loglets()) all.push_back(std::move(hosted));
+    for (HostedLoglet& hosted : sequencers_.Loglets()) {
+      hosted.stored = false;
+      all.push_back(std::move(hosted));
+    }
     return all;
   }
 
@@ -78,7 +85,7 @@ class SequencerHostable final : public HostableKind {
   explicit SequencerHostable(sequencer::SequencerOptions options) : options_(options) {}
   std::string name() const override { return kSequencerKind; }
   std::unique_ptr<storage::StreamState> NewStreamState(const std::string& kind) const override {
-    if (kind == sequencer::kTombstones) return std::make_unique<TombstoneState>();
+    if (IsTombstoneKind(kind, sequencer::kTombstones)) return std::make_unique<TombstoneState>();
     return sequencer::NewSequencerStreamState(kind);
   }
   std::unique_ptr<KindHost> Host(HostContext context) override {

@@ -141,9 +141,9 @@ void ServedLoglet::Release() {
   }
 }
 
-void ServedLoglet::MarkGone() {
+void ServedLoglet::MarkGone(ServerCode code) {
   gone_ = true;
-  core_.MarkGone();
+  core_.MarkGone(code);
   Flush();
 }
 
@@ -319,7 +319,7 @@ Task<void> ServedLoglet::AnswerPatch(std::shared_ptr<ServedLoglet> self, RepairR
     co_return;
   }
   ReadReply reply;
-  reply.code = self->gone_ ? ReadCode::kGone : ReadCode::kLacks;
+  reply.code = self->gone_ ? ReadCode::kWrongDisk : ReadCode::kLacks;
   reply.word = self->Now(self->core_.Word()).word;
   reply.next = self->patches_.NextMissing(main, request.known_tail);
   respond(Encode(reply));

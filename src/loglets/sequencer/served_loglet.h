@@ -57,7 +57,7 @@ class ServedLoglet : public std::enable_shared_from_this<ServedLoglet> {
   // Makes sure that its stream is on its way into the journal.
   void Create(storage::EntryClass entry_class = storage::EntryClass::kControl);
   // It was dropped: everybody is told, now and from now on.
-  void MarkGone();
+  void MarkGone(ServerCode code = ServerCode::kGone);
   // Tells those who wait how it stands now.
   void Release();
 

@@ -40,6 +40,7 @@ struct Checks {
   Status operator()(const scenario::Heal&) const { return absl::OkStatus(); }
   Status operator()(const scenario::Phase&) const { return absl::OkStatus(); }
   Status operator()(const scenario::Cut& cut) const {
+    if (cut.from.empty()) return Refused(event, "name the nodes");
     for (const std::vector<NodeId>* side : {&cut.from, &cut.to}) {
       for (NodeId node : *side) {
         if (!Exists(node)) return NoNode(node);
@@ -66,6 +67,7 @@ struct Checks {
     if (who.role == Role::kNode) {
       return Exists(NodeId(who.number)) ? absl::OkStatus() : NoNode(NodeId(who.number));
     }
+    if (who.role == Role::kAny) return Refused(event, "name the node");
     return Refused(event, "the writers are this process");
   }
 };
@@ -107,15 +109,19 @@ scenario::Event KillLeaderFor(Duration lasts) {
 }  // namespace
 
 bool IsForSimulator(const scenario::Event& event) {
-  auto of_client = [](const auto* each) {
-    return each != nullptr && each->who.role == scenario::Process::Role::kClient;
+  using Role = scenario::Process::Role;
+  auto is_unknown_here = [](const auto* each) {
+    return each != nullptr && (each->who.role == Role::kClient || each->who.role == Role::kAny);
   };
+  const auto* cut = std::get_if<scenario::Cut>(&event);
   return std::holds_alternative<scenario::Disk>(event) ||
          std::holds_alternative<scenario::Clock>(event) ||
          std::holds_alternative<scenario::Trim>(event) ||
          std::holds_alternative<scenario::Restart>(event) ||
-         of_client(std::get_if<scenario::Kill>(&event)) ||
-         of_client(std::get_if<scenario::Pause>(&event));
+         std::holds_alternative<scenario::Slow>(event) ||
+         std::holds_alternative<scenario::Admin>(event) || (cut != nullptr && cut->from.empty()) ||
+         is_unknown_here(std::get_if<scenario::Kill>(&event)) ||
+         is_unknown_here(std::get_if<scenario::Pause>(&event));
 }
 
 bool OutlastsRun(const Action& action, Duration time) {

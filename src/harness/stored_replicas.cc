@@ -1,0 +1,86 @@
+#include "harness/stored_replicas.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "absl/strings/escaping.h"
+#include "absl/strings/str_cat.h"
+#include "backup/restore.h"
+#include "loglets/tombstones.h"
+#include "metastore/paxos/acceptor_server.h"
+
+namespace vlog::testing {
+
+StoredReplicas::StoredReplicas(NodeWorld& world, const std::set<uint64_t>& nodes)
+    : kinds_(server::HostableKinds()) {
+  for (uint64_t node : nodes) disks_[node].image = world.image(node).Copy();
+  for (auto& [node, disk] : disks_) {
+    disk.image->SetLatency(Duration(0), Duration(0));
+    disk.env = std::make_unique<env::SimEnv>(world.world, *disk.image, "oracle", &world.fabric);
+    auto opened = RunTask(world.world, *disk.env,
+                          storage::JournalView::Open(*disk.env, server::kJournalDirectory,
+                                                     backup::NodeStreamStates()));
+    if (opened && opened->ok()) disk.journal = std::move(**opened);
+    disk.env->Crash();
+  }
+}
+
+std::vector<loglets::Remains> StoredReplicas::PartsOf(const DiskCopy& disk, const std::string& log,
+                                                      const client::SegmentView& segment) const {
+  for (const auto& kind : kinds_) {
+    if (disk.journal == nullptr || kind->name() != segment.kind) continue;
+    return kind->Salvage(disk.journal->streams(), LogletId{log, segment.index, segment.proposal});
+  }
+  return {};
+}
+
+std::string StoredReplicas::FindUnderReplicated(const client::LogView& log, Lsn tail,
+                                                size_t wanted) const {
+  for (const client::SegmentView& segment : log.segments) {
+    std::vector<std::vector<loglets::Remains>> replicas;
+    Offset trim;
+    for (const auto& [node, disk] : disks_) {
+      replicas.push_back(PartsOf(disk, log.name, segment));
+      for (const loglets::Remains& part : replicas.back()) trim = std::max(trim, part.trim);
+    }
+    Lsn end = std::min(segment.end.value_or(tail), tail);
+    for (Offset at = trim; segment.base + at.value() < end; at += 1) {
+      auto holds = [at](const loglets::Remains& part) {
+        if (at >= part.tail) return false;
+        loglets::Remains::Place place = part.find(at, at + 1);
+        return place.from < place.to;
+      };
+      size_t count = 0;
+      for (const auto& parts : replicas) count += std::any_of(parts.begin(), parts.end(), holds);
+      if (count >= wanted) continue;
+      return absl::StrCat("record ", segment.base.value() + at.value(), " of ", segment.kind,
+                          " segment ", segment.index.value(), " is on ", count, " disks, not ",
+                          wanted);
+    }
+  }
+  return "";
+}
+
+std::string StoredReplicas::FindUnassigned(const client::LogView& log) const {
+  for (const auto& [node, disk] : disks_) {
+    if (disk.journal == nullptr) continue;
+    std::set<storage::StreamId> assigned;
+    for (const client::SegmentView& segment : log.segments) {
+      std::vector<NodeId> named = client::NodesWithCopies(segment.needs);
+      if (std::find(named.begin(), named.end(), NodeId(node)) == named.end()) continue;
+      for (const loglets::Remains& part : PartsOf(disk, log.name, segment)) {
+        assigned.insert(part.stream);
+      }
+    }
+    for (const auto& [id, stream] : disk.journal->streams().streams()) {
+      bool is_replica = metastore::NewAcceptorStreamState(stream->kind) == nullptr &&
+                        dynamic_cast<loglets::TombstoneState*>(stream->state.get()) == nullptr;
+      if (!is_replica || assigned.contains(id)) continue;
+      return absl::StrCat("node ", node, " keeps the ", stream->kind, " stream ",
+                          absl::CHexEscape(stream->key));
+    }
+  }
+  return "";
+}
+
+}  // namespace vlog::testing

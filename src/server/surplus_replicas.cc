@@ -1,0 +1,123 @@
+#include "server/surplus_replicas.h"
+
+#include <algorithm>
+#include <memory>
+#include <utility>
+
+#include "server/kinds.h"
+#include "virtuallog/reconciler_core.h"
+#include "virtuallog/shared_log.h"
+
+namespace vlog::server {
+namespace {
+
+// A complete replica stays this long, because its mover may be about to write the chain.
+constexpr Duration kKeepComplete = std::chrono::seconds(5);
+constexpr Duration kFirstVacatePause = std::chrono::seconds(1);
+constexpr Duration kLongestVacatePause = std::chrono::minutes(1);
+// Each deletion writes the chain, so this bounds the load on the metastore.
+constexpr size_t kDeletionsPerSweep = 32;
+
+bool IsBuiltIn(const std::string& kind) {
+  auto kinds = HostableKinds();
+  return std::any_of(kinds.begin(), kinds.end(),
+                     [&kind](const auto& each) { return each->name() == kind; });
+}
+
+}  // namespace
+
+SurplusReplicas::SurplusReplicas(env::Env& env, metastore::Metastore& metastore,
+                                 loglets::LogletFactory& factory, Options options, Logger log)
+    : env_(env),
+      metastore_(metastore),
+      factory_(factory),
+      options_(options),
+      log_(std::move(log)) {}
+
+std::optional<Offset> SurplusReplicas::EndIfSurplus(const loglets::HostedLoglet& loglet,
+                                                    const virtuallog::Chain& chain) const {
+  const virtuallog::Segment* segment = chain.Find(loglet.id.segment);
+  if (segment == nullptr) return std::nullopt;
+  StatusOr<loglets::LogletKind*> kind = factory_.Find(segment->made.kind);
+  if (!kind.ok()) return std::nullopt;
+  virtuallog::SegmentState state;
+  state.end = chain.EndOf(segment->index);
+  state.needs = (*kind)->NeedsOf(segment->made.params);
+  // Custom types may consist of several loglets with IDs of their own.
+  if (segment->made.id != loglet.id.proposal) {
+    bool lost = IsBuiltIn(segment->made.kind) && loglet.tail == Offset();
+    return lost ? std::optional(Offset()) : std::nullopt;
+  }
+  if (!virtuallog::IsSurplus(state, options_.self) || !state.end) return std::nullopt;
+  return Offset(*state.end - segment->base);
+}
+
+Instant SurplusReplicas::DueAt(const Surplus& surplus) const {
+  Duration keep = factory_.round_trip().Handover(kKeepComplete);
+  if (surplus.tail < surplus.end) keep = std::max(keep, options_.keep_incomplete);
+  return env_.scheduler().Now() + keep;
+}
+
+void SurplusReplicas::Note(const std::vector<HostedReplica>& hosted,
+                           const virtuallog::Chain& chain) {
+  for (const HostedReplica& each : hosted) {
+    if (!each.loglet.stored) continue;
+    std::optional<Offset> end = EndIfSurplus(each.loglet, chain);
+    if (!end) {
+      surplus_.erase(each.loglet.id);
+      continue;
+    }
+    Surplus surplus{*end, each.loglet.tail, Instant(), kFirstVacatePause};
+    surplus.due = DueAt(surplus);
+    surplus_.try_emplace(each.loglet.id, surplus);
+  }
+}
+
+std::multimap<Instant, const HostedReplica*> SurplusReplicas::FindDue(const HostedLogs& logs) {
+  std::multimap<Instant, const HostedReplica*> due;
+  std::map<LogletId, Surplus> before = std::exchange(surplus_, {});
+  for (const auto& [log, hosted] : logs) {
+    for (const HostedReplica& each : hosted) {
+      auto known = before.find(each.loglet.id);
+      if (!each.loglet.stored || known == before.end()) continue;
+      Surplus& surplus = surplus_.insert(*known).first->second;
+      if (std::exchange(surplus.tail, each.loglet.tail) != each.loglet.tail) {
+        surplus.due = DueAt(surplus);
+      }
+      if (surplus.due <= env_.scheduler().Now()) due.emplace(surplus.due, &each);
+    }
+  }
+  return due;
+}
+
+Task<void> SurplusReplicas::DeleteSome(const HostedLogs* logs, const bool* stopping) {
+  if (surplus_.empty()) co_return;
+  size_t deleted = 0;
+  for (const auto& [when, each] : FindDue(*logs)) {
+    if (*stopping || deleted++ == kDeletionsPerSweep) co_return;
+    const LogletId& id = each->loglet.id;
+    Task<Status> release = Release(id, each->loglet.trim);
+    Status vacated = co_await each->host->Vacate(id, std::move(release));
+    if (vacated.ok()) {
+      log_.Info("deleted a surplus replica", {{"log", id.log}, {"segment", id.segment}});
+      surplus_.erase(id);
+      continue;
+    }
+    Surplus& surplus = surplus_.at(id);
+    surplus.due = env_.scheduler().Now() + surplus.pause;
+    surplus.pause = std::min(2 * surplus.pause, kLongestVacatePause);
+    // An attempt that fails may have waited for a timeout, and the sweep has other work.
+    if (!absl::IsAborted(vacated)) co_return;
+  }
+}
+
+Task<Status> SurplusReplicas::Release(LogletId id, Offset trim) {
+  StatusOr<std::unique_ptr<virtuallog::SharedLog>> log =
+      co_await virtuallog::SharedLog::Open(env_, metastore_, factory_, id.log);
+  VLOG_CO_RETURN_IF_ERROR(log);
+  Status released = co_await (*log)->ReleaseReplica(std::move(id), options_.self, trim);
+  co_await (*log)->Close();
+  co_return released;
+}
+
+}  // namespace vlog::server

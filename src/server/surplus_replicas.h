@@ -1,0 +1,73 @@
+// Deletes the replicas on this node that their log's chain does not name: those that were moved
+// away, those of an interrupted move, and loglets that were prepared but never chosen.
+//
+// A deletion races with a move back to this node, so it has four steps (KindHost::Vacate and
+// virtuallog::ReleaseReplica): stop serving, confirm that the named replicas are complete, abort
+// the moves in flight, and replace the replica with a marker.
+#ifndef VLOG_SERVER_SURPLUS_REPLICAS_H_
+#define VLOG_SERVER_SURPLUS_REPLICAS_H_
+
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "async/task.h"
+#include "env/env.h"
+#include "loglets/factory.h"
+#include "loglets/host.h"
+#include "metastore/metastore.h"
+#include "server/log.h"
+#include "virtuallog/chain.h"
+
+namespace vlog::server {
+
+struct HostedReplica {
+  loglets::KindHost* host = nullptr;
+  loglets::HostedLoglet loglet;
+};
+using HostedLogs = std::map<std::string, std::vector<HostedReplica>>;
+
+// Thread rule: the Env's executor. Env, metastore and factory outlive it.
+class SurplusReplicas {
+ public:
+  struct Options {
+    Replica self;
+    // An incomplete replica stays this long after it last grew, so that a move can resume.
+    Duration keep_incomplete{};
+  };
+
+  SurplusReplicas(env::Env& env, metastore::Metastore& metastore, loglets::LogletFactory& factory,
+                  Options options, Logger log);
+
+  // Compares what the node holds of one log with its chain.
+  void Note(const std::vector<HostedReplica>& hosted, const virtuallog::Chain& chain);
+  // Deletes some of those that are due, given what the node holds now.
+  Task<void> DeleteSome(const HostedLogs* logs, const bool* stopping);
+
+ private:
+  struct Surplus {
+    Offset end;      // of the segment
+    Offset tail;     // of the replica, when it was last seen
+    Instant due;     // unless it grows before
+    Duration pause;  // after the next attempt that fails
+  };
+
+  // Where the replica would be complete, or none if the chain needs it.
+  [[nodiscard]] std::optional<Offset> EndIfSurplus(const loglets::HostedLoglet& loglet,
+                                                   const virtuallog::Chain& chain) const;
+  [[nodiscard]] Instant DueAt(const Surplus& surplus) const;
+  std::multimap<Instant, const HostedReplica*> FindDue(const HostedLogs& logs);
+  Task<Status> Release(LogletId id, Offset trim);
+
+  env::Env& env_;
+  metastore::Metastore& metastore_;
+  loglets::LogletFactory& factory_;
+  const Options options_;
+  Logger log_;
+  std::map<LogletId, Surplus> surplus_;
+};
+
+}  // namespace vlog::server
+
+#endif  // VLOG_SERVER_SURPLUS_REPLICAS_H_

@@ -1,0 +1,135 @@
+// Nodes delete the replicas that were moved away, and the races of that deletion.
+#include <catch2/catch.hpp>
+
+#include "client/rehome.h"
+#include "scenario/lifecycle.h"
+
+namespace vlog::testing::surplus_replicas_test {
+namespace {
+
+using namespace lifecycle;  // NOLINT(google-build-using-namespace)
+using std::chrono::microseconds;
+using std::chrono::seconds;
+
+// A log with one sealed segment on nodes 1, 2 and 3.
+struct Moves : OperatorWorld {
+  Moves(const std::string& kind, uint64_t count, uint64_t seed = 1)
+      : OperatorWorld(seed, count, OnFirstThree(kind)) {
+    for (int i = 0; i < 3; ++i) Append();
+  }
+
+  static client::NewLog OnFirstThree(const std::string& kind) {
+    client::NewLog made = OfKind(kind);
+    made.placement.nodes = {NodeId(1), NodeId(2), NodeId(3)};
+    made.policy.emplace();
+    return made;
+  }
+
+  void Do(Operation operation, uint64_t node) { REQUIRE(Operate(nodes, 2, operation, node).ok()); }
+  void MoveOff(uint64_t node) {
+    Do(client::Drain, node);
+    StatusOr<client::RehomeResult> moved = user.Run(client::Rehome(*user.cluster, {}, Ignore));
+    REQUIRE(moved.ok());
+    REQUIRE(moved->stayed == 0);
+    Do(client::Undrain, node);
+  }
+  bool Keeps(uint64_t node) {
+    return !StoredReplicas(nodes, {node}).FindUnassigned(OnlyLog(*this)).empty();
+  }
+};
+
+TEST_CASE("Surplus replica: it is deleted, and the node can take the segment back") {
+  Moves world(GENERATE("sequencer", "raft", "paxos"), 4);
+  world.MoveOff(1);
+  CHECK(world.Keeps(1));
+  world.nodes.RunFor(seconds(10));
+  CHECK_FALSE(world.Keeps(1));
+  CHECK(FewestStoredReplicas(world, {1, 2, 3, 4}) == 3);
+
+  world.nodes.Crash(1);
+  world.nodes.Start(1);
+  REQUIRE(world.nodes.AwaitJoined());
+  world.MoveOff(4);
+  world.nodes.RunFor(seconds(10));
+  CHECK_FALSE(world.Keeps(4));
+  CHECK(FewestStoredReplicas(world, {1}) == 1);
+  world.CheckAll();
+}
+
+TEST_CASE("Surplus replica: it stays while a named one is down, or a node has an older version") {
+  bool older = GENERATE(false, true);
+  Moves world(GENERATE("sequencer", "raft"), 4);
+  auto restart = [&world](Protocol newest) {
+    world.nodes.Crash(4);
+    world.nodes.SetProtocols(4, {kFirstProtocol, newest});
+    world.nodes.Start(4);
+    REQUIRE(world.nodes.AwaitJoined());
+  };
+  if (older) restart(kKnowsAccess);
+  world.MoveOff(1);
+  if (!older) world.nodes.Crash(4);
+  world.nodes.RunFor(seconds(30));
+  CHECK(FewestStoredReplicas(world, {1}) == 1);
+  restart(kNewestProtocol);
+  world.nodes.RunFor(seconds(90));
+  CHECK_FALSE(world.Keeps(1));
+}
+
+TEST_CASE("Surplus replica: a move back that counted on it fails once it is deleted") {
+  std::string kind = GENERATE("sequencer", "raft");
+  int pause_after = GENERATE(range(0, 12));  // half milliseconds
+  CAPTURE(kind, pause_after);
+  Moves world(kind, 4);
+  world.MoveOff(1);
+  world.Do(client::Drain, 4);
+  Person mover(world.nodes, "mover");
+  mover.Connect(2);
+  virtuallog::SharedLog* log = *mover.Run(mover.cluster->OpenLog("a"));
+  // The copy asks this just before its last exchange with the nodes, or the one before.
+  bool copied = false;
+  virtuallog::RehomeOrder order;
+  order.give_up = [&copied] { return !(copied = true); };
+  auto moved = StartTask(*mover.env, log->Rehome(order));
+  if (kind == "raft") REQUIRE(world.nodes.RunUntil([&] { return copied; }));
+  world.nodes.RunFor(microseconds(500 * pause_after));
+  world.nodes.world.Pause(mover.env->life(), world.nodes.world.now() + seconds(10));
+  REQUIRE(world.nodes.RunUntil([&] { return moved->has_value(); }));
+
+  std::vector<NodeId> named = client::NodesWithCopies(OnlyLog(world).segments[0].needs);
+  std::set<uint64_t> holders;
+  for (NodeId node : named) holders.insert(node.value());
+  CHECK(FewestStoredReplicas(world, holders) == 3);
+}
+
+TEST_CASE("Surplus replica: clients with the old chain neither write to it nor see a trim") {
+  Moves world(GENERATE("sequencer", "raft", "paxos"), 6);
+  // Paused processes hear of no change.
+  Person writer(world.nodes, "writer");
+  Person reader(world.nodes, "reader");
+  writer.Connect(1);
+  reader.Connect(1);
+  auto appender = (*writer.Run(writer.cluster->OpenLog("a")))->NewAppender();
+  auto old = (*reader.Run(reader.cluster->OpenLog("a")))->NewReader(Lsn(0));
+  for (Person* person : {&writer, &reader}) {
+    world.nodes.world.Pause(person->env->life(), world.nodes.world.now() + seconds(50));
+  }
+  for (uint64_t node : {1, 2, 3}) world.Do(client::Drain, node);
+  world.MoveOff(1);
+  world.nodes.RunFor(seconds(20));
+  for (uint64_t node : {1, 2, 3}) {
+    REQUIRE_FALSE(world.Keeps(node));
+    world.nodes.Crash(node);
+    world.nodes.Start(node);
+  }
+  world.nodes.RunFor(seconds(30));
+
+  CHECK(*writer.Run(appender->Append("3")) == Lsn(3));
+  StatusOr<virtuallog::ReadItem> first = reader.Run(old->Next());
+  REQUIRE(first.ok());
+  CHECK_FALSE(first->gap.has_value());
+  world.acknowledged.emplace_back("3");
+  world.CheckAll();
+}
+
+}  // namespace
+}  // namespace vlog::testing::surplus_replicas_test
