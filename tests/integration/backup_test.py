@@ -189,6 +189,8 @@ class Backup(vlogd_test.Vlogd):
             self.vlog("--log", "a", "reconfigure", "--nodes", nodes)
             self.append("a", 10)
         self.await_replicas()
+        running = self.run_program(vlogd_test.VLOGD, "--recover", "saved", self.nodes[0].directory, code=2)
+        self.assertIn("is in use", running.stderr)
         self.kill_all()
         report = self.run_program(vlogd_test.VLOGD, "--recover", "saved", self.nodes[0].directory).stdout
         self.assertRegex(report, r"log a: confirmed \[0, 10\), missing \[10, 20\), \w+ \[20, .*30\)")
