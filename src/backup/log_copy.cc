@@ -29,6 +29,10 @@ class LiveLog final : public LogSource {
   Task<StatusOr<Extent>> Measure() override {
     StatusOr<Lsn> tail = co_await log_->CheckTail();
     VLOG_CO_RETURN_IF_ERROR(tail);
+    // The replica that is read may have missed a trim.
+    StatusOr<Lsn> trim = co_await log_->TrimPoint();
+    VLOG_CO_RETURN_IF_ERROR(trim);
+    trim_ = *trim;
     std::shared_ptr<const Chain> chain = log_->known_chain();
     Extent extent;
     extent.tail = extent.confirmed = std::min(*tail, tail_.value_or(*tail));
@@ -39,6 +43,12 @@ class LiveLog final : public LogSource {
   }
 
   Task<StatusOr<ReadItem>> Next() override {
+    if (reader_->position() < trim_) {
+      ReadItem trimmed;
+      trimmed.gap = Gap{reader_->position(), trim_};
+      reader_->SkipTo(trim_);
+      co_return trimmed;
+    }
     async::Scheduler& scheduler = log_->env().scheduler();
     Instant deadline = scheduler.Now() + kReadPatience;
     for (;;) {
@@ -53,6 +63,7 @@ class LiveLog final : public LogSource {
   virtuallog::SharedLog* log_;
   std::unique_ptr<virtuallog::Reader> reader_;
   const std::optional<Lsn> tail_;
+  Lsn trim_;
 };
 
 // The records of `run` as a batch of their own. The body is shared if it holds exactly these.

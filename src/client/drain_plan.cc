@@ -106,6 +106,7 @@ MembershipPlan PlanDrainAllowing(const ClusterView& view, NodeId node, bool allo
     return plan;
   }
   DrainMembers(view, node, &plan);
+  if (view.InService() == std::vector<NodeId>{node} && !plan.refusals.empty()) return plan;
   MoveRegisters(
       view, [node](std::vector<Replica> acceptors) { return Without(std::move(acceptors), node); },
       &plan);

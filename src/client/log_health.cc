@@ -190,6 +190,15 @@ std::vector<LogProblem> ProblemsOf(const ClusterView& view, const LogView& log) 
       same->segments.push_back(segment.index);
     }
   }
+  // The reconciler asks for no more replicas than there are nodes in service. After a restore, or
+  // a forgotten undrain, that would hide records with a single replica.
+  std::vector<NodeId> in_service = view.InService();
+  size_t wanted = std::min(view.nodes.size(), loglets::CopiesWanted(log.policy));
+  if (in_service.size() < wanted && problems.empty() && !log.segments.empty()) {
+    std::string text = absl::StrCat("it can have only ", in_service.size(), " of its ", wanted,
+                                    " replicas; 'vlog undrain' the nodes that are not in service");
+    problems.push_back({{Fault::kTooFew, text}, {log.segments.back().index}});
+  }
   if (!IsTailKnown(view, log)) {
     problems.push_back(
         {{Fault::kUnknown, "it has no leader that knows its tail"}, {log.open_segment()->index}});

@@ -29,7 +29,8 @@ std::string WhyUnusable(const ClusterView& view, NodeId number) {
   std::string name = absl::StrCat("node ", number.value());
   if (!node.answer.ok()) {
     return name + " does not answer (" + Message(node.answer) +
-           "); start its vlogd, after 'vlogd --init' if its directory is empty";
+           "); start its vlogd, after 'vlogd --init' if its directory is empty. If its "
+           "address has changed, give --cluster only the new one";
   }
   if (!node.serves()) {
     return name + " is " + server::ToString(node.status.state) +

@@ -27,8 +27,10 @@ std::string NameOf(const Misplaced& each) {
 // What came of it, for people.
 std::string Told(const virtuallog::RehomeReport& report, const Misplaced& each, bool dry_run) {
   if (!report.changed && report.bytes == 0) {
-    return "stays: " + (each.why.empty() ? "all copies are where they should be"
-                                         : each.why + ", and no other node can take a copy");
+    return "stays: " +
+           (each.why.empty()
+                ? "all copies are where they should be"
+                : each.why + ", and no other node can take a copy (one in service that answers)");
   }
   std::string text = dry_run ? "would move: " : "moved: ";
   absl::StrAppend(&text, report.what.empty() ? "missing records were copied" : report.what);

@@ -61,6 +61,18 @@ std::string StoredReplicas::FindUnderReplicated(const client::LogView& log, Lsn 
   return "";
 }
 
+std::string StoredReplicas::FindMissedTrim(const client::LogView& log) const {
+  for (const client::SegmentView& segment : log.segments) {
+    std::set<Offset> trims;
+    for (const auto& [node, disk] : disks_) {
+      std::vector<loglets::Remains> parts = PartsOf(disk, log.name, segment);
+      if (!parts.empty()) trims.insert(parts.front().trim);
+    }
+    if (trims.size() > 1) return absl::StrCat("segment ", segment.index.value(), " missed a trim");
+  }
+  return "";
+}
+
 std::string StoredReplicas::FindUnassigned(const client::LogView& log) const {
   for (const auto& [node, disk] : disks_) {
     if (disk.journal == nullptr) continue;

@@ -27,6 +27,8 @@ class StoredReplicas {
                                                 size_t wanted) const;
   // Names a replica that the chain of `log`, the only log, does not assign to its node; "" if none.
   [[nodiscard]] std::string FindUnassigned(const client::LogView& log) const;
+  // Names a segment whose replicas have different trim points; "" if none.
+  [[nodiscard]] std::string FindMissedTrim(const client::LogView& log) const;
 
  private:
   struct DiskCopy {

@@ -209,10 +209,12 @@ void Lifecycle::Settle() {
   steps_.push_back({"replace-disk", ReplaceWipedDisksCommand()});
   CheckStatus(/*optional=*/false);
   auto none_unassigned = [this] {
-    std::string kept = StoredReplicas(nodes_, members_).FindUnassigned(seen_.log);
+    StoredReplicas stored(nodes_, members_);
+    std::string kept = stored.FindUnassigned(seen_.log);
+    if (kept.empty()) kept = stored.FindMissedTrim(seen_.log);
     return kept.empty() ? absl::OkStatus() : absl::UnavailableError(kept);
   };
-  steps_.push_back({"deletion of surplus replicas", ChainCommand(&seen_), none_unassigned});
+  steps_.push_back({"release of space", ChainCommand(&seen_), none_unassigned});
   CheckStatus(/*optional=*/false);
 }
 

@@ -210,6 +210,18 @@ size_t QuorumAfterDrain(const loglets::Policy& policy, const loglets::Needs& act
   return std::min(active.acknowledging(), replicas / 2 + 1);
 }
 
+std::optional<Offset> MissedTrim(const SegmentState& segment) {
+  Offset highest;
+  Offset lowest = kMaxOffset;
+  for (const Inventory& each : segment.inventories) {
+    // kMaxOffset: the node has dropped the whole segment, as every node will.
+    if (each.state != Inventory::State::kServes || each.trim == kMaxOffset) continue;
+    highest = std::max(highest, each.trim);
+    lowest = std::min(lowest, each.trim);
+  }
+  return lowest < highest ? std::optional(highest) : std::nullopt;
+}
+
 bool IsComplete(const SegmentState& segment, NodeId node) {
   auto serves = [node](const Inventory& each) {
     return each.node == node && each.state == Inventory::State::kServes;

@@ -86,6 +86,8 @@ struct Verdict {
 
 Verdict Reconcile(const Target& target, const SegmentState& segment, const ClusterState& cluster);
 
+// The trim point that some replicas have and others have missed, if there is one.
+std::optional<Offset> MissedTrim(const SegmentState& segment);
 // Whether the inventory of the replica on `node` shows every record of the segment.
 bool IsComplete(const SegmentState& segment, NodeId node);
 // Whether the segment is sealed and does not name this replica, which its node then deletes.

@@ -129,6 +129,10 @@ Task<void> Repairer::Survey(SharedLog* log, Segment segment, Tracked* tracked) {
   });
   tracked->survey_at = Now() + (silent ? kShortestRest : kSurveyEvery);
   tracked->state.inventories = std::move(inventories);
+  std::optional<Offset> trim = MissedTrim(tracked->state);
+  if (!trim || stopping_) co_return;
+  StatusOr<Lsn> trimmed = co_await log->Trim(segment.base + trim->value());
+  if (!trimmed.ok()) tracked->survey_at = Now() + kShortestRest;
 }
 
 Task<std::optional<std::vector<NodeId>>> Repairer::LikelyInService() {
@@ -174,10 +178,12 @@ Task<Duration> Repairer::RepairActive(Minded* minded) {
     minded->active_faults = {};
     co_return kCalmLook;
   }
-  // Followers of an elected leader catch up by themselves and have no holes.
-  bool surveys = !ElectsItsLeader(needs) && InCharge(needs) && surveys_ < kSurveysAtOnce;
-  if (surveys && Now() >= active.survey_at) co_await Survey(minded->log, chain->last(), &active);
-
+  if (InCharge(needs) && surveys_ < kSurveysAtOnce && Now() >= active.survey_at) {
+    co_await Survey(minded->log, chain->last(), &active);
+    // Followers of an elected leader catch up by themselves and have no holes. They can only miss
+    // a trim.
+    if (ElectsItsLeader(needs)) active.state.inventories.clear();
+  }
   ClusterState cluster;
   cluster.liveness = liveness_;
   minded->absences.Note(needs, liveness_, Now());

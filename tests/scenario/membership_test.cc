@@ -173,6 +173,42 @@ TEST_CASE("Replication: a drain is not safe while every other replica has a hole
   CHECK(drain().unsafe.empty());
 }
 
+TEST_CASE("Replication: a node that was down during a trim gets it later") {
+  std::string kind = GENERATE("sequencer", "raft", "paxos");
+  bool sealed = GENERATE(false, true);
+  uint64_t away = GENERATE(1, 3);
+  CAPTURE(kind, sealed, away);
+  client::NewLog made = OfKind(kind);
+  made.placement.sequencer = NodeId(2);
+  OperatorWorld world(1, 3, made);
+  for (int i = 0; i < 5; ++i) world.Append();
+  if (sealed) REQUIRE(world.user.Run(world.log->Reconfigure(kind, "a test")).ok());
+  world.nodes.RunFor(seconds(20));
+  world.nodes.Crash(away);
+  REQUIRE(world.user.Run(world.log->Trim(Lsn(3))).ok());
+  world.nodes.Start(away);
+  auto missed = [&] {
+    return StoredReplicas(world.nodes, {1, 2, 3}).FindMissedTrim(OnlyLog(world));
+  };
+  CHECK_FALSE(missed().empty());
+  world.nodes.RunFor(seconds(30));
+  CHECK(missed().empty());
+}
+
+TEST_CASE("Replication: the status is not clean while a node waits for its undrain") {
+  OperatorWorld world(1, 1);
+  world.Append();
+  StartEmpty(world.nodes, 2, 1);
+  Person other(world.nodes, "other");
+  other.Connect(2);
+  client::LookOptions options;
+  options.survey = true;
+  client::ClusterView view = other.Run(client::Look(*other.cluster, options));
+  std::vector<client::LogProblem> problems = client::ProblemsOf(view, view.logs.at(0));
+  REQUIRE(problems.size() == 1);
+  CHECK_THAT(problems[0].problem.text, Catch::Contains("only 1 of its 2 replicas"));
+}
+
 TEST_CASE("Replication: a dead follower is replaced, so the log survives a second failure") {
   client::NewLog made = OfKind(GENERATE("sequencer", "raft", "paxos"));
   made.placement.nodes = {NodeId(1), NodeId(2), NodeId(3)};

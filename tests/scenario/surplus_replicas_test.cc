@@ -103,6 +103,7 @@ TEST_CASE("Surplus replica: a move back that counted on it fails once it is dele
 
 TEST_CASE("Surplus replica: clients with the old chain neither write to it nor see a trim") {
   Moves world(GENERATE("sequencer", "raft", "paxos"), 6);
+  client::SegmentView first_home = OnlyLog(world).segments[0];
   // Paused processes hear of no change.
   Person writer(world.nodes, "writer");
   Person reader(world.nodes, "reader");
@@ -122,6 +123,14 @@ TEST_CASE("Surplus replica: clients with the old chain neither write to it nor s
     world.nodes.Start(node);
   }
   world.nodes.RunFor(seconds(30));
+
+  // Nobody elects a leader for the emptied loglet, or reports it as open.
+  auto loglet = world.user.Run(
+      (*world.user.cluster->factory().Find(first_home.kind))
+          ->Open({"a", first_home.index, first_home.proposal}, first_home.params, std::nullopt));
+  REQUIRE(loglet.ok());
+  StatusOr<loglets::Tail> tail = world.user.Run((*loglet)->CheckTail());
+  CHECK((!tail.ok() || tail->sealed));
 
   CHECK(*writer.Run(appender->Append("3")) == Lsn(3));
   StatusOr<virtuallog::ReadItem> first = reader.Run(old->Next());

@@ -22,7 +22,7 @@ const char* NextStep(const Status& status) {
       return "it may or may not have happened; look with 'read' or 'chain' before you try again";
     case absl::StatusCode::kDataLoss:
       return "in a directory 'vlog --dir DIR verify' says which bytes; on a cluster the log of the "
-             "node does: its disk is not to be trusted, replace it";
+             "node does. Replace a damaged disk; after a restore, restart the clients";
     case absl::StatusCode::kInternal:
       return "check the disk and the system log; of a directory, run 'vlog --dir DIR verify', of a "
              "cluster, 'vlog --cluster HOST:PORT status'";

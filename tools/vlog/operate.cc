@@ -9,6 +9,10 @@ namespace {
 constexpr char kAgain[] =
     "what was done stays; run the same command again when the cause is gone, it goes on there";
 
+ExitCode FailOperation(const Status& why) {
+  return absl::IsInvalidArgument(why) ? Fail(why) : Fail(why, kAgain);
+}
+
 void PrintSealed(const client::OperationResult& result, const std::string& what, Output& out) {
   if (result.sealed.empty()) return;
   out.Line(what);
@@ -87,7 +91,7 @@ Task<int> DrainNode(Shell& shell, NodeId node) {
     json.Number("node", node.value()).Bool("safe", false);
     json.Raw("unsafe", TextsJson({Message(result.status())}));
     shell.Answer("not safe to stop", json);
-    co_return Fail(result.status(), kAgain);
+    co_return FailOperation(result.status());
   }
   PrintDrained(shell, node, *result);
   for (const std::string& reason : result->unsafe) Say(reason);
@@ -100,7 +104,7 @@ Task<int> UndrainNode(Shell& shell, NodeId node) {
   client::Progress tell = PrintTo(shell);
   StatusOr<client::OperationResult> result =
       co_await client::Undrain(**cluster, node, std::move(tell));
-  if (!result.ok()) co_return Fail(result.status(), kAgain);
+  if (!result.ok()) co_return FailOperation(result.status());
   if (!shell.json()) PrintNotes(*result, shell.out());
   std::string end = result->changed ? " is in service" : " was in service already";
   shell.Answer(absl::StrCat("node ", node.value(), end), ResultJson(node, *result));
@@ -113,7 +117,7 @@ Task<int> RemoveNode(Shell& shell, NodeId node, bool allow_fewer_copies) {
   client::Progress tell = PrintTo(shell);
   StatusOr<client::OperationResult> result =
       co_await client::Remove(**cluster, node, std::move(tell), allow_fewer_copies);
-  if (!result.ok()) co_return Fail(result.status(), kAgain);
+  if (!result.ok()) co_return FailOperation(result.status());
   if (!shell.json()) PrintNotes(*result, shell.out());
   std::string end = result->changed ? " is removed" : " was removed already";
   shell.Answer(absl::StrCat("node ", node.value(), end), ResultJson(node, *result));
@@ -126,7 +130,7 @@ Task<int> ReplaceDisk(Shell& shell, NodeId node) {
   client::Progress tell = PrintTo(shell);
   StatusOr<client::OperationResult> result =
       co_await client::ReplaceDisk(**cluster, node, std::move(tell));
-  if (!result.ok()) co_return Fail(result.status(), kAgain);
+  if (!result.ok()) co_return FailOperation(result.status());
   if (shell.json()) {
     shell.out().Line(ResultJson(node, *result).Finish());
     co_return kDone;
@@ -148,7 +152,7 @@ Task<int> RehomeSegments(Shell& shell, client::RehomeOptions options) {
   client::Progress tell = PrintTo(shell);
   StatusOr<client::RehomeResult> result =
       co_await client::Rehome(**cluster, options, std::move(tell));
-  if (!result.ok()) co_return Fail(result.status(), kAgain);
+  if (!result.ok()) co_return FailOperation(result.status());
   bool idle = result->moved == 0 && result->stayed == 0;
   if (idle && !shell.json()) shell.out().Line("nothing to move");
   if (shell.json()) {

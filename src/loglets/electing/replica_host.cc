@@ -124,7 +124,7 @@ void ReplicaHost::Serve(Verb verb, rpc::Request in, rpc::Responder respond) {
   if (IsCopy(request->loglet)) return copies_->Serve(verb, *std::move(request), std::move(respond));
   if (!replicas_.contains(request->loglet)) {
     std::optional<ReplicaReply> stored;
-    if (verb == kStatusVerb) stored = SealedStatus(request->loglet);
+    if (verb == kStatusVerb) stored = StoredStatus(request->loglet);
     if (stored) return respond(Encode(*stored));
     Status believed = context_.Believes(in, request->loglet, request->params);
     if (!believed.ok()) return respond(believed);
@@ -145,17 +145,16 @@ bool ReplicaHost::HasReplica(const LogletId& id) const {
   return context_.journal.streams().Find(key) != nullptr && !leaving_.IsVacated(id);
 }
 
-std::optional<ReplicaReply> ReplicaHost::SealedStatus(const LogletId& id) const {
+std::optional<ReplicaReply> ReplicaHost::StoredStatus(const LogletId& id) const {
   const ReplicaKind& kind = shared_->kind;
   const storage::Stream* stream =
       context_.journal.streams().Find(ReplicaStreamKey(kind.stream_kind, id));
   if (stream == nullptr || !context_.journal.damage().empty()) return std::nullopt;
   StateView view = kind.view(*stream->state);
-  if (!view.sealed) return std::nullopt;
   ReplicaReply reply;
   reply.offset = reply.word.applied_end = view.applied_end;
   reply.word.trim = view.trim;
-  reply.word.sealed = true;
+  reply.word.sealed = view.sealed;
   return reply;
 }
 

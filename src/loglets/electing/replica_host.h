@@ -50,8 +50,8 @@ class ReplicaHost final : public KindHost {
   // What is served is the copy, not a replica.
   bool IsCopy(const LogletId& id) const;
   bool HasReplica(const LogletId& id) const;
-  // The status of a sealed replica from its durable state, so that a survey need not load it.
-  std::optional<ReplicaReply> SealedStatus(const LogletId& id) const;
+  // The status of a replica from its durable state, so that a survey need not load it.
+  std::optional<ReplicaReply> StoredStatus(const LogletId& id) const;
   StatusOr<std::shared_ptr<HostedReplica>> Find(Verb verb, const ReplicaRequest& request);
   StatusOr<std::shared_ptr<HostedReplica>> Make(const ReplicaRequest& request);
   void ForgetIfEmpty(const LogletId& id);
