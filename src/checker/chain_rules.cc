@@ -80,7 +80,9 @@ bool ChainRules::CheckShape(OpIndex op, ChainView& chain) {
 bool ChainRules::CheckStep(const Version& older, const Version& newer) {
   const std::vector<ChainSegment>& old = older.chain.segments;
   const std::vector<ChainSegment>& now = newer.chain.segments;
-  if (now.back().index < old.back().index) {
+  // The end of a log replaces an empty last segment, as a successor would.
+  bool ended_empty = newer.chain.ended && now.back().end == old.back().base;
+  if (now.back().index < old.back().index && !ended_empty) {
     return Fail(violation::kChainIndex,
                 absl::StrCat("Segment ", old.back().index, " of version ", older.chain.version,
                              " is newer than all of version ", newer.chain.version, "."),
@@ -98,7 +100,7 @@ bool ChainRules::CheckStep(const Version& older, const Version& newer) {
                 newer.op);
   }
   size_t new_at = 0;
-  for (size_t old_at = 0; old_at < old.size(); ++old_at) {
+  for (size_t old_at = 0; old_at < old.size() && new_at < now.size(); ++old_at) {
     // An index that the older chain passes over cannot appear later: indices only grow.
     if (now[new_at].index < old[old_at].index) {
       return Fail(

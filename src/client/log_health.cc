@@ -193,7 +193,9 @@ std::vector<LogProblem> ProblemsOf(const ClusterView& view, const LogView& log) 
   // The reconciler asks for no more replicas than there are nodes in service. After a restore, or
   // a forgotten undrain, that would hide records with a single replica.
   std::vector<NodeId> in_service = view.InService();
-  size_t wanted = std::min(view.nodes.size(), loglets::CopiesWanted(log.policy));
+  size_t running = 0;
+  for (const auto& [number, node] : view.nodes) running += node.answer.ok() ? 1 : 0;
+  size_t wanted = std::min(running, loglets::CopiesWanted(log.policy));
   if (in_service.size() < wanted && problems.empty() && !log.segments.empty()) {
     std::string text = absl::StrCat("it can have only ", in_service.size(), " of its ", wanted,
                                     " replicas; 'vlog undrain' the nodes that are not in service");

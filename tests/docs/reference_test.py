@@ -49,7 +49,7 @@ class Reference(example_cluster.TestCase):
         self.shell("".join(manual.blocks(page, "sh")))
 
     def test_quoted_messages_exist(self):
-        files = [*manual.ROOT.glob("src/**/*.cc"), *manual.ROOT.glob("tools/**/*.cc")]
+        files = [*manual.ROOT.glob("src/**/*.[ch]*"), *manual.ROOT.glob("tools/**/*.cc")]
         source = re.sub(r'"\s+"', "", "".join(file.read_text(encoding="utf-8") for file in files))
         quoted = [message for row in rows("docs/operate/troubleshooting.md")
                   for message in code_in(row[0]) if not message.startswith("vlog")]

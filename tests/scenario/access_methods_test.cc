@@ -234,7 +234,7 @@ TEST_CASE("Access: a client makes no loglet and chooses no members, and reads th
   request.disk = world.nodes.node(1)->identity().disk;
   request.params = segment.made.params;
   auto is_served = [&](const electing::ReplicaRequest& asked) {
-    rpc::Method method = rpc::kRaftLogletBase + electing::kStatusVerb;
+    rpc::Method method = rpc::kRaftLogletBase + electing::kTailVerb;
     if (reader.Call(method, electing::Encode(asked)).ok()) return true;
     world.nodes.RunFor(std::chrono::seconds(15));
     return reader.Call(method, electing::Encode(asked)).ok();

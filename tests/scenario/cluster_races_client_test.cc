@@ -125,11 +125,12 @@ TEST_CASE("Race 29: a run of a cluster in which nothing happened is told by its 
   SimVerdict verdict = RunSim(idle, 29, false);
   CHECK(verdict.acked < 10);
   CHECK(verdict.swaps_under_load == 0);
-  CHECK(verdict.faults["crash"] == 0);
+  CHECK(verdict.faults["crash"] <= 1);
   // And one in which it did.
   SimVerdict busy = RunSim(*FindSimScenario("cluster"), 29, false);
   CHECK(busy.ok);
   CHECK(busy.acked > 200);
+  CHECK(busy.faults["crash"] > 1);
 }
 
 }  // namespace

@@ -76,7 +76,8 @@ TEST_CASE("Replication: 1 to 3 to 5 to 3 to 1 nodes, and every record has its re
   auto expect_replicas = [&world](const std::set<uint64_t>& nodes) {
     world.Append();
     world.nodes.RunFor(seconds(40));
-    CHECK(Problems(world).empty());
+    CAPTURE(nodes);
+    CHECK_THAT(Problems(world), Catch::Equals(""));
     CHECK(FewestStoredReplicas(world, nodes) == nodes.size());
     CHECK(world.OpenNeeds().acknowledging() == nodes.size() / 2 + 1);
     world.CheckAll();

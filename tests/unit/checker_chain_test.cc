@@ -50,6 +50,14 @@ TEST_CASE("Checker: segments adjoin and only the last is open") {
   CHECK(Judge(Four().Chain(2, 2, Two(3)).Chain(3, 3, Segment(0, 0))) == violation::kChainIndex);
 }
 
+TEST_CASE("Checker: the end of a log may replace its last segment only if that is empty") {
+  auto ended = [](int end) {
+    return R"({"index":0,"base":0,"kind":"raft","end":)" + std::to_string(end) + "}";
+  };
+  CHECK(Judge(Four().Chain(2, 2, Two(4)).Chain(3, 3, ended(4), R"("ended":true)")) == "");
+  CHECK(Judge(Four().Chain(2, 2, Two(4)).Chain(3, 3, ended(5), R"("ended":true)")) != "");
+}
+
 TEST_CASE("Checker: old segments are immutable") {
   CHECK(Judge(Four().Chain(2, 2, Two(2)).Chain(3, 3, Two(3))) == violation::kChainChanged);
   CHECK(Judge(Four().Chain(2, 1, Segment(1, 0)).Chain(3, 2, Segment(1, 3))) ==

@@ -155,7 +155,7 @@ TEST_CASE("Drain: it is refused if a log or the metastore could not go on") {
   std::vector<std::string> refusals = PlanDrain(view, NodeId(3)).refusals;
   CHECK(Mentions(refusals, "log a: its write quorum is 2, and only 1 of nodes 1, 2 serve"));
   CHECK(Mentions(refusals, "the metastore would be left with 2 voters"));
-  CHECK(Mentions(PlanDrain(View(1), NodeId(1)).refusals, "has no other voter"));
+  CHECK(Mentions(PlanDrain(View(1), NodeId(1)).refusals, "is the only one in service"));
   CHECK(Mentions(PlanDrain(View(3), NodeId(9)).refusals, "there is no node 9"));
 }
 

@@ -47,7 +47,7 @@ TEST_CASE("Scenario documentation: each line of its tables is read") {
     CheckReads(Around(line));
     ++shown;
   }
-  CHECK(shown == 30);
+  CHECK(shown == 42);
 }
 
 TEST_CASE("Scenario documentation: its examples are whole files") {

@@ -226,9 +226,10 @@ TEST_CASE("Scenario: a user's text stays text in a message") {
         "found \"\\u001b\" after \"1s swap to\"; allowed: a kind");
   CHECK(Error("1s \xff") ==
         "found \"\\ufffd\" after \"1s\"; allowed: swap, kill, pause, cut, lose, "
-        "disk, clock, restart, trim, phase, heal, end");
+        "disk, clock, restart, trim, slow, add, remove, drain, replace, move, rehome, policy, "
+        "recreate, status, phase, heal, end");
   std::string error = Error("1s " + std::string(1'000'000, 'x'));
-  CHECK(error.size() < 200);
+  CHECK(error.size() < 300);
   CHECK(error.starts_with("found \"" + std::string(60, 'x') + "...\" after \"1s\"; allowed: swap"));
 }
 

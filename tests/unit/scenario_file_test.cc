@@ -123,10 +123,10 @@ TEST_CASE("Scenario file: a choice that cannot be made is told") {
   CHECK(Error("each n 1 1") ==
         "a.vlog:1: found \"1\" after \"each n 1\"; allowed: each value once");
   CHECK(Error("each n") == "a.vlog:1: found nothing after \"each n\"; allowed: a value");
-  CHECK(
-      Error("log x\n1s end\neach n 1 x\n0s kill $n") ==
-      "a.vlog:4: found \"x\" after \"0s kill\"; allowed: leader, operator, client, the number of a "
-      "node, from 1; here the line is \"0s kill x\"");
+  CHECK(Error("log x\n1s end\neach n 1 x\n0s kill $n") ==
+        "a.vlog:4: found \"x\" after \"0s kill\"; allowed: leader, any, operator, client, the "
+        "number of a "
+        "node, from 1; here the line is \"0s kill x\"");
   CHECK(Message(ParseScenario(kPartition, "a.vlog").status()) ==
         "a.vlog: these are 3 scenarios: choose one, as kind=sequencer");
   std::string many = "log x\n1s end\n0s kill $a$b$c\n";
