@@ -21,6 +21,7 @@ constexpr uint64_t kMebibyte = 1 << 20;
 // A state of equal blocks. Who freezes it shares them; a command replaces one.
 class Blocks final : public smr::Machine {
  public:
+  std::string name() const override { return "blocks"; }
   explicit Blocks(uint64_t bytes) {
     for (uint64_t i = 0; i < bytes / kBlockBytes; ++i) {
       blocks_.push_back(std::make_shared<std::string>(kBlockBytes, static_cast<char>(i)));

@@ -26,6 +26,7 @@ ReplicaPlan ReplicaPlanOf(const Settings& settings) {
 
 class Adder final : public smr::SmallMachine {
  public:
+  std::string name() const override { return "adder"; }
   std::string Apply(const smr::Entry& entry) override {
     return std::to_string(total_ += entry.command.size());
   }

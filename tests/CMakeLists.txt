@@ -157,7 +157,8 @@ vlog_test(cluster
 vlog_test(smr
   SOURCES contract/handles_contract_test.cc contract/stored_map_test.cc
           scenario/smr_images_test.cc scenario/smr_loss_test.cc scenario/smr_replica_test.cc
-          scenario/smr_stored_test.cc scenario/smr_upgrade_test.cc unit/smr_images_test.cc
+          scenario/smr_mistakes_test.cc scenario/smr_stored_test.cc
+          scenario/smr_upgrade_test.cc unit/smr_images_test.cc
           unit/smr_test.cc
   DEPS vlog_scenario vlog_check_machine vlog_machine_suite)
 # These two cannot share a program: one replaces functions of libc, the other links libvlog.so.
@@ -175,7 +176,8 @@ if(TARGET vlog_kv)
     SOURCES scenario/kv_server_test.cc unit/kv_keys_test.cc unit/kv_lists_test.cc
             unit/kv_machine_test.cc unit/kv_members_test.cc unit/kv_protocol_test.cc
             unit/kv_scripts_test.cc unit/kv_sorted_test.cc unit/kv_streams_test.cc
-            unit/kv_strings_test.cc scenario/kv_world.cc unit/kv_world.cc
+            unit/kv_budgets_test.cc unit/kv_replicas_test.cc unit/kv_strings_test.cc
+            scenario/kv_world.cc unit/kv_world.cc
     DEPS vlog_scenario vlog_check_machine vlog_kv_server)
 else()
   vlog_not_built(kv liblua5.1-0-dev)
@@ -255,6 +257,9 @@ set_tests_properties(released-programs PROPERTIES WORKING_DIRECTORY ${PROJECT_SO
 vlog_program(replica-program SOURCES integration/replica_program.cc DEPS vlog_client)
 vlog_script_test(replicas integration/replicas_test.py $<TARGET_FILE:vlogd>
                 $<TARGET_FILE:vlog> $<TARGET_FILE:replica-program>)
+vlog_program(repair-program SOURCES integration/repair_program.cc DEPS vlog_client)
+vlog_script_test(repairs integration/repairs_test.py $<TARGET_FILE:vlogd> $<TARGET_FILE:vlog>
+                 $<TARGET_FILE:repair-program>)
 if(TARGET vlog-kv)
   vlog_program(key-judge SOURCES integration/key_judge.cc DEPS vlog_key_judge)
   vlog_script_test(kv-programs integration/kv_test.py $<TARGET_FILE:vlogd>

@@ -10,6 +10,7 @@
 
 class Accounts final : public vlog::smr::StoredMachine {
  public:
+  std::string name() const override { return "accounts"; }
   explicit Accounts(rocksdb::DB* db) : db_(db) {}
   std::string Apply(const vlog::smr::Entry& entry) override {  // "FROM TO AMOUNT"
     std::vector<std::string> words = absl::StrSplit(std::string(entry.command), ' ');

@@ -7,6 +7,7 @@
 
 class Counter final : public vlog::smr::SmallMachine {
  public:
+  std::string name() const override { return "counter"; }
   std::string Apply(const vlog::smr::Entry& entry) override {
     return std::to_string(total += entry.command.size());
   }

@@ -9,6 +9,7 @@
 
 class Lease final : public vlog::smr::SmallMachine {
  public:
+  std::string name() const override { return "lease"; }
   // "OWNER SECONDS" acquires or renews the lease; 0 seconds releases it.
   std::string Apply(const vlog::smr::Entry& entry) override {
     std::istringstream command{std::string(entry.command)};

@@ -13,6 +13,7 @@
 
 class Counter final : public vlog::smr::SmallMachine {
  public:
+  std::string name() const override { return "counter"; }
   uint32_t known_version() const override { return 1; }
   // Version 0 counts bytes. Version 1 counts words, and how many commands it has counted.
   std::string Apply(const vlog::smr::Entry& entry) override {

@@ -270,6 +270,7 @@ rpc::Message EncodeMembers(const Members& members, const Vitals& vitals) {
   for (NodeId node : members.voters) out.add_voters(node.value());
   for (NodeId node : members.removed) out.add_removed(node.value());
   out.set_round_trip_ns(static_cast<uint64_t>(vitals.round_trip.count()));
+  out.set_wall_millis(vitals.now.unix_millis);
   for (const auto& [replica, life] : vitals.served) {
     pb::ServedLife* added = out.add_served();
     added->set_node(replica.node.value());
@@ -298,6 +299,7 @@ StatusOr<Members> DecodeMembers(const rpc::Reply& reply, Vitals* vitals) {
   for (uint64_t node : in.voters()) members.voters.emplace_back(node);
   for (uint64_t node : in.removed()) members.removed.emplace_back(node);
   if (vitals == nullptr) return members;
+  vitals->now.unix_millis = in.wall_millis();
   vitals->round_trip = GetDuration(in.round_trip_ns());
   for (const pb::ServedLife& life : in.served()) {
     vitals->served[{NodeId(life.node()), DiskId(life.disk())}] = {

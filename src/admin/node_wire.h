@@ -41,6 +41,7 @@ struct Roster {
 struct Vitals {
   Duration round_trip{0};        // rpc::PeerHealth::longest_round_trip()
   rpc::PeerDisks::Known served;  // the last life of each disk that is known to have served
+  WallTime now = {};             // 0 from older versions
 };
 
 // What a node knows about the beginning of its cluster.

@@ -7,6 +7,7 @@
 #include "client/asked_metastore.h"
 #include "client/cluster_view.h"
 #include "client/kinds.h"
+#include "client/node_clocks.h"
 #include "client/placement_plan.h"
 #include "env/real/real_env.h"
 #include "metastore/paxos/paxos_metastore.h"
@@ -95,6 +96,7 @@ Task<Status> Cluster::Find() {
   }
   auto in_service = [this] { return metastore_->NodesInService(); };
   RegisterKinds(*env_, nodes_->peers(), nodes_->peers().Nodes(), in_service, &factory_);
+  factory_.TellClocks([this] { return AskNodeClocks(env_.get(), nodes_.get()); });
   factory_.TellFullDisks([this] { return AskFullDisks(); });
   co_return absl::OkStatus();
 }

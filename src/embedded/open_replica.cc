@@ -8,6 +8,7 @@ StatusOr<std::unique_ptr<smr::BlockingReplica>> OpenReplica(const std::string& d
                                                             smr::Machine& machine,
                                                             BlockingOptions options,
                                                             smr::ReplicaOptions replica) {
+  replica.alone = true;
   return smr::BlockingReplica::Start(NewHome(directory, std::move(options)), machine, replica);
 }
 

@@ -9,6 +9,7 @@
 #include <string>
 
 #include "async/scheduler.h"
+#include "base/step_watch.h"
 #include "base/time.h"
 #include "env/disk.h"
 #include "env/network.h"
@@ -35,6 +36,14 @@ class Env {
   // A thread for calls that block (env/worker.h). It goes before this. By default there is none and
   // they block the executor.
   virtual std::unique_ptr<Worker> NewWorker();
+  // Prints one line for the operator on standard error. By default it is dropped.
+  virtual void Warn(const std::string& /*line*/) {}
+  // Watches the entries that a state machine of `log` applies, and warns if one takes too long.
+  // By default nobody watches.
+  virtual std::unique_ptr<StepWatch> WatchEntries(const std::string& /*log*/) {
+    return std::make_unique<StepWatch>();
+  }
+
   // This process, for messages and for the chain's "who".
   virtual std::string ProcessName() = 0;
 };

@@ -16,8 +16,10 @@ vlog_library(kv
           commands/sort.cc commands/sorted_ranges.cc commands/sorted_sets.cc commands/string_edit.cc
           commands/stream_groups.cc commands/stream_ids.cc commands/stream_info.cc
           commands/stream_pending.cc commands/stream_reads.cc commands/streams.cc
-          commands/strings.cc database.cc glob.cc keyed_hash.cc numbers.cc reply.cc request.cc
-          run.cc script/json.cc script/lua_values.cc script/message_pack.cc script/sandbox.cc
+          commands/strings.cc database.cc glob.cc keyed_hash.cc list.cc listeners.cc
+          numbers.cc reply.cc request.cc
+          run.cc script/arena.cc script/charged.cc script/pattern.cc script/string_search.cc
+          script/redis_library.cc script/json.cc script/lua_values.cc script/message_pack.cc script/sandbox.cc
           script/script.cc script/sha1.cc snapshot.cc sorted_set.cc stream.cc value.cc
   DEPS vlog_base absl::flat_hash_map OpenSSL::Crypto
        $<BUILD_INTERFACE:${LUA51_LIBRARY}> $<INSTALL_INTERFACE:lua5.1-c++>)

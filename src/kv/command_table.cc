@@ -11,7 +11,7 @@ namespace {
 
 // name, arity, flags, first key, last key, step, function
 constexpr Command kCommands[] = {
-    {"append", 3, kWrites, 1, 1, 1, Append},
+    {"append", 3, kWrites | kGrows, 1, 1, 1, Append},
     {"auth", -2, kStranger | kNoTransaction, 0, 0, 0, nullptr},
     {"bgrewriteaof", 1, kNoTransaction, 0, 0, 0, nullptr},
     {"bgsave", -1, kNoTransaction, 0, 0, 0, nullptr},
@@ -34,8 +34,8 @@ constexpr Command kCommands[] = {
     {"copy", -3, kWrites, 1, 2, 1, Copy},
     {"dbsize", 1, kReads, 0, 0, 0, DbSize},
     {"debug", -2, 0, 0, 0, 0, nullptr},
-    {"decr", 2, kWrites, 1, 1, 1, Decr},
-    {"decrby", 3, kWrites, 1, 1, 1, DecrBy},
+    {"decr", 2, kWrites | kGrows, 1, 1, 1, Decr},
+    {"decrby", 3, kWrites | kGrows, 1, 1, 1, DecrBy},
     {"del", -2, kWrites, 1, -1, 1, Del},
     {"discard", 1, kAtOnce, 0, 0, 0, nullptr},
     {"echo", 2, 0, 0, 0, 0, nullptr},
@@ -57,52 +57,52 @@ constexpr Command kCommands[] = {
     {"getdel", 2, kWrites, 1, 1, 1, GetDel},
     {"getex", -2, kWrites, 1, 1, 1, GetEx},
     {"getrange", 4, kReads, 1, 1, 1, GetRange},
-    {"getset", 3, kWrites, 1, 1, 1, GetSet},
+    {"getset", 3, kWrites | kGrows, 1, 1, 1, GetSet},
     {"hdel", -3, kWrites, 1, 1, 1, HDel},
     {"hello", -1, kStranger | kNoTransaction, 0, 0, 0, nullptr},
     {"hexists", 3, kReads, 1, 1, 1, HExists},
     {"hget", 3, kReads, 1, 1, 1, HGet},
     {"hgetall", 2, kReads, 1, 1, 1, HGetAll},
-    {"hincrby", 4, kWrites, 1, 1, 1, HIncrBy},
-    {"hincrbyfloat", 4, kWrites, 1, 1, 1, HIncrByFloat},
+    {"hincrby", 4, kWrites | kGrows, 1, 1, 1, HIncrBy},
+    {"hincrbyfloat", 4, kWrites | kGrows, 1, 1, 1, HIncrByFloat},
     {"hkeys", 2, kReads, 1, 1, 1, HKeys},
     {"hlen", 2, kReads, 1, 1, 1, HLen},
     {"hmget", -3, kReads, 1, 1, 1, HMGet},
-    {"hmset", -4, kWrites, 1, 1, 1, HMSet},
+    {"hmset", -4, kWrites | kGrows, 1, 1, 1, HMSet},
     {"hrandfield", -2, kReads, 1, 1, 1, HRandField},
     {"hscan", -3, kReads, 1, 1, 1, HScan},
-    {"hset", -4, kWrites, 1, 1, 1, HSet},
-    {"hsetnx", 4, kWrites, 1, 1, 1, HSetNx},
+    {"hset", -4, kWrites | kGrows, 1, 1, 1, HSet},
+    {"hsetnx", 4, kWrites | kGrows, 1, 1, 1, HSetNx},
     {"hstrlen", 3, kReads, 1, 1, 1, HStrLen},
     {"hvals", 2, kReads, 1, 1, 1, HVals},
-    {"incr", 2, kWrites, 1, 1, 1, Incr},
-    {"incrby", 3, kWrites, 1, 1, 1, IncrBy},
-    {"incrbyfloat", 3, kWrites, 1, 1, 1, IncrByFloat},
+    {"incr", 2, kWrites | kGrows, 1, 1, 1, Incr},
+    {"incrby", 3, kWrites | kGrows, 1, 1, 1, IncrBy},
+    {"incrbyfloat", 3, kWrites | kGrows, 1, 1, 1, IncrByFloat},
     {"info", -1, 0, 0, 0, 0, nullptr},
     {"keys", 2, kReads, 0, 0, 0, Keys},
     {"lastsave", 1, 0, 0, 0, 0, nullptr},
     {"latency", -2, 0, 0, 0, 0, nullptr},
     {"lcs", -3, kReads, 1, 2, 1, Lcs},
     {"lindex", 3, kReads, 1, 1, 1, LIndex},
-    {"linsert", 5, kWrites, 1, 1, 1, LInsert},
+    {"linsert", 5, kWrites | kGrows, 1, 1, 1, LInsert},
     {"llen", 2, kReads, 1, 1, 1, LLen},
     {"lmove", 5, kWrites, 1, 2, 1, LMove},
     {"lmpop", -4, kWrites, 0, 0, 0, LMPop},
     {"lolwut", -1, 0, 0, 0, 0, nullptr},
     {"lpop", -2, kWrites, 1, 1, 1, LPop},
     {"lpos", -3, kReads, 1, 1, 1, LPos},
-    {"lpush", -3, kWrites, 1, 1, 1, LPush},
-    {"lpushx", -3, kWrites, 1, 1, 1, LPushX},
+    {"lpush", -3, kWrites | kGrows, 1, 1, 1, LPush},
+    {"lpushx", -3, kWrites | kGrows, 1, 1, 1, LPushX},
     {"lrange", 4, kReads, 1, 1, 1, LRange},
     {"lrem", 4, kWrites, 1, 1, 1, LRem},
-    {"lset", 4, kWrites, 1, 1, 1, LSet},
+    {"lset", 4, kWrites | kGrows, 1, 1, 1, LSet},
     {"ltrim", 4, kWrites, 1, 1, 1, LTrim},
     {"memory", -2, 0, 0, 0, 0, nullptr},
     {"mget", -2, kReads, 1, -1, 1, MGet},
     {"migrate", -6, kNoTransaction, 0, 0, 0, nullptr},
     {"module", -2, kNoTransaction, 0, 0, 0, nullptr},
-    {"mset", -3, kWrites, 1, -1, 2, MSet},
-    {"msetnx", -3, kWrites, 1, -1, 2, MSetNx},
+    {"mset", -3, kWrites | kGrows, 1, -1, 2, MSet},
+    {"msetnx", -3, kWrites | kGrows, 1, -1, 2, MSetNx},
     {"multi", 1, kNoTransaction | kAtOnce, 0, 0, 0, nullptr},
     {"object", -2, kReads, 2, 2, 1, Object},
     {"persist", 2, kWrites, 1, 1, 1, Persist},
@@ -110,7 +110,7 @@ constexpr Command kCommands[] = {
     {"pexpireat", -3, kWrites, 1, 1, 1, PExpireAt},
     {"pexpiretime", 2, kReads, 1, 1, 1, PExpireTime},
     {"ping", -1, kSubscribed, 0, 0, 0, nullptr},
-    {"psetex", 4, kWrites, 1, 1, 1, PSetEx},
+    {"psetex", 4, kWrites | kGrows, 1, 1, 1, PSetEx},
     {"psubscribe", -2, kReads | kSubscribed | kNoTransaction, 0, 0, 0, nullptr},
     {"psync", -3, kNoTransaction, 0, 0, 0, nullptr},
     {"pttl", 2, kReads, 1, 1, 1, PTtl},
@@ -128,9 +128,9 @@ constexpr Command kCommands[] = {
     {"role", 1, 0, 0, 0, 0, nullptr},
     {"rpop", -2, kWrites, 1, 1, 1, RPop},
     {"rpoplpush", 3, kWrites, 1, 2, 1, RPopLPush},
-    {"rpush", -3, kWrites, 1, 1, 1, RPush},
-    {"rpushx", -3, kWrites, 1, 1, 1, RPushX},
-    {"sadd", -3, kWrites, 1, 1, 1, SAdd},
+    {"rpush", -3, kWrites | kGrows, 1, 1, 1, RPush},
+    {"rpushx", -3, kWrites | kGrows, 1, 1, 1, RPushX},
+    {"sadd", -3, kWrites | kGrows, 1, 1, 1, SAdd},
     {"save", 1, kNoTransaction, 0, 0, 0, nullptr},
     {"scan", -2, kReads, 0, 0, 0, Scan},
     {"scard", 2, kReads, 1, 1, 1, SCard},
@@ -139,10 +139,10 @@ constexpr Command kCommands[] = {
     {"sdiffstore", -3, kWrites, 1, -1, 1, SDiffStore},
     {"select", 2, 0, 0, 0, 0, nullptr},
     {"sentinel", -2, 0, 0, 0, 0, nullptr},
-    {"set", -3, kWrites, 1, 1, 1, SetString},
+    {"set", -3, kWrites | kGrows, 1, 1, 1, SetString},
     {"setbit", 4, kWrites, 1, 1, 1, SetBit},
-    {"setex", 4, kWrites, 1, 1, 1, SetEx},
-    {"setnx", 3, kWrites, 1, 1, 1, SetNx},
+    {"setex", 4, kWrites | kGrows, 1, 1, 1, SetEx},
+    {"setnx", 3, kWrites | kGrows, 1, 1, 1, SetNx},
     {"setrange", 4, kWrites, 1, 1, 1, SetRange},
     {"shutdown", -1, kNoTransaction, 0, 0, 0, nullptr},
     {"sinter", -2, kReads, 1, -1, 1, SInter},
@@ -176,7 +176,7 @@ constexpr Command kCommands[] = {
     {"wait", 3, kNoTransaction, 0, 0, 0, nullptr},
     {"watch", -2, kReads | kNoTransaction | kAtOnce, 1, -1, 1, nullptr},
     {"xack", -4, kWrites, 1, 1, 1, XAck},
-    {"xadd", -5, kWrites, 1, 1, 1, XAdd},
+    {"xadd", -5, kWrites | kGrows, 1, 1, 1, XAdd},
     {"xautoclaim", -6, kWrites, 1, 1, 1, XAutoClaim},
     {"xclaim", -6, kWrites, 1, 1, 1, XClaim},
     {"xdel", -3, kWrites, 1, 1, 1, XDel},
@@ -190,12 +190,12 @@ constexpr Command kCommands[] = {
     {"xrevrange", -4, kReads, 1, 1, 1, XRevRange},
     {"xsetid", -3, kWrites, 1, 1, 1, XSetId},
     {"xtrim", -4, kWrites, 1, 1, 1, XTrim},
-    {"zadd", -4, kWrites, 1, 1, 1, ZAdd},
+    {"zadd", -4, kWrites | kGrows, 1, 1, 1, ZAdd},
     {"zcard", 2, kReads, 1, 1, 1, ZCard},
     {"zcount", 4, kReads, 1, 1, 1, ZCount},
     {"zdiff", -3, kReads, 0, 0, 0, ZDiff},
     {"zdiffstore", -4, kWrites, 1, 1, 1, ZDiffStore},
-    {"zincrby", 4, kWrites, 1, 1, 1, ZIncrBy},
+    {"zincrby", 4, kWrites | kGrows, 1, 1, 1, ZIncrBy},
     {"zinter", -3, kReads, 0, 0, 0, ZInter},
     {"zintercard", -3, kReads, 0, 0, 0, ZInterCard},
     {"zinterstore", -4, kWrites, 1, 1, 1, ZInterStore},
@@ -239,14 +239,29 @@ const Command* FindCommand(std::string_view name) {
   return found != std::end(kCommands) && found->name == wanted ? found : nullptr;
 }
 
+uint64_t GrowthBound(const Command& command, const Args& args) {
+  if ((command.flags & kGrows) == 0) return 0;
+  // MSET makes a key of every second argument.
+  uint64_t bytes = Database::kKeyBytes + args.size() * kMostElementBytes;
+  for (std::string_view arg : args) bytes += arg.size();
+  return bytes;
+}
+
 void RunCommand(const Command& command, Call& call) {
-  if ((command.flags & kWrites) != 0) return command.run(call);
-  // A few bytes can ask for one large value again and again.
-  constexpr size_t kMostBytes = 1 << 30;
-  size_t begin = call.reply.text().size();
-  call.reply.BeginLimit(kMostBytes);
+  if (!call.entry.budget.limited()) {
+    if ((command.flags & kWrites) != 0) return command.run(call);
+    size_t begin = call.reply.text().size();
+    call.reply.BeginLimit(kMostReadBytes);
+    command.run(call);
+    if (!call.reply.EndLimit(begin)) call.reply.Error(kReadTooLarge);
+    return;
+  }
+  if ((command.flags & kGrows) != 0 && !call.Reserve(GrowthBound(command, call.args))) return;
+  uint64_t before = call.reply.units();
   command.run(call);
-  if (!call.reply.EndLimit(begin)) call.reply.Error("ERR the answer is larger than 1 GiB");
+  uint64_t bytes = 0;
+  for (std::string_view arg : call.args) bytes += arg.size();
+  call.entry.budget.Spend(call.reply.units() - before + bytes / kBytesPerUnit);
 }
 
 bool ArityFits(const Command& command, size_t words) {

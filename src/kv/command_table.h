@@ -20,6 +20,7 @@ enum CommandFlag : uint32_t {
   kStranger = 16,       // allowed before a client has said who it is
   kNoTransaction = 32,  // not between MULTI and EXEC
   kAtOnce = 64,         // runs inside MULTI too, instead of being queued
+  kGrows = 128,         // stores its arguments; commands that store more call Reserve()
 };
 
 struct Command {
@@ -33,8 +34,13 @@ struct Command {
 std::span<const Command> AllCommands();  // sorted by name
 // Null: there is none. In any case.
 const Command* FindCommand(std::string_view name);
-// One that only reads is refused if its answer is too large to lie in memory. REQUIRES: it has
-// `run`.
+// A few bytes can ask for one large value again and again.
+inline constexpr size_t kMostReadBytes = 1 << 30;
+inline constexpr std::string_view kReadTooLarge = "ERR the answer is larger than 1 GiB";
+
+// By how many bytes a command with kGrows can raise the used memory at most; 0 for others.
+uint64_t GrowthBound(const Command& command, const Args& args);
+// Runs it within the budgets. REQUIRES: it has `run`.
 void RunCommand(const Command& command, Call& call);
 bool ArityFits(const Command& command, size_t words);
 // Those among the arguments that are keys, also where they need counting. Nothing: the command is

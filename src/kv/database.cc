@@ -56,6 +56,7 @@ void Database::Expect(const KeyView& key, int64_t expires) {
 
 void Database::Note(const KeyView& key) {
   changes_.Changed(ChangeHash(key), position_);
+  ++change_count_;
   if (observer_ != nullptr) observer_->Changed(key.database, key.name);
 }
 
@@ -73,6 +74,7 @@ Value& Database::Put(int database, std::string_view name, Value value, int64_t e
   }
   at->second.value = std::move(value);
   at->second.expires = expires;
+  Recount(name, at->second);
   Note(key);
   return at->second.value;
 }
@@ -93,6 +95,7 @@ void Database::Remove(Keys::iterator at) {
   Preserve(key, &at->second);
   Forget(key, at->second.expires);
   --sizes_[static_cast<size_t>(key.database)];
+  used_memory_ -= at->second.memory;
   Note(key);
   keys_.erase(at);
 }
@@ -105,7 +108,41 @@ bool Database::Erase(int database, std::string_view name) {
   return was_there;
 }
 
-void Database::Touch(int database, std::string_view name) { Note(View(database, name)); }
+void Database::Recount(std::string_view name, Entry& entry) {
+  used_memory_ -= entry.memory;
+  entry.memory = kKeyBytes + name.size() + MemoryOf(entry.value);
+  used_memory_ += entry.memory;
+}
+
+void Database::Touch(int database, std::string_view name) {
+  KeyView key = View(database, name);
+  if (auto at = keys_.find(key); at != keys_.end()) Recount(name, at->second);
+  Note(key);
+}
+
+void Database::AddScript(const std::string& name, std::string_view body) {
+  if (scripts_.try_emplace(name, body).second) used_memory_ += kKeyBytes + body.size();
+}
+
+void Database::ClearScripts() {
+  for (const auto& [name, body] : std::exchange(scripts_, {})) {
+    used_memory_ -= kKeyBytes + body.size();
+  }
+}
+
+void Database::Rebase(int64_t millis) {
+  now_ -= millis;
+  for (auto& [key, entry] : keys_) {
+    auto* stream = std::get_if<std::unique_ptr<Stream>>(&entry.value);
+    if (stream == nullptr && entry.expires == kNever) continue;
+    Preserve(key, &entry);
+    if (stream != nullptr) (*stream)->Rebase(millis);
+    if (entry.expires == kNever) continue;
+    Forget(key, entry.expires);
+    entry.expires -= millis;
+    Expect(key, entry.expires);
+  }
+}
 
 void Database::Clear(int database) {
   auto first = keys_.lower_bound(KeyView{database, 0, std::string_view()});
@@ -113,6 +150,7 @@ void Database::Clear(int database) {
   for (; last != keys_.end() && last->first.database == database; ++last) {
     Preserve(last->first, &last->second);
     Forget(last->first, last->second.expires);
+    used_memory_ -= last->second.memory;
     Note(last->first);
   }
   keys_.erase(first, last);
@@ -174,6 +212,8 @@ void Database::SaveHead(std::string* out) const {
     PutString(out, body);
   }
   PutFixed<uint64_t>(out, keys_.size());
+  // Left out otherwise, so that all versions write the same bytes under the same rules.
+  if (max_memory_ != 0) PutFixed(out, max_memory_);
 }
 
 bool Database::RestoreHead(std::string_view saved, uint64_t* keys) {
@@ -184,9 +224,10 @@ bool Database::RestoreHead(std::string_view saved, uint64_t* keys) {
   changes_.Read(&in);
   for (auto left = in.Fixed<uint64_t>(); left > 0 && in.ok(); --left) {
     std::string name(in.String());
-    scripts_[name] = std::string(in.String());
+    AddScript(name, in.String());
   }
   *keys = in.Fixed<uint64_t>();
+  if (in.remaining() > 0) max_memory_ = in.Fixed<uint64_t>();
   return in.done();
 }
 
@@ -198,6 +239,7 @@ bool Database::RestoreEntry(std::string_view saved) {
   entry.expires = in.Fixed<int64_t>();
   if (!ReadValue(&in, &entry.value) || !in.done() || database >= kDatabases) return false;
   Expect(key, entry.expires);
+  Recount(key.name, entry);
   ++sizes_[static_cast<size_t>(database)];
   keys_.emplace_hint(keys_.end(), Key{database, key.hash, std::string(key.name)}, std::move(entry));
   return true;

@@ -60,6 +60,7 @@ class Database {
   struct Entry {
     Value value;
     int64_t expires = kNever;  // Unix milliseconds
+    uint64_t memory = 0;       // of key and value, as of the last Put() or Touch()
   };
 
   // ---- as the log goes on ----
@@ -75,6 +76,8 @@ class Database {
   int64_t next_due() const { return due_.empty() ? kNever : due_.begin()->at; }
   // How many it deleted.
   size_t DeleteDue(size_t at_most);
+  // The log's clock was set back; every key keeps the time that it had left.
+  void Rebase(int64_t millis);
   void set_observer(Observer* observer) { observer_ = observer; }
   Observer* observer() const { return observer_; }
 
@@ -91,6 +94,8 @@ class Database {
   void Touch(int database, std::string_view name);
   void Clear(int database);
 
+  // Grows with every change. Only differences mean the same on every replica.
+  uint64_t changes() const { return change_count_; }
   // When the key was last changed, deletions included; keys that are due now are deleted first.
   uint64_t LastChange(int database, std::string_view name);
 
@@ -117,7 +122,15 @@ class Database {
   const std::string* Any(int database, uint64_t random) const;
 
   // Those of EVAL and SCRIPT LOAD, by their SHA-1.
-  std::map<std::string, std::string>& scripts() { return scripts_; }
+  const std::map<std::string, std::string>& scripts() const { return scripts_; }
+  void AddScript(const std::string& name, std::string_view body);
+  void ClearScripts();
+
+  // ---- memory: a formula, the same on every replica ----
+  static constexpr uint64_t kKeyBytes = 160;  // of a key or script, besides its texts
+  uint64_t used_memory() const { return used_memory_; }
+  uint64_t max_memory() const { return max_memory_; }  // 0: no limit
+  void set_max_memory(uint64_t bytes) { max_memory_ = bytes; }
 
   // ---- the whole ----
 
@@ -160,6 +173,7 @@ class Database {
   void Forget(const KeyView& key, int64_t expires);
   void Expect(const KeyView& key, int64_t expires);
   void Remove(Keys::iterator at);
+  void Recount(std::string_view name, Entry& entry);
   // Before anything is changed.
   void Preserve(const KeyView& key, const Entry* entry);
   // All but the keys.
@@ -176,7 +190,10 @@ class Database {
   std::array<size_t, kDatabases> sizes_{};
   std::array<size_t, kDatabases> expiring_{};
   Changes changes_;
+  uint64_t change_count_ = 0;
   std::map<std::string, std::string> scripts_;
+  uint64_t used_memory_ = 0;
+  uint64_t max_memory_ = 0;
   Observer* observer_ = nullptr;
   std::vector<Snapshot*> snapshots_;
   bool only_read_ = false;

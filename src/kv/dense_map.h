@@ -10,13 +10,17 @@
 #include <cstdint>
 #include <string>
 #include <string_view>
+#include <type_traits>
 #include <utility>
-#include <vector>
 
 #include "absl/container/flat_hash_set.h"
 #include "absl/hash/hash.h"
+#include "kv/chunked.h"
 
 namespace vlog::kv {
+
+// Asks for a copy that shares the members and has no index. It is good only for saving.
+struct Frozen {};
 
 template <typename V>
 class DenseMap {
@@ -28,13 +32,20 @@ class DenseMap {
   static constexpr size_t kNowhere = SIZE_MAX;
 
   DenseMap() : places_(0, Hasher{&items_}, Same{&items_}) {}
+  DenseMap(const DenseMap& other, Frozen)
+      : items_(other.items_), bytes_(other.bytes_), places_(0, Hasher{&items_}, Same{&items_}) {}
   DenseMap(const DenseMap&) = delete;
   DenseMap& operator=(const DenseMap&) = delete;
 
   size_t size() const { return items_.size(); }
   bool empty() const { return items_.empty(); }
   const Item& at(size_t place) const { return items_[place]; }
-  V& value(size_t place) { return items_[place].value; }
+  uint64_t bytes() const { return bytes_; }  // of all names, and of values that are strings
+  void Replace(size_t place, V value) {
+    V& old = items_.Change(place).value;
+    bytes_ += BytesOf(value) - BytesOf(old);
+    old = std::move(value);
+  }
   auto begin() const { return items_.begin(); }
   auto end() const { return items_.end(); }
 
@@ -57,10 +68,11 @@ class DenseMap {
   bool Set(std::string_view name, V value) {
     size_t place = Place(name);
     if (place != kNowhere) {
-      items_[place].value = std::move(value);
+      Replace(place, std::move(value));
       return false;
     }
-    items_.push_back({std::string(name), std::move(value)});
+    bytes_ += name.size() + BytesOf(value);
+    items_.PushBack({std::string(name), std::move(value)});
     auto last = static_cast<uint32_t>(items_.size() - 1);
     if (!places_.empty()) {
       places_.insert(last);
@@ -76,8 +88,9 @@ class DenseMap {
       places_.erase(static_cast<uint32_t>(place));
       if (place != last) places_.erase(last);
     }
-    if (place != last) items_[place] = std::move(items_[last]);
-    items_.pop_back();
+    bytes_ -= items_[place].name.size() + BytesOf(items_[place].value);
+    Item moved = items_.PopBack();
+    if (place != last) items_.Change(place) = std::move(moved);
     if (items_.size() <= kSearched) {
       places_.clear();
     } else if (place != last) {
@@ -94,7 +107,12 @@ class DenseMap {
   // Up to so many it is as quick to look at each.
   static constexpr size_t kSearched = 12;
 
-  using Items = std::vector<Item>;
+  using Items = Chunked<Item>;
+
+  static size_t BytesOf([[maybe_unused]] const V& value) {
+    if constexpr (std::is_same_v<V, std::string>) return value.size();
+    return 0;
+  }
   struct Hasher {
     using is_transparent = void;
     const Items* items;
@@ -112,6 +130,7 @@ class DenseMap {
   };
 
   Items items_;
+  uint64_t bytes_ = 0;
   // Never looped over: its order differs in every process.
   absl::flat_hash_set<uint32_t, Hasher, Same> places_;
 };

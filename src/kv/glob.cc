@@ -45,10 +45,17 @@ bool TakesOne(std::string_view* pattern, char c, bool ignore_case) {
 }  // namespace
 
 bool GlobMatches(std::string_view pattern, std::string_view text, bool ignore_case) {
+  GlobSteps unlimited;
+  return GlobMatches(pattern, text, unlimited, ignore_case);
+}
+
+bool GlobMatches(std::string_view pattern, std::string_view text, GlobSteps& steps,
+                 bool ignore_case) {
   // Where to go on if what follows the last star does not match: the star takes one more.
   std::string_view after_star, text_after_star;
   bool star = false;
   for (;;) {
+    if (++steps.taken > steps.most) return false;
     if (pattern.starts_with('*')) {
       pattern.remove_prefix(1);
       if (pattern.empty()) return true;
@@ -58,7 +65,10 @@ bool GlobMatches(std::string_view pattern, std::string_view text, bool ignore_ca
       continue;
     }
     if (text.empty() && pattern.empty()) return true;
-    if (!text.empty() && !pattern.empty() && TakesOne(&pattern, text.front(), ignore_case)) {
+    size_t before = pattern.size();
+    bool same = !text.empty() && !pattern.empty() && TakesOne(&pattern, text.front(), ignore_case);
+    steps.taken += before - pattern.size();
+    if (same) {
       text.remove_prefix(1);
       continue;
     }

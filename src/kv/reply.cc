@@ -4,6 +4,7 @@
 #include <charconv>
 #include <utility>
 
+#include "kv/budget.h"
 #include "kv/numbers.h"
 
 namespace vlog::kv {
@@ -140,7 +141,13 @@ void Reply::Integer(int64_t value) {
 void Reply::Double(double value) { Line(',', FormatDouble(value)); }
 
 void Reply::Bulk(std::string_view bytes) {
+  units_ += kElementUnits + bytes.size() / kBytesPerUnit;
   if (out_.size() < most_) AppendBulk(bytes, &out_);
+}
+
+void Reply::Append(std::string_view neutral) {
+  units_ += neutral.size() / kBytesPerUnit;
+  if (out_.size() < most_) out_.append(neutral);
 }
 
 bool Reply::EndLimit(size_t begin) {

@@ -42,13 +42,15 @@ class Reply {
   // Text for people.
   void Verbatim(std::string_view text);
   // What another Reply holds.
-  void Append(std::string_view neutral) { out_.append(neutral); }
+  void Append(std::string_view neutral);
 
   // Between these two it takes no more texts once it has `bytes`. False: some were left out, and
   // all from `begin` on is dropped.
   void BeginLimit(size_t bytes) { most_ = bytes; }
   bool EndLimit(size_t begin);
 
+  // The work of all texts that it was given, whether or not it kept them; see budget.h.
+  uint64_t units() const { return units_; }
   const std::string& text() const { return out_; }
   std::string Take() { return std::move(out_); }
   bool failed() const { return out_.starts_with('-'); }
@@ -60,6 +62,7 @@ class Reply {
   void Header(char type, size_t count);
   std::string out_;
   size_t most_ = SIZE_MAX;
+  uint64_t units_ = 0;
 };
 
 // Appends to `out` what a client of this protocol reads.

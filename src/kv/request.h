@@ -11,10 +11,13 @@ namespace vlog::kv {
 
 using Words = std::vector<std::string>;
 
+// Of a request or a transaction: 64 MiB, and room for names and framing.
+inline constexpr size_t kMostRequestBytes = (64 << 20) + (64 << 10);
+
 struct RequestLimits {
   size_t words = 1 << 20;
-  size_t word_bytes = 512 << 20;  // of one word; more ends the connection
-  size_t bytes = 1 << 20;         // of a whole request; more is read and thrown away
+  size_t word_bytes = 512 << 20;     // of one word; more ends the connection
+  size_t bytes = kMostRequestBytes;  // of a whole request; more is read and thrown away
   size_t line_bytes = 64 << 10;
 };
 // Before a client has said who it is.

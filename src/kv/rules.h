@@ -9,7 +9,9 @@ namespace vlog::kv {
 
 inline constexpr uint32_t kRulesWithMessagePack =
     1;  // scripts have cmsgpack, and a stricter sandbox
-inline constexpr uint32_t kNewestRules = kRulesWithMessagePack;
+// Work and memory budgets, `maxmemory`, and scripts in a reused Lua state.
+inline constexpr uint32_t kRulesWithBudgets = 2;
+inline constexpr uint32_t kNewestRules = kRulesWithBudgets;
 
 }  // namespace vlog::kv
 

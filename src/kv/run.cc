@@ -6,7 +6,15 @@
 namespace vlog::kv {
 namespace {
 
-enum class Kind : uint8_t { kSeed = 1, kWrite = 2, kTransaction = 3 };
+enum class Kind : uint8_t {
+  kSeed = 1,
+  kWrite = 2,
+  kTransaction = 3,
+  kMaxMemory = 4,
+  kListeners = 5
+};
+
+constexpr size_t kMostAnswerBytes = 512 << 20;
 
 void PutWork(const Work& work, std::string* out) {
   PutFixed(out, static_cast<uint8_t>(work.database));
@@ -25,21 +33,35 @@ bool ReadWork(Decoder* in, int* database, Args* args) {
 }
 
 void Run(Database& data, int database, const Args& args, Random& random, int64_t clock,
-         Reply& reply) {
+         EntryState& entry, Reply& reply) {
   const Command* command = FindCommand(args[0]);
   if (command == nullptr || command->run == nullptr || !ArityFits(*command, args.size())) {
     return reply.Error("ERR unknown command '" + std::string(args[0]) + "'");
   }
-  Call call{data, database, args, random, reply, clock};
+  if (!entry.budget.BeginCommand())
+    return reply.Error("ERR the transaction exceeds the work limit");
+  Call call{data, database, args, random, reply, clock, entry};
   RunCommand(*command, call);
 }
 
-void RunNext(Decoder* in, Database& data, Random& random, Reply& reply) {
+void RunNext(Decoder* in, Database& data, Random& random, EntryState& entry, Reply& reply) {
   int database = 0;
   Args args;
   if (!ReadWork(in, &database, &args)) return;
-  Run(data, database, args, random, data.now(), reply);
+  Run(data, database, args, random, data.now(), entry, reply);
   if (data.observer() != nullptr) data.observer()->Ran(args);
+}
+
+// A transaction is refused as a whole, so that it does not run without some of its writes.
+bool FitsInMemory(Decoder in, const Database& data) {
+  if (data.max_memory() == 0) return true;
+  uint64_t growth = 0;
+  int database = 0;
+  for (Args args; in.remaining() > 0 && ReadWork(&in, &database, &args);) {
+    if (const Command* command = FindCommand(args[0])) growth += GrowthBound(*command, args);
+  }
+  return growth == 0 || (data.used_memory() < data.max_memory() &&
+                         data.used_memory() + growth <= data.max_memory() + kOvershootBytes);
 }
 
 // False: one of the keys has changed.
@@ -73,9 +95,12 @@ std::string Complaint(const Words& words) {
 std::string RunRead(Database& data, const Work& work, Random& random, int64_t clock) {
   Reply reply;
   Args args(work.words.begin(), work.words.end());
+  EntryState entry{Budget(data.rules())};
+  if (entry.budget.limited()) reply.BeginLimit(kMostReadBytes);
   data.set_only_read(true);
-  Run(data, work.database, args, random, clock, reply);
+  Run(data, work.database, args, random, clock, entry, reply);
   data.set_only_read(false);
+  if (!reply.EndLimit(0)) reply.Error(kReadTooLarge);
   return reply.Take();
 }
 
@@ -103,21 +128,51 @@ std::string TransactionRecord(const std::vector<Watched>& watched, const std::ve
   return record;
 }
 
+std::string MaxMemoryRecord(uint64_t bytes) {
+  std::string record(1, static_cast<char>(Kind::kMaxMemory));
+  PutFixed(&record, bytes);
+  return record;
+}
+
+std::string WithListeners(const Listeners& listeners, std::string_view record) {
+  std::string whole(1, static_cast<char>(Kind::kListeners));
+  listeners.Put(&whole);
+  return whole.append(record);
+}
+
+bool IsSeedRecord(std::string_view record) {
+  return record.size() == 1 + sizeof(uint64_t) && record[0] == static_cast<char>(Kind::kSeed);
+}
+
 std::string ApplyRecord(std::string_view record, Database& data) {
   Reply reply;
   Random draws(data.position());
+  EntryState entry{Budget(data.rules())};
+  if (entry.budget.limited()) reply.BeginLimit(kMostAnswerBytes);
   Decoder in(record);
   auto kind = static_cast<Kind>(in.Fixed<uint8_t>());
+  if (kind == Kind::kListeners && entry.budget.limited()) {
+    entry.listeners.Read(&in);
+    kind = static_cast<Kind>(in.Fixed<uint8_t>());
+  }
   if (kind == Kind::kSeed) {
     data.Seed(in.Fixed<uint64_t>());
+  } else if (kind == Kind::kMaxMemory && entry.budget.limited()) {
+    data.set_max_memory(in.Fixed<uint64_t>());
+    reply.Ok();
   } else if (kind == Kind::kWrite) {
-    RunNext(&in, data, draws, reply);
+    RunNext(&in, data, draws, entry, reply);
   } else if (kind == Kind::kTransaction) {
     bool runs = ReadWatched(&in, data);
+    if (runs && !FitsInMemory(in, data)) {
+      reply.Error(kOutOfMemory);
+      return reply.Take();
+    }
+    if (data.used_memory() < data.max_memory()) entry.budget.AllowOvershoot();
     reply.Integer(runs ? 1 : 0);
-    while (runs && in.ok() && in.remaining() > 0) RunNext(&in, data, draws, reply);
+    while (runs && in.ok() && in.remaining() > 0) RunNext(&in, data, draws, entry, reply);
   }
-  return reply.Take();
+  return reply.EndLimit(0) ? reply.Take() : std::string(kAnswerDropped);
 }
 
 }  // namespace vlog::kv

@@ -10,6 +10,7 @@
 
 #include "kv/database.h"
 #include "kv/keyed_hash.h"
+#include "kv/listeners.h"
 #include "kv/request.h"
 
 namespace vlog::kv {
@@ -38,9 +39,17 @@ std::string SeedRecord(uint64_t seed);
 std::string WriteRecord(const Work& work);
 std::string TransactionRecord(const std::vector<Watched>& watched, const std::vector<Work>& works);
 
-// The neutral answer to a write. To a transaction: 0 if a watched key was changed, else 1 and then
-// the answers. What no function above has made does nothing. REQUIRES: data.Advance() was told of
-// the entry.
+// These two need rules 2. 0 bytes: no limit.
+std::string MaxMemoryRecord(uint64_t bytes);
+std::string WithListeners(const Listeners& listeners, std::string_view record);
+bool IsSeedRecord(std::string_view record);
+
+// In place of an answer of more than 512 MiB. The entry has run.
+inline constexpr std::string_view kAnswerDropped = "?";
+
+// The neutral answer to a write. To a transaction: 0 if a watched key was changed, an error if it
+// does not fit into `maxmemory`, else 1 and then the answers. What no function above has made does
+// nothing. REQUIRES: data.Advance() was told of the entry.
 std::string ApplyRecord(std::string_view record, Database& data);
 
 }  // namespace vlog::kv

@@ -14,13 +14,18 @@ void PutPart(std::string_view part, std::string* out) {
   out->append(part);
 }
 
-std::string EntryPart(const KeyView& key, const Database::Entry& entry) {
-  std::string part;
-  PutFixed(&part, static_cast<uint8_t>(key.database));
-  PutString(&part, key.name);
-  PutFixed(&part, entry.expires);
-  PutValue(entry.value, &part);
-  return part;
+// Goes on with the part of a key until the piece is full. True: that was all of it.
+bool PutEntry(const KeyView& key, const Database::Entry& entry, ValueCursor* cursor,
+              std::string* piece) {
+  if (!cursor->begun) {
+    PutFixed<uint64_t>(piece, 1 + 4 + key.name.size() + 8 + SavedBytes(entry.value));
+    PutFixed(piece, static_cast<uint8_t>(key.database));
+    PutString(piece, key.name);
+    PutFixed(piece, entry.expires);
+  }
+  if (!PutSome(entry.value, cursor, kPiece, piece)) return false;
+  *cursor = ValueCursor();
+  return true;
 }
 
 }  // namespace
@@ -41,8 +46,8 @@ Snapshot::~Snapshot() {
 void Snapshot::Preserve(const KeyView& key, const Database::Entry* entry) {
   if (!next_ || Database::Before()(key, *next_)) return;
   if (kept_.find(key) != kept_.end()) return;
-  std::string part;
-  if (entry != nullptr) part = EntryPart(key, *entry);
+  std::optional<Database::Entry> part;
+  if (entry != nullptr) part = Database::Entry{FrozenCopy(entry->value), entry->expires};
   kept_.emplace(Key{key.database, key.hash, std::string(key.name)}, std::move(part));
 }
 
@@ -61,11 +66,11 @@ std::optional<std::string> Snapshot::Next() {
     }
     bool saved = kept != kept_.end() && (!more || !before(at->first, kept->first));
     if (saved) {
+      if (kept->second && !PutEntry(kept->first, *kept->second, &cursor_, &piece)) break;
       if (more && !before(kept->first, at->first)) ++at;
-      if (!kept->second.empty()) PutPart(kept->second, &piece);
       kept_.erase(kept);
     } else {
-      PutPart(EntryPart(at->first, at->second), &piece);
+      if (!PutEntry(at->first, at->second, &cursor_, &piece)) break;
       ++at;
     }
   }

@@ -19,7 +19,7 @@ class Snapshot {
   Snapshot(const Snapshot&) = delete;
   Snapshot& operator=(const Snapshot&) = delete;
 
-  // The next 64 KiB or more; "": that was all. Nothing: all data were replaced meanwhile.
+  // The next 64 KiB or so; "": that was all. Nothing: all data were replaced meanwhile.
   std::optional<std::string> Next();
 
  private:
@@ -31,8 +31,9 @@ class Snapshot {
   std::string head_;
   // All before it was handed out; nothing: all was.
   std::optional<Key> next_;
-  // Of keys that have changed since: as they were, "" for those that were not there.
-  std::map<Key, std::string, Database::Before> kept_;
+  ValueCursor cursor_;  // within the value of that key
+  // Of keys that have changed since: as they were, nothing for those that were not there.
+  std::map<Key, std::optional<Database::Entry>, Database::Before> kept_;
 };
 
 // Builds data of the pieces of a snapshot.

@@ -57,7 +57,7 @@ bool SortedSet::Set(std::string_view name, double score) {
     double old = members_.at(place).value;
     if (old == score) return false;
     Remove({name, old});
-    members_.value(place) = score;
+    members_.Replace(place, score);
   }
   Insert({members_.at(place).name, score}, static_cast<uint32_t>(place));
   return is_new;

@@ -17,6 +17,10 @@ class SortedSet {
     double score;
   };
 
+  SortedSet() = default;
+  // Only members() may be used.
+  SortedSet(const SortedSet& other, Frozen frozen) : members_(other.members_, frozen) {}
+
   size_t size() const { return members_.size(); }
   bool empty() const { return members_.empty(); }
   // In the order of DenseMap, for scans and draws.

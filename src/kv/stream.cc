@@ -44,7 +44,7 @@ void ReadGroup(Decoder* in, StreamGroup* group) {
   if (read >= 0) group->read = read;
   ReadEach(in, [&] {
     std::string name(in->String());
-    group->consumers[name].seen = in->Fixed<int64_t>();
+    group->Consumer(name, in->Fixed<int64_t>());
   });
   ReadEach(in, [&] {
     StreamId id = ReadId(in);
@@ -57,9 +57,10 @@ void ReadGroup(Decoder* in, StreamGroup* group) {
 }  // namespace
 
 StreamConsumer& StreamGroup::Consumer(const std::string& name, int64_t now) {
-  StreamConsumer& consumer = consumers[name];
-  consumer.seen = now;
-  return consumer;
+  auto [at, made] = consumers.try_emplace(name);
+  if (made) name_bytes += name.size();
+  at->second.seen = now;
+  return at->second;
 }
 
 PendingEntry& StreamGroup::Give(StreamId id, const std::string& consumer) {
@@ -67,9 +68,11 @@ PendingEntry& StreamGroup::Give(StreamId id, const std::string& consumer) {
   if (entry.consumer != consumer) {
     auto old = consumers.find(entry.consumer);
     if (old != consumers.end()) old->second.pending.erase(id);
+    name_bytes += consumer.size() - entry.consumer.size();
     entry.consumer = consumer;
   }
-  consumers[consumer].pending.insert(id);
+  auto found = consumers.find(consumer);
+  (found == consumers.end() ? Consumer(consumer, 0) : found->second).pending.insert(id);
   return entry;
 }
 
@@ -77,8 +80,37 @@ bool StreamGroup::Forget(StreamId id) {
   auto found = pending.find(id);
   if (found == pending.end()) return false;
   consumers[found->second.consumer].pending.erase(id);
+  name_bytes -= found->second.consumer.size();
   pending.erase(found);
   return true;
+}
+
+void StreamGroup::RemoveConsumer(const std::string& name) {
+  const std::set<StreamId>& own = consumers.at(name).pending;
+  while (!own.empty()) Forget(*own.begin());
+  name_bytes -= name.size();
+  consumers.erase(name);
+}
+
+void Stream::Add(StreamId id, Fields fields) {
+  field_count += fields.size();
+  for (const std::string& field : fields) field_bytes += field.size();
+  entries.emplace_hint(entries.end(), id, std::make_shared<const Fields>(std::move(fields)));
+}
+
+void Stream::Remove(Entries::iterator begin, Entries::iterator end) {
+  for (auto at = begin; at != end; ++at) {
+    field_count -= at->second->size();
+    for (const std::string& field : *at->second) field_bytes -= field.size();
+  }
+  entries.erase(begin, end);
+}
+
+void Stream::Rebase(int64_t millis) {
+  for (auto& [name, group] : groups) {
+    for (auto& [id, pending] : group.pending) pending.delivered -= millis;
+    for (auto& [consumer_name, consumer] : group.consumers) consumer.seen -= millis;
+  }
 }
 
 std::optional<int64_t> Stream::CountUpTo(StreamId id) const {
@@ -106,16 +138,32 @@ std::optional<int64_t> Stream::Lag(const StreamGroup& group) const {
   return static_cast<int64_t>(added) - *read;
 }
 
-void Stream::Put(std::string* out) const {
+uint64_t Stream::SavedBytes() const {
+  constexpr uint64_t kId = 16, kNumber = 8, kLength = 4;
+  uint64_t bytes = 2 * kId + 3 * kNumber + entries.size() * (kId + kNumber) +
+                   field_count * kLength + field_bytes;
+  for (const auto& [name, group] : groups) {
+    bytes += kLength + name.size() + kId + 3 * kNumber + group.name_bytes +
+             group.consumers.size() * (kLength + kNumber) +
+             group.pending.size() * (kId + kLength + 2 * kNumber);
+  }
+  return bytes;
+}
+
+void Stream::PutHead(std::string* out) const {
   PutId(last, out);
   PutId(max_deleted, out);
   PutFixed(out, added);
   PutFixed<uint64_t>(out, entries.size());
-  for (const auto& [id, fields] : entries) {
-    PutId(id, out);
-    PutFixed<uint64_t>(out, fields.size());
-    for (const std::string& field : fields) PutString(out, field);
-  }
+}
+
+void Stream::PutEntry(StreamId id, const Fields& fields, std::string* out) {
+  PutId(id, out);
+  PutFixed<uint64_t>(out, fields.size());
+  for (const std::string& field : fields) PutString(out, field);
+}
+
+void Stream::PutGroups(std::string* out) const {
   PutFixed<uint64_t>(out, groups.size());
   for (const auto& [name, group] : groups) {
     PutString(out, name);
@@ -128,8 +176,10 @@ void Stream::Read(Decoder* in) {
   max_deleted = ReadId(in);
   added = in->Fixed<uint64_t>();
   ReadEach(in, [&] {
-    Fields& fields = entries[ReadId(in)];
+    StreamId id = ReadId(in);
+    Fields fields;
     ReadEach(in, [&] { fields.emplace_back(in->String()); });
+    Add(id, std::move(fields));
   });
   ReadEach(in, [&] {
     std::string name(in->String());

@@ -10,6 +10,7 @@
 #include <string>
 #include <vector>
 
+#include <memory>
 #include "absl/container/btree_map.h"
 #include "base/coding.h"
 
@@ -45,18 +46,26 @@ struct StreamGroup {
   std::optional<int64_t> read;  // entries up to there, if that is known
   std::map<StreamId, PendingEntry> pending;
   std::map<std::string, StreamConsumer> consumers;
+  // Of the names in both maps, which therefore change only through the functions below.
+  uint64_t name_bytes = 0;
 
   // Made if there is none.
   StreamConsumer& Consumer(const std::string& name, int64_t now);
   // The entry belongs to this consumer now.
   PendingEntry& Give(StreamId id, const std::string& consumer);
   bool Forget(StreamId id);
+  // With its pending entries. REQUIRES: it exists.
+  void RemoveConsumer(const std::string& name);
 };
 
 struct Stream {
   using Fields = std::vector<std::string>;  // name, value, name, value
 
-  absl::btree_map<StreamId, Fields> entries;
+  // Copies share the fields. Changed only by Add() and Remove().
+  using Entries = absl::btree_map<StreamId, std::shared_ptr<const Fields>>;
+  Entries entries;
+  uint64_t field_count = 0;
+  uint64_t field_bytes = 0;
   StreamId last;         // that an entry ever had
   StreamId max_deleted;  // by XDEL
   uint64_t added = 0;    // entries, ever
@@ -70,7 +79,16 @@ struct Stream {
   // How many entries the group has not been given yet.
   std::optional<int64_t> Lag(const StreamGroup& group) const;
 
-  void Put(std::string* out) const;
+  void Add(StreamId id, Fields fields);
+  void Remove(Entries::iterator begin, Entries::iterator end);
+  // The log's clock was set back. IDs stay as they are.
+  void Rebase(int64_t millis);
+
+  // It is saved as its head, each of its entries, and its groups.
+  uint64_t SavedBytes() const;
+  void PutHead(std::string* out) const;
+  static void PutEntry(StreamId id, const Fields& fields, std::string* out);
+  void PutGroups(std::string* out) const;
   void Read(Decoder* in);
 };
 

@@ -2,7 +2,6 @@
 #ifndef VLOG_KV_VALUE_H_
 #define VLOG_KV_VALUE_H_
 
-#include <deque>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -10,13 +9,13 @@
 
 #include "base/coding.h"
 #include "kv/dense_map.h"
+#include "kv/list.h"
 #include "kv/sorted_set.h"
 #include "kv/stream.h"
 
 namespace vlog::kv {
 
 struct Nothing {};
-using List = std::deque<std::string>;
 using Hash = DenseMap<std::string>;
 using Set = DenseMap<Nothing>;
 
@@ -30,8 +29,24 @@ std::string_view TypeName(const Value& value);
 std::string_view EncodingName(const Value& value);
 Value Clone(const Value& value);
 
-// For images. ReadValue() is false for bytes that no PutValue() wrote.
-void PutValue(const Value& value, std::string* out);
+// A copy that shares the elements, and is good only for saving.
+Value FrozenCopy(const Value& value);
+
+// What the value counts for `maxmemory`: a formula over lengths and counts, part of rules 2.
+uint64_t MemoryOf(const Value& value);
+// An upper bound of what one element counts besides its bytes.
+inline constexpr uint64_t kMostElementBytes = 128;
+
+// For images, which take a value in pieces.
+uint64_t SavedBytes(const Value& value);
+struct ValueCursor {
+  bool begun = false;
+  size_t done = 0;  // bytes of a string, or elements
+  StreamId next;
+};
+// Goes on until `out` has about `limit` bytes. True: that was all.
+bool PutSome(const Value& value, ValueCursor* cursor, size_t limit, std::string* out);
+// False for bytes that PutSome() did not write.
 bool ReadValue(Decoder* in, Value* value);
 
 }  // namespace vlog::kv

@@ -29,6 +29,19 @@ struct FullDisks {
 // Asks all nodes; who does not answer soon is none.
 using AskFullDisks = std::function<Task<FullDisks>()>;
 
+// What the voters of a cluster say the time is.
+struct NodeClocks {
+  struct Answer {
+    NodeId node;
+    Duration epoch;  // its wall clock minus the asker's Env::NowWithSleep()
+    Duration round_trip;
+  };
+  size_t voters = 0;
+  size_t older = 0;  // that answered, and are of a version that does not tell the time
+  std::vector<Answer> answers;
+};
+using AskClocks = std::function<Task<NodeClocks>()>;
+
 class LogletFactory {
  public:
   // REQUIRES: no kind of this name is registered.
@@ -41,6 +54,10 @@ class LogletFactory {
   void TellFullDisks(AskFullDisks ask) { full_disks_ = std::move(ask); }
   const AskFullDisks& full_disks() const { return full_disks_; }
 
+  // For state machines, which check their clock against the nodes'. Not set: there are no nodes.
+  void TellClocks(AskClocks ask) { clocks_ = std::move(ask); }
+  const AskClocks& clocks() const { return clocks_; }
+
   // The network between this process and its loglets, for the timeouts of the virtual log. Not set:
   // a local one.
   void TellRoundTrip(std::function<RoundTrip()> ask) { round_trip_ = std::move(ask); }
@@ -49,6 +66,7 @@ class LogletFactory {
  private:
   std::map<std::string, std::unique_ptr<LogletKind>> kinds_;
   AskFullDisks full_disks_;
+  AskClocks clocks_;
   std::function<RoundTrip()> round_trip_;
 };
 

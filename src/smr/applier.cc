@@ -3,8 +3,14 @@
 #include <algorithm>
 
 #include "base/coding.h"
+#include "smr/catch_all.h"
 
 namespace vlog::smr {
+
+StatusOr<std::string> Applied::TakeAnswer() {
+  if (!incomplete) return std::move(result).value_or(std::string());
+  return absl::ResourceExhaustedError("a part of the command did not reach the log in time");
+}
 
 StatusOr<Applied> Applier::Apply(std::string_view record) {
   Applied applied;
@@ -20,53 +26,96 @@ StatusOr<Applied> Applier::Apply(std::string_view record) {
         "the entry at ", position().value(), " is of a kind that only a newer program knows"));
   }
   auto kind = static_cast<RecordKind>(ours->kind);
-  if (kind == RecordKind::kEnable) {
-    Status enabled = Enable(ours->body);
-    VLOG_RETURN_IF_ERROR(enabled);
-  }
-  place_.time = std::max(place_.time, ours->time);
-  Entry entry{place_.position, place_.time, std::string_view()};
-  if (place_.time >= machine_.wakes()) machine_.Tick(entry);
+  Status done;
+  if (kind == RecordKind::kEnable) done = Enable(ours->body);
+  if (kind == RecordKind::kOwner) done = Adopt(ours->body);
+  VLOG_RETURN_IF_ERROR(done);
   if (IsOfImage(kind)) {
     ApplyImageRecord(*ours, &applied);
-  } else {
+    if (applied.rebuild != nullptr) return applied;
+  } else if (kind != RecordKind::kOwner) {
     place_.claims.Command(record.size());
   }
-  if (kind == RecordKind::kCommand) {
-    entry.command = ours->body;
-    applied.result = machine_.Apply(entry);
+  if (kind >= RecordKind::kOwner) place_.format = 2;
+  place_.time = std::max(place_.time, ours->time);
+
+  if (directions_.watch != nullptr) directions_.watch->Begin(position().value());
+  done = CatchAll("the state machine", [&] { Run(*ours, &applied); });
+  if (directions_.watch != nullptr) directions_.watch->End();
+  if (!done.ok()) {
+    uint64_t at = position().value();
+    return absl::InternalError(absl::StrCat("at entry ", at, " ", Message(done),
+                                            "; correct the program, or run 'vlog smr skip ", at,
+                                            "' on its log"));
   }
   place_.position += 1;
   return applied;
 }
 
+void Applier::Run(const Record& record, Applied* applied) {
+  auto kind = static_cast<RecordKind>(record.kind);
+  Entry entry{place_.position, place_.machine_time(), std::string_view()};
+  if (entry.time >= machine_.wakes()) machine_.Tick(entry);
+  if (kind == RecordKind::kRebase) return Rebase(record.body);
+  if (kind != RecordKind::kCommand && kind != RecordKind::kPart) return;
+  place_.parts.Expire(place_.claims.commands());
+  entry.command = record.body;
+  std::optional<std::string> whole;
+  if (kind == RecordKind::kPart) {
+    std::optional<Part> part = DecodePart(record.body);
+    if (!part) return;
+    whole = place_.parts.Add(*part, place_.claims.commands());
+    if (!part->last()) return;
+    applied->incomplete = !whole;
+    if (whole) entry.command = *whole;
+  }
+  LostRange here{entry.lsn, entry.lsn + 1};
+  if (directions_.skipped.Covers(here)) return place_.passed.Add(here);
+  if (!applied->incomplete) applied->result = machine_.Apply(entry);
+}
+
+// The offset is absolute, so two repairs at once do not add up.
+void Applier::Rebase(std::string_view body) {
+  Decoder in(body);
+  auto offset = in.Fixed<int64_t>();
+  if (!in.done() || offset <= place_.clock_offset || offset > place_.time.unix_millis) return;
+  machine_.Rebased(std::chrono::milliseconds(offset - std::exchange(place_.clock_offset, offset)));
+}
+
+Status Applier::Adopt(std::string_view body) {
+  Owner owner = place_.owner;
+  if (std::optional<OwnerRecord> record = DecodeOwner(body)) owner.Take(position(), *record);
+  if (position() >= directions_.owned_from && !owner.Admits(machine_.name())) {
+    return absl::FailedPreconditionError(
+        absl::StrCat("from entry ", position().value(), " on the log belongs to ",
+                     DescribeMachine(owner.name), ", not to ", DescribeMachine(machine_.name())));
+  }
+  place_.owner = std::move(owner);
+  return absl::OkStatus();
+}
+
 void Applier::ApplyImageRecord(const Record& record, Applied* applied) {
   auto kind = static_cast<RecordKind>(record.kind);
-  ClaimsCore& claims = place_.claims;
-  applied->image = kind;
-  // What is malformed is void, for all.
-  if (kind == RecordKind::kClaim) {
-    std::optional<ImageClaim> claim = DecodeClaim(record.body);
-    if (!claim) return;
-    applied->word = {position(), claim->replica};
-    applied->claim_counts = claims.Claimed(position(), *claim);
-  } else if (kind == RecordKind::kChunk) {
-    std::optional<ImageChunk> chunk = DecodeChunk(record.body);
-    if (chunk) claims.Chunk(position(), *chunk);
-  } else if (kind == RecordKind::kEnd) {
-    std::optional<ImageEnd> end = DecodeEnd(record.body);
-    if (!end) return;
-    applied->word.claim = end->claim;
-    claims.End(position(), *end);
-  } else if (kind == RecordKind::kWanted || kind == RecordKind::kLoss) {
-    applied->lost = DecodeRange(record.body);
-    bool counts = kind == RecordKind::kWanted || (applied->lost && claims.Lost(*applied->lost));
-    if (!counts) applied->lost.reset();
-  } else if (std::optional<ImageWord> word = DecodeWord(record.body)) {
-    applied->word = *word;
-    if (kind == RecordKind::kHere) return claims.Here(*word);
-    claims.Judged(*word, kind == RecordKind::kGood);
+  // A record that demands a rebuild changes nothing, so that a store never commits past it.
+  ClaimsCore claims = place_.claims;
+  std::optional<ClaimsCore::Step> step = claims.Take(position(), kind, record.body);
+  if (!step) return;
+  Lsn claim = step->word.claim;
+  if (step->counts && step->range && !place_.passed.Covers(*step->range)) {
+    applied->rebuild = "an operator has made entries void that this replica has applied";
   }
+  bool resolves = step->counts && kind == RecordKind::kGood && claim == claims.resolved();
+  if (resolves && claim != trusted_) {
+    applied->rebuild = "an operator has resolved a divergence with another replica's state";
+  }
+  if (applied->rebuild != nullptr) return;
+
+  if (kind == RecordKind::kResolve && step->word.replica == directions_.self) trusted_ = claim;
+  bool differs = kind == RecordKind::kMismatch || kind == RecordKind::kDiffers;
+  if (differs && claim >= claims.resolved()) place_.mismatch = position();
+  place_.claims = std::move(claims);
+  applied->image = kind;
+  applied->step = *step;
 }
 
 Status Applier::CheckVersion(Lsn from, uint32_t version) const {
@@ -85,18 +134,20 @@ Status Applier::Enable(std::string_view body) {
   return absl::OkStatus();
 }
 
-Status Applier::Reset(Place place) {
+Status Applier::Reset(Place place, bool from_image) {
   Status known = CheckVersion(place.position, place.version);
   VLOG_RETURN_IF_ERROR(known);
   place_ = std::move(place);
   machine_.version_ = place_.version;
+  trusted_ = from_image ? Lsn(position().value() - 1) : Lsn();
   return absl::OkStatus();
 }
 
 Status Applier::Load(Place place, Image& image) {
-  Status known = Reset(std::move(place));
-  VLOG_RETURN_IF_ERROR(known);
-  return machine_.Load(image);
+  Status loaded = Reset(std::move(place), /*from_image=*/true);
+  VLOG_RETURN_IF_ERROR(loaded);
+  Status threw = CatchAll("loading a snapshot", [&] { loaded = machine_.Load(image); });
+  return threw.ok() ? loaded : threw;
 }
 
 }  // namespace vlog::smr

@@ -8,6 +8,7 @@
 #include <string_view>
 #include <utility>
 
+#include "base/step_watch.h"
 #include "smr/machine.h"
 #include "smr/place.h"
 #include "smr/record.h"
@@ -17,12 +18,28 @@ namespace vlog::smr {
 // What became of one record.
 struct Applied {
   std::optional<std::string> result;  // of a command
-  // It belongs to an image: of which claim, and whose word it is.
+  bool incomplete = false;            // it is a large command of which a part is missing
+  // Of a record of the snapshot protocol.
   std::optional<RecordKind> image;
-  ImageWord word;
-  bool claim_counts = false;  // the state right behind it is wanted
-  // With `image` kWanted or kLoss; a loss that does not count has none.
-  std::optional<LostRange> lost = {};
+  ClaimsCore::Step step;
+  // Not null: the record was not applied, because it makes this state invalid, for this reason. The
+  // replica has to start again from a snapshot.
+  const char* rebuild = nullptr;
+
+  // The state right behind it is wanted.
+  bool claim_counts() const {
+    return step.counts && (image == RecordKind::kClaim || image == RecordKind::kResolve);
+  }
+  StatusOr<std::string> TakeAnswer();
+};
+
+// What a replica knows besides the records that it has applied.
+struct Directions {
+  ReplicaId self;
+  Ranges skipped = {};  // commands that a later `skip` makes void
+  // From here on the log's owner must be the machine. Earlier owners were checked at the start.
+  Lsn owned_from = Lsn(UINT64_MAX);
+  StepWatch* watch = nullptr;
 };
 
 // The machine outlives it.
@@ -37,24 +54,36 @@ class Applier {
   Lsn position() const { return place_.position; }
   const Place& place() const { return place_; }
 
+  void Direct(Directions directions) { directions_ = std::move(directions); }
+
   // The record at position(). kFailedPrecondition: only a newer program knows it; nothing is
-  // applied any more.
+  // applied any more. The same if the log gets another owner. kInternal: the machine threw, and its
+  // state is undefined.
   StatusOr<Applied> Apply(std::string_view record);
   // Replaces the state by that of `image`, which stands at `place`. After an error only another
   // Load() follows. kFailedPrecondition: the rules there are those of a newer program.
   Status Load(Place place, Image& image);
   // What lies below `position` is lost, and void.
-  void Skip(Lsn position) { place_.position = position; }
+  void Skip(Lsn position) {
+    place_.passed.Add({place_.position, position});
+    place_.position = position;
+  }
   // The machine's state stands at `place`. kFailedPrecondition: as for Load(), and nothing changed.
-  Status Reset(Place place);
+  Status Reset(Place place, bool from_image = false);
 
  private:
   Status Enable(std::string_view body);
   Status CheckVersion(Lsn from, uint32_t version) const;
+  Status Adopt(std::string_view body);
   void ApplyImageRecord(const Record& record, Applied* applied);
+  // The functions below call the machine.
+  void Run(const Record& record, Applied* applied);
+  void Rebase(std::string_view body);
 
   Machine& machine_;
   Place place_;
+  Directions directions_;
+  Lsn trusted_;  // the claim of the last snapshot that this state is known to equal
 };
 
 }  // namespace vlog::smr

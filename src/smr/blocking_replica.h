@@ -20,13 +20,15 @@ namespace vlog::smr {
 
 // Runs log and machine on a thread of its own; the machine is touched there and inside Read() only,
 // and outlives this. embedded::OpenReplica() and client::OpenReplica() make one. Errors are those
-// of Replica; `patience` is how long a call waits.
+// of Replica; `patience` is how long a call waits. A call that would wait inside Apply() or
+// Read() fails with kFailedPrecondition.
 class BlockingReplica {
  public:
   static StatusOr<std::unique_ptr<BlockingReplica>> Start(
       std::unique_ptr<blocking::LogHome> home, Machine& machine,
       ReplicaOptions options = ReplicaOptions());
-  // Lets go of the machine. Commands that still wait end with kUnknown.
+  // Finishes a snapshot that is due, for up to 30 s, and lets go of the machine. Commands that
+  // still wait end with kUnknown.
   ~BlockingReplica();
 
   // The command's result, once it is applied here.
@@ -44,6 +46,8 @@ class BlockingReplica {
   Status Enable(uint32_t version);
   // See Replica::MakeImage().
   Status MakeImage();
+  // See Replica::RebaseClock().
+  Status RebaseClock();
   ReplicaStatus status();
 
  private:

@@ -30,8 +30,44 @@ std::optional<Lsn> ClaimsCore::in_force() const {
   return over_ || silent ? std::nullopt : last_;
 }
 
-bool ClaimsCore::Due(uint64_t every) const {
-  return !in_force() && commands_ - claimed_ >= std::max(image_bytes_, every);
+std::optional<ClaimsCore::Step> ClaimsCore::Take(Lsn at, RecordKind kind, std::string_view body) {
+  Step step;
+  if (kind == RecordKind::kClaim || kind == RecordKind::kResolve) {
+    std::optional<ImageClaim> claim = DecodeClaim(body);
+    if (!claim) return std::nullopt;
+    step.word = {at, claim->replica};
+    if (kind == RecordKind::kResolve) Resolve(at);
+    step.counts = kind == RecordKind::kResolve || Claimed(at, *claim);
+  } else if (kind == RecordKind::kChunk) {
+    std::optional<ImageChunk> chunk = DecodeChunk(body);
+    if (!chunk) return std::nullopt;
+    step.word.claim = chunk->claim;
+    Chunk(at, *chunk);
+  } else if (kind == RecordKind::kEnd) {
+    std::optional<ImageEnd> end = DecodeEnd(body);
+    if (!end) return std::nullopt;
+    step.word.claim = end->claim;
+    step.sum = end->sum;
+    End(at, *end);
+  } else if (kind == RecordKind::kWanted || kind == RecordKind::kLoss ||
+             kind == RecordKind::kSkip) {
+    step.range = DecodeRange(body);
+    if (!step.range) return std::nullopt;
+    if (kind == RecordKind::kLoss) step.counts = Lost(*step.range);
+    if (kind == RecordKind::kSkip) step.counts = Skip(step.range->from);
+  } else {
+    std::optional<ImageWord> word = DecodeWord(body);
+    if (!word) return std::nullopt;
+    step.word = *word;
+    const Claim* claim = Find(word->claim);
+    step.counts = kind == RecordKind::kGood && claim != nullptr && claim->sum && !claim->good;
+    if (kind == RecordKind::kHere) Here(*word);
+    if (kind == RecordKind::kMismatch) Mismatch(*word);
+    if (kind == RecordKind::kGood || kind == RecordKind::kDiffers) {
+      Judged(*word, kind == RecordKind::kGood);
+    }
+  }
+  return step;
 }
 
 bool ClaimsCore::Claimed(Lsn at, const ImageClaim& claim) {
@@ -99,6 +135,27 @@ void ClaimsCore::Judged(const ImageWord& word, bool good) {
   Prune();
 }
 
+void ClaimsCore::Mismatch(const ImageWord& word) {
+  const Claim* claim = Find(word.claim);
+  if (claim == nullptr || !claim->good) Judged(word, /*good=*/false);
+}
+
+void ClaimsCore::CancelUnapproved() {
+  std::erase_if(claims_, [](const Claim& each) { return !each.good; });
+  over_ = true;
+}
+
+void ClaimsCore::Resolve(Lsn at) {
+  CancelUnapproved();
+  Claimed(at, {ReplicaId(), every_, /*asked=*/true});
+  resolved_ = at;
+}
+
+bool ClaimsCore::Skip(Lsn entry) {
+  CancelUnapproved();
+  return newest() == nullptr || newest()->at < entry;
+}
+
 bool ClaimsCore::Lost(const LostRange& range) {
   const Claim* image = newest();
   if (image != nullptr && image->at >= range.to) return false;
@@ -136,12 +193,6 @@ const ClaimsCore::Claim* ClaimsCore::second() const {
   auto found = std::find_if(claims_.rbegin(), claims_.rend(), good);
   if (found != claims_.rend()) found = std::find_if(std::next(found), claims_.rend(), good);
   return found == claims_.rend() ? nullptr : &*found;
-}
-
-bool ClaimsCore::Alone(ReplicaId replica) const {
-  auto other = [replica](ReplicaId each) { return each != replica; };
-  return std::none_of(here_.begin(), here_.end(), other) &&
-         std::none_of(here_before_.begin(), here_before_.end(), other);
 }
 
 void ClaimsCore::EncodeTo(std::string* out) const {

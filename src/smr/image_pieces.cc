@@ -1,10 +1,18 @@
 #include "smr/image_pieces.h"
 
+#include "smr/catch_all.h"
 namespace vlog::smr {
+
+ImageSource::ImageSource(const Place& place, std::unique_ptr<Image> image)
+    : rest_(EncodePlace(place)), image_(std::move(image)) {
+  if (place.format >= 2) PutString(&rest_, place.parts.Encode());
+}
 
 StatusOr<std::string> ImageSource::NextChunk() {
   while (image_ != nullptr && rest_.size() - taken_ < kChunkBytes) {
-    StatusOr<std::string> piece = image_->Next();
+    StatusOr<std::string> piece;
+    Status threw = CatchAll("taking a snapshot", [&] { piece = image_->Next(); });
+    VLOG_RETURN_IF_ERROR(threw);
     VLOG_RETURN_IF_ERROR(piece);
     rest_.erase(0, std::exchange(taken_, 0));
     if (piece->empty()) {
@@ -30,6 +38,22 @@ StatusOr<Place> LoadedImage::TakePlaceOff() {
   pieces_.pop_front();
   if (!left.empty()) pieces_.push_front(std::move(left));
   return place;
+}
+
+StatusOr<bool> LoadedImage::TakePartsOff(HeldParts* parts) {
+  if (pieces_.empty()) return false;
+  // The first chunk has room for the place and this length.
+  if (pieces_.front().size() < sizeof(uint32_t)) return absl::DataLossError("the image is cut off");
+  size_t size = sizeof(uint32_t) + GetFixed<uint32_t>(pieces_.front().data());
+  size_t held = 0;
+  for (const std::string& piece : pieces_) held += piece.size();
+  if (held < size) return false;
+  std::string section;
+  for (; section.size() < size; pieces_.pop_front()) section += pieces_.front();
+  if (section.size() > size) pieces_.push_front(section.substr(size));
+  section.resize(size);
+  if (parts->Decode(std::string_view(section).substr(sizeof(uint32_t)))) return true;
+  return absl::DataLossError("the held parts of the image are damaged");
 }
 
 StatusOr<std::string> LoadedImage::Next() {

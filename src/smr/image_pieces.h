@@ -15,11 +15,11 @@ namespace vlog::smr {
 
 inline constexpr size_t kChunkBytes = 64 << 10;
 
-// A state as it stood at `place`, cut into chunks: first the place, then the machine's own bytes.
+// A state as it stood at `place`, cut into chunks: the place, in format 2 its held parts, and then
+// the machine's own bytes.
 class ImageSource {
  public:
-  ImageSource(const Place& place, std::unique_ptr<Image> image)
-      : rest_(EncodePlace(place)), image_(std::move(image)) {}
+  ImageSource(const Place& place, std::unique_ptr<Image> image);
   // "": the end. An error is the machine's.
   StatusOr<std::string> NextChunk();
   // The machine's image is not touched any more, and this is of no use.
@@ -43,6 +43,8 @@ class LoadedImage final : public Image {
   }
   // Takes the place off the first piece. REQUIRES: Next() was not called.
   StatusOr<Place> TakePlaceOff();
+  // Takes the held parts that follow a place of format 2. False: more pieces are needed.
+  StatusOr<bool> TakePartsOff(HeldParts* parts);
   StatusOr<std::string> Next() override;
 
  private:

@@ -1,5 +1,7 @@
 #include "smr/image_records.h"
 
+#include <algorithm>
+
 #include "base/coding.h"
 #include "base/crc64.h"
 
@@ -92,6 +94,22 @@ std::optional<LostRange> DecodeRange(std::string_view body) {
   range.from = Lsn(in.Fixed<uint64_t>());
   range.to = Lsn(in.Fixed<uint64_t>());
   return in.done() && range.from < range.to ? std::optional(range) : std::nullopt;
+}
+
+void Ranges::Add(LostRange range) {
+  std::erase_if(all_, [&range](const LostRange& each) {
+    if (each.to < range.from || range.to < each.from) return false;
+    range = {std::min(range.from, each.from), std::max(range.to, each.to)};
+    return true;
+  });
+  auto later = [&range](const LostRange& each) { return each.from > range.from; };
+  all_.insert(std::find_if(all_.begin(), all_.end(), later), range);
+}
+
+bool Ranges::Covers(const LostRange& range) const {
+  return std::any_of(all_.begin(), all_.end(), [&range](const LostRange& each) {
+    return each.from <= range.from && range.to <= each.to;
+  });
 }
 
 }  // namespace vlog::smr

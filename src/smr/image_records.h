@@ -3,7 +3,8 @@
 //   claim | (commands of all) | chunk 0 | chunk 1 | ... | end | good
 //
 // `claim` is the position: the state is the one right behind it. The claimant writes the chunks and
-// the end. Another replica compares them with its own state and says `good` or `differs`. Pure.
+// the end. The other replicas compare them with their own states and say `good` or `mismatch`. In
+// format 1 only the first replica to say `here` compares, and says `good` or `differs`. Pure.
 #ifndef VLOG_SMR_IMAGE_RECORDS_H_
 #define VLOG_SMR_IMAGE_RECORDS_H_
 
@@ -11,6 +12,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "base/ids.h"
 
@@ -51,7 +53,7 @@ struct ImageEnd {
 std::string EncodeEnd(const ImageEnd& end);
 std::optional<ImageEnd> DecodeEnd(std::string_view body);
 
-// `here`, `good` and `differs`: a replica's word on an image.
+// `here`, `good`, `differs` and `mismatch`: a replica's word on an image.
 struct ImageWord {
   Lsn claim;
   ReplicaId replica;
@@ -60,13 +62,27 @@ std::string EncodeWord(const ImageWord& word);
 std::optional<ImageWord> DecodeWord(std::string_view body);
 
 // Entries [from, to) that nobody can read any more. `wanted`: a replica stands before them and asks
-// for an image from behind them. `loss`: an operator says that they are void.
+// for an image from behind them. `loss`: an operator says that they are void. `skip`: the same
+// for one command that replicas cannot apply.
 struct LostRange {
   Lsn from;
   Lsn to;
+  friend bool operator==(const LostRange&, const LostRange&) = default;
 };
 std::string EncodeRange(const LostRange& range);
 std::optional<LostRange> DecodeRange(std::string_view body);
+
+// Ranges that neither overlap nor touch, in rising order.
+class Ranges {
+ public:
+  void Add(LostRange range);
+  bool Covers(const LostRange& range) const;
+  const std::vector<LostRange>& all() const { return all_; }
+  friend bool operator==(const Ranges&, const Ranges&) = default;
+
+ private:
+  std::vector<LostRange> all_;
+};
 
 }  // namespace vlog::smr
 

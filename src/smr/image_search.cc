@@ -11,21 +11,7 @@ namespace {
 constexpr uint64_t kFirstStep = 1024;  // records
 constexpr uint64_t kStepGrows = 4;
 
-// What of a record matters for whether there are images.
-void Note(Lsn at, const Record& record, ClaimsCore* claims) {
-  auto kind = static_cast<RecordKind>(record.kind);
-  if (kind == RecordKind::kClaim) {
-    if (auto claim = DecodeClaim(record.body)) claims->Claimed(at, *claim);
-  } else if (kind == RecordKind::kChunk) {
-    if (auto chunk = DecodeChunk(record.body)) claims->Chunk(at, *chunk);
-  } else if (kind == RecordKind::kEnd) {
-    if (auto end = DecodeEnd(record.body)) claims->End(at, *end);
-  } else if (kind == RecordKind::kGood || kind == RecordKind::kDiffers) {
-    if (auto word = DecodeWord(record.body)) claims->Judged(*word, kind == RecordKind::kGood);
-  } else if (kind == RecordKind::kLoss) {
-    if (auto range = DecodeRange(record.body)) claims->Lost(*range);
-  }
-}
+constexpr size_t kMostVerdicts = 256;
 
 }  // namespace
 
@@ -58,21 +44,77 @@ Task<Status> Scan(virtuallog::SharedLog& log, Lsn from, Lsn to, const Visit* vis
   co_return absl::OkStatus();
 }
 
-Task<StatusOr<FoundImage>> FindImage(virtuallog::SharedLog& log, Lsn from, Lsn tail) {
-  for (uint64_t step = kFirstStep; from < tail; step *= kStepGrows) {
-    Lsn begin = tail - from > step ? Lsn(tail.value() - step) : from;
-    ClaimsCore claims;
-    Visit note = [&claims](Lsn at, std::string_view record) {
-      std::optional<Record> ours = DecodeRecord(record);
-      if (ours) Note(at, *ours, &claims);
-    };
-    Status scanned = co_await Scan(log, begin, tail, &note);
-    VLOG_CO_RETURN_IF_ERROR(scanned);
-    // Whatever was claimed later than this one lies in the same stretch.
-    if (claims.newest() != nullptr) co_return FoundImage(*claims.newest());
-    if (begin == from) break;
+void Survey::Note(Lsn at, std::string_view record) {
+  std::optional<Record> ours = DecodeRecord(record);
+  has_foreign = has_foreign || !ours;
+  if (!ours) return;
+  auto kind = static_cast<RecordKind>(ours->kind);
+  has_own = has_own || kind != RecordKind::kOwner;
+  if (kind == RecordKind::kOwner) {
+    if (std::optional<OwnerRecord> owner = DecodeOwner(ours->body)) owners.emplace_back(at, *owner);
   }
-  co_return FoundImage();
+  std::optional<ClaimsCore::Step> step;
+  if (IsOfImage(kind)) step = claims.Take(at, kind, ours->body);
+  if (!step) return;
+  if (kind == RecordKind::kSkip && step->counts) skipped.Add(*step->range);
+  if (kind == RecordKind::kSkip && !step->counts) {
+    last_kept = std::max(last_kept.value_or(Lsn()), step->range->from);
+  }
+  if (kind == RecordKind::kLoss) lost.Add(*step->range);
+
+  if (kind == RecordKind::kResolve) kind = RecordKind::kClaim;
+  if (step->word.replica == ReplicaId() || kind == RecordKind::kHere) return;
+  if (kind == RecordKind::kGood && step->counts) {
+    Lsn newest = claims.newest()->at;
+    std::erase_if(verdicts, [newest](const Verdict& each) { return each.claim < newest; });
+  }
+  if (verdicts.size() < kMostVerdicts) {
+    verdicts.push_back({step->word.claim, step->word.replica, kind});
+  }
+}
+
+Owner Survey::OwnerAfter(Owner owner, Lsn from) const {
+  for (const auto& [at, record] : owners) {
+    if (at >= from) owner.Take(at, record);
+  }
+  return owner;
+}
+
+Task<StatusOr<Survey>> SurveyAll(virtuallog::SharedLog& log, Lsn from, Lsn tail) {
+  Survey survey;
+  Visit note = [&survey](Lsn at, std::string_view record) { survey.Note(at, record); };
+  Status scanned = co_await Scan(log, from, tail, &note);
+  VLOG_CO_RETURN_IF_ERROR(scanned);
+  co_return survey;
+}
+
+Task<StatusOr<Survey>> FindImage(virtuallog::SharedLog& log, Lsn from, Lsn tail) {
+  for (uint64_t step = kFirstStep;; step *= kStepGrows) {
+    Lsn begin = from < tail && tail - from > step ? Lsn(tail.value() - step) : from;
+    StatusOr<Survey> survey = co_await SurveyAll(log, begin, tail);
+    // Whatever was claimed later than this image lies in the same stretch.
+    if (!survey.ok() || survey->claims.newest() != nullptr || begin == from) co_return survey;
+  }
+}
+
+Task<StatusOr<FirstRecord>> ReadFirstRecord(virtuallog::SharedLog& log, Lsn end, Instant deadline) {
+  std::unique_ptr<virtuallog::Reader> reader = log.NewReader(Lsn());
+  reader->set_read_bytes(1);
+  FirstRecord first;
+  while (first.trim_point < end) {
+    StatusOr<virtuallog::ReadItem> item = co_await reader->Next(deadline);
+    VLOG_CO_RETURN_IF_ERROR(item);
+    if (item->gap && item->gap->why == virtuallog::Gap::Why::kTrimmed) {
+      first.trim_point = item->gap->end;
+      continue;
+    }
+    if (item->gap) break;
+    item->runs.front().ForEach([&first](Lsn at, std::string_view record) {
+      if (at == first.trim_point) first.foreign = !DecodeRecord(record);
+    });
+    break;
+  }
+  co_return first;
 }
 
 std::string ImageReader::Name() const {
@@ -110,7 +152,16 @@ Task<StatusOr<Place>> ImageReader::ReadPlace() {
     VLOG_CO_RETURN_IF_ERROR(read);
   }
   if (chunks_ == 0) co_return Trimmed();
-  co_return pieces_.TakePlaceOff();
+  StatusOr<Place> place = pieces_.TakePlaceOff();
+  while (place.ok() && place->format >= 2) {
+    StatusOr<bool> whole = pieces_.TakePartsOff(&place->parts);
+    VLOG_CO_RETURN_IF_ERROR(whole);
+    if (*whole) break;
+    if (reader_->position() >= claim_.end) co_return Trimmed();
+    Status read = co_await ReadOn();
+    VLOG_CO_RETURN_IF_ERROR(read);
+  }
+  co_return place;
 }
 
 Task<StatusOr<std::string>> ImageReader::Next() {

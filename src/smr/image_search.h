@@ -6,7 +6,9 @@
 #include <memory>
 #include <optional>
 
+#include "smr/claims_core.h"
 #include "smr/image_pieces.h"
+#include "smr/owner.h"
 #include "virtuallog/shared_log.h"
 
 namespace vlog::smr {
@@ -17,11 +19,41 @@ using Visit = std::function<void(Lsn at, std::string_view record)>;
 // REQUIRES: the log had reached `to`. kCancelled: the log closes.
 Task<Status> Scan(virtuallog::SharedLog& log, Lsn from, Lsn to, const Visit* visit);
 
-using FoundImage = std::optional<ClaimsCore::Claim>;
+// A replica's part in a snapshot.
+struct Verdict {
+  Lsn claim;
+  ReplicaId replica;
+  RecordKind kind;  // kClaim: it wrote the snapshot
+};
 
-// Of those that lie whole in [from, tail). It reads backwards from the tail, in growing steps, so
-// what it costs does not depend on how old the log is. kCancelled: the log closes.
-Task<StatusOr<FoundImage>> FindImage(virtuallog::SharedLog& log, Lsn from, Lsn tail);
+// What a stretch of the log up to its tail says, without a machine.
+struct Survey {
+  ClaimsCore claims;
+  Ranges skipped;                // commands that are void
+  std::optional<Lsn> last_kept;  // the highest command whose `skip` came after a snapshot of it
+  Ranges lost;                   // that an operator has accepted
+  std::vector<std::pair<Lsn, OwnerRecord>> owners;
+  std::vector<Verdict> verdicts;  // since the newest approved claim
+  bool has_foreign = false;
+  bool has_own = false;  // records of a machine, other than `owner`
+
+  void Note(Lsn at, std::string_view record);
+  // The owner at the tail, if `owner` is that at `from`.
+  Owner OwnerAfter(Owner owner, Lsn from) const;
+};
+
+// Of all of [from, tail). kCancelled: the log closes.
+Task<StatusOr<Survey>> SurveyAll(virtuallog::SharedLog& log, Lsn from, Lsn tail);
+// Of enough of it to hold the newest image. It reads backwards from the tail, in growing steps, so
+// what it costs does not depend on how old the log is.
+Task<StatusOr<Survey>> FindImage(virtuallog::SharedLog& log, Lsn from, Lsn tail);
+
+struct FirstRecord {
+  Lsn trim_point;
+  std::optional<bool> foreign;  // none: nothing below `end` is there to be read
+};
+// The beginning of a log that has reached `end`. Errors as Reader::Next().
+Task<StatusOr<FirstRecord>> ReadFirstRecord(virtuallog::SharedLog& log, Lsn end, Instant deadline);
 
 // Reads an image piece by piece. The log outlives it.
 class ImageReader {

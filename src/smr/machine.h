@@ -20,7 +20,8 @@ namespace vlog::smr {
 
 struct Entry {
   Lsn lsn;
-  WallTime time;  // the log's clock: never goes back, the same on every replica
+  // The log's clock, the same on every replica. It goes back only in Replica::RebaseClock().
+  WallTime time;
   std::string_view command;
 };
 
@@ -37,7 +38,12 @@ class Machine {
  public:
   virtual ~Machine() = default;
 
-  // The result, for whoever proposed the command. It cannot fail: "refused" is a result too.
+  // Identifies the application. A log belongs to one name, and a replica with another name is
+  // refused. The empty name matches only itself.
+  virtual std::string name() const { return ""; }
+
+  // The result, for whoever proposed the command. It cannot fail: "refused" is a result too. An
+  // exception stops the replica.
   virtual std::string Apply(const Entry& entry) = 0;
   // The state as it is now; returns at once and is read piece by piece while Apply() goes on.
   virtual std::unique_ptr<Image> Freeze() = 0;
@@ -49,6 +55,8 @@ class Machine {
   // Runs once before the first entry whose time reaches wakes(), with its position and time and
   // without its command.
   virtual void Tick(const Entry& entry) { (void)entry; }
+  // The log's clock was set back by `delta`. A machine that stores times subtracts it from them.
+  virtual void Rebased(Duration delta) { (void)delta; }
 
   // The highest version of its rules that this program knows.
   virtual uint32_t known_version() const { return 0; }

@@ -5,18 +5,25 @@
 namespace vlog::smr {
 namespace {
 
-constexpr uint8_t kFormat = 1;
+constexpr uint8_t kFormat = 2;
 
 }  // namespace
 
 std::string EncodePlace(const Place& place) {
   std::string fields;
-  PutFixed(&fields, kFormat);
+  PutFixed(&fields, place.format);
   PutFixed(&fields, place.position.value());
   PutFixed(&fields, place.time.unix_millis);
   PutFixed(&fields, place.version);
   PutFixed(&fields, place.foreign_records);
   place.claims.EncodeTo(&fields);
+  if (place.format >= 2) {
+    PutString(&fields, place.owner.name);
+    PutFixed(&fields, place.owner.log_id);
+    PutFixed(&fields, place.owner.since.value());
+    PutFixed(&fields, place.clock_offset);
+    PutFixed(&fields, place.claims.resolved().value());
+  }
   std::string encoded;
   PutString(&encoded, fields);
   return encoded;
@@ -37,7 +44,16 @@ StatusOr<Place> TakePlace(std::string_view& rest) {
   place.time.unix_millis = place_in.Fixed<int64_t>();
   place.version = place_in.Fixed<uint32_t>();
   place.foreign_records = place_in.Fixed<uint64_t>();
-  bool whole = place.claims.DecodeFrom(place_in) && place_in.done() && format == kFormat;
+  place.format = format;
+  bool whole = place.claims.DecodeFrom(place_in) && format > 0;
+  if (format >= 2) {
+    place.owner.name = std::string(place_in.String());
+    place.owner.log_id = place_in.Fixed<uint64_t>();
+    place.owner.since = Lsn(place_in.Fixed<uint64_t>());
+    place.clock_offset = place_in.Fixed<int64_t>();
+    place.claims.set_resolved(Lsn(place_in.Fixed<uint64_t>()));
+  }
+  whole = whole && place_in.done();
   if (!whole) return absl::DataLossError("what an image begins with is damaged");
   rest = rest.substr(rest.size() - in.remaining());
   return place;

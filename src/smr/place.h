@@ -10,15 +10,37 @@
 #include "base/status.h"
 #include "base/time.h"
 #include "smr/claims_core.h"
+#include "smr/held_parts.h"
+#include "smr/owner.h"
 
 namespace vlog::smr {
 
 struct Place {
   Lsn position;          // the first record that is not applied
-  WallTime time;         // the log's clock there
+  WallTime time;         // the highest timestamp so far
   uint32_t version = 0;  // of the machine's rules
   uint64_t foreign_records = 0;
   ClaimsCore claims;
+
+  // Format 2. Until it starts, snapshots have the bytes that older programs write.
+  uint8_t format = 1;
+  Owner owner = {};
+  int64_t clock_offset = 0;  // milliseconds by which `time` is ahead of what machines are told
+  HeldParts parts = {};      // EncodePlace() leaves them out, because they can be large
+
+  // What only this replica knows. A store keeps it in rows, and no snapshot holds it.
+  std::optional<Lsn> mismatch = {};  // the last verdict that found different states
+  Ranges passed = {};                // lost or skipped entries that were not applied
+
+  WallTime machine_time() const { return {time.unix_millis - clock_offset}; }
+  // Until a snapshot is approved that was claimed after the last mismatch.
+  bool diverged() const {
+    return mismatch && (claims.newest() == nullptr || claims.newest()->at < *mismatch);
+  }
+  // The log may be trimmed up to here.
+  Lsn safe_trim() const {
+    return diverged() || claims.second() == nullptr ? Lsn() : claims.second()->at;
+  }
 };
 
 std::string EncodePlace(const Place& place);

@@ -1,5 +1,7 @@
 #include "smr/record.h"
 
+#include <array>
+
 #include "base/coding.h"
 
 namespace vlog::smr {
@@ -10,31 +12,11 @@ constexpr std::string_view kOurs("\xC5smr", 4);
 }  // namespace
 
 std::string_view NameOf(RecordKind kind) {
-  switch (kind) {
-    case RecordKind::kCommand:
-      return "command";
-    case RecordKind::kTick:
-      return "tick";
-    case RecordKind::kEnable:
-      return "enable";
-    case RecordKind::kClaim:
-      return "claim";
-    case RecordKind::kChunk:
-      return "chunk";
-    case RecordKind::kEnd:
-      return "end";
-    case RecordKind::kHere:
-      return "here";
-    case RecordKind::kGood:
-      return "good";
-    case RecordKind::kDiffers:
-      return "differs";
-    case RecordKind::kWanted:
-      return "wanted";
-    case RecordKind::kLoss:
-      return "loss";
-  }
-  return "unknown";
+  constexpr std::array<std::string_view, 18> kNames = {
+      "unknown", "command", "tick", "enable", "claim",    "chunk",   "end",  "here",   "good",
+      "differs", "wanted",  "loss", "owner",  "mismatch", "resolve", "skip", "rebase", "part"};
+  auto number = static_cast<uint8_t>(kind);
+  return kNames[IsKnown(number) ? number : 0];
 }
 
 std::string EncodeRecord(RecordKind kind, WallTime time, std::string_view body) {

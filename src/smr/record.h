@@ -26,11 +26,22 @@ enum class RecordKind : uint8_t {
   // Of entries that are lost, see image_records.h.
   kWanted = 10,
   kLoss = 11,
+  // The first of these starts format 2, which programs before 0.1.4 cannot read.
+  kOwner = 12,
+  kMismatch = 13,  // as kDiffers, but it never revokes an approved image
+  kResolve = 14,   // a claim for the replica that an operator trusts
+  kSkip = 15,
+  kRebase = 16,
+  kPart = 17,  // of a large command
 };
-constexpr bool IsOfImage(RecordKind kind) { return kind >= RecordKind::kClaim; }
+
+// Whether it is part of the snapshot protocol.
+constexpr bool IsOfImage(RecordKind kind) {
+  return kind >= RecordKind::kClaim && kind <= RecordKind::kSkip && kind != RecordKind::kOwner;
+}
 constexpr bool IsKnown(uint8_t kind) {
   return kind >= static_cast<uint8_t>(RecordKind::kCommand) &&
-         kind <= static_cast<uint8_t>(RecordKind::kLoss);
+         kind <= static_cast<uint8_t>(RecordKind::kPart);
 }
 
 struct Record {

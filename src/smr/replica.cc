@@ -10,11 +10,22 @@ namespace vlog::smr {
 
 void Replica::Impl::Propose(RecordKind kind, std::string_view body, Done done) {
   Status refused = Refusal(kind, body);
-  if (absl::IsResourceExhausted(refused)) AskForImage();
   if (!refused.ok()) {
     scheduler.Post([done = std::move(done), refused]() mutable { done(refused); });
     return;
   }
+  if (body.size() <= kMaxCommandBytes) return AppendProposal(kind, body, std::move(done));
+  constexpr size_t kPartBytes = kMaxCommandBytes - kPartHeaderBytes;
+  Part part{log.env().RandomId(), 0, static_cast<uint32_t>((body.size() - 1) / kPartBytes + 1), {}};
+  for (;; ++part.index) {
+    part.bytes = body.substr(part.index * kPartBytes, kPartBytes);
+    if (part.last()) return AppendProposal(RecordKind::kPart, EncodePart(part), std::move(done));
+    // If this part is not appended, the last one says so.
+    AppendProposal(RecordKind::kPart, EncodePart(part), [](const StatusOr<std::string>&) {});
+  }
+}
+
+void Replica::Impl::AppendProposal(RecordKind kind, std::string_view body, Done done) {
   SeqNo seq = appender->next_seq();
   proposals.Add(seq, body.size() + kRecordHeaderBytes, std::move(done));
   // Follow() keeps all this until the appender is closed; and two words need no allocation.
@@ -51,16 +62,23 @@ Status Replica::Impl::Refusal(RecordKind kind, std::string_view body) const {
   if (!halted.ok()) {
     return absl::UnavailableError("nothing is applied now: " + Message(halted));
   }
-  if (body.size() > kMaxCommandBytes) {
-    return absl::InvalidArgumentError(
-        absl::StrCat("a command of ", body.size(), " bytes is larger than ", kMaxCommandBytes));
+  size_t most = place().format >= 2 ? kMaxLargeCommandBytes : kMaxCommandBytes;
+  if (body.size() > most) {
+    return absl::InvalidArgumentError(absl::StrCat(
+        "a command of ", body.size(), " bytes is larger than ", most,
+        place().format >= 2 ? "" : "; larger ones need a log that 'vlog smr adopt' has upgraded"));
   }
   if (kind == RecordKind::kCommand && TooMuchToReplay()) {
+    if (place().diverged()) {
+      return absl::ResourceExhaustedError(
+          "the replicas have diverged, so the log cannot be trimmed; see 'vlog smr status'");
+    }
     return absl::ResourceExhaustedError(
         "too much of the log is covered by no image, and the disks need room for one: try again "
         "when there is; status() says more");
   }
-  if (proposals.bytes() > 0 && proposals.bytes() + body.size() > options.max_waiting_bytes) {
+  size_t first_record = std::min(body.size(), kMaxCommandBytes);
+  if (proposals.bytes() > 0 && proposals.bytes() + first_record > options.max_waiting_bytes) {
     return absl::ResourceExhaustedError(absl::StrCat(
         proposals.bytes(), " bytes of commands wait already; await some before the next"));
   }
@@ -74,15 +92,18 @@ Task<StatusOr<std::unique_ptr<Replica>>> Replica::Start(virtuallog::SharedLog& l
   auto impl = std::make_shared<Impl>(log, machine, options);
   std::unique_ptr<Replica> replica(new Replica(impl));
   impl->Begin(impl, *tail);
-  while (!impl->ended() && (!impl->opened || impl->place().position < *tail)) {
+  while (!impl->ended() && (!impl->opened || impl->place().position < impl->replays_until)) {
     Status waited = co_await impl->moved.Wait();
     VLOG_CO_RETURN_IF_ERROR(waited);
   }
   Status ended = impl->WhyEnded();
+  if (ended.ok()) ended = impl->CheckDowntime();
   VLOG_CO_RETURN_IF_ERROR(ended);
   impl->started = true;
   impl->uncovered_from = impl->place().claims.commands();
-  impl->ClaimSoon();
+  impl->WarnOfLead();
+  impl->WakeLater();
+  impl->Upkeep();
   co_return std::move(replica);
 }
 
@@ -139,15 +160,19 @@ Task<Status> Replica::SyncAndVisit(absl::AnyInvocable<void()> visit, Instant dea
   std::shared_ptr<Impl> impl = impl_;
   Status fresh = co_await Impl::Sync(impl, deadline);
   VLOG_CO_RETURN_IF_ERROR(fresh);
-  if (impl->stored != nullptr) co_return co_await Impl::Visit(impl, std::move(visit));
-  visit();
-  co_return absl::OkStatus();
+  co_return co_await Impl::Visit(impl, std::move(visit));
 }
+
+Task<Status> Replica::Visit(absl::AnyInvocable<void()> visit) {
+  return Impl::Visit(impl_, std::move(visit));
+}
+
+WallTime Replica::Now() const { return impl_->MachineNow(); }
 
 ReplicaStatus Replica::status() const {
   const Place& place = impl_->place();
   const Status& why = impl_->stopped.ok() ? impl_->halted : impl_->stopped;
-  ReplicaStatus status{place.position, place.time, why, place.foreign_records};
+  ReplicaStatus status{place.position, place.machine_time(), why, place.foreign_records};
   status.commands_to_replay = place.claims.commands();
   if (const ClaimsCore::Claim* newest = place.claims.newest()) {
     status.image = newest->at;
@@ -157,7 +182,13 @@ ReplicaStatus Replica::status() const {
   uint64_t every = impl_->options.image_every_bytes;
   if (impl_->reads_only() && place.claims.every() > 0) every = place.claims.every();
   status.image_due_after = std::max(every, place.claims.image_bytes());
-  status.differs = impl_->differs;
+  status.differs = place.diverged();
+  status.id = impl_->id.value();
+  if (place.owner.log_id != 0) status.owner = place.owner.name;
+  status.safe_trim = place.safe_trim();
+  status.trim_error = impl_->trim_error;
+  status.clock_lead = impl_->clock.Lead();
+  status.image_time = impl_->image_time;
   status.stats = impl_->Stats();
   return status;
 }
@@ -189,12 +220,45 @@ Task<Status> Replica::Enable(uint32_t version) {
   co_return enabled.status();
 }
 
+Task<Status> Replica::Adopt() {
+  std::shared_ptr<Impl> impl = impl_;
+  if (impl->place().owner.log_id != 0) co_return absl::OkStatus();
+  OwnerRecord owner{impl->machine.name(), impl->log.env().RandomId(), /*adopts=*/true};
+  StatusOr<std::string> adopted =
+      co_await Impl::Ask(impl, RecordKind::kOwner, EncodeOwner(owner), Instant::Max());
+  co_return adopted.status();
+}
+
+// A record that is in flight may bring a later timestamp, so this repeats until no lead is left.
+Task<Status> Replica::RebaseClock() {
+  constexpr Duration kNoLead = std::chrono::milliseconds(100);
+  constexpr int kMostRebases = 10;
+  std::shared_ptr<Impl> impl = impl_;
+  for (int round = 0; round < kMostRebases; ++round) {
+    Status fresh = co_await Impl::Sync(impl, Instant::Max());
+    Duration lead = impl->clock.Lead();
+    // Within the tolerance another replica's clock may just be a little ahead.
+    Duration tolerated = round == 0 ? kNoLead : std::max(kNoLead, 2 * impl->options.max_clock_skew);
+    if (!fresh.ok() || lead <= tolerated) co_return fresh;
+    std::string body;
+    PutFixed<int64_t>(&body, impl->place().clock_offset + lead / std::chrono::milliseconds(1));
+    StatusOr<std::string> rebased =
+        co_await Impl::Ask(impl, RecordKind::kRebase, std::move(body), Instant::Max());
+    VLOG_CO_RETURN_IF_ERROR(rebased);
+  }
+  co_return absl::AbortedError("a replica keeps moving the log's clock ahead; stop it first");
+}
+
+Task<void> Replica::FinishImage(Instant deadline) { return Impl::FinishImage(impl_, deadline); }
+
 Task<Status> Replica::Close(Instant deadline) {
   std::shared_ptr<Impl> impl = impl_;
   Status waited;
   while (!impl->ended() && impl->proposals.count() > 0 && waited.ok()) {
     waited = co_await impl->moved.Wait(deadline);
   }
+  constexpr Duration kFinishImage = std::chrono::seconds(30);
+  co_await Impl::FinishImage(impl, std::min(deadline, impl->scheduler.Now() + kFinishImage));
   impl->LetGo();
   co_return waited;
 }

@@ -18,7 +18,9 @@
 
 namespace vlog::smr {
 
+// Of a command in one record, and of one in parts, which needs format 2.
 inline constexpr size_t kMaxCommandBytes = (1 << 20) - kRecordHeaderBytes;
+inline constexpr size_t kMaxLargeCommandBytes = 72 << 20;
 
 // Only members without a destructor: it is a default argument of a coroutine.
 struct ReplicaOptions {
@@ -30,10 +32,19 @@ struct ReplicaOptions {
   bool trim = true;
   // An image is made after so many bytes of commands, or as many as the last one was long.
   uint64_t image_every_bytes = 256 << 20;
-  // So long an image waits for another replica that compares it.
+  // So long an image waits for another replica's verdict before its writer approves it.
   Duration image_grace = std::chrono::seconds(10);
   // For whoever wants status() alone: the machine is given no image, and nothing is written.
   bool only_status = false;
+  // An image is also due after this much time in Apply(), or ten times what the last one took.
+  Duration image_every_time = std::chrono::seconds(10);
+  // No other replica can write to the log, as in a directory, so none is waited for.
+  bool alone = false;
+  // How far this host's clock may be from the nodes'; 0: it is not checked.
+  Duration max_clock_skew = std::chrono::seconds(2);
+  // Where no nodes confirm the clock, a start this long after the last record is refused, because
+  // the clock may have jumped; 0: never.
+  Duration max_downtime{0};
 };
 
 // Of this replica, since its start, and what is before it now.
@@ -49,6 +60,7 @@ struct ReplicaStats {
   uint64_t images_made = 0;  // written here, and called good
   uint64_t images_loaded = 0;
   uint64_t images_differing = 0;  // written or compared here, see ReplicaStatus::differs
+  uint64_t rebuilds = 0;          // after `skip`, `resolve` or `accept-loss`
 };
 
 struct ReplicaStatus {
@@ -59,13 +71,19 @@ struct ReplicaStatus {
   Status stopped;
   uint64_t foreign_records = 0;   // that are not smr's, and are void
   std::optional<Lsn> image = {};  // the newest one that exists holds all before this entry
-  // This replica and another one had different states at an image: one of them is wrong. Stop both
-  // and start them again from the last image, or from nothing.
+  // Two replicas had different states at an image. No image is approved and nothing is trimmed
+  // until 'vlog smr resolve'.
   bool differs = false;
   uint32_t version = 0;             // of the rules, see Enable()
   uint64_t commands_to_replay = 0;  // bytes of commands behind that image, or all without one
   uint64_t image_due_after = 0;     // so many of them since the last claim make one due
   ReplicaStats stats = {};
+  uint64_t id = 0;                        // of this replica, random at each start
+  std::optional<std::string> owner = {};  // the name of the log's machine; none: it is not recorded
+  Lsn safe_trim = {};                     // the replicas trim up to here
+  Status trim_error = {};                 // why the last attempt failed
+  Duration clock_lead{0};                 // of the log's clock over the wall clock
+  WallTime image_time = {};               // by the log's clock, of `image`; 0: not known
 };
 
 // Thread rule: the Env's executor. Log and machine outlive it. Between two co_awaits a machine in
@@ -77,7 +95,8 @@ class Replica {
   // opens its store, and applies what follows.
   // OK: all is applied that was in the log at the call. An error names the entry and the reason:
   // this program is too old, the range is lost, or trimmed without an image, the store fails or
-  // belongs to another log.
+  // belongs to another log, the log belongs to another machine, Apply() threw, or the clock is
+  // wrong.
   static Task<StatusOr<std::unique_ptr<Replica>>> Start(virtuallog::SharedLog& log,
                                                         Machine& machine,
                                                         ReplicaOptions options = ReplicaOptions());
@@ -112,16 +131,30 @@ class Replica {
     co_return std::move(**result);
   }
 
+  // Runs `visit` where the machine lives, on the state as it is now, which may be stale.
+  Task<Status> Visit(absl::AnyInvocable<void()> visit);
+
+  // The log's clock now, as a command that is proposed now would see it.
+  WallTime Now() const;
+  // Sets a log's clock that is ahead back to this replica's; see Machine::Rebased(). Starts
+  // format 2.
+  Task<Status> RebaseClock();
+  // Records the machine's name in a log that has no owner yet. Starts format 2.
+  Task<Status> Adopt();
+
   // For a page of metrics see smr/metrics.h.
   ReplicaStatus status() const;
 
   // OK: there is an image that holds all that was applied here at the call. Images are made without
-  // it too. It takes ReplicaOptions::image_grace at least.
+  // it too. kInternal: the replicas have diverged.
   Task<Status> MakeImage(Instant deadline = Instant::Max());
   // From this record on the rules have this version; a replica that does not know it stops there.
   // So: first let all programs know it, then call this. Never back.
   Task<Status> Enable(uint32_t version);
-  // Waits for the answers of all that was proposed, then lets go. Not needed before the destructor.
+  // Finishes an image that is due, so that programs which run only briefly have some too.
+  Task<void> FinishImage(Instant deadline);
+  // Waits for the answers of all that was proposed, calls FinishImage() for up to 30 s, and lets
+  // go.
   Task<Status> Close(Instant deadline = Instant::Max());
 
  private:

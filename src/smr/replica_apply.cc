@@ -46,7 +46,6 @@ void Replica::Impl::Begin(const Self& self, Lsn tail) {
     images = NewAppender();
   }
   log.Spawn(Follow(self, tail));
-  WakeLater();
 }
 
 Task<Status> Replica::Impl::FollowOnce(Self self, virtuallog::Reader* reader) {
@@ -62,16 +61,21 @@ Task<Status> Replica::Impl::FollowOnce(Self self, virtuallog::Reader* reader) {
 }
 
 Task<void> Replica::Impl::Follow(Self self, Lsn tail) {
-  Status opened;
-  if (self->stored != nullptr) opened = co_await Open(self, tail);
+  Status opened = co_await Prepare(self, tail);
   StatusOr<bool> loaded = false;
-  if (opened.ok() && self->load_first) loaded = co_await LoadImage(self, tail);
-  if (opened.ok()) opened = loaded.status();
   if (!opened.ok() && !self->ended()) self->Stop(opened);
   self->opened = true;
   if (!self->ended()) self->Progress();  // a store may hold all of the log
+  if (!self->ended()) self->Apply();
   std::unique_ptr<virtuallog::Reader> reader = self->log.NewReader(self->place().position);
   while (!self->ended()) {
+    if (self->rebuilds != nullptr) {
+      Status rebuilt = co_await Rebuild(self);
+      // A store that fails is opened again.
+      if (!rebuilt.ok() && self->rebuilds != nullptr && !self->ended()) self->Stop(rebuilt);
+      continue;
+    }
+    self->Upkeep();
     if (!self->halted.ok()) {  // until the store is open again
       co_await Look(self);
       continue;
@@ -140,7 +144,8 @@ Task<Status> Replica::Impl::ReadOn(Self self, virtuallog::Reader* reader) {
     Status waited = co_await self->moved.Wait(self->scheduler.Now() + kOwnAnswer);
     if (absl::IsCancelled(waited)) co_return waited;
   }
-  if (self->ended() || self->place().position > reader->position()) co_return absl::OkStatus();
+  if (self->ended() || self->rewound || self->place().position > reader->position())
+    co_return absl::OkStatus();
   StatusOr<virtuallog::ReadItem> item = co_await reader->Next(self->scheduler.Now() + kLook);
   VLOG_CO_RETURN_IF_ERROR(item);
   if (self->ended()) co_return absl::OkStatus();
@@ -173,12 +178,13 @@ void Replica::Impl::Take(virtuallog::RecordRun run) {
 
 void Replica::Impl::Apply() {
   if (stored != nullptr) return StartTurn();
-  if (applying || apply_posted) return;  // inside an answer, or soon
+  if (applying || apply_posted || !opened) return;  // inside an answer, or soon
   Self self = shared_from_this();
   applying = true;
   size_t bytes = 0;
-  Instant turn_over = scheduler.Now() + kTurn;
-  while (!ended()) {
+  Instant began = scheduler.Now();
+  Instant turn_over = began + kTurn;
+  while (!ended() && rebuilds == nullptr) {
     while (!memory.empty() && memory.begin()->second.end <= applier.position()) {
       memory.erase(memory.begin());
     }
@@ -196,6 +202,7 @@ void Replica::Impl::Apply() {
     ApplyRun(std::move(run), turn_over);
   }
   applying = false;
+  if (bytes > 0) apply_time += scheduler.Now() - began;
   if (!gone) Progress();
 }
 
@@ -210,16 +217,17 @@ void Replica::Impl::ApplyRun(virtuallog::RecordRun run, Instant turn_over) {
   for (; applier.position() < run.end && records.Next(); seq += 1) {
     StatusOr<Applied> entry = applier.Apply(records.payload());
     if (!entry.ok()) return Stop(entry.status());
+    if (entry->rebuild != nullptr) return BeginRebuild(entry->rebuild);
     ++stats.applied;
     if (entry->image) OnImageRecord(*entry);
     if (own) {
       own_end = seq + 1;
-      proposals.Tell(seq, std::move(entry->result).value_or(std::string()));
+      proposals.Tell(seq, entry->TakeAnswer());
       if (ended()) return;
     }
     if (++applied % kLookAtClock == 0 && scheduler.Now() >= turn_over) break;
   }
-  clock.Reached(applier.place().time);
+  clock.Reached(applier.place().time, applier.place().clock_offset);
   if (applier.position() < run.end) Take(std::move(run));
 }
 
@@ -227,7 +235,7 @@ void Replica::Impl::Progress() {
   reads.Applied(place().position, own_end);
   moved.NotifyAll();
   WakeLater();
-  ClaimSoon();
+  Upkeep();
 }
 
 void Replica::Impl::Halt(Status why) {
@@ -239,6 +247,8 @@ void Replica::Impl::Halt(Status why) {
 
 void Replica::Impl::Stop(Status why) {
   stopped = std::move(why);
+  // Start() returns the reason, but later nobody may be asking.
+  if (started && !absl::IsCancelled(stopped)) Warn("this replica has stopped: " + Message(stopped));
   memory.clear();
   DropKept();
   reads.EndAll(stopped);

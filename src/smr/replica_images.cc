@@ -1,20 +1,14 @@
 #include <algorithm>
 
+#include "smr/catch_all.h"
 #include "smr/replica_impl.h"
 
 namespace vlog::smr {
 namespace {
 
-// All replicas see at once that an image is due.
-constexpr uint64_t kClaimSpreadMillis = 1000;
 // From one chunk to the next, at 32 MiB/s, unless the log takes twice as much.
 constexpr Duration kChunkTime = std::chrono::milliseconds(2);
 constexpr int kMostChunks = 16;  // under way
-// Who waits for an image asks again when nothing has happened for so long.
-constexpr Duration kAskAgain = std::chrono::seconds(30);
-// Commands end when so many times as much is covered by no image as makes one due.
-constexpr uint64_t kMostDue = 8;
-constexpr uint64_t kAlwaysRoom = 64 << 20;
 
 }  // namespace
 
@@ -34,115 +28,92 @@ void Replica::Impl::DropKept() {
 }
 
 Task<StatusOr<std::string>> Replica::Impl::NextChunk(Self self, std::shared_ptr<Kept> kept) {
-  if (self->worker == nullptr) co_return kept->source.NextChunk();
+  Instant began = self->scheduler.Now();
   absl::AnyInvocable<StatusOr<std::string>()> next = [kept] { return kept->source.NextChunk(); };
-  co_return co_await self->worker->Call<StatusOr<std::string>>(std::move(next));
+  StatusOr<std::string> chunk;
+  if (self->worker == nullptr) {
+    chunk = next();
+  } else {
+    chunk = co_await self->worker->Call<StatusOr<std::string>>(std::move(next));
+  }
+  self->image_cost += self->scheduler.Now() - began;
+  if (!chunk.ok() && self->kept == kept) self->Warn("no snapshot: " + Message(chunk.status()));
+  co_return chunk;
 }
 
 void Replica::Impl::OnImageRecord(const Applied& applied) {
-  if (*applied.image == RecordKind::kWanted || *applied.image == RecordKind::kLoss) {
-    return OnLost(applied);
-  }
-  ++image_records;
-  image_heard = scheduler.Now();
-  const ImageWord& word = applied.word;
+  const ImageWord& word = applied.step.word;
   bool own = word.replica == id;
+  if (applied.claim_counts()) open_claim = word;
+  if (word.claim == open_claim.claim && !applied.step.range) open_heard = place().time;
+  bool of_kept = kept != nullptr && kept->claim == word.claim;
   switch (*applied.image) {
     case RecordKind::kClaim:
-      if (applied.claim_counts) OnClaim(word);
+    case RecordKind::kResolve:
+      if (applied.step.counts) OnClaim(word, applied.image == RecordKind::kResolve);
       return;
-    case RecordKind::kHere: {
-      bool offered = kept != nullptr && kept->claim == word.claim && !kept->writes && !kept->checks;
-      if (!offered) return;
+    case RecordKind::kHere:
+      if (!of_kept || kept->writes || kept->checks) return;
       if (!own) return DropKept();  // another one checks
       kept->checks = true;
       return log.Spawn(CheckImage(shared_from_this(), kept));
-    }
     case RecordKind::kEnd:
-      if (written == word.claim && place().claims.Alone(id)) Say(RecordKind::kGood, *written);
+      if (of_kept) kept->expected = applied.step.sum;
       return Judge();
     case RecordKind::kGood:
+      if (!applied.step.counts) return;
+      image_time = place().machine_time();
       if (written == word.claim) ++stats.images_made;
-      if (own && options.trim) log.Spawn(TrimBehindImages(shared_from_this()));
+      if (own) check_trim_at = Instant();
       return;
     case RecordKind::kDiffers:
-      if (written != word.claim && compared != word.claim) return;
-      differs = true;
-      ++stats.images_differing;
+    case RecordKind::kMismatch:
+      if (written == word.claim || (own && compared == word.claim)) ++stats.images_differing;
+      return;
+    case RecordKind::kWanted:
+      // A replica before a hole asks again and again while the image is on its way.
+      if (ClaimIsAlive() && open_claim.claim >= applied.step.range->to) return;
+      if (place().position > replays_until) wanted = place().position;
       return;
     default:
       return;
   }
 }
 
-void Replica::Impl::OnClaim(const ImageWord& claim) {
-  bool busy = kept != nullptr && kept->writes;
-  if (!started || appender == nullptr || busy) return;
+// The latest claim wins, so that two claimants never approve their own images.
+void Replica::Impl::OnClaim(const ImageWord& claim, bool resolves) {
+  apply_time = Duration(0);
+  if (!started || appender == nullptr || claim.claim < replays_until) return;
+  if (place().diverged() && !resolves) return;
   DropKept();
-  if (stored == nullptr) return Keep(claim, ImageSource(place(), machine.Freeze()));
-  auto image = std::make_shared<std::unique_ptr<Image>>();
+  if (resolves && claim.replica != id) return;
+  struct Freezing {
+    std::unique_ptr<Image> image;
+    Status frozen;
+  };
+  auto freezing = std::make_shared<Freezing>();
   Self self = shared_from_this();
-  worker->Start([self, image] { *image = self->machine.Freeze(); },
-                [self, image, claim, at = place()] {
-                  bool late = self->ended() || self->kept != nullptr;
-                  if (!late) self->Keep(claim, ImageSource(at, std::move(*image)));
-                });
+  auto freeze = [self, freezing] {
+    freezing->frozen = CatchAll("taking it", [&] { freezing->image = self->machine.Freeze(); });
+  };
+  auto keep = [self, freezing, claim, resolves, at = place(), began = scheduler.Now()] {
+    if (self->ended() || self->kept != nullptr) return;
+    if (!freezing->frozen.ok()) return self->Warn("no snapshot: " + Message(freezing->frozen));
+    self->image_cost = self->scheduler.Now() - began;
+    self->Keep(std::make_shared<Kept>(Kept{claim.claim, ImageSource(at, std::move(freezing->image)),
+                                           claim.replica == self->id, resolves, at.format < 2}));
+  };
+  if (stored != nullptr) return worker->Start(std::move(freeze), std::move(keep));
+  freeze();
+  keep();
 }
 
-void Replica::Impl::Keep(const ImageWord& claim, ImageSource source) {
-  kept = std::make_shared<Kept>(
-      Kept{claim.claim, scheduler.Now(), std::move(source), claim.replica == id});
+void Replica::Impl::Keep(std::shared_ptr<Kept> frozen) {
+  kept = std::move(frozen);
   if (kept->writes) return log.Spawn(WriteImage(shared_from_this(), kept));
-  Say(RecordKind::kHere, claim.claim);
-}
-
-bool Replica::Impl::ClaimDue() {
-  const ClaimsCore& claims = place().claims;
-  const ClaimsCore::Claim* newest = claims.newest();
-  // There is one, or it is being made.
-  if (wanted && newest != nullptr && newest->at >= *wanted) wanted.reset();
-  if (wanted) return claims.in_force() < wanted;
-  return claims.Due(options.image_every_bytes);
-}
-
-void Replica::Impl::ClaimSoon() {
-  if (!started || appender == nullptr || ended() || claiming) return;
-  const ClaimsCore& claims = place().claims;
-  // Its claimant has gone.
-  bool over = kept != nullptr && !kept->writes && claims.in_force() != kept->claim;
-  if (over) DropKept();
-  if (kept != nullptr || !ClaimDue()) return;
-  claiming = true;
-  Duration spread = std::chrono::milliseconds(log.env().RandomBelow(kClaimSpreadMillis));
-  scheduler.StartTimer(scheduler.Now() + spread, [weak = weak_from_this()] {
-    Self self = weak.lock();
-    if (self == nullptr) return;
-    self->claiming = false;
-    if (self->ended() || !self->ClaimDue()) return;
-    self->claiming = true;
-    ImageClaim claim{self->id, self->options.image_every_bytes, self->wanted.has_value()};
-    auto claimed = [weak](const StatusOr<Lsn>&) {
-      if (Self self = weak.lock()) self->claiming = false;
-    };
-    self->AppendImageRecord(RecordKind::kClaim, EncodeClaim(claim), std::move(claimed));
-  });
-}
-
-bool Replica::Impl::TooMuchToReplay() const {
-  if (!started || !options.trim) return false;
-  const ClaimsCore& claims = place().claims;
-  const ClaimsCore::Claim* newest = claims.newest();
-  uint64_t covered = newest == nullptr ? uncovered_from : newest->commands;
-  uint64_t due = std::max(options.image_every_bytes, claims.image_bytes());
-  return claims.commands() - covered > std::max(kMostDue * due, kAlwaysRoom);
-}
-
-void Replica::Impl::AskForImage() {
-  Instant now = scheduler.Now();
-  if (!TooMuchToReplay() || now - image_heard < kAskAgain) return;
-  image_heard = now;
-  ImageClaim claim{id, options.image_every_bytes, true};
-  AppendImageRecord(RecordKind::kClaim, EncodeClaim(claim), [](const StatusOr<Lsn>&) {});
+  if (kept->elects) return Say(RecordKind::kHere, kept->claim);
+  kept->checks = true;
+  log.Spawn(CheckImage(shared_from_this(), kept));
 }
 
 void Replica::Impl::AppendImageRecord(RecordKind kind, std::string_view body,
@@ -181,18 +152,33 @@ Task<void> Replica::Impl::WriteImage(Self self, std::shared_ptr<Kept> kept) {
     co_await GiveWay(self, kept, began);
   }
   while (kept->under_way > 0 && self->kept == kept) co_await Look(self);
-  // Who has a state to compare has to say so first.
-  while (!kept->failed && self->kept == kept && !self->place().claims.Answered(kept->claim) &&
-         self->scheduler.Now() < kept->since + self->options.image_grace) {
-    co_await Look(self);
-  }
-  if (self->kept != kept) co_return;
-  if (!kept->failed) {
+  if (self->kept == kept && !kept->failed) {
     self->written = kept->claim;
     ImageEnd end{kept->claim, kept->source.chunks(), kept->source.sum()};
-    self->AppendImageRecord(RecordKind::kEnd, EncodeEnd(end), [](const StatusOr<Lsn>&) {});
+    self->AppendImageRecord(RecordKind::kEnd, EncodeEnd(end),
+                            [kept](const StatusOr<Lsn>& lsn) { kept->failed = !lsn.ok(); });
+    co_await AwaitVerdict(self, kept);
   }
-  self->DropKept();
+  if (self->kept == kept) self->DropKept();
+}
+
+// The writer approves its own image if no other replica judges it in time.
+Task<void> Replica::Impl::AwaitVerdict(Self self, std::shared_ptr<Kept> kept) {
+  while (self->kept == kept && !kept->failed && !kept->expected) co_await Look(self);
+  Instant ended = self->scheduler.Now();
+  while (self->kept == kept && !kept->failed) {
+    const ClaimsCore& claims = self->place().claims;
+    const ClaimsCore::Claim* claim = claims.Find(kept->claim);
+    if (claim == nullptr || claim->good) co_return;
+    if (self->place().diverged() && !kept->resolves) co_return;
+    // In format 1 a late `differs` would revoke the image after a trim has relied on it.
+    bool promised = kept->elects && claims.Answered(kept->claim);
+    if (promised && !self->ClaimIsAlive()) co_return;
+    Duration left = kept->resolves ? Duration(0) : ended + self->Grace() - self->scheduler.Now();
+    if (!promised && left <= Duration(0)) co_return self->Say(RecordKind::kGood, kept->claim);
+    Duration pause = promised ? kLook : std::min(left, kLook);
+    co_await Look(self, pause);
+  }
 }
 
 // Chunks follow each other with pauses: a command that is synced together with one waits for its
@@ -233,61 +219,17 @@ Task<void> Replica::Impl::CheckImage(Self self, std::shared_ptr<Kept> kept) {
 }
 
 void Replica::Impl::Judge() {
-  if (kept == nullptr || !kept->summed) return;
+  if (kept == nullptr || !kept->summed || !kept->expected) return;
   const ClaimsCore::Claim* claim = place().claims.Find(kept->claim);
-  if (claim != nullptr && !claim->sum) return;  // the end comes later
-  if (claim != nullptr) {
+  bool same = kept->expected == kept->source.sum();
+  // A verdict that decides nothing any more still tells the operator who agrees with whom.
+  bool approves = same && claim != nullptr && !claim->good;
+  if (!approves || !place().diverged()) {
     compared = kept->claim;
-    bool good = claim->sum == kept->source.sum();
-    Say(good ? RecordKind::kGood : RecordKind::kDiffers, kept->claim);
+    RecordKind differs = kept->elects ? RecordKind::kDiffers : RecordKind::kMismatch;
+    Say(same ? RecordKind::kGood : differs, kept->claim);
   }
   DropKept();
-}
-
-Task<void> Replica::Impl::TrimBehindImages(Self self) {
-  const ClaimsCore::Claim* second = self->place().claims.second();
-  if (second == nullptr) co_return;
-  // What failed comes with the next image.
-  StatusOr<Lsn> trimmed = co_await self->log.Trim(second->at);
-  (void)trimmed;
-}
-
-Task<Status> Replica::Impl::MakeImage(Self self, Instant deadline) {
-  if (self->reads_only()) {
-    co_return absl::FailedPreconditionError("the log is only read here");
-  }
-  Lsn from = self->place().position;
-  bool asked = false;
-  uint64_t seen = self->image_records;
-  Instant quiet_since = self->scheduler.Now();
-  auto refused = std::make_shared<Status>();
-  while (!self->ended()) {
-    const ClaimsCore::Claim* newest = self->place().claims.newest();
-    if (newest != nullptr && newest->at >= from) co_return absl::OkStatus();
-    if (!refused->ok() && !MayPass(*refused)) co_return *refused;
-    bool differs = self->differs && self->written && *self->written >= from;
-    if (differs) {
-      co_return absl::InternalError("another replica has a different state; see status()");
-    }
-    Instant now = self->scheduler.Now();
-    if (now >= deadline) co_return absl::DeadlineExceededError("no image is whole yet");
-    bool writes = self->kept != nullptr && self->kept->writes;
-    if (writes || self->image_records != seen) quiet_since = now;
-    seen = self->image_records;
-    std::optional<Lsn> in_force = self->place().claims.in_force();
-    bool made = in_force && *in_force >= from;
-    bool quiet = now - quiet_since >= kAskAgain + self->options.image_grace;
-    if (!writes && (quiet || (!asked && !made))) {
-      asked = true;
-      quiet_since = now;
-      ImageClaim claim{self->id, self->options.image_every_bytes, true};
-      auto claimed = [refused](const StatusOr<Lsn>& lsn) { *refused = lsn.status(); };
-      self->AppendImageRecord(RecordKind::kClaim, EncodeClaim(claim), std::move(claimed));
-    }
-    Status waited = co_await self->moved.Wait(std::min(deadline, now + kLook));
-    if (absl::IsCancelled(waited)) co_return waited;
-  }
-  co_return self->WhyEnded();
 }
 
 }  // namespace vlog::smr

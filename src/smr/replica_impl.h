@@ -16,15 +16,20 @@
 #include "smr/image_pieces.h"
 #include "smr/log_clock.h"
 #include "smr/replica.h"
+#include "smr/replica_state.h"
 #include "smr/retry.h"
 #include "smr/stored_turn.h"
 
 namespace vlog::smr {
 
 class ImageReader;
+struct Survey;
 
 // Thread rule: as Replica.
-struct Replica::Impl : std::enable_shared_from_this<Replica::Impl> {
+struct Replica::Impl : std::enable_shared_from_this<Replica::Impl>,
+                       ImageState,
+                       StoreState,
+                       ClockState {
   using Self = std::shared_ptr<Impl>;
 
   Impl(virtuallog::SharedLog& log, Machine& machine, ReplicaOptions options)
@@ -34,6 +39,8 @@ struct Replica::Impl : std::enable_shared_from_this<Replica::Impl> {
         options(options),
         stored(dynamic_cast<StoredMachine*>(&machine)),
         id(log.env().RandomId()),
+        watch(log.env().WatchEntries(log.name())),
+        directions{.self = id, .watch = watch.get()},
         applier(machine),
         clock(log.env()),
         reads(scheduler),
@@ -52,6 +59,30 @@ struct Replica::Impl : std::enable_shared_from_this<Replica::Impl> {
   // Up to where entries are applied, and committed if the machine has a store.
   const Place& place() const { return stored == nullptr ? applier.place() : published; }
   WallTime wakes() const { return stored == nullptr ? machine.wakes() : published_wakes; }
+
+  WallTime MachineNow() const { return {clock.Now().unix_millis - place().clock_offset}; }
+  void Warn(const std::string& what) const { log.env().Warn("log " + log.name() + ": " + what); }
+
+  // ---- starting, in replica_start.cc: nothing is changed before the checks have passed ----
+  static Task<Status> Prepare(Self self, Lsn tail);
+  static Task<StatusOr<StorePlace>> Open(Self self, Lsn tail);
+  // Whether the store's last record is in this log. False: it is trimmed.
+  static Task<StatusOr<bool>> CheckOrigin(Self self, RecordId last);
+  // Records the owner of an empty log, and returns the tail.
+  static Task<StatusOr<Lsn>> ClaimLog(Self self);
+  Status CheckOwner(const Owner& owner, const Survey& survey) const;
+  // Commands that a `skip` below `tail` names are not applied, and claims there are not answered.
+  void Foresee(const Survey& survey, Lsn tail);
+
+  // ---- what is checked now and then, in replica_upkeep.cc ----
+  void Upkeep();
+  static Task<Status> CheckClock(Self self);
+  static Task<void> CheckClockAgain(Self self);
+  Status CheckDowntime() const;
+  void WarnOfLead();
+  // Trims to the safe point, and asks for an image if somebody else has trimmed past it.
+  static Task<void> CheckTrim(Self self);
+  static Task<Status> TrimToSafePoint(Self self);
 
   // ---- the log ----
 
@@ -86,11 +117,8 @@ struct Replica::Impl : std::enable_shared_from_this<Replica::Impl> {
 
   // ---- a machine with a store: `applier` and machine belong to its thread ----
 
-  static Task<Status> Open(Self self, Lsn tail);
   // On the machine's thread: its rows, and the applier stands there.
   StatusOr<StorePlace> OpenStore();
-  // Whether it was this log whose entries the store holds.
-  static Task<Status> CheckOrigin(Self self, RecordId last);
   void StartTurn();
   void EndTurn(StoredTurn& turn, size_t bytes);
   void Publish(StorePlace stands);
@@ -108,52 +136,57 @@ struct Replica::Impl : std::enable_shared_from_this<Replica::Impl> {
   // others for an image. False: at a start nobody helped in time.
   static Task<StatusOr<bool>> PassHole(Self self);
   static Task<Status> Skip(Self self, Lsn to);
-  void OnLost(const Applied& applied);
+  // The state is invalid: the replica stops serving and starts again from the newest image.
+  void BeginRebuild(const char* why);
+  static Task<Status> Rebuild(Self self);
 
   // ---- images ----
 
   // Loads the newest image in [position, tail) and goes on behind it. False: there is none.
-  static Task<StatusOr<bool>> LoadImage(Self self, Lsn tail);
+  static Task<StatusOr<bool>> LoadImage(Self self, Lsn tail, const Survey* known = nullptr);
   // A machine in memory is given an image that is there as a whole, a store one in pieces while
   // they are read.
-  static Task<Status> Load(Self self, std::shared_ptr<ImageReader> image);
+  static Task<Status> Load(Self self, std::shared_ptr<ImageReader> image, const Survey* survey);
   static Task<Status> Replace(Self self, Place place, std::shared_ptr<ImageReader> image);
   struct Loading;
   // An error is that of the image.
   static Task<Status> Pour(Self self, std::shared_ptr<ImageReader> image,
                            std::shared_ptr<Loading> loading);
   void StartLoading(std::shared_ptr<Loading> loading);
-  // The state right behind a claim.
-  void Keep(const ImageWord& claim, ImageSource source);
+  void Keep(std::shared_ptr<Kept> frozen);
   void DropKept();
-  struct Kept;
   static Task<StatusOr<std::string>> NextChunk(Self self, std::shared_ptr<Kept> kept);
   // A record of an image was applied, just now.
   void OnImageRecord(const Applied& applied);
-  void OnClaim(const ImageWord& claim);
+  void OnClaim(const ImageWord& claim, bool resolves);
+  // Whether some replica still works on the open claim.
+  bool ClaimIsAlive() const;
   // Claims one if it is due, a moment later: all replicas see it at once.
   void ClaimSoon();
+  void Claim();
   bool ClaimDue();
   // A full disk takes trims but no data, and a trim needs an image, which is data: so commands end
   // before there is no room for one.
   bool TooMuchToReplay() const;
-  void AskForImage();
+  Duration Grace() const;
   void AppendImageRecord(RecordKind kind, std::string_view body, virtuallog::RecordDone done);
   void Say(RecordKind kind, Lsn claim);
   // The chunks and the end of the image that this replica has claimed.
   static Task<void> WriteImage(Self self, std::shared_ptr<Kept> kept);
+  static Task<void> AwaitVerdict(Self self, std::shared_ptr<Kept> kept);
   static Task<void> GiveWay(Self self, std::shared_ptr<Kept> kept, Instant began);
   // Until something has moved, or for a moment.
   static Task<void> Look(Self self, Duration longest = kLook);
   // Adds up this replica's own state, and compares it once the end is there.
   static Task<void> CheckImage(Self self, std::shared_ptr<Kept> kept);
   void Judge();
-  static Task<void> TrimBehindImages(Self self);
   static Task<Status> MakeImage(Self self, Instant deadline);
+  static Task<void> FinishImage(Self self, Instant deadline);
 
   // ---- proposals ----
 
   void Propose(RecordKind kind, std::string_view body, Done done);
+  void AppendProposal(RecordKind kind, std::string_view body, Done done);
   Status Refusal(RecordKind kind, std::string_view body) const;
   static Status Covered();
   // Whoever waits for what lies below the position and was not applied here.
@@ -179,6 +212,8 @@ struct Replica::Impl : std::enable_shared_from_this<Replica::Impl> {
   const ReplicaOptions options;
   StoredMachine* const stored;  // null: the state is in memory
   const ReplicaId id;
+  const std::unique_ptr<StepWatch> watch;
+  Directions directions;
   Applier applier;
   LogClock clock;
   std::unique_ptr<virtuallog::Appender> appender;  // null: the log is only read, or it ended
@@ -198,45 +233,14 @@ struct Replica::Impl : std::enable_shared_from_this<Replica::Impl> {
     Lsn tail;
   };
   std::optional<Checked> checked;  // the last tail check
-  async::TimerId wake_timer = 0;
-  std::optional<WallTime> woken_for;  // what the timer was started for
-  Instant ticked_at;
-  // A state right behind a claim that counts. There is one at most.
-  struct Kept {
-    Lsn claim;
-    Instant since;
-    ImageSource source;
-    bool writes;          // this replica made the claim
-    bool checks = false;  // or was the first to say that it has a state to compare
-    bool summed = false;  // all of `source` was read
-    int under_way = 0;    // chunks
-    bool failed = false;  // one of them, or the machine
-  };
-  std::shared_ptr<Kept> kept;
-  bool claiming = false;             // soon, or on its way
-  uint64_t image_records = 0;        // that were applied
-  Instant image_heard;               // when the last one was, or was asked for
-  std::optional<Lsn> wanted;         // somebody stands before a hole and asked for one there
-  std::optional<LostRange> hole;     // that this replica stands before, or stood last
-  std::vector<LostRange> void_here;  // what it has passed without applying it
-  uint64_t uncovered_from = 0;       // without any image: the bytes of commands at the start
-  std::optional<Lsn> written;        // the last image that this replica wrote or compared
-  std::optional<Lsn> compared;
-  bool differs = false;
-  // Of a machine with a store.
-  std::unique_ptr<env::Worker> worker;
-  std::unique_ptr<env::Worker> persister;
-  Status whole;  // of the machine's thread: else it holds what no Commit() has taken
-  Place published;
-  WallTime published_wakes{INT64_MAX};
-  bool turning = false;    // a turn is under way, or the state is replaced
-  bool opened = false;     // and an image loaded if there was one
-  bool load_first = true;  // at the start an image is better than what is there
-  bool must_load = false;  // what is there is no whole state
-  bool rewound = false;    // after an error of the store it stands at an earlier entry
-  uint64_t unpersisted = 0;
+
+  std::optional<LostRange> hole;   // that this replica stands before, or stood last
+  const char* rebuilds = nullptr;  // why it has to
+  Lsn replays_until;               // the tail at the last survey
+  bool opened = false;             // and an image loaded if there was one
+  bool rewound = false;            // it stands at an earlier entry than its reader
   Status halted;         // for now nothing is applied: the store fails, or entries are lost
-  bool started = false;  // what Start() waits for is applied; before that claims are passed by
+  bool started = false;  // what Start() waits for is applied; before that nothing is appended
   Status stopped;
   bool gone = false;
   async::Event moved;  // something was applied or told, or it ended

@@ -21,7 +21,7 @@ class FedImage final : public Image {
 StatusOr<StorePlace> ReplaceState(StoredMachine& machine, Applier& applier, StorePlace from,
                                   Place place, Image& image) {
   from.loading = true;  // a crash in between loads again
-  Status done = machine.Commit(EncodeRows(from));
+  Status done = machine.Commit(EncodeRows(from, from.place));
   if (done.ok()) done = machine.Persist();
   if (done.ok()) done = applier.Load(std::move(place), image);
   // Only its end tells whether it was whole, and a machine may not read so far.
@@ -32,7 +32,7 @@ StatusOr<StorePlace> ReplaceState(StoredMachine& machine, Applier& applier, Stor
   }
   VLOG_RETURN_IF_ERROR(done);
   StorePlace now{applier.place(), std::nullopt, false, machine.wakes()};
-  done = machine.Commit(EncodeRows(now));
+  done = machine.Commit(EncodeRows(now, from.place));
   if (done.ok()) done = machine.Persist();
   VLOG_RETURN_IF_ERROR(done);
   return now;
@@ -47,18 +47,26 @@ struct Replica::Impl::Loading {
   bool ended = false;  // and `result` may be read
 };
 
-Task<StatusOr<bool>> Replica::Impl::LoadImage(Self self, Lsn tail) {
+Task<StatusOr<bool>> Replica::Impl::LoadImage(Self self, Lsn tail, const Survey* known) {
   for (;;) {
-    StatusOr<FoundImage> found = co_await FindImage(self->log, self->place().position, tail);
+    // Any image will do for a state that is invalid.
+    bool any = self->must_load || self->rebuilds != nullptr;
+    StatusOr<Survey> found = known == nullptr ? Survey() : *known;
+    if (std::exchange(known, nullptr) == nullptr) {
+      Lsn from = any ? Lsn() : self->place().position;
+      found = co_await FindImage(self->log, from, tail);
+    }
     VLOG_CO_RETURN_IF_ERROR(found);
-    if (!*found && self->must_load) {
+    const ClaimsCore::Claim* newest = found->claims.newest();
+    if (newest == nullptr && self->must_load) {
       co_return absl::DataLossError(
           "an image was being loaded into the store, and the log has none any more; begin with an "
           "empty store");
     }
-    if (!*found) co_return false;
-    auto image = std::make_shared<ImageReader>(self->log, **found);
-    Status loaded = co_await Load(self, image);
+    if (newest == nullptr) co_return false;
+    self->Foresee(*found, tail);
+    auto image = std::make_shared<ImageReader>(self->log, *newest);
+    Status loaded = co_await Load(self, image, &*found);
     if (self->ended()) co_return self->WhyEnded();  // the machine may be gone too
     if (!image->trimmed()) {
       VLOG_CO_RETURN_IF_ERROR(loaded);
@@ -71,18 +79,24 @@ Task<StatusOr<bool>> Replica::Impl::LoadImage(Self self, Lsn tail) {
   ++self->stats.images_loaded;
   self->TellCovered();
   if (self->ended()) co_return self->WhyEnded();
-  self->clock.Reached(self->place().time);
+  self->image_time = self->place().machine_time();
+  self->clock.Reached(self->place().time, self->place().clock_offset);
   self->Progress();
   self->Apply();
   co_return true;
 }
 
-Task<Status> Replica::Impl::Load(Self self, std::shared_ptr<ImageReader> image) {
+Task<Status> Replica::Impl::Load(Self self, std::shared_ptr<ImageReader> image,
+                                 const Survey* survey) {
   StatusOr<Place> place = co_await image->ReadPlace();
   VLOG_CO_RETURN_IF_ERROR(place);
-  if (self->stored != nullptr) co_return co_await Replace(self, *std::move(place), image);
   if (self->ended()) co_return self->WhyEnded();
-  if (self->options.only_status) co_return self->applier.Reset(*std::move(place));
+  // The log may have got another owner in what this replica has missed.
+  Status owned = self->CheckOwner(survey->OwnerAfter(place->owner, place->position), Survey());
+  VLOG_CO_RETURN_IF_ERROR(owned);
+  if (self->stored != nullptr) co_return co_await Replace(self, *std::move(place), image);
+  if (self->options.only_status)
+    co_return self->applier.Reset(*std::move(place), /*from_image=*/true);
   LoadedImage whole;
   for (bool more = true; more;) {
     StatusOr<std::string> piece = co_await image->Next();

@@ -1,7 +1,7 @@
-// Replicas before entries that nobody can read any more. They are never applied as if empty.
+// Replicas before entries that nobody can read any more, which are never applied as if empty, and
+// replicas whose state an operator has made invalid.
 #include <algorithm>
 
-#include "smr/accept_loss.h"
 #include "smr/image_search.h"
 #include "smr/replica_impl.h"
 
@@ -24,10 +24,12 @@ Task<StatusOr<bool>> Replica::Impl::PassHole(Self self) {
     StatusOr<bool> passed = false;
     if (tail.ok()) passed = co_await LoadImage(self, *tail);
     if (!passed.ok() || *passed) co_return passed;
-    if (tail.ok()) passed = co_await IsVoid(self->log, hole, *tail);
-    VLOG_CO_RETURN_IF_ERROR(passed);
+    StatusOr<Survey> later = Survey();
+    if (tail.ok()) later = co_await SurveyAll(self->log, hole.to, *tail);
+    VLOG_CO_RETURN_IF_ERROR(later);
     if (self->ended()) break;
-    if (*passed) {
+    if (later->lost.Covers(hole)) {
+      self->Foresee(*later, *tail);
       Status skipped = co_await Skip(self, hole.to);
       VLOG_CO_RETURN_IF_ERROR(skipped);
       co_return true;
@@ -45,45 +47,56 @@ Task<StatusOr<bool>> Replica::Impl::PassHole(Self self) {
 }
 
 Task<Status> Replica::Impl::Skip(Self self, Lsn to) {
-  self->void_here.push_back(*self->hole);
   if (self->stored == nullptr) {
     self->applier.Skip(to);
     co_return absl::OkStatus();
   }
-  absl::AnyInvocable<Status()> skip = [self, to, ranges = self->void_here] {
+  absl::AnyInvocable<Status()> skip = [self, to] {
+    Place before = self->applier.place();
     self->applier.Skip(to);
     StorePlace stands{self->applier.place(), std::nullopt};
-    stands.skipped = ranges;  // it may meet the operator's word only in its next life
-    self->whole = self->stored->Commit(EncodeRows(stands));
+    self->whole = self->stored->Commit(EncodeRows(stands, before));
     return self->whole;
   };
   Status skipped = co_await self->worker->Call<Status>(std::move(skip));
   if (self->ended()) co_return self->WhyEnded();
   if (!skipped.ok()) co_return skipped;
   StorePlace stands{self->published, std::nullopt, false, self->published_wakes};
+  stands.place.passed.Add({stands.place.position, to});
   stands.place.position = to;
   self->Publish(std::move(stands));
   co_return absl::OkStatus();
 }
 
-void Replica::Impl::OnLost(const Applied& applied) {
-  if (!applied.lost) return;
-  if (*applied.image == RecordKind::kWanted) {
-    // He asks again and again, and another claim would end the image that is on its way.
-    bool comes = place().claims.in_force() >= applied.lost->to &&
-                 scheduler.Now() - image_heard < kAskAboutLossAgain + options.image_grace;
-    if (!comes) wanted = place().position;
-    return;
+void Replica::Impl::BeginRebuild(const char* why) {
+  rebuilds = why;
+  rewound = true;
+  memory.clear();
+  Halt(absl::UnavailableError(absl::StrCat("it loads a snapshot, because ", why)));
+  TellAll(absl::UnknownError("perhaps in the log; " + Message(halted)));
+}
+
+Task<Status> Replica::Impl::Rebuild(Self self) {
+  const char* why = self->rebuilds;
+  Status rebuilding = self->halted;
+  StatusOr<Lsn> tail = co_await self->log.CheckTail();
+  if (MayPass(tail.status())) co_return co_await self->scheduler.Sleep(kLook);
+  VLOG_CO_RETURN_IF_ERROR(tail);
+  StatusOr<bool> loaded = co_await LoadImage(self, *tail);
+  // StoreFails() has taken over, and the record that asked for this comes again.
+  if (self->halted != rebuilding) self->rebuilds = nullptr;
+  VLOG_CO_RETURN_IF_ERROR(loaded);
+  if (!*loaded) {
+    co_return absl::FailedPreconditionError(absl::StrCat(
+        "at entry ", self->place().position.value(), " ", why,
+        ", and the log has no snapshot: start it again, a machine with a store with an empty one"));
   }
-  auto covers = [&](const LostRange& passed) {
-    return passed.from <= applied.lost->from && passed.to >= applied.lost->to;
-  };
-  if (std::any_of(void_here.begin(), void_here.end(), covers)) return;
-  // It knows what the others never will.
-  Stop(absl::FailedPreconditionError(
-      absl::StrCat("the entries [", applied.lost->from.value(), ", ", applied.lost->to.value(),
-                   ") are void by an operator's word, and this replica has applied them: start it "
-                   "again, a machine with a store with an empty one")));
+  self->Warn(absl::StrCat("this replica has loaded a snapshot, because ", why));
+  ++self->stats.rebuilds;
+  self->rebuilds = nullptr;
+  self->halted = absl::OkStatus();
+  self->moved.NotifyAll();
+  co_return absl::OkStatus();
 }
 
 }  // namespace vlog::smr

@@ -45,7 +45,7 @@ Task<void> Replica::Impl::Check(Self self) {
     if (round == nullptr) break;
     // As fresh as a check, and it tells the time.
     bool told = false;
-    if (self->wakes() <= self->clock.Now()) told = co_await Tick(self);
+    if (self->wakes() <= self->MachineNow()) told = co_await Tick(self);
     if (told) continue;
     Instant began = self->log.env().NowWithSleep();
     StatusOr<Lsn> tail = co_await self->log.CheckTail();
@@ -74,11 +74,11 @@ Task<bool> Replica::Impl::Tick(Self self) {
 
 void Replica::Impl::WakeLater() {
   WallTime wakes = this->wakes();
-  if (appender == nullptr || ended() || wakes == woken_for) return;
+  if (appender == nullptr || !started || ended() || wakes == woken_for) return;
   woken_for = wakes;
   if (wake_timer != 0) scheduler.CancelTimer(std::exchange(wake_timer, 0));
   if (wakes.unix_millis == INT64_MAX) return;
-  WallTime now = clock.Now();
+  WallTime now = MachineNow();
   int64_t millis = 0;
   if (wakes > now) millis = std::min(wakes.unix_millis - now.unix_millis, kLongestTimerMillis);
   StartWakeTimer(scheduler.Now() + std::chrono::milliseconds(millis));
@@ -92,7 +92,7 @@ void Replica::Impl::StartWakeTimer(Instant when) {
     if (self == nullptr || self->ended()) return;
     self->wake_timer = 0;
     self->woken_for.reset();
-    bool due = self->wakes() <= self->clock.Now();
+    bool due = self->wakes() <= self->MachineNow();
     if (due) self->ticked_at = self->scheduler.Now();
     // Entries that wait to be applied tell the time as well.
     if (due && self->caught_up) {

@@ -1,6 +1,7 @@
 // Replicas whose machine has a store of its own and a thread for it.
 #include <algorithm>
 
+#include "smr/catch_all.h"
 #include "smr/replica_impl.h"
 
 namespace vlog::smr {
@@ -26,48 +27,13 @@ StatusOr<StorePlace> Replica::Impl::OpenStore() {
   return stands;
 }
 
-Task<Status> Replica::Impl::Open(Self self, Lsn tail) {
-  if (self->ended()) co_return self->WhyEnded();
-  absl::AnyInvocable<StatusOr<StorePlace>()> open = [self] { return self->OpenStore(); };
-  StatusOr<StorePlace> stored = co_await self->worker->Call<StatusOr<StorePlace>>(std::move(open));
-  if (!stored.ok()) co_return Annotate(stored.status(), "the machine's store");
-  if (self->ended()) co_return self->WhyEnded();
-  Lsn position = stored->place.position;
-  if (position > tail) {
-    co_return absl::FailedPreconditionError(
-        absl::StrCat("the store stands at entry ", position.value(), ", the log ends at ",
-                     tail.value(), ": it belongs to another log"));
-  }
-  self->Publish(*stored);
-  self->void_here = stored->skipped;
-  self->load_first = stored->loading || position == Lsn();
-  self->must_load = stored->loading;
-  if (!stored->last || stored->loading) co_return absl::OkStatus();
-  co_return co_await CheckOrigin(self, *stored->last);
-}
-
-Task<Status> Replica::Impl::CheckOrigin(Self self, RecordId last) {
-  std::unique_ptr<virtuallog::Reader> reader =
-      self->log.NewReader(Lsn(self->published.position.value() - 1));
-  StatusOr<virtuallog::ReadItem> item = absl::UnavailableError("not read yet");
-  while (!item.ok() && (MayPass(item.status())) && !self->ended()) {
-    item = co_await reader->Next(self->scheduler.Now() + kRetry);
-  }
-  VLOG_CO_RETURN_IF_ERROR(item);
-  bool same = item->gap || item->runs.front().first_id == last;  // what is trimmed cannot tell
-  if (same) co_return absl::OkStatus();
-  co_return absl::FailedPreconditionError(absl::StrCat("the store belongs to another log: entry ",
-                                                       self->published.position.value() - 1,
-                                                       " is not the one that it applied last"));
-}
-
 Task<Status> Replica::Impl::Visit(Self self, absl::AnyInvocable<void()> visit) {
+  if (self->stored == nullptr) co_return CatchAll("the read", [&] { visit(); });
   if (self->worker == nullptr) co_return self->WhyEnded();
   absl::AnyInvocable<Status()> call = [self, visit = std::move(visit)]() mutable {
     // The turn behind which it has waited may have failed.
     if (!self->whole.ok()) return Annotate(self->whole, "the machine's store");
-    visit();
-    return absl::OkStatus();
+    return CatchAll("the read", [&] { visit(); });
   };
   co_return co_await self->worker->Call<Status>(std::move(call));
 }
@@ -75,11 +41,11 @@ Task<Status> Replica::Impl::Visit(Self self, absl::AnyInvocable<void()> visit) {
 void Replica::Impl::Publish(StorePlace stands) {
   published = std::move(stands.place);
   published_wakes = stands.wakes;
-  clock.Reached(published.time);
+  clock.Reached(published.time, published.clock_offset);
 }
 
 void Replica::Impl::StartTurn() {
-  if (turning || must_load || ended() || !halted.ok()) return;
+  if (turning || must_load || !opened || ended() || !halted.ok()) return;
   auto turn = std::make_shared<StoredTurn>();
   Lsn next = place().position;
   size_t bytes = 0;
@@ -92,6 +58,8 @@ void Replica::Impl::StartTurn() {
   }
   if (turn->runs.empty()) return;
   if (appender != nullptr) turn->own = appender->writer();
+  turn->directions = directions;
+  turn_began = scheduler.Now();
   turning = true;
   Self self = shared_from_this();
   auto run = [self, turn] {
@@ -104,6 +72,8 @@ void Replica::Impl::StartTurn() {
 void Replica::Impl::EndTurn(StoredTurn& turn, size_t bytes) {
   turning = false;
   if (ended()) return;
+  if (absl::IsInternal(turn.stopped)) return Stop(turn.stopped);
+  apply_time += scheduler.Now() - turn_began;
   ++(turn.committed.ok() ? stats.commits : stats.failed_commits);
   if (!turn.committed.ok()) return StoreFails(turn.committed);
   stats.applied += turn.stored.place.position - published.position;
@@ -116,8 +86,9 @@ void Replica::Impl::EndTurn(StoredTurn& turn, size_t bytes) {
     if (ended()) return;
   }
   if (!turn.stopped.ok()) return Stop(turn.stopped);
+  if (turn.rebuild != nullptr) return BeginRebuild(turn.rebuild);
   unpersisted += bytes;
-  bool claimed = !turn.images.empty() && turn.images.back().claim_counts;
+  bool claimed = !turn.images.empty() && turn.images.back().claim_counts();
   if (unpersisted >= kPersistBytes || claimed) Persist();
   Progress();
   StartTurn();

@@ -9,10 +9,11 @@ constexpr char kPlaceRow[] = "place";
 constexpr char kLastRow[] = "last";
 constexpr char kLoadingRow[] = "loading";
 constexpr char kSkippedRow[] = "skipped";
+constexpr char kMismatchRow[] = "mismatch";
 
 }  // namespace
 
-Rows EncodeRows(const StorePlace& stored) {
+Rows EncodeRows(const StorePlace& stored, const Place& before) {
   Rows rows;
   rows[kPlaceRow] = EncodePlace(stored.place);
   std::string& last = rows[kLastRow];
@@ -21,9 +22,21 @@ Rows EncodeRows(const StorePlace& stored) {
     PutFixed(&last, stored.last->seq.value());
   }
   rows[kLoadingRow] = stored.loading ? "yes" : "";
-  for (const LostRange& range : stored.skipped) {
-    PutFixed(&rows[kSkippedRow], range.from.value());
-    PutFixed(&rows[kSkippedRow], range.to.value());
+  const Place& place = stored.place;
+  if (place.passed != before.passed) {
+    std::string& row = rows[kSkippedRow];
+    for (const LostRange& range : place.passed.all()) row += EncodeRange(range);
+  }
+  if (place.mismatch != before.mismatch) {
+    std::string& row = rows[kMismatchRow];
+    if (place.mismatch) PutFixed(&row, place.mismatch->value());
+  }
+  for (const auto& [key, piece] : before.parts.pieces()) {
+    if (!place.parts.pieces().contains(key)) rows[key] = "";
+  }
+  for (const auto& [key, piece] : place.parts.pieces()) {
+    auto old = before.parts.pieces().find(key);
+    if (old == before.parts.pieces().end() || old->second != piece) rows[key] = *piece;
   }
   return rows;
 }
@@ -46,19 +59,26 @@ StatusOr<StorePlace> DecodeRows(const Rows& rows) {
   }
   auto loading = rows.find(kLoadingRow);
   stored.loading = loading != rows.end() && !loading->second.empty();
-  auto skipped = rows.find(kSkippedRow);
-  if (skipped == rows.end()) return stored;
-  for (Decoder in(skipped->second); !in.done();) {
-    stored.skipped.push_back({Lsn(in.Fixed<uint64_t>()), Lsn(in.Fixed<uint64_t>())});
-    if (!in.ok()) return absl::DataLossError("a row of the replica's is damaged");
+  for (const auto& [key, row] : rows) {
+    Decoder in(row);
+    bool valid = true;
+    while (key == kSkippedRow && in.ok() && !in.done()) {
+      stored.place.passed.Add({Lsn(in.Fixed<uint64_t>()), Lsn(in.Fixed<uint64_t>())});
+    }
+    if (row.empty()) continue;
+    if (key == kMismatchRow) stored.place.mismatch = Lsn(in.Fixed<uint64_t>());
+    if (key.starts_with(HeldParts::kKeyPrefix)) valid = stored.place.parts.Restore(key, row);
+    if (!valid || !in.ok()) return absl::DataLossError("a row of the replica's is damaged");
   }
   return stored;
 }
 
 void RunTurn(Applier& applier, StoredMachine& machine, StoredTurn& turn) {
+  applier.Direct(turn.directions);
+  const Place before = applier.place();
   std::optional<RecordId> last;
   bool wanted = false;  // the state right here
-  while (!turn.runs.empty() && turn.stopped.ok() && !wanted) {
+  while (!turn.runs.empty() && turn.stopped.ok() && turn.rebuild == nullptr && !wanted) {
     virtuallog::RecordRun& run = turn.runs.front();
     uint64_t done_before = applier.position() - run.begin;
     RecordCursor records(run.body.view());
@@ -67,18 +87,21 @@ void RunTurn(Applier& applier, StoredMachine& machine, StoredTurn& turn) {
     for (; applier.position() < run.end && !wanted && records.Next(); record.seq += 1) {
       StatusOr<Applied> entry = applier.Apply(records.payload());
       turn.stopped = entry.status();
-      if (!entry.ok()) break;
+      if (entry.ok()) turn.rebuild = entry->rebuild;
+      if (!entry.ok() || turn.rebuild != nullptr) break;
       last = record;
-      wanted = entry->claim_counts;
-      if (record.writer == turn.own) {
-        turn.told.emplace_back(record.seq, std::move(entry->result).value_or(std::string()));
-      }
+      wanted = entry->claim_counts();
+      if (record.writer == turn.own) turn.told.emplace_back(record.seq, entry->TakeAnswer());
       if (entry->image) turn.images.push_back(*std::move(entry));
     }
     if (applier.position() >= run.end) turn.runs.pop_front();
   }
+  if (absl::IsInternal(turn.stopped)) {
+    turn.committed = turn.stopped;
+    return;
+  }
   turn.stored = {applier.place(), last, false, machine.wakes()};
-  if (last) turn.committed = machine.Commit(EncodeRows(turn.stored));
+  if (last) turn.committed = machine.Commit(EncodeRows(turn.stored, before));
 }
 
 }  // namespace vlog::smr

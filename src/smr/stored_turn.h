@@ -20,22 +20,23 @@ struct StorePlace {
   std::optional<RecordId> last;  // the record right below it: a store belongs to one log
   bool loading = false;          // an image was about to replace the state, and may have in part
   WallTime wakes = {INT64_MAX};  // the machine's; no row
-  std::vector<LostRange> skipped =
-      {};  // lost, and passed as void; if empty, its row stays as it is
 };
-Rows EncodeRows(const StorePlace& stored);
+// The rows that differ from those of `before`, and those that always do.
+Rows EncodeRows(const StorePlace& stored, const Place& before);
 // kDataLoss: malformed; kFailedPrecondition: a newer program wrote them.
 StatusOr<StorePlace> DecodeRows(const Rows& rows);
 
 struct StoredTurn {
   std::deque<virtuallog::RecordRun> runs;  // in; afterwards what is left of them
-  WriterId own;                            // whose commands are answered
+  Directions directions;
+  WriterId own;  // whose commands are answered
 
-  std::vector<std::pair<SeqNo, std::string>> told;
+  std::vector<std::pair<SeqNo, StatusOr<std::string>>> told;
   std::vector<Applied> images;  // the records of images; the turn ends behind a claim that counts
   StorePlace stored;
-  Status stopped;    // an entry that this program does not know
-  Status committed;  // else nothing of all this counts
+  const char* rebuild = nullptr;  // as in Applied
+  Status stopped;                 // as Applier::Apply(); after an exception nothing is committed
+  Status committed;               // else nothing of all this counts
 };
 
 // REQUIRES: the runs follow the applier's position.

@@ -3,6 +3,7 @@
 #include <array>
 #include <memory>
 
+#include "absl/strings/match.h"
 #include "harness/run_task.h"
 #include "kv/server/server.h"
 #include "testing/cluster_faults.h"
@@ -119,7 +120,9 @@ class KvSim {
     if (!serves.ok()) {
       bool passes = absl::IsUnavailable(serves.status()) || absl::IsUnknown(serves.status()) ||
                     absl::IsDeadlineExceeded(serves.status());
-      if (passes) return Start(number);
+      if (passes || absl::StrContains(Message(serves.status()), "synchronize the clocks")) {
+        return Start(number);
+      }
       verdict_.Fail("a server ends: " + serves.status().ToString());
     } else if (*serves && !swapping_[number]) {
       swapping_[number] = true;

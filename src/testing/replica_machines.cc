@@ -1,5 +1,6 @@
 #include "testing/replica_machines.h"
 
+#include <stdexcept>
 #include "base/coding.h"
 #include "base/crc64.h"
 
@@ -15,6 +16,7 @@ std::string Encode(const JudgedState& state) {
   PutFixed(&encoded, state.end.value());
   PutFixed(&encoded, state.sum);
   PutFixed(&encoded, state.version);
+  PutFixed(&encoded, state.unjudged);
   return encoded;
 }
 
@@ -24,6 +26,7 @@ StatusOr<JudgedState> Decode(std::string_view encoded) {
   state.end = Lsn(in.Fixed<uint64_t>());
   state.sum = in.Fixed<uint64_t>();
   state.version = in.Fixed<uint32_t>();
+  state.unjudged = in.Fixed<uint64_t>();
   if (!in.ok()) return absl::DataLossError("cut off");
   return state;
 }
@@ -32,6 +35,12 @@ StatusOr<JudgedState> Decode(std::string_view encoded) {
 
 std::string JudgedMachine::Judge(const smr::Entry& entry, uint32_t version, JudgedState* state) {
   std::string command(entry.command);
+  if (command == kNondeterministicCommand || command == kPoisonCommand) {
+    state->unjudged += command == kPoisonCommand ? 1 : quirks_.noise;
+    if (command != kPoisonCommand || !quirks_.throws) return "";
+    threw_at_ = entry.lsn;
+    throw std::runtime_error("poison");
+  }
   std::string result;
   PutFixed(&result, entry.lsn.value());
   state->end = entry.lsn + 1;

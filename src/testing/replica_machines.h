@@ -16,6 +16,18 @@ struct JudgedState {
   Lsn end;               // right behind the last command
   uint64_t sum = 0;      // of all commands, their places, and the rules that were in force
   uint32_t version = 0;  // of the rules at the last command
+  // What the two commands below have done. The judge does not see it, but images hold it.
+  uint64_t unjudged = 0;
+};
+
+inline constexpr char kNondeterministicCommand[] = "depends on the replica";
+inline constexpr char kPoisonCommand[] = "throws in some programs";
+
+// How one program differs from the others.
+struct MachineQuirks {
+  std::string name = "judged";
+  uint64_t noise = 0;   // what kNondeterministicCommand adds
+  bool throws = false;  // at kPoisonCommand
 };
 
 class JudgedMachine {
@@ -28,6 +40,9 @@ class JudgedMachine {
   virtual JudgedState state() const = 0;
 
   uint32_t knows() const { return knows_; }
+  void set_quirks(MachineQuirks quirks) { quirks_ = std::move(quirks); }
+  const MachineQuirks& quirks() const { return quirks_; }
+  std::optional<Lsn> threw_at() const { return threw_at_; }
   uint64_t loaded() const { return loaded_; }  // images
 
  protected:
@@ -39,6 +54,8 @@ class JudgedMachine {
  private:
   MachineJudge& judge_;
   const uint32_t knows_;
+  MachineQuirks quirks_;
+  std::optional<Lsn> threw_at_;
   uint64_t loaded_ = 0;
 };
 
@@ -52,6 +69,7 @@ class MachineInMemory final : public JudgedMachine, public smr::SmallMachine {
   std::string Save() const override;
   Status Restore(std::string_view saved) override;
   uint32_t known_version() const override { return knows(); }
+  std::string name() const override { return quirks().name; }
 
  private:
   JudgedState state_;
@@ -69,6 +87,7 @@ class MachineWithStore final : public JudgedMachine, public smr::StoredMachine {
   std::unique_ptr<smr::Image> Freeze() override { return map_.Freeze(); }
   Status Load(smr::Image& image) override;
   uint32_t known_version() const override { return knows(); }
+  std::string name() const override { return quirks().name; }
   StatusOr<smr::Rows> Open() override { return map_.Open(); }
   Status Commit(const smr::Rows& changed) override { return map_.Commit(changed); }
   Status Persist() override { return map_.Persist(); }

@@ -12,7 +12,6 @@ namespace {
 using std::chrono::milliseconds;
 using std::chrono::seconds;
 
-constexpr char kMachineLog[] = "machine";
 constexpr int kWorkers = 3;
 constexpr size_t kCommandBytes = 60;
 
@@ -37,7 +36,9 @@ ReplicaProcess::ReplicaProcess(NodeWorld& nodes, const std::string& host, uint64
       host_(host),
       judge_(judge),
       counts_(counts),
-      machine_(NewMachine(judge, program)) {}
+      machine_(NewMachine(judge, program)) {
+  machine_->set_quirks(program.quirks);
+}
 
 ReplicaProcess::~ReplicaProcess() {
   Crash();

@@ -12,10 +12,13 @@
 
 namespace vlog::testing {
 
+inline constexpr char kMachineLog[] = "machine";
+
 // What runs in the process.
 struct ReplicaProgram {
   uint32_t knows = 0;                  // rules up to this version
   env::SimDiskImage* store = nullptr;  // null: its state is in memory
+  MachineQuirks quirks = {};
 };
 
 struct ReplicaCounts {
@@ -40,6 +43,7 @@ class ReplicaProcess : public LogProcess {
   Task<Status> FinalCheck();
 
   const JudgedMachine& machine() const { return *machine_; }
+  smr::Replica& replica() { return *replica_; }
   bool started() const { return replica_ != nullptr; }
   smr::ReplicaStatus status() const { return replica_->status(); }
 

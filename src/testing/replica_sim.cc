@@ -2,8 +2,10 @@
 
 #include <memory>
 
+#include "absl/strings/match.h"
 #include "harness/run_task.h"
 #include "testing/cluster_faults.h"
+#include "testing/replica_mistakes.h"
 #include "testing/replica_process.h"
 
 namespace vlog::testing {
@@ -21,6 +23,7 @@ class ReplicaSim {
       : scenario_(scenario),
         nodes_(seed, kReplicaNodes),
         faults_(nodes_, scenario_, verdict_.faults) {
+    if (scenario.mistakes) mistakes_.emplace(nodes_, processes_, verdict_, seed % 4 < 2);
     if (seed % 2 == 0) return;  // their states are in memory
     for (auto& store : stores_) store = std::make_unique<env::SimDiskImage>(world());
   }
@@ -63,12 +66,25 @@ class ReplicaSim {
     processes_[number].reset();
     ReplicaProgram program;
     program.knows = oldest_ + static_cast<uint32_t>(world().RandomBelow(newest_ - oldest_ + 1));
+    if (mistakes_) program.quirks = mistakes_->QuirksOf(number);
     if (stores_[number] != nullptr) {
       stores_[number]->Crash();
       program.store = stores_[number].get();
     }
     processes_[number] =
         std::make_unique<ReplicaProcess>(nodes_, host, kReplicaNodes, judge_, counts_, program);
+    if (mistakes_) mistakes_->OnStart(number);
+  }
+
+  // False: the replica had no reason to end.
+  bool Restart(size_t number, const Status& why) {
+    if (!mistakes_ || !mistakes_->Excuses(*processes_[number], why)) return false;
+    if (stores_[number] != nullptr && !processes_[number]->machine().threw_at()) {
+      processes_[number].reset();  // it asks for an empty store
+      stores_[number] = std::make_unique<env::SimDiskImage>(world());
+    }
+    Start(number);
+    return true;
   }
   void Count(size_t number) {
     const auto& process = processes_[number];
@@ -103,14 +119,21 @@ class ReplicaSim {
     if (!working.ok()) {
       bool passes = absl::IsUnavailable(working.status()) || absl::IsUnknown(working.status()) ||
                     absl::IsDeadlineExceeded(working.status());
-      if (passes) return Start(number);
+      if (passes || absl::StrContains(Message(working.status()), "synchronize the clocks")) {
+        return Start(number);
+      }
+      if (Restart(number, working.status())) return;
       verdict_.Fail("a replica cannot start: " + working.status().ToString());
       return;
     }
     if (*working && !before) process.Work(scenario_.kinds);
     if (!*working) return;
     smr::ReplicaStatus status = process.status();
-    if (!status.stopped.ok()) verdict_.Fail("a replica stopped: " + status.stopped.ToString());
+    bool rebuilds = mistakes_ && absl::IsUnavailable(status.stopped);
+    if (!status.stopped.ok() && !rebuilds && !Restart(number, status.stopped)) {
+      verdict_.Fail("a replica stopped: " + status.stopped.ToString());
+    }
+    if (mistakes_) return mistakes_->Observe(status);
     if (status.differs) verdict_.Fail("equal states have different images");
   }
 
@@ -126,14 +149,44 @@ class ReplicaSim {
       world().Pause(processes_[victim]->env->life(), world().now() + sleep);
     }
     if (world().Chance(0.2)) Upgrade();
+    if (mistakes_) mistakes_->Turn();
     if (scenario_.clock_jumps && world().Chance(0.1)) {
       processes_[victim]->env->SetWallClockError(RandomClockError(world()));
       ++verdict_.faults["client clock jump"];
     }
   }
 
+  void Settle() {
+    mistakes_->Calm();
+    Instant limit = world().now() + kReplicaLimit;
+    for (uint64_t step = 0; Fine() && !mistakes_->settled(); ++step) {
+      if (step % 100 == 0) mistakes_->Turn();
+      for (size_t i = 0; i < kReplicas; ++i) Advance(i);
+      if (!world().Step() || world().now() > limit) {
+        verdict_.Fail("the replicas do not agree after the repairs");
+      }
+    }
+    for (auto& process : processes_) process.reset();
+    if (Fine() && StartIdle(0)) mistakes_->ForceTrim();
+  }
+
+  bool StartIdle(size_t number) {
+    Start(number);
+    ReplicaProcess& process = *processes_[number];
+    auto started = [&] {
+      StatusOr<bool> advanced = process.Advance();
+      return !advanced.ok() || *advanced;
+    };
+    world().RunUntil(started, world().now() + kReplicaLimit);
+    StatusOr<bool> advanced = process.Advance();
+    if (advanced.ok() && *advanced) return true;
+    verdict_.Fail("a replica does not start after healing: " + advanced.status().ToString());
+    return false;
+  }
+
   void Heal() {
     faults_.Heal();
+    if (mistakes_) Settle();
     for (size_t i = 0; i < kReplicas; ++i) Count(i);
     for (auto& process : processes_) process.reset();
     if (!nodes_.AwaitJoined()) {
@@ -142,18 +195,8 @@ class ReplicaSim {
     }
     nodes_.RunFor(kReplicaRecovery);
     for (size_t i = 0; i < kReplicas && Fine(); ++i) {
-      Start(i);
+      if (!StartIdle(i)) return;
       ReplicaProcess& process = *processes_[i];
-      auto started = [&] {
-        StatusOr<bool> advanced = process.Advance();
-        return !advanced.ok() || *advanced;
-      };
-      world().RunUntil(started, world().now() + kReplicaLimit);
-      StatusOr<bool> advanced = process.Advance();
-      if (!advanced.ok() || !*advanced) {
-        verdict_.Fail("a replica does not start after healing: " + advanced.status().ToString());
-        return;
-      }
       std::optional<Status> checked =
           RunTask(world(), *process.env, process.FinalCheck(), kReplicaLimit);
       if (!checked || !checked->ok()) {
@@ -171,6 +214,7 @@ class ReplicaSim {
   ReplicaCounts counts_;
   std::array<std::unique_ptr<env::SimDiskImage>, kReplicas> stores_;  // null: states in memory
   std::array<std::unique_ptr<ReplicaProcess>, kReplicas> processes_;
+  std::optional<ReplicaMistakes> mistakes_;
   // Versions of the rules that a program may know as its last.
   uint32_t oldest_ = 0;
   uint32_t newest_ = 0;

@@ -117,6 +117,15 @@ std::vector<SimScenario> Clusters() {
   replicas.expected_faults = {
       "crash",   "client crash", "client asleep", "image loaded", "image loaded into a store",
       "upgraded"};
+  SimScenario mistakes = replicas;
+  mistakes.name = "replica-mistakes";
+  mistakes.about = "'replicas' with wrong clocks, divergence, poison entries, strangers and trims";
+  mistakes.mistakes = true;
+  mistakes.clock_jumps = false;
+  mistakes.steps_a_life = 15'000;
+  mistakes.expected_faults = {
+      "wrong clock",   "nondeterministic replica", "divergence resolved", "throwing entry",
+      "entry skipped", "second machine refused",   "manual trim",         "forced trim"};
   SimScenario kv = replicas;
   kv.name = "kv";
   kv.about = "vlog-kv servers on 'cluster-kinds', with a consistency check of every key";
@@ -125,6 +134,7 @@ std::vector<SimScenario> Clusters() {
   all.push_back(std::move(sealed));
   all.push_back(std::move(secure));
   all.push_back(std::move(replicas));
+  all.push_back(std::move(mistakes));
   if (kSimulatesKv) all.push_back(std::move(kv));
   return all;
 }

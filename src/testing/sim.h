@@ -42,6 +42,7 @@ struct SimScenario {
   // Fault counters that must be above zero over all seeds of a run.
   std::vector<std::string> expected_faults;
   // Nodes have them and take both kinds of clients; then all clients get one; then it is required.
+  bool mistakes = false;  // of replicas and their operators, see replica_mistakes.h
   bool certificates = false;
 };
 

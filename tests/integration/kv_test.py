@@ -9,8 +9,10 @@ redis-benchmark, a client library) is skipped and said.
 import os
 import random
 import re
+import resource
 import shutil
 import signal
+import struct
 import subprocess
 import sys
 import threading
@@ -22,7 +24,7 @@ sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 sys.path.insert(0, os.path.join(sys.path[0], "..", "..", "tools"))
 
 import vlogd_test  # noqa: E402
-from kv_servers import Client, Refused, Server, says  # noqa: E402
+from kv_servers import Client, Refused, Server, request, says  # noqa: E402
 from partitions import Partitions  # noqa: E402
 from vlogd_test import PATIENCE, environment, poll  # noqa: E402
 
@@ -159,6 +161,74 @@ class Kv(vlogd_test.Vlogd):
         for _ in range(6000):
             client.send("EVAL", "for i = 1, 150000 do end return redis.call('incr', 'x')", 0)
         self.assertEqual([client.read() for _ in range(6000)], list(range(1, 6001)))
+
+    def test_a_pipeline_may_be_sent_before_any_reply_is_read(self) -> None:
+        """As redis-py does."""
+        client = Client(self.alone().port)
+        self.addCleanup(client.close)
+        client.ask("SET", "k" * 60, "v" * 100)
+        client.socket.sendall(request("GET", "k" * 60) * 400_000)
+        self.assertEqual({str(client.read()) for _ in range(400_000)}, {"v" * 100})
+
+    def test_requests_of_64_mib_maxmemory_and_save(self) -> None:
+        """All of it outlives a restart."""
+        server = self.alone()
+        client = Client(server.port)
+        self.assertEqual(client.ask("LASTSAVE"), 0)
+        self.assertEqual(client.ask("SET", "large", "x" * (64 << 20)), "OK")
+        self.assertRaisesRegex(Refused, "64 MiB", client.ask, "SET", "large", "x" * (65 << 20))
+        client.ask("MULTI")
+        client.ask_all([request("SET", key, "y" * 1000) for key in range(3000)])
+        self.assertEqual(client.ask("EXEC"), ["OK"] * 3000)
+        self.assertEqual(client.ask("CONFIG", "SET", "maxmemory", "10mb"), "OK")
+        self.assertEqual(client.ask("SAVE"), "OK")
+        self.assertIn("rdb_changes_since_last_save:0", str(client.ask("INFO", "persistence")))
+        client.close()
+        server.kill()
+        client = Client(self.alone().port)
+        self.addCleanup(client.close)
+        self.assertNotEqual(client.ask("LASTSAVE"), 0)
+        self.assertEqual(client.ask("CONFIG", "GET", "maxmemory"), ["maxmemory", str(10 << 20)])
+        self.assertRaisesRegex(Refused, "OOM", client.ask, "SET", "more", "x")
+        self.assertEqual(client.ask("DEL", "large"), 1)
+        self.assertEqual(client.ask("SET", "more", "x"), "OK")
+
+    def test_a_clock_that_is_ahead_is_repaired(self) -> None:
+        """A tick from next year is what a server with a wrong clock would have written."""
+        data, tick = os.path.join(self.folder, "data"), os.path.join(self.folder, "tick")
+        self.alone().kill()
+        with open(tick, "wb") as file:
+            file.write(b"\xc5smr\x02" + struct.pack("<q", int(time.time() + 365 * 86400) * 1000))
+        subprocess.run([VLOG, "--dir", data, "--log", "kv", "append", "--file", tick], check=True,
+                       capture_output=True, timeout=PATIENCE, env=environment())
+        server = self.alone()
+        self.assertIn("--rebase-clock", server.said())
+        client = Client(server.port)
+        client.ask("SET", "lease", "1", "EX", 86400)
+        client.close()
+        server.kill()
+        client = Client(self.server("repair", "--dir", data, "--rebase-clock").port)
+        self.addCleanup(client.close)
+        self.assertAlmostEqual(int(str(client.ask("TTL", "lease"))), 86400, delta=3600)
+        self.assertAlmostEqual(int(str(client.ask("EXPIRETIME", "lease"))), time.time() + 86400,
+                               delta=3600)
+
+    def test_running_out_of_memory_names_the_entry_and_skip_gets_past_it(self) -> None:
+        """A script cannot catch it."""
+        server = self.alone()
+        assert server.process is not None
+        client = Client(server.port)
+        self.addCleanup(client.close)
+        client.ask("SET", "kept", "1")
+        resource.prlimit(server.process.pid, resource.RLIMIT_DATA, (400 << 20, 400 << 20))
+        self.assertRaises(OSError, client.ask, "EVAL", "redis.pcall('setbit', 'k', 4e9, 1)", 0)
+        server.process.wait(PATIENCE)
+        entry = re.findall(r"out of memory at entry (\d+)", server.said())[0]
+        subprocess.run([VLOG, "--dir", os.path.join(self.folder, "data"), "--log", "kv", "smr", "skip",
+                        entry, "--yes"], check=True, capture_output=True, env=environment())
+        client = Client(self.alone().port)
+        self.addCleanup(client.close)
+        self.assertEqual(client.ask("KEYS", "*"), ["kept"])
 
     def test_redis_cli_and_redis_benchmark(self) -> None:
         """As their manuals use them."""

@@ -21,6 +21,7 @@ volatile std::sig_atomic_t stopping = 0;
 // The sum of all commands in their order, and whether a proposer's numbers ever went back.
 class Sums final : public vlog::smr::SmallMachine {
  public:
+  std::string name() const override { return "sums"; }
   std::string Apply(const vlog::smr::Entry& entry) override {
     std::vector<std::string> words = absl::StrSplit(std::string(entry.command), ' ');
     uint64_t number = 0;

@@ -132,6 +132,7 @@ TEST_CASE("Kv servers: who waits for a stream reads what others add") {
   CHECK(world.Hear("ann") == "*1 *2 $s *1 *2 $5-1 *2 $f $v");
   CHECK(world.Ask("bob", "b", "XGROUP CREATE s g $") == "+OK");
   world.Send("ann", "a", "XREADGROUP GROUP g ann BLOCK 0 STREAMS s >\r\n");
+  CHECK(world.Hear("ann").empty());
   world.Send("cat", "a", "XREADGROUP GROUP g cat BLOCK 0 STREAMS s >\r\n");
   CHECK(world.Hear("ann").empty());
   CHECK(world.Ask("bob", "b", "XADD s 6-1 f v") == "$6-1");
@@ -184,12 +185,12 @@ TEST_CASE("Kv servers: what follows AUTH in one pipeline is no stranger's") {
   CHECK(world.Hear("ann") == "+OK");
 }
 
-TEST_CASE("Kv servers: a transaction that no record can hold is refused while it grows") {
+TEST_CASE("Kv servers: a transaction over 64 MiB is refused while it grows") {
   KvWorld world;
   world.Start("a");
   CHECK(world.Ask("ann", "a", "MULTI") == "+OK");
   std::string last;
-  for (int i = 0; i < 30; ++i) last = world.Ask("ann", "a", "SET k " + std::string(50'000, 'v'));
+  for (int i = 0; i < 1200; ++i) last = world.Ask("ann", "a", "SET k " + std::string(60'000, 'v'));
   CHECK(last.starts_with("-ERR a transaction has up to"));
   CHECK(world.Ask("ann", "a", "EXEC").starts_with("-EXECABORT"));
   CHECK(world.Ask("ann", "a", "GET k") == "$-1");

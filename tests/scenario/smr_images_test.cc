@@ -5,6 +5,7 @@
 #include "base/crc64.h"
 #include "scenario/replica_world.h"
 #include "smr/image_records.h"
+#include "smr/repairs.h"
 
 namespace vlog::testing::smr_images_test {
 namespace {
@@ -201,6 +202,7 @@ TEST_CASE("Images: without any, commands end before there is no room for one") {
   auto b = r.Start("b");
   b->machine.rot = 7;
   REQUIRE(r.Propose("a", *a, "rot").ok());
+  REQUIRE(absl::IsInternal(r.w.Run("a", a->replica->MakeImage())));
   StatusOr<std::string> last = std::string();
   int taken = 0;
   for (; last.ok() && taken < 200; ++taken) {
@@ -208,9 +210,10 @@ TEST_CASE("Images: without any, commands end before there is no room for one") {
   }
   CHECK(absl::IsResourceExhausted(last.status()));
   CHECK(taken > 130);
-  // Once the wrong one is away there is an image, and all goes on.
   r.Kill("b", std::move(b));
-  REQUIRE(r.w.Run("a", a->replica->MakeImage()).ok());
+  CHECK(absl::IsInternal(r.w.Run("a", a->replica->MakeImage())));
+  smr::ReplicaId right(a->replica->status().id);
+  REQUIRE(r.w.Run("c", smr::Resolve(r.w.Log("c"), right)).ok());
   CHECK(r.Propose("a", *a, "x").ok());
 }
 
@@ -244,7 +247,7 @@ TEST_CASE("Images: one is made for who wants one, however often he asks meanwhil
   auto c = r.Start("c");
   Fill(r, "a", *a, 3);
   auto append = [&r](smr::RecordKind kind, const std::string& body) {
-    return r.w.Append("other", smr::EncodeRecord(kind, WallTime{1}, body));
+    return r.w.Append("other", smr::EncodeRecord(kind, r.w.Env("other").WallNow(), body));
   };
   std::string hole = smr::EncodeRange({Lsn(0), Lsn(1)});
   // Somebody is at a long one.

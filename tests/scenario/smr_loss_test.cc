@@ -5,7 +5,7 @@
 #include "env/sim/sim_blocking_file.h"
 #include "env/sim/sim_env.h"
 #include "harness/run_task.h"
-#include "smr/accept_loss.h"
+#include "smr/repairs.h"
 #include "smr/replica.h"
 #include "testing/stored_map.h"
 
@@ -112,7 +112,7 @@ TEST_CASE("Lost entries: a start names them, and goes on once an operator calls 
   REQUIRE(replica.ok());
   std::string left;
   for (uint64_t number = 1; number <= 20; ++number) {
-    if (number <= from || number > to) left += std::to_string(number) + " ";
+    if (number < from || number >= to) left += std::to_string(number) + " ";
   }
   CHECK(third.all == left);
   CHECK(r.Run((*replica)->Propose("21.")).ok());

@@ -128,9 +128,9 @@ TEST_CASE("Replicas: an answer may let go of the replica that gives it") {
 TEST_CASE("Replicas: a command that is refused is applied nowhere") {
   Replicas r;
   auto a = r.Start("a");
-  std::string large(smr::kMaxCommandBytes + 1, 'x');
+  std::string large(smr::kMaxLargeCommandBytes + 1, 'x');
   CHECK(absl::IsInvalidArgument(r.Propose("a", *a, large).status()));
-  large.pop_back();
+  large.resize(smr::kMaxCommandBytes);
   CHECK(r.Propose("a", *a, large).ok());
   auto b = r.Start("b");
   CHECK(b->machine.entries.size() == 1);
@@ -228,7 +228,7 @@ TEST_CASE("Replicas: a slow machine is given its commands a few at a time, each 
   for (int i = 0; i < 500; ++i) answers.push_back((*replica)->ProposeAsync("x"));
   for (size_t i = 0; i < answers.size(); ++i) CHECK(*answers[i].get() == std::to_string(i));
   CHECK(*(*replica)->Read([&machine] { return machine.applied; }) == 500);
-  CHECK((*replica)->status().position == Lsn(500));
+  CHECK((*replica)->status().position == Lsn(501));
   replica->reset();
   Slow again;
   auto reopened = embedded::OpenReplica(folder.path(), again);

@@ -186,7 +186,7 @@ TEST_CASE("Stored replicas: a store of another log is refused") {
     CHECK(Message(started).find(why) != std::string::npos);
     REQUIRE(b.Start().ok());
   };
-  refused("the log ends at 2");
+  refused("the log ends at 3");
   b.Fill(5);
   refused("another log");
 }

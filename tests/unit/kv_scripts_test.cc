@@ -49,7 +49,6 @@ TEST_CASE("Kv scripts: no script sees the world, or another script") {
     CHECK(Eval(world, body).find("readonly table") != std::string::npos);
   }
   CHECK(Eval(world, "return tostring({})") == "table");
-  CHECK(Eval(world, "for k in pairs({[{}]=1}) do end").find("no order") != std::string::npos);
   CHECK(Eval(world, "while true do pcall(function() while true do end end) end")
             .find("too many steps") != std::string::npos);
   CHECK(Eval(world, "return redis.call('blpop', 'l', 0)").find("not allowed") != std::string::npos);
@@ -76,8 +75,10 @@ TEST_CASE("Kv scripts: they are known by their names") {
 TEST_CASE("Kv scripts: one that goes wrong ends with an error, and the server goes on") {
   using Catch::Contains;
   World world;
+  world.data.set_rules(GENERATE(kRulesWithMessagePack, kRulesWithBudgets));
   CHECK_THAT(Eval(world, "error(_G)"), Contains("the script failed"));
-  CHECK_THAT(Eval(world, "local t = {} t[1] = t t[2] = t return t"), Contains("too large"));
+  CHECK_THAT(Eval(world, "local t = {} t[1] = t t[2] = t return t"),
+             Contains("too large") || Contains("too many steps"));
   CHECK_THAT(Eval(world, "local function f() while true do end end xpcall(f, f)"),
              Contains("too many steps"));
   CHECK(Eval(world, "return {xpcall(function() error('x', 0) end, string.upper)}") == "[nil X]");
@@ -90,8 +91,9 @@ TEST_CASE("Kv scripts: one that goes wrong ends with an error, and the server go
   CHECK(world.Do("SRANDMEMBER s -1000000") == "ERR the answer is larger than 1 GiB");
 }
 
-TEST_CASE("Kv scripts: nothing is done in an order that depends on addresses") {
+TEST_CASE("Kv scripts: rules 1 do nothing in an order that depends on addresses") {
   World world;
+  world.data.set_rules(kRulesWithMessagePack);
   std::string begin = "local t, f = {1, [{}] = 2}, function() redis.call('incr', 'n') end ";
   for (const char* use :
        {"for k in pairs(t) do f() end", "table.foreach(t, f)", "cmsgpack.pack(t)"}) {

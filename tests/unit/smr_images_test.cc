@@ -67,39 +67,21 @@ TEST_CASE("Claims: the newest image has the highest claim, whoever is called goo
 TEST_CASE(
     "Claims: one counts at a time, until it is judged, silent for long, or another is asked") {
   ClaimsCore claims;
-  CHECK_FALSE(claims.Due(1000));
   claims.Command(999);
-  CHECK_FALSE(claims.Due(1000));
   claims.Command(1);
-  CHECK(claims.Due(1000));
   CHECK(claims.Claimed(Lsn(5), Claim(kA)));
   CHECK_FALSE(claims.Claimed(Lsn(6), Claim(kB)));
   CHECK(claims.in_force() == Lsn(5));
   claims.Command(900);
   claims.Chunk(Lsn(7), {Lsn(5), 0, "x"});
   claims.Command(900);
-  CHECK_FALSE(claims.Due(1000));  // it is being made
   CHECK(claims.in_force() == Lsn(5));
   claims.Command(100);
   CHECK_FALSE(claims.in_force().has_value());
-  CHECK(claims.Due(1000));
   CHECK(claims.Claimed(Lsn(8), Claim(kB)));
   CHECK(claims.Claimed(Lsn(9), Claim(kA, true)));
   claims.Judged({Lsn(9), kB}, false);
   CHECK_FALSE(claims.in_force().has_value());
-}
-
-TEST_CASE("Claims: an image makes the next one due only by its length, not by its records") {
-  ClaimsCore claims;
-  claims.Claimed(Lsn(5), Claim(kA));
-  claims.Chunk(Lsn(6), {Lsn(5), 0, std::string(5000, 'x')});
-  claims.End(Lsn(7), {Lsn(5), 1, {5000, 7}});
-  claims.Judged({Lsn(5), kB}, true);
-  CHECK_FALSE(claims.Due(1000));
-  claims.Command(4999);
-  CHECK_FALSE(claims.Due(1000));
-  claims.Command(1);
-  CHECK(claims.Due(1000));
 }
 
 TEST_CASE("Claims: of lost entries an image from behind them knows better, one in the making not") {
@@ -149,17 +131,34 @@ TEST_CASE("Claims: a replica counts commands, and no records of images") {
   CHECK(applier.place().claims.commands() >= 5000);
 }
 
-TEST_CASE("Claims: who hears nobody through two claims is alone") {
+TEST_CASE("Claims: the first verdict decides, and only format 1 revokes an image") {
   ClaimsCore claims;
-  claims.Claimed(Lsn(1), Claim(kA, true));
-  CHECK(claims.Alone(kA));
-  claims.Here({Lsn(1), kB});
-  CHECK_FALSE(claims.Alone(kA));
-  CHECK(claims.Alone(kB));
-  claims.Claimed(Lsn(2), Claim(kA, true));
-  CHECK_FALSE(claims.Alone(kA));  // it may have overslept this one
-  claims.Claimed(Lsn(3), Claim(kA, true));
-  CHECK(claims.Alone(kA));
+  claims.Claimed(Lsn(5), Claim(kA));
+  Write(claims, Lsn(5), Lsn(10));
+  claims.Judged({Lsn(5), kA}, true);
+  claims.Mismatch({Lsn(5), kB});
+  REQUIRE(claims.newest() != nullptr);
+  claims.Claimed(Lsn(20), Claim(kA));
+  Write(claims, Lsn(20), Lsn(21));
+  claims.Mismatch({Lsn(20), kB});
+  claims.Judged({Lsn(20), kA}, true);
+  CHECK(claims.newest()->at == Lsn(5));
+  claims.Judged({Lsn(5), kB}, false);
+  CHECK(claims.newest() == nullptr);
+}
+
+TEST_CASE("Claims: a skip cancels unapproved claims, so a late verdict cannot restore the entry") {
+  ClaimsCore claims;
+  claims.Claimed(Lsn(5), Claim(kA));
+  Write(claims, Lsn(5), Lsn(10));
+  CHECK(claims.Skip(Lsn(3)));
+  claims.Judged({Lsn(5), kB}, true);
+  CHECK(claims.newest() == nullptr);
+  claims.Claimed(Lsn(20), Claim(kA));
+  Write(claims, Lsn(20), Lsn(21));
+  claims.Judged({Lsn(20), kB}, true);
+  CHECK_FALSE(claims.Skip(Lsn(19)));
+  CHECK(claims.Skip(Lsn(25)));
 }
 
 TEST_CASE("Claims: they are bounded, and images outlive those that nobody finishes") {

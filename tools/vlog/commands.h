@@ -31,11 +31,15 @@ struct ReadArguments {
 Task<int> Read(Shell& shell, ReadArguments arguments);
 
 Task<int> Tail(Shell& shell);
-Task<int> Trim(Shell& shell, Lsn to);
+Task<int> Trim(Shell& shell, Lsn to, bool force);
 // Of the state machine on the log.
-Task<int> ShowMachine(Shell& shell);
 // Entries that its replicas name as lost are void.
-Task<int> AcceptLoss(Shell& shell, Lsn from, Lsn to);
+struct MachineArguments {
+  std::string what;
+  std::vector<std::string> words;
+  bool yes = false;
+};
+Task<int> RunMachineCommand(Shell& shell, MachineArguments arguments);
 
 struct ReconfigureArguments {
   virtuallog::ReconfigureRequest request{"", "vlog reconfigure"};

@@ -1,6 +1,7 @@
 // The short commands: tail, trim, reconfigure, seal, logs.
 #include "commands.h"
 #include "exit_code.h"
+#include "smr/repairs.h"
 
 namespace vlog::cli {
 
@@ -13,9 +14,21 @@ Task<int> Tail(Shell& shell) {
   co_return kDone;
 }
 
-Task<int> Trim(Shell& shell, Lsn to) {
+Task<int> Trim(Shell& shell, Lsn to, bool force) {
   StatusOr<virtuallog::SharedLog*> log = co_await shell.OpenLog(Shell::Access::kWrite);
   if (!log.ok()) co_return Fail(log.status());
+  StatusOr<std::optional<Lsn>> safe = std::optional<Lsn>();
+  if (!force) safe = co_await smr::FindSafeTrim(**log);
+  if (!safe.ok())
+    Say("cannot tell whether a state machine needs these records: " + Message(safe.status()));
+  if (safe.ok() && safe->has_value() && to > **safe) {
+    co_return Fail(
+        absl::InvalidArgumentError(
+            absl::StrCat("this is a state machine's log, which needs the records from ",
+                         (*safe)->value(), " on; nothing was trimmed")),
+        "its replicas trim it after each snapshot (BGSAVE in vlog-kv). --force trims all "
+        "the same, and can destroy the state");
+  }
   StatusOr<Lsn> trimmed = co_await (*log)->Trim(to);
   if (!trimmed.ok()) co_return Fail(trimmed.status());
   if (*trimmed < to) Say(absl::StrCat("the log ends at ", trimmed->value(), "; trimmed that far"));

@@ -72,29 +72,28 @@ void AddReplication(CLI::App* command, loglets::Placement* placement, uint32_t* 
 }
 
 void AddMachine(CommandLine& line) {
-  struct Arguments {
-    std::string what;
-    Lsn from, to;
-  };
-  auto arguments = std::make_shared<Arguments>();
-  CLI::App* machine =
-      line.Add("smr", "Show the status of a log's state machine, or skip lost entries",
-               "  vlog --dir d --log counter smr status\n"
-               "  vlog --dir d --log counter smr accept-loss 100 120\n\n"
-               "A replica that reaches unreadable entries waits for a snapshot taken after them.\n"
-               "If there is no such snapshot, accept-loss marks the entries in [FROM, TO) as\n"
-               "no-ops so that replicas can continue. Any replica that had already applied them\n"
-               "stops and must be restarted.\n",
-               [arguments](Shell& shell) {
-                 bool status = arguments->what == "status";
-                 return shell.Run(status ? ShowMachine(shell)
-                                         : AcceptLoss(shell, arguments->from, arguments->to));
-               });
+  auto arguments = std::make_shared<MachineArguments>();
+  CLI::App* machine = line.Add(
+      "smr", "Show the status of a log's state machine, or repair it",
+      "  vlog --dir d --log counter smr status\n"
+      "  vlog --dir d --log counter smr adopt counter\n"
+      "  vlog --cluster localhost:7400 --log counter smr resolve 5f0c2a9be1d34c77\n"
+      "  vlog --dir d --log counter smr skip 107 --yes\n"
+      "  vlog --dir d --log counter smr accept-loss 100 120\n\n"
+      "status exits with status 4 while the replicas have diverged.\n"
+      "adopt NAME sets or changes the name of the log's state machine.\n"
+      "resolve REPLICA ends a divergence with the state of that running replica.\n"
+      "skip LSN gets replicas past a command that throws, crashes or hangs.\n"
+      "accept-loss FROM TO turns the unreadable entries in [FROM, TO) into no-ops.\n"
+      "After adopt, resolve or skip, replicas of version 0.1.3 or earlier stop.\n",
+      [arguments](Shell& shell) { return shell.Run(RunMachineCommand(shell, *arguments)); });
   machine->add_option("WHAT", arguments->what, "Action to perform")
       ->required()
-      ->check(CLI::IsMember({"status", "accept-loss"}));
-  AddNumber(machine, "FROM", &arguments->from, "For accept-loss: LSN of the first lost entry");
-  AddNumber(machine, "TO", &arguments->to, "For accept-loss: first LSN after the lost entries");
+      ->check(CLI::IsMember({"status", "adopt", "resolve", "skip", "accept-loss"}));
+  machine->add_option("ARGUMENTS", arguments->words, "Arguments of the action");
+  machine->add_flag("--yes", arguments->yes,
+                    "For skip: leave the command out if no replica has a snapshot past it.\n"
+                    "For adopt: take the log from another application");
   line.AddFormat(machine);
 }
 
@@ -102,13 +101,15 @@ void AddPositions(CommandLine& line) {
   line.AddFormat(line.Add("tail", "Print the tail (the first unwritten LSN)",
                           "  vlog --dir d tail\n",
                           [](Shell& shell) { return shell.Run(Tail(shell)); }));
+  auto force = std::make_shared<bool>(false);
   auto trim_to = std::make_shared<Lsn>();
-  CLI::App* trim =
-      line.Add("trim", "Discard the records below an LSN and print the trim point",
-               "  vlog --dir d trim 1000\n\n"
-               "Trimming cannot be undone. Do not trim the log of a state machine or of vlog-kv:\n"
-               "its replicas trim it themselves, and a manual trim can destroy their state.\n",
-               [trim_to](Shell& shell) { return shell.Run(Trim(shell, *trim_to)); });
+  CLI::App* trim = line.Add(
+      "trim", "Discard the records below an LSN and print the trim point",
+      "  vlog --dir d trim 1000\n\n"
+      "Trimming cannot be undone. The replicas of a state machine or of vlog-kv trim their\n"
+      "log themselves, and a trim past their last safe snapshot needs --force.\n",
+      [trim_to, force](Shell& shell) { return shell.Run(Trim(shell, *trim_to, *force)); });
+  trim->add_flag("--force", *force, "Trim even if that can destroy a state machine's state");
   AddNumber(trim, "LSN", trim_to.get(), "First record to keep")->required();
   line.AddFormat(trim);
   CLI::App* chain =

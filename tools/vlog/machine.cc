@@ -1,71 +1,158 @@
-// vlog smr: what replicas of a state machine know of their log, without the machine.
+// vlog smr: the status and the repairs of a state machine, without the machine.
 #include "chain_text.h"
 #include "commands.h"
 #include "exit_code.h"
-#include "smr/accept_loss.h"
-#include "smr/replica.h"
+#include "smr/repairs.h"
 
 namespace vlog::cli {
 namespace {
 
-// Knows every version and has no state.
-class AnyMachine final : public smr::Machine {
- public:
-  std::string Apply(const smr::Entry&) override { return ""; }
-  std::unique_ptr<smr::Image> Freeze() override { return nullptr; }  // the log is only read
-  Status Load(smr::Image&) override { return absl::OkStatus(); }
-  uint32_t known_version() const override { return UINT32_MAX; }
-};
+std::string ReplicaText(smr::ReplicaId replica) {
+  return absl::StrFormat("%016x", replica.value());
+}
 
-std::string Describe(const smr::ReplicaStatus& status) {
-  std::string text = absl::StrCat("position        ", status.position.value(), "\nclock           ",
-                                  IsoTime(status.time), "\nversion         ", status.version,
-                                  "\nimage           ");
+const char* VerdictText(const smr::Verdict& verdict) {
+  if (verdict.kind == smr::RecordKind::kClaim) return "claimed";
+  return verdict.kind == smr::RecordKind::kGood ? "agrees" : "differs";
+}
+
+std::string Describe(const smr::LogReport& report) {
+  const smr::ReplicaStatus& status = report.status;
+  std::string owner = status.owner ? JsonString(*status.owner) : "not recorded";
+  std::string text =
+      absl::StrCat("state machine   ", owner, "\nposition        ", status.position.value(),
+                   "\nclock           ", IsoTime(status.time), "\nversion         ", status.version,
+                   "\nimage           ");
   if (status.image) {
     absl::StrAppend(&text, "of all before entry ", status.image->value());
   } else {
     absl::StrAppend(&text, "none yet");
   }
   absl::StrAppend(&text, "\nto replay       ", status.commands_to_replay,
-                  " bytes of commands; the next image is due after ", status.image_due_after);
+                  " bytes of commands; the next image is due after ", status.image_due_after,
+                  "\nsafe to trim    below ", status.safe_trim.value());
   if (status.foreign_records > 0) {
     absl::StrAppend(&text, "\nforeign records ", status.foreign_records, ", which change nothing");
+  }
+  if (!status.differs) return text;
+  absl::StrAppend(&text,
+                  "\nDIVERGED        choose a running replica with 'vlog smr resolve REPLICA'");
+  for (const smr::Verdict& each : report.verdicts) {
+    absl::StrAppend(&text, "\n  snapshot at ", each.claim.value(), ": replica ",
+                    ReplicaText(each.replica), " ", VerdictText(each));
   }
   return text;
 }
 
-}  // namespace
-
-Task<int> ShowMachine(Shell& shell) {
-  StatusOr<virtuallog::SharedLog*> log = co_await shell.OpenLog(Shell::Access::kRead);
-  if (!log.ok()) co_return Fail(log.status());
-  AnyMachine machine;
-  smr::ReplicaOptions options;
-  options.only_status = true;
-  auto replica = co_await smr::Replica::Start(**log, machine, options);
-  if (!replica.ok()) co_return Fail(replica.status());
-  smr::ReplicaStatus status = (*replica)->status();
+Task<int> ShowMachine(Shell* shell, virtuallog::SharedLog* log) {
+  StatusOr<smr::LogReport> report = co_await smr::InspectLog(*log);
+  if (!report.ok()) co_return Fail(report.status());
+  const smr::ReplicaStatus& status = report->status;
+  JsonArray verdicts;
+  for (const smr::Verdict& each : report->verdicts) {
+    JsonObject one;
+    one.Number("snapshot", each.claim.value()).Text("replica", ReplicaText(each.replica));
+    verdicts.Raw(one.Text("verdict", VerdictText(each)).Finish());
+  }
   JsonObject json;
   json.Number("position", status.position.value())
       .Number("clock_millis", static_cast<uint64_t>(status.time.unix_millis))
       .Number("version", status.version)
       .Number("commands_to_replay", status.commands_to_replay)
       .Number("image_due_after", status.image_due_after)
-      .Number("foreign_records", status.foreign_records);
+      .Number("foreign_records", status.foreign_records)
+      .Number("safe_trim", status.safe_trim.value())
+      .Bool("diverged", status.differs)
+      .Raw("verdicts", verdicts.Finish());
   if (status.image) json.Number("image", status.image->value());
-  shell.Answer(Describe(status), json);
+  if (status.owner) json.Text("state_machine", *status.owner);
+  shell->Answer(Describe(*report), json);
+  co_return status.differs ? kDamage : kDone;
+}
+
+Task<int> AcceptLoss(Shell* shell, virtuallog::SharedLog* log, smr::LostRange range) {
+  Status accepted = co_await smr::AcceptLoss(*log, range);
+  if (!accepted.ok()) co_return Fail(accepted);
+  uint64_t from = range.from.value();
+  uint64_t to = range.to.value();
+  shell->Answer(absl::StrCat("entries ", from, " to ", to - 1, " are void"),
+                JsonObject().Number("from", from).Number("to", to));
   co_return kDone;
 }
 
-Task<int> AcceptLoss(Shell& shell, Lsn from, Lsn to) {
-  StatusOr<virtuallog::SharedLog*> log = co_await shell.OpenLog(Shell::Access::kWrite);
-  if (!log.ok()) co_return Fail(log.status());
-  smr::LostRange range{from, to};
-  Status accepted = co_await smr::AcceptLoss(**log, range);
-  if (!accepted.ok()) co_return Fail(accepted);
-  shell.Answer(absl::StrCat("entries ", from.value(), " to ", to.value() - 1, " are void"),
-               JsonObject().Number("from", from.value()).Number("to", to.value()));
+Task<int> AdoptLog(Shell* shell, virtuallog::SharedLog* log, std::string name, bool yes) {
+  StatusOr<smr::LogReport> report = co_await smr::InspectLog(*log);
+  if (!report.ok()) co_return Fail(report.status());
+  const smr::ReplicaStatus& status = report->status;
+  std::string doubt;
+  if (status.owner && !status.owner->empty() && status.owner != name) {
+    doubt =
+        "the log belongs to " + smr::DescribeMachine(*status.owner) + ", whose replicas would stop";
+  } else if (status.foreign_records > 0 && status.foreign_records == status.position.value()) {
+    doubt = "the log holds only another application's records";
+  }
+  if (!doubt.empty() && !yes) {
+    co_return Fail(absl::InvalidArgumentError(doubt), "if that is intended, add --yes");
+  }
+  Status adopted = co_await smr::Adopt(*log, name);
+  if (!adopted.ok()) co_return Fail(adopted);
+  shell->Answer("the log belongs to " + smr::DescribeMachine(name),
+                JsonObject().Text("state_machine", name));
   co_return kDone;
+}
+
+Task<int> ResolveLog(Shell* shell, virtuallog::SharedLog* log, smr::ReplicaId replica) {
+  Status resolved = co_await smr::Resolve(*log, replica);
+  if (!resolved.ok()) {
+    co_return Fail(resolved, "name a running replica of a diverged log; each start has a new ID");
+  }
+  shell->Answer("resolved: the other replicas load the state of " + ReplicaText(replica),
+                JsonObject().Text("replica", ReplicaText(replica)));
+  co_return kDone;
+}
+
+Task<int> SkipEntry(Shell* shell, virtuallog::SharedLog* log, Lsn entry, bool yes) {
+  StatusOr<bool> kept = co_await smr::AwaitSurvivor(*log, entry, !shell->on_cluster());
+  if (!kept.ok()) co_return Fail(kept.status());
+  if (!*kept && !yes) {
+    co_return Fail(absl::InvalidArgumentError(absl::StrCat(
+                       "no replica has a snapshot past entry ", entry.value(),
+                       ". Leaving it out may change results that were acknowledged since")),
+                   "to leave it out all the same, add --yes");
+  }
+  Status skipped = co_await smr::Skip(*log, entry);
+  if (!skipped.ok()) co_return Fail(skipped);
+  const char* how = *kept ? " stays in effect through a snapshot" : " is left out";
+  shell->Answer(absl::StrCat("entry ", entry.value(), how, "; restart the replicas that are stuck"),
+                JsonObject().Number("entry", entry.value()).Bool("left_out", !*kept));
+  co_return kDone;
+}
+
+}  // namespace
+
+Task<int> RunMachineCommand(Shell& shell, MachineArguments arguments) {
+  const std::string& what = arguments.what;
+  const std::vector<std::string>& words = arguments.words;
+  std::array<uint64_t, 2> numbers = {};
+  size_t wanted = what == "status" ? 0 : what == "accept-loss" ? 2 : 1;
+  bool valid = words.size() == wanted;
+  for (size_t i = 0; valid && what != "adopt" && i < wanted; ++i) {
+    valid = what == "resolve" ? absl::SimpleHexAtoi(words[i], &numbers[i])
+                              : absl::SimpleAtoi(words[i], &numbers[i]);
+  }
+  if (!valid) {
+    co_return Fail(absl::InvalidArgumentError("wrong arguments for 'smr " + what + "'"),
+                   "use status, adopt NAME, resolve REPLICA, skip LSN or accept-loss FROM TO");
+  }
+  Shell::Access access = what == "status" ? Shell::Access::kRead : Shell::Access::kWrite;
+  StatusOr<virtuallog::SharedLog*> log = co_await shell.OpenLog(access);
+  if (!log.ok()) co_return Fail(log.status());
+  if (what == "status") co_return co_await ShowMachine(&shell, *log);
+  if (what == "adopt") co_return co_await AdoptLog(&shell, *log, words[0], arguments.yes);
+  if (what == "resolve") co_return co_await ResolveLog(&shell, *log, smr::ReplicaId(numbers[0]));
+  if (what == "skip") co_return co_await SkipEntry(&shell, *log, Lsn(numbers[0]), arguments.yes);
+  smr::LostRange range{Lsn(numbers[0]), Lsn(numbers[1])};
+  co_return co_await AcceptLoss(&shell, *log, range);
 }
 
 }  // namespace vlog::cli

@@ -43,9 +43,17 @@ constexpr char kHelp[] =
     "  --stale MILLISECONDS  Maximum staleness of reads after READONLY (default: 1000)\n"
     "  --upgrade             Enable this version's new features; upgrade all servers of the log\n"
     "                        first, because older servers stop\n"
+    "  --certs DIR           TLS certificate directory of the cluster (default: $VLOG_CERTS)\n"
+    "  --as NAME             Certificate to authenticate with (default: $VLOG_AS, or the only\n"
+    "                        one in the directory)\n"
+    "  --max-clock-skew MS   How far this host's clock may be from the nodes' clocks, or 0 for\n"
+    "                        no check (default: 2000)\n"
+    "  --max-downtime S      With --dir, refuse to start if the last record is older than this\n"
+    "                        many seconds, because the clock may have jumped (default: no limit)\n"
+    "  --rebase-clock        Set the log's clock back to this host's; keys keep their TTL\n"
     "  --version, --help     Print the version or this help\n"
     "\n"
-    "For a cluster with TLS, set VLOG_CERTS and, if needed, VLOG_AS. See docs/develop/kv.md.\n"
+    "See docs/develop/kv.md.\n"
     "\n"
     "Exit codes: 0 clean shutdown, 1 failure (see standard error), 2 invalid arguments.\n";
 
@@ -60,6 +68,10 @@ struct Arguments {
   std::string announce;
   uint32_t stale_millis = 1000;
   bool upgrade = false;
+  client::Credentials credentials = client::CredentialsOfEnvironment();
+  uint32_t skew_millis = 2000;
+  uint32_t downtime_seconds = 0;
+  bool rebase_clock = false;
   bool help = false;
   bool version = false;
 };
@@ -83,6 +95,11 @@ void Declare(CLI::App* app, Arguments* arguments) {
   app->add_option("--announce", arguments->announce);
   app->add_option("--stale", arguments->stale_millis);
   app->add_flag("--upgrade", arguments->upgrade);
+  app->add_option("--certs", arguments->credentials.folder);
+  app->add_option("--as", arguments->credentials.name);
+  app->add_option("--max-clock-skew", arguments->skew_millis);
+  app->add_option("--max-downtime", arguments->downtime_seconds);
+  app->add_flag("--rebase-clock", arguments->rebase_clock);
 }
 
 StatusOr<std::string> Password(const std::string& file_name) {
@@ -108,6 +125,7 @@ std::unique_ptr<blocking::LogHome> Home(const Arguments& arguments) {
   }
   client::BlockingOptions options;
   options.log = arguments.log;
+  options.credentials = arguments.credentials;
   return client::NewHome(arguments.cluster, options);
 }
 
@@ -138,6 +156,9 @@ int Main(int argc, char** argv) {
   }
   options.stale = std::chrono::milliseconds(arguments.stale_millis);
   options.upgrade = arguments.upgrade;
+  options.rebase_clock = arguments.rebase_clock;
+  options.replica.max_clock_skew = std::chrono::milliseconds(arguments.skew_millis);
+  options.replica.max_downtime = std::chrono::seconds(arguments.downtime_seconds);
   options.alone = !arguments.directory.empty();
   options.program_version = VLOG_VERSION;
   options.process_use = ReadProcessUse;

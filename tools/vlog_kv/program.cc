@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "async/task_group.h"
+#include "crash_report.h"
 #include "env/real/real_env.h"
 #include "stop_signals/stop_signals.h"
 
@@ -56,6 +57,7 @@ class Program {
     if (server_ != nullptr) co_await server_->Stop();
     Status closed = co_await home_->Close();
     if (!closed.ok()) Say(Message(closed));
+    ReportCrashesOf(nullptr);
     server_ = nullptr;
     home_ = nullptr;
     done_ = true;
@@ -66,6 +68,7 @@ class Program {
         co_await kv::Server::Listen(*env_, std::move(options_));
     VLOG_CO_RETURN_IF_ERROR(server);
     server_ = *std::move(server);
+    ReportCrashesOf(&server_->applying());
     StatusOr<virtuallog::SharedLog*> log = co_await home_->Open(loop_.get_executor());
     VLOG_CO_RETURN_IF_ERROR(log);
     Status loaded = co_await server_->Load(*log);

@@ -8,11 +8,13 @@
 #include <boost/asio/post.hpp>
 #include <boost/asio/steady_timer.hpp>
 #include <chrono>
+#include <cstdio>
 #include <map>
 #include <random>
 #include <thread>
 #include <vector>
 
+#include "env/real/entry_watchdog.h"
 #include "env/real/real_disk.h"
 #include "env/real/real_network.h"
 #include "env/real/real_worker.h"
@@ -127,6 +129,10 @@ class RealEnv final : public Env {
     return id == 0 ? 1 : id;
   }
   std::unique_ptr<Worker> NewWorker() override { return std::make_unique<RealWorker>(scheduler_); }
+  void Warn(const std::string& line) override { std::fprintf(stderr, "vlog: %s\n", line.c_str()); }
+  std::unique_ptr<StepWatch> WatchEntries(const std::string& log) override {
+    return NewEntryWatchdog(log);
+  }
   std::string ProcessName() override {
     char host[256] = "host";
     ::gethostname(host, sizeof host - 1);
@@ -146,6 +152,8 @@ std::unique_ptr<Env> NewRealEnv(boost::asio::any_io_executor executor, std::stri
                                 std::shared_ptr<Security> security) {
   return std::make_unique<RealEnv>(std::move(executor), std::move(root), std::move(security));
 }
+
+uint64_t ThisThread() { return ::pthread_self(); }
 
 struct LoopThread::Loop {
   boost::asio::io_context context{1};

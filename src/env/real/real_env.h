@@ -31,6 +31,9 @@ class LoopThread {
   std::unique_ptr<Loop> loop_;
 };
 
+// Identifies the calling thread; never 0.
+uint64_t ThisThread();
+
 }  // namespace vlog::env
 
 #endif  // VLOG_ENV_REAL_REAL_ENV_H_

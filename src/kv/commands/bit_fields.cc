@@ -127,8 +127,16 @@ void RunFields(Call& call, bool may_write) {
   }
   std::string* old = nullptr;
   if (!call.Look(call.arg(1), &old)) return;
-  std::string text = old == nullptr ? std::string() : *old;
-  text.resize(std::max(text.size(), static_cast<size_t>((end + 7) / 8)));
+  std::string made;
+  std::string& text = old == nullptr ? made : *old;
+  auto size = static_cast<size_t>((end + 7) / 8);
+  if (!call.ReserveString(call.arg(1), text.size(), size)) return;
+  call.Visited(steps.size());
+  bool changed = size > text.size();
+  if (changed) text.resize(size);
+  // A key whose fields end up as they were does not count as changed.
+  std::vector<Wide> first;
+  for (const Step& step : steps) first.push_back(Get(text, step));
   call.reply.Array(steps.size());
   for (const Step& step : steps) {
     Wide before = Get(text, step);
@@ -142,10 +150,10 @@ void RunFields(Call& call, bool may_write) {
       call.reply.Integer(static_cast<int64_t>(step.what == 'i' ? after : before));
     }
   }
-  if (end == 0 || (old != nullptr && *old == text)) return;
-  const Database::Entry* entry = call.data.Find(call.database, call.arg(1));
-  int64_t expires = entry == nullptr ? kNever : entry->expires;
-  call.data.Put(call.database, call.arg(1), std::move(text), expires);
+  for (size_t i = 0; i < steps.size(); ++i) changed = changed || first[i] != Get(text, steps[i]);
+  if (!changed) return;
+  if (old != nullptr) return call.data.Touch(call.database, call.arg(1));
+  call.data.Put(call.database, call.arg(1), std::move(made));
 }
 
 }  // namespace

@@ -7,7 +7,7 @@
 namespace vlog::kv {
 namespace {
 
-unsigned char ByteAt(const std::string& text, size_t i) {
+unsigned char ByteAt(std::string_view text, size_t i) {
   return i < text.size() ? static_cast<unsigned char>(text[i]) : 0;
 }
 bool BitAt(const std::string& text, int64_t bit) {
@@ -38,6 +38,7 @@ bool ReadRange(Call& call, size_t at, size_t text_size, BitRange* range) {
   if (last < 0) last = std::max<int64_t>(0, last + size);
   last = std::min(last, size - 1);
   if (backwards || first > last) return true;
+  call.Visited(0, static_cast<uint64_t>(last - first) / (bits ? 8 : 1));
   range->first = bits ? first : first * 8;
   range->last = bits ? last : last * 8 + 7;
   return true;
@@ -97,14 +98,16 @@ void BitOp(Call& call) {
   if (inverse && call.size() != 4) {
     return call.reply.Error("ERR BITOP NOT must be called with a single source key.");
   }
-  std::vector<std::string> sources;
+  std::vector<std::string_view> sources;
   size_t size = 0;
   for (size_t i = 3; i < call.size(); ++i) {
     std::string* text = nullptr;
     if (!call.Look(call.arg(i), &text)) return;
-    sources.push_back(text == nullptr ? std::string() : *text);
+    sources.push_back(text == nullptr ? std::string_view() : *text);
     size = std::max(size, sources.back().size());
   }
+  if (!call.Afford(size * sources.size() / kBytesPerUnit)) return;
+  if (!call.ReserveString(call.arg(2), 0, size)) return;
   std::string result(size, '\0');
   for (size_t at = 0; at < size; ++at) {
     unsigned char byte = ByteAt(sources[0], at);

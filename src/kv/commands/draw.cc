@@ -1,7 +1,7 @@
 #include "kv/commands/draw.h"
 
 #include <algorithm>
-#include <numeric>
+#include "absl/container/flat_hash_map.h"
 
 namespace vlog::kv {
 namespace {
@@ -33,11 +33,14 @@ std::vector<size_t> Draw(Random& random, size_t size, int64_t count) {
     for (; count < 0; ++count) places.push_back(random.Below(size));
     return places;
   }
-  places.resize(size);
-  std::iota(places.begin(), places.end(), size_t{0});
+  // The first steps of a Fisher-Yates shuffle, with only the displaced places stored.
+  absl::flat_hash_map<size_t, size_t> displaced;
+  auto at = [&displaced](size_t i) { return displaced.try_emplace(i, i).first; };
   size_t wanted = std::min(size, static_cast<size_t>(count));
-  for (size_t i = 0; i < wanted; ++i) std::swap(places[i], places[i + random.Below(size - i)]);
-  places.resize(wanted);
+  for (size_t i = 0; i < wanted; ++i) {
+    size_t here = at(i)->second;
+    places.push_back(std::exchange(at(i + random.Below(size - i))->second, here));
+  }
   return places;
 }
 

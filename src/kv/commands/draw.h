@@ -30,6 +30,8 @@ void TellDrawn(Call& call, const DrawOptions& options, const Members* members,
     if (size == 0) return call.reply.Null();
     return call.reply.Bulk(members->at(call.random.Below(size)).name);
   }
+  bool repeats = size > 0 && *options.count < 0;
+  if (repeats && !call.Afford(static_cast<uint64_t>(-*options.count) * kElementUnits)) return;
   std::vector<size_t> places;
   if (size > 0) places = Draw(call.random, size, *options.count);
   options.with_values ? call.reply.Pairs(places.size()) : call.reply.Array(places.size());

@@ -78,6 +78,8 @@ void Copy(Call& call) {
   const Database::Entry* entry = call.data.Find(call.database, call.arg(1));
   bool taken = !replace && call.data.Find(to, call.arg(2)) != nullptr;
   if (entry == nullptr || taken) return call.reply.Integer(0);
+  if (!call.Reserve(entry->memory + call.arg(2).size())) return;
+  call.entry.budget.Spend(entry->memory);
   int64_t expires = entry->expires;
   call.data.Put(to, call.arg(2), Clone(entry->value), expires);
   call.reply.Integer(1);
@@ -90,10 +92,13 @@ void RandomKey(Call& call) {
 
 void Keys(Call& call) {
   std::vector<std::string_view> found;
+  GlobSteps steps{call.Allowance()};
   auto see = [&](std::string_view key, const Database::Entry&) {
-    if (GlobMatches(call.arg(1), key)) found.push_back(key);
+    if (GlobMatches(call.arg(1), key, steps)) found.push_back(key);
   };
   call.data.Scan(call.database, 0, SIZE_MAX, see);
+  if (!call.Afford(steps.taken)) return;
+  call.Visited(call.data.size(call.database));
   call.reply.Array(found.size());
   for (std::string_view key : found) call.reply.Bulk(key);
 }

@@ -119,6 +119,7 @@ void Lcs(Call& call) {
   if ((a.size() + 1) * (b.size() + 1) > kMaxCells) {
     return call.reply.Error("ERR Insufficient memory, transient memory for LCS exceeds the limit");
   }
+  if (!call.Afford((a.size() + 1) * (b.size() + 1))) return;
   Table table(a, b);
   uint32_t length = table.at(a.size(), b.size());
   if (options.length) return call.reply.Integer(length);

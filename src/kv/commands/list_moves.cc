@@ -18,12 +18,11 @@ void Move(Call& call, bool from_left, bool to_left) {
   if (!call.Look(call.arg(1), &from)) return;
   if (from == nullptr) return call.reply.Null();
   if (!call.Look(call.arg(2), &to)) return;
-  std::string item = std::move(from_left ? from->front() : from->back());
-  from_left ? from->pop_front() : from->pop_back();
+  std::string item = from->Pop(from_left);
   call.reply.Bulk(item);
   if (to == nullptr) to = &call.Make<List>(call.arg(2));
   // Making a key may have moved the other one, not its list.
-  to_left ? to->push_front(std::move(item)) : to->push_back(std::move(item));
+  to->Push(to_left, std::move(item));
   if (from != to) call.Settle(call.arg(1), *from);
   call.Settle(call.arg(2), *to);
 }
@@ -35,8 +34,7 @@ void PopFirst(Call& call, bool left) {
     if (list == nullptr) continue;
     call.reply.Array(2);
     call.reply.Bulk(call.arg(i));
-    call.reply.Bulk(left ? list->front() : list->back());
-    left ? list->pop_front() : list->pop_back();
+    call.reply.Bulk(list->Pop(left));
     return call.Settle(call.arg(i), *list);
   }
   call.reply.NullArray();
@@ -53,10 +51,7 @@ void PopMany(Call& call, size_t at) {
     call.reply.Array(2);
     call.reply.Bulk(call.arg(i));
     call.reply.Array(taken);
-    for (; taken > 0; --taken) {
-      call.reply.Bulk(many.low ? list->front() : list->back());
-      many.low ? list->pop_front() : list->pop_back();
-    }
+    for (; taken > 0; --taken) call.reply.Bulk(list->Pop(many.low));
     return call.Settle(call.arg(i), *list);
   }
   call.reply.NullArray();

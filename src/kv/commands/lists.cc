@@ -10,9 +10,7 @@ void Push(Call& call, bool front, bool only_if_there) {
   if (!call.Look(call.arg(1), &list)) return;
   if (list == nullptr && only_if_there) return call.reply.Integer(0);
   if (list == nullptr) list = &call.Make<List>(call.arg(1));
-  for (size_t i = 2; i < call.size(); ++i) {
-    front ? list->emplace_front(call.arg(i)) : list->emplace_back(call.arg(i));
-  }
+  for (size_t i = 2; i < call.size(); ++i) list->Push(front, std::string(call.arg(i)));
   call.reply.Integer(static_cast<int64_t>(list->size()));
   call.Settle(call.arg(1), *list);
 }
@@ -31,10 +29,7 @@ void Pop(Call& call, bool front) {
   if (list == nullptr) return counted ? call.reply.NullArray() : call.reply.Null();
   size_t taken = std::min(list->size(), static_cast<size_t>(count));
   if (counted) call.reply.Array(taken);
-  for (size_t i = 0; i < taken; ++i) {
-    call.reply.Bulk(front ? list->front() : list->back());
-    front ? list->pop_front() : list->pop_back();
-  }
+  for (size_t i = 0; i < taken; ++i) call.reply.Bulk(list->Pop(front));
   if (taken > 0) call.Settle(call.arg(1), *list);
 }
 
@@ -43,6 +38,10 @@ size_t PlaceOf(const List& list, int64_t i) {
   auto size = static_cast<int64_t>(list.size());
   if (i < 0) i += size;
   return i < 0 || i >= size ? SIZE_MAX : static_cast<size_t>(i);
+}
+
+void Compared(Call& call, const List& list, size_t elements, std::string_view with) {
+  call.Visited(elements, std::min(elements * with.size(), list.bytes()));
 }
 
 struct Search {
@@ -116,7 +115,7 @@ void LSet(Call& call) {
   if (!call.Integer(call.arg(2), &index)) return;
   size_t place = PlaceOf(*list, index);
   if (place == SIZE_MAX) return call.reply.Error("ERR index out of range");
-  (*list)[place] = std::string(call.arg(3));
+  list->Replace(place, std::string(call.arg(3)));
   call.Settle(call.arg(1), *list);
   call.reply.Ok();
 }
@@ -140,9 +139,8 @@ void LTrim(Call& call) {
   if (list == nullptr) return;
   PlaceRange range = Within(first, last, list->size());
   if (range.count == list->size()) return;
-  auto begin = list->begin() + static_cast<ptrdiff_t>(range.first);
-  list->erase(begin + static_cast<ptrdiff_t>(range.count), list->end());
-  list->erase(list->begin(), list->begin() + static_cast<ptrdiff_t>(range.first));
+  while (list->size() > range.first + range.count) list->Pop(/*front=*/false);
+  while (list->size() > range.count) list->Pop(/*front=*/true);
   call.Settle(call.arg(1), *list);
 }
 
@@ -152,9 +150,11 @@ void LInsert(Call& call) {
   List* list = nullptr;
   if (!call.Look(call.arg(1), &list)) return;
   if (list == nullptr) return call.reply.Integer(0);
-  auto at = std::find(list->begin(), list->end(), call.arg(3));
-  if (at == list->end()) return call.reply.Integer(-1);
-  list->emplace(after ? at + 1 : at, call.arg(4));
+  size_t place = 0;
+  while (place < list->size() && (*list)[place] != call.arg(3)) ++place;
+  Compared(call, *list, place, call.arg(3));
+  if (place == list->size()) return call.reply.Integer(-1);
+  list->Insert(after ? place + 1 : place, std::string(call.arg(4)));
   call.reply.Integer(static_cast<int64_t>(list->size()));
   call.Settle(call.arg(1), *list);
 }
@@ -166,21 +166,11 @@ void LRem(Call& call) {
   if (!call.Look(call.arg(1), &list)) return;
   if (list == nullptr) return call.reply.Integer(0);
   uint64_t left = count == 0 ? UINT64_MAX : static_cast<uint64_t>(count < 0 ? -count : count);
-  int64_t removed = 0;
-  auto goes = [&](const std::string& item) {
-    if (left == 0 || item != call.arg(3)) return false;
-    --left;
-    ++removed;
-    return true;
-  };
-  if (count >= 0) {
-    list->erase(std::remove_if(list->begin(), list->end(), goes), list->end());
-  } else {
-    auto kept = std::remove_if(list->rbegin(), list->rend(), goes);
-    list->erase(list->begin(), kept.base());
-  }
+  size_t visited = 0;
+  size_t removed = list->Remove(count >= 0, call.arg(3), left, &visited);
+  Compared(call, *list, visited, call.arg(3));
   if (removed > 0) call.Settle(call.arg(1), *list);
-  call.reply.Integer(removed);
+  call.reply.Integer(static_cast<int64_t>(removed));
 }
 
 void LPos(Call& call) {
@@ -192,12 +182,15 @@ void LPos(Call& call) {
   bool back = search.rank < 0;
   int64_t passed = back ? -search.rank - 1 : search.rank - 1;
   std::vector<size_t> found;
-  for (size_t i = 0; i < looked; ++i) {
-    size_t place = back ? size - 1 - i : i;
+  size_t visited = 0;
+  while (visited < looked) {
+    size_t place = back ? size - 1 - visited : visited;
+    ++visited;
     if ((*list)[place] != call.arg(2) || passed-- > 0) continue;
     found.push_back(place);
     if (search.count != 0 && found.size() == static_cast<size_t>(search.count)) break;
   }
+  if (list != nullptr) Compared(call, *list, visited, call.arg(2));
   if (!search.counted) {
     return found.empty() ? call.reply.Null() : call.reply.Integer(static_cast<int64_t>(found[0]));
   }

@@ -4,7 +4,12 @@ namespace vlog::kv {
 
 void Publish(Call& call) {
   Observer* observer = call.data.observer();
-  call.reply.Integer(observer == nullptr ? 0 : observer->Published(call.arg(1), call.arg(2)));
+  int64_t heard = observer == nullptr ? 0 : observer->Published(call.arg(1), call.arg(2));
+  // A script may branch on the count, so it must not be this server's.
+  if (call.in_script && call.entry.budget.limited()) {
+    heard = call.entry.listeners.Count(call.arg(1), call.entry.budget);
+  }
+  call.reply.Integer(heard);
 }
 
 }  // namespace vlog::kv

@@ -15,11 +15,15 @@ struct ScanOptions {
   std::string type;
   int64_t count = 10;
 
-  bool Wants(std::string_view name) const { return !pattern || GlobMatches(*pattern, name); }
+  GlobSteps steps;
+  uint64_t visited = 0;
+
+  bool Wants(std::string_view name) { return !pattern || GlobMatches(*pattern, name, steps); }
 };
 
 // The cursor is argument `at`, options follow.
 bool ReadScan(Call& call, size_t at, ScanOptions* options) {
+  options->steps.most = call.Allowance();
   std::string_view cursor = call.arg(at);
   auto [end, error] =
       std::from_chars(cursor.data(), cursor.data() + cursor.size(), options->cursor);
@@ -46,7 +50,9 @@ bool ReadScan(Call& call, size_t at, ScanOptions* options) {
   return true;
 }
 
-void Tell(Call& call, uint64_t next, size_t count, const Reply& items) {
+void Tell(Call& call, const ScanOptions& options, uint64_t next, size_t count, const Reply& items) {
+  if (!call.Afford(options.steps.taken)) return;
+  call.Visited(options.visited);
   call.reply.Array(2);
   call.reply.Bulk(std::to_string(next));
   call.reply.Array(count);
@@ -64,12 +70,13 @@ void ScanMembers(Call& call, const Collection* members, size_t parts, TellItem t
     at = options.cursor == 0 ? members->size() : std::min(options.cursor, members->size());
     for (; at > 0 && options.count > 0; --options.count) {
       const auto& item = members->at(--at);
+      ++options.visited;
       if (!options.Wants(item.name)) continue;
       tell(&items, item);
       count += parts;
     }
   }
-  Tell(call, at, count, items);
+  Tell(call, options, at, count, items);
 }
 
 }  // namespace
@@ -80,6 +87,7 @@ void Scan(Call& call) {
   Reply items;
   size_t count = 0;
   auto see = [&](std::string_view key, const Database::Entry& entry) {
+    ++options.visited;
     bool wanted = options.type.empty() || options.type == TypeName(entry.value);
     if (!wanted || !options.Wants(key)) return;
     items.Bulk(key);
@@ -87,7 +95,7 @@ void Scan(Call& call) {
   };
   uint64_t next =
       call.data.Scan(call.database, options.cursor, static_cast<size_t>(options.count), see);
-  Tell(call, next, count, items);
+  Tell(call, options, next, count, items);
 }
 
 void SScan(Call& call) {

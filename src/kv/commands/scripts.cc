@@ -29,16 +29,25 @@ class Host final : public ScriptHost {
     } else if (command->run == nullptr) {
       RunLocal(command->name, args, reply);
     } else {
-      Call inner{call_.data, database_, args, call_.random, reply, call_.clock};
-      RunCommand(*command, inner);
+      RunOnData(*command, args, reply);
       Observer* observer = call_.data.observer();
       if (observer != nullptr && (command->flags & kWrites) != 0) observer->Ran(args);
     }
     return reply.Take();
   }
   Random& draws() override { return call_.random; }
+  Budget& budget() override { return call_.entry.budget; }
 
  private:
+  void RunOnData(const Command& command, const Args& args, Reply& reply) {
+    Call inner{call_.data, database_, args, call_.random, reply, call_.clock, call_.entry, true};
+    if (budget().limited()) reply.BeginLimit(kMostScriptBytes);
+    uint64_t changes = call_.data.changes();
+    RunCommand(command, inner);
+    if (!reply.EndLimit(0)) reply.Error("ERR the answer is too large for a script");
+    if (call_.data.changes() != changes) budget().AllowOvershoot();
+  }
+
   std::string Refusal(const Command* command, const Args& args) const {
     if (command == nullptr) return "ERR Unknown Redis command called from script";
     if (!ArityFits(*command, args.size())) {
@@ -107,7 +116,7 @@ std::string ReadShebang(std::string_view line, bool* may_write) {
   return "";
 }
 
-void RunBody(Call& call, std::string_view body, bool may_write) {
+void RunBody(Call& call, std::string_view name, std::string_view body, bool may_write) {
   int64_t keys = 0;
   if (!call.Integer(call.arg(2), &keys)) return;
   if (keys < 0) return call.reply.Error("ERR Number of keys can't be negative");
@@ -116,6 +125,7 @@ void RunBody(Call& call, std::string_view body, bool may_write) {
   }
   Script script;
   script.body = body;
+  script.name = name;
   script.rules = call.data.rules();
   if (body.starts_with("#!")) {
     size_t end = std::min(body.size(), body.find('\n'));
@@ -136,35 +146,39 @@ void RunNamed(Call& call, bool may_write) {
   if (found == scripts.end()) {
     return call.reply.Error("NOSCRIPT No matching script. Please use EVAL.");
   }
-  std::string body = found->second;
-  RunBody(call, body, may_write);
+  RunBody(call, found->first, found->second, may_write);
 }
 
 void Load(Call& call, std::string_view body) {
-  std::string error = body.starts_with("#!") ? "" : CheckScript(body);
+  std::string error = body.starts_with("#!") ? "" : CheckScript(body, call.data.rules());
   if (!error.empty()) return call.reply.Error(error);
   std::string name = Sha1(body);
-  call.data.scripts()[name] = std::string(body);
+  if (!call.data.scripts().contains(name) && !call.Reserve(Database::kKeyBytes + body.size()))
+    return;
+  call.data.AddScript(name, body);
   call.reply.Bulk(name);
 }
 
 }  // namespace
 
 void Eval(Call& call) {
-  RunBody(call, call.arg(1), true);
+  std::string name = Sha1(call.arg(1));
+  RunBody(call, name, call.arg(1), true);
   if (call.reply.text().starts_with("-ERR Error compiling")) return;
-  call.data.scripts()[Sha1(call.arg(1))] = std::string(call.arg(1));
+  // A client that finds the script missing sends it again.
+  if (call.HasRoom(Database::kKeyBytes + call.arg(1).size()))
+    call.data.AddScript(name, call.arg(1));
 }
 
 void EvalSha(Call& call) { RunNamed(call, true); }
-void EvalRo(Call& call) { RunBody(call, call.arg(1), false); }
+void EvalRo(Call& call) { RunBody(call, Sha1(call.arg(1)), call.arg(1), false); }
 void EvalShaRo(Call& call) { RunNamed(call, false); }
 
 void ScriptCommand(Call& call) {
   if (call.Is(1, "load") && call.size() == 3) return Load(call, call.arg(2));
   bool flush = call.Is(1, "flush") && call.size() <= 3;
   if (flush && (call.size() == 2 || call.Is(2, "sync") || call.Is(2, "async"))) {
-    call.data.scripts().clear();
+    call.data.ClearScripts();
     return call.reply.Ok();
   }
   if (flush) {

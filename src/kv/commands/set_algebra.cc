@@ -1,12 +1,12 @@
 // Unions, intersections and differences of sets.
 #include <algorithm>
 
+#include "kv/commands/algebra.h"
 #include "kv/commands/all.h"
 
 namespace vlog::kv {
 namespace {
 
-enum class SetOperation { kUnion, kIntersection, kDifference };
 using Names = std::vector<std::string_view>;
 
 // The sets from argument `first` on, null for keys that are not there.
@@ -57,6 +57,15 @@ Names Subtract(const std::vector<const Set*>& sets) {
   return names;
 }
 
+// Counts the work, and reserves the memory of the result if it is stored.
+bool Affords(Call& call, SetOperation operation, const std::vector<const Set*>& sets, bool stores) {
+  std::vector<Operand> operands;
+  operands.reserve(sets.size());
+  for (const Set* set : sets)
+    operands.push_back(set ? Operand{set->size(), set->bytes()} : Operand());
+  return AffordAlgebra(call, operation, operands, stores);
+}
+
 Names Combine(SetOperation operation, const std::vector<const Set*>& sets) {
   if (operation == SetOperation::kUnion) return Union(sets);
   return operation == SetOperation::kIntersection ? Intersect(sets, 0) : Subtract(sets);
@@ -64,7 +73,7 @@ Names Combine(SetOperation operation, const std::vector<const Set*>& sets) {
 
 void Tell(Call& call, SetOperation operation) {
   std::vector<const Set*> sets;
-  if (!LookAll(call, 1, call.size() - 1, &sets)) return;
+  if (!LookAll(call, 1, call.size() - 1, &sets) || !Affords(call, operation, sets, false)) return;
   Names names = Combine(operation, sets);
   call.reply.Set(names.size());
   for (std::string_view name : names) call.reply.Bulk(name);
@@ -72,7 +81,7 @@ void Tell(Call& call, SetOperation operation) {
 
 void Store(Call& call, SetOperation operation) {
   std::vector<const Set*> sets;
-  if (!LookAll(call, 2, call.size() - 2, &sets)) return;
+  if (!LookAll(call, 2, call.size() - 2, &sets) || !Affords(call, operation, sets, true)) return;
   auto stored = std::make_unique<Set>();
   for (std::string_view name : Combine(operation, sets)) stored->Set(name, {});
   call.reply.Integer(static_cast<int64_t>(stored->size()));
@@ -125,6 +134,7 @@ void SInterCard(Call& call) {
   size_t keys = 0, most = 0;
   std::vector<const Set*> sets;
   if (!ReadCardinality(call, &keys, &most) || !LookAll(call, 2, keys, &sets)) return;
+  if (!Affords(call, SetOperation::kIntersection, sets, false)) return;
   call.reply.Integer(static_cast<int64_t>(Intersect(sets, most).size()));
 }
 

@@ -1,6 +1,7 @@
 // SORT: lists, sets and sorted sets, by their own elements or by other keys.
 #include <algorithm>
 
+#include "kv/commands/algebra.h"
 #include "kv/commands/all.h"
 #include "kv/numbers.h"
 
@@ -20,7 +21,7 @@ struct SortPlan {
 struct Item {
   std::string_view element;
   double number = 0;
-  std::optional<std::string> text;
+  std::optional<std::string_view> text;
 };
 
 bool ReadPlan(Call& call, bool may_store, SortPlan* plan) {
@@ -49,8 +50,9 @@ bool ReadPlan(Call& call, bool may_store, SortPlan* plan) {
 }
 
 // What the pattern names for an element: "#" itself, "weight_*" a string, "h_*->field" a field.
-std::optional<std::string> LookUp(Call& call, std::string_view pattern, std::string_view element) {
-  if (pattern == "#") return std::string(element);
+std::optional<std::string_view> LookUp(Call& call, std::string_view pattern,
+                                       std::string_view element) {
+  if (pattern == "#") return element;
   size_t star = pattern.find('*');
   if (star == std::string_view::npos) return std::nullopt;
   size_t arrow = pattern.find("->", star);
@@ -62,11 +64,11 @@ std::optional<std::string> LookUp(Call& call, std::string_view pattern, std::str
   if (entry == nullptr) return std::nullopt;
   if (!has_field) {
     auto* text = std::get_if<std::string>(&entry->value);
-    return text == nullptr ? std::nullopt : std::optional(*text);
+    return text == nullptr ? std::nullopt : std::optional<std::string_view>(*text);
   }
   auto* hash = std::get_if<std::unique_ptr<Hash>>(&entry->value);
   const std::string* value = hash == nullptr ? nullptr : (*hash)->Find(pattern.substr(arrow + 2));
-  return value == nullptr ? std::nullopt : std::optional(*value);
+  return value == nullptr ? std::nullopt : std::optional<std::string_view>(*value);
 }
 
 // False: the key holds what cannot be sorted.
@@ -89,9 +91,22 @@ bool ReadItems(Call& call, const SortPlan& plan, std::vector<Item>* items) {
   return true;
 }
 
+bool AffordLookUps(Call& call, const std::vector<Item>& items,
+                   const std::vector<std::string_view>& patterns) {
+  uint64_t bytes = 0;
+  for (const Item& item : items) bytes += item.element.size() * patterns.size();
+  for (std::string_view pattern : patterns) bytes += pattern.size() * items.size();
+  return call.Afford(items.size() * patterns.size() * kElementUnits + bytes / kBytesPerUnit);
+}
+
 bool Weigh(Call& call, const SortPlan& plan, std::vector<Item>* items) {
+  uint64_t bytes = 0;
   for (Item& item : *items) {
-    item.text = plan.by ? LookUp(call, *plan.by, item.element) : std::string(item.element);
+    item.text = plan.by ? LookUp(call, *plan.by, item.element) : item.element;
+    bytes += item.text.value_or("").size();
+  }
+  if (!call.Afford(bytes / kBytesPerUnit)) return false;
+  for (Item& item : *items) {
     if (plan.by_text || !item.text) continue;
     std::optional<double> number = ParseDouble(*item.text);
     if (!number) {
@@ -127,13 +142,15 @@ void SortKey(Call& call, bool may_store) {
   std::vector<Item> items;
   if (!ReadPlan(call, may_store, &plan) || !ReadItems(call, plan, &items)) return;
   if (!plan.unsorted()) {
-    if (!Weigh(call, plan, &items)) return;
+    if (!AffordLookUps(call, items, {plan.by.value_or("")}) || !Weigh(call, plan, &items)) return;
     SortItems(plan, &items);
   }
+  call.Visited(items.size());
   Cut(plan, &items);
-  std::vector<std::optional<std::string>> told;
+  if (!AffordLookUps(call, items, plan.get)) return;
+  std::vector<std::optional<std::string_view>> told;
   for (const Item& item : items) {
-    if (plan.get.empty()) told.emplace_back(std::string(item.element));
+    if (plan.get.empty()) told.emplace_back(item.element);
     for (std::string_view pattern : plan.get) {
       told.push_back(LookUp(call, pattern, item.element));
     }
@@ -143,10 +160,14 @@ void SortKey(Call& call, bool may_store) {
     for (const auto& text : told) text ? call.reply.Bulk(*text) : call.reply.Null();
     return;
   }
+  Operand stored{told.size()};
+  for (const auto& text : told) stored.bytes += text.value_or("").size();
+  if (!AffordAlgebra(call, SetOperation::kUnion, {stored}, /*stores=*/false)) return;
+  if (!told.empty() && !call.Reserve(StoredBytes(*plan.store, stored))) return;
   call.reply.Integer(static_cast<int64_t>(told.size()));
   if (told.empty()) return (void)call.data.Erase(call.database, *plan.store);
   auto list = std::make_unique<List>();
-  for (auto& text : told) list->push_back(std::move(text).value_or(""));
+  for (const auto& text : told) list->Push(/*front=*/false, std::string(text.value_or("")));
   call.data.Put(call.database, *plan.store, std::move(list));
 }
 

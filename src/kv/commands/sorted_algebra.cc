@@ -2,12 +2,13 @@
 #include <algorithm>
 #include <cmath>
 
+#include "kv/commands/algebra.h"
 #include "kv/commands/all.h"
 
 namespace vlog::kv {
 namespace {
 
-enum class Operation { kUnion, kIntersection, kDifference };
+using Operation = SetOperation;
 enum class Aggregate { kSum, kMin, kMax };
 
 // A key that holds either, or nothing.
@@ -94,6 +95,16 @@ bool ReadOptions(Call& call, size_t at, Plan* plan) {
   return at == call.size();
 }
 
+bool Affords(Call& call, const Plan& plan) {
+  std::vector<Operand> operands;
+  for (const Source& source : plan.sources) {
+    Operand& operand = operands.emplace_back(Operand{source.size()});
+    if (source.sorted != nullptr) operand.bytes = source.sorted->members().bytes();
+    if (source.set != nullptr) operand.bytes = source.set->bytes();
+  }
+  return AffordAlgebra(call, plan.operation, operands, plan.stores);
+}
+
 // `at`: the argument that says how many keys follow.
 bool ReadPlan(Call& call, size_t at, Plan* plan) {
   int64_t count = 0;
@@ -107,7 +118,8 @@ bool ReadPlan(Call& call, size_t at, Plan* plan) {
     return false;
   }
   auto keys = static_cast<size_t>(count);
-  return ReadSources(call, at + 1, keys, &plan->sources) && ReadOptions(call, at + 1 + keys, plan);
+  return ReadSources(call, at + 1, keys, &plan->sources) &&
+         ReadOptions(call, at + 1 + keys, plan) && Affords(call, *plan);
 }
 
 void Unite(const Plan& plan, SortedSet* result) {
@@ -152,7 +164,7 @@ void Combine(const Plan& plan, SortedSet* result) {
   Subtract(plan, result);
 }
 
-void Tell(Call& call, Operation operation) {
+void TellCombined(Call& call, Operation operation) {
   Plan plan{operation};
   if (!ReadPlan(call, 1, &plan)) return;
   SortedSet result;
@@ -165,7 +177,7 @@ void Tell(Call& call, Operation operation) {
   });
 }
 
-void Store(Call& call, Operation operation) {
+void StoreCombined(Call& call, Operation operation) {
   Plan plan{operation, true};
   if (!ReadPlan(call, 2, &plan)) return;
   auto result = std::make_unique<SortedSet>();
@@ -180,12 +192,12 @@ void Store(Call& call, Operation operation) {
 
 }  // namespace
 
-void ZUnion(Call& call) { Tell(call, Operation::kUnion); }
-void ZInter(Call& call) { Tell(call, Operation::kIntersection); }
-void ZDiff(Call& call) { Tell(call, Operation::kDifference); }
-void ZUnionStore(Call& call) { Store(call, Operation::kUnion); }
-void ZInterStore(Call& call) { Store(call, Operation::kIntersection); }
-void ZDiffStore(Call& call) { Store(call, Operation::kDifference); }
+void ZUnion(Call& call) { TellCombined(call, Operation::kUnion); }
+void ZInter(Call& call) { TellCombined(call, Operation::kIntersection); }
+void ZDiff(Call& call) { TellCombined(call, Operation::kDifference); }
+void ZUnionStore(Call& call) { StoreCombined(call, Operation::kUnion); }
+void ZInterStore(Call& call) { StoreCombined(call, Operation::kIntersection); }
+void ZDiffStore(Call& call) { StoreCombined(call, Operation::kDifference); }
 
 void ZInterCard(Call& call) {
   constexpr std::string_view kLimit = "ERR LIMIT can't be negative";
@@ -202,7 +214,7 @@ void ZInterCard(Call& call) {
     if (limit < 0) return call.reply.Error(kLimit);
   }
   Plan plan{Operation::kIntersection};
-  if (!ReadSources(call, 2, keys, &plan.sources)) return;
+  if (!ReadSources(call, 2, keys, &plan.sources) || !Affords(call, plan)) return;
   SortedSet result;
   Intersect(plan, &result, static_cast<size_t>(limit));
   call.reply.Integer(static_cast<int64_t>(result.size()));

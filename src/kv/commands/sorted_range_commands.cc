@@ -1,4 +1,5 @@
 // ZRANGE and all that came before it, ZCOUNT, ZREMRANGEBY...
+#include "kv/commands/algebra.h"
 #include "kv/commands/all.h"
 #include "kv/commands/sorted_ranges.h"
 
@@ -122,6 +123,10 @@ void ZRangeStore(Call& call) {
   PlaceRange found;
   if (sorted != nullptr) found = command.range.Find(*sorted);
   if (found.count > 0) {
+    Operand range{found.count};
+    sorted->Visit(found.first, found.count, false,
+                  [&](const SortedSet::Element& element) { range.bytes += element.name.size(); });
+    if (!AffordAlgebra(call, SetOperation::kUnion, {range}, /*stores=*/true)) return;
     sorted->Visit(found.first, found.count, false, [&](const SortedSet::Element& element) {
       stored->Set(element.name, element.score);
     });

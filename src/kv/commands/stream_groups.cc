@@ -5,6 +5,8 @@
 namespace vlog::kv {
 namespace {
 
+constexpr uint64_t kGroupBytes = Database::kKeyBytes + 3 * kMostElementBytes;
+
 struct GroupCall {
   bool make_stream = false;
   std::optional<int64_t> read;
@@ -46,6 +48,7 @@ bool ReadPosition(Call& call, const Stream* stream, StreamId* id) {
 void Create(Call& call, const GroupCall& given) {
   StreamId id;
   if (!ReadPosition(call, given.stream, &id)) return;
+  if (!call.Reserve(kGroupBytes + call.arg(2).size() + call.arg(3).size())) return;
   Stream* stream = given.stream;
   if (stream == nullptr) stream = &call.Make<Stream>(call.arg(2));
   auto [at, made] = stream->groups.try_emplace(std::string(call.arg(3)));
@@ -62,16 +65,16 @@ void ChangeGroup(Call& call, const GroupCall& given, StreamGroup& group) {
     group.read = given.read;
     call.reply.Ok();
   } else if (call.Is(1, "createconsumer")) {
-    auto [at, made] = group.consumers.try_emplace(std::string(call.arg(4)));
-    if (made) at->second.seen = call.data.now();
+    std::string name(call.arg(4));
+    bool made = !group.consumers.contains(name);
+    if (made && !call.Reserve(kMostElementBytes + name.size())) return;
+    if (made) group.Consumer(name, call.data.now());
     call.reply.Integer(made ? 1 : 0);
   } else {
     auto found = group.consumers.find(std::string(call.arg(4)));
     if (found == group.consumers.end()) return call.reply.Integer(0);
-    std::set<StreamId> pending = found->second.pending;
-    for (StreamId id : pending) group.Forget(id);
-    group.consumers.erase(found);
-    call.reply.Integer(static_cast<int64_t>(pending.size()));
+    call.reply.Integer(static_cast<int64_t>(found->second.pending.size()));
+    group.RemoveConsumer(std::string(call.arg(4)));
   }
   call.data.Touch(call.database, call.arg(2));
 }

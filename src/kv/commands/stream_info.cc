@@ -118,10 +118,10 @@ void TellStream(Reply& reply, const Stream& stream) {
   bool empty = stream.entries.empty();
   Name(reply, "first-entry");
   empty ? reply.Null()
-        : TellStreamEntry(reply, stream.entries.begin()->first, stream.entries.begin()->second);
+        : TellStreamEntry(reply, stream.entries.begin()->first, *stream.entries.begin()->second);
   Name(reply, "last-entry");
   empty ? reply.Null()
-        : TellStreamEntry(reply, stream.entries.rbegin()->first, stream.entries.rbegin()->second);
+        : TellStreamEntry(reply, stream.entries.rbegin()->first, *stream.entries.rbegin()->second);
 }
 
 void TellFullStream(Reply& reply, const Stream& stream, size_t count) {
@@ -130,7 +130,7 @@ void TellFullStream(Reply& reply, const Stream& stream, size_t count) {
   size_t left = std::min(count, stream.entries.size());
   reply.Array(left);
   for (auto at = stream.entries.begin(); left > 0; ++at, --left) {
-    TellStreamEntry(reply, at->first, at->second);
+    TellStreamEntry(reply, at->first, *at->second);
   }
   Name(reply, "groups");
   reply.Array(stream.groups.size());

@@ -15,6 +15,7 @@ void Summarize(Call& call, const StreamGroup& group) {
   }
   call.reply.Bulk(group.pending.begin()->first.ToString());
   call.reply.Bulk(group.pending.rbegin()->first.ToString());
+  call.Visited(group.consumers.size());
   Reply consumers;
   size_t count = 0;
   for (const auto& [name, consumer] : group.consumers) {
@@ -60,6 +61,7 @@ void ListPending(Call& call, const StreamGroup& group, const Listing& listing) {
   int64_t told = 0;
   for (auto at = group.pending.lower_bound(listing.low);
        at != group.pending.end() && at->first <= listing.high && told < listing.count; ++at) {
+    call.Visited(1);
     const PendingEntry& pending = at->second;
     int64_t idle = std::max<int64_t>(0, call.clock - pending.delivered);
     bool wanted = !listing.consumer || *listing.consumer == pending.consumer;
@@ -123,7 +125,7 @@ bool ReadClaim(Call& call, Claim* claim) {
   for (; at < call.size(); ++at) {
     // The first word that is no id begins the options.
     Reply ignored;
-    Call quiet{call.data, call.database, call.args, call.random, ignored, call.clock};
+    Call quiet{call.data, call.database, call.args, call.random, ignored, call.clock, call.entry};
     StreamId id;
     if (!ReadStreamId(quiet, call.arg(at), 0, &id)) break;
     claim->ids.push_back(id);
@@ -176,6 +178,14 @@ void XClaim(Call& call) {
   Claim claim;
   if (!LookGroup(call, call.arg(1), call.arg(2), &stream, &group)) return;
   if (!ReadClaim(call, &claim)) return;
+  uint64_t bytes = 0;  // an ID may be given many times
+  for (StreamId id : claim.ids) {
+    auto entry = stream->entries.find(id);
+    if (entry == stream->entries.end() || claim.only_ids) continue;
+    for (const std::string& field : *entry->second) bytes += kElementUnits + field.size();
+    if (bytes / kBytesPerUnit > call.Allowance()) break;
+  }
+  if (!call.Afford(bytes / kBytesPerUnit)) return;
   group->last = std::max(group->last, claim.last);
   Reply claimed;
   size_t count = 0;
@@ -184,7 +194,7 @@ void XClaim(Call& call) {
     if (entry == stream->entries.end()) {
       group->Forget(id);
     } else if (Take(call, *group, id, claim)) {
-      TellClaimed(claimed, claim.only_ids, id, entry->second);
+      TellClaimed(claimed, claim.only_ids, id, *entry->second);
       ++count;
     }
   }
@@ -221,6 +231,7 @@ void XAutoClaim(Call& call) {
   auto next = group->pending.lower_bound(at);
   for (int64_t looks = count * 10; looks > 0 && count > 0 && next != group->pending.end();
        --looks) {
+    call.Visited(1);
     StreamId id = (next++)->first;
     auto entry = stream->entries.find(id);
     if (entry == stream->entries.end()) {
@@ -229,7 +240,7 @@ void XAutoClaim(Call& call) {
       ++deleted;
       --count;
     } else if (Take(call, *group, id, claim)) {
-      TellClaimed(claimed, claim.only_ids, id, entry->second);
+      TellClaimed(claimed, claim.only_ids, id, *entry->second);
       ++claims;
       --count;
     }

@@ -120,7 +120,7 @@ void TellHistory(Call& call, const Reading& reading, const StreamSource& source)
       entries.NullArray();
       continue;
     }
-    TellStreamEntry(entries, *at, entry->second);
+    TellStreamEntry(entries, *at, *entry->second);
     PendingEntry& pending = group.pending[*at];
     pending.delivered = call.data.now();
     ++pending.deliveries;
@@ -152,7 +152,7 @@ void TellNew(Call& call, const Reading& reading, const StreamSource& source) {
   size_t told = 0;
   auto at = source.stream->entries.upper_bound(source.after);
   for (; at != source.stream->entries.end() && told < reading.count; ++at, ++told) {
-    TellStreamEntry(entries, at->first, at->second);
+    TellStreamEntry(entries, at->first, *at->second);
     if (reading.grouped) Deliver(call, reading, source, at->first);
   }
   call.reply.Array(told);
@@ -179,6 +179,13 @@ void Read(Call& call, bool grouped) {
     if (history || HasNew(source)) told.push_back(&source);
   }
   if (told.empty()) return call.reply.NullArray();
+  // Only a stream that is named more than once makes the work more than linear.
+  uint64_t repeated = 0;
+  std::set<const Stream*> seen;
+  for (const StreamSource* source : told) {
+    if (!seen.insert(source->stream).second) repeated += source->stream->SavedBytes();
+  }
+  if (!call.Afford(repeated)) return;
   call.reply.Table(told.size());
   for (const StreamSource* source : told) {
     call.reply.Row();

@@ -88,12 +88,13 @@ bool ReadOptions(Call& call, bool adds, Addition* addition) {
   return CheckTrim(call, trim, !adds);
 }
 
-int64_t Apply(const Trim& trim, Stream& stream) {
+int64_t Apply(Call& call, const Trim& trim, Stream& stream) {
   if (trim.by == Trim::By::kNothing) return 0;
   auto size = static_cast<int64_t>(stream.entries.size());
   int64_t surplus = std::max<int64_t>(0, size - trim.length);
   if (trim.by == Trim::By::kId) {
     surplus = std::distance(stream.entries.begin(), stream.entries.lower_bound(trim.id));
+    call.entry.budget.Spend(static_cast<uint64_t>(surplus));
   }
   if (trim.about) {
     surplus = surplus / kTrimBlock * kTrimBlock;
@@ -101,7 +102,7 @@ int64_t Apply(const Trim& trim, Stream& stream) {
     if (limit != 0) surplus = std::min(surplus, limit / kTrimBlock * kTrimBlock);
   }
   auto end = std::next(stream.entries.begin(), static_cast<ptrdiff_t>(surplus));
-  stream.entries.erase(stream.entries.begin(), end);
+  stream.Remove(stream.entries.begin(), end);
   return surplus;
 }
 
@@ -139,7 +140,7 @@ void TellRange(Call& call, bool reverse) {
     for (; begin != end && told != static_cast<size_t>(count); ++told) {
       if (reverse) --end;
       const auto& [id, fields] = reverse ? *end : *begin;
-      TellStreamEntry(entries, id, fields);
+      TellStreamEntry(entries, id, *fields);
       if (!reverse) ++begin;
     }
   }
@@ -173,11 +174,11 @@ void XAdd(Call& call) {
         "ERR The ID specified in XADD is equal or smaller than the target stream top item");
   }
   if (stream == nullptr) stream = &call.Make<Stream>(call.arg(1));
-  Stream::Fields& fields = stream->entries[id];
-  for (size_t i = addition.fields; i < call.size(); ++i) fields.emplace_back(call.arg(i));
+  auto fields = call.args.begin() + static_cast<ptrdiff_t>(addition.fields);
+  stream->Add(id, Stream::Fields(fields, call.args.end()));
   stream->last = id;
   ++stream->added;
-  Apply(addition.trim, *stream);
+  Apply(call, addition.trim, *stream);
   call.data.Touch(call.database, call.arg(1));
   call.reply.Bulk(id.ToString());
 }
@@ -195,7 +196,7 @@ void XTrim(Call& call) {
   Addition addition;
   Stream* stream = nullptr;
   if (!ReadOptions(call, false, &addition) || !call.Look(call.arg(1), &stream)) return;
-  int64_t trimmed = stream == nullptr ? 0 : Apply(addition.trim, *stream);
+  int64_t trimmed = stream == nullptr ? 0 : Apply(call, addition.trim, *stream);
   if (trimmed > 0) call.data.Touch(call.database, call.arg(1));
   call.reply.Integer(trimmed);
 }
@@ -209,7 +210,9 @@ void XDel(Call& call) {
   }
   int64_t deleted = 0;
   for (size_t i = 0; i < ids.size() && stream != nullptr; ++i) {
-    if (stream->entries.erase(ids[i]) == 0) continue;
+    auto entry = stream->entries.find(ids[i]);
+    if (entry == stream->entries.end()) continue;
+    stream->Remove(entry, std::next(entry));
     stream->max_deleted = std::max(stream->max_deleted, ids[i]);
     ++deleted;
   }

@@ -69,8 +69,9 @@ void SetRange(Call& call) {
   size_t size = text == nullptr ? 0 : text->size();
   if (patch.empty()) return call.reply.Integer(static_cast<int64_t>(size));
   if (offset > kMaxString - static_cast<int64_t>(patch.size())) return call.reply.Error(kTooLong);
-  std::string changed = text == nullptr ? std::string() : std::move(*text);
   size_t end = static_cast<size_t>(offset) + patch.size();
+  if (!call.ReserveString(call.arg(1), size, end)) return;
+  std::string changed = text == nullptr ? std::string() : std::move(*text);
   if (changed.size() < end) changed.resize(end);
   changed.replace(static_cast<size_t>(offset), patch.size(), patch);
   size = changed.size();
@@ -131,8 +132,9 @@ void SetBit(Call& call) {
   }
   std::string* text = nullptr;
   if (!call.Look(call.arg(1), &text)) return;
-  std::string changed = text == nullptr ? std::string() : std::move(*text);
   auto byte = static_cast<size_t>(bit / 8);
+  if (!call.ReserveString(call.arg(1), text == nullptr ? 0 : text->size(), byte + 1)) return;
+  std::string changed = text == nullptr ? std::string() : std::move(*text);
   if (changed.size() <= byte) changed.resize(byte + 1);
   auto mask = static_cast<char>(0x80 >> (bit % 8));
   bool was = (changed[byte] & mask) != 0;

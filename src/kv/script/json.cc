@@ -8,6 +8,7 @@
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_format.h"
+#include "kv/script/charged.h"
 #include "kv/script/lua_values.h"
 
 namespace vlog::kv {
@@ -57,6 +58,7 @@ int ArrayLength(lua_State* lua) {
   int highest = 0, count = 0;
   lua_pushnil(lua);
   while (lua_next(lua, -2) != 0) {
+    Charge(lua, 1);
     lua_pop(lua, 1);
     double key = lua_type(lua, -1) == LUA_TNUMBER ? lua_tonumber(lua, -1) : 0;
     if (key < 1 || key != std::floor(key) || key > 1e9) {
@@ -75,6 +77,7 @@ int ArrayLength(lua_State* lua) {
 void Write(lua_State* lua, int depth, std::string* out);
 
 void WriteKey(lua_State* lua, int index, std::string* out) {
+  ChargeValue(lua, index);
   int type = lua_type(lua, index);
   if (type == LUA_TNUMBER) {
     out->push_back('"');
@@ -114,6 +117,7 @@ void WriteTable(lua_State* lua, int depth, std::string* out) {
 // What stands on top of the stack; pops it.
 void Write(lua_State* lua, int depth, std::string* out) {
   CheckTextSize(lua, out->size());
+  ChargeValue(lua, -1);
   switch (lua_type(lua, -1)) {
     case LUA_TSTRING:
       WriteText(TextAt(lua, -1), out);
@@ -289,6 +293,7 @@ class Reader {
 int Decode(lua_State* lua) {
   luaL_argcheck(lua, lua_gettop(lua) == 1, 1, "expected 1 argument");
   luaL_checkstring(lua, 1);
+  Charge(lua, TextAt(lua, 1).size());
   Reader(lua, TextAt(lua, 1)).ReadAll();
   return 1;
 }

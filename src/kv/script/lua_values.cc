@@ -3,6 +3,7 @@
 #include <cstdlib>
 
 #include "kv/numbers.h"
+#include "kv/script/charged.h"
 
 namespace vlog::kv {
 namespace {
@@ -67,11 +68,12 @@ bool TextField(lua_State* lua, const char* name, std::string* text) {
 }
 
 // What an answer may still cost, in bytes that are copied.
-class Budget {
+class AnswerRoom {
  public:
   void Spend(lua_State* lua, size_t bytes) {
     if (bytes > left_) luaL_error(lua, "the answer is too large");
     left_ -= bytes;
+    Charge(lua, bytes / kBytesPerUnit);
   }
 
  private:
@@ -79,10 +81,10 @@ class Budget {
 };
 constexpr size_t kValueCost = 32;
 
-void Tell(lua_State* lua, Budget& budget, Reply& reply);
+void Tell(lua_State* lua, AnswerRoom& room, Reply& reply);
 
 // {map = ...} and {set = ...}. False: it is neither.
-bool TellTable(lua_State* lua, const char* name, Budget& budget, Reply& reply) {
+bool TellTable(lua_State* lua, const char* name, AnswerRoom& room, Reply& reply) {
   lua_pushstring(lua, name);
   lua_rawget(lua, -2);
   bool map = name == std::string_view("map");
@@ -95,8 +97,8 @@ bool TellTable(lua_State* lua, const char* name, Budget& budget, Reply& reply) {
   lua_pushnil(lua);
   while (lua_next(lua, -2) != 0) {
     lua_pushvalue(lua, -2);
-    Tell(lua, budget, items);
-    map ? Tell(lua, budget, items) : lua_pop(lua, 1);
+    Tell(lua, room, items);
+    map ? Tell(lua, room, items) : lua_pop(lua, 1);
     ++count;
   }
   lua_pop(lua, 1);
@@ -105,7 +107,7 @@ bool TellTable(lua_State* lua, const char* name, Budget& budget, Reply& reply) {
   return true;
 }
 
-void TellArray(lua_State* lua, Budget& budget, Reply& reply) {
+void TellArray(lua_State* lua, AnswerRoom& room, Reply& reply) {
   Reply items;
   size_t count = 0;
   for (int i = 1;; ++i) {
@@ -114,14 +116,14 @@ void TellArray(lua_State* lua, Budget& budget, Reply& reply) {
       lua_pop(lua, 1);
       break;
     }
-    Tell(lua, budget, items);
+    Tell(lua, room, items);
     ++count;
   }
   reply.Array(count);
   reply.Append(items.text());
 }
 
-void TellTableValue(lua_State* lua, Budget& budget, Reply& reply) {
+void TellTableValue(lua_State* lua, AnswerRoom& room, Reply& reply) {
   std::string text;
   if (TextField(lua, "err", &text)) return reply.Error(text);
   if (TextField(lua, "ok", &text)) return reply.Simple(text);
@@ -131,11 +133,11 @@ void TellTableValue(lua_State* lua, Budget& budget, Reply& reply) {
   double value = lua_tonumber(lua, -1);
   lua_pop(lua, 1);
   if (number) return reply.Double(value);
-  if (TellTable(lua, "map", budget, reply) || TellTable(lua, "set", budget, reply)) return;
-  TellArray(lua, budget, reply);
+  if (TellTable(lua, "map", room, reply) || TellTable(lua, "set", room, reply)) return;
+  TellArray(lua, room, reply);
 }
 
-void Tell(lua_State* lua, Budget& budget, Reply& reply) {
+void Tell(lua_State* lua, AnswerRoom& room, Reply& reply) {
   if (lua_checkstack(lua, 8) == 0) {
     lua_pop(lua, 1);
     return reply.Error("ERR reached lua stack limit");
@@ -152,12 +154,12 @@ void Tell(lua_State* lua, Budget& budget, Reply& reply) {
       reply.Integer(static_cast<int64_t>(lua_tonumber(lua, -1)));
       break;
     case LUA_TTABLE:
-      TellTableValue(lua, budget, reply);
+      TellTableValue(lua, room, reply);
       break;
     default:
       reply.Null();
   }
-  budget.Spend(lua, kValueCost + reply.text().size() - before);
+  room.Spend(lua, kValueCost + reply.text().size() - before);
   lua_pop(lua, 1);
 }
 
@@ -169,6 +171,7 @@ void CheckTextSize(lua_State* lua, size_t bytes) {
 
 void CheckOrdered(lua_State* lua, int index) {
   for (lua_pushnil(lua); lua_next(lua, index) != 0; lua_pop(lua, 1)) {
+    Charge(lua, 1);
     if (lua_isstring(lua, -2) != 0 || lua_isboolean(lua, -2)) continue;
     luaL_error(lua, "tables with keys that are no text, number or boolean have no order");
   }
@@ -227,8 +230,8 @@ void PushAnswer(lua_State* lua, std::string_view* neutral, Protocol protocol) {
 }
 
 void TellValue(lua_State* lua, Reply& reply) {
-  Budget budget;
-  Tell(lua, budget, reply);
+  AnswerRoom room;
+  Tell(lua, room, reply);
 }
 
 }  // namespace vlog::kv

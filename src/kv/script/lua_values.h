@@ -7,11 +7,10 @@
 #include <string_view>
 
 #include "kv/reply.h"
+#include "kv/script/script.h"
 
 namespace vlog::kv {
 
-// Of one run, and so of each text that is made for it.
-inline constexpr size_t kMostScriptBytes = 256 << 20;
 // A Lua error if a text of this size cannot be given to the script.
 void CheckTextSize(lua_State* lua, size_t bytes);
 // A Lua error if the order of the table at `index` (from the bottom) depends on addresses, which

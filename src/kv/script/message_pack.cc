@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <optional>
 
+#include "kv/script/charged.h"
 #include "kv/script/lua_values.h"
 
 namespace vlog::kv {
@@ -101,6 +102,7 @@ void PackTable(lua_State* lua, int depth, std::string* out) {
 // What stands on top of the stack; pops it.
 void PackValue(lua_State* lua, int depth, std::string* out) {
   CheckTextSize(lua, out->size());
+  ChargeValue(lua, -1);
   int type = lua_type(lua, -1);
   if (type == LUA_TSTRING) {
     PackText(TextAt(lua, -1), out);
@@ -143,6 +145,7 @@ class Unpacker {
 
  private:
   std::string_view Take(uint64_t bytes) {
+    Charge(lua_, std::min<uint64_t>(bytes, rest_.size()) / kBytesPerUnit);
     if (bytes > rest_.size()) luaL_error(lua_, "Missing bytes in input.");
     std::string_view taken = rest_.substr(0, bytes);
     rest_.remove_prefix(bytes);
@@ -162,6 +165,7 @@ class Unpacker {
 
   void ReadValue() {
     luaL_checkstack(lua_, 8, "so many values, or so deep ones");
+    Charge(lua_, kValueUnits);
     uint64_t tag = Number(1);
     if (tag < kShortMap || tag >= kShortNegative) return Push(static_cast<int8_t>(tag));
     if (tag < kShortArray) return ReadTable(tag - kShortMap, true);

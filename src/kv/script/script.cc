@@ -6,10 +6,15 @@
 #include <lua.hpp>
 #include <memory>
 
+#include <new>
+#include "absl/container/flat_hash_map.h"
 #include "kv/numbers.h"
+#include "kv/script/arena.h"
+#include "kv/script/charged.h"
 #include "kv/script/json.h"
 #include "kv/script/lua_values.h"
 #include "kv/script/message_pack.h"
+#include "kv/script/redis_library.h"
 #include "kv/script/sandbox.h"
 #include "kv/script/sha1.h"
 
@@ -19,28 +24,25 @@ namespace {
 constexpr int kStepsAtOnce = 1'000'000;
 constexpr int kMostSteps = 200;  // times kStepsAtOnce
 
-// What the C functions of one run need; they find it by the allocator's argument.
-struct ScriptRun {
-  ScriptHost* host = nullptr;
-  size_t memory = 0;
-  int steps = 0;
-  Protocol protocol = Protocol::kResp2;
-};
-
 void* Allocate(void* data, void* old, size_t old_size, size_t size) {
   auto* run = static_cast<ScriptRun*>(data);
   size_t after = run->memory - old_size + size;
   if (size > old_size && after > kMostScriptBytes) return nullptr;
   run->memory = after;
-  if (size > 0) return std::realloc(old, size);
-  std::free(old);
-  return nullptr;
+  if (size == 0) std::free(old);
+  void* resized = size == 0 ? nullptr : std::realloc(old, size);
+  if (size > 0 && resized == nullptr) run->broken = true;
+  return resized;
 }
 
-ScriptRun& RunOf(lua_State* lua) {
-  void* data = nullptr;
-  lua_getallocf(lua, &data);
-  return *static_cast<ScriptRun*>(data);
+void* AllocateInArena(void* data, void* old, size_t old_size, size_t size) {
+  auto* run = static_cast<ScriptRun*>(data);
+  void* resized = run->arena->Resize(old, size);
+  if (run->arena->refused()) run->broken = true;
+  if (resized != nullptr && size > old_size && run->budget != nullptr) {
+    run->budget->Spend(size / kBytesPerUnit);
+  }
+  return resized;
 }
 
 // Each step behind the limit fails, so no pcall() goes on for long.
@@ -50,98 +52,20 @@ void CountSteps(lua_State* lua, lua_Debug*) {
   luaL_error(lua, "the script takes too many steps");
 }
 
-// {err = text, line = "on @user_script:3."}
-void PushError(lua_State* lua, std::string_view text) {
-  lua_createtable(lua, 0, 2);
-  PushText(lua, text);
-  lua_setfield(lua, -2, "err");
-  lua_Debug where;
-  if (lua_getstack(lua, 1, &where) == 0) return;
-  lua_getinfo(lua, "Sl", &where);
-  lua_pushfstring(lua, "on %s:%d.", "@user_script", where.currentline);
-  lua_setfield(lua, -2, "line");
-}
-
-// The arguments of redis.call(). Numbers are written so that none loses a digit.
-bool ReadWords(lua_State* lua, std::vector<std::string>* words) {
-  for (int i = 1; i <= lua_gettop(lua); ++i) {
-    if (lua_type(lua, i) == LUA_TNUMBER) {
-      char text[64];
-      std::snprintf(text, sizeof text, "%.17g", lua_tonumber(lua, i));
-      words->emplace_back(text);
-    } else if (lua_type(lua, i) == LUA_TSTRING) {
-      words->emplace_back(TextAt(lua, i));
-    } else {
-      return false;
-    }
-  }
-  return true;
-}
-
-// False: what is on the stack now is an error.
-bool CallHost(lua_State* lua) {
-  std::vector<std::string> words;
-  bool valid = ReadWords(lua, &words);
-  if (!valid || words.empty()) {
-    PushError(lua, valid ? "ERR Please specify at least one argument for this redis.call() call"
-                         : "ERR Lua redis lib command arguments must be strings or integers");
-    return false;
-  }
-  std::vector<std::string_view> args(words.begin(), words.end());
-  std::string answer = RunOf(lua).host->Run(args);
-  if (answer.starts_with('-')) {
-    PushError(lua, std::string_view(answer).substr(1, answer.size() - 3));
-    return false;
-  }
-  std::string_view rest = answer;
-  PushAnswer(lua, &rest, RunOf(lua).protocol);
-  return true;
-}
-
-// C++ objects must be gone before Lua jumps.
-int RedisCall(lua_State* lua) { return CallHost(lua) ? 1 : lua_error(lua); }
-int RedisPCall(lua_State* lua) {
-  CallHost(lua);
-  return 1;
-}
-
-int SetResp(lua_State* lua) {
-  lua_Number version = luaL_checknumber(lua, 1);
-  if (version != 2 && version != 3) return luaL_error(lua, "RESP version must be 2 or 3.");
-  RunOf(lua).protocol = version == 3 ? Protocol::kResp3 : Protocol::kResp2;
-  return 0;
-}
-
-void PushSha1(lua_State* lua) { PushText(lua, Sha1(TextAt(lua, 1))); }
-int RedisSha1(lua_State* lua) {
-  if (lua_gettop(lua) != 1) return luaL_error(lua, "wrong number of arguments");
-  PushSha1(lua);
-  return 1;
-}
-
-// In [0, 1).
-int DrawNumber(lua_State* lua) {
-  lua_pushnumber(lua, static_cast<double>(RunOf(lua).host->draws().Next() >> 11) * 0x1p-53);
-  return 1;
-}
-
-int Ordered(lua_State* lua) {
-  luaL_checktype(lua, 1, LUA_TTABLE);
-  CheckOrdered(lua, 1);
-  return 0;
-}
-
-constexpr luaL_Reg kFunctions[] = {
-    {"call", RedisCall},  {"pcall", RedisPCall}, {"setresp", SetResp}, {"sha1hex", RedisSha1},
-    {"draw", DrawNumber}, {"ordered", Ordered},  {nullptr, nullptr}};
-
-void SetList(lua_State* lua, const char* name, const std::vector<std::string_view>& texts) {
+void PushList(lua_State* lua, const std::vector<std::string_view>& texts) {
   lua_createtable(lua, static_cast<int>(texts.size()), 0);
   for (size_t i = 0; i < texts.size(); ++i) {
     PushText(lua, texts[i]);
     lua_rawseti(lua, -2, static_cast<int>(i) + 1);
   }
-  lua_setglobal(lua, name);
+}
+
+void OpenLibraries(lua_State* lua, uint32_t rules) {
+  luaL_openlibs(lua);
+  OpenRedis(lua);
+  OpenJson(lua);
+  OpenBits(lua);
+  if (rules >= kRulesWithMessagePack) OpenMessagePack(lua);
 }
 
 // Runs inside lua_cpcall(), for whatever lacks memory jumps.
@@ -149,17 +73,15 @@ struct Start {
   const Script* script;
   std::string name;  // of the script, for messages
   Reply answer = {};
+  std::string_view bytecode = {};  // rules 2
 };
 int Prepare(lua_State* lua) {
   auto* start = static_cast<Start*>(lua_touserdata(lua, 1));
-  luaL_openlibs(lua);
-  luaL_register(lua, "redis", kFunctions);
-  lua_pop(lua, 1);
-  OpenJson(lua);
-  OpenBits(lua);
-  if (start->script->rules >= kRulesWithMessagePack) OpenMessagePack(lua);
-  SetList(lua, "KEYS", start->script->keys);
-  SetList(lua, "ARGV", start->script->args);
+  OpenLibraries(lua, start->script->rules);
+  PushList(lua, start->script->keys);
+  lua_setglobal(lua, "KEYS");
+  PushList(lua, start->script->args);
+  lua_setglobal(lua, "ARGV");
   if (luaL_loadbuffer(lua, kSandbox, std::strlen(kSandbox), "=sandbox") != 0) lua_error(lua);
   lua_pushboolean(lua, start->script->rules >= kRulesWithMessagePack ? 1 : 0);
   lua_call(lua, 1, 0);
@@ -202,6 +124,15 @@ std::string ErrorText(lua_State* lua, const std::string& name) {
   return text + " script: " + name + (line.empty() ? "" : ", " + line);
 }
 
+// Of the function on top of the stack.
+int CallAndTell(lua_State* lua, Start* start) {
+  int status = lua_pcall(lua, 0, 1, 0);
+  lua_sethook(lua, nullptr, 0, 0);
+  if (status < 0) RunOf(lua).broken = true;  // a C++ exception
+  status != 0 ? start->answer.Error(ErrorText(lua, start->name)) : TellValue(lua, start->answer);
+  return 0;
+}
+
 // Runs inside lua_cpcall() as well: an error outside of one ends the process, of every server and
 // at every start.
 int RunAndTell(lua_State* lua) {
@@ -211,34 +142,175 @@ int RunAndTell(lua_State* lua) {
     return 0;
   }
   lua_sethook(lua, CountSteps, LUA_MASKCOUNT, kStepsAtOnce);
-  bool failed = lua_pcall(lua, 0, 1, 0) != 0;
-  lua_sethook(lua, nullptr, 0, 0);
-  failed ? start->answer.Error(ErrorText(lua, start->name)) : TellValue(lua, start->answer);
-  return 0;
+  return CallAndTell(lua, start);
 }
+
+std::string AnswerOf(lua_State* lua, lua_CFunction run, Start* start) {
+  int status = lua_cpcall(lua, run, start);
+  if (status < 0 || RunOf(lua).broken) throw std::bad_alloc();
+  if (status == 0) return start->answer.Take();
+  Reply reply;
+  reply.Error("ERR " + std::string(TextAt(lua, -1)) + " script: " + start->name);
+  return reply.Take();
+}
+
+// Rules 0 and 1.
+std::string RunInFreshState(const Script& script, ScriptHost& host) {
+  ScriptRun run;
+  run.host = &host;
+  LuaPointer owner(lua_newstate(Allocate, &run));
+  lua_State* lua = owner.get();
+  Start start{&script, Sha1(script.body)};
+  bool prepared = lua != nullptr && lua_cpcall(lua, Prepare, &start) == 0;
+  if (run.broken) throw std::bad_alloc();
+  if (prepared) return AnswerOf(lua, RunAndTell, &start);
+  Reply reply;
+  reply.Error("ERR the script cannot start: " + std::string(TextAt(lua, -1)));
+  return reply.Take();
+}
+
+// Rules 2: one state for all scripts of a thread, reset to its pristine bytes before each.
+class ReusedState {
+ public:
+  static ReusedState& OfThisThread() {
+    thread_local ReusedState state;  // lint: allow(determinism-thread): reset before every use
+    return state;
+  }
+
+  // "": `bytecode` is set. The state is left invalid.
+  std::string CompileAlone(std::string_view body, std::string* bytecode) {
+    Reset();
+    std::string error = Compile(lua_, body) ? "" : CompileError(lua_);
+    if (error.empty()) *bytecode = Dump(lua_);
+    arena_.Shrink();
+    if (run_.broken) throw std::bad_alloc();
+    return error;
+  }
+
+  // A script that is in the cache runs exactly as one that is not.
+  std::string Run(const Script& script, ScriptHost& host) {
+    Start start{&script, std::string(script.name)};
+    host.budget().Spend(kCallUnits + script.body.size());
+    auto cached = cache_.find(start.name);
+    if (cached == cache_.end()) {
+      std::string bytecode;
+      std::string error = CompileAlone(script.body, &bytecode);
+      if (!error.empty()) {
+        start.answer.Error(error);
+        return start.answer.Take();
+      }
+      if (cached_bytes_ > kMostCachedBytes) {
+        cache_.clear();
+        cached_bytes_ = 0;
+      }
+      cached_bytes_ += bytecode.size();
+      cached = cache_.emplace(start.name, std::move(bytecode)).first;
+    }
+    start.bytecode = cached->second;
+    Reset();
+    run_.host = &host;
+    run_.budget = &host.budget();
+    std::string answer = AnswerOf(lua_, RunBytecode, &start);
+    arena_.Shrink();
+    return answer;
+  }
+
+ private:
+  static constexpr size_t kMostCachedBytes = 32 << 20;
+  static constexpr char kGlobals[] = "globals";
+
+  // The prelude is compiled apart, so that the compiler's garbage is not copied for every script.
+  ReusedState() {
+    NewState();
+    luaL_loadbuffer(lua_, kSandbox, std::strlen(kSandbox), "=sandbox");
+    std::string prelude = Dump(lua_);
+    NewState();
+    if (lua_cpcall(lua_, Build, &prelude) != 0) throw std::bad_alloc();
+    lua_gc(lua_, LUA_GCCOLLECT, 0);
+    arena_.KeepPristine();
+  }
+
+  void Reset() {
+    arena_.Reset();
+    run_ = ScriptRun();
+    run_.arena = &arena_;
+  }
+
+  void NewState() {
+    Reset();
+    lua_ = lua_newstate(AllocateInArena, &run_);
+  }
+
+  static std::string Dump(lua_State* lua) {
+    std::string bytecode;
+    auto write = [](lua_State*, const void* piece, size_t size, void* out) {
+      static_cast<std::string*>(out)->append(static_cast<const char*>(piece), size);
+      return 0;
+    };
+    lua_dump(lua, write, &bytecode);
+    return bytecode;
+  }
+
+  static int Build(lua_State* lua) {
+    const auto& prelude = *static_cast<const std::string*>(lua_touserdata(lua, 1));
+    OpenLibraries(lua, kRulesWithBudgets);
+    ChargeLibraries(lua);
+    // Table order no longer depends on the server, so these need no guard.
+    constexpr const char* kStock[] = {"next", "pairs", "tostring"};
+    for (const char* name : kStock) lua_getglobal(lua, name);
+    if (luaL_loadbuffer(lua, prelude.data(), prelude.size(), "=sandbox") != 0) lua_error(lua);
+    lua_pushboolean(lua, 1);
+    lua_call(lua, 1, 0);
+    // The real globals are the first upvalue of the read-only table's __index.
+    luaL_getmetafield(lua, LUA_GLOBALSINDEX, "__index");
+    lua_getupvalue(lua, -1, 1);
+    for (int i = 0; i < static_cast<int>(std::size(kStock)); ++i) {
+      lua_pushvalue(lua, 2 + i);
+      lua_setfield(lua, -2, kStock[i]);
+    }
+    SetArguments(lua, Script());
+    lua_setfield(lua, LUA_REGISTRYINDEX, kGlobals);
+    return 0;
+  }
+
+  // In the table on top of the stack.
+  static void SetArguments(lua_State* lua, const Script& script) {
+    PushList(lua, script.keys);
+    lua_setfield(lua, -2, "KEYS");
+    PushList(lua, script.args);
+    lua_setfield(lua, -2, "ARGV");
+  }
+
+  static int RunBytecode(lua_State* lua) {
+    auto* start = static_cast<Start*>(lua_touserdata(lua, 1));
+    lua_getfield(lua, LUA_REGISTRYINDEX, kGlobals);
+    SetArguments(lua, *start->script);
+    std::string_view code = start->bytecode;
+    if (luaL_loadbuffer(lua, code.data(), code.size(), "@user_script") != 0) lua_error(lua);
+    ChargeInstructions(lua);
+    return CallAndTell(lua, start);
+  }
+
+  Arena arena_;
+  ScriptRun run_;
+  lua_State* lua_ = nullptr;  // never closed: it owns nothing outside the arena
+  absl::flat_hash_map<std::string, std::string> cache_;  // bytecode by SHA-1
+  size_t cached_bytes_ = 0;
+};
 
 }  // namespace
 
-std::string CheckScript(std::string_view body) {
+std::string CheckScript(std::string_view body, uint32_t rules) {
+  std::string unused;
+  if (rules >= kRulesWithBudgets) return ReusedState::OfThisThread().CompileAlone(body, &unused);
   LuaPointer lua(luaL_newstate());
   if (Compile(lua.get(), body)) return "";
   return CompileError(lua.get());
 }
 
 std::string RunScript(const Script& script, ScriptHost& host) {
-  Reply reply;
-  ScriptRun run;
-  run.host = &host;
-  LuaPointer owner(lua_newstate(Allocate, &run));
-  lua_State* lua = owner.get();
-  Start start{&script, Sha1(script.body)};
-  if (lua_cpcall(lua, Prepare, &start) != 0) {
-    reply.Error("ERR the script cannot start: " + std::string(TextAt(lua, -1)));
-    return reply.Take();
-  }
-  if (lua_cpcall(lua, RunAndTell, &start) == 0) return start.answer.Take();
-  reply.Error("ERR " + std::string(TextAt(lua, -1)) + " script: " + start.name);
-  return reply.Take();
+  if (script.rules < kRulesWithBudgets) return RunInFreshState(script, host);
+  return ReusedState::OfThisThread().Run(script, host);
 }
 
 }  // namespace vlog::kv

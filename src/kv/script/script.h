@@ -8,10 +8,14 @@
 #include <string_view>
 #include <vector>
 
+#include "kv/budget.h"
 #include "kv/keyed_hash.h"
 #include "kv/rules.h"
 
 namespace vlog::kv {
+
+// Of one run, and so of each text that is made for it.
+inline constexpr size_t kMostScriptBytes = 256 << 20;
 
 class ScriptHost {
  public:
@@ -19,9 +23,11 @@ class ScriptHost {
   // Runs a command; its neutral answer (reply.h).
   virtual std::string Run(const std::vector<std::string_view>& args) = 0;
   virtual Random& draws() = 0;
+  virtual Budget& budget() = 0;
 };
 
 struct Script {
+  std::string_view name;  // the SHA-1 of its source
   std::string_view body;
   std::vector<std::string_view> keys;
   std::vector<std::string_view> args;
@@ -29,10 +35,10 @@ struct Script {
 };
 
 // The neutral answer. A script that takes too many steps or too much memory ends with an error;
-// what it did before stays done.
+// what it did before stays done. Throws std::bad_alloc if this process runs out of memory.
 std::string RunScript(const Script& script, ScriptHost& host);
 // "": it can be compiled.
-std::string CheckScript(std::string_view body);
+std::string CheckScript(std::string_view body, uint32_t rules);
 
 }  // namespace vlog::kv
 

@@ -27,18 +27,27 @@ std::string ClientsPart(Shared& shared) {
 }
 
 std::string MemoryPart(Shared& shared) {
-  uint64_t bytes = shared.options.process_use().resident_bytes;
-  return absl::StrCat("# Memory\r\nused_memory:", bytes, "\r\nused_memory_rss:", bytes,
-                      "\r\nused_memory_peak:", bytes, "\r\nmaxmemory:0",
-                      "\r\nmaxmemory_policy:noeviction\r\nmem_fragmentation_ratio:1.00\r\n");
+  uint64_t resident = shared.options.process_use().resident_bytes;
+  uint64_t used = shared.data().used_memory();
+  return absl::StrFormat(
+      "# Memory\r\nused_memory:%d\r\nused_memory_rss:%d\r\nused_memory_peak:%d\r\nmaxmemory:%d\r\n"
+      "maxmemory_policy:noeviction\r\nmem_fragmentation_ratio:%.2f\r\n",
+      used, resident, std::max(used, shared.peak_memory), shared.data().max_memory(),
+      used == 0 ? 1.0 : static_cast<double>(resident) / static_cast<double>(used));
 }
 
 std::string PersistencePart(Shared& shared) {
-  return absl::StrCat("# Persistence\r\nloading:", shared.log->replica() == nullptr ? 1 : 0,
-                      "\r\nrdb_changes_since_last_save:0\r\nrdb_bgsave_in_progress:0",
-                      "\r\nrdb_last_save_time:", shared.now() / 1000,
-                      "\r\nrdb_last_bgsave_status:ok\r\naof_enabled:1",
-                      "\r\naof_rewrite_in_progress:0\r\n");
+  smr::Replica* replica = shared.log->replica();
+  smr::ReplicaStatus status = replica == nullptr ? smr::ReplicaStatus() : replica->status();
+  uint64_t changes =
+      status.commands_to_replay == 0 ? 0 : status.position - status.image.value_or(Lsn());
+  return absl::StrCat(
+      "# Persistence\r\nloading:", replica == nullptr ? 1 : 0,
+      "\r\nrdb_changes_since_last_save:", changes,
+      "\r\nrdb_bgsave_in_progress:", shared.saves > 0 ? 1 : 0,
+      "\r\nrdb_last_save_time:", status.image_time.unix_millis / 1000,
+      "\r\nrdb_last_bgsave_status:", shared.save_failed || status.differs ? "err" : "ok",
+      "\r\naof_enabled:1\r\naof_rewrite_in_progress:0\r\n");
 }
 
 std::string StatsPart(Shared& shared) {
@@ -95,10 +104,13 @@ std::string VlogPart(Shared& shared) {
   std::string text = "# Vlog\r\n";
   if (shared.log->replica() == nullptr) return text;
   smr::ReplicaStatus status = shared.log->replica()->status();
-  absl::StrAppend(&text, "vlog_position:", status.position.value(),
-                  "\r\nvlog_rules:", status.version, "\r\nvlog_stopped:", Message(status.stopped),
-                  "\r\nvlog_differs:", status.differs ? 1 : 0,
-                  "\r\nvlog_bytes_behind_image:", status.commands_to_replay, "\r\n");
+  absl::StrAppend(
+      &text, "vlog_position:", status.position.value(), "\r\nvlog_rules:", status.version,
+      "\r\nvlog_stopped:", Message(status.stopped), "\r\nvlog_differs:", status.differs ? 1 : 0,
+      "\r\nvlog_bytes_behind_image:", status.commands_to_replay,
+      "\r\nvlog_replica:", absl::StrFormat("%016x", status.id),
+      "\r\nvlog_trim_error:", Message(status.trim_error),
+      "\r\nvlog_clock_lead_ms:", status.clock_lead / std::chrono::milliseconds(1), "\r\n");
   return text;
 }
 

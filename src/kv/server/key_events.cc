@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include <set>
 #include "kv/numbers.h"
 
 namespace vlog::kv {
@@ -130,12 +131,9 @@ std::vector<KeyEvent> KeyEvents(const Args& args, const std::vector<ChangedKey>&
                    [&](const NamedEvent& each) { return each.command == name; });
   NamedEvent named{name, 'g', "del"};
   if (found != std::end(kNamed)) named = found->event.empty() ? Chosen(*found, args) : *found;
-  for (size_t i = 0; i < changed.size(); ++i) {
-    const ChangedKey& key = changed[i];
-    auto same = [&](const ChangedKey& other) {
-      return other.database == key.database && other.name == key.name;
-    };
-    if (std::any_of(changed.begin(), changed.begin() + static_cast<ptrdiff_t>(i), same)) continue;
+  std::set<std::pair<int, std::string_view>> seen;
+  for (const ChangedKey& key : changed) {
+    if (!seen.emplace(key.database, key.name).second) continue;
     bool second = !named.second.empty() && args.size() > 2 && key.name == args[2];
     bool renamed = named.event == "rename_from";
     if (!key.gone || named.takes || renamed) {

@@ -92,29 +92,27 @@ void ReadWrite(Session& session, const Words&, Reply& reply) {
   reply.Ok();
 }
 
-// Whether it comes about is told by nobody, as with a BGSAVE that fails.
-Task<void> MakeImage(std::shared_ptr<LogAccess> log) {
-  if (log->replica() == nullptr) co_return;
-  Status made = co_await log->replica()->MakeImage();
-  if (!made.ok()) co_return;
+// INFO tells the outcome.
+Task<void> SaveInBackground(std::shared_ptr<Shared> shared) {
+  (void)co_await Shared::Save(std::move(shared));
 }
 
 void BgSave(Session& session, const Words&, Reply& reply) {
-  session.shared().tasks.Spawn(MakeImage(session.shared().log));
+  session.shared().tasks.Spawn(SaveInBackground(session.shared().shared_from_this()));
   reply.Simple("Background saving started");
 }
 
-void Save(Session& session, const Words&, Reply& reply) {
-  session.shared().tasks.Spawn(MakeImage(session.shared().log));
-  reply.Ok();
-}
+void Save(Session& session, const Words&, Reply&) { session.Save(); }
 
-void BgRewriteAof(Session&, const Words&, Reply& reply) {
+// A snapshot is what shortens the log.
+void BgRewriteAof(Session& session, const Words&, Reply& reply) {
+  session.shared().tasks.Spawn(SaveInBackground(session.shared().shared_from_this()));
   reply.Simple("Background append only file rewriting started");
 }
 
 void LastSave(Session& session, const Words&, Reply& reply) {
-  reply.Integer(session.shared().now() / 1000);
+  smr::Replica* replica = session.shared().log->replica();
+  reply.Integer(replica == nullptr ? 0 : replica->status().image_time.unix_millis / 1000);
 }
 
 // There are none; libraries and test programs ask for an empty list.
@@ -143,13 +141,12 @@ void Debug(Session&, const Words& words, Reply& reply) {
   reply.Error("ERR DEBUG " + words[1] + " is not supported: vlog-kv keeps its data in a log");
 }
 
-// As many bytes as an image of it takes: what the allocator adds differs between servers.
+// What it counts for `maxmemory`: what the allocator adds differs between servers.
 void TellMemoryOf(Session& session, const std::string& key, Reply& reply) {
-  const Database::Entry* entry = session.shared().data().Find(session.client.database, key);
+  const Database::Entry* entry =
+      std::as_const(session.shared().data()).Find(session.client.database, key);
   if (entry == nullptr) return reply.Null();
-  std::string written;
-  PutValue(entry->value, &written);
-  reply.Integer(static_cast<int64_t>(key.size() + written.size()));
+  reply.Integer(static_cast<int64_t>(entry->memory));
 }
 
 void Memory(Session& session, const Words& words, Reply& reply) {

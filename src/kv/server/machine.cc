@@ -28,13 +28,16 @@ class FrozenData final : public smr::Image {
 void Machine::Advance(const smr::Entry& entry, size_t most_due) {
   data_.Advance(entry.time.unix_millis, entry.lsn.value() + 1);
   data_.set_rules(version());
-  if (clock_ != nullptr) clock_->Reached(entry.time);
   expired_ += data_.DeleteDue(most_due);
 }
 
 std::string Machine::Apply(const smr::Entry& entry) {
+  if (data_.seed() == 0 && !IsSeedRecord(entry.command)) foreign_ = true;
+  applying_.Begin(entry.lsn.value());
   Advance(entry, kDueAtEntry);
-  return ApplyRecord(entry.command, data_);
+  std::string answer = ApplyRecord(entry.command, data_);
+  applying_.End();
+  return answer;
 }
 
 void Machine::Tick(const smr::Entry& entry) { Advance(entry, kDueAtTick); }
@@ -48,7 +51,7 @@ Status Machine::Load(smr::Image& image) {
     StatusOr<std::string> piece = image.Next();
     VLOG_RETURN_IF_ERROR(piece);
     bool valid = piece->empty() ? restoring.whole() : restoring.Add(*piece);
-    if (!valid) return absl::DataLossError("the image is not one of vlog-kv");
+    if (!valid) return absl::DataLossError("the snapshot is not one of vlog-kv; use another log");
     if (piece->empty()) break;
   }
   if (data_.observer() != nullptr) data_.observer()->Replaced();

@@ -7,6 +7,10 @@
 namespace vlog::kv {
 namespace {
 
+constexpr size_t kMostWaitingBytes = 256 << 20;
+// A snapshot that is due may delay a stop by this much.
+constexpr Duration kLastSnapshot = std::chrono::seconds(6);
+
 bool IsLoopback(const std::string& host) {
   bool of_127 = host.starts_with("127.") && host.find_first_not_of("0123456789.") == host.npos;
   return of_127 || host == "::1" || host == "localhost";
@@ -17,6 +21,22 @@ void Refuse(env::Connection& connection) {
   said.push_back(Bytes::CopyOf("-ERR max number of clients reached\r\n"));
   connection.Write(std::move(said));
   connection.Close();
+}
+
+Task<Status> Upgrade(std::shared_ptr<Shared> shared, smr::Replica* replica) {
+  // Servers of an older version stop there; of a new log, or one in a folder, there are none.
+  bool may = shared->options.upgrade || shared->options.alone || shared->data().seed() == 0;
+  Status done;
+  if (may) done = co_await replica->Adopt();
+  if (may && done.ok() && shared->machine.version() < kNewestRules) {
+    done = co_await replica->Enable(kNewestRules);
+  }
+  if (!done.ok() || !shared->options.rebase_clock) co_return done;
+  if (shared->machine.version() < kRulesWithBudgets) {
+    co_return absl::FailedPreconditionError(
+        "--rebase-clock needs the newest features: upgrade all servers, then add --upgrade");
+  }
+  co_return co_await replica->RebaseClock();
 }
 
 // The log of a new server has no seed yet. If several propose one, the first counts.
@@ -68,15 +88,19 @@ Task<void> Server::Accept(std::shared_ptr<Shared> shared, std::weak_ptr<env::Lis
 }
 
 Task<Status> Server::Load(virtuallog::SharedLog* log) {
+  smr::ReplicaOptions options = shared_->options.replica;
+  options.alone = shared_->options.alone;
+  options.max_waiting_bytes = kMostWaitingBytes;
   StatusOr<std::unique_ptr<smr::Replica>> replica =
-      co_await smr::Replica::Start(*log, shared_->machine);
+      co_await smr::Replica::Start(*log, shared_->machine, options);
   VLOG_CO_RETURN_IF_ERROR(replica);
-  // Servers of an older version stop there; of a new log, or one in a folder, there are none.
-  bool may = shared_->options.upgrade || shared_->options.alone || shared_->data().seed() == 0;
-  if (may && shared_->machine.version() < kNewestRules) {
-    Status enabled = co_await (*replica)->Enable(kNewestRules);
-    VLOG_CO_RETURN_IF_ERROR(enabled);
+  if (shared_->machine.foreign()) {
+    co_return absl::FailedPreconditionError(
+        "the log '" + log->name() +
+        "' belongs to another state machine; choose another with --log");
   }
+  Status upgraded = co_await Upgrade(shared_, replica->get());
+  VLOG_CO_RETURN_IF_ERROR(upgraded);
   Status seeded = co_await GiveSeed(shared_, replica->get());
   VLOG_CO_RETURN_IF_ERROR(seeded);
   shared_->log->Open(*std::move(replica));
@@ -85,13 +109,17 @@ Task<Status> Server::Load(virtuallog::SharedLog* log) {
 
 Status Server::health() const {
   smr::Replica* replica = shared_->log->replica();
-  return replica == nullptr ? absl::OkStatus() : replica->status().stopped;
+  // While the replica loads a snapshot after a repair, clients hear TRYAGAIN.
+  Status stopped = replica == nullptr ? absl::OkStatus() : replica->status().stopped;
+  return absl::IsUnavailable(stopped) ? absl::OkStatus() : stopped;
 }
 
 Task<void> Server::Stop() {
   listener_ = nullptr;
   auto sessions = shared_->sessions;
   for (const auto& [id, session] : sessions) session->End();
+  Instant deadline = shared_->env.scheduler().Now() + kLastSnapshot;
+  if (shared_->log->replica() != nullptr) co_await shared_->log->replica()->FinishImage(deadline);
   shared_->log->Close();
   co_await shared_->tasks.Join();
 }

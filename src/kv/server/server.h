@@ -22,7 +22,9 @@ class Server {
   const env::Address& address() const { return shared_->address; }
   // OK: all is well. Else why nothing is applied any more.
   Status health() const;
-  // Closes all connections.
+  // For a report of a crash. It lives as long as this.
+  const StepWatch& applying() const { return shared_->machine.applying(); }
+  // Closes all connections, and finishes a snapshot that is due.
   Task<void> Stop();
 
  private:

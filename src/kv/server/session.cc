@@ -9,6 +9,16 @@ constexpr size_t kMostUnderWay = 4096;
 // Bytes that a client has sent while it waits for an element, and that it has not read.
 constexpr size_t kMostQueued = 1 << 20;
 constexpr size_t kMostUnread = 1 << 20;
+// Requests of a client that sends a whole pipeline before it reads any reply.
+constexpr size_t kMostPipelined = 512 << 20;
+constexpr Duration kStuckPipeline = std::chrono::seconds(10);
+
+// What a request takes in the queue.
+size_t QueuedBytes(const Words& words) {
+  size_t bytes = 96;
+  for (const std::string& word : words) bytes += sizeof(std::string) + word.size();
+  return bytes;
+}
 
 }  // namespace
 
@@ -36,12 +46,32 @@ Task<void> Session::Serve(Ptr self) {
     if (!got.ok() || self->ended_) break;
     unread = self->Parse(*got);
     if (!std::exchange(self->working_, true)) co_await Drain(self);
-    while (!self->ended_ && self->queued_bytes_ > kMostQueued) {
-      Status waited = co_await self->changed_.Wait();
-      if (!waited.ok()) break;
-    }
+    if (self->queued_bytes_ > kMostQueued) co_await AwaitRoom(self);
   }
   self->Leave();
+}
+
+Task<void> Session::AwaitRoom(Ptr self) {
+  while (!self->ended_ && self->queued_bytes_ > kMostQueued) {
+    size_t unsent = self->connection_->unsent();
+    bool stalled = self->awaiting_reader_ > 0 && unsent > kMostUnread / 2;
+    if (stalled && self->queued_bytes_ <= kMostPipelined) co_return;
+    Status waited =
+        co_await self->changed_.Wait(self->shared_->env.scheduler().Now() + kStuckPipeline);
+    if (absl::IsCancelled(waited)) co_return;
+    if (waited.ok() || !stalled || self->connection_->unsent() != unsent) continue;
+    self->shared_->env.Warn("closing the connection of " + self->client.remote +
+                            ": it has sent over 512 MiB of commands without reading a reply");
+    self->End();
+  }
+}
+
+Task<void> Session::AwaitReader(Ptr self) {
+  Status sent = co_await self->connection_->AwaitUnsent(kMostUnread / 2);
+  if (!sent.ok()) self->End();
+  co_await Drain(self);
+  --self->awaiting_reader_;
+  self->changed_.NotifyAll();
 }
 
 // How many bytes are left that are no whole request.
@@ -62,7 +92,7 @@ size_t Session::Parse(const Bytes& got) {
     } else {
       request.words = std::exchange(parser_.words(), {});
     }
-    for (const std::string& word : request.words) queued_bytes_ += word.size();
+    queued_bytes_ += QueuedBytes(request.words);
     queue_.push_back(std::move(request));
     pauses = !client.known;
   }
@@ -77,13 +107,14 @@ Task<void> Session::Drain(Ptr self) {
   while (!self->queue_.empty() && !self->ended_) {
     if (self->connection_->unsent() + self->out_.size() > kMostUnread) {
       self->Flush();
-      Status sent = co_await self->connection_->AwaitUnsent(kMostUnread / 2);
-      if (!sent.ok()) self->End();
-      if (self->ended_) break;
+      ++self->awaiting_reader_;
+      self->shared_->tasks.Spawn(AwaitReader(self));
+      self->changed_.NotifyAll();
+      co_return;
     }
     Request request = std::move(self->queue_.front());
     self->queue_.pop_front();
-    for (const std::string& word : request.words) self->queued_bytes_ -= word.size();
+    self->queued_bytes_ -= QueuedBytes(request.words);
     const Command* command = self->Admit(request);
     if (command == nullptr) continue;
     if (self->MustWait(*command)) {
@@ -115,14 +146,14 @@ bool Session::MustWait(const Command& command) const {
   if (fence_) return true;
   bool looks = (command.flags & (kReads | kBlocks)) != 0;
   if (!looks) return under_way_ >= ((command.flags & kWrites) != 0 ? kMostUnderWay : 1);
-  bool due = shared_->machine.wakes() <= shared_->clock.Now();
+  bool due = shared_->machine.wakes().unix_millis <= shared_->now();
   return !shared_->options.alone || due || under_way_ > 0 || !shared_->waiters->idle();
 }
 
 Task<Status> Session::Ready(Ptr self, const Command* command, uint64_t number) {
   Shared& shared = *self->shared_;
   bool looks = (command->flags & (kReads | kBlocks)) != 0;
-  bool due = shared.machine.wakes() <= shared.clock.Now();
+  bool due = shared.machine.wakes().unix_millis <= shared.now();
   bool covered = number < self->covered_ && (self->client.stale || !self->covered_stale_);
   if (looks && (due || (!shared.options.alone && !covered))) {
     uint64_t parsed = self->parsed_;

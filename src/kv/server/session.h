@@ -39,6 +39,11 @@ class Session final : public Subscriber, public std::enable_shared_from_this<Ses
   env::Address local() const;
   void Answer(std::string neutral);
   void Exec();
+  // These two answer later, and the client's next command waits for that.
+  void Save();
+  void SetMaxMemory(uint64_t bytes);
+  // False while a transaction is answered.
+  bool may_answer_later() const { return !in_exec_; }
   // False: it does not wait for an element.
   bool Unblock(bool with_error);
   bool blocked() const { return waiter_ != nullptr; }
@@ -60,6 +65,10 @@ class Session final : public Subscriber, public std::enable_shared_from_this<Ses
   // ---- session.cc: the loop ----
   size_t Parse(const Bytes& got);
   static Task<void> Drain(Ptr self);
+  // Drains on a task of its own once the client has read its replies, so that Serve() keeps
+  // reading.
+  static Task<void> AwaitReader(Ptr self);
+  static Task<void> AwaitRoom(Ptr self);
   bool MustWait(const Command& command) const;
   static Task<Status> Ready(Ptr self, const Command* command, uint64_t number);
   void Leave();
@@ -72,6 +81,7 @@ class Session final : public Subscriber, public std::enable_shared_from_this<Ses
   std::string RunLocal(const Command& command, const Words& words);
   // `shape` makes the reply of what the entry answered; null: it is the reply.
   void Propose(const std::string& record, Shape shape);
+  static Task<void> AwaitSave(Ptr self, uint64_t slot);
   void Written(uint64_t slot, StatusOr<std::string> result, const Shape& shape);
 
   // ---- session_answers.cc ----
@@ -103,7 +113,10 @@ class Session final : public Subscriber, public std::enable_shared_from_this<Ses
   bool covered_stale_ = false;  // one that will do for READONLY alone
   bool working_ = false;        // somebody takes requests off the queue
   size_t under_way_ = 0;        // own writes without an outcome
-  bool fence_ = false;          // nothing begins before they have one
+  size_t under_way_bytes_ = 0;  // proposed since there last was none
+  size_t awaiting_reader_ = 0;  // tasks
+  bool in_exec_ = false;
+  bool fence_ = false;  // nothing begins before they have one
 
   std::deque<Slot> slots_;
   uint64_t first_slot_ = 0;

@@ -7,6 +7,16 @@
 namespace vlog::kv {
 namespace {
 
+// A client's next command waits once its unanswered writes have so many bytes.
+constexpr size_t kMostUnderWayBytes = 16 << 20;
+
+// What the command adds to the record of a transaction.
+size_t RecordBytes(const Words& words) {
+  size_t bytes = 1 + sizeof(uint32_t);
+  for (const std::string& word : words) bytes += sizeof(uint32_t) + word.size();
+  return bytes;
+}
+
 std::string ErrorReply(const std::string& text) {
   Reply reply;
   reply.Error(text);
@@ -19,7 +29,7 @@ std::string ErrorReply(const std::string& text) {
 std::string Session::Refusal(const Request& request, const Command* command) const {
   std::string complaint = Complaint(request.words);
   if (request.too_large && command != nullptr) {
-    return absl::StrCat("ERR a command has up to ", RequestLimits().bytes, " bytes");
+    return "ERR a command has up to 64 MiB";
   }
   if (!complaint.empty()) return complaint;
   bool stranger = !client.known && (command->flags & kStranger) == 0;
@@ -34,13 +44,15 @@ std::string Session::Refusal(const Request& request, const Command* command) con
       (command->flags & kAtOnce) == 0) {
     return "ERR Command not allowed inside a transaction";
   }
-  if ((command->flags & kAtOnce) == 0 && client.transaction.bytes > smr::kMaxCommandBytes) {
-    return absl::StrCat("ERR a transaction has up to ", smr::kMaxCommandBytes, " bytes");
+  bool queued = client.transaction.open && (command->flags & kAtOnce) == 0;
+  if (queued && client.transaction.bytes + RecordBytes(request.words) > kMostRequestBytes) {
+    return "ERR a transaction has up to 64 MiB";
   }
   bool needs_data = (command->flags & (kReads | kWrites)) != 0;
   if (needs_data && shared_->log->replica() == nullptr) {
     return "LOADING Redis is loading the dataset in memory";
   }
+  if (needs_data && shared_->machine.broken()) return "TRYAGAIN this server has failed and stops";
   return "";
 }
 
@@ -64,7 +76,7 @@ const Command* Session::Admit(Request& request) {
   }
   client.last_command = command->name;
   if (!client.transaction.open || (command->flags & kAtOnce) != 0) return command;
-  for (const std::string& word : request.words) client.transaction.bytes += word.size() + 1;
+  client.transaction.bytes += RecordBytes(request.words);
   client.transaction.queued.push_back({command, std::move(request.words)});
   Reply queued;
   queued.Simple("QUEUED");
@@ -80,7 +92,12 @@ void Session::Run(const Command& command, Words words) {
     return Answer(std::move(answer));
   }
   Work work{client.database, std::move(words)};
-  if ((command.flags & kWrites) != 0) return Propose(WriteRecord(work), nullptr);
+  if ((command.flags & kWrites) != 0) {
+    std::string record = WriteRecord(work);
+    if (command.name.starts_with("eval"))
+      record = shared_->ForScripts({&work, 1}, std::move(record));
+    return Propose(record, nullptr);
+  }
   std::string answer = RunRead(shared_->data(), work, shared_->draws, shared_->now());
   ++(answer.starts_with('_') ? shared_->counts.misses : shared_->counts.hits);
   Answer(std::move(answer));
@@ -94,10 +111,30 @@ std::string Session::RunLocal(const Command& command, const Words& words) {
 
 void Session::Propose(const std::string& record, Shape shape) {
   uint64_t slot = Expect();
-  ++under_way_;
+  if (under_way_++ == 0) under_way_bytes_ = 0;
+  under_way_bytes_ += record.size();
+  if (under_way_bytes_ > kMostUnderWayBytes) fence_ = true;
   auto done = [self = shared_from_this(), slot, shape = std::move(shape)](
                   StatusOr<std::string> result) { self->Written(slot, std::move(result), shape); };
   shared_->log->Propose(record, std::move(done));
+}
+
+void Session::SetMaxMemory(uint64_t bytes) {
+  fence_ = true;
+  Propose(MaxMemoryRecord(bytes), nullptr);
+}
+
+void Session::Save() {
+  fence_ = true;
+  ++under_way_;
+  shared_->tasks.Spawn(AwaitSave(shared_from_this(), Expect()));
+}
+
+Task<void> Session::AwaitSave(Ptr self, uint64_t slot) {
+  Status saved = co_await Shared::Save(self->shared_);
+  Reply reply;
+  saved.ok() ? reply.Ok() : reply.Error("ERR no snapshot was taken: " + Message(saved));
+  self->Written(slot, reply.Take(), nullptr);
 }
 
 void Session::Written(uint64_t slot, StatusOr<std::string> result, const Shape& shape) {
@@ -105,9 +142,9 @@ void Session::Written(uint64_t slot, StatusOr<std::string> result, const Shape& 
   changed_.NotifyAll();
   // Whoever waits for what was pushed is served before the push is answered.
   shared_->waiters->Serve();
-  if (absl::IsUnknown(result.status())) return End();
+  if (absl::IsUnknown(result.status()) || (result.ok() && *result == kAnswerDropped)) return End();
   if (!result.ok()) return Fill(slot, ErrorReply(RefusalText(result.status())));
-  Fill(slot, shape ? shape(*std::move(result)) : *std::move(result));
+  Fill(slot, shape && !result->starts_with('-') ? shape(*std::move(result)) : *std::move(result));
 }
 
 void Session::Exec() {
@@ -138,7 +175,9 @@ void Session::Exec() {
     reply.Array(queued.size());
     for (const Transaction::Queued& each : queued) {
       if (each.command->run == nullptr) {
+        in_exec_ = true;
         reply.Append(RunLocal(*each.command, each.words));
+        in_exec_ = false;
         continue;
       }
       size_t size = FirstElement(rest);
@@ -149,7 +188,7 @@ void Session::Exec() {
   };
   if (works.empty() && watched.empty()) return Answer(shape(":1\r\n"));
   fence_ = mixed;
-  Propose(TransactionRecord(watched, works), std::move(shape));
+  Propose(shared_->ForScripts(works, TransactionRecord(watched, works)), std::move(shape));
 }
 
 }  // namespace vlog::kv

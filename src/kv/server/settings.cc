@@ -8,8 +8,8 @@ namespace vlog::kv {
 namespace {
 
 // In force as long as the server runs.
-constexpr std::string_view kFixed[] = {"bind", "databases",   "maxmemory",  "maxmemory-policy",
-                                       "port", "requirepass", "maxclients", "proto-max-bulk-len"};
+constexpr std::string_view kFixed[] = {"bind",        "databases",  "maxmemory-policy",  "port",
+                                       "requirepass", "maxclients", "proto-max-bulk-len"};
 
 // As Redis writes them: the classes first, "A" for all.
 std::string OrderedEvents(std::string_view given) {
@@ -38,7 +38,7 @@ Settings::Settings()
               {"busy-reply-threshold", "5000"},
               {"client-output-buffer-limit",
                "normal 0 0 0 slave 268435456 67108864 60 pubsub 33554432 8388608 60"},
-              {"client-query-buffer-limit", "1073741824"},
+              {"client-query-buffer-limit", "536870912"},
               {"databases", "16"},
               {"hash-max-listpack-entries", "128"},
               {"hash-max-listpack-value", "64"},
@@ -61,7 +61,7 @@ Settings::Settings()
               {"min-slaves-to-write", "0"},
               {"notify-keyspace-events", ""},
               {"port", "6379"},
-              {"proto-max-bulk-len", "1048576"},
+              {"proto-max-bulk-len", "67108864"},
               {"requirepass", ""},
               {"save", ""},
               {"set-max-intset-entries", "512"},

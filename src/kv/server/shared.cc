@@ -1,8 +1,31 @@
 #include "kv/server/shared.h"
 
+#include <algorithm>
+#include <set>
 #include <utility>
+#include "kv/numbers.h"
 
 namespace vlog::kv {
+
+namespace {
+
+bool MentionsPublish(std::string_view text) {
+  constexpr std::string_view kWord = "publish";
+  auto same = [](char a, char b) { return (a | ('a' - 'A')) == b; };
+  return std::search(text.begin(), text.end(), kWord.begin(), kWord.end(), same) != text.end();
+}
+
+bool MayPublish(const Words& words, const Database& data) {
+  if (EqualsIgnoreCase(words[0], "evalsha")) {
+    auto script = data.scripts().find(Lower(words[1]));
+    if (script == data.scripts().end() || MentionsPublish(script->second)) return true;
+  } else if (!EqualsIgnoreCase(words[0], "eval")) {
+    return false;
+  }
+  return std::any_of(words.begin(), words.end(), MentionsPublish);
+}
+
+}  // namespace
 
 void Counts::CountCommand(Instant now) {
   int64_t at = std::chrono::duration_cast<std::chrono::seconds>(now.since_start()).count();
@@ -20,13 +43,39 @@ Shared::Shared(env::Env& world, ServerOptions given)
       options(std::move(given)),
       started(world.scheduler().Now()),
       run_id(world.RandomId()),
-      clock(world),
       log(std::make_shared<LogAccess>(world)),
       waiters(std::make_shared<Waiters>(world.scheduler(), machine.data(), log)),
       draws(world.RandomId()),
       tasks(world.scheduler()) {
-  machine.set_clock(&clock);
   machine.data().set_observer(this);
+}
+
+int64_t Shared::now() const {
+  return (log->replica() == nullptr ? env.WallNow() : log->replica()->Now()).unix_millis;
+}
+
+Task<Status> Shared::Save(std::shared_ptr<Shared> self) {
+  constexpr Duration kLongestSave = std::chrono::minutes(30);
+  if (self->log->replica() == nullptr) co_return absl::UnavailableError("the data are being read");
+  ++self->saves;
+  Status saved = co_await self->log->Fresh(Duration(0));
+  if (self->log->replica() == nullptr) saved = absl::CancelledError("the server stops");
+  Instant deadline = self->env.scheduler().Now() + kLongestSave;
+  if (saved.ok()) saved = co_await self->log->replica()->MakeImage(deadline);
+  --self->saves;
+  self->save_failed = !saved.ok();
+  if (!saved.ok() && !absl::IsCancelled(saved)) self->env.Warn("no snapshot: " + Message(saved));
+  co_return saved;
+}
+
+std::string Shared::ForScripts(std::span<const Work> works, std::string record) {
+  bool listens = !subscriptions.channels().empty() || !subscriptions.patterns().empty();
+  if (!listens || data().rules() < kRulesWithBudgets) return record;
+  std::set<std::string_view> named;
+  for (const Work& work : works) {
+    if (MayPublish(work.words, data())) named.insert(work.words.begin(), work.words.end());
+  }
+  return named.empty() ? record : WithListeners(subscriptions.Count(named), record);
 }
 
 // Whoever waits for the answer to this entry serves at once; of others' entries nobody hears here.
@@ -52,9 +101,11 @@ void Shared::Expired(int database, std::string_view name) {
 }
 
 void Shared::Ran(const Args& args) {
+  peak_memory = std::max(peak_memory, data().used_memory());
   if (changed_.empty()) return;
   std::vector<ChangedKey> changed = std::exchange(changed_, {});
-  for (ChangedKey& key : changed) key.gone = data().Find(key.database, key.name) == nullptr;
+  for (ChangedKey& key : changed)
+    key.gone = std::as_const(data()).Find(key.database, key.name) == nullptr;
   for (const KeyEvent& event : KeyEvents(args, changed)) Tell(event);
 }
 

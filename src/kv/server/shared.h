@@ -8,6 +8,7 @@
 #include <optional>
 #include <string>
 
+#include <span>
 #include "async/task_group.h"
 #include "env/env.h"
 #include "kv/server/key_events.h"
@@ -40,7 +41,9 @@ struct ServerOptions {
   Duration stale = std::chrono::seconds(1);  // so old may be what is read after READONLY
   // Where Sentinel clients are sent; none: where each has reached this server.
   std::optional<env::Address> announce = {};
-  bool upgrade = false;  // all servers of the log know the newest rules, see rules.h
+  bool upgrade = false;              // all servers of the log know the newest rules, see rules.h
+  bool rebase_clock = false;         // see smr::Replica::RebaseClock()
+  smr::ReplicaOptions replica = {};  // `alone` is taken from above
 };
 
 struct CommandCounts {
@@ -77,19 +80,26 @@ class Shared final : public Observer, public std::enable_shared_from_this<Shared
   void Replaced() override;
 
   Database& data() { return machine.data(); }
-  int64_t now() const { return clock.Now().unix_millis; }
+  // The log's clock, or this host's while the data are being read.
+  int64_t now() const;
+  // OK: a snapshot holds all that was applied here at the call.
+  static Task<Status> Save(std::shared_ptr<Shared> self);
+  // The record, with the subscriber counts that its scripts may need.
+  std::string ForScripts(std::span<const Work> works, std::string record);
 
   env::Env& env;
   const ServerOptions options;
   const Instant started;
   const uint64_t run_id;
-  smr::LogClock clock;
   Machine machine;
   std::shared_ptr<LogAccess> log;
   std::shared_ptr<Waiters> waiters;
   Subscriptions subscriptions;
   Settings settings;
   Counts counts;
+  size_t saves = 0;  // under way
+  bool save_failed = false;
+  uint64_t peak_memory = 0;
   Random draws;  // for reads
   env::Address address;
   std::map<uint64_t, std::shared_ptr<Session>> sessions;  // by the numbers of the clients

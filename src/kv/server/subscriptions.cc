@@ -18,6 +18,19 @@ void Subscriptions::Remove(bool pattern, const std::string& name, uint64_t clien
   if (found->second.empty()) names.erase(found);
 }
 
+Listeners Subscriptions::Count(const std::set<std::string_view>& first) const {
+  Listeners listeners;
+  for (std::string_view name : first) {
+    auto found = channels_.find(name);
+    if (found != channels_.end()) listeners.Add(/*pattern=*/false, name, found->second.size());
+  }
+  for (const auto& [name, all] : patterns_) listeners.Add(/*pattern=*/true, name, all.size());
+  for (const auto& [name, all] : channels_) {
+    if (!first.contains(name) && !listeners.Add(/*pattern=*/false, name, all.size())) break;
+  }
+  return listeners;
+}
+
 int64_t Subscriptions::Publish(std::string_view channel, std::string_view message) const {
   int64_t heard = 0;
   auto tell = [&](const std::map<uint64_t, Subscriber*>& all, const Reply& said) {

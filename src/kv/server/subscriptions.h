@@ -5,8 +5,10 @@
 
 #include <cstdint>
 #include <map>
+#include <set>
 #include <string>
 #include <string_view>
+#include "kv/listeners.h"
 
 namespace vlog::kv {
 
@@ -27,6 +29,9 @@ class Subscriptions {
   void Remove(bool pattern, const std::string& name, uint64_t client);
   // How many heard it.
   int64_t Publish(std::string_view channel, std::string_view message) const;
+
+  // As many counts as a record can carry; the channels in `first` have priority.
+  Listeners Count(const std::set<std::string_view>& first) const;
 
   const Names& channels() const { return channels_; }
   const Names& patterns() const { return patterns_; }

@@ -13,9 +13,9 @@ size_t SizeOf(const Database::Entry& entry) {
   return held == nullptr ? 0 : (*held)->size();
 }
 
-// What is there for those with this share.
+// What is there for those with this share; more than `most` need not be counted.
 size_t Elements(const Database& data, int database, const std::string& key,
-                const std::string& share) {
+                const std::string& share, size_t most) {
   const Database::Entry* entry = data.Find(database, key);
   if (entry == nullptr) return 0;
   if (share == kListShare) return SizeOf<List>(*entry);
@@ -25,7 +25,12 @@ size_t Elements(const Database& data, int database, const std::string& key,
   auto group = (*stream)->groups.find(share.substr(kGroupShare.size()));
   if (group == (*stream)->groups.end()) return 0;
   const auto& entries = (*stream)->entries;
-  return static_cast<size_t>(std::distance(entries.upper_bound(group->second.last), entries.end()));
+  size_t count = 0;
+  for (auto at = entries.upper_bound(group->second.last); at != entries.end() && count < most;
+       ++at) {
+    ++count;
+  }
+  return count;
 }
 
 // The error for those who wait for a stream's group that is there no more; "" if it is.
@@ -109,7 +114,10 @@ void Waiters::ServeKey(const Place& place) {
       continue;
     }
     auto [some, is_new] = left.try_emplace(waiter->share, 0);
-    if (is_new) some->second = Elements(data_, place.first, place.second, waiter->share);
+    if (is_new) {
+      some->second =
+          Elements(data_, place.first, place.second, waiter->share, there->second.size());
+    }
     bool takes = some->second > 0 && (!waiter->popping || waiter->popping == place.second);
     if (!takes) continue;
     --some->second;
@@ -160,6 +168,7 @@ void Waiters::Popped(Waiter& waiter, StatusOr<std::string> result) {
   ended_.NotifyAll();
   waiter.popping.reset();
   bool missed = result.ok() && IsNothing(*result);
+  if (result.ok() && *result == kAnswerDropped) result = absl::UnknownError("too large");
   if (!missed) waiter.answer = std::move(result);
   waiter.changed.NotifyAll();
   if (missed) ServeKeys(waiter);

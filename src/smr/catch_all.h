@@ -1,0 +1,27 @@
+// Calls the application's code, and turns an exception into an error.
+#ifndef VLOG_SMR_CATCH_ALL_H_
+#define VLOG_SMR_CATCH_ALL_H_
+
+#include <exception>
+#include <string>
+
+#include "base/status.h"
+
+namespace vlog::smr {
+
+// kInternal, with `what` and the exception's text, if `call` throws.
+template <typename Call>
+Status CatchAll(const char* what, const Call& call) {
+  try {
+    call();
+    return absl::OkStatus();
+  } catch (const std::exception& error) {
+    return absl::InternalError(std::string(what) + " threw an exception: " + error.what());
+  } catch (...) {
+    return absl::InternalError(std::string(what) + " threw an exception");
+  }
+}
+
+}  // namespace vlog::smr
+
+#endif  // VLOG_SMR_CATCH_ALL_H_

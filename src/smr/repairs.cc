@@ -1,0 +1,209 @@
+#include "smr/repairs.h"
+
+#include <memory>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_format.h"
+#include "smr/retry.h"
+
+namespace vlog::smr {
+namespace {
+
+constexpr uint64_t kRecentRecords = 1024;
+constexpr Duration kGuardTimeout = std::chrono::seconds(10);
+// For a running replica to begin a snapshot, and between its records; that includes the time in
+// which an abandoned claim still holds others back.
+constexpr Duration kFirstSign = std::chrono::seconds(5);
+constexpr Duration kNextSign = std::chrono::seconds(50);
+
+// Knows every version and has no state.
+class AnyMachine final : public Machine {
+ public:
+  std::string Apply(const Entry& /*entry*/) override { return ""; }
+  std::unique_ptr<Image> Freeze() override { return nullptr; }  // the log is only read
+  Status Load(Image& /*image*/) override { return absl::OkStatus(); }
+  [[nodiscard]] uint32_t known_version() const override { return UINT32_MAX; }
+};
+
+Task<StatusOr<ReplicaStatus>> ReadStatus(virtuallog::SharedLog* log) {
+  AnyMachine machine;
+  ReplicaOptions options;
+  options.only_status = true;
+  StatusOr<std::unique_ptr<Replica>> replica = co_await Replica::Start(*log, machine, options);
+  VLOG_CO_RETURN_IF_ERROR(replica);
+  co_return (*replica)->status();
+}
+
+// The record tells no time, because this program does not know the log's clock.
+Task<StatusOr<Lsn>> AppendOrder(virtuallog::SharedLog* log, RecordKind kind, std::string body) {
+  std::unique_ptr<virtuallog::Appender> appender = log->NewAppender();
+  std::string record = EncodeRecord(kind, WallTime(), body);
+  StatusOr<Lsn> appended = co_await appender->Append(std::move(record));
+  co_await appender->Close();
+  co_return appended;
+}
+
+// Follows the log from `next`, where `survey` ends, until an image at `claim` or above is approved.
+// False: the snapshot protocol has fallen silent.
+Task<StatusOr<bool>> AwaitImage(virtuallog::SharedLog* log, Survey survey, Lsn next, Lsn claim) {
+  async::Scheduler& scheduler = log->env().scheduler();
+  bool begun = survey.claims.undecided().has_value();
+  Instant heard = scheduler.Now();
+  Visit note = [&](Lsn at, std::string_view record) {
+    survey.Note(at, record);
+    std::optional<Record> ours = DecodeRecord(record);
+    auto kind = ours ? static_cast<RecordKind>(ours->kind) : RecordKind::kCommand;
+    if (kind != RecordKind::kClaim && kind != RecordKind::kChunk) return;
+    begun = true;
+    heard = scheduler.Now();
+  };
+  while (survey.claims.newest() == nullptr || survey.claims.newest()->at < claim) {
+    if (scheduler.Now() - heard > (begun ? kNextSign : kFirstSign)) co_return false;
+    Status slept = co_await scheduler.Sleep(kLook);
+    VLOG_CO_RETURN_IF_ERROR(slept);
+    StatusOr<Lsn> tail = co_await log->CheckTail();
+    VLOG_CO_RETURN_IF_ERROR(tail);
+    Status scanned = co_await Scan(*log, std::exchange(next, *tail), *tail, &note);
+    VLOG_CO_RETURN_IF_ERROR(scanned);
+  }
+  co_return true;
+}
+
+Task<StatusOr<bool>> EndsWithMachine(virtuallog::SharedLog* log, Lsn tail, Instant deadline) {
+  std::unique_ptr<virtuallog::Reader> reader =
+      log->NewReader(Lsn(tail.value() - std::min(tail.value(), kRecentRecords)));
+  bool found = false;
+  while (!found && reader->position() < tail) {
+    StatusOr<virtuallog::ReadItem> item = co_await reader->Next(deadline);
+    VLOG_CO_RETURN_IF_ERROR(item);
+    for (const virtuallog::RecordRun& run : item->runs) {
+      run.ForEach([&found](Lsn, std::string_view record) { found |= !!DecodeRecord(record); });
+    }
+  }
+  co_return found;
+}
+
+bool EndsCommand(std::string_view record) {
+  std::optional<Record> ours = DecodeRecord(record);
+  if (!ours) return false;
+  auto kind = static_cast<RecordKind>(ours->kind);
+  if (kind != RecordKind::kPart) return kind == RecordKind::kCommand;
+  std::optional<Part> part = DecodePart(ours->body);
+  return part && part->last();
+}
+
+}  // namespace
+
+Task<StatusOr<LogReport>> InspectLog(virtuallog::SharedLog& log) {
+  StatusOr<ReplicaStatus> status = co_await ReadStatus(&log);
+  VLOG_CO_RETURN_IF_ERROR(status);
+  StatusOr<Survey> survey =
+      co_await SurveyAll(log, status->image.value_or(Lsn()), status->position);
+  VLOG_CO_RETURN_IF_ERROR(survey);
+  co_return LogReport{*std::move(status), std::move(survey->verdicts)};
+}
+
+Task<StatusOr<std::optional<Lsn>>> FindSafeTrim(virtuallog::SharedLog& log) {
+  StatusOr<Lsn> tail = co_await log.CheckTail();
+  VLOG_CO_RETURN_IF_ERROR(tail);
+  Instant deadline = log.env().scheduler().Now() + kGuardTimeout;
+  StatusOr<FirstRecord> first = co_await ReadFirstRecord(log, *tail, deadline);
+  VLOG_CO_RETURN_IF_ERROR(first);
+  StatusOr<bool> has_machine = first->foreign == false;
+  if (!*has_machine) has_machine = co_await EndsWithMachine(&log, *tail, deadline);
+  VLOG_CO_RETURN_IF_ERROR(has_machine);
+  if (!*has_machine) co_return std::optional<Lsn>();
+  // Nothing more is safe to trim of a log from which no replica can start.
+  StatusOr<ReplicaStatus> status = co_await ReadStatus(&log);
+  co_return std::optional(std::max(first->trim_point, status.ok() ? status->safe_trim : Lsn()));
+}
+
+Task<Status> Adopt(virtuallog::SharedLog& log, std::string name) {
+  if (name.size() > kMaxNameBytes) {
+    co_return absl::InvalidArgumentError(
+        absl::StrCat("the name of a state machine has at most ", kMaxNameBytes, " bytes"));
+  }
+  OwnerRecord owner{std::move(name), log.env().RandomId(), /*adopts=*/true};
+  StatusOr<Lsn> appended = co_await AppendOrder(&log, RecordKind::kOwner, EncodeOwner(owner));
+  co_return appended.status();
+}
+
+Task<Status> Resolve(virtuallog::SharedLog& log, ReplicaId replica) {
+  StatusOr<ReplicaStatus> status = co_await ReadStatus(&log);
+  VLOG_CO_RETURN_IF_ERROR(status);
+  if (!status->differs) co_return absl::FailedPreconditionError("the replicas have not diverged");
+  ImageClaim claim{replica, 0, /*asked=*/true};
+  StatusOr<Lsn> at = co_await AppendOrder(&log, RecordKind::kResolve, EncodeClaim(claim));
+  VLOG_CO_RETURN_IF_ERROR(at);
+  StatusOr<bool> approved = co_await AwaitImage(&log, Survey(), *at, *at);
+  if (!approved.ok() || *approved) co_return approved.status();
+  co_return absl::DeadlineExceededError(absl::StrFormat(
+      "replica %016x has written no snapshot, so the log stays diverged", replica.value()));
+}
+
+Task<StatusOr<bool>> AwaitSurvivor(virtuallog::SharedLog& log, Lsn entry, bool alone) {
+  StatusOr<Lsn> tail = co_await log.CheckTail();
+  VLOG_CO_RETURN_IF_ERROR(tail);
+  bool is_command = false;
+  Visit look = [&is_command](Lsn, std::string_view record) { is_command = EndsCommand(record); };
+  Status scanned;
+  if (entry < *tail) scanned = co_await Scan(log, entry, entry + 1, &look);
+  VLOG_CO_RETURN_IF_ERROR(scanned);
+  if (!is_command) {
+    co_return absl::InvalidArgumentError(absl::StrCat(
+        "the log holds no command at entry ", entry.value(), ", and only commands can be skipped"));
+  }
+  StatusOr<Survey> survey = co_await FindImage(log, entry, *tail);
+  VLOG_CO_RETURN_IF_ERROR(survey);
+  bool covered = survey->claims.newest() != nullptr;
+  if (covered || alone) co_return covered;
+  LostRange range{entry, entry + 1};
+  StatusOr<Lsn> asked = co_await AppendOrder(&log, RecordKind::kWanted, EncodeRange(range));
+  VLOG_CO_RETURN_IF_ERROR(asked);
+  co_return co_await AwaitImage(&log, *std::move(survey), *tail, entry);
+}
+
+Task<Status> Skip(virtuallog::SharedLog& log, Lsn entry) {
+  LostRange range{entry, entry + 1};
+  StatusOr<Lsn> appended = co_await AppendOrder(&log, RecordKind::kSkip, EncodeRange(range));
+  co_return appended.status();
+}
+
+Task<Status> AcceptLoss(virtuallog::SharedLog& log, LostRange range) {
+  StatusOr<Lsn> tail = co_await log.CheckTail();
+  VLOG_CO_RETURN_IF_ERROR(tail);
+  if (range.from >= range.to || range.to > *tail) {
+    co_return absl::InvalidArgumentError(
+        absl::StrCat("FROM is below TO, and TO at most the tail, which is ", tail->value()));
+  }
+  std::optional<Lsn> there;
+  Visit note = [&there](Lsn at, std::string_view) {
+    if (!there) there = at;
+  };
+  Status scanned = co_await Scan(log, range.from, range.to, &note);
+  VLOG_CO_RETURN_IF_ERROR(scanned);
+  if (there) {
+    co_return absl::InvalidArgumentError(
+        absl::StrCat("entry ", there->value(), " is not lost; name the range that replicas name"));
+  }
+  StatusOr<Survey> image = co_await FindImage(log, range.to, *tail);
+  VLOG_CO_RETURN_IF_ERROR(image);
+  if (image->claims.newest() != nullptr) {
+    co_return absl::InvalidArgumentError(
+        absl::StrCat("nothing is lost: the image at entry ", image->claims.newest()->at.value(),
+                     " holds what these entries did, and replicas go on from there"));
+  }
+  Instant deadline = log.env().scheduler().Now() + kGuardTimeout;
+  StatusOr<FirstRecord> first = co_await ReadFirstRecord(log, *tail, deadline);
+  VLOG_CO_RETURN_IF_ERROR(first);
+  if (range.from < first->trim_point) {
+    co_return absl::InvalidArgumentError(absl::StrCat(
+        "the entries below ", first->trim_point.value(),
+        " are trimmed, not lost. Only a replica that still runs, or a backup, has their effect"));
+  }
+  StatusOr<Lsn> appended = co_await AppendOrder(&log, RecordKind::kLoss, EncodeRange(range));
+  co_return appended.status();
+}
+
+}  // namespace vlog::smr

@@ -1,0 +1,46 @@
+// What an operator can do to a state machine's log. None of it needs the machine.
+#ifndef VLOG_SMR_REPAIRS_H_
+#define VLOG_SMR_REPAIRS_H_
+
+#include <string>
+#include <vector>
+
+#include "smr/image_search.h"
+#include "smr/replica.h"
+
+namespace vlog::smr {
+
+struct LogReport {
+  ReplicaStatus status;
+  std::vector<Verdict> verdicts;
+};
+// Errors as Replica::Start().
+Task<StatusOr<LogReport>> InspectLog(virtuallog::SharedLog& log);
+
+// How far the log may be trimmed without harm to its state machine; none if it has no machine's
+// record first or among its last 1,024.
+Task<StatusOr<std::optional<Lsn>>> FindSafeTrim(virtuallog::SharedLog& log);
+
+// Sets or changes the name of the log's machine. Running replicas with another name stop.
+Task<Status> Adopt(virtuallog::SharedLog& log, std::string name);
+
+// Ends a divergence with the state of this running replica, which the others then load.
+// kFailedPrecondition: the log has not diverged. kDeadlineExceeded: the replica did not answer.
+Task<Status> Resolve(virtuallog::SharedLog& log, ReplicaId replica);
+
+// Asks the replicas that have passed the command at `entry` for a snapshot. True: there is one, so
+// nothing is lost by Skip(). kInvalidArgument: that is no command. `alone`: no replica can be
+// running.
+Task<StatusOr<bool>> AwaitSurvivor(virtuallog::SharedLog& log, Lsn entry, bool alone);
+// Replicas that start from now on do not apply the command: they load a snapshot that has its
+// effect, or leave it out. REQUIRES: AwaitSurvivor() was OK.
+Task<Status> Skip(virtuallog::SharedLog& log, Lsn entry);
+
+// Says that the range is void, so that replicas which stand before it go on behind it. It does not
+// count if an image from behind it exists. Those that had applied it load an image, or stop.
+// kInvalidArgument: some of it can be read, or is trimmed.
+Task<Status> AcceptLoss(virtuallog::SharedLog& log, LostRange range);
+
+}  // namespace vlog::smr
+
+#endif  // VLOG_SMR_REPAIRS_H_

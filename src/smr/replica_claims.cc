@@ -1,0 +1,130 @@
+// When a replica claims a snapshot.
+#include <algorithm>
+
+#include "smr/replica_impl.h"
+
+namespace vlog::smr {
+namespace {
+
+// All replicas see at once that an image is due.
+constexpr uint64_t kClaimSpreadMillis = 1000;
+// A claim is abandoned if it has had no record for this long, besides the grace period.
+constexpr Duration kAbandonedAfter = std::chrono::seconds(30);
+constexpr Duration kPauseAfterRefusal = std::chrono::seconds(2);
+constexpr Duration kClosingGrace = std::chrono::seconds(2);
+// Applying may cost this many times as much as the last image before the next one is due.
+constexpr int kApplyPerImageCost = 10;
+// Commands end when so many times as much is covered by no image as makes one due.
+constexpr uint64_t kMostDue = 8;
+constexpr uint64_t kAlwaysRoom = 64 << 20;
+
+}  // namespace
+
+Duration Replica::Impl::Grace() const {
+  if (options.alone) return Duration(0);
+  return closing ? std::min(options.image_grace, kClosingGrace) : options.image_grace;
+}
+
+bool Replica::Impl::ClaimIsAlive() const {
+  if (place().claims.undecided() != open_claim.claim) return false;
+  if (options.alone && open_claim.replica != id) return false;
+  Duration silent = std::chrono::milliseconds(clock.Now().unix_millis - open_heard.unix_millis);
+  return silent < kAbandonedAfter + options.image_grace;
+}
+
+bool Replica::Impl::ClaimDue() {
+  const Place& now = place();
+  const ClaimsCore::Claim* newest = now.claims.newest();
+  if (wanted && newest != nullptr && newest->at >= *wanted) {
+    wanted.reset();
+    hurries = false;
+  }
+  uint64_t uncovered = now.claims.commands() - (newest == nullptr ? 0 : newest->commands);
+  bool due = uncovered >= std::max(options.image_every_bytes, now.claims.image_bytes()) ||
+             apply_time >= std::max(options.image_every_time, kApplyPerImageCost * image_cost);
+  // Nothing is written into a log that holds only another application's records.
+  if (!wanted && (!due || now.foreign_records == now.position.value())) return false;
+  bool behind = now.position < replays_until || claimed_at >= std::optional(now.position);
+  return !behind && halted.ok() && !now.diverged() && scheduler.Now() >= claim_pause_until &&
+         !ClaimIsAlive() && (kept == nullptr || !kept->writes);
+}
+
+void Replica::Impl::ClaimSoon() {
+  if (!started || appender == nullptr || ended()) return;
+  // No end will come for this state.
+  bool in_vain = kept != nullptr && !kept->writes && !kept->expected && !ClaimIsAlive();
+  if (in_vain) DropKept();
+  if (claiming || !ClaimDue()) return;
+  claiming = true;
+  Duration spread = std::chrono::milliseconds(log.env().RandomBelow(kClaimSpreadMillis));
+  if (hurries || closing || options.alone) spread = Duration(0);
+  scheduler.StartTimer(scheduler.Now() + spread, [weak = weak_from_this()] {
+    if (Self self = weak.lock()) self->Claim();
+  });
+}
+
+void Replica::Impl::Claim() {
+  claiming = !ended() && ClaimDue();
+  if (!claiming) return moved.NotifyAll();
+  auto claimed = [weak = weak_from_this()](const StatusOr<Lsn>& lsn) {
+    Self self = weak.lock();
+    if (self == nullptr) return;
+    self->claiming = false;
+    self->claim_error = lsn.status();
+    if (lsn.ok()) self->claimed_at = *lsn;
+    if (!lsn.ok()) self->claim_pause_until = self->scheduler.Now() + kPauseAfterRefusal;
+    self->moved.NotifyAll();
+  };
+  // Only a claim that says so takes over from an abandoned one.
+  ImageClaim claim{id, options.image_every_bytes, /*asked=*/place().claims.undecided().has_value()};
+  AppendImageRecord(RecordKind::kClaim, EncodeClaim(claim), std::move(claimed));
+}
+
+bool Replica::Impl::TooMuchToReplay() const {
+  if (!started || !options.trim) return false;
+  const ClaimsCore& claims = place().claims;
+  const ClaimsCore::Claim* newest = claims.newest();
+  uint64_t covered = newest == nullptr ? uncovered_from : newest->commands;
+  uint64_t due = std::max(options.image_every_bytes, claims.image_bytes());
+  uint64_t uncovered = claims.commands() - std::min(covered, claims.commands());
+  return uncovered > std::max(kMostDue * due, kAlwaysRoom);
+}
+
+Task<Status> Replica::Impl::MakeImage(Self self, Instant deadline) {
+  if (self->reads_only()) co_return absl::FailedPreconditionError("the log is only read here");
+  Lsn from = self->place().position;
+  self->claim_error = absl::OkStatus();
+  while (!self->ended()) {
+    const ClaimsCore::Claim* newest = self->place().claims.newest();
+    if (newest != nullptr && newest->at >= from) co_return absl::OkStatus();
+    if (!self->claim_error.ok() && !MayPass(self->claim_error)) co_return self->claim_error;
+    if (self->place().diverged()) {
+      co_return absl::InternalError("the replicas have different states; see 'vlog smr status'");
+    }
+    Instant now = self->scheduler.Now();
+    if (now >= deadline) co_return absl::DeadlineExceededError("no image is whole yet");
+    self->wanted = std::max(self->wanted.value_or(from), from);
+    self->hurries = true;
+    self->ClaimSoon();
+    Status waited = co_await self->moved.Wait(std::min(deadline, now + kLook));
+    if (absl::IsCancelled(waited)) co_return waited;
+  }
+  co_return self->WhyEnded();
+}
+
+Task<void> Replica::Impl::FinishImage(Self self, Instant deadline) {
+  if (self->reads_only()) co_return;
+  self->closing = true;
+  self->check_trim_at = Instant();
+  while (!self->ended() && self->halted.ok() && self->scheduler.Now() < deadline) {
+    self->Upkeep();
+    // The claimant of format 1 waits for the replica that compares.
+    bool works = self->kept != nullptr && (self->kept->writes || self->kept->elects);
+    bool own = self->open_claim.replica == self->id && self->ClaimIsAlive();
+    bool claims = self->claiming || self->claimed_at >= std::optional(self->place().position);
+    if (!works && !own && !claims && !self->checking_trim) co_return;
+    co_await Look(self, std::min(kLook, deadline - self->scheduler.Now()));
+  }
+}
+
+}  // namespace vlog::smr

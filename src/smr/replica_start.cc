@@ -1,0 +1,161 @@
+// The start of a replica: whose log it is, whose store, and which commands are to be skipped.
+#include "absl/strings/str_cat.h"
+#include "smr/image_search.h"
+#include "smr/replica_impl.h"
+
+namespace vlog::smr {
+namespace {
+
+Status OfAnotherLog(const std::string& why) {
+  return absl::FailedPreconditionError("the store belongs to another log: " + why);
+}
+
+// The owner at the tail, by the newest image and the records since. Fills `survey`.
+Task<StatusOr<Owner>> FindOwner(virtuallog::SharedLog* log, Lsn* tail, Survey* survey) {
+  for (Lsn trim_point;;) {
+    StatusOr<Survey> found = co_await FindImage(*log, Lsn(), *tail);
+    VLOG_CO_RETURN_IF_ERROR(found);
+    *survey = *std::move(found);
+    if (survey->claims.newest() == nullptr) {
+      // All images below `tail` may have been trimmed during the search.
+      StatusOr<FirstRecord> first = co_await ReadFirstRecord(*log, *tail, Instant::Max());
+      VLOG_CO_RETURN_IF_ERROR(first);
+      if (first->trim_point <= trim_point) co_return survey->OwnerAfter(Owner(), Lsn());
+      trim_point = first->trim_point;
+    } else {
+      ImageReader image(*log, *survey->claims.newest());
+      StatusOr<Place> place = co_await image.ReadPlace();
+      if (place.ok()) co_return survey->OwnerAfter(place->owner, place->position);
+      if (!image.trimmed()) co_return place.status();
+    }
+    StatusOr<Lsn> now = co_await log->CheckTail();
+    VLOG_CO_RETURN_IF_ERROR(now);
+    *tail = *now;
+  }
+}
+
+}  // namespace
+
+Task<Status> Replica::Impl::Prepare(Self self, Lsn tail) {
+  if (self->machine.name().size() > kMaxNameBytes) {
+    co_return absl::InvalidArgumentError(
+        absl::StrCat("the name of a state machine has at most ", kMaxNameBytes, " bytes"));
+  }
+  StatusOr<StorePlace> store = StorePlace();
+  if (self->stored != nullptr) store = co_await Open(self, tail);
+  VLOG_CO_RETURN_IF_ERROR(store);
+  const Place& place = store->place;
+  if (!self->reads_only()) {
+    Status checked = co_await CheckClock(self);
+    VLOG_CO_RETURN_IF_ERROR(checked);
+    StatusOr<Lsn> claimed = tail;
+    if (tail == Lsn()) claimed = co_await ClaimLog(self);
+    VLOG_CO_RETURN_IF_ERROR(claimed);
+    tail = *claimed;
+  }
+
+  StatusOr<bool> same_log = false;
+  if (store->last && !store->loading) same_log = co_await CheckOrigin(self, *store->last);
+  VLOG_CO_RETURN_IF_ERROR(same_log);
+  Survey newest;
+  StatusOr<Owner> owner = Owner();
+  if (!*same_log) owner = co_await FindOwner(&self->log, &tail, &newest);
+  VLOG_CO_RETURN_IF_ERROR(owner);
+
+  bool loads = place.position == Lsn() || store->loading;
+  StatusOr<Survey> ahead = newest;
+  if (!loads) ahead = co_await SurveyAll(self->log, place.position, tail);
+  VLOG_CO_RETURN_IF_ERROR(ahead);
+  if (self->ended()) co_return self->WhyEnded();
+  if (*same_log) owner = ahead->OwnerAfter(place.owner, place.position);
+  // A store without a log ID has to stand before the first owner.
+  bool knows_id = place.owner.log_id != 0 || (owner->log_id != 0 && owner->since < place.position);
+  if (knows_id && place.owner.log_id != owner->log_id) {
+    co_return OfAnotherLog("their log IDs differ");
+  }
+  Status owned = self->CheckOwner(*owner, newest);
+  VLOG_CO_RETURN_IF_ERROR(owned);
+
+  self->Foresee(*ahead, tail);
+  // The effect of a command that was skipped too late comes only from a snapshot.
+  if (!loads && ahead->last_kept < std::optional(place.position)) co_return absl::OkStatus();
+  StatusOr<bool> loaded = co_await LoadImage(self, tail, &*ahead);
+  co_return loaded.status();
+}
+
+Task<StatusOr<StorePlace>> Replica::Impl::Open(Self self, Lsn tail) {
+  if (self->ended()) co_return self->WhyEnded();
+  absl::AnyInvocable<StatusOr<StorePlace>()> open = [self] { return self->OpenStore(); };
+  StatusOr<StorePlace> stored = co_await self->worker->Call<StatusOr<StorePlace>>(std::move(open));
+  if (!stored.ok()) co_return Annotate(stored.status(), "the machine's store");
+  if (self->ended()) co_return self->WhyEnded();
+  Lsn position = stored->place.position;
+  if (position > tail) {
+    co_return absl::FailedPreconditionError(
+        absl::StrCat("the store stands at entry ", position.value(), ", the log ends at ",
+                     tail.value(), ": it belongs to another log"));
+  }
+  self->Publish(*stored);
+  self->must_load = stored->loading;
+  co_return stored;
+}
+
+Task<StatusOr<bool>> Replica::Impl::CheckOrigin(Self self, RecordId last) {
+  Lsn at(self->published.position.value() - 1);
+  std::unique_ptr<virtuallog::Reader> reader = self->log.NewReader(at);
+  StatusOr<virtuallog::ReadItem> item = absl::UnavailableError("not read yet");
+  while (!item.ok() && MayPass(item.status()) && !self->ended()) {
+    item = co_await reader->Next(self->scheduler.Now() + kRetry);
+  }
+  VLOG_CO_RETURN_IF_ERROR(item);
+  if (item->gap) co_return false;
+  if (item->runs.front().first_id == last) co_return true;
+  co_return OfAnotherLog(
+      absl::StrCat("entry ", at.value(), " is not the one that it applied last"));
+}
+
+// If two machines start at once, the record at LSN 0 decides.
+Task<StatusOr<Lsn>> Replica::Impl::ClaimLog(Self self) {
+  auto outcome = std::make_shared<std::optional<Status>>();
+  OwnerRecord owner{self->machine.name(), self->log.env().RandomId()};
+  self->AppendImageRecord(RecordKind::kOwner, EncodeOwner(owner),
+                          [self, outcome](const StatusOr<Lsn>& lsn) {
+                            *outcome = lsn.status();
+                            self->moved.NotifyAll();
+                          });
+  while (!outcome->has_value() && !self->ended()) co_await Look(self);
+  if (self->ended()) co_return self->WhyEnded();
+  // A replica may follow a log that it cannot write to.
+  bool follows = absl::IsPermissionDenied(**outcome) || absl::IsFailedPrecondition(**outcome);
+  if (!follows) VLOG_CO_RETURN_IF_ERROR(**outcome);
+  co_return co_await self->log.CheckTail();
+}
+
+Status Replica::Impl::CheckOwner(const Owner& owner, const Survey& survey) const {
+  if (options.only_status) return absl::OkStatus();
+  std::string name = machine.name();
+  if (!owner.Admits(name)) {
+    return absl::FailedPreconditionError(
+        absl::StrCat("the log '", log.name(), "' belongs to ", DescribeMachine(owner.name),
+                     ", not to ", DescribeMachine(name),
+                     "; use another log, or 'vlog smr adopt' if the machine was renamed"));
+  }
+  if (owner.log_id != 0 || !survey.has_foreign || survey.has_own) return absl::OkStatus();
+  std::string foreign = "holds the records of another application";
+  if (name.empty()) {
+    Warn("it " + foreign + ", so this replica will never trim it");
+    return absl::OkStatus();
+  }
+  return absl::FailedPreconditionError(absl::StrCat("the log '", log.name(), "' ", foreign,
+                                                    "; give ", DescribeMachine(name),
+                                                    " a log of its own"));
+}
+
+void Replica::Impl::Foresee(const Survey& survey, Lsn tail) {
+  replays_until = std::max(replays_until, tail);
+  for (const LostRange& range : survey.skipped.all()) directions.skipped.Add(range);
+  if (!options.only_status) directions.owned_from = std::min(directions.owned_from, tail);
+  if (stored == nullptr) applier.Direct(directions);
+}
+
+}  // namespace vlog::smr
