@@ -62,8 +62,8 @@ void Survey::Note(Lsn at, std::string_view record) {
   }
   if (kind == RecordKind::kLoss) lost.Add(*step->range);
 
-  if (kind == RecordKind::kResolve) kind = RecordKind::kClaim;
-  if (step->word.replica == ReplicaId() || kind == RecordKind::kHere) return;
+  bool is_verdict = kind != RecordKind::kHere && kind != RecordKind::kResolve;
+  if (step->word.replica == ReplicaId() || !is_verdict) return;
   if (kind == RecordKind::kGood && step->counts) {
     Lsn newest = claims.newest()->at;
     std::erase_if(verdicts, [newest](const Verdict& each) { return each.claim < newest; });

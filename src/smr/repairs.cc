@@ -138,6 +138,12 @@ Task<Status> Resolve(virtuallog::SharedLog& log, ReplicaId replica) {
   VLOG_CO_RETURN_IF_ERROR(at);
   StatusOr<bool> approved = co_await AwaitImage(&log, Survey(), *at, *at);
   if (!approved.ok() || *approved) co_return approved.status();
+  // A claim for no replica withdraws the order, which a slow replica would still carry out.
+  claim.replica = ReplicaId();
+  at = co_await AppendOrder(&log, RecordKind::kResolve, EncodeClaim(claim));
+  VLOG_CO_RETURN_IF_ERROR(at);
+  status = co_await ReadStatus(&log);
+  if (!status.ok() || !status->differs) co_return status.status();
   co_return absl::DeadlineExceededError(absl::StrFormat(
       "replica %016x has written no snapshot, so the log stays diverged", replica.value()));
 }
@@ -162,6 +168,16 @@ Task<StatusOr<bool>> AwaitSurvivor(virtuallog::SharedLog& log, Lsn entry, bool a
   StatusOr<Lsn> asked = co_await AppendOrder(&log, RecordKind::kWanted, EncodeRange(range));
   VLOG_CO_RETURN_IF_ERROR(asked);
   co_return co_await AwaitImage(&log, *std::move(survey), *tail, entry);
+}
+
+Task<StatusOr<std::string>> ReadCommand(virtuallog::SharedLog& log, Lsn entry) {
+  std::string command;
+  Visit look = [&command](Lsn, std::string_view record) {
+    if (std::optional<Record> ours = DecodeRecord(record)) command = ours->body;
+  };
+  Status scanned = co_await Scan(log, entry, entry + 1, &look);
+  VLOG_CO_RETURN_IF_ERROR(scanned);
+  co_return command;
 }
 
 Task<Status> Skip(virtuallog::SharedLog& log, Lsn entry) {

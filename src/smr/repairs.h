@@ -25,13 +25,16 @@ Task<StatusOr<std::optional<Lsn>>> FindSafeTrim(virtuallog::SharedLog& log);
 Task<Status> Adopt(virtuallog::SharedLog& log, std::string name);
 
 // Ends a divergence with the state of this running replica, which the others then load.
-// kFailedPrecondition: the log has not diverged. kDeadlineExceeded: the replica did not answer.
+// kFailedPrecondition: the log has not diverged. kDeadlineExceeded: the replica did not answer, and
+// the order is withdrawn.
 Task<Status> Resolve(virtuallog::SharedLog& log, ReplicaId replica);
 
 // Asks the replicas that have passed the command at `entry` for a snapshot. True: there is one, so
 // nothing is lost by Skip(). kInvalidArgument: that is no command. `alone`: no replica can be
 // running.
 Task<StatusOr<bool>> AwaitSurvivor(virtuallog::SharedLog& log, Lsn entry, bool alone);
+// The command, or its last part. REQUIRES: AwaitSurvivor() was OK.
+Task<StatusOr<std::string>> ReadCommand(virtuallog::SharedLog& log, Lsn entry);
 // Replicas that start from now on do not apply the command: they load a snapshot that has its
 // effect, or leave it out. REQUIRES: AwaitSurvivor() was OK.
 Task<Status> Skip(virtuallog::SharedLog& log, Lsn entry);

@@ -165,7 +165,8 @@ Status Replica::Impl::Missing(const virtuallog::Gap& gap) {
   std::string range = absl::StrCat("[", gap.begin.value(), ", ", gap.end.value(), ")");
   if (gap.why == virtuallog::Gap::Why::kTrimmed) {
     return absl::OutOfRangeError("the entries " + range +
-                                 " are trimmed, and no image of the state covers them");
+                                 " are trimmed, and no image of the state covers them; a replica "
+                                 "that still runs takes one within a minute");
   }
   hole = LostRange{std::max(gap.begin, place().position), gap.end};
   return absl::DataLossError("the entries " + range + " are lost");

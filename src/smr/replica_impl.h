@@ -221,8 +221,7 @@ struct Replica::Impl : std::enable_shared_from_this<Replica::Impl>,
   Proposals proposals;
   SeqNo own_end;                                // own records below are applied
   std::map<Lsn, virtuallog::RecordRun> memory;  // read or acknowledged, not applied; by begin
-  bool applying = false;
-  bool apply_posted = false;
+  bool applying = false, apply_posted = false;
   bool caught_up = false;  // nothing is known that is not applied
   WallTime held_all;       // when that was so the last time, by the log's clock
   ReplicaStats stats;      // what is counted of them

@@ -118,9 +118,9 @@ Task<Status> Replica::Impl::TrimToSafePoint(Self self) {
     if (!fresh.ok()) co_return self->trim_error;
   }
   if (!covered() && self->wanted < std::optional(first->trim_point)) {
-    self->Warn(absl::StrCat("it was trimmed up to ", first->trim_point.value(),
-                            ", which no snapshot covers. Keep this replica running until it has "
-                            "taken one"));
+    self->Warn(absl::StrCat(
+        "it was trimmed up to ", first->trim_point.value(),
+        ", which no snapshot covers. Keep this replica running until 'vlog smr status' shows one"));
     self->wanted = first->trim_point;
   }
 

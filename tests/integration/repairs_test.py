@@ -79,7 +79,7 @@ class Repairs(vlogd_test.Vlogd):
         survivor, entry = self.poison("crash", "applying entry {}\n")
         survivor.kill()
         self.assertIn("only commands", self.vlog("smr", "skip", "0", "--yes", status=2))
-        self.assertIn("--yes", self.vlog("smr", "skip", entry, status=2))
+        self.assertRegex(self.vlog("smr", "skip", entry, status=2), '(?s)"bad".*--yes')
         self.assertIn("left out", self.vlog("smr", "skip", entry, "--yes"))
         self.assertEqual([self.replica(fault).ask("?state") for fault in ("crash", "none")],
                          ["one,two,"] * 2)

@@ -140,6 +140,23 @@ TEST_CASE("Kv servers: who waits for a stream reads what others add") {
   CHECK(world.Hear("cat").empty());
 }
 
+TEST_CASE("Kv servers: maxmemory and the subscribers of a script are the same on all") {
+  KvWorld world;
+  world.Start("a");
+  world.Start("b");
+  world.Ask("cat", "a", "SUBSCRIBE jobs");
+  std::string script =
+      "EVAL \"return redis.call('incrby', 'n', redis.call('publish', 'jobs', 1))\" 0";
+  CHECK(world.Ask("ann", "a", script) == ":1");
+  CHECK(world.Ask("bob", "b", script) == ":1");
+  for (int limit = 1; limit < 10; ++limit) {
+    CHECK(world.Ask("ann", "a", "CONFIG SET maxmemory " + std::to_string(limit)) == "+OK");
+    CHECK(world.Ask("bob", "b", "CONFIG GET maxmemory") ==
+          "*2 $maxmemory $" + std::to_string(limit));
+  }
+  CHECK(world.Ask("bob", "b", "SET k v").starts_with("-OOM"));
+}
+
 TEST_CASE("Kv servers: times end without anybody's help") {
   KvWorld world;
   world.Start("a");

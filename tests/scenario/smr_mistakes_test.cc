@@ -142,7 +142,12 @@ TEST_CASE("Divergence: it outlives the replicas that saw it, until it is resolve
              Catch::Contains("diverged{log=\"log\"} 1"));
   CHECK(r.w.Run("admin", smr::InspectLog(r.Admin()))->verdicts.size() == 2);
 
-  CHECK(absl::IsDeadlineExceeded(r.w.Run("admin", smr::Resolve(r.Admin(), smr::ReplicaId(5)))));
+  // An order that has failed is not carried out later.
+  r.w.world.Pause(r.w.Life("b"), r.w.world.now() + seconds(15));
+  smr::ReplicaId slow(b->replica->status().id);
+  CHECK(absl::IsDeadlineExceeded(r.w.Run("admin", smr::Resolve(r.Admin(), slow))));
+  r.w.Pass(seconds(30));
+  CHECK(fresh->replica->status().differs);
   smr::ReplicaId chosen(fresh->replica->status().id);
   REQUIRE(r.w.Run("admin", smr::Resolve(r.Admin(), chosen)).ok());
   r.w.Pass(seconds(2));

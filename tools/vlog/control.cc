@@ -17,11 +17,14 @@ Task<int> Tail(Shell& shell) {
 Task<int> Trim(Shell& shell, Lsn to, bool force) {
   StatusOr<virtuallog::SharedLog*> log = co_await shell.OpenLog(Shell::Access::kWrite);
   if (!log.ok()) co_return Fail(log.status());
-  StatusOr<std::optional<Lsn>> safe = std::optional<Lsn>();
-  if (!force) safe = co_await smr::FindSafeTrim(**log);
-  if (!safe.ok())
+  StatusOr<std::optional<Lsn>> safe = co_await smr::FindSafeTrim(**log);
+  if (!safe.ok()) {
     Say("cannot tell whether a state machine needs these records: " + Message(safe.status()));
-  if (safe.ok() && safe->has_value() && to > **safe) {
+  }
+  bool harms = safe.ok() && safe->has_value() && to > **safe;
+  if (harms && force) {
+    Say("keep a replica of this state machine running until 'vlog smr status' shows a snapshot");
+  } else if (harms) {
     co_return Fail(
         absl::InvalidArgumentError(
             absl::StrCat("this is a state machine's log, which needs the records from ",

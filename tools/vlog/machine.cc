@@ -34,6 +34,10 @@ std::string Describe(const smr::LogReport& report) {
   if (status.foreign_records > 0) {
     absl::StrAppend(&text, "\nforeign records ", status.foreign_records, ", which change nothing");
   }
+  if (status.clock_lead > std::chrono::seconds(4)) {
+    absl::StrAppend(&text, "\nclock lead      ", status.clock_lead / std::chrono::seconds(1),
+                    " s ahead of this host");
+  }
   if (!status.differs) return text;
   absl::StrAppend(&text,
                   "\nDIVERGED        choose a running replica with 'vlog smr resolve REPLICA'");
@@ -111,15 +115,30 @@ Task<int> ResolveLog(Shell* shell, virtuallog::SharedLog* log, smr::ReplicaId re
   co_return kDone;
 }
 
+Task<int> RefuseSkip(virtuallog::SharedLog* log, Lsn entry) {
+  constexpr size_t kShownBytes = 200;
+  StatusOr<std::string> command = co_await smr::ReadCommand(*log, entry);
+  if (command.ok()) {
+    Say(absl::StrCat("entry ", entry.value(), " begins with ",
+                     JsonString(command->substr(0, kShownBytes))));
+  }
+  StatusOr<smr::LogReport> report = co_await smr::InspectLog(*log);
+  const char* next = "to leave it out all the same, add --yes; that cannot be undone";
+  if (report.ok() && report->status.differs) {
+    next =
+        "the replicas have diverged, so they take no snapshot. If one still runs, use 'vlog smr "
+        "resolve' first, which loses nothing; otherwise add --yes";
+  }
+  co_return Fail(absl::InvalidArgumentError(absl::StrCat(
+                     "no replica has a snapshot past entry ", entry.value(),
+                     ". Leaving it out may change results that were acknowledged since")),
+                 next);
+}
+
 Task<int> SkipEntry(Shell* shell, virtuallog::SharedLog* log, Lsn entry, bool yes) {
   StatusOr<bool> kept = co_await smr::AwaitSurvivor(*log, entry, !shell->on_cluster());
   if (!kept.ok()) co_return Fail(kept.status());
-  if (!*kept && !yes) {
-    co_return Fail(absl::InvalidArgumentError(absl::StrCat(
-                       "no replica has a snapshot past entry ", entry.value(),
-                       ". Leaving it out may change results that were acknowledged since")),
-                   "to leave it out all the same, add --yes");
-  }
+  if (!*kept && !yes) co_return co_await RefuseSkip(log, entry);
   Status skipped = co_await smr::Skip(*log, entry);
   if (!skipped.ok()) co_return Fail(skipped);
   const char* how = *kept ? " stays in effect through a snapshot" : " is left out";

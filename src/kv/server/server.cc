@@ -40,8 +40,9 @@ Task<Status> Upgrade(std::shared_ptr<Shared> shared, smr::Replica* replica) {
 }
 
 // The log of a new server has no seed yet. If several propose one, the first counts.
-Task<Status> GiveSeed(std::shared_ptr<Shared> shared, smr::Replica* replica) {
+Task<Status> GiveSeed(std::shared_ptr<Shared> shared, smr::Replica* replica, std::string log) {
   if (shared->data().seed() != 0) co_return absl::OkStatus();
+  shared->env.Warn("log " + log + ": starting a new, empty database");
   std::string record = SeedRecord(shared->env.RandomId());
   StatusOr<std::string> given = co_await replica->Propose(std::move(record));
   co_return given.status();
@@ -101,7 +102,7 @@ Task<Status> Server::Load(virtuallog::SharedLog* log) {
   }
   Status upgraded = co_await Upgrade(shared_, replica->get());
   VLOG_CO_RETURN_IF_ERROR(upgraded);
-  Status seeded = co_await GiveSeed(shared_, replica->get());
+  Status seeded = co_await GiveSeed(shared_, replica->get(), log->name());
   VLOG_CO_RETURN_IF_ERROR(seeded);
   shared_->log->Open(*std::move(replica));
   co_return absl::OkStatus();

@@ -1,6 +1,7 @@
 #include "kv/server/session.h"
 
 #include <utility>
+#include "kv/numbers.h"
 
 namespace vlog::kv {
 namespace {
@@ -12,6 +13,12 @@ constexpr size_t kMostUnread = 1 << 20;
 // Requests of a client that sends a whole pipeline before it reads any reply.
 constexpr size_t kMostPipelined = 512 << 20;
 constexpr Duration kStuckPipeline = std::chrono::seconds(10);
+
+// The limit is part of the data, so this waits for the log as a read does.
+bool AsksForMaxMemory(const Words& words) {
+  return words.size() == 3 && EqualsIgnoreCase(words[0], "config") &&
+         EqualsIgnoreCase(words[1], "get") && EqualsIgnoreCase(words[2], "maxmemory");
+}
 
 // What a request takes in the queue.
 size_t QueuedBytes(const Words& words) {
@@ -117,8 +124,11 @@ Task<void> Session::Drain(Ptr self) {
     self->queued_bytes_ -= QueuedBytes(request.words);
     const Command* command = self->Admit(request);
     if (command == nullptr) continue;
-    if (self->MustWait(*command)) {
-      Status ready = co_await Ready(self, command, request.number);
+    bool loaded = self->shared_->log->replica() != nullptr;
+    const Command* like =
+        loaded && AsksForMaxMemory(request.words) ? FindCommand("dbsize") : command;
+    if (self->MustWait(*like)) {
+      Status ready = co_await Ready(self, like, request.number);
       if (self->ended_) break;
       if (!ready.ok()) {
         Reply refused;
