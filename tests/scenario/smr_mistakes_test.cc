@@ -43,8 +43,9 @@ struct World : ReplicaWorld<Text> {
 
   Status TryStart(const std::string& name, Member<Text>* member) {
     auto started = w.Run(name, smr::Replica::Start(w.Log(name), member->machine, options));
-    if (started.ok()) member->replica = *std::move(started);
-    return started.status();
+    VLOG_RETURN_IF_ERROR(started);
+    member->replica = *std::move(started);
+    return absl::OkStatus();
   }
   Lsn Add(const std::string& name, Member<Text>& member, const std::string& command) {
     StatusOr<std::string> at = Propose(name, member, command);

@@ -4,6 +4,7 @@
 #include <future>
 
 #include "absl/strings/str_split.h"
+#include "kv/call.h"
 #include "kv/run.h"
 #include "kv/snapshot.h"
 
