@@ -67,7 +67,11 @@ Task<Status> Replica::Impl::Prepare(Self self, Lsn tail) {
   if (!loads) ahead = co_await SurveyAll(self->log, place.position, tail);
   VLOG_CO_RETURN_IF_ERROR(ahead);
   if (self->ended()) co_return self->WhyEnded();
-  if (*same_log) owner = ahead->OwnerAfter(place.owner, place.position);
+  // A forced trim can remove every trace of the owner. A store that stands at the trim point then
+  // holds the only copy of the state, and one that stands before it cannot go on anyway.
+  bool untraceable = store->last && !loads && owner->log_id == 0 && !newest.has_foreign &&
+                     newest.claims.newest() == nullptr;
+  if (*same_log || untraceable) owner = ahead->OwnerAfter(place.owner, place.position);
   // A store without a log ID has to stand before the first owner.
   bool knows_id = place.owner.log_id != 0 || (owner->log_id != 0 && owner->since < place.position);
   if (knows_id && place.owner.log_id != owner->log_id) {

@@ -236,6 +236,21 @@ TEST_CASE("Replicas: a slow machine is given its commands a few at a time, each 
   CHECK(again.applied == 500);
 }
 
+TEST_CASE("Replicas: commands that are few but slow make a snapshot due") {
+  bool by_time = GENERATE(false, true);
+  env::TempDirectory folder;
+  Slow machine;
+  smr::ReplicaOptions options;
+  options.image_every_time = by_time ? Duration(1) : std::chrono::hours(1);
+  auto replica = embedded::OpenReplica(folder.path(), machine, {}, options);
+  REQUIRE(replica.ok());
+  REQUIRE((*replica)->Propose("x").ok());
+  replica->reset();
+  // It cannot load one.
+  Slow again;
+  CHECK(absl::IsUnimplemented(embedded::OpenReplica(folder.path(), again).status()) == by_time);
+}
+
 TEST_CASE("Replicas: one that dies in between leaves each of its commands applied once or never") {
   for (uint64_t seed = 1; seed <= 10; ++seed) {
     CAPTURE(seed);

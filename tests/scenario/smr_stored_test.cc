@@ -168,6 +168,21 @@ TEST_CASE("Stored replicas: a process that stops while its store takes no image 
   CHECK(absl::IsCancelled(b.replica->status().stopped));
 }
 
+TEST_CASE("Stored replicas: a store rescues a log that was trimmed to its tail") {
+  RaceWorld w(1);
+  Holder a(w, "a");
+  REQUIRE(a.Start().ok());
+  a.Fill(3);
+  a.replica.reset();
+  Lsn tail = w.Run("a", w.Log("a").CheckTail()).value();
+  REQUIRE(w.Run("a", w.Log("a").Trim(tail)).ok());
+  REQUIRE(a.Start().ok());
+  w.Pass(seconds(20));
+  Holder b(w, "b");
+  REQUIRE(b.Start().ok());
+  CHECK(b.replica->status().stats.images_loaded == 1);
+}
+
 TEST_CASE("Stored replicas: a store of another log is refused") {
   RaceWorld w(1);
   Holder a(w, "a");
