@@ -3,7 +3,6 @@
 #include <array>
 #include <memory>
 
-#include "absl/strings/match.h"
 #include "harness/run_task.h"
 #include "kv/server/server.h"
 #include "testing/cluster_faults.h"
@@ -46,6 +45,7 @@ class KvProcess : public LogProcess {
  private:
   Task<Status> Serve() {
     kv::ServerOptions options;
+    options.replica.max_clock_skew = Duration(0);  // most node clocks may be wrong
     options.listen = {"127.0.0.1", kPort};
     StatusOr<std::unique_ptr<kv::Server>> server =
         co_await kv::Server::Listen(*env, std::move(options));
@@ -120,9 +120,7 @@ class KvSim {
     if (!serves.ok()) {
       bool passes = absl::IsUnavailable(serves.status()) || absl::IsUnknown(serves.status()) ||
                     absl::IsDeadlineExceeded(serves.status());
-      if (passes || absl::StrContains(Message(serves.status()), "synchronize the clocks")) {
-        return Start(number);
-      }
+      if (passes) return Start(number);
       verdict_.Fail("a server ends: " + serves.status().ToString());
     } else if (*serves && !swapping_[number]) {
       swapping_[number] = true;

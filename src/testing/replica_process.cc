@@ -15,8 +15,9 @@ using std::chrono::seconds;
 constexpr int kWorkers = 3;
 constexpr size_t kCommandBytes = 60;
 
-smr::ReplicaOptions Options() {
+smr::ReplicaOptions Options(bool checks_clock) {
   smr::ReplicaOptions options;
+  if (!checks_clock) options.max_clock_skew = Duration(0);
   options.image_every_bytes = 3000;  // and as many as the last image was long
   options.image_grace = milliseconds(300);
   return options;
@@ -34,6 +35,7 @@ ReplicaProcess::ReplicaProcess(NodeWorld& nodes, const std::string& host, uint64
                                MachineJudge& judge, ReplicaCounts& counts, ReplicaProgram program)
     : LogProcess(nodes, host, seeds, kMachineLog),
       host_(host),
+      checks_clock_(program.checks_clock),
       judge_(judge),
       counts_(counts),
       machine_(NewMachine(judge, program)) {
@@ -50,7 +52,8 @@ StatusOr<bool> ReplicaProcess::Advance() {
   if (starting_ == nullptr) {
     if (!opened->has_value()) return false;
     VLOG_RETURN_IF_ERROR(**opened);
-    starting_ = StartTask(*env, smr::Replica::Start(*log, machine_->machine(), Options()));
+    starting_ =
+        StartTask(*env, smr::Replica::Start(*log, machine_->machine(), Options(checks_clock_)));
   }
   if (!starting_->has_value()) return false;
   VLOG_RETURN_IF_ERROR(**starting_);

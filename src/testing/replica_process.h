@@ -19,6 +19,7 @@ struct ReplicaProgram {
   uint32_t knows = 0;                  // rules up to this version
   env::SimDiskImage* store = nullptr;  // null: its state is in memory
   MachineQuirks quirks = {};
+  bool checks_clock = true;  // with most node clocks wrong, it could not start
 };
 
 struct ReplicaCounts {
@@ -53,6 +54,7 @@ class ReplicaProcess : public LogProcess {
   Task<Status> Run();
 
   const std::string host_;
+  const bool checks_clock_;
   MachineJudge& judge_;
   ReplicaCounts& counts_;
   const std::unique_ptr<JudgedMachine> machine_;

@@ -2,7 +2,6 @@
 
 #include <memory>
 
-#include "absl/strings/match.h"
 #include "harness/run_task.h"
 #include "testing/cluster_faults.h"
 #include "testing/replica_mistakes.h"
@@ -66,6 +65,7 @@ class ReplicaSim {
     processes_[number].reset();
     ReplicaProgram program;
     program.knows = oldest_ + static_cast<uint32_t>(world().RandomBelow(newest_ - oldest_ + 1));
+    program.checks_clock = !scenario_.clock_jumps;
     if (mistakes_) program.quirks = mistakes_->QuirksOf(number);
     if (stores_[number] != nullptr) {
       stores_[number]->Crash();
@@ -119,9 +119,7 @@ class ReplicaSim {
     if (!working.ok()) {
       bool passes = absl::IsUnavailable(working.status()) || absl::IsUnknown(working.status()) ||
                     absl::IsDeadlineExceeded(working.status());
-      if (passes || absl::StrContains(Message(working.status()), "synchronize the clocks")) {
-        return Start(number);
-      }
+      if (passes) return Start(number);
       if (Restart(number, working.status())) return;
       verdict_.Fail("a replica cannot start: " + working.status().ToString());
       return;

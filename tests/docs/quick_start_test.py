@@ -28,7 +28,7 @@ class QuickStart(manual.TestCase):
         if not (manual.BIN_DIR / "vlog-kv").exists() or not shutil.which("redis-cli"):
             self.skipTest("needs vlog-kv and redis-cli")
         lines = self.run_on_cluster("docs/develop/kv.md").splitlines()
-        self.assertEqual([line for line in lines if line in ("OK", "hello")], ["OK", "OK", "hello"])
+        self.assertEqual([line for line in lines if line in ("OK", "hello")], ["OK", "OK", "hello", "OK"])
 
 
 if __name__ == "__main__":
