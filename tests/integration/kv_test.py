@@ -12,6 +12,7 @@ import re
 import resource
 import shutil
 import signal
+import socket
 import struct
 import subprocess
 import sys
@@ -169,6 +170,17 @@ class Kv(vlogd_test.Vlogd):
         client.ask("SET", "k" * 60, "v" * 100)
         client.socket.sendall(request("GET", "k" * 60) * 400_000)
         self.assertEqual({str(client.read()) for _ in range(400_000)}, {"v" * 100})
+
+    def test_commands_behind_unread_replies_run_after_the_client_has_left(self) -> None:
+        """As when a file is piped into the server."""
+        server = self.alone()
+        client, other = Client(server.port), Client(server.port)
+        self.addCleanup(client.close)
+        self.addCleanup(other.close)
+        client.ask("SET", "large", "v" * 100_000)
+        client.socket.sendall(request("GET", "large") * 1000 + request("SET", "last", "1"))
+        client.socket.shutdown(socket.SHUT_WR)
+        poll(lambda: other.ask("GET", "last") == "1", lambda: "the last command did not run")
 
     def test_requests_of_64_mib_maxmemory_and_save(self) -> None:
         """All of it outlives a restart."""

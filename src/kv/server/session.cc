@@ -55,6 +55,11 @@ Task<void> Session::Serve(Ptr self) {
     if (!std::exchange(self->working_, true)) co_await Drain(self);
     if (self->queued_bytes_ > kMostQueued) co_await AwaitRoom(self);
   }
+  // Commands that have arrived still run, although their replies can no longer be sent.
+  while (!self->ended_ && self->awaiting_reader_ > 0) {
+    Status waited = co_await self->changed_.Wait();
+    if (!waited.ok()) break;
+  }
   self->Leave();
 }
 
@@ -75,7 +80,7 @@ Task<void> Session::AwaitRoom(Ptr self) {
 
 Task<void> Session::AwaitReader(Ptr self) {
   Status sent = co_await self->connection_->AwaitUnsent(kMostUnread / 2);
-  if (!sent.ok()) self->End();
+  if (absl::IsCancelled(sent)) self->End();
   co_await Drain(self);
   --self->awaiting_reader_;
   self->changed_.NotifyAll();
