@@ -109,7 +109,6 @@ void ClusterFaults::Heal() {
     });
   }
   if (trouble_ != Trouble::kNone && node_ != 0) End();
-  for (uint64_t node = 1; node <= kFaultNodes; ++node) nodes_.SetWallClockError(node, Duration(0));
   CountDisk(nodes_.image(bad_disk_));
 }
 

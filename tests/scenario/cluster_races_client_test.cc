@@ -122,10 +122,11 @@ TEST_CASE("Race 25: a client of a cluster that hears of a seal instead of an ans
 TEST_CASE("Race 29: a run of a cluster in which nothing happened is told by its counts") {
   SimScenario idle = *FindSimScenario("cluster");
   idle.steps_a_life = 1;
+  idle.crashes = false;
   SimVerdict verdict = RunSim(idle, 29, false);
   CHECK(verdict.acked < 10);
   CHECK(verdict.swaps_under_load == 0);
-  CHECK(verdict.faults["crash"] <= 1);
+  CHECK(verdict.faults["crash"] == 0);
   // And one in which it did.
   SimVerdict busy = RunSim(*FindSimScenario("cluster"), 29, false);
   CHECK(busy.ok);

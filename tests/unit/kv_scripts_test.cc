@@ -78,7 +78,7 @@ TEST_CASE("Kv scripts: one that goes wrong ends with an error, and the server go
   world.data.set_rules(GENERATE(kRulesWithMessagePack, kRulesWithBudgets));
   CHECK_THAT(Eval(world, "error(_G)"), Contains("the script failed"));
   CHECK_THAT(Eval(world, "local t = {} t[1] = t t[2] = t return t"),
-             Contains("too large") || Contains("too many steps"));
+             Contains(world.data.rules() < kRulesWithBudgets ? "too large" : "too many steps"));
   CHECK_THAT(Eval(world, "local function f() while true do end end xpcall(f, f)"),
              Contains("too many steps"));
   CHECK(Eval(world, "return {xpcall(function() error('x', 0) end, string.upper)}") == "[nil X]");

@@ -229,7 +229,7 @@ TEST_CASE("Scenario: a user's text stays text in a message") {
         "disk, clock, restart, trim, slow, add, remove, drain, replace, move, rehome, policy, "
         "recreate, status, phase, heal, end");
   std::string error = Error("1s " + std::string(1'000'000, 'x'));
-  CHECK(error.size() < 300);
+  CHECK(error.size() == Error("1s x").size() + 62);
   CHECK(error.starts_with("found \"" + std::string(60, 'x') + "...\" after \"1s\"; allowed: swap"));
 }
 

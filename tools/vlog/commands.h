@@ -32,8 +32,7 @@ Task<int> Read(Shell& shell, ReadArguments arguments);
 
 Task<int> Tail(Shell& shell);
 Task<int> Trim(Shell& shell, Lsn to, bool force);
-// Of the state machine on the log.
-// Entries that its replicas name as lost are void.
+// vlog smr: the status or a repair of the state machine on the log.
 struct MachineArguments {
   std::string what;
   std::vector<std::string> words;

@@ -58,8 +58,8 @@ class SimFabric {
   void SetDelay(Duration min, Duration max) { delay_ = {min, max}; }
   void SetDelay(const std::string& from, const std::string& to, Duration min, Duration max) {
     delays_[{from, to}] = {min, max};
-  }  // Adds to the delay in both directions, or takes back with a negative time. "": any other
-     // host.
+  }
+  // Adds to the delay in both directions, or takes back with a negative time. "": any other host.
   void AddDelay(const std::string& a, const std::string& b, Duration more) {
     added_delays_[{a, b}] += more;
   }
