@@ -86,7 +86,7 @@ vlog_test(env
           contract/worker_contract_test.cc unit/name_lookup_test.cc unit/real_env_test.cc
           unit/tls_security_test.cc unit/tls_session_test.cc unit/tls_watch_test.cc
           unit/trust_test.cc contract/net_world.cc unit/test_certificates.cc
-  DEPS vlog_harness vlog_node_tls)
+  DEPS vlog_harness)
 vlog_test(tools
   SOURCES scenario/lab_test.cc unit/bench_measure_test.cc unit/bench_plan_test.cc
           unit/bench_result_test.cc unit/bench_verifier_test.cc unit/checker_bruteforce_test.cc
@@ -141,7 +141,8 @@ vlog_test(raft
 vlog_test(node
   SOURCES scenario/access_limits_test.cc scenario/access_methods_test.cc scenario/access_test.cc
           scenario/certificates_test.cc scenario/delete_test.cc scenario/node_sweep_test.cc
-          scenario/node_test.cc scenario/old_disk_test.cc unit/access_table_test.cc
+          scenario/node_test.cc scenario/settings_test.cc
+          scenario/old_disk_test.cc unit/access_table_test.cc
           unit/complaints_test.cc unit/connection_health_test.cc unit/membership_plan_test.cc
           unit/node_origin_test.cc unit/node_pages_test.cc unit/own_lives_test.cc
           unit/server_config_test.cc unit/server_identity_test.cc unit/server_log_test.cc
@@ -194,14 +195,19 @@ if(TARGET vlog_smr_rocks)
 else()
   vlog_not_built(rocks librocksdb-dev)
 endif()
+# Single sources instead of their libraries keep the sanitizer build short.
+add_library(vlog_fuzz_targets OBJECT fuzz/targets.cc unit/rpc_corpus.cc
+            ${PROJECT_SRC}/kv/numbers.cc ${PROJECT_SRC}/kv/request.cc
+            ${PROJECT_SRC}/virtuallog/chain.cc ${PROJECT_SRC}/virtuallog/chain_rules.cc)
+target_include_directories(vlog_fuzz_targets PUBLIC ${PROJECT_SOURCE_DIR}/tests ${PROJECT_SRC})
+target_link_libraries(vlog_fuzz_targets PUBLIC vlog_rpc vlog_scenario_text vlog_storage)
+vlog_compile(vlog_fuzz_targets)
+vlog_program(fuzz-seeded SOURCES fuzz/seeded.cc DEPS vlog_fuzz_targets)
+vlog_extra_test(fuzz $<TARGET_FILE:fuzz-seeded>)
 option(VLOG_FUZZ "Build the libFuzzer target (needs clang)" OFF)
 if(VLOG_FUZZ)
-  add_executable(fuzz_rpc fuzz/rpc_fuzz.cc unit/rpc_corpus.cc)
-  target_include_directories(fuzz_rpc PRIVATE ${PROJECT_SOURCE_DIR}/tests)
-  target_compile_options(fuzz_rpc PRIVATE -fsanitize=fuzzer)
-  target_compile_options(vlog_rpc PRIVATE -fsanitize=fuzzer-no-link)
-  target_link_options(fuzz_rpc PRIVATE -fsanitize=fuzzer)
-  target_link_libraries(fuzz_rpc PRIVATE vlog_rpc)
+  vlog_program(fuzz-guided SOURCES fuzz/guided.cc DEPS vlog_fuzz_targets)
+  target_link_options(fuzz-guided PRIVATE -fsanitize=fuzzer)
 endif()
 
 vlog_extra_test(simulation sh -c "exec \"$0\" --jobs 2 --seeds \${SEEDS:-60}" $<TARGET_FILE:vlog-sim>)
@@ -240,6 +246,11 @@ vlog_script_test(command-line integration/cli_test.py $<TARGET_FILE:vlog>)
 vlog_program(http-probe SOURCES integration/http_probe.cc DEPS vlog_server vlog_http_server)
 vlog_script_test(http integration/http_test.py $<TARGET_FILE:http-probe>)
 vlog_script_test(node-program integration/vlogd_test.py $<TARGET_FILE:vlogd>)
+vlog_script_test(settings integration/settings_test.py $<TARGET_FILE:vlogd> $<TARGET_FILE:vlog>
+                 $<TARGET_FILE:test_node>)
+vlog_script_test(certificates integration/certificates_test.py $<TARGET_FILE:vlogd>
+                 $<TARGET_FILE:vlog>)
+vlog_script_test(user-input integration/input_test.py $<TARGET_FILE_DIR:vlog>)
 vlog_script_test(security integration/security_test.py $<TARGET_FILE:vlogd>
                 $<TARGET_FILE:vlog>)
 # It runs the vlogd that lies beside vlog.

@@ -7,6 +7,7 @@
 #include "admin/member_follower.h"
 #include "admin/node_wire.h"
 #include "async/event.h"
+#include "base/batch.h"
 #include "base/check.h"
 
 namespace vlog::server {
@@ -47,7 +48,11 @@ Task<StatusOr<Members>> NodeClient::FindMembers(Instant deadline) {
   if (follower_ != nullptr) follower_->Stop();
   rpc::Identity self = IdentityIn(found->members.cluster);
   self.cluster_incarnation = std::make_shared<uint64_t>(found->members.cluster_incarnation);
-  peers_ = std::make_unique<rpc::Peers>(env_, std::move(self), nullptr, rpc::PeersOptions());
+  // The nodes set the limits; a record of any size that they accept has to fit.
+  rpc::PeersOptions options;
+  options.limits.max_payload_bytes += kMostRecordBytes;
+  options.limits.max_pending_bytes += options.limits.max_payload_bytes;
+  peers_ = std::make_unique<rpc::Peers>(env_, std::move(self), nullptr, options);
   follower_ = std::make_shared<MemberFollower>(env_, *peers_, seeds_, *found);
   async::SpawnRoot(env_.scheduler().executor(), MemberFollower::Follow(follower_));
   co_return std::move(found->members);

@@ -57,6 +57,9 @@ struct TlsStatus {
   std::vector<End> certificates;      // that are in use here
   std::vector<std::string> problems;  // each with what to do about it
   std::vector<std::string> plain;     // processes that are connected without a certificate
+  std::string cut_off = {};  // why certificates keep the node from its cluster; one of `problems`
+  std::string alarm = {};    // another one, that /readyz reports; not sent to clients
+  std::vector<std::string> keys = {};  // env::Certificate::keys; empty: of an older version
   friend bool operator==(const TlsStatus&, const TlsStatus&) = default;
 };
 
@@ -133,6 +136,8 @@ struct Members {
   uint64_t cluster_incarnation = 0;  // see rpc::Identity
   std::vector<NodeId> voters = {};
   std::vector<NodeId> removed = {};
+  uint64_t max_record_bytes = 0;           // limits.record; 0: of an older version
+  std::optional<Duration> tls_grace = {};  // tls.grace, of a node with certificates
   friend bool operator==(const Members&, const Members&) = default;
 };
 

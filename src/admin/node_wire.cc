@@ -87,6 +87,8 @@ void Put(const TlsStatus& tls, pb::TlsStatus* out) {
   }
   for (const std::string& problem : tls.problems) out->add_problems(problem);
   for (const std::string& peer : tls.plain) out->add_plain(peer);
+  out->set_cut_off(tls.cut_off);
+  for (const std::string& key : tls.keys) out->add_keys(key);
 }
 
 TlsStatus Get(const pb::TlsStatus& in) {
@@ -97,6 +99,8 @@ TlsStatus Get(const pb::TlsStatus& in) {
   }
   tls.problems.assign(in.problems().begin(), in.problems().end());
   tls.plain.assign(in.plain().begin(), in.plain().end());
+  tls.cut_off = in.cut_off();
+  tls.keys.assign(in.keys().begin(), in.keys().end());
   return tls;
 }
 
@@ -266,6 +270,8 @@ rpc::Message EncodeMembers(const Members& members, const Vitals& vitals) {
   out.mutable_new_logs()->set_kind(members.new_logs.kind);
   out.mutable_new_logs()->set_replicas(members.new_logs.replicas);
   out.mutable_new_logs()->set_write_quorum(members.new_logs.write_quorum);
+  out.set_max_record_bytes(members.max_record_bytes);
+  if (members.tls_grace) out.set_tls_grace_ns(members.tls_grace->count());
   out.set_cluster_incarnation(members.cluster_incarnation);
   for (NodeId node : members.voters) out.add_voters(node.value());
   for (NodeId node : members.removed) out.add_removed(node.value());
@@ -295,6 +301,8 @@ StatusOr<Members> DecodeMembers(const rpc::Reply& reply, Vitals* vitals) {
   members.new_logs.kind = in.new_logs().kind();
   members.new_logs.replicas = in.new_logs().replicas();
   members.new_logs.write_quorum = in.new_logs().write_quorum();
+  members.max_record_bytes = in.max_record_bytes();
+  if (in.has_tls_grace_ns()) members.tls_grace = Duration(in.tls_grace_ns());
   members.cluster_incarnation = in.cluster_incarnation();
   for (uint64_t node : in.voters()) members.voters.emplace_back(node);
   for (uint64_t node : in.removed()) members.removed.emplace_back(node);

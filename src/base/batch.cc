@@ -1,5 +1,6 @@
 #include "base/batch.h"
 
+#include "absl/strings/str_cat.h"
 #include "base/check.h"
 #include "base/coding.h"
 #include "base/crc32c.h"
@@ -67,6 +68,17 @@ bool RecordCursor::Next() {
 void RecordCursor::Skip(uint64_t records) {
   while (records-- > 0 && Next()) {
   }
+}
+
+Status CheckRecordSizes(const Batch& batch, size_t most) {
+  if (batch.body.size() <= most) return absl::OkStatus();
+  for (RecordCursor cursor(batch.body.view()); cursor.Next();) {
+    if (cursor.payload().size() <= most) continue;
+    return absl::InvalidArgumentError(
+        absl::StrCat("a record of ", cursor.payload().size(),
+                     " bytes is larger than the node's limits.record of ", most));
+  }
+  return absl::OkStatus();
 }
 
 bool HoldsItsRecords(const Batch& batch) {

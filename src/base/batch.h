@@ -80,6 +80,14 @@ class RecordCursor {
   bool ok_ = true;
 };
 
+// The limit on a record's size, unless a cluster sets another with limits.record.
+inline constexpr size_t kDefaultMaxRecordBytes = 1 << 20;
+// The highest value of limits.record.
+inline constexpr size_t kMostRecordBytes = 64 << 20;
+
+// kInvalidArgument if a record of the batch is larger than `most` bytes.
+Status CheckRecordSizes(const Batch& batch, size_t most);
+
 // Whether the body holds exactly header.count records.
 bool HoldsItsRecords(const Batch& batch);
 // OK if it does and the body has its checksum, else kDataLoss.

@@ -79,6 +79,8 @@ std::string JsonString(std::string_view text) {
       out += "\\ufffd";
     } else if (length == 1) {
       out += EscapedByte(text[0]);
+    } else if (text[0] == '\xC2' && static_cast<unsigned char>(text[1]) < 0xA0) {
+      out += absl::StrFormat("\\u%04x", static_cast<unsigned char>(text[1]));  // a C1 control
     } else {
       out += text.substr(0, length);
     }

@@ -23,6 +23,7 @@ class Instant {
     bool beyond = d > Duration(0) && i.since_start_ > Duration::max() - d;
     return beyond ? Max() : Instant(i.since_start_ + d);
   }
+  friend constexpr Instant operator-(Instant i, Duration d) { return i + -d; }
   friend constexpr Duration operator-(Instant a, Instant b) {
     return a.since_start_ - b.since_start_;
   }

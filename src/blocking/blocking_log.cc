@@ -181,11 +181,17 @@ std::future<StatusOr<Lsn>> BlockingLog::AppendAsync(std::string_view payload) {
   return future;
 }
 
+std::optional<Duration> BlockingLog::patience() const { return impl_->patience; }
+
 StatusOr<LogRead> BlockingLog::Read(Lsn from, size_t max_bytes, Duration patience) {
+  return ReadAsync(from, max_bytes, patience).get();
+}
+
+std::future<StatusOr<LogRead>> BlockingLog::ReadAsync(Lsn from, size_t max_bytes,
+                                                      Duration patience) {
   Impl* impl = impl_.get();
-  std::future<StatusOr<LogRead>> read = impl->Call<StatusOr<LogRead>>(
+  return impl->Call<StatusOr<LogRead>>(
       [impl, from, max_bytes, patience] { return impl->Read(from, max_bytes, patience); });
-  return read.get();
 }
 
 StatusOr<Lsn> BlockingLog::Tail() {

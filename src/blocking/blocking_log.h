@@ -54,6 +54,8 @@ class BlockingLog {
   // `patience` (kDeadlineExceeded: there was nothing yet).
   StatusOr<LogRead> Read(Lsn from, size_t max_bytes = 1 << 20,
                          Duration patience = std::chrono::seconds(0));
+  // The same; finding out whether there is something can take longer than `patience`.
+  std::future<StatusOr<LogRead>> ReadAsync(Lsn from, size_t max_bytes, Duration patience);
   StatusOr<Lsn> Tail();
   StatusOr<Lsn> Trim(Lsn to);
   // Starts a new segment of `kind` ("": the same kind) under the running log.
@@ -61,6 +63,8 @@ class BlockingLog {
   Status SealLog(const std::string& reason);
   // Waits for the appends under way, and ends the waits of other threads. Idempotent.
   Status Close();
+
+  std::optional<Duration> patience() const;
 
  protected:
   BlockingLog(std::unique_ptr<LogHome> home, std::optional<Duration> patience);

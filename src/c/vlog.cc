@@ -11,6 +11,7 @@
 #include <string_view>
 #include <system_error>
 
+#include <future>
 #include "client/blocking_log.h"
 #include "embedded/blocking_log.h"
 
@@ -28,6 +29,8 @@ struct vlog_reader {
   vlog::blocking::LogRead read = {};
   size_t at = 0;  // in read.records
   vlog_record record = {};
+  // A read that outlasted its call; the next call takes it up.
+  std::future<vlog::StatusOr<vlog::blocking::LogRead>> pending = {};
 };
 
 namespace {
@@ -163,10 +166,34 @@ Status Give(const StatusOr<Lsn>& result, uint64_t* lsn) {
   return absl::OkStatus();
 }
 
+// For the nodes to confirm that there is nothing new, once wait_ms is over.
+constexpr Duration kConfirmation = std::chrono::milliseconds(100);
+
+// Holds the reader's time limit even if no node answers.
+StatusOr<LogRead> ReadInTime(vlog_reader& reader) {
+  std::optional<Duration> limit = reader.log->patience();
+  if (reader.patience == Duration::max()) {
+    limit.reset();
+  } else if (reader.patience > Duration(0)) {
+    limit = reader.patience + kConfirmation;
+  }
+  auto deadline = std::chrono::steady_clock::now() + limit.value_or(Duration(0));
+  for (;;) {
+    bool earlier = reader.pending.valid();
+    if (!earlier) reader.pending = reader.log->ReadAsync(reader.next, kReadBytes, reader.patience);
+    if (limit && reader.pending.wait_until(deadline) != std::future_status::ready) {
+      return absl::DeadlineExceededError("the log has not answered in time; call again");
+    }
+    StatusOr<LogRead> read = reader.pending.get();
+    // What an earlier call failed to find says nothing about now.
+    if (read.ok() || !earlier) return read;
+  }
+}
+
 // Reads on until there is something behind what was shown; false: there never will be.
 StatusOr<bool> Fetch(vlog_reader& reader) {
   while (reader.at == reader.read.records.size()) {
-    StatusOr<LogRead> read = reader.log->Read(reader.next, kReadBytes, reader.patience);
+    StatusOr<LogRead> read = ReadInTime(reader);
     if (absl::IsFailedPrecondition(read.status())) return false;
     VLOG_RETURN_IF_ERROR(read);
     reader.read = *std::move(read);

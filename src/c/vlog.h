@@ -20,8 +20,9 @@
  * a reader belongs to the reader. Nothing here is freed with free().
  *
  * Threads. A vlog_log may be used by any threads at once; a vlog_reader by one at a time. Each open
- * log has a thread of its own, which never runs code of yours. After a fork() the child leaves the
- * logs of its parent alone: it neither uses nor closes them.
+ * log has threads of its own, which block signals and never run code of yours. After a fork() the
+ * child leaves the logs of its parent alone: it neither uses nor closes them. It keeps their
+ * directories locked until it calls exec() or exits, even if the parent has died.
  *
  * Time. Every call but vlog_version and vlog_reader_close may wait: for the disk, for nodes, for
  * other writers. vlog_options.timeout_ms bounds it.
@@ -84,9 +85,9 @@ typedef struct vlog_options {
   size_t size;            /* sizeof(vlog_options) */
   const char* log;        /* its name; NULL: "default" */
   uint64_t segment_bytes; /* of the files in a directory, at least 4 MiB; 0: 64 MiB */
-  /* No call on the open log waits longer, but vlog_next, which has a limit of its own. What has
-   * effects and is not done by then ends in VLOG_UNKNOWN. 0: as long as it takes, which is for ever
-   * if the nodes that an append needs never come back. */
+  /* Neither vlog_connect nor a call on the open log waits longer, except vlog_next with a wait_ms.
+   * What has effects and is not done by then ends in VLOG_UNKNOWN. 0: as long as it takes, which is
+   * for ever if the nodes that an append needs never come back. */
   uint32_t timeout_ms;
   uint32_t flags; /* VLOG_MUST_EXIST */
 } vlog_options;
@@ -149,7 +150,9 @@ enum {
 int vlog_read(vlog_log* log, uint64_t from, vlog_reader** reader, vlog_error* error);
 
 /* Reads from `from` on, and on and on. When there is nothing new, vlog_next waits `wait_ms` for it
- * and then returns VLOG_DEADLINE_EXCEEDED; call it again. VLOG_END: the log has ended for good. */
+ * and then returns VLOG_DEADLINE_EXCEEDED; call it again. It does so at most 100 ms late, even if
+ * no node answers. With 0 it only looks, within timeout_ms. VLOG_END: the log has ended for good.
+ */
 int vlog_follow(vlog_log* log, uint64_t from, uint32_t wait_ms, vlog_reader** reader,
                 vlog_error* error);
 

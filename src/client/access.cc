@@ -3,6 +3,8 @@
 #include <utility>
 
 #include "admin/act_wire.h"
+#include "client/cluster.h"
+#include "env/trust.h"
 
 namespace vlog::client {
 namespace {
@@ -24,6 +26,18 @@ Task<void> AskClients(Cluster& cluster, NodeId node, std::set<std::string>* clie
 }
 
 }  // namespace
+
+Status CheckOwnRight(Cluster& cluster, const metastore::AccessTable& table, rpc::Right right,
+                     const std::string& log, const std::string& needed_for) {
+  std::shared_ptr<const env::Certificate> own = cluster.env().network().certificate();
+  if (own == nullptr || own->kind != env::PeerKind::kClient) return absl::OkStatus();
+  if (metastore::FindRule(table, env::NameOf(*own), right, log) != nullptr) return absl::OkStatus();
+  std::string grant = absl::StrCat(ToString(right), log == rpc::kAllLogs ? " '*'" : "");
+  return absl::PermissionDeniedError(
+      absl::StrCat(env::NameOf(*own), " may not see ", needed_for,
+                   "; use an operator's certificate, or grant it with: vlog access allow ",
+                   own->name, " ", grant));
+}
 
 Task<StatusOr<AccessView>> LookAtAccess(Cluster& cluster) {
   AccessView view;

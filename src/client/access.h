@@ -16,6 +16,12 @@ struct AccessView {
   std::set<std::string> clients;  // "client/billing": of the certificates that are connected
 };
 
+// OK if this program has the permission; `log` may be rpc::kAllLogs or rpc::kCluster. `table` is
+// what the nodes have shown it. kPermissionDenied says that `needed_for` needs it, and how to grant
+// it.
+Status CheckOwnRight(Cluster& cluster, const metastore::AccessTable& table, rpc::Right right,
+                     const std::string& log, const std::string& needed_for);
+
 // All of it, for operators; others see what concerns them.
 Task<StatusOr<AccessView>> LookAtAccess(Cluster& cluster);
 

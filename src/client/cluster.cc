@@ -96,6 +96,8 @@ Task<Status> Cluster::Find() {
   }
   auto in_service = [this] { return metastore_->NodesInService(); };
   RegisterKinds(*env_, nodes_->peers(), nodes_->peers().Nodes(), in_service, &factory_);
+  factory_.TellRecordLimit([this] { return members().max_record_bytes; });
+  if (found->tls_grace) env_->network().SetNodeGrace(*found->tls_grace);
   factory_.TellClocks([this] { return AskNodeClocks(env_.get(), nodes_.get()); });
   factory_.TellFullDisks([this] { return AskFullDisks(); });
   co_return absl::OkStatus();

@@ -23,7 +23,9 @@ struct NodeView {
   Status answer;              // OK: `status` is what it said; else why it said nothing
   server::NodeStatus status;  // empty without an answer
 
-  bool serves() const { return answer.ok() && status.state == server::NodeState::kServing; }
+  bool serves() const {
+    return answer.ok() && status.state == server::NodeState::kServing && status.tls.cut_off.empty();
+  }
 };
 
 // One segment of a log, as an operator sees it.
@@ -68,6 +70,8 @@ struct ClusterView {
   // OK: `directory`, `voters` and `logs` are what the metastore says now. Else why it could not be
   // asked; `voters` are then the newest that any node knows, the others empty.
   Status metastore;
+  // OK: `logs` are all logs. Else the caller may read only some, and nothing follows for the rest.
+  Status whole;
   metastore::Directory directory;
   metastore::Anchor voters;  // of the directory
   std::vector<LogView> logs;

@@ -16,7 +16,9 @@ StatusOr<std::shared_ptr<env::Security>> SecurityOf(const Credentials& credentia
   StatusOr<std::string> pair = env::FindPair(credentials.folder, credentials.name);
   VLOG_RETURN_IF_ERROR(pair);
   StatusOr<std::shared_ptr<env::TlsSecurity>> security =
-      env::TlsSecurity::Open({.folder = credentials.folder, .pair = *std::move(pair)});
+      env::TlsSecurity::Open({.folder = credentials.folder,
+                              .pair = *std::move(pair),
+                              .node_grace = env::kDefaultNodeGrace});
   VLOG_RETURN_IF_ERROR(security);
   return std::shared_ptr<env::Security>(*std::move(security));
 }

@@ -1,6 +1,7 @@
 #include "client/home.h"
 
 #include "client/cluster.h"
+#include "env/real/real_env.h"
 
 namespace vlog::client {
 namespace {
@@ -13,13 +14,24 @@ class ClusterHome final : public blocking::LogHome {
   Task<StatusOr<virtuallog::SharedLog*>> Open(boost::asio::any_io_executor executor) override {
     StatusOr<ClusterOptions> cluster = ClusterOptions::Of(nodes_);
     VLOG_CO_RETURN_IF_ERROR(cluster);
-    cluster->credentials = options_.credentials;
-    StatusOr<std::unique_ptr<Cluster>> connected =
-        co_await Cluster::Connect(std::move(executor), *std::move(cluster));
-    VLOG_CO_RETURN_IF_ERROR(connected);
-    cluster_ = *std::move(connected);
-    if (options_.create) co_return co_await cluster_->OpenOrCreateLog(options_.log);
-    co_return co_await cluster_->OpenLog(options_.log);
+    StatusOr<std::shared_ptr<env::Security>> security =
+        SecurityOf(options_.credentials.value_or(CredentialsOfEnvironment()));
+    VLOG_CO_RETURN_IF_ERROR(security);
+    std::shared_ptr<env::Env> env = env::NewRealEnv(executor, "/nonexistent", *std::move(security));
+    async::Scheduler& scheduler = env->scheduler();
+    bool late = false;
+    std::optional<async::TimerId> limit;
+    if (options_.patience && *options_.patience < std::chrono::hours(24 * 365)) {
+      // Ends every wait, whichever step is under way.
+      limit = scheduler.StartTimer(scheduler.Now() + *options_.patience, [&scheduler, &late] {
+        late = true;
+        scheduler.Stop();
+      });
+    }
+    StatusOr<virtuallog::SharedLog*> log = co_await OpenOn(env, *std::move(cluster));
+    if (limit) scheduler.CancelTimer(*limit);
+    if (!late) co_return log;
+    co_return absl::UnavailableError("the log was not opened within the timeout; nodes: " + nodes_);
   }
 
   env::Env& env() override { return cluster_->env(); }
@@ -30,6 +42,16 @@ class ClusterHome final : public blocking::LogHome {
   }
 
  private:
+  Task<StatusOr<virtuallog::SharedLog*>> OpenOn(std::shared_ptr<env::Env> env,
+                                                ClusterOptions options) {
+    StatusOr<std::unique_ptr<Cluster>> connected =
+        co_await Cluster::ConnectOn(std::move(env), std::move(options));
+    VLOG_CO_RETURN_IF_ERROR(connected);
+    cluster_ = *std::move(connected);
+    if (options_.create) co_return co_await cluster_->OpenOrCreateLog(options_.log);
+    co_return co_await cluster_->OpenLog(options_.log);
+  }
+
   const std::string nodes_;
   const BlockingOptions options_;
   std::unique_ptr<Cluster> cluster_;

@@ -2,6 +2,7 @@
 #include <algorithm>
 
 #include "async/task_group.h"
+#include "client/access.h"
 #include "client/cluster.h"
 #include "client/cluster_view.h"
 #include "consensus/quorum.h"
@@ -126,6 +127,10 @@ Task<Status> AskMetastore(Cluster& cluster, LookOptions options, ClusterView* vi
   StatusOr<metastore::Directory> directory = co_await cluster.metastore().ReadDirectory();
   VLOG_CO_RETURN_IF_ERROR(directory);
   view->directory = *std::move(directory);
+  if (options.only.empty()) {
+    view->whole = CheckOwnRight(cluster, view->directory.access, rpc::Right::kRead, rpc::kAllLogs,
+                                "all logs");
+  }
   if (!options.logs) co_return absl::OkStatus();
   std::vector<std::string> names;
   for (const auto& [name, anchor] : view->directory.logs) {

@@ -107,6 +107,7 @@ Task<StatusOr<ClusterView>> Run(Cluster& cluster, NodeId node, MakePlan make, Pr
     LookOptions options;
     ClusterView view = co_await Look(cluster, options);
     if (!view.metastore.ok()) co_return view.metastore;
+    if (!view.whole.ok()) co_return view.whole;
     MembershipPlan plan = make(view, node);
     if (!plan.refusals.empty()) {
       std::string why = absl::StrJoin(plan.refusals, "; ");

@@ -31,6 +31,7 @@ struct OperationResult {
 //                  message says why and what to do
 //   kUnknown       the outcome of the last step is; run it again
 //   kInvalidArgument  there is no such node
+//   kPermissionDenied  the caller may not see all logs, or not change them
 Task<StatusOr<OperationResult>> Drain(Cluster& cluster, NodeId node, Progress tell);
 Task<StatusOr<OperationResult>> Undrain(Cluster& cluster, NodeId node, Progress tell);
 Task<StatusOr<OperationResult>> ReplaceDisk(Cluster& cluster, NodeId node, Progress tell);

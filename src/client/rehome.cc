@@ -86,6 +86,7 @@ Task<StatusOr<RehomeResult>> Rehome(Cluster& cluster, RehomeOptions options, Pro
   look.survey = true;
   ClusterView view = co_await Look(cluster, look);
   if (!view.metastore.ok()) co_return view.metastore;
+  if (!view.whole.ok()) co_return view.whole;
   for (const UnreadableLog& log : view.unreadable) {
     co_return Annotate(log.why, "log " + log.name + " cannot be read");
   }

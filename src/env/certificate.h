@@ -4,6 +4,7 @@
 
 #include <string>
 
+#include <vector>
 #include "base/ids.h"
 #include "base/time.h"
 
@@ -19,6 +20,8 @@ struct Certificate {
   std::string name;    // "3", "ann", "app"
   std::string serial;  // in hexadecimal digits
   WallTime ends;
+  // Hashes of the public keys in its chain: its own first, the trusted CA's last.
+  std::vector<std::string> keys = {};
 };
 
 }  // namespace vlog::env

@@ -118,6 +118,8 @@ class Listener {
   virtual uint64_t accept_failures() const = 0;
 };
 
+class RealNetwork;
+
 class Network {
  public:
   virtual ~Network() = default;
@@ -133,6 +135,13 @@ class Network {
   virtual std::shared_ptr<const Certificate> certificate() const { return nullptr; }
   // Whether plain connections are made and taken, and those that are open may go on.
   virtual bool allows_plain() const { return true; }
+  // Whether an open connection with this peer may go on. kPermissionDenied: its certificate has
+  // expired, or its CA is no longer trusted.
+  virtual Status Admits(const Certificate& /*peer*/) { return absl::OkStatus(); }
+  // Sets how long the certificate of a node is accepted after it expires.
+  virtual void SetNodeGrace(Duration /*grace*/) {}
+  // Null in a simulation.
+  virtual RealNetwork* real() { return nullptr; }
 };
 
 }  // namespace vlog::env

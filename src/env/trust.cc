@@ -115,7 +115,9 @@ StatusOr<Certificate> Judge(const Presented& shown, const TrustRules& rules, Wal
   StatusOr<Certificate> named = ParseUris(shown.uris);
   std::string whose = named.ok() ? " of " + NameOf(*named) : "";
   auto refuse = [&](const std::string& why) {
-    return absl::PermissionDeniedError("the certificate" + whose + " is not taken: " + why);
+    return absl::PermissionDeniedError(
+        "the certificate" + whose + " is not taken: " + why +
+        (shown.serial.empty() ? "" : " (serial " + shown.serial + ")"));
   };
   // A stranger's names and dates are of no interest.
   if (!shown.flaw.empty()) return refuse(shown.flaw);
@@ -123,6 +125,7 @@ StatusOr<Certificate> Judge(const Presented& shown, const TrustRules& rules, Wal
   Certificate certificate = *std::move(named);
   certificate.serial = shown.serial;
   certificate.ends = shown.ends;
+  certificate.keys = shown.keys;
   if (rules.cluster != ClusterId() && certificate.cluster != rules.cluster) {
     return refuse(absl::StrFormat("it is for cluster %016x, this one is %016x",
                                   certificate.cluster.value(), rules.cluster.value()));

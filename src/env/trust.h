@@ -18,11 +18,16 @@ namespace vlog::env {
 // What a peer showed, as read from its certificate and those that vouch for it.
 struct Presented {
   std::vector<std::string> uris;
-  std::string serial;  // in hexadecimal digits
-  WallTime begins;     // the latest of the chain
-  WallTime ends;       // the earliest
-  std::string flaw;    // why no known authority vouches for it; "": one does
+  std::string serial;                  // in hexadecimal digits
+  WallTime begins;                     // the latest of the chain
+  WallTime ends;                       // the earliest
+  std::string flaw;                    // why no known authority vouches for it; "": one does
+  std::vector<std::string> keys = {};  // as Certificate::keys
+  bool is_authority = false;
 };
+
+// The default of tls.grace. Clients use it until a node has told them the cluster's value.
+inline constexpr Duration kDefaultNodeGrace = std::chrono::hours(30 * 24);
 
 struct TrustRules {
   ClusterId cluster;        // 0: any

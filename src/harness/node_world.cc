@@ -72,6 +72,7 @@ server::NodeConfig NodeWorld::ConfigOf(uint64_t node) {
   server::ConfigInput input;
   input.file_name = "node.toml";
   input.file_text = text;
+  input.flags = settings_;
   StatusOr<server::LoadedConfig> loaded = server::LoadNodeConfig(input);
   VLOG_CHECK(loaded.ok(), Message(loaded.status()));
   if (rehome_after_ > Duration(0)) loaded->config.monitor.rehome_after = rehome_after_;

@@ -71,6 +71,10 @@ class NodeWorld {
   void SetProtocols(uint64_t node, Protocols protocols) { protocols_[node] = protocols; }
   // Which loglets stay that belong to no log, from the next start of a node on.
   void SetSweep(server::SweepBounds bounds) { sweep_ = bounds; }
+  // Any setting by the name of its flag, as "limits-record", from the next start of a node on.
+  void SetSetting(const std::string& flag, std::string value) {
+    settings_[flag] = std::move(value);
+  }
   // Begins to start. REQUIRES: it is down.
   void Start(uint64_t node);
   void StartAll();
@@ -141,6 +145,7 @@ class NodeWorld {
   Duration replace_after_{0};   // 0: as configured
   Duration rehome_after_{0};    // the same
   server::SweepBounds sweep_;
+  std::map<std::string, std::string> settings_;
   std::string log_;
 };
 

@@ -1,5 +1,7 @@
 #include "lab/client_work.h"
 
+#include <algorithm>
+#include <bit>
 #include <utility>
 #include "harness/log_workload.h"
 
@@ -14,6 +16,10 @@ constexpr Duration kLookAtMost = std::chrono::milliseconds(100);
 constexpr Duration kReadWait = std::chrono::milliseconds(50);
 
 }  // namespace
+
+size_t MaxBatchBytes(const scenario::Range<uint64_t>& record_bytes) {
+  return std::max<size_t>(32 << 10, std::bit_ceil(RecordBytes(record_bytes.most)));
+}
 
 ClientWork::ClientWork(LabClient& client, env::RandomStream& random, HistoryRecorder& history,
                        AppendWatch& watch, std::string life)
@@ -57,7 +63,9 @@ void ClientWork::AppendOne(virtuallog::Appender& appender, const WritePlan& plan
 }
 
 Task<void> ClientWork::WriteAll(WritePlan plan) {
-  std::unique_ptr<virtuallog::Appender> appender = log_.NewAppender();
+  virtuallog::AppenderOptions options;
+  options.max_batch_bytes = MaxBatchBytes(plan.bytes);
+  std::unique_ptr<virtuallog::Appender> appender = log_.NewAppender(options);
   Instant due = client_.env().scheduler().Now();
   for (;;) {
     if (plan.period > Duration(0)) {

@@ -20,6 +20,9 @@ struct WritePlan {
   uint64_t outstanding = 0;  // else so many wait for their acknowledgement
 };
 
+// Simulated journals have small files, so that they reuse them often; these fit two such batches.
+size_t MaxBatchBytes(const scenario::Range<uint64_t>& record_bytes);
+
 // Sees each append; for measurements and drawings.
 class AppendWatch {
  public:

@@ -35,6 +35,9 @@ class Clients {
 
   bool IsUp(uint32_t number) const { return all_.at(number - 1).client != nullptr; }
   // REQUIRES: it is up.
+  const loglets::LogletFactory& FactoryOf(uint32_t number) const {
+    return all_.at(number - 1).client->factory();
+  }
   env::LifeId LifeOf(uint32_t number) const { return all_.at(number - 1).client->env().life(); }
   bool AllWork() const;
   // Whether every client that works has the node's address.

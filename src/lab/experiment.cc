@@ -5,9 +5,11 @@
 #include <set>
 
 #include "absl/strings/str_join.h"
+#include "client/cluster_view.h"
 #include "harness/log_workload.h"
 #include "lab/actions.h"
 #include "lab/agenda.h"
+#include "lab/availability.h"
 #include "lab/clients.h"
 #include "lab/faults.h"
 #include "lab/frame_tap.h"
@@ -30,8 +32,8 @@ constexpr Duration kFinalLimit = std::chrono::minutes(5);
 constexpr uint64_t kMostStepsASecond = 5'000'000;
 // monitor.rehome_after in runs with lifecycle events, so that nodes re-replicate within a run.
 constexpr Duration kRehomeAfter = std::chrono::seconds(15);
-constexpr uint64_t kSegmentBytes = 64 << 10;  // so that the journals use files again and again
-constexpr uint64_t kLookEvery = 16;           // steps
+constexpr Duration kSampleEvery = std::chrono::milliseconds(50);
+constexpr uint64_t kLookEvery = 16;  // steps
 
 bool WaitsForMessage(const TimedEvent& event) {
   return std::holds_alternative<scenario::WhenReaches>(event.when);
@@ -57,11 +59,12 @@ class Experiment {
                    [this](uint64_t node) {
                      return clients_->AllKnow(node, nodes_.CurrentAddressOf(node));
                    }),
+        availability_(scenario),
         times_(scenario.events.size()),
         life_(world().BeginLife()) {
     if (options.history) history_.KeepLines();
     nodes_.SetClientKinds(options.kinds.clients);
-    nodes_.SetSegmentBytes(kSegmentBytes);
+    nodes_.SetSegmentBytes(2 * MaxBatchBytes(scenario.write.bytes));
     if (Lifecycle::IsIn(scenario)) nodes_.SetRehomeAfter(kRehomeAfter);
     nodes_.fabric.SetDelay(scenario.delay.least, scenario.delay.most);
     bool waits = std::any_of(scenario.events.begin(), scenario.events.end(), WaitsForMessage);
@@ -184,7 +187,46 @@ class Experiment {
       }
       for (size_t event : std::exchange(reached_, {})) Happen(event, actions);
       if (!Step()) return;
+      JudgeAvailability();
     }
+  }
+
+  void JudgeAvailability() {
+    Duration at = world().now() - seen_.start();
+    if (std::exchange(report_.failed, seen_.failed()) != seen_.failed()) {
+      availability_.OnFailure(at, "an append", seen_.last_failure(), &report_);
+    }
+    if (world().now() < next_sample_) return;
+    next_sample_ = world().now() + kSampleEvery;
+    availability_.Look({at, faults_.any() || lifecycle_.busy(), MayServe(), seen_.acked()},
+                       &report_);
+    for (; swaps_judged_ < Swaps().size() && Swaps()[swaps_judged_].result; ++swaps_judged_) {
+      const Status& result = *Swaps()[swaps_judged_].result;
+      // Of competing swaps, one may lose.
+      if (!result.ok() && !absl::IsAborted(result)) {
+        availability_.OnFailure(at, "a swap", result, &report_);
+      }
+    }
+  }
+
+  // Whether a writer waits, and the nodes that a failover needs are well.
+  bool MayServe() {
+    uint32_t waiting = 0;
+    for (uint32_t writer = 1; writer <= scenario_.write.writers && waiting == 0; ++writer) {
+      bool runs = clients_->IsUp(writer) && !faults_.IsFrozen(clients_->LifeOf(writer));
+      if (runs && seen_.HasOpenAppends(clients_->HostOf(writer))) waiting = writer;
+    }
+    if (waiting == 0 || seen_.segments().empty() || lifecycle_.busy()) return false;
+    const virtuallog::Proposal& open = seen_.segments().rbegin()->second.segment.made;
+    StatusOr<loglets::LogletKind*> kind = clients_->FactoryOf(waiting).Find(open.kind);
+    if (!kind.ok()) return false;
+    loglets::Needs needs = (*kind)->NeedsOf(open.params);
+    // A type without quorums needs all of its nodes.
+    bool replicated = !needs.some_of.empty();
+    std::vector<NodeId> replicas = client::NodesOf(replicated ? needs.some_of : needs.all_of);
+    size_t least = std::max({needs.least, needs.acknowledging(), needs.to_seal});
+    return !replicas.empty() &&
+           faults_.HasSoundQuorum(replicas, replicated ? least : replicas.size());
   }
 
   env::RandomStream& RandomOf(size_t event) {
@@ -217,6 +259,7 @@ class Experiment {
     ++times_[number];
     history_.Note(scenario::Print(event));
     seen_.OnEvent(number, event);
+    availability_.OnEvent(world().now() - seen_.start(), event);
     report_.happened.emplace_back(number, scenario::Print(TimedEvent{scenario::At{at}, event}));
   }
 
@@ -343,6 +386,9 @@ class Experiment {
   std::set<uint64_t> members_;
   Faults faults_;
   Lifecycle lifecycle_;
+  Availability availability_;
+  Instant next_sample_;
+  size_t swaps_judged_ = 0;
   std::vector<uint64_t> times_;  // how often each event has happened
   const env::LifeId life_;       // of the timers that stop time where an event is due
   std::unique_ptr<Operators> operators_;

@@ -87,6 +87,31 @@ void Faults::NoteWhoIsAway() {
   if (down.size() == members_.size()) world_.TellFault("all nodes down");
 }
 
+bool Faults::HasSoundQuorum(const std::vector<NodeId>& replicas, size_t least) const {
+  if (!losses_.empty()) return false;
+  auto cut = [this](uint64_t a, uint64_t b) {
+    auto found = cuts_.find({a, b});
+    return found != cuts_.end() && found->second > 0;
+  };
+  std::vector<uint64_t> sound;
+  for (uint64_t node : members_) {
+    bool runs = nodes_.IsUp(node) && !IsFrozen(nodes_.env(node).life());
+    if (runs && !bad_disks_.contains(node) && !leaving_.contains(node)) sound.push_back(node);
+  }
+  // Grows a group from each node in turn. It may miss one, which only excuses a stall.
+  for (uint64_t first : sound) {
+    std::set<uint64_t> group = {first};
+    for (uint64_t node : sound) {
+      auto apart = [&](uint64_t other) { return cut(node, other) || cut(other, node); };
+      if (std::none_of(group.begin(), group.end(), apart)) group.insert(node);
+    }
+    auto inside = [&group](NodeId node) { return group.contains(node.value()); };
+    auto held = static_cast<size_t>(std::count_if(replicas.begin(), replicas.end(), inside));
+    if (2 * group.size() > members_.size() && held >= least) return true;
+  }
+  return false;
+}
+
 // ---- nodes ----
 
 StatusOr<uint64_t> Faults::NumberOf(const scenario::Process& who) const {

@@ -59,6 +59,14 @@ class Faults {
   // After each step: undoes what is due, and lets a node that cannot go on end and start again, as
   // a service manager does.
   void Turn();
+  // Whether anything has yet to be undone, or a disk was harmed.
+  bool any() const { return !undos_.empty() || !bad_disks_.empty(); }
+  // Whether the process is paused.
+  bool IsFrozen(env::LifeId life) const { return pauses_.contains(life) && pauses_.at(life) > 0; }
+  // Whether some group of nodes is up, has sound disks and links without loss among itself, and has
+  // a majority of the members and `least` of the `replicas`.
+  bool HasSoundQuorum(const std::vector<NodeId>& replicas, size_t least) const;
+
   // A node gave up that had no reason to. OK so far.
   const Status& violation() const { return violation_; }
   const std::vector<Trouble>& troubles() const { return troubles_; }

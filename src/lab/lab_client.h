@@ -34,6 +34,7 @@ class LabClient {
   const std::optional<Status>& opened() const { return *opened_; }
   env::SimEnv& env() { return env_; }
   // Once opened() is OK.
+  const loglets::LogletFactory& factory() const { return factory_; }
   virtuallog::SharedLog& log() { return *log_; }
   // Whether it has the node's address. REQUIRES: opened() is OK.
   bool Knows(uint64_t node, const env::Address& address) {

@@ -30,7 +30,11 @@ void Observations::OnAppended(uint64_t number, const StatusOr<Lsn>& result) {
   append.ended = world_.now();
   append.ended_line = history_.events();
   --open_[append.host];
-  if (!result.ok()) return;
+  if (!result.ok()) {
+    failed_ += end_ == Instant::Max();
+    last_failure_ = result.status();
+    return;
+  }
   append.at = *result;
   if (!started_) return;
   ++acked_;

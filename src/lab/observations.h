@@ -63,6 +63,12 @@ class Observations final : public AppendWatch {
   // By index.
   const std::map<SegmentIndex, SeenSegment>& segments() const { return segments_; }
   bool HasOpenAppends() const;
+  bool HasOpenAppends(const std::string& host) const {
+    return open_.contains(host) && open_.at(host) > 0;
+  }
+  // Appends that failed or have an unknown outcome, and the status of the last one.
+  uint64_t failed() const { return failed_; }
+  const Status& last_failure() const { return last_failure_; }
   std::map<std::string, FaultCount> Faults() const;
 
  private:
@@ -72,6 +78,8 @@ class Observations final : public AppendWatch {
   bool started_ = false;
   Instant end_ = Instant::Max();
   uint64_t acked_ = 0;
+  uint64_t failed_ = 0;
+  Status last_failure_;
   trace::PauseFinder pauses_;
   std::vector<SeenAppend> appends_;
   std::map<std::string, uint64_t> open_;  // by host

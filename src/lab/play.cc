@@ -6,6 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
+#include "base/user_text.h"
 #include "env/real/child_runs.h"
 #include "env/real/text_file.h"
 #include "lab/coverage.h"
@@ -23,12 +24,12 @@ constexpr int kUsage = 2;
 constexpr uint64_t kSeedsForARepeat = 10;  // fewer are for a quick look
 
 void Say(const std::string& text) {
-  std::fputs(text.c_str(), stdout);
+  std::fputs(PrintableLines(text).c_str(), stdout);
   std::fflush(stdout);
 }
 
 int Refuse(const std::string& why) {
-  std::fprintf(stderr, "%s\n", why.c_str());
+  std::fprintf(stderr, "%s\n", PrintableLines(why).c_str());
   return kUsage;
 }
 
@@ -70,7 +71,7 @@ int Play::Run() {
 }
 
 int Play::PlayFile(const std::string& file) {
-  StatusOr<std::string> text = env::ReadTextFile(file);
+  StatusOr<std::string> text = env::ReadUserFile(file, scenario::kMostFileMib);
   if (!text.ok()) return Refuse(Message(text.status()));
   StatusOr<std::vector<scenario::Scenario>> all =
       scenario::ParseScenarios(*text, file, options_.set, WordsOf(kinds_));

@@ -4,6 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
+#include "lab/availability.h"
 #include "scenario/parse.h"
 
 namespace vlog::testing {
@@ -21,7 +22,7 @@ double TimesDue(const scenario::Scenario& scenario, size_t event) {
 }  // namespace
 
 bool IsExpectation(const std::string& rule) {
-  return rule.starts_with("expected ") || rule == "vacuous";
+  return rule.starts_with("expected ") || rule == "vacuous" || rule == Availability::kRule;
 }
 
 std::string Milliseconds(Duration time) {
@@ -39,6 +40,7 @@ std::string NameOf(const std::string& file, const scenario::Scenario& scenario) 
 void PlayResult::Add(uint64_t seed, const RunReport& report) {
   ++seeds_;
   acked_ += report.acked;
+  failed_appends_ += report.failed;
   swaps_ += report.swaps;
   if (report.longest_pause > longest_pause_) {
     longest_pause_ = report.longest_pause;
@@ -95,6 +97,7 @@ std::string PlayResult::Text() const {
   std::string seeds = absl::StrCat(seeds_, seeds_ == 1 ? " seed" : " seeds");
   std::string text = absl::StrCat(NameOf(file_, scenario_), ok() ? ": ok" : ": FAILED", ", ", seeds,
                                   ", ", acked_, " appends acknowledged, ", swaps_, " swaps");
+  if (failed_appends_ > 0) absl::StrAppend(&text, ", ", failed_appends_, " appends failed");
   if (longest_pause_ > Duration(0)) {
     absl::StrAppend(&text, ", longest pause ", Milliseconds(longest_pause_), " (seed ", pause_seed_,
                     ")");

@@ -53,6 +53,7 @@ class PlayResult {
   uint64_t seeds_ = 0;
   uint64_t failed_ = 0;
   uint64_t acked_ = 0;
+  uint64_t failed_appends_ = 0;
   uint64_t swaps_ = 0;
   Duration longest_pause_{0};
   uint64_t pause_seed_ = 0;

@@ -8,9 +8,9 @@ std::string Encode(const RunReport& report) {
   std::string out;
   PutString(&out, report.rule);
   PutString(&out, report.why);
-  for (uint64_t number :
-       {report.line, static_cast<uint64_t>(report.ended.count()), report.trace_hash, report.steps,
-        report.acked, report.swaps, static_cast<uint64_t>(report.longest_pause.count())}) {
+  for (uint64_t number : {report.line, static_cast<uint64_t>(report.ended.count()),
+                          report.trace_hash, report.steps, report.acked, report.failed,
+                          report.swaps, static_cast<uint64_t>(report.longest_pause.count())}) {
     PutFixed(&out, number);
   }
   PutFixed(&out, static_cast<uint64_t>(report.happened.size()));
@@ -40,6 +40,7 @@ StatusOr<RunReport> DecodeRunReport(std::string_view data) {
   report.trace_hash = in.Fixed<uint64_t>();
   report.steps = in.Fixed<uint64_t>();
   report.acked = in.Fixed<uint64_t>();
+  report.failed = in.Fixed<uint64_t>();
   report.swaps = in.Fixed<uint64_t>();
   report.longest_pause = Duration(in.Fixed<int64_t>());
   for (auto count = in.Fixed<uint64_t>(); in.ok() && count > 0; --count) {

@@ -36,6 +36,7 @@ struct RunReport {
   uint64_t trace_hash = 0;
   uint64_t steps = 0;
   uint64_t acked = 0;
+  uint64_t failed = 0;  // appends, including those with an unknown outcome
   uint64_t swaps = 0;
   Duration longest_pause{0};
   // What happened, as lines of a scenario: `1.25s kill 2 for 120ms`, with the number of the event

@@ -4,6 +4,7 @@
 #include <cstdio>
 
 #include "absl/strings/numbers.h"
+#include "base/user_text.h"
 #include "lab/arguments.h"
 
 namespace vlog::testing {
@@ -60,6 +61,10 @@ int SimMain(int argc, char** argv, LabKinds kinds) {
   LabArguments arguments;
   AddArguments(app, &arguments);
   app.get_option("FILE")->required();
+  if (Status fits = CheckArgumentLengths(argc, argv); !fits.ok()) {
+    std::fprintf(stderr, "%s\n", Message(fits).c_str());
+    return 2;
+  }
   try {
     app.parse(argc, argv);
   } catch (const CLI::ParseError& error) {

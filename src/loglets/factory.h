@@ -63,7 +63,12 @@ class LogletFactory {
   void TellRoundTrip(std::function<RoundTrip()> ask) { round_trip_ = std::move(ask); }
   RoundTrip round_trip() const { return round_trip_ ? round_trip_() : RoundTrip(); }
 
+  // The size of the largest record that the nodes accept. Not set, or 0: they do not say.
+  void TellRecordLimit(std::function<size_t()> ask) { record_limit_ = std::move(ask); }
+  size_t record_limit() const { return record_limit_ ? record_limit_() : 0; }
+
  private:
+  std::function<size_t()> record_limit_;
   std::map<std::string, std::unique_ptr<LogletKind>> kinds_;
   AskFullDisks full_disks_;
   AskClocks clocks_;

@@ -9,6 +9,7 @@
 #include <string_view>
 #include <vector>
 
+#include "base/batch.h"
 #include "base/ids.h"
 #include "env/env.h"
 #include "loglets/remains.h"
@@ -32,6 +33,8 @@ struct HostContext {
   std::function<bool(const LogletId& id)> in_chain = {};
   // The same, and these are its parameters there.
   std::function<bool(const LogletId& id, std::string_view params)> as_in_chain = {};
+  // limits.record. A kind refuses larger appends with CheckRecordSizes().
+  size_t max_record_bytes = kMostRecordBytes;
 
   Status Takes(const LogletId& id) const {
     if (takes_new == nullptr || takes_new(id)) return absl::OkStatus();

@@ -1,6 +1,6 @@
 vlog_library(rpc
   SOURCES access.cc call_table.cc disk_life.cc dispatcher.cc frame.cc handshake.cc local_channel.cc message.cc
-          peer_disks.cc peer_health.cc peers.cc remote_channel.cc server.cc server_link.cc session.cc
+          pacer.cc peer_disks.cc peer_health.cc peers.cc remote_channel.cc server.cc server_link.cc session.cc
   DEPS vlog_env absl::cord
   PROTOS rpc.proto
   ALIASES rpc_proto)

@@ -51,7 +51,8 @@ uint64_t CallTable::Add(const Call& call, CallDone done) {
   entry.bytes = call.header.size() + call.payload.size();
   bytes_ += entry.bytes;
   if (call.deadline != Instant::Max()) {
-    deadlines_.emplace(call.deadline, id);
+    entry.deadline = call.deadline - postponed_;
+    deadlines_.emplace(entry.deadline, id);
     Arm();
   }
   return id;
@@ -95,7 +96,7 @@ void CallTable::Arm() {
   // Deadlines mostly come in order: the timer that is set is early enough, and sets the next.
   if (deadlines_.empty() || deadlines_.begin()->first >= armed_) return;
   armed_ = deadlines_.begin()->first;
-  scheduler_.StartTimer(armed_, [weak = weak_from_this(), at = armed_] {
+  scheduler_.StartTimer(armed_ + postponed_, [weak = weak_from_this(), at = armed_] {
     std::shared_ptr<CallTable> self = weak.lock();
     if (self == nullptr || self->armed_ != at) return;  // an earlier one took its place
     self->armed_ = Instant::Max();
@@ -104,7 +105,7 @@ void CallTable::Arm() {
 }
 
 void CallTable::Expire() {
-  Instant now = scheduler_.Now();
+  Instant now = scheduler_.Now() - postponed_;
   std::vector<Entry> expired;
   while (!deadlines_.empty() && deadlines_.begin()->first <= now) {
     expired.push_back(Take(calls_.find(deadlines_.begin()->second)));

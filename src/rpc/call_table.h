@@ -31,6 +31,9 @@ class CallTable : public std::enable_shared_from_this<CallTable> {
   // Ends all with `why` itself.
   void CancelAll(const Status& why);
 
+  // Moves the deadlines of all calls later.
+  void Postpone(Duration time) { postponed_ += time; }
+
   bool Has(uint64_t id) const { return calls_.contains(id); }
   size_t bytes() const { return bytes_; }
   size_t size() const { return calls_.size(); }
@@ -50,6 +53,8 @@ class CallTable : public std::enable_shared_from_this<CallTable> {
   uint64_t next_id_ = 1;
   std::map<uint64_t, Entry> calls_;
   std::set<std::pair<Instant, uint64_t>> deadlines_;
+  // Deadlines are stored as of a clock that is behind by this much.
+  Duration postponed_{0};
   size_t bytes_ = 0;
   Instant armed_ = Instant::Max();
 };

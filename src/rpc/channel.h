@@ -39,6 +39,9 @@ using CallDone = absl::AnyInvocable<void(StatusOr<Reply>)>;
 // Requests leave in the order of the calls, on one connection at a time, and their handlers start
 // in that order. Replies come in any order. A call is sent at most once; nothing is ever re-sent.
 //
+// Time in which the peer delays this client because of a rate limit does not count toward
+// deadlines.
+//
 // How a call ends:
 //   OK, or the handler's own error with its code, message and detail
 //   kUnavailable        certainly not sent; DisconnectOf() says why there is no connection

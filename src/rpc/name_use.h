@@ -7,34 +7,35 @@
 #include <cstddef>
 #include <cstdint>
 
+#include <utility>
 #include "base/time.h"
 #include "rpc/server.h"
 
 namespace vlog::rpc {
 
-// Bytes a second with a little room for bursts. Whoever takes more than there is goes into debt,
-// and waits until it is paid.
+// Bytes a second with a little room for bursts.
 class RateBucket {
  public:
-  // 0: no bound.
-  void SetRate(uint64_t bytes_a_second) { rate_ = static_cast<double>(bytes_a_second); }
-  void Take(size_t bytes) {
-    if (rate_ > 0) level_ -= static_cast<double>(bytes);
+  // 0: no bound. Another rate voids all reservations.
+  void SetRate(uint64_t bytes_a_second) {
+    if (std::exchange(rate_, bytes_a_second) != bytes_a_second) paid_at_ = Instant();
   }
-  bool Open(Instant now) {
-    double seconds = std::chrono::duration<double>(now - filled_at_).count();
-    level_ = std::min(level_ + rate_ * seconds, rate_ * kBurstSeconds);
-    filled_at_ = now;
-    return rate_ <= 0 || level_ > 0;
+  uint64_t rate() const { return rate_; }
+  // Returns the time at which these bytes may pass, after all that were reserved before.
+  Instant Reserve(size_t bytes, Instant now) {
+    if (rate_ == 0) return now;
+    std::chrono::duration<double> cost(static_cast<double>(bytes) / static_cast<double>(rate_));
+    paid_at_ = std::max(paid_at_, now - kBurst) + std::chrono::duration_cast<Duration>(cost);
+    return paid_at_;
   }
   // As a new one is.
-  bool Full(Instant now) { return Open(now) && (rate_ <= 0 || level_ >= rate_ * kBurstSeconds); }
+  bool Full(Instant now) const { return rate_ == 0 || paid_at_ <= now - kBurst; }
 
  private:
-  static constexpr double kBurstSeconds = 0.25;
-  double rate_ = 0;
-  double level_ = 0;
-  Instant filled_at_;
+  static constexpr Duration kBurst = std::chrono::milliseconds(250);
+
+  uint64_t rate_ = 0;
+  Instant paid_at_;
 };
 
 struct NameUse {
@@ -49,11 +50,6 @@ struct NameUse {
   }
   // To forget it gives the client nothing that he has not anyway.
   bool Rested(Instant now) { return append.Full(now) && read.Full(now); }
-  // Both are asked, so that both fill up.
-  bool WithinRates(Instant now) {
-    bool appends = append.Open(now);
-    return read.Open(now) && appends;
-  }
 };
 
 }  // namespace vlog::rpc

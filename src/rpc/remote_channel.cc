@@ -207,6 +207,7 @@ Task<StatusOr<std::shared_ptr<Session>>> RemoteChannel::State::Connect() {
 
 void RemoteChannel::State::Up(std::shared_ptr<Session> session) {
   session_ = std::move(session);
+  session_->OnHeld([calls = calls_](Duration time) { calls->Postpone(time); });
   last_error_ = absl::OkStatus();
   was_up_ = true;
   timeouts_ = 0;

@@ -3,12 +3,20 @@
 #include <utility>
 
 #include "env/trust.h"
+#include "rpc/methods.h"
 
 namespace vlog::rpc {
 namespace {
 
 // How often a connection that waits for room looks at what others have sent meanwhile.
 constexpr Duration kRoomCheck = std::chrono::milliseconds(100);
+// A delay is announced this far in advance.
+constexpr Duration kDelayAhead = std::chrono::milliseconds(100);
+
+// Rate limits count records, not chains or status reports.
+bool CarriesRecords(Method method) {
+  return method >= kNodeEnd && (method < kClientBase || method >= kTestBase);
+}
 
 }  // namespace
 
@@ -106,9 +114,28 @@ Status ServerLink::AdmitOwner() {
     ++use->connections;
     name_ = std::move(use);
     if (options.rates) name_->SetRates(options.rates(*owner_));
+    StartPacing();
   }
   if (options.connected) options.connected(*owner_, connection->remote());
   return absl::OkStatus();
+}
+
+void ServerLink::StartPacing() {
+  auto pacer = [this](RateBucket* bucket) {
+    return std::make_shared<Pacer>(env_.scheduler(), std::shared_ptr<RateBucket>(name_, bucket),
+                                   [this] { TellDelayed(); });
+  };
+  appends_ = pacer(&name_->append);
+  reads_ = pacer(&name_->read);
+}
+
+// The client extends its deadlines. Otherwise it would send its appends again, and pay for them
+// again.
+void ServerLink::TellDelayed() {
+  Instant now = env_.scheduler().Now();
+  if (told_until_ > now + kDelayAhead / 2) return;
+  session_->TellHeld(now + kDelayAhead - std::max(told_until_, now));
+  told_until_ = now + kDelayAhead;
 }
 
 void ServerLink::Recheck() {
@@ -152,8 +179,10 @@ Task<Status> ServerLink::TakeOne() {
   // From here on the memory for it may be in use, whether or not it has arrived.
   Charge(bytes);
   uint64_t id = header->request_id;
-  auto answer = [weak = weak_from_this(), id, bytes](StatusOr<Message> reply) {
-    if (std::shared_ptr<ServerLink> self = weak.lock()) self->Answer(id, bytes, std::move(reply));
+  bool paced = name_ != nullptr && CarriesRecords(header->method);
+  auto answer = [weak = weak_from_this(), id, bytes, paced](StatusOr<Message> reply) {
+    std::shared_ptr<ServerLink> self = weak.lock();
+    if (self != nullptr) self->Answer(id, bytes, paced, std::move(reply));
   };
   Responder responder(std::move(answer));
   arriving_ = bytes;
@@ -166,15 +195,29 @@ Task<Status> ServerLink::TakeOne() {
   }
   ++budget_->stats.requests;
   Frame taken = *std::move(frame);
-  if (name_ != nullptr) name_->append.Take(taken.payload.size());
   Request request;
   request.peer = session_->peer();
   request.method = taken.fixed.method;
   request.payload_crc = taken.payload_crc();
   request.header = std::move(taken.header);
   request.payload = std::move(taken.payload);
-  intake_->Take(std::move(request), std::move(responder));
+  size_t size = request.payload.size();
+  if (paced && size > 0 && appends_->limits()) {
+    appends_->Add(size,
+                  [this, request = std::move(request), responder = std::move(responder)]() mutable {
+                    Dispatch(std::move(request), std::move(responder));
+                  });
+  } else {
+    intake_->Take(std::move(request), std::move(responder));
+  }
   co_return absl::OkStatus();
+}
+
+void ServerLink::Dispatch(Request request, Responder responder) {
+  if (stop_reading_ || ended()) {
+    return responder(absl::UnavailableError("the connection ends; the request was not started"));
+  }
+  intake_->Take(std::move(request), std::move(responder));
 }
 
 Task<Status> ServerLink::AwaitRoom(size_t bytes) {
@@ -195,7 +238,6 @@ Task<Status> ServerLink::AwaitRoom(size_t bytes) {
 bool ServerLink::HasRoom(size_t bytes) {
   CountUnsent();
   bool sent = unsent_ <= limits_.max_unsent_bytes;
-  if (name_ != nullptr && !name_->WithinRates(env_.scheduler().Now())) return false;
   if (requests_ == 0 && bytes <= kSmallRequest) return sent;
   if (IsCrowded(bytes)) budget_->Recount();
   // One request is always taken: what is larger than a limit must not wait for ever.
@@ -240,7 +282,14 @@ Status ServerLink::CheckReply(const Message& reply) const {
                                          reply.payload.size(), " bytes is above the limits"));
 }
 
-void ServerLink::Answer(uint64_t request_id, size_t bytes, StatusOr<Message> reply) {
+void ServerLink::Answer(uint64_t request_id, size_t bytes, bool paced, StatusOr<Message> reply) {
+  size_t size = paced && reply.ok() ? reply->payload.size() : 0;
+  if (size > 0 && reads_->limits() && !stop_reading_ && !ended()) {
+    reads_->Add(size, [this, request_id, bytes, reply = std::move(reply)]() mutable {
+      Answer(request_id, bytes, false, std::move(reply));
+    });
+    return CountUnsent();
+  }
   --requests_;
   request_bytes_ -= bytes;
   --budget_->requests;
@@ -249,7 +298,6 @@ void ServerLink::Answer(uint64_t request_id, size_t bytes, StatusOr<Message> rep
   if (status.ok()) status = CheckReply(*reply);
   ++(status.ok() ? budget_->stats.replies : budget_->stats.errors);
   if (status.ok()) {
-    if (name_ != nullptr) name_->read.Take(reply->payload.size());
     session_->Send(FrameType::kReply, 0, request_id, reply->header, reply->payload);
   } else {
     session_->Send(FrameType::kError, 0, request_id, EncodeError(status), Payload());
@@ -259,7 +307,7 @@ void ServerLink::Answer(uint64_t request_id, size_t bytes, StatusOr<Message> rep
 }
 
 void ServerLink::CountUnsent() {
-  size_t unsent = session_->unsent();
+  size_t unsent = session_->unsent() + (reads_ == nullptr ? 0 : reads_->waiting_bytes());
   GiveBack(unsent_);
   Use(unsent);
   unsent_ = unsent;
@@ -267,6 +315,7 @@ void ServerLink::CountUnsent() {
 
 Task<void> ServerLink::Drain() {
   std::shared_ptr<ServerLink> self = shared_from_this();
+  StopReading();
   Status status = session_->status();
   while (status.ok() && requests_ > 0) {
     Status waited = co_await budget_->changed.Wait();
@@ -277,6 +326,10 @@ Task<void> ServerLink::Drain() {
 
 void ServerLink::StopReading() {
   stop_reading_ = true;
+  if (name_ != nullptr) {
+    appends_->Flush();
+    reads_->Flush();
+  }
   budget_->changed.NotifyAll();
 }
 

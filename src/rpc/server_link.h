@@ -11,6 +11,7 @@
 #include "env/env.h"
 #include "rpc/dispatcher.h"
 #include "rpc/name_use.h"
+#include "rpc/pacer.h"
 #include "rpc/server.h"
 #include "rpc/session.h"
 
@@ -87,7 +88,11 @@ class ServerLink : public std::enable_shared_from_this<ServerLink> {
   void Charge(size_t bytes);
   void Use(size_t bytes);
   void GiveBack(size_t bytes);
-  void Answer(uint64_t request_id, size_t bytes, StatusOr<Message> reply);
+  void StartPacing();
+  void TellDelayed();
+  void Dispatch(Request request, Responder responder);
+  // `paced`: the reply counts against the client's read limit.
+  void Answer(uint64_t request_id, size_t bytes, bool paced, StatusOr<Message> reply);
   Status CheckReply(const Message& reply) const;
 
   env::Env& env_;
@@ -99,10 +104,14 @@ class ServerLink : public std::enable_shared_from_this<ServerLink> {
   std::shared_ptr<Intake> intake_;
   std::shared_ptr<const env::Certificate> owner_;  // null: a plain connection
   std::shared_ptr<NameUse> name_;                  // of a client with a certificate
-  size_t requests_ = 0;                            // taken, not answered
-  size_t request_bytes_ = 0;                       // the same, in bytes
-  size_t arriving_ = 0;                            // of the request that is being received
-  size_t unsent_ = 0;                              // as last counted in the budget
+  // Of the same. Requests without records overtake those that wait here.
+  std::shared_ptr<Pacer> appends_;
+  std::shared_ptr<Pacer> reads_;
+  Instant told_until_;        // the client knows of its delay up to this time
+  size_t requests_ = 0;       // taken, not answered
+  size_t request_bytes_ = 0;  // the same, in bytes
+  size_t arriving_ = 0;       // of the request that is being received
+  size_t unsent_ = 0;         // as last counted in the budget
   bool client_ = true;
   bool admitted_ = false;  // and counted, if it is a client
   bool stop_reading_ = false;

@@ -202,6 +202,9 @@ Status Session::TakePing(const Frame& ping) {
   if (!progress.ParseFromString(ping.header)) {
     return Malformed(absl::DataLossError("a ping that cannot be read"));
   }
+  if (held_ && progress.held_ns() > 0) {
+    held_(Duration(std::min<uint64_t>(progress.held_ns(), Duration(kFrameTimeout).count())));
+  }
   if (presence_ == nullptr || progress.reached() == 0) return absl::OkStatus();
   Status believed = options_.health->disks().Serves(*presence_, progress.reached());
   if (!believed.ok()) End(believed);
@@ -213,6 +216,12 @@ void Session::TellReached() {
   if (self_.reached == nullptr || *self_.reached == 0) return;
   pb::Progress progress;
   progress.set_reached(*self_.reached);
+  Send(FrameType::kPing, 0, 0, progress.SerializeAsString(), Payload());
+}
+
+void Session::TellHeld(Duration time) {
+  pb::Progress progress;
+  progress.set_held_ns(static_cast<uint64_t>(time.count()));
   Send(FrameType::kPing, 0, 0, progress.SerializeAsString(), Payload());
 }
 
@@ -312,7 +321,9 @@ Status Session::CheckProtection() const {
     return WithRefusal(absl::PermissionDeniedError("TLS is needed from now on"),
                        Refusal::kCertificate);
   }
-  // A date must not part nodes that know each other.
+  Status admitted = env_.network().Admits(*proven);
+  if (!admitted.ok()) return WithRefusal(admitted, Refusal::kCertificate);
+  // The network knows the grace of nodes; clients have none.
   bool ends = options_.server && proven->kind != env::PeerKind::kNode;
   if (!ends || env::Lasts(*proven, env::TrustRules(), env_.WallNow())) return absl::OkStatus();
   return WithRefusal(

@@ -54,6 +54,10 @@ class Session : public std::enable_shared_from_this<Session> {
             const Payload& payload);
   // Tells a peer that is a node how far this one has got, if this one serves.
   void TellReached();
+  // Tells a client that its rate limit has delayed its calls by this much more.
+  void TellHeld(Duration time);
+  // Called with what the peer tells by TellHeld().
+  void OnHeld(std::function<void(Duration)> held) { held_ = std::move(held); }
   size_t unsent() const { return connection_->unsent(); }
 
   // The frame that is being received comes so slowly that nobody should have to wait for its room.
@@ -89,6 +93,7 @@ class Session : public std::enable_shared_from_this<Session> {
   const SessionOptions options_;
   std::shared_ptr<const Peer> peer_;
   std::shared_ptr<Presence> presence_;  // of a node, while the session lasts
+  std::function<void(Duration)> held_;
   Status ended_;
   bool reading_ = true;
 

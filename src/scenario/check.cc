@@ -175,6 +175,28 @@ Status CheckEvent(const Scenario& scenario, const TimedEvent& event) {
   return std::visit(NamesChecker{scenario}, event.event);
 }
 
+Status CheckSize(const Scenario& scenario) {
+  constexpr double kMostEvents = 1e6;
+  constexpr uint64_t kMostOutstandingBytes = 1 << 30;
+  double seconds = std::chrono::duration<double>(scenario.end).count();
+  double events = 0;
+  for (const TimedEvent& each : scenario.events) {
+    if (const auto* every = std::get_if<Every>(&each.when))
+      events += static_cast<double>(scenario.end / every->period);
+    if (const auto* some = std::get_if<Sometimes>(&each.when))
+      events += some->a_second.value() * seconds;
+  }
+  if (events > kMostEvents) {
+    return Refused(
+        "more than a million events are due; shorten the run, or repeat them less often");
+  }
+  const auto* window = std::get_if<Writers::Outstanding>(&scenario.write.load);
+  if (window != nullptr && window->records * scenario.write.bytes.most > kMostOutstandingBytes) {
+    return Refused("more than 1 GiB of records would be outstanding; use fewer or smaller ones");
+  }
+  return absl::OkStatus();
+}
+
 Status CheckLog(const Scenario& scenario) {
   Scenario at_start;
   at_start.nodes = scenario.nodes;

@@ -27,6 +27,8 @@ Status CheckEvent(const Scenario& scenario, const TimedEvent& event);
 
 // kInvalidArgument: the first segment is to live where no node is.
 Status CheckLog(const Scenario& scenario);
+// Whether the run can fit into memory.
+Status CheckSize(const Scenario& scenario);
 
 // kInvalidArgument: nothing in `scenario` can make it come true.
 Status CheckExpectation(const Scenario& scenario, const Expectation& expectation);

@@ -18,6 +18,9 @@
 
 namespace vlog::scenario {
 
+// The largest scenario file that programs read.
+inline constexpr size_t kMostFileMib = 1;
+
 // One event, as on a command line: `10s swap to raft, led by 2`. Whether such nodes and kinds exist
 // is for the caller to find out.
 StatusOr<TimedEvent> ParseTimedEvent(std::string_view text);

@@ -19,10 +19,9 @@ vlog_library(node
           lives_format.cc member_table.cc
           node.cc node_access.cc node_limits.cc node_lives.cc node_metrics.cc
           node_pages.cc node_report.cc open_logs.cc origin_core.cc own_lives.cc peer_memory.cc
-          segment_sweep.cc surplus_replicas.cc
+          segment_sweep.cc surplus_replicas.cc node_http.cc node_services.cc tls_watch.cc
   PROTOS health.proto
   DEPS vlog_server vlog_admin vlog_loglet_sequencer vlog_loglet_raft vlog_loglet_paxos
-  ALIASES health health_proto)
+       vlog_env_tls vlog_http_server
+  ALIASES health health_proto node_tls)
 vlog_cold(vlog_node)
-vlog_library(node_tls SOURCES tls_watch.cc DEPS vlog_node vlog_env_tls)
-vlog_cold(vlog_node_tls)

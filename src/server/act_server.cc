@@ -53,13 +53,21 @@ void ActServer::Register(rpc::Method method, Access access, Act act) {
 Task<StatusOr<rpc::Message>> ActServer::Run(rpc::Request request, Act act) {
   StatusOr<ActRequest> asked = DecodeActRequest(request);
   VLOG_CO_RETURN_IF_ERROR(asked);
-  if (peers_ == nullptr || stopping_) co_return NotYet();
-  if (store_ == nullptr) Open();
-  ++running_;
-  Task<StatusOr<ActReply>> task = (this->*act)(std::move(request), *std::move(asked));
-  StatusOr<ActReply> reply = co_await std::move(task);
-  --running_;
-  idle_.NotifyAll();
+  std::optional<Audit::Entry> entry = Audit::Describe(request.method, *asked);
+  std::shared_ptr<const rpc::Peer> peer = request.peer;
+  StatusOr<ActReply> reply = NotYet();
+  std::string cut_off = options_.cut_off ? options_.cut_off() : "";
+  if (!cut_off.empty()) {
+    reply = absl::UnavailableError(cut_off);  // the client asks another node at once
+  } else if (peers_ != nullptr && !stopping_) {
+    if (store_ == nullptr) Open();
+    ++running_;
+    Task<StatusOr<ActReply>> task = (this->*act)(std::move(request), *std::move(asked));
+    reply = co_await std::move(task);
+    --running_;
+    idle_.NotifyAll();
+  }
+  if (entry && peer != nullptr) audit_.Acts(*peer, *entry, reply.status());
   VLOG_CO_RETURN_IF_ERROR(reply);
   co_return Encode(*reply);
 }
@@ -139,10 +147,8 @@ bool ActServer::InChain(const LogletId& id, std::optional<std::string_view> para
 
 Status ActServer::Admit(const env::Certificate& who) {
   NeedRules();
-  bool revoked = directory_ != nullptr && metastore::IsRevoked(directory_->access, who.serial);
-  if (!revoked) return absl::OkStatus();
-  return absl::PermissionDeniedError("the certificate " + who.serial + " of " + env::NameOf(who) +
-                                     " was revoked: it needs a new one");
+  return directory_ == nullptr ? absl::OkStatus()
+                               : metastore::CheckRevoked(directory_->access, who);
 }
 
 rpc::NameRates ActServer::RatesOf(const env::Certificate& who) const {
@@ -153,7 +159,6 @@ rpc::NameRates ActServer::RatesOf(const env::Certificate& who) const {
 
 metastore::Act ActServer::NewAct(const rpc::Request& request, std::string what,
                                  std::string why) const {
-  audit_.Acts(request, what, "cluster", why);
   return {env_.WallNow(), request.Who(), peers_->identity().node, std::move(what), std::move(why)};
 }
 
@@ -238,7 +243,6 @@ Task<StatusOr<ActReply>> ActServer::Trim(rpc::Request request, ActRequest act) {
   VLOG_CO_RETURN_IF_ERROR(may);
   auto log = co_await logs_->Open(act.log, act.born);
   VLOG_CO_RETURN_IF_ERROR(log);
-  if (!looks) audit_.Acts(request, absl::StrCat("trims to ", act.lsn.value()), act.log, "");
   Task<StatusOr<Lsn>> task = looks ? (*log)->TrimPoint() : (*log)->Trim(act.lsn);
   StatusOr<Lsn> point = co_await std::move(task);
   VLOG_CO_RETURN_IF_ERROR(point);
@@ -254,11 +258,6 @@ Task<StatusOr<ActReply>> ActServer::Reconfigure(rpc::Request request, ActRequest
   VLOG_CO_RETURN_IF_ERROR(may);
   std::string who = request.Who();
   if (act.what == What::kPropose) co_return co_await Propose(std::move(act));
-  const char* what = "reconfigures";
-  if (act.what == What::kRehome) what = "moves copies";
-  if (act.what == What::kCreate) what = "creates";
-  if (act.what == What::kDelete) what = "deletes";
-  if (!act.only_plan) audit_.Acts(request, what, act.log, act.reason);
   if (act.what == What::kRehome) co_return co_await Rehome(std::move(who), std::move(act));
   if (act.what == What::kCreate) co_return co_await Create(std::move(who), std::move(act));
   if (act.what == What::kDelete) co_return co_await Delete(std::move(who), std::move(act));
@@ -364,7 +363,6 @@ Task<StatusOr<ActReply>> ActServer::ChangeMembers(rpc::Request request, ActReque
   Status may = request.Check(Right::kOperate, rpc::kCluster);
   VLOG_CO_RETURN_IF_ERROR(may);
   if (act.what == What::kChangeAcceptors) {
-    audit_.Acts(request, "moves the votes", act.log, act.reason);
     StatusOr<Version> changed =
         co_await store_->ChangeAcceptors(act.log, std::move(act.acceptors), act.version);
     VLOG_CO_RETURN_IF_ERROR(changed);

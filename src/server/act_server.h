@@ -26,6 +26,7 @@ namespace vlog::server {
 struct ActOptions {
   std::function<void()> changed;                        // who may do what has changed
   std::function<std::vector<std::string>()> connected;  // names of the clients that are here now
+  std::function<std::string()> cut_off;  // why the node cannot reach a majority; "" if it may
 };
 
 // Changes logs, members and rules with the code that the node's monitor runs, and writes down who

@@ -1,7 +1,9 @@
 #include "server/audit.h"
 
+#include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "env/trust.h"
+#include "virtuallog/chain.h"
 
 namespace vlog::server {
 namespace {
@@ -21,10 +23,11 @@ std::string SerialOf(const rpc::Peer& peer) {
 }  // namespace
 
 void Audit::Connected(const env::Certificate& who, const std::string& address) {
-  log_.Info("connects", {{"name", env::NameOf(who)}, {"serial", who.serial}, {"address", address}});
+  log_.Always(LogLevel::kInfo, "connects",
+              {{"name", env::NameOf(who)}, {"serial", who.serial}, {"address", address}});
 }
 
-void Audit::Refused(const rpc::Peer& peer, rpc::Method method, const Status& why) {
+void Audit::Refused(const rpc::Peer& peer, const std::string& method, const Status& why) {
   Instant now = scheduler_.Now();
   std::string name = NameOf(peer);
   if (refusals_.size() > kMostRefusals) refusals_.clear();
@@ -34,24 +37,57 @@ void Audit::Refused(const rpc::Peer& peer, rpc::Method method, const Status& why
     ++told.since;
     return;
   }
-  log_.Warning("refuses", {{"name", name},
-                           {"serial", SerialOf(peer)},
-                           {"address", peer.address},
-                           {"method", absl::StrFormat("0x%04x", method)},
-                           {"reason", why},
-                           {"more", told.since}});
+  log_.Always(LogLevel::kWarning, "refuses",
+              {{"name", name},
+               {"serial", SerialOf(peer)},
+               {"address", peer.address},
+               {"method", method},
+               {"reason", why},
+               {"more", told.since}});
   told = {now, 0};
 }
 
-void Audit::Acts(const rpc::Request& request, const std::string& what, const std::string& about,
-                 const std::string& why) {
-  if (request.peer == nullptr) return;
-  log_.Info("acts", {{"name", NameOf(*request.peer)},
-                     {"serial", SerialOf(*request.peer)},
-                     {"address", request.peer->address},
-                     {"what", what},
-                     {"about", about},
-                     {"why", why}});
+std::optional<Audit::Entry> Audit::Describe(rpc::Method method, const ActRequest& act) {
+  using What = ActRequest::What;
+  auto of_log = [&act](std::string what) { return Entry{std::move(what), act.log, act.reason}; };
+  // Only the values of `what` that a method knows make it read; others fall through to its change.
+  switch (method) {
+    case kHelpMethod:
+      if (act.what == What::kCopies) return std::nullopt;
+      return of_log(
+          absl::StrCat("helps to replace segment ", act.segment.value_or(SegmentIndex()).value()));
+    case kTrimMethod:
+      if (act.what == What::kLook) return std::nullopt;
+      return of_log(absl::StrCat("trims to ", act.lsn.value()));
+    case kReconfigureMethod:
+      if (act.what == What::kPropose || (act.what == What::kRehome && act.only_plan)) {
+        return std::nullopt;
+      }
+      if (act.what == What::kRehome) return of_log("moves copies");
+      if (act.what == What::kCreate) return of_log("creates");
+      if (act.what == What::kDelete) return of_log("deletes");
+      return of_log(act.kind == virtuallog::kMarkerKind ? "seals" : "reconfigures");
+    case kMembersActMethod:
+      if (act.what == What::kLook || act.what == What::kAcceptors) return std::nullopt;
+      if (act.what == What::kChangeAcceptors) return of_log("moves the votes");
+      return Entry{metastore::ToString(act.members), "cluster", act.reason};
+    case kAccessMethod:
+      if (act.what == What::kLook) return std::nullopt;
+      return Entry{metastore::ToString(act.access), "cluster", act.reason};
+    default:
+      return std::nullopt;
+  }
+}
+
+void Audit::Acts(const rpc::Peer& peer, const Entry& entry, const Status& outcome) {
+  log_.Always(outcome.ok() ? LogLevel::kInfo : LogLevel::kWarning, "acts",
+              {{"name", NameOf(peer)},
+               {"serial", SerialOf(peer)},
+               {"address", peer.address},
+               {"what", entry.what},
+               {"about", entry.about},
+               {"why", entry.why},
+               {"outcome", outcome}});
 }
 
 }  // namespace vlog::server

@@ -1,4 +1,5 @@
 // What a node's log says of those who have proven who they are: lines with component=audit.
+// Neither logging.level nor the rate limit of other lines applies to them.
 #ifndef VLOG_SERVER_AUDIT_H_
 #define VLOG_SERVER_AUDIT_H_
 
@@ -6,6 +7,8 @@
 #include <string>
 #include <utility>
 
+#include <optional>
+#include "admin/act_wire.h"
 #include "async/scheduler.h"
 #include "rpc/message.h"
 #include "server/log.h"
@@ -18,12 +21,18 @@ class Audit {
   Audit(async::Scheduler& scheduler, Logger log) : scheduler_(scheduler), log_(std::move(log)) {}
 
   void Connected(const env::Certificate& who, const std::string& address);
-  // One line a minute for each name and method; the next one tells how many were left out. Method
-  // 0 is the connection itself.
-  void Refused(const rpc::Peer& peer, rpc::Method method, const Status& why);
-  // `what` changes `about`, a log or the cluster, because somebody asked for it.
-  void Acts(const rpc::Request& request, const std::string& what, const std::string& about,
-            const std::string& why);
+  // One line a minute for each name and method; the next one tells how many were left out. A method
+  // is an RPC number, 0x0000 for the connection itself, or an HTTP path.
+  void Refused(const rpc::Peer& peer, const std::string& method, const Status& why);
+  // Whether a request asks for a change, and if so how the audit trail describes it.
+  struct Entry {
+    std::string what;
+    std::string about;  // a log, or "cluster"
+    std::string why;
+  };
+  static std::optional<Entry> Describe(rpc::Method method, const ActRequest& act);
+  // One line for each such request, also a refused one.
+  void Acts(const rpc::Peer& peer, const Entry& entry, const Status& outcome);
 
  private:
   struct Told {
@@ -33,7 +42,7 @@ class Audit {
 
   async::Scheduler& scheduler_;
   Logger log_;
-  std::map<std::pair<std::string, rpc::Method>, Told> refusals_;
+  std::map<std::pair<std::string, std::string>, Told> refusals_;
 };
 
 }  // namespace vlog::server

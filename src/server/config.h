@@ -26,6 +26,7 @@ struct PeerConfig {
   NodeId id;
   std::string name;     // "": "node-ID"
   std::string address;  // HOST:PORT
+  friend bool operator==(const PeerConfig&, const PeerConfig&) = default;
 };
 
 // The fields stand in the order of the table, which documents each; sizes are in bytes.

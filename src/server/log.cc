@@ -50,14 +50,15 @@ class LogWriter {
   LogWriter(LogOptions options, LogSink sink, WallClock now)
       : options_(options), sink_(std::move(sink)), now_(std::move(now)) {}
 
+  LogOptions& options() { return options_; }
   bool Enabled(LogLevel level) const { return level >= options_.level; }
 
   void Log(LogLevel level, std::string_view component, std::string_view message,
-           Logger::Fields fields) {
-    if (!Enabled(level)) return;
+           Logger::Fields fields, bool always) {
+    if (!always && !Enabled(level)) return;
     WallTime now = now_();
     TellOver(now);
-    if (!Admit(now, {level, std::string(component), std::string(message)})) return;
+    if (!always && !Admit(now, {level, std::string(component), std::string(message)})) return;
     LogLine line{now, level, component, message, {}};
     for (const LogField& field : fields) line.fields.push_back(&field);
     Write(line);
@@ -154,8 +155,16 @@ bool Logger::Enabled(LogLevel level) const { return writer_->Enabled(level); }
 void Logger::Flush() const { writer_->Flush(); }
 
 void Logger::Log(LogLevel level, std::string_view message, Fields fields) const {
-  writer_->Log(level, component_, message, fields);
+  writer_->Log(level, component_, message, fields, /*always=*/false);
 }
+
+void Logger::Always(LogLevel level, std::string_view message, Fields fields) const {
+  writer_->Log(level, component_, message, fields, /*always=*/true);
+}
+
+void Logger::SetLevel(LogLevel level) { writer_->options().level = level; }
+
+void Logger::SetFormat(LogFormat format) { writer_->options().format = format; }
 
 void Logger::Debug(std::string_view message, Fields fields) const {
   Log(LogLevel::kDebug, message, fields);

@@ -108,6 +108,11 @@ class Logger {
   void Error(std::string_view message, Fields fields = {}) const;
   void Log(LogLevel level, std::string_view message, Fields fields) const;
 
+  // Writes the line whatever the level and the rate limit; for the audit trail.
+  void Always(LogLevel level, std::string_view message, Fields fields) const;
+  // Both apply to all components.
+  void SetLevel(LogLevel level);
+  void SetFormat(LogFormat format);
   // False: a line of this level would not be written, so its fields need not be made.
   bool Enabled(LogLevel level) const;
   // Tells what was left out and not yet told, and waits a moment for whoever reads the log; before

@@ -3,11 +3,13 @@
 #include <utility>
 
 #include "admin/node_wire.h"
+#include "env/real/http/http_server.h"
 #include "server/act_server.h"
 #include "server/audit.h"
 #include "server/health_wire.h"
 #include "server/member_table.h"
 #include "server/node_limits.h"
+#include "server/tls_watch.h"
 
 namespace vlog::server {
 namespace {
@@ -21,6 +23,7 @@ constexpr Duration kDiskWatch = std::chrono::seconds(1);
 
 Node::Node(env::Env& env, NodeOptions options, Logger log)
     : env_(env),
+      given_(options.config),
       config_(std::move(options.config)),
       kinds_(std::move(options.kinds)),
       client_kinds_(std::move(options.client_kinds)),
@@ -29,6 +32,7 @@ Node::Node(env::Env& env, NodeOptions options, Logger log)
       protocols_(options.protocols),
       sweep_(options.sweep),
       strict_access_(options.strict_access),
+      needs_default_http_(options.needs_default_http),
       log_(std::move(log)),
       started_(env.scheduler().Now()),
       dispatcher_(env),
@@ -43,7 +47,8 @@ Node::~Node() = default;
 
 Task<StatusOr<std::unique_ptr<Node>>> Node::Start(env::Env& env, NodeOptions options, Logger log) {
   std::unique_ptr<Node> node(new Node(env, std::move(options), std::move(log)));
-  Status started = co_await node->OpenDirectory();
+  Status started = node->ApplySettings();
+  if (started.ok()) started = co_await node->OpenDirectory();
   VLOG_CO_RETURN_IF_ERROR(started);
   started = co_await node->OpenJournal();
   VLOG_CO_RETURN_IF_ERROR(started);
@@ -54,6 +59,7 @@ Task<StatusOr<std::unique_ptr<Node>>> Node::Start(env::Env& env, NodeOptions opt
   }
   started = co_await node->StartHosts();
   if (started.ok()) started = co_await node->Listen();
+  if (started.ok()) started = co_await node->ServePages();
   if (!started.ok()) {
     // Nobody was served: whatever goes wrong now changes nothing.
     Status stopped = co_await node->Stop(env.scheduler().Now());
@@ -179,6 +185,7 @@ Task<Status> Node::StartHosts() {
     context.as_in_chain = [this](const LogletId& id, std::string_view params) {
       return acts_->InChain(id, params);
     };
+    if (config_.limits.record > 0) context.max_record_bytes = config_.limits.record;
     HostedKind hosted;
     hosted.name = kind->name();
     hosted.host = kind->Host(context);
@@ -352,6 +359,8 @@ Task<Status> Node::Stop(Instant deadline) {
   Status closed = co_await journal_->Close();
   memory_.Stop();
   co_await keeping_.Join();
+  http_.reset();
+  if (tls_watch_ != nullptr) tls_watch_->TellRefusals();
   log_.Info("stopped", {{"journal", closed}});
   co_return closed;
 }

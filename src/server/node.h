@@ -1,5 +1,6 @@
 // One node of a cluster: the parts that its data directory, its configuration and the kinds that it
-// hosts make up (protocols 7). Runs on any Env; the program around it is tools/vlogd.
+// hosts make up (protocols 7). Runs on any Env. On a real one it also applies [tls] and
+// serves the HTTP endpoints; tools/vlogd adds only flags, signals and exit codes.
 //
 //   data directory (identity, lock, boot number) -> journal -> acceptor, kinds -> rpc server ->
 //   join
@@ -28,11 +29,16 @@
 #include "server/own_lives.h"
 #include "server/peer_memory.h"
 
+namespace vlog::env {
+class HttpServer;
+}
+
 namespace vlog::server {
 
 class ActServer;
 class Audit;
 class MemberTable;
+class TlsWatch;
 
 // The folder of the journal in the data directory.
 inline constexpr char kJournalDirectory[] = "journal";
@@ -45,11 +51,22 @@ struct NodeOptions {
                      loglets::LogletFactory*)>
       client_kinds;
   std::string version;             // of the program, for people
-  std::function<TlsStatus()> tls;  // how its Env's network is protected; null: not at all
+  std::function<TlsStatus()> tls;  // for an Env that the caller protects, without tls.dir
   Protocols protocols;  // that it speaks; others than its own make it a node of another version
   SweepBounds sweep;
   bool strict_access = false;  // see rpc::Guard; for simulations
+  // Whether the start fails if network.http has its default and that address is in use.
+  bool needs_default_http = false;
 };
+
+// Checks the files in tls.dir, if it is set, and takes cluster.id from the certificate. An error
+// says what is wrong with them.
+Status CheckCertificates(NodeConfig* config, std::vector<std::string>* warnings);
+// REQUIRES: CheckCertificates() has accepted the configuration.
+FormatRequest FormatRequestOf(const NodeConfig& config);
+// Initializes the Env's disk for this node. Errors as CheckCertificates() and
+// FormatDataDirectory().
+Task<StatusOr<NodeIdentity>> FormatNode(env::Env& env, NodeConfig config);
 
 // Thread rule: the Env's executor. The Env, whose disk is the data directory, outlives it. Stop()
 // is awaited before it is destroyed (a crash drops both).
@@ -61,7 +78,7 @@ class Node {
   //   kDataLoss         the journal is gone, or damaged beyond what it can settle
   //   kAlreadyExists    another socket listens at network.listen
   //   kInvalidArgument  network.listen is not an address of this machine
-  //   others            of disk and network
+  //   others            of disk and network, and as CheckCertificates()
   static Task<StatusOr<std::unique_ptr<Node>>> Start(env::Env& env, NodeOptions options,
                                                      Logger log);
   ~Node();
@@ -76,9 +93,15 @@ class Node {
   // that. Once.
   Task<Status> Stop(Instant deadline);
 
+  // Reads the certificates again and applies tls.mode, as vlogd does on SIGHUP. Logs an error in
+  // `fresh`, and the changed settings that need a restart.
+  void Reload(const StatusOr<LoadedConfig>& fresh);
+
   const NodeIdentity& identity() const { return directory_->identity(); }
   // Where it listens, with the port that it got.
   env::Address address() const { return server_->address(); }
+  // The same for the HTTP endpoints; "" if there are none.
+  std::string http_address() const;
   bool joined() const { return serving_; }
   NodeStatus status() const;
   // The nodes of the configuration and those that the log catalog names, without removed ones.
@@ -101,6 +124,10 @@ class Node {
   Task<Status> OpenPeers();
   Task<Status> StartHosts();
   Task<Status> Listen();
+  // In node_services.cc.
+  Status ApplySettings();
+  Task<Status> ServePages();
+  Status ListenForPages(const env::Address& at);
   Task<void> Join();
   void TellJoined();
   void StartWatch();
@@ -115,6 +142,9 @@ class Node {
   rpc::ServerOptions MakeServerOptions() const;
   // What whoever asks may know.
   NodeStatus StatusFor(const rpc::Request& request) const;
+  StatusOr<NodeStatus> StatusFor(const env::Certificate& who) const;
+  // Why certificates cut this node off from its cluster; "" if they do not.
+  std::string CertificateTrouble() const;
   void Fail(Status why);
   static Task<void> StopServer(std::shared_ptr<rpc::Server> server, Instant deadline);
 
@@ -138,7 +168,8 @@ class Node {
   };
 
   env::Env& env_;
-  const NodeConfig config_;
+  const NodeConfig given_;
+  NodeConfig config_;  // in force
   const std::vector<std::unique_ptr<loglets::HostableKind>> kinds_;
   const decltype(NodeOptions::client_kinds) client_kinds_;
   const std::string version_;
@@ -146,6 +177,7 @@ class Node {
   const Protocols protocols_;
   const SweepBounds sweep_;
   const bool strict_access_;
+  const bool needs_default_http_;
   Logger log_;
   const Instant started_;
   bool serving_ = false;
@@ -172,8 +204,10 @@ class Node {
   std::unique_ptr<ClusterWatch> watch_;  // once joined
   std::unique_ptr<Audit> audit_;
   std::unique_ptr<ActServer> acts_;
-  async::Event changed_;      // stopping_ or failure_ did
-  async::TaskGroup keeping_;  // what the node knows of others, to the last
+  std::unique_ptr<TlsWatch> tls_watch_;    // null without tls.dir
+  std::unique_ptr<env::HttpServer> http_;  // null without network.http
+  async::Event changed_;                   // stopping_ or failure_ did
+  async::TaskGroup keeping_;               // what the node knows of others, to the last
   async::TaskGroup tasks_;
 };
 

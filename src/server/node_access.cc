@@ -1,10 +1,13 @@
 // Who may do what on a node: its part between the network and the rules of the cluster.
 #include <set>
 
+#include "absl/strings/str_format.h"
+#include "consensus/quorum.h"
 #include "env/trust.h"
 #include "server/act_server.h"
 #include "server/audit.h"
 #include "server/known_directory.h"
+#include "server/member_table.h"
 #include "server/node.h"
 #include "server/node_limits.h"
 
@@ -30,13 +33,44 @@ NodeStatus Node::StatusFor(const rpc::Request& request) const {
   return told;
 }
 
+StatusOr<NodeStatus> Node::StatusFor(const env::Certificate& who) const {
+  Status admitted = Admits(who);
+  VLOG_RETURN_IF_ERROR(admitted);
+  NodeStatus told = status();
+  std::erase_if(told.loglets, [this, &who](const LogletStatus& each) {
+    return !acts_->Check(who, rpc::Right::kRead, each.loglet.id.log).ok();
+  });
+  return told;
+}
+
+std::string Node::CertificateTrouble() const {
+  std::shared_ptr<const env::Certificate> own = env_.network().certificate();
+  if (own == nullptr) return "";
+  Status admitted = Admits(*own);
+  if (admitted.ok()) admitted = env_.network().Admits(*own);
+  if (!admitted.ok()) return Message(admitted);
+  // A node that is cut off may never hear of its revocation, except from those that refuse it.
+  const std::vector<Replica>& voters = members_->roster().voters;
+  size_t left = voters.size();
+  std::string why;
+  for (const Replica& voter : voters) {
+    if (voter.node == identity().node) continue;
+    const Status& error = peers_->To(voter.node)->last_error();
+    if (rpc::RefusalOf(error) != rpc::Refusal::kCertificate) continue;
+    --left;
+    why = Message(error);
+  }
+  if (why.empty() || left >= consensus::Majority(voters.size())) return "";
+  return "certificates keep this node from a majority: " + why;
+}
+
 rpc::Guard Node::MakeGuard() const {
   rpc::Guard guard;
   guard.ask = [this](const env::Certificate& who, rpc::Right right, const std::string& log) {
     return acts_->Check(who, right, log);
   };
   guard.refused = [this](const rpc::Peer& peer, rpc::Method method, const Status& why) {
-    audit_->Refused(peer, method, why);
+    audit_->Refused(peer, absl::StrFormat("0x%04x", method), why);
   };
   guard.strict = strict_access_;
   return guard;
@@ -50,7 +84,7 @@ rpc::ServerOptions Node::MakeServerOptions() const {
     audit_->Connected(who, address);
   };
   options.turned_away = [this](const rpc::Peer& who, const Status& why) {
-    audit_->Refused(who, 0, why);
+    audit_->Refused(who, "0x0000", why);
   };
   return options;
 }
@@ -72,6 +106,7 @@ void Node::BeginToGuard() {
 void Node::BeginToAct() {
   ActOptions options;
   options.changed = [this] { server_->Recheck(); };
+  options.cut_off = [this] { return CertificateTrouble(); };
   options.connected = [this] { return ConnectedClients(*server_); };
   acts_->Begin(*peers_, client_factory_, std::move(options));
 }

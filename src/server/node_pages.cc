@@ -123,10 +123,12 @@ Health HealthOf(const NodeStatus& status) {
   health.healthy = status.state == NodeState::kServing;
   health.text = health.healthy ? "ok" : ToString(status.state);
   if (!health.healthy && !status.problem.empty()) health.text += ": " + status.problem;
+  if (health.healthy && !status.tls.cut_off.empty()) health = {false, status.tls.cut_off};
   const char* joint = ", but ";
   // It still reads and trims, and starting it again makes no room. Nor does that make others reach
   // it; and whoever gives out the addresses of healthy nodes only would never give it out again.
-  for (const std::string* trouble : {&status.journal.full, &status.unreached}) {
+  // Certificates that expire together must not take all nodes out of service.
+  for (const std::string* trouble : {&status.journal.full, &status.unreached, &status.tls.alarm}) {
     if (!health.healthy || trouble->empty()) continue;
     health.text += joint + *trouble;
     joint = "; and ";

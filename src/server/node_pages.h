@@ -5,16 +5,11 @@
 #include <string>
 
 #include "admin/node_status.h"
+#include "env/real/process_stats.h"
 
 namespace vlog::server {
 
-// What the operating system says about the process.
-struct ProcessStats {
-  uint64_t resident_bytes = 0;
-  uint64_t virtual_bytes = 0;
-  uint64_t open_files = 0;
-  uint64_t threads = 0;
-};
+using env::ProcessStats;
 
 // One JSON object. 64-bit ids are hexadecimal text, as in configurations; node numbers, boot
 // numbers and positions are numbers.

@@ -4,6 +4,7 @@
 
 #include "server/member_table.h"
 #include "server/node.h"
+#include "server/tls_watch.h"
 
 namespace vlog::server {
 namespace {
@@ -43,6 +44,7 @@ std::string Node::Unreached() const {
 
 Task<void> Node::WatchComplaints() {
   std::string told;
+  Instant next_look = env_.scheduler().Now() + env::TlsSecurity::kLookEvery;
   while (!stopping_ && failure_.ok()) {
     std::string unreached = Unreached();
     if (unreached != told && !unreached.empty()) {
@@ -51,6 +53,10 @@ Task<void> Node::WatchComplaints() {
       log_.Info("others reach this node");
     }
     told = std::move(unreached);
+    if (tls_watch_ != nullptr && env_.scheduler().Now() >= next_look) {
+      tls_watch_->Look(false);
+      next_look = env_.scheduler().Now() + env::TlsSecurity::kLookEvery;
+    }
     Status waited = co_await changed_.Wait(env_.scheduler().Now() + kComplaintsWatch);
     if (absl::IsCancelled(waited)) co_return;
   }
@@ -91,6 +97,9 @@ NodeStatus Node::status() const {
   if (!journal_->full().ok()) status.journal.full = FullDiskText(disk_free_);
   status.tls.mode = "off";
   if (tls_) status.tls = tls_();
+  if (tls_watch_ != nullptr) status.tls = tls_watch_->status();
+  status.tls.cut_off = CertificateTrouble();
+  if (!status.tls.cut_off.empty()) status.tls.problems.push_back(status.tls.cut_off);
   if (status.tls.mode == "both" && server_ != nullptr) status.tls.plain = PlainPeers(*server_);
   status.peers = PeerStatuses();
   AddLoglets(&status);
@@ -167,6 +176,8 @@ Members Node::members() const {
     if (members.nodes.contains(peer.id)) members.nodes[peer.id] = {peer.name, peer.address};
   }
   members.nodes[identity().node] = {config_.node.name, Advertised()};
+  members.max_record_bytes = config_.limits.record;
+  if (tls_watch_ != nullptr) members.tls_grace = config_.tls.grace;
   members.new_logs.kind = config_.new_logs.kind;
   members.new_logs.replicas = static_cast<uint32_t>(config_.new_logs.replicas);
   members.new_logs.write_quorum = static_cast<uint32_t>(config_.new_logs.write_quorum);

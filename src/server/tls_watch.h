@@ -10,6 +10,7 @@
 
 #include "admin/node_status.h"
 #include "env/real/tls/tls_security.h"
+#include "server/config.h"
 #include "server/log.h"
 
 namespace vlog::server {
@@ -18,9 +19,13 @@ namespace vlog::server {
 env::Security::Mode ParseTlsMode(const std::string& text);
 const char* ToString(env::Security::Mode mode);
 
+// Null without tls.dir. Otherwise as CheckCertificates() in server/node.h.
+StatusOr<std::shared_ptr<env::TlsSecurity>> OpenCertificates(NodeConfig* config,
+                                                             std::vector<std::string>* warnings);
+
 class TlsWatch {
  public:
-  // From then on a certificate's end is told.
+  // From then on a certificate's end is told, or in the last third of a shorter validity.
   static constexpr Duration kWarnBefore = std::chrono::hours(30 * 24);
 
   TlsWatch(std::shared_ptr<env::TlsSecurity> security, Logger log)
@@ -29,7 +34,12 @@ class TlsWatch {
   // To be called each minute, and with `now` when somebody says that there are new files. Whatever
   // is wrong goes into the log once a day, what has ended once an hour.
   void Look(bool now);
-  void SetMode(env::Security::Mode mode);
+  // Writes the handshakes that have failed since the last call to the audit log.
+  void TellRefusals();
+  // Applies tls.mode, unless the configuration has lost its tls.dir.
+  void Reconfigure(const NodeConfig& config);
+
+  const std::shared_ptr<env::TlsSecurity>& security() const { return security_; }
   // NodeStatus::tls without those who came plainly.
   TlsStatus status() const;
 
@@ -37,13 +47,16 @@ class TlsWatch {
   struct Problem {
     std::string text;  // with what to do about it
     bool urgent = false;
+    bool alarms = urgent;  // /readyz reports it
   };
-  std::vector<TlsStatus::End> Ends() const;
+  // The CA that expires first, without expired ones that this node does not depend on.
+  const env::Presented& FirstAuthority() const;
   std::vector<Problem> Problems() const;
 
   const std::shared_ptr<env::TlsSecurity> security_;
   Logger log_;
   std::shared_ptr<const env::Certificate> seen_;
+  bool dir_lost_ = false;
   std::map<std::string, WallTime> told_;  // by Problem::text
 };
 

@@ -4,9 +4,21 @@
 #include <utility>
 
 #include "base/coding.h"
+#include "smr/image_pieces.h"
 #include "smr/replica_impl.h"
 
 namespace vlog::smr {
+namespace {
+
+// A record has to hold a chunk of a snapshot.
+constexpr size_t kLeastRecordLimit = 2 * kChunkBytes;
+
+// For a command in one record.
+size_t CommandRoom(const virtuallog::SharedLog& log) {
+  return std::min(kMaxCommandBytes, log.max_record_bytes() - kRecordHeaderBytes);
+}
+
+}  // namespace
 
 void Replica::Impl::Propose(RecordKind kind, std::string_view body, Done done) {
   Status refused = Refusal(kind, body);
@@ -14,11 +26,12 @@ void Replica::Impl::Propose(RecordKind kind, std::string_view body, Done done) {
     scheduler.Post([done = std::move(done), refused]() mutable { done(refused); });
     return;
   }
-  if (body.size() <= kMaxCommandBytes) return AppendProposal(kind, body, std::move(done));
-  constexpr size_t kPartBytes = kMaxCommandBytes - kPartHeaderBytes;
-  Part part{log.env().RandomId(), 0, static_cast<uint32_t>((body.size() - 1) / kPartBytes + 1), {}};
+  size_t room = CommandRoom(log);
+  if (body.size() <= room) return AppendProposal(kind, body, std::move(done));
+  const size_t part_bytes = room - kPartHeaderBytes;
+  Part part{log.env().RandomId(), 0, static_cast<uint32_t>((body.size() - 1) / part_bytes + 1), {}};
   for (;; ++part.index) {
-    part.bytes = body.substr(part.index * kPartBytes, kPartBytes);
+    part.bytes = body.substr(part.index * part_bytes, part_bytes);
     if (part.last()) return AppendProposal(RecordKind::kPart, EncodePart(part), std::move(done));
     // If this part is not appended, the last one says so.
     AppendProposal(RecordKind::kPart, EncodePart(part), [](const StatusOr<std::string>&) {});
@@ -62,7 +75,7 @@ Status Replica::Impl::Refusal(RecordKind kind, std::string_view body) const {
   if (!halted.ok()) {
     return absl::UnavailableError("nothing is applied now: " + Message(halted));
   }
-  size_t most = place().format >= 2 ? kMaxLargeCommandBytes : kMaxCommandBytes;
+  size_t most = place().format >= 2 ? kMaxLargeCommandBytes : CommandRoom(log);
   if (body.size() > most) {
     return absl::InvalidArgumentError(absl::StrCat(
         "a command of ", body.size(), " bytes is larger than ", most,
@@ -87,6 +100,10 @@ Status Replica::Impl::Refusal(RecordKind kind, std::string_view body) const {
 
 Task<StatusOr<std::unique_ptr<Replica>>> Replica::Start(virtuallog::SharedLog& log,
                                                         Machine& machine, ReplicaOptions options) {
+  if (log.max_record_bytes() < kLeastRecordLimit) {
+    co_return absl::InvalidArgumentError(
+        "a state machine needs a limits.record of at least 128KiB; raise it on all nodes");
+  }
   StatusOr<Lsn> tail = co_await log.CheckTail();
   VLOG_CO_RETURN_IF_ERROR(tail);
   auto impl = std::make_shared<Impl>(log, machine, options);

@@ -197,6 +197,15 @@ rocksdb::WriteOptions WithoutWal() {
 }
 
 StatusOr<Rows> ReadRows(rocksdb::DB* db, const std::string& prefix) {
+  rocksdb::Options options = db->GetOptions();
+  if (options.inplace_update_support) {
+    return absl::InvalidArgumentError(
+        "turn off RocksDB's inplace_update_support: a snapshot would contain later writes");
+  }
+  if (options.row_cache != nullptr) {
+    return absl::InvalidArgumentError(
+        "turn off RocksDB's row_cache: it can return keys that loading a snapshot has removed");
+  }
   rocksdb::Status resumed = db->Resume();
   if (!resumed.ok() && !resumed.IsNotSupported()) return FromRocks(resumed);
   Rows rows;

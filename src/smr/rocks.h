@@ -26,7 +26,8 @@ rocksdb::WriteOptions WithoutWal();
 
 // For StoredMachine::Open(): the rows, by their names without `prefix`. After an error of the disk
 // RocksDB refuses all writes until it is told to go on, which this does as well; kUnavailable: it
-// does so by itself, a few seconds after a full disk has room again.
+// does so by itself, a few seconds after a full disk has room again. kInvalidArgument: the
+// database has inplace_update_support or a row_cache, which break snapshots.
 StatusOr<Rows> ReadRows(rocksdb::DB* db, const std::string& prefix);
 // For Commit(): the rows that changed; an empty one goes.
 void PutRows(const Rows& changed, const std::string& prefix, rocksdb::WriteBatchWithIndex* batch);

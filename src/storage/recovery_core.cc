@@ -98,7 +98,8 @@ class Planner {
   // A group knows how many records lie before it.
   void CountLost(const Frame& frame) {
     if (!frame.group || frame.group->ordinal <= plan_.ordinal) return;
-    VLOG_CHECK(!plan_.damage.empty(), "records are only missing where there is damage");
+    // Intact frames that skip records are corruption too.
+    if (plan_.damage.empty()) NoteDamage(frame.at);
     plan_.damage.back().lost_records += frame.group->ordinal - plan_.ordinal;
     plan_.ordinal = frame.group->ordinal;
   }

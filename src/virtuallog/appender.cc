@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <map>
 
+#include "base/user_text.h"
 #include "virtuallog/rehomer.h"
 
 namespace vlog::virtuallog {
@@ -267,7 +268,8 @@ Task<Status> Appender::EnterLastSegment() {
   std::shared_ptr<const Chain> chain = context_.chain();
   if (chain->deleted()) co_return context_.Deleted();
   if (chain->ended()) {
-    co_return absl::FailedPreconditionError("the log has ended: " + chain->last().made.reason);
+    co_return absl::FailedPreconditionError("the log has ended: " +
+                                            Printable(chain->last().made.reason));
   }
   Segment last = chain->last();
   StatusOr<std::shared_ptr<loglets::Loglet>> loglet = co_await context_.Open(last);

@@ -26,7 +26,7 @@ struct AppenderOptions {
   // loglet could not tell what became of them.
   size_t window = 4;
   size_t max_batch_bytes = 512 * 1024;  // a larger record is a batch of its own
-  size_t max_record_bytes = 1 << 20;
+  size_t max_record_bytes = kDefaultMaxRecordBytes;
   size_t max_waiting_bytes = 64 << 20;  // submitted and not yet completed
 };
 

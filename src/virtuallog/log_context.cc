@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/user_text.h"
 #include "virtuallog/acts.h"
 
 namespace vlog::virtuallog {
@@ -78,7 +79,7 @@ Status LogContext::Deleted() const {
   const Proposal& why = chain_->last().made;
   return absl::NotFoundError(absl::StrCat("the log '", log_, "' was deleted",
                                           why.who.empty() ? "" : " by ", why.who,
-                                          why.reason.empty() ? "" : ": ", why.reason));
+                                          why.reason.empty() ? "" : ": ", Printable(why.reason)));
 }
 
 SegmentIndex LogContext::NextIndex() const {

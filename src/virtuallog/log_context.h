@@ -27,7 +27,7 @@ class LogContext {
              std::string log, bool read_only);
 
   env::Env& env() { return env_; }
-  loglets::LogletFactory& factory() { return factory_; }
+  loglets::LogletFactory& factory() const { return factory_; }
   RoundTrip round_trip() const { return factory_.round_trip(); }
   const std::string& log() const { return log_; }
   bool read_only() const { return read_only_; }

@@ -1,6 +1,7 @@
 #include "virtuallog/reader.h"
 
 #include <algorithm>
+#include "base/user_text.h"
 
 namespace vlog::virtuallog {
 namespace {
@@ -63,7 +64,7 @@ Task<StatusOr<std::optional<ReadItem>>> Reader::TryNext(Instant deadline, What w
   }
   Segment segment = *found;
   if (segment.is_marker()) {
-    co_return absl::FailedPreconditionError("the log has ended: " + segment.made.reason);
+    co_return absl::FailedPreconditionError("the log has ended: " + Printable(segment.made.reason));
   }
   StatusOr<std::shared_ptr<loglets::Loglet>> opened = co_await context_.Open(segment);
   VLOG_CO_RETURN_IF_ERROR(opened);

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/user_text.h"
 #include "virtuallog/acts.h"
 #include "virtuallog/monitor_core.h"
 
@@ -76,7 +77,8 @@ Task<Status> Reconfigurer::Reconfigure(ReconfigureRequest request) {
       co_return absl::OkStatus();
     }
     if (chain->ended()) {
-      co_return absl::FailedPreconditionError("the log has ended: " + chain->last().made.reason);
+      co_return absl::FailedPreconditionError("the log has ended: " +
+                                              Printable(chain->last().made.reason));
     }
     Segment last = chain->last();
     if (request.replaces && last.index != *request.replaces) {

@@ -1,6 +1,7 @@
 #include "virtuallog/shared_log.h"
 
 #include <algorithm>
+#include "base/user_text.h"
 
 namespace vlog::virtuallog {
 namespace {
@@ -110,6 +111,8 @@ Task<Status> SharedLog::Delete(env::Env& env, metastore::Metastore& metastore,
 // Sealed, so that nothing is acknowledged any more; then out of the chain; then off the disks. A
 // repeat goes on where an earlier attempt was interrupted.
 Task<Status> SharedLog::DeleteThis(DeleteOrder order) {
+  Status fits = CheckLength("the reason", order.reason, kMostReasonBytes);
+  VLOG_CO_RETURN_IF_ERROR(fits);
   Status fresh = co_await context_.Refresh();
   if (context_.NextIndex() != SegmentIndex()) co_return co_await context_.DropDead();
   VLOG_CO_RETURN_IF_ERROR(fresh);
@@ -153,7 +156,21 @@ Task<Status> SharedLog::SealForGood(Segment last, std::string proposal) {
   co_return absl::UnavailableError("the last segment is gone, and the chain does not say why yet");
 }
 
+size_t SharedLog::max_record_bytes() const {
+  size_t told = context_.factory().record_limit();
+  return told > 0 ? told : kDefaultMaxRecordBytes;
+}
+
+std::unique_ptr<Appender> SharedLog::NewAppender() {
+  AppenderOptions options;
+  options.max_record_bytes = max_record_bytes();
+  return NewAppender(options);
+}
+
 std::unique_ptr<Appender> SharedLog::NewAppender(AppenderOptions options) {
+  // A node refuses a whole batch; here only the record that is too large fails.
+  size_t told = context_.factory().record_limit();
+  if (told > 0) options.max_record_bytes = std::min(options.max_record_bytes, told);
   return std::make_unique<Appender>(context_, reconfigurer_, options);
 }
 
@@ -294,14 +311,16 @@ Task<StatusOr<Lsn>> SharedLog::FindTrimPoint(bool ask) {
 }
 
 Task<Status> SharedLog::Reconfigure(ReconfigureRequest request) {
-  return reconfigurer_.Reconfigure(std::move(request));
+  Status fits = CheckLength("the reason", request.reason, kMostReasonBytes);
+  VLOG_CO_RETURN_IF_ERROR(fits);
+  co_return co_await reconfigurer_.Reconfigure(std::move(request));
 }
 
 Task<Status> SharedLog::Reconfigure(std::string kind, std::string reason) {
   ReconfigureRequest request;
   request.kind = std::move(kind);
   request.reason = std::move(reason);
-  return reconfigurer_.Reconfigure(std::move(request));
+  return Reconfigure(std::move(request));
 }
 
 Task<StatusOr<bool>> SharedLog::FailOver(SegmentIndex broken, ReconfigureRequest request,
@@ -320,7 +339,7 @@ Task<Status> SharedLog::SealLog(std::string reason) {
   ReconfigureRequest request;
   request.kind = kMarkerKind;
   request.reason = std::move(reason);
-  return reconfigurer_.Reconfigure(std::move(request));
+  return Reconfigure(std::move(request));
 }
 
 Task<StatusOr<std::shared_ptr<const Chain>>> SharedLog::ReadChain() {

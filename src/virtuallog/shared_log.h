@@ -18,6 +18,9 @@
 
 namespace vlog::virtuallog {
 
+// Of the reason for a swap, seal or deletion, which every later version of the chain carries.
+inline constexpr size_t kMostReasonBytes = 4096;
+
 struct OpenOptions {
   // A log that does not exist is created with a first segment of this kind; "": kNotFound instead.
   std::string create_with_kind;
@@ -64,7 +67,12 @@ class SharedLog {
   static Task<Status> Delete(env::Env& env, metastore::Metastore& metastore,
                              loglets::LogletFactory& factory, std::string log);
 
-  std::unique_ptr<Appender> NewAppender(AppenderOptions options = {});
+  // The cluster's limits.record, or else kDefaultMaxRecordBytes.
+  size_t max_record_bytes() const;
+  // Accepts records of up to max_record_bytes().
+  std::unique_ptr<Appender> NewAppender();
+  // The lower of the cluster's limit and that of the options applies.
+  std::unique_ptr<Appender> NewAppender(AppenderOptions options);
   // Reads from `from` on; below the trim point it begins with a gap.
   std::unique_ptr<Reader> NewReader(Lsn from);
 

@@ -152,6 +152,43 @@ class Cluster(vlogd_test.Vlogd):
         self.c.libvlog.vlog_close(handle, None)
         self.assertLess(time.monotonic() - begin, PATIENCE)
 
+    def test_the_limits_of_a_follower_and_of_connect_hold_with_silent_nodes(self) -> None:
+        self.start(3)
+        log = self.c.Log("vlog_connect", self.nodes_text())
+        log.append(b"a")
+        reader, record = ctypes.c_void_p(), ctypes.c_void_p()
+        self.c.call("vlog_follow", log.handle, ctypes.c_uint64(0), 100, ctypes.byref(reader))
+        for node in self.nodes:
+            node.process.send_signal(signal.SIGSTOP)
+        # The read itself would fail much later, and with another message.
+        with self.assertRaisesRegex(self.c.LogError, "has not answered in time"):
+            self.c.call("vlog_next", reader, ctypes.byref(record))
+        options = Options(ctypes.sizeof(Options), None, 0, 100, 0)
+        with self.assertRaisesRegex(self.c.LogError, "not opened within the timeout"):
+            self.c.call("vlog_connect", self.nodes_text().encode(), ctypes.byref(options),
+                        ctypes.byref(ctypes.c_void_p()))
+        for node in self.nodes:
+            node.process.send_signal(signal.SIGCONT)
+        vlogd_test.poll(lambda: self.c.libvlog.vlog_next(reader, ctypes.byref(record), None) == 0,
+                        lambda: "the reader does not go on")
+        self.c.libvlog.vlog_reader_close(reader)
+        log.close()
+
+    def test_the_threads_of_the_library_block_signals(self) -> None:
+        self.start(1)
+        before = set(os.listdir("/proc/self/task"))
+        logs = [self.c.Log("vlog_connect", self.nodes_text()),
+                self.c.Log("vlog_open", os.path.join(self.folder, "embedded"))]
+        threads = set(os.listdir("/proc/self/task")) - before
+        self.assertGreaterEqual(len(threads), 3)
+        for thread in threads:
+            with open("/proc/self/task/%s/status" % thread) as file:
+                blocked = int(file.read().split("SigBlk:")[1].split()[0], 16)
+            for number in (signal.SIGTERM, signal.SIGINT, signal.SIGCHLD, signal.SIGSEGV):
+                self.assertEqual(blocked >> (number - 1) & 1, number != signal.SIGSEGV)
+        for log in logs:
+            log.close()
+
     def test_a_cluster_that_is_not_there(self) -> None:
         port, = free_ports(1)
         with self.assertRaises(self.c.LogError) as caught:

@@ -17,6 +17,7 @@ import subprocess
 import sys
 import tempfile
 import unittest
+import urllib.request
 
 SOURCE, BUILD, COMPILER = map(os.path.abspath, sys.argv[1:4])
 GUIDE = os.path.join(SOURCE, "docs", "develop", "writing_a_loglet.md")
@@ -176,6 +177,34 @@ class OwnLoglet(unittest.TestCase):
         self.assertEqual(code, 0, output)
         expected = re.search(r"It prints\n\n```text\n(.*?)```", read(GUIDE), re.S).group(1)
         self.assertTrue(output.endswith(expected), output)
+
+    def test_4_the_embedded_node_applies_tls_and_logging_and_serves_http(self):
+        port = free_ports()
+        certs, data = os.path.join(self.folder, "certs"), os.path.join(self.folder, "secure")
+
+        def vlog(*arguments):
+            return subprocess.run([os.path.join(self.prefix, "bin", "vlog"), "--cluster",
+                                   "127.0.0.1:%d" % port, *arguments], capture_output=True,
+                                  text=True, env=self.environment)
+
+        self.assertEqual(vlog("cert", "make", certs, "--nodes", "1").returncode, 0)
+        program = os.path.join(self.work, "build", "single-node")
+        flags = ["--node-id", "1", "--node-data-dir", data, "--tls-dir", certs,
+                 "--network-listen", "127.0.0.1:%d" % port, "--logging-format", "json",
+                 "--network-http", "127.0.0.1:0"]
+        subprocess.run([program, "init", *flags], check=True, capture_output=True)
+        with subprocess.Popen([program, "run", *flags], stderr=subprocess.PIPE, text=True) as node:
+            try:
+                said = {}
+                while "ready" not in said:
+                    line = json.loads(node.stderr.readline())
+                    said[line["msg"]] = line
+                self.assertIn("TLS is needed", vlog("logs").stderr)
+                self.assertEqual(vlog("--certs", certs, "append", "x").returncode, 0)
+                with urllib.request.urlopen("http://%s/readyz" % said["serves pages"]["http"]) as page:
+                    self.assertEqual(page.read(), b"ok\n")
+            finally:
+                node.kill()
 
     def test_5_the_suite_fails_with_the_planted_bug(self):
         code, output = self.run_block("bug")

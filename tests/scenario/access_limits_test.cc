@@ -47,6 +47,43 @@ TEST_CASE("Limits: who appends more than his rate is slowed down, without errors
   CHECK(TimeToAppend(*greedy, 100) < seconds(5));
 }
 
+TEST_CASE("Limits: a bulk writer and a bulk reader get their rates, on every loglet type") {
+  constexpr uint64_t kRate = 100'000;  // a batch takes five times a call's deadline
+  constexpr size_t kRecords = 3000;    // of 1,000 bytes
+  AccessWorld world(1);
+  auto ann = world.Operator("ann");
+  AccessChange change;
+  change.rates = {{"client/bulk", kRate, kRate}};
+  REQUIRE(world.Change(*ann, std::move(change)).ok());
+  auto bulk = world.Client("bulk");
+  client::NewLog made;
+  made.kind = GENERATE("sequencer", "raft", "paxos");
+  virtuallog::SharedLog* log = *bulk->Run(bulk->cluster->OpenOrCreateLog("a", made));
+  auto took_about_30_s = [&world](Instant began) {
+    CHECK(world.nodes.world.now() - began > seconds(29));
+    CHECK(world.nodes.world.now() - began < seconds(33));
+  };
+
+  std::unique_ptr<virtuallog::Appender> appender = log->NewAppender();
+  Instant began = world.nodes.world.now();
+  size_t acked = 0;
+  for (size_t i = 0; i < kRecords; ++i) {
+    appender->Append(std::string(1000, 'x'),
+                     [&acked](const StatusOr<Lsn>& at) { acked += at.ok(); });
+  }
+  world.nodes.RunFor(seconds(2));
+  CHECK(bulk->Run(log->CheckTail()).ok());
+  CHECK(world.nodes.world.now() - began < seconds(3));  // it has not waited behind the records
+  REQUIRE(world.nodes.RunUntil([&] { return acked == kRecords; }));
+  took_about_30_s(began);
+  CHECK((*bulk->Run(log->ReadChain()))->segments().size() == 1);
+
+  std::unique_ptr<virtuallog::Reader> reader = log->NewReader(Lsn(0));
+  began = world.nodes.world.now();
+  while (reader->position() < Lsn(kRecords)) REQUIRE(bulk->Run(reader->Next()).ok());
+  took_about_30_s(began);
+}
+
 TEST_CASE("Limits: one name has so many connections to a node, whatever they call themselves") {
   AccessWorld world(1);
   env::SimDiskImage image(world.nodes.world);

@@ -4,6 +4,7 @@
 #include <chrono>
 #include <string>
 
+#include "lab/availability.h"
 #include "lab/experiment.h"
 #include "scenario/parse.h"
 
@@ -39,6 +40,34 @@ TEST_CASE("Experiment: a dying swapper's plan is carried out by others") {
   CHECK(report.faults.at("a swapper died").fired == 1);
   CHECK(report.ended == seconds(3));
   CHECK(report.acked > 500);
+}
+
+TEST_CASE("Experiment: records of every allowed size are appended") {
+  for (const char* load : {"1 writer, 1..1024 KiB, 10/s", "2 writers, 1 KiB, 500 outstanding"}) {
+    RunReport report = Run(std::string("write ") + load + "\n500ms end\n");
+    CHECK(report.acked >= 4);
+    CHECK(report.failed == 0);
+  }
+}
+
+TEST_CASE("Experiment: appends that fail without a fault fail the run") {
+  // More is due than an appender holds before the first answer arrives.
+  std::string text = "delay 100ms\nwrite 1 writer, 1 MiB, 1000/s\n100ms end\n";
+  RunReport report = RunExperiment(Parsed(text), 1, RunOptions());
+  CHECK(report.rule == "availability");
+  CHECK_THAT(report.why, Catch::Contains("an append failed"));
+}
+
+TEST_CASE("Experiment: a stall fails the run only while a majority is connected") {
+  Availability judge(Parsed("10s end\n"));
+  RunReport report;
+  judge.Look({seconds(9), true, false, 1}, &report);
+  judge.Look({seconds(13), true, true, 1}, &report);
+  CHECK(report.ok());
+  judge.Look({seconds(15), true, true, 1}, &report);
+  CHECK(report.rule == "availability");
+  CHECK(Run("write 1 writer, 60 B, 20/s\n1s kill 1\n1s kill 2\n12s end\n").longest_pause >
+        seconds(10));
 }
 
 TEST_CASE("Experiment: the same file and seed are the same run, looked at or not") {

@@ -6,7 +6,7 @@ vlog_program(vlog
           chain_text.cc
           check.cc cluster.cc command_line.cc completion.cc control.cc delete.cc exit_code.cc
           explain.cc input.cc json_text.cc log_commands.cc machine.cc main.cc node_commands.cc
-          operate.cc other_commands.cc read.cc record_commands.cc report.cc shell.cc status.cc
+          operate.cc other_commands.cc read.cc record_commands.cc report.cc revocation.cc shell.cc status.cc
           status_json.cc status_text.cc table.cc verify.cc console/beside.cc console/command.cc
           console/console.cc console/flags.cc console/order_book.cc console/watch.cc demo/demo.cc
           demo/report.cc demo/run.cc demo/text.cc bench/command.cc bench/flags.cc

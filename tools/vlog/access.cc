@@ -6,10 +6,9 @@
 #include "absl/strings/str_join.h"
 #include "chain_text.h"
 #include "commands.h"
-#include "env/real/tls/tls_files.h"
-#include "env/real/tls/tls_issuer.h"
 #include "env/trust.h"
 #include "exit_code.h"
+#include "revocation.h"
 #include "server/config/values.h"
 #include "table.h"
 
@@ -19,12 +18,6 @@ namespace {
 using client::AccessView;
 using metastore::AccessChange;
 using metastore::AccessRule;
-
-constexpr int64_t kDayMillis = int64_t{24} * 3600 * 1000;
-// tls.grace is shorter.
-constexpr int64_t kGraceMillis = 366 * kDayMillis;
-// A serial does not tell when its certificate ends.
-constexpr int64_t kRevokedMillis = 100 * 366 * kDayMillis;
 
 std::string Rate(uint64_t bytes) {
   return bytes == 0 ? "no limit" : server::SizeText(bytes) + "/s";
@@ -114,9 +107,18 @@ int List(Shell& shell, const AccessView& view) {
   return kDone;
 }
 
+// Others are shown only the entries that apply to them.
+Status CheckOperates(Shell& shell, const metastore::AccessTable& table, const std::string& what) {
+  return client::CheckOwnRight(shell.cluster(), table, rpc::Right::kOperate, rpc::kCluster, what);
+}
+
 int Explain(Shell& shell, const AccessArguments& arguments, const AccessView& view) {
   StatusOr<AccessRule> asked = RuleOf(arguments);
   if (!asked.ok()) return Fail(asked.status());
+  Status sees = CheckOperates(shell, view.table, "the permissions of others");
+  if (!sees.ok() && asked->who != env::NameOf(*shell.cluster().env().network().certificate())) {
+    return Fail(sees);
+  }
   int code = kDone;
   for (int bit = 0; bit < 5; ++bit) {
     auto right = static_cast<rpc::Right>(1 << bit);
@@ -138,31 +140,8 @@ int Explain(Shell& shell, const AccessArguments& arguments, const AccessView& vi
   return code;
 }
 
-StatusOr<metastore::Revoked> RevokedOf(const std::string& what, WallTime now) {
-  metastore::Revoked revoked{what, WallTime{now.unix_millis + kRevokedMillis}};
-  bool serial = !what.empty() && what.find_first_not_of("0123456789abcdefABCDEF") == what.npos;
-  if (serial) {
-    for (char& c : revoked.serial) c = static_cast<char>(std::tolower(c));
-    return revoked;
-  }
-  StatusOr<std::string> text = env::ReadSmallFile(what);
-  VLOG_RETURN_IF_ERROR(text);
-  StatusOr<env::Presented> shown = env::DescribeText(*text);
-  if (!shown.ok()) return Annotate(shown.status(), what);
-  revoked.serial = shown->serial;
-  revoked.until = WallTime{shown->ends.unix_millis + kGraceMillis};
-  return revoked;
-}
-
-StatusOr<AccessChange> ChangeOf(const AccessArguments& arguments, const AccessView& view,
-                                WallTime now) {
+StatusOr<AccessChange> ChangeOf(const AccessArguments& arguments, const AccessView& view) {
   AccessChange change;
-  if (arguments.action == "revoke") {
-    StatusOr<metastore::Revoked> revoked = RevokedOf(arguments.who, now);
-    VLOG_RETURN_IF_ERROR(revoked);
-    change.revoke = {*std::move(revoked)};
-    return change;
-  }
   if (arguments.action != "limit") {
     StatusOr<AccessRule> rule = RuleOf(arguments);
     VLOG_RETURN_IF_ERROR(rule);
@@ -197,14 +176,29 @@ StatusOr<AccessChange> ChangeOf(const AccessArguments& arguments, const AccessVi
 }  // namespace
 
 Task<int> Access(Shell& shell, AccessArguments arguments) {
+  Status fits = CheckLength("--why", arguments.why, metastore::kMostActBytes);
+  if (!fits.ok()) co_return Fail(fits);
   StatusOr<client::Cluster*> cluster = co_await shell.OpenCluster();
   if (!cluster.ok()) co_return Fail(cluster.status());
   StatusOr<AccessView> view = co_await client::LookAtAccess(**cluster);
   if (!view.ok()) co_return Fail(view.status());
-  if (arguments.action == "list") co_return List(shell, *view);
+  if (arguments.action == "list") {
+    Status sees = CheckOperates(shell, view->table, "the entries of others");
+    if (!sees.ok()) Say("partial view: " + Message(sees));
+    co_return List(shell, *view);
+  }
   if (arguments.action == "explain") co_return Explain(shell, arguments, *view);
   env::Env& env = (*cluster)->env();
-  StatusOr<AccessChange> change = ChangeOf(arguments, *view, env.WallNow());
+  Status holds;
+  StatusOr<AccessChange> change = AccessChange();
+  if (arguments.action == "revoke") {
+    StatusOr<Revocation> revocation = co_await PlanRevocation(shell, arguments);
+    if (!revocation.ok()) co_return Fail(revocation.status());
+    change->revoke = {revocation->entry};
+    holds = revocation->holds;
+  } else {
+    change = ChangeOf(arguments, *view);
+  }
   if (!change.ok()) co_return Fail(change.status());
   metastore::Act act;
   act.when = env.WallNow();
@@ -219,7 +213,9 @@ Task<int> Access(Shell& shell, AccessArguments arguments) {
   if (!changed.ok()) co_return Fail(changed);
   shell.Answer(done, JsonObject().Text("done", done));
   for (const AccessRule& rule : rules) PrintCovered(shell, rule, *view);
-  co_return kDone;
+  if (holds.ok()) co_return kDone;
+  shell.out().Flush();
+  co_return Fail(holds, "set tls.mode to \"required\" on all nodes");
 }
 
 Task<int> ShowAudit(Shell& shell) {
@@ -227,6 +223,8 @@ Task<int> ShowAudit(Shell& shell) {
   if (!cluster.ok()) co_return Fail(cluster.status());
   StatusOr<metastore::Directory> directory = co_await (*cluster)->metastore().ReadDirectory();
   if (!directory.ok()) co_return Fail(directory.status());
+  Status sees = CheckOperates(shell, directory->access, "the audit trail");
+  if (!sees.ok()) co_return Fail(sees);
   std::vector<Row> rows = {{"WHEN", "WHO", "NODE", "WHAT", "WHY"}};
   for (const metastore::Act& act : directory->access.acts) {
     JsonObject json;

@@ -30,7 +30,7 @@ void AddAccess(CommandLine& line) {
       ->check(CLI::IsMember({"list", "allow", "remove", "explain", "limit", "revoke"}));
   access->add_option("WHO", arguments->who,
                      "Client name; for revoke, a certificate file or its serial number in\n"
-                     "hexadecimal, including any leading zero");
+                     "hexadecimal");
   access->add_option("RIGHTS", arguments->rights, "Comma-separated permissions");
   access->add_option("LOG", arguments->log, "Log name, or a prefix followed by '*'");
   access
@@ -41,7 +41,9 @@ void AddAccess(CommandLine& line) {
       ->add_option("--read", arguments->read,
                    "For limit: bytes read per second and node (0: unlimited)")
       ->type_name("RATE");
-  access->add_option("--why", arguments->why, "Reason for the change, shown by 'vlog audit'")
+  access->add_flag("--force", arguments->force,
+                   "For revoke: allow revoking the certificate in use");
+  access->add_option("--why", arguments->why, "Reason of up to 200 bytes, shown by 'vlog audit'")
       ->type_name("TEXT");
   line.AddFormat(access);
 }
@@ -54,7 +56,7 @@ void AddAccessCommands(CommandLine& line) {
       line.Add("audit", "Show who changed the cluster's nodes and permissions",
                "  vlog --cluster localhost:7400 audit\n\n"
                "Shows the last 200 changes. Use 'vlog chain' to see who reconfigured a log and\n"
-               "why. Nodes log denied requests with component=audit.\n",
+               "why. Nodes log every admin request and its outcome with component=audit.\n",
                [](Shell& shell) { return shell.Run(ShowAudit(shell)); });
   line.AddFormat(audit, "table");
 }

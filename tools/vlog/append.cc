@@ -8,26 +8,35 @@
 namespace vlog::cli {
 namespace {
 
-size_t MaxRecordBytes() { return virtuallog::AppenderOptions().max_record_bytes; }
+// Known before the log is opened, so that a record that is too large creates no log.
+Task<StatusOr<size_t>> MaxRecordBytes(Shell& shell) {
+  if (!shell.on_cluster()) co_return kDefaultMaxRecordBytes;
+  StatusOr<client::Cluster*> cluster = co_await shell.OpenCluster();
+  VLOG_CO_RETURN_IF_ERROR(cluster);
+  size_t told = (*cluster)->factory().record_limit();
+  co_return told > 0 ? told : kDefaultMaxRecordBytes;
+}
 
-Task<StatusOr<std::string>> ReadWhole(Input& input) {
+Task<StatusOr<std::string>> ReadWhole(Input& input, size_t most) {
   std::string whole;
   for (;;) {
     StatusOr<std::string> piece = co_await input.ReadSome();
     VLOG_CO_RETURN_IF_ERROR(piece);
     if (piece->empty()) co_return std::move(whole);
     whole += *piece;
-    if (whole.size() > MaxRecordBytes()) {
-      co_return absl::InvalidArgumentError(absl::StrCat(input.name(), " is larger than a record",
-                                                        " may be, ", MaxRecordBytes(), " bytes"));
+    if (whole.size() > most) {
+      co_return absl::InvalidArgumentError(
+          absl::StrCat(input.name(), " is larger than a record", " may be, ", most, " bytes"));
     }
   }
 }
 
 Task<int> AppendRecord(Shell& shell, std::string record, bool acks) {
-  if (record.size() > MaxRecordBytes()) {
-    co_return Fail(absl::InvalidArgumentError(
-        absl::StrCat("a record may have at most ", MaxRecordBytes(), " bytes")));
+  StatusOr<size_t> most = co_await MaxRecordBytes(shell);
+  if (!most.ok()) co_return Fail(most.status());
+  if (record.size() > *most) {
+    co_return Fail(
+        absl::InvalidArgumentError(absl::StrCat("a record may have at most ", *most, " bytes")));
   }
   StatusOr<virtuallog::SharedLog*> log = co_await shell.OpenLog(Shell::Access::kAppend);
   if (!log.ok()) co_return Fail(log.status());
@@ -40,13 +49,17 @@ Task<int> AppendRecord(Shell& shell, std::string record, bool acks) {
 Task<int> AppendLines(Shell& shell, std::unique_ptr<Input> input, bool acks) {
   StatusOr<virtuallog::SharedLog*> log = co_await shell.OpenLog(Shell::Access::kAppend);
   if (!log.ok()) co_return Fail(log.status());
-  LineReader lines(std::move(input), MaxRecordBytes());
+  LineReader lines(std::move(input), (*log)->max_record_bytes());
   AppendRun run(shell, **log, acks);
   tools::GracefulStop stop(shell.executor(), [&run, &lines] {
     run.Interrupt();
     lines.input().Cancel();
   });
   Status read = co_await run.AppendLines(lines);
+  if (!read.ok() && !run.submitted_any()) {
+    Fail(read);
+    co_return kNotDone;
+  }
   int code = run.Report();
   if (read.ok() || code != kDone) co_return code;
   Fail(read);
@@ -66,7 +79,9 @@ Task<int> Append(Shell& shell, AppendArguments arguments) {
   if (arguments.source == AppendArguments::Source::kLines) {
     co_return co_await AppendLines(shell, *std::move(input), arguments.acks);
   }
-  StatusOr<std::string> record = co_await ReadWhole(**input);
+  StatusOr<size_t> most = co_await MaxRecordBytes(shell);
+  if (!most.ok()) co_return Fail(most.status());
+  StatusOr<std::string> record = co_await ReadWhole(**input, *most);
   if (!record.ok()) co_return Fail(record.status());
   co_return co_await AppendRecord(shell, *std::move(record), arguments.acks);
 }

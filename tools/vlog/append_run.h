@@ -23,6 +23,7 @@ class AppendRun {
   Task<Status> AppendLines(LineReader& lines);
   // Nothing more is sent.
   void Interrupt();
+  bool submitted_any() const { return submitted_ > 0; }
   // Prints what was done and returns the exit code.
   int Report();
 

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "base/user_text.h"
 #include "client/credentials.h"
 #include "commands.h"
 #include "env/real/real_env.h"
@@ -54,6 +55,9 @@ Status Make(Shell& shell, const CertArguments& arguments) {
   StatusOr<env::CertificateFolder> folder =
       env::CertificateFolder::OpenOrMake(arguments.what, *cluster);
   VLOG_RETURN_IF_ERROR(folder);
+  StatusOr<bool> renewed = folder->RenewAuthority();
+  VLOG_RETURN_IF_ERROR(renewed);
+  if (*renewed) Say("renewed the CA; copy ca.crt to all nodes and clients");
   StatusOr<std::vector<std::string>> names = folder->Names();
   VLOG_RETURN_IF_ERROR(names);
   if (!HasOperator(*names)) names->push_back("operator/" + OwnName());
@@ -75,9 +79,10 @@ Status Make(Shell& shell, const CertArguments& arguments) {
 Status MakeClient(Shell& shell, const CertArguments& arguments, const std::string& where) {
   StatusOr<env::CertificateFolder> folder = env::CertificateFolder::Open(where);
   VLOG_RETURN_IF_ERROR(folder);
-  StatusOr<env::CertificateFolder::Made> made = folder->Provide(arguments.what);
+  StatusOr<env::CertificateFolder::Made> made = folder->Provide(arguments.what, arguments.replace);
   VLOG_RETURN_IF_ERROR(made);
   Print(shell, *made);
+  if (!made->fresh) Say("kept the existing certificate; if it is revoked, add --replace");
   return absl::OkStatus();
 }
 
@@ -92,6 +97,8 @@ Status MakeRequest(Shell& shell, const CertArguments& arguments, const std::stri
   std::string path = where + "/" + env::FileNameOf(*whose);
   // A key that is there stays: its certificate is in use until the new one comes.
   StatusOr<std::string> key = env::ReadSmallFile(path + ".key");
+  if (arguments.replace) key = absl::NotFoundError("it is replaced");
+  if (key.ok()) Say("reusing " + path + ".key; if it was stolen, add --replace");
   if (!key.ok() && !absl::IsNotFound(key.status())) return key.status();
   StatusOr<env::Request> made = key.ok() ? env::NewRequest(uri, *key) : env::NewRequest(uri);
   if (!made.ok()) return Annotate(made.status(), path + ".key");
@@ -145,7 +152,7 @@ Status ShowFile(Shell& shell, const std::string& path) {
   if (!shown.ok()) return Annotate(shown.status(), path);
   std::string names;
   for (const std::string& uri : shown->uris) names += (names.empty() ? "" : " ") + uri;
-  PrintShown(shell, names.empty() ? "nobody" : names, shown->serial, shown->ends);
+  PrintShown(shell, names.empty() ? "nobody" : Printable(names), shown->serial, shown->ends);
   return absl::OkStatus();
 }
 

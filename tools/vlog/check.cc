@@ -5,6 +5,7 @@
 #include <fstream>
 #include <functional>
 
+#include "base/user_text.h"
 #include "checker/checker.h"
 #include "checker/history_format.h"
 #include "commands.h"
@@ -15,6 +16,22 @@ namespace {
 
 using Visit = std::function<Status(const std::string& line, uint64_t number, bool whole)>;
 
+constexpr size_t kMostLineBytes = 256 << 20;
+
+// As std::getline(), but stops soon after kMostLineBytes.
+bool ReadLine(std::istream& file, std::string* line) {
+  line->clear();
+  char piece[4096];
+  while (line->size() <= kMostLineBytes) {
+    file.getline(piece, sizeof piece);
+    line->append(piece, static_cast<size_t>(file.gcount()) - (file.good() ? 1 : 0));
+    if (file.good()) return true;
+    if (file.eof() || file.bad()) return !line->empty();
+    file.clear();
+  }
+  return true;
+}
+
 // Visits each line; `whole` is false for a last one without newline.
 Status ForEachLine(const std::string& path, const Visit& visit) {
   std::ifstream file(path, std::ios::binary);
@@ -24,8 +41,14 @@ Status ForEachLine(const std::string& path, const Visit& visit) {
       return absl::InvalidArgumentError(path + " is empty: there is nothing to check");
     return absl::InvalidArgumentError("cannot read " + path + ": " + std::strerror(errno));
   }
-  for (uint64_t number = 1; std::getline(file, line); ++number) {
-    Status visited = visit(line, number, !file.eof());
+  for (uint64_t number = 1; ReadLine(file, &line); ++number) {
+    if (line.size() > kMostLineBytes) {
+      return absl::InvalidArgumentError(
+          absl::StrCat("line ", number, " of ", path, " is longer than the limit of 256 MiB"));
+    }
+    Status visited = number == 1 ? StripByteOrderMark(path, &line) : absl::OkStatus();
+    if (line.ends_with('\r')) line.pop_back();
+    if (visited.ok()) visited = visit(line, number, !file.eof());
     VLOG_RETURN_IF_ERROR(visited);
   }
   return absl::OkStatus();
@@ -37,7 +60,7 @@ Status Feed(const std::string& path, checker::Checker* checker) {
   uint64_t events = 0;
   Status fed =
       ForEachLine(path, [&](const std::string& line, uint64_t number, bool whole) -> Status {
-        if (line.empty()) return absl::OkStatus();
+        if (line.find_first_not_of(" \t\r") == line.npos) return absl::OkStatus();
         Status parsed = parser.Parse(line, number, event);
         if (!parsed.ok() && !whole) {
           if (events == 0) {

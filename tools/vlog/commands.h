@@ -52,7 +52,7 @@ Task<int> Reconfigure(Shell& shell, ReconfigureArguments arguments);
 Task<int> ReconfigureOnCluster(Shell& shell, ReconfigureArguments arguments);
 // "INDEX BASE KIND" of the last segment, and on standard error how long the steps took.
 Task<int> PrintSwap(Shell& shell, virtuallog::SharedLog& log, virtuallog::ReconfigureTimes times);
-Task<int> Seal(Shell& shell, std::string reason);
+Task<int> Seal(Shell& shell, std::string reason, bool yes);
 Task<int> ShowChain(Shell& shell, bool json);
 Task<int> Explain(Shell& shell, Lsn lsn, bool json);
 Task<int> ListLogs(Shell& shell);
@@ -88,6 +88,7 @@ struct AccessArguments {
   std::string append;  // rates, as they were typed
   std::string read;
   std::string why;
+  bool force = false;
 };
 Task<int> Access(Shell& shell, AccessArguments arguments);
 Task<int> ShowAudit(Shell& shell);
@@ -112,6 +113,7 @@ struct CertArguments {
   std::string what;    // a folder, a name, a file or an address; by the action
   uint64_t nodes = 0;
   std::string cluster;  // its id; "": a new one, or that of ca.crt
+  bool replace = false;
 };
 int Cert(Shell& shell, CertArguments arguments);
 

@@ -1,6 +1,8 @@
 // The short commands: tail, trim, reconfigure, seal, logs.
+#include <unistd.h>
 #include "commands.h"
 #include "exit_code.h"
+#include "input.h"
 #include "smr/repairs.h"
 
 namespace vlog::cli {
@@ -97,9 +99,14 @@ Task<int> PrintSwap(Shell& shell, virtuallog::SharedLog& log, virtuallog::Reconf
   co_return kDone;
 }
 
-Task<int> Seal(Shell& shell, std::string reason) {
+Task<int> Seal(Shell& shell, std::string reason, bool yes) {
   StatusOr<virtuallog::SharedLog*> log = co_await shell.OpenLog(Shell::Access::kWrite);
   if (!log.ok()) co_return Fail(log.status());
+  bool asks = !yes && ::isatty(STDIN_FILENO) == 1;
+  if (asks && !SaysYes("make the log '" + (*log)->name() + "' permanently read-only? [y/N] ")) {
+    Say("nothing was sealed");
+    co_return kNotDone;
+  }
   Status done = co_await (*log)->SealLog(reason);
   if (!done.ok()) co_return Fail(done);
   auto chain = co_await (*log)->ReadChain();

@@ -1,10 +1,9 @@
 // vlog delete: gives up a log and its records for good, after a question.
 #include <unistd.h>
 
-#include <iostream>
-
 #include "commands.h"
 #include "exit_code.h"
+#include "input.h"
 
 namespace vlog::cli {
 namespace {
@@ -19,13 +18,6 @@ Task<std::string> SizeText(virtuallog::SharedLog& log) {
   StatusOr<Lsn> from = co_await log.TrimPoint();
   if (!from.ok() || *from >= *tail) co_return "which holds no record";
   co_return absl::StrCat("with its records [", from->value(), ", ", tail->value(), ")");
-}
-
-bool SaysYes(const std::string& question) {
-  std::cerr << question << std::flush;
-  std::string answer;
-  std::getline(std::cin, answer);
-  return answer == "y" || answer == "yes";
 }
 
 Task<Status> DeleteNow(Shell& shell, DeleteArguments arguments) {

@@ -2,6 +2,7 @@
 
 #include <unistd.h>
 
+#include "base/user_text.h"
 #include "output.h"
 
 namespace vlog::cli {
@@ -52,7 +53,7 @@ ExitCode ExitCodeOf(const Status& status) {
 
 void Say(const std::string& message) {
   // Whoever closed stderr does not want to know.
-  [[maybe_unused]] Status said = WriteAll(STDERR_FILENO, "vlog: " + message + "\n");
+  [[maybe_unused]] Status said = WriteAll(STDERR_FILENO, "vlog: " + PrintableLines(message) + "\n");
 }
 
 ExitCode Fail(const Status& status) { return Fail(status, NextStep(status)); }

@@ -8,6 +8,7 @@
 #include <boost/asio/use_awaitable.hpp>
 #include <cerrno>
 #include <cstring>
+#include <iostream>
 
 namespace vlog::cli {
 namespace {
@@ -108,6 +109,13 @@ Task<Status> LineReader::Fill() {
   ended_ = piece->empty();
   buffer_ += *piece;
   co_return absl::OkStatus();
+}
+
+bool SaysYes(const std::string& question) {
+  std::cerr << question << std::flush;
+  std::string answer;
+  std::getline(std::cin, answer);
+  return answer == "y" || answer == "yes";
 }
 
 }  // namespace vlog::cli

@@ -57,6 +57,9 @@ class LineReader {
   bool ended_ = false;
 };
 
+// Asks on standard error and waits for a line on standard input.
+bool SaysYes(const std::string& question);
+
 }  // namespace vlog::cli
 
 #endif  // VLOG_TOOLS_VLOG_INPUT_H_

@@ -161,13 +161,16 @@ void AddReconfigure(CommandLine& line) {
 
 void AddSeal(CommandLine& line) {
   auto reason = std::make_shared<std::string>();
+  auto yes = std::make_shared<bool>(false);
   CLI::App* seal =
       line.Add("seal", "Make the log permanently read-only and print its tail",
                "  vlog --dir d seal --reason 'moved to another machine'\n\n"
-               "This cannot be undone. To start a new segment instead, use 'vlog reconfigure'.\n",
-               [reason](Shell& shell) { return shell.Run(Seal(shell, *reason)); });
+               "This cannot be undone, so on a terminal it asks for confirmation. To start a new\n"
+               "segment instead, use 'vlog reconfigure'.\n",
+               [reason, yes](Shell& shell) { return shell.Run(Seal(shell, *reason, *yes)); });
   seal->add_option("--reason", *reason, "Reason, reported to clients that try to append")
       ->required();
+  seal->add_flag("--yes", *yes, "Do not ask for confirmation");
   line.AddFormat(seal);
 }
 

@@ -7,6 +7,7 @@
 
 #include "absl/strings/str_join.h"
 #include "base/near_words.h"
+#include "base/user_text.h"
 #include "command_line.h"
 #include "completion.h"
 #include "exit_code.h"
@@ -100,6 +101,22 @@ std::string UnknownCommand(const CLI::App& app, const CLI::ParseError& error) {
   return "there is no command '" + words.front() + "'" + hint;
 }
 
+// A record has its own limit.
+Status CheckValueLengths(const CLI::App& command) {
+  for (const CLI::Option* option : command.get_options()) {
+    if (command.get_name() == "append" && option->get_name() == "TEXT") continue;
+    for (const std::string& value : option->results()) {
+      Status fits = CheckLength(option->get_name(), value, kMostArgumentBytes);
+      VLOG_RETURN_IF_ERROR(fits);
+    }
+  }
+  for (const CLI::App* inner : command.get_subcommands()) {
+    Status fits = CheckValueLengths(*inner);
+    VLOG_RETURN_IF_ERROR(fits);
+  }
+  return absl::OkStatus();
+}
+
 int Main(int argc, char** argv) {
   CommandLine line;
   CLI::App& app = line.app();
@@ -119,10 +136,12 @@ int Main(int argc, char** argv) {
     app.parse(std::move(words));
   } catch (const CLI::ParseError& error) {
     if (error.get_exit_code() == 0) return PrintHelp(app, error);
+    if (Status fits = CheckArgumentLengths(argc, argv); !fits.ok()) return Fail(fits);
     std::string unknown = UnknownFlag(app);
     if (unknown.empty()) unknown = UnknownCommand(app, error);
     return Fail(absl::InvalidArgumentError(unknown.empty() ? error.what() : unknown));
   }
+  if (Status fits = CheckValueLengths(app); !fits.ok()) return Fail(fits);
   line.arguments().log_named = app.count("--log") > 0;
   TakeCredentials(&line.arguments().credentials);
   Status named = TakeVariables(line);

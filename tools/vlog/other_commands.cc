@@ -86,6 +86,8 @@ void AddCert(CommandLine& line) {
   cert->add_option("--cluster-id", arguments->cluster,
                    "For make and request: ID of an existing cluster")
       ->type_name("ID");
+  cert->add_flag("--replace", arguments->replace,
+                 "For client and request: create a new key even if there is one");
   line.AddFormat(cert);
 }
 

@@ -6,6 +6,7 @@
 #include <cerrno>
 #include <cstdio>
 #include <cstring>
+#include "base/user_text.h"
 
 namespace vlog::cli {
 namespace {
@@ -29,6 +30,17 @@ Status WriteAll(int descriptor, std::string_view data) {
     }
   }
   return absl::OkStatus();
+}
+
+Output::Output(int descriptor) : descriptor_(descriptor), terminal_(::isatty(descriptor) == 1) {}
+
+void Output::Line(std::string_view data) {
+  if (terminal_) {
+    Write(PrintableLines(data));
+  } else {
+    Write(data);
+  }
+  Write("\n");
 }
 
 void Output::Flush() {

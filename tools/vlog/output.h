@@ -18,16 +18,14 @@ Status WriteAll(int descriptor, std::string_view data);
 // down instead of filling memory.
 class Output {
  public:
-  explicit Output(int descriptor) : descriptor_(descriptor) {}
+  explicit Output(int descriptor);
 
   void Write(std::string_view data) {
     buffer_.append(data);
     if (buffer_.size() >= kBuffer) Flush();
   }
-  void Line(std::string_view data) {
-    Write(data);
-    Write("\n");
-  }
+  // On a terminal, control characters are replaced.
+  void Line(std::string_view data);
   void Flush();
 
   // As WriteAll(); bytes were lost then.
@@ -37,6 +35,7 @@ class Output {
  private:
   static constexpr size_t kBuffer = 256 * 1024;
   int descriptor_;
+  bool terminal_;
   std::string buffer_;
   Status status_;
 };

@@ -49,6 +49,7 @@ Task<StatusOr<client::Cluster*>> Shell::OpenCluster() {
   if (!on_cluster()) {
     co_return absl::InvalidArgumentError("which cluster? Add --cluster HOST:PORT,...");
   }
+  if (cluster_ != nullptr && !cluster_closed_) co_return cluster_.get();
   StatusOr<client::ClusterOptions> options = client::ClusterOptions::Of(arguments_.cluster);
   VLOG_CO_RETURN_IF_ERROR(options);
   options->credentials = arguments_.credentials;
@@ -56,6 +57,7 @@ Task<StatusOr<client::Cluster*>> Shell::OpenCluster() {
       co_await client::Cluster::Connect(executor(), *std::move(options));
   VLOG_CO_RETURN_IF_ERROR(opened);
   cluster_ = *std::move(opened);
+  cluster_closed_ = false;
   co_return cluster_.get();
 }
 
@@ -73,6 +75,7 @@ Task<StatusOr<std::unique_ptr<OwnNodes>>> Shell::StartOwnNodes(
 }
 
 Task<Status> Shell::Close() {
+  cluster_closed_ = true;
   if (cluster_ != nullptr) co_await cluster_->Close();
   if (directory_ == nullptr) co_return absl::OkStatus();
   retired_ = std::move(directory_);

@@ -90,6 +90,7 @@ class Shell {
   // Closed; destroyed only when the loop has run on, so that what waited on it has unwound.
   std::unique_ptr<embedded::Directory> retired_;
   std::unique_ptr<client::Cluster> cluster_;  // closed ones are kept, for the same reason
+  bool cluster_closed_ = false;
   int exit_code_ = 0;
 };
 

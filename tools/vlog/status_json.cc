@@ -175,7 +175,7 @@ std::string ClusterStatusJson(const ClusterView& view) {
   }
   json.Raw("logs", logs.Finish()).Raw("unreadable", unreadable.Finish());
   json.Raw("unfinished", unfinished.Finish()).Bool("replicated", IsReplicated(view));
-  return json.Finish();
+  return json.Bool("partial", !view.whole.ok()).Finish();
 }
 
 }  // namespace vlog::cli

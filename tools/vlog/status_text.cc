@@ -88,6 +88,7 @@ std::string NodeTable(const ClusterView& view, const std::vector<LogHealth>& log
     if (node.answer.ok()) {
       const server::NodeStatus& status = node.status;
       row[2] = server::ToString(status.state);
+      if (!status.tls.cut_off.empty()) row[2] = "cut off";
       row[6] = std::to_string(part.lag);
       row[7] = server::HexIdText(status.identity.disk.value());
       row[8] = std::to_string(status.identity.incarnation.value());
@@ -226,7 +227,8 @@ bool QuorumsLive(const ClusterView& view) {
 
 bool IsReplicated(const ClusterView& view) {
   auto is_clean = [&view](const LogView& log) { return client::ProblemsOf(view, log).empty(); };
-  return QuorumsLive(view) && std::all_of(view.logs.begin(), view.logs.end(), is_clean);
+  return view.whole.ok() && QuorumsLive(view) &&
+         std::all_of(view.logs.begin(), view.logs.end(), is_clean);
 }
 
 std::string StatusTable(const ClusterView& view, bool all_problems) {
@@ -234,6 +236,7 @@ std::string StatusTable(const ClusterView& view, bool all_problems) {
   std::string text = "cluster " + server::HexIdText(view.cluster.value()) + "\n" +
                      Printable(MetastoreLine(view)) + "\n\n" + NodeTable(view, logs);
   text += MembershipText(view) + TlsText(view);
+  if (!view.whole.ok()) text += "partial view: " + Message(view.whole) + "\n";
   if (!logs.empty()) text += "\n" + LogTable(view, logs);
   for (const LogView& log : view.logs) {
     text += ProblemsText(view, log, all_problems);

@@ -19,19 +19,14 @@ std::string Table(const std::vector<Row>& rows, const std::vector<std::string>& 
     std::string line;
     for (size_t i = 0; i < row.size(); ++i) {
       bool number = std::find(numbers.begin(), numbers.end(), heading[i]) != numbers.end();
-      std::string pad(width[i] - row[i].size(), ' ');
-      line += (i > 0 ? "  " : "") + (number ? pad + row[i] : row[i] + pad);
+      std::string cell = Printable(row[i]);
+      std::string pad(width[i] - cell.size(), ' ');
+      line += (i > 0 ? "  " : "") + (number ? pad + cell : cell + pad);
     }
     line.erase(line.find_last_not_of(' ') + 1);
     out += line + "\n";
   }
   return out;
-}
-
-std::string Printable(std::string text) {
-  auto control = [](unsigned char c) { return c < 0x20 || c == 0x7F; };
-  std::replace_if(text.begin(), text.end(), control, '?');
-  return text;
 }
 
 }  // namespace vlog::cli

@@ -4,6 +4,7 @@
 
 #include <string>
 #include <vector>
+#include "base/user_text.h"
 
 namespace vlog::cli {
 
@@ -12,9 +13,6 @@ using Row = std::vector<std::string>;
 // A line for each row, the first one a heading; columns whose heading is in `numbers` stand right.
 // REQUIRES: all rows have as many fields as the first.
 std::string Table(const std::vector<Row>& rows, const std::vector<std::string>& numbers);
-
-// Free text of others: a control character must not reach the terminal.
-std::string Printable(std::string text);
 
 }  // namespace vlog::cli
 

@@ -2,10 +2,14 @@
 #include <CLI/CLI.hpp>
 #include <cstdio>
 #include <cstdlib>
-#include <fstream>
 
+#include "absl/strings/ascii.h"
+#include "absl/strings/str_split.h"
+#include "base/user_text.h"
 #include "client/home.h"
 #include "embedded/home.h"
+#include "env/real/text_file.h"
+#include "kv/request.h"
 #include "process_use.h"
 #include "program.h"
 
@@ -77,7 +81,8 @@ struct Arguments {
 };
 
 int Complain(const std::string& what) {
-  std::fprintf(stderr, "vlog-kv: %s\n  'vlog-kv --help' shows how to begin\n", what.c_str());
+  std::fprintf(stderr, "vlog-kv: %s\n  'vlog-kv --help' shows how to begin\n",
+               PrintableLines(what).c_str());
   return kUsage;
 }
 
@@ -107,14 +112,19 @@ StatusOr<std::string> Password(const std::string& file_name) {
     const char* given = std::getenv("VLOG_KV_PASSWORD");
     return std::string(given == nullptr ? "" : given);
   }
-  std::ifstream file(file_name);
-  std::string line;
-  std::getline(file, line);
-  if (line.ends_with('\r')) line.pop_back();
-  if (line.empty()) {
-    return absl::InvalidArgumentError(file_name + " has no password in its first line");
+  StatusOr<std::string> text = env::ReadUserFile(file_name, /*most_mib=*/1);
+  VLOG_RETURN_IF_ERROR(text);
+  for (absl::string_view piece : absl::StrSplit(*text, absl::ByAnyChar("\r\n"))) {
+    std::string line(piece);
+    if (line.find_first_not_of(" \t") == line.npos) continue;
+    Status fits = CheckLength("the password in " + file_name, line, kv::kStrangerLimits.word_bytes);
+    VLOG_RETURN_IF_ERROR(fits);
+    if (absl::StripAsciiWhitespace(piece) != piece) {
+      std::fputs("vlog-kv: warning: the spaces around the password are part of it\n", stderr);
+    }
+    return line;
   }
-  return line;
+  return absl::InvalidArgumentError(file_name + " has no password in it");
 }
 
 std::unique_ptr<blocking::LogHome> Home(const Arguments& arguments) {
@@ -130,6 +140,7 @@ std::unique_ptr<blocking::LogHome> Home(const Arguments& arguments) {
 }
 
 int Main(int argc, char** argv) {
+  if (Status fits = CheckArgumentLengths(argc, argv); !fits.ok()) return Complain(Message(fits));
   CLI::App app;
   Arguments arguments;
   Declare(&app, &arguments);

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "async/task_group.h"
+#include "base/user_text.h"
 #include "crash_report.h"
 #include "env/real/real_env.h"
 #include "stop_signals/stop_signals.h"
@@ -19,7 +20,9 @@ constexpr Duration kLook = std::chrono::seconds(1);
 constexpr Duration kStopLimit = std::chrono::seconds(10);
 constexpr Duration kUnwindLimit = std::chrono::milliseconds(500);
 
-void Say(const std::string& what) { std::fprintf(stderr, "vlog-kv: %s\n", what.c_str()); }
+void Say(const std::string& what) {
+  std::fprintf(stderr, "vlog-kv: %s\n", PrintableLines(what).c_str());
+}
 
 class Program {
  public:

@@ -6,6 +6,7 @@
 #include <cstdio>
 #include <string>
 
+#include "base/user_text.h"
 #include "help/layout.h"
 #include "lab/arguments.h"
 #include "vlog_sim/runner.h"
@@ -22,7 +23,7 @@ using vlog::tools::ScenarioRunner;
 using vlog::tools::SimRun;
 
 int Refuse(const std::string& why) {
-  std::fprintf(stderr, "vlog-sim: %s\n", why.c_str());
+  std::fprintf(stderr, "vlog-sim: %s\n", vlog::PrintableLines(why).c_str());
   return 2;
 }
 
@@ -94,6 +95,8 @@ int main(int argc, char** argv) {
   app.footer(
       "Examples:\n  vlog-sim race.vlog --seeds 100\n  vlog-sim --seeds 200\n"
       "  vlog-sim --scenario crashes --seed 17 --trace");
+  vlog::Status fits = vlog::CheckArgumentLengths(argc, argv);
+  if (!fits.ok()) return Refuse(vlog::Message(fits));
   try {
     app.parse(argc, argv);
   } catch (const CLI::ParseError& error) {

@@ -2,17 +2,17 @@
 #include <CLI/CLI.hpp>
 #include <algorithm>
 #include <cstdio>
-#include <fstream>
 #include <optional>
-#include <sstream>
 
-#include "certificates.h"
+#include "base/user_text.h"
+#include "env/real/text_file.h"
 #include "program.h"
 #include "recovery.h"
 #include "server/config.h"
 #include "server/config/keys.h"
 #include "server/config/values.h"
 #include "server/kinds.h"
+#include "server/node.h"
 
 extern char** environ;
 
@@ -79,7 +79,7 @@ struct Arguments {
 };
 
 int Complain(const std::string& what) {
-  std::fprintf(stderr, "vlogd: %s\n", what.c_str());
+  std::fprintf(stderr, "vlogd: %s\n", PrintableLines(what).c_str());
   return kUsage;
 }
 
@@ -120,14 +120,10 @@ StatusOr<server::LoadedConfig> Load(const Arguments& arguments) {
   input.environment = Environment();
   for (const auto& kind : server::HostableKinds()) input.kinds.push_back(kind->name());
   if (!arguments.config_file.empty()) {
-    std::ifstream file(arguments.config_file);
-    std::ostringstream text;
-    text << file.rdbuf();
-    if (!file) {
-      return absl::InvalidArgumentError("cannot read the configuration " + arguments.config_file);
-    }
+    StatusOr<std::string> text = env::ReadUserFile(arguments.config_file, /*most_mib=*/1);
+    if (!text.ok()) return Annotate(text.status(), "--config");
     input.file_name = arguments.config_file;
-    input.file_text = text.str();
+    input.file_text = *std::move(text);
   }
   return server::LoadNodeConfig(input);
 }
@@ -162,7 +158,7 @@ int Run(const Arguments& arguments) {
   }
   if (arguments.check_config) {
     server::LoadedConfig checked = *loaded;
-    Status usable = OpenCertificates(&checked).status();
+    Status usable = server::CheckCertificates(&checked.config, &checked.warnings);
     if (!usable.ok()) checked.warnings.push_back("the node will not start: " + Message(usable));
     for (const std::string& warning : checked.warnings) Complain("warning: " + warning);
     std::printf("%s", server::EffectiveConfigText(*loaded).c_str());
@@ -199,6 +195,7 @@ std::string UnknownFlag(const CLI::App& app) {
 }
 
 int Main(int argc, char** argv) {
+  if (Status fits = CheckArgumentLengths(argc, argv); !fits.ok()) return Complain(Message(fits));
   CLI::App app;
   app.name("vlogd");
   Arguments arguments;

@@ -1,7 +1,5 @@
 #include "program.h"
 
-#include <unistd.h>
-
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/signal_set.hpp>
 #include <csignal>
@@ -9,23 +7,19 @@
 #include <cstdlib>
 #include <functional>
 #include <memory>
-#include <optional>
 
 #include "async/task_group.h"
 #include "backup/restore.h"
-#include "certificates.h"
+#include "base/user_text.h"
 #include "client/kinds.h"
-#include "env/real/http/http_server.h"
+#include "env/real/process_stats.h"
 #include "env/real/real_env.h"
-#include "file_limit.h"
-#include "http_pages.h"
 #include "notify.h"
 #include "server/config/values.h"
 #include "server/kinds.h"
 #include "server/log.h"
 #include "server/node.h"
 #include "server/node_identity.h"
-#include "server/tls_watch.h"
 #include "stop_signals/stop_signals.h"
 
 namespace vlog::vlogd {
@@ -37,7 +31,6 @@ constexpr Duration kStopPatience = std::chrono::seconds(5);
 constexpr Duration kStopLimit = std::chrono::seconds(20);
 // For what unwinds after the node has stopped.
 constexpr Duration kUnwindLimit = std::chrono::milliseconds(500);
-constexpr Duration kCertificateWatch = std::chrono::minutes(1);
 
 using Reload = std::function<StatusOr<server::LoadedConfig>()>;
 
@@ -52,14 +45,12 @@ server::Logger NewLogger(const server::NodeConfig& config, env::Env& env) {
 // One run of the node, on the loop.
 class Program {
  public:
-  Program(const server::LoadedConfig& loaded, std::shared_ptr<env::TlsSecurity> security,
-          Reload reload, boost::asio::io_context& loop)
+  Program(const server::LoadedConfig& loaded, Reload reload, boost::asio::io_context& loop)
       : config_(loaded.config),
         reload_(std::move(reload)),
         loop_(loop),
-        env_(env::NewRealEnv(loop.get_executor(), config_.node.data_dir, security)),
+        env_(env::NewRealEnv(loop.get_executor(), config_.node.data_dir)),
         log_(NewLogger(config_, *env_)),
-        security_(std::move(security)),
         hang_up_(loop, SIGHUP),
         changed_(env_->scheduler()),
         tasks_(env_->scheduler()),
@@ -67,12 +58,9 @@ class Program {
     for (const std::string& warning : loaded.warnings) {
       log_.Warning("the configuration is unusual", {{"what", warning}});
     }
-    if (security_ != nullptr) watch_.emplace(security_, log_.Component("tls"));
   }
 
   ExitCode Run() {
-    // While nothing else runs, for a lookup of its name may take long.
-    if (!config_.network.http.empty()) http_at_ = env::HttpServer::LookUp(config_.network.http);
     async::SpawnRoot(loop_.get_executor(), Main());
     while (!done_) loop_.run_one();
     // Every wait ends, and what it belonged to is freed, while the loop still runs.
@@ -99,26 +87,12 @@ class Program {
 
   // Also whoever moves log files away sends it, and a terminal that closes.
   void OnHangUp() {
-    if (!watch_) return;
-    StatusOr<server::LoadedConfig> fresh = reload_();
-    if (fresh.ok()) {
-      watch_->SetMode(server::ParseTlsMode(fresh->config.tls.mode));
-    } else {
-      log_.Warning("the configuration cannot be read again", {{"reason", fresh.status()}});
-    }
-    watch_->Look(true);
-  }
-
-  void LookAtCertificates() {
-    watch_->Look(false);
-    Instant next = env_->scheduler().Now() + kCertificateWatch;
-    env_->scheduler().StartTimer(next, [this] { LookAtCertificates(); });
+    if (node_ != nullptr) node_->Reload(reload_());
   }
 
   Task<void> Main() {
-    AwaitHangUp();
-    if (watch_) LookAtCertificates();
     Status started = co_await Start();
+    AwaitHangUp();  // one that came during the start was queued
     if (!started.ok()) {
       log_.Error("cannot start", {{"reason", started}});
       exit_code_ = kFailed;
@@ -128,7 +102,6 @@ class Program {
       if (!waited.ok()) break;
     }
     if (node_ != nullptr) co_await Stop();
-    http_.reset();
     node_.reset();
     hang_up_.cancel();
     done_ = true;
@@ -140,49 +113,16 @@ class Program {
     options.kinds = server::HostableKinds();
     options.client_kinds = client::RegisterKinds;
     options.version = VLOG_VERSION;
-    if (watch_) options.tls = [this] { return watch_->status(); };
+    options.needs_default_http = true;
     StatusOr<std::unique_ptr<server::Node>> node =
         co_await server::Node::Start(*env_, std::move(options), log_);
     VLOG_CO_RETURN_IF_ERROR(node);
     node_ = *std::move(node);
     tasks_.Spawn(WatchFailure());
-    Status served = ServePages();
-    VLOG_CO_RETURN_IF_ERROR(served);
     // Not only once it has joined: the other nodes may still have to be started.
     NotifyReady();
     tasks_.Spawn(TellReady());
     co_return absl::OkStatus();
-  }
-
-  Status ServePages() {
-    if (config_.network.http.empty()) return absl::OkStatus();
-    env::HttpServerOptions options;
-    options.max_connections = config_.limits.http_connections;
-    options.idle_timeout = config_.timeouts.http_idle;
-    std::string setting = "network.http = " + config_.network.http;
-    if (!http_at_.ok()) return Annotate(http_at_.status(), setting);
-    ProtectPages(&options);
-    StatusOr<std::unique_ptr<env::HttpServer>> http =
-        env::HttpServer::Listen(loop_.get_executor(), *http_at_, options);
-    if (!http.ok()) return Annotate(http.status(), setting);
-    http_ = *std::move(http);
-    RoutePages(*http_, *node_, config_.network.http_open);
-    log_.Info("serves pages", {{"http", http_->address()}});
-    return absl::OkStatus();
-  }
-
-  // Where there are certificates. What only this machine reaches stays plain, and is safe from
-  // pages of strangers by the name that they have to call it by.
-  void ProtectPages(env::HttpServerOptions* options) {
-    if (security_ == nullptr) return;
-    StatusOr<env::Address> at = server::ParseAddress(*http_at_);
-    if (!at.ok() || !server::IsLoopback(*at)) {
-      options->security = security_;
-      return;
-    }
-    char host[256] = "";
-    ::gethostname(host, sizeof host - 1);
-    options->hosts = {host, server::ParseAddress(config_.network.http)->host};
   }
 
   Task<void> TellReady() {
@@ -190,13 +130,12 @@ class Program {
     if (!joined.ok()) co_return;
     server::NodeStatus status = node_->status();
     std::string cluster = server::HexIdText(status.identity.cluster.value());
-    std::string http = http_ == nullptr ? "" : http_->address();
     log_.Info("ready", {{"node", status.identity.node},
                         {"cluster", cluster},
                         {"boot", status.identity.incarnation},
                         {"listen", status.listen},
                         {"advertise", status.advertise},
-                        {"http", http}});
+                        {"http", node_->http_address()}});
   }
 
   Task<void> WatchFailure() {
@@ -222,15 +161,11 @@ class Program {
   boost::asio::io_context& loop_;
   std::unique_ptr<env::Env> env_;
   server::Logger log_;
-  const std::shared_ptr<env::TlsSecurity> security_;  // null without tls.dir
-  std::optional<server::TlsWatch> watch_;             // the same
   boost::asio::signal_set hang_up_;
   async::Event changed_;
   async::TaskGroup tasks_;
   tools::GracefulStop signals_;
   std::unique_ptr<server::Node> node_;
-  StatusOr<std::string> http_at_ = std::string();  // network.http, looked up
-  std::unique_ptr<env::HttpServer> http_;
   bool stop_ = false;
   Status failure_;
   bool done_ = false;
@@ -238,7 +173,7 @@ class Program {
 };
 
 ExitCode Complain(const Status& why, ExitCode code = kFailed) {
-  std::fprintf(stderr, "vlogd: %s\n", Message(why).c_str());
+  std::fprintf(stderr, "vlogd: %s\n", PrintableLines(Message(why)).c_str());
   return code;
 }
 
@@ -252,24 +187,23 @@ Task<void> Format(Task<StatusOr<server::NodeIdentity>> formatting,
 ExitCode RunNode(server::LoadedConfig loaded, Reload reload) {
   // Until the loop takes it: it is no reason to stop.
   std::signal(SIGHUP, SIG_IGN);
-  FitFileLimit(&loaded);
-  StatusOr<std::shared_ptr<env::TlsSecurity>> security = OpenCertificates(&loaded);
-  if (!security.ok()) return Complain(security.status(), kUsage);
+  env::RaiseOpenFileLimit();
+  // The node checks them too, but a supervisor tells this mistake by the exit status.
+  server::LoadedConfig checked = loaded;
+  Status usable = server::CheckCertificates(&checked.config, &checked.warnings);
+  if (!usable.ok()) return Complain(usable, kUsage);
   boost::asio::io_context loop(1);
-  Program program(loaded, *std::move(security), std::move(reload), loop);
+  Program program(loaded, std::move(reload), loop);
   return program.Run();
 }
 
 ExitCode FormatNode(server::LoadedConfig loaded, const std::string& backup) {
-  StatusOr<std::shared_ptr<env::TlsSecurity>> security = OpenCertificates(&loaded);
-  if (!security.ok()) return Complain(security.status(), kUsage);
+  Status usable = server::CheckCertificates(&loaded.config, &loaded.warnings);
+  if (!usable.ok()) return Complain(usable, kUsage);
   const server::NodeConfig& config = loaded.config;
   boost::asio::io_context loop(1);
   std::unique_ptr<env::Env> env = env::NewRealEnv(loop.get_executor(), config.node.data_dir);
-  server::FormatRequest request;
-  request.node = config.node.id;
-  request.cluster_name = config.cluster.name;
-  request.cluster = server::ConfiguredCluster(config);
+  server::FormatRequest request = server::FormatRequestOf(config);
   bool is_new = !request.cluster.has_value();
   Status none = absl::UnknownError("not formatted");
   auto result = std::make_shared<StatusOr<server::NodeIdentity>>(none);

@@ -1,13 +1,10 @@
 #include "env/real/disk_thread.h"
 
-#include <pthread.h>
-#include <signal.h>
+#include "env/real/quiet_thread.h"
 
 namespace vlog::env {
 
-DiskThread::DiskThread(const char* name) : thread_([this] { Run(); }) {
-  pthread_setname_np(thread_.native_handle(), name);
-}
+DiskThread::DiskThread(const char* name) : thread_(StartQuietThread(name, [this] { Run(); })) {}
 
 DiskThread::~DiskThread() {
   {
@@ -27,11 +24,7 @@ void DiskThread::Submit(async::Work work) {
 }
 
 void DiskThread::Run() {
-  // A file that may not grow any further fails the write instead, whatever the program has set up.
-  sigset_t too_large;
-  sigemptyset(&too_large);
-  sigaddset(&too_large, SIGXFSZ);
-  pthread_sigmask(SIG_BLOCK, &too_large, nullptr);
+  // SIGXFSZ is blocked, so a file that may not grow any further fails the write instead.
   std::unique_lock lock(mutex_);
   for (;;) {
     wake_.wait(lock, [this] { return closing_ || !queue_.empty(); });

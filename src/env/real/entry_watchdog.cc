@@ -1,17 +1,15 @@
 #include "env/real/entry_watchdog.h"
 
-#include <pthread.h>
-
 #include <chrono>
 #include <cinttypes>
 #include <condition_variable>
-#include <csignal>
 #include <cstdio>
 #include <cstdlib>
 #include <mutex>
 #include <string_view>
 #include <thread>
 #include <utility>
+#include "env/real/quiet_thread.h"
 
 namespace vlog::env {
 namespace {
@@ -20,7 +18,8 @@ constexpr int kSecondsUntilHung = 10;
 
 class EntryWatchdog final : public StepWatch {
  public:
-  explicit EntryWatchdog(std::string log) : log_(std::move(log)), thread_([this] { Watch(); }) {
+  explicit EntryWatchdog(std::string log)
+      : log_(std::move(log)), thread_(StartQuietThread("vlog-watchdog", [this] { Watch(); })) {
     const char* trace = std::getenv("VLOG_SMR_TRACE");  // NOLINT(concurrency-mt-unsafe)
     if (trace != nullptr && std::string_view(trace) == "1") TraceSteps();
   }
@@ -39,9 +38,6 @@ class EntryWatchdog final : public StepWatch {
   }
 
   void Watch() {
-    sigset_t all;
-    sigfillset(&all);
-    pthread_sigmask(SIG_BLOCK, &all, nullptr);
     std::unique_lock lock(mutex_);
     uint64_t seen = kIdle;
     int seconds = 0;

@@ -1,11 +1,10 @@
 #include "env/real/handshakes.h"
 
-#include <pthread.h>
-
 #include <boost/asio/post.hpp>
 #include <boost/asio/prefer.hpp>
 #include <memory>
 #include <utility>
+#include "env/real/quiet_thread.h"
 
 namespace vlog::env {
 
@@ -13,10 +12,7 @@ void Handshakes::Start(Step step, async::Work work, const boost::asio::any_io_ex
                        async::Work ended) {
   std::lock_guard lock(mutex_);
   if (closed_) return;
-  if (!thread_.joinable()) {
-    thread_ = std::thread([this] { Run(); });
-    pthread_setname_np(thread_.native_handle(), "vlog-handshake");
-  }
+  if (!thread_.joinable()) thread_ = StartQuietThread("vlog-handshake", [this] { Run(); });
   auto tracked = boost::asio::prefer(executor, boost::asio::execution::outstanding_work.tracked);
   Job job{std::move(work), std::move(ended), std::move(tracked)};
   jobs_[static_cast<size_t>(step)].push_back(std::move(job));

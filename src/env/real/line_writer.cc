@@ -2,17 +2,16 @@
 
 #include <fcntl.h>
 #include <poll.h>
-#include <pthread.h>
 #include <unistd.h>
 
 #include <cerrno>
 #include <condition_variable>
-#include <csignal>
 #include <deque>
 #include <mutex>
 #include <string>
 #include <thread>
 #include <utility>
+#include "env/real/quiet_thread.h"
 
 namespace vlog::env {
 namespace {
@@ -31,13 +30,6 @@ bool WriteWhole(int descriptor, std::string_view line) {
     }
   }
   return true;
-}
-
-// Signals are for the threads that expect them; a broken pipe is an error of write() here.
-void BlockSignals() {
-  sigset_t all;
-  ::sigfillset(&all);
-  ::pthread_sigmask(SIG_BLOCK, &all, nullptr);
 }
 
 }  // namespace
@@ -78,11 +70,8 @@ struct LineWriter::Queue {
 LineWriter::LineWriter(int descriptor, size_t max_waiting_bytes)
     : queue_(std::make_shared<Queue>(::fcntl(descriptor, F_DUPFD_CLOEXEC, STDERR_FILENO + 1),
                                      max_waiting_bytes)) {
-  std::thread([queue = queue_] {
-    BlockSignals();
-    ::pthread_setname_np(::pthread_self(), "vlog-log");
-    queue->Run();
-  }).detach();
+  // SIGPIPE is blocked there, so a broken pipe is an error of write().
+  StartQuietThread("vlog-log", [queue = queue_] { queue->Run(); }).detach();
 }
 
 LineWriter::~LineWriter() {

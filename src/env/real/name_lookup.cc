@@ -1,16 +1,15 @@
 #include "env/real/name_lookup.h"
 
 #include <netdb.h>
-#include <pthread.h>
 
 #include <algorithm>
 #include <boost/asio/executor_work_guard.hpp>
 #include <boost/asio/ip/tcp.hpp>
 #include <boost/asio/post.hpp>
-#include <csignal>
 #include <mutex>
 #include <system_error>
 #include <thread>
+#include "env/real/quiet_thread.h"
 
 namespace vlog::env {
 
@@ -84,15 +83,8 @@ void NameLookup::Ask(const std::string& host, Name& name) {
       if (home->lookup != nullptr) home->lookup->OnAnswer(host, std::move(answer));
     });
   };
-  auto run = [tell, host, ask = ask_] {
-    sigset_t all;
-    ::sigfillset(&all);
-    ::pthread_sigmask(SIG_BLOCK, &all, nullptr);
-    ::pthread_setname_np(::pthread_self(), "vlog-names");
-    tell(ask(host));
-  };
   try {
-    std::thread(std::move(run)).detach();
+    StartQuietThread("vlog-names", [tell, host, ask = ask_] { tell(ask(host)); }).detach();
   } catch (const std::system_error& error) {
     tell(DisconnectError(Disconnect::kUnreachable,
                          "no thread to look up " + host + ": " + error.what()));

@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "env/real/entry_watchdog.h"
+#include "env/real/quiet_thread.h"
 #include "env/real/real_disk.h"
 #include "env/real/real_network.h"
 #include "env/real/real_worker.h"
@@ -159,7 +160,7 @@ struct LoopThread::Loop {
   boost::asio::io_context context{1};
   boost::asio::executor_work_guard<boost::asio::io_context::executor_type> guard =
       boost::asio::make_work_guard(context);
-  std::thread thread{[this] { context.run(); }};
+  std::thread thread = StartQuietThread("vlog-loop", [this] { context.run(); });
 };
 
 LoopThread::LoopThread() : loop_(std::make_unique<Loop>()) {}

@@ -132,6 +132,19 @@ std::shared_ptr<const Certificate> RealNetwork::certificate() const {
   return protection == nullptr ? nullptr : protection->security->certificate();
 }
 
+void RealNetwork::Protect(std::shared_ptr<Security> security) {
+  if (protection_ != nullptr) protection_->handshakes.Close();
+  protection_ = std::make_shared<Protection>(std::move(security));
+}
+
+Status RealNetwork::Admits(const Certificate& peer) {
+  return protection_ == nullptr ? absl::OkStatus() : protection_->security->Admits(peer);
+}
+
+void RealNetwork::SetNodeGrace(Duration grace) {
+  if (protection_ != nullptr) protection_->security->SetNodeGrace(grace);
+}
+
 bool RealNetwork::allows_plain() const {
   return protection_ == nullptr || protection_->security->mode() != Security::Mode::kRequired;
 }
@@ -170,6 +183,13 @@ Task<StatusOr<std::shared_ptr<Connection>>> RealNetwork::Connect(Address to, Ins
     if (!plainly) co_return shaken;
     protection = nullptr;
   }
+}
+
+Task<StatusOr<Address>> RealNetwork::Resolve(Address address) {
+  StatusOr<IpAddresses> found = co_await names_.Find(address.host, Instant::Max());
+  VLOG_CO_RETURN_IF_ERROR(found);
+  address.host = found->front().to_string();
+  co_return std::move(address);
 }
 
 Task<StatusOr<std::shared_ptr<Listener>>> RealNetwork::Listen(Address at) {

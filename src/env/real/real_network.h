@@ -22,13 +22,21 @@ class RealNetwork final : public Network {
   Task<StatusOr<std::shared_ptr<Listener>>> Listen(Address at) override;
   std::shared_ptr<const Certificate> certificate() const override;
   bool allows_plain() const override;
+  Status Admits(const Certificate& peer) override;
+  void SetNodeGrace(Duration grace) override;
+  RealNetwork* real() override { return this; }
+
+  // The address with its host name replaced by the first IP address that it has.
+  Task<StatusOr<Address>> Resolve(Address address);
+  // Protects the listeners and connections that are created from now on.
+  void Protect(std::shared_ptr<Security> security);
 
   static constexpr Duration kHandshakeTime = std::chrono::seconds(3);
 
  private:
   async::Scheduler& scheduler_;
   NameLookup names_;
-  const std::shared_ptr<Protection> protection_;  // null: none
+  std::shared_ptr<Protection> protection_;  // null: none
 };
 
 }  // namespace vlog::env

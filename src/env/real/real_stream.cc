@@ -11,6 +11,7 @@
 #include <boost/asio/post.hpp>
 #include <cerrno>
 #include <utility>
+#include "env/real/sockets.h"
 
 namespace vlog::env {
 namespace {
@@ -326,6 +327,7 @@ void RealStream::Close() {
 
 void RealStream::BeginLinger() {
   if (std::exchange(lingering_, true)) return;
+  if (session_ != nullptr && settled_) SendIfRoom(socket_.native_handle(), session_->Farewell());
   ErrorCode ignored;
   socket_.shutdown(Socket::shutdown_send, ignored);
   // A socket that is closed with unread bytes resets the stream, and the peer would lose what was

@@ -57,6 +57,8 @@ class SecureSession {
   // Encrypts behind what `out` holds. REQUIRES: no more than SealedBytes::kMostPlain since it was
   // cleared.
   virtual Status Seal(std::string_view plain, SealedBytes* out) = 0;
+  // The bytes that tell the peer that nothing more is sent (close_notify).
+  virtual std::string Farewell() = 0;
 };
 
 // Of one process. Thread rule: the executor of the network; sessions as they say.
@@ -76,6 +78,9 @@ class Security {
   // For a browser, or another program that reads pages: it need not show a certificate, and speaks
   // HTTP/1.1. The verdict is about the certificate that it shows, or that it shows none.
   virtual std::unique_ptr<SecureSession> NewPageSession() = 0;
+  // As those of Network.
+  virtual Status Admits(const Certificate& peer) = 0;
+  virtual void SetNodeGrace(Duration grace) = 0;
   // Told by the network, for who asks later why nobody gets through: a peer was refused, or
   // refuses.
   virtual void Refused(const std::string& peer, const Status& why) = 0;

@@ -47,6 +47,12 @@ void AcceptSocket(Acceptor& acceptor, Done done) {
   });
 }
 
+// For last words that the peer can do without: never waits, and ignores errors.
+inline void SendIfRoom(int socket, const std::string& bytes) {
+  [[maybe_unused]] ssize_t sent =
+      ::send(socket, bytes.data(), bytes.size(), MSG_NOSIGNAL | MSG_DONTWAIT);
+}
+
 }  // namespace vlog::env
 
 #endif  // VLOG_ENV_REAL_SOCKETS_H_

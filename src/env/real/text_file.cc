@@ -4,6 +4,7 @@
 #include <cstdio>
 #include <cstring>
 #include <memory>
+#include "base/user_text.h"
 
 namespace vlog::env {
 namespace {
@@ -16,15 +17,34 @@ Status Failed(const std::string& path) {
   return absl::UnavailableError(path + ": " + std::strerror(errno));
 }
 
-}  // namespace
-
-StatusOr<std::string> ReadTextFile(const std::string& path) {
-  std::unique_ptr<std::FILE, Close> file(std::fopen(path.c_str(), "rb"));
+// Stops soon after `most` bytes.
+StatusOr<std::string> ReadAbout(const std::string& path, size_t most) {
+  std::unique_ptr<std::FILE, Close> file(std::fopen(path.c_str(), "rbe"));
   if (file == nullptr) return Failed(path);
   std::string text;
   char buffer[64 << 10];
-  while (size_t got = std::fread(buffer, 1, sizeof buffer, file.get())) text.append(buffer, got);
+  while (text.size() <= most) {
+    size_t got = std::fread(buffer, 1, sizeof buffer, file.get());
+    if (got == 0) break;
+    text.append(buffer, got);
+  }
   if (std::ferror(file.get()) != 0) return Failed(path);
+  return text;
+}
+
+}  // namespace
+
+StatusOr<std::string> ReadTextFile(const std::string& path) { return ReadAbout(path, SIZE_MAX); }
+
+StatusOr<std::string> ReadUserFile(const std::string& path, size_t most_mib) {
+  StatusOr<std::string> text = ReadAbout(path, most_mib << 20);
+  if (!text.ok()) return absl::InvalidArgumentError("cannot read " + Message(text.status()));
+  if (text->size() > most_mib << 20) {
+    return absl::InvalidArgumentError(path + " is larger than the limit of " +
+                                      std::to_string(most_mib) + " MiB");
+  }
+  Status stripped = StripByteOrderMark(path, &*text);
+  VLOG_RETURN_IF_ERROR(stripped);
   return text;
 }
 

@@ -49,6 +49,8 @@ std::string RefusalText(const Status& status) {
   std::string why = Message(status);
   if (absl::IsInvalidArgument(status)) return "ERR " + why;
   if (absl::IsResourceExhausted(status)) return "OOM the log takes no more: " + why;
+  if (absl::IsPermissionDenied(status)) return "NOPERM the log refuses this server: " + why;
+  if (absl::IsNotFound(status) || absl::IsDataLoss(status)) return "ERR not done: " + why;
   return "TRYAGAIN not done: " + why;
 }
 

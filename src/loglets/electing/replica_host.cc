@@ -105,6 +105,10 @@ void ReplicaHost::Serve(Verb verb, rpc::Request in, rpc::Responder respond) {
   StatusOr<ReplicaRequest> request = DecodeRequest(verb, in.header, std::move(in.payload));
   if (!request.ok()) return respond(request.status());
   if (Status may = in.Check(request->loglet.log); !may.ok()) return respond(may);
+  for (size_t i = 0; verb == kAppendVerb && i < request->batches.size(); ++i) {
+    Status fits = CheckRecordSizes(request->batches[i], context_.max_record_bytes);
+    if (!fits.ok()) return respond(fits);
+  }
   if (Status ready = Ready(); !ready.ok()) return respond(ready);
   // What replicas still tell each other lets the last appends end.
   bool refused = shared_->closing && verb != kPeerVerb;

@@ -102,6 +102,8 @@ void SequencerHost::Append(rpc::Request in, rpc::Responder respond) {
   StatusOr<SequencerRequest> request = DecodeAppend(in.header, in.payload);
   if (!request.ok()) return respond(request.status());
   if (Status may = in.Check(request->loglet.log); !may.ok()) return respond(may);
+  Status fits = CheckRecordSizes(request->batch, context_.max_record_bytes);
+  if (!fits.ok()) return respond(fits);
   size_t most = context_.journal.MaxEntryBytes() - kHostEntryOverhead;
   if (request->batch.body.size() > most) {
     return respond(

@@ -96,15 +96,14 @@ const AccessRule* FindRule(const AccessTable& table, std::string_view who, Right
 Status CheckRight(const AccessTable& table, const env::Certificate& who, Right right,
                   const std::string& log) {
   std::string name = env::NameOf(who);
-  if (IsRevoked(table, who.serial)) {
-    return absl::PermissionDeniedError("the certificate " + who.serial + " of " + name +
-                                       " was revoked: it needs a new one");
-  }
+  Status valid = CheckRevoked(table, who);
+  VLOG_RETURN_IF_ERROR(valid);
   if (who.kind != env::PeerKind::kClient) return absl::OkStatus();
   if (FindRule(table, name, right, log) != nullptr) return absl::OkStatus();
   std::string command = absl::StrCat("vlog access allow ", who.name, " ", ToString(right));
   if (log == rpc::kAllLogs) absl::StrAppend(&command, " '*'");
   if (log != rpc::kAllLogs && log != rpc::kCluster) absl::StrAppend(&command, " ", log);
+  if (right == Right::kRead) command += " (a writer needs append instead of read)";
   return absl::PermissionDeniedError(
       name + " has no right to this; an operator gives it with: " + command);
 }
@@ -117,8 +116,30 @@ AccessRate RateOf(const AccessTable& table, const std::string& who) {
 }
 
 bool IsRevoked(const AccessTable& table, const std::string& serial) {
-  return std::any_of(table.revoked.begin(), table.revoked.end(),
-                     [&serial](const Revoked& each) { return each.serial == serial; });
+  env::Certificate who;
+  who.serial = serial;
+  return !CheckRevoked(table, who).ok();
+}
+
+bool Revokes(const Revoked& entry, const env::Certificate& who) {
+  auto number = [](std::string_view serial) {
+    return serial.substr(std::min(serial.find_first_not_of('0'), serial.size()));
+  };
+  std::string_view text = entry.serial;
+  size_t at = text.find('@');
+  bool same = number(text.substr(0, at)) == number(who.serial);
+  if (at == text.npos) return same;
+  auto key = std::find(who.keys.rbegin(), who.keys.rend(), text.substr(at + 1));
+  bool own = key != who.keys.rend() && std::next(key) == who.keys.rend();
+  return own ? same : key != who.keys.rend();
+}
+
+Status CheckRevoked(const AccessTable& table, const env::Certificate& who) {
+  auto revokes = [&who](const Revoked& each) { return Revokes(each, who); };
+  if (std::none_of(table.revoked.begin(), table.revoked.end(), revokes)) return absl::OkStatus();
+  return absl::PermissionDeniedError("the certificate " + who.serial + " of " + env::NameOf(who) +
+                                     " was revoked: it needs a new one ('vlog cert client " +
+                                     env::NameOf(who) + " --replace')");
 }
 
 std::string RightsText(Rights rights) {

@@ -40,6 +40,8 @@ struct AccessRate {
 
 // A certificate that counts for nothing any more.
 struct Revoked {
+  // "SERIAL", in hexadecimal: every certificate with this serial, of whatever CA.
+  // "SERIAL@KEY": the one that also has this key hash, and all that a CA with this key vouches for.
   std::string serial;
   WallTime until;  // nobody would take it after that anyway
   friend bool operator==(const Revoked&, const Revoked&) = default;
@@ -85,6 +87,9 @@ Status CheckRight(const AccessTable& table, const env::Certificate& who, rpc::Ri
                   const std::string& log);
 AccessRate RateOf(const AccessTable& table, const std::string& who);
 bool IsRevoked(const AccessTable& table, const std::string& serial);
+bool Revokes(const Revoked& entry, const env::Certificate& who);
+// kPermissionDenied if an entry revokes it; says how to get a new one.
+Status CheckRevoked(const AccessTable& table, const env::Certificate& who);
 
 // "append,trim"; "none".
 std::string RightsText(Rights rights);

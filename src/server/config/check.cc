@@ -66,6 +66,14 @@ void ConfigLoader::CheckSizes() {
                                       ", less than limits.frame, " +
                                       ValueOf(config, "limits.frame"));
   }
+  // Chains, and the batches that replicas exchange, are not cut to a smaller size.
+  constexpr uint64_t kLeastFrame = 4 << 20;
+  if (config.limits.frame < kLeastFrame) {
+    loaded_.warnings.push_back("limits.frame is raised from " + ValueOf(config, "limits.frame") +
+                               " to 4MiB, which replication needs");
+    config.limits.frame = kLeastFrame;
+    loaded_.origins["limits.frame"] = "derived from its minimum";
+  }
 }
 
 void ConfigLoader::CheckKind(const std::vector<std::string>& kinds) {

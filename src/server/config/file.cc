@@ -25,6 +25,8 @@ namespace {
 
 constexpr char kPeers[] = "peers";
 constexpr size_t kMaxFileBytes = 1 << 20;
+// The parser recurses once for each part of a dotted key.
+constexpr int64_t kMaxDots = 8192;
 
 std::string TypeName(const toml::node& value) {
   switch (value.type()) {
@@ -216,6 +218,13 @@ void ConfigLoader::TakeFile(const std::string& name, std::string_view text) {
   file_name_ = name;
   ConfigFile file(*this, name);
   ConfigProblem where;
+  unparsed_ = true;
+  if (std::count(text.begin(), text.end(), '.') > kMaxDots) {
+    where.place = name;
+    Report(std::move(where),
+           absl::StrCat("has more than ", kMaxDots, " dots; a key has two parts"));
+    return;
+  }
   if (text.size() > kMaxFileBytes) {
     where.place = name;
     Report(std::move(where), absl::StrCat("is longer than ", kMaxFileBytes, " bytes"));
@@ -223,6 +232,7 @@ void ConfigLoader::TakeFile(const std::string& name, std::string_view text) {
   }
   try {
     file.Take(toml::parse(text, name));
+    unparsed_ = false;
   } catch (const toml::parse_error& error) {
     Report(file.At(error.source()), std::string(error.description()));
   } catch (const TomlAssertion&) {

@@ -1,6 +1,7 @@
 #include "server/config/keys.h"
 
 #include <chrono>
+#include "base/batch.h"
 
 namespace vlog::server {
 namespace {
@@ -120,7 +121,8 @@ std::vector<Row> TlsRows() {
       Optional(
           Name("tls.dir", "",
                "Directory containing ca.crt, node-ID.crt and node-ID.key, as created by 'vlog cert "
-               "make'. The node reloads changed files within a minute, or immediately on SIGHUP.",
+               "make', or ca.crt, tls.crt and tls.key, as in a Kubernetes secret. The node reloads "
+               "changed files within a minute, or immediately on SIGHUP.",
                VLOG_CONFIG_FIELD(tls.dir)),
           ConfigType::kPath),
       Optional(Choice({"off", "both", "required"},
@@ -133,9 +135,9 @@ std::vector<Row> TlsRows() {
                ConfigType::kChoice),
       Time(Duration(0), hours(8760),
            Name("tls.grace", "720h",
-                "How long nodes accept a peer's certificate after it expires. The expiry is logged "
-                "every hour. Clients grant no grace period and reject a node whose certificate has "
-                "expired.",
+                "How long nodes and clients accept a node's certificate after it expires. The "
+                "expiry is logged every hour. After this period the node is disconnected. Use the "
+                "same value on all nodes.",
                 VLOG_CONFIG_FIELD(tls.grace))),
   };
 }
@@ -162,14 +164,15 @@ std::vector<Row> SizeRows() {
                  "Default number of replicas that must fsync a record before it is acknowledged. 0 "
                  "means a majority.",
                  VLOG_CONFIG_FIELD(new_logs.write_quorum))),
-      Bytes(kKiB, 64 * kMiB,
+      Bytes(kKiB, kMostRecordBytes,
             Name("limits.record", "1MiB",
-                 "Record size used to validate storage.segment_size and limits.frame. The node "
-                 "does not enforce it on appends.",
+                 "Maximum size of a record. Clients read it from the nodes, so use the same value "
+                 "on all of them. State machines need at least 128KiB.",
                  VLOG_CONFIG_FIELD(limits.record))),
       Bytes(64 * kKiB, kGiB,
             Name("limits.frame", "8MiB",
-                 "Maximum size of a network message. Must be at least limits.record plus 64KiB.",
+                 "Maximum size of a network message. Must be at least limits.record plus 64KiB. A "
+                 "value below 4MiB is raised to that, which replication needs.",
                  VLOG_CONFIG_FIELD(limits.frame))),
       Bytes(kMiB, 64 * kGiB,
             Name("limits.in_flight", "256MiB",
@@ -233,7 +236,8 @@ std::vector<Row> OtherRows() {
                 "nodes are available.",
                 VLOG_CONFIG_FIELD(monitor.rehome_after))),
       Choice({"debug", "info", "warning", "error"},
-             Name("logging.level", "info", "Minimum severity of log messages.",
+             Name("logging.level", "info",
+                  "Minimum severity of log messages. Audit lines are always written.",
                   VLOG_CONFIG_FIELD(logging.level))),
       Choice({"logfmt", "json"}, Name("logging.format", "logfmt",
                                       "Format of the log messages written to standard error.",

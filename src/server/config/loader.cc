@@ -3,12 +3,16 @@
 #include <algorithm>
 
 #include "base/check.h"
+#include "base/user_text.h"
 #include "server/config/values.h"
 
 namespace vlog::server {
 
 void ConfigLoader::Report(ConfigProblem where, std::string text) {
-  where.text = std::move(text);
+  // The text may quote a huge key or value; the advice is at its end.
+  constexpr size_t kEnds = 250;
+  if (text.size() > 3 * kEnds) text.replace(kEnds, text.size() - 2 * kEnds, "...");
+  where.text = Printable(text);
   problems_.push_back(std::move(where));
 }
 
@@ -105,7 +109,7 @@ void ConfigLoader::FindMissing() {
 }
 
 StatusOr<LoadedConfig> ConfigLoader::Finish(const std::vector<std::string>& kinds) && {
-  FindMissing();
+  if (!unparsed_) FindMissing();
   if (problems_.empty()) {
     FillIn();
     CheckSizes();
@@ -124,6 +128,8 @@ StatusOr<LoadedConfig> ConfigLoader::Finish(const std::vector<std::string>& kind
   };
   std::stable_sort(problems_.begin(), problems_.end(), before);
   std::string message;
+  constexpr size_t kMostProblems = 50;
+  if (problems_.size() > kMostProblems) problems_.resize(kMostProblems);
   for (const ConfigProblem& problem : problems_) {
     message += (message.empty() ? "" : "\n") + problem.place + ": " + problem.text;
   }

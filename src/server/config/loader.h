@@ -51,6 +51,7 @@ class ConfigLoader {
   void DropOwnPeer();
 
   std::string file_name_;
+  bool unparsed_ = false;  // the file may set what seems to be missing
   LoadedConfig loaded_;
   std::vector<ConfigProblem> problems_;
 };

@@ -7,6 +7,7 @@
 
 #include "absl/strings/str_join.h"
 #include "env/real/temp_directory.h"
+#include "env/real/text_file.h"
 #include "scenario/parse.h"
 #include "stop_signals/stop_signals.h"
 #include "trace/messages.h"
@@ -301,7 +302,7 @@ Status ReadPlan(const GlobalArguments& global, Arguments* arguments) {
         "--plan and --messages need nodes that the bench starts itself: leave out --cluster");
   }
   if (arguments->plan.empty()) return absl::OkStatus();
-  StatusOr<std::string> text = report::ReadWholeFile(arguments->plan);
+  StatusOr<std::string> text = env::ReadUserFile(arguments->plan, scenario::kMostFileMib);
   VLOG_RETURN_IF_ERROR(text);
   Status taken = TakePlan(*text, arguments->plan, arguments);
   VLOG_RETURN_IF_ERROR(taken);

@@ -1,5 +1,6 @@
 #include "vlog/console/console.h"
 
+#include <random>
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_split.h"
 #include "vlog/console/template.h"
@@ -35,7 +36,9 @@ Console::Console(client::Cluster& cluster, std::string log, Options options)
       watch_(cluster, log),
       orders_(cluster, log, options_.own, options_.tell) {
   if (options_.allow.empty()) return;
-  key_ = absl::StrFormat("%016x%016x", cluster.env().RandomId(), cluster.env().RandomId());
+  // Not the Env's generator, whose other outputs are public and would predict it.
+  std::random_device device;
+  for (int i = 0; i < 4; ++i) key_ += absl::StrFormat("%08x", device());
 }
 
 StatusOr<std::unique_ptr<Console>> Console::Open(client::Cluster& cluster, std::string log,

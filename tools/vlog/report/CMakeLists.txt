@@ -17,5 +17,5 @@ endforeach()
 vlog_library(report
   SOURCES demo_run.cc page.cc run_file.cc shape.cc thin.cc trace_file.cc
           whole_file.cc ${page_sources}
-  DEPS vlog_base vlog_checker)  # the checker holds the code of Boost.JSON
+  DEPS vlog_env_real vlog_checker)  # the checker holds the code of Boost.JSON
 vlog_cold(vlog_report)

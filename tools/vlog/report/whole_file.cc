@@ -6,14 +6,12 @@
 #include <cerrno>
 #include <cstring>
 #include <filesystem>
+#include "env/real/text_file.h"
 
 namespace vlog::report {
 namespace {
 
 namespace fs = std::filesystem;
-
-constexpr size_t kMostBytes = 256 << 20;
-constexpr size_t kPiece = 1 << 20;
 
 Status WriteAndClose(int descriptor, std::string_view text, bool sync) {
   int error = 0;
@@ -30,26 +28,7 @@ Status WriteAndClose(int descriptor, std::string_view text, bool sync) {
 }  // namespace
 
 StatusOr<std::string> ReadWholeFile(const std::string& path) {
-  int descriptor = ::open(path.c_str(), O_RDONLY | O_CLOEXEC);
-  std::string text;
-  ssize_t got = descriptor < 0 ? -1 : 1;
-  while (got > 0 && text.size() <= kMostBytes) {
-    size_t size = text.size();
-    text.resize(size + kPiece);
-    do {
-      got = ::read(descriptor, text.data() + size, kPiece);
-    } while (got < 0 && errno == EINTR);
-    text.resize(size + static_cast<size_t>(got > 0 ? got : 0));
-  }
-  int error = errno;
-  if (descriptor >= 0) ::close(descriptor);
-  if (got < 0) {
-    return absl::InvalidArgumentError("cannot read " + path + ": " + std::strerror(error));
-  }
-  if (text.size() > kMostBytes) {
-    return absl::InvalidArgumentError(path + " has more than 256 MB, more than any run writes");
-  }
-  return text;
+  return env::ReadUserFile(path, /*most_mib=*/256);
 }
 
 Status WriteWholeFile(const std::string& path, std::string_view text) {

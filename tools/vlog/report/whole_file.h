@@ -9,7 +9,7 @@
 
 namespace vlog::report {
 
-// kInvalidArgument: it cannot be read, or has more than 256 MB; says why.
+// kInvalidArgument: it cannot be read, or has more than 256 MiB; says why.
 StatusOr<std::string> ReadWholeFile(const std::string& path);
 
 // Whoever opens `path` finds what was there before, or all of `text`, also after a crash. A link is

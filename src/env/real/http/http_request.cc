@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <boost/asio/ip/address.hpp>
 
+#include "absl/strings/match.h"
 #include "env/network.h"
 
 namespace vlog::env {
@@ -23,8 +24,8 @@ bool IsKnownHost(const std::string& host, const std::vector<std::string>& known)
   boost::system::error_code no_address;
   boost::asio::ip::make_address(name, no_address);
   // A page of a stranger can give his own name this machine's address, not the address his name.
-  return !no_address || name == "localhost" ||
-         std::find(known.begin(), known.end(), name) != known.end();
+  auto same = [&name](const std::string& each) { return absl::EqualsIgnoreCase(name, each); };
+  return !no_address || same("localhost") || std::any_of(known.begin(), known.end(), same);
 }
 
 }  // namespace vlog::env

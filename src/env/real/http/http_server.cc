@@ -151,6 +151,8 @@ class HttpServer::Impl::Session : public std::enable_shared_from_this<Session> {
     request_.host = std::string(header[http::field::host]);
     request_.secure = stream_.secure();
     request_.who = stream_.peer();
+    ErrorCode gone;
+    request_.remote = stream_.tcp().socket().remote_endpoint(gone).address().to_string();
     bool readable = header.method() == http::verb::get || header.method() == http::verb::head;
     bool post = header.method() == http::verb::post && server_->posts().count(request_.path) > 0;
     if (!readable && !post) {
@@ -239,9 +241,8 @@ class HttpServer::Impl::Session : public std::enable_shared_from_this<Session> {
   }
 
   void Close() {
-    ErrorCode ignored;
-    stream_.tcp().socket().shutdown(tcp::socket::shutdown_send, ignored);
-    if (!refused_ || ignored) return;
+    ErrorCode failed = stream_.Shutdown();
+    if (!refused_ || failed) return;
     stream_.tcp().expires_after(kDrainTime);
     Drain();
   }

@@ -48,6 +48,7 @@ struct HttpRequest {
   // Only of a POST.
   std::string content_type = {};
   std::string body = {};
+  std::string remote = {};  // the client's IP address
 };
 
 struct HttpResponse {

@@ -4,6 +4,7 @@
 #include <boost/asio/post.hpp>
 #include <boost/asio/write.hpp>
 #include <utility>
+#include "env/real/sockets.h"
 
 namespace vlog::env {
 namespace {
@@ -29,6 +30,18 @@ void HttpStream::Begin(Done done) {
   bool protects = security_ != nullptr && security_->mode() != Security::Mode::kOff;
   if (!protects) return done(ErrorCode(), 0);
   Receive(&HttpStream::Meet, std::move(done));
+}
+
+std::shared_ptr<const Certificate> HttpStream::peer() const {
+  std::shared_ptr<const Certificate> proven = secure() ? session_->peer() : nullptr;
+  return proven != nullptr && security_->Admits(*proven).ok() ? proven : nullptr;
+}
+
+HttpStream::ErrorCode HttpStream::Shutdown() {
+  if (secure()) SendIfRoom(tcp_.socket().native_handle(), session_->Farewell());
+  ErrorCode error;
+  tcp_.socket().shutdown(boost::asio::ip::tcp::socket::shutdown_send, error);
+  return error;
 }
 
 void HttpStream::Meet(Done done) {

@@ -33,8 +33,10 @@ class HttpStream {
   void Begin(Done done);
   bool secure() const { return session_ != nullptr; }
   // Who has proven to be somebody; null: anybody.
-  std::shared_ptr<const Certificate> peer() const { return secure() ? session_->peer() : nullptr; }
+  std::shared_ptr<const Certificate> peer() const;
 
+  // Ends the sending half of the connection.
+  ErrorCode Shutdown();
   // For its time limits and its end.
   boost::beast::tcp_stream& tcp() { return tcp_; }
   executor_type get_executor() { return tcp_.get_executor(); }

@@ -5,6 +5,7 @@
 
 #include <algorithm>
 
+#include "env/real/tls/tls_folder.h"
 #include "env/real/tls/tls_session.h"
 
 namespace vlog::env {
@@ -37,6 +38,23 @@ std::string FlawText(int error, const X509* certificate) {
   }
 }
 
+// Dates are judged by env/trust.h, which knows the grace of nodes. OpenSSL still needs the time, to
+// prefer a valid issuer to an expired one.
+int ForgiveDates(int fine, X509_STORE_CTX* store) {
+  int error = X509_STORE_CTX_get_error(store);
+  if (error != X509_V_ERR_CERT_HAS_EXPIRED && error != X509_V_ERR_CERT_NOT_YET_VALID) return fine;
+  X509_STORE_CTX_set_error(store, X509_V_OK);
+  return 1;
+}
+
+// Whether `later` renews `earlier`: the same name and key, and it lasts longer.
+bool Supersedes(const X509* later, const X509* earlier) {
+  Presented is = Describe(later);
+  Presented was = Describe(earlier);
+  return is.keys == was.keys && is.ends > was.ends && is.begins <= SystemTime() &&
+         X509_subject_name_cmp(later, earlier) == 0;
+}
+
 SslContextPtr NewSslContext() {
   SslContextPtr ssl(SSL_CTX_new(TLS_method()));
   SSL_CTX_set_min_proto_version(ssl.get(), TLS1_3_VERSION);
@@ -47,16 +65,16 @@ SslContextPtr NewSslContext() {
   SSL_CTX_set_num_tickets(ssl.get(), 0);
   SSL_CTX_set_session_cache_mode(ssl.get(), SSL_SESS_CACHE_OFF);
   SSL_CTX_set_mode(ssl.get(), SSL_MODE_RELEASE_BUFFERS | SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER);
-  // Dates are judged by env/trust.h, which knows the grace of nodes.
-  X509_VERIFY_PARAM_set_flags(SSL_CTX_get0_param(ssl.get()),
-                              X509_V_FLAG_NO_CHECK_TIME | X509_V_FLAG_PARTIAL_CHAIN);
+  X509_VERIFY_PARAM_set_flags(SSL_CTX_get0_param(ssl.get()), X509_V_FLAG_PARTIAL_CHAIN);
   PrepareSessions(ssl.get());
   return ssl;
 }
 
 }  // namespace
 
-Presented CheckChain(X509_STORE_CTX* store) {
+Presented CheckChain(X509_STORE_CTX* store, WallTime now) {
+  X509_STORE_CTX_set_time(store, 0, static_cast<time_t>(now.unix_millis / 1000));
+  X509_STORE_CTX_set_verify_cb(store, ForgiveDates);
   bool known = X509_verify_cert(store) == 1;
   ERR_clear_error();
   const X509* certificate = X509_STORE_CTX_get0_cert(store);
@@ -70,6 +88,7 @@ Presented CheckChain(X509_STORE_CTX* store) {
     Presented above = Describe(sk_X509_value(chain, i));
     shown.begins = std::max(shown.begins, above.begins);
     shown.ends = std::min(shown.ends, above.ends);
+    shown.keys.push_back(above.keys.front());
   }
   return shown;
 }
@@ -81,6 +100,11 @@ StatusOr<std::shared_ptr<const TlsContext>> TlsContext::New(const TlsTexts& text
   VLOG_RETURN_IF_ERROR(trusted);
   Status proven = context->Prove(texts);
   VLOG_RETURN_IF_ERROR(proven);
+  proven = TryHandshake(context);
+  if (!proven.ok()) {
+    return absl::InvalidArgumentError("a test handshake with the certificate fails: " +
+                                      Message(proven));
+  }
   return std::shared_ptr<const TlsContext>(std::move(context));
 }
 
@@ -88,12 +112,21 @@ Status TlsContext::Trust(const std::string& authorities) {
   StatusOr<std::vector<X509Ptr>> known = ReadCertificates(authorities);
   if (!known.ok()) return Annotate(known.status(), "the authorities");
   X509_STORE* store = SSL_CTX_get_cert_store(ssl_.get());
-  authority_ends_ = Describe(known->front().get()).ends;
   for (const X509Ptr& authority : *known) {
+    auto renews = [&authority](const X509Ptr& other) {
+      return Supersedes(other.get(), authority.get());
+    };
+    if (std::any_of(known->begin(), known->end(), renews)) continue;
     X509_STORE_add_cert(store, authority.get());
-    authority_ends_ = std::min(authority_ends_, Describe(authority.get()).ends);
+    authorities_.push_back(Describe(authority.get()));
   }
   return absl::OkStatus();
+}
+
+bool TlsContext::Trusts(const Certificate& peer) const {
+  return std::any_of(authorities_.begin(), authorities_.end(), [&peer](const Presented& each) {
+    return std::count(peer.keys.begin(), peer.keys.end(), each.keys.front()) > 0;
+  });
 }
 
 Status TlsContext::Prove(const TlsTexts& texts) {
@@ -102,12 +135,16 @@ Status TlsContext::Prove(const TlsTexts& texts) {
   StatusOr<KeyPtr> key = ReadKey(texts.key);
   VLOG_RETURN_IF_ERROR(key);
   X509* own = chain->front().get();
-  SSL_CTX_use_certificate(ssl_.get(), own);
+  bool strong = SSL_CTX_use_certificate(ssl_.get(), own) == 1;
   std::unique_ptr<STACK_OF(X509), void (*)(STACK_OF(X509)*)> between(
       sk_X509_new_null(), [](STACK_OF(X509) * stack) { sk_X509_free(stack); });
   for (size_t i = 1; i < chain->size(); ++i) {
-    SSL_CTX_add1_chain_cert(ssl_.get(), (*chain)[i].get());
+    strong = strong && SSL_CTX_add1_chain_cert(ssl_.get(), (*chain)[i].get()) == 1;
     sk_X509_push(between.get(), (*chain)[i].get());
+  }
+  if (!strong) {
+    return absl::InvalidArgumentError("OpenSSL rejects the certificate (" + TakeTlsError() +
+                                      "); use SHA-256, and P-256 or RSA with 2048 bits or more");
   }
   bool fits = X509_check_private_key(own, key->get()) == 1 &&
               SSL_CTX_use_PrivateKey(ssl_.get(), key->get()) == 1;
@@ -118,14 +155,14 @@ Status TlsContext::Prove(const TlsTexts& texts) {
   // As a peer will: whatever it would refuse is said here first.
   StoreContextPtr store(X509_STORE_CTX_new());
   X509_STORE_CTX_init(store.get(), SSL_CTX_get_cert_store(ssl_.get()), own, between.get());
-  X509_VERIFY_PARAM_set_flags(X509_STORE_CTX_get0_param(store.get()),
-                              X509_V_FLAG_NO_CHECK_TIME | X509_V_FLAG_PARTIAL_CHAIN);
-  Presented shown = CheckChain(store.get());
+  X509_VERIFY_PARAM_set_flags(X509_STORE_CTX_get0_param(store.get()), X509_V_FLAG_PARTIAL_CHAIN);
+  Presented shown = CheckChain(store.get(), SystemTime());
   if (!shown.flaw.empty()) return absl::InvalidArgumentError("the certificate: " + shown.flaw);
   StatusOr<Certificate> named = ParseUris(shown.uris);
   if (!named.ok()) return Annotate(named.status(), "the certificate");
   named->serial = shown.serial;
   named->ends = shown.ends;
+  named->keys = shown.keys;
   begins_ = shown.begins;
   self_ = std::make_shared<const Certificate>(*std::move(named));
   return absl::OkStatus();

@@ -24,13 +24,16 @@ struct TlsTexts {
 // Never changes. Safe to share between threads.
 class TlsContext {
  public:
-  // kInvalidArgument: what does not fit, key, chain or name. Dates are the caller's to judge.
+  // kInvalidArgument: what does not fit, key, chain or name, or why a handshake with these files
+  // fails. Dates are the caller's to judge.
   static StatusOr<std::shared_ptr<const TlsContext>> New(const TlsTexts& texts);
 
   const std::shared_ptr<const Certificate>& self() const { return self_; }
   WallTime begins() const { return begins_; }
-  // When the first of the authorities ends.
-  WallTime authority_ends() const { return authority_ends_; }
+  // The trusted CAs, without those that another one renews.
+  const std::vector<Presented>& authorities() const { return authorities_; }
+  // Whether the chain that `peer` was verified with contains one of them.
+  bool Trusts(const Certificate& peer) const;
   SSL_CTX* ssl() const { return ssl_.get(); }
 
  private:
@@ -41,11 +44,11 @@ class TlsContext {
   SslContextPtr ssl_;
   std::shared_ptr<const Certificate> self_;
   WallTime begins_;
-  WallTime authority_ends_;
+  std::vector<Presented> authorities_;
 };
 
 // Checks who vouches for the certificate in `store`, and describes it with its whole chain.
-Presented CheckChain(X509_STORE_CTX* store);
+Presented CheckChain(X509_STORE_CTX* store, WallTime now);
 
 }  // namespace vlog::env
 

@@ -11,6 +11,7 @@
 #include <cstring>
 
 #include "env/real/posix_files.h"
+#include "env/real/tls/tls_issuer.h"
 
 namespace vlog::env {
 namespace {
@@ -33,6 +34,19 @@ std::string Joined(const std::vector<std::string>& words) {
   std::string text;
   for (const std::string& word : words) text += (text.empty() ? "" : ", ") + word;
   return text.empty() ? "none" : text;
+}
+
+bool IsCalled(const std::string& pair, std::string name) {
+  std::replace(name.begin(), name.end(), '/', '-');
+  return !name.empty() && (pair == name || pair == "client-" + name || pair == "operator-" + name);
+}
+
+// The usual file name for the certificate in tls.crt; "" if there is none.
+std::string NameInSecret(const std::string& folder) {
+  StatusOr<std::string> text = ReadSmallFile(folder + "/" + kSecretPair + ".crt");
+  StatusOr<Presented> shown = text.ok() ? DescribeText(*text) : text.status();
+  StatusOr<Certificate> whose = shown.ok() ? ParseUris(shown->uris) : shown.status();
+  return whose.ok() ? FileNameOf(*whose) : "";
 }
 
 bool InGroup(gid_t group) {
@@ -71,8 +85,9 @@ StatusOr<std::string> FindPair(const std::string& folder, const std::string& nam
   std::erase_if(*pairs, [](const std::string& pair) { return pair.rfind(kNodePrefix, 0) == 0; });
   std::vector<std::string> meant;
   for (const std::string& pair : *pairs) {
-    if (name.empty() || EndsIn(pair, "-" + name)) meant.push_back(pair);
+    if (name.empty() || IsCalled(pair, name)) meant.push_back(pair);
   }
+  if (meant.empty() && IsCalled(NameInSecret(folder), name)) return std::string(kSecretPair);
   if (meant.size() == 1) return meant.front();
   if (meant.size() > 1) {
     return absl::InvalidArgumentError("which certificate of " + folder + "? There are " +
@@ -90,7 +105,10 @@ Status CheckKeyFile(const std::string& path) {
   bool own = (info.st_mode & 077) == 0;
   // As packages and orchestrators leave it: root's, readable by the group of the service.
   bool shared = (info.st_mode & 037) == 0 && info.st_uid == 0 && InGroup(info.st_gid);
-  if (own || shared) return absl::OkStatus();
+  // Kubernetes mounts a secret with mode 0644, where only the containers of one pod see it.
+  bool secret =
+      (info.st_mode & 022) == 0 && path.ends_with("/" + std::string(kSecretPair) + ".key");
+  if (own || shared || secret) return absl::OkStatus();
   return absl::PermissionDeniedError("others can read the key " + path + ": chmod 600 " + path);
 }
 
@@ -110,7 +128,8 @@ StatusOr<std::string> ReadSmallFile(const std::string& path) {
     if (bytes < 0) return FileError(errno, path);
     if (bytes == 0) return text;
     text.append(part, static_cast<size_t>(bytes));
-    if (text.size() > kMostBytes) return absl::InvalidArgumentError(path + " is too large");
+    if (text.size() > kMostBytes)
+      return absl::InvalidArgumentError(path + " is larger than the limit of 1 MiB");
   }
 }
 

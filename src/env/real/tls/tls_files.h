@@ -14,13 +14,17 @@ namespace vlog::env {
 inline constexpr char kAuthorityFile[] = "ca.crt";
 inline constexpr char kAuthorityKeyFile[] = "ca.key";
 
+// The pair of a Kubernetes secret, tls.crt and tls.key. It is used if no pair has the wanted name.
+inline constexpr char kSecretPair[] = "tls";
+
 // "client-billing" of the name client/billing.
 std::string FileNameOf(const Certificate& certificate);
 
 // The pairs whose certificates lie there, sorted; without the authority's. kNotFound: no folder.
 StatusOr<std::vector<std::string>> PairsIn(const std::string& folder);
-// Which pair of the folder `name` means: "client-billing", or "billing" if no other is called so,
-// or "" if there is only one that is no node's. kNotFound, kInvalidArgument: what there is instead.
+// Which pair of the folder `name` means: "client-billing" or "client/billing"; "billing" if only a
+// client or only an operator is called so; "" if there is only one that is no node's. kNotFound,
+// kInvalidArgument: what there is instead.
 StatusOr<std::string> FindPair(const std::string& folder, const std::string& name);
 
 // The texts of ca.crt and of one pair. kPermissionDenied: others can read the key; with the command

@@ -95,6 +95,18 @@ WallTime CertificateFolder::authority_ends() const {
   return DescribeText(authority_.pair().certificate)->ends;
 }
 
+StatusOr<bool> CertificateFolder::RenewAuthority() {
+  if (LastsLong(*DescribeText(authority_.pair().certificate))) return false;
+  std::string path = path_ + "/" + kAuthorityFile;
+  StatusOr<std::string> known = ReadSmallFile(path);
+  VLOG_RETURN_IF_ERROR(known);
+  Authority renewed = authority_.Renewed(ValidityOf(kAuthorityDays));
+  Status written = WriteSmallFile(path, renewed.pair().certificate + *known, 0644);
+  VLOG_RETURN_IF_ERROR(written);
+  authority_ = std::move(renewed);
+  return true;
+}
+
 std::string CertificateFolder::PathOf(const Certificate& certificate) const {
   return path_ + "/" + FileNameOf(certificate);
 }
@@ -114,7 +126,8 @@ StatusOr<std::vector<std::string>> CertificateFolder::Names() const {
   return names;
 }
 
-StatusOr<CertificateFolder::Made> CertificateFolder::Provide(const std::string& name) const {
+StatusOr<CertificateFolder::Made> CertificateFolder::Provide(const std::string& name,
+                                                             bool replace) const {
   std::string uri = UriOf(cluster(), name);
   StatusOr<Certificate> whose = ParseUri(uri);
   VLOG_RETURN_IF_ERROR(whose);
@@ -122,7 +135,7 @@ StatusOr<CertificateFolder::Made> CertificateFolder::Provide(const std::string& 
   Made made{path + ".crt"};
   StatusOr<std::string> old = ReadSmallFile(made.path);
   StatusOr<Presented> shown = old.ok() ? DescribeText(*old) : old.status();
-  if (shown.ok() && LastsLong(*shown)) {
+  if (!replace && shown.ok() && LastsLong(*shown)) {
     made.ends = shown->ends;
     return made;
   }

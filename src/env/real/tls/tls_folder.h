@@ -37,7 +37,10 @@ class CertificateFolder {
   };
   // The pair of "node/3", "operator/ann" or "client/billing"; a new one if there is none or less
   // than a third of its time is left.
-  StatusOr<Made> Provide(const std::string& name) const;
+  // With `replace`, always a new one.
+  StatusOr<Made> Provide(const std::string& name, bool replace = false) const;
+  // Adds a renewed CA certificate to ca.crt if less than a third of its time is left. True: it did.
+  StatusOr<bool> RenewAuthority();
   // The certificate for a request (see NewRequest()), as a text.
   StatusOr<std::string> Sign(const std::string& request) const;
 

@@ -42,9 +42,9 @@ KeyPtr NewKey() {
 
 std::unique_ptr<X509_NAME, Freed<X509_NAME_free>> CommonName(const std::string& text) {
   std::unique_ptr<X509_NAME, Freed<X509_NAME_free>> name(X509_NAME_new());
-  X509_NAME_add_entry_by_txt(name.get(), "CN", MBSTRING_UTF8,
-                             reinterpret_cast<const unsigned char*>(text.data()),
-                             static_cast<int>(text.size()), -1, 0);
+  X509_NAME_add_entry_by_txt(
+      name.get(), "CN", MBSTRING_UTF8, reinterpret_cast<const unsigned char*>(text.data()),
+      static_cast<int>(std::min<size_t>(text.size(), ub_common_name)), -1, 0);
   return name;
 }
 
@@ -112,9 +112,18 @@ StatusOr<X509RequestPtr> ReadRequest(const std::string& text) {
 }  // namespace
 
 Authority Authority::New(ClusterId cluster, Validity validity) {
+  return WithKey(cluster, NewKey(), validity);
+}
+
+Authority Authority::Renewed(Validity validity) const {
+  EVP_PKEY_up_ref(key_.get());
+  return WithKey(cluster_, KeyPtr(key_.get()), validity);
+}
+
+Authority Authority::WithKey(ClusterId cluster, KeyPtr key, Validity validity) {
   Authority authority;
   authority.cluster_ = cluster;
-  authority.key_ = NewKey();
+  authority.key_ = std::move(key);
   std::string subject = absl::StrFormat("VirtualLog %016x", cluster.value());
   authority.certificate_ = NewCertificate(authority.key_.get(), subject, validity);
   X509* made = authority.certificate_.get();
@@ -132,7 +141,10 @@ StatusOr<Authority> Authority::Read(const KeyPair& pair) {
   VLOG_RETURN_IF_ERROR(certificates);
   StatusOr<KeyPtr> key = ReadKey(pair.key);
   VLOG_RETURN_IF_ERROR(key);
-  // ca.crt may hold several; the key belongs to one of them.
+  // ca.crt may hold several; the key belongs to one of them, or to one and its renewals.
+  std::stable_sort(certificates->begin(), certificates->end(), [](const auto& a, const auto& b) {
+    return Describe(a.get()).ends > Describe(b.get()).ends;
+  });
   for (X509Ptr& each : *certificates) {
     bool fits = X509_check_private_key(each.get(), key->get()) == 1;
     ERR_clear_error();
@@ -225,6 +237,14 @@ StatusOr<ClusterId> ClusterOfAuthority(const Presented& shown) {
   StatusOr<Certificate> as_client = ParseUri(name.substr(0, end) + "/client/any");
   if (end != std::string::npos && as_client.ok()) return as_client->cluster;
   return absl::InvalidArgumentError("the authority is not of 'vlog cert make'");
+}
+
+StatusOr<std::vector<Presented>> DescribeAll(const std::string& certificates) {
+  StatusOr<std::vector<X509Ptr>> read = ReadCertificates(certificates);
+  VLOG_RETURN_IF_ERROR(read);
+  std::vector<Presented> all;
+  for (const X509Ptr& each : *read) all.push_back(Describe(each.get()));
+  return all;
 }
 
 StatusOr<Presented> DescribeText(const std::string& certificate) {

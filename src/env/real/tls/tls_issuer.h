@@ -28,6 +28,9 @@ class Authority {
   // kInvalidArgument: not a pair, or not an authority of this system.
   static StatusOr<Authority> Read(const KeyPair& pair);
 
+  // A new certificate for the same name and key, which vouches for all that this one has issued.
+  Authority Renewed(Validity validity) const;
+
   ClusterId cluster() const { return cluster_; }
   KeyPair pair() const;
   // `uris`: more or less than one make a certificate that nobody takes. Ends with the authority at
@@ -39,6 +42,7 @@ class Authority {
 
  private:
   Authority() = default;
+  static Authority WithKey(ClusterId cluster, KeyPtr key, Validity validity);
   std::string Certify(EVP_PKEY* key, const std::vector<std::string>& uris, Validity validity) const;
 
   ClusterId cluster_;
@@ -61,6 +65,8 @@ StatusOr<ClusterId> ClusterOfAuthority(const Presented& shown);
 
 // The first certificate of a text, as it is: nobody has vouched for it.
 StatusOr<Presented> DescribeText(const std::string& certificate);
+// The same for each certificate of a text.
+StatusOr<std::vector<Presented>> DescribeAll(const std::string& certificates);
 
 }  // namespace vlog::env
 

@@ -72,8 +72,7 @@ bool TlsSecurity::Look(bool now) {
 TrustRules TlsSecurity::Rules() const {
   TrustRules rules;
   rules.cluster = context_->self()->cluster;
-  // Only a node grants nodes a grace: a client is told, and asks its operator.
-  if (context_->self()->kind == PeerKind::kNode) rules.node_grace = options_.node_grace;
+  rules.node_grace = options_.node_grace;
   return rules;
 }
 
@@ -82,7 +81,9 @@ std::unique_ptr<SecureSession> TlsSecurity::NewPageSession() {
 }
 
 std::unique_ptr<SecureSession> TlsSecurity::NewSession(bool server) {
-  Look(false);
+  // A caller that was disconnected because of its certificate may have a new one by now.
+  bool changed = !server && StampOf(options_.folder, options_.pair) != stamp_;
+  Look(changed);
   TrustRules rules = Rules();
   rules.nodes_only = !server;
   return NewTlsSession(context_, server, rules, Now());
@@ -91,14 +92,25 @@ std::unique_ptr<SecureSession> TlsSecurity::NewSession(bool server) {
 void TlsSecurity::Refused(const std::string& peer, const Status& why) {
   // Without the port, which is another one each time.
   std::string host = peer.substr(0, peer.rfind(':'));
-  if (refusals_.size() >= kMostRefusals && !refusals_.contains(host)) return;
-  Refusals& refusals = refusals_[host];
-  refusals.why = why;
-  ++refusals.count;
+  std::pair key(std::move(host), Message(why));
+  if (refusals_.size() >= kMostRefusals && !refusals_.contains(key)) key = {"others", "various"};
+  ++refusals_[key];
 }
 
-std::map<std::string, TlsSecurity::Refusals> TlsSecurity::TakeRefusals() {
-  return std::exchange(refusals_, {});
+Status TlsSecurity::Admits(const Certificate& peer) {
+  Look(false);
+  if (!context_->Trusts(peer)) {
+    return absl::PermissionDeniedError("the CA of " + NameOf(peer) + " was removed from ca.crt");
+  }
+  // A node whose current certificate new clients would refuse must not go on leading logs over
+  // connections that an earlier one has authenticated.
+  const Certificate* own = context_->self().get();
+  for (const Certificate* each : {&peer, own->kind == PeerKind::kNode ? own : &peer}) {
+    if (Lasts(*each, Rules(), Now())) continue;
+    return absl::PermissionDeniedError("the certificate of " + NameOf(*each) + " ended at " +
+                                       DateText(each->ends) + "; 'vlog cert make' renews it");
+  }
+  return absl::OkStatus();
 }
 
 }  // namespace vlog::env

@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include <utility>
 #include "base/time.h"
 #include "env/real/security.h"
 #include "env/real/tls/tls_context.h"
@@ -36,6 +37,8 @@ class TlsSecurity final : public Security {
   std::shared_ptr<const Certificate> certificate() const override { return context_->self(); }
   std::unique_ptr<SecureSession> NewSession(bool server) override;
   std::unique_ptr<SecureSession> NewPageSession() override;
+  Status Admits(const Certificate& peer) override;
+  void SetNodeGrace(Duration grace) override { options_.node_grace = grace; }
   void Refused(const std::string& peer, const Status& why) override;
 
   // Looks at the files, if they were not looked at for a while or `now` is said. True: others are
@@ -46,12 +49,9 @@ class TlsSecurity final : public Security {
   const TlsContext& context() const { return *context_; }
   const TlsOptions& options() const { return options_; }
   WallTime Now() const { return options_.now(); }
-  // What went wrong with peers since the last call, by address, and how often.
-  struct Refusals {
-    Status why;  // of the last
-    uint64_t count = 0;
-  };
-  std::map<std::string, Refusals> TakeRefusals();
+  // How many handshakes failed since the last call, by host and reason.
+  using Refusals = std::map<std::pair<std::string, std::string>, uint64_t>;
+  Refusals TakeRefusals() { return std::exchange(refusals_, {}); }
 
  private:
   explicit TlsSecurity(TlsOptions options) : options_(std::move(options)) {}
@@ -64,7 +64,7 @@ class TlsSecurity final : public Security {
   std::string stamp_;
   WallTime looked_;
   Status problem_;
-  std::map<std::string, Refusals> refusals_;
+  Refusals refusals_;
 };
 
 }  // namespace vlog::env

@@ -7,6 +7,7 @@
 #include <span>
 
 #include "base/check.h"
+#include "env/real/tls/tls_folder.h"
 
 namespace vlog::env {
 namespace {
@@ -85,6 +86,16 @@ class TlsSession final : public SecureSession {
     return absl::InternalError("TLS: " + TakeTlsError());
   }
 
+  std::string Farewell() override {
+    SSL_shutdown(ssl_.get());
+    ERR_clear_error();
+    return std::exchange(unsent_, std::string());
+  }
+
+  // Only for a handshake within this process.
+  void TrustAll() { trusts_all_ = true; }
+  void IgnoreDates() { ignores_dates_ = true; }
+
   // The protocol that this side speaks, as ALPN writes it.
   std::span<const unsigned char> Protocol() const {
     if (speech_ == Speech::kPages) return kPageProtocol;
@@ -93,7 +104,10 @@ class TlsSession final : public SecureSession {
 
   // Of the certificate that the peer shows; false ends the handshake.
   bool Judge(X509_STORE_CTX* store) {
-    StatusOr<Certificate> judged = env::Judge(CheckChain(store), rules_, now_);
+    if (trusts_all_) return true;
+    Presented shown = CheckChain(store, now_);
+    if (ignores_dates_) shown.begins = shown.ends = now_;
+    StatusOr<Certificate> judged = env::Judge(shown, rules_, now_);
     verdict_ = judged.status();
     if (judged.ok()) peer_ = std::make_shared<const Certificate>(*std::move(judged));
     if (!verdict_.ok()) X509_STORE_CTX_set_error(store, X509_V_ERR_CERT_REJECTED);
@@ -176,6 +190,8 @@ class TlsSession final : public SecureSession {
   const WallTime now_;
   const Speech speech_;
   SslPtr ssl_;
+  bool trusts_all_ = false;
+  bool ignores_dates_ = false;
   Status verdict_;
   std::shared_ptr<const Certificate> peer_;
   std::string_view* in_ = nullptr;  // during a call
@@ -205,6 +221,24 @@ int ChooseProtocol(SSL* ssl, const unsigned char** chosen, unsigned char* length
 void PrepareSessions(SSL_CTX* ssl) {
   SSL_CTX_set_cert_verify_callback(ssl, JudgePeer, nullptr);
   SSL_CTX_set_alpn_select_cb(ssl, ChooseProtocol, nullptr);
+}
+
+Status TryHandshake(const std::shared_ptr<const TlsContext>& context) {
+  TlsSession caller(context, false, TrustRules(), SystemTime(), Speech::kFrames);
+  TlsSession called(context, true, TrustRules(), SystemTime(), Speech::kFrames);
+  caller.IgnoreDates();
+  called.IgnoreDates();
+  bool node = context->self()->kind == PeerKind::kNode;
+  if (!node) caller.TrustAll();  // a client's certificate need not be fit for a server
+  std::string flight;
+  for (TlsSession* side : {&caller, &called, &caller, &called}) {
+    std::string arrived = std::exchange(flight, std::string());
+    std::string_view left = arrived;
+    StatusOr<bool> over = side->Shake(&left, &flight);
+    VLOG_RETURN_IF_ERROR(over);
+  }
+  VLOG_RETURN_IF_ERROR(called.verdict());
+  return called.peer() != nullptr ? absl::OkStatus() : absl::InternalError("it does not finish");
 }
 
 std::unique_ptr<SecureSession> NewTlsSession(std::shared_ptr<const TlsContext> context, bool server,

@@ -21,6 +21,9 @@ enum class Speech { kFrames, kPages };
 // For all sessions of a context, once.
 void PrepareSessions(SSL_CTX* ssl);
 
+// Runs a handshake of the context with itself, in memory, in each role that its certificate needs.
+Status TryHandshake(const std::shared_ptr<const TlsContext>& context);
+
 // `now`: by which the peer's dates are judged.
 std::unique_ptr<SecureSession> NewTlsSession(std::shared_ptr<const TlsContext> context, bool server,
                                              TrustRules rules, WallTime now,

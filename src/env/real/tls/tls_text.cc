@@ -6,6 +6,7 @@
 #include <openssl/x509v3.h>
 
 #include <ctime>
+#include "absl/strings/escaping.h"
 
 namespace vlog::env {
 namespace {
@@ -23,6 +24,14 @@ WallTime TimeOf(const ASN1_TIME* time) {
   std::tm parts{};
   if (time == nullptr || ASN1_TIME_to_tm(time, &parts) != 1) return WallTime();
   return WallTime{static_cast<int64_t>(::timegm(&parts)) * 1000};
+}
+
+// The first half of the SHA-256 of its public key, in hexadecimal.
+std::string KeyHashOf(const X509* certificate) {
+  unsigned char hash[EVP_MAX_MD_SIZE] = {};
+  unsigned length = 0;
+  X509_pubkey_digest(certificate, EVP_sha256(), hash, &length);
+  return absl::BytesToHexString({reinterpret_cast<const char*>(hash), length / 2});
 }
 
 std::string SerialOf(const X509* certificate) {
@@ -50,14 +59,17 @@ StatusOr<std::vector<X509Ptr>> ReadCertificates(const std::string& pem) {
   BioPtr reader = ReaderOf(pem);
   std::vector<X509Ptr> certificates;
   for (;;) {
-    X509Ptr next(PEM_read_bio_X509(reader.get(), nullptr, nullptr, nullptr));
+    X509Ptr next(PEM_read_bio_X509_AUX(reader.get(), nullptr, nullptr, nullptr));
     if (next == nullptr) break;
     certificates.push_back(std::move(next));
   }
   bool end = ERR_GET_REASON(ERR_peek_last_error()) == PEM_R_NO_START_LINE;
   std::string error = TakeTlsError();
   if (!end) return absl::InvalidArgumentError("a certificate cannot be read: " + error);
-  if (certificates.empty()) return absl::InvalidArgumentError("there is no certificate in it");
+  if (certificates.empty()) {
+    return absl::InvalidArgumentError(
+        "there is no certificate in it in PEM format; 'openssl x509 -inform der' converts DER");
+  }
   return certificates;
 }
 
@@ -90,6 +102,8 @@ Presented Describe(const X509* certificate) {
   if (names != nullptr) shown.uris = UrisOf(names);
   GENERAL_NAMES_free(names);
   shown.serial = SerialOf(certificate);
+  shown.is_authority = X509_check_ca(const_cast<X509*>(certificate)) != 0;
+  shown.keys = {KeyHashOf(certificate)};
   shown.begins = TimeOf(X509_get0_notBefore(certificate));
   shown.ends = TimeOf(X509_get0_notAfter(certificate));
   return shown;

@@ -1,12 +1,13 @@
-#include "process_stats.h"
+#include "env/real/process_stats.h"
 
 #include <dirent.h>
+#include <sys/resource.h>
 
 #include <fstream>
 #include <limits>
 #include <string>
 
-namespace vlog::vlogd {
+namespace vlog::env {
 namespace {
 
 uint64_t CountOpenFiles() {
@@ -22,8 +23,8 @@ uint64_t CountOpenFiles() {
 
 }  // namespace
 
-server::ProcessStats ReadProcessStats() {
-  server::ProcessStats stats;
+ProcessStats ReadProcessStats() {
+  ProcessStats stats;
   std::ifstream file("/proc/self/status");
   std::string field;
   while (file >> field) {
@@ -37,4 +38,16 @@ server::ProcessStats ReadProcessStats() {
   return stats;
 }
 
-}  // namespace vlog::vlogd
+uint64_t OpenFileLimit() {
+  rlimit limit{};
+  return ::getrlimit(RLIMIT_NOFILE, &limit) == 0 ? limit.rlim_cur : UINT64_MAX;
+}
+
+void RaiseOpenFileLimit() {
+  rlimit limit{};
+  if (::getrlimit(RLIMIT_NOFILE, &limit) != 0) return;
+  limit.rlim_cur = limit.rlim_max;
+  ::setrlimit(RLIMIT_NOFILE, &limit);
+}
+
+}  // namespace vlog::env

@@ -1,0 +1,49 @@
+#include "lab/availability.h"
+
+#include <variant>
+
+#include "lab/play_result.h"
+
+namespace vlog::testing {
+namespace {
+
+// Above timeouts.suspect_max and the failover that follows.
+constexpr Duration kLocalStallLimit = std::chrono::seconds(5);
+// A failover takes up to 40 round trips, and a second one may follow.
+constexpr int kStallRoundTrips = 80;
+
+}  // namespace
+
+Availability::Availability(const scenario::Scenario& scenario) {
+  Duration one_way = scenario.delay.most;
+  for (const scenario::TimedEvent& each : scenario.events) {
+    if (const auto* slow = std::get_if<scenario::Slow>(&each.event)) one_way += slow->by.most;
+  }
+  stall_limit_ = kLocalStallLimit + kStallRoundTrips * 2 * one_way;
+}
+
+void Availability::Look(const Sample& sample, RunReport* report) {
+  if (sample.faulty) excused_until_ = sample.at + stall_limit_;
+  if (!sample.may_serve || sample.acked != acked_) moved_at_ = sample.at;
+  acked_ = sample.acked;
+  if (sample.at - moved_at_ <= stall_limit_) return;
+  report->Fail(kRule, "a connected majority acknowledged nothing for " +
+                          Milliseconds(stall_limit_) + ", from " + Milliseconds(moved_at_) + " on");
+}
+
+void Availability::OnEvent(Duration at, const scenario::Event& event) {
+  bool harmless = std::holds_alternative<scenario::Swap>(event) ||
+                  std::holds_alternative<scenario::Phase>(event) ||
+                  std::holds_alternative<scenario::End>(event) ||
+                  std::holds_alternative<scenario::Heal>(event);
+  if (!harmless) excused_until_ = at + stall_limit_;
+}
+
+void Availability::OnFailure(Duration at, const std::string& what, const Status& why,
+                             RunReport* report) const {
+  if (at <= excused_until_) return;
+  report->Fail(kRule,
+               what + " failed at " + Milliseconds(at) + " without a fault: " + Message(why));
+}
+
+}  // namespace vlog::testing

@@ -1,0 +1,59 @@
+#include "server/node_http.h"
+
+#include <utility>
+
+#include "server/metrics.h"
+#include "server/node_pages.h"
+
+namespace vlog::server {
+namespace {
+
+using env::HttpRequest;
+using env::HttpResponse;
+
+HttpResponse StatusPage(const NodeStatus& status) {
+  return {200, "application/json", StatusJson(status) + "\n"};
+}
+
+HttpResponse MetricsPage(const NodeStatus& status) {
+  return {200, kMetricsContentType, MetricsText(status, env::ReadProcessStats())};
+}
+
+HttpResponse TextPage(int code, std::string text) {
+  HttpResponse response;
+  response.status = code;
+  response.body = std::move(text);
+  return response;
+}
+
+StatusOr<NodeStatus> StatusShownTo(const HttpRequest& request, const NodePages& pages) {
+  bool for_all = pages.open.find(request.path) != std::string::npos;
+  if (for_all || !request.secure) return pages.status();
+  if (request.who != nullptr) return pages.status_for(*request.who);
+  return absl::PermissionDeniedError(
+      "this page needs a certificate of the cluster (curl --cert, --key), or network.http_open");
+}
+
+}  // namespace
+
+void RoutePages(env::HttpServer& http, const NodePages& pages) {
+  http.Route("/livez", [](const HttpRequest&) { return TextPage(200, "ok\n"); });
+  for (const char* path : {"/readyz", "/healthz"}) {
+    http.Route(path, [status = pages.status](const HttpRequest&) {
+      Health health = HealthOf(status());
+      return TextPage(health.healthy ? 200 : 503, std::move(health.text));
+    });
+  }
+  auto guarded = [&](const std::string& path, HttpResponse (*page)(const NodeStatus&)) {
+    http.Route(path, [pages, page](const HttpRequest& request) {
+      StatusOr<NodeStatus> shown = StatusShownTo(request, pages);
+      if (shown.ok()) return page(*shown);
+      pages.refused(request, shown.status());
+      return TextPage(403, Message(shown.status()) + "\n");
+    });
+  };
+  guarded("/status", StatusPage);
+  guarded("/metrics", MetricsPage);
+}
+
+}  // namespace vlog::server

@@ -1,0 +1,143 @@
+// The parts of a node that only the real world has: certificate files and HTTP endpoints.
+#include <utility>
+
+#include "env/real/real_network.h"
+#include "server/audit.h"
+#include "server/config/keys.h"
+#include "server/config/values.h"
+#include "server/node.h"
+#include "server/node_http.h"
+#include "server/node_limits.h"
+#include "server/tls_watch.h"
+
+namespace vlog::server {
+namespace {
+
+std::string DefaultOf(const std::string& key) {
+  for (const auto& row : NodeRows()) {
+    if (row.key.key == key) return row.key.fallback;
+  }
+  return "";
+}
+
+// The settings that differ and that a reload does not apply, as "a, b".
+std::string ChangedSettings(NodeConfig was, NodeConfig is) {
+  std::string changed;
+  for (const auto& row : NodeRows()) {
+    bool same = ConfigFieldText(row.key, row.field(was)) == ConfigFieldText(row.key, row.field(is));
+    if (!same && row.key.key != "tls.mode") changed += (changed.empty() ? "" : ", ") + row.key.key;
+  }
+  if (was.peers != is.peers) changed += changed.empty() ? "peers" : ", peers";
+  return changed;
+}
+
+}  // namespace
+
+Status CheckCertificates(NodeConfig* config, std::vector<std::string>* warnings) {
+  return OpenCertificates(config, warnings).status();
+}
+
+Task<StatusOr<NodeIdentity>> FormatNode(env::Env& env, NodeConfig config) {
+  std::vector<std::string> unused;
+  Status usable = CheckCertificates(&config, &unused);
+  VLOG_CO_RETURN_IF_ERROR(usable);
+  FormatRequest request = FormatRequestOf(config);
+  co_return co_await FormatDataDirectory(env, std::move(request));
+}
+
+FormatRequest FormatRequestOf(const NodeConfig& config) {
+  FormatRequest request;
+  request.node = config.node.id;
+  request.cluster_name = config.cluster.name;
+  request.cluster = ConfiguredCluster(config);
+  return request;
+}
+
+Status Node::ApplySettings() {
+  // The caller's LogOptions hold unless the configuration asks for something else.
+  auto is_set = [](const std::string& value, const char* key) {
+    return !value.empty() && value != DefaultOf(key);
+  };
+  const auto& [level, format] = config_.logging;
+  if (is_set(level, "logging.level")) log_.SetLevel(ParseLogLevel(level));
+  if (is_set(format, "logging.format")) log_.SetFormat(ParseLogFormat(format));
+
+  env::RealNetwork* network = env_.network().real();
+  bool needs_tls = !config_.tls.mode.empty() && config_.tls.mode != "off";
+  if (needs_tls && (config_.tls.dir.empty() || network == nullptr)) {
+    return absl::InvalidArgumentError("tls.mode needs tls.dir and a real network");
+  }
+  if (network == nullptr) return absl::OkStatus();
+  std::vector<std::string> warnings;
+  std::string lowered = FitOpenFiles(env::OpenFileLimit(), &config_);
+  if (!lowered.empty()) warnings.push_back(std::move(lowered));
+  StatusOr<std::shared_ptr<env::TlsSecurity>> security = OpenCertificates(&config_, &warnings);
+  VLOG_RETURN_IF_ERROR(security);
+  for (const std::string& each : warnings) {
+    log_.Warning("the configuration is unusual", {{"what", each}});
+  }
+  if (*security == nullptr) return absl::OkStatus();
+  network->Protect(*security);
+  tls_watch_ = std::make_unique<TlsWatch>(*std::move(security), log_.Component("tls"));
+  tls_watch_->Look(false);
+  return absl::OkStatus();
+}
+
+void Node::Reload(const StatusOr<LoadedConfig>& fresh) {
+  if (!fresh.ok()) {
+    log_.Warning("the configuration cannot be read again", {{"reason", fresh.status()}});
+  } else if (std::string changed = ChangedSettings(given_, fresh->config); !changed.empty()) {
+    log_.Warning("changed settings need a restart", {{"settings", changed}});
+  }
+  if (tls_watch_ == nullptr) return;
+  if (fresh.ok()) tls_watch_->Reconfigure(fresh->config);
+  tls_watch_->Look(true);
+}
+
+Task<Status> Node::ServePages() {
+  env::RealNetwork* network = env_.network().real();
+  if (network == nullptr || config_.network.http.empty()) co_return absl::OkStatus();
+  StatusOr<env::Address> at = ParseAddress(config_.network.http);
+  if (at.ok()) at = co_await network->Resolve(*at);
+  Status served = at.ok() ? ListenForPages(*at) : at.status();
+  if (served.ok()) co_return served;
+  served = Annotate(served, "network.http = " + config_.network.http);
+  if (needs_default_http_ || config_.network.http != DefaultOf("network.http")) co_return served;
+  log_.Warning("serves no pages", {{"reason", served}});
+  co_return absl::OkStatus();
+}
+
+Status Node::ListenForPages(const env::Address& at) {
+  env::HttpServerOptions options;
+  options.max_connections = config_.limits.http_connections;
+  options.idle_timeout = config_.timeouts.http_idle;
+  // Loopback stays plain. Checking the Host header protects it against DNS rebinding.
+  if (tls_watch_ != nullptr && IsLoopback(at)) {
+    std::string process = env_.ProcessName();
+    options.hosts = {process.substr(0, process.rfind(':')),
+                     ParseAddress(config_.network.http)->host};
+  } else if (tls_watch_ != nullptr) {
+    options.security = tls_watch_->security();
+  }
+  StatusOr<std::unique_ptr<env::HttpServer>> http =
+      env::HttpServer::Listen(env_.scheduler().executor(), at.ToString(), options);
+  VLOG_RETURN_IF_ERROR(http);
+  http_ = *std::move(http);
+  NodePages pages;
+  pages.status = [this] { return status(); };
+  pages.status_for = [this](const env::Certificate& who) { return StatusFor(who); };
+  pages.refused = [this](const env::HttpRequest& request, const Status& why) {
+    rpc::Peer peer;
+    peer.certificate = request.who;
+    peer.process = peer.address = request.remote;
+    audit_->Refused(peer, request.path, why);
+  };
+  pages.open = config_.network.http_open;
+  RoutePages(*http_, pages);
+  log_.Info("serves pages", {{"http", http_->address()}});
+  return absl::OkStatus();
+}
+
+std::string Node::http_address() const { return http_ == nullptr ? "" : http_->address(); }
+
+}  // namespace vlog::server
