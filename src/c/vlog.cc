@@ -177,7 +177,8 @@ StatusOr<LogRead> ReadInTime(vlog_reader& reader) {
   } else if (reader.patience > Duration(0)) {
     limit = reader.patience + kConfirmation;
   }
-  auto deadline = std::chrono::steady_clock::now() + limit.value_or(Duration(0));
+  auto began = std::chrono::steady_clock::now();  // lint: allow(determinism-clock): caller's thread
+  auto deadline = began + limit.value_or(Duration(0));
   for (;;) {
     bool earlier = reader.pending.valid();
     if (!earlier) reader.pending = reader.log->ReadAsync(reader.next, kReadBytes, reader.patience);

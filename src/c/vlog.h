@@ -110,7 +110,8 @@ int vlog_close(vlog_log* log, vlog_error* error);
 
 /* ---- Write ---------------------------------------------------------------------------- */
 
-/* Appends one record, of at most 1 MiB, and returns when it is durable. `lsn` may be NULL. Records
+/* Appends one record, of at most 1 MiB or a cluster's limits.record, and returns when it is
+ * durable. `lsn` may be NULL. Records
  * of one thread stand in the order of its calls. Threads that append at once share writes to the
  * disk, so many together are much faster than one. */
 int vlog_append(vlog_log* log, const void* data, size_t size, uint64_t* lsn, vlog_error* error);

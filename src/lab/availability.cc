@@ -2,6 +2,10 @@
 
 #include <variant>
 
+#include "client/cluster_view.h"
+#include "lab/clients.h"
+#include "lab/faults.h"
+#include "lab/observations.h"
 #include "lab/play_result.h"
 
 namespace vlog::testing {
@@ -13,6 +17,25 @@ constexpr Duration kLocalStallLimit = std::chrono::seconds(5);
 constexpr int kStallRoundTrips = 80;
 
 }  // namespace
+
+bool MayServe(const scenario::Scenario& scenario, Clients& clients, Faults& faults,
+              const Observations& seen) {
+  uint32_t waiting = 0;
+  for (uint32_t writer = 1; writer <= scenario.write.writers && waiting == 0; ++writer) {
+    bool runs = clients.IsUp(writer) && !faults.IsFrozen(clients.LifeOf(writer));
+    if (runs && seen.HasOpenAppends(clients.HostOf(writer))) waiting = writer;
+  }
+  if (waiting == 0 || seen.segments().empty()) return false;
+  const virtuallog::Proposal& open = seen.segments().rbegin()->second.segment.made;
+  StatusOr<loglets::LogletKind*> kind = clients.FactoryOf(waiting).Find(open.kind);
+  if (!kind.ok()) return false;
+  loglets::Needs needs = (*kind)->NeedsOf(open.params);
+  // A type without quorums needs all of its nodes.
+  bool replicated = !needs.some_of.empty();
+  std::vector<NodeId> replicas = client::NodesOf(replicated ? needs.some_of : needs.all_of);
+  size_t least = std::max({needs.least, needs.acknowledging(), needs.to_seal});
+  return !replicas.empty() && faults.HasSoundQuorum(replicas, replicated ? least : replicas.size());
+}
 
 Availability::Availability(const scenario::Scenario& scenario) {
   Duration one_way = scenario.delay.most;

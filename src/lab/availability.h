@@ -11,6 +11,14 @@
 
 namespace vlog::testing {
 
+class Clients;
+class Faults;
+class Observations;
+
+// Whether a writer waits, and the nodes that a failover needs are well.
+bool MayServe(const scenario::Scenario& scenario, Clients& clients, Faults& faults,
+              const Observations& seen);
+
 // The rules, which hold without an `expect`:
 // - No append and no swap fails without a fault.
 // - While a connected majority could serve, appends do not wait longer than stall_limit() without

@@ -5,7 +5,6 @@
 #include <set>
 
 #include "absl/strings/str_join.h"
-#include "client/cluster_view.h"
 #include "harness/log_workload.h"
 #include "lab/actions.h"
 #include "lab/agenda.h"
@@ -198,7 +197,8 @@ class Experiment {
     }
     if (world().now() < next_sample_) return;
     next_sample_ = world().now() + kSampleEvery;
-    availability_.Look({at, faults_.any() || lifecycle_.busy(), MayServe(), seen_.acked()},
+    bool may_serve = !lifecycle_.busy() && MayServe(scenario_, *clients_, faults_, seen_);
+    availability_.Look({at, faults_.any() || lifecycle_.busy(), may_serve, seen_.acked()},
                        &report_);
     for (; swaps_judged_ < Swaps().size() && Swaps()[swaps_judged_].result; ++swaps_judged_) {
       const Status& result = *Swaps()[swaps_judged_].result;
@@ -207,26 +207,6 @@ class Experiment {
         availability_.OnFailure(at, "a swap", result, &report_);
       }
     }
-  }
-
-  // Whether a writer waits, and the nodes that a failover needs are well.
-  bool MayServe() {
-    uint32_t waiting = 0;
-    for (uint32_t writer = 1; writer <= scenario_.write.writers && waiting == 0; ++writer) {
-      bool runs = clients_->IsUp(writer) && !faults_.IsFrozen(clients_->LifeOf(writer));
-      if (runs && seen_.HasOpenAppends(clients_->HostOf(writer))) waiting = writer;
-    }
-    if (waiting == 0 || seen_.segments().empty() || lifecycle_.busy()) return false;
-    const virtuallog::Proposal& open = seen_.segments().rbegin()->second.segment.made;
-    StatusOr<loglets::LogletKind*> kind = clients_->FactoryOf(waiting).Find(open.kind);
-    if (!kind.ok()) return false;
-    loglets::Needs needs = (*kind)->NeedsOf(open.params);
-    // A type without quorums needs all of its nodes.
-    bool replicated = !needs.some_of.empty();
-    std::vector<NodeId> replicas = client::NodesOf(replicated ? needs.some_of : needs.all_of);
-    size_t least = std::max({needs.least, needs.acknowledging(), needs.to_seal});
-    return !replicas.empty() &&
-           faults_.HasSoundQuorum(replicas, replicated ? least : replicas.size());
   }
 
   env::RandomStream& RandomOf(size_t event) {

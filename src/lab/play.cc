@@ -14,6 +14,7 @@
 #include "lab/shrink.h"
 #include "lab/shrink_run.h"
 #include "lab/status_line.h"
+#include "scenario/check.h"
 #include "scenario/parse.h"
 #include "trace/messages.h"
 
@@ -76,6 +77,10 @@ int Play::PlayFile(const std::string& file) {
   StatusOr<std::vector<scenario::Scenario>> all =
       scenario::ParseScenarios(*text, file, options_.set, WordsOf(kinds_));
   if (!all.ok()) return Refuse(Message(all.status()));
+  for (const scenario::Scenario& each : *all) {
+    Status size = scenario::CheckSize(each);
+    if (!size.ok()) return Refuse(file + ": " + Message(size));
+  }
   if (!options_.replay.empty()) return Replay(file, *all);
   int code = 0;
   for (const scenario::Scenario& each : *all) {

@@ -40,6 +40,11 @@ Status WithRefusal(Status status, Refusal refusal) {
   return status;
 }
 
+Status AsUnavailable(const Status& status) {
+  if (RefusalOf(status) != Refusal::kCertificate) return status;
+  return WithRefusal(absl::UnavailableError(status.message()), Refusal::kCertificate);
+}
+
 Refusal RefusalOf(const Status& status) {
   std::string payload = GetPayload(status, kRefusalUrl);
   return payload.size() == 1 ? static_cast<Refusal>(payload[0]) : Refusal::kNone;

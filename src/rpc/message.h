@@ -113,6 +113,9 @@ enum class Refusal {
 };
 Status WithRefusal(Status status, Refusal refusal);
 Refusal RefusalOf(const Status& status);
+// Turns a refusal of a certificate into kUnavailable, and leaves other errors alone. For the
+// certificates of nodes: one that cannot be trusted is as one that is down, and others may serve.
+Status AsUnavailable(const Status& status);
 
 }  // namespace vlog::rpc
 

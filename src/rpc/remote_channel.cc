@@ -62,7 +62,7 @@ class RemoteChannel::State : public std::enable_shared_from_this<State> {
   Task<Status> ReadReplies(std::shared_ptr<Session> session);
   Status OnFrame(Session& session, Frame frame);
   void Up(std::shared_ptr<Session> session);
-  void Failed(const Status& why);
+  void Failed(Status why);
   void Pause();
   Duration ConnectTimeout() const;
   // A refused certificate is shown again after a long pause, or once there is another one.
@@ -182,9 +182,7 @@ Task<StatusOr<std::shared_ptr<Session>>> RemoteChannel::State::Connect() {
   StatusOr<std::shared_ptr<env::Connection>> connection =
       co_await env_.network().Connect(address, Now() + ConnectTimeout());
   if (absl::IsPermissionDenied(connection.status())) {
-    // A node that cannot be trusted is as one that is away: the others may serve.
-    co_return WithRefusal(absl::UnavailableError(connection.status().message()),
-                          Refusal::kCertificate);
+    co_return AsUnavailable(WithRefusal(connection.status(), Refusal::kCertificate));
   }
   VLOG_CO_RETURN_IF_ERROR(connection);
   SessionOptions options;
@@ -251,7 +249,9 @@ Task<Status> RemoteChannel::State::ReadReplies(std::shared_ptr<Session> session)
   }
 }
 
-void RemoteChannel::State::Failed(const Status& why) {
+void RemoteChannel::State::Failed(Status why) {
+  // A node passes its errors on to clients, whose own certificates are in order.
+  if (identity_.node != NodeId()) why = AsUnavailable(why);
   last_error_ = why;
   std::optional<Disconnect> reason = env::DisconnectOf(why);
   if (!was_up_ && reason == Disconnect::kSilent)
@@ -279,7 +279,9 @@ void RemoteChannel::State::Pause() {
     pause += Duration(env_.RandomBelow(static_cast<uint64_t>(pause.count()) / 2 + 1));
   }
   retry_at_ = Now() + pause;
-  Duration most = refused ? kLongestRefusedPause : limits.max_backoff;
+  Duration most = refused ? kRefusedPause : limits.max_backoff;
+  // Only a client whose own certificate is refused knows when to try again: once it has another.
+  if (refused && !absl::IsUnavailable(last_error_)) most = kLongestRefusedPause;
   backoff_ = std::clamp(backoff_ * 2, limits.min_backoff, most);
 }
 

@@ -69,6 +69,7 @@ ServerLink::~ServerLink() {
   budget_->clients -= admitted_ && client_;
   if (name_ != nullptr) --name_->connections;
   budget_->requests -= requests_;
+  budget_->large[client_] -= large_;
   budget_->changed.NotifyAll();
 }
 
@@ -240,7 +241,10 @@ bool ServerLink::HasRoom(size_t bytes) {
   bool sent = unsent_ <= limits_.max_unsent_bytes;
   if (requests_ == 0 && bytes <= kSmallRequest) return sent;
   if (IsCrowded(bytes)) budget_->Recount();
-  // One request is always taken: what is larger than a limit must not wait for ever.
+  // One large request is always taken: what is larger than a limit must not wait for ever, and
+  // there are nearly always small ones that wait for news.
+  bool only_large = bytes > kSmallRequest && budget_->large[client_] == 0;
+  if (only_large && requests_ < limits_.max_requests && budget_->FreeFor(client_) > 0) return sent;
   size_t most = std::min(limits_.max_request_bytes, budget_->FreeFor(client_) / 4);
   bool mine =
       requests_ == 0 || (requests_ < limits_.max_requests && request_bytes_ + bytes <= most);
@@ -259,6 +263,8 @@ void ServerLink::Charge(size_t bytes) {
   ++requests_;
   request_bytes_ += bytes;
   ++budget_->requests;
+  large_ += bytes > kSmallRequest;
+  budget_->large[client_] += bytes > kSmallRequest;
   Use(bytes);
 }
 
@@ -279,7 +285,8 @@ Status ServerLink::CheckReply(const Message& reply) const {
               reply.payload.size() <= limits_.max_payload_bytes;
   if (fits) return absl::OkStatus();
   return absl::UnknownError(absl::StrCat("the reply of ", reply.header.size(), " + ",
-                                         reply.payload.size(), " bytes is above the limits"));
+                                         reply.payload.size(),
+                                         " bytes is above the limits; raise limits.frame"));
 }
 
 void ServerLink::Answer(uint64_t request_id, size_t bytes, bool paced, StatusOr<Message> reply) {
@@ -293,6 +300,8 @@ void ServerLink::Answer(uint64_t request_id, size_t bytes, bool paced, StatusOr<
   --requests_;
   request_bytes_ -= bytes;
   --budget_->requests;
+  large_ -= bytes > kSmallRequest;
+  budget_->large[client_] -= bytes > kSmallRequest;
   GiveBack(bytes);
   Status status = reply.status();
   if (status.ok()) status = CheckReply(*reply);

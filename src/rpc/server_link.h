@@ -33,6 +33,7 @@ struct ServerBudget {
   size_t bytes = 0;         // of requests without an answer and of answers that wait to be sent
   size_t client_bytes = 0;  // of them, those of clients
   size_t clients = 0;       // connections of clients that have shaken hands
+  size_t large[2] = {};     // requests above kSmallRequest without an answer: of nodes, of clients
   size_t requests = 0;      // without an answer
   ServerStats stats;
   std::map<uint64_t, ServerLink*> links;  // by their number, which only grows
@@ -110,6 +111,7 @@ class ServerLink : public std::enable_shared_from_this<ServerLink> {
   Instant told_until_;        // the client knows of its delay up to this time
   size_t requests_ = 0;       // taken, not answered
   size_t request_bytes_ = 0;  // the same, in bytes
+  size_t large_ = 0;          // those of them above kSmallRequest
   size_t arriving_ = 0;       // of the request that is being received
   size_t unsent_ = 0;         // as last counted in the budget
   bool client_ = true;

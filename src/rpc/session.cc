@@ -28,6 +28,7 @@ Session::Session(env::Env& env, Identity self, std::shared_ptr<env::Connection> 
       self_(std::move(self)),
       connection_(std::move(connection)),
       options_(options),
+      shown_(env.network().certificate()),
       last_heard_(env.scheduler().Now()) {}
 
 // ---- handshake ----
@@ -282,6 +283,9 @@ void Session::Tick() {
   if (!ended_.ok()) return;
   Status protection = CheckProtection();
   if (protection.ok()) protection = CheckCalled();
+  if (!protection.ok() && !options_.server && peer_->certificate != nullptr) {
+    protection = AsUnavailable(protection);
+  }
   if (!protection.ok()) {
     End(protection);
     return;
@@ -311,7 +315,7 @@ Status Session::CheckCalled() const {
   std::shared_ptr<const env::Certificate> proven = connection_->certificate();
   if (options_.server || options_.health == nullptr || proven == nullptr) return absl::OkStatus();
   Status trusted = options_.health->Trusts(*proven);
-  return trusted.ok() ? trusted : WithRefusal(trusted, Refusal::kCertificate);
+  return trusted.ok() ? trusted : AsUnavailable(WithRefusal(trusted, Refusal::kCertificate));
 }
 
 Status Session::CheckProtection() const {
@@ -323,6 +327,14 @@ Status Session::CheckProtection() const {
   }
   Status admitted = env_.network().Admits(*proven);
   if (!admitted.ok()) return WithRefusal(admitted, Refusal::kCertificate);
+  // A node whose new CA the others do not trust must find that out, or it would go on leading logs
+  // that no new client can reach.
+  std::shared_ptr<const env::Certificate> own = env_.network().certificate();
+  bool nodes = self_.node != NodeId() && peer_->node != NodeId();
+  if (nodes && own != shown_ && shown_ != nullptr && own != nullptr && !own->keys.empty() &&
+      !shown_->keys.empty() && own->keys.back() != shown_->keys.back()) {
+    return absl::UnavailableError("this node now has a certificate from another CA");
+  }
   // The network knows the grace of nodes; clients have none.
   bool ends = options_.server && proven->kind != env::PeerKind::kNode;
   if (!ends || env::Lasts(*proven, env::TrustRules(), env_.WallNow())) return absl::OkStatus();

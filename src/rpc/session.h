@@ -91,6 +91,7 @@ class Session : public std::enable_shared_from_this<Session> {
   const Identity self_;
   const std::shared_ptr<env::Connection> connection_;
   const SessionOptions options_;
+  const std::shared_ptr<const env::Certificate> shown_;  // by this end; may be null
   std::shared_ptr<const Peer> peer_;
   std::shared_ptr<Presence> presence_;  // of a node, while the session lasts
   std::function<void(Duration)> held_;

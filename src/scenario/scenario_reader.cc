@@ -64,8 +64,6 @@ Status ScenarioReader::Check(const Vocabulary& known, size_t* wrong) const {
   if (!once_.contains("end")) {
     return absl::InvalidArgumentError("a line as " + Quoted("10s end") + " is missing");
   }
-  Status size = CheckSize(scenario_);
-  VLOG_RETURN_IF_ERROR(size);
   if (once_.contains("log")) *wrong = once_.at("log");
   Status log = CheckLog(scenario_);
   if (log.ok()) log = CheckWords(known, scenario_.log);

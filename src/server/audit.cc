@@ -61,7 +61,8 @@ std::optional<Audit::Entry> Audit::Describe(rpc::Method method, const ActRequest
       return of_log(absl::StrCat("trims to ", act.lsn.value()));
     case kReconfigureMethod:
       if (act.what == What::kPropose || (act.what == What::kRehome && act.only_plan)) {
-        return std::nullopt;
+        // A change begins by asking for a placement, and may be denied there.
+        return Entry{"plans a change", act.log, act.reason, /*only_if_denied=*/true};
       }
       if (act.what == What::kRehome) return of_log("moves copies");
       if (act.what == What::kCreate) return of_log("creates");
@@ -80,6 +81,7 @@ std::optional<Audit::Entry> Audit::Describe(rpc::Method method, const ActRequest
 }
 
 void Audit::Acts(const rpc::Peer& peer, const Entry& entry, const Status& outcome) {
+  if (entry.only_if_denied && !absl::IsPermissionDenied(outcome)) return;
   log_.Always(outcome.ok() ? LogLevel::kInfo : LogLevel::kWarning, "acts",
               {{"name", NameOf(peer)},
                {"serial", SerialOf(peer)},

@@ -29,6 +29,7 @@ class Audit {
     std::string what;
     std::string about;  // a log, or "cluster"
     std::string why;
+    bool only_if_denied = false;
   };
   static std::optional<Entry> Describe(rpc::Method method, const ActRequest& act);
   // One line for each such request, also a refused one.

@@ -10,6 +10,7 @@
 #include "server/member_table.h"
 #include "server/node.h"
 #include "server/node_limits.h"
+#include "server/tls_watch.h"
 
 namespace vlog::server {
 namespace {
@@ -101,6 +102,8 @@ void Node::BeginToGuard() {
   acts_ = std::make_unique<ActServer>(env_, dispatcher_, *audit_, std::move(known));
   dispatcher_.SetGuard(MakeGuard());
   peers_->health().SetTrust([this](const env::Certificate& who) { return Admits(who); });
+  if (tls_watch_ == nullptr) return;
+  tls_watch_->security()->SetCheck([this](const env::Certificate& own) { return Admits(own); });
 }
 
 void Node::BeginToAct() {

@@ -30,6 +30,10 @@ class TlsWatch {
 
   TlsWatch(std::shared_ptr<env::TlsSecurity> security, Logger log)
       : security_(std::move(security)), log_(std::move(log)), seen_(security_->certificate()) {}
+  // The network keeps the certificates after the node has gone.
+  ~TlsWatch() { security_->SetCheck(nullptr); }
+  TlsWatch(const TlsWatch&) = delete;
+  TlsWatch& operator=(const TlsWatch&) = delete;
 
   // To be called each minute, and with `now` when somebody says that there are new files. Whatever
   // is wrong goes into the log once a day, what has ended once an hour.

@@ -143,11 +143,11 @@ FrameState DecodeFrame(JournalId journal, JournalPosition at, const Bytes& data,
   if (Crc32c(covered, Seed(journal, at)) != header_crc) return FrameState::kInvalid;
   entry.meta.assign(meta);
   frame->bytes = Padded(kFrameHeaderBytes + meta_length + payload_length);
+  if (view.size() < frame->bytes) return FrameState::kInvalid;
   if (kind == kGroupKind) {
     frame->group = DecodeGroupMeta(meta);
     return meta_length == kGroupMetaBytes ? FrameState::kValid : FrameState::kInvalid;
   }
-  if (view.size() < frame->bytes) return FrameState::kInvalid;
   entry.payload = data.Slice(kFrameHeaderBytes + meta_length, payload_length);
   return Crc32c(entry.payload.view()) == entry.payload_crc ? FrameState::kValid
                                                            : FrameState::kBadPayload;

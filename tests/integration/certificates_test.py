@@ -79,9 +79,34 @@ class Nodes(Rig):
         self.await_readiness(503, "was revoked")
         self.check_logs_go_on()
         self.assertRegex(self.vlog("status"), "(?s)2 of 3 voters serve.*was revoked")
+        for ending in ("crt", "key"):
+            shutil.copy(self.path("certs", "node-1." + ending), self.path("revoked." + ending))
         self.vlog("cert", "client", "node/1", "--replace")
         self.reload()
         self.await_readiness(200, "ok\n")
+        self.await_output("3 of 3 voters serve", "status")
+        for ending in ("crt", "key"):
+            shutil.copy(self.path("revoked." + ending), self.path("certs", "node-1." + ending))
+        self.reload()
+        self.await_readiness(200, "the new certificate is not used")
+        self.assertIn("3 of 3 voters serve", self.vlog("status"))
+
+    def test_a_leader_whose_new_ca_the_others_do_not_trust_is_replaced(self) -> None:
+        self.led_by_node_1()
+        shutil.copytree(self.certs, self.path("own"))
+        arguments = self.nodes[0].process.args[1:]
+        self.nodes[0].stop()
+        self.nodes[0].start(*arguments, "--tls-dir", self.path("own"))
+        self.await_output("3 of 3 voters serve", "status")
+        for kind in KINDS:
+            self.vlog("--log", kind, "reconfigure", "--sequencer", "1")
+        self.vlog("cert", "make", self.path("new"), "--cluster-id", self.cluster, "--nodes", "1")
+        add_to(self.path("own", "ca.crt"), self.path("new", "ca.crt"))
+        for name in ("node-1.crt", "node-1.key"):
+            shutil.copy(self.path("new", name), self.path("own", name))
+        self.reload()
+        self.await_readiness(503, "certificates keep this node from a majority")
+        self.check_logs_go_on()
 
     def test_a_reload_keeps_the_old_certificate_if_the_new_one_is_unusable(self) -> None:
         node = self.secure(1)
@@ -258,12 +283,18 @@ class Views(Rig):
         self.vlog("--log", "payroll", "seal", "--reason", "done")
         self.vlog("--log", "payroll", "reconfigure", code=1)
         self.vlog("--as", "guest", "access", "allow", "guest", "read", "*", code=1)
+        self.vlog("--log", "shown", "append", "seen")
+        self.vlog("access", "allow", "guest", "read", "shown")
+        self.await_output("seen", "--as", "guest", "--log", "shown", "read")
+        for _ in range(3):
+            self.vlog("--as", "guest", "--log", "shown", "reconfigure", "--to", "raft", code=1)
         self.assertEqual(self.nodes[0].stop(), 0)
         lines = re.findall(r'msg=acts name=(\S+) .* what="?(\w+).* outcome="?(\w+)',
                            self.nodes[0].log())
         self.assertEqual(lines.count(("operator/ann", "deletes", "OK")), 15)
         self.assertIn(("operator/ann", "seals", "OK"), lines)
         self.assertIn(("client/guest", "allow", "PERMISSION_DENIED"), lines)
+        self.assertEqual(lines.count(("client/guest", "plans", "PERMISSION_DENIED")), 3)
 
 
 if __name__ == "__main__":

@@ -349,12 +349,12 @@ class Operations(vlogd_test.Vlogd):
 
     def test_a_chain_that_is_full_says_so_and_a_trim_makes_room(self) -> None:
         self.start(3)
-        one_more = ("--log", "a", "reconfigure", "--reason", "x" * 50_000)
-        for _ in range(60):
+        one_more = ("--log", "a", "reconfigure", "--reason", "x" * 4000)
+        for _ in range(600):
             self.append("a")
             if "trim the log" in self.vlog(*one_more, code=None)[1]:
                 break
-        self.assertGreaterEqual(len(self.appended), 5 * 34)
+        self.assertGreaterEqual(len(self.appended), 5 * 400)
         # The restart forces a failover, for which planned swaps have left room.
         for node in self.nodes:
             self.assertEqual(node.stop(), 0)

@@ -192,7 +192,8 @@ class OwnLoglet(unittest.TestCase):
         flags = ["--node-id", "1", "--node-data-dir", data, "--tls-dir", certs,
                  "--network-listen", "127.0.0.1:%d" % port, "--logging-format", "json",
                  "--network-http", "127.0.0.1:0"]
-        subprocess.run([program, "init", *flags], check=True, capture_output=True)
+        subprocess.run([os.path.join(self.prefix, "bin", "vlogd"), "--init", *flags],
+                       check=True, capture_output=True)
         with subprocess.Popen([program, "run", *flags], stderr=subprocess.PIPE, text=True) as node:
             try:
                 said = {}

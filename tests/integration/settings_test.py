@@ -118,16 +118,18 @@ def accepts_expired_node(rig: Rig) -> bool:
 
 
 def journal_files(rig: Rig) -> bool:
-    """Whether 6 MB fit into one file."""
+    """Whether 10 MB fit into one file."""
     with open(rig.path("lines"), "w") as file:
-        file.write(("x" * 999 + "\n") * 6000)
+        file.write(("x" * 999 + "\n") * 10000)
     rig.vlog("append", "--lines", rig.path("lines"))
-    return bool(rig.nodes[0].status()["journal"]["segments"] == 1)
+    files = glob.glob(os.path.join(rig.nodes[0].directory, "journal", "*.seg"))
+    return max(map(os.path.getsize, files)) >= 10_000_000
 
 
 def large_record(rig: Rig, key: str) -> None:
     simulated(rig, key)
-    rig.secure(3, flag(key), "6MiB", "--storage-segment-size", "32MiB")
+    rig.secure(3, flag(key), "6MiB", "--storage-segment-size", "32MiB",
+               "--limits-in-flight", "8MiB")
     with open(rig.path("record"), "w") as file:
         file.write("x" * (6 << 20))
     for kind in ("sequencer", "raft", "paxos"):
@@ -171,9 +173,16 @@ def http_idle(rig: Rig, key: str) -> None:
             rig.assertEqual(select.select([patient, hasty], [], [], PATIENCE)[0], [hasty])
 
 
-def client_may_append(rig: Rig) -> bool:
+def admits_a_second_process(rig: Rig) -> bool:
     rig.vlog("cert", "client", "app")
-    return rig.attempt("--as", "app", "create", "a")[0] == 0
+    rig.vlog("create", "default")
+    with subprocess.Popen([tls_rig.VLOG, "--as", "app", "append", "--acks", "--lines", "-"],
+                          stdin=subprocess.PIPE, stdout=subprocess.PIPE, env=rig.variables(),
+                          bufsize=0) as first:
+        assert first.stdin and first.stdout
+        first.stdin.write(b"x\n")
+        rig.assertEqual(first.stdout.readline(), b"0\n")
+        return "has its 1 connections" not in rig.attempt("--as", "app", "tail")[1]
 
 
 def peers(rig: Rig, key: str) -> None:
@@ -217,7 +226,7 @@ TABLE: dict[str, Row] = {
     "limits.in_flight": simulated,
     "limits.connections": observes("8", most_connections, False),
     "limits.http_connections": observes("1", serves_a_second_browser, False),
-    "limits.client_connections": observes("1", client_may_append, False),
+    "limits.client_connections": observes("1", admits_a_second_process, False),
     "limits.client_in_flight": simulated,
     "timeouts.keep_alive": simulated,
     "timeouts.suspect_min": simulated,

@@ -16,7 +16,7 @@ using std::chrono::hours;
 
 TEST_CASE("TLS dates: an end is told once a day for a month, and once an hour afterwards") {
   TestCertificates certificates;
-  certificates.Write("node/1", -kDay, 40 * kDay);
+  certificates.Write("node/1", -kDay, 100 * kDay);
   std::vector<std::string> lines;
   server::Logger log(
       server::LogOptions(), [&](std::string_view line) { lines.emplace_back(line); },
@@ -30,11 +30,23 @@ TEST_CASE("TLS dates: an end is told once a day for a month, and once an hour af
     }
     return lines.size();
   };
-  CHECK(lines_in(10 * kDay) == 0);
+  CHECK(lines_in(70 * kDay) == 0);
   REQUIRE(lines_in(30 * kDay) == 30);
   CHECK_THAT(lines.back(), Catch::Contains("'vlog cert make' renews it"));
   REQUIRE(lines_in(kDay) == 24);
   CHECK_THAT(lines.back(), Catch::Contains("a certificate has ended"));
+}
+
+TEST_CASE("TLS dates: a short-lived certificate is reported in its last third only") {
+  TestCertificates certificates;
+  certificates.Write("node/1", -kDay, 8 * kDay);
+  server::Logger log(
+      server::LogOptions(), [](std::string_view) {}, [&] { return certificates.now(); });
+  server::TlsWatch watch(certificates.Open("node/1"), log);
+  certificates.Pass(4 * kDay);
+  CHECK(watch.status().problems.empty());
+  certificates.Pass(2 * kDay);
+  CHECK(watch.status().problems.size() == 1);
 }
 
 TEST_CASE("TLS dates: a new certificate is taken where the clock is a day off") {

@@ -37,8 +37,8 @@ void AddOperations(CommandLine& line) {
       "Lists the sealed segments that still have a replica on the node; use 'vlog rehome'\n"
       "to move them. New logs avoid the node until you run 'vlog undrain'.\n\n"
       "Prints 'safe to stop' and exits with status 0, or prints the reason and exits with\n"
-      "status 1. With TLS, run it as an operator, because it checks only the logs that\n"
-      "the caller can see. If the command is interrupted, run it again.\n",
+      "status 1. With TLS, run it as an operator, because it refuses a caller that cannot\n"
+      "see all logs. If the command is interrupted, run it again.\n",
       [node](Shell& shell) { return shell.Run(DrainNode(shell, *node)); });
   AddNumber(drain, "NODE", node.get(), "Node ID")->required();
   CLI::App* undrain = line.Add(

@@ -3,8 +3,7 @@
 //   single-node init --node-id 1 --node-data-dir DIR [--cluster-id ID]    prints the cluster's id
 //   single-node run  --node-id 1 --node-data-dir DIR --network-listen HOST:PORT [--config FILE]
 //
-// All settings are those of vlogd, including TLS and the HTTP endpoints. Nodes find each other by
-// the [[peers]] of the file.
+// All flags are those of vlogd; nodes find each other by the [[peers]] of the file.
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/signal_set.hpp>
 #include <cstdio>
@@ -61,7 +60,12 @@ StatusOr<server::LoadedConfig> LoadConfig(int argc, char** argv) {
 }
 
 Task<Status> Init(vlog::env::Env& env, server::NodeConfig config) {
-  StatusOr<server::NodeIdentity> made = co_await server::FormatNode(env, std::move(config));
+  server::FormatRequest request;
+  request.node = config.node.id;
+  request.cluster_name = config.cluster.name;
+  request.cluster = server::ConfiguredCluster(config);
+  StatusOr<server::NodeIdentity> made =
+      co_await server::FormatDataDirectory(env, std::move(request));
   VLOG_CO_RETURN_IF_ERROR(made);
   std::printf("%016llx\n", static_cast<unsigned long long>(made->cluster.value()));
   co_return absl::OkStatus();

@@ -27,6 +27,7 @@ struct ReplicaContext {
         peers(host.peers),
         kind(std::move(kind)),
         report(host.report),
+        max_record_bytes(host.max_record_bytes),
         tasks(host.env.scheduler()) {}
   Replica self() const { return {peers.identity().node, peers.identity().disk}; }
 
@@ -35,6 +36,7 @@ struct ReplicaContext {
   rpc::Peers& peers;
   const ReplicaKind kind;
   const decltype(HostContext::report) report;
+  const size_t max_record_bytes;
   async::TaskGroup tasks;  // those that read the journal
   bool closing = false;    // nobody is kept waiting any more
   // Lets go of a replica that became forgettable while nobody asked for it. May be null.

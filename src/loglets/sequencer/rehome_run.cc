@@ -259,12 +259,12 @@ void RehomeRun::Send(RepairCore::Read read) {
 }
 
 void RehomeRun::Send(RepairCore::Write write) {
-  for (const PlacedBatch& placed : write.request.batches) {
-    result_.bytes += placed.batch.body.size();
-  }
-  auto answered = [self = shared_from_this(), id = write.id,
+  uint64_t bytes = 0;
+  for (const PlacedBatch& placed : write.request.batches) bytes += placed.batch.body.size();
+  auto answered = [self = shared_from_this(), id = write.id, bytes,
                    attempt = attempt_](StatusOr<ServerAnswer> answer) {
     if (!answer.ok() || attempt != self->attempt_) return;  // silence is noticed
+    if (answer->word.code == ServerCode::kOk) self->result_.bytes += bytes;
     self->repair_->OnWritten(id, answer->word, self->client_->Now());
     self->Moved();
   };

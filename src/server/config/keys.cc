@@ -169,11 +169,14 @@ std::vector<Row> SizeRows() {
                  "Maximum size of a record. Clients read it from the nodes, so use the same value "
                  "on all of them. State machines need at least 128KiB.",
                  VLOG_CONFIG_FIELD(limits.record))),
-      Bytes(64 * kKiB, kGiB,
-            Name("limits.frame", "8MiB",
-                 "Maximum size of a network message. Must be at least limits.record plus 64KiB. A "
-                 "value below 4MiB is raised to that, which replication needs.",
-                 VLOG_CONFIG_FIELD(limits.frame))),
+      Bytes(
+          64 * kKiB, kGiB,
+          Name(
+              "limits.frame", "8MiB",
+              "Maximum size of a network message. Do not lower it while larger records are stored: "
+              "they could not be read or copied. Must be at least limits.record plus 64KiB. A "
+              "value below 4MiB is raised to that, which replication needs.",
+              VLOG_CONFIG_FIELD(limits.frame))),
       Bytes(kMiB, 64 * kGiB,
             Name("limits.in_flight", "256MiB",
                  "Maximum total size of the requests in flight on this node, counting 2KiB of "

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "scenario/check.h"
 #include "scenario/parse.h"
 #include "vlog/bench/judge.h"
 #include "vlog/bench/plan.h"
@@ -52,6 +53,8 @@ Status TakePlan(std::string_view text, const std::string& name, Arguments* argum
   Status one = CheckOne(*all, name);
   VLOG_RETURN_IF_ERROR(one);
   const scenario::Scenario& plan = all->front();
+  Status size = scenario::CheckSize(plan);
+  if (!size.ok()) return Annotate(size, name);
   TakeLoad(plan, &arguments->setup);
   arguments->nodes = plan.nodes;
   arguments->log = plan.log;

@@ -64,6 +64,7 @@ bool TlsSecurity::Look(bool now) {
   StatusOr<std::shared_ptr<const TlsContext>> fresh = Read();
   problem_ = fresh.status();
   if (problem_.ok()) problem_ = CheckDates(**fresh);
+  if (problem_.ok() && check_) problem_ = check_(*(*fresh)->self());
   if (!problem_.ok()) return false;
   context_ = *std::move(fresh);
   return true;

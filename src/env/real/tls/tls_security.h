@@ -44,6 +44,8 @@ class TlsSecurity final : public Security {
   // Looks at the files, if they were not looked at for a while or `now` is said. True: others are
   // in use from now on.
   bool Look(bool now);
+  // An additional check of a new certificate before it is used. Null: none.
+  void SetCheck(std::function<Status(const Certificate&)> check) { check_ = std::move(check); }
   // Why the files that lie there now are not used; OK if they are.
   const Status& problem() const { return problem_; }
   const TlsContext& context() const { return *context_; }
@@ -61,6 +63,7 @@ class TlsSecurity final : public Security {
 
   TlsOptions options_;
   std::shared_ptr<const TlsContext> context_;
+  std::function<Status(const Certificate&)> check_;
   std::string stamp_;
   WallTime looked_;
   Status problem_;
