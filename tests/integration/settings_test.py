@@ -217,7 +217,7 @@ TABLE: dict[str, Row] = {
     "tls.dir": tls_dir,
     "tls.mode": observes("both", lambda rig: rig.attempt("logs", VLOG_CERTS="")[0], 0),
     "tls.grace": observes("1h", accepts_expired_node, False),
-    "storage.segment_size": observes("4MiB", journal_files, False),
+    "storage.segment_size": observes("32MiB", journal_files, True),
     "new_logs.kind": observes("raft", new_log("KIND"), "raft", nodes=3),
     "new_logs.replicas": observes("1", new_log("QUORUM"), "1/1", nodes=3),
     "new_logs.write_quorum": observes("3", new_log("QUORUM"), "3/3", nodes=3),
