@@ -76,9 +76,10 @@ RequestParser::Found RequestParser::Fail(std::string why) {
   return Found::kError;
 }
 
-bool RequestParser::TakeLine(std::string_view* input, std::string_view* line) {
+// A line that is too long is never taken, however its bytes arrive.
+bool RequestParser::TakeLine(std::string_view* input, size_t limit, std::string_view* line) {
   size_t end = input->find('\n');
-  if (end == std::string_view::npos) return false;
+  if (end == std::string_view::npos || end > limit) return false;
   *line = input->substr(0, end);
   if (line->ends_with('\r')) line->remove_suffix(1);
   input->remove_prefix(end + 1);
@@ -91,10 +92,10 @@ RequestParser::Found RequestParser::Typed(std::string_view line) {
 }
 
 void RequestParser::Keep(std::string_view bytes, size_t limit) {
+  // What fits is kept, so that the name of the command does not depend on how the bytes arrive.
+  if (!too_large_) words_.back().append(bytes.substr(0, limit - std::min(limit, size_)));
   size_ += bytes.size();
-  // The first word is small or useless: it is the name of the command.
   if (size_ > limit) too_large_ = true;
-  if (!too_large_) words_.back().append(bytes);
 }
 
 RequestParser::Found RequestParser::ReadWords(std::string_view* input,
@@ -105,7 +106,7 @@ RequestParser::Found RequestParser::ReadWords(std::string_view* input,
       if (!input->empty() && input->front() != '$') {
         return Fail("expected '$', got '" + std::string(1, input->front()) + "'");
       }
-      if (!TakeLine(input, &line)) {
+      if (!TakeLine(input, limits.line_bytes, &line)) {
         return input->size() > limits.line_bytes ? Fail("too big bulk count string")
                                                  : Found::kNothing;
       }
@@ -143,7 +144,7 @@ RequestParser::Found RequestParser::Next(std::string_view* input, const RequestL
     if (input->empty()) return Found::kNothing;
     bool array = input->front() == '*';
     std::string_view line;
-    if (!TakeLine(input, &line)) {
+    if (!TakeLine(input, limits.line_bytes, &line)) {
       if (input->size() <= limits.line_bytes) return Found::kNothing;
       return Fail(array ? "too big mbulk count string" : "too big inline request");
     }

@@ -40,7 +40,7 @@ class RequestParser {
  private:
   Found Fail(std::string why);
   // "" unless a whole line is there; without its end.
-  bool TakeLine(std::string_view* input, std::string_view* line);
+  bool TakeLine(std::string_view* input, size_t limit, std::string_view* line);
   Found Typed(std::string_view line);
   Found ReadWords(std::string_view* input, const RequestLimits& limits);
   void Keep(std::string_view bytes, size_t limit);

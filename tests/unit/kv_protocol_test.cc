@@ -43,6 +43,17 @@ TEST_CASE("Kv requests: arrays and typed lines, in pieces of any size") {
   }
 }
 
+TEST_CASE("Kv requests: limits do not depend on how the bytes arrive") {
+  constexpr RequestLimits kLimits = {10, 100, 12, 8};
+  RequestParser whole;
+  RequestParser pieces;
+  CHECK(Feed(whole, "*1\r\n$6\r\nabcdef\r\n", kLimits) == Found::kTooLarge);
+  CHECK(Feed(pieces, "*1\r\n$6\r\nabc", kLimits) == Found::kNothing);
+  CHECK(Feed(pieces, "def\r\n", kLimits) == Found::kTooLarge);
+  CHECK(whole.words() == pieces.words());
+  CHECK(Feed(whole, "GET a-long-key\r\n", kLimits) == Found::kError);
+}
+
 TEST_CASE("Kv requests: what is broken ends the connection with a reason") {
   struct Case {
     std::string_view input, error;

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "absl/strings/ascii.h"
+#include "absl/strings/str_cat.h"
 #include "client/cluster_view.h"
 #include "env/real/tls/tls_files.h"
 #include "env/real/tls/tls_issuer.h"
@@ -41,7 +42,8 @@ std::vector<env::Presented> FindSerial(const std::string& folder, const std::str
   pairs.emplace_back("ca");
   std::vector<env::Presented> found;
   for (const std::string& pair : pairs) {
-    StatusOr<std::vector<env::Presented>> all = CertificatesIn(folder + "/" + pair + ".crt");
+    StatusOr<std::vector<env::Presented>> all =
+        CertificatesIn(absl::StrCat(folder, "/", pair, ".crt"));
     for (const env::Presented& each : all.value_or(std::vector<env::Presented>())) {
       bool again = !found.empty() && found.front().keys == each.keys;
       if (each.serial == serial && !again) found.push_back(each);
