@@ -39,6 +39,7 @@ endif()
 find_package(OpenSSL ${vlog_needed})
 list(APPEND CMAKE_MODULE_PATH ${PROJECT_SOURCE_DIR}/cmake)
 find_package(ISAL REQUIRED)
+find_package(Uring)  # Without it, nodes write their journals on a thread.
 
 if(PROJECT_IS_TOP_LEVEL)
   include(CTest)

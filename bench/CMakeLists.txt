@@ -11,7 +11,8 @@ vlog_program(vlog-bench
 vlog_program(vlog-cluster-bench
   SOURCES cluster/bare_stream.cc cluster/idle.cc cluster/main.cc cluster/memory.cc
           cluster/opened_cluster.cc cluster/reading.cc cluster/stalls.cc cluster/swaps.cc
-          cluster/throughput.cc cluster/tls.cc
+          cluster/throughput.cc cluster/unread_run.cc cluster/tls.cc
   DEPS vlog_bench_rows)
 add_dependencies(vlog-cluster-bench vlogd)
 vlog_cold(vlog_bench_rows vlog-cluster-bench)
+vlog_fast_malloc(vlog-cluster-bench)

@@ -51,6 +51,7 @@ function(vlog_install_package)
   install(FILES ${PROJECT_BINARY_DIR}/VirtualLogConfig.cmake
                 ${PROJECT_BINARY_DIR}/VirtualLogConfigVersion.cmake
                 ${PROJECT_SOURCE_DIR}/cmake/FindISAL.cmake
+                ${PROJECT_SOURCE_DIR}/cmake/FindUring.cmake
           DESTINATION ${VLOG_PACKAGE_DIR})
   install(EXPORT VirtualLogTargets NAMESPACE VirtualLog:: DESTINATION ${VLOG_PACKAGE_DIR})
   if(BUILD_TESTING)

@@ -67,6 +67,17 @@ function(vlog_library name)
   endif()
 endfunction()
 
+# vlog_fast_malloc(PROGRAM): links mimalloc, if it is installed. The libraries leave that choice to
+# their users, and sanitizers bring their own allocator. Its operator new aborts instead of
+# throwing, so vlog-kv, which reports the entry that ran out of memory, does not use it.
+function(vlog_fast_malloc program)
+  find_library(MIMALLOC_LIBRARY mimalloc)
+  if(MIMALLOC_LIBRARY AND NOT CMAKE_CXX_FLAGS MATCHES "-fsanitize")
+    target_link_libraries(${program} PRIVATE
+                          "-Wl,--push-state,--no-as-needed,${MIMALLOC_LIBRARY},--pop-state")
+  endif()
+endfunction()
+
 # vlog_program(NAME SOURCES ... DEPS ...)
 function(vlog_program name)
   cmake_parse_arguments(ARG "" "" "SOURCES;DEPS" ${ARGN})

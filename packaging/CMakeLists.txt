@@ -97,7 +97,7 @@ set(CPACK_DEBIAN_DEV_PACKAGE_SECTION libdevel)
 set(CPACK_DEBIAN_DEV_DESCRIPTION "shared log that swaps its protocol while it runs (development files)
 Headers and libraries for C++ programs that use logs in a directory or on a
 cluster, or that bring kinds of loglets of their own; for CMake and pkg-config.")
-set(CPACK_DEBIAN_DEV_PACKAGE_DEPENDS "${absl}, ${protobuf}, ${boost}, libisal-dev, libssl-dev")
+set(CPACK_DEBIAN_DEV_PACKAGE_DEPENDS "${absl}, ${protobuf}, ${boost}, libisal-dev, libssl-dev, liburing-dev")
 set(CPACK_DEBIAN_DEV_PACKAGE_SUGGESTS "catch2, liblua5.1-0-dev, librocksdb-dev, pkgconf, vlog")
 if(TARGET vlog_c)
   add_dependencies(installable vlog_c)

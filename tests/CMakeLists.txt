@@ -83,10 +83,11 @@ vlog_test(rpc
   DEPS vlog_rpc vlog_env_real vlog_env_sim)
 vlog_test(env
   SOURCES contract/disk_contract_test.cc contract/network_contract_test.cc
-          contract/worker_contract_test.cc unit/name_lookup_test.cc unit/real_env_test.cc
+          contract/worker_contract_test.cc unit/direct_write_test.cc unit/name_lookup_test.cc
+          unit/real_env_test.cc unit/run_queue_test.cc
           unit/tls_security_test.cc unit/tls_session_test.cc unit/tls_watch_test.cc
           unit/trust_test.cc contract/net_world.cc unit/test_certificates.cc
-  DEPS vlog_harness)
+  DEPS vlog_env_uring vlog_harness)
 vlog_test(tools
   SOURCES scenario/lab_test.cc unit/bench_measure_test.cc unit/bench_plan_test.cc
           unit/bench_result_test.cc unit/bench_verifier_test.cc unit/checker_bruteforce_test.cc
@@ -141,7 +142,7 @@ vlog_test(raft
 vlog_test(node
   SOURCES scenario/access_limits_test.cc scenario/access_methods_test.cc scenario/access_test.cc
           scenario/certificates_test.cc scenario/delete_test.cc scenario/node_sweep_test.cc
-          scenario/node_test.cc scenario/settings_test.cc
+          scenario/costs_test.cc scenario/node_test.cc scenario/settings_test.cc
           scenario/old_disk_test.cc unit/access_table_test.cc
           unit/complaints_test.cc unit/connection_health_test.cc unit/membership_plan_test.cc
           unit/node_origin_test.cc unit/node_pages_test.cc unit/own_lives_test.cc
@@ -198,7 +199,8 @@ endif()
 # Single sources instead of their libraries keep the sanitizer build short.
 add_library(vlog_fuzz_targets OBJECT fuzz/targets.cc unit/rpc_corpus.cc
             ${PROJECT_SRC}/kv/numbers.cc ${PROJECT_SRC}/kv/request.cc
-            ${PROJECT_SRC}/virtuallog/chain.cc ${PROJECT_SRC}/virtuallog/chain_rules.cc)
+            ${PROJECT_SRC}/virtuallog/chain.cc ${PROJECT_SRC}/virtuallog/chain_encoding.cc
+            ${PROJECT_SRC}/virtuallog/chain_rules.cc)
 target_include_directories(vlog_fuzz_targets PUBLIC ${PROJECT_SOURCE_DIR}/tests ${PROJECT_SRC})
 target_link_libraries(vlog_fuzz_targets PUBLIC vlog_rpc vlog_scenario_text vlog_storage)
 vlog_compile(vlog_fuzz_targets)

@@ -9,6 +9,8 @@
 namespace vlog::bench {
 
 Status RunClusterSpeed(const Settings& settings);
+Status RunClusterWriters(const Settings& settings);
+Status RunClusterFloor(const Settings& settings);
 Status RunClusterKinds(const Settings& settings);
 Status RunClusterReading(const Settings& settings);
 Status RunClusterMoves(const Settings& settings);

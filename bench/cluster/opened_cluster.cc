@@ -21,6 +21,7 @@ Task<Status> OpenAndMeasure(boost::asio::any_io_executor executor, Settings sett
     options.cluster = *id;
     options.config = "[tls]\ndir = \"" + (*scratch)->Path("certs") + "\"\n";
   }
+  if (trial.trimmed) options.config += "[storage]\nsegment_size = \"16MiB\"\n";
   auto nodes = local_cluster::LocalCluster::Start(std::move(options));
   VLOG_CO_RETURN_IF_ERROR(nodes);
   opened.options.seeds = (*nodes)->addresses();
@@ -108,7 +109,10 @@ Status MeasureCluster(const Settings& settings, Measurement measure, Trial trial
 }
 
 Status RunTrial(const Settings& settings, const Trial& trial, TrialResult* result) {
-  auto run = [&](OpenedCluster& cluster, const Settings&) { return cluster.Run(trial, result); };
+  auto run = [&](OpenedCluster& cluster, const Settings&) {
+    bool reads = trial.apart == Apart::kNothing && !trial.trimmed;
+    return reads ? cluster.Run(trial, result) : cluster.RunUnread(trial, result);
+  };
   return MeasureCluster(settings, run, trial);
 }
 

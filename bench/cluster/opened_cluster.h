@@ -15,6 +15,9 @@ namespace vlog::bench {
 inline constexpr char kLogName[] = "bench";
 inline constexpr const char* kLogletTypes[] = {"sequencer", "paxos", "raft"};
 
+// What each writer has of its own, besides its append handle.
+enum class Apart { kNothing, kConnection, kLog };
+
 // One run of the benchmark engine with a closed loop.
 struct Trial {
   std::string kind = "sequencer";  // of the first segment, which node 1 leads
@@ -24,6 +27,8 @@ struct Trial {
   Duration time = std::chrono::seconds(1);
   std::vector<std::string> events;  // in the scenario language
   bool tls = false;
+  Apart apart = Apart::kNothing;
+  bool trimmed = false;  // all the time, so that the nodes recycle their journal files
 };
 
 struct TrialResult {
@@ -46,6 +51,9 @@ struct OpenedCluster {
   Task<void> Sleep(Duration duration);
   // Fails if an append or a swap fails, or a record is not read back. REQUIRES: the log is empty.
   Task<Status> Run(Trial trial, TrialResult* result);
+  // For writers that are apart, or a log that is trimmed. It has no events, and checks only that
+  // the tails match the acknowledgements.
+  Task<Status> RunUnread(Trial trial, TrialResult* result);
 };
 
 // Starts three nodes for `trial` in a temporary folder, runs `measure`, and removes them.

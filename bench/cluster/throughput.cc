@@ -10,21 +10,23 @@ namespace {
 
 using cli::bench::PeerResult;
 
-Task<Status> RunEtcd(boost::asio::any_io_executor executor, std::string directory,
-                     cli::bench::Setup setup, PeerResult* result) {
+Task<Status> RunPeer(boost::asio::any_io_executor executor, const cli::bench::beside::Peer* peer,
+                     std::string directory, cli::bench::Setup setup, PeerResult* result) {
   auto scratch = env::TempDirectory::Make(directory);
   VLOG_CO_RETURN_IF_ERROR(scratch);
-  cli::bench::beside::PeerRun run(executor, cli::bench::beside::Etcd(), setup, (*scratch)->path());
+  cli::bench::beside::PeerRun run(executor, *peer, setup, (*scratch)->path());
   *result = co_await run.Run();
   co_return absl::IsNotFound(result->status) ? absl::OkStatus() : result->status;
 }
 
-// Runs the trial's load on etcd, or on a cluster without its events and TLS.
+// Runs the trial's load on etcd or a baseline, or on a cluster without its events and TLS.
 Status RunReference(const Settings& settings, const std::string& reference, Trial trial,
                     const cli::bench::Setup& setup, PeerResult* result) {
-  if (reference == "etcd") {
+  namespace beside = cli::bench::beside;
+  for (const beside::Peer* peer : {&beside::Etcd(), &beside::Floor(), &beside::GrowingFloor()}) {
+    if (peer->name() != reference) continue;
     boost::asio::io_context context(1);
-    return RunOn(context, RunEtcd(context.get_executor(), settings.directory, setup, result));
+    return RunOn(context, RunPeer(context.get_executor(), peer, settings.directory, setup, result));
   }
   trial.events.clear();
   trial.tls = false;
@@ -39,6 +41,9 @@ Status RunReference(const Settings& settings, const std::string& reference, Tria
 Status Compare(const Settings& settings, std::string name, const std::string& reference,
                Trial trial) {
   if (trial.writers > 1) absl::StrAppend(&name, ", ", trial.writers, " writers");
+  if (trial.apart == Apart::kConnection) name += " with a connection each";
+  if (trial.apart == Apart::kLog) name += " with a log each";
+  if (trial.trimmed) name += ", trimmed";
   absl::StrAppend(&name, ", ", cli::Grouped(trial.outstanding), " outstanding, ",
                   trial.record_bytes, " B");
   trial.time = std::chrono::seconds(settings.quick ? 1 : 3);
@@ -60,11 +65,14 @@ Status Compare(const Settings& settings, std::string name, const std::string& re
     rounds[2].Add(MillisAt(ours.run.measure.latency(), 0.99), MillisAt(theirs.latency, 0.99));
     rounds[3].Add(ours.cpu_micros, theirs.cpu_micros);
     auto groups = static_cast<double>(ours.journal.groups);
+    if (groups == 0) continue;
     syncs.Add(groups * 1000 / cli::bench::Millis(ours.run.took),
               static_cast<double>(ours.journal.bytes) / groups);
   }
-  rows[0].syncs_per_second = Median(syncs.ours);
-  rows[0].bytes_per_sync = Median(syncs.reference);
+  if (!syncs.ours.empty()) {
+    rows[0].syncs_per_second = Median(syncs.ours);
+    rows[0].bytes_per_sync = Median(syncs.reference);
+  }
   rows[0].note = Message(theirs.status);
   for (size_t i = 0; i < std::size(rows); ++i) {
     rows[i].ours = Median(rounds[i].ours);
@@ -92,10 +100,22 @@ Status RunClusterSpeed(const Settings& settings) {
   return CompareEach(settings, "cluster", "etcd",
                      {{.outstanding = 1},
                       {.outstanding = 64},
-                      {.writers = 64, .outstanding = 64},
                       {.outstanding = 256},
                       {.outstanding = 1024},
                       {.record_bytes = 1024}});
+}
+
+Status RunClusterWriters(const Settings& settings) {
+  std::vector<Trial> trials;
+  for (Apart apart : {Apart::kNothing, Apart::kConnection, Apart::kLog}) {
+    trials.push_back({.writers = 64, .outstanding = 64, .apart = apart});
+  }
+  return CompareEach(settings, "cluster", "etcd", trials);
+}
+
+Status RunClusterFloor(const Settings& settings) {
+  Status done = CompareEach(settings, "cluster", "floor", {{.outstanding = 1}, {.trimmed = true}});
+  return done.ok() ? Compare(settings, "cluster", "growing-floor", {}) : done;
 }
 
 Status RunClusterKinds(const Settings& settings) {

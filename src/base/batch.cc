@@ -7,14 +7,18 @@
 
 namespace vlog {
 
+void PutBatchHeader(std::string* out, const BatchHeader& header) {
+  PutFixed(out, header.writer.value());
+  PutFixed(out, header.first.value());
+  PutFixed(out, header.prev.value());
+  PutFixed(out, header.count);
+  PutFixed(out, static_cast<uint32_t>(header.first_in_loglet));
+}
+
 std::string EncodeBatchHeader(const BatchHeader& header) {
   std::string out;
   out.reserve(kBatchHeaderBytes);
-  PutFixed(&out, header.writer.value());
-  PutFixed(&out, header.first.value());
-  PutFixed(&out, header.prev.value());
-  PutFixed(&out, header.count);
-  PutFixed(&out, static_cast<uint32_t>(header.first_in_loglet));
+  PutBatchHeader(&out, header);
   return out;
 }
 

@@ -32,6 +32,7 @@ struct BatchHeader {
 
 inline constexpr size_t kBatchHeaderBytes = 32;
 std::string EncodeBatchHeader(const BatchHeader& header);
+void PutBatchHeader(std::string* out, const BatchHeader& header);  // appends the same
 // kDataLoss if `data` is no header.
 StatusOr<BatchHeader> DecodeBatchHeader(std::string_view data);
 

@@ -25,7 +25,10 @@ inline constexpr Protocol kKnowsAccess{3};
 
 // A move of a sealed segment fails if a node has deleted a surplus replica since the move began.
 inline constexpr Protocol kDeletesReplicas{4};
-inline constexpr Protocol kNewestProtocol{4};
+// An append to a sequencer may carry several batches.
+inline constexpr Protocol kSharesAppends{5};
+inline constexpr Protocol kSendsDeltas{5};  // of the values of registers
+inline constexpr Protocol kNewestProtocol{5};
 
 // What one program speaks: all from the oldest to the newest.
 struct Protocols {

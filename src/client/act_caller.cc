@@ -2,9 +2,12 @@
 
 #include <algorithm>
 #include <utility>
+#include "absl/strings/str_cat.h"
 
 namespace vlog::client {
 namespace {
+
+constexpr Duration kLookForSilence = std::chrono::milliseconds(25);
 
 // Whether another node may do better.
 bool MayGoOn(const Status& status, bool repeatable) {
@@ -27,8 +30,28 @@ std::vector<NodeId> ActCaller::InOrder() const {
   std::vector<NodeId> order = peers_.Nodes();
   std::rotate(order.begin(), std::lower_bound(order.begin(), order.end(), preferred_), order.end());
   std::stable_partition(order.begin(), order.end(),
-                        [this](NodeId node) { return peers_.To(node)->last_error().ok(); });
+                        [this](NodeId node) { return SeemsWell(node); });
   return order;
+}
+
+bool ActCaller::SeemsWell(NodeId node) const {
+  return peers_.To(node)->last_error().ok() && !peers_.SeemsSilent(node);
+}
+
+void ActCaller::LeaveSilent() {
+  std::vector<NodeId> nodes = peers_.Nodes();
+  auto silent = [this](NodeId node) { return peers_.SeemsSilent(node); };
+  auto well = [this](NodeId node) { return SeemsWell(node); };
+  if (std::none_of(nodes.begin(), nodes.end(), silent) ||
+      std::none_of(nodes.begin(), nodes.end(), well)) {
+    return;
+  }
+  for (const std::shared_ptr<Pending>& pending : pending_) {
+    if (pending->read.empty() || pending->reply || !silent(pending->node)) continue;
+    pending->reply =
+        absl::UnavailableError(absl::StrCat("node ", pending->node.value(), " is silent"));
+    pending->heard.NotifyAll();
+  }
 }
 
 Task<StatusOr<server::ActReply>> ActCaller::Run(ActCall call) {
@@ -36,6 +59,7 @@ Task<StatusOr<server::ActReply>> ActCaller::Run(ActCall call) {
   Instant deadline = env_.scheduler().Now() + trip.Operation(call.patience);
   Duration node_patience = call.repeatable ? trip.Handover(call.node_patience) : Duration::max();
   Status failed = absl::UnavailableError("the cluster has no nodes");
+  LeaveSilent();
   std::vector<NodeId> order = InOrder();
   for (size_t i = 0; i < order.size(); ++i) {
     NodeId node = order[i];
@@ -64,6 +88,7 @@ Task<StatusOr<server::ActReply>> ActCaller::Run(ActCall call) {
 Task<StatusOr<rpc::Reply>> ActCaller::Ask(NodeId node, const ActCall* call, Instant deadline) {
   rpc::Message message = server::Encode(call->request);
   auto pending = std::make_shared<Pending>(env_.scheduler());
+  pending->node = node;
   if (call->method == server::kReadChainMethod) pending->read = call->request.log;
   auto place = pending_.insert(pending_.end(), pending);
   auto heard = [weak = std::weak_ptr<Pending>(pending)](StatusOr<rpc::Reply> reply) {
@@ -75,7 +100,15 @@ Task<StatusOr<rpc::Reply>> ActCaller::Ask(NodeId node, const ActCall* call, Inst
   rpc::Call sent(call->method, std::move(message.header), std::move(message.payload), deadline);
   peers_.Beside(node)->Start(std::move(sent), std::move(heard));
   Status waited;
-  while (waited.ok() && !pending->reply) waited = co_await pending->heard.Wait();
+  // Watches are many and long, so only plain reads look for silence. A writer that waits makes one.
+  bool looks = !pending->read.empty() && call->request.wait == Duration(0);
+  while (waited.ok() && !pending->reply) {
+    Instant until = looks ? env_.scheduler().Now() + kLookForSilence : Instant::Max();
+    waited = co_await pending->heard.Wait(until);
+    if (!absl::IsDeadlineExceeded(waited)) continue;
+    waited = absl::OkStatus();
+    LeaveSilent();
+  }
   pending_.erase(place);
   if (!waited.ok()) co_return waited;
   co_return *std::move(pending->reply);

@@ -42,13 +42,17 @@ class ActCaller {
  private:
   struct Pending {
     explicit Pending(async::Scheduler& scheduler) : heard(scheduler) {}
+    NodeId node;
     std::string read;  // the log, if it is read
     std::optional<StatusOr<rpc::Reply>> reply;
     async::Event heard;
   };
   Task<StatusOr<rpc::Reply>> Ask(NodeId node, const ActCall* call, Instant deadline);
-  // Those whose last connection failed come last.
+  // Those that seem silent, and those whose last connection failed, come last.
   std::vector<NodeId> InOrder() const;
+  bool SeemsWell(NodeId node) const;
+  // Ends the reads that wait for a silent node, so that they go on to one that answers.
+  void LeaveSilent();
   static void End(Pending& pending);
 
   env::Env& env_;

@@ -2,13 +2,19 @@ vlog_library(env
   SOURCES network.cc trust.cc worker.cc
   DEPS vlog_async absl::cord)
 vlog_library(env_real
-  SOURCES real/child_runs.cc real/connect_race.cc real/descriptor_reserve.cc real/disk_thread.cc
+  SOURCES real/child_runs.cc real/connect_race.cc real/descriptor_reserve.cc
+          real/direct_tail.cc real/disk_thread.cc
           real/entry_watchdog.cc real/handshakes.cc real/line_writer.cc real/name_lookup.cc real/posix_files.cc
-          real/process_stats.cc real/quiet_thread.cc
+          real/process_stats.cc real/quiet_thread.cc real/real_file.cc real/run_queue.cc
           real/real_blocking_file.cc real/real_connection.cc real/real_disk.cc real/real_env.cc
           real/real_network.cc real/real_stream.cc real/real_stream_shake.cc real/real_worker.cc
           real/receive_buffer.cc real/security.cc real/temp_directory.cc real/text_file.cc
-  DEPS vlog_env)
+  DEPS vlog_env absl::flat_hash_map)
+if(Uring_FOUND)
+  vlog_library(env_uring SOURCES real/uring/uring.cc DEPS vlog_env_real Uring::uring)
+else()
+  vlog_library(env_uring SOURCES real/uring/absent.cc DEPS vlog_env_real)
+endif()
 vlog_library(env_sim
   SOURCES sim/sim_blocking_file.cc sim/sim_disk.cc sim/sim_env.cc sim/sim_fabric.cc
           sim/sim_link.cc sim/sim_network.cc sim/sim_world.cc

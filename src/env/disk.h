@@ -27,6 +27,11 @@ namespace vlog::env {
 
 enum class Durability { kBuffered, kSynced };
 
+class RealDisk;
+
+// The unit in which File::WriteTail() may write.
+inline constexpr uint64_t kBlockBytes = 4096;
+
 class File {
  public:
   virtual ~File() = default;
@@ -34,6 +39,11 @@ class File {
   // Writes all of `data` at `offset`; with kSynced, OK means durable (the data and the file size).
   // An error leaves any part of it written and nothing of it durable for sure.
   virtual Task<Status> Write(uint64_t offset, BytesList data, Durability durability) = 0;
+  // A synced Write() at the end of a log. If the rest of its last block lies inside the file, it
+  // may be overwritten with zeros. REQUIRES: until it ends, no later call writes to these blocks.
+  virtual Task<Status> WriteTail(uint64_t offset, BytesList data) {
+    return Write(offset, std::move(data), Durability::kSynced);
+  }
   // Up to `length` bytes from `offset`; fewer only at the end of the file.
   virtual Task<StatusOr<Bytes>> Read(uint64_t offset, size_t length) = 0;
   virtual Task<Status> Sync() = 0;  // what is read after it comes from the medium itself
@@ -73,6 +83,8 @@ class Disk {
   virtual Task<StatusOr<std::unique_ptr<DiskLock>>> Lock(std::string name) = 0;
   // What messages call the root.
   virtual std::string RootName() const = 0;
+  // Null in a simulation.
+  virtual RealDisk* real() { return nullptr; }
 };
 
 }  // namespace vlog::env

@@ -2,10 +2,10 @@
 #ifndef VLOG_LOGLETS_OPEN_QUESTIONS_H_
 #define VLOG_LOGLETS_OPEN_QUESTIONS_H_
 
-#include <map>
 #include <utility>
 #include <vector>
 
+#include "absl/container/btree_map.h"
 #include "base/ids.h"
 #include "base/time.h"
 
@@ -34,7 +34,7 @@ class OpenQuestions {
 
  private:
   static constexpr Duration kPatience = std::chrono::milliseconds(500);
-  std::map<std::pair<RecordId, Token>, Instant> open_;
+  absl::btree_map<std::pair<RecordId, Token>, Instant> open_;
 };
 
 }  // namespace vlog::loglets

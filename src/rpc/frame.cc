@@ -1,5 +1,6 @@
 #include "rpc/frame.h"
 
+#include <algorithm>
 #include "base/check.h"
 #include "base/coding.h"
 #include "base/crc32c.h"
@@ -11,6 +12,7 @@ namespace {
 
 // Below this a copy is cheaper than a piece of its own in the gathering write.
 constexpr size_t kInlinePayload = 1024;
+constexpr size_t kInlinePiece = 256;  // the same on average, for a payload of many
 constexpr size_t kHeadCrcOffset = 28;
 
 uint32_t PayloadCrc(const Payload& payload) {
@@ -32,7 +34,7 @@ BytesList EncodeFrame(FrameType type, Method method, uint64_t request_id, std::s
                       const Payload& payload) {
   size_t payload_bytes = payload.size();
   VLOG_CHECK(header.size() <= UINT32_MAX && payload_bytes <= UINT32_MAX, "a frame has its limits");
-  bool inlined = payload_bytes <= kInlinePayload;
+  bool inlined = payload_bytes <= std::max(kInlinePayload, kInlinePiece * payload.pieces.size());
   std::string head;
   head.reserve(kFixedHeaderBytes + header.size() + (inlined ? payload_bytes : 0));
   PutFixed(&head, kFrameMagic);

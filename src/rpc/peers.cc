@@ -10,6 +10,8 @@ namespace {
 
 // Channels to nodes of which nobody said where they are. Parameters of loglets may name any number.
 constexpr size_t kMostWithoutAddress = 256;
+// Somewhat less than the silence after which nodes replace a sequencer.
+constexpr Duration kSeemsSilent = std::chrono::milliseconds(250);
 // A server reads no more of a connection that has so much unanswered, and some of it is on its way.
 constexpr size_t kMuchUnanswered = ServerLimits().max_request_bytes / 4;
 
@@ -70,6 +72,13 @@ std::optional<env::Address> Peers::AddressOf(NodeId node) const {
   auto it = addresses_.find(node);
   if (it == addresses_.end()) return std::nullopt;
   return it->second;
+}
+
+bool Peers::SeemsSilent(NodeId node) const {
+  NodeHealth health = health_.Of(node);
+  if (node == identity_.node || health.last_heard == Instant() || health.failure) return false;
+  Duration bound = std::max(round_trip().Exchange(kSeemsSilent), 2 * health.usual_gap);
+  return env_.scheduler().Now() - health.last_heard > bound;
 }
 
 DiskId Peers::DiskOf(NodeId node) const {

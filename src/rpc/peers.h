@@ -66,6 +66,9 @@ class Peers {
   size_t channels() const { return channels_.size(); }
   // What was heard of the nodes, also by a server that was given this.
   PeerHealth& health() { return health_; }
+  // The node is connected, and nothing was heard of it for much longer than usual. Only a hint whom
+  // to ask last, or not to wait for.
+  bool SeemsSilent(NodeId node) const;
   RoundTrip round_trip() const { return health_.round_trip(); }
 
  private:

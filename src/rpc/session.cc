@@ -266,6 +266,7 @@ bool Session::trickles() const {
 
 void Session::Heard() {
   last_heard_ = env_.scheduler().Now();
+  dated_bytes_ = connection_->received();
   if (presence_ != nullptr) presence_->last_heard = last_heard_;
   if (options_.health != nullptr && peer_ != nullptr) {
     options_.health->Heard(peer_->node, last_heard_);
@@ -347,7 +348,8 @@ Status Session::CheckProtection() const {
 bool Session::PeerIsSilent() {
   uint64_t received = connection_->received();
   bool heard = received != heard_bytes_;
-  if (heard) Heard();
+  // What a read has seen was heard then, not now: a later time would delay every failover.
+  if (received != dated_bytes_) Heard();
   heard_bytes_ = received;
   silent_checks_ = heard || !reading_ ? 0 : silent_checks_ + 1;
   return silent_checks_ >= options_.keep_alive.dead_after_checks;

@@ -101,6 +101,7 @@ class Session : public std::enable_shared_from_this<Session> {
   std::optional<Instant> frame_since_;  // a frame is being received
   uint64_t frame_from_ = 0;             // what had been received when it began
   Instant last_heard_;
+  uint64_t dated_bytes_ = 0;  // received by last_heard_
   uint64_t heard_bytes_ = 0;  // at the last check
   int silent_checks_ = 0;
   uint64_t written_ = 0;

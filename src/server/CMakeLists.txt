@@ -22,6 +22,6 @@ vlog_library(node
           segment_sweep.cc surplus_replicas.cc node_http.cc node_services.cc tls_watch.cc
   PROTOS health.proto
   DEPS vlog_server vlog_admin vlog_loglet_sequencer vlog_loglet_raft vlog_loglet_paxos
-       vlog_env_tls vlog_http_server
+       vlog_env_tls vlog_env_uring vlog_http_server
   ALIASES health health_proto node_tls)
 vlog_cold(vlog_node)

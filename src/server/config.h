@@ -53,6 +53,7 @@ struct NodeConfig {
   } tls;
   struct {
     uint64_t segment_size = 0;
+    std::string io;  // "auto" or "thread"
   } storage;
   struct {
     std::string kind;

@@ -1,7 +1,9 @@
 // The parts of a node that only the real world has: certificate files and HTTP endpoints.
 #include <utility>
 
+#include "env/real/real_disk.h"
 #include "env/real/real_network.h"
+#include "env/real/uring/uring.h"
 #include "server/audit.h"
 #include "server/config/keys.h"
 #include "server/config/values.h"
@@ -62,6 +64,14 @@ Status Node::ApplySettings() {
   if (is_set(level, "logging.level")) log_.SetLevel(ParseLogLevel(level));
   if (is_set(format, "logging.format")) log_.SetFormat(ParseLogFormat(format));
 
+  if (env::RealDisk* disk = env_.disk().real(); disk != nullptr && config_.storage.io != "thread") {
+    StatusOr<std::unique_ptr<env::WriteRing>> ring = env::NewUring(env_.scheduler().executor());
+    if (ring.ok()) {
+      disk->UseRing(*std::move(ring));
+    } else {
+      log_.Info("writes the journal without io_uring", {{"reason", ring.status()}});
+    }
+  }
   env::RealNetwork* network = env_.network().real();
   bool needs_tls = !config_.tls.mode.empty() && config_.tls.mode != "off";
   if (needs_tls && (config_.tls.dir.empty() || network == nullptr)) {

@@ -5,6 +5,10 @@
 namespace vlog::smr {
 namespace {
 
+// Longer than a commit on a local network, where few large batches are best; over longer distances
+// the window fills as usual.
+constexpr Duration kGather = std::chrono::milliseconds(2);
+
 // What is applied in one turn of the loop: so much, or for so long.
 constexpr size_t kTurnBytes = 1 << 20;
 constexpr Duration kTurn = std::chrono::milliseconds(1);
@@ -26,6 +30,7 @@ bool IsFinal(const Status& status) {
 std::unique_ptr<virtuallog::Appender> Replica::Impl::NewAppender() {
   virtuallog::AppenderOptions unbounded;  // who uses it keeps a bound
   unbounded.max_waiting_bytes = SIZE_MAX / 2;
+  unbounded.gather = kGather;
   std::unique_ptr<virtuallog::Appender> made = log.NewAppender(unbounded);
   made->SeeAcknowledged([weak = weak_from_this()](virtuallog::RecordRun run) {
     Self self = weak.lock();

@@ -1,5 +1,7 @@
 #include "storage/format.h"
 
+#include <array>
+#include <bit>
 #include "absl/strings/str_format.h"
 #include "base/check.h"
 #include "base/coding.h"
@@ -17,11 +19,9 @@ constexpr size_t kCopyBelow =
 constexpr size_t Padded(size_t bytes) { return (bytes + 7) / 8 * 8; }
 
 uint32_t Seed(JournalId journal, JournalPosition at) {
-  std::string seed;
-  PutFixed(&seed, journal.value());
-  PutFixed(&seed, at.segment);
-  PutFixed(&seed, at.offset);
-  return Crc32c(seed);
+  static_assert(std::endian::native == std::endian::little);
+  const std::array<uint64_t, 3> seed = {journal.value(), at.segment, at.offset};
+  return Crc32c(std::string_view(reinterpret_cast<const char*>(seed.data()), sizeof seed));
 }
 
 // Appends header and meta, checksummed.
@@ -47,6 +47,7 @@ void PutHeader(std::string* out, JournalId journal, JournalPosition at, uint16_t
 
 std::string EncodeGroupMeta(const GroupHeader& header) {
   std::string meta;
+  meta.reserve(kGroupMetaBytes);
   PutFixed(&meta, header.synced_up_to.segment);
   PutFixed(&meta, header.synced_up_to.offset);
   PutFixed(&meta, header.previous_end.segment);
@@ -86,6 +87,7 @@ BytesList EncodeGroup(JournalId journal, JournalPosition at, GroupHeader header,
   }
   BytesList parts;
   std::string buffer;
+  buffer.reserve(kGroupFrameBytes + std::min<size_t>(header.body_bytes, 16 * kCopyBelow));
   Entry group;
   group.meta = EncodeGroupMeta(header);
   PutHeader(&buffer, journal, at, kGroupKind, group);

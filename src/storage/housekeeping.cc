@@ -7,7 +7,12 @@
 namespace vlog::storage {
 namespace {
 
-constexpr uint64_t kStretch = 256 * 1024;  // of blocks written ahead
+constexpr uint64_t kStretch = 256 * 1024;  // of blocks written ahead at once
+// A segment is prepared ahead by as much as it holds, up to this, so that groups do not catch up
+// with the zeros and wait for them.
+constexpr uint64_t kMostAhead = 2 << 20;
+// As many spare files are kept as segments were begun within this time.
+constexpr Duration kSpareTime = std::chrono::seconds(10);
 // Large groups pay for their own block allocation; writing zeros first would double the work.
 constexpr uint64_t kSmallGroup = 64 * 1024;
 constexpr Duration kIndexRetry = std::chrono::seconds(1);
@@ -21,9 +26,17 @@ constexpr uint64_t kWorth = 4;
 
 }  // namespace
 
+size_t Journal::SparesWanted() const {
+  Instant now = env_.scheduler().Now();
+  auto recent = std::count_if(rolled_.begin(), rolled_.end(),
+                              [now](Instant at) { return now - at < kSpareTime; });
+  return full_.ok() && MayWriteIndex() ? std::max<size_t>(recent, 1) : 1;
+}
+
 bool Journal::ExtensionDue() const {
+  uint64_t ahead = std::clamp(write_end_.offset, kStretch / 2, kMostAhead);
   return last_group_bytes_ < kSmallGroup && written_blocks_ < capacity_ &&
-         write_end_.offset + kStretch / 2 > written_blocks_;
+         write_end_.offset >= failed_below_ && write_end_.offset + ahead > written_blocks_;
 }
 
 bool Journal::CheckpointDue() const {
@@ -51,6 +64,9 @@ Task<void> Journal::HousekeepLoop() {
       reclaim_ = false;
       bool more = co_await ReclaimOne();
       if (more) reclaim_ = true;
+    } else if (contents_.files.spares() > SparesWanted()) {
+      // A file that cannot be removed is found again when the journal is opened.
+      (void)co_await contents_.files.DropSpare();
     } else if (ExtensionDue()) {
       co_await ExtendActive();
     } else if (CompactionDue() <= env_.scheduler().Now()) {
@@ -58,6 +74,8 @@ Task<void> Journal::HousekeepLoop() {
     } else {
       Instant until = CompactionDue();
       if (!MayWriteIndex()) until = std::min(until, index_retry_);
+      if (contents_.files.spares() > 1)
+        until = std::min(until, env_.scheduler().Now() + kSpareTime);
       if (!full_.ok()) until = std::min(until, make_retry_);
       co_await housekeeping_.Wait(until);
       // Space may have returned.
@@ -94,6 +112,7 @@ Task<void> Journal::ExtendActive() {
   written_blocks_ = to;  // groups that are written meanwhile queue behind the zeros
   Status done = co_await contents_.files.WriteZeros(file, from, to);
   if (done.ok() && file == file_ && solid_blocks_ >= from) solid_blocks_ = to;
+  if (!done.ok() && file == file_) failed_below_ = written_blocks_;
   // Without the blocks the next groups allocate their own; a failed sync shows there as well.
   if (absl::IsInternal(done)) StopForGood(std::vector<Pending>(), done);
 }
@@ -188,7 +207,7 @@ Task<bool> Journal::ReclaimOne() {
     held_by_.erase(segment);
     reader_.Forget(segment);
     std::erase_if(closed_, [&](const auto& closed) { return closed->segment() == segment; });
-    Status discarded = co_await contents_.files.Discard(segment);
+    Status discarded = co_await contents_.files.Discard(segment, SparesWanted());
     if (absl::IsInternal(discarded)) StopForGood(std::vector<Pending>(), discarded);
     // Space returned: a segment that could not be made may be tried again.
     make_status_ = absl::OkStatus();

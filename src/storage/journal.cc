@@ -123,19 +123,21 @@ Task<void> Journal::WriteNextGroup(bool mark_only) {
   std::vector<Entry> entries;
   if (mark_only) entries = TakeMarks();
   entries.reserve(entries.size() + group.size());
-  for (Pending& pending : group) entries.push_back(pending.entry);
+  for (Pending& pending : group) entries.push_back(std::move(pending.entry));
   JournalPosition at = write_end_;
   BytesList data = EncodeGroup(contents_.id, at, header, entries);
+  for (size_t i = 0; i < group.size(); ++i) group[i].entry = std::move(entries[i]);
   uint64_t bytes = 0;
   for (const Bytes& part : data) bytes += part.size();
   // Before it leaves: nobody writes zeros over it.
   written_blocks_ = std::max(written_blocks_, at.offset + bytes);
   last_group_bytes_ = bytes;
-  Status written = co_await file_->Write(at.offset, std::move(data), env::Durability::kSynced);
+  Status written = co_await file_->WriteTail(at.offset, std::move(data));
   if (written.ok()) {
     mark_due_ = !group.empty() || !unmarked_.empty();
     Complete(std::move(group), at, bytes);
   } else if (absl::IsResourceExhausted(written)) {
+    failed_below_ = written_blocks_;
     // What control entries need is in the next segment, whose blocks are written.
     if (next_ready_) capacity_ = write_end_.offset;
     if (mark_only) mark_due_ = false;
@@ -205,15 +207,19 @@ Task<Status> Journal::Roll() {
   contents_.BeginSegment(next);
   file_ = *file;
   written_blocks_ = solid_blocks_ = *size;
+  failed_below_ = 0;
   capacity_ = options_.segment_bytes;
   write_end_ = {next, 0};
   next_ready_ = false;
+  rolled_.push_back(env_.scheduler().Now());
+  if (rolled_.size() > SegmentFiles::kMostSpares) rolled_.pop_front();
   housekeeping_.NotifyAll();
   co_return absl::OkStatus();
 }
 
 std::vector<Journal::Pending> Journal::TakeGroup() {
   std::vector<Pending> group;
+  group.reserve(queue_.size());
   uint64_t most = std::min(options_.max_group_bytes, capacity_ - write_end_.offset);
   uint64_t bytes = kGroupFrameBytes;
   while (!queue_.empty()) {
@@ -347,6 +353,7 @@ Task<Status> Journal::Close() {
   if (MayWriteIndex()) co_await WriteCheckpoint();
   co_await ReclaimAll();
   co_await CompactBeforeClose();
+  while (contents_.files.spares() > 1) (void)co_await contents_.files.DropSpare();
   VLOG_CO_RETURN_IF_ERROR(stopped_);
   // Also where a full disk had no room for the checkpoint: no mark follows the last group, and this
   // takes no space.

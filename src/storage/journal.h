@@ -160,6 +160,7 @@ class Journal {
   Task<void> CompactBeforeClose();
   bool IsNeeded(const SegmentIndex& index);
   uint64_t ReclaimableBelow() const;
+  size_t SparesWanted() const;
   bool ExtensionDue() const;
   bool CheckpointDue() const;
   bool MayWriteIndex() const;
@@ -193,7 +194,11 @@ class Journal {
   Status full_;                  // the same as make_status_, until one is made
   uint64_t written_blocks_ = 0;  // the active segment's blocks below are written, or will be
   uint64_t solid_blocks_ = 0;    // of them, those that take no space of the disk any more
+  // A write below this has failed. Zeros beyond it would leave a hole, which a full disk cannot
+  // fill.
+  uint64_t failed_below_ = 0;
   uint64_t last_group_bytes_ = 0;
+  std::deque<Instant> rolled_;         // when the last few segments were begun
   CheckpointReach reach_;              // of the durable checkpoints
   uint64_t checkpoint_bytes_ = 0;      // the size of the newest
   uint64_t since_checkpoint_ = 0;      // bytes of groups

@@ -130,9 +130,11 @@ Task<Status> Journal::SettleTail(RecoveryPlan plan) {
     // Groups that were taken above the synced mark may be in the page cache only, even "clean"
     // there after a failed sync: write them again before anybody sees them.
     uint64_t from = segment == plan.synced.segment ? plan.synced.offset : 0;
-    uint64_t to = segment < plan.end.segment    ? *size
-                  : segment == plan.end.segment ? plan.end.offset
-                                                : 0;
+    // Only as far as they reach: the rest of the file may need blocks that a full disk lacks.
+    uint64_t to = segment == plan.end.segment ? plan.end.offset : 0;
+    for (const Frame& frame : plan.frames) {
+      if (frame.at.segment == segment) to = std::max(to, frame.end().offset);
+    }
     if (from < to) {
       StatusOr<Bytes> data = co_await (*file)->Read(from, to - from);
       VLOG_CO_RETURN_IF_ERROR(data);

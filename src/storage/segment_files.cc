@@ -54,6 +54,10 @@ std::string SegmentFiles::IndexNameOf(uint64_t segment) const {
   return IndexFileOf(NameOf(segment));
 }
 
+std::string SegmentFiles::SpareFile(size_t number) {
+  return number == 0 ? "spare" : absl::StrCat("spare-", number + 1);
+}
+
 std::string SegmentFiles::CheckpointName(size_t number) {
   return absl::StrCat("checkpoint-", number + 1, ".idx");
 }
@@ -64,7 +68,9 @@ Task<StatusOr<std::vector<uint64_t>>> SegmentFiles::List(bool read_only) {
   std::vector<PackName> found;
   for (const std::string& name : *names) {
     if (DataFileOf(ParseStem(name)) == name) found.push_back(ParseStem(name));
-    if (name == "spare") has_spare_ = true;
+    for (size_t number = 0; number < kMostSpares; ++number) {
+      if (name == SpareFile(number)) spares_.insert(number);
+    }
   }
   // Ranges are nested or disjoint, so this puts each file before those that it supersedes.
   std::sort(found.begin(), found.end(), [](const PackName& a, const PackName& b) {
@@ -142,16 +148,18 @@ Task<Status> SegmentFiles::Make(uint64_t segment) {
 Task<Status> SegmentFiles::GiveFile(std::string name) {
   Status free = co_await CheckFree(name);
   VLOG_CO_RETURN_IF_ERROR(free);
-  if (has_spare_) {
+  if (!spares_.empty()) {
+    size_t number = *spares_.rbegin();
+    std::string from = directory_ + "/" + SpareFile(number);
     // A spare of another size is left from a time with another segment size.
     StatusOr<std::shared_ptr<env::File>> spare =
-        co_await env_.disk().Open(Spare(), env::OpenMode::kRead);
+        co_await env_.disk().Open(from, env::OpenMode::kRead);
     VLOG_CO_RETURN_IF_ERROR(spare);
     StatusOr<uint64_t> size = co_await (*spare)->Size();
     VLOG_CO_RETURN_IF_ERROR(size);
-    has_spare_ = false;
-    if (*size <= segment_bytes_) co_return co_await env_.disk().Rename(Spare(), name);
-    Status removed = co_await env_.disk().Remove(Spare());
+    spares_.erase(number);
+    if (*size <= segment_bytes_) co_return co_await env_.disk().Rename(from, name);
+    Status removed = co_await env_.disk().Remove(from);
     VLOG_CO_RETURN_IF_ERROR(removed);
   }
   StatusOr<std::shared_ptr<env::File>> file = co_await CreateTemporary(env_, name + ".new");
@@ -162,14 +170,20 @@ Task<Status> SegmentFiles::GiveFile(std::string name) {
   co_return removed.ok() ? done : Annotate(done, "and " + Message(removed));
 }
 
-Task<Status> SegmentFiles::Discard(uint64_t segment) {
+Task<Status> SegmentFiles::DropSpare() {
+  return RemoveIfThere(SpareFile(spares_.extract(*spares_.rbegin()).value()));
+}
+
+Task<Status> SegmentFiles::Discard(uint64_t segment, size_t spares) {
   std::string name = Name(segment);
   std::string index = IndexNameOf(segment);
   bool is_pack = packs_.erase(segment) > 0;
   Status done;
-  if (!has_spare_ && !is_pack) {
-    done = co_await env_.disk().Rename(name, Spare());
-    has_spare_ = done.ok();
+  if (spares_.size() < std::min(spares, kMostSpares) && !is_pack) {
+    size_t number = 0;
+    while (spares_.contains(number)) ++number;
+    done = co_await env_.disk().Rename(name, directory_ + "/" + SpareFile(number));
+    if (done.ok()) spares_.insert(number);
   } else {
     done = co_await env_.disk().Remove(name);
   }

@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include <set>
 #include "env/env.h"
 
 namespace vlog::storage {
@@ -21,7 +22,7 @@ struct PackName {
 
 // A segment is DIR/<number>.seg, and once it is closed DIR/<number>.idx beside it; numbers are 16
 // hex digits, so that the listing is in order. Checkpoints lie in DIR/checkpoint-1.idx and
-// DIR/checkpoint-2.idx. At most one spare file waits to become a later segment: its blocks are
+// DIR/checkpoint-2.idx. Spare files wait to become later segments: their blocks are
 // written already, which makes syncs cheap.
 //
 // Compaction replaces the segments from FIRST to LAST with DIR/<FIRST>-<LAST>-<generation>.pack and
@@ -43,8 +44,12 @@ class SegmentFiles {
   Task<Status> Make(uint64_t segment);
   // Writes zeros to [from, to) and syncs.
   Task<Status> WriteZeros(std::shared_ptr<env::File> file, uint64_t from, uint64_t to);
-  // The segment is not needed any more: becomes the spare, or goes.
-  Task<Status> Discard(uint64_t segment);
+  // The segment is not needed any more: becomes a spare if there are fewer than `spares`, or goes.
+  Task<Status> Discard(uint64_t segment, size_t spares);
+  static constexpr size_t kMostSpares = 4;
+  size_t spares() const { return spares_.size(); }
+  // REQUIRES: there is one.
+  Task<Status> DropSpare();
 
   const std::map<uint64_t, PackName>& packs() const { return packs_; }
   bool IsPack(uint64_t segment) const { return packs_.contains(segment); }
@@ -88,13 +93,13 @@ class SegmentFiles {
   Task<StatusOr<Bytes>> ReadWhole(std::string name);
   Task<Status> CheckFree(std::string name);
   Task<Status> GiveFile(std::string name);
-  std::string Spare() const { return directory_ + "/spare"; }
+  static std::string SpareFile(size_t number);
 
   env::Env& env_;
   std::string directory_;
   uint64_t segment_bytes_;
   std::map<uint64_t, PackName> packs_;  // by first segment
-  bool has_spare_ = false;
+  std::set<size_t> spares_;             // by number
   uint64_t named_ = 0;  // the last segment that was given its file, durably or not yet
 };
 

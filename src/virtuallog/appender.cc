@@ -140,8 +140,18 @@ void Appender::Pump() {
     tasks_.Spawn(Freshen());
     return;
   }
+  if (core_.next_is_small() && now < last_sent_ + core_.gather()) return PumpLater();
   last_sent_ = now;
   Send();
+}
+
+void Appender::PumpLater() {
+  if (std::exchange(pump_timed_, true)) return;
+  context_.env().scheduler().StartTimer(last_sent_ + core_.gather(), [this, alive = alive_] {
+    if (!*alive) return;
+    pump_timed_ = false;
+    Pump();
+  });
 }
 
 void Appender::Send() {

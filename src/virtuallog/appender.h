@@ -24,7 +24,8 @@ namespace vlog::virtuallog {
 //                        full disks, which the message names, keep it waiting
 //
 // Records of one handle get rising LSNs in the order of the calls (FIFO). Records that arrive while
-// the window of batches is full share the next batch; nothing waits for company otherwise.
+// the window of batches is full share the next batch; nothing waits for company otherwise, unless
+// AppenderOptions::gather says so.
 //
 // Thread rule: the Env's executor. `done` runs later, never inside Append(). Await Close() before
 // destroying it; the SharedLog outlives it.
@@ -61,6 +62,7 @@ class Appender {
  private:
   void PumpSoon();
   void Pump();
+  void PumpLater();
   void Send();
   // After idleness: has the committed tail told anew, then sends.
   Task<void> Freshen();
@@ -81,6 +83,7 @@ class Appender {
   Segment segment_;                          // that the core sends to
   std::shared_ptr<loglets::Loglet> loglet_;  // null: not entered yet
   bool pump_posted_ = false;
+  bool pump_timed_ = false;
   bool delivering_ = false;
   bool moving_ = false;
   bool freshening_ = false;

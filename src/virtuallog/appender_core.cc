@@ -52,6 +52,13 @@ void AppenderCore::Enter(Lsn base) {
   last_taken_.reset();
 }
 
+bool AppenderCore::next_is_small() const {
+  if (!forming_ || !closed_.empty()) return false;
+  size_t records = 0;
+  for (const Entry& entry : in_flight_) records += entry.batch.header.count;
+  return forming_->count() < records;
+}
+
 std::optional<Batch> AppenderCore::NextSend(Offset known_tail) {
   if (!entered_ || ended_ || refused_ || in_flight_.size() >= options_.window) return std::nullopt;
   if (closed_.empty()) {

@@ -18,6 +18,7 @@
 #include "base/batch.h"
 #include "base/ids.h"
 #include "base/status.h"
+#include "base/time.h"
 
 namespace vlog::virtuallog {
 
@@ -28,6 +29,10 @@ struct AppenderOptions {
   size_t max_batch_bytes = 512 * 1024;  // a larger record is a batch of its own
   size_t max_record_bytes = kDefaultMaxRecordBytes;
   size_t max_waiting_bytes = 64 << 20;  // submitted and not yet completed
+  // Above zero, the window follows the load: a batch with fewer records than are in flight waits
+  // for an answer, but no longer than this after the batch before it. Many callers then share few
+  // large batches, and a lone caller never waits.
+  Duration gather{0};
 };
 
 using RecordDone = absl::AnyInvocable<void(StatusOr<Lsn>)>;
@@ -63,6 +68,9 @@ class AppenderCore {
   void Enter(Lsn base);
   // No batch waits for its answer or its resolution.
   bool nothing_sent() const { return in_flight_.empty() && unknown_.empty(); }
+  // The next batch would be smaller than what is in flight, and may still grow.
+  bool next_is_small() const;
+  Duration gather() const { return options_.gather; }
   // The next batch to send now, if any. `known_tail`: a committed tail of the segment.
   std::optional<Batch> NextSend(Offset known_tail);
   // What the loglet answered to the batch that begins at `first`.

@@ -2,128 +2,16 @@
 
 #include <algorithm>
 
+#include <iterator>
+#include <utility>
 #include "base/check.h"
-#include "base/coding.h"
-#include "base/crc32c.h"
 
 namespace vlog::virtuallog {
 namespace {
 
-// The first does not count fail-overs, the second has no policies and flags no segments, the third
-// has no options in policies and tells of no re-homing, the fourth knows of no deleted logs.
-constexpr uint32_t kFormatVersion = 5;
-constexpr uint32_t kWithoutDeleted = 4;
-constexpr uint32_t kWithoutOptions = 3;
-constexpr uint32_t kWithoutPolicies = 2;
-constexpr uint32_t kOldestFormat = 1;
 constexpr size_t kRecent = 64;
 
-void PutPolicy(std::string* out, const loglets::Policy& policy, uint32_t format) {
-  PutString(out, policy.kind);
-  PutFixed(out, policy.copies);
-  PutFixed(out, policy.write_quorum);
-  PutFixed(out, policy.least_copies);
-  PutFixed(out, static_cast<uint32_t>(policy.candidates.size()));
-  for (NodeId node : policy.candidates) PutFixed(out, node.value());
-  if (format > kWithoutOptions) PutString(out, policy.options);
-}
-
-loglets::Policy GetPolicy(Decoder& in, uint32_t format) {
-  loglets::Policy policy;
-  policy.kind = std::string(in.String());
-  policy.copies = in.Fixed<uint32_t>();
-  policy.write_quorum = in.Fixed<uint32_t>();
-  policy.least_copies = in.Fixed<uint32_t>();
-  auto candidates = in.Fixed<uint32_t>();
-  for (uint32_t i = 0; i < candidates && in.ok(); ++i) {
-    policy.candidates.emplace_back(in.Fixed<uint64_t>());
-  }
-  if (format > kWithoutOptions) policy.options = std::string(in.String());
-  return policy;
-}
-
-bool SaysMoreThanKind(const std::optional<loglets::Policy>& policy) {
-  return policy && *policy != loglets::Policy{policy->kind};
-}
-
-// Without its policy, which a seal's proposal and a chain tell apart in ways of their own.
-void PutProposal(std::string* out, const Proposal& proposal) {
-  PutFixed(out, proposal.id.value());
-  PutString(out, proposal.kind);
-  PutString(out, proposal.params);
-  PutString(out, proposal.reason);
-  PutString(out, proposal.who);
-  PutFixed(out, proposal.fail_overs);
-}
-
-Proposal GetProposal(Decoder& in, uint32_t format) {
-  Proposal proposal;
-  proposal.id = ProposalId(in.Fixed<uint64_t>());
-  proposal.kind = std::string(in.String());
-  proposal.params = std::string(in.String());
-  proposal.reason = std::string(in.String());
-  proposal.who = std::string(in.String());
-  if (format >= 2) proposal.fail_overs = in.Fixed<uint32_t>();
-  return proposal;
-}
-
-bool HasOptions(const std::optional<loglets::Policy>& policy) {
-  return policy && !policy->options.empty();
-}
-
-void PutChained(std::string* out, const Proposal& proposal, uint32_t format) {
-  PutProposal(out, proposal);
-  if (format < 3) return;
-  PutFixed(out, static_cast<uint8_t>(proposal.policy.has_value()));
-  if (proposal.policy) PutPolicy(out, *proposal.policy, format);
-}
-
-void PutRehoming(std::string* out, const std::optional<Rehoming>& rehomed) {
-  PutFixed(out, static_cast<uint8_t>(rehomed.has_value()));
-  if (!rehomed) return;
-  PutString(out, rehomed->reason);
-  PutString(out, rehomed->who);
-  PutFixed(out, rehomed->at.unix_millis);
-}
-
-std::optional<Rehoming> GetRehoming(Decoder& in) {
-  if (in.Fixed<uint8_t>() == 0) return std::nullopt;
-  Rehoming rehomed;
-  rehomed.reason = std::string(in.String());
-  rehomed.who = std::string(in.String());
-  rehomed.at.unix_millis = in.Fixed<int64_t>();
-  return rehomed;
-}
-
-Proposal GetChained(Decoder& in, uint32_t format) {
-  Proposal proposal = GetProposal(in, format);
-  if (format >= 3 && in.Fixed<uint8_t>() != 0) proposal.policy = GetPolicy(in, format);
-  return proposal;
-}
-
 }  // namespace
-
-// Programs that know no policies read what needs none, so that a cluster can be upgraded node by
-// node.
-uint32_t Chain::FormatNeeded() const {
-  if (deleted_ || born_ != SegmentIndex()) return kFormatVersion;
-  bool options = HasOptions(policy_) || (intent_ && HasOptions(intent_->successor.policy));
-  bool policies =
-      SaysMoreThanKind(policy_) || (intent_ && SaysMoreThanKind(intent_->successor.policy));
-  bool moved = false;
-  for (const Segment& segment : segments_) {
-    options = options || HasOptions(segment.made.policy);
-    policies = policies || segment.least_copies != 0 || SaysMoreThanKind(segment.made.policy);
-    moved = moved || segment.rehomed.has_value();
-  }
-  if (options || moved) return kWithoutDeleted;
-  return policies ? kWithoutOptions : kWithoutPolicies;
-}
-
-// The first release knows the first four formats. Each later one has its protocol.
-Protocol Chain::protocol() const {
-  return FormatNeeded() <= kWithoutDeleted ? kFirstProtocol : kDeletesLogs;
-}
 
 Chain Chain::Begin(Proposal first, WallTime now, SegmentIndex index) {
   Chain chain;
@@ -139,80 +27,11 @@ Chain Chain::Begin(Proposal first, WallTime now, SegmentIndex index) {
   return chain;
 }
 
-std::string Chain::Encode() const {
-  std::string out;
-  uint32_t format = FormatNeeded();
-  PutFixed(&out, format);
-  PutFixed(&out, static_cast<uint32_t>(segments_.size()));
-  for (const Segment& segment : segments_) {
-    PutFixed(&out, segment.index.value());
-    PutFixed(&out, segment.base.value());
-    PutChained(&out, segment.made, format);
-    PutFixed(&out, segment.made_at.unix_millis);
-    if (format >= 3) PutFixed(&out, segment.least_copies);
-    if (format >= 4) PutRehoming(&out, segment.rehomed);
-  }
-  PutFixed(&out, static_cast<uint8_t>(intent_.has_value()));
-  if (intent_) {
-    PutFixed(&out, intent_->replaces.value());
-    PutChained(&out, intent_->successor, format);
-    PutFixed(&out, intent_->deadline.unix_millis);
-  }
-  if (format >= 3) PutPolicy(&out, policy_, format);
-  PutFixed(&out, static_cast<uint32_t>(recent_.size()));
-  for (ProposalId id : recent_) PutFixed(&out, id.value());
-  if (format > kWithoutDeleted) {
-    PutFixed(&out, born_.value());
-    PutFixed(&out, static_cast<uint8_t>(deleted_));
-  }
-  PutFixed(&out, Crc32c(out));
-  return out;
-}
-
-StatusOr<Chain> Chain::Decode(std::string_view data) {
-  Decoder in(data);
-  uint32_t format = in.Fixed<uint32_t>();
-  if (in.ok() && (format < kOldestFormat || format > kFormatVersion)) {
-    return absl::InvalidArgumentError(absl::StrCat("the chain has format version ", format,
-                                                   ", this program knows ", kFormatVersion));
-  }
-  Chain chain;
-  uint32_t segments = in.Fixed<uint32_t>();
-  for (uint32_t i = 0; i < segments && in.ok(); ++i) {
-    Segment segment;
-    segment.index = SegmentIndex(in.Fixed<uint64_t>());
-    segment.base = Lsn(in.Fixed<uint64_t>());
-    segment.made = GetChained(in, format);
-    segment.made_at.unix_millis = in.Fixed<int64_t>();
-    if (format >= 3) segment.least_copies = in.Fixed<uint32_t>();
-    if (format >= 4) segment.rehomed = GetRehoming(in);
-    chain.segments_.push_back(std::move(segment));
-  }
-  if (in.Fixed<uint8_t>() != 0) {
-    Intent intent;
-    intent.replaces = SegmentIndex(in.Fixed<uint64_t>());
-    intent.successor = GetChained(in, format);
-    intent.deadline.unix_millis = in.Fixed<int64_t>();
-    chain.intent_ = std::move(intent);
-  }
-  if (format >= 3) chain.policy_ = GetPolicy(in, format);
-  uint32_t recent = in.Fixed<uint32_t>();
-  for (uint32_t i = 0; i < recent && in.ok(); ++i) {
-    chain.recent_.emplace_back(in.Fixed<uint64_t>());
-  }
-  if (format > kWithoutDeleted) {
-    chain.born_ = SegmentIndex(in.Fixed<uint64_t>());
-    chain.deleted_ = in.Fixed<uint8_t>() != 0;
-  }
-  uint32_t crc = in.Fixed<uint32_t>();
-  if (!in.done() || chain.segments_.empty() ||
-      Crc32c(data.substr(0, data.size() - sizeof crc)) != crc) {
-    return absl::DataLossError("the chain is damaged");
-  }
-  if (format < 3 && !chain.ended()) chain.policy_.kind = chain.last().made.kind;
-  std::string_view broken = chain.BrokenRule();
-  if (broken.empty()) return chain;
-  return absl::DataLossError("the chain breaks a rule: " + std::string(broken));
+Chain Chain::WithEnd(Chain end) && {
+  while (last().index >= end.segments_.front().index) segments_.pop_back();
+  std::move(end.segments_.begin(), end.segments_.end(), std::back_inserter(segments_));
+  end.segments_ = std::move(segments_);
+  return end;
 }
 
 const Segment* Chain::Find(Lsn lsn) const {
@@ -222,17 +41,16 @@ const Segment* Chain::Find(Lsn lsn) const {
 }
 
 const Segment* Chain::Find(SegmentIndex index) const {
-  for (const Segment& segment : segments_) {
-    if (segment.index == index) return &segment;
-  }
-  return nullptr;
+  auto found = std::partition_point(segments_.begin(), segments_.end(),
+                                    [index](const Segment& each) { return each.index < index; });
+  return found != segments_.end() && found->index == index ? &*found : nullptr;
 }
 
 std::optional<Lsn> Chain::EndOf(SegmentIndex index) const {
-  for (const Segment& segment : segments_) {
-    if (segment.index > index) return segment.base;
-  }
-  return std::nullopt;
+  auto above = std::partition_point(segments_.begin(), segments_.end(),
+                                    [index](const Segment& each) { return each.index <= index; });
+  if (above == segments_.end()) return std::nullopt;
+  return above->base;
 }
 
 bool Chain::Holds(ProposalId proposal) const {
@@ -291,7 +109,9 @@ StatusOr<Chain> Chain::WithoutIntent(ProposalId proposal) const {
 Chain Chain::Truncate(Lsn to, ProposalId proposal) const {
   Chain next = *this;
   auto& segments = next.segments_;
-  while (segments.size() > 1 && segments[1].base <= to) segments.erase(segments.begin());
+  if (const Segment* first = Find(to)) {
+    segments.erase(segments.begin(), segments.begin() + (first - segments_.data()));
+  }
   next.Remember(proposal);
   next.CheckInvariants();
   return next;
@@ -350,24 +170,6 @@ std::vector<std::pair<SegmentIndex, SegmentIndex>> DeadRanges(const Chain& chain
     next = SegmentIndex(segment.index.value() + 1);
   }
   return ranges;
-}
-
-std::string EncodeProposal(const Proposal& proposal) {
-  std::string out;
-  PutProposal(&out, proposal);
-  uint32_t format = HasOptions(proposal.policy) ? kFormatVersion : kWithoutOptions;
-  if (SaysMoreThanKind(proposal.policy)) PutPolicy(&out, *proposal.policy, format);
-  return out;
-}
-
-std::optional<Proposal> DecodeProposal(std::string_view data) {
-  Decoder in(data);
-  Proposal proposal = GetProposal(in, kFormatVersion);
-  if (in.ok() && !in.done()) proposal.policy = GetPolicy(in, kWithoutOptions);
-  bool options = in.ok() && !in.done() && proposal.policy;
-  if (options) proposal.policy->options = std::string(in.String());
-  if (!in.done()) return std::nullopt;
-  return proposal;
 }
 
 }  // namespace vlog::virtuallog

@@ -77,6 +77,12 @@ class Chain {
   Protocol protocol() const;
   // kDataLoss, also for one that breaks an invariant; kInvalidArgument for another format version.
   static StatusOr<Chain> Decode(std::string_view data);
+  // If `data` encodes a chain that differs from this one, encoded as `own`, only from its last two
+  // segments on: that chain without the segments before them, checked by CheckFollows(). None if it
+  // differs earlier, or is not in order; Decode() then tells.
+  std::optional<Chain> DecodeEnd(std::string_view own, std::string_view data) const;
+  // This chain with the result of DecodeEnd() in the place of its end.
+  Chain WithEnd(Chain end) &&;
 
   const std::vector<Segment>& segments() const { return segments_; }
   const Segment& last() const { return segments_.back(); }
@@ -137,6 +143,9 @@ class Chain {
   void Remember(ProposalId proposal);
   // The oldest format that says all of it.
   uint32_t FormatNeeded() const;
+  std::string Encode(uint32_t format) const;
+  // Leaves out the first `skipped` segments, which take `skipped_bytes`.
+  static StatusOr<Chain> Decode(std::string_view data, uint32_t skipped, size_t skipped_bytes);
 
   std::vector<Segment> segments_;
   std::optional<Intent> intent_;

@@ -47,14 +47,14 @@ Status Chain::CheckFollows(const Chain& older) const {
   size_t at = 0;
   for (const Segment& before : older.segments_) {
     const Segment& now = segments_[at];
-    std::string name = absl::StrCat("segment ", std::min(before.index, now.index).value());
-    if (now.index < before.index) return refuse(name + " was passed over and is there again");
+    auto name = [&] { return absl::StrCat("segment ", std::min(before.index, now.index).value()); };
+    if (now.index < before.index) return refuse(name() + " was passed over and is there again");
     if (now.index == before.index) {
       bool same = now.base == before.base && now.made.id == before.made.id;
-      if (!same) return refuse(name + " is another one");
+      if (!same) return refuse(name() + " is another one");
       ++at;
     } else if (before.base >= first_lsn() && now.base != before.base) {
-      return refuse(name + " is gone from the middle");
+      return refuse(name() + " is gone from the middle");
     }
   }
   return absl::OkStatus();

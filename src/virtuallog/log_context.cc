@@ -13,6 +13,8 @@ constexpr Duration kWatch = std::chrono::minutes(1);
 constexpr Duration kChainRetry = std::chrono::milliseconds(10);
 // The same for whoever may not read the chain any more.
 constexpr Duration kForbidden = std::chrono::seconds(1);
+// Of a chain of so many bytes, only the end that has changed is decoded.
+constexpr size_t kLongChain = 1024;
 // Loglets that stay open although nobody uses them.
 constexpr size_t kMostOpen = 32;
 
@@ -43,6 +45,8 @@ LogContext::LogContext(env::Env& env, metastore::Metastore& metastore,
 void LogContext::Learn(Version version, std::shared_ptr<const Chain> chain) {
   if (chain_ != nullptr && version <= version_) return;
   version_ = version;
+  encoded_.clear();
+  mutable_chain_ = nullptr;
   if (version > broken_version_) broken_ = absl::OkStatus();
   if (chain_ == nullptr && acts_ != nullptr) bound_acts_ = acts_->For(chain->born());
   if (!deleted()) {
@@ -52,6 +56,14 @@ void LogContext::Learn(Version version, std::shared_ptr<const Chain> chain) {
   }
   changed_.NotifyAll();
   for (auto& [id, loglet] : open_) loglet->ChainChanged();
+}
+
+void LogContext::LearnEncoded(Version version, Chain chain, const std::string& encoded) {
+  auto learnt = std::make_shared<Chain>(std::move(chain));
+  Learn(version, learnt);
+  if (chain_ != learnt || encoded.size() < kLongChain) return;
+  encoded_ = encoded;
+  mutable_chain_ = learnt.get();
 }
 
 void LogContext::Abandon(Status why) {
@@ -66,7 +78,7 @@ void LogContext::Abandon(Status why) {
 Status LogContext::CheckRoomForSwap() const {
   size_t limit = metastore_.max_value_bytes();
   if (limit == SIZE_MAX) return absl::OkStatus();
-  size_t bytes = chain_->Encode().size();
+  size_t bytes = encoded_.empty() ? chain_->Encode().size() : encoded_.size();
   if (bytes <= limit - limit / 8) return absl::OkStatus();
   return absl::InvalidArgumentError(
       absl::StrCat("the chain of '", log_, "' takes ", bytes, " of ", limit,
@@ -95,6 +107,17 @@ Status LogContext::LearnValue(const metastore::Versioned& read) {
     return absl::NotFoundError("there is no log '" + log_ + "'");
   }
   if (!broken_.ok() && read.version == broken_version_) return broken_;
+  std::optional<Chain> end;
+  if (!encoded_.empty()) end = chain_->DecodeEnd(encoded_, read.value);
+  if (end) {
+    // If nobody else holds the old chain, its segments are moved and not copied.
+    Chain older = chain_.use_count() == 1 ? std::move(*mutable_chain_) : *chain_;
+    Chain next = std::move(older).WithEnd(*std::move(end));
+    if (chain_.use_count() == 1)
+      *mutable_chain_ = Chain::Begin(Proposal(), WallTime(), next.born());
+    LearnEncoded(read.version, std::move(next), read.value);
+    return absl::OkStatus();
+  }
   StatusOr<Chain> chain = Chain::Decode(read.value);
   Status fine = chain.status();
   if (fine.ok() && chain_ != nullptr && !deleted()) fine = chain->CheckFollows(*chain_);
@@ -104,13 +127,12 @@ Status LogContext::LearnValue(const metastore::Versioned& read) {
     changed_.NotifyAll();
     return broken_;
   }
-  auto learnt = std::make_shared<const Chain>(*std::move(chain));
-  if (chain_ == nullptr && learnt->deleted()) {
+  if (chain_ == nullptr && chain->deleted()) {
     version_ = std::max(version_, read.version);
-    grave_ = std::move(learnt);
+    grave_ = std::make_shared<const Chain>(*std::move(chain));
     return absl::NotFoundError("there is no log '" + log_ + "' any more: it was deleted");
   }
-  Learn(read.version, std::move(learnt));
+  LearnEncoded(read.version, *std::move(chain), read.value);
   return deleted() ? Deleted() : absl::OkStatus();
 }
 
@@ -176,7 +198,7 @@ Task<Status> LogContext::CompareAndSet(Version expected, Chain next) {
   for (;;) {
     StatusOr<Version> written = co_await metastore_.Write(log_, value, expected);
     if (written.ok()) {
-      Learn(*written, std::make_shared<const Chain>(std::move(next)));
+      LearnEncoded(*written, std::move(next), value);
       co_return absl::OkStatus();
     }
     if (absl::IsAborted(written.status()) && unknown) {
@@ -185,7 +207,7 @@ Task<Status> LogContext::CompareAndSet(Version expected, Chain next) {
       if (!read.ok()) co_return absl::UnknownError(Message(read.status()));
       bool ours = read->version == Version(expected.value() + 1) && read->value == value;
       if (!ours) co_return written.status();
-      Learn(read->version, std::make_shared<const Chain>(std::move(next)));
+      LearnEncoded(read->version, std::move(next), value);
       co_return absl::OkStatus();
     }
     if (unknown && !absl::IsUnknown(written.status())) {

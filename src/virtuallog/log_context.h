@@ -103,6 +103,7 @@ class LogContext {
  private:
   void CloseUnused();
   void Learn(Version version, std::shared_ptr<const Chain> chain);
+  void LearnEncoded(Version version, Chain chain, const std::string& encoded);
   Status LearnValue(const metastore::Versioned& read);
   Task<void> Watch();
   Task<void> RefreshOnce();
@@ -120,6 +121,9 @@ class LogContext {
   Version broken_version_;
   Version version_;
   std::shared_ptr<const Chain> chain_;
+  // Set together, if chain_ is long: its encoding, and the same object.
+  std::string encoded_;
+  Chain* mutable_chain_ = nullptr;
   std::shared_ptr<const Chain> grave_;  // while there is no log: of the last one that was deleted
   std::map<LogletId, std::shared_ptr<SegmentLoglet>> open_;
   std::set<LogletId> opening_;

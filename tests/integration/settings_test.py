@@ -126,6 +126,13 @@ def journal_files(rig: Rig) -> bool:
     return max(map(os.path.getsize, files)) >= 10_000_000
 
 
+def tries_io_uring(rig: Rig) -> bool:
+    node = rig.nodes[0]
+    rig.vlog("append", "x")
+    files = [os.path.realpath(each) for each in glob.glob("/proc/%d/fd/*" % node.process.pid)]
+    return any("io_uring" in each for each in files) or "without io_uring" in node.log()
+
+
 def large_record(rig: Rig, key: str) -> None:
     simulated(rig, key)
     rig.secure(3, flag(key), "6MiB", "--storage-segment-size", "32MiB",
@@ -218,6 +225,7 @@ TABLE: dict[str, Row] = {
     "tls.mode": observes("both", lambda rig: rig.attempt("logs", VLOG_CERTS="")[0], 0),
     "tls.grace": observes("1h", accepts_expired_node, False),
     "storage.segment_size": observes("32MiB", journal_files, True),
+    "storage.io": observes("thread", tries_io_uring, False),
     "new_logs.kind": observes("raft", new_log("KIND"), "raft", nodes=3),
     "new_logs.replicas": observes("1", new_log("QUORUM"), "1/1", nodes=3),
     "new_logs.write_quorum": observes("3", new_log("QUORUM"), "3/3", nodes=3),

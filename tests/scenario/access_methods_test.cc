@@ -36,7 +36,7 @@ void AddSequencer(Rows* rows) {
   namespace sequencer = loglets::sequencer;
   sequencer::SequencerRequest append;
   append.loglet = kLoglet;
-  append.batch = OneBatch();
+  append.batches = {OneBatch()};
   (*rows)[sequencer::kAppendMethod] = {Access::kAppend, sequencer::Encode(append)};
   (*rows)[sequencer::kTailMethod] = {Access::kRead,
                                      sequencer::Encode(kLoglet, sequencer::TimedTailRequest())};

@@ -153,7 +153,7 @@ TEST_CASE("Race 7: a process refuses to be the sequencer that another life of it
   Scene s(2);
   s.Fill(3);
   s.w.RestartNode(1);
-  loglets::sequencer::SequencerRequest request{s.w.id, s.params, MakeBatch(9, 0, 1), ""};
+  loglets::sequencer::SequencerRequest request{s.w.id, s.params, {MakeBatch(9, 0, 1)}, ""};
   rpc::Message message = loglets::sequencer::Encode(request);
   // Without the incarnation that rpc would check.
   auto reply = s.Ask(1, loglets::sequencer::kAppendMethod, message);
@@ -306,6 +306,7 @@ TEST_CASE("Race 22: after damage only a loglet that was prepared counts as new")
   s.FlipBit(2);
   s.w.StartNode(2);
   REQUIRE(s.w.AwaitNodes());
+  s.w.RunFor(seconds(1));  // until it is connected to again
   std::string params = s.w.Propose(*s.two, 1);
   LogletId strange{"races", SegmentIndex(8), ProposalId(1)};
   LogletId prepared{"races", SegmentIndex(9), ProposalId(2)};

@@ -46,6 +46,33 @@ bool Same(const Proposal& a, const Proposal& b) {
          a.who == b.who;
 }
 
+TEST_CASE("Chain: decoding only the end gives what decoding all of it gives, or nothing") {
+  Chain old = Extended(Extended(ThreeSegments(), 2, 200, Propose(4)), 3, 250, Propose(5));
+  Chain longer = Extended(old, 4, 300, Propose(6));
+  Chain moved = *old.Modify(SegmentIndex(0), "params of 1", "params of 9", 0, {}, ProposalId(7));
+  Proposal marker = Propose(8, kMarkerKind);
+  const std::vector<std::pair<Chain, bool>> cases = {
+      {*old.WithIntent(Intend(4, 6)), true},
+      {longer, true},
+      {Extended(longer, 5, 400, Propose(7)), true},
+      {Extended(old, 4, 250, Propose(6)), true},  // the empty last segment is replaced
+      {Extended(old, 4, 300, marker), true},
+      {moved, false},
+      {old.Truncate(Lsn(100), ProposalId(7)), false},
+      {old.Delete(marker, WallTime{1}), false},
+      // These do not follow from it.
+      {ThreeSegments(), false},
+      {Extended(Extended(ThreeSegments(), 2, 200, Propose(4)), 3, 260, Propose(5)), false}};
+  for (const auto& [next, shares] : cases) {
+    std::string encoded = next.Encode();
+    std::optional<Chain> end = old.DecodeEnd(old.Encode(), encoded);
+    REQUIRE(end.has_value() == shares);
+    if (end) CHECK(Chain(old).WithEnd(*end).Encode() == encoded);
+    encoded[encoded.size() - 10] ^= 1;
+    CHECK_FALSE(old.DecodeEnd(old.Encode(), encoded).has_value());
+  }
+}
+
 TEST_CASE("Chain: it begins with one open segment at zero") {
   Chain chain = Chain::Begin(Propose(1), WallTime{7});
   REQUIRE(chain.segments().size() == 1);

@@ -47,6 +47,19 @@ uint64_t FillUp(Node& node, StreamId stream, uint64_t capacity) {
   return next;
 }
 
+TEST_CASE("Journal: blocks that a full disk cannot prepare leave no hole, and it opens again") {
+  JournalOptions options = Node::SmallOptions();
+  options.segment_bytes = 4 << 20;
+  Node node(GENERATE(1, 2), options);
+  REQUIRE(node.Start().ok());
+  StreamId stream = node.StreamFor("s");
+  uint64_t next = FillUp(node, stream, GENERATE(1'500'000, 2'100'000));
+  CHECK(node.image.holes() == 0);
+  node.KillProcess();
+  REQUIRE(node.Start().ok());
+  CHECK(node.ReadAndCheck(stream, 0, next).empty());
+}
+
 TEST_CASE("Journal: a trim gets through on a full disk where all else is refused, and makes room") {
   for (uint64_t seed = 1; seed <= 30; ++seed) {
     CAPTURE(seed);

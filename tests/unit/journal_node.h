@@ -76,7 +76,9 @@ inline std::string PayloadFor(uint64_t stream, uint64_t first, uint32_t count) {
 class Node {
  public:
   explicit Node(uint64_t seed, JournalOptions options = SmallOptions())
-      : world(seed), image(world), options_(options) {}
+      : world(seed), image(world), options_(options) {
+    image.SetDirect(seed % 2 == 1);
+  }
   ~Node() {
     if (env != nullptr) Crash();
   }

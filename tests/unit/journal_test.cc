@@ -118,6 +118,33 @@ TEST_CASE("Journal: what was acknowledged survives any crash and reads back") {
   CHECK(entries > 10000);
 }
 
+TEST_CASE("Journal: a busy one keeps several files for reuse, and an idle one only one") {
+  Node node(7);
+  REQUIRE(node.Start().ok());
+  auto spares = [&node] {
+    std::vector<std::string> names = node.image.names();
+    return std::count_if(names.begin(), names.end(),
+                         [](const std::string& name) { return name.starts_with("journal/spare"); });
+  };
+  StreamId stream = node.StreamFor("s");
+  for (uint64_t i = 0; i < 300; ++i) REQUIRE(node.AppendNow(stream, i, 1).ok());
+  REQUIRE(node.TrimNow(stream, 300).ok());
+  Instant trimmed = node.world.now();
+  node.world.RunUntil([&] { return spares() == 4; }, trimmed + std::chrono::seconds(1));
+  REQUIRE(spares() == 4);
+  uint64_t end = 300;
+  for (; end < 400; ++end) REQUIRE(node.AppendNow(stream, end, 1).ok());
+  REQUIRE(node.TrimNow(stream, end).ok());
+  node.world.RunUntil([&] { return spares() == 4; }, trimmed + std::chrono::seconds(2));
+  CHECK(spares() == 4);
+  node.world.RunUntil([] { return false; }, trimmed + std::chrono::seconds(30));
+  CHECK(spares() == 1);
+  REQUIRE(node.AppendNow(stream, end++, 1).ok());
+  node.Crash();
+  REQUIRE(node.Start().ok());
+  CHECK(node.ReadAndCheck(stream, 400, end).empty());
+}
+
 TEST_CASE("Journal: segments are recycled and the disk space returns") {
   Node node(7);
   REQUIRE(node.Start().ok());

@@ -109,7 +109,8 @@ TEST_CASE("Register wire: damaged messages are refused or still make sense, and 
     if (random() % 4 == 0) victim.resize(random() % victim.size());
     StatusOr<VoteCall> call = DecodeVoteCall(header, Bytes::CopyOf(body));
     refused += !call.ok();
-    if (call.ok()) CHECK(Validate(call->request).ok());
+    // The acceptor validates a request with a delta once it has the value.
+    if (call.ok() && !call->delta) CHECK(Validate(call->request).ok());
     (void)DecodeVoteReply(header, Bytes::CopyOf(body));
     (void)DecodeWatchCall(header);
     (void)DecodeNodeInfo(header, Bytes::CopyOf(body));

@@ -110,13 +110,31 @@ TEST_CASE("Sequencer wire: answers arrive as they were sent") {
   CHECK(reply->code == ReadCode::kLacks);
   CHECK(reply->next == kMaxOffset);
 
-  SequencerRequest append{kLoglet, "params", MakeBatch(3, 2), ""};
+  SequencerRequest append{kLoglet, "params", {MakeBatch(3, 2), MakeBatch(5, 1)}, ""};
   rpc::Message sent = Encode(append);
   auto appended = DecodeAppend(sent.header, Joined(sent.payload));
   REQUIRE(appended.ok());
   CHECK(appended->params == "params");
-  CHECK(appended->batch.header == append.batch.header);
-  CHECK(appended->batch.body == append.batch.body);
+  REQUIRE(appended->batches.size() == 2);
+  for (size_t i = 0; i < 2; ++i) {
+    CHECK(appended->batches[i].header == append.batches[i].header);
+    CHECK(appended->batches[i].body == append.batches[i].body);
+  }
+}
+
+TEST_CASE("Sequencer wire: each batch of an append has its own result") {
+  AppendAnswer answer{{Offset(4), absl::FailedPreconditionError("sealed"), Offset(0)}, Offset(9)};
+  auto decoded = DecodeAppendAnswer(Encode(answer)->header, 3);
+  REQUIRE(decoded.ok());
+  CHECK(decoded->results == answer.results);
+  CHECK(decoded->committed == Offset(9));
+  CHECK_FALSE(DecodeAppendAnswer(Encode(answer)->header, 2).ok());
+
+  // Programs of protocol 4 understand the answers to a single batch.
+  CHECK(DecodeSequencerAnswer(Encode(AppendAnswer{{Offset(4)}, Offset(9)})->header)->offset ==
+        Offset(4));
+  CHECK(Encode(AppendAnswer{{answer.results[1]}, Offset(9)}).status() ==
+        answer.results[1].status());
 }
 
 TEST_CASE("Sequencer wire: a body without its checksum is not believed") {
@@ -133,11 +151,11 @@ TEST_CASE("Sequencer wire: a body without its checksum is not believed") {
 }
 
 TEST_CASE("Sequencer wire: an append of no, or of miscounted records is refused") {
-  SequencerRequest append{kLoglet, "params", Batch(), ""};
+  SequencerRequest append{kLoglet, "params", {}, ""};
   rpc::Message none = Encode(append);
   CHECK(absl::IsInvalidArgument(DecodeAppend(none.header, Bytes()).status()));
-  append.batch = MakeBatch(1, 3);
-  append.batch.header.count = 4;
+  append.batches = {MakeBatch(0, 1), MakeBatch(1, 3)};
+  append.batches[1].header.count = 4;
   rpc::Message wrong = Encode(append);
   CHECK(absl::IsInvalidArgument(DecodeAppend(wrong.header, Joined(wrong.payload)).status()));
 }

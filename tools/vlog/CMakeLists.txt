@@ -14,3 +14,4 @@ vlog_program(vlog
   DEPS vlog_backup vlog_bench_engine vlog_console_core vlog_embedded vlog_http_server vlog_report
        vlog_stop_signals)
 vlog_cold(vlog)
+vlog_fast_malloc(vlog)

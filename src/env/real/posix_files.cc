@@ -43,6 +43,12 @@ Status ErrnoStatus(int error, const std::string& what) {
   }
 }
 
+StatusOr<FileFacts> FactsOf(int fd, const std::string& name) {
+  struct stat info {};
+  if (::fstat(fd, &info) != 0) return ErrnoStatus(errno, "stat " + name);
+  return FileFacts{{info.st_dev, info.st_ino}, static_cast<uint64_t>(info.st_size)};
+}
+
 Status WriteAll(int fd, uint64_t offset, const BytesList& data, const std::string& name) {
   std::vector<iovec> parts;
   parts.reserve(data.size());

@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include <utility>
 #include "env/disk.h"
 
 namespace vlog::env {
@@ -33,6 +34,13 @@ Status ErrnoStatus(int error, const std::string& what);
 
 // `root` is the folder of the Disk: what is made in it belongs to the folder's owner.
 StatusOr<int> OpenFile(const std::string& root, const std::string& path, OpenMode mode);
+// Device and inode.
+using FileId = std::pair<uint64_t, uint64_t>;
+struct FileFacts {
+  FileId id;
+  uint64_t size = 0;
+};
+StatusOr<FileFacts> FactsOf(int fd, const std::string& name);
 Status WriteAll(int fd, uint64_t offset, const BytesList& data, const std::string& name);
 Status SyncFd(int fd, const std::string& name);
 // Up to `length` bytes; fewer only at the end of the file.

@@ -8,16 +8,14 @@
 #include "async/scheduler.h"
 #include "env/disk.h"
 #include "env/real/descriptor_reserve.h"
-#include "env/real/disk_thread.h"
+#include "env/real/real_file.h"
 
 namespace vlog::env {
 
-// Two threads: one for what changes the disk, so that writes keep their order, and one for reads
-// and look-ups, so that a read never waits for a sync. Reads from the page cache run in place.
 class RealDisk final : public Disk {
  public:
   // `root` need not exist yet; see MakeDirectory("").
-  RealDisk(async::Scheduler& scheduler, std::string root);
+  RealDisk(async::Scheduler& scheduler, std::shared_ptr<RunQueue> queue, std::string root);
   ~RealDisk() override;
 
   Task<StatusOr<std::shared_ptr<File>>> Open(std::string name, OpenMode mode) override;
@@ -29,16 +27,22 @@ class RealDisk final : public Disk {
   Task<StatusOr<uint64_t>> FreeBytes() override;
   Task<StatusOr<std::unique_ptr<DiskLock>>> Lock(std::string name) override;
   std::string RootName() const override { return name_; }
+  RealDisk* real() override { return this; }
+
+  // Small calls of File::WriteTail() go through `ring` from now on, as direct writes, where the
+  // file system has them. A second ring is not taken.
+  void UseRing(std::unique_ptr<WriteRing> ring) {
+    if (paths_.ring == nullptr) paths_.ring = std::move(ring);
+  }
 
  private:
   std::string Path(const std::string& name) const;
 
-  async::Scheduler& scheduler_;
   std::string name_;               // as the caller gave it
   std::string root_;               // absolute, so that chdir() does not move an open directory
   DescriptorReserve descriptors_;  // before the threads, which use it
-  DiskThread writer_;
-  DiskThread reader_;
+  DiskPaths paths_;
+  bool locks_ = false;  // it has asked for a lock, so no other process writes here
 };
 
 }  // namespace vlog::env

@@ -14,11 +14,13 @@
 #include <thread>
 #include <vector>
 
+#include "absl/container/flat_hash_map.h"
 #include "env/real/entry_watchdog.h"
 #include "env/real/quiet_thread.h"
 #include "env/real/real_disk.h"
 #include "env/real/real_network.h"
 #include "env/real/real_worker.h"
+#include "env/real/run_queue.h"
 
 namespace vlog::env {
 namespace {
@@ -28,13 +30,14 @@ using SteadyClock = std::chrono::steady_clock;
 // One timer of the operating system for all timers of the node: a map ordered by their time.
 class RealScheduler final : public async::Scheduler {
  public:
-  explicit RealScheduler(boost::asio::any_io_executor executor)
-      : Scheduler(executor), timer_(executor) {}
+  explicit RealScheduler(const boost::asio::any_io_executor& executor)
+      : Scheduler(executor), queue_(std::make_shared<RunQueue>(executor)), timer_(executor) {}
   ~RealScheduler() override { *alive_ = false; }
 
   Instant Now() const override { return Instant(SteadyClock::now().time_since_epoch()); }
 
-  void Post(async::Work work) override { boost::asio::post(executor(), std::move(work)); }
+  void Post(async::Work work) override { queue_->Post(std::move(work)); }
+  const std::shared_ptr<RunQueue>& queue() const { return queue_; }
 
   async::TimerId StartTimer(Instant when, async::Work work) override {
     async::TimerId id = next_timer_++;
@@ -71,9 +74,11 @@ class RealScheduler final : public async::Scheduler {
     timer_.expires_at(SteadyClock::time_point(armed_.since_start()));
     timer_.async_wait([this, alive = alive_](const boost::system::error_code& error) {
       if (!*alive || error) return;
-      armed_ = Instant::Max();
-      RunDue();
-      Arm();
+      queue_->OnEvent([this] {
+        armed_ = Instant::Max();
+        RunDue();
+        Arm();
+      });
     });
   }
 
@@ -93,9 +98,10 @@ class RealScheduler final : public async::Scheduler {
     }
   }
 
+  const std::shared_ptr<RunQueue> queue_;
   boost::asio::steady_timer timer_;
   std::map<std::pair<Instant, async::TimerId>, async::Work> timers_;
-  std::map<async::TimerId, Instant> when_;
+  absl::flat_hash_map<async::TimerId, Instant> when_;
   async::TimerId next_timer_ = 1;
   Instant armed_ = Instant::Max();
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
@@ -106,8 +112,8 @@ class RealEnv final : public Env {
   RealEnv(boost::asio::any_io_executor executor, std::string root,
           std::shared_ptr<Security> security)
       : scheduler_(executor),
-        disk_(scheduler_, std::move(root)),
-        network_(scheduler_, LookUpName, std::move(security)) {
+        disk_(scheduler_, scheduler_.queue(), std::move(root)),
+        network_(scheduler_, LookUpName, std::move(security), scheduler_.queue()) {
     std::random_device device;
     std::seed_seq seed{device(), device(), device(), device(), device(), device()};
     random_.seed(seed);

@@ -33,9 +33,14 @@ std::shared_ptr<Protection> InForce(const std::shared_ptr<Protection>& protectio
 
 // Shared with the accept that waits: the listener may be destroyed meanwhile.
 struct Acceptor {
-  Acceptor(async::Scheduler& scheduler, std::shared_ptr<Protection> protection)
-      : scheduler(scheduler), protection(std::move(protection)), acceptor(scheduler.executor()) {}
+  Acceptor(async::Scheduler& scheduler, std::shared_ptr<RunQueue> queue,
+           std::shared_ptr<Protection> protection)
+      : scheduler(scheduler),
+        queue(std::move(queue)),
+        protection(std::move(protection)),
+        acceptor(scheduler.executor()) {}
   async::Scheduler& scheduler;
+  const std::shared_ptr<RunQueue> queue;
   const std::shared_ptr<Protection> protection;  // null: none
   tcp::acceptor acceptor;
   uint64_t failures = 0;
@@ -49,7 +54,8 @@ StatusOr<std::shared_ptr<Connection>> Accepted(Acceptor& acceptor, const ErrorCo
   ErrorCode gone;
   tcp::endpoint remote = socket.remote_endpoint(gone);
   std::shared_ptr<Protection> protection = InForce(acceptor.protection);
-  auto stream = std::make_shared<RealStream>(std::move(socket), EndpointName(remote), protection);
+  auto stream = std::make_shared<RealStream>(std::move(socket), EndpointName(remote),
+                                             acceptor.queue, protection);
   if (protection != nullptr) stream->Greet();
   return NewRealConnection(acceptor.scheduler, std::move(stream));
 }
@@ -116,8 +122,10 @@ Status OpenAcceptor(tcp::acceptor& acceptor, const tcp::endpoint& endpoint, cons
 }  // namespace
 
 RealNetwork::RealNetwork(async::Scheduler& scheduler, SystemLookup look_up,
-                         std::shared_ptr<Security> security)
+                         std::shared_ptr<Security> security, std::shared_ptr<RunQueue> queue)
     : scheduler_(scheduler),
+      queue_(queue == nullptr ? std::make_shared<RunQueue>(scheduler.executor())
+                              : std::move(queue)),
       names_(scheduler, std::move(look_up)),
       protection_(security == nullptr ? nullptr
                                       : std::make_shared<Protection>(std::move(security))) {}
@@ -167,6 +175,7 @@ Task<StatusOr<std::shared_ptr<Connection>>> RealNetwork::Connect(Address to, Ins
   std::vector<tcp::endpoint> endpoints;
   for (const auto& address : *found) endpoints.emplace_back(address, to.port);
   async::Scheduler& scheduler = scheduler_;
+  std::shared_ptr<RunQueue> queue = queue_;
   std::shared_ptr<Protection> protection = InForce(protection_);
   if (protection != nullptr) protection->nodes.insert(found->begin(), found->end());
   for (;;) {
@@ -174,7 +183,7 @@ Task<StatusOr<std::shared_ptr<Connection>>> RealNetwork::Connect(Address to, Ins
         co_await ConnectToFirst(scheduler, endpoints, deadline);
     VLOG_CO_RETURN_IF_ERROR(connected);
     auto stream = std::make_shared<RealStream>(std::move((*connected)->socket),
-                                               (*connected)->remote, protection);
+                                               (*connected)->remote, queue, protection);
     std::shared_ptr<Connection> connection = NewRealConnection(scheduler, stream);
     if (protection == nullptr) co_return connection;
     Status shaken = co_await Shake(scheduler, stream, deadline + kHandshakeTime);
@@ -195,7 +204,7 @@ Task<StatusOr<Address>> RealNetwork::Resolve(Address address) {
 Task<StatusOr<std::shared_ptr<Listener>>> RealNetwork::Listen(Address at) {
   StatusOr<IpAddresses> found = co_await names_.Find(at.host, Instant::Max());
   VLOG_CO_RETURN_IF_ERROR(found);
-  auto acceptor = std::make_shared<Acceptor>(scheduler_, protection_);
+  auto acceptor = std::make_shared<Acceptor>(scheduler_, queue_, protection_);
   tcp::endpoint endpoint(found->front(), at.port);
   Status opened = OpenAcceptor(acceptor->acceptor, endpoint, at);
   VLOG_CO_RETURN_IF_ERROR(opened);

@@ -8,14 +8,16 @@
 
 namespace vlog::env {
 
+class RunQueue;
 class Security;
 struct Protection;
 
 class RealNetwork final : public Network {
  public:
-  // `security`: null: connections are plain.
+  // `security`: null: connections are plain. `queue`: the scheduler's; null: one of its own.
   explicit RealNetwork(async::Scheduler& scheduler, SystemLookup look_up = LookUpName,
-                       std::shared_ptr<Security> security = nullptr);
+                       std::shared_ptr<Security> security = nullptr,
+                       std::shared_ptr<RunQueue> queue = nullptr);
   ~RealNetwork() override;
   // Where there are certificates, the two have kHandshakeTime after `deadline` to show them.
   Task<StatusOr<std::shared_ptr<Connection>>> Connect(Address to, Instant deadline) override;
@@ -35,6 +37,7 @@ class RealNetwork final : public Network {
 
  private:
   async::Scheduler& scheduler_;
+  const std::shared_ptr<RunQueue> queue_;
   NameLookup names_;
   std::shared_ptr<Protection> protection_;  // null: none
 };

@@ -8,7 +8,6 @@
 #include <algorithm>
 #include <array>
 #include <boost/asio/error.hpp>
-#include <boost/asio/post.hpp>
 #include <cerrno>
 #include <utility>
 #include "env/real/sockets.h"
@@ -41,10 +40,12 @@ Status SocketError(const ErrorCode& error, const std::string& remote) {
   return DisconnectError(ReasonOf(error), remote + ": " + error.message());
 }
 
-RealStream::RealStream(Socket socket, std::string remote, std::shared_ptr<Protection> protection)
+RealStream::RealStream(Socket socket, std::string remote, std::shared_ptr<RunQueue> work,
+                       std::shared_ptr<Protection> protection)
     : socket_(std::move(socket)),
       linger_(socket_.get_executor()),
       remote_(std::move(remote)),
+      work_(std::move(work)),
       protection_(std::move(protection)),
       settled_(protection_ == nullptr) {
   ErrorCode ignored;  // these only tune
@@ -91,7 +92,7 @@ void RealStream::Receive() {
   buffer.MakeRoom(session_ == nullptr ? wanted_ : 1);
   auto room = boost::asio::buffer(buffer.room(), buffer.room_size());
   socket_.async_read_some(room, [self = shared_from_this()](const ErrorCode& error, size_t bytes) {
-    self->OnReceived(error, bytes);
+    self->work_->OnEvent([&] { self->OnReceived(error, bytes); });
   });
 }
 
@@ -161,7 +162,7 @@ void RealStream::Write(BytesList pieces) {
   }
   if (flush_pending_ || queue_.empty()) return;
   flush_pending_ = true;
-  boost::asio::post(socket_.get_executor(), [self = shared_from_this()] { self->Flush(); });
+  work_->Post([self = shared_from_this()] { self->Flush(); });
 }
 
 void RealStream::Flush() {
@@ -306,7 +307,7 @@ void RealStream::Fail(Status why) {
   linger_.cancel();
   CloseSocket();
   // From the executor: this may run inside the caller's Write().
-  boost::asio::post(socket_.get_executor(), [self = shared_from_this()] {
+  work_->Post([self = shared_from_this()] {
     self->TellShaker();
     self->TellReader();
     self->TellSender();
@@ -319,7 +320,7 @@ void RealStream::Close() {
   if (!error_.ok()) return;
   linger_.expires_after(kCloseLinger);
   linger_.async_wait([self = shared_from_this()](const ErrorCode&) { self->CloseSocket(); });
-  boost::asio::post(socket_.get_executor(), [self = shared_from_this()] {
+  work_->Post([self = shared_from_this()] {
     self->TellReader();
     if (!self->flush_pending_) self->Flush();
   });

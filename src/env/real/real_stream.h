@@ -19,6 +19,7 @@
 #include "env/network.h"
 #include "env/real/handshakes.h"
 #include "env/real/receive_buffer.h"
+#include "env/real/run_queue.h"
 #include "env/real/security.h"
 
 namespace vlog::env {
@@ -46,7 +47,8 @@ class RealStream : public std::enable_shared_from_this<RealStream> {
 
   // Plain without a protection. With one, a connection that was accepted begins with Greet(), one
   // that was made here with StartShaking().
-  RealStream(Socket socket, std::string remote, std::shared_ptr<Protection> protection);
+  RealStream(Socket socket, std::string remote, std::shared_ptr<RunQueue> work,
+             std::shared_ptr<Protection> protection);
 
   // Waits for the peer's first byte, which tells whether it speaks plainly.
   void Greet() { Receive(); }
@@ -103,6 +105,7 @@ class RealStream : public std::enable_shared_from_this<RealStream> {
   Socket socket_;
   boost::asio::steady_timer linger_;  // until it is closed: the end of the handshake
   const std::string remote_;
+  const std::shared_ptr<RunQueue> work_;
   Status error_;  // not OK: final; nothing more is received or sent
 
   const std::shared_ptr<Protection> protection_;  // null: plain

@@ -144,6 +144,7 @@ void SimDiskImage::Crash() {
 }
 
 Status SimDiskImage::WriteNow(Inode& inode, uint64_t offset, const BytesList& data) {
+  holes_ += offset > inode.current.size();
   for (const Bytes& bytes : data) {
     uint64_t end = offset + bytes.size();
     std::string_view fits = bytes.view();
@@ -225,6 +226,16 @@ class SimFile final : public File {
     turn = co_await disk.Turn();
     VLOG_CO_RETURN_IF_ERROR(turn);
     co_return disk.image_.SyncNow(*inode);
+  }
+
+  // A direct write clears the rest of its last block.
+  Task<Status> WriteTail(uint64_t offset, BytesList data) override {
+    uint64_t end = offset;
+    for (const Bytes& part : data) end += part.size();
+    uint64_t rest = (kBlockBytes - end % kBlockBytes) % kBlockBytes;
+    bool direct = disk_.image_.direct_ && end + rest <= inode_->current.size();
+    if (direct) data.emplace_back(std::string(rest, '\0'));
+    return Write(offset, std::move(data), Durability::kSynced);
   }
 
   Task<StatusOr<Bytes>> Read(uint64_t offset, size_t length) override {

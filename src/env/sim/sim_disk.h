@@ -39,9 +39,13 @@ class SimDiskImage {
   // Total bytes of all files; growth beyond it fails. UINT64_MAX: no limit.
   void SetCapacity(uint64_t bytes) { capacity_ = bytes; }
   uint64_t used() const;
+  // How many writes began beyond the end of their file, which a real file system keeps sparse.
+  uint64_t holes() const { return holes_; }
   uint64_t free() const { return capacity_ - std::min(capacity_, used()); }
   // Latency of each operation is uniform in [min, max].
   void SetLatency(Duration min, Duration max) { min_latency_ = min, max_latency_ = max; }
+  // Whether File::WriteTail() writes whole blocks, as a direct write does.
+  void SetDirect(bool direct) { direct_ = direct; }
   // Flips one bit at rest. REQUIRES: the file is longer than `offset`.
   void FlipBit(const std::string& name, uint64_t offset);
   // At rest as well: no more than `size` bytes are left of a file; of none, not even its name.
@@ -97,6 +101,8 @@ class SimDiskImage {
   std::set<std::string> directories_{""};
   std::set<std::string> locked_;
   bool fail_next_sync_ = false;
+  bool direct_ = true;
+  uint64_t holes_ = 0;
   uint64_t capacity_ = UINT64_MAX;
   Duration min_latency_{std::chrono::microseconds(50)};
   Duration max_latency_{std::chrono::microseconds(300)};

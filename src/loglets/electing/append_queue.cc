@@ -142,7 +142,7 @@ AppendQueue::Next AppendQueue::Judge(const Sent& sent, uint64_t number,
     case Code::kOutOfOrder:
       --pending->open_attempts;
       if (sent.epoch != epoch_) return Next::kGoOn;  // it is being sent again
-      if (FollowsUnanswered(number)) return Next::kAgainLater;
+      if (outbox_->FollowsUnanswered(number)) return Next::kAgainLater;
       AppendOutbox::Refuse(*pending,
                            absl::InvalidArgumentError("out of order; this batch was not stored"));
       return Next::kGoOn;
@@ -150,16 +150,6 @@ AppendQueue::Next AppendQueue::Judge(const Sent& sent, uint64_t number,
       --pending->open_attempts;
       return Next::kAgainLater;
   }
-}
-
-// An older batch of its writer has no answer yet: that one is what is missing.
-bool AppendQueue::FollowsUnanswered(uint64_t number) const {
-  WriterId writer = outbox_->At(number).batch.header.writer;
-  for (uint64_t i = outbox_->first(); i < number; ++i) {
-    const Pending& older = outbox_->At(i);
-    if (!older.result && older.batch.header.writer == writer) return true;
-  }
-  return false;
 }
 
 void AppendQueue::Failed(const Sent& sent, const Status& status) {

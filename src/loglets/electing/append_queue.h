@@ -42,7 +42,6 @@ class AppendQueue : public std::enable_shared_from_this<AppendQueue> {
   // Whether the rest is to be sent again, and after which pause.
   enum class Next { kGoOn, kAgain, kAgainLater };
   Next Judge(const Sent& sent, uint64_t number, const AppendResult& result);
-  bool FollowsUnanswered(uint64_t number) const;
   // Sends everything again, later.
   void Break(bool at_once);
   void Resume();

@@ -31,6 +31,15 @@ AppendOutbox::Pending* AppendOutbox::Find(uint64_t number) {
   return waits ? &At(number) : nullptr;
 }
 
+bool AppendOutbox::FollowsUnanswered(uint64_t number) {
+  WriterId writer = At(number).batch.header.writer;
+  for (uint64_t i = first(); i < number; ++i) {
+    const Pending& older = At(i);
+    if (!older.result && older.batch.header.writer == writer) return true;
+  }
+  return false;
+}
+
 void AppendOutbox::Refuse(Pending& pending, const Status& why) {
   pending.result = pending.open_attempts > 0 ? MayBeStored(why) : why;
 }

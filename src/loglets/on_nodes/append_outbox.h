@@ -44,6 +44,8 @@ class AppendOutbox : public std::enable_shared_from_this<AppendOutbox> {
   Pending& At(uint64_t number) { return queue_[number - first_]; }
   // Null if it was answered.
   Pending* Find(uint64_t number);
+  // An older batch of its writer has no answer yet, and may be what it is out of order with.
+  bool FollowsUnanswered(uint64_t number);
 
   // It arrived damaged. True: again, so it is not the way there, and nobody will ever take it.
   static bool IsRotten(Pending& pending) { return ++pending.damages > 1; }

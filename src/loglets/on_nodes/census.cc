@@ -44,6 +44,10 @@ Task<StatusOr<CensusResult>> TakeCensus(env::Env& env, rpc::Peers& peers, Census
   }
   while (asked->waiting > 0) {
     bool enough = request.enough && request.enough(asked->result.nodes);
+    auto awaited = [&](NodeId node) {
+      return !asked->result.nodes.contains(node) && !peers.SeemsSilent(node);
+    };
+    if (enough && std::none_of(request.nodes.begin(), request.nodes.end(), awaited)) break;
     if (enough) deadline = std::min(deadline, scheduler.Now() + stragglers);
     Status waited = co_await asked->heard.Wait(deadline);
     if (absl::IsDeadlineExceeded(waited)) break;

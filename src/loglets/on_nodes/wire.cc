@@ -42,7 +42,7 @@ Duration GetWait(uint64_t millis) {
 
 void PutRow(const BatchHeader& header, const Bytes& body, uint32_t body_crc, std::string* rows,
             BytesList* bodies) {
-  *rows += EncodeBatchHeader(header);
+  PutBatchHeader(rows, header);
   PutFixed(rows, static_cast<uint32_t>(body.size()));
   PutFixed(rows, body_crc);
   if (!body.empty()) bodies->push_back(body);

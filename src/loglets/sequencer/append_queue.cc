@@ -8,6 +8,10 @@ namespace {
 
 using on_nodes::MayBeStored;
 
+// Of one message; a larger batch goes alone. An error for each batch fits the header of a reply.
+constexpr size_t kSharedBatches = 512;
+constexpr size_t kSharedBytes = size_t{512} << 10;
+
 bool ProvenDead(const Status& status) {
   // A refused handshake (another version, another cluster) says nothing about the sequencer.
   rpc::Refusal refusal = rpc::RefusalOf(status);
@@ -28,45 +32,92 @@ AppendQueue::AppendQueue(std::shared_ptr<LogletClient> client)
       outbox_(std::make_shared<on_nodes::AppendOutbox>(client_->env.scheduler())) {}
 
 void AppendQueue::Append(Batch batch, AppendDone done) {
-  uint64_t number = outbox_->next();
   Pending& pending = outbox_->Add(std::move(batch), std::move(done));
-  if (!outbox_->ended().ok()) {
-    pending.result = outbox_->ended();
-    outbox_->DeliverSoon();
-  } else if (!pausing_) {
-    Send(number);
-  }
+  if (outbox_->ended().ok()) return SendSoon();
+  pending.result = outbox_->ended();
+  outbox_->DeliverSoon();
 }
 
-void AppendQueue::Send(uint64_t number) {
-  Pending& pending = outbox_->At(number);
-  ++pending.open_attempts;
-  auto answered = [self = shared_from_this(), number, epoch = epoch_](StatusOr<rpc::Reply> reply) {
-    self->Answered(number, epoch, std::move(reply));
+void AppendQueue::SendSoon() {
+  if (pausing_ || std::exchange(sending_soon_, true)) return;
+  client_->env.scheduler().Post([self = shared_from_this()] {
+    self->sending_soon_ = false;
+    self->SendReady();
+  });
+}
+
+void AppendQueue::SendReady() {
+  if (pausing_ || !outbox_->ended().ok()) return;
+  unsent_ = std::max(unsent_, outbox_->first());
+  size_t most = outbox_->next() - unsent_ > 1 ? MostBatches() : 1;
+  while (unsent_ < outbox_->next()) SendOne(unsent_ < alone_until_ ? 1 : most);
+}
+
+// A call names the sequencer's incarnation, so no other version of the program can get it.
+size_t AppendQueue::MostBatches() const {
+  std::shared_ptr<const rpc::Peer> peer = client_->peers.To(client_->params.sequencer.node)->peer();
+  return peer != nullptr && peer->protocol >= kSharesAppends ? kSharedBatches : 1;
+}
+
+void AppendQueue::SendOne(size_t most) {
+  Sent sent{{}, epoch_};
+  std::vector<Batch> batches;
+  most = std::min<size_t>(most, outbox_->next() - unsent_);
+  batches.reserve(most);
+  sent.numbers.reserve(most);
+  size_t bytes = 0;
+  for (; unsent_ < outbox_->next() && batches.size() < most; ++unsent_) {
+    Pending& pending = outbox_->At(unsent_);
+    if (pending.result) continue;
+    bytes += pending.batch.body.size();
+    if (!batches.empty() && bytes > kSharedBytes) break;
+    ++pending.open_attempts;
+    batches.push_back(pending.batch);
+    sent.numbers.push_back(unsent_);
+  }
+  if (batches.empty()) return;
+  auto answered = [self = shared_from_this(), sent = std::move(sent)](StatusOr<rpc::Reply> reply) {
+    self->Answered(sent, std::move(reply));
+    self->outbox_->Deliver();
   };
-  client_->AskSequencer(kAppendMethod, pending.batch, std::string(), client_->timing().append,
+  client_->AskSequencer(kAppendMethod, std::move(batches), std::string(), client_->timing().append,
                         std::move(answered));
 }
 
-void AppendQueue::Answered(uint64_t number, uint64_t epoch, StatusOr<rpc::Reply> reply) {
-  Pending* waiting = outbox_->Find(number);
-  if (waiting == nullptr || waiting->result) return;
-  Pending& pending = *waiting;
-  if (!reply.ok()) return Refused(pending, epoch, reply.status());
-  StatusOr<SequencerAnswer> answer = DecodeSequencerAnswer(reply->header);
-  if (!answer.ok()) {
-    pending.result = MayBeStored(answer.status());
-    return outbox_->Deliver();
+void AppendQueue::Answered(const Sent& sent, StatusOr<rpc::Reply> reply) {
+  if (!reply.ok()) return Failed(sent, reply.status());
+  StatusOr<AppendAnswer> answer = DecodeAppendAnswer(reply->header, sent.numbers.size());
+  for (size_t i = 0; i < sent.numbers.size(); ++i) {
+    Pending* pending = outbox_->Find(sent.numbers[i]);
+    if (pending == nullptr || pending->result) continue;
+    if (!answer.ok()) {
+      pending->result = MayBeStored(answer.status());
+    } else if (const StatusOr<Offset>& result = answer->results[i]; result.ok()) {
+      failures_ = 0;
+      // It acknowledges in order: all below is committed as well.
+      client_->LearnTail(std::max(*result + pending->batch.header.count, answer->committed));
+      pending->result = *result;
+    } else {
+      Refused(sent.numbers[i], sent.epoch, result.status());
+    }
   }
-  failures_ = 0;
-  // It acknowledges in order: all below is committed as well.
-  Offset end = answer->offset + pending.batch.header.count;
-  client_->LearnTail(std::max(end, answer->committed));
-  pending.result = answer->offset;
-  outbox_->Deliver();
 }
 
-void AppendQueue::Refused(Pending& pending, uint64_t epoch, const Status& status) {
+void AppendQueue::Failed(const Sent& sent, const Status& status) {
+  // One of the batches may be the cause, and the others must not fail with it.
+  bool of_one = absl::IsInvalidArgument(status) || absl::IsDataLoss(status);
+  if (of_one && sent.numbers.size() > 1 && sent.epoch == epoch_) {
+    alone_until_ = sent.numbers.back() + 1;
+    Break();
+  }
+  for (uint64_t number : sent.numbers) {
+    Pending* pending = outbox_->Find(number);
+    if (pending != nullptr && !pending->result) Refused(number, sent.epoch, status);
+  }
+}
+
+void AppendQueue::Refused(uint64_t number, uint64_t epoch, const Status& status) {
+  Pending& pending = outbox_->At(number);
   bool open = absl::IsUnknown(status) || absl::IsCancelled(status);
   if (!open) --pending.open_attempts;
   bool stopping = absl::IsCancelled(status) && client_->env.scheduler().stopping();
@@ -76,22 +127,20 @@ void AppendQueue::Refused(Pending& pending, uint64_t epoch, const Status& status
   }
   if (absl::IsFailedPrecondition(status)) {
     pending.result = status;
-    return outbox_->Deliver();
+    return;
   }
   if (epoch != epoch_) return;  // it is being sent again
+  // The refusal of the batch before it may wait for a reply that it shares with others.
+  bool final = absl::IsInvalidArgument(status) && !outbox_->FollowsUnanswered(number);
   if (absl::IsUnknown(status) && !Lost(status)) {
     pending.result = status;
-    return outbox_->Deliver();
-  }
-  if (absl::IsInvalidArgument(status) || absl::IsPermissionDenied(status)) {
+  } else if (final || absl::IsPermissionDenied(status)) {
     on_nodes::AppendOutbox::Refuse(pending, status);
-    return outbox_->Deliver();
-  }
-  if (absl::IsDataLoss(status) && on_nodes::AppendOutbox::IsRotten(pending)) {
+  } else if (absl::IsDataLoss(status) && on_nodes::AppendOutbox::IsRotten(pending)) {
     on_nodes::AppendOutbox::Refuse(pending, on_nodes::Rotten());
-    return outbox_->Deliver();
+  } else {
+    Break();
   }
-  Break();
 }
 
 void AppendQueue::Break() {
@@ -106,10 +155,8 @@ void AppendQueue::Break() {
 
 void AppendQueue::Resume() {
   pausing_ = false;
-  if (!outbox_->ended().ok()) return;
-  for (uint64_t number = outbox_->first(); number < outbox_->next(); ++number) {
-    if (!outbox_->At(number).result) Send(number);
-  }
+  unsent_ = outbox_->first();
+  SendReady();
 }
 
 // The sequencer does not answer: is it because the loglet is sealed?

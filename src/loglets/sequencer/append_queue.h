@@ -1,5 +1,6 @@
-// The appends of one handle that are not answered yet: sent to the sequencer in order, and sent
-// again, byte for byte and in the same order, until it says what became of them.
+// The appends of one handle that are not answered yet: sent to the sequencer in order, those of
+// one turn of the executor in one message, and sent again, byte for byte and in the same order,
+// until it says what became of them.
 //
 // The sequencer recognizes what it has taken. So it alone says "sealed, not stored"; without its
 // word a batch that was sent is unknown (race 45).
@@ -8,6 +9,7 @@
 
 #include <memory>
 
+#include <vector>
 #include "loglets/on_nodes/append_outbox.h"
 #include "loglets/sequencer/loglet_client.h"
 
@@ -23,12 +25,23 @@ class AppendQueue : public std::enable_shared_from_this<AppendQueue> {
 
   // As Loglet::Append().
   void Append(Batch batch, AppendDone done);
+  bool empty() const { return outbox_->empty(); }
 
  private:
   using Pending = on_nodes::AppendOutbox::Pending;
-  void Send(uint64_t number);
-  void Answered(uint64_t number, uint64_t epoch, StatusOr<rpc::Reply> reply);
-  void Refused(Pending& pending, uint64_t epoch, const Status& status);
+  // What one message carried.
+  struct Sent {
+    std::vector<uint64_t> numbers;
+    uint64_t epoch;
+  };
+
+  void SendSoon();
+  void SendReady();
+  size_t MostBatches() const;
+  void SendOne(size_t most);
+  void Answered(const Sent& sent, StatusOr<rpc::Reply> reply);
+  void Failed(const Sent& sent, const Status& status);
+  void Refused(uint64_t number, uint64_t epoch, const Status& status);
   // Sends everything again, later.
   void Break();
   void Resume();
@@ -37,7 +50,10 @@ class AppendQueue : public std::enable_shared_from_this<AppendQueue> {
 
   std::shared_ptr<LogletClient> client_;
   std::shared_ptr<on_nodes::AppendOutbox> outbox_;
-  uint64_t epoch_ = 0;  // answers of older ones tell only what became of a batch
+  uint64_t epoch_ = 0;        // answers of older ones tell only what became of a batch
+  uint64_t unsent_ = 0;       // from this one on nothing was sent in this epoch
+  uint64_t alone_until_ = 0;  // a message with those below was refused whole: each goes alone
+  bool sending_soon_ = false;
   bool pausing_ = false;
   int failures_ = 0;  // since the last success
 };

@@ -12,17 +12,19 @@
 #include <deque>
 #include <vector>
 
+#include "absl/container/inlined_vector.h"
 #include "loglets/sequencer/messages.h"
 
 namespace vlog::loglets::sequencer {
 
 // Of one append, chosen by the shell; each gets exactly one answer.
 using AppendToken = uint64_t;
+using AppendTokens = absl::InlinedVector<AppendToken, 1>;  // more only if it was sent again
 
 struct Slot {
   PlacedBatch placed;
-  bool sent = false;                // to some server, or on its way there
-  std::vector<AppendToken> tokens;  // who waits for it; empty once it is answered
+  bool sent = false;    // to some server, or on its way there
+  AppendTokens tokens;  // who waits for it; empty once it is answered
 };
 
 class BatchLogCore {
@@ -48,7 +50,7 @@ class BatchLogCore {
   // Who waited for a batch that begins at `first`.
   struct Waiting {
     Offset first;
-    std::vector<AppendToken> tokens;
+    AppendTokens tokens;
   };
   // All below `tail` is committed. Returns who waited for it, in order. REQUIRES: `tail` is at most
   // next().

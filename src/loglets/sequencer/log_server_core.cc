@@ -161,6 +161,7 @@ bool LogServerCore::WellFormed(const std::vector<PlacedBatch>& batches) {
 ServerCode LogServerCore::TakeBatches(const std::vector<PlacedBatch>& batches,
                                       LogServerEntryType type, Offset known, SequencerId from,
                                       Offset* end) {
+  output_.persist.reserve(batches.size());
   for (const PlacedBatch& placed : batches) {
     Offset accepted = accepted_tail();
     bool held = placed.first < accepted;

@@ -32,7 +32,8 @@ storage::Entry LogServerState::BatchEntry(LogServerEntryType type, const PlacedB
   entry.type = type;
   entry.first = placed.first.value();
   entry.count = placed.batch.header.count;
-  entry.meta = EncodeBatchHeader(placed.batch.header);
+  entry.meta.reserve(kBatchHeaderBytes + kSourceBytes);
+  PutBatchHeader(&entry.meta, placed.batch.header);
   PutFixed(&entry.meta, known.value());
   PutFixed(&entry.meta, sequencer.node.value());
   PutFixed(&entry.meta, sequencer.incarnation.value());

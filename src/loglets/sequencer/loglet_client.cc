@@ -118,9 +118,9 @@ Task<StatusOr<ReadReply>> LogletClient::Patch(size_t server, RepairRequest reque
   return Completer::Await(env.scheduler(), std::move(start));
 }
 
-void LogletClient::AskSequencer(rpc::Method method, Batch batch, std::string proposal,
-                                Duration patience, rpc::CallDone done) {
-  SequencerRequest request{id, encoded_params, std::move(batch), std::move(proposal)};
+void LogletClient::AskSequencer(rpc::Method method, std::vector<Batch> batches,
+                                std::string proposal, Duration patience, rpc::CallDone done) {
+  SequencerRequest request{id, encoded_params, std::move(batches), std::move(proposal)};
   rpc::Message message = Encode(request);
   rpc::Call call(method, std::move(message.header), std::move(message.payload), Now() + patience);
   call.incarnation = params.sequencer.incarnation;

@@ -85,8 +85,8 @@ class LogletClient : public std::enable_shared_from_this<LogletClient> {
   Task<StatusOr<ReadReply>> Read(size_t server, ReadRequest request);
   // See kPatchMethod.
   Task<StatusOr<ReadReply>> Patch(size_t server, RepairRequest request, Duration patience);
-  void AskSequencer(rpc::Method method, Batch batch, std::string proposal, Duration patience,
-                    rpc::CallDone done);
+  void AskSequencer(rpc::Method method, std::vector<Batch> batches, std::string proposal,
+                    Duration patience, rpc::CallDone done);
 
   ClientTiming timing() const { return timing_.Stretched(peers.round_trip()); }
   Instant Now() const { return env.scheduler().Now(); }

@@ -46,7 +46,7 @@ void SealRun::AskSequencer() {
     self->core_.OnHandOver(hand_over, self->client_->Now());
     self->Moved();
   };
-  client_->AskSequencer(kHandOverMethod, Batch(), core_.proposal(), client_->timing().append,
+  client_->AskSequencer(kHandOverMethod, {}, core_.proposal(), client_->timing().append,
                         std::move(answered));
 }
 

@@ -14,7 +14,8 @@ class SealRun : public std::enable_shared_from_this<SealRun> {
  public:
   SealRun(std::shared_ptr<LogletClient> client, std::string proposal)
       : client_(std::move(client)),
-        core_(client_->params, client_->timing().seal, std::move(proposal), true, client_->Now()),
+        core_(client_->params, client_->timing().seal, std::move(proposal),
+              !client_->peers.SeemsSilent(client_->params.sequencer.node), client_->Now()),
         moved_(client_->env.scheduler()) {}
 
   // Errors as SealCore::result(), and kCancelled: stopping, the loglet may be sealed.

@@ -22,7 +22,7 @@ SequencerCore::SequencerCore(Params params, SequencerOptions options)
 
 // ---- appends ----
 
-void SequencerCore::Append(Batch batch, AppendToken token, Instant now) {
+void SequencerCore::Take(Batch batch, AppendToken token, Instant now) {
   if (batch.header.count == 0) {
     return Answer(token, absl::InvalidArgumentError("a batch without records"));
   }
@@ -43,7 +43,6 @@ void SequencerCore::Append(Batch batch, AppendToken token, Instant now) {
     writers_.Take(batch.header, log_.next());
     log_.Append(std::move(batch), token);
   }
-  Settle(now);
 }
 
 Status SequencerCore::Room(const Batch& batch) {

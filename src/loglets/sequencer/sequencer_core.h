@@ -88,7 +88,13 @@ class SequencerCore {
   //   kUnknown             sealed, and it was sent; or too old for the writers' table
   //   kInvalidArgument     out of order
   //   kResourceExhausted   too much waits; kUnavailable: too many writers, a successor is needed
-  void Append(Batch batch, AppendToken token, Instant now);
+  void Append(Batch batch, AppendToken token, Instant now) {
+    Take(std::move(batch), token, now);
+    Settle(now);
+  }
+  // The same, but it is sent with the next event, so that batches can share a request. REQUIRES:
+  // Tick() follows at once after the last of them.
+  void Take(Batch batch, AppendToken token, Instant now);
 
   // --- A seal that goes through the sequencer ---
   //   OK: the servers are sealed, tail and proposal are final, nothing needs repair.

@@ -102,19 +102,18 @@ void SequencerHost::Append(rpc::Request in, rpc::Responder respond) {
   StatusOr<SequencerRequest> request = DecodeAppend(in.header, in.payload);
   if (!request.ok()) return respond(request.status());
   if (Status may = in.Check(request->loglet.log); !may.ok()) return respond(may);
-  Status fits = CheckRecordSizes(request->batch, context_.max_record_bytes);
-  if (!fits.ok()) return respond(fits);
   size_t most = context_.journal.MaxEntryBytes() - kHostEntryOverhead;
-  if (request->batch.body.size() > most) {
-    return respond(
-        absl::InvalidArgumentError(absl::StrCat("a batch of ", request->batch.body.size(),
-                                                " bytes; the largest that a log "
-                                                "server takes has ",
-                                                most)));
+  for (const Batch& batch : request->batches) {
+    Status fits = CheckRecordSizes(batch, context_.max_record_bytes);
+    if (!fits.ok()) return respond(fits);
+    if (batch.body.size() <= most) continue;
+    return respond(absl::InvalidArgumentError(
+        absl::StrCat("a batch of ", batch.body.size(),
+                     " bytes; the largest that a log server takes has ", most)));
   }
   StatusOr<std::shared_ptr<SequencerLife>> life = Get(in, *request);
   if (!life.ok()) return respond(life.status());
-  (*life)->Append(std::move(request->batch), std::move(respond));
+  (*life)->Append(std::move(request->batches), std::move(respond));
 }
 
 void SequencerHost::HandOver(rpc::Request in, rpc::Responder respond) {

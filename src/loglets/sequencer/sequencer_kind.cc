@@ -102,7 +102,7 @@ class SequencerKind final : public LogletKind {
     using Completer = async::Completer<StatusOr<rpc::Reply>>;
     auto start = [client,
                   patience = peers_.round_trip().Handover(options_.prepare)](Completer completer) {
-      client->AskSequencer(sequencer::kPrepareMethod, Batch(), std::string(), patience,
+      client->AskSequencer(sequencer::kPrepareMethod, {}, std::string(), patience,
                            std::move(completer));
     };
     StatusOr<rpc::Reply> reply = co_await Completer::Await(env_.scheduler(), std::move(start));

@@ -48,20 +48,44 @@ void SequencerLife::End() {
 
 // ---- requests ----
 
-void SequencerLife::Append(Batch batch, rpc::Responder respond) {
+void SequencerLife::Append(std::vector<Batch> batches, rpc::Responder respond) {
   Start();
-  RecordId first{batch.header.writer, batch.header.first};
-  AppendToken token = next_token_++;
-  for (AppendToken earlier : appending_.Ask(first, token, Now())) {
-    Answer(SequencerCore::Appended{earlier, absl::UnknownError("asked again")});
+  Instant now = Now();
+  AppendToken first_token = std::exchange(next_token_, next_token_ + batches.size());
+  Waiting& waiting = appends_[first_token];
+  waiting.respond = std::move(respond);
+  waiting.late = core_.state() == SequencerCore::State::kStopped;
+  waiting.open = batches.size();
+  waiting.answered.resize(batches.size());
+  waiting.answer.results.assign(batches.size(), Offset());
+  waiting.firsts.reserve(batches.size());
+  for (const Batch& batch : batches) {
+    waiting.firsts.push_back({batch.header.writer, batch.header.first});
   }
-  bool late = core_.state() == SequencerCore::State::kStopped;
-  appends_.emplace(token, Waiting{std::move(respond), late, first});
-  if (held_.empty() && !MustHold()) {
-    core_.Append(std::move(batch), token, Now());
-    return Settle();
+  bool hold = !held_.empty() || MustHold();
+  for (size_t i = 0; i < batches.size(); ++i) {
+    RecordId first{batches[i].header.writer, batches[i].header.first};
+    for (AppendToken earlier : appending_.Ask(first, first_token + i, now)) {
+      Answer(SequencerCore::Appended{earlier, absl::UnknownError("asked again")});
+    }
+    if (hold) {
+      Hold(first_token + i, std::move(batches[i]));
+    } else {
+      core_.Take(std::move(batches[i]), first_token + i, now);
+    }
   }
-  Hold(token, std::move(batch));
+  SettleSoon();
+}
+
+// The appends of all connections that one turn of the executor brings share their stores.
+void SequencerLife::SettleSoon() {
+  if (std::exchange(settling_soon_, true)) return;
+  context_.env.scheduler().Post([self = shared_from_this()] {
+    self->settling_soon_ = false;
+    if (self->ended_) return;
+    self->core_.Tick(self->Now());
+    self->Settle();
+  });
 }
 
 // It runs, and too few servers are connected, or known to be lost, for anything to be committed.
@@ -90,7 +114,6 @@ void SequencerLife::Hold(AppendToken token, Batch batch) {
   if (!outage_) outage_ = Now();
   held_bytes_ += bytes;
   held_.push_back({token, std::move(batch), Now()});
-  Settle();
 }
 
 std::vector<SequencerLife::Held> SequencerLife::TakeHeld() {
@@ -237,17 +260,22 @@ void SequencerLife::Rest() {
 }
 
 void SequencerLife::Answer(SequencerCore::Appended appended) {
-  auto it = appends_.find(appended.token);
-  if (it == appends_.end()) return;
-  Waiting waiting = std::move(it->second);
-  appends_.erase(it);
-  appending_.Close(waiting.first, appended.token);
-  if (!appended.result.ok()) return waiting.respond(appended.result.status());
-  if (waiting.late) {
-    return waiting.respond(
-        absl::UnknownError("sealed; whether this batch was stored, a read tells"));
+  auto it = appends_.upper_bound(appended.token);
+  if (it == appends_.begin()) return;
+  Waiting& waiting = (--it)->second;
+  size_t batch = appended.token - it->first;
+  if (batch >= waiting.answered.size() || waiting.answered[batch]) return;
+  waiting.answered[batch] = true;
+  appending_.Close(waiting.firsts[batch], appended.token);
+  if (waiting.late && appended.result.ok()) {
+    appended.result = absl::UnknownError("sealed; whether this batch was stored, a read tells");
   }
-  waiting.respond(Encode(SequencerAnswer{*appended.result, core_.committed(), std::string()}));
+  waiting.answer.results[batch] = std::move(appended.result);
+  if (--waiting.open > 0) return;
+  Waiting done = std::move(waiting);
+  appends_.erase(it);
+  done.answer.committed = core_.committed();
+  done.respond(Encode(done.answer));
 }
 
 void SequencerLife::Answer(SequencerCore::HandedOver handed_over) {

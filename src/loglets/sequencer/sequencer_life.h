@@ -71,7 +71,8 @@ class SequencerLife : public std::enable_shared_from_this<SequencerLife> {
                 SequencerTiming timing, SequencerOwner& owner);
   // Answered as Loglet::Append() says, in order. Once it has stopped it acknowledges nothing any
   // more, not even what it has acknowledged before: that is "unknown", a read will tell.
-  void Append(Batch batch, rpc::Responder respond);
+  // There is one reply, once every batch has its result.
+  void Append(std::vector<Batch> batches, rpc::Responder respond);
   // As SequencerCore::HandOverTo().
   void HandOver(std::string proposal, rpc::Responder respond);
   // OK: it works, and W log servers answer. kAborted: it has stopped. kUnavailable: who is silent.
@@ -92,10 +93,14 @@ class SequencerLife : public std::enable_shared_from_this<SequencerLife> {
     bool up = false;
     std::shared_ptr<rpc::Channel> channel;
   };
+  // The batches of one request; their tokens are consecutive.
   struct Waiting {
     rpc::Responder respond;
-    bool late;       // it came after the end
-    RecordId first;  // of the batch
+    bool late;                     // it came after the end
+    std::vector<RecordId> firsts;  // of the batches
+    std::vector<bool> answered;
+    size_t open;
+    AppendAnswer answer;
   };
   struct Held {
     AppendToken token;
@@ -110,6 +115,7 @@ class SequencerLife : public std::enable_shared_from_this<SequencerLife> {
   void Rest();
   void Connect(size_t server);
   void Disconnect(size_t server);
+  void SettleSoon();
   void Settle();
   void Send(SequencerCore::Store store);
   void Send(SequencerCore::Seal seal);
@@ -129,8 +135,8 @@ class SequencerLife : public std::enable_shared_from_this<SequencerLife> {
   const SequencerTiming timing_;
   SequencerOwner& owner_;
   SequencerCore core_;
-  std::vector<Link> links_;  // by server number
-  std::map<AppendToken, Waiting> appends_;
+  std::vector<Link> links_;                 // by server number
+  std::map<AppendToken, Waiting> appends_;  // by the first token
   OpenQuestions appending_;
   std::vector<Held> held_;  // of them, not given to the core yet
   size_t held_bytes_ = 0;
@@ -140,6 +146,7 @@ class SequencerLife : public std::enable_shared_from_this<SequencerLife> {
   bool successor_asked_ = false;
   bool seal_asked_ = false;
   bool resting_ = false;
+  bool settling_soon_ = false;
   Instant armed_ = Instant::Max();
   bool started_ = false;
   bool ended_ = false;

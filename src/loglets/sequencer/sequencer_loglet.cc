@@ -10,6 +10,17 @@ namespace {
 
 Status Trimmed() { return absl::OutOfRangeError("trimmed"); }
 
+// All servers, beginning with `first`; those that seem silent come last.
+std::vector<size_t> InTurnFrom(const LogletClient& client, size_t first) {
+  const std::vector<Replica>& replicas = client.params.replicas;
+  std::vector<size_t> order;
+  for (size_t i = 0; i < replicas.size(); ++i) order.push_back((first + i) % replicas.size());
+  std::stable_partition(order.begin(), order.end(), [&](size_t server) {
+    return !client.peers.SeemsSilent(replicas[server].node);
+  });
+  return order;
+}
+
 // What the answers to one question to all servers have come to.
 struct Poll {
   explicit Poll(async::Scheduler& scheduler) : heard(scheduler) {}
@@ -110,6 +121,7 @@ Task<StatusOr<Tail>> SequencerLoglet::AwaitTail(Offset beyond, Instant deadline)
 void SequencerLoglet::Watch() {
   if (watching_) return;
   watching_ = true;
+  watched_ = InTurnFrom(*client_, watched_).front();
   TimedTailRequest request;
   request.tail.disk = client_->params.replicas[watched_].disk;
   request.tail.wait = WaitFor::kKnown;
@@ -135,7 +147,8 @@ void SequencerLoglet::Watched(StatusOr<ServerAnswer> answer) {
   // Who refuses at once must not be asked at once.
   bool served = answer.ok() && answer->word.code == ServerCode::kOk;
   Instant when = client_->Now();
-  if (!served) when = when + client_->timing().min_backoff;
+  // And the answer to an append of this handle tells the tail without a watch.
+  if (!served || !appends_->empty()) when = when + client_->timing().min_backoff;
   client_->env.scheduler().StartTimer(when, std::move(again));
 }
 
@@ -153,10 +166,8 @@ Task<StatusOr<ReadResult>> SequencerLoglet::Read(Offset from, Offset to, size_t 
   request.to = to;
   request.max_bytes = std::max<size_t>(max_bytes, 1);
   // Each server once: other reads may move reads_from_ meanwhile.
-  size_t first = reads_from_;
-  for (size_t tried = 0; tried < servers; ++tried) {
+  for (size_t server : InTurnFrom(*client, reads_from_)) {
     if (from < TrimHint()) co_return Trimmed();
-    size_t server = (first + tried) % servers;
     StatusOr<ReadReply> reply = co_await client->Read(server, request);
     if (absl::IsPermissionDenied(reply.status())) co_return reply.status();
     if (!reply.ok()) {

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "loglets/sequencer/sequencer.pb.h"
+#include "rpc/frame.h"
 
 namespace vlog::loglets::sequencer {
 namespace {
@@ -20,6 +21,7 @@ rpc::Payload Put(const std::vector<PlacedBatch>& batches, pb::Batches* out) {
   if (batches.empty()) return payload;
   out->set_first(batches.front().first.value());
   out->mutable_rows()->reserve(batches.size() * on_nodes::kRowBytes);
+  payload.pieces.reserve(batches.size());
   for (const PlacedBatch& placed : batches) {
     PutRow(placed.batch, out->mutable_rows(), &payload.pieces);
   }
@@ -273,8 +275,11 @@ rpc::Message Encode(const SequencerRequest& request) {
   out.set_params(request.params);
   out.set_proposal(request.proposal);
   rpc::Payload payload;
-  if (request.batch.header.count > 0) {
-    PutRow(request.batch, out.mutable_batches()->mutable_rows(), &payload.pieces);
+  if (!request.batches.empty()) {
+    std::string* rows = out.mutable_batches()->mutable_rows();
+    rows->reserve(request.batches.size() * on_nodes::kRowBytes);
+    payload.pieces.reserve(request.batches.size());
+    for (const Batch& batch : request.batches) PutRow(batch, rows, &payload.pieces);
     payload.checked_by_receiver = true;
   }
   return rpc::Message(out.SerializeAsString(), std::move(payload));
@@ -300,12 +305,15 @@ StatusOr<SequencerRequest> DecodeAppend(const std::string& header, const Bytes& 
   if (!in.ParseFromString(header)) return Malformed("header");
   StatusOr<SequencerRequest> request = GetRequest(&in);
   VLOG_RETURN_IF_ERROR(request);
-  StatusOr<std::vector<Batch>> batches = on_nodes::GetRows(in.batches().rows(), payload, 1);
+  StatusOr<std::vector<Batch>> batches =
+      on_nodes::GetRows(in.batches().rows(), payload, kMaxBatches);
   VLOG_RETURN_IF_ERROR(batches);
-  if (batches->empty()) return Malformed("an append has one batch");
-  request->batch = std::move(batches->front());
-  Status verified = on_nodes::VerifyNew(request->batch);
-  VLOG_RETURN_IF_ERROR(verified);
+  if (batches->empty()) return Malformed("an append without a batch");
+  for (const Batch& batch : *batches) {
+    Status verified = on_nodes::VerifyNew(batch);
+    VLOG_RETURN_IF_ERROR(verified);
+  }
+  request->batches = *std::move(batches);
   return request;
 }
 
@@ -327,6 +335,41 @@ StatusOr<SequencerAnswer> DecodeSequencerAnswer(const std::string& header) {
   pb::SequencerReply in;
   if (!in.ParseFromString(header)) return Malformed("answer of a sequencer");
   return SequencerAnswer{Offset(in.offset()), Offset(in.committed()), in.proposal()};
+}
+
+StatusOr<rpc::Message> Encode(const AppendAnswer& answer) {
+  const std::vector<StatusOr<Offset>>& results = answer.results;
+  if (results.size() == 1) {
+    if (!results[0].ok()) return results[0].status();
+    return Encode(SequencerAnswer{*results[0], answer.committed, std::string()});
+  }
+  pb::SequencerReply out;
+  out.set_committed(answer.committed.value());
+  out.mutable_offsets()->Reserve(static_cast<int>(results.size()));
+  for (size_t i = 0; i < results.size(); ++i) {
+    out.add_offsets(results[i].value_or(Offset()).value());
+    if (results[i].ok()) continue;
+    pb::FailedBatch* failed = out.add_failed();
+    failed->set_index(static_cast<uint32_t>(i));
+    failed->set_error(rpc::EncodeError(results[i].status()));
+  }
+  return rpc::Message(out.SerializeAsString());
+}
+
+StatusOr<AppendAnswer> DecodeAppendAnswer(const std::string& header, size_t batches) {
+  pb::SequencerReply in;
+  if (!in.ParseFromString(header)) return Malformed("answer of a sequencer");
+  AppendAnswer answer;
+  answer.committed = Offset(in.committed());
+  answer.results.reserve(batches);
+  if (batches == 1) answer.results.emplace_back(Offset(in.offset()));
+  for (uint64_t offset : in.offsets()) answer.results.emplace_back(Offset(offset));
+  if (answer.results.size() != batches) return Malformed("an answer to other batches");
+  for (const pb::FailedBatch& failed : in.failed()) {
+    if (failed.index() >= batches) return Malformed("an answer to other batches");
+    answer.results[failed.index()] = rpc::DecodeError(failed.error());
+  }
+  return answer;
 }
 
 }  // namespace vlog::loglets::sequencer

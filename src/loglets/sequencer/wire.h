@@ -84,15 +84,15 @@ StatusOr<ServerAnswer> DecodeServerAnswer(const std::string& header, const Bytes
 rpc::Message Encode(const ReadReply& reply);
 StatusOr<ReadReply> DecodeReadReply(const std::string& header, const Bytes& payload);
 
-// What a sequencer is asked: an append has a batch, a hand-over a proposal, a Prepare neither.
+// What a sequencer is asked: an append has batches, a hand-over a proposal, a Prepare neither.
 struct SequencerRequest {
   LogletId loglet;
   std::string params;  // encoded
-  Batch batch;
+  std::vector<Batch> batches;
   std::string proposal;
 };
 rpc::Message Encode(const SequencerRequest& request);
-// An append has exactly one batch, which holds what its header says.
+// An append has at least one batch, and each holds what its header says.
 StatusOr<SequencerRequest> DecodeAppend(const std::string& header, const Bytes& payload);
 StatusOr<SequencerRequest> DecodeSequencerRequest(const std::string& header);
 
@@ -103,6 +103,15 @@ struct SequencerAnswer {
 };
 rpc::Message Encode(const SequencerAnswer& answer);
 StatusOr<SequencerAnswer> DecodeSequencerAnswer(const std::string& header);
+
+// What became of the batches of one append, in their order.
+struct AppendAnswer {
+  std::vector<StatusOr<Offset>> results;
+  Offset committed;  // a hint
+};
+// The error of a single batch is that of the call.
+StatusOr<rpc::Message> Encode(const AppendAnswer& answer);
+StatusOr<AppendAnswer> DecodeAppendAnswer(const std::string& header, size_t batches);
 
 }  // namespace vlog::loglets::sequencer
 

@@ -10,6 +10,17 @@ namespace vlog::metastore {
 
 using Outcome = RegisterReply::Outcome;
 
+// For watchers that are so many versions behind. All of them fit the header of a reply.
+constexpr size_t kKeptDeltas = 4;
+constexpr size_t kMostKeptDeltaBytes = size_t{16} << 10;
+
+// A copy that pins no buffer of the journal; empty if the change has no delta that is worth
+// keeping.
+Bytes DeltaOf(const AcceptorChange& change) {
+  bool kept = change.is_delta && change.value.size() <= kMostKeptDeltaBytes;
+  return kept ? Bytes::CopyOf(change.value.view()) : Bytes();
+}
+
 const AcceptorCore::Register& AcceptorCore::Find(const std::string& log) const {
   static const Register kUnknown;
   auto it = registers_.find(log);
@@ -18,6 +29,27 @@ const AcceptorCore::Register& AcceptorCore::Find(const std::string& log) const {
 
 Version AcceptorCore::version(const std::string& log) const { return Find(log).version; }
 Bytes AcceptorCore::chosen(const std::string& log) const { return Find(log).chosen; }
+
+std::vector<Bytes> AcceptorCore::Deltas(const std::string& log, Version from,
+                                        bool with_open) const {
+  const Register& reg = Find(log);
+  if (from > reg.version || reg.version.value() - from.value() > reg.deltas.size()) return {};
+  auto behind = static_cast<ptrdiff_t>(reg.version.value() - from.value());
+  std::vector<Bytes> deltas(reg.deltas.end() - behind, reg.deltas.end());
+  if (with_open && reg.open_delta.empty()) return {};
+  if (with_open) deltas.push_back(reg.open_delta);
+  return deltas;
+}
+
+std::optional<Bytes> AcceptorCore::Expand(const RegisterRequest& request) const {
+  const Register& reg = Find(request.log);
+  for (const Bytes* base : {&reg.chosen, &reg.open.value}) {
+    if (ProposalOf(base->view()) != request.previous) continue;
+    StatusOr<std::string> value = ApplyDelta(base->view(), request.paxos.value.view());
+    if (value.ok()) return Bytes(*std::move(value));
+  }
+  return std::nullopt;
+}
 
 // The first version promised any round that it was asked for, so that disks may hold such promises.
 // Nobody who counts can have got them: they bind to nobody.
@@ -32,7 +64,7 @@ std::map<std::string, AcceptorCore::Mark> AcceptorCore::marks() const {
 }
 
 void AcceptorCore::Advance(Register& reg, Version version, Bytes value) {
-  StatusOr<RegisterValue> decoded = DecodeRegisterValue(value.view());
+  StatusOr<RegisterValue> decoded = DecodeRegisterHead(value.view());
   VLOG_CHECK(decoded.ok(), "only values are decided");
   reg.version = version;
   reg.chosen = std::move(value);
@@ -40,6 +72,7 @@ void AcceptorCore::Advance(Register& reg, Version version, Bytes value) {
   // The slot is decided: what was promised and accepted there is needed no more, because every
   // later word about it is answered with *superseded*.
   reg.open = {};
+  reg.open_delta = Bytes();
 }
 
 void AcceptorCore::SetValue(const Register& reg, const Bytes& value, AcceptorChange* change) {
@@ -159,7 +192,15 @@ void AcceptorCore::Apply(const AcceptorChange& change) {
     bool is_accepted = change.value.empty() && reg.open.accepted == change.ballot &&
                        change.slot.value() == reg.version.value() + 1;
     std::optional<Bytes> value = is_accepted ? reg.open.value : ValueOf(reg, change);
-    if (value && !value->empty()) Advance(reg, change.slot, *std::move(value));
+    if (!value || value->empty()) return;
+    Bytes delta = is_accepted ? reg.open_delta : DeltaOf(change);
+    if (delta.empty() || change.slot.value() != reg.version.value() + 1) {
+      reg.deltas.clear();
+    } else {
+      if (reg.deltas.size() == kKeptDeltas) reg.deltas.erase(reg.deltas.begin());
+      reg.deltas.push_back(std::move(delta));
+    }
+    Advance(reg, change.slot, *std::move(value));
     return;
   }
   // Entries that damage swallowed may have opened this slot; such an acceptor votes no more.
@@ -171,6 +212,7 @@ void AcceptorCore::Apply(const AcceptorChange& change) {
   if (!value) return;
   reg.open.accepted = change.ballot;
   reg.open.value = *std::move(value);
+  reg.open_delta = DeltaOf(change);
 }
 
 void AcceptorCore::CheckInvariants() const {
@@ -186,7 +228,7 @@ Status Validate(const RegisterRequest& request) {
     return absl::InvalidArgumentError("a request names a log and a slot");
   }
   if (!request.chosen.empty()) {
-    StatusOr<RegisterValue> value = DecodeRegisterValue(request.chosen.view());
+    StatusOr<RegisterValue> value = DecodeRegisterHead(request.chosen.view());
     VLOG_RETURN_IF_ERROR(value);
     if (value->proposal != request.previous) {
       return absl::InvalidArgumentError("the decided value is of another proposal");
@@ -197,7 +239,7 @@ Status Validate(const RegisterRequest& request) {
   }
   if (request.paxos.ballot.none()) return absl::InvalidArgumentError("the ballot is missing");
   if (request.paxos.kind == PaxosRequest::Kind::kPrepare) return absl::OkStatus();
-  return DecodeRegisterValue(request.paxos.value.view()).status();
+  return DecodeRegisterHead(request.paxos.value.view()).status();
 }
 
 }  // namespace vlog::metastore

@@ -81,6 +81,11 @@ class AcceptorCore {
   Bytes chosen(const std::string& log) const;
   // What was promised and accepted in the slot after that; what is accepted may or may not win.
   const AcceptorState& open_slot(const std::string& log) const { return Find(log).open; }
+  // What leads from the value of `from` to the newest one, or on to what is accepted in the open
+  // slot. Empty if that is not kept.
+  std::vector<Bytes> Deltas(const std::string& log, Version from, bool with_open) const;
+  // The value of a request that carries it as a delta; none if the value before it is not here.
+  std::optional<Bytes> Expand(const RegisterRequest& request) const;
   // How far the registers of all logs have got: one that got on since has another mark.
   struct Mark {
     Version version;
@@ -100,6 +105,9 @@ class AcceptorCore {
     Bytes chosen;                    // empty at version 0
     std::vector<Replica> acceptors;  // of slot version + 1; empty if not known here
     AcceptorState open;              // of slot version + 1
+    // In memory only. The last one leads to `chosen`, and `open_delta` from there to open.value.
+    std::vector<Bytes> deltas;
+    Bytes open_delta;
   };
   const Register& Find(const std::string& log) const;
   // What would make `request.slot` the open slot; false if that cannot be done.

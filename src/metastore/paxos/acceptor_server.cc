@@ -4,6 +4,7 @@
 
 #include "base/crc32c.h"
 #include "metastore/paxos/register_wire.h"
+#include "metastore/paxos/value_delta.h"
 
 namespace vlog::metastore {
 namespace {
@@ -137,6 +138,17 @@ Task<StatusOr<rpc::Message>> AcceptorServer::Vote(rpc::Request request) {
   VLOG_CO_RETURN_IF_ERROR(call);
   Status fine = CheckCluster(call->cluster);
   VLOG_CO_RETURN_IF_ERROR(fine);
+  if (call->delta) {
+    // Without the value before it, the answer asks for that one, and for the whole new value.
+    std::optional<Bytes> value = core().Expand(call->request);
+    RegisterReply behind;
+    behind.outcome = RegisterReply::Outcome::kBehind;
+    behind.slot = call->request.slot;
+    if (!value) co_return EncodeVoteReply(behind);
+    call->request.paxos.value = *std::move(value);
+    fine = Validate(call->request);
+    VLOG_CO_RETURN_IF_ERROR(fine);
+  }
   fine = core().CheckReach(call->request);
   if (!fine.ok() && options_.report) options_.report(call->request.log, fine);
   VLOG_CO_RETURN_IF_ERROR(fine);
@@ -156,7 +168,10 @@ Task<StatusOr<RegisterReply>> AcceptorServer::Decide(RegisterRequest request,
   for (;;) {
     AcceptorCore::Output output = core().Step(request);
     // An answer that changes nothing tells of what is durable, whatever is being written now.
-    if (output.persist.empty()) co_return std::move(output.send);
+    // But what is being written may be the very value that it is behind of.
+    bool wait = output.send.outcome == RegisterReply::Outcome::kBehind &&
+                busy_.contains(request.log) && !closing_;
+    if (output.persist.empty() && !wait) co_return std::move(output.send);
     if (closing_) co_return absl::UnavailableError("stopping");
     if (busy_.insert(request.log).second) {
       // It is decided whatever becomes of this disk, so watchers need not wait for it.
@@ -257,7 +272,13 @@ Task<StatusOr<rpc::Message>> AcceptorServer::Watch(rpc::Request request) {
   result.version = Newest(call->log).version;
   result.stalled =
       accepted() && now >= accepted_since + options_.round_trip().Nested(options_.stalled_after);
-  if (result.version > call->known) result.chosen = Newest(call->log).value;
+  if (result.version <= call->known) co_return EncodeWatchResult(result);
+  Bytes newest = Newest(call->log).value;
+  if (call->takes_deltas && newest.size() >= kLongValue) {
+    result.deltas =
+        core().Deltas(call->log, call->known, result.version > core().version(call->log));
+  }
+  if (result.deltas.empty()) result.chosen = std::move(newest);
   co_return EncodeWatchResult(result);
 }
 

@@ -254,6 +254,8 @@ Task<StatusOr<Version>> PaxosMetastore::AwaitChange(std::string log, Version kno
   for (;;) {
     Status fine = CheckCall(log == kDirectoryLog ? "names" : log);
     VLOG_CO_RETURN_IF_ERROR(fine);
+    auto cached = known_.find(log);
+    if (cached != known_.end() && cached->second.version > known) co_return cached->second.version;
     StatusOr<Chosen> now = co_await Locate(log, std::min(deadline, Patience()));
     if (now.ok() && now->version > known) co_return now->version;
     if (env_.scheduler().Now() >= deadline || EndsOf(log) != ends) {
@@ -326,6 +328,7 @@ Task<Status> PaxosMetastore::AwaitRegister(std::string log, Version known, Insta
   Duration wait = std::min(options_.watch, deadline - env_.scheduler().Now());
   Version from = std::max(known, it->second.version);
   auto news = std::make_shared<News>(env_.scheduler(), log);
+  news->takes_deltas = from == it->second.version && from != Version();
   uint64_t number = next_watch_++;
   watches_[number] = news;
   bool votes = VotesHere(it->second.value.acceptors);
@@ -338,12 +341,14 @@ Task<Status> PaxosMetastore::AwaitRegister(std::string log, Version known, Insta
   asking_ -= asks;
   watches_.erase(number);
   if (news->best.version > from) {
-    StatusOr<RegisterValue> value = DecodeRegisterValue(news->best.chosen.view());
-    VLOG_CO_RETURN_IF_ERROR(value);
-    Chosen chosen;
-    chosen.version = news->best.version;
-    chosen.value = *std::move(value);
-    Learn(log, chosen);
+    it = known_.find(log);
+    // The caller looks again if another call has learnt something meanwhile.
+    bool moved = it == known_.end() || it->second.version != from;
+    if (moved && !news->best.deltas.empty()) co_return absl::OkStatus();
+    StatusOr<Chosen> chosen = ChosenOf(news->best, moved ? nullptr : &it->second);
+    if (!chosen.ok() && !moved) known_.erase(it);  // so that the whole value is read
+    VLOG_CO_RETURN_IF_ERROR(chosen);
+    Learn(log, *chosen);
     co_return absl::OkStatus();
   }
   if (context_->closed) co_return absl::CancelledError("the metastore is closed");

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "consensus/reachable.h"
+#include "metastore/paxos/value_delta.h"
 
 namespace vlog::metastore {
 
@@ -77,17 +78,47 @@ void RunningOperation::Pump() {
   }
 }
 
+// A long value is sent as a delta, and not announced to an acceptor that was asked to accept it. An
+// acceptor that lacks what this needs answers that it is behind, and gets everything.
 void RunningOperation::Send(RegisterOutgoing outgoing) {
   Replica to = outgoing.to;
   VoteCall vote{context_->cluster, std::move(outgoing.request), context_->for_clients};
+  RegisterRequest& request = vote.request;
+  std::shared_ptr<const rpc::Peer> peer = context_->peers.Beside(to.node)->peer();
+  bool briefly = peer != nullptr && peer->protocol >= kSendsDeltas;
+  if (briefly && request.announce && request.chosen.size() >= kLongValue) {
+    VoteCall whole = vote;
+    request.chosen = Bytes();
+    return SendCall(to, vote, [self = shared_from_this(), to, whole](StatusOr<rpc::Reply> reply) {
+      if (!reply.ok() || self->context_->closed) return;
+      StatusOr<RegisterReply> answer = DecodeVoteReply(reply->header, reply->payload);
+      if (!answer.ok() || answer->outcome != RegisterReply::Outcome::kBehind) return;
+      self->SendCall(to, whole, [](const StatusOr<rpc::Reply>&) {});
+    });
+  }
+  vote.delta = briefly && request.chosen.empty() && request.paxos.value.size() >= kLongValue &&
+               core_.known().version != Version() &&
+               core_.known().value.proposal == request.previous;
+  if (vote.delta) request.paxos.value = DeltaOf(request.paxos.value);
+  SendCall(to, vote, [self = shared_from_this(), to](StatusOr<rpc::Reply> reply) {
+    self->Answered(to, std::move(reply));
+  });
+}
+
+void RunningOperation::SendCall(Replica to, const VoteCall& vote, rpc::CallDone done) {
   rpc::Message message = EncodeVoteCall(vote);
   Instant deadline = context_->env.scheduler().Now() + context_->timing().call_timeout;
   rpc::Call call(kVoteMethod, std::move(message.header), std::move(message.payload), deadline);
   call.disk = to.disk;
-  auto answered = [self = shared_from_this(), to](StatusOr<rpc::Reply> reply) {
-    self->Answered(to, std::move(reply));
-  };
-  context_->peers.Beside(to.node)->Start(std::move(call), std::move(answered));
+  context_->peers.Beside(to.node)->Start(std::move(call), std::move(done));
+}
+
+Bytes RunningOperation::DeltaOf(const Bytes& value) {
+  if (delta_.first.data() != value.data()) {
+    Bytes before = EncodeRegisterValue(core_.known().value);
+    delta_ = {value, Bytes(EncodeDelta(before.view(), value.view()))};
+  }
+  return delta_.second;
 }
 
 void RunningOperation::Answered(Replica from, StatusOr<rpc::Reply> reply) {
@@ -121,6 +152,7 @@ void Heard(News& news, Version known, StatusOr<rpc::Reply> reply) {
   if (result->version > std::max(known, news.best.version)) {
     news.best.version = result->version;
     news.best.chosen = result->chosen;
+    news.best.deltas = std::move(result->deltas);
   }
 }
 
@@ -160,11 +192,23 @@ Task<std::vector<NodeInfo>> AskNodes(std::shared_ptr<RegisterContext> context,
   co_return std::move(census->infos);
 }
 
+StatusOr<Chosen> ChosenOf(const WatchResult& result, const Chosen* known) {
+  Bytes encoded = result.deltas.empty() ? result.chosen : EncodeRegisterValue(known->value);
+  for (const Bytes& delta : result.deltas) {
+    StatusOr<std::string> next = ApplyDelta(encoded.view(), delta.view());
+    VLOG_RETURN_IF_ERROR(next);
+    encoded = Bytes(*std::move(next));
+  }
+  StatusOr<RegisterValue> value = DecodeRegisterValue(encoded.view());
+  VLOG_RETURN_IF_ERROR(value);
+  return Chosen{result.version, *std::move(value)};
+}
+
 Task<void> AwaitNews(std::shared_ptr<RegisterContext> context, std::shared_ptr<News> news,
                      std::vector<Replica> acceptors, Version known, Duration wait) {
   wait = std::max(wait, Duration(0));
   Instant end = context->env.scheduler().Now() + wait;
-  WatchCall watch{context->cluster, news->log, known, wait};
+  WatchCall watch{context->cluster, news->log, known, wait, news->takes_deltas};
   for (const Replica& replica : acceptors) {
     rpc::Call call(kWatchMethod, EncodeWatchCall(watch).header, rpc::Payload(),
                    end + context->timing().call_timeout);

@@ -86,6 +86,8 @@ class RunningOperation : public std::enable_shared_from_this<RunningOperation> {
  private:
   void Pump();
   void Send(RegisterOutgoing outgoing);
+  void SendCall(Replica to, const VoteCall& vote, rpc::CallDone done);
+  Bytes DeltaOf(const Bytes& value);
   void Answered(Replica from, StatusOr<rpc::Reply> reply);
   Duration NextWait();
 
@@ -97,6 +99,7 @@ class RunningOperation : public std::enable_shared_from_this<RunningOperation> {
   bool stopped_ = false;
   int quiet_rounds_ = 0;
   Status last_error_;
+  std::pair<Bytes, Bytes> delta_;  // the value that was last sent as a delta, and that delta
 };
 
 // Asks these nodes, on these disks (0: on any), who they are and what they know. Returns once
@@ -115,9 +118,13 @@ struct News {
   const std::string log;
   async::Event heard;
   WatchResult best;  // the first newer version, or that something is stalled, or nothing new
+  bool takes_deltas = false;
   size_t waiting = 0;
   bool ended = false;
 };
+
+// The version that a watch has told of. REQUIRES: if it has deltas, `known` is where they begin.
+StatusOr<Chosen> ChosenOf(const WatchResult& result, const Chosen* known);
 
 // Asks all `acceptors` at once to tell of a version above `known`, for at most `wait` or until
 // News::End(). They answer as soon as they learn of one. Of nobody: only waits.

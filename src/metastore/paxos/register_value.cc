@@ -41,7 +41,9 @@ Bytes EncodeRegisterValue(const RegisterValue& value) {
   return Bytes(std::move(out));
 }
 
-StatusOr<RegisterValue> DecodeRegisterValue(std::string_view data) {
+namespace {
+
+StatusOr<RegisterValue> DecodeValue(std::string_view data, bool with_user) {
   Decoder in(data);
   auto format = in.Fixed<uint8_t>();
   if (in.ok() && format > kFormat) {
@@ -54,11 +56,22 @@ StatusOr<RegisterValue> DecodeRegisterValue(std::string_view data) {
   for (uint32_t i = 0; i < count && in.ok(); ++i) {
     value.recent.push_back(ProposalId(in.Fixed<uint64_t>()));
   }
-  value.user = std::string(in.String());
+  std::string_view user = in.String();
+  if (with_user) value.user = user;
   if (!in.done() || format != kFormat || !NormalizeAcceptors(&value.acceptors).ok()) {
     return absl::DataLossError("malformed value of a register");
   }
   return value;
+}
+
+}  // namespace
+
+StatusOr<RegisterValue> DecodeRegisterValue(std::string_view data) {
+  return DecodeValue(data, true);
+}
+
+StatusOr<RegisterValue> DecodeRegisterHead(std::string_view data) {
+  return DecodeValue(data, false);
 }
 
 ProposalId ProposalOf(std::string_view data) {

@@ -40,6 +40,8 @@ inline constexpr size_t kRecentProposals = 64;
 Bytes EncodeRegisterValue(const RegisterValue& value);
 // kDataLoss if `data` is none; kInvalidArgument for one of a newer format.
 StatusOr<RegisterValue> DecodeRegisterValue(std::string_view data);
+// The same without a copy of the user's part, which is left empty.
+StatusOr<RegisterValue> DecodeRegisterHead(std::string_view data);
 // Only the proposal id; zero if `data` is no value.
 ProposalId ProposalOf(std::string_view data);
 

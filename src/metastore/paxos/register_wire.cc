@@ -50,6 +50,7 @@ rpc::Message EncodeVoteCall(const VoteCall& call) {
   out.set_kind(static_cast<uint32_t>(request.paxos.kind));
   Put(request.paxos.ballot, out.mutable_ballot());
   out.set_for_client(call.for_client);
+  out.set_delta(call.delta);
   return rpc::Message(out.SerializeAsString(), Join(request.chosen, request.paxos.value));
 }
 
@@ -70,7 +71,9 @@ StatusOr<VoteCall> DecodeVoteCall(const std::string& header, const Bytes& payloa
   request.paxos.ballot = Get(in.ballot());
   request.chosen = payload.Slice(0, in.chosen_bytes());
   request.paxos.value = payload.Slice(in.chosen_bytes(), payload.size() - in.chosen_bytes());
-  Status valid = Validate(request);
+  // Only the acceptor can tell whether a delta leads to a value.
+  call.delta = in.delta();
+  Status valid = call.delta ? absl::OkStatus() : Validate(request);
   VLOG_RETURN_IF_ERROR(valid);
   return call;
 }
@@ -113,6 +116,7 @@ rpc::Message EncodeWatchCall(const WatchCall& call) {
   out.set_cluster(call.cluster.value());
   out.set_log(call.log);
   out.set_known(call.known.value());
+  out.set_takes_deltas(call.takes_deltas);
   auto wait = std::chrono::duration_cast<std::chrono::milliseconds>(call.wait);
   out.set_wait_ms(static_cast<uint64_t>(wait.count()));
   return rpc::Message(out.SerializeAsString());
@@ -126,6 +130,7 @@ StatusOr<WatchCall> DecodeWatchCall(const std::string& header) {
   call.cluster = ClusterId(in.cluster());
   call.log = in.log();
   call.known = Version(in.known());
+  call.takes_deltas = in.takes_deltas();
   call.wait = std::chrono::milliseconds(in.wait_ms());
   return call;
 }
@@ -134,13 +139,16 @@ rpc::Message EncodeWatchResult(const WatchResult& result) {
   pb::WatchReply out;
   out.set_version(result.version.value());
   out.set_stalled(result.stalled);
+  for (const Bytes& delta : result.deltas) out.add_deltas(delta.data(), delta.size());
   return rpc::Message(out.SerializeAsString(), Join(result.chosen, Bytes()));
 }
 
 StatusOr<WatchResult> DecodeWatchResult(const std::string& header, const Bytes& payload) {
   pb::WatchReply in;
   if (!in.ParseFromString(header)) return Malformed();
-  return WatchResult{Version(in.version()), payload, in.stalled()};
+  WatchResult result{Version(in.version()), payload, in.stalled()};
+  for (const std::string& delta : in.deltas()) result.deltas.push_back(Bytes::CopyOf(delta));
+  return result;
 }
 
 rpc::Message EncodeNodeInfo(const NodeInfo& info) {

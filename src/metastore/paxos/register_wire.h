@@ -19,6 +19,7 @@ struct VoteCall {
   ClusterId cluster;
   RegisterRequest request;
   bool for_client = false;  // a node asks because a client asked it to
+  bool delta = false;       // the value to accept is a delta of the one chosen in the slot before
 };
 
 struct WatchCall {
@@ -26,12 +27,14 @@ struct WatchCall {
   std::string log;
   Version known;
   Duration wait{0};
+  bool takes_deltas = false;  // the caller has the value of `known`
 };
 
 struct WatchResult {
   Version version;  // the newest that the acceptor knows
   Bytes chosen;     // its value, if it is above what the caller knew
   bool stalled = false;
+  std::vector<Bytes> deltas = {};  // instead of `chosen`: they lead to it from the known value
 };
 
 struct NodeInfo {

@@ -15,6 +15,8 @@ namespace {
 
 // Runs of `before` are found by the blocks of this size that lie in it one after the other.
 constexpr size_t kBlock = 32;
+// A short delta could repeat `before` until the memory is full.
+constexpr size_t kLongestValue = size_t{256} << 20;
 
 uint64_t HashBlock(const char* at) {
   uint64_t hash = 0;
@@ -31,16 +33,26 @@ void PutPiece(std::string* out, std::string_view own, size_t from, size_t length
   PutFixed(out, static_cast<uint64_t>(length));
 }
 
-}  // namespace
+// The number of equal bytes at the start, or at the end, of two texts of one length.
+size_t CommonRun(std::string_view a, std::string_view b, bool from_end) {
+  size_t run = 0;
+  for (size_t step : {size_t{4096}, size_t{64}, size_t{1}}) {
+    while (run + step <= a.size()) {
+      size_t at = from_end ? a.size() - run - step : run;
+      if (a.substr(at, step) != b.substr(at, step)) break;
+      run += step;
+    }
+  }
+  return run;
+}
 
-std::string EncodeDelta(std::string_view before, std::string_view after) {
+// Appends the pieces of `after`. `before` is the part of the old value from `base` on.
+void PutPieces(std::string_view before, size_t base, std::string_view after, std::string& out) {
   absl::flat_hash_map<uint64_t, size_t> blocks;
   blocks.reserve(before.size() / kBlock);
   for (size_t at = 0; at + kBlock <= before.size(); at += kBlock) {
     blocks.emplace(HashBlock(before.data() + at), at);
   }
-  std::string out;
-  PutFixed(&out, Crc32c(after));
   size_t told = 0;  // everything of `after` below stands in `out`
   for (size_t at = 0; at + kBlock <= after.size();) {
     auto found = blocks.find(HashBlock(after.data() + at));
@@ -58,10 +70,32 @@ std::string EncodeDelta(std::string_view before, std::string_view after) {
     auto differs =
         std::mismatch(after.begin() + begin, after.begin() + begin + most, before.begin() + from);
     auto length = static_cast<size_t>(differs.first - after.begin()) - begin;
-    PutPiece(&out, after.substr(told, begin - told), from, length);
+    PutPiece(&out, after.substr(told, begin - told), base + from, length);
     at = told = begin + length;
   }
   PutPiece(&out, after.substr(told), 0, 0);
+}
+
+}  // namespace
+
+std::string EncodeDelta(std::string_view before, std::string_view after) {
+  std::string out;
+  PutFixed(&out, Crc32c(after));
+  // A long value changes at its two ends, so its middle is compared in place and not indexed.
+  size_t common = std::min(before.size(), after.size());
+  size_t begin = common / 2;
+  size_t end = begin;
+  if (common >= kLongValue) {
+    end += CommonRun(before.substr(end, common - end), after.substr(end, common - end), false);
+    begin -= CommonRun(before.substr(0, begin), after.substr(0, begin), true);
+  }
+  if (end - begin <= common / 2) {
+    PutPieces(before, 0, after, out);
+    return out;
+  }
+  PutPieces(before.substr(0, begin), 0, after.substr(0, begin), out);
+  PutPiece(&out, "", begin, end - begin);
+  PutPieces(before.substr(end), end, after.substr(end), out);
   return out;
 }
 
@@ -74,7 +108,7 @@ StatusOr<std::string> ApplyDelta(std::string_view before, std::string_view delta
     after += in.String();
     auto from = in.Fixed<uint64_t>();
     auto length = in.Fixed<uint64_t>();
-    if (from > before.size() || length > before.size() - from) {
+    if (from > before.size() || length > before.size() - from || after.size() > kLongestValue) {
       return absl::DataLossError("a delta of another value");
     }
     after += before.substr(from, length);

@@ -12,6 +12,9 @@
 
 namespace vlog::metastore {
 
+// From this size on, a value travels as a delta if the receiver has the one before.
+inline constexpr size_t kLongValue = 4096;
+
 // `after` as bytes of its own and pieces of `before`. Finds what moved as a whole, not what is
 // best.
 std::string EncodeDelta(std::string_view before, std::string_view after);

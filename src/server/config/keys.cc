@@ -149,6 +149,14 @@ std::vector<Row> SizeRows() {
                  "Size of each journal (write-ahead log) file. Must be at least four times "
                  "limits.record.",
                  VLOG_CONFIG_FIELD(storage.segment_size))),
+      Choice(
+          {"auto", "thread"},
+          Name("storage.io", "auto",
+               "How the journal is written. With \"auto\", group commits of up to 64KiB are "
+               "direct, synced writes through io_uring where the kernel and the file system allow "
+               "it. With \"thread\", all of them go through the page cache and fdatasync on a "
+               "thread. Both are equally durable and write the same format.",
+               VLOG_CONFIG_FIELD(storage.io))),
       Name("new_logs.kind", "sequencer",
            "Default loglet type for new logs: \"sequencer\", \"raft\" or \"paxos\". Clients read "
            "the new_logs settings from the first node they contact, so use the same values on all "

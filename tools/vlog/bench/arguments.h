@@ -16,6 +16,7 @@ inline constexpr double kUsualRate = 5000;
 
 struct Arguments {
   Setup setup;
+  bool rate_given = false;
   std::string plan;                          // a scenario file that says the rest; "": none
   std::vector<std::string> set;              // NAME=VALUE, for it
   std::vector<std::string> left_out;         // lines of it that only the simulator can play

@@ -17,6 +17,7 @@
 #include "vlog/bench/judge.h"
 #include "vlog/bench/machine.h"
 #include "vlog/bench/plan_file.h"
+#include "vlog/bench/rate_trial.h"
 #include "vlog/bench/result_json.h"
 #include "vlog/bench/result_text.h"
 #include "vlog/bench/run.h"
@@ -69,6 +70,8 @@ class BenchCommand {
       actions = Plan((*cluster)->factory().names());
       VLOG_CO_RETURN_IF_ERROR(actions);
     }
+    Status rated = co_await ChooseRate(*cluster);
+    VLOG_CO_RETURN_IF_ERROR(rated);
     StatusOr<virtuallog::SharedLog*> log = co_await MakeLog(*cluster);
     VLOG_CO_RETURN_IF_ERROR(log);
     if (interrupted_) {
@@ -189,6 +192,22 @@ class BenchCommand {
     VLOG_CO_RETURN_IF_ERROR(own);
     own_ = *std::move(own);
     co_return &own_->cluster();
+  }
+
+  Task<Status> ChooseRate(client::Cluster* cluster) {
+    Setup& setup = result_.setup;
+    bool open = !arguments_.rate_given && arguments_.plan.empty() && setup.rate > 0;
+    if (!open || !on_own_nodes_ || wires_ != nullptr || setup.time < kLeastTimeForTrials) {
+      co_return absl::OkStatus();
+    }
+    constexpr char kTrialLog[] = "bench-trial";
+    StatusOr<virtuallog::SharedLog*> log = co_await cluster->CreateLog(kTrialLog, client::NewLog());
+    VLOG_CO_RETURN_IF_ERROR(log);
+    std::function<bool()> stopped = [this] { return interrupted_; };
+    setup.rate = co_await FindRate(*log, setup, std::move(stopped));
+    virtuallog::DeleteOrder order;
+    order.reason = "vlog bench has found its rate";
+    co_return co_await cluster->DeleteLog(kTrialLog, std::move(order));
   }
 
   // A new one, so that nobody else's records are in it.

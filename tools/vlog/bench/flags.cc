@@ -16,11 +16,13 @@ T OrThrow(const StatusOr<T>& parsed) {
   return *parsed;
 }
 
-void AddLoad(CLI::App* bench, bench::Setup* setup) {
+void AddLoad(CLI::App* bench, bench::Arguments* arguments) {
+  bench::Setup* setup = &arguments->setup;
   CLI::Option* rate = bench->add_option_function<std::string>(
       "--rate", [setup](const std::string& text) { setup->rate = OrThrow(bench::ParseRate(text)); },
-      "Open-loop load in records per second (default: 5000)");
-  rate->type_name("RATE");
+      "Open-loop load in records per second (default: 5000; a run of 10s or\n"
+      "more on its own nodes first tries whether the machine needs less)");
+  rate->type_name("RATE")->each([arguments](const std::string&) { arguments->rate_given = true; });
   AddNumber(bench, "--outstanding", &setup->outstanding,
             "Closed-loop load: number of appends to keep in flight")
       ->excludes(rate)
@@ -126,7 +128,7 @@ void AddBenchCommand(CommandLine& line) {
       "Exits with status 1 if a swap or an expectation failed, and 4 if a record was\n"
       "lost, duplicated or reordered. See docs/experiment/bench.md.\n",
       [arguments](Shell& shell) { return RunBench(shell, *arguments); });
-  AddLoad(command, &arguments->setup);
+  AddLoad(command, arguments.get());
   AddEvents(command, arguments.get());
   AddPlan(command, arguments.get());
   AddPeers(command, arguments.get());

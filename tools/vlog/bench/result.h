@@ -15,6 +15,9 @@
 
 namespace vlog::cli::bench {
 
+// A load generator that is later than this at p99 makes the times of a run too long.
+inline constexpr double kLateMillis = 5;
+
 // What was asked for.
 struct Setup {
   std::string title;

@@ -6,7 +6,6 @@
 namespace vlog::cli::bench {
 namespace {
 
-constexpr double kLateMillis = 5;     // of the generator, at p99
 constexpr double kSparseMillis = 10;  // between two records: as long as many a pause
 constexpr char kTooLong[] =
     ": this machine had too much to do, and all times below are too long.\n";

@@ -39,14 +39,17 @@ class FloorDialog final : public Dialog {
 
 class FloorPeer final : public Peer {
  public:
-  std::string name() const override { return "floor"; }
+  explicit FloorPeer(bool grows) : grows_(grows) {}
+
+  std::string name() const override { return grows_ ? "growing-floor" : "floor"; }
   std::string program() const override { return ""; }
   std::string installed_by() const override { return ""; }
 
   std::vector<Server> Servers(const Place& place) const override {
     std::vector<Server> servers;
     for (size_t i = 0; i < kServers; ++i) {
-      std::string where = absl::StrCat(place.PortOf(i), ":", place.FolderOf(i), "/records");
+      std::string where =
+          absl::StrCat(place.PortOf(i), ":", place.FolderOf(i), grows_ ? "/growing" : "/records");
       servers.push_back({{place.program, "bench", "--serve-floor", where}});
     }
     return servers;
@@ -69,12 +72,20 @@ class FloorPeer final : public Peer {
     return "baseline without a log; three processes write and fsync the records, and the client "
            "waits for two";
   }
+
+ private:
+  const bool grows_;
 };
 
 }  // namespace
 
 const Peer& Floor() {
-  static const FloorPeer floor;
+  static const FloorPeer floor(false);
+  return floor;
+}
+
+const Peer& GrowingFloor() {
+  static const FloorPeer floor(true);
   return floor;
 }
 

@@ -31,7 +31,8 @@ class FloorServer {
   Status Open(uint16_t port, const std::string& path) {
     file_ = ::open(path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0600);
     if (file_ < 0) return ErrnoError("make " + path);
-    for (size_t done = 0; done < kFileBytes; done += kMostAtOnce) {
+    grows_ = path.ends_with("/growing");
+    for (size_t done = 0; !grows_ && done < kFileBytes; done += kMostAtOnce) {
       Status written = Store(kMostAtOnce);
       VLOG_RETURN_IF_ERROR(written);
     }
@@ -93,7 +94,7 @@ class FloorServer {
   }
 
   Status Store(size_t bytes) {
-    if (offset_ + bytes > kFileBytes) offset_ = 0;
+    if (!grows_ && offset_ + bytes > kFileBytes) offset_ = 0;
     ssize_t written = ::pwrite(file_, buffer_.data(), bytes, static_cast<off_t>(offset_));
     if (written != static_cast<ssize_t>(bytes)) return ErrnoError("write");
     offset_ += bytes;
@@ -110,6 +111,7 @@ class FloorServer {
         ::send(client->socket, answer.data(), answer.size(), MSG_NOSIGNAL);
   }
 
+  bool grows_ = false;  // the file is named "growing"
   int file_ = -1;
   int listener_ = -1;
   size_t offset_ = 0;  // in the file

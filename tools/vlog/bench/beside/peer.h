@@ -78,6 +78,8 @@ const Peer& ZooKeeper();
 // No server of anybody: what the machine gives to three processes that write and sync what has
 // arrived, without any protocol.
 const Peer& Floor();
+// The same with files that grow instead of being overwritten: the baseline of an untrimmed log.
+const Peer& GrowingFloor();
 
 // All of them, in the order in which they are offered.
 const std::vector<const Peer*>& Peers();

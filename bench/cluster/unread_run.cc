@@ -1,0 +1,107 @@
+// Trials whose records are not read back: writers with a connection or a log each, and trimmed
+// logs.
+#include <memory>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "async/task_group.h"
+#include "clock.h"
+#include "cluster/opened_cluster.h"
+#include "vlog/bench/load.h"
+
+namespace vlog::bench {
+namespace {
+
+struct WrittenLogs {
+  std::vector<std::unique_ptr<client::Cluster>> clients;
+  std::vector<virtuallog::SharedLog*> logs;  // one for each writer, or one for all
+};
+
+Task<Status> OpenLogs(OpenedCluster* cluster, Trial trial, WrittenLogs* opened) {
+  if (trial.apart == Apart::kNothing) opened->logs.push_back(cluster->log);
+  for (uint32_t i = 0; trial.apart != Apart::kNothing && i < trial.writers; ++i) {
+    StatusOr<virtuallog::SharedLog*> log;
+    if (trial.apart == Apart::kLog) {
+      client::NewLog made{.kind = trial.kind, .placement = {.sequencer = NodeId(1)}};
+      log = co_await cluster->client->CreateLog(absl::StrCat(kLogName, i), std::move(made));
+    } else {
+      auto own =
+          co_await client::Cluster::Connect(cluster->scheduler().executor(), cluster->options);
+      VLOG_CO_RETURN_IF_ERROR(own);
+      opened->clients.push_back(*std::move(own));
+      log = co_await opened->clients.back()->OpenLog(kLogName);
+    }
+    VLOG_CO_RETURN_IF_ERROR(log);
+    opened->logs.push_back(*log);
+  }
+  co_return absl::OkStatus();
+}
+
+Task<void> TrimUntil(OpenedCluster* cluster, const cli::bench::Load* load, Instant end,
+                     Status* failure) {
+  while (cluster->scheduler().Now() < end && failure->ok()) {
+    co_await cluster->Sleep(std::chrono::milliseconds(100));
+    StatusOr<Lsn> trimmed = co_await cluster->log->Trim(load->acked_end());
+    *failure = trimmed.status();
+  }
+}
+
+Task<Status> WriteLogs(OpenedCluster* cluster, Trial trial, const WrittenLogs* opened,
+                       TrialResult* result) {
+  cli::bench::Result& run = result->run;
+  run.setup = {.writers = trial.writers,
+               .readers = 0,
+               .outstanding = trial.outstanding,
+               .record_bytes = trial.record_bytes,
+               .time = trial.time,
+               .live = false};
+  cli::bench::Outlets outlets;
+  for (uint32_t i = 0; i < trial.writers; ++i) {
+    virtuallog::SharedLog& log = *opened->logs[i % opened->logs.size()];
+    outlets.push_back(std::move(cli::bench::OutletsOf(log, 1, nullptr).front()));
+  }
+  async::Scheduler& scheduler = cluster->scheduler();
+  cli::bench::Load load(scheduler, std::move(outlets), 0, &run);
+  double cpu_before = CpuSeconds() + local_cluster::CpuSecondsOf(cluster->Processes());
+  Instant start = scheduler.Now();
+  run.measure.Start(start);
+  run.measure.NoteSegment(SegmentIndex(0), Lsn(0), trial.kind, start);
+  Status trimmed;
+  async::TaskGroup trimming(scheduler);
+  if (trial.trimmed) trimming.Spawn(TrimUntil(cluster, &load, start + trial.time, &trimmed));
+  co_await load.Run(start, start + trial.time);
+  co_await load.Finish();
+  double cpu = CpuSeconds() + local_cluster::CpuSecondsOf(cluster->Processes()) - cpu_before;
+  result->cpu_micros = cpu * 1e6 / static_cast<double>(run.measure.acked());
+  co_await trimming.Join();
+  co_return run.failure.ok() ? trimmed : run.failure;
+}
+
+Task<Status> CheckTails(const WrittenLogs* opened, Apart apart, uint64_t acked) {
+  uint64_t stored = 0;
+  for (virtuallog::SharedLog* log : opened->logs) {
+    StatusOr<Lsn> tail = co_await log->CheckTail();
+    VLOG_CO_RETURN_IF_ERROR(tail);
+    stored = tail->value() + (apart == Apart::kLog ? stored : 0);
+  }
+  if (stored == acked) co_return absl::OkStatus();
+  co_return absl::DataLossError(absl::StrCat(acked, " appends left ", stored, " records"));
+}
+
+}  // namespace
+
+Task<Status> OpenedCluster::RunUnread(Trial trial, TrialResult* result) {
+  WrittenLogs opened;
+  Status done = co_await OpenLogs(this, trial, &opened);
+  // The warm-up fills the first journal files, which are new in any case.
+  TrialResult warm_up;
+  if (done.ok() && trial.trimmed) done = co_await WriteLogs(this, trial, &opened, &warm_up);
+  if (done.ok()) done = co_await WriteLogs(this, trial, &opened, result);
+  uint64_t acked = warm_up.run.measure.acked() + result->run.measure.acked();
+  if (done.ok()) done = co_await CheckTails(&opened, trial.apart, acked);
+  for (const std::unique_ptr<client::Cluster>& each : opened.clients) co_await each->Close();
+  co_return done;
+}
+
+}  // namespace vlog::bench
