@@ -1,6 +1,8 @@
 // vlog-cluster-bench: three real nodes against a three-node etcd, and under faults.
+#include <cstdio>
 #include "cluster/groups.h"
 #include "program.h"
+#include "vlog/bench/beside/floor_server.h"
 
 namespace vlog::bench {
 namespace {
@@ -55,7 +57,15 @@ int main(int argc, char** argv) {
   CLI::App* flood = program.app().add_subcommand("flood", "")->group("");
   flood->add_option("clients", clients)->required();
   flood->add_option("addresses", addresses)->required();
+  // The baseline's servers are this program too, started as 'vlog bench' starts its own.
+  std::string floor;
+  CLI::App* baseline = program.app().add_subcommand("bench", "")->group("");
+  baseline->add_option("--serve-floor", floor)->required();
   if (!program.Parse(argc, argv)) return program.exit_code();
   if (flood->parsed()) return vlog::bench::RunFlood(addresses, clients);
+  if (baseline->parsed()) {
+    std::fprintf(stderr, "%s\n", vlog::cli::bench::beside::ServeFloor(floor).ToString().c_str());
+    return 1;
+  }
   return program.Run();
 }

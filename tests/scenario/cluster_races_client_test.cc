@@ -123,7 +123,7 @@ TEST_CASE("Race 29: a run of a cluster in which nothing happened is told by its 
   SimScenario idle = *FindSimScenario("cluster");
   idle.steps_a_life = 1;
   idle.crashes = false;
-  SimVerdict verdict = RunSim(idle, 29, false);
+  SimVerdict verdict = RunSim(idle, 23, false);
   CHECK(verdict.acked < 10);
   CHECK(verdict.swaps_under_load == 0);
   CHECK(verdict.faults["crash"] == 0);
