@@ -13,7 +13,7 @@ vlog_library(env_real
 if(Uring_FOUND)
   vlog_library(env_uring SOURCES real/uring/uring.cc DEPS vlog_env_real Uring::uring)
 else()
-  vlog_library(env_uring SOURCES real/uring/absent.cc DEPS vlog_env_real)
+  vlog_library(env_uring SOURCES real/no_uring/no_uring.cc DEPS vlog_env_real)
 endif()
 vlog_library(env_sim
   SOURCES sim/sim_blocking_file.cc sim/sim_disk.cc sim/sim_env.cc sim/sim_fabric.cc

@@ -45,7 +45,8 @@ struct Log {
     file = **world->Run(disk().Open("f", OpenMode::kCreate));
     reader = **world->Run(disk().Open("f", OpenMode::kRead));
     BytesList old(1, Bytes(std::string(prepared, '#')));
-    REQUIRE(world->Run(file->Write(0, std::move(old), env::Durability::kSynced))->ok());
+    Status written = *world->Run(file->Write(0, std::move(old), env::Durability::kSynced));
+    REQUIRE(written.ok());
   }
   env::Disk& disk() { return world->env().disk(); }
   FakeRing* UseFakeRing() {
@@ -92,8 +93,8 @@ TEST_CASE("Direct writes: each path stores the same bytes, which another handle 
   FakeRing* fake = path == "fake ring" ? log.UseFakeRing() : nullptr;
   if (path == "io_uring") {
     auto ring = env::NewUring(log.world->env().scheduler().executor());
-    if (ring.ok()) log.disk().real()->UseRing(*std::move(ring));
     if (!ring.ok()) CHECK(absl::IsUnavailable(ring.status()));  // the thread remains
+    if (ring.ok()) log.disk().real()->UseRing(*std::move(ring));
   }
   // Over the end of the kept bytes, with a large write in between, and beyond the prepared blocks.
   for (size_t count = 1; log.expected.size() < (3 << 20) + 100'000; ++count) {

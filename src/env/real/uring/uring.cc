@@ -7,6 +7,7 @@
 #include <cstring>
 #include <map>
 #include <utility>
+
 #include "base/check.h"
 
 namespace vlog::env {
