@@ -1,5 +1,5 @@
-# The programs with what belongs to them, and two Debian packages: 'cpack' in the build folder makes
-# vlog (what runs) and libvlog-dev (what programs are built with).
+# The programs with what belongs to them, and the Debian packages: 'cpack' in the build folder makes
+# vlog (what runs), libvlog-dev (what programs are built with) and python3-virtuallog.
 find_package(Python3 REQUIRED COMPONENTS Interpreter)
 
 # Made by the programs themselves, so that it always fits them.
@@ -105,5 +105,23 @@ if(TARGET vlog_c)
   set(CPACK_DEBIAN_DEV_PACKAGE_SHLIBDEPS ON)
   set(CPACK_DEBIAN_PACKAGE_GENERATE_SHLIBS ON)
   set(CPACK_DEBIAN_PACKAGE_GENERATE_SHLIBS_POLICY ">=")
+
+  # It has a private copy of the library, so that it needs none of the development packages.
+  set(python lib/python3/dist-packages)
+  install(DIRECTORY ${PROJECT_SOURCE_DIR}/python/virtuallog DESTINATION ${python}
+          COMPONENT python EXCLUDE_FROM_ALL PATTERN __pycache__ EXCLUDE)
+  install(FILES $<TARGET_FILE:vlog_c> DESTINATION ${python}/virtuallog RENAME libvlog.so.0
+          COMPONENT python EXCLUDE_FROM_ALL)
+  install(FILES ${PROJECT_SOURCE_DIR}/LICENSE DESTINATION share/doc/python3-virtuallog
+          RENAME copyright COMPONENT python EXCLUDE_FROM_ALL)
+  list(APPEND CPACK_COMPONENTS_ALL python)
+  set(CPACK_DEBIAN_PYTHON_PACKAGE_NAME python3-virtuallog)
+  set(CPACK_DEBIAN_PYTHON_PACKAGE_SECTION python)
+  set(CPACK_DEBIAN_PYTHON_DESCRIPTION "shared log that swaps its protocol while it runs (Python 3)
+The package virtuallog: logs, consumers, state machines and embedded nodes.")
+  set(CPACK_DEBIAN_PYTHON_PACKAGE_DEPENDS "python3 (>= 3.10)")
+  set(CPACK_DEBIAN_PYTHON_PACKAGE_SHLIBDEPS ON)
+  set(CPACK_DEBIAN_PYTHON_PACKAGE_CONTROL_EXTRA ${CMAKE_CURRENT_SOURCE_DIR}/python/prerm)
+  set(CPACK_DEBIAN_PYTHON_PACKAGE_CONTROL_STRICT_PERMISSION ON)
 endif()
 include(CPack)

@@ -163,6 +163,8 @@ vlog_test(smr
           scenario/smr_upgrade_test.cc unit/smr_images_test.cc
           unit/smr_test.cc
   DEPS vlog_scenario vlog_check_machine vlog_machine_suite)
+vlog_test(consume SOURCES scenario/conditional_append_test.cc scenario/consumer_test.cc
+          DEPS vlog_harness)
 # These two cannot share a program: one replaces functions of libc, the other links libvlog.so.
 vlog_test(real_system SOURCES unit/real_system_test.cc DEPS vlog_env_real ${CMAKE_DL_LIBS})
 vlog_test(c_interface SOURCES unit/c_interface_test.cc DEPS vlog_c vlog_env_real)
@@ -231,6 +233,10 @@ endif()
 vlog_script_test(c-interface integration/c_interface_test.py ${PROJECT_SOURCE_DIR}
                 $<TARGET_FILE:vlog_c> $<TARGET_FILE:vlogd> $<TARGET_FILE:example-plain-c>
                 $<TARGET_FILE:example-cluster>)
+# The Python package, consumers and members on real processes.
+foreach(name consume members python)
+  vlog_script_test(${name} integration/${name}_test.py ${CMAKE_BINARY_DIR})
+endforeach()
 # Installs what was built, and builds and runs docs/examples/own_loglet by its guide.
 vlog_script_test(own-loglet integration/own_loglet_test.py ${PROJECT_SOURCE_DIR}
                 ${CMAKE_BINARY_DIR} ${CMAKE_CXX_COMPILER})

@@ -13,6 +13,8 @@ Status RunClusterWriters(const Settings& settings);
 Status RunClusterFloor(const Settings& settings);
 Status RunClusterKinds(const Settings& settings);
 Status RunClusterReading(const Settings& settings);
+Status RunClusterConditional(const Settings& settings);
+Status RunClusterConsumers(const Settings& settings);
 Status RunClusterMoves(const Settings& settings);
 Status RunClusterKill(const Settings& settings);
 Status RunClusterPause(const Settings& settings);

@@ -59,6 +59,9 @@ struct OpenedCluster {
 // Starts three nodes for `trial` in a temporary folder, runs `measure`, and removes them.
 using Measurement = std::function<Task<Status>(OpenedCluster& cluster, Settings settings)>;
 Status MeasureCluster(const Settings& settings, Measurement measure, Trial trial = {});
+// Reads the records of [from, to) and adds up their sizes.
+Task<Status> ReadRange(virtuallog::SharedLog* log, Lsn from, Lsn to, uint64_t* bytes);
+
 // Runs the trial on a new cluster, as `vlog bench` does.
 Status RunTrial(const Settings& settings, const Trial& trial, TrialResult* result);
 

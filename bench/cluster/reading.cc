@@ -8,19 +8,6 @@
 namespace vlog::bench {
 namespace {
 
-Task<Status> ReadRange(virtuallog::SharedLog* log, Lsn from, Lsn to, uint64_t* bytes) {
-  std::unique_ptr<virtuallog::Reader> reader = log->NewReader(from);
-  while (reader->position() < to) {
-    StatusOr<virtuallog::ReadItem> item = co_await reader->Next();
-    VLOG_CO_RETURN_IF_ERROR(item);
-    if (item->gap) co_return absl::DataLossError("a benchmark's log has no gaps");
-    for (const virtuallog::RecordRun& run : item->runs) {
-      run.ForEach([bytes](Lsn, std::string_view payload) { *bytes += payload.size(); });
-    }
-  }
-  co_return absl::OkStatus();
-}
-
 Task<Status> MeasureReading(OpenedCluster* cluster, Trial what, int rounds) {
   TrialResult filled;
   Status ran = co_await cluster->Run(what, &filled);
@@ -58,6 +45,19 @@ Task<Status> MeasureReading(OpenedCluster* cluster, Trial what, int rounds) {
 }
 
 }  // namespace
+
+Task<Status> ReadRange(virtuallog::SharedLog* log, Lsn from, Lsn to, uint64_t* bytes) {
+  std::unique_ptr<virtuallog::Reader> reader = log->NewReader(from);
+  while (reader->position() < to) {
+    StatusOr<virtuallog::ReadItem> item = co_await reader->Next();
+    VLOG_CO_RETURN_IF_ERROR(item);
+    if (item->gap) co_return absl::DataLossError("a benchmark's log has no gaps");
+    for (const virtuallog::RecordRun& run : item->runs) {
+      run.ForEach([bytes](Lsn, std::string_view payload) { *bytes += payload.size(); });
+    }
+  }
+  co_return absl::OkStatus();
+}
 
 Status RunClusterReading(const Settings& settings) {
   Trial trial{.time = std::chrono::milliseconds(settings.quick ? 500 : 2500)};

@@ -122,6 +122,7 @@ rpc::Message Encode(const ActRequest& request) {
   out.set_previous_kind(request.previous_kind);
   out.set_previous_params(request.previous_params);
   out.set_unsealed(request.unsealed);
+  out.set_force(request.force);
   out.set_only_plan(request.only_plan);
   out.set_fewest_replicas(request.fewest_replicas);
   out.set_grow(request.grow);
@@ -152,6 +153,7 @@ StatusOr<ActRequest> DecodeActRequest(const rpc::Request& received) {
   request.previous_kind = in.previous_kind();
   request.previous_params = in.previous_params();
   request.unsealed = in.unsealed();
+  request.force = in.force();
   request.only_plan = in.only_plan();
   request.fewest_replicas = in.fewest_replicas();
   request.grow = in.grow();

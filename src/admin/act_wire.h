@@ -53,6 +53,7 @@ struct ActRequest {
   std::string previous_kind;
   std::string previous_params;
   bool unsealed = false;
+  bool force = false;  // of a trim: without regard to consumers
   bool only_plan = false;
   uint32_t fewest_replicas = 0;  // rehome: as virtuallog::RehomeOrder
   bool grow = false;             // the same

@@ -68,6 +68,16 @@ struct LogletStatus {
   loglets::HostedLoglet loglet;
 };
 
+struct ConsumerStatus {
+  std::string log;
+  std::string name;
+  bool readable = false;  // otherwise the rest means nothing
+  Lsn cursor;
+  uint64_t lag = 0;
+  uint32_t tries = 0;
+  bool held = false;
+};
+
 struct JournalStatus {
   storage::JournalStats stats;
   uint64_t segments = 0;
@@ -109,6 +119,7 @@ struct NodeStatus {
   std::vector<LogletStatus> loglets;
   // By problem, the number of segments that this node repairs. Only for its own metrics page.
   std::map<std::string, uint64_t> segment_problems;
+  std::vector<ConsumerStatus> consumers;  // the same
 };
 
 struct Member {

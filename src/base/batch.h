@@ -7,6 +7,7 @@
 #define VLOG_BASE_BATCH_H_
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -40,6 +41,9 @@ struct Batch {
   BatchHeader header;
   Bytes body;
   uint32_t body_crc = 0;  // Crc32c(body)
+  // Of a conditional append: the only offset at which the batch may be stored. It travels to the
+  // leader and is never stored itself.
+  std::optional<Offset> expected = {};
 };
 
 // The bytes that a record of `payload_size` bytes adds to a body.

@@ -28,7 +28,9 @@ inline constexpr Protocol kDeletesReplicas{4};
 // An append to a sequencer may carry several batches.
 inline constexpr Protocol kSharesAppends{5};
 inline constexpr Protocol kSendsDeltas{5};  // of the values of registers
-inline constexpr Protocol kNewestProtocol{5};
+// An append may name the offset that it expects; trims respect consumers.
+inline constexpr Protocol kAppendsAt{6};
+inline constexpr Protocol kNewestProtocol{6};
 
 // What one program speaks: all from the oldest to the newest.
 struct Protocols {

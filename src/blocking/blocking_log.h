@@ -4,6 +4,7 @@
 #ifndef VLOG_BLOCKING_BLOCKING_LOG_H_
 #define VLOG_BLOCKING_BLOCKING_LOG_H_
 
+#include <atomic>
 #include <cstdint>
 #include <future>
 #include <memory>
@@ -15,10 +16,12 @@
 #include "base/ids.h"
 #include "base/status.h"
 #include "base/time.h"
+#include "virtuallog/conflict.h"
 
 namespace vlog::blocking {
 
-class LogHome;
+struct LogSession;
+class StoreLoop;
 
 struct LogRecord {
   Lsn lsn;
@@ -44,12 +47,20 @@ struct LogRead {
 // in kUnknown: it goes on, and may still be done.
 class BlockingLog {
  public:
+  // For the functions that open one. With `owns_store`, closing the log closes its store.
+  BlockingLog(std::shared_ptr<StoreLoop> loop, LogSession* session, bool owns_store);
   virtual ~BlockingLog();  // Close()
 
   // Returns when the record is durable.
   StatusOr<Lsn> Append(std::string_view payload);
   // The future knows no patience.
   std::future<StatusOr<Lsn>> AppendAsync(std::string_view payload);
+  // Appends all records at consecutive positions, or none, and returns the first LSN.
+  StatusOr<Lsn> AppendAll(std::vector<std::string> records);
+  // The same if the log's tail is at `tail`; otherwise a conflict (virtuallog/conflict.h). It is
+  // not ordered with the appends in flight.
+  StatusOr<Lsn> AppendAt(Lsn tail, std::vector<std::string> records);
+
   // Records from `from` on, up to about `max_bytes`; waits until there is something, at most for
   // `patience` (kDeadlineExceeded: there was nothing yet).
   StatusOr<LogRead> Read(Lsn from, size_t max_bytes = 1 << 20,
@@ -61,19 +72,24 @@ class BlockingLog {
   // Starts a new segment of `kind` ("": the same kind) under the running log.
   Status Reconfigure(const std::string& kind, const std::string& reason);
   Status SealLog(const std::string& reason);
-  // Waits for the appends under way, and ends the waits of other threads. Idempotent.
+  // Waits for the appends under way, and ends the waits of other threads. Idempotent. A log of a
+  // vlog::Store leaves its appends to the store's Close().
   Status Close();
 
   std::optional<Duration> patience() const;
 
- protected:
-  BlockingLog(std::unique_ptr<LogHome> home, std::optional<Duration> patience);
-  // Opens the log. Before anything else; with another result than OK, only destroy it.
-  Status Start();
+  // For the C interface.
+  const std::shared_ptr<StoreLoop>& loop() const { return loop_; }
+  LogSession* session() const { return session_; }
 
  private:
-  struct Impl;
-  std::unique_ptr<Impl> impl_;
+  template <typename R, typename Make>
+  R Run(bool has_effects, Make make);
+
+  const std::shared_ptr<StoreLoop> loop_;
+  LogSession* const session_;
+  const bool owns_store_;
+  const std::shared_ptr<std::atomic<bool>> closed_ = std::make_shared<std::atomic<bool>>(false);
 };
 
 }  // namespace vlog::blocking

@@ -1,14 +1,15 @@
-# The C interface. libvlog.so holds all of this project that it needs and shows vlog.h, no more.
-if(NOT TARGET vlog_client)
+# The C interface. libvlog.so holds all of this project that it needs and shows its two headers, no more.
+if(NOT TARGET vlog_member)
   return()  # in another project, without Protobuf
 endif()
-add_library(vlog_c SHARED vlog.cc)
+add_library(vlog_c SHARED consumers.cc logs.cc op.cc replicas.cc stores.cc vlog.cc)
 target_include_directories(vlog_c PRIVATE ${PROJECT_SOURCE_DIR}/src
-                                  INTERFACE ${CMAKE_CURRENT_SOURCE_DIR})
+                                  PUBLIC ${CMAKE_CURRENT_SOURCE_DIR})
 target_compile_features(vlog_c PRIVATE cxx_std_20)
 target_compile_options(vlog_c PRIVATE ${VLOG_WARNINGS})
+set_target_properties(vlog_c PROPERTIES UNITY_BUILD ${VIRTUALLOG_UNITY} UNITY_BUILD_BATCH_SIZE 0)
 target_compile_definitions(vlog_c PRIVATE VLOG_VERSION="${PROJECT_VERSION}")
-target_link_libraries(vlog_c PRIVATE vlog_client vlog_embedded)
+target_link_libraries(vlog_c PRIVATE vlog_member vlog_embedded)
 target_link_options(vlog_c PRIVATE LINKER:--version-script=${CMAKE_CURRENT_SOURCE_DIR}/vlog.map)
 set_target_properties(vlog_c PROPERTIES
   OUTPUT_NAME vlog VERSION ${PROJECT_VERSION} SOVERSION 0
@@ -16,7 +17,7 @@ set_target_properties(vlog_c PROPERTIES
   LINK_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/vlog.map)
 if(PROJECT_IS_TOP_LEVEL)
   install(TARGETS vlog_c LIBRARY)
-  install(FILES vlog.h TYPE INCLUDE)
+  install(FILES vlog.h vlog_store.h TYPE INCLUDE)
 else()
   set_target_properties(vlog_c PROPERTIES EXCLUDE_FROM_ALL ON)
 endif()

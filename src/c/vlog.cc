@@ -2,25 +2,17 @@
 
 #include <algorithm>
 #include <chrono>
-#include <cstring>
-#include <exception>
-#include <memory>
-#include <new>
-#include <optional>
-#include <stdexcept>
-#include <string_view>
-#include <system_error>
-
 #include <future>
+#include <memory>
+#include <optional>
+#include <string_view>
+
+#include "c/calls.h"
 #include "client/blocking_log.h"
 #include "embedded/blocking_log.h"
 
 // Handles as the header names them. A reader keeps the log's object, so that it may outlive
 // vlog_close().
-struct vlog_log {
-  std::shared_ptr<vlog::blocking::BlockingLog> log;
-};
-
 struct vlog_reader {
   std::shared_ptr<vlog::blocking::BlockingLog> log;
   vlog::Lsn next;
@@ -41,6 +33,9 @@ using vlog::Status;
 using vlog::StatusOr;
 using vlog::blocking::BlockingLog;
 using vlog::blocking::LogRead;
+using vlog::c::Missing;
+using vlog::c::Run;
+using vlog::c::Tell;
 
 static_assert(VLOG_CANCELLED == static_cast<int>(absl::StatusCode::kCancelled));
 static_assert(VLOG_UNKNOWN == static_cast<int>(absl::StatusCode::kUnknown));
@@ -53,71 +48,20 @@ static_assert(VLOG_RESOURCE_EXHAUSTED == static_cast<int>(absl::StatusCode::kRes
 static_assert(VLOG_FAILED_PRECONDITION == static_cast<int>(absl::StatusCode::kFailedPrecondition));
 static_assert(VLOG_ABORTED == static_cast<int>(absl::StatusCode::kAborted));
 static_assert(VLOG_OUT_OF_RANGE == static_cast<int>(absl::StatusCode::kOutOfRange));
+static_assert(VLOG_UNIMPLEMENTED == static_cast<int>(absl::StatusCode::kUnimplemented));
 static_assert(VLOG_INTERNAL == static_cast<int>(absl::StatusCode::kInternal));
 static_assert(VLOG_UNAVAILABLE == static_cast<int>(absl::StatusCode::kUnavailable));
 static_assert(VLOG_DATA_LOSS == static_cast<int>(absl::StatusCode::kDataLoss));
 
 // The struct of the first version, which every later one takes.
 constexpr size_t kFirstOptions = offsetof(vlog_options, flags) + sizeof(vlog_options::flags);
-constexpr size_t kMostOptions = 4096;  // a larger size was never set
 constexpr size_t kReadBytes = 1 << 20;
-
-// Allocates nothing: it also tells that there is no memory.
-int Tell(int code, std::string_view text, vlog_error* error) {
-  if (error == nullptr) return code;
-  size_t length = std::min(text.size(), sizeof error->text - 1);
-  // Never cut inside of a character.
-  auto continues = [&](size_t i) { return (static_cast<unsigned char>(text[i]) & 0xC0) == 0x80; };
-  while (length > 0 && length < text.size() && continues(length)) --length;
-  error->code = code;
-  std::copy_n(text.data(), length, error->text);
-  error->text[length] = '\0';
-  return code;
-}
-
-int Tell(const Status& status, vlog_error* error) {
-  std::string_view text(status.message().data(), status.message().size());
-  return Tell(static_cast<int>(status.code()), text, error);
-}
-
-// Runs `call()`, which returns a Status. No exception leaves this library. Those that there are
-// come before anything is on its way to the log's thread.
-template <typename Call>
-int Run(vlog_error* error, Call call) noexcept {
-  try {
-    return Tell(call(), error);
-  } catch (const std::bad_alloc&) {
-    return Tell(VLOG_RESOURCE_EXHAUSTED, "out of memory", error);
-  } catch (const std::length_error&) {
-    return Tell(VLOG_INVALID_ARGUMENT, "no memory holds so many bytes", error);
-  } catch (const std::system_error& no_thread) {
-    return Tell(VLOG_RESOURCE_EXHAUSTED, no_thread.what(), error);
-  } catch (const std::exception& unexpected) {
-    return Tell(VLOG_UNKNOWN, unexpected.what(), error);
-  } catch (...) {
-    return Tell(VLOG_UNKNOWN, "an exception of no known type", error);
-  }
-}
-
-Status Missing(const char* what) {
-  return absl::InvalidArgumentError(absl::StrCat("the argument '", what, "' is NULL"));
-}
 
 // `given` as this version of the library has it: what is not there yet is zero.
 StatusOr<vlog_options> TakeOptions(const vlog_options* given) {
-  vlog_options taken = {};
-  if (given == nullptr) return taken;
-  if (given->size < kFirstOptions || given->size > kMostOptions) {
-    return absl::InvalidArgumentError("vlog_options.size is not sizeof(vlog_options)");
-  }
-  size_t known = std::min(given->size, sizeof taken);
-  std::memcpy(&taken, given, known);
-  const char* bytes = reinterpret_cast<const char*>(given);
-  bool newer = std::any_of(bytes + known, bytes + given->size, [](char byte) { return byte != 0; });
-  if (newer || (taken.flags & ~uint32_t{VLOG_MUST_EXIST}) != 0) {
-    return absl::InvalidArgumentError("an option that this version of libvlog does not know: " +
-                                      std::string(vlog_version()));
-  }
+  StatusOr<vlog_options> taken = vlog::c::TakeStruct(given, kFirstOptions, "vlog_options");
+  if (taken.ok() && (taken->flags & ~uint32_t{VLOG_MUST_EXIST}) != 0)
+    return vlog::c::UnknownOption();
   return taken;
 }
 

@@ -10,6 +10,8 @@
  *
  * After VLOG_OK the record is durable, at `lsn`, for ever.
  *
+ * vlog_store.h adds batches, asynchronous calls, consumers and state machines.
+ *
  * Positions (LSNs) count records, from 0.
  *
  * Errors. A call that can fail returns a code, VLOG_OK or one of those below, and says the same
@@ -54,10 +56,12 @@ enum {
   VLOG_FAILED_PRECONDITION = 9, /* the log has ended for good */
   VLOG_ABORTED = 10,            /* somebody else's change came first, or it is another cluster */
   VLOG_OUT_OF_RANGE = 11,       /* trimmed meanwhile */
+  VLOG_UNIMPLEMENTED = 12,      /* a node or a loglet type lacks the feature */
   VLOG_INTERNAL = 13,    /* the disk failed: close the log; what is stored can be opened anew */
   VLOG_UNAVAILABLE = 14, /* too few nodes answer: try again */
   VLOG_DATA_LOSS = 15,   /* files are damaged; the text says which */
-  VLOG_END = 100         /* no error: all was read */
+  VLOG_END = 100,        /* no error: all was read */
+  VLOG_PENDING = 101     /* no error: an operation of vlog_store.h has not ended yet */
 };
 
 /* The text ends with a 0 and is UTF-8; one that is too long is cut. This struct stays as it is. */
@@ -117,7 +121,7 @@ int vlog_close(vlog_log* log, vlog_error* error);
 int vlog_append(vlog_log* log, const void* data, size_t size, uint64_t* lsn, vlog_error* error);
 
 /* Gives up all records below `to`, or all there are if `to` is higher; durable. `trim_point`, which
- * may be NULL, gets the first position that is left. */
+ * may be NULL, gets the first position that is left. It stops at the lowest consumer's cursor. */
 int vlog_trim(vlog_log* log, uint64_t to, uint64_t* trim_point, vlog_error* error);
 
 /* Lets a new segment follow, while the log is written and read: of another `kind` ("raft", "paxos",

@@ -93,6 +93,11 @@ struct Event {
   std::optional<uint64_t> chainver;  // completions: version of the chain the handle then had
   bool stale = false;                // tail and read: answered from a cache, may lie in the past
 
+  // Of a conditional append: the position that its invocation expects, and the tail that a conflict
+  // names.
+  std::optional<Position> at;
+  std::optional<Position> tail;
+
   std::vector<std::string> values;
   Position position = 0;
   Position from = 0;

@@ -74,6 +74,7 @@ bool LineReader::Names() {
   return Name(Find(line_, "proc"), event_.proc) && Name(Find(line_, "log"), event_.log) &&
          Name(Find(line_, "sess"), event_.sess) && Optional("seq", event_.seq) &&
          Optional("loglet", event_.loglet) && Optional("chainver", event_.chainver) &&
+         Optional("at", event_.at) && Optional("tail", event_.tail) &&
          Bool(Find(line_, "stale"), event_.stale);
 }
 

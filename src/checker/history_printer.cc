@@ -158,6 +158,8 @@ std::string PrintEvent(const Event& event) {
   if (event.seq.has_value()) absl::StrAppend(&out, ",\"seq\":", *event.seq);
   if (event.loglet.has_value()) absl::StrAppend(&out, ",\"loglet\":", *event.loglet);
   if (event.chainver.has_value()) absl::StrAppend(&out, ",\"chainver\":", *event.chainver);
+  if (event.at.has_value()) absl::StrAppend(&out, ",\"at\":", *event.at);
+  if (event.tail.has_value()) absl::StrAppend(&out, ",\"tail\":", *event.tail);
   if (event.stale) out += ",\"stale\":true";
   if (event.type == EventType::kInvoke) AppendArgument(event, out);
   if (event.type == EventType::kOk) AppendResult(event, out);

@@ -46,6 +46,12 @@ PendingOp LogChecker::Invoke(OpIndex index, const Event& event) {
     // Unknown until a completion says otherwise.
     ++counts_.unknown_appends;
     pending.batch = records_.Invoke(index, pending.session, event.seq, event.values);
+    pending.at = event.at;
+    if (event.at.has_value() && pending.batch != kNoBatch) {
+      bool named = pending.session != kNoSession;
+      records_.Restrict(pending.batch, *event.at,
+                        named ? sessions_[pending.session].failed : kNoOp);
+    }
   } else if (event.op == Op::kTrim) {
     pending.trim = trims_.Invoke(index, event.position);
   }
@@ -55,6 +61,7 @@ PendingOp LogChecker::Invoke(OpIndex index, const Event& event) {
 void LogChecker::Complete(PendingOp pending, const Event& event) {
   if (event.chainver.has_value()) CheckChainVersion(pending, *event.chainver);
   if (event.type == EventType::kFail) Fail(pending);
+  if (event.type != EventType::kOk && pending.at.has_value()) ConditionalFailed(pending, event);
   if (event.type != EventType::kOk) return;
   switch (pending.op) {
     case Op::kAppend:
@@ -82,6 +89,25 @@ void LogChecker::Fail(const PendingOp& pending) {
   --counts_.unknown_appends;
   ++counts_.failed_appends;
   records_.Fail(pending.index, pending.batch);
+}
+
+// Later appends of the handle only repeat its first conflict.
+void LogChecker::ConditionalFailed(const PendingOp& pending, const Event& event) {
+  if (pending.session != kNoSession) {
+    if (sessions_[pending.session].failed != kNoOp) return;
+    sessions_[pending.session].failed = pending.index;
+  }
+  if (!event.tail.has_value()) return;
+  if (event.tail == pending.at) {
+    verdict_.Fail(
+        violation::kFalseConflict,
+        absl::StrCat(operations_.Describe(pending.index), " reported a conflict, but names ",
+                     "the tail that it expected, ", *event.tail, "."),
+        operations_.Lines({pending.index}));
+    return;
+  }
+  // A tail above the expected position is only a lower bound.
+  TailOk(pending, *event.tail, /*stale=*/event.tail > pending.at);
 }
 
 void LogChecker::AppendOk(const PendingOp& pending, const Event& event) {

@@ -24,6 +24,7 @@ struct PendingOp {
   bool stale = false;
   SessionIndex session = kNoSession;
   BatchIndex batch = kNoBatch;  // append
+  std::optional<Position> at;   // conditional append
   TrimIndex trim = 0;           // trim
   Position from = 0;            // read
   Position to = kNoPosition;
@@ -50,13 +51,15 @@ class LogChecker {
 
  private:
   struct Session {
-    Position trimmed = 0;   // the highest trim point that the handle was told
-    uint64_t chainver = 0;  // the highest chain version that it had
+    Position trimmed = 0;    // the highest trim point that the handle was told
+    uint64_t chainver = 0;   // the highest chain version that it had
+    OpIndex failed = kNoOp;  // its first conditional append that ended without success
   };
 
   SessionIndex SessionOf(const std::string& name);
   void Fail(const PendingOp& pending);
   void AppendOk(const PendingOp& pending, const Event& event);
+  void ConditionalFailed(const PendingOp& pending, const Event& event);
   void TailOk(const PendingOp& pending, Position tail, bool stale);
   void ReadOk(const PendingOp& pending, const Event& event);
   // One item of a read that has got as far as `cursor`; returns where it stands then.

@@ -66,6 +66,29 @@ BatchIndex Records::Retry(OpIndex op, BatchIndex index, SessionIndex session,
   return index;
 }
 
+void Records::Restrict(BatchIndex index, Position at, OpIndex failed) {
+  Batch& batch = batches_[index];
+  if (batch.expected == kNoPosition) batch.after_failure = failed;
+  batch.expected = at;
+}
+
+bool Records::MayStandAt(OpIndex witness, const Batch& batch, Position first) {
+  if (batch.expected == kNoPosition) return true;
+  std::string shown = absl::StrCat(operations_.Describe(witness), " shows the records of ",
+                                   operations_.Describe(batch.origin), " at ", first);
+  if (first != batch.expected) {
+    verdict_.Fail(violation::kMisplaced,
+                  absl::StrCat(shown, ", but they expected position ", batch.expected, "."),
+                  operations_.Lines({batch.origin, witness}));
+  } else if (batch.after_failure != kNoOp) {
+    verdict_.Fail(violation::kAfterFailure,
+                  absl::StrCat(shown, ", but ", operations_.Describe(batch.after_failure),
+                               " of the same handle had ended without success before."),
+                  operations_.Lines({batch.after_failure, batch.origin, witness}));
+  }
+  return !verdict_.failed();
+}
+
 void Records::Ack(OpIndex op, BatchIndex index, Position first) {
   Batch& batch = batches_[index];
   if (batch.ack != kNoOp && batch.first != first) {
@@ -142,6 +165,7 @@ bool Records::Locate(OpIndex witness, BatchIndex index, Position first) {
         operations_.Lines({batch.origin, witness, other}));
     return false;
   }
+  if (!MayStandAt(witness, batch, first)) return false;
   if (positions_.size() < first + batch.count) positions_.resize(first + batch.count, kNoValue);
   batch.witness = witness;
   for (uint32_t i = 0; i < batch.count; ++i) {

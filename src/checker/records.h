@@ -41,6 +41,9 @@ class Records {
   // An append, or a retry of one, was invoked. Returns kNoBatch after a violation.
   BatchIndex Invoke(OpIndex op, SessionIndex session, std::optional<uint64_t> seq,
                     const std::vector<std::string>& values);
+  // The batch may stand only at `at` (C1), and nowhere if its handle's operation `failed` had
+  // ended without success before it was invoked (C3).
+  void Restrict(BatchIndex batch, Position at, OpIndex failed);
   // `op` acknowledged the batch at `first`. REQUIRES: Bounded(first + count).
   void Ack(OpIndex op, BatchIndex batch, Position first);
   // `op` certainly did not append the batch.
@@ -70,11 +73,14 @@ class Records {
     SessionIndex session = kNoSession;
     std::optional<uint64_t> seq;
     Position first = kNoPosition;  // where it stands; kNoPosition: unknown
+    Position expected = kNoPosition;
+    OpIndex after_failure = kNoOp;
   };
 
   BatchIndex Retry(OpIndex op, BatchIndex batch, SessionIndex session, std::optional<uint64_t> seq,
                    const std::vector<std::string>& values);
   bool Locate(OpIndex witness, BatchIndex batch, Position first);
+  bool MayStandAt(OpIndex witness, const Batch& batch, Position first);
   bool Occupy(const Batch& batch, ValueIndex value, Position at);
   void CheckHandle(std::vector<BatchIndex>& batches);
   void CheckUnexplained();

@@ -44,6 +44,9 @@ inline constexpr std::string_view kTailLow = "I10 tail below an acknowledged app
 inline constexpr std::string_view kTailBack = "I10 tail went back";
 inline constexpr std::string_view kTailHigh = "I10 tail above what was appended";
 inline constexpr std::string_view kBelowTail = "I10 append below a shown position";
+inline constexpr std::string_view kMisplaced = "C1 conditional append at another position";
+inline constexpr std::string_view kFalseConflict = "C2 conflict without a cause";
+inline constexpr std::string_view kAfterFailure = "C3 conditional writer went on after a failure";
 }  // namespace violation
 
 // What a history exercised. A run whose counts are low proves little: callers set floors.

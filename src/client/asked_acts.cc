@@ -83,7 +83,16 @@ Task<Status> AskedActs::Create(std::string log, std::string kind, loglets::Place
 }
 
 Task<StatusOr<Lsn>> AskedActs::Trim(std::string log, Lsn to) {
+  return AskToTrim(std::move(log), to, /*force=*/false);
+}
+
+Task<StatusOr<Lsn>> AskedActs::ForceTrim(std::string log, Lsn to) {
+  return AskToTrim(std::move(log), to, /*force=*/true);
+}
+
+Task<StatusOr<Lsn>> AskedActs::AskToTrim(std::string log, Lsn to, bool force) {
   ActCall call = CallOf(server::kTrimMethod, std::move(log), What::kDo);
+  call.request.force = force;
   call.request.lsn = to;
   StatusOr<ActReply> reply = co_await caller_.Run(std::move(call));
   VLOG_CO_RETURN_IF_ERROR(reply);

@@ -22,6 +22,7 @@ class AskedActs final : public virtuallog::Acts {
   Task<Status> Create(std::string log, std::string kind, loglets::Placement placement,
                       loglets::Policy policy) override;
   Task<StatusOr<Lsn>> Trim(std::string log, Lsn to) override;
+  Task<StatusOr<Lsn>> ForceTrim(std::string log, Lsn to) override;
   Task<StatusOr<Lsn>> TrimPoint(std::string log) override;
   Task<StatusOr<virtuallog::RehomeReport>> Rehome(std::string log,
                                                   virtuallog::RehomeOrder order) override;
@@ -32,6 +33,7 @@ class AskedActs final : public virtuallog::Acts {
                                             loglets::ProposeRequest request);
 
  private:
+  Task<StatusOr<Lsn>> AskToTrim(std::string log, Lsn to, bool force);
   ActCall CallOf(rpc::Method method, std::string log, server::ActRequest::What what) const;
 
   env::Env& env_;

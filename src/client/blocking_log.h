@@ -24,8 +24,7 @@ class BlockingLog final : public blocking::BlockingLog {
   static StatusOr<std::unique_ptr<BlockingLog>> Open(const std::string& nodes,
                                                      BlockingOptions options = {});
 
- private:
-  BlockingLog(std::unique_ptr<blocking::LogHome> home, std::optional<Duration> patience);
+  using blocking::BlockingLog::BlockingLog;
 };
 
 }  // namespace vlog::client

@@ -13,6 +13,7 @@
 #include "env/env.h"
 #include "loglets/factory.h"
 #include "metastore/paxos/cluster_metastore.h"
+#include "virtuallog/log_store.h"
 #include "virtuallog/shared_log.h"
 
 namespace vlog::client {
@@ -44,7 +45,7 @@ struct NewLog {
 //
 // With g++ 12 options get a name before the co_await: `co_await cluster->CreateLog("a", {})`
 // builds, and aborts. Whoever has none to give leaves them out.
-class Cluster {
+class Cluster : public virtuallog::LogStore {
  public:
   // kUnavailable: no seed answers; the message says why, seed by seed. kAborted: a seed belongs to
   // another cluster or speaks another version. kPermissionDenied: the nodes do not take this
@@ -58,20 +59,24 @@ class Cluster {
   // The same on another world; for the simulator.
   static Task<StatusOr<std::unique_ptr<Cluster>>> ConnectOn(std::shared_ptr<env::Env> env,
                                                             ClusterOptions options);
-  ~Cluster();
+  ~Cluster() override;
 
   // The log of this name, opened once and owned by the cluster. kNotFound: there is none.
   Task<StatusOr<virtuallog::SharedLog*>> OpenLog(std::string name);
   // The same, and makes it if there is none.
   Task<StatusOr<virtuallog::SharedLog*>> OpenOrCreateLog(std::string name, NewLog made);
   Task<StatusOr<virtuallog::SharedLog*>> OpenOrCreateLog(std::string name);
+  // OpenOrCreateLog() or OpenLog().
+  Task<StatusOr<virtuallog::SharedLog*>> OpenLog(std::string name, bool create) override {
+    return create ? OpenOrCreateLog(std::move(name)) : OpenLog(std::move(name));
+  }
   // Makes a log. kAlreadyExists: there is one of this name.
   Task<StatusOr<virtuallog::SharedLog*>> CreateLog(std::string name, NewLog made);
   Task<StatusOr<virtuallog::SharedLog*>> CreateLog(std::string name);
   // See SharedLog::Delete().
   Task<Status> DeleteLog(std::string name, virtuallog::DeleteOrder order);
-  Task<Status> DeleteLog(std::string name);
-  Task<StatusOr<std::vector<std::string>>> Logs();
+  Task<Status> DeleteLog(std::string name) override;
+  Task<StatusOr<std::vector<std::string>>> Logs() override;
 
   server::NodeClient& nodes() { return *nodes_; }
   metastore::ClusterMetastore& metastore() { return *metastore_; }
@@ -83,7 +88,7 @@ class Cluster {
   std::string UsualKind() const;
   // The nodes as they are known now. The list may change whenever the caller awaits something.
   const server::Members& members() const { return nodes_->members(); }
-  env::Env& env() { return *env_; }
+  env::Env& env() override { return *env_; }
 
   // Close the handles first.
   Task<void> Close();

@@ -1,16 +1,42 @@
-// A log of a cluster, for what runs on a thread of its own.
+// The logs of a cluster, for what runs on a thread of its own.
 #ifndef VLOG_CLIENT_HOME_H_
 #define VLOG_CLIENT_HOME_H_
 
 #include <memory>
 #include <string>
 
-#include "blocking/log_home.h"
+#include "blocking/store_home.h"
 #include "client/blocking_log.h"
+#include "client/cluster.h"
 
 namespace vlog::client {
 
-std::unique_ptr<blocking::LogHome> NewHome(const std::string& nodes, BlockingOptions options);
+// options.patience bounds the opening.
+class ClusterHome final : public blocking::StoreHome {
+ public:
+  ClusterHome(std::string nodes, BlockingOptions options)
+      : nodes_(std::move(nodes)), options_(std::move(options)) {}
+
+  Task<StatusOr<virtuallog::LogStore*>> Open(boost::asio::any_io_executor executor) override;
+  Status Opened(Status result) override;
+  void Interrupt() override;
+  Task<Status> Close() override;
+
+  // REQUIRES: Open() was OK.
+  Cluster& cluster() { return *cluster_; }
+
+ private:
+  const std::string nodes_;
+  const BlockingOptions options_;
+  std::shared_ptr<env::Env> env_;
+  std::unique_ptr<Cluster> cluster_;
+  std::optional<async::TimerId> limit_;
+  bool late_ = false;
+};
+
+inline std::unique_ptr<ClusterHome> NewHome(const std::string& nodes, BlockingOptions options) {
+  return std::make_unique<ClusterHome>(nodes, std::move(options));
+}
 
 }  // namespace vlog::client
 

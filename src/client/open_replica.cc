@@ -1,5 +1,6 @@
 #include "client/open_replica.h"
 
+#include "blocking/store_loop.h"
 #include "client/home.h"
 
 namespace vlog::client {
@@ -8,7 +9,10 @@ StatusOr<std::unique_ptr<smr::BlockingReplica>> OpenReplica(const std::string& n
                                                             smr::Machine& machine,
                                                             BlockingOptions options,
                                                             smr::ReplicaOptions replica) {
-  return smr::BlockingReplica::Start(NewHome(nodes, std::move(options)), machine, replica);
+  auto loop = std::make_shared<blocking::StoreLoop>(NewHome(nodes, options), std::nullopt);
+  StatusOr<blocking::LogSession*> session = loop->Open({{options.log, options.create}});
+  VLOG_RETURN_IF_ERROR(session);
+  return smr::BlockingReplica::Start(std::move(loop), *session, machine, replica);
 }
 
 }  // namespace vlog::client

@@ -1,20 +1,16 @@
 #include "embedded/blocking_log.h"
 
+#include "blocking/store_loop.h"
 #include "embedded/home.h"
 
 namespace vlog::embedded {
 
-BlockingLog::BlockingLog(std::unique_ptr<blocking::LogHome> home, std::optional<Duration> patience)
-    : blocking::BlockingLog(std::move(home), patience) {}
-
 StatusOr<std::unique_ptr<BlockingLog>> BlockingLog::Open(const std::string& directory,
                                                          BlockingOptions options) {
-  std::optional<Duration> patience = options.patience;
-  std::unique_ptr<blocking::LogHome> home = NewHome(directory, std::move(options));
-  std::unique_ptr<BlockingLog> log(new BlockingLog(std::move(home), patience));
-  Status opened = log->Start();
-  VLOG_RETURN_IF_ERROR(opened);
-  return log;
+  auto loop = std::make_shared<blocking::StoreLoop>(NewHome(directory, options), options.patience);
+  StatusOr<blocking::LogSession*> session = loop->Open({{options.log, options.create}});
+  VLOG_RETURN_IF_ERROR(session);
+  return std::make_unique<BlockingLog>(std::move(loop), *session, /*owns_store=*/true);
 }
 
 }  // namespace vlog::embedded

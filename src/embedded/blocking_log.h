@@ -27,8 +27,7 @@ class BlockingLog final : public blocking::BlockingLog {
   static StatusOr<std::unique_ptr<BlockingLog>> Open(const std::string& directory,
                                                      BlockingOptions options = {});
 
- private:
-  BlockingLog(std::unique_ptr<blocking::LogHome> home, std::optional<Duration> patience);
+  using blocking::BlockingLog::BlockingLog;
 };
 
 }  // namespace vlog::embedded

@@ -148,6 +148,11 @@ Task<StatusOr<std::vector<storage::Damage>>> Directory::Verify() {
   return view_->Verify();
 }
 
+uint64_t Directory::lock_id() const {
+  if (lock_ != nullptr && lock_id_ == 0) lock_id_ = env_->RandomId();
+  return lock_id_;
+}
+
 const std::vector<storage::Damage>& Directory::damage() const {
   return journal_ != nullptr ? journal_->damage() : view_->damage();
 }

@@ -16,6 +16,7 @@
 #include "metastore/file/file_metastore.h"
 #include "storage/journal.h"
 #include "storage/journal_view.h"
+#include "virtuallog/log_store.h"
 #include "virtuallog/shared_log.h"
 
 namespace vlog::embedded {
@@ -31,7 +32,7 @@ struct DirectoryOptions {
 
 // Thread rule: everything on `executor`, which must be serial: an io_context run by one thread, or
 // a strand. Await Close() before destroying it.
-class Directory {
+class Directory : public virtuallog::LogStore {
  public:
   // kAlreadyExists: another process writes; the message names it. kNotFound (kRead): there is no
   // log directory. kDataLoss, kInvalidArgument: which file is damaged or of another version, what
@@ -44,15 +45,15 @@ class Directory {
   // The same on another world; for the simulator.
   static Task<StatusOr<std::unique_ptr<Directory>>> OpenOn(std::shared_ptr<env::Env> env,
                                                            DirectoryOptions options);
-  ~Directory();
+  ~Directory() override;
 
   // The log of this name, opened once and owned by the directory. With `create`, a log that does
   // not exist is made; without, kNotFound.
-  Task<StatusOr<virtuallog::SharedLog*>> OpenLog(std::string name, bool create);
-  Task<StatusOr<std::vector<std::string>>> Logs();
+  Task<StatusOr<virtuallog::SharedLog*>> OpenLog(std::string name, bool create) override;
+  Task<StatusOr<std::vector<std::string>>> Logs() override;
   // See SharedLog::Delete(). REQUIRES: kReadWrite.
   Task<Status> DeleteLog(std::string name, virtuallog::DeleteOrder order);
-  Task<Status> DeleteLog(std::string name);
+  Task<Status> DeleteLog(std::string name) override;
   // Reads everything that is stored and reports what is damaged. Only with kRead.
   Task<StatusOr<std::vector<storage::Damage>>> Verify();
   // Damage that was met when the journal was opened.
@@ -62,7 +63,8 @@ class Directory {
 
   // Close the handles first. The status tells whether the journal stopped in good order.
   Task<Status> Close();
-  env::Env& env() { return *env_; }
+  env::Env& env() override { return *env_; }
+  uint64_t lock_id() const override;
 
  private:
   Directory(std::shared_ptr<env::Env> env, DirectoryOptions options);
@@ -72,6 +74,7 @@ class Directory {
   std::shared_ptr<env::Env> env_;
   DirectoryOptions options_;
   std::unique_ptr<env::DiskLock> lock_;
+  mutable uint64_t lock_id_ = 0;                // drawn when it is first needed
   std::unique_ptr<storage::Journal> journal_;   // kReadWrite
   std::unique_ptr<storage::JournalView> view_;  // kRead
   std::unique_ptr<metastore::FileMetastore> metastore_;

@@ -5,22 +5,20 @@
 namespace vlog::embedded {
 namespace {
 
-class DirectoryHome final : public blocking::LogHome {
+class DirectoryHome final : public blocking::StoreHome {
  public:
   DirectoryHome(std::string path, BlockingOptions options)
       : path_(std::move(path)), options_(std::move(options)) {}
 
-  Task<StatusOr<virtuallog::SharedLog*>> Open(boost::asio::any_io_executor executor) override {
+  Task<StatusOr<virtuallog::LogStore*>> Open(boost::asio::any_io_executor executor) override {
     DirectoryOptions options;
     options.journal.segment_bytes = options_.segment_bytes;
     StatusOr<std::unique_ptr<Directory>> opened =
         co_await Directory::Open(std::move(executor), path_, options);
     VLOG_CO_RETURN_IF_ERROR(opened);
     directory_ = *std::move(opened);
-    co_return co_await directory_->OpenLog(options_.log, options_.create);
+    co_return directory_.get();
   }
-
-  env::Env& env() override { return directory_->env(); }
 
   Task<Status> Close() override {
     if (directory_ == nullptr) co_return absl::OkStatus();
@@ -35,7 +33,8 @@ class DirectoryHome final : public blocking::LogHome {
 
 }  // namespace
 
-std::unique_ptr<blocking::LogHome> NewHome(const std::string& directory, BlockingOptions options) {
+std::unique_ptr<blocking::StoreHome> NewHome(const std::string& directory,
+                                             BlockingOptions options) {
   return std::make_unique<DirectoryHome>(directory, std::move(options));
 }
 

@@ -1,16 +1,16 @@
-// A log of a directory, for what runs on a thread of its own.
+// The logs of a directory, for what runs on a thread of its own.
 #ifndef VLOG_EMBEDDED_HOME_H_
 #define VLOG_EMBEDDED_HOME_H_
 
 #include <memory>
 #include <string>
 
-#include "blocking/log_home.h"
+#include "blocking/store_home.h"
 #include "embedded/blocking_log.h"
 
 namespace vlog::embedded {
 
-std::unique_ptr<blocking::LogHome> NewHome(const std::string& directory, BlockingOptions options);
+std::unique_ptr<blocking::StoreHome> NewHome(const std::string& directory, BlockingOptions options);
 
 }  // namespace vlog::embedded
 

@@ -1,5 +1,6 @@
 #include "embedded/open_replica.h"
 
+#include "blocking/store_loop.h"
 #include "embedded/home.h"
 
 namespace vlog::embedded {
@@ -8,8 +9,10 @@ StatusOr<std::unique_ptr<smr::BlockingReplica>> OpenReplica(const std::string& d
                                                             smr::Machine& machine,
                                                             BlockingOptions options,
                                                             smr::ReplicaOptions replica) {
-  replica.alone = true;
-  return smr::BlockingReplica::Start(NewHome(directory, std::move(options)), machine, replica);
+  auto loop = std::make_shared<blocking::StoreLoop>(NewHome(directory, options), std::nullopt);
+  StatusOr<blocking::LogSession*> session = loop->Open({{options.log, options.create}});
+  VLOG_RETURN_IF_ERROR(session);
+  return smr::BlockingReplica::Start(std::move(loop), *session, machine, replica);
 }
 
 }  // namespace vlog::embedded

@@ -27,6 +27,7 @@ LogWorkload::LogWorkload(env::Env& env, env::SimWorld& world, virtuallog::Shared
 
 void LogWorkload::Start() {
   for (int i = 0; i < options_.writers; ++i) tasks_.Spawn(Write(i));
+  for (int i = 0; i < options_.rivals; ++i) tasks_.Spawn(Compete(i));
   for (int i = 0; i < options_.readers; ++i) tasks_.Spawn(Read(i));
   tasks_.Spawn(CheckTails());
   if (options_.swaps) tasks_.Spawn(Swaps());
@@ -45,7 +46,8 @@ Task<void> LogWorkload::Pause() {
   if (!slept.ok()) stopping_ = true;
 }
 
-void LogWorkload::AppendOne(virtuallog::Appender& appender, const std::string& handle) {
+void LogWorkload::AppendOne(virtuallog::Appender& appender, const std::string& handle,
+                            std::optional<Lsn> at) {
   SeqNo seq = appender.next_seq();
   std::string value = handle + "." + std::to_string(seq.value());
   // Some records are large, so that batches, groups and segments fill up at different places.
@@ -54,20 +56,68 @@ void LogWorkload::AppendOne(virtuallog::Appender& appender, const std::string& h
   } else if (world_.Chance(0.05)) {
     value.resize(value.size() + world_.RandomBelow(2000), '~');
   }
-  uint64_t id = history_.InvokeAppend(name_, handle, seq, value);
+  uint64_t id = history_.InvokeAppend(name_, handle, seq, value, at);
   ++open_appends_;
   ++appends_begun_;
   appender.Append(std::string_view(value), [this, id](StatusOr<Lsn> result) {
     --open_appends_;
-    if (result.ok()) {
-      ++counts_.acked;
-      highest_ = std::max(highest_, *result + 1);
-      history_.Ok(name_, Op::kAppend, id, *result);
-    } else {
-      history_.Failed(name_, Op::kAppend, id, result.status());
-    }
+    Record(id, result);
     progress_.NotifyAll();
   });
+}
+
+void LogWorkload::Record(uint64_t id, const StatusOr<Lsn>& result) {
+  if (!result.ok()) {
+    counts_.conflicts += virtuallog::TailOfConflict(result.status()).has_value();
+    return history_.Failed(name_, Op::kAppend, id, result.status());
+  }
+  ++counts_.acked;
+  highest_ = std::max(highest_, *result + 1);
+  history_.Ok(name_, Op::kAppend, id, *result);
+}
+
+// Takes the log over, or appends at a position that is the tail, stale or ahead of it.
+Task<void> LogWorkload::Compete(int number) {
+  for (uint64_t round = 0; !stopping_; ++round) {
+    co_await Pause();
+    std::string handle = life_ + ".x" + std::to_string(number) + "." + std::to_string(round);
+    if (world_.Chance(0.25)) {
+      uint64_t id = history_.InvokeAppend(name_, handle, SeqNo(), handle);
+      StatusOr<virtuallog::Ownership> owner = co_await log_.TakeOver(handle);
+      Record(id, owner.ok() ? StatusOr<Lsn>(owner->token) : owner.status());
+      counts_.take_overs += owner.ok();
+      if (owner.ok())
+        co_await WriteUntilFenced(std::move(owner->appender), handle, owner->token + 1);
+      continue;
+    }
+    StatusOr<Lsn> tail = highest_;
+    if (world_.Chance(0.8)) tail = co_await log_.CheckTail();
+    Lsn at = tail.value_or(highest_) + (world_.Chance(0.15) ? 1 + world_.RandomBelow(4) : 0);
+    if (world_.Chance(0.5)) {
+      co_await WriteUntilFenced(log_.NewAppenderAt(at), handle, at);
+      continue;
+    }
+    uint64_t id = history_.InvokeAppend(name_, handle, SeqNo(), handle, at);
+    std::vector<std::string> record(1, handle);
+    StatusOr<Lsn> result = co_await log_.AppendAt(at, std::move(record));
+    Record(id, result);
+  }
+}
+
+// It does not look at the results, so some appends follow a failure.
+Task<void> LogWorkload::WriteUntilFenced(std::unique_ptr<virtuallog::Appender> appender,
+                                         std::string handle, Lsn at) {
+  for (uint64_t bursts = 1 + world_.RandomBelow(8); bursts > 0 && !stopping_; --bursts) {
+    for (uint64_t left = 1 + world_.RandomBelow(3); left > 0; --left, at += 1) {
+      AppendOne(*appender, handle, at);
+    }
+    // Often too short for an answer, so that batches are pipelined.
+    Duration gap = options_.pause / (world_.Chance(0.6) ? 100 : 2);
+    Status slept = co_await env_.scheduler().Sleep(gap);
+    if (!slept.ok()) break;
+    if (world_.Chance(0.03)) appender->GiveUp(absl::DeadlineExceededError("the writer gives up"));
+  }
+  co_await appender->Close();
 }
 
 Task<void> LogWorkload::Write(int number) {

@@ -21,6 +21,7 @@ std::string HistoryNameOf(const virtuallog::SharedLog& log);
 struct WorkloadOptions {
   int writers = 3;
   int readers = 2;
+  int rivals = 0;  // writers that append conditionally
   bool trims = true;
   bool swaps = true;
   // The handle of all trims: where a trim point is told only when it is durable everywhere, the
@@ -39,6 +40,8 @@ struct WorkloadOptions {
 
 struct WorkloadCounts {
   uint64_t acked = 0;
+  uint64_t conflicts = 0;
+  uint64_t take_overs = 0;
   uint64_t swaps_under_load = 0;  // that took effect, and appends were open at some time meanwhile
   // Those that stand in the chain right behind the segment that they sealed, by the two kinds.
   std::map<std::pair<std::string, std::string>, uint64_t> swaps_by_kinds;
@@ -64,6 +67,10 @@ class LogWorkload {
 
  private:
   Task<void> Write(int number);
+  Task<void> Compete(int number);
+  Task<void> WriteUntilFenced(std::unique_ptr<virtuallog::Appender> appender, std::string handle,
+                              Lsn at);
+  void Record(uint64_t id, const StatusOr<Lsn>& result);
   Task<void> Read(int number);
   Task<void> CheckTails();
   Task<void> Trims();
@@ -73,7 +80,8 @@ class LogWorkload {
   loglets::Placement Wish();
   Task<void> Pause();
   Task<Status> ReadAll(std::string handle, Lsn tail);
-  void AppendOne(virtuallog::Appender& appender, const std::string& handle);
+  void AppendOne(virtuallog::Appender& appender, const std::string& handle,
+                 std::optional<Lsn> at = std::nullopt);
 
   env::Env& env_;
   env::SimWorld& world_;

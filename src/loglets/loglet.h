@@ -57,6 +57,14 @@ using AppendDone = absl::AnyInvocable<void(StatusOr<Offset>)>;
 // what became of a batch that is sent again; of older ones it says kUnknown.
 inline constexpr size_t kMaxAppendWindow = 16;
 
+// The two refusals of a conditional append.
+inline Status OffsetTaken() {
+  return absl::AlreadyExistsError("another batch is committed at the expected offset");
+}
+inline Status OffsetAhead() {
+  return absl::InvalidArgumentError("out of order: the expected offset is above the next one");
+}
+
 class Loglet {
  public:
   virtual ~Loglet() = default;
@@ -71,6 +79,16 @@ class Loglet {
   //   kUnknown             may be stored; the sealed tail and a read will tell
   // REQUIRES: at most kMaxAppendWindow batches of its writer have neither OK nor "not stored".
   virtual void Append(Batch batch, AppendDone done) = 0;
+
+  // Whether Append() honors Batch::expected. Callers set that field only if it does. Such a batch
+  // is stored at the expected offset or nowhere, and a duplicate still gets its offset. In
+  // addition:
+  //   kAlreadyExists    a conflict: another batch is committed there, so no copy of this one is or
+  //                     will be stored. TailHint() is above the expected offset by then
+  //   kInvalidArgument  also if the expected offset is above the next one
+  // REQUIRES: the expected offset is at most a committed tail, or is the end of the batch that
+  // `prev` names. Otherwise a delayed copy of a refused batch could fit later.
+  virtual bool appends_conditionally() const { return false; }
 
   // Linearizable: at least all that was acknowledged before the call, at most what was appended
   // before its end. kUnavailable.

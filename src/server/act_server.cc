@@ -243,7 +243,9 @@ Task<StatusOr<ActReply>> ActServer::Trim(rpc::Request request, ActRequest act) {
   VLOG_CO_RETURN_IF_ERROR(may);
   auto log = co_await logs_->Open(act.log, act.born);
   VLOG_CO_RETURN_IF_ERROR(log);
-  Task<StatusOr<Lsn>> task = looks ? (*log)->TrimPoint() : (*log)->Trim(act.lsn);
+  Task<StatusOr<Lsn>> task = looks       ? (*log)->TrimPoint()
+                             : act.force ? (*log)->ForceTrim(act.lsn)
+                                         : (*log)->Trim(act.lsn);
   StatusOr<Lsn> point = co_await std::move(task);
   VLOG_CO_RETURN_IF_ERROR(point);
   ActReply reply;

@@ -11,11 +11,13 @@ ClusterWatch::ClusterWatch(env::Env& env, rpc::Peers& peers, loglets::LogletFact
       surplus_(env, metastore_, factory,
                {{peers.identity().node, peers.identity().disk}, options.rehome_after}, log_),
       sweep_(env, metastore_, std::move(hosts), surplus_, std::move(options.sweep), log_),
+      consumers_(env, metastore_, factory, std::move(options.consumers)),
       stopping_(env.scheduler()) {}
 
 void ClusterWatch::Start() {
   monitor_.Start();
   sweep_.Start();
+  consumers_.Start();
 }
 
 metastore::PaxosMetastoreOptions ClusterWatch::MetastoreOptions(const rpc::Peers& peers) {
@@ -47,6 +49,7 @@ virtuallog::MonitorOptions ClusterWatch::MakeOptions(const rpc::Peers& peers,
 Task<void> ClusterWatch::Stop() {
   stopping_.Spawn(monitor_.Stop());
   stopping_.Spawn(sweep_.Stop());
+  stopping_.Spawn(consumers_.Stop());
   co_await metastore_.Close();
   co_await stopping_.Join();
 }

@@ -12,6 +12,7 @@
 #include "metastore/paxos/paxos_metastore.h"
 #include "rpc/peers.h"
 #include "server/connection_health.h"
+#include "server/consumer_watch.h"
 #include "server/log.h"
 #include "server/segment_sweep.h"
 #include "virtuallog/monitor.h"
@@ -24,6 +25,7 @@ struct WatchOptions {
   Duration replace_after = std::chrono::seconds(10);
   Duration rehome_after = std::chrono::minutes(5);
   SegmentSweep::Options sweep;
+  ConsumerWatch::Known consumers;
 };
 
 // Thread rule: the Env's executor. Env, peers and factory outlive it; Stop() is awaited before it
@@ -43,6 +45,7 @@ class ClusterWatch {
   ConnectionHealth& health() { return health_; }
   const virtuallog::Monitor& monitor() const { return monitor_; }
   const SegmentSweep& sweep() const { return sweep_; }
+  const std::vector<ConsumerStatus>& consumers() const { return consumers_.consumers(); }
 
  private:
   static metastore::PaxosMetastoreOptions MetastoreOptions(const rpc::Peers& peers);
@@ -54,6 +57,7 @@ class ClusterWatch {
   virtuallog::Monitor monitor_;
   SurplusReplicas surplus_;
   SegmentSweep sweep_;
+  ConsumerWatch consumers_;
   async::TaskGroup stopping_;
 };
 

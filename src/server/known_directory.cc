@@ -20,4 +20,19 @@ KnownDirectory DirectoryKnownTo(const metastore::AcceptorCore& acceptor) {
   return known;
 }
 
+std::function<std::vector<virtuallog::ConsumerName>()> ConsumersKnownTo(
+    const metastore::AcceptorCore& acceptor) {
+  return
+      [&acceptor, decoded = Version(), names = std::vector<virtuallog::ConsumerName>()]() mutable {
+        Version version = acceptor.version(metastore::kDirectoryLog);
+        if (std::exchange(decoded, version) == version) return names;
+        names.clear();
+        KnownDirectory known = DirectoryKnownTo(acceptor);
+        for (const auto& [log, anchor] : known.directory.logs) {
+          if (auto name = virtuallog::ParseConsumerLog(log)) names.push_back(*std::move(name));
+        }
+        return names;
+      };
+}
+
 }  // namespace vlog::server

@@ -2,10 +2,12 @@
 #ifndef VLOG_SERVER_KNOWN_DIRECTORY_H_
 #define VLOG_SERVER_KNOWN_DIRECTORY_H_
 
+#include <functional>
 #include <vector>
 
 #include "metastore/paxos/acceptor_core.h"
 #include "metastore/paxos/directory.h"
+#include "virtuallog/consumer_log.h"
 
 namespace vlog::server {
 
@@ -17,6 +19,11 @@ struct KnownDirectory {
 
 // One that cannot be read, of a later version of the program, counts as none.
 KnownDirectory DirectoryKnownTo(const metastore::AcceptorCore& acceptor);
+
+// A function that lists the consumers in that directory, deleted ones too. The acceptor outlives
+// it.
+std::function<std::vector<virtuallog::ConsumerName>()> ConsumersKnownTo(
+    const metastore::AcceptorCore& acceptor);
 
 }  // namespace vlog::server
 

@@ -7,6 +7,7 @@
 #include "server/act_server.h"
 #include "server/audit.h"
 #include "server/health_wire.h"
+#include "server/known_directory.h"
 #include "server/member_table.h"
 #include "server/node_limits.h"
 #include "server/tls_watch.h"
@@ -272,6 +273,7 @@ void Node::StartWatch() {
   };
   options.sweep.streams = [this] { return journal_->streams().streams().size(); };
   options.sweep.bounds = sweep_;
+  options.consumers = ConsumersKnownTo(acceptor_->core());
   std::vector<loglets::KindHost*> hosts;
   for (const HostedKind& hosted : hosts_) hosts.push_back(hosted.host.get());
   watch_ = std::make_unique<ClusterWatch>(env_, *peers_, client_factory_, std::move(hosts), options,

@@ -11,6 +11,7 @@
 #include "server/node.h"
 #include "server/node_limits.h"
 #include "server/tls_watch.h"
+#include "virtuallog/consumer_log.h"
 
 namespace vlog::server {
 namespace {
@@ -40,6 +41,10 @@ StatusOr<NodeStatus> Node::StatusFor(const env::Certificate& who) const {
   NodeStatus told = status();
   std::erase_if(told.loglets, [this, &who](const LogletStatus& each) {
     return !acts_->Check(who, rpc::Right::kRead, each.loglet.id.log).ok();
+  });
+  std::erase_if(told.consumers, [this, &who](const ConsumerStatus& each) {
+    return !acts_->Check(who, rpc::Right::kRead, virtuallog::StateLogOf({each.log, each.name}))
+                .ok();
   });
   return told;
 }

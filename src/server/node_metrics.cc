@@ -147,6 +147,23 @@ void AddLoglets(const NodeStatus& status, Page* page) {
   }
 }
 
+void AddConsumers(const std::vector<ConsumerStatus>& consumers, Page* page) {
+  for (const ConsumerStatus& each : consumers) {
+    Labels labels{{"log", each.log}, {"consumer", each.name}};
+    page->Measure("vlog_consumer_readable", "One if the consumer's state and its log can be read.",
+                  uint64_t{each.readable}, labels);
+    if (!each.readable) continue;
+    page->Measure("vlog_consumer_cursor", "First LSN that the consumer has not handled.",
+                  each.cursor.value(), labels);
+    page->Measure("vlog_consumer_lag_records", "Records between the cursor and the tail.", each.lag,
+                  labels);
+    page->Measure("vlog_consumer_tries", "Recorded tries of the record at the cursor.",
+                  uint64_t{each.tries}, labels);
+    page->Measure("vlog_consumer_held", "One while a process renews the consumer's lease.",
+                  uint64_t{each.held}, labels);
+  }
+}
+
 void AddProcess(const ProcessStats& process, Page* page) {
   page->Measure("process_resident_memory_bytes", "Memory in use.", process.resident_bytes);
   page->Measure("process_virtual_memory_bytes", "Address space in use.", process.virtual_bytes);
@@ -164,6 +181,7 @@ std::string MetricsText(const NodeStatus& status, const ProcessStats& process) {
   AddTls(status.tls, &page);
   AddPeers(status.peers, &page);
   AddLoglets(status, &page);
+  AddConsumers(status.consumers, &page);
   AddProcess(process, &page);
   return page.Text();
 }

@@ -103,6 +103,7 @@ NodeStatus Node::status() const {
   if (status.tls.mode == "both" && server_ != nullptr) status.tls.plain = PlainPeers(*server_);
   status.peers = PeerStatuses();
   AddLoglets(&status);
+  if (watch_ != nullptr) status.consumers = watch_->consumers();
   virtuallog::FaultCounts faults = {};
   if (watch_ != nullptr) faults = watch_->monitor().faults();
   for (size_t i = 0; i < faults.size(); ++i) {

@@ -1,92 +1,80 @@
 #include "smr/blocking_replica.h"
 
-#include <utility>
-
-#include "base/check.h"
-#include "blocking/log_home.h"
-#include "blocking/on_loop.h"
+#include "smr/replica_handle.h"
 
 namespace vlog::smr {
 
-using blocking::RunOn;
+using blocking::StoreLoop;
 
-// Everything but the loop itself is touched on the loop's thread only.
 struct BlockingReplica::Impl {
-  Impl(std::unique_ptr<blocking::LogHome> home, Machine& machine, ReplicaOptions options)
-      : home(std::move(home)), machine(machine), options(options) {}
-
-  Task<Status> Start() {
-    StatusOr<virtuallog::SharedLog*> log = co_await home->Open(loop.executor());
-    VLOG_CO_RETURN_IF_ERROR(log);
-    StatusOr<std::unique_ptr<Replica>> started = co_await Replica::Start(**log, machine, options);
-    VLOG_CO_RETURN_IF_ERROR(started);
-    replica = *std::move(started);
-    loop_thread = env::ThisThread();
-    absl::AnyInvocable<void()> note = [this] { machine_thread = env::ThisThread(); };
-    co_return co_await replica->Visit(std::move(note));
-  }
-
   // Not OK on a thread that the call would have to wait for.
   Status MayBlock() const {
-    uint64_t thread = env::ThisThread();
-    if (thread != loop_thread && thread != machine_thread) return absl::OkStatus();
+    if (env::ThisThread() != machine_thread) return loop->MayBlock();
     return absl::FailedPreconditionError(
         "a blocking call to a replica inside its Apply() or Read() would deadlock");
   }
 
-  template <typename Make>
-  Status Run(Make make) {
+  // Waits for the task that `call(Replica&)` returns.
+  template <typename Call>
+  Status Run(Call call) {
     Status may = MayBlock();
-    return may.ok() ? RunOn<Status>(loop, std::move(make)) : may;
+    VLOG_RETURN_IF_ERROR(may);
+    return loop->Run<Status>(StoreLoop::Late::kNever, [this, &call] {
+      return ReplicaHandle::With<Status>(loop.get(), id, std::move(call));
+    });
   }
 
-  Task<Status> SyncAndVisit(absl::AnyInvocable<void()>* visit, Duration patience) {
+  static Task<Status> SyncAndVisit(Replica* replica, absl::AnyInvocable<void()>* visit,
+                                   Instant deadline) {
     auto read = [visit] {
       (*visit)();
       return true;
     };
-    auto visited = co_await replica->Read(read, home->env().scheduler().Now() + patience);
+    auto visited = co_await replica->Read(read, deadline);
     co_return visited.status();
   }
 
-  Task<Status> Stop() {
-    constexpr Duration kFinishImage = std::chrono::seconds(30);
-    if (replica != nullptr)
-      co_await replica->FinishImage(home->env().scheduler().Now() + kFinishImage);
-    replica.reset();
-    Status closed = co_await home->Close();
-    home.reset();
-    co_return closed;
+  ReplicaStatus StatusNow() const {
+    std::shared_ptr<ReplicaHandle> handle = loop->Find<ReplicaHandle>(id);
+    if (handle != nullptr) return handle->replica->status();
+    ReplicaStatus closed;
+    closed.stopped = ReplicaHandle::Closed();
+    return closed;
   }
 
-  env::LoopThread loop;
-  std::unique_ptr<blocking::LogHome> home;
-  Machine& machine;
-  const ReplicaOptions options;
-  std::unique_ptr<Replica> replica;
-  // Set before any user has this replica.
-  uint64_t loop_thread = 0;
-  uint64_t machine_thread = 0;
+  std::shared_ptr<StoreLoop> loop;
+  blocking::HandleId id = 0;
+  uint64_t machine_thread = 0;  // set before any user has this replica
 };
 
 BlockingReplica::BlockingReplica(std::unique_ptr<Impl> impl) : impl_(std::move(impl)) {}
 
-StatusOr<std::unique_ptr<BlockingReplica>> BlockingReplica::Start(
-    std::unique_ptr<blocking::LogHome> home, Machine& machine, ReplicaOptions options) {
-  auto impl = std::make_unique<Impl>(std::move(home), machine, options);
-  Impl* raw = impl.get();
-  std::unique_ptr<BlockingReplica> replica(new BlockingReplica(std::move(impl)));
-  Status started = RunOn<Status>(raw->loop, [raw] { return raw->Start(); });
-  VLOG_RETURN_IF_ERROR(started);
+StatusOr<std::unique_ptr<BlockingReplica>> BlockingReplica::Start(std::shared_ptr<StoreLoop> loop,
+                                                                  blocking::LogSession* session,
+                                                                  Machine& machine,
+                                                                  ReplicaOptions options) {
+  std::shared_ptr<Machine> borrowed(std::shared_ptr<void>(), &machine);
+  auto id = loop->Run<StatusOr<blocking::HandleId>>(StoreLoop::Late::kNever, [&] {
+    return ReplicaHandle::Open(loop.get(), session, borrowed, options);
+  });
+  VLOG_RETURN_IF_ERROR(id);
+  std::unique_ptr<BlockingReplica> replica(
+      new BlockingReplica(std::make_unique<Impl>(Impl{std::move(loop), *id})));
+  Impl* impl = replica->impl_.get();
+  Status noted = impl->Run([impl](Replica& started) {
+    return started.Visit([impl] { impl->machine_thread = env::ThisThread(); });
+  });
+  VLOG_RETURN_IF_ERROR(noted);
   return replica;
 }
 
 BlockingReplica::~BlockingReplica() {
-  Impl* impl = impl_.get();
-  VLOG_CHECK(impl->MayBlock().ok(), "a replica is not destroyed inside its Apply() or Read()");
-  // Whatever became of the log: all that was told is durable.
-  Status closed = RunOn<Status>(impl->loop, [impl] { return impl->Stop(); });
-  (void)closed;
+  StoreLoop& loop = *impl_->loop;
+  VLOG_CHECK(impl_->MayBlock().ok(), "a replica is not destroyed inside its Apply() or Read()");
+  Status released =
+      loop.Run<Status>(StoreLoop::Late::kNever, [&] { return loop.Release(impl_->id); });
+  // Another thread is closing the store, and the machine is in use until that has ended.
+  if (!released.ok()) released = loop.Close();
 }
 
 StatusOr<std::string> BlockingReplica::Propose(std::string_view command, Duration patience) {
@@ -101,8 +89,11 @@ StatusOr<std::string> BlockingReplica::Propose(std::string_view command, Duratio
 std::future<StatusOr<std::string>> BlockingReplica::ProposeAsync(std::string_view command) {
   auto promise = std::make_shared<std::promise<StatusOr<std::string>>>();
   std::future<StatusOr<std::string>> answer = promise->get_future();
-  impl_->loop.Post([impl = impl_.get(), command = std::string(command), promise] {
-    impl->replica->Propose(command, [promise](StatusOr<std::string> result) {
+  StoreLoop* loop = impl_->loop.get();
+  loop->Post([loop, id = impl_->id, command = std::string(command), promise] {
+    std::shared_ptr<ReplicaHandle> handle = loop->Find<ReplicaHandle>(id);
+    if (handle == nullptr) return promise->set_value(ReplicaHandle::Closed());
+    handle->replica->Propose(command, [promise](StatusOr<std::string> result) {
       promise->set_value(std::move(result));
     });
   });
@@ -117,29 +108,27 @@ std::future<StatusOr<std::string>> BlockingReplica::ProposeAsync(std::string_vie
 }
 
 Status BlockingReplica::SyncAndVisit(absl::AnyInvocable<void()> visit, Duration patience) {
-  Impl* impl = impl_.get();
-  return impl->Run([&] { return impl->SyncAndVisit(&visit, patience); });
+  return impl_->Run([&](Replica& replica) {
+    return Impl::SyncAndVisit(&replica, &visit, impl_->loop->scheduler().Now() + patience);
+  });
 }
 
 Status BlockingReplica::Enable(uint32_t version) {
-  Impl* impl = impl_.get();
-  return impl->Run([impl, version] { return impl->replica->Enable(version); });
+  return impl_->Run([version](Replica& replica) { return replica.Enable(version); });
 }
 
 Status BlockingReplica::MakeImage() {
-  Impl* impl = impl_.get();
-  return impl->Run([impl] { return impl->replica->MakeImage(); });
+  return impl_->Run([](Replica& replica) { return replica.MakeImage(); });
 }
 
 Status BlockingReplica::RebaseClock() {
-  Impl* impl = impl_.get();
-  return impl->Run([impl] { return impl->replica->RebaseClock(); });
+  return impl_->Run([](Replica& replica) { return replica.RebaseClock(); });
 }
 
 ReplicaStatus BlockingReplica::status() {
-  if (env::ThisThread() == impl_->loop_thread) return impl_->replica->status();
+  if (!impl_->loop->MayBlock().ok()) return impl_->StatusNow();
   std::promise<ReplicaStatus> promise;
-  impl_->loop.Post([&] { promise.set_value(impl_->replica->status()); });
+  impl_->loop->Post([&] { promise.set_value(impl_->StatusNow()); });
   return promise.get_future().get();
 }
 

@@ -13,19 +13,20 @@
 #include "smr/replica.h"
 
 namespace vlog::blocking {
-class LogHome;
+struct LogSession;
+class StoreLoop;
 }  // namespace vlog::blocking
 
 namespace vlog::smr {
 
 // Runs log and machine on a thread of its own; the machine is touched there and inside Read() only,
-// and outlives this. embedded::OpenReplica() and client::OpenReplica() make one. Errors are those
-// of Replica; `patience` is how long a call waits. A call that would wait inside Apply() or
+// and outlives this. Store::OpenReplica() and the OpenReplica() functions make one. Errors are
+// those of Replica; `patience` is how long a call waits. A call that would wait inside Apply() or
 // Read() fails with kFailedPrecondition.
 class BlockingReplica {
  public:
   static StatusOr<std::unique_ptr<BlockingReplica>> Start(
-      std::unique_ptr<blocking::LogHome> home, Machine& machine,
+      std::shared_ptr<blocking::StoreLoop> loop, blocking::LogSession* session, Machine& machine,
       ReplicaOptions options = ReplicaOptions());
   // Finishes a snapshot that is due, for up to 30 s, and lets go of the machine. Commands that
   // still wait end with kUnknown.

@@ -4,7 +4,8 @@ vlog_library(stored_map SOURCES stored_map.cc DEPS vlog_env vlog_smr_machine)
 vlog_library(key_judge SOURCES key_judge.cc DEPS vlog_base)
 # The built-in simulations of vlog-sim.
 vlog_library(testing
-  SOURCES chain_watch.cc cluster_faults.cc cluster_sim.cc embedded_sim.cc fake_quorum.cc
+  SOURCES chain_watch.cc cluster_faults.cc cluster_sim.cc consumer_judge.cc consumer_sim.cc
+          embedded_sim.cc fake_quorum.cc
           fake_quorum_client.cc log_process.cc machine_judge.cc quorum_sim.cc reader_process.cc
           redis_client.cc replica_machines.cc replica_mistakes.cc replica_process.cc
           replica_sim.cc sim.cc

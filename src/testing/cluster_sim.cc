@@ -101,7 +101,8 @@ class ClusterSim {
 
   std::unique_ptr<LogWorkload> NewWorkload(Client& client) {
     WorkloadOptions options;
-    options.writers = 2;
+    options.writers = scenario_.rivals ? 0 : 2;
+    options.rivals = scenario_.rivals ? 2 : 0;
     options.readers = 1;
     options.max_outstanding = 15;
     options.pause = std::chrono::milliseconds(20);
@@ -213,6 +214,8 @@ class ClusterSim {
     verdict_.trace_hash = world().trace_hash();
     verdict_.steps = world().steps();
     verdict_.acked = counts_.acked;
+    if (counts_.conflicts > 0) verdict_.faults["conflict"] = counts_.conflicts;
+    if (counts_.take_overs > 0) verdict_.faults["take-over"] = counts_.take_overs;
     verdict_.swaps_under_load = counts_.swaps_under_load;
   }
 

@@ -72,6 +72,7 @@ class EmbeddedSim {
       std::string prefix = name + std::to_string(life);
       WorkloadOptions options;
       options.trim_handle = "trimmer";
+      if (scenario_.rivals) options.rivals = std::exchange(options.writers, 0);
       if (scenario_.recycling) MakeEqual(&options);
       workloads_.push_back(
           std::make_unique<LogWorkload>(*env_, world_, ***log, history_, prefix, options, counts_));
@@ -223,6 +224,8 @@ class EmbeddedSim {
     verdict_.trace_hash = world_.trace_hash();
     verdict_.steps = world_.steps();
     verdict_.acked = counts_.acked;
+    if (counts_.conflicts > 0) verdict_.faults["conflict"] = counts_.conflicts;
+    if (counts_.take_overs > 0) verdict_.faults["take-over"] = counts_.take_overs;
     verdict_.swaps_under_load = counts_.swaps_under_load;
   }
 

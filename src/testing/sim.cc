@@ -2,6 +2,7 @@
 
 #include "server/kinds.h"
 #include "testing/cluster_sim.h"
+#include "testing/consumer_sim.h"
 #include "testing/embedded_sim.h"
 #include "testing/kv_sim.h"
 #include "testing/quorum_sim.h"
@@ -47,6 +48,11 @@ std::vector<SimScenario> SmallWorlds() {
        .steps_a_life = 1200,
        .recycling = true,
        .expected_faults = {"crash", "torn write"}},
+      {.name = "rivals",
+       .about = "'full-disk' with writers that append conditionally and take the log over",
+       .full_disk = true,
+       .expected_faults = {"crash", "disk full", "conflict", "take-over"},
+       .rivals = true},
       {.name = "calm", .about = "clean shutdowns and restarts, without faults", .crashes = false},
       {.name = "quorum",
        .about = "competing clients on a quorum loglet, with message delays and client crashes",
@@ -108,6 +114,20 @@ std::vector<SimScenario> Clusters() {
   secure.name = "cluster-certificates";
   secure.about = "'cluster-kinds' with admin requests and a migration to required certificates";
   secure.certificates = true;
+  SimScenario rivals = kinds;
+  rivals.name = "cluster-rivals";
+  rivals.about = "'cluster-kinds' with lost messages, and writers that append conditionally";
+  rivals.rivals = rivals.message_loss = true;
+  rivals.steps_a_life = 30'000;
+  for (const char* fault : {"conflict", "take-over"}) rivals.expected_faults.push_back(fault);
+  SimScenario consumers = kinds;
+  consumers.name = "consumers";
+  consumers.about =
+      "three holders of a consumer on 'cluster-kinds', killed or paused beyond the lease";
+  consumers.world = SimScenario::World::kConsumers;
+  consumers.steps_a_life = 25'000;
+  consumers.expected_faults = {"crash",          "client crash", "client asleep",
+                               "holder changed", "dead letter",  "trim held"};
   SimScenario replicas = kinds;
   replicas.name = "replicas";
   replicas.about = "state machine replicas on 'cluster-kinds'; some fall behind the trim point";
@@ -133,6 +153,8 @@ std::vector<SimScenario> Clusters() {
   kv.expected_faults = {"crash", "server crash"};
   all.push_back(std::move(sealed));
   all.push_back(std::move(secure));
+  all.push_back(std::move(rivals));
+  all.push_back(std::move(consumers));
   all.push_back(std::move(replicas));
   all.push_back(std::move(mistakes));
   if (kSimulatesKv) all.push_back(std::move(kv));
@@ -169,6 +191,7 @@ SimVerdict RunSim(const SimScenario& scenario, uint64_t seed, bool keep_history)
   if (scenario.world == SimScenario::World::kReplicas) {
     return RunReplicaSim(scenario, seed, keep_history);
   }
+  if (scenario.world == SimScenario::World::kConsumers) return RunConsumerSim(scenario, seed);
 #ifdef VLOG_SIMULATES_KV
   if (scenario.world == SimScenario::World::kKeyValue) {
     return RunKvSim(scenario, seed, keep_history);

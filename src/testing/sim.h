@@ -17,11 +17,12 @@ struct SimScenario {
   std::string name;
   std::string about;
   enum class World {
-    kEmbedded,  // one process and its disk: file metastore, local loglets
-    kCluster,   // three whole nodes and clients on the simulated network
-    kReplicas,  // the same with replicas of a state machine in the clients
-    kKeyValue,  // the same with vlog-kv in the clients, and clients of these
-    kQuorum,    // several client processes, three stores, a register behind a bad network
+    kEmbedded,   // one process and its disk: file metastore, local loglets
+    kCluster,    // three whole nodes and clients on the simulated network
+    kReplicas,   // the same with replicas of a state machine in the clients
+    kKeyValue,   // the same with vlog-kv in the clients, and clients of these
+    kConsumers,  // a cluster, with holders of one consumer in the clients
+    kQuorum,     // several client processes, three stores, a register behind a bad network
   };
   World world = World::kEmbedded;
   int lives = 5;
@@ -44,6 +45,7 @@ struct SimScenario {
   // Nodes have them and take both kinds of clients; then all clients get one; then it is required.
   bool mistakes = false;  // of replicas and their operators, see replica_mistakes.h
   bool certificates = false;
+  bool rivals = false;  // the writers append conditionally
 };
 
 const std::vector<SimScenario>& SimScenarios();

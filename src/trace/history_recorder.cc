@@ -2,6 +2,7 @@
 
 #include "base/json_text.h"
 #include "checker/history_format.h"
+#include "virtuallog/conflict.h"
 
 namespace vlog::trace {
 
@@ -36,8 +37,9 @@ void HistoryRecorder::Add(Event event) {
 }
 
 uint64_t HistoryRecorder::InvokeAppend(const std::string& log, const std::string& handle, SeqNo seq,
-                                       std::string value) {
+                                       std::string value, std::optional<Lsn> at) {
   Event event = Begin(log, Op::kAppend, EventType::kInvoke, next_id_++);
+  if (at) event.at = at->value();
   event.sess = handle;
   event.seq = seq.value();
   event.values.push_back(std::move(value));
@@ -125,7 +127,9 @@ void HistoryRecorder::OkChain(const std::string& log, uint64_t id, Version versi
 
 void HistoryRecorder::Failed(const std::string& log, Op op, uint64_t id, const Status& status) {
   bool open = absl::IsUnknown(status) || absl::IsCancelled(status);
-  Add(Begin(log, op, open ? EventType::kInfo : EventType::kFail, id));
+  Event event = Begin(log, op, open ? EventType::kInfo : EventType::kFail, id);
+  if (std::optional<Lsn> tail = virtuallog::TailOfConflict(status)) event.tail = tail->value();
+  Add(std::move(event));
 }
 
 }  // namespace vlog::trace

@@ -24,7 +24,7 @@ class HistoryRecorder {
 
   // Each Invoke...() returns the id that the completion names.
   uint64_t InvokeAppend(const std::string& log, const std::string& handle, SeqNo seq,
-                        std::string value);
+                        std::string value, std::optional<Lsn> at = std::nullopt);
   uint64_t Invoke(const std::string& log, checker::Op op, const std::string& handle);
   uint64_t InvokeRead(const std::string& log, const std::string& handle, Lsn from);
   uint64_t InvokeTrim(const std::string& log, const std::string& handle, Lsn to);

@@ -35,8 +35,11 @@ class Acts {
   // Makes the log if there is none. `kind`: of its first segment.
   virtual Task<Status> Create(std::string log, std::string kind, loglets::Placement placement,
                               loglets::Policy policy) = 0;
-  // SharedLog::Trim() and TrimPoint().
+  // SharedLog::Trim(), ForceTrim() and TrimPoint().
   virtual Task<StatusOr<Lsn>> Trim(std::string log, Lsn to) = 0;
+  virtual Task<StatusOr<Lsn>> ForceTrim(std::string log, Lsn to) {
+    return Trim(std::move(log), to);
+  }
   virtual Task<StatusOr<Lsn>> TrimPoint(std::string log) = 0;
   // RehomeSegment().
   virtual Task<StatusOr<RehomeReport>> Rehome(std::string log, RehomeOrder order) = 0;

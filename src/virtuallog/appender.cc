@@ -4,57 +4,20 @@
 #include <map>
 
 #include "base/user_text.h"
+#include "virtuallog/check_tail.h"
+#include "virtuallog/find_batches.h"
 #include "virtuallog/rehomer.h"
 
 namespace vlog::virtuallog {
 namespace {
 
 constexpr Duration kRetry = std::chrono::milliseconds(5);
-constexpr size_t kResolveReadBytes = 256 * 1024;
 // A handle that sent nothing for so long has the committed tail told anew before it sends: what
 // lies between that tail and the segment's end is read if the outcome of a batch is unknown.
 constexpr Duration kIdle = std::chrono::seconds(1);
 constexpr size_t kDeliverAtOnce = 256;
 // Without any answer for so long the nodes are asked whether their disks are full.
 constexpr Duration kPatience = std::chrono::seconds(5);
-
-// What a scan for batches of one writer came to.
-struct Findings {
-  std::map<SeqNo, Offset> found;  // by their first sequence numbers
-  Offset lost_end;                // not everything below it could be read
-};
-
-// One scan for all of them, from the lowest tail that was known when one was first sent.
-Task<StatusOr<Findings>> FindBatches(std::shared_ptr<loglets::Loglet> loglet, WriterId writer,
-                                     std::vector<Unresolved> unresolved, Offset end) {
-  std::map<SeqNo, Offset> missing;  // and where to look for them
-  for (const Unresolved& each : unresolved) missing[each.first] = each.from;
-  Findings findings;
-  Offset at = missing.begin()->second;
-  for (const auto& [first, from] : missing) at = std::min(at, from);
-  while (at < end && !missing.empty()) {
-    StatusOr<loglets::ReadResult> read = co_await loglet->Read(at, end, kResolveReadBytes);
-    if (absl::IsOutOfRange(read.status())) {
-      // Trimmed: go on where the next one was first sent.
-      findings.lost_end = at + 1;
-      at = end;
-      for (const auto& [first, from] : missing) {
-        if (from >= findings.lost_end) at = std::min(at, from);
-      }
-      continue;
-    }
-    VLOG_CO_RETURN_IF_ERROR(read);
-    if (read->batches.empty()) findings.lost_end = at = read->lost_end;
-    for (const loglets::StoredBatch& stored : read->batches) {
-      if (stored.first >= end) break;
-      const BatchHeader& header = stored.batch.header;
-      at = std::max(at, stored.first + header.count);
-      if (header.writer != writer || missing.erase(header.first) == 0) continue;
-      findings.found[header.first] = stored.first;
-    }
-  }
-  co_return findings;
-}
 
 AppenderOptions Clamped(AppenderOptions options) {
   options.window = std::clamp<size_t>(options.window, 1, loglets::kMaxAppendWindow);
@@ -71,8 +34,14 @@ Appender::Appender(LogContext& context, Reconfigurer& reconfigurer, AppenderOpti
       tasks_(context.env().scheduler()) {}
 
 void Appender::Append(std::string_view payload, RecordDone done) {
+  AppendAll({&payload, 1}, std::move(done));
+}
+
+void Appender::AppendAll(std::span<const std::string_view> payloads, RecordDone done,
+                         Instant deadline) {
+  if (deadline != Instant::Max()) done = WithDeadline(deadline, std::move(done));
   Status taken =
-      closing_ ? absl::CancelledError("the handle is closed") : core_.Submit(payload, done);
+      closing_ ? absl::CancelledError("the handle is closed") : core_.Submit(payloads, done);
   if (!taken.ok()) {
     context_.env().scheduler().Post(
         [done = std::move(done), taken]() mutable { done(std::move(taken)); });
@@ -81,25 +50,40 @@ void Appender::Append(std::string_view payload, RecordDone done) {
   PumpSoon();
 }
 
-Task<StatusOr<Lsn>> Appender::Append(std::string payload) {
-  auto start = [this, payload = std::move(payload)](async::Completer<StatusOr<Lsn>> completer) {
-    Append(std::string_view(payload), RecordDone(std::move(completer)));
+RecordDone Appender::WithDeadline(Instant deadline, RecordDone done) {
+  async::Scheduler& scheduler = context_.env().scheduler();
+  auto waiting = std::make_shared<RecordDone>(std::move(done));
+  async::TimerId timer = scheduler.StartTimer(deadline, [this, alive = alive_, waiting] {
+    // What a conditional appender has not sent yet must not follow an unknown outcome.
+    if (*alive && core_.conditional()) GiveUp(absl::DeadlineExceededError("the deadline passed"));
+    if (*waiting == nullptr) return;
+    std::exchange(*waiting, nullptr)(
+        absl::UnknownError("the deadline passed; the record may still be appended"));
+  });
+  return [&scheduler, waiting, timer](StatusOr<Lsn> result) {
+    scheduler.CancelTimer(timer);
+    if (*waiting != nullptr) std::exchange(*waiting, nullptr)(std::move(result));
   };
-  return async::Completer<StatusOr<Lsn>>::Await(context_.env().scheduler(), std::move(start));
+}
+
+Task<StatusOr<Lsn>> Appender::Append(std::string payload) {
+  return Append(std::move(payload), Instant::Max());
 }
 
 Task<StatusOr<Lsn>> Appender::Append(std::string payload, Instant deadline) {
   using Waiter = async::Completer<StatusOr<Lsn>>;
   auto start = [this, payload = std::move(payload), deadline](Waiter completer) {
-    async::Scheduler& scheduler = context_.env().scheduler();
-    auto waiter = std::make_shared<Waiter>(std::move(completer));
-    async::TimerId timer = scheduler.StartTimer(deadline, [waiter] {
-      (*waiter)(absl::UnknownError("the deadline passed; the record may still be appended"));
-    });
-    Append(std::string_view(payload), [&scheduler, waiter, timer](StatusOr<Lsn> result) {
-      scheduler.CancelTimer(timer);
-      (*waiter)(std::move(result));
-    });
+    std::string_view view = payload;
+    AppendAll({&view, 1}, RecordDone(std::move(completer)), deadline);
+  };
+  return Waiter::Await(context_.env().scheduler(), std::move(start));
+}
+
+Task<StatusOr<Lsn>> Appender::AppendAll(std::vector<std::string> payloads, Instant deadline) {
+  using Waiter = async::Completer<StatusOr<Lsn>>;
+  auto start = [this, payloads = std::move(payloads), deadline](Waiter completer) {
+    std::vector<std::string_view> views(payloads.begin(), payloads.end());
+    AppendAll(views, RecordDone(std::move(completer)), deadline);
   };
   return Waiter::Await(context_.env().scheduler(), std::move(start));
 }
@@ -129,7 +113,7 @@ void Appender::PumpSoon() {
 void Appender::Pump() {
   if (closing_ && core_.all_told()) return;
   if (!watch_ && !core_.idle()) WatchSoon();
-  if (!moving_ && (loglet_ == nullptr || core_.must_move()) && !core_.idle()) {
+  if (!moving_ && !core_.idle() && MustMove()) {
     moving_ = true;
     tasks_.Spawn(Move());
   }
@@ -143,6 +127,12 @@ void Appender::Pump() {
   if (core_.next_is_small() && now < last_sent_ + core_.gather()) return PumpLater();
   last_sent_ = now;
   Send();
+}
+
+bool Appender::MustMove() {
+  if (loglet_ == nullptr || core_.must_move()) return true;
+  if (!core_.conditional() || !core_.nothing_sent()) return false;
+  return !loglet_->appends_conditionally() || core_.must_check_tail(loglet_->TailHint());
 }
 
 void Appender::PumpLater() {
@@ -161,7 +151,8 @@ void Appender::Send() {
     loglet->Append(*std::move(batch), [this, alive = alive_, first](StatusOr<Offset> result) {
       if (!*alive) return;
       ++answers_;
-      core_.OnResult(first, std::move(result));
+      Offset known_tail = result.ok() ? Offset() : loglet_->TailHint();
+      core_.OnResult(first, std::move(result), known_tail);
       Deliver();
       PumpSoon();
     });
@@ -247,7 +238,8 @@ Task<void> Appender::Move() {
     bool final = absl::IsInternal(moved) || absl::IsFailedPrecondition(moved) ||
                  absl::IsCancelled(moved) || absl::IsDataLoss(moved) ||
                  absl::IsInvalidArgument(moved) || absl::IsPermissionDenied(moved) ||
-                 context_.deleted() || context_.env().scheduler().stopping();
+                 absl::IsUnimplemented(moved) || context_.deleted() ||
+                 context_.env().scheduler().stopping();
     if (final) {
       // Later appends come here again and get the same answer, or a better one.
       core_.FailAll(moved);
@@ -271,7 +263,16 @@ Task<Status> Appender::MoveOnce() {
     VLOG_CO_RETURN_IF_ERROR(resolved);
     last_sent_ = context_.env().scheduler().Now();  // the next segment is young
   }
-  co_return co_await EnterLastSegment();
+  Status entered = co_await EnterLastSegment();
+  if (!entered.ok() || !core_.conditional()) co_return entered;
+  bool able = loglet_->appends_conditionally();
+  if (able && !core_.must_check_tail(loglet_->TailHint())) co_return absl::OkStatus();
+  StatusOr<Lsn> tail = co_await CheckTail(context_, reconfigurer_);
+  VLOG_CO_RETURN_IF_ERROR(tail);
+  core_.OnTail(*tail);
+  if (able || context_.chain()->last().index > segment_.index) co_return absl::OkStatus();
+  co_return absl::UnimplementedError("loglets of type '" + segment_.made.kind +
+                                     "' cannot append conditionally; swap the log to another type");
 }
 
 Task<Status> Appender::EnterLastSegment() {
@@ -284,6 +285,10 @@ Task<Status> Appender::EnterLastSegment() {
   Segment last = chain->last();
   StatusOr<std::shared_ptr<loglets::Loglet>> loglet = co_await context_.Open(last);
   VLOG_CO_RETURN_IF_ERROR(loglet);
+  // The loglet still knows this writer's last batch.
+  if (loglet_ != nullptr && !core_.must_move() && last.index == segment_.index) {
+    co_return absl::OkStatus();
+  }
   segment_ = last;
   loglet_ = *loglet;
   core_.Enter(last.base);

@@ -23,6 +23,12 @@ namespace vlog::virtuallog {
 //                        range that would tell was trimmed or lost. Or it may still be appended:
 //                        full disks, which the message names, keep it waiting
 //
+// A conditional appender (SharedLog::NewAppenderAt) expects each record right after its last. Its
+// appends can also end in:
+//   kAborted             a conflict (conflict.h), or an earlier append failed; not appended
+//   kUnimplemented       the loglet type or a node cannot append conditionally; not appended
+// Once it has reported any failure, it takes no more records.
+//
 // Records of one handle get rising LSNs in the order of the calls (FIFO). Records that arrive while
 // the window of batches is full share the next batch; nothing waits for company otherwise, unless
 // AppenderOptions::gather says so.
@@ -41,6 +47,13 @@ class Appender {
   // The same, but waits no longer than until `deadline`: kUnknown then. The record keeps its place
   // in the order and may still be appended.
   Task<StatusOr<Lsn>> Append(std::string payload, Instant deadline);
+  // Appends all records at consecutive positions, or none; `done` gets the first LSN. With 4 bytes
+  // for each they hold 1 MiB, or as much as the largest record. The deadline is as above.
+  void AppendAll(std::span<const std::string_view> payloads, RecordDone done,
+                 Instant deadline = Instant::Max());
+  Task<StatusOr<Lsn>> AppendAll(std::vector<std::string> payloads,
+                                Instant deadline = Instant::Max());
+
   // Shows each batch that is acknowledged from now on, before the first of its records is told:
   // whoever needs what he appended has it in memory. In any place between what others append; `see`
   // runs as a `done` does.
@@ -60,6 +73,10 @@ class Appender {
   size_t waiting_bytes() const { return core_.waiting_bytes(); }
 
  private:
+  friend class SharedLog;
+  friend class ConditionalWriter;
+
+  RecordDone WithDeadline(Instant deadline, RecordDone done);
   void PumpSoon();
   void Pump();
   void PumpLater();
@@ -73,6 +90,7 @@ class Appender {
   std::string NoRoom(const loglets::FullDisks& full) const;
   // Moves on to the segment that follows the one that ended.
   Task<void> Move();
+  bool MustMove();
   Task<Status> MoveOnce();
   Task<Status> EnterLastSegment();
   Task<Status> Resolve();

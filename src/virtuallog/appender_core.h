@@ -10,6 +10,7 @@
 
 #include <deque>
 #include <optional>
+#include <span>
 #include <string_view>
 #include <utility>
 #include <vector>
@@ -59,7 +60,20 @@ class AppenderCore {
   bool all_told() const;
 
   // kInvalidArgument or kResourceExhausted: not taken, and `done` is untouched.
-  Status Submit(std::string_view payload, RecordDone& done);
+  Status Submit(std::string_view payload, RecordDone& done) { return Submit({&payload, 1}, done); }
+  // The same for records that stay in one batch; `done` gets the first one's LSN.
+  Status Submit(std::span<const std::string_view> payloads, RecordDone& done);
+
+  // --- Conditional appends ---
+
+  // From now on each record expects the position after the one before, and the next one `lsn`.
+  // After a failure nothing more is sent. REQUIRES: idle(), and no outcome is unknown.
+  void Expect(Lsn lsn);
+  bool conditional() const { return next_lsn_.has_value(); }
+  // The next batch has no predecessor in flight, and its position is not known to be in the
+  // segment and at most the tail. It is not sent before OnTail().
+  bool must_check_tail(Offset known_tail) const;
+  void OnTail(Lsn tail);
 
   // --- In a segment ---
 
@@ -74,7 +88,7 @@ class AppenderCore {
   // The next batch to send now, if any. `known_tail`: a committed tail of the segment.
   std::optional<Batch> NextSend(Offset known_tail);
   // What the loglet answered to the batch that begins at `first`.
-  void OnResult(SeqNo first, StatusOr<Offset> result);
+  void OnResult(SeqNo first, StatusOr<Offset> result, Offset known_tail = Offset());
   // The segment takes no more, and nothing is in flight: the shell resolves and moves on.
   bool must_move() const { return ended_ && in_flight_.empty(); }
 
@@ -104,14 +118,25 @@ class AppenderCore {
   std::vector<Acknowledged> TakeAcknowledged() { return std::exchange(acknowledged_, {}); }
 
  private:
+  struct Call {
+    RecordDone done;
+    uint32_t records;
+  };
   struct Entry {
     Batch batch;
-    std::vector<RecordDone> done;  // one a record
-    Offset sent_at;                // a committed tail when it was first sent in this segment
+    std::vector<Call> done;
+    std::optional<Lsn> expected;
+    Offset sent_at;  // a committed tail when it was first sent in this segment
   };
   using Entries = std::deque<Entry>;
 
+  Status Admit(std::span<const std::string_view> payloads, size_t bytes) const;
   void CloseForming();
+  // Of the oldest record that was not sent. REQUIRES: conditional().
+  Lsn next_expected() const;
+  void FailUnsent(const Status& why);
+  // Ends what waits behind a conditional append that failed.
+  void StopIfFailed();
   Entries::iterator Find(Entries& entries, SeqNo first);
   void Complete(Entry entry, StatusOr<Offset> result);
   void Tell(Entry* entry, const StatusOr<Offset>& result);
@@ -122,9 +147,9 @@ class AppenderCore {
   size_t waiting_bytes_ = 0;
 
   std::optional<BatchBuilder> forming_;
-  std::vector<RecordDone> forming_done_;
+  std::vector<Call> forming_done_;
   size_t last_batch_bytes_ = 0;
-  size_t last_batch_records_ = 0;
+  size_t last_batch_calls_ = 0;
   Entries closed_;     // oldest first; never sent in this segment
   Entries in_flight_;  // oldest first
   Entries unknown_;    // sent in the ended segment, fate unknown; oldest first
@@ -134,6 +159,13 @@ class AppenderCore {
   // A batch was refused for good: what is in flight behind it will be too. Set until that is back.
   std::optional<Status> refused_;
   std::optional<SeqNo> last_taken_;  // by this segment's loglet
+  // Of conditional appends.
+  std::optional<Lsn> next_lsn_;  // of the next record that is submitted
+  Lsn reached_;                  // the log's tail is at least this
+  Status refusing_;              // not OK: no record is taken any more
+  Status failed_;                // not OK: nor is one sent
+  SeqNo failed_at_;              // of the batch that failed
+
   std::vector<Completion> completions_;
   bool wants_acknowledged_ = false;
   std::vector<Acknowledged> acknowledged_;

@@ -28,12 +28,14 @@ class LogContext {
 
   env::Env& env() { return env_; }
   loglets::LogletFactory& factory() const { return factory_; }
+  metastore::Metastore& metastore() const { return metastore_; }
   RoundTrip round_trip() const { return factory_.round_trip(); }
   const std::string& log() const { return log_; }
   bool read_only() const { return read_only_; }
   // Who is asked for what changes the log; null: it is done here. Outlives the context.
   void set_acts(Acts* acts) { acts_ = acts; }
   Acts* acts() const { return bound_acts_ != nullptr ? bound_acts_.get() : acts_; }
+  Acts* acts_of_all_logs() const { return acts_; }
 
   // The newest chain that was learnt. Whoever awaits something takes it again afterwards.
   std::shared_ptr<const Chain> chain() const { return chain_; }

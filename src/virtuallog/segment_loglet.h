@@ -45,6 +45,7 @@ class SegmentLoglet final : public loglets::Loglet,
   //   Trim       goes up to the end as the chain says it, whatever the loglet knows
   //   Seal       kFailedPrecondition: another segment follows already
   void Append(Batch batch, loglets::AppendDone done) override;
+  bool appends_conditionally() const override { return loglet_->appends_conditionally(); }
   Task<StatusOr<loglets::Tail>> CheckTail() override;
   Offset TailHint() override;
   Task<void> RefreshTailHint() override;

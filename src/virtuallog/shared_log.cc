@@ -2,24 +2,21 @@
 
 #include <algorithm>
 #include "base/user_text.h"
+#include "virtuallog/check_tail.h"
+#include "virtuallog/conditional_writer.h"
 
 namespace vlog::virtuallog {
 namespace {
 
-constexpr int kTrimAttempts = 5;
 constexpr int kCreateAttempts = 5;
-
-// Some copies may have taken it: the next trim, or a server that returns, finishes it.
-Status PartlyDone(const Status& why) {
-  if (!absl::IsUnavailable(why)) return why;
-  return absl::UnknownError("it may be trimmed, and may be only in part: " + Message(why));
-}
 
 }  // namespace
 
 SharedLog::SharedLog(env::Env& env, metastore::Metastore& metastore,
                      loglets::LogletFactory& factory, std::string log, bool read_only)
     : context_(env, metastore, factory, std::move(log), read_only), reconfigurer_(context_) {}
+
+SharedLog::~SharedLog() = default;
 
 Task<StatusOr<std::unique_ptr<SharedLog>>> SharedLog::Open(env::Env& env,
                                                            metastore::Metastore& metastore,
@@ -174,140 +171,44 @@ std::unique_ptr<Appender> SharedLog::NewAppender(AppenderOptions options) {
   return std::make_unique<Appender>(context_, reconfigurer_, options);
 }
 
+std::unique_ptr<Appender> SharedLog::NewAppenderAt(Lsn tail) {
+  std::unique_ptr<Appender> appender = NewAppender();
+  appender->core_.Expect(tail);
+  return appender;
+}
+
+std::unique_ptr<Appender> SharedLog::NewAppenderAt(Lsn tail, AppenderOptions options) {
+  std::unique_ptr<Appender> appender = NewAppender(options);
+  appender->core_.Expect(tail);
+  return appender;
+}
+
+Task<StatusOr<Lsn>> SharedLog::AppendAt(Lsn tail, std::vector<std::string> records,
+                                        Instant deadline) {
+  if (conditional_ == nullptr) conditional_ = std::make_unique<ConditionalWriter>(*this);
+  return conditional_->AppendAt(tail, std::move(records), deadline);
+}
+
+Task<StatusOr<Ownership>> SharedLog::TakeOver(std::string record, Instant deadline) {
+  Ownership ownership;
+  ownership.appender = NewAppender();
+  StatusOr<Lsn> token = co_await ownership.appender->Append(std::move(record), deadline);
+  if (!token.ok()) {
+    ownership.appender->GiveUp(token.status());
+    Spawn(CloseAppender(std::move(ownership.appender)));
+    co_return token.status();
+  }
+  ownership.token = *token;
+  ownership.appender->core_.Expect(*token + 1);
+  co_return std::move(ownership);
+}
+
 std::unique_ptr<Reader> SharedLog::NewReader(Lsn from) {
   return std::make_unique<Reader>(context_, reconfigurer_, from);
 }
 
 Task<StatusOr<Lsn>> SharedLog::CheckTail() {
-  for (;;) {
-    if (context_.deleted()) co_return context_.Deleted();
-    Segment last = context_.chain()->last();
-    if (last.is_marker()) co_return last.base;
-    StatusOr<std::shared_ptr<loglets::Loglet>> opened = co_await context_.Open(last);
-    VLOG_CO_RETURN_IF_ERROR(opened);
-    std::shared_ptr<loglets::Loglet> loglet = *opened;
-    StatusOr<loglets::Tail> tail = co_await loglet->CheckTail();
-    VLOG_CO_RETURN_IF_ERROR(tail);
-    if (!tail->sealed) co_return last.base + tail->offset.value();
-    StatusOr<bool> ends = co_await context_.EndsSealed(last.index);
-    VLOG_CO_RETURN_IF_ERROR(ends);
-    if (*ends) co_return last.base + tail->offset.value();
-    // Only the chain knows where a sealed segment ends.
-    Status helped = co_await reconfigurer_.Help(last.index);
-    VLOG_CO_RETURN_IF_ERROR(helped);
-  }
-}
-
-Task<StatusOr<Lsn>> SharedLog::Trim(Lsn to) {
-  if (context_.acts() != nullptr) {
-    // Nodes of older versions do not check which log of this name is meant.
-    Status same = co_await context_.Look();
-    VLOG_CO_RETURN_IF_ERROR(same);
-    co_return co_await context_.acts()->Trim(name(), to);
-  }
-  for (int attempt = 0;; ++attempt) {
-    // Whoever does not know the tail learns it first: unknown is not empty (race 13).
-    StatusOr<Lsn> tail = co_await CheckTail();
-    if (absl::IsInvalidArgument(tail.status())) {
-      // Sealed, and the register has no room for a successor. Segments that have ended make it.
-      Status shortened = co_await Truncate(std::min(to, context_.chain()->last().base));
-      if (!shortened.ok()) co_return PartlyDone(shortened);
-      tail = co_await CheckTail();
-      if (!tail.ok()) co_return PartlyDone(tail.status());
-    }
-    VLOG_CO_RETURN_IF_ERROR(tail);
-    to = std::min(to, *tail);
-    Status fresh = co_await context_.Refresh();
-    VLOG_CO_RETURN_IF_ERROR(fresh);
-    if (to < context_.chain()->first_lsn()) co_return co_await TrimPoint();
-    StatusOr<Lsn> trimmed = co_await TrimSegment(to);
-    if (!trimmed.ok()) co_return PartlyDone(trimmed.status());
-    if (*trimmed >= to) break;
-    // It was sealed meanwhile, so that its loglet knew less than the tail that was checked.
-    if (attempt == kTrimAttempts) {
-      co_return absl::UnknownError(
-          absl::StrCat("trimmed only up to ", trimmed->value(), "; try again"));
-    }
-  }
-  Status truncated = co_await Truncate(to);
-  if (!truncated.ok()) co_return PartlyDone(truncated);
-  co_return co_await FindTrimPoint(false);
-}
-
-Task<StatusOr<Lsn>> SharedLog::TrimSegment(Lsn to) {
-  for (;;) {
-    const Segment* found = context_.chain()->Find(to);
-    if (found == nullptr) co_return to;  // dropped by a trim further up
-    Segment segment = *found;
-    StatusOr<Lsn> trimmed = co_await TrimSegmentOnce(segment, to);
-    bool sealed = context_.chain()->last().index > segment.index;
-    if (!trimmed.ok() || segment.is_marker() || !sealed) co_return trimmed;
-    // Where it was trimmed it may not be any more: then its new home must hear of it.
-    Status fresh = co_await context_.Refresh();
-    VLOG_CO_RETURN_IF_ERROR(fresh);
-    const Segment* now = context_.chain()->Find(segment.index);
-    if (now == nullptr || now->made.params == segment.made.params) co_return trimmed;
-  }
-}
-
-Task<StatusOr<Lsn>> SharedLog::TrimSegmentOnce(Segment segment, Lsn to) {
-  if (segment.is_marker()) co_return to;
-  StatusOr<std::shared_ptr<loglets::Loglet>> opened = co_await context_.Open(segment);
-  VLOG_CO_RETURN_IF_ERROR(opened);
-  std::shared_ptr<loglets::Loglet> loglet = *opened;
-  StatusOr<Offset> trimmed = co_await loglet->Trim(Offset(to - segment.base));
-  // Dropped by a trim further up: that one counts.
-  if (absl::IsOutOfRange(trimmed.status())) co_return to;
-  VLOG_CO_RETURN_IF_ERROR(trimmed);
-  // With the end known it did what can be done: below may lie what was lost.
-  if (context_.chain()->last().index > segment.index) co_return to;
-  co_return segment.base + trimmed->value();
-}
-
-Task<Status> SharedLog::Truncate(Lsn to) {
-  ProposalId proposal(context_.env().RandomId());
-  for (;;) {
-    std::shared_ptr<const Chain> chain = context_.chain();
-    Version version = context_.version();
-    Chain next = chain->Truncate(to, proposal);
-    if (next.segments().size() == chain->segments().size()) break;
-    Status written = co_await context_.CompareAndSet(version, std::move(next));
-    if (written.ok()) break;
-    if (!absl::IsAborted(written)) co_return written;
-    Status fresh = co_await context_.Refresh();
-    VLOG_CO_RETURN_IF_ERROR(fresh);
-  }
-  co_return co_await context_.DropDead();
-}
-
-Task<StatusOr<Lsn>> SharedLog::TrimPoint() {
-  if (context_.acts() != nullptr) return context_.acts()->TrimPoint(name());
-  return FindTrimPoint(!context_.read_only());
-}
-
-Task<StatusOr<Lsn>> SharedLog::FindTrimPoint(bool ask) {
-  Status fresh = co_await context_.Look();
-  VLOG_CO_RETURN_IF_ERROR(fresh);
-  Segment first = context_.chain()->segments().front();
-  if (first.is_marker()) co_return first.base;
-  StatusOr<std::shared_ptr<loglets::Loglet>> opened = co_await context_.Open(first);
-  VLOG_CO_RETURN_IF_ERROR(opened);
-  std::shared_ptr<loglets::Loglet> loglet = *opened;
-  Offset trimmed = loglet->TrimHint();
-  if (ask) {
-    // A trim of nothing tells what is in force, wherever it was trimmed.
-    StatusOr<Offset> told = co_await loglet->Trim(Offset());
-    // Dropped by a trim further up: ask again.
-    if (absl::IsOutOfRange(told.status())) co_return co_await FindTrimPoint(ask);
-    if (absl::IsCancelled(told.status())) co_return told.status();
-    // With too few copies to trim, those that answered have told what they know all the same:
-    // whoever only reads needs no quorum.
-    trimmed = told.ok() ? *told : loglet->TrimHint();
-  }
-  Lsn point = first.base + trimmed.value();
-  // A loglet may hold a trim point above the end that the chain gave it.
-  std::optional<Lsn> end = context_.chain()->EndOf(first.index);
-  co_return end ? std::min(point, *end) : point;
+  return virtuallog::CheckTail(context_, reconfigurer_);
 }
 
 Task<Status> SharedLog::Reconfigure(ReconfigureRequest request) {
@@ -352,6 +253,9 @@ Task<StatusOr<Explanation>> SharedLog::Explain(Lsn lsn) {
   return virtuallog::Explain(context_, reconfigurer_, lsn);
 }
 
-Task<void> SharedLog::Close() { return context_.Close(); }
+Task<void> SharedLog::Close() {
+  if (conditional_ != nullptr) conditional_->Close();
+  return context_.Close();
+}
 
 }  // namespace vlog::virtuallog

@@ -11,6 +11,7 @@
 
 #include "virtuallog/acts.h"
 #include "virtuallog/appender.h"
+#include "virtuallog/conflict.h"
 #include "virtuallog/explain.h"
 #include "virtuallog/reader.h"
 #include "virtuallog/reconfigurer.h"
@@ -42,6 +43,20 @@ struct DeleteOrder {
   std::string who = {};  // "": this process
 };
 
+// The result of a take-over. The token grows with each owner, so outside systems can fence by it.
+struct Ownership {
+  Lsn token;
+  std::unique_ptr<Appender> appender;
+};
+
+// The consumer that is furthest behind.
+struct ConsumerHold {
+  std::string consumer;
+  Lsn cursor;
+};
+
+class ConditionalWriter;
+
 // Thread rule: all calls and completions on the executor of `env`, which must be serial. Env,
 // metastore and factory outlive it; it outlives its handles. Calls overlap freely. Await Close()
 // before destroying it.
@@ -67,12 +82,23 @@ class SharedLog {
   static Task<Status> Delete(env::Env& env, metastore::Metastore& metastore,
                              loglets::LogletFactory& factory, std::string log);
 
+  ~SharedLog();
+
   // The cluster's limits.record, or else kDefaultMaxRecordBytes.
   size_t max_record_bytes() const;
   // Accepts records of up to max_record_bytes().
   std::unique_ptr<Appender> NewAppender();
   // The lower of the cluster's limit and that of the options applies.
   std::unique_ptr<Appender> NewAppender(AppenderOptions options);
+  // A conditional appender, whose first record expects the log's tail at `tail`; see Appender.
+  std::unique_ptr<Appender> NewAppenderAt(Lsn tail);
+  std::unique_ptr<Appender> NewAppenderAt(Lsn tail, AppenderOptions options);
+  // Appends all records at `tail` if the log ends there, or none. Results as Appender::AppendAll()
+  // of a conditional appender.
+  Task<StatusOr<Lsn>> AppendAt(Lsn tail, std::vector<std::string> records,
+                               Instant deadline = Instant::Max());
+  // Appends an ordinary record, which fences every conditional appender, and opens one after it.
+  Task<StatusOr<Ownership>> TakeOver(std::string record, Instant deadline = Instant::Max());
   // Reads from `from` on; below the trim point it begins with a gap.
   std::unique_ptr<Reader> NewReader(Lsn from);
 
@@ -82,7 +108,12 @@ class SharedLog {
   // Gives up all records below `to`, clamped to the tail; durable when OK. Returns the trim point
   // in force. Monotone, idempotent, exact to the record; gives whole segments back. kUnavailable:
   // nothing was trimmed. kUnknown: perhaps, and perhaps only a part of it; try again.
+  // It stops at the lowest cursor of the log's consumers.
   Task<StatusOr<Lsn>> Trim(Lsn to);
+  // The same without regard to consumers.
+  Task<StatusOr<Lsn>> ForceTrim(Lsn to);
+  // Where Trim() stops, by the consumers that this program may read; none without consumers.
+  Task<StatusOr<std::optional<ConsumerHold>>> FindHold();
   // The first position that is not trimmed, as far as the copies that answer know.
   Task<StatusOr<Lsn>> TrimPoint();
 
@@ -147,12 +178,14 @@ class SharedLog {
   Task<StatusOr<Lsn>> TrimSegment(Lsn to);
   // Where its loglet is now.
   Task<StatusOr<Lsn>> TrimSegmentOnce(Segment segment, Lsn to);
+  Task<StatusOr<Lsn>> AskToTrim(Lsn to, bool force);
   Task<Status> Truncate(Lsn to);
   // Without `ask`: as far as this process knows.
   Task<StatusOr<Lsn>> FindTrimPoint(bool ask);
 
   LogContext context_;
   Reconfigurer reconfigurer_;
+  std::unique_ptr<ConditionalWriter> conditional_;  // of AppendAt()
 };
 
 }  // namespace vlog::virtuallog

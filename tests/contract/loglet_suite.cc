@@ -464,6 +464,41 @@ void RestartKeepsTheWritersTable(Fixture& f) {
   CHECK(f.CheckTail().offset.value() == 9);
 }
 
+// --- Conditional appends, for the kinds that offer them ----------------------------------------
+
+Batch Expecting(uint64_t offset, Batch batch) {
+  batch.expected = Offset(offset);
+  return batch;
+}
+
+void AppendsOnlyAtTheExpectedOffset(Fixture& f) {
+  if (!f.loglet->appends_conditionally()) return;
+  f.Fill(3);
+  CHECK(absl::IsAlreadyExists(f.Wait(f.Start(Expecting(2, f.MakeBatch(2, 0, 2)))).status()));
+  CHECK(f.loglet->TailHint().value() == 3);
+  CHECK(absl::IsInvalidArgument(f.Wait(f.Start(Expecting(4, f.MakeBatch(3, 0, 2)))).status()));
+  CHECK(f.Wait(f.Start(Expecting(3, f.MakeBatch(4, 0, 2)))).value_or(kMaxOffset) == Offset(3));
+  // A retry meets its own records.
+  CHECK(f.Wait(f.Start(Expecting(3, f.MakeBatch(4, 0, 2)))).value_or(kMaxOffset) == Offset(3));
+  CHECK(f.CheckTail().offset.value() == 5);
+}
+
+void OneOfTwoRivalsWins(Fixture& f) {
+  if (!f.loglet->appends_conditionally()) return;
+  // The loser's second batch expects the offset after the winner's first.
+  auto winner = f.Start(Expecting(0, f.MakeBatch(1, 0, 2)));
+  auto loser = f.Start(Expecting(0, f.MakeBatch(2, 0, 2)));
+  auto after_loser = f.Start(Expecting(2, f.MakeBatch(2, 2, 1)));
+  auto after_winner = f.Start(Expecting(2, f.MakeBatch(1, 2, 1)));
+  CHECK(absl::IsAlreadyExists(f.Wait(loser).status()));
+  CHECK(f.loglet->TailHint().value() >= 2);
+  CHECK(absl::IsInvalidArgument(f.Wait(after_loser).status()));
+  CHECK(f.Wait(winner).value_or(kMaxOffset) == Offset(0));
+  CHECK(f.Wait(after_winner).value_or(kMaxOffset) == Offset(2));
+  CHECK(f.ReadAll(0, f.CheckTail().offset.value()) ==
+        std::vector<std::string>{"w1.0", "w1.1", "w1.2"});
+}
+
 const std::vector<Case>& Cases() {
   static const std::vector<Case> cases = {
       {"orders appends", OrdersAppends},
@@ -472,6 +507,8 @@ const std::vector<Case>& Cases() {
       {"duplicates get their offset", DuplicatesGetTheirOffset},
       {"knows what a writer may still ask for", KnowsWhatAWriterMayStillAsk},
       {"refuses out of order", RefusesOutOfOrder},
+      {"appends only at the expected offset", AppendsOnlyAtTheExpectedOffset},
+      {"one of two rivals wins", OneOfTwoRivalsWins},
       {"keeps large and empty records", KeepsLargeAndEmptyRecords},
       {"tail follows appends", TailFollowsAppends},
       {"hint is never above committed", HintIsNeverAboveCommitted},

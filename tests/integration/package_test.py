@@ -19,6 +19,7 @@ import unittest
 sys.dont_write_bytecode = True
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 
+from python_test import check_examples  # noqa: E402
 from vlogd_test import PATIENCE, environment, free_ports, poll  # noqa: E402
 
 SOURCE = ""
@@ -64,9 +65,10 @@ class Package(unittest.TestCase):
     def field(self, package: str, name: str) -> str:
         return run("dpkg-deb", "--field", self.packages[package], name).strip()
 
-    def test_there_are_two_packages_that_say_what_they_need(self) -> None:
-        self.assertEqual(sorted(self.packages), ["libvlog-dev", "vlog"])
+    def test_there_are_three_packages_that_say_what_they_need(self) -> None:
+        self.assertEqual(sorted(self.packages), ["libvlog-dev", "python3-virtuallog", "vlog"])
         for package, needs in (("vlog", ("adduser", "procps", "liblua5.1", "libabsl", "libc6", "libisal", "libprotobuf")),
+                               ("python3-virtuallog", ("python3", "libc6", "libprotobuf", "libssl")),
                                ("libvlog-dev", ("libabsl-dev", "libboost", "libisal-dev",
                                                 "libprotobuf-dev", "libssl-dev"))):
             self.assertEqual(self.field(package, "Version"), run(self.vlog, "--version").strip())
@@ -230,12 +232,22 @@ class Package(unittest.TestCase):
         run("cmake", "--build", build)
         self.assertEqual(run(os.path.join(build, "consumer"), self.path("cmake-log")), "0 hello\n")
 
+    def test_the_python_package_runs_the_examples_by_itself(self) -> None:
+        check_examples(self, PYTHONPATH=os.path.join(self.usr, "lib/python3/dist-packages"))
+
+    def test_pkg_config_finds_the_member(self) -> None:
+        source = self.path("member.cc")
+        with open(source, "w") as file:
+            file.write(read(os.path.join(SOURCE, "docs/examples/member.cc")))
+        run(COMPILER, source, "-o", self.path("member"), *self.flags("virtuallog-member"))
+        self.assertIn("usage", run(self.path("member"), code=1))
+
     def test_pkg_config_finds_the_c_library(self) -> None:
         if not os.path.exists(os.path.join(self.usr, "include/vlog.h")):
             self.skipTest("the packages have none")
         source = self.path("main.c")
         with open(source, "w") as file:
-            file.write("#include <vlog.h>\nint main(void) { return 0; }\n")
+            file.write("#include <vlog_store.h>\nint main(void) { return 0; }\n")
         flags = self.flags("vlog")
         run("cc", source, "-o", self.path("c"), "-Wl,--no-as-needed", *flags)
         folder = next(flag[2:] for flag in flags if flag.startswith("-L"))

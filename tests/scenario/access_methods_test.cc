@@ -38,6 +38,7 @@ void AddSequencer(Rows* rows) {
   append.loglet = kLoglet;
   append.batches = {OneBatch()};
   (*rows)[sequencer::kAppendMethod] = {Access::kAppend, sequencer::Encode(append)};
+  (*rows)[sequencer::kAppendAtMethod] = (*rows)[sequencer::kAppendMethod];
   (*rows)[sequencer::kTailMethod] = {Access::kRead,
                                      sequencer::Encode(kLoglet, sequencer::TimedTailRequest())};
   sequencer::ReadRequest read;
@@ -60,6 +61,7 @@ void AddElecting(rpc::Method base, Rows* rows) {
   electing::ReplicaRequest append = request;
   append.batches.push_back(OneBatch());
   (*rows)[base + electing::kAppendVerb] = {Access::kAppend, electing::Encode(append)};
+  (*rows)[base + electing::kAppendAtVerb] = (*rows)[base + electing::kAppendVerb];
   for (electing::Verb verb : {electing::kTailVerb, electing::kReadVerb, electing::kWatchVerb,
                               electing::kCampaignVerb, electing::kStatusVerb}) {
     (*rows)[base + verb] = {Access::kRead, electing::Encode(request)};

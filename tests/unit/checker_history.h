@@ -19,7 +19,9 @@ class HistoryText {
                   const std::string& keys = "") {
     return Line("ok", id, op, "\"res\":" + res, keys);
   }
-  HistoryText& Fail(int id, const std::string& op) { return Line("fail", id, op, "", ""); }
+  HistoryText& Fail(int id, const std::string& op, const std::string& keys = "") {
+    return Line("fail", id, op, "", keys);
+  }
   HistoryText& Info(int id, const std::string& op) { return Line("info", id, op, "", ""); }
 
   // Operations that nothing overlaps.

@@ -35,6 +35,38 @@ TEST_CASE("Checker: an acknowledged append stays readable") {
   CHECK(Judge(overlap) == "");
 }
 
+TEST_CASE("Checker: a conditional append lies at its position or nowhere (C1)") {
+  CHECK(Judge(H().Append(1, kA, 0).Append(2, kB, 1, "", R"("at":1)")) == "");
+  CHECK(Judge(H().Append(1, kA, 0).Append(2, kB, 1, "", R"("at":0)")) == violation::kMisplaced);
+  H unknown = H().Append(1, kA, 0).Invoke(2, "append", kB, R"("at":0)").Info(2, "append");
+  CHECK(Judge(unknown.Read(3, "[1,2]", R"([[1,"b"]])")) == violation::kMisplaced);
+}
+
+TEST_CASE("Checker: a conflict names a true tail, and its records never appear (C2)") {
+  auto conflict = [](int at, int tail) {
+    return H()
+        .Append(1, kA, 0)
+        .Invoke(2, "append", kB, "\"at\":" + std::to_string(at))
+        .Fail(2, "append", "\"tail\":" + std::to_string(tail));
+  };
+  CHECK(Judge(conflict(0, 1)) == "");
+  CHECK(Judge(conflict(5, 1)) == "");
+  CHECK(Judge(conflict(1, 1)) == violation::kFalseConflict);
+  CHECK(Judge(conflict(1, 2)) == violation::kTailHigh);
+  CHECK(Judge(conflict(1, 0)) == violation::kTailLow);
+  H appears = conflict(0, 1).Invoke(4, "append", kC).Read(3, "[1,2]", R"([[1,"b"]])");
+  CHECK(Judge(appears) == violation::kFailedAppears);
+}
+
+TEST_CASE("Checker: a conditional writer stores nothing that it was given after a failure (C3)") {
+  constexpr char kFirst[] = R"("sess":"w","seq":0,"at":0)";
+  constexpr char kSecond[] = R"("sess":"w","seq":1,"at":1)";
+  H pipelined = H().Invoke(1, "append", kA, kFirst).Invoke(2, "append", kB, kSecond);
+  CHECK(Judge(pipelined.Info(1, "append").Ok(2, "append", "1")) == "");
+  H later = H().Invoke(1, "append", kA, kFirst).Info(1, "append").Append(2, kB, 1, "", kSecond);
+  CHECK(Judge(later) == violation::kAfterFailure);
+}
+
 TEST_CASE("Checker: a violation tells the lines that show it") {
   H bad = H().Append(1, kA, 0).Tail(2, 1).Read(3, "[0,2]", R"([{"unwritten":0}])");
   absl::StatusOr<Report> report = CheckHistory(bad.text());

@@ -45,6 +45,30 @@ bool Said(const PaxosCluster& cluster, electing::Token token, absl::StatusCode c
   return result && result->status().code() == code;
 }
 
+TEST_CASE("Paxos: a conditional batch is not proposed after another writer's undecided slot (C1)") {
+  PaxosCluster cluster("bbb");
+  cluster.Lead(0);
+  cluster.Run();
+  cluster.Append(0, MakeBatch('a', 0, 1, std::nullopt));
+  Batch conditional = MakeBatch('b', 0, 1, std::nullopt);
+  conditional.expected = Offset(1);
+  electing::Token token = cluster.Append(0, conditional);
+  SECTION("because a later ballot may empty that slot") {
+    cluster.LoseLink(0, 2);
+    REQUIRE(cluster.LoseLink(0, 1, /*first_only=*/true) == 1);
+    cluster.DeliverLink(0, 1);
+    cluster.Crash(0);
+    cluster.Lead(1);
+    cluster.Wait(std::chrono::seconds(3));
+    CHECK(cluster.core(1).log().applied().end() == Offset(0));
+  }
+  SECTION("but once that slot is decided") {
+    cluster.Run();
+    CHECK(OK(cluster, token, 1));
+  }
+  CHECK(cluster.violation() == "");
+}
+
 TEST_CASE("Paxos: the command of the highest ballot is proposed (Paxos Made Simple 2.2, P2c)") {
   Group group = GroupOf(5, 3);
   Phase1 phase(group, MakeBallot(9, 1), Slot(0));

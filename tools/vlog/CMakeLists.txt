@@ -3,7 +3,7 @@ add_subdirectory(console)
 add_subdirectory(report)
 vlog_program(vlog
   SOURCES access.cc access_commands.cc append.cc append_run.cc backup.cc cert.cc chain.cc
-          chain_text.cc
+          chain_text.cc consume.cc consumer_commands.cc consumers.cc handler_process.cc
           check.cc cluster.cc command_line.cc completion.cc control.cc delete.cc exit_code.cc
           explain.cc input.cc json_text.cc log_commands.cc machine.cc main.cc node_commands.cc
           operate.cc other_commands.cc read.cc record_commands.cc report.cc revocation.cc shell.cc status.cc

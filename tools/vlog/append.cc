@@ -17,6 +17,11 @@ Task<StatusOr<size_t>> MaxRecordBytes(Shell& shell) {
   co_return told > 0 ? told : kDefaultMaxRecordBytes;
 }
 
+// A new log would have another tail than the expected one.
+Shell::Access AccessFor(const AppendArguments& arguments) {
+  return arguments.at > Lsn() ? Shell::Access::kWrite : Shell::Access::kAppend;
+}
+
 Task<StatusOr<std::string>> ReadWhole(Input& input, size_t most) {
   std::string whole;
   for (;;) {
@@ -31,26 +36,26 @@ Task<StatusOr<std::string>> ReadWhole(Input& input, size_t most) {
   }
 }
 
-Task<int> AppendRecord(Shell& shell, std::string record, bool acks) {
+Task<int> AppendRecord(Shell& shell, std::string record, AppendArguments arguments) {
   StatusOr<size_t> most = co_await MaxRecordBytes(shell);
   if (!most.ok()) co_return Fail(most.status());
   if (record.size() > *most) {
     co_return Fail(
         absl::InvalidArgumentError(absl::StrCat("a record may have at most ", *most, " bytes")));
   }
-  StatusOr<virtuallog::SharedLog*> log = co_await shell.OpenLog(Shell::Access::kAppend);
+  StatusOr<virtuallog::SharedLog*> log = co_await shell.OpenLog(AccessFor(arguments));
   if (!log.ok()) co_return Fail(log.status());
-  AppendRun run(shell, **log, acks);
+  AppendRun run(shell, **log, arguments.acks, arguments.at);
   tools::GracefulStop stop(shell.executor(), [&run] { run.Interrupt(); });
   co_await run.AppendOne(std::move(record));
   co_return run.Report();
 }
 
-Task<int> AppendLines(Shell& shell, std::unique_ptr<Input> input, bool acks) {
-  StatusOr<virtuallog::SharedLog*> log = co_await shell.OpenLog(Shell::Access::kAppend);
+Task<int> AppendLines(Shell& shell, std::unique_ptr<Input> input, AppendArguments arguments) {
+  StatusOr<virtuallog::SharedLog*> log = co_await shell.OpenLog(AccessFor(arguments));
   if (!log.ok()) co_return Fail(log.status());
   LineReader lines(std::move(input), (*log)->max_record_bytes());
-  AppendRun run(shell, **log, acks);
+  AppendRun run(shell, **log, arguments.acks, arguments.at);
   tools::GracefulStop stop(shell.executor(), [&run, &lines] {
     run.Interrupt();
     lines.input().Cancel();
@@ -71,19 +76,19 @@ Task<int> AppendLines(Shell& shell, std::unique_ptr<Input> input, bool acks) {
 
 Task<int> Append(Shell& shell, AppendArguments arguments) {
   if (arguments.source == AppendArguments::Source::kText) {
-    co_return co_await AppendRecord(shell, std::move(arguments.text), arguments.acks);
+    co_return co_await AppendRecord(shell, arguments.text, arguments);
   }
   // Before the log is made, so that a wrong name leaves nothing behind.
   StatusOr<std::unique_ptr<Input>> input = Input::Open(shell.executor(), arguments.text);
   if (!input.ok()) co_return Fail(input.status());
   if (arguments.source == AppendArguments::Source::kLines) {
-    co_return co_await AppendLines(shell, *std::move(input), arguments.acks);
+    co_return co_await AppendLines(shell, *std::move(input), arguments);
   }
   StatusOr<size_t> most = co_await MaxRecordBytes(shell);
   if (!most.ok()) co_return Fail(most.status());
   StatusOr<std::string> record = co_await ReadWhole(**input, *most);
   if (!record.ok()) co_return Fail(record.status());
-  co_return co_await AppendRecord(shell, *std::move(record), arguments.acks);
+  co_return co_await AppendRecord(shell, *std::move(record), arguments);
 }
 
 }  // namespace vlog::cli

@@ -14,9 +14,9 @@ constexpr Duration kLookEvery = std::chrono::milliseconds(250);
 
 }  // namespace
 
-AppendRun::AppendRun(Shell& shell, virtuallog::SharedLog& log, bool acks)
+AppendRun::AppendRun(Shell& shell, virtuallog::SharedLog& log, bool acks, std::optional<Lsn> at)
     : shell_(shell),
-      appender_(log.NewAppender()),
+      appender_(at ? log.NewAppenderAt(*at) : log.NewAppender()),
       acks_(acks),
       started_(shell.scheduler().Now()),
       room_(shell.scheduler()),
@@ -172,7 +172,12 @@ int AppendRun::ReportOpen() {
 }
 
 int AppendRun::ReportFailure() {
-  ExitCode code = Fail(failure_);
+  std::optional<Lsn> tail = virtuallog::TailOfConflict(failure_);
+  if (tail && shell_.json()) {
+    shell_.out().Line(JsonObject().Bool("conflict", true).Number("tail", tail->value()).Finish());
+  }
+  ExitCode code =
+      tail ? Fail(failure_, "read what the log holds now, and decide again") : Fail(failure_);
   Say(absl::StrCat(Done(), "; ", failed_ - unknown_, " certainly not, ", unknown_,
                    " with unknown outcome; nothing after these was sent"));
   if (unknown_ > 0) return kUnknownOutcome;

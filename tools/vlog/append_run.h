@@ -17,7 +17,7 @@ namespace vlog::cli {
 // outcome.
 class AppendRun {
  public:
-  AppendRun(Shell& shell, virtuallog::SharedLog& log, bool acks);
+  AppendRun(Shell& shell, virtuallog::SharedLog& log, bool acks, std::optional<Lsn> at);
 
   Task<void> AppendOne(std::string record);
   Task<Status> AppendLines(LineReader& lines);

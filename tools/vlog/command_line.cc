@@ -70,6 +70,7 @@ CommandLine::CommandLine()
       "  vlog demo words.txt\n"
       "  vlog bench\n");
   AddRecordCommands(*this);
+  AddConsumerCommands(*this);
   AddLogCommands(*this);
   AddNodeCommands(*this);
   AddAccessCommands(*this);

@@ -17,6 +17,7 @@ struct AppendArguments {
   Source source = Source::kNone;
   std::string text;  // the record, or the name of the file
   bool acks = false;
+  std::optional<Lsn> at;  // the tail that the first record expects
 };
 // REQUIRES: a source.
 Task<int> Append(Shell& shell, AppendArguments arguments);

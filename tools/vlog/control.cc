@@ -16,6 +16,24 @@ Task<int> Tail(Shell& shell) {
   co_return kDone;
 }
 
+namespace {
+
+Task<void> SayWhyShort(virtuallog::SharedLog* log, Lsn trimmed) {
+  StatusOr<Lsn> tail = co_await log->CheckTail();
+  StatusOr<std::optional<virtuallog::ConsumerHold>> hold = co_await log->FindHold();
+  if (tail.ok() && *tail == trimmed) {
+    Say(absl::StrCat("the log ends at ", trimmed.value(), "; trimmed that far"));
+  } else if (hold.ok() && hold->has_value()) {
+    Say(absl::StrCat("the consumer '", (*hold)->consumer, "' has not handled the records from ",
+                     trimmed.value(), " on; trimmed that far. --force trims them all the same"));
+  } else {
+    Say(absl::StrCat("trimmed up to ", trimmed.value(),
+                     ", where the log ended or the cursor of a consumer stands"));
+  }
+}
+
+}  // namespace
+
 Task<int> Trim(Shell& shell, Lsn to, bool force) {
   StatusOr<virtuallog::SharedLog*> log = co_await shell.OpenLog(Shell::Access::kWrite);
   if (!log.ok()) co_return Fail(log.status());
@@ -34,9 +52,10 @@ Task<int> Trim(Shell& shell, Lsn to, bool force) {
         "its replicas trim it after each snapshot (BGSAVE in vlog-kv). --force trims all "
         "the same, and can destroy the state");
   }
-  StatusOr<Lsn> trimmed = co_await (*log)->Trim(to);
+  Task<StatusOr<Lsn>> trim = force ? (*log)->ForceTrim(to) : (*log)->Trim(to);
+  StatusOr<Lsn> trimmed = co_await std::move(trim);
   if (!trimmed.ok()) co_return Fail(trimmed.status());
-  if (*trimmed < to) Say(absl::StrCat("the log ends at ", trimmed->value(), "; trimmed that far"));
+  if (*trimmed < to) co_await SayWhyShort(*log, *trimmed);
   shell.Answer(std::to_string(trimmed->value()),
                JsonObject().Number("trim_point", trimmed->value()));
   co_return kDone;

@@ -107,9 +107,11 @@ void AddPositions(CommandLine& line) {
       "trim", "Discard the records below an LSN and print the trim point",
       "  vlog --dir d trim 1000\n\n"
       "Trimming cannot be undone. The replicas of a state machine or of vlog-kv trim their\n"
-      "log themselves, and a trim past their last safe snapshot needs --force.\n",
+      "log themselves, and a trim past their last safe snapshot needs --force.\n"
+      "Without --force, a trim stops at the lowest cursor of the log's consumers.\n",
       [trim_to, force](Shell& shell) { return shell.Run(Trim(shell, *trim_to, *force)); });
-  trim->add_flag("--force", *force, "Trim even if that can destroy a state machine's state");
+  trim->add_flag("--force", *force,
+                 "Trim past consumers, and even if that can destroy a state machine's state");
   AddNumber(trim, "LSN", trim_to.get(), "First record to keep")->required();
   line.AddFormat(trim);
   CLI::App* chain =

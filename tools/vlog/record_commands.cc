@@ -22,7 +22,8 @@ void AddAppend(CommandLine& line) {
                                "  vlog --dir d append '[1,2]'\n"
                                "  vlog --dir d append -- --starts-with-a-dash\n"
                                "  journalctl -f | vlog --dir d append --lines - --acks\n"
-                               "  vlog --dir d append --file picture.png\n",
+                               "  vlog --dir d append --file picture.png\n"
+                               "  vlog --dir d append --at \"$(vlog --dir d tail)\" 'seat 12A'\n",
                                [arguments](Shell& shell) { return RunAppend(shell, *arguments); });
   using Source = AppendArguments::Source;
   auto take = [arguments](Source source) {
@@ -52,6 +53,9 @@ void AddAppend(CommandLine& line) {
   text->type_name("")->excludes(lines)->excludes(file);
   lines->excludes(file);
   command->add_flag("--acks", arguments->acks, "Print each LSN as soon as its record is durable");
+  AddNumber(command, "--at", &arguments->at,
+            "Append only if the log's tail is at this LSN, and stop as soon as\n"
+            "another writer appends");
   using Missing = GlobalArguments::Missing;
   Missing& missing = line.arguments().missing;
   CLI::Option* make = command->add_flag_callback(

@@ -108,6 +108,15 @@ Task<StatusOr<embedded::Directory*>> Shell::OpenDirectory(Access access) {
   co_return directory_.get();
 }
 
+Task<StatusOr<virtuallog::LogStore*>> Shell::OpenStore(Access access) {
+  if (on_cluster()) co_return co_await OpenCluster();
+  StatusOr<embedded::Directory*> existing = co_await OpenDirectory(Access::kRead);
+  if (!existing.ok() || access == Access::kRead) co_return existing;
+  Status closed = co_await Close();
+  VLOG_CO_RETURN_IF_ERROR(closed);
+  co_return co_await OpenDirectory(access);
+}
+
 Task<StatusOr<virtuallog::SharedLog*>> Shell::OpenLog(Access access) {
   bool make = access == Access::kAppend && arguments_.missing != GlobalArguments::Missing::kRefuse;
   if (access == Access::kAppend && !make) access = Access::kWrite;

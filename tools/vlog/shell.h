@@ -47,8 +47,15 @@ class Shell {
   Task<StatusOr<virtuallog::SharedLog*>> OpenLog(Access access);
   Task<StatusOr<embedded::Directory*>> OpenDirectory(Access access);
   Task<StatusOr<client::Cluster*>> OpenCluster();
+  // The directory or the cluster. Never creates a directory.
+  Task<StatusOr<virtuallog::LogStore*>> OpenStore(Access access);
   // REQUIRES: one is open.
   client::Cluster& cluster() { return *cluster_; }
+  // REQUIRES: a directory or a cluster is open.
+  virtuallog::LogStore& store() {
+    if (cluster_ != nullptr) return *cluster_;
+    return *directory_;
+  }
   // Whether a directory or a cluster is open.
   bool open() const { return cluster_ != nullptr || directory_ != nullptr; }
   bool on_cluster() const { return !arguments_.cluster.empty(); }
@@ -66,9 +73,7 @@ class Shell {
   const client::Credentials& credentials() const { return arguments_.credentials; }
   boost::asio::any_io_executor executor() { return context_.get_executor(); }
   // REQUIRES: a directory or a cluster is open.
-  async::Scheduler& scheduler() {
-    return cluster_ != nullptr ? cluster_->env().scheduler() : directory_->env().scheduler();
-  }
+  async::Scheduler& scheduler() { return store().env().scheduler(); }
   Output& out() { return out_; }
   bool json() const { return arguments_.json; }
   // A line, as it was asked for.

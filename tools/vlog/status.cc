@@ -1,6 +1,7 @@
 // vlog status: the nodes of a cluster, what they do, and how its logs fare.
 #include "client/log_health.h"
 #include "commands.h"
+#include "consumers.h"
 #include "exit_code.h"
 #include "status_text.h"
 
@@ -36,6 +37,28 @@ Task<void> WakeLogs(client::Cluster* cluster, std::vector<std::string> names) {
   (void)co_await cluster->env().scheduler().Sleep(kCheckPause);
 }
 
+// Logs without a quorum are not asked, because each would take its timeout.
+Task<std::vector<consume::ConsumerInfo>> ConsumersIn(client::Cluster* cluster,
+                                                     const client::ClusterView* view) {
+  std::set<std::string> stalled;
+  for (const client::LogView& log : view->logs) {
+    if (!log.ended && !client::HealthOf(*view, log).has_quorum) stalled.insert(log.name);
+  }
+  std::vector<consume::ConsumerInfo> consumers;
+  for (const client::LogView& log : view->logs) {
+    std::optional<virtuallog::ConsumerName> name = virtuallog::ParseConsumerLog(log.name);
+    if (!name) continue;
+    consume::ConsumerInfo info;
+    info.name = *name;
+    info.problem = absl::UnavailableError("its logs have no quorum");
+    if (!stalled.contains(log.name) && !stalled.contains(name->source)) {
+      info = co_await consume::Describe(*cluster, *name);
+    }
+    if (!absl::IsNotFound(info.problem)) consumers.push_back(std::move(info));
+  }
+  co_return consumers;
+}
+
 }  // namespace
 
 Task<int> ShowStatus(Shell& shell, bool json, bool check) {
@@ -50,10 +73,12 @@ Task<int> ShowStatus(Shell& shell, bool json, bool check) {
     co_await WakeLogs(*opened, std::move(unsettled));
     view = co_await client::Look(**opened, options);
   }
+  std::vector<consume::ConsumerInfo> consumers = co_await ConsumersIn(*opened, &view);
   if (json) {
-    shell.out().Line(ClusterStatusJson(view));
+    shell.out().Line(ClusterStatusJson(view, ConsumersJson(consumers)));
   } else {
     shell.out().Write(StatusTable(view, check));
+    if (!consumers.empty()) shell.out().Write("\n" + ConsumersTable(consumers));
   }
   bool good = check ? IsReplicated(view) : QuorumsLive(view);
   co_return good ? kDone : kNotDone;

@@ -153,7 +153,7 @@ std::string LogJson(const ClusterView& view, const LogView& log, const LogHealth
 
 }  // namespace
 
-std::string ClusterStatusJson(const ClusterView& view) {
+std::string ClusterStatusJson(const ClusterView& view, const std::string& consumers) {
   std::vector<LogHealth> healths;
   for (const LogView& log : view.logs) healths.push_back(client::HealthOf(view, log));
   JsonArray nodes;
@@ -175,7 +175,7 @@ std::string ClusterStatusJson(const ClusterView& view) {
   }
   json.Raw("logs", logs.Finish()).Raw("unreadable", unreadable.Finish());
   json.Raw("unfinished", unfinished.Finish()).Bool("replicated", IsReplicated(view));
-  return json.Bool("partial", !view.whole.ok()).Finish();
+  return json.Bool("partial", !view.whole.ok()).Raw("consumers", consumers).Finish();
 }
 
 }  // namespace vlog::cli

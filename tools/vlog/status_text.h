@@ -18,7 +18,7 @@ bool IsReplicated(const client::ClusterView& view);
 // `all_problems`: also those that the tables show, and what is unknown.
 std::string StatusTable(const client::ClusterView& view, bool all_problems = false);
 // One object; fields are added to it, never renamed.
-std::string ClusterStatusJson(const client::ClusterView& view);
+std::string ClusterStatusJson(const client::ClusterView& view, const std::string& consumers = "[]");
 
 }  // namespace vlog::cli
 

@@ -127,14 +127,9 @@ StatusOr<std::string> Password(const std::string& file_name) {
   return absl::InvalidArgumentError(file_name + " has no password in it");
 }
 
-std::unique_ptr<blocking::LogHome> Home(const Arguments& arguments) {
-  if (!arguments.directory.empty()) {
-    embedded::BlockingOptions options;
-    options.log = arguments.log;
-    return embedded::NewHome(arguments.directory, options);
-  }
+std::unique_ptr<blocking::StoreHome> Home(const Arguments& arguments) {
+  if (!arguments.directory.empty()) return embedded::NewHome(arguments.directory, {});
   client::BlockingOptions options;
-  options.log = arguments.log;
   options.credentials = arguments.credentials;
   return client::NewHome(arguments.cluster, options);
 }
@@ -173,7 +168,7 @@ int Main(int argc, char** argv) {
   options.alone = !arguments.directory.empty();
   options.program_version = VLOG_VERSION;
   options.process_use = ReadProcessUse;
-  return Run(Home(arguments), std::move(options));
+  return Run(Home(arguments), arguments.log, std::move(options));
 }
 
 }  // namespace

@@ -26,11 +26,12 @@ void Say(const std::string& what) {
 
 class Program {
  public:
-  Program(boost::asio::io_context& loop, std::unique_ptr<blocking::LogHome> home,
+  Program(boost::asio::io_context& loop, std::unique_ptr<blocking::StoreHome> home, std::string log,
           kv::ServerOptions options)
       : loop_(loop),
         env_(env::NewRealEnv(loop.get_executor(), ".")),
         home_(std::move(home)),
+        log_(std::move(log)),
         options_(std::move(options)),
         changed_(env_->scheduler()),
         signals_(loop.get_executor(), [this] {
@@ -72,7 +73,9 @@ class Program {
     VLOG_CO_RETURN_IF_ERROR(server);
     server_ = *std::move(server);
     ReportCrashesOf(&server_->applying());
-    StatusOr<virtuallog::SharedLog*> log = co_await home_->Open(loop_.get_executor());
+    StatusOr<virtuallog::LogStore*> store = co_await home_->Open(loop_.get_executor());
+    VLOG_CO_RETURN_IF_ERROR(store);
+    StatusOr<virtuallog::SharedLog*> log = co_await (*store)->OpenLog(log_, /*create=*/true);
     VLOG_CO_RETURN_IF_ERROR(log);
     Status loaded = co_await server_->Load(*log);
     VLOG_CO_RETURN_IF_ERROR(loaded);
@@ -88,7 +91,8 @@ class Program {
 
   boost::asio::io_context& loop_;
   std::unique_ptr<env::Env> env_;  // plain, whatever the log's connections are
-  std::unique_ptr<blocking::LogHome> home_;
+  std::unique_ptr<blocking::StoreHome> home_;
+  const std::string log_;
   kv::ServerOptions options_;
   async::Event changed_;
   tools::GracefulStop signals_;
@@ -100,10 +104,11 @@ class Program {
 
 }  // namespace
 
-ExitCode Run(std::unique_ptr<blocking::LogHome> home, kv::ServerOptions options) {
+ExitCode Run(std::unique_ptr<blocking::StoreHome> home, std::string log,
+             kv::ServerOptions options) {
   std::signal(SIGHUP, SIG_IGN);
   boost::asio::io_context loop(1);
-  Program program(loop, std::move(home), std::move(options));
+  Program program(loop, std::move(home), std::move(log), std::move(options));
   return program.Run();
 }
 

@@ -4,7 +4,7 @@
 
 #include <memory>
 
-#include "blocking/log_home.h"
+#include "blocking/store_home.h"
 #include "kv/server/server.h"
 
 namespace vlog::kv_program {
@@ -16,7 +16,7 @@ enum ExitCode {
 };
 
 // Serves until it is told to stop, or nothing can be applied any more.
-ExitCode Run(std::unique_ptr<blocking::LogHome> home, kv::ServerOptions options);
+ExitCode Run(std::unique_ptr<blocking::StoreHome> home, std::string log, kv::ServerOptions options);
 
 }  // namespace vlog::kv_program
 

@@ -11,12 +11,11 @@
 #include "async/task_group.h"
 #include "backup/restore.h"
 #include "base/user_text.h"
-#include "client/kinds.h"
 #include "env/real/process_stats.h"
 #include "env/real/real_env.h"
+#include "member/node_run.h"
 #include "notify.h"
 #include "server/config/values.h"
-#include "server/kinds.h"
 #include "server/log.h"
 #include "server/node.h"
 #include "server/node_identity.h"
@@ -25,8 +24,6 @@
 namespace vlog::vlogd {
 namespace {
 
-// For requests that have arrived, when the node is told to stop.
-constexpr Duration kStopPatience = std::chrono::seconds(5);
 // A node that has not stopped by itself after so long is ended; kill -9 would lose no more.
 constexpr Duration kStopLimit = std::chrono::seconds(20);
 // For what unwinds after the node has stopped.
@@ -34,142 +31,69 @@ constexpr Duration kUnwindLimit = std::chrono::milliseconds(500);
 
 using Reload = std::function<StatusOr<server::LoadedConfig>()>;
 
-server::Logger NewLogger(const server::NodeConfig& config, env::Env& env) {
-  server::LogOptions options;
-  options.level = server::ParseLogLevel(config.logging.level);
-  options.format = server::ParseLogFormat(config.logging.format);
-  auto now = [&env] { return env.WallNow(); };
-  return server::Logger(options, server::StderrSink(), now).Component("node");
-}
-
-// One run of the node, on the loop.
+// The node on the main thread, with the signals that concern it.
 class Program {
  public:
   Program(const server::LoadedConfig& loaded, Reload reload, boost::asio::io_context& loop)
-      : config_(loaded.config),
-        reload_(std::move(reload)),
+      : reload_(std::move(reload)),
         loop_(loop),
-        env_(env::NewRealEnv(loop.get_executor(), config_.node.data_dir)),
-        log_(NewLogger(config_, *env_)),
+        run_(loop.get_executor(), loaded),
         hang_up_(loop, SIGHUP),
-        changed_(env_->scheduler()),
-        tasks_(env_->scheduler()),
-        signals_(loop.get_executor(), [this] { OnSignal(); }) {
-    for (const std::string& warning : loaded.warnings) {
-      log_.Warning("the configuration is unusual", {{"what", warning}});
-    }
-  }
+        signals_(loop.get_executor(), [this] { OnSignal(); }) {}
 
   ExitCode Run() {
     async::SpawnRoot(loop_.get_executor(), Main());
-    while (!done_) loop_.run_one();
-    // Every wait ends, and what it belonged to is freed, while the loop still runs.
-    env_->scheduler().Stop();
+    while (!exit_code_) loop_.run_one();
     loop_.run_for(kUnwindLimit);
-    log_.Flush();
-    return exit_code_;
+    run_.log().Flush();
+    return *exit_code_;
   }
 
  private:
   void OnSignal() {
-    log_.Info("was told to stop", {{"advice", "a second signal ends the process at once"}});
-    stop_ = true;
-    changed_.NotifyAll();
+    run_.log().Info("was told to stop", {{"advice", "a second signal ends the process at once"}});
+    run_.RequestStop();
   }
 
+  // Also whoever moves log files away sends it, and a terminal that closes.
   void AwaitHangUp() {
     hang_up_.async_wait([this](const boost::system::error_code& error, int) {
       if (error) return;
-      OnHangUp();
+      if (run_.node() != nullptr) run_.node()->Reload(reload_());
       AwaitHangUp();
     });
   }
 
-  // Also whoever moves log files away sends it, and a terminal that closes.
-  void OnHangUp() {
-    if (node_ != nullptr) node_->Reload(reload_());
+  void OnStarted(const Status& started) {
+    if (!started.ok()) return run_.log().Error("cannot start", {{"reason", started}});
+    // Not only once it has joined: the other nodes may still have to be started.
+    NotifyReady();
+    AwaitHangUp();  // one that came during the start was queued
+  }
+
+  void LimitStop() {
+    run_.scheduler().StartTimer(run_.scheduler().Now() + kStopLimit, [this] {
+      run_.log().Error("does not stop by itself and is ended");
+      run_.log().Flush();
+      std::_Exit(kFailed);
+    });
   }
 
   Task<void> Main() {
-    Status started = co_await Start();
-    AwaitHangUp();  // one that came during the start was queued
-    if (!started.ok()) {
-      log_.Error("cannot start", {{"reason", started}});
-      exit_code_ = kFailed;
-    }
-    while (started.ok() && failure_.ok() && !stop_) {
-      Status waited = co_await changed_.Wait();
-      if (!waited.ok()) break;
-    }
-    if (node_ != nullptr) co_await Stop();
-    node_.reset();
+    member::NodeRun::Hooks hooks;
+    hooks.started = [this](const Status& started) { OnStarted(started); };
+    hooks.stopping = [this] { LimitStop(); };
+    Status ran = co_await run_.Run(std::move(hooks));
     hang_up_.cancel();
-    done_ = true;
+    exit_code_ = ran.ok() ? kGood : kFailed;
   }
 
-  Task<Status> Start() {
-    server::NodeOptions options;
-    options.config = config_;
-    options.kinds = server::HostableKinds();
-    options.client_kinds = client::RegisterKinds;
-    options.version = VLOG_VERSION;
-    options.needs_default_http = true;
-    StatusOr<std::unique_ptr<server::Node>> node =
-        co_await server::Node::Start(*env_, std::move(options), log_);
-    VLOG_CO_RETURN_IF_ERROR(node);
-    node_ = *std::move(node);
-    tasks_.Spawn(WatchFailure());
-    // Not only once it has joined: the other nodes may still have to be started.
-    NotifyReady();
-    tasks_.Spawn(TellReady());
-    co_return absl::OkStatus();
-  }
-
-  Task<void> TellReady() {
-    Status joined = co_await node_->AwaitJoined();
-    if (!joined.ok()) co_return;
-    server::NodeStatus status = node_->status();
-    std::string cluster = server::HexIdText(status.identity.cluster.value());
-    log_.Info("ready", {{"node", status.identity.node},
-                        {"cluster", cluster},
-                        {"boot", status.identity.incarnation},
-                        {"listen", status.listen},
-                        {"advertise", status.advertise},
-                        {"http", node_->http_address()}});
-  }
-
-  Task<void> WatchFailure() {
-    Status failure = co_await node_->AwaitFailure();
-    if (!absl::IsCancelled(failure)) failure_ = std::move(failure);
-    changed_.NotifyAll();
-  }
-
-  Task<void> Stop() {
-    Instant now = env_->scheduler().Now();
-    env_->scheduler().StartTimer(now + kStopLimit, [this] {
-      log_.Error("does not stop by itself and is ended");
-      log_.Flush();
-      std::_Exit(kFailed);
-    });
-    Status stopped = co_await node_->Stop(now + kStopPatience);
-    co_await tasks_.Join();
-    if (!stopped.ok() || !failure_.ok()) exit_code_ = kFailed;
-  }
-
-  const server::NodeConfig config_;
   const Reload reload_;
   boost::asio::io_context& loop_;
-  std::unique_ptr<env::Env> env_;
-  server::Logger log_;
+  member::NodeRun run_;
   boost::asio::signal_set hang_up_;
-  async::Event changed_;
-  async::TaskGroup tasks_;
   tools::GracefulStop signals_;
-  std::unique_ptr<server::Node> node_;
-  bool stop_ = false;
-  Status failure_;
-  bool done_ = false;
-  ExitCode exit_code_ = kGood;
+  std::optional<ExitCode> exit_code_;
 };
 
 ExitCode Complain(const Status& why, ExitCode code = kFailed) {

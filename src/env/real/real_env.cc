@@ -171,9 +171,11 @@ struct LoopThread::Loop {
 
 LoopThread::LoopThread() : loop_(std::make_unique<Loop>()) {}
 
-LoopThread::~LoopThread() {
+LoopThread::~LoopThread() { Join(); }
+
+void LoopThread::Join() {
   loop_->guard.reset();
-  loop_->thread.join();
+  if (loop_->thread.joinable()) loop_->thread.join();
 }
 
 boost::asio::any_io_executor LoopThread::executor() { return loop_->context.get_executor(); }

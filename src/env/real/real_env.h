@@ -22,6 +22,9 @@ class LoopThread {
  public:
   LoopThread();
   ~LoopThread();  // lets the loop run dry, then joins
+  // The same, but what was built on the executor may still be destroyed afterwards.
+  void Join();
+
   boost::asio::any_io_executor executor();
   // Runs `work` on the loop's thread. From any thread.
   void Post(async::Work work);

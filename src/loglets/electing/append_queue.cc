@@ -77,8 +77,8 @@ void AppendQueue::SendOne() {
   size_t member = sent.member;
   auto answered = [self = shared_from_this(), sent = std::move(sent)](
                       StatusOr<ReplicaReply> reply) { self->Answered(sent, std::move(reply)); };
-  client_->Ask(member, kAppendVerb, std::move(request), client_->timing().append,
-               std::move(answered));
+  Verb verb = on_nodes::HasExpected(request.batches) ? kAppendAtVerb : kAppendVerb;
+  client_->Ask(member, verb, std::move(request), client_->timing().append, std::move(answered));
 }
 
 // ---- answers ----
@@ -131,6 +131,11 @@ AppendQueue::Next AppendQueue::Judge(const Sent& sent, uint64_t number,
       --pending->open_attempts;
       AppendOutbox::Refuse(*pending, SealedNotStored());
       return Next::kGoOn;
+    case Code::kConflict:
+      // It holds for every copy of the batch, also for those without an answer.
+      if (pending->batch.expected) client_->LearnTail(*pending->batch.expected + 1);
+      pending->result = OffsetTaken();
+      return Next::kGoOn;
     case Code::kTooOld:
       pending->result = on_nodes::MayBeStored(absl::OutOfRangeError("it is too old to tell"));
       return Next::kGoOn;
@@ -164,7 +169,9 @@ void AppendQueue::Failed(const Sent& sent, const Status& status) {
     if (damaged && AppendOutbox::IsRotten(*pending)) refused = true;
     bool alone = refused && sent.numbers.size() == 1;
     if ((alone || forbidden) && !pending->result) {
-      AppendOutbox::Refuse(*pending, damaged ? on_nodes::Rotten() : status);
+      std::shared_ptr<rpc::Channel> channel = client_->peers.To(client_->NodeOf(sent.member));
+      Status why = on_nodes::Explained(status, pending->batch, *channel);
+      AppendOutbox::Refuse(*pending, damaged ? on_nodes::Rotten() : why);
     }
   }
   if (client_->env.scheduler().stopping()) return EndAll(status);

@@ -29,6 +29,7 @@ class ElectingLoglet final : public Loglet, public std::enable_shared_from_this<
   static Task<Status> Prepare(std::shared_ptr<ReplicaClient> client, Duration bound);
 
   void Append(Batch batch, AppendDone done) override;
+  bool appends_conditionally() const override { return true; }
   Task<StatusOr<Tail>> CheckTail() override;
   Offset TailHint() override { return client_->known_tail(); }
   Task<StatusOr<Tail>> AwaitTail(Offset beyond, Instant deadline) override;

@@ -84,7 +84,7 @@ void ReplicaClient::Ask(size_t member, Verb verb, ReplicaRequest request, Durati
         [done = std::move(done), why = reply.status()]() mutable { done(why); });
   };
   std::shared_ptr<rpc::Channel> channel =
-      verb == kAppendVerb ? peers.To(replica.node) : peers.Beside(replica.node);
+      IsAppend(verb) ? peers.To(replica.node) : peers.Beside(replica.node);
   channel->Start(std::move(call), std::move(answered));
 }
 

@@ -47,6 +47,7 @@ struct Answer {
   //   kAborted             not the leader, and nothing was done: ask leader(), or another
   //   kFailedPrecondition  sealed, and this batch is certainly not stored
   //   kInvalidArgument     out of order; certainly not stored
+  //   kAlreadyExists       another batch is decided at the expected offset; never stored
   //   kResourceExhausted   full; certainly not stored
   //   kUnavailable         certainly not done
   //   kUnknown             may be done: the leadership ended first; it is asked again of the next

@@ -21,6 +21,8 @@ Code CodeOf(const Status& status) {
       return Code::kFull;
     case absl::StatusCode::kUnavailable:
       return Code::kUnavailable;
+    case absl::StatusCode::kAlreadyExists:
+      return Code::kConflict;
     case absl::StatusCode::kOutOfRange:
       return Code::kTooOld;
     default:

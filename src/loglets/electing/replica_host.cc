@@ -21,6 +21,7 @@ rpc::Message CodeReply(Code code, size_t rejected = 0) {
 rpc::Access AccessOf(Verb verb) {
   switch (verb) {
     case kAppendVerb:
+    case kAppendAtVerb:
       return rpc::Access::kAppend;
     case kTailVerb:
     case kReadVerb:
@@ -63,7 +64,8 @@ void ReplicaHost::Register(Verb verb, rpc::Handler handler) {
 Task<Status> ReplicaHost::Start() {
   DropDead();  // what a crash left of what was dropped
   for (Verb verb : {kPeerVerb, kAppendVerb, kTailVerb, kSealVerb, kTrimVerb, kReadVerb, kWatchVerb,
-                    kCampaignVerb, kStatusVerb, kFillVerb}) {
+                    kCampaignVerb, kStatusVerb, kFillVerb, kAppendAtVerb}) {
+    if (verb == kAppendAtVerb && context_.peers.identity().protocols.newest < kAppendsAt) break;
     Register(verb, [this, verb](rpc::Request in, rpc::Responder respond) {
       Serve(verb, std::move(in), std::move(respond));
     });
@@ -104,6 +106,7 @@ Status ReplicaHost::Ready() const {
 void ReplicaHost::Serve(Verb verb, rpc::Request in, rpc::Responder respond) {
   StatusOr<ReplicaRequest> request = DecodeRequest(verb, in.header, std::move(in.payload));
   if (!request.ok()) return respond(request.status());
+  if (IsAppend(verb)) verb = kAppendVerb;
   if (Status may = in.Check(request->loglet.log); !may.ok()) return respond(may);
   for (size_t i = 0; verb == kAppendVerb && i < request->batches.size(); ++i) {
     Status fits = CheckRecordSizes(request->batches[i], context_.max_record_bytes);

@@ -14,7 +14,7 @@ using on_nodes::PutRow;
 
 constexpr size_t kResultBytes = 1 + sizeof(uint64_t);
 constexpr size_t kMaxParamsBytes = 16 * 1024;
-constexpr auto kLastCode = static_cast<uint32_t>(Code::kMalformed);
+constexpr auto kLastCode = static_cast<uint32_t>(Code::kConflict);
 
 rpc::Payload PeerPayload(const PeerMessage& peer) {
   rpc::Payload payload;
@@ -32,7 +32,7 @@ PeerMessage GetPeer(std::string* header, Bytes payload) {
 
 Status TakeBatches(Verb verb, const pb::Request& in, const Bytes& payload,
                    ReplicaRequest* request) {
-  bool append = verb == kAppendVerb;
+  bool append = IsAppend(verb);
   StatusOr<std::vector<Batch>> batches =
       on_nodes::GetRows(in.rows(), payload, append ? kMaxBatches : kMaxReadBatches);
   VLOG_RETURN_IF_ERROR(batches);
@@ -42,7 +42,7 @@ Status TakeBatches(Verb verb, const pb::Request& in, const Bytes& payload,
     VLOG_RETURN_IF_ERROR(verified);
   }
   request->batches = *std::move(batches);
-  return absl::OkStatus();
+  return on_nodes::GetExpected(in.expected(), &request->batches);
 }
 
 Status TakeResults(const std::string& rows, std::vector<AppendResult>* results) {
@@ -84,6 +84,7 @@ rpc::Message Encode(const ReplicaRequest& request) {
   out.set_at_once(request.at_once);
   out.set_except(request.except.value());
   out.set_peer(request.peer.header);
+  out.set_expected(on_nodes::PutExpected(request.batches));
   rpc::Payload payload = PeerPayload(request.peer);
   out.mutable_rows()->reserve(request.batches.size() * on_nodes::kRowBytes);
   for (const Batch& batch : request.batches) PutRow(batch, out.mutable_rows(), &payload.pieces);
@@ -110,7 +111,7 @@ StatusOr<ReplicaRequest> DecodeRequest(Verb verb, const std::string& header, Byt
   request.at_once = in.at_once();
   request.except = NodeId(in.except());
   if (verb == kReadVerb && request.from >= request.to) return Malformed("an empty range");
-  if (verb == kAppendVerb || verb == kFillVerb) {
+  if (IsAppend(verb) || verb == kFillVerb) {
     Status taken = TakeBatches(verb, in, payload, &request);
     VLOG_RETURN_IF_ERROR(taken);
   }

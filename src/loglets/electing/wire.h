@@ -14,18 +14,21 @@ namespace vlog::loglets::electing {
 
 // Of each kind, from its method base on.
 enum Verb : rpc::Method {
-  kPeerVerb = 1,      // between replicas
-  kAppendVerb = 2,    // of a leader
-  kTailVerb = 3,      // of a leader: linearizable
-  kSealVerb = 4,      // of a leader
-  kTrimVerb = 5,      // of each replica; waits until it has applied so much
-  kReadVerb = 6,      // of a replica that serves
-  kWatchVerb = 7,     // waits until more than `from` is applied, or sealed
-  kCampaignVerb = 8,  // a client looks for a leader; waits until there is one other than `except`
-  kStatusVerb = 9,    // how it stands; changes nothing
-  kNodeVerb = 10,     // names no loglet: which disk and which life the node is
-  kFillVerb = 11,     // of any node: holds these batches of a sealed loglet from now on
+  kPeerVerb = 1,       // between replicas
+  kAppendVerb = 2,     // of a leader
+  kTailVerb = 3,       // of a leader: linearizable
+  kSealVerb = 4,       // of a leader
+  kTrimVerb = 5,       // of each replica; waits until it has applied so much
+  kReadVerb = 6,       // of a replica that serves
+  kWatchVerb = 7,      // waits until more than `from` is applied, or sealed
+  kCampaignVerb = 8,   // a client looks for a leader; waits until there is one other than `except`
+  kStatusVerb = 9,     // how it stands; changes nothing
+  kNodeVerb = 10,      // names no loglet: which disk and which life the node is
+  kFillVerb = 11,      // of any node: holds these batches of a sealed loglet from now on
+  kAppendAtVerb = 12,  // kAppendVerb, and some batch has an expected offset
 };
+
+constexpr bool IsAppend(Verb verb) { return verb == kAppendVerb || verb == kAppendAtVerb; }
 
 // code           nothing was done, because                       the sender
 enum class Code : uint8_t {
@@ -43,6 +46,7 @@ enum class Code : uint8_t {
   kLacks,        // the records are damaged here: see `next`       asks another
   kBehind,       // the records have not come here yet             asks another, or later
   kMalformed,    // not what this version understands              gives up
+  kConflict,     // another batch is at the expected offset       tells its caller
 };
 
 // What a replica says of itself in every answer. With kGone and kLost the rest means nothing.

@@ -41,9 +41,22 @@ void LocalLoglet::Create() {
   stream_ = journal_.CreateStream(kLocalStreamKind, LocalStreamKey(id_), created);
 }
 
+// A rival that is not durable yet may still be refused by the journal.
+bool LocalLoglet::MustDefer(const Batch& batch, const Verdict& verdict) {
+  if (!batch.expected || in_flight_ == 0) return false;
+  auto same = [&](const auto& each) { return each.first.header.writer == batch.header.writer; };
+  bool contested = *batch.expected >= TailHint() && *batch.expected < tail_;
+  return (contested && verdict.judgement == Judgement::kNext) ||
+         std::any_of(deferred_.begin(), deferred_.end(), same);
+}
+
 void LocalLoglet::Append(Batch batch, AppendDone done) {
-  StatusOr<Offset> at_once = Offset();
   Verdict verdict = writers_.Judge(batch.header);
+  if (MustDefer(batch, verdict)) {
+    deferred_.emplace_back(std::move(batch), std::move(done));
+    return;
+  }
+  StatusOr<Offset> at_once = Offset();
   bool settled = true;
   if (gone_) {
     at_once = GoneError();
@@ -64,6 +77,8 @@ void LocalLoglet::Append(Batch batch, AppendDone done) {
   } else if (verdict.judgement == Judgement::kDuplicate) {
     duplicates_.emplace(verdict.offset, std::move(done));
     return;
+  } else if (batch.expected.value_or(tail_) != tail_) {
+    at_once = *batch.expected < tail_ ? OffsetTaken() : OffsetAhead();
   } else if (batch.header.first_in_loglet && writers_.size() >= most_writers_) {
     // The table never forgets a writer. It is full: a sealed loglet gets a successor.
     at_once = absl::FailedPreconditionError("sealed: it knows as many writers as it can");
@@ -94,6 +109,9 @@ void LocalLoglet::Append(Batch batch, AppendDone done) {
     StatusOr<Offset> result = offset;
     if (!status.ok()) result = status;
     Finish(offset, result, std::move(done));
+    for (auto& [next, next_done] : std::exchange(deferred_, {})) {
+      Append(std::move(next), std::move(next_done));
+    }
   };
   journal_.Append(std::move(entry), storage::EntryClass::kData, std::move(written));
 }

@@ -22,6 +22,7 @@ class LocalLoglet final : public Loglet, public std::enable_shared_from_this<Loc
   LocalLoglet(env::Env& env, storage::Journal& journal, LogletId id, size_t most_writers);
 
   void Append(Batch batch, AppendDone done) override;
+  bool appends_conditionally() const override { return true; }
   Task<StatusOr<Tail>> CheckTail() override;
   Offset TailHint() override { return Offset(durable().end()); }
   Task<StatusOr<Tail>> AwaitTail(Offset beyond, Instant deadline) override;
@@ -43,6 +44,7 @@ class LocalLoglet final : public Loglet, public std::enable_shared_from_this<Loc
   void AppendSeal(std::string proposal, Offset at_least, storage::AppendDone done);
   void Finish(Offset offset, StatusOr<Offset> result, AppendDone done);
   void RollBack();
+  bool MustDefer(const Batch& batch, const Verdict& verdict);
 
   env::Env& env_;
   storage::Journal& journal_;
@@ -58,6 +60,7 @@ class LocalLoglet final : public Loglet, public std::enable_shared_from_this<Loc
   size_t in_flight_ = 0;
   std::multimap<Offset, AppendDone> duplicates_;        // of batches that are still on their way
   std::vector<std::pair<AppendDone, Status>> refused_;  // told when the last one on its way is back
+  std::vector<std::pair<Batch, AppendDone>> deferred_;  // judged again after each write
 
   async::Event changed_;
 };

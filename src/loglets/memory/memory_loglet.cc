@@ -20,6 +20,8 @@ class MemoryLoglet final : public Loglet {
     scheduler_.Post([done = std::move(done), result]() mutable { done(result); });
   }
 
+  bool appends_conditionally() const override { return true; }
+
   // Dropped for good: sealed, and everything in it is trimmed.
   void MarkGone() {
     sealed_ = gone_ = true;
@@ -82,7 +84,8 @@ class MemoryLoglet final : public Loglet {
     if (verdict.judgement == Judgement::kOutOfOrder) {
       return absl::InvalidArgumentError("out of order");
     }
-    Offset first = tail_;
+    Offset first = std::exchange(batch.expected, std::nullopt).value_or(tail_);
+    if (first != tail_) return first < tail_ ? OffsetTaken() : OffsetAhead();
     writers_.Take(batch.header, first);
     tail_ += batch.header.count;
     batches_.push_back({first, std::move(batch)});

@@ -13,6 +13,14 @@ Status Rotten() {
   return absl::InternalError("not stored: the batch was damaged in the memory of this process");
 }
 
+Status Explained(const Status& why, const Batch& batch, rpc::Channel& node) {
+  std::shared_ptr<const rpc::Peer> peer = node.peer();
+  bool too_old = batch.expected && peer != nullptr && peer->protocol < kAppendsAt;
+  if (!too_old || !absl::IsInvalidArgument(why)) return why;
+  return absl::UnimplementedError("node " + std::to_string(peer->node.value()) +
+                                  " runs a version without conditional appends; upgrade all nodes");
+}
+
 Duration Backoff(Duration first, Duration longest, int failures) {
   Duration backoff = first;
   for (int i = 1; i < failures && backoff < longest; ++i) backoff *= 2;

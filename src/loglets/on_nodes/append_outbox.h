@@ -10,6 +10,7 @@
 
 #include "async/scheduler.h"
 #include "loglets/loglet.h"
+#include "rpc/channel.h"
 
 namespace vlog::loglets::on_nodes {
 
@@ -17,6 +18,9 @@ namespace vlog::loglets::on_nodes {
 Status MayBeStored(const Status& why);
 // For a batch that never arrives whole.
 Status Rotten();
+// `why` a node refused a batch, or, if the node is too old for a conditional append, that.
+Status Explained(const Status& why, const Batch& batch, rpc::Channel& node);
+
 // The pause before the next attempt: `first` after one failure, then doubled, up to `longest`.
 Duration Backoff(Duration first, Duration longest, int failures);
 

@@ -93,6 +93,29 @@ StatusOr<std::vector<Batch>> GetRows(const std::string& rows, const Bytes& paylo
   return batches;
 }
 
+bool HasExpected(const std::vector<Batch>& batches) {
+  return std::any_of(batches.begin(), batches.end(),
+                     [](const Batch& batch) { return batch.expected.has_value(); });
+}
+
+std::string PutExpected(const std::vector<Batch>& batches) {
+  std::string out;
+  if (!HasExpected(batches)) return out;
+  for (const Batch& batch : batches) {
+    PutFixed(&out, batch.expected ? batch.expected->value() + 1 : uint64_t{0});
+  }
+  return out;
+}
+
+Status GetExpected(std::string_view encoded, std::vector<Batch>* batches) {
+  if (encoded.empty()) return absl::OkStatus();
+  Decoder in(encoded);
+  for (Batch& batch : *batches) {
+    if (auto value = in.Fixed<uint64_t>(); value != 0) batch.expected = Offset(value - 1);
+  }
+  return in.done() ? absl::OkStatus() : Malformed("expected offsets");
+}
+
 Status VerifyBody(const Bytes& body, uint32_t crc) {
   if (Crc32c(body.view()) == crc) return absl::OkStatus();
   return absl::DataLossError("a batch arrived without its checksum");

@@ -58,6 +58,12 @@ class BodyReader {
 StatusOr<Batch> GetRow(Decoder& row, BodyReader& bodies);
 // As many rows as there are, `most` at most, and nothing behind the last body.
 StatusOr<std::vector<Batch>> GetRows(const std::string& rows, const Bytes& payload, size_t most);
+// Batch::expected of an append's batches: empty if none has one, else 8 bytes each, the offset plus
+// one or 0. Such an append has a method of its own, so that an older node refuses it.
+bool HasExpected(const std::vector<Batch>& batches);
+std::string PutExpected(const std::vector<Batch>& batches);
+Status GetExpected(std::string_view encoded, std::vector<Batch>* batches);
+
 // kDataLoss.
 Status VerifyBody(const Bytes& body, uint32_t crc);
 // Of a batch that comes from its writer: the one place where the records of a body are counted;

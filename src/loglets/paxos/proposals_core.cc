@@ -65,6 +65,15 @@ std::optional<Slot> Proposals::LastOf(WriterId writer) const {
   return it->second.back().slot;
 }
 
+std::optional<uint64_t> Proposals::RecordsIfOnlyOf(WriterId writer) const {
+  if (slots_.empty()) return 0;
+  auto it = taken_.find(writer);
+  if (it == taken_.end() || it->second.size() != slots_.size()) return std::nullopt;
+  uint64_t records = 0;
+  for (const Taken& taken : it->second) records += taken.count;
+  return records;
+}
+
 Slot Proposals::Propose(Command command, const electing::AppliedState& applied) {
   Slot slot = next();
   Proposal proposal;

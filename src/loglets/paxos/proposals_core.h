@@ -49,6 +49,8 @@ class Proposals {
   Judgement Judge(const BatchHeader& batch, const electing::AppliedState& applied) const;
   // The last slot that holds a batch of this writer, if any is not applied.
   std::optional<Slot> LastOf(WriterId writer) const;
+  // The number of records in the unapplied slots, if each holds a taken batch of this writer.
+  std::optional<uint64_t> RecordsIfOnlyOf(WriterId writer) const;
   // The slot of a SEAL that is not applied.
   std::optional<Slot> seal() const { return seal_; }
 

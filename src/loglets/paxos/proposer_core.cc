@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/check.h"
+#include "loglets/loglet.h"
 
 namespace vlog::loglets::paxos {
 
@@ -146,9 +147,34 @@ void ProposerCore::Admit(Queued queued, Instant now) {
   AnswerChecks();
 }
 
+// A later ballot may fill an undecided slot differently, which would shift the batches after it.
+// So a conditional batch is proposed only after its own writer's batches, whose absence voids it.
+// False: it was answered, or it waits in the queue for the other slots to be applied.
+bool ProposerCore::AdmitPosition(Batch& batch, electing::Token token, Outcome outcome) {
+  WriterId writer = batch.header.writer;
+  bool follows = std::any_of(queued_.begin(), queued_.end(), [writer](const Queued& each) {
+    return each.batch->header.writer == writer;
+  });
+  if (!follows && outcome != Outcome::kTaken) return true;
+  Offset end = log_.applied().end();
+  std::optional<uint64_t> own = proposals_.RecordsIfOnlyOf(writer);
+  if (!follows && *batch.expected < end) {
+    TellAfter(writer, token, OffsetTaken());
+  } else if (!follows && own) {
+    if (*batch.expected == end + *own) return true;
+    Refuse(writer, token, OffsetAhead());
+  } else if (queued_.size() < options_.max_queued) {
+    queued_.push_back({token, std::move(batch), std::nullopt});
+  } else {
+    Refuse(writer, token, absl::ResourceExhaustedError("too many conditional appends wait"));
+  }
+  return false;
+}
+
 void ProposerCore::AdmitAppend(Batch batch, electing::Token token, Instant now) {
   WriterId writer = batch.header.writer;
   Proposals::Judgement judged = proposals_.Judge(batch.header, log_.applied());
+  if (batch.expected && !AdmitPosition(batch, token, judged.outcome)) return;
   switch (judged.outcome) {
     case Outcome::kDuplicate:
       if (judged.slot) return proposals_.Wait(*judged.slot, {token, std::nullopt});
@@ -272,6 +298,9 @@ void ProposerCore::Pump(Instant now) {
   if (state_ == State::kPreparing) PumpPhase1(now);
   if (state_ == State::kPreparing && now >= give_up_at_) Resign();
   if (state_ != State::kLeading) return;
+  if (!queued_.empty() && std::exchange(judged_at_, proposals_.first()) != proposals_.first()) {
+    for (Queued& queued : std::exchange(queued_, {})) Admit(std::move(queued), now);
+  }
   // What a sealed loglet needs has an end by itself.
   bool used = proposals_.size() > 0 || !checks_.empty() || !seals_.empty();
   if (used || log_.applied().sealed()) NoteUse(now);

@@ -106,7 +106,7 @@ class ProposerCore {
     Slot target;     // all below must be applied
     Status refused;  // of an append: why; OK for a tail check
   };
-  struct Queued {  // while phase 1 runs
+  struct Queued {  // while phase 1 runs; later only conditional appends, see AdmitPosition()
     electing::Token token;
     std::optional<Batch> batch;  // of an append
     std::optional<std::string> seal;
@@ -136,6 +136,7 @@ class ProposerCore {
   // Clients; in proposer_core.cc.
   void Admit(Queued queued, Instant now);
   void AdmitAppend(Batch batch, electing::Token token, Instant now);
+  bool AdmitPosition(Batch& batch, electing::Token token, electing::AppliedState::Outcome outcome);
   void AdmitSeal(const std::string& proposal, electing::Token token);
   void Tell(electing::Token token, StatusOr<Offset> result);
   void TellAfter(WriterId writer, electing::Token token, StatusOr<Offset> result);
@@ -163,6 +164,7 @@ class ProposerCore {
   // kLeading.
   Slot first_slot_;  // that this ballot proposes
   Slot recovered_;   // all below was found in phase 1, and may have been told by earlier leaders
+  Slot judged_at_;   // the first unapplied slot when the queue was last looked at
   Proposals proposals_;
   std::vector<PeerFlow> flows_;
   std::deque<Check> checks_;

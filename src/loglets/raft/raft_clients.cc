@@ -1,6 +1,7 @@
 // What clients ask for (Raft 8; protocols 6.4).
 #include <algorithm>
 
+#include "loglets/loglet.h"
 #include "loglets/raft/raft_core.h"
 
 namespace vlog::loglets::raft {
@@ -42,6 +43,12 @@ void RaftCore::Append(Batch batch, Token token, Instant now) {
   } else if (result.outcome == Outcome::kSealed) {
     // As long as SEAL is undecided nobody can say that this loglet is sealed.
     behind_seal_.push_back(token);
+  } else if (batch.expected > result.offset) {
+    rounds_.Add({token, OffsetAhead()});
+  } else if (batch.expected && *batch.expected < result.offset) {
+    // Log matching fixes the prefix of every entry, so the speculative offset decides. The conflict
+    // is reported once the rival is committed.
+    contested_.emplace(*batch.expected, token);
   } else if (Status admitted = Admit(batch.header); absl::IsFailedPrecondition(admitted)) {
     behind_seal_.push_back(token);
     LogEntry seal;
@@ -55,6 +62,7 @@ void RaftCore::Append(Batch batch, Token token, Instant now) {
     entry.term = term();
     entry.type = EntryType::kBatch;
     entry.batch = std::move(batch);
+    entry.batch.expected.reset();
     log_.Append(std::move(entry), false);
     appends_.emplace(result.offset, token);
   }
@@ -117,6 +125,9 @@ void RaftCore::AnswerClients() {
     Answered(appends_.begin()->second, appends_.begin()->first);
     appends_.erase(appends_.begin());
   }
+  while (!contested_.empty() && contested_.begin()->first < end) {
+    Answered(contested_.extract(contested_.begin()).mapped(), OffsetTaken());
+  }
   if (!sealed()) return;
   for (Token token : std::exchange(behind_seal_, {})) Answered(token, Sealed());
   if (SealIsKnown()) {
@@ -131,6 +142,7 @@ void RaftCore::AnswerClients() {
 void RaftCore::FailClients() {
   Status unknown = absl::UnknownError("the leader changed before this was decided");
   for (const auto& [offset, token] : std::exchange(appends_, {})) Answered(token, unknown);
+  for (const auto& [offset, token] : std::exchange(contested_, {})) Answered(token, NotLeader());
   for (Token token : std::exchange(seals_, {})) Answered(token, unknown);
   for (Token token : std::exchange(behind_seal_, {})) Answered(token, NotLeader());
   for (const ReadRounds::Waiter& waiter : rounds_.TakeAll()) Answered(waiter.token, NotLeader());

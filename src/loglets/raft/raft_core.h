@@ -216,7 +216,8 @@ class RaftCore {
   // Others have decided what this node's own disk has not taken, and it does not get on.
   std::optional<Instant> disk_behind_since_;
   ReadRounds rounds_;
-  std::multimap<Offset, Token> appends_;  // by the first offset of their batch
+  std::multimap<Offset, Token> appends_;    // by the first offset of their batch
+  std::multimap<Offset, Token> contested_;  // conditional appends, by the offset that a rival has
   std::vector<Token> seals_;
   Instant sealed_at_;               // when SEAL was applied here
   std::vector<Token> behind_seal_;  // appends that came after SEAL

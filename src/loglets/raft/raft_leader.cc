@@ -113,6 +113,7 @@ void RaftCore::OnOwnRefusal(Index cut, Instant now) {
   auto from = appends_.lower_bound(log_.state().log().end());
   for (auto it = from; it != appends_.end(); ++it) Answered(it->second, full);
   appends_.erase(from, appends_.end());
+  for (const auto& [offset, token] : std::exchange(contested_, {})) Answered(token, full);
   if (log_.state().log().sealed()) return;
   for (Token token : std::exchange(seals_, {})) Answered(token, full);
   for (Token token : std::exchange(behind_seal_, {})) Answered(token, full);

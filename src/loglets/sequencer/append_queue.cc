@@ -80,7 +80,8 @@ void AppendQueue::SendOne(size_t most) {
     self->Answered(sent, std::move(reply));
     self->outbox_->Deliver();
   };
-  client_->AskSequencer(kAppendMethod, std::move(batches), std::string(), client_->timing().append,
+  rpc::Method method = on_nodes::HasExpected(batches) ? kAppendAtMethod : kAppendMethod;
+  client_->AskSequencer(method, std::move(batches), std::string(), client_->timing().append,
                         std::move(answered));
 }
 
@@ -98,6 +99,7 @@ void AppendQueue::Answered(const Sent& sent, StatusOr<rpc::Reply> reply) {
       client_->LearnTail(std::max(*result + pending->batch.header.count, answer->committed));
       pending->result = *result;
     } else {
+      client_->LearnTail(answer->committed);
       Refused(sent.numbers[i], sent.epoch, result.status());
     }
   }
@@ -125,6 +127,11 @@ void AppendQueue::Refused(uint64_t number, uint64_t epoch, const Status& status)
   if (ProvenDead(status)) {
     return EndAll(absl::FailedPreconditionError("not stored; " + Message(status)));
   }
+  if (absl::IsAlreadyExists(status) && pending.batch.expected) {
+    client_->LearnTail(*pending.batch.expected + 1);
+    pending.result = status;
+    return;
+  }
   if (absl::IsFailedPrecondition(status)) {
     pending.result = status;
     return;
@@ -135,7 +142,8 @@ void AppendQueue::Refused(uint64_t number, uint64_t epoch, const Status& status)
   if (absl::IsUnknown(status) && !Lost(status)) {
     pending.result = status;
   } else if (final || absl::IsPermissionDenied(status)) {
-    on_nodes::AppendOutbox::Refuse(pending, status);
+    std::shared_ptr<rpc::Channel> channel = client_->peers.To(client_->params.sequencer.node);
+    on_nodes::AppendOutbox::Refuse(pending, on_nodes::Explained(status, pending.batch, *channel));
   } else if (absl::IsDataLoss(status) && on_nodes::AppendOutbox::IsRotten(pending)) {
     on_nodes::AppendOutbox::Refuse(pending, on_nodes::Rotten());
   } else {

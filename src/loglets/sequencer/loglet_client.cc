@@ -46,7 +46,7 @@ void LogletClient::Call(NodeId node, rpc::Call call, rpc::CallDone done) {
     scheduler.Post(
         [done = std::move(done), reply = std::move(reply)]() mutable { done(std::move(reply)); });
   };
-  bool appends = call.method == kAppendMethod;
+  bool appends = call.method == kAppendMethod || call.method == kAppendAtMethod;
   std::shared_ptr<rpc::Channel> channel = appends ? peers.To(node) : peers.Beside(node);
   channel->Start(std::move(call), std::move(answered));
 }

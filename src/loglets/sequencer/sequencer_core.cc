@@ -36,13 +36,27 @@ void SequencerCore::Take(Batch batch, AppendToken token, Instant now) {
   } else if (verdict.judgement == Judgement::kOutOfOrder) {
     Answer(token,
            absl::InvalidArgumentError("out of order: the writer's batch before it is missing"));
+  } else if (batch.expected > log_.next()) {
+    Answer(token, OffsetAhead());
+  } else if (batch.expected && *batch.expected < log_.next()) {
+    Contest(*batch.expected, token);
   } else if (Status room = Room(batch); !room.ok()) {
     Answer(token, room);
   } else {
     if (!log_.waiting()) waiting_since_ = now;
     writers_.Take(batch.header, log_.next());
+    batch.expected.reset();
     log_.Append(std::move(batch), token);
   }
+}
+
+// A conflict is reported only once the rival is committed, because it might never be.
+void SequencerCore::Contest(Offset expected, AppendToken token) {
+  if (expected < log_.committed()) return Answer(token, OffsetTaken());
+  if (contested_.size() >= options_.max_waiting_batches) {
+    return Answer(token, absl::ResourceExhaustedError("too many conditional appends wait"));
+  }
+  contested_.emplace(expected, token);
 }
 
 Status SequencerCore::Room(const Batch& batch) {
@@ -154,6 +168,9 @@ void SequencerCore::Commit(Instant now) {
   for (const BatchLogCore::Waiting& done : log_.Commit(tail)) {
     for (AppendToken token : done.tokens) Answer(token, done.first);
   }
+  while (!contested_.empty() && contested_.begin()->first < log_.committed()) {
+    Answer(contested_.extract(contested_.begin()).mapped(), OffsetTaken());
+  }
 }
 
 void SequencerCore::Pump(Instant now) {
@@ -224,6 +241,7 @@ void SequencerCore::Stop() {
 }
 
 void SequencerCore::AnswerLate() {
+  for (auto [expected, token] : std::exchange(contested_, {})) Answer(token, SealedError());
   for (AppendToken token : std::exchange(late_, {})) Answer(token, SealedError());
 }
 

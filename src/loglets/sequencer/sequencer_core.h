@@ -28,6 +28,7 @@
 #include <utility>
 #include <vector>
 
+#include <map>
 #include "base/round_trip.h"
 #include "base/status.h"
 #include "base/time.h"
@@ -87,6 +88,7 @@ class SequencerCore {
   //   kFailedPrecondition  sealed, and this batch was sent to no server
   //   kUnknown             sealed, and it was sent; or too old for the writers' table
   //   kInvalidArgument     out of order
+  //   kAlreadyExists       another batch is committed at the expected offset
   //   kResourceExhausted   too much waits; kUnavailable: too many writers, a successor is needed
   void Append(Batch batch, AppendToken token, Instant now) {
     Take(std::move(batch), token, now);
@@ -133,6 +135,7 @@ class SequencerCore {
 
  private:
   Status Room(const Batch& batch);
+  void Contest(Offset expected, AppendToken token);
   void Repeat(Offset offset, AppendToken token);
   void OnWord(size_t server, const ServerWord& word, Instant now);
   void Answer(AppendToken token, StatusOr<Offset> result);
@@ -172,6 +175,8 @@ class SequencerCore {
   // Appends that came after the end, or were taken back: answered "sealed, not stored", behind all
   // that was assigned before them.
   std::vector<AppendToken> late_;
+  // Conditional appends whose offset was given to a batch that is not committed yet.
+  std::multimap<Offset, AppendToken> contested_;
 
   std::vector<HandOverToken> hand_overs_;
   std::string proposal_;       // of the first one who asked

@@ -35,17 +35,21 @@ SequencerHost::SequencerHost(HostContext context, std::function<const DeadSegmen
 SequencerHost::~SequencerHost() {
   for (auto& [id, life] : sequencers_) life->End();
   if (!started_) return;
-  for (rpc::Method method : {kAppendMethod, kHandOverMethod, kPrepareMethod, kReachMethod}) {
+  for (rpc::Method method :
+       {kAppendMethod, kAppendAtMethod, kHandOverMethod, kPrepareMethod, kReachMethod}) {
     context_.dispatcher.Unregister(method);
   }
 }
 
 void SequencerHost::Start() {
   started_ = true;
-  context_.dispatcher.Register(kAppendMethod, rpc::Access::kAppend,
-                               [this](rpc::Request in, rpc::Responder respond) {
-                                 Append(std::move(in), std::move(respond));
-                               });
+  for (rpc::Method method : {kAppendMethod, kAppendAtMethod}) {
+    if (method == kAppendAtMethod && context_.peers.identity().protocols.newest < kAppendsAt) break;
+    context_.dispatcher.Register(method, rpc::Access::kAppend,
+                                 [this](rpc::Request in, rpc::Responder respond) {
+                                   Append(std::move(in), std::move(respond));
+                                 });
+  }
   context_.dispatcher.Register(kHandOverMethod, rpc::Access::kNode,
                                [this](rpc::Request in, rpc::Responder respond) {
                                  HandOver(std::move(in), std::move(respond));

@@ -25,6 +25,7 @@ class SequencerLoglet final : public Loglet, public std::enable_shared_from_this
   static Task<void> WarmUp(std::shared_ptr<LogletClient> client);
 
   void Append(Batch batch, AppendDone done) override;
+  bool appends_conditionally() const override { return true; }
   Task<StatusOr<Tail>> CheckTail() override;
   Offset TailHint() override { return client_->known_tail(); }
   Task<void> RefreshTailHint() override;

@@ -280,6 +280,7 @@ rpc::Message Encode(const SequencerRequest& request) {
     rows->reserve(request.batches.size() * on_nodes::kRowBytes);
     payload.pieces.reserve(request.batches.size());
     for (const Batch& batch : request.batches) PutRow(batch, rows, &payload.pieces);
+    out.set_expected(on_nodes::PutExpected(request.batches));
     payload.checked_by_receiver = true;
   }
   return rpc::Message(out.SerializeAsString(), std::move(payload));
@@ -314,6 +315,8 @@ StatusOr<SequencerRequest> DecodeAppend(const std::string& header, const Bytes& 
     VLOG_RETURN_IF_ERROR(verified);
   }
   request->batches = *std::move(batches);
+  Status expected = on_nodes::GetExpected(in.expected(), &request->batches);
+  VLOG_RETURN_IF_ERROR(expected);
   return request;
 }
 
@@ -339,7 +342,8 @@ StatusOr<SequencerAnswer> DecodeSequencerAnswer(const std::string& header) {
 
 StatusOr<rpc::Message> Encode(const AppendAnswer& answer) {
   const std::vector<StatusOr<Offset>>& results = answer.results;
-  if (results.size() == 1) {
+  // A conflict travels in a reply, which has room for the committed tail.
+  if (results.size() == 1 && !absl::IsAlreadyExists(results[0].status())) {
     if (!results[0].ok()) return results[0].status();
     return Encode(SequencerAnswer{*results[0], answer.committed, std::string()});
   }
@@ -362,7 +366,7 @@ StatusOr<AppendAnswer> DecodeAppendAnswer(const std::string& header, size_t batc
   AppendAnswer answer;
   answer.committed = Offset(in.committed());
   answer.results.reserve(batches);
-  if (batches == 1) answer.results.emplace_back(Offset(in.offset()));
+  if (batches == 1 && in.offsets().empty()) answer.results.emplace_back(Offset(in.offset()));
   for (uint64_t offset : in.offsets()) answer.results.emplace_back(Offset(offset));
   if (answer.results.size() != batches) return Malformed("an answer to other batches");
   for (const pb::FailedBatch& failed : in.failed()) {

@@ -35,6 +35,8 @@ inline constexpr rpc::Method kPrepareMethod = rpc::kSequencerBase + 3;
 // Whether this node would do as the sequencer that the parameters name: the header holds them
 // encoded, the answer is empty, or says why not. Leaves nothing behind.
 inline constexpr rpc::Method kReachMethod = rpc::kSequencerBase + 4;
+// An append in which some batch has an expected offset.
+inline constexpr rpc::Method kAppendAtMethod = rpc::kSequencerBase + 5;
 
 using on_nodes::kMaxProposalBytes;
 // Bodies in one answer to a read, whatever the reader asks for; one larger batch goes alone.
@@ -109,7 +111,7 @@ struct AppendAnswer {
   std::vector<StatusOr<Offset>> results;
   Offset committed;  // a hint
 };
-// The error of a single batch is that of the call.
+// The error of a single batch is that of the call, unless it is a conflict.
 StatusOr<rpc::Message> Encode(const AppendAnswer& answer);
 StatusOr<AppendAnswer> DecodeAppendAnswer(const std::string& header, size_t batches);
 

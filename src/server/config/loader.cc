@@ -52,7 +52,8 @@ void ConfigLoader::TakeEnvironment(const std::map<std::string, std::string>& env
   std::vector<std::string> strangers;
   for (const auto& [variable, text] : environment) {
     bool for_clients = variable == "VLOG_DIR" || variable == "VLOG_CLUSTER" ||
-                       variable == "VLOG_CERTS" || variable == "VLOG_AS";
+                       variable == "VLOG_CERTS" || variable == "VLOG_AS" ||
+                       variable == "VLOG_LIBRARY";
     if (variable.rfind("VLOG_", 0) != 0 || for_clients) continue;
     auto row = std::find(names.begin(), names.end(), variable);
     if (row != names.end()) {

@@ -1,0 +1,162 @@
+"""vlog_store.h for ctypes, and the conversion of arguments and results."""
+
+import ctypes
+import functools
+import itertools
+import math
+import operator
+import os
+from array import array
+from collections.abc import Iterable
+from ctypes import POINTER, c_char_p, c_int, c_int64, c_size_t, c_uint32, c_uint64, c_void_p
+from pathlib import Path
+from typing import Any
+
+from ._errors import LibraryNotFound, invalid
+
+Data = bytes | bytearray | memoryview
+
+PENDING = 101
+FOR_EVER = 2**32 - 1
+ANYWHERE = 2**64 - 1
+
+
+class ErrorText(ctypes.Structure):
+    _fields_ = [("code", c_int), ("text", ctypes.c_char * 1020)]
+
+
+class Result(ctypes.Structure):
+    _fields_ = [("lsn", c_uint64), ("next", c_uint64), ("count", c_size_t), ("sizes", POINTER(c_size_t)),
+                ("data", c_void_p), ("size", c_size_t), ("text", c_char_p), ("handle", c_void_p),
+                ("gap", c_int), ("attempt", c_uint32)]
+
+
+class Options(ctypes.Structure):
+    """A struct that begins with its own size."""
+
+    def __init__(self, **members: object) -> None:
+        super().__init__(size=ctypes.sizeof(type(self)), **members)
+
+
+class StoreOptions(Options):
+    _fields_ = [("size", c_size_t), ("certificates", c_char_p), ("client_name", c_char_p),
+                ("segment_bytes", c_uint64), ("timeout_ms", c_uint64)]
+
+
+class MemberOptions(Options):
+    _fields_ = [("size", c_size_t), ("id", c_uint64), ("peers", c_char_p), ("directory", c_char_p),
+                ("http", c_char_p), ("settings", POINTER(c_char_p)), ("flags", c_uint64)]
+
+
+class ConsumerOptions(Options):
+    _fields_ = [("size", c_size_t), ("name", c_char_p), ("to", c_char_p), ("start", c_uint64),
+                ("batch", c_uint32), ("tries", c_uint32), ("lease_ms", c_uint32), ("flags", c_uint32)]
+
+
+class Input(ctypes.Structure):
+    _fields_ = [("data", c_void_p), ("size", c_size_t), ("lsn", c_uint64), ("time_ms", c_int64),
+                ("version", c_uint32)]
+
+
+Callback = ctypes.CFUNCTYPE(c_int, c_void_p, POINTER(Input), c_void_p)
+
+
+class MachineCallbacks(Options):
+    _fields_ = [("size", c_size_t), ("name", c_char_p), ("context", c_void_p), ("apply", Callback),
+                ("save", Callback), ("restore", Callback), ("query", Callback),
+                ("known_version", c_uint64)]
+
+
+# The result and the parameters of each function, a letter each.
+_TYPES: dict[str, Any] = {"v": None, "i": c_int, "u": c_uint32, "l": c_uint64, "z": c_size_t,
+                          "s": c_char_p, "p": c_void_p}
+_FUNCTIONS = """
+    wait:ipupp op_notify:vpi op_free:vp close:ipp buffer_append:ipsz
+    store_open:psp store_connect:psp store_member:ppp store_wait:pp store_close:ppu store_free:vp
+    store_log:ppsu store_list:pp store_delete:pps
+    append_many:ppsszl next_many:pplzu begin_tail:pp begin_trim:ppli begin_reconfigure:ppss
+    writer_open:ppl take_over:ppsz writer_append:ppssz writer_free:vp
+    consumer_open:ppp consumer_next:ppu consumer_ack:ppssz consumer_fail:pps consumer_close:pp
+    consumer_free:vp consumer_list:pp consumer_seek:ppsl consumer_delete:pps
+    lease_open:ppsu lease_acquire:ppu lease_check:pp lease_close:pp lease_free:vp
+    replica_open:ppp replica_propose:ppsz replica_read:ppsz replica_status:pp replica_enable:ppu
+    replica_snapshot:pp replica_close:pp replica_free:vp
+"""
+
+_HOW_TO_GET = """\
+To get libvlog.so.0, do one of these in a checkout of VirtualLog:
+  - run 'tools/build vlog_c' and set VLOG_LIBRARY to the absolute path of build/lib/libvlog.so.0
+  - install the Debian package python3-virtuallog or libvlog-dev (docs/install.md)"""
+
+
+@functools.cache
+def library() -> ctypes.CDLL:
+    """The one that VLOG_LIBRARY names, or else the one beside this file, or else the system's."""
+    beside = Path(__file__).with_name("libvlog.so.0")
+    name = os.environ.get("VLOG_LIBRARY") or (str(beside) if beside.exists() else beside.name)
+    try:
+        loaded = ctypes.CDLL(name)
+    except OSError as error:
+        raise LibraryNotFound(f"{error}\n{_HOW_TO_GET}") from None
+    for entry in _FUNCTIONS.split():
+        short, letters = entry.split(":")
+        function = getattr(loaded, "vlog_" + short, None)
+        if function is None:
+            raise LibraryNotFound(f"{name} is too old: it has no vlog_{short}\n{_HOW_TO_GET}")
+        function.restype = _TYPES[letters[0]]
+        function.argtypes = [_TYPES[letter] for letter in letters[1:]]
+    return loaded
+
+
+def text(value: str, what: str) -> bytes:
+    if not isinstance(value, str):
+        raise TypeError(f"{what} must be a str, not {type(value).__name__}")
+    if "\0" in value:
+        raise invalid(f"{what} contains a NUL character")
+    return os.fsencode(value)
+
+
+def path(value: str | os.PathLike[str], what: str) -> bytes:
+    """Absolute, so that a later os.chdir() changes nothing. An empty path stays empty."""
+    name = os.fspath(value)
+    return text(os.path.abspath(name) if name else name, what)
+
+
+def number(value: int, what: str, least: int = 0, most: int = ANYWHERE - 1) -> int:
+    if isinstance(value, bool) or not hasattr(value, "__index__"):
+        raise TypeError(f"{what} must be an int, not {type(value).__name__}")
+    if not least <= value <= most:
+        raise invalid(f"{what} must be between {least} and {most}, not {value}")
+    return operator.index(value)
+
+
+def millis(seconds: float | None, what: str) -> int:
+    """Rounded up; None and very long times never end."""
+    if seconds is None:
+        return FOR_EVER
+    if not seconds >= 0:
+        raise invalid(f"{what} must be a number of seconds from 0 up, not {seconds}")
+    return math.ceil(min(seconds * 1000, FOR_EVER))
+
+
+def data(value: Data, what: str = "a record") -> bytes:
+    if isinstance(value, (bytes, bytearray, memoryview)):
+        return bytes(value)
+    hint = "; call encode() on it" if isinstance(value, str) else ""
+    raise TypeError(f"{what} must be bytes, not {type(value).__name__}{hint}")
+
+
+def pack(records: Iterable[Data]) -> tuple[bytes, bytes, int]:
+    """The data, sizes and count of a call."""
+    if isinstance(records, (bytes, bytearray, memoryview, str)):
+        raise TypeError(f"expected a list of records, not {type(records).__name__}; write [record]")
+    listed = list(records)
+    if set(map(type, listed)) != {bytes}:
+        listed = [data(each) for each in listed]
+    return b"".join(listed), array("L", map(len, listed)).tobytes(), len(listed)
+
+
+def unpack(result: Result) -> list[bytes]:
+    joined = ctypes.string_at(result.data, result.size)
+    ends = list(itertools.accumulate(result.sizes[:result.count], initial=0))
+    return [joined[begin:end] for begin, end in itertools.pairwise(ends)]

@@ -1,0 +1,228 @@
+"""Logs, and writers that fence each other."""
+
+import ctypes
+import inspect
+import logging
+from collections.abc import Callable, Iterable, Iterator
+from contextlib import suppress
+from typing import Literal, NamedTuple
+
+from . import _errors, _ffi
+from ._consumer import Consumer, ConsumerInfo, Delivery
+from ._ffi import Data
+from ._pending import Pending, Session, handle_of, json_of, lsn_of, nothing
+
+_READ_BYTES = 1 << 20
+_UNTIL_TAIL = 1
+_START_AT = 2
+
+Cursor = int | Literal["tail"]
+
+
+class Record(NamedTuple):
+    lsn: int
+    data: bytes
+
+
+def _records(result: _ffi.Result) -> list[Record]:
+    if result.gap:
+        raise _errors.Gap(result.lsn, result.next, lost=result.gap == 2)
+    return list(map(Record._make, enumerate(_ffi.unpack(result), result.lsn)))
+
+
+def _cursor(value: Cursor) -> int:
+    if not isinstance(value, str):
+        return _ffi.number(value, "a cursor")
+    if value != "tail":
+        raise _errors.invalid(f'a cursor is an LSN or "tail", not {value!r}')
+    return _ffi.ANYWHERE
+
+
+class Writer:
+    """Expects each append right after its last one. After any failure it appends nothing more.
+
+    `token` is the LSN of the take-over, or where the writer began.
+    """
+
+    def __init__(self, session: Session, result: _ffi.Result) -> None:
+        self._session = session
+        self._handle = handle_of(result)
+        self.token = lsn_of(result)
+        session.own(self, "writer_free", self._handle)
+
+    def append(self, data: Data) -> int:
+        """Raises Conflict once anybody else has appended to the log."""
+        return self.append_all([data])
+
+    def append_all(self, records: Iterable[Data]) -> int:
+        return self._session.call(lsn_of, "writer_append", self._handle, *_ffi.pack(records))
+
+    def append_async(self, data: Data) -> Pending[int]:
+        return self.append_all_async([data])
+
+    def append_all_async(self, records: Iterable[Data]) -> Pending[int]:
+        return self._session.begin(lsn_of, "writer_append", self._handle, *_ffi.pack(records))
+
+
+class Log:
+    """A totally ordered, durable sequence of records, whose positions (LSNs) count from 0."""
+
+    def __init__(self, session: Session, handle: int, name: str) -> None:
+        self._session = session
+        self._handle = handle
+        self.name = name
+        session.own(self, "close", handle, None)
+
+    def append(self, data: Data, *, at: int | None = None) -> int:
+        """Returns the LSN when the record is durable. With `at`, see append_all()."""
+        return self.append_all([data], at=at)
+
+    def append_all(self, records: Iterable[Data], *, at: int | None = None) -> int:
+        """Appends all records, up to 1 MiB, at consecutive positions or none; returns the first LSN.
+
+        With `at` it raises Conflict unless the log's tail is there.
+        """
+        self._session.check_may_wait()
+        return self.append_all_async(records, at=at).result()
+
+    def append_async(self, data: Data, *, at: int | None = None) -> Pending[int]:
+        """Starts append(). Appends without `at` keep the order of the calls."""
+        return self.append_all_async([data], at=at)
+
+    def append_all_async(self, records: Iterable[Data], *, at: int | None = None) -> Pending[int]:
+        position = _ffi.ANYWHERE if at is None else _ffi.number(at, "at")
+        return self._session.begin(lsn_of, "append_many", self._handle, *_ffi.pack(records), position)
+
+    def writer(self, at: int) -> Writer:
+        """A writer whose first append expects the tail at `at`."""
+        return self._session.call(lambda result: Writer(self._session, result), "writer_open",
+                                  self._handle, _ffi.number(at, "at"))
+
+    def take_over(self, data: Data) -> Writer:
+        """Appends an ordinary record, which fences all other writers, and returns the next one."""
+        record = _ffi.data(data)
+        return self._session.call(lambda result: Writer(self._session, result), "take_over",
+                                  self._handle, record, len(record))
+
+    def tail(self) -> int:
+        """The first unwritten LSN, above all that was acknowledged before the call."""
+        return self.tail_async().result()
+
+    def tail_async(self) -> Pending[int]:
+        return self._session.begin(lsn_of, "begin_tail", self._handle)
+
+    def read(self, start: int | None = None, end: int | None = None) -> Iterator[Record]:
+        """The records from `start` (the trim point) up to `end` (the tail now). Raises Gap."""
+        tail = self.tail()
+        return self._iterate(start, tail if end is None else min(tail, _ffi.number(end, "end")), 0)
+
+    def follow(self, start: int | None = None, *, timeout: float | None = None) -> Iterator[Record]:
+        """As read(), but waits for new records. Raises Timeout after `timeout` without one."""
+        return self._iterate(start, _ffi.ANYWHERE, timeout)
+
+    def read_async(self, start: int, *, timeout: float | None = None) -> Pending[list[Record]]:
+        """Up to about 1 MiB of records from `start` on, as soon as there is one."""
+        return self._session.begin(_records, "next_many", self._handle, _ffi.number(start, "start"),
+                                   _READ_BYTES, _ffi.millis(timeout, "timeout"))
+
+    def _iterate(self, start: int | None, end: int, timeout: float | None) -> Iterator[Record]:
+        position = 0 if start is None else _ffi.number(start, "start")
+        while position < end:
+            try:
+                records = self.read_async(position, timeout=timeout).result()
+            except _errors.Gap as gap:
+                if start is not None or gap.lost:
+                    raise
+                position = gap.end
+                continue
+            except _errors.NotDone as error:
+                if error.code == _errors.FAILED_PRECONDITION:  # the log is sealed, and all was read
+                    return
+                raise
+            yield from records[:min(len(records), end - position)]
+            start = position = position + len(records)
+
+    def trim(self, to: int, *, force: bool = False) -> int:
+        """Discards the records below `to`, but without `force` none that a consumer still needs.
+
+        Returns the first LSN that is left.
+        """
+        return self._session.call(lsn_of, "begin_trim", self._handle, _ffi.number(to, "to"), force)
+
+    def reconfigure(self, loglet_type: str = "", *, reason: str = "") -> None:
+        """Swaps the log live to "sequencer", "raft" or "paxos", or to a new segment of its type."""
+        self._session.call(nothing, "begin_reconfigure", self._handle,
+                           _ffi.text(loglet_type, "the loglet type"), _ffi.text(reason, "the reason"))
+
+    def consumer(self, name: str, *, to: "Log | str | None" = None, batch: int = 1,
+                 tries: int | None = None, lease: float = 10, start: Cursor | None = None,
+                 until_tail: bool = False) -> Consumer:
+        """Opens the consumer `name`, which is created at `start` (the trim point) if it is new.
+
+        After `tries` failures a record goes to the log LOG.dead.NAME; None retries for ever.
+        """
+        if isinstance(to, Log) and to._session is not self._session:
+            raise _errors.invalid("the output log must belong to the same store")
+        output = to.name if isinstance(to, Log) else to
+        options = _ffi.ConsumerOptions(
+            name=_ffi.text(name, "a consumer's name"), to=_ffi.text(output or "", "the output log"),
+            start=0 if start is None else _cursor(start),
+            batch=_ffi.number(batch, "batch", 1, 1_000_000),
+            tries=0 if tries is None else _ffi.number(tries, "tries", 1, 2**32 - 1),
+            lease_ms=max(1, _ffi.millis(lease, "lease")),
+            flags=(_UNTIL_TAIL if until_tail else 0) | (0 if start is None else _START_AT))
+        handle = self._session.call(handle_of, "consumer_open", self._handle, ctypes.byref(options))
+        return Consumer(self._session, handle)
+
+    def consume(self, name: str, handler: Callable[[Delivery], Iterable[Data] | None], *,
+                to: "Log | str | None" = None, batch: int = 1, tries: int | None = None,
+                lease: float = 10, start: Cursor | None = None, until_tail: bool = False) -> None:
+        """Calls `handler` for each record, until the consumer's end or until the store is closed.
+
+        An exception is logged and counts as a failed try. With `to`, the records that the handler
+        returns are appended there exactly once. The cursor is stored after each `batch` records.
+        """
+        if not callable(handler):
+            raise TypeError("the handler must be a function of one record")
+        with self.consumer(name, to=to, batch=batch, tries=tries, lease=lease, start=start,
+                           until_tail=until_tail) as consumer, suppress(_errors.Closed):
+            while deliveries := consumer.next():
+                _handle(consumer, deliveries, handler, wants_outputs=bool(to))
+
+    def consumers(self) -> list[ConsumerInfo]:
+        listed = self._session.call(json_of, "consumer_list", self._handle)
+        return [ConsumerInfo(*(each[field] for field in ConsumerInfo._fields)) for each in listed]
+
+    def seek_consumer(self, name: str, to: Cursor) -> int:
+        """Sets the cursor and returns it. A running consumer follows."""
+        return self._session.call(lsn_of, "consumer_seek", self._handle,
+                                  _ffi.text(name, "a consumer's name"), _cursor(to))
+
+    def delete_consumer(self, name: str) -> None:
+        self._session.call(nothing, "consumer_delete", self._handle, _ffi.text(name, "a consumer's name"))
+
+
+def _handle(consumer: Consumer, deliveries: list[Delivery],
+            handler: Callable[[Delivery], Iterable[Data] | None], wants_outputs: bool) -> None:
+    """A handler of the wrong shape raises here, because no retry would help."""
+    outputs: list[Data] = []
+    for delivery in deliveries:
+        try:
+            returned = handler(delivery)
+            if inspect.isgenerator(returned):
+                returned = list(returned)
+        except Exception as error:
+            logging.getLogger("virtuallog").warning("%s: try %d failed", delivery.key, delivery.attempt,
+                                                    exc_info=True)
+            consumer.fail(f"{type(error).__name__}: {error}")
+            return
+        if returned is None:
+            continue
+        if type(returned) is not list and (inspect.isawaitable(returned) or inspect.isasyncgen(returned)):
+            raise TypeError("the handler returned an awaitable, which would never run; call "
+                            "asyncio.run() in a plain function")
+        if wants_outputs and isinstance(returned, (bytes, bytearray, memoryview, str)):
+            raise TypeError("the handler must return a list of records; write [record]")
+        if wants_outputs:
+            outputs += returned
+    consumer.ack(outputs)

@@ -1,0 +1,177 @@
+// The operations on consumers and leases.
+#include "c/op.h"
+#include "consume/catalog.h"
+
+struct vlog_consumer : vlog::c::OnLoop {};
+struct vlog_lease : vlog::c::OnLoop {};
+
+namespace vlog::c {
+namespace {
+
+StatusOr<consume::ConsumerOptions> TakeConsumer(const vlog_consumer_options* given) {
+  constexpr size_t kFirst = offsetof(vlog_consumer_options, flags) + sizeof(uint32_t);
+  if (given == nullptr) return Missing("options");
+  StatusOr<vlog_consumer_options> taken = TakeStruct(given, kFirst, "vlog_consumer_options");
+  VLOG_RETURN_IF_ERROR(taken);
+  if ((taken->flags & ~uint32_t{VLOG_UNTIL_TAIL | VLOG_START_AT}) != 0) return UnknownOption();
+  bool starts_at = (taken->flags & VLOG_START_AT) != 0;
+  if (taken->from != 0 && !starts_at) return absl::InvalidArgumentError("from needs VLOG_START_AT");
+  consume::ConsumerOptions options;
+  options.name = TextOr(taken->name);
+  options.to = TextOr(taken->to);
+  if (starts_at) options.from = Lsn(taken->from);
+  if (taken->batch != 0) options.batch = taken->batch;
+  if (taken->lease_ms != 0) options.lease = std::chrono::milliseconds(taken->lease_ms);
+  options.tries = taken->tries;
+  options.until_tail = (taken->flags & VLOG_UNTIL_TAIL) != 0;
+  return options;
+}
+
+Outcome OutcomeOfList(const std::vector<consume::ConsumerInfo>& consumers) {
+  Outcome outcome;
+  outcome.text = ConsumersJson(consumers);
+  return outcome;
+}
+
+}  // namespace
+
+// C linkage makes these the functions of the header, whatever the namespace.
+extern "C" {
+
+vlog_op* vlog_consumer_open(vlog_log* log, const vlog_consumer_options* options) {
+  return Guarded([=]() -> StatusOr<vlog_op*> {
+    if (log == nullptr) return Missing("log");
+    StatusOr<consume::ConsumerOptions> taken = TakeConsumer(options);
+    VLOG_RETURN_IF_ERROR(taken);
+    StoreLoop* loop = log->log->loop().get();
+    auto make = [loop, session = log->log->session(), taken = *taken](const auto&) {
+      return store::OpenConsumer(loop, session->log.name(), taken);
+    };
+    return BeginTask<HandleId>(log->log->loop(), Late::kFailed, make,
+                               [loop](HandleId id) { return KeptAs<vlog_consumer>(loop, id); });
+  });
+}
+
+vlog_op* vlog_consumer_next(vlog_consumer* consumer, uint32_t wait_ms) {
+  return Guarded([=]() -> StatusOr<vlog_op*> {
+    if (consumer == nullptr) return Missing("consumer");
+    StoreLoop* loop = consumer->loop.get();
+    HandleId id = consumer->id;
+    auto make = [=](const blocking::CancelFlag& cancel) {
+      return store::NextDelivery(loop, id, WaitOf(wait_ms), cancel);
+    };
+    auto convert = [loop, id](store::OwnedDelivery delivery) {
+      Outcome outcome = ToOutcome(delivery.first);
+      outcome.next = delivery.first + delivery.records.sizes.size();
+      outcome.records = std::move(delivery.records);
+      outcome.attempt = delivery.attempt;
+      outcome.text = std::move(delivery.key_prefix);
+      outcome.undo = [loop, id] { store::ReturnDelivery(loop, id); };
+      return outcome;
+    };
+    return BeginTask<store::OwnedDelivery>(consumer->loop, Late::kNever, make, convert);
+  });
+}
+
+vlog_op* vlog_consumer_ack(vlog_consumer* consumer, const void* data, const size_t* sizes,
+                           size_t count) {
+  return Guarded([=]() -> StatusOr<vlog_op*> {
+    if (consumer == nullptr) return Missing("consumer");
+    StatusOr<store::Packed> outputs = TakeRecords(data, sizes, count);
+    VLOG_RETURN_IF_ERROR(outputs);
+    return BeginTask(
+        consumer->loop, Late::kUnknown,
+        [loop = consumer->loop.get(), id = consumer->id, outputs = ToStrings(*outputs)]() mutable {
+          return store::AckDelivery(loop, id, std::move(outputs));
+        });
+  });
+}
+
+vlog_op* vlog_consumer_fail(vlog_consumer* consumer, const char* why) {
+  return Guarded([=]() -> StatusOr<vlog_op*> {
+    if (consumer == nullptr) return Missing("consumer");
+    return BeginTask(consumer->loop, Late::kUnknown,
+                     [loop = consumer->loop.get(), id = consumer->id, error = TextOr(why)] {
+                       return store::FailDelivery(loop, id, error);
+                     });
+  });
+}
+
+vlog_op* vlog_consumer_close(vlog_consumer* consumer) { return CloseKept(consumer); }
+
+void vlog_consumer_free(vlog_consumer* consumer) { FreeKept(consumer); }
+
+vlog_op* vlog_consumer_list(vlog_log* log) {
+  return Guarded([=]() -> StatusOr<vlog_op*> {
+    if (log == nullptr) return Missing("log");
+    auto make = [loop = log->log->loop().get(), session = log->log->session()](const auto&) {
+      return consume::ListConsumers(loop->store(), session->log.name());
+    };
+    return BeginTask<std::vector<consume::ConsumerInfo>>(log->log->loop(), Late::kFailed, make,
+                                                         OutcomeOfList);
+  });
+}
+
+vlog_op* vlog_consumer_seek(vlog_log* log, const char* name, uint64_t to) {
+  return Guarded([=]() -> StatusOr<vlog_op*> {
+    if (log == nullptr) return Missing("log");
+    auto make = [loop = log->log->loop().get(), session = log->log->session(),
+                 consumer = TextOr(name), to](const auto&) {
+      return consume::Seek(loop->store(), {session->log.name(), consumer}, Lsn(to));
+    };
+    return BeginTask<Lsn>(log->log->loop(), Late::kUnknown, make, ToOutcome);
+  });
+}
+
+vlog_op* vlog_consumer_delete(vlog_log* log, const char* name) {
+  return Guarded([=]() -> StatusOr<vlog_op*> {
+    if (log == nullptr) return Missing("log");
+    auto make = [loop = log->log->loop().get(), session = log->log->session(),
+                 consumer = TextOr(name)] {
+      return consume::DeleteConsumer(loop->store(), {session->log.name(), consumer});
+    };
+    return BeginTask(log->log->loop(), Late::kUnknown, make);
+  });
+}
+
+vlog_op* vlog_lease_open(vlog_store* store, const char* name, uint32_t lease_ms) {
+  return Guarded([=]() -> StatusOr<vlog_op*> {
+    if (store == nullptr) return Missing("store");
+    if (name == nullptr) return Missing("name");
+    StoreLoop* loop = store->loop.get();
+    Duration length = lease_ms == 0 ? consume::ConsumerOptions().lease : WaitOf(lease_ms);
+    auto make = [loop, lease = std::string(name), length](const auto&) {
+      return store::OpenLease(loop, lease, length);
+    };
+    return BeginTask<HandleId>(store->loop, Late::kFailed, make,
+                               [loop](HandleId id) { return KeptAs<vlog_lease>(loop, id); });
+  });
+}
+
+vlog_op* vlog_lease_acquire(vlog_lease* lease, uint32_t wait_ms) {
+  return Guarded([=]() -> StatusOr<vlog_op*> {
+    if (lease == nullptr) return Missing("lease");
+    auto make = [loop = lease->loop.get(), id = lease->id, wait_ms](const auto& cancel) {
+      return store::AcquireLease(loop, id, WaitOf(wait_ms), cancel);
+    };
+    return BeginTask<Lsn>(lease->loop, Late::kNever, make, ToOutcome);
+  });
+}
+
+vlog_op* vlog_lease_check(vlog_lease* lease) {
+  return Guarded([=]() -> StatusOr<vlog_op*> {
+    if (lease == nullptr) return Missing("lease");
+    auto make = [loop = lease->loop.get(), id = lease->id](const auto&) {
+      return store::CheckLease(loop, id);
+    };
+    return BeginTask<Lsn>(lease->loop, Late::kNever, make, ToOutcome);
+  });
+}
+
+vlog_op* vlog_lease_close(vlog_lease* lease) { return CloseKept(lease); }
+
+void vlog_lease_free(vlog_lease* lease) { FreeKept(lease); }
+
+}  // extern "C"
+
+}  // namespace vlog::c

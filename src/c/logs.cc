@@ -1,0 +1,176 @@
+// The operations on logs and writers.
+#include "c/op.h"
+
+struct vlog_writer : vlog::c::OnLoop {};
+
+namespace vlog::c {
+namespace {
+
+using blocking::LogSession;
+
+struct WriterHandle final : blocking::Handle {
+  explicit WriterHandle(std::unique_ptr<virtuallog::Appender> opened)
+      : appender(std::move(opened)) {}
+  Task<void> Close() override { return appender->Close(); }
+
+  const std::unique_ptr<virtuallog::Appender> appender;
+};
+
+Task<StatusOr<Outcome>> KeepWriter(StoreLoop* loop, virtuallog::Ownership ownership) {
+  StatusOr<HandleId> id =
+      co_await loop->Keep(std::make_shared<WriterHandle>(std::move(ownership.appender)));
+  VLOG_CO_RETURN_IF_ERROR(id);
+  Outcome outcome = KeptAs<vlog_writer>(loop, *id);
+  outcome.lsn = ownership.token;
+  co_return outcome;
+}
+
+Task<StatusOr<Outcome>> TakeOver(StoreLoop* loop, LogSession* session, std::string record) {
+  StatusOr<virtuallog::Ownership> ownership = co_await session->log.TakeOver(std::move(record));
+  VLOG_CO_RETURN_IF_ERROR(ownership);
+  StatusOr<Outcome> kept = co_await KeepWriter(loop, *std::move(ownership));
+  if (!kept.ok()) co_return absl::UnknownError("the store was closed during the take-over");
+  co_return kept;
+}
+
+Outcome AsItIs(Outcome outcome) { return outcome; }
+
+Outcome OutcomeOfRead(const virtuallog::ReadItem& item) {
+  Outcome outcome;
+  if (item.gap) {
+    outcome.lsn = item.gap->begin;
+    outcome.next = item.gap->end;
+    outcome.gap = item.gap->why == virtuallog::Gap::Why::kTrimmed ? VLOG_TRIMMED : VLOG_LOST;
+  }
+  for (const virtuallog::RecordRun& run : item.runs) {
+    outcome.lsn = std::min(outcome.lsn, run.begin);
+    outcome.next = run.end;
+    run.ForEach([&](Lsn, std::string_view record) { outcome.records.Add(record); });
+  }
+  return outcome;
+}
+
+Instant DeadlineOf(StoreLoop* loop) {
+  return loop->scheduler().Now() + loop->patience().value_or(Duration::max());
+}
+
+// The appender keeps the timeout itself, because a writer must stop after it.
+void AppendTo(virtuallog::Appender& appender, StoreLoop* loop, const store::Packed& records,
+              const std::shared_ptr<OpState>& state) {
+  auto done = [state](const StatusOr<Lsn>& lsn) {
+    if (!lsn.ok()) return state->Finish(lsn.status());
+    state->Finish(ToOutcome(*lsn));
+  };
+  appender.AppendAll(records.Views(), std::move(done), DeadlineOf(loop));
+}
+
+// `call(SharedLog&)` returns a Task<StatusOr<Lsn>>.
+template <typename Call>
+vlog_op* BeginForLsn(vlog_log* log, Late late, Call call) {
+  return Guarded([&]() -> StatusOr<vlog_op*> {
+    if (log == nullptr) return Missing("log");
+    auto make = [session = log->log->session(), call](const auto&) { return call(session->log); };
+    return BeginTask<Lsn>(log->log->loop(), late, make, ToOutcome);
+  });
+}
+
+}  // namespace
+
+// C linkage makes these the functions of the header, whatever the namespace.
+extern "C" {
+
+vlog_op* vlog_append_many(vlog_log* log, const void* data, const size_t* sizes, size_t count,
+                          uint64_t at) {
+  return Guarded([=]() -> StatusOr<vlog_op*> {
+    if (log == nullptr) return Missing("log");
+    StatusOr<store::Packed> records = TakeRecords(data, sizes, count);
+    VLOG_RETURN_IF_ERROR(records);
+    StoreLoop* loop = log->log->loop().get();
+    LogSession* session = log->log->session();
+    if (at == VLOG_ANYWHERE) {
+      return BeginOp(log->log->loop(), Late::kNever,
+                     [loop, session, records = *std::move(records)](const auto& state) {
+                       AppendTo(*session->appender, loop, records, state);
+                     });
+    }
+    auto make = [loop, session, at, records = ToStrings(*records)](const auto&) mutable {
+      return session->log.AppendAt(Lsn(at), std::move(records), DeadlineOf(loop));
+    };
+    return BeginTask<Lsn>(log->log->loop(), Late::kNever, std::move(make), ToOutcome);
+  });
+}
+
+vlog_op* vlog_next_many(vlog_log* log, uint64_t from, size_t max_bytes, uint32_t wait_ms) {
+  return Guarded([=]() -> StatusOr<vlog_op*> {
+    if (log == nullptr) return Missing("log");
+    auto make = [=, session = log->log->session()](const blocking::CancelFlag& cancel) {
+      return session->Read(Lsn(from), max_bytes, WaitOf(wait_ms), cancel);
+    };
+    Late late = wait_ms == 0 ? Late::kFailed : Late::kNever;
+    return BeginTask<virtuallog::ReadItem>(log->log->loop(), late, make, OutcomeOfRead);
+  });
+}
+
+vlog_op* vlog_begin_tail(vlog_log* log) {
+  return BeginForLsn(log, Late::kFailed,
+                     [](virtuallog::SharedLog& open) { return open.CheckTail(); });
+}
+
+vlog_op* vlog_begin_trim(vlog_log* log, uint64_t to, int force) {
+  return BeginForLsn(log, Late::kUnknown, [=](virtuallog::SharedLog& open) {
+    return force != 0 ? open.ForceTrim(Lsn(to)) : open.Trim(Lsn(to));
+  });
+}
+
+vlog_op* vlog_begin_reconfigure(vlog_log* log, const char* kind, const char* reason) {
+  return Guarded([=]() -> StatusOr<vlog_op*> {
+    if (log == nullptr) return Missing("log");
+    return BeginTask(log->log->loop(), Late::kUnknown,
+                     [session = log->log->session(), to = TextOr(kind), why = TextOr(reason)] {
+                       return session->log.Reconfigure(to, why);
+                     });
+  });
+}
+
+vlog_op* vlog_writer_open(vlog_log* log, uint64_t at) {
+  return Guarded([=]() -> StatusOr<vlog_op*> {
+    if (log == nullptr) return Missing("log");
+    auto make = [at, loop = log->log->loop().get(), session = log->log->session()](const auto&) {
+      return KeepWriter(loop, {Lsn(at), session->log.NewAppenderAt(Lsn(at))});
+    };
+    return BeginTask<Outcome>(log->log->loop(), Late::kNever, make, AsItIs);
+  });
+}
+
+vlog_op* vlog_take_over(vlog_log* log, const void* data, size_t size) {
+  return Guarded([=]() -> StatusOr<vlog_op*> {
+    if (log == nullptr) return Missing("log");
+    StatusOr<std::string> record = TakeBytes(data, size);
+    VLOG_RETURN_IF_ERROR(record);
+    auto make = [loop = log->log->loop().get(), session = log->log->session(),
+                 record = *std::move(record)](const auto&) {
+      return TakeOver(loop, session, record);
+    };
+    return BeginTask<Outcome>(log->log->loop(), Late::kUnknown, std::move(make), AsItIs);
+  });
+}
+
+vlog_op* vlog_writer_append(vlog_writer* writer, const void* data, const size_t* sizes,
+                            size_t count) {
+  return Guarded([=]() -> StatusOr<vlog_op*> {
+    if (writer == nullptr) return Missing("writer");
+    StatusOr<store::Packed> records = TakeRecords(data, sizes, count);
+    VLOG_RETURN_IF_ERROR(records);
+    return BeginOp(writer->loop, Late::kNever,
+                   [loop = writer->loop.get(), id = writer->id,
+                    records = *std::move(records)](const auto& state) {
+                     AppendTo(*loop->Find<WriterHandle>(id)->appender, loop, records, state);
+                   });
+  });
+}
+
+void vlog_writer_free(vlog_writer* writer) { FreeKept(writer); }
+
+}  // extern "C"
+
+}  // namespace vlog::c

@@ -1,0 +1,155 @@
+// The operations of vlog_store.h, and how a function of it starts one.
+#ifndef VLOG_C_OP_H_
+#define VLOG_C_OP_H_
+
+#include <functional>
+#include <memory>
+#include <string>
+
+#include "blocking/store_loop.h"
+#include "c/calls.h"
+#include "c/vlog_store.h"
+#include "env/real/completion.h"
+#include "store/handles.h"
+
+namespace vlog::c {
+
+using blocking::HandleId;
+using blocking::StoreLoop;
+using Late = StoreLoop::Late;
+
+// What the C handles of things on a loop hold.
+struct OnLoop {
+  std::shared_ptr<StoreLoop> loop;
+  HandleId id = 0;
+};
+
+// What becomes a vlog_result.
+struct Outcome {
+  Lsn lsn = kMaxLsn;
+  Lsn next;
+  int gap = 0;
+  uint32_t attempt = 0;
+  store::Packed records;
+  std::string text;
+  // Makes the C handle, on the caller's thread.
+  std::function<void*(std::shared_ptr<StoreLoop>)> make_handle;
+  // Runs on the loop if the caller never sees this outcome.
+  std::function<void()> undo;
+};
+
+// Shared by the caller and the loop.
+class OpState {
+ public:
+  // On the loop. Only the first outcome counts.
+  void Finish(StatusOr<Outcome> outcome);
+  // On the loop, after the flag was set: the caller will not look at it.
+  void Undo();
+
+  const blocking::CancelFlag abandoned = std::make_shared<std::atomic<bool>>(false);
+  std::function<void()> on_finish;  // on the loop
+  env::Completion completion;
+  StatusOr<Outcome> outcome;  // the caller's after the completion, except `undo`
+
+ private:
+  bool finished_ = false;
+};
+
+inline Outcome ToOutcome(Lsn lsn) {
+  Outcome outcome;
+  outcome.lsn = lsn;
+  return outcome;
+}
+
+// Closes a handle that the loop keeps, without waiting.
+void ReleaseSoon(StoreLoop* loop, HandleId id);
+// Such a handle as a new `CHandle`.
+template <typename CHandle>
+Outcome KeptAs(StoreLoop* loop, HandleId id) {
+  Outcome outcome;
+  outcome.make_handle = [id](std::shared_ptr<StoreLoop> shared) {
+    return new CHandle{{std::move(shared), id}};
+  };
+  outcome.undo = [loop, id] { ReleaseSoon(loop, id); };
+  return outcome;
+}
+
+// Starts an operation on the loop; it ends by calling Finish() on the state.
+using Starter = absl::AnyInvocable<void(const std::shared_ptr<OpState>&)>;
+vlog_op* BeginOp(std::shared_ptr<StoreLoop> loop, Late late, Starter start);
+// An operation that has no part on the loop yet. `interrupts`: freeing it early interrupts the
+// loop.
+vlog_op* NewOp(std::shared_ptr<StoreLoop> loop, const std::shared_ptr<OpState>& state,
+               bool interrupts);
+vlog_op* FailedOp(Status why);
+
+// Runs the task that `make(cancel)` returns, whose value `convert` turns into the outcome.
+template <typename T, typename Make, typename Convert>
+vlog_op* BeginTask(const std::shared_ptr<StoreLoop>& shared, Late late, Make make,
+                   Convert convert) {
+  return BeginOp(shared, late,
+                 [loop = shared.get(), make = std::move(make),
+                  convert](const std::shared_ptr<OpState>& state) mutable {
+                   loop->Spawn<StatusOr<T>>(make(state->abandoned),
+                                            [state, convert](StatusOr<T> value) {
+                                              if (!value.ok()) return state->Finish(value.status());
+                                              state->Finish(convert(*std::move(value)));
+                                            });
+                 });
+}
+
+// The same for a Task<Status> that `make()` returns.
+template <typename Make>
+vlog_op* BeginTask(const std::shared_ptr<StoreLoop>& shared, Late late, Make make) {
+  return BeginOp(
+      shared, late,
+      [loop = shared.get(), make = std::move(make)](const std::shared_ptr<OpState>& state) mutable {
+        loop->Spawn<Status>(make(), [state](const Status& status) {
+          if (!status.ok()) return state->Finish(status);
+          state->Finish(Outcome());
+        });
+      });
+}
+
+// Runs `begin()`, which returns a StatusOr<vlog_op*>. Null only if there is no memory for an error.
+template <typename Begin>
+vlog_op* Guarded(Begin begin) noexcept {
+  vlog_op* op = nullptr;
+  vlog_error error;
+  int code = Run(&error, [&] {
+    StatusOr<vlog_op*> begun = begin();
+    op = begun.ok() ? *begun : FailedOp(begun.status());
+    return absl::OkStatus();
+  });
+  if (code == VLOG_OK) return op;
+  Run(nullptr, [&] {
+    op = FailedOp(Status(static_cast<absl::StatusCode>(code), error.text));
+    return absl::OkStatus();
+  });
+  return op;
+}
+
+// The _close and _free of a handle, which may be null.
+vlog_op* CloseKept(const OnLoop* handle);
+template <typename CHandle>
+void FreeKept(CHandle* handle) noexcept {
+  std::unique_ptr<CHandle> owned(handle);
+  Run(nullptr, [handle] {
+    if (handle != nullptr) ReleaseSoon(handle->loop.get(), handle->id);
+    return absl::OkStatus();
+  });
+}
+
+inline std::string TextOr(const char* text) { return text == nullptr ? "" : text; }
+Duration WaitOf(uint32_t wait_ms);
+StatusOr<std::string> TakeBytes(const void* data, size_t size);
+StatusOr<store::Packed> TakeRecords(const void* data, const size_t* sizes, size_t count);
+std::vector<std::string> ToStrings(const store::Packed& records);
+
+}  // namespace vlog::c
+
+struct vlog_store {
+  std::shared_ptr<vlog::blocking::StoreLoop> loop;
+};
+
+#endif  // VLOG_C_OP_H_

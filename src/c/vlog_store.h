@@ -1,0 +1,218 @@
+/* The rest of the C interface: stores with several logs, batches, conditional appends, consumers,
+ * leases, state machines, and a node inside the program. vlog.h has the rules for errors and forks.
+ *
+ * Every call here that can wait is asynchronous. It copies its arguments and returns a vlog_op at
+ * once, which also carries the errors of wrong arguments. Any thread may use any handle.
+ *
+ *   vlog_store* store = vlog_take(vlog_store_open("data", NULL), &error);
+ *   vlog_log* log = vlog_take(vlog_store_log(store, "seats", 0), &error);
+ *   code = vlog_finish(vlog_append_many(log, "12Apaid", (size_t[]){3, 4}, 2, tail), &lsn, &error);
+ *
+ * "Result:" names the members of vlog_result that a call sets. Handles may be freed in any order.
+ * Once a store is closed, calls on its handles end with VLOG_CANCELLED.
+ */
+#ifndef VLOG_C_VLOG_STORE_H_
+#define VLOG_C_VLOG_STORE_H_
+
+#include <vlog.h>
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+typedef struct vlog_op vlog_op;
+typedef struct vlog_store vlog_store;
+typedef struct vlog_writer vlog_writer;
+typedef struct vlog_consumer vlog_consumer;
+typedef struct vlog_lease vlog_lease;
+typedef struct vlog_replica vlog_replica;
+typedef struct vlog_buffer vlog_buffer;
+
+#define VLOG_ANYWHERE UINT64_MAX /* no position */
+
+/* ---- Operations ----------------------------------------------------------------------- */
+
+typedef struct vlog_result {
+  uint64_t lsn;        /* after a conflict (VLOG_ABORTED) the log's tail; else VLOG_ANYWHERE */
+  uint64_t next;       /* where to read on */
+  size_t count;        /* of records, which lie one after the other in `data` */
+  const size_t* sizes; /* of each record */
+  const void* data;
+  size_t size;
+  const char* text;
+  void* handle; /* the caller's from the first vlog_wait that returns VLOG_OK */
+  int gap;      /* 0, VLOG_TRIMMED or VLOG_LOST: [lsn, next) cannot be read */
+  uint32_t attempt;
+} vlog_result;
+
+/* The operation's code, or VLOG_PENDING if it has not ended after `wait_ms` (or VLOG_FOR_EVER).
+ * `result`, which may be NULL, stays valid until the operation is freed. One thread at a time. */
+int vlog_wait(vlog_op* op, uint32_t wait_ms, const vlog_result** result, vlog_error* error);
+/* When it ends, 8 bytes are written to `fd`, a non-blocking eventfd or pipe that operations may
+ * share. Nothing is written once the operation is freed. */
+void vlog_op_notify(vlog_op* op, int fd);
+/* Also before it has ended: a write goes on, a wait ends, an unseen handle is closed and an unseen
+ * delivery returned. Only after the opening or closing of a store does this wait, for the disk. */
+void vlog_op_free(vlog_op* op);
+/* Both wait to the end and free the operation. They give the result's lsn, and its handle or NULL.
+ */
+int vlog_finish(vlog_op* op, uint64_t* lsn, vlog_error* error);
+void* vlog_take(vlog_op* op, vlog_error* error);
+
+/* ---- Stores --------------------------------------------------------------------------- */
+
+/* All option structs begin as `{.size = sizeof options}`; zero is the default of each member. */
+typedef struct vlog_store_options {
+  size_t size;
+  const char* certificates; /* a folder. NULL: $VLOG_CERTS, but none for a member. "": none */
+  const char* client_name;  /* which certificate in it; NULL: $VLOG_AS, or the only client's */
+  uint64_t segment_bytes;   /* as in vlog_options */
+  uint64_t timeout_ms;      /* as in vlog_options, for all operations without a wait_ms */
+} vlog_store_options;
+
+enum { VLOG_INIT = 1, VLOG_REPLACE_DISK = 2 };
+
+/* As vlog::MemberOptions. */
+typedef struct vlog_member_options {
+  size_t size;
+  uint64_t id;
+  const char* peers;
+  const char* directory;
+  const char* http;
+  const char* const* settings; /* name, value, name, value, ..., NULL */
+  uint64_t flags;              /* VLOG_INIT or VLOG_REPLACE_DISK */
+} vlog_member_options;
+
+/* Result: handle, a vlog_store. `options` may be NULL. */
+vlog_op* vlog_store_open(const char* directory, const vlog_store_options* options);
+vlog_op* vlog_store_connect(const char* nodes, const vlog_store_options* options);
+vlog_op* vlog_store_member(const vlog_member_options* member, const vlog_store_options* options);
+/* Ends with the error of a member's node, or with VLOG_OK when the store is closed. */
+vlog_op* vlog_store_wait(vlog_store* store);
+/* Closes replicas, releases leases, and waits up to `wait_ms` for the calls in flight. */
+vlog_op* vlog_store_close(vlog_store* store, uint32_t wait_ms);
+/* Closes it if that was not done, and waits for that. */
+void vlog_store_free(vlog_store* store);
+
+/* Result: handle, a vlog_log for the functions of both headers; vlog_close frees it and does not
+ * wait. Creates a missing log, unless `flags` has VLOG_MUST_EXIST. */
+vlog_op* vlog_store_log(vlog_store* store, const char* name, uint32_t flags);
+/* Result: count, sizes and data, the names. */
+vlog_op* vlog_store_list(vlog_store* store);
+vlog_op* vlog_store_delete(vlog_store* store, const char* name);
+
+/* ---- Logs ----------------------------------------------------------------------------- */
+
+/* Appends `count` records, which lie one after the other in `data`, at consecutive positions or not
+ * at all; up to 1 MiB with 4 bytes for each. `at`: the tail that the log must have, or
+ * VLOG_ANYWHERE, with which appends keep the order of the calls. Result: lsn, of the first. */
+vlog_op* vlog_append_many(vlog_log* log, const void* data, const size_t* sizes, size_t count,
+                          uint64_t at);
+/* About `max_bytes` of records from `from` on, or a gap. VLOG_DEADLINE_EXCEEDED: there were none
+ * within `wait_ms`. VLOG_FAILED_PRECONDITION: the log has ended. Result: lsn, next, and the records
+ * or gap. */
+vlog_op* vlog_next_many(vlog_log* log, uint64_t from, size_t max_bytes, uint32_t wait_ms);
+/* As vlog_tail, vlog_trim and vlog_reconfigure. Result: lsn. `force` ignores consumers. */
+vlog_op* vlog_begin_tail(vlog_log* log);
+vlog_op* vlog_begin_trim(vlog_log* log, uint64_t to, int force);
+vlog_op* vlog_begin_reconfigure(vlog_log* log, const char* kind, const char* reason);
+
+/* A writer expects each append right after its last, and pipelines them. After any failure it
+ * appends nothing more. Result: handle, a vlog_writer whose first append expects the tail `at`. */
+vlog_op* vlog_writer_open(vlog_log* log, uint64_t at);
+/* Appends one ordinary record, which fences other writers. Result: lsn, the fencing token, and
+ * handle, a vlog_writer after it. */
+vlog_op* vlog_take_over(vlog_log* log, const void* data, size_t size);
+vlog_op* vlog_writer_append(vlog_writer* writer, const void* data, const size_t* sizes,
+                            size_t count);
+/* Its appends in flight go on. */
+void vlog_writer_free(vlog_writer* writer);
+
+/* ---- Consumers and leases ------------------------------------------------------------- */
+
+enum { VLOG_UNTIL_TAIL = 1, VLOG_START_AT = 2 };
+
+/* As vlog::consume::ConsumerOptions. */
+typedef struct vlog_consumer_options {
+  size_t size;
+  const char* name;
+  const char* to;
+  uint64_t from; /* with VLOG_START_AT: where a new consumer starts; VLOG_ANYWHERE: at the tail */
+  uint32_t batch;
+  uint32_t tries;
+  uint32_t lease_ms;
+  uint32_t flags;
+} vlog_consumer_options;
+
+/* Result: handle, a vlog_consumer. */
+vlog_op* vlog_consumer_open(vlog_log* log, const vlog_consumer_options* options);
+/* Result: lsn, the records, attempt, and text, which with a record's LSN after it is its
+ * idempotency key. No records: it has reached its end. VLOG_DEADLINE_EXCEEDED: nothing within
+ * `wait_ms`. */
+vlog_op* vlog_consumer_next(vlog_consumer* consumer, uint32_t wait_ms);
+/* One of these two answers each delivery; the records of an ack are its outputs. VLOG_ABORTED: the
+ * delivery may come again; go on. */
+vlog_op* vlog_consumer_ack(vlog_consumer* consumer, const void* data, const size_t* sizes,
+                           size_t count);
+vlog_op* vlog_consumer_fail(vlog_consumer* consumer, const char* why);
+/* Each _free closes in the background; the _close before it lets the caller wait for that. */
+vlog_op* vlog_consumer_close(vlog_consumer* consumer);
+void vlog_consumer_free(vlog_consumer* consumer);
+/* Result: text, a JSON array of the log's consumers. */
+vlog_op* vlog_consumer_list(vlog_log* log);
+vlog_op* vlog_consumer_seek(vlog_log* log, const char* name, uint64_t to);
+vlog_op* vlog_consumer_delete(vlog_log* log, const char* name);
+
+/* Result: handle, a vlog_lease. `lease_ms`: 0 is ten seconds. */
+vlog_op* vlog_lease_open(vlog_store* store, const char* name, uint32_t lease_ms);
+/* Result: lsn, the fencing token. VLOG_DEADLINE_EXCEEDED: another process still holds it. */
+vlog_op* vlog_lease_acquire(vlog_lease* lease, uint32_t wait_ms);
+/* The same result, without the network. VLOG_ABORTED: it is not held. */
+vlog_op* vlog_lease_check(vlog_lease* lease);
+vlog_op* vlog_lease_close(vlog_lease* lease);
+void vlog_lease_free(vlog_lease* lease);
+
+/* ---- State machines ------------------------------------------------------------------- */
+
+typedef struct vlog_input {
+  const void* data; /* a command, a snapshot or a query; valid during the callback */
+  size_t size;
+  uint64_t lsn;     /* of a command */
+  int64_t time_ms;  /* the log's clock at a command, since 1970 */
+  uint32_t version; /* of the rules in force */
+} vlog_input;
+
+/* Returns 0 with its result in `output`, or another number with an error message there. */
+typedef int (*vlog_callback)(void* context, const vlog_input* input, vlog_buffer* output);
+int vlog_buffer_append(vlog_buffer* buffer, const void* data, size_t size);
+
+/* The callbacks run one at a time on a thread of the replica's own, until the replica or its store
+ * is closed, and must not wait for that store. An error of `apply` halts the replica. */
+typedef struct vlog_machine {
+  size_t size;
+  const char* name; /* a log belongs to one name */
+  void* context;
+  vlog_callback apply;
+  vlog_callback save;
+  vlog_callback restore;
+  vlog_callback query;    /* changes nothing; may be NULL */
+  uint64_t known_version; /* the highest that the program knows */
+} vlog_machine;
+
+/* Ends when the machine, which is empty before, has caught up. Result: handle, a vlog_replica. */
+vlog_op* vlog_replica_open(vlog_log* log, const vlog_machine* machine);
+/* Result: data and size, from `apply`, and from `query` on a state that is up to date. */
+vlog_op* vlog_replica_propose(vlog_replica* replica, const void* command, size_t size);
+vlog_op* vlog_replica_read(vlog_replica* replica, const void* query, size_t size);
+/* Result: text, a JSON object. */
+vlog_op* vlog_replica_status(vlog_replica* replica);
+vlog_op* vlog_replica_enable(vlog_replica* replica, uint32_t version);
+vlog_op* vlog_replica_snapshot(vlog_replica* replica);
+vlog_op* vlog_replica_close(vlog_replica* replica);
+void vlog_replica_free(vlog_replica* replica);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* VLOG_C_VLOG_STORE_H_ */

@@ -1,0 +1,15 @@
+#include "client/open_store.h"
+
+#include "blocking/store_loop.h"
+#include "client/home.h"
+
+namespace vlog::client {
+
+StatusOr<std::unique_ptr<Store>> OpenStore(const std::string& nodes, BlockingOptions options) {
+  auto loop = std::make_shared<blocking::StoreLoop>(NewHome(nodes, options), options.patience);
+  StatusOr<blocking::LogSession*> opened = loop->Open(std::nullopt);
+  VLOG_RETURN_IF_ERROR(opened);
+  return std::make_unique<Store>(std::move(loop));
+}
+
+}  // namespace vlog::client

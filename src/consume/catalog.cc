@@ -1,0 +1,237 @@
+#include "consume/catalog.h"
+
+#include <algorithm>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/str_cat.h"
+#include "base/json_text.h"
+#include "base/user_text.h"
+#include "consume/lease.h"
+
+namespace vlog::consume {
+namespace {
+
+using virtuallog::ConsumerName;
+using virtuallog::LastState;
+using virtuallog::LogStore;
+using virtuallog::SharedLog;
+
+constexpr size_t kMostLogNameBytes = 100;
+constexpr size_t kMostBatch = 1'000'000;
+constexpr Duration kCatalogTimeout = std::chrono::seconds(10);
+
+Status CheckName(const ConsumerName& name) {
+  auto allowed = [](char c) { return absl::ascii_isalnum(c) || c == '_' || c == '-'; };
+  if (name.name.empty() || !std::all_of(name.name.begin(), name.name.end(), allowed)) {
+    return absl::InvalidArgumentError("'" + Printable(name.name.substr(0, kMostLogNameBytes)) +
+                                      "' cannot name a consumer; use letters, digits, '_' or '-'");
+  }
+  if (StateLogOf(name).size() <= kMostLogNameBytes) return absl::OkStatus();
+  return absl::InvalidArgumentError(
+      "the names of a log and its consumer may have 90 characters together; use a shorter one");
+}
+
+Status CheckOptions(const ConsumerName& name, const ConsumerOptions& options) {
+  Status valid = CheckName(name);
+  if (valid.ok()) valid = CheckLease(options.lease);
+  VLOG_RETURN_IF_ERROR(valid);
+  if (options.batch == 0 || options.batch > kMostBatch) {
+    return absl::InvalidArgumentError("a batch has 1 to 1,000,000 records");
+  }
+  if (options.to == name.source || options.to == DeadLetterLogOf(name) ||
+      virtuallog::ParseConsumerLog(options.to)) {
+    return absl::InvalidArgumentError("the outputs need a log of their own, not '" + options.to +
+                                      "'");
+  }
+  return absl::OkStatus();
+}
+
+Status NoConsumer(const ConsumerName& name) {
+  return absl::NotFoundError("the log '" + name.source + "' has no consumer '" + name.name + "'");
+}
+
+// `wanted` as a cursor of the log.
+Task<StatusOr<Lsn>> ResolveCursor(SharedLog* source, std::optional<Lsn> wanted) {
+  StatusOr<Lsn> first = co_await source->TrimPoint();
+  if (!first.ok() || !wanted) co_return first;
+  StatusOr<Lsn> tail = co_await source->CheckTail();
+  if (!tail.ok() || wanted == kMaxLsn) co_return tail;
+  if (*wanted >= *first && *wanted <= *tail) co_return *wanted;
+  co_return absl::InvalidArgumentError(
+      absl::StrCat("the cursor must be between the trim point of '", source->name(), "', ",
+                   first->value(), ", and its tail, ", tail->value()));
+}
+
+// The state is missing if the log is.
+Task<StatusOr<LastState>> ReadIfThere(LogStore* store, std::string log) {
+  StatusOr<SharedLog*> opened = co_await store->OpenLog(std::move(log), /*create=*/false);
+  if (absl::IsNotFound(opened.status())) co_return LastState();
+  VLOG_CO_RETURN_IF_ERROR(opened);
+  StatusOr<LastState> last = co_await virtuallog::ReadLastState(**opened);
+  if (absl::IsNotFound(last.status())) co_return LastState();
+  co_return last;
+}
+
+// False: somebody else wrote first.
+Task<StatusOr<bool>> WriteState(SharedLog* log, LastState last) {
+  last.state->written = log->env().WallNow();
+  std::vector<std::string> record(1, EncodeState(*last.state));
+  Instant deadline = log->env().scheduler().Now() + kCatalogTimeout;
+  StatusOr<Lsn> written = co_await log->AppendAt(last.tail, std::move(record), deadline);
+  if (virtuallog::TailOfConflict(written.status())) co_return false;
+  VLOG_CO_RETURN_IF_ERROR(written);
+  co_return true;
+}
+
+}  // namespace
+
+std::string ConsumersJson(const std::vector<ConsumerInfo>& consumers) {
+  JsonArray array;
+  for (const ConsumerInfo& info : consumers) {
+    JsonObject json;
+    json.Text("log", info.name.source).Text("name", info.name.name);
+    json.Number("cursor", info.cursor.value()).Number("lag", info.lag);
+    json.Text("holder", info.holder).Bool("holder_silent", info.holder_silent);
+    json.Number("tries", info.tries).Text("last_error", info.last_error).Text("to", info.output);
+    array.Raw(json.Text("problem", Message(info.problem)).Finish());
+  }
+  return array.Finish();
+}
+
+Status CheckSource(const virtuallog::ConsumerState& state, const SharedLog& source) {
+  if (state.source_born == source.known_chain()->born()) return absl::OkStatus();
+  return absl::FailedPreconditionError("the log '" + source.name() +
+                                       "' was deleted and created again, so the cursor is of "
+                                       "another log; seek or delete the consumer");
+}
+
+Task<StatusOr<SharedLog*>> OpenOrCreate(LogStore& store, SharedLog* source,
+                                        ConsumerOptions options) {
+  ConsumerName name{source->name(), options.name};
+  Status valid = CheckOptions(name, options);
+  VLOG_CO_RETURN_IF_ERROR(valid);
+  for (;;) {
+    StatusOr<LastState> last = co_await ReadIfThere(&store, StateLogOf(name));
+    VLOG_CO_RETURN_IF_ERROR(last);
+    if (last->state && last->state->output != options.to) {
+      std::string was = last->state->output;
+      co_return absl::InvalidArgumentError(
+          absl::StrCat("the consumer '", name.name, "' was created ",
+                       was.empty() ? "without an output log" : "with the output log '" + was + "'",
+                       "; use it that way, choose another name, or delete it"));
+    }
+    if (last->state) co_return co_await store.OpenLog(StateLogOf(name), /*create=*/false);
+    if (last->tail > Lsn()) {
+      co_return absl::FailedPreconditionError("the log '" + StateLogOf(name) +
+                                              "' holds other records, or was trimmed; delete it or "
+                                              "choose another name for the consumer");
+    }
+    StatusOr<Lsn> cursor = co_await ResolveCursor(source, options.from);
+    VLOG_CO_RETURN_IF_ERROR(cursor);
+    StatusOr<SharedLog*> log = source;
+    if (!options.to.empty()) log = co_await store.OpenLog(options.to, /*create=*/true);
+    if (log.ok()) log = co_await store.OpenLog(StateLogOf(name), /*create=*/true);
+    VLOG_CO_RETURN_IF_ERROR(log);
+    virtuallog::ConsumerState& state = last->state.emplace();
+    state.source_born = source->known_chain()->born();
+    state.cursor = *cursor;
+    state.output = options.to;
+    StatusOr<bool> written = co_await WriteState(*log, *std::move(last));
+    VLOG_CO_RETURN_IF_ERROR(written);
+  }
+}
+
+Task<ConsumerInfo> Inspect(ConsumerName name, SharedLog* state_log, StatusOr<SharedLog*> source) {
+  ConsumerInfo info;
+  info.name = std::move(name);
+  StatusOr<LastState> last = co_await virtuallog::ReadLastState(*state_log);
+  if (!last.ok() || !last->state) {
+    info.problem = last.ok() ? NoConsumer(info.name) : last.status();
+    co_return info;
+  }
+  const virtuallog::ConsumerState& state = *last->state;
+  info.cursor = state.cursor;
+  info.tries = state.tries;
+  info.last_error = state.last_error;
+  info.output = state.output;
+  if (state.holder_id != 0) {
+    info.holder = state.holder;
+    int64_t age = state_log->env().WallNow().unix_millis - state.written.unix_millis;
+    info.holder_silent = age > state.lease / std::chrono::milliseconds(1);
+  }
+  StatusOr<Lsn> tail;
+  if (source.ok()) tail = co_await (*source)->CheckTail();
+  if (!source.ok()) tail = source.status();
+  info.problem = tail.ok() ? CheckSource(state, **source) : tail.status();
+  if (absl::IsNotFound(info.problem)) {
+    info.problem = absl::FailedPreconditionError(Message(info.problem));
+  }
+  if (info.problem.ok() && *tail > state.cursor) info.lag = *tail - state.cursor;
+  co_return info;
+}
+
+Task<ConsumerInfo> Describe(LogStore& store, ConsumerName name) {
+  StatusOr<SharedLog*> state_log = co_await store.OpenLog(StateLogOf(name), /*create=*/false);
+  StatusOr<SharedLog*> source = co_await store.OpenLog(name.source, /*create=*/false);
+  if (state_log.ok()) co_return co_await Inspect(std::move(name), *state_log, source);
+  ConsumerInfo info;
+  info.name = std::move(name);
+  info.problem = state_log.status();
+  co_return info;
+}
+
+Task<StatusOr<std::vector<ConsumerInfo>>> ListConsumers(LogStore& store, std::string log) {
+  StatusOr<std::vector<std::string>> logs = co_await store.Logs();
+  VLOG_CO_RETURN_IF_ERROR(logs);
+  std::vector<ConsumerInfo> all;
+  for (const std::string& each : *logs) {
+    std::optional<ConsumerName> name = virtuallog::ParseConsumerLog(each);
+    if (!name || (!log.empty() && name->source != log)) continue;
+    ConsumerInfo info = co_await Describe(store, *name);
+    if (!absl::IsNotFound(info.problem)) all.push_back(std::move(info));
+  }
+  co_return all;
+}
+
+Task<StatusOr<Lsn>> Seek(LogStore& store, ConsumerName name, Lsn to) {
+  Status valid = CheckName(name);
+  VLOG_CO_RETURN_IF_ERROR(valid);
+  StatusOr<SharedLog*> source = co_await store.OpenLog(name.source, /*create=*/false);
+  VLOG_CO_RETURN_IF_ERROR(source);
+  StatusOr<Lsn> cursor = co_await ResolveCursor(*source, to);
+  VLOG_CO_RETURN_IF_ERROR(cursor);
+  StatusOr<SharedLog*> log = co_await store.OpenLog(StateLogOf(name), /*create=*/false);
+  if (!log.ok()) co_return absl::IsNotFound(log.status()) ? NoConsumer(name) : log.status();
+  for (;;) {
+    StatusOr<LastState> last = co_await virtuallog::ReadLastState(**log);
+    VLOG_CO_RETURN_IF_ERROR(last);
+    if (!last->state) co_return NoConsumer(name);
+    virtuallog::ConsumerState& state = *last->state;
+    StatusOr<SharedLog*> output = log;
+    if (!state.output.empty()) output = co_await store.OpenLog(state.output, /*create=*/true);
+    VLOG_CO_RETURN_IF_ERROR(output);
+    state.holder_id = 0;
+    state.source_born = (*source)->known_chain()->born();
+    state.cursor = state.singly_until = *cursor;
+    state.tries = 0;
+    state.last_error.clear();
+    state.output_tail.reset();
+    StatusOr<bool> written = co_await WriteState(*log, *std::move(last));
+    VLOG_CO_RETURN_IF_ERROR(written);
+    if (*written) co_return *cursor;
+    // A busy holder would always write first. A stray record fences it for a moment.
+    StatusOr<virtuallog::Ownership> fenced = co_await (*log)->TakeOver("seek");
+    VLOG_CO_RETURN_IF_ERROR(fenced);
+    co_await fenced->appender->Close();
+  }
+}
+
+Task<Status> DeleteConsumer(LogStore& store, ConsumerName name) {
+  Status valid = CheckName(name);
+  VLOG_CO_RETURN_IF_ERROR(valid);
+  StatusOr<LastState> last = co_await ReadIfThere(&store, StateLogOf(name));
+  if (last.ok() && !last->state) co_return NoConsumer(name);
+  co_return co_await store.DeleteLog(StateLogOf(name));
+}
+
+}  // namespace vlog::consume

@@ -1,0 +1,325 @@
+#include "consume/consumer.h"
+
+#include <algorithm>
+
+#include "absl/cleanup/cleanup.h"
+#include "absl/strings/str_cat.h"
+#include "consume/catalog.h"
+#include "consume/dead_letter.h"
+#include "consume/output.h"
+
+namespace vlog::consume {
+namespace {
+
+using virtuallog::ConsumerState;
+using virtuallog::SharedLog;
+
+constexpr Duration kConsumerPiece = std::chrono::milliseconds(500);  // as kLeasePiece
+constexpr Duration kConsumerPause = std::chrono::milliseconds(100);  // after a transient error
+
+Status GapError(const virtuallog::Gap& gap, const std::string& log) {
+  bool trimmed = gap.why == virtuallog::Gap::Why::kTrimmed;
+  std::string text = absl::StrCat("the records ", gap.begin.value(), " to ", gap.end.value() - 1,
+                                  " of '", log, trimmed ? "' were trimmed" : "' were lost",
+                                  " before they were handled; to skip them, seek the consumer to ",
+                                  gap.end.value());
+  return trimmed ? absl::OutOfRangeError(text) : absl::DataLossError(text);
+}
+
+class LogConsumer final : public Consumer {
+ public:
+  LogConsumer(virtuallog::LogStore& store, SharedLog& source, SharedLog& state_log,
+              ConsumerOptions options, Lsn end)
+      : source_(source),
+        scheduler_(store.env().scheduler()),
+        options_(std::move(options)),
+        end_(end),
+        key_prefix_(absl::StrCat(source.name(), "/", source.known_chain()->born().value(), "/",
+                                 options_.name, "/")),
+        room_(std::max(state_log.max_record_bytes(), virtuallog::kStateOverheadBytes) -
+              virtuallog::kStateOverheadBytes),
+        most_records_(options_.batch),
+        lease_(store, state_log, options_.lease, [this](ConsumerState& s) { return Adopt(s); }),
+        state_(lease_.state()),
+        output_(store, lease_, virtuallog::DeadLetterLogOf({source.name(), options_.name})),
+        changed_(scheduler_) {}
+
+  Task<StatusOr<Delivery>> Next(Instant deadline) override {
+    Status may = Begin(/*answers=*/false);
+    VLOG_CO_RETURN_IF_ERROR(may);
+    auto end = absl::MakeCleanup([this] { End(); });
+    while (!closing_) {
+      Instant until = std::min(deadline, scheduler_.Now() + kConsumerPiece);
+      StatusOr<std::optional<Delivery>> step = co_await Step(until);
+      if (closing_) break;
+      if (step.ok() && step->has_value()) co_return **step;
+      if (!step.ok() && !IsTransient(step.status())) co_return Stop(step.status());
+      if (!step.ok() && !absl::IsDeadlineExceeded(step.status())) {
+        (void)co_await changed_.Wait(std::min(deadline, scheduler_.Now() + kConsumerPause));
+      }
+      // A dead letter or a new lease is no reason to report that there is nothing.
+      if (!step.ok() && scheduler_.Now() >= deadline) {
+        co_return absl::DeadlineExceededError("nothing to deliver yet");
+      }
+    }
+    co_return Closed();
+  }
+
+  Task<Status> Ack(std::vector<std::string> outputs) override {
+    if (!outputs.empty() && options_.to.empty()) {
+      co_return absl::InvalidArgumentError("this consumer was opened without an output log");
+    }
+    Status may = Begin(/*answers=*/true);
+    VLOG_CO_RETURN_IF_ERROR(may);
+    auto end = absl::MakeCleanup([this] { End(); });
+    size_t count = std::exchange(delivered_, 0);
+    size_t bytes = 0;
+    for (const std::string& output : outputs) bytes += RecordBytes(output.size());
+    if (bytes <= room_) {
+      if (bytes < room_ / 4) most_records_ = std::min(options_.batch, 2 * most_records_);
+      Status advanced = co_await Advance(count, std::move(outputs), /*dead=*/false);
+      co_return Answer(advanced);
+    }
+    std::string why = absl::StrCat("the outputs take ", bytes, " bytes, and ", room_, " fit");
+    most_records_ = std::max<size_t>(1, count / 2);
+    Status noted;
+    if (count == 1) noted = co_await CountFailure(count, why);
+    co_return Answer(noted.ok() ? absl::AbortedError(why) : noted);
+  }
+
+  Task<Status> Fail(std::string error) override {
+    Status may = Begin(/*answers=*/true);
+    VLOG_CO_RETURN_IF_ERROR(may);
+    auto end = absl::MakeCleanup([this] { End(); });
+    Status counted = co_await CountFailure(std::exchange(delivered_, 0), std::move(error));
+    co_return Answer(counted);
+  }
+
+  void Return() override {
+    if (std::exchange(delivered_, 0) > 0 && singly() && state_.tries > 0) --state_.tries;
+  }
+
+  bool holds_lease() const override { return lease_.held(); }
+  std::string rival() const override { return lease_.held_by_another() ? state_.holder : ""; }
+
+  Task<void> Close() override {
+    closing_ = true;
+    changed_.NotifyAll();
+    co_await output_.Close();
+    Return();
+    co_await lease_.Close();
+    while (busy_) (void)co_await changed_.Wait();
+    co_await output_.Close();  // the last call may have started it again
+  }
+
+ private:
+  static Status Closed() { return absl::CancelledError("the consumer is closed"); }
+  bool singly() const { return state_.cursor < state_.singly_until; }
+
+  Status Begin(bool answers) {
+    if (closing_) return Closed();
+    VLOG_RETURN_IF_ERROR(stopped_);
+    if (busy_) return absl::InvalidArgumentError("another call on this consumer has not ended");
+    if (answers && delivered_ == 0) return absl::InvalidArgumentError("no delivery is open");
+    if (!answers && delivered_ > 0) {
+      return absl::InvalidArgumentError("acknowledge or fail the last delivery first");
+    }
+    busy_ = true;
+    return absl::OkStatus();
+  }
+
+  void End() {
+    busy_ = false;
+    if (closing_) changed_.NotifyAll();
+  }
+
+  Status Stop(const Status& why) {
+    state_.last_error = Message(why);  // written when the lease is released
+    stopped_ = Annotate(why, "consumer '" + options_.name + "'");
+    return stopped_;
+  }
+
+  Status Answer(const Status& result) {
+    if (result.ok()) return result;
+    return IsTransient(result) ? absl::AbortedError(Message(result)) : Stop(result);
+  }
+
+  Status Adopt(ConsumerState& state) const {
+    if (state.output != options_.to) return absl::NotFoundError("it was deleted and created again");
+    // The last holder may have died of one of the records that it had in flight.
+    if (state.holder_id != 0 && state.cursor >= state.singly_until) {
+      state.singly_until = state.cursor + state.batch;
+    }
+    state.batch = options_.batch;
+    return CheckSource(state, source_);
+  }
+
+  // None: it has made progress. kDeadlineExceeded: it has waited in vain.
+  Task<StatusOr<std::optional<Delivery>>> Step(Instant until) {
+    if (!lease_.held() || token_ != lease_.token()) {
+      Status resumed = co_await Resume(until);
+      bool done_by_another = absl::IsDeadlineExceeded(resumed) && state_.cursor >= end_ &&
+                             lease_.held_by_another() && state_.pending.records.empty();
+      if (done_by_another) co_return Delivery();
+      VLOG_CO_RETURN_IF_ERROR(resumed);
+    }
+    VLOG_CO_RETURN_IF_ERROR(output_.status());
+    if (scheduler_.Now() < retry_at_) {
+      (void)co_await changed_.Wait(std::min(until, retry_at_));
+      co_return absl::DeadlineExceededError("backing off");
+    }
+    Status read = absl::FailedPreconditionError("at the end");
+    if (state_.cursor < end_) read = co_await Fill(until);
+    if (absl::IsFailedPrecondition(read)) {
+      Status settled = co_await output_.Settle();
+      VLOG_CO_RETURN_IF_ERROR(settled);
+      co_return Delivery();
+    }
+    VLOG_CO_RETURN_IF_ERROR(read);
+    Delivery delivery = Cut();
+    if (singly() && options_.tries > 0 && state_.tries >= options_.tries) {
+      Status buried = co_await Bury(delivery);
+      VLOG_CO_RETURN_IF_ERROR(buried);
+      co_return std::nullopt;
+    }
+    if (singly()) {
+      if (state_.tries == 0) state_.last_error.clear();
+      delivery.attempt = ++state_.tries;
+      delivered_ = 1;  // so that Close() takes the try back
+      Status counted = co_await lease_.Commit();
+      if (!counted.ok() || !lease_.held()) Return();
+      VLOG_CO_RETURN_IF_ERROR(counted);
+    }
+    if (!lease_.held()) co_return std::nullopt;
+    delivered_ = delivery.records.size();
+    co_return delivery;
+  }
+
+  // Acquires the lease, and goes on where its last holder stopped.
+  Task<Status> Resume(Instant until) {
+    (void)co_await output_.Settle();  // before the state is replaced
+    Status acquired = co_await lease_.Acquire(until);
+    if (!acquired.ok() || token_ == lease_.token()) co_return acquired;
+    StatusOr<Lsn> tail = co_await source_.CheckTail();
+    VLOG_CO_RETURN_IF_ERROR(tail);
+    if (state_.cursor > *tail) {
+      co_return absl::OutOfRangeError(absl::StrCat("its cursor, ", state_.cursor.value(),
+                                                   ", is above the log's tail, ", tail->value(),
+                                                   ", as after a restore; seek it"));
+    }
+    state_.singly_until = std::min(state_.singly_until, *tail);
+    token_ = lease_.token();
+    reader_ = source_.NewReader(state_.cursor);
+    records_.clear();
+    retry_at_ = Instant();
+    output_.Start();
+    co_return co_await output_.Settle();
+  }
+
+  // Makes records_ hold the record at the cursor. kFailedPrecondition: the log has ended.
+  Task<Status> Fill(Instant until) {
+    if (reader_->position() > state_.cursor) co_return absl::OkStatus();
+    StatusOr<virtuallog::ReadItem> item = co_await reader_->Next(until);
+    VLOG_CO_RETURN_IF_ERROR(item);
+    if (item->gap) {
+      // A holder that was replaced meanwhile meets the trims that its successor allowed.
+      Status owned = co_await lease_.Commit();
+      co_return owned.ok() ? GapError(*item->gap, source_.name()) : owned;
+    }
+    runs_ = std::move(item->runs);
+    records_.clear();
+    for (const virtuallog::RecordRun& run : runs_) {
+      run.ForEach([this](Lsn, std::string_view record) { records_.push_back(record); });
+    }
+    co_return absl::OkStatus();
+  }
+
+  Delivery Cut() const {
+    std::span<const std::string_view> left =
+        std::span(records_).last(reader_->position() - state_.cursor);
+    size_t count = std::min({left.size(), end_ - state_.cursor, singly() ? 1 : most_records_});
+    if (!options_.to.empty()) {
+      // Outputs of about the inputs' size must fit the state.
+      size_t fit = 1;
+      for (size_t bytes = left[0].size(); fit < count && bytes < room_ / 4; ++fit) {
+        bytes += RecordBytes(left[fit].size());
+      }
+      count = fit;
+    }
+    return {state_.cursor, left.first(count), 1, key_prefix_};
+  }
+
+  Task<Status> Bury(Delivery delivery) {
+    delivery.attempt = state_.tries;
+    std::string error = state_.last_error;
+    if (error.empty()) error = "the process ended while it handled this record";
+    std::vector<std::string> letter(1, DeadLetter(delivery, error, room_ - RecordBytes(0)));
+    co_return co_await Advance(1, std::move(letter), /*dead=*/true);
+  }
+
+  Task<Status> Advance(size_t count, std::vector<std::string> outputs, bool dead) {
+    Status settled = co_await output_.Settle();
+    VLOG_CO_RETURN_IF_ERROR(settled);
+    if (!outputs.empty()) {
+      StatusOr<Lsn> at = co_await output_.NextPosition(dead);
+      VLOG_CO_RETURN_IF_ERROR(at);
+      if (!dead) state_.output_tail = *at + outputs.size();
+      state_.pending = {dead, *at, std::move(outputs)};
+    }
+    state_.cursor += count;
+    state_.tries = 0;
+    if (!dead) state_.last_error.clear();
+    Status committed = co_await lease_.Commit();
+    if (committed.ok()) output_.Start();
+    co_return committed;
+  }
+
+  Task<Status> CountFailure(size_t count, std::string error) {
+    // The failure of a batch is not yet any one record's.
+    if (count == 1 && !singly()) ++state_.tries;
+    state_.singly_until = std::max(state_.singly_until, state_.cursor + count);
+    state_.last_error = error.empty() ? "failed" : std::move(error);
+    bool last = options_.tries > 0 && state_.tries >= options_.tries;
+    Duration backoff = options_.min_backoff;
+    for (uint32_t i = 1; i < state_.tries && backoff < options_.max_backoff; ++i) backoff *= 2;
+    if (!last) retry_at_ = scheduler_.Now() + std::min(backoff, options_.max_backoff);
+    co_return co_await lease_.Commit();
+  }
+
+  SharedLog& source_;
+  async::Scheduler& scheduler_;
+  const ConsumerOptions options_;
+  const Lsn end_;
+  const std::string key_prefix_;
+  const size_t room_;    // for outputs in one state
+  size_t most_records_;  // in a delivery; below the batch size while outputs are large
+  Lease lease_;
+  ConsumerState& state_;
+  Output output_;
+  std::optional<Lsn> token_;  // of the lease under which the reader was opened
+  std::unique_ptr<virtuallog::Reader> reader_;
+  std::vector<virtuallog::RecordRun> runs_;
+  std::vector<std::string_view> records_;  // of runs_; they end at the reader's position
+  size_t delivered_ = 0;                   // records in the open delivery
+  Instant retry_at_;
+  Status stopped_;
+  bool busy_ = false;
+  bool closing_ = false;
+  async::Event changed_;
+};
+
+}  // namespace
+
+Task<StatusOr<std::unique_ptr<Consumer>>> Consumer::Open(virtuallog::LogStore& store,
+                                                         std::string log, ConsumerOptions options) {
+  StatusOr<SharedLog*> source = co_await store.OpenLog(std::move(log), /*create=*/false);
+  VLOG_CO_RETURN_IF_ERROR(source);
+  StatusOr<Lsn> tail = co_await (*source)->CheckTail();
+  VLOG_CO_RETURN_IF_ERROR(tail);
+  StatusOr<SharedLog*> state_log = co_await OpenOrCreate(store, *source, options);
+  VLOG_CO_RETURN_IF_ERROR(state_log);
+  Lsn end = options.until_tail ? *tail : kMaxLsn;
+  co_return std::make_unique<LogConsumer>(store, **source, **state_log, std::move(options), end);
+}
+
+}  // namespace vlog::consume

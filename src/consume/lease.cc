@@ -1,0 +1,201 @@
+#include "consume/lease.h"
+
+#include <algorithm>
+
+namespace vlog::consume {
+namespace {
+
+using virtuallog::ConsumerState;
+
+// Waits are cut into pieces of this length, so that Close() need not wait longer.
+constexpr Duration kLeasePiece = std::chrono::milliseconds(500);
+// A standby reads the state, and a failed call is repeated, at most this often.
+constexpr Duration kLeasePause = std::chrono::milliseconds(50);
+// A holder that writes more often than this notices a rival by its next write.
+constexpr Duration kBusy = std::chrono::milliseconds(100);
+// After a conflict, so that an operator can read the state and write it before the holder does.
+constexpr Duration kYield = std::chrono::milliseconds(200);
+constexpr Duration kReleaseTimeout = std::chrono::seconds(2);
+constexpr uint64_t kTrimEveryRecords = 1024;
+constexpr size_t kTrimEveryBytes = size_t{16} << 20;
+
+Status Lost() { return absl::AbortedError("the lease was lost"); }
+Status LeaseClosed() { return absl::CancelledError("the lease is closed"); }
+
+}  // namespace
+
+bool IsTransient(const Status& status) {
+  return absl::IsUnavailable(status) || absl::IsUnknown(status) || absl::IsAborted(status) ||
+         absl::IsDeadlineExceeded(status) || absl::IsResourceExhausted(status);
+}
+
+Status CheckLease(Duration length) {
+  if (length >= std::chrono::milliseconds(100) && length <= std::chrono::hours(1)) {
+    return absl::OkStatus();
+  }
+  return absl::InvalidArgumentError("a lease lasts from 100 ms to one hour");
+}
+
+Task<StatusOr<std::unique_ptr<Lease>>> Lease::Open(virtuallog::LogStore& store, std::string name,
+                                                   Duration length) {
+  Status valid = CheckLease(length);
+  VLOG_CO_RETURN_IF_ERROR(valid);
+  StatusOr<virtuallog::SharedLog*> log = co_await store.OpenLog(name + ".lease", /*create=*/true);
+  VLOG_CO_RETURN_IF_ERROR(log);
+  co_return std::make_unique<Lease>(store, **log, length, nullptr);
+}
+
+Lease::Lease(virtuallog::LogStore& store, virtuallog::SharedLog& log, Duration length,
+             std::function<Status(ConsumerState&)> adopt)
+    : store_(store),
+      log_(log),
+      length_(length),
+      adopt_(std::move(adopt)),
+      id_(log.env().RandomId()),
+      writer_(log),
+      changed_(scheduler()),
+      stop_(scheduler()),
+      tasks_(scheduler()) {
+  tasks_.Spawn(Renew());
+}
+
+bool Lease::held() const { return owned_ && !closing_ && log_.env().NowWithSleep() < held_until_; }
+
+Task<Status> Lease::Acquire(Instant deadline) {
+  if (std::exchange(acquiring_, true)) {
+    co_return absl::InvalidArgumentError("another call is acquiring this lease already");
+  }
+  Status result;
+  while (!held()) {
+    Instant until = std::min(deadline, scheduler().Now() + kLeasePiece);
+    result = LeaseClosed();
+    if (!closing_) result = co_await TryAcquire(until);
+    if (result.ok()) continue;
+    if (!IsTransient(result)) break;
+    result = absl::DeadlineExceededError("the lease is not free yet: " + Message(result));
+    if (scheduler().Now() >= deadline) break;
+    if (scheduler().Now() < until) (void)co_await stop_.Wait(scheduler().Now() + kLeasePause);
+  }
+  acquiring_ = false;
+  changed_.NotifyAll();
+  co_return held() ? absl::OkStatus() : result;
+}
+
+Task<Status> Lease::TryAcquire(Instant deadline) {
+  // Its time has run out, but a renewal may still succeed.
+  if (writing_) co_return co_await changed_.Wait(deadline);
+  if (owned_) co_return co_await Write();
+  if (scheduler().Now() < yield_until_) co_return Lost();
+
+  StatusOr<virtuallog::LastState> last = co_await virtuallog::ReadLastState(log_);
+  VLOG_CO_RETURN_IF_ERROR(last);
+  if (closing_) co_return LeaseClosed();
+  if (!last->state && last->tail > Lsn()) {
+    co_return absl::FailedPreconditionError(
+        "the log '" + log_.name() + "' holds other records, or was trimmed; delete it first");
+  }
+  Instant now = scheduler().Now();
+  if (std::exchange(tail_, last->tail) != last->tail || !tail_since_) tail_since_ = now;
+  state_ = std::move(last->state).value_or(ConsumerState());
+  bool dead = store_.lock_id() != 0 && state_.lock_id != store_.lock_id();
+  bool free = state_.holder_id == 0 || state_.holder_id == id_ || dead;
+  if (Instant ends = *tail_since_ + state_.lease; !free && now < ends) {
+    std::unique_ptr<virtuallog::Reader> reader = log_.NewReader(tail_);
+    Status more = co_await reader->AwaitMore(std::min(deadline, ends));
+    if (!more.ok() && !IsTransient(more)) co_return more;
+    if (scheduler().Now() >= ends) co_return absl::OkStatus();
+    co_return absl::UnavailableError(state_.holder + " holds it");
+  }
+  Status adopted = adopt_ ? adopt_(state_) : absl::OkStatus();
+  VLOG_CO_RETURN_IF_ERROR(adopted);
+  state_.holder_id = id_;
+  state_.holder = log_.env().ProcessName();
+  state_.lock_id = store_.lock_id();
+  state_.lease = length_;
+  Lsn token = tail_;
+  Status written = co_await Write();
+  if (written.ok()) token_ = token;
+  co_return written;
+}
+
+Task<Status> Lease::Commit() {
+  while (writing_) {
+    Status waited = co_await changed_.Wait();
+    VLOG_CO_RETURN_IF_ERROR(waited);
+  }
+  if (!owned_) co_return Lost();
+  co_return co_await Write();
+}
+
+Task<Status> Lease::Write() {
+  writing_ = true;
+  wrote_at_ = scheduler().Now();
+  Instant until = log_.env().NowWithSleep() + length_;
+  state_.written = log_.env().WallNow();
+  std::vector<std::string> record;
+  untrimmed_bytes_ += record.emplace_back(virtuallog::EncodeState(state_)).size();
+  StatusOr<Lsn> lsn = co_await writer_.AppendAt(tail_, std::move(record), Instant::Max());
+  writing_ = false;
+  owned_ = lsn.ok();
+  changed_.NotifyAll();
+  if (virtuallog::TailOfConflict(lsn.status())) yield_until_ = scheduler().Now() + kYield;
+  if (!lsn.ok()) co_return IsTransient(lsn.status()) ? Lost() : lsn.status();
+  tail_ = *lsn + 1;
+  tail_since_.reset();
+  held_until_ = until;
+  bool due = tail_.value() % kTrimEveryRecords == 0 || untrimmed_bytes_ >= kTrimEveryBytes;
+  if (due && !closing_ && !std::exchange(trimming_, true)) tasks_.Spawn(TrimTo(*lsn));
+  co_return absl::OkStatus();
+}
+
+Task<void> Lease::TrimTo(Lsn to) {
+  untrimmed_bytes_ = 0;
+  StatusOr<Lsn> trimmed = co_await log_.ForceTrim(to);
+  trimming_ = false;
+  if (absl::IsPermissionDenied(trimmed.status())) {
+    log_.env().Warn("the log '" + log_.name() + "' grows: " + Message(trimmed.status()));
+  }
+}
+
+Task<void> Lease::Renew() {
+  while (!closing_ && !scheduler().stopping()) {
+    Instant now = scheduler().Now();
+    Instant due = wrote_at_ + length_ / 3;
+    if (!owned_ || writing_) {
+      (void)co_await changed_.Wait();
+    } else if (now >= due) {
+      (void)co_await Write();  // the holder finds a failure when it acquires the lease again
+    } else if (now < wrote_at_ + kBusy) {
+      (void)co_await stop_.Wait(std::min(due, wrote_at_ + kBusy));
+    } else {
+      co_await WatchForRival(std::min(due, now + kLeasePiece));
+    }
+  }
+}
+
+Task<void> Lease::WatchForRival(Instant until) {
+  if (watch_ == nullptr || watch_->position() != tail_) watch_ = log_.NewReader(tail_);
+  Status more = co_await watch_->AwaitMore(until);
+  if (more.ok() || !IsTransient(more)) {
+    if (!writing_ && watch_->position() == tail_) owned_ = false;
+  } else if (!absl::IsDeadlineExceeded(more)) {
+    (void)co_await stop_.Wait(std::min(until, scheduler().Now() + kLeasePause));
+  }
+}
+
+Task<void> Lease::Close() {
+  if (!std::exchange(closing_, true)) {
+    stop_.NotifyAll();
+    changed_.NotifyAll();
+    async::TimerId limit =
+        scheduler().StartTimer(scheduler().Now() + kReleaseTimeout, [this] { writer_.Close(); });
+    state_.holder_id = 0;
+    (void)co_await Commit();  // otherwise the lease runs out
+    scheduler().CancelTimer(limit);
+    writer_.Close();
+  }
+  while (acquiring_ || writing_) (void)co_await changed_.Wait();
+  co_await tasks_.Join();
+}
+
+}  // namespace vlog::consume

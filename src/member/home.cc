@@ -1,0 +1,263 @@
+#include "member/home.h"
+
+#include <algorithm>
+#include <boost/asio/post.hpp>
+#include <future>
+
+#include "absl/strings/str_cat.h"
+#include "base/crc64.h"
+#include "client/home.h"
+#include "client/operations.h"
+#include "client/rehome.h"
+#include "env/real/real_env.h"
+#include "member/config.h"
+#include "member/node_run.h"
+
+namespace vlog::member {
+namespace {
+
+constexpr Duration kStartPoll = std::chrono::milliseconds(20);
+constexpr Duration kQuietStart = std::chrono::seconds(1);  // then it says what it waits for
+constexpr Duration kAskPeers = std::chrono::seconds(1);
+constexpr Duration kRepairPause = std::chrono::seconds(1);
+constexpr int kRehomeAttempts = 5;
+
+// A node on a thread of its own. Its calls wait for that thread.
+class NodeThread {
+ public:
+  ~NodeThread() { (void)Stop(); }
+
+  // Returns when it listens. `on_failure` runs on its thread.
+  Status Start(const server::LoadedConfig& loaded, std::function<void(Status)> on_failure) {
+    std::future<Status> started = started_.get_future();
+    loop_.Post([this, &loaded, on_failure = std::move(on_failure)]() mutable {
+      run_ = std::make_unique<NodeRun>(loop_.executor(), loaded);
+      async::SpawnRoot(loop_.executor(), Main(std::move(on_failure)));
+    });
+    return started.get();
+  }
+
+  // An error if the node has failed.
+  StatusOr<server::NodeStatus> status() {
+    std::promise<StatusOr<server::NodeStatus>> promise;
+    loop_.Post([&] {
+      if (run_->node() == nullptr) return promise.set_value(Annotate(result_, "the node"));
+      promise.set_value(run_->node()->status());
+    });
+    return promise.get_future().get();
+  }
+
+  Status Stop() {
+    if (run_ == nullptr) return result_;
+    loop_.Post([this] { run_->RequestStop(); });
+    loop_.Join();
+    run_->log().Flush();
+    run_.reset();
+    return result_;
+  }
+
+ private:
+  Task<void> Main(std::function<void(Status)> on_failure) {
+    NodeRun::Hooks hooks;
+    hooks.started = [this](const Status& started) { started_.set_value(started); };
+    result_ = co_await run_->Run(std::move(hooks));
+    if (!result_.ok()) on_failure(result_);
+  }
+
+  env::LoopThread loop_;
+  std::unique_ptr<NodeRun> run_;
+  std::promise<Status> started_;
+  Status result_;
+};
+
+class MemberHome final : public blocking::StoreHome {
+ public:
+  explicit MemberHome(MemberOptions options) : options_(std::move(options)) {}
+
+  Task<StatusOr<virtuallog::LogStore*>> Open(boost::asio::any_io_executor executor) override {
+    StatusOr<server::LoadedConfig> loaded = ConfigOf(options_);
+    VLOG_CO_RETURN_IF_ERROR(loaded);
+    config_ = loaded->config;
+    std::vector<std::string> warnings;  // the node logs them itself
+    Status done = server::CheckCertificates(&config_, &warnings);
+    VLOG_CO_RETURN_IF_ERROR(done);
+    StatusOr<std::shared_ptr<env::Security>> security = client::SecurityOf(credentials());
+    VLOG_CO_RETURN_IF_ERROR(security);
+    env_ = env::NewRealEnv(executor, options_.directory, *std::move(security));
+    began_ = env_->scheduler().Now();
+    done = co_await PrepareDirectory();
+    VLOG_CO_RETURN_IF_ERROR(done);
+    done = node_.Start(*loaded, [this, executor](const Status& why) {
+      boost::asio::post(executor, [this, why] { on_failure(why); });
+    });
+    if (done.ok()) done = co_await AwaitJoined();
+    if (done.ok()) done = co_await Connect(executor);
+    if (done.ok() && options_.replace_disk) done = co_await ReplaceDisk();
+    VLOG_CO_RETURN_IF_ERROR(done);
+    co_return &cluster_->cluster();
+  }
+
+  void Interrupt() override {
+    if (env_ != nullptr) env_->scheduler().Stop();
+    if (cluster_ != nullptr) cluster_->Interrupt();
+  }
+
+  Task<Status> Close() override {
+    if (cluster_ != nullptr) (void)co_await cluster_->Close();
+    if (env_ != nullptr) env_->scheduler().Stop();
+    co_return node_.Stop();
+  }
+
+ private:
+  client::Credentials credentials() const { return {options_.certificates, options_.client_name}; }
+  std::string Self() const { return absl::StrCat("node ", options_.id); }
+
+  Status NeedsReplacement() const {
+    return absl::FailedPreconditionError(
+        "the cluster knows another disk of " + Self() + ". If " + options_.directory +
+        " is the wrong directory, correct it. If the disk was lost, start once with replace_disk");
+  }
+
+  // One pause of a start that waits for `what`.
+  Task<Status> Pause(std::string what, Duration pause) {
+    Duration waited = env_->scheduler().Now() - began_;
+    if (options_.patience && waited >= *options_.patience) {
+      co_return absl::UnavailableError(Self() + " did not start within the timeout: " + what);
+    }
+    if (waited >= kQuietStart && std::exchange(said_, what) != what)
+      env_->Warn(Self() + ": " + what);
+    co_return co_await env_->scheduler().Sleep(pause);
+  }
+
+  Task<StatusOr<server::Members>> AskPeers() {
+    std::vector<env::Address> seeds;
+    for (const server::PeerConfig& peer : config_.peers) {
+      seeds.push_back(*env::Address::Parse(peer.address));
+    }
+    if (seeds.empty()) co_return absl::UnavailableError("there are no other nodes");
+    server::NodeClient nodes(*env_, std::move(seeds));
+    co_return co_await nodes.FindMembers(env_->scheduler().Now() + kAskPeers);
+  }
+
+  // Formats an empty directory, but only if the caller and the other nodes agree on what it is for.
+  Task<Status> PrepareDirectory() {
+    StatusOr<server::NodeIdentity> identity = co_await server::ReadIdentity(*env_);
+    if (identity.ok() && options_.init) {
+      co_return absl::AlreadyExistsError(options_.directory +
+                                         " is formatted already: start without init");
+    }
+    if (!absl::IsNotFound(identity.status())) co_return identity.status();
+    if (!options_.init && !options_.replace_disk) {
+      co_return absl::NotFoundError(
+          options_.directory +
+          " is empty. Check its path, and that its disk is mounted. Set init " + "if " + Self() +
+          " never ran, or replace_disk if it lost its disk");
+    }
+    StatusOr<server::Members> others = co_await AskPeers();
+    while (options_.replace_disk &&
+           (others.ok() ? others->voters.empty() : absl::IsUnavailable(others.status()))) {
+      Status paused = co_await Pause("replace_disk waits for a node of the cluster", kRepairPause);
+      VLOG_CO_RETURN_IF_ERROR(paused);
+      others = co_await AskPeers();
+    }
+    if (!others.ok() && !absl::IsUnavailable(others.status())) co_return others.status();
+    bool known = others.ok() &&
+                 std::count(others->voters.begin(), others->voters.end(), config_.node.id) > 0;
+    if (known && options_.init) co_return NeedsReplacement();
+    server::FormatRequest request = server::FormatRequestOf(config_);
+    // The founders of a cluster without certificates agree on an ID without talking.
+    ClusterId of_name(Crc64(config_.cluster.name) | 1);
+    if (!request.cluster) request.cluster = others.ok() ? others->cluster : of_name;
+    identity = co_await server::FormatDataDirectory(*env_, std::move(request));
+    co_return identity.status();
+  }
+
+  Task<Status> AwaitJoined() {
+    for (;;) {
+      StatusOr<server::NodeStatus> status = node_.status();
+      VLOG_CO_RETURN_IF_ERROR(status);
+      Replica self = status->identity.replica();
+      auto former = [&](const Replica& each) { return each.node == self.node && each != self; };
+      bool replaced = std::any_of(status->voters.begin(), status->voters.end(), former);
+      if (status->state == server::NodeState::kServing) {
+        co_return replaced && !options_.replace_disk ? NeedsReplacement() : absl::OkStatus();
+      }
+      Status paused = co_await Pause(status->problem, kStartPoll);
+      VLOG_CO_RETURN_IF_ERROR(paused);
+    }
+  }
+
+  Task<Status> Connect(boost::asio::any_io_executor executor) {
+    std::string seeds = config_.network.advertise;
+    for (const server::PeerConfig& peer : config_.peers) absl::StrAppend(&seeds, ",", peer.address);
+    client::BlockingOptions options;
+    options.credentials = credentials();
+    cluster_ = client::NewHome(seeds, options);
+    StatusOr<virtuallog::LogStore*> store = co_await cluster_->Open(std::move(executor));
+    VLOG_CO_RETURN_IF_ERROR(store);
+    // The others may have answered this node before they serve themselves.
+    for (;;) {
+      StatusOr<std::vector<NodeId>> nodes =
+          co_await cluster_->cluster().metastore().NodesInService();
+      Status serving = nodes.status();
+      if (nodes.ok() && options_.init) serving = co_await CheckNoneJoins(*nodes);
+      if (!absl::IsUnavailable(serving) && !absl::IsUnknown(serving)) co_return serving;
+      Status paused = co_await Pause(Message(serving), kStartPoll);
+      VLOG_CO_RETURN_IF_ERROR(paused);
+    }
+  }
+
+  // So that the first logs are placed on all founders.
+  Task<Status> CheckNoneJoins(std::vector<NodeId> nodes) {
+    for (NodeId node : nodes) {
+      StatusOr<server::NodeStatus> status =
+          co_await cluster_->cluster().nodes().StatusOf(node, env_->scheduler().Now() + kAskPeers);
+      if (status.ok() && status->state == server::NodeState::kJoining) {
+        co_return absl::UnavailableError(
+            absl::StrCat("waiting for node ", node.value(), " to join"));
+      }
+    }
+    co_return absl::OkStatus();
+  }
+
+  Task<Status> ReplaceDisk() {
+    client::Progress tell = [this](const std::string& step) { env_->Warn(Self() + ": " + step); };
+    for (;;) {
+      StatusOr<client::OperationResult> replaced =
+          co_await client::ReplaceDisk(cluster_->cluster(), config_.node.id, tell);
+      if (replaced.ok()) break;
+      Status why = Annotate(replaced.status(), "replace_disk");
+      if (!absl::IsUnavailable(why) && !absl::IsUnknown(why)) co_return why;
+      Status paused = co_await Pause(Message(why), kRepairPause);
+      VLOG_CO_RETURN_IF_ERROR(paused);
+    }
+    client::RehomeOptions own;
+    own.node = config_.node.id;
+    for (int attempt = 0; attempt < kRehomeAttempts; ++attempt) {
+      StatusOr<client::RehomeResult> copied =
+          co_await client::Rehome(cluster_->cluster(), own, tell);
+      if (copied.ok() && copied->stayed == 0) co_return absl::OkStatus();
+      Status paused = co_await Pause("replace_disk copies sealed segments", kRepairPause);
+      VLOG_CO_RETURN_IF_ERROR(paused);
+    }
+    co_return absl::UnavailableError(
+        Self() + " votes again, but some of its sealed segments could not be copied. Start it " +
+        "without replace_disk; 'vlog status --check' lists them");
+  }
+
+  const MemberOptions options_;
+  server::NodeConfig config_;
+  std::unique_ptr<env::Env> env_;  // of the start: the directory, and the client's certificate
+  Instant began_;
+  std::string said_;
+  NodeThread node_;
+  std::unique_ptr<client::ClusterHome> cluster_;
+};
+
+}  // namespace
+
+std::unique_ptr<blocking::StoreHome> NewHome(MemberOptions options) {
+  return std::make_unique<MemberHome>(std::move(options));
+}
+
+}  // namespace vlog::member

@@ -1,0 +1,35 @@
+// A node of a cluster inside the application, and the cluster's logs as a Store. Its wire and disk
+// formats are vlogd's, so members and daemons mix and `vlog` operates both.
+#ifndef VLOG_MEMBER_MEMBER_H_
+#define VLOG_MEMBER_MEMBER_H_
+
+#include <memory>
+#include <string>
+
+#include "member/member_options.h"
+#include "store/store.h"
+
+namespace vlog {
+
+// The node has a thread of its own, so a slow Apply() causes no failover. The library installs no
+// signal handler and never exits. Close() and the destructor close the replicas, then the node.
+class Member final : public Store {
+ public:
+  // Returns when the cluster serves. A new cluster needs all its nodes and later starts a majority;
+  // meanwhile standard error says which ones are awaited.
+  //   kInvalidArgument     a wrong option, or the directory of another node or cluster
+  //   kNotFound            the directory is empty, and neither `init` nor `replace_disk` is set
+  //   kAlreadyExists       `init` on a formatted directory, or the directory or address is in use
+  //   kFailedPrecondition  the cluster knows another disk of this node, and needs `replace_disk`
+  //   kUnavailable         the patience ran out
+  static StatusOr<std::unique_ptr<Member>> Start(const MemberOptions& options);
+
+  // Returns the node's failure, such as a broken disk, or OK once another thread calls Close().
+  Status Wait();
+
+  using Store::Store;
+};
+
+}  // namespace vlog
+
+#endif  // VLOG_MEMBER_MEMBER_H_

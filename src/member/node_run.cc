@@ -1,0 +1,94 @@
+#include "member/node_run.h"
+
+#include "client/kinds.h"
+#include "env/real/real_env.h"
+#include "server/config/values.h"
+#include "server/kinds.h"
+
+namespace vlog::member {
+namespace {
+
+// For requests that have arrived, when the node is told to stop.
+constexpr Duration kStopPatience = std::chrono::seconds(5);
+
+server::Logger NewLogger(const server::NodeConfig& config, env::Env& env) {
+  server::LogOptions options;
+  options.level = server::ParseLogLevel(config.logging.level);
+  options.format = server::ParseLogFormat(config.logging.format);
+  auto now = [&env] { return env.WallNow(); };
+  return server::Logger(options, server::StderrSink(), now).Component("node");
+}
+
+}  // namespace
+
+NodeRun::NodeRun(boost::asio::any_io_executor executor, const server::LoadedConfig& loaded)
+    : config_(loaded.config),
+      env_(env::NewRealEnv(std::move(executor), config_.node.data_dir)),
+      log_(NewLogger(config_, *env_)),
+      changed_(env_->scheduler()),
+      tasks_(env_->scheduler()) {
+  for (const std::string& warning : loaded.warnings) {
+    log_.Warning("the configuration is unusual", {{"what", warning}});
+  }
+}
+
+void NodeRun::RequestStop() {
+  stop_ = true;
+  changed_.NotifyAll();
+}
+
+Task<Status> NodeRun::Run(Hooks hooks) {
+  failure_ = co_await Start();
+  hooks.started(failure_);
+  while (failure_.ok() && !stop_) {
+    Status waited = co_await changed_.Wait();
+    if (!waited.ok()) break;
+  }
+  if (node_ != nullptr) {
+    if (hooks.stopping) hooks.stopping();
+    Status stopped = co_await node_->Stop(scheduler().Now() + kStopPatience);
+    co_await tasks_.Join();
+    failure_.Update(stopped);
+    node_.reset();
+  }
+  // Every wait ends, and what it belonged to is freed, while the loop still runs.
+  scheduler().Stop();
+  co_return failure_;
+}
+
+Task<Status> NodeRun::Start() {
+  server::NodeOptions options;
+  options.config = config_;
+  options.kinds = server::HostableKinds();
+  options.client_kinds = client::RegisterKinds;
+  options.version = VLOG_VERSION;
+  options.needs_default_http = true;
+  StatusOr<std::unique_ptr<server::Node>> node =
+      co_await server::Node::Start(*env_, std::move(options), log_);
+  VLOG_CO_RETURN_IF_ERROR(node);
+  node_ = *std::move(node);
+  tasks_.Spawn(WatchFailure());
+  tasks_.Spawn(TellReady());
+  co_return absl::OkStatus();
+}
+
+Task<void> NodeRun::TellReady() {
+  Status joined = co_await node_->AwaitJoined();
+  if (!joined.ok()) co_return;
+  server::NodeStatus status = node_->status();
+  std::string cluster = server::HexIdText(status.identity.cluster.value());
+  log_.Info("ready", {{"node", status.identity.node},
+                      {"cluster", cluster},
+                      {"boot", status.identity.incarnation},
+                      {"listen", status.listen},
+                      {"advertise", status.advertise},
+                      {"http", node_->http_address()}});
+}
+
+Task<void> NodeRun::WatchFailure() {
+  Status failure = co_await node_->AwaitFailure();
+  if (!absl::IsCancelled(failure)) failure_ = std::move(failure);
+  changed_.NotifyAll();
+}
+
+}  // namespace vlog::member

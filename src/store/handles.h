@@ -1,0 +1,56 @@
+// Consumers and leases on a StoreLoop. Each function runs on the loop, which outlives its task.
+#ifndef VLOG_STORE_HANDLES_H_
+#define VLOG_STORE_HANDLES_H_
+
+#include <memory>
+#include <span>
+#include <string>
+#include <vector>
+
+#include "blocking/store_loop.h"
+#include "consume/consumer.h"
+
+namespace vlog::store {
+
+// Records one after the other, in memory of their own.
+struct Packed {
+  void Add(std::string_view record) {
+    data.append(record);
+    sizes.push_back(record.size());
+  }
+  std::vector<std::string_view> Views() const;
+
+  std::string data;
+  std::vector<size_t> sizes;
+};
+
+// A consume::Delivery that can leave the loop.
+struct OwnedDelivery {
+  Lsn first;
+  Packed records;
+  uint32_t attempt = 0;
+  std::string key_prefix;
+};
+
+// These are the calls of consume::Consumer and consume::Lease. They wait for each other, and a wait
+// for records or for the lease ends with kCancelled once `cancel` is set.
+Task<StatusOr<blocking::HandleId>> OpenConsumer(blocking::StoreLoop* loop, std::string log,
+                                                consume::ConsumerOptions options);
+Task<StatusOr<OwnedDelivery>> NextDelivery(blocking::StoreLoop* loop, blocking::HandleId consumer,
+                                           Duration wait, blocking::CancelFlag cancel);
+Task<Status> AckDelivery(blocking::StoreLoop* loop, blocking::HandleId consumer,
+                         std::vector<std::string> outputs);
+Task<Status> FailDelivery(blocking::StoreLoop* loop, blocking::HandleId consumer,
+                          std::string error);
+void ReturnDelivery(blocking::StoreLoop* loop, blocking::HandleId consumer);
+
+Task<StatusOr<blocking::HandleId>> OpenLease(blocking::StoreLoop* loop, std::string name,
+                                             Duration length);
+// Both return the fencing token. kAborted: the lease is not held.
+Task<StatusOr<Lsn>> AcquireLease(blocking::StoreLoop* loop, blocking::HandleId lease, Duration wait,
+                                 blocking::CancelFlag cancel);
+Task<StatusOr<Lsn>> CheckLease(blocking::StoreLoop* loop, blocking::HandleId lease);
+
+}  // namespace vlog::store
+
+#endif  // VLOG_STORE_HANDLES_H_

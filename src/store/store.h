@@ -1,0 +1,73 @@
+// The logs of a directory or a cluster, with their replicas, consumers and leases, for programs
+// without coroutines. embedded::OpenStore(), client::OpenStore() and Member::Start() make one.
+#ifndef VLOG_STORE_STORE_H_
+#define VLOG_STORE_STORE_H_
+
+#include <functional>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "blocking/blocking_log.h"
+#include "consume/consumer.h"
+#include "smr/blocking_replica.h"
+
+namespace vlog {
+
+// At most one process holds it at a time. Safe to call from any thread.
+class BlockingLease {
+ public:
+  BlockingLease(std::shared_ptr<blocking::StoreLoop> loop, uint64_t id);
+  BlockingLease(const BlockingLease&) = delete;
+  BlockingLease& operator=(const BlockingLease&) = delete;
+  ~BlockingLease();  // releases it
+
+  // Returns a fencing token, which grows with each holder. The lease is then renewed in the
+  // background. kDeadlineExceeded: another process still holds it.
+  StatusOr<Lsn> Acquire(Duration wait = Duration::max());
+  // False from the moment at which another process may have acquired it.
+  bool held();
+
+ private:
+  const std::shared_ptr<blocking::StoreLoop> loop_;
+  const uint64_t id_;
+};
+
+// Handles one delivery, and returns its outputs. An error or an exception is a failed try.
+using ConsumerHandler = std::function<StatusOr<std::vector<std::string>>(const consume::Delivery&)>;
+
+// Safe to call from any thread. One thread of the library runs all that is opened here, including
+// Apply() of machines in memory. What outlives the store fails with kCancelled.
+class Store {
+ public:
+  explicit Store(std::shared_ptr<blocking::StoreLoop> loop) : loop_(std::move(loop)) {}
+  Store(const Store&) = delete;
+  Store& operator=(const Store&) = delete;
+  virtual ~Store();  // Close()
+
+  StatusOr<std::unique_ptr<blocking::BlockingLog>> OpenLog(const std::string& name,
+                                                           bool create = true);
+  StatusOr<std::vector<std::string>> Logs();
+  Status DeleteLog(const std::string& name);
+
+  // Returns when the machine, which is empty before, has caught up. It outlives the replica.
+  StatusOr<std::unique_ptr<smr::BlockingReplica>> OpenReplica(
+      const std::string& log, smr::Machine& machine,
+      smr::ReplicaOptions options = smr::ReplicaOptions());
+  // Runs a consumer, with the handler on the calling thread. OK: it has reached its end.
+  // kCancelled: the store was closed. Other errors are those of consume::Consumer.
+  Status Consume(const std::string& log, const consume::ConsumerOptions& options,
+                 const ConsumerHandler& handler);
+  StatusOr<std::unique_ptr<BlockingLease>> OpenLease(const std::string& name,
+                                                     Duration length = std::chrono::seconds(10));
+
+  // Closes the replicas, releases the leases, and waits for the appends in flight. Idempotent.
+  Status Close();
+
+ protected:
+  const std::shared_ptr<blocking::StoreLoop> loop_;
+};
+
+}  // namespace vlog
+
+#endif  // VLOG_STORE_STORE_H_

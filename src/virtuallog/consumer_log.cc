@@ -1,0 +1,137 @@
+#include "virtuallog/consumer_log.h"
+
+#include "base/coding.h"
+
+namespace vlog::virtuallog {
+namespace {
+
+constexpr std::string_view kConsumerInfix = ".consumer.";
+constexpr std::string_view kStateMagic = "\xffVLCS";
+constexpr uint8_t kStateFormat = 1;
+constexpr Duration kStateReadTimeout = std::chrono::seconds(5);
+
+// Reads the first records from `from` on, or with `whole` all below the tail. kOutOfRange: they
+// were trimmed meanwhile.
+Task<Status> ScanStates(SharedLog* log, Lsn from, bool whole, LastState* last) {
+  std::unique_ptr<Reader> reader = log->NewReader(from);
+  if (!whole) reader->set_read_bytes(1);
+  do {
+    Instant deadline = log->env().scheduler().Now() + kStateReadTimeout;
+    StatusOr<ReadItem> item = co_await reader->Next(deadline);
+    VLOG_CO_RETURN_IF_ERROR(item);
+    if (item->gap && item->gap->why == Gap::Why::kTrimmed)
+      co_return absl::OutOfRangeError("trimmed");
+    if (item->gap)
+      co_return absl::DataLossError("records of the log '" + log->name() + "' are lost");
+    Status decoded;
+    for (const RecordRun& run : item->runs) {
+      run.ForEach([&](Lsn lsn, std::string_view record) {
+        if (lsn >= last->tail) return;
+        StatusOr<ConsumerState> state = DecodeState(record);
+        if (absl::IsDataLoss(state.status())) decoded = state.status();
+        if (state.ok()) last->state = *std::move(state);
+      });
+    }
+    if (!decoded.ok()) co_return Annotate(decoded, "log '" + log->name() + "'");
+  } while (whole && reader->position() < last->tail);
+  co_return absl::OkStatus();
+}
+
+// The holder trims up to a state, so the first record tells whether the log is a consumer's.
+Task<Status> ScanFromTrimPoint(SharedLog* log, LastState* last) {
+  StatusOr<Lsn> first = co_await log->TrimPoint();
+  VLOG_CO_RETURN_IF_ERROR(first);
+  if (*first >= last->tail) co_return absl::OutOfRangeError("trimmed");
+  Status scanned = co_await ScanStates(log, *first, /*whole=*/false, last);
+  if (!scanned.ok() || !last->state) co_return scanned;
+  co_return co_await ScanStates(log, *first, /*whole=*/true, last);
+}
+
+}  // namespace
+
+std::string StateLogOf(const ConsumerName& consumer) {
+  return consumer.source + std::string(kConsumerInfix) + consumer.name;
+}
+
+std::string DeadLetterLogOf(const ConsumerName& consumer) {
+  return consumer.source + ".dead." + consumer.name;
+}
+
+std::optional<ConsumerName> ParseConsumerLog(std::string_view log) {
+  size_t at = log.rfind(kConsumerInfix);
+  if (at == std::string_view::npos || at == 0) return std::nullopt;
+  std::string_view name = log.substr(at + kConsumerInfix.size());
+  if (name.empty() || name.find('.') != std::string_view::npos) return std::nullopt;
+  return ConsumerName{std::string(log.substr(0, at)), std::string(name)};
+}
+
+std::string EncodeState(const ConsumerState& state) {
+  size_t bytes = kStateOverheadBytes;
+  for (const std::string& record : state.pending.records) bytes += RecordBytes(record.size());
+  std::string out(kStateMagic);
+  out.reserve(bytes);
+  PutFixed(&out, kStateFormat);
+  PutFixed(&out, state.holder_id);
+  PutString(&out, std::string_view(state.holder).substr(0, kMostStateTextBytes));
+  PutFixed(&out, state.lock_id);
+  PutFixed(&out, static_cast<int64_t>(state.lease.count()));
+  PutFixed(&out, state.written.unix_millis);
+  PutFixed(&out, state.source_born.value());
+  PutFixed(&out, state.cursor.value());
+  PutFixed(&out, state.batch);
+  PutFixed(&out, state.singly_until.value());
+  PutFixed(&out, state.tries);
+  PutString(&out, std::string_view(state.last_error).substr(0, kMostStateTextBytes));
+  PutString(&out, state.output);
+  PutFixed(&out, state.output_tail.value_or(kMaxLsn).value());
+  PutFixed(&out, static_cast<uint8_t>(state.pending.dead));
+  PutFixed(&out, state.pending.at.value());
+  for (const std::string& record : state.pending.records) PutString(&out, record);
+  return out;
+}
+
+StatusOr<ConsumerState> DecodeState(std::string_view record) {
+  if (!record.starts_with(kStateMagic)) return absl::NotFoundError("not a consumer's state");
+  Decoder in(record.substr(kStateMagic.size()));
+  if (in.Fixed<uint8_t>() != kStateFormat) {
+    return absl::DataLossError("a newer version wrote this state; upgrade this program");
+  }
+  ConsumerState state;
+  state.holder_id = in.Fixed<uint64_t>();
+  state.holder = in.String();
+  state.lock_id = in.Fixed<uint64_t>();
+  state.lease = Duration(in.Fixed<int64_t>());
+  state.written = WallTime{in.Fixed<int64_t>()};
+  state.source_born = SegmentIndex(in.Fixed<uint64_t>());
+  state.cursor = Lsn(in.Fixed<uint64_t>());
+  state.batch = in.Fixed<uint64_t>();
+  state.singly_until = Lsn(in.Fixed<uint64_t>());
+  state.tries = in.Fixed<uint32_t>();
+  state.last_error = in.String();
+  state.output = in.String();
+  if (Lsn tail(in.Fixed<uint64_t>()); tail != kMaxLsn) state.output_tail = tail;
+  state.pending.dead = in.Fixed<uint8_t>() != 0;
+  state.pending.at = Lsn(in.Fixed<uint64_t>());
+  while (in.ok() && !in.done()) state.pending.records.emplace_back(in.String());
+  if (!in.ok()) return absl::NotFoundError("not a consumer's state");
+  return state;
+}
+
+Task<StatusOr<LastState>> ReadLastState(SharedLog& log) {
+  std::optional<Lsn> trimmed_at;
+  for (;;) {
+    StatusOr<Lsn> tail = co_await log.CheckTail();
+    VLOG_CO_RETURN_IF_ERROR(tail);
+    LastState last;
+    last.tail = *tail;
+    // Empty, or trimmed up to its tail by hand.
+    if (*tail == Lsn() || trimmed_at == *tail) co_return last;
+    Status read = co_await ScanStates(&log, Lsn(tail->value() - 1), /*whole=*/false, &last);
+    if (read.ok() && !last.state) read = co_await ScanFromTrimPoint(&log, &last);
+    if (read.ok()) co_return last;
+    if (!absl::IsOutOfRange(read)) co_return read;
+    trimmed_at = *tail;
+  }
+}
+
+}  // namespace vlog::virtuallog

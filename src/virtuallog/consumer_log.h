@@ -1,0 +1,70 @@
+// The log in which a consumer or a lease keeps its state. Only conditional appends write it, and
+// each record is the whole state; docs/reference/formats.md has the encoding.
+#ifndef VLOG_VIRTUALLOG_CONSUMER_LOG_H_
+#define VLOG_VIRTUALLOG_CONSUMER_LOG_H_
+
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "virtuallog/shared_log.h"
+
+namespace vlog::virtuallog {
+
+struct ConsumerName {
+  std::string source;
+  std::string name;  // has no '.'
+};
+
+// "orders.consumer.mail", and "orders.dead.mail" for its dead letters.
+std::string StateLogOf(const ConsumerName& consumer);
+std::string DeadLetterLogOf(const ConsumerName& consumer);
+std::optional<ConsumerName> ParseConsumerLog(std::string_view log);
+
+// Records that belong at `at` of the output or dead-letter log, and may be there already.
+struct PendingOutput {
+  bool dead = false;
+  Lsn at;
+  std::vector<std::string> records;
+};
+
+struct ConsumerState {
+  // The lease.
+  uint64_t holder_id = 0;  // random; 0: released
+  std::string holder;      // for people
+  uint64_t lock_id = 0;    // LogStore::lock_id() of the holder
+  Duration lease{0};
+  WallTime written;  // for people
+
+  SegmentIndex source_born;  // Chain::born() of the source
+  Lsn cursor;                // the first record that is not handled
+  uint64_t batch = 0;        // the most records that the holder has in flight
+  Lsn singly_until;          // below it, records run one by one and tries are written first
+  uint32_t tries = 0;        // of the record at the cursor
+  std::string last_error;
+
+  std::string output;              // the log that gets the outputs; "": none
+  std::optional<Lsn> output_tail;  // after `pending`; none: wherever the output ends
+  PendingOutput pending;
+};
+
+// What a state needs beside the pending records and 4 bytes for each.
+inline constexpr size_t kStateOverheadBytes = 1024;
+inline constexpr size_t kMostStateTextBytes = 300;  // of the holder and of the last error
+
+std::string EncodeState(const ConsumerState& state);
+// kNotFound: some other record. kDataLoss: a state of an unknown format.
+StatusOr<ConsumerState> DecodeState(std::string_view record);
+
+struct LastState {
+  Lsn tail;
+  std::optional<ConsumerState> state;  // none: the log is empty, or it is no consumer's
+};
+
+// The newest state, linearizably. Stray records after it are skipped. The log outlives the task.
+Task<StatusOr<LastState>> ReadLastState(SharedLog& log);
+
+}  // namespace vlog::virtuallog
+
+#endif  // VLOG_VIRTUALLOG_CONSUMER_LOG_H_

@@ -1,0 +1,30 @@
+// A place that holds logs by name: a directory or a cluster.
+#ifndef VLOG_VIRTUALLOG_LOG_STORE_H_
+#define VLOG_VIRTUALLOG_LOG_STORE_H_
+
+#include <string>
+#include <vector>
+
+#include "virtuallog/shared_log.h"
+
+namespace vlog::virtuallog {
+
+// Thread rule: the Env's executor.
+class LogStore {
+ public:
+  virtual ~LogStore() = default;
+
+  // The log of this name, opened once and owned by the store. Without `create`, a missing log is
+  // kNotFound.
+  virtual Task<StatusOr<SharedLog*>> OpenLog(std::string name, bool create) = 0;
+  virtual Task<StatusOr<std::vector<std::string>>> Logs() = 0;
+  // See SharedLog::Delete().
+  virtual Task<Status> DeleteLog(std::string name) = 0;
+  virtual env::Env& env() = 0;
+  // Not 0 if a lock keeps other processes from writing. It differs each time the lock is taken.
+  virtual uint64_t lock_id() const { return 0; }
+};
+
+}  // namespace vlog::virtuallog
+
+#endif  // VLOG_VIRTUALLOG_LOG_STORE_H_

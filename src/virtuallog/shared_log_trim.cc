@@ -1,0 +1,177 @@
+// How a log is trimmed, and how far its consumers allow that.
+#include <algorithm>
+
+#include "absl/strings/str_cat.h"
+#include "virtuallog/consumer_log.h"
+#include "virtuallog/shared_log.h"
+
+namespace vlog::virtuallog {
+namespace {
+
+constexpr int kTrimAttempts = 5;
+
+// Some copies may have taken it: the next trim, or a server that returns, finishes it.
+Status PartlyDone(const Status& why) {
+  if (!absl::IsUnavailable(why)) return why;
+  return absl::UnknownError("it may be trimmed, and may be only in part: " + Message(why));
+}
+
+}  // namespace
+
+Task<StatusOr<Lsn>> SharedLog::Trim(Lsn to) {
+  if (context_.acts() != nullptr) co_return co_await AskToTrim(to, /*force=*/false);
+  StatusOr<std::optional<ConsumerHold>> hold = co_await FindHold();
+  if (!hold.ok()) {
+    // A read that failed has changed nothing.
+    Status why = Annotate(hold.status(), "nothing was trimmed, because a cursor cannot be read");
+    co_return absl::IsUnknown(why) ? absl::UnavailableError(Message(why)) : why;
+  }
+  if (hold->has_value()) to = std::min(to, (*hold)->cursor);
+  co_return co_await ForceTrim(to);
+}
+
+Task<StatusOr<Lsn>> SharedLog::AskToTrim(Lsn to, bool force) {
+  // Nodes of older versions do not check which log of this name is meant.
+  Status same = co_await context_.Look();
+  VLOG_CO_RETURN_IF_ERROR(same);
+  if (force) co_return co_await context_.acts()->ForceTrim(name(), to);
+  co_return co_await context_.acts()->Trim(name(), to);
+}
+
+Task<StatusOr<std::optional<ConsumerHold>>> SharedLog::FindHold() {
+  StatusOr<std::vector<std::string>> logs = co_await context_.metastore().List();
+  VLOG_CO_RETURN_IF_ERROR(logs);
+  std::optional<ConsumerHold> lowest;
+  for (const std::string& log : *logs) {
+    std::optional<ConsumerName> consumer = ParseConsumerLog(log);
+    if (!consumer || consumer->source != name()) continue;
+    OpenOptions options;
+    options.read_only = read_only();
+    options.acts = context_.acts_of_all_logs();
+    StatusOr<std::unique_ptr<SharedLog>> opened =
+        co_await Open(env(), context_.metastore(), context_.factory(), log, std::move(options));
+    StatusOr<LastState> last;
+    if (opened.ok()) {
+      last = co_await ReadLastState(**opened);
+      co_await (*opened)->Close();
+    } else {
+      last = opened.status();
+    }
+    if (absl::IsNotFound(last.status())) continue;
+    if (!last.ok()) co_return Annotate(last.status(), "consumer '" + consumer->name + "'");
+    if (!last->state || last->state->source_born != known_chain()->born()) continue;
+    if (!lowest || last->state->cursor < lowest->cursor) {
+      lowest = ConsumerHold{consumer->name, last->state->cursor};
+    }
+  }
+  co_return lowest;
+}
+
+Task<StatusOr<Lsn>> SharedLog::ForceTrim(Lsn to) {
+  if (context_.acts() != nullptr) co_return co_await AskToTrim(to, /*force=*/true);
+  for (int attempt = 0;; ++attempt) {
+    // Whoever does not know the tail learns it first: unknown is not empty (race 13).
+    StatusOr<Lsn> tail = co_await CheckTail();
+    if (absl::IsInvalidArgument(tail.status())) {
+      // Sealed, and the register has no room for a successor. Segments that have ended make it.
+      Status shortened = co_await Truncate(std::min(to, context_.chain()->last().base));
+      if (!shortened.ok()) co_return PartlyDone(shortened);
+      tail = co_await CheckTail();
+      if (!tail.ok()) co_return PartlyDone(tail.status());
+    }
+    VLOG_CO_RETURN_IF_ERROR(tail);
+    to = std::min(to, *tail);
+    Status fresh = co_await context_.Refresh();
+    VLOG_CO_RETURN_IF_ERROR(fresh);
+    if (to < context_.chain()->first_lsn()) co_return co_await TrimPoint();
+    StatusOr<Lsn> trimmed = co_await TrimSegment(to);
+    if (!trimmed.ok()) co_return PartlyDone(trimmed.status());
+    if (*trimmed >= to) break;
+    // It was sealed meanwhile, so that its loglet knew less than the tail that was checked.
+    if (attempt == kTrimAttempts) {
+      co_return absl::UnknownError(
+          absl::StrCat("trimmed only up to ", trimmed->value(), "; try again"));
+    }
+  }
+  Status truncated = co_await Truncate(to);
+  if (!truncated.ok()) co_return PartlyDone(truncated);
+  co_return co_await FindTrimPoint(false);
+}
+
+Task<StatusOr<Lsn>> SharedLog::TrimSegment(Lsn to) {
+  for (;;) {
+    const Segment* found = context_.chain()->Find(to);
+    if (found == nullptr) co_return to;  // dropped by a trim further up
+    Segment segment = *found;
+    StatusOr<Lsn> trimmed = co_await TrimSegmentOnce(segment, to);
+    bool sealed = context_.chain()->last().index > segment.index;
+    if (!trimmed.ok() || segment.is_marker() || !sealed) co_return trimmed;
+    // Where it was trimmed it may not be any more: then its new home must hear of it.
+    Status fresh = co_await context_.Refresh();
+    VLOG_CO_RETURN_IF_ERROR(fresh);
+    const Segment* now = context_.chain()->Find(segment.index);
+    if (now == nullptr || now->made.params == segment.made.params) co_return trimmed;
+  }
+}
+
+Task<StatusOr<Lsn>> SharedLog::TrimSegmentOnce(Segment segment, Lsn to) {
+  if (segment.is_marker()) co_return to;
+  StatusOr<std::shared_ptr<loglets::Loglet>> opened = co_await context_.Open(segment);
+  VLOG_CO_RETURN_IF_ERROR(opened);
+  std::shared_ptr<loglets::Loglet> loglet = *opened;
+  StatusOr<Offset> trimmed = co_await loglet->Trim(Offset(to - segment.base));
+  // Dropped by a trim further up: that one counts.
+  if (absl::IsOutOfRange(trimmed.status())) co_return to;
+  VLOG_CO_RETURN_IF_ERROR(trimmed);
+  // With the end known it did what can be done: below may lie what was lost.
+  if (context_.chain()->last().index > segment.index) co_return to;
+  co_return segment.base + trimmed->value();
+}
+
+Task<Status> SharedLog::Truncate(Lsn to) {
+  ProposalId proposal(context_.env().RandomId());
+  for (;;) {
+    std::shared_ptr<const Chain> chain = context_.chain();
+    Version version = context_.version();
+    Chain next = chain->Truncate(to, proposal);
+    if (next.segments().size() == chain->segments().size()) break;
+    Status written = co_await context_.CompareAndSet(version, std::move(next));
+    if (written.ok()) break;
+    if (!absl::IsAborted(written)) co_return written;
+    Status fresh = co_await context_.Refresh();
+    VLOG_CO_RETURN_IF_ERROR(fresh);
+  }
+  co_return co_await context_.DropDead();
+}
+
+Task<StatusOr<Lsn>> SharedLog::TrimPoint() {
+  if (context_.acts() != nullptr) return context_.acts()->TrimPoint(name());
+  return FindTrimPoint(!context_.read_only());
+}
+
+Task<StatusOr<Lsn>> SharedLog::FindTrimPoint(bool ask) {
+  Status fresh = co_await context_.Look();
+  VLOG_CO_RETURN_IF_ERROR(fresh);
+  Segment first = context_.chain()->segments().front();
+  if (first.is_marker()) co_return first.base;
+  StatusOr<std::shared_ptr<loglets::Loglet>> opened = co_await context_.Open(first);
+  VLOG_CO_RETURN_IF_ERROR(opened);
+  std::shared_ptr<loglets::Loglet> loglet = *opened;
+  Offset trimmed = loglet->TrimHint();
+  if (ask) {
+    // A trim of nothing tells what is in force, wherever it was trimmed.
+    StatusOr<Offset> told = co_await loglet->Trim(Offset());
+    // Dropped by a trim further up: ask again.
+    if (absl::IsOutOfRange(told.status())) co_return co_await FindTrimPoint(ask);
+    if (absl::IsCancelled(told.status())) co_return told.status();
+    // With too few copies to trim, those that answered have told what they know all the same:
+    // whoever only reads needs no quorum.
+    trimmed = told.ok() ? *told : loglet->TrimHint();
+  }
+  Lsn point = first.base + trimmed.value();
+  // A loglet may hold a trim point above the end that the chain gave it.
+  std::optional<Lsn> end = context_.chain()->EndOf(first.index);
+  co_return end ? std::min(point, *end) : point;
+}
+
+}  // namespace vlog::virtuallog
