@@ -48,6 +48,20 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "The disk of {{ $labels.instance }} has corruption or I/O errors. Replace it."
+      - alert: VlogConsumerStalled
+        expr: >-
+          max by (job, log, consumer) (vlog_consumer_lag_records) > 0
+          and max by (job, log, consumer) (changes(vlog_consumer_cursor[5m])) == 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "Consumer {{ $labels.consumer }} of {{ $labels.log }} makes no progress. Run 'vlog consumers'."
+      - alert: VlogConsumerUnreadable
+        expr: max by (job, log, consumer) (vlog_consumer_readable) == 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "Consumer {{ $labels.consumer }} of {{ $labels.log }} cannot be read. Run 'vlog consumers'."
       - alert: VlogCertificateExpires
         expr: vlog_certificate_ends_seconds - time() < 30 * 86400
         labels: {severity: warning}

@@ -12,6 +12,11 @@ RULES = Path(__file__).resolve().parents[2] / "docs/operate/alerts.yml"
 
 
 class Alerts(example_cluster.TestCase):
+    def check(self, test):
+        (self.folder / "test.yml").write_text(json.dumps({"rule_files": [str(RULES)], "tests": [test]}))
+        output = self.shell(f"promtool check rules '{RULES}'; promtool test rules test.yml")
+        self.assertEqual(output.count("SUCCESS"), 2)
+
     def test_only_a_lasting_replication_problem_raises_the_alert(self):
         def series(node, problem, values):
             return {"series": f'vlog_segment_problems{{job="vlogd",instance="{node}",problem="{problem}"}}',
@@ -27,12 +32,21 @@ class Alerts(example_cluster.TestCase):
                 "alert_rule_test": [
                     {"eval_time": "10m", "alertname": "VlogUnderReplicated", "exp_alerts": []},
                     {"eval_time": "20m", "alertname": "VlogUnderReplicated", "exp_alerts": [raised]}]}
-        (self.folder / "test.yml").write_text(json.dumps({"rule_files": [str(RULES)], "tests": [test]}))
-        output = self.shell(f"promtool check rules '{RULES}'; promtool test rules test.yml")
-        self.assertEqual(output.count("SUCCESS"), 2)
+        self.check(test)
+
+    def test_only_a_consumer_that_lags_and_stands_still_raises_the_alert(self):
+        consumers = {"stuck": ("7x30", "3x30"), "busy": ("0+5x30", "3x30"), "idle": ("7x30", "0x30")}
+        series = [{"series": f'vlog_consumer_{metric}{{job="vlogd",instance="{node}",log="a",consumer="{name}"}}',
+                   "values": values}
+                  for name, both in consumers.items() for node in (1, 2)
+                  for metric, values in zip(("cursor", "lag_records"), both)]
+        raised = {"exp_labels": {"severity": "warning", "job": "vlogd", "log": "a", "consumer": "stuck"},
+                  "exp_annotations": {"summary": "Consumer stuck of a makes no progress. Run 'vlog consumers'."}}
+        self.check({"interval": "1m", "input_series": series, "alert_rule_test": [
+            {"eval_time": "25m", "alertname": "VlogConsumerStalled", "exp_alerts": [raised]}]})
 
     def test_a_node_exports_everything_that_the_rules_use(self):
-        page = self.on_cluster("curl -sf http://127.0.0.1:7481/metrics")
+        page = self.on_cluster(example_cluster.ADD_CONSUMER, "curl -sf http://127.0.0.1:7481/metrics")
         rules = RULES.read_text(encoding="utf-8")
         for metric in set(re.findall(r"\bvlog_\w+", rules)):
             self.assertRegex(page, rf"(?m)^{metric}\b")

@@ -7,6 +7,10 @@ DEPLOY = "docs/operate/deploy.md"
 # The log holds exactly the records written at deployment, and accepts another one.
 CHECK_LOG = "vlog --log orders read | diff - <(seq 100)\nvlog --log orders append more"
 
+# Nodes export the metrics of consumers only once they have seen one.
+ADD_CONSUMER = """vlog --log orders consume mail --from tail --until-tail -- true
+until curl -sf http://127.0.0.1:7481/metrics | grep '^vlog_consumer_cursor' > /dev/null; do sleep 0.5; done"""
+
 
 class TestCase(manual.TestCase):
     def on_cluster(self, *steps: str, tls: bool = True) -> str:

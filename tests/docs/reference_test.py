@@ -22,7 +22,8 @@ def code_in(text: str) -> list[str]:
 
 class Reference(example_cluster.TestCase):
     def test_metrics_are_exactly_those_that_a_node_exports(self):
-        text = self.on_cluster("for n in 1 2 3; do curl -sf http://127.0.0.1:748$n/metrics; done")
+        text = self.on_cluster(example_cluster.ADD_CONSUMER,
+                               "for n in 1 2 3; do curl -sf http://127.0.0.1:748$n/metrics; done")
         exported = {name: set(re.findall(r'(\w+)="', labels))
                     for name, labels in re.findall(r"^(\w+)(\{.*\})? ", text, re.M)}
         documented = {name: set(code_in(row[1])) for row in rows(METRICS) for name in code_in(row[0])}

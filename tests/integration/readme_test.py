@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Runs the README's examples: tests/integration/readme_test.py SOURCE_DIR PATH-OF-VLOG
 
-vlogd and vlog-sim must be in the same directory as vlog.
+vlogd, vlog-sim and example-member must be in the same directory as vlog.
 """
 
 import pathlib
@@ -22,6 +22,12 @@ def commands(heading: str) -> str:
 
 
 class Readme(manual.TestCase):
+    def test_three_copies_share_one_counter(self) -> None:
+        output = self.shell("{\n" + commands("Replicate a state machine") + """} 2> said
+            until [ "$(grep -c 'start number' said)" = 3 ]; do sleep 0.2; done
+            grep 'start number' said | sort""")
+        self.assertEqual(output, "start number 1\nstart number 2\nstart number 3\n")
+
     def test_the_benchmark_writes_a_report(self) -> None:
         self.assertIn("raft", self.shell(commands("Measure a live protocol swap")))
         self.assertTrue((self.folder / "bench.html").exists())
