@@ -265,6 +265,13 @@ Task<StatusOr<Reconfigurer::Choice>> Reconfigurer::ChooseSuccessor(Segment last,
   StatusOr<Proposal> clone = co_await Propose(std::move(request), last);
   VLOG_CO_RETURN_IF_ERROR(clone);
   Status prepared = co_await Prepare(*clone, index);
+  if (absl::IsFailedPrecondition(prepared)) {
+    // The index was dropped meanwhile. Callers would take this code for the end of the log.
+    Status fresh = co_await context_.Refresh();
+    VLOG_CO_RETURN_IF_ERROR(fresh);
+    if (context_.chain()->last().index > last.index) co_return absl::AbortedError("superseded");
+    co_return absl::UnavailableError(Message(prepared));
+  }
   VLOG_CO_RETURN_IF_ERROR(prepared);
   choice.successor = *std::move(clone);
   co_return std::move(choice);

@@ -164,8 +164,8 @@ class CommandLine(embedding_rig.Rig):
         self.log.append_all([b"x"] * 5)
         self.log.consumer("mail", start=2).close()
         self.vlog("cert", "client", "cleaner")
-        self.vlog("access", "remove", "client/*", "all", "*", "--force")
-        self.vlog("access", "allow", "client/cleaner", "read,trim", "default")
+        self.vlog("access", "remove", "*", "read,append,trim,reconfigure", "*")
+        self.vlog("access", "allow", "cleaner", "read,trim", "default")
         cleaner = vl.connect(self.variables()["VLOG_CLUSTER"], certificates=self.certs, client_name="cleaner")
         with cleaner:
             poll(lambda: cleaner.logs() == ["default"], cleaner.logs)

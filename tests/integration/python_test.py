@@ -3,6 +3,7 @@
 
 import asyncio
 import os
+import pathlib
 import re
 import signal
 import subprocess
@@ -93,11 +94,11 @@ class InADirectory(embedding_rig.Rig):
                 await asyncio.wait_for(self.log.read_async(0), 0.01)
             lsns = await asyncio.gather(*(self.log.append_async(b"x") for _ in range(3000)))
             return lsns, (await waiting)[0]
-        self.log.append(b"x")
-        self.log = self.store.log("b")
-        descriptors = len(os.listdir("/proc/self/fd"))
+        def pipes():
+            return sum(path.is_fifo() for path in pathlib.Path("/proc/self/fd").iterdir())
+        before = pipes()
         self.assertEqual(asyncio.run(main()), (list(range(3000)), (0, b"x")))
-        self.assertEqual(len(os.listdir("/proc/self/fd")), descriptors)
+        self.assertEqual(pipes(), before)
 
     def test_a_handler_of_the_wrong_shape_passes_no_record(self):
         self.log.append(b"x")

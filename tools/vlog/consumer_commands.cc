@@ -53,7 +53,7 @@ void AddConsume(CommandLine& line) {
       ->required()
       ->type_name("");
   command->add_option("COMMAND", "Program and arguments, after --")
-      ->expected(0, -1)
+      ->expected(1, -1)
       ->allow_extra_args()
       ->multi_option_policy(CLI::MultiOptionPolicy::TakeAll)
       ->type_name("");
