@@ -4,7 +4,6 @@
 import asyncio
 import os
 import pathlib
-import re
 import signal
 import subprocess
 import threading
@@ -256,16 +255,16 @@ def check_examples(test, **variables):
 
 class Installed(embedding_rig.Rig):
     def test_pip_installs_it_from_a_git_url(self):
-        if subprocess.run(["git", "-C", ROOT, "cat-file", "-e", "HEAD:pyproject.toml"]).returncode != 0:
+        if subprocess.run(["git", "-C", ROOT, "cat-file", "-e", "HEAD:python/build_backend.py"]).returncode != 0:
             self.skipTest("the sources are not a git repository (environment)")
         site = self.path("site")
         subprocess.run(["/usr/bin/python3", "-m", "pip", "install", "--quiet", "--isolated", "--no-index",
-                        "--no-build-isolation", "--disable-pip-version-check", "--no-cache-dir",
+                        "--disable-pip-version-check", "--no-cache-dir",
                         "--root-user-action=ignore", "--target", site, "git+" + ROOT.as_uri()], check=True)
         self.assertTrue(os.path.exists(os.path.join(site, "virtuallog/py.typed")))
         check_examples(self, PYTHONPATH=site, VLOG_LIBRARY=os.environ["VLOG_LIBRARY"])
-        version = re.search(r'^version = "(.*)"', (ROOT / "pyproject.toml").read_text(), re.M)[1]
-        self.assertEqual(version, self.vlog("--version").strip())
+        version = self.vlog("--version").strip()
+        self.assertTrue(os.path.exists(os.path.join(site, "virtuallog-%s.dist-info" % version)))
 
     def test_without_the_library_it_says_how_to_get_it(self):
         program = self.python("os.environ['VLOG_LIBRARY'] = 'libvlog-missing.so.0'; vl.open('data')")

@@ -24,8 +24,8 @@ Task<void> SayWhyShort(virtuallog::SharedLog* log, Lsn trimmed) {
   if (tail.ok() && *tail == trimmed) {
     Say(absl::StrCat("the log ends at ", trimmed.value(), "; trimmed that far"));
   } else if (hold.ok() && hold->has_value()) {
-    Say(absl::StrCat("the consumer '", (*hold)->consumer, "' has not handled the records from ",
-                     trimmed.value(), " on; trimmed that far. --force trims them all the same"));
+    Say(absl::StrCat("trimmed only up to ", trimmed.value(), ", the cursor of the consumer '",
+                     (*hold)->consumer, "'; --force trims further"));
   } else {
     Say(absl::StrCat("trimmed up to ", trimmed.value(),
                      ", where the log ended or the cursor of a consumer stands"));
