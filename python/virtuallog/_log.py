@@ -225,4 +225,6 @@ def _handle(consumer: Consumer, deliveries: list[Delivery],
             raise TypeError("the handler must return a list of records; write [record]")
         if wants_outputs:
             outputs += returned
+        elif isinstance(returned, list) and returned and isinstance(returned[0], bytes):
+            raise TypeError("the handler returned records, but there is no output log; pass `to`")
     consumer.ack(outputs)

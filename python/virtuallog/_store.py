@@ -75,7 +75,8 @@ class Store:
         if os.getpid() != session.pid:
             return
         wait = _ffi.millis(INTERRUPTED_WAIT if session.interrupted else self._timeout, "timeout")
-        session.call(nothing, "store_close", self._handle, wait)
+        with suppress(Closed):  # calls in flight were given up
+            session.call(nothing, "store_close", self._handle, wait)
         session.kept.clear()
         _open_stores.discard(self)
 
@@ -123,6 +124,8 @@ def member(id: int, peers: str, directory: Path, *, init: bool = False, replace_
 
     An empty directory needs `init` on the node's first start, or `replace_disk` after a lost disk.
     """
+    if not isinstance(init, int) or not isinstance(replace_disk, int):
+        raise TypeError("init and replace_disk must be True or False")
     words = [_ffi.text(str(word), "a setting") for pair in (settings or {}).items() for word in pair]
     options = _ffi.MemberOptions(
         id=_ffi.number(id, "id"), peers=_ffi.text(peers, "peers"), http=_ffi.text(http, "http"),

@@ -72,6 +72,23 @@ Task<StatusOr<LastState>> ReadIfThere(LogStore* store, std::string log) {
   co_return last;
 }
 
+// A second writer would stop the first. Consumers that the caller cannot read are not found.
+Task<Status> CheckOutputIsFree(LogStore* store, ConsumerName self, std::string output) {
+  StatusOr<std::vector<std::string>> logs = co_await store->Logs();
+  VLOG_CO_RETURN_IF_ERROR(logs);
+  if (std::ranges::count(*logs, output) == 0) co_return absl::OkStatus();
+  for (const std::string& log : *logs) {
+    std::optional<ConsumerName> other = virtuallog::ParseConsumerLog(log);
+    if (!other || log == StateLogOf(self)) continue;
+    StatusOr<LastState> last = co_await ReadIfThere(store, log);
+    if (!last.ok() || !last->state || last->state->output != output) continue;
+    co_return absl::InvalidArgumentError(
+        absl::StrCat("'", output, "' is the output log of the consumer '", other->name, "' of '",
+                     other->source, "'; choose another log, or delete that consumer"));
+  }
+  co_return absl::OkStatus();
+}
+
 // False: somebody else wrote first.
 Task<StatusOr<bool>> WriteState(SharedLog* log, LastState last) {
   last.state->written = log->env().WallNow();
@@ -128,6 +145,8 @@ Task<StatusOr<SharedLog*>> OpenOrCreate(LogStore& store, SharedLog* source,
     }
     StatusOr<Lsn> cursor = co_await ResolveCursor(source, options.from);
     VLOG_CO_RETURN_IF_ERROR(cursor);
+    if (!options.to.empty()) valid = co_await CheckOutputIsFree(&store, name, options.to);
+    VLOG_CO_RETURN_IF_ERROR(valid);
     StatusOr<SharedLog*> log = source;
     if (!options.to.empty()) log = co_await store.OpenLog(options.to, /*create=*/true);
     if (log.ok()) log = co_await store.OpenLog(StateLogOf(name), /*create=*/true);
@@ -144,6 +163,9 @@ Task<StatusOr<SharedLog*>> OpenOrCreate(LogStore& store, SharedLog* source,
 Task<ConsumerInfo> Inspect(ConsumerName name, SharedLog* state_log, StatusOr<SharedLog*> source) {
   ConsumerInfo info;
   info.name = std::move(name);
+  // Before the cursor, because a trim may follow a cursor that moves meanwhile.
+  StatusOr<Lsn> first;
+  if (source.ok()) first = co_await (*source)->TrimPoint();
   StatusOr<LastState> last = co_await virtuallog::ReadLastState(*state_log);
   if (!last.ok() || !last->state) {
     info.problem = last.ok() ? NoConsumer(info.name) : last.status();
@@ -165,6 +187,11 @@ Task<ConsumerInfo> Inspect(ConsumerName name, SharedLog* state_log, StatusOr<Sha
   info.problem = tail.ok() ? CheckSource(state, **source) : tail.status();
   if (absl::IsNotFound(info.problem)) {
     info.problem = absl::FailedPreconditionError(Message(info.problem));
+  }
+  if (info.problem.ok() && first.ok() && *first > state.cursor) {
+    info.problem = absl::OutOfRangeError(
+        absl::StrCat("the log was trimmed past its cursor, ", state.cursor.value(),
+                     "; to skip those records, seek the consumer to ", first->value()));
   }
   if (info.problem.ok() && *tail > state.cursor) info.lag = *tail - state.cursor;
   co_return info;

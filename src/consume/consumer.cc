@@ -134,7 +134,8 @@ class LogConsumer final : public Consumer {
   }
 
   Status Stop(const Status& why) {
-    state_.last_error = Message(why);  // written when the lease is released
+    // Written when the lease is released. A record's own error is kept for its dead letter.
+    if (state_.tries == 0 || state_.last_error.empty()) state_.last_error = Message(why);
     stopped_ = Annotate(why, "consumer '" + options_.name + "'");
     return stopped_;
   }

@@ -44,6 +44,11 @@ Task<StatusOr<Output::Target*>> Output::TargetOf(bool dead) {
   if (target->log == nullptr || target->log->deleted()) {
     std::string name = dead ? dead_letter_log_ : lease_.state().output;
     StatusOr<virtuallog::SharedLog*> log = co_await store_.OpenLog(std::move(name), dead);
+    if (!dead && absl::IsNotFound(log.status())) {
+      co_return absl::FailedPreconditionError(absl::StrCat(
+          "the output log '", lease_.state().output, "' was deleted; to go on in a new one, seek ",
+          "this consumer to ", lease_.state().cursor.value()));
+    }
     VLOG_CO_RETURN_IF_ERROR(log);
     if (target->writer != nullptr) target->writer->Close();
     target->log = *log;

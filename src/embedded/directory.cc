@@ -1,5 +1,7 @@
 #include "embedded/directory.h"
 
+#include <algorithm>
+
 #include "env/real/real_env.h"
 #include "loglets/local/local_core.h"
 #include "loglets/local/local_host.h"
@@ -10,12 +12,23 @@ namespace {
 
 constexpr char kJournal[] = "journal";
 constexpr char kChains[] = "chains";
+constexpr char kNodeIdentity[] = "identity";  // only a cluster's node has this file
 constexpr char kLock[] = "LOCK";
 constexpr int kOpenAttempts = 20;
 constexpr int kUnwindTurns = 16;
 // A batch of the largest size fits a segment, and the next one, four times over.
 constexpr uint64_t kMinSegmentBytes = 4 << 20;
 constexpr Duration kOpenRetry = std::chrono::milliseconds(20);
+
+// A node cannot start on a journal that an embedded log has written to.
+Task<Status> CheckNoNode(env::Disk* disk) {
+  StatusOr<std::vector<std::string>> names = co_await disk->List("");
+  auto has = [&names](const char* name) { return std::ranges::count(*names, name) > 0; };
+  if (!names.ok() || !has(kNodeIdentity) || has(kChains)) co_return absl::OkStatus();
+  co_return absl::InvalidArgumentError(
+      disk->RootName() +
+      " is the data directory of a cluster's node: connect to the cluster (--cluster HOST:PORT)");
+}
 
 }  // namespace
 
@@ -44,7 +57,8 @@ Task<StatusOr<std::unique_ptr<Directory>>> Directory::Open(boost::asio::any_io_e
 Task<StatusOr<std::unique_ptr<Directory>>> Directory::OpenOn(std::shared_ptr<env::Env> env,
                                                              DirectoryOptions options) {
   std::unique_ptr<Directory> directory(new Directory(std::move(env), options));
-  Status opened;
+  Status opened = co_await CheckNoNode(&directory->env_->disk());
+  VLOG_CO_RETURN_IF_ERROR(opened);
   if (options.access == DirectoryOptions::Access::kReadWrite) {
     opened = co_await directory->OpenForWriting();
   } else {

@@ -93,6 +93,10 @@ class MemberHome final : public blocking::StoreHome {
     if (done.ok()) done = co_await AwaitJoined();
     if (done.ok()) done = co_await Connect(executor);
     if (done.ok() && options_.replace_disk) done = co_await ReplaceDisk();
+    if (!done.ok() && options_.init) {
+      done = Status(done.code(), Message(done) + ". " + options_.directory +
+                                     " is formatted now, so start again without init");
+    }
     VLOG_CO_RETURN_IF_ERROR(done);
     co_return &cluster_->cluster();
   }

@@ -38,8 +38,9 @@ void NodeRun::RequestStop() {
 }
 
 Task<Status> NodeRun::Run(Hooks hooks) {
-  failure_ = co_await Start();
-  hooks.started(failure_);
+  Status started = co_await Start();
+  failure_.Update(started);  // a node that started may have failed already
+  hooks.started(started);
   while (failure_.ok() && !stop_) {
     Status waited = co_await changed_.Wait();
     if (!waited.ok()) break;

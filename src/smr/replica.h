@@ -146,7 +146,7 @@ class Replica {
   ReplicaStatus status() const;
 
   // OK: there is an image that holds all that was applied here at the call. Images are made without
-  // it too. kInternal: the replicas have diverged.
+  // it too. kInternal: the replicas have diverged. Also the error of a machine that cannot save.
   Task<Status> MakeImage(Instant deadline = Instant::Max());
   // From this record on the rules have this version; a replica that does not know it stops there.
   // So: first let all programs know it, then call this. Never back.

@@ -56,8 +56,10 @@ class Library(unittest.TestCase):
         shown = subprocess.run(["nm", "-D", "--defined-only", LIBVLOG], stdout=subprocess.PIPE,
                                text=True, check=True).stdout
         names = [line.split()[-1] for line in shown.splitlines()]
-        with open(os.path.join(SOURCE, "src", "c", "vlog.h")) as file:
-            code = re.sub(r"/\*.*?\*/", "", file.read(), flags=re.S)
+        code = ""
+        for header in ("vlog.h", "vlog_store.h"):
+            with open(os.path.join(SOURCE, "src", "c", header)) as file:
+                code += re.sub(r"/\*.*?\*/", "", file.read(), flags=re.S)
         self.assertEqual(sorted(names), sorted(re.findall(r"\b(vlog_\w+)\(", code)))
 
     def test_its_name_has_the_version_of_the_interface(self) -> None:

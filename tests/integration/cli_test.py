@@ -203,7 +203,7 @@ class Convenience(Cli):
         commands = re.findall(r"^  ([a-z-]+) {2,}", shown[shown.index("Subcommands:"):], re.M)
         self.assertGreater(len(commands), 15)
         for command in commands:
-            if command != "completion":
+            if command not in ("completion", "consume"):  # these print a script, and nothing
                 self.assertIn(b"json", self.run_vlog(command, "--help")[0], command)
 
 

@@ -6,6 +6,7 @@ import os
 import pathlib
 import re
 import signal
+import subprocess
 
 import embedding_rig
 import tls_rig
@@ -187,6 +188,28 @@ class CommandLine(embedding_rig.Rig):
         self.assertIn("without an output", self.vlog("consume", "c", "--to", "out", "--", "cat", code=2))
         self.assertIn("no consumer 'd'", self.vlog("consumers", "seek", "d", "0", code=1))
         self.assertEqual(self.consumer()["cursor"], 0)
+
+    def test_a_closed_output_is_no_failure_of_the_records(self):
+        self.log.append_all([b"a", b"b"])
+        reading, writing = os.pipe()
+        os.close(reading)
+        done = subprocess.run([tls_rig.VLOG, "consume", "c", "--tries", "1", "--", "cat"], stdout=writing,
+                              env=self.variables(), timeout=60)
+        os.close(writing)
+        self.assertEqual(done.returncode, 141)
+        self.assertEqual([self.consumer()[key] for key in ("cursor", "tries", "holder")], [0, 0, ""])
+
+    def test_its_logs_are_guarded_and_damage_is_shown(self):
+        self.log.append_all([b"a"])
+        run = ("--to", "out", "--until-tail", "--", "cat")
+        self.vlog("consume", "c", *run)
+        self.assertIn("output log of the consumer 'c'", self.vlog("consume", "d", *run, code=2))
+        self.assertIn("consumer's cursor", self.vlog("--log", "default.consumer.c", "trim", "99", code=2))
+        self.log.append_all([b"b", b"c"])
+        self.vlog("delete", "out", "--yes")
+        self.assertIn("seek this consumer to", self.vlog("consume", "c", *run, code=1))
+        self.vlog("trim", "3", "--force")
+        self.assertIn("seek the consumer to 3", self.consumer()["problem"])
 
     def test_in_a_directory_it_ends_at_the_tail(self):
         where = ("--dir", self.path("dir"))

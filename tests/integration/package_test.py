@@ -238,7 +238,8 @@ class Package(unittest.TestCase):
     def test_pkg_config_finds_the_member(self) -> None:
         source = self.path("member.cc")
         with open(source, "w") as file:
-            file.write(read(os.path.join(SOURCE, "docs/examples/member.cc")))
+            example = read(os.path.join(SOURCE, "docs/examples/member.cc"))
+            file.write(re.sub(r'#include "(member/.*)"', r"#include <vlog/\1>", example))
         run(COMPILER, source, "-o", self.path("member"), *self.flags("virtuallog-member"))
         self.assertIn("usage", run(self.path("member"), code=1))
 

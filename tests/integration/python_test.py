@@ -5,6 +5,7 @@ import asyncio
 import os
 import pathlib
 import signal
+import socket
 import subprocess
 import threading
 
@@ -112,6 +113,27 @@ class InADirectory(embedding_rig.Rig):
             self.assertTrue(consumer.ack([b"y"]))
             self.assertRaises(vl.Timeout, consumer.next, 0)
         self.assertEqual(self.data("out"), [b"y"])
+
+    def test_outputs_without_an_output_log_pass_no_record(self):
+        self.log.append(b"x")
+        self.assertRaises(TypeError, self.log.consume, "c", lambda record: [b"y"], until_tail=True)
+        self.assertEqual(self.log.consumers()[0].cursor, 0)
+
+    def test_a_snapshot_that_cannot_be_saved_raises(self):
+        class Unsaved(Total):
+            def save(self):
+                raise ValueError("cannot save")
+
+        with self.store.replica("unsaved", Unsaved()) as replica, self.assertLogs("virtuallog"):
+            self.assertRaisesRegex(vl.Error, "cannot save", replica.snapshot)
+
+    def test_the_directory_of_a_node_is_not_opened_as_a_log(self):
+        with socket.create_server(("127.0.0.1", 0)) as taken:
+            member = (1, f"1=127.0.0.1:{taken.getsockname()[1]}", self.path("node"))
+            self.assertRaises(TypeError, vl.member, *member, init="false")
+            self.assertRaisesRegex(vl.AlreadyExists, "without init", vl.member, *member, init=True)
+        self.assertRaisesRegex(vl.InvalidArgument, "cluster's node", vl.open, self.path("node"))
+        vl.member(*member).close()
 
     def test_closing_the_store_ends_a_consumer_in_another_thread(self):
         handled = threading.Event()

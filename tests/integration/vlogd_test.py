@@ -1,8 +1,10 @@
 #!/usr/bin/env python3
 """Real vlogd processes on loopback: tests/integration/vlogd_test.py PATH-OF-VLOGD [TEST...]"""
 
+import contextlib
 import json
 import os
+import random
 import re
 import resource
 import shutil
@@ -17,14 +19,18 @@ import urllib.error
 import urllib.request
 
 VLOGD = ""
+UNUSED_PORTS = iter(random.sample(range(12000, 32000), 20000))
 PATIENCE = 30  # seconds; far more than anything here takes
 
 
 def free_ports(count):
-    sockets = [socket.create_server(("127.0.0.1", 0)) for _ in range(count)]
-    ports = [s.getsockname()[1] for s in sockets]
-    for s in sockets:
-        s.close()
+    """Below the ephemeral range, so that no connection takes one before its node listens."""
+    ports = []
+    for port in UNUSED_PORTS:
+        with contextlib.suppress(OSError), socket.create_server(("127.0.0.1", port)):
+            ports.append(port)
+        if len(ports) == count:
+            break
     return ports
 
 

@@ -19,7 +19,6 @@ struct AccessWorld {
     for (uint64_t node = 1; node <= count; ++node) {
       nodes.fabric.SetCertificate(NodeWorld::Host(node),
                                   CertificateOf(env::PeerKind::kNode, std::to_string(node)));
-      nodes.SetProtocols(node, {kFirstProtocol, kKnowsAccess});
     }
     nodes.StartAll();
     REQUIRE(nodes.AwaitJoined());

@@ -90,7 +90,15 @@ void SoloCore::Append(Batch batch, Token token, Instant) {
   if (!leads_) return Answer(token, absl::AbortedError("asleep"));
   if (refusing_) return Answer(token, absl::ResourceExhaustedError("full"));
   if (sealing_ || !sealers_.empty()) return Answer(token, absl::UnavailableError("sealing"));
-  AppliedState::Result judged = accepted_.Apply(batch.header);
+  AppliedState::Result judged = accepted_.Judge(batch.header);
+  if (judged.outcome == AppliedState::Outcome::kTaken && batch.expected &&
+      *batch.expected != judged.offset) {
+    if (*batch.expected > judged.offset) return Answer(token, loglets::OffsetAhead());
+    bool decided = *batch.expected < applied_end();
+    return Answer(
+        token, decided ? loglets::OffsetTaken() : absl::UnavailableError("a rival is on its way"));
+  }
+  judged = accepted_.Apply(batch.header);
   switch (judged.outcome) {
     case AppliedState::Outcome::kTaken: {
       storage::Entry entry;

@@ -145,6 +145,7 @@ TEST_CASE("Replication: a node gets the records that it missed, and serves them 
   for (uint64_t other = 1; other <= 3; ++other) {
     if (other != away) nodes.Crash(other);
   }
+  nodes.RunFor(seconds(2));  // a read asks each node once, so the client must have reconnected
   world.CheckAll();
 }
 

@@ -1,4 +1,7 @@
 // vlog consume: runs a command for the records of a log, under a consumer's lease.
+#include <poll.h>
+#include <unistd.h>
+
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "consumers.h"
@@ -19,6 +22,11 @@ std::vector<std::string> OutputLines(const std::string& output) {
   std::vector<std::string> lines = absl::StrSplit(output, '\n');
   if (lines.back().empty()) lines.pop_back();
   return lines;
+}
+
+bool StdoutIsClosed() {
+  pollfd out = {STDOUT_FILENO, 0, 0};
+  return ::poll(&out, 1, 0) > 0 && (out.revents & (POLLERR | POLLHUP)) != 0;
 }
 
 class ConsumeRun {
@@ -53,6 +61,8 @@ class ConsumeRun {
     co_await closing_.Join();
     co_return absl::IsCancelled(result) ? absl::OkStatus() : result;
   }
+
+  bool output_closed() const { return output_closed_; }
 
  private:
   bool stopping() const { return stop_at_ != Instant::Max(); }
@@ -90,7 +100,12 @@ class ConsumeRun {
     handling_ = true;
     std::optional<HandlerProcess::End> end = co_await Await(*process);
     handling_ = false;
-    if (!end) {
+    // The command shares this process's output, and fails for every record once that is closed.
+    if (end && !end->failure.empty() && arguments_.options.to.empty() && StdoutIsClosed()) {
+      output_closed_ = true;
+      stop_at_ = scheduler_.Now();
+    }
+    if (!end || output_closed_) {
       consumer_.Return();
       co_return absl::OkStatus();
     }
@@ -151,6 +166,7 @@ class ConsumeRun {
   std::string rival_;
   Instant stop_at_ = Instant::Max();
   bool handling_ = false;
+  bool output_closed_ = false;
   async::Event ended_;
   async::TaskGroup closing_;
 };
@@ -166,11 +182,16 @@ Task<int> Consume(Shell& shell, ConsumeArguments arguments) {
   if (!shell.on_cluster()) arguments.options.until_tail = true;
   StatusOr<std::unique_ptr<consume::Consumer>> consumer =
       co_await consume::Consumer::Open(shell.store(), (*log)->name(), arguments.options);
+  if (absl::IsFailedPrecondition(consumer.status())) {
+    co_return Fail(consumer.status(), "'vlog delete LOG' deletes a log");
+  }
   if (!consumer.ok()) co_return Fail(consumer.status());
   ConsumeRun run(shell, std::move(arguments), **consumer, 2 * (*log)->max_record_bytes());
   tools::GracefulStop stop(shell.executor(), [&run] { run.Stop(); });
   Status ran = co_await run.Run();
-  if (ran.ok()) co_return kDone;
+  if (ran.ok()) co_return run.output_closed() ? kOutputClosed : kDone;
+  if (absl::IsNotFound(ran))
+    co_return Fail(ran, "'vlog consumers' and 'vlog logs' show what is left");
   ExitCode code = Fail(ran, "the cursor stays where it is; 'vlog consumers' shows and moves it");
   co_return absl::IsOutOfRange(ran) ? kDamage : code;
 }

@@ -21,7 +21,7 @@ Task<int> ShowConsumers(Shell& shell, virtuallog::LogStore* store) {
   if (shell.json()) {
     shell.out().Line(JsonObject().Raw("consumers", ConsumersJson(*consumers)).Finish());
   } else if (consumers->empty()) {
-    Say("there are no consumers; 'vlog consume' creates one");
+    Say("there are no consumers, or you may not read their logs; 'vlog consume' creates one");
   } else {
     shell.out().Write(ConsumersTable(*consumers));
   }

@@ -4,6 +4,7 @@
 #include "exit_code.h"
 #include "input.h"
 #include "smr/repairs.h"
+#include "virtuallog/consumer_log.h"
 
 namespace vlog::cli {
 
@@ -37,6 +38,13 @@ Task<void> SayWhyShort(virtuallog::SharedLog* log, Lsn trimmed) {
 Task<int> Trim(Shell& shell, Lsn to, bool force) {
   StatusOr<virtuallog::SharedLog*> log = co_await shell.OpenLog(Shell::Access::kWrite);
   if (!log.ok()) co_return Fail(log.status());
+  if (!force && virtuallog::ParseConsumerLog((*log)->name())) {
+    StatusOr<virtuallog::LastState> last = co_await virtuallog::ReadLastState(**log);
+    if (last.ok() && last->state) {
+      co_return Fail(absl::InvalidArgumentError("this log holds a consumer's cursor"),
+                     "the consumer trims it; 'vlog consumers delete NAME' deletes both");
+    }
+  }
   StatusOr<std::optional<Lsn>> safe = co_await smr::FindSafeTrim(**log);
   if (!safe.ok()) {
     Say("cannot tell whether a state machine needs these records: " + Message(safe.status()));

@@ -2,13 +2,10 @@
 
 #include <unistd.h>
 
-#include <filesystem>
-
 #include "absl/strings/str_join.h"
 #include "async/task_group.h"
 #include "base/near_words.h"
 #include "exit_code.h"
-#include "server/node_identity_core.h"
 #include "virtuallog/log_names.h"
 
 namespace vlog::cli {
@@ -89,14 +86,6 @@ Task<StatusOr<embedded::Directory*>> Shell::OpenDirectory(Access access) {
   if (arguments_.directory.empty()) {
     co_return absl::InvalidArgumentError(
         "which directory or cluster? Add --dir DIR or --cluster HOST:PORT,...");
-  }
-  std::error_code unreadable;
-  std::filesystem::path identity =
-      std::filesystem::path(arguments_.directory) / server::kIdentityFile;
-  if (std::filesystem::exists(identity, unreadable)) {
-    co_return absl::InvalidArgumentError(
-        arguments_.directory +
-        " is the data directory of a cluster's node: ask the cluster, with --cluster HOST:PORT");
   }
   embedded::DirectoryOptions options;
   options.journal.segment_bytes = arguments_.segment_bytes;
