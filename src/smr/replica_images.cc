@@ -27,11 +27,6 @@ void Replica::Impl::DropKept() {
   worker->Start([dropping] { dropping->kept->source.Drop(); }, [] {});
 }
 
-void Replica::Impl::CannotSave(const Status& why, bool own_claim) {
-  Warn("no snapshot: " + Message(why));
-  if (own_claim) claim_error = Annotate(why, "no snapshot");
-}
-
 Task<StatusOr<std::string>> Replica::Impl::NextChunk(Self self, std::shared_ptr<Kept> kept) {
   Instant began = self->scheduler.Now();
   absl::AnyInvocable<StatusOr<std::string>()> next = [kept] { return kept->source.NextChunk(); };
@@ -42,7 +37,9 @@ Task<StatusOr<std::string>> Replica::Impl::NextChunk(Self self, std::shared_ptr<
     chunk = co_await self->worker->Call<StatusOr<std::string>>(std::move(next));
   }
   self->image_cost += self->scheduler.Now() - began;
-  if (!chunk.ok() && self->kept == kept) self->CannotSave(chunk.status(), kept->writes);
+  if (chunk.ok() || self->kept != kept) co_return chunk;
+  self->Warn("no snapshot: " + Message(chunk.status()));
+  if (kept->writes) self->claim_error = chunk.status();
   co_return chunk;
 }
 
@@ -103,8 +100,8 @@ void Replica::Impl::OnClaim(const ImageWord& claim, bool resolves) {
   };
   auto keep = [self, freezing, claim, resolves, at = place(), began = scheduler.Now()] {
     if (self->ended() || self->kept != nullptr) return;
-    if (!freezing->frozen.ok())
-      return self->CannotSave(freezing->frozen, claim.replica == self->id);
+    if (!freezing->frozen.ok() && claim.replica == self->id) self->claim_error = freezing->frozen;
+    if (!freezing->frozen.ok()) return self->Warn("no snapshot: " + Message(freezing->frozen));
     self->image_cost = self->scheduler.Now() - began;
     self->Keep(std::make_shared<Kept>(Kept{claim.claim, ImageSource(at, std::move(freezing->image)),
                                            claim.replica == self->id, resolves, at.format < 2}));

@@ -155,7 +155,6 @@ struct Replica::Impl : std::enable_shared_from_this<Replica::Impl>,
   void StartLoading(std::shared_ptr<Loading> loading);
   void Keep(std::shared_ptr<Kept> frozen);
   void DropKept();
-  void CannotSave(const Status& why, bool own_claim);  // MakeImage() returns the error
   static Task<StatusOr<std::string>> NextChunk(Self self, std::shared_ptr<Kept> kept);
   // A record of an image was applied, just now.
   void OnImageRecord(const Applied& applied);
