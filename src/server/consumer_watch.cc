@@ -1,6 +1,7 @@
 #include "server/consumer_watch.h"
 
 #include "consume/catalog.h"
+#include "server/open_logs.h"
 
 namespace vlog::server {
 
@@ -15,6 +16,8 @@ ConsumerWatch::ConsumerWatch(env::Env& env, metastore::Metastore& metastore,
       known_(std::move(known)),
       stop_(env.scheduler()),
       tasks_(env.scheduler()) {}
+
+ConsumerWatch::~ConsumerWatch() = default;
 
 void ConsumerWatch::Start() {
   if (known_) tasks_.Spawn(Run());

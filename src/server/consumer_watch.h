@@ -8,10 +8,15 @@
 #include <vector>
 
 #include "admin/node_status.h"
-#include "server/open_logs.h"
+#include "async/event.h"
+#include "async/task_group.h"
+#include "loglets/factory.h"
+#include "metastore/metastore.h"
 #include "virtuallog/consumer_log.h"
 
 namespace vlog::server {
+
+class OpenLogs;
 
 // Thread rule: as OpenLogs, with Stop() for Close().
 class ConsumerWatch {
@@ -22,6 +27,7 @@ class ConsumerWatch {
 
   ConsumerWatch(env::Env& env, metastore::Metastore& metastore, loglets::LogletFactory& factory,
                 Known known);
+  ~ConsumerWatch();
 
   void Start();
   Task<void> Stop();

@@ -121,8 +121,10 @@ class ConsumerSim {
       VLOG_CO_RETURN_IF_ERROR(slept);
       if (process->log == nullptr) continue;
       auto opened = co_await consume::Consumer::Open(*process->cluster, "in", options);
-      if (opened.ok()) process->consumer = *std::move(opened);
-      if (process->consumer != nullptr) co_return absl::OkStatus();
+      if (opened.ok()) {
+        process->consumer = *std::move(opened);
+        co_return absl::OkStatus();
+      }
       if (!consume::IsTransient(opened.status())) co_return opened.status();
     }
   }
