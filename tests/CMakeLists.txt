@@ -109,7 +109,9 @@ vlog_test(metastore
           scenario/metastore_races_test.cc unit/paxos_register_model_test.cc
           unit/paxos_register_test.cc unit/paxos_slot_test.cc unit/paxos_wire_test.cc
           unit/value_delta_test.cc scenario/metastore_world.cc
-  DEPS vlog_scenario)
+  DEPS vlog_scenario vlog_metastore_engine vlog_sim_engine)
+vlog_test(engine SOURCES scenario/engine_test.cc
+          DEPS vlog_loglet_suite vlog_loglet_engine vlog_metastore_engine vlog_sim_engine)
 vlog_test(sequencer
   SOURCES contract/sequencer_contract_test.cc scenario/sequencer_bounds_test.cc
           scenario/sequencer_placement_test.cc scenario/sequencer_races_test.cc

@@ -55,3 +55,7 @@ vlog_library(loglet_paxos
   PROTOS paxos/paxos_loglet.proto
   DEPS vlog_loglet_electing vlog_consensus
   ALIASES loglet_paxos_core loglet_paxos_proto)
+vlog_library(loglet_engine
+  SOURCES engine/append_queue.cc engine/engine_kind.cc engine/layout.cc engine/loglet_state.cc
+          engine/slot_store.cc
+  DEPS vlog_loglets vlog_engine)

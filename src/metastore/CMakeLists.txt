@@ -12,3 +12,4 @@ vlog_library(metastore_paxos
   DEPS vlog_metastore vlog_consensus vlog_rpc vlog_storage absl::flat_hash_map
   PROTOS paxos/register.proto
   ALIASES metastore_paxos_proto)
+vlog_library(metastore_engine SOURCES engine/engine_metastore.cc DEPS vlog_metastore vlog_engine)

@@ -1,5 +1,7 @@
 # A state machine with a store of its own that needs no database.
 vlog_library(stored_map SOURCES stored_map.cc DEPS vlog_env vlog_smr_machine)
+# An engine that misbehaves as etcd and ZooKeeper do.
+vlog_library(sim_engine SOURCES sim_engine.cc DEPS vlog_engine)
 # Histories of keys that many clients use.
 vlog_library(key_judge SOURCES key_judge.cc DEPS vlog_base)
 # The built-in simulations of vlog-sim.

@@ -8,10 +8,12 @@
 #include <string>
 
 #include "harness/contract_world.h"
+#include "metastore/engine/engine_metastore.h"
 #include "metastore/file/file_metastore.h"
 #include "metastore/memory/memory_metastore.h"
 #include "metastore/paxos/paxos_metastore.h"
 #include "scenario/acceptor_node.h"
+#include "testing/sim_engine.h"
 
 namespace vlog::testing::metastore_contract_test {
 namespace {
@@ -319,6 +321,24 @@ TEST_CASE("Metastore contract: paxos in the simulated world") {
 
 TEST_CASE("Metastore contract: paxos in the real world") {
   RunSuite("paxos", StartPaxos, NewRealContractWorld);
+}
+
+TEST_CASE("Metastore contract: the simulated engine") {
+  for (uint64_t seed = 1; seed <= 10; ++seed) {
+    CAPTURE(seed);
+    SimEngineServer server;
+    std::vector<std::unique_ptr<engine::Engine>> drivers;
+    auto start = [&](ContractWorld& world) {
+      engine::Engine* driver = drivers.emplace_back(NewSimEngine(world.env(), server)).get();
+      (void)world.Run(engine::Initialize(driver, &world.env()));
+      engine::EngineId id = **world.Run(engine::ReadRoot(driver));
+      return std::make_unique<metastore::EngineMetastore>(world.env().scheduler(), *driver, id);
+    };
+    RunSuite("engine", start, [&] {
+      server = {};
+      return NewSimContractWorld(seed);
+    });
+  }
 }
 
 TEST_CASE("File metastore: names that would leave the folder are refused") {

@@ -1,0 +1,164 @@
+#include "loglets/engine/engine_kind.h"
+
+#include "base/coding.h"
+#include "loglets/dead_segments.h"
+#include "loglets/engine/append_queue.h"
+#include "loglets/engine/slot_store.h"
+
+namespace vlog::loglets {
+namespace {
+
+using on_engine::LogletState;
+using on_engine::View;
+
+class EngineLoglet final : public Loglet, public std::enable_shared_from_this<EngineLoglet> {
+ public:
+  EngineLoglet(std::shared_ptr<LogletState> state, uint64_t most_bytes)
+      : state_(std::move(state)),
+        appends_(std::make_shared<on_engine::AppendQueue>(state_, most_bytes)),
+        slots_(*state_) {}
+
+  void Append(Batch batch, AppendDone done) override {
+    appends_->Add(std::move(batch), std::move(done));
+  }
+  bool appends_conditionally() const override { return true; }
+
+  Task<StatusOr<Tail>> CheckTail() override {
+    auto self = shared_from_this();
+    StatusOr<View> view = co_await state_->Read();
+    VLOG_CO_RETURN_IF_ERROR(view);
+    co_return Tail{view->dead ? TailHint() : view->head.tail, view->sealed()};
+  }
+  Offset TailHint() override { return state_->head().tail; }
+  Task<void> RefreshTailHint() override { (void)co_await CheckTail(); }
+  Task<StatusOr<Tail>> AwaitTail(Offset beyond, Instant deadline) override {
+    auto self = shared_from_this();
+    co_return co_await state_->AwaitTail(beyond, deadline);
+  }
+
+  Task<StatusOr<ReadResult>> Read(Offset from, Offset to, size_t max_bytes) override {
+    auto self = shared_from_this();
+    co_return co_await slots_.Read(from, to, max_bytes);
+  }
+  Task<StatusOr<Offset>> Trim(Offset to) override {
+    auto self = shared_from_this();
+    co_return co_await slots_.Trim(to);
+  }
+  Offset TrimHint() override { return state_->trim().point; }
+
+  Task<StatusOr<Sealed>> Seal(std::string proposal) override {
+    auto self = shared_from_this();
+    co_return co_await state_->Seal(std::move(proposal));
+  }
+
+ private:
+  const std::shared_ptr<LogletState> state_;
+  const std::shared_ptr<on_engine::AppendQueue> appends_;
+  on_engine::SlotStore slots_;
+};
+
+class EngineKind final : public LogletKind {
+ public:
+  EngineKind(env::Env& env, engine::Engine& engine, EngineKindOptions options)
+      : env_(env), engine_(engine), options_(std::move(options)) {
+    PutFixed(&params_, options_.engine.value());
+  }
+
+  std::string name() const override { return options_.name; }
+
+  Task<StatusOr<std::string>> ProposeParams(ProposeRequest request) override {
+    Status refused = RefuseOptions(name(), request);
+    VLOG_CO_RETURN_IF_ERROR(refused);
+    co_return params_;
+  }
+
+  Task<Status> Prepare(LogletId id, std::string params) override {
+    Status ours = CheckParams(params);
+    VLOG_CO_RETURN_IF_ERROR(ours);
+    LogletState state(env_, engine_, options_.engine, std::move(id));
+    StatusOr<View> view = co_await state.ReadCreated();
+    co_return view.status();
+  }
+
+  Task<StatusOr<std::shared_ptr<Loglet>>> Open(LogletId id, std::string params,
+                                               std::optional<Offset>) override {
+    Status ours = CheckParams(params);
+    VLOG_CO_RETURN_IF_ERROR(ours);
+    auto state = std::make_shared<LogletState>(env_, engine_, options_.engine, std::move(id));
+    StatusOr<View> view = co_await state->Read();  // for the hints
+    VLOG_CO_RETURN_IF_ERROR(view);
+    co_return std::make_shared<EngineLoglet>(std::move(state), options_.max_bytes);
+  }
+
+  Task<Status> Drop(std::string log, SegmentIndex from, SegmentIndex to) override {
+    if (dropped_.Covers(log, from, to)) co_return absl::OkStatus();
+    Status done = co_await MarkDead(log, from, to);
+    VLOG_CO_RETURN_IF_ERROR(done);
+    // No loglet of these segments can be created any more, so the list is complete.
+    StatusOr<std::vector<std::string>> names = co_await engine_.List(on_engine::IndexFolder(log));
+    VLOG_CO_RETURN_IF_ERROR(names);
+    for (const std::string& name : *names) {
+      std::optional<LogletId> id = on_engine::ParseLogletName(log, name);
+      if (id && id->segment >= from && id->segment < to) done = co_await Erase(*id);
+      VLOG_CO_RETURN_IF_ERROR(done);
+    }
+    dropped_.Add(log, from, to);
+    co_return absl::OkStatus();
+  }
+
+ private:
+  Status CheckParams(const std::string& params) const {
+    if (params == params_) return absl::OkStatus();
+    return absl::InvalidArgumentError("this segment is on another engine, or under another prefix");
+  }
+
+  Task<Status> MarkDead(std::string log, SegmentIndex from, SegmentIndex to) {
+    for (;;) {
+      std::vector<std::string> key(1, on_engine::DeadKey(log));
+      StatusOr<std::vector<engine::Entry>> read = co_await engine_.Get(key);
+      VLOG_CO_RETURN_IF_ERROR(read);
+      StatusOr<DeadSegments> dead = DeadSegments();
+      if (read->front().version > 0) dead = DeadSegments::Decode(read->front().value);
+      if (!dead.ok() || dead->Covers(log, from, to)) co_return dead.status();
+      dead->Add(log, from, to);
+      engine::Transaction extend;
+      extend.puts.push_back({key[0], read->front().version, dead->Encode()});
+      Status written = co_await engine_.Commit(std::move(extend));
+      if (!absl::IsAborted(written)) co_return written;
+    }
+  }
+
+  // Without its seal a loglet takes no more writes. Its entry in the index goes last, so that the
+  // next drop goes on after an error.
+  Task<Status> Erase(LogletId id) {
+    on_engine::Keys keys(id);
+    std::vector<std::string> some = {keys.seal, keys.head, keys.trim, keys.turn};
+    Status deleted = co_await engine_.Delete(some);
+    VLOG_CO_RETURN_IF_ERROR(deleted);
+    some = {keys.slots, keys.parts, keys.writers};
+    for (const std::string& folder : some) {
+      StatusOr<std::vector<std::string>> names = co_await engine_.List(folder);
+      VLOG_CO_RETURN_IF_ERROR(names);
+      for (std::string& name : *names) name.insert(0, folder);
+      deleted = co_await engine::DeleteAll(&engine_, *std::move(names));
+      VLOG_CO_RETURN_IF_ERROR(deleted);
+    }
+    some = {keys.index};
+    co_return co_await engine_.Delete(some);
+  }
+
+  env::Env& env_;
+  engine::Engine& engine_;
+  const EngineKindOptions options_;
+  std::string params_;
+  DeadSegments dropped_;  // by this process, completely
+};
+
+}  // namespace
+
+std::unique_ptr<LogletKind> NewEngineKind(env::Env& env, engine::Engine& engine,
+                                          EngineKindOptions options) {
+  return std::make_unique<EngineKind>(env, engine, std::move(options));
+}
+
+}  // namespace vlog::loglets
