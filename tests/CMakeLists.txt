@@ -104,14 +104,15 @@ vlog_test(virtuallog
           unit/dead_segments_test.cc unit/monitor_core_test.cc unit/reconciler_core_test.cc
           unit/writers_table_test.cc scenario/striped_kind.cc scenario/striped_loglet.cc
   DEPS vlog_scenario)
+vlog_test_library(metastore_suite SOURCES contract/metastore_suite.cc DEPS vlog_contract_world)
 vlog_test(metastore
   SOURCES contract/metastore_contract_test.cc scenario/metastore_competition_test.cc
           scenario/metastore_races_test.cc unit/paxos_register_model_test.cc
           unit/paxos_register_test.cc unit/paxos_slot_test.cc unit/paxos_wire_test.cc
           unit/value_delta_test.cc scenario/metastore_world.cc
-  DEPS vlog_scenario vlog_metastore_engine vlog_sim_engine)
-vlog_test(engine SOURCES scenario/engine_test.cc
-          DEPS vlog_loglet_suite vlog_loglet_engine vlog_metastore_engine vlog_sim_engine)
+  DEPS vlog_scenario vlog_metastore_suite)
+set(engine_suites vlog_loglet_suite vlog_metastore_suite vlog_loglet_engine vlog_metastore_engine)
+vlog_test(engine SOURCES scenario/engine_test.cc DEPS ${engine_suites} vlog_sim_engine)
 vlog_test(sequencer
   SOURCES contract/sequencer_contract_test.cc scenario/sequencer_bounds_test.cc
           scenario/sequencer_placement_test.cc scenario/sequencer_races_test.cc
@@ -255,6 +256,16 @@ vlog_script_test(build-output integration/build_test.py ${PROJECT_SOURCE_DIR})
 vlog_script_test(command-line integration/cli_test.py $<TARGET_FILE:vlog>)
 vlog_program(http-probe SOURCES integration/http_probe.cc DEPS vlog_server vlog_http_server)
 vlog_script_test(http integration/http_test.py $<TARGET_FILE:http-probe>)
+if(TARGET vlog_etcd AND TARGET vlog_zookeeper)
+  # Its cases need servers, so only the script runs them.
+  add_executable(engine-contract contract/engine_contract_test.cc)
+  target_link_libraries(engine-contract PRIVATE ${engine_suites} vlog_etcd vlog_zookeeper)
+  vlog_compile(engine-contract TEST)
+  vlog_script_test(engines integration/engines_test.py $<TARGET_FILE:engine-contract>)
+  set_tests_properties(engines PROPERTIES RUN_SERIAL ON)  # starved servers hold elections
+else()
+  vlog_not_built(engines "libgrpc++-dev or libzookeeper-mt-dev")
+endif()
 vlog_script_test(node-program integration/vlogd_test.py $<TARGET_FILE:vlogd>)
 vlog_script_test(settings integration/settings_test.py $<TARGET_FILE:vlogd> $<TARGET_FILE:vlog>
                  $<TARGET_FILE:test_node>)

@@ -42,6 +42,13 @@ struct Transaction {
 inline constexpr size_t kMostTransactionBytes = 960 << 10;
 inline constexpr size_t kMostOperations = 128;
 
+// What a driver connects to.
+struct Location {
+  std::vector<std::string> members;  // "HOST:PORT"; at least one
+  std::string prefix;                // such as "/vlog", without a '/' at the end
+  Duration timeout = std::chrono::seconds(3);
+};
+
 // Keys are paths below the engine's prefix. Every call ends within the driver's timeout, and a
 // driver never repeats a write by itself.
 //

@@ -84,14 +84,12 @@ struct Scene {
   std::vector<std::shared_ptr<void>> kept;
 };
 
-TEST_CASE("Loglet contract: the simulated engine") {
+TEST_CASE("Loglet and metastore contracts: the simulated engine") {
   for (uint64_t seed = 1; seed <= 10; ++seed) {
     CAPTURE(seed);
     SimEngineServer server;
-    auto start = [&](ContractWorld& world) {
-      return std::make_unique<EngineClient>(world, NewSimEngine(world.env(), server));
-    };
-    RunLogletSuite("engine", start, [&] {
+    auto connect = [&](env::Env& env) { return NewSimEngine(env, server); };
+    RunEngineSuites("engine", connect, [&] {
       server = {};
       return NewSimContractWorld(seed);
     });

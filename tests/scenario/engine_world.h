@@ -5,6 +5,7 @@
 #include <catch2/catch.hpp>
 
 #include "contract/loglet_suite.h"
+#include "contract/metastore_suite.h"
 #include "loglets/engine/engine_kind.h"
 #include "loglets/factory.h"
 #include "metastore/engine/engine_metastore.h"
@@ -15,8 +16,10 @@ namespace vlog::testing {
 inline engine::EngineId IdOfEngine(ContractWorld& world, engine::Engine& engine) {
   StatusOr<engine::EngineId> id;
   for (int tries = 0; !id.ok() && tries < 20; ++tries) {
-    id = *world.Run(engine::ReadRoot(&engine));
-    if (absl::IsNotFound(id.status())) id = *world.Run(engine::Initialize(&engine, &world.env()));
+    id = world.Run(engine::ReadRoot(&engine)).value();
+    if (absl::IsNotFound(id.status())) {
+      id = world.Run(engine::Initialize(&engine, &world.env())).value();
+    }
   }
   INFO(id.status());
   REQUIRE(id.ok());
@@ -38,6 +41,22 @@ struct EngineClient final : LogletProcess {
   metastore::EngineMetastore metastore;
   loglets::LogletFactory factory;
 };
+
+// Runs the suites of both contracts. Each case has a new world, and an empty engine.
+inline void RunEngineSuites(
+    const std::string& name,
+    const std::function<std::unique_ptr<engine::Engine>(env::Env&)>& connect,
+    const std::function<std::unique_ptr<ContractWorld>()>& new_world) {
+  auto start = [&](ContractWorld& world) {
+    return std::make_unique<EngineClient>(world, connect(world.env()));
+  };
+  RunLogletSuite(name, start, new_world);
+  auto start_metastore = [&](ContractWorld& world) {
+    std::shared_ptr<EngineClient> client = start(world);
+    return std::shared_ptr<metastore::Metastore>(client, &client->metastore);
+  };
+  metastore_contract_test::RunSuite(name, start_metastore, new_world);
+}
 
 }  // namespace vlog::testing
 

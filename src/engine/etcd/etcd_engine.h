@@ -1,0 +1,16 @@
+// The driver for etcd 3.4 and later.
+#ifndef VLOG_ENGINE_ETCD_ETCD_ENGINE_H_
+#define VLOG_ENGINE_ETCD_ETCD_ENGINE_H_
+
+#include <memory>
+
+#include "engine/engine.h"
+
+namespace vlog::engine {
+
+// It connects on first use, without TLS or a login. REQUIRES: the Env's workers have threads.
+std::unique_ptr<Engine> NewEtcdEngine(env::Env& env, Location location);
+
+}  // namespace vlog::engine
+
+#endif  // VLOG_ENGINE_ETCD_ETCD_ENGINE_H_

@@ -1,0 +1,147 @@
+#include "engine/zookeeper/zookeeper_engine.h"
+
+#include <algorithm>
+#include <set>
+
+#include "engine/zookeeper/session.h"
+
+namespace vlog::engine {
+namespace {
+
+using zookeeper::Operation;
+using zookeeper::Reply;
+using zookeeper::Request;
+
+std::string ParentOf(const std::string& path) { return path.substr(0, path.rfind('/')); }
+
+Request Single(Operation::What what, std::string path) {
+  return {Request::What::kMulti, "", {{what, std::move(path)}}};
+}
+
+std::string TextOf(int code) { return std::string("ZooKeeper: ") + zerror(code); }
+
+class ZooKeeperEngine final : public Engine {
+ public:
+  ZooKeeperEngine(env::Env& env, Location location)
+      : prefix_(location.prefix), session_(env, std::move(location)) {}
+
+  Task<Status> Commit(Transaction transaction) override {
+    Status fits = CheckSize(transaction);
+    VLOG_CO_RETURN_IF_ERROR(fits);
+    std::vector<Request> multi(1, MultiOf(std::move(transaction)));
+    for (;;) {
+      StatusOr<std::vector<Reply>> replies = co_await session_.Send(multi);
+      VLOG_CO_RETURN_IF_ERROR(replies);
+      int code = replies->front().code;
+      if (code == ZOK) co_return absl::OkStatus();
+      if (code != ZNONODE && code != ZNODEEXISTS && code != ZBADVERSION) {
+        co_return absl::UnknownError(TextOf(code));
+      }
+      const Operation& failed = multi[0].operations[replies->front().failed];
+      if (code != ZNONODE || failed.what != Operation::What::kCreate) {
+        co_return absl::AbortedError("a check failed");
+      }
+      // Only the folder was missing, and nothing was written.
+      std::vector<Request> folders;
+      for (std::string path = ParentOf(failed.path); !path.empty(); path = ParentOf(path)) {
+        folders.insert(folders.begin(), Single(Operation::What::kCreate, path));
+      }
+      replies = co_await Run(std::move(folders));
+      VLOG_CO_RETURN_IF_ERROR(replies);
+    }
+  }
+
+  Task<StatusOr<std::vector<Entry>>> Get(std::vector<std::string> keys) override {
+    std::vector<Request> requests(1, Barrier());
+    for (const std::string& key : keys) requests.push_back({Request::What::kGet, PathOf(key)});
+    StatusOr<std::vector<Reply>> replies = co_await Run(std::move(requests));
+    VLOG_CO_RETURN_IF_ERROR(replies);
+    std::vector<Entry> entries;
+    for (size_t i = 1; i < replies->size(); ++i) entries.push_back(std::move((*replies)[i].entry));
+    co_return entries;
+  }
+
+  Task<StatusOr<std::vector<std::string>>> List(std::string folder) override {
+    std::vector<Request> requests = {Barrier(),
+                                     {Request::What::kChildren, ParentOf(PathOf(folder))}};
+    StatusOr<std::vector<Reply>> replies = co_await Run(std::move(requests));
+    VLOG_CO_RETURN_IF_ERROR(replies);
+    std::ranges::sort(replies->back().children);
+    co_return std::move(replies->back().children);
+  }
+
+  // Folders go with their last key.
+  Task<Status> Delete(std::vector<std::string> keys) override {
+    std::vector<Request> requests;
+    std::set<std::string> folders;
+    for (const std::string& key : keys) {
+      requests.push_back(Single(Operation::What::kDelete, PathOf(key)));
+      folders.insert(ParentOf(PathOf(key)));
+    }
+    folders.erase(prefix_);
+    for (const std::string& each : folders)
+      requests.push_back(Single(Operation::What::kDelete, each));
+    if (requests.empty()) co_return absl::OkStatus();
+    StatusOr<std::vector<Reply>> replies = co_await Run(std::move(requests));
+    co_return replies.status();
+  }
+
+  std::shared_ptr<void> Watch(std::string key, std::function<void()> hint) override {
+    return session_.Watch(PathOf(key), std::move(hint));
+  }
+
+ private:
+  // A write that changes nothing. A leader that has lost its quorum still answers `sync`.
+  static Request Barrier() { return Single(Operation::What::kCheck, "/"); }
+
+  std::string PathOf(std::string key) const {
+    size_t last = key.rfind('/');
+    if (last == std::string::npos) return prefix_ + "/" + key;
+    std::ranges::replace(key, '/', ':');
+    return prefix_ + "/" + key.insert(last + 1, "/");
+  }
+
+  // A znode's version starts at 0, and only a creation can check that it is absent.
+  Request MultiOf(Transaction transaction) const {
+    Request multi = {Request::What::kMulti};
+    std::vector<Operation>& all = multi.operations;
+    for (const Check& check : transaction.checks) {
+      int version = static_cast<int>(check.version) - 1;
+      auto what = version < 0 ? Operation::What::kCreate : Operation::What::kCheck;
+      all.push_back({what, PathOf(check.key), version});
+      if (version < 0) all.push_back({Operation::What::kDelete, PathOf(check.key)});
+    }
+    for (Put& put : transaction.puts) {
+      int version = static_cast<int>(put.version) - 1;
+      auto what = version < 0 ? Operation::What::kCreate : Operation::What::kSet;
+      all.push_back({what, PathOf(put.key), version, std::move(put.value)});
+    }
+    return multi;
+  }
+
+  // For requests that may be repeated, and that may find their znode present or absent.
+  Task<StatusOr<std::vector<Reply>>> Run(std::vector<Request> requests) {
+    StatusOr<std::vector<Reply>> replies = co_await session_.Send(std::move(requests));
+    if (absl::IsUnknown(replies.status()))
+      co_return absl::UnavailableError(Message(replies.status()));
+    VLOG_CO_RETURN_IF_ERROR(replies);
+    for (const Reply& reply : *replies) {
+      int code = reply.code;
+      if (code == ZOK || code == ZNONODE || code == ZNODEEXISTS || code == ZNOTEMPTY) continue;
+      if (code == ZNOAUTH) co_return absl::PermissionDeniedError(TextOf(code));
+      co_return absl::UnavailableError(TextOf(code));
+    }
+    co_return replies;
+  }
+
+  const std::string prefix_;
+  zookeeper::Session session_;
+};
+
+}  // namespace
+
+std::unique_ptr<Engine> NewZooKeeperEngine(env::Env& env, Location location) {
+  return std::make_unique<ZooKeeperEngine>(env, std::move(location));
+}
+
+}  // namespace vlog::engine
