@@ -22,7 +22,7 @@ import urllib.request
 SOURCE, BUILD, COMPILER = map(os.path.abspath, sys.argv[1:4])
 GUIDE = os.path.join(SOURCE, "docs", "develop", "writing_a_loglet.md")
 HEADERS = os.path.join(SOURCE, "cmake", "public_headers.txt")
-CASES = 24 * 10  # of the suite: each case with each seed
+CASES = 26 * 10  # of the suite: each case with each seed
 
 
 def read(path):
@@ -123,7 +123,7 @@ class OwnLoglet(unittest.TestCase):
         top = os.path.join(self.prefix, "include", "vlog")
         installed = {os.path.relpath(os.path.join(folder, file), top)
                      for folder, _, files in os.walk(os.path.dirname(top)) for file in files}
-        self.assertEqual(installed, public | {"../vlog.h"})  # and the C interface
+        self.assertEqual(installed, public | {"../vlog.h", "../vlog_store.h"})  # and the C interface
 
     def test_2_each_header_for_programs_compiles_alone(self):
         with open(os.path.join(self.work, "build", "compile_commands.json")) as file:
