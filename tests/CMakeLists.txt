@@ -112,7 +112,8 @@ vlog_test(metastore
           unit/value_delta_test.cc scenario/metastore_world.cc
   DEPS vlog_scenario vlog_metastore_suite)
 set(engine_suites vlog_loglet_suite vlog_metastore_suite vlog_loglet_engine vlog_metastore_engine)
-vlog_test(engine SOURCES scenario/engine_test.cc DEPS ${engine_suites} vlog_sim_engine)
+vlog_test(engine SOURCES scenario/attach_test.cc scenario/engine_test.cc
+  DEPS ${engine_suites} vlog_sim_engine vlog_harness)
 vlog_test(sequencer
   SOURCES contract/sequencer_contract_test.cc scenario/sequencer_bounds_test.cc
           scenario/sequencer_placement_test.cc scenario/sequencer_races_test.cc
@@ -262,7 +263,8 @@ if(TARGET vlog_etcd AND TARGET vlog_zookeeper)
   target_link_libraries(engine-contract PRIVATE ${engine_suites} vlog_etcd vlog_zookeeper)
   vlog_compile(engine-contract TEST)
   vlog_script_test(engines integration/engines_test.py $<TARGET_FILE:engine-contract>)
-  set_tests_properties(engines PROPERTIES RUN_SERIAL ON)  # starved servers hold elections
+  vlog_script_test(engine-programs integration/engine_programs_test.py ${CMAKE_BINARY_DIR})
+  set_tests_properties(engines engine-programs PROPERTIES RUN_SERIAL ON)  # starved servers hold elections
 else()
   vlog_not_built(engines "libgrpc++-dev or libzookeeper-mt-dev")
 endif()

@@ -40,7 +40,7 @@ class Options(ctypes.Structure):
 
 class StoreOptions(Options):
     _fields_ = [("size", c_size_t), ("certificates", c_char_p), ("client_name", c_char_p),
-                ("segment_bytes", c_uint64), ("timeout_ms", c_uint64)]
+                ("segment_bytes", c_uint64), ("timeout_ms", c_uint64), ("engine_config", c_char_p)]
 
 
 class MemberOptions(Options):

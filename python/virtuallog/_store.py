@@ -107,13 +107,14 @@ def open(directory: Path, *, timeout: float | None = None, segment_bytes: int = 
 
 
 def connect(nodes: str, *, certificates: Path | None = None, client_name: str | None = None,
-            timeout: float | None = None) -> Store:
-    """The logs of the cluster at "HOST:PORT,HOST:PORT".
+            timeout: float | None = None, engine_config: Path | None = None) -> Store:
+    """The logs of the cluster at "HOST:PORT,HOST:PORT", or of the engine at "etcd://..." or "zk://...".
 
-    The credentials default to $VLOG_CERTS and $VLOG_AS. `timeout` bounds each call that has none of
-    its own; without it, an append waits for as long as the cluster is down.
+    The credentials default to $VLOG_CERTS, $VLOG_AS and $VLOG_ENGINE_CONFIG. `timeout` bounds each call
+    that has none of its own; without it, an append waits for as long as the cluster is down.
     """
     return _start("store_connect", _ffi.text(nodes, "nodes"), timeout,
+                  engine_config=None if engine_config is None else _ffi.path(engine_config, "engine_config"),
                   **_credentials(certificates, client_name))
 
 

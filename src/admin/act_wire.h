@@ -25,6 +25,8 @@ inline constexpr rpc::Method kTrimMethod = rpc::kClientBase + 4;
 inline constexpr rpc::Method kReconfigureMethod = rpc::kClientBase + 5;
 inline constexpr rpc::Method kMembersActMethod = rpc::kClientBase + 6;
 inline constexpr rpc::Method kAccessMethod = rpc::kClientBase + 7;
+// kLook checks, kDo attaches and kDelete detaches; `version` is the engine's id.
+inline constexpr rpc::Method kEngineMethod = rpc::kClientBase + 8;
 
 // Each method uses some of these.
 struct ActRequest {

@@ -7,6 +7,7 @@
 #include "base/crc32c.h"
 #include "loglets/local/local_core.h"
 #include "loglets/local/local_host.h"
+#include "metastore/engine/engine_metastore.h"
 #include "metastore/file/file_metastore.h"
 
 namespace vlog::backup {
@@ -130,12 +131,16 @@ Task<Status> BackUpCluster(env::Env* target, client::Cluster* cluster, std::stri
     co_return absl::PermissionDeniedError(
         "a backup needs an operator's certificate, because a client may not see every log");
   }
-  StatusOr<metastore::Directory> directory = co_await cluster->metastore().ReadDirectory();
-  VLOG_CO_RETURN_IF_ERROR(directory);
   BackupSource source;
-  source.cluster = cluster->members().cluster;
-  source.access = directory->access;
-  for (const auto& [name, anchor] : directory->logs) source.logs.push_back(name);
+  StatusOr<std::vector<std::string>> logs = co_await cluster->metastore().List();
+  VLOG_CO_RETURN_IF_ERROR(logs);
+  source.logs = *std::move(logs);
+  if (cluster->on_engine() == nullptr || cluster->on_engine()->root().cluster != ClusterId()) {
+    StatusOr<metastore::Directory> directory = co_await cluster->metastore().ReadDirectory();
+    VLOG_CO_RETURN_IF_ERROR(directory);
+    source.cluster = cluster->members().cluster;
+    source.access = directory->access;
+  }
   source.open = [cluster](std::string name) {
     return ReadOpened(cluster->OpenLog(std::move(name)));
   };

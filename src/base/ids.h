@@ -56,7 +56,9 @@ using ProposalId = Id<struct ProposalIdTag>;      // random, one per proposed ch
 using NodeId = Id<struct NodeIdTag>;              // given by the operator, from 1; 0 = none
 using DiskId = Id<struct DiskIdTag>;              // random, made when a node's disk is formatted
 using Incarnation = Id<struct IncarnationTag>;    // a node's boot number: grows by one each start
-using ClusterId = Id<struct ClusterIdTag>;        // random, made when a cluster is initialized
+// Of a prefix on etcd or ZooKeeper; random, and new each time the prefix is initialized.
+using EngineId = Id<struct EngineIdTag>;
+using ClusterId = Id<struct ClusterIdTag>;  // random, made when a cluster is initialized
 
 inline constexpr Lsn kMaxLsn{UINT64_MAX};
 inline constexpr Offset kMaxOffset{UINT64_MAX};

@@ -30,7 +30,9 @@ inline constexpr Protocol kSharesAppends{5};
 inline constexpr Protocol kSendsDeltas{5};  // of the values of registers
 // An append may name the offset that it expects; trims respect consumers.
 inline constexpr Protocol kAppendsAt{6};
-inline constexpr Protocol kNewestProtocol{6};
+// The directory may say that an engine has the chains; nodes attach to one and detach from it.
+inline constexpr Protocol kAttachesEngines{7};
+inline constexpr Protocol kNewestProtocol{7};
 
 // What one program speaks: all from the oldest to the newest.
 struct Protocols {

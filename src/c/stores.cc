@@ -2,6 +2,7 @@
 #include "c/op.h"
 #include "client/home.h"
 #include "embedded/home.h"
+#include "engines/drivers.h"
 #include "member/home.h"
 
 namespace vlog::c {
@@ -58,6 +59,7 @@ StatusOr<MemberOptions> TakeMember(const vlog_member_options* given,
   options.init = (taken->flags & VLOG_INIT) != 0;
   options.replace_disk = (taken->flags & VLOG_REPLACE_DISK) != 0;
   options.patience = settings.patience;
+  options.engine_driver = engine::Connect;
   for (const char* const* pair = taken->settings; pair != nullptr && *pair != nullptr; pair += 2) {
     if (pair[1] == nullptr) return absl::InvalidArgumentError("the last setting has no value");
     options.settings[pair[0]] = pair[1];
@@ -89,6 +91,7 @@ vlog_op* vlog_store_connect(const char* nodes, const vlog_store_options* options
     VLOG_RETURN_IF_ERROR(settings);
     client::BlockingOptions home;
     home.patience = settings->patience;
+    home.engine = {engine::Connect, TextOr(settings->given.engine_config)};
     client::Credentials& credentials = home.credentials.emplace(client::CredentialsOfEnvironment());
     if (settings->given.certificates != nullptr) credentials.folder = settings->given.certificates;
     if (settings->given.client_name != nullptr) credentials.name = settings->given.client_name;

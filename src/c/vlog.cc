@@ -10,6 +10,7 @@
 #include "c/calls.h"
 #include "client/blocking_log.h"
 #include "embedded/blocking_log.h"
+#include "engines/drivers.h"
 
 // Handles as the header names them. A reader keeps the log's object, so that it may outlive
 // vlog_close().
@@ -100,6 +101,7 @@ Status Connect(const char* nodes, const vlog_options* given, vlog_log** log) {
     return absl::InvalidArgumentError("segment_bytes is for directories; nodes have their own");
   }
   auto options = OptionsFrom<vlog::client::BlockingOptions>(*taken);
+  options.engine.driver = vlog::engine::Connect;
   return Give(vlog::client::BlockingLog::Open(nodes, options), log);
 }
 

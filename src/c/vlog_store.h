@@ -64,10 +64,11 @@ void* vlog_take(vlog_op* op, vlog_error* error);
 /* All option structs begin as `{.size = sizeof options}`; zero is the default of each member. */
 typedef struct vlog_store_options {
   size_t size;
-  const char* certificates; /* a folder. NULL: $VLOG_CERTS, but none for a member. "": none */
-  const char* client_name;  /* which certificate in it; NULL: $VLOG_AS, or the only client's */
-  uint64_t segment_bytes;   /* as in vlog_options */
-  uint64_t timeout_ms;      /* as in vlog_options, for all operations without a wait_ms */
+  const char* certificates;  /* a folder. NULL: $VLOG_CERTS, but none for a member. "": none */
+  const char* client_name;   /* which certificate in it; NULL: $VLOG_AS, or the only client's */
+  uint64_t segment_bytes;    /* as in vlog_options */
+  uint64_t timeout_ms;       /* as in vlog_options, for all operations without a wait_ms */
+  const char* engine_config; /* a file, for the URL of an engine; NULL: $VLOG_ENGINE_CONFIG */
 } vlog_store_options;
 
 enum { VLOG_INIT = 1, VLOG_REPLACE_DISK = 2 };

@@ -20,14 +20,15 @@ bool MayGoOn(const Status& status, bool repeatable) {
 
 }  // namespace
 
-ActCaller::ActCaller(env::Env& env, rpc::Peers& peers) : env_(env), peers_(peers) {
-  std::vector<NodeId> nodes = peers_.Nodes();
+void ActCaller::Use(rpc::Peers* peers) {
+  peers_ = peers;
+  std::vector<NodeId> nodes = peers_->Nodes();
   // Not all clients ask the same one.
   if (!nodes.empty()) preferred_ = nodes[env_.RandomBelow(nodes.size())];
 }
 
 std::vector<NodeId> ActCaller::InOrder() const {
-  std::vector<NodeId> order = peers_.Nodes();
+  std::vector<NodeId> order = peers_->Nodes();
   std::rotate(order.begin(), std::lower_bound(order.begin(), order.end(), preferred_), order.end());
   std::stable_partition(order.begin(), order.end(),
                         [this](NodeId node) { return SeemsWell(node); });
@@ -35,12 +36,12 @@ std::vector<NodeId> ActCaller::InOrder() const {
 }
 
 bool ActCaller::SeemsWell(NodeId node) const {
-  return peers_.To(node)->last_error().ok() && !peers_.SeemsSilent(node);
+  return peers_->To(node)->last_error().ok() && !peers_->SeemsSilent(node);
 }
 
 void ActCaller::LeaveSilent() {
-  std::vector<NodeId> nodes = peers_.Nodes();
-  auto silent = [this](NodeId node) { return peers_.SeemsSilent(node); };
+  std::vector<NodeId> nodes = peers_->Nodes();
+  auto silent = [this](NodeId node) { return peers_->SeemsSilent(node); };
   auto well = [this](NodeId node) { return SeemsWell(node); };
   if (std::none_of(nodes.begin(), nodes.end(), silent) ||
       std::none_of(nodes.begin(), nodes.end(), well)) {
@@ -55,17 +56,23 @@ void ActCaller::LeaveSilent() {
 }
 
 Task<StatusOr<server::ActReply>> ActCaller::Run(ActCall call) {
-  RoundTrip trip = peers_.round_trip();
+  if (peers_ == nullptr) {
+    StatusOr<rpc::Peers*> found = co_await find_();
+    VLOG_CO_RETURN_IF_ERROR(found);
+    Use(*found);
+  }
+  RoundTrip trip = peers_->round_trip();
   Instant deadline = env_.scheduler().Now() + trip.Operation(call.patience);
   Duration node_patience = call.repeatable ? trip.Handover(call.node_patience) : Duration::max();
   Status failed = absl::UnavailableError("the cluster has no nodes");
   LeaveSilent();
   std::vector<NodeId> order = InOrder();
+  if (call.only != NodeId()) order = {call.only};
   for (size_t i = 0; i < order.size(); ++i) {
     NodeId node = order[i];
     Instant now = env_.scheduler().Now();
     if (closed_ || now >= deadline) break;
-    bool connecting = peers_.To(node)->last_heard() == Instant();
+    bool connecting = peers_->To(node)->last_heard() == Instant();
     StatusOr<rpc::Reply> reply =
         co_await Ask(node, &call, now + std::min(deadline - now, node_patience));
     if (reply.ok()) {
@@ -98,7 +105,7 @@ Task<StatusOr<rpc::Reply>> ActCaller::Ask(NodeId node, const ActCall* call, Inst
     asked->heard.NotifyAll();
   };
   rpc::Call sent(call->method, std::move(message.header), std::move(message.payload), deadline);
-  peers_.Beside(node)->Start(std::move(sent), std::move(heard));
+  peers_->Beside(node)->Start(std::move(sent), std::move(heard));
   Status waited;
   // Watches are many and long, so only plain reads look for silence. A writer that waits makes one.
   bool looks = !pending->read.empty() && call->request.wait == Duration(0);

@@ -3,6 +3,7 @@
 #ifndef VLOG_CLIENT_ACT_CALLER_H_
 #define VLOG_CLIENT_ACT_CALLER_H_
 
+#include <functional>
 #include <list>
 #include <memory>
 #include <optional>
@@ -25,13 +26,17 @@ struct ActCall {
   Duration node_patience = std::chrono::seconds(10);
   // May be done twice: also a call whose answer was lost goes to the next node.
   bool repeatable = true;
+  NodeId only = {};  // not 0: no other node is asked
 };
 
 // Thread rule: the Env's executor. Env and peers outlive it. Close() ends all calls, which are
 // awaited before it is destroyed.
 class ActCaller {
  public:
-  ActCaller(env::Env& env, rpc::Peers& peers);
+  ActCaller(env::Env& env, rpc::Peers& peers) : env_(env) { Use(&peers); }
+  // Finds the nodes when the first call needs them.
+  using FindPeers = std::function<Task<StatusOr<rpc::Peers*>>()>;
+  ActCaller(env::Env& env, FindPeers find) : env_(env), find_(std::move(find)) {}
 
   // Errors as the node has them, and kUnavailable: nothing was done; kUnknown: the answer was lost.
   Task<StatusOr<server::ActReply>> Run(ActCall call);
@@ -47,6 +52,7 @@ class ActCaller {
     std::optional<StatusOr<rpc::Reply>> reply;
     async::Event heard;
   };
+  void Use(rpc::Peers* peers);
   Task<StatusOr<rpc::Reply>> Ask(NodeId node, const ActCall* call, Instant deadline);
   // Those that seem silent, and those whose last connection failed, come last.
   std::vector<NodeId> InOrder() const;
@@ -56,7 +62,8 @@ class ActCaller {
   static void End(Pending& pending);
 
   env::Env& env_;
-  rpc::Peers& peers_;
+  const FindPeers find_;
+  rpc::Peers* peers_ = nullptr;
   NodeId preferred_;  // it answered last
   std::list<std::shared_ptr<Pending>> pending_;
   bool closed_ = false;

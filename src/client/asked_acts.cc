@@ -26,7 +26,7 @@ void Put(const virtuallog::ReconfigureTimes& told, Instant now,
 }  // namespace
 
 std::unique_ptr<virtuallog::Acts> AskedActs::For(SegmentIndex born) {
-  auto bound = std::make_unique<AskedActs>(env_, caller_);
+  auto bound = std::make_unique<AskedActs>(env_, caller_, covered_);
   bound->born_ = born;
   return bound;
 }

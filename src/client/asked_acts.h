@@ -13,9 +13,12 @@ namespace vlog::client {
 // Thread rule: the caller's, which outlives it.
 class AskedActs final : public virtuallog::Acts {
  public:
-  AskedActs(env::Env& env, ActCaller& caller) : env_(env), caller_(caller) {}
+  using Covered = std::function<bool(const std::string& kind)>;
+  AskedActs(env::Env& env, ActCaller& caller, Covered covered)
+      : env_(env), caller_(caller), covered_(std::move(covered)) {}
 
   std::unique_ptr<Acts> For(SegmentIndex born) override;
+  bool Covers(const std::string& kind) const override { return covered_(kind); }
   Task<Status> Help(std::string log, SegmentIndex sealed_segment) override;
   Task<StatusOr<bool>> AwaitCopies(std::string log, SegmentIndex segment) override;
   Task<Status> Reconfigure(std::string log, virtuallog::ReconfigureRequest request) override;
@@ -38,6 +41,7 @@ class AskedActs final : public virtuallog::Acts {
 
   env::Env& env_;
   ActCaller& caller_;
+  const Covered covered_;
   std::optional<SegmentIndex> born_;
 };
 

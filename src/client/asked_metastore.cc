@@ -30,6 +30,17 @@ ActCall ReadOf(std::string log) {
   return call;
 }
 
+ActCall EngineCallOf(metastore::EngineStep step, EngineId engine) {
+  ActCall call = MetastoreCallOf(server::kEngineMethod, std::string(), ActRequest::What::kDo);
+  if (step == metastore::EngineStep::kCheck) call.request.what = ActRequest::What::kLook;
+  if (step == metastore::EngineStep::kDetach) {
+    call.request.what = ActRequest::What::kDelete;
+    call.patience = call.node_patience = std::chrono::minutes(10);  // for thousands of logs
+  }
+  call.request.version = Version(engine.value());
+  return call;
+}
+
 StatusOr<metastore::Versioned> ValueOf(StatusOr<ActReply> reply) {
   VLOG_RETURN_IF_ERROR(reply);
   metastore::Versioned read;
@@ -107,6 +118,18 @@ Task<Status> AskedMetastore::ChangeAccess(metastore::AccessChange change, metast
   ActCall call = MetastoreCallOf(server::kAccessMethod, std::string(), ActRequest::What::kDo);
   call.request.access = std::move(change);
   call.request.reason = std::move(act.why);
+  StatusOr<ActReply> reply = co_await caller_.Run(std::move(call));
+  co_return reply.status();
+}
+
+Task<Status> AskedMetastore::ChangeEngine(metastore::EngineStep step, EngineId engine) {
+  StatusOr<ActReply> reply = co_await caller_.Run(EngineCallOf(step, engine));
+  co_return reply.status();
+}
+
+Task<Status> AskedMetastore::CheckEngineOn(NodeId node, EngineId engine) {
+  ActCall call = EngineCallOf(metastore::EngineStep::kCheck, engine);
+  call.only = node;
   StatusOr<ActReply> reply = co_await caller_.Run(std::move(call));
   co_return reply.status();
 }

@@ -30,10 +30,14 @@ class AskedMetastore final : public metastore::ClusterMetastore {
                                           Version expected) override;
   Task<Status> ChangeMembers(metastore::MemberChange change) override;
   Task<Status> ChangeAccess(metastore::AccessChange change, metastore::Act act) override;
+  Task<Status> ChangeEngine(metastore::EngineStep step, EngineId engine) override;
   Task<StatusOr<metastore::Directory>> ReadDirectory() override;
   Task<StatusOr<std::vector<NodeId>>> NodesInService() override;
   Task<StatusOr<metastore::Anchor>> ReadAcceptors(std::string log) override;
   Task<void> Close() override;
+
+  // OK if this node reaches the engine and could attach to it.
+  Task<Status> CheckEngineOn(NodeId node, EngineId engine);
 
  private:
   env::Env& env_;

@@ -8,6 +8,7 @@
 
 #include "blocking/blocking_log.h"
 #include "client/credentials.h"
+#include "engine/access.h"
 
 namespace vlog::client {
 
@@ -16,11 +17,13 @@ struct BlockingOptions {
   bool create = true;  // make the log if it does not exist, as the nodes are configured
   std::optional<Duration> patience = {};        // see blocking::BlockingLog; none: no limit
   std::optional<Credentials> credentials = {};  // none: CredentialsOfEnvironment()
+  engine::Access engine = {};                   // if `nodes` is the URL of an engine
 };
 
 class BlockingLog final : public blocking::BlockingLog {
  public:
-  // `nodes`: "HOST:PORT,HOST:PORT"; one that lives is enough. Errors: see Cluster.
+  // `nodes`: "HOST:PORT,HOST:PORT"; one that lives is enough. Or the URL of an engine.
+  // Errors: see Cluster.
   static StatusOr<std::unique_ptr<BlockingLog>> Open(const std::string& nodes,
                                                      BlockingOptions options = {});
 

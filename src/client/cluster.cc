@@ -4,13 +4,14 @@
 
 #include "absl/strings/str_split.h"
 #include "client/asked_acts.h"
-#include "client/asked_metastore.h"
 #include "client/cluster_view.h"
+#include "client/following_metastore.h"
 #include "client/kinds.h"
 #include "client/node_clocks.h"
 #include "client/placement_plan.h"
 #include "env/real/real_env.h"
-#include "metastore/paxos/paxos_metastore.h"
+#include "metastore/cluster/node_metastore.h"
+#include "metastore/engine/engine_metastore.h"
 #include "virtuallog/log_names.h"
 
 namespace vlog::client {
@@ -33,7 +34,10 @@ Task<void> AskDisk(server::NodeClient& nodes, NodeId node, Instant deadline,
 }  // namespace
 
 Cluster::Cluster(std::shared_ptr<env::Env> env, ClusterOptions options)
-    : env_(std::move(env)), options_(std::move(options)) {}
+    : env_(std::move(env)),
+      options_(std::move(options)),
+      search_ended_(env_->scheduler()),
+      tasks_(env_->scheduler()) {}
 
 Cluster::~Cluster() = default;
 
@@ -49,6 +53,10 @@ Task<StatusOr<std::unique_ptr<Cluster>>> Cluster::Connect(boost::asio::any_io_ex
 
 StatusOr<ClusterOptions> ClusterOptions::Of(const std::string& seeds) {
   ClusterOptions options;
+  if (engine::IsUrl(seeds)) {
+    options.engine_url = seeds;
+    return options;
+  }
   std::vector<std::string> texts = absl::StrSplit(seeds, ',');
   for (const std::string& text : texts) {
     StatusOr<env::Address> seed = env::Address::Parse(text);
@@ -77,34 +85,83 @@ Task<StatusOr<std::unique_ptr<Cluster>>> Cluster::ConnectOn(std::shared_ptr<env:
 }
 
 Task<Status> Cluster::Find() {
-  nodes_ = std::make_unique<server::NodeClient>(*env_, options_.seeds, options_.cluster);
-  Instant deadline = env_->scheduler().Now() + options_.patience;
-  StatusOr<server::Members> found = co_await nodes_->FindMembers(deadline);
-  VLOG_CO_RETURN_IF_ERROR(found);
+  ActCaller::FindPeers peers = [this] { return AwaitPeers(); };
+  if (options_.engine_url.empty()) {
+    auto nodes = std::make_unique<server::NodeClient>(*env_, options_.seeds, options_.cluster);
+    Instant deadline = env_->scheduler().Now() + options_.patience;
+    StatusOr<server::Members> found = co_await nodes->FindMembers(deadline);
+    VLOG_CO_RETURN_IF_ERROR(found);
+    UseNodes(std::move(nodes));
+  }
+  bool only_asks = nodes_ != nullptr && env_->network().certificate() != nullptr;
+  caller_ = only_asks ? std::make_unique<ActCaller>(*env_, nodes_->peers())
+                      : std::make_unique<ActCaller>(*env_, std::move(peers));
+  acts_ = std::make_unique<AskedActs>(*env_, *caller_,
+                                      [this](const std::string& kind) { return AsksFor(kind); });
+  metastore_ = std::make_unique<FollowingMetastore>(*env_, *caller_, [this] { ReadChainsAgain(); });
+  factory_.TellRecordLimit([this] { return members().max_record_bytes; });
+  factory_.TellFullDisks([this] { return AskFullDisks(); });
+  factory_.TellLoader([this](std::string kind) { return LoadKind(std::move(kind)); });
+  if (nodes_ == nullptr) co_return co_await FindEngine();
+  if (only_asks) co_return absl::OkStatus();
+  metastore::PaxosMetastoreOptions options;
+  options.cluster = members().cluster;
+  metastore_->UseNodes(metastore::NewClusterMetastore(*env_, nodes_->peers(), options));
+  co_return absl::OkStatus();
+}
+
+void Cluster::UseNodes(std::unique_ptr<server::NodeClient> nodes) {
+  nodes_ = std::move(nodes);
   nodes_->OnLost([this](const Status& why) {
     lost_ = why;
     for (auto& [name, log] : logs_) log->Abandon(why);
   });
-  if (env_->network().certificate() != nullptr) {
-    caller_ = std::make_unique<ActCaller>(*env_, nodes_->peers());
-    acts_ = std::make_unique<AskedActs>(*env_, *caller_);
-    metastore_ = std::make_unique<AskedMetastore>(*env_, *caller_);
-  } else {
-    metastore::PaxosMetastoreOptions options;
-    options.cluster = members().cluster;
-    metastore_ = std::make_unique<metastore::PaxosMetastore>(*env_, nodes_->peers(), options);
-  }
   auto in_service = [this] { return metastore_->NodesInService(); };
   RegisterKinds(*env_, nodes_->peers(), nodes_->peers().Nodes(), in_service, &factory_);
-  factory_.TellRecordLimit([this] { return members().max_record_bytes; });
-  if (found->tls_grace) env_->network().SetNodeGrace(*found->tls_grace);
+  if (members().tls_grace) env_->network().SetNodeGrace(*members().tls_grace);
   factory_.TellClocks([this] { return AskNodeClocks(env_.get(), nodes_.get()); });
-  factory_.TellFullDisks([this] { return AskFullDisks(); });
-  co_return absl::OkStatus();
+}
+
+bool Cluster::AsksFor(const std::string& kind) const {
+  return metastore_->asks() || (engine_ != nullptr && IsNodeKind(kind));
+}
+
+Task<Status> Cluster::LoadKind(std::string kind) {
+  if (IsNodeKind(kind)) co_return co_await AwaitNodes();
+  if (engine_ != nullptr || !engine::IsEngineKind(kind)) co_return absl::OkStatus();
+  co_return absl::InvalidArgumentError("segments on " + kind +
+                                       " need the engine's URL instead of the nodes' addresses");
+}
+
+Task<StatusOr<rpc::Peers*>> Cluster::AwaitPeers() {
+  Status found = co_await AwaitNodes();
+  VLOG_CO_RETURN_IF_ERROR(found);
+  co_return &nodes_->peers();
+}
+
+// An idle log would otherwise go on with a segment whose engine may be gone by then.
+void Cluster::ReadChainsAgain() {
+  for (auto& [name, log] : logs_) {
+    metastore_->EndWaits(name);
+    log->WatchChain();
+  }
+}
+
+metastore::ClusterMetastore& Cluster::metastore() { return *metastore_; }
+
+const server::Members& Cluster::members() const {
+  static const server::Members kNone;
+  return nodes_ == nullptr ? kNone : nodes_->members();
 }
 
 Task<loglets::FullDisks> Cluster::AskFullDisks() {
   loglets::FullDisks full;
+  Status room;
+  if (engine_ != nullptr && !metastore_->asks()) {
+    room = co_await engine_->CheckRoom(engine::Engine::Write::kControl);
+  }
+  if (absl::IsResourceExhausted(room)) full.engine = Message(room);
+  if (nodes_ == nullptr) co_return std::move(full);
   async::TaskGroup asking(env_->scheduler());
   Instant deadline = env_->scheduler().Now() + nodes_->peers().round_trip().Nested(kDiskAnswer);
   for (const auto& [node, member] : members().nodes) {
@@ -150,7 +207,7 @@ Task<StatusOr<virtuallog::SharedLog*>> Cluster::CreateLog(std::string name) {
 
 Task<StatusOr<std::string>> Cluster::ProposeParams(std::string log, std::string kind,
                                                    loglets::ProposeRequest request) {
-  if (acts_ != nullptr) {
+  if (AsksFor(kind)) {
     co_return co_await acts_->ProposeParams(std::move(log), std::move(kind), std::move(request));
   }
   StatusOr<loglets::LogletKind*> found = factory_.Find(kind);
@@ -159,6 +216,7 @@ Task<StatusOr<std::string>> Cluster::ProposeParams(std::string log, std::string 
 }
 
 std::string Cluster::UsualKind() const {
+  if (engine_ != nullptr && !metastore_->asks()) return engine_->location().kind;
   const std::string& told = members().new_logs.kind;
   return told.empty() ? kFirstKind : told;
 }
@@ -204,10 +262,12 @@ Task<StatusOr<std::vector<std::string>>> Cluster::Logs() {
 }
 
 Task<Status> Cluster::DeleteLog(std::string name, virtuallog::DeleteOrder order) {
+  // Nodes with certificates let no client seal their segments.
+  bool asks =
+      metastore_->asks() || (engine_ != nullptr && on_engine_->root().cluster != ClusterId());
   Task<Status> deletion =
-      acts_ != nullptr
-          ? acts_->Delete(name, std::move(order))
-          : virtuallog::SharedLog::Delete(*env_, *metastore_, factory_, name, std::move(order));
+      asks ? acts_->Delete(name, std::move(order))
+           : virtuallog::SharedLog::Delete(*env_, *metastore_, factory_, name, std::move(order));
   Status deleted = co_await std::move(deletion);
   // Whoever has it open here is to know.
   auto it = logs_.find(name);
@@ -223,10 +283,12 @@ Task<Status> Cluster::DeleteLog(std::string name) {
 }
 
 Task<void> Cluster::Close() {
+  if (engine_ != nullptr) engine_->Close();
   for (auto& [name, log] : logs_) co_await log->Close();
   for (auto& log : deleted_) co_await log->Close();
   if (metastore_ != nullptr) co_await metastore_->Close();
   env_->scheduler().Stop();
+  co_await tasks_.Join();
   // Each wait now ends as work of its own; let those that are parked unwind.
   for (int turn = 0; turn < kUnwindTurns; ++turn) {
     Status unwound = co_await env_->scheduler().Sleep(Duration(0));

@@ -1,4 +1,5 @@
-// A cluster of nodes, as a program that uses its logs sees it, on the caller's Asio executor.
+// The logs of a cluster of nodes, or of an engine and the nodes that are attached to it, on the
+// caller's Asio executor.
 #ifndef VLOG_CLIENT_CLUSTER_H_
 #define VLOG_CLIENT_CLUSTER_H_
 
@@ -10,25 +11,33 @@
 
 #include "admin/node_client.h"
 #include "client/credentials.h"
+#include "engine/access.h"
 #include "env/env.h"
 #include "loglets/factory.h"
 #include "metastore/paxos/cluster_metastore.h"
 #include "virtuallog/log_store.h"
 #include "virtuallog/shared_log.h"
 
+namespace vlog::metastore {
+class EngineMetastore;
+}  // namespace vlog::metastore
+
 namespace vlog::client {
 
 class ActCaller;
 class AskedActs;
+class FollowingMetastore;
 
 struct ClusterOptions {
-  // By "HOST:PORT,HOST:PORT". kInvalidArgument: what is wrong with it.
+  // By "HOST:PORT,HOST:PORT", or by the URL of an engine. kInvalidArgument: what is wrong with it.
   static StatusOr<ClusterOptions> Of(const std::string& seeds);
 
   std::vector<env::Address> seeds;  // any nodes; one that lives is enough
   ClusterId cluster;                // 0: whichever the first seed that answers belongs to
   Duration patience = std::chrono::seconds(5);  // to find it
   std::optional<Credentials> credentials = {};  // none: CredentialsOfEnvironment()
+  std::string engine_url = {};                  // instead of seeds
+  engine::Access engine = {};
 };
 
 // What a log is made of that does not exist yet. Where nothing is said of its kind, or of its
@@ -50,7 +59,7 @@ class Cluster : public virtuallog::LogStore {
   // kUnavailable: no seed answers; the message says why, seed by seed. kAborted: a seed belongs to
   // another cluster or speaks another version. kPermissionDenied: the nodes do not take this
   // program's certificate, or it does not take theirs. kInvalidArgument: the credentials cannot be
-  // used.
+  // used. kNotFound: the engine's prefix is not initialized.
   static Task<StatusOr<std::unique_ptr<Cluster>>> Connect(boost::asio::any_io_executor executor,
                                                           ClusterOptions options);
   // The same with ClusterOptions::Of().
@@ -78,8 +87,14 @@ class Cluster : public virtuallog::LogStore {
   Task<Status> DeleteLog(std::string name) override;
   Task<StatusOr<std::vector<std::string>>> Logs() override;
 
+  // OK at once, except on an engine, where it finds the attached nodes. kUnavailable: there are
+  // none, or they cannot be used; the message says why.
+  Task<Status> AwaitNodes();
+  // REQUIRES: AwaitNodes() was OK, or the cluster was found by seeds.
   server::NodeClient& nodes() { return *nodes_; }
-  metastore::ClusterMetastore& metastore() { return *metastore_; }
+  // Null unless it was opened by the URL of an engine.
+  metastore::EngineMetastore* on_engine() { return on_engine_.get(); }
+  metastore::ClusterMetastore& metastore();
   const loglets::LogletFactory& factory() const { return factory_; }
   // Parameters for another loglet of this log; see LogletKind.
   Task<StatusOr<std::string>> ProposeParams(std::string log, std::string kind,
@@ -87,7 +102,7 @@ class Cluster : public virtuallog::LogStore {
   // The kind of a new log of which nobody said it.
   std::string UsualKind() const;
   // The nodes as they are known now. The list may change whenever the caller awaits something.
-  const server::Members& members() const { return nodes_->members(); }
+  const server::Members& members() const;
   env::Env& env() override { return *env_; }
 
   // Close the handles first.
@@ -96,21 +111,35 @@ class Cluster : public virtuallog::LogStore {
  private:
   Cluster(std::shared_ptr<env::Env> env, ClusterOptions options);
   Task<Status> Find();
+  void UseNodes(std::unique_ptr<server::NodeClient> nodes);
+  // Whether nodes are asked for work on segments of this type.
+  bool AsksFor(const std::string& kind) const;
+  Task<Status> LoadKind(std::string kind);
+  Task<StatusOr<rpc::Peers*>> AwaitPeers();
+  void ReadChainsAgain();
+  // In cluster_engine.cc.
+  Task<Status> FindEngine();
+  Task<Status> FindAttached();
+  Task<void> FollowEngine();
   Task<StatusOr<virtuallog::SharedLog*>> Open(std::string name, virtuallog::OpenOptions options);
   virtuallog::OpenOptions OptionsOf(NewLog made) const;
   Task<loglets::FullDisks> AskFullDisks();
 
   std::shared_ptr<env::Env> env_;
   ClusterOptions options_;
-  std::unique_ptr<server::NodeClient> nodes_;
+  std::shared_ptr<engine::Engine> engine_;  // both null without an engine's URL
+  std::unique_ptr<metastore::EngineMetastore> on_engine_;
+  std::unique_ptr<server::NodeClient> nodes_;             // null until they are found
+  std::optional<Status> found_nodes_ = absl::OkStatus();  // of the last search; none: it goes on
+  async::Event search_ended_;
   Status lost_;  // see NodeClient::OnLost()
-  // Both of a program with a certificate, for which nodes act; else null.
   std::unique_ptr<ActCaller> caller_;
   std::unique_ptr<AskedActs> acts_;
-  std::unique_ptr<metastore::ClusterMetastore> metastore_;
+  std::unique_ptr<FollowingMetastore> metastore_;
   loglets::LogletFactory factory_;
   std::map<std::string, std::unique_ptr<virtuallog::SharedLog>> logs_;
   std::vector<std::unique_ptr<virtuallog::SharedLog>> deleted_;  // may have handles still
+  async::TaskGroup tasks_;
 };
 
 }  // namespace vlog::client

@@ -42,7 +42,7 @@ struct SegmentView : virtuallog::SegmentState {
 struct LogView {
   std::string name;
   bool ended = false;           // for good: its last segment is not in `segments`
-  metastore::Anchor acceptors;  // who votes on the next version of its chain
+  metastore::Anchor acceptors;  // who votes on its chain; nobody while an engine has that
   // False: an interrupted change of the acceptors has yet to be told to the directory.
   bool anchored = true;
   loglets::Policy policy;

@@ -55,7 +55,7 @@ void DrainLogs(const ClusterView& view, NodeId node, bool allow_fewer_copies,
                MembershipPlan* plan) {
   LogMover mover(view, absl::StrCat("drain of node ", node.value()), plan);
   for (const LogView& log : view.logs) {
-    if (log.open_segment() == nullptr) continue;
+    if (log.open_segment() == nullptr || log.open_segment()->needs.external) continue;
     const Needs& needs = log.open_segment()->needs;
     std::vector<NodeId> nodes = NodesWithCopies(needs);
     size_t quorum = needs.acknowledging();
@@ -73,7 +73,7 @@ void DrainLogs(const ClusterView& view, NodeId node, bool allow_fewer_copies,
 void WidenLogs(const ClusterView& view, NodeId node, MembershipPlan* plan) {
   LogMover mover(view, absl::StrCat("undrain of node ", node.value()), plan);
   for (const LogView& log : view.logs) {
-    if (log.open_segment() == nullptr) continue;
+    if (log.open_segment() == nullptr || log.open_segment()->needs.external) continue;
     const Needs& needs = log.open_segment()->needs;
     std::vector<NodeId> nodes = NodesWithCopies(needs);
     size_t copies = nodes.size();

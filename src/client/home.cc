@@ -7,6 +7,7 @@ namespace vlog::client {
 Task<StatusOr<virtuallog::LogStore*>> ClusterHome::Open(boost::asio::any_io_executor executor) {
   StatusOr<ClusterOptions> options = ClusterOptions::Of(nodes_);
   VLOG_CO_RETURN_IF_ERROR(options);
+  options->engine = options_.engine;
   StatusOr<std::shared_ptr<env::Security>> security =
       SecurityOf(options_.credentials.value_or(CredentialsOfEnvironment()));
   VLOG_CO_RETURN_IF_ERROR(security);

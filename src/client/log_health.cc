@@ -145,6 +145,7 @@ std::string PolicyText(const ClusterView& view, const LogView& log) {
 }
 
 bool IsTailKnown(const ClusterView& view, const LogView& log) {
+  if (log.open_segment() != nullptr && log.open_segment()->needs.external) return false;
   if (log.open_segment() == nullptr || !virtuallog::ElectsItsLeader(log.open_segment()->needs)) {
     return true;
   }
@@ -196,12 +197,13 @@ std::vector<LogProblem> ProblemsOf(const ClusterView& view, const LogView& log) 
   size_t running = 0;
   for (const auto& [number, node] : view.nodes) running += node.answer.ok() ? 1 : 0;
   size_t wanted = std::min(running, loglets::CopiesWanted(log.policy));
-  if (in_service.size() < wanted && problems.empty() && !log.segments.empty()) {
+  if (in_service.size() < wanted && problems.empty() && !log.segments.empty() &&
+      !log.segments.back().needs.external) {
     std::string text = absl::StrCat("it can have only ", in_service.size(), " of its ", wanted,
                                     " replicas; 'vlog undrain' the nodes that are not in service");
     problems.push_back({{Fault::kTooFew, text}, {log.segments.back().index}});
   }
-  if (!IsTailKnown(view, log)) {
+  if (!IsTailKnown(view, log) && !log.open_segment()->needs.external) {
     problems.push_back(
         {{Fault::kUnknown, "it has no leader that knows its tail"}, {log.open_segment()->index}});
   }

@@ -55,11 +55,14 @@ Status CheckVoters(const ClusterView& view) {
 
 loglets::Needs NeedsOf(const loglets::LogletFactory& factory, const virtuallog::Proposal& made) {
   StatusOr<loglets::LogletKind*> kind = factory.Find(made.kind);
-  return kind.ok() ? (*kind)->NeedsOf(made.params) : loglets::Needs();
+  if (kind.ok()) return (*kind)->NeedsOf(made.params);
+  loglets::Needs needs;
+  needs.external = engine::IsEngineKind(made.kind);
+  return needs;
 }
 
 // A log that has no chain yet is one without segments.
-Task<StatusOr<LogView>> LookAtLog(Cluster& cluster, std::string name) {
+Task<StatusOr<LogView>> LookAtLog(Cluster& cluster, std::string name, bool on_nodes) {
   LogView log;
   log.name = name;
   StatusOr<metastore::Versioned> value = co_await cluster.metastore().Read(name);
@@ -71,6 +74,7 @@ Task<StatusOr<LogView>> LookAtLog(Cluster& cluster, std::string name) {
     // Of one that was deleted only the votes are left, as of one that was never finished.
     log = ViewOf(cluster, std::move(log.name), *chain);
   }
+  if (!on_nodes) co_return std::move(log);
   StatusOr<metastore::Anchor> acceptors = co_await cluster.metastore().ReadAcceptors(name);
   VLOG_CO_RETURN_IF_ERROR(acceptors);
   log.acceptors = *std::move(acceptors);
@@ -82,8 +86,9 @@ Task<void> LookAtLogs(Cluster& cluster, std::vector<std::string>* left, ClusterV
   while (!left->empty()) {
     std::string name = std::move(left->back());
     left->pop_back();
-    const metastore::Anchor& anchor = view->directory.logs.at(name);
-    StatusOr<LogView> log = co_await LookAtLog(cluster, name);
+    bool on_nodes = view->directory.logs.contains(name);
+    metastore::Anchor anchor = on_nodes ? view->directory.logs.at(name) : metastore::Anchor();
+    StatusOr<LogView> log = co_await LookAtLog(cluster, name, on_nodes);
     if (!log.ok()) {
       view->unreadable.push_back({name, log.status(), anchor.acceptors});
       continue;
@@ -133,9 +138,14 @@ Task<Status> AskMetastore(Cluster& cluster, LookOptions options, ClusterView* vi
   }
   if (!options.logs) co_return absl::OkStatus();
   std::vector<std::string> names;
-  for (const auto& [name, anchor] : view->directory.logs) {
-    if (options.only.empty() || name == options.only) names.push_back(name);
+  for (const auto& [name, anchor] : view->directory.logs) names.push_back(name);
+  if (view->directory.engine != EngineId()) {
+    StatusOr<std::vector<std::string>> all = co_await cluster.metastore().List();
+    VLOG_CO_RETURN_IF_ERROR(all);
+    names = *std::move(all);
   }
+  if (!options.only.empty())
+    std::erase_if(names, [&](const auto& name) { return name != options.only; });
   // Each that cannot be read takes the whole patience of a read: the others need not wait for it.
   async::TaskGroup looking(cluster.env().scheduler());
   for (int i = 0; i < kLooksAtOnce; ++i) looking.Spawn(LookAtLogs(cluster, &names, view));
@@ -178,6 +188,8 @@ LogView ViewOf(const Cluster& cluster, std::string name, const virtuallog::Chain
 
 Task<ClusterView> Look(Cluster& cluster, LookOptions options) {
   ClusterView view;
+  view.metastore = co_await cluster.AwaitNodes();
+  if (!view.metastore.ok()) co_return std::move(view);
   view.cluster = cluster.members().cluster;
   co_await AskNodes(cluster, options.answer, &view);
   GuessVoters(&view);

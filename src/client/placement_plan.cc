@@ -160,7 +160,8 @@ std::vector<std::string> ReasonsAgainst(const ClusterView& view, const Swap& swa
         absl::StrCat("the sequencer's node ", life.node.value(), " ", Why(view, life.node)));
   }
   size_t acknowledging = swap.after.acknowledging();
-  if (acknowledging < swap.before.acknowledging() && !swap.allow_fewer_copies) {
+  if (acknowledging < swap.before.acknowledging() && !swap.allow_fewer_copies &&
+      !swap.after.external) {
     reasons.push_back(absl::StrCat("records would be on ", acknowledging,
                                    " nodes when they are acknowledged, now they are on ",
                                    swap.before.acknowledging(),

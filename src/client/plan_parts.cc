@@ -134,7 +134,9 @@ void MoveRegisters(const ClusterView& view,
     plan->registers.push_back({log, std::move(acceptors), now.version});
   };
   for (const auto* logs : {&view.logs, &view.unfinished}) {
-    for (const LogView& log : *logs) move(log.name, log.acceptors, log.anchored);
+    for (const LogView& log : *logs) {
+      if (!log.acceptors.acceptors.empty()) move(log.name, log.acceptors, log.anchored);
+    }
   }
   move(metastore::kDirectoryLog, view.voters, true);
 }
@@ -187,6 +189,7 @@ void RefuseUnreadable(const ClusterView& view, MembershipPlan* plan) {
 void RefuseUnknownKinds(const ClusterView& view, MembershipPlan* plan) {
   for (const LogView& log : view.logs) {
     if (log.open_segment() == nullptr || !log.open_segment()->needs.some_of.empty()) continue;
+    if (log.open_segment()->needs.external) continue;
     plan->refusals.push_back("log " + log.name + ": this program does not know on which nodes a '" +
                              log.open_segment()->kind +
                              "' loglet lives; use the version of it that made the segment");

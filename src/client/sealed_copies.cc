@@ -72,7 +72,7 @@ std::vector<std::string> UnknownCopies(const ClusterView& view) {
   for (const LogView& log : view.logs) {
     for (const SegmentView& segment : log.segments) {
       bool holds = segment.end && *segment.end > segment.base;
-      if (!holds || !segment.needs.some_of.empty()) continue;
+      if (!holds || !segment.needs.some_of.empty() || segment.needs.external) continue;
       unknown.push_back(absl::StrCat("log ", log.name, ": this program does not know on which ",
                                      "nodes records of [", segment.base.value(), ", ",
                                      segment.end->value(), ") are (segment ", segment.index.value(),

@@ -59,7 +59,7 @@ Task<StatusOr<SwapPlan>> PlanSwap(Cluster& cluster, std::string log, SwapWish wi
   plan.replaces = last->index;
   plan.from_kind = last->made.kind;
   plan.to_kind = request.kind.empty() ? plan.from_kind : request.kind;
-  StatusOr<loglets::LogletKind*> kind = cluster.factory().Find(plan.to_kind);
+  StatusOr<loglets::LogletKind*> kind = co_await cluster.factory().Load(plan.to_kind);
   VLOG_CO_RETURN_IF_ERROR(kind);
   StatusOr<loglets::LogletKind*> before = cluster.factory().Find(plan.from_kind);
   if (before.ok()) plan.swap.before = (*before)->NeedsOf(last->made.params);

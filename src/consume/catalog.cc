@@ -253,6 +253,26 @@ Task<StatusOr<Lsn>> Seek(LogStore& store, ConsumerName name, Lsn to) {
   }
 }
 
+Task<Status> TrimOldStates(SharedLog& log) {
+  StatusOr<LastState> first = co_await virtuallog::ReadLastState(log);
+  if (!first.ok() || !first->state) co_return first.status();
+  if (first->state->holder_id != 0) {
+    std::unique_ptr<virtuallog::Reader> reader = log.NewReader(first->tail);
+    (void)co_await reader->AwaitMore(log.env().scheduler().Now() + first->state->lease);
+  }
+  for (;;) {
+    StatusOr<LastState> last = co_await virtuallog::ReadLastState(log);
+    if (!last.ok() || !last->state) co_return last.status();
+    // The records since the first look may all be strays, unless the state differs.
+    StatusOr<bool> newer = EncodeState(*last->state) != EncodeState(*first->state);
+    if (!*newer) newer = co_await WriteState(&log, *std::move(last));
+    VLOG_CO_RETURN_IF_ERROR(newer);
+    if (!*newer) continue;
+    StatusOr<Lsn> trimmed = co_await log.ForceTrim(first->tail);
+    co_return trimmed.status();
+  }
+}
+
 Task<Status> DeleteConsumer(LogStore& store, ConsumerName name) {
   Status valid = CheckName(name);
   VLOG_CO_RETURN_IF_ERROR(valid);

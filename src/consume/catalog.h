@@ -44,6 +44,9 @@ Task<StatusOr<std::vector<ConsumerInfo>>> ListConsumers(virtuallog::LogStore& st
 // Sets the cursor, between the trim point and the tail (kMaxLsn), and fences the holder. The
 // outputs go on at the output log's tail. Returns the cursor.
 Task<StatusOr<Lsn>> Seek(virtuallog::LogStore& store, virtuallog::ConsumerName name, Lsn to);
+// Trims all that the log of a consumer or a lease holds now. A holder is not disturbed: its next
+// renewal is awaited. Without one, the state is written again.
+Task<Status> TrimOldStates(virtuallog::SharedLog& log);
 // Its holders stop with kNotFound. The dead letters and the outputs stay.
 Task<Status> DeleteConsumer(virtuallog::LogStore& store, virtuallog::ConsumerName name);
 

@@ -5,10 +5,10 @@ vlog_library(engine SOURCES engine.cc key_watch.cc root.cc DEPS vlog_env)
 find_path(GRPC_INCLUDE_DIR grpcpp/grpcpp.h)
 if(GRPC_INCLUDE_DIR)
   vlog_library(etcd SOURCES etcd/etcd_engine.cc etcd/grpc_client.cc PROTOS etcd/etcd.proto
-               DEPS vlog_engine grpc++ grpc gpr absl::synchronization)
+               DEPS vlog_engine vlog_env_real grpc++ grpc gpr absl::synchronization)
 endif()
 find_path(ZOOKEEPER_INCLUDE_DIR zookeeper/zookeeper.h)
 if(ZOOKEEPER_INCLUDE_DIR)
   vlog_library(zookeeper SOURCES zookeeper/session.cc zookeeper/zookeeper_engine.cc
-               DEPS vlog_engine zookeeper_mt)
+               DEPS vlog_engine vlog_env_real zookeeper_mt)
 endif()

@@ -10,6 +10,7 @@
 
 #include "async/task.h"
 #include "base/status.h"
+#include "engine/access.h"
 #include "env/env.h"
 
 namespace vlog::engine {
@@ -47,21 +48,53 @@ struct Location {
   std::vector<std::string> members;  // "HOST:PORT"; at least one
   std::string prefix;                // such as "/vlog", without a '/' at the end
   Duration timeout = std::chrono::seconds(3);
+  std::string kind = kEtcd;
+
+  bool tls = false;
+  std::string ca = {};  // PEM, as are the next two; "": the system's CAs
+  std::string certificate = {};
+  std::string key = {};
+  std::string user = {};  // "": no login
+  std::string password = {};
+
+  uint64_t max_segment_bytes = uint64_t{256} << 20;  // of untrimmed records
+  uint64_t max_db_bytes = uint64_t{1} << 30;         // in use by all tenants of an etcd
 };
 
-// Keys are paths below the engine's prefix. Every call ends within the driver's timeout, and a
-// driver never repeats a write by itself.
+// "etcd://HOST:PORT,HOST:PORT/PREFIX", with etcds for TLS or zk for ZooKeeper. kInvalidArgument.
+StatusOr<Location> ParseUrl(const std::string& url);
+
+struct MemberHealth {
+  std::string address;
+  Status answer;  // OK: it serves
+  // Only etcd reports the rest.
+  bool leads = false;
+  std::string version = {};
+  uint64_t bytes = 0;  // of its database file
+  uint64_t bytes_in_use = 0;
+};
+
+struct Health {
+  std::vector<MemberHealth> members;
+  std::string warning;
+};
+
+// Keys are paths below the engine's prefix. Every call ends within a few of the driver's timeouts,
+// and a driver never repeats a write by itself. kPermissionDenied: the login was refused.
 //
 // Thread rule: the executor of its Env. Calls overlap.
 class Engine {
  public:
+  explicit Engine(Location location) : location_(std::move(location)) {}
   virtual ~Engine() = default;
+
+  const Location& location() const { return location_; }
 
   // Atomic, and durable when OK.
   //   kAborted  a check failed
-  //   kUnknown  it was sent, and may take effect now or later. That includes every error reply,
+  //   kUnknown  it was sent, and may take effect now or later. That includes error replies,
   //             because etcd can store a write that it answers with an error
-  // After any other error it was not sent.
+  // After any other error it was not sent, or the engine's access rules refused it.
   virtual Task<Status> Commit(Transaction transaction) = 0;
 
   // Each read is linearizable and follows the one before it. They need not be one snapshot.
@@ -77,6 +110,20 @@ class Engine {
   // Runs `hint` when the watch is in force and when the key may have changed, until the result is
   // destroyed. Hints can be lost, so a waiter also reads now and then.
   virtual std::shared_ptr<void> Watch(std::string key, std::function<void()> hint) = 0;
+
+  // kResourceExhausted, with the remedy, if the engine is full. Records are refused earlier than
+  // other writes, so that a full log can still be trimmed or swapped.
+  enum class Write { kRecords, kControl };
+  virtual Task<Status> CheckRoom(Write) { co_return absl::OkStatus(); }
+  virtual Task<Health> Inspect() { co_return Health(); }
+  // The engine's own write without a check, which benchmarks compare with.
+  virtual Task<Status> Overwrite(std::string key, std::string value) = 0;
+
+  // Ends the calls and watches, so that the executor runs out of work. Calls fail from now on.
+  virtual void Close() = 0;
+
+ private:
+  const Location location_;
 };
 
 // For drivers, before they send: kInvalidArgument if an engine would refuse it for its size.

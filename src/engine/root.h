@@ -1,7 +1,10 @@
-// The key that marks a prefix as VirtualLog's. Only Initialize() writes it, so that a mistyped
+// The key that marks a prefix as VirtualLog's. Only Initialize() creates it, so that a mistyped
 // prefix is an error and never a new, empty log.
 #ifndef VLOG_ENGINE_ROOT_H_
 #define VLOG_ENGINE_ROOT_H_
+
+#include <functional>
+#include <map>
 
 #include "engine/engine.h"
 
@@ -9,18 +12,27 @@ namespace vlog::engine {
 
 inline constexpr char kRootKey[] = "root";
 
-// Random; it differs each time a prefix is initialized.
-using EngineId = Id<struct EngineIdTag>;
+struct Root {
+  EngineId id;
+  ClusterId cluster;                    // of the attached nodes; it is set once
+  std::map<NodeId, std::string> seeds;  // their addresses
+  bool closed = false;                  // a detach has begun: no new log, and no new segment
+  uint64_t version = 0;                 // of the key
+  friend bool operator==(const Root&, const Root&) = default;
+};
 
 // kAlreadyExists: the prefix was initialized before.
 Task<StatusOr<EngineId>> Initialize(Engine* engine, env::Env* env);
 
 // kNotFound: the prefix is not initialized. kInvalidArgument: the key is another program's, or of a
 // newer version.
-Task<StatusOr<EngineId>> ReadRoot(Engine* engine);
+Task<StatusOr<Root>> ReadRoot(Engine* engine);
 
-// kDataLoss unless `root` is that of the engine `id`.
-Status CheckRoot(const Entry& root, EngineId id);
+// kDataLoss unless `entry` is the root of the engine `id`.
+StatusOr<Root> CheckRoot(const Entry& entry, EngineId id);
+
+// Applies `change` to the newest root until that leaves it as it is, or returns an error.
+Task<Status> ChangeRoot(Engine* engine, EngineId id, std::function<Status(Root&)> change);
 
 // The error for a fresh read that is older than an earlier one.
 Status WentBack(const std::string& key);

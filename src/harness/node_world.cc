@@ -92,6 +92,7 @@ void NodeWorld::Start(uint64_t node) {
   options.client_kinds = client_kinds_;
   options.protocols = protocols_[node];
   options.sweep = sweep_;
+  options.engine_driver = engine_driver_;
   options.strict_access = true;
   env::SimEnv* env = machine.env.get();
   server::Logger logger(

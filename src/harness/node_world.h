@@ -75,6 +75,8 @@ class NodeWorld {
   void SetSetting(const std::string& flag, std::string value) {
     settings_[flag] = std::move(value);
   }
+  // For the setting "engine-url", from the next start of a node on.
+  void SetEngineDriver(engine::Driver driver) { engine_driver_ = std::move(driver); }
   // Begins to start. REQUIRES: it is down.
   void Start(uint64_t node);
   void StartAll();
@@ -136,6 +138,7 @@ class NodeWorld {
 
   MakeKinds kinds_;
   ClientKinds client_kinds_;
+  engine::Driver engine_driver_;
   std::map<uint64_t, std::vector<uint64_t>> peers_;
   std::map<uint64_t, uint16_t> port_changes_;
   std::map<uint64_t, Protocols> protocols_;

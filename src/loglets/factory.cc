@@ -19,6 +19,13 @@ StatusOr<LogletKind*> LogletFactory::Find(const std::string& name) const {
                                     "' here; there are: " + known);
 }
 
+Task<StatusOr<LogletKind*>> LogletFactory::Load(std::string name) const {
+  Status loaded;
+  if (load_ && !kinds_.contains(name)) loaded = co_await load_(name);
+  VLOG_CO_RETURN_IF_ERROR(loaded);
+  co_return Find(name);
+}
+
 std::vector<std::string> LogletFactory::names() const {
   std::vector<std::string> names;
   for (const auto& [name, kind] : kinds_) names.push_back(name);

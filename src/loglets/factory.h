@@ -24,7 +24,8 @@ struct FullDisk {
 };
 struct FullDisks {
   std::vector<FullDisk> nodes;
-  bool chains = false;  // so many are full that chains may not change any more
+  bool chains = false;      // so many are full that chains may not change any more
+  std::string engine = {};  // why the engine that has the chains takes no writes; "" if it does
 };
 // Asks all nodes; who does not answer soon is none.
 using AskFullDisks = std::function<Task<FullDisks>()>;
@@ -50,6 +51,12 @@ class LogletFactory {
   StatusOr<LogletKind*> Find(const std::string& name) const;
   std::vector<std::string> names() const;
 
+  // As Find(), but for a kind that is missing it first awaits `load`, which may register it, or
+  // return a better error.
+  Task<StatusOr<LogletKind*>> Load(std::string name) const;
+  using Loader = std::function<Task<Status>(std::string name)>;
+  void TellLoader(Loader load) { load_ = std::move(load); }
+
   // For whoever waits long for an append and must tell a person why. Not set: nobody is asked.
   void TellFullDisks(AskFullDisks ask) { full_disks_ = std::move(ask); }
   const AskFullDisks& full_disks() const { return full_disks_; }
@@ -68,6 +75,7 @@ class LogletFactory {
   size_t record_limit() const { return record_limit_ ? record_limit_() : 0; }
 
  private:
+  Loader load_;
   std::function<size_t()> record_limit_;
   std::map<std::string, std::unique_ptr<LogletKind>> kinds_;
   AskFullDisks full_disks_;

@@ -46,6 +46,8 @@ class LogletKind {
     (void)params;
     return Needs();
   }
+  // The most bytes of untrimmed records that a segment holds; 0: the disks are the only limit.
+  virtual uint64_t capacity() const { return 0; }
   // Asks each node that was given a copy whether it has the record at `offset` now.
   // Nobody is asked by kinds that live in one process, or that cannot ask a single node.
   virtual Task<std::vector<CopyWord>> AskCopies(LogletId id, std::string params, Offset offset) {

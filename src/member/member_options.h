@@ -8,6 +8,7 @@
 #include <string>
 
 #include "base/time.h"
+#include "engine/access.h"
 
 namespace vlog {
 
@@ -30,6 +31,7 @@ struct MemberOptions {
   std::map<std::string, std::string> settings = {};
   // Bounds the start, and later calls as that of blocking::BlockingLog does. None: no limit.
   std::optional<Duration> patience = {};
+  engine::Driver engine_driver = nullptr;  // for the setting engine.url
 };
 
 }  // namespace vlog

@@ -21,8 +21,10 @@ server::Logger NewLogger(const server::NodeConfig& config, env::Env& env) {
 
 }  // namespace
 
-NodeRun::NodeRun(boost::asio::any_io_executor executor, const server::LoadedConfig& loaded)
+NodeRun::NodeRun(boost::asio::any_io_executor executor, const server::LoadedConfig& loaded,
+                 engine::Driver engine_driver)
     : config_(loaded.config),
+      engine_driver_(std::move(engine_driver)),
       env_(env::NewRealEnv(std::move(executor), config_.node.data_dir)),
       log_(NewLogger(config_, *env_)),
       changed_(env_->scheduler()),
@@ -64,6 +66,7 @@ Task<Status> NodeRun::Start() {
   options.client_kinds = client::RegisterKinds;
   options.version = VLOG_VERSION;
   options.needs_default_http = true;
+  options.engine_driver = engine_driver_;
   StatusOr<std::unique_ptr<server::Node>> node =
       co_await server::Node::Start(*env_, std::move(options), log_);
   VLOG_CO_RETURN_IF_ERROR(node);

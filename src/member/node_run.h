@@ -20,7 +20,8 @@ class NodeRun {
   };
 
   // Logs to standard error.
-  NodeRun(boost::asio::any_io_executor executor, const server::LoadedConfig& loaded);
+  NodeRun(boost::asio::any_io_executor executor, const server::LoadedConfig& loaded,
+          engine::Driver engine_driver);
 
   // Starts the node, serves until RequestStop() or a failure, and stops it. Returns the first
   // error.
@@ -38,6 +39,7 @@ class NodeRun {
   Task<void> WatchFailure();
 
   const server::NodeConfig config_;
+  const engine::Driver engine_driver_;
   std::unique_ptr<env::Env> env_;
   server::Logger log_;
   async::Event changed_;

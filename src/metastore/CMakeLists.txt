@@ -1,6 +1,6 @@
 # The contract, and the metastores that need no network.
 vlog_library(metastore
-  SOURCES file/file_metastore.cc memory/memory_metastore.cc
+  SOURCES metastore.cc file/file_metastore.cc memory/memory_metastore.cc
   DEPS vlog_storage
   ALIASES metastore_file metastore_memory)
 vlog_library(metastore_paxos
@@ -13,3 +13,6 @@ vlog_library(metastore_paxos
   PROTOS paxos/register.proto
   ALIASES metastore_paxos_proto)
 vlog_library(metastore_engine SOURCES engine/engine_metastore.cc DEPS vlog_metastore vlog_engine)
+vlog_library(metastore_cluster SOURCES cluster/node_metastore.cc cluster/routed_metastore.cc
+             DEPS vlog_metastore_paxos vlog_metastore_engine)
+vlog_cold(vlog_metastore_cluster)

@@ -84,6 +84,13 @@ class Metastore {
   virtual size_t max_value_bytes() const { return SIZE_MAX; }
 };
 
+// OK if `log` may name a log: 1 to 100 letters, digits, '.', '_' or '-', not beginning with '.'.
+Status CheckLogName(const std::string& log);
+
+// A kUnavailable which says that another metastore has the register, and that nothing was done.
+Status Elsewhere(const std::string& why);
+bool IsElsewhere(const Status& status);
+
 }  // namespace vlog::metastore
 
 #endif  // VLOG_METASTORE_METASTORE_H_

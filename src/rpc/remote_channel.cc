@@ -77,6 +77,7 @@ class RemoteChannel::State : public std::enable_shared_from_this<State> {
   std::shared_ptr<CallTable> calls_;
   std::deque<Queued> queue_;          // wait for the connection
   std::shared_ptr<Session> session_;  // up, else null
+  std::weak_ptr<Session> shaking_;  // ends with the channel too, because `health_` may
   Status last_error_;
   Instant last_heard_;
   Duration backoff_{0};                            // of the next failure; zero after a success
@@ -185,6 +186,7 @@ Task<StatusOr<std::shared_ptr<Session>>> RemoteChannel::State::Connect() {
     co_return AsUnavailable(WithRefusal(connection.status(), Refusal::kCertificate));
   }
   VLOG_CO_RETURN_IF_ERROR(connection);
+  if (shut_) co_return absl::CancelledError("the channel is closed");
   SessionOptions options;
   options.keep_alive = options_.keep_alive;
   options.frame_limits.max_header_bytes = options_.limits.max_header_bytes;
@@ -192,6 +194,7 @@ Task<StatusOr<std::shared_ptr<Session>>> RemoteChannel::State::Connect() {
   options.expected_node = options_.expected_node;
   options.health = health_;
   auto session = std::make_shared<Session>(env_, identity_, *std::move(connection), options);
+  shaking_ = session;
   Instant began = Now();
   Status shaken = co_await session->Handshake(began + ConnectTimeout());
   VLOG_CO_RETURN_IF_ERROR(shaken);
@@ -318,6 +321,9 @@ void RemoteChannel::State::Shut() {
   if (session_ != nullptr) session_->End(why);
   wake_.NotifyAll();
   calls_->CancelAll(why);
+  if (std::shared_ptr<Session> session = shaking_.lock()) {
+    session->End(absl::CancelledError("the channel is closed"));
+  }
 }
 
 // ---- the channel that users hold ----

@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "env/trust.h"
-#include "metastore/paxos/acceptor_core.h"
 #include "server/act_rights.h"
 
 namespace vlog::server {
@@ -38,6 +37,7 @@ ActServer::ActServer(env::Env& env, rpc::Dispatcher& dispatcher, Audit& audit, O
   // Both tell everybody what concerns him, and change things for operators only.
   Register(kMembersActMethod, Access::kAnybody, &ActServer::ChangeMembers);
   Register(kAccessMethod, Access::kAnybody, &ActServer::ChangeAccess);
+  Register(kEngineMethod, Access::kOperate, &ActServer::ChangeEngine);
 }
 
 ActServer::~ActServer() {
@@ -84,7 +84,7 @@ void ActServer::Open() {
   options.cluster = peers_->identity().cluster;
   options.node = peers_->identity().node;
   options.for_clients = true;
-  store_ = std::make_unique<metastore::PaxosMetastore>(env_, *peers_, std::move(options));
+  store_ = metastore::NewClusterMetastore(env_, *peers_, std::move(options), options_.engine);
   logs_ = std::make_unique<OpenLogs>(env_, *store_, *factory_);
   chains_ = std::make_unique<KnownChains>(env_, *store_);
 }
@@ -340,59 +340,6 @@ Task<StatusOr<ActReply>> ActServer::Propose(ActRequest act) {
   VLOG_CO_RETURN_IF_ERROR(params);
   ActReply reply;
   reply.text = *std::move(params);
-  co_return std::move(reply);
-}
-
-// ---- the cluster ----
-
-Task<StatusOr<ActReply>> ActServer::ChangeMembers(rpc::Request request, ActRequest act) {
-  ActReply reply;
-  if (act.what == What::kLook) {
-    StatusOr<std::shared_ptr<const Directory>> read = co_await store_->ReadSharedDirectory();
-    VLOG_CO_RETURN_IF_ERROR(read);
-    reply.value = metastore::EncodeDirectory(VisibleTo(request, **read));
-    co_return std::move(reply);
-  }
-  if (act.what == What::kAcceptors) {
-    Status may = act.log == metastore::kDirectoryLog ? absl::OkStatus() : MayLook(request, act.log);
-    VLOG_CO_RETURN_IF_ERROR(may);
-    StatusOr<metastore::Anchor> anchor = co_await store_->ReadAcceptors(act.log);
-    VLOG_CO_RETURN_IF_ERROR(anchor);
-    reply.version = anchor->version;
-    reply.acceptors = std::move(anchor->acceptors);
-    co_return std::move(reply);
-  }
-  Status may = request.Check(Right::kOperate, rpc::kCluster);
-  VLOG_CO_RETURN_IF_ERROR(may);
-  if (act.what == What::kChangeAcceptors) {
-    StatusOr<Version> changed =
-        co_await store_->ChangeAcceptors(act.log, std::move(act.acceptors), act.version);
-    VLOG_CO_RETURN_IF_ERROR(changed);
-    reply.version = *changed;
-    co_return std::move(reply);
-  }
-  metastore::Act record = NewAct(request, metastore::ToString(act.members), std::move(act.reason));
-  bool proven = request.peer != nullptr && request.peer->certificate != nullptr;
-  if (proven) act.members.act = std::move(record);
-  Status changed = co_await store_->ChangeMembers(std::move(act.members));
-  VLOG_CO_RETURN_IF_ERROR(changed);
-  co_return std::move(reply);
-}
-
-Task<StatusOr<ActReply>> ActServer::ChangeAccess(rpc::Request request, ActRequest act) {
-  if (act.what != What::kLook) {
-    Status may = request.Check(Right::kOperate, rpc::kCluster);
-    VLOG_CO_RETURN_IF_ERROR(may);
-    metastore::Act record = NewAct(request, metastore::ToString(act.access), std::move(act.reason));
-    Status changed = co_await store_->ChangeAccess(std::move(act.access), std::move(record));
-    VLOG_CO_RETURN_IF_ERROR(changed);
-  }
-  StatusOr<std::shared_ptr<const Directory>> read = co_await store_->ReadSharedDirectory();
-  VLOG_CO_RETURN_IF_ERROR(read);
-  ActReply reply;
-  metastore::PutAccessTable(&reply.value, VisibleTo(request, (*read)->access));
-  bool operates = request.Check(Right::kOperate, rpc::kCluster).ok();
-  if (operates && options_.connected) reply.names = options_.connected();
   co_return std::move(reply);
 }
 

@@ -14,7 +14,7 @@
 #include "admin/act_wire.h"
 #include "async/task_group.h"
 #include "loglets/factory.h"
-#include "metastore/paxos/paxos_metastore.h"
+#include "metastore/cluster/node_metastore.h"
 #include "rpc/dispatcher.h"
 #include "rpc/server.h"
 #include "server/audit.h"
@@ -27,6 +27,7 @@ struct ActOptions {
   std::function<void()> changed;                        // who may do what has changed
   std::function<std::vector<std::string>()> connected;  // names of the clients that are here now
   std::function<std::string()> cut_off;  // why the node cannot reach a majority; "" if it may
+  const metastore::NodeEngine* engine = nullptr;
 };
 
 // Changes logs, members and rules with the code that the node's monitor runs, and writes down who
@@ -72,6 +73,7 @@ class ActServer {
   Task<StatusOr<ActReply>> Reconfigure(rpc::Request request, ActRequest act);
   Task<StatusOr<ActReply>> ChangeMembers(rpc::Request request, ActRequest act);
   Task<StatusOr<ActReply>> ChangeAccess(rpc::Request request, ActRequest act);
+  Task<StatusOr<ActReply>> ChangeEngine(rpc::Request request, ActRequest act);
 
   // Those of Reconfigure().
   Task<StatusOr<ActReply>> Swap(std::string who, ActRequest act);
@@ -100,7 +102,7 @@ class ActServer {
   rpc::Peers* peers_ = nullptr;  // null: the node has not joined
   loglets::LogletFactory* factory_ = nullptr;
   // These three are made when they are first needed. The store is its own: it votes for clients.
-  std::unique_ptr<metastore::PaxosMetastore> store_;
+  std::unique_ptr<metastore::ClusterMetastore> store_;
   std::unique_ptr<OpenLogs> logs_;
   std::unique_ptr<KnownChains> chains_;
   std::shared_ptr<const metastore::Directory> directory_;  // null: not known yet

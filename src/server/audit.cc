@@ -72,6 +72,10 @@ std::optional<Audit::Entry> Audit::Describe(rpc::Method method, const ActRequest
       if (act.what == What::kLook || act.what == What::kAcceptors) return std::nullopt;
       if (act.what == What::kChangeAcceptors) return of_log("moves the votes");
       return Entry{metastore::ToString(act.members), "cluster", act.reason};
+    case kEngineMethod:
+      if (act.what == What::kLook) return Entry{"checks the engine", "cluster", "", true};
+      return Entry{act.what == What::kDelete ? "detaches the engine" : "attaches an engine",
+                   "cluster", act.reason};
     case kAccessMethod:
       if (act.what == What::kLook) return std::nullopt;
       return Entry{metastore::ToString(act.access), "cluster", act.reason};

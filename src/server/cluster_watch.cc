@@ -5,13 +5,14 @@ namespace vlog::server {
 ClusterWatch::ClusterWatch(env::Env& env, rpc::Peers& peers, loglets::LogletFactory& factory,
                            std::vector<loglets::KindHost*> hosts, WatchOptions options, Logger log)
     : log_(std::move(log)),
-      metastore_(env, peers, MetastoreOptions(peers)),
+      metastore_(
+          metastore::NewClusterMetastore(env, peers, MetastoreOptions(peers), options.engine)),
       health_(env, peers, options.bounds),
-      monitor_(env, metastore_, factory, health_, MakeOptions(peers, options)),
-      surplus_(env, metastore_, factory,
+      monitor_(env, *metastore_, factory, health_, MakeOptions(peers, options)),
+      surplus_(env, *metastore_, factory,
                {{peers.identity().node, peers.identity().disk}, options.rehome_after}, log_),
-      sweep_(env, metastore_, std::move(hosts), surplus_, std::move(options.sweep), log_),
-      consumers_(env, metastore_, factory, std::move(options.consumers)),
+      sweep_(env, *metastore_, std::move(hosts), surplus_, std::move(options.sweep), log_),
+      consumers_(env, *metastore_, factory, std::move(options.consumers)),
       stopping_(env.scheduler()) {}
 
 void ClusterWatch::Start() {
@@ -50,7 +51,7 @@ Task<void> ClusterWatch::Stop() {
   stopping_.Spawn(monitor_.Stop());
   stopping_.Spawn(sweep_.Stop());
   stopping_.Spawn(consumers_.Stop());
-  co_await metastore_.Close();
+  co_await metastore_->Close();
   co_await stopping_.Join();
 }
 

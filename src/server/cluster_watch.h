@@ -9,7 +9,7 @@
 #include "async/task_group.h"
 #include "loglets/factory.h"
 #include "loglets/host.h"
-#include "metastore/paxos/paxos_metastore.h"
+#include "metastore/cluster/node_metastore.h"
 #include "rpc/peers.h"
 #include "server/connection_health.h"
 #include "server/consumer_watch.h"
@@ -26,6 +26,7 @@ struct WatchOptions {
   Duration rehome_after = std::chrono::minutes(5);
   SegmentSweep::Options sweep;
   ConsumerWatch::Known consumers;
+  const metastore::NodeEngine* engine = nullptr;
 };
 
 // Thread rule: the Env's executor. Env, peers and factory outlive it; Stop() is awaited before it
@@ -40,7 +41,7 @@ class ClusterWatch {
   Task<void> Stop();
 
   // As the metastore says now.
-  Task<StatusOr<std::vector<NodeId>>> NodesInService() { return metastore_.NodesInService(); }
+  Task<StatusOr<std::vector<NodeId>>> NodesInService() { return metastore_->NodesInService(); }
   // How this node finds the others.
   ConnectionHealth& health() { return health_; }
   const virtuallog::Monitor& monitor() const { return monitor_; }
@@ -52,7 +53,7 @@ class ClusterWatch {
   virtuallog::MonitorOptions MakeOptions(const rpc::Peers& peers, const WatchOptions& watch);
 
   Logger log_;
-  metastore::PaxosMetastore metastore_;
+  std::unique_ptr<metastore::ClusterMetastore> metastore_;
   ConnectionHealth health_;
   virtuallog::Monitor monitor_;
   SurplusReplicas surplus_;

@@ -84,6 +84,10 @@ struct NodeConfig {
     std::string format;
   } logging;
   std::vector<PeerConfig> peers;  // without this node itself
+  struct {
+    std::string url;     // "": none
+    std::string config;  // a file; "": none
+  } engine = {};
 };
 
 // The cluster id that the configuration demands; none if it takes what the data directory says.

@@ -6,6 +6,7 @@
 #include "env/real/http/http_server.h"
 #include "server/act_server.h"
 #include "server/audit.h"
+#include "server/engine_link.h"
 #include "server/health_wire.h"
 #include "server/known_directory.h"
 #include "server/member_table.h"
@@ -34,6 +35,7 @@ Node::Node(env::Env& env, NodeOptions options, Logger log)
       sweep_(options.sweep),
       strict_access_(options.strict_access),
       needs_default_http_(options.needs_default_http),
+      engine_driver_(std::move(options.engine_driver)),
       log_(std::move(log)),
       started_(env.scheduler().Now()),
       dispatcher_(env),
@@ -59,6 +61,7 @@ Task<StatusOr<std::unique_ptr<Node>>> Node::Start(env::Env& env, NodeOptions opt
     co_return started;
   }
   started = co_await node->StartHosts();
+  if (started.ok()) started = co_await node->LinkEngine();
   if (started.ok()) started = co_await node->Listen();
   if (started.ok()) started = co_await node->ServePages();
   if (!started.ok()) {
@@ -274,6 +277,7 @@ void Node::StartWatch() {
   options.sweep.streams = [this] { return journal_->streams().streams().size(); };
   options.sweep.bounds = sweep_;
   options.consumers = ConsumersKnownTo(acceptor_->core());
+  if (engine_ != nullptr) engine_->AddTo(&client_factory_, &options);
   std::vector<loglets::KindHost*> hosts;
   for (const HostedKind& hosted : hosts_) hosts.push_back(hosted.host.get());
   watch_ = std::make_unique<ClusterWatch>(env_, *peers_, client_factory_, std::move(hosts), options,
@@ -342,6 +346,7 @@ Task<Status> Node::Stop(Instant deadline) {
   changed_.NotifyAll();
   progress_.NotifyAll();
   // First whoever would act: what stops now must not look like something to be mended.
+  if (engine_ != nullptr) co_await engine_->Stop();
   if (acts_ != nullptr) co_await acts_->Stop();
   if (watch_ != nullptr) co_await watch_->Stop();
   join_->Stop();

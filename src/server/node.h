@@ -17,6 +17,7 @@
 
 #include "admin/node_status.h"
 #include "async/task_group.h"
+#include "engine/access.h"
 #include "loglets/host.h"
 #include "metastore/paxos/acceptor_server.h"
 #include "rpc/peers.h"
@@ -37,6 +38,7 @@ namespace vlog::server {
 
 class ActServer;
 class Audit;
+class EngineLink;
 class MemberTable;
 class TlsWatch;
 
@@ -57,6 +59,7 @@ struct NodeOptions {
   bool strict_access = false;  // see rpc::Guard; for simulations
   // Whether the start fails if network.http has its default and that address is in use.
   bool needs_default_http = false;
+  engine::Driver engine_driver = nullptr;  // for engine.url
 };
 
 // Checks the files in tls.dir, if it is set, and takes cluster.id from the certificate. An error
@@ -126,6 +129,7 @@ class Node {
   Task<Status> Listen();
   // In node_services.cc.
   Status ApplySettings();
+  Task<Status> LinkEngine();
   Task<Status> ServePages();
   Status ListenForPages(const env::Address& at);
   Task<void> Join();
@@ -178,6 +182,7 @@ class Node {
   const SweepBounds sweep_;
   const bool strict_access_;
   const bool needs_default_http_;
+  const engine::Driver engine_driver_;
   Logger log_;
   const Instant started_;
   bool serving_ = false;
@@ -200,6 +205,7 @@ class Node {
   std::unique_ptr<ClusterJoin> join_;
   std::vector<HostedKind> hosts_;
   std::shared_ptr<rpc::Server> server_;
+  std::unique_ptr<EngineLink> engine_;  // null without engine.url
   loglets::LogletFactory client_factory_;
   std::unique_ptr<ClusterWatch> watch_;  // once joined
   std::unique_ptr<Audit> audit_;

@@ -6,6 +6,7 @@
 #include "env/trust.h"
 #include "server/act_server.h"
 #include "server/audit.h"
+#include "server/engine_link.h"
 #include "server/known_directory.h"
 #include "server/member_table.h"
 #include "server/node.h"
@@ -116,6 +117,7 @@ void Node::BeginToAct() {
   options.changed = [this] { server_->Recheck(); };
   options.cut_off = [this] { return CertificateTrouble(); };
   options.connected = [this] { return ConnectedClients(*server_); };
+  if (engine_ != nullptr) options.engine = engine_->for_metastore();
   acts_->Begin(*peers_, client_factory_, std::move(options));
 }
 

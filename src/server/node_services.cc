@@ -1,4 +1,4 @@
-// The parts of a node that only the real world has: certificate files and HTTP endpoints.
+// The parts of a node that only the real world has: certificate files, HTTP endpoints and engines.
 #include <utility>
 
 #include "env/real/real_disk.h"
@@ -7,6 +7,7 @@
 #include "server/audit.h"
 #include "server/config/keys.h"
 #include "server/config/values.h"
+#include "server/engine_link.h"
 #include "server/node.h"
 #include "server/node_http.h"
 #include "server/node_limits.h"
@@ -91,6 +92,17 @@ Status Node::ApplySettings() {
   tls_watch_ = std::make_unique<TlsWatch>(*std::move(security), log_.Component("tls"));
   tls_watch_->Look(false);
   return absl::OkStatus();
+}
+
+Task<Status> Node::LinkEngine() {
+  if (config_.engine.url.empty()) co_return absl::OkStatus();
+  StatusOr<std::shared_ptr<engine::Engine>> engine =
+      engine::Open(env_, config_.engine.url, {engine_driver_, config_.engine.config});
+  if (!engine.ok()) co_return Annotate(engine.status(), "engine.url");
+  engine_ = std::make_unique<EngineLink>(
+      env_, *std::move(engine), identity().node, identity().cluster, [this] { return members(); },
+      log_.Component("engine"));
+  co_return co_await engine_->Start();
 }
 
 void Node::Reload(const StatusOr<LoadedConfig>& fresh) {

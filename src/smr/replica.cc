@@ -196,7 +196,7 @@ ReplicaStatus Replica::status() const {
     status.commands_to_replay -= newest->commands;
   }
   status.version = place.version;
-  uint64_t every = impl_->options.image_every_bytes;
+  uint64_t every = impl_->ImageEvery();
   if (impl_->reads_only() && place.claims.every() > 0) every = place.claims.every();
   status.image_due_after = std::max(every, place.claims.image_bytes());
   status.differs = place.diverged();

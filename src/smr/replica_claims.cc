@@ -32,6 +32,13 @@ bool Replica::Impl::ClaimIsAlive() const {
   return silent < kAbandonedAfter + options.image_grace;
 }
 
+uint64_t Replica::Impl::ImageEvery() const {
+  constexpr uint64_t kImagesPerSegment = 32;  // up to 20 intervals are untrimmed at once
+  uint64_t capacity = log.segment_capacity();
+  if (capacity == 0) return options.image_every_bytes;
+  return std::min(options.image_every_bytes, capacity / kImagesPerSegment);
+}
+
 bool Replica::Impl::ClaimDue() {
   const Place& now = place();
   const ClaimsCore::Claim* newest = now.claims.newest();
@@ -40,7 +47,7 @@ bool Replica::Impl::ClaimDue() {
     hurries = false;
   }
   uint64_t uncovered = now.claims.commands() - (newest == nullptr ? 0 : newest->commands);
-  bool due = uncovered >= std::max(options.image_every_bytes, now.claims.image_bytes()) ||
+  bool due = uncovered >= std::max(ImageEvery(), now.claims.image_bytes()) ||
              apply_time >= std::max(options.image_every_time, kApplyPerImageCost * image_cost);
   // Nothing is written into a log that holds only another application's records.
   if (!wanted && (!due || now.foreign_records == now.position.value())) return false;
@@ -76,7 +83,7 @@ void Replica::Impl::Claim() {
     self->moved.NotifyAll();
   };
   // Only a claim that says so takes over from an abandoned one.
-  ImageClaim claim{id, options.image_every_bytes, /*asked=*/place().claims.undecided().has_value()};
+  ImageClaim claim{id, ImageEvery(), /*asked=*/place().claims.undecided().has_value()};
   AppendImageRecord(RecordKind::kClaim, EncodeClaim(claim), std::move(claimed));
 }
 

@@ -164,9 +164,9 @@ struct Replica::Impl : std::enable_shared_from_this<Replica::Impl>,
   // Claims one if it is due, a moment later: all replicas see it at once.
   void ClaimSoon();
   void Claim();
+  uint64_t ImageEvery() const;
   bool ClaimDue();
-  // A full disk takes trims but no data, and a trim needs an image, which is data: so commands end
-  // before there is no room for one.
+  // A trim needs an image, which a full disk would refuse, so commands are refused before that.
   bool TooMuchToReplay() const;
   Duration Grace() const;
   void AppendImageRecord(RecordKind kind, std::string_view body, virtuallog::RecordDone done);

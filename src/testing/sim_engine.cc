@@ -10,13 +10,14 @@ namespace {
 class SimEngine final : public engine::Engine {
  public:
   SimEngine(env::Env& env, SimEngineServer& server, Duration delay)
-      : env_(env), server_(server), delay_(delay) {}
+      : Engine(server.location), env_(env), server_(server), delay_(delay) {}
 
   Task<Status> Commit(engine::Transaction transaction) override {
     Status sent = engine::CheckSize(transaction);
+    if (sent.ok()) sent = co_await CheckRoom(Write::kControl);
     if (sent.ok()) sent = co_await Travel();
     VLOG_CO_RETURN_IF_ERROR(sent);
-    if (Fails()) co_return absl::UnavailableError("not connected");
+    if (closed_ || Fails()) co_return absl::UnavailableError("not connected");
     if (!server_.has_quorum || Fails()) {
       server_.late.push_back(std::move(transaction));
       co_return absl::UnknownError("the request timed out");
@@ -80,6 +81,17 @@ class SimEngine final : public engine::Engine {
     return send;
   }
 
+  Task<Status> CheckRoom(Write write) override {
+    bool full = server_.quota_exceeded || (write == Write::kRecords && server_.over_budget);
+    co_return full ? absl::ResourceExhaustedError("the engine is full") : absl::OkStatus();
+  }
+  Task<Status> Overwrite(std::string key, std::string value) override {
+    engine::Transaction put;
+    put.puts.push_back({key, server_.keys[key].version, std::move(value)});
+    co_return server_.Apply(put);
+  }
+  void Close() override { closed_ = true; }
+
  private:
   bool Fails() { return env_.RandomBelow(100) < server_.fault_percent; }
   Duration Delay() { return Duration(env_.RandomBelow(static_cast<uint64_t>(delay_.count()))); }
@@ -96,13 +108,15 @@ class SimEngine final : public engine::Engine {
 
   Task<Status> Reach() {
     Status sent = co_await Travel();
-    if (sent.ok() && (!server_.has_quorum || Fails())) sent = absl::UnavailableError("no leader");
+    if (sent.ok() && (closed_ || !server_.has_quorum || Fails()))
+      sent = absl::UnavailableError("no leader");
     co_return sent;
   }
 
   env::Env& env_;
   SimEngineServer& server_;
   const Duration delay_;
+  bool closed_ = false;
 };
 
 }  // namespace

@@ -19,11 +19,14 @@ struct SimEngineServer {
   Status Apply(const engine::Transaction& transaction);
   void Hint(const std::string& key);
 
+  engine::Location location;  // for new clients
   std::map<std::string, engine::Entry> keys;
   std::list<engine::Transaction> late;  // sent, and neither applied nor lost yet
   std::multimap<std::string, std::weak_ptr<std::function<void()>>> watches;
   bool has_quorum = true;
-  uint64_t fault_percent = 0;  // of each kind of fault, per call
+  bool over_budget = false;     // records are refused
+  bool quota_exceeded = false;  // all writes are
+  uint64_t fault_percent = 0;   // of each kind of fault, per call
   uint64_t commits = 0;
 };
 

@@ -25,6 +25,9 @@ class Acts {
   // kNotFound for a later log of the same name. Null: this implementation cannot bind them.
   virtual std::unique_ptr<Acts> For(SegmentIndex /*born*/) { return nullptr; }
 
+  // Whether work on segments of this type is asked for. A client does the rest itself.
+  virtual bool Covers(const std::string& /*kind*/) const { return true; }
+
   // Reconfigurer::Help(), kUnavailable also for somebody who may only read, while the log waits for
   // a writer.
   virtual Task<Status> Help(std::string log, SegmentIndex sealed_segment) = 0;

@@ -184,6 +184,7 @@ Task<void> Appender::AskWhy() {
 
 // Who keeps the log from taking records: "" if it could do without those that are full.
 std::string Appender::NoRoom(const loglets::FullDisks& full) const {
+  if (moving_ && !full.engine.empty()) return full.engine;
   const Proposal& made = context_.chain()->last().made;
   StatusOr<loglets::LogletKind*> kind = context_.factory().Find(made.kind);
   loglets::Needs needs;

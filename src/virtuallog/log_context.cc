@@ -42,6 +42,22 @@ LogContext::LogContext(env::Env& env, metastore::Metastore& metastore,
       done_(env.scheduler()),
       tasks_(env.scheduler()) {}
 
+Acts* LogContext::acts() const {
+  if (acts_ == nullptr || chain_ == nullptr) return acts_;
+  auto covered = [this](const Segment& each) { return acts_->Covers(each.made.kind); };
+  return std::ranges::any_of(chain_->segments(), covered) ? BoundActs() : nullptr;
+}
+
+Acts* LogContext::ActsToFollow(const std::string& kind) const {
+  if (acts_ == nullptr) return nullptr;
+  // A client that cannot reach the planned successor would replace it by another one.
+  const std::optional<Intent>& intent = chain_->intent();
+  bool planned =
+      intent && env_.WallNow() < intent->deadline && acts_->Covers(intent->successor.kind);
+  bool covered = planned || acts_->Covers(kind) || acts_->Covers(chain_->last().made.kind);
+  return covered ? BoundActs() : nullptr;
+}
+
 void LogContext::Learn(Version version, std::shared_ptr<const Chain> chain) {
   if (chain_ != nullptr && version <= version_) return;
   version_ = version;
@@ -256,20 +272,22 @@ Task<void> LogContext::Watch() {
 Task<StatusOr<std::shared_ptr<loglets::Loglet>>> LogContext::Open(Segment segment) {
   VLOG_CHECK(!segment.is_marker(), "a marker holds no records");
   LogletId id = IdOf(segment);
+  StatusOr<loglets::LogletKind*> kind = factory_.Find(segment.made.kind);
+  if (!kind.ok()) kind = co_await factory_.Load(segment.made.kind);
+  VLOG_CO_RETURN_IF_ERROR(kind);
   while (opening_.contains(id)) {
     Status waited = co_await done_.Wait();
     VLOG_CO_RETURN_IF_ERROR(waited);
   }
   auto it = open_.find(id);
   if (it != open_.end()) co_return it->second;
-  StatusOr<loglets::LogletKind*> kind = factory_.Find(segment.made.kind);
-  VLOG_CO_RETURN_IF_ERROR(kind);
   std::optional<Offset> end = EndIn(*chain_, segment);
   opening_.insert(id);
   StatusOr<std::shared_ptr<loglets::Loglet>> loglet =
       co_await (*kind)->Open(id, segment.made.params, end);
   opening_.erase(id);
   done_.NotifyAll();
+  if (absl::IsUnavailable(loglet.status())) RefreshSoon();  // the log may have left it
   VLOG_CO_RETURN_IF_ERROR(loglet);
   auto opened = std::make_shared<SegmentLoglet>(*this, segment, *loglet, end.has_value());
   open_[id] = opened;
@@ -296,6 +314,7 @@ Task<Status> LogContext::DropDead() {
       return entry.first.segment >= from && entry.first.segment < segment.index;
     });
     for (const std::string& name : factory_.names()) {
+      if (acts_ != nullptr && acts_->Covers(name)) continue;  // nodes sweep those themselves
       StatusOr<loglets::LogletKind*> kind = factory_.Find(name);
       Status dropped = co_await (*kind)->Drop(log_, from, segment.index);
       VLOG_CO_RETURN_IF_ERROR(dropped);

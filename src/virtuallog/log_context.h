@@ -34,7 +34,10 @@ class LogContext {
   bool read_only() const { return read_only_; }
   // Who is asked for what changes the log; null: it is done here. Outlives the context.
   void set_acts(Acts* acts) { acts_ = acts; }
-  Acts* acts() const { return bound_acts_ != nullptr ? bound_acts_.get() : acts_; }
+  // For work on any segment of the known chain.
+  Acts* acts() const;
+  // For letting a segment of `kind` ("": as planned, or the same) follow the last one.
+  Acts* ActsToFollow(const std::string& kind = "") const;
   Acts* acts_of_all_logs() const { return acts_; }
 
   // The newest chain that was learnt. Whoever awaits something takes it again afterwards.
@@ -103,6 +106,7 @@ class LogContext {
   Task<void> Close();
 
  private:
+  Acts* BoundActs() const { return bound_acts_ != nullptr ? bound_acts_.get() : acts_; }
   void CloseUnused();
   void Learn(Version version, std::shared_ptr<const Chain> chain);
   void LearnEncoded(Version version, Chain chain, const std::string& encoded);

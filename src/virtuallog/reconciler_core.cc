@@ -256,6 +256,7 @@ std::vector<NodeId> LivingReplicas(const loglets::Needs& needs, const LivenessOf
 
 Verdict Reconcile(const Target& target, const SegmentState& segment, const ClusterState& cluster) {
   Verdict verdict;
+  if (segment.needs.external) return verdict;
   if (segment.needs.some_of.empty()) {
     verdict.problems.push_back({Fault::kUnknown, "this program does not know its replicas"});
     return verdict;

@@ -54,16 +54,21 @@ Task<Status> Reconfigurer::Reconfigure(ReconfigureRequest request) {
   ReconfigureTimes unasked;
   ReconfigureTimes& times = request.times != nullptr ? *request.times : unasked;
   times.Began(Now());
-  if (Acts* acts = context_.acts()) {
+  Status fresh;
+  if (context_.ActsToFollow(request.kind) == nullptr) fresh = co_await context_.Refresh();
+  VLOG_CO_RETURN_IF_ERROR(fresh);
+  if (Acts* acts = context_.ActsToFollow(request.kind)) {
     // Nodes of older versions do not check which log of this name is meant.
     Status same = co_await context_.Look();
     VLOG_CO_RETURN_IF_ERROR(same);
+    SegmentIndex before = context_.chain()->last().index;
     Status asked = co_await acts->Reconfigure(context_.log(), std::move(request));
     co_await context_.RefreshWithin(context_.round_trip().Nested(kShow));
+    // That may have joined a read which began before the change.
+    bool missed = asked.ok() && context_.chain()->last().index == before;
+    if (missed) co_await context_.RefreshWithin(context_.round_trip().Nested(kShow));
     co_return asked;
   }
-  Status fresh = co_await context_.Refresh();
-  VLOG_CO_RETURN_IF_ERROR(fresh);
   if (!request.repair && request.kind != kMarkerKind) {
     Status room = context_.CheckRoomForSwap();
     VLOG_CO_RETURN_IF_ERROR(room);
@@ -296,10 +301,10 @@ Task<Status> Reconfigurer::Help(SegmentIndex sealed_segment) {
   VLOG_CO_RETURN_IF_ERROR(fresh);
   if (context_.chain()->last().index > sealed_segment) co_return absl::OkStatus();
   if (context_.read_only()) co_return absl::UnavailableError("waiting for the writing process");
-  if (context_.acts() != nullptr) co_return co_await AskForHelp(sealed_segment);
   for (;;) {
     Segment last = context_.chain()->last();
     if (last.index > sealed_segment) co_return absl::OkStatus();
+    if (context_.ActsToFollow() != nullptr) co_return co_await AskForHelp(sealed_segment);
     Status finished = co_await Finish(last, std::string());
     // Superseded is as good if the chain has moved on; else another intent came: follow that one.
     if (!finished.ok() && !absl::IsAborted(finished)) co_return finished;
@@ -310,7 +315,7 @@ Task<Status> Reconfigurer::Help(SegmentIndex sealed_segment) {
 }
 
 Task<Status> Reconfigurer::AskForHelp(SegmentIndex sealed_segment) {
-  Status helped = co_await context_.acts()->Help(context_.log(), sealed_segment);
+  Status helped = co_await context_.ActsToFollow()->Help(context_.log(), sealed_segment);
   VLOG_CO_RETURN_IF_ERROR(helped);
   Status fresh = co_await context_.Refresh();
   VLOG_CO_RETURN_IF_ERROR(fresh);

@@ -165,7 +165,7 @@ Task<Status> ReleaseReplica(LogContext& context, LogletId id, Replica self, Offs
 Task<bool> AwaitCopies(LogContext& context, SegmentIndex segment) {
   async::Scheduler& scheduler = context.env().scheduler();
   Instant until = scheduler.Now() + context.round_trip().Handover(kCopiesPatience);
-  bool asks = context.acts() != nullptr && !HasCopies(*context.chain(), segment);
+  bool asks = !HasCopies(*context.chain(), segment) && context.acts() != nullptr;
   if (asks) {
     StatusOr<bool> there = co_await context.acts()->AwaitCopies(context.log(), segment);
     co_return there.ok() && *there;

@@ -44,7 +44,7 @@ Task<StatusOr<std::unique_ptr<SharedLog>>> SharedLog::Open(env::Env& env,
 }
 
 Task<Status> SharedLog::Create(OpenOptions options) {
-  if (options.acts != nullptr) {
+  if (options.acts != nullptr && options.acts->Covers(options.create_with_kind)) {
     Status made = co_await options.acts->Create(context_.log(), std::move(options.create_with_kind),
                                                 std::move(options.create_placement),
                                                 std::move(options.create_policy));
@@ -158,6 +158,11 @@ size_t SharedLog::max_record_bytes() const {
   return told > 0 ? told : kDefaultMaxRecordBytes;
 }
 
+uint64_t SharedLog::segment_capacity() const {
+  StatusOr<loglets::LogletKind*> kind = context_.factory().Find(context_.chain()->last().made.kind);
+  return kind.ok() ? (*kind)->capacity() : 0;
+}
+
 std::unique_ptr<Appender> SharedLog::NewAppender() {
   AppenderOptions options;
   options.max_record_bytes = max_record_bytes();
@@ -230,10 +235,11 @@ Task<StatusOr<bool>> SharedLog::FailOver(SegmentIndex broken, ReconfigureRequest
 }
 
 Task<StatusOr<RehomeReport>> SharedLog::Rehome(RehomeOrder order) {
-  if (context_.acts() == nullptr) co_return co_await RehomeSegment(context_, std::move(order));
+  Acts* acts = context_.acts();
+  if (acts == nullptr) co_return co_await RehomeSegment(context_, std::move(order));
   Status same = co_await context_.Look();
   VLOG_CO_RETURN_IF_ERROR(same);
-  co_return co_await context_.acts()->Rehome(name(), std::move(order));
+  co_return co_await acts->Rehome(name(), std::move(order));
 }
 
 Task<Status> SharedLog::SealLog(std::string reason) {

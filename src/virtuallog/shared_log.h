@@ -86,6 +86,8 @@ class SharedLog {
 
   // The cluster's limits.record, or else kDefaultMaxRecordBytes.
   size_t max_record_bytes() const;
+  // LogletKind::capacity() of the last segment.
+  uint64_t segment_capacity() const;
   // Accepts records of up to max_record_bytes().
   std::unique_ptr<Appender> NewAppender();
   // The lower of the cluster's limit and that of the options applies.
@@ -149,6 +151,9 @@ class SharedLog {
   Task<Status> AwaitChainChange(Version known, Instant deadline) {
     return context_.AwaitChange(known, deadline);
   }
+
+  // From now on each change of the chain is learnt at once, also while the log is idle.
+  void WatchChain() { context_.WatchSoon(); }
 
   // Where one record is and who put it there; see virtuallog::Explain().
   Task<StatusOr<Explanation>> Explain(Lsn lsn);

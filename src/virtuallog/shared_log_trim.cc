@@ -31,11 +31,12 @@ Task<StatusOr<Lsn>> SharedLog::Trim(Lsn to) {
 }
 
 Task<StatusOr<Lsn>> SharedLog::AskToTrim(Lsn to, bool force) {
+  Acts* acts = context_.acts();
   // Nodes of older versions do not check which log of this name is meant.
   Status same = co_await context_.Look();
   VLOG_CO_RETURN_IF_ERROR(same);
-  if (force) co_return co_await context_.acts()->ForceTrim(name(), to);
-  co_return co_await context_.acts()->Trim(name(), to);
+  if (force) co_return co_await acts->ForceTrim(name(), to);
+  co_return co_await acts->Trim(name(), to);
 }
 
 Task<StatusOr<std::optional<ConsumerHold>>> SharedLog::FindHold() {
@@ -83,6 +84,7 @@ Task<StatusOr<Lsn>> SharedLog::ForceTrim(Lsn to) {
     to = std::min(to, *tail);
     Status fresh = co_await context_.Refresh();
     VLOG_CO_RETURN_IF_ERROR(fresh);
+    if (context_.acts() != nullptr) co_return co_await AskToTrim(to, /*force=*/true);
     if (to < context_.chain()->first_lsn()) co_return co_await TrimPoint();
     StatusOr<Lsn> trimmed = co_await TrimSegment(to);
     if (!trimmed.ok()) co_return PartlyDone(trimmed.status());

@@ -23,7 +23,8 @@ std::string NewPrefix(ContractWorld& world) {
 
 std::unique_ptr<engine::Engine> Connect(env::Env& env, const std::string& prefix,
                                         Duration timeout = std::chrono::seconds(20)) {
-  engine::Location location = {absl::StrSplit(Variable("MEMBERS"), ','), prefix, timeout};
+  engine::Location location = {absl::StrSplit(Variable("MEMBERS"), ','), prefix, timeout,
+                               Variable("ENGINE")};
   for (const std::string& member : location.members) REQUIRE(member.starts_with("127.0.0.1:"));
   if (Variable("ENGINE") == "etcd") return engine::NewEtcdEngine(env, location);
   return engine::NewZooKeeperEngine(env, location);

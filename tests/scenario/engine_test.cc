@@ -34,9 +34,8 @@ struct Scene {
     });
   }
 
-  EngineClient& Connect(Duration delay = milliseconds(1), uint64_t max_bytes = 1 << 30) {
-    clients.push_back(
-        std::make_unique<EngineClient>(*world, NewSimEngine(env(), server, delay), max_bytes));
+  EngineClient& Connect(Duration delay = milliseconds(1)) {
+    clients.push_back(std::make_unique<EngineClient>(*world, NewSimEngine(env(), server, delay)));
     return *clients.back();
   }
   // Until the engine answers.
@@ -190,7 +189,8 @@ TEST_CASE("Engine loglet: a distant writer is not starved") {
 
 TEST_CASE("Engine loglet: a full segment refuses appends until a trim deletes slots and parts") {
   Scene scene(1);
-  Loglet& loglet = scene.Open(scene.Connect(milliseconds(1), 2'000'000));
+  scene.server.location.max_segment_bytes = 2'000'000;
+  Loglet& loglet = scene.Open(scene.Connect());
   for (uint64_t seq = 0; seq < 3; ++seq) {
     REQUIRE(scene.Wait(Scene::Start(loglet, BatchOf(1, seq, 600'000))).ok());
   }
@@ -233,6 +233,37 @@ TEST_CASE("Engine: a wrong prefix, a lost key and a restored snapshot are errors
   CHECK(scene.server.commits == commits);
 }
 
+TEST_CASE("Engine loglet: a restore is noticed even after another writer has caught up") {
+  Scene scene(1);
+  Loglet& loglet = scene.Open(scene.Connect());
+  REQUIRE(scene.Wait(Scene::Start(loglet, BatchOf(1, 0))).ok());
+  auto snapshot = scene.server.keys;
+  REQUIRE(scene.Wait(Scene::Start(loglet, BatchOf(1, 1))).ok());
+  scene.server.keys = snapshot;
+  Loglet& newcomer = scene.Open(scene.Connect());
+  for (uint64_t seq = 0, count = GENERATE(1, 3); seq < count; ++seq) {
+    REQUIRE(scene.Wait(Scene::Start(newcomer, BatchOf(2, seq))).ok());
+  }
+  CHECK(absl::IsDataLoss(scene.Wait(Scene::Start(loglet, BatchOf(1, 2))).status()));
+}
+
+TEST_CASE("Engine: URLs") {
+  auto url = engine::ParseUrl("etcds://a:2379,[::1]:2380/apps/vlog/");
+  REQUIRE(url.ok());
+  CHECK(url->members == std::vector<std::string>{"a:2379", "[::1]:2380"});
+  CHECK((url->prefix == "/apps/vlog" && url->tls && url->kind == "etcd"));
+  CHECK(engine::ParseUrl("zk://a:2181/vlog")->kind == "zookeeper");
+  for (const char* bad :
+       {"", "a:2379/x", "http://a:2379/x", "etcd://a:2379", "etcd://a:2379/", "etcd://a/x",
+        "etcd:///x", "etcd://a:1,/x", "etcd://a:1//x", "zk://a:1/../x", "etcd://a:1,etcd://b:1/x",
+        "zks://a:1/x", "etcd://me:secret@a:1/x"}) {
+    Status parsed = engine::ParseUrl(bad).status();
+    CAPTURE(bad, parsed);
+    CHECK(absl::IsInvalidArgument(parsed));
+    CHECK(Message(parsed).find("secret") == std::string::npos);
+  }
+}
+
 TEST_CASE("Engine: a log keeps each record once and in order across swaps, under faults") {
   uint64_t seed = GENERATE(range(1, 41));
   CAPTURE(seed);
@@ -240,7 +271,7 @@ TEST_CASE("Engine: a log keeps each record once and in order across swaps, under
   std::vector<virtuallog::SharedLog*> logs;
   std::vector<std::shared_ptr<virtuallog::Appender>> appenders;
   virtuallog::OpenOptions options;
-  options.create_with_kind = "engine";
+  options.create_with_kind = "etcd";
   for (int i = 0; i < 3; ++i) {
     EngineClient& client = scene.Connect();
     auto opened = *scene.world->Run(
@@ -256,8 +287,7 @@ TEST_CASE("Engine: a log keeps each record once and in order across swaps, under
   for (int i = 0; i < 300; ++i) {
     std::string record = absl::StrCat(i % 3, ".", 1000 + i);
     answers[record] = StartTask(scene.env(), appenders[i % 3]->Append(record));
-    if (i % 40 == 20)
-      swaps.push_back(StartTask(scene.env(), logs[i % 3]->Reconfigure("engine", "")));
+    if (i % 40 == 20) swaps.push_back(StartTask(scene.env(), logs[i % 3]->Reconfigure("etcd", "")));
     scene.Pass(milliseconds(scene.env().RandomBelow(4)));
   }
   for (auto& each : swaps) REQUIRE(scene.world->RunUntil([&] { return each->has_value(); }));

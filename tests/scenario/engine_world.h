@@ -13,10 +13,11 @@
 namespace vlog::testing {
 
 // Initializes the prefix if it is new. It tries again after a fault.
-inline engine::EngineId IdOfEngine(ContractWorld& world, engine::Engine& engine) {
-  StatusOr<engine::EngineId> id;
+inline EngineId IdOfEngine(ContractWorld& world, engine::Engine& engine) {
+  StatusOr<EngineId> id;
   for (int tries = 0; !id.ok() && tries < 20; ++tries) {
-    id = world.Run(engine::ReadRoot(&engine)).value();
+    StatusOr<engine::Root> root = world.Run(engine::ReadRoot(&engine)).value();
+    id = root.ok() ? StatusOr<EngineId>(root->id) : root.status();
     if (absl::IsNotFound(id.status())) {
       id = world.Run(engine::Initialize(&engine, &world.env())).value();
     }
@@ -27,17 +28,17 @@ inline engine::EngineId IdOfEngine(ContractWorld& world, engine::Engine& engine)
 }
 
 struct EngineClient final : LogletProcess {
-  EngineClient(ContractWorld& world, std::unique_ptr<engine::Engine> driver,
-               uint64_t max_bytes = loglets::EngineKindOptions().max_bytes)
+  EngineClient(ContractWorld& world, std::unique_ptr<engine::Engine> driver)
       : engine(std::move(driver)),
         id(IdOfEngine(world, *engine)),
         metastore(world.env().scheduler(), *engine, id) {
-    factory.Register(loglets::NewEngineKind(world.env(), *engine, {"engine", id, max_bytes}));
+    factory.Register(
+        loglets::NewEngineKind(world.env(), *engine, [](const std::string&) { return true; }));
   }
-  loglets::LogletKind& kind() override { return **factory.Find("engine"); }
+  loglets::LogletKind& kind() override { return **factory.Find(engine->location().kind); }
 
   std::unique_ptr<engine::Engine> engine;
-  engine::EngineId id;
+  EngineId id;
   metastore::EngineMetastore metastore;
   loglets::LogletFactory factory;
 };

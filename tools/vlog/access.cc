@@ -178,7 +178,7 @@ StatusOr<AccessChange> ChangeOf(const AccessArguments& arguments, const AccessVi
 Task<int> Access(Shell& shell, AccessArguments arguments) {
   Status fits = CheckLength("--why", arguments.why, metastore::kMostActBytes);
   if (!fits.ok()) co_return Fail(fits);
-  StatusOr<client::Cluster*> cluster = co_await shell.OpenCluster();
+  StatusOr<client::Cluster*> cluster = co_await shell.OpenNodes();
   if (!cluster.ok()) co_return Fail(cluster.status());
   StatusOr<AccessView> view = co_await client::LookAtAccess(**cluster);
   if (!view.ok()) co_return Fail(view.status());
@@ -219,7 +219,7 @@ Task<int> Access(Shell& shell, AccessArguments arguments) {
 }
 
 Task<int> ShowAudit(Shell& shell) {
-  StatusOr<client::Cluster*> cluster = co_await shell.OpenCluster();
+  StatusOr<client::Cluster*> cluster = co_await shell.OpenNodes();
   if (!cluster.ok()) co_return Fail(cluster.status());
   StatusOr<metastore::Directory> directory = co_await (*cluster)->metastore().ReadDirectory();
   if (!directory.ok()) co_return Fail(directory.status());

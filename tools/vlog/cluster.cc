@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "chain_text.h"
+#include "client/kinds.h"
 #include "client/swap.h"
 #include "commands.h"
 #include "exit_code.h"
@@ -15,6 +16,7 @@ constexpr char kOtherName[] =
     "choose another name; 'vlog --cluster ... logs' lists those there are";
 
 std::string Text(const loglets::Needs& needs) {
+  if (needs.external) return "replicated by the engine";
   std::string text =
       absl::StrCat("nodes ", client::Listed(client::NodesOf(needs.some_of)), ", write quorum ",
                    needs.acknowledging(), " of ", needs.some_of.size());
@@ -66,6 +68,37 @@ std::string PlanJson(const std::string& log, const client::SwapPlan& plan) {
   return json.Finish();
 }
 
+// Whether a segment of `kind` ("": the usual one) would be on the client's engine.
+bool IsOnEngine(client::Cluster* cluster, const std::string& kind) {
+  return cluster->on_engine() != nullptr &&
+         !client::IsNodeKind(kind.empty() ? cluster->UsualKind() : kind);
+}
+
+Status CheckNoCopies(uint32_t copies, uint32_t least_copies) {
+  if (copies == 0 && least_copies == 0) return absl::OkStatus();
+  return absl::InvalidArgumentError("an engine replicates its segments itself; name no quorum");
+}
+
+Task<int> Create(Shell& shell, std::string name, client::NewLog made) {
+  StatusOr<virtuallog::SharedLog*> log = co_await shell.cluster().CreateLog(name, std::move(made));
+  if (absl::IsAlreadyExists(log.status())) co_return Fail(log.status(), kOtherName);
+  if (!log.ok()) co_return Fail(log.status());
+  shell.Answer(name, JsonObject().Text("log", name));
+  co_return kDone;
+}
+
+// From one segment on the engine to the next, which needs no node.
+Task<int> SwapOnEngine(Shell& shell, virtuallog::SharedLog* log, ReconfigureArguments arguments) {
+  Status done = CheckNoCopies(arguments.copies, arguments.least_copies);
+  if (arguments.dry_run)
+    done = absl::InvalidArgumentError("--dry-run is for swaps that involve nodes");
+  virtuallog::ReconfigureTimes times;
+  arguments.request.times = &times;
+  if (done.ok()) done = co_await log->Reconfigure(std::move(arguments.request));
+  if (!done.ok()) co_return Fail(done);
+  co_return co_await PrintSwap(shell, *log, times);
+}
+
 ExitCode Refuse(const client::SwapPlan& plan) {
   Say("refused, nothing was changed");
   for (const std::string& reason : plan.refusals) Say("  " + reason);
@@ -77,6 +110,13 @@ ExitCode Refuse(const client::SwapPlan& plan) {
 Task<int> CreateLog(Shell& shell, CreateArguments arguments) {
   StatusOr<client::Cluster*> cluster = co_await shell.OpenCluster();
   if (!cluster.ok()) co_return Fail(cluster.status());
+  // After a detach, this is how the client learns that new logs are the nodes'.
+  if ((*cluster)->on_engine() != nullptr) (void)co_await (*cluster)->OpenLog(arguments.name);
+  if (IsOnEngine(*cluster, arguments.made.kind)) {
+    Status fine = CheckNoCopies(arguments.copies, arguments.least_copies);
+    if (!fine.ok()) co_return Fail(fine);
+    co_return co_await Create(shell, arguments.name, arguments.made);
+  }
   client::LookOptions options;
   options.logs = false;
   client::ClusterView view = co_await client::Look(**cluster, options);
@@ -101,18 +141,19 @@ Task<int> CreateLog(Shell& shell, CreateArguments arguments) {
   if (!fits.ok()) co_return Fail(fits);
   // Nodes that nobody named are chosen when it is made, of those in service then.
   made.policy = *std::move(policy);
-  StatusOr<virtuallog::SharedLog*> log =
-      co_await (*cluster)->CreateLog(arguments.name, std::move(made));
-  if (absl::IsAlreadyExists(log.status())) co_return Fail(log.status(), kOtherName);
-  if (!log.ok()) co_return Fail(log.status());
-  shell.Answer(arguments.name, JsonObject().Text("log", arguments.name));
-  co_return kDone;
+  co_return co_await Create(shell, arguments.name, std::move(made));
 }
 
 Task<int> ReconfigureOnCluster(Shell& shell, ReconfigureArguments arguments) {
   StatusOr<client::Cluster*> cluster = co_await shell.OpenCluster();
   if (!cluster.ok()) co_return Fail(cluster.status());
   std::string name = shell.arguments().log;
+  if ((*cluster)->on_engine() != nullptr && !client::IsNodeKind(arguments.request.kind)) {
+    StatusOr<virtuallog::SharedLog*> log = co_await shell.OpenLog(Shell::Access::kWrite);
+    if (!log.ok()) co_return Fail(log.status());
+    bool stays = !client::IsNodeKind((*log)->known_chain()->last().made.kind);
+    if (stays) co_return co_await SwapOnEngine(shell, *log, std::move(arguments));
+  }
   client::SwapWish wish;
   wish.request = arguments.request;
   wish.copies = arguments.copies;
@@ -134,7 +175,7 @@ Task<int> ReconfigureOnCluster(Shell& shell, ReconfigureArguments arguments) {
   Status done = co_await (*log)->Reconfigure(std::move(plan->request));
   if (!done.ok()) co_return Fail(done);
   size_t copies = client::NodesWithCopies(plan->swap.after).size();
-  if (copies < plan->policy.copies) {
+  if (copies < plan->policy.copies && !plan->swap.after.external) {
     Say(absl::StrCat("it has ", copies, " copies now and is to have ", plan->policy.copies,
                      ": only ", plan->view.InService().size(),
                      " nodes are in service; it gets the others when more are ('vlog undrain')"));

@@ -42,6 +42,15 @@ CommandLine::CommandLine()
                   "Addresses of one or more cluster nodes (default: $VLOG_CLUSTER)")
       ->type_name("HOST:PORT,...")
       ->excludes(dir);
+  app_.add_option("--engine", arguments_.engine,
+                  "URL of an etcd or ZooKeeper that holds the logs; see 'vlog engine'\n"
+                  "(default: $VLOG_ENGINE)")
+      ->type_name("URL")
+      ->excludes(dir)
+      ->excludes("--cluster");
+  app_.add_option("--engine-config", arguments_.engine_config,
+                  "Certificates and login for the engine (default: $VLOG_ENGINE_CONFIG)")
+      ->type_name("FILE");
   app_.add_option("--certs", arguments_.credentials.folder,
                   "TLS certificate directory; see 'vlog cert' (default: $VLOG_CERTS)")
       ->type_name("DIR");
@@ -73,6 +82,7 @@ CommandLine::CommandLine()
   AddConsumerCommands(*this);
   AddLogCommands(*this);
   AddNodeCommands(*this);
+  AddEngineCommand(*this);
   AddAccessCommands(*this);
   AddBenchCommand(*this);
   AddConsoleCommand(*this);

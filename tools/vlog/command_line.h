@@ -80,6 +80,7 @@ void AddRecordCommands(CommandLine& line);
 void AddConsumerCommands(CommandLine& line);
 void AddLogCommands(CommandLine& line);
 void AddNodeCommands(CommandLine& line);
+void AddEngineCommand(CommandLine& line);
 void AddAccessCommands(CommandLine& line);
 void AddOtherCommands(CommandLine& line);
 void AddBenchCommand(CommandLine& line);

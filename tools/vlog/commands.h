@@ -81,6 +81,9 @@ Task<int> RemoveNode(Shell& shell, NodeId node, bool allow_fewer_copies);
 Task<int> ReplaceDisk(Shell& shell, NodeId node);
 Task<int> RehomeSegments(Shell& shell, client::RehomeOptions options);
 
+// `action`: init, status, attach or detach. `nodes`: the addresses for attach.
+Task<int> RunEngineCommand(Shell& shell, std::string action, std::string nodes);
+
 struct AccessArguments {
   std::string action;  // list, allow, remove, explain, limit, revoke
   std::string who;     // revoke: a file, or a serial

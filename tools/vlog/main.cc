@@ -10,6 +10,8 @@
 #include "base/user_text.h"
 #include "command_line.h"
 #include "completion.h"
+#include "engine/engine.h"
+#include "engines/drivers.h"
 #include "exit_code.h"
 #include "stop_signals/stop_signals.h"
 
@@ -41,7 +43,8 @@ int PrintLines(const std::vector<std::string>& lines) {
 // Where no flag says which logs are meant. Demo and bench write only where they are told to.
 Status TakeVariables(CommandLine& line) {
   GlobalArguments& arguments = line.arguments();
-  bool named = !arguments.directory.empty() || !arguments.cluster.empty();
+  bool named =
+      !arguments.directory.empty() || !arguments.cluster.empty() || !arguments.engine.empty();
   bool told = line.app().got_subcommand("demo") || line.app().got_subcommand("bench");
   if (named || told) return absl::OkStatus();
   std::string directory = Variable("VLOG_DIR");
@@ -50,9 +53,23 @@ Status TakeVariables(CommandLine& line) {
     return absl::InvalidArgumentError(
         "VLOG_DIR and VLOG_CLUSTER are both set; say with --dir or --cluster which one is meant");
   }
+  arguments.engine = Variable("VLOG_ENGINE");
+  if (!arguments.engine.empty() && !(directory + cluster).empty()) {
+    return absl::InvalidArgumentError(
+        "VLOG_ENGINE is set beside VLOG_DIR or VLOG_CLUSTER; say with a flag which one is meant");
+  }
   arguments.directory = std::move(directory);
   arguments.cluster = std::move(cluster);
   return absl::OkStatus();
+}
+
+// The bench also takes the name of an engine, whose servers it then starts.
+Status TakeEngine(CommandLine& line) {
+  GlobalArguments& arguments = line.arguments();
+  bool own = line.app().got_subcommand("bench") && engine::IsEngineKind(arguments.engine);
+  if (arguments.engine.empty() || own) return absl::OkStatus();
+  arguments.cluster = arguments.engine;
+  return engine::ParseUrl(arguments.engine).status();
 }
 
 void TakeCredentials(client::Credentials* credentials) {
@@ -145,7 +162,9 @@ int Main(int argc, char** argv) {
   line.arguments().log_named = app.count("--log") > 0;
   TakeCredentials(&line.arguments().credentials);
   Status named = TakeVariables(line);
+  if (named.ok()) named = TakeEngine(line);
   if (!named.ok()) return Fail(named);
+  engine::SilenceDrivers();
   Shell shell(line.arguments());
   return line.run()(shell);
 }

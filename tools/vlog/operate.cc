@@ -81,7 +81,7 @@ void PrintDrained(Shell& shell, NodeId node, const client::OperationResult& resu
 }  // namespace
 
 Task<int> DrainNode(Shell& shell, NodeId node) {
-  StatusOr<client::Cluster*> cluster = co_await shell.OpenCluster();
+  StatusOr<client::Cluster*> cluster = co_await shell.OpenNodes();
   if (!cluster.ok()) co_return Fail(cluster.status());
   client::Progress tell = PrintTo(shell);
   StatusOr<client::OperationResult> result =
@@ -99,7 +99,7 @@ Task<int> DrainNode(Shell& shell, NodeId node) {
 }
 
 Task<int> UndrainNode(Shell& shell, NodeId node) {
-  StatusOr<client::Cluster*> cluster = co_await shell.OpenCluster();
+  StatusOr<client::Cluster*> cluster = co_await shell.OpenNodes();
   if (!cluster.ok()) co_return Fail(cluster.status());
   client::Progress tell = PrintTo(shell);
   StatusOr<client::OperationResult> result =
@@ -112,7 +112,7 @@ Task<int> UndrainNode(Shell& shell, NodeId node) {
 }
 
 Task<int> RemoveNode(Shell& shell, NodeId node, bool allow_fewer_copies) {
-  StatusOr<client::Cluster*> cluster = co_await shell.OpenCluster();
+  StatusOr<client::Cluster*> cluster = co_await shell.OpenNodes();
   if (!cluster.ok()) co_return Fail(cluster.status());
   client::Progress tell = PrintTo(shell);
   StatusOr<client::OperationResult> result =
@@ -125,7 +125,7 @@ Task<int> RemoveNode(Shell& shell, NodeId node, bool allow_fewer_copies) {
 }
 
 Task<int> ReplaceDisk(Shell& shell, NodeId node) {
-  StatusOr<client::Cluster*> cluster = co_await shell.OpenCluster();
+  StatusOr<client::Cluster*> cluster = co_await shell.OpenNodes();
   if (!cluster.ok()) co_return Fail(cluster.status());
   client::Progress tell = PrintTo(shell);
   StatusOr<client::OperationResult> result =
@@ -147,7 +147,7 @@ Task<int> ReplaceDisk(Shell& shell, NodeId node) {
 }
 
 Task<int> RehomeSegments(Shell& shell, client::RehomeOptions options) {
-  StatusOr<client::Cluster*> cluster = co_await shell.OpenCluster();
+  StatusOr<client::Cluster*> cluster = co_await shell.OpenNodes();
   if (!cluster.ok()) co_return Fail(cluster.status());
   client::Progress tell = PrintTo(shell);
   StatusOr<client::RehomeResult> result =

@@ -5,6 +5,8 @@
 #include "absl/strings/str_join.h"
 #include "async/task_group.h"
 #include "base/near_words.h"
+#include "client/engine_admin.h"
+#include "engines/drivers.h"
 #include "exit_code.h"
 #include "virtuallog/log_names.h"
 
@@ -50,6 +52,7 @@ Task<StatusOr<client::Cluster*>> Shell::OpenCluster() {
   StatusOr<client::ClusterOptions> options = client::ClusterOptions::Of(arguments_.cluster);
   VLOG_CO_RETURN_IF_ERROR(options);
   options->credentials = arguments_.credentials;
+  options->engine = {engine::Connect, arguments_.engine_config};
   StatusOr<std::unique_ptr<client::Cluster>> opened =
       co_await client::Cluster::Connect(executor(), *std::move(options));
   VLOG_CO_RETURN_IF_ERROR(opened);
@@ -58,16 +61,33 @@ Task<StatusOr<client::Cluster*>> Shell::OpenCluster() {
   co_return cluster_.get();
 }
 
+Task<StatusOr<client::Cluster*>> Shell::OpenNodes() {
+  StatusOr<client::Cluster*> cluster = co_await OpenCluster();
+  VLOG_CO_RETURN_IF_ERROR(cluster);
+  Status found = co_await (*cluster)->AwaitNodes();
+  VLOG_CO_RETURN_IF_ERROR(found);
+  co_return cluster;
+}
+
 Task<StatusOr<std::unique_ptr<OwnNodes>>> Shell::StartOwnNodes(
     local_cluster::LocalClusterOptions options) {
+  bool attaches = engine::IsUrl(arguments_.cluster);
+  if (attaches) options.config += "[engine]\nurl = \"" + arguments_.cluster + "\"\n";
   auto started = local_cluster::LocalCluster::Start(std::move(options));
   VLOG_CO_RETURN_IF_ERROR(started);
   for (const env::Address& address : (*started)->addresses()) {
-    absl::StrAppend(&arguments_.cluster, on_cluster() ? "," : "", address.ToString());
+    if (!attaches)
+      absl::StrAppend(&arguments_.cluster, on_cluster() ? "," : "", address.ToString());
   }
   arguments_.credentials = client::Credentials();
   StatusOr<client::Cluster*> opened = co_await OpenCluster();
   VLOG_CO_RETURN_IF_ERROR(opened);
+  if (attaches) {
+    StatusOr<ClusterId> attached = co_await client::AttachNodes(*opened, (*started)->addresses());
+    VLOG_CO_RETURN_IF_ERROR(attached);
+    opened = co_await OpenNodes();
+    VLOG_CO_RETURN_IF_ERROR(opened);
+  }
   co_return std::make_unique<OwnNodes>(*std::move(started), *opened);
 }
 
@@ -85,7 +105,7 @@ Task<StatusOr<embedded::Directory*>> Shell::OpenDirectory(Access access) {
   }
   if (arguments_.directory.empty()) {
     co_return absl::InvalidArgumentError(
-        "which directory or cluster? Add --dir DIR or --cluster HOST:PORT,...");
+        "which directory or cluster? Add --dir DIR or --cluster HOST:PORT,... (or --engine URL)");
   }
   embedded::DirectoryOptions options;
   options.journal.segment_bytes = arguments_.segment_bytes;

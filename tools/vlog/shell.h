@@ -18,7 +18,9 @@ namespace vlog::cli {
 struct GlobalArguments {
   std::vector<std::string> words;  // as they were typed, without "vlog"
   std::string directory;
-  std::string cluster;                   // "host:port,..."; this or `directory`
+  std::string cluster;  // "host:port,..." or a URL; this or `directory`
+  std::string engine;   // as it was typed; a URL is also put into `cluster`
+  std::string engine_config;
   client::Credentials credentials = {};  // for the cluster
   std::string log = "default";
   bool log_named = false;  // somebody typed its name
@@ -46,7 +48,9 @@ class Shell {
   // as the shell.
   Task<StatusOr<virtuallog::SharedLog*>> OpenLog(Access access);
   Task<StatusOr<embedded::Directory*>> OpenDirectory(Access access);
+  // Also an engine, to which no nodes may be attached.
   Task<StatusOr<client::Cluster*>> OpenCluster();
+  Task<StatusOr<client::Cluster*>> OpenNodes();
   // The directory or the cluster. Never creates a directory.
   Task<StatusOr<virtuallog::LogStore*>> OpenStore(Access access);
   // REQUIRES: one is open.
@@ -66,8 +70,13 @@ class Shell {
 
   const GlobalArguments& arguments() const { return arguments_; }
   void UseLog(std::string name) { arguments_.log = std::move(name); }
+  void UseEngine(std::string url, std::string config) {
+    arguments_.cluster = std::move(url);
+    arguments_.engine_config = std::move(config);
+  }
   void UseDirectory(std::string path) { arguments_.directory = std::move(path); }
-  // Starts nodes without TLS and opens them as the cluster. Errors as LocalCluster::Start().
+  // Starts nodes without TLS and opens them as the cluster, or attaches them to the engine.
+  // Errors as LocalCluster::Start().
   Task<StatusOr<std::unique_ptr<OwnNodes>>> StartOwnNodes(
       local_cluster::LocalClusterOptions options);
   const client::Credentials& credentials() const { return arguments_.credentials; }

@@ -3,6 +3,7 @@
 #include "commands.h"
 #include "consumers.h"
 #include "exit_code.h"
+#include "metastore/engine/engine_metastore.h"
 #include "status_text.h"
 
 namespace vlog::cli {
@@ -64,6 +65,11 @@ Task<std::vector<consume::ConsumerInfo>> ConsumersIn(client::Cluster* cluster,
 Task<int> ShowStatus(Shell& shell, bool json, bool check) {
   StatusOr<client::Cluster*> opened = co_await shell.OpenCluster();
   if (!opened.ok()) co_return Fail(opened.status());
+  metastore::EngineMetastore* engine = (*opened)->on_engine();
+  if (engine != nullptr) (void)co_await engine->RefreshRoot();
+  if (engine != nullptr && engine->root().cluster == ClusterId()) {
+    co_return co_await RunEngineCommand(shell, "status", "");
+  }
   client::LookOptions options;
   options.survey = true;
   client::ClusterView view = co_await client::Look(**opened, options);

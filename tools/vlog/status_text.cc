@@ -64,6 +64,7 @@ std::string MetastoreLine(const ClusterView& view) {
       absl::StrCat("metastore: ", view.Serving(voters), " of ", voters.size(), " voters serve, ",
                    consensus::Majority(voters.size()), " are needed (nodes ",
                    client::Listed(client::NodesOf(voters)), ")");
+  if (view.directory.engine != EngineId()) line += "; an engine has the chains";
   if (!view.metastore.ok()) line += "; " + Message(view.metastore);
   return line;
 }
@@ -177,11 +178,14 @@ std::string LogTable(const ClusterView& view, const std::vector<LogHealth>& logs
     }
     std::vector<NodeId> leaders = client::NodesOf(health.sequencers);
     if (health.leader) leaders.push_back(*health.leader);
-    rows.push_back(
-        {log.name, std::to_string(log.open_segment()->index.value()), log.open_segment()->kind,
-         health.tail_known ? std::to_string(health.tail.value()) : "?",
-         absl::StrCat(health.write_quorum, "/", health.copies.size()), WantedText(log.policy),
-         leaders.empty() ? "-" : client::Listed(leaders), CopiesText(health), health.problem});
+    rows.push_back({log.name, std::to_string(log.open_segment()->index.value()),
+                    log.open_segment()->kind,
+                    health.tail_known ? std::to_string(health.tail.value()) : "?",
+                    log.open_segment()->needs.external
+                        ? "-"
+                        : absl::StrCat(health.write_quorum, "/", health.copies.size()),
+                    WantedText(log.policy), leaders.empty() ? "-" : client::Listed(leaders),
+                    CopiesText(health), health.problem});
   }
   return Table(rows, {"SEGMENT", "TAIL", "LEADER"});
 }

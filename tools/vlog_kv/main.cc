@@ -8,7 +8,10 @@
 #include "base/user_text.h"
 #include "client/home.h"
 #include "embedded/home.h"
+#include "engine/engine.h"
+#include "engines/drivers.h"
 #include "env/real/text_file.h"
+#include "env/real/tls/tls_files.h"
 #include "kv/request.h"
 #include "process_use.h"
 #include "program.h"
@@ -21,6 +24,7 @@ constexpr char kHelp[] =
     "\n"
     "Usage: vlog-kv --dir DIR [options]\n"
     "       vlog-kv --cluster HOST:PORT,... [options]\n"
+    "       vlog-kv --engine URL [options]\n"
     "\n"
     "Run a standalone server on a local data directory:\n"
     "\n"
@@ -35,6 +39,9 @@ constexpr char kHelp[] =
     "Options:\n"
     "  --dir DIR             Data directory, created if it does not exist\n"
     "  --cluster HOST:PORT   Comma-separated node addresses; one reachable node is enough\n"
+    "  --engine URL          etcd://HOST:PORT,.../PREFIX or zk://HOST:PORT,.../PREFIX\n"
+    "                        (default without --dir and --cluster: $VLOG_ENGINE)\n"
+    "  --engine-config FILE  Certificates and login for the engine (default: $VLOG_ENGINE_CONFIG)\n"
     "  --log NAME            Log to use; no other application may write to it (default: kv)\n"
     "  --port PORT           Port to listen on, or 0 for any free port (default: 6379)\n"
     "  --bind HOST           Address to listen on (default: 127.0.0.1); a non-loopback address\n"
@@ -64,6 +71,8 @@ constexpr char kHelp[] =
 struct Arguments {
   std::string directory;
   std::string cluster;
+  std::string engine;
+  std::string engine_config;
   std::string log = "kv";
   std::string host = "127.0.0.1";
   uint16_t port = 6379;
@@ -92,6 +101,8 @@ void Declare(CLI::App* app, Arguments* arguments) {
   app->add_flag("--version", arguments->version);
   app->add_option("--dir", arguments->directory);
   app->add_option("--cluster", arguments->cluster);
+  app->add_option("--engine", arguments->engine);
+  app->add_option("--engine-config", arguments->engine_config);
   app->add_option("--log", arguments->log);
   app->add_option("--bind", arguments->host);
   app->add_option("--port", arguments->port);
@@ -131,7 +142,18 @@ std::unique_ptr<blocking::StoreHome> Home(const Arguments& arguments) {
   if (!arguments.directory.empty()) return embedded::NewHome(arguments.directory, {});
   client::BlockingOptions options;
   options.credentials = arguments.credentials;
-  return client::NewHome(arguments.cluster, options);
+  options.engine = {engine::Connect, arguments.engine_config};
+  engine::SilenceDrivers();
+  return client::NewHome(arguments.engine.empty() ? arguments.cluster : arguments.engine, options);
+}
+
+Status CheckPlace(Arguments* arguments) {
+  int places = !arguments->directory.empty() + !arguments->cluster.empty();
+  if (places == 0 && arguments->engine.empty()) arguments->engine = env::Variable("VLOG_ENGINE");
+  if (places + !arguments->engine.empty() != 1) {
+    return absl::InvalidArgumentError("give --dir or --cluster, or --engine: where the data are");
+  }
+  return places == 1 ? absl::OkStatus() : engine::ParseUrl(arguments->engine).status();
 }
 
 int Main(int argc, char** argv) {
@@ -146,9 +168,7 @@ int Main(int argc, char** argv) {
   }
   if (arguments.help) return std::printf("%s", kHelp) < 0 ? kFailed : kGood;
   if (arguments.version) return std::printf("vlog-kv %s\n", VLOG_VERSION) < 0 ? kFailed : kGood;
-  if (arguments.directory.empty() == arguments.cluster.empty()) {
-    return Complain("give --dir or --cluster: where the data are");
-  }
+  if (Status placed = CheckPlace(&arguments); !placed.ok()) return Complain(Message(placed));
   StatusOr<std::string> password = Password(arguments.password_file);
   if (!password.ok()) return Complain(Message(password.status()));
   kv::ServerOptions options;

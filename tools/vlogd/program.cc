@@ -11,6 +11,7 @@
 #include "async/task_group.h"
 #include "backup/restore.h"
 #include "base/user_text.h"
+#include "engines/drivers.h"
 #include "env/real/process_stats.h"
 #include "env/real/real_env.h"
 #include "member/node_run.h"
@@ -37,7 +38,7 @@ class Program {
   Program(const server::LoadedConfig& loaded, Reload reload, boost::asio::io_context& loop)
       : reload_(std::move(reload)),
         loop_(loop),
-        run_(loop.get_executor(), loaded),
+        run_(loop.get_executor(), loaded, engine::Connect),
         hang_up_(loop, SIGHUP),
         signals_(loop.get_executor(), [this] { OnSignal(); }) {}
 
@@ -112,6 +113,7 @@ ExitCode RunNode(server::LoadedConfig loaded, Reload reload) {
   // Until the loop takes it: it is no reason to stop.
   std::signal(SIGHUP, SIG_IGN);
   env::RaiseOpenFileLimit();
+  engine::SilenceDrivers();
   // The node checks them too, but a supervisor tells this mistake by the exit status.
   server::LoadedConfig checked = loaded;
   Status usable = server::CheckCertificates(&checked.config, &checked.warnings);

@@ -1,7 +1,9 @@
 #include "engine/etcd/etcd_engine.h"
 
+#include "absl/strings/match.h"
 #include "engine/etcd/etcd.pb.h"
 #include "engine/etcd/grpc_client.h"
+#include "env/real/quiet_thread.h"
 
 namespace vlog::engine {
 namespace {
@@ -9,21 +11,47 @@ namespace {
 namespace pb = etcd::pb;
 
 constexpr char kTxnMethod[] = "/etcdserverpb.KV/Txn";
+constexpr char kRangeMethod[] = "/etcdserverpb.KV/Range";
+constexpr char kPutMethod[] = "/etcdserverpb.KV/Put";
+constexpr char kDeleteMethod[] = "/etcdserverpb.KV/DeleteRange";
+constexpr char kLoginMethod[] = "/etcdserverpb.Auth/Authenticate";
+constexpr char kStatusMethod[] = "/etcdserverpb.Maintenance/Status";
 constexpr char kWatchMethod[] = "/etcdserverpb.Watch/Watch";
 constexpr int64_t kListPage = 10'000;
+constexpr Duration kRepeatPause = std::chrono::milliseconds(50);
+// The size of the database is read again after this time, or after so many bytes were written.
+constexpr Duration kSizeAge = std::chrono::seconds(1);
+constexpr uint64_t kSizeBytes = 16 << 20;
+constexpr int64_t kManyRevisions = 100'000;
 
-// For calls that may be repeated whatever became of them.
-Status Repeatable(const Status& status) {
-  return absl::IsUnknown(status) ? absl::UnavailableError(Message(status)) : status;
+bool Says(const Status& status, const char* text) {
+  return absl::StrContains(status.message(), text);
+}
+
+bool NeedsLogin(const Status& status) {
+  return absl::IsUnauthenticated(status) || Says(status, "user name is empty") ||
+         Says(status, "revision of auth store is old");
+}
+
+Status Denied(const Status& status) {
+  return absl::PermissionDeniedError(
+      Message(status) +
+      "; check user and password in the engine configuration file, and that the user may read "
+      "and write the prefix");
 }
 
 class EtcdEngine final : public Engine {
  public:
-  EtcdEngine(env::Env& env, Location location)
-      : prefix_(location.prefix + "/"), client_(env, std::move(location)) {}
+  EtcdEngine(env::Env& env, Location where)
+      : Engine(std::move(where)),
+        scheduler_(env.scheduler()),
+        prefix_(location().prefix + "/"),
+        client_(env, location()),
+        needs_login_(!location().user.empty()) {}
 
   Task<Status> Commit(Transaction transaction) override {
     Status fits = CheckSize(transaction);
+    if (fits.ok()) fits = co_await CheckRoom(Write::kControl);
     VLOG_CO_RETURN_IF_ERROR(fits);
     pb::TxnRequest request;
     for (const Check& check : transaction.checks) Expect(check.key, check.version, &request);
@@ -33,17 +61,21 @@ class EtcdEngine final : public Engine {
       added->set_key(prefix_ + put.key);
       added->set_value(std::move(put.value));
     }
-    StatusOr<pb::TxnResponse> reply = co_await Send(std::move(request));
-    VLOG_CO_RETURN_IF_ERROR(reply);
-    co_return reply->succeeded() ? absl::OkStatus() : absl::AbortedError("a check failed");
+    unmeasured_bytes_ += request.ByteSizeLong();
+    pb::TxnResponse reply;
+    Status sent = co_await Send(kTxnMethod, request.SerializeAsString(), &reply);
+    if (sent.ok()) co_return reply.succeeded() ? sent : absl::AbortedError("a check failed");
+    if (absl::IsUnavailable(sent) || absl::IsPermissionDenied(sent)) co_return sent;
+    if (absl::IsResourceExhausted(sent)) measured_at_.reset();
+    co_return absl::UnknownError(Message(sent));
   }
 
   Task<StatusOr<std::vector<Entry>>> Get(std::vector<std::string> keys) override {
     pb::TxnRequest request;
     for (const std::string& key : keys)
       request.add_success()->mutable_range()->set_key(prefix_ + key);
-    StatusOr<pb::TxnResponse> reply = co_await Send(std::move(request));
-    if (!reply.ok()) co_return Repeatable(reply.status());
+    StatusOr<pb::TxnResponse> reply = co_await RunAll(std::move(request));
+    VLOG_CO_RETURN_IF_ERROR(reply);
     std::vector<Entry> entries;
     for (pb::ResponseOp& each : *reply->mutable_responses()) {
       Entry& entry = entries.emplace_back();
@@ -63,8 +95,8 @@ class EtcdEngine final : public Engine {
     range->set_limit(kListPage);
     range->set_keys_only(true);
     for (std::vector<std::string> names;;) {
-      StatusOr<pb::TxnResponse> reply = co_await Send(request);
-      if (!reply.ok()) co_return Repeatable(reply.status());
+      StatusOr<pb::TxnResponse> reply = co_await RunAll(request);
+      VLOG_CO_RETURN_IF_ERROR(reply);
       const pb::RangeResponse& page = reply->responses(0).range();
       for (const pb::KeyValue& found : page.kvs())
         names.push_back(found.key().substr(begin.size()));
@@ -78,16 +110,78 @@ class EtcdEngine final : public Engine {
     for (const std::string& key : keys) {
       request.add_success()->mutable_delete_range()->set_key(prefix_ + key);
     }
-    StatusOr<pb::TxnResponse> reply = co_await Send(std::move(request));
-    co_return Repeatable(reply.status());
+    StatusOr<pb::TxnResponse> reply = co_await RunAll(std::move(request));
+    co_return reply.status();
   }
 
   // The first reply of a stream confirms the watch.
   std::shared_ptr<void> Watch(std::string key, std::function<void()> hint) override {
     pb::WatchRequest request;
     request.mutable_create()->set_key(prefix_ + key);
-    return client_.Subscribe(kWatchMethod, request.SerializeAsString(), std::move(hint));
+    auto replied = [hint = std::move(hint)](const std::string& bytes) {
+      hint();
+      pb::WatchResponse reply;
+      return reply.ParseFromString(bytes) && !reply.canceled();
+    };
+    return client_.Subscribe(kWatchMethod, request.SerializeAsString(), std::move(replied));
   }
+
+  Task<Status> CheckRoom(Write write) override {
+    Instant now = scheduler_.Now();
+    if (!measured_at_ || now - *measured_at_ > kSizeAge || unmeasured_bytes_ > kSizeBytes) {
+      measured_at_ = now;
+      unmeasured_bytes_ = 0;
+      Status asked = co_await Send(kStatusMethod, "", &status_);
+      if (absl::IsUnavailable(asked)) co_return asked;
+      if (!asked.ok()) status_.Clear();  // the user may lack the permission
+      // etcd counts the pages that a compaction has freed only at a later write.
+      if (status_.db_size_in_use() > location().max_db_bytes) (void)co_await Overwrite("probe", "");
+    }
+    for (const std::string& error : status_.errors()) {
+      if (!absl::StrContains(error, "NOSPACE")) continue;
+      co_return absl::ResourceExhaustedError(
+          "etcd has exceeded its quota and refuses all writes; run 'etcdctl compact', 'etcdctl "
+          "defrag' on each member and 'etcdctl alarm disarm', or raise --quota-backend-bytes");
+    }
+    if (write == Write::kControl || status_.db_size_in_use() <= location().max_db_bytes) {
+      co_return absl::OkStatus();
+    }
+    co_return absl::ResourceExhaustedError(absl::StrCat(
+        "etcd uses ", status_.db_size_in_use(), " bytes, and max_db_bytes is ",
+        location().max_db_bytes, "; trim the logs and let etcd compact, or swap them to nodes"));
+  }
+
+  Task<Health> Inspect() override {
+    Health health;
+    for (const std::string& address : location().members) {
+      StatusOr<std::string> bytes =
+          co_await client_.CallMember(health.members.size(), kStatusMethod, "");
+      pb::StatusResponse status;
+      if (bytes.ok() && !status.ParseFromString(*bytes)) bytes = NotEtcd();
+      health.members.push_back({address, bytes.status(),
+                                bytes.ok() && status.leader() == status.header().member_id(),
+                                status.version(), status.db_size(), status.db_size_in_use()});
+      if (status.header().revision() < kManyRevisions || !health.warning.empty()) continue;
+      pb::RangeRequest oldest;
+      oldest.set_key(prefix_);
+      oldest.set_revision(1);
+      bytes = co_await client_.Call(kRangeMethod, oldest.SerializeAsString());
+      if (!bytes.ok()) continue;
+      health.warning =
+          "etcd has never compacted, so trims free no space; set --auto-compaction-retention";
+    }
+    co_return health;
+  }
+
+  Task<Status> Overwrite(std::string key, std::string value) override {
+    pb::PutRequest request;
+    request.set_key(prefix_ + key);
+    request.set_value(std::move(value));
+    pb::KeyRequest unused;
+    co_return co_await Send(kPutMethod, request.SerializeAsString(), &unused);
+  }
+
+  void Close() override { client_.Close(); }
 
  private:
   void Expect(const std::string& key, uint64_t version, pb::TxnRequest* request) const {
@@ -96,24 +190,90 @@ class EtcdEngine final : public Engine {
     compare->set_version(static_cast<int64_t>(version));
   }
 
-  Task<StatusOr<pb::TxnResponse>> Send(pb::TxnRequest request) {
-    StatusOr<std::string> bytes = co_await client_.Call(kTxnMethod, request.SerializeAsString());
-    VLOG_CO_RETURN_IF_ERROR(bytes);
-    pb::TxnResponse reply;
-    bool parsed = reply.ParseFromString(*bytes);
-    bool lost = !reply.succeeded() && request.compare_size() > 0;
-    if (parsed && (lost || reply.responses_size() == request.success_size())) co_return reply;
-    co_return absl::UnknownError("the reply is not that of etcd");
+  static Status NotEtcd() { return absl::UnknownError("the reply is not that of etcd"); }
+
+  Task<Status> LogIn() {
+    pb::AuthenticateRequest request;
+    request.set_name(location().user);
+    request.set_password(location().password);
+    client_.set_token("");
+    StatusOr<std::string> bytes = co_await client_.Call(kLoginMethod, request.SerializeAsString());
+    if (absl::IsInvalidArgument(bytes.status())) co_return Denied(bytes.status());
+    pb::AuthenticateResponse reply;
+    if (bytes.ok() && !reply.ParseFromString(*bytes)) bytes = NotEtcd();
+    if (!bytes.ok() && !Says(bytes.status(), "authentication is not enabled")) {
+      co_return absl::UnavailableError(Message(bytes.status()));
+    }
+    client_.set_token(reply.token());
+    needs_login_ = false;
+    co_return absl::OkStatus();
   }
 
+  // Once. After an expired token the next call logs in again.
+  Task<Status> Send(const char* method, std::string request, google::protobuf::Message* reply) {
+    Status login;
+    if (needs_login_) login = co_await LogIn();
+    VLOG_CO_RETURN_IF_ERROR(login);
+    StatusOr<std::string> bytes = co_await client_.Call(method, std::move(request));
+    if (bytes.ok()) co_return reply->ParseFromString(*bytes) ? absl::OkStatus() : NotEtcd();
+    if (NeedsLogin(bytes.status()) && !location().user.empty()) {
+      needs_login_ = true;
+      co_return absl::UnknownError(Message(bytes.status()));
+    }
+    bool denied = NeedsLogin(bytes.status()) || absl::IsPermissionDenied(bytes.status());
+    co_return denied ? Denied(bytes.status()) : bytes.status();
+  }
+
+  // For requests that may be repeated whatever became of them. It outlasts an election.
+  Task<Status> Repeat(const char* method, std::string request, google::protobuf::Message* reply) {
+    Instant deadline = scheduler_.Now() + location().timeout * 3 / 2;
+    for (;;) {
+      Status sent = co_await Send(method, request, reply);
+      if (!absl::IsUnknown(sent)) co_return sent;
+      if (scheduler_.Now() >= deadline) co_return absl::UnavailableError(Message(sent));
+      sent = co_await scheduler_.Sleep(kRepeatPause);
+      VLOG_CO_RETURN_IF_ERROR(sent);
+    }
+  }
+
+  // Reads and deletions. Above its quota etcd refuses all transactions, but not single ones.
+  Task<StatusOr<pb::TxnResponse>> RunAll(pb::TxnRequest request) {
+    pb::TxnResponse reply;
+    Status done = co_await Repeat(kTxnMethod, request.SerializeAsString(), &reply);
+    if (absl::IsResourceExhausted(done)) {
+      for (const pb::RequestOp& each : request.success()) {
+        pb::RangeResponse* range = reply.add_responses()->mutable_range();
+        if (each.has_range()) {
+          done = co_await Repeat(kRangeMethod, each.range().SerializeAsString(), range);
+        } else {
+          done = co_await Repeat(kDeleteMethod, each.delete_range().SerializeAsString(), range);
+        }
+        if (!done.ok()) break;
+      }
+    }
+    if (done.ok() && reply.responses_size() == request.success_size()) co_return reply;
+    if (absl::IsPermissionDenied(done) || absl::IsCancelled(done)) co_return done;
+    co_return absl::UnavailableError(Message(done.ok() ? NotEtcd() : done));
+  }
+
+  async::Scheduler& scheduler_;
   const std::string prefix_;
   etcd::GrpcClient client_;
+  bool needs_login_;
+  pb::StatusResponse status_;
+  std::optional<Instant> measured_at_;
+  uint64_t unmeasured_bytes_ = 0;
 };
 
 }  // namespace
 
 std::unique_ptr<Engine> NewEtcdEngine(env::Env& env, Location location) {
+  env::BlockedSignals quiet;  // gRPC starts its threads here
   return std::make_unique<EtcdEngine>(env, std::move(location));
+}
+
+void SilenceGrpc() {
+  gpr_set_log_function([](gpr_log_func_args*) {});
 }
 
 }  // namespace vlog::engine

@@ -8,8 +8,10 @@
 
 namespace vlog::engine {
 
-// It connects on first use, without TLS or a login. REQUIRES: the Env's workers have threads.
+// It connects on first use. REQUIRES: the Env's workers have threads.
 std::unique_ptr<Engine> NewEtcdEngine(env::Env& env, Location location);
+
+void SilenceGrpc();
 
 }  // namespace vlog::engine
 

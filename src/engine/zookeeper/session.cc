@@ -3,6 +3,7 @@
 #include <boost/asio/post.hpp>
 
 #include "absl/strings/str_join.h"
+#include "env/real/quiet_thread.h"
 
 namespace vlog::engine::zookeeper {
 
@@ -65,7 +66,7 @@ void OnExists(int code, const Stat*, const void* data) {
 }
 
 // It points into `from`.
-zoo_op_t Prepare(const Operation& from) {
+zoo_op_t Prepare(const Operation& from, const ACL_vector* acl) {
   zoo_op_t to = {};
   const char* path = from.path.c_str();
   int size = static_cast<int>(from.data.size());
@@ -74,8 +75,7 @@ zoo_op_t Prepare(const Operation& from) {
       zoo_check_op_init(&to, path, from.version);
       break;
     case Operation::What::kCreate:
-      zoo_create_op_init(&to, path, from.data.data(), size, &ZOO_OPEN_ACL_UNSAFE, ZOO_PERSISTENT,
-                         nullptr, 0);
+      zoo_create_op_init(&to, path, from.data.data(), size, acl, ZOO_PERSISTENT, nullptr, 0);
       break;
     case Operation::What::kSet:
       zoo_set_op_init(&to, path, from.data.data(), size, from.version, nullptr);
@@ -100,7 +100,14 @@ Session::Session(env::Env& env, Location location)
 
 Session::~Session() {
   inbox_->session = nullptr;
-  if (handle_ != nullptr) zookeeper_close(handle_);  // waits for the library's threads
+  Close();
+}
+
+void Session::Close() {
+  closed_ = true;
+  // It waits for the library's threads, which end the calls in flight.
+  if (handle_ != nullptr) zookeeper_close(std::exchange(handle_, nullptr));
+  changed_.NotifyAll();
 }
 
 // Leaves no handle if no host name resolves.
@@ -113,8 +120,14 @@ void Session::Connect() {
   ++connections_;
   announced_ = false;
   int session_millis = static_cast<int>(2 * location_.timeout / std::chrono::milliseconds(1));
+  env::BlockedSignals quiet;
   handle_ = zookeeper_init2(absl::StrJoin(location_.members, ",").c_str(), watcher, session_millis,
                             nullptr, inbox_.get(), 0, [](const char*) {});
+  if (handle_ == nullptr || location_.user.empty()) return;
+  // The library sends it first on each connection. A wrong password shows as a missing permission.
+  std::string login = location_.user + ":" + location_.password;
+  (void)zoo_add_auth(handle_, "digest", login.data(), static_cast<int>(login.size()), nullptr,
+                     nullptr);
 }
 
 void Session::OnEvent(int type, const std::string& path) {
@@ -164,9 +177,13 @@ int Session::Start(std::unique_ptr<Call> call) {
     code = zoo_aget(handle_, request.path.c_str(), 0, OnData, call.get());
   } else if (request.what == Request::What::kChildren) {
     code = zoo_aget_children(handle_, request.path.c_str(), 0, OnChildren, call.get());
+  } else if (request.what == Request::What::kOverwrite) {
+    code = zoo_aset(handle_, request.path.c_str(), request.data.data(),
+                    static_cast<int>(request.data.size()), -1, OnExists, call.get());
   } else {
     std::vector<zoo_op_t> operations;
-    for (const Operation& each : request.operations) operations.push_back(Prepare(each));
+    const ACL_vector* acl = location_.user.empty() ? &ZOO_OPEN_ACL_UNSAFE : &ZOO_CREATOR_ALL_ACL;
+    for (const Operation& each : request.operations) operations.push_back(Prepare(each, acl));
     call->results.resize(operations.size());
     code = zoo_amulti(handle_, static_cast<int>(operations.size()), operations.data(),
                       call->results.data(), OnMulti, call.get());
@@ -175,16 +192,28 @@ int Session::Start(std::unique_ptr<Call> call) {
   return code;
 }
 
-Task<StatusOr<std::vector<Reply>>> Session::Send(std::vector<Request> requests) {
+Task<Status> Session::AwaitConnection() {
   Instant deadline = scheduler_.Now() + location_.timeout;
   while (handle_ == nullptr || zoo_state(handle_) != ZOO_CONNECTED_STATE || !announced_) {
+    if (closed_) co_return absl::UnavailableError("the client of ZooKeeper is closed");
+    if (scheduler_.Now() >= deadline) {
+      // Servers that were restored refuse a session that has seen later writes, for ever. A new
+      // one is let in, and its reads then show the loss.
+      if (std::exchange(served_, false)) Connect();
+      co_return absl::UnavailableError("no member of ZooKeeper answers and has a quorum at " +
+                                       absl::StrJoin(location_.members, ", "));
+    }
     if (handle_ == nullptr) Connect();
     Status waited = co_await changed_.Wait(std::min(deadline, scheduler_.Now() + kInitPause));
     if (absl::IsCancelled(waited)) co_return waited;
-    if (scheduler_.Now() < deadline) continue;
-    co_return absl::UnavailableError("no member of ZooKeeper has a quorum at " +
-                                     absl::StrJoin(location_.members, ", "));
   }
+  served_ = true;
+  co_return absl::OkStatus();
+}
+
+Task<StatusOr<std::vector<Reply>>> Session::Send(std::vector<Request> requests) {
+  Status connected = co_await AwaitConnection();
+  VLOG_CO_RETURN_IF_ERROR(connected);
   struct Replies {
     explicit Replies(async::Scheduler& scheduler) : complete(scheduler) {}
     std::vector<Reply> all;
@@ -208,7 +237,8 @@ Task<StatusOr<std::vector<Reply>>> Session::Send(std::vector<Request> requests) 
   }
   Status waited = co_await replies->complete.Wait(scheduler_.Now() + location_.timeout);
   if (absl::IsCancelled(waited)) co_return waited;
-  if (replies->all.size() < count) co_return absl::UnknownError("ZooKeeper did not answer in time");
+  if (replies->all.size() < count)
+    co_return absl::UnknownError("ZooKeeper did not answer in time; it may have no quorum");
   if (connection != connections_) co_return absl::UnknownError("ZooKeeper's connection was lost");
   co_return std::move(replies->all);
 }

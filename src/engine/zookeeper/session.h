@@ -25,10 +25,11 @@ struct Operation {
 };
 
 struct Request {
-  enum class What { kMulti, kGet, kChildren };
+  enum class What { kMulti, kGet, kChildren, kOverwrite };
   What what;
   std::string path = {};
   std::vector<Operation> operations = {};  // kMulti
+  std::string data = {};                   // kOverwrite
 };
 
 struct Reply {
@@ -51,6 +52,7 @@ class Session {
   Task<StatusOr<std::vector<Reply>>> Send(std::vector<Request> requests);
   // As Engine::Watch().
   std::shared_ptr<void> Watch(std::string path, std::function<void()> hint);
+  void Close();
 
   // What the library's threads share with the executor.
   struct Inbox;
@@ -58,6 +60,7 @@ class Session {
 
  private:
   void Connect();
+  Task<Status> AwaitConnection();
   void OnEvent(int type, const std::string& path);
   void Arm(const std::string& path);
   void Hint(const std::string& path);
@@ -69,6 +72,8 @@ class Session {
   zhandle_t* handle_ = nullptr;
   uint64_t connections_ = 0;  // counts the events of the session
   bool announced_ = false;    // the last of them has told of a connection
+  bool served_ = false;       // requests were sent through this handle
+  bool closed_ = false;
   async::Event changed_;
   std::multimap<std::string, std::weak_ptr<std::function<void()>>> watches_;
 };

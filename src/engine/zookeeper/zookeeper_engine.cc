@@ -20,10 +20,19 @@ Request Single(Operation::What what, std::string path) {
 
 std::string TextOf(int code) { return std::string("ZooKeeper: ") + zerror(code); }
 
+Status NoAuth() {
+  return absl::PermissionDeniedError(
+      "ZooKeeper refuses access to the prefix; check user and password in the engine "
+      "configuration file");
+}
+
 class ZooKeeperEngine final : public Engine {
  public:
-  ZooKeeperEngine(env::Env& env, Location location)
-      : prefix_(location.prefix), session_(env, std::move(location)) {}
+  ZooKeeperEngine(env::Env& env, Location where)
+      : Engine(std::move(where)),
+        env_(env),
+        prefix_(location().prefix),
+        session_(env, location()) {}
 
   Task<Status> Commit(Transaction transaction) override {
     Status fits = CheckSize(transaction);
@@ -34,6 +43,7 @@ class ZooKeeperEngine final : public Engine {
       VLOG_CO_RETURN_IF_ERROR(replies);
       int code = replies->front().code;
       if (code == ZOK) co_return absl::OkStatus();
+      if (code == ZNOAUTH) co_return NoAuth();
       if (code != ZNONODE && code != ZNODEEXISTS && code != ZBADVERSION) {
         co_return absl::UnknownError(TextOf(code));
       }
@@ -42,12 +52,8 @@ class ZooKeeperEngine final : public Engine {
         co_return absl::AbortedError("a check failed");
       }
       // Only the folder was missing, and nothing was written.
-      std::vector<Request> folders;
-      for (std::string path = ParentOf(failed.path); !path.empty(); path = ParentOf(path)) {
-        folders.insert(folders.begin(), Single(Operation::What::kCreate, path));
-      }
-      replies = co_await Run(std::move(folders));
-      VLOG_CO_RETURN_IF_ERROR(replies);
+      Status made = co_await MakeFolder(ParentOf(failed.path));
+      VLOG_CO_RETURN_IF_ERROR(made);
     }
   }
 
@@ -90,9 +96,43 @@ class ZooKeeperEngine final : public Engine {
     return session_.Watch(PathOf(key), std::move(hint));
   }
 
+  // A member grants a session only while it has a quorum.
+  Task<Health> Inspect() override {
+    Health health;
+    for (const std::string& address : location().members) {
+      Location one = location();
+      one.members = {address};
+      zookeeper::Session session(env_, std::move(one));
+      std::vector<Request> barrier(1, Barrier());
+      StatusOr<std::vector<Reply>> replies = co_await session.Send(std::move(barrier));
+      health.members.push_back({address, replies.status()});
+    }
+    co_return health;
+  }
+
+  Task<Status> Overwrite(std::string key, std::string value) override {
+    std::vector<Request> set(1, {Request::What::kOverwrite, PathOf(key), {}, std::move(value)});
+    StatusOr<std::vector<Reply>> replies = co_await session_.Send(std::move(set));
+    VLOG_CO_RETURN_IF_ERROR(replies);
+    int code = replies->front().code;
+    co_return code == ZOK ? absl::OkStatus() : absl::UnknownError(TextOf(code));
+  }
+
+  void Close() override { session_.Close(); }
+
  private:
   // A write that changes nothing. A leader that has lost its quorum still answers `sync`.
-  static Request Barrier() { return Single(Operation::What::kCheck, "/"); }
+  Request Barrier() const { return Single(Operation::What::kCheck, prefix_); }
+
+  // From the inside out, because the user may have no permission on the folders above.
+  Task<Status> MakeFolder(std::string path) {
+    for (; !path.empty(); path = ParentOf(path)) {
+      std::vector<Request> create(1, Single(Operation::What::kCreate, path));
+      StatusOr<std::vector<Reply>> replies = co_await Run(std::move(create));
+      if (!replies.ok() || replies->front().code != ZNONODE) co_return replies.status();
+    }
+    co_return absl::OkStatus();
+  }
 
   std::string PathOf(std::string key) const {
     size_t last = key.rfind('/');
@@ -121,19 +161,22 @@ class ZooKeeperEngine final : public Engine {
 
   // For requests that may be repeated, and that may find their znode present or absent.
   Task<StatusOr<std::vector<Reply>>> Run(std::vector<Request> requests) {
-    StatusOr<std::vector<Reply>> replies = co_await session_.Send(std::move(requests));
-    if (absl::IsUnknown(replies.status()))
-      co_return absl::UnavailableError(Message(replies.status()));
-    VLOG_CO_RETURN_IF_ERROR(replies);
-    for (const Reply& reply : *replies) {
-      int code = reply.code;
-      if (code == ZOK || code == ZNONODE || code == ZNODEEXISTS || code == ZNOTEMPTY) continue;
-      if (code == ZNOAUTH) co_return absl::PermissionDeniedError(TextOf(code));
-      co_return absl::UnavailableError(TextOf(code));
+    Instant deadline = env_.scheduler().Now() + location().timeout * 3 / 2;
+    for (;;) {
+      StatusOr<std::vector<Reply>> replies = co_await session_.Send(requests);
+      Status done = replies.status();
+      for (size_t i = 0; done.ok() && i < replies->size(); ++i) {
+        int code = (*replies)[i].code;
+        if (code == ZOK || code == ZNONODE || code == ZNODEEXISTS || code == ZNOTEMPTY) continue;
+        done = code == ZNOAUTH ? NoAuth() : absl::UnknownError(TextOf(code));
+      }
+      if (done.ok()) co_return replies;
+      if (!absl::IsUnknown(done)) co_return done;
+      if (env_.scheduler().Now() >= deadline) co_return absl::UnavailableError(Message(done));
     }
-    co_return replies;
   }
 
+  env::Env& env_;
   const std::string prefix_;
   zookeeper::Session session_;
 };

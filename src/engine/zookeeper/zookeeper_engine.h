@@ -9,7 +9,7 @@
 
 namespace vlog::engine {
 
-// It connects on first use, without TLS or a login.
+// It connects on first use. With a login, only that user may read or write what it creates.
 std::unique_ptr<Engine> NewZooKeeperEngine(env::Env& env, Location location);
 
 }  // namespace vlog::engine

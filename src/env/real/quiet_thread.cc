@@ -6,28 +6,18 @@
 #include <utility>
 
 namespace vlog::env {
-namespace {
 
 // A new thread inherits the mask of the thread that starts it.
-class BlockedSignals {
- public:
-  BlockedSignals() {
-    sigset_t blocked;
-    ::sigfillset(&blocked);
-    for (int own : {SIGSEGV, SIGBUS, SIGFPE, SIGILL, SIGABRT, SIGTRAP, SIGSYS, SIGPROF}) {
-      ::sigdelset(&blocked, own);
-    }
-    ::pthread_sigmask(SIG_BLOCK, &blocked, &before_);
+BlockedSignals::BlockedSignals() {
+  sigset_t blocked;
+  ::sigfillset(&blocked);
+  for (int own : {SIGSEGV, SIGBUS, SIGFPE, SIGILL, SIGABRT, SIGTRAP, SIGSYS, SIGPROF}) {
+    ::sigdelset(&blocked, own);
   }
-  ~BlockedSignals() { ::pthread_sigmask(SIG_SETMASK, &before_, nullptr); }
-  BlockedSignals(const BlockedSignals&) = delete;
-  BlockedSignals& operator=(const BlockedSignals&) = delete;
+  ::pthread_sigmask(SIG_BLOCK, &blocked, &before_);
+}
 
- private:
-  sigset_t before_{};
-};
-
-}  // namespace
+BlockedSignals::~BlockedSignals() { ::pthread_sigmask(SIG_SETMASK, &before_, nullptr); }
 
 std::thread StartQuietThread(const char* name, std::function<void()> run) {
   BlockedSignals blocked;

@@ -77,6 +77,9 @@ Task<Status> AppendQueue::Round() {
     StatusOr<Sealed> sealed = co_await state_->Seal("");
     co_return absl::IsFailedPrecondition(sealed.status()) ? absl::OkStatus() : sealed.status();
   }
+  if (writes) done = co_await state_->engine.CheckRoom(engine::Engine::Write::kRecords);
+  if (!done.ok()) view_.reset();  // a seal must still be noticed
+  VLOG_CO_RETURN_IF_ERROR(done);
   SlotBatch& first = queue_.front().slot;
   if (writes && first.batch.body.size() > kSlotBytes && first.parts == 0) {
     co_return co_await WriteParts(&first);
@@ -138,6 +141,7 @@ Task<Status> AppendQueue::Refresh(size_t count) {
   if (!before || before->head_version != view->head_version) rows_.clear();
   auto entry = view->extra.begin();
   for (WriterId writer : writers) {
+    if (entry->version < committed_[writer] && !view->dead) co_return state_->NoteLoss();
     StatusOr<WritersTable> table = WritersTable::Decode(entry->value);
     VLOG_CO_RETURN_IF_ERROR(table);
     rows_[writer] = {(entry++)->version, *std::move(table)};
@@ -219,9 +223,11 @@ StatusOr<Offset> AppendQueue::Judge(const SlotBatch& each, Plan* plan) const {
   Offset first = batch.expected.value_or(plan->head.tail);
   if (first != plan->head.tail) return first < plan->head.tail ? OffsetTaken() : OffsetAhead();
   uint64_t freed = std::min(state_->trim().bytes, plan->head.bytes);
-  if (plan->head.bytes - freed + batch.body.size() > most_bytes_) {
+  uint64_t most_bytes = state_->engine.location().max_segment_bytes;
+  if (plan->head.bytes - freed + batch.body.size() > most_bytes) {
     return absl::ResourceExhaustedError(
-        absl::StrCat("a segment may keep ", most_bytes_, " bytes on the engine; trim the log"));
+        absl::StrCat("a segment may keep ", most_bytes,
+                     " bytes on the engine (max_segment_bytes); trim the log"));
   }
   Row& changed = plan->rows.try_emplace(writer, row).first->second;
   if (changed.table.size() == 0) ++plan->head.writers;
@@ -255,7 +261,10 @@ void AppendQueue::Adopt(Plan* plan) {
   view_->head = plan->head;
   state_->LearnHead(++view_->head_version, plan->head);
   if (!view_->turn.value.empty()) view_->turn = {view_->turn.version + 1, ""};
-  for (auto& [writer, row] : plan->rows) rows_[writer] = {row.version + 1, std::move(row.table)};
+  for (auto& [writer, row] : plan->rows) {
+    committed_[writer] = row.version + 1;
+    rows_[writer] = {row.version + 1, std::move(row.table)};
+  }
 }
 
 void AppendQueue::Answer(std::vector<StatusOr<Offset>> answers) {

@@ -16,9 +16,8 @@ namespace vlog::loglets::on_engine {
 
 class AppendQueue : public std::enable_shared_from_this<AppendQueue> {
  public:
-  // `most_bytes`: of untrimmed records, beyond which appends are refused.
-  AppendQueue(std::shared_ptr<LogletState> state, uint64_t most_bytes)
-      : state_(std::move(state)), most_bytes_(most_bytes), id_(state_->env.RandomId()) {}
+  explicit AppendQueue(std::shared_ptr<LogletState> state)
+      : state_(std::move(state)), id_(state_->env.RandomId()) {}
 
   // As Loglet::Append().
   void Add(Batch batch, AppendDone done);
@@ -61,7 +60,6 @@ class AppendQueue : public std::enable_shared_from_this<AppendQueue> {
   Status UnlessSent(const BatchHeader& header, const Status& refusal) const;
 
   const std::shared_ptr<LogletState> state_;
-  const uint64_t most_bytes_;
   const uint64_t id_;  // in the turn
   std::deque<Pending> queue_;
   bool pumping_ = false;
@@ -70,7 +68,8 @@ class AppendQueue : public std::enable_shared_from_this<AppendQueue> {
   // A transaction without a reply. Nothing is judged until it has won or lost.
   std::optional<engine::Transaction> undecided_;
   std::map<WriterId, SeqNo> sent_;  // the last record of each writer that may have been stored
-  int conflicts_ = 0;               // in a row
+  std::map<WriterId, uint64_t> committed_;  // the versions of rows that this handle has written
+  int conflicts_ = 0;                       // in a row
 };
 
 }  // namespace vlog::loglets::on_engine

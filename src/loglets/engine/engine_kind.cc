@@ -13,9 +13,9 @@ using on_engine::View;
 
 class EngineLoglet final : public Loglet, public std::enable_shared_from_this<EngineLoglet> {
  public:
-  EngineLoglet(std::shared_ptr<LogletState> state, uint64_t most_bytes)
+  explicit EngineLoglet(std::shared_ptr<LogletState> state)
       : state_(std::move(state)),
-        appends_(std::make_shared<on_engine::AppendQueue>(state_, most_bytes)),
+        appends_(std::make_shared<on_engine::AppendQueue>(state_)),
         slots_(*state_) {}
 
   void Append(Batch batch, AppendDone done) override {
@@ -59,39 +59,52 @@ class EngineLoglet final : public Loglet, public std::enable_shared_from_this<En
 
 class EngineKind final : public LogletKind {
  public:
-  EngineKind(env::Env& env, engine::Engine& engine, EngineKindOptions options)
-      : env_(env), engine_(engine), options_(std::move(options)) {
-    PutFixed(&params_, options_.engine.value());
+  EngineKind(env::Env& env, engine::Engine& engine, HasChain has_chain)
+      : env_(env), engine_(engine), has_chain_(std::move(has_chain)) {}
+
+  std::string name() const override { return engine_.location().kind; }
+  Needs NeedsOf(const std::string&) const override {
+    Needs needs;
+    needs.external = true;
+    return needs;
   }
+  uint64_t capacity() const override { return engine_.location().max_segment_bytes; }
 
-  std::string name() const override { return options_.name; }
-
+  // The parameters are the engine's id.
   Task<StatusOr<std::string>> ProposeParams(ProposeRequest request) override {
     Status refused = RefuseOptions(name(), request);
     VLOG_CO_RETURN_IF_ERROR(refused);
-    co_return params_;
+    const Placement& wish = request.wish;
+    if (!wish.nodes.empty() || wish.write_quorum > 0 || wish.sequencer != NodeId()) {
+      co_return absl::InvalidArgumentError(
+          name() + " replicates its segments itself; name no nodes or quorum");
+    }
+    StatusOr<engine::Root> root = co_await engine::ReadRoot(&engine_);
+    if (absl::IsNotFound(root.status())) co_return absl::UnavailableError(Message(root.status()));
+    VLOG_CO_RETURN_IF_ERROR(root);
+    if (root->closed) co_return NoNewSegments();
+    std::string params;
+    PutFixed(&params, root->id.value());
+    co_return params;
   }
 
   Task<Status> Prepare(LogletId id, std::string params) override {
-    Status ours = CheckParams(params);
-    VLOG_CO_RETURN_IF_ERROR(ours);
-    LogletState state(env_, engine_, options_.engine, std::move(id));
+    if (!has_chain_(id.log)) co_return NoNewSegments();
+    LogletState state(env_, engine_, IdIn(params), std::move(id));
     StatusOr<View> view = co_await state.ReadCreated();
-    co_return view.status();
+    co_return view.ok() && view->closed ? NoNewSegments() : view.status();
   }
 
   Task<StatusOr<std::shared_ptr<Loglet>>> Open(LogletId id, std::string params,
                                                std::optional<Offset>) override {
-    Status ours = CheckParams(params);
-    VLOG_CO_RETURN_IF_ERROR(ours);
-    auto state = std::make_shared<LogletState>(env_, engine_, options_.engine, std::move(id));
+    auto state = std::make_shared<LogletState>(env_, engine_, IdIn(params), std::move(id));
     StatusOr<View> view = co_await state->Read();  // for the hints
     VLOG_CO_RETURN_IF_ERROR(view);
-    co_return std::make_shared<EngineLoglet>(std::move(state), options_.max_bytes);
+    co_return std::make_shared<EngineLoglet>(std::move(state));
   }
 
   Task<Status> Drop(std::string log, SegmentIndex from, SegmentIndex to) override {
-    if (dropped_.Covers(log, from, to)) co_return absl::OkStatus();
+    if (!has_chain_(log) || dropped_.Covers(log, from, to)) co_return absl::OkStatus();
     Status done = co_await MarkDead(log, from, to);
     VLOG_CO_RETURN_IF_ERROR(done);
     // No loglet of these segments can be created any more, so the list is complete.
@@ -107,9 +120,13 @@ class EngineKind final : public LogletKind {
   }
 
  private:
-  Status CheckParams(const std::string& params) const {
-    if (params == params_) return absl::OkStatus();
-    return absl::InvalidArgumentError("this segment is on another engine, or under another prefix");
+  static EngineId IdIn(const std::string& params) {
+    return EngineId(Decoder(params).Fixed<uint64_t>());
+  }
+  Status NoNewSegments() const {
+    return absl::UnavailableError(name() +
+                                  " takes no segment of this log: the nodes are not attached to "
+                                  "it, or 'vlog engine detach' was run");
   }
 
   Task<Status> MarkDead(std::string log, SegmentIndex from, SegmentIndex to) {
@@ -149,16 +166,15 @@ class EngineKind final : public LogletKind {
 
   env::Env& env_;
   engine::Engine& engine_;
-  const EngineKindOptions options_;
-  std::string params_;
+  const HasChain has_chain_;
   DeadSegments dropped_;  // by this process, completely
 };
 
 }  // namespace
 
 std::unique_ptr<LogletKind> NewEngineKind(env::Env& env, engine::Engine& engine,
-                                          EngineKindOptions options) {
-  return std::make_unique<EngineKind>(env, engine, std::move(options));
+                                          HasChain has_chain) {
+  return std::make_unique<EngineKind>(env, engine, std::move(has_chain));
 }
 
 }  // namespace vlog::loglets

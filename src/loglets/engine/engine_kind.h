@@ -6,21 +6,18 @@
 #include <memory>
 #include <string>
 
-#include "engine/root.h"
+#include "engine/engine.h"
 #include "loglets/kind.h"
 
 namespace vlog::loglets {
 
-struct EngineKindOptions {
-  std::string name;  // in chains, such as "etcd"
-  engine::EngineId engine;
-  // Of untrimmed records in one segment. An engine keeps its data in memory or within a quota.
-  uint64_t max_bytes = uint64_t{256} << 20;
-};
+// Whether the engine has the chain of a log. Other logs of that name are not this process' to
+// touch.
+using HasChain = std::function<bool(const std::string& log)>;
 
-// The Env and the engine outlive the kind and the loglets that it opened.
+// It is named after the engine. The Env and the engine outlive it and the loglets that it opened.
 std::unique_ptr<LogletKind> NewEngineKind(env::Env& env, engine::Engine& engine,
-                                          EngineKindOptions options);
+                                          HasChain has_chain);
 
 }  // namespace vlog::loglets
 

@@ -14,7 +14,9 @@ Status LogletState::Parse(std::vector<engine::Entry> entries, View* view) const 
     entries.pop_back();
     return last;
   };
-  Status parsed = engine::CheckRoot(take(), engine_id_);
+  StatusOr<engine::Root> root = engine::CheckRoot(take(), engine_id_);
+  Status parsed = root.status();
+  view->closed = root.ok() && root->closed;
   engine::Entry dead = take();
   engine::Entry trim = take();
   view->turn = take();
@@ -43,6 +45,8 @@ Task<StatusOr<View>> LogletState::Read(std::vector<std::string> extra) {
   lost_.Update(Parse(*std::move(entries), &view));
   bool older = view.seal.version < least_seal || view.head_version < least_head ||
                view.trim_version < least_trim;
+  // After a restore, other writers may have counted up to the same version again.
+  older = older || (view.head_version == head_version_ && Encode(view.head) != Encode(head_));
   if (older && !view.dead) lost_.Update(engine::WentBack(keys.folder));
   VLOG_CO_RETURN_IF_ERROR(lost_);
   seal_version_ = std::max(seal_version_, view.seal.version);

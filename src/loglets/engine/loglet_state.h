@@ -25,6 +25,7 @@ struct View {
   TrimState trim;
   uint64_t dead_version = 0;
   bool dead = false;
+  bool closed = false;  // the engine's root
 
   bool sealed() const { return dead || seal.version > kOpenVersion; }
   // Whether all fixed keys were there; the read may have overlapped their creation.
@@ -34,7 +35,7 @@ struct View {
 // The Env and the engine outlive it, and it outlives its tasks.
 class LogletState {
  public:
-  LogletState(env::Env& env, engine::Engine& engine, engine::EngineId engine_id, LogletId id)
+  LogletState(env::Env& env, engine::Engine& engine, EngineId engine_id, LogletId id)
       : env(env), engine(engine), keys(id), engine_id_(engine_id), id_(std::move(id)) {}
 
   // kDataLoss: the engine has gone back in time, now or before.
@@ -47,6 +48,9 @@ class LogletState {
   // For a transaction whose effect the caller reads afterwards: OK unless it is worth nothing to
   // read and try again. `errors` counts the caller's failed attempts.
   Task<Status> Attempt(engine::Transaction transaction, int* errors);
+
+  // Every later read is kDataLoss.
+  Status NoteLoss() { return lost_ = engine::WentBack(keys.folder); }
 
   // After a commit of this process.
   void LearnHead(uint64_t version, const Head& head);
@@ -62,7 +66,7 @@ class LogletState {
  private:
   Status Parse(std::vector<engine::Entry> entries, View* view) const;
 
-  const engine::EngineId engine_id_;
+  const EngineId engine_id_;
   const LogletId id_;
   uint64_t seal_version_ = 0;
   uint64_t head_version_ = 0;

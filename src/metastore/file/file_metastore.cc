@@ -27,19 +27,6 @@ StatusOr<Versioned> Decode(const std::string& data) {
 
 }  // namespace
 
-Status CheckLogName(const std::string& log) {
-  auto allowed = [](char c) {
-    return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '.' ||
-           c == '_' || c == '-';
-  };
-  if (!log.empty() && log.size() <= 100 && log[0] != '.' &&
-      std::all_of(log.begin(), log.end(), allowed)) {
-    return absl::OkStatus();
-  }
-  return absl::InvalidArgumentError(
-      "'" + log + "' cannot name a log; use 1 to 100 letters, digits, '.', '_' or '-'");
-}
-
 FileMetastore::FileMetastore(env::Env& env, std::string directory, Access access)
     : env_(env),
       directory_(std::move(directory)),

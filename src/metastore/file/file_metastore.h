@@ -47,9 +47,6 @@ class FileMetastore final : public Metastore {
   async::Event changed_;
 };
 
-// OK if `log` may name a log: 1 to 100 letters, digits, '.', '_' or '-', not beginning with '.'.
-Status CheckLogName(const std::string& log);
-
 }  // namespace vlog::metastore
 
 #endif  // VLOG_METASTORE_FILE_FILE_METASTORE_H_

@@ -4,6 +4,7 @@
 #ifndef VLOG_METASTORE_PAXOS_CLUSTER_METASTORE_H_
 #define VLOG_METASTORE_PAXOS_CLUSTER_METASTORE_H_
 
+#include <memory>
 #include <string>
 #include <vector>
 
@@ -12,6 +13,12 @@
 #include "metastore/paxos/directory.h"
 
 namespace vlog::metastore {
+
+enum class EngineStep {
+  kCheck,   // whether a node reaches the engine; changes nothing
+  kAttach,  // the engine has the chains from now on
+  kDetach,  // they move to the nodes
+};
 
 // Thread rule: as Metastore. Close() is awaited before it is destroyed.
 class ClusterMetastore : public Metastore {
@@ -32,6 +39,18 @@ class ClusterMetastore : public Metastore {
   virtual Task<Status> ChangeAccess(AccessChange change, Act act) = 0;
   // The directory as it is now.
   virtual Task<StatusOr<Directory>> ReadDirectory() = 0;
+  // The same without a copy, for whoever asks often.
+  virtual Task<StatusOr<std::shared_ptr<const Directory>>> ReadSharedDirectory() {
+    StatusOr<Directory> read = co_await ReadDirectory();
+    VLOG_CO_RETURN_IF_ERROR(read);
+    co_return std::make_shared<const Directory>(*std::move(read));
+  }
+  // Idempotent; after kUnavailable or kUnknown, call again. kFailedPrecondition: what is in the
+  // way. A detach ignores `engine`.
+  virtual Task<Status> ChangeEngine(EngineStep /*step*/, EngineId /*engine*/) {
+    co_return absl::FailedPreconditionError(
+        "the node has no engine; set engine.url in its configuration and restart it");
+  }
   // The nodes of its default acceptors.
   virtual Task<StatusOr<std::vector<NodeId>>> NodesInService() = 0;
   // The version and the acceptors of the next one; of kDirectoryLog as well.

@@ -7,13 +7,15 @@
 namespace vlog::metastore {
 namespace {
 
-// The second one has retired disks, the third one rights too. The oldest that says all is written,
-// for older programs.
+// The second one has retired disks, the third one rights too, the fourth an engine. The oldest that
+// says all is written, for older programs.
 constexpr uint8_t kPlainFormat = 1;
 constexpr uint8_t kWithRetired = 2;
 constexpr uint8_t kWithAccess = 3;
+constexpr uint8_t kWithEngine = 4;
 
 uint8_t FormatNeeded(const Directory& directory) {
+  if (directory.engine != EngineId()) return kWithEngine;
   if (directory.access != AccessTable()) return kWithAccess;
   return directory.retired.empty() ? kPlainFormat : kWithRetired;
 }
@@ -74,6 +76,7 @@ std::string ToString(const MemberChange& change) {
 }
 
 Protocol Directory::protocol() const {
+  if (engine != EngineId()) return kAttachesEngines;
   return FormatNeeded(*this) < kWithAccess ? kFirstProtocol : kKnowsAccess;
 }
 
@@ -95,6 +98,7 @@ std::string EncodeDirectory(const Directory& directory) {
   }
   if (format >= kWithRetired) PutReplicas(&out, directory.retired);
   if (format >= kWithAccess) PutAccessTable(&out, directory.access);
+  if (format >= kWithEngine) PutFixed(&out, directory.engine.value());
   return out;
 }
 
@@ -104,7 +108,7 @@ StatusOr<Directory> DecodeDirectory(std::string_view data, const std::vector<Rep
   if (data.empty()) return directory;
   Decoder in(data);
   auto format = in.Fixed<uint8_t>();
-  if (in.ok() && format > kWithAccess) {
+  if (in.ok() && format > kWithEngine) {
     return absl::InvalidArgumentError("the directory was written by a newer version");
   }
   directory.default_acceptors = GetReplicas(in);
@@ -124,6 +128,7 @@ StatusOr<Directory> DecodeDirectory(std::string_view data, const std::vector<Rep
   }
   if (format >= kWithRetired) directory.retired = GetReplicas(in);
   if (format >= kWithAccess) directory.access = GetAccessTable(in);
+  if (format >= kWithEngine) directory.engine = EngineId(in.Fixed<uint64_t>());
   if (!in.done() || !fine) return absl::DataLossError("malformed directory of the cluster");
   return directory;
 }

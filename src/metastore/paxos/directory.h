@@ -34,6 +34,8 @@ struct Directory {
   // Disks that were replaced: a node that comes back with one of them is refused. Sorted.
   std::vector<Replica> retired;
   AccessTable access = {};
+  // Not 0: this engine has the chains of the logs that are not in `logs`, and creates logs.
+  EngineId engine = {};
 
   // Whoever speaks it reads what EncodeDirectory() writes.
   Protocol protocol() const;

@@ -12,18 +12,6 @@ constexpr size_t kMostWatches = 1000;
 // ReadKnown() takes less than the newest value after so long.
 constexpr Duration kSoon = std::chrono::seconds(1);
 
-Status CheckName(const std::string& log) {
-  auto allowed = [](char c) {
-    return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '.' ||
-           c == '_' || c == '-';
-  };
-  bool fine = !log.empty() && log.size() <= 100 && log[0] != '.' &&
-              std::all_of(log.begin(), log.end(), allowed);
-  if (fine) return absl::OkStatus();
-  return absl::InvalidArgumentError(
-      "'" + log + "' cannot name a log; use 1 to 100 letters, digits, '.', '_' or '-'");
-}
-
 }  // namespace
 
 PaxosMetastore::PaxosMetastore(env::Env& env, rpc::Peers& peers, PaxosMetastoreOptions options)
@@ -46,7 +34,7 @@ Task<void> PaxosMetastore::Close() {
 
 Status PaxosMetastore::CheckCall(const std::string& log) const {
   if (context_->closed) return absl::CancelledError("the metastore is closed");
-  return CheckName(log);
+  return CheckLogName(log);
 }
 
 void PaxosMetastore::Learn(const std::string& log, const Chosen& chosen) {
@@ -87,7 +75,7 @@ Task<StatusOr<Versioned>> PaxosMetastore::ReadKnown(std::string log) {
   if (absl::IsUnavailable(chosen.status()) && told) {
     chosen = known->second;
     result.may_be_old = true;
-  } else if (absl::IsUnavailable(chosen.status())) {
+  } else if (absl::IsUnavailable(chosen.status()) && !IsElsewhere(chosen.status())) {
     chosen = co_await ReadLog(log, deadline);
   }
   VLOG_CO_RETURN_IF_ERROR(chosen);
@@ -268,7 +256,7 @@ Task<StatusOr<Version>> PaxosMetastore::AwaitChange(std::string log, Version kno
       watched = kDirectoryLog;
       auto directory = known_.find(watched);
       above = directory == known_.end() ? Version() : directory->second.version;
-    } else if (!now.ok() && !absl::IsUnavailable(now.status())) {
+    } else if (IsElsewhere(now.status()) || (!now.ok() && !absl::IsUnavailable(now.status()))) {
       co_return now.status();
     }
     Status waited = co_await AwaitRegister(std::move(watched), above, deadline);

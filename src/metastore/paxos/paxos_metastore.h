@@ -71,10 +71,20 @@ class PaxosMetastore final : public ClusterMetastore {
   Task<Status> ChangeMembers(MemberChange change) override;
   Task<Status> ChangeAccess(AccessChange change, Act act) override;
   Task<StatusOr<Directory>> ReadDirectory() override;
-  // The same without a copy, for whoever asks often.
-  Task<StatusOr<std::shared_ptr<const Directory>>> ReadSharedDirectory();
+  Task<StatusOr<std::shared_ptr<const Directory>>> ReadSharedDirectory() override;
   Task<StatusOr<std::vector<NodeId>>> NodesInService() override;
   Task<StatusOr<Anchor>> ReadAcceptors(std::string log) override;
+
+  // While the directory names an engine, List() and calls for logs that it lacks are Elsewhere().
+  // As of the last directory that was read:
+  EngineId engine() const { return decoded_ == nullptr ? EngineId() : decoded_->engine; }
+  // kFailedPrecondition unless the cluster has no logs, or has this engine already.
+  Task<Status> SetEngine(EngineId engine);
+  // kUnavailable unless the directory has all of `logs`.
+  Task<Status> ClearEngine(std::vector<std::string> logs);
+  // Continues here a register of which the engine has decided the last version, and who votes on
+  // the next. Without `last` it creates an empty one. Idempotent.
+  Task<Status> Adopt(std::string log, std::optional<Chosen> last);
 
   // Settles nothing more.
   Task<void> Close() override;
@@ -93,6 +103,7 @@ class PaxosMetastore final : public ClusterMetastore {
     return env_.scheduler().Now() + context_->peers.round_trip().Operation(options_.patience);
   }
   Status CheckCall(const std::string& log) const;
+  static Status OnEngine();
 
   // Finding registers; in register_lookup.cc.
   Task<Status> Join(Instant deadline);

@@ -69,7 +69,8 @@ Task<Status> PaxosMetastore::CreateLog(std::string log, Instant deadline) {
   auto create = [log](Directory& directory) {
     Anchor anchor;
     anchor.acceptors = directory.default_acceptors;
-    return directory.logs.emplace(log, std::move(anchor)).second;
+    // The caller's next lookup says why nothing was created.
+    return directory.engine == EngineId() && directory.logs.emplace(log, std::move(anchor)).second;
   };
   std::function<bool(Directory&)> change = create;
   Status created = co_await ChangeDirectory(std::move(change), deadline);
@@ -183,6 +184,54 @@ Task<StatusOr<Version>> PaxosMetastore::ChangeAcceptors(std::string log,
                                  Message(moved));
   }
   co_return written;
+}
+
+Task<Status> PaxosMetastore::SetEngine(EngineId engine) {
+  Status known = co_await CheckProtocol(kAttachesEngines);
+  VLOG_CO_RETURN_IF_ERROR(known);
+  auto refused = std::make_shared<bool>();
+  std::function<bool(Directory&)> change = [engine, refused](Directory& directory) {
+    if (directory.engine == engine) return *refused = false;
+    *refused = !directory.logs.empty() || directory.engine != EngineId();
+    if (!*refused) directory.engine = engine;
+    return !*refused;
+  };
+  Status changed = co_await ChangeDirectory(std::move(change), Patience());
+  if (!*refused) co_return changed;
+  co_return absl::FailedPreconditionError(
+      "this cluster has had logs of its own, or has another engine; attach new nodes");
+}
+
+Task<Status> PaxosMetastore::ClearEngine(std::vector<std::string> logs) {
+  auto whole = std::make_shared<bool>(true);
+  std::function<bool(Directory&)> change = [logs, whole](Directory& directory) {
+    auto is_here = [&directory](const std::string& log) { return directory.logs.contains(log); };
+    *whole = std::all_of(logs.begin(), logs.end(), is_here);
+    return *whole && std::exchange(directory.engine, EngineId()) != EngineId();
+  };
+  Status changed = co_await ChangeDirectory(std::move(change), Patience());
+  co_return *whole ? changed : absl::UnavailableError("a log has not left the engine yet");
+}
+
+Task<Status> PaxosMetastore::Adopt(std::string log, std::optional<Chosen> last) {
+  Instant deadline = Patience();
+  Status adopted;
+  if (last) {
+    // As after a change of acceptors: the read makes a majority of them learn that version.
+    StatusOr<Chosen> learnt = co_await ReadRegister(log, *std::move(last), deadline);
+    adopted = learnt.status();
+    Anchor anchor;
+    if (learnt.ok()) anchor = {learnt->version, learnt->value.acceptors};
+    if (learnt.ok()) adopted = co_await MoveAnchor(log, std::move(anchor), deadline);
+  } else {
+    std::function<bool(Directory&)> create = [log](Directory& directory) {
+      return directory.logs.emplace(log, Anchor{Version(), directory.default_acceptors}).second;
+    };
+    adopted = co_await ChangeDirectory(std::move(create), deadline);
+  }
+  if (adopted.ok()) co_return adopted;
+  Forget(log);
+  co_return absl::IsUnknown(adopted) ? absl::UnavailableError(Message(adopted)) : adopted;
 }
 
 Task<Status> PaxosMetastore::MoveAnchor(std::string log, Anchor anchor, Instant deadline) {

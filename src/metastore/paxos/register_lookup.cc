@@ -76,6 +76,10 @@ StatusOr<std::shared_ptr<const Directory>> PaxosMetastore::Decode(const Chosen& 
   return decoded_;
 }
 
+Status PaxosMetastore::OnEngine() {
+  return Elsewhere("an engine has the chains of this cluster, and this node has no engine.url");
+}
+
 // A decided version of the log from which its newest can be found; kNotFound: no such log.
 Task<StatusOr<Chosen>> PaxosMetastore::Locate(std::string log, Instant deadline) {
   // A former acceptor tells where the register has moved, unless all were removed from the cluster.
@@ -107,6 +111,7 @@ Task<StatusOr<Chosen>> PaxosMetastore::Locate(std::string log, Instant deadline)
   std::shared_ptr<const Directory> newest = *directory;
   auto anchor = newest->logs.find(log);
   if (anchor == newest->logs.end()) {
+    if (newest->engine != EngineId()) co_return OnEngine();
     co_return absl::NotFoundError("there is no log '" + log + "'");
   }
   co_return co_await LocateByAnchor(log, anchor->second, deadline);
@@ -205,6 +210,7 @@ Task<Status> PaxosMetastore::CheckProtocol(Protocol protocol) {
 Task<StatusOr<std::vector<std::string>>> PaxosMetastore::List() {
   StatusOr<std::shared_ptr<const Directory>> directory = co_await ReadSharedDirectory();
   VLOG_CO_RETURN_IF_ERROR(directory);
+  if ((*directory)->engine != EngineId()) co_return OnEngine();
   std::vector<std::string> names;
   for (const auto& [log, anchor] : (*directory)->logs) names.push_back(log);
   co_return names;

@@ -3,6 +3,7 @@
 
 #include "base/check.h"
 #include "base/json_text.h"
+#include "engine/engine.h"
 #include "server/config/keys.h"
 #include "server/config/values.h"
 
@@ -81,6 +82,8 @@ Status CheckText(const ConfigKey& key, std::string_view text) {
     }
     case ConfigType::kChoice:
       return CheckChoice(key, text);
+    case ConfigType::kEngineUrl:
+      return Annotate(engine::ParseUrl(std::string(text)).status(), "cannot be used");
     default:
       VLOG_CHECK(false, "the other types are numbers");
   }
@@ -159,6 +162,8 @@ std::string DescribeConfigType(const ConfigKey& key) {
       return "a size" + range;
     case ConfigType::kDuration:
       return "a duration" + range;
+    case ConfigType::kEngineUrl:
+      return "a URL such as \"etcd://HOST:PORT/PREFIX\"";
     case ConfigType::kChoice:
       break;
   }

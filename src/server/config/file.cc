@@ -17,6 +17,7 @@ constexpr void AssertToml(bool condition) {
 #include <algorithm>
 #include <set>
 
+#include "server/config/flat_file.h"
 #include "server/config/loader.h"
 #include "server/config/values.h"
 
@@ -240,6 +241,27 @@ void ConfigLoader::TakeFile(const std::string& name, std::string_view text) {
     where.place = absl::StrCat(name, ":", where.line, ":1");
     Report(std::move(where), "this is no TOML: write [table], [[peers]] or name = value");
   }
+}
+
+StatusOr<std::map<std::string, std::string>> ParseFlatFile(const std::string& name,
+                                                           const std::string& text) {
+  auto bad_line = [&name](uint32_t line) {
+    return absl::InvalidArgumentError(absl::StrCat(
+        name, ":", line, ": write each setting once, as name = \"value\", and without a [table]"));
+  };
+  if (std::count(text.begin(), text.end(), '.') > kMaxDots) return bad_line(1);
+  std::map<std::string, std::string> values;
+  try {
+    for (const auto& [key, value] : toml::parse(text)) {
+      if (!value.is_string()) return bad_line(key.source().begin.line);
+      values[std::string(key.str())] = value.as_string()->get();
+    }
+  } catch (const toml::parse_error& error) {
+    return bad_line(error.source().begin.line);
+  } catch (const TomlAssertion&) {
+    return bad_line(LineOfAssertion(text));
+  }
+  return values;
 }
 
 }  // namespace vlog::server

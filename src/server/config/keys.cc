@@ -142,6 +142,20 @@ std::vector<Row> TlsRows() {
   };
 }
 
+std::vector<Row> EngineRows() {
+  return {
+      Optional(Name("engine.url", "",
+                    "URL of the etcd or ZooKeeper whose logs this cluster is to serve, as in "
+                    "\"etcd://a:2379,b:2379/vlog\". It has no effect before 'vlog engine attach' "
+                    "or after 'vlog engine detach'.",
+                    VLOG_CONFIG_FIELD(engine.url)),
+               ConfigType::kEngineUrl),
+      Optional(Name("engine.config", "", "File with the certificates and the login for engine.url.",
+                    VLOG_CONFIG_FIELD(engine.config)),
+               ConfigType::kPath),
+  };
+}
+
 std::vector<Row> SizeRows() {
   return {
       Bytes(4 * kMiB, 4 * kGiB,
@@ -260,7 +274,7 @@ std::vector<Row> OtherRows() {
 
 std::vector<Row> MakeNodeRows() {
   std::vector<Row> rows = PlaceRows();
-  for (std::vector<Row>& more : std::vector{TlsRows(), SizeRows(), OtherRows()}) {
+  for (std::vector<Row>& more : std::vector{TlsRows(), EngineRows(), SizeRows(), OtherRows()}) {
     rows.insert(rows.end(), more.begin(), more.end());
   }
   return rows;

@@ -15,11 +15,12 @@ enum class ConfigType {
   kName,  // letters, digits, '.', '_' and '-', at most 64; "" where `optional`
   kPath,  // any file name
   kInteger,
-  kSize,      // text: "64MiB"
-  kDuration,  // text: "500ms"
-  kAddress,   // text: "HOST:PORT"; "" where `optional`
-  kHexId,     // text: 16 hexadecimal digits, not all zero; "" where `optional`
-  kChoice,    // text: one of `choices`; "" where `optional`
+  kSize,       // text: "64MiB"
+  kDuration,   // text: "500ms"
+  kAddress,    // text: "HOST:PORT"; "" where `optional`
+  kHexId,      // text: 16 hexadecimal digits, not all zero; "" where `optional`
+  kChoice,     // text: one of `choices`; "" where `optional`
+  kEngineUrl,  // text: "etcd://HOST:PORT/PREFIX"; "" where `optional`
 };
 
 // What a row says about a value, whoever owns it.

@@ -53,7 +53,7 @@ void ConfigLoader::TakeEnvironment(const std::map<std::string, std::string>& env
   for (const auto& [variable, text] : environment) {
     bool for_clients = variable == "VLOG_DIR" || variable == "VLOG_CLUSTER" ||
                        variable == "VLOG_CERTS" || variable == "VLOG_AS" ||
-                       variable == "VLOG_LIBRARY";
+                       variable == "VLOG_LIBRARY" || variable == "VLOG_ENGINE";
     if (variable.rfind("VLOG_", 0) != 0 || for_clients) continue;
     auto row = std::find(names.begin(), names.end(), variable);
     if (row != names.end()) {
@@ -64,7 +64,7 @@ void ConfigLoader::TakeEnvironment(const std::map<std::string, std::string>& env
     }
     // Not an error: orchestrators set variables of such names on their own.
     std::optional<std::string> meant;
-    bool for_others = text.find("://") != std::string::npos;  // no setting is a URL
+    bool for_others = text.find("://") != std::string::npos;  // as Kubernetes sets them
     if (!for_others) meant = ClosestName(variable, names);
     if (!meant) strangers.push_back(variable);
     if (!meant) continue;

@@ -3,9 +3,9 @@
 vlog_library(bench_engine
   SOURCES ack_samples.cc ack_series.cc arguments.cc director.cc drawing.cc follower.cc judge.cc
           latency.cc live.cc live_text.cc load.cc machine.cc measure.cc number_set.cc open_loop.cc
-          outlet.cc plan.cc plan_file.cc rate_trial.cc result.cc result_json.cc result_text.cc run.cc screen.cc
+          outlet.cc own_engine.cc plan.cc plan_file.cc rate_trial.cc result.cc result_json.cc result_text.cc run.cc screen.cc
           segment_facts.cc swapper.cc verifier.cc beside/etcd.cc beside/floor.cc
-          beside/floor_server.cc beside/grpc_calls.cc beside/hpack.cc beside/peer.cc
+          beside/engine_writer.cc beside/floor_server.cc beside/peer.cc
           beside/processes.cc beside/redis.cc beside/run.cc beside/writer.cc beside/zookeeper.cc
           ../wires/pipe.cc ../wires/wires.cc ../output.cc ../own_nodes.cc
-  DEPS vlog_client vlog_history vlog_local_cluster vlog_trace)
+  DEPS vlog_client vlog_engines vlog_history vlog_local_cluster vlog_trace)

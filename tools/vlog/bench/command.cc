@@ -5,7 +5,6 @@
 #include <filesystem>
 #include <random>
 
-#include "absl/strings/str_join.h"
 #include "env/real/temp_directory.h"
 #include "env/real/text_file.h"
 #include "scenario/parse.h"
@@ -16,6 +15,7 @@
 #include "vlog/bench/drawing.h"
 #include "vlog/bench/judge.h"
 #include "vlog/bench/machine.h"
+#include "vlog/bench/own_engine.h"
 #include "vlog/bench/plan_file.h"
 #include "vlog/bench/rate_trial.h"
 #include "vlog/bench/result_json.h"
@@ -46,6 +46,7 @@ class BenchCommand {
     // The nodes are needed until their clients are closed.
     Status closed = co_await shell_.Close();
     own_.reset();
+    engine_.reset();
     wires_.reset();
     if (done.ok()) done = closed;
     if (done.ok()) co_await LoadPeers();
@@ -60,13 +61,16 @@ class BenchCommand {
     // Where the nodes are our own, all that is wrong shows before one is started.
     StatusOr<std::vector<Action>> actions = absl::UnavailableError("not planned yet");
     if (on_own_nodes_) {
-      actions = Plan({std::begin(kKinds), std::end(kKinds)});
+      std::vector<std::string> kinds(std::begin(kKinds), std::end(kKinds));
+      if (!shell_.arguments().engine.empty()) kinds.push_back(shell_.arguments().engine);
+      actions = Plan(std::move(kinds));
       VLOG_CO_RETURN_IF_ERROR(actions);
       MakeWires(*actions);
     }
     StatusOr<client::Cluster*> cluster = co_await OpenNodes();
     VLOG_CO_RETURN_IF_ERROR(cluster);
     if (!on_own_nodes_) {
+      (void)co_await (*cluster)->AwaitNodes();  // an engine may have none
       actions = Plan((*cluster)->factory().names());
       VLOG_CO_RETURN_IF_ERROR(actions);
     }
@@ -124,9 +128,7 @@ class BenchCommand {
   std::unique_ptr<Swapper> MakeSwapper(client::Cluster* cluster,
                                        const std::vector<Action>& actions) {
     if (!KillsOperators(actions)) return nullptr;
-    std::vector<std::string> nodes;
-    for (const env::Address& node : own_->processes().addresses()) nodes.push_back(node.ToString());
-    return std::make_unique<Swapper>(cluster->env().scheduler(), absl::StrJoin(nodes, ","), log_,
+    return std::make_unique<Swapper>(cluster->env().scheduler(), shell_.arguments().cluster, log_,
                                      scratch_->path() + "/operators.log");
   }
 
@@ -134,6 +136,7 @@ class BenchCommand {
     interrupted_ = true;
     if (run_ != nullptr) run_->Stop();
     if (peer_ != nullptr) peer_->Stop();
+    if (engine_ != nullptr) engine_->Stop();
   }
 
   // One after the other, and when the own nodes have ended: each has the machine for itself.
@@ -161,6 +164,8 @@ class BenchCommand {
     // The log begins with the first one.
     std::stable_partition(kinds.begin(), kinds.end(),
                           [](const std::string& kind) { return kind == kKinds[0]; });
+    std::stable_partition(kinds.begin(), kinds.end(), engine::IsEngineKind);
+    first_kind_ = kinds.front();
     stage.kinds = std::move(kinds);
     if (arguments_.calm) return std::vector<Action>();
     if (arguments_.events.empty()) return UsualActions(stage);
@@ -180,6 +185,12 @@ class BenchCommand {
     VLOG_CO_RETURN_IF_ERROR(made);
     scratch_ = *std::move(made);
     result_.setup.in_memory = env::IsInMemory(scratch_->path());
+    if (const std::string& kind = shell_.arguments().engine; !kind.empty()) {
+      engine_ = std::make_unique<OwnEngine>(shell_.executor(), kind, scratch_->path() + "/engine");
+      Status started = co_await engine_->Start();
+      VLOG_CO_RETURN_IF_ERROR(started);
+      shell_.UseEngine(engine_->url(), beside::kNoEngineConfig);
+    }
     local_cluster::LocalClusterOptions options;
     options.directory = scratch_->path();
     options.nodes = arguments_.nodes;
@@ -222,7 +233,8 @@ class BenchCommand {
     setup.nodes = static_cast<uint32_t>(cluster->members().nodes.size());
     log_ = absl::StrCat("bench-", now.unix_millis);
     client::NewLog made;
-    made.kind = arguments_.log.kind.empty() ? kKinds[0] : arguments_.log.kind;
+    made.kind =
+        arguments_.plan.empty() || arguments_.log.kind.empty() ? first_kind_ : arguments_.log.kind;
     made.placement.nodes = arguments_.log.place.on;
     made.placement.sequencer = arguments_.log.place.led_by;
     StatusOr<virtuallog::SharedLog*> log = co_await cluster->CreateLog(log_, std::move(made));
@@ -285,7 +297,9 @@ class BenchCommand {
   const bool on_own_nodes_;
   std::unique_ptr<env::TempDirectory> scratch_;
   std::unique_ptr<Wires> wires_;  // null: the processes speak to each other as usual
+  std::unique_ptr<OwnEngine> engine_;
   std::unique_ptr<OwnNodes> own_;
+  std::string first_kind_;
   trace::SeenFrames frames_;
   std::string log_;  // its name
   Result result_;
@@ -355,6 +369,10 @@ int RunBench(Shell& shell, bench::Arguments arguments) {
       Say("there will be no page: " + Message(writable));
       arguments.report.clear();
     }
+  }
+  // A fresh read is what an engine makes slowest.
+  if (!shell.arguments().engine.empty() && arguments.setup.tails == 0 && !arguments.calm) {
+    arguments.setup.tails = bench::kEngineTails;
   }
   Status good = bench::CheckWhere(shell.arguments());
   if (good.ok()) good = bench::ReadPlan(shell.arguments(), &arguments);

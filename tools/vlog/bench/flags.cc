@@ -35,7 +35,7 @@ void AddLoad(CLI::App* bench, bench::Arguments* arguments) {
       ->add_option_function<std::string>(
           "--tails",
           [setup](const std::string& text) { setup->tails = OrThrow(bench::ParseRate(text)); },
-          "Tail checks per second (default: none)")
+          "Tail checks per second (default: none, or 100 with --engine and swaps)")
       ->type_name("RATE");
   bench
       ->add_option_function<std::string>(
@@ -119,12 +119,14 @@ void AddBenchCommand(CommandLine& line) {
   CLI::App* command = line.Add(
       "bench", "Benchmark a log under swaps and faults, and verify every record",
       "  vlog bench\n"
+      "  vlog bench --engine etcd --report engine.html\n"
       "  vlog bench --rate 50k --time 60s --at '10s swap to raft' --at '20s kill leader for 2s'\n"
       "  vlog bench --plan docs/examples/scenarios/partition.vlog --set kind=raft\n"
       "  vlog bench --cluster localhost:7400 --outstanding 1024 --expect 'pause < 50ms'\n\n"
       "Without --cluster, bench starts three local nodes. With no options at all, it also\n"
       "writes bench.html. On an existing cluster, it uses a temporary log, injects no\n"
-      "node faults and deletes the log afterwards.\n\n"
+      "node faults and deletes the log afterwards. With --engine etcd or --engine zookeeper,\n"
+      "it also starts three such servers, and swaps between them and the sequencer.\n\n"
       "Exits with status 1 if a swap or an expectation failed, and 4 if a record was\n"
       "lost, duplicated or reordered. See docs/experiment/bench.md.\n",
       [arguments](Shell& shell) { return RunBench(shell, *arguments); });

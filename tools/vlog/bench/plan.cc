@@ -4,6 +4,7 @@
 #include <cmath>
 
 #include "absl/strings/str_join.h"
+#include "engine/access.h"
 #include "scenario/parse.h"
 
 namespace vlog::cli::bench {
@@ -195,19 +196,21 @@ std::vector<std::string> AllPairs(const std::vector<std::string>& kinds) {
 
 std::vector<Action> UsualActions(const Stage& stage) {
   std::vector<std::string> round = AllPairs(stage.kinds);
+  bool on_engine = !stage.kinds.empty() && engine::IsEngineKind(stage.kinds.front());
+  if (on_engine) round = {stage.kinds[stage.kinds.size() > 1 ? 1 : 0], stage.kinds.front()};
+  bool kills = stage.own_nodes && !on_engine;
   std::vector<Action> actions;
   // The kill and what follows it get the last fifth.
-  Duration swapping = stage.own_nodes ? stage.time * 4 / 5 : stage.time;
+  Duration swapping = kills ? stage.time * 4 / 5 : stage.time;
   auto rounds = swapping / kBetweenSwaps / static_cast<int64_t>(std::max<size_t>(round.size(), 1));
   size_t swaps = round.size() * static_cast<size_t>(std::max<int64_t>(rounds, 1));
   for (size_t i = 0; i < swaps && !round.empty(); ++i) {
     Duration at = swapping * static_cast<int64_t>(i + 1) / static_cast<int64_t>(swaps + 1);
     NodeId leader;
-    if (stage.own_nodes) leader = NodeId((i + 1) % stage.nodes + 1);
+    if (kills) leader = NodeId((i + 1) % stage.nodes + 1);
     actions.push_back(Action{at, SwapTo(round[i % round.size()], leader)});
   }
-  if (stage.own_nodes)
-    actions.push_back(Action{stage.time * 17 / 20, KillLeaderFor(stage.time / 20)});
+  if (kills) actions.push_back(Action{stage.time * 17 / 20, KillLeaderFor(stage.time / 20)});
   return actions;
 }
 

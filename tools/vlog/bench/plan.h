@@ -47,7 +47,7 @@ StatusOr<std::vector<Action>> PlanActions(const std::vector<scenario::TimedEvent
 
 // Swaps from each kind to each other one, as often as there is time, led by one node after the
 // other; on own nodes, then the leader is killed and comes back. The log begins with the first
-// kind.
+// kind. If that is an engine's, it swaps only between the first two kinds, and nothing is killed.
 std::vector<Action> UsualActions(const Stage& stage);
 
 // A closed way from the first kind over each ordered pair of different kinds, once: the kinds to

@@ -18,7 +18,7 @@ class ConsoleCommand {
       : shell_(shell), arguments_(std::move(arguments)) {}
 
   Task<int> Run() {
-    StatusOr<client::Cluster*> cluster = co_await shell_.OpenCluster();
+    StatusOr<client::Cluster*> cluster = co_await shell_.OpenNodes();
     if (!cluster.ok()) co_return Fail(cluster.status());
     Status found = co_await FindLog(*cluster);
     if (!found.ok()) co_return Fail(found);

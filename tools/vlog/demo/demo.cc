@@ -156,7 +156,7 @@ class DemoCommand {
 
   Task<Status> OpenConsole() {
     if (!arguments_.console.open) co_return absl::OkStatus();
-    StatusOr<client::Cluster*> cluster = co_await shell_.OpenCluster();
+    StatusOr<client::Cluster*> cluster = co_await shell_.OpenNodes();
     VLOG_CO_RETURN_IF_ERROR(cluster);
     auto opened = OpenBeside(arguments_.console, **cluster, shell_.arguments().log, own_.get());
     VLOG_CO_RETURN_IF_ERROR(opened);

@@ -16,6 +16,8 @@ namespace vlog::cli::bench::beside {
 
 inline constexpr size_t kServers = 3;
 inline constexpr size_t kPortsEach = 3;  // the first one is for clients
+// So that $VLOG_ENGINE_CONFIG, which is for another engine, does not apply.
+inline constexpr char kNoEngineConfig[] = "/dev/null";
 
 // One of the three, as it is to be started.
 struct Server {
@@ -65,9 +67,14 @@ class Peer {
   virtual bool copies() const { return true; }
   // How many connections to a server carry the load of so many writers best.
   virtual uint32_t ConnectionsFor(uint32_t writers) const { return writers; }
+  // Of its URL, if it is an engine. Those are written through their drivers, others by a Dialog.
+  virtual std::string scheme() const { return ""; }
   // Of one connection to `address`; `writer`: its number, from 0.
-  virtual std::unique_ptr<Dialog> NewDialog(const std::string& address, const std::string& version,
-                                            uint32_t writer) const = 0;
+  virtual std::unique_ptr<Dialog> NewDialog(const std::string& /*address*/,
+                                            const std::string& /*version*/,
+                                            uint32_t /*writer*/) const {
+    return nullptr;
+  }
   // With which settings it ran, and what it has done when it acknowledges: a sentence.
   virtual std::string Terms(const std::string& version) const = 0;
 };

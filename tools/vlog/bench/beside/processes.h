@@ -28,6 +28,8 @@ class Processes {
   // What follows REQUIRES that Start() was OK.
   // Where records go: one server, or all.
   const std::vector<env::Address>& targets() const { return targets_; }
+  // Of an engine: its leader, and a prefix.
+  std::string url() const { return peer_.scheme() + "://" + targets_.front().ToString() + "/vlog"; }
   const std::string& version() const { return version_; }
   // CPU time of the servers and this process so far.
   double CpuSeconds() const;

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "env/real/real_env.h"
+#include "vlog/bench/beside/engine_writer.h"
 #include "vlog/bench/beside/writer.h"
 #include "vlog/bench/live.h"
 
@@ -81,6 +82,9 @@ Task<Status> PeerRun::Write(Duration time, Result* result) {
 }
 
 Task<StatusOr<Outlets>> PeerRun::Connect() {
+  if (!peer_.scheme().empty()) {
+    co_return co_await EngineWriter::Connect(env_.get(), processes_.url(), setup_.writers);
+  }
   async::Scheduler& scheduler = env_->scheduler();
   size_t needed = peer_.copies() ? 1 : kMajority;
   Outlets outlets;

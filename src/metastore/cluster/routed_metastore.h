@@ -1,0 +1,62 @@
+// The metastore of a cluster whose chains may be in more than one place. A call that one metastore
+// answers with Elsewhere() goes on to the next. Members and access rules are always the cluster's.
+#ifndef VLOG_METASTORE_CLUSTER_ROUTED_METASTORE_H_
+#define VLOG_METASTORE_CLUSTER_ROUTED_METASTORE_H_
+
+#include "metastore/paxos/cluster_metastore.h"
+
+namespace vlog::metastore {
+
+class RoutedMetastore : public ClusterMetastore {
+ public:
+  Task<StatusOr<Versioned>> Read(std::string log) override;
+  Task<StatusOr<Versioned>> ReadKnown(std::string log) override;
+  Task<StatusOr<Version>> Write(std::string log, std::string value, Version expected) override;
+  Task<Status> Reserve(std::string log, Version expected) override;
+  Task<StatusOr<Version>> AwaitChange(std::string log, Version known, Instant deadline) override;
+  Task<StatusOr<Versioned>> AwaitNewer(std::string log, Version known, Instant deadline) override;
+  // An override calls this one too.
+  void EndWaits(const std::string& log) override { ++ends_[log]; }
+  Task<StatusOr<std::vector<std::string>>> List() override;
+  Task<Status> CheckProtocol(Protocol protocol) override { return First().CheckProtocol(protocol); }
+
+  Task<StatusOr<Version>> ChangeAcceptors(std::string log, std::vector<Replica> acceptors,
+                                          Version expected) override {
+    return Cluster().ChangeAcceptors(std::move(log), std::move(acceptors), expected);
+  }
+  Task<Status> ChangeMembers(MemberChange change) override {
+    return Cluster().ChangeMembers(std::move(change));
+  }
+  Task<Status> ChangeAccess(AccessChange change, Act act) override {
+    return Cluster().ChangeAccess(std::move(change), std::move(act));
+  }
+  Task<StatusOr<Directory>> ReadDirectory() override { return Cluster().ReadDirectory(); }
+  Task<StatusOr<std::shared_ptr<const Directory>>> ReadSharedDirectory() override {
+    return Cluster().ReadSharedDirectory();
+  }
+  Task<StatusOr<std::vector<NodeId>>> NodesInService() override {
+    return Cluster().NodesInService();
+  }
+  Task<StatusOr<Anchor>> ReadAcceptors(std::string log) override {
+    return Cluster().ReadAcceptors(std::move(log));
+  }
+
+ protected:
+  virtual ClusterMetastore& Cluster() = 0;
+  virtual Metastore& First() const = 0;
+  // Who gets the call for `log` ("" for List()) that `refused` has sent on.
+  virtual Task<StatusOr<Metastore*>> Next(Metastore* refused, std::string log, bool writes) = 0;
+  virtual void Served(Metastore* /*by*/, const std::string& /*log*/) {}
+
+ private:
+  template <typename T, typename... Arguments>
+  Task<T> Route(bool writes, Task<T> (Metastore::*call)(std::string, Arguments...), std::string log,
+                Arguments... arguments);
+  uint64_t EndsOf(const std::string& log) const { return ends_.contains(log) ? ends_.at(log) : 0; }
+
+  std::map<std::string, uint64_t> ends_;
+};
+
+}  // namespace vlog::metastore
+
+#endif  // VLOG_METASTORE_CLUSTER_ROUTED_METASTORE_H_

@@ -1,0 +1,32 @@
+#include "metastore/metastore.h"
+
+#include <algorithm>
+
+#include "absl/strings/cord.h"
+
+namespace vlog::metastore {
+
+constexpr char kElsewherePayload[] = "vlog/elsewhere";
+
+Status CheckLogName(const std::string& log) {
+  auto allowed = [](char c) {
+    return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '.' ||
+           c == '_' || c == '-';
+  };
+  if (!log.empty() && log.size() <= 100 && log[0] != '.' &&
+      std::all_of(log.begin(), log.end(), allowed)) {
+    return absl::OkStatus();
+  }
+  return absl::InvalidArgumentError(
+      "'" + log + "' cannot name a log; use 1 to 100 letters, digits, '.', '_' or '-'");
+}
+
+Status Elsewhere(const std::string& why) {
+  Status status = absl::UnavailableError(why);
+  status.SetPayload(kElsewherePayload, absl::Cord());
+  return status;
+}
+
+bool IsElsewhere(const Status& status) { return status.GetPayload(kElsewherePayload).has_value(); }
+
+}  // namespace vlog::metastore

@@ -1,0 +1,74 @@
+// The admin requests that concern the whole cluster: members, the engine and access rules.
+#include "metastore/paxos/acceptor_core.h"
+#include "server/act_rights.h"
+#include "server/act_server.h"
+
+namespace vlog::server {
+
+using metastore::Directory;
+using rpc::Right;
+using What = ActRequest::What;
+
+Task<StatusOr<ActReply>> ActServer::ChangeMembers(rpc::Request request, ActRequest act) {
+  ActReply reply;
+  if (act.what == What::kLook) {
+    StatusOr<std::shared_ptr<const Directory>> read = co_await store_->ReadSharedDirectory();
+    VLOG_CO_RETURN_IF_ERROR(read);
+    reply.value = metastore::EncodeDirectory(VisibleTo(request, **read));
+    co_return std::move(reply);
+  }
+  if (act.what == What::kAcceptors) {
+    Status may = act.log == metastore::kDirectoryLog ? absl::OkStatus() : MayLook(request, act.log);
+    VLOG_CO_RETURN_IF_ERROR(may);
+    StatusOr<metastore::Anchor> anchor = co_await store_->ReadAcceptors(act.log);
+    VLOG_CO_RETURN_IF_ERROR(anchor);
+    reply.version = anchor->version;
+    reply.acceptors = std::move(anchor->acceptors);
+    co_return std::move(reply);
+  }
+  Status may = request.Check(Right::kOperate, rpc::kCluster);
+  VLOG_CO_RETURN_IF_ERROR(may);
+  if (act.what == What::kChangeAcceptors) {
+    StatusOr<Version> changed =
+        co_await store_->ChangeAcceptors(act.log, std::move(act.acceptors), act.version);
+    VLOG_CO_RETURN_IF_ERROR(changed);
+    reply.version = *changed;
+    co_return std::move(reply);
+  }
+  metastore::Act record = NewAct(request, metastore::ToString(act.members), std::move(act.reason));
+  bool proven = request.peer != nullptr && request.peer->certificate != nullptr;
+  if (proven) act.members.act = std::move(record);
+  Status changed = co_await store_->ChangeMembers(std::move(act.members));
+  VLOG_CO_RETURN_IF_ERROR(changed);
+  co_return std::move(reply);
+}
+
+Task<StatusOr<ActReply>> ActServer::ChangeEngine(rpc::Request request, ActRequest act) {
+  Status done = request.Check(Right::kOperate, rpc::kCluster);
+  VLOG_CO_RETURN_IF_ERROR(done);
+  auto step = metastore::EngineStep::kAttach;
+  if (act.what == What::kLook) step = metastore::EngineStep::kCheck;
+  if (act.what == What::kDelete) step = metastore::EngineStep::kDetach;
+  done = co_await store_->ChangeEngine(step, EngineId(act.version.value()));
+  VLOG_CO_RETURN_IF_ERROR(done);
+  co_return ActReply();
+}
+
+Task<StatusOr<ActReply>> ActServer::ChangeAccess(rpc::Request request, ActRequest act) {
+  if (act.what != What::kLook) {
+    Status may = request.Check(Right::kOperate, rpc::kCluster);
+    VLOG_CO_RETURN_IF_ERROR(may);
+    metastore::Act record = NewAct(request, metastore::ToString(act.access), std::move(act.reason));
+    Status changed = co_await store_->ChangeAccess(std::move(act.access), std::move(record));
+    VLOG_CO_RETURN_IF_ERROR(changed);
+  }
+  StatusOr<std::shared_ptr<const Directory>> read = co_await store_->ReadSharedDirectory();
+  VLOG_CO_RETURN_IF_ERROR(read);
+  ActReply reply;
+  metastore::PutAccessTable(&reply.value, VisibleTo(request, (*read)->access));
+  bool operates = request.Check(Right::kOperate, rpc::kCluster).ok();
+  if (operates && options_.connected) reply.names = options_.connected();
+  co_return std::move(reply);
+}
+
+}  // namespace vlog::server
