@@ -3,6 +3,7 @@
 import atexit
 import ctypes
 import os
+import sys
 from collections.abc import Mapping
 from contextlib import suppress
 from typing import TypeVar
@@ -139,5 +140,7 @@ def member(id: int, peers: str, directory: Path, *, init: bool = False, replace_
 
 @atexit.register
 def _close_all() -> None:
+    interrupted = isinstance(getattr(sys, "last_value", None), KeyboardInterrupt)
     for store in list(_open_stores):
+        store._session.interrupted |= interrupted  # other threads may have calls in flight
         store.close()

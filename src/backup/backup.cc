@@ -9,6 +9,7 @@
 #include "loglets/local/local_host.h"
 #include "metastore/engine/engine_metastore.h"
 #include "metastore/file/file_metastore.h"
+#include "virtuallog/consumer_log.h"
 
 namespace vlog::backup {
 namespace {
@@ -94,6 +95,10 @@ Task<StatusOr<std::unique_ptr<LogSource>>> ReadOpened(Task<StatusOr<virtuallog::
 
 Task<Status> WriteChosen(env::Env* target, BackupSource source, std::string only,
                          LogProgress tell) {
+  // Cursors first: one that was ahead of its restored log would skip the next records.
+  std::ranges::stable_partition(source.logs, [](const std::string& log) {
+    return virtuallog::ParseConsumerLog(log).has_value();
+  });
   if (!only.empty()) {
     StatusOr<std::unique_ptr<LogSource>> log = co_await source.open(only);
     VLOG_CO_RETURN_IF_ERROR(log);

@@ -57,9 +57,12 @@ void ActCaller::LeaveSilent() {
 
 Task<StatusOr<server::ActReply>> ActCaller::Run(ActCall call) {
   if (peers_ == nullptr) {
+    uint64_t ends = ends_;
     StatusOr<rpc::Peers*> found = co_await find_();
     VLOG_CO_RETURN_IF_ERROR(found);
     Use(*found);
+    bool ended = ends != ends_ && call.request.wait > Duration(0);
+    if (ended) co_return absl::DeadlineExceededError("the wait may have been ended");
   }
   RoundTrip trip = peers_->round_trip();
   Instant deadline = env_.scheduler().Now() + trip.Operation(call.patience);
@@ -129,6 +132,7 @@ void ActCaller::End(Pending& pending) {
 }
 
 void ActCaller::EndReads(const std::string& log) {
+  ++ends_;
   for (const std::shared_ptr<Pending>& pending : pending_) {
     if (pending->read == log) End(*pending);
   }

@@ -66,6 +66,7 @@ class ActCaller {
   rpc::Peers* peers_ = nullptr;
   NodeId preferred_;  // it answered last
   std::list<std::shared_ptr<Pending>> pending_;
+  uint64_t ends_ = 0;  // calls of EndReads()
   bool closed_ = false;
 };
 

@@ -262,7 +262,11 @@ Task<StatusOr<std::vector<std::string>>> Cluster::Logs() {
 }
 
 Task<Status> Cluster::DeleteLog(std::string name, virtuallog::DeleteOrder order) {
-  // Nodes with certificates let no client seal their segments.
+  // This tells where the chain is. Nodes with certificates let no client seal their segments.
+  if (!metastore_->asks()) {
+    Status read = (co_await metastore_->Read(name)).status();
+    if (absl::IsUnavailable(read)) co_return read;
+  }
   bool asks =
       metastore_->asks() || (engine_ != nullptr && on_engine_->root().cluster != ClusterId());
   Task<Status> deletion =

@@ -132,7 +132,8 @@ class Cluster : public virtuallog::LogStore {
   std::unique_ptr<server::NodeClient> nodes_;             // null until they are found
   std::optional<Status> found_nodes_ = absl::OkStatus();  // of the last search; none: it goes on
   async::Event search_ended_;
-  Status lost_;  // see NodeClient::OnLost()
+  bool warned_ = false;  // that the nodes refuse this client
+  Status lost_;          // see NodeClient::OnLost()
   std::unique_ptr<ActCaller> caller_;
   std::unique_ptr<AskedActs> acts_;
   std::unique_ptr<FollowingMetastore> metastore_;

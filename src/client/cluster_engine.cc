@@ -18,6 +18,7 @@ Task<Status> Cluster::FindEngine() {
   VLOG_CO_RETURN_IF_ERROR(root);
   on_engine_ = std::make_unique<metastore::EngineMetastore>(env_->scheduler(), *engine_, root->id);
   metastore_->UseEngine(on_engine_.get());
+  if (root->closed) metastore_->Leave();
   auto has_chain = [this](const std::string& log) { return on_engine_->held().contains(log); };
   factory_.Register(loglets::NewEngineKind(*env_, *engine_, has_chain));
   tasks_.Spawn(FollowEngine());
@@ -67,6 +68,9 @@ Task<Status> Cluster::FindAttached() {
     (void)co_await on_engine_->RefreshRoot();
     bool detached = directory->engine == EngineId() && on_engine_->root().closed;
     if (!detached) read = absl::UnavailableError("they are a new cluster with the same id");
+  }
+  if (absl::IsPermissionDenied(read) && !std::exchange(warned_, true)) {
+    env_->Warn("logs that move to the attached nodes will wait, because " + Message(read));
   }
   // Whatever the cause, an operator can mend it while appends wait.
   if (!read.ok()) co_return absl::UnavailableError("the attached nodes: " + Message(read));

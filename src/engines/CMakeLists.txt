@@ -1,5 +1,5 @@
 # All drivers that were built, and their configuration file.
-vlog_library(engines SOURCES drivers.cc DEPS vlog_engine vlog_server vlog_env_tls)
+vlog_library(engines SOURCES drivers.cc DEPS vlog_engine vlog_server vlog_env_tls OpenSSL::Crypto)
 vlog_cold(vlog_engines)
 foreach(driver etcd zookeeper)
   if(TARGET vlog_engines AND TARGET vlog_${driver})

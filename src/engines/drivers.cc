@@ -1,5 +1,8 @@
 #include "engines/drivers.h"
 
+#include <openssl/err.h>
+#include <openssl/pem.h>
+
 #include "engine/etcd/etcd_engine.h"
 #include "engine/zookeeper/zookeeper_engine.h"
 #include "env/real/text_file.h"
@@ -27,6 +30,23 @@ Status ReadSize(const std::string& text, uint64_t* bytes) {
   *bytes = *size;
   return *size >= (1 << 20) ? absl::OkStatus()
                             : absl::InvalidArgumentError("must be at least 1MiB");
+}
+
+bool KeyFits(const Location& location) {
+  auto bio = [](const std::string& pem) {
+    return std::unique_ptr<BIO, decltype(&BIO_free)>(
+        BIO_new_mem_buf(pem.data(), static_cast<int>(pem.size())), BIO_free);
+  };
+  auto no_passphrase = [](char*, int, int, void*) { return 0; };
+  X509* certificate =
+      PEM_read_bio_X509(bio(location.certificate).get(), nullptr, no_passphrase, nullptr);
+  EVP_PKEY* key = PEM_read_bio_PrivateKey(bio(location.key).get(), nullptr, no_passphrase, nullptr);
+  bool fits =
+      certificate != nullptr && key != nullptr && X509_check_private_key(certificate, key) == 1;
+  X509_free(certificate);
+  EVP_PKEY_free(key);
+  ERR_clear_error();
+  return fits;
 }
 
 Status Apply(const std::string& file, const std::string& key, const std::string& value,
@@ -57,6 +77,8 @@ Status Configure(const std::string& file, Location* location) {
   std::string problem;
   if (location->certificate.empty() != location->key.empty()) {
     problem = "set both certificate and key, or neither";
+  } else if (!location->key.empty() && !KeyFits(*location)) {
+    problem = "key is not the unencrypted private key of certificate";
   } else if (location->user.empty() != location->password.empty()) {
     problem = "set both user and password, or neither";
   } else if (!location->tls && !(location->ca + location->key).empty()) {

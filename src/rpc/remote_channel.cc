@@ -77,7 +77,7 @@ class RemoteChannel::State : public std::enable_shared_from_this<State> {
   std::shared_ptr<CallTable> calls_;
   std::deque<Queued> queue_;          // wait for the connection
   std::shared_ptr<Session> session_;  // up, else null
-  std::weak_ptr<Session> shaking_;  // ends with the channel too, because `health_` may
+  std::weak_ptr<Session> shaking_;    // ends with the channel too, because `health_` may
   Status last_error_;
   Instant last_heard_;
   Duration backoff_{0};                            // of the next failure; zero after a success

@@ -88,6 +88,7 @@ Task<void> EngineLink::Stop() {
   stopping_ = true;
   stop_.NotifyAll();
   engine_->Close();
+  chains_.EndAllWaits();
   co_await tasks_.Join();
 }
 

@@ -85,6 +85,8 @@ Task<Status> Reconfigurer::Reconfigure(ReconfigureRequest request) {
       co_return absl::FailedPreconditionError("the log has ended: " +
                                               Printable(chain->last().made.reason));
     }
+    // Nothing was declared yet, and the chain now shows work that is not this process' to do.
+    if (context_.ActsToFollow(request.kind) != nullptr) co_return co_await Reconfigure(request);
     Segment last = chain->last();
     if (request.replaces && last.index != *request.replaces) {
       co_return absl::AbortedError("superseded: another segment is the last by now");
@@ -304,7 +306,7 @@ Task<Status> Reconfigurer::Help(SegmentIndex sealed_segment) {
   for (;;) {
     Segment last = context_.chain()->last();
     if (last.index > sealed_segment) co_return absl::OkStatus();
-    if (context_.ActsToFollow() != nullptr) co_return co_await AskForHelp(sealed_segment);
+    if (Acts* acts = context_.ActsToFollow()) co_return co_await AskForHelp(acts, sealed_segment);
     Status finished = co_await Finish(last, std::string());
     // Superseded is as good if the chain has moved on; else another intent came: follow that one.
     if (!finished.ok() && !absl::IsAborted(finished)) co_return finished;
@@ -314,8 +316,8 @@ Task<Status> Reconfigurer::Help(SegmentIndex sealed_segment) {
   }
 }
 
-Task<Status> Reconfigurer::AskForHelp(SegmentIndex sealed_segment) {
-  Status helped = co_await context_.ActsToFollow()->Help(context_.log(), sealed_segment);
+Task<Status> Reconfigurer::AskForHelp(Acts* acts, SegmentIndex sealed_segment) {
+  Status helped = co_await acts->Help(context_.log(), sealed_segment);
   VLOG_CO_RETURN_IF_ERROR(helped);
   Status fresh = co_await context_.Refresh();
   VLOG_CO_RETURN_IF_ERROR(fresh);

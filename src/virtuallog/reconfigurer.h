@@ -66,7 +66,7 @@ class Reconfigurer {
     ReconfigureTimes* times = nullptr;  // of whoever planned it and waits
   };
 
-  Task<Status> AskForHelp(SegmentIndex sealed_segment);
+  Task<Status> AskForHelp(Acts* acts, SegmentIndex sealed_segment);
   Instant Now() { return context_.env().scheduler().Now(); }
   // Whether an intent still binds; one whose deadline has passed is free to be replaced.
   bool Counts(const Intent& intent, const Segment& last);

@@ -177,7 +177,7 @@ class Backup(vlogd_test.Vlogd):
             report = self.run_program(vlogd_test.VLOGD, "--recover", name, node.directory).stdout
             self.assertNotIn("missing", report)
             for kind in KINDS:
-                self.assertRegex(report, rf"log {kind}: confirmed \[[07], .* 201\)")
+                self.assertRegex(report, rf"log {kind}: confirmed \[[07],.* 201\)")
                 self.assertEqual(self.records(kind, name).splitlines()[-194:],
                                  before[kind].splitlines()[-194:])
 

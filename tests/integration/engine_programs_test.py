@@ -152,6 +152,9 @@ class Cases:
         self.assertEqual([record.data for record in log.read()], [large, large])
         self.vlog("backup", self.path("backup"))
         self.assertEqual(self.vlog("--dir", self.path("backup"), "tail"), "3\n")
+        self.vlog("--log", "orders", "append", "first")
+        self.vlog("--log", "orders", "consume", "mail", "--until-tail", "--", "cat")
+        self.assertRegex(self.vlog("backup", self.path("second")), "^log orders.consumer.mail:")
 
         # Longer than a session of ZooKeeper, while its segment is dropped.
         sleeper = self.python("""
@@ -218,6 +221,7 @@ class Etcd(Cases, Rig):
             self.swap(log, "raft")
             log.append(log.name.encode())
         self.interrupt("engine", "detach")
+        self.vlog("engine", "detach")
         self.servers.kill()
         for log in logs:
             self.swap(log, "sequencer")
@@ -282,6 +286,15 @@ class Etcd(Cases, Rig):
         self.servers.kill()  # which ends the tokens
         self.servers.start().leader()
         self.assertEqual(log.append(b"second"), 1)
+        # Many calls at once meet the new token, also where there was none before.
+        store = self.store(engine_config=good)
+        logs = [store.log("log%d" % number) for number in range(8)]
+        for words in (("--user", "root:r00t", "auth", "disable"), ("auth", "enable")):
+            self.servers.ctl(*words)
+            for call in [each.append_async(b"x") for each in logs] + [each.tail_async() for each in logs]:
+                call.result()
+        wrong_key = self.config(**{**tls, "key": "other.key"})
+        self.assertIn("private key", self.vlog("--engine-config", wrong_key, "logs", code=2))
 
 
 class ZooKeeper(Cases, Rig):

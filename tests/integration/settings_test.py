@@ -204,6 +204,20 @@ def peers(rig: Rig, key: str) -> None:
                     (2, "east", "127.0.0.1:%d" % rig.nodes[1].rpc_port))
 
 
+def engine(rig: Rig, key: str) -> None:
+    """The node reads the file for its URL. engine_programs_test.py has real engines."""
+    rig.prepare(1)
+    with open(rig.path("engine.toml"), "w") as file:
+        file.write('ca = "certs/ca.crt"\n')
+    flags = ["--engine-config", rig.path("engine.toml"), "--engine-url"]
+    address = "://127.0.0.1:%d/vlog" % vlogd_test.free_ports(1)[0]
+    code, _, said = vlogd_test.run(*rig.nodes[0].flags(), *flags, "etcd" + address)
+    rig.assertEqual(code, 1)
+    rig.assertIn("only an etcds:// URL uses TLS", said)
+    rig.launch(*flags, "etcds" + address)
+    rig.vlog("append", "an engine that is not attached has no effect")
+
+
 def is_json(rig: Rig) -> bool:
     with contextlib.suppress(ValueError):
         return all("msg" in json.loads(line) for line in rig.nodes[0].log().splitlines()[:3])
@@ -221,6 +235,8 @@ TABLE: dict[str, Row] = {
     "network.http": http_address,
     "network.http_open": observes("/metrics", lambda rig: rig.https("/metrics")[0], 200,
                                   beside=HTTPS),
+    "engine.url": engine,
+    "engine.config": engine,
     "tls.dir": tls_dir,
     "tls.mode": observes("both", lambda rig: rig.attempt("logs", VLOG_CERTS="")[0], 0),
     "tls.grace": observes("1h", accepts_expired_node, False),

@@ -87,6 +87,7 @@ void AddActs(Rows* rows) {
   message = server::Encode(request);
   (*rows)[server::kMembersActMethod] = {Access::kAnybody, message};
   (*rows)[server::kAccessMethod] = {Access::kAnybody, message};
+  (*rows)[server::kEngineMethod] = {Access::kOperate, message};
 }
 
 Rows AllRows() {

@@ -58,6 +58,9 @@ struct Stage {
   explicit Stage(uint64_t seed) : nodes(seed) {
     nodes.SetEngineDriver(driver);
     nodes.SetSetting("engine-url", kUrl);
+    Initialize();
+  }
+  void Initialize() {
     Person& first = NewPerson();
     std::unique_ptr<engine::Engine> engine = NewSimEngine(*first.env, server);
     REQUIRE(first.Run(engine::Initialize(engine.get(), first.env.get())).ok());
@@ -262,6 +265,32 @@ TEST_CASE("Attach: a client of the nodes never creates a second log of the same 
   Stage::Open(direct, "second");
   CHECK(*admin.Run(admin.cluster->Logs()) == std::vector<std::string>{"log", "second"});
   CHECK(direct.Run(client::Drain(*direct.cluster, NodeId(3), [](const std::string&) {})).ok());
+}
+
+TEST_CASE_METHOD(Attached, "Attach: a client's first call can be a deletion") {
+  REQUIRE(admin.Run(log->Reconfigure("raft", "")).ok());
+  Person& direct = NewPerson();
+  direct.Connect(1);
+  CHECK(direct.Run(direct.cluster->DeleteLog("log")).ok());
+  CHECK(admin.Run(admin.cluster->Logs())->empty());
+}
+
+TEST_CASE("Attach: running nodes can attach to a prefix that was detached and initialized again") {
+  Stage stage(1);
+  stage.StartNodes();
+  Person& first = stage.OnEngine();
+  REQUIRE(first.Run(Stage::Attach(&first)).ok());
+  REQUIRE(first.Run(client::DetachEngine(first.cluster.get())).ok());
+  stage.server.keys.clear();
+  stage.Initialize();
+  Person& second = stage.OnEngine();
+  REQUIRE(second.Run(Stage::Attach(&second)).ok());
+  for (const char* name : {"a", "b", "c", "d", "e", "f"}) {
+    Person& direct = stage.NewPerson();
+    direct.Connect(1);
+    Stage::Open(direct, name);
+    CHECK(stage.server.keys.contains(std::string("chains/") + name));
+  }
 }
 
 TEST_CASE_METHOD(Attached, "Attach: a log on the engine needs no node") {

@@ -54,7 +54,7 @@ std::string EngineText(const EngineState& state) {
     if (root.cluster == ClusterId()) {
       text += "no nodes are attached";
     } else {
-      text += root.closed ? "detached from" : "attached to";
+      text += root.closed ? "detached; its logs are in" : "attached to";
       text += " cluster " + server::HexIdText(root.cluster.value()) + " at";
       for (const auto& [node, address] : root.seeds) text += " " + Printable(address);
     }
@@ -123,7 +123,8 @@ Task<int> Detach(Shell* shell) {
   Status done = co_await client::DetachEngine(*client);
   if (absl::IsFailedPrecondition(done)) {
     co_return Fail(done,
-                   "swap each with 'vlog --log NAME reconfigure --to sequencer', then trim it past "
+                   "unless a log is sealed, swap it with 'vlog --log NAME reconfigure --to "
+                   "sequencer', then trim it past "
                    "the last engine segment in 'vlog chain' (a state machine needs two snapshots; "
                    "in vlog-kv, BGSAVE twice), and run this again");
   }
@@ -141,7 +142,9 @@ Task<int> Detach(Shell* shell) {
 
 Task<int> RunEngineCommand(Shell& shell, std::string action, std::string nodes) {
   if ((action == "attach") == nodes.empty()) {
-    co_return Fail(absl::InvalidArgumentError("attach, and only attach, takes addresses of nodes"));
+    std::string why = nodes.empty() ? "attach needs the address of a node, as HOST:PORT"
+                                    : action + " takes no further argument";
+    co_return Fail(absl::InvalidArgumentError(why));
   }
   if (action == "detach" && shell.on_cluster()) co_return co_await Detach(&shell);
   if (!engine::IsUrl(shell.arguments().cluster)) {

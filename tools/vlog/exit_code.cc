@@ -14,11 +14,12 @@ const char* NextStep(const Status& status) {
       return "one process writes at a time: wait until it ends or stop it; 'read', 'tail', "
              "'chain', 'logs' and 'verify' work beside it";
     case absl::StatusCode::kNotFound:
-      return "check --dir or --cluster, and --log; 'vlog logs' with the same flag lists the logs";
+      return "check --dir, --cluster or --engine, and --log; 'vlog logs' with the same flag lists "
+             "the logs";
     case absl::StatusCode::kFailedPrecondition:
       return "an ended log stays readable; append to another one with --log NAME";
     case absl::StatusCode::kResourceExhausted:
-      return "nothing of it was stored; free space on the disk and try again";
+      return "nothing of it was stored; free space and try again";
     case absl::StatusCode::kUnknown:
       return "it may or may not have happened; look with 'read' or 'chain' before you try again";
     case absl::StatusCode::kDataLoss:

@@ -70,6 +70,8 @@ Task<int> ShowStatus(Shell& shell, bool json, bool check) {
   if (engine != nullptr && engine->root().cluster == ClusterId()) {
     co_return co_await RunEngineCommand(shell, "status", "");
   }
+  Status found = co_await (*opened)->AwaitNodes();
+  if (!found.ok()) co_return Fail(found, "'vlog engine status' shows the engine alone");
   client::LookOptions options;
   options.survey = true;
   client::ClusterView view = co_await client::Look(**opened, options);

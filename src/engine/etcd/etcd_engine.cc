@@ -1,6 +1,7 @@
 #include "engine/etcd/etcd_engine.h"
 
 #include "absl/strings/match.h"
+#include "async/event.h"
 #include "engine/etcd/etcd.pb.h"
 #include "engine/etcd/grpc_client.h"
 #include "env/real/quiet_thread.h"
@@ -14,7 +15,6 @@ constexpr char kTxnMethod[] = "/etcdserverpb.KV/Txn";
 constexpr char kRangeMethod[] = "/etcdserverpb.KV/Range";
 constexpr char kPutMethod[] = "/etcdserverpb.KV/Put";
 constexpr char kDeleteMethod[] = "/etcdserverpb.KV/DeleteRange";
-constexpr char kLoginMethod[] = "/etcdserverpb.Auth/Authenticate";
 constexpr char kStatusMethod[] = "/etcdserverpb.Maintenance/Status";
 constexpr char kWatchMethod[] = "/etcdserverpb.Watch/Watch";
 constexpr int64_t kListPage = 10'000;
@@ -47,7 +47,8 @@ class EtcdEngine final : public Engine {
         scheduler_(env.scheduler()),
         prefix_(location().prefix + "/"),
         client_(env, location()),
-        needs_login_(!location().user.empty()) {}
+        needs_login_(!location().user.empty()),
+        logged_in_(scheduler_) {}
 
   Task<Status> Commit(Transaction transaction) override {
     Status fits = CheckSize(transaction);
@@ -141,7 +142,8 @@ class EtcdEngine final : public Engine {
       if (!absl::StrContains(error, "NOSPACE")) continue;
       co_return absl::ResourceExhaustedError(
           "etcd has exceeded its quota and refuses all writes; run 'etcdctl compact', 'etcdctl "
-          "defrag' on each member and 'etcdctl alarm disarm', or raise --quota-backend-bytes");
+          "defrag' on each member and 'etcdctl alarm disarm', or raise --quota-backend-bytes first "
+          "if the logs need all that space");
     }
     if (write == Write::kControl || status_.db_size_in_use() <= location().max_db_bytes) {
       co_return absl::OkStatus();
@@ -192,41 +194,54 @@ class EtcdEngine final : public Engine {
 
   static Status NotEtcd() { return absl::UnknownError("the reply is not that of etcd"); }
 
+  // One at a time. Other calls keep the old token meanwhile, because without one etcd would take
+  // the name in the client's certificate for the user.
   Task<Status> LogIn() {
+    while (logging_in_) {
+      Status waited = co_await logged_in_.Wait();
+      VLOG_CO_RETURN_IF_ERROR(waited);
+    }
+    if (!needs_login_) co_return absl::OkStatus();
     pb::AuthenticateRequest request;
     request.set_name(location().user);
     request.set_password(location().password);
-    client_.set_token("");
-    StatusOr<std::string> bytes = co_await client_.Call(kLoginMethod, request.SerializeAsString());
+    logging_in_ = true;
+    StatusOr<std::string> bytes =
+        co_await client_.Call(etcd::kLoginMethod, request.SerializeAsString());
+    logging_in_ = false;
+    logged_in_.NotifyAll();
     if (absl::IsInvalidArgument(bytes.status())) co_return Denied(bytes.status());
     pb::AuthenticateResponse reply;
     if (bytes.ok() && !reply.ParseFromString(*bytes)) bytes = NotEtcd();
-    if (!bytes.ok() && !Says(bytes.status(), "authentication is not enabled")) {
-      co_return absl::UnavailableError(Message(bytes.status()));
-    }
+    if (!bytes.ok() && !Says(bytes.status(), "authentication is not enabled"))
+      co_return bytes.status();
     client_.set_token(reply.token());
     needs_login_ = false;
+    ++logins_;
     co_return absl::OkStatus();
   }
 
-  // Once. After an expired token the next call logs in again.
+  // etcd checks the token and the permissions before it does anything, so a request that they stop
+  // is sent once more after a new login.
   Task<Status> Send(const char* method, std::string request, google::protobuf::Message* reply) {
-    Status login;
-    if (needs_login_) login = co_await LogIn();
-    VLOG_CO_RETURN_IF_ERROR(login);
-    StatusOr<std::string> bytes = co_await client_.Call(method, std::move(request));
-    if (bytes.ok()) co_return reply->ParseFromString(*bytes) ? absl::OkStatus() : NotEtcd();
-    if (NeedsLogin(bytes.status()) && !location().user.empty()) {
-      needs_login_ = true;
-      co_return absl::UnknownError(Message(bytes.status()));
+    for (bool again = !location().user.empty();; again = false) {
+      Status login;
+      if (needs_login_) login = co_await LogIn();
+      VLOG_CO_RETURN_IF_ERROR(login);
+      uint64_t logins = logins_;
+      StatusOr<std::string> bytes = co_await client_.Call(method, request);
+      if (bytes.ok()) co_return reply->ParseFromString(*bytes) ? absl::OkStatus() : NotEtcd();
+      bool expired = NeedsLogin(bytes.status());
+      if (!expired && !absl::IsPermissionDenied(bytes.status())) co_return bytes.status();
+      if (location().user.empty() || (!again && !expired)) co_return Denied(bytes.status());
+      needs_login_ = needs_login_ || logins == logins_;
+      if (!again) co_return absl::UnknownError(Message(bytes.status()));
     }
-    bool denied = NeedsLogin(bytes.status()) || absl::IsPermissionDenied(bytes.status());
-    co_return denied ? Denied(bytes.status()) : bytes.status();
   }
 
-  // For requests that may be repeated whatever became of them. It outlasts an election.
+  // For requests that may be repeated whatever became of them.
   Task<Status> Repeat(const char* method, std::string request, google::protobuf::Message* reply) {
-    Instant deadline = scheduler_.Now() + location().timeout * 3 / 2;
+    Instant deadline = scheduler_.Now() + location().patience();
     for (;;) {
       Status sent = co_await Send(method, request, reply);
       if (!absl::IsUnknown(sent)) co_return sent;
@@ -260,6 +275,9 @@ class EtcdEngine final : public Engine {
   const std::string prefix_;
   etcd::GrpcClient client_;
   bool needs_login_;
+  bool logging_in_ = false;
+  uint64_t logins_ = 0;
+  async::Event logged_in_;
   pb::StatusResponse status_;
   std::optional<Instant> measured_at_;
   uint64_t unmeasured_bytes_ = 0;

@@ -185,12 +185,12 @@ Task<Status> GrpcClient::WhyUnreachable() {
   co_return absl::UnavailableError(why);
 }
 
-std::shared_ptr<GrpcClient::Exchange> GrpcClient::NewExchange(size_t member) {
+std::shared_ptr<GrpcClient::Exchange> GrpcClient::NewExchange(size_t member, bool with_token) {
   auto exchange = std::make_shared<Exchange>();
   exchange->member = member;
   // A member without a leader then refuses at once, and ends its streams.
   exchange->context.AddMetadata("hasleader", "true");
-  if (!token_.empty()) exchange->context.AddMetadata("token", token_);
+  if (with_token && !token_.empty()) exchange->context.AddMetadata("token", token_);
   return exchange;
 }
 
@@ -207,7 +207,7 @@ Task<StatusOr<std::string>> GrpcClient::Call(std::string method, std::string req
 Task<StatusOr<std::string>> GrpcClient::CallMember(size_t member, std::string method,
                                                    std::string request) {
   if (closed_) co_return ClientClosed();
-  std::shared_ptr<Exchange> exchange = NewExchange(member);
+  std::shared_ptr<Exchange> exchange = NewExchange(member, method != kLoginMethod);
   exchange->context.set_deadline(TimeSpan(location_.timeout));
   auto start = [&](async::Completer<Status> completer) {
     grpc::GenericStub stub(channels_[member]);

@@ -15,6 +15,9 @@
 
 namespace vlog::engine::etcd {
 
+// It is called without a token.
+inline constexpr char kLoginMethod[] = "/etcdserverpb.Auth/Authenticate";
+
 // It stays with one member until a call to it fails. It outlives its tasks, and the location
 // outlives it.
 class GrpcClient {
@@ -45,7 +48,7 @@ class GrpcClient {
   Task<Status> AwaitConnection();
   Task<Status> WhyUnreachable();
   void Avoid(size_t member);
-  std::shared_ptr<Exchange> NewExchange(size_t member);
+  std::shared_ptr<Exchange> NewExchange(size_t member, bool with_token = true);
   void Open(const std::weak_ptr<Subscription>& weak);
   void Receive(std::weak_ptr<Subscription> weak, std::shared_ptr<Exchange> exchange, bool ok);
   // The tag for an operation of `exchange`, which lives until `done` has run.

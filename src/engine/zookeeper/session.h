@@ -53,6 +53,7 @@ class Session {
   // As Engine::Watch().
   std::shared_ptr<void> Watch(std::string path, std::function<void()> hint);
   void Close();
+  bool closed() const { return closed_; }
 
   // What the library's threads share with the executor.
   struct Inbox;

@@ -161,7 +161,7 @@ class ZooKeeperEngine final : public Engine {
 
   // For requests that may be repeated, and that may find their znode present or absent.
   Task<StatusOr<std::vector<Reply>>> Run(std::vector<Request> requests) {
-    Instant deadline = env_.scheduler().Now() + location().timeout * 3 / 2;
+    Instant deadline = env_.scheduler().Now() + location().patience();
     for (;;) {
       StatusOr<std::vector<Reply>> replies = co_await session_.Send(requests);
       Status done = replies.status();
@@ -171,7 +171,9 @@ class ZooKeeperEngine final : public Engine {
         done = code == ZNOAUTH ? NoAuth() : absl::UnknownError(TextOf(code));
       }
       if (done.ok()) co_return replies;
-      if (!absl::IsUnknown(done)) co_return done;
+      // The library may be waiting for a member that is frozen.
+      bool may_pass = absl::IsUnknown(done) || (absl::IsUnavailable(done) && !session_.closed());
+      if (!may_pass) co_return done;
       if (env_.scheduler().Now() >= deadline) co_return absl::UnavailableError(Message(done));
     }
   }

@@ -5,16 +5,24 @@ namespace vlog::metastore {
 // From the nodes to the engine and back, and once more for a detach that ends meanwhile.
 constexpr int kMostHops = 4;
 
+// `left`: the metastore was given up during the call, and may have been closed.
+static bool GoesOn(const Status& status, bool left) {
+  return IsElsewhere(status) || (left && absl::IsUnavailable(status));
+}
+
 template <typename T, typename... Arguments>
 Task<T> RoutedMetastore::Route(bool writes, Task<T> (Metastore::*call)(std::string, Arguments...),
                                std::string log, Arguments... arguments) {
-  StatusOr<Metastore*> home = &First();
+  Metastore* first = &First();
+  StatusOr<Metastore*> home = first;
   uint64_t ends = EndsOf(log);
   for (int hops = 0; home.ok(); ++hops) {
     Task<T> task = ((*home)->*call)(log, arguments...);
     T result = co_await std::move(task);
     if (result.ok()) Served(*home, log);
-    if (!IsElsewhere(internal::ToStatus(result)) || hops == kMostHops) co_return result;
+    if (!GoesOn(internal::ToStatus(result), *home == first && first != &First()) ||
+        hops == kMostHops)
+      co_return result;
     home = co_await Next(*home, log, writes);
     // The next one has not heard that this wait was ended.
     bool waits = (std::is_same_v<Arguments, Instant> || ...);
@@ -53,7 +61,7 @@ Task<StatusOr<Versioned>> RoutedMetastore::AwaitNewer(std::string log, Version k
 Task<StatusOr<std::vector<std::string>>> RoutedMetastore::List() {
   Metastore* first = &First();
   StatusOr<std::vector<std::string>> names = co_await first->List();
-  if (!IsElsewhere(names.status())) co_return names;
+  if (!GoesOn(names.status(), first != &First())) co_return names;
   StatusOr<Metastore*> next = co_await Next(first, std::string(), /*writes=*/false);
   VLOG_CO_RETURN_IF_ERROR(next);
   co_return co_await (*next)->List();

@@ -26,7 +26,11 @@ void EngineMetastore::Learn(const std::string& key, uint64_t version) {
 }
 
 void EngineMetastore::Expect(EngineId id, Versions seen) {
-  if (std::exchange(id_, id) != id) seen_ = std::move(seen);
+  if (std::exchange(id_, id) == id) return;
+  seen_ = std::move(seen);
+  root_ = engine::Root();
+  lost_ = absl::OkStatus();
+  held_.clear();
 }
 
 void EngineMetastore::Leave(const std::string& log) {
@@ -182,6 +186,10 @@ void EngineMetastore::EndWaits(const std::string& log) {
   if (found.empty()) return;
   found.mapped()->ended = true;
   found.mapped()->watch.Hint();
+}
+
+void EngineMetastore::EndAllWaits() {
+  while (!waiters_.empty()) EndWaits(std::string(waiters_.begin()->first));
 }
 
 Task<StatusOr<std::vector<std::string>>> EngineMetastore::Names() {

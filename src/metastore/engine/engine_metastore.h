@@ -38,6 +38,7 @@ class EngineMetastore final : public Metastore {
   Task<StatusOr<Version>> AwaitChange(std::string log, Version known, Instant deadline) override;
   Task<StatusOr<Versioned>> AwaitNewer(std::string log, Version known, Instant deadline) override;
   void EndWaits(const std::string& log) override;
+  void EndAllWaits();
   Task<StatusOr<std::vector<std::string>>> List() override;
   std::string names_log() const override;
   size_t max_value_bytes() const override { return 900 << 10; }

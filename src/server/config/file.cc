@@ -247,7 +247,8 @@ StatusOr<std::map<std::string, std::string>> ParseFlatFile(const std::string& na
                                                            const std::string& text) {
   auto bad_line = [&name](uint32_t line) {
     return absl::InvalidArgumentError(absl::StrCat(
-        name, ":", line, ": write each setting once, as name = \"value\", and without a [table]"));
+        name, ":", line,
+        ": expected name = \"value\", with the value in quotes, once for each setting"));
   };
   if (std::count(text.begin(), text.end(), '.') > kMaxDots) return bad_line(1);
   std::map<std::string, std::string> values;
