@@ -13,6 +13,7 @@
 namespace vlog::cli::bench {
 
 inline constexpr double kUsualRate = 5000;
+inline constexpr double kEngineRate = 1000;
 inline constexpr double kEngineTails = 100;  // a second
 
 struct Arguments {

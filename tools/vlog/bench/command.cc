@@ -208,7 +208,10 @@ class BenchCommand {
   Task<Status> ChooseRate(client::Cluster* cluster) {
     Setup& setup = result_.setup;
     bool open = !arguments_.rate_given && arguments_.plan.empty() && setup.rate > 0;
-    if (!open || !on_own_nodes_ || wires_ != nullptr || setup.time < kLeastTimeForTrials) {
+    // With seven processes on one machine, a trial would mostly measure their scheduling.
+    if (open && !shell_.arguments().engine.empty()) setup.rate = kEngineRate;
+    if (!open || engine_ != nullptr || !on_own_nodes_ || wires_ != nullptr ||
+        setup.time < kLeastTimeForTrials) {
       co_return absl::OkStatus();
     }
     constexpr char kTrialLog[] = "bench-trial";
@@ -240,6 +243,7 @@ class BenchCommand {
     StatusOr<virtuallog::SharedLog*> log = co_await cluster->CreateLog(log_, std::move(made));
     VLOG_CO_RETURN_IF_ERROR(log);
     setup.copies_before_ack = FactsOf((*log)->known_chain()->last()).write_quorum;
+    if (engine_ != nullptr) setup.copies_before_ack = beside::kServers / 2 + 1;
     co_return log;
   }
 

@@ -20,8 +20,9 @@ void AddLoad(CLI::App* bench, bench::Arguments* arguments) {
   bench::Setup* setup = &arguments->setup;
   CLI::Option* rate = bench->add_option_function<std::string>(
       "--rate", [setup](const std::string& text) { setup->rate = OrThrow(bench::ParseRate(text)); },
-      "Open-loop load in records per second (default: 5000; a run of 10s or\n"
-      "more on its own nodes first tries whether the machine needs less)");
+      "Open-loop load in records per second (default: 5000, or 1000 with\n"
+      "--engine; a run of 10s or more on its own nodes first tries whether\n"
+      "the machine needs less)");
   rate->type_name("RATE")->each([arguments](const std::string&) { arguments->rate_given = true; });
   AddNumber(bench, "--outstanding", &setup->outstanding,
             "Closed-loop load: number of appends to keep in flight")
