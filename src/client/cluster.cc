@@ -104,7 +104,7 @@ Task<Status> Cluster::Find() {
   factory_.TellLoader([this](std::string kind) { return LoadKind(std::move(kind)); });
   if (nodes_ == nullptr) co_return co_await FindEngine();
   if (only_asks) co_return absl::OkStatus();
-  metastore::PaxosMetastoreOptions options;
+  metastore::ClusterMetastoreOptions options;
   options.cluster = members().cluster;
   metastore_->UseNodes(metastore::NewClusterMetastore(*env_, nodes_->peers(), options));
   co_return absl::OkStatus();

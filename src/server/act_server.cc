@@ -80,7 +80,7 @@ void ActServer::Begin(rpc::Peers& peers, loglets::LogletFactory& factory, ActOpt
 }
 
 void ActServer::Open() {
-  metastore::PaxosMetastoreOptions options;
+  metastore::ClusterMetastoreOptions options;
   options.cluster = peers_->identity().cluster;
   options.node = peers_->identity().node;
   options.for_clients = true;

@@ -21,8 +21,8 @@ void ClusterWatch::Start() {
   consumers_.Start();
 }
 
-metastore::PaxosMetastoreOptions ClusterWatch::MetastoreOptions(const rpc::Peers& peers) {
-  metastore::PaxosMetastoreOptions options;
+metastore::ClusterMetastoreOptions ClusterWatch::MetastoreOptions(const rpc::Peers& peers) {
+  metastore::ClusterMetastoreOptions options;
   options.cluster = peers.identity().cluster;
   options.node = peers.identity().node;
   return options;

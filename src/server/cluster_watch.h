@@ -49,7 +49,7 @@ class ClusterWatch {
   const std::vector<ConsumerStatus>& consumers() const { return consumers_.consumers(); }
 
  private:
-  static metastore::PaxosMetastoreOptions MetastoreOptions(const rpc::Peers& peers);
+  static metastore::ClusterMetastoreOptions MetastoreOptions(const rpc::Peers& peers);
   virtuallog::MonitorOptions MakeOptions(const rpc::Peers& peers, const WatchOptions& watch);
 
   Logger log_;

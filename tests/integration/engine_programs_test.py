@@ -156,7 +156,7 @@ class Cases:
         self.vlog("--log", "orders", "consume", "mail", "--until-tail", "--", "cat")
         self.assertRegex(self.vlog("backup", self.path("second")), "^log orders.consumer.mail:")
 
-        # Longer than a session of ZooKeeper, while its segment is dropped.
+        # It is paused while its segment is dropped, and until its session of 6 s has expired.
         sleeper = self.python("""
             log = vl.connect(os.environ["VLOG_ENGINE"]).log("default")
             print("at", log.append(b"before"))
@@ -170,6 +170,7 @@ class Cases:
         self.assertRegex(self.vlog("append", "x", code=1), "quorum|no leader")
         self.assertFalse(json.loads(self.vlog("engine", "status", "--format", "json", code=1).split("\n")[0])["ok"])
         self.servers.start().leader()
+        time.sleep(8 if self.servers.name == "zookeeper" else 0)
         sleeper.process.send_signal(signal.SIGCONT)
         sleeper.await_text("at 4")
         self.assertEqual(self.vlog("read"), "after\n")

@@ -267,6 +267,47 @@ TEST_CASE("Attach: a client of the nodes never creates a second log of the same 
   CHECK(direct.Run(client::Drain(*direct.cluster, NodeId(3), [](const std::string&) {})).ok());
 }
 
+TEST_CASE("Attach: between its two writes the nodes create no log, and it can be finished") {
+  Stage stage(1);
+  stage.StartNodes();
+  Person& admin = stage.OnEngine();
+  stage.server.quota_exceeded = true;  // so that only the nodes' write succeeds
+  REQUIRE_FALSE(admin.Run(Stage::Attach(&admin)).ok());
+  stage.server.quota_exceeded = false;
+  REQUIRE(stage.Append(admin, Stage::Open(admin)).ok());
+  Person& direct = stage.NewPerson();
+  direct.Connect(1);
+  CHECK_THAT(Message(direct.Run(direct.cluster->OpenOrCreateLog("log")).status()),
+             Catch::Contains("'vlog engine attach' again"));
+  REQUIRE(admin.Run(Stage::Attach(&admin)).ok());
+  CHECK(Stage::Open(direct)->known_chain()->last().made.kind == "etcd");
+}
+
+TEST_CASE_METHOD(Attached, "Attach: logs work after a power loss at each step of a detach") {
+  std::string step = GENERATE("root", "moved/log", "moved/other");
+  Duration later = GENERATE(milliseconds(0), milliseconds(2), milliseconds(5));
+  SharedLog* other = Open(admin, "other");
+  for (SharedLog* each : {log, other}) REQUIRE(admin.Run(each->Reconfigure("sequencer", "")).ok());
+  REQUIRE(admin.Run(log->Trim(Lsn(1))).ok());
+  auto version = [&] { return server.keys.contains(step) ? server.keys[step].version : 0; };
+  uint64_t before = version();
+  Person& gone = OnEngine();
+  (void)StartTask(*gone.env, client::DetachEngine(gone.cluster.get()));
+  REQUIRE(nodes.RunUntil([&] { return version() > before; }));
+  nodes.RunFor(later);
+  gone.env->Crash();
+  for (uint64_t node = 1; node <= 3; ++node) nodes.Crash(node);
+  StartNodes();
+  CHECK(Append(admin, log).value_or(Lsn()) == Lsn(1));
+  CHECK(Append(admin, other).ok());
+  CHECK(Append(admin, Open(admin, "new")).ok());
+  Insist(admin, [&] { return client::DetachEngine(admin.cluster.get()); });
+  server.has_quorum = false;
+  CHECK(*admin.Run(admin.cluster->Logs()) == std::vector<std::string>{"log", "new", "other"});
+  CHECK(admin.Run(log->Reconfigure("raft", "")).ok());
+  CHECK(Append(admin, log).value_or(Lsn()) == Lsn(2));
+}
+
 TEST_CASE_METHOD(Attached, "Attach: a client's first call can be a deletion") {
   REQUIRE(admin.Run(log->Reconfigure("raft", "")).ok());
   Person& direct = NewPerson();

@@ -201,7 +201,7 @@ class AttachedMetastore final : public RoutedMetastore {
 }  // namespace
 
 std::unique_ptr<ClusterMetastore> NewClusterMetastore(env::Env& env, rpc::Peers& peers,
-                                                      PaxosMetastoreOptions options,
+                                                      ClusterMetastoreOptions options,
                                                       const NodeEngine* engine) {
   if (engine == nullptr) return std::make_unique<PaxosMetastore>(env, peers, std::move(options));
   return std::make_unique<AttachedMetastore>(env, peers, options, *engine);

@@ -15,6 +15,7 @@
 namespace vlog::metastore {
 
 class EngineMetastore;
+using ClusterMetastoreOptions = PaxosMetastoreOptions;
 
 // What a node with engine.url adds. It outlives the metastore.
 struct NodeEngine {
@@ -25,7 +26,7 @@ struct NodeEngine {
 };
 
 std::unique_ptr<ClusterMetastore> NewClusterMetastore(env::Env& env, rpc::Peers& peers,
-                                                      PaxosMetastoreOptions options,
+                                                      ClusterMetastoreOptions options,
                                                       const NodeEngine* engine = nullptr);
 
 }  // namespace vlog::metastore
