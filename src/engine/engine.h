@@ -60,8 +60,9 @@ struct Location {
   uint64_t max_segment_bytes = uint64_t{256} << 20;  // of untrimmed records
   uint64_t max_db_bytes = uint64_t{1} << 30;         // in use by all tenants of an etcd
 
-  // For how long reads are repeated. It outlasts an election.
-  Duration patience() const { return 3 * timeout; }
+  // For how long reads and appends are repeated. It outlasts an election, which ZooKeeper by
+  // default begins only 10 s after its leader has frozen.
+  Duration patience() const { return (kind == kZooKeeper ? 5 : 3) * timeout; }
 };
 
 // "etcd://HOST:PORT,HOST:PORT/PREFIX", with etcds for TLS or zk for ZooKeeper. kInvalidArgument.

@@ -163,9 +163,10 @@ class Cases:
             os.kill(os.getpid(), signal.SIGSTOP)
             print("at", log.append(b"after"))""")
         sleeper.await_text("at 3")
-        self.vlog("reconfigure")
+        self.servers.kill(self.servers.leader())
+        self.vlog("reconfigure")  # during the election
         self.vlog("trim", "4")
-        leader = self.servers.leader()
+        leader = self.servers.start().leader()
         self.servers.kill(*(number for number in range(3) if number != leader))
         self.assertRegex(self.vlog("append", "x", code=1), "quorum|no leader")
         self.assertFalse(json.loads(self.vlog("engine", "status", "--format", "json", code=1).split("\n")[0])["ok"])

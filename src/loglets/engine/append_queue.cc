@@ -16,7 +16,6 @@ constexpr uint64_t kMostWriters = 10'000;
 constexpr int kConflictsBeforeTurn = 3;
 constexpr Duration kTurnPatience = std::chrono::milliseconds(250);
 constexpr Duration kAppendPause = std::chrono::milliseconds(50);
-constexpr Duration kAppendPatience = std::chrono::seconds(10);
 
 }  // namespace
 
@@ -39,7 +38,7 @@ Task<void> AppendQueue::Pump(std::shared_ptr<AppendQueue> self) {
     if (round.ok() && !resends) progress = scheduler.Now();
     if (round.ok()) continue;
     bool may_pass = absl::IsUnavailable(round) || absl::IsUnknown(round);
-    if (may_pass && scheduler.Now() < progress + kAppendPatience) {
+    if (may_pass && scheduler.Now() < progress + self->state_->engine.location().patience()) {
       round = co_await scheduler.Sleep(kAppendPause);
       if (round.ok()) continue;
     }
