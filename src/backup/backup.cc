@@ -96,7 +96,7 @@ Task<StatusOr<std::unique_ptr<LogSource>>> ReadOpened(Task<StatusOr<virtuallog::
 Task<Status> WriteChosen(env::Env* target, BackupSource source, std::string only,
                          LogProgress tell) {
   // Cursors first: one that was ahead of its restored log would skip the next records.
-  std::ranges::stable_partition(source.logs, [](const std::string& log) {
+  std::stable_partition(source.logs.begin(), source.logs.end(), [](const std::string& log) {
     return virtuallog::ParseConsumerLog(log).has_value();
   });
   if (!only.empty()) {
