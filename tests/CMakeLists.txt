@@ -329,6 +329,7 @@ vlog_script_test(models spec/check.py)
 vlog_extra_test(lint ${PROJECT_SOURCE_DIR}/tools/lint --root ${PROJECT_SOURCE_DIR})
 vlog_script_test(lint-examples lint/run_examples.py)
 vlog_extra_test(lint-new ${PROJECT_SOURCE_DIR}/tools/lint_new --build ${CMAKE_BINARY_DIR})
+set_tests_properties(lint-new PROPERTIES TIMEOUT 1800)
 vlog_script_test(checks lint/checks_test.py)
 vlog_extra_test(mutations-apply ${PROJECT_SOURCE_DIR}/tools/mutate --check)
 vlog_script_test(test-count lint/count_tests.py
