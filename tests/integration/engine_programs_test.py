@@ -206,11 +206,11 @@ class Etcd(Cases, Rig):
     Servers = engine_servers.Etcd
 
     def compact(self):
-        status, = json.loads(self.servers.ctl("endpoint", "status", "-w", "json"))
+        status = json.loads(self.servers.ctl("endpoint", "status", "-w", "json"))[self.servers.leader()]
         self.servers.ctl("compact", "--physical", str(status["Status"]["header"]["revision"]))
 
     def test_attach_and_detach_go_on_after_kills(self):
-        self.serve(1)
+        self.serve()
         self.vlog("engine", "init")
         self.prepare(3)
         with open(self.path("nodes.toml"), "a") as file:
@@ -230,7 +230,7 @@ class Etcd(Cases, Rig):
             self.assertEqual([record.data for record in log.read()], [log.name.encode()])
 
     def test_budget_quota_and_compaction(self):
-        self.serve(1, ["--quota-backend-bytes", str(6 << 20)])
+        self.serve(3, ["--quota-backend-bytes", str(6 << 20)])
         self.vlog("engine", "init")
         self.vlog("append", "first")
         follower = self.spawn(program("vlog"), "--log", "default", "read", "--follow")
@@ -266,7 +266,7 @@ class Etcd(Cases, Rig):
         certify("other")
         for name in ("server", "client"):
             certify(name, "-CA", "ca.crt", "-CAkey", "ca.key")
-        self.servers = self.Servers(self, self.path("engine"), 1, ["--bcrypt-cost", "4"])
+        self.servers = self.Servers(self, self.path("engine"), 3, ["--bcrypt-cost", "4"])
         self.servers.secure(self.path("ca.crt"), self.path("server")).start().leader()
         self.url = self.servers.url()
         for command in ("user add root:r00t", "user grant-role root root", "user add app:s3cret", "role add logs",
@@ -303,7 +303,7 @@ class ZooKeeper(Cases, Rig):
     Servers = engine_servers.ZooKeeper
 
     def test_login(self):
-        self.serve(1)
+        self.serve()
         good = ("--engine-config", self.config(user="app", password="s3cret"))
         self.vlog(*good, "engine", "init")
         self.vlog(*good, "append", "first")
