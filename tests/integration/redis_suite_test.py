@@ -81,6 +81,10 @@ def fetch(folder: str) -> str:
     # now. A read on a cluster asks the nodes first, so the write could come before it.
     change(os.path.join(source, "tests", "unit", "type", "stream-cgroups.tcl"),
            r"( BLOCK 0 STREAMS mystream .*\n)( +r )", r"\1        wait_for_blocked_client\n\2")
+    # The runner probes for a free port on all addresses, which succeeds on IPv6 alone while another
+    # test listens on 127.0.0.1. It must probe the address that it then binds.
+    change(os.path.join(source, "tests", "support", "util.tcl"),
+           r"socket -server 127\.0\.0\.1 ", "socket -server unused -myaddr 127.0.0.1 ")
     return source
 
 
@@ -143,6 +147,7 @@ class Suite(kv_test.Kv):
             if found:
                 results[unit + ": " + found[2]] = found[1]
         if "[1/1 done]" not in text:
+            print(text[-2000:], done.stderr[-2000:])
             results[unit + ": did not end, after " + " ".join(text.splitlines()[-3:])] = "err"
         return results
 
