@@ -98,8 +98,8 @@ set(CPACK_DEBIAN_DEV_DESCRIPTION "shared log that swaps its protocol while it ru
 Headers and libraries for C++ programs that use logs in a directory or on a
 cluster, or that bring kinds of loglets of their own; for CMake and pkg-config.")
 set(CPACK_DEBIAN_DEV_PACKAGE_DEPENDS "${absl}, ${protobuf}, ${boost}, libisal-dev, libssl-dev, liburing-dev")
-set(CPACK_DEBIAN_DEV_PACKAGE_SUGGESTS "libgrpc++-dev, libzookeeper-mt-dev")  # for VirtualLog::engines
-set(CPACK_DEBIAN_DEV_PACKAGE_SUGGESTS "catch2, liblua5.1-0-dev, librocksdb-dev, pkgconf, vlog")
+set(CPACK_DEBIAN_DEV_PACKAGE_SUGGESTS "catch2, libcurl4-openssl-dev, libgrpc++-dev, liblua5.1-0-dev, \
+librocksdb-dev, libthrift-dev, libzookeeper-mt-dev, libzstd-dev, pkgconf, vlog")
 if(TARGET vlog_c)
   add_dependencies(installable vlog_c)
   # The shared library needs others; packages of programs that link it find out that they need it.

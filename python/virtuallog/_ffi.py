@@ -53,6 +53,11 @@ class ConsumerOptions(Options):
                 ("batch", c_uint32), ("tries", c_uint32), ("lease_ms", c_uint32), ("flags", c_uint32)]
 
 
+class ArchiveOptions(Options):
+    _fields_ = [("size", c_size_t), ("store", c_char_p), ("every_ms", c_uint64),
+                ("local_for_ms", c_uint64), ("local_bytes", c_uint64), ("history_ms", c_uint64)]
+
+
 class Input(ctypes.Structure):
     _fields_ = [("data", c_void_p), ("size", c_size_t), ("lsn", c_uint64), ("time_ms", c_int64),
                 ("version", c_uint32)]
@@ -75,6 +80,7 @@ _FUNCTIONS = """
     store_open:psp store_connect:psp store_member:ppp store_wait:pp store_close:ppu store_free:vp
     store_log:ppsu store_list:pp store_delete:pps
     append_many:ppsszl next_many:pplzu begin_tail:pp begin_trim:ppli begin_reconfigure:ppss
+    set_retention:ppll lsn_at:ppl set_archive:ppp archive_now:pp
     writer_open:ppl take_over:ppsz writer_append:ppssz writer_free:vp
     consumer_open:ppp consumer_next:ppu consumer_ack:ppssz consumer_fail:pps consumer_close:pp
     consumer_free:vp consumer_list:pp consumer_seek:ppsl consumer_delete:pps
@@ -137,6 +143,13 @@ def millis(seconds: float | None, what: str) -> int:
     if not seconds >= 0:
         raise invalid(f"{what} must be a number of seconds from 0 up, not {seconds}")
     return math.ceil(min(seconds * 1000, FOR_EVER))
+
+
+def span(seconds: float, what: str) -> int:
+    """Milliseconds, at least 1; infinity never ends."""
+    if not seconds >= 0:
+        raise invalid(f"{what} must be a number of seconds from 0 up, not {seconds}")
+    return max(1, math.ceil(min(seconds * 1000, ANYWHERE)))
 
 
 def data(value: Data, what: str = "a record") -> bytes:

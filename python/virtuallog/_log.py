@@ -154,6 +154,29 @@ class Log:
         self._session.call(nothing, "begin_reconfigure", self._handle,
                            _ffi.text(loglet_type, "the loglet type"), _ffi.text(reason, "the reason"))
 
+    def set_retention(self, *, keep_for: float | None = None, keep_bytes: int | None = None) -> None:
+        """Trims records after `keep_for` seconds, or beyond `keep_bytes`. None means no limit."""
+        self._session.call(nothing, "set_retention", self._handle,
+                           0 if keep_for is None else _ffi.span(keep_for, "keep_for"),
+                           0 if keep_bytes is None else _ffi.number(keep_bytes, "keep_bytes", 1))
+
+    def lsn_at(self, unix_time: float) -> int:
+        """Where to read from to see all records appended since then. It may be early."""
+        return self._session.call(lsn_of, "lsn_at", self._handle, _ffi.span(unix_time, "unix_time"))
+
+    def set_archive(self, store: str, *, every: float = 60, local_for: float = 3600,
+                    local_bytes: int | None = None, history: float = 7 * 86400) -> None:
+        """As 'vlog archive on'. Durations are in seconds, and math.inf means forever."""
+        options = _ffi.ArchiveOptions(
+            store=_ffi.text(store, "the store"), every_ms=_ffi.span(every, "every"),
+            local_for_ms=_ffi.span(local_for, "local_for"), history_ms=_ffi.span(history, "history"),
+            local_bytes=0 if local_bytes is None else _ffi.number(local_bytes, "local_bytes", 1))
+        self._session.call(nothing, "set_archive", self._handle, ctypes.byref(options))
+
+    def archive_now(self) -> int:
+        """Returns the tail once all records below it are in the store."""
+        return self._session.call(lsn_of, "archive_now", self._handle)
+
     def consumer(self, name: str, *, to: "Log | str | None" = None, batch: int = 1,
                  tries: int | None = None, lease: float = 10, start: Cursor | None = None,
                  until_tail: bool = False) -> Consumer:

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "admin/acts.pb.h"
+#include "base/fields.h"
 
 namespace vlog::server {
 namespace {
@@ -130,6 +131,7 @@ rpc::Message Encode(const ActRequest& request) {
   Put(request.acceptors, out.mutable_acceptors());
   Put(request.members, out.mutable_members());
   out.set_access(metastore::EncodeAccessChange(request.access));
+  if (request.keep) PutField(out.mutable_keep(), *request.keep);
   return rpc::Message(out.SerializeAsString());
 }
 
@@ -163,6 +165,11 @@ StatusOr<ActRequest> DecodeActRequest(const rpc::Request& received) {
   StatusOr<metastore::AccessChange> access = metastore::DecodeAccessChange(in.access());
   VLOG_RETURN_IF_ERROR(access);
   request.access = *std::move(access);
+  if (!in.has_keep()) return request;
+  Decoder fields(in.keep());
+  GetField(fields, request.keep.emplace());
+  if (!fields.ok() || request.keep->what > virtuallog::KeepRequest::What::kProbe)
+    return Malformed();
   return request;
 }
 
@@ -208,6 +215,21 @@ StatusOr<ActReply> DecodeActReply(const rpc::Reply& received) {
   reply.text = in.text();
   reply.acceptors = GetReplicas(in.acceptors());
   return reply;
+}
+
+ActReply ActReplyOf(const virtuallog::KeepReply& reply) {
+  ActReply out;
+  PutField(&out.value, reply);
+  return out;
+}
+
+StatusOr<virtuallog::KeepReply> KeepReplyOf(const StatusOr<ActReply>& reply) {
+  VLOG_RETURN_IF_ERROR(reply);
+  virtuallog::KeepReply out;
+  Decoder fields(reply->value);
+  GetField(fields, out);
+  if (!fields.ok()) return absl::InvalidArgumentError("the answer of the node cannot be read");
+  return out;
 }
 
 }  // namespace vlog::server

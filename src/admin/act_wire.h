@@ -12,6 +12,7 @@
 #include "metastore/paxos/directory.h"
 #include "rpc/message.h"
 #include "rpc/methods.h"
+#include "virtuallog/keep_service.h"
 #include "virtuallog/reconfigure_times.h"
 
 namespace vlog::server {
@@ -27,6 +28,8 @@ inline constexpr rpc::Method kMembersActMethod = rpc::kClientBase + 6;
 inline constexpr rpc::Method kAccessMethod = rpc::kClientBase + 7;
 // kLook checks, kDo attaches and kDelete detaches; `version` is the engine's id.
 inline constexpr rpc::Method kEngineMethod = rpc::kClientBase + 8;
+// Retention and archives: `keep`, answered by a KeepReply in `value`.
+inline constexpr rpc::Method kKeepMethod = rpc::kClientBase + 9;
 
 // Each method uses some of these.
 struct ActRequest {
@@ -66,6 +69,7 @@ struct ActRequest {
   std::optional<SegmentIndex>
       born;             // Chain::born() of the log that is meant; none: the current one
   bool repair = false;  // ReconfigureRequest::repair
+  std::optional<virtuallog::KeepRequest> keep;
 };
 rpc::Message Encode(const ActRequest& request);
 // kInvalidArgument: not what this version understands.
@@ -86,6 +90,8 @@ struct ActReply {
 };
 rpc::Message Encode(const ActReply& reply);
 StatusOr<ActReply> DecodeActReply(const rpc::Reply& reply);
+ActReply ActReplyOf(const virtuallog::KeepReply& reply);
+StatusOr<virtuallog::KeepReply> KeepReplyOf(const StatusOr<ActReply>& reply);
 
 }  // namespace vlog::server
 

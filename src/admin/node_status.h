@@ -78,6 +78,15 @@ struct ConsumerStatus {
   bool held = false;
 };
 
+// A log with retention or an archive.
+struct KeptStatus {
+  std::string log;
+  bool failing = false;
+  bool archived = false;  // otherwise the rest means nothing
+  uint64_t lag = 0;       // records
+  WallTime uploaded_at;
+};
+
 struct JournalStatus {
   storage::JournalStats stats;
   uint64_t segments = 0;
@@ -120,6 +129,7 @@ struct NodeStatus {
   // By problem, the number of segments that this node repairs. Only for its own metrics page.
   std::map<std::string, uint64_t> segment_problems;
   std::vector<ConsumerStatus> consumers;  // the same
+  std::vector<KeptStatus> kept;           // the same
 };
 
 struct Member {

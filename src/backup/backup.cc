@@ -95,10 +95,7 @@ Task<StatusOr<std::unique_ptr<LogSource>>> ReadOpened(Task<StatusOr<virtuallog::
 
 Task<Status> WriteChosen(env::Env* target, BackupSource source, std::string only,
                          LogProgress tell) {
-  // Cursors first: one that was ahead of its restored log would skip the next records.
-  std::stable_partition(source.logs.begin(), source.logs.end(), [](const std::string& log) {
-    return virtuallog::ParseConsumerLog(log).has_value();
-  });
+  PutCursorsFirst(&source.logs);
   if (!only.empty()) {
     StatusOr<std::unique_ptr<LogSource>> log = co_await source.open(only);
     VLOG_CO_RETURN_IF_ERROR(log);
@@ -131,11 +128,8 @@ Task<Status> WriteBackup(env::Env* target, BackupSource source, LogProgress tell
 
 Task<Status> BackUpCluster(env::Env* target, client::Cluster* cluster, std::string only,
                            LogProgress tell) {
-  std::shared_ptr<const env::Certificate> certificate = cluster->env().network().certificate();
-  if (certificate != nullptr && certificate->kind == env::PeerKind::kClient) {
-    co_return absl::PermissionDeniedError(
-        "a backup needs an operator's certificate, because a client may not see every log");
-  }
+  Status whole = CheckSeesAllLogs(cluster->env());
+  VLOG_CO_RETURN_IF_ERROR(whole);
   BackupSource source;
   StatusOr<std::vector<std::string>> logs = co_await cluster->metastore().List();
   VLOG_CO_RETURN_IF_ERROR(logs);
@@ -162,6 +156,20 @@ Task<Status> BackUpDirectory(env::Env* target, embedded::Directory* directory, s
     return ReadOpened(directory->OpenLog(std::move(name), /*create=*/false));
   };
   co_return co_await WriteChosen(target, std::move(source), std::move(only), std::move(tell));
+}
+
+Status CheckSeesAllLogs(env::Env& env) {
+  std::shared_ptr<const env::Certificate> certificate = env.network().certificate();
+  if (certificate == nullptr || certificate->kind != env::PeerKind::kClient)
+    return absl::OkStatus();
+  return absl::PermissionDeniedError(
+      "a backup needs an operator's certificate, because a client may not see every log");
+}
+
+void PutCursorsFirst(std::vector<std::string>* logs) {
+  std::stable_partition(logs->begin(), logs->end(), [](const std::string& log) {
+    return virtuallog::ParseConsumerLog(log).has_value();
+  });
 }
 
 std::string DescribeRanges(const SavedLog& log) {

@@ -37,6 +37,11 @@ Task<Status> BackUpCluster(env::Env* target, client::Cluster* cluster, std::stri
 Task<Status> BackUpDirectory(env::Env* target, embedded::Directory* directory, std::string only,
                              LogProgress tell);
 
+// kPermissionDenied if the program's certificate is a client's.
+Status CheckSeesAllLogs(env::Env& env);
+// The order of a backup. A cursor that was ahead of its restored log would skip the next records.
+void PutCursorsFirst(std::vector<std::string>* logs);
+
 // "log orders: confirmed [0, 90), missing [90, 95), unconfirmed [95, 100)"
 std::string DescribeRanges(const SavedLog& log);
 

@@ -64,6 +64,13 @@ class Survivors {
     for (const std::string& name : names) {
       StatusOr<virtuallog::Chain> chain = ChainOf(name);
       if (chain.ok() && !chain->deleted()) source.logs.push_back(name);
+      if (chain.ok() && chain->archive() != nullptr &&
+          chain->keeping()->floor < chain->keeping()->evicted) {
+        warn(absl::StrCat("log ", name, ": the records below ", chain->keeping()->evicted.value(),
+                          " are only in its archive; 'vlog restore ",
+                          chain->archive()->options.store, " ", chain->archive()->table,
+                          "' brings them back"));
+      }
       if (chain.ok() || !directory->logs.contains(name)) continue;
       warn("log " + name + ": missing entirely, because these disks do not have its chain");
     }

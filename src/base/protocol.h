@@ -32,7 +32,9 @@ inline constexpr Protocol kSendsDeltas{5};  // of the values of registers
 inline constexpr Protocol kAppendsAt{6};
 // The directory may say that an engine has the chains; nodes attach to one and detach from it.
 inline constexpr Protocol kAttachesEngines{7};
-inline constexpr Protocol kNewestProtocol{7};
+// Chains may hold retention and an archive; nodes keep such logs and serve their archived records.
+inline constexpr Protocol kKeepsLogs{8};
+inline constexpr Protocol kNewestProtocol{8};
 
 // What one program speaks: all from the oldest to the newest.
 struct Protocols {

@@ -122,6 +122,23 @@ Status BlockingLog::SealLog(const std::string& reason) {
   return Run<Status>(true, [=](LogSession& session) { return session.log.SealLog(reason); });
 }
 
+Status BlockingLog::SetRetention(virtuallog::Retention retention) {
+  return Run<Status>(true,
+                     [=](LogSession& session) { return session.log.SetRetention(retention); });
+}
+
+Status BlockingLog::SetArchive(const virtuallog::ArchiveOptions& options) {
+  return Run<Status>(true, [=](LogSession& session) { return session.log.SetArchive(options); });
+}
+
+StatusOr<Lsn> BlockingLog::LsnAt(WallTime time) {
+  return Run<StatusOr<Lsn>>(false, [=](LogSession& session) { return session.log.LsnAt(time); });
+}
+
+StatusOr<Lsn> BlockingLog::ArchiveNow() {
+  return Run<StatusOr<Lsn>>(true, [](LogSession& session) { return session.log.ArchiveNow(); });
+}
+
 Status BlockingLog::Close() {
   *closed_ = true;
   return owns_store_ ? loop_->Close() : absl::OkStatus();

@@ -16,6 +16,7 @@
 #include "base/ids.h"
 #include "base/status.h"
 #include "base/time.h"
+#include "virtuallog/chain_keeping.h"
 #include "virtuallog/conflict.h"
 
 namespace vlog::blocking {
@@ -72,6 +73,10 @@ class BlockingLog {
   // Starts a new segment of `kind` ("": the same kind) under the running log.
   Status Reconfigure(const std::string& kind, const std::string& reason);
   Status SealLog(const std::string& reason);
+  Status SetRetention(virtuallog::Retention retention);
+  Status SetArchive(const virtuallog::ArchiveOptions& options);
+  StatusOr<Lsn> LsnAt(WallTime time);
+  StatusOr<Lsn> ArchiveNow();
   // Waits for the appends under way, and ends the waits of other threads. Idempotent. A log of a
   // vlog::Store leaves its appends to the store's Close().
   Status Close();

@@ -10,6 +10,10 @@ target_compile_options(vlog_c PRIVATE ${VLOG_WARNINGS})
 set_target_properties(vlog_c PROPERTIES UNITY_BUILD ${VIRTUALLOG_UNITY} UNITY_BUILD_BATCH_SIZE 0)
 target_compile_definitions(vlog_c PRIVATE VLOG_VERSION="${PROJECT_VERSION}")
 target_link_libraries(vlog_c PRIVATE vlog_member vlog_embedded vlog_engines)
+if(TARGET vlog_archive)
+  target_link_libraries(vlog_c PRIVATE vlog_archive)
+  target_compile_definitions(vlog_c PRIVATE VLOG_WITH_ARCHIVE)
+endif()
 target_link_options(vlog_c PRIVATE LINKER:--version-script=${CMAKE_CURRENT_SOURCE_DIR}/vlog.map)
 set_target_properties(vlog_c PROPERTIES
   OUTPUT_NAME vlog VERSION ${PROJECT_VERSION} SOVERSION 0

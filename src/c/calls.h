@@ -12,6 +12,7 @@
 #include <system_error>
 
 #include "absl/strings/str_cat.h"
+#include "archive/connect.h"
 #include "blocking/blocking_log.h"
 #include "c/vlog.h"
 
@@ -83,6 +84,14 @@ StatusOr<Struct> TakeStruct(const Struct* given, size_t first_size, const char* 
   bool newer = std::any_of(bytes + known, bytes + given->size, [](char byte) { return byte != 0; });
   if (newer) return UnknownOption();
   return taken;
+}
+
+inline keep::Driver ArchiveDriver() {
+#ifdef VLOG_WITH_ARCHIVE
+  return archive::Connect;
+#else
+  return nullptr;
+#endif
 }
 
 }  // namespace vlog::c

@@ -74,6 +74,13 @@ vlog_op* BeginForLsn(vlog_log* log, Late late, Call call) {
   });
 }
 
+Duration SpanOf(uint64_t millis, Duration usual) {
+  if (millis > static_cast<uint64_t>(virtuallog::Millis(virtuallog::kForever))) {
+    return virtuallog::kForever;
+  }
+  return millis == 0 ? usual : std::chrono::milliseconds(millis);
+}
+
 }  // namespace
 
 // C linkage makes these the functions of the header, whatever the namespace.
@@ -130,6 +137,44 @@ vlog_op* vlog_begin_reconfigure(vlog_log* log, const char* kind, const char* rea
                        return session->log.Reconfigure(to, why);
                      });
   });
+}
+
+vlog_op* vlog_set_retention(vlog_log* log, uint64_t keep_for_ms, uint64_t keep_bytes) {
+  return Guarded([=]() -> StatusOr<vlog_op*> {
+    if (log == nullptr) return Missing("log");
+    virtuallog::Retention retention{SpanOf(keep_for_ms, Duration(0)), keep_bytes};
+    return BeginTask(log->log->loop(), Late::kUnknown, [session = log->log->session(), retention] {
+      return session->log.SetRetention(retention);
+    });
+  });
+}
+
+vlog_op* vlog_lsn_at(vlog_log* log, uint64_t unix_ms) {
+  WallTime time{static_cast<int64_t>(std::min<uint64_t>(unix_ms, INT64_MAX))};
+  return BeginForLsn(log, Late::kFailed,
+                     [time](virtuallog::SharedLog& open) { return open.LsnAt(time); });
+}
+
+vlog_op* vlog_set_archive(vlog_log* log, const vlog_archive_options* options) {
+  return Guarded([=]() -> StatusOr<vlog_op*> {
+    if (log == nullptr) return Missing("log");
+    constexpr size_t kFirst = offsetof(vlog_archive_options, history_ms) + sizeof(uint64_t);
+    StatusOr<vlog_archive_options> given = TakeStruct(options, kFirst, "vlog_archive_options");
+    VLOG_RETURN_IF_ERROR(given);
+    if (given->store == nullptr) return Missing("store");
+    virtuallog::ArchiveOptions archive;
+    archive = {given->store, SpanOf(given->every_ms, archive.every),
+               SpanOf(given->local_for_ms, archive.local_for), given->local_bytes,
+               SpanOf(given->history_ms, archive.history)};
+    return BeginTask(log->log->loop(), Late::kUnknown, [session = log->log->session(), archive] {
+      return session->log.SetArchive(archive);
+    });
+  });
+}
+
+vlog_op* vlog_archive_now(vlog_log* log) {
+  return BeginForLsn(log, Late::kUnknown,
+                     [](virtuallog::SharedLog& open) { return open.ArchiveNow(); });
 }
 
 vlog_op* vlog_writer_open(vlog_log* log, uint64_t at) {

@@ -60,6 +60,7 @@ StatusOr<MemberOptions> TakeMember(const vlog_member_options* given,
   options.replace_disk = (taken->flags & VLOG_REPLACE_DISK) != 0;
   options.patience = settings.patience;
   options.engine_driver = engine::Connect;
+  options.archive_driver = ArchiveDriver();
   for (const char* const* pair = taken->settings; pair != nullptr && *pair != nullptr; pair += 2) {
     if (pair[1] == nullptr) return absl::InvalidArgumentError("the last setting has no value");
     options.settings[pair[0]] = pair[1];
@@ -79,6 +80,7 @@ vlog_op* vlog_store_open(const char* directory, const vlog_store_options* option
     StatusOr<StoreSettings> settings = TakeSettings(options, /*of_directory=*/true);
     VLOG_RETURN_IF_ERROR(settings);
     embedded::BlockingOptions home;
+    home.archive_driver = ArchiveDriver();
     if (settings->given.segment_bytes != 0) home.segment_bytes = settings->given.segment_bytes;
     return BeginOpen(embedded::NewHome(directory, home), settings->patience);
   });

@@ -90,6 +90,7 @@ Status Open(const char* directory, const vlog_options* given, vlog_log** log) {
   VLOG_RETURN_IF_ERROR(taken);
   auto options = OptionsFrom<vlog::embedded::BlockingOptions>(*taken);
   if (taken->segment_bytes != 0) options.segment_bytes = taken->segment_bytes;
+  options.archive_driver = vlog::c::ArchiveDriver();
   return Give(vlog::embedded::BlockingLog::Open(directory, options), log);
 }
 

@@ -118,6 +118,22 @@ vlog_op* vlog_begin_tail(vlog_log* log);
 vlog_op* vlog_begin_trim(vlog_log* log, uint64_t to, int force);
 vlog_op* vlog_begin_reconfigure(vlog_log* log, const char* kind, const char* reason);
 
+/* Retention and archives, as 'vlog retention' and 'vlog archive'. A limit of 0 is none. */
+vlog_op* vlog_set_retention(vlog_log* log, uint64_t keep_for_ms, uint64_t keep_bytes);
+/* Result: lsn, from which a reader sees all records appended since then. It may be early. */
+vlog_op* vlog_lsn_at(vlog_log* log, uint64_t unix_ms);
+typedef struct vlog_archive_options {
+  size_t size;
+  const char* store;
+  uint64_t every_ms;     /* 0: a minute */
+  uint64_t local_for_ms; /* 0: an hour; UINT64_MAX: forever */
+  uint64_t local_bytes;  /* 0: no limit */
+  uint64_t history_ms;   /* 0: a week; UINT64_MAX: forever */
+} vlog_archive_options;
+vlog_op* vlog_set_archive(vlog_log* log, const vlog_archive_options* options);
+/* Result: lsn, the tail; all records below it are in the store. */
+vlog_op* vlog_archive_now(vlog_log* log);
+
 /* A writer expects each append right after its last, and pipelines them. After any failure it
  * appends nothing more. Result: handle, a vlog_writer whose first append expects the tail `at`. */
 vlog_op* vlog_writer_open(vlog_log* log, uint64_t at);

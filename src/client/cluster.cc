@@ -3,11 +3,12 @@
 #include <algorithm>
 
 #include "absl/strings/str_split.h"
+#include "admin/node_clocks.h"
 #include "client/asked_acts.h"
+#include "client/asked_keeper.h"
 #include "client/cluster_view.h"
 #include "client/following_metastore.h"
 #include "client/kinds.h"
-#include "client/node_clocks.h"
 #include "client/placement_plan.h"
 #include "env/real/real_env.h"
 #include "metastore/cluster/node_metastore.h"
@@ -99,6 +100,8 @@ Task<Status> Cluster::Find() {
   acts_ = std::make_unique<AskedActs>(*env_, *caller_,
                                       [this](const std::string& kind) { return AsksFor(kind); });
   metastore_ = std::make_unique<FollowingMetastore>(*env_, *caller_, [this] { ReadChainsAgain(); });
+  keeper_ = std::make_unique<AskedKeeper>(*caller_);
+  factory_.TellKeepService(keeper_.get());
   factory_.TellRecordLimit([this] { return members().max_record_bytes; });
   factory_.TellFullDisks([this] { return AskFullDisks(); });
   factory_.TellLoader([this](std::string kind) { return LoadKind(std::move(kind)); });
@@ -119,7 +122,8 @@ void Cluster::UseNodes(std::unique_ptr<server::NodeClient> nodes) {
   auto in_service = [this] { return metastore_->NodesInService(); };
   RegisterKinds(*env_, nodes_->peers(), nodes_->peers().Nodes(), in_service, &factory_);
   if (members().tls_grace) env_->network().SetNodeGrace(*members().tls_grace);
-  factory_.TellClocks([this] { return AskNodeClocks(env_.get(), nodes_.get()); });
+  factory_.TellClocks(
+      [this] { return server::AskNodeClocks(env_.get(), &nodes_->peers(), members().voters); });
 }
 
 bool Cluster::AsksFor(const std::string& kind) const {

@@ -104,6 +104,7 @@ class Cluster : public virtuallog::LogStore {
   // The nodes as they are known now. The list may change whenever the caller awaits something.
   const server::Members& members() const;
   env::Env& env() override { return *env_; }
+  virtuallog::KeepService* keep_service() override { return keeper_.get(); }
 
   // Close the handles first.
   Task<void> Close();
@@ -136,6 +137,7 @@ class Cluster : public virtuallog::LogStore {
   Status lost_;          // see NodeClient::OnLost()
   std::unique_ptr<ActCaller> caller_;
   std::unique_ptr<AskedActs> acts_;
+  std::unique_ptr<virtuallog::KeepService> keeper_;
   std::unique_ptr<FollowingMetastore> metastore_;
   loglets::LogletFactory factory_;
   std::map<std::string, std::unique_ptr<virtuallog::SharedLog>> logs_;

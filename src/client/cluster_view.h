@@ -49,6 +49,7 @@ struct LogView {
   std::vector<SegmentView> segments;  // by index
   loglets::Needs planned;             // of a swap that is under way, or was given up
   bool deleted = false;               // only its register is left, for the next log of its name
+  std::optional<virtuallog::Keeping> keeping = {};
 
   // Where appends go; null for a log that has ended.
   const SegmentView* open_segment() const {

@@ -166,6 +166,7 @@ LogView ViewOf(const Cluster& cluster, std::string name, const virtuallog::Chain
   if (log.deleted) return log;
   log.ended = chain.ended();
   log.policy = chain.policy();
+  if (chain.keeping() != nullptr) log.keeping = *chain.keeping();
   for (const virtuallog::Segment& segment : chain.segments()) {
     if (segment.is_marker()) continue;
     SegmentView view;

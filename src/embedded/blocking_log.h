@@ -8,6 +8,7 @@
 #include <string>
 
 #include "blocking/blocking_log.h"
+#include "keep/driver.h"
 
 namespace vlog::embedded {
 
@@ -19,6 +20,7 @@ struct BlockingOptions {
   bool create = true;  // make the log if it does not exist
   uint64_t segment_bytes = 64 << 20;
   std::optional<Duration> patience = {};  // see blocking::BlockingLog; none: no limit
+  keep::Driver archive_driver = nullptr;  // see DirectoryOptions
 };
 
 class BlockingLog final : public blocking::BlockingLog {

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "env/real/real_env.h"
+#include "keep/keepers.h"
 #include "loglets/local/local_core.h"
 #include "loglets/local/local_host.h"
 #include "virtuallog/log_names.h"
@@ -33,7 +34,7 @@ Task<Status> CheckNoNode(env::Disk* disk) {
 }  // namespace
 
 Directory::Directory(std::shared_ptr<env::Env> env, DirectoryOptions options)
-    : env_(std::move(env)), options_(options) {}
+    : env_(std::move(env)), options_(std::move(options)) {}
 
 Directory::~Directory() = default;
 
@@ -65,7 +66,47 @@ Task<StatusOr<std::unique_ptr<Directory>>> Directory::OpenOn(std::shared_ptr<env
     opened = co_await directory->OpenForReading();
   }
   VLOG_CO_RETURN_IF_ERROR(opened);
+  directory->MakeKeepers();
   co_return std::move(directory);
+}
+
+void Directory::MakeKeepers() {
+  keep::KeepOptions options;
+  options.open = [this](std::string name, std::optional<SegmentIndex> born) {
+    return OpenKept(std::move(name), born);
+  };
+  options.disk_full = [this] { return !journal_->full().ok(); };
+  options.driver = options_.archive_driver;
+  options.new_logs.kind = loglets::kLocalKind;
+  options.read_only = journal_ == nullptr;
+  keepers_ = std::make_unique<keep::Keepers>(*env_, *metastore_, factory_, std::move(options));
+  factory_.TellKeepService(keepers_.get());
+}
+
+virtuallog::KeepService* Directory::keep_service() { return keepers_.get(); }
+
+Task<StatusOr<std::shared_ptr<virtuallog::SharedLog>>> Directory::OpenKept(
+    std::string name, std::optional<SegmentIndex> born) {
+  StatusOr<virtuallog::SharedLog*> log = co_await OpenLog(name, /*create=*/false);
+  VLOG_CO_RETURN_IF_ERROR(log);
+  if (born && (*log)->known_chain()->born() != *born) {
+    co_return absl::NotFoundError("the log '" + name + "' was deleted, and its name was reused");
+  }
+  // The directory owns it.
+  co_return std::shared_ptr<virtuallog::SharedLog>(std::shared_ptr<void>(), *log);
+}
+
+Task<Status> Directory::KeepAll() {
+  StatusOr<std::vector<std::string>> names = co_await Logs();
+  VLOG_CO_RETURN_IF_ERROR(names);
+  Status done;
+  for (const std::string& name : *names) {
+    StatusOr<virtuallog::SharedLog*> log = co_await OpenLog(name, /*create=*/false);
+    done.Update(log.status());
+  }
+  Status kept = co_await keepers_->Finish(/*upload=*/true);
+  done.Update(kept);
+  co_return done;
 }
 
 Task<Status> Directory::OpenForWriting() {
@@ -133,6 +174,7 @@ Task<StatusOr<virtuallog::SharedLog*>> Directory::OpenLog(std::string name, bool
   } else {
     co_await (*log)->Close();
   }
+  if (entry->second->known_chain()->keeping() != nullptr) keepers_->Keep(name);
   co_return entry->second.get();
 }
 
@@ -172,6 +214,8 @@ const std::vector<storage::Damage>& Directory::damage() const {
 }
 
 Task<Status> Directory::Close() {
+  // What fails here is still due when the log is next opened.
+  (void)co_await keepers_->Finish(/*upload=*/false);
   for (auto& [name, log] : logs_) co_await log->Close();
   for (auto& log : deleted_) co_await log->Close();
   Status closed;

@@ -2,6 +2,7 @@
 //
 //   DIR/LOCK            held by the one process that writes
 //   DIR/journal/        the records of all logs: *.seg, *.idx, meta
+//   DIR/stores.toml     optional: the object stores for archives
 //   DIR/chains/         one file a log: its chain
 #ifndef VLOG_EMBEDDED_DIRECTORY_H_
 #define VLOG_EMBEDDED_DIRECTORY_H_
@@ -12,12 +13,17 @@
 #include <vector>
 
 #include "env/env.h"
+#include "keep/driver.h"
 #include "loglets/factory.h"
 #include "metastore/file/file_metastore.h"
 #include "storage/journal.h"
 #include "storage/journal_view.h"
 #include "virtuallog/log_store.h"
 #include "virtuallog/shared_log.h"
+
+namespace vlog::keep {
+class Keepers;
+}  // namespace vlog::keep
 
 namespace vlog::embedded {
 
@@ -28,6 +34,7 @@ struct DirectoryOptions {
   };
   Access access = Access::kReadWrite;
   storage::JournalOptions journal;
+  keep::Driver archive_driver = nullptr;  // for archives; DIR/stores.toml names the stores
 };
 
 // Thread rule: everything on `executor`, which must be serial: an io_context run by one thread, or
@@ -54,6 +61,10 @@ class Directory : public virtuallog::LogStore {
   // See SharedLog::Delete(). REQUIRES: kReadWrite.
   Task<Status> DeleteLog(std::string name, virtuallog::DeleteOrder order);
   Task<Status> DeleteLog(std::string name) override;
+  virtuallog::KeepService* keep_service() override;
+  // The writing process applies the retention and fills the archives of the logs that it has open.
+  // This does all that is due for every log now; Close() comes next. REQUIRES: kReadWrite.
+  Task<Status> KeepAll();
   // Reads everything that is stored and reports what is damaged. Only with kRead.
   Task<StatusOr<std::vector<storage::Damage>>> Verify();
   // Damage that was met when the journal was opened.
@@ -70,6 +81,9 @@ class Directory : public virtuallog::LogStore {
   Directory(std::shared_ptr<env::Env> env, DirectoryOptions options);
   Task<Status> OpenForWriting();
   Task<Status> OpenForReading();
+  void MakeKeepers();
+  Task<StatusOr<std::shared_ptr<virtuallog::SharedLog>>> OpenKept(std::string name,
+                                                                  std::optional<SegmentIndex> born);
 
   std::shared_ptr<env::Env> env_;
   DirectoryOptions options_;
@@ -81,6 +95,7 @@ class Directory : public virtuallog::LogStore {
   loglets::LogletFactory factory_;
   std::map<std::string, std::unique_ptr<virtuallog::SharedLog>> logs_;
   std::vector<std::unique_ptr<virtuallog::SharedLog>> deleted_;  // may have handles still
+  std::unique_ptr<keep::Keepers> keepers_;
 };
 
 }  // namespace vlog::embedded

@@ -13,6 +13,7 @@ class DirectoryHome final : public blocking::StoreHome {
   Task<StatusOr<virtuallog::LogStore*>> Open(boost::asio::any_io_executor executor) override {
     DirectoryOptions options;
     options.journal.segment_bytes = options_.segment_bytes;
+    options.archive_driver = options_.archive_driver;
     StatusOr<std::unique_ptr<Directory>> opened =
         co_await Directory::Open(std::move(executor), path_, options);
     VLOG_CO_RETURN_IF_ERROR(opened);

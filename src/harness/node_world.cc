@@ -93,6 +93,7 @@ void NodeWorld::Start(uint64_t node) {
   options.protocols = protocols_[node];
   options.sweep = sweep_;
   options.engine_driver = engine_driver_;
+  options.archive_driver = archive_driver_;
   options.strict_access = true;
   env::SimEnv* env = machine.env.get();
   server::Logger logger(

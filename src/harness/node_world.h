@@ -77,6 +77,8 @@ class NodeWorld {
   }
   // For the setting "engine-url", from the next start of a node on.
   void SetEngineDriver(engine::Driver driver) { engine_driver_ = std::move(driver); }
+  // For archives, from the next start of a node on.
+  void SetArchiveDriver(keep::Driver driver) { archive_driver_ = std::move(driver); }
   // Begins to start. REQUIRES: it is down.
   void Start(uint64_t node);
   void StartAll();
@@ -139,6 +141,7 @@ class NodeWorld {
   MakeKinds kinds_;
   ClientKinds client_kinds_;
   engine::Driver engine_driver_;
+  keep::Driver archive_driver_;
   std::map<uint64_t, std::vector<uint64_t>> peers_;
   std::map<uint64_t, uint16_t> port_changes_;
   std::map<uint64_t, Protocols> protocols_;

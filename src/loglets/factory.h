@@ -15,6 +15,10 @@
 #include "loglets/loglet.h"
 #include "loglets/placement.h"
 
+namespace vlog::virtuallog {
+class KeepService;
+}  // namespace vlog::virtuallog
+
 namespace vlog::loglets {
 
 // A node whose disk has no room for more records.
@@ -74,7 +78,12 @@ class LogletFactory {
   void TellRecordLimit(std::function<size_t()> ask) { record_limit_ = std::move(ask); }
   size_t record_limit() const { return record_limit_ ? record_limit_() : 0; }
 
+  // Serves the archived records of all logs that are opened with this factory, and outlives them.
+  void TellKeepService(virtuallog::KeepService* service) { keep_service_ = service; }
+  virtuallog::KeepService* keep_service() const { return keep_service_; }
+
  private:
+  virtuallog::KeepService* keep_service_ = nullptr;
   Loader load_;
   std::function<size_t()> record_limit_;
   std::map<std::string, std::unique_ptr<LogletKind>> kinds_;

@@ -8,6 +8,7 @@
 #include "base/user_text.h"
 #include "env/network.h"
 #include "server/config/keys.h"
+#include "server/config/stores.h"
 #include "server/kinds.h"
 
 namespace vlog::member {
@@ -48,6 +49,20 @@ StatusOr<std::string> FlagOf(const std::string& setting) {
                                     "'; docs/node.toml lists them, as in 'limits.record'");
 }
 
+constexpr std::string_view kStoreSetting = "stores.";
+
+Status TakeStores(const std::map<std::string, std::string>& settings, keep::Stores* stores) {
+  Status taken;
+  for (const auto& [setting, value] : settings) {
+    if (!setting.starts_with(kStoreSetting)) continue;
+    std::string rest = setting.substr(kStoreSetting.size());
+    keep::StoreConfig& store = (*stores)[rest.substr(0, rest.find('.'))];
+    taken.Update(server::SetStoreKey(rest.substr(rest.find('.') + 1), value, &store));
+  }
+  for (const auto& [name, store] : *stores) taken.Update(server::CheckStore(name, store));
+  return taken;
+}
+
 }  // namespace
 
 StatusOr<server::LoadedConfig> ConfigOf(const MemberOptions& options) {
@@ -78,6 +93,7 @@ StatusOr<server::LoadedConfig> ConfigOf(const MemberOptions& options) {
                                               {"node-data-dir", options.directory},
                                               {"tls-dir", options.certificates}};
   for (const auto& [setting, value] : options.settings) {
+    if (setting.starts_with(kStoreSetting)) continue;
     StatusOr<std::string> flag = FlagOf(setting);
     VLOG_RETURN_IF_ERROR(flag);
     if (fixed.contains(*flag)) {
@@ -87,7 +103,11 @@ StatusOr<server::LoadedConfig> ConfigOf(const MemberOptions& options) {
     input.flags[*flag] = value;
   }
   input.flags.merge(fixed);
-  return server::LoadNodeConfig(input);
+  StatusOr<server::LoadedConfig> loaded = server::LoadNodeConfig(input);
+  VLOG_RETURN_IF_ERROR(loaded);
+  Status stores = TakeStores(options.settings, &loaded->config.stores);
+  if (!stores.ok()) return Annotate(stores, "settings");
+  return loaded;
 }
 
 }  // namespace vlog::member

@@ -28,11 +28,12 @@ class NodeThread {
   ~NodeThread() { (void)Stop(); }
 
   // Returns when it listens. `on_failure` runs on its thread.
-  Status Start(const server::LoadedConfig& loaded, const engine::Driver& driver,
+  Status Start(const server::LoadedConfig& loaded, const MemberOptions& options,
                std::function<void(Status)> on_failure) {
     std::future<Status> started = started_.get_future();
-    loop_.Post([this, &loaded, &driver, on_failure = std::move(on_failure)]() mutable {
-      run_ = std::make_unique<NodeRun>(loop_.executor(), loaded, driver);
+    loop_.Post([this, &loaded, &options, on_failure = std::move(on_failure)]() mutable {
+      run_ = std::make_unique<NodeRun>(loop_.executor(), loaded, options.engine_driver,
+                                       options.archive_driver);
       async::SpawnRoot(loop_.executor(), Main(std::move(on_failure)));
     });
     return started.get();
@@ -88,7 +89,7 @@ class MemberHome final : public blocking::StoreHome {
     began_ = env_->scheduler().Now();
     done = co_await PrepareDirectory();
     VLOG_CO_RETURN_IF_ERROR(done);
-    done = node_.Start(*loaded, options_.engine_driver, [this, executor](const Status& why) {
+    done = node_.Start(*loaded, options_, [this, executor](const Status& why) {
       boost::asio::post(executor, [this, why] { on_failure(why); });
     });
     if (done.ok()) done = co_await AwaitJoined();

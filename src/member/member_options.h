@@ -9,6 +9,7 @@
 
 #include "base/time.h"
 #include "engine/access.h"
+#include "keep/driver.h"
 
 namespace vlog {
 
@@ -32,6 +33,7 @@ struct MemberOptions {
   // Bounds the start, and later calls as that of blocking::BlockingLog does. None: no limit.
   std::optional<Duration> patience = {};
   engine::Driver engine_driver = nullptr;  // for the setting engine.url
+  keep::Driver archive_driver = nullptr;   // for the settings stores.NAME.KEY
 };
 
 }  // namespace vlog

@@ -22,9 +22,10 @@ server::Logger NewLogger(const server::NodeConfig& config, env::Env& env) {
 }  // namespace
 
 NodeRun::NodeRun(boost::asio::any_io_executor executor, const server::LoadedConfig& loaded,
-                 engine::Driver engine_driver)
+                 engine::Driver engine_driver, keep::Driver archive_driver)
     : config_(loaded.config),
       engine_driver_(std::move(engine_driver)),
+      archive_driver_(std::move(archive_driver)),
       env_(env::NewRealEnv(std::move(executor), config_.node.data_dir)),
       log_(NewLogger(config_, *env_)),
       changed_(env_->scheduler()),
@@ -67,6 +68,7 @@ Task<Status> NodeRun::Start() {
   options.version = VLOG_VERSION;
   options.needs_default_http = true;
   options.engine_driver = engine_driver_;
+  options.archive_driver = archive_driver_;
   StatusOr<std::unique_ptr<server::Node>> node =
       co_await server::Node::Start(*env_, std::move(options), log_);
   VLOG_CO_RETURN_IF_ERROR(node);

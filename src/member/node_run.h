@@ -21,7 +21,7 @@ class NodeRun {
 
   // Logs to standard error.
   NodeRun(boost::asio::any_io_executor executor, const server::LoadedConfig& loaded,
-          engine::Driver engine_driver);
+          engine::Driver engine_driver, keep::Driver archive_driver);
 
   // Starts the node, serves until RequestStop() or a failure, and stops it. Returns the first
   // error.
@@ -40,6 +40,7 @@ class NodeRun {
 
   const server::NodeConfig config_;
   const engine::Driver engine_driver_;
+  const keep::Driver archive_driver_;
   std::unique_ptr<env::Env> env_;
   server::Logger log_;
   async::Event changed_;

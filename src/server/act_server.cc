@@ -38,6 +38,7 @@ ActServer::ActServer(env::Env& env, rpc::Dispatcher& dispatcher, Audit& audit, O
   Register(kMembersActMethod, Access::kAnybody, &ActServer::ChangeMembers);
   Register(kAccessMethod, Access::kAnybody, &ActServer::ChangeAccess);
   Register(kEngineMethod, Access::kOperate, &ActServer::ChangeEngine);
+  Register(kKeepMethod, Access::kRead, &ActServer::AnswerKeep);
 }
 
 ActServer::~ActServer() {
@@ -76,6 +77,7 @@ void ActServer::Begin(rpc::Peers& peers, loglets::LogletFactory& factory, ActOpt
   peers_ = &peers;
   factory_ = &factory;
   options_ = std::move(acts);
+  factory.TellKeepService(this);
   if (env_.network().certificate() != nullptr) NeedRules();
 }
 
@@ -87,17 +89,20 @@ void ActServer::Open() {
   store_ = metastore::NewClusterMetastore(env_, *peers_, std::move(options), options_.engine);
   logs_ = std::make_unique<OpenLogs>(env_, *store_, *factory_);
   chains_ = std::make_unique<KnownChains>(env_, *store_);
+  MakeKeepers();
 }
 
 Task<void> ActServer::Stop() {
   stopping_ = true;
   stop_.NotifyAll();
   if (store_ == nullptr) co_return;
+  keepers_->Stop();
   co_await store_->Close();
   while (running_ > 0) {
     Status waited = co_await idle_.Wait();
     if (!waited.ok()) break;
   }
+  co_await keepers_->Join();
   co_await logs_->Close();
   co_await chains_->Join();
   co_await tasks_.Join();

@@ -12,7 +12,9 @@
 #include <vector>
 
 #include "admin/act_wire.h"
+#include "admin/node_status.h"
 #include "async/task_group.h"
+#include "keep/keepers.h"
 #include "loglets/factory.h"
 #include "metastore/cluster/node_metastore.h"
 #include "rpc/dispatcher.h"
@@ -28,6 +30,8 @@ struct ActOptions {
   std::function<std::vector<std::string>()> connected;  // names of the clients that are here now
   std::function<std::string()> cut_off;  // why the node cannot reach a majority; "" if it may
   const metastore::NodeEngine* engine = nullptr;
+  keep::KeepOptions keep;                                 // without `open` and `probe`
+  std::function<std::vector<std::string>()> old_clients;  // those that know no archives
 };
 
 // Changes logs, members and rules with the code that the node's monitor runs, and writes down who
@@ -38,7 +42,7 @@ struct ActOptions {
 //
 // Thread rule: the Env's executor. Env, dispatcher and audit outlive it, and so does what Begin()
 // is given; Stop() is awaited before it is destroyed (a crash drops all).
-class ActServer {
+class ActServer final : public virtuallog::KeepService {
  public:
   // The directory as the node's own acceptor knows it; none if it never heard of one. It may be
   // old, and is better than nothing while no majority answers.
@@ -46,7 +50,7 @@ class ActServer {
 
   // Registers its methods.
   ActServer(env::Env& env, rpc::Dispatcher& dispatcher, Audit& audit, OwnDirectory own);
-  ~ActServer();
+  ~ActServer() override;
 
   // The node has joined its cluster.
   void Begin(rpc::Peers& peers, loglets::LogletFactory& factory, ActOptions options);
@@ -61,6 +65,11 @@ class ActServer {
   Status Admit(const env::Certificate& who);
   rpc::NameRates RatesOf(const env::Certificate& who) const;
 
+  // For this node's own monitor, readers and metrics; in act_server_keep.cc.
+  void Keep(const std::string& log);
+  Task<StatusOr<virtuallog::KeepReply>> Serve(virtuallog::KeepRequest request) override;
+  std::vector<KeptStatus> kept_logs() const;
+
  private:
   using Act = Task<StatusOr<ActReply>> (ActServer::*)(rpc::Request request, ActRequest act);
   void Register(rpc::Method method, rpc::Access access, Act act);
@@ -74,6 +83,9 @@ class ActServer {
   Task<StatusOr<ActReply>> ChangeMembers(rpc::Request request, ActRequest act);
   Task<StatusOr<ActReply>> ChangeAccess(rpc::Request request, ActRequest act);
   Task<StatusOr<ActReply>> ChangeEngine(rpc::Request request, ActRequest act);
+  Task<StatusOr<ActReply>> AnswerKeep(rpc::Request request, ActRequest act);
+  void MakeKeepers();
+  Task<StatusOr<virtuallog::KeepReply>> Probe(virtuallog::KeepRequest request);
 
   // Those of Reconfigure().
   Task<StatusOr<ActReply>> Swap(std::string who, ActRequest act);
@@ -101,10 +113,11 @@ class ActServer {
   std::vector<rpc::Method> methods_;
   rpc::Peers* peers_ = nullptr;  // null: the node has not joined
   loglets::LogletFactory* factory_ = nullptr;
-  // These three are made when they are first needed. The store is its own: it votes for clients.
+  // These four are made when they are first needed. The store is its own: it votes for clients.
   std::unique_ptr<metastore::ClusterMetastore> store_;
   std::unique_ptr<OpenLogs> logs_;
   std::unique_ptr<KnownChains> chains_;
+  std::unique_ptr<keep::Keepers> keepers_;
   std::shared_ptr<const metastore::Directory> directory_;  // null: not known yet
   ActOptions options_;
   std::map<std::pair<std::string, SegmentIndex>, std::shared_ptr<Helping>> helping_;

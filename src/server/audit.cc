@@ -20,6 +20,26 @@ std::string SerialOf(const rpc::Peer& peer) {
   return peer.certificate == nullptr ? "none" : peer.certificate->serial;
 }
 
+std::optional<Audit::Entry> DescribeKeep(const virtuallog::KeepRequest& keep) {
+  using What = virtuallog::KeepRequest::What;
+  switch (keep.what) {
+    case What::kSetRetention:
+      return Audit::Entry{"sets the retention", keep.log, ""};
+    case What::kSetArchive:
+      return Audit::Entry{"archives to " + keep.archive.store, keep.log, ""};
+    case What::kArchiveOff:
+      return Audit::Entry{"turns the archive off", keep.log, ""};
+    case What::kSkip:
+      return Audit::Entry{"skips records that are not archived", keep.log, ""};
+    case What::kPurge:
+      return Audit::Entry{"purges " + keep.table, "cluster", ""};
+    case What::kRestore:
+      return Audit::Entry{"restores " + keep.table, keep.log, ""};
+    default:
+      return Audit::Entry{"uses an archive", keep.log, "", /*only_if_denied=*/true};
+  }
+}
+
 }  // namespace
 
 void Audit::Connected(const env::Certificate& who, const std::string& address) {
@@ -76,6 +96,8 @@ std::optional<Audit::Entry> Audit::Describe(rpc::Method method, const ActRequest
       if (act.what == What::kLook) return Entry{"checks the engine", "cluster", "", true};
       return Entry{act.what == What::kDelete ? "detaches the engine" : "attaches an engine",
                    "cluster", act.reason};
+    case kKeepMethod:
+      return act.keep ? DescribeKeep(*act.keep) : std::nullopt;
     case kAccessMethod:
       if (act.what == What::kLook) return std::nullopt;
       return Entry{metastore::ToString(act.access), "cluster", act.reason};

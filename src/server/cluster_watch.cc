@@ -34,6 +34,7 @@ virtuallog::MonitorOptions ClusterWatch::MakeOptions(const rpc::Peers& peers,
   options.self = peers.identity().node;
   options.replace_after = watch.replace_after;
   options.rehome_after = watch.rehome_after;
+  options.kept = watch.kept;
   options.spares = [this] { return NodesInService(); };
   options.report = [this](const std::string& log, const std::string& what, const Status& status) {
     if (status.ok()) {

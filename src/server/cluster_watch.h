@@ -27,6 +27,7 @@ struct WatchOptions {
   SegmentSweep::Options sweep;
   ConsumerWatch::Known consumers;
   const metastore::NodeEngine* engine = nullptr;
+  decltype(virtuallog::MonitorOptions::kept) kept = {};
 };
 
 // Thread rule: the Env's executor. Env, peers and factory outlive it; Stop() is awaited before it

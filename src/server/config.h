@@ -18,6 +18,7 @@
 #include "base/ids.h"
 #include "base/status.h"
 #include "base/time.h"
+#include "keep/driver.h"
 
 namespace vlog::server {
 
@@ -88,6 +89,7 @@ struct NodeConfig {
     std::string url;     // "": none
     std::string config;  // a file; "": none
   } engine = {};
+  keep::Stores stores = {};
 };
 
 // The cluster id that the configuration demands; none if it takes what the data directory says.

@@ -36,6 +36,7 @@ Node::Node(env::Env& env, NodeOptions options, Logger log)
       strict_access_(options.strict_access),
       needs_default_http_(options.needs_default_http),
       engine_driver_(std::move(options.engine_driver)),
+      archive_driver_(std::move(options.archive_driver)),
       log_(std::move(log)),
       started_(env.scheduler().Now()),
       dispatcher_(env),
@@ -277,6 +278,7 @@ void Node::StartWatch() {
   options.sweep.streams = [this] { return journal_->streams().streams().size(); };
   options.sweep.bounds = sweep_;
   options.consumers = ConsumersKnownTo(acceptor_->core());
+  options.kept = [this](const std::string& log) { acts_->Keep(log); };
   if (engine_ != nullptr) engine_->AddTo(&client_factory_, &options);
   std::vector<loglets::KindHost*> hosts;
   for (const HostedKind& hosted : hosts_) hosts.push_back(hosted.host.get());

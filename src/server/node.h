@@ -34,6 +34,10 @@ namespace vlog::env {
 class HttpServer;
 }
 
+namespace vlog::keep {
+struct KeepOptions;
+}
+
 namespace vlog::server {
 
 class ActServer;
@@ -60,6 +64,7 @@ struct NodeOptions {
   // Whether the start fails if network.http has its default and that address is in use.
   bool needs_default_http = false;
   engine::Driver engine_driver = nullptr;  // for engine.url
+  keep::Driver archive_driver = nullptr;   // for [stores]
 };
 
 // Checks the files in tls.dir, if it is set, and takes cluster.id from the certificate. An error
@@ -96,8 +101,8 @@ class Node {
   // that. Once.
   Task<Status> Stop(Instant deadline);
 
-  // Reads the certificates again and applies tls.mode, as vlogd does on SIGHUP. Logs an error in
-  // `fresh`, and the changed settings that need a restart.
+  // Reads the certificates again and applies tls.mode and [stores], as vlogd does on SIGHUP. Logs
+  // an error in `fresh`, and the changed settings that need a restart.
   void Reload(const StatusOr<LoadedConfig>& fresh);
 
   const NodeIdentity& identity() const { return directory_->identity(); }
@@ -137,6 +142,7 @@ class Node {
   void StartWatch();
   void BeginToGuard();
   void BeginToAct();
+  keep::KeepOptions MakeKeepOptions();
   Task<void> WatchJournal();
   Task<void> WatchDisk();
   Task<void> WatchComplaints();  // in node_report.cc
@@ -183,6 +189,7 @@ class Node {
   const bool strict_access_;
   const bool needs_default_http_;
   const engine::Driver engine_driver_;
+  const keep::Driver archive_driver_;
   Logger log_;
   const Instant started_;
   bool serving_ = false;

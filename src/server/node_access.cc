@@ -2,6 +2,8 @@
 #include <set>
 
 #include "absl/strings/str_format.h"
+#include "admin/node_clocks.h"
+#include "base/user_text.h"
 #include "consensus/quorum.h"
 #include "env/trust.h"
 #include "server/act_server.h"
@@ -26,6 +28,15 @@ std::vector<std::string> ConnectedClients(const rpc::Server& server) {
   return {names.begin(), names.end()};
 }
 
+std::vector<std::string> OldClients(const rpc::Server& server) {
+  std::vector<std::string> names;
+  for (const std::shared_ptr<const rpc::Peer>& peer : server.peers()) {
+    bool old = peer->protocol != Protocol() && peer->protocol < kKeepsLogs;
+    if (old && peer->node == NodeId()) names.push_back(Printable(peer->process));
+  }
+  return names;
+}
+
 }  // namespace
 
 NodeStatus Node::StatusFor(const rpc::Request& request) const {
@@ -46,6 +57,9 @@ StatusOr<NodeStatus> Node::StatusFor(const env::Certificate& who) const {
   std::erase_if(told.consumers, [this, &who](const ConsumerStatus& each) {
     return !acts_->Check(who, rpc::Right::kRead, virtuallog::StateLogOf({each.log, each.name}))
                 .ok();
+  });
+  std::erase_if(told.kept, [this, &who](const KeptStatus& each) {
+    return !acts_->Check(who, rpc::Right::kRead, each.log).ok();
   });
   return told;
 }
@@ -112,12 +126,37 @@ void Node::BeginToGuard() {
   tls_watch_->security()->SetCheck([this](const env::Certificate& own) { return Admits(own); });
 }
 
+keep::KeepOptions Node::MakeKeepOptions() {
+  keep::KeepOptions options;
+  options.disk_full = [this] { return !journal_->full().ok(); };
+  options.driver = archive_driver_;
+  options.stores = &config_.stores;
+  options.new_logs.kind = config_.new_logs.kind;
+  options.self = identity().node;
+  options.live = [this] {
+    std::set<NodeId> live{identity().node};
+    for (const auto& [node, member] : members().nodes) {
+      if (watch_->health().Of({node}) == virtuallog::Liveness::kAlive) live.insert(node);
+    }
+    return std::vector<NodeId>(live.begin(), live.end());
+  };
+  options.report = [log = log_.Component("keeper")](const std::string& name, const Status& why) {
+    if (why.ok()) return log.Info("keeps the log again", {{"log", name}});
+    log.Warning("cannot keep the log", {{"log", name}, {"reason", why}});
+  };
+  return options;
+}
+
 void Node::BeginToAct() {
   ActOptions options;
   options.changed = [this] { server_->Recheck(); };
   options.cut_off = [this] { return CertificateTrouble(); };
   options.connected = [this] { return ConnectedClients(*server_); };
   if (engine_ != nullptr) options.engine = engine_->for_metastore();
+  options.old_clients = [this] { return OldClients(*server_); };
+  options.keep = MakeKeepOptions();
+  client_factory_.TellClocks(
+      [this] { return AskNodeClocks(&env_, peers_.get(), members().voters); });
   acts_->Begin(*peers_, client_factory_, std::move(options));
 }
 

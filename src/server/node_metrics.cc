@@ -164,6 +164,20 @@ void AddConsumers(const std::vector<ConsumerStatus>& consumers, Page* page) {
   }
 }
 
+void AddKeptLogs(const std::vector<KeptStatus>& logs, Page* page) {
+  for (const KeptStatus& each : logs) {
+    Labels labels{{"log", each.log}};
+    page->Measure("vlog_keeper_failing", "One while the log's retention or archive has an error.",
+                  uint64_t{each.failing}, labels);
+    if (!each.archived) continue;
+    page->Measure("vlog_archive_lag_records", "Records that are not in the store yet.", each.lag,
+                  labels);
+    page->Measure("vlog_archive_last_upload_timestamp_seconds",
+                  "Time of the last upload, or 0. An idle log has no uploads.",
+                  static_cast<uint64_t>(each.uploaded_at.unix_millis / 1000), labels);
+  }
+}
+
 void AddProcess(const ProcessStats& process, Page* page) {
   page->Measure("process_resident_memory_bytes", "Memory in use.", process.resident_bytes);
   page->Measure("process_virtual_memory_bytes", "Address space in use.", process.virtual_bytes);
@@ -182,6 +196,7 @@ std::string MetricsText(const NodeStatus& status, const ProcessStats& process) {
   AddPeers(status.peers, &page);
   AddLoglets(status, &page);
   AddConsumers(status.consumers, &page);
+  AddKeptLogs(status.kept, &page);
   AddProcess(process, &page);
   return page.Text();
 }

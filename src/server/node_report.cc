@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <set>
 
+#include "server/act_server.h"
 #include "server/member_table.h"
 #include "server/node.h"
 #include "server/tls_watch.h"
@@ -104,6 +105,7 @@ NodeStatus Node::status() const {
   status.peers = PeerStatuses();
   AddLoglets(&status);
   if (watch_ != nullptr) status.consumers = watch_->consumers();
+  if (acts_ != nullptr) status.kept = acts_->kept_logs();
   virtuallog::FaultCounts faults = {};
   if (watch_ != nullptr) faults = watch_->monitor().faults();
   for (size_t i = 0; i < faults.size(); ++i) {

@@ -13,11 +13,12 @@ constexpr size_t kRecent = 64;
 
 }  // namespace
 
-Chain Chain::Begin(Proposal first, WallTime now, SegmentIndex index) {
+Chain Chain::Begin(Proposal first, WallTime now, SegmentIndex index, Lsn base) {
   Chain chain;
   chain.born_ = index;
   Segment segment;
   segment.index = index;
+  segment.base = base;
   segment.made = std::move(first);
   segment.made_at = now;
   chain.Remember(segment.made.id);
@@ -106,7 +107,20 @@ StatusOr<Chain> Chain::WithoutIntent(ProposalId proposal) const {
   return next;
 }
 
+StatusOr<Chain> Chain::WithKeeping(Keeping keeping) const {
+  Chain next = *this;
+  next.keeping_.reset();
+  if (keeping != Keeping()) next.keeping_ = std::move(keeping);
+  std::string_view broken = next.BrokenRule();
+  if (!broken.empty()) return absl::InvalidArgumentError(std::string(broken));
+  if (next.archive() != nullptr && next.keeping_->evicted < first_lsn()) {
+    return absl::AbortedError("superseded: the log was trimmed meanwhile");
+  }
+  return next;
+}
+
 Chain Chain::Truncate(Lsn to, ProposalId proposal) const {
+  if (archive() != nullptr) to = std::min(to, keeping_->evicted);
   Chain next = *this;
   auto& segments = next.segments_;
   if (const Segment* first = Find(to)) {
@@ -129,6 +143,7 @@ Chain Chain::Delete(Proposal why, WallTime now) const {
   next.segments_ = {std::move(grave)};
   next.intent_.reset();
   next.policy_ = loglets::Policy();
+  next.keeping_.reset();
   next.recent_.clear();
   next.Remember(next.last().made.id);
   next.deleted_ = true;

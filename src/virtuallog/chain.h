@@ -20,6 +20,7 @@
 #include "base/status.h"
 #include "base/time.h"
 #include "loglets/placement.h"
+#include "virtuallog/chain_keeping.h"
 
 namespace vlog::virtuallog {
 
@@ -68,9 +69,10 @@ struct Intent {
 
 class Chain {
  public:
-  // A log that begins with one segment at LSN 0; its index is above all that logs of this name had
+  // A log that begins with one segment at `base`; its index is above all that logs of this name had
   // that were deleted.
-  static Chain Begin(Proposal first, WallTime now, SegmentIndex index = SegmentIndex());
+  static Chain Begin(Proposal first, WallTime now, SegmentIndex index = SegmentIndex(),
+                     Lsn base = Lsn());
 
   std::string Encode() const;
   // Whoever speaks it reads what Encode() writes.
@@ -97,6 +99,11 @@ class Chain {
   // For successors that nobody asked for. Its kind is that of the last loglet; in a chain that is
   // older than policies nothing else is set.
   const loglets::Policy& policy() const { return policy_; }
+  // Null unless the log has retention or an archive, or has just turned them off.
+  const Keeping* keeping() const { return keeping_ ? &*keeping_ : nullptr; }
+  const Archive* archive() const {
+    return keeping_ && keeping_->archive ? &*keeping_->archive : nullptr;
+  }
 
   // The segment that covers `lsn`; null below first_lsn(). Above every end it is the last one.
   const Segment* Find(Lsn lsn) const;
@@ -121,7 +128,10 @@ class Chain {
                          uint32_t least_copies = 0) const;
   StatusOr<Chain> WithIntent(Intent intent) const;
   StatusOr<Chain> WithoutIntent(ProposalId proposal) const;
-  // Drops the segments that lie wholly below `to`; never the last.
+  // Keeping() removes it. kInvalidArgument: the result would break an invariant.
+  StatusOr<Chain> WithKeeping(Keeping keeping) const;
+  // Drops the segments that lie wholly below `to`; never the last, and of an archived log only
+  // evicted ones.
   Chain Truncate(Lsn to, ProposalId proposal) const;
   // Drops all segments, for good. `why`: a marker. What was prepared to follow the last one is
   // passed over as well.
@@ -153,6 +163,7 @@ class Chain {
   std::vector<ProposalId> recent_;  // of the last 64 changes, oldest first
   SegmentIndex born_;
   bool deleted_ = false;
+  std::optional<Keeping> keeping_;
 };
 
 // The ranges [from, to) of segment indexes that the chain passes over: what was truncated and what

@@ -8,13 +8,16 @@
 #include "base/check.h"
 #include "base/coding.h"
 #include "base/crc32c.h"
+#include "base/fields.h"
 
 namespace vlog::virtuallog {
 namespace {
 
 // The first does not count fail-overs, the second has no policies and flags no segments, the third
-// has no options in policies and tells of no re-homing, the fourth knows of no deleted logs.
-constexpr uint32_t kFormatVersion = 5;
+// has no options in policies and tells of no re-homing, the fourth knows of no deleted logs,
+// and the fifth has neither retention nor an archive.
+constexpr uint32_t kFormatVersion = 6;
+constexpr uint32_t kWithoutKeeping = 5;
 constexpr uint32_t kWithoutDeleted = 4;
 constexpr uint32_t kWithoutOptions = 3;
 constexpr uint32_t kWithoutPolicies = 2;
@@ -107,7 +110,8 @@ Proposal GetChained(Decoder& in, uint32_t format) {
 // Programs that know no policies read what needs none, so that a cluster can be upgraded node by
 // node.
 uint32_t Chain::FormatNeeded() const {
-  if (deleted_ || born_ != SegmentIndex()) return kFormatVersion;
+  if (keeping_) return kFormatVersion;
+  if (deleted_ || born_ != SegmentIndex()) return kWithoutKeeping;
   bool options = HasOptions(policy_) || (intent_ && HasOptions(intent_->successor.policy));
   bool policies =
       SaysMoreThanKind(policy_) || (intent_ && SaysMoreThanKind(intent_->successor.policy));
@@ -123,6 +127,7 @@ uint32_t Chain::FormatNeeded() const {
 
 // The first release knows the first four formats. Each later one has its protocol.
 Protocol Chain::protocol() const {
+  if (keeping_) return kKeepsLogs;
   return FormatNeeded() <= kWithoutDeleted ? kFirstProtocol : kDeletesLogs;
 }
 
@@ -153,6 +158,7 @@ std::string Chain::Encode(uint32_t format) const {
     PutFixed(&out, born_.value());
     PutFixed(&out, static_cast<uint8_t>(deleted_));
   }
+  if (format > kWithoutKeeping) PutField(&out, keeping_);
   PutFixed(&out, Crc32c(out));
   return out;
 }
@@ -195,6 +201,7 @@ StatusOr<Chain> Chain::Decode(std::string_view data, uint32_t skipped, size_t sk
     chain.born_ = SegmentIndex(in.Fixed<uint64_t>());
     chain.deleted_ = in.Fixed<uint8_t>() != 0;
   }
+  if (format > kWithoutKeeping) GetField(in, chain.keeping_);
   uint32_t crc = in.Fixed<uint32_t>();
   if (!in.done() || chain.segments_.empty() ||
       Crc32c(data.substr(0, data.size() - sizeof crc)) != crc) {
@@ -219,6 +226,7 @@ std::optional<Chain> Chain::DecodeEnd(std::string_view own, std::string_view dat
   mine.policy_ = policy_;
   mine.recent_ = recent_;
   mine.born_ = born_;
+  mine.keeping_ = keeping_;
   size_t same = own.size() - mine.Encode(format).size();
   if (Decoder(data).Fixed<uint32_t>() != format ||
       data.substr(kHead, same) != own.substr(kHead, same)) {

@@ -21,6 +21,9 @@ std::string_view Chain::BrokenRule() const {
   }
   if (segments_.front().index < born_) return "a log has no segments from before it was made";
   if (deleted_ && (segments_.size() != 1 || !ended())) return "a deleted log holds nothing";
+  if (archive() != nullptr && keeping_->evicted > std::max(archive()->end, keeping_->floor)) {
+    return "only archived or trimmed records are evicted";
+  }
   bool possible = last().index.value() <= kHighest && last().base.value() <= kHighest;
   return possible ? "" : "no log comes that far";
 }
@@ -44,6 +47,13 @@ Status Chain::CheckFollows(const Chain& older) const {
   if (last().index < older.last().index) return refuse("it holds older segments only");
   if (older.ended() && last().index != older.last().index) return refuse("the log had ended");
   if (first_lsn() < older.first_lsn()) return refuse("what was truncated is there again");
+  if (archive() != nullptr && older.archive() != nullptr &&
+      archive()->table == older.archive()->table) {
+    bool back = archive()->commit < older.archive()->commit ||
+                archive()->end < older.archive()->end || keeping_->floor < older.keeping_->floor ||
+                keeping_->evicted < older.keeping_->evicted;
+    if (back) return refuse("its archive has gone back");
+  }
   size_t at = 0;
   for (const Segment& before : older.segments_) {
     const Segment& now = segments_[at];

@@ -108,6 +108,19 @@ Task<void> AskCopies(LogContext& context, Explanation* explanation) {
       co_await (*kind)->AskCopies(context.IdOf(segment), segment.made.params, offset);
 }
 
+Task<void> AskArchive(LogContext& context, Reconfigurer& reconfigurer, Explanation* explanation) {
+  explanation->segment.reset();
+  explanation->followed.reset();
+  co_await ReadIt(context, reconfigurer, explanation);
+  if (explanation->fate != Fate::kStored) co_return;
+  KeepRequest request;
+  request.what = KeepRequest::What::kExplain;
+  request.from = explanation->lsn;
+  StatusOr<KeepReply> reply = co_await context.AskKeeper(std::move(request));
+  if (!reply.ok()) explanation->problem = Message(reply.status());
+  if (reply.ok() && !reply->notes.empty()) explanation->archived = reply->notes.front();
+}
+
 }  // namespace
 
 const char* ToString(Fate fate) {
@@ -134,6 +147,11 @@ Task<StatusOr<Explanation>> Explain(LogContext& context, Reconfigurer& reconfigu
   Explanation explanation;
   explanation.lsn = lsn;
   Locate(*context.chain(), &explanation);
+  explanation.version = context.version();
+  if (context.chain()->archive() != nullptr && lsn < context.chain()->keeping()->evicted) {
+    co_await AskArchive(context, reconfigurer, &explanation);
+    co_return std::move(explanation);
+  }
   bool is_loglet = explanation.segment && !explanation.segment->is_marker();
   bool written = false;
   if (is_loglet) written = co_await IsWritten(context, reconfigurer, &explanation);

@@ -29,7 +29,8 @@ struct Explanation {
   Fate fate = Fate::kUnknown;
   Lsn until;
   std::string problem;
-  size_t bytes = 0;  // of the payload, if it is stored
+  size_t bytes = 0;      // of the payload, if it is stored
+  std::string archived;  // if it is read from the archive: its file and the segment it came from
   // Which segment has it, or will; none below the first one of the chain.
   std::optional<Segment> segment;
   std::optional<Lsn> end;           // of the segment; none: it may still grow

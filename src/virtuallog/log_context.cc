@@ -237,6 +237,16 @@ Task<Status> LogContext::CompareAndSet(Version expected, Chain next) {
   }
 }
 
+Task<StatusOr<KeepReply>> LogContext::AskKeeper(KeepRequest request) {
+  if (deleted()) co_return Deleted();
+  if (factory_.keep_service() == nullptr) {
+    co_return absl::InvalidArgumentError("retention and archives need a directory or a cluster");
+  }
+  request.log = log_;
+  request.born = chain_->born();
+  co_return co_await factory_.keep_service()->Serve(std::move(request));
+}
+
 void LogContext::WatchSoon() {
   if (watching_ || closing_) return;
   watching_ = true;

@@ -14,6 +14,7 @@
 #include "loglets/factory.h"
 #include "metastore/metastore.h"
 #include "virtuallog/chain.h"
+#include "virtuallog/keep_service.h"
 #include "virtuallog/segment_loglet.h"
 
 namespace vlog::virtuallog {
@@ -83,6 +84,9 @@ class LogContext {
   // Before anything comes into the chain that only programs which speak `protocol` can use. OK: all
   // nodes do. kUnavailable, and who does not.
   Task<Status> CheckProtocol(Protocol protocol);
+
+  // Sends a request about this log to the factory's KeepService.
+  Task<StatusOr<KeepReply>> AskKeeper(KeepRequest request);
 
   // Waits until a chain newer than `known` was learnt, here or by others. kDeadlineExceeded.
   Task<Status> AwaitChange(Version known, Instant deadline);

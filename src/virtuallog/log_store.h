@@ -21,6 +21,8 @@ class LogStore {
   // See SharedLog::Delete().
   virtual Task<Status> DeleteLog(std::string name) = 0;
   virtual env::Env& env() = 0;
+  // For requests about object stores and restores; may be null.
+  virtual KeepService* keep_service() { return nullptr; }
   // Not 0 if a lock keeps other processes from writing. It differs each time the lock is taken.
   virtual uint64_t lock_id() const { return 0; }
 };

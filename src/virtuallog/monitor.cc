@@ -167,6 +167,7 @@ Task<void> Monitor::TellChain(Watched* watched) {
   SharedLog* log = watched->log.get();
   Status changed;
   while (!absl::IsCancelled(changed)) {
+    if (options_.kept && log->known_chain()->keeping() != nullptr) options_.kept(log->name());
     changed = co_await log->AwaitChainChange(log->chain_version(), Instant::Max());
     watched->news->Tell();
   }

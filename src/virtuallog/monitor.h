@@ -40,6 +40,8 @@ struct MonitorOptions {
   loglets::NodesInService spares = {};
   // What it did, for the node's log, and what it could not do. May be null.
   std::function<void(const std::string& log, const std::string& what, const Status&)> report;
+  // Is told of each version of a chain that has retention or an archive. May be null.
+  std::function<void(const std::string& log)> kept = {};
 };
 
 // Thread rule: the Env's executor. Metastore, factory and health outlive it; Stop() is awaited

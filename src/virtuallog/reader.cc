@@ -57,12 +57,15 @@ void Reader::SkipTo(Lsn to) {
 Task<StatusOr<std::optional<ReadItem>>> Reader::TryNext(Instant deadline, What what) {
   std::shared_ptr<const Chain> chain = context_.chain();
   if (chain->deleted()) co_return context_.Deleted();
-  const Segment* found = chain->Find(next_);
-  if (found == nullptr && what == What::kLook) co_return std::optional<ReadItem>(ReadItem());
-  if (found == nullptr) {
-    co_return std::optional<ReadItem>(TakeGap(chain->first_lsn(), Gap::Why::kTrimmed));
+  // The loglets may not know of a trim of an archived log.
+  if (chain->archive() != nullptr) context_.WatchSoon();
+  if (Lsn first = LogletsFrom(*chain); next_ < first) {
+    if (what == What::kLook) co_return std::optional<ReadItem>(ReadItem());
+    if (chain->archive() != nullptr && !loglets_only_) first = chain->keeping()->floor;
+    if (next_ >= first) co_return co_await ReadArchive();
+    co_return std::optional<ReadItem>(TakeGap(first, Gap::Why::kTrimmed));
   }
-  Segment segment = *found;
+  Segment segment = *chain->Find(next_);
   if (segment.is_marker()) {
     co_return absl::FailedPreconditionError("the log has ended: " + Printable(segment.made.reason));
   }
@@ -76,9 +79,7 @@ Task<StatusOr<std::optional<ReadItem>>> Reader::TryNext(Instant deadline, What w
   if (at < limit) {
     quiet_since_.reset();
     if (what == What::kLook) co_return std::optional<ReadItem>(ReadItem());
-    StatusOr<ReadItem> item = co_await ReadSegment(loglet, segment, limit);
-    VLOG_CO_RETURN_IF_ERROR(item);
-    co_return std::optional<ReadItem>(*std::move(item));
+    co_return co_await ReadSegment(loglet, segment, limit);
   }
   // What follows here stands in a chain that cannot be read.
   if (absl::IsDataLoss(context_.broken())) co_return context_.broken();
@@ -118,22 +119,59 @@ Task<Status> Reader::LookAgain(std::shared_ptr<loglets::Loglet> loglet, Segment 
   co_return absl::IsUnavailable(helped) ? absl::OkStatus() : helped;
 }
 
-Task<StatusOr<ReadItem>> Reader::ReadSegment(std::shared_ptr<loglets::Loglet> loglet,
-                                             Segment segment, Offset limit) {
+Lsn Reader::LogletsFrom(const Chain& chain) const {
+  const Keeping* keeping = chain.keeping();
+  if (keeping == nullptr) return chain.first_lsn();
+  return std::max({chain.first_lsn(), keeping->evicted, loglets_only_ ? Lsn() : keeping->floor});
+}
+
+Task<StatusOr<std::optional<ReadItem>>> Reader::ReadArchive() {
+  Version known = context_.version();
+  KeepRequest request;
+  request.from = next_;
+  request.max_bytes = read_bytes_;
+  StatusOr<KeepReply> reply = co_await context_.AskKeeper(std::move(request));
+  if (absl::IsOutOfRange(reply.status())) {
+    Status fresh = co_await context_.Refresh();
+    VLOG_CO_RETURN_IF_ERROR(fresh);
+    if (context_.version() != known) co_return std::optional<ReadItem>();
+    co_return absl::UnavailableError(Message(reply.status()));
+  }
+  VLOG_CO_RETURN_IF_ERROR(reply);
+  if (reply->runs.empty()) {
+    if (reply->next <= next_) co_return absl::UnavailableError("the archive returned no records");
+    Gap::Why why = reply->lost ? Gap::Why::kDataLoss : Gap::Why::kTrimmed;
+    co_return std::optional<ReadItem>(TakeGap(reply->next, why));
+  }
+  ReadItem item;
+  for (ArchivedRun& run : reply->runs) {
+    item.runs.push_back({next_, next_ + run.count, {run.writer, run.first}, std::move(run.body)});
+    next_ += run.count;
+  }
+  co_return std::optional<ReadItem>(std::move(item));
+}
+
+Task<StatusOr<std::optional<ReadItem>>> Reader::ReadSegment(std::shared_ptr<loglets::Loglet> loglet,
+                                                            Segment segment, Offset limit) {
   Offset at(next_ - segment.base);
   StatusOr<loglets::ReadResult> read = co_await loglet->Read(at, limit, read_bytes_);
   if (absl::IsOutOfRange(read.status())) {
+    // The hint is taken first, because a later one may come from an eviction that the chain read
+    // below does not show.
+    Lsn trimmed = segment.base + std::min(std::max(loglet->TrimHint(), at + 1), limit).value();
     Status fresh = co_await context_.Refresh();
     VLOG_CO_RETURN_IF_ERROR(fresh);
-    Lsn trimmed = segment.base + std::max(loglet->TrimHint(), at + 1).value();
-    trimmed =
-        std::max(std::min(trimmed, segment.base + limit.value()), context_.chain()->first_lsn());
-    co_return TakeGap(trimmed, Gap::Why::kTrimmed);
+    if (next_ < LogletsFrom(*context_.chain())) co_return std::optional<ReadItem>();
+    co_return std::optional<ReadItem>(TakeGap(trimmed, Gap::Why::kTrimmed));
   }
   VLOG_CO_RETURN_IF_ERROR(read);
   if (read->batches.empty()) {
-    Offset lost_end = std::min(read->lost_end, limit);
-    co_return TakeGap(segment.base + lost_end.value(), Gap::Why::kDataLoss);
+    const Archive* archive = context_.chain()->archive();
+    if (archive != nullptr && next_ < archive->end && !loglets_only_) {
+      co_return co_await ReadArchive();
+    }
+    Lsn lost_end = segment.base + std::min(read->lost_end, limit).value();
+    co_return std::optional<ReadItem>(TakeGap(lost_end, Gap::Why::kDataLoss));
   }
   ReadItem item;
   for (loglets::StoredBatch& stored : read->batches) {
@@ -148,7 +186,7 @@ Task<StatusOr<ReadItem>> Reader::ReadSegment(std::shared_ptr<loglets::Loglet> lo
     next_ = run.end;
     item.runs.push_back(std::move(run));
   }
-  co_return std::move(item);
+  co_return std::optional<ReadItem>(std::move(item));
 }
 
 ReadItem Reader::TakeGap(Lsn end, Gap::Why why) {

@@ -31,12 +31,14 @@ struct ReadItem {
 // Thread rule: the Env's executor; one Next() or AwaitMore() at a time. The SharedLog outlives it.
 class Reader {
  public:
-  Reader(LogContext& context, Reconfigurer& reconfigurer, Lsn from)
-      : context_(context), reconfigurer_(reconfigurer), next_(from) {}
+  // With `loglets_only`, for the archiver: records that are trimmed but not evicted are shown, and
+  // evicted ones are a gap.
+  Reader(LogContext& context, Reconfigurer& reconfigurer, Lsn from, bool loglets_only = false)
+      : context_(context), reconfigurer_(reconfigurer), next_(from), loglets_only_(loglets_only) {}
 
   // What follows, beginning at position(); waits for it. kDeadlineExceeded: nothing by then.
   // kFailedPrecondition: the log has ended and all of it was read. kNotFound: it was deleted.
-  // kUnavailable: try again.
+  // kUnavailable: try again. kDataLoss: an object of the archive is missing or corrupt.
   Task<StatusOr<ReadItem>> Next(Instant deadline = Instant::Max());
   // Waits until something lies at position() or above, records or a gap, and reads nothing. Ends as
   // Next().
@@ -52,8 +54,12 @@ class Reader {
   // Only looking it returns an empty item instead of what it would read.
   enum class What { kRead, kLook };
   Task<StatusOr<std::optional<ReadItem>>> TryNext(Instant deadline, What what);
-  Task<StatusOr<ReadItem>> ReadSegment(std::shared_ptr<loglets::Loglet> loglet, Segment segment,
-                                       Offset limit);
+  // These two return no item if the chain has moved on, so that the caller decides again.
+  Task<StatusOr<std::optional<ReadItem>>> ReadSegment(std::shared_ptr<loglets::Loglet> loglet,
+                                                      Segment segment, Offset limit);
+  Task<StatusOr<std::optional<ReadItem>>> ReadArchive();
+  // Below it, the chain says that the loglets are not to be read.
+  Lsn LogletsFrom(const Chain& chain) const;
   // Nothing came for a while: asks the log servers what the tail is, for no news of it may reach
   // anybody any more when its sequencer is gone.
   Task<Status> LookAgain(std::shared_ptr<loglets::Loglet> loglet, Segment segment);
@@ -62,6 +68,7 @@ class Reader {
   LogContext& context_;
   Reconfigurer& reconfigurer_;
   Lsn next_;
+  bool loglets_only_;
   size_t read_bytes_ = 1 << 20;
   // While nothing comes: since when, or since the tail was checked; and until the next check.
   std::optional<Instant> quiet_since_;

@@ -131,7 +131,7 @@ Task<void> Repairer::Survey(SharedLog* log, Segment segment, Tracked* tracked) {
   tracked->state.inventories = std::move(inventories);
   std::optional<Offset> trim = MissedTrim(tracked->state);
   if (!trim || stopping_) co_return;
-  StatusOr<Lsn> trimmed = co_await log->ForceTrim(segment.base + trim->value());
+  StatusOr<Lsn> trimmed = co_await log->Release(segment.base + trim->value());
   if (!trimmed.ok()) tracked->survey_at = Now() + kShortestRest;
 }
 

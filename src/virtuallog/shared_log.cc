@@ -75,19 +75,22 @@ Task<Status> SharedLog::Create(OpenOptions options) {
   first.kind = std::move(options.create_with_kind);
   first.policy = std::move(policy);
   first.params = *std::move(params);
-  first.reason = "created";
+  Origin& origin = options.create_origin;
+  first.reason = std::move(origin.reason);
   first.who = options.who.empty() ? context_.env().ProcessName() : std::move(options.who);
-  SegmentIndex index = context_.NextIndex();
+  SegmentIndex index = std::max(context_.NextIndex(), origin.born);
   // What an interrupted deletion left; what stays now goes with a trim.
-  if (index != SegmentIndex()) {
+  if (context_.NextIndex() != SegmentIndex()) {
     Status dropped = co_await context_.DropDead();
     (void)dropped;
   }
   LogletId id{context_.log(), index, first.id};
   Status prepared = co_await (*kind)->Prepare(std::move(id), first.params);
   VLOG_CO_RETURN_IF_ERROR(prepared);
-  Chain chain = Chain::Begin(std::move(first), context_.env().WallNow(), index);
-  co_return co_await context_.CompareAndSet(context_.version(), std::move(chain));
+  StatusOr<Chain> chain = Chain::Begin(std::move(first), env().WallNow(), index, origin.base)
+                              .WithKeeping(std::move(origin.keeping));
+  VLOG_CO_RETURN_IF_ERROR(chain);
+  co_return co_await context_.CompareAndSet(context_.version(), *std::move(chain));
 }
 
 Task<Status> SharedLog::Delete(env::Env& env, metastore::Metastore& metastore,

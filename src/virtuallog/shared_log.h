@@ -6,6 +6,7 @@
 #ifndef VLOG_VIRTUALLOG_SHARED_LOG_H_
 #define VLOG_VIRTUALLOG_SHARED_LOG_H_
 
+#include <functional>
 #include <memory>
 #include <string>
 
@@ -22,6 +23,14 @@ namespace vlog::virtuallog {
 // Of the reason for a swap, seal or deletion, which every later version of the chain carries.
 inline constexpr size_t kMostReasonBytes = 4096;
 
+// How a restored log begins.
+struct Origin {
+  Lsn base;
+  SegmentIndex born;  // at least
+  Keeping keeping;
+  std::string reason = "created";
+};
+
 struct OpenOptions {
   // A log that does not exist is created with a first segment of this kind; "": kNotFound instead.
   std::string create_with_kind;
@@ -33,6 +42,7 @@ struct OpenOptions {
   bool read_only = false;
   // Who does what is more than to append and to read; null: this process. Outlives the log.
   Acts* acts = nullptr;
+  Origin create_origin = {};
 };
 
 struct DeleteOrder {
@@ -110,7 +120,7 @@ class SharedLog {
   // Gives up all records below `to`, clamped to the tail; durable when OK. Returns the trim point
   // in force. Monotone, idempotent, exact to the record; gives whole segments back. kUnavailable:
   // nothing was trimmed. kUnknown: perhaps, and perhaps only a part of it; try again.
-  // It stops at the lowest cursor of the log's consumers.
+  // It stops at the lowest cursor of the log's consumers. An archive keeps them for its history.
   Task<StatusOr<Lsn>> Trim(Lsn to);
   // The same without regard to consumers.
   Task<StatusOr<Lsn>> ForceTrim(Lsn to);
@@ -118,6 +128,28 @@ class SharedLog {
   Task<StatusOr<std::optional<ConsumerHold>>> FindHold();
   // The first position that is not trimmed, as far as the copies that answer know.
   Task<StatusOr<Lsn>> TrimPoint();
+
+  // Retention and the archive; see docs/operate/archive.md. Retention() turns retention off. The
+  // first call of either is refused while older clients are connected, unless `force` is set.
+  Task<Status> SetRetention(Retention retention, bool force = false);
+  Task<Status> SetArchive(ArchiveOptions options, bool force = false);
+  // Where to read from to see all records appended since `time`. It may be early, never late.
+  Task<StatusOr<Lsn>> LsnAt(WallTime time);
+  // Returns the tail once all records below it are in the store. kUnavailable: no node can upload.
+  Task<StatusOr<Lsn>> ArchiveNow();
+  Task<StatusOr<Lsn>> ArchiveNow(std::function<void(Lsn archived, Lsn tail)> progress);
+  // Any other request about this log.
+  Task<StatusOr<KeepReply>> AskKeeper(KeepRequest request) {
+    return context_.AskKeeper(std::move(request));
+  }
+
+  // For keepers. Applies `change` to the newest chain and writes it, again after each lost race.
+  // An error of `change` ends the call.
+  using KeepingChange = std::function<Status(const Chain&, Keeping&)>;
+  Task<Status> ChangeKeeping(KeepingChange change);
+  // Trims the loglets, but not an archived log. REQUIRES: a trim or an eviction has reached `to`.
+  Task<StatusOr<Lsn>> Release(Lsn to) { return TrimLoglets(to, /*trims_log=*/false); }
+  std::unique_ptr<Reader> NewLogletReader(Lsn from);
 
   // Seals the last segment and starts another, live; see Reconfigurer.
   Task<Status> Reconfigure(ReconfigureRequest request);
@@ -184,6 +216,8 @@ class SharedLog {
   // Where its loglet is now.
   Task<StatusOr<Lsn>> TrimSegmentOnce(Segment segment, Lsn to);
   Task<StatusOr<Lsn>> AskToTrim(Lsn to, bool force);
+  Task<StatusOr<Lsn>> TrimLoglets(Lsn to, bool trims_log);
+  Task<StatusOr<Lsn>> RaiseFloor(Lsn to, Lsn tail);
   Task<Status> Truncate(Lsn to);
   // Without `ask`: as far as this process knows.
   Task<StatusOr<Lsn>> FindTrimPoint(bool ask);

@@ -70,9 +70,32 @@ Task<StatusOr<std::optional<ConsumerHold>>> SharedLog::FindHold() {
 
 Task<StatusOr<Lsn>> SharedLog::ForceTrim(Lsn to) {
   if (context_.acts() != nullptr) co_return co_await AskToTrim(to, /*force=*/true);
+  co_return co_await TrimLoglets(to, /*trims_log=*/true);
+}
+
+Task<StatusOr<Lsn>> SharedLog::RaiseFloor(Lsn to, Lsn tail) {
+  KeepingChange raise = [to, tail, now = env().WallNow()](const Chain&, Keeping& keeping) {
+    if (!keeping.archive) return absl::AbortedError("the archive was turned off");
+    if (to <= keeping.floor) return absl::OkStatus();
+    keeping.floor = to;
+    keeping.floor_tail = tail;
+    keeping.floor_at = now;
+    keeping.evicted = std::max(keeping.evicted, std::min(to, keeping.archive->end));
+    return absl::OkStatus();
+  };
+  Status raised = co_await ChangeKeeping(std::move(raise));
+  if (absl::IsAborted(raised)) co_return co_await ForceTrim(to);
+  VLOG_CO_RETURN_IF_ERROR(raised);
+  const Keeping* keeping = context_.chain()->keeping();
+  co_return keeping == nullptr ? to : keeping->floor;
+}
+
+Task<StatusOr<Lsn>> SharedLog::TrimLoglets(Lsn to, bool trims_log) {
+  auto archived = [&] { return trims_log && context_.chain()->archive() != nullptr; };
+  StatusOr<Lsn> tail;
   for (int attempt = 0;; ++attempt) {
     // Whoever does not know the tail learns it first: unknown is not empty (race 13).
-    StatusOr<Lsn> tail = co_await CheckTail();
+    tail = co_await CheckTail();
     if (absl::IsInvalidArgument(tail.status())) {
       // Sealed, and the register has no room for a successor. Segments that have ended make it.
       Status shortened = co_await Truncate(std::min(to, context_.chain()->last().base));
@@ -84,7 +107,8 @@ Task<StatusOr<Lsn>> SharedLog::ForceTrim(Lsn to) {
     to = std::min(to, *tail);
     Status fresh = co_await context_.Refresh();
     VLOG_CO_RETURN_IF_ERROR(fresh);
-    if (context_.acts() != nullptr) co_return co_await AskToTrim(to, /*force=*/true);
+    if (trims_log && context_.acts() != nullptr) co_return co_await AskToTrim(to, /*force=*/true);
+    if (archived()) co_return co_await RaiseFloor(to, *tail);
     if (to < context_.chain()->first_lsn()) co_return co_await TrimPoint();
     StatusOr<Lsn> trimmed = co_await TrimSegment(to);
     if (!trimmed.ok()) co_return PartlyDone(trimmed.status());
@@ -97,7 +121,9 @@ Task<StatusOr<Lsn>> SharedLog::ForceTrim(Lsn to) {
   }
   Status truncated = co_await Truncate(to);
   if (!truncated.ok()) co_return PartlyDone(truncated);
-  co_return co_await FindTrimPoint(false);
+  StatusOr<Lsn> point = co_await FindTrimPoint(false);
+  if (archived()) co_return co_await RaiseFloor(to, *tail);  // it was turned on meanwhile
+  co_return point;
 }
 
 Task<StatusOr<Lsn>> SharedLog::TrimSegment(Lsn to) {
@@ -154,6 +180,7 @@ Task<StatusOr<Lsn>> SharedLog::TrimPoint() {
 Task<StatusOr<Lsn>> SharedLog::FindTrimPoint(bool ask) {
   Status fresh = co_await context_.Look();
   VLOG_CO_RETURN_IF_ERROR(fresh);
+  if (context_.chain()->archive() != nullptr) co_return context_.chain()->keeping()->floor;
   Segment first = context_.chain()->segments().front();
   if (first.is_marker()) co_return first.base;
   StatusOr<std::shared_ptr<loglets::Loglet>> opened = co_await context_.Open(first);
@@ -173,7 +200,13 @@ Task<StatusOr<Lsn>> SharedLog::FindTrimPoint(bool ask) {
   Lsn point = first.base + trimmed.value();
   // A loglet may hold a trim point above the end that the chain gave it.
   std::optional<Lsn> end = context_.chain()->EndOf(first.index);
-  co_return end ? std::min(point, *end) : point;
+  if (end) point = std::min(point, *end);
+  // What the loglet has told may come from an eviction, if an archive was turned on meanwhile.
+  if (ask && trimmed > Offset()) fresh = co_await context_.Look();
+  VLOG_CO_RETURN_IF_ERROR(fresh);
+  const Keeping* keeping = context_.chain()->keeping();
+  if (keeping == nullptr) co_return point;
+  co_return keeping->archive ? keeping->floor : std::max(point, keeping->floor);
 }
 
 }  // namespace vlog::virtuallog

@@ -2,7 +2,8 @@ add_subdirectory(bench)
 add_subdirectory(console)
 add_subdirectory(report)
 vlog_program(vlog
-  SOURCES access.cc access_commands.cc append.cc append_run.cc backup.cc cert.cc chain.cc
+  SOURCES access.cc access_commands.cc append.cc append_run.cc archive.cc archive_commands.cc
+          archive_text.cc restore.cc time_text.cc backup.cc cert.cc chain.cc
           chain_text.cc consume.cc consumer_commands.cc consumers.cc handler_process.cc
           check.cc cluster.cc command_line.cc completion.cc control.cc delete.cc engine.cc
           engine_commands.cc exit_code.cc
@@ -12,7 +13,7 @@ vlog_program(vlog
           console/console.cc console/flags.cc console/order_book.cc console/watch.cc demo/demo.cc
           demo/report.cc demo/run.cc demo/text.cc bench/command.cc bench/flags.cc
           bench/run_files.cc
-  DEPS vlog_backup vlog_bench_engine vlog_console_core vlog_embedded vlog_engines vlog_http_server vlog_report
+  DEPS vlog_archive vlog_backup vlog_bench_engine vlog_console_core vlog_embedded vlog_engines vlog_http_server vlog_report
        vlog_stop_signals)
 vlog_cold(vlog)
 vlog_fast_malloc(vlog)

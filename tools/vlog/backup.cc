@@ -1,5 +1,6 @@
 // vlog backup.
 #include "backup/backup.h"
+#include "archive.h"
 
 #include <memory>
 #include <utility>
@@ -9,7 +10,6 @@
 #include "exit_code.h"
 
 namespace vlog::cli {
-namespace {
 
 void PrintSaved(Shell& shell, const backup::SavedLog& log) {
   JsonArray missing;
@@ -23,6 +23,8 @@ void PrintSaved(Shell& shell, const backup::SavedLog& log) {
   shell.Answer(backup::DescribeRanges(log), json);
   shell.out().Flush();
 }
+
+namespace {
 
 Task<Status> WriteBackupTo(Shell* shell, env::Env* target, backup::LogProgress tell) {
   std::string only = shell->arguments().log_named ? shell->arguments().log : std::string();
@@ -59,9 +61,64 @@ Task<int> RunBackup(Shell* shell, env::Env* target) {
   co_return missing ? kDamage : kDone;
 }
 
+// A new archive evicts nothing by age, because a backup should not move records off the nodes.
+Task<StatusOr<backup::SavedLog>> ArchiveOne(virtuallog::LogStore* logs, std::string name,
+                                            std::string store) {
+  StatusOr<virtuallog::SharedLog*> log = co_await logs->OpenLog(name, /*create=*/false);
+  VLOG_CO_RETURN_IF_ERROR(log);
+  virtuallog::ArchiveOptions options;
+  options.store = std::move(store);
+  options.local_for = virtuallog::kForever;
+  const virtuallog::Archive* archive = (*log)->known_chain()->archive();
+  Status on;
+  if (archive == nullptr || archive->options.store != options.store) {
+    on = co_await (*log)->SetArchive(options);
+  }
+  VLOG_CO_RETURN_IF_ERROR(on);
+  StatusOr<Lsn> first = co_await (*log)->TrimPoint();
+  VLOG_CO_RETURN_IF_ERROR(first);
+  StatusOr<Lsn> tail = co_await ArchiveNow(*log);
+  VLOG_CO_RETURN_IF_ERROR(tail);
+  virtuallog::KeepRequest describe;
+  describe.what = virtuallog::KeepRequest::What::kDescribe;
+  StatusOr<virtuallog::KeepReply> table = co_await (*log)->AskKeeper(describe);
+  VLOG_CO_RETURN_IF_ERROR(table);
+  backup::SavedLog saved;
+  saved.name = std::move(name);
+  saved.records = {*first, *tail};
+  saved.confirmed = *tail;
+  for (const virtuallog::ArchivedRange& gap : table->gaps) {
+    if (gap.end > *first) saved.missing.push_back({std::max(gap.begin, *first), gap.end});
+  }
+  co_return saved;
+}
+
+Task<int> BackUpToStore(Shell* shell, std::string store) {
+  StatusOr<virtuallog::LogStore*> logs = co_await shell->OpenStore(Shell::Access::kWrite);
+  if (!logs.ok()) co_return Fail(logs.status());
+  Status whole = backup::CheckSeesAllLogs((*logs)->env());
+  if (!whole.ok()) co_return Fail(whole);
+  StatusOr<std::vector<std::string>> names = co_await (*logs)->Logs();
+  if (!names.ok()) co_return Fail(names.status());
+  bool only = shell->arguments().log_named;
+  if (only) names->assign(1, shell->arguments().log);
+  backup::PutCursorsFirst(&*names);
+  int code = kDone;
+  for (const std::string& name : *names) {
+    StatusOr<backup::SavedLog> saved = co_await ArchiveOne(*logs, name, store);
+    if (saved.ok()) PrintSaved(*shell, *saved);
+    if (saved.ok() && !saved->missing.empty() && code == kDone) code = kDamage;
+    if (saved.ok() || (absl::IsNotFound(saved.status()) && !only)) continue;
+    code = FailInStore(Annotate(saved.status(), "log " + name));
+  }
+  co_return code;
+}
+
 }  // namespace
 
-int BackUp(Shell& shell, const std::string& path) {
+int BackUp(Shell& shell, const std::string& path, const std::string& store) {
+  if (!store.empty()) return shell.Run(BackUpToStore(&shell, store));
+  if (path.empty()) return Fail(absl::InvalidArgumentError("DIR is required, or --store STORE"));
   std::unique_ptr<env::Env> target = env::NewRealEnv(shell.executor(), path);
   return shell.Run(RunBackup(&shell, target.get()));
 }

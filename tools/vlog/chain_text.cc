@@ -2,6 +2,7 @@
 
 #include <ctime>
 
+#include "archive.h"
 #include "base/json_text.h"
 #include "client/cluster_view.h"
 #include "exit_code.h"
@@ -117,6 +118,12 @@ void SayIfOld(const virtuallog::SharedLog& log) {
 std::string ChainTable(const ChainState& state, size_t max_rows) {
   const std::vector<Segment>& segments = state.chain->segments();
   std::vector<Row> rows = {{"INDEX", "BASE", "END", "KIND", "MADE", "BY", "WHY"}};
+  const virtuallog::Keeping* keeping = state.chain->keeping();
+  if (state.chain->archive() != nullptr && keeping->floor < keeping->evicted) {
+    rows.push_back({"-", std::to_string(keeping->floor.value()),
+                    std::to_string(keeping->evicted.value()), "archive", "", "",
+                    "evicted to " + Printable(keeping->archive->table)});
+  }
   size_t left_out = segments.size() > max_rows ? segments.size() - max_rows + 1 : 0;
   size_t first_out = left_out > 0 ? (max_rows - 1) / 2 : segments.size();
   for (size_t i = 0; i < segments.size(); ++i) {
@@ -132,12 +139,14 @@ std::string ChainTable(const ChainState& state, size_t max_rows) {
   loglets::Policy kind_only;
   kind_only.kind = policy.kind;
   if (policy != kind_only) flags += "policy: " + PolicyText(policy) + "\n";
+  if (keeping != nullptr && !KeepingText(*keeping).empty()) flags += KeepingText(*keeping) + "\n";
   return Table(rows, {"INDEX", "BASE", "END"}) + flags +
          absl::StrCat("trim point ", state.trim_point.value(), ", version ", state.version.value(),
                       "\n");
 }
 
 std::string ChainJson(const ChainState& state) {
+  const virtuallog::Keeping* keeping = state.chain->keeping();
   std::string segments;
   for (const Segment& segment : state.chain->segments()) {
     segments += (segments.empty() ? "" : ",") + SegmentJson(*state.chain, segment);
@@ -145,7 +154,8 @@ std::string ChainJson(const ChainState& state) {
   return absl::StrCat("{\"log\":", JsonString(state.log), ",\"version\":", state.version.value(),
                       ",\"policy\":", PolicyJson(state.chain->policy()), ",\"segments\":[",
                       segments, "],\"trim_point\":", state.trim_point.value(),
-                      ",\"ended\":", state.chain->ended() ? "true" : "false", "}");
+                      ",\"ended\":", state.chain->ended() ? "true" : "false",
+                      keeping == nullptr ? "" : ",\"keeping\":" + KeepingJson(*keeping), "}");
 }
 
 }  // namespace vlog::cli

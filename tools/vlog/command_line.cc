@@ -14,7 +14,7 @@ constexpr uint64_t kMinSegmentBytes = 4 << 20;  // a record may have 1 MiB
 uint64_t ParseSize(std::string text) {
   bool digits = !text.empty() && text.find_first_not_of("0123456789") == std::string::npos;
   if (digits) text += "B";
-  if (text.size() > 1 && std::string("KMG").find(text.back()) != std::string::npos) text += "iB";
+  if (text.size() > 1 && std::string("KMGT").find(text.back()) != std::string::npos) text += "iB";
   StatusOr<uint64_t> value = server::ParseSize(text);
   if (!value.ok()) throw CLI::ValidationError("'" + text + "' " + Message(value.status()));
   return *value;
@@ -81,6 +81,7 @@ CommandLine::CommandLine()
   AddRecordCommands(*this);
   AddConsumerCommands(*this);
   AddLogCommands(*this);
+  AddArchiveCommands(*this);
   AddNodeCommands(*this);
   AddEngineCommand(*this);
   AddAccessCommands(*this);

@@ -79,6 +79,7 @@ CLI::Option* AddNumber(CLI::App* command, const std::string& name, T* number,
 void AddRecordCommands(CommandLine& line);
 void AddConsumerCommands(CommandLine& line);
 void AddLogCommands(CommandLine& line);
+void AddArchiveCommands(CommandLine& line);
 void AddNodeCommands(CommandLine& line);
 void AddEngineCommand(CommandLine& line);
 void AddAccessCommands(CommandLine& line);

@@ -6,6 +6,7 @@
 #include <optional>
 #include <string>
 
+#include "backup/manifest.h"
 #include "client/rehome.h"
 #include "shell.h"
 #include "vlog/console/wish.h"
@@ -25,7 +26,8 @@ Task<int> Append(Shell& shell, AppendArguments arguments);
 struct ReadArguments {
   enum class Format { kLines, kJson, kRaw };
   std::optional<Lsn> from;  // none: the trim point
-  std::optional<Lsn> to;    // exclusive; none: the tail now, or never with follow
+  std::optional<WallTime> since;
+  std::optional<Lsn> to;  // exclusive; none: the tail now, or never with follow
   bool follow = false;
   Format format = Format::kLines;
 };
@@ -64,7 +66,9 @@ struct DeleteArguments {
 };
 Task<int> DeleteLog(Shell& shell, DeleteArguments arguments);
 Task<int> Verify(Shell& shell);
-int BackUp(Shell& shell, const std::string& path);
+// Into a new directory, or else into the archives in a store.
+int BackUp(Shell& shell, const std::string& path, const std::string& store);
+void PrintSaved(Shell& shell, const backup::SavedLog& log);
 
 // Only on a cluster.
 struct CreateArguments {

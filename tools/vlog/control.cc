@@ -4,6 +4,7 @@
 #include "exit_code.h"
 #include "input.h"
 #include "smr/repairs.h"
+#include "time_text.h"
 #include "virtuallog/consumer_log.h"
 
 namespace vlog::cli {
@@ -64,6 +65,11 @@ Task<int> Trim(Shell& shell, Lsn to, bool force) {
   StatusOr<Lsn> trimmed = co_await std::move(trim);
   if (!trimmed.ok()) co_return Fail(trimmed.status());
   if (*trimmed < to) co_await SayWhyShort(*log, *trimmed);
+  if (const virtuallog::Archive* archive = (*log)->known_chain()->archive()) {
+    Duration history = archive->options.history;
+    Say(absl::StrCat("the trimmed records stay in the store '", archive->options.store, "' ",
+                     history == virtuallog::kForever ? "" : "for ", SpanText(history)));
+  }
   shell.Answer(std::to_string(trimmed->value()),
                JsonObject().Number("trim_point", trimmed->value()));
   co_return kDone;

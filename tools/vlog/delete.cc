@@ -1,6 +1,7 @@
 // vlog delete: gives up a log and its records for good, after a question.
 #include <unistd.h>
 
+#include "archive.h"
 #include "commands.h"
 #include "exit_code.h"
 #include "input.h"
@@ -53,10 +54,12 @@ Task<int> DeleteLog(Shell& shell, DeleteArguments arguments) {
     }
   }
   std::string name = arguments.name;
+  std::shared_ptr<const virtuallog::Chain> chain = log.ok() ? (*log)->known_chain() : nullptr;
   Status deleted = co_await DeleteNow(shell, std::move(arguments));
   if (absl::IsNotFound(deleted)) co_return Fail(log.ok() ? deleted : log.status());
   if (!deleted.ok()) co_return Fail(deleted, kDeleteAgain);
   if (!log.ok()) Say("the log '" + name + "' was deleted before");
+  if (chain != nullptr && chain->archive() != nullptr) SayTableStays(*chain->archive());
   shell.Answer(name, JsonObject().Text("deleted", name));
   co_return kDone;
 }

@@ -96,6 +96,7 @@ std::string CopyTable(const std::vector<CopyWord>& copies) {
 
 std::string ExplanationText(const std::string& log, const Explanation& e) {
   std::string text = absl::StrCat("LSN ", e.lsn.value(), " of log ", log, ": ", FateText(e), "\n");
+  if (!e.archived.empty()) text += "archive  " + Printable(e.archived) + "\n";
   if (!e.segment || e.segment->is_marker()) {
     if (e.segment) text += "ended    " + MadeText(*e.segment) + "\n";
     return text;
@@ -154,6 +155,7 @@ std::string ExplanationJson(const std::string& log, const Explanation& e) {
   json.Text("problem", e.problem).Number("version", e.version.value());
   json.Raw("policy", PolicyJson(e.policy));
   json.Raw("segment", e.segment ? SegmentJson(e) : "null");
+  if (!e.archived.empty()) json.Text("archive", e.archived);
   JsonArray copies;
   for (const CopyWord& copy : e.copies) copies.Raw(CopyJson(copy));
   json.Raw("nodes", copies.Finish());

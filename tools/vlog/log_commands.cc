@@ -230,17 +230,23 @@ void AddLogCommands(CommandLine& line) {
                           [](Shell& shell) { return shell.Run(Verify(shell)); }));
   AddCreate(line);
   auto target = std::make_shared<std::string>();
+  auto store = std::make_shared<std::string>();
   CLI::App* backup =
-      line.Add("backup", "Copy all logs into a new directory while they stay in use",
+      line.Add("backup", "Copy all logs into a new directory or a store while they stay in use",
                "  vlog --cluster localhost:7400 backup /backups/monday\n"
-               "  vlog --dir /backups/monday verify\n\n"
+               "  vlog --dir /backups/monday verify\n"
+               "  vlog --cluster localhost:7400 backup --store cold\n\n"
                "The backup holds every record that was acknowledged before the command began and\n"
                "is not trimmed. 'vlog --dir' reads it, and 'vlogd --init --restore' makes a new\n"
                "cluster from it. With TLS, run it as an operator. With --log, only that log is\n"
-               "copied.\n",
-               [target](Shell& shell) { return BackUp(shell, *target); });
+               "copied. With --store it starts an archive for each log that has none and waits\n"
+               "until all are up to date; 'vlog restore' reads those.\n",
+               [target, store](Shell& shell) { return BackUp(shell, *target, *store); });
+  CLI::Option* in_store =
+      backup->add_option("--store", *store, "Back up into the logs' archives in this store")
+          ->type_name("STORE");
   backup->add_option("DIR", *target, "A directory that is empty or does not exist")
-      ->required()
+      ->excludes(in_store)
       ->check([](const std::string& path) { return path.empty() ? "must not be empty" : ""; });
   line.AddFormat(backup);
 }

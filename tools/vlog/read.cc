@@ -1,6 +1,7 @@
 // vlog read: a range of the log, or the log as it grows.
 #include <algorithm>
 
+#include "archive.h"
 #include "chain_text.h"
 #include "commands.h"
 #include "exit_code.h"
@@ -28,6 +29,9 @@ class ReadRun {
     Status read = co_await ReadRange();
     shell_.out().Flush();
     if (shell_.out().closed()) co_return kDone;
+    if (absl::IsDataLoss(read) && Message(read).find("store '") != std::string::npos) {
+      co_return FailInStore(read);
+    }
     if (!read.ok()) co_return Fail(read);
     co_return gaps_ > 0 || shell_.damaged() ? kDamage : kDone;
   }
@@ -44,6 +48,12 @@ class ReadRun {
     StatusOr<Lsn> trim_point = co_await log_->TrimPoint();
     VLOG_CO_RETURN_IF_ERROR(trim_point);
     SayIfOld(*log_);
+    if (arguments_.since) trim_point = co_await log_->LsnAt(*arguments_.since);
+    VLOG_CO_RETURN_IF_ERROR(trim_point);
+    if (arguments_.since && log_->known_chain()->keeping() == nullptr) {
+      Say("without retention or an archive a log knows only when its segments began, so this may "
+          "begin much earlier");
+    }
     StatusOr<Lsn> tail = co_await log_->CheckTail();
     // Too few copies answer to say where the log ends; what is known to be there can be read.
     if (absl::IsUnavailable(tail.status())) endless_ = tail.status();

@@ -5,6 +5,7 @@
 #include "command_line.h"
 #include "commands.h"
 #include "exit_code.h"
+#include "time_text.h"
 
 namespace vlog::cli {
 namespace {
@@ -80,10 +81,21 @@ void AddRead(CommandLine& line) {
   auto arguments = std::make_shared<ReadArguments>();
   CLI::App* command = line.Add("read", "Print records",
                                "  vlog --dir d read --from 100 --to 200\n"
-                               "  vlog --dir d read --follow --format json\n"
+                               "  vlog --dir d read --since 2h --follow --format json\n"
                                "  vlog --dir d read --from 7 --to 8 --format raw > picture.png\n",
                                [arguments](Shell& shell) { return RunRead(shell, *arguments); });
-  AddNumber(command, "--from", &arguments->from, "First LSN to read (default: the trim point)");
+  CLI::Option* from =
+      AddNumber(command, "--from", &arguments->from, "First LSN to read (default: the trim point)");
+  auto since = [arguments](const std::string& text) {
+    StatusOr<WallTime> time = ParseMoment(text);
+    if (!time.ok()) throw CLI::ValidationError(Message(time.status()));
+    arguments->since = *time;
+  };
+  command
+      ->add_option_function<std::string>(
+          "--since", since, "Begin at this RFC 3339 time or duration ago, or somewhat earlier")
+      ->type_name("TIME")
+      ->excludes(from);
   AddNumber(command, "--to", &arguments->to, "Stop before this LSN (default: the tail)");
   command->add_flag("--follow", arguments->follow, "Wait for new records at the tail");
   using Format = ReadArguments::Format;

@@ -3,6 +3,7 @@
 #include <unistd.h>
 
 #include "absl/strings/str_join.h"
+#include "archive/connect.h"
 #include "async/task_group.h"
 #include "base/near_words.h"
 #include "client/engine_admin.h"
@@ -109,6 +110,7 @@ Task<StatusOr<embedded::Directory*>> Shell::OpenDirectory(Access access) {
   }
   embedded::DirectoryOptions options;
   options.journal.segment_bytes = arguments_.segment_bytes;
+  options.archive_driver = archive::Connect;
   if (access == Access::kRead) options.access = embedded::DirectoryOptions::Access::kRead;
   StatusOr<std::unique_ptr<embedded::Directory>> opened =
       co_await embedded::Directory::Open(executor(), arguments_.directory, options);

@@ -1,4 +1,5 @@
 // vlog status: the nodes of a cluster, what they do, and how its logs fare.
+#include "archive.h"
 #include "client/log_health.h"
 #include "commands.h"
 #include "consumers.h"
@@ -86,6 +87,10 @@ Task<int> ShowStatus(Shell& shell, bool json, bool check) {
     shell.out().Line(ClusterStatusJson(view, ConsumersJson(consumers)));
   } else {
     shell.out().Write(StatusTable(view, check));
+    for (const client::LogView& log : view.logs) {
+      std::string text = log.keeping ? KeepingText(*log.keeping) : "";
+      if (!text.empty()) shell.out().Line("log " + log.name + ": " + text);
+    }
     if (!consumers.empty()) shell.out().Write("\n" + ConsumersTable(consumers));
   }
   bool good = check ? IsReplicated(view) : QuorumsLive(view);

@@ -1,6 +1,7 @@
 // The status of a cluster for programs. Fields are added, never renamed.
 #include <algorithm>
 
+#include "archive.h"
 #include "base/json_text.h"
 #include "chain_text.h"
 #include "client/log_health.h"
@@ -121,6 +122,7 @@ std::string ProblemsJson(const ClusterView& view, const LogView& log) {
 std::string LogJson(const ClusterView& view, const LogView& log, const LogHealth& health) {
   JsonObject json;
   json.Text("log", log.name).Bool("ok", health.has_quorum).Text("problem", health.problem);
+  if (log.keeping) json.Raw("keeping", KeepingJson(*log.keeping));
   json.Bool("ended", log.ended).Number("tail", health.tail.value());
   json.Bool("tail_known", health.tail_known).Raw("problems", ProblemsJson(view, log));
   JsonArray flagged;

@@ -5,6 +5,7 @@
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_split.h"
+#include "archive/connect.h"
 #include "base/user_text.h"
 #include "client/home.h"
 #include "embedded/home.h"
@@ -139,7 +140,9 @@ StatusOr<std::string> Password(const std::string& file_name) {
 }
 
 std::unique_ptr<blocking::StoreHome> Home(const Arguments& arguments) {
-  if (!arguments.directory.empty()) return embedded::NewHome(arguments.directory, {});
+  if (!arguments.directory.empty()) {
+    return embedded::NewHome(arguments.directory, {.archive_driver = archive::Connect});
+  }
   client::BlockingOptions options;
   options.credentials = arguments.credentials;
   options.engine = {engine::Connect, arguments.engine_config};

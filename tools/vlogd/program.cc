@@ -8,6 +8,7 @@
 #include <functional>
 #include <memory>
 
+#include "archive/connect.h"
 #include "async/task_group.h"
 #include "backup/restore.h"
 #include "base/user_text.h"
@@ -38,7 +39,7 @@ class Program {
   Program(const server::LoadedConfig& loaded, Reload reload, boost::asio::io_context& loop)
       : reload_(std::move(reload)),
         loop_(loop),
-        run_(loop.get_executor(), loaded, engine::Connect),
+        run_(loop.get_executor(), loaded, engine::Connect, archive::Connect),
         hang_up_(loop, SIGHUP),
         signals_(loop.get_executor(), [this] { OnSignal(); }) {}
 

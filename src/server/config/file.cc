@@ -19,12 +19,14 @@ constexpr void AssertToml(bool condition) {
 
 #include "server/config/flat_file.h"
 #include "server/config/loader.h"
+#include "server/config/stores.h"
 #include "server/config/values.h"
 
 namespace vlog::server {
 namespace {
 
 constexpr char kPeers[] = "peers";
+constexpr char kStores[] = "stores";
 constexpr size_t kMaxFileBytes = 1 << 20;
 // The parser recurses once for each part of a dotted key.
 constexpr int64_t kMaxDots = 8192;
@@ -51,7 +53,7 @@ std::string TypeName(const toml::node& value) {
 std::string TableOf(const std::string& key) { return key.substr(0, key.find('.')); }
 
 std::vector<std::string> TableNames() {
-  std::set<std::string> names{kPeers};
+  std::set<std::string> names{kPeers, kStores};
   for (const auto& row : NodeRows()) names.insert(TableOf(row.key.key));
   return {names.begin(), names.end()};
 }
@@ -70,6 +72,29 @@ std::string Suggestion(const std::string& key) {
   if (same != last_parts.end()) meant = keys[static_cast<size_t>(same - last_parts.begin())];
   if (!meant) meant = ClosestName(key, keys);
   return meant ? "; did you mean " + *meant + "?" : "";
+}
+
+// On an error, `at` is its place.
+Status TakeStores(const toml::node& tables, keep::Stores* stores, toml::source_region* at) {
+  Status no_table = absl::InvalidArgumentError("a store is a table: write [stores.NAME]");
+  *at = tables.source();
+  if (!tables.is_table()) return no_table;
+  for (const auto& [name, table] : *tables.as_table()) {
+    *at = name.source();
+    if (!table.is_table()) return no_table;
+    keep::StoreConfig& store = (*stores)[std::string(name.str())];
+    for (const auto& [key, value] : *table.as_table()) {
+      *at = key.source();
+      std::string text = value.value_or(std::string());
+      if (value.is_boolean()) text = value.value_or(false) ? "true" : "false";
+      Status set = SetStoreKey(std::string(key.str()), text, &store);
+      VLOG_RETURN_IF_ERROR(set);
+    }
+    *at = name.source();
+    Status fits = CheckStore(std::string(name.str()), store);
+    VLOG_RETURN_IF_ERROR(fits);
+  }
+  return absl::OkStatus();
 }
 
 }  // namespace
@@ -95,6 +120,12 @@ class ConfigFile {
   void TakeTable(const std::string& table, const toml::key& key, const toml::node& value) {
     if (table == kPeers) {
       TakePeers(value);
+      return;
+    }
+    if (table == kStores) {
+      toml::source_region at;
+      Status taken = TakeStores(value, &loader_.loaded_.config.stores, &at);
+      if (!taken.ok()) loader_.Report(At(at), Message(taken));
       return;
     }
     std::vector<std::string> names = TableNames();
@@ -241,6 +272,28 @@ void ConfigLoader::TakeFile(const std::string& name, std::string_view text) {
     where.place = absl::StrCat(name, ":", where.line, ":1");
     Report(std::move(where), "this is no TOML: write [table], [[peers]] or name = value");
   }
+}
+
+StatusOr<keep::Stores> ParseStoresFile(const std::string& name, const std::string& text) {
+  auto at_line = [&name](uint32_t line, const std::string& what) {
+    return absl::InvalidArgumentError(absl::StrCat(name, ":", line, ": ", what));
+  };
+  const std::string expected = "expected [stores.NAME], or name = \"value\" below it";
+  if (std::count(text.begin(), text.end(), '.') > kMaxDots) return at_line(1, expected);
+  keep::Stores stores;
+  try {
+    for (const auto& [key, value] : toml::parse(text)) {
+      toml::source_region at = key.source();
+      if (key.str() != kStores) return at_line(at.begin.line, expected);
+      Status taken = TakeStores(value, &stores, &at);
+      if (!taken.ok()) return at_line(at.begin.line, Message(taken));
+    }
+  } catch (const toml::parse_error& error) {
+    return at_line(error.source().begin.line, expected);
+  } catch (const TomlAssertion&) {
+    return at_line(LineOfAssertion(text), expected);
+  }
+  return stores;
 }
 
 StatusOr<std::map<std::string, std::string>> ParseFlatFile(const std::string& name,

@@ -2,6 +2,7 @@
 #include <algorithm>
 
 #include "server/config/keys.h"
+#include "server/config/stores.h"
 #include "server/config/values.h"
 
 namespace vlog::server {
@@ -55,6 +56,15 @@ constexpr char kExampleHead[] =
     "# Precedence, highest first: flag (--node-id 3), environment variable (VLOG_NODE_ID=3),\n"
     "# this file, default. Flag and variable names are derived from the keys in this file.\n"
     "# 'vlogd --check-config' prints the effective value and the source of each setting.\n";
+constexpr char kStoresExample[] =
+    "\n# Object stores for archives; see docs/operate/archive.md. SIGHUP applies changes.\n"
+    "# [stores.cold]\n"
+    "# url = \"s3://bucket/prefix\"   # or \"file:///mnt/backup\", which needs no other setting\n"
+    "# endpoint = \"https://s3.example.com\"\n"
+    "# credentials_file = \"/etc/vlog/cold.keys\"\n"
+    "# region = \"us-east-1\"\n"
+    "# path_style = true\n"
+    "# ca_file = \"\"\n";
 constexpr char kPeersHead[] =
     "\n# The nodes to contact at startup in a cluster of more than one node. The list may include\n"
     "# this node, so that all nodes can share it.\n";
@@ -74,7 +84,7 @@ std::string ExampleConfigText() {
   out += kPeersHead;
   out += "[[peers]]\n";
   for (const auto& row : PeerRows()) AppendSetting(row.key, &out);
-  return out;
+  return out + kStoresExample;
 }
 
 std::string ConfigHelpText(size_t width) {
@@ -115,7 +125,7 @@ std::string EffectiveConfigText(const LoadedConfig& loaded) {
              origin(absl::StrCat("peers.", i, ".", row.key.key)));
     }
   }
-  return out;
+  return out + StoresText(config.stores);
 }
 
 }  // namespace vlog::server

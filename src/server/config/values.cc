@@ -22,8 +22,8 @@ constexpr std::array<Unit, 6> kTimeUnits{{{"ns", 1},
                                           {"s", 1'000'000'000},
                                           {"min", 60'000'000'000},
                                           {"h", 3'600'000'000'000}}};
-constexpr std::array<Unit, 4> kSizeUnits{
-    {{"B", 1}, {"KiB", 1 << 10}, {"MiB", 1 << 20}, {"GiB", 1 << 30}}};
+constexpr std::array<Unit, 5> kSizeUnits{
+    {{"B", 1}, {"KiB", 1 << 10}, {"MiB", 1 << 20}, {"GiB", 1 << 30}, {"TiB", uint64_t{1} << 40}}};
 
 // The number at the front of `text`, which it is removed from.
 std::optional<uint64_t> TakeNumber(std::string_view& text) {
@@ -81,7 +81,7 @@ std::string DurationText(Duration duration) {
 
 StatusOr<uint64_t> ParseSize(std::string_view text) {
   return ParseWithUnit(text, kSizeUnits, UINT64_MAX,
-                       "a size like \"64MiB\": a whole number and one of B, KiB, MiB, GiB");
+                       "a size like \"64MiB\": a whole number and one of B, KiB, MiB, GiB, TiB");
 }
 
 std::string SizeText(uint64_t bytes) { return TextWithUnit(bytes, kSizeUnits); }

@@ -21,7 +21,7 @@ StatusOr<Duration> ParseDuration(std::string_view text);
 // The shortest such notation: 1500 ms is "1500ms", 60,000 ms is "1min".
 std::string DurationText(Duration duration);
 
-// A whole number and a unit: B, KiB, MiB or GiB.
+// A whole number and a unit: B, KiB, MiB, GiB or TiB.
 StatusOr<uint64_t> ParseSize(std::string_view text);
 std::string SizeText(uint64_t bytes);
 

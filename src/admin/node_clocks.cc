@@ -1,4 +1,4 @@
-#include "client/node_clocks.h"
+#include "admin/node_clocks.h"
 
 #include <algorithm>
 #include <memory>
@@ -8,7 +8,7 @@
 #include "admin/node_wire.h"
 #include "async/event.h"
 
-namespace vlog::client {
+namespace vlog::server {
 namespace {
 
 constexpr Duration kClockTimeout = std::chrono::seconds(2);
@@ -25,13 +25,13 @@ struct ClockPoll {
 
 }  // namespace
 
-Task<loglets::NodeClocks> AskNodeClocks(env::Env* env, server::NodeClient* nodes) {
-  std::vector<NodeId> voters = nodes->members().voters;
-  if (voters.empty()) voters = nodes->peers().Nodes();
+Task<loglets::NodeClocks> AskNodeClocks(env::Env* env, rpc::Peers* peers,
+                                        std::vector<NodeId> voters) {
+  if (voters.empty()) voters = peers->Nodes();
   async::Scheduler& scheduler = env->scheduler();
   auto poll = std::make_shared<ClockPoll>(scheduler);
   poll->waiting = poll->clocks.voters = voters.size();
-  RoundTrip trip = nodes->peers().round_trip();
+  RoundTrip trip = peers->round_trip();
   Instant deadline = scheduler.Now() + trip.Nested(kClockTimeout);
   for (NodeId node : voters) {
     auto heard = [env, weak = std::weak_ptr(poll), node,
@@ -40,8 +40,8 @@ Task<loglets::NodeClocks> AskNodeClocks(env::Env* env, server::NodeClient* nodes
       if (open == nullptr) return;
       --open->waiting;
       open->heard.NotifyAll();
-      server::Vitals vitals;
-      if (!reply.ok() || !server::DecodeMembers(*reply, &vitals).ok()) return;
+      Vitals vitals;
+      if (!reply.ok() || !DecodeMembers(*reply, &vitals).ok()) return;
       if (vitals.now == WallTime()) return (void)++open->clocks.older;
       Instant now = env->NowWithSleep();
       std::chrono::milliseconds wall(
@@ -49,8 +49,8 @@ Task<loglets::NodeClocks> AskNodeClocks(env::Env* env, server::NodeClient* nodes
       // The node read its clock before now, so this errs towards an earlier time.
       open->clocks.answers.push_back({node, wall - now.since_start(), now - asked});
     };
-    rpc::Call call(server::kMembersMethod, std::string(), rpc::Payload(), deadline);
-    nodes->peers().To(node)->Start(std::move(call), std::move(heard));
+    rpc::Call call(kMembersMethod, std::string(), rpc::Payload(), deadline);
+    peers->To(node)->Start(std::move(call), std::move(heard));
   }
   Status waited;
   while (poll->waiting > 0 && waited.ok()) {
@@ -62,4 +62,4 @@ Task<loglets::NodeClocks> AskNodeClocks(env::Env* env, server::NodeClient* nodes
   co_return poll->clocks;
 }
 
-}  // namespace vlog::client
+}  // namespace vlog::server

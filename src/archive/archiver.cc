@@ -1,0 +1,286 @@
+#include "archive/archiver.h"
+
+#include <list>
+#include <map>
+#include <utility>
+#include <vector>
+
+#include "archive/cold_reader.h"
+#include "archive/digest.h"
+#include "archive/inspect.h"
+#include "archive/restore.h"
+#include "archive/table_writer.h"
+#include "base/user_text.h"
+
+namespace vlog::archive {
+namespace {
+
+using virtuallog::KeepReply;
+using virtuallog::KeepRequest;
+using virtuallog::SharedLog;
+using What = KeepRequest::What;
+
+constexpr size_t kEncoders = 2;
+// For each store. Each holds a few copies of one file in memory.
+constexpr size_t kMostUploads = 2;
+constexpr size_t kMostPausedRestores = 4;
+constexpr Duration kForgetTableAfter = std::chrono::hours(1);
+
+class StoreArchiver final : public keep::Archiver {
+ public:
+  StoreArchiver(env::Env& env, FindStore find, Limits limits)
+      : env_(env),
+        find_(std::move(find)),
+        limits_(std::move(limits)),
+        upload_ended_(env.scheduler()),
+        compute_(env, kEncoders),
+        cold_(env, limits_.cache_bytes) {
+    limits_.closed = closed_;
+  }
+
+  Task<StatusOr<virtuallog::Archive>> CreateTable(SharedLog* log,
+                                                  virtuallog::ArchiveOptions options,
+                                                  virtuallog::Keeping keeping) override {
+    virtuallog::Archive archive;
+    archive.table = absl::StrFormat("%s-%016x", log->name(), env_.RandomId());
+    StatusOr<std::shared_ptr<Table>> table = Open(options.store, archive.table);
+    VLOG_CO_RETURN_IF_ERROR(table);
+    pb::Commit commit = NextCommit(archive.table, pb::State(), env_.WallNow());
+    commit.set_begin(keeping.floor.value());
+    commit.set_end(keeping.floor.value());
+    commit.mutable_trim()->set_floor(keeping.floor.value());
+    commit.mutable_trim()->set_tail(keeping.floor_tail.value());
+    *commit.mutable_settings() = SettingsOf(*log->known_chain(), options);
+    std::string text = CommitText(pb::State(), commit);
+    Status written = co_await (*table)->Mark();
+    if (written.ok()) written = co_await (*table)->Publish(0, text);
+    VLOG_CO_RETURN_IF_ERROR(written);
+    archive.options = std::move(options);
+    archive.digest = Sha256(text);
+    archive.end = archive.saved_floor = keeping.floor;
+    co_return archive;
+  }
+
+  Task<Status> Upload(SharedLog* log, virtuallog::Marks times, WallTime now) override {
+    StatusOr<std::shared_ptr<Known>> known = co_await AwaitTurn(log);
+    VLOG_CO_RETURN_IF_ERROR(known);
+    TableWriter writer(*log, (*known)->table, limits_, now);
+    Status done = co_await writer.Upload(std::move(times));
+    EndTurn(**known);
+    co_return done;
+  }
+
+  Task<StatusOr<WallTime>> Maintain(SharedLog* log, WallTime now) override {
+    StatusOr<std::shared_ptr<Known>> known = co_await AwaitTurn(log);
+    VLOG_CO_RETURN_IF_ERROR(known);
+    TableWriter writer(*log, (*known)->table, limits_, now);
+    StatusOr<WallTime> next = co_await writer.Maintain(&(*known)->swept);
+    EndTurn(**known);
+    co_return next;
+  }
+
+  Task<StatusOr<KeepReply>> Serve(SharedLog* log, KeepRequest request) override {
+    if (request.what == What::kListTables) co_return co_await ListTables(request.archive.store);
+    if (log == nullptr) co_return co_await ServeTable(std::move(request));
+    StatusOr<KeepReply> reply = co_await ServeLog(log, request);
+    // This process may have slept while a file was merged and deleted.
+    if (!absl::IsDataLoss(reply.status())) co_return reply;
+    auto fresh = co_await log->ReadChain();
+    if (fresh.ok()) reply = co_await ServeLog(log, request);
+    co_return reply;
+  }
+
+  Task<StatusOr<keep::Restored>> Restore(KeepRequest request) override {
+    StatusOr<std::shared_ptr<Table>> source = Open(request.archive.store, request.table);
+    VLOG_CO_RETURN_IF_ERROR(source);
+    std::unique_ptr<Restoration> restoration;
+    for (std::unique_ptr<Restoration>& paused : restores_) {
+      if (restoration == nullptr && paused->Continues(request)) restoration = std::move(paused);
+    }
+    restores_.remove(nullptr);
+    if (restoration == nullptr) {
+      Restoration::OpenTable open = [this, store = (*source)->store(),
+                                     called = request.archive.store](std::string name) {
+        return std::make_shared<Table>(env_, compute_, store, called, std::move(name));
+      };
+      restoration = std::make_unique<Restoration>(env_, std::move(open), std::move(request));
+    }
+    StatusOr<keep::Restored> step = co_await restoration->Step(StepEnd());
+    if (step.ok() && !step->reply.done) restores_.push_back(std::move(restoration));
+    if (restores_.size() > kMostPausedRestores) restores_.pop_front();
+    co_return step;
+  }
+
+  void Close() override {
+    *closed_ = true;
+    compute_.Close();
+    cold_.Close();
+    upload_ended_.NotifyAll();
+    for (const std::weak_ptr<ObjectStore>& each : stores_) {
+      if (std::shared_ptr<ObjectStore> store = each.lock()) store->Close();
+    }
+  }
+
+ private:
+  // The table of a living log.
+  struct Known {
+    std::shared_ptr<Table> table;
+    std::string store;
+    TableWriter::Swept swept = {};
+    Instant used = {};
+  };
+
+  Instant StepEnd() const { return env_.scheduler().Now() + limits_.step; }
+
+  StatusOr<std::shared_ptr<ObjectStore>> Find(const std::string& name) {
+    if (*closed_) return absl::UnavailableError("the process is stopping");
+    StatusOr<std::shared_ptr<ObjectStore>> store = find_(name);
+    VLOG_RETURN_IF_ERROR(store);
+    std::erase_if(stores_,
+                  [&](const auto& each) { return each.expired() || each.lock() == *store; });
+    stores_.push_back(*store);
+    return store;
+  }
+
+  StatusOr<std::shared_ptr<Table>> Open(const std::string& store_name, const std::string& name) {
+    if (virtuallog::LogOfTable(name).empty()) {
+      return absl::InvalidArgumentError("'" + Printable(name) +
+                                        "' is no table; 'vlog archive list STORE' shows them");
+    }
+    StatusOr<std::shared_ptr<ObjectStore>> store = Find(store_name);
+    VLOG_RETURN_IF_ERROR(store);
+    return std::make_shared<Table>(env_, compute_, *std::move(store), store_name, name);
+  }
+
+  StatusOr<std::shared_ptr<Known>> KnownOf(const SharedLog& log) {
+    const virtuallog::Archive* archive = log.known_chain()->archive();
+    if (archive == nullptr) return absl::OutOfRangeError("the archive is off");
+    StatusOr<std::shared_ptr<Table>> table = Open(archive->options.store, archive->table);
+    // Another node may have the store in its configuration.
+    if (!table.ok()) return absl::UnavailableError(Message(table.status()));
+    Instant now = env_.scheduler().Now();
+    std::shared_ptr<Known> known = tables_[archive->table];
+    if (known == nullptr || known->table->store() != (*table)->store()) {
+      known = tables_[archive->table] =
+          std::make_shared<Known>(Known{*table, archive->options.store});
+      known->used = now;
+      std::erase_if(
+          tables_, [now](const auto& each) { return now - each.second->used > kForgetTableAfter; });
+    }
+    known->used = now;
+    return known;
+  }
+
+  Task<StatusOr<std::shared_ptr<Known>>> AwaitTurn(SharedLog* log) {
+    for (;;) {
+      StatusOr<std::shared_ptr<Known>> known = KnownOf(*log);
+      if (absl::IsOutOfRange(known.status())) co_return absl::AbortedError("the archive is off");
+      VLOG_CO_RETURN_IF_ERROR(known);
+      if (uploads_[(*known)->store] < kMostUploads) {
+        ++uploads_[(*known)->store];
+        co_return known;
+      }
+      Status waited = co_await upload_ended_.Wait();
+      VLOG_CO_RETURN_IF_ERROR(waited);
+    }
+  }
+
+  void EndTurn(const Known& known) {
+    --uploads_[known.store];
+    upload_ended_.NotifyAll();
+  }
+
+  Task<StatusOr<KeepReply>> ServeLog(SharedLog* log, KeepRequest request) {
+    StatusOr<std::shared_ptr<Known>> known = KnownOf(*log);
+    VLOG_CO_RETURN_IF_ERROR(known);
+    std::shared_ptr<Table> table = (*known)->table;
+    std::shared_ptr<const virtuallog::Chain> chain = log->known_chain();
+    const virtuallog::Archive& archive = *chain->archive();
+    if (request.what == What::kVerify && !request.from) {
+      // Nothing that this process has read before counts.
+      table =
+          std::make_shared<Table>(env_, compute_, table->store(), (*known)->store, archive.table);
+      co_return co_await VerifyCommits(table, archive);
+    }
+    Lsn from = request.from.value_or(Lsn());
+    bool reads = request.what == What::kRead || request.what == What::kExplain;
+    if (reads && (from < chain->keeping()->floor || from >= archive.end)) {
+      co_return absl::OutOfRangeError("the record is trimmed, or not archived");
+    }
+    Status read = co_await table->Advance(archive.commit, archive.digest);
+    VLOG_CO_RETURN_IF_ERROR(read);
+    if (request.what == What::kDescribe) co_return DescribeTable(*table);
+    if (request.what == What::kFiles) co_return ListFiles(*table, from);
+    if (!reads) co_return co_await VerifyFiles(&env_, table, from, StepEnd());
+    co_return co_await Read(std::move(table), std::move(request));
+  }
+
+  Task<StatusOr<KeepReply>> Read(std::shared_ptr<Table> table, KeepRequest request) {
+    Lsn from = request.from.value_or(Lsn());
+    KeepReply reply;
+    if (const pb::Gap* gap = GapAt(table->state(), from)) {
+      reply.next = Lsn(gap->end());
+      reply.lost = gap->lost();
+      co_return reply;
+    }
+    const pb::File* file = FileAt(table->state(), from);
+    if (file == nullptr) co_return absl::OutOfRangeError("the record has left the archive");
+    if (request.what == What::kExplain) {
+      StatusOr<std::string> origin = co_await cold_.Explain(table, *file, from);
+      VLOG_CO_RETURN_IF_ERROR(origin);
+      reply.notes.push_back(*std::move(origin));
+      co_return reply;
+    }
+    auto runs = co_await cold_.Read(table, *file, from, request.max_bytes);
+    VLOG_CO_RETURN_IF_ERROR(runs);
+    reply.runs = *std::move(runs);
+    co_return reply;
+  }
+
+  Task<StatusOr<KeepReply>> ServeTable(KeepRequest request) {
+    StatusOr<std::shared_ptr<Table>> table = Open(request.archive.store, request.table);
+    VLOG_CO_RETURN_IF_ERROR(table);
+    if (request.what == What::kPurge) co_return co_await Purge(&env_, *table, StepEnd());
+    Status present = co_await (*table)->CheckMarker();
+    VLOG_CO_RETURN_IF_ERROR(present);
+    co_return KeepReply();
+  }
+
+  Task<StatusOr<KeepReply>> ListTables(std::string store_name) {
+    StatusOr<std::shared_ptr<ObjectStore>> store = Find(store_name);
+    VLOG_CO_RETURN_IF_ERROR(store);
+    StatusOr<std::vector<std::string>> names = co_await (*store)->List(std::string());
+    if (!names.ok()) co_return Annotate(names.status(), "store '" + store_name + "'");
+    KeepReply reply;
+    for (const std::string& name : *names) {
+      if (virtuallog::LogOfTable(name).empty()) continue;
+      Table table(env_, compute_, *store, store_name, name);
+      Status read = co_await table.AdvanceToNewest();
+      if (*closed_) co_return absl::UnavailableError("the process is stopping");
+      reply.ranges.push_back(table.Describe());
+      reply.ranges.back().problem =
+          absl::IsNotFound(read) ? virtuallog::kUnfinishedTable : Message(read);
+    }
+    co_return reply;
+  }
+
+  env::Env& env_;
+  const FindStore find_;
+  Limits limits_;
+  const std::shared_ptr<bool> closed_ = std::make_shared<bool>(false);
+  std::vector<std::weak_ptr<ObjectStore>> stores_;
+  std::map<std::string, size_t> uploads_;  // by store
+  async::Event upload_ended_;
+  Workers compute_;
+  ColdReader cold_;
+  std::map<std::string, std::shared_ptr<Known>> tables_;
+  std::list<std::unique_ptr<Restoration>> restores_;  // between two steps
+};
+
+}  // namespace
+
+std::shared_ptr<keep::Archiver> NewArchiver(env::Env& env, FindStore find, Limits limits) {
+  return std::make_shared<StoreArchiver>(env, std::move(find), std::move(limits));
+}
+
+}  // namespace vlog::archive

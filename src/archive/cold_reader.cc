@@ -1,0 +1,163 @@
+#include "archive/cold_reader.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "absl/time/time.h"
+#include "base/user_text.h"
+
+namespace vlog::archive {
+namespace {
+
+using virtuallog::ArchivedRun;
+
+constexpr size_t kDecoders = 2;
+constexpr size_t kMostFetches = 8;
+constexpr size_t kRunBytes = 32 << 10;  // a reader gets about what it asks for
+
+std::vector<ArchivedRun> RunsOf(Rows rows) {
+  Bytes payloads(std::move(rows.payloads));
+  std::vector<ArchivedRun> runs;
+  RecordCursor cursor(payloads.view());
+  size_t begin = 0;
+  size_t end = 0;
+  for (size_t row = 0; cursor.Next(); ++row) {
+    RecordId id = rows.id(row);
+    if (runs.empty() || id.writer != runs.back().writer ||
+        id.seq != runs.back().first + runs.back().count || end - begin >= kRunBytes) {
+      if (!runs.empty()) runs.back().body = payloads.Slice(begin, end - begin);
+      runs.push_back({id.writer, id.seq});
+      begin = end;
+    }
+    ++runs.back().count;
+    end += RecordBytes(cursor.payload().size());
+  }
+  runs.back().body = payloads.Slice(begin, end - begin);
+  return runs;
+}
+
+ArchivedRun WithoutFirst(ArchivedRun run, uint64_t records) {
+  RecordCursor cursor(run.body.view());
+  size_t bytes = 0;
+  for (uint64_t i = 0; i < records && cursor.Next(); ++i)
+    bytes += RecordBytes(cursor.payload().size());
+  return {run.writer, run.first + records, static_cast<uint32_t>(run.count - records),
+          run.body.Slice(bytes, run.body.size() - bytes)};
+}
+
+}  // namespace
+
+ColdReader::ColdReader(env::Env& env, uint64_t cache_bytes)
+    : cache_bytes_(cache_bytes), fetched_(env.scheduler()), decoders_(env, kDecoders) {}
+
+ColdReader::Loaded ColdReader::Decode(const pb::File& file,
+                                      const std::optional<pb::Index::Group>& group,
+                                      const Bytes& data) {
+  auto block = std::make_shared<Block>();
+  if (group) {
+    StatusOr<Rows> rows = DecodeRows(*group, data.view());
+    VLOG_RETURN_IF_ERROR(rows);
+    block->bytes = rows->payloads.size();
+    block->runs = RunsOf(*std::move(rows));
+  } else {
+    StatusOr<pb::Index> index = DecodeIndex(file, data.view());
+    VLOG_RETURN_IF_ERROR(index);
+    block->index = *std::move(index);
+    block->bytes = block->index.SpaceUsedLong();
+  }
+  constexpr uint64_t kEntryBytes = 1024;
+  block->bytes += kEntryBytes + block->runs.capacity() * sizeof(ArchivedRun);
+  return std::shared_ptr<const Block>(std::move(block));
+}
+
+Task<ColdReader::Loaded> ColdReader::Fetch(std::shared_ptr<Table> table, pb::File file,
+                                           std::optional<pb::Index::Group> group) {
+  uint64_t offset = group ? group->offset() : file.index_offset();
+  uint64_t size = group ? group->size() : file.index_size();
+  StatusOr<Bytes> data = co_await table->Get(file.path(), offset, size);
+  if (!data.ok()) {
+    co_return Annotate(data.status(),
+                       absl::StrCat("records [", file.begin(), ", ", file.end(), ")"));
+  }
+  auto decode = [file, group, data = *std::move(data)](size_t) {
+    return Decode(file, group, data);
+  };
+  Loaded block = co_await decoders_.Run<Loaded>(std::move(decode));
+  if (!block.ok()) co_return table->Corrupt(block.status(), file);
+  co_return block;
+}
+
+Task<ColdReader::Loaded> ColdReader::Load(std::shared_ptr<Table> table, pb::File file,
+                                          std::optional<pb::Index::Group> group) {
+  std::string key = absl::StrCat(file.path(), "@", group ? group->offset() : file.index_offset());
+  while (!cache_.contains(key) && fetching_ == kMostFetches) {
+    Status waited = co_await fetched_.Wait();
+    VLOG_CO_RETURN_IF_ERROR(waited);
+  }
+  std::shared_ptr<Entry> entry = cache_[key];
+  if (entry != nullptr) {
+    if (entry->block) used_.splice(used_.end(), used_, entry->used);
+    while (!entry->block) {
+      Status waited = co_await fetched_.Wait();
+      VLOG_CO_RETURN_IF_ERROR(waited);
+    }
+    co_return *entry->block;
+  }
+  entry = cache_[key] = std::make_shared<Entry>();
+  ++fetching_;
+  Loaded block = co_await Fetch(std::move(table), std::move(file), std::move(group));
+  --fetching_;
+  entry->block = block;
+  fetched_.NotifyAll();
+  if (!block.ok()) {
+    cache_.erase(key);
+    co_return block;
+  }
+  entry->used = used_.insert(used_.end(), key);
+  for (bytes_ += (*block)->bytes; bytes_ > cache_bytes_ && used_.size() > 1; used_.pop_front()) {
+    bytes_ -= (**cache_.at(used_.front())->block)->bytes;
+    cache_.erase(used_.front());
+  }
+  co_return block;
+}
+
+Task<StatusOr<std::vector<ArchivedRun>>> ColdReader::Read(std::shared_ptr<Table> table,
+                                                          pb::File file, Lsn from,
+                                                          uint64_t max_bytes) {
+  Loaded index = co_await Load(table, file, std::nullopt);
+  VLOG_CO_RETURN_IF_ERROR(index);
+  const auto& groups = (*index)->index.groups();
+  pb::Index::Group group = *std::find_if(
+      groups.begin(), groups.end(), [from](const auto& each) { return Lsn(each.end()) > from; });
+  Loaded block = co_await Load(table, file, group);
+  VLOG_CO_RETURN_IF_ERROR(block);
+  std::vector<ArchivedRun> runs;
+  Lsn at(group.begin());
+  uint64_t bytes = 0;
+  for (const ArchivedRun& run : (*block)->runs) {
+    if (!runs.empty() && bytes >= max_bytes) break;
+    if (at + run.count > from) {
+      runs.push_back(at < from ? WithoutFirst(run, from - at) : run);
+      bytes += runs.back().body.size();
+    }
+    at += run.count;
+  }
+  co_return runs;
+}
+
+Task<StatusOr<std::string>> ColdReader::Explain(std::shared_ptr<Table> table, pb::File file,
+                                                Lsn lsn) {
+  Loaded index = co_await Load(table, file, std::nullopt);
+  VLOG_CO_RETURN_IF_ERROR(index);
+  std::string origin;
+  for (const pb::Index::Segment& segment : (*index)->index.segments()) {
+    if (Lsn(segment.base()) > lsn) break;
+    std::string time = absl::FormatTime(
+        "%Y-%m-%dT%H:%M:%E3SZ", absl::FromUnixMillis(segment.made_at()), absl::UTCTimeZone());
+    origin = absl::StrCat(", from segment ", segment.index(), " (", segment.kind(), ", made ", time,
+                          " by ", segment.who(), ": ", segment.reason(), ")");
+  }
+  co_return Printable(table->Url(file.path()) + origin);
+}
+
+}  // namespace vlog::archive

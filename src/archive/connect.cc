@@ -1,0 +1,66 @@
+#include "archive/connect.h"
+
+#include <map>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "absl/strings/str_join.h"
+#include "archive/archiver.h"
+#include "archive/real/blocking_store.h"
+#include "base/user_text.h"
+#include "env/real/text_file.h"
+#include "server/config/stores.h"
+
+namespace vlog::archive {
+namespace {
+
+constexpr Duration kReadStoresAgain = std::chrono::seconds(5);
+
+class ConfiguredStores {
+ public:
+  ConfiguredStores(env::Env& env, const keep::Stores* of_node) : env_(env), of_node_(of_node) {}
+
+  StatusOr<std::shared_ptr<ObjectStore>> Find(const std::string& name) {
+    std::string file = env_.disk().RootName() + "/stores.toml";
+    if (of_node_ == nullptr && (!of_file_.ok() || !of_file_->contains(name) ||
+                                env_.scheduler().Now() - read_at_ > kReadStoresAgain)) {
+      StatusOr<std::string> text = env::ReadUserFile(file, /*most_mib=*/1);
+      of_file_ = text.ok() ? server::ParseStoresFile(file, *text)
+                           : Annotate(text.status(), "no store is configured");
+      read_at_ = env_.scheduler().Now();
+    }
+    VLOG_RETURN_IF_ERROR(of_file_);
+    const keep::Stores& stores = of_node_ != nullptr ? *of_node_ : *of_file_;
+    auto config = stores.find(name);
+    if (config == stores.end()) {
+      auto key = [](std::string* out, const auto& entry) { *out += entry.first; };
+      return absl::InvalidArgumentError(absl::StrCat(
+          of_node_ != nullptr ? "the node's configuration" : file, " has no [stores.",
+          Printable(name), "]", stores.empty() ? "" : ", only ", absl::StrJoin(stores, ", ", key)));
+    }
+    auto& [opened_with, store] = open_[name];
+    if (store == nullptr || opened_with != config->second) {
+      opened_with = config->second;
+      store = NewRealStore(env_, opened_with);
+    }
+    return store;
+  }
+
+ private:
+  env::Env& env_;
+  const keep::Stores* const of_node_;
+  StatusOr<keep::Stores> of_file_ = keep::Stores();
+  Instant read_at_;
+  std::map<std::string, std::pair<keep::StoreConfig, std::shared_ptr<ObjectStore>>> open_;
+};
+
+}  // namespace
+
+std::shared_ptr<keep::Archiver> Connect(env::Env& env, const keep::Stores* stores) {
+  auto configured = std::make_shared<ConfiguredStores>(env, stores);
+  return NewArchiver(
+      env, [configured](const std::string& name) { return configured->Find(name); }, Limits());
+}
+
+}  // namespace vlog::archive

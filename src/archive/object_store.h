@@ -1,0 +1,44 @@
+// An object store: a folder, an S3 bucket, or the simulator's.
+#ifndef VLOG_ARCHIVE_OBJECT_STORE_H_
+#define VLOG_ARCHIVE_OBJECT_STORE_H_
+
+#include <array>
+#include <string>
+#include <vector>
+
+#include "async/task.h"
+#include "base/bytes.h"
+#include "base/status.h"
+
+namespace vlog::archive {
+
+// Names have '/' between their parts. Each call ends within a deadline. Every error that is not
+// listed is kUnavailable, after which a Put() or Delete() may still take effect, now or later.
+//
+// Thread rule: the Env's executor. Calls overlap.
+class ObjectStore {
+ public:
+  virtual ~ObjectStore() = default;
+
+  // Atomic, and durable on OK. With `if_absent`, a store that can check it returns kAlreadyExists.
+  virtual Task<Status> Put(std::string name, Bytes data, bool if_absent) = 0;
+  // Up to `length` bytes from `offset`; with a length of 0 the whole object. kNotFound.
+  virtual Task<StatusOr<Bytes>> Get(std::string name, uint64_t offset, uint64_t length) = 0;
+  // The names of the objects and folders in `folder`, which is "" or ends with '/'. Sorted.
+  virtual Task<StatusOr<std::vector<std::string>>> List(std::string folder) = 0;
+  // Also OK if there is no such object.
+  virtual Task<Status> Delete(std::string name) = 0;
+  // As other tools name it.
+  virtual std::string Url(const std::string& name) const = 0;
+  // All calls end soon.
+  virtual void Close() = 0;
+};
+
+inline constexpr std::array<const char*, 3> kTableFolders = {"data/", "_delta_log/", "_vlog/"};
+// The first object of each table. While it is missing, the table counts as unreachable and not as
+// corrupt, so an unmounted folder is never taken for data loss.
+inline constexpr char kTableMarker[] = "_vlog/table";
+
+}  // namespace vlog::archive
+
+#endif  // VLOG_ARCHIVE_OBJECT_STORE_H_

@@ -1,0 +1,133 @@
+// An object store in a folder, which may be on a network file system.
+#include <fcntl.h>
+#include <sys/stat.h>
+#include <unistd.h>
+#include <algorithm>
+#include <cerrno>
+#include <cstdio>
+#include <cstring>
+#include <random>
+#include <utility>
+
+#include "archive/real/blocking_store.h"
+#include "env/real/posix_files.h"
+
+namespace vlog::archive {
+namespace {
+
+// A file is written under its name, this, and a random number. One that a crash has left is
+// listed, so the sweep deletes it with the other files of its commit.
+constexpr char kPartial[] = ".partial-";
+
+Status Failed(const char* call, const std::string& path) {
+  return absl::UnavailableError(
+      absl::StrCat("cannot ", call, " ", path, ": ", std::strerror(errno)));
+}
+
+Status Unreachable(const Status& status) {
+  return status.ok() ? status : absl::UnavailableError(Message(status));
+}
+
+// Files and folders get the permissions that the umask allows, so that other tools can read them.
+class FolderStore final : public BlockingStore {
+ public:
+  explicit FolderStore(std::string root) : root_(std::move(root)) {}
+
+  Status Put(const std::string& name, const Bytes& data, bool if_absent) override {
+    Status done = MakeFolders(name);
+    VLOG_RETURN_IF_ERROR(done);
+    std::string path = root_ + name;
+    std::string partial =
+        absl::StrCat(path, kPartial,
+                     std::random_device()());  // lint: allow(determinism-random): never simulated
+    done = Write(partial, data);
+    if (done.ok()) done = Publish(partial, path, if_absent);
+    ::unlink(partial.c_str());  // lint: allow(determinism-files): never simulated
+    VLOG_RETURN_IF_ERROR(done);
+    return Unreachable(env::SyncFolder(env::FolderOf(path)));
+  }
+
+  StatusOr<Bytes> Get(const std::string& name, uint64_t offset, uint64_t length) override {
+    std::string path = root_ + name;
+    env::Descriptor file(::open(
+        path.c_str(), O_RDONLY | O_CLOEXEC));  // lint: allow(determinism-files): never simulated
+    if (file.get() < 0) return errno == ENOENT ? absl::NotFoundError(path) : Failed("open", path);
+    StatusOr<env::FileFacts> facts = env::FactsOf(file.get(), path);
+    if (!facts.ok()) return Unreachable(facts.status());
+    if (offset >= facts->size) return Bytes();
+    if (length == 0 || length > facts->size - offset) length = facts->size - offset;
+    StatusOr<Bytes> read = env::ReadAll(file.get(), offset, length, path);
+    return read.ok() ? read : Unreachable(read.status());
+  }
+
+  StatusOr<std::vector<std::string>> List(const std::string& folder) override {
+    StatusOr<std::vector<std::string>> names = env::ListFolder(root_ + folder);
+    if (absl::IsNotFound(names.status()) && !folder.empty()) return std::vector<std::string>();
+    return names.ok() ? names : Unreachable(names.status());
+  }
+
+  Status Delete(const std::string& name) override {
+    std::string path = root_ + name;
+    if (::unlink(path.c_str()) != 0 && errno != ENOENT)
+      return Failed("delete", path);  // lint: allow(determinism-files): never simulated
+    if (!name.ends_with(kTableMarker)) return absl::OkStatus();
+    std::string table = root_ + name.substr(0, name.find('/') + 1);
+    for (const char* folder : kTableFolders) ::rmdir((table + folder).c_str());
+    ::rmdir(table.c_str());
+    return absl::OkStatus();
+  }
+
+ private:
+  // Never the root, and a table's folder only for its marker: neither exists while the file
+  // system is not mounted.
+  Status MakeFolders(const std::string& name) {
+    size_t slash = name.find('/');
+    if (!name.ends_with(kTableMarker)) slash = name.find('/', slash + 1);
+    for (; slash != std::string::npos; slash = name.find('/', slash + 1)) {
+      std::string path = root_ + name.substr(0, slash);
+      if (::mkdir(path.c_str(), 0777) != 0 &&
+          errno != EEXIST) {  // lint: allow(determinism-files): never simulated
+        return errno == ENOENT
+                   ? absl::UnavailableError("the folder " + env::FolderOf(path) + " does not exist")
+                   : Failed("create", path);
+      }
+      Status synced = env::SyncFolder(env::FolderOf(path));
+      if (!synced.ok()) return Unreachable(synced);
+    }
+    return absl::OkStatus();
+  }
+
+  static Status Write(const std::string& path, const Bytes& data) {
+    env::Descriptor file(::open(path.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC,
+                                0666));  // lint: allow(determinism-files): never simulated
+    if (file.get() < 0) return Failed("create", path);
+    // Small writes keep the journal's fsyncs on the same disk from waiting for the whole file.
+    constexpr size_t kPiece = 1 << 20;
+    for (size_t at = 0; at < data.size(); at += kPiece) {
+      size_t size = std::min(kPiece, data.size() - at);
+      Status written = env::WriteAll(file.get(), at, {data.Slice(at, size)}, path);
+      if (!written.ok()) return Unreachable(written);
+      ::sync_file_range(file.get(), static_cast<off_t>(at), static_cast<off_t>(size),
+                        SYNC_FILE_RANGE_WRITE);
+    }
+    return Unreachable(env::SyncFd(file.get(), path));
+  }
+
+  static Status Publish(const std::string& partial, const std::string& path, bool if_absent) {
+    if (if_absent && ::link(partial.c_str(), path.c_str()) == 0) return absl::OkStatus();
+    if (if_absent && errno == EEXIST) return absl::AlreadyExistsError(path);
+    // Some file systems have no hard links.
+    return ::rename(partial.c_str(), path.c_str()) == 0 ? absl::OkStatus()
+                                                        : Failed("rename", partial);
+  }
+
+  const std::string root_;  // ends with '/'
+};
+
+}  // namespace
+
+std::unique_ptr<BlockingStore> NewFolderStore(std::string root) {
+  return std::make_unique<FolderStore>(std::move(root));
+}
+
+}  // namespace vlog::archive

@@ -1,0 +1,3 @@
+# Retention, and the part of archiving that needs no object store.
+vlog_library(keep SOURCES context.cc keeper.cc keepers.cc marker.cc requests.cc DEPS vlog_smr)
+vlog_cold(vlog_keep)

@@ -1,0 +1,102 @@
+#include "keep/context.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "smr/log_clock.h"
+#include "smr/record.h"
+#include "virtuallog/consumer_log.h"
+
+namespace vlog::keep {
+namespace {
+
+constexpr Duration kMostSkew = std::chrono::minutes(1);
+constexpr Duration kClockTrusted = std::chrono::minutes(1);
+constexpr Duration kClockJump = std::chrono::seconds(1);
+constexpr Duration kRecordPatience = std::chrono::seconds(10);
+
+Task<Status> CheckRecordAt(virtuallog::SharedLog* log, Lsn lsn) {
+  std::unique_ptr<virtuallog::Reader> reader = log->NewReader(lsn);
+  reader->set_read_bytes(1);
+  StatusOr<virtuallog::ReadItem> item =
+      co_await reader->Next(log->env().scheduler().Now() + kRecordPatience);
+  VLOG_CO_RETURN_IF_ERROR(item);
+  bool machine = false;
+  for (const virtuallog::RecordRun& run : item->runs) {
+    run.ForEach([&](Lsn at, std::string_view payload) {
+      machine = machine || (at == lsn && smr::DecodeRecord(payload).has_value());
+    });
+  }
+  if (!machine) co_return absl::OkStatus();
+  co_return absl::InvalidArgumentError(
+      "'" + log->name() +
+      "' is a state machine's log, and retention would cut its snapshot. Its replicas trim it; "
+      "'vlog retention --off' removes a limit");
+}
+
+}  // namespace
+
+Context::Context(env::Env& env, loglets::LogletFactory& factory, KeepOptions options)
+    : env(env), factory(factory), options(std::move(options)) {}
+
+Task<StatusOr<WallTime>> Context::Now() {
+  auto epoch = [this] { return smr::LogClock(env).ReadEpoch(); };
+  auto trusted = [&] {
+    return checked_at_ && env.scheduler().Now() - *checked_at_ < kClockTrusted &&
+           std::chrono::abs(epoch() - checked_epoch_) < kClockJump;
+  };
+  if (factory.clocks() && !trusted()) {
+    loglets::NodeClocks clocks = co_await factory.clocks()();
+    Duration own = epoch();
+    StatusOr<smr::ClockVerdict> verdict = smr::JudgeClock(own, clocks, kMostSkew);
+    VLOG_CO_RETURN_IF_ERROR(verdict);
+    checked_epoch_ = own;
+    correction_ = verdict->epoch.value_or(own) - own;
+    checked_at_ = env.scheduler().Now();
+  }
+  co_return WallTime{env.WallNow().unix_millis + virtuallog::Millis(correction_)};
+}
+
+StatusOr<Archiver*> Context::archiver() {
+  if (closed_) return absl::UnavailableError("the process is stopping");
+  if (!options.driver) {
+    return absl::InvalidArgumentError(
+        "this program cannot use archives: link VirtualLog::archive, and set the option "
+        "archive_driver to archive::Connect");
+  }
+  if (archiver_ == nullptr) archiver_ = options.driver(env, options.stores);
+  return archiver_.get();
+}
+
+std::vector<NodeId> Context::Live() const {
+  return options.live ? options.live() : std::vector<NodeId>(1, options.self);
+}
+
+void Context::Close() {
+  closed_ = true;
+  if (archiver_ != nullptr) archiver_->Close();
+}
+
+Task<Status> CheckMayExpire(virtuallog::SharedLog* log) {
+  if (virtuallog::ParseConsumerLog(log->name())) {
+    StatusOr<virtuallog::LastState> last = co_await virtuallog::ReadLastState(*log);
+    VLOG_CO_RETURN_IF_ERROR(last);
+    if (last->state) {
+      co_return absl::InvalidArgumentError(
+          "'" + log->name() + "' holds a consumer's cursor, and the consumer trims it");
+    }
+  }
+  StatusOr<Lsn> first = co_await log->TrimPoint();
+  VLOG_CO_RETURN_IF_ERROR(first);
+  StatusOr<Lsn> tail = co_await log->CheckTail();
+  VLOG_CO_RETURN_IF_ERROR(tail);
+  if (*first >= *tail) co_return absl::OkStatus();
+  // The oldest record on the nodes stands in for the first, so that expiry needs no store.
+  const virtuallog::Keeping* keeping = log->known_chain()->keeping();
+  if (keeping != nullptr && keeping->evicted < *tail) first = std::max(*first, keeping->evicted);
+  Status oldest = co_await CheckRecordAt(log, *first);
+  VLOG_CO_RETURN_IF_ERROR(oldest);
+  co_return co_await CheckRecordAt(log, Lsn(tail->value() - 1));
+}
+
+}  // namespace vlog::keep

@@ -1,0 +1,117 @@
+// A node's part in retention and archives.
+#include <algorithm>
+#include <utility>
+
+#include "server/act_rights.h"
+#include "server/act_server.h"
+
+namespace vlog::server {
+namespace {
+
+using virtuallog::KeepReply;
+using virtuallog::KeepRequest;
+
+constexpr Duration kProbePatience = std::chrono::seconds(30);
+
+Status MayKeep(const rpc::Request& request, const KeepRequest& keep) {
+  switch (keep.what) {
+    case KeepRequest::What::kRead:
+    case KeepRequest::What::kExplain:
+    case KeepRequest::What::kFiles:
+    case KeepRequest::What::kVerify:
+      return request.Check(rpc::Right::kRead, keep.log);
+    case KeepRequest::What::kDescribe:
+      return MayLook(request, keep.log);
+    case KeepRequest::What::kArchiveSoon:
+      return request.Check(rpc::Right::kAppend, keep.log);
+    case KeepRequest::What::kSetRetention:
+      return request.Check(rpc::Right::kTrim, keep.log);
+    default:
+      return request.Check(rpc::Right::kOperate, rpc::kCluster);
+  }
+}
+
+}  // namespace
+
+void ActServer::MakeKeepers() {
+  keep::KeepOptions options = options_.keep;
+  options.open = [this](std::string name, std::optional<SegmentIndex> born) {
+    return logs_->Open(std::move(name), born);
+  };
+  options.probe = [this](KeepRequest request) { return Probe(std::move(request)); };
+  keepers_ = std::make_unique<keep::Keepers>(env_, *store_, *factory_, std::move(options));
+}
+
+void ActServer::Keep(const std::string& log) {
+  if (peers_ == nullptr || stopping_) return;
+  if (store_ == nullptr) Open();
+  keepers_->Keep(log);
+}
+
+Task<StatusOr<KeepReply>> ActServer::Serve(KeepRequest request) {
+  if (stopping_) co_return absl::UnavailableError("this node is stopping");
+  if (store_ == nullptr) Open();
+  ++running_;
+  StatusOr<KeepReply> reply = co_await keepers_->Serve(std::move(request));
+  --running_;
+  idle_.NotifyAll();
+  // The client goes on to another node.
+  if (!reply.ok() && stopping_) co_return absl::UnknownError("the node has stopped meanwhile");
+  co_return reply;
+}
+
+Task<StatusOr<ActReply>> ActServer::AnswerKeep(rpc::Request request, ActRequest act) {
+  KeepRequest keep = act.keep.value_or(KeepRequest());
+  Status may = MayKeep(request, keep);
+  VLOG_CO_RETURN_IF_ERROR(may);
+  keep.who = request.Who();
+  bool probes = keep.what == KeepRequest::What::kProbe;
+  StatusOr<KeepReply> reply = co_await Serve(std::move(keep));
+  VLOG_CO_RETURN_IF_ERROR(reply);
+  if (probes) reply->notes = options_.old_clients();
+  co_return ActReplyOf(*reply);
+}
+
+Task<StatusOr<KeepReply>> ActServer::Probe(KeepRequest request) {
+  ActRequest act;
+  act.keep = std::move(request);
+  std::vector<std::string> names;
+  for (NodeId node : options_.keep.live()) {
+    rpc::Message message = Encode(act);
+    rpc::Call call(kKeepMethod, std::move(message.header), rpc::Payload(),
+                   env_.scheduler().Now() + kProbePatience);
+    std::shared_ptr<rpc::Channel> channel = peers_->Beside(node);
+    StatusOr<rpc::Reply> answer = co_await channel->Run(std::move(call));
+    StatusOr<KeepReply> reply = answer.status();
+    if (answer.ok()) reply = KeepReplyOf(DecodeActReply(*answer));
+    if (!reply.ok()) {
+      co_return absl::InvalidArgumentError(
+          absl::StrCat("every node must reach the same store, but node ", node.value(),
+                       " reports: ", Message(reply.status())));
+    }
+    names.insert(names.end(), reply->notes.begin(), reply->notes.end());
+  }
+  std::sort(names.begin(), names.end());
+  KeepReply all;
+  std::unique_copy(names.begin(), names.end(), std::back_inserter(all.notes));
+  co_return all;
+}
+
+std::vector<KeptStatus> ActServer::kept_logs() const {
+  std::vector<KeptStatus> kept;
+  if (keepers_ == nullptr) return kept;
+  for (const auto& [name, log] : keepers_->logs()) {
+    const virtuallog::Keeping& keeping = *log.chain->keeping();
+    KeptStatus& status = kept.emplace_back();
+    status.log = name;
+    status.failing = keeping.fault.count > 0;
+    status.archived = keeping.archive.has_value();
+    if (!keeping.archive) continue;
+    status.lag =
+        std::max({log.tail, keeping.times.last().lsn, keeping.archive->end}) - keeping.archive->end;
+    status.uploaded_at = keeping.archive->uploaded_at;
+  }
+  return kept;
+}
+
+}  // namespace vlog::server

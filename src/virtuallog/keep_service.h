@@ -1,0 +1,120 @@
+// Requests about retention and archives. The process that has the stores answers them: a node, or
+// the one that has a directory open. Clients name stores and never see their credentials.
+#ifndef VLOG_VIRTUALLOG_KEEP_SERVICE_H_
+#define VLOG_VIRTUALLOG_KEEP_SERVICE_H_
+
+#include <optional>
+#include <string>
+#include <tuple>
+#include <vector>
+
+#include "async/task.h"
+#include "base/bytes.h"
+#include "base/status.h"
+#include "virtuallog/chain_keeping.h"
+
+namespace vlog::virtuallog {
+
+// Each kind of request uses some of the fields. One with "steps" does a few seconds of work and is
+// repeated until KeepReply::done.
+struct KeepRequest {
+  enum class What : uint8_t {
+    kRead,          // archived records from `from` on; kOutOfRange: the chain has moved on
+    kExplain,       // the file and the segment of the record at `from`
+    kSetRetention,  // `force`: although older clients are connected
+    kSetArchive,    // the same
+    kArchiveOff,    // `force`: although records are only in the store
+    kArchiveSoon,   // has the keeper upload the records below `from`
+    kSkip,          // evicts trimmed records that are not archived
+    kDescribe,      // the log's table
+    kFiles,         // its files from `from` on; steps
+    kVerify,        // its corrupt objects from `from` on; steps
+    kListTables,    // of archive.store
+    kPurge,         // deletes `table`; steps
+    kRestore,       // creates `log` from `table`; steps. `force`: accepts gaps
+    kProbe,         // between nodes: reads the marker of `table`, and names older clients
+  };
+  What what = What::kRead;
+  std::string log;
+  std::optional<SegmentIndex> born;  // Chain::born() of the log that is meant
+  Retention retention;
+  ArchiveOptions archive;
+  std::string table;
+  std::optional<Lsn> from;
+  std::optional<Lsn> until;  // exclusive
+  std::optional<WallTime> until_time;
+  uint64_t max_bytes = 0;
+  bool force = false;
+  std::string who;  // a node sets it to the caller's name
+
+  static auto Fields(auto& self) {
+    return std::tie(self.what, self.log, self.born, self.retention, self.archive, self.table,
+                    self.from, self.until, self.until_time, self.max_bytes, self.force);
+  }
+};
+
+// Consecutive records of one writer, in the format of a batch's body.
+struct ArchivedRun {
+  WriterId writer;
+  SeqNo first;
+  uint32_t count = 0;
+  Bytes body;
+
+  static auto Fields(auto& self) {
+    return std::tie(self.writer, self.first, self.count, self.body);
+  }
+};
+
+// A table, a file, or a gap.
+struct ArchivedRange {
+  std::string name;
+  std::string url;
+  Lsn begin;
+  Lsn end;
+  WallTime oldest;  // the times of its first and last record
+  WallTime newest;
+  uint64_t bytes = 0;  // in the store
+  uint64_t files = 0;
+  std::string problem;
+
+  static auto Fields(auto& self) {
+    return std::tie(self.name, self.url, self.begin, self.end, self.oldest, self.newest, self.bytes,
+                    self.files, self.problem);
+  }
+};
+
+// The problem of a table without a commit.
+inline constexpr char kUnfinishedTable[] = "unfinished; repeat its restore, or purge it";
+
+struct KeepReply {
+  std::vector<ArchivedRun> runs;  // of a read; none: a gap up to `next`
+  bool lost = false;              // that gap is data loss, and no trim
+  std::vector<ArchivedRange> ranges;
+  std::vector<ArchivedRange> gaps;
+  std::vector<std::string> notes;
+  Lsn next;  // `from` of the next step
+  bool done = true;
+  uint64_t worked = 0;  // the progress, in bytes or objects
+  uint64_t total = 0;
+
+  static auto Fields(auto& self) {
+    return std::tie(self.runs, self.lost, self.ranges, self.gaps, self.notes, self.next, self.done,
+                    self.worked, self.total);
+  }
+};
+
+// Thread rule: the Env's executor. Calls overlap, and each may be repeated.
+class KeepService {
+ public:
+  virtual ~KeepService() = default;
+  // kUnavailable: the store or the nodes cannot be used now. kDataLoss names a missing or corrupt
+  // object. kInvalidArgument says what to change.
+  virtual Task<StatusOr<KeepReply>> Serve(KeepRequest request) = 0;
+};
+
+// "orders" for the table "orders-0123456789abcdef"; "" if that is not the name of a table.
+std::string LogOfTable(const std::string& table);
+
+}  // namespace vlog::virtuallog
+
+#endif  // VLOG_VIRTUALLOG_KEEP_SERVICE_H_

@@ -1,0 +1,122 @@
+// The calls of a log for retention and its archive.
+#include <algorithm>
+
+#include "metastore/metastore.h"
+#include "virtuallog/shared_log.h"
+
+namespace vlog::virtuallog {
+namespace {
+
+// A change of the chain would make a swap in progress repeat its write, so it waits this long.
+constexpr Duration kYieldToSwap = std::chrono::milliseconds(50);
+constexpr Duration kAskAgain = std::chrono::seconds(10);
+constexpr size_t kTableIdDigits = 16;
+
+}  // namespace
+
+std::string LogOfTable(const std::string& table) {
+  size_t dash = table.rfind('-');
+  bool has_id = dash != std::string::npos && table.size() - dash - 1 == kTableIdDigits &&
+                table.find_first_not_of("0123456789abcdef", dash + 1) == std::string::npos;
+  return has_id && metastore::CheckLogName(table.substr(0, dash)).ok() ? table.substr(0, dash) : "";
+}
+
+Task<Status> SharedLog::SetRetention(Retention retention, bool force) {
+  KeepRequest request;
+  request.what = KeepRequest::What::kSetRetention;
+  request.retention = retention;
+  request.force = force;
+  StatusOr<KeepReply> reply = co_await AskKeeper(std::move(request));
+  VLOG_CO_RETURN_IF_ERROR(reply);
+  co_return co_await context_.Refresh();
+}
+
+Task<Status> SharedLog::SetArchive(ArchiveOptions options, bool force) {
+  KeepRequest request;
+  request.what = KeepRequest::What::kSetArchive;
+  request.archive = std::move(options);
+  request.force = force;
+  StatusOr<KeepReply> reply = co_await AskKeeper(std::move(request));
+  VLOG_CO_RETURN_IF_ERROR(reply);
+  co_return co_await context_.Refresh();
+}
+
+Task<StatusOr<Lsn>> SharedLog::LsnAt(WallTime time) {
+  StatusOr<Lsn> first = co_await TrimPoint();
+  VLOG_CO_RETURN_IF_ERROR(first);
+  Status fresh = co_await context_.Look();
+  VLOG_CO_RETURN_IF_ERROR(fresh);
+  std::shared_ptr<const Chain> chain = context_.chain();
+  const Keeping* keeping = chain->keeping();
+  Lsn at = keeping == nullptr ? Lsn() : keeping->times.Before(time.unix_millis);
+  if (at != Lsn()) co_return std::max(*first, at);
+  for (const Segment& segment : chain->segments()) {
+    if (segment.made_at >= time) break;
+    at = segment.base;
+  }
+  co_return std::max(*first, at);
+}
+
+Task<StatusOr<Lsn>> SharedLog::ArchiveNow() { return ArchiveNow(nullptr); }
+
+Task<StatusOr<Lsn>> SharedLog::ArchiveNow(std::function<void(Lsn archived, Lsn tail)> progress) {
+  StatusOr<Lsn> tail = co_await CheckTail();
+  VLOG_CO_RETURN_IF_ERROR(tail);
+  KeepRequest request;
+  request.what = KeepRequest::What::kArchiveSoon;
+  request.from = *tail;
+  StatusOr<KeepReply> reply = co_await AskKeeper(request);
+  VLOG_CO_RETURN_IF_ERROR(reply);
+  Status news = co_await context_.Refresh();
+  std::shared_ptr<const Chain> asked = context_.chain();
+  for (;;) {
+    if (deleted()) co_return context_.Deleted();
+    VLOG_CO_RETURN_IF_ERROR(news);
+    std::shared_ptr<const Chain> chain = context_.chain();
+    const Archive* archive = chain->archive();
+    if (archive == nullptr || asked->archive() == nullptr) {
+      co_return absl::UnavailableError("the archive was turned off meanwhile");
+    }
+    bool saved = archive->end >= *tail && archive->saved_floor >= asked->keeping()->floor &&
+                 (archive->saved_seal || !asked->ended());
+    if (saved) co_return tail;
+    const KeeperFault& fault = chain->keeping()->fault;
+    if (fault.everywhere && fault.error.starts_with(kArchiveFault)) {
+      co_return absl::UnavailableError(fault.error);
+    }
+    if (progress) progress(archive->end, *tail);
+    news = co_await context_.AwaitChange(context_.version(), env().scheduler().Now() + kAskAgain);
+    if (absl::IsDeadlineExceeded(news)) news = co_await context_.Refresh();
+  }
+}
+
+Task<Status> SharedLog::ChangeKeeping(KeepingChange change) {
+  Instant yield_until = env().scheduler().Now() + context_.round_trip().Operation(kYieldToSwap);
+  Status fresh = co_await context_.Refresh();
+  for (;;) {
+    if (deleted()) co_return context_.Deleted();
+    VLOG_CO_RETURN_IF_ERROR(fresh);
+    std::shared_ptr<const Chain> chain = context_.chain();
+    Version version = context_.version();
+    if (chain->intent() && env().scheduler().Now() < yield_until) {
+      fresh = co_await context_.AwaitChange(version, yield_until);
+      if (absl::IsDeadlineExceeded(fresh)) fresh = absl::OkStatus();
+      continue;
+    }
+    const Keeping before = chain->keeping() == nullptr ? Keeping() : *chain->keeping();
+    Keeping keeping = before;
+    Status changed = change(*chain, keeping);
+    if (!changed.ok() || keeping == before) co_return changed;
+    StatusOr<Chain> next = chain->WithKeeping(std::move(keeping));
+    VLOG_CO_RETURN_IF_ERROR(next);
+    Status written = co_await context_.CompareAndSet(version, *std::move(next));
+    if (!absl::IsAborted(written)) co_return written;
+    if (context_.version() == version) fresh = co_await context_.Refresh();
+  }
+}
+
+std::unique_ptr<Reader> SharedLog::NewLogletReader(Lsn from) {
+  return std::make_unique<Reader>(context_, reconfigurer_, from, /*loglets_only=*/true);
+}
+
+}  // namespace vlog::virtuallog

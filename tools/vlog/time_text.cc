@@ -1,0 +1,58 @@
+#include "time_text.h"
+
+#include "absl/strings/numbers.h"
+#include "absl/strings/str_replace.h"
+#include "absl/time/clock.h"
+#include "virtuallog/chain_keeping.h"
+
+namespace vlog::cli {
+namespace {
+
+constexpr absl::Duration kDay = absl::Hours(24);
+constexpr absl::Duration kLongestSpan = absl::Hours(100 * 365 * 24);
+
+}  // namespace
+
+StatusOr<Duration> ParseSpan(const std::string& text) {
+  if (text == "forever") return virtuallog::kForever;
+  std::string rest = absl::StrReplaceAll(text, {{"min", "m"}});
+  uint32_t days = 0;
+  size_t day = rest.find('d');
+  bool fine = !rest.empty() && rest.front() >= '0' && rest.front() <= '9';
+  if (day != std::string::npos) {
+    fine = fine && absl::SimpleAtoi(rest.substr(0, day), &days);
+    rest = "0s" + rest.substr(day + 1);
+  }
+  absl::Duration span;
+  if (!fine || !absl::ParseDuration(rest, &span) || span + days * kDay > kLongestSpan) {
+    return absl::InvalidArgumentError(
+        "'" + text + "' is not a duration of up to 100 years, such as 45s, 10min, 2h or 90d");
+  }
+  return absl::ToChronoNanoseconds(span + days * kDay);
+}
+
+std::string SpanText(Duration span) {
+  if (span == virtuallog::kForever) return "forever";
+  absl::Duration time = absl::FromChrono(span);
+  if (time >= kDay && time % kDay == absl::ZeroDuration()) return absl::StrCat(time / kDay, "d");
+  return span == Duration(0) ? "0s" : absl::FormatDuration(time);
+}
+
+StatusOr<WallTime> ParseMoment(const std::string& text) {
+  StatusOr<Duration> ago = ParseSpan(text);
+  if (ago.ok() && *ago != virtuallog::kForever) {
+    return WallTime{absl::ToUnixMillis(absl::Now() - absl::FromChrono(*ago))};
+  }
+  absl::Time time;
+  std::string error;
+  bool dated = !text.empty() && text.front() >= '0' && text.front() <= '9';
+  if (dated &&
+      absl::ParseTime(absl::RFC3339_full, absl::StrReplaceAll(text, {{" ", "T"}}), &time, &error)) {
+    return WallTime{absl::ToUnixMillis(time)};
+  }
+  return absl::InvalidArgumentError("'" + text +
+                                    "' is neither a duration such as 2h, nor a time with its zone "
+                                    "such as 2026-01-31T09:30:00Z");
+}
+
+}  // namespace vlog::cli
