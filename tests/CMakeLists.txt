@@ -169,6 +169,9 @@ vlog_test(smr
   DEPS vlog_scenario vlog_check_machine vlog_machine_suite)
 vlog_test(consume SOURCES scenario/conditional_append_test.cc scenario/consumer_test.cc
           DEPS vlog_harness)
+vlog_test(archive
+  SOURCES scenario/archive_faults_test.cc scenario/archive_test.cc scenario/retention_test.cc
+  DEPS vlog_archive vlog_harness)
 # These two cannot share a program: one replaces functions of libc, the other links libvlog.so.
 vlog_test(real_system SOURCES unit/real_system_test.cc DEPS vlog_env_real ${CMAKE_DL_LIBS})
 vlog_test(c_interface SOURCES unit/c_interface_test.cc DEPS vlog_c vlog_env_real)
@@ -237,8 +240,8 @@ endif()
 vlog_script_test(c-interface integration/c_interface_test.py ${PROJECT_SOURCE_DIR}
                 $<TARGET_FILE:vlog_c> $<TARGET_FILE:vlogd> $<TARGET_FILE:example-plain-c>
                 $<TARGET_FILE:example-cluster>)
-# The Python package, consumers and members on real processes.
-foreach(name consume members python)
+# The Python package, archives, consumers and members on real processes.
+foreach(name archive consume members python)
   vlog_script_test(${name} integration/${name}_test.py ${CMAKE_BINARY_DIR})
 endforeach()
 # Installs what was built, and builds and runs docs/examples/own_loglet by its guide.

@@ -211,13 +211,14 @@ class Servers:
         server.start()
         return server
 
-    def start_nodes(self) -> None:
-        """Three vlogd, ready."""
+    def start_nodes(self, settings: str = "") -> None:
+        """Three vlogd, ready. `settings` are added to their configuration file."""
         ports = free_ports(3)
         config = self.path("nodes.toml")
         with open(config, "w", encoding="utf-8") as file:
             for number, port in enumerate(ports, 1):
                 file.write(f'[[peers]]\nid = {number}\naddress = "{HOST}:{port}"\n')
+            file.write(settings)
         cluster: list[str] = []
         for number, port in enumerate(ports, 1):
             command = [self.program("vlogd"), "--config", config, "--node-id", str(number),

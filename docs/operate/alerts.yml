@@ -62,6 +62,12 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Consumer {{ $labels.consumer }} of {{ $labels.log }} cannot be read. Run 'vlog consumers'."
+      - alert: VlogKeeperFailing
+        expr: max by (job, log) (vlog_keeper_failing) == 1
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "The retention or the archive of {{ $labels.log }} fails. Run 'vlog status'."
       - alert: VlogCertificateExpires
         expr: vlog_certificate_ends_seconds - time() < 30 * 86400
         labels: {severity: warning}

@@ -97,7 +97,8 @@ class StoreArchiver final : public keep::Archiver {
     for (std::unique_ptr<Restoration>& paused : restores_) {
       if (restoration == nullptr && paused->Continues(request)) restoration = std::move(paused);
     }
-    restores_.remove(nullptr);
+    restores_.remove_if(
+        [&](const auto& paused) { return paused == nullptr || paused->IsOf(request); });
     if (restoration == nullptr) {
       Restoration::OpenTable open = [this, store = (*source)->store(),
                                      called = request.archive.store](std::string name) {

@@ -13,6 +13,7 @@ using virtuallog::ArchivedRun;
 
 constexpr size_t kDecoders = 2;
 constexpr size_t kMostFetches = 8;
+constexpr uint64_t kMostReadBytes = (1 << 20) + (32 << 10);
 constexpr size_t kRunBytes = 32 << 10;  // a reader gets about what it asks for
 
 std::vector<ArchivedRun> RunsOf(Rows rows) {
@@ -24,7 +25,8 @@ std::vector<ArchivedRun> RunsOf(Rows rows) {
   for (size_t row = 0; cursor.Next(); ++row) {
     RecordId id = rows.id(row);
     if (runs.empty() || id.writer != runs.back().writer ||
-        id.seq != runs.back().first + runs.back().count || end - begin >= kRunBytes) {
+        id.seq != runs.back().first + runs.back().count ||
+        end - begin + cursor.payload().size() >= kRunBytes) {
       if (!runs.empty()) runs.back().body = payloads.Slice(begin, end - begin);
       runs.push_back({id.writer, id.seq});
       begin = end;
@@ -135,7 +137,8 @@ Task<StatusOr<std::vector<ArchivedRun>>> ColdReader::Read(std::shared_ptr<Table>
   Lsn at(group.begin());
   uint64_t bytes = 0;
   for (const ArchivedRun& run : (*block)->runs) {
-    if (!runs.empty() && bytes >= max_bytes) break;
+    // A large record travels alone, so that the reply fits a frame.
+    if (!runs.empty() && bytes + run.body.size() > std::min(max_bytes, kMostReadBytes)) break;
     if (at + run.count > from) {
       runs.push_back(at < from ? WithoutFirst(run, from - at) : run);
       bytes += runs.back().body.size();

@@ -4,6 +4,7 @@
 #include <optional>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "absl/strings/str_join.h"
 #include "archive/archiver.h"
@@ -27,7 +28,7 @@ class ConfiguredStores {
                                 env_.scheduler().Now() - read_at_ > kReadStoresAgain)) {
       StatusOr<std::string> text = env::ReadUserFile(file, /*most_mib=*/1);
       of_file_ = text.ok() ? server::ParseStoresFile(file, *text)
-                           : Annotate(text.status(), "no store is configured");
+                           : Annotate(text.status(), "the stores cannot be read");
       read_at_ = env_.scheduler().Now();
     }
     VLOG_RETURN_IF_ERROR(of_file_);
@@ -41,6 +42,7 @@ class ConfiguredStores {
     }
     auto& [opened_with, store] = open_[name];
     if (store == nullptr || opened_with != config->second) {
+      if (store != nullptr) replaced_.push_back(std::move(store));
       opened_with = config->second;
       store = NewRealStore(env_, opened_with);
     }
@@ -53,6 +55,8 @@ class ConfiguredStores {
   StatusOr<keep::Stores> of_file_ = keep::Stores();
   Instant read_at_;
   std::map<std::string, std::pair<keep::StoreConfig, std::shared_ptr<ObjectStore>>> open_;
+  // Destroying one would wait for its threads, which a hung file system may hold.
+  std::vector<std::shared_ptr<ObjectStore>> replaced_;
 };
 
 }  // namespace

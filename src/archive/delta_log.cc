@@ -210,7 +210,7 @@ Status Apply(const pb::Commit& commit, const std::string& digest, pb::State* sta
   state->mutable_files()->DeleteSubrange(from, to - from);
   if (!merges) state->mutable_files()->MergeFrom(commit.files());
   state->mutable_gaps()->MergeFrom(commit.gaps());
-  if (commit.has_trim()) *state->add_trims() = commit.trim();
+  if (commit.has_trim()) (*state->add_trims() = commit.trim()).set_saved(commit.time());
   if (commit.has_settings()) *state->mutable_settings() = commit.settings();
   if (!commit.state_digest().empty()) {
     pb::Checkpoint* checkpoint = state->add_checkpoints();

@@ -29,17 +29,6 @@ Task<Status> CheckObject(std::shared_ptr<Table> table, std::string object, std::
   co_return table->Corrupt(absl::DataLossError("its SHA-256 is not the recorded one"), object);
 }
 
-Task<Status> CheckFile(std::shared_ptr<Table> table, pb::File file) {
-  StatusOr<Bytes> data = co_await table->GetFile(file);
-  VLOG_CO_RETURN_IF_ERROR(data);
-  // Looking for a time that never comes checks the digest, and decodes every row group.
-  auto check = [file, data = *std::move(data)] {
-    return FindTime(file, data.view(), WallTime{INT64_MAX}).status();
-  };
-  Status checked = co_await table->Compute<Status>(std::move(check));
-  co_return table->Corrupt(checked, file);
-}
-
 }  // namespace
 
 KeepReply DescribeTable(const Table& table) {
@@ -109,7 +98,7 @@ Task<StatusOr<KeepReply>> VerifyFiles(env::Env* env, std::shared_ptr<Table> tabl
     reply.done = file == files.end();
     if (reply.done) break;
     reply.next = Lsn(file->end());
-    Status checked = co_await CheckFile(table, *file);
+    Status checked = co_await table->CheckFile(*file);
     checked = Note(checked, &reply);
     VLOG_CO_RETURN_IF_ERROR(checked);
   } while (env->scheduler().Now() < until);

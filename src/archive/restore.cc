@@ -19,9 +19,13 @@ std::string RangeText(uint64_t begin, uint64_t end) {
 }  // namespace
 
 bool Restoration::Continues(const virtuallog::KeepRequest& request) const {
+  return IsOf(request) && request.from == Lsn(commit_.begin()) &&
+         request.until == Lsn(commit_.end()) && request.force == request_.force;
+}
+
+bool Restoration::IsOf(const virtuallog::KeepRequest& request) const {
   return request.log == request_.log && request.table == request_.table &&
-         request.archive.store == request_.archive.store && request.from == Lsn(commit_.begin()) &&
-         request.until == Lsn(commit_.end());
+         request.archive.store == request_.archive.store;
 }
 
 Task<StatusOr<Lsn>> Restoration::FindCut() {
@@ -114,6 +118,19 @@ Task<Status> Restoration::ChooseTarget() {
   co_return co_await target_->Mark();
 }
 
+// Readers see it as data loss, because it lies above the trim point.
+void Restoration::AddGap(uint64_t begin, uint64_t end) {
+  pb::Gap* gap = commit_.add_gaps();
+  gap->set_begin(std::max(begin, commit_.begin()));
+  gap->set_end(std::min(end, commit_.end()));
+  gap->set_lost(true);
+  progress_.gaps.push_back({"", "", Lsn(gap->begin()), Lsn(gap->end())});
+  auto before = [](const auto& a, const auto& b) { return a.begin() < b.begin(); };
+  std::sort(commit_.mutable_gaps()->begin(), commit_.mutable_gaps()->end(), before);
+  std::sort(progress_.gaps.begin(), progress_.gaps.end(),
+            [](const auto& a, const auto& b) { return a.begin < b.begin; });
+}
+
 Task<Status> Restoration::Plan() {
   source_ = open_(request_.table);
   Status read = co_await source_->AdvanceToNewest();
@@ -138,19 +155,15 @@ Task<Status> Restoration::Plan() {
     *commit_.add_files() = file;
     progress_.total += file.size();
   }
-  for (pb::Gap gap : state.gaps()) {
+  for (const pb::Gap& gap : state.gaps()) {
     if (!inside(gap)) continue;
-    gap.set_begin(std::max(gap.begin(), commit_.begin()));
-    gap.set_end(std::min(gap.end(), commit_.end()));
     if (!request_.force) {
       co_return absl::InvalidArgumentError(
           "the table lacks the records " + RangeText(gap.begin(), gap.end()) +
           (gap.lost() ? ", which were lost" : ", which were trimmed") +
           " before they were archived; --accept-gaps restores the rest");
     }
-    gap.set_lost(true);  // they lie above the trim point
-    progress_.gaps.push_back({"", "", Lsn(gap.begin()), Lsn(gap.end())});
-    *commit_.add_gaps() = std::move(gap);
+    AddGap(gap.begin(), gap.end());
   }
   co_return co_await ChooseTarget();
 }
@@ -161,8 +174,12 @@ Task<Status> Restoration::Copy(pb::File* file) {
   digest.resize(digest.find('.') == std::string::npos ? 0 : digest.find('.'));
   std::string path = DataName(0, file->begin(), digest);
   if (Lsn(file->end()) <= cut && present_.contains(path)) {
-    file->set_path(path);
-    co_return absl::OkStatus();
+    // It may be there because its read-back failed.
+    pb::File copied = *file;
+    copied.set_path(path);
+    Status whole = co_await target_->CheckFile(copied);
+    if (whole.ok()) *file = copied;
+    if (!absl::IsDataLoss(whole)) co_return whole;
   }
   StatusOr<Bytes> data = co_await source_->GetFile(*file);
   VLOG_CO_RETURN_IF_ERROR(data);
@@ -182,6 +199,12 @@ Task<Status> Restoration::Copy(pb::File* file) {
 }
 
 Task<Status> Restoration::Finish(keep::Restored* restored) {
+  StatusOr<std::vector<std::string>> names = co_await target_->List("data/");
+  VLOG_CO_RETURN_IF_ERROR(names);
+  for (const pb::File& file : commit_.files()) {
+    if (std::ranges::binary_search(*names, file.path().substr(file.path().find('/') + 1))) continue;
+    co_return absl::UnavailableError(target_->Url(file.path()) + " was deleted during the restore");
+  }
   std::string text = CommitText(pb::State(), commit_);
   Status done = co_await target_->Publish(0, text);
   if (absl::IsAlreadyExists(done)) {
@@ -194,13 +217,14 @@ Task<Status> Restoration::Finish(keep::Restored* restored) {
   const pb::Settings& settings = commit_.settings();
   restored->policy = {settings.kind(), settings.copies(), settings.write_quorum(),
                       settings.least_copies()};
-  if (settings.has_sealed()) restored->sealed = settings.sealed();
+  if (settings.has_sealed()) restored->origin.sealed = settings.sealed();
   restored->origin.base = Lsn(commit_.end());
   restored->origin.born = SegmentIndex(settings.born());
   virtuallog::Keeping& keeping = restored->origin.keeping;
   keeping.floor = Lsn(commit_.begin());
   keeping.floor_tail = Lsn(commit_.trim().tail());
   keeping.evicted = Lsn(commit_.end());
+  keeping.floor_at = WallTime{commit_.trim().time()};
   for (const pb::File& file : commit_.files()) keeping.times.Add({file.newest(), Lsn(file.end())});
   keeping.times.Thin(kFinestMarkMillis);
   virtuallog::Archive archive;
@@ -224,13 +248,21 @@ Task<StatusOr<keep::Restored>> Restoration::Step(Instant until) {
   if (plans) done = co_await Plan();
   while (done.ok() && !plans && copied_ < commit_.files_size()) {
     progress_.worked += commit_.files(copied_).size();
-    done = co_await Copy(commit_.mutable_files(copied_++));
+    done = co_await Copy(commit_.mutable_files(copied_));
+    if (absl::IsDataLoss(done) && request_.force) {
+      AddGap(commit_.files(copied_).begin(), commit_.files(copied_).end());
+      commit_.mutable_files()->DeleteSubrange(copied_, 1);
+      done = absl::OkStatus();
+    } else {
+      ++copied_;
+    }
     if (env_.scheduler().Now() >= until) break;
   }
   VLOG_CO_RETURN_IF_ERROR(done);
   keep::Restored restored;
   restored.reply = progress_;
   restored.reply.ranges.push_back({target_->name(), "", Lsn(commit_.begin()), Lsn(commit_.end())});
+  restored.reply.ranges.back().born = SegmentIndex(commit_.settings().born());
   restored.reply.done = !plans && copied_ == commit_.files_size();
   if (restored.reply.done) done = co_await Finish(&restored);
   VLOG_CO_RETURN_IF_ERROR(done);

@@ -25,6 +25,8 @@ class Restoration {
 
   // Whether `request` is a further step of this restore.
   bool Continues(const virtuallog::KeepRequest& request) const;
+  // Whether it restores the same table into the same log.
+  bool IsOf(const virtuallog::KeepRequest& request) const;
   // Works until `until` or a little longer. After an error it is not called again.
   Task<StatusOr<keep::Restored>> Step(Instant until);
 
@@ -33,6 +35,7 @@ class Restoration {
   Task<StatusOr<Lsn>> FindCut();
   Task<StatusOr<pb::Trim>> FindFloor(Lsn cut);
   Task<StatusOr<bool>> IsOfMachine();
+  void AddGap(uint64_t begin, uint64_t end);
   Task<Status> ChooseTarget();
   Task<Status> Copy(pb::File* file);
   Task<Status> Finish(keep::Restored* restored);

@@ -22,6 +22,8 @@ Table::Table(env::Env& env, Workers& compute, std::shared_ptr<ObjectStore> store
 virtuallog::ArchivedRange Table::Describe() const {
   virtuallog::ArchivedRange table{name_, store_->Url(name_), Lsn(state_.begin()),
                                   Lsn(state_.end())};
+  table.changed.unix_millis = state_.time();
+  table.born = SegmentIndex(state_.settings().born());
   for (const pb::File& file : state_.files()) {
     if (table.files++ == 0) table.oldest.unix_millis = file.oldest();
     table.newest.unix_millis = std::max(table.newest.unix_millis, file.newest());
@@ -75,6 +77,17 @@ Task<StatusOr<Bytes>> Table::GetFile(pb::File file) {
   StatusOr<Bytes> data = co_await Get(file.path(), 0, file.size() + 1);
   if (!absl::IsDataLoss(data.status())) co_return data;
   co_return Annotate(data.status(), absl::StrCat("records [", file.begin(), ", ", file.end(), ")"));
+}
+
+Task<Status> Table::CheckFile(pb::File file) {
+  StatusOr<Bytes> data = co_await GetFile(file);
+  VLOG_CO_RETURN_IF_ERROR(data);
+  // Looking for a time that never comes visits every row group.
+  auto check = [file, data = *std::move(data)] {
+    return FindTime(file, data.view(), WallTime{INT64_MAX}).status();
+  };
+  Status checked = co_await Compute<Status>(std::move(check));
+  co_return Corrupt(checked, file);
 }
 
 Task<Status> Table::Put(std::string object, Bytes data) {

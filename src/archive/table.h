@@ -46,6 +46,8 @@ class Table {
   Task<StatusOr<Bytes>> Get(std::string object, uint64_t offset = 0, uint64_t length = 0);
   // A whole data file. The caller checks its digest.
   Task<StatusOr<Bytes>> GetFile(pb::File file);
+  // Reads a data file, checks its digest and decodes it.
+  Task<Status> CheckFile(pb::File file);
   // Stores the object and reads it back.
   Task<Status> Put(std::string object, Bytes data);
   // Stores a commit, unless it is there. kAlreadyExists: other bytes are there.

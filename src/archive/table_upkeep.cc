@@ -20,7 +20,7 @@ uint64_t ExpiredEnd(const pb::State& state, Duration history, WallTime now, Wall
     if (trim.floor() <= end) continue;
     // Until the trim's tail is archived, a state machine's newer snapshot may not be.
     if (trim.tail() > state.end()) break;
-    WallTime due{trim.time() + virtuallog::Millis(history)};
+    WallTime due{trim.saved() + virtuallog::Millis(history)};
     if (due > now) {
       *next = std::min(*next, due);
       break;
@@ -32,14 +32,16 @@ uint64_t ExpiredEnd(const pb::State& state, Duration history, WallTime now, Wall
 }
 
 // Neighbors that were merged equally often, so that a record is rewritten only a few times.
-std::vector<pb::File> FilesToMerge(const pb::State& state, const Limits& limits) {
+std::vector<pb::File> FilesToMerge(const pb::State& state, const Limits& limits,
+                                   const std::set<std::string>& corrupt) {
   const auto& files = state.files();
   for (int first = 0, end = 1; first < files.size(); first = end++) {
+    if (corrupt.contains(files[first].path())) continue;
     uint64_t bytes = files[first].raw_size();
     bool full = false;
     for (; end < files.size() && end - first < kMostRemovedAtOnce; ++end) {
       if (files[end].begin() != files[end - 1].end()) break;
-      if (files[end].level() != files[first].level()) break;
+      if (files[end].level() != files[first].level() || corrupt.contains(files[end].path())) break;
       bytes += files[end].raw_size();
       full = bytes > limits.file_bytes ||
              files[end].newest() - files[first].oldest() > kLongestMergeMillis;
@@ -54,15 +56,16 @@ std::vector<pb::File> FilesToMerge(const pb::State& state, const Limits& limits)
 
 }  // namespace
 
-Task<Status> TableWriter::Merge(std::vector<pb::File> files) {
+Task<Status> TableWriter::Merge(std::vector<pb::File> files, std::set<std::string>* corrupt) {
   auto writer = std::make_shared<DataFileWriter>(Lsn(files.front().begin()));
   for (const pb::File& file : files) {
     StatusOr<Bytes> data = co_await table_->GetFile(file);
-    VLOG_CO_RETURN_IF_ERROR(data);
-    auto copy = [writer, file, data = *std::move(data)] {
-      return writer->Copy(file, data.view(), kMaxLsn);
+    auto copy = [writer, file, data] {
+      return data.ok() ? writer->Copy(file, data->view(), kMaxLsn) : data.status();
     };
     Status copied = co_await table_->Compute<Status>(std::move(copy));
+    if (absl::IsDataLoss(copied)) corrupt->insert(file.path());
+    if (!data.ok()) co_return data.status();
     if (!copied.ok()) co_return table_->Corrupt(copied, file);
   }
   auto finish = [writer] { return std::move(*writer).Finish(); };
@@ -112,9 +115,9 @@ Task<StatusOr<WallTime>> TableWriter::Maintain(Swept* swept) {
     const pb::State& state = table_->state();
     commit_.set_begin(ExpiredEnd(state, chain_->archive()->options.history, now_, &next));
     if (commit_.begin() == state.begin()) {
-      std::vector<pb::File> files = FilesToMerge(state, limits_);
+      std::vector<pb::File> files = FilesToMerge(state, limits_, swept->corrupt);
       if (files.empty()) break;
-      done = co_await Merge(std::move(files));
+      done = co_await Merge(std::move(files), &swept->corrupt);
     }
     if (done.ok()) done = co_await Commit();
     VLOG_CO_RETURN_IF_ERROR(done);
@@ -123,7 +126,8 @@ Task<StatusOr<WallTime>> TableWriter::Maintain(Swept* swept) {
   if (!swept->commit || commit >= *swept->commit + limits_.checkpoint_every || now_ >= swept->due) {
     Status done = co_await Sweep();
     VLOG_CO_RETURN_IF_ERROR(done);
-    *swept = Swept{commit, WallTime{INT64_MAX}};
+    swept->commit = commit;
+    swept->due = WallTime{INT64_MAX};
   }
   // A sweep lists all files, so removed ones are collected for an hour.
   constexpr int64_t kCollectMillis = int64_t{3600} * 1000;

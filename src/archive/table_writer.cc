@@ -71,6 +71,7 @@ Status AdvanceChain(const pb::Commit& commit, const std::string& text, Keeping& 
     if (gap.lost() || Lsn(gap.end()) <= keeping.floor) continue;
     keeping.floor = Lsn(gap.end());
     keeping.floor_tail = std::max(keeping.floor, keeping.times.last().lsn);
+    keeping.floor_at = WallTime{commit.time()};
   }
   return absl::OkStatus();
 }

@@ -12,6 +12,8 @@
 
 #include <memory>
 #include <optional>
+#include <set>
+#include <string>
 #include <vector>
 
 #include "archive/archiver.h"
@@ -27,10 +29,11 @@ class TableWriter {
 
   // As keep::Archiver's.
   Task<Status> Upload(virtuallog::Marks times);
-  // `swept`: the commit at this process's last sweep, and when the next is due in any case.
+  // What this process remembers between calls.
   struct Swept {
-    std::optional<uint64_t> commit;
-    WallTime due;
+    std::optional<uint64_t> commit;  // at the last sweep
+    WallTime due;                    // of the next one
+    std::set<std::string> corrupt;   // files that were reported once, and are left out of merges
   };
   Task<StatusOr<WallTime>> Maintain(Swept* swept);
 
@@ -40,7 +43,7 @@ class TableWriter {
   // The next records, or the gap that comes first.
   Task<StatusOr<virtuallog::ReadItem>> Gather(Lsn from, Lsn until);
   Task<Status> AddRecords(virtuallog::Marks times);
-  Task<Status> Merge(std::vector<pb::File> files);
+  Task<Status> Merge(std::vector<pb::File> files, std::set<std::string>* corrupt);
   Task<Status> WriteCheckpoint();
   Task<Status> Commit();
   Task<Status> Publish(std::string text);

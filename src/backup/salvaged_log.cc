@@ -13,14 +13,14 @@ class SalvagedLog final : public LogSource {
  public:
   SalvagedLog(const virtuallog::Chain& chain, std::vector<std::vector<SalvagedPart>> parts)
       : first_(chain.first_lsn()) {
-    if (const virtuallog::Keeping* keeping = chain.keeping()) {
-      first_ = std::max({first_, keeping->floor, keeping->evicted});
-    }
     extent_.policy = chain.policy();
     if (chain.ended()) extent_.ended = chain.last().made.reason;
     for (size_t i = 0; i < parts.size(); ++i) {
       const virtuallog::Segment& segment = chain.segments()[i];
       Add(segment.base, chain.EndOf(segment.index), std::move(parts[i]));
+    }
+    if (const virtuallog::Keeping* keeping = chain.keeping()) {
+      first_ = std::min(std::max({first_, keeping->floor, keeping->evicted}), extent_.tail);
     }
   }
 

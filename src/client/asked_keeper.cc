@@ -5,7 +5,11 @@
 namespace vlog::client {
 
 Task<StatusOr<virtuallog::KeepReply>> AskedKeeper::Serve(virtuallog::KeepRequest request) {
-  bool reads = request.what == virtuallog::KeepRequest::What::kRead;
+  using What = virtuallog::KeepRequest::What;
+  bool reads = request.what == What::kRead;
+  bool looks = reads || request.what == What::kExplain || request.what == What::kDescribe ||
+               request.what == What::kFiles || request.what == What::kVerify ||
+               request.what == What::kListTables;
   ActCall call;
   call.method = server::kKeepMethod;
   call.node_patience = reads ? std::chrono::seconds(30) : std::chrono::minutes(10);
@@ -15,7 +19,7 @@ Task<StatusOr<virtuallog::KeepReply>> AskedKeeper::Serve(virtuallog::KeepRequest
   if (absl::IsUnimplemented(reply.status())) {
     co_return absl::UnavailableError("a node is too old for retention and archives; upgrade it");
   }
-  if (reads && absl::IsUnknown(reply.status())) {
+  if (looks && (absl::IsUnknown(reply.status()) || absl::IsResourceExhausted(reply.status()))) {
     co_return absl::UnavailableError(Message(reply.status()));
   }
   co_return server::KeepReplyOf(reply);

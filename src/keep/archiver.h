@@ -14,7 +14,6 @@ struct Restored {
   virtuallog::KeepReply reply;
   virtuallog::Origin origin;
   loglets::Policy policy;
-  std::optional<std::string> sealed;  // the reason, if the log had ended at the cut
 };
 
 // Thread rule: the Env's executor. Calls overlap, also with those of other processes on the same

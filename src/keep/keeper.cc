@@ -115,7 +115,8 @@ Task<void> Keeper::Lead() {
     leads_since_ = Now();
     leaderless_since_.reset();
     failing_since_.reset();
-    uploaded_.reset();
+    ForgetUpload();
+    marker_.ForgetSizes();
     sample_at_ = expire_at_ = Instant();
   }
   Status tended = co_await Tend(/*finish=*/false);
@@ -128,7 +129,7 @@ Task<void> Keeper::Lead() {
   if (!known.archive) uploaded_ = absl::OkStatus();
   bool idle = uploading_.active() == 0;
   // An operator has cleared the fault to have the upload tried again.
-  if (idle && known.archive && known.fault.count < faults_at_upload_) uploaded_.reset();
+  if (idle && known.archive && known.fault.count < faults_at_upload_) ForgetUpload();
   faults_at_upload_ = known.fault.count;
   if (uploaded_ && !uploaded_->ok() && idle) {
     co_await TellFault(Annotate(*uploaded_, virtuallog::kArchiveFault));
@@ -138,6 +139,11 @@ Task<void> Keeper::Lead() {
     co_await TellFault(absl::OkStatus());
   }
   if (idle && UploadIsDue()) uploading_.Spawn(RunUpload());
+}
+
+void Keeper::ForgetUpload() {
+  uploaded_.reset();
+  backoff_ = Duration(0);
 }
 
 Task<void> Keeper::TellFault(Status why) {
@@ -240,9 +246,8 @@ bool Keeper::UploadIsDue() const {
   if (stopping_ || !known.archive || known.keeper != context_.options.self) return false;
   if (marker_.time() == WallTime()) return false;
   const virtuallog::Archive& archive = *known.archive;
-  if (!uploaded_ && (archive.due || known.fault.count > 0)) return true;
-  bool failing = uploaded_ && !uploaded_->ok();
-  if (Now() < upload_at_ && (failing || !archive.due)) return false;
+  bool failing = backoff_ > Duration(0);
+  if (Now() < upload_at_ && (failing || (!archive.due && known.fault.count == 0))) return false;
   if (!uploaded_ || failing || archive.due || !archive.pending.empty()) return true;
   if (marker_.time() >= maintain_at_ || archive.options != maintained_) return true;
   int64_t age = marker_.time().unix_millis - archive.uploaded_at.unix_millis;
@@ -254,9 +259,9 @@ bool Keeper::UploadIsDue() const {
 Task<void> Keeper::RunUpload() {
   Status done = co_await Upload(/*all=*/false);
   backoff_ = done.ok() ? Duration(0) : std::clamp(2 * backoff_, kSampleEvery, kLongestBackoff);
-  if (absl::IsAborted(done)) backoff_ = Duration(0);
   upload_at_ = Now() + backoff_;
-  if (!absl::IsAborted(done)) uploaded_ = std::move(done);
+  // A lost race is no fault, but a chain that cannot be written for long is one.
+  if (!absl::IsAborted(done) || backoff_ == kLongestBackoff) uploaded_ = std::move(done);
   news_->NotifyAll();
 }
 

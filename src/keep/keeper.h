@@ -41,6 +41,7 @@ class Keeper {
   bool UploadIsDue() const;
   Task<void> RunUpload();
   Task<Status> Upload(bool all);
+  void ForgetUpload();
   Task<void> TellFault(Status why);
 
   Context& context_;

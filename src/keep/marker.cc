@@ -35,18 +35,25 @@ Task<Status> Marker::Sample() {
   co_return co_await Count();
 }
 
+void Marker::ForgetSizes() {
+  sizes_ = Marks();
+  counted_.reset();
+}
+
 Task<Status> Marker::Count() {
   std::shared_ptr<const virtuallog::Chain> chain = log_.known_chain();
   if (chain->keeping() == nullptr || chain->keeping()->byte_limit() == 0) {
-    sizes_ = Marks();
-    counted_.reset();
+    ForgetSizes();
     co_return absl::OkStatus();
   }
   const Keeping& keeping = *chain->keeping();
+  if (counts_all_ != (keeping.retention.keep_bytes > 0)) ForgetSizes();
+  counts_all_ = keeping.retention.keep_bytes > 0;
   if (!counted_ || counted_->lsn < keeping.sizes.last().lsn) {
     counted_ = keeping.sizes.last();
     sizes_.all.assign(1, *counted_);
   }
+  if (!counts_all_) counted_->lsn = std::max(counted_->lsn, keeping.evicted);
   std::unique_ptr<virtuallog::Reader> reader = log_.NewReader(counted_->lsn);
   async::Scheduler& scheduler = context_.env.scheduler();
   Instant until = scheduler.Now() + kCountFor;
@@ -68,7 +75,8 @@ Task<Status> Marker::Count() {
 
 Keeping Marker::With(Keeping keeping) const {
   keeping.times.Add(times_);
-  if (keeping.byte_limit() == 0 || !counted_) return keeping;
+  bool same = counts_all_ == (keeping.retention.keep_bytes > 0);
+  if (keeping.byte_limit() == 0 || !counted_ || !same) return keeping;
   keeping.sizes.Add(sizes_);
   keeping.sizes.Add(*counted_);
   return keeping;

@@ -18,6 +18,9 @@ class Marker {
   // Writes new marks if that is due, or with `now` in any case.
   Task<Status> Flush(bool now);
 
+  // Another keeper may have begun to count from zero meanwhile.
+  void ForgetSizes();
+
   // `keeping` with the marks that are not written yet.
   virtuallog::Keeping With(virtuallog::Keeping keeping) const;
   // The finest marks that are known for the records that are not archived.
@@ -37,6 +40,7 @@ class Marker {
   virtuallog::Marks times_;  // one for each sample; dropped once written and archived
   virtuallog::Marks sizes_;
   std::optional<virtuallog::Mark> counted_;
+  bool counts_all_ = false;  // also evicted records, for the retention
   std::optional<Instant> flushed_at_;
 };
 

@@ -153,6 +153,8 @@ Task<Status> Keepers::SetRetention(Log log, KeepRequest request) {
   SharedLog::KeepingChange change = [&](const Chain&, Keeping& keeping) {
     if (keeping == Keeping() && request.retention.any()) keeping.keeper = context_.options.self;
     if (keeping.retention != request.retention) keeping.fault = {};
+    // For --local-bytes alone, evicted records were not counted.
+    if (keeping.retention.keep_bytes == 0 && request.retention.keep_bytes > 0) keeping.sizes = {};
     keeping.retention = request.retention;
     if (keeping.byte_limit() == 0) keeping.sizes = {};
     return absl::OkStatus();
@@ -209,7 +211,10 @@ Task<Status> Keepers::StartArchive(Log log, KeepRequest request) {
   // After an error of the metastore the chain may still come to name the table.
   if (!proposed || (done.ok() && now != nullptr && now->table != request.table)) {
     request.what = What::kPurge;
-    (void)co_await (*archiver)->Serve(nullptr, std::move(request));
+    StatusOr<KeepReply> purged;
+    do {
+      purged = co_await (*archiver)->Serve(nullptr, request);
+    } while (purged.ok() && !purged->done);
   }
   co_return done;
 }
@@ -238,7 +243,10 @@ Task<StatusOr<KeepReply>> Keepers::Restore(KeepRequest request) {
     // The answer to the last step may have been lost.
     virtuallog::Segment first = (*log)->known_chain()->segments().front();
     StatusOr<Lsn> tail = co_await (*log)->CheckTail();
-    bool same = first.made.reason == RestoreReason(request) && request.until == first.base;
+    // A first segment that is a marker has the reason of the seal.
+    bool restored = first.made.reason == RestoreReason(request) ||
+                    (first.is_marker() && (*log)->known_chain()->archive() != nullptr);
+    bool same = restored && request.until == first.base;
     if (same && request.from && tail.ok() && *tail == first.base) co_return KeepReply();
     co_return absl::AlreadyExistsError("there is a log '" + request.log + "' already");
   }
@@ -278,7 +286,6 @@ Task<Status> Keepers::CreateRestored(KeepRequest request, Restored restored) {
   if (archive == nullptr || archive->table != request.table) {
     done = absl::AlreadyExistsError("a log '" + request.log + "' was created during the restore");
   }
-  if (done.ok() && restored.sealed) done = co_await (*log)->SealLog(*restored.sealed);
   co_await (*log)->Close();
   Keep(request.log);
   co_return done;

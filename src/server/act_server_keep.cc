@@ -82,10 +82,10 @@ Task<StatusOr<KeepReply>> ActServer::Probe(KeepRequest request) {
                    env_.scheduler().Now() + kProbePatience);
     std::shared_ptr<rpc::Channel> channel = peers_->Beside(node);
     StatusOr<rpc::Reply> answer = co_await channel->Run(std::move(call));
-    StatusOr<KeepReply> reply = answer.status();
-    if (answer.ok()) reply = KeepReplyOf(DecodeActReply(*answer));
+    StatusOr<KeepReply> reply =
+        KeepReplyOf(answer.ok() ? DecodeActReply(*answer) : answer.status());
     if (!reply.ok()) {
-      co_return absl::InvalidArgumentError(
+      co_return absl::UnavailableError(
           absl::StrCat("every node must reach the same store, but node ", node.value(),
                        " reports: ", Message(reply.status())));
     }

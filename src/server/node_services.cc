@@ -111,7 +111,10 @@ void Node::Reload(const StatusOr<LoadedConfig>& fresh) {
   } else if (std::string changed = ChangedSettings(given_, fresh->config); !changed.empty()) {
     log_.Warning("changed settings need a restart", {{"settings", changed}});
   }
-  if (fresh.ok()) config_.stores = fresh->config.stores;
+  if (fresh.ok() && config_.stores != fresh->config.stores) {
+    config_.stores = fresh->config.stores;
+    log_.Info("uses the changed stores", {{"stores", uint64_t{config_.stores.size()}}});
+  }
   if (tls_watch_ == nullptr) return;
   if (fresh.ok()) tls_watch_->Reconfigure(fresh->config);
   tls_watch_->Look(true);

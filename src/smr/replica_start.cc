@@ -109,7 +109,9 @@ Task<StatusOr<bool>> Replica::Impl::CheckOrigin(Self self, RecordId last) {
   std::unique_ptr<virtuallog::Reader> reader = self->log.NewReader(at);
   StatusOr<virtuallog::ReadItem> item = absl::UnavailableError("not read yet");
   while (!item.ok() && MayPass(item.status()) && !self->ended()) {
-    item = co_await reader->Next(self->scheduler.Now() + kRetry);
+    Instant until = self->scheduler.Now() + kRetry;
+    item = co_await reader->Next(until);
+    if (!item.ok()) (void)co_await self->scheduler.SleepUntil(until);
   }
   VLOG_CO_RETURN_IF_ERROR(item);
   if (item->gap) co_return false;

@@ -93,9 +93,18 @@ Task<Status> Compactor::Survey(uint64_t below, bool disk_full) {
   }
   pack_ = std::make_unique<PackWriter>(contents_, reader_, std::move(run));
   if (!tight) co_return absl::OkStatus();
+  co_return co_await UseReserve();
+}
+
+Task<Status> Compactor::UseReserve() {
   reserve_in_use_ = true;
   reserve_complete_ = false;
-  co_return co_await contents_.files.DropReserve();
+  return contents_.files.DropReserve();
+}
+
+Task<Status> Compactor::TopUpReserve() {
+  if (reserve_complete_ || pack_ != nullptr) co_return absl::OkStatus();
+  co_return co_await GrowReserve();
 }
 
 Task<Status> Compactor::Measure(uint64_t segment) {

@@ -37,6 +37,10 @@ class Compactor {
   bool Reads(uint64_t segment) const;
   // The reserve is in use, so the journal must not grow.
   bool reserve_in_use() const { return reserve_in_use_; }
+  // Deletes the reserve file to make room. Later steps write it again.
+  Task<Status> UseReserve();
+  // Adds a piece to the reserve file, unless it is complete or a copy needs the space.
+  Task<Status> TopUpReserve();
 
  private:
   struct Usage {

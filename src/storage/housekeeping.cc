@@ -101,6 +101,7 @@ Task<void> Journal::MakeNextSegment() {
   next_ready_ = made.ok();
   make_status_ = made;
   full_ = absl::IsResourceExhausted(made) ? made : absl::OkStatus();
+  was_full_ = was_full_ || !full_.ok();
   make_retry_ = env_.scheduler().Now() + kMakeRetry;
   next_segment_.NotifyAll();
 }
@@ -140,7 +141,12 @@ Task<void> Journal::WriteCheckpoint() {
       reach_[older] < reach_[1 - older]) {
     // The space that waits for this checkpoint is worth more than a second one that may rot.
     reach_[older] = JournalPosition();
-    written = co_await contents_.files.WriteCheckpointInstead(older, std::move(encoded));
+    written = co_await contents_.files.WriteCheckpointInstead(older, encoded);
+  }
+  if (absl::IsResourceExhausted(written) && checkpoint_for_space_) {
+    // Reused segments can take all other space, and without a checkpoint none of them is freed.
+    Status dropped = co_await compactor_->UseReserve();
+    if (dropped.ok()) written = co_await contents_.files.WriteCheckpoint(older, std::move(encoded));
   }
   // Without room for it, the newest one that there is must do for whoever wants space.
   if (checkpoint_for_space_) reclaim_ = true;
@@ -150,6 +156,8 @@ Task<void> Journal::WriteCheckpoint() {
   checkpoint_bytes_ = size;
   since_checkpoint_ -= covered;
   compactor_->Wake();
+  // A disk that was full may fill again before compaction has its turn.
+  if (was_full_ && full_.ok()) (void)co_await compactor_->TopUpReserve();
 }
 
 bool Journal::NoteWritten(const Status& written) {

@@ -189,9 +189,10 @@ class Journal {
 
   // Housekeeping.
   bool next_ready_ = false;
-  Status make_status_;           // why the next segment could not be made
-  Instant make_retry_;           // when to try again, if nobody asks before
-  Status full_;                  // the same as make_status_, until one is made
+  Status make_status_;  // why the next segment could not be made
+  Instant make_retry_;  // when to try again, if nobody asks before
+  Status full_;         // the same as make_status_, until one is made
+  bool was_full_ = false;
   uint64_t written_blocks_ = 0;  // the active segment's blocks below are written, or will be
   uint64_t solid_blocks_ = 0;    // of them, those that take no space of the disk any more
   // A write below this has failed. Zeros beyond it would leave a hole, which a full disk cannot

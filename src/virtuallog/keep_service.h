@@ -76,10 +76,13 @@ struct ArchivedRange {
   uint64_t bytes = 0;  // in the store
   uint64_t files = 0;
   std::string problem;
+  // Of a table: the time of its last commit, and the Chain::born() of the log that wrote it.
+  WallTime changed = {};
+  SegmentIndex born = {};
 
   static auto Fields(auto& self) {
     return std::tie(self.name, self.url, self.begin, self.end, self.oldest, self.newest, self.bytes,
-                    self.files, self.problem);
+                    self.files, self.problem, self.changed, self.born);
   }
 };
 

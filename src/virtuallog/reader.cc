@@ -10,6 +10,8 @@ namespace {
 constexpr Duration kReadTimeout = std::chrono::milliseconds(300);
 constexpr Duration kMaxReadTimeout = std::chrono::seconds(5);
 
+constexpr Duration kStorePause = std::chrono::milliseconds(100);
+
 class Reading {
  public:
   explicit Reading(bool& reading) : reading_(reading) { reading_ = true; }
@@ -137,6 +139,9 @@ Task<StatusOr<std::optional<ReadItem>>> Reader::ReadArchive() {
     if (context_.version() != known) co_return std::optional<ReadItem>();
     co_return absl::UnavailableError(Message(reply.status()));
   }
+  // A store can fail at once, unlike a loglet, and callers retry without a pause of their own.
+  if (absl::IsUnavailable(reply.status()))
+    (void)co_await context_.env().scheduler().Sleep(kStorePause);
   VLOG_CO_RETURN_IF_ERROR(reply);
   if (reply->runs.empty()) {
     if (reply->next <= next_) co_return absl::UnavailableError("the archive returned no records");

@@ -89,6 +89,11 @@ Task<Status> SharedLog::Create(OpenOptions options) {
   VLOG_CO_RETURN_IF_ERROR(prepared);
   StatusOr<Chain> chain = Chain::Begin(std::move(first), env().WallNow(), index, origin.base)
                               .WithKeeping(std::move(origin.keeping));
+  if (chain.ok() && origin.sealed) {
+    Proposal end{ProposalId(env().RandomId()), kMarkerKind, "", *origin.sealed,
+                 chain->last().made.who};
+    chain = chain->Extend(index, origin.base, std::move(end), env().WallNow());
+  }
   VLOG_CO_RETURN_IF_ERROR(chain);
   co_return co_await context_.CompareAndSet(context_.version(), *std::move(chain));
 }

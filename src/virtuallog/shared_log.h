@@ -29,6 +29,7 @@ struct Origin {
   SegmentIndex born;  // at least
   Keeping keeping;
   std::string reason = "created";
+  std::optional<std::string> sealed;  // the reason, if it has ended at `base`
 };
 
 struct OpenOptions {

@@ -46,7 +46,8 @@ class Alerts(example_cluster.TestCase):
             {"eval_time": "25m", "alertname": "VlogConsumerStalled", "exp_alerts": [raised]}]})
 
     def test_a_node_exports_everything_that_the_rules_use(self):
-        page = self.on_cluster(example_cluster.ADD_CONSUMER, "curl -sf http://127.0.0.1:7481/metrics")
+        page = self.on_cluster(example_cluster.ADD_CONSUMER, example_cluster.ADD_ARCHIVE,
+                               "curl -sf http://127.0.0.1:7481/metrics")
         rules = RULES.read_text(encoding="utf-8")
         for metric in set(re.findall(r"\bvlog_\w+", rules)):
             self.assertRegex(page, rf"(?m)^{metric}\b")

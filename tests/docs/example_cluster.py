@@ -11,6 +11,11 @@ CHECK_LOG = "vlog --log orders read | diff - <(seq 100)\nvlog --log orders appen
 ADD_CONSUMER = """vlog --log orders consume mail --from tail --until-tail -- true
 until curl -sf http://127.0.0.1:7481/metrics | grep '^vlog_consumer_cursor' > /dev/null; do sleep 0.5; done"""
 
+# The same holds for archives.
+ADD_ARCHIVE = "{\n" + manual.script("docs/operate/archive.md", "Configure a store") + """} > /dev/null 2>&1
+until vlog --log orders archive on cold > /dev/null; do sleep 0.2; done
+until curl -sf http://127.0.0.1:7481/metrics | grep '^vlog_archive_lag' > /dev/null; do sleep 0.2; done"""
+
 
 class TestCase(manual.TestCase):
     def on_cluster(self, *steps: str, tls: bool = True) -> str:

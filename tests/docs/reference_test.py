@@ -22,7 +22,7 @@ def code_in(text: str) -> list[str]:
 
 class Reference(example_cluster.TestCase):
     def test_metrics_are_exactly_those_that_a_node_exports(self):
-        text = self.on_cluster(example_cluster.ADD_CONSUMER,
+        text = self.on_cluster(example_cluster.ADD_CONSUMER, example_cluster.ADD_ARCHIVE,
                                "for n in 1 2 3; do curl -sf http://127.0.0.1:748$n/metrics; done")
         exported = {name: set(re.findall(r'(\w+)="', labels))
                     for name, labels in re.findall(r"^(\w+)(\{.*\})? ", text, re.M)}

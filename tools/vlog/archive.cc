@@ -74,6 +74,7 @@ Task<int> ShowArchive(Shell& shell, SharedLog* log) {
   StatusOr<KeepReply> described = co_await log->AskKeeper(RequestTo(KeepRequest::What::kDescribe));
   StatusOr<Lsn> tail = co_await log->CheckTail();
   auto chain = co_await log->ReadChain();
+  if (absl::IsUnknown(chain.status())) chain = absl::UnavailableError(Message(chain.status()));
   if (!chain.ok()) co_return Fail(chain.status());
   Keeping keeping = KeepingOf(*log);
   if (!keeping.archive)

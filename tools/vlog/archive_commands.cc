@@ -25,6 +25,9 @@ CLI::Option* AddSpan(CLI::App* command, const std::string& name, std::optional<D
 CLI::Option* AddLimit(CLI::App* command, const std::string& name, std::optional<uint64_t>* bytes,
                       const std::string& what) {
   auto take = [bytes](const std::string& text) {
+    if (text != "0" && text.find_first_not_of("0123456789") == std::string::npos) {
+      throw CLI::ValidationError("'" + text + "' needs a unit: B, KiB, MiB, GiB or TiB");
+    }
     *bytes = text == "unlimited" ? 0 : ParseSize(text);
     if (text != "unlimited" && *bytes == 0)
       throw CLI::ValidationError("no limit is 'unlimited', not 0");
@@ -52,9 +55,9 @@ void AddRetention(CommandLine& line) {
       "A limit that you leave out stays as it is. State machines trim their logs themselves.\n",
       [arguments, off](Shell& shell) { return RunRetention(shell, *arguments, *off); });
   CLI::Option* time = AddSpan(command, "--keep-for", &arguments->keep_for,
-                              "Keep records at least this long, or 'forever'");
+                              "Trim records that are older than this, or 'forever'");
   CLI::Option* size = AddLimit(command, "--keep-bytes", &arguments->keep_bytes,
-                               "Keep at least this many bytes of records, or 'unlimited'");
+                               "Trim records beyond this many bytes, or 'unlimited'");
   command->add_flag("--off", *off, "Remove both limits")->excludes(time)->excludes(size);
   command->add_flag("--force", arguments->force, "Go on although older clients are connected");
   line.AddFormat(command);
@@ -103,8 +106,10 @@ int RunRestore(Shell& shell, RestoreArguments arguments) {
   std::string problem;
   if (arguments.all == !request.table.empty()) {
     problem = "name a table or add --all; 'vlog archive list STORE' shows the tables";
-  } else if (arguments.all && (request.until || request.from || !request.log.empty())) {
-    problem = "a log's name or an LSN cannot be meant for all logs; --until takes a time too";
+  } else if (arguments.all && !request.log.empty()) {
+    problem = "--all does not go with --log or --into; name the log's table instead";
+  } else if (arguments.all && (request.until || request.from)) {
+    problem = "an LSN cannot be meant for all logs; --until takes a time too";
   } else if (!arguments.all && virtuallog::LogOfTable(request.table).empty()) {
     problem = "'" + request.table + "' is no table; 'vlog archive list STORE' shows them";
   }
@@ -141,7 +146,8 @@ void AddRestore(CommandLine& line) {
           "Stop before this LSN, RFC 3339 time, or duration ago (default: the end)")
       ->type_name("LSN|TIME");
   AddNumber(command, "--from", &request.from, "First LSN (default: the trim point at that moment)");
-  command->add_flag("--accept-gaps", request.force, "Restore although records are missing");
+  command->add_flag("--accept-gaps", request.force,
+                    "Restore although records or files are missing");
   line.AddFormat(command);
 }
 

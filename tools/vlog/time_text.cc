@@ -17,6 +17,9 @@ StatusOr<Duration> ParseSpan(const std::string& text) {
   if (text == "forever") return virtuallog::kForever;
   std::string rest = absl::StrReplaceAll(text, {{"min", "m"}});
   uint32_t days = 0;
+  // It could be meant as months.
+  if (text.ends_with('m'))
+    return absl::InvalidArgumentError("'" + text + "': write minutes as min, and months in days");
   size_t day = rest.find('d');
   bool fine = !rest.empty() && rest.front() >= '0' && rest.front() <= '9';
   if (day != std::string::npos) {
@@ -35,7 +38,8 @@ std::string SpanText(Duration span) {
   if (span == virtuallog::kForever) return "forever";
   absl::Duration time = absl::FromChrono(span);
   if (time >= kDay && time % kDay == absl::ZeroDuration()) return absl::StrCat(time / kDay, "d");
-  return span == Duration(0) ? "0s" : absl::FormatDuration(time);
+  std::string text = span == Duration(0) ? "0s" : absl::FormatDuration(time);
+  return text.ends_with('m') ? text + "in" : text;
 }
 
 StatusOr<WallTime> ParseMoment(const std::string& text) {
@@ -50,9 +54,10 @@ StatusOr<WallTime> ParseMoment(const std::string& text) {
       absl::ParseTime(absl::RFC3339_full, absl::StrReplaceAll(text, {{" ", "T"}}), &time, &error)) {
     return WallTime{absl::ToUnixMillis(time)};
   }
-  return absl::InvalidArgumentError("'" + text +
-                                    "' is neither a duration such as 2h, nor a time with its zone "
-                                    "such as 2026-01-31T09:30:00Z");
+  return absl::InvalidArgumentError(
+      "'" + text +
+      "' is neither a duration such as 10min or 2h, nor a time with its zone "
+      "such as 2026-01-31T09:30:00Z");
 }
 
 }  // namespace vlog::cli

@@ -9,7 +9,7 @@
 
 namespace vlog::cli {
 
-// "90d", "2h", "1h30m", "45s", or "forever" for virtuallog::kForever.
+// "90d", "2h", "1h30min", "45s", or "forever" for virtuallog::kForever.
 StatusOr<Duration> ParseSpan(const std::string& text);
 std::string SpanText(Duration span);
 // An RFC 3339 time, or a duration before now.

@@ -89,6 +89,9 @@ class VerifyRun {
     }
     StatusOr<std::shared_ptr<const virtuallog::Chain>> chain = co_await (*log)->ReadChain();
     VLOG_CO_RETURN_IF_ERROR(chain);
+    if ((*chain)->archive() != nullptr) {
+      Say("log " + name + " has an archive, whose digests 'vlog archive verify' checks");
+    }
     uint64_t segments = (*chain)->segments().size();
     Print(absl::StrCat("log ", name, ": [", from->value(), ", ", to->value(), "), ", records,
                        " records, ", bytes, " bytes, ", segments, " segments"));

@@ -29,6 +29,19 @@ Status Unreachable(const Status& status) {
 }
 
 // Files and folders get the permissions that the umask allows, so that other tools can read them.
+int OpenPath(const std::string& path, int flags) {
+  flags |= O_CLOEXEC;
+  return ::open(path.c_str(), flags, 0666);  // lint: allow(determinism-files): never simulated
+}
+
+bool MakeFolder(const std::string& path) {
+  return ::mkdir(path.c_str(), 0777) == 0;  // lint: allow(determinism-files): never simulated
+}
+
+bool Unlink(const std::string& path) {
+  return ::unlink(path.c_str()) == 0;  // lint: allow(determinism-files): never simulated
+}
+
 class FolderStore final : public BlockingStore {
  public:
   explicit FolderStore(std::string root) : root_(std::move(root)) {}
@@ -37,20 +50,18 @@ class FolderStore final : public BlockingStore {
     Status done = MakeFolders(name);
     VLOG_RETURN_IF_ERROR(done);
     std::string path = root_ + name;
-    std::string partial =
-        absl::StrCat(path, kPartial,
-                     std::random_device()());  // lint: allow(determinism-random): never simulated
+    std::random_device entropy;  // lint: allow(determinism-random): never simulated
+    std::string partial = absl::StrCat(path, kPartial, entropy());
     done = Write(partial, data);
     if (done.ok()) done = Publish(partial, path, if_absent);
-    ::unlink(partial.c_str());  // lint: allow(determinism-files): never simulated
+    Unlink(partial);
     VLOG_RETURN_IF_ERROR(done);
     return Unreachable(env::SyncFolder(env::FolderOf(path)));
   }
 
   StatusOr<Bytes> Get(const std::string& name, uint64_t offset, uint64_t length) override {
     std::string path = root_ + name;
-    env::Descriptor file(::open(
-        path.c_str(), O_RDONLY | O_CLOEXEC));  // lint: allow(determinism-files): never simulated
+    env::Descriptor file(OpenPath(path, O_RDONLY));
     if (file.get() < 0) return errno == ENOENT ? absl::NotFoundError(path) : Failed("open", path);
     StatusOr<env::FileFacts> facts = env::FactsOf(file.get(), path);
     if (!facts.ok()) return Unreachable(facts.status());
@@ -68,8 +79,7 @@ class FolderStore final : public BlockingStore {
 
   Status Delete(const std::string& name) override {
     std::string path = root_ + name;
-    if (::unlink(path.c_str()) != 0 && errno != ENOENT)
-      return Failed("delete", path);  // lint: allow(determinism-files): never simulated
+    if (!Unlink(path) && errno != ENOENT) return Failed("delete", path);
     if (!name.ends_with(kTableMarker)) return absl::OkStatus();
     std::string table = root_ + name.substr(0, name.find('/') + 1);
     for (const char* folder : kTableFolders) ::rmdir((table + folder).c_str());
@@ -85,8 +95,7 @@ class FolderStore final : public BlockingStore {
     if (!name.ends_with(kTableMarker)) slash = name.find('/', slash + 1);
     for (; slash != std::string::npos; slash = name.find('/', slash + 1)) {
       std::string path = root_ + name.substr(0, slash);
-      if (::mkdir(path.c_str(), 0777) != 0 &&
-          errno != EEXIST) {  // lint: allow(determinism-files): never simulated
+      if (!MakeFolder(path) && errno != EEXIST) {
         return errno == ENOENT
                    ? absl::UnavailableError("the folder " + env::FolderOf(path) + " does not exist")
                    : Failed("create", path);
@@ -98,8 +107,7 @@ class FolderStore final : public BlockingStore {
   }
 
   static Status Write(const std::string& path, const Bytes& data) {
-    env::Descriptor file(::open(path.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC,
-                                0666));  // lint: allow(determinism-files): never simulated
+    env::Descriptor file(OpenPath(path, O_WRONLY | O_CREAT | O_EXCL));
     if (file.get() < 0) return Failed("create", path);
     // Small writes keep the journal's fsyncs on the same disk from waiting for the whole file.
     constexpr size_t kPiece = 1 << 20;

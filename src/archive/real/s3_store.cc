@@ -196,9 +196,8 @@ class S3Store final : public BlockingStore {
   // libcurl 7.88 signs queries wrongly, so the signature is computed here.
   Pairs Sign(const S3Request& request, const std::string& path, const std::string& query,
              const std::string& digest, const Pairs& keys) const {
-    std::string time =
-        absl::FormatTime("%Y%m%dT%H%M%SZ", absl::Now(),
-                         absl::UTCTimeZone());  // lint: allow(determinism-clock): never simulated
+    absl::Time now = absl::Now();  // lint: allow(determinism-clock): never simulated
+    std::string time = absl::FormatTime("%Y%m%dT%H%M%SZ", now, absl::UTCTimeZone());
     Pairs headers = request.headers;
     headers.insert({{"host", host_}, {"x-amz-date", time}, {"x-amz-content-sha256", digest}});
     const std::string& token = keys.at("session_token");
