@@ -33,7 +33,7 @@ class StoreArchiver final : public keep::Archiver {
         find_(std::move(find)),
         limits_(std::move(limits)),
         upload_ended_(env.scheduler()),
-        compute_(env, kEncoders),
+        compute_(env, kEncoders, limits_.begin_encoder),
         cold_(env, limits_.cache_bytes) {
     limits_.closed = closed_;
   }

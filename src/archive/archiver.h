@@ -17,6 +17,7 @@ struct Limits {
   int merge_files = 16;
   uint64_t cache_bytes = 32 << 20;
   Duration step = std::chrono::seconds(1);  // of a long request, until it reports its progress
+  void (*begin_encoder)() = nullptr;  // runs first on each thread that encodes or checks files
   // Set by the archiver when it closes.
   std::shared_ptr<const bool> closed = {};
 };

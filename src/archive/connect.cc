@@ -1,5 +1,8 @@
 #include "archive/connect.h"
 
+#include <sys/resource.h>
+#include <unistd.h>
+
 #include <map>
 #include <optional>
 #include <string>
@@ -17,6 +20,13 @@ namespace vlog::archive {
 namespace {
 
 constexpr Duration kReadStoresAgain = std::chrono::seconds(5);
+
+// Appends go first when there are too few cores. On Linux a thread has its own nice value.
+void LowerPriority() {
+  constexpr int kNicer = 10;
+  auto thread = static_cast<id_t>(::gettid());
+  ::setpriority(PRIO_PROCESS, thread, ::getpriority(PRIO_PROCESS, thread) + kNicer);
+}
 
 class ConfiguredStores {
  public:
@@ -63,8 +73,10 @@ class ConfiguredStores {
 
 std::shared_ptr<keep::Archiver> Connect(env::Env& env, const keep::Stores* stores) {
   auto configured = std::make_shared<ConfiguredStores>(env, stores);
+  Limits limits;
+  limits.begin_encoder = LowerPriority;
   return NewArchiver(
-      env, [configured](const std::string& name) { return configured->Find(name); }, Limits());
+      env, [configured](const std::string& name) { return configured->Find(name); }, limits);
 }
 
 }  // namespace vlog::archive

@@ -17,6 +17,7 @@ Task<StatusOr<size_t>> Workers::Take(Instant deadline) {
   }
   if (idle_.empty()) {
     workers_.push_back(env_.NewWorker());
+    if (begin_ != nullptr) workers_.back()->Start(begin_, [] {});
     co_return workers_.size() - 1;
   }
   size_t slot = idle_.back();

@@ -16,7 +16,9 @@ namespace vlog::archive {
 // Thread rule: the Env's executor. Calls overlap, and the threads are made as they are needed.
 class Workers {
  public:
-  Workers(env::Env& env, size_t most) : env_(env), most_(most), changed_(env.scheduler()) {}
+  // `begin`, unless it is null, is the first call of each thread.
+  Workers(env::Env& env, size_t most, void (*begin)() = nullptr)
+      : env_(env), most_(most), begin_(begin), changed_(env.scheduler()) {}
 
   // What `call` returns; it gets the number of its thread. kUnavailable at `deadline` and after
   // Close(), while the call may go on, so it owns what it touches.
@@ -43,6 +45,7 @@ class Workers {
 
   env::Env& env_;
   const size_t most_;
+  void (*const begin_)();
   bool closed_ = false;
   std::vector<size_t> idle_;
   async::Event changed_;
