@@ -1,8 +1,8 @@
 # Archives as Delta tables in folders and on S3. A subproject omits it if a library is missing.
 foreach(header zstd.h curl/curl.h thrift/Thrift.h)
   string(MAKE_C_IDENTIFIER ${header} name)
-  find_path(VLOG_PATH_${name} ${header})
-  if(NOT VLOG_PATH_${name})
+  find_path(${name}_INCLUDE_DIR ${header})
+  if(NOT ${name}_INCLUDE_DIR)
     if(PROJECT_IS_TOP_LEVEL)
       message(FATAL_ERROR "${header} is missing: run tools/setup")
     endif()

@@ -15,18 +15,21 @@ Keepers::Keepers(env::Env& env, metastore::Metastore& metastore, loglets::Loglet
 
 void Keepers::Keep(const std::string& log) {
   if (stopping_ || context_.options.read_only) return;
+  asked_.insert(log);
   if (keepers_.emplace(log, nullptr).second) tasks_.Spawn(Run(log));
 }
 
 Task<void> Keepers::Run(std::string name) {
   while (!stopping_) {
+    asked_.erase(name);
     StatusOr<Log> log = co_await context_.options.open(name, std::nullopt);
     Status read = log.status();
     if (log.ok()) read = (co_await (*log)->ReadChain()).status();
     // The name may belong to a new log by now, so one that was deleted is opened again.
-    if (absl::IsNotFound(log.status())) break;
-    if (read.ok() && (*log)->known_chain()->keeping() == nullptr) break;
-    if (read.ok() && !stopping_) {
+    bool kept = read.ok() && (*log)->known_chain()->keeping() != nullptr;
+    bool done = absl::IsNotFound(log.status()) || (read.ok() && !kept);
+    if (done && !asked_.contains(name)) break;
+    if (kept && !stopping_) {
       auto keeper = std::make_shared<Keeper>(context_, *std::move(log));
       keepers_[name] = keeper;
       co_await keeper->Run();

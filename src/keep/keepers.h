@@ -4,6 +4,7 @@
 
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -51,6 +52,7 @@ class Keepers final : public virtuallog::KeepService {
   Context context_;
   metastore::Metastore& metastore_;
   std::map<std::string, std::shared_ptr<Keeper>> keepers_;  // null while the log is opened
+  std::set<std::string> asked_;  // for which Keep() was called since their chains were read
   bool stopping_ = false;
   async::Event stop_;
   async::TaskGroup tasks_;

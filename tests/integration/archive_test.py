@@ -150,6 +150,7 @@ class AnyStore:
         kv.ask("SET", "new", "1")
         self.vlog(*log, "archive", "now")
         self.assertIn("ok:", self.vlog(*log, "archive", "verify"))
+        self.assertIn("ok: the files from LSN 9", self.vlog(*log, "archive", "verify", "--from", "9"))
 
     def attempt_save(self, kv):
         kv.send("BGSAVE")

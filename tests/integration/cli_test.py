@@ -203,7 +203,7 @@ class Convenience(Cli):
         commands = re.findall(r"^  ([a-z-]+) {2,}", shown[shown.index("Subcommands:"):], re.M)
         self.assertGreater(len(commands), 15)
         for command in commands:
-            if command not in ("completion", "consume"):  # these print a script, and nothing
+            if command not in ("completion", "consume", "keep"):  # these print a script, or nothing
                 self.assertIn(b"json", self.run_vlog(command, "--help")[0], command)
 
 
@@ -231,7 +231,8 @@ class Completion(Cli):
 
     def test_words_are_completed_where_they_stand(self) -> None:
         self.assertEqual(self.complete("vlog re"),
-                         ["read", "reconfigure", "remove", "replace-disk", "rehome", "report"])
+                         ["read", "reconfigure", "retention", "restore", "remove", "replace-disk",
+                          "rehome", "report"])
         self.assertEqual(self.complete("vlog --dir d read --fo"), ["--follow", "--format"])
         self.assertEqual(self.complete("vlog --dir d read --format "), ["lines", "json", "raw"])
         self.assertEqual(self.complete("vlog chain --format=j"), ["json"])

@@ -88,6 +88,9 @@ void AddActs(Rows* rows) {
   (*rows)[server::kMembersActMethod] = {Access::kAnybody, message};
   (*rows)[server::kAccessMethod] = {Access::kAnybody, message};
   (*rows)[server::kEngineMethod] = {Access::kOperate, message};
+  request.keep = virtuallog::KeepRequest();
+  request.keep->log = "orders";
+  (*rows)[server::kKeepMethod] = {Access::kRead, server::Encode(request)};
 }
 
 Rows AllRows() {

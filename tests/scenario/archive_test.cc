@@ -292,7 +292,8 @@ TEST_CASE("Archive: verify finds a flipped bit in any object, and no reader gets
   world.TurnOn();
   ArchiveInRounds(world, 6);
   std::set<std::string> live;
-  for (const auto& file : world.Ask(What::kFiles).value().ranges) live.insert(file.url.substr(6));
+  KeepReply files = world.Ask(What::kFiles).value();
+  for (const auto& file : files.ranges) live.insert(file.url.substr(6));
   for (const std::string& name : world.bucket->Named("/0000")) {
     if (name.find("/data/") != std::string::npos && !live.contains(name)) continue;
     CAPTURE(name);
@@ -423,6 +424,21 @@ TEST_CASE("Archive: a hundred cold readers share their requests, and a seek take
   std::unique_ptr<virtuallog::Reader> reader = world.log->NewReader(Lsn(15));
   REQUIRE(world.user.Run(reader->Next()).ok());
   CHECK(world.bucket->requests <= 2);
+}
+
+TEST_CASE("Archive: the cache of cold reads keeps no more than its limit") {
+  for (uint64_t mib : {2, 32}) {
+    archive::Limits limits;
+    limits.cache_bytes = mib << 20;
+    ArchiveWorld world(27, limits);
+    world.Append(80, 100'000);
+    world.TurnOn();
+    ArchiveInRounds(world, 0);
+    REQUIRE(world.user.Run(ContentsOf(world.log)).ok());
+    world.bucket->requests = 0;
+    REQUIRE(world.user.Run(ContentsOf(world.log)).ok());
+    CHECK((mib == 2 ? world.bucket->requests >= 8 : world.bucket->requests == 0));
+  }
 }
 
 TEST_CASE("Archive: a log takes 20,000 swaps without a trim, and its chain stays short") {

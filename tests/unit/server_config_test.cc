@@ -100,7 +100,7 @@ TEST_CASE("Config: every field of the structure has a row of its own") {
   for (const auto& row : NodeRows()) {
     std::visit([&](auto* field) { bytes += sizeof *field; }, row.field(config));
   }
-  CHECK(bytes == sizeof(NodeConfig) - sizeof config.peers);
+  CHECK(bytes == sizeof(NodeConfig) - sizeof config.peers - sizeof config.stores);
 }
 
 TEST_CASE("Config: help lines keep to the width") {

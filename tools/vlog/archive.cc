@@ -156,14 +156,17 @@ Task<int> ShowFiles(Shell& shell, SharedLog* log) {
   co_return kDone;
 }
 
-Task<int> VerifyArchive(Shell& shell, SharedLog* log) {
+Task<int> VerifyArchive(Shell& shell, SharedLog* log, std::optional<Lsn> from) {
   KeepRequest request = RequestTo(KeepRequest::What::kVerify);
+  request.from = from;
   ProgressLine progress(shell.scheduler(), "verified");
   JsonArray problems;
   size_t count = 0;
   uint64_t bytes = 0;
   for (bool done = false; !done;) {
     StatusOr<KeepReply> reply = co_await log->AskKeeper(request);
+    std::string resume = absl::StrCat("--from ", request.from.value_or(Lsn()).value());
+    if (!reply.ok() && request.from) co_return Fail(reply.status(), resume + " goes on from here");
     if (!reply.ok()) co_return FailInStore(reply.status());
     for (const std::string& note : reply->notes) {
       problems.Raw(JsonString(note));
@@ -171,11 +174,13 @@ Task<int> VerifyArchive(Shell& shell, SharedLog* log) {
     }
     count += reply->notes.size();
     bytes = reply->total;
-    progress.Tell(reply->worked, reply->total);
+    progress.Tell(reply->worked, reply->total, absl::StrCat(", up to LSN ", reply->next.value()));
     request.from = reply->next;
     done = reply->done;
   }
-  shell.Answer(count == 0 ? absl::StrCat("ok: ", bytes, " bytes match their digests")
+  std::string checked = from ? absl::StrCat("the files from LSN ", from->value(), " on")
+                             : absl::StrCat(bytes, " bytes");
+  shell.Answer(count == 0 ? "ok: " + checked + " match their digests"
                           : absl::StrCat("missing or corrupt objects: ", count),
                JsonObject().Number("bytes", bytes).Raw("problems", problems.Finish()));
   co_return count == 0 ? kDone : kDamage;
@@ -236,7 +241,8 @@ Status CheckArchiveArguments(const ArchiveArguments& arguments) {
     return absl::InvalidArgumentError("write '" + usage + "'");
   }
   bool sets = arguments.every || arguments.local_for || arguments.local_bytes || arguments.history;
-  if (((sets || arguments.force) && action != "on") || (arguments.discard && action != "off")) {
+  if (((sets || arguments.force) && action != "on") || (arguments.discard && action != "off") ||
+      (arguments.from && action != "verify")) {
     return absl::InvalidArgumentError("'" + usage + "' does not take that flag");
   }
   if (!purges || arguments.yes) return absl::OkStatus();
@@ -321,7 +327,7 @@ Task<int> RunArchiveCommand(Shell& shell, ArchiveArguments arguments) {
   if (action == "skip") co_return co_await Skip(shell, *log);
   if (action == "status") co_return co_await ShowArchive(shell, *log);
   if (action == "files") co_return co_await ShowFiles(shell, *log);
-  if (action == "verify") co_return co_await VerifyArchive(shell, *log);
+  if (action == "verify") co_return co_await VerifyArchive(shell, *log, arguments.from);
   StatusOr<Lsn> tail = co_await ArchiveNow(*log);
   if (!tail.ok()) co_return FailInStore(tail.status());
   shell.Answer(std::to_string(tail->value()), JsonObject().Number("archived", tail->value()));

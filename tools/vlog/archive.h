@@ -25,6 +25,7 @@ struct ArchiveArguments {
   std::optional<uint64_t> local_bytes;
   std::optional<Duration> history;
   bool force = false;
+  std::optional<Lsn> from;
   bool discard = false;
   bool yes = false;
 };
@@ -56,7 +57,7 @@ std::string KeepingJson(const virtuallog::Keeping& keeping);
 class ProgressLine {
  public:
   ProgressLine(async::Scheduler& scheduler, std::string what);
-  void Tell(uint64_t done, uint64_t total);
+  void Tell(uint64_t done, uint64_t total, const std::string& more = "");
 
  private:
   async::Scheduler& scheduler_;

@@ -96,6 +96,8 @@ void AddArchive(CommandLine& line) {
   command->add_flag("--force", arguments->force, "For on: although older clients are connected");
   command->add_flag("--discard", arguments->discard,
                     "For off: trim the records that are only in the store");
+  AddNumber(command, "--from", &arguments->from,
+            "For verify: resume with the file that has this LSN");
   command->add_flag("--yes", arguments->yes, "For purge: do not ask");
   line.AddFormat(command);
 }

@@ -16,10 +16,10 @@ constexpr Duration kProgressEvery = std::chrono::seconds(2);
 ProgressLine::ProgressLine(async::Scheduler& scheduler, std::string what)
     : scheduler_(scheduler), what_(std::move(what)), told_(scheduler.Now()) {}
 
-void ProgressLine::Tell(uint64_t done, uint64_t total) {
+void ProgressLine::Tell(uint64_t done, uint64_t total, const std::string& more) {
   if (scheduler_.Now() - told_ < kProgressEvery || total == 0) return;
   told_ = scheduler_.Now();
-  Say(absl::StrCat(what_, ": ", 100 * std::min(done, total) / total, "%"));
+  Say(absl::StrCat(what_, ": ", 100 * std::min(done, total) / total, "%", more));
 }
 
 int FailInStore(const Status& status) {
@@ -31,7 +31,7 @@ int FailInStore(const Status& status) {
                 "a restore never overwrites; choose another name with --into, or delete it");
   }
   if (!absl::IsUnavailable(status)) return Fail(status);
-  return Fail(status, "correct the cause and run the command again; it goes on where it stopped");
+  return Fail(status, "correct the cause and run the command again; uploads and restores resume");
 }
 
 std::string KeepingText(const virtuallog::Keeping& keeping) {
