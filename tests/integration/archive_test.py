@@ -215,7 +215,7 @@ class Folder(AnyStore, Rig):
             if mount_point:
                 os.mkdir(self.path("cold"))
             self.vlog(*where, "append", "new")
-            for command in (["archive", "now"], ["keep"], ["read"], ["archive", "verify"]):
+            for command in (["archive", "now"], ["keep"], ["read"], ["archive", "verify"], ["trim", "1"]):
                 self.assertIn("mounted", self.vlog(*where, *command, code=1))
             self.assertEqual(os.path.exists(self.path("cold")) and os.listdir(self.path("cold")), mount_point and [])
         os.rename(self.path("mounted"), self.path("cold"))

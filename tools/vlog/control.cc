@@ -47,6 +47,10 @@ Task<int> Trim(Shell& shell, Lsn to, bool force) {
     }
   }
   StatusOr<std::optional<Lsn>> safe = co_await smr::FindSafeTrim(**log);
+  if (!safe.ok() && !force && (*log)->known_chain()->archive() != nullptr) {
+    co_return Fail(Annotate(safe.status(), "cannot tell whether a state machine needs the records"),
+                   "nothing was trimmed; repair the store, or add --force");
+  }
   if (!safe.ok()) {
     Say("cannot tell whether a state machine needs these records: " + Message(safe.status()));
   }
