@@ -71,6 +71,31 @@ TEST_CASE("Archive: the keeper pauses after each request to the store, and goes 
   CHECK(step > 60);
 }
 
+TEST_CASE("Archive: the keeper crashes while it trims evicted records, and another finishes it") {
+  for (uint64_t steps = 0, after = 0; after < 3; steps += 8) {
+    CAPTURE(steps);
+    ArchiveWorld world(1);
+    for (const std::string& kind : kKinds) {
+      world.Append(3);
+      world.Swap(kind);
+    }
+    world.TurnOn(virtuallog::kForever, /*local_for=*/seconds(2));
+    world.ArchiveNow();
+    uint64_t keeper = world.Kept().keeper.value();
+    world.log->WatchChain();
+    REQUIRE(
+        world.nodes.RunUntil([&] { return world.log->known_chain()->keeping()->evicted > Lsn(); }));
+    for (uint64_t step = 0; step < steps; ++step) world.nodes.world.Step();
+    after += world.log->known_chain()->segments().size() == 1;
+    world.nodes.Crash(keeper);
+    world.CheckReads(0);
+    world.nodes.RunFor(seconds(10));
+    CHECK(world.Kept().evicted == Lsn(9));
+    CHECK(world.log->known_chain()->first_lsn() == Lsn(9));
+    world.CheckStore(0);
+  }
+}
+
 // What the model knows of the log and its table.
 struct Model {
   uint64_t trim_point = 0;
