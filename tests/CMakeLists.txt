@@ -96,13 +96,13 @@ vlog_test(tools
           unit/scenario_doc_test.cc unit/scenario_events_test.cc unit/scenario_file_test.cc
   DEPS vlog_lab vlog_key_judge vlog_bench_engine vlog_console_core vlog_report)
 vlog_test(virtuallog
-  SOURCES contract/loglet_contract_test.cc contract/striped_contract_test.cc
+  SOURCES contract/loglet_contract_test.cc contract/tandem_contract_test.cc
           scenario/appender_resolution_test.cc scenario/composite_races_test.cc
           scenario/local_races_test.cc scenario/lost_write_test.cc scenario/monitor_test.cc
           scenario/races_test.cc scenario/reconfigure_times_test.cc scenario/retired_nodes_test.cc
           sim/exhaustive_test.cc unit/appender_core_test.cc unit/chain_test.cc
           unit/dead_segments_test.cc unit/monitor_core_test.cc unit/reconciler_core_test.cc
-          unit/writers_table_test.cc scenario/striped_kind.cc scenario/striped_loglet.cc
+          unit/writers_table_test.cc scenario/tandem_kind.cc scenario/tandem_loglet.cc
   DEPS vlog_scenario)
 vlog_test_library(metastore_suite SOURCES contract/metastore_suite.cc DEPS vlog_contract_world)
 vlog_test(metastore

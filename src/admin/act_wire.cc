@@ -13,7 +13,7 @@ using acts::pb::Policy;
 
 // How long a node may keep a request is the caller's choice, up to this.
 constexpr uint64_t kMostWaitMillis = 60'000;
-constexpr uint32_t kHighestWhat = static_cast<uint32_t>(ActRequest::What::kChangeAcceptors);
+constexpr uint32_t kHighestWhat = static_cast<uint32_t>(ActRequest::What::kClaim);
 
 template <typename List>
 void Put(const std::vector<Replica>& replicas, List* out) {
@@ -61,6 +61,7 @@ void Put(const loglets::Policy& policy, Policy* out) {
   out->set_least_copies(policy.least_copies);
   for (NodeId node : policy.candidates) out->add_candidates(node.value());
   out->set_options(policy.options);
+  out->set_strict_zones(policy.strict_zones);
 }
 
 loglets::Policy Get(const Policy& in) {
@@ -71,6 +72,7 @@ loglets::Policy Get(const Policy& in) {
   policy.least_copies = in.least_copies();
   policy.candidates = GetNodes(in.candidates());
   policy.options = in.options();
+  policy.strict_zones = in.strict_zones();
   return policy;
 }
 
@@ -114,6 +116,7 @@ rpc::Message Encode(const ActRequest& request) {
   out.set_may_be_old(request.may_be_old);
   if (request.segment) out.set_segment(request.segment->value());
   if (request.born) out.set_born(request.born->value());
+  out.set_claim(request.claim);
   out.set_repair(request.repair);
   out.set_lsn(request.lsn.value());
   out.set_kind(request.kind);
@@ -146,6 +149,7 @@ StatusOr<ActRequest> DecodeActRequest(const rpc::Request& received) {
   request.may_be_old = in.may_be_old();
   if (in.has_segment()) request.segment = SegmentIndex(in.segment());
   if (in.has_born()) request.born = SegmentIndex(in.born());
+  request.claim = in.claim();
   request.repair = in.repair();
   request.lsn = Lsn(in.lsn());
   request.kind = in.kind();

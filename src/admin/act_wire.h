@@ -43,6 +43,7 @@ struct ActRequest {
     kPropose,          // parameters for a loglet; changes nothing
     kAcceptors,        // members: who votes on `log`
     kChangeAcceptors,  // members: `acceptors` are to
+    kClaim,            // help: the caller is to own the successor of `segment`
   };
   std::string log;
   What what = What::kDo;
@@ -70,6 +71,7 @@ struct ActRequest {
       born;             // Chain::born() of the log that is meant; none: the current one
   bool repair = false;  // ReconfigureRequest::repair
   std::optional<virtuallog::KeepRequest> keep;
+  uint64_t claim = 0;  // ReconfigureRequest::claim
 };
 rpc::Message Encode(const ActRequest& request);
 // kInvalidArgument: not what this version understands.

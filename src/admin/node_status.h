@@ -39,10 +39,11 @@ struct PeerStatus {
   NodeId node;
   std::string name;
   std::string address;
-  Incarnation incarnation;          // of the last handshake; 0: none
-  DiskId disk;                      // of the last handshake; 0: none
-  std::optional<Duration> silence;  // since it was last heard; none: never heard
-  std::string failure;              // of the last connection, if none worked since; else ""
+  Incarnation incarnation;               // of the last handshake; 0: none
+  DiskId disk;                           // of the last handshake; 0: none
+  std::optional<Duration> silence;       // since it was last heard; none: never heard
+  std::string failure;                   // of the last connection, if none worked since; else ""
+  std::optional<std::string> zone = {};  // of the last handshake
   friend bool operator==(const PeerStatus&, const PeerStatus&) = default;
 };
 
@@ -107,6 +108,7 @@ inline constexpr size_t kMostPeersShown = 1000;
 struct NodeStatus {
   NodeIdentity identity;
   std::string name;     // by the configuration
+  std::string zone;     // the same
   std::string process;  // Env::ProcessName()
   std::string version;  // of the program
   NodeState state = NodeState::kJoining;

@@ -52,6 +52,7 @@ LogletStatus Get(const pb::Loglet& in) {
 void Put(const PeerStatus& peer, pb::PeerStatus* out) {
   out->set_node(peer.node.value());
   out->set_name(peer.name);
+  if (peer.zone) out->set_zone(*peer.zone);
   out->set_address(peer.address);
   out->set_incarnation(peer.incarnation.value());
   out->set_disk(peer.disk.value());
@@ -70,6 +71,7 @@ PeerStatus Get(const pb::PeerStatus& in) {
   PeerStatus peer;
   peer.node = NodeId(in.node());
   peer.name = in.name();
+  if (in.has_zone()) peer.zone = in.zone();
   peer.address = in.address();
   peer.incarnation = Incarnation(in.incarnation());
   peer.disk = DiskId(in.disk());
@@ -191,6 +193,7 @@ rpc::Message EncodeStatus(const NodeStatus& status) {
   out.set_disk(status.identity.disk.value());
   out.set_incarnation(status.identity.incarnation.value());
   out.set_name(status.name);
+  out.set_zone(status.zone);
   out.set_process(status.process);
   out.set_version(status.version);
   out.set_state(static_cast<uint32_t>(status.state));
@@ -224,6 +227,7 @@ StatusOr<NodeStatus> DecodeStatus(const rpc::Reply& reply) {
   status.identity.disk = DiskId(in.disk());
   status.identity.incarnation = Incarnation(in.incarnation());
   status.name = in.name();
+  status.zone = in.zone();
   status.process = in.process();
   status.version = in.version();
   status.state = static_cast<NodeState>(in.state());

@@ -119,18 +119,15 @@ class Survivors {
   std::vector<SalvagedPart> PartsOf(const std::string& log, const virtuallog::Segment& segment) {
     LogletId id{log, segment.index, segment.made.id};
     std::vector<SalvagedPart> parts;
-    for (const auto& kind : kinds_) {
-      if (kind->name() != segment.made.kind) continue;
-      for (const std::unique_ptr<storage::JournalView>& journal : journals_) {
-        for (loglets::Remains& remains : kind->Salvage(journal->streams(), id)) {
-          parts.push_back({journal.get(), std::move(remains)});
-        }
+    for (const std::unique_ptr<storage::JournalView>& journal : journals_) {
+      for (SalvagedPart& part :
+           Salvage(journal.get(), id, segment.made.kind, segment.made.params)) {
+        parts.push_back(std::move(part));
       }
     }
     return parts;
   }
 
-  const decltype(server::HostableKinds()) kinds_ = server::HostableKinds();
   ClusterId cluster_;
   std::vector<std::unique_ptr<storage::JournalView>> journals_;
   std::vector<const metastore::AcceptorCore*> acceptors_;

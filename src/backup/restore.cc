@@ -6,6 +6,7 @@
 #include "loglets/electing/params.h"
 #include "loglets/sequencer/log_server_state_core.h"
 #include "loglets/sequencer/sequencer_kind.h"
+#include "loglets/striped/layout_core.h"
 #include "metastore/paxos/acceptor_server.h"
 #include "server/kinds.h"
 #include "server/node.h"
@@ -26,6 +27,13 @@ SegmentFormat NodeFormat(Replica self, const std::string& kind) {
   format.sealed.params =
       sequencer::EncodeParams({{self}, 1, {self.node, Incarnation(1), self.disk}});
   format.active = format.sealed;
+  if (NeedsMoreKinds(kind)) {
+    sequencer::Params params = *sequencer::DecodeParams(format.sealed.params);
+    if (kind == kIsrKind) params.min_in_sync = 1;
+    format.active.kind = kind;
+    format.active.params = kind == kStripedKind ? loglets::striped::EncodeParts({params, params})
+                                                : sequencer::EncodeParams(params);
+  }
   if (kind == "raft" || kind == "paxos") {
     format.active.kind = kind;
     format.active.params =

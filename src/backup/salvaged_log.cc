@@ -4,10 +4,64 @@
 #include <optional>
 #include <utility>
 
+#include "loglets/striped/layout_core.h"
+#include "loglets/striped/pointer_core.h"
+#include "server/kinds.h"
+
 namespace vlog::backup {
 namespace {
 
 constexpr size_t kSalvageReadBytes = 1 << 20;
+constexpr size_t kSalvagedBodyBytes = 16 << 20;
+
+// Up to the first entry that is no sound batch.
+std::vector<loglets::StoredBatch> ToBatches(const loglets::Remains& remains,
+                                            const std::vector<storage::Entry>& entries) {
+  std::vector<loglets::StoredBatch> batches;
+  for (const storage::Entry& entry : entries) {
+    std::optional<loglets::StoredBatch> stored = remains.to_batch(entry);
+    if (!stored || !ValidateBatch(stored->batch).ok()) break;
+    batches.push_back(*std::move(stored));
+  }
+  return batches;
+}
+
+// The batch that `pointer` stands for; none if no disk has its body.
+Task<StatusOr<std::optional<Batch>>> FindBody(const std::vector<SalvagedPart>* stripes,
+                                              Batch pointer) {
+  loglets::striped::Pointer named = loglets::striped::ReadPointer(pointer);
+  std::optional<Batch> found;
+  for (const SalvagedPart& part : *stripes) {
+    const loglets::Remains& remains = part.remains;
+    bool within = named.offset >= remains.trim && named.offset < remains.tail;
+    if (found || part.stripe != named.stripe || !within) continue;
+    loglets::Remains::Place place = remains.find(named.offset, named.offset + 1);
+    if (place.from >= place.to) continue;
+    auto read = co_await part.journal->Read(remains.stream, place.from, place.to, 1);
+    VLOG_CO_RETURN_IF_ERROR(read);
+    std::vector<loglets::StoredBatch> bodies = ToBatches(remains, read->entries);
+    if (!bodies.empty()) found = loglets::striped::Resolve(pointer, bodies.front().batch);
+  }
+  co_return std::move(found);
+}
+
+// Replaces the pointers among `batches`, and cuts them off where a body is missing or enough is
+// read.
+Task<Status> ResolvePointers(const std::vector<SalvagedPart>* stripes,
+                             std::vector<loglets::StoredBatch>* batches) {
+  size_t taken = 0;
+  for (size_t bytes = 0; taken < batches->size() && bytes < kSalvagedBodyBytes; ++taken) {
+    Batch& batch = (*batches)[taken].batch;
+    if (!loglets::striped::IsPointer(batch)) continue;
+    StatusOr<std::optional<Batch>> body = co_await FindBody(stripes, batch);
+    VLOG_CO_RETURN_IF_ERROR(body);
+    if (!body->has_value()) break;
+    batch = body->value_or(Batch());
+    bytes += batch.body.size();
+  }
+  batches->resize(taken);
+  co_return absl::OkStatus();
+}
 
 class SalvagedLog final : public LogSource {
  public:
@@ -17,7 +71,12 @@ class SalvagedLog final : public LogSource {
     if (chain.ended()) extent_.ended = chain.last().made.reason;
     for (size_t i = 0; i < parts.size(); ++i) {
       const virtuallog::Segment& segment = chain.segments()[i];
+      auto of_stripes =
+          std::ranges::stable_partition(parts[i], std::logical_not<>(), &SalvagedPart::stripe);
+      std::vector<SalvagedPart> bodies(of_stripes.begin(), of_stripes.end());
+      parts[i].erase(of_stripes.begin(), of_stripes.end());
       Add(segment.base, chain.EndOf(segment.index), std::move(parts[i]));
+      if (segment.made.kind == kStripedKind) segments_.back().stripes = std::move(bodies);
     }
     if (const virtuallog::Keeping* keeping = chain.keeping()) {
       first_ = std::min(std::max({first_, keeping->floor, keeping->evicted}), extent_.tail);
@@ -48,7 +107,14 @@ class SalvagedLog final : public LogSource {
       StatusOr<storage::JournalRead> read =
           co_await part.journal->Read(remains.stream, place.from, place.to, kSalvageReadBytes);
       VLOG_CO_RETURN_IF_ERROR(read);
-      item.runs = TakeRuns(segment.base, remains, read->entries);
+      std::vector<loglets::StoredBatch> batches = ToBatches(remains, read->entries);
+      if (segment.stripes && !batches.empty()) {
+        resume = std::min(resume, std::max(batches.front().end(), from + 1));
+        Status resolved = co_await ResolvePointers(&*segment.stripes, &batches);
+        VLOG_CO_RETURN_IF_ERROR(resolved);
+        if (batches.empty()) continue;
+      }
+      item.runs = TakeRuns(segment.base, remains, std::move(batches));
       if (!item.runs.empty()) co_return item;
       resume = std::min(resume, from + (std::max(read->lost_end, place.from + 1) - place.from));
     }
@@ -62,6 +128,7 @@ class SalvagedLog final : public LogSource {
     Lsn base;
     Lsn end;
     std::vector<SalvagedPart> parts;  // each `tail` is cut to what may be used
+    std::optional<std::vector<SalvagedPart>> stripes = {};  // of a striped segment
   };
 
   void Add(Lsn base, std::optional<Lsn> end, std::vector<SalvagedPart> parts) {
@@ -90,11 +157,9 @@ class SalvagedLog final : public LogSource {
 
   // The batches from the one with the next record on, as long as they follow each other.
   std::vector<virtuallog::RecordRun> TakeRuns(Lsn base, const loglets::Remains& remains,
-                                              const std::vector<storage::Entry>& entries) {
+                                              std::vector<loglets::StoredBatch> batches) {
     std::vector<virtuallog::RecordRun> runs;
-    for (const storage::Entry& entry : entries) {
-      std::optional<loglets::StoredBatch> stored = remains.to_batch(entry);
-      if (!stored || !ValidateBatch(stored->batch).ok()) break;
+    for (auto stored = batches.begin(); stored != batches.end(); ++stored) {
       Lsn begin = base + stored->first.value();
       Lsn end = base + std::min(stored->end(), remains.tail).value();
       if (begin > next_ || end <= next_) break;
@@ -116,6 +181,23 @@ class SalvagedLog final : public LogSource {
 };
 
 }  // namespace
+
+std::vector<SalvagedPart> Salvage(storage::JournalView* journal, const LogletId& id,
+                                  const std::string& kind, const std::string& params) {
+  size_t count = 1;
+  if (kind == kStripedKind)
+    count = loglets::striped::DecodeParts(params).value_or(loglets::striped::Parts()).size();
+  std::vector<SalvagedPart> parts;
+  for (const auto& hostable : server::HostableKinds()) {
+    for (uint32_t part = 0; part < count && hostable->Serves(kind); ++part) {
+      for (loglets::Remains& remains :
+           hostable->Salvage(journal->streams(), loglets::PartOf(id, part))) {
+        parts.push_back({journal, std::move(remains), part});
+      }
+    }
+  }
+  return parts;
+}
 
 std::unique_ptr<LogSource> ReadSalvagedLog(const virtuallog::Chain& chain,
                                            std::vector<std::vector<SalvagedPart>> parts) {

@@ -15,7 +15,12 @@ namespace vlog::backup {
 struct SalvagedPart {
   storage::JournalView* journal = nullptr;
   loglets::Remains remains;
+  uint32_t stripe = 0;  // not 0: it holds bodies that the other parts point to
 };
+
+// What the journal holds of the loglet `id`, which is of this type and has these parameters.
+std::vector<SalvagedPart> Salvage(storage::JournalView* journal, const LogletId& id,
+                                  const std::string& kind, const std::string& params);
 
 // `parts` has one entry for each segment of `chain`. Committed records are merged from all parts.
 // The last segment also keeps the undecided suffix of the replica that would win an election.

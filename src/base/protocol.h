@@ -8,6 +8,7 @@
 #define VLOG_BASE_PROTOCOL_H_
 
 #include <algorithm>
+#include <string_view>
 
 #include "base/ids.h"
 
@@ -34,7 +35,17 @@ inline constexpr Protocol kAppendsAt{6};
 inline constexpr Protocol kAttachesEngines{7};
 // Chains may hold retention and an archive; nodes keep such logs and serve their archived records.
 inline constexpr Protocol kKeepsLogs{8};
-inline constexpr Protocol kNewestProtocol{8};
+// Chains may hold ledger, isr and striped segments and strict zones; the directory may hold `own`.
+inline constexpr Protocol kMoreKinds{9};
+inline constexpr Protocol kNewestProtocol{9};
+
+// The loglet types that came with kMoreKinds.
+inline constexpr char kLedgerKind[] = "ledger";
+inline constexpr char kIsrKind[] = "isr";
+inline constexpr char kStripedKind[] = "striped";
+inline bool NeedsMoreKinds(std::string_view kind) {
+  return kind == kLedgerKind || kind == kIsrKind || kind == kStripedKind;
+}
 
 // What one program speaks: all from the oldest to the newest.
 struct Protocols {

@@ -58,6 +58,11 @@ Task<StatusOr<bool>> AskedActs::AwaitCopies(std::string log, SegmentIndex segmen
 
 Task<Status> AskedActs::Reconfigure(std::string log, virtuallog::ReconfigureRequest request) {
   ActCall call = CallOf(server::kReconfigureMethod, std::move(log), What::kDo);
+  if (request.claim != 0) {
+    call.method = server::kHelpMethod;
+    call.request.what = What::kClaim;
+    call.request.claim = request.claim;
+  }
   call.request.kind = std::move(request.kind);
   call.request.reason = std::move(request.reason);
   call.request.placement = std::move(request.placement);

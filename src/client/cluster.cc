@@ -232,6 +232,7 @@ virtuallog::OpenOptions Cluster::OptionsOf(NewLog made) const {
   options.create_with_kind = made.kind.empty() ? UsualKind() : std::move(made.kind);
   NewPlacement named;
   named.wish = made.placement;
+  named.pool = options.create_with_kind == kStripedKind;
   options.create_policy = made.policy.value_or(PolicyOf(WithUsual(named, members().new_logs)));
   options.create_placement = std::move(made.placement);
   return options;

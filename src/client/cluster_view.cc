@@ -33,6 +33,17 @@ size_t ClusterView::Living(const std::vector<loglets::NodeLife>& lives) const {
   return static_cast<size_t>(std::count_if(lives.begin(), lives.end(), living));
 }
 
+loglets::Zones ClusterView::Zones() const {
+  loglets::Zones zones;
+  for (const auto& [number, node] : nodes) {
+    if (node.answer.ok()) zones[number] = node.status.zone;
+    for (const server::PeerStatus& peer : node.status.peers) {
+      if (peer.zone && nodes.contains(peer.node)) zones.emplace(peer.node, *peer.zone);
+    }
+  }
+  return zones;
+}
+
 std::vector<NodeId> ClusterView::InService() const { return NodesOf(directory.default_acceptors); }
 
 std::string Listed(const std::vector<NodeId>& nodes) {

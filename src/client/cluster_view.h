@@ -90,6 +90,8 @@ struct ClusterView {
   // Nodes that are given new work: whose disks vote on new logs. A node that was drained is none,
   // nor is one that joined late and was never let in.
   std::vector<NodeId> InService() const;
+  // As each node says, or else as the others last heard it.
+  loglets::Zones Zones() const;
 };
 
 struct LookOptions {

@@ -32,10 +32,13 @@ std::vector<NodeId> NodesWithout(const ClusterView& view, const LogView& log, No
   }
   std::vector<NodeId> in_service = view.InService();
   auto preferred = [&log](NodeId each) { return Contains(log.policy.candidates, each); };
+  std::erase_if(in_service, [&](NodeId spare) {
+    return spare == node || Contains(nodes, spare) || !NodeServes(view, spare);
+  });
+  in_service = loglets::SpreadOverZones(view.Zones(), nodes, std::move(in_service));
   std::stable_partition(in_service.begin(), in_service.end(), preferred);
   for (NodeId spare : in_service) {
-    bool fits = spare != node && !Contains(nodes, spare) && NodeServes(view, spare);
-    if (fits && nodes.size() < now.size()) nodes.push_back(spare);
+    if (nodes.size() < now.size()) nodes.push_back(spare);
   }
   return nodes;
 }
@@ -66,7 +69,7 @@ void DrainLogs(const ClusterView& view, NodeId node, bool allow_fewer_copies,
       quorum = virtuallog::QuorumAfterDrain(log.policy, needs, nodes.size(), allow_fewer_copies);
       mover.Move(log, nodes, node, quorum);
     }
-    NoteNarrow("log " + log.name, nodes, quorum, plan);
+    NoteNarrow("log " + log.name, nodes, std::min(quorum, needs.promised()), plan);
   }
 }
 

@@ -1,8 +1,11 @@
 #include "client/kinds.h"
 
+#include "loglets/isr/isr_kind.h"
+#include "loglets/ledger/ledger_kind.h"
 #include "loglets/paxos/paxos_kind.h"
 #include "loglets/raft/raft_kind.h"
 #include "loglets/sequencer/sequencer_kind.h"
+#include "loglets/striped/striped_kind.h"
 
 namespace vlog::client {
 
@@ -13,6 +16,9 @@ void RegisterKinds(env::Env& env, rpc::Peers& peers, std::vector<NodeId> nodes,
   loglets::SequencerKindOptions sequencer;
   sequencer.nodes = nodes;
   sequencer.in_service = in_service;
+  factory->RegisterDefault(loglets::NewLedgerKind(env, peers, sequencer));
+  factory->RegisterDefault(loglets::NewIsrKind(env, peers, sequencer));
+  factory->RegisterDefault(loglets::NewStripedKind(env, peers, sequencer));
   factory->Register(loglets::NewSequencerKind(env, peers, std::move(sequencer)));
   loglets::ElectingKindOptions electing;
   electing.nodes = std::move(nodes);

@@ -5,6 +5,7 @@
 
 #include <vector>
 
+#include "base/protocol.h"
 #include "env/env.h"
 #include "loglets/factory.h"
 #include "rpc/peers.h"
@@ -13,7 +14,7 @@ namespace vlog::client {
 
 // Whether RegisterKinds() registers it.
 inline bool IsNodeKind(const std::string& kind) {
-  return kind == "sequencer" || kind == "raft" || kind == "paxos";
+  return kind == "sequencer" || kind == "raft" || kind == "paxos" || NeedsMoreKinds(kind);
 }
 
 // One line a kind. Loglets live on the nodes that are in service; without `in_service`, on `nodes`.

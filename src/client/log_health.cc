@@ -45,10 +45,13 @@ CopyHealth CopyOn(const ClusterView& view, const LogView& log, const NodeLife& l
   copy.serves = view.Lives(life);
   DiskId disk = view.DiskOf(life.node);
   bool replaced = disk != DiskId() && disk != life.disk;
-  bool elects = log.open_segment()->needs.all_of.empty();
+  const loglets::Needs& needs = log.open_segment()->needs;
+  bool elects = virtuallog::ElectsItsLeader(needs);
   if (replaced && elects) copy.no_vote = "its disk was replaced";
   if (!copy.serves) return copy;
   copy.full = !view.nodes.at(life.node).status.journal.full.empty();
+  // A stripe has offsets of its own.
+  if (std::ranges::count(needs.groups()[0].some_of, life) == 0) return copy;
   Offset tail;
   for (const HostedLoglet& part : PartsOn(view, log, life.node)) {
     if (!IsCopy(part)) continue;
@@ -137,7 +140,7 @@ std::string PolicyText(const ClusterView& view, const LogView& log) {
   std::string text;
   for (const virtuallog::Problem& problem : VerdictOf(view, log, *log.open_segment()).problems) {
     bool shown = problem.fault == Fault::kTooFew || problem.fault == Fault::kLowQuorum ||
-                 problem.fault == Fault::kIncomplete;
+                 problem.fault == Fault::kIncomplete || problem.fault == Fault::kZone;
     if (shown && view.metastore.ok())
       absl::StrAppend(&text, text.empty() ? "" : "; ", problem.text);
   }
@@ -168,6 +171,7 @@ virtuallog::Verdict VerdictOf(const ClusterView& view, const LogView& log,
                               const SegmentView& segment) {
   virtuallog::ClusterState cluster;
   cluster.in_service = view.InService();
+  cluster.zones = view.Zones();
   cluster.liveness = [&view](const NodeLife& life) {
     if (view.Lives(life)) return Liveness::kAlive;
     DiskId disk = view.DiskOf(life.node);
@@ -230,10 +234,23 @@ LogHealth HealthOf(const ClusterView& view, const LogView& log) {
     health.copies.push_back(CopyOn(view, log, life, committed));
   }
   health.leader = LeaderOf(view, log);
-  std::string no_room = NoRoomText(health);
-  health.has_quorum = Counting(health) >= needs.least && no_room.empty();
+  health.fatal_zone = loglets::FindFatalZone(view.Zones(), needs);
+  // A loglet with parts fares as the one with the fewest replicas that have room.
+  LogHealth weakest = health;
+  size_t fewest = SIZE_MAX;
+  for (const loglets::Needs& part : needs.parts) {
+    LogHealth own = health;
+    std::erase_if(own.copies, [&part](const CopyHealth& copy) {
+      return std::ranges::count(part.some_of, copy.replica.node, &NodeLife::node) == 0;
+    });
+    auto usable = static_cast<size_t>(std::ranges::count_if(
+        own.copies, [](const CopyHealth& copy) { return copy.counts() && !copy.full; }));
+    if (usable < std::exchange(fewest, std::min(fewest, usable))) weakest = std::move(own);
+  }
+  std::string no_room = NoRoomText(weakest);
+  health.has_quorum = Counting(weakest) >= needs.least && no_room.empty();
   AddProblem(PolicyText(view, log), &health);
-  AddProblem(Problem(view, health, needs.least), &health);
+  AddProblem(Problem(view, weakest, needs.least), &health);
   AddProblem(no_room, &health);
   return health;
 }

@@ -35,6 +35,8 @@ struct LogHealth {
   std::optional<NodeId> leader;
   // Appends can go on: enough copies serve, count and have room. The sequencer may be on its way.
   bool has_quorum = true;
+  // A zone whose loss the open segment would not survive, even if no placement would.
+  std::optional<std::string> fatal_zone;
   // Sealed segments that have fewer copies than were promised, as they are in the view.
   std::vector<SegmentView> under_replicated;
   std::string problem;  // what is wrong, for people; "" if nothing is

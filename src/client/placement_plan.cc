@@ -55,7 +55,8 @@ Status CheckWish(const ClusterView& view, const loglets::Placement& wish) {
 StatusOr<loglets::Placement> PlaceNewLog(const ClusterView& view, NewPlacement placement) {
   loglets::Placement placed = placement.wish;
   size_t copies = placement.copies;
-  if (!placed.nodes.empty() && copies != 0 && copies != placed.nodes.size()) {
+  bool fits = placement.pool ? copies <= placed.nodes.size() : copies == placed.nodes.size();
+  if (!placed.nodes.empty() && copies != 0 && !fits) {
     return absl::InvalidArgumentError(absl::StrCat("a replication of ", copies,
                                                    " copies does not fit ", placed.nodes.size(),
                                                    " nodes (", Listed(placed.nodes), ")"));
@@ -95,8 +96,9 @@ NewPlacement WithUsual(NewPlacement placement, const server::NewLogs& usual) {
 
 loglets::Policy PolicyOf(const NewPlacement& placement) {
   loglets::Policy policy;
-  policy.copies =
-      placement.copies > 0 ? placement.copies : static_cast<uint32_t>(placement.wish.nodes.size());
+  policy.copies = placement.copies;
+  if (policy.copies == 0 && !placement.pool)
+    policy.copies = static_cast<uint32_t>(placement.wish.nodes.size());
   policy.write_quorum = placement.wish.write_quorum;
   policy.candidates = placement.wish.nodes;
   policy.options = placement.wish.options;
@@ -111,7 +113,9 @@ Status CheckLeastCopies(uint32_t least_copies, size_t write_quorum) {
 
 StatusOr<loglets::Policy> PolicyAfter(loglets::Policy policy, const PolicyChange& change) {
   size_t nodes = change.wish.nodes.size();
-  if (nodes > 0 && change.copies > 0 && change.copies != nodes) {
+  std::string kind = change.kind.empty() ? policy.kind : change.kind;
+  bool pool = kind == kStripedKind;
+  if (nodes > 0 && change.copies > 0 && (pool ? change.copies > nodes : change.copies != nodes)) {
     return absl::InvalidArgumentError(absl::StrCat("a replication of ", change.copies,
                                                    " copies does not fit ", nodes, " nodes (",
                                                    Listed(change.wish.nodes), ")"));
@@ -121,7 +125,9 @@ StatusOr<loglets::Policy> PolicyAfter(loglets::Policy policy, const PolicyChange
   if (!change.kind.empty()) policy.kind = change.kind;
   if (!change.wish.options.empty()) policy.options = change.wish.options;
   if (nodes > 0) policy.candidates = change.wish.nodes;
-  if (nodes > 0) policy.copies = static_cast<uint32_t>(nodes);
+  if (nodes > 0 && (!pool || nodes < loglets::CopiesWanted(policy)))
+    policy.copies = static_cast<uint32_t>(nodes);
+  policy.strict_zones = change.strict_zones.value_or(policy.strict_zones);
   if (change.copies > 0) policy.copies = change.copies;
   if (change.wish.write_quorum > 0) policy.write_quorum = change.wish.write_quorum;
   if (change.least_copies > 0) policy.least_copies = change.least_copies;
@@ -132,7 +138,8 @@ StatusOr<loglets::Policy> PolicyAfter(loglets::Policy policy, const PolicyChange
   }
   // What was allowed to become fewer than a quorum that is now smaller itself.
   bool moot = policy.write_quorum > 0 && policy.least_copies >= policy.write_quorum;
-  if (moot) {
+  // For an in-sync set it also says that no member may be left out.
+  if (moot && (kind != kIsrKind || policy.least_copies > policy.write_quorum)) {
     Status fits = CheckLeastCopies(change.least_copies, policy.write_quorum);
     VLOG_RETURN_IF_ERROR(fits);
     policy.least_copies = 0;
@@ -145,7 +152,7 @@ std::vector<std::string> ReasonsAgainst(const ClusterView& view, const Swap& swa
   std::vector<NodeId> nodes = NodesOf(swap.after.some_of);
   std::vector<NodeId> copies = NodesWithCopies(swap.after);
   for (NodeId node : swap.wish.nodes) {
-    if (HasNode(copies, node)) continue;
+    if (HasNode(copies, node) || (!swap.after.parts.empty() && Serves(view, node))) continue;
     reasons.push_back(absl::StrCat("node ", node.value(), " ", Why(view, node),
                                    ", and nobody else knows its disk; start it or leave it out"));
   }
@@ -160,19 +167,23 @@ std::vector<std::string> ReasonsAgainst(const ClusterView& view, const Swap& swa
         absl::StrCat("the sequencer's node ", life.node.value(), " ", Why(view, life.node)));
   }
   size_t acknowledging = swap.after.acknowledging();
-  if (acknowledging < swap.before.acknowledging() && !swap.allow_fewer_copies &&
-      !swap.after.external) {
+  if (acknowledging < swap.before.promised() && !swap.allow_fewer_copies && !swap.after.external) {
     reasons.push_back(absl::StrCat("records would be on ", acknowledging,
                                    " nodes when they are acknowledged, now they are on ",
-                                   swap.before.acknowledging(),
+                                   swap.before.promised(),
                                    "; if that is meant, add --allow-fewer-copies"));
   }
-  size_t seal = swap.before.to_seal;
-  size_t sealing = view.Living(swap.before.some_of);
+  std::optional<std::string> zone = loglets::FindFatalZone(view.Zones(), swap.after);
+  if (zone && swap.strict_zones) {
+    reasons.push_back("the zones are to be strict, but " + loglets::FatalZoneText(*zone));
+  }
+  const loglets::Needs& sealed = swap.before.groups()[0];
+  size_t seal = sealed.to_seal;
+  size_t sealing = view.Living(sealed.some_of);
   if (sealing < seal) {
-    reasons.push_back(absl::StrCat(
-        "the open segment cannot be sealed: ", sealing, " of its ", swap.before.some_of.size(),
-        " copies serve (nodes ", Listed(NodesOf(swap.before.some_of)), "), ", seal, " are needed"));
+    reasons.push_back(absl::StrCat("the open segment cannot be sealed: ", sealing, " of its ",
+                                   sealed.some_of.size(), " copies serve (nodes ",
+                                   Listed(NodesOf(sealed.some_of)), "), ", seal, " are needed"));
   }
   return reasons;
 }

@@ -17,6 +17,7 @@ Status CheckWish(const ClusterView& view, const loglets::Placement& wish);
 struct NewPlacement {
   loglets::Placement wish;
   uint32_t copies = 0;  // N; 0: as many as `wish` names nodes, or every node in service
+  bool pool = false;    // the loglet has parts, which are spread over the nodes that `wish` names
 };
 // Where a new log goes: on the nodes that are wished, else on the first `copies` nodes in service
 // that serve. kInvalidArgument: impossible in this cluster; kUnavailable: too few nodes serve.
@@ -35,6 +36,7 @@ struct PolicyChange {
   loglets::Placement wish;
   uint32_t copies = 0;        // N
   uint32_t least_copies = 0;  // a fail-over may go down to
+  std::optional<bool> strict_zones = {};
 };
 // kInvalidArgument: the numbers do not fit each other.
 StatusOr<loglets::Policy> PolicyAfter(loglets::Policy policy, const PolicyChange& change);
@@ -49,6 +51,7 @@ struct Swap {
   loglets::Needs before;
   loglets::Needs after;
   bool allow_fewer_copies = false;
+  bool strict_zones = false;  // were asked for just now
 };
 // Why the swap would lose a quorum, or records' copies that nobody gave up; empty: go ahead.
 std::vector<std::string> ReasonsAgainst(const ClusterView& view, const Swap& swap);

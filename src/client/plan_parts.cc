@@ -70,6 +70,8 @@ void LogMover::Move(const LogView& log, std::vector<NodeId> nodes, NodeId avoid,
   if (write_quorum == 0) write_quorum = needs.acknowledging();
   if (write_quorum != needs.acknowledging())
     move.to.write_quorum = static_cast<uint32_t>(write_quorum);
+  // An in-sync set has no quorum to ask for, except to go below its minimum.
+  if (needs.min_in_sync > 0 && write_quorum >= needs.min_in_sync) move.to.write_quorum = 0;
   Check(log, nodes, write_quorum);
   move.to.nodes = std::move(nodes);
   plan_->logs.push_back(std::move(move));
@@ -88,7 +90,7 @@ NodeId LogMover::LeastLoaded(const std::vector<NodeId>& nodes) {
 
 // Enough of the open segment must live to seal it, and enough nodes for the next one.
 void LogMover::Check(const LogView& log, const std::vector<NodeId>& nodes, size_t quorum) {
-  const Needs& needs = log.open_segment()->needs;
+  const Needs& needs = log.open_segment()->needs.groups()[0];
   size_t seal = needs.to_seal;
   size_t living = view_.Living(needs.some_of);
   if (living < seal) {
@@ -99,7 +101,7 @@ void LogMover::Check(const LogView& log, const std::vector<NodeId>& nodes, size_
   }
   auto serves = [this](NodeId node) { return NodeServes(view_, node); };
   auto next = static_cast<size_t>(std::count_if(nodes.begin(), nodes.end(), serves));
-  if (next >= quorum) return;
+  if (next >= (needs.min_in_sync > 0 ? std::min(quorum, needs.min_in_sync) : quorum)) return;
   plan_->refusals.push_back(absl::StrCat(
       "log ", log.name, ": its write quorum is ", quorum, ", and only ", next, " of nodes ",
       Listed(nodes), " serve; start or add a node, or give it a smaller write quorum with 'vlog ",

@@ -101,8 +101,10 @@ std::vector<std::string> ReasonsToKeep(const ClusterView& view, NodeId node) {
   for (const LogView& log : view.logs) {
     if (log.open_segment() == nullptr) continue;
     const loglets::Needs& needs = log.open_segment()->needs;
-    bool works = view.Living(needs.some_of) >= needs.least &&
-                 view.Living(needs.all_of) == needs.all_of.size();
+    bool works = std::ranges::all_of(needs.groups(), [&view](const loglets::Needs& group) {
+      return view.Living(group.some_of) >= group.least &&
+             view.Living(group.all_of) == group.all_of.size();
+    });
     if (!works) reasons.push_back("log " + log.name + " has no write quorum or no sequencer now");
   }
   for (const SealedCopy& copy : SealedCopiesOn(view, node)) {

@@ -25,7 +25,7 @@ loglets::Policy NearTo(const loglets::Needs& before, loglets::Policy policy) {
     std::vector<NodeId>& first = policy.candidates;
     if (std::find(first.begin(), first.end(), node) == first.end()) first.push_back(node);
   }
-  size_t copies = std::max(before.some_of.size(), loglets::CopiesWanted(policy));
+  size_t copies = std::max(before.groups()[0].some_of.size(), loglets::CopiesWanted(policy));
   if (policy.copies == 0) policy.copies = static_cast<uint32_t>(copies);
   return policy;
 }
@@ -72,6 +72,8 @@ Task<StatusOr<SwapPlan>> PlanSwap(Cluster& cluster, std::string log, SwapWish wi
   change.wish = request.placement;
   change.copies = wish.copies;
   change.least_copies = wish.least_copies;
+  change.strict_zones = wish.strict_zones;
+  plan.swap.strict_zones = wish.strict_zones.value_or(false);
   StatusOr<loglets::Policy> policy = PolicyAfter(chain->policy(), change);
   VLOG_CO_RETURN_IF_ERROR(policy);
   plan.policy = *policy;
@@ -81,6 +83,8 @@ Task<StatusOr<SwapPlan>> PlanSwap(Cluster& cluster, std::string log, SwapWish wi
   propose.previous_kind = last->made.kind;
   propose.previous_params = last->made.params;
   if (plan.to_kind != plan.from_kind) propose.policy = NearTo(plan.swap.before, *policy);
+  // Stripes are spread over all nodes, unless the operator has named some.
+  if (plan.to_kind == kStripedKind) propose.policy.candidates = policy->candidates;
   StatusOr<std::string> params =
       co_await cluster.ProposeParams(log, plan.to_kind, std::move(propose));
   VLOG_CO_RETURN_IF_ERROR(params);

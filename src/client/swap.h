@@ -12,9 +12,10 @@ namespace vlog::client {
 
 struct SwapWish {
   virtuallog::ReconfigureRequest request;
-  uint32_t copies = 0;              // N; 0: as the policy says
-  uint32_t least_copies = 0;        // of the policy from now on; 0: as it is
-  bool allow_fewer_copies = false;  // the write quorum may become smaller
+  uint32_t copies = 0;                    // N; 0: as the policy says
+  uint32_t least_copies = 0;              // of the policy from now on; 0: as it is
+  bool allow_fewer_copies = false;        // the write quorum may become smaller
+  std::optional<bool> strict_zones = {};  // of the policy from now on; none: as it is
 };
 
 struct SwapPlan {

@@ -51,6 +51,7 @@ void NodeWorld::Format(uint64_t node) {
   auto formatted = RunTask(world, env, server::FormatDataDirectory(env, std::move(request)));
   VLOG_CHECK(formatted && formatted->ok(), "an empty disk can be formatted");
   env.Crash();
+  tune_disk_(*machine.image);
 }
 
 env::Address NodeWorld::CurrentAddressOf(uint64_t node) const {
@@ -78,6 +79,7 @@ server::NodeConfig NodeWorld::ConfigOf(uint64_t node) {
   if (rehome_after_ > Duration(0)) loaded->config.monitor.rehome_after = rehome_after_;
   if (segment_bytes_ > 0) loaded->config.storage.segment_size = segment_bytes_;
   if (replace_after_ > Duration(0)) loaded->config.monitor.replace_after = replace_after_;
+  if (zone_of_) loaded->config.node.zone = zone_of_(runs);
   return loaded->config;
 }
 
@@ -88,6 +90,7 @@ void NodeWorld::Start(uint64_t node) {
   machine.env->SetWallClockError(machine.wall_error);
   server::NodeOptions options;
   options.config = ConfigOf(node);
+  fabric.SetZone(Host(node), options.config.node.zone);
   options.kinds = kinds_();
   options.client_kinds = client_kinds_;
   options.protocols = protocols_[node];

@@ -75,6 +75,16 @@ class NodeWorld {
   void SetSetting(const std::string& flag, std::string value) {
     settings_[flag] = std::move(value);
   }
+  // node.zone by node number, from the next start of a node on.
+  void SetZones(std::function<std::string(uint64_t node)> zone_of) {
+    zone_of_ = std::move(zone_of);
+  }
+  // Is applied to the disks that the nodes have, and to those that are formatted later.
+  void TuneDisks(std::function<void(env::SimDiskImage&)> tune) {
+    tune_disk_ = std::move(tune);
+    for (auto& [number, machine] : machines_) tune_disk_(*machine.image);
+  }
+  void RetuneDisk(uint64_t node) { tune_disk_(image(node)); }
   // For the setting "engine-url", from the next start of a node on.
   void SetEngineDriver(engine::Driver driver) { engine_driver_ = std::move(driver); }
   // For archives, from the next start of a node on.
@@ -139,6 +149,8 @@ class NodeWorld {
   server::NodeConfig ConfigOf(uint64_t node);
 
   MakeKinds kinds_;
+  std::function<std::string(uint64_t)> zone_of_;
+  std::function<void(env::SimDiskImage&)> tune_disk_ = [](env::SimDiskImage&) {};
   ClientKinds client_kinds_;
   engine::Driver engine_driver_;
   keep::Driver archive_driver_;

@@ -37,10 +37,13 @@ class StoredReplicas {
     std::unique_ptr<storage::JournalView> journal;  // null: it cannot be read
   };
 
-  [[nodiscard]] std::vector<loglets::Remains> PartsOf(const DiskCopy& disk, const std::string& log,
-                                                      const client::SegmentView& segment) const;
+  // Of one of the segment's Needs::groups().
+  static std::vector<loglets::Remains> PartsOf(const DiskCopy& disk, const std::string& log,
+                                               const client::SegmentView& segment, size_t group);
+  [[nodiscard]] std::string FindUnderReplicated(const std::string& log,
+                                                const client::SegmentView& segment, size_t group,
+                                                Lsn tail, size_t wanted) const;
 
-  std::vector<std::unique_ptr<loglets::HostableKind>> kinds_;
   std::map<uint64_t, DiskCopy> disks_;
 };
 

@@ -1,11 +1,12 @@
 #include "lab/actions.h"
 
+#include <absl/cleanup/cleanup.h>
 #include <utility>
 
 namespace vlog::testing {
 namespace {
 
-constexpr double kPowerLoss = 0.7;  // else only the process dies
+using Role = scenario::Process::Role;
 
 // None: until all is healed.
 Faults::Lasts DrawLasts(scenario::Event* event, env::RandomStream& random) {
@@ -33,25 +34,29 @@ struct Actions::Doing {
     self.NoteRaces(swap);
     return absl::OkStatus();
   }
-  Status operator()(const scenario::Kill& kill) const { return self.Kill(kill.who, lasts); }
+  Status operator()(const scenario::Kill& kill) const {
+    return self.ForEach(kill.who,
+                        [&](const auto& who) { return self.Kill(who, kill.power, lasts); });
+  }
   Status operator()(const scenario::Pause& pause) const {
     if (pause.who.role == scenario::Process::Role::kClient)
       return self.PauseClient(pause.who.number, lasts);
-    Status paused = self.faults_.Pause(pause.who, lasts);
+    Status paused =
+        self.ForEach(pause.who, [&](const auto& who) { return self.faults_.Pause(who, lasts); });
     if (paused.ok()) self.Tell("paused node");
     return paused;
   }
-  Status operator()(const scenario::Cut& cut) const {
-    if (cut.from.empty()) return absl::FailedPreconditionError("there is only one node");
-    if (cut.one_way) self.Tell("one-way cut");
-    return self.faults_.Cut(cut, lasts);
-  }
+  Status operator()(const scenario::Cut& cut) const { return self.Cut(cut, lasts); }
   Status operator()(const scenario::Lose& lose) const {
     return self.faults_.Lose(lose.percent.value() / 100, lasts);
   }
   Status operator()(const scenario::Disk& disk) const { return self.faults_.Break(disk, lasts); }
   Status operator()(const scenario::Clock& clock) const { return self.faults_.JumpClock(clock); }
-  Status operator()(const scenario::Slow& slow) const { return self.Slow(slow, lasts); }
+  Status operator()(const scenario::Slow& slow) const {
+    return self.ForEach(slow.who, [&](const auto& who) {
+      return self.Slow({who, slow.to, slow.by, slow.lasts}, lasts);
+    });
+  }
   Status operator()(const scenario::Admin& admin) const { return self.lifecycle_.Do(admin, lasts); }
   Status operator()(const scenario::Restart& restart) const {
     return self.faults_.Restart(restart);
@@ -71,28 +76,86 @@ struct Actions::Doing {
 
 Status Actions::Do(scenario::Event* event, env::RandomStream& random) {
   Faults::Lasts lasts = DrawLasts(event, random);
-  DrawChoices(event, random);
+  Status drawn = DrawChoices(event, random);
+  VLOG_RETURN_IF_ERROR(drawn);
   return std::visit(Doing{*this, lasts}, *event);
 }
 
-void Actions::DrawChoices(scenario::Event* event, env::RandomStream& random) const {
-  using Role = scenario::Process::Role;
-  auto any = [&] {
-    return *std::next(members_.begin(), static_cast<ptrdiff_t>(random.Below(members_.size())));
-  };
-  std::visit(
+// Puts a node or a client in the place of a role that chance or the log decides.
+Status Actions::Resolve(scenario::Process* who, env::RandomStream& random) const {
+  std::vector<uint64_t> nodes(members_.begin(), members_.end());
+  if (who->role == Role::kFollower) nodes = roles_().followers;
+  if (who->role == Role::kAny || who->role == Role::kFollower) {
+    if (nodes.empty()) return absl::FailedPreconditionError("no follower is up");
+    *who = {Role::kNode, static_cast<uint32_t>(nodes[random.Below(nodes.size())])};
+  }
+  uint32_t owner = who->role == Role::kLeader ? clients_.NumberOf(roles_().owner) : 0;
+  if (owner != 0) *who = {Role::kClient, owner};
+  return absl::OkStatus();
+}
+
+std::vector<scenario::Process> Actions::Expand(const scenario::Process& who) const {
+  if (who.role != Role::kZone) return {who};
+  std::vector<scenario::Process> all;
+  for (uint64_t node : members_) {
+    if (scenario_.ZoneOf(NodeId(node)) == who.zone)
+      all.push_back({Role::kNode, static_cast<uint32_t>(node)});
+  }
+  return all;
+}
+
+Status Actions::ForEach(const scenario::Process& who,
+                        const std::function<Status(const scenario::Process&)>& act) const {
+  Status any = absl::FailedPreconditionError("the zone has no node");
+  for (const scenario::Process& each : Expand(who)) {
+    Status done = act(each);
+    if (!any.ok()) any = done;
+  }
+  return any;
+}
+
+Status Actions::Cut(scenario::Cut cut, Faults::Lasts lasts) {
+  scenario::Process who = cut.who.value_or(scenario::Process());
+  if (cut.who && who.role != Role::kClient) {
+    for (const scenario::Process& each : Expand(who)) {
+      StatusOr<uint64_t> node = faults_.NumberOf(each);
+      VLOG_RETURN_IF_ERROR(node);
+      cut.from.emplace_back(*node);
+    }
+  }
+  if (cut.to.empty()) cut.to = std::vector<NodeId>(members_.begin(), members_.end());
+  for (NodeId node : cut.from) std::erase(cut.to, node);
+  if (cut.to.empty()) return absl::FailedPreconditionError("no node is on the other side");
+  if (cut.one_way) Tell("one-way cut");
+  if (who.role != Role::kClient) return faults_.Cut(cut, lasts);
+  faults_.CutClient(clients_.HostOf(who.number), cut, lasts);
+  return absl::OkStatus();
+}
+
+Status Actions::DrawChoices(scenario::Event* event, env::RandomStream& random) const {
+  Status resolved = std::visit(
       [&](auto& each) {
-        if constexpr (requires { each.who; }) {
-          if (each.who.role == Role::kAny) each.who = {Role::kNode, static_cast<uint32_t>(any())};
+        using Each = std::decay_t<decltype(each)>;
+        if constexpr (std::is_same_v<Each, scenario::Cut>) {
+          if (each.from.empty() && !each.who) each.who = {Role::kAny};
+          if (each.who) return Resolve(&*each.who, random);
+        } else if constexpr (requires { each.who; }) {
+          // No procedure is about a client.
+          bool keeps = std::is_same_v<Each, scenario::Admin> && each.who.role == Role::kLeader;
+          if (!keeps) return Resolve(&each.who, random);
         }
+        return absl::OkStatus();
       },
       *event);
+  VLOG_RETURN_IF_ERROR(resolved);
   auto* cut = std::get_if<scenario::Cut>(event);
-  if (cut != nullptr && cut->from.empty() && members_.size() > 1) {
-    cut->from.emplace_back(any());
-    for (uint64_t node : members_) {
-      if (NodeId(node) != cut->from.front()) cut->to.emplace_back(node);
-    }
+  if (cut != nullptr && cut->who && cut->who->role == Role::kNode) {
+    NodeId node(cut->who->number);
+    cut->who.reset();
+    cut->from = {node};
+    if (cut->to.empty()) cut->to = std::vector<NodeId>(members_.begin(), members_.end());
+    std::erase(cut->to, node);
+    if (cut->to.empty()) return absl::FailedPreconditionError("no node is on the other side");
   }
   if (auto* slow = std::get_if<scenario::Slow>(event)) {
     slow->by.most = slow->by.least += env::DrawUpTo(random, slow->by.most - slow->by.least);
@@ -101,6 +164,7 @@ void Actions::DrawChoices(scenario::Event* event, env::RandomStream& random) con
     auto& [least, most] = admin->replicas;
     most = least += static_cast<uint32_t>(random.Below(most - least + 1));
   }
+  return absl::OkStatus();
 }
 
 Status Actions::Slow(const scenario::Slow& slow, Faults::Lasts lasts) {
@@ -113,8 +177,9 @@ Status Actions::Slow(const scenario::Slow& slow, Faults::Lasts lasts) {
   return node.status();
 }
 
-Status Actions::Kill(const scenario::Process& who, Faults::Lasts lasts) {
-  using Role = scenario::Process::Role;
+Status Actions::Kill(const scenario::Process& who, bool power, Faults::Lasts lasts) {
+  nodes_.fabric.SetCrashNews(power ? env::CrashNews::kSilent : env::CrashNews::kReset);
+  absl::Cleanup at_random = [this] { nodes_.fabric.SetCrashNews(env::CrashNews::kRandom); };
   if (who.role == Role::kClient) return KillClient(who.number, lasts);
   if (who.role == Role::kOperator) {
     bool swaps = operators_.swapping() > 0;
@@ -122,7 +187,6 @@ Status Actions::Kill(const scenario::Process& who, Faults::Lasts lasts) {
     if (swaps) Tell("a swapper died");
     return absl::OkStatus();
   }
-  bool power = nodes_.world.Stream("faults").Chance(kPowerLoss);
   Status killed = faults_.Kill(who, power, lasts);
   if (killed.ok()) Tell(power ? "power loss" : "killed process");
   return killed;

@@ -7,6 +7,7 @@
 
 #include "lab/clients.h"
 #include "lab/faults.h"
+#include "lab/leader.h"
 #include "lab/lifecycle.h"
 #include "lab/observations.h"
 #include "lab/operators.h"
@@ -19,8 +20,11 @@ class Actions {
  public:
   // All of them outlive the run.
   Actions(NodeWorld& nodes, const std::set<uint64_t>& members, Faults& faults, Lifecycle& lifecycle,
-          const Observations& seen, Operators& operators, Clients& clients)
-      : nodes_(nodes),
+          const Observations& seen, Operators& operators, Clients& clients,
+          const scenario::Scenario& scenario, std::function<Roles()> roles)
+      : scenario_(scenario),
+        roles_(std::move(roles)),
+        nodes_(nodes),
         members_(members),
         faults_(faults),
         lifecycle_(lifecycle),
@@ -34,15 +38,24 @@ class Actions {
 
  private:
   struct Doing;
-  Status Kill(const scenario::Process& who, Faults::Lasts lasts);
+  // The members that `who` stands for: one, or those of a zone.
+  std::vector<scenario::Process> Expand(const scenario::Process& who) const;
+  // OK if `act` succeeds for any of them.
+  Status ForEach(const scenario::Process& who,
+                 const std::function<Status(const scenario::Process&)>& act) const;
+  Status Kill(const scenario::Process& who, bool power, Faults::Lasts lasts);
+  Status Cut(scenario::Cut cut, Faults::Lasts lasts);
+  Status Resolve(scenario::Process* who, env::RandomStream& random) const;
   Status KillClient(uint32_t number, Faults::Lasts lasts);
   Status PauseClient(uint32_t number, Faults::Lasts lasts);
   Status Slow(const scenario::Slow& slow, Faults::Lasts lasts);
-  void DrawChoices(scenario::Event* event, env::RandomStream& random) const;
+  Status DrawChoices(scenario::Event* event, env::RandomStream& random) const;
   void NoteRaces(const scenario::Swap& swap);
   // A fault that nobody else counts.
   void Tell(const std::string& fault) { nodes_.world.TellFault(fault); }
 
+  const scenario::Scenario& scenario_;
+  const std::function<Roles()> roles_;  // of the last segment
   NodeWorld& nodes_;
   const std::set<uint64_t>& members_;
   Faults& faults_;

@@ -23,6 +23,7 @@ bool MayServe(const scenario::Scenario& scenario, Clients& clients, Faults& faul
   uint32_t waiting = 0;
   for (uint32_t writer = 1; writer <= scenario.write.writers && waiting == 0; ++writer) {
     bool runs = clients.IsUp(writer) && !faults.IsFrozen(clients.LifeOf(writer));
+    runs = runs && !faults.IsCutOff(clients.HostOf(writer));
     if (runs && seen.HasOpenAppends(clients.HostOf(writer))) waiting = writer;
   }
   if (waiting == 0 || seen.segments().empty()) return false;
@@ -33,12 +34,17 @@ bool MayServe(const scenario::Scenario& scenario, Clients& clients, Faults& faul
   // A type without quorums needs all of its nodes.
   bool replicated = !needs.some_of.empty();
   std::vector<NodeId> replicas = client::NodesOf(replicated ? needs.some_of : needs.all_of);
-  size_t least = std::max({needs.least, needs.acknowledging(), needs.to_seal});
-  return !replicas.empty() && faults.HasSoundQuorum(replicas, replicated ? least : replicas.size());
+  if (!replicated) return !replicas.empty() && faults.HasSoundQuorum(replicas, replicas.size());
+  return std::ranges::all_of(needs.groups(), [&faults](const loglets::Needs& group) {
+    size_t least = std::max({group.least, group.acknowledging(), group.to_seal});
+    if (group.min_in_sync > 0) least = group.min_in_sync;
+    return faults.HasSoundQuorum(client::NodesOf(group.some_of), least);
+  });
 }
 
 Availability::Availability(const scenario::Scenario& scenario) {
-  Duration one_way = scenario.delay.most;
+  Duration one_way =
+      std::max(scenario.delay.most, scenario.zone_delay.value_or(scenario.delay).most);
   for (const scenario::TimedEvent& each : scenario.events) {
     if (const auto* slow = std::get_if<scenario::Slow>(&each.event)) one_way += slow->by.most;
   }

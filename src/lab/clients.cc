@@ -111,6 +111,13 @@ void Clients::Turn() {
   }
 }
 
+uint32_t Clients::NumberOf(const std::string& host) const {
+  for (uint32_t number = 1; number <= all_.size(); ++number) {
+    if (HostOf(number) == host) return number;
+  }
+  return 0;
+}
+
 bool Clients::AllWork() const {
   return std::all_of(all_.begin(), all_.end(),
                      [](const Client& each) { return each.work != nullptr; });

@@ -38,6 +38,8 @@ class Clients {
   const loglets::LogletFactory& FactoryOf(uint32_t number) const {
     return all_.at(number - 1).client->factory();
   }
+  // 0: no client has this host.
+  uint32_t NumberOf(const std::string& host) const;
   env::LifeId LifeOf(uint32_t number) const { return all_.at(number - 1).client->env().life(); }
   bool AllWork() const;
   // Whether every client that works has the node's address.

@@ -14,8 +14,10 @@
 #include "lab/frame_tap.h"
 #include "lab/judge.h"
 #include "lab/leader.h"
+#include "lab/meter.h"
 #include "lab/trace.h"
 #include "scenario/parse.h"
+#include "trace/placement.h"
 
 namespace vlog::testing {
 namespace {
@@ -53,7 +55,9 @@ class Experiment {
         history_(world(), checker::Options()),
         seen_(world(), history_),
         members_(FirstNodes(scenario.nodes)),
-        faults_(nodes_, members_, [this] { return LeaderNow(); }),
+        roles_(nodes_, members_, options.kinds.clients),
+        meter_(scenario, nodes_, members_, seen_),
+        faults_(nodes_, members_, [this] { return RolesNow().leader; }),
         lifecycle_(nodes_, scenario, members_, faults_, report_,
                    [this](uint64_t node) {
                      return clients_->AllKnow(node, nodes_.CurrentAddressOf(node));
@@ -63,9 +67,8 @@ class Experiment {
         life_(world().BeginLife()) {
     if (options.history) history_.KeepLines();
     nodes_.SetClientKinds(options.kinds.clients);
-    nodes_.SetSegmentBytes(2 * MaxBatchBytes(scenario.write.bytes));
+    SetUpHardware(scenario, &nodes_);
     if (Lifecycle::IsIn(scenario)) nodes_.SetRehomeAfter(kRehomeAfter);
-    nodes_.fabric.SetDelay(scenario.delay.least, scenario.delay.most);
     bool waits = std::any_of(scenario.events.begin(), scenario.events.end(), WaitsForMessage);
     if (waits || options.trace) {
       tap_ = std::make_unique<FrameTap>(world(), options.trace,
@@ -85,6 +88,8 @@ class Experiment {
   RunReport Run() {
     if (Begin()) Play();
     seen_.End();
+    meter_.Sample();
+    if (!seen_.segments().empty()) segments_ = seen_.segments().rbegin()->first.value() + 1;
     report_.ended = seen_.started() ? world().now() - seen_.start() : Duration(0);
     bool changes = Lifecycle::IsIn(scenario_);
     if (changes && Fine()) FinishChanges();
@@ -104,8 +109,9 @@ class Experiment {
     virtuallog::OpenOptions open;
     if (makes_log) {
       open.create_with_kind = scenario_.log.kind;
-      open.create_placement.nodes = scenario_.log.place.on;
-      open.create_placement.sequencer = scenario_.log.place.led_by;
+      open.create_placement = trace::PlacementOf(scenario_.log.place);
+      open.create_policy =
+          trace::PolicyOf(scenario_.log.place, scenario_.log.kind, {}).value_or(loglets::Policy());
     }
     return std::make_unique<LabClient>(nodes_, host, members_, options_.kinds.clients,
                                        std::move(open));
@@ -178,7 +184,9 @@ class Experiment {
     // Time stops at each of these moments.
     for (const DueEvent& due : agenda) world().StartTimer(life_, seen_.start() + due.at, [] {});
     world().StartTimer(life_, end, [] {});
-    Actions actions(nodes_, members_, faults_, lifecycle_, seen_, *operators_, *clients_);
+    Actions actions(nodes_, members_, faults_, lifecycle_, seen_, *operators_, *clients_, scenario_,
+                    [this] { return RolesNow(); });
+    world().StartTimer(life_, seen_.start() + scenario_.warmup, [this] { meter_.Sample(); });
     size_t next = 0;
     while (world().now() < end && Fine()) {
       while (next < agenda.size() && seen_.start() + agenda[next].at <= world().now()) {
@@ -197,6 +205,7 @@ class Experiment {
     }
     if (world().now() < next_sample_) return;
     next_sample_ = world().now() + kSampleEvery;
+    meter_.Sample();
     bool may_serve = !lifecycle_.busy() && MayServe(scenario_, *clients_, faults_, seen_);
     availability_.Look({at, faults_.any() || lifecycle_.busy(), may_serve, seen_.acked()},
                        &report_);
@@ -248,9 +257,9 @@ class Experiment {
     return operators_ == nullptr ? kNone : operators_->runs();
   }
 
-  uint64_t LeaderNow() {
-    if (seen_.segments().empty()) return 0;
-    return FindLeader(nodes_, members_, seen_.segments().rbegin()->second.segment);
+  Roles RolesNow() {
+    if (seen_.segments().empty()) return Roles();
+    return roles_.Find(seen_.segments().rbegin()->second.segment);
   }
 
   // The newest chain that any client knows.
@@ -327,7 +336,16 @@ class Experiment {
     if (report_.ok() && scenario_.write.writers > 0 && seen_.acked() == 0) {
       Fail("vacuous", "no append was acknowledged");
     }
-    RunFacts facts{seen_.Pauses(), seen_.start(), {}, 0, open_kind_, report_.ended};
+    RunFacts facts{seen_.Pauses(),
+                   seen_.start(),
+                   {},
+                   0,
+                   open_kind_,
+                   report_.ended,
+                   meter_.Acknowledgements(),
+                   scenario_.warmup,
+                   report_.failed,
+                   segments_};
     for (const SeenEvent& each : seen_.events()) {
       facts.events.push_back({each.at - seen_.start(), each.event});
     }
@@ -338,6 +356,7 @@ class Experiment {
     report_.acked = seen_.acked();
     report_.swaps = facts.swaps;
     report_.longest_pause = facts.pauses.Longest()->length;
+    report_.figures = meter_.Finish(report_.ended);
     report_.faults = seen_.Faults();
     if (options_.history) report_.history = absl::StrJoin(history_.lines(), "\n") + "\n";
     if (options_.trace) {
@@ -364,6 +383,8 @@ class Experiment {
   Observations seen_;
   RunReport report_;
   std::set<uint64_t> members_;
+  RoleFinder roles_;
+  Meter meter_;
   Faults faults_;
   Lifecycle lifecycle_;
   Availability availability_;
@@ -376,6 +397,7 @@ class Experiment {
   std::vector<size_t> reached_;  // events whose message has come just now
   Version chain_seen_;
   std::string open_kind_;
+  uint64_t segments_ = 0;  // that the log had by the end
 };
 
 }  // namespace

@@ -13,6 +13,8 @@ constexpr uint64_t kWatchEvery = 64;                                // turns
 constexpr int kMostStarts = 3;
 constexpr Duration kLongestStall = std::chrono::milliseconds(500);
 
+constexpr scenario::Span kSlowDisk{std::chrono::milliseconds(5), std::chrono::milliseconds(50)};
+
 Status NotNow(const std::string& why) { return absl::FailedPreconditionError(why); }
 
 }  // namespace
@@ -135,12 +137,14 @@ Status Faults::Kill(const scenario::Process& who, bool power, Lasts lasts) {
   VLOG_RETURN_IF_ERROR(node);
   if (power) {
     nodes_.Crash(*node);
+    nodes_.fabric.SetMachineDown(NodeWorld::Host(*node), true);
   } else {
     nodes_.Kill(*node);
   }
   std::function<void()> over = Tell(Trouble::Kind::kDown, *node, power ? "power loss" : "killed");
-  UndoAt(EndOf(world_.now(), lasts), [this, node = *node, over] {
+  UndoAt(EndOf(world_.now(), lasts), [this, node = *node, power, over] {
     over();
+    if (power) nodes_.fabric.SetMachineDown(NodeWorld::Host(node), false);
     Start(node);
   });
   return absl::OkStatus();
@@ -237,6 +241,22 @@ Status Faults::Cut(const scenario::Cut& cut, Lasts lasts) {
   return absl::OkStatus();
 }
 
+void Faults::CutClient(const std::string& host, const scenario::Cut& cut, Lasts lasts) {
+  std::vector<std::pair<std::string, std::string>> ways;
+  for (NodeId node : cut.to) {
+    ways.emplace_back(host, NodeWorld::Host(node.value()));
+    if (!cut.one_way) ways.emplace_back(NodeWorld::Host(node.value()), host);
+  }
+  for (const auto& way : ways) {
+    if (client_cuts_[way]++ == 0) nodes_.fabric.Cut(way.first, way.second);
+  }
+  UndoAt(EndOf(world_.now(), lasts), [this, ways] {
+    for (const auto& way : ways) {
+      if (--client_cuts_[way] == 0) nodes_.fabric.Heal(way.first, way.second);
+    }
+  });
+}
+
 void Faults::SetLoss() {
   double share = losses_.empty() ? 0 : *losses_.rbegin();
   nodes_.fabric.SetLoss(share, kLongestStall);
@@ -287,12 +307,9 @@ Status Faults::Break(const Disk& disk, Lasts lasts) {
   std::function<void()> undo;
   switch (disk.state) {
     case Disk::State::kSlow:
-      image.SetLatency(std::chrono::milliseconds(5), std::chrono::milliseconds(50));
+      image.SetLatency(disk.by.value_or(kSlowDisk).least, disk.by.value_or(kSlowDisk).most);
       world_.TellFault("slow disk");
-      undo = [this, node] {
-        nodes_.image(node).SetLatency(std::chrono::microseconds(50),
-                                      std::chrono::microseconds(300));
-      };
+      undo = [this, node] { nodes_.RetuneDisk(node); };
       break;
     case Disk::State::kFull:
       image.SetCapacity(image.used() + random_.Below(1000));

@@ -2,6 +2,7 @@
 #ifndef VLOG_LAB_FAULTS_H_
 #define VLOG_LAB_FAULTS_H_
 
+#include <algorithm>
 #include <functional>
 #include <list>
 #include <map>
@@ -43,6 +44,8 @@ class Faults {
   void Freeze(env::LifeId life, Lasts lasts);
   Status Restart(const scenario::Restart& restart);
   Status Cut(const scenario::Cut& cut, Lasts lasts);
+  // Between a client's host and the nodes `cut.to`.
+  void CutClient(const std::string& host, const scenario::Cut& cut, Lasts lasts);
   Status Lose(double share, Lasts lasts);
   Status Break(const scenario::Disk& disk, Lasts lasts);
   Status JumpClock(const scenario::Clock& clock);
@@ -61,6 +64,12 @@ class Faults {
   void Turn();
   // Whether anything has yet to be undone, or a disk was harmed.
   bool any() const { return !undos_.empty() || !bad_disks_.empty(); }
+  // Whether a client is cut off from any node.
+  bool IsCutOff(const std::string& host) const {
+    return std::ranges::any_of(client_cuts_, [&host](const auto& each) {
+      return each.second > 0 && (each.first.first == host || each.first.second == host);
+    });
+  }
   // Whether the process is paused.
   bool IsFrozen(env::LifeId life) const { return pauses_.contains(life) && pauses_.at(life) > 0; }
   // Whether some group of nodes is up, has sound disks and links without loss among itself, and has
@@ -100,6 +109,7 @@ class Faults {
   std::list<Undo> undos_;
   std::map<std::pair<uint64_t, uint64_t>, int> cuts_;  // how many cuts hold each direction
   std::map<env::LifeId, int> pauses_;                  // how many hold each process
+  std::map<std::pair<std::string, std::string>, int> client_cuts_;
   std::multiset<double> losses_;
   std::map<uint64_t, Duration> clocks_;
   std::set<uint64_t> bad_disks_;  // nodes that may give up

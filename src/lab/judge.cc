@@ -57,6 +57,39 @@ struct Judges {
   }
 
   std::string operator()(const scenario::Violates&) const { return ""; }
+
+  std::string operator()(const scenario::RateAtLeast& wanted) const {
+    double rate = AppendsIn(wanted.phase).rate();
+    return rate >= wanted.a_second.value() ? "" : absl::StrFormat("it was %.1f/s", rate);
+  }
+
+  std::string operator()(const scenario::LatencyBelow& wanted) const {
+    AppendFigures appends = AppendsIn(wanted.phase);
+    if (appends.acked == 0) return "no append was acknowledged";
+    Duration latency = appends.latency.at(wanted.percentile);
+    if (latency < wanted.limit) return "";
+    return absl::StrFormat("it was %.3f ms", static_cast<double>(latency.count()) / 1e6);
+  }
+
+  std::string operator()(const scenario::NoFailures&) const {
+    return facts.failed == 0 ? "" : absl::StrCat(facts.failed, " failed");
+  }
+
+  std::string operator()(const scenario::SegmentsAtMost& wanted) const {
+    return facts.segments <= wanted.most ? "" : absl::StrCat("there were ", facts.segments);
+  }
+
+  // "": in the whole run, after its warm-up.
+  AppendFigures AppendsIn(const std::string& name) const {
+    if (name.empty()) return MeasureAppends(facts.acks, facts.warmup, facts.end);
+    std::optional<Duration> from;
+    for (const HappenedEvent& each : facts.events) {
+      const auto* phase = std::get_if<scenario::Phase>(&each.event);
+      if (phase != nullptr && from) return MeasureAppends(facts.acks, *from, each.at);
+      if (phase != nullptr && phase->name == name) from = each.at;
+    }
+    return MeasureAppends(facts.acks, from.value_or(facts.end), facts.end);
+  }
 };
 
 }  // namespace

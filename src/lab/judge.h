@@ -23,6 +23,10 @@ struct RunFacts {
   uint64_t swaps = 0;                 // that were done
   std::string open_kind;              // of the last segment, at the end
   Duration end{0};
+  std::vector<Acknowledgement> acks = {};
+  Duration warmup{0};
+  uint64_t failed = 0;    // appends
+  uint64_t segments = 0;  // that the log has had
 };
 
 // The first expectation that was not met becomes the report's rule, unless it has one. A violation

@@ -1,16 +1,13 @@
 #include "lab/leader.h"
 
 #include "lab/lab_client.h"
-#include "loglets/sequencer/params.h"
 
 namespace vlog::testing {
 
-uint64_t FindLeader(NodeWorld& nodes, const std::set<uint64_t>& members,
-                    const virtuallog::Segment& segment) {
-  if (segment.made.kind == "sequencer") {
-    auto params = loglets::sequencer::DecodeParams(segment.made.params);
-    return params.ok() ? params->sequencer.node.value() : 0;
-  }
+namespace {
+
+uint64_t AskForLeader(NodeWorld& nodes, const std::set<uint64_t>& members,
+                      const virtuallog::Segment& segment) {
   LogletId id{kLabLog, segment.index, segment.made.id};
   std::vector<uint64_t> leaders;
   std::vector<uint64_t> homes;
@@ -26,6 +23,33 @@ uint64_t FindLeader(NodeWorld& nodes, const std::set<uint64_t>& members,
   }
   const std::vector<uint64_t>& found = leaders.empty() ? homes : leaders;
   return found.size() == 1 ? found.front() : 0;
+}
+
+}  // namespace
+
+RoleFinder::RoleFinder(NodeWorld& nodes, const std::set<uint64_t>& members,
+                       const NodeWorld::ClientKinds& kinds)
+    : nodes_(nodes),
+      members_(members),
+      image_(nodes.world),
+      env_(nodes.world, image_, "observer", &nodes.fabric),
+      peers_(env_, rpc::Identity(), nullptr, rpc::PeersOptions()) {
+  kinds(env_, peers_, {}, nullptr, &factory_);
+}
+
+Roles RoleFinder::Find(const virtuallog::Segment& segment) const {
+  StatusOr<loglets::LogletKind*> kind = factory_.Find(segment.made.kind);
+  loglets::Needs needs = kind.ok() ? (*kind)->NeedsOf(segment.made.params) : loglets::Needs();
+  Roles roles;
+  roles.owner = needs.owner;
+  if (!needs.all_of.empty()) roles.leader = needs.all_of.front().node.value();
+  if (needs.all_of.empty() && roles.owner.empty())
+    roles.leader = AskForLeader(nodes_, members_, segment);
+  for (const loglets::NodeLife& life : needs.some_of) {
+    uint64_t node = life.node.value();
+    if (node != roles.leader && nodes_.IsUp(node)) roles.followers.push_back(node);
+  }
+  return roles;
 }
 
 }  // namespace vlog::testing

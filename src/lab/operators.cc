@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "scenario/parse.h"
+#include "trace/placement.h"
 
 namespace vlog::testing {
 namespace {
@@ -34,8 +35,8 @@ Task<Status> Operators::Run(virtuallog::SharedLog* log, scenario::Swap swap,
   for (int attempt = 0; attempt < kAttempts; ++attempt) {
     virtuallog::ReconfigureRequest request;
     request.kind = swap.kinds.front();
-    request.placement.nodes = swap.place.on;
-    request.placement.sequencer = swap.place.led_by;
+    request.placement = trace::PlacementOf(swap.place);
+    request.policy = trace::PolicyOf(swap.place, request.kind, log->known_chain()->policy());
     request.reason = scenario::Print(scenario::Event(swap));
     request.times = times.get();
     done = co_await log->Reconfigure(std::move(request));

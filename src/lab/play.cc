@@ -44,9 +44,14 @@ SeedRuns::NextSeed From(uint64_t first, uint64_t count) {
   };
 }
 
+// Whether a file goes to the standard output.
+bool IsOutputTaken(const PlayOptions& options) {
+  return options.history == "-" || options.trace == "-";
+}
+
 scenario::Vocabulary WordsOf(const LabKinds& kinds) {
   scenario::Vocabulary known;
-  for (const auto& kind : kinds.hosted()) known.kinds.push_back(kind->name());
+  known.kinds = server::NamesOf(kinds.hosted());
   known.messages = trace::MessageWords(kinds.messages);
   return known;
 }
@@ -64,8 +69,12 @@ SeedRuns Play::Runs(bool recorded, const std::string& title) const {
 int Play::Run() {
   int code = 0;
   for (const std::string& file : options_.files) {
+    comparison_.BeginFile(file);
     int played = PlayFile(file);
     if (played == kUsage) return kUsage;
+    std::string tables = comparison_.Table() + (options_.by_host ? comparison_.HostTable() : "");
+    if (!tables.empty() && !IsOutputTaken(options_)) Say(tables + "\n");
+    if (Status written = WriteFigures(); !written.ok()) return Refuse(Message(written));
     code = std::max(code, played);
   }
   return options_.coverage ? std::max(code, TellCoverage()) : code;
@@ -109,9 +118,11 @@ int Play::PlayScenario(const std::string& file, const scenario::Scenario& scenar
   SeedRuns runs = Runs();
   StatusLine status;
   uint64_t first_hash = 0;
+  comparison_.BeginVariant(scenario);
   runs.Run(scenario, From(first, seeds), [&](uint64_t seed, const RunReport& report) {
     if (seed == first) first_hash = report.trace_hash;
     result.Add(seed, report);
+    comparison_.Add(seed, report);
     status.Show(absl::StrCat(NameOf(file, scenario), ": ", result.seeds(), " of ", seeds,
                              " seeds, ", result.failed(), " failed"));
     return true;
@@ -191,6 +202,13 @@ void Play::TellSmallest(const scenario::Scenario& scenario, const BrokenRule& br
 Status Play::WriteSmallest(const scenario::Scenario& smallest, const std::string& head) const {
   return env::WriteTextFile(options_.smallest,
                             head + scenario::Print(smallest, scenario::Settings::kUnusual));
+}
+
+Status Play::WriteFigures() const {
+  Status written;
+  if (!options_.csv.empty()) written = env::WriteTextFile(options_.csv, comparison_.Csv());
+  if (options_.results.empty() || !written.ok()) return written;
+  return env::WriteTextFile(options_.results, comparison_.Json());
 }
 
 int Play::TellCoverage() const {

@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "lab/comparison.h"
 #include "lab/lab_kinds.h"
 #include "lab/play_result.h"
 #include "lab/seed_runs.h"
@@ -20,13 +21,16 @@ struct PlayOptions {
   std::vector<std::string> set;  // "kind=raft"
   uint64_t first = 1;            // seed
   uint64_t seeds = 10;
-  int jobs = 0;            // 0: as many as there are processors
-  std::string replay;      // the key of a run, which the same program and file must have
-  std::string trace;       // a file for the first run that failed, or else the first one
-  std::string history;     // the same
-  std::string smallest;    // a file for the scenario that shrinking finds
-  Duration shrink_for{0};  // 0: not at all
-  bool coverage = false;   // tell all kinds of faults; one that never fired is a failure
+  int jobs = 0;              // 0: as many as there are processors
+  std::string replay;        // the key of a run, which the same program and file must have
+  std::string trace;         // a file for the first run that failed, or else the first one
+  std::string history;       // the same
+  std::string smallest;      // a file for the scenario that shrinking finds
+  std::string csv = {};      // a file for the figures of all runs
+  std::string results = {};  // the same, for 'vlog report'
+  bool by_host = false;      // also print the bytes of each host
+  Duration shrink_for{0};    // 0: not at all
+  bool coverage = false;     // tell all kinds of faults; one that never fired is a failure
 };
 
 class Play {
@@ -49,12 +53,14 @@ class Play {
   // `seeds`: that were played.
   void TellSmallest(const scenario::Scenario& scenario, const BrokenRule& broken, uint64_t seeds);
   Status WriteSmallest(const scenario::Scenario& smallest, const std::string& head = "") const;
+  Status WriteFigures() const;
   int TellCoverage() const;
   SeedRuns Runs(bool recorded = false, const std::string& title = "") const;
 
   const LabKinds kinds_;
   const PlayOptions options_;
   std::map<std::string, FaultCount> faults_;
+  Comparison comparison_;
   bool written_ = false;  // the files of a run
   bool failure_written_ = false;
 };

@@ -25,6 +25,7 @@ std::string Encode(const RunReport& report) {
       PutFixed(&out, number);
     }
   }
+  PutFigures(&out, report.figures);
   PutString(&out, report.history);
   PutString(&out, report.trace);
   return out;
@@ -53,6 +54,7 @@ StatusOr<RunReport> DecodeRunReport(std::string_view data) {
     fault.during_swaps = in.Fixed<uint64_t>();
     fault.acked_after = in.Fixed<uint64_t>();
   }
+  report.figures = GetFigures(in);
   report.history = in.String();
   report.trace = in.String();
   if (!in.done()) return absl::DataLossError("the answer of a run is cut short");

@@ -11,6 +11,7 @@
 
 #include "base/status.h"
 #include "base/time.h"
+#include "lab/figures.h"
 
 namespace vlog::testing {
 
@@ -39,6 +40,7 @@ struct RunReport {
   uint64_t failed = 0;  // appends, including those with an unknown outcome
   uint64_t swaps = 0;
   Duration longest_pause{0};
+  Figures figures;
   // What happened, as lines of a scenario: `1.25s kill 2 for 120ms`, with the number of the event
   // in the scenario that it comes from.
   std::vector<std::pair<uint64_t, std::string>> happened;

@@ -27,6 +27,11 @@ void AddArguments(CLI::App& app, LabArguments* arguments) {
                  "fails) to this file, for 'vlog report'");
   app.add_option("--history", play.history,
                  "Write the history of the same run to this file, for 'vlog check'");
+  app.add_option("--csv", play.csv, "Write the figures of every run to this file");
+  app.add_option("--results", play.results,
+                 "Write the figures of every run to this file, for 'vlog report'");
+  app.add_flag("--by-host", play.by_host,
+               "Also print the bytes that each host sent, received and wrote");
   app.add_option("--shrink", arguments->shrink_minutes,
                  "Minutes to spend minimizing a failing scenario (0 disables this)")
       ->capture_default_str()
@@ -40,6 +45,11 @@ StatusOr<PlayOptions> ReadArguments(const LabArguments& arguments) {
   PlayOptions play = arguments.play;
   play.shrink_for = std::chrono::duration_cast<Duration>(
       std::chrono::duration<double, std::ratio<60>>(arguments.shrink_minutes));
+  for (const std::string& output : {play.csv, play.results}) {
+    if (output == "-") return absl::InvalidArgumentError("--csv and --results need a file");
+    if (std::ranges::count(play.files, output) == 0) continue;
+    return absl::InvalidArgumentError(output + " is a scenario; name another file for the figures");
+  }
   if (arguments.seeds.empty()) return play;
   size_t dots = arguments.seeds.find("..");
   bool range = dots != std::string::npos;

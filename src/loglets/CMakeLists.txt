@@ -1,7 +1,7 @@
 # The contract, and the loglet types that need no network.
 vlog_library(loglets
   SOURCES copies.cc dead_segments.cc factory.cc kind.cc stream_key.cc tombstones.cc
-          writers_table.cc memory/memory_loglet.cc local/local_core.cc local/local_host.cc
+          writers_table.cc zones.cc memory/memory_loglet.cc local/local_core.cc local/local_host.cc
           local/local_loglet.cc
   DEPS vlog_storage
   ALIASES loglet_tombstones loglet_memory loglet_local)
@@ -16,7 +16,7 @@ vlog_library(loglet_sequencer
   SOURCES sequencer/append_queue.cc sequencer/batch_log_core.cc sequencer/copy_poll.cc
           sequencer/log_server_core.cc sequencer/log_server_host.cc
           sequencer/log_server_state_core.cc sequencer/loglet_client.cc sequencer/params.cc
-          sequencer/patches.cc
+          sequencer/owner_store.cc sequencer/patches.cc sequencer/pull.cc sequencer/server_kind.cc
           sequencer/placement_core.cc sequencer/reach.cc sequencer/rehome_core.cc
           sequencer/rehome_run.cc sequencer/repair_core.cc sequencer/seal_core.cc
           sequencer/seal_run.cc sequencer/sequencer_core.cc sequencer/sequencer_host.cc
@@ -26,6 +26,13 @@ vlog_library(loglet_sequencer
   PROTOS sequencer/sequencer.proto
   DEPS vlog_loglet_on_nodes
   ALIASES loglet_sequencer_core loglet_sequencer_proto)
+# The other loglet types on the sequencer's log servers.
+vlog_library(loglet_variants
+  SOURCES isr/isr_kind.cc isr/members_core.cc ledger/ledger_kind.cc ledger/owner.cc
+          striped/layout_core.cc striped/pointer_core.cc striped/striped_kind.cc
+          striped/striped_loglet.cc
+  DEPS vlog_loglet_sequencer)
+
 # Code shared by the loglet types that elect a leader.
 vlog_library(loglet_electing
   SOURCES electing/append_queue.cc electing/applied_core.cc electing/applied_history_core.cc

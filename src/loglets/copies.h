@@ -6,6 +6,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -32,8 +33,32 @@ struct Needs {
   size_t write_quorum = 0;  // copies before an acknowledgement; 0: `least`
   size_t to_seal = 0;     // of the copies: with fewer nobody can seal it; 0: the kind does not say
   bool external = false;  // another system replicates it, and it needs no node
+  // Not 0: the replicas are an in-sync set. All of them acknowledge, and a successor may leave
+  // some out, down to this number.
+  size_t min_in_sync = 0;
+  std::string owner = {};  // the client that orders its records; "": a node does
+  // Of a loglet that consists of several, in the order of LogletKind::PartsOf(). Each needs its own
+  // quorum. The lists above are then their union, and the numbers are those of the first.
+  std::vector<Needs> parts = {};
+
   size_t acknowledging() const { return write_quorum > 0 ? write_quorum : least; }
+  // The fewest replicas that acknowledge a record, here and after any failover.
+  size_t promised() const { return min_in_sync > 0 ? min_in_sync : acknowledging(); }
+  // The parts, or else the whole.
+  std::span<const Needs> groups() const { return parts.empty() ? std::span(this, 1) : parts; }
+  // Replicas of each record.
+  size_t replica_count() const { return groups()[0].some_of.size() + beside.size(); }
+  // The group of the loglet `whole` whose ID has the proposal `part`; null if there is none.
+  const Needs* FindGroup(ProposalId whole, ProposalId part) const {
+    uint64_t number = part.value() - whole.value();
+    return number < groups().size() ? &groups()[number] : nullptr;
+  }
 };
+
+// The ID of part `number` of a loglet. Part 0 has the loglet's own.
+inline LogletId PartOf(const LogletId& whole, size_t number) {
+  return {whole.log, whole.segment, ProposalId(whole.proposal.value() + number)};
+}
 
 // What a node with a copy says when it is asked for one record, for people.
 struct CopyWord {
@@ -64,6 +89,8 @@ struct Inventory {
   Offset trim = {};
   Offset holds_from = {};
   Offset tail = {};
+  bool sealed = false;
+  bool damaged = false;  // it may have acknowledged records above `tail`
 };
 
 // How far a move may change the number of a sealed segment's replicas.

@@ -6,8 +6,14 @@ namespace vlog::loglets {
 
 void LogletFactory::Register(std::unique_ptr<LogletKind> kind) {
   std::string name = kind->name();
+  if (defaults_.erase(name) > 0) kinds_.erase(name);
   bool added = kinds_.emplace(name, std::move(kind)).second;
   VLOG_CHECK(added, "each kind is registered once");
+}
+
+void LogletFactory::RegisterDefault(std::unique_ptr<LogletKind> kind) {
+  std::string name = kind->name();
+  if (kinds_.emplace(name, std::move(kind)).second) defaults_.insert(name);
 }
 
 StatusOr<LogletKind*> LogletFactory::Find(const std::string& name) const {

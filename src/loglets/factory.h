@@ -5,6 +5,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -51,6 +52,8 @@ class LogletFactory {
  public:
   // REQUIRES: no kind of this name is registered.
   void Register(std::unique_ptr<LogletKind> kind);
+  // The same, but a program's own kind of this name wins, whichever is registered first.
+  void RegisterDefault(std::unique_ptr<LogletKind> kind);
   // kInvalidArgument, with the names of those that exist, if there is no such kind.
   StatusOr<LogletKind*> Find(const std::string& name) const;
   std::vector<std::string> names() const;
@@ -87,6 +90,7 @@ class LogletFactory {
   Loader load_;
   std::function<size_t()> record_limit_;
   std::map<std::string, std::unique_ptr<LogletKind>> kinds_;
+  std::set<std::string> defaults_;
   AskFullDisks full_disks_;
   AskClocks clocks_;
   std::function<RoundTrip()> round_trip_;

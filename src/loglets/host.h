@@ -3,6 +3,7 @@
 #ifndef VLOG_LOGLETS_HOST_H_
 #define VLOG_LOGLETS_HOST_H_
 
+#include <algorithm>
 #include <functional>
 #include <memory>
 #include <string>
@@ -55,7 +56,7 @@ struct HostContext {
     return absl::UnavailableError("this node does not know yet that the loglet has these members");
   }
 
- private:
+  // Whether the request comes with a certificate that is not a node's.
   static bool OfClient(const rpc::Request& request) {
     bool proven = request.peer != nullptr && request.peer->certificate != nullptr;
     return proven && request.peer->certificate->kind != env::PeerKind::kNode;
@@ -112,6 +113,12 @@ class HostableKind {
  public:
   virtual ~HostableKind() = default;
   virtual std::string name() const = 0;
+  // All loglet types that its host serves.
+  virtual std::vector<std::string> names() const { return {name()}; }
+  bool Serves(const std::string& kind) const {
+    std::vector<std::string> all = names();
+    return std::find(all.begin(), all.end(), kind) != all.end();
+  }
   // The states of this kind's journal streams; null for a stream kind that is not its own.
   virtual std::unique_ptr<storage::StreamState> NewStreamState(const std::string& kind) const = 0;
   virtual std::unique_ptr<KindHost> Host(HostContext context) = 0;

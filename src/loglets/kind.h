@@ -22,6 +22,9 @@ struct ProposeRequest {
   // The segment that the new one follows; "" for a new log.
   std::string previous_kind;
   std::string previous_params;
+  // Not 0: the client `owner` is to order the new loglet, with this result of NewClaim().
+  uint64_t claim = 0;
+  std::string owner = {};
 };
 
 // For kinds that understand none: kInvalidArgument if the request has options for this kind.
@@ -46,6 +49,26 @@ class LogletKind {
     (void)params;
     return Needs();
   }
+  // The parameters of the loglets that this one consists of on the nodes; see PartOf().
+  virtual std::vector<std::string> PartsOf(const std::string& params) const { return {params}; }
+
+  // Whether a writer may claim a loglet of this kind, and then order its records itself.
+  virtual bool ownable() const { return false; }
+  // A token that makes this process the owner of the one loglet that is proposed with it.
+  virtual uint64_t NewClaim() { return 0; }
+  // How long it is since a write quorum heard the loglet's owner; Duration::max() if it never did.
+  virtual Task<Duration> OwnerSilence(LogletId id, std::string params) {
+    (void)id, (void)params;
+    co_return Duration(0);
+  }
+
+  // Whether an active loglet of this age that was just trimmed should be replaced now, because it
+  // frees the space only once its end is known.
+  virtual Task<bool> MustEndToTrim(LogletId id, std::string params, Duration age) {
+    (void)id, (void)params, (void)age;
+    co_return false;
+  }
+
   // The most bytes of untrimmed records that a segment holds; 0: the disks are the only limit.
   virtual uint64_t capacity() const { return 0; }
   // Asks each node that was given a copy whether it has the record at `offset` now.

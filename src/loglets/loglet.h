@@ -72,7 +72,8 @@ class Loglet {
   // OK(o): the batch is durable and final at [o, o + count). A duplicate of a batch that was taken
   // gets the same offset. `done` runs later, never inside this call; those of one writer in the
   // order of the calls.
-  //   kFailedPrecondition  sealed, and this batch is certainly not stored
+  //   kFailedPrecondition  this writer needs a successor, usually because the loglet is sealed; the
+  //                        batch is certainly not stored
   //   kInvalidArgument     out of order: `prev` is not the writer's last; certainly not stored
   //   kResourceExhausted   full; neither this batch nor what its writer sent behind it is stored
   //   kUnavailable         certainly not stored

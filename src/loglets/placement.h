@@ -31,6 +31,7 @@ struct Policy {
   uint32_t least_copies = 0;
   std::vector<NodeId> candidates;  // hold the copies as long as they can, the preferred first
   std::string options = {};        // as Placement::options; of `kind` and no other
+  bool strict_zones = false;       // no new replica may make the log depend on one zone
   friend bool operator==(const Policy&, const Policy&) = default;
 };
 

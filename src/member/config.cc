@@ -77,7 +77,7 @@ StatusOr<server::LoadedConfig> ConfigOf(const MemberOptions& options) {
         "init is for a node that never ran, and replace_disk for one that lost its disk; set one");
   }
   server::ConfigInput input;
-  for (const auto& kind : server::HostableKinds()) input.kinds.push_back(kind->name());
+  input.kinds = server::NamesOf(server::HostableKinds());
   input.file_name = "peers";
   input.file_text.emplace();
   for (const auto& [id, address] : *peers) {

@@ -14,6 +14,8 @@ const char* ToString(Right right) {
       return "reconfigure";
     case Right::kOperate:
       return "operate";
+    case Right::kOwn:
+      return "own";
   }
   return "unknown";
 }

@@ -13,13 +13,14 @@
 
 namespace vlog::rpc {
 
-// All but the last are rights on a log. Each is a bit, so that several fit one number.
+// All but kOperate are rights on a log. Each is a bit, so that several fit one number.
 enum class Right : uint8_t {
   kRead = 1,         // records, tails, the chain
   kAppend = 2,       // implies kRead: doubts are settled by reading
   kTrim = 4,         // erase records
   kReconfigure = 8,  // create, swap, seal, move, delete
   kOperate = 16,     // on the cluster: members, disks, rules
+  kOwn = 32,         // order a ledger's records; kAppend and kReconfigure together imply it
 };
 // "read", "append", ...
 const char* ToString(Right right);

@@ -27,6 +27,7 @@ struct Identity {
   // Tells apart clusters that were bootstrapped separately with one ID. Null or 0: not known yet;
   // matches any. A node sets it when it joins.
   std::shared_ptr<const uint64_t> cluster_incarnation;
+  std::string zone;  // node.zone
 };
 
 }  // namespace vlog::rpc

@@ -32,6 +32,7 @@ Status PeerHealth::Connected(const Identity& peer, Instant now) {
   NodeHealth& node = At(peer.node);
   node.incarnation = peer.incarnation;
   node.disk = peer.disk;
+  SetZone(peer.node, peer.zone);
   node.failure.reset();
   // Silence while there was no connection says nothing about what is usual on one.
   node.last_heard = std::max(node.last_heard, now);
@@ -80,6 +81,7 @@ void PeerHealth::Reported(NodeId node, Duration round_trip) {
 }
 
 void PeerHealth::Forget(NodeId node) {
+  zones_.erase(node);
   if (distances_.erase(node) > 0) UpdateRoundTrip();
 }
 

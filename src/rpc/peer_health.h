@@ -66,6 +66,10 @@ class PeerHealth {
     if (trouble_) trouble_();
   }
 
+  // The zone that each node named in its last handshake.
+  const std::map<NodeId, std::string>& zones() const { return zones_; }
+  void SetZone(NodeId node, std::string zone) { zones_[node] = std::move(zone); }
+
   PeerDisks& disks() { return disks_; }
 
   // Whether a node that was called and has this certificate is believed. Asked at the handshake,
@@ -99,6 +103,7 @@ class PeerHealth {
   std::map<uint64_t, std::function<void(NodeId)>> refused_;
   uint64_t next_listener_ = 1;
   std::map<NodeId, NodeHealth> nodes_;
+  std::map<NodeId, std::string> zones_;
   PeerDisks disks_;
 };
 

@@ -20,6 +20,7 @@ constexpr size_t kMuchUnanswered = ServerLimits().max_request_bytes / 4;
 Peers::Peers(env::Env& env, Identity identity, Dispatcher* local, PeersOptions options)
     : env_(env), identity_(std::move(identity)), options_(options) {
   if (local != nullptr) local_ = NewLocalChannel(env, identity_, *local, options.limits);
+  if (identity_.node != NodeId()) health_.SetZone(identity_.node, identity_.zone);
 }
 
 Peers::~Peers() = default;

@@ -1,6 +1,7 @@
 #include "scenario/check.h"
 
 #include <algorithm>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -44,7 +45,14 @@ Status CheckNodes(const Scenario& scenario, const std::vector<NodeId>& nodes) {
 
 Status CheckPlace(const Scenario& scenario, const Place& place) {
   Status led = CheckNode(scenario, place.led_by);
-  return led.ok() ? CheckNodes(scenario, place.on) : led;
+  for (const auto* nodes : {&place.on, &place.acceptors, &place.learners}) {
+    led.Update(CheckNodes(scenario, *nodes));
+  }
+  if (place.replicas > HighestNode(scenario)) {
+    led.Update(Refused(absl::StrCat(
+        place.replicas, " replicas need as many nodes; add a line 'nodes ", place.replicas, "'")));
+  }
+  return led;
 }
 
 // Those whose nodes and clients exist.
@@ -55,7 +63,7 @@ struct NamesChecker {
   Status operator()(const Kill& e) const { return Check(e.who); }
   Status operator()(const Pause& e) const { return Check(e.who); }
   Status operator()(const Cut& e) const {
-    Status from = CheckNodes(scenario, e.from);
+    Status from = e.who ? Check(*e.who) : CheckNodes(scenario, e.from);
     return from.ok() ? CheckNodes(scenario, e.to) : from;
   }
   Status operator()(const Slow& e) const {
@@ -73,6 +81,11 @@ struct NamesChecker {
 
   Status Check(const Process& who) const {
     if (who.role == Process::Role::kNode) return CheckNode(scenario, NodeId(who.number));
+    bool zone_exists = std::ranges::count(scenario.zones, who.zone, &Zone::name) > 0;
+    if (who.role == Process::Role::kZone && !zone_exists) {
+      return Refused("there is no zone " + Quoted(who.zone) +
+                     "; a line as 'zones a 1, b 2, c 3' names them");
+    }
     uint32_t clients = scenario.write.writers + scenario.readers;
     if (who.role != Process::Role::kClient || who.number <= clients) return absl::OkStatus();
     return Refused(absl::StrCat("there is no client ", who.number, "; there are ",
@@ -101,12 +114,15 @@ Status Unknown(const std::string& what, const std::string& name, std::vector<std
 struct ExpectationChecker {
   const Scenario& scenario;
 
-  Status operator()(const PauseBelow& e) const {
+  Status operator()(const PauseBelow& e) const { return FindPhase(e.phase); }
+  Status operator()(const RateAtLeast& e) const { return FindPhase(e.phase); }
+  Status operator()(const LatencyBelow& e) const { return FindPhase(e.phase); }
+  Status FindPhase(const std::string& name) const {
     std::vector<std::string> phases;
     for (const TimedEvent& event : scenario.events) {
       if (const auto* phase = std::get_if<Phase>(&event.event)) phases.push_back(phase->name);
     }
-    return e.phase.empty() ? absl::OkStatus() : Find("phase", e.phase, phases);
+    return name.empty() ? absl::OkStatus() : Find("phase", name, phases);
   }
 
   Status operator()(const IsOpen& e) const {
@@ -173,6 +189,25 @@ Status CheckEvent(const Scenario& scenario, const TimedEvent& event) {
     VLOG_RETURN_IF_ERROR(node);
   }
   return std::visit(NamesChecker{scenario}, event.event);
+}
+
+Status CheckSetting(const Scenario& scenario, std::string_view setting) {
+  if (setting == "warmup") return CheckTime(scenario, At{scenario.warmup});
+  if (setting == "delay") {
+    if (!scenario.zone_delay || !scenario.zones.empty()) return absl::OkStatus();
+    return Refused("there are no zones; a line as 'zones a 1, b 2, c 3' names them");
+  }
+  std::set<NodeId> placed;
+  for (const Zone& zone : scenario.zones) {
+    Status there = CheckNodes(scenario, zone.nodes);
+    VLOG_RETURN_IF_ERROR(there);
+    placed.insert(zone.nodes.begin(), zone.nodes.end());
+  }
+  for (uint64_t node = 1; node <= scenario.nodes; ++node) {
+    if (!placed.contains(NodeId(node)))
+      return Refused(absl::StrCat("node ", node, " is in no zone"));
+  }
+  return absl::OkStatus();
 }
 
 Status CheckSize(const Scenario& scenario) {

@@ -27,6 +27,9 @@ Status CheckEvent(const Scenario& scenario, const TimedEvent& event);
 
 // kInvalidArgument: the first segment is to live where no node is.
 Status CheckLog(const Scenario& scenario);
+// kInvalidArgument: the line that begins with this word does not fit the others.
+Status CheckSetting(const Scenario& scenario, std::string_view setting);
+
 // Whether the run can fit into memory.
 Status CheckSize(const Scenario& scenario);
 

@@ -23,6 +23,18 @@ Status NoSuchName(const std::string& name, const std::vector<std::string>& names
                                     Hint(name, names));
 }
 
+// The rest of a value in quotes, which begins with `value`.
+std::string ReadQuoted(LineReader& in, std::string value) {
+  while (!value.ends_with('"')) {
+    std::string more = in.AcceptText("the closing quote");
+    if (more.empty()) in.Wrong();
+    if (more.empty()) return value;
+    value += (value.empty() ? "" : " ") + more;
+  }
+  value.pop_back();
+  return value;
+}
+
 }  // namespace
 
 void Choices::Read(LineReader& in, size_t line) {
@@ -37,7 +49,10 @@ void Choices::Read(LineReader& in, size_t line) {
     start = in.place();
     std::string value = in.AcceptText("a value");
     if (value.empty()) break;
-    bool plain = value.find_first_of(",$") == std::string::npos;
+    bool quoted = value.starts_with('"');
+    if (quoted) value = ReadQuoted(in, value.substr(1));
+    bool plain =
+        !value.empty() && value.find_first_of(quoted ? "$\"" : ",$\"") == std::string::npos;
     if (!plain) in.WrongSince(start, "values with blanks between them");
     bool twice = std::find(each.values.begin(), each.values.end(), value) != each.values.end();
     if (twice) in.WrongSince(start, "each value once");

@@ -68,6 +68,15 @@ inline bool Repeats(const When& when) {
 struct Place {
   std::vector<NodeId> on;  // `on 1 2 3`: the nodes that hold copies
   NodeId led_by;           // `led by 2`; 0: not said
+  // These become the log's policy.
+  uint32_t write_quorum = 0;  // `2/3`, with `replicas`
+  uint32_t replicas = 0;
+  uint32_t least_copies = 0;           // `least copies 1`
+  uint32_t stripes = 0;                // `stripes 4`
+  std::vector<NodeId> acceptors = {};  // `acceptors 1 2`
+  std::vector<NodeId> learners = {};   // `learners 4`
+  bool strict_zones = false;           // `strict zones`
+
   friend bool operator==(const Place&, const Place&) = default;
 };
 
@@ -84,16 +93,20 @@ struct Process {
     kLeader,    // the node that leads the last segment at that moment
     kOperator,  // who swaps
     kClient,
-    kAny,  // a member of the cluster, chosen at random each time
+    kAny,       // a member of the cluster, chosen at random each time
+    kFollower,  // a replica of the last segment that does not lead, chosen at random
+    kZone,      // all nodes of a zone
   };
   Role role = Role::kNode;
   uint32_t number = 0;  // from 1, of a node or client; else 0
+  std::string zone = {};
   friend bool operator==(const Process&, const Process&) = default;
 };
 
 struct Kill {  // `kill leader for 10..300ms`: SIGKILL, and a new start afterwards
   Process who;
   std::optional<Span> lasts;
+  bool power = false;  // `crash 2`: the machine loses power, and with it what was not synced
   friend bool operator==(const Kill&, const Kill&) = default;
 };
 
@@ -104,11 +117,14 @@ struct Pause {  // `pause 1 for 2s`: SIGSTOP and SIGCONT
 };
 
 struct Cut {  // `cut 1 | 2 3 for 2s`: no message passes between the two sides
-  // No node is on both sides. Both are empty for `cut any`, which isolates a random member.
+  // No node is on both sides. `from` is empty for `cut any`, which isolates a random member, and
+  // if `who` is set.
   std::vector<NodeId> from;
   std::vector<NodeId> to;
   bool one_way = false;  // `cut 1 > 2`: what 1 sends does not reach 2
   std::optional<Span> lasts;
+  // `cut leader`, `cut client 1 | 2 3`: from the nodes `to`, or from all other nodes.
+  std::optional<Process> who = {};
   friend bool operator==(const Cut&, const Cut&) = default;
 };
 
@@ -131,7 +147,8 @@ struct Disk {  // `disk 2 full for 1s`
   };
   NodeId node;
   State state = State::kSlow;
-  std::optional<Span> lasts;  // of kSlow and kFull only
+  std::optional<Span> lasts;    // of kSlow and kFull only
+  std::optional<Span> by = {};  // `slow by 5ms`: how long each operation takes
   friend bool operator==(const Disk&, const Disk&) = default;
 };
 

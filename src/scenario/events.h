@@ -11,7 +11,7 @@ namespace vlog::scenario {
 
 // `1.5s swap to raft, led by 2`
 TimedEvent ReadTimedEvent(LineReader& in);
-// `[, led by N] [, on N N N]`, in any order.
+// `[, led by N] [, on N N N] [, 2/3]` and the other options of a Place, in any order.
 Place ReadPlace(LineReader& in);
 std::string Text(const Place& place);
 

@@ -15,8 +15,9 @@ struct EventName {
   std::string_view one;
   std::string_view many;
 };
-constexpr std::array<EventName, 7> kCounted{{{"swap", "swaps"},
+constexpr std::array<EventName, 8> kCounted{{{"swap", "swaps"},
                                              {"kill", "kills"},
+                                             {"crash", "crashes"},
                                              {"pause", "pauses"},
                                              {"cut", "cuts"},
                                              {"lose", "lose"},
@@ -28,15 +29,32 @@ Expectation ReadCount(LineReader& in, std::string_view event) {
   return CountAtLeast{std::string(event), ReadWhole(in, {1, 1'000'000'000, "a number from 1"})};
 }
 
-Expectation ReadPauseBelow(LineReader& in) {
-  PauseBelow pause{ReadTime(in, Duration(1)), ""};
-  if (in.Accept("in")) pause.phase = in.ExpectName("a phase");
-  return pause;
+std::string ReadPhase(LineReader& in) { return in.Accept("in") ? in.ExpectName("a phase") : ""; }
+
+std::string PhaseText(const std::string& phase) { return phase.empty() ? "" : " in " + phase; }
+
+Expectation ReadRate(LineReader& in) {
+  in.Expect(">=");
+  Decimal rate = ReadDecimal(in, {1, 100'000'000'000, "0.001/s to 100000000/s"});
+  in.Expect("/");
+  in.Expect("s");
+  return RateAtLeast{rate, ReadPhase(in)};
 }
 
 struct ExpectationPrinter {
   std::string operator()(const PauseBelow& e) const {
-    return "pause < " + Text(e.limit) + (e.phase.empty() ? "" : " in " + e.phase);
+    return "pause < " + Text(e.limit) + PhaseText(e.phase);
+  }
+  std::string operator()(const RateAtLeast& e) const {
+    return "rate >= " + Text(e.a_second) + "/s" + PhaseText(e.phase);
+  }
+  std::string operator()(const LatencyBelow& e) const {
+    return std::string(kPercentiles.at(e.percentile).name) + " < " + Text(e.limit) +
+           PhaseText(e.phase);
+  }
+  std::string operator()(const NoFailures&) const { return "no failed appends"; }
+  std::string operator()(const SegmentsAtMost& e) const {
+    return absl::StrCat("segments <= ", e.most);
   }
   std::string operator()(const AppendsWithin& e) const {
     return "appends within " + Text(e.limit) + " of each event";
@@ -66,7 +84,7 @@ Expectation ReadExpectation(LineReader& in) {
   }
   in.GoBack(start);
   if (in.Accept("pause")) {
-    if (in.Accept("<")) return ReadPauseBelow(in);
+    if (in.Accept("<")) return PauseBelow{ReadTime(in, Duration(1)), ReadPhase(in)};
     return ReadCount(in, "pause");
   }
   if (in.Accept("appends")) {
@@ -74,6 +92,20 @@ Expectation ReadExpectation(LineReader& in) {
     AppendsWithin appends{ReadTime(in, Duration(1))};
     for (std::string_view word : {"of", "each", "event"}) in.Expect(word);
     return appends;
+  }
+  if (in.Accept("rate")) return ReadRate(in);
+  for (size_t percentile = 0; percentile < kPercentiles.size(); ++percentile) {
+    if (!in.Accept(kPercentiles[percentile].name)) continue;
+    in.Expect("<");
+    return LatencyBelow{percentile, ReadTime(in, Duration(1)), ReadPhase(in)};
+  }
+  if (in.Accept("no")) {
+    for (std::string_view word : {"failed", "appends"}) in.Expect(word);
+    return NoFailures{};
+  }
+  if (in.Accept("segments")) {
+    in.Expect("<=");
+    return SegmentsAtMost{ReadWhole(in, {1, 1'000'000'000, "a number from 1"})};
   }
   for (const EventName& each : kCounted) {
     if (in.Accept(each.many) || in.Accept(each.one)) return ReadCount(in, each.one);

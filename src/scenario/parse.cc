@@ -132,14 +132,21 @@ std::string Print(const Scenario& scenario, Settings shown) {
     text.append(name).append(8 - name.size(), ' ').append(value).append("\n");
   };
   for (const Choice& choice : scenario.choices) {
-    setting("each", choice.name + " " + choice.value, false);
+    bool plain = choice.value.find_first_of(", ") == std::string::npos;
+    setting("each", choice.name + " " + (plain ? choice.value : '"' + choice.value + '"'), false);
   }
   setting("nodes", std::to_string(scenario.nodes), scenario.nodes == usual.nodes);
   setting("log", scenario.log.kind + Text(scenario.log.place), false);
   setting("write", Text(scenario.write), scenario.write == usual.write);
   setting("read", absl::StrCat(scenario.readers, scenario.readers == 1 ? " reader" : " readers"),
           scenario.readers == usual.readers);
-  setting("delay", Text(scenario.delay), scenario.delay == usual.delay);
+  std::string far = scenario.zone_delay ? ", " + Text(*scenario.zone_delay) + " between zones" : "";
+  setting("delay", Text(scenario.delay) + far, scenario.delay == usual.delay && far.empty());
+  if (!scenario.zones.empty()) setting("zones", Text(scenario.zones), false);
+  if (uint64_t speed = scenario.link_bytes_per_second)
+    setting("links", BandwidthText(speed), false);
+  if (scenario.disks != usual.disks) setting("disks", Text(scenario.disks), false);
+  if (scenario.warmup != usual.warmup) setting("warmup", Text(scenario.warmup), false);
   text += "\n";
   for (const TimedEvent& event : scenario.events) text += Print(event) + "\n";
   text += Print(TimedEvent{At{scenario.end}, End{}}) + "\n";

@@ -20,6 +20,10 @@ std::string Text(const Process& who) {
       return "operator";
     case Process::Role::kAny:
       return "any";
+    case Process::Role::kFollower:
+      return "follower";
+    case Process::Role::kZone:
+      return "zone " + who.zone;
     case Process::Role::kClient:
       return absl::StrCat("client ", who.number);
     case Process::Role::kNode:
@@ -54,18 +58,22 @@ struct EventPrinter {
   std::string operator()(const Swap& e) const {
     return "swap to " + absl::StrJoin(e.kinds, " ") + scenario::Text(e.place);
   }
-  std::string operator()(const Kill& e) const { return "kill " + Text(e.who) + Lasts(e.lasts); }
+  std::string operator()(const Kill& e) const {
+    return (e.power ? "crash " : "kill ") + Text(e.who) + Lasts(e.lasts);
+  }
   std::string operator()(const Pause& e) const { return "pause " + Text(e.who) + Lasts(e.lasts); }
   std::string operator()(const Cut& e) const {
-    if (e.from.empty()) return "cut any" + Lasts(e.lasts);
-    return absl::StrCat("cut ", scenario::Text(e.from), e.one_way ? " > " : " | ",
-                        scenario::Text(e.to), Lasts(e.lasts));
+    std::string who = e.who ? Text(*e.who) : e.from.empty() ? "any" : scenario::Text(e.from);
+    if (e.to.empty()) return "cut " + who + Lasts(e.lasts);
+    return absl::StrCat("cut ", who, e.one_way ? " > " : " | ", scenario::Text(e.to),
+                        Lasts(e.lasts));
   }
   std::string operator()(const Lose& e) const {
     return "lose " + scenario::Text(e.percent) + " %" + Lasts(e.lasts);
   }
   std::string operator()(const Disk& e) const {
-    return absl::StrCat("disk ", e.node.value(), " ", Text(e.state), Lasts(e.lasts));
+    return absl::StrCat("disk ", e.node.value(), " ", Text(e.state),
+                        e.by ? " by " + scenario::Text(*e.by) : "", Lasts(e.lasts));
   }
   std::string operator()(const Clock& e) const {
     bool back = e.by < Duration(0);
@@ -108,6 +116,12 @@ std::string Text(const Place& place) {
   std::string text;
   if (place.led_by != NodeId()) absl::StrAppend(&text, ", led by ", place.led_by.value());
   if (!place.on.empty()) text += ", on " + Text(place.on);
+  if (place.replicas > 0) absl::StrAppend(&text, ", ", place.write_quorum, "/", place.replicas);
+  if (place.least_copies > 0) absl::StrAppend(&text, ", least copies ", place.least_copies);
+  if (place.stripes > 0) absl::StrAppend(&text, ", stripes ", place.stripes);
+  if (!place.acceptors.empty()) text += ", acceptors " + Text(place.acceptors);
+  if (!place.learners.empty()) text += ", learners " + Text(place.learners);
+  if (place.strict_zones) text += ", strict zones";
   return text;
 }
 

@@ -31,15 +31,22 @@ Event ReadSwap(LineReader& in) {
   return swap;
 }
 
-// `N`, `leader`, `any` or `client N`; of those that may be killed also `operator`.
+// `leader`, `follower`, `zone NAME` or `client N`.
+std::optional<Process> AcceptRole(LineReader& in) {
+  using Role = Process::Role;
+  if (in.Accept("leader")) return Process{Role::kLeader, 0};
+  if (in.Accept("follower")) return Process{Role::kFollower, 0};
+  if (in.Accept("zone")) return Process{Role::kZone, 0, in.ExpectName("the name of a zone")};
+  if (!in.Accept("client")) return std::nullopt;
+  return Process{Role::kClient, static_cast<uint32_t>(ReadWhole(in, kClients))};
+}
+
+// One of those, `N` or `any`; of those that may be killed also `operator`.
 Process ReadProcess(LineReader& in, bool killed) {
   using Role = Process::Role;
-  if (in.Accept("leader")) return {Role::kLeader, 0};
+  if (std::optional<Process> who = AcceptRole(in)) return *who;
   if (in.Accept("any")) return {Role::kAny, 0};
   if (killed && in.Accept("operator")) return {Role::kOperator, 0};
-  if (in.Accept("client")) {
-    return {Role::kClient, static_cast<uint32_t>(ReadWhole(in, kClients))};
-  }
   return {Role::kNode, static_cast<uint32_t>(ReadNode(in).value())};
 }
 
@@ -49,9 +56,14 @@ Event ReadCut(LineReader& in) {
     cut.lasts = ReadLasts(in);
     return cut;
   }
-  cut.from = ReadNodes(in);
+  cut.who = AcceptRole(in);
+  if (!cut.who) cut.from = ReadNodes(in);
   cut.one_way = in.Accept(">");
-  if (!cut.one_way) in.Expect("|");
+  if (!cut.one_way && !in.Accept("|")) {
+    if (!cut.who) in.Wrong();
+    cut.lasts = ReadLasts(in);
+    return cut;
+  }
   size_t start = in.place();
   cut.to = ReadNodes(in);
   auto cut_off = [&](NodeId node) {
@@ -89,6 +101,7 @@ Event ReadDisk(LineReader& in) {
   Disk disk;
   disk.node = ReadNode(in);
   disk.state = ReadDiskState(in);
+  if (disk.state == Disk::State::kSlow && in.Accept("by")) disk.by = ReadSpan(in, Duration(1));
   bool passes = disk.state == Disk::State::kSlow || disk.state == Disk::State::kFull;
   if (passes) disk.lasts = ReadLasts(in);
   return disk;
@@ -149,6 +162,10 @@ Event ReadEvent(LineReader& in) {
     Process who = ReadProcess(in, true);
     return Kill{who, ReadLasts(in)};
   }
+  if (in.Accept("crash")) {
+    Process who = ReadProcess(in, true);
+    return Kill{who, ReadLasts(in), /*power=*/true};
+  }
   if (in.Accept("pause")) {
     Process who = ReadProcess(in, false);
     return Pause{who, ReadLasts(in)};
@@ -167,6 +184,39 @@ Event ReadEvent(LineReader& in) {
   if (in.Accept("heal")) return Heal{};
   in.Expect("end");
   return End{};
+}
+
+// `2/3`. False: what follows is how often an event happens, as `2/s`, or no number at all.
+bool AcceptReplication(LineReader& in, Place* place) {
+  size_t start = in.place();
+  bool is = !in.AcceptNumber("quorums as 2/3").empty() && in.Accept("/") && !in.Accept("s");
+  in.GoBack(start);
+  if (!is) return false;
+  place->write_quorum = static_cast<uint32_t>(ReadWhole(in, {1, 15, "a write quorum of 1 to 15"}));
+  in.Expect("/");
+  Limits replicas{place->write_quorum, 15, "up to 15 replicas, and no fewer than the write quorum"};
+  place->replicas = static_cast<uint32_t>(ReadWhole(in, replicas));
+  return true;
+}
+
+// False: no option of the policy follows that `place` does not have yet.
+bool AcceptPolicy(LineReader& in, Place* place) {
+  if (place->least_copies == 0 && in.Accept("least")) {
+    in.Expect("copies");
+    place->least_copies = static_cast<uint32_t>(ReadWhole(in, {1, 15, "1 to 15 copies"}));
+  } else if (place->stripes == 0 && in.Accept("stripes")) {
+    place->stripes = static_cast<uint32_t>(ReadWhole(in, {1, 16, "1 to 16 stripes"}));
+  } else if (place->acceptors.empty() && in.Accept("acceptors")) {
+    place->acceptors = ReadNodes(in);
+  } else if (place->learners.empty() && in.Accept("learners")) {
+    place->learners = ReadNodes(in);
+  } else if (!place->strict_zones && in.Accept("strict")) {
+    in.Expect("zones");
+    place->strict_zones = true;
+  } else {
+    return place->replicas == 0 && AcceptReplication(in, place);
+  }
+  return true;
 }
 
 When ReadWhen(LineReader& in) {
@@ -194,6 +244,8 @@ Place ReadPlace(LineReader& in) {
       place.led_by = ReadNode(in);
     } else if (place.on.empty() && in.Accept("on")) {
       place.on = ReadNodes(in);
+    } else if (AcceptPolicy(in, &place)) {
+      continue;
     } else if (!in.AcceptNumber("how often").empty()) {
       in.GoBack(comma);  // that is not about the place
       return place;

@@ -3,6 +3,7 @@
 #ifndef VLOG_SCENARIO_SCENARIO_H_
 #define VLOG_SCENARIO_SCENARIO_H_
 
+#include <algorithm>
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
@@ -41,6 +42,20 @@ struct Writers {
   friend bool operator==(const Writers&, const Writers&) = default;
 };
 
+// `zones a 1 2, b 3 4`. Clients are in the first zone.
+struct Zone {
+  std::string name;
+  std::vector<NodeId> nodes;
+  friend bool operator==(const Zone&, const Zone&) = default;
+};
+
+// `disks 20 MB/s, 1..2ms`
+struct Disks {
+  uint64_t bytes_per_second = 0;  // of writes; 0: no limit
+  Span latency{std::chrono::microseconds(50), std::chrono::microseconds(300)};  // of an operation
+  friend bool operator==(const Disks&, const Disks&) = default;
+};
+
 // ---- What is expected, besides what holds for every run -----------------------------------------
 
 struct PauseBelow {  // `expect pause < 1s in PHASE`: between two acknowledgements of all writers
@@ -70,7 +85,38 @@ struct Violates {          // `expect violation I4`: the run is to break this in
   friend bool operator==(const Violates&, const Violates&) = default;
 };
 
-using Expectation = std::variant<PauseBelow, AppendsWithin, CountAtLeast, IsOpen, Violates>;
+struct RateAtLeast {  // `expect rate >= 1000/s in PHASE`: of acknowledged records
+  Decimal a_second;
+  std::string phase;
+  friend bool operator==(const RateAtLeast&, const RateAtLeast&) = default;
+};
+
+// The percentiles of the append latency that runs report and expectations name.
+struct Percentile {
+  std::string_view name;
+  double share;
+};
+inline constexpr std::array<Percentile, 5> kPercentiles = {
+    {{"p50", 0.5}, {"p90", 0.9}, {"p99", 0.99}, {"p999", 0.999}, {"max", 1}}};
+
+struct LatencyBelow {     // `expect p99 < 5ms in PHASE`
+  size_t percentile = 0;  // of kPercentiles
+  Duration limit{0};
+  std::string phase;
+  friend bool operator==(const LatencyBelow&, const LatencyBelow&) = default;
+};
+
+struct NoFailures {  // `expect no failed appends`: nor one with an unknown outcome
+  friend bool operator==(const NoFailures&, const NoFailures&) = default;
+};
+
+struct SegmentsAtMost {  // `expect segments <= 1`: that the log has had by the end
+  uint64_t most = 0;
+  friend bool operator==(const SegmentsAtMost&, const SegmentsAtMost&) = default;
+};
+
+using Expectation = std::variant<PauseBelow, AppendsWithin, CountAtLeast, IsOpen, Violates,
+                                 RateAtLeast, LatencyBelow, NoFailures, SegmentsAtMost>;
 
 // ---- All of it ----------------------------------------------------------------------------------
 
@@ -100,6 +146,19 @@ struct Scenario {
   Duration end{0};
   std::vector<Expectation> expect;
   FileLines lines;
+  std::optional<Span> zone_delay = {};  // `delay 1ms, 30ms between zones`
+  std::vector<Zone> zones = {};
+  uint64_t link_bytes_per_second = 0;  // `links 20 MB/s`: of each host, each way; 0: no limit
+  Disks disks = {};
+  Duration warmup{0};  // `warmup 2s`: figures count from then on
+
+  // "" without zones. Nodes that no zone names take them in turn.
+  std::string ZoneOf(NodeId node) const {
+    for (const Zone& zone : zones) {
+      if (std::ranges::count(zone.nodes, node) > 0) return zone.name;
+    }
+    return zones.empty() ? "" : zones[(node.value() - 1) % zones.size()].name;
+  }
   friend bool operator==(const Scenario&, const Scenario&) = default;
 };
 

@@ -10,7 +10,8 @@
 namespace vlog::scenario {
 namespace {
 
-constexpr std::string_view kSettings[] = {"nodes", "log", "write", "read", "delay"};
+constexpr std::string_view kSettings[] = {"nodes", "log",   "write", "read",  "delay",
+                                          "zones", "links", "disks", "warmup"};
 
 }  // namespace
 
@@ -24,7 +25,11 @@ void ScenarioReader::ReadSetting(std::string_view setting, LineReader& in) {
   if (setting == "log") scenario_.log = ReadLog(in);
   if (setting == "write") scenario_.write = ReadWriters(in);
   if (setting == "read") scenario_.readers = ReadReaders(in);
-  if (setting == "delay") scenario_.delay = ReadSpan(in);
+  if (setting == "delay") ReadDelays(in, &scenario_);
+  if (setting == "zones") scenario_.zones = ReadZones(in);
+  if (setting == "links") scenario_.link_bytes_per_second = ReadBandwidth(in);
+  if (setting == "disks") scenario_.disks = ReadDisks(in);
+  if (setting == "warmup") scenario_.warmup = ReadTime(in);
 }
 
 void ScenarioReader::ReadEvent(LineReader& in, size_t line) {
@@ -63,6 +68,12 @@ Status ScenarioReader::Check(const Vocabulary& known, size_t* wrong) const {
   *wrong = 0;
   if (!once_.contains("end")) {
     return absl::InvalidArgumentError("a line as " + Quoted("10s end") + " is missing");
+  }
+  for (const char* setting : {"zones", "delay", "warmup"}) {
+    if (!once_.contains(setting)) continue;
+    *wrong = once_.at(setting);
+    Status fits = CheckSetting(scenario_, setting);
+    VLOG_RETURN_IF_ERROR(fits);
   }
   if (once_.contains("log")) *wrong = once_.at("log");
   Status log = CheckLog(scenario_);

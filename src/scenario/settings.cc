@@ -1,5 +1,7 @@
 #include "scenario/settings.h"
 
+#include <set>
+
 #include "absl/strings/str_cat.h"
 #include "scenario/events.h"
 #include "scenario/values.h"
@@ -104,6 +106,64 @@ uint32_t ReadReaders(LineReader& in) {
   auto readers = static_cast<uint32_t>(ReadWhole(in, {0, 1000, "0 to 1000 readers"}));
   if (!in.Accept("reader")) in.Expect("readers");
   return readers;
+}
+
+void ReadDelays(LineReader& in, Scenario* scenario) {
+  scenario->delay = ReadSpan(in);
+  if (!in.Accept(",")) return;
+  scenario->zone_delay = ReadSpan(in);
+  in.Expect("between");
+  in.Expect("zones");
+}
+
+std::vector<Zone> ReadZones(LineReader& in) {
+  std::vector<Zone> zones;
+  std::set<NodeId> placed;
+  do {
+    size_t start = in.place();
+    Zone zone;
+    zone.name = in.ExpectName("the name of a zone");
+    zone.nodes = ReadNodes(in);
+    bool twice = std::ranges::count(zones, zone.name, &Zone::name) > 0;
+    for (NodeId node : zone.nodes) twice = !placed.insert(node).second || twice;
+    if (twice) in.WrongSince(start, "each zone and each node once");
+    if (zone.name.size() > 32) in.WrongSince(start, "a name of up to 32 characters");
+    zones.push_back(std::move(zone));
+  } while (in.Accept(","));
+  return zones;
+}
+
+uint64_t ReadBandwidth(LineReader& in) {
+  Decimal megabytes = ReadDecimal(in, {100, 100'000'000, "0.1 to 100000 MB/s"});
+  for (std::string_view word : {"MB", "/", "s"}) in.Expect(word);
+  return megabytes.thousandths * 1000;
+}
+
+Disks ReadDisks(LineReader& in) {
+  Disks disks;
+  size_t start = in.place();
+  bool limited = !in.AcceptNumber("a speed as 20 MB/s").empty() && in.Accept("MB");
+  in.GoBack(start);
+  if (limited) disks.bytes_per_second = ReadBandwidth(in);
+  if (!limited || in.Accept(",")) disks.latency = ReadSpan(in);
+  return disks;
+}
+
+std::string Text(const std::vector<Zone>& zones) {
+  std::string text;
+  for (const Zone& zone : zones) {
+    absl::StrAppend(&text, text.empty() ? "" : ", ", zone.name, " ", Text(zone.nodes));
+  }
+  return text;
+}
+
+std::string Text(const Disks& disks) {
+  if (disks.bytes_per_second == 0) return Text(disks.latency);
+  return BandwidthText(disks.bytes_per_second) + ", " + Text(disks.latency);
+}
+
+std::string BandwidthText(uint64_t bytes_per_second) {
+  return Text(Decimal{bytes_per_second / 1000}) + " MB/s";
 }
 
 std::string Text(const Writers& writers) {

@@ -15,9 +15,16 @@ uint32_t ReadNodeCount(LineReader& in);
 Log ReadLog(LineReader& in);
 Writers ReadWriters(LineReader& in);
 uint32_t ReadReaders(LineReader& in);
+void ReadDelays(LineReader& in, Scenario* scenario);
+std::vector<Zone> ReadZones(LineReader& in);
+uint64_t ReadBandwidth(LineReader& in);
+Disks ReadDisks(LineReader& in);
 Expectation ReadExpectation(LineReader& in);
 
 std::string Text(const Writers& writers);
+std::string Text(const std::vector<Zone>& zones);
+std::string Text(const Disks& disks);
+std::string BandwidthText(uint64_t bytes_per_second);
 
 }  // namespace vlog::scenario
 

@@ -88,7 +88,7 @@ void ActServer::Open() {
   options.for_clients = true;
   store_ = metastore::NewClusterMetastore(env_, *peers_, std::move(options), options_.engine);
   logs_ = std::make_unique<OpenLogs>(env_, *store_, *factory_);
-  chains_ = std::make_unique<KnownChains>(env_, *store_);
+  chains_ = std::make_unique<KnownChains>(env_, *store_, *factory_);
   MakeKeepers();
 }
 
@@ -202,6 +202,7 @@ Task<StatusOr<ActReply>> ActServer::ListLogs(rpc::Request request, ActRequest) {
 }
 
 Task<StatusOr<ActReply>> ActServer::Help(rpc::Request request, ActRequest act) {
+  if (act.what == What::kClaim) co_return co_await Claim(std::move(request), std::move(act));
   Status may = request.Check(act.log);
   // Who only reads does not end a segment; but where a swap was left half done, it is finished.
   bool reads = !may.ok() && request.Check(Right::kRead, act.log).ok();
@@ -221,6 +222,24 @@ Task<StatusOr<ActReply>> ActServer::Help(rpc::Request request, ActRequest act) {
     VLOG_CO_RETURN_IF_ERROR(helped);
   }
   co_return std::move(reply);
+}
+
+// The caller chooses neither the nodes nor the name.
+Task<StatusOr<ActReply>> ActServer::Claim(rpc::Request request, ActRequest act) {
+  Status may = request.Check(act.log);
+  if (may.ok()) may = request.Check(Right::kOwn, act.log);
+  VLOG_CO_RETURN_IF_ERROR(may);
+  if (!act.segment || act.claim == 0) co_return absl::InvalidArgumentError("an incomplete claim");
+  auto log = co_await logs_->Open(act.log, act.born);
+  VLOG_CO_RETURN_IF_ERROR(log);
+  virtuallog::ReconfigureRequest claim;
+  claim.reason = "claimed by a writer";
+  claim.replaces = act.segment;
+  claim.claim = act.claim;
+  claim.who = request.Who();
+  Status claimed = co_await (*log)->Reconfigure(std::move(claim));
+  VLOG_CO_RETURN_IF_ERROR(claimed);
+  co_return ActReply();
 }
 
 Task<Status> ActServer::HelpOnce(std::shared_ptr<virtuallog::SharedLog> log, SegmentIndex segment) {

@@ -100,6 +100,7 @@ class ActServer final : public virtuallog::KeepService {
     std::optional<Status> result;
     async::Event ended;
   };
+  Task<StatusOr<ActReply>> Claim(rpc::Request request, ActRequest act);
   Task<Status> HelpOnce(std::shared_ptr<virtuallog::SharedLog> log, SegmentIndex segment);
   metastore::Act NewAct(const rpc::Request& request, std::string what, std::string why) const;
   void Open();

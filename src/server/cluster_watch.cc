@@ -28,13 +28,13 @@ metastore::ClusterMetastoreOptions ClusterWatch::MetastoreOptions(const rpc::Pee
   return options;
 }
 
-virtuallog::MonitorOptions ClusterWatch::MakeOptions(const rpc::Peers& peers,
-                                                     const WatchOptions& watch) {
+virtuallog::MonitorOptions ClusterWatch::MakeOptions(rpc::Peers& peers, const WatchOptions& watch) {
   virtuallog::MonitorOptions options;
   options.self = peers.identity().node;
   options.replace_after = watch.replace_after;
   options.rehome_after = watch.rehome_after;
   options.kept = watch.kept;
+  options.zones = &peers.health().zones();
   options.spares = [this] { return NodesInService(); };
   options.report = [this](const std::string& log, const std::string& what, const Status& status) {
     if (status.ok()) {

@@ -51,7 +51,7 @@ class ClusterWatch {
 
  private:
   static metastore::ClusterMetastoreOptions MetastoreOptions(const rpc::Peers& peers);
-  virtuallog::MonitorOptions MakeOptions(const rpc::Peers& peers, const WatchOptions& watch);
+  virtuallog::MonitorOptions MakeOptions(rpc::Peers& peers, const WatchOptions& watch);
 
   Logger log_;
   std::unique_ptr<metastore::ClusterMetastore> metastore_;

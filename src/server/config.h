@@ -36,6 +36,7 @@ struct NodeConfig {
     NodeId id;
     std::string name;  // never empty once loaded
     std::string data_dir;
+    std::string zone;
   } node;
   struct {
     std::string name;

@@ -15,4 +15,12 @@ std::vector<std::unique_ptr<loglets::HostableKind>> HostableKinds() {
   return kinds;
 }
 
+std::vector<std::string> NamesOf(const std::vector<std::unique_ptr<loglets::HostableKind>>& kinds) {
+  std::vector<std::string> names;
+  for (const auto& kind : kinds) {
+    for (std::string& name : kind->names()) names.push_back(std::move(name));
+  }
+  return names;
+}
+
 }  // namespace vlog::server

@@ -11,6 +11,9 @@ namespace vlog::server {
 
 std::vector<std::unique_ptr<loglets::HostableKind>> HostableKinds();
 
+// All loglet types that they serve.
+std::vector<std::string> NamesOf(const std::vector<std::unique_ptr<loglets::HostableKind>>& kinds);
+
 }  // namespace vlog::server
 
 #endif  // VLOG_SERVER_KINDS_H_

@@ -27,6 +27,11 @@ bool KnownChains::Holds(const LogletId& id, std::optional<std::string_view> para
   const virtuallog::Proposal* made = known.chain ? ProposalAt(*known.chain, id.segment) : nullptr;
   if (made != nullptr && made->id == id.proposal && (!params || made->params == *params))
     return true;
+  if (made != nullptr && factory_.Find(made->kind).ok()) {
+    std::vector<std::string> parts = (*factory_.Find(made->kind))->PartsOf(made->params);
+    uint64_t part = id.proposal.value() - made->id.value();
+    if (part < parts.size() && (!params || parts[part] == *params)) return true;
+  }
   Instant now = env_.scheduler().Now();
   bool fresh = known.read_at != Instant() && now - known.read_at < kAgain;
   if (known.reading || fresh || reads_ >= kMostReads) return false;

@@ -9,17 +9,18 @@
 
 #include "async/task_group.h"
 #include "env/env.h"
+#include "loglets/factory.h"
 #include "metastore/metastore.h"
 #include "virtuallog/chain.h"
 
 namespace vlog::server {
 
-// Thread rule: the Env's executor. Env and metastore outlive it; Join() is awaited before it is
+// Thread rule: the Env's executor. All arguments outlive it; Join() is awaited before it is
 // destroyed (a crash drops all).
 class KnownChains {
  public:
-  KnownChains(env::Env& env, metastore::Metastore& metastore)
-      : env_(env), metastore_(metastore), reading_(env.scheduler()) {}
+  KnownChains(env::Env& env, metastore::Metastore& metastore, const loglets::LogletFactory& factory)
+      : env_(env), metastore_(metastore), factory_(factory), reading_(env.scheduler()) {}
 
   // True: its log's chain holds the loglet, or intends it, with these `params` if there are any.
   // False: it does not, or that is being looked up: whoever asks again a moment later is told.
@@ -37,6 +38,7 @@ class KnownChains {
 
   env::Env& env_;
   metastore::Metastore& metastore_;
+  const loglets::LogletFactory& factory_;
   std::map<std::string, Known> logs_;
   size_t reads_ = 0;
   async::TaskGroup reading_;

@@ -141,6 +141,7 @@ Task<Status> Node::OpenPeers() {
   self.instance = env_.RandomId();
   self.process = env_.ProcessName();
   self.protocols = protocols_;
+  self.zone = config_.node.zone;
   self.past = lives_->past();
   self.reached = reached_;
   self.cluster_incarnation = cluster_incarnation_;

@@ -67,6 +67,7 @@ NodeStatus Node::status() const {
   NodeStatus status;
   status.identity = identity();
   status.name = config_.node.name;
+  status.zone = config_.node.zone;
   status.process = env_.ProcessName();
   status.version = version_;
   status.state = joined() ? NodeState::kServing : NodeState::kJoining;
@@ -127,6 +128,7 @@ std::vector<PeerStatus> Node::PeerStatuses() const {
     peer.address = member.address;
     peer.incarnation = health.incarnation;
     peer.disk = health.disk;
+    if (peers_->health().zones().contains(node)) peer.zone = peers_->health().zones().at(node);
     if (health.last_heard != Instant()) peer.silence = now - health.last_heard;
     if (health.failure) peer.failure = env::ToString(*health.failure);
     peers.push_back(std::move(peer));

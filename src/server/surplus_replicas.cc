@@ -21,7 +21,7 @@ constexpr size_t kDeletionsPerSweep = 32;
 bool IsBuiltIn(const std::string& kind) {
   auto kinds = HostableKinds();
   return std::any_of(kinds.begin(), kinds.end(),
-                     [&kind](const auto& each) { return each->name() == kind; });
+                     [&kind](const auto& each) { return each->Serves(kind); });
 }
 
 }  // namespace
@@ -42,13 +42,17 @@ std::optional<Offset> SurplusReplicas::EndIfSurplus(const loglets::HostedLoglet&
   if (!kind.ok()) return std::nullopt;
   virtuallog::SegmentState state;
   state.end = chain.EndOf(segment->index);
-  state.needs = (*kind)->NeedsOf(segment->made.params);
+  loglets::Needs whole = (*kind)->NeedsOf(segment->made.params);
+  const loglets::Needs* group = whole.FindGroup(segment->made.id, loglet.id.proposal);
   // Custom types may consist of several loglets with IDs of their own.
-  if (segment->made.id != loglet.id.proposal) {
+  if (group == nullptr) {
     bool lost = IsBuiltIn(segment->made.kind) && loglet.tail == Offset();
     return lost ? std::optional(Offset()) : std::nullopt;
   }
+  state.needs = *group;
   if (!virtuallog::IsSurplus(state, options_.self) || !state.end) return std::nullopt;
+  // One part may be complete long before its mover has copied the others.
+  if (!whole.parts.empty()) return kMaxOffset;
   return Offset(*state.end - segment->base);
 }
 

@@ -148,14 +148,18 @@ void Appender::Send() {
   std::shared_ptr<loglets::Loglet> loglet = loglet_;
   while (std::optional<Batch> batch = core_.NextSend(loglet->TailHint())) {
     SeqNo first = batch->header.first;
-    loglet->Append(*std::move(batch), [this, alive = alive_, first](StatusOr<Offset> result) {
-      if (!*alive) return;
-      ++answers_;
-      Offset known_tail = result.ok() ? Offset() : loglet_->TailHint();
-      core_.OnResult(first, std::move(result), known_tail);
-      Deliver();
-      PumpSoon();
-    });
+    uint32_t count = batch->header.count;
+    loglet->Append(*std::move(batch),
+                   [this, alive = alive_, first, count](StatusOr<Offset> result) {
+                     if (!*alive) return;
+                     ++answers_;
+                     if (result.ok())
+                       reconfigurer_.claimer().OnAcknowledged(segment_, *result, count);
+                     Offset known_tail = result.ok() ? Offset() : loglet_->TailHint();
+                     core_.OnResult(first, std::move(result), known_tail);
+                     Deliver();
+                     PumpSoon();
+                   });
   }
 }
 
@@ -191,16 +195,20 @@ std::string Appender::NoRoom(const loglets::FullDisks& full) const {
   if (kind.ok()) needs = (*kind)->NeedsOf(made.params);
   // On the way to another segment the chain has to change.
   bool chain = moving_ && full.chains;
-  size_t with_room = needs.some_of.size();
   std::string text;
   for (const loglets::FullDisk& disk : full.nodes) {
     auto same = [&disk](const loglets::NodeLife& life) { return life.node == disk.node; };
     bool member = std::any_of(needs.some_of.begin(), needs.some_of.end(), same);
-    with_room -= member;
     if (!member && !chain) continue;
     absl::StrAppend(&text, text.empty() ? "" : "; ", "node ", disk.node.value(), ": ", disk.what);
   }
-  return chain || with_room < needs.acknowledging() ? text : "";
+  auto lacks_room = [&full](const loglets::Needs& group) {
+    auto has_room = [&full](const loglets::NodeLife& life) {
+      return std::ranges::find(full.nodes, life.node, &loglets::FullDisk::node) == full.nodes.end();
+    };
+    return std::cmp_less(std::ranges::count_if(group.some_of, has_room), group.acknowledging());
+  };
+  return chain || std::ranges::any_of(needs.groups(), lacks_room) ? text : "";
 }
 
 Task<void> Appender::Freshen() {

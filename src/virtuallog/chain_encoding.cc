@@ -15,8 +15,10 @@ namespace {
 
 // The first does not count fail-overs, the second has no policies and flags no segments, the third
 // has no options in policies and tells of no re-homing, the fourth knows of no deleted logs,
-// and the fifth has neither retention nor an archive.
-constexpr uint32_t kFormatVersion = 6;
+// the fifth has neither retention nor an archive, and the sixth no strict zones. The seventh also
+// marks chains with the loglet types of kMoreKinds, so that older programs leave them alone.
+constexpr uint32_t kFormatVersion = 7;
+constexpr uint32_t kWithoutZones = 6;
 constexpr uint32_t kWithoutKeeping = 5;
 constexpr uint32_t kWithoutDeleted = 4;
 constexpr uint32_t kWithoutOptions = 3;
@@ -30,6 +32,7 @@ void PutPolicy(std::string* out, const loglets::Policy& policy, uint32_t format)
   PutFixed(out, static_cast<uint32_t>(policy.candidates.size()));
   for (NodeId node : policy.candidates) PutFixed(out, node.value());
   if (format > kWithoutOptions) PutString(out, policy.options);
+  if (format > kWithoutZones) PutFixed(out, static_cast<uint8_t>(policy.strict_zones));
 }
 
 loglets::Policy GetPolicy(Decoder& in, uint32_t format) {
@@ -43,6 +46,7 @@ loglets::Policy GetPolicy(Decoder& in, uint32_t format) {
     policy.candidates.emplace_back(in.Fixed<uint64_t>());
   }
   if (format > kWithoutOptions) policy.options = std::string(in.String());
+  if (format > kWithoutZones) policy.strict_zones = in.Fixed<uint8_t>() != 0;
   return policy;
 }
 
@@ -73,6 +77,10 @@ Proposal GetProposal(Decoder& in, uint32_t format) {
 
 bool HasOptions(const std::optional<loglets::Policy>& policy) {
   return policy && !policy->options.empty();
+}
+
+bool NeedsNewest(const Proposal& proposal) {
+  return NeedsMoreKinds(proposal.kind) || (proposal.policy && proposal.policy->strict_zones);
 }
 
 void PutChained(std::string* out, const Proposal& proposal, uint32_t format) {
@@ -110,7 +118,12 @@ Proposal GetChained(Decoder& in, uint32_t format) {
 // Programs that know no policies read what needs none, so that a cluster can be upgraded node by
 // node.
 uint32_t Chain::FormatNeeded() const {
-  if (keeping_) return kFormatVersion;
+  auto newest = [](const Segment& segment) { return NeedsNewest(segment.made); };
+  if (policy_.strict_zones || (intent_ && NeedsNewest(intent_->successor)) ||
+      std::any_of(segments_.begin(), segments_.end(), newest)) {
+    return kFormatVersion;
+  }
+  if (keeping_) return kWithoutZones;
   if (deleted_ || born_ != SegmentIndex()) return kWithoutKeeping;
   bool options = HasOptions(policy_) || (intent_ && HasOptions(intent_->successor.policy));
   bool policies =
@@ -127,8 +140,9 @@ uint32_t Chain::FormatNeeded() const {
 
 // The first release knows the first four formats. Each later one has its protocol.
 Protocol Chain::protocol() const {
-  if (keeping_) return kKeepsLogs;
-  return FormatNeeded() <= kWithoutDeleted ? kFirstProtocol : kDeletesLogs;
+  uint32_t format = FormatNeeded();
+  if (format > kWithoutKeeping) return format == kWithoutZones ? kKeepsLogs : kMoreKinds;
+  return format <= kWithoutDeleted ? kFirstProtocol : kDeletesLogs;
 }
 
 std::string Chain::Encode() const { return Encode(FormatNeeded()); }
@@ -242,7 +256,8 @@ std::optional<Chain> Chain::DecodeEnd(std::string_view own, std::string_view dat
 std::string EncodeProposal(const Proposal& proposal) {
   std::string out;
   PutProposal(&out, proposal);
-  uint32_t format = HasOptions(proposal.policy) ? kFormatVersion : kWithoutOptions;
+  uint32_t format = HasOptions(proposal.policy) ? kWithoutZones : kWithoutOptions;
+  if (proposal.policy && proposal.policy->strict_zones) format = kFormatVersion;
   if (SaysMoreThanKind(proposal.policy)) PutPolicy(&out, *proposal.policy, format);
   return out;
 }
@@ -253,6 +268,7 @@ std::optional<Proposal> DecodeProposal(std::string_view data) {
   if (in.ok() && !in.done()) proposal.policy = GetPolicy(in, kWithoutOptions);
   bool options = in.ok() && !in.done() && proposal.policy;
   if (options) proposal.policy->options = std::string(in.String());
+  if (options && in.ok() && !in.done()) proposal.policy->strict_zones = in.Fixed<uint8_t>() != 0;
   if (!in.done()) return std::nullopt;
   return proposal;
 }

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "base/user_text.h"
+
 namespace vlog::virtuallog {
 namespace {
 
@@ -13,6 +15,9 @@ constexpr Duration kLongestDoubt = std::chrono::milliseconds(400);
 // For news that the metastore tells by itself.
 constexpr Duration kAwaitNews = std::chrono::minutes(1);
 
+// An owner sends a heartbeat at least every 100 ms.
+constexpr Duration kOwnerSilence = std::chrono::milliseconds(500);
+
 RepairerOptions RepairOptions(const MonitorOptions& monitor) {
   RepairerOptions options;
   options.replace_after = monitor.replace_after;
@@ -21,6 +26,7 @@ RepairerOptions RepairOptions(const MonitorOptions& monitor) {
   options.rehome_after = monitor.rehome_after;
   options.spares = monitor.spares;
   options.report = monitor.report;
+  options.zones = monitor.zones;
   return options;
 }
 
@@ -181,6 +187,7 @@ Duration Monitor::Calm(SharedLog* log) const {
   };
   bool calm = std::none_of(needs->all_of.begin(), needs->all_of.end(), amiss) &&
               std::none_of(needs->some_of.begin(), needs->some_of.end(), amiss);
+  if (calm && !needs->owner.empty()) return 2 * options_.look_every;
   return calm ? options_.calm_look_every : options_.look_every;
 }
 
@@ -201,12 +208,33 @@ Task<Status> Monitor::LookAfter(Watched* watched) {
   Diagnosis diagnosis = Diagnose(*needs, liveness_);
   if (diagnosis.state == Liveness::kAlive) {
     watched->doubt = Duration(0);
+    if (!needs->owner.empty()) co_return co_await WatchOwner(watched, chain->last(), *needs);
     co_return absl::OkStatus();
   }
   diagnosis = co_await AwaitTurn(log, *needs, diagnosis);
   if (IsDoubtful(diagnosis.state)) diagnosis = co_await Confirm(watched, *needs, diagnosis);
   if (diagnosis.state == Liveness::kAlive || stopping_) co_return absl::OkStatus();
   co_return co_await FailOver(log, broken, diagnosis);
+}
+
+Task<Status> Monitor::WatchOwner(Watched* watched, Segment segment, loglets::Needs needs) {
+  SharedLog* log = watched->log.get();
+  if (std::ranges::count(needs.some_of, options_.self, &loglets::NodeLife::node) == 0) {
+    co_return absl::OkStatus();
+  }
+  Instant now = env_.scheduler().Now();
+  if (!watched->owned || watched->owned->first != segment.index) {
+    watched->owned.emplace(segment.index, now);
+  }
+  RoundTrip trip = factory_.round_trip();
+  Duration bound = trip.Handover(kOwnerSilence) + TurnOf(options_.self, needs, liveness_, trip);
+  if (now - watched->owned->second < bound) co_return absl::OkStatus();
+  LogletId id{log->name(), segment.index, segment.made.id};
+  loglets::LogletKind* kind = *factory_.Find(segment.made.kind);
+  Duration silence = co_await kind->OwnerSilence(std::move(id), segment.made.params);
+  if (silence < bound || stopping_) co_return absl::OkStatus();
+  Diagnosis diagnosis{Liveness::kSuspected, "the owner " + Printable(needs.owner) + " is silent"};
+  co_return co_await FailOver(log, segment.index, std::move(diagnosis));
 }
 
 Task<Diagnosis> Monitor::Linger(SharedLog* log, loglets::Needs needs, Diagnosis diagnosis,

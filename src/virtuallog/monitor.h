@@ -42,6 +42,7 @@ struct MonitorOptions {
   std::function<void(const std::string& log, const std::string& what, const Status&)> report;
   // Is told of each version of a chain that has retention or an archive. May be null.
   std::function<void(const std::string& log)> kept = {};
+  const loglets::Zones* zones = nullptr;  // outlives the monitor; null: there are none
 };
 
 // Thread rule: the Env's executor. Metastore, factory and health outlive it; Stop() is awaited
@@ -69,6 +70,8 @@ class Monitor {
     std::shared_ptr<LogNews> news;
     // While nobody shares a suspicion: how long until the others are asked again; 0: none.
     Duration doubt{0};
+    // The last segment with an owner, and when it was first seen.
+    std::optional<std::pair<SegmentIndex, Instant>> owned = {};
   };
   Task<void> FindLogs();
   // Waits until there may be new logs. False: nobody can tell, or it has been long.
@@ -85,6 +88,8 @@ class Monitor {
   Duration Calm(SharedLog* log) const;
   // One look at a log; OK if it fares well or was helped.
   Task<Status> LookAfter(Watched* watched);
+  // Fails over if the log servers no longer hear the client that owns the segment.
+  Task<Status> WatchOwner(Watched* watched, Segment segment, loglets::Needs needs);
   Task<Status> FailOver(SharedLog* log, SegmentIndex broken, Diagnosis diagnosis);
   // Waits until the turn to act on `diagnosis`, with the pause that it is due; returns what is the
   // case then. Alive: there is nothing to do any more.

@@ -46,6 +46,10 @@ Diagnosis Diagnose(const loglets::Needs& needs, const LivenessOf& of) {
     Liveness state = of(life);
     worsen(state, absl::StrCat("the sequencer on ", NameOf(life), StateText(state)));
   }
+  for (const loglets::Needs& part : needs.parts) {
+    Diagnosis of_part = Diagnose(part, of);
+    worsen(of_part.state, std::move(of_part.reason));
+  }
   size_t dead = 0;
   size_t refused = 0;
   size_t alive = 0;
@@ -151,6 +155,17 @@ Duration Absences::TimeAway(const loglets::NodeLife& member, Instant now) const 
 uint32_t NextFailOver(const Chain& chain, WallTime now) {
   uint32_t before = std::min(chain.last().made.fail_overs, UINT32_MAX - 1);
   return AgeMillis(chain, now) > kCalmMillis ? 1 : before + 1;
+}
+
+Duration PatienceToGrow(const Chain& chain, Duration patience, WallTime now) {
+  constexpr int64_t kHourMillis = 3'600'000;
+  constexpr int kMostDoublings = 6;
+  int doublings = -1;
+  for (auto each = chain.segments().rbegin(); each != chain.segments().rend(); ++each) {
+    if (each->made_at.unix_millis < now.unix_millis - kHourMillis) break;
+    if (each->made.fail_overs > 0 && ++doublings == kMostDoublings) break;
+  }
+  return patience * (1 << std::max(doublings, 0));
 }
 
 int64_t MillisToWait(const Chain& chain, Liveness state, WallTime now) {

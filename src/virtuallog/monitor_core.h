@@ -47,7 +47,7 @@ Diagnosis DiagnoseConfirmed(NodeId self, const loglets::Needs& needs, const Live
 // A loglet without any node that it cannot do without elects its leaders itself, so nobody need act
 // when one dies.
 inline bool ElectsItsLeader(const loglets::Needs& needs) {
-  return needs.all_of.empty() && !needs.some_of.empty();
+  return needs.all_of.empty() && !needs.some_of.empty() && needs.owner.empty();
 }
 
 // How long the members of a loglet have been away, and how long each may be: the patience, and
@@ -76,6 +76,10 @@ class Absences {
 // The number of the next fail-over in a row: 1, unless the last segment comes from one that is not
 // long ago, whoever made it.
 uint32_t NextFailOver(const Chain& chain, WallTime now);
+
+// How long the nodes must stay well before an in-sync set grows: `patience`, doubled for each
+// further failover in the last hour.
+Duration PatienceToGrow(const Chain& chain, Duration patience, WallTime now);
 
 // How long the next fail-over of this chain waits, so that a log never flaps: 0, 50 ms, 200 ms, 1
 // s, 5 s by its number, counted from when the last segment was made. Nothing to wait for if the

@@ -48,6 +48,36 @@ std::optional<Problem> JudgeRecords(const SegmentState& segment, NodeId node) {
   return AboutNode(Fault::kLagging, node, "is behind");
 }
 
+std::vector<NodeId> NodesIn(const std::vector<NodeLife>& lives) {
+  std::vector<NodeId> nodes;
+  nodes.reserve(lives.size());
+  for (const NodeLife& life : lives) nodes.push_back(life.node);
+  return nodes;
+}
+
+bool IsUp(const ClusterState& cluster, NodeId node) {
+  return cluster.liveness({node, Incarnation(), DiskId()}) == Liveness::kAlive;
+}
+
+// The segment's nodes after replicas have moved so that it survives the loss of any zone. Empty if
+// it does already, or if the `spares` are not enough for that.
+std::vector<NodeId> SpreadNodes(const Target& target, const loglets::Needs& needs,
+                                const loglets::Zones& zones, const std::vector<NodeId>& spares) {
+  std::vector<NodeId> all;
+  if (!loglets::FindFatalZone(zones, needs)) return all;
+  for (const loglets::Needs& group : needs.groups()) {
+    std::vector<NodeId> others = spares;
+    for (const NodeLife& life : ReplicasOf(group)) std::erase(others, life.node);
+    std::vector<NodeId> nodes =
+        loglets::Rebalance(zones, NodesIn(group.some_of), others, target.policy.candidates);
+    if (loglets::FindCrowdedZone(zones, nodes, loglets::MostPerZone(group))) return {};
+    for (const NodeLife& life : group.beside) nodes.push_back(life.node);
+    std::erase_if(nodes, [&all](NodeId node) { return IsListed(all, node); });
+    all.insert(all.end(), nodes.begin(), nodes.end());
+  }
+  return all;
+}
+
 void FindProblems(const Target& target, const SegmentState& segment, const ClusterState& cluster,
                   std::vector<Problem>* problems) {
   if (segment.least_copies > 0) problems->push_back({Fault::kIncomplete, kFlagged});
@@ -66,13 +96,19 @@ void FindProblems(const Target& target, const SegmentState& segment, const Clust
   }
   size_t nodes = cluster.in_service ? cluster.in_service->size() : target.replicas;
   size_t wanted = target.policy.copies > 0 ? target.replicas : std::min(target.replicas, nodes);
-  if (replicas.size() < wanted) {
-    std::string text =
-        absl::StrCat("it has ", replicas.size(), " of the ", wanted, " copies that it wants");
+  size_t count = segment.needs.replica_count();
+  if (count < wanted) {
+    std::string text = absl::StrCat("it has ", count, " of the ", wanted, " copies that it wants");
     if (nodes < wanted) absl::StrAppend(&text, ": only ", nodes, " nodes are in service");
     problems->push_back({Fault::kTooFew, text});
   }
-  if (!segment.end && segment.needs.acknowledging() < target.policy.write_quorum) {
+  std::vector<NodeId> in_service = cluster.in_service.value_or(std::vector<NodeId>());
+  if (!SpreadNodes(target, segment.needs, cluster.zones, in_service).empty()) {
+    std::string zone = loglets::FindFatalZone(cluster.zones, segment.needs).value_or("");
+    problems->push_back({Fault::kZone, loglets::FatalZoneText(zone)});
+  }
+  bool fixed_quorum = !segment.end && segment.needs.min_in_sync == 0;
+  if (fixed_quorum && segment.needs.acknowledging() < target.policy.write_quorum) {
     problems->push_back(
         {Fault::kLowQuorum, absl::StrCat("its write quorum is ", segment.needs.acknowledging(),
                                          " and not ", target.policy.write_quorum)});
@@ -99,21 +135,39 @@ Step ReplacementOf(const loglets::Needs& needs, const ClusterState& cluster) {
   return step;
 }
 
-// `nodes`, followed by the nodes in service that answer and have no replica, preferred ones first,
-// up to `count` in all. Empty if there is no such node.
+// `nodes`, followed by the nodes in service that answer and have no replica, up to `count` in all.
+// Preferred ones come first, and then those of the zones with the fewest. Empty if there is none.
 std::vector<NodeId> WithSpares(std::vector<NodeId> nodes, size_t count, const Target& target,
                                const loglets::Needs& needs, const ClusterState& cluster) {
   std::vector<NodeId> spares = cluster.in_service.value_or(std::vector<NodeId>());
   for (const NodeLife& life : ReplicasOf(needs)) std::erase(spares, life.node);
+  std::erase_if(spares, [&cluster](NodeId node) { return !IsUp(cluster, node); });
+  spares = loglets::SpreadOverZones(cluster.zones, nodes, std::move(spares));
   std::stable_partition(spares.begin(), spares.end(), [&target](NodeId node) {
     return IsListed(target.policy.candidates, node);
   });
   size_t kept = nodes.size();
   for (NodeId spare : spares) {
-    bool lives = cluster.liveness({spare, Incarnation(), DiskId()}) == Liveness::kAlive;
-    if (lives && nodes.size() < count) nodes.push_back(spare);
+    if (nodes.size() >= count) break;
+    nodes.push_back(spare);
+    bool refused =
+        target.policy.strict_zones && needs.parts.empty() &&
+        loglets::FindCrowdedZone(cluster.zones, nodes, std::max<size_t>(1, (count - 1) / 2));
+    if (refused) nodes.pop_back();
   }
   return nodes.size() > kept ? nodes : std::vector<NodeId>();
+}
+
+// The step that spreads a segment over the zones, if the nodes that answer allow it.
+std::optional<Step> StepForZones(const Target& target, const loglets::Needs& needs,
+                                 const ClusterState& cluster, const Verdict& verdict) {
+  const Problem* problem = FindFault(verdict, Fault::kZone);
+  if (problem == nullptr || verdict.living < ReplicasOf(needs).size()) return std::nullopt;
+  std::vector<NodeId> spares = cluster.in_service.value_or(std::vector<NodeId>());
+  std::erase_if(spares, [&cluster](NodeId node) { return !IsUp(cluster, node); });
+  std::vector<NodeId> nodes = SpreadNodes(target, needs, cluster.zones, spares);
+  if (nodes.empty()) return std::nullopt;
+  return Step{Fault::kZone, "spread over the zones: " + problem->text, nodes};
 }
 
 std::optional<Step> StepForActive(const Target& target, const loglets::Needs& needs,
@@ -125,11 +179,14 @@ std::optional<Step> StepForActive(const Target& target, const loglets::Needs& ne
   Step replace = ReplacementOf(needs, cluster);
   std::vector<NodeId> staying = members;
   for (const NodeLife& life : replace.gone) std::erase(staying, life.node);
-  replace.nodes = WithSpares(std::move(staying), members.size(), target, needs, cluster);
+  replace.nodes = WithSpares(staying, members.size(), target, needs, cluster);
+  // The parts of a loglet can share the nodes that are left.
+  bool shares = !replace.gone.empty() && staying.size() >= needs.replica_count();
+  if (replace.nodes.empty() && shares && !target.policy.strict_zones) replace.nodes = staying;
   if (!replace.nodes.empty()) {
     // With too few spares some absent nodes stay, or the log would have fewer replicas for good.
     for (const NodeLife& life : replace.gone) {
-      if (replace.nodes.size() < members.size()) replace.nodes.push_back(life.node);
+      if (replace.nodes.size() < needs.replica_count()) replace.nodes.push_back(life.node);
     }
     replace.reason = "copies restored: " + replace.reason;
     return replace;
@@ -148,7 +205,7 @@ std::optional<Step> StepForActive(const Target& target, const loglets::Needs& ne
   }
   // Holes can be filled only in a sealed segment.
   const Problem* hole = FindFault(verdict, Fault::kIncomplete);
-  if (hole == nullptr) return std::nullopt;
+  if (hole == nullptr) return StepForZones(target, needs, cluster, verdict);
   return Step{hole->fault, "sealed for a repair: " + hole->text, members};
 }
 
@@ -156,7 +213,9 @@ std::optional<Step> StepForSealed(const Target& target, const SegmentState& segm
                                   const ClusterState& cluster, const Verdict& verdict) {
   const loglets::Needs& needs = segment.needs;
   size_t replicas = ReplicasOf(needs).size();
-  bool has_spare = !WithSpares({}, 1, target, needs, cluster).empty();
+  bool has_spare = std::ranges::any_of(needs.groups(), [&](const loglets::Needs& group) {
+    return !WithSpares({}, 1, target, group, cluster).empty();
+  });
   // A replica that has been away only briefly may return, and a rehome would replace it too.
   Step replace = ReplacementOf(needs, cluster);
   auto is_away = [&](const NodeLife& life) { return cluster.liveness(life) != Liveness::kAlive; };
@@ -170,13 +229,15 @@ std::optional<Step> StepForSealed(const Target& target, const SegmentState& segm
       has_spare || std::any_of(replace.gone.begin(), replace.gone.end(), has_new_disk);
   if (away > 0 && replace.gone.size() == away && can_replace) return replace;
   if (needs.some_of.size() - away < needs.least) return std::nullopt;
+
   if (segment.least_copies > 0) return Step{Fault::kIncomplete, "too few lived when it was sealed"};
   if (const Problem* lacks = FindFault(verdict, Fault::kIncomplete)) {
     return Step{lacks->fault, lacks->text};
   }
   const Problem* few = FindFault(verdict, Fault::kTooFew);
   bool known = verdict.living == replicas && FindFault(verdict, Fault::kUnknown) == nullptr;
-  if (few == nullptr || !known || !has_spare) return std::nullopt;
+  if (!known || !has_spare) return std::nullopt;
+  if (few == nullptr) return StepForZones(target, needs, cluster, verdict);
   return Step{few->fault, few->text};
 }
 
@@ -184,13 +245,13 @@ std::optional<Step> StepForSealed(const Target& target, const SegmentState& segm
 
 Target TargetOf(const loglets::Policy& policy, const loglets::Needs& active) {
   Target target{policy, loglets::CopiesWanted(policy)};
-  if (active.acknowledging() < policy.write_quorum) {
+  if (active.min_in_sync == 0 && active.acknowledging() < policy.write_quorum) {
     size_t quorum = policy.write_quorum;
     target.first_step = std::max(quorum, std::min(target.replicas, 2 * quorum - 2));
   }
   if (policy.copies > 0) return target;
-  target.replicas = std::max(target.replicas, ReplicasOf(active).size());
-  bool majority = policy.write_quorum == 0 && policy.options.empty();
+  target.replicas = std::max(target.replicas, active.replica_count());
+  bool majority = policy.write_quorum == 0 && policy.options.empty() && active.min_in_sync == 0;
   if (majority && active.acknowledging() > 0) {
     target.replicas = std::max(target.replicas, 2 * active.acknowledging() - 1);
   }
@@ -203,9 +264,12 @@ size_t FewestReplicas(const loglets::Policy& policy, bool allow_fewer_copies) {
 
 size_t QuorumAfterDrain(const loglets::Policy& policy, const loglets::Needs& active,
                         size_t replicas, bool allow_fewer_copies) {
+  if (active.min_in_sync > 0) {
+    return allow_fewer_copies ? replicas : std::max(replicas, active.min_in_sync);
+  }
   bool fixed = policy.write_quorum > 0 || !policy.options.empty();
-  bool shrinks = replicas < ReplicasOf(active).size() &&
-                 replicas >= FewestReplicas(policy, allow_fewer_copies);
+  bool shrinks =
+      replicas < active.replica_count() && replicas >= FewestReplicas(policy, allow_fewer_copies);
   if (fixed || !shrinks) return active.acknowledging();
   return std::min(active.acknowledging(), replicas / 2 + 1);
 }
@@ -267,7 +331,8 @@ Verdict Reconcile(const Target& target, const SegmentState& segment, const Clust
                              : StepForActive(target, segment.needs, cluster, verdict);
   bool overdue = !ReplacementOf(segment.needs, cluster).gone.empty();
   verdict.wants_nodes =
-      !cluster.in_service && (overdue || FindFault(verdict, Fault::kTooFew) != nullptr);
+      !cluster.in_service && (overdue || FindFault(verdict, Fault::kTooFew) != nullptr ||
+                              loglets::FindFatalZone(cluster.zones, segment.needs));
   return verdict;
 }
 

@@ -10,6 +10,7 @@
 #include <string>
 #include <vector>
 
+#include "loglets/zones.h"
 #include "virtuallog/monitor_core.h"
 
 namespace vlog::virtuallog {
@@ -47,6 +48,7 @@ struct ClusterState {
   LivenessOf liveness;
   std::optional<std::vector<NodeId>> in_service;  // none: not asked
   std::map<loglets::NodeLife, Duration> overdue;  // replicas that have been away for too long
+  loglets::Zones zones = {};
 };
 
 enum class Fault {
@@ -57,9 +59,11 @@ enum class Fault {
   kLowQuorum,     // the active segment has a lower write quorum than the policy
   kLagging,       // a replica of the active segment is behind
   kUnknown,       // a replica has not said what it holds
+  kZone,          // it would not survive the loss of a zone, and would on other nodes in service
 };
-inline constexpr std::array<const char*, 7> kFaultNames = {
-    "incomplete", "not_in_service", "unavailable", "too_few", "low_quorum", "lagging", "unknown"};
+inline constexpr std::array<const char*, 8> kFaultNames = {
+    "incomplete", "not_in_service", "unavailable", "too_few",
+    "low_quorum", "lagging",        "unknown",     "zone"};
 inline const char* ToString(Fault fault) { return kFaultNames[static_cast<size_t>(fault)]; }
 
 struct Problem {

@@ -34,7 +34,15 @@ Task<StatusOr<Proposal>> Reconfigurer::Propose(ReconfigureRequest request, Segme
   if (proposal.kind == kMarkerKind) co_return std::move(proposal);
   StatusOr<loglets::LogletKind*> kind = context_.factory().Find(proposal.kind);
   VLOG_CO_RETURN_IF_ERROR(kind);
+  if (request.claim != 0 && !(*kind)->ownable()) {
+    co_return absl::InvalidArgumentError("a " + proposal.kind + " segment has no owner");
+  }
+  if (request.claim != 0 && context_.chain()->segments().size() > kMostSegmentsForClaims) {
+    co_return absl::InvalidArgumentError("the chain is too long for a claim; trim the log");
+  }
   loglets::ProposeRequest propose;
+  propose.claim = request.claim;
+  propose.owner = proposal.who;
   loglets::Policy policy = request.policy.value_or(context_.chain()->policy());
   bool other_kind = policy.kind != proposal.kind;
   if (other_kind && !request.policy) policy.options.clear();

@@ -8,6 +8,7 @@
 #include <optional>
 #include <string>
 
+#include "virtuallog/claimer.h"
 #include "virtuallog/log_context.h"
 #include "virtuallog/reconfigure_times.h"
 
@@ -27,12 +28,16 @@ struct ReconfigureRequest {
   std::string who = {};  // "": this process
   // It restores replicas or moves them off a node, so it may use the chain's room for failovers.
   bool repair = false;
+  // Not 0: `who` is to own the new segment; see LogletKind::NewClaim().
+  uint64_t claim = 0;
 };
 
 // Thread rule: the context's. The context outlives it. Calls overlap.
 class Reconfigurer {
  public:
-  explicit Reconfigurer(LogContext& context) : context_(context) {}
+  explicit Reconfigurer(LogContext& context) : context_(context), claimer_(context, *this) {}
+
+  Claimer& claimer() { return claimer_; }
 
   // OK: the chain holds this proposal. kAborted: superseded by another change, or not the segment
   // that the request is for. kInvalidArgument: no
@@ -86,6 +91,7 @@ class Reconfigurer {
   Task<void> ReserveBeside();
 
   LogContext& context_;
+  Claimer claimer_;
 };
 
 }  // namespace vlog::virtuallog

@@ -14,10 +14,19 @@ namespace {
 constexpr Duration kCopiesPatience = std::chrono::seconds(3);
 constexpr Duration kCopiesRetry = std::chrono::milliseconds(250);
 
-bool HasCopies(const Chain& chain, SegmentIndex index) {
-  const Segment* segment = chain.Find(index);
+// 0 unless the segment's replicas are an in-sync set.
+size_t MinInSync(const LogContext& context, SegmentIndex index) {
+  const Segment* segment = context.chain()->Find(index);
+  if (segment == nullptr) return 0;
+  StatusOr<loglets::LogletKind*> kind = context.factory().Find(segment->made.kind);
+  return kind.ok() ? (*kind)->NeedsOf(segment->made.params).min_in_sync : 0;
+}
+
+bool HasCopies(const LogContext& context, SegmentIndex index) {
+  const Segment* segment = context.chain()->Find(index);
   if (segment == nullptr || segment->least_copies == 0) return true;
-  uint32_t least = chain.policy().least_copies;
+  size_t least = MinInSync(context, index);
+  if (least == 0) least = context.chain()->policy().least_copies;
   return least > 0 && segment->least_copies >= least;
 }
 
@@ -128,19 +137,22 @@ Task<Status> ReleaseReplica(LogContext& context, LogletId id, Replica self, Offs
   std::shared_ptr<const Chain> chain = context.chain();
   const Segment* found = chain->Find(id.segment);
   if (found == nullptr) co_return absl::AbortedError("the chain holds no such segment");
-  // Another proposal won this index, so no chain will ever name the loglet.
-  if (found->made.id != id.proposal) co_return absl::OkStatus();
   Segment segment = *found;
   StatusOr<loglets::LogletKind*> kind = context.factory().Find(segment.made.kind);
+  loglets::Needs whole = kind.ok() ? (*kind)->NeedsOf(segment.made.params) : loglets::Needs();
+  const loglets::Needs* group = whole.FindGroup(segment.made.id, id.proposal);
+  // Another proposal won this index, so no chain will ever name the loglet.
+  if (group == nullptr) co_return absl::OkStatus();
   VLOG_CO_RETURN_IF_ERROR(kind);
   SegmentState state;
   state.base = segment.base;
   state.end = chain->EndOf(segment.index);
-  state.needs = (*kind)->NeedsOf(segment.made.params);
+  state.needs = *group;
   state.least_copies = segment.least_copies;
   if (!IsSurplus(state, self)) co_return absl::AbortedError("the chain names this replica");
 
-  if (trim > Offset()) {
+  state.needs = whole;
+  if (trim > Offset() && id.proposal == segment.made.id) {
     // A mover that crashed may not have carried the last trim over.
     StatusOr<std::shared_ptr<loglets::Loglet>> loglet = co_await context.Open(segment);
     VLOG_CO_RETURN_IF_ERROR(loglet);
@@ -149,7 +161,8 @@ Task<Status> ReleaseReplica(LogContext& context, LogletId id, Replica self, Offs
   }
   LivenessOf all = [](const loglets::NodeLife&) { return Liveness::kAlive; };
   std::vector<NodeId> nodes = LivingReplicas(state.needs, all);
-  state.inventories = co_await (*kind)->Survey(id, segment.made.params, std::move(nodes));
+  state.inventories =
+      co_await (*kind)->Survey(context.IdOf(segment), segment.made.params, std::move(nodes));
   if (std::optional<Problem> problem = FindIncomplete(state)) {
     co_return absl::UnavailableError(problem->text);
   }
@@ -165,21 +178,25 @@ Task<Status> ReleaseReplica(LogContext& context, LogletId id, Replica self, Offs
 Task<bool> AwaitCopies(LogContext& context, SegmentIndex segment) {
   async::Scheduler& scheduler = context.env().scheduler();
   Instant until = scheduler.Now() + context.round_trip().Handover(kCopiesPatience);
-  bool asks = !HasCopies(*context.chain(), segment) && context.acts() != nullptr;
-  if (asks) {
+  if (HasCopies(context, segment)) co_return true;
+  // A member that is missing from an in-sync set is not about to return.
+  if (MinInSync(context, segment) > 0) co_return false;
+  if (context.acts() != nullptr) {
     StatusOr<bool> there = co_await context.acts()->AwaitCopies(context.log(), segment);
     co_return there.ok() && *there;
   }
-  while (!HasCopies(*context.chain(), segment)) {
+  for (bool first = true; !HasCopies(context, segment); first = false) {
     RehomeOrder order;
     order.segment = segment;
     order.reason = "too few lived when it was sealed";
-    order.replace_silent = false;
-    order.give_up = [&scheduler] { return scheduler.stopping(); };
+    order.replace_silent = !first;
+    order.give_up = [&scheduler, first, until] {
+      return scheduler.stopping() || (!first && scheduler.Now() >= until);
+    };
     // What became of it shows in the chain: the nodes do the same, and others that wait.
     StatusOr<RehomeReport> moved = co_await RehomeSegment(context, std::move(order));
     (void)moved;
-    if (HasCopies(*context.chain(), segment)) break;
+    if (HasCopies(context, segment)) break;
     if (scheduler.Now() >= until) co_return false;
     Instant again = std::min(until, scheduler.Now() + kCopiesRetry);
     Status changed = co_await context.AwaitChange(context.version(), again);

@@ -25,7 +25,7 @@ struct RehomeOrder {
   std::function<bool()> give_up = {};  // the same
   // Replicas on nodes out of service may be dropped down to this number; 0: none may.
   uint32_t fewest_replicas = 0;
-  bool grow = false;  // adds replicas up to the log's target
+  bool grow = false;  // adds replicas up to the log's target, and spreads them over the zones
 };
 
 struct RehomeReport {
@@ -52,7 +52,7 @@ Task<Status> ReleaseReplica(LogContext& context, LogletId id, Replica self, Offs
 
 // Whether each record of a sealed segment is on as many servers as the log promises, or on as few
 // as its policy puts up with. Has what is missing copied to those of the segment's own servers that
-// live, and waits for that, but not for long.
+// live, or else to spare nodes, and waits for that, but not for long.
 Task<bool> AwaitCopies(LogContext& context, SegmentIndex segment);
 
 }  // namespace vlog::virtuallog

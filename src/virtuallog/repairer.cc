@@ -92,6 +92,13 @@ loglets::Needs Repairer::NeedsOf(const Segment& segment) const {
   return kind.ok() ? (*kind)->NeedsOf(segment.made.params) : loglets::Needs();
 }
 
+ClusterState Repairer::NewClusterState() const {
+  ClusterState cluster;
+  cluster.liveness = liveness_;
+  if (options_.zones != nullptr) cluster.zones = *options_.zones;
+  return cluster;
+}
+
 // If no replica lives, every node reports the segment.
 bool Repairer::InCharge(const loglets::Needs& needs) const {
   if (needs.some_of.empty()) return false;
@@ -184,8 +191,7 @@ Task<Duration> Repairer::RepairActive(Minded* minded) {
     // a trim.
     if (ElectsItsLeader(needs)) active.state.inventories.clear();
   }
-  ClusterState cluster;
-  cluster.liveness = liveness_;
+  ClusterState cluster = NewClusterState();
   minded->absences.Note(needs, liveness_, Now());
   for (const loglets::NodeLife& life : minded->absences.Overdue(Now())) {
     cluster.overdue[life] = minded->absences.TimeAway(life, Now());
@@ -212,7 +218,9 @@ Task<Duration> Repairer::RepairActive(Minded* minded) {
     if (!minded->due || minded->due->first != cause) minded->due.emplace(cause, Now());
     // A node that keeps failing or lagging must not cause a swap each time.
     Duration grace(0);
-    if (cause == Fault::kLowQuorum) grace = options_.replace_after;
+    if (cause == Fault::kLowQuorum || cause == Fault::kZone) grace = options_.replace_after;
+    if (needs.min_in_sync > 0)
+      grace = PatienceToGrow(*chain, options_.replace_after, env_.WallNow());
     if (cause == Fault::kIncomplete) grace = options_.rehome_after;
     bool due = Now() >= minded->due->second + grace && Now() >= active.rest_until;
     if (due) co_await Swap(minded, target, cluster);
@@ -263,8 +271,7 @@ ClusterState Repairer::TrackSealed(const Chain& chain, Minded* minded) {
     }
   }
   minded->away_since = std::move(away);
-  ClusterState cluster;
-  cluster.liveness = liveness_;
+  ClusterState cluster = NewClusterState();
   for (const auto& [life, since] : minded->away_since) {
     if (Now() - since >= options_.rehome_after) cluster.overdue[life] = Now() - since;
   }
@@ -317,7 +324,7 @@ Task<void> Repairer::Rehome(SharedLog* log, Step step, Tracked* tracked) {
   order.segment = tracked->state.index;
   order.reason = step.reason;
   order.replace_silent = !step.gone.empty();
-  order.grow = step.cause == Fault::kTooFew;
+  order.grow = step.cause == Fault::kTooFew || step.cause == Fault::kZone;
   order.give_up = [this] { return stopping_; };
   StatusOr<RehomeReport> report = co_await log->Rehome(std::move(order));
   tracked->survey_at = Now();

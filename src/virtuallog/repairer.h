@@ -27,6 +27,7 @@ struct RepairerOptions {
   Duration look_every{};  // at sealed segments, while one has a problem
   loglets::NodesInService spares = {};
   std::function<void(const std::string& log, const std::string& what, const Status&)> report;
+  const loglets::Zones* zones = nullptr;
 };
 
 // A log's chain changed, or the liveness of any node.
@@ -82,6 +83,8 @@ class Repairer {
   };
 
   loglets::Needs NeedsOf(const Segment& segment) const;
+  // With the liveness and the zones of the nodes.
+  ClusterState NewClusterState() const;
   bool InCharge(const loglets::Needs& needs) const;
   // Brings `tracked` up to date with the chain.
   void Track(const Chain& chain, const Segment& segment, Tracked* tracked);

@@ -203,6 +203,7 @@ Task<StatusOr<Lsn>> SharedLog::AppendAt(Lsn tail, std::vector<std::string> recor
 }
 
 Task<StatusOr<Ownership>> SharedLog::TakeOver(std::string record, Instant deadline) {
+  co_await reconfigurer_.claimer().Claim(deadline);
   Ownership ownership;
   ownership.appender = NewAppender();
   StatusOr<Lsn> token = co_await ownership.appender->Append(std::move(record), deadline);

@@ -111,6 +111,7 @@ class SharedLog {
   Task<StatusOr<Lsn>> AppendAt(Lsn tail, std::vector<std::string> records,
                                Instant deadline = Instant::Max());
   // Appends an ordinary record, which fences every conditional appender, and opens one after it.
+  // On a ledger it first claims the active segment, if this client may.
   Task<StatusOr<Ownership>> TakeOver(std::string record, Instant deadline = Instant::Max());
   // Reads from `from` on; below the trim point it begins with a gap.
   std::unique_ptr<Reader> NewReader(Lsn from);
@@ -220,6 +221,7 @@ class SharedLog {
   Task<StatusOr<Lsn>> TrimLoglets(Lsn to, bool trims_log);
   Task<StatusOr<Lsn>> RaiseFloor(Lsn to, Lsn tail);
   Task<Status> Truncate(Lsn to);
+  Task<void> EndTrimmedSegment(Lsn to);
   // Without `ask`: as far as this process knows.
   Task<StatusOr<Lsn>> FindTrimPoint(bool ask);
 

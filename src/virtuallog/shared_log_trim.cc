@@ -119,6 +119,7 @@ Task<StatusOr<Lsn>> SharedLog::TrimLoglets(Lsn to, bool trims_log) {
           absl::StrCat("trimmed only up to ", trimmed->value(), "; try again"));
     }
   }
+  co_await EndTrimmedSegment(to);
   Status truncated = co_await Truncate(to);
   if (!truncated.ok()) co_return PartlyDone(truncated);
   StatusOr<Lsn> point = co_await FindTrimPoint(false);
@@ -154,6 +155,23 @@ Task<StatusOr<Lsn>> SharedLog::TrimSegmentOnce(Segment segment, Lsn to) {
   // With the end known it did what can be done: below may lie what was lost.
   if (context_.chain()->last().index > segment.index) co_return to;
   co_return segment.base + trimmed->value();
+}
+
+// The trim is in force already. What fails here only leaves the space to a later one.
+Task<void> SharedLog::EndTrimmedSegment(Lsn to) {
+  Segment last = context_.chain()->last();
+  StatusOr<loglets::LogletKind*> kind = context_.factory().Find(last.made.kind);
+  if (to <= last.base || !kind.ok()) co_return;
+  Duration age = std::chrono::milliseconds(
+      std::clamp<int64_t>(env().WallNow().unix_millis - last.made_at.unix_millis, 0, INT32_MAX));
+  bool ends = co_await (*kind)->MustEndToTrim(context_.IdOf(last), last.made.params, age);
+  if (!ends) co_return;
+  ReconfigureRequest request;
+  request.reason = "sealed to free trimmed space";
+  request.replaces = last.index;
+  request.repair = true;
+  (void)co_await reconfigurer_.Reconfigure(std::move(request));
+  if (context_.chain()->last().index > last.index) (void)co_await TrimSegment(to);
 }
 
 Task<Status> SharedLog::Truncate(Lsn to) {

@@ -29,7 +29,7 @@ const std::map<std::string, std::set<std::string>>& NotApplicable() {
       // is sealed and gets a successor.
       {"sequencer", {"restart goes on", "restart keeps the writers' table"}},
       // A writer keeps to one handle.
-      {"striped", {"restart goes on", "restart keeps the writers' table"}},
+      {"tandem", {"restart goes on", "restart keeps the writers' table"}},
   };
   return excused;
 }

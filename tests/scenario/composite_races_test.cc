@@ -1,10 +1,10 @@
 // Race 18: a composite loglet with one part sealed or failed. Each part of
-// the striped loglet has servers of its own, which can be sealed and can fail alone.
+// the tandem loglet has servers of its own, which can be sealed and can fail alone.
 #include <algorithm>
 #include <catch2/catch.hpp>
 
 #include "scenario/race_world.h"
-#include "scenario/striped_kind.h"
+#include "scenario/tandem_kind.h"
 
 namespace vlog::testing::composite_races_test {
 namespace {
@@ -15,7 +15,7 @@ using std::chrono::milliseconds;
 
 const std::array<std::string, kParts> kPartKinds = {"first-part", "second-part"};
 
-// A log that begins on a striped loglet. The client "b" seals part 1 first, all others part 0.
+// A log that begins on a tandem loglet. The client "b" seals part 1 first, all others part 0.
 struct Composite {
   explicit Composite(uint64_t seed) : race(seed) {
     auto servers = std::make_shared<std::vector<std::unique_ptr<FakeCluster>>>();
@@ -23,21 +23,21 @@ struct Composite {
       servers->push_back(std::make_unique<FakeCluster>(race.world));
       parts[i] = servers->back().get();
     }
-    race.UseKind(kStripedKind, [servers](const std::string& client, env::SimEnv& env,
+    race.UseKind(kTandemKind, [servers](const std::string& client, env::SimEnv& env,
                                          loglets::LogletFactory& factory) {
-      StripedOptions options;
+      TandemOptions options;
       options.kinds = kPartKinds;
       options.seals_first = client == "b" ? 1 : 0;
       for (size_t i = 0; i < kParts; ++i) {
         factory.Register(NewFakeQuorumKind(env, *(*servers)[i], kPartKinds[i]));
       }
-      factory.Register(NewStripedKind(env, factory, options));
+      factory.Register(NewTandemKind(env, factory, options));
     });
   }
 
   // The first segment's loglet, or a part of it, as an outsider has it.
   std::shared_ptr<loglets::Loglet> First(const std::string& client) {
-    return Open(client, kStripedKind, first_id(client));
+    return Open(client, kTandemKind, first_id(client));
   }
   std::shared_ptr<loglets::Loglet> Part(const std::string& client, size_t number) {
     return Open(client, kPartKinds[number], PartId(first_id(client), number));

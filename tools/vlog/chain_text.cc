@@ -84,7 +84,9 @@ std::string PolicyText(const loglets::Policy& policy) {
   if (!policy.candidates.empty()) {
     absl::StrAppend(&text, ", preferably on nodes ", client::Listed(policy.candidates));
   }
-  if (!policy.options.empty()) absl::StrAppend(&text, ", roles ", Printable(policy.options));
+  const char* options = policy.kind == kStripedKind ? ", " : ", roles ";
+  if (!policy.options.empty()) absl::StrAppend(&text, options, Printable(policy.options));
+  if (policy.strict_zones) text += ", strict zones";
   return text;
 }
 
@@ -95,6 +97,7 @@ std::string PolicyJson(const loglets::Policy& policy) {
   json.Text("kind", policy.kind).Number("copies", policy.copies);
   json.Number("write_quorum", policy.write_quorum).Number("least_copies", policy.least_copies);
   json.Raw("candidates", candidates.Finish()).Text("roles", policy.options);
+  if (policy.strict_zones) json.Text("zones", "strict");
   return json.Finish();
 }
 

@@ -2,6 +2,7 @@
 // one with a look ahead.
 #include <algorithm>
 
+#include "base/user_text.h"
 #include "chain_text.h"
 #include "client/kinds.h"
 #include "client/swap.h"
@@ -17,6 +18,13 @@ constexpr char kOtherName[] =
 
 std::string Text(const loglets::Needs& needs) {
   if (needs.external) return "replicated by the engine";
+  if (!needs.parts.empty()) {
+    std::string parts = Text(needs.parts.front());
+    for (size_t i = 1; i < needs.parts.size(); ++i) {
+      absl::StrAppend(&parts, "\n          stripe ", i, ": ", Text(needs.parts[i]));
+    }
+    return parts;
+  }
   std::string text =
       absl::StrCat("nodes ", client::Listed(client::NodesOf(needs.some_of)), ", write quorum ",
                    needs.acknowledging(), " of ", needs.some_of.size());
@@ -26,6 +34,8 @@ std::string Text(const loglets::Needs& needs) {
   for (const loglets::NodeLife& life : needs.all_of) {
     absl::StrAppend(&text, ", sequencer on node ", life.node.value());
   }
+  if (needs.min_in_sync > 0) absl::StrAppend(&text, ", at least ", needs.min_in_sync, " in sync");
+  if (!needs.owner.empty()) absl::StrAppend(&text, ", owned by ", Printable(needs.owner));
   return text;
 }
 
@@ -124,19 +134,23 @@ Task<int> CreateLog(Shell& shell, CreateArguments arguments) {
   client::NewPlacement wanted;
   wanted.wish = arguments.made.placement;
   wanted.copies = arguments.copies;
-  StatusOr<loglets::Placement> placed = client::PlaceNewLog(view, wanted);
-  if (!placed.ok()) co_return Fail(placed.status());
   client::NewLog made = arguments.made;
   if (made.kind.empty()) made.kind = (*cluster)->UsualKind();
+  wanted.pool = made.kind == kStripedKind;
+  StatusOr<loglets::Placement> placed = client::PlaceNewLog(view, wanted);
+  if (!placed.ok()) co_return Fail(placed.status());
   wanted = client::WithUsual(wanted, (*cluster)->members().new_logs);
   client::PolicyChange change;
   change.kind = made.kind;
   change.least_copies = arguments.least_copies;
+  change.strict_zones = arguments.strict_zones;
   StatusOr<loglets::Policy> policy = client::PolicyAfter(client::PolicyOf(wanted), change);
   if (!policy.ok()) co_return Fail(policy.status());
   size_t copies = placed->nodes.size();
   if (policy->copies > 0) copies = std::min<size_t>(copies, policy->copies);
   size_t quorum = policy->write_quorum > 0 ? policy->write_quorum : copies / 2 + 1;
+  if (made.kind == kIsrKind && policy->write_quorum == 0)
+    quorum = std::min(copies, loglets::CopiesWanted(*policy));
   Status fits = client::CheckLeastCopies(arguments.least_copies, quorum);
   if (!fits.ok()) co_return Fail(fits);
   // Nodes that nobody named are chosen when it is made, of those in service then.
@@ -158,6 +172,7 @@ Task<int> ReconfigureOnCluster(Shell& shell, ReconfigureArguments arguments) {
   wish.request = arguments.request;
   wish.copies = arguments.copies;
   wish.least_copies = arguments.least_copies;
+  wish.strict_zones = arguments.strict_zones;
   wish.allow_fewer_copies = arguments.allow_fewer_copies;
   StatusOr<client::SwapPlan> plan = co_await client::PlanSwap(**cluster, name, std::move(wish));
   if (!plan.ok()) co_return Fail(plan.status());
@@ -174,8 +189,9 @@ Task<int> ReconfigureOnCluster(Shell& shell, ReconfigureArguments arguments) {
   plan->request.times = &times;
   Status done = co_await (*log)->Reconfigure(std::move(plan->request));
   if (!done.ok()) co_return Fail(done);
-  size_t copies = client::NodesWithCopies(plan->swap.after).size();
-  if (copies < plan->policy.copies && !plan->swap.after.external) {
+  size_t copies = plan->swap.after.replica_count();
+  if (copies < plan->policy.copies && plan->view.InService().size() < plan->policy.copies &&
+      !plan->swap.after.external) {
     Say(absl::StrCat("it has ", copies, " copies now and is to have ", plan->policy.copies,
                      ": only ", plan->view.InService().size(),
                      " nodes are in service; it gets the others when more are ('vlog undrain')"));

@@ -50,6 +50,7 @@ struct ReconfigureArguments {
   uint32_t copies = 0;              // N of --replication W/N; 0: not given
   uint32_t least_copies = 0;        // 0: not given
   bool allow_fewer_copies = false;  // the write quorum may become smaller
+  std::optional<bool> strict_zones = {};
 };
 Task<int> Reconfigure(Shell& shell, ReconfigureArguments arguments);
 Task<int> ReconfigureOnCluster(Shell& shell, ReconfigureArguments arguments);
@@ -76,6 +77,7 @@ struct CreateArguments {
   client::NewLog made;
   uint32_t copies = 0;        // N of --replication W/N; 0: not given
   uint32_t least_copies = 0;  // 0: not given
+  std::optional<bool> strict_zones = {};
 };
 Task<int> CreateLog(Shell& shell, CreateArguments arguments);
 Task<int> ShowStatus(Shell& shell, bool json, bool check);

@@ -93,11 +93,12 @@ Task<int> Reconfigure(Shell& shell, ReconfigureArguments arguments) {
   const loglets::Placement& placement = request.placement;
   bool placed = !placement.nodes.empty() || placement.write_quorum > 0 ||
                 placement.sequencer != NodeId() || !placement.options.empty();
-  bool counted = arguments.copies > 0 || arguments.least_copies > 0;
+  bool counted = arguments.copies > 0 || arguments.least_copies > 0 || arguments.strict_zones;
   if (placed || counted || arguments.dry_run || arguments.allow_fewer_copies) {
     co_return Fail(absl::InvalidArgumentError(
         "--nodes, --replication, --write-quorum, --least-copies, --sequencer, --roles, "
-        "--allow-fewer-copies and --dry-run are for loglets in a cluster; use --cluster"));
+        "--stripes, --zones, --allow-fewer-copies and --dry-run are for loglets in a cluster; use "
+        "--cluster"));
   }
   StatusOr<virtuallog::SharedLog*> log = co_await shell.OpenLog(Shell::Access::kWrite);
   if (!log.ok()) co_return Fail(log.status());

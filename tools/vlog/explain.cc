@@ -3,6 +3,7 @@
 #include <optional>
 
 #include "base/json_text.h"
+#include "base/user_text.h"
 #include "chain_text.h"
 #include "client/cluster_view.h"
 #include "commands.h"
@@ -68,9 +69,11 @@ std::optional<NodeId> LeaderOf(const Explanation& e) {
 std::string QuorumText(const Explanation& e) {
   std::string text = e.segment->made.kind;
   if (e.needs.some_of.empty()) return text;
-  absl::StrAppend(&text, ", ", e.needs.acknowledging(), " of ", e.needs.some_of.size(),
+  absl::StrAppend(&text, ", ", e.needs.acknowledging(), " of ", e.needs.groups()[0].some_of.size(),
                   " nodes before an acknowledgement");
-  for (const loglets::NodeLife& life : e.needs.all_of) {
+  if (!e.needs.parts.empty()) absl::StrAppend(&text, ", ", e.needs.parts.size() - 1, " stripes");
+  if (!e.needs.owner.empty()) absl::StrAppend(&text, ", owned by ", Printable(e.needs.owner));
+  for (const loglets::NodeLife& life : e.needs.groups()[0].all_of) {
     absl::StrAppend(&text, ", sequencer on node ", life.node.value(), " (boot ",
                     life.incarnation.value(), ")");
   }

@@ -34,6 +34,25 @@ void AddPlacement(CLI::App* command, loglets::Placement* placement) {
                    "node to all roles (cluster only; default: unchanged, or \"all\" for a\n"
                    "new log)")
       ->type_name("ROLES");
+  command
+      ->add_option_function<std::string>(
+          "--stripes",
+          [placement](const std::string& text) {
+            placement->options = "stripes=" + std::to_string(ParseNumber(text));
+          },
+          "Number of stripes of a striped loglet, 1 to 16 (cluster only; default:\n"
+          "unchanged, or 4)")
+      ->type_name("N")
+      ->excludes("--roles");
+}
+
+void AddZones(CLI::App* command, std::optional<bool>* strict) {
+  command
+      ->add_option_function<std::string>(
+          "--zones", [strict](const std::string& text) { *strict = text == "strict"; },
+          "With strict, no replica is placed so that the log would depend on one\n"
+          "zone (cluster only; default: unchanged, or best-effort)")
+      ->check(CLI::IsMember({"strict", "best-effort"}));
 }
 
 // "W/N"
@@ -67,8 +86,8 @@ void AddReplication(CLI::App* command, loglets::Placement* placement, uint32_t* 
       ->type_name("W/N")
       ->excludes("--write-quorum");
   AddNumber(command, "--least-copies", least_copies,
-            "Smallest write quorum that a failover may fall back to (cluster only;\n"
-            "default: W)");
+            "Smallest write quorum that a failover may fall back to; for isr, the\n"
+            "minimum in-sync set (cluster only; default: W, or N - 1 for isr N/N)");
 }
 
 void AddMachine(CommandLine& line) {
@@ -145,8 +164,8 @@ void AddReconfigure(CommandLine& line) {
       "Prints the index, base LSN and loglet type of the new segment. On a cluster, the\n"
       "request is rejected if too few of the chosen nodes are available or the sequencer\n"
       "node does not respond. The values of --to, --nodes, --replication, --write-quorum,\n"
-      "--least-copies and --roles become the log's policy, which also applies to\n"
-      "automatic reconfigurations. 'vlog chain' shows the policy.\n",
+      "--least-copies, --roles, --stripes and --zones become the log's policy, which also\n"
+      "applies to automatic reconfigurations. 'vlog chain' shows the policy.\n",
       [swap](Shell& shell) { return shell.Run(Reconfigure(shell, *swap)); });
   reconfigure->add_option("--to", swap->request.kind,
                           "Loglet type of the new segment (default: unchanged)");
@@ -154,6 +173,7 @@ void AddReconfigure(CommandLine& line) {
                           "Reason for the change, shown by 'vlog chain'");
   AddPlacement(reconfigure, &swap->request.placement);
   AddReplication(reconfigure, &swap->request.placement, &swap->copies, &swap->least_copies);
+  AddZones(reconfigure, &swap->strict_zones);
   reconfigure->add_flag("--dry-run", swap->dry_run,
                         "Show the plan and any problems without applying it (cluster only)");
   reconfigure->add_flag("--allow-fewer-copies", swap->allow_fewer_copies,
@@ -213,6 +233,7 @@ void AddCreate(CommandLine& line) {
                      "new_logs.kind setting)");
   AddPlacement(create, &arguments->made.placement);
   AddReplication(create, &arguments->made.placement, &arguments->copies, &arguments->least_copies);
+  AddZones(create, &arguments->strict_zones);
   line.AddFormat(create);
 }
 

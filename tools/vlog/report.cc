@@ -1,10 +1,12 @@
 // vlog report: draws what a run measured as a page (docs/experiment/report.md).
 #include "vlog/report/page.h"
 
+#include <absl/strings/str_cat.h>
 #include <filesystem>
 
 #include "commands.h"
 #include "exit_code.h"
+#include "vlog/report/comparison_file.h"
 #include "vlog/report/trace_file.h"
 #include "vlog/report/whole_file.h"
 
@@ -78,15 +80,17 @@ int WritePage(Shell& shell, const ReportArguments& arguments, const std::string&
   return kDone;
 }
 
-// An experiment of vlog-sim.
-int DrawTrace(Shell& shell, const ReportArguments& arguments, const std::string& text) {
-  StatusOr<std::string> page = report::TracePage(text);
+// An experiment of vlog-sim: the trace of one run, or the figures of many.
+int DrawExperiment(Shell& shell, const ReportArguments& arguments, const std::string& text) {
+  bool trace = report::IsTrace(text);
+  StatusOr<std::string> page = trace ? report::TracePage(text) : report::ComparisonPage(text);
   if (page.ok() && !arguments.older.empty()) {
     page = absl::InvalidArgumentError("experiments are drawn one by one");
   }
   if (!page.ok()) {
     return Fail(Annotate(page.status(), "cannot use " + arguments.run),
-                "'vlog-sim SCENARIO --json RUN.json' writes such a file");
+                absl::StrCat("'vlog-sim SCENARIO ", trace ? "--json" : "--results",
+                             " RUN.json' writes such a file"));
   }
   return WritePage(shell, arguments, *page, {arguments.run});
 }
@@ -97,7 +101,8 @@ int Report(Shell& shell, const ReportArguments& arguments) {
   std::error_code error;
   if (fs::is_regular_file(arguments.run, error)) {
     StatusOr<std::string> text = report::ReadWholeFile(arguments.run);
-    if (text.ok() && report::IsTrace(*text)) return DrawTrace(shell, arguments, *text);
+    bool simulated = text.ok() && (report::IsTrace(*text) || report::IsComparison(*text));
+    if (simulated) return DrawExperiment(shell, arguments, *text);
   }
   StatusOr<ReportInput> run = ReadRunFile(arguments.run);
   if (!run.ok()) return Fail(run.status(), kNextStep);

@@ -74,6 +74,7 @@ std::string NodeJson(const ClusterView& view, NodeId number, const NodeView& nod
                      const std::vector<LogHealth>& logs) {
   JsonObject json;
   json.Number("node", number.value()).Text("name", node.member.name);
+  if (std::string zone = view.Zones()[number]; !zone.empty()) json.Text("zone", zone);
   json.Text("address", node.member.address).Bool("answers", node.answer.ok());
   json.Text("state", node.answer.ok() ? server::ToString(node.status.state) : "no answer");
   json.Text("problem", node.answer.ok() ? node.status.problem : Message(node.answer));
@@ -146,6 +147,11 @@ std::string LogJson(const ClusterView& view, const LogView& log, const LogHealth
     sequencer.Bool("serves", view.Lives(health.sequencers.front()));
     json.Raw("sequencer", sequencer.Finish());
   }
+  const loglets::Needs& needs = log.open_segment()->needs;
+  if (!needs.owner.empty()) json.Text("owner", needs.owner);
+  if (needs.min_in_sync > 0) json.Number("min_in_sync", needs.min_in_sync);
+  if (!needs.parts.empty()) json.Number("stripes", needs.parts.size() - 1);
+  if (health.fatal_zone) json.Text("fatal_zone", *health.fatal_zone);
   json.Raw("leader", health.leader ? std::to_string(health.leader->value()) : "null");
   JsonArray copies;
   for (const CopyHealth& copy : health.copies) copies.Raw(CopyJson(copy));

@@ -64,6 +64,10 @@ std::string MetastoreLine(const ClusterView& view) {
       absl::StrCat("metastore: ", view.Serving(voters), " of ", voters.size(), " voters serve, ",
                    consensus::Majority(voters.size()), " are needed (nodes ",
                    client::Listed(client::NodesOf(voters)), ")");
+  size_t spare = voters.size() - consensus::Majority(voters.size());
+  if (auto zone = loglets::FindCrowdedZone(view.Zones(), client::NodesOf(voters), spare)) {
+    line += "; " + loglets::FatalZoneText(*zone);
+  }
   if (view.directory.engine != EngineId()) line += "; an engine has the chains";
   if (!view.metastore.ok()) line += "; " + Message(view.metastore);
   return line;
@@ -73,6 +77,9 @@ std::string NodeTable(const ClusterView& view, const std::vector<LogHealth>& log
   std::vector<Row> rows;
   rows.push_back({"NODE", "ADDRESS", "STATE", "VOTES", "LEADS", "COPIES", "LAG", "DISK", "BOOT",
                   "UP", "PROBLEM"});
+  loglets::Zones zones = view.Zones();
+  bool zoned = std::ranges::any_of(zones, [](const auto& each) { return !each.second.empty(); });
+  if (zoned) rows[0].insert(rows[0].begin() + 2, "ZONE");
   for (const auto& [number, node] : view.nodes) {
     Part part = PartOf(number, logs);
     Row row = {std::to_string(number.value()),
@@ -98,6 +105,7 @@ std::string NodeTable(const ClusterView& view, const std::vector<LogHealth>& log
       if (row[10].empty()) row[10] = Printable(status.journal.full);
       if (row[10].empty()) row[10] = Printable(status.unreached);
     }
+    if (zoned) row.insert(row.begin() + 2, zones[number].empty() ? "-" : Printable(zones[number]));
     rows.push_back(std::move(row));
   }
   return Table(rows, {"NODE", "LEADS", "COPIES", "LAG", "BOOT", "UP"});
@@ -164,6 +172,21 @@ std::string WantedText(const loglets::Policy& policy) {
   return text;
 }
 
+// What a log is exposed to, although it may be placed as well as the cluster allows.
+std::string RisksText(const LogView& log, const LogHealth& health) {
+  std::string text;
+  if (health.fatal_zone) {
+    std::string risk = loglets::FatalZoneText(*health.fatal_zone);
+    if (health.problem.find(risk) == std::string::npos)
+      text = "log " + log.name + ": " + risk + "\n";
+  }
+  const client::SegmentView* open = log.open_segment();
+  if (open != nullptr && open->needs.min_in_sync > 0 && open->needs.some_of.size() == 1) {
+    text += "log " + log.name + ": only one replica is in sync, so one disk acknowledges appends\n";
+  }
+  return text;
+}
+
 std::string LogTable(const ClusterView& view, const std::vector<LogHealth>& logs) {
   std::vector<Row> rows;
   rows.push_back(
@@ -176,18 +199,22 @@ std::string LogTable(const ClusterView& view, const std::vector<LogHealth>& logs
                       "", health.problem});
       continue;
     }
+    const loglets::Needs& needs = log.open_segment()->needs;
     std::vector<NodeId> leaders = client::NodesOf(health.sequencers);
     if (health.leader) leaders.push_back(*health.leader);
+    std::string leader = leaders.empty() ? "-" : client::Listed(leaders);
+    if (!needs.owner.empty()) leader = Printable(needs.owner);
     rows.push_back({log.name, std::to_string(log.open_segment()->index.value()),
                     log.open_segment()->kind,
                     health.tail_known ? std::to_string(health.tail.value()) : "?",
                     log.open_segment()->needs.external
                         ? "-"
-                        : absl::StrCat(health.write_quorum, "/", health.copies.size()),
-                    WantedText(log.policy), leaders.empty() ? "-" : client::Listed(leaders),
-                    CopiesText(health), health.problem});
+                        : absl::StrCat(health.write_quorum, "/", needs.groups()[0].some_of.size()),
+                    WantedText(log.policy), leader, CopiesText(health), health.problem});
   }
-  return Table(rows, {"SEGMENT", "TAIL", "LEADER"});
+  std::string text = Table(rows, {"SEGMENT", "TAIL", "LEADER"});
+  for (size_t i = 0; i < view.logs.size(); ++i) text += RisksText(view.logs[i], logs[i]);
+  return text;
 }
 
 // "log a: segments 0, 1, 2: node 3 lacks records"

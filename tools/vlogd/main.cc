@@ -119,7 +119,7 @@ StatusOr<server::LoadedConfig> Load(const Arguments& arguments) {
   server::ConfigInput input;
   input.flags = arguments.flags;
   input.environment = Environment();
-  for (const auto& kind : server::HostableKinds()) input.kinds.push_back(kind->name());
+  input.kinds = server::NamesOf(server::HostableKinds());
   if (!arguments.config_file.empty()) {
     StatusOr<std::string> text = env::ReadUserFile(arguments.config_file, /*most_mib=*/1);
     if (!text.ok()) return Annotate(text.status(), "--config");

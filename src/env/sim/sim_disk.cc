@@ -203,8 +203,11 @@ Duration SimDisk::DrawLatency() {
 
 Task<Status> SimDisk::Latency() { return scheduler_.Sleep(DrawLatency()); }
 
-Task<Status> SimDisk::Turn() {
+Task<Status> SimDisk::Turn(uint64_t written_bytes) {
   Duration latency = DrawLatency();
+  if (image_.bandwidth_ > 0) {
+    latency += Duration(static_cast<int64_t>(written_bytes * 1'000'000'000 / image_.bandwidth_));
+  }
   // One nanosecond apart at least, so that turns never tie.
   busy_until_ = std::max(busy_until_, scheduler_.Now()) + latency + Duration(1);
   return scheduler_.SleepUntil(busy_until_);
@@ -219,7 +222,14 @@ class SimFile final : public File {
     auto inode = inode_;
     SimDisk& disk = disk_;
     // The bytes are in the page cache, and may reach the platter, from the first moment on.
-    Status turn = co_await disk.Turn();
+    uint64_t bytes = 0;
+    bool zeros = true;
+    for (const Bytes& piece : data) {
+      bytes += piece.size();
+      zeros = zeros && piece.view().find_first_not_of('\0') == std::string_view::npos;
+    }
+    if (!zeros) disk.image_.bytes_written_ += bytes;
+    Status turn = co_await disk.Turn(bytes);
     VLOG_CO_RETURN_IF_ERROR(turn);
     Status written = disk.image_.WriteNow(*inode, offset, data);
     if (!written.ok() || durability == Durability::kBuffered) co_return written;

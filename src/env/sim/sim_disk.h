@@ -44,6 +44,10 @@ class SimDiskImage {
   uint64_t free() const { return capacity_ - std::min(capacity_, used()); }
   // Latency of each operation is uniform in [min, max].
   void SetLatency(Duration min, Duration max) { min_latency_ = min, max_latency_ = max; }
+  // A write also takes the time for its bytes. 0: none.
+  void SetBandwidth(uint64_t bytes_per_second) { bandwidth_ = bytes_per_second; }
+  // Without the zeros that preallocate a file, which come in large steps.
+  uint64_t bytes_written() const { return bytes_written_; }
   // Whether File::WriteTail() writes whole blocks, as a direct write does.
   void SetDirect(bool direct) { direct_ = direct; }
   // Flips one bit at rest. REQUIRES: the file is longer than `offset`.
@@ -103,6 +107,8 @@ class SimDiskImage {
   bool fail_next_sync_ = false;
   bool direct_ = true;
   uint64_t holes_ = 0;
+  uint64_t bandwidth_ = 0;
+  uint64_t bytes_written_ = 0;
   uint64_t capacity_ = UINT64_MAX;
   Duration min_latency_{std::chrono::microseconds(50)};
   Duration max_latency_{std::chrono::microseconds(300)};
@@ -130,7 +136,7 @@ class SimDisk final : public Disk {
   Duration DrawLatency();
   // Waits for the operation's turn and its latency. Operations that change the disk run one after
   // the other, in the order of their calls, like those of a disk thread.
-  Task<Status> Turn();
+  Task<Status> Turn(uint64_t written_bytes = 0);
   Task<Status> Latency();
 
   async::Scheduler& scheduler_;

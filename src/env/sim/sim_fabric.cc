@@ -102,6 +102,10 @@ RandomStream& SimFabric::RandomOf(const std::string& from, const std::string& to
 Duration SimFabric::DrawDelay(const std::string& from, const std::string& to) {
   auto it = delays_.find({from, to});
   auto [min, max] = it == delays_.end() ? delay_ : it->second;
+  auto zone_of = [this](const std::string& host) -> const std::string& {
+    return zones_.contains(host) ? zones_.at(host) : usual_zone_;
+  };
+  if (zone_delay_ && zone_of(from) != zone_of(to)) std::tie(min, max) = *zone_delay_;
   Duration delay = min + DrawUpTo(RandomOf(from, to), max - min);
   for (const auto& [link, more] : added_delays_) {
     auto joins = [&link = link](const std::string& a, const std::string& b) {
@@ -110,6 +114,30 @@ Duration SimFabric::DrawDelay(const std::string& from, const std::string& to) {
     if (joins(from, to) || joins(to, from)) delay += more;
   }
   return delay;
+}
+
+// Streams share the line evenly, so a short message does not wait for another stream's backlog.
+Instant SimFabric::Line::Pass(uint64_t stream, Instant now, Duration alone) {
+  std::erase_if(streams, [now](const auto& each) { return each.second <= now; });
+  Instant& own = streams.try_emplace(stream, now).first->second;
+  busy_until = std::max(busy_until, now) + alone;
+  own = std::min(busy_until, own + alone * static_cast<int64_t>(streams.size()));
+  return own;
+}
+
+Instant SimFabric::Transmit(const std::string& from, const std::string& to, uint64_t stream,
+                            size_t bytes) {
+  Port& sender = ports_[from];
+  Port& receiver = ports_[to];
+  sender.traffic.sent += bytes;
+  receiver.traffic.received += bytes;
+  Instant passed = world_.now();
+  if (bandwidth_ > 0) {
+    Duration alone(static_cast<int64_t>(bytes * 1'000'000'000 / bandwidth_));
+    passed =
+        std::max(sender.out.Pass(stream, passed, alone), receiver.in.Pass(stream, passed, alone));
+  }
+  return passed + DrawDelay(from, to);
 }
 
 // ---- connections ----

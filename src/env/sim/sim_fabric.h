@@ -10,6 +10,7 @@
 #include <deque>
 #include <map>
 #include <memory>
+#include <optional>
 #include <set>
 #include <string>
 #include <string_view>
@@ -63,6 +64,21 @@ class SimFabric {
   void AddDelay(const std::string& a, const std::string& b, Duration more) {
     added_delays_[{a, b}] += more;
   }
+
+  // Hosts of different zones have a delay of their own. A host without a zone is in `usual`.
+  void SetZone(const std::string& host, std::string zone) { zones_[host] = std::move(zone); }
+  void SetZoneDelay(std::string usual, Duration min, Duration max) {
+    usual_zone_ = std::move(usual);
+    zone_delay_ = {min, max};
+  }
+  // What each host can send, and receive, in a second; its connections share that. 0: no limit.
+  void SetBandwidth(uint64_t bytes_per_second) { bandwidth_ = bytes_per_second; }
+
+  struct Traffic {
+    uint64_t sent = 0;
+    uint64_t received = 0;
+  };
+  Traffic TrafficOf(const std::string& host) { return ports_[host].traffic; }
 
   // Nothing gets from one host to the other until Heal(). A connection whose bytes met the cut
   // either delivers them after the healing or never delivers anything again, by the seed. New
@@ -126,6 +142,8 @@ class SimFabric {
   // Chance on the way from one host to the other.
   RandomStream& RandomOf(const std::string& from, const std::string& to);
   Duration DrawDelay(const std::string& from, const std::string& to);
+  // Counts bytes that set out now on `stream`, and returns when the last of them arrives.
+  Instant Transmit(const std::string& from, const std::string& to, uint64_t stream, size_t bytes);
   SimTap* tap() const { return tap_; }
   void At(Instant when, async::Work work) { world_.StartTimer(life_, when, std::move(work)); }
   void Count(const std::string& fault) {
@@ -141,6 +159,20 @@ class SimFabric {
 
  private:
   using Direction = std::pair<std::string, std::string>;
+  // One direction of a host's network interface.
+  struct Line {
+    Instant busy_until;
+    std::map<uint64_t, Instant> streams;  // that have bytes in it, and until when
+
+    // When bytes have passed that take `alone` on the idle line.
+    Instant Pass(uint64_t stream, Instant now, Duration alone);
+  };
+  struct Port {
+    Line out;
+    Line in;
+    Traffic traffic;
+  };
+
   void Knock(std::shared_ptr<SimAttempt> attempt);
   std::vector<std::shared_ptr<SimLink>> Links();
 
@@ -151,6 +183,11 @@ class SimFabric {
   std::map<Direction, std::pair<Duration, Duration>> delays_;
   std::map<Direction, Duration> added_delays_;
   std::map<Direction, RandomStream*> random_;
+  std::map<std::string, std::string> zones_;
+  std::string usual_zone_;
+  std::optional<std::pair<Duration, Duration>> zone_delay_;
+  uint64_t bandwidth_ = 0;
+  std::map<std::string, Port> ports_;
   SimTap* tap_ = nullptr;
   std::set<Direction> cuts_;
   std::set<Direction> refusals_;

@@ -128,7 +128,7 @@ void SimLink::Pump(int side) {
 void SimLink::Fly(int side, Bytes bytes, End end) {
   Side& me = sides_[side];
   Instant arrival =
-      fabric_.world().now() + fabric_.DrawDelay(me.owner.host, other(side).owner.host);
+      fabric_.Transmit(me.owner.host, other(side).owner.host, stream(side), bytes.size());
   if (fabric_.loss() > 0 && chance(side).Chance(fabric_.loss())) DrawLoss(side, arrival);
   if (!me.flight.empty()) arrival = std::max(arrival, me.flight.back().arrival);
   me.flight_bytes += bytes.size();

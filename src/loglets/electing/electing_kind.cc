@@ -33,6 +33,7 @@ class ElectingKind final : public LogletKind {
   std::string name() const override { return kind_.name; }
 
   Task<StatusOr<std::string>> ProposeParams(ProposeRequest request) override {
+    Needs before = request.previous_kind == kind_.name ? NeedsOf(request.previous_params) : Needs();
     StatusOr<Wanted> wanted = WantedOf(std::move(request));
     VLOG_CO_RETURN_IF_ERROR(wanted);
     std::vector<NodeId> spares = co_await InService();
@@ -52,6 +53,7 @@ class ElectingKind final : public LogletKind {
     };
     StatusOr<CensusResult> census = co_await AskNodes(candidates, enough);
     VLOG_CO_RETURN_IF_ERROR(census);
+    wanted->zones = peers_.health().zones();
     StatusOr<Params> params = electing::ChooseParams(*wanted, candidates, census->nodes);
     if (!params.ok()) {
       co_return Status(params.status().code(), Message(params.status()) + census->refusals);
@@ -60,7 +62,10 @@ class ElectingKind final : public LogletKind {
       Status fits = kind_.check(*params);
       VLOG_CO_RETURN_IF_ERROR(fits);
     }
-    co_return electing::EncodeParams(*params);
+    std::string encoded = electing::EncodeParams(*params);
+    Status spread = on_nodes::CheckZones(*wanted, before, NeedsOf(encoded));
+    VLOG_CO_RETURN_IF_ERROR(spread);
+    co_return std::move(encoded);
   }
 
   Needs NeedsOf(const std::string& params) const override {
@@ -123,6 +128,7 @@ class ElectingKind final : public LogletKind {
     wanted.preferred = request.policy.candidates;
     wanted.replace_silent = request.replace_silent;
     wanted.resize = request.resize;
+    wanted.most_per_zone = on_nodes::ZoneLimit(request.policy, NeedsOf(request.params));
     wanted.in_service = co_await InService();
     if (wanted.in_service.empty()) {
       co_return absl::UnavailableError("nobody tells which nodes are in service");
@@ -130,6 +136,7 @@ class ElectingKind final : public LogletKind {
     on_nodes::Enough all;
     StatusOr<CensusResult> census = co_await AskNodes(HomeCandidates(wanted), all);
     VLOG_CO_RETURN_IF_ERROR(census);
+    wanted.zones = peers_.health().zones();
     StatusOr<Home> home = ChooseHome(wanted, census->nodes);
     VLOG_CO_RETURN_IF_ERROR(home);
     Params to = RehomeRun::ParamsOf(*from, *home);

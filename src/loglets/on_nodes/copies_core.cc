@@ -1,6 +1,8 @@
 #include "loglets/on_nodes/copies_core.h"
 
 #include <algorithm>
+#include <array>
+#include <utility>
 
 namespace vlog::loglets::on_nodes {
 namespace {
@@ -69,18 +71,45 @@ size_t LeastAnswers(const Wanted& wanted, const Before& before, size_t voters) {
 std::vector<Replica> ChooseReplicas(const Wanted& wanted, const Before& before,
                                     const std::vector<NodeId>& candidates, size_t count,
                                     const Census& census) {
+  // Answering nodes that the operator named, other answering ones, and silent ones.
+  std::array<std::vector<NodeId>, 3> tiers;
+  for (NodeId node : candidates) {
+    if (census.contains(node)) {
+      tiers[Contains(wanted.policy.candidates, node) ? 0 : 1].push_back(node);
+    } else if (DiskOf(wanted, before, node) != DiskId()) {
+      tiers[2].push_back(node);
+    }
+  }
+  for (size_t tier = 1; wanted.policy.strict_zones && tier < tiers.size(); ++tier) {
+    for (NodeId node : std::exchange(tiers[tier], {})) tiers[0].push_back(node);
+  }
+  std::vector<NodeId> chosen;
+  for (const std::vector<NodeId>& tier : tiers) {
+    for (NodeId node : SpreadOverZones(wanted.zones, chosen, tier)) {
+      if (chosen.size() < count) chosen.push_back(node);
+    }
+  }
   std::vector<Replica> replicas;
   for (NodeId node : candidates) {
-    auto known = census.find(node);
-    bool take = known != census.end() && replicas.size() < count;
-    if (take) replicas.push_back({node, known->second.disk});
+    if (Contains(chosen, node) && census.contains(node)) {
+      replicas.push_back({node, census.at(node).disk});
+    }
   }
-  for (NodeId node : candidates) {
-    DiskId disk = DiskOf(wanted, before, node);
-    bool silent = !census.contains(node) && disk != DiskId();
-    if (silent && replicas.size() < count) replicas.push_back({node, disk});
+  for (NodeId node : chosen) {
+    if (!census.contains(node)) replicas.push_back({node, DiskOf(wanted, before, node)});
   }
   return replicas;
+}
+
+Status CheckZones(const Wanted& wanted, const Needs& before, const Needs& needs) {
+  if (!wanted.policy.strict_zones) return absl::OkStatus();
+  std::optional<std::string> zone = FindFatalZone(wanted.zones, needs);
+  auto is_new = [&before](const NodeLife& life) {
+    return std::ranges::count(before.some_of, life.node, &NodeLife::node) == 0;
+  };
+  if (!zone || std::ranges::none_of(needs.some_of, is_new)) return absl::OkStatus();
+  return absl::UnavailableError("the log has strict zones, and " + FatalZoneText(*zone) +
+                                "; start nodes in other zones, or use '--zones best-effort'");
 }
 
 bool WishedAnswer(const Wanted& wanted, const Census& census) {

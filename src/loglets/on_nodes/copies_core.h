@@ -10,7 +10,9 @@
 #include <map>
 #include <vector>
 
+#include "base/status.h"
 #include "loglets/placement.h"
+#include "loglets/zones.h"
 
 namespace vlog::loglets::on_nodes {
 
@@ -18,6 +20,9 @@ namespace vlog::loglets::on_nodes {
 struct NodeAnswer {
   DiskId disk;
   Incarnation incarnation;
+  bool full = false;  // its disk has no room for records
+  // Nodes that have just held back an in-sync set that this node led.
+  std::vector<NodeId> laggards = {};
 };
 // The nodes that have answered.
 using Census = std::map<NodeId, NodeAnswer>;
@@ -27,6 +32,7 @@ struct Wanted {
   Policy policy;  // where the wish is silent
   // That nodes in service have, also those that are silent.
   std::map<NodeId, DiskId> disks;
+  Zones zones = {};
 
   // 0: nobody says.
   uint32_t write_quorum() const {
@@ -60,10 +66,15 @@ uint32_t QuorumOf(const Wanted& wanted, const Before& before, size_t voters);
 // for which nobody named numbers begins with a majority of them, or not at all.
 size_t LeastAnswers(const Wanted& wanted, const Before& before, size_t voters);
 
-// At most `count` copies: on those that answer, then on those that are silent and known.
+// At most `count` copies: on those that answer, then on those that are silent and known. They are
+// spread over the zones; with strict zones that matters more than whether they answer.
 std::vector<Replica> ChooseReplicas(const Wanted& wanted, const Before& before,
                                     const std::vector<NodeId>& candidates, size_t count,
                                     const Census& census);
+
+// kUnavailable if the policy has strict zones, and a loglet with these needs would depend on one
+// zone and have a node that its predecessor has not.
+Status CheckZones(const Wanted& wanted, const Needs& before, const Needs& needs);
 
 // Whether everybody answers whom the wish names.
 bool WishedAnswer(const Wanted& wanted, const Census& census);

@@ -19,7 +19,9 @@ struct HomeWanted {
   std::vector<NodeId> in_service;  // may hold copies that they do not hold yet
   std::vector<NodeId> preferred;   // those of them that come first
   bool replace_silent = true;      // false: who does not answer keeps its place
-  Resize resize = {};
+  Resize resize = {};              // if it may add replicas, it also evens out the zones
+  Zones zones = {};
+  size_t most_per_zone = 0;  // no spare makes a zone hold more; 0: no limit
 };
 
 struct Home {
@@ -33,6 +35,11 @@ struct Home {
   // sealed before the chain names it: two that lag could otherwise form a new majority.
   bool resized = false;
 };
+
+// HomeWanted::most_per_zone for a loglet with these needs.
+inline size_t ZoneLimit(const Policy& policy, const Needs& needs) {
+  return policy.strict_zones ? std::max<size_t>(MostPerZone(needs), 1) : 0;
+}
 
 // Who may be asked whether they live.
 std::vector<NodeId> HomeCandidates(const HomeWanted& wanted);

@@ -147,13 +147,17 @@ rpc::Message Encode(const NodeAnswer& answer) {
   pb::NodeReply out;
   out.set_disk(answer.disk.value());
   out.set_incarnation(answer.incarnation.value());
+  out.set_full(answer.full);
+  for (NodeId node : answer.laggards) out.add_laggards(node.value());
   return rpc::Message(out.SerializeAsString());
 }
 
 StatusOr<NodeAnswer> DecodeNodeAnswer(const std::string& header) {
   pb::NodeReply in;
   if (!in.ParseFromString(header)) return Malformed("answer of a node");
-  return NodeAnswer{DiskId(in.disk()), Incarnation(in.incarnation())};
+  NodeAnswer answer{DiskId(in.disk()), Incarnation(in.incarnation()), in.full()};
+  for (uint64_t node : in.laggards()) answer.laggards.emplace_back(node);
+  return answer;
 }
 
 }  // namespace vlog::loglets::on_nodes

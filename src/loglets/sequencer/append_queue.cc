@@ -55,6 +55,7 @@ void AppendQueue::SendReady() {
 
 // A call names the sequencer's incarnation, so no other version of the program can get it.
 size_t AppendQueue::MostBatches() const {
+  if (client_->params.owned()) return kSharedBatches;
   std::shared_ptr<const rpc::Peer> peer = client_->peers.To(client_->params.sequencer.node)->peer();
   return peer != nullptr && peer->protocol >= kSharesAppends ? kSharedBatches : 1;
 }
@@ -141,6 +142,8 @@ void AppendQueue::Refused(uint64_t number, uint64_t epoch, const Status& status)
   bool final = absl::IsInvalidArgument(status) && !outbox_->FollowsUnanswered(number);
   if (absl::IsUnknown(status) && !Lost(status)) {
     pending.result = status;
+  } else if (final && client_->params.owned()) {
+    on_nodes::AppendOutbox::Refuse(pending, status);
   } else if (final || absl::IsPermissionDenied(status)) {
     std::shared_ptr<rpc::Channel> channel = client_->peers.To(client_->params.sequencer.node);
     on_nodes::AppendOutbox::Refuse(pending, on_nodes::Explained(status, pending.batch, *channel));

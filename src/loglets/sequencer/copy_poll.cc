@@ -94,6 +94,8 @@ Task<std::vector<Inventory>> SurveyServers(std::shared_ptr<LogletClient> client,
     inventory.trim = word.code == ServerCode::kGone ? kMaxOffset : word.trim;
     inventory.holds_from = word.holds_from;
     inventory.tail = word.durable_tail;
+    inventory.sealed = word.sealed;
+    inventory.damaged = !word.exact();
   }
   co_return inventories;
 }

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "loglets/sequencer/owner_store.h"
+
 namespace vlog::loglets::sequencer {
 namespace {
 
@@ -23,6 +25,7 @@ rpc::Message GoneRead(ReadCode code = ReadCode::kGone) {
 LogServerHost::LogServerHost(HostContext context)
     : context_(context),
       serving_(std::make_shared<ServingContext>(context)),
+      fetchers_(context.peers),
       tombstones_(context.journal, kTombstones),
       leaving_(context.env.scheduler(), context.journal, kTombstones) {
   serving_->forget = [this](const LogletId& id) { ForgetIfEmpty(id); };
@@ -38,10 +41,20 @@ void LogServerHost::Register(rpc::Method method, rpc::Access access, rpc::Handle
   context_.dispatcher.Register(method, access, std::move(handler));
 }
 
-void LogServerHost::Start() {
+void LogServerHost::Start(std::function<std::vector<NodeId>()> laggards) {
   DropDead();  // what a crash left of what was dropped
   Register(kStoreMethod, rpc::Access::kNode, [this](rpc::Request in, rpc::Responder respond) {
     Serve(in, DecodeStore(in.header, in.payload), &ServedLoglet::Store, std::move(respond));
+  });
+  Register(kOwnerStoreMethod, rpc::Access::kAppend,
+           [this](rpc::Request in, rpc::Responder respond) {
+             StatusOr<Addressed<StoreRequest>> store = DecodeStore(in.header, in.payload);
+             Status may = store.ok() ? CheckOwnerStore(context_, in, *store) : store.status();
+             if (!may.ok()) return respond(may);
+             Serve(in, std::move(store), &ServedLoglet::Store, std::move(respond));
+           });
+  Register(kFollowMethod, rpc::Access::kNode, [this](rpc::Request in, rpc::Responder respond) {
+    fetchers_.Follow(in, std::move(respond));
   });
   Register(kSealMethod, rpc::Access::kNode, [this](rpc::Request in, rpc::Responder respond) {
     bool client = in.peer != nullptr && in.peer->node == NodeId();
@@ -68,14 +81,19 @@ void LogServerHost::Start() {
   Register(kWelcomeMethod, rpc::Access::kNode, [this](rpc::Request in, rpc::Responder respond) {
     ServeWelcome(DecodeWelcome(in.header), std::move(respond));
   });
-  Register(kNodeMethod, rpc::Access::kNode, [this](rpc::Request, rpc::Responder respond) {
-    const rpc::Identity& self = context_.peers.identity();
-    respond(Encode(on_nodes::NodeAnswer{self.disk, self.incarnation}));
-  });
+  Register(
+      kNodeMethod, rpc::Access::kNode,
+      [this, laggards = std::move(laggards)](rpc::Request, rpc::Responder respond) {
+        const rpc::Identity& self = context_.peers.identity();
+        on_nodes::NodeAnswer answer{self.disk, self.incarnation, !context_.journal.full().ok()};
+        if (laggards) answer.laggards = laggards();
+        respond(Encode(answer));
+      });
 }
 
 Task<void> LogServerHost::Stop() {
   serving_->closing = true;
+  fetchers_.Stop();
   std::map<LogletId, std::shared_ptr<ServedLoglet>> loglets = loglets_;
   for (auto& [id, loglet] : loglets) loglet->Release();
   co_await serving_->tasks.Join();

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "loglets/host.h"
+#include "loglets/sequencer/pull.h"
 #include "loglets/sequencer/served_loglet.h"
 #include "loglets/tombstones.h"
 
@@ -26,7 +27,8 @@ class LogServerHost {
   explicit LogServerHost(HostContext context);
   ~LogServerHost();
 
-  void Start();
+  // `laggards`: as on_nodes::NodeAnswer's. May be null.
+  void Start(std::function<std::vector<NodeId>()> laggards = nullptr);
   // Later requests are refused; those that wait for news are told how it stands.
   Task<void> Stop();
   // As KindHost::Drop().
@@ -61,6 +63,7 @@ class LogServerHost {
 
   HostContext context_;
   std::shared_ptr<ServingContext> serving_;
+  Fetchers fetchers_;
   Tombstones tombstones_;
   Leaving leaving_;
   std::vector<rpc::Method> methods_;

@@ -120,6 +120,7 @@ Task<StatusOr<ReadReply>> LogletClient::Patch(size_t server, RepairRequest reque
 
 void LogletClient::AskSequencer(rpc::Method method, std::vector<Batch> batches,
                                 std::string proposal, Duration patience, rpc::CallDone done) {
+  if (own_sequencer) return own_sequencer(std::move(batches), std::move(done));
   SequencerRequest request{id, encoded_params, std::move(batches), std::move(proposal)};
   rpc::Message message = Encode(request);
   rpc::Call call(method, std::move(message.header), std::move(message.payload), Now() + patience);

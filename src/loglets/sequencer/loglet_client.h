@@ -2,6 +2,7 @@
 #ifndef VLOG_LOGLETS_SEQUENCER_LOGLET_CLIENT_H_
 #define VLOG_LOGLETS_SEQUENCER_LOGLET_CLIENT_H_
 
+#include <functional>
 #include <memory>
 #include <string>
 
@@ -96,6 +97,8 @@ class LogletClient : public std::enable_shared_from_this<LogletClient> {
   const LogletId id;
   const Params params;
   const std::string encoded_params;
+  // Takes the appends to an owned loglet, in the owner's process. `done` runs later.
+  std::function<void(std::vector<Batch> batches, rpc::CallDone done)> own_sequencer;
 
  private:
   void Start(size_t server, rpc::Method method, rpc::Message message, Duration patience,

@@ -10,7 +10,8 @@
 namespace vlog::loglets::sequencer {
 namespace {
 
-constexpr uint16_t kParamsVersion = 2;
+constexpr uint16_t kPlainParams = 2;
+constexpr uint16_t kParamsVersion = 3;  // with an owner or an in-sync set
 
 }  // namespace
 
@@ -46,6 +47,9 @@ Status Validate(const Params& params) {
           absl::StrCat("node ", replica.node.value(), " is named twice as a log server"));
     }
   }
+  if (params.min_in_sync > 0 && params.write_quorum != n) {
+    return absl::InvalidArgumentError("all members of an in-sync set acknowledge");
+  }
   const SequencerId& sequencer = params.sequencer;
   if (sequencer.node == NodeId() || sequencer.incarnation == Incarnation() ||
       sequencer.disk == DiskId()) {
@@ -56,7 +60,8 @@ Status Validate(const Params& params) {
 
 std::string EncodeParams(const Params& params) {
   std::string out;
-  PutFixed(&out, kParamsVersion);
+  bool plain = !params.owned() && params.min_in_sync == 0;
+  PutFixed(&out, plain ? kPlainParams : kParamsVersion);
   PutFixed(&out, params.write_quorum);
   PutFixed(&out, params.sequencer.node.value());
   PutFixed(&out, params.sequencer.incarnation.value());
@@ -66,14 +71,17 @@ std::string EncodeParams(const Params& params) {
     PutFixed(&out, replica.node.value());
     PutFixed(&out, replica.disk.value());
   }
+  if (plain) return out;
+  PutString(&out, params.owner);
+  PutFixed(&out, params.min_in_sync);
   return out;
 }
 
 StatusOr<Params> DecodeParams(std::string_view data) {
   Decoder in(data);
   auto version = in.Fixed<uint16_t>();
-  if (in.ok() && version != kParamsVersion) {
-    bool older = version < kParamsVersion;
+  if (in.ok() && version != kPlainParams && version != kParamsVersion) {
+    bool older = version < kPlainParams;
     return absl::InvalidArgumentError(
         absl::StrCat("parameters of a sequencer loglet in format ", version, ", of ",
                      older ? "an older" : "a newer",
@@ -92,6 +100,10 @@ StatusOr<Params> DecodeParams(std::string_view data) {
     replica.node = NodeId(in.Fixed<uint64_t>());
     replica.disk = DiskId(in.Fixed<uint64_t>());
     params.replicas.push_back(replica);
+  }
+  if (version == kParamsVersion) {
+    params.owner = std::string(in.String());
+    params.min_in_sync = in.Fixed<uint32_t>();
   }
   if (!in.done()) return absl::DataLossError("malformed parameters of a sequencer loglet");
   Status valid = Validate(params);

@@ -30,10 +30,21 @@ struct SequencerId {
 
 inline constexpr size_t kMaxReplicas = 64;
 
+// The sequencer in a client that has claimed a ledger with this token. No node has its number.
+inline SequencerId OwnerId(uint64_t token) {
+  return {NodeId(UINT64_MAX), Incarnation(1), DiskId(token)};
+}
+
 struct Params {
   std::vector<Replica> replicas;  // by server number: everything here calls them 0 .. N-1
   uint32_t write_quorum = 0;      // W, 1 .. N
   SequencerId sequencer;
+  std::string owner = {};    // of a ledger: the client that is the sequencer; "": a node is
+  uint32_t min_in_sync = 0;  // not 0: an in-sync set, whose members pull and all acknowledge
+
+  bool owned() const { return !owner.empty(); }
+  // A successor may do without one of its members.
+  bool may_shrink() const { return min_in_sync > 0 && replicas.size() > min_in_sync; }
 
   size_t replica_count() const { return replicas.size(); }
   size_t seal_quorum() const { return replicas.size() - write_quorum + 1; }

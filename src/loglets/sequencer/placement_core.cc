@@ -28,6 +28,7 @@ std::vector<NodeId> CandidatesOf(const Wanted& wanted, const std::vector<NodeId>
 
 bool IsEnough(const Wanted& wanted, const Census& census) {
   if (!wanted.previous || !WishedAnswer(wanted, census)) return false;
+  if (wanted.previous->min_in_sync > 0) return census.size() >= wanted.previous->min_in_sync;
   return census.size() >= std::max(wanted.write_quorum(), wanted.previous->write_quorum);
 }
 

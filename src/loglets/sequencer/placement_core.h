@@ -31,6 +31,7 @@ bool IsEnough(const Wanted& wanted, const Census& census);
 struct Copies {
   std::vector<Replica> replicas;
   uint32_t write_quorum = 0;
+  uint32_t min_in_sync = 0;
 };
 // W never shrinks, however few answer, unless the policy says how far it may; then no more silent
 // nodes stay than those who answer can seal without, and a later successor takes them back.

@@ -57,6 +57,25 @@ Task<Status> AwaitQuorum(env::Env& env, rpc::Peers& peers, Params params, ReachQ
                                                 tally->refusals));
 }
 
+Task<Status> AwaitWelcome(env::Env& env, rpc::Peers& peers, LogletId id, Params params,
+                          Duration patience) {
+  Instant deadline = env.scheduler().Now() + peers.round_trip().ElectionMax(patience);
+  ReachQuestion question;
+  question.ask = [id, replicas = params.replicas, deadline](size_t server) {
+    DiskId disk = replicas[server].disk;
+    rpc::Call call(kWelcomeMethod, Encode(id, disk).header, rpc::Payload(), deadline);
+    call.disk = disk;
+    return call;
+  };
+  question.judge = [](size_t, const rpc::Reply& reply) -> Status {
+    StatusOr<ServerAnswer> answer = DecodeServerAnswer(reply.header, reply.payload);
+    VLOG_RETURN_IF_ERROR(answer);
+    if (answer->word.code == ServerCode::kOk && !answer->word.sealed) return absl::OkStatus();
+    return absl::UnavailableError("it is sealed or gone there");
+  };
+  co_return co_await AwaitQuorum(env, peers, std::move(params), std::move(question), deadline);
+}
+
 Task<Status> AwaitReach(env::Env& env, rpc::Peers& peers, Params params, Instant deadline) {
   ReachQuestion question;
   question.ask = [deadline](size_t) {

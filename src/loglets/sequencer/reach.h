@@ -23,6 +23,9 @@ struct ReachQuestion {
 Task<Status> AwaitQuorum(env::Env& env, rpc::Peers& peers, Params params, ReachQuestion question,
                          Instant deadline);
 
+// The same, to tell the servers that the loglet is new. `patience` is that for a local network.
+Task<Status> AwaitWelcome(env::Env& env, rpc::Peers& peers, LogletId id, Params params,
+                          Duration patience = std::chrono::seconds(1));
 // The same, with a question that says nothing of any loglet: are the nodes there, on these disks?
 Task<Status> AwaitReach(env::Env& env, rpc::Peers& peers, Params params, Instant deadline);
 

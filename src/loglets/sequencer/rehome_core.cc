@@ -6,8 +6,9 @@ namespace vlog::loglets::sequencer {
 namespace {
 
 on_nodes::HomeWanted CopiesOf(const HomeWanted& wanted) {
-  return {wanted.from.replicas, wanted.from.write_quorum, wanted.in_service,
-          wanted.preferred,     wanted.replace_silent,    wanted.resize};
+  size_t least = wanted.from.min_in_sync > 0 ? 1 : wanted.from.write_quorum;
+  return {wanted.from.replicas,  least,         wanted.in_service, wanted.preferred,
+          wanted.replace_silent, wanted.resize, wanted.zones,      wanted.most_per_zone};
 }
 
 }  // namespace
@@ -24,7 +25,8 @@ StatusOr<Home> ChooseHome(const HomeWanted& wanted, const on_nodes::Census& cens
   home.params.replicas = std::move(copies->replicas);
   home.resized = copies->resized;
   if (home.resized) {
-    home.params.write_quorum = static_cast<uint32_t>(home.params.replica_count() / 2 + 1);
+    auto count = static_cast<uint32_t>(home.params.replica_count());
+    home.params.write_quorum = home.params.min_in_sync > 0 ? count : count / 2 + 1;
   }
   home.lives = std::move(copies->lives);
   home.comes = std::move(copies->comes);

@@ -12,13 +12,15 @@
 
 namespace vlog::loglets::sequencer {
 
-// As on_nodes::HomeWanted; W servers must live.
+// As on_nodes::HomeWanted; W servers must live, or one of an in-sync set.
 struct HomeWanted {
   Params from;
   std::vector<NodeId> in_service;
   std::vector<NodeId> preferred;
   bool replace_silent = true;
   Resize resize = {};
+  Zones zones = {};
+  size_t most_per_zone = 0;
 };
 
 // As on_nodes::Home.

@@ -75,6 +75,8 @@ class RepairCore {
                  bool leaves = false);
   // After AddServer(): goes on with what there is.
   void Advance(Instant now);
+  // No further server is waited for.
+  void StopGathering(Instant now) { gather_until_ = std::min(gather_until_, now); }
   void OnRead(QuestionId id, const ReadReply& reply, Instant now);
   void OnWritten(QuestionId id, const ServerWord& word, Instant now);
   void Tick(Instant now);

@@ -44,6 +44,7 @@ void SealCore::BeginAttempt(Instant now) {
   pause_until_ = Instant::Max();
   gather_until_ = now + options_.repair.gather;
   gathered_ = false;
+  stragglers_until_ = now + options_.hedge;
   resend_at_ = now + options_.resend;
   SendSeals();
 }
@@ -74,6 +75,19 @@ void SealCore::OnSealReply(size_t server, Attempt attempt, const ServerWord& wor
   Judge(now);
 }
 
+void SealCore::OnUnreachable(size_t server, Instant now) {
+  if (params_.write_quorum < params_.replica_count()) return;
+  unreachable_.insert(server);
+  if (attempt_ > 0) Judge(now);
+}
+
+bool SealCore::AllReachableAnswered() const {
+  for (size_t server = 0; server < answers_.size(); ++server) {
+    if (!answers_[server] && !unreachable_.contains(server)) return false;
+  }
+  return true;
+}
+
 void SealCore::OnRead(Attempt attempt, QuestionId id, const ReadReply& reply, Instant now) {
   if (done_ || attempt != attempt_ || !repair_) return;
   repair_->OnRead(id, reply, now);
@@ -90,6 +104,7 @@ void SealCore::Judge(Instant now) {
   if (done_ || pause_until_ != Instant::Max()) return;
   if (!repair_) FixTail(now);
   if (!repair_) return;
+  if (!unreachable_.empty() && AllReachableAnswered()) repair_->StopGathering(now);
   repair_->Advance(now);
   if (repair_->state() == RepairCore::State::kDone) {
     // With nothing to repair the whole is committed, wherever its W copies are.
@@ -130,8 +145,29 @@ std::optional<Offset> SealCore::ChooseTail(bool waited) const {
   return std::nullopt;
 }
 
+// False if no undamaged member has answered: then the rule for other loglets applies.
+bool SealCore::SealInSync(Instant now) {
+  Offset known = HighestKnown();
+  Offset lowest = kMaxOffset;
+  uint32_t holders = 0;
+  for (const std::optional<Answer>& answer : answers_) {
+    if (!answer || !answer->word.exact()) continue;
+    lowest = std::min(lowest, answer->word.durable_tail);
+    holders += answer->word.holds_from <= std::max(known, answer->word.trim);
+  }
+  if (now >= stragglers_until_) stragglers_until_ = Instant::Max();
+  if (holders == 0) return false;
+  bool enough = holders >= params_.min_in_sync && stragglers_until_ == Instant::Max();
+  if (!enough && !gathered_ && !AllReachableAnswered()) return true;
+  SealResult result{std::max(known, lowest), KeptProposal()};
+  if (holders < params_.replica_count() && result.tail > known) result.least_copies = holders;
+  done_ = std::move(result);
+  return true;
+}
+
 void SealCore::FixTail(Instant now) {
   gathered_ = gathered_ || now >= gather_until_;
+  if (params_.min_in_sync > 0 && SealInSync(now)) return;
   std::optional<Offset> chosen = ChooseTail(gathered_);
   if (chosen) BeginRepair(*chosen, now);
 }
@@ -222,6 +258,7 @@ Instant SealCore::next_tick() const {
   if (attempt_ == 0) return hedge_until_;
   if (pause_until_ != Instant::Max()) return pause_until_;
   Instant next = std::min(resend_at_, repair_ ? repair_->next_tick() : give_up_at_);
+  if (params_.min_in_sync > 0 && !repair_) next = std::min(next, stragglers_until_);
   return repair_ || gathered_ ? next : std::min(next, gather_until_);
 }
 

@@ -16,6 +16,9 @@
 // valid. What so few servers hold that it was never acknowledged is cut off where it cannot be
 // brought to W of them: its writers append it again, and nobody counts on too few copies. Pure; one
 // object a seal.
+//
+// An in-sync set is the exception to R2. All members have stored what was acknowledged, so T is the
+// lowest answer and nothing is repaired.
 #ifndef VLOG_LOGLETS_SEQUENCER_SEAL_CORE_H_
 #define VLOG_LOGLETS_SEQUENCER_SEAL_CORE_H_
 
@@ -89,6 +92,8 @@ class SealCore {
   // `held`: batches of [known tail, durable tail) that the server sent along; may be empty.
   void OnSealReply(size_t server, Attempt attempt, const ServerWord& word,
                    const std::vector<PlacedBatch>& held, Instant now);
+  // The server is probably down. If all servers acknowledge, the seal does not wait for it.
+  void OnUnreachable(size_t server, Instant now);
   void OnRead(Attempt attempt, QuestionId id, const ReadReply& reply, Instant now);
   void OnWritten(Attempt attempt, QuestionId id, const ServerWord& word, Instant now);
   void Tick(Instant now);
@@ -110,6 +115,8 @@ class SealCore {
   void BeginAttempt(Instant now);
   void SendSeals();
   void FixTail(Instant now);
+  bool AllReachableAnswered() const;
+  bool SealInSync(Instant now);
   void BeginRepair(Offset tail, Instant now);
   std::optional<Offset> ChooseTail(bool waited) const;
   Offset HighestKnown() const;
@@ -124,7 +131,9 @@ class SealCore {
   Attempt attempt_ = 0;                         // 0: only the sequencer was asked
   std::vector<std::optional<Answer>> answers_;  // of this attempt
   std::set<size_t> doubtful_;  // could not serve what they should hold, in the attempt before
-  Offset tail_;                // T, once `repair_` is set
+  std::set<size_t> unreachable_;
+  Instant stragglers_until_;  // of an in-sync set
+  Offset tail_;               // T, once `repair_` is set
   std::optional<RepairCore> repair_;
   int failures_ = 0;
   Instant hedge_until_;

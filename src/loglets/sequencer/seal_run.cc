@@ -1,10 +1,26 @@
 #include "loglets/sequencer/seal_run.h"
 
+#include <algorithm>
 #include <utility>
 
 namespace vlog::loglets::sequencer {
 
+bool SealRun::MayHandOver(const LogletClient& client) {
+  const Params& params = client.params;
+  if (params.owned() || client.peers.SeemsSilent(params.sequencer.node)) return false;
+  auto is_down = [&client](const Replica& replica) {
+    return client.peers.SeemsSilent(replica.node) || client.peers.health().Of(replica.node).failure;
+  };
+  return params.write_quorum < params.replica_count() ||
+         std::ranges::none_of(params.replicas, is_down);
+}
+
 Task<StatusOr<SealResult>> SealRun::Run(std::shared_ptr<SealRun> self) {
+  const std::vector<Replica>& replicas = self->client_->params.replicas;
+  for (size_t server = 0; server < replicas.size(); ++server) {
+    if (!self->client_->peers.SeemsSilent(replicas[server].node)) continue;
+    self->core_.OnUnreachable(server, self->client_->Now());
+  }
   self->Pump();
   while (!self->core_.result()) {
     if (self->stopped_) co_return absl::CancelledError("stopping");
@@ -53,8 +69,11 @@ void SealRun::AskSequencer() {
 void SealRun::Send(SealCore::Seal seal) {
   auto answered = [self = shared_from_this(), server = seal.server,
                    attempt = seal.attempt](StatusOr<ServerAnswer> answer) {
-    if (!answer.ok()) return;  // it is asked again
-    self->core_.OnSealReply(server, attempt, answer->word, answer->held, self->client_->Now());
+    if (answer.ok() && answer->word.code != ServerCode::kWrongDisk) {
+      self->core_.OnSealReply(server, attempt, answer->word, answer->held, self->client_->Now());
+    } else {
+      self->core_.OnUnreachable(server, self->client_->Now());  // it is asked again
+    }
     self->Moved();
   };
   client_->Ask(seal.server, kSealMethod, seal.request, client_->timing().append,

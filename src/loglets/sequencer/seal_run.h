@@ -14,8 +14,8 @@ class SealRun : public std::enable_shared_from_this<SealRun> {
  public:
   SealRun(std::shared_ptr<LogletClient> client, std::string proposal)
       : client_(std::move(client)),
-        core_(client_->params, client_->timing().seal, std::move(proposal),
-              !client_->peers.SeemsSilent(client_->params.sequencer.node), client_->Now()),
+        core_(client_->params, client_->timing().seal, std::move(proposal), MayHandOver(*client_),
+              client_->Now()),
         moved_(client_->env.scheduler()) {}
 
   // Errors as SealCore::result(), and kCancelled: stopping, the loglet may be sealed.
@@ -24,6 +24,7 @@ class SealRun : public std::enable_shared_from_this<SealRun> {
   void Stop();
 
  private:
+  static bool MayHandOver(const LogletClient& client);
   void Pump();
   void AskSequencer();
   void Send(SealCore::Seal seal);

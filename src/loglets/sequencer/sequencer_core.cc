@@ -144,14 +144,31 @@ bool SequencerCore::lacks_room() const {
     answering += flow.may_acknowledge() && flow.state() != ServerFlowCore::State::kDown;
     full += flow.may_acknowledge() && flow.full();
   }
+  // An in-sync set tries once to go on without its full members.
+  bool evicts = params_.may_shrink() || (params_.min_in_sync > 0 && log_.committed() > Offset());
+  if (evicts && full < flows_.size()) return false;
   return answering >= params_.write_quorum && answering - full < params_.write_quorum;
+}
+
+Instant SequencerCore::commit_deadline() const {
+  return waiting_since_ +
+         trip_.Nested(params_.may_shrink() ? options_.lag_bound : options_.commit_bound);
+}
+
+void SequencerCore::GiveUpWaiting(Instant now) {
+  BeginDrain("nothing was committed for too long", now);
+  if (params_.min_in_sync == 0) return;
+  drain_until_ = now;
+  for (size_t server = 0; server < flows_.size(); ++server) {
+    bool lags = flows_[server].acked() <= log_.committed() && proven_ > log_.committed();
+    if (lags) laggards_.push_back(params_.replicas[server].node);
+  }
 }
 
 void SequencerCore::Settle(Instant now) {
   if (lacks_room()) waiting_since_ = now;
-  bool stuck = state_ == State::kRunning && log_.waiting() &&
-               now >= waiting_since_ + trip_.Nested(options_.commit_bound);
-  if (stuck) BeginDrain("nothing was committed for too long", now);
+  bool stuck = state_ == State::kRunning && log_.waiting() && now >= commit_deadline();
+  if (stuck) GiveUpWaiting(now);
   Pump(now);
   SettleDrain(now);
   SettleHandOver(now);
@@ -298,7 +315,7 @@ Instant SequencerCore::next_tick() const {
   Instant next = Instant::Max();
   for (const ServerFlowCore& flow : flows_) next = std::min(next, flow.due());
   if (state_ == State::kRunning && log_.waiting()) {
-    next = std::min(next, waiting_since_ + trip_.Nested(options_.commit_bound));
+    next = std::min(next, commit_deadline());
   }
   bool ending = state_ == State::kDraining || state_ == State::kHandingOver;
   if (ending) next = std::min(next, drain_until_);

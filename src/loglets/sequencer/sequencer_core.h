@@ -45,6 +45,7 @@ struct SequencerOptions {
   size_t max_kept_bytes = 8 << 20;      // committed, kept for slow servers
   size_t max_writers = 1'000'000;       // beyond: asks for a successor and takes no new writer
   Duration commit_bound = std::chrono::milliseconds(500);  // without a commit while batches wait
+  Duration lag_bound = std::chrono::milliseconds(250);     // the same, if an in-sync set may shrink
   Duration drain_bound = std::chrono::milliseconds(200);   // of draining and handing over
 };
 
@@ -129,6 +130,8 @@ class SequencerCore {
   const std::string& stop_reason() const { return stop_reason_; }
   // The table of writers is full: the log should move on to a loglet with an empty one.
   bool successor_wanted() const { return successor_wanted_; }
+  // The members of an in-sync set that held back a commit until it gave up.
+  const std::vector<NodeId>& laggards() const { return laggards_; }
   const ServerFlowCore& flow(size_t server) const { return flows_[server]; }
 
   void CheckInvariants() const;
@@ -156,6 +159,8 @@ class SequencerCore {
   // Nothing can be committed, and it could be if no disk were full. No reason to end: room comes
   // back when somebody makes it, and a successor would lie on the same disks.
   bool lacks_room() const;
+  Instant commit_deadline() const;
+  void GiveUpWaiting(Instant now);
 
   const Params params_;
   const SequencerOptions options_;
@@ -172,6 +177,7 @@ class SequencerCore {
   bool seal_wanted_ = false;
   bool successor_wanted_ = false;
   std::string stop_reason_;
+  std::vector<NodeId> laggards_;
   // Appends that came after the end, or were taken back: answered "sealed, not stored", behind all
   // that was assigned before them.
   std::vector<AppendToken> late_;

@@ -15,6 +15,9 @@ constexpr Duration kStopPoll = std::chrono::milliseconds(5);
 // A log server that is silent for so long is not reached.
 constexpr Duration kReach = std::chrono::milliseconds(400);
 
+// Long enough for the successor of an in-sync set to be chosen.
+constexpr Duration kLagMemory = std::chrono::seconds(5);
+
 SequencerId Self(const HostContext& context) {
   const rpc::Identity& self = context.peers.identity();
   return {self.node, self.incarnation, self.disk};
@@ -35,8 +38,8 @@ SequencerHost::SequencerHost(HostContext context, std::function<const DeadSegmen
 SequencerHost::~SequencerHost() {
   for (auto& [id, life] : sequencers_) life->End();
   if (!started_) return;
-  for (rpc::Method method :
-       {kAppendMethod, kAppendAtMethod, kHandOverMethod, kPrepareMethod, kReachMethod}) {
+  for (rpc::Method method : {kAppendMethod, kAppendAtMethod, kHandOverMethod, kPrepareMethod,
+                             kReachMethod, kFetchMethod}) {
     context_.dispatcher.Unregister(method);
   }
 }
@@ -50,6 +53,10 @@ void SequencerHost::Start() {
                                    Append(std::move(in), std::move(respond));
                                  });
   }
+  context_.dispatcher.Register(kFetchMethod, rpc::Access::kNode,
+                               [this](rpc::Request in, rpc::Responder respond) {
+                                 Fetch(std::move(in), std::move(respond));
+                               });
   context_.dispatcher.Register(kHandOverMethod, rpc::Access::kNode,
                                [this](rpc::Request in, rpc::Responder respond) {
                                  HandOver(std::move(in), std::move(respond));
@@ -96,8 +103,9 @@ StatusOr<std::shared_ptr<SequencerLife>> SequencerHost::Get(const rpc::Request& 
   Status claimed = lives_.Claim(request.loglet, *params);
   if (absl::IsAlreadyExists(claimed)) return absl::AbortedError("dead: " + Message(claimed));
   VLOG_RETURN_IF_ERROR(claimed);
-  auto life = std::make_shared<SequencerLife>(context_, request.loglet, *std::move(params),
-                                              options_, timing_, *this);
+  auto life = std::make_shared<SequencerLife>(context_.env, context_.peers, request.loglet,
+                                              *std::move(params), options_, timing_, *this);
+  if (life->core().params().min_in_sync > 0) life->LetPull(pull_sessions_);
   sequencers_[request.loglet] = life;
   return life;
 }
@@ -118,6 +126,17 @@ void SequencerHost::Append(rpc::Request in, rpc::Responder respond) {
   StatusOr<std::shared_ptr<SequencerLife>> life = Get(in, *request);
   if (!life.ok()) return respond(life.status());
   (*life)->Append(std::move(request->batches), std::move(respond));
+}
+
+void SequencerHost::Fetch(rpc::Request in, rpc::Responder respond) {
+  StatusOr<Pulled> pulled = DecodePulled(in.header, std::move(in.payload));
+  if (!pulled.ok()) return respond(pulled.status());
+  auto known = sequencers_.find(pulled->loglet);
+  if (known == sequencers_.end() || in.peer == nullptr) {
+    return respond(absl::UnavailableError("this node does not lead that loglet"));
+  }
+  std::shared_ptr<SequencerLife> life = known->second;
+  life->Fetch(in.peer->node, *std::move(pulled), std::move(respond));
 }
 
 void SequencerHost::HandOver(rpc::Request in, rpc::Responder respond) {
@@ -167,7 +186,19 @@ Task<void> SequencerHost::AnswerReach(Params params, rpc::Responder respond) {
 
 // ---- the end of a life ----
 
+std::vector<NodeId> SequencerHost::Laggards() const {
+  Duration memory = context_.peers.round_trip().Operation(kLagMemory);
+  std::vector<NodeId> nodes;
+  for (auto [node, when] : lagged_at_) {
+    if (context_.env.scheduler().Now() - when < memory) nodes.push_back(node);
+  }
+  return nodes;
+}
+
 void SequencerHost::SealWanted(const LogletId& id) {
+  for (NodeId node : sequencers_.at(id)->core().laggards()) {
+    lagged_at_[node] = context_.env.scheduler().Now();
+  }
   if (!closing_) tasks_.Spawn(FinishSeal(id, sequencers_.at(id)->core().params()));
 }
 

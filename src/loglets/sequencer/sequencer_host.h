@@ -50,9 +50,12 @@ class SequencerHost final : public SequencerOwner {
   // As KindHost::Forget().
   void Forget(const LogletId& id);
   std::vector<HostedLoglet> Loglets() const;
+  // As on_nodes::NodeAnswer::laggards.
+  std::vector<NodeId> Laggards() const;
 
  private:
   void Append(rpc::Request in, rpc::Responder respond);
+  void Fetch(rpc::Request in, rpc::Responder respond);
   void HandOver(rpc::Request in, rpc::Responder respond);
   void Prepare(rpc::Request in, rpc::Responder respond);
   void Reach(rpc::Request in, rpc::Responder respond);
@@ -71,6 +74,8 @@ class SequencerHost final : public SequencerOwner {
   SequencerLives lives_;
   std::map<LogletId, std::shared_ptr<SequencerLife>> sequencers_;
   std::map<LogletId, std::shared_ptr<SealRun>> seals_;
+  const std::shared_ptr<size_t> pull_sessions_ = std::make_shared<size_t>(0);
+  std::map<NodeId, Instant> lagged_at_;
   async::TaskGroup tasks_;
   async::Event closed_;
   bool started_ = false;

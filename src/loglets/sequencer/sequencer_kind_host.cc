@@ -20,7 +20,7 @@ class SequencerKindHost final : public KindHost {
             context, [this]() -> const DeadSegments& { return log_servers_.dead(); }, options) {}
 
   Task<Status> Start() override {
-    log_servers_.Start();
+    log_servers_.Start([this] { return sequencers_.Laggards(); });
     sequencers_.Start();
     co_return absl::OkStatus();
   }
@@ -84,6 +84,9 @@ class SequencerHostable final : public HostableKind {
  public:
   explicit SequencerHostable(sequencer::SequencerOptions options) : options_(options) {}
   std::string name() const override { return kSequencerKind; }
+  std::vector<std::string> names() const override {
+    return {kSequencerKind, kLedgerKind, kIsrKind, kStripedKind};
+  }
   std::unique_ptr<storage::StreamState> NewStreamState(const std::string& kind) const override {
     if (IsTombstoneKind(kind, sequencer::kTombstones)) return std::make_unique<TombstoneState>();
     return sequencer::NewSequencerStreamState(kind);

@@ -4,6 +4,7 @@
 #include <optional>
 #include <utility>
 
+#include "loglets/sequencer/owner_store.h"
 #include "loglets/sequencer/reach.h"
 
 namespace vlog::loglets::sequencer {
@@ -14,19 +15,37 @@ constexpr HandOverToken kOwnWish = 0;
 
 }  // namespace
 
-SequencerLife::SequencerLife(HostContext context, LogletId id, Params params,
+SequencerLife::SequencerLife(env::Env& env, rpc::Peers& peers, LogletId id, Params params,
                              SequencerOptions options, SequencerTiming timing,
                              SequencerOwner& owner)
-    : context_(context),
+    : env_(env),
+      peers_(peers),
       id_(std::move(id)),
       options_(options),
       timing_(timing),
       owner_(owner),
       core_(std::move(params), options),
+      owner_proof_(core_.params().owned() ? OwnerProof(core_.params()) : ""),
       links_(core_.params().replica_count()) {
   for (size_t server = 0; server < links_.size(); ++server) {
-    links_[server].channel = context_.peers.To(core_.params().replicas[server].node);
+    links_[server].channel = peers_.To(core_.params().replicas[server].node);
   }
+}
+
+void SequencerLife::LetPull(const std::shared_ptr<size_t>& sessions) {
+  for (size_t server = 0; server < links_.size(); ++server) {
+    if (core_.params().replicas[server].node == peers_.identity().node) continue;
+    links_[server].pull = std::make_shared<PullLink>(env_, links_[server].channel, id_, sessions);
+  }
+}
+
+void SequencerLife::Fetch(NodeId follower, Pulled pulled, rpc::Responder respond) {
+  for (size_t server = 0; server < links_.size(); ++server) {
+    if (links_[server].pull == nullptr || core_.params().replicas[server].node != follower)
+      continue;
+    return links_[server].pull->Fetch(std::move(pulled), std::move(respond));
+  }
+  respond(absl::UnavailableError("this node does not pull from that loglet"));
 }
 
 void SequencerLife::Start() {
@@ -38,6 +57,7 @@ void SequencerLife::End() {
   ended_ = true;
   for (Link& link : links_) {
     ++link.epoch;
+    if (link.pull != nullptr) std::exchange(link.pull, nullptr)->Close();
     link.channel.reset();  // whose calls keep this object alive
   }
   TakeHeld();
@@ -80,7 +100,7 @@ void SequencerLife::Append(std::vector<Batch> batches, rpc::Responder respond) {
 // The appends of all connections that one turn of the executor brings share their stores.
 void SequencerLife::SettleSoon() {
   if (std::exchange(settling_soon_, true)) return;
-  context_.env.scheduler().Post([self = shared_from_this()] {
+  env_.scheduler().Post([self = shared_from_this()] {
     self->settling_soon_ = false;
     if (self->ended_) return;
     self->core_.Tick(self->Now());
@@ -98,7 +118,8 @@ bool SequencerLife::MustHold() const {
     unconnected += flow.state() == State::kDown || greeting;
   }
   bool enough = links_.size() - unconnected >= core_.params().write_quorum;
-  return core_.state() == SequencerCore::State::kRunning && !enough;
+  // An in-sync set that can shrink does so instead of waiting.
+  return core_.state() == SequencerCore::State::kRunning && !enough && !core_.params().may_shrink();
 }
 
 void SequencerLife::Hold(AppendToken token, Batch batch) {
@@ -161,11 +182,12 @@ void SequencerLife::Disconnect(size_t server) {
   if (!link.up) return;
   link.up = false;
   ++link.epoch;
+  if (link.pull != nullptr) link.pull->Close();
   core_.Disconnected(server, Now());
   auto reconnect = [weak = weak_from_this(), server] {
     if (std::shared_ptr<SequencerLife> self = weak.lock()) self->Connect(server);
   };
-  context_.env.scheduler().StartTimer(Now() + timing().reconnect, std::move(reconnect));
+  env_.scheduler().StartTimer(Now() + timing().reconnect, std::move(reconnect));
   Settle();
 }
 
@@ -186,8 +208,10 @@ void SequencerLife::Send(SequencerCore::Store store) {
     self->core_.OnStoreReply(server, id, *word, self->Now());
     self->Settle();
   };
-  rpc::Call call = CallTo(server, kStoreMethod, Encode(id_, store.request));
-  links_[server].channel->Start(std::move(call), std::move(answered));
+  rpc::Method method = owner_proof_.empty() ? kStoreMethod : kOwnerStoreMethod;
+  rpc::Call call = CallTo(server, method, Encode(id_, store.request));
+  call.header += owner_proof_;
+  links_[server].Start(std::move(call), std::move(answered));
 }
 
 void SequencerLife::Send(SequencerCore::Seal seal) {
@@ -201,7 +225,7 @@ void SequencerLife::Send(SequencerCore::Seal seal) {
     self->Settle();
   };
   rpc::Call call = CallTo(server, kSealMethod, Encode(id_, seal.request));
-  links_[server].channel->Start(std::move(call), std::move(answered));
+  links_[server].Start(std::move(call), std::move(answered));
 }
 
 std::optional<ServerWord> SequencerLife::WordOf(size_t server, uint64_t epoch,
@@ -214,7 +238,7 @@ std::optional<ServerWord> SequencerLife::WordOf(size_t server, uint64_t epoch,
     ServerWord lost;
     lost.code = ServerCode::kWrongDisk;
     return lost;
-  } else if (context_.env.scheduler().stopping()) {
+  } else if (env_.scheduler().stopping()) {
     return std::nullopt;
   }
   Disconnect(server);
@@ -225,7 +249,7 @@ std::optional<ServerWord> SequencerLife::WordOf(size_t server, uint64_t epoch,
 
 void SequencerLife::Settle() {
   if (ended_) return;
-  core_.SetRoundTrip(context_.peers.round_trip());
+  core_.SetRoundTrip(peers_.round_trip());
   ReleaseHeld();
   if (core_.successor_wanted() && !std::exchange(successor_asked_, true)) {
     core_.HandOverTo(std::string(), kOwnWish, Now());
@@ -256,7 +280,7 @@ void SequencerLife::Rest() {
     if (self->idle()) return self->owner_.Over(self->id_);
     self->Settle();
   };
-  context_.env.scheduler().StartTimer(Now() + timing().linger, std::move(over));
+  env_.scheduler().StartTimer(Now() + timing().linger, std::move(over));
 }
 
 void SequencerLife::Answer(SequencerCore::Appended appended) {
@@ -303,7 +327,7 @@ void SequencerLife::Arm() {
     self->core_.Tick(self->Now());
     self->Settle();
   };
-  context_.env.scheduler().StartTimer(next, std::move(tick));
+  env_.scheduler().StartTimer(next, std::move(tick));
 }
 
 // ---- Prepare ----
@@ -315,21 +339,8 @@ Task<Status> SequencerLife::Prepare(std::shared_ptr<SequencerLife> self) {
   }
   bool is_new = self->core_.assigned() == Offset();
   if (!is_new) co_return absl::OkStatus();
-  ReachQuestion question;
-  question.ask = [self](size_t server) {
-    DiskId disk = self->core_.params().replicas[server].disk;
-    return self->CallTo(server, kWelcomeMethod, Encode(self->id_, disk));
-  };
-  question.judge = [](size_t, const rpc::Reply& reply) -> Status {
-    StatusOr<ServerAnswer> answer = DecodeServerAnswer(reply.header, reply.payload);
-    VLOG_RETURN_IF_ERROR(answer);
-    if (answer->word.code == ServerCode::kOk && !answer->word.sealed) return absl::OkStatus();
-    return absl::UnavailableError("it is sealed or gone there");
-  };
-  Instant deadline = self->Now() + self->timing().prepare;
-  Status reached = co_await AwaitQuorum(self->context_.env, self->context_.peers,
-                                        self->core_.params(), std::move(question), deadline);
-  co_return reached;
+  co_return co_await AwaitWelcome(self->env_, self->peers_, self->id_, self->core_.params(),
+                                  self->timing_.prepare);
 }
 
 }  // namespace vlog::loglets::sequencer

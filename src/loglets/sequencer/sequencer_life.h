@@ -12,8 +12,8 @@
 
 #include "async/event.h"
 #include "base/round_trip.h"
-#include "loglets/host.h"
 #include "loglets/open_questions.h"
+#include "loglets/sequencer/pull.h"
 #include "loglets/sequencer/sequencer_core.h"
 #include "loglets/sequencer/wire.h"
 
@@ -67,8 +67,14 @@ class SequencerLife : public std::enable_shared_from_this<SequencerLife> {
   // Silent until the first append or hand-over: one that was prepared and never used leaves nothing
   // behind. The owner outlives it, or calls End() first. REQUIRES: SequencerLives gave this
   // loglet's claim out for it.
-  SequencerLife(HostContext context, LogletId id, Params params, SequencerOptions options,
-                SequencerTiming timing, SequencerOwner& owner);
+  SequencerLife(env::Env& env, rpc::Peers& peers, LogletId id, Params params,
+                SequencerOptions options, SequencerTiming timing, SequencerOwner& owner);
+
+  // The other nodes' log servers fetch their stores. REQUIRES: before anything else.
+  void LetPull(const std::shared_ptr<size_t>& sessions);
+  void Fetch(NodeId follower, Pulled pulled, rpc::Responder respond);
+  // Connects to the log servers now.
+  void Start();
   // Answered as Loglet::Append() says, in order. Once it has stopped it acknowledges nothing any
   // more, not even what it has acknowledged before: that is "unknown", a read will tell.
   // There is one reply, once every batch has its result.
@@ -92,6 +98,12 @@ class SequencerLife : public std::enable_shared_from_this<SequencerLife> {
     uint64_t epoch = 0;  // of the connection
     bool up = false;
     std::shared_ptr<rpc::Channel> channel;
+    std::shared_ptr<PullLink> pull;  // null: calls are pushed
+
+    void Start(rpc::Call call, rpc::CallDone done) {
+      if (pull != nullptr) return pull->Start(std::move(call), std::move(done));
+      channel->Start(std::move(call), std::move(done));
+    }
   };
   // The batches of one request; their tokens are consecutive.
   struct Waiting {
@@ -107,7 +119,6 @@ class SequencerLife : public std::enable_shared_from_this<SequencerLife> {
     Batch batch;
     Instant since;
   };
-  void Start();
   bool MustHold() const;
   void Hold(AppendToken token, Batch batch);
   void ReleaseHeld();
@@ -126,15 +137,17 @@ class SequencerLife : public std::enable_shared_from_this<SequencerLife> {
   void Answer(SequencerCore::HandedOver handed_over);
   void Arm();
   bool finished() const { return core_.state() == SequencerCore::State::kStopped && idle(); }
-  SequencerTiming timing() const { return timing_.Stretched(context_.peers.round_trip()); }
-  Instant Now() const { return context_.env.scheduler().Now(); }
+  SequencerTiming timing() const { return timing_.Stretched(peers_.round_trip()); }
+  Instant Now() const { return env_.scheduler().Now(); }
 
-  HostContext context_;
+  env::Env& env_;
+  rpc::Peers& peers_;
   const LogletId id_;
   const SequencerOptions options_;
   const SequencerTiming timing_;
   SequencerOwner& owner_;
   SequencerCore core_;
+  const std::string owner_proof_;           // "" on a node
   std::vector<Link> links_;                 // by server number
   std::map<AppendToken, Waiting> appends_;  // by the first token
   OpenQuestions appending_;

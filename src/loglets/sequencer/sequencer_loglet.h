@@ -17,7 +17,7 @@ namespace vlog::loglets::sequencer {
 // it. What any message tells of the committed tail is the hint.
 //
 // Thread rule: the Env's executor. Env and peers outlive it.
-class SequencerLoglet final : public Loglet, public std::enable_shared_from_this<SequencerLoglet> {
+class SequencerLoglet : public Loglet, public std::enable_shared_from_this<SequencerLoglet> {
  public:
   // `end`: where the chain says that it ends; then its tail is never asked for.
   SequencerLoglet(std::shared_ptr<LogletClient> client, std::optional<Offset> end);
@@ -34,6 +34,10 @@ class SequencerLoglet final : public Loglet, public std::enable_shared_from_this
   Task<StatusOr<Offset>> Trim(Offset to) override;
   Offset TrimHint() override { return client_->trims().highest(); }
   Task<StatusOr<Sealed>> Seal(std::string proposal) override;
+
+ protected:
+  const std::shared_ptr<LogletClient>& client() const { return client_; }
+  const std::optional<Offset>& end() const { return end_; }
 
  private:
   // Keeps one log server telling of news as long as somebody waits for them.

@@ -28,6 +28,10 @@ inline constexpr rpc::Method kNodeMethod = rpc::kLogServerBase + 8;
 // Fills holes of a sealed loglet. The request is a RepairRequest whose known tail says where to
 // search on. The answer is a ReadReply with kLacks, whose `next` is the next offset in a hole.
 inline constexpr rpc::Method kPatchMethod = rpc::kLogServerBase + 9;
+// A store by the client that owns a ledger; see owner_store.h.
+inline constexpr rpc::Method kOwnerStoreMethod = rpc::kLogServerBase + 10;
+// Has a follower pull from its leader, and is answered when that ends; see pull.h.
+inline constexpr rpc::Method kFollowMethod = rpc::kLogServerBase + 11;
 // Of a sequencer.
 inline constexpr rpc::Method kAppendMethod = rpc::kSequencerBase + 1;
 inline constexpr rpc::Method kHandOverMethod = rpc::kSequencerBase + 2;
@@ -37,6 +41,7 @@ inline constexpr rpc::Method kPrepareMethod = rpc::kSequencerBase + 3;
 inline constexpr rpc::Method kReachMethod = rpc::kSequencerBase + 4;
 // An append in which some batch has an expected offset.
 inline constexpr rpc::Method kAppendAtMethod = rpc::kSequencerBase + 5;
+inline constexpr rpc::Method kFetchMethod = rpc::kSequencerBase + 6;
 
 using on_nodes::kMaxProposalBytes;
 // Bodies in one answer to a read, whatever the reader asks for; one larger batch goes alone.

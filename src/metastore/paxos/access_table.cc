@@ -13,8 +13,10 @@ namespace {
 
 using rpc::Right;
 
-constexpr std::array<Right, 5> kRights = {Right::kRead, Right::kAppend, Right::kTrim,
-                                          Right::kReconfigure, Right::kOperate};
+constexpr std::array<Right, 6> kRights = {Right::kRead, Right::kAppend,      Right::kOwn,
+                                          Right::kTrim, Right::kReconfigure, Right::kOperate};
+constexpr Rights kLogRights = Bit(Right::kRead) | Bit(Right::kAppend) | Bit(Right::kOwn) |
+                              Bit(Right::kTrim) | Bit(Right::kReconfigure);
 constexpr char kClients[] = "client/";
 constexpr size_t kMostNameBytes = 100;
 
@@ -43,7 +45,7 @@ Status CheckRule(const AccessRule& rule) {
   VLOG_RETURN_IF_ERROR(who);
   if (*who != rule.who) return absl::InvalidArgumentError("'" + rule.who + "' is no full name");
   if (rule.rights == Bit(Right::kOperate) && rule.log == rpc::kCluster) return absl::OkStatus();
-  bool on_logs = rule.rights != 0 && rule.rights < Bit(Right::kOperate) && IsPattern(rule.log);
+  bool on_logs = rule.rights != 0 && (rule.rights & ~kLogRights) == 0 && IsPattern(rule.log);
   if (on_logs) return absl::OkStatus();
   return absl::InvalidArgumentError(
       "'operate' is a right on the cluster and stands alone; all others are rights on a log");
@@ -90,7 +92,8 @@ const AccessRule* FindRule(const AccessTable& table, std::string_view who, Right
     bool gives = Gives(rule.rights, right) && Covers(rule.who, who) && CoversLog(rule, log);
     if (gives) return &rule;
   }
-  return nullptr;
+  bool implied = right == Right::kOwn && FindRule(table, who, Right::kAppend, log) != nullptr;
+  return implied ? FindRule(table, who, Right::kReconfigure, log) : nullptr;
 }
 
 Status CheckRight(const AccessTable& table, const env::Certificate& who, Right right,
@@ -157,8 +160,8 @@ StatusOr<Rights> ParseRights(std::string_view text) {
     auto same = [&word](Right right) { return word == ToString(right); };
     auto found = std::find_if(kRights.begin(), kRights.end(), same);
     if (found == kRights.end()) {
-      return absl::InvalidArgumentError("there is no right '" + word +
-                                        "'; there are: " + RightsText(0x1F));
+      return absl::InvalidArgumentError("there is no right '" + word + "'; there are: " +
+                                        RightsText(kLogRights | Bit(Right::kOperate)));
     }
     rights |= Bit(*found);
   }

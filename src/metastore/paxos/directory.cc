@@ -76,6 +76,8 @@ std::string ToString(const MemberChange& change) {
 }
 
 Protocol Directory::protocol() const {
+  auto owns = [](const AccessRule& rule) { return (rule.rights & Bit(rpc::Right::kOwn)) != 0; };
+  if (std::any_of(access.rules.begin(), access.rules.end(), owns)) return kMoreKinds;
   if (engine != EngineId()) return kAttachesEngines;
   return FormatNeeded(*this) < kWithAccess ? kFirstProtocol : kKnowsAccess;
 }

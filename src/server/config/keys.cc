@@ -90,6 +90,11 @@ std::vector<Row> PlaceRows() {
                VLOG_CONFIG_FIELD(node.name)),
           ConfigType::kName),
       std::move(data_dir),
+      Optional(Name("node.zone", "",
+                    "Failure domain of this node, such as a rack or an availability zone. The "
+                    "replicas of a log are spread over the zones.",
+                    VLOG_CONFIG_FIELD(node.zone)),
+               ConfigType::kName),
       Name("cluster.name", "vlog", "Cluster name used in messages and metrics.",
            VLOG_CONFIG_FIELD(cluster.name)),
       Optional(
@@ -172,9 +177,9 @@ std::vector<Row> SizeRows() {
                "thread. Both are equally durable and write the same format.",
                VLOG_CONFIG_FIELD(storage.io))),
       Name("new_logs.kind", "sequencer",
-           "Default loglet type for new logs: \"sequencer\", \"raft\" or \"paxos\". Clients read "
-           "the new_logs settings from the first node they contact, so use the same values on all "
-           "nodes.",
+           "Default loglet type for new logs: \"sequencer\", \"raft\", \"paxos\", \"ledger\", "
+           "\"isr\" or \"striped\". Clients read the new_logs settings from the first node they "
+           "contact, so use the same values on all nodes.",
            VLOG_CONFIG_FIELD(new_logs.kind)),
       Count(0, 15,
             Name("new_logs.replicas", "0",

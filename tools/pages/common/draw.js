@@ -114,7 +114,7 @@ function decades(low, high, wanted) {
   return values;
 }
 
-const knownKinds = ['sequencer', 'paxos', 'raft'];
+const knownKinds = ['sequencer', 'paxos', 'raft', 'ledger', 'isr', 'striped'];
 /** @type {string[]} */
 const otherKinds = [];
 

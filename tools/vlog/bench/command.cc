@@ -10,6 +10,7 @@
 #include "scenario/parse.h"
 #include "stop_signals/stop_signals.h"
 #include "trace/messages.h"
+#include "trace/placement.h"
 #include "vlog/bench/beside/floor_server.h"
 #include "vlog/bench/beside/run.h"
 #include "vlog/bench/drawing.h"
@@ -30,8 +31,6 @@
 
 namespace vlog::cli::bench {
 namespace {
-
-constexpr const char* kKinds[] = {"sequencer", "paxos", "raft"};  // that vlogd has
 
 class BenchCommand {
  public:
@@ -61,7 +60,7 @@ class BenchCommand {
     // Where the nodes are our own, all that is wrong shows before one is started.
     StatusOr<std::vector<Action>> actions = absl::UnavailableError("not planned yet");
     if (on_own_nodes_) {
-      std::vector<std::string> kinds(std::begin(kKinds), std::end(kKinds));
+      std::vector<std::string> kinds(kNodeKinds.begin(), kNodeKinds.end());
       if (!shell_.arguments().engine.empty()) kinds.push_back(shell_.arguments().engine);
       actions = Plan(std::move(kinds));
       VLOG_CO_RETURN_IF_ERROR(actions);
@@ -163,7 +162,7 @@ class BenchCommand {
     };
     // The log begins with the first one.
     std::stable_partition(kinds.begin(), kinds.end(),
-                          [](const std::string& kind) { return kind == kKinds[0]; });
+                          [](const std::string& kind) { return kind == kNodeKinds[0]; });
     std::stable_partition(kinds.begin(), kinds.end(), engine::IsEngineKind);
     first_kind_ = kinds.front();
     stage.kinds = std::move(kinds);
@@ -238,8 +237,8 @@ class BenchCommand {
     client::NewLog made;
     made.kind =
         arguments_.plan.empty() || arguments_.log.kind.empty() ? first_kind_ : arguments_.log.kind;
-    made.placement.nodes = arguments_.log.place.on;
-    made.placement.sequencer = arguments_.log.place.led_by;
+    made.placement = trace::PlacementOf(arguments_.log.place);
+    made.policy = trace::PolicyOf(arguments_.log.place, made.kind, {});
     StatusOr<virtuallog::SharedLog*> log = co_await cluster->CreateLog(log_, std::move(made));
     VLOG_CO_RETURN_IF_ERROR(log);
     setup.copies_before_ack = FactsOf((*log)->known_chain()->last()).write_quorum;

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "scenario/parse.h"
+#include "trace/placement.h"
 #include "vlog/bench/segment_facts.h"
 
 namespace vlog::cli::bench {
@@ -110,7 +111,7 @@ Task<void> Director::Do(scenario::Event event) {
   if (const auto* pause = std::get_if<scenario::Pause>(&event)) {
     co_await Strike(event, pause->who, pause->lasts);
   }
-  if (const auto* cut = std::get_if<scenario::Cut>(&event)) Cut(*cut);
+  if (const auto* cut = std::get_if<scenario::Cut>(&event)) co_await Cut(*cut);
   if (const auto* lose = std::get_if<scenario::Lose>(&event)) Lose(*lose);
   if (std::holds_alternative<scenario::Heal>(event)) co_await Heal();
 }
@@ -162,8 +163,8 @@ Task<Status> Director::SwapOnce(scenario::Swap swap, DoneEvent* event) {
   }
   virtuallog::ReconfigureRequest request;
   request.kind = event->to;
-  request.placement.nodes = swap.place.on;
-  request.placement.sequencer = swap.place.led_by;
+  request.placement = trace::PlacementOf(swap.place);
+  request.policy = trace::PolicyOf(swap.place, request.kind, log_.known_chain()->policy());
   request.reason = means_.reason + scenario::Print(scenario::Event(swap));
   request.times = &event->times;
   Status done = co_await log_.Reconfigure(std::move(request));
@@ -182,9 +183,7 @@ Task<void> Director::Strike(scenario::Event asked, scenario::Process who,
                             std::optional<scenario::Span> lasts) {
   if (who.role == scenario::Process::Role::kOperator) co_return KillOperator(std::move(asked));
   bool kill = std::holds_alternative<scenario::Kill>(asked);
-  StatusOr<NodeId> node = NodeId(who.number);
-  if (who.role == scenario::Process::Role::kLeader)
-    node = co_await FindLeader(means_.own->cluster(), log_);
+  StatusOr<NodeId> node = co_await FindNode(means_.own->cluster(), log_, who);
   DoneEvent event = Begin(kill ? "kill" : "pause", std::move(asked));
   if (!node.ok()) co_return End(std::move(event), node.status());
   event.node = *node;
@@ -211,7 +210,16 @@ void Director::KillOperator(scenario::Event asked) {
   End(std::move(event), absl::OkStatus());
 }
 
-void Director::Cut(scenario::Cut cut) {
+Task<void> Director::Cut(scenario::Cut cut) {
+  if (cut.who) {
+    client::Cluster& cluster = means_.own->cluster();
+    StatusOr<NodeId> node = co_await FindNode(cluster, log_, *cut.who);
+    if (!node.ok()) co_return End(Begin("cut", cut), node.status());
+    cut.who.reset();
+    cut.from.assign(1, *node);
+    if (cut.to.empty()) cut.to = cluster.nodes().peers().Nodes();
+    std::erase(cut.to, *node);
+  }
   DoneEvent event = Begin("cut", cut);
   event.measured = measure_->BeginEvent(PauseFinder::Until::kAnswer, event.at);
   means_.wires->Cut(cut);

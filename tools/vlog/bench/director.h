@@ -60,7 +60,7 @@ class Director {
   Task<void> Strike(scenario::Event event, scenario::Process who,
                     std::optional<scenario::Span> lasts);
   void KillOperator(scenario::Event event);
-  void Cut(scenario::Cut cut);
+  Task<void> Cut(scenario::Cut cut);
   void Lose(scenario::Lose lose);
   void EndCut(const scenario::Cut& cut);
   void EndLoss();

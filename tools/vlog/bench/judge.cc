@@ -45,6 +45,26 @@ struct Judges {
     return {last + " is", last == wanted.kind};
   }
 
+  Judgement operator()(const scenario::RateAtLeast& wanted) const {
+    double rate = GotPerSecond(result);
+    return {absl::StrFormat("it was %.1f/s", rate), rate >= wanted.a_second.value()};
+  }
+
+  Judgement operator()(const scenario::LatencyBelow& wanted) const {
+    double millis =
+        MillisAt(result.measure.latency(), scenario::kPercentiles.at(wanted.percentile).share);
+    return {absl::StrFormat("it was %.3f ms", millis), millis > 0 && millis < Millis(wanted.limit)};
+  }
+
+  Judgement operator()(const scenario::NoFailures&) const {
+    return {absl::StrCat(result.failed, " failed"), result.failed == 0};
+  }
+
+  Judgement operator()(const scenario::SegmentsAtMost& wanted) const {
+    uint64_t count = result.segments.empty() ? 0 : result.segments.back().index.value() + 1;
+    return {absl::StrCat("there were ", count), count <= wanted.most};
+  }
+
   Judgement operator()(const scenario::Violates&) const { return {"nobody looked", false}; }
 };
 
@@ -56,6 +76,13 @@ bool SwapEndedWith(const Result& result, absl::StatusCode code) {
 }  // namespace
 
 Status CheckExpectation(const scenario::Expectation& expectation) {
+  const auto* rate = std::get_if<scenario::RateAtLeast>(&expectation);
+  const auto* latency = std::get_if<scenario::LatencyBelow>(&expectation);
+  if ((rate != nullptr && !rate->phase.empty()) ||
+      (latency != nullptr && !latency->phase.empty())) {
+    return absl::InvalidArgumentError("--expect '" + scenario::Print(expectation) +
+                                      "': only the simulator, vlog-sim, measures that by phase");
+  }
   if (!std::holds_alternative<scenario::Violates>(expectation)) return absl::OkStatus();
   return absl::InvalidArgumentError("--expect '" + scenario::Print(expectation) +
                                     "': only the simulator, vlog-sim, knows the invariants");

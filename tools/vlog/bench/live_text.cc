@@ -12,10 +12,13 @@ constexpr const char* kBars[] = {" ", "▁", "▂", "▃", "▄", "▅", "▆", 
 
 double Seconds(Duration time) { return std::chrono::duration<double>(time).count(); }
 
-// As the pages have them: blue, orange, green; violet for all others.
+// As the pages have them; violet for all others.
 int ColourOf(const std::string& kind) {
   if (kind == "sequencer") return 33;
   if (kind == "paxos") return 172;
+  if (kind == "ledger") return 37;
+  if (kind == "isr") return 169;
+  if (kind == "striped") return 100;
   return kind == "raft" ? 36 : 97;
 }
 

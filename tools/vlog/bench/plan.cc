@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cmath>
+#include <utility>
 
 #include "absl/strings/str_join.h"
 #include "engine/access.h"
@@ -36,12 +37,16 @@ struct Checks {
     bool led = swap.place.led_by != NodeId();
     return led && !Exists(swap.place.led_by) ? NoNode(swap.place.led_by) : absl::OkStatus();
   }
-  Status operator()(const scenario::Kill& kill) const { return Check(kill.who); }
+  Status operator()(const scenario::Kill& kill) const {
+    return kill.power ? Refused(event, "only the simulator, vlog-sim, can do that")
+                      : Check(kill.who);
+  }
   Status operator()(const scenario::Pause& pause) const { return Check(pause.who); }
   Status operator()(const scenario::Heal&) const { return absl::OkStatus(); }
   Status operator()(const scenario::Phase&) const { return absl::OkStatus(); }
   Status operator()(const scenario::Cut& cut) const {
-    if (cut.from.empty()) return Refused(event, "name the nodes");
+    if (cut.from.empty() && !cut.who) return Refused(event, "name the nodes");
+    if (Status known = cut.who ? Check(*cut.who) : absl::OkStatus(); !known.ok()) return known;
     for (const std::vector<NodeId>* side : {&cut.from, &cut.to}) {
       for (NodeId node : *side) {
         if (!Exists(node)) return NoNode(node);
@@ -65,10 +70,11 @@ struct Checks {
   Status Check(const scenario::Process& who) const {
     using Role = scenario::Process::Role;
     if (who.role == Role::kLeader || who.role == Role::kOperator) return absl::OkStatus();
+    if (who.role == Role::kFollower) return absl::OkStatus();
     if (who.role == Role::kNode) {
       return Exists(NodeId(who.number)) ? absl::OkStatus() : NoNode(NodeId(who.number));
     }
-    if (who.role == Role::kAny) return Refused(event, "name the node");
+    if (who.role == Role::kAny || who.role == Role::kZone) return Refused(event, "name the node");
     return Refused(event, "the writers are this process");
   }
 };
@@ -111,18 +117,21 @@ scenario::Event KillLeaderFor(Duration lasts) {
 
 bool IsForSimulator(const scenario::Event& event) {
   using Role = scenario::Process::Role;
-  auto is_unknown_here = [](const auto* each) {
-    return each != nullptr && (each->who.role == Role::kClient || each->who.role == Role::kAny);
+  auto is_unknown = [](const scenario::Process& who) {
+    return who.role == Role::kClient || who.role == Role::kAny || who.role == Role::kZone;
   };
+  const auto* kill = std::get_if<scenario::Kill>(&event);
+  const auto* pause = std::get_if<scenario::Pause>(&event);
   const auto* cut = std::get_if<scenario::Cut>(&event);
   return std::holds_alternative<scenario::Disk>(event) ||
          std::holds_alternative<scenario::Clock>(event) ||
          std::holds_alternative<scenario::Trim>(event) ||
          std::holds_alternative<scenario::Restart>(event) ||
          std::holds_alternative<scenario::Slow>(event) ||
-         std::holds_alternative<scenario::Admin>(event) || (cut != nullptr && cut->from.empty()) ||
-         is_unknown_here(std::get_if<scenario::Kill>(&event)) ||
-         is_unknown_here(std::get_if<scenario::Pause>(&event));
+         std::holds_alternative<scenario::Admin>(event) ||
+         (cut != nullptr && (cut->who ? is_unknown(*cut->who) : cut->from.empty())) ||
+         (kill != nullptr && (kill->power || is_unknown(kill->who))) ||
+         (pause != nullptr && is_unknown(pause->who));
 }
 
 bool OutlastsRun(const Action& action, Duration time) {
@@ -202,6 +211,12 @@ std::vector<Action> UsualActions(const Stage& stage) {
   std::vector<Action> actions;
   // The kill and what follows it get the last fifth.
   Duration swapping = kills ? stage.time * 4 / 5 : stage.time;
+  // Of many loglet types, a short run swaps each only to the next.
+  if (stage.kinds.size() > 3 && !on_engine &&
+      std::cmp_less(swapping / kBetweenSwaps, round.size())) {
+    round = stage.kinds;
+    std::rotate(round.begin(), round.begin() + 1, round.end());
+  }
   auto rounds = swapping / kBetweenSwaps / static_cast<int64_t>(std::max<size_t>(round.size(), 1));
   size_t swaps = round.size() * static_cast<size_t>(std::max<int64_t>(rounds, 1));
   for (size_t i = 0; i < swaps && !round.empty(); ++i) {

@@ -60,6 +60,12 @@ Status TakePlan(std::string_view text, const std::string& name, Arguments* argum
   arguments->log = plan.log;
   arguments->delay = plan.delay;
   arguments->calm = plan.events.empty();
+  for (auto [given, setting] :
+       {std::pair(!plan.zones.empty(), "zones"), std::pair(plan.link_bytes_per_second > 0, "links"),
+        std::pair(plan.disks != scenario::Disks(), "disks"),
+        std::pair(plan.warmup > Duration(0), "warmup")}) {
+    if (given) arguments->left_out.emplace_back(setting);
+  }
   for (const scenario::TimedEvent& event : plan.events) {
     bool possible = !IsForSimulator(event.event);
     if (possible) arguments->events.push_back(event);

@@ -1,7 +1,9 @@
 #include "vlog/bench/segment_facts.h"
 
+#include "client/cluster_view.h"
 #include "loglets/electing/params.h"
 #include "loglets/sequencer/params.h"
+#include "loglets/striped/layout_core.h"
 
 namespace vlog::cli::bench {
 namespace {
@@ -29,10 +31,13 @@ Task<std::vector<NodeId>> LeadersOf(client::Cluster& cluster, LogletId id) {
 
 SegmentFacts FactsOf(const virtuallog::Segment& segment) {
   SegmentFacts facts;
-  if (segment.made.kind == "sequencer") {
+  if (segment.made.kind == "sequencer" || NeedsMoreKinds(segment.made.kind)) {
     auto params = loglets::sequencer::DecodeParams(segment.made.params);
+    auto parts = loglets::striped::DecodeParts(segment.made.params);
+    if (segment.made.kind == kStripedKind && parts.ok()) params = parts->front();
     if (!params.ok()) return facts;
-    facts.leader = params->sequencer.node;
+    if (!params->owned()) facts.leader = params->sequencer.node;
+    facts.replicas = client::NodesOf(params->replicas);
     facts.copies = static_cast<uint32_t>(params->replicas.size());
     facts.write_quorum = params->write_quorum;
     return facts;
@@ -40,9 +45,28 @@ SegmentFacts FactsOf(const virtuallog::Segment& segment) {
   auto params = loglets::electing::DecodeParams(segment.made.params);
   if (!params.ok()) return facts;
   facts.leader = params->first_leader;
+  facts.elects = true;
+  for (const auto& member : params->members) facts.replicas.push_back(member.replica.node);
   facts.copies = static_cast<uint32_t>(params->members.size());
   facts.write_quorum = params->write_quorum;
   return facts;
+}
+
+Task<StatusOr<NodeId>> FindNode(client::Cluster& cluster, virtuallog::SharedLog& log,
+                                scenario::Process who) {
+  using Role = scenario::Process::Role;
+  if (who.role == Role::kNode) co_return NodeId(who.number);
+  StatusOr<NodeId> node = co_await FindLeader(cluster, log);
+  if (node.ok() && who.role == Role::kFollower) {
+    std::vector<NodeId> others = FactsOf(log.known_chain()->last()).replicas;
+    std::erase(others, *node);
+    if (others.empty()) co_return absl::FailedPreconditionError("the segment has no follower");
+    co_return others[cluster.env().RandomBelow(others.size())];
+  }
+  if (node.ok() && *node == NodeId()) {
+    co_return absl::FailedPreconditionError("no node leads: the bench itself owns the ledger");
+  }
+  co_return node;
 }
 
 Task<StatusOr<NodeId>> FindLeader(client::Cluster& cluster, virtuallog::SharedLog& log) {
@@ -50,7 +74,8 @@ Task<StatusOr<NodeId>> FindLeader(client::Cluster& cluster, virtuallog::SharedLo
   Instant end = scheduler.Now() + kLeaderTimeout;
   while (scheduler.Now() < end) {
     virtuallog::Segment last = log.known_chain()->last();
-    if (last.made.kind == "sequencer") co_return FactsOf(last).leader;
+    SegmentFacts facts = FactsOf(last);
+    if (facts.copies > 0 && !facts.elects) co_return facts.leader;
     LogletId id{log.name(), last.index, last.made.id};
     std::vector<NodeId> leaders = co_await LeadersOf(cluster, std::move(id));
     if (leaders.size() == 1) co_return leaders.front();

@@ -2,19 +2,32 @@
 #ifndef VLOG_TOOLS_VLOG_BENCH_SEGMENT_FACTS_H_
 #define VLOG_TOOLS_VLOG_BENCH_SEGMENT_FACTS_H_
 
+#include <array>
+
 #include "client/cluster.h"
+#include "scenario/event.h"
 
 namespace vlog::cli::bench {
+
+// The loglet types that vlogd has, the default first.
+inline constexpr std::array<const char*, 6> kNodeKinds = {"sequencer", "paxos",  "raft",
+                                                          kLedgerKind, kIsrKind, kStripedKind};
 
 struct SegmentFacts {
   NodeId leader;              // the sequencer, or who led first
   uint32_t copies = 0;        // 0, as all others: the kind is not known here
   uint32_t write_quorum = 0;  // copies before an acknowledgement
+  std::vector<NodeId> replicas = {};
+  bool elects = false;
 };
 SegmentFacts FactsOf(const virtuallog::Segment& segment);
 
-// Who orders the records of the log's last segment now. kUnavailable: nobody does, or more than one
-// node says so, for 5 s.
+// The node that `who` stands for now: itself, the leader, or a follower.
+Task<StatusOr<NodeId>> FindNode(client::Cluster& cluster, virtuallog::SharedLog& log,
+                                scenario::Process who);
+
+// Who orders the records of the log's last segment now; 0: a client. kUnavailable: nobody does, or
+// more than one node says so, for 5 s.
 Task<StatusOr<NodeId>> FindLeader(client::Cluster& cluster, virtuallog::SharedLog& log);
 
 }  // namespace vlog::cli::bench

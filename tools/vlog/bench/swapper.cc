@@ -4,6 +4,7 @@
 
 #include "absl/strings/str_join.h"
 #include "scenario/parse.h"
+#include "trace/placement.h"
 #include "vlog/exit_code.h"
 
 namespace vlog::cli::bench {
@@ -30,6 +31,16 @@ Task<Status> Swapper::Swap(scenario::Swap swap) {
     command.words.insert(command.words.end(),
                          {"--sequencer", absl::StrCat(swap.place.led_by.value())});
   }
+  auto add = [&command](bool given, const char* flag, std::string value) {
+    if (given) command.words.insert(command.words.end(), {flag, std::move(value)});
+  };
+  const scenario::Place& place = swap.place;
+  std::string options = trace::PlacementOf(place).options;
+  add(place.replicas > 0, "--replication", absl::StrCat(place.write_quorum, "/", place.replicas));
+  add(place.least_copies > 0, "--least-copies", absl::StrCat(place.least_copies));
+  add(!options.empty(), "--roles", options);
+  add(place.strict_zones, "--zones", "strict");
+  if (place.replicas > 0) command.words.emplace_back("--allow-fewer-copies");
   command.errors = errors_;
   std::error_code ignored;
   std::filesystem::remove(errors_, ignored);  // of the swap before this one

@@ -107,9 +107,12 @@ Task<std::string> DemoRun::SwapToNext() {
     uint64_t leader = bench::FactsOf(Last()).leader.value();
     uint64_t next = leader % 3 + 1;
     if (NodeId(next) == killed_) next = next % 3 + 1;
-    swap.kinds = {from == "sequencer" ? "paxos" : from == "paxos" ? "raft" : "sequencer"};
+    const auto& kinds = bench::kNodeKinds;
+    auto place = static_cast<size_t>(std::ranges::find(kinds, from) - kinds.begin());
+    swap.kinds = {kinds[(place + 1) % kinds.size()]};
     swap.place.led_by = NodeId(next);
-    what = absl::StrCat(from, " ", leader, " -> ", swap.kinds.front(), " ", next);
+    what = absl::StrCat(from, " ", leader == 0 ? "client" : absl::StrCat(leader), " -> ",
+                        swap.kinds.front(), " ", next);
   }
   co_await Direct(std::move(swap));
   co_return what;

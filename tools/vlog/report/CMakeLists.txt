@@ -1,6 +1,6 @@
 # The pages of 'vlog report', put together when it is built; they need nothing but CMake.
 set(pages ${PROJECT_SOURCE_DIR}/tools/pages)
-foreach(name report trace)
+foreach(name report trace comparison)
   set(page ${CMAKE_CURRENT_BINARY_DIR}/${name}_page.cc)
   string(TOUPPER ${name} upper)
   string(SUBSTRING ${upper} 0 1 first)
@@ -15,7 +15,7 @@ foreach(name report trace)
 endforeach()
 
 vlog_library(report
-  SOURCES demo_run.cc page.cc run_file.cc shape.cc thin.cc trace_file.cc
+  SOURCES comparison_file.cc demo_run.cc page.cc run_file.cc shape.cc thin.cc trace_file.cc
           whole_file.cc ${page_sources}
   DEPS vlog_env_real vlog_checker)  # the checker holds the code of Boost.JSON
 vlog_cold(vlog_report)

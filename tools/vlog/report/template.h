@@ -7,7 +7,8 @@
 namespace vlog::report {
 
 extern const std::string_view kReportTemplate;
-extern const std::string_view kTraceTemplate;  // tools/pages/trace
+extern const std::string_view kTraceTemplate;       // tools/pages/trace
+extern const std::string_view kComparisonTemplate;  // tools/pages/comparison
 
 }  // namespace vlog::report
 

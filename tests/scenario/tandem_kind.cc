@@ -1,4 +1,4 @@
-#include "scenario/striped_kind.h"
+#include "scenario/tandem_kind.h"
 
 #include <optional>
 #include <utility>
@@ -35,19 +35,19 @@ StatusOr<Params> Decode(const std::string& data) {
     params.kinds[i] = std::string(in.String());
     params.params[i] = std::string(in.String());
   }
-  if (!in.ok() || params.limit == 0) return absl::InvalidArgumentError("no striped loglet");
+  if (!in.ok() || params.limit == 0) return absl::InvalidArgumentError("no tandem loglet");
   return params;
 }
 
-class StripedKind final : public LogletKind {
+class TandemKind final : public LogletKind {
  public:
-  StripedKind(env::Env& env, loglets::LogletFactory& factory, StripedOptions options)
+  TandemKind(env::Env& env, loglets::LogletFactory& factory, TandemOptions options)
       : scheduler_(env.scheduler()),
         factory_(factory),
         options_(std::move(options)),
         tasks_(env.scheduler()) {}
 
-  std::string name() const override { return kStripedKind; }
+  std::string name() const override { return kTandemKind; }
 
   Task<StatusOr<std::string>> ProposeParams(loglets::ProposeRequest request) override {
     Status refused = loglets::RefuseOptions(name(), request);
@@ -84,7 +84,7 @@ class StripedKind final : public LogletKind {
                                                std::optional<Offset>) override {
     StatusOr<Params> params = Decode(data);
     VLOG_CO_RETURN_IF_ERROR(params);
-    StripedParts parts;
+    TandemParts parts;
     parts.limit = Offset(params->limit);
     parts.seals_first = options_.seals_first;
     for (size_t i = 0; i < kParts; ++i) {
@@ -96,7 +96,7 @@ class StripedKind final : public LogletKind {
       VLOG_CO_RETURN_IF_ERROR(opened);
       parts.loglets[i] = *std::move(opened);
     }
-    co_return co_await OpenStriped(scheduler_, tasks_, std::move(parts));
+    co_return co_await OpenTandem(scheduler_, tasks_, std::move(parts));
   }
 
   Task<Status> Drop(std::string log, SegmentIndex from, SegmentIndex to) override {
@@ -113,15 +113,15 @@ class StripedKind final : public LogletKind {
  private:
   async::Scheduler& scheduler_;
   loglets::LogletFactory& factory_;
-  StripedOptions options_;
+  TandemOptions options_;
   async::TaskGroup tasks_;
 };
 
 }  // namespace
 
-std::unique_ptr<LogletKind> NewStripedKind(env::Env& env, loglets::LogletFactory& factory,
-                                           StripedOptions options) {
-  return std::make_unique<StripedKind>(env, factory, std::move(options));
+std::unique_ptr<LogletKind> NewTandemKind(env::Env& env, loglets::LogletFactory& factory,
+                                           TandemOptions options) {
+  return std::make_unique<TandemKind>(env, factory, std::move(options));
 }
 
 LogletId PartId(const LogletId& id, size_t number) {

@@ -5,40 +5,40 @@
 #include "contract/loglet_suite.h"
 #include "loglets/local/local_core.h"
 #include "loglets/local/local_host.h"
-#include "scenario/striped_kind.h"
+#include "scenario/tandem_kind.h"
 
-namespace vlog::testing::striped_contract_test {
+namespace vlog::testing::tandem_contract_test {
 namespace {
 
-struct StripedProcess final : LogletProcess {
-  StripedProcess(ContractWorld& world, uint64_t limit) {
+struct TandemProcess final : LogletProcess {
+  TandemProcess(ContractWorld& world, uint64_t limit) {
     auto opened = world.Run(storage::Journal::Open(
         world.env(), "journal", storage::JournalOptions(), loglets::NewLocalStreamState));
     REQUIRE(opened.has_value());
     REQUIRE(opened->ok());
     journal_ = **std::move(opened);
     factory_.Register(loglets::NewLocalKind(world.env(), *journal_));
-    StripedOptions options;
+    TandemOptions options;
     options.kinds = {loglets::kLocalKind, loglets::kLocalKind};
     options.limit = limit;
-    factory_.Register(NewStripedKind(world.env(), factory_, options));
+    factory_.Register(NewTandemKind(world.env(), factory_, options));
   }
-  loglets::LogletKind& kind() override { return **factory_.Find(kStripedKind); }
+  loglets::LogletKind& kind() override { return **factory_.Find(kTandemKind); }
   std::unique_ptr<storage::Journal> journal_;
   loglets::LogletFactory factory_;
 };
 
-TEST_CASE("Loglet contract: striped in the simulated world") {
+TEST_CASE("Loglet contract: tandem in the simulated world") {
   for (uint64_t limit : {1, 2, 3, 1000}) {
     for (uint64_t seed = 1; seed <= 3; ++seed) {
       CAPTURE(limit, seed);
       auto start = [limit](ContractWorld& world) -> std::unique_ptr<LogletProcess> {
-        return std::make_unique<StripedProcess>(world, limit);
+        return std::make_unique<TandemProcess>(world, limit);
       };
-      RunLogletSuite(kStripedKind, start, [seed] { return NewSimContractWorld(seed); });
+      RunLogletSuite(kTandemKind, start, [seed] { return NewSimContractWorld(seed); });
     }
   }
 }
 
 }  // namespace
-}  // namespace vlog::testing::striped_contract_test
+}  // namespace vlog::testing::tandem_contract_test

@@ -1,4 +1,4 @@
-#include "scenario/striped_loglet.h"
+#include "scenario/tandem_loglet.h"
 
 #include <algorithm>
 #include <deque>
@@ -17,9 +17,9 @@ using loglets::Tail;
 
 constexpr Duration kPoll = std::chrono::milliseconds(5);
 
-class StripedLoglet final : public Loglet, public std::enable_shared_from_this<StripedLoglet> {
+class TandemLoglet final : public Loglet, public std::enable_shared_from_this<TandemLoglet> {
  public:
-  StripedLoglet(async::Scheduler& scheduler, async::TaskGroup& tasks, StripedParts parts)
+  TandemLoglet(async::Scheduler& scheduler, async::TaskGroup& tasks, TandemParts parts)
       : scheduler_(scheduler),
         tasks_(tasks),
         parts_(std::move(parts.loglets)),
@@ -41,7 +41,7 @@ class StripedLoglet final : public Loglet, public std::enable_shared_from_this<S
   }
 
   Task<StatusOr<Tail>> CheckTail() override {
-    std::shared_ptr<StripedLoglet> self = shared_from_this();
+    std::shared_ptr<TandemLoglet> self = shared_from_this();
     std::array<Tail, kParts> tails;
     for (size_t i = 0; i < kParts; ++i) {
       StatusOr<Tail> tail = co_await parts_[i]->CheckTail();
@@ -63,7 +63,7 @@ class StripedLoglet final : public Loglet, public std::enable_shared_from_this<S
   Offset TailHint() override { return hint_; }
 
   Task<StatusOr<Tail>> AwaitTail(Offset beyond, Instant deadline) override {
-    std::shared_ptr<StripedLoglet> self = shared_from_this();
+    std::shared_ptr<TandemLoglet> self = shared_from_this();
     for (;;) {
       // The part that is not written to may be sealed, too: only that ends a wait for so much.
       for (size_t i = 0; i < kParts; ++i) {
@@ -79,7 +79,7 @@ class StripedLoglet final : public Loglet, public std::enable_shared_from_this<S
   }
 
   Task<StatusOr<ReadResult>> Read(Offset from, Offset to, size_t max_bytes) override {
-    std::shared_ptr<StripedLoglet> self = shared_from_this();
+    std::shared_ptr<TandemLoglet> self = shared_from_this();
     // Part 0 has its last batch still.
     if (from < TrimHint()) co_return absl::OutOfRangeError("trimmed");
     // What is committed above the limit proves that part 0 is full.
@@ -101,7 +101,7 @@ class StripedLoglet final : public Loglet, public std::enable_shared_from_this<S
   }
 
   Task<StatusOr<Offset>> Trim(Offset to) override {
-    std::shared_ptr<StripedLoglet> self = shared_from_this();
+    std::shared_ptr<TandemLoglet> self = shared_from_this();
     if (to > hint_) {
       StatusOr<Tail> tail = co_await CheckTail();
       VLOG_CO_RETURN_IF_ERROR(tail);
@@ -130,7 +130,7 @@ class StripedLoglet final : public Loglet, public std::enable_shared_from_this<S
   }
 
   Task<StatusOr<Sealed>> Seal(std::string proposal) override {
-    std::shared_ptr<StripedLoglet> self = shared_from_this();
+    std::shared_ptr<TandemLoglet> self = shared_from_this();
     co_return co_await SealFrom(seals_first_, std::move(proposal));
   }
 
@@ -205,7 +205,7 @@ class StripedLoglet final : public Loglet, public std::enable_shared_from_this<S
     co_return *start_;
   }
 
-  static Task<void> Pump(std::shared_ptr<StripedLoglet> self) {
+  static Task<void> Pump(std::shared_ptr<TandemLoglet> self) {
     while (!self->queue_.empty()) {
       Queued next = std::move(self->queue_.front());
       self->queue_.pop_front();
@@ -268,9 +268,9 @@ class StripedLoglet final : public Loglet, public std::enable_shared_from_this<S
 
 }  // namespace
 
-Task<StatusOr<std::shared_ptr<Loglet>>> OpenStriped(async::Scheduler& scheduler,
-                                                    async::TaskGroup& tasks, StripedParts parts) {
-  auto loglet = std::make_shared<StripedLoglet>(scheduler, tasks, std::move(parts));
+Task<StatusOr<std::shared_ptr<Loglet>>> OpenTandem(async::Scheduler& scheduler,
+                                                    async::TaskGroup& tasks, TandemParts parts) {
+  auto loglet = std::make_shared<TandemLoglet>(scheduler, tasks, std::move(parts));
   co_await loglet->Recall();
   co_return loglet;
 }

@@ -1,0 +1,70 @@
+#include "loglets/isr/members_core.h"
+
+#include <absl/strings/str_cat.h>
+#include <algorithm>
+
+namespace vlog::loglets::isr {
+namespace {
+
+// `count`: members, if all candidates were in sync.
+size_t MinInSync(const sequencer::Wanted& wanted, size_t count) {
+  const Policy& policy = wanted.policy;
+  size_t replicas = policy.copies > 0 ? policy.copies : std::min(count, kUsualCopies);
+  size_t least = std::max<size_t>(replicas, 2) - 1;
+  if (policy.copies == 0 && wanted.previous)
+    least = std::max<size_t>(least, wanted.previous->min_in_sync);
+  if (policy.write_quorum > 0 && policy.write_quorum < replicas) least = policy.write_quorum;
+  if (wanted.wish.write_quorum > 0 && wanted.wish.write_quorum < count)
+    least = wanted.wish.write_quorum;
+  if (policy.least_copies > 0) least = policy.least_copies;
+  // A cluster may be smaller than the policy, and an operator may ask for a smaller quorum.
+  bool capped = wanted.wish.write_quorum > 0 || !wanted.previous;
+  return std::min(least, capped ? count : std::max<size_t>(count, wanted.previous->min_in_sync));
+}
+
+bool IsInSync(NodeId node, const on_nodes::Census& census) {
+  auto names = [node](const auto& each) { return on_nodes::Contains(each.second.laggards, node); };
+  return !census.at(node).full && std::ranges::none_of(census, names);
+}
+
+}  // namespace
+
+StatusOr<sequencer::Copies> ChooseMembers(const sequencer::Wanted& wanted,
+                                          std::vector<NodeId> candidates,
+                                          const on_nodes::Census& census) {
+  size_t count = candidates.size();
+  bool wished = !wanted.wish.nodes.empty();
+  size_t had = wanted.previous ? wanted.previous->replica_count() : 0;
+  size_t usual = wanted.policy.copies > 0 ? wanted.policy.copies : std::max(had, kUsualCopies);
+  if (!wished) count = std::min(count, usual);
+  size_t least = MinInSync(wanted, count);
+
+  std::erase_if(candidates, [&census](NodeId node) { return !census.contains(node); });
+  std::ranges::stable_partition(candidates,
+                                [&wanted](NodeId node) { return node == wanted.wish.sequencer; });
+  auto out_of_sync = std::ranges::stable_partition(
+      candidates, [&](NodeId node) { return wished || IsInSync(node, census); });
+  candidates.resize(
+      std::min(candidates.size(), std::max(least, candidates.size() - out_of_sync.size())));
+  if (candidates.size() < least) {
+    return absl::UnavailableError(
+        absl::StrCat(candidates.size(), " nodes answer; the in-sync set needs ", least));
+  }
+  sequencer::Copies members;
+  members.replicas = on_nodes::ChooseReplicas(wanted, {}, candidates, count, census);
+  // With strict zones it is better to be one member short than to double up in a zone.
+  for (size_t last = members.replicas.size(); wanted.policy.strict_zones && last-- > 0;) {
+    std::vector<NodeId> nodes;
+    for (const Replica& replica : members.replicas) nodes.push_back(replica.node);
+    bool is_new = wanted.previous && !wanted.HoldsAll({nodes[last]});
+    bool crowded = FindCrowdedZone(wanted.zones, nodes, nodes.size() - least).has_value();
+    if (is_new && crowded && nodes.size() > least) {
+      members.replicas.erase(members.replicas.begin() + static_cast<ptrdiff_t>(last));
+    }
+  }
+  members.write_quorum = static_cast<uint32_t>(members.replicas.size());
+  members.min_in_sync = static_cast<uint32_t>(least);
+  return members;
+}
+
+}  // namespace vlog::loglets::isr

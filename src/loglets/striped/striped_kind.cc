@@ -1,0 +1,288 @@
+#include "loglets/striped/striped_kind.h"
+
+#include <absl/strings/str_cat.h>
+#include <algorithm>
+
+#include "async/task_group.h"
+#include "loglets/sequencer/server_kind.h"
+#include "loglets/striped/layout_core.h"
+#include "loglets/striped/striped_loglet.h"
+
+namespace vlog::loglets {
+namespace {
+
+using sequencer::Params;
+using striped::DecodeParts;
+using striped::Parts;
+
+// A trim in the active segment ends it at most so often, unless a disk is full.
+constexpr Duration kTrimEndsAfter = std::chrono::minutes(1);
+
+template <typename T>
+Task<void> RunInto(Task<T> task, T* result) {
+  *result = co_await std::move(task);
+}
+
+// Runs the tasks at once, and returns their results in their order.
+template <typename T>
+Task<std::vector<T>> RunAll(async::Scheduler* scheduler, std::vector<Task<T>> tasks) {
+  std::vector<T> results(tasks.size());
+  async::TaskGroup group(*scheduler);
+  for (size_t i = 0; i < tasks.size(); ++i) group.Spawn(RunInto(std::move(tasks[i]), &results[i]));
+  co_await group.Join();
+  co_return std::move(results);
+}
+
+Needs NeedsOfParts(const Parts& parts) {
+  Needs needs = sequencer::NeedsOfParams(parts.front());
+  auto unite = [](const std::vector<NodeLife>& more, std::vector<NodeLife>* all) {
+    for (const NodeLife& life : more) {
+      if (std::ranges::count(*all, life) == 0) all->push_back(life);
+    }
+  };
+  for (const Params& part : parts) {
+    const Needs& own = needs.parts.emplace_back(sequencer::NeedsOfParams(part));
+    unite(own.all_of, &needs.all_of);
+    unite(own.some_of, &needs.some_of);
+  }
+  return needs;
+}
+
+std::vector<NodeId> ServersOf(const Needs& needs) {
+  std::vector<NodeId> nodes;
+  for (const NodeLife& life : needs.some_of) {
+    if (!on_nodes::Contains(nodes, life.node)) nodes.push_back(life.node);
+  }
+  return nodes;
+}
+
+// The highest of each value that the replicas of one part have.
+Inventory HighestOf(const std::vector<Inventory>& replicas) {
+  Inventory highest;
+  for (const Inventory& each : replicas) {
+    highest.trim = std::max(highest.trim, each.trim);
+    highest.tail = std::max(highest.tail, each.tail);
+    highest.sealed = highest.sealed || each.sealed;
+  }
+  return highest;
+}
+
+// What each node holds, in the offsets of the order loglet. A node that lacks anything of a stripe
+// counts as lacking it there.
+std::vector<Inventory> MergeInventories(const std::vector<std::vector<Inventory>>& parts) {
+  std::vector<Inventory> merged = parts.front();
+  Inventory order = HighestOf(merged);
+  for (size_t part = 1; part < parts.size(); ++part) {
+    Inventory highest = HighestOf(parts[part]);
+    for (const Inventory& own : parts[part]) {
+      auto node = std::ranges::find(merged, own.node, &Inventory::node);
+      if (node == merged.end()) {
+        node = merged.insert(node, {own.node, own.state, order.trim, Offset(), kMaxOffset});
+      }
+      if (own.state != Inventory::State::kServes) node->state = own.state;
+      if (own.state != Inventory::State::kServes || highest.trim == kMaxOffset) continue;
+      bool lacks = own.holds_from > highest.trim || (order.sealed && own.tail < highest.tail);
+      if (lacks) node->holds_from = kMaxOffset;
+      if (own.trim < highest.trim && order.trim != kMaxOffset) node->trim = Offset();
+    }
+  }
+  return merged;
+}
+
+class StripedKind final : public LogletKind {
+ public:
+  StripedKind(env::Env& env, rpc::Peers& peers, SequencerKindOptions options)
+      : scheduler_(&env.scheduler()), part_kind_(kStripedKind, env, peers, std::move(options)) {}
+
+  std::string name() const override { return kStripedKind; }
+
+  Task<StatusOr<std::string>> ProposeParams(ProposeRequest request) override {
+    Parts previous;
+    if (request.previous_kind == kStripedKind) {
+      previous = DecodeParts(request.previous_params).value_or(Parts());
+    }
+    StatusOr<size_t> stripes = striped::ParseStripes(
+        request.wish.options.empty() ? request.policy.options : request.wish.options,
+        previous.empty() ? striped::kUsualStripes : previous.size() - 1);
+    VLOG_CO_RETURN_IF_ERROR(stripes);
+    sequencer::Wanted wanted;
+    wanted.wish = request.wish;
+    wanted.policy = request.policy;
+    Needs before;
+    if (!previous.empty()) {
+      before = NeedsOfParts(previous);
+      wanted.previous = previous.front();
+      wanted.previous->replicas.clear();
+      for (const NodeLife& life : before.some_of) {
+        wanted.previous->replicas.push_back({life.node, life.disk});
+        wanted.disks[life.node] = life.disk;
+      }
+    }
+    auto roll = co_await part_kind_.CallRoll(std::move(wanted));
+    VLOG_CO_RETURN_IF_ERROR(roll);
+    if (!previous.empty()) roll->wanted.previous = previous.front();
+    auto plans = striped::PlanParts(roll->wanted, roll->candidates, roll->census.nodes, *stripes);
+    if (!plans.ok()) {
+      co_return Status(plans.status().code(), Message(plans.status()) + roll->census.refusals);
+    }
+    std::vector<Task<StatusOr<Params>>> choices;
+    for (striped::PartPlan& plan : *plans) {
+      choices.push_back(part_kind_.ChooseSequencer(plan.copies, plan.sequencers));
+    }
+    std::vector<StatusOr<Params>> chosen = co_await RunAll(scheduler_, std::move(choices));
+    Parts parts;
+    for (StatusOr<Params>& part : chosen) {
+      VLOG_CO_RETURN_IF_ERROR(part);
+      parts.push_back(*std::move(part));
+    }
+    Status spread = on_nodes::CheckZones(roll->wanted, before, NeedsOfParts(parts));
+    VLOG_CO_RETURN_IF_ERROR(spread);
+    co_return striped::EncodeParts(parts);
+  }
+
+  Needs NeedsOf(const std::string& params) const override {
+    StatusOr<Parts> parts = DecodeParts(params);
+    return parts.ok() ? NeedsOfParts(*parts) : Needs();
+  }
+
+  std::vector<std::string> PartsOf(const std::string& params) const override {
+    std::vector<std::string> encoded;
+    for (const Params& part : DecodeParts(params).value_or(Parts())) {
+      encoded.push_back(sequencer::EncodeParams(part));
+    }
+    return encoded;
+  }
+
+  Task<Status> Prepare(LogletId id, std::string params) override {
+    Status prepared = DecodeParts(params).status();
+    std::vector<Task<Status>> tasks;
+    for (std::string& part : PartsOf(params)) {
+      tasks.push_back(part_kind_.Prepare(PartOf(id, tasks.size()), std::move(part)));
+    }
+    std::vector<Status> results = co_await RunAll(scheduler_, std::move(tasks));
+    for (const Status& each : results) prepared.Update(each);
+    co_return prepared;
+  }
+
+  Task<StatusOr<std::shared_ptr<Loglet>>> Open(LogletId id, std::string params,
+                                               std::optional<Offset> known_tail) override {
+    StatusOr<Parts> parts = DecodeParts(params);
+    VLOG_CO_RETURN_IF_ERROR(parts);
+    std::vector<std::shared_ptr<sequencer::LogletClient>> clients;
+    for (Params& part : *parts) {
+      clients.push_back(part_kind_.NewClient(PartOf(id, clients.size()), std::move(part)));
+    }
+    if (!known_tail) co_await sequencer::SequencerLoglet::WarmUp(clients.front());
+    std::shared_ptr<Loglet> loglet = std::make_shared<striped::StripedLoglet>(clients, known_tail);
+    co_return loglet;
+  }
+
+  Task<Status> Drop(std::string log, SegmentIndex from, SegmentIndex to) override {
+    return part_kind_.Drop(std::move(log), from, to);
+  }
+
+  // The replicas of the record's body.
+  Task<std::vector<CopyWord>> AskCopies(LogletId id, std::string params, Offset offset) override {
+    std::vector<std::string> parts = PartsOf(params);
+    if (parts.empty()) co_return std::vector<CopyWord>();
+    std::shared_ptr<Loglet> order = *co_await part_kind_.Open(id, parts[0], offset + 1);
+    StatusOr<ReadResult> read = co_await order->Read(offset, offset + 1, 1);
+    striped::Pointer pointer;
+    if (read.ok() && !read->batches.empty() && striped::IsPointer(read->batches[0].batch)) {
+      pointer = striped::ReadPointer(read->batches[0].batch);
+    }
+    if (pointer.stripe == 0 || pointer.stripe >= parts.size()) pointer = {0, offset};
+    LogletId part = PartOf(id, pointer.stripe);
+    co_return co_await part_kind_.AskCopies(part, parts[pointer.stripe], pointer.offset);
+  }
+
+  Task<std::vector<Inventory>> Survey(LogletId id, std::string params,
+                                      std::vector<NodeId> nodes) override {
+    auto parts = co_await SurveyParts(std::move(id), std::move(params), std::move(nodes));
+    co_return parts.empty() ? std::vector<Inventory>() : MergeInventories(parts);
+  }
+
+  Task<bool> MustEndToTrim(LogletId id, std::string params, Duration age) override {
+    std::vector<NodeId> nodes = ServersOf(NeedsOf(params));
+    if (age < kTrimEndsAfter) {
+      on_nodes::Enough soon = [](const on_nodes::Census&) { return true; };
+      auto census = co_await part_kind_.AskNodes(nodes, std::move(soon));
+      auto is_full = [](const auto& each) { return each.second.full; };
+      if (!census.ok() || std::ranges::none_of(census->nodes, is_full)) co_return false;
+    }
+    auto parts = co_await SurveyParts(std::move(id), std::move(params), std::move(nodes));
+    for (size_t part = 1; part < parts.size(); ++part) {
+      if (HighestOf(parts[part]).tail > Offset()) co_return true;
+    }
+    co_return false;
+  }
+
+  Task<StatusOr<Rehomed>> Rehome(RehomeRequest request) override {
+    StatusOr<Parts> parts = DecodeParts(request.params);
+    VLOG_CO_RETURN_IF_ERROR(parts);
+    std::vector<Task<StatusOr<Rehomed>>> tasks;
+    for (size_t part = 1; part < parts->size(); ++part) {
+      tasks.push_back(RehomeStripe(request, part, (*parts)[part]));
+    }
+    std::vector<StatusOr<Rehomed>> moves = co_await RunAll(scheduler_, std::move(tasks));
+    for (const StatusOr<Rehomed>& move : moves) VLOG_CO_RETURN_IF_ERROR(move);
+    request.params = sequencer::EncodeParams(parts->front());
+    StatusOr<Rehomed> order = co_await part_kind_.Rehome(std::move(request));
+    VLOG_CO_RETURN_IF_ERROR(order);
+    parts->front() = *sequencer::DecodeParams(order->params);
+    for (size_t part = 1; part < parts->size(); ++part) {
+      const Rehomed& move = *moves[part - 1];
+      (*parts)[part] = *sequencer::DecodeParams(move.params);
+      order->bytes += move.bytes;
+      if (order->what.find(move.what) != std::string::npos) continue;
+      absl::StrAppend(&order->what, order->what.empty() ? "" : "; ", move.what);
+    }
+    order->params = striped::EncodeParts(*parts);
+    co_return std::move(order);
+  }
+
+ private:
+  Task<std::vector<std::vector<Inventory>>> SurveyParts(LogletId id, std::string params,
+                                                        std::vector<NodeId> nodes) {
+    std::vector<Task<std::vector<Inventory>>> tasks;
+    for (std::string& part : PartsOf(params)) {
+      tasks.push_back(part_kind_.Survey(PartOf(id, tasks.size()), std::move(part), nodes));
+    }
+    co_return co_await RunAll(scheduler_, std::move(tasks));
+  }
+
+  // The chain does not know where a stripe ends. Every body with a pointer is on W servers, so the
+  // highest tail of any N - W + 1 undamaged ones covers them all.
+  Task<StatusOr<Rehomed>> RehomeStripe(RehomeRequest request, size_t number, Params stripe) {
+    request.id = PartOf(request.id, number);
+    request.params = sequencer::EncodeParams(stripe);
+    request.least_copies = 0;
+    std::vector<NodeId> servers = ServersOf(sequencer::NeedsOfParams(stripe));
+    std::vector<Inventory> held = co_await part_kind_.Survey(request.id, request.params, servers);
+    size_t exact = 0;
+    size_t silent = 0;
+    for (const Inventory& each : held) {
+      exact += each.state == Inventory::State::kServes && !each.damaged;
+      silent += each.state == Inventory::State::kSilent;
+    }
+    if (exact < stripe.seal_quorum() && silent > 0) {
+      co_return absl::UnavailableError(
+          absl::StrCat("only ", exact, " of the ", stripe.seal_quorum(),
+                       " log servers that know the end of stripe ", number, " answer"));
+    }
+    request.end = HighestOf(held).tail;
+    co_return co_await part_kind_.Rehome(std::move(request));
+  }
+
+  async::Scheduler* scheduler_;
+  sequencer::ServerKind part_kind_;
+};
+
+}  // namespace
+
+std::unique_ptr<LogletKind> NewStripedKind(env::Env& env, rpc::Peers& peers,
+                                           SequencerKindOptions options) {
+  return std::make_unique<StripedKind>(env, peers, std::move(options));
+}
+
+}  // namespace vlog::loglets

@@ -1,0 +1,37 @@
+#include "vlog/report/comparison_file.h"
+
+#include <boost/json.hpp>
+
+#include "vlog/report/page.h"
+#include "vlog/report/shape.h"
+#include "vlog/report/template.h"
+
+namespace vlog::report {
+namespace {
+
+// What the page reads.
+constexpr char kComparisonShape[] = R"({"files": [{"name": "", "variants": [{
+  "name": "", "kind": "", "seconds": 0, "runs": [{
+    "seed": 0, "ok": 0, "appends_per_s": 0, "p50_ms": 0, "p90_ms": 0, "p99_ms": 0, "p999_ms": 0,
+    "max_ms": 0, "stall_ms": 0, "failed_appends": 0, "disk_bytes_per_byte": 0,
+    "busiest_sent_per_byte": 0, "hosts": [{"host": "", "sent": 0, "received": 0, "written": 0}]
+}]}]}]})";
+
+}  // namespace
+
+bool IsComparison(std::string_view text) {
+  return text.substr(0, 64).find(R"("vlog-comparison/1")") != std::string_view::npos;
+}
+
+StatusOr<std::string> ComparisonPage(std::string_view text) {
+  boost::system::error_code error;
+  boost::json::value runs = boost::json::parse({text.data(), text.size()}, error);
+  if (error) return absl::InvalidArgumentError("it is no whole JSON file: " + error.message());
+  Status fits = FitTo(kComparisonShape, &runs);
+  VLOG_RETURN_IF_ERROR(fits);
+  constexpr std::string_view kMark = "@RUNS@";
+  std::string page(kComparisonTemplate);
+  return page.replace(page.find(kMark), kMark.size(), ForScript(boost::json::serialize(runs)));
+}
+
+}  // namespace vlog::report
