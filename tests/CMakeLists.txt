@@ -121,6 +121,10 @@ vlog_test(sequencer
           unit/sequencer_log_server_test.cc unit/sequencer_model_test.cc
           unit/sequencer_rules_test.cc unit/sequencer_seal_test.cc unit/sequencer_wire_test.cc
   DEPS vlog_scenario)
+vlog_test(variants
+  SOURCES contract/variants_contract_test.cc scenario/isr_test.cc scenario/ledger_test.cc
+          scenario/striped_test.cc scenario/zones_test.cc
+  DEPS vlog_scenario)
 vlog_test(electing
   SOURCES contract/electing_contract_test.cc scenario/electing_failover_test.cc
           scenario/electing_members_test.cc scenario/electing_rehome_test.cc

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "base/protocol.h"
+
 namespace vlog::testing {
 
 using checker::Op;
@@ -54,7 +56,9 @@ void LogWorkload::AppendOne(virtuallog::Appender& appender, const std::string& h
   if (options_.record_bytes > 0) {
     value.resize(options_.record_bytes, '~');
   } else if (world_.Chance(0.05)) {
-    value.resize(value.size() + world_.RandomBelow(2000), '~');
+    // Only a large batch goes to a stripe.
+    bool huge = std::ranges::count(options_.kinds, kStripedKind) > 0 && world_.Chance(0.3);
+    value.resize(value.size() + (huge ? 17'000 : world_.RandomBelow(2000)), '~');
   }
   uint64_t id = history_.InvokeAppend(name_, handle, seq, value, at);
   ++open_appends_;

@@ -112,6 +112,7 @@ struct RehomeRequest {
   // Asked now and then while it copies: true ends it soon, with kCancelled. May be null.
   std::function<bool()> give_up = {};
   Resize resize = {};
+  size_t part = 0;  // the one of Needs::groups() to move
 };
 
 // What became of it.

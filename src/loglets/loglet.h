@@ -108,6 +108,10 @@ class Loglet {
   // REQUIRES: from < to <= a committed tail that the caller learnt. kOutOfRange: `from` is trimmed.
   // kUnavailable: no copy answered; silence is never loss.
   virtual Task<StatusOr<ReadResult>> Read(Offset from, Offset to, size_t max_bytes) = 0;
+  // The same for a caller that needs only the offsets and headers. Bodies may be placeholders.
+  virtual Task<StatusOr<ReadResult>> ReadHeaders(Offset from, Offset to, size_t max_bytes) {
+    return Read(from, to, max_bytes);
+  }
 
   // Gives up all below `to`, clamped to the committed tail; exact to the record. Durable when OK.
   // Monotone and idempotent; works on a sealed loglet. The result is the trim point in force.

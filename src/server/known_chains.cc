@@ -7,6 +7,8 @@ namespace {
 
 constexpr size_t kMostLogs = 1000;  // that are remembered
 constexpr size_t kMostReads = 32;   // at once
+// Beyond that number a log stays while it is in use: a ledger's owner asks with every store.
+constexpr Duration kInUse = std::chrono::milliseconds(250);
 // A log whose chain lacks the loglet is read again after this.
 constexpr Duration kAgain = std::chrono::milliseconds(20);
 
@@ -20,10 +22,16 @@ const virtuallog::Proposal* ProposalAt(const virtuallog::Chain& chain, SegmentIn
 }  // namespace
 
 bool KnownChains::Holds(const LogletId& id, std::optional<std::string_view> params) {
-  if (logs_.size() > kMostLogs) {
-    std::erase_if(logs_, [](const auto& entry) { return !entry.second.reading; });
+  Instant now = env_.scheduler().Now();
+  if (logs_.size() > kMostLogs && now - forgot_at_ >= kInUse) {
+    forgot_at_ = now;
+    std::erase_if(logs_, [now](const auto& entry) {
+      const Known& each = entry.second;
+      return !each.reading && (!each.chain || now - each.asked_at >= kInUse);
+    });
   }
   Known& known = logs_[id.log];
+  known.asked_at = now;
   const virtuallog::Proposal* made = known.chain ? ProposalAt(*known.chain, id.segment) : nullptr;
   if (made != nullptr && made->id == id.proposal && (!params || made->params == *params))
     return true;
@@ -32,7 +40,6 @@ bool KnownChains::Holds(const LogletId& id, std::optional<std::string_view> para
     uint64_t part = id.proposal.value() - made->id.value();
     if (part < parts.size() && (!params || parts[part] == *params)) return true;
   }
-  Instant now = env_.scheduler().Now();
   bool fresh = known.read_at != Instant() && now - known.read_at < kAgain;
   if (known.reading || fresh || reads_ >= kMostReads) return false;
   known.reading = true;

@@ -33,6 +33,7 @@ class KnownChains {
     std::optional<virtuallog::Chain> chain;
     bool reading = false;
     Instant read_at;
+    Instant asked_at;
   };
   Task<void> Read(std::string log);
 
@@ -40,6 +41,7 @@ class KnownChains {
   metastore::Metastore& metastore_;
   const loglets::LogletFactory& factory_;
   std::map<std::string, Known> logs_;
+  Instant forgot_at_;
   size_t reads_ = 0;
   async::TaskGroup reading_;
 };

@@ -102,8 +102,7 @@ std::vector<SimScenario> Clusters() {
   SimScenario& kinds = all.emplace_back(cluster);
   kinds.name = "cluster-kinds";
   kinds.about = "'cluster' with live swaps between all loglet types";
-  kinds.kinds.clear();
-  for (const auto& kind : server::HostableKinds()) kinds.kinds.push_back(kind->name());
+  kinds.kinds = server::NamesOf(server::HostableKinds());
   kinds.steps_a_life = 40'000;  // a swap that must wait for an election takes its time
   SimScenario sealed = kinds;
   sealed.name = "cluster-kinds-disks";

@@ -19,7 +19,7 @@ struct Known {
   What what;
 };
 
-constexpr std::array<Known, 18> kKnown{{{rpc::kNodeBase + 1, "status", What::kLookup},
+constexpr std::array<Known, 21> kKnown{{{rpc::kNodeBase + 1, "status", What::kLookup},
                                         {rpc::kNodeBase + 2, "members", What::kLookup},
                                         {rpc::kNodeBase + 3, "origin", What::kLookup},
                                         {rpc::kNodeBase + 16, "testimony", What::kLookup},
@@ -36,7 +36,10 @@ constexpr std::array<Known, 18> kKnown{{{rpc::kNodeBase + 1, "status", What::kLo
                                         {rpc::kLogServerBase + 5, "tail", What::kLookup},
                                         {rpc::kLogServerBase + 6, "read", What::kData},
                                         {rpc::kLogServerBase + 7, "welcome", What::kLookup},
-                                        {rpc::kLogServerBase + 8, "node", What::kLookup}}};
+                                        {rpc::kLogServerBase + 8, "node", What::kLookup},
+                                        {rpc::kLogServerBase + 10, "store", What::kData},
+                                        {rpc::kLogServerBase + 11, "follow", What::kLookup},
+                                        {rpc::kSequencerBase + 6, "fetch", What::kData}}};
 
 // Of Raft and Paxos loglets, between clients and replicas.
 constexpr std::array<Known, 10> kElecting{{{2, "append", What::kData},

@@ -14,7 +14,7 @@ Task<StatusOr<Findings>> FindBatches(std::shared_ptr<loglets::Loglet> loglet, Wr
   Offset at = missing.begin()->second;
   for (const auto& [first, from] : missing) at = std::min(at, from);
   while (at < end && !missing.empty()) {
-    StatusOr<loglets::ReadResult> read = co_await loglet->Read(at, end, kResolveReadBytes);
+    StatusOr<loglets::ReadResult> read = co_await loglet->ReadHeaders(at, end, kResolveReadBytes);
     if (absl::IsOutOfRange(read.status())) {
       // Trimmed: go on where the next one was first sent.
       findings.lost_end = at + 1;

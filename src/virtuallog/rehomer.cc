@@ -76,9 +76,9 @@ Task<void> CarryTrim(LogContext& context, Segment old, Offset end) {
   (void)carried;
 }
 
-}  // namespace
-
-Task<StatusOr<RehomeReport>> RehomeSegment(LogContext& context, RehomeOrder order) {
+// `parts`: is set to how many the segment has.
+Task<StatusOr<RehomeReport>> RehomePart(LogContext& context, RehomeOrder order, size_t part,
+                                        size_t* parts) {
   Status fresh = co_await context.Refresh();
   VLOG_CO_RETURN_IF_ERROR(fresh);
   std::shared_ptr<const Chain> chain = context.chain();
@@ -91,7 +91,9 @@ Task<StatusOr<RehomeReport>> RehomeSegment(LogContext& context, RehomeOrder orde
   VLOG_CO_RETURN_IF_ERROR(kind);
   Status known = co_await context.CheckProtocol((*kind)->RehomeProtocol());
   VLOG_CO_RETURN_IF_ERROR(known);
+  *parts = (*kind)->PartsOf(segment.made.params).size();
   loglets::RehomeRequest request;
+  request.part = part;
   request.id = context.IdOf(segment);
   request.params = segment.made.params;
   request.end = Offset(*end - segment.base);
@@ -127,6 +129,26 @@ Task<StatusOr<RehomeReport>> RehomeSegment(LogContext& context, RehomeOrder orde
   Status written = co_await WriteChain(context, segment, *std::move(rehomed), std::move(rehoming));
   VLOG_CO_RETURN_IF_ERROR(written);
   co_await CarryTrim(context, segment, request.end);
+  co_return std::move(report);
+}
+
+}  // namespace
+
+// Each part counts once it has moved, so one that is slow or stuck holds up no other.
+Task<StatusOr<RehomeReport>> RehomeSegment(LogContext& context, RehomeOrder order) {
+  RehomeReport report;
+  Status failed;
+  for (size_t part = 0, parts = 1; part < parts && !absl::IsCancelled(failed); ++part) {
+    StatusOr<RehomeReport> moved = co_await RehomePart(context, order, part, &parts);
+    failed.Update(moved.status());
+    if (!moved.ok()) continue;
+    report.changed = report.changed || moved->changed;
+    report.bytes += moved->bytes;
+    if (part == 0) report.least_copies = moved->least_copies;
+    if (report.what.find(moved->what) != std::string::npos) continue;
+    absl::StrAppend(&report.what, report.what.empty() ? "" : "; ", moved->what);
+  }
+  VLOG_CO_RETURN_IF_ERROR(failed);
   co_return std::move(report);
 }
 
@@ -189,9 +211,10 @@ Task<bool> AwaitCopies(LogContext& context, SegmentIndex segment) {
     RehomeOrder order;
     order.segment = segment;
     order.reason = "too few lived when it was sealed";
-    order.replace_silent = !first;
-    order.give_up = [&scheduler, first, until] {
-      return scheduler.stopping() || (!first && scheduler.Now() >= until);
+    // A spare needs the whole segment. If that takes long, waiting for the replica is quicker.
+    order.replace_silent = first;
+    order.give_up = [&scheduler, first, half = until - kCopiesPatience / 2] {
+      return scheduler.stopping() || (first && scheduler.Now() >= half);
     };
     // What became of it shows in the chain: the nodes do the same, and others that wait.
     StatusOr<RehomeReport> moved = co_await RehomeSegment(context, std::move(order));

@@ -137,9 +137,15 @@ Task<void> Repairer::Survey(SharedLog* log, Segment segment, Tracked* tracked) {
   tracked->survey_at = Now() + (silent ? kShortestRest : kSurveyEvery);
   tracked->state.inventories = std::move(inventories);
   std::optional<Offset> trim = MissedTrim(tracked->state);
+  // A trim may have reached only the first part, which is all that inventories show.
+  for (const loglets::Inventory& each : tracked->state.inventories) {
+    bool new_point = each.trim > tracked->released && each.trim != kMaxOffset;
+    if (new_point && !tracked->state.needs.parts.empty()) trim = std::max(trim, {each.trim});
+  }
   if (!trim || stopping_) co_return;
   StatusOr<Lsn> trimmed = co_await log->Release(segment.base + trim->value());
   if (!trimmed.ok()) tracked->survey_at = Now() + kShortestRest;
+  if (trimmed.ok() && tracked->state.end) tracked->released = *trim;
 }
 
 Task<std::optional<std::vector<NodeId>>> Repairer::LikelyInService() {

@@ -68,6 +68,7 @@ class Repairer {
     Instant survey_at;
     Instant rest_until;  // after a step
     Duration rest{0};
+    Offset released;  // the trim point that the parts of a sealed segment were given
   };
   struct Minded {
     Minded(SharedLog* log, Duration replace_after) : log(log), absences(replace_after) {}

@@ -225,7 +225,8 @@ Offset SegmentLoglet::TrimHint() { return std::max(trimmed_, loglet_->TrimHint()
 
 // ---- reads: every kind ends them by itself ----
 
-Task<StatusOr<ReadResult>> SegmentLoglet::Read(Offset from, Offset to, size_t max_bytes) {
+Task<StatusOr<ReadResult>> SegmentLoglet::ReadBy(decltype(&Loglet::Read) method, Offset from,
+                                                 Offset to, size_t max_bytes) {
   std::shared_ptr<SegmentLoglet> self = shared_from_this();
   OpenCall waits(this);
   for (;;) {
@@ -234,7 +235,8 @@ Task<StatusOr<ReadResult>> SegmentLoglet::Read(Offset from, Offset to, size_t ma
     if (from < trimmed_) co_return Trimmed();
     std::shared_ptr<Loglet> keep = *loglet;
     std::string home = home_;
-    StatusOr<ReadResult> read = co_await keep->Read(from, to, max_bytes);
+    Task<StatusOr<ReadResult>> reading = ((*keep).*method)(from, to, max_bytes);
+    StatusOr<ReadResult> read = co_await std::move(reading);
     bool lost = read.ok() && read->batches.empty();
     if (!lost && !absl::IsUnavailable(read.status())) co_return read;
     if (lost) {

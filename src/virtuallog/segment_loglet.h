@@ -50,7 +50,13 @@ class SegmentLoglet final : public loglets::Loglet,
   Offset TailHint() override;
   Task<void> RefreshTailHint() override;
   Task<StatusOr<loglets::Tail>> AwaitTail(Offset beyond, Instant deadline) override;
-  Task<StatusOr<loglets::ReadResult>> Read(Offset from, Offset to, size_t max_bytes) override;
+  Task<StatusOr<loglets::ReadResult>> Read(Offset from, Offset to, size_t max_bytes) override {
+    return ReadBy(&Loglet::Read, from, to, max_bytes);
+  }
+  Task<StatusOr<loglets::ReadResult>> ReadHeaders(Offset from, Offset to,
+                                                  size_t max_bytes) override {
+    return ReadBy(&Loglet::ReadHeaders, from, to, max_bytes);
+  }
   Task<StatusOr<Offset>> Trim(Offset to) override;
   Offset TrimHint() override;
   Task<StatusOr<loglets::Sealed>> Seal(std::string proposal) override;
@@ -85,6 +91,8 @@ class SegmentLoglet final : public loglets::Loglet,
   template <typename T>
   static Task<void> Fetch(std::shared_ptr<loglets::Loglet> loglet, Task<StatusOr<T>> call,
                           std::shared_ptr<Answer<T>> answer);
+  Task<StatusOr<loglets::ReadResult>> ReadBy(decltype(&Loglet::Read) method, Offset from, Offset to,
+                                             size_t max_bytes);
   // The answer of `loglet`; none if the segment ends first.
   template <typename T>
   Task<std::optional<StatusOr<T>>> Race(std::shared_ptr<loglets::Loglet> loglet,

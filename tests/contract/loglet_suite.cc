@@ -28,6 +28,9 @@ const std::map<std::string, std::set<std::string>>& NotApplicable() {
       // A sequencer lives as long as its process, and so does its table: after a restart the loglet
       // is sealed and gets a successor.
       {"sequencer", {"restart goes on", "restart keeps the writers' table"}},
+      {"ledger", {"restart goes on", "restart keeps the writers' table"}},
+      {"isr", {"restart goes on", "restart keeps the writers' table"}},
+      {"striped", {"restart goes on", "restart keeps the writers' table"}},
       // A writer keeps to one handle.
       {"tandem", {"restart goes on", "restart keeps the writers' table"}},
   };

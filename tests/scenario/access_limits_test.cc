@@ -57,7 +57,7 @@ TEST_CASE("Limits: a bulk writer and a bulk reader get their rates, on every log
   REQUIRE(world.Change(*ann, std::move(change)).ok());
   auto bulk = world.Client("bulk");
   client::NewLog made;
-  made.kind = GENERATE("sequencer", "raft", "paxos");
+  made.kind = GENERATE("sequencer", "raft", "paxos", "ledger", "isr", "striped");
   virtuallog::SharedLog* log = *bulk->Run(bulk->cluster->OpenOrCreateLog("a", made));
   auto took_about_30_s = [&world](Instant began) {
     CHECK(world.nodes.world.now() - began > seconds(29));

@@ -41,6 +41,8 @@ void AddSequencer(Rows* rows) {
   (*rows)[sequencer::kAppendAtMethod] = (*rows)[sequencer::kAppendMethod];
   (*rows)[sequencer::kTailMethod] = {Access::kRead,
                                      sequencer::Encode(kLoglet, sequencer::TimedTailRequest())};
+  sequencer::StoreRequest store{DiskId(1), sequencer::OwnerId(1), Offset(), {}};
+  (*rows)[sequencer::kOwnerStoreMethod] = {Access::kAppend, sequencer::Encode(kLoglet, store)};
   sequencer::ReadRequest read;
   read.to = Offset(1);
   (*rows)[sequencer::kReadMethod] = {Access::kRead, sequencer::Encode(kLoglet, read)};
@@ -48,7 +50,7 @@ void AddSequencer(Rows* rows) {
        {sequencer::kStoreMethod, sequencer::kSealMethod, sequencer::kRepairMethod,
         sequencer::kPatchMethod, sequencer::kTrimMethod, sequencer::kWelcomeMethod,
         sequencer::kNodeMethod, sequencer::kHandOverMethod, sequencer::kPrepareMethod,
-        sequencer::kReachMethod}) {
+        sequencer::kReachMethod, sequencer::kFollowMethod, sequencer::kFetchMethod}) {
     (*rows)[method] = {Access::kNode, rpc::Message()};
   }
 }
@@ -197,8 +199,10 @@ TEST_CASE("Access: every method is called by every kind of peer") {
     CHECK(row.access == access);
     CHECK_FALSE(node.IsRefused(method, row.request));
     CHECK_FALSE(plain.IsRefused(method, row.request));
-    CHECK(someone.IsRefused(method, row.request) == (access == Access::kNode));
-    std::set<std::string> allowed = AllowedBy(access);
+    // None of them owns a ledger.
+    bool of_owner = method == loglets::sequencer::kOwnerStoreMethod;
+    CHECK(someone.IsRefused(method, row.request) == (access == Access::kNode || of_owner));
+    std::set<std::string> allowed = AllowedBy(of_owner ? Access::kNode : access);
     // Whoever may do anything to a log may see its chain, and readers ask what became of a swap.
     if (method == server::kReadChainMethod) allowed.insert({"trimmer", "swapper"});
     if (method == server::kHelpMethod) allowed.insert("reader");

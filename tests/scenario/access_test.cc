@@ -39,7 +39,7 @@ std::vector<std::string> ReadAll(Person& person, virtuallog::SharedLog& log, siz
 }
 
 TEST_CASE("Access: nodes create, swap, trim and delete logs for a client with a certificate") {
-  std::string kind = GENERATE("sequencer", "raft", "paxos");
+  std::string kind = GENERATE("sequencer", "raft", "paxos", "ledger", "isr", "striped");
   CAPTURE(kind);
   AccessWorld world(3);
   auto app = world.Client("app");

@@ -8,6 +8,7 @@ namespace vlog::testing::archive_faults_test {
 namespace {
 
 const std::vector<std::string> kKinds = {"raft", "sequencer", "paxos"};
+const std::vector<std::string> kAllKinds = server::NamesOf(server::HostableKinds());
 
 uint64_t NodeOfHost(const std::string& host) {
   for (uint64_t node : {1, 2, 3}) {
@@ -117,7 +118,7 @@ void TakeRandomStep(ArchiveWorld& world, Model* model) {
   if (draw < 35) {
     world.Append(1 + static_cast<int>(sim.RandomBelow(6)), 1 + 20 + sim.RandomBelow(900));
   } else if (draw < 50) {
-    world.Swap(kKinds[sim.RandomBelow(3)]);
+    world.Swap(kAllKinds[sim.RandomBelow(kAllKinds.size())]);
   } else if (draw < 58) {
     uint64_t to = sim.RandomBelow(world.written.size() + 1);
     model->trim_point = std::max(model->trim_point, to);

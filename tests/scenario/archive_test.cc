@@ -264,8 +264,26 @@ TEST_CASE("Archive: a corrupt file does not stop the merging of others") {
   CHECK(world.Verify().size() == 1);
 }
 
+TEST_CASE("Archive: ledger, isr and striped segments are archived, evicted and restored") {
+  ArchiveWorld world(25, archive::Limits());
+  world.TurnOn();
+  for (const char* kind : {"ledger", "isr", "striped"}) {
+    world.Swap(kind);
+    for (int round = 0; round < 6; ++round) {
+      world.Append(2, 20'000);
+      world.nodes.RunFor(milliseconds(300));
+    }
+    REQUIRE(world.log->known_chain()->last().made.kind == kind);
+  }
+  world.ArchiveNow();
+  world.nodes.RunFor(seconds(10));
+  CHECK(world.Kept().evicted == Lsn(36));
+  world.CheckReads(0);
+  world.CheckStore(0);
+}
+
 TEST_CASE("Archive: a replica that missed an eviction is trimmed later, and the log is not") {
-  for (const char* kind : {"sequencer", "raft", "paxos"}) {
+  for (const char* kind : {"sequencer", "raft", "paxos", "ledger", "isr", "striped"}) {
     CAPTURE(kind);
     ArchiveWorld world(24);
     world.Swap(kind);

@@ -24,7 +24,7 @@ struct Composite {
       parts[i] = servers->back().get();
     }
     race.UseKind(kTandemKind, [servers](const std::string& client, env::SimEnv& env,
-                                         loglets::LogletFactory& factory) {
+                                        loglets::LogletFactory& factory) {
       TandemOptions options;
       options.kinds = kPartKinds;
       options.seals_first = client == "b" ? 1 : 0;

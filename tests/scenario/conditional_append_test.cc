@@ -35,8 +35,8 @@ struct Rivals : OperatorWorld {
 };
 
 TEST_CASE("Conditional append: all records at the tail or none, across a swap to each type") {
-  std::string first = GENERATE("sequencer", "raft", "paxos");
-  std::string second = GENERATE("sequencer", "raft", "paxos");
+  std::string first = GENERATE("sequencer", "raft", "paxos", "ledger", "isr", "striped");
+  std::string second = GENERATE("sequencer", "raft", "paxos", "ledger", "isr", "striped");
   CAPTURE(first, second);
   Rivals world(first);
   CHECK(world.AppendAt(0, {"a", "b"}).value_or(kMaxLsn) == Lsn(0));
@@ -56,7 +56,7 @@ TEST_CASE("Conditional append: all records at the tail or none, across a swap to
 }
 
 TEST_CASE("Conditional append: a take-over fences the owner, whose pipelined appends all fail") {
-  Rivals world(GENERATE("sequencer", "raft", "paxos"));
+  Rivals world(GENERATE("sequencer", "raft", "paxos", "ledger", "isr", "striped"));
   virtuallog::Ownership owner = *world.user.Run(world.log->TakeOver("owner"));
   CHECK(world.user.Run(owner.appender->Append(std::string("a"))).value_or(kMaxLsn) ==
         owner.token + 1);

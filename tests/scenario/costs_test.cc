@@ -74,7 +74,7 @@ struct World : env::SimTap {
 };
 
 TEST_CASE("Costs: writers that are ready together share messages") {
-  std::string kind = GENERATE("sequencer", "raft", "paxos");
+  std::string kind = GENERATE("sequencer", "raft", "paxos", "ledger", "isr", "striped");
   Protocol protocol = GENERATE(kDeletesReplicas, kNewestProtocol);
   CAPTURE(kind, protocol.value());
   World world(kind, protocol);
@@ -90,7 +90,7 @@ TEST_CASE("Costs: writers that are ready together share messages") {
 }
 
 TEST_CASE("Costs: a batch that a node refuses does not fail those that share its message") {
-  World world(GENERATE("sequencer", "raft", "paxos"));
+  World world(GENERATE("sequencer", "raft", "paxos", "ledger", "isr", "striped"));
   const_cast<loglets::LogletFactory&>(world.user.cluster->factory()).TellRecordLimit(nullptr);
   std::vector<size_t> sizes(32, 10);
   world.AppendTogether(sizes);

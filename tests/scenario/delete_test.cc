@@ -38,7 +38,7 @@ std::vector<std::string> RecordsOf(Person& person, virtuallog::SharedLog* log) {
 }
 
 TEST_CASE("Delete: nothing of the log stays on any disk, and its name begins anew") {
-  for (const char* kind : {"sequencer", "raft", "paxos"}) {
+  for (const char* kind : {"sequencer", "raft", "paxos", "ledger", "isr", "striped"}) {
     CAPTURE(kind);
     client::NewLog made;
     made.kind = kind;

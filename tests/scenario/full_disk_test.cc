@@ -87,7 +87,7 @@ TEST_CASE("Full disks: who appends is told, nothing is swapped, and a trim makes
 
 // Their batches are more than a node takes of one connection, and wait until there is room.
 TEST_CASE("Full disks: a program that appends with many handles can trim as well") {
-  for (const std::string kind : {"sequencer", "raft", "paxos"}) {
+  for (const std::string kind : {"sequencer", "raft", "paxos", "ledger", "isr", "striped"}) {
     CAPTURE(kind);
     Scene scene(31, 3, kind);
     for (int i = 0; i < 30; ++i) REQUIRE(scene.AppendLarge().ok());
@@ -112,7 +112,7 @@ TEST_CASE("Full disks: a program that appends with many handles can trim as well
 }
 
 TEST_CASE("Full disks: one of three stops nobody, whichever it is") {
-  for (const std::string kind : {"sequencer", "raft", "paxos"}) {
+  for (const std::string kind : {"sequencer", "raft", "paxos", "ledger", "isr", "striped"}) {
     for (uint64_t full : {1, 2, 3}) {
       CAPTURE(kind, full);
       Scene scene(7 + full, 3, kind);

@@ -161,7 +161,7 @@ TEST_CASE("Setting limits.client_in_flight") {
 }
 
 TEST_CASE("Setting limits.record") {
-  std::string kind = GENERATE("sequencer", "raft", "paxos");
+  std::string kind = GENERATE("sequencer", "raft", "paxos", "ledger", "isr", "striped");
   World world({{"limits-record", "2KiB"}}, 3, kind);
   // A client knows the limit, so the neighbours of a record that is too large are appended.
   std::vector<absl::StatusCode> codes;

@@ -120,7 +120,7 @@ class TandemKind final : public LogletKind {
 }  // namespace
 
 std::unique_ptr<LogletKind> NewTandemKind(env::Env& env, loglets::LogletFactory& factory,
-                                           TandemOptions options) {
+                                          TandemOptions options) {
   return std::make_unique<TandemKind>(env, factory, std::move(options));
 }
 

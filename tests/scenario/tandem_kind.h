@@ -23,7 +23,7 @@ struct TandemOptions {
 
 // The Env, the factory and the parts' kinds outlive it.
 std::unique_ptr<loglets::LogletKind> NewTandemKind(env::Env& env, loglets::LogletFactory& factory,
-                                                    TandemOptions options);
+                                                   TandemOptions options);
 
 // The loglet that is part `number` of the tandem loglet `id`.
 LogletId PartId(const LogletId& id, size_t number);

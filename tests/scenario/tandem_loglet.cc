@@ -269,7 +269,7 @@ class TandemLoglet final : public Loglet, public std::enable_shared_from_this<Ta
 }  // namespace
 
 Task<StatusOr<std::shared_ptr<Loglet>>> OpenTandem(async::Scheduler& scheduler,
-                                                    async::TaskGroup& tasks, TandemParts parts) {
+                                                   async::TaskGroup& tasks, TandemParts parts) {
   auto loglet = std::make_shared<TandemLoglet>(scheduler, tasks, std::move(parts));
   co_await loglet->Recall();
   co_return loglet;

@@ -38,8 +38,8 @@ struct TandemParts {
 
 // The scheduler and the tasks outlive the loglet. Silence of the parts is no error.
 Task<StatusOr<std::shared_ptr<loglets::Loglet>>> OpenTandem(async::Scheduler& scheduler,
-                                                             async::TaskGroup& tasks,
-                                                             TandemParts parts);
+                                                            async::TaskGroup& tasks,
+                                                            TandemParts parts);
 
 }  // namespace vlog::testing
 

@@ -42,6 +42,13 @@ class OwnedLedger final : public sequencer::SequencerLoglet {
     refusals_->DeliverSoon();
   }
 
+  Task<StatusOr<Sealed>> Seal(std::string proposal) override {
+    std::shared_ptr<ledger::Owner> owner = owner_;
+    StatusOr<Sealed> sealed = co_await SequencerLoglet::Seal(std::move(proposal));
+    if (sealed.ok() && owner != nullptr) owner->End();
+    co_return sealed;
+  }
+
  private:
   const std::shared_ptr<ledger::Owner> owner_;
   const std::shared_ptr<on_nodes::AppendOutbox> refusals_;

@@ -25,12 +25,13 @@ class Owner final : public sequencer::SequencerOwner, public std::enable_shared_
 
   // Answers as a sequencer on a node does, but without a message. `done` runs later.
   void Append(std::vector<Batch> batches, rpc::CallDone done);
+  // Later appends are refused.
+  void End();
 
  private:
   // The appender that finds the loglet stopped has it sealed, or else a monitor does.
   void SealWanted(const LogletId& /*id*/) override {}
   void Over(const LogletId& /*id*/) override { End(); }
-  void End();
   void WatchIdleness();
 
   async::Scheduler& scheduler_;

@@ -210,7 +210,7 @@ Task<StatusOr<Offset>> SequencerLoglet::Trim(Offset to) {
   }
   auto poll = std::make_shared<Poll>(client->env.scheduler());
   AskAll(client, kTrimMethod, requests, poll);
-  size_t needed = client->params.write_quorum;
+  size_t needed = client->trims().quorum();
   Instant start = client->Now();
   auto done = [&] { return poll->answers >= needed && client->trims().Holds(to); };
   while (poll->waiting > 0) {

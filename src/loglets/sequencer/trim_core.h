@@ -29,7 +29,11 @@ class TrimCore {
     if (speaks) points_[server] = std::max(points_[server], word.trim);
   }
   // The trim point in force: durable on W servers.
-  Offset effective() const { return NthLargest(points_, params_.write_quorum); }
+  Offset effective() const { return NthLargest(points_, quorum()); }
+  // An in-sync set needs only its minimum, because its sealed segments keep dead members.
+  size_t quorum() const {
+    return params_.min_in_sync > 0 ? params_.min_in_sync : params_.write_quorum;
+  }
   // A trim to `to` is done.
   bool Holds(Offset to) const { return effective() >= to; }
   // The highest point that any server holds: a handle that saw a record trimmed there shows nothing

@@ -13,6 +13,8 @@ namespace vlog::loglets::striped {
 
 // Smaller bodies stay in the order loglet, and need only one commit.
 inline constexpr size_t kInlineBytes = 16 << 10;
+// What a search for pointers reads of the order loglet at once.
+inline constexpr size_t kScanBytes = 1 << 20;
 
 struct Pointer {
   uint32_t stripe = 0;  // from 1

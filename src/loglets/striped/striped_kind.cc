@@ -91,8 +91,10 @@ std::vector<Inventory> MergeInventories(const std::vector<std::vector<Inventory>
 
 class StripedKind final : public LogletKind {
  public:
-  StripedKind(env::Env& env, rpc::Peers& peers, SequencerKindOptions options)
-      : scheduler_(&env.scheduler()), part_kind_(kStripedKind, env, peers, std::move(options)) {}
+  StripedKind(env::Env& env, rpc::Peers& peers, SequencerKindOptions options, size_t inline_bytes)
+      : scheduler_(&env.scheduler()),
+        inline_bytes_(inline_bytes),
+        part_kind_(kStripedKind, env, peers, std::move(options)) {}
 
   std::string name() const override { return kStripedKind; }
 
@@ -173,7 +175,8 @@ class StripedKind final : public LogletKind {
       clients.push_back(part_kind_.NewClient(PartOf(id, clients.size()), std::move(part)));
     }
     if (!known_tail) co_await sequencer::SequencerLoglet::WarmUp(clients.front());
-    std::shared_ptr<Loglet> loglet = std::make_shared<striped::StripedLoglet>(clients, known_tail);
+    std::shared_ptr<Loglet> loglet =
+        std::make_shared<striped::StripedLoglet>(clients, known_tail, inline_bytes_);
     co_return loglet;
   }
 
@@ -220,25 +223,21 @@ class StripedKind final : public LogletKind {
   Task<StatusOr<Rehomed>> Rehome(RehomeRequest request) override {
     StatusOr<Parts> parts = DecodeParts(request.params);
     VLOG_CO_RETURN_IF_ERROR(parts);
-    std::vector<Task<StatusOr<Rehomed>>> tasks;
-    for (size_t part = 1; part < parts->size(); ++part) {
-      tasks.push_back(RehomeStripe(request, part, (*parts)[part]));
+    RehomeRequest own = request;
+    own.id = PartOf(request.id, request.part);
+    own.params = sequencer::EncodeParams(parts->at(request.part));
+    if (request.part > 0) {
+      StatusOr<Offset> end = co_await FindStripeEnd(request, *parts);
+      VLOG_CO_RETURN_IF_ERROR(end);
+      own.end = *end;
+      own.least_copies = 0;
     }
-    std::vector<StatusOr<Rehomed>> moves = co_await RunAll(scheduler_, std::move(tasks));
-    for (const StatusOr<Rehomed>& move : moves) VLOG_CO_RETURN_IF_ERROR(move);
-    request.params = sequencer::EncodeParams(parts->front());
-    StatusOr<Rehomed> order = co_await part_kind_.Rehome(std::move(request));
-    VLOG_CO_RETURN_IF_ERROR(order);
-    parts->front() = *sequencer::DecodeParams(order->params);
-    for (size_t part = 1; part < parts->size(); ++part) {
-      const Rehomed& move = *moves[part - 1];
-      (*parts)[part] = *sequencer::DecodeParams(move.params);
-      order->bytes += move.bytes;
-      if (order->what.find(move.what) != std::string::npos) continue;
-      absl::StrAppend(&order->what, order->what.empty() ? "" : "; ", move.what);
-    }
-    order->params = striped::EncodeParts(*parts);
-    co_return std::move(order);
+    StatusOr<Rehomed> moved = co_await part_kind_.Rehome(std::move(own));
+    VLOG_CO_RETURN_IF_ERROR(moved);
+    if (request.part > 0) moved->least_copies = request.least_copies;
+    (*parts)[request.part] = *sequencer::DecodeParams(moved->params);
+    moved->params = striped::EncodeParts(*parts);
+    co_return std::move(moved);
   }
 
  private:
@@ -252,37 +251,51 @@ class StripedKind final : public LogletKind {
   }
 
   // The chain does not know where a stripe ends. Every body with a pointer is on W servers, so the
-  // highest tail of any N - W + 1 undamaged ones covers them all.
-  Task<StatusOr<Rehomed>> RehomeStripe(RehomeRequest request, size_t number, Params stripe) {
-    request.id = PartOf(request.id, number);
-    request.params = sequencer::EncodeParams(stripe);
-    request.least_copies = 0;
+  // highest tail of any N - W + 1 undamaged ones covers them all. With fewer, the pointers tell.
+  Task<StatusOr<Offset>> FindStripeEnd(RehomeRequest request, Parts parts) {
+    const Params& stripe = parts[request.part];
     std::vector<NodeId> servers = ServersOf(sequencer::NeedsOfParams(stripe));
-    std::vector<Inventory> held = co_await part_kind_.Survey(request.id, request.params, servers);
+    std::vector<Inventory> held = co_await part_kind_.Survey(
+        PartOf(request.id, request.part), sequencer::EncodeParams(stripe), servers);
     size_t exact = 0;
     size_t silent = 0;
     for (const Inventory& each : held) {
       exact += each.state == Inventory::State::kServes && !each.damaged;
       silent += each.state == Inventory::State::kSilent;
     }
-    if (exact < stripe.seal_quorum() && silent > 0) {
-      co_return absl::UnavailableError(
-          absl::StrCat("only ", exact, " of the ", stripe.seal_quorum(),
-                       " log servers that know the end of stripe ", number, " answer"));
+    if (exact >= stripe.seal_quorum() || silent == 0) co_return HighestOf(held).tail;
+    std::shared_ptr<Loglet> order =
+        *co_await part_kind_.Open(request.id, sequencer::EncodeParams(parts[0]), request.end);
+    Offset end;
+    for (Offset at; at < request.end;) {
+      StatusOr<ReadResult> read = co_await order->Read(at, request.end, striped::kScanBytes);
+      if (absl::IsOutOfRange(read.status()) && order->TrimHint() > at) {
+        at = order->TrimHint();
+        continue;
+      }
+      VLOG_CO_RETURN_IF_ERROR(read);
+      if (read->batches.empty()) co_return absl::UnavailableError("the pointers cannot be read");
+      at = read->batches.back().end();
+      for (const StoredBatch& stored : read->batches) {
+        if (!striped::IsPointer(stored.batch)) continue;
+        striped::Pointer pointer = striped::ReadPointer(stored.batch);
+        if (pointer.stripe != request.part || pointer.offset >= sequencer::kHighestTail) continue;
+        end = std::max(end, pointer.offset + stored.batch.header.count);
+      }
     }
-    request.end = HighestOf(held).tail;
-    co_return co_await part_kind_.Rehome(std::move(request));
+    co_return end;
   }
 
   async::Scheduler* scheduler_;
+  const size_t inline_bytes_;
   sequencer::ServerKind part_kind_;
 };
 
 }  // namespace
 
 std::unique_ptr<LogletKind> NewStripedKind(env::Env& env, rpc::Peers& peers,
-                                           SequencerKindOptions options) {
-  return std::make_unique<StripedKind>(env, peers, std::move(options));
+                                           SequencerKindOptions options, size_t inline_bytes) {
+  return std::make_unique<StripedKind>(env, peers, std::move(options), inline_bytes);
 }
 
 }  // namespace vlog::loglets

@@ -11,13 +11,16 @@
 #include <memory>
 
 #include "loglets/sequencer/sequencer_kind.h"
+#include "loglets/striped/pointer_core.h"
 
 namespace vlog::loglets {
 
 // As NewSequencerKind(). The option "stripes=K" sets the number of stripes. The policy's N and W
-// apply to each part, and wished nodes are the pool that the parts are spread over.
+// apply to each part, and wished nodes are the pool that the parts are spread over. Batches below
+// `inline_bytes` stay in the order loglet.
 std::unique_ptr<LogletKind> NewStripedKind(env::Env& env, rpc::Peers& peers,
-                                           SequencerKindOptions options = {});
+                                           SequencerKindOptions options = {},
+                                           size_t inline_bytes = striped::kInlineBytes);
 
 }  // namespace vlog::loglets
 

@@ -8,15 +8,15 @@ namespace vlog::loglets::striped {
 namespace {
 
 constexpr size_t kLeastOrderRead = 4 << 10;
-constexpr size_t kScanBytes = 1 << 20;
 // A trim may keep the bodies of so many batches below its point.
 constexpr size_t kBatchesPerReach = 16;
 
 }  // namespace
 
 StripedLoglet::StripedLoglet(const std::vector<std::shared_ptr<sequencer::LogletClient>>& parts,
-                             std::optional<Offset> end)
+                             std::optional<Offset> end, size_t inline_bytes)
     : SequencerLoglet(parts.front(), end),
+      inline_bytes_(inline_bytes),
       answers_(std::make_shared<on_nodes::AppendOutbox>(client()->env.scheduler())) {
   for (size_t part = 1; part < parts.size(); ++part) {
     Stripe& stripe = stripes_.emplace_back();
@@ -31,7 +31,7 @@ StripedLoglet::StripedLoglet(const std::vector<std::shared_ptr<sequencer::Loglet
 void StripedLoglet::Append(Batch batch, AppendDone done) {
   uint64_t number = answers_->next();
   answers_->Add(Batch(), std::move(done));
-  bool inlined = batch.body.size() < kInlineBytes && !IsPointer(batch);
+  bool inlined = batch.body.size() < inline_bytes_ && !IsPointer(batch);
   unordered_[number] = {std::move(batch), inlined};
   if (!inlined) unsent_.push_back(number);
   StoreBodies();
@@ -81,12 +81,13 @@ void StripedLoglet::Stored(uint64_t number, size_t stripe, const StatusOr<Offset
   if (offset.ok()) {
     append.batch = MakePointer(append.batch, static_cast<uint32_t>(stripe + 1), *offset);
     append.ready = true;
-  } else if (absl::IsFailedPrecondition(why) || absl::IsUnknown(why) || IsPointer(append.batch)) {
+  } else if (absl::IsFailedPrecondition(why) || absl::IsUnknown(why)) {
     broken_ = true;
   } else {
     // The refusal may be about another writer's batch. The order loglet tells each its own reason.
     stripes_[stripe].writer = WriterId(client()->env.RandomId());
     stripes_[stripe].next = SeqNo();
+    if (IsPointer(append.batch)) append.refusal = why;
     append.ready = true;
   }
   StoreBodies();
@@ -96,8 +97,9 @@ void StripedLoglet::Stored(uint64_t number, size_t stripe, const StatusOr<Offset
 void StripedLoglet::Order() {
   while (!unordered_.empty() && (broken_ || unordered_.begin()->second.ready)) {
     auto next = unordered_.extract(unordered_.begin());
-    if (broken_) {
-      answers_->At(next.key()).result = absl::FailedPreconditionError("a stripe has ended");
+    if (broken_) next.mapped().refusal = absl::FailedPreconditionError("a stripe has ended");
+    if (!next.mapped().refusal.ok()) {
+      answers_->At(next.key()).result = next.mapped().refusal;
       answers_->DeliverSoon();
       continue;
     }
@@ -193,6 +195,8 @@ Task<StatusOr<ReadResult>> StripedLoglet::Read(Offset from, Offset to, size_t ma
       batches[i].batch = *std::move(original);
       continue;
     }
+    // The replica that had the pointer has missed a trim, and the others tell how far it goes.
+    if (i == 0 && absl::IsOutOfRange(body.status())) (void)co_await SequencerLoglet::Trim(Offset());
     if (i == 0 && !body.ok()) co_return body.status();
     if (i == 0) read->lost_end = batches[0].end();
     batches.resize(i);

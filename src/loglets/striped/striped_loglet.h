@@ -18,12 +18,15 @@ class StripedLoglet final : public sequencer::SequencerLoglet {
  public:
   // `parts`: the order loglet, and then the stripes. `end`: where the chain says that it ends.
   StripedLoglet(const std::vector<std::shared_ptr<sequencer::LogletClient>>& parts,
-                std::optional<Offset> end);
+                std::optional<Offset> end, size_t inline_bytes);
 
   // If a stripe ends, batches without a pointer are certainly not stored (race 18).
   void Append(Batch batch, AppendDone done) override;
   // A body that is lost, or is not the one that its pointer names, is a loss of that batch only.
   Task<StatusOr<ReadResult>> Read(Offset from, Offset to, size_t max_bytes) override;
+  Task<StatusOr<ReadResult>> ReadHeaders(Offset from, Offset to, size_t max_bytes) override {
+    return SequencerLoglet::Read(from, to, max_bytes);
+  }
   // The stripes are trimmed only if the loglet was opened with its end.
   Task<StatusOr<Offset>> Trim(Offset to) override;
   Task<StatusOr<Sealed>> Seal(std::string proposal) override;
@@ -41,6 +44,7 @@ class StripedLoglet final : public sequencer::SequencerLoglet {
   struct Unordered {
     Batch batch;  // its pointer, once the body is stored
     bool ready = false;
+    Status refusal = {};  // by its stripe, if it cannot go to the order loglet instead
   };
   // Where the pointers of a range of the order loglet point.
   struct Reach {
@@ -61,6 +65,7 @@ class StripedLoglet final : public sequencer::SequencerLoglet {
   Task<Status> FindReaches(Offset from);
   Task<Status> TrimStripes(Offset to);
 
+  const size_t inline_bytes_;
   std::vector<Stripe> stripes_;
   // The appends of this handle in their order, which is also the order of the answers.
   const std::shared_ptr<on_nodes::AppendOutbox> answers_;

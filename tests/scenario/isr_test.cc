@@ -1,0 +1,147 @@
+// In-sync sets: their invariants on log servers, and how they shrink and grow on whole nodes.
+#include <catch2/catch.hpp>
+
+#include "scenario/operator_world.h"
+#include "scenario/variant_world.h"
+
+namespace vlog::testing::isr_test {
+namespace {
+
+using std::chrono::milliseconds;
+using std::chrono::seconds;
+
+loglets::ProposeRequest LedByFirst() {
+  loglets::ProposeRequest request;
+  request.wish.sequencer = NodeId(1);
+  return request;
+}
+
+// Node 1 leads and node 2 follows. The minimum is one.
+struct Pair : VariantWorld {
+  Pair() : VariantWorld(2, TestedVariant(kIsrKind), LedByFirst()) {
+    REQUIRE(Append(*loglet, 1, 0).ok());
+  }
+};
+
+TEST_CASE("Isr: the follower alone has every acknowledged record, even after a power loss") {
+  Pair world;
+  world.image(2).SetLatency(milliseconds(20), milliseconds(20));
+  REQUIRE(world.Append(*world.loglet, 1, 1).ok());
+  world.CrashNode(1);
+  world.RestartNode(2);
+  REQUIRE(world.AwaitNodes());
+  loglets::Sealed sealed = world.OtherSeals().value();
+  CHECK(sealed.tail == Offset(2));
+  CHECK(sealed.least_copies == 1);
+  CHECK(world.ReadAll(*world.other, world.Theirs(), 0, 2).value().size() == 2);
+}
+
+TEST_CASE("Isr: what only the leader has is not acknowledged, kept by a seal or read") {
+  Pair world;
+  world.Cut("n1", {2});
+  CHECK(absl::IsUnknown(world.Append(*world.loglet, 1, 1).status()));
+  loglets::Sealed sealed = world.OtherSeals().value();
+  CHECK(sealed.tail == Offset(1));
+  CHECK(sealed.least_copies == 0);
+  world.CrashNode(2);
+  auto read = world.Run(*world.other, world.Theirs().Read(Offset(0), sealed.tail, 1 << 20));
+  CHECK(read.value().batches.size() == 1);
+}
+
+TEST_CASE("Isr: a node with another disk is no member, and cannot end the segment") {
+  Pair world;
+  world.CrashNode(1);
+  world.CrashNode(2);
+  world.WipeNode(2);
+  REQUIRE(world.AwaitNodes());
+  CHECK(absl::IsUnavailable(world.OtherSeals().status()));
+  world.StartNode(1);
+  REQUIRE(world.AwaitNodes());
+  CHECK(world.OtherSeals().value().tail == Offset(1));
+}
+
+TEST_CASE("Isr: the leader alone does not tell the tail, because its follower may be sealed") {
+  Pair world;
+  world.Cut("n1", {2});
+  world.Cut("other", {1});
+  world.Cut("writer", {2});
+  REQUIRE(world.OtherSeals().ok());
+  StatusOr<loglets::Tail> tail = world.Run(*world.writer, world.loglet->CheckTail());
+  CHECK(absl::IsUnavailable(tail.status()));
+}
+
+client::NewLog InSync(uint32_t replicas, uint32_t least, const std::string& kind = kIsrKind) {
+  client::NewLog made;
+  made.kind = kind;
+  made.placement.sequencer = NodeId(1);
+  made.policy = loglets::Policy{kind, replicas, replicas, least, {}};
+  return made;
+}
+
+TEST_CASE("Isr: no successor has fewer members than the minimum") {
+  VariantWorld world(3, TestedVariant(kIsrKind));
+  loglets::ProposeRequest successor{{}, {}, kIsrKind, world.params};
+  world.CrashNode(3);
+  std::string narrow = world.Run(*world.other, world.other->kind->ProposeParams(successor)).value();
+  CHECK(world.other->kind->NeedsOf(narrow).some_of.size() == 2);
+  world.CrashNode(2);
+  successor.previous_params = narrow;
+  StatusOr<std::string> alone =
+      world.Run(*world.other, world.other->kind->ProposeParams(successor));
+  CHECK(absl::IsUnavailable(alone.status()));
+}
+
+TEST_CASE("Isr: the set shrinks, is trimmed without its dead member, and grows again") {
+  OperatorWorld world(1, 3, InSync(3, 2));
+  world.Append();
+  world.Append();
+  world.nodes.Crash(3);
+  world.Append();
+  CHECK(world.OpenNeeds().some_of.size() == 2);
+  CHECK(world.user.Run(world.log->Trim(Lsn(1))).value_or(kMaxLsn) == Lsn(1));
+
+  world.nodes.Start(3);
+  world.nodes.RunFor(std::chrono::minutes(1));
+  CHECK(world.OpenNeeds().some_of.size() == 3);
+  CHECK(world.OpenNeeds().min_in_sync == 2);
+  CHECK(world.user.Run(world.log->TrimPoint()).value() == Lsn(1));
+}
+
+TEST_CASE("Isr: a spare takes the place of a member that is killed, slow or full") {
+  OperatorWorld world(GENERATE(1, 2), 3, InSync(2, 0));
+  world.Append();
+  Duration bound = milliseconds(600);
+  SECTION("killed") {
+    world.nodes.fabric.SetCrashNews(env::CrashNews::kReset);
+    world.nodes.Kill(2);
+    bound = milliseconds(100);
+  }
+  SECTION("slow") { world.nodes.image(2).SetLatency(seconds(2), seconds(2)); }
+  SECTION("full") { world.nodes.image(2).SetCapacity(0); }
+  for (int i = 0; i < 20; ++i) {
+    Instant sent = world.nodes.world.now();
+    world.acknowledged.emplace_back(500'000, 'x');
+    REQUIRE(world.user.Run(world.appender->Append(world.acknowledged.back())).ok());
+    CHECK(world.nodes.world.now() - sent < bound);
+  }
+  CHECK(client::NodesOf(world.OpenNeeds().some_of) == std::vector{NodeId(1), NodeId(3)});
+  world.CheckAll();
+}
+
+TEST_CASE("Sequencer with W = N: a spare replaces a dead replica at once, and W grows again") {
+  bool spare = GENERATE(true, false);
+  OperatorWorld world(1, 3, spare ? InSync(2, 0, "sequencer") : InSync(3, 2, "sequencer"));
+  world.Append();
+  world.nodes.fabric.SetCrashNews(env::CrashNews::kReset);
+  world.nodes.Kill(2);
+  Instant killed = world.nodes.world.now();
+  world.Append();
+  CHECK(world.nodes.world.now() - killed < milliseconds(200));
+  world.nodes.Start(2);
+  world.nodes.RunFor(seconds(40));
+  CHECK(world.OpenNeeds().acknowledging() == (spare ? 2 : 3));
+  world.CheckAll();
+}
+
+}  // namespace
+}  // namespace vlog::testing::isr_test
