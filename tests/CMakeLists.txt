@@ -323,6 +323,8 @@ vlog_extra_test(scenario-files sh -c "exec \"$0\" --seeds 4 --shrink 0 --coverag
                 $<TARGET_FILE:vlog-sim>)
 set_tests_properties(scenario-files PROPERTIES PROCESSORS 2
                      WORKING_DIRECTORY ${PROJECT_SOURCE_DIR}/docs/examples/scenarios)
+vlog_script_test(experiments integration/experiments_test.py $<TARGET_FILE:vlog-sim>)
+set_tests_properties(experiments PROPERTIES PROCESSORS 2)
 # The pages as a browser shows them, and the types of their scripts.
 vlog_script_test(pages pages/report_test.py
                 $<TARGET_FILE:vlog>)

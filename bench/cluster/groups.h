@@ -12,6 +12,7 @@ Status RunClusterSpeed(const Settings& settings);
 Status RunClusterWriters(const Settings& settings);
 Status RunClusterFloor(const Settings& settings);
 Status RunClusterKinds(const Settings& settings);
+Status RunClusterVariants(const Settings& settings);
 Status RunClusterReading(const Settings& settings);
 Status RunClusterConditional(const Settings& settings);
 Status RunClusterConsumers(const Settings& settings);

@@ -12,8 +12,10 @@ const std::vector<Group>& ClusterGroups() {
   static const std::vector<Group> groups = {
       {"cluster-speed", "appends compared with etcd: throughput, latency, CPU", 8 * kGiB, 24 * kGiB,
        RunClusterSpeed},
-      {"cluster-kinds", "each loglet type and etcd, with 1 and 1,024 appends in flight", 8 * kGiB,
-       24 * kGiB, RunClusterKinds},
+      {"cluster-kinds", "sequencer, paxos, raft and etcd, with 1 and 1,024 appends in flight",
+       8 * kGiB, 24 * kGiB, RunClusterKinds},
+      {"cluster-variants", "ledger, isr and striped beside sequencer", 4 * kGiB, 12 * kGiB,
+       RunClusterVariants},
       {"cluster-writers", "64 writers with one append in flight each, compared with etcd", 4 * kGiB,
        4 * kGiB, RunClusterWriters},
       {"cluster-floor", "latency and throughput, compared with bare writes and fsyncs", 4 * kGiB,

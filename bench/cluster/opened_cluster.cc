@@ -30,6 +30,7 @@ Task<Status> OpenAndMeasure(boost::asio::any_io_executor executor, Settings sett
   opened.client = *std::move(client);
   opened.own = std::make_unique<cli::OwnNodes>(*std::move(nodes), opened.client.get());
   client::NewLog made{.kind = trial.kind, .placement = {.sequencer = NodeId(1)}};
+  for (uint32_t node = 1; node <= trial.replicas; ++node) made.placement.nodes.emplace_back(node);
   auto log = co_await opened.client->CreateLog(kLogName, std::move(made));
   Status measured = log.status();
   if (log.ok()) {

@@ -21,6 +21,7 @@ enum class Apart { kNothing, kConnection, kLog };
 // One run of the benchmark engine with a closed loop.
 struct Trial {
   std::string kind = "sequencer";  // of the first segment, which node 1 leads
+  uint32_t replicas = 0;           // 0: three
   uint32_t writers = 1;
   uint64_t outstanding = 1024;
   uint64_t record_bytes = 100;

@@ -30,6 +30,10 @@ Status RunReference(const Settings& settings, const std::string& reference, Tria
   }
   trial.events.clear();
   trial.tls = false;
+  if (reference == "sequencer") {
+    trial.kind = reference;
+    trial.replicas = 0;
+  }
   TrialResult plain;
   Status ran = RunTrial(settings, trial, &plain);
   *result = {.per_second = GotPerSecond(plain.run),
@@ -46,7 +50,7 @@ Status Compare(const Settings& settings, std::string name, const std::string& re
   if (trial.trimmed) name += ", trimmed";
   absl::StrAppend(&name, ", ", cli::Grouped(trial.outstanding), " outstanding, ",
                   trial.record_bytes, " B");
-  trial.time = std::chrono::seconds(settings.quick ? 1 : 3);
+  trial.time = std::max<Duration>(trial.time, std::chrono::seconds(settings.quick ? 1 : 3));
   Row rows[] = {{name, "/s"},
                 {name + ", p50", "ms"},
                 {name + ", p99", "ms"},
@@ -125,6 +129,15 @@ Status RunClusterKinds(const Settings& settings) {
       trials.push_back({.kind = kind, .outstanding = outstanding});
   }
   return CompareEach(settings, "", "etcd", trials);
+}
+
+Status RunClusterVariants(const Settings& settings) {
+  // A ledger is claimed after its first second.
+  return CompareEach(settings, "", "sequencer",
+                     {{.kind = "ledger", .outstanding = 1, .time = std::chrono::seconds(5)},
+                      {.kind = "isr", .replicas = 2},
+                      {.kind = "striped", .outstanding = 1},
+                      {.kind = "striped", .record_bytes = 1024}});
 }
 
 Status RunClusterDegraded(const Settings& settings) {

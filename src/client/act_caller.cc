@@ -88,7 +88,10 @@ Task<StatusOr<server::ActReply>> ActCaller::Run(ActCall call) {
     if (connecting && slow) order.push_back(node);
     // What may have been done once is not said to be undone because the next node is away.
     bool lost = absl::IsUnknown(failed) && absl::IsUnavailable(reply.status());
-    if (!lost) failed = reply.status();
+    // Nor does a node that is away hide the reason that another one gave.
+    bool hides = i > 0 && !env::DisconnectOf(failed) && absl::IsUnavailable(failed) &&
+                 env::DisconnectOf(reply.status()) && absl::IsUnavailable(reply.status());
+    if (!lost && !hides) failed = reply.status();
     if (!MayGoOn(reply.status(), call.repeatable)) break;
   }
   if (closed_) co_return absl::CancelledError("closing");

@@ -54,6 +54,16 @@ void DrainMembers(const ClusterView& view, NodeId node, MembershipPlan* plan) {
   JudgeMembers(view, plan);
 }
 
+// Whether the other nodes in service can hold all replicas of each part without crowding a zone.
+bool SpreadsWithout(const ClusterView& view, const Needs& needs, NodeId node) {
+  size_t most = loglets::MostPerZone(needs.groups()[0]);
+  std::vector<NodeId> others = view.InService();
+  std::erase(others, node);
+  others = loglets::SpreadOverZones(view.Zones(), {}, std::move(others));
+  others.resize(std::min(others.size(), needs.groups()[0].some_of.size()));
+  return most == 0 || !loglets::FindCrowdedZone(view.Zones(), others, most);
+}
+
 void DrainLogs(const ClusterView& view, NodeId node, bool allow_fewer_copies,
                MembershipPlan* plan) {
   LogMover mover(view, absl::StrCat("drain of node ", node.value()), plan);
@@ -68,6 +78,12 @@ void DrainLogs(const ClusterView& view, NodeId node, bool allow_fewer_copies,
       nodes = NodesWithout(view, log, node);
       quorum = virtuallog::QuorumAfterDrain(log.policy, needs, nodes.size(), allow_fewer_copies);
       mover.Move(log, nodes, node, quorum);
+      if (log.policy.strict_zones && !SpreadsWithout(view, needs, node)) {
+        plan->refusals.push_back(absl::StrCat(
+            "log ", log.name, " has strict zones, and would depend on one zone without node ",
+            node.value(), "; add a node to its zone, or run 'vlog --log ", log.name,
+            " reconfigure --zones best-effort'"));
+      }
     }
     NoteNarrow("log " + log.name, nodes, std::min(quorum, needs.promised()), plan);
   }
@@ -88,6 +104,11 @@ void WidenLogs(const ClusterView& view, NodeId node, MembershipPlan* plan) {
     virtuallog::Target target = virtuallog::TargetOf(log.policy, needs);
     if (copies >= target.replicas || Contains(nodes, node)) continue;
     if (copies + 1 < target.first_step) continue;  // the monitor adds several replicas at once
+    if (log.policy.strict_zones) {
+      plan->notes.push_back("log " + log.name + " has strict zones: the nodes add its replicas " +
+                            "once they can be spread");
+      continue;
+    }
     nodes.push_back(node);
     mover.Move(log, std::move(nodes), NodeId());
   }

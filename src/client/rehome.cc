@@ -30,7 +30,8 @@ std::string Told(const virtuallog::RehomeReport& report, const Misplaced& each, 
     return "stays: " +
            (each.why.empty()
                 ? "all copies are where they should be"
-                : each.why + ", and no other node can take a copy (one in service that answers)");
+                : each.why + ", and no other node can take a copy (one in service that answers" +
+                      (each.policy.strict_zones ? ", and that strict zones allow)" : ")"));
   }
   std::string text = dry_run ? "would move: " : "moved: ";
   absl::StrAppend(&text, report.what.empty() ? "missing records were copied" : report.what);

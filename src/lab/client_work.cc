@@ -17,6 +17,11 @@ constexpr Duration kReadWait = std::chrono::milliseconds(50);
 
 }  // namespace
 
+bool Measures(const scenario::Scenario& scenario) {
+  return scenario.warmup > Duration(0) || scenario.link_bytes_per_second > 0 ||
+         scenario.zone_delay || scenario.disks != scenario::Disks();
+}
+
 size_t MaxBatchBytes(const scenario::Range<uint64_t>& record_bytes) {
   return std::max<size_t>(32 << 10, std::bit_ceil(RecordBytes(record_bytes.most)));
 }
@@ -64,7 +69,7 @@ void ClientWork::AppendOne(virtuallog::Appender& appender, const WritePlan& plan
 
 Task<void> ClientWork::WriteAll(WritePlan plan) {
   virtuallog::AppenderOptions options;
-  options.max_batch_bytes = MaxBatchBytes(plan.bytes);
+  if (plan.small_batches) options.max_batch_bytes = MaxBatchBytes(plan.bytes);
   std::unique_ptr<virtuallog::Appender> appender = log_.NewAppender(options);
   Instant due = client_.env().scheduler().Now();
   for (;;) {

@@ -16,11 +16,15 @@ namespace vlog::testing {
 // Of one writer.
 struct WritePlan {
   scenario::Range<uint64_t> bytes;
-  Duration period{0};        // > 0: a record is due each time, whatever became of those before
-  uint64_t outstanding = 0;  // else so many wait for their acknowledgement
+  Duration period{0};         // > 0: a record is due each time, whatever became of those before
+  uint64_t outstanding = 0;   // else so many wait for their acknowledgement
+  bool small_batches = true;  // of MaxBatchBytes(); else as a real writer's
 };
 
-// Simulated journals have small files, so that they reuse them often; these fit two such batches.
+// Whether the scenario is about performance. Its journal files and batches are then as real ones.
+bool Measures(const scenario::Scenario& scenario);
+// Other simulated journals have small files, so that they reuse them often; these fit two such
+// batches.
 size_t MaxBatchBytes(const scenario::Range<uint64_t>& record_bytes);
 
 // Sees each append; for measurements and drawings.

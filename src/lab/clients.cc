@@ -6,8 +6,10 @@
 
 namespace vlog::testing {
 
-WritePlan PlanOf(const scenario::Writers& load, uint32_t number) {
+WritePlan PlanOf(const scenario::Scenario& scenario, uint32_t number) {
+  const scenario::Writers& load = scenario.write;
   WritePlan plan;
+  plan.small_batches = !Measures(scenario);
   plan.bytes = load.bytes;
   if (const auto* rate = std::get_if<scenario::Writers::Rate>(&load.load)) {
     double seconds = load.writers / rate->a_second.value();
@@ -84,7 +86,7 @@ void Clients::Work(uint32_t number) {
   if (std::exchange(client.log, log) != log) client.read_to = Lsn();
   client.work->Look();
   bool writes = number <= scenario_.write.writers;
-  if (writes) client.work->Write(PlanOf(scenario_.write, number - 1));
+  if (writes) client.work->Write(PlanOf(scenario_, number - 1));
   if (!writes) client.work->Read(&client.read_to);
 }
 

@@ -17,7 +17,6 @@
 #include "lab/meter.h"
 #include "lab/trace.h"
 #include "scenario/parse.h"
-#include "trace/placement.h"
 
 namespace vlog::testing {
 namespace {
@@ -107,12 +106,7 @@ class Experiment {
 
   std::unique_ptr<LabClient> NewClient(const std::string& host, bool makes_log) {
     virtuallog::OpenOptions open;
-    if (makes_log) {
-      open.create_with_kind = scenario_.log.kind;
-      open.create_placement = trace::PlacementOf(scenario_.log.place);
-      open.create_policy =
-          trace::PolicyOf(scenario_.log.place, scenario_.log.kind, {}).value_or(loglets::Policy());
-    }
+    if (makes_log) open = OptionsToCreate(scenario_.log);
     return std::make_unique<LabClient>(nodes_, host, members_, options_.kinds.clients,
                                        std::move(open));
   }
@@ -131,9 +125,11 @@ class Experiment {
     operators_ = std::make_unique<Operators>(
         [this](const std::string& host) { return NewClient(host, true); });
     if (!RunUntil([this] { return !operators_->logs().empty() || !operators_->problem().ok(); })) {
-      return Fail("start", "the log cannot be made");
+      return Fail("start", "the log cannot be made: " + Message(operators_->delay()));
     }
-    if (!operators_->problem().ok()) return Fail("start", Message(operators_->problem()));
+    const Status& problem = operators_->problem();
+    if (!problem.ok())
+      return Fail(absl::IsInvalidArgument(problem) ? "log" : "start", Message(problem));
     clients_ = std::make_unique<Clients>(
         scenario_, world(), history_, seen_,
         [this](const std::string& host) { return NewClient(host, false); });
@@ -297,14 +293,7 @@ class Experiment {
 
   void Recover() {
     faults_.Heal();
-    auto joined = [this] {
-      for (uint64_t node : members_) {
-        server::Node* running = nodes_.IsUp(node) ? nodes_.node(node) : nullptr;
-        if (running == nullptr || !running->joined()) return false;
-      }
-      return true;
-    };
-    if (!RunUntil(joined)) {
+    if (!RunUntil([this] { return HaveJoined(nodes_, members_); })) {
       if (Fine()) Fail("recovery", "the nodes do not find together after all is healed");
       return;
     }

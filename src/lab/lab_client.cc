@@ -1,5 +1,7 @@
 #include "lab/lab_client.h"
 
+#include "trace/placement.h"
+
 #include <utility>
 
 namespace vlog::testing {
@@ -54,6 +56,20 @@ Task<Status> LabClient::OpenAgain(LabClient* self) {
     Status slept = co_await self->env_.scheduler().Sleep(std::chrono::milliseconds(100));
     VLOG_CO_RETURN_IF_ERROR(slept);
   }
+}
+
+virtuallog::OpenOptions OptionsToCreate(const scenario::Log& log) {
+  virtuallog::OpenOptions open;
+  open.create_with_kind = log.kind;
+  open.create_placement = trace::PlacementOf(log.place);
+  open.create_policy = trace::PolicyOf(log.place, log.kind, {}).value_or(loglets::Policy());
+  return open;
+}
+
+bool HaveJoined(NodeWorld& nodes, const std::set<uint64_t>& members) {
+  return std::ranges::all_of(members, [&nodes](uint64_t node) {
+    return nodes.IsUp(node) && nodes.node(node) != nullptr && nodes.node(node)->joined();
+  });
 }
 
 }  // namespace vlog::testing

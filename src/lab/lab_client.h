@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "harness/node_world.h"
+#include "scenario/scenario.h"
 #include "virtuallog/shared_log.h"
 
 namespace vlog::testing {
@@ -57,6 +58,11 @@ class LabClient {
   std::vector<std::unique_ptr<virtuallog::SharedLog>> deleted_;
   Outcome<Status> opened_;
 };
+
+// For the client that creates the scenario's log.
+virtuallog::OpenOptions OptionsToCreate(const scenario::Log& log);
+// Whether clients can use all of these nodes.
+bool HaveJoined(NodeWorld& nodes, const std::set<uint64_t>& members);
 
 }  // namespace vlog::testing
 

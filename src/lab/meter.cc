@@ -8,9 +8,7 @@ namespace vlog::testing {
 
 void SetUpHardware(const scenario::Scenario& scenario, NodeWorld* nodes) {
   // Small journal files are reused often, which finds bugs but costs more than real ones do.
-  bool measures = scenario.warmup > Duration(0) || scenario.link_bytes_per_second > 0 ||
-                  scenario.disks != scenario::Disks();
-  if (!measures) nodes->SetSegmentBytes(2 * MaxBatchBytes(scenario.write.bytes));
+  if (!Measures(scenario)) nodes->SetSegmentBytes(2 * MaxBatchBytes(scenario.write.bytes));
   nodes->fabric.SetDelay(scenario.delay.least, scenario.delay.most);
   nodes->fabric.SetBandwidth(scenario.link_bytes_per_second);
   nodes->SetZones([&scenario](uint64_t node) { return scenario.ZoneOf(NodeId(node)); });

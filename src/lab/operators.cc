@@ -77,7 +77,7 @@ void Operators::Turn() {
     }
     if (opened && !opened->ok()) {
       bool later = absl::IsUnavailable(*opened) || absl::IsUnknown(*opened);
-      if (!later) problem_ = *opened;
+      (later ? delay_ : problem_) = *opened;
       each = all_.erase(each);
       if (later) Add();
       continue;

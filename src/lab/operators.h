@@ -47,6 +47,8 @@ class Operators {
   std::vector<virtuallog::SharedLog*> logs() const;
   // Not OK: why the first one could not open the log, which is no matter of time.
   const Status& problem() const { return problem_; }
+  // Why the last attempt to open the log has to be repeated.
+  const Status& delay() const { return delay_; }
   static std::string HostOf(int number);
 
  private:
@@ -69,6 +71,7 @@ class Operators {
   std::list<std::pair<scenario::Swap, size_t>> waiting_;  // with their runs
   std::vector<SwapRun> runs_;
   Status problem_;
+  Status delay_;
 };
 
 }  // namespace vlog::testing

@@ -90,10 +90,13 @@ int Play::PlayFile(const std::string& file) {
     Status size = scenario::CheckSize(each);
     if (!size.ok()) return Refuse(file + ": " + Message(size));
   }
+  if (Status written = WriteFigures(); !written.ok()) return Refuse(Message(written));
   if (!options_.replay.empty()) return Replay(file, *all);
   int code = 0;
   for (const scenario::Scenario& each : *all) {
-    code = std::max(code, PlayScenario(file, each, options_.first, options_.seeds));
+    int played = PlayScenario(file, each, options_.first, options_.seeds);
+    if (played == kUsage) return kUsage;
+    code = std::max(code, played);
   }
   return code;
 }
@@ -135,9 +138,12 @@ int Play::PlayScenario(const std::string& file, const scenario::Scenario& scenar
   }
   result.Finish();
   status.Clear();
+  const BrokenRule* broken = result.FirstFailure();
+  if (broken != nullptr && broken->report.rule == "log") {
+    return Refuse(NameOf(file, scenario) + ": the line 'log' is refused: " + broken->report.why);
+  }
   Say(result.Text());
   for (const auto& [fault, count] : result.faults()) faults_[fault].Add(count);
-  const BrokenRule* broken = result.FirstFailure();
   uint64_t shown = broken != nullptr ? broken->seed : first;
   if (broken != nullptr) TellHowToRepeat(file, scenario, shown);
   Status written = WriteRun(file, scenario, shown, broken != nullptr);

@@ -50,6 +50,9 @@ StatusOr<PlayOptions> ReadArguments(const LabArguments& arguments) {
     if (std::ranges::count(play.files, output) == 0) continue;
     return absl::InvalidArgumentError(output + " is a scenario; name another file for the figures");
   }
+  if (!play.csv.empty() && play.csv == play.results) {
+    return absl::InvalidArgumentError("--csv and --results need different files");
+  }
   if (arguments.seeds.empty()) return play;
   size_t dots = arguments.seeds.find("..");
   bool range = dots != std::string::npos;

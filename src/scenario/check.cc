@@ -52,6 +52,10 @@ Status CheckPlace(const Scenario& scenario, const Place& place) {
     led.Update(Refused(absl::StrCat(
         place.replicas, " replicas need as many nodes; add a line 'nodes ", place.replicas, "'")));
   }
+  uint64_t most = place.replicas > 0 ? place.replicas : HighestNode(scenario);
+  if (place.least_copies > most) {
+    led.Update(Refused(absl::StrCat("there are only ", most, " replicas for 'least copies'")));
+  }
   return led;
 }
 

@@ -48,6 +48,16 @@ class Lab(report_test.Page):
         self.run_program("vlog", "report", "run.json")
         self.look_at(os.path.join(self.folder, "run.html"))
 
+    def test_a_comparison_shows_each_variant_and_keeps_names_as_text(self) -> None:
+        name = "<img src=x>.vlog"
+        pathlib.Path(self.folder, name).write_text('each log ledger "isr, 2/2"\nlog $log\n500ms end\n')
+        self.run_program("vlog-sim", name, "--seeds", "3", "--results", "run.json")
+        self.draw()
+        for words in (name, "ledger", "isr, 2/2", "p99"):
+            self.assertIn(words, self.text("body"))
+        self.assertEqual(self.browser.run("return document.images.length"), 0)
+        self.assertGreaterEqual(self.browser.run("return document.querySelectorAll('svg circle').length"), 6)
+
     def test_a_failure_is_cut_drawn_and_repeated_but_not_by_another_file_or_build(self) -> None:
         scenario = ("each victim 3 1\nlog raft, led by 1\n200ms clock 2 +1h\n"
                     "500ms pause $victim for 1s\n2s end\nexpect pause < 100ms\n")

@@ -1,6 +1,7 @@
 // In-sync sets: their invariants on log servers, and how they shrink and grow on whole nodes.
 #include <catch2/catch.hpp>
 
+#include "client/swap.h"
 #include "scenario/operator_world.h"
 #include "scenario/variant_world.h"
 
@@ -110,6 +111,7 @@ TEST_CASE("Isr: the set shrinks, is trimmed without its dead member, and grows a
 TEST_CASE("Isr: a spare takes the place of a member that is killed, slow or full") {
   OperatorWorld world(GENERATE(1, 2), 3, InSync(2, 0));
   world.Append();
+  world.nodes.RunFor(seconds(2));
   Duration bound = milliseconds(600);
   SECTION("killed") {
     world.nodes.fabric.SetCrashNews(env::CrashNews::kReset);
@@ -128,10 +130,28 @@ TEST_CASE("Isr: a spare takes the place of a member that is killed, slow or full
   world.CheckAll();
 }
 
+TEST_CASE("Isr: a swap that lets fewer disks acknowledge needs the operator's consent") {
+  auto [from, replicas, least, refused] =
+      GENERATE(table<uint32_t, uint32_t, uint32_t, bool>({{3, 3, 0, false},
+                                                          {3, 3, 1, true},
+                                                          {3, 2, 0, true},
+                                                          {3, 2, 2, false},
+                                                          {2, 2, 0, false},
+                                                          {2, 1, 0, true}}));
+  CAPTURE(from, replicas, least);
+  OperatorWorld world(1, 3, InSync(from, 0));
+  client::SwapWish wish;
+  wish.request.placement.write_quorum = wish.copies = replicas;
+  wish.least_copies = least;
+  auto plan = world.user.Run(client::PlanSwap(*world.user.cluster, "a", std::move(wish)));
+  CHECK(plan.value().refusals.empty() == !refused);
+}
+
 TEST_CASE("Sequencer with W = N: a spare replaces a dead replica at once, and W grows again") {
   bool spare = GENERATE(true, false);
   OperatorWorld world(1, 3, spare ? InSync(2, 0, "sequencer") : InSync(3, 2, "sequencer"));
   world.Append();
+  world.nodes.RunFor(seconds(2));
   world.nodes.fabric.SetCrashNews(env::CrashNews::kReset);
   world.nodes.Kill(2);
   Instant killed = world.nodes.world.now();

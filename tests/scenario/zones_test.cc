@@ -3,6 +3,7 @@
 
 #include <catch2/catch.hpp>
 
+#include "client/operations.h"
 #include "scenario/operator_world.h"
 
 namespace vlog::testing::zones_test {
@@ -104,6 +105,19 @@ TEST_CASE("Zones: a log that had to double up is spread again, and a strict one 
   }
   for (uint64_t node : {5, 6}) world.nodes.Start(node);
   world.nodes.RunFor(minutes(3));
+  CHECK(world.FatalZones().find_first_not_of('-') == std::string::npos);
+}
+
+TEST_CASE("Zones: the last node of a zone is not drained from under a strict log") {
+  Zoned world;
+  std::string kind = AnyKind();
+  CAPTURE(kind);
+  REQUIRE(world.Create(kind, /*strict=*/true).ok());
+  auto drain = [&world](uint64_t node) {
+    return world.user.Run(client::Drain(*world.user.cluster, NodeId(node), Ignore)).status();
+  };
+  REQUIRE(drain(5).ok());
+  CHECK_THAT(Message(drain(6)), Catch::Contains("has strict zones"));
   CHECK(world.FatalZones().find_first_not_of('-') == std::string::npos);
 }
 

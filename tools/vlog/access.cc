@@ -120,7 +120,7 @@ int Explain(Shell& shell, const AccessArguments& arguments, const AccessView& vi
     return Fail(sees);
   }
   int code = kDone;
-  for (int bit = 0; bit < 5; ++bit) {
+  for (int bit = 0; (asked->rights >> bit) != 0; ++bit) {
     auto right = static_cast<rpc::Right>(1 << bit);
     if ((asked->rights & metastore::Bit(right)) == 0) continue;
     const AccessRule* rule = metastore::FindRule(view.table, asked->who, right, asked->log);

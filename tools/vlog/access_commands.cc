@@ -19,8 +19,9 @@ void AddAccess(CommandLine& line) {
                "  vlog access limit billing --append 50MiB/s --read 200MiB/s\n"
                "  vlog access revoke client-billing.crt\n\n"
                "WHO is the name in a client certificate, or a prefix followed by '*'. The\n"
-               "permissions on a LOG are read, append, trim and reconfigure (create, swap and\n"
-               "delete). The operate permission applies to the whole cluster. ACL entries only\n"
+               "permissions on a LOG are read, append, trim, reconfigure (create, swap and\n"
+               "delete) and own (order a ledger; append with reconfigure implies it). The\n"
+               "operate permission applies to the whole cluster. ACL entries only\n"
                "grant access; there are no deny entries. Operators have all permissions, as do\n"
                "unauthenticated clients if the cluster accepts them. Changes also apply to open\n"
                "connections. See docs/operate/security.md.\n",

@@ -87,7 +87,8 @@ void AddReplication(CLI::App* command, loglets::Placement* placement, uint32_t* 
       ->excludes("--write-quorum");
   AddNumber(command, "--least-copies", least_copies,
             "Smallest write quorum that a failover may fall back to; for isr, the\n"
-            "minimum in-sync set (cluster only; default: W, or N - 1 for isr N/N)");
+            "minimum in-sync set (cluster only; default: W, or N - 1 for isr N/N)")
+      ->check([](const std::string& text) { return text == "0" ? "it must be at least 1" : ""; });
 }
 
 void AddMachine(CommandLine& line) {
@@ -224,13 +225,13 @@ void AddCreate(CommandLine& line) {
       "  vlog --cluster localhost:7400 create orders --replication 2/3\n"
       "  vlog --cluster localhost:7400 create orders --nodes 1,2,3 --sequencer 2\n\n"
       "Without --nodes, the log is placed on all nodes in service, or on the first N that\n"
-      "respond if a replication factor is set. Exits with status 1 if the log already\n"
-      "exists.\n",
+      "respond if a replication factor is set. For isr and each part of striped, N defaults to\n"
+      "three. Exits with status 1 if the log already exists.\n",
       [arguments](Shell& shell) { return shell.Run(CreateLog(shell, *arguments)); });
   create->add_option("LOG", arguments->name, "Log name")->required();
   create->add_option("--kind", arguments->made.kind,
-                     "Initial loglet type: sequencer, raft or paxos (default: the nodes'\n"
-                     "new_logs.kind setting)");
+                     "Initial loglet type: sequencer, raft, paxos, ledger, isr or striped\n"
+                     "(default: the nodes' new_logs.kind setting)");
   AddPlacement(create, &arguments->made.placement);
   AddReplication(create, &arguments->made.placement, &arguments->copies, &arguments->least_copies);
   AddZones(create, &arguments->strict_zones);

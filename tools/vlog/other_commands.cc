@@ -42,7 +42,8 @@ void AddDemo(CommandLine& line) {
                "  vlog demo words.txt --keep result\n"
                "  vlog demo words.txt --embedded\n\n"
                "Concurrent writers append the input while a reader follows the log. At the end,\n"
-               "the records read are compared with the input.\n",
+               "the records read are compared with the input. The demo's own nodes go through all\n"
+               "loglet types; with --cluster or --embedded the log keeps its type.\n",
                [arguments](Shell& shell) { return RunDemo(shell, *arguments); });
   demo->add_option("FILE", arguments->file, "Text file to append")->required();
   AddNumber(demo, "--writers", &arguments->writers, "Number of concurrent writers (default: 8)");

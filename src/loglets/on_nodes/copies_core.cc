@@ -103,13 +103,20 @@ std::vector<Replica> ChooseReplicas(const Wanted& wanted, const Before& before,
 
 Status CheckZones(const Wanted& wanted, const Needs& before, const Needs& needs) {
   if (!wanted.policy.strict_zones) return absl::OkStatus();
-  std::optional<std::string> zone = FindFatalZone(wanted.zones, needs);
-  auto is_new = [&before](const NodeLife& life) {
-    return std::ranges::count(before.some_of, life.node, &NodeLife::node) == 0;
-  };
-  if (!zone || std::ranges::none_of(needs.some_of, is_new)) return absl::OkStatus();
-  return absl::UnavailableError("the log has strict zones, and " + FatalZoneText(*zone) +
-                                "; start nodes in other zones, or use '--zones best-effort'");
+  for (const Needs& group : needs.groups()) {
+    auto had_all = [&group](const Needs& old) {
+      return std::ranges::all_of(group.some_of, [&old](const NodeLife& life) {
+        return std::ranges::count(old.some_of, life.node, &NodeLife::node) > 0;
+      });
+    };
+    // A set of nodes that the log depends on already must not keep it from failing over.
+    std::optional<std::string> zone = FindFatalZone(wanted.zones, group);
+    bool was_fatal = FindFatalZone(wanted.zones, before).has_value() && had_all(before);
+    if (!zone || was_fatal || std::ranges::any_of(before.groups(), had_all)) continue;
+    return absl::UnavailableError("the log has strict zones, and " + FatalZoneText(*zone) +
+                                  "; start nodes in other zones, or use '--zones best-effort'");
+  }
+  return absl::OkStatus();
 }
 
 bool WishedAnswer(const Wanted& wanted, const Census& census) {
