@@ -19,7 +19,7 @@ constexpr Duration kReadWait = std::chrono::milliseconds(50);
 
 bool Measures(const scenario::Scenario& scenario) {
   return scenario.warmup > Duration(0) || scenario.link_bytes_per_second > 0 ||
-         scenario.zone_delay || scenario.disks != scenario::Disks();
+         scenario.zone_delay || scenario.batch_bytes > 0 || scenario.disks != scenario::Disks();
 }
 
 size_t MaxBatchBytes(const scenario::Range<uint64_t>& record_bytes) {
@@ -69,7 +69,7 @@ void ClientWork::AppendOne(virtuallog::Appender& appender, const WritePlan& plan
 
 Task<void> ClientWork::WriteAll(WritePlan plan) {
   virtuallog::AppenderOptions options;
-  if (plan.small_batches) options.max_batch_bytes = MaxBatchBytes(plan.bytes);
+  if (plan.batch_bytes > 0) options.max_batch_bytes = plan.batch_bytes;
   std::unique_ptr<virtuallog::Appender> appender = log_.NewAppender(options);
   Instant due = client_.env().scheduler().Now();
   for (;;) {

@@ -16,9 +16,9 @@ namespace vlog::testing {
 // Of one writer.
 struct WritePlan {
   scenario::Range<uint64_t> bytes;
-  Duration period{0};         // > 0: a record is due each time, whatever became of those before
-  uint64_t outstanding = 0;   // else so many wait for their acknowledgement
-  bool small_batches = true;  // of MaxBatchBytes(); else as a real writer's
+  Duration period{0};        // > 0: a record is due each time, whatever became of those before
+  uint64_t outstanding = 0;  // else so many wait for their acknowledgement
+  size_t batch_bytes = 0;    // the largest; 0: as a real writer's
 };
 
 // Whether the scenario is about performance. Its journal files and batches are then as real ones.

@@ -9,7 +9,7 @@ namespace vlog::testing {
 WritePlan PlanOf(const scenario::Scenario& scenario, uint32_t number) {
   const scenario::Writers& load = scenario.write;
   WritePlan plan;
-  plan.small_batches = !Measures(scenario);
+  plan.batch_bytes = Measures(scenario) ? scenario.batch_bytes : MaxBatchBytes(load.bytes);
   plan.bytes = load.bytes;
   if (const auto* rate = std::get_if<scenario::Writers::Rate>(&load.load)) {
     double seconds = load.writers / rate->a_second.value();

@@ -146,6 +146,7 @@ std::string Print(const Scenario& scenario, Settings shown) {
   if (uint64_t speed = scenario.link_bytes_per_second)
     setting("links", BandwidthText(speed), false);
   if (scenario.disks != usual.disks) setting("disks", Text(scenario.disks), false);
+  if (scenario.batch_bytes > 0) setting("batches", absl::StrCat(scenario.batch_bytes, " B"), false);
   if (scenario.warmup != usual.warmup) setting("warmup", Text(scenario.warmup), false);
   text += "\n";
   for (const TimedEvent& event : scenario.events) text += Print(event) + "\n";

@@ -150,7 +150,8 @@ struct Scenario {
   std::vector<Zone> zones = {};
   uint64_t link_bytes_per_second = 0;  // `links 20 MB/s`: of each host, each way; 0: no limit
   Disks disks = {};
-  Duration warmup{0};  // `warmup 2s`: figures count from then on
+  uint64_t batch_bytes = 0;  // `batches 32 KiB`: the writers' largest; 0: not given
+  Duration warmup{0};        // `warmup 2s`: figures count from then on
 
   // "" without zones. Nodes that no zone names take them in turn.
   std::string ZoneOf(NodeId node) const {

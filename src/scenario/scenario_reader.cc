@@ -10,8 +10,8 @@
 namespace vlog::scenario {
 namespace {
 
-constexpr std::string_view kSettings[] = {"nodes", "log",   "write", "read",  "delay",
-                                          "zones", "links", "disks", "warmup"};
+constexpr std::string_view kSettings[] = {"nodes", "log",   "write", "read",    "delay",
+                                          "zones", "links", "disks", "batches", "warmup"};
 
 }  // namespace
 
@@ -29,6 +29,7 @@ void ScenarioReader::ReadSetting(std::string_view setting, LineReader& in) {
   if (setting == "zones") scenario_.zones = ReadZones(in);
   if (setting == "links") scenario_.link_bytes_per_second = ReadBandwidth(in);
   if (setting == "disks") scenario_.disks = ReadDisks(in);
+  if (setting == "batches") scenario_.batch_bytes = ReadBatchSize(in);
   if (setting == "warmup") scenario_.warmup = ReadTime(in);
 }
 

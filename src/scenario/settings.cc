@@ -139,6 +139,13 @@ uint64_t ReadBandwidth(LineReader& in) {
   return megabytes.thousandths * 1000;
 }
 
+uint64_t ReadBatchSize(LineReader& in) {
+  Amount amount = ReadAmount(in);
+  uint64_t unit = AcceptSizeUnit(in);
+  if (unit == 0) in.Wrong();
+  return One(in, amount, std::max<uint64_t>(unit, 1), {1, 512 << 10, "1 B to 512 KiB"});
+}
+
 Disks ReadDisks(LineReader& in) {
   Disks disks;
   size_t start = in.place();

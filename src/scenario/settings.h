@@ -18,6 +18,7 @@ uint32_t ReadReaders(LineReader& in);
 void ReadDelays(LineReader& in, Scenario* scenario);
 std::vector<Zone> ReadZones(LineReader& in);
 uint64_t ReadBandwidth(LineReader& in);
+uint64_t ReadBatchSize(LineReader& in);
 Disks ReadDisks(LineReader& in);
 Expectation ReadExpectation(LineReader& in);
 

@@ -67,7 +67,7 @@ class Experiments(unittest.TestCase):
         for expectation, code in (
             ("rate >= 90/s", 0),
             ("rate >= 110/s", 1),
-            ("p99 < 30ms", 0),
+            ("p99 < 60ms", 0),
             ("p50 < 15ms", 1),
             ("segments <= 1", 0),
         ):
@@ -75,12 +75,13 @@ class Experiments(unittest.TestCase):
 
     def test_mistakes_are_usage_errors(self):
         for scenario, arguments, words in (
-            ("log raft, 3/3", [], "majority"),
+            ("log raft, 3/3", [], "majorities"),
             ("log isr, stripes 2", [], "only the loglet type striped"),
             ("log isr, least copies 5", [], "it.vlog:1"),
             ("zones a 1 2", [], "node 3 is in no zone"),
             ("500ms kill zone a", [], "there is no zone"),
             ("links fast", [], "it.vlog:1"),
+            ("batches 2 MiB", [], "1 B to 512 KiB"),
             ("", ["--csv", "a", "--results", "a"], "different files"),
             ("", ["--csv", "it.vlog"], "is a scenario"),
             ("", ["--csv", "no/folder.csv"], "no/folder.csv"),

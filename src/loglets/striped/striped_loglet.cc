@@ -8,6 +8,8 @@ namespace vlog::loglets::striped {
 namespace {
 
 constexpr size_t kLeastOrderRead = 4 << 10;
+// With each choice, so that a stripe that was slow is tried again some time.
+constexpr double kPaceKept = 0.995;
 // A trim may keep the bodies of so many batches below its point.
 constexpr size_t kBatchesPerReach = 16;
 
@@ -38,16 +40,26 @@ void StripedLoglet::Append(Batch batch, AppendDone done) {
   Order();
 }
 
+// The one that is likely to finish first. Only their pace tells of the load from other writers.
+std::optional<size_t> StripedLoglet::ChooseStripe(size_t bytes) {
+  auto finish = [bytes](const Stripe& stripe) {
+    return std::pair(stripe.pace * static_cast<double>(stripe.bytes + bytes), stripe.bytes);
+  };
+  // Handles begin at different stripes, or all would fill the first one.
+  size_t first = client()->env.RandomBelow(stripes_.size());
+  std::optional<size_t> best;
+  for (size_t i = 0; i < stripes_.size(); ++i) {
+    size_t each = (first + i) % stripes_.size();
+    stripes_[each].pace *= kPaceKept;
+    if (stripes_[each].batches == kMaxAppendWindow) continue;
+    if (!best || finish(stripes_[each]) < finish(stripes_[*best])) best = each;
+  }
+  return best;
+}
+
 void StripedLoglet::StoreBodies() {
   while (!unsent_.empty() && !broken_) {
-    // Handles begin at different stripes, or all would fill the first one.
-    size_t first = client()->env.RandomBelow(stripes_.size());
-    std::optional<size_t> best;
-    for (size_t i = 0; i < stripes_.size(); ++i) {
-      size_t each = (first + i) % stripes_.size();
-      if (stripes_[each].batches == kMaxAppendWindow) continue;
-      if (!best || stripes_[each].bytes < stripes_[*best].bytes) best = each;
-    }
+    std::optional<size_t> best = ChooseStripe(unordered_.at(unsent_.front()).batch.body.size());
     if (!best) return;
     uint64_t number = unsent_.front();
     unsent_.pop_front();
@@ -61,12 +73,14 @@ void StripedLoglet::StoreBodies() {
     size_t bytes = body.body.size();
     ++stripe.batches;
     stripe.bytes += bytes;
-    auto stored = [weak = std::weak_ptr(Self()), number, index = *best,
-                   bytes](const StatusOr<Offset>& offset) {
+    auto stored = [weak = std::weak_ptr(Self()), number, index = *best, bytes,
+                   queued = stripe.bytes, sent = client()->Now()](const StatusOr<Offset>& offset) {
       std::shared_ptr<StripedLoglet> self = weak.lock();
       if (self == nullptr) return;
       --self->stripes_[index].batches;
       self->stripes_[index].bytes -= bytes;
+      self->stripes_[index].pace =
+          static_cast<double>((self->client()->Now() - sent).count()) / static_cast<double>(queued);
       self->Stored(number, index, offset);
     };
     stripe.loglet->Append(std::move(body), std::move(stored));

@@ -39,6 +39,7 @@ class StripedLoglet final : public sequencer::SequencerLoglet {
     SeqNo next;
     size_t batches = 0;  // in flight
     size_t bytes = 0;
+    double pace = 0;  // the time of its last commit, per byte that was in flight
   };
   // An append that was not given to the order loglet yet.
   struct Unordered {
@@ -57,6 +58,7 @@ class StripedLoglet final : public sequencer::SequencerLoglet {
   std::shared_ptr<StripedLoglet> Self() {
     return std::static_pointer_cast<StripedLoglet>(shared_from_this());
   }
+  std::optional<size_t> ChooseStripe(size_t bytes);
   void StoreBodies();
   void Stored(uint64_t number, size_t stripe, const StatusOr<Offset>& offset);
   void Order();

@@ -63,6 +63,7 @@ Status TakePlan(std::string_view text, const std::string& name, Arguments* argum
   for (auto [given, setting] :
        {std::pair(!plan.zones.empty(), "zones"), std::pair(plan.link_bytes_per_second > 0, "links"),
         std::pair(plan.disks != scenario::Disks(), "disks"),
+        std::pair(plan.batch_bytes > 0, "batches"),
         std::pair(plan.warmup > Duration(0), "warmup")}) {
     if (given) arguments->left_out.emplace_back(setting);
   }
