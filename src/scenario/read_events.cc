@@ -189,7 +189,8 @@ Event ReadEvent(LineReader& in) {
 // `2/3`. False: what follows is how often an event happens, as `2/s`, or no number at all.
 bool AcceptReplication(LineReader& in, Place* place) {
   size_t start = in.place();
-  bool is = !in.AcceptNumber("quorums as 2/3").empty() && in.Accept("/") && !in.Accept("s");
+  if (in.AcceptNumber("quorums as 2/3").empty()) return false;
+  bool is = in.Accept("/") && !in.Accept("s");
   in.GoBack(start);
   if (!is) return false;
   place->write_quorum = static_cast<uint32_t>(ReadWhole(in, {1, 15, "a write quorum of 1 to 15"}));

@@ -230,6 +230,11 @@ Task<StatusOr<ActReply>> ActServer::Claim(rpc::Request request, ActRequest act) 
   if (may.ok()) may = request.Check(Right::kOwn, act.log);
   VLOG_CO_RETURN_IF_ERROR(may);
   if (!act.segment || act.claim == 0) co_return absl::InvalidArgumentError("an incomplete claim");
+  // To an owner, stores that are held back would look like failed log servers.
+  if (request.peer != nullptr && request.peer->certificate != nullptr &&
+      RatesOf(*request.peer->certificate).append > 0) {
+    co_return absl::PermissionDeniedError("a client with an append limit cannot own a ledger");
+  }
   auto log = co_await logs_->Open(act.log, act.born);
   VLOG_CO_RETURN_IF_ERROR(log);
   virtuallog::ReconfigureRequest claim;

@@ -97,7 +97,7 @@ std::string StatusJson(const NodeStatus& status) {
   cluster.Text("name", status.identity.cluster_name);
   JsonObject node;
   node.Number("id", status.identity.node.value()).Text("name", status.name);
-  node.Text("disk", HexIdText(status.identity.disk.value()));
+  node.Text("zone", status.zone).Text("disk", HexIdText(status.identity.disk.value()));
   node.Number("boot", status.identity.incarnation.value());
   node.Text("process", status.process).Text("version", status.version);
   node.Text("listen", status.listen).Text("advertise", status.advertise);

@@ -51,7 +51,7 @@ std::optional<Offset> SurplusReplicas::EndIfSurplus(const loglets::HostedLoglet&
   }
   state.needs = *group;
   if (!virtuallog::IsSurplus(state, options_.self) || !state.end) return std::nullopt;
-  // One part may be complete long before its mover has copied the others.
+  // Parts move one after another, and a deletion would abort the move of the next one.
   if (!whole.parts.empty()) return kMaxOffset;
   return Offset(*state.end - segment->base);
 }

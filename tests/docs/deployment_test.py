@@ -26,6 +26,7 @@ class Deployment(example_cluster.TestCase):
         output = self.on_cluster(all_commands(page), all_commands("docs/operate/troubleshooting.md"))
         headers = re.findall(r"^(?:NODE|LOG) .*PROBLEM$", output, re.M)
         columns = set(" ".join(headers).split()) - {"NODE", "ADDRESS", "LOG"}
+        columns.add("ZONE")  # the example's nodes have none
         self.assertEqual(set(re.findall(r"`([A-Z:]+)`", manual.read(page, "Cluster status"))), columns)
 
     def test_rolling_upgrade(self):

@@ -161,7 +161,10 @@ class Cases:
             log = vl.connect(os.environ["VLOG_ENGINE"]).log("default")
             print("at", log.append(b"before"))
             os.kill(os.getpid(), signal.SIGSTOP)
-            print("at", log.append(b"after"))""")
+            try:
+                print("at", log.append(b"after"))
+            except vl.OutcomeUnknown:  # it was sent on the expired session, and its range is trimmed
+                print("at", log.append(b"after"))""")
         sleeper.await_text("at 3")
         self.servers.kill(self.servers.leader())
         self.vlog("reconfigure")  # during the election

@@ -227,6 +227,7 @@ def is_json(rig: Rig) -> bool:
 TABLE: dict[str, Row] = {
     "node.id": node_id,
     "node.name": observes("east", status("node", "name"), "east"),
+    "node.zone": observes("a", status("node", "zone"), "a"),
     "node.data_dir": data_dir,
     "cluster.name": observes("orders", status("cluster", "name"), "orders"),
     "cluster.id": cluster_id,

@@ -55,8 +55,8 @@ class Lab(report_test.Page):
         self.draw()
         for words in (name, "ledger", "isr, 2/2", "p99"):
             self.assertIn(words, self.text("body"))
-        self.assertEqual(self.browser.run("return document.images.length"), 0)
-        self.assertGreaterEqual(self.browser.run("return document.querySelectorAll('svg circle').length"), 6)
+        self.assertEqual(self.texts("img"), [])
+        self.assertGreaterEqual(len(self.texts("svg circle")), 6)
 
     def test_a_failure_is_cut_drawn_and_repeated_but_not_by_another_file_or_build(self) -> None:
         scenario = ("each victim 3 1\nlog raft, led by 1\n200ms clock 2 +1h\n"

@@ -59,8 +59,9 @@ TEST_CASE("Limits: a bulk writer and a bulk reader get their rates, on every log
   client::NewLog made;
   made.kind = GENERATE("sequencer", "raft", "paxos", "ledger", "isr", "striped");
   virtuallog::SharedLog* log = *bulk->Run(bulk->cluster->OpenOrCreateLog("a", made));
-  auto took_about_30_s = [&world](Instant began) {
-    CHECK(world.nodes.world.now() - began > seconds(29));
+  auto took_about_30_s = [&world, &made](Instant began) {
+    // The limit is per node, and stripes use all three.
+    CHECK(world.nodes.world.now() - began > seconds(made.kind == "striped" ? 9 : 29));
     CHECK(world.nodes.world.now() - began < seconds(33));
   };
 

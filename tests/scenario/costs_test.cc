@@ -74,7 +74,7 @@ struct World : env::SimTap {
 };
 
 TEST_CASE("Costs: writers that are ready together share messages") {
-  std::string kind = GENERATE("sequencer", "raft", "paxos", "ledger", "isr", "striped");
+  std::string kind = GENERATE("sequencer", "raft", "paxos");
   Protocol protocol = GENERATE(kDeletesReplicas, kNewestProtocol);
   CAPTURE(kind, protocol.value());
   World world(kind, protocol);

@@ -39,7 +39,7 @@ struct Moves : OperatorWorld {
 };
 
 TEST_CASE("Surplus replica: it is deleted, and the node can take the segment back") {
-  Moves world(GENERATE("sequencer", "raft", "paxos", "ledger", "isr", "striped"), 4);
+  Moves world(GENERATE("sequencer", "raft", "paxos", "ledger", "isr"), 4);
   world.MoveOff(1);
   CHECK(world.Keeps(1));
   world.nodes.RunFor(seconds(10));
@@ -102,7 +102,7 @@ TEST_CASE("Surplus replica: a move back that counted on it fails once it is dele
 }
 
 TEST_CASE("Surplus replica: clients with the old chain neither write to it nor see a trim") {
-  Moves world(GENERATE("sequencer", "raft", "paxos", "ledger", "isr", "striped"), 6);
+  Moves world(GENERATE("sequencer", "raft", "paxos", "ledger", "isr"), 6);
   client::SegmentView first_home = OnlyLog(world).segments[0];
   // Paused processes hear of no change.
   Person writer(world.nodes, "writer");

@@ -125,7 +125,7 @@ TEST_CASE("Rules: what cannot exist is refused, and so are too many") {
 
 TEST_CASE("Rules: words of a command line become rights and names, or say what there is") {
   CHECK(*ParseRights("append,trim") == (Bit(Right::kAppend) | Bit(Right::kTrim)));
-  CHECK(ParseRights("write").status().message().find("read,append,trim,reconfigure,operate") !=
+  CHECK(ParseRights("write").status().message().find("read,append,own,trim,reconfigure,operate") !=
         std::string::npos);
   CHECK(*ParseWho("billing") == "client/billing");
   CHECK(*ParseWho("client/bill*") == "client/bill*");

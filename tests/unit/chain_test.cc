@@ -458,8 +458,9 @@ TEST_CASE("Chain: every flipped bit, missing byte and added byte is an error") {
     std::string damaged = bytes;
     damaged[bit / 8] = static_cast<char>(damaged[bit / 8] ^ (1 << (bit % 8)));
     Status status = Chain::Decode(damaged).status();
-    // The first four bytes are the format version; flipped in its last two bits it is an older one.
-    REQUIRE(status.code() == (bit >= 2 && bit < 32 ? absl::StatusCode::kInvalidArgument
+    // The first four bytes are the format version; flipped in its last three bits it is a known
+    // one.
+    REQUIRE(status.code() == (bit >= 3 && bit < 32 ? absl::StatusCode::kInvalidArgument
                                                    : absl::StatusCode::kDataLoss));
   }
   for (size_t length = 0; length < bytes.size(); ++length) {

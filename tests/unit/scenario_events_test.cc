@@ -147,7 +147,7 @@ struct Wrong {
 
 TEST_CASE("Scenario: what is wrong with an event is said, and what is allowed there") {
   const std::string events =
-      "swap, kill, pause, cut, lose, disk, clock, restart, trim, slow, add, remove, drain, "
+      "swap, kill, crash, pause, cut, lose, disk, clock, restart, trim, slow, add, remove, drain, "
       "replace, move, rehome, policy, recreate, status, phase, heal, end";
   CHECK(Error("10s swop to raft") ==
         "found \"swop\" after \"10s\"; did you mean swap? Allowed: " + events);
@@ -160,12 +160,14 @@ TEST_CASE("Scenario: what is wrong with an event is said, and what is allowed th
       {"10s swap to raft led by 2",
        "found \"led\" after \"swap to raft\"; allowed: another kind, \",\", the end of the line"},
       {"10s swap to raft, lead by 2",
-       "found \"lead\" after \"to raft,\"; did you mean led? Allowed: led, on, how often"},
+       "found \"lead\" after \"to raft,\"; did you mean led? Allowed: led, on, least, stripes, "
+       "acceptors, learners, strict, quorums as 2/3, how often"},
       {"10s swap to raft, on 1 2 1", "found \"1\" after \"on 1 2\"; allowed: each node once"},
       {"10s kill leader 2s",
        "found \"2\" after \"10s kill leader\"; allowed: for, the end of the line"},
       {"10s pause operator",
-       "found \"operator\" after \"10s pause\"; allowed: leader, any, client, the number of a "
+       "found \"operator\" after \"10s pause\"; allowed: leader, follower, zone, client, any, the "
+       "number of a "
        "node, from 1"},
       {"10s policy 5..3 replicas",
        "found \"3\" after \"policy 5..\"; allowed: 1 to 15 replicas, the smaller number first"},
@@ -225,7 +227,7 @@ TEST_CASE("Scenario: a user's text stays text in a message") {
   CHECK(Error("1s swap to \x1b[31mraft") ==
         "found \"\\u001b\" after \"1s swap to\"; allowed: a kind");
   CHECK(Error("1s \xff") ==
-        "found \"\\ufffd\" after \"1s\"; allowed: swap, kill, pause, cut, lose, "
+        "found \"\\ufffd\" after \"1s\"; allowed: swap, kill, crash, pause, cut, lose, "
         "disk, clock, restart, trim, slow, add, remove, drain, replace, move, rehome, policy, "
         "recreate, status, phase, heal, end");
   std::string error = Error("1s " + std::string(1'000'000, 'x'));

@@ -124,7 +124,8 @@ TEST_CASE("Scenario file: a choice that cannot be made is told") {
         "a.vlog:1: found \"1\" after \"each n 1\"; allowed: each value once");
   CHECK(Error("each n") == "a.vlog:1: found nothing after \"each n\"; allowed: a value");
   CHECK(Error("log x\n1s end\neach n 1 x\n0s kill $n") ==
-        "a.vlog:4: found \"x\" after \"0s kill\"; allowed: leader, any, operator, client, the "
+        "a.vlog:4: found \"x\" after \"0s kill\"; allowed: leader, follower, zone, client, any, "
+        "operator, the "
         "number of a "
         "node, from 1; here the line is \"0s kill x\"");
   CHECK(Message(ParseScenario(kPartition, "a.vlog").status()) ==
@@ -147,8 +148,8 @@ TEST_CASE("Scenario file: an error names its line and what is allowed") {
       {"", ": a line as \"10s end\" is missing"},
       {"log raft", ": a line as \"10s end\" is missing"},
       {"log raft\n\nnods 3",
-       ":3: found \"nods\"; did you mean nodes? Allowed: nodes, log, write, read, delay, expect, "
-       "each, every, when, sometimes, a time as 1.5s"},
+       ":3: found \"nods\"; did you mean nodes? Allowed: nodes, log, write, read, delay, zones, "
+       "links, disks, batches, warmup, expect, each, every, when, sometimes, a time as 1.5s"},
       {"nodes 0", ":1: found \"0\" after \"nodes\"; allowed: 1 to 100 nodes"},
       {"nodes three", ":1: found \"three\" after \"nodes\"; allowed: 1 to 100 nodes"},
       {"nodes 3 4", ":1: found \"4\" after \"nodes 3\"; allowed: the end of the line"},
