@@ -95,7 +95,12 @@ Task<void> Keeper::StandBy() {
   }
   bool takes = leaderless_since_ && Now() - *leaderless_since_ >= turn;
   bool full = known.archive && context_.options.disk_full();
+  // The keeper's own disk may have room, and its last mark may be seconds old.
   Lsn marked = known.times.last().lsn;
+  if (full && !takes && !known.archive->due && known.archive->end >= marked) {
+    StatusOr<Lsn> tail = co_await log_->CheckTail();
+    marked = std::max(marked, tail.value_or(marked));
+  }
   bool relieves = full && (known.evicted < known.archive->end ||
                            (!known.archive->due && known.archive->end < marked));
   if (!takes && !relieves) co_return;

@@ -159,9 +159,7 @@ TEST_CASE("Archive: a full disk evicts what is archived before its time") {
     world.nodes.image(node).SetCapacity(world.nodes.image(node).used());
   for (uint64_t lsn = room; lsn < 600; ++lsn) {
     world.written[lsn] = std::string(300'000, 'f');
-    CAPTURE(lsn);
-    if (auto s = world.user.Run(world.appender->Append(world.written[lsn])).status(); !s.ok())
-      FAIL(s.ToString() << world.nodes.log());
+    REQUIRE(world.user.Run(world.appender->Append(world.written[lsn])).ok());
   }
   CHECK(world.Kept().evicted >= Lsn(600 - 2 * room));
   bool same = *world.Retry([&] { return ContentsOf(world.log); }) == world.written;
