@@ -72,9 +72,10 @@ class SalvagedLog final : public LogSource {
     for (size_t i = 0; i < parts.size(); ++i) {
       const virtuallog::Segment& segment = chain.segments()[i];
       auto of_stripes =
-          std::ranges::stable_partition(parts[i], std::logical_not<>(), &SalvagedPart::stripe);
-      std::vector<SalvagedPart> bodies(of_stripes.begin(), of_stripes.end());
-      parts[i].erase(of_stripes.begin(), of_stripes.end());
+          std::stable_partition(parts[i].begin(), parts[i].end(),
+                                [](const SalvagedPart& part) { return part.stripe == 0; });
+      std::vector<SalvagedPart> bodies(of_stripes, parts[i].end());
+      parts[i].erase(of_stripes, parts[i].end());
       Add(segment.base, chain.EndOf(segment.index), std::move(parts[i]));
       if (segment.made.kind == kStripedKind) segments_.back().stripes = std::move(bodies);
     }

@@ -147,6 +147,16 @@ TEST_CASE("Isr: a swap that lets fewer disks acknowledge needs the operator's co
   CHECK(plan.value().refusals.empty() == !refused);
 }
 
+TEST_CASE("Ledger, isr and striped: with an older node the swap is refused before the seal") {
+  std::string kind = GENERATE("ledger", "isr", "striped");
+  OperatorWorld world(1, 3, {}, Duration(0), /*older=*/2);
+  world.Append();
+  Status refused = world.user.Run(world.log->Reconfigure(kind, "a test"));
+  CHECK_THAT(Message(refused), Catch::Contains("older version"));
+  world.Append();
+  CHECK(world.user.Run(world.log->ReadChain()).value()->segments().size() == 1);
+}
+
 TEST_CASE("Sequencer with W = N: a spare replaces a dead replica at once, and W grows again") {
   bool spare = GENERATE(true, false);
   OperatorWorld world(1, 3, spare ? InSync(2, 0, "sequencer") : InSync(3, 2, "sequencer"));

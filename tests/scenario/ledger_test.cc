@@ -170,7 +170,7 @@ TEST_CASE("Ledger: log servers take sound batches from the named owner who has t
   metastore::AccessChange change;
   change.remove = metastore::FirstRules();
   change.allow = {RuleOf("app", metastore::Bit(rpc::Right::kAppend), "a")};
-  REQUIRE(world.Change(*ann, std::move(change)).ok());
+  REQUIRE(world.Change(*ann, change).ok());
   CHECK(absl::IsPermissionDenied(StoreAs(app, params, Offset(0), MakeBatch(1, 0, 1))));
   app.AppendFor(seconds(10));
   CHECK(app.Params().owner.empty());

@@ -121,8 +121,9 @@ TEST_CASE("Striped: every part is re-replicated after a node has died") {
   Loaded world(5);
   world.nodes.Crash(2);
   world.nodes.RunFor(minutes(2));
-  CHECK(StoredReplicas(world.nodes, {1, 3, 4, 5}).FindUnderReplicated(world.View(), Lsn(40), 3) ==
-        "");
+  CHECK_THAT(
+      StoredReplicas(world.nodes, {1, 3, 4, 5}).FindUnderReplicated(world.View(), Lsn(40), 3),
+      Catch::Equals(""));
   world.CheckAll();
 }
 
@@ -146,7 +147,8 @@ TEST_CASE("Striped: a stripe with one survivor holds up no writer, and is re-rep
   for (uint64_t node = 1; node <= 7; ++node) {
     if (world.nodes.IsUp(node)) living.insert(node);
   }
-  CHECK(StoredReplicas(world.nodes, living).FindUnderReplicated(world.View(), Lsn(41), 3) == "");
+  CHECK_THAT(StoredReplicas(world.nodes, living).FindUnderReplicated(world.View(), Lsn(41), 3),
+             Catch::Equals(""));
   world.CheckAll();
 }
 

@@ -18,9 +18,10 @@ class IsrKind final : public sequencer::ServerKind {
     auto members = isr::ChooseMembers(roll.wanted, roll.candidates, roll.census.nodes);
     VLOG_CO_RETURN_IF_ERROR(members);
     auto leaders = sequencer::SequencersOf(roll.wanted, members->replicas, roll.census.nodes);
-    std::ranges::stable_partition(leaders, [&members](const sequencer::SequencerId& leader) {
-      return std::ranges::count(members->replicas, leader.node, &Replica::node) > 0;
-    });
+    std::stable_partition(
+        leaders.begin(), leaders.end(), [&members](const sequencer::SequencerId& leader) {
+          return std::ranges::count(members->replicas, leader.node, &Replica::node) > 0;
+        });
     co_return co_await ChooseSequencer(*std::move(members), std::move(leaders));
   }
 };

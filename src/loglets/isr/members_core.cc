@@ -40,12 +40,13 @@ StatusOr<sequencer::Copies> ChooseMembers(const sequencer::Wanted& wanted,
   size_t least = MinInSync(wanted, count);
 
   std::erase_if(candidates, [&census](NodeId node) { return !census.contains(node); });
-  std::ranges::stable_partition(candidates,
-                                [&wanted](NodeId node) { return node == wanted.wish.sequencer; });
-  auto out_of_sync = std::ranges::stable_partition(
-      candidates, [&](NodeId node) { return wished || IsInSync(node, census); });
-  candidates.resize(
-      std::min(candidates.size(), std::max(least, candidates.size() - out_of_sync.size())));
+  std::stable_partition(candidates.begin(), candidates.end(),
+                        [&wanted](NodeId node) { return node == wanted.wish.sequencer; });
+  auto out_of_sync = std::stable_partition(candidates.begin(), candidates.end(), [&](NodeId node) {
+    return wished || IsInSync(node, census);
+  });
+  candidates.resize(std::min(
+      candidates.size(), std::max(least, static_cast<size_t>(out_of_sync - candidates.begin()))));
   if (candidates.size() < least) {
     return absl::UnavailableError(
         absl::StrCat(candidates.size(), " nodes answer; the in-sync set needs ", least));

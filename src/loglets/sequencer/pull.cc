@@ -156,7 +156,8 @@ void Fetchers::Fetched(const std::shared_ptr<Session>& session, StatusOr<rpc::Re
   if (!known || pulled->number <= session->started) {
     return End(session, on_nodes::Malformed("a pulled call"));
   }
-  session->early[pulled->number] = *std::move(pulled);
+  uint64_t arrived = pulled->number;
+  session->early[arrived] = *std::move(pulled);
   while (auto next = session->early.extract(session->started + 1)) {
     Pulled& own = next.mapped();
     rpc::Call call(own.method, std::move(own.header), Bodies(std::move(own.payload)),
