@@ -162,24 +162,39 @@ class Backup(vlogd_test.Vlogd):
 
     def test_one_surviving_disk_gives_back_every_record_of_every_loglet_type(self):
         self.start(3)
-        for kind in KINDS:
+        kinds = (*KINDS, "ledger", "isr", "striped")
+        for kind in kinds:
             self.vlog("create", kind, "--kind", kind)
-            self.append(kind, 100)
+            self.append(kind, 100, width=1000)
             self.vlog("--log", kind, "reconfigure")
-            self.append(kind, 100)
+            self.append(kind, 100, width=1000)
             self.vlog("--log", kind, "trim", "7")
             self.append(kind, 1)
         self.await_replicas()
-        before = {kind: self.records(kind) for kind in KINDS}
+        before = {kind: self.records(kind) for kind in kinds}
         self.kill_all()
         for node in self.nodes:
             name = f"saved{node.number}"
             report = self.run_program(vlogd_test.VLOGD, "--recover", name, node.directory).stdout
             self.assertNotIn("missing", report)
-            for kind in KINDS:
+            for kind in kinds:
                 self.assertRegex(report, rf"log {kind}: confirmed \[[07],.* 201\)")
                 self.assertEqual(self.records(kind, name).splitlines()[-194:],
                                  before[kind].splitlines()[-194:])
+
+    def test_ledger_isr_and_striped_logs_are_restored_as_what_they_were(self):
+        self.start(3)
+        kinds = ("ledger", "isr", "striped")
+        for kind in kinds:
+            self.vlog("create", kind, "--kind", kind)
+            self.append(kind, 100, width=1000)  # large enough for a stripe
+        before = {kind: self.records(kind) for kind in kinds}
+        self.vlog("backup", "saved")
+        self.restore("saved")
+        for kind in kinds:
+            self.assertEqual(self.records(kind), before[kind])
+            self.assertEqual(self.vlog("--log", kind, "append", "x").stdout, "100 100\n")
+            self.assertRegex(self.vlog("status").stdout, rf"(?m)^{kind} +\d+ +{kind} ")
 
     def test_records_that_no_survivor_has_are_reported_and_read_as_a_gap(self):
         self.start(3)
