@@ -251,6 +251,7 @@ class Security(vlogd_test.Vlogd):
         access("allow", "billing", "read", "default")
         poll(lambda: "no rule gives it" in access("explain", "billing", "append", "default", code=1),
              lambda: "it may still append")
+        self.assertIn("may not own", access("explain", "billing", "own", "default", code=1))
         self.assertEqual(self.vlog("--as", "billing", "read")[0], "0\n1\n")
         _, said = self.vlog("--as", "billing", "append", "2", code=1)
         self.assertIn("vlog access allow", said)
