@@ -16,6 +16,7 @@ NodeStatus FullStatus() {
   status.identity.disk = DiskId(0xd1);
   status.identity.incarnation = Incarnation(7);
   status.name = "three \"3\"";
+  status.zone = "east";
   status.process = "host:99";
   status.version = "1.2.3";
   status.state = NodeState::kServing;
@@ -56,7 +57,8 @@ rpc::Reply ReplyOf(const rpc::Message& message) {
 
 constexpr char kStatusJson[] =
     R"({"cluster":{"id":"00000000000000c1","name":"orders"},)"
-    R"("node":{"id":3,"name":"three \"3\"","disk":"00000000000000d1","boot":7,)"
+    R"("node":{"id":3,"name":"three \"3\"","zone":"east",)"
+    R"("disk":"00000000000000d1","boot":7,)"
     R"("process":"host:99","version":"1.2.3","listen":"a:1","advertise":"b:2"},)"
     R"("state":"serving","problem":"none to speak of","unreached":"node 9 does not reach it",)"
     R"("uptime_seconds":1.5,)"
