@@ -210,7 +210,7 @@ Task<StatusOr<ReadResult>> StripedLoglet::Read(Offset from, Offset to, size_t ma
       continue;
     }
     // The replica that had the pointer has missed a trim, and the others tell how far it goes.
-    if (i == 0 && absl::IsOutOfRange(body.status())) (void)co_await SequencerLoglet::Trim(Offset());
+    if (i == 0 && absl::IsOutOfRange(body.status())) co_await WarmUp(client());
     if (i == 0 && !body.ok()) co_return body.status();
     if (i == 0) read->lost_end = batches[0].end();
     batches.resize(i);
