@@ -95,10 +95,10 @@ class DemoTest(unittest.TestCase):
 
 class OnNodes(DemoTest):
     def test_the_text_survives_moves_and_the_death_of_the_sequencers_node(self):
-        summary, out = self.kept_demo(words(20_000), "--writers", "5", "--swaps", "8",
+        summary, out = self.kept_demo(words(20_000), "--writers", "5", "--swaps", "9",
                                       lines=20_000, logs=LOGS)
         kinds = [event["kind"] for event in summary["events"]]
-        self.assertEqual(kinds, ["swap"] * 3 + ["kill"] + ["swap"] * 2 + ["return"] + ["swap"] * 3)
+        self.assertEqual(kinds, ["swap"] * 3 + ["kill"] + ["swap"] * 2 + ["return"] + ["swap"] * 4)
         kill, back = summary["events"][3], summary["events"][6]
         self.assertGreaterEqual(kill["in_flight"], 1000)
         self.assertGreater(kill["append_gap_ms"], 0)
@@ -110,7 +110,7 @@ class OnNodes(DemoTest):
             self.assertNotRegex(event["what"], "-> [a-z]+ " + victim)
         swaps = " ".join(e["what"] for e in summary["events"] if e["kind"] == "swap")
         for kind in ("sequencer", "paxos", "raft", "ledger", "isr", "striped"):
-            self.assertIn(kind, swaps)
+            self.assertIn("-> " + kind, swaps)
         self.assertIn("node %s returns" % victim, back["what"])
         self.assertEqual([node["node"] for node in summary["nodes"]], [1, 2, 3])
         for node in summary["nodes"]:

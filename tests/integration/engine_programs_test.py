@@ -161,10 +161,9 @@ class Cases:
             log = vl.connect(os.environ["VLOG_ENGINE"]).log("default")
             print("at", log.append(b"before"))
             os.kill(os.getpid(), signal.SIGSTOP)
-            try:
-                print("at", log.append(b"after"))
-            except vl.OutcomeUnknown:  # it was sent on the expired session, and its range is trimmed
-                print("at", log.append(b"after"))""")
+            import time
+            time.sleep(2)  # a request on a session that is just expiring has an unknown outcome
+            print("at", log.append(b"after"))""")
         sleeper.await_text("at 3")
         self.servers.kill(self.servers.leader())
         self.vlog("reconfigure")  # during the election
