@@ -1,4 +1,4 @@
-"""VirtualLog: a replicated, totally ordered log, with consumers and state machines.
+"""VirtualLog: a replicated, totally ordered log, with consumers, state machines and workflows.
 
     import virtuallog as vl
 
@@ -13,16 +13,20 @@ call. After NotDone a call has had no effect; after OutcomeUnknown or Ctrl-C it 
 """
 
 from ._consumer import Consumer, ConsumerInfo, Delivery, Lease
-from ._errors import (AlreadyExists, Closed, Conflict, Error, Gap, InvalidArgument, LibraryNotFound,
-                      NotDone, NotFound, OutcomeUnknown, PermissionDenied, Timeout, Unavailable)
+from ._errors import (AlreadyExists, Cancelled, Closed, Conflict, Error, Failed, Gap, InvalidArgument,
+                      LibraryNotFound, NotDone, NotFound, OutcomeUnknown, Parked, PermissionDenied,
+                      Timeout, Unavailable)
+from ._flows import JournalEntry, RunInfo, Workflows
 from ._log import Log, Record, Writer
 from ._pending import Pending
 from ._replica import Entry, Machine, Replica, ReplicaStatus
+from ._run import Run
 from ._store import Store, connect, member, open
 
 __all__ = [
-    "AlreadyExists", "Closed", "Conflict", "Consumer", "ConsumerInfo", "Delivery", "Entry", "Error",
-    "Gap", "InvalidArgument", "Lease", "LibraryNotFound", "Log", "Machine", "NotDone", "NotFound",
-    "OutcomeUnknown", "Pending", "PermissionDenied", "Record", "Replica", "ReplicaStatus", "Store",
-    "Timeout", "Unavailable", "Writer", "connect", "member", "open",
+    "AlreadyExists", "Cancelled", "Closed", "Conflict", "Consumer", "ConsumerInfo", "Delivery", "Entry",
+    "Error", "Failed", "Gap", "InvalidArgument", "JournalEntry", "Lease", "LibraryNotFound", "Log",
+    "Machine", "NotDone", "NotFound", "OutcomeUnknown", "Parked", "Pending", "PermissionDenied", "Record",
+    "Replica", "ReplicaStatus", "Run", "RunInfo", "Store", "Timeout", "Unavailable", "Workflows",
+    "Writer", "connect", "member", "open",
 ]

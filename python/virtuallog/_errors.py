@@ -30,7 +30,7 @@ class InvalidArgument(NotDone, ValueError):
 
 
 class NotFound(NotDone):
-    """The log, the consumer or a member's data does not exist."""
+    """The log, the consumer, the run or a member's data does not exist."""
 
 
 class AlreadyExists(NotDone):
@@ -51,6 +51,21 @@ class Timeout(NotDone):
 
 class Closed(NotDone):
     """The store or the object is closed, or belongs to the parent of this process."""
+
+
+class Failed(Error):
+    """Raised by a workflow, it runs the undos. Raised by a step, it ends the step's tries.
+
+    Run.step() raises it for a step without tries left, and Workflows.result() for a failed run.
+    """
+
+
+class Cancelled(Failed):
+    """The run was cancelled."""
+
+
+class Parked(Error):
+    """The run waits for an operator, who corrects the cause and calls retry()."""
 
 
 class Gap(Error):

@@ -1,4 +1,4 @@
-"""vlog_store.h for ctypes, and the conversion of arguments and results."""
+"""vlog_store.h and vlog_flow.h for ctypes, and the conversion of arguments and results."""
 
 import ctypes
 import functools
@@ -28,7 +28,7 @@ class ErrorText(ctypes.Structure):
 class Result(ctypes.Structure):
     _fields_ = [("lsn", c_uint64), ("next", c_uint64), ("count", c_size_t), ("sizes", POINTER(c_size_t)),
                 ("data", c_void_p), ("size", c_size_t), ("text", c_char_p), ("handle", c_void_p),
-                ("gap", c_int), ("attempt", c_uint32)]
+                ("gap", c_int), ("attempt", c_uint32), ("what", c_int)]
 
 
 class Options(ctypes.Structure):
@@ -87,6 +87,10 @@ _FUNCTIONS = """
     lease_open:ppsu lease_acquire:ppu lease_check:pp lease_close:pp lease_free:vp
     replica_open:ppp replica_propose:ppsz replica_read:ppsz replica_status:pp replica_enable:ppu
     replica_snapshot:pp replica_close:pp replica_free:vp
+    flows_open:pp flows_start:ppssszl flows_signal:ppssszs flows_cancel:ppsi flows_retry:pps
+    flows_result:ppsu flows_describe:pps flows_list:pps flows_close:pp flows_free:vp
+    worker_open:ppsszuu worker_next:ppu worker_call:pplisszul worker_stop:pp worker_close:pp
+    worker_free:vp
 """
 
 _HOW_TO_GET = """\

@@ -11,6 +11,7 @@ from typing import TypeVar
 from . import _ffi
 from ._consumer import Lease
 from ._errors import Closed
+from ._flows import Workflows
 from ._log import Log
 from ._pending import INTERRUPTED_WAIT, Session, handle_of, nothing
 from ._replica import Machine, Replica
@@ -60,6 +61,11 @@ class Store:
         arguments = (_ffi.text(name, "a lease's name"), max(1, _ffi.millis(length, "length")))
         return Lease(self._session,
                      lambda: self._session.call(handle_of, "lease_open", self._handle, *arguments))
+
+    def workflows(self, log: str) -> Workflows:
+        """The workflows of a log, which is created if it is missing. Open them once and keep them."""
+        opened = self.log(log)
+        return Workflows(self._session, self._session.call(handle_of, "flows_open", opened._handle))
 
     def wait(self) -> None:
         """Waits until the store is closed. Raises the error of a member's node if that fails."""

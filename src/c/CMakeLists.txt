@@ -1,8 +1,8 @@
-# The C interface. libvlog.so holds all of this project that it needs and shows its two headers, no more.
+# The C interface. libvlog.so holds all of this project that it needs and shows its headers, no more.
 if(NOT TARGET vlog_member)
   return()  # in another project, without Protobuf
 endif()
-add_library(vlog_c SHARED consumers.cc logs.cc op.cc replicas.cc stores.cc vlog.cc)
+add_library(vlog_c SHARED consumers.cc flows.cc logs.cc op.cc replicas.cc stores.cc vlog.cc)
 target_include_directories(vlog_c PRIVATE ${PROJECT_SOURCE_DIR}/src
                                   PUBLIC ${CMAKE_CURRENT_SOURCE_DIR})
 target_compile_features(vlog_c PRIVATE cxx_std_20)
@@ -21,7 +21,7 @@ set_target_properties(vlog_c PROPERTIES
   LINK_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/vlog.map)
 if(PROJECT_IS_TOP_LEVEL)
   install(TARGETS vlog_c LIBRARY)
-  install(FILES vlog.h vlog_store.h TYPE INCLUDE)
+  install(FILES vlog.h vlog_flow.h vlog_store.h TYPE INCLUDE)
 else()
   set_target_properties(vlog_c PROPERTIES EXCLUDE_FROM_ALL ON)
 endif()

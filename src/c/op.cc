@@ -33,6 +33,7 @@ void Publish(vlog_op& op) {
   result.text = outcome->text.c_str();
   result.gap = outcome->gap;
   result.attempt = outcome->attempt;
+  result.what = outcome->what;
   if (outcome->make_handle) result.handle = outcome->make_handle(op.loop);
 }
 

@@ -30,6 +30,7 @@ struct Outcome {
   Lsn next;
   int gap = 0;
   uint32_t attempt = 0;
+  int what = 0;
   store::Packed records;
   std::string text;
   // Makes the C handle, on the caller's thread.

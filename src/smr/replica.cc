@@ -184,6 +184,13 @@ Task<Status> Replica::Visit(absl::AnyInvocable<void()> visit) {
   return Impl::Visit(impl_, std::move(visit));
 }
 
+void Replica::Activate() {
+  impl_->passive = false;
+  impl_->WakeLater();
+}
+
+Status Replica::ended() const { return impl_->WhyEnded(); }
+
 WallTime Replica::Now() const { return impl_->MachineNow(); }
 
 ReplicaStatus Replica::status() const {

@@ -45,6 +45,9 @@ struct ReplicaOptions {
   // Where no nodes confirm the clock, a start this long after the last record is refused, because
   // the clock may have jumped; 0: never.
   Duration max_downtime{0};
+  // For short-lived clients: it proposes and reads, but leaves snapshots, trims and timers to other
+  // replicas. It writes a snapshot only if they have let four times the threshold pass.
+  bool passive = false;
 };
 
 // Of this replica, since its start, and what is before it now.
@@ -141,6 +144,11 @@ class Replica {
   Task<Status> RebaseClock();
   // Records the machine's name in a log that has no owner yet. Starts format 2.
   Task<Status> Adopt();
+
+  // Ends ReplicaOptions::passive.
+  void Activate();
+  // OK unless the replica has stopped permanently, or its log is closed.
+  Status ended() const;
 
   // For a page of metrics see smr/metrics.h.
   ReplicaStatus status() const;

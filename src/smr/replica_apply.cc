@@ -42,6 +42,7 @@ std::unique_ptr<virtuallog::Appender> Replica::Impl::NewAppender() {
 }
 
 void Replica::Impl::Begin(const Self& self, Lsn tail) {
+  passive = options.passive;
   if (stored != nullptr) {
     worker = log.env().NewWorker();
     persister = log.env().NewWorker();

@@ -49,6 +49,7 @@ bool Replica::Impl::ClaimDue() {
   uint64_t uncovered = now.claims.commands() - (newest == nullptr ? 0 : newest->commands);
   bool due = uncovered >= std::max(ImageEvery(), now.claims.image_bytes()) ||
              apply_time >= std::max(options.image_every_time, kApplyPerImageCost * image_cost);
+  if (passive) due = uncovered >= kMostDue / 2 * std::max(ImageEvery(), now.claims.image_bytes());
   // Nothing is written into a log that holds only another application's records.
   if (!wanted && (!due || now.foreign_records == now.position.value())) return false;
   bool behind = now.position < replays_until || claimed_at >= std::optional(now.position);

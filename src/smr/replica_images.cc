@@ -88,7 +88,7 @@ void Replica::Impl::OnClaim(const ImageWord& claim, bool resolves) {
   if (!started || appender == nullptr || claim.claim < replays_until) return;
   if (place().diverged() && !resolves) return;
   DropKept();
-  if (resolves && claim.replica != id) return;
+  if ((resolves || passive) && claim.replica != id) return;
   struct Freezing {
     std::unique_ptr<Image> image;
     Status frozen;

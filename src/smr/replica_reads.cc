@@ -74,7 +74,7 @@ Task<bool> Replica::Impl::Tick(Self self) {
 
 void Replica::Impl::WakeLater() {
   WallTime wakes = this->wakes();
-  if (appender == nullptr || !started || ended() || wakes == woken_for) return;
+  if (appender == nullptr || passive || !started || ended() || wakes == woken_for) return;
   woken_for = wakes;
   if (wake_timer != 0) scheduler.CancelTimer(std::exchange(wake_timer, 0));
   if (wakes.unix_millis == INT64_MAX) return;

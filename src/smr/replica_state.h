@@ -32,6 +32,7 @@ struct ImageState {
   WallTime open_heard;         // the timestamp of its last record
   WallTime image_time;
 
+  bool passive = false;           // see ReplicaOptions
   bool claiming = false;          // soon, or on its way
   std::optional<Lsn> claimed_at;  // where the last own claim landed
   Status claim_error;             // why it did not

@@ -30,7 +30,7 @@ void Replica::Impl::Upkeep() {
   if (appender == nullptr) return;
   ClaimSoon();
   Instant now = scheduler.Now();
-  if (now >= check_trim_at && !checking_trim) {
+  if (now >= check_trim_at && !checking_trim && (!passive || written)) {
     checking_trim = true;
     check_trim_at = now + kCheckTrimEvery;
     log.Spawn(CheckTrim(shared_from_this()));

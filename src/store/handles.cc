@@ -62,6 +62,11 @@ std::vector<std::string_view> Packed::Views() const {
   return views;
 }
 
+void ReleaseHandle(StoreLoop& loop, HandleId id) {
+  std::future<Status> released = loop.Call<Status>([&loop, id] { return loop.Release(id); });
+  if (loop.MayBlock().ok()) released.wait();
+}
+
 Task<StatusOr<HandleId>> OpenConsumer(StoreLoop* loop, std::string log,
                                       consume::ConsumerOptions options) {
   return ConsumerHandle::Keep(

@@ -32,6 +32,9 @@ struct OwnedDelivery {
   std::string key_prefix;
 };
 
+// From any thread. It waits for the handle to close, except on the loop.
+void ReleaseHandle(blocking::StoreLoop& loop, blocking::HandleId id);
+
 // These are the calls of consume::Consumer and consume::Lease. They wait for each other, and a wait
 // for records or for the lease ends with kCancelled once `cancel` is set.
 Task<StatusOr<blocking::HandleId>> OpenConsumer(blocking::StoreLoop* loop, std::string log,

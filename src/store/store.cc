@@ -3,6 +3,7 @@
 #include <exception>
 
 #include "absl/cleanup/cleanup.h"
+#include "store/flow_handles.h"
 #include "store/handles.h"
 
 namespace vlog {
@@ -14,11 +15,6 @@ using blocking::StoreLoop;
 using Late = StoreLoop::Late;
 
 blocking::CancelFlag NeverCancelled() { return std::make_shared<std::atomic<bool>>(false); }
-
-void ReleaseHandle(StoreLoop& loop, HandleId id) {
-  std::future<Status> released = loop.Call<Status>([&loop, id] { return loop.Release(id); });
-  if (loop.MayBlock().ok()) released.wait();
-}
 
 StatusOr<LogSession*> OpenSession(StoreLoop& loop, const std::string& name, bool create) {
   return loop.Run<StatusOr<LogSession*>>(
@@ -40,7 +36,7 @@ StatusOr<std::vector<std::string>> Handle(const ConsumerHandler& handler,
 BlockingLease::BlockingLease(std::shared_ptr<StoreLoop> loop, uint64_t id)
     : loop_(std::move(loop)), id_(id) {}
 
-BlockingLease::~BlockingLease() { ReleaseHandle(*loop_, id_); }
+BlockingLease::~BlockingLease() { store::ReleaseHandle(*loop_, id_); }
 
 StatusOr<Lsn> BlockingLease::Acquire(Duration wait) {
   return loop_->Run<StatusOr<Lsn>>(
@@ -88,7 +84,7 @@ Status Store::Consume(const std::string& log, const consume::ConsumerOptions& op
   auto id = loop->Run<StatusOr<HandleId>>(Late::kNever,
                                           [&] { return store::OpenConsumer(loop, log, options); });
   VLOG_RETURN_IF_ERROR(id);
-  auto release = absl::MakeCleanup([&] { ReleaseHandle(*loop, *id); });
+  auto release = absl::MakeCleanup([&] { store::ReleaseHandle(*loop, *id); });
   for (;;) {
     auto delivery = loop->Run<StatusOr<store::OwnedDelivery>>(Late::kNever, [&] {
       return store::NextDelivery(loop, *id, Duration::max(), NeverCancelled());
@@ -109,6 +105,15 @@ StatusOr<std::unique_ptr<BlockingLease>> Store::OpenLease(const std::string& nam
       Late::kNever, [&] { return store::OpenLease(loop_.get(), name, length); });
   VLOG_RETURN_IF_ERROR(id);
   return std::make_unique<BlockingLease>(loop_, *id);
+}
+
+StatusOr<std::unique_ptr<Workflows>> Store::OpenWorkflows(const std::string& log) {
+  StatusOr<LogSession*> session = OpenSession(*loop_, log, /*create=*/true);
+  VLOG_RETURN_IF_ERROR(session);
+  auto id = loop_->Run<StatusOr<HandleId>>(
+      Late::kNever, [&] { return store::FlowsHandle::Open(loop_.get(), *session); });
+  VLOG_RETURN_IF_ERROR(id);
+  return std::make_unique<Workflows>(loop_, *id);
 }
 
 Status Store::Close() { return loop_->Close(); }

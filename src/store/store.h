@@ -1,5 +1,6 @@
-// The logs of a directory or a cluster, with their replicas, consumers and leases, for programs
-// without coroutines. embedded::OpenStore(), client::OpenStore() and Member::Start() make one.
+// The logs of a directory or a cluster, with their replicas, consumers, leases and workflows, for
+// programs without coroutines. embedded::OpenStore(), client::OpenStore() and Member::Start() make
+// one.
 #ifndef VLOG_STORE_STORE_H_
 #define VLOG_STORE_STORE_H_
 
@@ -11,6 +12,7 @@
 #include "blocking/blocking_log.h"
 #include "consume/consumer.h"
 #include "smr/blocking_replica.h"
+#include "store/workflows.h"
 
 namespace vlog {
 
@@ -60,6 +62,8 @@ class Store {
                  const ConsumerHandler& handler);
   StatusOr<std::unique_ptr<BlockingLease>> OpenLease(const std::string& name,
                                                      Duration length = std::chrono::seconds(10));
+  // Creates the log if it is missing, and returns when its runs are loaded.
+  StatusOr<std::unique_ptr<Workflows>> OpenWorkflows(const std::string& log);
 
   // Closes the replicas, releases the leases, and waits for the appends in flight. Idempotent.
   Status Close();

@@ -4,6 +4,7 @@
 #include "testing/cluster_sim.h"
 #include "testing/consumer_sim.h"
 #include "testing/embedded_sim.h"
+#include "testing/flow_sim.h"
 #include "testing/kv_sim.h"
 #include "testing/quorum_sim.h"
 #include "testing/replica_sim.h"
@@ -70,6 +71,18 @@ std::vector<SimScenario> SmallWorlds() {
 }
 
 // Whole nodes, each scenario with more than the one before.
+SimScenario WorkflowsOn(SimScenario cluster) {
+  cluster.name = "workflows";
+  cluster.about =
+      "three workers of workflows on 'cluster-kinds', killed or paused beyond the lease";
+  cluster.world = SimScenario::World::kWorkflows;
+  cluster.steps_a_life = 15'000;
+  cluster.expected_faults = {"crash",      "client crash", "client asleep", "worker stopped",
+                             "step hangs", "changed code", "run parked",    "cancel",
+                             "undo",       "image loaded"};
+  return cluster;
+}
+
 std::vector<SimScenario> Clusters() {
   std::vector<SimScenario> all = {
       {.name = "cluster",
@@ -154,6 +167,7 @@ std::vector<SimScenario> Clusters() {
   all.push_back(std::move(secure));
   all.push_back(std::move(rivals));
   all.push_back(std::move(consumers));
+  all.push_back(WorkflowsOn(replicas));
   all.push_back(std::move(replicas));
   all.push_back(std::move(mistakes));
   if (kSimulatesKv) all.push_back(std::move(kv));
@@ -191,6 +205,7 @@ SimVerdict RunSim(const SimScenario& scenario, uint64_t seed, bool keep_history)
     return RunReplicaSim(scenario, seed, keep_history);
   }
   if (scenario.world == SimScenario::World::kConsumers) return RunConsumerSim(scenario, seed);
+  if (scenario.world == SimScenario::World::kWorkflows) return RunFlowSim(scenario, seed);
 #ifdef VLOG_SIMULATES_KV
   if (scenario.world == SimScenario::World::kKeyValue) {
     return RunKvSim(scenario, seed, keep_history);

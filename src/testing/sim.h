@@ -22,6 +22,7 @@ struct SimScenario {
     kReplicas,   // the same with replicas of a state machine in the clients
     kKeyValue,   // the same with vlog-kv in the clients, and clients of these
     kConsumers,  // a cluster, with holders of one consumer in the clients
+    kWorkflows,  // a cluster, with workers of workflows in the clients
     kQuorum,     // several client processes, three stores, a register behind a bad network
   };
   World world = World::kEmbedded;

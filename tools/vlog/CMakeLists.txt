@@ -6,7 +6,7 @@ vlog_program(vlog
           archive_text.cc restore.cc time_text.cc backup.cc cert.cc chain.cc
           chain_text.cc consume.cc consumer_commands.cc consumers.cc handler_process.cc
           check.cc cluster.cc command_line.cc completion.cc control.cc delete.cc engine.cc
-          engine_commands.cc exit_code.cc
+          engine_commands.cc exit_code.cc flow.cc flow_commands.cc
           explain.cc input.cc json_text.cc log_commands.cc machine.cc main.cc node_commands.cc
           operate.cc other_commands.cc read.cc record_commands.cc report.cc revocation.cc shell.cc status.cc
           status_json.cc status_text.cc table.cc verify.cc console/beside.cc console/command.cc

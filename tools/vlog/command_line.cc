@@ -80,6 +80,7 @@ CommandLine::CommandLine()
       "  vlog bench\n");
   AddRecordCommands(*this);
   AddConsumerCommands(*this);
+  AddFlowCommand(*this);
   AddLogCommands(*this);
   AddArchiveCommands(*this);
   AddNodeCommands(*this);

@@ -78,6 +78,7 @@ CLI::Option* AddNumber(CLI::App* command, const std::string& name, T* number,
 // The commands by their families, in the order of --help.
 void AddRecordCommands(CommandLine& line);
 void AddConsumerCommands(CommandLine& line);
+void AddFlowCommand(CommandLine& line);
 void AddLogCommands(CommandLine& line);
 void AddArchiveCommands(CommandLine& line);
 void AddNodeCommands(CommandLine& line);

@@ -118,10 +118,11 @@ std::string UnknownCommand(const CLI::App& app, const CLI::ParseError& error) {
   return "there is no command '" + words.front() + "'" + hint;
 }
 
-// A record has its own limit.
+// Records and the values of workflows have their own limits.
 Status CheckValueLengths(const CLI::App& command) {
   for (const CLI::Option* option : command.get_options()) {
     if (command.get_name() == "append" && option->get_name() == "TEXT") continue;
+    if (command.get_name() == "flow" && option->get_name() == "VALUE") continue;
     for (const std::string& value : option->results()) {
       Status fits = CheckLength(option->get_name(), value, kMostArgumentBytes);
       VLOG_RETURN_IF_ERROR(fits);

@@ -1,0 +1,56 @@
+// Workflows on a StoreLoop. Each function runs on the loop, which outlives its task.
+#ifndef VLOG_STORE_FLOW_HANDLES_H_
+#define VLOG_STORE_FLOW_HANDLES_H_
+
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "blocking/store_loop.h"
+#include "flow/worker.h"
+
+namespace vlog::store {
+
+struct FlowsHandle final : blocking::Handle {
+  static Task<StatusOr<blocking::HandleId>> Open(blocking::StoreLoop* loop,
+                                                 blocking::LogSession* session);
+  // Runs `call(flow::Client&, Instant deadline)`, which returns a Task<R>. The deadline is that of
+  // the store's timeout.
+  template <typename R, typename Call>
+  static Task<R> With(blocking::StoreLoop* loop, blocking::HandleId id, Call call) {
+    std::shared_ptr<FlowsHandle> handle = loop->Find<FlowsHandle>(id);
+    if (handle == nullptr) co_return absl::CancelledError("the workflows are closed");
+    Instant deadline = loop->scheduler().Now() + loop->patience().value_or(Duration::max());
+    Task<R> task = call(*handle->client, deadline);
+    co_return co_await std::move(task);
+  }
+  static Task<StatusOr<flow::RunInfo>> Await(blocking::StoreLoop* loop, blocking::HandleId id,
+                                             std::string run, Duration wait,
+                                             blocking::CancelFlag cancel);
+
+  Task<void> Close() override;
+
+  std::shared_ptr<flow::Client> client;
+  std::vector<std::weak_ptr<flow::Worker>> workers;  // which are closed first
+};
+
+// The calls of flow::Worker. One that is closed has stopped.
+struct WorkerHandle final : blocking::Handle {
+  static Task<StatusOr<blocking::HandleId>> Open(blocking::StoreLoop* loop,
+                                                 blocking::HandleId flows,
+                                                 std::vector<std::string> workflows,
+                                                 flow::WorkOptions options);
+  static Task<StatusOr<flow::Assignment>> Next(blocking::StoreLoop* loop, blocking::HandleId id,
+                                               Duration wait, blocking::CancelFlag cancel);
+  static Task<StatusOr<flow::Answer>> Ask(blocking::StoreLoop* loop, blocking::HandleId id,
+                                          uint64_t ticket, flow::Call call);
+  static Task<Status> Stop(blocking::StoreLoop* loop, blocking::HandleId id);
+
+  Task<void> Close() override { return worker->Close(); }
+
+  std::shared_ptr<flow::Worker> worker;
+};
+
+}  // namespace vlog::store
+
+#endif  // VLOG_STORE_FLOW_HANDLES_H_
