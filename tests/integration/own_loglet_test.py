@@ -123,7 +123,7 @@ class OwnLoglet(unittest.TestCase):
         top = os.path.join(self.prefix, "include", "vlog")
         installed = {os.path.relpath(os.path.join(folder, file), top)
                      for folder, _, files in os.walk(os.path.dirname(top)) for file in files}
-        self.assertEqual(installed, public | {"../vlog.h", "../vlog_store.h"})  # and the C interface
+        self.assertEqual(installed, public | {"../vlog.h", "../vlog_flow.h", "../vlog_store.h"})  # and C
 
     def test_2_each_header_for_programs_compiles_alone(self):
         with open(os.path.join(self.work, "build", "compile_commands.json")) as file:
