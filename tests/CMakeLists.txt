@@ -173,6 +173,8 @@ vlog_test(smr
   DEPS vlog_scenario vlog_check_machine vlog_machine_suite)
 vlog_test(consume SOURCES scenario/conditional_append_test.cc scenario/consumer_test.cc
           DEPS vlog_harness)
+vlog_test(flow SOURCES scenario/flow_worker_test.cc unit/flow_test.cc unit/workflows_test.cc
+          DEPS vlog_check_machine vlog_embedded vlog_harness)
 vlog_test(archive
   SOURCES scenario/archive_faults_test.cc scenario/archive_test.cc scenario/retention_test.cc
   DEPS vlog_archive vlog_harness)
@@ -244,8 +246,8 @@ endif()
 vlog_script_test(c-interface integration/c_interface_test.py ${PROJECT_SOURCE_DIR}
                 $<TARGET_FILE:vlog_c> $<TARGET_FILE:vlogd> $<TARGET_FILE:example-plain-c>
                 $<TARGET_FILE:example-cluster>)
-# The Python package, archives, consumers and members on real processes.
-foreach(name archive consume members python)
+# The Python package, archives, consumers, workflows and members on real processes.
+foreach(name archive consume flow members python)
   vlog_script_test(${name} integration/${name}_test.py ${CMAKE_BINARY_DIR})
 endforeach()
 # Installs what was built, and builds and runs docs/examples/own_loglet by its guide.
@@ -364,6 +366,7 @@ vlog_full_test(soak-redis-suite Python3::Interpreter tests/integration/redis_sui
                ${bin}/vlogd ${bin}/vlog ${bin}/vlog-kv --swap)
 vlog_full_test(soak-swaps ${bin}/vlog bench --time 600s --at "every 1s swap to raft paxos sequencer"
                --at "every 20500ms kill leader for 3s")
+vlog_full_test(soak ${PROJECT_SOURCE_DIR}/tools/soak --build ${CMAKE_BINARY_DIR})
 vlog_full_test(benchmarks ${PROJECT_SOURCE_DIR}/bench/run --quick)
 vlog_full_test(mutations ${PROJECT_SOURCE_DIR}/tools/mutate --baseline 200)
 

@@ -34,7 +34,7 @@ class NotFound(NotDone):
 
 
 class AlreadyExists(NotDone):
-    """The directory or the address is in use."""
+    """The directory or the address is in use, or a run's ID belongs to another workflow."""
 
 
 class PermissionDenied(NotDone):

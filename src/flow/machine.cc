@@ -195,6 +195,10 @@ Machine::Result Machine::Do(Advance& command) {
       Release(*run, RunStatus::kReady);
       break;
     case What::kFinish:
+      if (run->cancel_wanted) {
+        JournalCancel(*run);
+        break;
+      }
       if (!run->compensates()) run->result = std::move(command.entry.value);
       Finish(*run, run->ends_as);
       break;

@@ -122,8 +122,11 @@ Status Machine::Load(smr::Image& image) {
   ItemReader reader(image);
   SnapshotHead head;
   Status read = reader.Read(head);
+  if (head.format > kSnapshotFormat) {
+    return absl::FailedPreconditionError(absl::StrCat("the snapshot of the workflows has format ",
+                                                      head.format, "; start a newer program"));
+  }
   VLOG_RETURN_IF_ERROR(read);
-  if (head.format != kSnapshotFormat) return NoSnapshot();
   last_epoch_ = head.last_epoch;
   for (const WorkerState& worker : head.workers) workers_[worker.last.worker] = worker;
   for (uint64_t i = 0; i < head.runs; ++i) {

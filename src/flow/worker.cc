@@ -39,7 +39,8 @@ Worker::Worker(std::shared_ptr<Client> client, Heartbeat heartbeat)
     : client_(std::move(client)),
       scheduler_(client_->log().env().scheduler()),
       heartbeat_(std::move(heartbeat)),
-      slots_changed_(scheduler_) {}
+      slots_changed_(scheduler_),
+      answered_(scheduler_) {}
 
 Task<StatusOr<Assignment>> Worker::Next(Wait wait) {
   std::shared_ptr<Worker> self = shared_from_this();
@@ -47,7 +48,7 @@ Task<StatusOr<Assignment>> Worker::Next(Wait wait) {
     VLOG_CO_RETURN_IF_ERROR(error_);
     if (const auto* state = client_->machine().FindWorker(heartbeat_.worker)) {
       for (const auto& [epoch, id] : state->runs) {
-        if (executions_.contains(epoch)) continue;
+        if (executions_.contains(epoch) || given_up_.contains(epoch)) continue;
         auto execution = std::make_shared<Execution>(Execution{id, Replay(epoch)});
         Watch(epoch, *(executions_[epoch] = std::move(execution)));
         const RunState& run = *client_->machine().Find(id);
@@ -67,14 +68,14 @@ void Worker::Return(uint64_t ticket) {
 
 Task<Answer> Worker::Ask(uint64_t ticket, Call call) {
   std::shared_ptr<Worker> self = shared_from_this();
-  auto found = executions_.find(ticket);
-  if (found == executions_.end()) co_return Answer();
-  std::shared_ptr<Execution> execution = found->second;
-  Replay& replay = execution->replay;
-  if (execution->asking) {
-    client_->log().env().Warn("two threads use the run '" + execution->id + "' at once");
-    co_return Answer();
+  // Threads that share a run take turns, and the replay parks it if their steps overlap.
+  while (executions_.contains(ticket) && executions_.at(ticket)->asking) {
+    Status waited = co_await answered_.Wait();
+    if (!waited.ok()) co_return Answer();
   }
+  if (!executions_.contains(ticket)) co_return Answer();
+  std::shared_ptr<Execution> execution = executions_.at(ticket);
+  Replay& replay = execution->replay;
   execution->asking = true;
   scheduler_.CancelTimer(std::exchange(execution->watchdog, 0));
   for (;;) {
@@ -87,6 +88,7 @@ Task<Answer> Worker::Ask(uint64_t ticket, Call call) {
     }
     Answer answer = std::get<Answer>(std::move(decision));
     execution->asking = false;
+    answered_.NotifyAll();
     if (replay.function_ended() && answer.what != Answer::What::kUndo) {
       Forget(ticket);
     } else {
@@ -110,11 +112,15 @@ Task<void> Worker::Close() {
   }
   Stop();
   for (auto& [ticket, execution] : executions_) scheduler_.CancelTimer(execution->watchdog);
-  Command leave(Leave{heartbeat_.worker});
-  // If this fails, the lease expires.
-  (void)co_await client_->Propose(std::move(leave), scheduler_.Now() + kLeaveTimeout);
+  co_await SendLeave();
   left_ = true;
   slots_changed_.NotifyAll();
+}
+
+// If it fails, the lease expires.
+Task<void> Worker::SendLeave() {
+  Command leave(Leave{heartbeat_.worker});
+  (void)co_await client_->Propose(std::move(leave), scheduler_.Now() + kLeaveTimeout);
 }
 
 Task<void> Worker::KeepLease(std::shared_ptr<Worker> self) {
@@ -132,6 +138,9 @@ Task<void> Worker::KeepLease(std::shared_ptr<Worker> self) {
     Command command(std::move(heartbeat));
     auto renewed = co_await self->client_->Propose(std::move(command), Instant::Max());
     self->error_.Update(renewed.status());
+    // A heartbeat that was repeated may have followed the Leave.
+    if (self->closed_) co_await self->SendLeave();
+    if (renewed.ok() && !self->closed_) self->ReleaseSurplus();
   }
   self->client_->assigned().NotifyAll();
 }
@@ -142,9 +151,27 @@ Task<void> Worker::Report(std::shared_ptr<Worker> self, Advance command) {
     log.env().Warn("log " + log.name() + ": parking the run '" + command.id +
                    "': " + command.entry.value);
   }
+  uint64_t epoch = command.epoch;
   Command report(std::move(command));
   auto applied = co_await self->client_->Propose(std::move(report), Instant::Max());
   self->error_.Update(applied.status());
+  self->given_up_.erase(epoch);
+}
+
+void Worker::ReleaseSurplus() {
+  const Machine& machine = client_->machine();
+  const Machine::WorkerState* state = machine.FindWorker(heartbeat_.worker);
+  if (state == nullptr) return;
+  std::vector<Advance> releases;
+  size_t kept = state->runs.size();
+  for (const auto& [epoch, id] : state->runs) {
+    if (kept <= state->last.slots || executions_.contains(epoch)) continue;
+    --kept;
+    auto index = static_cast<uint32_t>(machine.Find(id)->journal.size());
+    if (given_up_.insert(epoch).second)
+      releases.push_back({id, epoch, index, Advance::What::kRelease});
+  }
+  for (Advance& each : releases) client_->log().Spawn(Report(shared_from_this(), std::move(each)));
 }
 
 uint32_t Worker::Slots() const {
@@ -168,13 +195,13 @@ void Worker::Watch(uint64_t ticket, Execution& execution) {
   });
 }
 
-// The heartbeat goes first, so that the run is not assigned to the thread that hangs.
 void Worker::Expire(uint64_t ticket) {
   Execution& execution = *executions_.at(ticket);
   execution.watchdog = 0;
   slots_changed_.NotifyAll();
   const RunState* run = client_->machine().Find(execution.id);
   if (!execution.replay.Owns(run) || !client_->health().ok()) return;
+  given_up_.insert(ticket);
   client_->log().Spawn(Report(shared_from_this(), execution.replay.Expire(*run)));
 }
 

@@ -5,6 +5,7 @@
 
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -50,8 +51,11 @@ class Worker : public std::enable_shared_from_this<Worker> {
     bool asking = false;
   };
 
+  Task<void> SendLeave();
   static Task<void> KeepLease(std::shared_ptr<Worker> self);
   static Task<void> Report(std::shared_ptr<Worker> self, Advance command);
+  // Gives back the runs that were assigned before the slots shrank, and that no thread has taken.
+  void ReleaseSurplus();
   // Threads that are not stuck in a run that this worker has lost.
   [[nodiscard]] uint32_t Slots() const;
   void Watch(uint64_t ticket, Execution& execution);
@@ -62,8 +66,10 @@ class Worker : public std::enable_shared_from_this<Worker> {
   async::Scheduler& scheduler_;
   const Heartbeat heartbeat_;
   std::map<uint64_t, std::shared_ptr<Execution>> executions_;  // by epoch
+  std::set<uint64_t> given_up_;                                // epochs whose end is in flight
   uint32_t announced_ = 0;                                     // slots, in the last heartbeat
   async::Event slots_changed_;
+  async::Event answered_;
   Status error_;
   bool stopping_ = false;
   bool closed_ = false;

@@ -27,7 +27,8 @@ Duration Replica::Impl::Grace() const {
 
 bool Replica::Impl::ClaimIsAlive() const {
   if (place().claims.undecided() != open_claim.claim) return false;
-  if (options.alone && open_claim.replica != id) return false;
+  // In a directory, a claim from before this replica's start is of a process that has exited.
+  if (options.alone && open_claim.replica != id && open_claim.claim < replays_until) return false;
   Duration silent = std::chrono::milliseconds(clock.Now().unix_millis - open_heard.unix_millis);
   return silent < kAbandonedAfter + options.image_grace;
 }

@@ -70,6 +70,7 @@ void FlowJudge::Finished(const flow::RunState& run, size_t calls) {
   const Seen& seen = runs_[run.id];
   bool done = run.status == flow::RunStatus::kDone;
   if (done && !seen.undone.empty()) Fail("W5 a successful run was undone", run.id, seen.undone[0]);
+  if (done && seen.cancelled) Fail("W5 a cancellation was dropped", run.id, 0);
   std::string answers;
   size_t answered = 0;
   for (const auto& [at, index] : seen.indexes) {

@@ -22,8 +22,9 @@ class FlowJudge {
   // The code makes the call at `index`, and the call returns.
   void Calls(const std::string& run, uint32_t index, const flow::Call& call);
   void Returned(const std::string& run, const flow::Call& call, const flow::Answer& answer);
-  // The run's only signal was acknowledged.
+  // The run's only signal, or its cancellation, was acknowledged.
   void Signalled(const std::string& run) { runs_[run].signalled = true; }
+  void Cancelled(const std::string& run) { runs_[run].cancelled = true; }
   // `calls`: how many a whole run makes.
   void Finished(const flow::RunState& run, size_t calls);
 
@@ -43,6 +44,7 @@ class FlowJudge {
     std::map<uint32_t, Index> indexes;
     std::vector<uint32_t> undone;  // in the order of their first tries
     bool signalled = false;
+    bool cancelled = false;
     std::optional<uint32_t> signal_consumed_at;
   };
   void Fail(const std::string& rule, const std::string& run, uint32_t index);

@@ -234,7 +234,9 @@ class FlowSim {
       if (sent.ok()) judge_.Signalled(id);
       verdict_.acked += sent.ok();
       flow::CancelRun cancel{id};
-      if (cancels) (void)co_await client.Cancel(cancel, Instant::Max());
+      if (!cancels) continue;
+      Status cancelled = co_await client.Cancel(cancel, Instant::Max());
+      if (cancelled.ok()) judge_.Cancelled(id);
     }
     --users_;
     co_return absl::OkStatus();

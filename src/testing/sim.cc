@@ -70,7 +70,6 @@ std::vector<SimScenario> SmallWorlds() {
   };
 }
 
-// Whole nodes, each scenario with more than the one before.
 SimScenario WorkflowsOn(SimScenario cluster) {
   cluster.name = "workflows";
   cluster.about =
@@ -83,6 +82,7 @@ SimScenario WorkflowsOn(SimScenario cluster) {
   return cluster;
 }
 
+// Whole nodes, each scenario with more than the one before.
 std::vector<SimScenario> Clusters() {
   std::vector<SimScenario> all = {
       {.name = "cluster",

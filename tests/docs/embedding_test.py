@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Runs the pages on consumers, embedded nodes and Python: embedding_test.py BIN_DIR"""
+"""Runs the pages on consumers, workflows, embedded nodes and Python: embedding_test.py BIN_DIR"""
 
 import re
 import sys
@@ -28,6 +28,21 @@ class Embedding(manual.TestCase):
         self.environment.update(VLOG_CLUSTER=self.map_ports("127.0.0.1:7401"), VLOG_CERTS="v/certs")
         self.assertEqual(self.shell("vlog --log invoices read --from 3"), "chair\n")
         self.assertIn('"text":"42"', self.shell("vlog --log orders.dead.bill read"))
+
+    def test_workflows(self) -> None:
+        self.environment.update(USER="tester", VLOG_AS="operator-tester", PYTHONDONTWRITEBYTECODE="1",
+                                PYTHONPATH=str(manual.ROOT / "python"),
+                                VLOG_LIBRARY=str(manual.BIN_DIR.parent / "lib/libvlog.so.0"))
+        output = self.shell(manual.script("docs/quick_start.md", "Start a cluster") +
+                            manual.script("docs/develop/workflows.md", "The command line"))
+        self.assertRegex(output, r"o-19 +order +ready .* no worker serves the workflow 'order'")
+        self.assertIn("inbox     approved true", output)
+        example = f"python3 '{manual.ROOT}/docs/examples/python/workflows.py' py"
+        self.assertRegex(self.shell(example), r"(?s)ship lamp done\n.*charge with the key (\S+)\n"
+                                              r"refund with the key \1\no-18 failed: not approved")
+        self.assertEqual(self.shell(example), "ship lamp done\no-18 failed: not approved\n")
+        self.assertRegex(self.shell("example-workflow cc"),
+                         r"charged for lamp as \S+\nrefund chair with the key \S+\nnot approved")
 
     def test_embedded_nodes(self) -> None:
         output = self.shell(manual.script("docs/develop/embedded_nodes.md", "Embedded nodes"))

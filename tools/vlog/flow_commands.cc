@@ -72,7 +72,7 @@ void AddFlowCommand(CommandLine& line) {
   command->add_option("ACTION", arguments->action, "What to do (default: list)")
       ->check(CLI::IsMember(names));
   // One option for each word, because CLI11 would split a JSON array in a list of words.
-  for (const char* name : {"NAME", "SECOND", "VALUE"}) {
+  for (const char* name : {"ARG1", "ARG2", "VALUE"}) {
     auto take = [arguments](const std::string& word) { arguments->words.push_back(word); };
     command->add_option_function<std::string>(name, take, "See the actions below")->type_name("");
   }

@@ -103,8 +103,8 @@ void AddReport(CommandLine& line) {
                [arguments](Shell& shell) { return Report(shell, *arguments); });
   report
       ->add_option("RUN", arguments->run,
-                   "File from 'vlog bench --json' or 'vlog-sim --json', or directory from\n"
-                   "'vlog demo --keep'")
+                   "File from 'vlog bench --json', 'vlog-sim --json' or 'vlog-sim --results',\n"
+                   "or directory from 'vlog demo --keep'")
       ->required();
   report->add_option("OLDER", arguments->older, "Earlier run to compare with");
   report
