@@ -140,19 +140,24 @@ def number(value: int, what: str, least: int = 0, most: int = ANYWHERE - 1) -> i
     return operator.index(value)
 
 
+def _check_seconds(seconds: float, what: str) -> None:
+    if not hasattr(seconds, "__float__"):
+        raise TypeError(f"{what} must be a number of seconds, not {type(seconds).__name__}")
+    if not seconds >= 0:
+        raise invalid(f"{what} must be a number of seconds from 0 up, not {seconds}")
+
+
 def millis(seconds: float | None, what: str) -> int:
     """Rounded up; None and very long times never end."""
     if seconds is None:
         return FOR_EVER
-    if not seconds >= 0:
-        raise invalid(f"{what} must be a number of seconds from 0 up, not {seconds}")
+    _check_seconds(seconds, what)
     return math.ceil(min(seconds * 1000, FOR_EVER))
 
 
 def span(seconds: float, what: str) -> int:
     """Milliseconds, at least 1; infinity never ends."""
-    if not seconds >= 0:
-        raise invalid(f"{what} must be a number of seconds from 0 up, not {seconds}")
+    _check_seconds(seconds, what)
     return max(1, math.ceil(min(seconds * 1000, ANYWHERE)))
 
 

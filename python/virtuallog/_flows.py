@@ -65,7 +65,7 @@ class _Worker:
         self.errors: list[BaseException] = []
         session.own(self, "worker_free", handle)
 
-    def serve(self) -> None:
+    def serve(self, ended: threading.Event) -> None:
         try:
             while True:
                 ticket, task = self.session.call(lambda result: (result.lsn, _ffi.unpack(result)),
@@ -79,6 +79,8 @@ class _Worker:
         except BaseException as error:
             self.errors.append(error)
             self.stop()
+        finally:
+            ended.set()
 
     def stop(self) -> None:
         with suppress(_errors.Closed):
@@ -120,24 +122,24 @@ class Workflows:
                                     _ffi.number(threads, "threads", 1, 4096),
                                     max(1, _ffi.millis(lease, "lease")))
         worker = _Worker(self._session, handle, dict(self._functions))
-        started: list[threading.Thread] = []
+        ends: list[threading.Event] = []  # after an interrupted join(), a thread counts as ended
         try:
             self._workers.append(worker)
             if self._stopped:
                 worker.stop()
             for _ in range(threads):
-                thread = threading.Thread(target=worker.serve, name="virtuallog-worker", daemon=True)
-                thread.start()
-                started.append(thread)
-            for thread in started:
-                while thread.is_alive():
-                    thread.join(SLICE_MS / 1000)
+                ends.append(threading.Event())
+                threading.Thread(target=worker.serve, args=ends[-1:], name="virtuallog-worker",
+                                 daemon=True).start()
+            for end in ends:
+                while not end.wait(SLICE_MS / 1000):
+                    pass
         except BaseException:
             self._session.interrupted = True
             worker.stop()
             deadline = time.monotonic() + INTERRUPTED_WAIT
-            for thread in started:
-                thread.join(max(0, deadline - time.monotonic()))
+            for end in ends:
+                end.wait(max(0, deadline - time.monotonic()))
             raise
         finally:
             self._workers.remove(worker)

@@ -30,7 +30,7 @@ class _Unwind(BaseException):
 
 def encode(value: object, what: str) -> bytes:
     try:
-        return json.dumps(value).encode()
+        return json.dumps(value, ensure_ascii=False).encode(errors="backslashreplace")
     except (TypeError, ValueError) as error:
         hint = "; call decode() on it" if isinstance(value, (bytes, bytearray)) else ""
         raise TypeError(f"{what} must be serializable as JSON: {error}{hint}") from None

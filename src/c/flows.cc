@@ -196,7 +196,9 @@ vlog_op* vlog_worker_call(vlog_worker* worker, uint64_t ticket, int call, const 
                           const void* value, size_t size, uint32_t tries, uint64_t ms) {
   return Guarded([=]() -> StatusOr<vlog_op*> {
     if (worker == nullptr) return Missing("worker");
-    if (call < VLOG_STEP || call > VLOG_THROW) return UnknownOption();
+    if (call < VLOG_STEP || call > VLOG_THROW) {
+      return absl::InvalidArgumentError("'call' is none of VLOG_STEP to VLOG_THROW");
+    }
     StatusOr<std::string> bytes = TakeBytes(value, size);
     VLOG_RETURN_IF_ERROR(bytes);
     flow::Call asked{static_cast<flow::Call::Op>(call), TextOr(name), *std::move(bytes), tries,

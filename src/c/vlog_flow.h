@@ -46,7 +46,7 @@ enum {
   VLOG_STEP = 1,       /* name; tries, 0: no limit; ms, for each try, 0: ten minutes */
   VLOG_STEP_WITH_UNDO, /* the same */
   VLOG_SLEEP,          /* ms */
-  VLOG_WAIT,           /* name; ms */
+  VLOG_WAIT,           /* name; ms, 0: only a signal that is there, UINT64_MAX: no timeout */
   VLOG_STEP_DONE,      /* value: the result of the step or undo that was asked for */
   VLOG_STEP_ERROR,     /* value: its error; it is tried again */
   VLOG_STEP_FAILED,    /* value: its final error */

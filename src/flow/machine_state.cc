@@ -168,12 +168,16 @@ RunInfo Machine::Describe(const RunState& run, bool details) const {
                   .ends_as = run.ends_as};
   }
   if (run.owner != 0) info.worker = workers_.at(run.owner).last.process;
-  auto serves = [&run](const auto& worker) {
-    const std::vector<std::string>& names = worker.second.last.workflows;
-    return std::find(names.begin(), names.end(), run.workflow) != names.end();
-  };
-  if (run.status == RunStatus::kReady && std::none_of(workers_.begin(), workers_.end(), serves)) {
-    info.reason = "no worker serves the workflow '" + run.workflow + "'";
+  if (run.status == RunStatus::kReady) {
+    bool served = false, has_threads = false;
+    for (const auto& [id, worker] : workers_) {
+      const std::vector<std::string>& names = worker.last.workflows;
+      bool serves = std::find(names.begin(), names.end(), run.workflow) != names.end();
+      served = served || serves;
+      has_threads = has_threads || (serves && worker.last.slots > 0);
+    }
+    if (!has_threads) info.reason = "its workers are stopping, or all their threads hang in steps";
+    if (!served) info.reason = "no worker serves the workflow '" + run.workflow + "'";
   }
   if (run.cancel_wanted) info.reason = "it is cancelled when its current step ends";
   bool failed = run.finished() ? run.status != RunStatus::kDone : run.compensates();

@@ -65,6 +65,7 @@ Replay::Decision Replay::Replayed(const Call& call, const RunState& run) {
   const JournalEntry& entry = *Next(run);
   if (entry.kind != EntryKind::kCancel) {
     if (!Matches(call, entry)) return Mismatch(run, CallText(call));
+    if (entry.has_undo && call.op == Op::kStep) return Mismatch(run, "has dropped its undo");
     return Consume(StepOf(call), run);
   }
   bool begun = !entry.value.empty();
@@ -110,7 +111,8 @@ Replay::Decision Replay::EndStep(const Call& call, const RunState& run) {
   }
   Status fits = CheckValue("its result", call.value);
   if (!fits.ok()) return Park(run, "in " + step + ": " + Message(fits));
-  return Make(run, Advance::What::kRecord, {EntryKind::kStep, open_->name, call.value});
+  return Make(run, Advance::What::kRecord,
+              {EntryKind::kStep, open_->name, call.value, open_->has_undo});
 }
 
 Replay::Decision Replay::EndFunction(const Call& call, const RunState& run) {
@@ -179,7 +181,7 @@ Advance Replay::Make(const RunState& run, Advance::What what, JournalEntry entry
 Advance Replay::FailedTry(const RunState& run, const std::string& error, bool final) const {
   final = final || (open_->tries != 0 && run.open.tries + 1 >= open_->tries);
   return Make(run, final ? Advance::What::kRecord : Advance::What::kBackOff,
-              {EntryKind::kStepFailed, open_->name, ErrorText(error)});
+              {EntryKind::kStepFailed, open_->name, ErrorText(error), open_->has_undo});
 }
 
 Advance Replay::Park(const RunState& run, const std::string& why) const {

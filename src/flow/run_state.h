@@ -53,7 +53,10 @@ struct JournalEntry {
   EntryKind kind = EntryKind::kStep;
   std::string name;
   std::string value;
-  static auto Fields(auto& self) { return std::tie(self.kind, self.name, self.value); }
+  bool has_undo = false;  // of a step
+  static auto Fields(auto& self) {
+    return std::tie(self.kind, self.name, self.value, self.has_undo);
+  }
   friend bool operator==(const JournalEntry&, const JournalEntry&) = default;
 };
 

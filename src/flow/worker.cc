@@ -201,6 +201,8 @@ void Worker::Expire(uint64_t ticket) {
   slots_changed_.NotifyAll();
   const RunState* run = client_->machine().Find(execution.id);
   if (!execution.replay.Owns(run) || !client_->health().ok()) return;
+  client_->log().env().Warn("log " + client_->log().name() + ": the run '" + execution.id +
+                            "' has timed out, and its thread is lost until the code returns");
   given_up_.insert(ticket);
   client_->log().Spawn(Report(shared_from_this(), execution.replay.Expire(*run)));
 }

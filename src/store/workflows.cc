@@ -96,8 +96,9 @@ class Executor {
     StatusOr<std::string> result;
     Status threw = smr::CatchAll("the workflow", [&] { result = function(run, task.input); });
     Call end{Op::kThrow, "", threw.ok() ? result.status().ToString() : Message(threw)};
-    if (result.ok()) end = {Op::kReturn, "", *std::move(result)};
-    if (threw.ok() && end.op != Op::kReturn && IsFailed(result.status())) {
+    if (result.ok()) {
+      end = {Op::kReturn, "", *std::move(result)};
+    } else if (IsFailed(result.status())) {
       end = {Op::kFail, "", Message(result.status())};
     }
     for (Answer answer = Ask(task.ticket, std::move(end)); answer.what == What::kUndo;) {

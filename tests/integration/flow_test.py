@@ -181,6 +181,20 @@ class InADirectory(embedding_rig.Rig):
         self.assert_ends(vl.Failed, "the step 's' failed: timed out after 0.5 s")
         self.assertEqual(len(set(undone)), 1)
 
+    def test_ctrl_c_waits_for_the_step_in_progress(self):
+        worker = self.python("""
+            vl._flows.INTERRUPTED_WAIT = 60
+            flows = vl.open("data").workflows("shop")
+            flows.define("w")(lambda run, text: run.step("s", lambda key: [
+                time.sleep(0.1), os.kill(os.getpid(), signal.SIGINT), time.sleep(0.3), text][-1]))
+            flows.start("w", "r", text := "\\u65e5" * 80_000 + "\\udcff")
+            try:
+                flows.work(threads=1)
+            except KeyboardInterrupt:
+                assert flows.result("r", 0) == text
+        """)
+        self.assertEqual(worker.wait(), 0, worker.said()[-999:])
+
     def test_wrong_calls_are_refused(self):
         async def asynchronous(run, _):
             pass
@@ -191,6 +205,7 @@ class InADirectory(embedding_rig.Rig):
                 (TypeError, r"\(run, input\)", lambda: flows.define("a")(lambda run: 1)),
                 (TypeError, "must be a str", lambda: flows.define(asynchronous)),
                 (TypeError, r"decode\(\)", lambda: flows.start("w", "q", b"bytes")),
+                (TypeError, "number of seconds", lambda: flows.start("w", "q", keep="1d")),
                 (vl.InvalidArgument, "already defined", lambda: flows.define("w")(lambda run, _: 1)),
                 (vl.InvalidArgument, "limit", lambda: flows.start("w", "q", "x" * 2**18)),
                 (vl.InvalidArgument, "None", lambda: flows.signal("r", "s", None)),

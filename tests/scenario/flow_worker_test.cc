@@ -67,7 +67,9 @@ TEST_CASE("Workflow: a run that no thread can take is given back") {
   REQUIRE(process.Ask(task, {Op::kStep, "s", "", 0, seconds(1000)}) == What::kExecute);
   REQUIRE(process.Run(process.client->Cancel({"hangs", /*force=*/true}, Instant::Max())).ok());
   world.nodes.RunFor(seconds(1));
-  CHECK(process.client->machine().Find("next")->status == flow::RunStatus::kReady);
+  flow::RunInfo next = *process.Run(process.client->Describe("next", Instant::Max()));
+  CHECK(next.state.status == flow::RunStatus::kReady);
+  CHECK_THAT(next.reason, Catch::Contains("all their threads hang"));
 }
 
 TEST_CASE("Workflow: a step that has timed out is not begun again under its epoch") {

@@ -1,6 +1,7 @@
 // The workflow state machine and the replay, without a log.
 #include <catch2/catch.hpp>
 
+#include "base/crc32c.h"
 #include "flow/machine.h"
 #include "flow/replay.h"
 #include "testing/check_machine.h"
@@ -208,8 +209,8 @@ TEST_CASE("Workflow: code that differs from the journal parks the run and loses 
   world.LoseWorker();
   world.Resume();
   std::vector<JournalEntry> journal = world.run().journal;
-  Call changed = GENERATE(Step("b"), Call{Op::kSleep}, WaitFor("a", hours(1)), Call{Op::kReturn},
-                          Call{Op::kFail});
+  Call changed = GENERATE(Step("b"), Call{Op::kStep, "a", "", 0, hours(1)}, Call{Op::kSleep},
+                          WaitFor("a", hours(1)), Call{Op::kReturn}, Call{Op::kFail});
   CHECK(world.Ask(changed).what == What::kUnwind);
   CHECK(world.run().status == RunStatus::kParked);
   CHECK_THAT(world.run().open.error, Contains("at index 0 the journal has step 'a'"));
@@ -320,6 +321,23 @@ TEST_CASE("Workflow: the machine is deterministic across snapshots") {
   };
   auto make = [] { return std::make_unique<Machine>(); };
   CHECK(testing::CheckMachine(make, command, {.seed = GENERATE(1U, 2U, 3U)}).ok());
+}
+
+// Logs hold these bytes, so other ones need a new version of the rules.
+TEST_CASE("Workflow: commands and snapshots keep their format") {
+  World world;
+  world.Execute("a");
+  std::string commands;
+  for (const Command& command :
+       {Command(SignalRun{"r", {"s", "yes"}, "1"}), Command(CancelRun{"r"}), Command(RetryRun{"r"}),
+        Command(StartRun{"q", "w", "input", 8, hours(1)}), Command(Leave{2}),
+        Command(Heartbeat{3, "host", {"x"}, 1, hours(1)}),
+        Command(Advance{"r", 9, 1, Advance::What::kWait, {.name = "s"}, hours(1)})}) {
+    REQUIRE(world.Apply(command).ok());
+    commands += EncodeCommand(command);
+  }
+  CHECK(Crc32c(commands) == 0xe10e83a0);
+  CHECK(Crc32c(*world.machine.Freeze()->Next()) == 0xe18828d9);
 }
 
 TEST_CASE("Workflow: a snapshot shows the state at its start") {

@@ -139,14 +139,16 @@ Task<int> RunFlowCommand(Shell& shell, FlowArguments arguments) {
   options.only_reads = reads;
   options.alone = !shell.on_cluster();
   auto client = co_await flow::Client::Open(**log, options);
-  if (!client.ok()) co_return Fail(client.status(), "check --log");
+  if (absl::IsFailedPrecondition(client.status())) co_return Fail(client.status(), "check --log");
+  if (!client.ok()) co_return Fail(client.status());
   auto* command = starts ? StartFlowRun : ChangeRun;
   if (reads) command = ShowRuns;
   Status done = co_await command(&shell, client->get(), std::move(arguments));
   co_await (*client)->Close();
   if (done.ok()) co_return kDone;
-  bool of_run = absl::IsNotFound(done) || absl::IsFailedPrecondition(done) ||
-                absl::IsAlreadyExists(done) || absl::IsResourceExhausted(done);
+  bool finished = absl::IsFailedPrecondition(done) && !(*log)->known_chain()->ended();
+  bool of_run = absl::IsNotFound(done) || finished || absl::IsAlreadyExists(done) ||
+                absl::IsResourceExhausted(done);
   if (absl::IsUnknown(done)) {
     co_return Fail(done, "repeat the command; a signal is deduplicated only with --id");
   }

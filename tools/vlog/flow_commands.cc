@@ -62,7 +62,7 @@ void AddFlowCommand(CommandLine& line) {
       "Actions: list; show RUN; start WORKFLOW RUN [INPUT]; signal RUN SIGNAL [VALUE];\n"
       "cancel RUN; retry RUN. Workers, which are C++ or Python programs, execute the runs.\n"
       "Python decodes INPUT and VALUE as JSON, and takes other text as a string. The default\n"
-      "VALUE is true.\n",
+      "VALUE is true. Put -- before a word that begins with a dash.\n",
       [arguments, &line](Shell& shell) {
         return RunFlow(shell, *line.app().get_subcommand("flow"), *arguments);
       });
