@@ -265,7 +265,8 @@ class OnACluster(embedding_rig.Rig):
 def check_examples(test, **variables):
     """Runs the manual's examples in the test's folder, with only these variables to find the package."""
     clean = {name: value for name, value in environment().items() if name not in ("PYTHONPATH", "LD_LIBRARY_PATH")}
-    expected = {"records": "fenced; the tail is at 3", "consumers": "b'chair costs 5'", "counter": "1"}
+    expected = {"records": "fenced; the tail is at 3", "consumers": "b'chair costs 5'", "counter": "1",
+                "workflows": "o-18 failed: not approved"}
     examples = sorted((ROOT / "docs/examples/python").glob("*.py"))
     test.assertEqual({example.stem for example in examples}, set(expected))
     for example in examples:
