@@ -93,6 +93,7 @@ TEST_CASE("Workflow: a function that ends during another thread's call frees its
   process.Start("r");
   flow::Assignment task = *process.Next(seconds(1));
   StartTask(*process.env, process.worker->Ask(task.ticket, {Op::kWait, "s", "", 0, seconds(999)}));
+  world.nodes.RunFor(std::chrono::microseconds(1));  // that call is in flight
   CHECK(process.Ask(task, {Op::kThrow}) == What::kUnwind);
   world.nodes.RunFor(seconds(700));
   process.Start("next");
