@@ -13,7 +13,7 @@ import signal
 import sys
 import threading
 import time
-from collections import defaultdict
+from collections import defaultdict, deque
 from collections.abc import Callable, Iterable
 
 sys.dont_write_bytecode = True
@@ -31,6 +31,9 @@ def fate(order: int) -> str:
 
 
 def define(flows: vl.Workflows, effects: int) -> None:
+    # A flaky step fails once on each worker. If it failed at random, some backoff would take minutes.
+    refused: deque[str] = deque(maxlen=1000)
+
     @flows.define("order")
     def order(run: vl.Run, number: int) -> list[str]:
         results: list[str] = []
@@ -39,8 +42,10 @@ def define(flows: vl.Workflows, effects: int) -> None:
             def call(key: str) -> str:
                 result = os.urandom(6).hex()  # differs on each try
                 os.write(effects, (json.dumps([number, name, key, result, results]) + "\n").encode())
-                flaky = fate(number) == "flaky" and result < "8"
-                if name == "ship" and fate(number) == "undeliverable" or name == "charge" and flaky:
+                flaky = name == "charge" and fate(number) == "flaky" and key not in refused
+                if flaky:
+                    refused.append(key)
+                if flaky or name == "ship" and fate(number) == "undeliverable":
                     raise OSError(f"cannot {name}")
                 return result
             return call

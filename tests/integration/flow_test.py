@@ -37,6 +37,11 @@ class OnNodes(embedding_rig.Rig):
                    self.path("effects"), 3600)
         workers = [self.spawn(*command) for _ in range(3)]
         orders, outcomes, log = store.log("orders"), store.log("outcomes"), store.log("shop")
+
+        def stalled():
+            runs = [run for run in store.workflows("shop").runs() if run.status not in ("done", "failed", "cancelled")]
+            return self.vlog("consumers"), runs[:10]
+
         kinds = "raft paxos ledger isr striped sequencer paxos striped raft sequencer".split()
         for turn, kind in enumerate(kinds):
             position = log.tail()
@@ -47,8 +52,8 @@ class OnNodes(embedding_rig.Rig):
             poll(lambda: self.attempt("--log", "shop", "reconfigure", "--to", kind,
                                       "--allow-fewer-copies")[0] == 0, self.nodes[0].log)
             self.restart(self.nodes[turn % 3])
-            poll(lambda: outcomes.tail() >= 1000 * turn, lambda: self.vlog("consumers"))
-        poll(lambda: outcomes.tail() >= 10_000, lambda: self.vlog("consumers"))
+            poll(lambda: outcomes.tail() >= 1000 * turn, stalled)
+        poll(lambda: outcomes.tail() >= 10_000, stalled)
         ended = [record.data for record in outcomes.read()]
         self.assertEqual(shop.check(list(range(10_000)), ended, self.path("effects")), [])
         flows = store.workflows("shop")
