@@ -162,7 +162,7 @@ vlog_test(cluster
           scenario/cluster_races_swap_test.cc scenario/cluster_races_test.cc
           scenario/full_disk_test.cc scenario/leader_death_test.cc scenario/membership_test.cc
           scenario/operations_test.cc scenario/rehome_test.cc scenario/cluster_scene.cc
-          scenario/dying_swapper.cc scenario/surplus_replicas_test.cc
+          scenario/dying_swapper.cc scenario/replication_test.cc scenario/surplus_replicas_test.cc
   DEPS vlog_backup vlog_testing)
 vlog_test(smr
   SOURCES contract/handles_contract_test.cc contract/stored_map_test.cc

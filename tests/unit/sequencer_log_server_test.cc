@@ -78,6 +78,26 @@ TEST_CASE("Log server: what is committed is caught up by omission and remembered
   CHECK(decoded.known_tail() == Offset(5));
 }
 
+TEST_CASE("Log server: records that only wait for their fsync are told apart from a hole") {
+  TestServer server;
+  server.Store(0, {Placed(0, 2)});
+  server.Sync();
+  server.Store(2, {Placed(2)});
+  CHECK_FALSE(server.core.Word().syncing_from.has_value());
+  server.Store(3, {Placed(3)});
+  CHECK(server.core.Word().holds_from == Offset(3));
+  CHECK(server.core.Word().syncing_from == Offset(2));
+  SECTION("a known tail that it has not been sent") { server.Store(5, {}); }
+  SECTION("a skip that is being written") { server.Store(6, {Placed(6)}); }
+  SECTION("an earlier hole") {
+    server.Store(6, {Placed(6)});
+    server.Sync();
+    server.Store(8, {Placed(7)});
+  }
+  SECTION("all is stored") { server.Sync(); }
+  CHECK_FALSE(server.core.Word().syncing_from.has_value());
+}
+
 TEST_CASE("Log server: a known tail raises both tails, and the batch headers keep it") {
   TestServer server;
   server.Store(0, {Placed(0, 2)});

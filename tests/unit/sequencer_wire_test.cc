@@ -86,6 +86,7 @@ TEST_CASE("Sequencer wire: answers arrive as they were sent") {
   ServerAnswer answer;
   answer.word = {ServerCode::kOk, true,      Offset(9), Offset(12), Offset(6),
                  Offset(2),       Offset(1), "first",   true};
+  answer.word.syncing_from = Offset(0);
   answer.held = MakeBatches();
   answer.silence = std::chrono::milliseconds(30);
   rpc::Message message = Encode(answer);
@@ -99,6 +100,7 @@ TEST_CASE("Sequencer wire: answers arrive as they were sent") {
   CHECK(got->word.trim == Offset(1));
   CHECK(got->word.proposal == "first");
   CHECK(got->word.waiters);
+  CHECK(got->word.syncing_from == Offset(0));
   CHECK(got->silence == answer.silence);
   CheckSame(got->held, MakeBatches());
 

@@ -92,8 +92,8 @@ Task<std::vector<Inventory>> SurveyServers(std::shared_ptr<LogletClient> client,
     inventory.state = lost ? Inventory::State::kLost : Inventory::State::kServes;
     if (lost) continue;
     inventory.trim = word.code == ServerCode::kGone ? kMaxOffset : word.trim;
-    inventory.holds_from = word.holds_from;
-    inventory.tail = word.durable_tail;
+    inventory.holds_from = word.syncing_from ? word.trim : word.holds_from;
+    inventory.tail = word.syncing_from.value_or(word.durable_tail);
     inventory.sealed = word.sealed;
     inventory.damaged = !word.exact();
   }

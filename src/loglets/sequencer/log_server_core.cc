@@ -23,7 +23,17 @@ ServerWord LogServerCore::Word(ServerCode code) const {
   word.trim = durable_.trim_point();
   word.proposal = durable_.proposal();
   word.waiters = !waiters_.empty();
+  if (OnlyAwaitsSync()) word.syncing_from = durable_.journal_end();
   return word;
+}
+
+// The other servers can commit a batch while this one still writes it.
+bool LogServerCore::OnlyAwaitsSync() const {
+  Offset stored = durable_.journal_end();
+  if (durable_.known_tail() <= stored || durable_.known_tail() > journaled_) return false;
+  auto is_skip = [](const InFlight& each) { return each.entry.type == kSkipEntry; };
+  return durable_.HeldUntil(durable_.trim_point()) >= stored && !refusing_ &&
+         std::ranges::none_of(in_flight_, is_skip);
 }
 
 bool LogServerCore::Admit(DiskId disk, ReplyTo to) {

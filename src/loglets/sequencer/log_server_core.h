@@ -124,6 +124,7 @@ class LogServerCore {
   void EnsureSeal(const std::string& proposal);
   void AnswerStores();
   void AnswerWaiters();
+  bool OnlyAwaitsSync() const;
   void Send(ReplyTo to, ServerCode code) { output_.send.push_back({to, Word(code)}); }
   bool sealing() const { return durable_.sealed() || seal_.has_value(); }
 

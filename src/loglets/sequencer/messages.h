@@ -109,6 +109,9 @@ struct ServerWord {
   Offset trim;
   std::string proposal;  // of the first sealer; "" while not sealed
   bool waiters = false;  // somebody waits here for the known tail to grow
+  // Set if the known tail is ahead of the disk, but there is no hole: the records below this offset
+  // are stored, and the rest below holds_from only waits for its fsync.
+  std::optional<Offset> syncing_from = {};
   bool exact() const { return possible_tail == durable_tail; }
   bool possible() const {
     return std::max({durable_tail, possible_tail, known_tail, holds_from, trim}) <= kHighestTail;

@@ -73,6 +73,7 @@ void Put(const ServerWord& word, pb::ServerReply* out) {
   out->set_trim(word.trim.value());
   out->set_proposal(word.proposal);
   out->set_waiters(word.waiters);
+  if (word.syncing_from) out->set_syncing_from(word.syncing_from->value());
 }
 
 ServerWord GetWord(const pb::ServerReply& in) {
@@ -85,6 +86,7 @@ ServerWord GetWord(const pb::ServerReply& in) {
   word.trim = Offset(in.trim());
   word.proposal = in.proposal();
   word.waiters = in.waiters();
+  if (in.has_syncing_from()) word.syncing_from = Offset(in.syncing_from());
   return word;
 }
 
