@@ -8,7 +8,7 @@ vlog_library(key_judge SOURCES key_judge.cc DEPS vlog_base)
 vlog_library(testing
   SOURCES chain_watch.cc cluster_faults.cc cluster_sim.cc consumer_judge.cc consumer_sim.cc
           embedded_sim.cc fake_quorum.cc
-          fake_quorum_client.cc flow_judge.cc flow_sim.cc
+          fake_quorum_client.cc flow_judge.cc flow_sim.cc worker_sim.cc
           log_process.cc machine_judge.cc quorum_sim.cc reader_process.cc
           redis_client.cc replica_machines.cc replica_mistakes.cc replica_process.cc
           replica_sim.cc sim.cc

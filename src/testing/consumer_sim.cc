@@ -6,70 +6,40 @@
 #include "consume/catalog.h"
 #include "consume/lease.h"
 #include "harness/run_task.h"
-#include "testing/cluster_faults.h"
 #include "testing/consumer_judge.h"
-#include "testing/log_process.h"
+#include "testing/worker_sim.h"
 
 namespace vlog::testing {
 namespace {
 
-class ConsumerSim {
+class ConsumerSim final : public WorkerSim {
  public:
-  ConsumerSim(const SimScenario& scenario, uint64_t seed)
-      : scenario_(scenario),
-        nodes_(seed, kNodeCount),
-        faults_(nodes_, scenario_, verdict_.faults) {}
-
-  SimVerdict Run() {
-    nodes_.StartAll();
-    if (!nodes_.AwaitJoined()) verdict_.Fail("the nodes do not find together");
-    producer_ = std::make_unique<Process>(nodes_, "producer", kNodeCount, "in");
-    // The consumer holds trims back from its creation on.
-    std::optional<Status> created = RunTask(world(), *producer_->env, Open(producer_.get()));
-    if (created != absl::OkStatus()) verdict_.Fail("the consumer cannot be created");
-    if (Fine()) Play();
-    if (Fine()) Finish();
-    for (auto& holder : holders_) holder.reset();
-    producer_.reset();
-    for (const Status& violation : {faults_.violation(), judge_.violation()}) {
-      if (!violation.ok()) verdict_.Fail(Message(violation));
-    }
-    verdict_.trace_hash = world().trace_hash();
-    verdict_.steps = world().steps();
-    verdict_.acked = judge_.acknowledged();
-    return std::move(verdict_);
-  }
+  using WorkerSim::WorkerSim;
 
  private:
-  static constexpr uint64_t kNodeCount = 3;
-  static constexpr Duration kLease = std::chrono::milliseconds(600);
-
   struct Process : LogProcess {
     using LogProcess::LogProcess;
     ~Process() { Crash(); }
     std::unique_ptr<consume::Consumer> consumer;
   };
 
-  env::SimWorld& world() { return nodes_.world; }
-  bool Fine() const { return verdict_.ok && faults_.violation().ok() && judge_.violation().ok(); }
+  [[nodiscard]] Status violation() const override { return judge_.violation(); }
 
-  Task<Status> Nap(Process* process, uint64_t most_millis) {
-    return process->env->scheduler().Sleep(
-        std::chrono::milliseconds(1 + world().RandomBelow(most_millis)));
-  }
-
-  void Play() {
+  void Begin() override {
+    producer_ = std::make_unique<Process>(nodes_, "producer", kNodeCount, "in");
+    // The consumer holds trims back from its creation on.
+    std::optional<Status> created = RunTask(world(), *producer_->env, Open(producer_.get()));
+    if (created != absl::OkStatus()) verdict_.Fail("the consumer cannot be created");
+    if (!Fine()) return;
     StartTask(*producer_->env, Produce());
     StartTask(*producer_->env, Operate());
     for (size_t i = 0; i < holders_.size(); ++i) StartHolder(i);
-    uint64_t steps = scenario_.steps_a_life * static_cast<uint64_t>(scenario_.lives);
-    for (uint64_t step = 0; step < steps && Fine(); ++step) {
-      if (step % 1000 == 0) faults_.Turn();
-      if (step % 250 == 0) Disturb();
-      faults_.Watch();
-      if (!world().Step()) verdict_.Fail("nothing moves any more");
-      WatchLease();
-    }
+  }
+
+  void End() override {
+    for (auto& holder : holders_) holder.reset();
+    producer_.reset();
+    verdict_.acked = judge_.acknowledged();
   }
 
   void StartHolder(size_t index) {
@@ -80,25 +50,22 @@ class ConsumerSim {
   }
 
   // Mostly the holder, wherever it is in its work.
-  void Disturb() {
+  void Disturb() override {
     for (size_t i = 0; i < holders_.size(); ++i) {
       const Outcome<Status>& opened = holders_[i]->opened;
       if (opened->has_value() && !(*opened)->ok()) StartHolder(i);
     }
     size_t victim = world().Chance(0.8) ? holder_ : world().RandomBelow(holders_.size());
-    if (world().Chance(0.02)) {
-      ++verdict_.faults["client crash"];
+    if (Happens("client crash", 0.02)) {
       StartHolder(victim);
-    } else if (world().Chance(0.02)) {
-      ++verdict_.faults["client asleep"];
-      Duration sleep = kLease / 2 * static_cast<int64_t>(1 + world().RandomBelow(5));
-      world().Pause(holders_[victim]->env->life(), world().now() + sleep);
+    } else if (Happens("client asleep", 0.02)) {
+      Pause(holders_[victim].get(), 5);
     } else if (world().Chance(0.02)) {
       holders_[victim]->env->SetWallClockError(RandomClockError(world()));
     }
   }
 
-  void WatchLease() {
+  void AfterStep() override {
     int holding = 0;
     for (size_t i = 0; i < holders_.size(); ++i) {
       if (holders_[i]->consumer == nullptr || !holders_[i]->consumer->holds_lease()) continue;
@@ -223,10 +190,7 @@ class ConsumerSim {
     co_return absl::OkStatus();
   }
 
-  void Finish() {
-    healing_ = true;
-    faults_.Heal();
-    if (!nodes_.AwaitJoined()) verdict_.Fail("the nodes do not find together after healing");
+  void Finish() override {
     StartHolder(world().RandomBelow(holders_.size()));  // one that surely finds the cluster
     std::optional<Status> judged =
         RunTask(world(), *producer_->env, Judge(), std::chrono::minutes(2));
@@ -234,16 +198,10 @@ class ConsumerSim {
     if (judged && !judged->ok()) verdict_.Fail("the final check fails: " + judged->ToString());
   }
 
-  SimScenario scenario_;
-  SimVerdict verdict_;
-  NodeWorld nodes_;
-  ClusterFaults faults_;
   ConsumerJudge judge_;
   std::unique_ptr<Process> producer_;
   std::array<std::unique_ptr<Process>, 3> holders_;
   size_t holder_ = 0;  // that held the lease last
-  uint64_t generation_ = 0;
-  bool healing_ = false;
   bool produced_ = false;
 };
 

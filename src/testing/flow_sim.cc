@@ -6,48 +6,22 @@
 
 #include "flow/worker.h"
 #include "harness/run_task.h"
-#include "testing/cluster_faults.h"
 #include "testing/flow_judge.h"
-#include "testing/log_process.h"
+#include "testing/worker_sim.h"
 
 namespace vlog::testing {
 namespace {
 
-class FlowSim {
+class FlowSim final : public WorkerSim {
  public:
-  FlowSim(const SimScenario& scenario, uint64_t seed)
-      : scenario_(scenario),
-        nodes_(seed, kNodeCount),
-        faults_(nodes_, scenario_, verdict_.faults) {}
-
-  SimVerdict Run() {
-    nodes_.StartAll();
-    if (!nodes_.AwaitJoined()) verdict_.Fail("the nodes do not find together");
-    user_ = std::make_unique<Process>(nodes_, "user", kNodeCount, "shop");
-    std::optional<Status> opened = RunTask(world(), *user_->env, Open(user_.get()));
-    if (opened != absl::OkStatus()) verdict_.Fail("the workflows cannot be opened");
-    if (Fine()) Play();
-    if (Fine()) Finish();
-    for (auto& worker : workers_) worker.reset();
-    user_.reset();
-    for (const Status& violation : {faults_.violation(), judge_.violation()}) {
-      if (!violation.ok()) verdict_.Fail(Message(violation));
-    }
-    verdict_.trace_hash = world().trace_hash();
-    verdict_.steps = world().steps();
-    verdict_.swaps_under_load = swaps_.all;
-    verdict_.swaps_by_kinds = swaps_.by_kinds;
-    return std::move(verdict_);
-  }
+  using WorkerSim::WorkerSim;
 
  private:
   using Op = flow::Call::Op;
   using What = flow::Answer::What;
   using Millis = std::chrono::milliseconds;
 
-  static constexpr uint64_t kNodeCount = 3;
   static constexpr uint32_t kThreads = 3;
-  static constexpr Duration kLease = Millis(600);
   static constexpr Duration kStepTimeout = Millis(400);
 
   struct Process : LogProcess {
@@ -58,32 +32,24 @@ class FlowSim {
     Status last_error;  // of opening the client
   };
 
-  env::SimWorld& world() { return nodes_.world; }
-  [[nodiscard]] bool Fine() const {
-    return verdict_.ok && faults_.violation().ok() && judge_.violation().ok();
-  }
-  // Whether a fault of this name happens now.
-  bool Happens(const char* fault, double chance) {
-    if (healing_ || !world().Chance(chance)) return false;
-    ++verdict_.faults[fault];
-    return true;
-  }
-  Task<Status> Nap(Process* process, uint64_t most_millis) {
-    return process->env->scheduler().Sleep(Millis(1 + world().RandomBelow(most_millis)));
-  }
+  [[nodiscard]] Status violation() const override { return judge_.violation(); }
 
-  void Play() {
+  void Begin() override {
+    user_ = std::make_unique<Process>(nodes_, "user", kNodeCount, "shop");
+    std::optional<Status> opened = RunTask(world(), *user_->env, Open(user_.get()));
+    if (opened != absl::OkStatus()) verdict_.Fail("the workflows cannot be opened");
+    if (!Fine()) return;
     StartTask(*user_->env, StartRuns());
     StartTask(*user_->env, user_->SwapNowAndThen(scenario_.kinds, swaps_));
     StartTask(*user_->env, RetryParked());
     for (size_t i = 0; i < workers_.size(); ++i) StartWorker(i);
-    uint64_t steps = scenario_.steps_a_life * static_cast<uint64_t>(scenario_.lives);
-    for (uint64_t step = 0; step < steps && Fine(); ++step) {
-      if (step % 1000 == 0) faults_.Turn();
-      if (step % 250 == 0) Disturb(world().RandomBelow(workers_.size()));
-      faults_.Watch();
-      if (!world().Step()) verdict_.Fail("nothing moves any more");
-    }
+  }
+
+  void End() override {
+    for (auto& worker : workers_) worker.reset();
+    user_.reset();
+    verdict_.swaps_under_load = swaps_.all;
+    verdict_.swaps_by_kinds = swaps_.by_kinds;
   }
 
   void StartWorker(size_t index) {
@@ -93,22 +59,18 @@ class FlowSim {
     StartTask(*workers_[index]->env, Work(workers_[index].get()));
   }
 
-  void Disturb(size_t victim) {
+  void Disturb() override {
+    size_t victim = world().RandomBelow(workers_.size());
     Process& process = *workers_[victim];
     if (process.client != nullptr) Check(process.client->machine().CheckInvariants());
     bool failed = process.opened->has_value() && !(*process.opened)->ok();
     if (failed || Happens("client crash", 0.02)) {
       StartWorker(victim);
     } else if (Happens("client asleep", 0.02)) {
-      Duration sleep = kLease / 2 * static_cast<int64_t>(1 + world().RandomBelow(8));
-      world().Pause(process.env->life(), world().now() + sleep);
+      Pause(&process, 8);
     } else if (process.worker != nullptr && Happens("worker stopped", 0.01)) {
       StartTask(*process.env, Restart(&process));
     }
-  }
-
-  void Check(const Status& status) {
-    if (!status.ok()) verdict_.Fail(Message(status));
   }
 
   Task<Status> Open(Process* process) {
@@ -285,10 +247,7 @@ class FlowSim {
     return text;
   }
 
-  void Finish() {
-    healing_ = true;
-    faults_.Heal();
-    if (!nodes_.AwaitJoined()) verdict_.Fail("the nodes do not find together after healing");
+  void Finish() override {
     StartWorker(world().RandomBelow(workers_.size()));  // one that surely finds the cluster
     std::optional<Status> judged = RunTask(world(), *user_->env, Judge(), std::chrono::minutes(3));
     if (!judged) verdict_.Fail("W3 some runs do not finish after healing" + DescribeStall());
@@ -304,17 +263,11 @@ class FlowSim {
       {Op::kWait, "go", "", 0, Millis(1)},
       {Op::kStepWithUndo, "ship", "", 2, kStepTimeout},
   };
-  SimScenario scenario_;
-  SimVerdict verdict_;
-  NodeWorld nodes_;
-  ClusterFaults faults_;
   FlowJudge judge_;
   SwapCounts swaps_;
   std::unique_ptr<Process> user_;
   std::array<std::unique_ptr<Process>, 3> workers_;
-  uint64_t generation_ = 0;
   uint64_t users_ = 0;  // calls of UseRun() that have not returned
-  bool healing_ = false;
 };
 
 }  // namespace
