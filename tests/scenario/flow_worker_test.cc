@@ -124,6 +124,25 @@ TEST_CASE("Workflow: the runs of a dead worker move after its lease, and not bef
   CHECK(second.Next(seconds(5))->id == "r");
 }
 
+TEST_CASE("Workflow: a worker that was closed during an outage is given no runs after it") {
+  OperatorWorld world(1);
+  Process process(world.nodes, "process");
+  process.worker = *flow::Worker::Start(process.client, {"w"}, {1, std::chrono::hours(1)});
+  world.nodes.RunFor(std::chrono::minutes(19));
+  for (uint64_t node = 1; node <= 3; ++node) world.nodes.Crash(node);
+  world.nodes.RunFor(std::chrono::minutes(2));  // a heartbeat is waiting
+  process.Run([](flow::Worker* worker) -> Task<bool> {
+    co_await worker->Close();
+    co_return true;
+  }(process.worker.get()));
+  world.nodes.RunFor(std::chrono::minutes(2));
+  world.nodes.StartAll();
+  REQUIRE(world.nodes.AwaitJoined());
+  world.nodes.RunFor(seconds(10));
+  process.Start("r");
+  CHECK(process.client->machine().Find("r")->status == flow::RunStatus::kReady);
+}
+
 TEST_CASE("Workflow: a passive client writes a snapshot only if no worker does") {
   OperatorWorld world(1);
   Process client(world.nodes, "client");
