@@ -23,7 +23,7 @@ def eventually(what: str, attempt: Callable[[], T], refusals: list[str]) -> T:
         except Failed as error:
             if time.monotonic() > end:
                 raise Failed(f"{what} did not succeed within {LONGEST_WAIT:.0f} s: {error}") from None
-            refusals.append(f"{what}: {str(error).strip().splitlines()[-1]}")
+            refusals.append(f"{what}: {' '.join(str(error).split())}")
             time.sleep(1)
 
 

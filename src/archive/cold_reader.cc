@@ -15,6 +15,8 @@ constexpr size_t kDecoders = 2;
 constexpr size_t kMostFetches = 8;
 constexpr uint64_t kMostReadBytes = (1 << 20) + (32 << 10);
 constexpr size_t kRunBytes = 32 << 10;  // a reader gets about what it asks for
+// Most records are read once, so occasional readers would otherwise fill the whole cache.
+constexpr Duration kKeepUnused = std::chrono::minutes(1);
 
 std::vector<ArchivedRun> RunsOf(Rows rows) {
   Bytes payloads(std::move(rows.payloads));
@@ -50,7 +52,10 @@ ArchivedRun WithoutFirst(ArchivedRun run, uint64_t records) {
 }  // namespace
 
 ColdReader::ColdReader(env::Env& env, uint64_t cache_bytes)
-    : cache_bytes_(cache_bytes), fetched_(env.scheduler()), decoders_(env, kDecoders) {}
+    : scheduler_(env.scheduler()),
+      cache_bytes_(cache_bytes),
+      fetched_(env.scheduler()),
+      decoders_(env, kDecoders) {}
 
 ColdReader::Loaded ColdReader::Decode(const pb::File& file,
                                       const std::optional<pb::Index::Group>& group,
@@ -99,6 +104,7 @@ Task<ColdReader::Loaded> ColdReader::Load(std::shared_ptr<Table> table, pb::File
   std::shared_ptr<Entry> entry = cache_[key];
   if (entry != nullptr) {
     if (entry->block) used_.splice(used_.end(), used_, entry->used);
+    entry->used_at = scheduler_.Now();
     while (!entry->block) {
       Status waited = co_await fetched_.Wait();
       VLOG_CO_RETURN_IF_ERROR(waited);
@@ -116,11 +122,19 @@ Task<ColdReader::Loaded> ColdReader::Load(std::shared_ptr<Table> table, pb::File
     co_return block;
   }
   entry->used = used_.insert(used_.end(), key);
-  for (bytes_ += (*block)->bytes; bytes_ > cache_bytes_ && used_.size() > 1; used_.pop_front()) {
-    bytes_ -= (**cache_.at(used_.front())->block)->bytes;
+  entry->used_at = scheduler_.Now();
+  bytes_ += (*block)->bytes;
+  Evict();
+  co_return block;
+}
+
+void ColdReader::Evict() {
+  for (; used_.size() > 1; used_.pop_front()) {
+    const Entry& oldest = *cache_.at(used_.front());
+    if (bytes_ <= cache_bytes_ && scheduler_.Now() - oldest.used_at < kKeepUnused) return;
+    bytes_ -= (**oldest.block)->bytes;
     cache_.erase(used_.front());
   }
-  co_return block;
 }
 
 Task<StatusOr<std::vector<ArchivedRun>>> ColdReader::Read(std::shared_ptr<Table> table,

@@ -36,6 +36,7 @@ class ColdReader {
   struct Entry {
     std::optional<Loaded> block;  // none while it is fetched
     std::list<std::string>::iterator used;
+    Instant used_at;
   };
   // Without a group, the file's index.
   Task<Loaded> Load(std::shared_ptr<Table> table, pb::File file,
@@ -44,7 +45,10 @@ class ColdReader {
                      std::optional<pb::Index::Group> group);
   static Loaded Decode(const pb::File& file, const std::optional<pb::Index::Group>& group,
                        const Bytes& data);
+  // Keeps the newest entry, whatever its size.
+  void Evict();
 
+  async::Scheduler& scheduler_;
   const uint64_t cache_bytes_;
   uint64_t bytes_ = 0;
   size_t fetching_ = 0;

@@ -459,6 +459,24 @@ TEST_CASE("Archive: the cache of cold reads keeps no more than its limit") {
   }
 }
 
+TEST_CASE("Archive: the cache of cold reads drops what nobody has read for a minute") {
+  ArchiveWorld world(27, archive::Limits());
+  world.Append(80, 100'000);
+  world.TurnOn();
+  ArchiveInRounds(world, 0);
+  auto requests_for = [&world](uint64_t lsn) {
+    world.bucket->requests = 0;
+    std::unique_ptr<virtuallog::Reader> reader = world.log->NewReader(Lsn(lsn));
+    REQUIRE(world.user.Run(reader->Next()).ok());
+    return world.bucket->requests;
+  };
+  requests_for(0);
+  int pause = GENERATE(30, 90);
+  world.nodes.RunFor(std::chrono::seconds(pause));
+  CHECK(requests_for(70) > 0);
+  CHECK((requests_for(0) > 0) == (pause > 60));
+}
+
 TEST_CASE("Archive: a log takes 20,000 swaps without a trim, and its chain stays short") {
   ArchiveWorld world(18, archive::Limits());
   REQUIRE(world.user.Run(world.log->SetArchive({"cold"})).ok());
