@@ -6,6 +6,7 @@
 #include "kv/numbers.h"
 #include "kv/reply.h"
 #include "kv/request.h"
+#include "kv/server/key_events.h"
 
 namespace vlog::kv::kv_protocol_test {
 namespace {
@@ -41,6 +42,24 @@ TEST_CASE("Kv requests: arrays and typed lines, in pieces of any size") {
     CHECK(held.empty());
     CHECK(found == std::vector<Words>{{"GET", "a\r\n"}, {"SET", "a", "b A\n"}, {"PING"}});
   }
+}
+
+TEST_CASE("Kv events: only a key that is gone is reported as deleted") {
+  auto events = [](const Args& args, bool gone) {
+    std::string names;
+    for (const KeyEvent& event : KeyEvents(args, {{0, "k", gone}})) names += event.name;
+    return names;
+  };
+  for (const Command& command : AllCommands()) {
+    CAPTURE(command.name);
+    CHECK(events({command.name, "k"}, false) != "del");
+  }
+  CHECK(events({"xadd", "k", "*", "a", "1"}, false).empty());
+  CHECK(events({"unlink", "k"}, true) == "del");
+  CHECK(events({"bitfield", "k", "set", "u1", "0", "1"}, false) == "setbit");
+  CHECK(events({"bitop", "not", "k", "a"}, false) == "set");
+  CHECK(events({"sort", "a", "store", "k"}, false) == "sortstore");
+  CHECK(events({"getex", "k", "PERSIST"}, false) == "persist");
 }
 
 TEST_CASE("Kv requests: limits do not depend on how the bytes arrive") {

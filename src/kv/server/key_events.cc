@@ -18,6 +18,8 @@ struct NamedEvent {
 };
 
 constexpr NamedEvent kNamed[] = {{"append", '$', "append"},
+                                 {"bitfield", '$', "setbit"},
+                                 {"bitop", '$', "set"},
                                  {"blmove", 'l', "", ""},
                                  {"blmpop", 'l', "", "", true},
                                  {"blpop", 'l', "lpop", "", true},
@@ -31,7 +33,6 @@ constexpr NamedEvent kNamed[] = {{"append", '$', "append"},
                                  {"decrby", '$', "incrby"},
                                  {"expire", 'g', "expire"},
                                  {"expireat", 'g', "expire"},
-                                 {"getdel", 'g', "del"},
                                  {"getex", 'g', "expire"},
                                  {"getset", '$', "set"},
                                  {"hdel", 'h', "hdel", "", true},
@@ -73,6 +74,7 @@ constexpr NamedEvent kNamed[] = {{"append", '$', "append"},
                                  {"setrange", '$', "setrange"},
                                  {"sinterstore", 's', "sinterstore"},
                                  {"smove", 's', "srem", "sadd", true},
+                                 {"sort", 'l', "sortstore"},
                                  {"spop", 's', "spop", "", true},
                                  {"srem", 's', "srem", "", true},
                                  {"sunionstore", 's', "sunionstore"},
@@ -129,14 +131,17 @@ std::vector<KeyEvent> KeyEvents(const Args& args, const std::vector<ChangedKey>&
   const NamedEvent* found =
       std::find_if(std::begin(kNamed), std::end(kNamed),
                    [&](const NamedEvent& each) { return each.command == name; });
-  NamedEvent named{name, 'g', "del"};
+  NamedEvent named{name, 'g', ""};  // other commands report only deletions
   if (found != std::end(kNamed)) named = found->event.empty() ? Chosen(*found, args) : *found;
+  if (name == "getex" && args.size() > 2 && EqualsIgnoreCase(args[2], "persist")) {
+    named.event = "persist";
+  }
   std::set<std::pair<int, std::string_view>> seen;
   for (const ChangedKey& key : changed) {
     if (!seen.emplace(key.database, key.name).second) continue;
     bool second = !named.second.empty() && args.size() > 2 && key.name == args[2];
     bool renamed = named.event == "rename_from";
-    if (!key.gone || named.takes || renamed) {
+    if (!named.event.empty() && (!key.gone || named.takes || renamed)) {
       events.push_back({key.database, key.name, named.kind, second ? named.second : named.event});
     }
     if (key.gone && !renamed) events.push_back({key.database, key.name, 'g', "del"});
