@@ -75,6 +75,19 @@ TEST_CASE("Console: the sentence says first what is bad") {
   CHECK(Tell(picture).bad == "Node 2 is unavailable. The log was deleted.");
 }
 
+TEST_CASE("Console: a log that a client or an engine orders needs no leading node") {
+  Picture picture{TwoNodes(), {}};
+  client::SegmentView& segment = picture.view.logs.emplace_back().segments.emplace_back();
+  segment.kind = "ledger";
+  CHECK(Tell(picture).bad == "The log is not accepting appends.");
+  segment.needs.owner = "writer";
+  CHECK(Tell(picture).text() == "All nodes are up. A client leads (ledger).");
+  segment.kind = "etcd";
+  segment.needs = {.external = true};
+  picture.view.nodes[NodeId(2)].answer = absl::UnavailableError("silent");
+  CHECK(Tell(picture).rest == "The log is available: an engine leads (etcd).");
+}
+
 TEST_CASE("Console: samples are told once, and never go back") {
   using std::chrono::seconds;
   Samples samples;

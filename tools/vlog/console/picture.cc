@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "absl/strings/ascii.h"
+
 namespace vlog::cli::console {
 namespace {
 
@@ -82,14 +84,18 @@ Sentence Tell(const Picture& picture) {
   }
   LogHealth health = HealthOf(picture);
   std::vector<NodeId> leaders = LeadersOf(picture.view, health);
-  if (!health.has_quorum || leaders.empty()) {
+  const client::SegmentView& open = *log->open_segment();
+  bool needs_no_leader = open.needs.external || !open.needs.owner.empty();
+  if (!health.has_quorum || (leaders.empty() && !needs_no_leader)) {
     told.bad += "The log is not accepting appends" +
                 (health.problem.empty() ? "." : ": " + health.problem + ".");
     return told;
   }
-  std::string leads =
-      "ode " + client::Listed(leaders) + " leads (" + log->open_segment()->kind + ").";
-  told.rest = away.empty() ? "All nodes are up. N" + leads : "The log is available: n" + leads;
+  std::string leader = "node " + client::Listed(leaders);
+  if (needs_no_leader) leader = open.needs.external ? "an engine" : "a client";
+  if (away.empty()) leader[0] = absl::ascii_toupper(leader[0]);
+  told.rest = absl::StrCat(away.empty() ? "All nodes are up. " : "The log is available: ", leader,
+                           " leads (", open.kind, ").");
   return told;
 }
 
