@@ -5,6 +5,7 @@
 #include <filesystem>
 
 #include "absl/strings/str_format.h"
+#include "group.h"
 #include "report.h"
 
 namespace vlog::bench {

@@ -8,6 +8,7 @@
 
 #include "archive/parquet.h"
 #include "base/batch.h"
+#include "base/time.h"
 
 namespace vlog::archive {
 

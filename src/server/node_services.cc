@@ -1,6 +1,7 @@
 // The parts of a node that only the real world has: certificate files, HTTP endpoints and engines.
 #include <utility>
 
+#include "env/real/process_stats.h"
 #include "env/real/real_disk.h"
 #include "env/real/real_network.h"
 #include "env/real/uring/uring.h"

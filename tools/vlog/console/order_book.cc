@@ -1,6 +1,7 @@
 #include "vlog/console/order_book.h"
 
 #include "absl/strings/str_join.h"
+#include "base/json_text.h"
 #include "client/operations.h"
 #include "client/swap.h"
 
