@@ -1,5 +1,6 @@
 """Consumers, whose records are pulled and answered, and leases."""
 
+import itertools
 from collections.abc import Callable, Iterable
 from typing import NamedTuple
 
@@ -8,20 +9,15 @@ from ._pending import Session, lsn_of, nothing
 
 
 class Delivery:
-    """A record for a consumer. `attempt` counts from 1."""
+    """A record for a consumer. `attempt` counts from 1, and the idempotency `key` is the same on every try."""
 
-    __slots__ = ("lsn", "data", "attempt", "_key_prefix")
+    __slots__ = ("lsn", "data", "attempt", "key")
 
-    def __init__(self, lsn: int, data: bytes, attempt: int, key_prefix: str) -> None:
+    def __init__(self, lsn: int, data: bytes, attempt: int, key: str) -> None:
         self.lsn = lsn
         self.data = data
         self.attempt = attempt
-        self._key_prefix = key_prefix
-
-    @property
-    def key(self) -> str:
-        """An idempotency key, the same on every try."""
-        return f"{self._key_prefix}{self.lsn}"
+        self.key = key
 
     def __repr__(self) -> str:
         return f"Delivery(lsn={self.lsn}, data={self.data!r}, attempt={self.attempt})"
@@ -40,8 +36,9 @@ class ConsumerInfo(NamedTuple):
 
 
 def _deliveries(result: _ffi.Result) -> list[Delivery]:
-    attempt, prefix = result.attempt, result.text.decode()
-    return [Delivery(lsn, data, attempt, prefix) for lsn, data in enumerate(_ffi.unpack(result), result.lsn)]
+    attempt, keys = result.attempt, result.text.decode().split("\n")
+    return [Delivery(lsn, data, attempt, key)
+            for lsn, data, key in zip(itertools.count(result.lsn), _ffi.unpack(result), keys)]
 
 
 class Consumer:

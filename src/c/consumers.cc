@@ -65,7 +65,9 @@ vlog_op* vlog_consumer_next(vlog_consumer* consumer, uint32_t wait_ms) {
       outcome.next = delivery.first + delivery.records.sizes.size();
       outcome.records = std::move(delivery.records);
       outcome.attempt = delivery.attempt;
-      outcome.text = std::move(delivery.key_prefix);
+      for (size_t i = 0; i < delivery.writers.size(); ++i) {
+        outcome.text.append(i == 0 ? "" : "\n").append(delivery.View({}).Key(i));
+      }
       outcome.undo = [loop, id] { store::ReturnDelivery(loop, id); };
       return outcome;
     };

@@ -114,7 +114,8 @@ vlog_op* vlog_append_many(vlog_log* log, const void* data, const size_t* sizes, 
  * within `wait_ms`. VLOG_FAILED_PRECONDITION: the log has ended. Result: lsn, next, and the records
  * or gap. */
 vlog_op* vlog_next_many(vlog_log* log, uint64_t from, size_t max_bytes, uint32_t wait_ms);
-/* As vlog_tail, vlog_trim and vlog_reconfigure. Result: lsn. `force` ignores consumers. */
+/* As vlog_tail, vlog_trim and vlog_reconfigure. Result: lsn. Without `force`, a trim stops at the
+ * records that a consumer or a state machine needs. */
 vlog_op* vlog_begin_tail(vlog_log* log);
 vlog_op* vlog_begin_trim(vlog_log* log, uint64_t to, int force);
 vlog_op* vlog_begin_reconfigure(vlog_log* log, const char* kind, const char* reason);
@@ -164,8 +165,8 @@ typedef struct vlog_consumer_options {
 
 /* Result: handle, a vlog_consumer. */
 vlog_op* vlog_consumer_open(vlog_log* log, const vlog_consumer_options* options);
-/* Result: lsn, the records, attempt, and text, which with a record's LSN after it is its
- * idempotency key. No records: it has reached its end. VLOG_DEADLINE_EXCEEDED: nothing within
+/* Result: lsn, the records, attempt, and text, which has their idempotency keys, separated by
+ * newlines. No records: it has reached its end. VLOG_DEADLINE_EXCEEDED: nothing within
  * `wait_ms`. */
 vlog_op* vlog_consumer_next(vlog_consumer* consumer, uint32_t wait_ms);
 /* One of these two answers each delivery; the records of an ack are its outputs. VLOG_ABORTED: the

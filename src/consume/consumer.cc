@@ -34,8 +34,7 @@ class LogConsumer final : public Consumer {
         scheduler_(store.env().scheduler()),
         options_(std::move(options)),
         end_(end),
-        key_prefix_(absl::StrCat(source.name(), "/", source.known_chain()->born().value(), "/",
-                                 options_.name, "/")),
+        key_prefix_(absl::StrCat(source.name(), "/", options_.name, "/")),
         room_(std::max(state_log.max_record_bytes(), virtuallog::kStateOverheadBytes) -
               virtuallog::kStateOverheadBytes),
         most_records_(options_.batch),
@@ -229,8 +228,10 @@ class LogConsumer final : public Consumer {
     }
     runs_ = std::move(item->runs);
     records_.clear();
+    writers_.clear();
     for (const virtuallog::RecordRun& run : runs_) {
       run.ForEach([this](Lsn, std::string_view record) { records_.push_back(record); });
+      writers_.resize(records_.size(), run.first_id.writer);
     }
     co_return absl::OkStatus();
   }
@@ -247,7 +248,8 @@ class LogConsumer final : public Consumer {
       }
       count = fit;
     }
-    return {state_.cursor, left.first(count), 1, key_prefix_};
+    return {state_.cursor, left.first(count), 1, key_prefix_,
+            std::span(writers_).last(left.size()).first(count)};
   }
 
   Task<Status> Bury(Delivery delivery) {
@@ -301,6 +303,7 @@ class LogConsumer final : public Consumer {
   std::unique_ptr<virtuallog::Reader> reader_;
   std::vector<virtuallog::RecordRun> runs_;
   std::vector<std::string_view> records_;  // of runs_; they end at the reader's position
+  std::vector<WriterId> writers_;          // of records_
   size_t delivered_ = 0;                   // records in the open delivery
   Instant retry_at_;
   Status stopped_;
@@ -310,6 +313,12 @@ class LogConsumer final : public Consumer {
 };
 
 }  // namespace
+
+std::string Delivery::Key(size_t index) const {
+  return absl::StrCat(absl::string_view(key_prefix.data(), key_prefix.size()),
+                      first.value() + index, "/",
+                      absl::Hex(writers[index].value(), absl::kZeroPad16));
+}
 
 Task<StatusOr<std::unique_ptr<Consumer>>> Consumer::Open(virtuallog::LogStore& store,
                                                          std::string log, ConsumerOptions options) {

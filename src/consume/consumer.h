@@ -38,11 +38,11 @@ struct Delivery {
   std::span<const std::string_view> records;  // none: the consumer has reached its end
   uint32_t attempt = 1;
   std::string_view key_prefix;
+  std::span<const WriterId> writers;  // one for each record
 
-  // "orders/0/mail/17": the log, its identity, the consumer and the LSN. The same on every try.
-  std::string Key(size_t index) const {
-    return std::string(key_prefix) + std::to_string(first.value() + index);
-  }
+  // "orders/mail/17/5f0c2a9e41d7b386": the log, the consumer, the LSN and the record's writer. A
+  // restored record keeps its key, and a new record at a reused LSN has another.
+  std::string Key(size_t index) const;
 };
 
 // Each delivery is answered by Ack(), Fail() or Return(). Calls do not overlap, except Close().

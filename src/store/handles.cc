@@ -88,6 +88,7 @@ Task<StatusOr<OwnedDelivery>> NextDelivery(StoreLoop* loop, HandleId consumer, D
     owned.first = delivery->first;
     owned.attempt = delivery->attempt;
     owned.key_prefix = delivery->key_prefix;
+    owned.writers.assign(delivery->writers.begin(), delivery->writers.end());
     for (std::string_view record : delivery->records) owned.records.Add(record);
     co_return std::move(owned);
   }

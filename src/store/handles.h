@@ -30,6 +30,11 @@ struct OwnedDelivery {
   Packed records;
   uint32_t attempt = 0;
   std::string key_prefix;
+  std::vector<WriterId> writers;
+
+  [[nodiscard]] consume::Delivery View(std::span<const std::string_view> views) const {
+    return {first, views, attempt, key_prefix, writers};
+  }
 };
 
 // From any thread. It waits for the handle to close, except on the loop.

@@ -25,7 +25,7 @@ StatusOr<std::vector<std::string>> Handle(const ConsumerHandler& handler,
                                           const store::OwnedDelivery& owned) {
   std::vector<std::string_view> records = owned.records.Views();
   try {
-    return handler({owned.first, records, owned.attempt, owned.key_prefix});
+    return handler(owned.View(records));
   } catch (const std::exception& thrown) {
     return absl::InternalError(thrown.what());
   }

@@ -252,6 +252,31 @@ class Folder(AnyStore, Rig):
         for name, expected in (("slow", "2345new"), ("fast", "new")):
             self.assertIn(expected, self.vlog("--log", "orders", "consume", name, "--until-tail", "--", "cat"))
 
+    def test_a_restored_record_keeps_its_key_and_a_reused_lsn_gets_another(self):
+        def keys(store, batch, *appended):
+            found = []
+            with store:
+                log = store.log("default")
+                for record in appended:
+                    log.append(record)
+                log.consume("c", lambda record: found.append(record.key), batch=batch, until_tail=True)
+            return found
+        self.cluster_with(self.store())
+        self.vlog("append", "a")
+        self.vlog("append", "b")
+        self.vlog("reconfigure", "--to", "striped")
+        self.vlog("append", "c" * 100_000)
+        self.vlog("backup", self.path("copy"))
+        self.vlog("backup", "--store", "cold")
+        table = self.status()["table"]["name"]
+        before = keys(self.connect(), 1, b"d")
+        self.vlog("consumers", "seek", "c", "0")
+        self.vlog("delete", "default", "--yes")
+        self.vlog("restore", "cold", table, "--until", "3")
+        for store in (self.connect(), vl.open(self.path("copy"))):
+            after = keys(store, 3, b"d")
+            self.assertEqual([old == new for old, new in zip(before, after)], [True, True, True, False])
+
     def test_all_logs_are_restored_into_a_directory(self):
         self.cluster_with(self.store())
         for name in ("a", "b"):

@@ -122,7 +122,8 @@ class CommandLine(embedding_rig.Rig):
         said = self.vlog("consume", "c", "--to", "out", "--tries", "2", "--timeout", "2s", "--until-tail",
                          "--", "sh", "-c", script, "-", "[a,b]")
         self.assertIn("record 1, try 2: the command exited with status 3", said)
-        self.assertEqual(self.vlog("--log", "out", "read"), "0 1 default/0/c/0 [a,b]\n3 1 default/0/c/3 [a,b]\n")
+        self.assertRegex(self.vlog("--log", "out", "read"),
+                         r"\A0 1 default/c/0/([0-9a-f]{16}) \[a,b]\n3 1 default/c/3/\1 \[a,b]\n\Z")
         dead = [json.loads(line) for line in self.vlog("--log", "default.dead.c", "read").splitlines()]
         self.assertEqual([(each["lsn"], each["text"], each["tries"]) for each in dead], [(1, "bad", 2), (2, "slow", 2)])
         self.assertIn("--timeout", dead[1]["error"])

@@ -197,7 +197,7 @@ class InADirectory(embedding_rig.Rig):
         self.assertEqual(self.vlog("--dir", self.path("other"), "--log", "a", "read"), "parent\n" * 100)
 
     def test_the_other_examples_run(self):
-        for name, text in (("example-store", "2 records from 0"), ("example-consumer", "orders/0/bill/1")):
+        for name, text in (("example-store", "2 records from 0"), ("example-consumer", "orders/bill/1/")):
             program = self.spawn(embedding_rig.BUILD / "bin" / name, name)
             self.assertEqual(program.wait(), 0, program.said())
             self.assertIn(text, program.said())

@@ -68,6 +68,11 @@ struct World : OperatorWorld {
     }
     return records;
   }
+  std::string KeyOf(uint64_t lsn) {
+    auto reader = (*user.Run(user.cluster->OpenLog("a")))->NewReader(Lsn(lsn));
+    WriterId writer = user.Run(reader->Next())->runs.at(0).first_id.writer;
+    return absl::StrCat("a/c/", lsn, "/", absl::Hex(writer.value(), absl::kZeroPad16));
+  }
   StatusOr<Lsn> Seek(Lsn to) { return user.Run(consume::Seek(*user.cluster, {"a", "c"}, to)); }
   consume::ConsumerInfo Info() { return user.Run(consume::Describe(*user.cluster, {"a", "c"})); }
 
@@ -93,7 +98,7 @@ TEST_CASE("Consumer: a standby takes over one lease after a crash, and at once a
   StatusOr<Delivery> again = third->Next(milliseconds(200));
   REQUIRE(again.ok());
   CHECK(again->attempt == 1);  // a clean stop is no try
-  CHECK(again->Key(0) == "a/0/c/1");
+  CHECK(again->Key(0) == world.KeyOf(1));
 }
 
 TEST_CASE("Consumer: a failed batch runs singly, and its bad record becomes a dead letter") {
@@ -107,7 +112,8 @@ TEST_CASE("Consumer: a failed batch runs singly, and its bad record becomes a de
     REQUIRE((fails ? holder->Fail() : holder->Ack()).ok());
   }
   CHECK(world.Read("a.dead.c") ==
-        Records{R"({"lsn":1,"key":"a/0/c/1","tries":2,"error":"it broke","size":1,"text":"1"})"});
+        Records{R"({"lsn":1,"key":")" + world.KeyOf(1) +
+                R"(","tries":2,"error":"it broke","size":1,"text":"1"})"});
 }
 
 TEST_CASE("Consumer: a record that kills its process is counted") {
@@ -169,6 +175,7 @@ TEST_CASE("Consumer: a seek fences the holder, which follows it, and a deletion 
 
 TEST_CASE("Consumer: it refuses a source that was deleted and created again (K4)") {
   World world(3);
+  std::string old_key = world.KeyOf(1);
   world.Start()->Close();
   REQUIRE(world.user.Run(world.user.cluster->DeleteLog("a")).ok());
   virtuallog::SharedLog* fresh = *world.user.Run(world.user.cluster->OpenOrCreateLog("a"));
@@ -177,7 +184,7 @@ TEST_CASE("Consumer: it refuses a source that was deleted and created again (K4)
   CHECK(world.user.Run(fresh->Trim(Lsn(1))).value_or(kMaxLsn) == Lsn(1));
   CHECK(world.Seek(Lsn(1)).value_or(kMaxLsn) == Lsn(1));
   std::unique_ptr<Holder> holder = world.Start();
-  CHECK(holder->Next()->Key(0) != "a/0/c/1");
+  CHECK(holder->Next()->Key(0) != old_key);
 }
 
 TEST_CASE("Consumer: another writer of the output stops it, and a seek loses no output") {
