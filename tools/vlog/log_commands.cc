@@ -205,7 +205,7 @@ void AddDelete(CommandLine& line) {
                "  vlog --cluster localhost:7400 delete orders --yes\n\n"
                "Asks for confirmation. Clients that have the log open receive an error, and the\n"
                "name can be reused. Nodes release the records within seconds, or when they come\n"
-               "back online. A journal file is freed only when no other log has records in it. If\n"
+               "back online. Journal files that other logs share are freed by compaction. If\n"
                "the command is interrupted, run it again.\n",
                [arguments](Shell& shell) { return shell.Run(DeleteLog(shell, *arguments)); });
   remove->add_option("LOG", arguments->name, "Log name")->required();

@@ -47,7 +47,7 @@ constexpr char kHelp[] =
     "  --port PORT           Port to listen on, or 0 for any free port (default: 6379)\n"
     "  --bind HOST           Address to listen on (default: 127.0.0.1); a non-loopback address\n"
     "                        requires a password\n"
-    "  --password-file FILE  Read the password from the first line of FILE\n"
+    "  --password-file FILE  Read the password from the first non-blank line of FILE\n"
     "                        (default: the value of VLOG_KV_PASSWORD)\n"
     "  --max-clients N       Maximum number of client connections (default: 10000)\n"
     "  --announce HOST:PORT  Address to give to Sentinel clients, for use behind NAT\n"
