@@ -63,6 +63,8 @@ class _Worker:
         self.handle = handle
         self.functions = functions
         self.errors: list[BaseException] = []
+        self.runs: dict[threading.Event, Run] = {}  # by the end of their threads
+        self.ending = False
         session.own(self, "worker_free", handle)
 
     def serve(self, ended: threading.Event) -> None:
@@ -72,17 +74,27 @@ class _Worker:
                                                  "worker_next", self.handle, _ffi.FOR_EVER)
                 if not task:
                     return
-                run = Run(self.session, self.handle, ticket, task[1].decode())
+                run = self.runs[ended] = Run(self.session, self.handle, ticket, task[1].decode())
                 run._execute(self.functions[task[0].decode()], task[2])
+                del self.runs[ended]
         except _errors.Closed:
             pass
         except BaseException as error:
             self.errors.append(error)
             self.stop()
         finally:
+            self.ending = True
             ended.set()
 
+    def join(self, ended: threading.Event) -> None:
+        """Abandons a thread whose code has timed out, because the library ignores its result."""
+        while not ended.wait(SLICE_MS / 1000):
+            run = self.runs.get(ended)
+            if self.ending and run is not None and time.monotonic() > run._deadline:
+                return
+
     def stop(self) -> None:
+        self.ending = True
         with suppress(_errors.Closed):
             self.session.begin(nothing, "worker_stop", self.handle)
 
@@ -132,8 +144,7 @@ class Workflows:
                 threading.Thread(target=worker.serve, args=ends[-1:], name="virtuallog-worker",
                                  daemon=True).start()
             for end in ends:
-                while not end.wait(SLICE_MS / 1000):
-                    pass
+                worker.join(end)
         except BaseException:
             self._session.interrupted = True
             worker.stop()
@@ -148,7 +159,7 @@ class Workflows:
             raise worker.errors[0]
 
     def stop(self) -> None:
-        """Makes work() return once the steps in progress have ended, also if work() is called later.
+        """Makes work() return once the steps in progress have ended or timed out, also if it is called later.
 
         It does not wait, so a signal handler may call it. Other workers continue the runs.
         """

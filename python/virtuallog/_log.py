@@ -143,7 +143,7 @@ class Log:
             start = position = position + len(records)
 
     def trim(self, to: int, *, force: bool = False) -> int:
-        """Discards the records below `to`, but without `force` none that a consumer still needs.
+        """Discards the records below `to`, but without `force` none that a consumer or a state machine needs.
 
         Returns the first LSN that is left.
         """

@@ -6,6 +6,7 @@ import json
 import logging
 import math
 import os
+import time
 import traceback
 from collections.abc import Callable
 from typing import Any, TypeVar, cast
@@ -19,6 +20,7 @@ T = TypeVar("T")
 (_STEP, _STEP_WITH_UNDO, _SLEEP, _WAIT, _STEP_DONE, _STEP_ERROR, _STEP_FAILED, _RETURN, _FAIL,
  _THROW) = range(1, 11)
 _VALUE, _NOTHING, _OUT_OF_TRIES, _EXECUTE, _UNDO, _UNWIND = range(1, 7)
+_DEFAULT_TIMEOUT = 600  # seconds, also for the code between two calls
 
 _logger = logging.getLogger("virtuallog")
 _Answer = tuple[int, bytes, int]
@@ -55,6 +57,11 @@ def _answer_of(result: _ffi.Result) -> _Answer:
 
 def _text(text: str) -> bytes:
     return text.encode(errors="backslashreplace")
+
+
+def _delay(seconds: float, what: str) -> int:
+    """The time until a deadline is negative after an outage."""
+    return _ffi.span(0 if isinstance(seconds, (int, float)) and seconds < 0 else seconds, what)
 
 
 def _describe(error: BaseException) -> bytes:
@@ -97,11 +104,12 @@ class Run:
         self._session = session
         self._where = (worker, ticket)
         self._calls = 0
-        self._undos: dict[int, Callable[[str], object]] = {}
+        self._undos: dict[int, tuple[Callable[[str], object], float]] = {}  # with their timeouts
+        self._deadline = time.monotonic() + _DEFAULT_TIMEOUT  # after it, the thread counts as hung
         self._unwound = False
 
     def step(self, name: str, function: Callable[[str], T], *, undo: Callable[[str], object] | None = None,
-             tries: int | None = None, timeout: float = 600) -> T:
+             tries: int | None = None, timeout: float = _DEFAULT_TIMEOUT) -> T:
         """The journaled result of `function(key)`, as JSON restores it. An exception is a failed try.
 
         Raises Failed after the last try. `undo(key)` is called if the run fails or is cancelled.
@@ -114,10 +122,10 @@ class Run:
         check_function(function, f"the step '{name}'", "key")
         if undo is not None:
             check_function(undo, f"the undo of '{name}'", "key")
-            self._undos[self._calls] = undo
+            self._undos[self._calls] = undo, timeout
         what, text, _ = self._begin(_STEP if undo is None else _STEP_WITH_UNDO, encoded, limit, millis)
         if what == _EXECUTE:
-            what, text, _ = self._attempt(function, text, name)
+            what, text, _ = self._attempt(function, timeout, text, name)
         if what == _OUT_OF_TRIES:
             raise _errors.Failed(f"the step '{name}' failed: {text.decode(errors='replace')}")
         if what != _VALUE:
@@ -126,24 +134,26 @@ class Run:
 
     def sleep(self, seconds: float) -> None:
         """A durable timer, which holds no thread."""
-        if self._begin(_SLEEP, b"", 0, _ffi.span(seconds, "the time to sleep"))[0] != _NOTHING:
+        if self._begin(_SLEEP, b"", 0, _delay(seconds, "the time to sleep"))[0] != _NOTHING:
             raise _Unwind
 
     def wait(self, signal: str, *, timeout: float | None = None) -> Any:
         """The value of the oldest signal with this name, or None after the timeout."""
-        millis = _ffi.span(math.inf if timeout is None else timeout, "timeout")
+        millis = _delay(math.inf if timeout is None else timeout, "timeout")
         what, text, _ = self._begin(_WAIT, _ffi.text(signal, "a signal's name"), 0, millis)
         if what not in (_VALUE, _NOTHING):
             raise _Unwind
         if what == _NOTHING:
             return None
-        return decode(text) if text else ""
+        value = decode(text)
+        return "" if value is None else value
 
     def _begin(self, call: int, name: bytes, tries: int, millis: int) -> _Answer:
         self._calls += 1
         return self._ask(call, b"", name, tries, millis)
 
     def _ask(self, call: int, value: bytes, name: bytes = b"", tries: int = 0, millis: int = 0) -> _Answer:
+        self._deadline = math.inf
         try:
             answer = self._session.call(_answer_of, "worker_call", *self._where, call, name, value,
                                         len(value), tries, millis)
@@ -152,10 +162,12 @@ class Run:
         except _errors.InvalidArgument as error:  # a value beyond the size of any call
             answer = self._ask(_THROW, _describe(error))
         self._unwound |= answer[0] == _UNWIND
+        self._deadline = time.monotonic() + _DEFAULT_TIMEOUT
         return answer
 
-    def _attempt(self, function: Callable[[str], object], key: bytes, step: str | None) -> _Answer:
+    def _attempt(self, function: Callable[[str], object], timeout: float, key: bytes, step: str | None) -> _Answer:
         """Calls a step, or an undo if `step` is None, and reports how it ended."""
+        self._deadline = time.monotonic() + timeout
         try:
             result = function(key.decode())
         except _errors.Failed as error:
@@ -183,7 +195,7 @@ class Run:
         what, key, index = self._ask(*end)
         while what == _UNDO:
             try:
-                what, key, index = self._attempt(self._undos[index], key, None)
+                what, key, index = self._attempt(*self._undos[index], key, None)
             except BaseException as error:
                 what, key, index = self._ask(_THROW, _describe(error))
         self._undos.clear()  # they may refer to this object

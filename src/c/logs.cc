@@ -1,5 +1,6 @@
 // The operations on logs and writers.
 #include "c/op.h"
+#include "smr/repairs.h"
 
 struct vlog_writer : vlog::c::OnLoop {};
 
@@ -7,6 +8,16 @@ namespace vlog::c {
 namespace {
 
 using blocking::LogSession;
+
+// Records that cannot be read can still be trimmed, unless the archive may only be unreachable.
+Task<StatusOr<Lsn>> TrimUnneeded(virtuallog::SharedLog* log, Lsn to) {
+  StatusOr<std::optional<Lsn>> safe = co_await smr::FindSafeTrim(*log);
+  if (!safe.ok() && log->known_chain()->archive() != nullptr) {
+    co_return Annotate(safe.status(), "cannot tell whether a state machine needs the records");
+  }
+  if (safe.ok()) to = std::min(to, safe->value_or(to));
+  co_return co_await log->Trim(to);
+}
 
 struct WriterHandle final : blocking::Handle {
   explicit WriterHandle(std::unique_ptr<virtuallog::Appender> opened)
@@ -125,7 +136,7 @@ vlog_op* vlog_begin_tail(vlog_log* log) {
 
 vlog_op* vlog_begin_trim(vlog_log* log, uint64_t to, int force) {
   return BeginForLsn(log, Late::kUnknown, [=](virtuallog::SharedLog& open) {
-    return force != 0 ? open.ForceTrim(Lsn(to)) : open.Trim(Lsn(to));
+    return force != 0 ? open.ForceTrim(Lsn(to)) : TrimUnneeded(&open, Lsn(to));
   });
 }
 

@@ -97,6 +97,11 @@ Task<StatusOr<RunInfo>> Client::Await(std::string id, Wait wait) {
       if (run == nullptr) co_return NoSuchRun(id);
       co_return machine_.Describe(*run, /*details=*/true);
     }
+    if (!rests && health().ok() && log_.known_chain()->ended() &&
+        replica_->status().position >= log_.known_chain()->last().base) {
+      co_return absl::FailedPreconditionError("the log has ended, so the run '" + id +
+                                              "' cannot finish");
+    }
     synced = rests || (!synced && scheduler_.Now() >= wait.deadline && !seen_unfinished);
     seen_unfinished = seen_unfinished || !rests;
     Status waited;
@@ -106,7 +111,10 @@ Task<StatusOr<RunInfo>> Client::Await(std::string id, Wait wait) {
       waited = co_await WaitFor(ended.get(), wait);
     }
     if (!synced && absl::IsDeadlineExceeded(waited)) {
-      co_return absl::DeadlineExceededError("the run '" + id + "' has not finished yet");
+      run = machine_.Find(id);
+      std::string why = run == nullptr ? "" : machine_.Describe(*run, /*details=*/false).reason;
+      co_return absl::DeadlineExceededError(
+          absl::StrCat("the run '", id, "' has not finished yet", why.empty() ? "" : ": ", why));
     }
     VLOG_CO_RETURN_IF_ERROR(waited);
   }

@@ -188,6 +188,7 @@ Machine::Result Machine::Do(Advance& command) {
     case What::kPark:
     case What::kParkInStep:
       open.begun = open.begun || command.what == What::kParkInStep;
+      if (!command.entry.name.empty()) open.name = std::move(command.entry.name);
       open.error = std::move(command.entry.value);
       Release(*run, RunStatus::kParked);
       break;

@@ -12,6 +12,8 @@ constexpr size_t kMostErrorBytes = 2000;
 
 bool IsStep(Op op) { return op == Op::kStep || op == Op::kStepWithUndo; }
 bool EndsStep(Op op) { return op >= Op::kStepDone && op <= Op::kStepFailed; }
+// The step `open.name` has used the key of the next index.
+bool HasTriedStep(const RunState& run) { return run.open.begun && !run.open.name.empty(); }
 
 std::string ErrorText(std::string_view error) {
   return error.empty() ? "no reason given" : PrintableLines(error.substr(0, kMostErrorBytes));
@@ -77,7 +79,7 @@ Replay::Decision Replay::Replayed(const Call& call, const RunState& run) {
 }
 
 Replay::Decision Replay::Begin(const Call& call, const RunState& run) {
-  if (run.open.tries > 0 && (!IsStep(call.op) || call.name != run.open.name)) {
+  if (HasTriedStep(run) && (!IsStep(call.op) || call.name != run.open.name)) {
     return Mismatch(run, CallText(call));
   }
   if (position_ >= kMaxRunEntries || run.bytes > kMaxRunBytes) {
@@ -121,7 +123,7 @@ Replay::Decision Replay::EndFunction(const Call& call, const RunState& run) {
   std::string code = call.op == Op::kReturn ? "returns" : "fails with '" + call.value + "'";
   if (next == nullptr) {
     if (threw) return Park(run, call.value);
-    if (run.open.tries > 0) return Mismatch(run, code);
+    if (HasTriedStep(run)) return Mismatch(run, code);
     if (call.op == Op::kFail) {
       return Make(run, Advance::What::kRecord, {EntryKind::kFail, "", ErrorText(call.value)});
     }
@@ -186,7 +188,7 @@ Advance Replay::FailedTry(const RunState& run, const std::string& error, bool fi
 
 Advance Replay::Park(const RunState& run, const std::string& why) const {
   return Make(run, open_ ? Advance::What::kParkInStep : Advance::What::kPark,
-              {.value = ErrorText(why)});
+              {.name = open_ ? open_->name : "", .value = ErrorText(why)});
 }
 
 Advance Replay::Mismatch(const RunState& run, const std::string& code) const {

@@ -68,7 +68,7 @@ struct Signal {
 
 // What is known about the first index that the journal does not have yet.
 struct OpenEntry {
-  std::string name;     // of the signal that is awaited, or the step that has failed
+  std::string name;     // of the signal that is awaited, or the step that has failed or parked
   bool begun = false;   // an earlier owner may have begun a step
   uint32_t tries = 0;   // that have failed
   uint32_t losses = 0;  // owners whose lease expired

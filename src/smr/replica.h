@@ -46,7 +46,7 @@ struct ReplicaOptions {
   // the clock may have jumped; 0: never.
   Duration max_downtime{0};
   // For short-lived clients: it proposes and reads, but leaves snapshots, trims and timers to other
-  // replicas. It writes a snapshot only if they have let four times the threshold pass.
+  // replicas. It writes a snapshot only at four times the threshold, or after an uncovered trim.
   bool passive = false;
 };
 

@@ -30,7 +30,7 @@ void Replica::Impl::Upkeep() {
   if (appender == nullptr) return;
   ClaimSoon();
   Instant now = scheduler.Now();
-  if (now >= check_trim_at && !checking_trim && (!passive || written)) {
+  if (now >= check_trim_at && !checking_trim) {
     checking_trim = true;
     check_trim_at = now + kCheckTrimEvery;
     log.Spawn(CheckTrim(shared_from_this()));
@@ -125,7 +125,8 @@ Task<Status> Replica::Impl::TrimToSafePoint(Self self) {
   }
 
   Lsn safe = self->place().safe_trim();
-  if (!self->options.trim || safe <= first->trim_point) co_return absl::OkStatus();
+  bool trims = self->options.trim && (!self->passive || self->written);
+  if (!trims || safe <= first->trim_point) co_return absl::OkStatus();
   if (first->foreign == true) {
     co_return absl::FailedPreconditionError("it begins with another application's records");
   }

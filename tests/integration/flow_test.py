@@ -78,6 +78,23 @@ class OnNodes(embedding_rig.Rig):
         last = self.python(SLOW_WORKER)
         self.assertEqual(flows.result("r", PATIENCE), [stopped.process.pid, last.process.pid])
 
+    def test_a_wait_for_a_result_says_why_there_is_none(self):
+        self.secure(3)
+        flows = self.connect().workflows("shop")
+        flows.start("w", "r")
+        self.assertRaisesRegex(vl.Timeout, "no worker serves", flows.result, "r", 0)
+        self.vlog("--log", "shop", "seal", "--yes", "--reason", "over")
+        self.assertRaisesRegex(vl.Error, "the log has ended", flows.result, "r", PATIENCE)
+
+    def test_a_null_signal_is_no_timeout(self):
+        self.secure(3)
+        flows = self.connect().workflows("shop")
+        flows.define("w")(lambda run, _: run.wait("go"))
+        flows.start("w", "r")
+        self.vlog("--log", "shop", "flow", "signal", "r", "go", "null")
+        threading.Thread(target=flows.work, daemon=True).start()
+        self.assertEqual(flows.result("r", PATIENCE), "")
+
     def test_the_command_line(self):
         self.secure(1)
 
@@ -117,7 +134,8 @@ class InADirectory(embedding_rig.Rig):
         self.flows = self.store.workflows("shop")
         self.flows.define("w")(function)
         self.flows.start("w", "r", {"item": ("lamp", 2)})
-        threading.Thread(target=self.flows.work, daemon=True).start()
+        self.worker = threading.Thread(target=self.flows.work, daemon=True)
+        self.worker.start()
 
     def assert_ends(self, error, text):
         with self.assertRaisesRegex(error, text):
@@ -185,6 +203,18 @@ class InADirectory(embedding_rig.Rig):
                                            timeout=0.5))
         self.assert_ends(vl.Failed, "the step 's' failed: timed out after 0.5 s")
         self.assertEqual(len(set(undone)), 1)
+        self.flows.stop()
+        poll(lambda: not self.worker.is_alive(), lambda: "work() waits for the hung threads")
+
+    def test_a_deadline_that_has_passed_is_due_at_once(self):
+        self.serve(lambda run, _: [run.sleep(-5), run.wait("never", timeout=-0.5)])
+        self.assertEqual(self.flows.result("r", PATIENCE), [None, None])
+
+    def test_a_trim_keeps_the_records_that_runs_need(self):
+        self.serve(lambda run, _: run.wait("never"))
+        log = self.store.log("shop")
+        self.assertEqual(log.trim(log.tail()), 0)
+        self.assertEqual(log.trim(1, force=True), 1)
 
     def test_ctrl_c_waits_for_the_step_in_progress(self):
         worker = self.python("""

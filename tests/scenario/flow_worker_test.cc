@@ -12,12 +12,15 @@ using Op = flow::Call::Op;
 using What = flow::Answer::What;
 
 struct Process : Person {
-  Process(NodeWorld& nodes, const std::string& host, bool alone = false) : Person(nodes, host) {
+  Process(NodeWorld& nodes, const std::string& host, bool alone = false,
+          size_t most_waiting = 1 << 20)
+      : Person(nodes, host) {
     Connect(1);
     smr::ReplicaOptions options = flow::Client::DefaultOptions();
     options.image_every_bytes = 100'000;
     options.image_grace = seconds(1);
     options.alone = alone;
+    options.max_waiting_bytes = most_waiting;
     client = *Run(flow::Client::Open(**Run(cluster->OpenLog("a")), options));
   }
   ~Process() { env->Crash(); }
@@ -126,16 +129,18 @@ TEST_CASE("Workflow: the runs of a dead worker move after its lease, and not bef
 
 TEST_CASE("Workflow: a worker that was closed during an outage is given no runs after it") {
   OperatorWorld world(1);
-  Process process(world.nodes, "process");
+  Process process(world.nodes, "process", /*alone=*/false, /*most_waiting=*/1000);
   process.worker = *flow::Worker::Start(process.client, {"w"}, {1, std::chrono::hours(1)});
   world.nodes.RunFor(std::chrono::minutes(19));
   for (uint64_t node = 1; node <= 3; ++node) world.nodes.Crash(node);
-  world.nodes.RunFor(std::chrono::minutes(2));  // a heartbeat is waiting
+  // While this command waits, the next heartbeat is refused and repeated, and the Leave times out.
+  flow::StartRun start{"large", "other", std::string(2000, 'x'), 0, seconds(100)};
+  StartTask(*process.env, process.client->Start(start, Instant::Max()));
+  world.nodes.RunFor(std::chrono::minutes(2));
   process.Run([](flow::Worker* worker) -> Task<bool> {
     co_await worker->Close();
     co_return true;
   }(process.worker.get()));
-  world.nodes.RunFor(std::chrono::minutes(2));
   world.nodes.StartAll();
   REQUIRE(world.nodes.AwaitJoined());
   world.nodes.RunFor(seconds(10));
@@ -159,6 +164,18 @@ TEST_CASE("Workflow: a passive client writes a snapshot only if no worker does")
   for (const char* id : {"5", "6", "7"}) client.Start(id, 200'000);
   CHECK(images() == 1);
   CHECK(worker.client->replica()->status().stats.images_made == 1);
+}
+
+TEST_CASE("Workflow: a passive client saves the runs after a trim that no snapshot covers") {
+  OperatorWorld world(1);
+  Process client(world.nodes, "client");
+  client.Start("r");
+  REQUIRE(client.Run(client.client->log().Trim(client.client->replica()->status().position)).ok());
+  world.nodes.RunFor(seconds(15));
+  REQUIRE(client.client->replica()->status().image.has_value());
+  Process worker(world.nodes, "worker");
+  worker.Work(1);
+  CHECK(worker.Next(seconds(1))->id == "r");
 }
 
 }  // namespace

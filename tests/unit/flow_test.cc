@@ -97,6 +97,23 @@ TEST_CASE("Workflow: a new owner replays the journal, and the old one is fenced"
   CHECK(world.run().result == "all");
 }
 
+TEST_CASE("Workflow: a step that parked its run keeps its key and its undo when the code changes") {
+  World world;
+  std::string key = world.Ask(Step("charge")).text;
+  world.Ask({Op::kThrow, "", "its result is not serializable"});
+  bool cancels = GENERATE(false, true);
+  REQUIRE(world.Apply(cancels ? Command(CancelRun{"r"}) : Command(RetryRun{"r"})).ok());
+  world.Resume();
+  Call changed = GENERATE(Step("validate"), WaitFor("charge", hours(1)), Call{Op::kReturn});
+  CHECK(world.Ask(changed).what == What::kUnwind);
+  REQUIRE(world.run().status == RunStatus::kParked);
+  CHECK_THAT(world.run().open.error, Contains("the code has changed") && Contains("'charge'"));
+  REQUIRE(world.Apply(RetryRun{"r"}).ok());
+  world.Resume();
+  Answer again = world.Ask(Step("charge"));
+  CHECK((cancels ? world.Undos({Op::kThrow}) : Keys{again.text}) == Keys{key});
+}
+
 TEST_CASE("Workflow: an ID names one run until it has expired") {
   World world;
   std::string key = world.Execute("a");
