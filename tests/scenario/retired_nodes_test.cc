@@ -228,7 +228,7 @@ struct RetiredWorld {
     return text;
   }
   void Pass(Duration time) {
-    world.RunUntil([] { return false; }, world.now() + time);
+    REQUIRE(testing::RunTask(world, env, env.scheduler().Sleep(time), 2 * time).has_value());
   }
 
   env::SimWorld world;
@@ -464,6 +464,7 @@ TEST_CASE("Swap: one that another swap overtakes leaves as it is what that one c
     plain.reason = "plain";
     auto first = testing::StartTask(world.env, world.fresh.log->Reconfigure(operators));
     world.Pass(milliseconds(20));
+    REQUIRE_FALSE(first->has_value());
     auto second = testing::StartTask(world.env, world.old.log->Reconfigure(plain));
     world.Pass(seconds(2));
     REQUIRE(first->has_value());
@@ -491,6 +492,24 @@ TEST_CASE("Retired: whoever meets a seal without a sealer helps within a moment"
     world.Append(world.fresh, "b");
     CHECK(world.world.now() - began <= milliseconds(50));
   }
+}
+
+TEST_CASE("Helping: a successor that was dropped meanwhile is not the end of the log") {
+  RetiredWorld world;
+  world.Append(world.old, "a");
+  Segment last = world.old.log->known_chain()->last();
+  LogletId id{"log", last.index, last.made.id};
+  auto loglet = world.Run(world.memory->Open(id, last.made.params, std::nullopt));
+  REQUIRE(world.Run((*loglet)->Seal("")).ok());
+  world.old.reach->prepare = milliseconds(200);
+  world.old.reach->prepared = absl::FailedPreconditionError("dropped");
+  std::unique_ptr<Reader> reader = world.old.log->NewReader(Lsn(1));
+  auto next = testing::StartTask(world.env, reader->Next());
+  world.Pass(milliseconds(100));
+  world.Append(world.fresh, "b");
+  world.Pass(seconds(1));
+  REQUIRE(next->has_value());
+  CHECK((*next)->status() == absl::OkStatus());
 }
 
 }  // namespace

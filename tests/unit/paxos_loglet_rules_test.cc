@@ -542,6 +542,24 @@ TEST_CASE("Paxos: of two commands under one ballot none is applied, and nobody a
   CHECK(OK(cluster, token, 0));
 }
 
+TEST_CASE("Paxos: a leader that learns what another got chosen for its slot resigns unimpaired") {
+  PaxosCluster cluster("bbb");
+  cluster.Lead(0);
+  cluster.Run();
+  cluster.cut = {{0, 1}, {0, 2}, {1, 0}, {2, 0}};
+  PaxosCore& leader = cluster.core(0);
+  Slot slot = leader.log().chosen().slot;
+  cluster.Append(0, MakeBatch('a', 0, 1, std::nullopt));
+  Accept request;
+  request.ballot = MakeBallot(9, 2);
+  request.entries = {EntryOf(slot.value(), request.ballot, 'b')};
+  request.chosen = {{slot, slot + 1, request.ballot}};
+  leader.OnRequest(1, std::move(request), 1000, cluster.now());
+  CHECK(leader.TakeOutput().applied.size() == 1);
+  CHECK_FALSE(leader.leading());
+  CHECK(leader.impaired().empty());
+}
+
 TEST_CASE("Paxos: nobody leads on from members that accepted different commands of one ballot") {
   Group group = GroupOf(3, 2);
   Phase1 phase(group, MakeBallot(9, 1), Slot(0));

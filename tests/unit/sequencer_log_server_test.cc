@@ -289,6 +289,18 @@ TEST_CASE("Log server: a trim is durable, exact, grows only and works after the 
   CHECK(server.answer(server.Ask()).trim == Offset(3));
 }
 
+TEST_CASE("Log server: a trim within its known tail does not make it skip later records") {
+  TestServer server;
+  server.Store(0, {Placed(0, 2)});
+  server.Store(2, {Placed(2)});
+  server.Sync();
+  server.Trim(1, 9);
+  server.Store(2, {Placed(3)});
+  server.Sync();
+  CHECK(server.durable() == Offset(4));
+  CHECK(server.Plan(3, 4).code == ReadCode::kBatches);
+}
+
 TEST_CASE("Log server: race 14, a trim is clamped to what is known to be committed") {
   TestServer server;
   server.Store(2, {Placed(0, 2), Placed(2)});
