@@ -2,7 +2,7 @@
 
 #include <charconv>
 
-#include "absl/strings/cord.h"
+#include "base/payload.h"
 
 namespace vlog::env {
 namespace {
@@ -60,17 +60,14 @@ const char* ToString(Disconnect reason) {
 }
 
 Status DisconnectError(Disconnect reason, const std::string& message) {
-  Status status = absl::UnavailableError(message);
-  // Not a temporary: clang and g++ mangle that constructor of Cord differently.
-  const std::string number = std::to_string(static_cast<int>(reason));
-  status.SetPayload(kReasonUrl, absl::Cord(number));
-  return status;
+  return WithPayload(absl::UnavailableError(message), kReasonUrl,
+                     std::to_string(static_cast<int>(reason)));
 }
 
 std::optional<Disconnect> DisconnectOf(const Status& status) {
-  auto payload = status.GetPayload(kReasonUrl);
+  std::optional<std::string> payload = PayloadOf(status, kReasonUrl);
   if (!payload.has_value()) return std::nullopt;
-  int number = std::stoi(std::string(*payload));
+  int number = std::stoi(*payload);
   return static_cast<Disconnect>(number);
 }
 

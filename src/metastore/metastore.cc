@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "absl/strings/cord.h"
+#include "base/payload.h"
 
 namespace vlog::metastore {
 
@@ -22,9 +22,7 @@ Status CheckLogName(const std::string& log) {
 }
 
 Status Elsewhere(const std::string& why) {
-  Status status = absl::UnavailableError(why);
-  status.SetPayload(kElsewherePayload, absl::Cord());
-  return status;
+  return WithPayload(absl::UnavailableError(why), kElsewherePayload);
 }
 
 bool IsElsewhere(const Status& status) { return status.GetPayload(kElsewherePayload).has_value(); }

@@ -1,6 +1,6 @@
 #include "rpc/message.h"
 
-#include "absl/strings/cord.h"
+#include "base/payload.h"
 #include "env/trust.h"
 
 namespace vlog::rpc {
@@ -8,11 +8,6 @@ namespace {
 
 constexpr char kDetailUrl[] = "vlog/detail";
 constexpr char kRefusalUrl[] = "vlog/refusal";
-
-std::string GetPayload(const Status& status, const char* url) {
-  auto payload = status.GetPayload(url);
-  return payload.has_value() ? std::string(*payload) : "";
-}
 
 }  // namespace
 
@@ -28,16 +23,13 @@ std::string Request::Who() const {
 }
 
 Status WithDetail(Status status, const std::string& detail) {
-  status.SetPayload(kDetailUrl, absl::Cord(detail));
-  return status;
+  return WithPayload(std::move(status), kDetailUrl, detail);
 }
 
-std::string DetailOf(const Status& status) { return GetPayload(status, kDetailUrl); }
+std::string DetailOf(const Status& status) { return PayloadOf(status, kDetailUrl).value_or(""); }
 
 Status WithRefusal(Status status, Refusal refusal) {
-  const std::string code(1, static_cast<char>(refusal));
-  status.SetPayload(kRefusalUrl, absl::Cord(code));
-  return status;
+  return WithPayload(std::move(status), kRefusalUrl, std::string(1, static_cast<char>(refusal)));
 }
 
 Status AsUnavailable(const Status& status) {
@@ -46,7 +38,7 @@ Status AsUnavailable(const Status& status) {
 }
 
 Refusal RefusalOf(const Status& status) {
-  std::string payload = GetPayload(status, kRefusalUrl);
+  std::string payload = PayloadOf(status, kRefusalUrl).value_or("");
   return payload.size() == 1 ? static_cast<Refusal>(payload[0]) : Refusal::kNone;
 }
 

@@ -3,7 +3,7 @@
 #include <thread>  // lint: allow(determinism-thread): see UserThread
 
 #include "absl/cleanup/cleanup.h"
-#include "absl/strings/cord.h"
+#include "base/payload.h"
 #include "smr/catch_all.h"
 #include "store/flow_handles.h"
 #include "store/handles.h"
@@ -35,9 +35,7 @@ Call Attempt(const Code& code) {
 }  // namespace
 
 Status Failed(const std::string& reason) {
-  Status failed = absl::AbortedError(reason);
-  failed.SetPayload(kFailedPayload, absl::Cord());
-  return failed;
+  return WithPayload(absl::AbortedError(reason), kFailedPayload);
 }
 
 bool IsFailed(const Status& status) { return status.GetPayload(kFailedPayload).has_value(); }

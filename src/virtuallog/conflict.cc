@@ -1,8 +1,8 @@
 #include "virtuallog/conflict.h"
 
-#include "absl/strings/cord.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "base/payload.h"
 
 namespace vlog::virtuallog {
 namespace {
@@ -15,14 +15,13 @@ Status Conflict(Lsn expected, Lsn tail) {
   Status status =
       absl::AbortedError(absl::StrCat("conflict: the append expected the tail at ",
                                       expected.value(), ", but it is at ", tail.value()));
-  status.SetPayload(kTailPayload, absl::Cord(absl::StrCat(tail.value())));
-  return status;
+  return WithPayload(std::move(status), kTailPayload, absl::StrCat(tail.value()));
 }
 
 std::optional<Lsn> TailOfConflict(const Status& status) {
-  auto payload = status.GetPayload(kTailPayload);
+  std::optional<std::string> payload = PayloadOf(status, kTailPayload);
   uint64_t tail = 0;
-  if (!payload || !absl::SimpleAtoi(std::string(*payload), &tail)) return std::nullopt;
+  if (!payload || !absl::SimpleAtoi(*payload, &tail)) return std::nullopt;
   return Lsn(tail);
 }
 

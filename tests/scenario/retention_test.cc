@@ -6,7 +6,7 @@
 namespace vlog::testing::retention_test {
 namespace {
 
-using Catch::Matchers::Contains;
+using Catch::Contains;
 
 uint64_t TrimPointOf(ArchiveWorld& world) {
   return world.Retry([&] { return world.log->TrimPoint(); })->value();

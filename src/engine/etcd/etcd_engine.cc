@@ -6,6 +6,11 @@
 #include "engine/etcd/grpc_client.h"
 #include "env/real/quiet_thread.h"
 
+#if GRPC_CPP_VERSION_MAJOR * 1000 + GRPC_CPP_VERSION_MINOR >= 1065
+#define VLOG_GRPC_LOGS_WITH_ABSEIL
+#include "absl/log/globals.h"
+#endif
+
 namespace vlog::engine {
 namespace {
 
@@ -291,7 +296,11 @@ std::unique_ptr<Engine> NewEtcdEngine(env::Env& env, Location location) {
 }
 
 void SilenceGrpc() {
+#ifdef VLOG_GRPC_LOGS_WITH_ABSEIL
+  absl::SetMinLogLevel(absl::LogSeverityAtLeast::kInfinity);
+#else
   gpr_set_log_function([](gpr_log_func_args*) {});
+#endif
 }
 
 }  // namespace vlog::engine

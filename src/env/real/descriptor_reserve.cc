@@ -3,7 +3,7 @@
 #include <fcntl.h>
 #include <unistd.h>
 
-#include "absl/strings/cord.h"
+#include "base/payload.h"
 
 namespace vlog::env {
 namespace {
@@ -14,10 +14,7 @@ constexpr char kLackUrl[] = "vlog/no-descriptor";
 
 }  // namespace
 
-Status LacksDescriptor(Status error) {
-  error.SetPayload(kLackUrl, absl::Cord());
-  return error;
-}
+Status LacksDescriptor(Status error) { return WithPayload(std::move(error), kLackUrl); }
 
 bool IsLackOfDescriptor(const Status& status) { return status.GetPayload(kLackUrl).has_value(); }
 
