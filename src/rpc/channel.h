@@ -32,6 +32,9 @@ struct Call {
   // handshake told; a connection never changes hands. Else it fails with the Refusal.
   DiskId disk;
   Incarnation incarnation;
+  // During the backoff after a failed connection, a call normally fails with that old error. This
+  // one connects at once, unless a certificate was refused.
+  bool skips_backoff = false;
 };
 
 using CallDone = absl::AnyInvocable<void(StatusOr<Reply>)>;

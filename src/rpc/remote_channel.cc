@@ -94,6 +94,7 @@ class RemoteChannel::State : public std::enable_shared_from_this<State> {
 // ---- calls ----
 
 void RemoteChannel::State::Start(Call call, CallDone done) {
+  if (call.skips_backoff && !RefusedByCertificate()) retry_at_ = Instant();
   Status admitted = calls_->Admit(call, options_.limits, session_ ? session_->unsent() : 0);
   if (admitted.ok() && (shut_ || env_.scheduler().stopping())) {
     admitted = absl::CancelledError("stopping");

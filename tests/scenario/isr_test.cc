@@ -108,6 +108,25 @@ TEST_CASE("Isr: the set shrinks, is trimmed without its dead member, and grows a
   CHECK(world.user.Run(world.log->TrimPoint()).value() == Lsn(1));
 }
 
+TEST_CASE("Isr: a swap uses a restarted node to which its leader has not reconnected yet") {
+  OperatorWorld world(GENERATE(1, 2, 3, 4, 5), 3, InSync(3, 2, "sequencer"));
+  world.Append();
+  world.nodes.fabric.SetCrashNews(env::CrashNews::kReset);
+  world.nodes.Kill(3);
+  world.nodes.RunFor(seconds(2));
+  world.nodes.Start(3);
+  REQUIRE(world.nodes.AwaitJoined());
+  Person admin(world.nodes, "admin");
+  admin.Connect(3);
+  virtuallog::SharedLog* log = admin.Run(admin.cluster->OpenOrCreateLog("a", {})).value();
+  virtuallog::ReconfigureRequest request;
+  request.kind = kIsrKind;
+  request.placement.sequencer = NodeId(1);
+  CHECK(Message(admin.Run(log->Reconfigure(std::move(request)))) == "");
+  CHECK(world.OpenNeeds().some_of.size() == 3);
+  world.Append();
+}
+
 TEST_CASE("Isr: a spare takes the place of a member that is killed, slow or full") {
   OperatorWorld world(GENERATE(1, 2), 3, InSync(2, 0));
   world.Append();

@@ -87,9 +87,15 @@ Task<Status> AwaitReach(env::Env& env, rpc::Peers& peers, Params params, Instant
     if (answer->disk == replicas[server].disk) return absl::OkStatus();
     return absl::UnavailableError("it has another disk");
   };
-  Status reached =
-      co_await AwaitQuorum(env, peers, std::move(params), std::move(question), deadline);
-  co_return reached;
+  Status reached = co_await AwaitQuorum(env, peers, params, question, deadline);
+  if (!absl::IsUnavailable(reached) || env.scheduler().Now() >= deadline) co_return reached;
+  // A server that has just restarted may answer the caller before this node reconnects to it.
+  question.ask = [first = question.ask](size_t server) {
+    rpc::Call call = first(server);
+    call.skips_backoff = true;
+    return call;
+  };
+  co_return co_await AwaitQuorum(env, peers, std::move(params), std::move(question), deadline);
 }
 
 }  // namespace vlog::loglets::sequencer
