@@ -156,6 +156,7 @@ class ClusterSim {
     Instant until = world().now() + kStandstill;
     while (Fine() && counts_.acked == before && world().now() < until) {
       AdvanceClients();
+      faults_.Watch();
       if (!world().Step()) verdict_.Fail("nothing moves any more");
     }
     if (Fine() && counts_.acked == before) {
@@ -173,7 +174,12 @@ class ClusterSim {
     for (auto& client : clients_) client.reset();
     if (!Fine()) return;
     // Connections are made again and sequencers replaced within this; then everything must work.
-    nodes_.RunFor(kRecovery);
+    // A node whose fsync failed just before the healing still has to exit and restart.
+    auto watch = [this] {
+      faults_.Watch();
+      return false;
+    };
+    world().RunUntil(watch, world().now() + kRecovery);
     StartClient(0);
     Client& client = *clients_[0];
     world().RunUntil([&] { return client.opened->has_value(); }, world().now() + kLimit);
