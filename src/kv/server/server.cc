@@ -68,6 +68,13 @@ Task<StatusOr<std::unique_ptr<Server>>> Server::Listen(env::Env& env, ServerOpti
   co_return std::move(server);
 }
 
+// After a simulated crash Stop() has not run, and sessions and pending commands still own
+// `shared_`.
+Server::~Server() {
+  shared_->sessions.clear();
+  shared_->log->Close();
+}
+
 Task<void> Server::Accept(std::shared_ptr<Shared> shared, std::weak_ptr<env::Listener> listener) {
   for (uint64_t next_id = 1;; ++next_id) {
     std::shared_ptr<env::Listener> open = listener.lock();

@@ -16,6 +16,7 @@ class Server {
   // OK: it listens. kInvalidArgument: another address than loopback needs a password. Else as
   // env::Network::Listen().
   static Task<StatusOr<std::unique_ptr<Server>>> Listen(env::Env& env, ServerOptions options);
+  ~Server();
   // Reads the data; until it returns, clients hear that they are loading.
   Task<Status> Load(virtuallog::SharedLog* log);
 
