@@ -217,6 +217,8 @@ Task<Status> Restoration::Finish(keep::Restored* restored) {
   const pb::Settings& settings = commit_.settings();
   restored->policy = {settings.kind(), settings.copies(), settings.write_quorum(),
                       settings.least_copies()};
+  restored->policy.options = settings.options();
+  restored->policy.strict_zones = settings.strict_zones();
   if (settings.has_sealed()) restored->origin.sealed = settings.sealed();
   restored->origin.base = Lsn(commit_.end());
   restored->origin.born = SegmentIndex(settings.born());

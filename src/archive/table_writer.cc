@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "archive/digest.h"
+#include "base/protocol.h"
 
 namespace vlog::archive {
 namespace {
@@ -85,6 +86,8 @@ pb::Settings SettingsOf(const Chain& chain, const virtuallog::ArchiveOptions& op
   settings.set_copies(chain.policy().copies);
   settings.set_write_quorum(chain.policy().write_quorum);
   settings.set_least_copies(chain.policy().least_copies);
+  settings.set_strict_zones(chain.policy().strict_zones);
+  if (chain.policy().kind == kStripedKind) settings.set_options(chain.policy().options);
   settings.set_every_ns(options.every.count());
   settings.set_local_for_ns(options.local_for.count());
   settings.set_local_bytes(options.local_bytes);

@@ -58,6 +58,8 @@ Task<Status> SharedLog::Create(OpenOptions options) {
   policy.kind = options.create_with_kind;
   propose.wish = std::move(options.create_placement);
   propose.policy = policy;
+  // A restore does not wait for lost zones. The monitor spreads the replicas when they are back.
+  if (options.create_origin.keeping.archive) propose.policy.strict_zones = false;
   if (context_.version() == Version()) {
     // What is refused gets no name.
     loglets::ProposeRequest same = propose;

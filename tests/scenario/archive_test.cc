@@ -6,7 +6,7 @@
 namespace vlog::testing::archive_test {
 namespace {
 
-using Catch::Matchers::Contains;
+using Catch::Contains;
 using What = KeepRequest::What;
 
 void ArchiveInRounds(ArchiveWorld& world, int rounds) {
@@ -525,6 +525,31 @@ TEST_CASE("Restore: to a time it holds nothing newer, and to an LSN it is exact"
   CHECK(absl::IsInvalidArgument(world.Restore(request).status()));
   request.until = Lsn(101);
   CHECK(absl::IsInvalidArgument(world.Restore(request).status()));
+}
+
+TEST_CASE("Restore: the log keeps its stripes and strict zones, even if one zone is left") {
+  ArchiveWorld world(26);
+  const loglets::Policy policy{"striped", 3, 2, 0, {}, "stripes=2", /*strict_zones=*/true};
+  virtuallog::ReconfigureRequest swap;
+  swap.kind = policy.kind;
+  swap.policy = policy;
+  REQUIRE(world.user.Run(world.log->Reconfigure(std::move(swap))).ok());
+  world.TurnOn();
+  world.Append(3);
+  world.ArchiveNow();
+  KeepRequest request = world.FromTable();
+  request.log = "restored";
+  world.nodes.SetZones([](uint64_t /*node*/) { return "only"; });
+  for (uint64_t node : {1, 2, 3}) world.nodes.Crash(node);
+  world.nodes.StartAll();
+  REQUIRE(world.nodes.AwaitJoined());
+  world.nodes.RunFor(seconds(5));
+  REQUIRE(Message(world.user.Run(RunRestore(world.user.cluster->keep_service(), request))).empty());
+  virtuallog::SharedLog* log =
+      world.user.Run(world.user.cluster->OpenLog("restored", false)).value();
+  CHECK(log->known_chain()->policy() == policy);
+  CHECK(world.user.Run(ContentsOf(log)).value() == world.Written(0));
+  CHECK(world.user.Run(log->AppendAt(Lsn(3), {"more"})).ok());
 }
 
 TEST_CASE("Restore: the log begins at the trim before the cut, or a state machine is refused") {

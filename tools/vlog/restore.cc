@@ -95,6 +95,11 @@ Task<Status> AdoptConsumers(virtuallog::LogStore* store, Births births) {
     if (births.contains(name->source)) original = births[name->source];
     Status adopted = co_await AdoptConsumer(store, *name, original);
     if (!absl::IsNotFound(adopted)) done.Update(adopted);
+    if (!adopted.ok() || !births.contains(log)) continue;
+    Say(absl::StrCat("if the consumer '", name->name,
+                     "' starts workflows or appends to other logs, their archives may be older "
+                     "than its cursor. Move it back before you start it: vlog --log ",
+                     name->source, " consumers seek ", name->name, " LSN"));
   }
   co_return done;
 }
