@@ -170,6 +170,7 @@ Machine::Result Machine::Do(Advance& command) {
   bool owns = run != nullptr && run->status == RunStatus::kRunning && run->epoch == command.epoch;
   if (!owns || run->journal.size() != command.index) return "";
   OpenEntry& open = run->open;
+  Begun begun = command.entry.has_undo ? Begun::kStepWithUndo : Begun::kStep;
   switch (command.what) {
     case What::kRecord:
     case What::kRecordAndRelease:
@@ -181,13 +182,13 @@ Machine::Result Machine::Do(Advance& command) {
       Suspend(*run, command);
       break;
     case What::kBackOff:
-      open = {std::move(command.entry.name), true, std::max(open.tries + 1, open.tries), 0,
+      open = {std::move(command.entry.name), begun, std::max(open.tries + 1, open.tries), 0,
               std::move(command.entry.value)};
       Release(*run, RunStatus::kRetrying, After(Backoff(open.tries)));
       break;
     case What::kPark:
     case What::kParkInStep:
-      open.begun = open.begun || command.what == What::kParkInStep;
+      if (command.what == What::kParkInStep) open.begun = begun;
       if (!command.entry.name.empty()) open.name = std::move(command.entry.name);
       open.error = std::move(command.entry.value);
       Release(*run, RunStatus::kParked);
@@ -235,7 +236,8 @@ void Machine::Append(RunState& run, JournalEntry entry) {
 }
 
 void Machine::JournalCancel(RunState& run) {
-  Append(run, {EntryKind::kCancel, run.open.name, run.open.begun ? "begun" : ""});
+  Append(run, {EntryKind::kCancel, run.open.name, run.open.begun == Begun::kNo ? "" : "begun",
+               run.open.begun == Begun::kStepWithUndo});
 }
 
 void Machine::Suspend(RunState& run, Advance& command) {
@@ -277,7 +279,7 @@ void Machine::Finish(RunState& run, RunStatus status) {
 void Machine::Dismiss(uint64_t worker, bool lost) {
   for (const auto& [epoch, id] : std::exchange(workers_.at(worker).runs, {})) {
     RunState& run = *Edit(id);
-    run.open.begun = true;
+    run.open.begun = std::max(run.open.begun, Begun::kStep);
     bool parks = lost && ++run.open.losses >= kMostLosses;
     if (parks) {
       run.open.error = absl::StrCat(kMostLosses, " workers died or stalled at journal index ",

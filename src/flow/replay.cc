@@ -9,11 +9,17 @@ namespace {
 using Op = Call::Op;
 
 constexpr size_t kMostErrorBytes = 2000;
+constexpr char kDroppedUndo[] = "has dropped its undo";
 
 bool IsStep(Op op) { return op == Op::kStep || op == Op::kStepWithUndo; }
+bool CallsStep(const Call& call, const std::string& name) {
+  return IsStep(call.op) && call.name == name;
+}
 bool EndsStep(Op op) { return op >= Op::kStepDone && op <= Op::kStepFailed; }
 // The step `open.name` has used the key of the next index.
-bool HasTriedStep(const RunState& run) { return run.open.begun && !run.open.name.empty(); }
+bool HasTriedStep(const RunState& run) {
+  return run.open.begun != Begun::kNo && !run.open.name.empty();
+}
 
 std::string ErrorText(std::string_view error) {
   return error.empty() ? "no reason given" : PrintableLines(error.substr(0, kMostErrorBytes));
@@ -50,7 +56,6 @@ Replay::Decision Replay::Decide(const Call& call, const RunState* run, bool stop
   if (ended_) return EndFunction(call, *run);
   if (cancelled_) return Answer();
   if (EndsStep(call.op)) return Park(*run, "the code reports the end of a step that has not begun");
-  if (Status valid = CheckCall(call); !valid.ok()) return Park(*run, Message(valid));
   return Next(*run) != nullptr ? Replayed(call, *run) : Begin(call, *run);
 }
 
@@ -65,22 +70,23 @@ Advance Replay::Expire(const RunState& run) {
 
 Replay::Decision Replay::Replayed(const Call& call, const RunState& run) {
   const JournalEntry& entry = *Next(run);
-  if (entry.kind != EntryKind::kCancel) {
-    if (!Matches(call, entry)) return Mismatch(run, CallText(call));
-    if (entry.has_undo && call.op == Op::kStep) return Mismatch(run, "has dropped its undo");
-    return Consume(StepOf(call), run);
-  }
+  bool cancels = entry.kind == EntryKind::kCancel;
   bool begun = !entry.value.empty();
-  bool named = begun && !entry.name.empty();
-  if (named && (!IsStep(call.op) || call.name != entry.name)) return Mismatch(run, CallText(call));
+  bool fits =
+      cancels ? !begun || entry.name.empty() || CallsStep(call, entry.name) : Matches(call, entry);
+  if (!fits) return Mismatch(run, CallText(call));
+  if (entry.has_undo && call.op == Op::kStep) return Mismatch(run, kDroppedUndo);
+  if (!cancels) return Consume(StepOf(call), run);
   if (begun && call.op == Op::kStepWithUndo) undos_.push_back(StepOf(call));
   cancelled_ = true;
   return Answer();
 }
 
 Replay::Decision Replay::Begin(const Call& call, const RunState& run) {
-  if (HasTriedStep(run) && (!IsStep(call.op) || call.name != run.open.name)) {
-    return Mismatch(run, CallText(call));
+  if (Status valid = CheckCall(call); !valid.ok()) return Park(run, Message(valid));
+  if (HasTriedStep(run) && !CallsStep(call, run.open.name)) return Mismatch(run, CallText(call));
+  if (run.open.begun == Begun::kStepWithUndo && call.op == Op::kStep) {
+    return Mismatch(run, kDroppedUndo);
   }
   if (position_ >= kMaxRunEntries || run.bytes > kMaxRunBytes) {
     return Park(run, absl::StrCat("a run has at most ", kMaxRunEntries, " journal entries and ",
@@ -104,7 +110,9 @@ Replay::Decision Replay::EndStep(const Call& call, const RunState& run) {
   }
   std::string step = absl::StrCat(undoing_ ? "the undo of '" : "the step '", open_->name, "'");
   if (call.op == Op::kThrow) return Park(run, "in " + step + ": " + call.value);
-  if (!EndsStep(call.op)) return Park(run, step + " uses its run; steps cannot be nested");
+  if (!EndsStep(call.op)) {
+    return Park(run, step + " uses its run; steps cannot be nested or run in parallel");
+  }
   if (undoing_ && call.op == Op::kStepFailed) return Park(run, step + " failed: " + call.value);
   if (call.op != Op::kStepDone) return FailedTry(run, call.value, call.op == Op::kStepFailed);
   if (undoing_) {
@@ -188,7 +196,9 @@ Advance Replay::FailedTry(const RunState& run, const std::string& error, bool fi
 
 Advance Replay::Park(const RunState& run, const std::string& why) const {
   return Make(run, open_ ? Advance::What::kParkInStep : Advance::What::kPark,
-              {.name = open_ ? open_->name : "", .value = ErrorText(why)});
+              {.name = open_ ? open_->name : "",
+               .value = ErrorText(why),
+               .has_undo = open_ && open_->has_undo});
 }
 
 Advance Replay::Mismatch(const RunState& run, const std::string& code) const {

@@ -66,10 +66,13 @@ struct Signal {
   static auto Fields(auto& self) { return std::tie(self.name, self.value); }
 };
 
+// Whether an earlier owner may have begun a step, and whether that step is known to have an undo.
+enum class Begun : uint8_t { kNo, kStep, kStepWithUndo };
+
 // What is known about the first index that the journal does not have yet.
 struct OpenEntry {
-  std::string name;     // of the signal that is awaited, or the step that has failed or parked
-  bool begun = false;   // an earlier owner may have begun a step
+  std::string name;  // of the signal that is awaited, or the step that has failed or parked
+  Begun begun = Begun::kNo;
   uint32_t tries = 0;   // that have failed
   uint32_t losses = 0;  // owners whose lease expired
   std::string error;    // of the last try, or why the run is parked

@@ -17,6 +17,9 @@ Status CatchAll(const char* what, const Call& call) {
     return absl::OkStatus();
   } catch (const std::exception& error) {
     return absl::InternalError(std::string(what) + " threw an exception: " + error.what());
+  } catch (const Status& error) {
+    return absl::InternalError(std::string(what) +
+                               " threw a status instead of returning it: " + Message(error));
   } catch (...) {
     return absl::InternalError(std::string(what) + " threw an exception");
   }

@@ -97,14 +97,15 @@ TEST_CASE("Workflow: a new owner replays the journal, and the old one is fenced"
   CHECK(world.run().result == "all");
 }
 
-TEST_CASE("Workflow: a step that parked its run keeps its key and its undo when the code changes") {
+TEST_CASE("Workflow: a parked or retrying step keeps its key and its undo when the code changes") {
   World world;
   std::string key = world.Ask(Step("charge")).text;
-  world.Ask({Op::kThrow, "", "its result is not serializable"});
+  world.Ask({GENERATE(Op::kThrow, Op::kStepError), "", "it went wrong"});
   bool cancels = GENERATE(false, true);
   REQUIRE(world.Apply(cancels ? Command(CancelRun{"r"}) : Command(RetryRun{"r"})).ok());
   world.Resume();
-  Call changed = GENERATE(Step("validate"), WaitFor("charge", hours(1)), Call{Op::kReturn});
+  Call changed = GENERATE(Step("validate"), WaitFor("charge", hours(1)), Call{Op::kReturn},
+                          Call{Op::kStep, "charge", "", 0, hours(1)});
   CHECK(world.Ask(changed).what == What::kUnwind);
   REQUIRE(world.run().status == RunStatus::kParked);
   CHECK_THAT(world.run().open.error, Contains("the code has changed") && Contains("'charge'"));
@@ -112,6 +113,19 @@ TEST_CASE("Workflow: a step that parked its run keeps its key and its undo when 
   world.Resume();
   Answer again = world.Ask(Step("charge"));
   CHECK((cancels ? world.Undos({Op::kThrow}) : Keys{again.text}) == Keys{key});
+}
+
+TEST_CASE("Workflow: a run that an invalid call has parked can be compensated") {
+  World world;
+  Keys keys = {world.Execute("a")};
+  world.Ask(Step(""));
+  REQUIRE(world.run().status == RunStatus::kParked);
+  REQUIRE(world.Apply(CancelRun{"r"}).ok());
+  world.Resume();
+  world.Ask(Step("a"));
+  world.Ask(Step(""));
+  CHECK(world.Undos({Op::kThrow}) == keys);
+  CHECK(world.run().status == RunStatus::kCancelled);
 }
 
 TEST_CASE("Workflow: an ID names one run until it has expired") {
@@ -258,7 +272,7 @@ TEST_CASE("Workflow: a stopping worker begins no step") {
   world.stopping = true;
   CHECK(world.Ask(Done("kept")).text == "kept");
   CHECK(world.Ask(Step("b")).what == What::kUnwind);
-  CHECK_FALSE(world.run().open.begun);
+  CHECK(world.run().open.begun == Begun::kNo);
 }
 
 TEST_CASE("Workflow: a run at its limit is parked, and can still be compensated") {
