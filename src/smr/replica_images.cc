@@ -119,6 +119,7 @@ void Replica::Impl::Keep(std::shared_ptr<Kept> frozen) {
   log.Spawn(CheckImage(shared_from_this(), kept));
 }
 
+// `done` must not own the replica, which owns it until the append ends.
 void Replica::Impl::AppendImageRecord(RecordKind kind, std::string_view body,
                                       virtuallog::RecordDone done) {
   if (images != nullptr) images->Append(EncodeRecord(kind, clock.Now(), body), std::move(done));
@@ -145,10 +146,10 @@ Task<void> Replica::Impl::WriteImage(Self self, std::shared_ptr<Kept> kept) {
     kept->failed = kept->failed || !bytes.ok();
     if (!more) break;
     ++kept->under_way;
-    auto taken = [self, kept](const StatusOr<Lsn>& lsn) {
+    auto taken = [weak = self->weak_from_this(), kept](const StatusOr<Lsn>& lsn) {
       --kept->under_way;
       kept->failed = kept->failed || !lsn.ok();
-      self->moved.NotifyAll();
+      if (Self alive = weak.lock()) alive->moved.NotifyAll();
     };
     self->AppendImageRecord(RecordKind::kChunk, EncodeChunk({kept->claim, number, *bytes}),
                             std::move(taken));

@@ -125,9 +125,9 @@ Task<StatusOr<Lsn>> Replica::Impl::ClaimLog(Self self) {
   auto outcome = std::make_shared<std::optional<Status>>();
   OwnerRecord owner{self->machine.name(), self->log.env().RandomId()};
   self->AppendImageRecord(RecordKind::kOwner, EncodeOwner(owner),
-                          [self, outcome](const StatusOr<Lsn>& lsn) {
+                          [weak = self->weak_from_this(), outcome](const StatusOr<Lsn>& lsn) {
                             *outcome = lsn.status();
-                            self->moved.NotifyAll();
+                            if (Self alive = weak.lock()) alive->moved.NotifyAll();
                           });
   while (!outcome->has_value() && !self->ended()) co_await Look(self);
   if (self->ended()) co_return self->WhyEnded();
