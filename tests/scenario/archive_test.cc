@@ -533,7 +533,7 @@ TEST_CASE("Restore: the log keeps its stripes and strict zones, even if one zone
   virtuallog::ReconfigureRequest swap;
   swap.kind = policy.kind;
   swap.policy = policy;
-  REQUIRE(world.user.Run(world.log->Reconfigure(std::move(swap))).ok());
+  REQUIRE(world.user.Run(world.log->Reconfigure(swap)).ok());
   world.TurnOn();
   world.Append(3);
   world.ArchiveNow();

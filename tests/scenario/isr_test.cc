@@ -122,7 +122,9 @@ TEST_CASE("Isr: a swap uses a restarted node to which its leader has not reconne
   virtuallog::ReconfigureRequest request;
   request.kind = kIsrKind;
   request.placement.sequencer = NodeId(1);
-  CHECK(Message(admin.Run(log->Reconfigure(std::move(request)))) == "");
+  const std::string refusal = Message(admin.Run(log->Reconfigure(std::move(request))));
+  INFO(refusal);
+  CHECK(refusal.empty());
   CHECK(world.OpenNeeds().some_of.size() == 3);
   world.Append();
 }
