@@ -50,6 +50,16 @@ class Nodes(Rig):
             return status == code and text in body
         poll(look, lambda: self.nodes[0].get("/readyz"))
 
+    def await_revocations_on_node_1(self) -> None:
+        """A node can be cut off before it learns why. One that applies a revocation knows the earlier ones."""
+        self.vlog("cert", "client", "witness")
+        self.vlog("access", "revoke", self.path("certs", "client-witness.crt"))
+
+        def refused() -> bool:
+            self.attempt("--as", "witness", "logs", VLOG_CLUSTER="127.0.0.1:%d" % self.nodes[0].rpc_port)
+            return "msg=refuses name=client/witness" in self.nodes[0].log()
+        poll(refused, self.nodes[0].log)
+
     def expire_node_1(self) -> None:
         self.issue(self.path("certs", "node-1"), "node/1", ends_in=5)
         self.reload()
@@ -85,6 +95,7 @@ class Nodes(Rig):
         self.reload()
         self.await_readiness(200, "ok\n")
         self.await_output("3 of 3 voters serve", "status")
+        self.await_revocations_on_node_1()
         for ending in ("crt", "key"):
             shutil.copy(self.path("revoked." + ending), self.path("certs", "node-1." + ending))
         self.reload()

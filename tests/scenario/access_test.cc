@@ -160,6 +160,21 @@ TEST_CASE("Access: a certificate that is revoked ends its connections, and the n
   CHECK(directory.access.acts[0].what == "revoke 5eapp");
 }
 
+TEST_CASE("Access: a node that missed a revocation applies it within six seconds of its return") {
+  AccessWorld world(GENERATE(1, 2));
+  auto ann = world.Operator("ann");
+  auto app = CertificateOf(env::PeerKind::kClient, "app");
+  world.nodes.fabric.Isolate({NodeWorld::Host(3)});
+  AccessChange change;
+  change.revoke = {{app->serial, WallTime{4'000'000'000'000}}};
+  REQUIRE(world.Change(*ann, std::move(change)).ok());
+  world.nodes.RunFor(seconds(GENERATE(range(1, 30, 2))));
+  REQUIRE(world.nodes.node(3)->Admits(*app).ok());
+  world.nodes.fabric.HealAll();
+  world.nodes.RunFor(seconds(6));
+  CHECK(absl::IsPermissionDenied(world.nodes.node(3)->Admits(*app)));
+}
+
 TEST_CASE("Access: nodes without a majority go on with the rules that they know") {
   AccessWorld world(2);
   auto ann = world.Operator("ann");
