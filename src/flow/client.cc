@@ -67,9 +67,16 @@ Task<Status> Client::Send(SignalRun signal, Instant deadline) {
 Task<Status> Client::Cancel(CancelRun cancel, Instant deadline) {
   Status valid = CheckName("the ID of a run", cancel.id);
   VLOG_CO_RETURN_IF_ERROR(valid);
-  Command command(std::move(cancel));
+  std::shared_ptr<Client> self = shared_from_this();
+  Command command(cancel);
   StatusOr<std::string> result = co_await Propose(std::move(command), deadline);
-  co_return result.status();
+  VLOG_CO_RETURN_IF_ERROR(result);
+  // The command has no effect on a run that was parked during its compensation.
+  const RunState* run = machine_.Find(cancel.id);
+  if (run == nullptr || run->status != RunStatus::kParked) co_return absl::OkStatus();
+  StatusOr<bool> resumed = co_await Retry(cancel.id, deadline);
+  run = machine_.Find(cancel.id);
+  co_return run != nullptr && run->finished() ? absl::OkStatus() : resumed.status();
 }
 
 Task<StatusOr<bool>> Client::Retry(std::string id, Instant deadline) {

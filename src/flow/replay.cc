@@ -1,5 +1,8 @@
 #include "flow/replay.h"
 
+#include <algorithm>
+
+#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "base/user_text.h"
 
@@ -10,6 +13,9 @@ using Op = Call::Op;
 
 constexpr size_t kMostErrorBytes = 2000;
 constexpr char kDroppedUndo[] = "has dropped its undo";
+constexpr char kUnknownUndo[] =
+    "a step may have begun beyond this error, and its undo is unknown; correct the code and retry, "
+    "or force the cancellation: ";
 
 bool IsStep(Op op) { return op == Op::kStep || op == Op::kStepWithUndo; }
 bool CallsStep(const Call& call, const std::string& name) {
@@ -54,7 +60,7 @@ Replay::Decision Replay::Decide(const Call& call, const RunState* run, bool stop
   if (open_) return EndStep(call, *run);
   if (undoing_) return NextUndo(*run);
   if (ended_) return EndFunction(call, *run);
-  if (cancelled_) return Answer();
+  if (unwinding_) return Answer();
   if (EndsStep(call.op)) return Park(*run, "the code reports the end of a step that has not begun");
   return Next(*run) != nullptr ? Replayed(call, *run) : Begin(call, *run);
 }
@@ -70,15 +76,15 @@ Advance Replay::Expire(const RunState& run) {
 
 Replay::Decision Replay::Replayed(const Call& call, const RunState& run) {
   const JournalEntry& entry = *Next(run);
-  bool cancels = entry.kind == EntryKind::kCancel;
-  bool begun = !entry.value.empty();
+  bool unwinds = entry.kind == EntryKind::kCancel || entry.kind == EntryKind::kFail;
+  bool begun = entry.kind == EntryKind::kCancel && !entry.value.empty();
   bool fits =
-      cancels ? !begun || entry.name.empty() || CallsStep(call, entry.name) : Matches(call, entry);
+      unwinds ? !begun || entry.name.empty() || CallsStep(call, entry.name) : Matches(call, entry);
   if (!fits) return Mismatch(run, CallText(call));
   if (entry.has_undo && call.op == Op::kStep) return Mismatch(run, kDroppedUndo);
-  if (!cancels) return Consume(StepOf(call), run);
+  if (!unwinds) return Consume(StepOf(call), run);
   if (begun && call.op == Op::kStepWithUndo) undos_.push_back(StepOf(call));
-  cancelled_ = true;
+  unwinding_ = true;
   return Answer();
 }
 
@@ -142,8 +148,11 @@ Replay::Decision Replay::EndFunction(const Call& call, const RunState& run) {
   }
   // If the code has not reached a step that may have begun, that step's undo is not known.
   bool cancels = next->kind == EntryKind::kCancel &&
-                 (cancelled_ || next->value.empty() || (!threw && next->name.empty()));
-  bool fails = next->kind == EntryKind::kFail && call.op == Op::kFail;
+                 (unwinding_ || next->value.empty() || (!threw && next->name.empty()));
+  bool fails = next->kind == EntryKind::kFail && (unwinding_ || call.op == Op::kFail);
+  if (threw && !cancels && next->kind == EntryKind::kCancel) {
+    return Park(run, kUnknownUndo + call.value);
+  }
   if (!cancels && !fails) return threw ? Park(run, call.value) : Mismatch(run, code);
   ++position_;
   undoing_ = true;
@@ -152,11 +161,13 @@ Replay::Decision Replay::EndFunction(const Call& call, const RunState& run) {
 
 Replay::Decision Replay::NextUndo(const RunState& run) {
   for (; Next(run) != nullptr; ++position_) {
-    if (undos_.empty()) return Mismatch(run, "has no undo left");
-    if (Next(run)->value != absl::StrCat(undos_.back().index)) {
-      return Mismatch(run, "undoes '" + undos_.back().name + "'");
-    }
-    undos_.pop_back();
+    // It is the last one, unless the code has gained undos during the compensation.
+    uint32_t index = 0;
+    bool valid = absl::SimpleAtoi(Next(run)->value, &index);
+    auto done = std::find_if(undos_.rbegin(), undos_.rend(),
+                             [index](const Step& step) { return step.index == index; });
+    if (!valid || done == undos_.rend()) return Mismatch(run, kDroppedUndo);
+    undos_.erase(std::next(done).base());
   }
   if (undos_.empty()) return Make(run, Advance::What::kFinish);
   if (stopping_) return Make(run, Advance::What::kRelease);
@@ -208,7 +219,8 @@ Advance Replay::Mismatch(const RunState& run, const std::string& code) const {
   if (!name.empty()) absl::StrAppend(&has, " '", name, "'");
   return Park(run, absl::StrCat("the code has changed: at index ", position_, " the journal has ",
                                 has, ", but the code ", code,
-                                "; restore the old code and retry, and give new code a new name"));
+                                "; retry once all workers have the code that wrote the journal, "
+                                "and give incompatible code a new name"));
 }
 
 }  // namespace vlog::flow

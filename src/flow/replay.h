@@ -101,7 +101,7 @@ class Replay {
   uint32_t position_ = 0;     // in the journal
   std::optional<Step> open_;  // the step or undo that the code is executing
   std::vector<Step> undos_;   // of the steps that may have begun (W5)
-  bool cancelled_ = false;    // the function was told to unwind for that
+  bool unwinding_ = false;    // the function was told to unwind for a compensation
   bool ended_ = false;
   bool undoing_ = false;
   bool expired_ = false;

@@ -113,6 +113,7 @@ class OnNodes(embedding_rig.Rig):
         for wrong in (["show"], ["cancel", "r", "q"], ["list", "--force"], ["list", "--status", "stuck"],
                       ["start", "w", ""], ["start", "w", "q", "--keep", "3months"]):
             flow(*wrong, code=2)
+        self.assertIn("omit --id", flow("start", "w", "q", "--id", "3", code=2))
         flows = self.connect().workflows("shop")
         flows.define("w")(lambda run, given: [given, run.wait("go"), run.wait("go", timeout=0)])
         threading.Thread(target=flows.work, daemon=True).start()
@@ -178,6 +179,23 @@ class InADirectory(embedding_rig.Rig):
             self.flows.cancel(reason)
             self.assertRaises(vl.Cancelled, self.flows.result, reason, PATIENCE)
         self.assertEqual(undone, list(steps))
+
+    def test_a_cancellation_resumes_a_run_that_an_undo_has_parked(self):
+        undone = []
+
+        def undo(key):
+            undone.append(key)
+            if len(undone) == 1:
+                raise vl.Failed("the bank is closed")
+
+        def failing(run, _):
+            run.step("s", str, undo=undo)
+            raise vl.Failed("sold out")
+        self.serve(failing)
+        self.assert_ends(vl.Parked, "the bank is closed")
+        self.flows.cancel("r")
+        self.assert_ends(vl.Failed, "sold out")
+        self.assertEqual(undone, undone[:1] * 2)
 
     def test_code_that_catches_the_unwinding_cannot_go_on(self):
         calls = []

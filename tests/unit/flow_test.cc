@@ -128,6 +128,31 @@ TEST_CASE("Workflow: a run that an invalid call has parked can be compensated") 
   CHECK(world.run().status == RunStatus::kCancelled);
 }
 
+TEST_CASE("Workflow: code may gain undos and calls at any moment of a compensation") {
+  World world;
+  Keys expected = {world.Execute("a"), world.Execute("b")};
+  std::string added = world.Ask({Op::kStep, "c", "", 0, hours(1)}).text;
+  world.Ask(Done());
+  if (GENERATE(false, true)) REQUIRE(world.Apply(CancelRun{"r"}).ok());
+  REQUIRE(world.Ask({Op::kFail}).text == expected.back());
+  if (GENERATE(false, true)) {
+    world.Ask(Done());
+    expected.pop_back();
+  }
+  expected.push_back(added);
+  bool adds_call = GENERATE(false, true);
+  // Each owner runs one undo, so the next one replays those that ran out of order.
+  for (; !expected.empty(); expected.pop_back()) {
+    world.LoseWorker();
+    world.Resume();
+    for (const char* name : {"a", "b", "c"}) world.Ask(Step(name));
+    if (adds_call) CHECK(world.Ask(Step("d")).what == What::kUnwind);
+    REQUIRE(world.Ask({adds_call ? Op::kThrow : Op::kFail}).text == expected.back());
+    world.Ask(Done());
+  }
+  CHECK(world.run().finished());
+}
+
 TEST_CASE("Workflow: an ID names one run until it has expired") {
   World world;
   std::string key = world.Execute("a");
@@ -228,6 +253,7 @@ TEST_CASE("Workflow: an exception before a step that may have begun does not ski
   world.Resume();
   CHECK(world.Undos({Op::kThrow, "", "out of memory"}).empty());
   REQUIRE(world.run().status == RunStatus::kParked);
+  CHECK_THAT(world.run().open.error, Contains("its undo is unknown") && Contains("out of memory"));
   REQUIRE(world.Apply(RetryRun{"r"}).ok());
   world.Resume();
   world.Ask(Step("a"));

@@ -35,7 +35,10 @@ int RunFlow(Shell& shell, const CLI::App& command, FlowArguments arguments) {
                      ? count < action.least_words || count > action.most_words
                      : action.flag != nullptr && command.count(action.flag) > 0;
     if (!wrong) continue;
-    return Fail(absl::InvalidArgumentError(std::string("write it as: vlog flow ") + action.usage));
+    std::string advice = arguments.action == action.name
+                             ? "write it as"
+                             : "omit " + std::string(action.flag) + ", which belongs to";
+    return Fail(absl::InvalidArgumentError(advice + ": vlog flow " + action.usage));
   }
   if (!shell.arguments().log_named) {
     return Fail(absl::InvalidArgumentError("name the log of the workflows with --log"));
