@@ -340,7 +340,8 @@ vlog_script_test(models spec/check.py)
 vlog_extra_test(lint ${PROJECT_SOURCE_DIR}/tools/lint --root ${PROJECT_SOURCE_DIR})
 vlog_script_test(lint-examples lint/run_examples.py)
 vlog_extra_test(lint-new ${PROJECT_SOURCE_DIR}/tools/lint_new --build ${CMAKE_BINARY_DIR})
-set_tests_properties(lint-new PROPERTIES TIMEOUT 1800)
+# The cost starts the longest test first, so that it does not run alone at the end.
+set_tests_properties(lint-new PROPERTIES TIMEOUT 1800 COST 1000)
 vlog_script_test(checks lint/checks_test.py)
 vlog_extra_test(mutations-apply ${PROJECT_SOURCE_DIR}/tools/mutate --check)
 vlog_script_test(test-count lint/count_tests.py
@@ -364,8 +365,12 @@ vlog_full_test(rolling-upgrade Python3::Interpreter tests/integration/upgrade_te
 vlog_full_test(toolchains ${PROJECT_SOURCE_DIR}/tools/toolchains)
 vlog_full_test(soak-redis-suite Python3::Interpreter tests/integration/redis_suite_test.py
                ${bin}/vlogd ${bin}/vlog ${bin}/vlog-kv --swap)
+# The kills fall between the swaps, because a swap whose new leader dies is rightly withdrawn.
+foreach(second RANGE 20 580 20)
+  list(APPEND kills --at "${second}500ms kill leader for 3s")
+endforeach()
 vlog_full_test(soak-swaps ${bin}/vlog bench --time 600s --at "every 1s swap to raft paxos sequencer"
-               --at "every 20500ms kill leader for 3s")
+               ${kills})
 vlog_full_test(soak ${PROJECT_SOURCE_DIR}/tools/soak --build ${CMAKE_BINARY_DIR})
 vlog_full_test(benchmarks ${PROJECT_SOURCE_DIR}/bench/run --quick)
 vlog_full_test(mutations ${PROJECT_SOURCE_DIR}/tools/mutate --baseline 200)
