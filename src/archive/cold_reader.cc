@@ -17,6 +17,13 @@ constexpr uint64_t kMostReadBytes = (1 << 20) + (32 << 10);
 constexpr size_t kRunBytes = 32 << 10;  // a reader gets about what it asks for
 // Most records are read once, so occasional readers would otherwise fill the whole cache.
 constexpr Duration kKeepUnused = std::chrono::minutes(1);
+// Finished row groups serve only readers that follow closely. They get a quarter of the cache, so
+// that a replay neither fills it nor evicts the row groups of slower readers.
+constexpr uint64_t kFinishedShare = 4;
+
+std::string KeyOf(const pb::File& file, uint64_t offset) {
+  return absl::StrCat(file.path(), "@", offset);
+}
 
 std::vector<ArchivedRun> RunsOf(Rows rows) {
   Bytes payloads(std::move(rows.payloads));
@@ -96,15 +103,14 @@ Task<ColdReader::Loaded> ColdReader::Fetch(std::shared_ptr<Table> table, pb::Fil
 
 Task<ColdReader::Loaded> ColdReader::Load(std::shared_ptr<Table> table, pb::File file,
                                           std::optional<pb::Index::Group> group) {
-  std::string key = absl::StrCat(file.path(), "@", group ? group->offset() : file.index_offset());
+  std::string key = KeyOf(file, group ? group->offset() : file.index_offset());
   while (!cache_.contains(key) && fetching_ == kMostFetches) {
     Status waited = co_await fetched_.Wait();
     VLOG_CO_RETURN_IF_ERROR(waited);
   }
   std::shared_ptr<Entry> entry = cache_[key];
   if (entry != nullptr) {
-    if (entry->block) used_.splice(used_.end(), used_, entry->used);
-    entry->used_at = scheduler_.Now();
+    Touch(key, active_);
     while (!entry->block) {
       Status waited = co_await fetched_.Wait();
       VLOG_CO_RETURN_IF_ERROR(waited);
@@ -121,19 +127,35 @@ Task<ColdReader::Loaded> ColdReader::Load(std::shared_ptr<Table> table, pb::File
     cache_.erase(key);
     co_return block;
   }
-  entry->used = used_.insert(used_.end(), key);
-  entry->used_at = scheduler_.Now();
-  bytes_ += (*block)->bytes;
-  Evict();
+  Touch(key, active_);
+  Evict(finished_, cache_bytes_ / kFinishedShare);
+  Evict(active_, cache_bytes_);
   co_return block;
 }
 
-void ColdReader::Evict() {
-  for (; used_.size() > 1; used_.pop_front()) {
-    const Entry& oldest = *cache_.at(used_.front());
-    if (bytes_ <= cache_bytes_ && scheduler_.Now() - oldest.used_at < kKeepUnused) return;
-    bytes_ -= (**oldest.block)->bytes;
-    cache_.erase(used_.front());
+void ColdReader::Touch(const std::string& key, Queue& queue) {
+  auto found = cache_.find(key);
+  if (found == cache_.end() || !found->second->block) return;
+  Entry& entry = *found->second;
+  uint64_t bytes = (**entry.block)->bytes;
+  if (entry.queue != nullptr) {
+    entry.queue->keys.erase(entry.used);
+    entry.queue->bytes -= bytes;
+  }
+  entry.queue = &queue;
+  entry.used = queue.keys.insert(queue.keys.end(), key);
+  entry.used_at = scheduler_.Now();
+  queue.bytes += bytes;
+}
+
+void ColdReader::Evict(Queue& queue, uint64_t most_bytes) {
+  size_t keep = &queue == &active_ ? 1 : 0;
+  for (; queue.keys.size() > keep; queue.keys.pop_front()) {
+    const Entry& oldest = *cache_.at(queue.keys.front());
+    bool fits = queue.bytes <= most_bytes && active_.bytes + finished_.bytes <= cache_bytes_;
+    if (fits && scheduler_.Now() - oldest.used_at < kKeepUnused) return;
+    queue.bytes -= (**oldest.block)->bytes;
+    cache_.erase(queue.keys.front());
   }
 }
 
@@ -159,6 +181,7 @@ Task<StatusOr<std::vector<ArchivedRun>>> ColdReader::Read(std::shared_ptr<Table>
     }
     at += run.count;
   }
+  if (at == Lsn(group.end())) Touch(KeyOf(file, group.offset()), finished_);
   co_return runs;
 }
 

@@ -33,8 +33,13 @@ class ColdReader {
     uint64_t bytes = 0;
   };
   using Loaded = StatusOr<std::shared_ptr<const Block>>;
+  struct Queue {
+    std::list<std::string> keys;  // the least recently used first
+    uint64_t bytes = 0;
+  };
   struct Entry {
     std::optional<Loaded> block;  // none while it is fetched
+    Queue* queue = nullptr;
     std::list<std::string>::iterator used;
     Instant used_at;
   };
@@ -45,15 +50,17 @@ class ColdReader {
                      std::optional<pb::Index::Group> group);
   static Loaded Decode(const pb::File& file, const std::optional<pb::Index::Group>& group,
                        const Bytes& data);
-  // Keeps the newest entry, whatever its size.
-  void Evict();
+  // Makes the entry the newest of that queue, unless it is evicted or still being fetched.
+  void Touch(const std::string& key, Queue& queue);
+  // Keeps the newest active entry, whatever its size.
+  void Evict(Queue& queue, uint64_t most_bytes);
 
   async::Scheduler& scheduler_;
   const uint64_t cache_bytes_;
-  uint64_t bytes_ = 0;
   size_t fetching_ = 0;
   std::map<std::string, std::shared_ptr<Entry>> cache_;
-  std::list<std::string> used_;  // the keys of the loaded entries, the least recently used first
+  Queue active_;    // indexes, and row groups in which a reader will continue
+  Queue finished_;  // row groups whose last read reached their end
   async::Event fetched_;
   Workers decoders_;
 };

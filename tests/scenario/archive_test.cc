@@ -459,22 +459,37 @@ TEST_CASE("Archive: the cache of cold reads keeps no more than its limit") {
   }
 }
 
+static uint64_t RequestsToRead(ArchiveWorld& world, uint64_t lsn) {
+  world.bucket->requests = 0;
+  std::unique_ptr<virtuallog::Reader> reader = world.log->NewReader(Lsn(lsn));
+  REQUIRE(world.user.Run(reader->Next()).ok());
+  return world.bucket->requests;
+}
+
+TEST_CASE("Archive: a replay neither fills the cache of cold reads nor evicts a slow reader") {
+  archive::Limits limits;
+  limits.cache_bytes = 8 << 20;
+  ArchiveWorld world(27, limits);
+  world.Append(160, 100'000);
+  world.TurnOn();
+  ArchiveInRounds(world, 0);
+  REQUIRE(RequestsToRead(world, 0) > 0);  // stops before the end of its row group
+  CHECK(world.user.Run(ContentsOf(world.log, Lsn(20))).value() == world.Written(20));
+  CHECK(RequestsToRead(world, 1) == 0);
+  CHECK(RequestsToRead(world, 150) == 0);
+  CHECK(RequestsToRead(world, 115) > 0);
+}
+
 TEST_CASE("Archive: the cache of cold reads drops what nobody has read for a minute") {
   ArchiveWorld world(27, archive::Limits());
   world.Append(80, 100'000);
   world.TurnOn();
   ArchiveInRounds(world, 0);
-  auto requests_for = [&world](uint64_t lsn) {
-    world.bucket->requests = 0;
-    std::unique_ptr<virtuallog::Reader> reader = world.log->NewReader(Lsn(lsn));
-    REQUIRE(world.user.Run(reader->Next()).ok());
-    return world.bucket->requests;
-  };
-  requests_for(0);
+  RequestsToRead(world, 0);
   int pause = GENERATE(30, 90);
   world.nodes.RunFor(std::chrono::seconds(pause));
-  CHECK(requests_for(70) > 0);
-  CHECK((requests_for(0) > 0) == (pause > 60));
+  CHECK(RequestsToRead(world, 70) > 0);
+  CHECK((RequestsToRead(world, 0) > 0) == (pause > 60));
 }
 
 TEST_CASE("Archive: a log takes 20,000 swaps without a trim, and its chain stays short") {
