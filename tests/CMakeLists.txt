@@ -365,12 +365,7 @@ vlog_full_test(rolling-upgrade Python3::Interpreter tests/integration/upgrade_te
 vlog_full_test(toolchains ${PROJECT_SOURCE_DIR}/tools/toolchains)
 vlog_full_test(soak-redis-suite Python3::Interpreter tests/integration/redis_suite_test.py
                ${bin}/vlogd ${bin}/vlog ${bin}/vlog-kv --swap)
-# The kills fall between the swaps, because a swap whose new leader dies is rightly withdrawn.
-foreach(second RANGE 20 580 20)
-  list(APPEND kills --at "${second}500ms kill leader for 3s")
-endforeach()
-vlog_full_test(soak-swaps ${bin}/vlog bench --time 600s --at "every 1s swap to raft paxos sequencer"
-               ${kills})
+vlog_full_test(soak-swaps Python3::Interpreter tests/integration/swap_soak_test.py ${bin}/vlog 600)
 vlog_full_test(soak ${PROJECT_SOURCE_DIR}/tools/soak --build ${CMAKE_BINARY_DIR})
 vlog_full_test(benchmarks ${PROJECT_SOURCE_DIR}/bench/run --quick)
 vlog_full_test(mutations ${PROJECT_SOURCE_DIR}/tools/mutate --baseline 200)
