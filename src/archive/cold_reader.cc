@@ -20,6 +20,8 @@ constexpr Duration kKeepUnused = std::chrono::minutes(1);
 // Finished row groups serve only readers that follow closely. They get a quarter of the cache, so
 // that a replay neither fills it nor evicts the row groups of slower readers.
 constexpr uint64_t kFinishedShare = 4;
+constexpr Duration kKeepFinished = std::chrono::seconds(3);
+constexpr Duration kExpireEvery = std::chrono::seconds(1);
 
 std::string KeyOf(const pb::File& file, uint64_t offset) {
   return absl::StrCat(file.path(), "@", offset);
@@ -61,8 +63,16 @@ ArchivedRun WithoutFirst(ArchivedRun run, uint64_t records) {
 ColdReader::ColdReader(env::Env& env, uint64_t cache_bytes)
     : scheduler_(env.scheduler()),
       cache_bytes_(cache_bytes),
+      active_{cache_bytes, kKeepUnused},
+      finished_{cache_bytes / kFinishedShare, kKeepFinished},
       fetched_(env.scheduler()),
       decoders_(env, kDecoders) {}
+
+void ColdReader::Close() {
+  closed_ = true;
+  scheduler_.CancelTimer(expiry_);
+  decoders_.Close();
+}
 
 ColdReader::Loaded ColdReader::Decode(const pb::File& file,
                                       const std::optional<pb::Index::Group>& group,
@@ -128,8 +138,7 @@ Task<ColdReader::Loaded> ColdReader::Load(std::shared_ptr<Table> table, pb::File
     co_return block;
   }
   Touch(key, active_);
-  Evict(finished_, cache_bytes_ / kFinishedShare);
-  Evict(active_, cache_bytes_);
+  Evict();
   co_return block;
 }
 
@@ -148,12 +157,20 @@ void ColdReader::Touch(const std::string& key, Queue& queue) {
   queue.bytes += bytes;
 }
 
-void ColdReader::Evict(Queue& queue, uint64_t most_bytes) {
-  size_t keep = &queue == &active_ ? 1 : 0;
-  for (; queue.keys.size() > keep; queue.keys.pop_front()) {
+void ColdReader::Evict() {
+  EvictFrom(finished_);
+  EvictFrom(active_);
+  scheduler_.CancelTimer(expiry_);
+  if (closed_ || cache_.empty()) return;
+  expiry_ = scheduler_.StartTimer(scheduler_.Now() + kExpireEvery, [this] { Evict(); });
+}
+
+void ColdReader::EvictFrom(Queue& queue) {
+  for (; !queue.keys.empty(); queue.keys.pop_front()) {
     const Entry& oldest = *cache_.at(queue.keys.front());
-    bool fits = queue.bytes <= most_bytes && active_.bytes + finished_.bytes <= cache_bytes_;
-    if (fits && scheduler_.Now() - oldest.used_at < kKeepUnused) return;
+    bool fits = queue.bytes <= queue.most_bytes && active_.bytes + finished_.bytes <= cache_bytes_;
+    bool newest = &queue == &active_ && queue.keys.size() == 1;
+    if ((fits || newest) && scheduler_.Now() - oldest.used_at < queue.keep_unused) return;
     queue.bytes -= (**oldest.block)->bytes;
     cache_.erase(queue.keys.front());
   }

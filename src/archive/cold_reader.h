@@ -16,6 +16,7 @@ namespace vlog::archive {
 class ColdReader {
  public:
   ColdReader(env::Env& env, uint64_t cache_bytes);
+  ~ColdReader() { scheduler_.CancelTimer(expiry_); }
 
   // At least the record at `from`. Errors as Table's. REQUIRES: the file has that record.
   Task<StatusOr<std::vector<virtuallog::ArchivedRun>>> Read(std::shared_ptr<Table> table,
@@ -23,7 +24,7 @@ class ColdReader {
                                                             uint64_t max_bytes);
   // The file and the segment of that record, for people.
   Task<StatusOr<std::string>> Explain(std::shared_ptr<Table> table, pb::File file, Lsn lsn);
-  void Close() { decoders_.Close(); }
+  void Close();
 
  private:
   // The index of a file, or the records of a row group.
@@ -34,7 +35,9 @@ class ColdReader {
   };
   using Loaded = StatusOr<std::shared_ptr<const Block>>;
   struct Queue {
-    std::list<std::string> keys;  // the least recently used first
+    uint64_t most_bytes;
+    Duration keep_unused;
+    std::list<std::string> keys = {};  // the least recently used first
     uint64_t bytes = 0;
   };
   struct Entry {
@@ -52,8 +55,10 @@ class ColdReader {
                        const Bytes& data);
   // Makes the entry the newest of that queue, unless it is evicted or still being fetched.
   void Touch(const std::string& key, Queue& queue);
-  // Keeps the newest active entry, whatever its size.
-  void Evict(Queue& queue, uint64_t most_bytes);
+  // Repeats itself until the cache is empty, so that an idle node frees the memory.
+  void Evict();
+  // Keeps the newest active entry until it expires, whatever its size.
+  void EvictFrom(Queue& queue);
 
   async::Scheduler& scheduler_;
   const uint64_t cache_bytes_;
@@ -61,6 +66,8 @@ class ColdReader {
   std::map<std::string, std::shared_ptr<Entry>> cache_;
   Queue active_;    // indexes, and row groups in which a reader will continue
   Queue finished_;  // row groups whose last read reached their end
+  async::TimerId expiry_ = 0;
+  bool closed_ = false;
   async::Event fetched_;
   Workers decoders_;
 };

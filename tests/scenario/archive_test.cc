@@ -475,9 +475,12 @@ TEST_CASE("Archive: a replay neither fills the cache of cold reads nor evicts a 
   ArchiveInRounds(world, 0);
   REQUIRE(RequestsToRead(world, 0) > 0);  // stops before the end of its row group
   CHECK(world.user.Run(ContentsOf(world.log, Lsn(20))).value() == world.Written(20));
-  CHECK(RequestsToRead(world, 1) == 0);
+  CHECK(RequestsToRead(world, 0) == 0);
   CHECK(RequestsToRead(world, 150) == 0);
   CHECK(RequestsToRead(world, 115) > 0);
+  world.nodes.RunFor(std::chrono::seconds(5));
+  CHECK(RequestsToRead(world, 159) > 0);
+  CHECK(RequestsToRead(world, 0) == 0);
 }
 
 TEST_CASE("Archive: the cache of cold reads drops what nobody has read for a minute") {
@@ -488,7 +491,6 @@ TEST_CASE("Archive: the cache of cold reads drops what nobody has read for a min
   RequestsToRead(world, 0);
   int pause = GENERATE(30, 90);
   world.nodes.RunFor(std::chrono::seconds(pause));
-  CHECK(RequestsToRead(world, 70) > 0);
   CHECK((RequestsToRead(world, 0) > 0) == (pause > 60));
 }
 

@@ -1,8 +1,28 @@
 #include "env/real/disk_thread.h"
 
+#include <chrono>
+#include <memory>
+
 #include "env/real/quiet_thread.h"
 
+// Null unless the program links mimalloc.
+extern "C" [[gnu::weak]] void mi_collect(bool force) noexcept;
+
 namespace vlog::env {
+namespace {
+
+constexpr auto kCollectEvery = std::chrono::seconds(1);
+
+// mimalloc returns a thread's free memory to the system only within calls from that thread, so an
+// idle one would keep its peak. Version 2.0 also waits until another page is freed some time later.
+void CollectHeap(std::unique_ptr<char[]>& page) {
+  constexpr size_t kWholePageBytes = 256 << 10;
+  page.reset();
+  page = std::make_unique_for_overwrite<char[]>(kWholePageBytes);
+  mi_collect(/*force=*/true);
+}
+
+}  // namespace
 
 DiskThread::DiskThread(const char* name) : thread_(StartQuietThread(name, [this] { Run(); })) {}
 
@@ -26,8 +46,15 @@ void DiskThread::Submit(async::Work work) {
 void DiskThread::Run() {
   // SIGXFSZ is blocked, so a file that may not grow any further fails the write instead.
   std::unique_lock lock(mutex_);
+  auto woken = [this] { return closing_ || !queue_.empty(); };
+  std::unique_ptr<char[]> page;
   for (;;) {
-    wake_.wait(lock, [this] { return closing_ || !queue_.empty(); });
+    while (mi_collect != nullptr && !wake_.wait_for(lock, kCollectEvery, woken)) {
+      lock.unlock();
+      CollectHeap(page);
+      lock.lock();
+    }
+    wake_.wait(lock, woken);
     if (queue_.empty()) return;
     async::Work work = std::move(queue_.front());
     queue_.pop_front();
