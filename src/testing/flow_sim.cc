@@ -45,6 +45,8 @@ class FlowSim final : public WorkerSim {
     for (size_t i = 0; i < workers_.size(); ++i) StartWorker(i);
   }
 
+  void AfterStep() override { verdict_.swaps_under_load = swaps_.all; }
+
   void End() override {
     for (auto& worker : workers_) worker.reset();
     user_.reset();

@@ -26,7 +26,10 @@ SimVerdict WorkerSim::Run() {
 
 void WorkerSim::Play() {
   uint64_t steps = scenario_.steps_a_life * static_cast<uint64_t>(scenario_.lives);
-  for (uint64_t step = 0; step < steps && Fine(); ++step) {
+  for (uint64_t step = 0; Fine(); ++step) {
+    // Faults can prevent most swaps, and a run with too few of them proves nothing.
+    bool proven = verdict_.swaps_under_load >= kLeastSwaps || step >= 3 * steps;
+    if (step >= steps && proven) break;
     if (step % 1000 == 0) faults_.Turn();
     if (step % 250 == 0) Disturb();
     faults_.Watch();
