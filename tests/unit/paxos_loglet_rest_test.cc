@@ -148,5 +148,24 @@ TEST_CASE("Paxos at rest: who does not say that it bears silence gets the usual 
   CHECK(resting.Undisturbed());
 }
 
+TEST_CASE("Paxos: a running election timer follows a round trip that has shrunk") {
+  PaxosCluster cluster("bbb");
+  for (size_t i = 1; i < 3; ++i) cluster.core(i).SetRoundTrip(RoundTrip(milliseconds(750)));
+  cluster.Lead(0);
+  cluster.Run();
+  cluster.Crash(0);
+  cluster.Wait(seconds(1));
+  REQUIRE_FALSE((cluster.core(1).leading() || cluster.core(2).leading()));
+  for (size_t i = 1; i < 3; ++i) cluster.core(i).SetRoundTrip(RoundTrip());
+  cluster.Wait(seconds(1));
+  CHECK((cluster.core(1).leading() || cluster.core(2).leading()));
+}
+
+TEST_CASE("Paxos at rest: a new round trip wakes no replica") {
+  Resting resting;
+  for (size_t i = 0; i < 3; ++i) resting.cluster.core(i).SetRoundTrip(RoundTrip(milliseconds(9)));
+  CHECK(resting.Count(minutes(1)) <= 30);
+}
+
 }  // namespace
 }  // namespace vlog::loglets::paxos::paxos_loglet_rest_test

@@ -138,5 +138,20 @@ TEST_CASE("Raft at rest: who does not say that it bears silence gets the usual h
   CHECK(r.core.role() == RaftCore::Role::kLeader);
 }
 
+TEST_CASE("Raft: a running election timer follows a round trip that has shrunk") {
+  One one;
+  one.core.SetRoundTrip(RoundTrip(milliseconds(750)));
+  one.Append(1, 0, 0, {NoOp(1)});
+  REQUIRE(one.core.next_tick() > one.now + seconds(3));
+  one.core.SetRoundTrip(RoundTrip());
+  CHECK(one.core.next_tick() == one.now + RaftOptions().election_max);
+}
+
+TEST_CASE("Raft at rest: a new round trip wakes no replica") {
+  Resting resting;
+  for (size_t i = 0; i < 3; ++i) resting.cluster.core(i).SetRoundTrip(RoundTrip(milliseconds(9)));
+  CHECK(resting.Count(minutes(1)) <= 30);
+}
+
 }  // namespace
 }  // namespace vlog::loglets::raft::raft_rest_test

@@ -57,6 +57,11 @@ void ElectionCore::Stop() {
   probing_ = false;
 }
 
+void ElectionCore::CapDeadline(Instant now) {
+  if (deadline_ == Instant::Max()) return;
+  deadline_ = std::min(deadline_, now + (rest_ + options_.silence_max));
+}
+
 void ElectionCore::BeginProbe(bool own_vote, Instant now) {
   ArmProbe(now);
   probing_ = true;

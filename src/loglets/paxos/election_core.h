@@ -31,6 +31,8 @@ class ElectionCore {
   // The clock runs from now on, unless it does.
   void Wake(Instant now);
   void Stop();
+  // The options have changed: a running timer must not be longer than they allow.
+  void CapDeadline(Instant now);
 
   // --- Probing: asks all others whether they hear of a leader ---
   bool due(Instant now) const { return now >= deadline_; }

@@ -63,7 +63,7 @@ class PaxosCore {
   // that this call stored nothing: who sent the batch before does not know what became of that.
   void Tick(Instant now);
   Instant next_tick() const;
-  void SetRoundTrip(RoundTrip trip) { options_ = local_options_.Stretched(trip); }
+  void SetRoundTrip(RoundTrip trip);
   void OnRequest(size_t from, Request request, electing::ReplyTo to, Instant now);
   void OnReply(electing::CallId call, StatusOr<Reply> reply, Instant now);
   void Append(Batch batch, electing::Token token, Instant now);

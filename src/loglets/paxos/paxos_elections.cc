@@ -5,6 +5,12 @@
 
 namespace vlog::loglets::paxos {
 
+void PaxosCore::SetRoundTrip(RoundTrip trip) {
+  options_ = local_options_.Stretched(trip);
+  election_.CapDeadline(now_);
+  proposer_.CapDeadline(now_);
+}
+
 void PaxosCore::BeginProbe(Instant now) {
   election_.BeginProbe(acceptor_.votes(), now);
   bool serves = group_.members[group_.self].serves;

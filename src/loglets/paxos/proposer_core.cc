@@ -23,6 +23,10 @@ void ProposerCore::Begin(const Ballot& ballot, Instant now) {
   give_up_at_ = now + options_.prepare_bound;
 }
 
+void ProposerCore::CapDeadline(Instant now) {
+  give_up_at_ = std::min(give_up_at_, now + options_.prepare_bound);
+}
+
 void ProposerCore::PumpPhase1(Instant now) {
   for (size_t member = 0; member < group_.members.size(); ++member) {
     bool asked = group_.members[member].votes || member == group_.self;

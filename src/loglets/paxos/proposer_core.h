@@ -62,6 +62,8 @@ class ProposerCore {
   void Begin(const Ballot& ballot, Instant now);
   // This ballot cannot win, or is suspected to have lost.
   void Resign();
+  // As ElectionCore::CapDeadline(), for phase 1.
+  void CapDeadline(Instant now);
 
   // --- Clients, as ReplicaCore says ---
   void Append(Batch batch, electing::Token token, Instant now);

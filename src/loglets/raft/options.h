@@ -30,6 +30,9 @@ struct RaftOptions {
   // successor starts empty (protocols 4.2), and this one fits into one message.
   size_t most_writers = 10'000;
 
+  // How long a leader that cannot commit leaves the elections to others.
+  Duration longest_aside() const { return election_max * 8; }
+
   RaftOptions Stretched(RoundTrip trip) const {
     RaftOptions out = *this;
     out.election_min = trip.ElectionMin(election_min);

@@ -51,7 +51,7 @@ void RaftCore::Tick(Instant now) {
     if (now < GiveUpAt()) return;
     // One whose disk hangs cannot lead before it gets on.
     if (disk_behind_since_) return StandAside(options_.election_max * 4, now);
-    return IsStuck() ? StandAside(options_.election_max * 8, now) : StepDown(now);
+    return IsStuck() ? StandAside(options_.longest_aside(), now) : StepDown(now);
   }
   if (now >= election_at_) BeginPreVote(now);
 }
@@ -63,6 +63,14 @@ Instant RaftCore::next_tick() const {
   if (sealed() && !seals_.empty()) due = sealed_at_ + options_.seal_patience;
   for (const auto& [replica, flow] : flows_) due = std::min(due, flow.due(View(flow)));
   return due;
+}
+
+void RaftCore::SetRoundTrip(RoundTrip trip) {
+  options_ = local_options_.Stretched(trip);
+  aside_until_ = std::min(aside_until_, now_ + options_.longest_aside());
+  if (election_at_ == Instant::Max()) return;
+  Instant latest = std::max(now_ + options_.election_max, aside_until_) + leader_rests_;
+  election_at_ = std::min(election_at_, latest);
 }
 
 // A sealed loglet needs no leader, and an impaired replica must not become one.

@@ -83,7 +83,7 @@ class RaftCore {
   // --- As electing::ReplicaCore, which see ---
   void Tick(Instant now);
   Instant next_tick() const;
-  void SetRoundTrip(RoundTrip trip) { options_ = local_options_.Stretched(trip); }
+  void SetRoundTrip(RoundTrip trip);
   void OnRequest(const Replica& from, RequestMessage request, ReplyTo to, Instant now);
   void OnReply(CallId call, const StatusOr<ReplyMessage>& reply, Instant now);
   void Append(Batch batch, Token token, Instant now);
