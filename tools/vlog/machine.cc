@@ -28,9 +28,12 @@ std::string Describe(const smr::LogReport& report) {
   } else {
     absl::StrAppend(&text, "none yet");
   }
-  absl::StrAppend(&text, "\nto replay       ", status.commands_to_replay,
-                  " bytes of commands; the next image is due after ", status.image_due_after,
-                  "\nsafe to trim    below ", status.safe_trim.value());
+  absl::StrAppend(&text, "\nto replay       ", status.commands_to_replay, " bytes of commands");
+  // The log records the replicas' threshold only with a snapshot.
+  if (status.image) {
+    absl::StrAppend(&text, "; the next image is due after ", status.image_due_after);
+  }
+  absl::StrAppend(&text, "\nsafe to trim    below ", status.safe_trim.value());
   if (status.foreign_records > 0) {
     absl::StrAppend(&text, "\nforeign records ", status.foreign_records, ", which change nothing");
   }
