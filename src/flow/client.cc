@@ -15,10 +15,22 @@ constexpr Duration kLeastSync = std::chrono::seconds(2);
 
 Status ClientClosed() { return absl::CancelledError("the workflows are closed"); }
 
+bool IsHeartbeat(std::string_view bytes) {
+  std::optional<Command> command = DecodeCommand(bytes);
+  return command && std::holds_alternative<Heartbeat>(*command);
+}
+
+bool SnapshotIsDue(const smr::ReplicaStatus& status) {
+  return !status.differs && status.commands_to_replay > status.image_due_after;
+}
+
 }  // namespace
 
 smr::ReplicaOptions Client::DefaultOptions() {
-  return {.image_every_bytes = 4 << 20, .passive = true};
+  return {.image_every_bytes = 4 << 20,
+          .image_grace = std::chrono::seconds(1),
+          .passive = true,
+          .is_urgent = IsHeartbeat};
 }
 
 Client::Client(virtuallog::SharedLog& log, bool reads_only)
@@ -170,8 +182,10 @@ Task<StatusOr<std::string>> Client::Propose(Command command, Instant deadline) {
     if (result.ok()) co_return DecodeResult(*result);
     Status error = result.status();
     unknown = unknown || absl::IsUnknown(error);
-    bool passes = absl::IsUnknown(error) || absl::IsUnavailable(error) ||
-                  (of_worker && absl::IsResourceExhausted(error));
+    bool passes = absl::IsUnknown(error) || absl::IsUnavailable(error);
+    if (absl::IsResourceExhausted(error)) {
+      passes = of_worker || closing_ || SnapshotIsDue(replica_->status());
+    }
     Status slept = error;
     if (passes && scheduler_.Now() < deadline) slept = co_await scheduler_.Sleep(kProposeAgain);
     if (slept.ok()) continue;

@@ -27,7 +27,8 @@ struct Wait {
 // kNotFound: there is no such run. kFailedPrecondition: the run has finished. kCancelled: closed.
 class Client : public std::enable_shared_from_this<Client> {
  public:
-  // Snapshots are frequent because every client replays what follows the last one.
+  // Snapshots are frequent because every client replays what follows the last one. Their grace
+  // period is short in proportion, because it limits the throughput of a lone worker.
   static smr::ReplicaOptions DefaultOptions();
   static Task<StatusOr<std::shared_ptr<Client>>> Open(virtuallog::SharedLog& log,
                                                       smr::ReplicaOptions options);

@@ -81,14 +81,15 @@ Status Replica::Impl::Refusal(RecordKind kind, std::string_view body) const {
         "a command of ", body.size(), " bytes is larger than ", most,
         place().format >= 2 ? "" : "; larger ones need a log that 'vlog smr adopt' has upgraded"));
   }
-  if (kind == RecordKind::kCommand && TooMuchToReplay()) {
+  if (kind == RecordKind::kCommand && TooMuchToReplay() &&
+      (options.is_urgent == nullptr || !options.is_urgent(body))) {
     if (place().diverged()) {
       return absl::ResourceExhaustedError(
           "the replicas have diverged, so the log cannot be trimmed; see 'vlog smr status'");
     }
     return absl::ResourceExhaustedError(
-        "too much of the log is covered by no image, and the disks need room for one: try again "
-        "when there is; status() says more");
+        "too many commands follow the last snapshot; retry when the next one is complete, and see "
+        "'vlog smr status' if this lasts");
   }
   size_t first_record = std::min(body.size(), kMaxCommandBytes);
   if (proposals.bytes() > 0 && proposals.bytes() + first_record > options.max_waiting_bytes) {

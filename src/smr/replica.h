@@ -48,6 +48,9 @@ struct ReplicaOptions {
   // For short-lived clients: it proposes and reads, but leaves snapshots, trims and timers to other
   // replicas. It writes a snapshot only at four times the threshold, or after an uncovered trim.
   bool passive = false;
+  // Selects small, rare commands, such as lease renewals, that are accepted even while others have
+  // to wait for a snapshot. It must not throw.
+  bool (*is_urgent)(std::string_view command) = nullptr;
 };
 
 // Of this replica, since its start, and what is before it now.

@@ -13,12 +13,12 @@ using What = flow::Answer::What;
 
 struct Process : Person {
   Process(NodeWorld& nodes, const std::string& host, bool alone = false,
-          size_t most_waiting = 1 << 20)
+          size_t most_waiting = 1 << 20, std::optional<Duration> grace = std::nullopt)
       : Person(nodes, host) {
     Connect(1);
     smr::ReplicaOptions options = flow::Client::DefaultOptions();
     options.image_every_bytes = 100'000;
-    options.image_grace = seconds(1);
+    options.image_grace = grace.value_or(options.image_grace);
     options.alone = alone;
     options.max_waiting_bytes = most_waiting;
     client = *Run(flow::Client::Open(**Run(cluster->OpenLog("a")), options));
@@ -176,6 +176,27 @@ TEST_CASE("Workflow: a passive client saves the runs after a trim that no snapsh
   Process worker(world.nodes, "worker");
   worker.Work(1);
   CHECK(worker.Next(seconds(1))->id == "r");
+}
+
+TEST_CASE("Workflow: an overdue snapshot delays calls, and costs no worker its lease") {
+  OperatorWorld world(1);
+  bool slow = GENERATE(false, true);
+  Process process(world.nodes, "process", /*alone=*/false, /*most_waiting=*/1 << 20,
+                  slow ? std::optional<Duration>(seconds(40)) : std::nullopt);
+  process.Work(1);
+  process.Start("r");
+  flow::Assignment task = *process.Next(seconds(1));
+  REQUIRE(process.Ask(task, {Op::kStep, "s", "", 1, seconds(500)}) == What::kExecute);
+  flow::StartRun repeated{"r", "w", std::string(250'000, 'x'), 0, seconds(100)};
+  Duration longest(0);  // in simulated time
+  for (int i = 0; i < 300; ++i) {
+    Instant began = process.env->scheduler().Now();
+    REQUIRE(process.Run(process.client->Start(repeated, Instant::Max())).ok());
+    longest = std::max(longest, process.env->scheduler().Now() - began);
+  }
+  CHECK((slow ? longest > seconds(20) : longest < seconds(3)));
+  CHECK(process.client->machine().Find("r")->epoch == task.ticket);
+  CHECK(process.client->machine().Find("r")->status == flow::RunStatus::kRunning);
 }
 
 }  // namespace
