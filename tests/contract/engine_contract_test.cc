@@ -98,6 +98,15 @@ TEST_CASE_METHOD(Fixture, "watches") {
   }
 }
 
+TEST_CASE_METHOD(Fixture, "stalled replies") {
+  for (uint64_t version = 0; version < 3; ++version) {
+    REQUIRE(Commit({{}, {{"stalled", version, ""}}}) == absl::OkStatus());
+  }
+  auto read = Get({"stalled"});
+  REQUIRE((read.ok() && read->size() == 1));
+  CHECK(read->front().version == 3);
+}
+
 TEST_CASE_METHOD(Fixture, "no quorum") {
   rival =
       std::exchange(client, std::make_unique<EngineClient>(

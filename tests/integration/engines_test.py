@@ -1,11 +1,16 @@
 #!/usr/bin/env python3
 """The engine drivers on three-member clusters: engines_test.py PATH-OF-ENGINE-CONTRACT [TEST...]"""
 
+import contextlib
 import os
+import select
 import signal
+import socket
+import socketserver
 import subprocess
 import sys
 import tempfile
+import threading
 import unittest
 
 import engine_servers
@@ -15,14 +20,31 @@ from vlogd_test import environment
 CONTRACT = ""
 
 
+class Stall(socketserver.BaseRequestHandler):
+    """A proxy that holds the reply to a request for the key "stalled" until the client sends more."""
+
+    def handle(self):
+        with socket.create_connection((HOST, self.server.target)) as member, contextlib.suppress(ConnectionError):
+            held = False
+            while True:
+                source = select.select([self.request] if held else [self.request, member], [], [])[0][0]
+                data = source.recv(1 << 16)
+                if not data:
+                    return
+                if source is self.request:
+                    held = b"/stalled" in data
+                    self.server.stalls += held
+                (self.request if source is member else member).sendall(data)
+
+
 class Engine:
     def setUp(self):
         folder = self.enterContext(tempfile.TemporaryDirectory(prefix="engines-"))
         self.servers = self.Servers(self, folder).start()
 
-    def run_case(self, case, only_leader=False):
+    def run_case(self, case, port=None):
         leader = self.servers.leader()
-        ports = [self.servers.ports[leader]] if only_leader else self.servers.ports
+        ports = [port] if port else self.servers.ports
         variables = {**environment(), "ENGINE": self.servers.name,
                      "MEMBERS": ",".join(f"{HOST}:{port}" for port in ports)}
         followers = [member for number, member in self.servers.members.items() if number != leader]
@@ -47,7 +69,7 @@ class Engine:
     def test_contracts_and_faults(self):
         for case in ("transactions", "watches", "contracts"):
             self.run_case(case)
-        self.run_case("no quorum", only_leader=True)
+        self.run_case("no quorum", self.servers.ports[self.servers.leader()])
         self.run_case("leader killed")
 
 
@@ -57,6 +79,14 @@ class Etcd(Engine, unittest.TestCase):
 
 class ZooKeeper(Engine, unittest.TestCase):
     Servers = engine_servers.ZooKeeper
+
+    def test_a_stalled_server_is_woken(self):
+        proxy = self.enterContext(socketserver.ThreadingTCPServer((HOST, 0), Stall))
+        proxy.target, proxy.stalls = self.servers.ports[0], 0
+        threading.Thread(target=proxy.serve_forever).start()
+        self.addCleanup(proxy.shutdown)
+        self.run_case("stalled replies", proxy.server_address[1])
+        self.assertGreaterEqual(proxy.stalls, 4)
 
 
 if __name__ == "__main__":

@@ -29,6 +29,7 @@ struct Session::Call {
 namespace {
 
 constexpr Duration kInitPause = std::chrono::milliseconds(100);
+constexpr Duration kWakeAfter = std::chrono::milliseconds(100);
 
 // On the library's thread, which has owned the call since it was sent.
 template <typename Fill>
@@ -192,6 +193,15 @@ int Session::Start(std::unique_ptr<Call> call) {
   return code;
 }
 
+// Servers with the bug ZOOKEEPER-4537 can overlook a request or its commit until the next one
+// arrives, and the library sends no pings while it waits for a reply.
+void Session::WakeServer() {
+  if (handle_ == nullptr || !announced_ || scheduler_.Now() < next_wake_) return;
+  next_wake_ = scheduler_.Now() + kWakeAfter;
+  auto ignore = [](int, const Stat*, const void*) {};
+  (void)zoo_aexists(handle_, "/", 0, ignore, nullptr);
+}
+
 Task<Status> Session::AwaitConnection() {
   Instant deadline = scheduler_.Now() + location_.timeout;
   while (handle_ == nullptr || zoo_state(handle_) != ZOO_CONNECTED_STATE || !announced_) {
@@ -235,10 +245,15 @@ Task<StatusOr<std::vector<Reply>>> Session::Send(std::vector<Request> requests) 
     int code = Start(std::move(call));
     if (code != ZOK) co_return absl::UnknownError(std::string("ZooKeeper: ") + zerror(code));
   }
-  Status waited = co_await replies->complete.Wait(scheduler_.Now() + location_.timeout);
-  if (absl::IsCancelled(waited)) co_return waited;
-  if (replies->all.size() < count)
-    co_return absl::UnknownError("ZooKeeper did not answer in time; it may have no quorum");
+  for (Instant deadline = scheduler_.Now() + location_.timeout;;) {
+    Instant until = std::min(deadline, scheduler_.Now() + kWakeAfter);
+    Status waited = co_await replies->complete.Wait(until);
+    if (absl::IsCancelled(waited)) co_return waited;
+    if (replies->all.size() == count) break;
+    if (scheduler_.Now() >= deadline)
+      co_return absl::UnknownError("ZooKeeper did not answer in time; it may have no quorum");
+    WakeServer();
+  }
   if (connection != connections_) co_return absl::UnknownError("ZooKeeper's connection was lost");
   co_return std::move(replies->all);
 }

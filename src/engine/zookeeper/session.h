@@ -66,6 +66,7 @@ class Session {
   void Arm(const std::string& path);
   void Hint(const std::string& path);
   int Start(std::unique_ptr<Call> call);
+  void WakeServer();
 
   async::Scheduler& scheduler_;
   const Location location_;
@@ -75,6 +76,7 @@ class Session {
   bool announced_ = false;    // the last of them has told of a connection
   bool served_ = false;       // requests were sent through this handle
   bool closed_ = false;
+  Instant next_wake_;
   async::Event changed_;
   std::multimap<std::string, std::weak_ptr<std::function<void()>>> watches_;
 };
