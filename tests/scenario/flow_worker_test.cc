@@ -199,5 +199,20 @@ TEST_CASE("Workflow: an overdue snapshot delays calls, and costs no worker its l
   CHECK(process.client->machine().Find("r")->status == flow::RunStatus::kRunning);
 }
 
+TEST_CASE("Workflow: a call that times out behind an overdue snapshot has no effect") {
+  OperatorWorld world(1);
+  Process process(world.nodes, "process", /*alone=*/false, /*most_waiting=*/1 << 20, seconds(40));
+  process.Work(1);
+  auto start = [&](const std::string& id) {
+    flow::StartRun run{id, "w", std::string(250'000, 'x'), 0, seconds(100)};
+    Instant deadline = process.env->scheduler().Now() + seconds(2);
+    return process.Run(process.client->Start(run, deadline)).status();
+  };
+  for (int i = 0; start("r").ok(); ++i) REQUIRE(i < 300);
+  CHECK(start("late").code() == absl::StatusCode::kResourceExhausted);
+  for (int i = 0; !start("r").ok(); ++i) REQUIRE(i < 60);
+  CHECK(process.client->machine().Find("late") == nullptr);
+}
+
 }  // namespace
 }  // namespace vlog::testing::flow_worker_test

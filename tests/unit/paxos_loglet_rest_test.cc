@@ -161,6 +161,19 @@ TEST_CASE("Paxos: a running election timer follows a round trip that has shrunk"
   CHECK((cluster.core(1).leading() || cluster.core(2).leading()));
 }
 
+TEST_CASE("Paxos: the timeout of phase 1 follows a round trip that has shrunk") {
+  PaxosCluster cluster("bbb");
+  cluster.Crash(1);
+  cluster.Crash(2);
+  cluster.core(0).SetRoundTrip(RoundTrip(milliseconds(750)));
+  cluster.Lead(0);
+  cluster.Wait(seconds(1));
+  REQUIRE(cluster.core(0).proposer().state() == ProposerCore::State::kPreparing);
+  cluster.core(0).SetRoundTrip(RoundTrip());
+  cluster.Wait(seconds(1));
+  CHECK(cluster.core(0).proposer().state() != ProposerCore::State::kPreparing);
+}
+
 TEST_CASE("Paxos at rest: a new round trip wakes no replica") {
   Resting resting;
   for (size_t i = 0; i < 3; ++i) resting.cluster.core(i).SetRoundTrip(RoundTrip(milliseconds(9)));

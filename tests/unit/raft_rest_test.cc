@@ -147,6 +147,22 @@ TEST_CASE("Raft: a running election timer follows a round trip that has shrunk")
   CHECK(one.core.next_tick() == one.now + RaftOptions().election_max);
 }
 
+TEST_CASE("Raft: the pause of a leader whose disk hung follows a round trip that has shrunk") {
+  One one;
+  one.core.SetRoundTrip(RoundTrip(milliseconds(750)));
+  one.Lead();
+  one.Agree(kB, 1);
+  one.core.Append(MakeBatch('a', 0, 1, std::nullopt), 1, one.now);
+  one.Take();
+  one.Agree(kB, 2);
+  one.Agree(kC, 2);
+  one.now = one.now + minutes(1);
+  one.core.Tick(one.now);
+  REQUIRE(one.core.next_tick() > one.now + seconds(15));
+  one.core.SetRoundTrip(RoundTrip());
+  CHECK(one.core.next_tick() == one.now + RaftOptions().longest_aside());
+}
+
 TEST_CASE("Raft at rest: a new round trip wakes no replica") {
   Resting resting;
   for (size_t i = 0; i < 3; ++i) resting.cluster.core(i).SetRoundTrip(RoundTrip(milliseconds(9)));
