@@ -22,9 +22,11 @@ std::string NewPrefix(ContractWorld& world) {
 }
 
 std::unique_ptr<engine::Engine> Connect(env::Env& env, const std::string& prefix,
-                                        Duration timeout = std::chrono::seconds(20)) {
+                                        Duration timeout = std::chrono::seconds(20),
+                                        const std::string& user = "") {
   engine::Location location = {absl::StrSplit(Variable("MEMBERS"), ','), prefix, timeout,
                                Variable("ENGINE")};
+  location.user = location.password = user;
   for (const std::string& member : location.members) REQUIRE(member.starts_with("127.0.0.1:"));
   if (Variable("ENGINE") == "etcd") return engine::NewEtcdEngine(env, location);
   return engine::NewZooKeeperEngine(env, location);
@@ -105,6 +107,16 @@ TEST_CASE_METHOD(Fixture, "stalled replies") {
   auto read = Get({"stalled"});
   REQUIRE((read.ok() && read->size() == 1));
   CHECK(read->front().version == 3);
+}
+
+// Many clients, because the library's first attempt to connect races with its caller.
+TEST_CASE_METHOD(Fixture, "logins") {
+  for (uint64_t version = 0; version < 300; ++version) {
+    auto user = Connect(world->env(), prefix, std::chrono::seconds(20), "user");
+    CAPTURE(version);
+    REQUIRE(*world->Run(user->Commit({{}, {{"private", version, ""}}})) == absl::OkStatus());
+  }
+  CHECK(absl::IsPermissionDenied(Get({"private"}).status()));
 }
 
 TEST_CASE_METHOD(Fixture, "no quorum") {

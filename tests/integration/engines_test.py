@@ -42,9 +42,9 @@ class Engine:
         folder = self.enterContext(tempfile.TemporaryDirectory(prefix="engines-"))
         self.servers = self.Servers(self, folder).start()
 
-    def run_case(self, case, port=None):
+    def run_case(self, case, *ports):
         leader = self.servers.leader()
-        ports = [port] if port else self.servers.ports
+        ports = ports or self.servers.ports
         variables = {**environment(), "ENGINE": self.servers.name,
                      "MEMBERS": ",".join(f"{HOST}:{port}" for port in ports)}
         followers = [member for number, member in self.servers.members.items() if number != leader]
@@ -87,6 +87,11 @@ class ZooKeeper(Engine, unittest.TestCase):
         self.addCleanup(proxy.shutdown)
         self.run_case("stalled replies", proxy.server_address[1])
         self.assertGreaterEqual(proxy.stalls, 4)
+
+    def test_clients_log_in_while_a_member_is_down(self):
+        refusing = self.enterContext(socket.socket())
+        refusing.bind((HOST, 0))
+        self.run_case("logins", refusing.getsockname()[1], self.servers.ports[0])
 
 
 if __name__ == "__main__":

@@ -120,15 +120,21 @@ void Session::Connect() {
   if (handle_ != nullptr) zookeeper_close(handle_);
   ++connections_;
   announced_ = false;
+  needs_login_ = !location_.user.empty();
   int session_millis = static_cast<int>(2 * location_.timeout / std::chrono::milliseconds(1));
   env::BlockedSignals quiet;
   handle_ = zookeeper_init2(absl::StrJoin(location_.members, ",").c_str(), watcher, session_millis,
                             nullptr, inbox_.get(), 0, [](const char*) {});
-  if (handle_ == nullptr || location_.user.empty()) return;
-  // The library sends it first on each connection. A wrong password shows as a missing permission.
+}
+
+// The library refuses a login between attempts to connect. Once it has accepted one, it sends it
+// first on each connection. A wrong password shows as a missing permission.
+bool Session::LogIn() {
+  if (!needs_login_) return true;
   std::string login = location_.user + ":" + location_.password;
-  (void)zoo_add_auth(handle_, "digest", login.data(), static_cast<int>(login.size()), nullptr,
-                     nullptr);
+  int size = static_cast<int>(login.size());
+  needs_login_ = zoo_add_auth(handle_, "digest", login.data(), size, nullptr, nullptr) != ZOK;
+  return !needs_login_;
 }
 
 void Session::OnEvent(int type, const std::string& path) {
@@ -137,7 +143,7 @@ void Session::OnEvent(int type, const std::string& path) {
   changed_.NotifyAll();
   if (handle_ == nullptr) return;
   if (is_unrecoverable(handle_) != ZOK) return Connect();
-  announced_ = zoo_state(handle_) == ZOO_CONNECTED_STATE;
+  announced_ = zoo_state(handle_) == ZOO_CONNECTED_STATE && LogIn();
   if (!announced_) return;
   for (auto it = watches_.begin(); it != watches_.end();) {
     std::string watched = it->first;

@@ -61,6 +61,7 @@ class Session {
 
  private:
   void Connect();
+  bool LogIn();
   Task<Status> AwaitConnection();
   void OnEvent(int type, const std::string& path);
   void Arm(const std::string& path);
@@ -75,6 +76,7 @@ class Session {
   uint64_t connections_ = 0;  // counts the events of the session
   bool announced_ = false;    // the last of them has told of a connection
   bool served_ = false;       // requests were sent through this handle
+  bool needs_login_ = false;  // no request is sent until this handle has it
   bool closed_ = false;
   Instant next_wake_;
   async::Event changed_;
