@@ -163,6 +163,10 @@ Task<int> ReconfigureOnCluster(Shell& shell, ReconfigureArguments arguments) {
   if (!cluster.ok()) co_return Fail(cluster.status());
   std::string name = shell.arguments().log;
   if ((*cluster)->on_engine() != nullptr && !client::IsNodeKind(arguments.request.kind)) {
+    if (!arguments.request.kind.empty()) {
+      auto kind = co_await (*cluster)->factory().Load(arguments.request.kind);
+      if (!kind.ok()) co_return Fail(kind.status());
+    }
     StatusOr<virtuallog::SharedLog*> log = co_await shell.OpenLog(Shell::Access::kWrite);
     if (!log.ok()) co_return Fail(log.status());
     bool stays = !client::IsNodeKind((*log)->known_chain()->last().made.kind);
