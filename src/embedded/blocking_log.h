@@ -8,7 +8,7 @@
 #include <string>
 
 #include "blocking/blocking_log.h"
-#include "keep/driver.h"
+#include "keep/stores.h"
 
 namespace vlog::embedded {
 

@@ -1,34 +1,8 @@
-// How a program reaches the object stores that hold archives. See docs/operate/archive.md.
+// The types of keep/stores.h, with the Env that a Driver takes.
 #ifndef VLOG_KEEP_DRIVER_H_
 #define VLOG_KEEP_DRIVER_H_
 
-#include <functional>
-#include <map>
-#include <memory>
-#include <string>
-
 #include "env/env.h"
-
-namespace vlog::keep {
-
-// A table [stores.NAME] of a configuration file.
-struct StoreConfig {
-  std::string url;  // "file:///FOLDER" or "s3://BUCKET/PREFIX"; the rest is for S3
-  std::string endpoint = {};
-  std::string region = "us-east-1";
-  bool path_style = true;
-  std::string ca_file = {};
-  std::string credentials_file = {};
-  friend bool operator==(const StoreConfig&, const StoreConfig&) = default;
-};
-using Stores = std::map<std::string, StoreConfig>;
-
-class Archiver;
-
-// archive::Connect in archive/connect.h is the usual one. `stores` outlives the result and may
-// change between calls; null means the file stores.toml on the Env's disk.
-using Driver = std::function<std::shared_ptr<Archiver>(env::Env& env, const Stores* stores)>;
-
-}  // namespace vlog::keep
+#include "keep/stores.h"
 
 #endif  // VLOG_KEEP_DRIVER_H_

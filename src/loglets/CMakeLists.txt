@@ -43,7 +43,8 @@ vlog_library(loglet_electing
           electing/replica_host.cc electing/replica_read.cc electing/wire.cc
   PROTOS electing/electing.proto
   DEPS vlog_loglet_on_nodes
-  ALIASES loglet_electing_core loglet_electing_proto)
+  ALIASES loglet_electing_core loglet_electing_proto loglet_replicated loglet_replicated_core
+          loglet_replicated_proto)
 vlog_library(loglet_raft
   SOURCES raft/follower_flow_answers.cc raft/follower_flow_core.cc raft/raft_clients.cc
           raft/raft_core.cc raft/raft_election.cc raft/raft_follower.cc raft/raft_kind.cc

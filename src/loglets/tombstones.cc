@@ -67,7 +67,7 @@ bool IsTombstoneKind(const std::string& kind, const std::string& name) {
 }
 
 Leaving::Leaving(async::Scheduler& scheduler, storage::Journal& journal, const std::string& name)
-    : scheduler_(scheduler), journal_(journal), marker_kind_(name + kMarkerSuffix) {
+    : scheduler_(&scheduler), journal_(journal), marker_kind_(name + kMarkerSuffix) {
   for (const auto& [number, stream] : journal.streams().streams()) {
     if (stream->kind == marker_kind_) vacated_.insert(ParseStreamKey(marker_kind_, stream->key));
   }
@@ -89,6 +89,10 @@ Task<Status> Leaving::Drop(LogletId id, std::vector<std::string> keys, std::func
 
 Task<Status> Leaving::Vacate(LogletId id, std::vector<std::string> keys, std::function<void()> end,
                              Task<Status> release) {
+  if (scheduler_ == nullptr) {
+    co_return absl::InvalidArgumentError(
+        "cannot vacate a replica: construct Leaving with a scheduler and a name for its markers");
+  }
   if (!HasAny(keys) || !ids_.insert(id).second) co_return absl::OkStatus();
   Status done = co_await std::move(release);
   if (done.ok()) done = co_await Mark(id);
@@ -106,7 +110,7 @@ Task<Status> Leaving::Mark(LogletId id) {
     auto create = [this, &key](async::Completer<Status> done) {
       journal_.CreateStream(marker_kind_, key, std::move(done), storage::EntryClass::kRelief);
     };
-    Status created = co_await async::Completer<Status>::Await(scheduler_, std::move(create));
+    Status created = co_await async::Completer<Status>::Await(*scheduler_, std::move(create));
     VLOG_CO_RETURN_IF_ERROR(created);
   }
   vacated_.insert(id);

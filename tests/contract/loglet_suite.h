@@ -7,6 +7,7 @@
 #include <string>
 
 #include "harness/contract_world.h"
+#include "loglets/factory.h"
 #include "loglets/kind.h"
 
 namespace vlog::testing {
