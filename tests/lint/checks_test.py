@@ -12,7 +12,7 @@ from pathlib import Path
 ROOT = Path(__file__).resolve().parents[2]
 BAD = {
     "clang-format-14": ("src/layout.cc", "int  spaced ;\n"),
-    "clang-tidy-14": ("tests/half.h", "inline double Half(int n) { return n / 2 * 1.0; }\n"),
+    "clang-tidy-14": ("tests/half.h", "inline double _Half(int n) { return n / 2 * 1.0; }\n"),
     "shellcheck": ("tools/script", "#!/bin/sh\ncd $1\n"),
     "pyflakes3": ("tests/unused.py", "import os\n"),
     "mypy": ("tools/untyped", "#!/usr/bin/env python3\ndef same(x):\n    return x\n"),
@@ -55,6 +55,7 @@ class Checks(unittest.TestCase):
         for linter in BAD:
             self.assertEqual(output.count(f"lint_new: {linter} failed"), 1, output)
         self.assertIn("bugprone-integer-division", output)
+        self.assertIn("reserved-identifier", output)
         self.call("git", "mv", "tools", "moved")
         self.commit()
         self.write("moved/script", "#!/bin/sh\nls $1 $2 $3 $4 $5 $6 $7 $8 $9\n")
