@@ -5,7 +5,8 @@ import ipaddress
 import json
 import time
 
-from kv_servers import HOST, PATIENCE, Failed, Servers, free_ports, says
+from kv_servers import PATIENCE, Failed, Servers, says
+from loopback import HOST, free_ports
 
 STREAM = b"bench"
 

@@ -9,10 +9,15 @@ function(vlog_compile target)
   vlog_precompiled(${target} ${ARGN})
 endfunction()
 
+if(PROJECT_IS_TOP_LEVEL)
+  add_custom_target(protos)  # the generated sources, which are all that a linter needs of a build
+endif()
+
 # vlog_add_protos(TARGET FILE...): compiles the messages into the target. Only .cc files include the
 # generated "folder/file.pb.h".
 function(vlog_add_protos target)
   set(out ${PROJECT_BINARY_DIR}/proto)
+  set(headers "")
   file(MAKE_DIRECTORY ${out})
   foreach(file ${ARGN})
     cmake_path(ABSOLUTE_PATH file)
@@ -22,7 +27,13 @@ function(vlog_add_protos target)
                        COMMAND protobuf::protoc --proto_path=${PROJECT_SRC} --cpp_out=${out} ${file}
                        DEPENDS ${file} VERBATIM)
     target_sources(${target} PRIVATE ${stem}.cc ${stem}.h)
+    list(APPEND headers ${stem}.h)
   endforeach()
+  if(PROJECT_IS_TOP_LEVEL)
+    add_custom_target(${target}_protos DEPENDS ${headers})
+    add_dependencies(${target} ${target}_protos)
+    add_dependencies(protos ${target}_protos)
+  endif()
   target_include_directories(${target} SYSTEM PRIVATE ${out})
   target_link_libraries(${target} PRIVATE protobuf::libprotobuf)
 endfunction()

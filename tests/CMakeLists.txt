@@ -1,6 +1,14 @@
-# The tests' own code need not be fast, and compiles in two thirds of the time with -O1.
+# tools/test_parts.py assigns each test of this file to a part of tools/test.
+
+# The tests' own code need not be fast, and compiles in half the time with -Og.
 if(CMAKE_CXX_COMPILER_ID STREQUAL GNU)
-  string(REPLACE "-O2" "-O1" CMAKE_CXX_FLAGS "${CMAKE_CXX_FLAGS}")
+  string(REPLACE "-O2" "-Og" CMAKE_CXX_FLAGS "${CMAKE_CXX_FLAGS}")
+endif()
+# gold links the many test programs faster than the default linker.
+include(CheckLinkerFlag)
+check_linker_flag(CXX -fuse-ld=gold VLOG_HAS_GOLD)
+if(VLOG_HAS_GOLD AND CMAKE_CXX_COMPILER_ID STREQUAL GNU)
+  add_link_options(-fuse-ld=gold)
 endif()
 if(Catch2_VERSION VERSION_GREATER_EQUAL 3)
   include_directories(catch2_v3)
@@ -227,8 +235,12 @@ if(VLOG_FUZZ)
   target_link_options(fuzz-guided PRIVATE -fsanitize=fuzzer)
 endif()
 
-vlog_extra_test(simulation sh -c "exec \"$0\" --jobs 2 --seeds \${SEEDS:-60}" $<TARGET_FILE:vlog-sim>)
-set_tests_properties(simulation PROPERTIES TIMEOUT 86400 PROCESSORS 2)
+set(simulate "exec \"$0\" --jobs 2 --seeds \${SEEDS:-$1}" $<TARGET_FILE:vlog-sim>)
+vlog_extra_test(simulation-sample sh -c ${simulate} 2)
+set_tests_properties(simulation-sample PROPERTIES TIMEOUT 86400 PROCESSORS 2)
+# It starts first and has the lowest priority, so it uses the time in which other tests wait.
+vlog_extra_test(simulation nice -n 19 sh -c ${simulate} 60)
+set_tests_properties(simulation PROPERTIES TIMEOUT 86400 COST 2000)
 # Other seeds than those of the simulation.
 vlog_extra_test(swaps-of-kinds $<TARGET_FILE:vlog-sim> --scenario cluster-kinds --first 100001
                 --seeds 300 --swaps-a-pair 50)
@@ -250,6 +262,12 @@ vlog_script_test(c-interface integration/c_interface_test.py ${PROJECT_SOURCE_DI
 foreach(name archive consume flow members python)
   vlog_script_test(${name} integration/${name}_test.py ${CMAKE_BINARY_DIR})
 endforeach()
+# With the objects of libvlog.so, because a process can hold the Protobuf messages only once.
+vlog_program(thread-cases
+  SOURCES integration/threads_test.cc unit/workflows_test.cc $<TARGET_OBJECTS:vlog_c>
+  DEPS $<TARGET_PROPERTY:vlog_c,LINK_LIBRARIES> Catch2::Catch2WithMain)
+target_include_directories(thread-cases PRIVATE ${PROJECT_SRC}/c)
+vlog_script_test(threads integration/threads_test.py ${CMAKE_BINARY_DIR})
 # Installs what was built, and builds and runs docs/examples/own_loglet by its guide.
 vlog_script_test(own-loglet integration/own_loglet_test.py ${PROJECT_SOURCE_DIR}
                 ${CMAKE_BINARY_DIR} ${CMAKE_CXX_COMPILER})
@@ -273,45 +291,38 @@ if(TARGET vlog_etcd AND TARGET vlog_zookeeper)
   vlog_compile(engine-contract TEST)
   vlog_script_test(engines integration/engines_test.py $<TARGET_FILE:engine-contract>)
   vlog_script_test(engine-programs integration/engine_programs_test.py ${CMAKE_BINARY_DIR})
-  set_tests_properties(engines engine-programs PROPERTIES RUN_SERIAL ON)  # starved servers hold elections
+  set_tests_properties(engines engine-programs PROPERTIES PROCESSORS 2)  # starved servers hold elections
 else()
   vlog_not_built(engines "libgrpc++-dev or libzookeeper-mt-dev")
 endif()
-vlog_script_test(node-program integration/vlogd_test.py $<TARGET_FILE:vlogd>)
-vlog_script_test(settings integration/settings_test.py $<TARGET_FILE:vlogd> $<TARGET_FILE:vlog>
-                 $<TARGET_FILE:test_node>)
-vlog_script_test(certificates integration/certificates_test.py $<TARGET_FILE:vlogd>
-                 $<TARGET_FILE:vlog>)
+vlog_script_test(node-program integration/vlogd_test.py ${CMAKE_BINARY_DIR})
+vlog_script_test(settings integration/settings_test.py ${CMAKE_BINARY_DIR})
+vlog_script_test(certificates integration/certificates_test.py ${CMAKE_BINARY_DIR})
 vlog_script_test(user-input integration/input_test.py $<TARGET_FILE_DIR:vlog>)
-vlog_script_test(security integration/security_test.py $<TARGET_FILE:vlogd>
-                $<TARGET_FILE:vlog>)
+vlog_script_test(security integration/security_test.py ${CMAKE_BINARY_DIR})
 # It runs the vlogd that lies beside vlog.
 vlog_script_test(demo integration/demo_test.py $<TARGET_FILE:vlog>)
-vlog_script_test(bench integration/bench_test.py $<TARGET_FILE:vlog>)
-vlog_script_test(operations-on-nodes integration/operations_test.py $<TARGET_FILE:vlogd>
-                $<TARGET_FILE:vlog>)
-vlog_script_test(backup integration/backup_test.py $<TARGET_FILE:vlogd> $<TARGET_FILE:vlog>)
-vlog_script_test(released-data integration/released_data_test.py $<TARGET_FILE:vlogd>
-                $<TARGET_FILE:vlog>)
+vlog_script_test(bench integration/bench_test.py ${CMAKE_BINARY_DIR})
+vlog_script_test(operations-on-nodes integration/operations_test.py ${CMAKE_BINARY_DIR})
+vlog_script_test(backup integration/backup_test.py ${CMAKE_BINARY_DIR})
+vlog_script_test(released-data integration/released_data_test.py ${CMAKE_BINARY_DIR})
 # Programs that were written against the first release, and that other tests build and run: what
 # they use stays as it is. A new example gets a new file.
 vlog_extra_test(released-programs sha256sum --check --quiet tests/released/programs.sha256)
 set_tests_properties(released-programs PROPERTIES WORKING_DIRECTORY ${PROJECT_SOURCE_DIR})
+vlog_extra_test(released-interfaces ${PROJECT_SOURCE_DIR}/tools/compat --build ${CMAKE_BINARY_DIR})
+# Debian installs the bindings of libclang for its own Python only.
+vlog_extra_test(interface-checker /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/lint/compat_test.py)
 vlog_program(replica-program SOURCES integration/replica_program.cc DEPS vlog_client)
-vlog_script_test(replicas integration/replicas_test.py $<TARGET_FILE:vlogd>
-                $<TARGET_FILE:vlog> $<TARGET_FILE:replica-program>)
+vlog_script_test(replicas integration/replicas_test.py ${CMAKE_BINARY_DIR})
 vlog_program(repair-program SOURCES integration/repair_program.cc DEPS vlog_client)
-vlog_script_test(repairs integration/repairs_test.py $<TARGET_FILE:vlogd> $<TARGET_FILE:vlog>
-                 $<TARGET_FILE:repair-program>)
+vlog_script_test(repairs integration/repairs_test.py ${CMAKE_BINARY_DIR})
 if(TARGET vlog-kv)
   vlog_program(key-judge SOURCES integration/key_judge.cc DEPS vlog_key_judge)
-  vlog_script_test(kv-programs integration/kv_test.py $<TARGET_FILE:vlogd>
-                  $<TARGET_FILE:vlog> $<TARGET_FILE:vlog-kv> $<TARGET_FILE:key-judge>)
-  vlog_script_test(redis-suite integration/redis_suite_test.py
-                  $<TARGET_FILE:vlogd> $<TARGET_FILE:vlog> $<TARGET_FILE:vlog-kv>)
+  vlog_script_test(kv-programs integration/kv_test.py ${CMAKE_BINARY_DIR})
+  vlog_script_test(redis-suite integration/redis_suite_test.py ${CMAKE_BINARY_DIR})
   # Some of it while the log is swapped each second and nodes die; all of it takes ten minutes.
-  vlog_script_test(redis-suite-swapped integration/redis_suite_test.py
-                  $<TARGET_FILE:vlogd> $<TARGET_FILE:vlog> $<TARGET_FILE:vlog-kv> --swap
+  vlog_script_test(redis-suite-swapped integration/redis_suite_test.py ${CMAKE_BINARY_DIR} --swap
                   multi type/list type/hash)
   # Both fetch and change the same source.
   set_tests_properties(redis-suite redis-suite-swapped PROPERTIES RESOURCE_LOCK redis-source)
@@ -332,8 +343,7 @@ vlog_script_test(pages pages/report_test.py
                 $<TARGET_FILE:vlog>)
 vlog_script_test(lab-pages pages/lab_test.py
                 $<TARGET_FILE:vlog>)
-vlog_script_test(console-page integration/console_test.py $<TARGET_FILE:vlogd>
-                $<TARGET_FILE:vlog>)
+vlog_script_test(console-page integration/console_test.py ${CMAKE_BINARY_DIR})
 vlog_extra_test(page-types ${PROJECT_SOURCE_DIR}/tests/pages/check_types)
 # Models of the protocols, in all their states.
 vlog_script_test(models spec/check.py)
@@ -343,6 +353,7 @@ vlog_extra_test(lint-new ${PROJECT_SOURCE_DIR}/tools/lint_new --build ${CMAKE_BI
 # The cost starts the longest test first, so that it does not run alone at the end.
 set_tests_properties(lint-new PROPERTIES TIMEOUT 1800 COST 1000)
 vlog_script_test(checks lint/checks_test.py)
+vlog_script_test(test-runner lint/runner_test.py ${CMAKE_BINARY_DIR})
 vlog_extra_test(mutations-apply ${PROJECT_SOURCE_DIR}/tools/mutate --check)
 vlog_script_test(test-count lint/count_tests.py
                 ${CMAKE_BINARY_DIR})
@@ -354,21 +365,6 @@ foreach(script ${manual_tests})
   string(REGEX REPLACE "docs/(.*)_test.py" "docs-\\1" name ${script})
   vlog_script_test(${name} ${script} ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
 endforeach()
-
-# Too slow for every change: `tools/test --full` runs these, with `ctest -C full`.
-function(vlog_full_test name)
-  add_test(NAME ${name} CONFIGURATIONS full COMMAND ${ARGN} WORKING_DIRECTORY ${PROJECT_SOURCE_DIR})
-  set_tests_properties(${name} PROPERTIES TIMEOUT 172800 SKIP_RETURN_CODE 3 RUN_SERIAL ON)
-endfunction()
-set(bin ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
-vlog_full_test(rolling-upgrade Python3::Interpreter tests/integration/upgrade_test.py ${bin}/vlogd ${bin}/vlog)
-vlog_full_test(toolchains ${PROJECT_SOURCE_DIR}/tools/toolchains)
-vlog_full_test(soak-redis-suite Python3::Interpreter tests/integration/redis_suite_test.py
-               ${bin}/vlogd ${bin}/vlog ${bin}/vlog-kv --swap)
-vlog_full_test(soak-swaps Python3::Interpreter tests/integration/swap_soak_test.py ${bin}/vlog 600)
-vlog_full_test(soak ${PROJECT_SOURCE_DIR}/tools/soak --build ${CMAKE_BINARY_DIR})
-vlog_full_test(benchmarks ${PROJECT_SOURCE_DIR}/bench/run --quick)
-vlog_full_test(mutations ${PROJECT_SOURCE_DIR}/tools/mutate --baseline 200)
 
 get_property(programs GLOBAL PROPERTY VLOG_TEST_PROGRAMS)
 get_property(extra GLOBAL PROPERTY VLOG_EXTRA_TESTS)

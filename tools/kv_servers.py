@@ -11,8 +11,9 @@ import time
 from collections.abc import Callable
 from typing import BinaryIO
 
+from loopback import HOST, environment, free_ports, peer_tables
+
 PATIENCE = 60.0  # seconds; far more than a start or an answer takes
-HOST = "127.0.0.1"
 KINDS = ["raft", "paxos", "sequencer"]
 LIBC = ctypes.CDLL(None)
 DIES_WITH_PARENT = 1  # PR_SET_PDEATHSIG
@@ -26,20 +27,6 @@ class Failed(Exception):
 
 class Refused(Failed):
     """An error reply of a server: certainly not done."""
-
-
-def free_ports(count: int) -> list[int]:
-    """Ports that nobody uses now."""
-    sockets = [socket.create_server((HOST, 0)) for _ in range(count)]
-    ports = [int(each.getsockname()[1]) for each in sockets]
-    for each in sockets:
-        each.close()
-    return ports
-
-
-def environment() -> dict[str, str]:
-    """Without the settings of somebody else's cluster."""
-    return {name: value for name, value in os.environ.items() if not name.startswith("VLOG_")}
 
 
 def run(*command: str) -> str:
@@ -216,9 +203,7 @@ class Servers:
         ports = free_ports(3)
         config = self.path("nodes.toml")
         with open(config, "w", encoding="utf-8") as file:
-            for number, port in enumerate(ports, 1):
-                file.write(f'[[peers]]\nid = {number}\naddress = "{HOST}:{port}"\n')
-            file.write(settings)
+            file.write(peer_tables(dict(enumerate(ports, 1))) + settings)
         cluster: list[str] = []
         for number, port in enumerate(ports, 1):
             command = [self.program("vlogd"), "--config", config, "--node-id", str(number),

@@ -8,7 +8,8 @@ import time
 from collections.abc import Callable
 from typing import TypeVar
 
-from kv_servers import HOST, Failed, Server, Servers, free_ports, run, says
+from kv_servers import Failed, Server, Servers, run, says
+from loopback import HOST, free_ports, peer_tables
 
 T = TypeVar("T")
 LONGEST_WAIT = 180.0  # seconds
@@ -73,8 +74,7 @@ class Cluster:
         text = (f'[node]\nid = {number}\ndata_dir = "{self.data(number)}"\n'
                 f'[network]\nlisten = "{HOST}:{self.ports[number]}"\nhttp = ""\n'
                 f'[tls]\ndir = "{self.certificates}"\n[storage]\nsegment_size = "4MiB"\n')
-        for peer, port in self.ports.items():
-            text += f'[[peers]]\nid = {peer}\naddress = "{HOST}:{port}"\n'
+        text += peer_tables(self.ports)
         if self.programs == self.servers.programs:  # earlier releases have no archive
             text += f'[stores.cold]\nurl = "file://{self.servers.path("cold")}"\n'
         with open(self.data(number) + ".toml", "w", encoding="utf-8") as file:

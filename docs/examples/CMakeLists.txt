@@ -29,3 +29,5 @@ foreach(example example-plain-c example-store)
   target_compile_options(${example} PRIVATE -Wall -Wextra -Wpedantic
                          $<$<BOOL:${VIRTUALLOG_WERROR}>:-Werror>)
 endforeach()
+add_custom_target(examples)
+add_dependencies(examples ${examples} example-plain-c example-store)

@@ -13,13 +13,16 @@ import os
 import pathlib
 import re
 import signal
-import socket
 import subprocess
 import sys
 import tempfile
 import unittest
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
+sys.path.append(str(ROOT / "tools"))
+
+from loopback import free_block  # noqa: E402
+
 BIN_DIR = pathlib.Path()  # Holds all programs; set by main().
 
 _FENCE = re.compile(r"^```(\w*)\n(.*?)^```$", re.M | re.S)
@@ -68,18 +71,6 @@ def script(page: str, *headings: str) -> str:
     return "".join(parts)
 
 
-def _free_port_prefix() -> int:
-    """A number N such that the ports N0 to N9 are free, below the range of outgoing connections."""
-    while True:
-        prefix = 1100 + int.from_bytes(os.urandom(2), "big") % 2000
-        try:
-            for port in range(10 * prefix, 10 * prefix + 10):
-                socket.create_server(("127.0.0.1", port)).close()
-        except OSError:
-            continue
-        return prefix
-
-
 def _is_loopback(host: str) -> bool:
     try:
         return ipaddress.ip_address(host).is_loopback
@@ -110,10 +101,8 @@ class TestCase(unittest.TestCase):
     def map_ports(self, text: str) -> str:
         """Replaces documented ports with free ones, the same way throughout a test."""
         def replace(found: re.Match) -> str:
-            while found[1] not in self._port_prefixes:
-                prefix = _free_port_prefix()
-                if prefix not in self._port_prefixes.values():
-                    self._port_prefixes[found[1]] = prefix
+            if found[1] not in self._port_prefixes:
+                self._port_prefixes[found[1]] = free_block().start // 10
             return str(self._port_prefixes[found[1]])
         return _PORT_PREFIX.sub(replace, text)
 

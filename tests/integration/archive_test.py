@@ -16,10 +16,10 @@ import time
 
 import archive_tools
 import embedding_rig
-import vlogd_test
+import fixture
 from archive_tools import KEY, SECRET
 from embedding_rig import ROOT, vl
-from vlogd_test import poll
+from fixture import poll
 
 sys.path[:0] = [str(ROOT / "tools"), str(ROOT / "tests/docs")]
 import manual  # noqa: E402
@@ -70,7 +70,7 @@ class Rig(embedding_rig.Rig):
         pathlib.Path(self.path("keys")).write_text(f'key = "{KEY}"\nsecret = "{secret}"\n')
 
     def minio(self, **options):
-        return archive_tools.Minio(self, embedding_rig.BUILD, self.path("minio"), **options)
+        return archive_tools.Minio(self, fixture.BUILD, self.path("minio"), **options)
 
     def store(self):
         return self.folder_store()
@@ -102,9 +102,9 @@ class Rig(embedding_rig.Rig):
         poll(lambda: self.status(*where)["keeping"]["archive"]["evicted"] >= lsn, lambda: self.status(*where))
 
     def kv(self):
-        port, = vlogd_test.free_ports(1)
-        server = self.spawn(embedding_rig.BUILD / "bin/vlog-kv", "--port", port, "--cluster",
-                            self.variables()["VLOG_CLUSTER"])
+        port, = fixture.free_ports(1)
+        server = self.spawn(fixture.BUILD / "bin/vlog-kv", "--port", port, "--cluster",
+                            self.addresses())
         server.await_text("ready on")
         client = Client(port)
         self.addCleanup(client.close)
@@ -161,7 +161,7 @@ class AnyStore:
         time.sleep(0.3)
 
     def test_other_tools_read_every_byte_in_place(self):
-        archive_tools.programs(embedding_rig.BUILD)
+        archive_tools.programs(fixture.BUILD)
         where = self.directory_with(self.store())
         draw = random.Random(1)
         records = [b"", bytes(range(256)) * 4096, b"\xff\0\n"] + [draw.randbytes(900) for _ in range(3000)]
@@ -186,7 +186,7 @@ class AnyStore:
                 for commit in sorted(pathlib.Path(url[7:], "_delta_log").glob("*.json"))[:100]:
                     commit.unlink()
             digest = hashlib.sha256(repr(list(enumerate(records))).encode()).hexdigest()
-            said = archive_tools.run_reader(embedding_rig.BUILD, READERS, url, self.endpoint, *files)
+            said = archive_tools.run_reader(fixture.BUILD, READERS, url, self.endpoint, *files)
             self.assertEqual(said.splitlines(), [digest] * 3 + ["refuses to write"])
         self.vlog(*where, "delete", "default", "--yes")
         self.vlog(*where, "archive", "purge", "cold", url.rpartition("/")[2], "--yes")
@@ -195,14 +195,14 @@ class AnyStore:
 
 class Folder(AnyStore, Rig):
     def test_the_guides_query_runs_on_a_live_log(self):
-        archive_tools.programs(embedding_rig.BUILD)
+        archive_tools.programs(fixture.BUILD)
         self.cluster_with(self.store())
         log = self.connect().log("default")
         log.set_archive("cold")
         log.append_all([b"order %d" % number for number in range(100)])
         log.archive_now()
         query, = manual.blocks("docs/operate/archive.md", "python")
-        said = archive_tools.run_reader(embedding_rig.BUILD, query, self.status()["table"]["url"])
+        said = archive_tools.run_reader(fixture.BUILD, query, self.status()["table"]["url"])
         self.assertIn(", 19, 97)]", said)
 
     def test_an_unmounted_folder_is_unavailable_and_is_not_created_again(self):
@@ -372,7 +372,7 @@ class Folder(AnyStore, Rig):
 
     def test_an_embedded_node_takes_its_store_from_its_settings(self):
         self.folder_store()
-        port, = vlogd_test.free_ports(1)
+        port, = fixture.free_ports(1)
         settings = {"stores.cold.url": "file://" + self.path("cold")}
         with vl.member(id=1, peers=f"1=127.0.0.1:{port}", directory=self.path("m"), init=True,
                        settings=settings) as store:
@@ -464,7 +464,7 @@ class S3(AnyStore, Rig):
     def test_a_listing_of_several_pages(self):
         where = self.directory_with(self.store())
         table = "gone-0123456789abcdef"
-        archive_tools.run_reader(embedding_rig.BUILD, f"""
+        archive_tools.run_reader(fixture.BUILD, f"""
 import pyarrow.fs
 system = pyarrow.fs.S3FileSystem(endpoint_override="{self.endpoint}", region="us-east-1", access_key="{KEY}",
                                  secret_key="{SECRET}")
@@ -476,4 +476,4 @@ for number in range(1100):
 
 
 if __name__ == "__main__":
-    embedding_rig.main()
+    fixture.main()

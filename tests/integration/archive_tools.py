@@ -15,7 +15,7 @@ import subprocess
 import threading
 import unittest
 
-from vlogd_test import free_ports, poll
+from fixture import free_ports, poll
 
 HOST = "127.0.0.1"
 KEY, SECRET = "testkey", "testsecret"
@@ -44,7 +44,7 @@ def _install(build):
 def programs(build):
     found = _install(pathlib.Path(build))
     if isinstance(found, str):
-        raise unittest.SkipTest(found + " (environment)")
+        raise unittest.SkipTest(found)
     return found
 
 

@@ -1,39 +1,21 @@
 #!/usr/bin/env python3
 """Backup, restore and offline recovery on real nodes:
-tests/integration/backup_test.py PATH-OF-VLOGD PATH-OF-VLOG [TEST...]"""
+tests/integration/backup_test.py BUILD_DIR [TEST...]"""
 
 import glob
 import os
 import shutil
 import signal
-import subprocess
-import sys
 import threading
-import unittest
 from concurrent.futures import ThreadPoolExecutor
 
-sys.dont_write_bytecode = True
-sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
+import fixture
+from fixture import poll
 
-import vlogd_test  # noqa: E402
-from vlogd_test import PATIENCE, environment, poll  # noqa: E402
-
-VLOG = ""
 KINDS = ("sequencer", "raft", "paxos")
 
 
-class Backup(vlogd_test.Vlogd):
-    def run_program(self, *words, code=0, text=""):
-        done = subprocess.run(words, input=text, capture_output=True, text=True, cwd=self.folder,
-                              timeout=2 * PATIENCE, env=environment())
-        if code is not None:
-            self.assertEqual(done.returncode, code, (words, done.stdout[-500:], done.stderr))
-        return done
-
-    def vlog(self, *words, **options):
-        cluster = ",".join(f"127.0.0.1:{node.rpc_port}" for node in self.nodes)
-        return self.run_program(VLOG, "--cluster", cluster, *words, **options)
-
+class Backup(fixture.Cluster):
     def append(self, log, count, width=1):
         self.vlog("--log", log, "append", "--lines", "-",
                   text="".join(f"{i:{width}}\n" for i in range(count)))
@@ -42,12 +24,12 @@ class Backup(vlogd_test.Vlogd):
         """With LSNs and gaps."""
         words = ("--log", log, "read", "--format", "json")
         if directory is None:
-            return self.vlog(*words, code=code).stdout
-        return self.run_program(VLOG, "--dir", directory, *words, code=code).stdout
+            return self.run_vlog(*words, code=code).stdout
+        return self.run_program(fixture.VLOG, "--dir", directory, *words, code=code).stdout
 
     def await_replicas(self):
-        poll(lambda: self.vlog("status", "--check", code=None).returncode == 0,
-             lambda: self.vlog("status", "--check", code=None).stdout)
+        poll(lambda: self.attempt("status", "--check")[0] == 0,
+             lambda: self.run_vlog("status", "--check", code=None).stdout)
 
     def restore(self, backup):
         """Replaces the cluster with one of three nodes that is restored from `backup`."""
@@ -76,18 +58,18 @@ class Backup(vlogd_test.Vlogd):
         self.vlog("--log", "ended", "seal", "--reason", "done")
         self.vlog("--log", "trimmed", "trim", "10")
         self.vlog("delete", "deleted", "--yes")
-        before = {log: self.records(log) for log in self.vlog("logs").stdout.split()}
-        self.assertIn("log mixed: confirmed [133, 300)", self.vlog("backup", "saved").stdout)
-        self.assertIn("is not empty", self.vlog("backup", "saved", code=2).stderr)
+        before = {log: self.records(log) for log in self.run_vlog("logs").stdout.split()}
+        self.assertIn("log mixed: confirmed [133, 300)", self.run_vlog("backup", "saved").stdout)
+        self.assertIn("is not empty", self.run_vlog("backup", "saved", code=2).stderr)
         self.assertEqual({log: self.records(log, "saved") for log in before}, before)
 
         self.restore("saved")
         self.vlog("rehome")
         self.await_replicas()
-        self.assertRegex(self.vlog("status").stdout, r"(?m)^strict +\d+ +paxos +10 +3/3 ")
-        self.assertEqual(self.vlog("--log", "trimmed", "append", "x").stdout, "10 10\n")
+        self.assertRegex(self.run_vlog("status").stdout, r"(?m)^strict +\d+ +paxos +10 +3/3 ")
+        self.assertEqual(self.run_vlog("--log", "trimmed", "append", "x").stdout, "10 10\n")
         self.vlog("--log", "ended", "append", "x", code=1)
-        self.assertEqual(self.vlog("logs").stdout.split(), list(before))
+        self.assertEqual(self.run_vlog("logs").stdout.split(), list(before))
         self.nodes[0].stop(signal.SIGKILL)
         for log in ("mixed", "ended", "empty"):
             self.assertEqual(self.records(log), before[log])
@@ -98,7 +80,7 @@ class Backup(vlogd_test.Vlogd):
             self.vlog("create", kind, "--kind", kind, "--replication", "2/3")
             self.append(kind, 10)
         self.vlog("backup", "saved")
-        self.assertEqual(len(self.vlog("--log", "raft", "backup", "one").stdout.splitlines()), 1)
+        self.assertEqual(len(self.run_vlog("--log", "raft", "backup", "one").stdout.splitlines()), 1)
         self.vlog("--log", "nothing", "backup", "none", code=1)
         first = self.nodes[0]
         first.stop()
@@ -108,12 +90,12 @@ class Backup(vlogd_test.Vlogd):
             first.start()
             first.await_ready()
             for kind in KINDS:
-                done = self.run_program(VLOG, "--cluster", f"127.0.0.1:{first.rpc_port}", "--log", kind,
+                done = self.run_program(fixture.VLOG, "--cluster", f"127.0.0.1:{first.rpc_port}", "--log", kind,
                                         "append", "restored")
                 self.assertEqual(done.stdout, f"{tail} {tail}\n")
             first.stop()
         for kind in KINDS:
-            self.assertEqual(self.vlog("--log", kind, "tail").stdout, "10\n")
+            self.assertEqual(self.run_vlog("--log", kind, "tail").stdout, "10\n")
 
     def test_a_backup_beside_appends_swaps_and_trims_is_a_range_of_the_log(self):
         self.start(3)
@@ -136,9 +118,9 @@ class Backup(vlogd_test.Vlogd):
             finally:
                 stop.set()
             disturbing.result()
-        original = self.vlog("--log", "a", "read", "--from", "19000").stdout
+        original = self.run_vlog("--log", "a", "read", "--from", "19000").stdout
         for name in "bcd":
-            saved = self.run_program(VLOG, "--dir", name, "--log", "a", "read", "--from", "19000").stdout
+            saved = self.run_program(fixture.VLOG, "--dir", name, "--log", "a", "read", "--from", "19000").stdout
             self.assertGreaterEqual(len(saved.splitlines()), 1000)
             self.assertTrue(original.startswith(saved))
 
@@ -148,17 +130,17 @@ class Backup(vlogd_test.Vlogd):
         for name in ("unfinished", "changed", "corrupt"):
             self.vlog("backup", name)
         os.remove(os.path.join(self.folder, "unfinished", "MANIFEST"))
-        self.run_program(VLOG, "--dir", "changed", "--log", "a", "trim", "5")
+        self.run_program(fixture.VLOG, "--dir", "changed", "--log", "a", "trim", "5")
         with open(min(glob.glob(self.folder + "/corrupt/journal/*.seg")), "r+b") as file:
             file.seek(file.read().index(b" 1000"))
             file.write(b"rot")
         for name, reason in (("unfinished", "no MANIFEST"), ("changed", "corrupt or was changed"),
                              ("corrupt", "corrupt or was changed"), ("nowhere", "no MANIFEST")):
-            done = self.run_program(vlogd_test.VLOGD, "--init", "--restore", name, "--node-id", "1",
+            done = self.run_program(fixture.VLOGD, "--init", "--restore", name, "--node-id", "1",
                                     "--node-data-dir", name + ".node", code=1)
             self.assertIn(reason, done.stderr)
             self.assertFalse(os.path.exists(os.path.join(self.folder, name + ".node", "identity")))
-        self.assertIn("missing [", self.run_program(VLOG, "--dir", "corrupt", "backup", "rest", code=4).stdout)
+        self.assertIn("missing [", self.run_program(fixture.VLOG, "--dir", "corrupt", "backup", "rest", code=4).stdout)
 
     def test_one_surviving_disk_gives_back_every_record_of_every_loglet_type(self):
         self.start(3)
@@ -175,7 +157,7 @@ class Backup(vlogd_test.Vlogd):
         self.kill_all()
         for node in self.nodes:
             name = f"saved{node.number}"
-            report = self.run_program(vlogd_test.VLOGD, "--recover", name, node.directory).stdout
+            report = self.run_program(fixture.VLOGD, "--recover", name, node.directory).stdout
             self.assertNotIn("missing", report)
             for kind in kinds:
                 self.assertRegex(report, rf"log {kind}: confirmed \[[07],.* 201\)")
@@ -193,8 +175,8 @@ class Backup(vlogd_test.Vlogd):
         self.restore("saved")
         for kind in kinds:
             self.assertEqual(self.records(kind), before[kind])
-            self.assertEqual(self.vlog("--log", kind, "append", "x").stdout, "100 100\n")
-            self.assertRegex(self.vlog("status").stdout, rf"(?m)^{kind} +\d+ +{kind} ")
+            self.assertEqual(self.run_vlog("--log", kind, "append", "x").stdout, "100 100\n")
+            self.assertRegex(self.run_vlog("status").stdout, rf"(?m)^{kind} +\d+ +{kind} ")
 
     def test_records_that_no_survivor_has_are_reported_and_read_as_a_gap(self):
         self.start(3)
@@ -204,15 +186,15 @@ class Backup(vlogd_test.Vlogd):
             self.vlog("--log", "a", "reconfigure", "--nodes", nodes)
             self.append("a", 10)
         self.await_replicas()
-        running = self.run_program(vlogd_test.VLOGD, "--recover", "saved", self.nodes[0].directory, code=2)
+        running = self.run_program(fixture.VLOGD, "--recover", "saved", self.nodes[0].directory, code=2)
         self.assertIn("is in use", running.stderr)
         self.kill_all()
-        report = self.run_program(vlogd_test.VLOGD, "--recover", "saved", self.nodes[0].directory).stdout
+        report = self.run_program(fixture.VLOGD, "--recover", "saved", self.nodes[0].directory).stdout
         self.assertRegex(report, r"log a: confirmed \[0, 10\), missing \[10, 20\), \w+ \[20, .*30\)")
-        merged = self.run_program(vlogd_test.VLOGD, "--recover", "merged", self.nodes[0].directory,
+        merged = self.run_program(fixture.VLOGD, "--recover", "merged", self.nodes[0].directory,
                                   self.nodes[1].directory).stdout
         self.assertNotIn("missing", merged)
-        self.run_program(vlogd_test.VLOGD, "--recover", self.nodes[0].directory + "/saved",
+        self.run_program(fixture.VLOGD, "--recover", self.nodes[0].directory + "/saved",
                          self.nodes[0].directory, code=2)
         self.restore("saved")
         self.assertEqual(self.records("a", code=4), self.records("a", "saved", code=4))
@@ -222,6 +204,4 @@ class Backup(vlogd_test.Vlogd):
 
 
 if __name__ == "__main__":
-    vlogd_test.VLOGD = os.path.abspath(sys.argv[1])
-    VLOG = os.path.abspath(sys.argv[2])
-    unittest.main(argv=[sys.argv[0]] + sys.argv[3:])
+    fixture.main()

@@ -1,46 +1,35 @@
 #!/usr/bin/env python3
-"""The bench, on nodes of its own and on a cluster that runs: tests/integration/bench_test.py VLOG"""
+"""The bench, on nodes of its own and on a cluster that runs: tests/integration/bench_test.py BUILD_DIR"""
 
 import json
 import os
-import shutil
-import signal
-import subprocess
-import sys
-import tempfile
-import unittest
 
-import vlogd_test
+import fixture
 
-VLOG = ""
 PATIENCE = 120  # seconds; far more than anything here takes
 
 
-class Bench(unittest.TestCase):
+class Bench(fixture.Cluster):
     def setUp(self):
-        self.folder = tempfile.mkdtemp(prefix="vlog-bench-test-")
-        self.addCleanup(shutil.rmtree, self.folder)
-        self.temporary = os.path.join(self.folder, "tmp")
+        super().setUp()
+        self.temporary = self.path("tmp")
         os.mkdir(self.temporary)
 
-    def vlog(self, *arguments, code=0):
-        """(stdout, stderr) of a command that ends with `code`, in a folder of its own."""
-        environment = {**vlogd_test.environment(), "TMPDIR": self.temporary}
-        done = subprocess.run([VLOG, *arguments], capture_output=True, text=True, timeout=PATIENCE,
-                              cwd=self.folder, env=environment)
-        self.assertEqual(done.returncode, code, done.stdout + done.stderr)
+    def run_program(self, *words, **options):
+        """No command may leave temporary files behind."""
+        done = super().run_program(*words, TMPDIR=self.temporary, **options)
         self.assertEqual(os.listdir(self.temporary), [])
-        return done.stdout, done.stderr
+        return done
 
     def run_file(self):
         with open(os.path.join(self.folder, "run.json")) as file:
             return json.load(file)
 
     def test_a_run_survives_swaps_and_the_death_of_the_leader_and_verifies_all(self):
-        out, err = self.vlog("bench", "--rate", "500", "--time", "3s", "--tails", "10/s",
-                             "--at", "0.5s swap to raft, led by 2", "--at", "1s swap to paxos",
-                             "--at", "1.5s kill leader for 300ms", "--expect", "swaps >= 2",
-                             "--json", "run.json", "--report", "run.html")
+        out, err = self.run_vlog("bench", "--rate", "500", "--time", "3s", "--tails", "10/s",
+                                 "--at", "0.5s swap to raft, led by 2", "--at", "1s swap to paxos",
+                                 "--at", "1.5s kill leader for 300ms", "--expect", "swaps >= 2",
+                                 "--json", "run.json", "--report", "run.html")
         self.assertIn("2 live swaps: writers paused", out)
         self.assertIn("none lost, doubled or reordered", out)
         self.assertIn("ok: expected swaps >= 2", out)
@@ -76,7 +65,7 @@ class Bench(unittest.TestCase):
                 (["--time", "60"], "60"), (["--json", "no/such/folder/run.json"], "no/such"),
                 (["--dir", "d"], "--cluster"), (["--log", "mine"], "--log")]:
             with self.subTest(arguments):
-                out, err = self.vlog("bench", *arguments, code=2)
+                out, err = self.run_vlog("bench", *arguments, code=2)
                 self.assertEqual(out, "")
                 self.assertIn(hint, err)
 
@@ -87,7 +76,7 @@ class Bench(unittest.TestCase):
                        "0.5s swap to raft, led by 2\nwhen seal reaches 3 kill operator\n"
                        "1s cut 1 | 2 3 for 300ms\n1.5s disk 1 full for 1s\n2s end\n"
                        "expect raft is open\n")
-        out, err = self.vlog("bench", "--plan", plan, "--messages", "messages.json")
+        out, err = self.run_vlog("bench", "--plan", plan, "--messages", "messages.json")
         self.assertIn("none lost, doubled or reordered", out)
         self.assertIn("ok: expected raft is open", out)
         self.assertIn("left out, for only the simulator, vlog-sim, can do it: 1.5s disk 1 full", err)
@@ -108,37 +97,29 @@ class Bench(unittest.TestCase):
         self.vlog("report", "messages.json")
 
     def test_on_a_cluster_that_runs_it_leaves_nothing_and_hurts_no_node(self):
-        port, = vlogd_test.free_ports(1)
-        with open(os.path.join(self.folder, "nodes.toml"), "w") as file:
-            file.write('[[peers]]\nid = 1\naddress = "127.0.0.1:%d"\n' % port)
-        node = vlogd_test.Node(self.folder, 1, port)
-        node.init()
-        node.start()
-        self.addCleanup(node.wait)
-        self.addCleanup(node.process.send_signal, signal.SIGKILL)
-        node.await_ready()
-        cluster = ["--cluster", "127.0.0.1:%d" % port]
-        _, err = self.vlog(*cluster, "bench", "--at", "1s kill leader", code=2)
+        node, = self.start(1)
+        cluster = ["--cluster", self.addresses()]
+        _, err = self.run_vlog(*cluster, "bench", "--at", "1s kill leader", code=2)
         self.assertIn("does nothing to nodes that it did not start", err)
-        out, _ = self.vlog(*cluster, "bench", "--outstanding", "16", "--time", "1s",
-                           "--at", "0.5s swap to raft", "--json", "-")
+        out, _ = self.run_vlog(*cluster, "bench", "--outstanding", "16", "--time", "1s",
+                               "--at", "0.5s swap to raft", "--json", "-")
         run = json.loads(out)
         self.assertEqual(run["setup"]["loop"], "closed")
         self.assertGreater(run["verdict"]["acked"], 0)
         self.assertEqual(run["verdict"]["acked"], run["verdict"]["read"])
-        self.assertEqual(self.vlog(*cluster, "logs")[0], "")
+        self.assertEqual(self.run_vlog(*cluster, "logs")[0], "")
         self.assertIsNone(node.process.poll())
 
     def test_a_fault_that_the_end_of_the_run_cuts_short_gets_a_warning(self):
-        _, err = self.vlog("bench", "--rate", "100", "--time", "1s",
-                           "--at", "100ms pause 2 for 100ms", "--at", "900ms pause 3 for 5s")
+        _, err = self.run_vlog("bench", "--rate", "100", "--time", "1s",
+                               "--at", "100ms pause 2 for 100ms", "--at", "900ms pause 3 for 5s")
         self.assertIn("the end of the run cuts 'pause 3 for 5s' short", err)
         self.assertNotIn("cuts 'pause 2", err)
 
     def test_other_systems_get_the_same_load(self):
-        out, err = self.vlog("bench", "--calm", "--time", "1s", "--outstanding", "16",
-                             "--writers", "2", "--beside", "floor", "--beside", "etcd",
-                             "--beside", "redis", "--json", "run.json", "--report", "run.html")
+        out, err = self.run_vlog("bench", "--calm", "--time", "1s", "--outstanding", "16",
+                                 "--writers", "2", "--beside", "floor", "--beside", "etcd",
+                                 "--beside", "redis", "--json", "run.json", "--report", "run.html")
         beside = {peer["name"]: peer for peer in self.run_file()["beside"]}
         self.assertEqual(list(beside), ["floor", "etcd", "redis"])
         self.assertIn("baseline without a log", out)
@@ -149,13 +130,9 @@ class Bench(unittest.TestCase):
             self.assertGreater(peer["got_per_second"], 0, peer)
             self.assertGreater(peer["latency_ms"]["p50"], 0)
         self.assertNotIn("error", beside["floor"])
-        _, err = self.vlog("--cluster", "127.0.0.1:1", "bench", "--beside", "etcd", code=2)
+        _, err = self.run_vlog("--cluster", "127.0.0.1:1", "bench", "--beside", "etcd", code=2)
         self.assertIn("leave out --cluster", err)
 
 
 if __name__ == "__main__":
-    if len(sys.argv) < 2:
-        sys.exit(__doc__)
-    VLOG = os.path.abspath(sys.argv.pop(1))
-    vlogd_test.VLOGD = os.path.join(os.path.dirname(VLOG), "vlogd")
-    unittest.main()
+    fixture.main()

@@ -14,12 +14,9 @@ import time
 import types
 import unittest
 
-sys.dont_write_bytecode = True
-sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
-
-import readme_test  # noqa: E402
-import vlogd_test  # noqa: E402
-from vlogd_test import PATIENCE, environment, free_ports  # noqa: E402
+import readme_test
+import fixture
+from fixture import PATIENCE, environment, free_ports
 
 SOURCE = LIBVLOG = PLAIN_C = CLUSTER = ""
 NOT_FOUND, UNAVAILABLE = 5, 14
@@ -100,13 +97,13 @@ class Examples(unittest.TestCase):
             self.assertIn("/dev/null", said)
 
 
-class Cluster(vlogd_test.Vlogd):
+class Cluster(fixture.Cluster):
     def setUp(self) -> None:
         super().setUp()
         self.c = python_example()
 
     def nodes_text(self) -> str:
-        return ",".join("127.0.0.1:%d" % node.rpc_port for node in self.nodes)
+        return self.addresses()
 
     def code_of(self, function: str, *arguments: object) -> int:
         """The code that a call fails with."""
@@ -171,7 +168,7 @@ class Cluster(vlogd_test.Vlogd):
                         ctypes.byref(ctypes.c_void_p()))
         for node in self.nodes:
             node.process.send_signal(signal.SIGCONT)
-        vlogd_test.poll(lambda: self.c.libvlog.vlog_next(reader, ctypes.byref(record), None) == 0,
+        fixture.poll(lambda: self.c.libvlog.vlog_next(reader, ctypes.byref(record), None) == 0,
                         lambda: "the reader does not go on")
         self.c.libvlog.vlog_reader_close(reader)
         log.close()
@@ -202,5 +199,5 @@ class Cluster(vlogd_test.Vlogd):
 if __name__ == "__main__":
     if len(sys.argv) < 6:
         sys.exit(__doc__)
-    SOURCE, LIBVLOG, vlogd_test.VLOGD, PLAIN_C, CLUSTER = map(os.path.abspath, sys.argv[1:6])
+    SOURCE, LIBVLOG, fixture.VLOGD, PLAIN_C, CLUSTER = map(os.path.abspath, sys.argv[1:6])
     unittest.main(argv=sys.argv[:1] + sys.argv[6:])

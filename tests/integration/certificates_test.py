@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """Certificates over their lifetime, the audit trail, and partial views:
-tests/integration/certificates_test.py VLOGD VLOG [TEST...]"""
+tests/integration/certificates_test.py BUILD_DIR [TEST...]"""
 
 import json
 import os
@@ -8,16 +8,10 @@ import pathlib
 import re
 import shutil
 import subprocess
-import sys
-import unittest
 
-sys.dont_write_bytecode = True
-sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
-
-import tls_rig  # noqa: E402
-import vlogd_test  # noqa: E402
-from tls_rig import HTTPS, Rig  # noqa: E402
-from vlogd_test import poll  # noqa: E402
+import fixture
+from tls_rig import HTTPS, Rig
+from fixture import poll
 
 KINDS = ("sequencer", "raft", "paxos")
 
@@ -185,7 +179,7 @@ class Authorities(Rig):
         node = self.secure(1)
         shutil.copytree(self.certs, self.path("old"))
         self.vlog("cert", "make", self.path("new"), "--cluster-id", self.cluster, "--nodes", "1")
-        with subprocess.Popen([tls_rig.VLOG, "--certs", self.path("old"), "append", "--acks",
+        with subprocess.Popen([fixture.VLOG, "--certs", self.path("old"), "append", "--acks",
                                "--lines", "-"], stdin=subprocess.PIPE, stdout=subprocess.PIPE,
                               stderr=subprocess.DEVNULL, env=self.variables(), bufsize=0) as writer:
             self.addCleanup(writer.kill)
@@ -309,5 +303,4 @@ class Views(Rig):
 
 
 if __name__ == "__main__":
-    vlogd_test.VLOGD, tls_rig.VLOG = map(os.path.abspath, sys.argv[1:3])
-    unittest.main(argv=[sys.argv[0]] + sys.argv[3:])
+    fixture.main()

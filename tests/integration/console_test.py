@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """The page of `vlog console` on real nodes, in a headless Chromium:
-tests/integration/console_test.py VLOGD VLOG [TEST...]
+tests/integration/console_test.py BUILD_DIR [TEST...]
 
 Without Chromium the exit code is 3: nothing was tested.
 """
@@ -20,11 +20,10 @@ HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path[:0] = [HERE, os.path.join(os.path.dirname(HERE), "pages")]
 
 import browser  # noqa: E402
-import vlogd_test  # noqa: E402
-from vlogd_test import PATIENCE, environment, poll  # noqa: E402
+import fixture  # noqa: E402
+from fixture import PATIENCE, environment, poll  # noqa: E402
 
 SKIPPED = 3
-VLOG = ""
 CHROMIUM: browser.Browser
 TEXT = "return document.querySelector(arguments[0]).textContent"
 PRESS = """
@@ -34,20 +33,14 @@ button.click();
 return true"""
 
 
-class Console(vlogd_test.Vlogd):
+class Console(fixture.Cluster):
     """See above."""
-
-    def vlog(self, *arguments: str) -> str:
-        """What a command prints."""
-        done = subprocess.run([VLOG, "--cluster", self.place, *arguments], capture_output=True,
-                              text=True, timeout=PATIENCE, env=environment(), check=True)
-        return done.stdout
 
     def open_console(self, *arguments: str) -> str:
         """Its address; it ends with the test, in good order."""
-        self.place = ",".join("127.0.0.1:%d" % node.rpc_port for node in self.start(3))
+        self.start(3)
         self.vlog("append", "a")
-        console = subprocess.Popen([VLOG, "--cluster", self.place, "console", *arguments],
+        console = subprocess.Popen([fixture.VLOG, "--cluster", self.addresses(), "console", *arguments],
                                    stdout=subprocess.PIPE, text=True, env=environment())
         assert console.stdout is not None
         address = console.stdout.readline().strip()
@@ -117,10 +110,10 @@ class Console(vlogd_test.Vlogd):
 
     def test_only_nodes_of_its_own_are_killed(self) -> None:
         """Those of a bench."""
-        refused = subprocess.run([VLOG, "--cluster", "127.0.0.1:%d" % self.start(1)[0].rpc_port, "console",
+        refused = subprocess.run([fixture.VLOG, "--cluster", "127.0.0.1:%d" % self.start(1)[0].rpc_port, "console",
                                   "--allow", "strike"], capture_output=True, timeout=PATIENCE)
         self.assertEqual(refused.returncode, 2)
-        bench = subprocess.Popen([VLOG, "bench", "--calm", "--rate", "100", "--time", "600s", "--console",
+        bench = subprocess.Popen([fixture.VLOG, "bench", "--calm", "--rate", "100", "--time", "600s", "--console",
                                   "--allow", "strike"], stdout=subprocess.DEVNULL, stderr=subprocess.PIPE,
                                  text=True, cwd=self.folder, env=environment())
         self.addCleanup(bench.communicate)
@@ -136,15 +129,15 @@ class Console(vlogd_test.Vlogd):
 
 def main(arguments: list[str]) -> int:
     """Returns the exit code."""
-    global VLOG, CHROMIUM
-    vlogd_test.VLOGD, VLOG = (os.path.abspath(program) for program in arguments[:2])
+    global CHROMIUM
+    fixture.use_build(arguments[0])
     missing = browser.missing()
     if missing:
         print(f"skipped: {' and '.join(missing)} not installed; tools/setup test does it")
         return SKIPPED
     CHROMIUM = browser.Browser()
     try:
-        result: Any = unittest.main(argv=[sys.argv[0], *arguments[2:]], exit=False).result
+        result: Any = unittest.main(argv=[sys.argv[0], *arguments[1:]], exit=False).result
     finally:
         CHROMIUM.close()
     return 0 if result.wasSuccessful() else 1

@@ -9,9 +9,9 @@ import signal
 import subprocess
 
 import embedding_rig
-import tls_rig
+import fixture
 from embedding_rig import ALL_SWAPS, vl
-from vlogd_test import poll
+from fixture import poll
 
 RIVAL = """
     log = connect().log("seats")
@@ -103,7 +103,7 @@ class CommandLine(embedding_rig.Rig):
         self.log = self.connect().log("default")
 
     def consume(self, *arguments):
-        return self.spawn(tls_rig.VLOG, "consume", *arguments)
+        return self.spawn(fixture.VLOG, "consume", *arguments)
 
     def consumer(self):
         return json.loads(self.vlog("consumers", "--format", "json"))["consumers"][0]
@@ -168,7 +168,7 @@ class CommandLine(embedding_rig.Rig):
         self.vlog("cert", "client", "cleaner")
         self.vlog("access", "remove", "*", "read,append,trim,reconfigure", "*")
         self.vlog("access", "allow", "cleaner", "read,trim", "default")
-        cleaner = vl.connect(self.variables()["VLOG_CLUSTER"], certificates=self.certs, client_name="cleaner")
+        cleaner = vl.connect(self.addresses(), certificates=self.certs, client_name="cleaner")
         with cleaner:
             poll(lambda: cleaner.logs() == ["default"], cleaner.logs)
             self.assertEqual(cleaner.log("default").trim(5), 2)
@@ -194,7 +194,7 @@ class CommandLine(embedding_rig.Rig):
         self.log.append_all([b"a", b"b"])
         reading, writing = os.pipe()
         os.close(reading)
-        done = subprocess.run([tls_rig.VLOG, "consume", "c", "--tries", "1", "--", "cat"], stdout=writing,
+        done = subprocess.run([fixture.VLOG, "consume", "c", "--tries", "1", "--", "cat"], stdout=writing,
                               env=self.variables(), timeout=60)
         os.close(writing)
         self.assertEqual(done.returncode, 141)
@@ -225,4 +225,4 @@ class CommandLine(embedding_rig.Rig):
 
 
 if __name__ == "__main__":
-    embedding_rig.main()
+    fixture.main()

@@ -1,7 +1,4 @@
-"""Real nodes with certificates, and Python programs beside them that use the package virtuallog.
-
-A test that uses it is started as: SCRIPT BUILD_DIR [TEST...]
-"""
+"""Real nodes with certificates, and Python programs beside them that use the package virtuallog."""
 
 import os
 import pathlib
@@ -9,18 +6,15 @@ import signal
 import subprocess
 import sys
 import textwrap
-import unittest
 
 import tls_rig
-import vlogd_test
-from vlogd_test import PATIENCE, poll
+from fixture import PATIENCE, poll
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 sys.path.insert(0, str(ROOT / "python"))
 
 import virtuallog as vl  # noqa: E402
 
-BUILD = pathlib.Path()
 # Each type follows each type once.
 ALL_SWAPS = "raft raft paxos paxos sequencer paxos raft sequencer sequencer".split()
 
@@ -76,7 +70,7 @@ class Rig(tls_rig.Rig):
         return self.spawn(sys.executable, "-c", prelude + textwrap.dedent(code), *arguments)
 
     def connect(self, **options):
-        store = vl.connect(self.variables()["VLOG_CLUSTER"], certificates=self.certs, **options)
+        store = vl.connect(self.addresses(), certificates=self.certs, **options)
         self.addCleanup(store.close)
         return store
 
@@ -91,17 +85,3 @@ class Rig(tls_rig.Rig):
             return True
         errors = []
         poll(attempt, lambda: errors[-1])
-
-    def restart(self, node):
-        node.stop(signal.SIGKILL)
-        node.start()
-        node.await_ready()
-
-
-def main():
-    global BUILD
-    BUILD = pathlib.Path(sys.argv.pop(1)).resolve()
-    vlogd_test.VLOGD = str(BUILD / "bin/vlogd")
-    tls_rig.VLOG = str(BUILD / "bin/vlog")
-    os.environ["VLOG_LIBRARY"] = str(BUILD / "lib/libvlog.so.0")
-    unittest.main()

@@ -10,13 +10,10 @@ import threading
 import time
 
 import embedding_rig
+import fixture
 import engine_servers
 from embedding_rig import vl
-from vlogd_test import PATIENCE, free_ports, poll
-
-
-def program(name):
-    return embedding_rig.BUILD / "bin" / name
+from fixture import PATIENCE, free_ports, poll, program
 
 
 class Counter(threading.Thread):
@@ -121,7 +118,7 @@ class Cases:
         poll(snapshot_and_detach, lambda: self.attempt("engine", "detach"))
         self.servers.kill()
         advance()
-        nodes = ("--cluster", ",".join("127.0.0.1:%d" % node.rpc_port for node in self.nodes))
+        nodes = ("--cluster", self.addresses())
         for node in self.nodes:
             self.restart(node)
             advance()
@@ -222,7 +219,7 @@ class Etcd(Cases, Rig):
         self.launch()
         store = self.store(certificates=self.certs, client_name="ann")
         logs = [store.log("log%d" % number) for number in range(20)]
-        self.interrupt("engine", "attach", ",".join("127.0.0.1:%d" % node.rpc_port for node in self.nodes))
+        self.interrupt("engine", "attach", self.addresses())
         for log in logs:
             self.swap(log, "raft")
             log.append(log.name.encode())
@@ -319,4 +316,4 @@ class ZooKeeper(Cases, Rig):
 
 
 if __name__ == "__main__":
-    embedding_rig.main()
+    fixture.main()

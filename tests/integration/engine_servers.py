@@ -7,7 +7,7 @@ import ssl
 import subprocess
 import urllib.request
 
-from vlogd_test import free_ports, poll
+from fixture import free_ports, poll
 
 HOST = "127.0.0.1"
 ZOOKEEPER_JAR = "/usr/share/java/zookeeper.jar"

@@ -15,7 +15,7 @@ import unittest
 
 import engine_servers
 from engine_servers import HOST
-from vlogd_test import environment
+from fixture import environment
 
 CONTRACT = ""
 

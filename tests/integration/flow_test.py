@@ -7,8 +7,9 @@ import sys
 import threading
 
 import embedding_rig
+import fixture
 from embedding_rig import ROOT, vl
-from vlogd_test import PATIENCE, poll
+from fixture import PATIENCE, poll
 
 sys.path.insert(0, str(ROOT / "tools"))
 
@@ -33,7 +34,7 @@ class OnNodes(embedding_rig.Rig):
     def test_ten_thousand_orders_end_under_kills_and_swaps(self):
         self.secure(3)
         store = self.connect()
-        command = (sys.executable, shop.__file__, self.variables()["VLOG_CLUSTER"], self.certs,
+        command = (sys.executable, shop.__file__, self.addresses(), self.certs,
                    self.path("effects"), 3600)
         workers = [self.spawn(*command) for _ in range(3)]
         orders, outcomes, log = store.log("orders"), store.log("outcomes"), store.log("shop")
@@ -272,4 +273,4 @@ class InADirectory(embedding_rig.Rig):
 
 
 if __name__ == "__main__":
-    embedding_rig.main()
+    fixture.main()

@@ -13,10 +13,7 @@ import sys
 import tempfile
 import unittest
 
-sys.dont_write_bytecode = True
-sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
-
-from vlogd_test import PATIENCE, environment, free_ports, poll  # noqa: E402
+from fixture import PATIENCE, environment, free_ports, poll
 
 BIN = ""
 SCENARIO = "write 1 writer, 60 B, 50/s\n200ms end\n"

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """Real vlog-kv processes and what people use with Redis:
-tests/integration/kv_test.py VLOGD VLOG VLOG-KV KEY-JUDGE [TEST...]
+tests/integration/kv_test.py BUILD_DIR [TEST...]
 
 SECONDS=N lets the test with faults go on for so long (default 8). What is not installed (redis-cli,
 redis-benchmark, a client library) is skipped and said.
@@ -15,24 +15,17 @@ import signal
 import socket
 import struct
 import subprocess
-import sys
 import threading
 import time
-import unittest
 
-sys.dont_write_bytecode = True
-sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
-sys.path.insert(0, os.path.join(sys.path[0], "..", "..", "tools"))
+import fixture
+from kv_servers import Client, Refused, Server, request, says
+from partitions import Partitions
+from fixture import PATIENCE, environment, poll
 
-import vlogd_test  # noqa: E402
-from kv_servers import Client, Refused, Server, request, says  # noqa: E402
-from partitions import Partitions  # noqa: E402
-from vlogd_test import PATIENCE, environment, poll  # noqa: E402
-
-VLOG, PROGRAM, JUDGE = "", "", ""
 CLIENTS = os.path.join(os.path.dirname(os.path.abspath(__file__)), "kv_clients")
 KINDS = ["sequencer", "paxos", "raft"]
-# What JUDGE calls them, and their keys.
+# What key-judge calls them, and their keys.
 COMMANDS = {"set": ("SET", "register"), "get": ("GET", "register"), "add": ("INCR", "counter"),
             "count": ("GET", "counter"), "push": ("RPUSH", "queue"), "pop": ("LPOP", "queue")}
 
@@ -91,13 +84,13 @@ class Using(threading.Thread):
                                                  began * 100 + self.number, end))
 
 
-class Kv(vlogd_test.Vlogd):
+class Kv(fixture.Cluster):
     """See above."""
 
     def server(self, name: str, *arguments: str) -> Server:
         """One that runs; killed at the end of the test."""
-        port, = vlogd_test.free_ports(1)
-        server = Server(name, port, [PROGRAM, "--port", str(port), *arguments],
+        port, = fixture.free_ports(1)
+        server = Server(name, port, [fixture.program("vlog-kv"), "--port", str(port), *arguments],
                         os.path.join(self.folder, name), says("ready on"))
         server.start()
         server.await_ready()
@@ -139,7 +132,7 @@ class Kv(vlogd_test.Vlogd):
             ([], "--dir or --cluster"), (["--dir", "x", "--none"], "--none"),
             (["--dir", self.folder, "--bind", "0.0.0.0"], "password")]
         for arguments, word in cases:
-            done = subprocess.run([PROGRAM, *arguments], capture_output=True, text=True,
+            done = subprocess.run([fixture.program("vlog-kv"), *arguments], capture_output=True, text=True,
                                   timeout=PATIENCE, env=environment())
             self.assertIn(done.returncode, (1, 2))
             self.assertIn(word, done.stderr)
@@ -211,7 +204,7 @@ class Kv(vlogd_test.Vlogd):
         self.alone().kill()
         with open(tick, "wb") as file:
             file.write(b"\xc5smr\x02" + struct.pack("<q", int(time.time() + 365 * 86400) * 1000))
-        subprocess.run([VLOG, "--dir", data, "--log", "kv", "append", "--file", tick], check=True,
+        subprocess.run([fixture.VLOG, "--dir", data, "--log", "kv", "append", "--file", tick], check=True,
                        capture_output=True, timeout=PATIENCE, env=environment())
         server = self.alone()
         self.assertIn("--rebase-clock", server.said())
@@ -236,7 +229,7 @@ class Kv(vlogd_test.Vlogd):
         self.assertRaises(OSError, client.ask, "EVAL", "redis.pcall('setbit', 'k', 4e9, 1)", 0)
         server.process.wait(PATIENCE)
         entry = re.findall(r"out of memory at entry (\d+)", server.said())[0]
-        subprocess.run([VLOG, "--dir", os.path.join(self.folder, "data"), "--log", "kv", "smr", "skip",
+        subprocess.run([fixture.VLOG, "--dir", os.path.join(self.folder, "data"), "--log", "kv", "smr", "skip",
                         entry, "--yes"], check=True, capture_output=True, env=environment())
         client = Client(self.alone().port)
         self.addCleanup(client.close)
@@ -263,7 +256,8 @@ class Kv(vlogd_test.Vlogd):
 
     def check_fail_over(self, *client: str) -> None:
         """Each server is its own Sentinel, so one of kv_clients goes to the next."""
-        place = ",".join("127.0.0.1:%d" % node.rpc_port for node in self.start(3))
+        self.start(3)
+        place = self.addresses()
         servers = [self.server("kv%d" % i, "--cluster", place) for i in range(3)]
         with subprocess.Popen([*client, *(str(server.port) for server in servers)],
                               stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as program:
@@ -324,7 +318,7 @@ class Kv(vlogd_test.Vlogd):
         turn = 0
         while time.monotonic() < until:
             victim, node = servers[turn % len(servers)], nodes[turn % len(nodes)]
-            swap = [VLOG, "--cluster", place, "--log", "kv", "reconfigure", "--to",
+            swap = [fixture.VLOG, "--cluster", place, "--log", "kv", "reconfigure", "--to",
                     KINDS[turn % len(KINDS)], "--sequencer", str(node.number)]
             # A fail-over that is still under way may be first.
             poll(lambda: subprocess.run(swap, stdout=subprocess.DEVNULL, timeout=PATIENCE,
@@ -355,11 +349,10 @@ class Kv(vlogd_test.Vlogd):
         calls = [call for each in [*users, last] for call in each.calls]
         self.assertGreater(len(calls), 300)
         self.assertGreater(network.held, 0)
-        judged = subprocess.run([JUDGE], input="\n".join(calls) + "\n", capture_output=True,
+        judged = subprocess.run([fixture.program("key-judge")], input="\n".join(calls) + "\n", capture_output=True,
                                 text=True, timeout=PATIENCE, check=False)
         self.assertEqual(judged.stdout, "one order explains each key\n")
 
 
 if __name__ == "__main__":
-    vlogd_test.VLOGD, VLOG, PROGRAM, JUDGE = sys.argv[1:5]
-    unittest.main(argv=sys.argv[:1] + sys.argv[5:])
+    fixture.main()

@@ -9,8 +9,9 @@ import signal
 import urllib.request
 
 import embedding_rig
+import fixture
 from embedding_rig import ALL_SWAPS, vl
-from vlogd_test import PATIENCE, Node, free_ports, poll
+from fixture import PATIENCE, Node, free_ports, poll
 
 # Proposes unique commands until the file "stop" exists, and prints the state when "end" does.
 MEMBER = """
@@ -56,7 +57,7 @@ class Members(embedding_rig.Rig):
         self.peers = ",".join("%d=127.0.0.1:%d" % (node.number, node.rpc_port) for node in self.nodes)
 
     def example(self, number, *flags):
-        return self.spawn(embedding_rig.BUILD / "bin/example-member", number, self.peers, *flags)
+        return self.spawn(fixture.BUILD / "bin/example-member", number, self.peers, *flags)
 
     def refusal(self, number, *flags):
         program = self.example(number, *flags)
@@ -161,4 +162,4 @@ class Members(embedding_rig.Rig):
 
 
 if __name__ == "__main__":
-    embedding_rig.main()
+    fixture.main()

@@ -1,47 +1,30 @@
 #!/usr/bin/env python3
 """An operator's commands on real nodes:
-tests/integration/operations_test.py PATH-OF-VLOGD PATH-OF-VLOG [TEST...]"""
+tests/integration/operations_test.py BUILD_DIR [TEST...]"""
 
 import json
 import os
 import shutil
 import signal
 import subprocess
-import sys
 import threading
 import time
-import unittest
 
-sys.dont_write_bytecode = True
-sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
-
-import vlogd_test  # noqa: E402
-from vlogd_test import PATIENCE, environment, poll  # noqa: E402
-
-VLOG = ""
+import fixture
+from fixture import PATIENCE, environment, poll
 
 
-class Operations(vlogd_test.Vlogd):
+class Operations(fixture.Cluster):
     def setUp(self):
         super().setUp()
         self.appended = []
 
-    def command(self, *arguments, seeds=None):
-        nodes = [n for n in self.nodes if seeds is None or n.number in seeds]
-        cluster = ",".join("127.0.0.1:%d" % node.rpc_port for node in nodes)
-        return [VLOG, "--cluster", cluster, *arguments]
-
-    def vlog(self, *arguments, code=0, seeds=None):
-        """(stdout, stderr) of a command on the cluster that ends with `code`; None: any."""
-        done = subprocess.run(self.command(*arguments, seeds=seeds), capture_output=True,
-                              text=True, timeout=2 * PATIENCE, env=environment())
-        if code is not None:
-            self.assertEqual(done.returncode, code, (arguments, done.stdout, done.stderr))
-        return done.stdout, done.stderr
+    def command(self, *arguments):
+        return [fixture.VLOG, "--cluster", self.addresses(), *arguments]
 
     def refused(self, *arguments, code=1):
         """What a command says that fails with `code`."""
-        out, err = self.vlog(*arguments, code=code)
+        out, err = self.run_vlog(*arguments, code=code)
         return err
 
     def append(self, log, count=5):
@@ -53,11 +36,11 @@ class Operations(vlogd_test.Vlogd):
         self.appended += lines
 
     def check_all(self, log):
-        out, _ = self.vlog("--log", log, "read")
+        out, _ = self.run_vlog("--log", log, "read")
         self.assertEqual(out.splitlines(), self.appended)
 
     def cluster_status(self, code=0):
-        return json.loads(self.vlog("status", "--format", "json", code=code)[0])
+        return json.loads(self.run_vlog("status", "--format", "json", code=code)[0])
 
     def log_status(self, log, code=0):
         (found,) = [each for each in self.cluster_status(code)["logs"] if each["log"] == log]
@@ -88,8 +71,8 @@ class Operations(vlogd_test.Vlogd):
 
     def test_a_log_is_created_as_it_was_asked_for(self):
         self.start(3)
-        self.assertEqual(self.vlog("create", "wide")[0], "wide\n")
-        self.assertEqual(self.vlog("create", "two", "--replication", "2/2")[0], "two\n")
+        self.assertEqual(self.run_vlog("create", "wide")[0], "wide\n")
+        self.assertEqual(self.run_vlog("create", "two", "--replication", "2/2")[0], "two\n")
         self.vlog("create", "named", "--nodes", "2,3", "--replication", "1/2", "--sequencer", "3")
         self.assertEqual(self.copies("wide"), [1, 2, 3])
         self.assertEqual(self.copies("two"), [1, 2])
@@ -123,7 +106,7 @@ class Operations(vlogd_test.Vlogd):
                        "--new-logs-write-quorum", "3")
         for node in self.nodes:
             node.await_ready()
-        _, said = self.vlog("--log", "orders", "append", "a")
+        _, said = self.run_vlog("--log", "orders", "append", "a")
         self.assertIn("made the log 'orders'", said)
         self.vlog("create", "named")
         self.vlog("create", "other", "--kind", "raft", "--replication", "1/1")
@@ -132,11 +115,11 @@ class Operations(vlogd_test.Vlogd):
             status = self.log_status(log)
             self.assertEqual((status["kind"], len(status["copies"]), status["write_quorum"]),
                              (kind, copies, quorum), log)
-        _, said = self.vlog("--log", "ordres", "append", "a")
+        _, said = self.run_vlog("--log", "ordres", "append", "a")
         self.assertIn("did you mean orders?", said)
         self.assertIn("did you mean orders?",
                       self.refused("--log", "orderz", "append", "a", "--no-create"))
-        code, _, err = vlogd_test.run(*self.node(1).flags(), "--new-logs-kind", "rafd",
+        code, _, err = fixture.run(*self.node(1).flags(), "--new-logs-kind", "rafd",
                                       "--check-config")
         self.assertEqual(code, 2)
         self.assertIn('did you mean "raft"?', err)
@@ -150,21 +133,21 @@ class Operations(vlogd_test.Vlogd):
                                   stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL) as dying:
                 time.sleep(0.01 * attempt)  # any moment will do
                 dying.kill()
-            self.assertEqual(self.vlog("delete", "a", "--yes")[0], "a\n")
-            self.assertEqual(self.vlog("logs")[0], "")
+            self.assertEqual(self.run_vlog("delete", "a", "--yes")[0], "a\n")
+            self.assertEqual(self.run_vlog("logs")[0], "")
         self.assertEqual(self.cluster_status()["unfinished"], [])
-        self.assertNotIn("log a", self.vlog("status")[0])
-        self.assertNotIn("log a is", self.vlog("drain", "3")[0])
+        self.assertNotIn("log a", self.run_vlog("status")[0])
+        self.assertNotIn("log a is", self.run_vlog("drain", "3")[0])
         self.vlog("undrain", "3")
         self.vlog("--log", "a", "append", "new")
-        self.assertEqual(self.vlog("--log", "a", "read", "--from", "0")[0], "new\n")
+        self.assertEqual(self.run_vlog("--log", "a", "read", "--from", "0")[0], "new\n")
 
     def test_a_dry_run_changes_nothing_and_what_would_lose_a_quorum_is_refused(self):
         self.start(3)
         self.vlog("create", "a")
         self.append("a")
-        before = self.vlog("--log", "a", "chain", "--format", "json")[0]
-        out, _ = self.vlog("--log", "a", "reconfigure", "--sequencer", "2", "--dry-run")
+        before = self.run_vlog("--log", "a", "chain", "--format", "json")[0]
+        out, _ = self.run_vlog("--log", "a", "reconfigure", "--sequencer", "2", "--dry-run")
         for text in ("segment 0", "LSN 5", "sequencer on node 1", "sequencer on node 2",
                      "nothing was changed"):
             self.assertIn(text, out)
@@ -181,14 +164,14 @@ class Operations(vlogd_test.Vlogd):
             self.assertIn("3", err)
             err = self.refused("--log", "a", "reconfigure", "--write-quorum", "3", *more)
             self.assertIn("3", err)
-        self.assertEqual(self.vlog("--log", "a", "chain", "--format", "json")[0], before)
-        out, _ = self.vlog("--log", "a", "reconfigure", "--nodes", "1,2", "--write-quorum", "1",
-                           "--allow-fewer-copies")
+        self.assertEqual(self.run_vlog("--log", "a", "chain", "--format", "json")[0], before)
+        out, _ = self.run_vlog("--log", "a", "reconfigure", "--nodes", "1,2", "--write-quorum", "1",
+                               "--allow-fewer-copies")
         self.assertEqual(out, "1 5 sequencer\n")
         self.append("a")
         self.check_all("a")
         self.assertIn("use --cluster", subprocess.run(
-            [VLOG, "--dir", self.folder, "reconfigure", "--dry-run"], capture_output=True,
+            [fixture.VLOG, "--dir", self.folder, "reconfigure", "--dry-run"], capture_output=True,
             text=True, env=environment()).stderr)
 
     def test_a_log_keeps_the_copies_that_it_was_asked_for_until_an_operator_changes_it(self):
@@ -203,10 +186,10 @@ class Operations(vlogd_test.Vlogd):
         self.assertEqual((policy["copies"], policy["write_quorum"], policy["candidates"]),
                          (2, 2, []))
         self.vlog("--log", "two", "reconfigure", "--nodes", "1,2,3")
-        policy = json.loads(self.vlog("--log", "two", "chain", "--format", "json")[0])["policy"]
+        policy = json.loads(self.run_vlog("--log", "two", "chain", "--format", "json")[0])["policy"]
         self.assertEqual((policy["copies"], policy["candidates"]), (3, [1, 2, 3]))
-        self.assertIn("policy: sequencer, 3 copies", self.vlog("--log", "two", "chain")[0])
-        self.assertIn("2/3 on 1, 2, 3", self.vlog("status")[0])
+        self.assertIn("policy: sequencer, 3 copies", self.run_vlog("--log", "two", "chain")[0])
+        self.assertIn("2/3 on 1, 2, 3", self.run_vlog("status")[0])
         self.assertIn("impossible", self.refused("--log", "two", "reconfigure", "--nodes", "1",
                                                  code=2))
         self.check_all("two")
@@ -217,11 +200,11 @@ class Operations(vlogd_test.Vlogd):
         self.append("a")
         poll(lambda: [c["lag"] for c in self.log_status("a")["copies"]] == [0, 0, 0],
              lambda: "a copy stays behind: %s" % self.log_status("a"))
-        out, _ = self.vlog("--log", "a", "explain", "4")
+        out, _ = self.run_vlog("--log", "a", "explain", "4")
         self.assertIn("LSN 4 of log a: stored, 3 bytes", out)
         self.assertIn("sequencer, 2 of 3 nodes before an acknowledgement", out)
         self.node(3).stop(signal.SIGKILL)
-        told = json.loads(self.vlog("--log", "a", "explain", "4", "--format", "json")[0])
+        told = json.loads(self.run_vlog("--log", "a", "explain", "4", "--format", "json")[0])
         self.assertEqual([(n["node"], n["has_it"]) for n in told["nodes"]],
                          [(1, "yes"), (2, "yes"), (3, "no answer")])
         self.assertEqual(told["segment"]["made"]["reason"], "created")
@@ -230,16 +213,16 @@ class Operations(vlogd_test.Vlogd):
         self.start(3)
         for kind in ("raft", "paxos"):
             # Nodes of this program may not host it.
-            _, err = self.vlog("create", kind, "--kind", kind, code=None)
+            _, err = self.run_vlog("create", kind, "--kind", kind, code=None)
             if "there is no loglet kind" in err:
                 continue
             self.append(kind)
-            explain = lambda: json.loads(self.vlog("--log", kind, "explain", "4", "--format",
-                                                   "json")[0])
+            explain = lambda: json.loads(self.run_vlog("--log", kind, "explain", "4", "--format",
+                                                       "json")[0])
             poll(lambda: [n["has_it"] for n in explain()["nodes"]] == ["yes"] * 3,
                  lambda: "a copy stays behind: %s" % explain())
             leader = explain()["segment"]["leader"]
-            out, _ = self.vlog("--log", kind, "explain", "4")
+            out, _ = self.run_vlog("--log", kind, "explain", "4")
             self.assertIn("%s, 2 of 3 nodes before an acknowledgement, led by node %d"
                           % (kind, leader), out)
             self.assertIn("leads, open, applied up to offset", out)
@@ -258,13 +241,13 @@ class Operations(vlogd_test.Vlogd):
         status = self.cluster_status()
         leader = self.log_status("a")["leader"]
         self.assertEqual([n["leads"] for n in status["nodes"]].index(1) + 1, leader)
-        self.assertIn("LEADER", self.vlog("status")[0])
+        self.assertIn("LEADER", self.run_vlog("status")[0])
         wiped = leader % 3 + 1
         self.wipe(wiped)
         poll(lambda: "node %d does not vote: its disk was replaced" % wiped
              in self.log_status("a")["problem"],
              lambda: "status does not say who has no vote: %s" % self.log_status("a"))
-        self.assertIn("does not vote", self.vlog("status")[0])
+        self.assertIn("does not vote", self.run_vlog("status")[0])
         self.append("a")
         self.vlog("replace-disk", str(wiped))
         self.assertEqual(self.log_status("a")["problem"], "")
@@ -279,12 +262,12 @@ class Operations(vlogd_test.Vlogd):
                                                 "voters=1", code=2))
         self.vlog("create", "a")
         self.append("a")
-        out, err = self.vlog("--log", "a", "reconfigure", "--to", "paxos", "--roles",
-                             "acceptors=1", "--replication", "2/3", code=None)
+        out, err = self.run_vlog("--log", "a", "reconfigure", "--to", "paxos", "--roles",
+                                 "acceptors=1", "--replication", "2/3", code=None)
         if "there is no loglet kind" in err:
             return  # nodes of this program do not host it
         self.append("a")
-        chain = json.loads(self.vlog("--log", "a", "chain", "--format", "json")[0])
+        chain = json.loads(self.run_vlog("--log", "a", "chain", "--format", "json")[0])
         self.assertEqual(chain["policy"]["roles"], "acceptors=1")
         roles = {c["node"]: c["role"] for c in self.log_status("a")["copies"]}
         self.assertEqual(roles[1], "acceptor")
@@ -321,7 +304,7 @@ class Operations(vlogd_test.Vlogd):
         self.assertEqual([n["answers"] for n in status["nodes"]], [True, True, False])
         self.assertEqual(status["nodes"][2]["state"], "no answer")
         self.assertEqual(status["logs"][0]["problem"], "1 of 3 copies do not serve")
-        out, _ = self.vlog("status")
+        out, _ = self.run_vlog("status")
         self.assertIn("2 of 3 voters serve, 2 are needed", out)
         self.node(2).stop(signal.SIGKILL)
         status = self.cluster_status(code=1)
@@ -338,13 +321,13 @@ class Operations(vlogd_test.Vlogd):
              lambda: "a copy stays behind: %s" % self.log_status("a"))
         for number in (1, 2):
             self.node(number).stop(signal.SIGKILL)
-        out, err = self.vlog("--log", "a", "read", code=1)
+        out, err = self.run_vlog("--log", "a", "read", code=1)
         self.assertEqual(out.splitlines(), self.appended)
         self.assertIn("nobody can say now whether there is more", err)
-        out, err = self.vlog("--log", "a", "chain")
+        out, err = self.run_vlog("--log", "a", "chain")
         self.assertIn("sequencer", out)
         self.assertIn("may leave out the last swaps", err)
-        out, _ = self.vlog("--log", "a", "explain", "2")
+        out, _ = self.run_vlog("--log", "a", "explain", "2")
         self.assertIn("stored", out)
 
     def test_a_chain_that_is_full_says_so_and_a_trim_makes_room(self) -> None:
@@ -352,7 +335,7 @@ class Operations(vlogd_test.Vlogd):
         one_more = ("--log", "a", "reconfigure", "--reason", "x" * 4000)
         for _ in range(600):
             self.append("a")
-            if "trim the log" in self.vlog(*one_more, code=None)[1]:
+            if "trim the log" in self.run_vlog(*one_more, code=None)[1]:
                 break
         self.assertGreaterEqual(len(self.appended), 5 * 400)
         # The restart forces a failover, for which planned swaps have left room.
@@ -366,19 +349,19 @@ class Operations(vlogd_test.Vlogd):
         self.vlog("--log", "a", "trim", "50")
         self.vlog(*one_more)
         self.append("a")
-        out, _ = self.vlog("--log", "a", "read", "--from", "50")
+        out, _ = self.run_vlog("--log", "a", "read", "--from", "50")
         self.assertEqual(out.splitlines(), self.appended[50:])
 
     def test_a_drained_node_stops_without_notice_and_comes_back(self):
         self.start(3)
         self.vlog("create", "a", "--sequencer", "3")
         self.append("a")
-        out, _ = self.vlog("drain", "3")
+        out, _ = self.run_vlog("drain", "3")
         self.assertTrue(out.endswith("safe to stop\n"), out)
         self.assertIn("log a  segment 0  [0, 5)  on at least 2 of 3 nodes, left: 1, 2", out)
         self.assertIn("2 of 2 are needed", out)
         self.assertEqual((self.voters(), self.copies("a")), ([1, 2], [1, 2]))
-        again, _ = self.vlog("drain", "3")
+        again, _ = self.run_vlog("drain", "3")
         self.assertTrue(again.endswith("safe to stop\n"), again)
         self.assertNotIn("goes on", again)
         segment = self.log_status("a")["segment"]
@@ -396,21 +379,21 @@ class Operations(vlogd_test.Vlogd):
         self.append("a")
         # Nobody moved anything back unasked.
         self.assertEqual(self.log_status("a")["segment"], segment)
-        out, _ = self.vlog("undrain", "3")
+        out, _ = self.run_vlog("undrain", "3")
         self.assertIn("node 3 is in service", out)
         self.assertEqual((self.voters(), self.copies("a")), ([1, 2, 3], [1, 2, 3]))
-        self.assertIn("already", self.vlog("undrain", "3")[0])
+        self.assertIn("already", self.run_vlog("undrain", "3")[0])
         # Its vote and its copy count.
         self.node(2).stop(signal.SIGKILL)
         self.append("a")
         self.check_all("a")
-        self.assertEqual(self.vlog("create", "c", "--replication", "2/2")[0], "c\n")
+        self.assertEqual(self.run_vlog("create", "c", "--replication", "2/2")[0], "c\n")
 
     def test_a_wiped_node_counts_again_once_its_disk_is_replaced_and_the_old_disk_never(self):
         self.start(3)
         self.vlog("create", "a", "--sequencer", "3")
         self.append("a")
-        self.assertIn("nothing to do", self.vlog("replace-disk", "3")[0])
+        self.assertIn("nothing to do", self.run_vlog("replace-disk", "3")[0])
         lost = self.disk_of(3)
         self.node(3).stop()
         self.assertIn("does not answer", self.refused("replace-disk", "3"))
@@ -425,7 +408,7 @@ class Operations(vlogd_test.Vlogd):
         self.assertIn("no majority", self.refused("replace-disk", "3"))
         self.node(2).start()
         self.node(2).await_ready()
-        out, _ = self.vlog("replace-disk", "3")
+        out, _ = self.run_vlog("replace-disk", "3")
         self.assertIn("its new disk counts", out)
         self.assertIn(lost + " of node 3 never counts again", out)
         self.assertIn("log a  segment 0  [0, 5)  on at least 2 of 3 nodes, left: 1, 2", out)
@@ -433,7 +416,7 @@ class Operations(vlogd_test.Vlogd):
         self.assertNotEqual(new, lost)
         for copy in self.log_status("a")["copies"]:
             self.assertEqual(copy["disk"], self.disk_of(copy["node"]))
-        self.assertIn("nothing to do", self.vlog("replace-disk", "3")[0])
+        self.assertIn("nothing to do", self.run_vlog("replace-disk", "3")[0])
         # Its vote and its copy count.
         self.node(2).stop(signal.SIGKILL)
         self.append("a")
@@ -462,33 +445,33 @@ class Operations(vlogd_test.Vlogd):
         self.append("a")
         self.vlog("--log", "a", "reconfigure")
         self.append("a")
-        self.assertEqual(self.vlog("rehome")[0], "nothing to move\n")
+        self.assertEqual(self.run_vlog("rehome")[0], "nothing to move\n")
         self.assertIn("no sealed segment 1", self.refused("--log", "a", "rehome", "--segment",
                                                           "1", code=2))
         self.assertIn("no log 'b'", self.refused("--log", "b", "rehome", code=2))
-        out, _ = self.vlog("drain", "3")
+        out, _ = self.run_vlog("drain", "3")
         self.assertIn("'vlog rehome' copies them to nodes in service", out)
-        chain = self.vlog("--log", "a", "chain", "--format", "json")[0]
-        out, _ = self.vlog("rehome", "--dry-run")
+        chain = self.run_vlog("--log", "a", "chain", "--format", "json")[0]
+        out, _ = self.run_vlog("rehome", "--dry-run")
         self.assertIn("log a  segment 0  [0, 5)  would move: node 3 is not in service, "
                       "node 4 takes its place", out)
-        self.assertEqual(self.vlog("--log", "a", "chain", "--format", "json")[0], chain)
-        out, _ = self.vlog("rehome")
+        self.assertEqual(self.run_vlog("--log", "a", "chain", "--format", "json")[0], chain)
+        out, _ = self.run_vlog("rehome")
         self.assertIn("log a  segment 0  [0, 5)  moved: node 3 is not in service", out)
-        self.assertEqual(self.vlog("rehome")[0], "nothing to move\n")
+        self.assertEqual(self.run_vlog("rehome")[0], "nothing to move\n")
         self.assertIn("vlog rehome: node 3 is not in service",
-                      self.vlog("--log", "a", "chain")[0])
-        self.assertNotIn("segment 0", self.vlog("drain", "3")[0])
-        out, _ = self.vlog("--log", "a", "explain", "2")
+                      self.run_vlog("--log", "a", "chain")[0])
+        self.assertNotIn("segment 0", self.run_vlog("drain", "3")[0])
+        out, _ = self.run_vlog("--log", "a", "explain", "2")
         self.assertIn("home     moved", out)
         self.node(3).stop(signal.SIGKILL)
         self.check_all("a")
         # A disk that is replaced gets back what it had.
         self.wipe(2)
         self.vlog("replace-disk", "2")
-        out, _ = self.vlog("--log", "a", "rehome")
+        out, _ = self.run_vlog("--log", "a", "rehome")
         self.assertIn("node 2 has another disk, node 2 takes its place", out)
-        told = json.loads(self.vlog("--log", "a", "explain", "2", "--format", "json")[0])
+        told = json.loads(self.run_vlog("--log", "a", "explain", "2", "--format", "json")[0])
         self.assertEqual([(n["node"], n["has_it"]) for n in told["nodes"]],
                          [(1, "yes"), (2, "yes"), (4, "yes")])
 
@@ -499,15 +482,15 @@ class Operations(vlogd_test.Vlogd):
             self.append("a")
             self.vlog("--log", "a", "reconfigure", "--to", kind, "--nodes", "1,2,3")
         self.vlog("drain", "3")
-        out, _ = self.vlog("rehome")
+        out, _ = self.run_vlog("rehome")
         self.assertEqual(out.count("moved: node 3 is not in service, node 4 takes its place"), 3)
         self.node(3).stop(signal.SIGKILL)
         self.wipe(2)
         self.vlog("replace-disk", "2")
-        out, _ = self.vlog("rehome")
+        out, _ = self.run_vlog("rehome")
         self.assertEqual(out.count("moved: node 2 has another disk, node 2 takes its place"), 3)
         for lsn in ("2", "7", "12"):
-            told = json.loads(self.vlog("--log", "a", "explain", lsn, "--format", "json")[0])
+            told = json.loads(self.run_vlog("--log", "a", "explain", lsn, "--format", "json")[0])
             self.assertEqual([(n["node"], n["has_it"]) for n in told["nodes"]],
                              [(1, "yes"), (2, "yes"), (4, "yes")])
         self.append("a")
@@ -519,7 +502,7 @@ class Operations(vlogd_test.Vlogd):
         self.append("a")
         for number in (1, 2, 3):
             self.wipe(number)
-            out, _ = self.vlog("replace-disk", str(number), seeds=[1 + number % 3])
+            out, _ = self.run_vlog("--cluster", self.addresses(1 + number % 3), "replace-disk", str(number))
             # Nothing is copied: the records of before are on fewer disks each time.
             # What was sealed while a disk was away is known to be on two only, not on which.
             if number != 2:
@@ -530,7 +513,7 @@ class Operations(vlogd_test.Vlogd):
         self.assertEqual(self.log_status("a")["write_quorum"], 3)
         # A client that begins with any of them finds its way.
         for number in (1, 2, 3):
-            out, _ = self.vlog("--log", "a", "append", "after all", seeds=[number])
+            out, _ = self.run_vlog("--cluster", self.addresses(number), "--log", "a", "append", "after all")
             self.assertEqual(out, "%d %d\n" % (19 + number, 19 + number))
 
     def test_a_log_is_swapped_live_from_every_kind_to_every_kind(self):
@@ -548,7 +531,7 @@ class Operations(vlogd_test.Vlogd):
             poll(lambda: len(load.acks) > heard,
                  lambda: "no append is acknowledged after a swap to " + kind)
         self.assertEqual(load.stop(), 0)
-        chain = json.loads(self.vlog("--log", "a", "chain", "--format", "json")[0])
+        chain = json.loads(self.run_vlog("--log", "a", "chain", "--format", "json")[0])
         self.assertEqual([segment["kind"] for segment in chain["segments"]], kinds)
         self.appended = [str(i) for i in range(load.lines)]
         self.assertEqual(load.acks, list(range(load.lines)))
@@ -610,6 +593,4 @@ class LiveLoad:
 
 
 if __name__ == "__main__":
-    vlogd_test.VLOGD = os.path.abspath(sys.argv[1])
-    VLOG = os.path.abspath(sys.argv[2])
-    unittest.main(argv=[sys.argv[0]] + sys.argv[3:])
+    fixture.main()

@@ -2,7 +2,7 @@
 """Installs the library, and builds and runs the example of a loglet that lives outside of this
 repository: by the commands of docs/develop/writing_a_loglet.md, as they stand there.
 
-usage: own_loglet_test.py SOURCE_DIR BUILD_DIR COMPILER
+usage: own_loglet_test.py SOURCE_DIR BUILD_DIR COMPILER [SingleHeaders]
 """
 import concurrent.futures
 import glob
@@ -12,12 +12,13 @@ import re
 import shlex
 import shutil
 import signal
-import socket
 import subprocess
 import sys
 import tempfile
 import unittest
 import urllib.request
+
+from fixture import environment, free_ports
 
 SOURCE, BUILD, COMPILER = map(os.path.abspath, sys.argv[1:4])
 GUIDE = os.path.join(SOURCE, "docs", "develop", "writing_a_loglet.md")
@@ -37,29 +38,12 @@ def guide_commands():
     return dict(blocks)
 
 
-def free_ports():
-    """A port after which three are free."""
-    while True:
-        with socket.create_server(("127.0.0.1", 0)) as probe:
-            base = probe.getsockname()[1]
-        sockets = []
-        try:
-            for port in range(base + 1, base + 4):
-                sockets.append(socket.create_server(("127.0.0.1", port)))
-            return base
-        except (OSError, OverflowError):
-            pass
-        finally:
-            for each in sockets:
-                each.close()
-
-
 def public_headers(text=None):
     lines = (text or read(HEADERS)).splitlines()
     return [line.split()[0] for line in lines if line and not line.startswith("#")]
 
 
-class OwnLoglet(unittest.TestCase):
+class Installed(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
         cls.folder = tempfile.mkdtemp(prefix="own-loglet-")
@@ -72,7 +56,7 @@ class OwnLoglet(unittest.TestCase):
         os.mkdir(cls.root)
         os.symlink(BUILD, os.path.join(cls.root, "build"))
         os.symlink(os.path.join(SOURCE, "docs"), os.path.join(cls.root, "docs"))
-        cls.environment = {k: v for k, v in os.environ.items() if not k.startswith("VLOG_")}
+        cls.environment = environment()
         cls.environment.update(PREFIX=cls.prefix, WORK=cls.work, CXX=COMPILER,
                                CMAKE_EXPORT_COMPILE_COMMANDS="ON", CMAKE_BUILD_PARALLEL_LEVEL="2")
         cls.launcher = []
@@ -107,25 +91,9 @@ class OwnLoglet(unittest.TestCase):
                 pass
         return process.returncode, output
 
-    def test_1_the_public_headers_include_only_each_other(self):
-        public = set(public_headers())
-        own = {os.path.relpath(os.path.join(folder, file), os.path.join(SOURCE, top))
-               for top in ("src", "tests")
-               for folder, _, files in os.walk(os.path.join(SOURCE, top)) for file in files}
-        for header in sorted(public):
-            text = read(os.path.join(self.prefix, "include", "vlog", header))
-            for included in re.findall(r'^\s*#\s*include\s*"([^"]+)"', text, re.M):
-                self.assertNotIn(included, own, "%s: others may have such a file" % header)
-                included = included.removeprefix("vlog/")
-                if included in own:
-                    self.assertIn(included, public, "%s includes it: add it to "
-                                  "cmake/public_headers.txt, or do without" % header)
-        top = os.path.join(self.prefix, "include", "vlog")
-        installed = {os.path.relpath(os.path.join(folder, file), top)
-                     for folder, _, files in os.walk(os.path.dirname(top)) for file in files}
-        self.assertEqual(installed, public | {"../vlog.h", "../vlog_flow.h", "../vlog_store.h"})  # and C
 
-    def test_2_each_header_for_programs_compiles_alone(self):
+class SingleHeaders(Installed):
+    def test_each_header_for_programs_compiles_alone(self):
         with open(os.path.join(self.work, "build", "compile_commands.json")) as file:
             command = next(entry["command"] for entry in json.load(file)
                            if entry["file"].endswith("suite_test.cc"))
@@ -153,6 +121,26 @@ class OwnLoglet(unittest.TestCase):
             failures = [each for each in pool.map(compile_alone, for_programs) if each]
         self.assertEqual(failures, [])
 
+
+class OwnLoglet(Installed):
+    def test_1_the_public_headers_include_only_each_other(self):
+        public = set(public_headers())
+        own = {os.path.relpath(os.path.join(folder, file), os.path.join(SOURCE, top))
+               for top in ("src", "tests")
+               for folder, _, files in os.walk(os.path.join(SOURCE, top)) for file in files}
+        for header in sorted(public):
+            text = read(os.path.join(self.prefix, "include", "vlog", header))
+            for included in re.findall(r'^\s*#\s*include\s*"([^"]+)"', text, re.M):
+                self.assertNotIn(included, own, "%s: others may have such a file" % header)
+                included = included.removeprefix("vlog/")
+                if included in own:
+                    self.assertIn(included, public, "%s includes it: add it to "
+                                  "cmake/public_headers.txt, or do without" % header)
+        top = os.path.join(self.prefix, "include", "vlog")
+        installed = {os.path.relpath(os.path.join(folder, file), top)
+                     for folder, _, files in os.walk(os.path.dirname(top)) for file in files}
+        self.assertEqual(installed, public | {"../vlog.h", "../vlog_flow.h", "../vlog_store.h"})  # and C
+
     def test_3_a_program_with_headers_of_the_same_name_uses_it(self):
         build = os.path.join(self.folder, "consumer")
         for command in (["cmake", "-S", os.path.join(SOURCE, "tests", "consumer"), "-B", build,
@@ -172,14 +160,14 @@ class OwnLoglet(unittest.TestCase):
         self.assertIn("All tests passed", output)
 
     def test_4_three_nodes_serve_a_log_of_the_new_kind(self):
-        port = free_ports()
+        port = free_ports(4)[0]
         code, output = self.run_block("cluster", **{"port=7440": "port=%d" % port})
         self.assertEqual(code, 0, output)
         expected = re.search(r"It prints\n\n```text\n(.*?)```", read(GUIDE), re.S).group(1)
         self.assertTrue(output.endswith(expected), output)
 
     def test_4_the_embedded_node_applies_tls_and_logging_and_serves_http(self):
-        port = free_ports()
+        port = free_ports(4)[0]
         certs, data = os.path.join(self.folder, "certs"), os.path.join(self.folder, "secure")
 
         def vlog(*arguments):
@@ -242,4 +230,4 @@ class OwnLoglet(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    unittest.main(argv=sys.argv[:1])
+    unittest.main(argv=sys.argv[:1] + sys.argv[4:], defaultTest="OwnLoglet")

@@ -16,11 +16,8 @@ import sys
 import tempfile
 import unittest
 
-sys.dont_write_bytecode = True
-sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
-
-from python_test import check_examples  # noqa: E402
-from vlogd_test import PATIENCE, environment, free_ports, poll  # noqa: E402
+from python_test import check_examples
+from fixture import PATIENCE, environment, free_ports, poll
 
 SOURCE = ""
 BUILD = ""

@@ -8,10 +8,10 @@ import socket
 import threading
 import time
 
-import vlogd_test
+import fixture
 
 
-def has_port(node: vlogd_test.Node, port: int) -> bool:
+def has_port(node: fixture.Node, port: int) -> bool:
     """Whether the connection from this port is one of the node's."""
     with open("/proc/net/tcp", encoding="ascii") as file:
         rows = [line.split() for line in file]
@@ -26,21 +26,21 @@ def has_port(node: vlogd_test.Node, port: int) -> bool:
 class Partitions:
     """Takes the ports of nodes that do not run yet, and gives them others."""
 
-    def __init__(self, nodes: list[vlogd_test.Node]) -> None:
+    def __init__(self, nodes: list[fixture.Node]) -> None:
         self.nodes = nodes
-        self.alone: vlogd_test.Node | None = None  # no other node hears it, nor is heard by it
+        self.alone: fixture.Node | None = None  # no other node hears it, nor is heard by it
         self.held = 0  # how often something had to wait
         self.addresses = {node: "127.0.0.1:%d" % node.rpc_port for node in nodes}
         listeners = [socket.create_server(("127.0.0.1", node.rpc_port)) for node in nodes]
-        for node, listener, port in zip(nodes, listeners, vlogd_test.free_ports(len(nodes))):
+        for node, listener, port in zip(nodes, listeners, fixture.free_ports(len(nodes))):
             node.rpc_port = port
             threading.Thread(target=self.accept, args=(listener, node), daemon=True).start()
 
-    def start(self, node: vlogd_test.Node) -> None:
+    def start(self, node: fixture.Node) -> None:
         """Its next life."""
         node.start("--network-advertise", self.addresses[node])
 
-    def accept(self, listener: socket.socket, node: vlogd_test.Node) -> None:
+    def accept(self, listener: socket.socket, node: fixture.Node) -> None:
         """All who call this node."""
         while True:
             caller, (_, port) = listener.accept()
@@ -54,7 +54,7 @@ class Partitions:
                 ends[0].setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
                 threading.Thread(target=self.carry, args=(*ends, between), daemon=True).start()
 
-    def carry(self, source: socket.socket, sink: socket.socket, between: set[vlogd_test.Node]) -> None:
+    def carry(self, source: socket.socket, sink: socket.socket, between: set[fixture.Node]) -> None:
         """One direction of a connection."""
         with source, contextlib.suppress(OSError):
             while data := source.recv(1 << 16):

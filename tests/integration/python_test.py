@@ -10,8 +10,9 @@ import subprocess
 import threading
 
 import embedding_rig
+import fixture
 from embedding_rig import ROOT, vl
-from vlogd_test import PATIENCE, environment, free_ports
+from fixture import PATIENCE, environment, free_ports
 
 
 class Total(vl.Machine):
@@ -198,7 +199,7 @@ class InADirectory(embedding_rig.Rig):
 
     def test_the_other_examples_run(self):
         for name, text in (("example-store", "2 records from 0"), ("example-consumer", "orders/bill/1/")):
-            program = self.spawn(embedding_rig.BUILD / "bin" / name, name)
+            program = self.spawn(fixture.BUILD / "bin" / name, name)
             self.assertEqual(program.wait(), 0, program.said())
             self.assertIn(text, program.said())
 
@@ -296,4 +297,4 @@ class Installed(embedding_rig.Rig):
 
 
 if __name__ == "__main__":
-    embedding_rig.main()
+    fixture.main()

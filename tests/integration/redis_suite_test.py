@@ -1,13 +1,14 @@
 #!/usr/bin/env python3
 """Redis' own tests against a real vlog-kv:
 
-    tests/integration/redis_suite_test.py VLOGD VLOG VLOG-KV [--swap] [--keep FOLDER] [UNIT...]
+    tests/integration/redis_suite_test.py BUILD_DIR [--swap] [--keep FOLDER] [UNIT...]
 
 Their source comes from Debian into the build folder. UNIT is one of their files, as type/list; by
 default all for commands that vlog-kv has. redis_suite_skips.txt names tests that it cannot pass, with
-the reason. With --swap the log lies on three nodes, its loglet is swapped each second, and a node is
-killed now and then. FOLDER gets what the suite wrote. Without tclsh or the source the exit code is 3:
-nothing was tested.
+the reason. A unit runs a second time only if redis_suite_timing.txt lists all its failed tests. With
+--swap the log lies on three nodes, its loglet is swapped each second, and a node is killed now and
+then. FOLDER gets what the suite wrote. Without tclsh or the source the exit code is 3: nothing was
+tested.
 """
 
 import argparse
@@ -20,13 +21,14 @@ import sys
 import tempfile
 import threading
 import unittest
+from collections.abc import Callable
 
 sys.dont_write_bytecode = True
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, HERE)
 
 import kv_test  # noqa: E402
-import vlogd_test  # noqa: E402
+import fixture  # noqa: E402
 
 SKIPPED = 3
 UNITS = ["type/string", "type/incr", "type/list", "type/list-3", "type/set", "type/zset", "type/hash",
@@ -65,7 +67,7 @@ def fetch(folder: str) -> str:
             file.write(configured_sources())
         apt = ["apt-get", "-o", "Dir::Etc::SourceList=" + sources, "-o",
                "Dir::Etc::SourceParts=/dev/null", "-o", "Dir::State::Lists=" + folder + "/lists", "-o",
-               "Dir::Cache=" + folder]
+               "Dir::Cache=" + folder, "-o", "Acquire::Retries=5"]
         for command in (apt + ["update"], apt + ["source", "--download-only", "redis"],
                         ["sh", "-c", "tar -xzf redis_*.orig.tar.gz"]):
             done = subprocess.run(command, cwd=folder, capture_output=True, text=True, check=False)
@@ -96,10 +98,30 @@ def change(name: str, pattern: str, by: str) -> None:
         file.write(re.sub(pattern, by, text))
 
 
-def read_skips() -> list[str]:
+def read_names(name: str) -> list[str]:
     """Names of tests; a line with # before them is the reason."""
-    with open(os.path.join(HERE, "redis_suite_skips.txt"), encoding="utf-8") as file:
+    with open(os.path.join(HERE, name), encoding="utf-8") as file:
         return [line.rstrip("\n") for line in file if line.strip() and not line.startswith("#")]
+
+
+def with_retry(run: Callable[[], dict[str, str]], timing: set[str]) -> dict[str, str]:
+    """The results of a unit. A timing test must pass in one of two runs, and every other in each."""
+    first = run()
+    failed = {name for name, result in first.items() if result not in GOOD}
+    if not failed or not failed <= timing:
+        return first
+    print("retrying the unit for its timing tests", sorted(failed))
+    return first | {name: result for name, result in run().items()
+                    if not (name in timing and first.get(name) == "ok")}
+
+
+class Retries(unittest.TestCase):
+    def test_only_timing_tests_get_a_second_run(self) -> None:
+        for runs, expected in ((["ok err", "ok ok"], "ok err"), (["err ok", "ok ok"], "ok ok"),
+                               (["err ok", "ok err"], "ok err"), (["err ok", "err ok"], "err ok"),
+                               (["err err", "ok ok"], "err err"), (["err ok", ""], "err ok")):
+            results = iter([dict(zip(("timing", "other"), run.split())) for run in runs])
+            self.assertEqual(" ".join(with_retry(lambda: next(results), {"timing"}).values()), expected)
 
 
 class Suite(kv_test.Kv):
@@ -121,9 +143,9 @@ class Suite(kv_test.Kv):
                 victim.stop(signal.SIGKILL)
             if turn % DEATH_EACH == 10:
                 victim.start()
-            done = subprocess.run([kv_test.VLOG, "--cluster", place, "--log", "kv", "reconfigure", "--to",
+            done = subprocess.run([fixture.VLOG, "--cluster", place, "--log", "kv", "reconfigure", "--to",
                                    KINDS[turn % len(KINDS)]], capture_output=True, text=True, check=False,
-                                  timeout=vlogd_test.PATIENCE, env=vlogd_test.environment())
+                                  timeout=fixture.PATIENCE, env=fixture.environment())
             if done.returncode == 0:
                 self.swapped += 1
             else:
@@ -144,7 +166,8 @@ class Suite(kv_test.Kv):
         results: dict[str, str] = {}
         for line in text.splitlines():
             found = RESULT.match(line)
-            if found:
+            # Several tests can share a name; a later pass does not hide a failure.
+            if found and results.get(unit + ": " + found[2], "ok") in GOOD:
                 results[unit + ": " + found[2]] = found[1]
         if "[1/1 done]" not in text:
             print(text[-2000:], done.stderr[-2000:])
@@ -156,7 +179,8 @@ class Suite(kv_test.Kv):
         over = threading.Event()
         swapping = None
         if self.swaps:
-            place = ",".join("127.0.0.1:%d" % node.rpc_port for node in self.start(3))
+            self.start(3)
+            place = self.addresses()
             server = self.server("kv", "--cluster", place)
             swapping = threading.Thread(target=self.swap_until, args=(over, place))
             swapping.start()
@@ -167,18 +191,12 @@ class Suite(kv_test.Kv):
             server = self.server("kv", "--dir", data)
         skips = os.path.join(self.folder, "skips")
         with open(skips, "w", encoding="utf-8") as file:
-            file.write("\n".join(read_skips()) + "\n")
+            file.write("\n".join(read_names("redis_suite_skips.txt")) + "\n")
         results: dict[str, str] = {}
+        timing = set(read_names("redis_suite_timing.txt"))
         try:
             for unit in self.units:
-                ended = self.run_unit(unit, server.port, skips)
-                # Some of them wait only so long, which a busy machine cannot meet each time.
-                if not GOOD.issuperset(ended.values()):
-                    print("once more, for", [name for name in ended if ended[name] not in GOOD])
-                    again = self.run_unit(unit, server.port, skips)
-                    merged = {name: "ok" if again.get(name) == "ok" else result
-                              for name, result in ended.items()}
-                    ended = again if GOOD.issuperset(again.values()) else merged
+                ended = with_retry(lambda: self.run_unit(unit, server.port, skips), timing)
                 results.update(ended)
                 print("%-22s %d passed of %d" % (unit, list(ended.values()).count("ok"), len(ended)),
                       flush=True)
@@ -199,23 +217,22 @@ class Suite(kv_test.Kv):
 def main() -> int:
     """Returns the exit code."""
     parser = argparse.ArgumentParser(description=__doc__)
-    for name in ("vlogd", "vlog", "kv"):
-        parser.add_argument(name)
+    parser.add_argument("build")
     parser.add_argument("--swap", action="store_true")
     parser.add_argument("--keep", default="")
     parser.add_argument("units", nargs="*", default=[])
     given = parser.parse_intermixed_args()
-    programs = [os.path.abspath(each) for each in (given.vlogd, given.vlog, given.kv)]
-    vlogd_test.VLOGD, kv_test.VLOG, kv_test.PROGRAM = programs
-    build = os.path.dirname(os.path.dirname(programs[0]))
-    source = fetch(os.path.join(build, "redis")) if shutil.which("tclsh") else ""
+    fixture.use_build(given.build)
+    source = fetch(os.path.join(fixture.BUILD, "redis")) if shutil.which("tclsh") else ""
     if not source:
         print("skipped: tcl is not installed" if not shutil.which("tclsh") else
-              "skipped: apt's mirror did not deliver the source of redis (environment)")
+              "skipped: apt's mirror did not deliver the source of redis")
         return SKIPPED
     Suite.source, Suite.swaps, Suite.keep = source, given.swap, given.keep
     Suite.units = given.units or UNITS
-    result = unittest.TextTestRunner().run(Suite("test_all"))
+    tests = unittest.defaultTestLoader.loadTestsFromTestCase(Retries)
+    tests.addTest(Suite("test_all"))
+    result = unittest.TextTestRunner().run(tests)
     return 0 if result.wasSuccessful() else 1
 
 

@@ -1,22 +1,20 @@
 #!/usr/bin/env python3
 """What the first release stored opens whole, and goes on:
-tests/integration/released_data_test.py PATH-OF-VLOGD PATH-OF-VLOG [TEST...]"""
+tests/integration/released_data_test.py BUILD_DIR [TEST...]"""
 
 import os
+import shutil
 import sys
-import unittest
 
 sys.dont_write_bytecode = True
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path[:0] = [HERE, os.path.join(os.path.dirname(HERE), "released")]
 
 import data  # noqa: E402
-import vlogd_test  # noqa: E402
-
-VLOG = ""
+import fixture  # noqa: E402
 
 
-class ReleasedData(vlogd_test.Vlogd):
+class ReleasedData(fixture.Cluster):
     def check(self, log, content):
         """All records are there; a log that has not ended takes one more. What it holds then."""
         trim, records, ended = content
@@ -32,7 +30,7 @@ class ReleasedData(vlogd_test.Vlogd):
         data.unpack("directory.tar.xz", self.folder)
         place = ["--dir", os.path.join(self.folder, "logs")]
         for name, content in data.directory().items():
-            log = data.Log(VLOG, place, name)
+            log = data.Log(fixture.VLOG, place, name)
             log.run("verify")
             content = self.check(log, content)
             if not content[2]:
@@ -45,14 +43,14 @@ class ReleasedData(vlogd_test.Vlogd):
     def test_the_disks_of_a_cluster(self):
         self.make(3)  # peers are where they are today
         for node in self.nodes:
-            vlogd_test.shutil.rmtree(node.directory)
+            shutil.rmtree(node.directory)
         data.unpack("cluster.tar.xz", self.folder)
         for node in self.nodes:
             node.start()
         for node in self.nodes:
             node.await_ready()
-        place = ["--cluster", ",".join("127.0.0.1:%d" % node.rpc_port for node in self.nodes)]
-        logs = {name: data.Log(VLOG, place, name) for name in data.cluster()}
+        place = ["--cluster", self.addresses()]
+        logs = {name: data.Log(fixture.VLOG, place, name) for name in data.cluster()}
         now = {name: self.check(logs[name], content) for name, content in data.cluster().items()}
         for kind in data.KINDS:
             logs["swapped"].run("reconfigure", "--to", kind)
@@ -69,5 +67,4 @@ class ReleasedData(vlogd_test.Vlogd):
 
 
 if __name__ == "__main__":
-    vlogd_test.VLOGD, VLOG = sys.argv[1:3]
-    unittest.main(argv=sys.argv[:1] + sys.argv[3:])
+    fixture.main()

@@ -1,26 +1,19 @@
 #!/usr/bin/env python3
-"""The repairs of 'vlog smr' on real processes: repairs_test.py VLOGD VLOG REPAIR-PROGRAM [TEST...]"""
+"""The repairs of 'vlog smr' on real processes: repairs_test.py BUILD_DIR [TEST...]"""
 
 import os
 import subprocess
-import sys
 import tempfile
-import unittest
 
-sys.dont_write_bytecode = True
-sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
-
-import vlogd_test  # noqa: E402
-from vlogd_test import PATIENCE, environment, poll  # noqa: E402
-
-VLOG, PROGRAM = "", ""
+import fixture
+from fixture import PATIENCE, environment, poll
 
 
 class Replica:
     def __init__(self, test, name, fault):
         handle, self.errors = tempfile.mkstemp(dir=test.folder)
-        self.process = subprocess.Popen([PROGRAM, test.place, name, fault], stdin=subprocess.PIPE,
-                                        stdout=subprocess.PIPE, stderr=handle, text=True,
+        self.process = subprocess.Popen([fixture.program("repair-program"), test.addresses(), name, fault],
+                                        stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=handle, text=True,
                                         env={**environment(), "VLOG_SMR_TRACE": "1"})
         os.close(handle)
         test.addCleanup(self.kill)
@@ -43,16 +36,10 @@ class Replica:
             self.process.communicate(timeout=PATIENCE)
 
 
-class Repairs(vlogd_test.Vlogd):
+class Repairs(fixture.Cluster):
     def setUp(self):
         super().setUp()
-        self.place = ",".join(f"127.0.0.1:{node.rpc_port}" for node in self.start(3))
-
-    def vlog(self, *arguments, status=0):
-        done = subprocess.run([VLOG, "--cluster", self.place, *arguments], text=True, check=False,
-                              capture_output=True, timeout=4 * PATIENCE, env=environment())
-        self.assertEqual(done.returncode, status, done.stderr)
-        return done.stdout + done.stderr
+        self.start(3)
 
     def replica(self, fault="none", name="words"):
         replica = Replica(self, name, fault)
@@ -78,8 +65,8 @@ class Repairs(vlogd_test.Vlogd):
     def test_skip_after_a_crash_needs_consent_without_a_survivor(self):
         survivor, entry = self.poison("crash", "applying entry {}\n")
         survivor.kill()
-        self.assertIn("only commands", self.vlog("smr", "skip", "0", "--yes", status=2))
-        self.assertRegex(self.vlog("smr", "skip", entry, status=2), '(?s)"bad".*--yes')
+        self.assertIn("only commands", self.vlog("smr", "skip", "0", "--yes", code=2))
+        self.assertRegex(self.vlog("smr", "skip", entry, code=2), '(?s)"bad".*--yes')
         self.assertIn("left out", self.vlog("smr", "skip", entry, "--yes"))
         self.assertEqual([self.replica(fault).ask("?state") for fault in ("crash", "none")],
                          ["one,two,"] * 2)
@@ -91,12 +78,12 @@ class Repairs(vlogd_test.Vlogd):
 
     def test_resolve(self):
         right, wrong = self.replica(), self.replica("differ")
-        self.vlog("smr", "resolve", right.ask("?id"), status=1)
+        self.vlog("smr", "resolve", right.ask("?id"), code=1)
         right.ask("bad")
         right.ask("?image")
         for replica in (right, wrong):
             replica.await_words("DIVERGED")
-        self.assertIn(f"replica {wrong.ask('?id')} differs", self.vlog("smr", "status", status=4))
+        self.assertIn(f"replica {wrong.ask('?id')} differs", self.vlog("smr", "status", code=4))
         self.vlog("smr", "resolve", right.ask("?id"))
         wrong.await_words("has loaded a snapshot")
         self.assertEqual(wrong.ask("?state"), "bad,")
@@ -109,12 +96,12 @@ class Repairs(vlogd_test.Vlogd):
         self.vlog("smr", "adopt", "words")
         unnamed.await_words("has stopped")
         self.assertEqual(self.replica().ask("?state"), "one,")
-        self.assertIn("--yes", self.vlog("smr", "adopt", "other", status=2))
+        self.assertIn("--yes", self.vlog("smr", "adopt", "other", code=2))
 
     def test_trim_needs_force_and_a_running_replica_survives_it(self):
         replica = self.replica()
         tail = str(int(replica.ask("one")) + 1)
-        self.assertIn("--force", self.vlog("trim", tail, status=2))
+        self.assertIn("--force", self.vlog("trim", tail, code=2))
         self.vlog("trim", tail, "--force")
         replica.process.communicate(timeout=4 * PATIENCE)
         self.assertEqual(self.replica().ask("?state"), "one,")
@@ -127,5 +114,4 @@ class Repairs(vlogd_test.Vlogd):
 
 
 if __name__ == "__main__":
-    vlogd_test.VLOGD, VLOG, PROGRAM = sys.argv[1:4]
-    unittest.main(argv=sys.argv[:1] + sys.argv[4:])
+    fixture.main()

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """Three programs with a replica each are killed, stopped and started again at random, while their log
-is swapped between all kinds: tests/integration/replicas_test.py VLOGD VLOG REPLICA-PROGRAM
+is swapped between all kinds: tests/integration/replicas_test.py BUILD_DIR
 
 SECONDS=N makes it go on for so long (default 8); SEED=N repeats the order of events.
 """
@@ -10,17 +10,11 @@ import os
 import random
 import signal
 import subprocess
-import sys
 import time
-import unittest
 
-sys.dont_write_bytecode = True
-sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
+import fixture
+from fixture import PATIENCE, environment, poll
 
-import vlogd_test  # noqa: E402
-from vlogd_test import PATIENCE, environment, poll  # noqa: E402
-
-VLOG, PROGRAM = "", ""
 KINDS = ["sequencer", "paxos", "raft"]
 
 
@@ -42,8 +36,8 @@ class Replica:
         """The next life."""
         name = "p%d.%d" % (self.number, self.lives)
         with open(os.path.join(self.folder, name), "wb") as file:
-            self.process = subprocess.Popen([PROGRAM, self.cluster, name], stdout=file,
-                                            env=environment())
+            self.process = subprocess.Popen([fixture.program("replica-program"), self.cluster, name],
+                                            stdout=file, env=environment())
         self.lives += 1
 
     def send(self, how: signal.Signals) -> None:
@@ -68,26 +62,20 @@ class Replica:
         return int(loaded), state
 
 
-class Replicas(vlogd_test.Vlogd):
+class Replicas(fixture.Cluster):
     """See above."""
-
-    def vlog(self, *arguments: str) -> str:
-        """What a command prints."""
-        return subprocess.run([VLOG, "--cluster", self.place, *arguments], check=True, text=True,
-                              capture_output=True, timeout=PATIENCE, env=environment()).stdout
 
     def trim_point(self) -> int:
         """Nothing below it can be read."""
-        return int(json.loads(self.vlog("chain", "--format", "json"))["trim_point"])
+        return int(json.loads(self.run_vlog("chain", "--format", "json").stdout)["trim_point"])
 
     def test_all_states_are_equal_and_every_answer_is_right(self) -> None:
         """Whatever died meanwhile."""
         seed = int(os.environ.get("SEED", random.randrange(10**6)))
         print("SEED=%d" % seed)
         dice = random.Random(seed)
-        nodes = self.start(3)
-        self.place = ",".join("127.0.0.1:%d" % node.rpc_port for node in nodes)
-        replicas = [Replica(i, self.place, self.folder) for i in range(3)]
+        self.start(3)
+        replicas = [Replica(i, self.addresses(), self.folder) for i in range(3)]
         for replica in replicas:
             replica.start()
             self.addCleanup(replica.kill)
@@ -95,7 +83,7 @@ class Replicas(vlogd_test.Vlogd):
             poll(lambda: "\n1 " in replica.output(0), lambda: "nothing is answered")
         away = replicas[2]  # for longer than the trims reach
         away.kill()
-        left_at = int(self.vlog("tail"))
+        left_at = int(self.run_vlog("tail").stdout)
         end = time.monotonic() + float(os.environ.get("SECONDS", "8"))
         rounds = 0
         while time.monotonic() < end:
@@ -115,10 +103,10 @@ class Replicas(vlogd_test.Vlogd):
         away.start()
         poll(lambda: "started" in away.output(away.lives - 1), lambda: "it does not come back")
         self.check(replicas)
-        status = json.loads(self.vlog("smr", "status", "--format", "json"))
+        status = json.loads(self.run_vlog("smr", "status", "--format", "json").stdout)
         self.assertGreater(status["image"], left_at)
         self.assertEqual(status["image_due_after"], 30_000)
-        kinds = {json.loads(line).get("smr") for line in self.vlog("read", "--format", "json").splitlines()}
+        kinds = {json.loads(line).get("smr") for line in self.run_vlog("read", "--format", "json").stdout.splitlines()}
         self.assertLessEqual({"command", "claim", "chunk", "end", "good"}, kinds)
 
     def check(self, replicas: list[Replica]) -> None:
@@ -150,5 +138,4 @@ class Replicas(vlogd_test.Vlogd):
 
 
 if __name__ == "__main__":
-    vlogd_test.VLOGD, VLOG, PROGRAM = sys.argv[1:4]
-    unittest.main(argv=sys.argv[:1] + sys.argv[4:])
+    fixture.main()

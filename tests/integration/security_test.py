@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """Certificates on real nodes and clients:
-tests/integration/security_test.py PATH-OF-VLOGD PATH-OF-VLOG [TEST...]"""
+tests/integration/security_test.py BUILD_DIR [TEST...]"""
 
 import concurrent.futures
 import http.client
@@ -11,66 +11,25 @@ import re
 import signal
 import socket
 import ssl
-import subprocess
-import sys
-import unittest
 
-sys.dont_write_bytecode = True
-sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
-
-import vlogd_test  # noqa: E402
-from vlogd_test import PATIENCE, environment, poll  # noqa: E402
-
-VLOG = ""
+import fixture
+from fixture import PATIENCE, poll
 
 
-class Security(vlogd_test.Vlogd):
+class Security(fixture.Cluster):
     def setUp(self) -> None:
         super().setUp()
-        self.certs = os.path.join(self.folder, "certs")
         self.appended = 0
 
-    def vlog(self, *arguments: str, code: int = 0, certs: bool = True) -> tuple[str, str]:
-        """(stdout, stderr) of a command that ends with `code`."""
-        cluster = ",".join("127.0.0.1:%d" % node.rpc_port for node in self.nodes)
-        variables = {"VLOG_CLUSTER": cluster} if self.nodes else {}
-        if certs:
-            variables["VLOG_CERTS"] = self.certs
-        done = subprocess.run([VLOG, *arguments], capture_output=True, text=True,
-                              timeout=2 * PATIENCE, env={**environment(), **variables})
-        self.assertEqual(done.returncode, code, (arguments, done.stdout, done.stderr))
-        return done.stdout, done.stderr
+    def variables(self) -> dict[str, str]:
+        return {**super().variables(), "VLOG_CERTS": self.certs}
 
-    def append(self, certs: bool = True) -> None:
-        self.vlog("append", str(self.appended), certs=certs)
+    def append(self, **variables: str) -> None:
+        self.vlog("append", str(self.appended), **variables)
         self.appended += 1
 
     def check_all(self) -> None:
-        self.assertEqual(self.vlog("read")[0].split(), [str(i) for i in range(self.appended)])
-
-    def configure(self, mode: str) -> None:
-        """[tls] of the file that all nodes share."""
-        name = os.path.join(self.folder, "nodes.toml")
-        with open(name) as file:
-            rest = file.read().split("[tls]")[0]
-        with open(name, "w") as file:
-            file.write('%s[tls]\ndir = "%s"\nmode = "%s"\n' % (rest, self.certs, mode))
-
-    def make_secure(self, count: int, *more: str) -> None:
-        """Runs nodes with certificates, which have told them their cluster's id."""
-        self.vlog("cert", "make", self.certs, "--nodes", str(count))
-        ports = vlogd_test.free_ports(count)
-        self.nodes = [vlogd_test.Node(self.folder, i + 1, port) for i, port in enumerate(ports)]
-        with open(os.path.join(self.folder, "nodes.toml"), "w") as file:
-            for node in self.nodes:
-                file.write('[[peers]]\nid = %d\naddress = "127.0.0.1:%d"\n' %
-                           (node.number, node.rpc_port))
-        self.configure("")
-        self.assertEqual(len({node.init() for node in self.nodes}), 1)
-        for node in self.nodes:
-            node.start(*more)
-        for node in self.nodes:
-            node.await_log("msg=ready ")
+        self.assertEqual(self.run_vlog("read")[0].split(), [str(i) for i in range(self.appended)])
 
     def knock(self, data: bytes) -> bytes:
         """What a node answers to whoever sends this."""
@@ -82,11 +41,11 @@ class Security(vlogd_test.Vlogd):
             return answer
 
     def test_a_new_cluster_is_secure_and_tells_who_comes_without_a_certificate(self) -> None:
-        self.make_secure(3)
+        self.start(3, tls=True)
         self.append()
         self.append()
         self.check_all()
-        _, said = self.vlog("append", "x", code=1, certs=False)
+        _, said = self.run_vlog("append", "x", code=1, VLOG_CERTS="")
         self.assertIn("TLS is needed here: set VLOG_CERTS", said)
         http = self.nodes[0].await_log(r'msg="serves pages" http=(\S+)').group(1)
         answer = self.knock(b"GET /status HTTP/1.1\r\nHost: localhost\r\n\r\n").decode()
@@ -97,29 +56,29 @@ class Security(vlogd_test.Vlogd):
         self.assertEqual(status["tls"]["mode"], "required")
         self.assertEqual([each["name"] for each in status["tls"]["certificates"]],
                          ["node/1", "ca"])
-        shown, _ = self.vlog("cert", "show", "127.0.0.1:%d" % self.nodes[0].rpc_port)
+        shown, _ = self.run_vlog("cert", "show", "127.0.0.1:%d" % self.nodes[0].rpc_port)
         self.assertRegex(shown, r"^vlog://[0-9a-f]{16}/node/1  serial [0-9a-f]+  ends at 20")
         # Several certificates: one has to be chosen.
         self.vlog("cert", "client", "billing")
-        self.assertIn("client-billing, operator-", self.vlog("tail", code=2)[1])
+        self.assertIn("client-billing, operator-", self.run_vlog("tail", code=2)[1])
         self.vlog("--as", "billing", "tail")
 
     def test_certificates_of_others_are_refused_with_the_reason(self) -> None:
-        self.make_secure(1)
+        self.start(1, tls=True)
         ours = self.certs
         self.certs = os.path.join(self.folder, "others")
         self.vlog("cert", "make", self.certs)
-        self.assertIn("no authority in ca.crt vouches for it", self.vlog("tail", code=1)[1])
+        self.assertIn("no authority in ca.crt vouches for it", self.run_vlog("tail", code=1)[1])
         with open(os.path.join(ours, "ca.crt")) as known:
             with open(os.path.join(self.certs, "ca.crt"), "a") as file:
                 file.write(known.read())
-        self.assertRegex(self.vlog("tail", code=1)[1], "is for cluster|no authority in ca.crt")
+        self.assertRegex(self.run_vlog("tail", code=1)[1], "is for cluster|no authority in ca.crt")
 
     def test_a_new_pair_is_used_without_a_restart(self) -> None:
-        self.make_secure(1)
+        self.start(1, tls=True)
         node = self.nodes[0]
         address = "127.0.0.1:%d" % node.rpc_port
-        before, _ = self.vlog("cert", "show", address)
+        before, _ = self.run_vlog("cert", "show", address)
         os.remove(os.path.join(self.certs, "node-1.crt"))
         os.remove(os.path.join(self.certs, "node-1.key"))
         node.process.send_signal(signal.SIGHUP)
@@ -128,22 +87,22 @@ class Security(vlogd_test.Vlogd):
         self.vlog("cert", "make", self.certs, "--nodes", "1")
         node.process.send_signal(signal.SIGHUP)
         node.await_log('msg="uses a new certificate" name=node/1')
-        after, _ = self.vlog("cert", "show", address)
+        after, _ = self.run_vlog("cert", "show", address)
         self.assertNotEqual(before, after)
         self.check_all()
 
     def test_a_running_cluster_gets_certificates_while_it_is_used(self) -> None:
         self.start(3)
-        self.append(certs=False)
+        self.append(VLOG_CERTS="")
         self.vlog("cert", "make", self.certs, "--nodes", "3", "--cluster-id", self.cluster)
         self.configure("both")
         for node in self.nodes:
             self.assertEqual(node.stop(), 0)
             node.start()
             node.await_log("msg=ready ")
-            self.append(certs=False)
+            self.append(VLOG_CERTS="")
         self.append()
-        status, _ = self.vlog("status", certs=False)
+        status, _ = self.run_vlog("status", VLOG_CERTS="")
         self.assertIn('tls.mode is "both": whoever comes without a certificate may do', status)
         self.assertIn("takes connections without a certificate, from ", status)
         self.configure("required")
@@ -151,7 +110,7 @@ class Security(vlogd_test.Vlogd):
             node.process.send_signal(signal.SIGHUP)
             node.await_log('msg="tls.mode has changed" was=both is=required')
             self.append()
-        self.assertIn("TLS is needed here", self.vlog("tail", code=1, certs=False)[1])
+        self.assertIn("TLS is needed here", self.run_vlog("tail", code=1, VLOG_CERTS="")[1])
         self.check_all()
 
     def test_a_node_that_began_without_certificates_follows_the_rules(self) -> None:
@@ -166,18 +125,18 @@ class Security(vlogd_test.Vlogd):
         self.vlog("access", "remove", "*", "append,trim,reconfigure", "*")
         self.vlog("access", "allow", "billing", "append,reconfigure", "orders")
         self.vlog("access", "limit", "billing", "--append", "50MB/s")
-        self.assertIn('"append":50000000', self.vlog("access", "--format", "json")[0])
+        self.assertIn('"append":50000000', self.run_vlog("access", "--format", "json")[0])
         self.vlog("cert", "client", "billing")
         self.vlog("--as", "billing", "--log", "orders", "append", "1")
-        self.assertIn("vlog access allow", self.vlog("--as", "billing", "append", "1", code=1)[1])
+        self.assertIn("vlog access allow", self.run_vlog("--as", "billing", "append", "1", code=1)[1])
 
     def test_a_client_with_a_certificate_is_told_by_a_plain_node(self) -> None:
         self.start(1)
         self.vlog("cert", "make", self.certs, "--cluster-id", self.cluster)
-        self.assertIn("knows no certificates", self.vlog("tail", code=1)[1])
+        self.assertIn("knows no certificates", self.run_vlog("tail", code=1)[1])
 
     def test_a_thousand_clients_with_a_bad_certificate_hold_up_nobody(self) -> None:
-        self.make_secure(3)
+        self.start(3, tls=True)
         self.append()
         others = os.path.join(self.folder, "others")
         self.vlog("cert", "make", others)
@@ -202,11 +161,11 @@ class Security(vlogd_test.Vlogd):
             for answer in answers:
                 self.assertIn(b"no authority in ca.crt vouches for it", answer)
         self.check_all()
-        chain = self.vlog("chain", "--format", "json")[0]
+        chain = self.run_vlog("chain", "--format", "json")[0]
         self.assertEqual(len(json.loads(chain)["segments"]), 1, "no sequencer was replaced")
 
     def test_pages_beyond_this_machine_need_https(self) -> None:
-        self.make_secure(1, "--network-http", "0.0.0.0:0", "--network-http-open", "/metrics")
+        self.start(1, "--network-http", "0.0.0.0:0", "--network-http-open", "/metrics", tls=True)
         port = int(self.nodes[0].await_log(r'msg="serves pages" http=\S+:(\d+)').group(1))
         (pair,) = [name[:-4] for name in os.listdir(self.certs)
                    if re.match("operator-.*key", name)]
@@ -237,13 +196,13 @@ class Security(vlogd_test.Vlogd):
         self.assertEqual((answer.status, answer.read()), (400, b"only HTTPS is spoken here\n"))
 
     def test_rules_say_who_may_do_what(self) -> None:
-        self.make_secure(1)
+        self.start(1, tls=True)
         self.append()
         self.vlog("cert", "client", "billing")
         (mine,) = [name[:-4] for name in os.listdir(self.certs) if re.match("operator-.*key", name)]
 
         def access(*words: str, code: int = 0) -> str:
-            return self.vlog("--as", mine, "access", *words, code=code)[0]
+            return self.run_vlog("--as", mine, "access", *words, code=code)[0]
 
         self.vlog("--as", "billing", "append", "1")
         access("remove", "*", "append,trim,reconfigure", "*")
@@ -252,46 +211,44 @@ class Security(vlogd_test.Vlogd):
         poll(lambda: "no rule gives it" in access("explain", "billing", "append", "default", code=1),
              lambda: "it may still append")
         self.assertIn("may not own", access("explain", "billing", "own", "default", code=1))
-        self.assertEqual(self.vlog("--as", "billing", "read")[0], "0\n1\n")
-        _, said = self.vlog("--as", "billing", "append", "2", code=1)
+        self.assertEqual(self.run_vlog("--as", "billing", "read")[0], "0\n1\n")
+        _, said = self.run_vlog("--as", "billing", "append", "2", code=1)
         self.assertIn("vlog access allow", said)
-        self.assertIn("remove client/*", self.vlog("--as", mine, "audit")[0])
+        self.assertIn("remove client/*", self.run_vlog("--as", mine, "audit")[0])
         access("revoke", os.path.join(self.certs, "client-billing.crt"))
-        self.assertIn("was revoked", self.vlog("--as", "billing", "read", code=1)[1])
+        self.assertIn("was revoked", self.run_vlog("--as", "billing", "read", code=1)[1])
 
     def test_certificates_are_made_once_and_for_names_that_can_be_one(self) -> None:
-        first, said = self.vlog("cert", "make", self.certs, "--nodes", "2")
+        first, said = self.run_vlog("cert", "make", self.certs, "--nodes", "2")
         self.assertEqual(len(first.splitlines()), 3)
         self.assertIn("whoever has that file can make certificates", said)
-        self.assertNotIn("is new", self.vlog("cert", "make", self.certs)[0])
-        self.assertIn("node-3.crt is new", self.vlog("cert", "make", self.certs, "--nodes", "3")[0])
-        self.assertIn("is not a name", self.vlog("cert", "client", "a b", code=2)[1])
+        self.assertNotIn("is new", self.run_vlog("cert", "make", self.certs)[0])
+        self.assertIn("node-3.crt is new", self.run_vlog("cert", "make", self.certs, "--nodes", "3")[0])
+        self.assertIn("is not a name", self.run_vlog("cert", "client", "a b", code=2)[1])
         self.assertIn("where are the certificates?",
-                      self.vlog("cert", "client", "a", code=2, certs=False)[1])
+                      self.run_vlog("cert", "client", "a", code=2, VLOG_CERTS="")[1])
         self.assertIn("holds the authority of cluster",
-                      self.vlog("cert", "make", self.certs, "--cluster-id", "0" * 15 + "1",
-                                code=1)[1])
+                      self.run_vlog("cert", "make", self.certs, "--cluster-id", "0" * 15 + "1",
+                                    code=1)[1])
         # The key stays where the request was made.
         far = os.path.join(self.folder, "far")
         os.mkdir(far)
         with open(os.path.join(self.certs, "ca.crt")) as known:
             with open(os.path.join(far, "ca.crt"), "w") as file:
                 file.write(known.read())
-        request = self.vlog("--certs", far, "cert", "request", "billing")[0].strip()
+        request = self.run_vlog("--certs", far, "cert", "request", "billing")[0].strip()
         self.assertEqual(request, os.path.join(far, "client-billing.csr"))
         self.vlog("cert", "sign", request)
-        self.assertIn("/client/billing", self.vlog("cert", "show", request[:-3] + "crt")[0])
+        self.assertIn("/client/billing", self.run_vlog("cert", "show", request[:-3] + "crt")[0])
         # It stays as it is when another certificate is asked for.
         key = pathlib.Path(far, "client-billing.key")
         before = key.read_text()
         self.vlog("--certs", far, "cert", "request", "billing")
         self.assertEqual(key.read_text(), before)
         # Nobody becomes an operator by the name of a file.
-        os.rename(self.vlog("--certs", far, "cert", "request", "operator/eve")[0].strip(), request)
-        self.assertIn("asks to be operator/eve", self.vlog("cert", "sign", request, code=2)[1])
+        os.rename(self.run_vlog("--certs", far, "cert", "request", "operator/eve")[0].strip(), request)
+        self.assertIn("asks to be operator/eve", self.run_vlog("cert", "sign", request, code=2)[1])
 
 
 if __name__ == "__main__":
-    vlogd_test.VLOGD = os.path.abspath(sys.argv[1])
-    VLOG = os.path.abspath(sys.argv[2])
-    unittest.main(argv=[sys.argv[0]] + sys.argv[3:])
+    fixture.main()

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """Every setting of a node has an observable effect:
-tests/integration/settings_test.py VLOGD VLOG TEST_NODE [TEST...]"""
+tests/integration/settings_test.py BUILD_DIR [TEST...]"""
 
 import contextlib
 import glob
@@ -10,20 +10,13 @@ import re
 import select
 import socket
 import subprocess
-import sys
 import tomllib
-import unittest
 from collections.abc import Callable
 
-sys.dont_write_bytecode = True
-sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
+import fixture
+from tls_rig import HTTPS, Rig
+from fixture import PATIENCE, free_ports, poll
 
-import tls_rig  # noqa: E402
-import vlogd_test  # noqa: E402
-from tls_rig import HTTPS, Rig  # noqa: E402
-from vlogd_test import PATIENCE, free_ports, poll  # noqa: E402
-
-TEST_NODE = ""
 Row = Callable[[Rig, str], None]  # gets the setting's key
 
 
@@ -45,7 +38,7 @@ def observes(value: str, probe: Callable[[Rig], object], expected: object, nodes
 
 def simulated(rig: Rig, key: str) -> None:
     """The effect needs virtual time or raw calls: tests/scenario/settings_test.cc."""
-    done = subprocess.run([TEST_NODE, "Setting " + key], capture_output=True, text=True)
+    done = subprocess.run([fixture.program("test_node"), "Setting " + key], capture_output=True, text=True)
     rig.assertRegex(done.stdout, r"All tests passed \(\d+ assertions in 1 test case\)")
 
 
@@ -183,7 +176,7 @@ def http_idle(rig: Rig, key: str) -> None:
 def admits_a_second_process(rig: Rig) -> bool:
     rig.vlog("cert", "client", "app")
     rig.vlog("create", "default")
-    with subprocess.Popen([tls_rig.VLOG, "--as", "app", "append", "--acks", "--lines", "-"],
+    with subprocess.Popen([fixture.VLOG, "--as", "app", "append", "--acks", "--lines", "-"],
                           stdin=subprocess.PIPE, stdout=subprocess.PIPE, env=rig.variables(),
                           bufsize=0) as first:
         assert first.stdin and first.stdout
@@ -210,8 +203,8 @@ def engine(rig: Rig, key: str) -> None:
     with open(rig.path("engine.toml"), "w") as file:
         file.write('ca = "certs/ca.crt"\n')
     flags = ["--engine-config", rig.path("engine.toml"), "--engine-url"]
-    address = "://127.0.0.1:%d/vlog" % vlogd_test.free_ports(1)[0]
-    code, _, said = vlogd_test.run(*rig.nodes[0].flags(), *flags, "etcd" + address)
+    address = "://127.0.0.1:%d/vlog" % fixture.free_ports(1)[0]
+    code, _, said = fixture.run(*rig.nodes[0].flags(), *flags, "etcd" + address)
     rig.assertEqual(code, 1)
     rig.assertIn("only an etcds:// URL uses TLS", said)
     rig.launch(*flags, "etcds" + address)
@@ -270,7 +263,7 @@ TABLE: dict[str, Row] = {
 class Settings(Rig):
     def test_every_setting_has_a_row(self) -> None:
         self.prepare(2)
-        code, text, _ = vlogd_test.run(*self.nodes[0].flags(), "--check-config")
+        code, text, _ = fixture.run(*self.nodes[0].flags(), "--check-config")
         self.assertEqual(code, 0)
         config = tomllib.loads(text)
         config["peers"] = config["peers"][0]
@@ -283,5 +276,4 @@ for setting, effect in TABLE.items():
             lambda self, key=setting, row=effect: row(self, key))
 
 if __name__ == "__main__":
-    vlogd_test.VLOGD, tls_rig.VLOG, TEST_NODE = map(os.path.abspath, sys.argv[1:4])
-    unittest.main(argv=[sys.argv[0]] + sys.argv[4:])
+    fixture.main()

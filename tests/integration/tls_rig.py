@@ -12,55 +12,24 @@ import tempfile
 import time
 from collections.abc import Iterator
 
-import vlogd_test
-from vlogd_test import PATIENCE, Node, environment
+import fixture
+from fixture import PATIENCE, Node
 
-VLOG = ""
 # Loopback in its IPv6 spelling, on which a node with certificates serves HTTPS.
 HTTPS = ("--network-http", "[::ffff:127.0.0.1]:0")
 
 
-class Rig(vlogd_test.Vlogd):
-    def setUp(self) -> None:
-        super().setUp()
-        self.certs = self.path("certs")
-
-    def path(self, *parts: str) -> str:
-        return os.path.join(self.folder, *parts)
-
+class Rig(fixture.Cluster):
     def variables(self) -> dict[str, str]:
-        cluster = ",".join("127.0.0.1:%d" % node.rpc_port for node in self.nodes)
-        return {**environment(), "USER": "ann", "VLOG_CERTS": self.certs, "VLOG_AS": "ann",
-                "VLOG_CLUSTER": cluster}
-
-    def attempt(self, *arguments: str, **variables: str) -> tuple[int, str]:
-        """The exit status of a vlog command, and all its output."""
-        done = subprocess.run([VLOG, *arguments], stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
-                              stderr=subprocess.STDOUT, text=True, timeout=2 * PATIENCE,
-                              env={**self.variables(), **variables})
-        return done.returncode, done.stdout
-
-    def vlog(self, *arguments: str, code: int = 0) -> str:
-        status, said = self.attempt(*arguments)
-        self.assertEqual(status, code, (arguments, said))
-        return said
+        return {**super().variables(), "USER": "ann", "VLOG_CERTS": self.certs, "VLOG_AS": "ann"}
 
     def prepare(self, count: int, *flags: str) -> None:
-        """Creates certificates and initializes nodes."""
-        self.vlog("cert", "make", self.certs, "--nodes", str(count))
-        ports = vlogd_test.free_ports(count)
-        self.nodes = [Node(self.folder, i + 1, port) for i, port in enumerate(ports)]
-        with open(self.path("nodes.toml"), "w") as file:
-            for node in self.nodes:
-                file.write('[[peers]]\nid = %d\naddress = "127.0.0.1:%d"\n' %
-                           (node.number, node.rpc_port))
-            file.write('[tls]\ndir = "%s"\n' % self.certs)
-        self.cluster = [node.init(*flags) for node in self.nodes][0]
+        self.make(count, *flags, tls=True)
 
     def launch(self, *flags: str) -> None:
         for node in self.nodes:
             node.start(*flags)
-        vlogd_test.poll(lambda: self.attempt("logs")[0] == 0, self.nodes[0].log)
+        fixture.poll(lambda: self.attempt("logs")[0] == 0, self.nodes[0].log)
 
     def secure(self, count: int, *flags: str) -> Node:
         """Runs a cluster and returns its first node."""
@@ -73,7 +42,7 @@ class Rig(vlogd_test.Vlogd):
             node.process.send_signal(signal.SIGHUP)
 
     def await_output(self, text: str, *arguments: str) -> None:
-        vlogd_test.poll(lambda: text in self.attempt(*arguments)[1],
+        fixture.poll(lambda: text in self.attempt(*arguments)[1],
                         lambda: "no '%s' in %s" % (text, self.attempt(*arguments)[1]))
 
     def segment(self, log: str = "default") -> dict[str, object]:

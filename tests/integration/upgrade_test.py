@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """A cluster of the first release becomes one of today, node by node, while clients of both append:
-tests/integration/upgrade_test.py PATH-OF-VLOGD PATH-OF-VLOG
+tests/integration/upgrade_test.py BUILD_DIR
 
 Exits with 3 where the first release cannot be built, because its commit is not there.
 """
@@ -11,15 +11,14 @@ import subprocess
 import sys
 import threading
 import time
-import unittest
 
 sys.dont_write_bytecode = True
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path[:0] = [HERE, os.path.join(os.path.dirname(HERE), "released")]
 
 import data  # noqa: E402
-import vlogd_test  # noqa: E402
-from vlogd_test import PATIENCE, environment, poll  # noqa: E402
+import fixture  # noqa: E402
+from fixture import PATIENCE, environment, poll  # noqa: E402
 
 PROGRAMS = {}  # "old" and "new" -> (vlogd, vlog)
 
@@ -68,7 +67,7 @@ class Writer:
         self.process.kill()
 
 
-class Upgrade(vlogd_test.Vlogd):
+class Upgrade(fixture.Cluster):
     def setUp(self):
         super().setUp()
         self.writers = []
@@ -85,7 +84,7 @@ class Upgrade(vlogd_test.Vlogd):
              lambda: "after a swap to %s by the %s client nothing is appended" % (kind, version))
 
     def test_nodes_and_clients_of_two_versions_work_together(self):
-        vlogd_test.VLOGD = PROGRAMS["old"][0]
+        fixture.VLOGD = PROGRAMS["old"][0]
         nodes = self.start(3)
         self.place = ["--cluster", ",".join("127.0.0.1:%d" % node.rpc_port for node in nodes)]
         for kind in data.KINDS:
@@ -97,7 +96,7 @@ class Upgrade(vlogd_test.Vlogd):
         self.writers += [Writer(PROGRAMS[version][1], self.place, log, version)
                          for log in ["swapped", *data.KINDS] for version in ("old", "new")]
         self.swap("new", "raft")
-        vlogd_test.VLOGD = PROGRAMS["new"][0]
+        fixture.VLOGD = PROGRAMS["new"][0]
         for node, old_swap, new_swap in zip(nodes, ["paxos", "raft", "sequencer"],
                                             ["sequencer", "paxos", "raft"]):
             self.check_that_nothing_is_deleted()
@@ -111,7 +110,7 @@ class Upgrade(vlogd_test.Vlogd):
         self.check_all()
 
     def test_old_programs_go_on_beside_certificates_until_these_are_required(self) -> None:
-        vlogd_test.VLOGD = PROGRAMS["old"][0]
+        fixture.VLOGD = PROGRAMS["old"][0]
         *upgraded, old = self.start(3)
         self.place = ["--cluster", ",".join("127.0.0.1:%d" % node.rpc_port for node in upgraded)]
         certs = os.path.join(self.folder, "certs")
@@ -119,16 +118,8 @@ class Upgrade(vlogd_test.Vlogd):
                         self.cluster], capture_output=True, env=environment(), check=True)
         self.log("old", "").run("create", "swapped")
         self.writers.append(Writer(PROGRAMS["old"][1], self.place, "swapped", "old"))
-        vlogd_test.VLOGD = PROGRAMS["new"][0]
-        config = os.path.join(self.folder, "nodes.toml")
-        with open(config) as file:
-            peers = file.read()
-
-        def configure(mode: str) -> None:
-            with open(config, "w") as file:
-                file.write(peers + ('[tls]\ndir = "%s"\nmode = "%s"\n' % (certs, mode) if mode else ""))
-
-        configure("both")
+        fixture.VLOGD = PROGRAMS["new"][0]
+        self.configure("both")
         for node, kind in zip(upgraded, ["paxos", "raft"]):
             self.assertEqual(node.stop(), 0)
             node.start()
@@ -138,7 +129,7 @@ class Upgrade(vlogd_test.Vlogd):
             self.swap("old", kind, "--nodes", "1,2,3", "--replication", "2/3", "--allow-fewer-copies")
         self.assertEqual(self.writers[0].stop()[0], 0)
         self.assertEqual(old.stop(), 0)
-        configure("required")
+        self.configure("required")
         for node in upgraded:
             node.process.send_signal(signal.SIGHUP)
             node.await_log("was=both is=required")
@@ -146,8 +137,8 @@ class Upgrade(vlogd_test.Vlogd):
                                  capture_output=True, text=True, timeout=PATIENCE,
                                  env=environment(), check=False)
         self.assertIn("TLS is needed here: set VLOG_CERTS", refused.stderr)
-        configure("")
-        vlogd_test.VLOGD = PROGRAMS["old"][0]
+        self.configure()
+        fixture.VLOGD = PROGRAMS["old"][0]
         old.start()
         old.await_log("has not joined")
         self.place += ["--certs", certs]
@@ -157,7 +148,7 @@ class Upgrade(vlogd_test.Vlogd):
         self.log("new", "swapped").append([b"one more"])
         self.assertEqual(len(self.log("new", "swapped").read()), len(self.writers[0].lsns) + 1)
         old.stop()
-        vlogd_test.VLOGD = PROGRAMS["new"][0]
+        fixture.VLOGD = PROGRAMS["new"][0]
         old.start()
         old.await_log("a node needs tls.dir")
 
@@ -192,5 +183,5 @@ if __name__ == "__main__":
     if built.returncode != 0:
         sys.exit(built.returncode)
     PROGRAMS["old"] = [os.path.join(built.stdout.strip(), name) for name in ("vlogd", "vlog")]
-    PROGRAMS["new"] = sys.argv[1:3]
-    unittest.main(argv=sys.argv[:1] + sys.argv[3:])
+    PROGRAMS["new"] = [os.path.abspath(os.path.join(sys.argv[1], "bin", name)) for name in ("vlogd", "vlog")]
+    fixture.main()

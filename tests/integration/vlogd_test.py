@@ -1,166 +1,20 @@
 #!/usr/bin/env python3
-"""Real vlogd processes on loopback: tests/integration/vlogd_test.py PATH-OF-VLOGD [TEST...]"""
+"""Real vlogd processes on loopback: tests/integration/vlogd_test.py BUILD_DIR [TEST...]"""
 
-import contextlib
 import json
 import os
-import random
 import re
-import resource
 import shutil
 import signal
 import socket
 import subprocess
-import sys
-import tempfile
 import time
-import unittest
-import urllib.error
-import urllib.request
 
-VLOGD = ""
-UNUSED_PORTS = iter(random.sample(range(12000, 32000), 20000))
-PATIENCE = 30  # seconds; far more than anything here takes
+import fixture
+from fixture import PATIENCE, Node, environment, free_ports, poll, run
 
 
-def free_ports(count):
-    """Below the ephemeral range, so that no connection takes one before its node listens."""
-    ports = []
-    for port in UNUSED_PORTS:
-        with contextlib.suppress(OSError), socket.create_server(("127.0.0.1", port)):
-            ports.append(port)
-        if len(ports) == count:
-            break
-    return ports
-
-
-def environment():
-    return {k: v for k, v in os.environ.items() if not k.startswith("VLOG_")}
-
-
-def run(*arguments, **more):
-    """(exit code, stdout, stderr) of a vlogd that ends by itself."""
-    done = subprocess.run([VLOGD, *arguments], capture_output=True, text=True, timeout=PATIENCE,
-                          env={**environment(), **more})
-    return done.returncode, done.stdout, done.stderr
-
-
-class Node:
-    """One node: its directory, its ports, and the process, if it runs."""
-
-    def __init__(self, folder, number, rpc_port):
-        self.folder, self.number, self.rpc_port = folder, number, rpc_port
-        self.directory = os.path.join(folder, str(number))
-        self.log_name = os.path.join(folder, "log%d" % number)
-        self.process = None
-
-    def flags(self):
-        return ["--config", os.path.join(self.folder, "nodes.toml"),
-                "--node-id", str(self.number), "--node-data-dir", self.directory,
-                "--network-listen", "127.0.0.1:%d" % self.rpc_port,
-                "--network-http", "127.0.0.1:0", "--storage-segment-size", "8MiB"]
-
-    def init(self, *more):
-        code, out, err = run(*self.flags(), "--init", *more)
-        assert code == 0, err
-        return out.strip()
-
-    def start(self, *more, files=None):
-        def limit():
-            if files:
-                resource.setrlimit(resource.RLIMIT_NOFILE, (files, files))
-        self.begin = os.path.getsize(self.log_name) if os.path.exists(self.log_name) else 0
-        with open(self.log_name, "ab") as log:
-            self.process = subprocess.Popen([VLOGD, *self.flags(), *more], stderr=log,
-                                            preexec_fn=limit, env=environment())
-
-    def log(self):
-        """What the newest process wrote."""
-        with open(self.log_name) as log:
-            log.seek(self.begin)
-            return log.read()
-
-    def await_log(self, pattern):
-        def look():
-            found = re.search(pattern, self.log())
-            if not found and self.process.poll() is not None:
-                raise AssertionError("it ended with %s:\n%s" % (self.process.returncode, self.log()))
-            return found
-        return poll(look, lambda: "no '%s' in\n%s" % (pattern, self.log()))
-
-    def get(self, page):
-        """(status, body) over HTTP."""
-        http = self.await_log(r'msg="serves pages" http=(\S+)').group(1)
-        try:
-            with urllib.request.urlopen("http://%s%s" % (http, page), timeout=PATIENCE) as answer:
-                return answer.status, answer.read().decode()
-        except urllib.error.HTTPError as error:
-            return error.code, error.read().decode()
-
-    def status(self):
-        return json.loads(self.get("/status")[1])
-
-    def metric(self, name):
-        found = re.search("^%s (\\S+)$" % re.escape(name), self.get("/metrics")[1], re.M)
-        assert found, name
-        return float(found.group(1))
-
-    def await_ready(self):
-        self.await_log(r"msg=ready .*http=127")
-
-    def wait(self):
-        return self.process.wait(timeout=PATIENCE)
-
-    def stop(self, how=signal.SIGTERM):
-        self.process.send_signal(how)
-        return self.wait()
-
-
-def poll(look, complaint):
-    end = time.monotonic() + PATIENCE
-    while True:
-        found = look()
-        if found:
-            return found
-        if time.monotonic() > end:
-            raise AssertionError(complaint())
-        time.sleep(0.02)
-
-
-class Vlogd(unittest.TestCase):
-    def setUp(self):
-        self.folder = tempfile.mkdtemp(prefix="vlogd-test-")
-        self.addCleanup(shutil.rmtree, self.folder)
-        self.nodes = []
-        self.addCleanup(self.kill_all)
-
-    def kill_all(self):
-        for node in self.nodes:
-            if node.process is not None:
-                node.process.kill()
-                node.process.wait()
-
-    def make(self, count):
-        """Formatted nodes that all know each other."""
-        self.nodes = [Node(self.folder, i + 1, port) for i, port in enumerate(free_ports(count))]
-        with open(os.path.join(self.folder, "nodes.toml"), "w") as file:
-            for node in self.nodes:
-                file.write('[[peers]]\nid = %d\naddress = "127.0.0.1:%d"\n' %
-                           (node.number, node.rpc_port))
-        self.cluster = self.nodes[0].init()
-        for node in self.nodes[1:]:
-            self.assertEqual(node.init("--cluster-id", self.cluster), self.cluster)
-        return self.nodes
-
-    def start(self, count):
-        for node in self.make(count):
-            node.start()
-        for node in self.nodes:
-            node.await_ready()
-        return self.nodes
-
-
-class Cluster(Vlogd):
+class Cluster(fixture.Cluster):
     def test_three_nodes_begin_a_cluster_serve_their_pages_and_stop(self):
         nodes = self.start(3)
         lists = set()
@@ -256,7 +110,7 @@ class Cluster(Vlogd):
             node.await_ready()
 
 
-class Strangers(Vlogd):
+class Strangers(fixture.Cluster):
     def test_malformed_input_closes_its_connection_only_and_is_counted(self):
         nodes = self.start(2)
         before = nodes[0].metric("vlog_rpc_connections")
@@ -295,7 +149,7 @@ class Strangers(Vlogd):
         self.assertEqual(node.stop(), 0)
 
 
-class Directories(Vlogd):
+class Directories(fixture.Cluster):
     def test_a_second_process_on_a_directory_is_refused_and_told_by_whom(self):
         (node,) = self.start(1)
         code, _, err = run(*node.flags())
@@ -399,7 +253,7 @@ class Directories(Vlogd):
         third.await_ready()
 
 
-class Configuration(Vlogd):
+class Configuration(fixture.Cluster):
     def write(self, text):
         name = os.path.join(self.folder, "node.toml")
         with open(name, "w") as file:
@@ -446,7 +300,7 @@ class Configuration(Vlogd):
         lines = out[out.index("  vlog cert make"):out.index("Exit codes:")].splitlines()
         ports = free_ports(6)
         script = "vlogd() { %s \"$@\"; }\nvlog() { %s \"$@\"; }\n" % (
-            VLOGD, os.path.join(os.path.dirname(VLOGD), "vlog"))
+            fixture.VLOGD, os.path.join(os.path.dirname(fixture.VLOGD), "vlog"))
         script += "\n".join(line for line in lines if line.startswith("  "))
         script = script.replace("#", "\n#").replace("curl", "wait # curl")
         for i in range(3):
@@ -471,5 +325,4 @@ class Configuration(Vlogd):
 
 
 if __name__ == "__main__":
-    VLOGD = os.path.abspath(sys.argv[1])
-    unittest.main(argv=[sys.argv[0]] + sys.argv[2:])
+    fixture.main()

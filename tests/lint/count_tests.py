@@ -72,7 +72,9 @@ def main():
 
     programs = read_lines(os.path.join(build_dir, "test_programs.txt"), required=True)
     extra = read_lines(os.path.join(build_dir, "extra_tests.txt"), required=False)
-    known = ctest_names(build_dir)
+    # A part of tools/test builds only its own programs; CTest has a placeholder for each other one.
+    programs = list(filter(os.path.exists, programs))
+    known = [name for name in ctest_names(build_dir) if "_NOT_BUILT" not in name]
     held = [(os.path.basename(program), program_names(program)) for program in programs]
 
     expected = sum(len(names) for _, names in held) + len(extra)

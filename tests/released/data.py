@@ -20,8 +20,8 @@ sys.dont_write_bytecode = True
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, os.path.join(os.path.dirname(HERE), "integration"))
 
-import vlogd_test  # noqa: E402
-from vlogd_test import environment, poll  # noqa: E402
+import fixture  # noqa: E402
+from fixture import environment  # noqa: E402
 
 KINDS = ["sequencer", "raft", "paxos"]
 ODD = [b"", b"\xff\x00 binary \x01"]  # records that are no text
@@ -86,8 +86,8 @@ def make_directory(vlog, folder):
 
 def make_cluster(vlog, vlogd, folder):
     """Node 3 misses the end of each log and is killed; the others stop in good order."""
-    vlogd_test.VLOGD = vlogd
-    world = vlogd_test.Vlogd()
+    fixture.VLOGD = vlogd
+    world = fixture.Cluster()
     world.folder = folder
     nodes = world.start(3)
     place = ["--cluster", ",".join("127.0.0.1:%d" % node.rpc_port for node in nodes)]

@@ -1,0 +1,121 @@
+"""The parts of tools/test: what each one installs, builds and runs."""
+
+from dataclasses import dataclass
+
+
+@dataclass(frozen=True)
+class Part:
+    """Lists are words separated by spaces. The shards of a part are named NAME-1, NAME-2 and so on."""
+
+    name: str
+    about: str
+    setup: str = ""  # purposes of tools/setup
+    preset: str = "release"
+    targets: str = ""  # to build, besides the programs
+    programs: str = ""  # of vlog_test() in tests/CMakeLists.txt
+    tests: str = ""  # the other CTest tests
+    command: str = ""  # for bash, in the root of the repository; exit status 3 means skipped
+    after: str = ""  # parts that run first, because this one continues their build
+
+
+NODES = "vlog vlogd"
+SEED_SHARDS = 10
+MUTATION_SHARDS = 12
+
+CORE = Part(
+    "core", "all loglet types, swaps, the simulator, state machines and real processes",
+    targets=f"{NODES} vlog-sim replica-program",
+    programs="storage virtuallog sequencer variants raft paxos smr",
+    tests="simulation-sample command-line node-program demo replicas released-data")
+
+CI = [
+    CORE,
+    Part("components", "RPC, the metastore, nodes, clusters, consumers, workflows and tools in C++",
+         targets="fuzz-seeded", tests="fuzz",
+         programs="rpc env real_system metastore electing node cluster consume flow tools"),
+    Part("simulation", "60 seeds of each built-in simulation, and the example scenarios",
+         targets="vlog-sim", tests="simulation swaps-of-kinds scenario-files experiments"),
+    Part("operations", "settings, TLS, backups and operator commands on real nodes", setup="openssl",
+         targets=f"{NODES} vlog-sim vlog-kv test_node http-probe repair-program",
+         tests="operations-on-nodes backup settings certificates security user-input http repairs"),
+    Part("embedding", "the C interface, Python, embedded nodes and RocksDB", setup="git pip rocksdb",
+         targets=f"{NODES} vlog_c examples thread-cases", programs="c_interface rocks",
+         tests="c-interface python consume flow members threads examples example-accounts"),
+    Part("redis", "vlog-kv with Redis's own test suite and client libraries", setup="kv redis",
+         targets=f"{NODES} vlog-kv key-judge", programs="kv",
+         tests="kv-programs kv-demo redis-suite redis-suite-swapped"),
+    Part("archive", "archives in folders and on MinIO, read by Delta tools (needs micromamba)", setup="openssl",
+         targets=f"{NODES} vlog-kv vlog_c", programs="archive", tests="archive"),
+    Part("engines", "logs on etcd and ZooKeeper", setup="engines kv openssl",
+         targets=f"{NODES} vlog-kv vlog_c engine-contract", programs="engine",
+         tests="engines engine-programs docs-engines"),
+    Part("browser", "the report, the diagrams and the console in Chromium", setup="browser",
+         targets=f"{NODES} vlog-sim", tests="pages lab-pages console-page"),
+    Part("docs", "the commands, snippets and links of the manual", setup="docs kv openssl rocksdb",
+         targets=f"{NODES} vlog-sim vlog-kv vlog_c examples",
+         tests="readme smr-tutorial docs-alerts docs-archive docs-backup docs-deployment docs-embedding "
+               "docs-experiments docs-links docs-maintenance docs-quick_start docs-reference docs-scenarios "
+               "docs-security docs-snippets"),
+    Part("packaging", "Debian packages, use as a subproject, and a loglet outside the repository",
+         setup="git man rocksdb", targets="installable", tests="debian-packages subproject own-loglet"),
+    Part("compatibility", "declarations, C symbols, Python signatures, flags and settings of each release",
+         setup="libclang rocksdb", targets=f"{NODES} vlog-sim vlog-kv vlog_c",
+         tests="released-interfaces released-programs interface-checker"),
+    Part("models", "the Spin models of the protocols", setup="spin", tests="models"),
+    Part("lint", "linters, type checkers and the tests of the scripts in tools/", setup="git lint", targets="protos",
+         tests="lint lint-new lint-examples page-types checks mutations-apply build-output test-runner"),
+    Part("bench", "'vlog bench' with etcd and Redis as references; the benchmarks compile", setup="references",
+         targets=f"{NODES} vlog-bench vlog-cluster-bench", tests="bench"),
+    Part("asan", "the code that parses bytes, with AddressSanitizer and UndefinedBehaviorSanitizer",
+         preset="asan", targets="fuzz-seeded", programs="storage rpc", tests="fuzz"),
+]
+
+ASAN_PROTOCOLS = [
+    Part("asan-simulator", "the simulations with the same sanitizers", preset="asan", targets="vlog-sim",
+         command="build-asan/bin/vlog-sim --jobs 2 --seeds 6"),
+    Part("asan-protocols", "the protocol tests with the same sanitizers", preset="asan",
+         programs="sequencer metastore virtuallog"),
+]
+
+_NO_UNITY = ["vlog_node", f"{NODES} vlog-sim vlog-kv",
+             " ".join("test_" + name for name in CORE.programs.split()),
+             " ".join("test_" + name for name in CI[1].programs.split()), "all"]
+_BENCHMARKS = ["embedded kv python", "cluster", "flows engines archive"]
+
+PARTS = [
+    *CI,
+    *ASAN_PROTOCOLS,
+    Part("tsan", "the blocking layer, Member and the C interface with ThreadSanitizer", preset="tsan",
+         targets="thread-cases", programs="c_interface", tests="threads"),
+    Part("fresh-seeds", "the simulations from a random seed, which it prints", targets="vlog-sim",
+         command='first=${FIRST_SEED:-$((1000000 + SRANDOM))} count=${SEEDS:-60}\n'
+                 'echo "test: seeds $first..$((first + count - 1)); repeat them with'
+                 ' FIRST_SEED=$first SEEDS=$count tools/test fresh-seeds"\n'
+                 'exec build/bin/vlog-sim --jobs 2 --first "$first" --seeds "$count"'),
+    Part("headers", "each public header compiles alone", targets="installable",
+         command='python3 tests/integration/own_loglet_test.py . build "$(command -v "${CXX:-c++}")" SingleHeaders'),
+    Part("upgrade", "a rolling upgrade from 0.1.0, built from the history", setup="git", targets=NODES,
+         command="python3 tests/integration/upgrade_test.py build"),
+    Part("toolchains", "the current clang and libraries of conda-forge (needs micromamba)",
+         command="tools/toolchains"),
+    *(Part(f"long-simulation-{k}", "1,000 seeds of each built-in simulation", targets="vlog-sim",
+           command=f'count=$(((${{SEEDS:-1000}} + {SEED_SHARDS - 1}) / {SEED_SHARDS}))\n'
+                   f'exec build/bin/vlog-sim --jobs 2 --first $((1 + {k - 1} * count)) --seeds "$count"')
+      for k in range(1, SEED_SHARDS + 1)),
+    *(Part(f"no-unity-{k}", "a build with one object file per source; each shard continues the last",
+           setup="rocksdb" * (targets == "all"), preset="dev", targets=targets,
+           after=f"no-unity-{k - 1}" * (k > 1))
+      for k, targets in enumerate(_NO_UNITY, 1)),
+    *(Part(f"mutations-{k}", "the tests detect each bug of tools/mutations.txt; runs no-unity-1 and -2 first",
+           after="no-unity-2", command=f"tools/mutate --baseline 200 --shard {k}/{MUTATION_SHARDS}")
+      for k in range(1, MUTATION_SHARDS + 1)),
+    *(Part(f"benchmarks-{k}", "all benchmarks with small sizes",
+           command="bench/run --quick" + "".join(" --only " + group for group in groups.split()))
+      for k, groups in enumerate(_BENCHMARKS, 1)),
+    Part("soak-redis", "Redis's whole test suite during swaps and node crashes", setup="redis",
+         targets=f"{NODES} vlog-kv", command="python3 tests/integration/redis_suite_test.py build --swap"),
+    Part("soak-swaps", "ten minutes of swaps and killed leaders", targets=NODES,
+         command="python3 tests/integration/swap_soak_test.py build/bin/vlog 600"),
+    Part("soak", "the whole product under load for 30 minutes, from an upgrade to a restore", setup="git",
+         targets=f"{NODES} vlog-kv vlog_c", command="tools/soak"),
+]

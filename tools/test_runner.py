@@ -1,0 +1,237 @@
+"""Install missing packages, build, and run the tests.
+
+Without arguments, it runs the part 'core', which needs only the packages of the build.
+
+environment:
+  SEEDS=N       seeds for each built-in simulation
+  FIRST_SEED=N  repeat a run of the part 'fresh-seeds'
+  SANITIZE=all  also run the parts 'asan', 'asan-simulator' and 'asan-protocols'
+  CI=true       compiler warnings and skipped tests are errors
+"""
+
+import argparse
+import difflib
+import fcntl
+import hashlib
+import itertools
+import os
+import re
+import subprocess
+import sys
+import textwrap
+import time
+from collections.abc import Iterable
+from pathlib import Path
+from xml.etree import ElementTree
+
+from test_parts import ASAN_PROTOCOLS, CI, CORE, PARTS, Part
+
+PASSED, INCOMPLETE, FAILED = "passed", "skipped some or all tests", "FAILED"
+STAMPS = Path("build/passed-parts")
+SKIP_STATUS = 3
+COMMAND_TIMEOUT = "3h"  # ends a command that hangs, unless SEEDS asks for a longer run
+
+
+def say(text: str) -> None:
+    print(textwrap.fill("test: " + text, 110, subsequent_indent="      ", break_on_hyphens=False), flush=True)
+
+
+def family(part: Part) -> str:
+    return re.sub(r"-\d+$", "", part.name)
+
+
+def names(parts: Iterable[Part]) -> str:
+    """Abbreviates a complete set of shards by its name."""
+    listed = []
+    for name, group in itertools.groupby(parts, family):
+        shards = list(group)
+        listed += [name] if shards == find(name) else [part.name for part in shards]
+    return " ".join(listed)
+
+
+def find(name: str) -> list[Part]:
+    return [part for part in PARTS if name in (part.name, family(part))]
+
+
+def with_earlier(parts: Iterable[Part]) -> set[Part]:
+    return {each for part in parts
+            for each in (part, *with_earlier(found for name in part.after.split() for found in find(name)))}
+
+
+def print_list() -> None:
+    for heading, parts in (("In CI (--ci)", CI), ("\nAlso in --full", PARTS[len(CI):])):
+        print(heading + ":")
+        for name, group in itertools.groupby(parts, family):
+            shards = list(group)
+            print(f"  {name + f'-1..{len(shards)}' * (len(shards) > 1):<23}{shards[0].about}")
+    print("\nA name such as 'mutations-3' selects one shard, and 'mutations' all of them.")
+
+
+def fingerprint() -> str:
+    """Changes with the sources, and with the settings that decide what a part checks."""
+    digest = hashlib.sha256(repr([os.environ.get(name, "") for name in ("SEEDS", "FIRST_SEED", "CI")]).encode())
+    folders = ("bench", "cmake", "docs", "packaging", "python", "src", "tests", "tools")
+    patterns = ("CMake*", "README.md", "pyproject.toml", ".clang-*", *(folder + "/**/*" for folder in folders))
+    for path in sorted(path for pattern in patterns for path in Path().glob(pattern)):
+        if path.is_file() and not {"__pycache__", ".mypy_cache"} & set(path.parts):
+            digest.update(bytes(path) + hashlib.sha256(path.read_bytes()).digest())
+    return digest.hexdigest()
+
+
+def ctest_patterns(part: Part) -> list[str]:
+    tests = part.tests.split() + ["test-count"] * bool(part.programs)
+    return [f"^{name}:" for name in part.programs.split()] + [f"^{name}$" for name in tests]
+
+
+def skip_outcome() -> str:
+    return FAILED if os.environ.get("CI") else INCOMPLETE
+
+
+def outcome_in(report: Path, part: Part) -> str:
+    """A part passes only if CTest has reported each of its tests."""
+    cases = list(ElementTree.parse(report).iter("testcase"))
+    outcome = PASSED
+    for pattern in ctest_patterns(part):
+        matching = [case for case in cases if re.match(pattern, case.attrib["name"])]
+        if not matching:
+            say(f"the part {part.name} needs the test '{pattern.strip('^$:')}', which this build does not have")
+            return FAILED
+        for case in matching:
+            skipped = case.find(f"skipped[@message='SKIP_RETURN_CODE={SKIP_STATUS}']") is not None
+            if case.get("status") != "run" and not skipped:
+                return FAILED
+            output = case.findtext("system-out") or ""
+            reasons = re.findall(r"^skipped: .*|test output was removed since", output, re.M) or [""] * skipped
+            excused = all(reason.endswith("(environment)") for reason in reasons)
+            if not excused and skip_outcome() == FAILED:
+                say(f"{case.attrib['name']} skipped something, or printed too much to tell")
+                return FAILED
+            if skipped or not excused:
+                outcome = INCOMPLETE
+    return outcome
+
+
+def run_ctest(parts: list[Part], launcher: list[str]) -> dict[Part, str]:
+    folder = "build" if parts[0].preset == "release" else "build-" + parts[0].preset
+    report = Path(folder, "results.xml")
+    report.unlink(missing_ok=True)
+    patterns = sorted({pattern for part in parts for pattern in ctest_patterns(part)})
+    jobs = max(2, len(os.sched_getaffinity(0))) + ("^simulation$" in patterns)  # which takes only idle time
+    subprocess.call([*launcher, "ctest", "--test-dir", folder, "--output-on-failure", "--progress",
+                     "-j", str(jobs), "-R", "|".join(patterns),
+                     "--output-junit", report.name, "--test-output-size-passed", "1000000"])
+    if not report.exists():
+        return dict.fromkeys(parts, FAILED)
+    subprocess.call(["tools/list_skips", report])
+    return {part: outcome_in(report, part) for part in parts}
+
+
+def run_together(parts: list[Part]) -> dict[Part, str]:
+    """Runs one part with a command, or parts of the same preset without one."""
+    first = parts[0]
+    purposes = sorted({purpose for part in parts for purpose in part.setup.split()})
+    targets = sorted({target for part in parts
+                      for target in (*part.targets.split(), *("test_" + name for name in part.programs.split()))})
+    has_tests = any(map(ctest_patterns, parts))
+    # The ThreadSanitizer of g++ 12 cannot start with the address randomization of recent kernels.
+    launcher = ["setarch", "--addr-no-randomize"]
+    if first.preset != "tsan" or subprocess.run([*launcher, "true"], capture_output=True).returncode != 0:
+        launcher = []
+    build = [*launcher, "tools/build", "--preset", first.preset, *(targets or ["build.ninja"])]
+    if subprocess.call(["tools/setup", *purposes]) != 0 or ((targets or has_tests) and subprocess.call(build) != 0):
+        return dict.fromkeys(parts, FAILED)
+    if first.command:
+        limit = "0" if os.environ.get("SEEDS") else COMMAND_TIMEOUT
+        status = subprocess.call(["timeout", "--verbose", "--foreground", "--kill-after=1m", limit,
+                                  "bash", "-euo", "pipefail", "-c", first.command])
+        return {first: {0: PASSED, SKIP_STATUS: skip_outcome()}.get(status, FAILED)}
+    return run_ctest(parts, launcher) if has_tests else dict.fromkeys(parts, PASSED)
+
+
+def run(parts: list[Part], arguments: argparse.Namespace, outcomes: dict[Part, str]) -> None:
+    """Fills `outcomes` as the parts end, so that the caller has them after an interrupt."""
+    sources = fingerprint()
+    for part in parts:
+        stamp = STAMPS / part.name
+        if arguments.resume and stamp.exists() and stamp.read_text() == sources:
+            outcomes[part] = PASSED
+    if arguments.resume:
+        say(f"passed earlier on the same sources: {names(outcomes) or 'no part'}")
+
+    def batch_of(part: Part) -> str:
+        """Parts that share a run of CTest keep all cores busy. --full saves its progress after each."""
+        return part.preset if part in CI and not part.command and not arguments.full else part.name + " alone"
+
+    for _, group in itertools.groupby([part for part in parts if part not in outcomes], batch_of):
+        batch, began = list(group), time.monotonic()
+        if FAILED in map(outcomes.get, with_earlier(batch)):
+            continue
+        say("running " + names(batch))
+        for part in batch:
+            (STAMPS / part.name).unlink(missing_ok=True)
+        sources = fingerprint()
+        for part, outcome in run_together(batch).items():
+            outcomes[part] = outcome
+            if outcome == PASSED:
+                (STAMPS / part.name).write_text(sources)
+        say(f"{names(batch)} took {(time.monotonic() - began) / 60:.1f} minutes")
+
+
+def summarize(outcomes: dict[Part, str]) -> None:
+    for outcome in (PASSED, INCOMPLETE, FAILED, None):
+        if listed := names(part for part in PARTS if outcomes.get(part) == outcome):
+            say(f"{outcome or 'not run'}: {listed}")
+    if len(outcomes) < len(PARTS):
+        say("'tools/test --list' describes the parts, and 'tools/test PART...' runs them")
+
+
+def choose(parser: argparse.ArgumentParser, arguments: argparse.Namespace) -> list[Part]:
+    for variable in ("SEEDS", "FIRST_SEED"):
+        if not re.fullmatch(r"([1-9][0-9]{0,14})?", os.environ.get(variable, "")):
+            parser.error(f"{variable} is '{os.environ[variable]}'; set it to a positive number")
+    chosen = [*(PARTS if arguments.full else CI if arguments.ci else [])]
+    for name in arguments.parts:
+        if not find(name):
+            close = difflib.get_close_matches(name, {*map(family, PARTS)}, 1)
+            hint = f"did you mean '{close[0]}'? " if close else ""
+            parser.error(f"there is no part '{name}'; {hint}--list shows all parts")
+        chosen += find(name)
+    if arguments.resume and not chosen:
+        parser.error("--resume needs --full, --ci or the names of parts")
+    chosen = chosen or [CORE]
+    if os.environ.get("SANITIZE") == "all":
+        chosen += find("asan") + ASAN_PROTOCOLS
+    return sorted(with_earlier(chosen), key=PARTS.index)
+
+
+def main() -> int:
+    parser = argparse.ArgumentParser("tools/test", description=__doc__, allow_abbrev=False,
+                                     formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("parts", nargs="*", metavar="PART", help="the parts to run")
+    parser.add_argument("--list", action="store_true", help="describe all parts")
+    parser.add_argument("--ci", action="store_true", help="run the parts that CI runs")
+    parser.add_argument("--full", action="store_true", help="run all parts, which takes many hours")
+    parser.add_argument("--resume", action="store_true", help="omit the parts that have passed on the same sources")
+    arguments = parser.parse_intermixed_args()
+    parts = choose(parser, arguments)
+    if arguments.list:
+        print_list()
+        return 0
+    STAMPS.mkdir(parents=True, exist_ok=True)
+    try:
+        fcntl.flock(os.open(STAMPS, os.O_RDONLY), fcntl.LOCK_EX | fcntl.LOCK_NB)
+    except BlockingIOError:
+        parser.error("another tools/test is running in this checkout; wait for it, or use a second clone")
+    outcomes: dict[Part, str] = {}
+    try:
+        run(parts, arguments, outcomes)
+    except KeyboardInterrupt:
+        summarize(outcomes)
+        say("interrupted" + "; the same command with --resume continues" * (len(parts) > 1))
+        return 130
+    summarize(outcomes)
+    return int(FAILED in outcomes.values())
+
+
+if __name__ == "__main__":
+    sys.exit(main())
