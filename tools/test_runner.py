@@ -10,12 +10,14 @@ environment:
 """
 
 import argparse
+import contextlib
 import difflib
 import fcntl
 import hashlib
 import itertools
 import os
 import re
+import signal
 import subprocess
 import sys
 import textwrap
@@ -34,6 +36,29 @@ COMMAND_TIMEOUT = "3h"  # ends a command that hangs, unless SEEDS asks for a lon
 
 def say(text: str) -> None:
     print(textwrap.fill("test: " + text, 110, subsequent_indent="      ", break_on_hyphens=False), flush=True)
+
+
+def under_nohup() -> bool:
+    return signal.getsignal(signal.SIGHUP) == signal.SIG_IGN
+
+
+def call(command: list[str]) -> int:
+    """CTest resets ignored signals for its tests, so only another session shields them from a hangup."""
+    return subprocess.call(command, start_new_session=under_nohup())
+
+
+def terminate(*_: object) -> None:
+    """Passes a signal on to all descendants, as a terminal does with Ctrl-C."""
+    parents = {}
+    for process in Path("/proc").glob("[0-9]*"):
+        with contextlib.suppress(OSError):
+            parents[int(process.name)] = int((process / "stat").read_bytes().rpartition(b")")[2].split()[1])
+    generation = {os.getpid()}
+    while generation := {pid for pid, parent in parents.items() if parent in generation}:
+        for pid in generation:
+            with contextlib.suppress(OSError):
+                os.kill(pid, signal.SIGTERM)
+    raise KeyboardInterrupt
 
 
 def family(part: Part) -> str:
@@ -117,12 +142,12 @@ def run_ctest(parts: list[Part], launcher: list[str]) -> dict[Part, str]:
     report.unlink(missing_ok=True)
     patterns = sorted({pattern for part in parts for pattern in ctest_patterns(part)})
     jobs = max(2, len(os.sched_getaffinity(0))) + ("^simulation$" in patterns)  # which takes only idle time
-    subprocess.call([*launcher, "ctest", "--test-dir", folder, "--output-on-failure", "--progress",
-                     "-j", str(jobs), "-R", "|".join(patterns),
-                     "--output-junit", report.name, "--test-output-size-passed", "1000000"])
+    call([*launcher, "ctest", "--test-dir", folder, "--output-on-failure", "--progress",
+          "-j", str(jobs), "-R", "|".join(patterns),
+          "--output-junit", report.name, "--test-output-size-passed", "1000000"])
     if not report.exists():
         return dict.fromkeys(parts, FAILED)
-    subprocess.call(["tools/list_skips", report])
+    call(["tools/list_skips", str(report)])
     return {part: outcome_in(report, part) for part in parts}
 
 
@@ -138,12 +163,12 @@ def run_together(parts: list[Part]) -> dict[Part, str]:
     if first.preset != "tsan" or subprocess.run([*launcher, "true"], capture_output=True).returncode != 0:
         launcher = []
     build = [*launcher, "tools/build", "--preset", first.preset, *(targets or ["build.ninja"])]
-    if subprocess.call(["tools/setup", *purposes]) != 0 or ((targets or has_tests) and subprocess.call(build) != 0):
+    if call(["tools/setup", *purposes]) != 0 or ((targets or has_tests) and call(build) != 0):
         return dict.fromkeys(parts, FAILED)
     if first.command:
         limit = "0" if os.environ.get("SEEDS") else COMMAND_TIMEOUT
-        status = subprocess.call(["timeout", "--verbose", "--foreground", "--kill-after=1m", limit,
-                                  "bash", "-euo", "pipefail", "-c", first.command])
+        status = call(["timeout", "--verbose", "--foreground", "--kill-after=1m", limit,
+                       "bash", "-euo", "pipefail", "-c", first.command])
         return {first: {0: PASSED, SKIP_STATUS: skip_outcome()}.get(status, FAILED)}
     return run_ctest(parts, launcher) if has_tests else dict.fromkeys(parts, PASSED)
 
@@ -156,7 +181,7 @@ def run(parts: list[Part], arguments: argparse.Namespace, outcomes: dict[Part, s
         if arguments.resume and stamp.exists() and stamp.read_text() == sources:
             outcomes[part] = PASSED
     if arguments.resume:
-        say(f"passed earlier on the same sources: {names(outcomes) or 'no part'}")
+        say(f"passed earlier: {names(outcomes)}" if outcomes else "no part has passed with these sources and seeds")
 
     def batch_of(part: Part) -> str:
         """Parts that share a run of CTest keep all cores busy. --full saves its progress after each."""
@@ -188,12 +213,14 @@ def summarize(outcomes: dict[Part, str]) -> None:
 def choose(parser: argparse.ArgumentParser, arguments: argparse.Namespace) -> list[Part]:
     for variable in ("SEEDS", "FIRST_SEED"):
         if not re.fullmatch(r"([1-9][0-9]{0,14})?", os.environ.get(variable, "")):
-            parser.error(f"{variable} is '{os.environ[variable]}'; set it to a positive number")
+            parser.error(f"{variable} is '{os.environ[variable]}'; set it to a positive number of up to 15 digits")
     chosen = [*(PARTS if arguments.full else CI if arguments.ci else [])]
     for name in arguments.parts:
         if not find(name):
             close = difflib.get_close_matches(name, {*map(family, PARTS)}, 1)
             hint = f"did you mean '{close[0]}'? " if close else ""
+            if close and len(find(close[0])) > 1:
+                hint = f"'{close[0]}' has the shards 1 to {len(find(close[0]))}; "
             parser.error(f"there is no part '{name}'; {hint}--list shows all parts")
         chosen += find(name)
     if arguments.resume and not chosen:
@@ -211,7 +238,8 @@ def main() -> int:
     parser.add_argument("--list", action="store_true", help="describe all parts")
     parser.add_argument("--ci", action="store_true", help="run the parts that CI runs")
     parser.add_argument("--full", action="store_true", help="run all parts, which takes many hours")
-    parser.add_argument("--resume", action="store_true", help="omit the parts that have passed on the same sources")
+    parser.add_argument("--resume", action="store_true",
+                        help="omit the parts that have passed with the same sources and environment")
     arguments = parser.parse_intermixed_args()
     parts = choose(parser, arguments)
     if arguments.list:
@@ -222,6 +250,8 @@ def main() -> int:
         fcntl.flock(os.open(STAMPS, os.O_RDONLY), fcntl.LOCK_EX | fcntl.LOCK_NB)
     except BlockingIOError:
         parser.error("another tools/test is running in this checkout; wait for it, or use a second clone")
+    signal.signal(signal.SIGTERM, terminate)
+    signal.signal(signal.SIGINT if under_nohup() else signal.SIGHUP, terminate)
     outcomes: dict[Part, str] = {}
     try:
         run(parts, arguments, outcomes)
@@ -234,4 +264,5 @@ def main() -> int:
 
 
 if __name__ == "__main__":
+    signal.signal(signal.SIGPIPE, signal.SIG_DFL)
     sys.exit(main())

@@ -3,7 +3,9 @@
 import os
 import re
 import runpy
+import select
 import shutil
+import signal
 import subprocess
 import sys
 import tempfile
@@ -121,6 +123,29 @@ class Runner(unittest.TestCase):
         for seeds in ("", "5"):
             self.call("--full", "--resume", SEEDS=seeds)
             self.assertEqual(self.ran, ["one", "two", "first", "second"])
+
+    def start_waiting(self, *launcher):
+        """Returns a run whose test reads a pipe, and the other end of that pipe."""
+        os.mkfifo(self.root / "pipe")
+        self.script("one", f'cat "{self.root}/pipe"')
+        runner = self.enterContext(subprocess.Popen([*launcher, self.root / "tools/test"], text=True,
+                                                    stdout=subprocess.PIPE, start_new_session=True,
+                                                    env={"PATH": os.environ["PATH"]}))
+        return runner, self.enterContext(open(self.root / "pipe", "wb", buffering=0))
+
+    def test_sigterm_also_ends_the_tests(self):
+        runner, pipe = self.start_waiting()
+        runner.terminate()
+        self.assertIn("interrupted", runner.communicate(timeout=60)[0])
+        closed = select.poll()
+        closed.register(pipe, select.POLLERR)
+        self.assertTrue(closed.poll(60_000))
+
+    def test_nohup_protects_the_tests(self):
+        runner, pipe = self.start_waiting("nohup")
+        os.killpg(runner.pid, signal.SIGHUP)
+        pipe.close()
+        self.assertIn("passed: core", runner.communicate(timeout=60)[0])
 
     def test_mistakes_are_refused_before_anything_runs(self):
         self.assertIn("did you mean 'other'?", self.call("core", "othre", code=2))

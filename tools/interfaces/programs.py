@@ -11,7 +11,8 @@ PROGRAMS = ("vlog", "vlogd", "vlog-sim", "vlog-kv")
 
 
 def output(*command: str | Path) -> str:
-    done = subprocess.run(command, capture_output=True, text=True, timeout=60, env={"PATH": "/usr/bin:/bin"})
+    done = subprocess.run([*map(str, command)], capture_output=True, text=True, timeout=60,
+                          env={"PATH": "/usr/bin:/bin"})
     if done.returncode != 0:
         raise Failed(f"'{' '.join(map(str, command))}' exited with status {done.returncode}:\n{done.stderr}")
     return done.stdout
