@@ -11,7 +11,7 @@ vlog_program(vlog-bench
 vlog_program(vlog-cluster-bench
   SOURCES cluster/bare_stream.cc cluster/idle.cc cluster/main.cc cluster/memory.cc
           cluster/opened_cluster.cc cluster/progress.cc cluster/reading.cc cluster/stalls.cc cluster/swaps.cc
-          cluster/throughput.cc cluster/unread_run.cc cluster/tls.cc
+          cluster/throughput.cc cluster/unread_run.cc cluster/tls.cc cluster/scrub.cc
   DEPS vlog_bench_rows)
 add_dependencies(vlog-cluster-bench vlogd)
 vlog_cold(vlog_bench_rows vlog-cluster-bench)

@@ -172,6 +172,9 @@ vlog_test(cluster
           scenario/operations_test.cc scenario/rehome_test.cc scenario/cluster_scene.cc
           scenario/dying_swapper.cc scenario/replication_test.cc scenario/surplus_replicas_test.cc
   DEPS vlog_backup vlog_testing)
+vlog_test(damage
+  SOURCES scenario/corruption_test.cc scenario/damage_test.cc scenario/damage_world.cc
+  DEPS vlog_backup vlog_testing)
 vlog_test(smr
   SOURCES contract/handles_contract_test.cc contract/stored_map_test.cc
           scenario/smr_images_test.cc scenario/smr_loss_test.cc scenario/smr_replica_test.cc
@@ -259,7 +262,7 @@ vlog_script_test(c-interface integration/c_interface_test.py ${PROJECT_SOURCE_DI
                 $<TARGET_FILE:vlog_c> $<TARGET_FILE:vlogd> $<TARGET_FILE:example-plain-c>
                 $<TARGET_FILE:example-cluster>)
 # The Python package, archives, consumers, workflows and members on real processes.
-foreach(name archive consume flow members python)
+foreach(name archive consume flow guards members python verify)
   vlog_script_test(${name} integration/${name}_test.py ${CMAKE_BINARY_DIR})
 endforeach()
 # With the objects of libvlog.so, because a process can hold the Protobuf messages only once.
@@ -267,6 +270,9 @@ vlog_program(thread-cases
   SOURCES integration/threads_test.cc unit/workflows_test.cc $<TARGET_OBJECTS:vlog_c>
   DEPS $<TARGET_PROPERTY:vlog_c,LINK_LIBRARIES> Catch2::Catch2WithMain)
 target_include_directories(thread-cases PRIVATE ${PROJECT_SRC}/c)
+vlog_program(guard-call SOURCES integration/guard_call.cc $<TARGET_OBJECTS:vlog_c>
+  DEPS $<TARGET_PROPERTY:vlog_c,LINK_LIBRARIES>)
+target_include_directories(guard-call PRIVATE ${PROJECT_SRC}/c)
 vlog_script_test(threads integration/threads_test.py ${CMAKE_BINARY_DIR})
 # Installs what was built, and builds and runs docs/examples/own_loglet by its guide.
 vlog_script_test(own-loglet integration/own_loglet_test.py ${PROJECT_SOURCE_DIR}

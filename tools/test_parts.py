@@ -32,15 +32,15 @@ CI = [
     CORE,
     Part("components", "RPC, the metastore, nodes, clusters, consumers, workflows and tools in C++",
          targets="fuzz-seeded", tests="fuzz",
-         programs="rpc env real_system metastore electing node cluster consume flow tools"),
+         programs="rpc env real_system metastore electing node cluster damage consume flow tools"),
     Part("simulation", "60 seeds of each built-in simulation, and the example scenarios",
          targets="vlog-sim", tests="simulation swaps-of-kinds scenario-files experiments"),
     Part("operations", "settings, TLS, backups and operator commands on real nodes", setup="openssl",
          targets=f"{NODES} vlog-sim vlog-kv test_node http-probe repair-program",
-         tests="operations-on-nodes backup settings certificates security user-input http repairs"),
+         tests="operations-on-nodes backup settings certificates security user-input http repairs verify"),
     Part("embedding", "the C interface, Python, embedded nodes and RocksDB", setup="git pip rocksdb",
-         targets=f"{NODES} vlog_c examples thread-cases", programs="c_interface rocks",
-         tests="c-interface python consume flow members threads examples example-accounts"),
+         targets=f"{NODES} vlog_c examples thread-cases guard-call", programs="c_interface rocks",
+         tests="c-interface python consume flow guards members threads examples example-accounts"),
     Part("redis", "vlog-kv with Redis's own test suite and client libraries", setup="kv redis",
          targets=f"{NODES} vlog-kv key-judge", programs="kv",
          tests="kv-programs kv-demo redis-suite redis-suite-swapped"),
@@ -92,6 +92,14 @@ PARTS = [
                  'echo "test: seeds $first..$((first + count - 1)); repeat them with'
                  ' FIRST_SEED=$first SEEDS=$count tools/test fresh-seeds"\n'
                  'exec build/bin/vlog-sim --jobs 2 --first "$first" --seeds "$count"'),
+    Part("damage", "every block and file of one disk is damaged in turn, for each loglet type", targets="test_damage",
+         command="printf '%s\\n' sequencer ledger isr striped raft paxos |"
+                 " DAMAGE_ONE_IN=1 xargs -P2 -I{} build/bin/test_damage '*under {}'"),
+    Part("dense-seeds", "swaps, disk replacements and power losses in quick succession, from a random seed",
+         targets="vlog-sim",
+         command='first=${FIRST_SEED:-$((1000000 + SRANDOM))}\n'
+                 'seeds=$first..$((first + ${SEEDS:-500} - 1)); echo "test: seeds $seeds"\n'
+                 'exec build/bin/vlog-sim tests/scenario/dense.vlog --jobs 2 --seeds "$seeds"'),
     Part("headers", "each public header compiles alone", targets="installable",
          command='python3 tests/integration/own_loglet_test.py . build "$(command -v "${CXX:-c++}")" SingleHeaders'),
     Part("upgrade", "a rolling upgrade from 0.1.0, built from the history", setup="git", targets=NODES,

@@ -40,6 +40,8 @@ const std::vector<Group>& ClusterGroups() {
       {"cluster-memory", "memory of a node under overload", 4 * kGiB, 4 * kGiB, RunClusterMemory},
       {"cluster-idle", "resource use of idle logs", kGiB, 16 * kGiB, RunClusterIdle},
       {"cluster-tls", "TLS compared with plaintext", 4 * kGiB, 8 * kGiB, RunClusterTls},
+      {"cluster-scrub", "appends and memory while the nodes scrub their journals", 4 * kGiB,
+       4 * kGiB, RunClusterScrub},
   };
   return groups;
 }

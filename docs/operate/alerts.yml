@@ -47,7 +47,12 @@ groups:
         expr: vlog_journal_damaged > 0 or vlog_journal_stopped == 1
         labels: {severity: critical}
         annotations:
-          summary: "The disk of {{ $labels.instance }} has corruption or I/O errors. Replace it."
+          summary: "The disk of {{ $labels.instance }} has unrepaired corruption or I/O errors. Run vlog status."
+      - alert: VlogCorruptionFound
+        expr: increase(vlog_journal_corruptions_total[1d]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "The disk of {{ $labels.instance }} has corrupted data. Replace it if that recurs."
       - alert: VlogConsumerStalled
         expr: >-
           max by (job, log, consumer) (vlog_consumer_lag_records) > 0

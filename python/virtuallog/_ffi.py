@@ -80,6 +80,7 @@ _FUNCTIONS = """
     store_open:psp store_connect:psp store_member:ppp store_wait:pp store_close:ppu store_free:vp
     store_log:ppsu store_list:pp store_delete:pps
     append_many:ppsszl next_many:pplzu begin_tail:pp begin_trim:ppli begin_reconfigure:ppss
+    begin_force_reconfigure:ppss
     set_retention:ppll lsn_at:ppl set_archive:ppp archive_now:pp
     writer_open:ppl take_over:ppsz writer_append:ppssz writer_free:vp
     consumer_open:ppp consumer_next:ppu consumer_ack:ppssz consumer_fail:pps consumer_close:pp

@@ -149,9 +149,13 @@ class Log:
         """
         return self._session.call(lsn_of, "begin_trim", self._handle, _ffi.number(to, "to"), force)
 
-    def reconfigure(self, loglet_type: str = "", *, reason: str = "") -> None:
-        """Swaps the log live to "sequencer", "raft" or "paxos", or to a new segment of its type."""
-        self._session.call(nothing, "begin_reconfigure", self._handle,
+    def reconfigure(self, loglet_type: str = "", *, reason: str = "", allow_fewer_copies: bool = False) -> None:
+        """Swaps the log live to another loglet type, or to a new segment of its type.
+
+        A swap that lowers the write quorum needs `allow_fewer_copies`.
+        """
+        call = "begin_force_reconfigure" if allow_fewer_copies else "begin_reconfigure"
+        self._session.call(nothing, call, self._handle,
                            _ffi.text(loglet_type, "the loglet type"), _ffi.text(reason, "the reason"))
 
     def set_retention(self, *, keep_for: float | None = None, keep_bytes: int | None = None) -> None:

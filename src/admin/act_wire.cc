@@ -127,6 +127,8 @@ rpc::Message Encode(const ActRequest& request) {
   out.set_previous_params(request.previous_params);
   out.set_unsealed(request.unsealed);
   out.set_force(request.force);
+  out.set_only_cursors(request.only_cursors);
+  out.set_allow_fewer_copies(request.allow_fewer_copies);
   out.set_only_plan(request.only_plan);
   out.set_fewest_replicas(request.fewest_replicas);
   out.set_grow(request.grow);
@@ -160,6 +162,10 @@ StatusOr<ActRequest> DecodeActRequest(const rpc::Request& received) {
   request.previous_params = in.previous_params();
   request.unsealed = in.unsealed();
   request.force = in.force();
+  request.only_cursors = in.only_cursors();
+  // An older vlog has judged the swap itself, and sends a policy with it.
+  request.allow_fewer_copies =
+      in.has_allow_fewer_copies() ? in.allow_fewer_copies() : in.has_policy();
   request.only_plan = in.only_plan();
   request.fewest_replicas = in.fewest_replicas();
   request.grow = in.grow();

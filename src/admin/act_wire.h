@@ -71,7 +71,9 @@ struct ActRequest {
       born;             // Chain::born() of the log that is meant; none: the current one
   bool repair = false;  // ReconfigureRequest::repair
   std::optional<virtuallog::KeepRequest> keep;
-  uint64_t claim = 0;  // ReconfigureRequest::claim
+  uint64_t claim = 0;               // ReconfigureRequest::claim
+  bool only_cursors = false;        // of a trim: SharedLog::TrimToCursors()
+  bool allow_fewer_copies = false;  // as ReconfigureRequest's
 };
 rpc::Message Encode(const ActRequest& request);
 // kInvalidArgument: not what this version understands.

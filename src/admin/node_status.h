@@ -88,14 +88,31 @@ struct KeptStatus {
   WallTime uploaded_at;
 };
 
+// The passes of a node's scrubber over its journal. They are numbered from 1.
+struct ScrubStatus {
+  uint64_t begun = 0;
+  uint64_t finished = 0;
+  WallTime finished_at;
+  // Of the newest pass.
+  uint64_t files = 0;
+  uint64_t files_done = 0;
+  uint64_t bytes = 0;
+  // Since the node started: corrupt ranges and files that the scrubber or a read has found.
+  uint64_t found = 0;
+  uint64_t corrupt_replicas = 0;  // that are not repaired yet
+  std::string problem;            // why the newest pass has left something out; "" if it has not
+  std::string beyond_repair;      // why the disk must be replaced; "" if nothing says so
+};
+
 struct JournalStatus {
   storage::JournalStats stats;
   uint64_t segments = 0;
-  uint64_t damaged = 0;  // stretches that were found damaged when it was opened
+  uint64_t damaged = 0;  // stretches that recovery could not replay, plus corrupt replicas
   std::string problem;   // why it stopped for good; "" while it works
   // Set while the disk has no room for records: what to do about it.
   std::string full;
   std::optional<uint64_t> disk_free;  // bytes, as the system tells
+  ScrubStatus scrub = {};
 };
 
 // "the disk is full: ..." and what to do about it.

@@ -106,6 +106,25 @@ TlsStatus Get(const pb::TlsStatus& in) {
   return tls;
 }
 
+void Put(const ScrubStatus& scrub, pb::ScrubStatus* out) {
+  out->set_begun(scrub.begun);
+  out->set_finished(scrub.finished);
+  out->set_files(scrub.files);
+  out->set_files_done(scrub.files_done);
+  out->set_bytes(scrub.bytes);
+  out->set_found(scrub.found);
+  out->set_corrupt_replicas(scrub.corrupt_replicas);
+  out->set_problem(scrub.problem);
+  out->set_beyond_repair(scrub.beyond_repair);
+  out->set_finished_at_ms(scrub.finished_at.unix_millis);
+}
+
+ScrubStatus Get(const pb::ScrubStatus& in) {
+  return {
+      in.begun(), in.finished(), WallTime{in.finished_at_ms()}, in.files(),   in.files_done(),
+      in.bytes(), in.found(),    in.corrupt_replicas(),         in.problem(), in.beyond_repair()};
+}
+
 void Put(const JournalStatus& journal, pb::JournalStatus* out) {
   out->set_groups(journal.stats.groups);
   out->set_entries(journal.stats.entries);
@@ -114,6 +133,7 @@ void Put(const JournalStatus& journal, pb::JournalStatus* out) {
   out->set_damaged(journal.damaged);
   out->set_problem(journal.problem);
   out->set_full(journal.full);
+  Put(journal.scrub, out->mutable_scrub());
   if (journal.disk_free) out->set_disk_free(*journal.disk_free);
 }
 
@@ -124,6 +144,7 @@ JournalStatus Get(const pb::JournalStatus& in) {
   journal.damaged = in.damaged();
   journal.problem = in.problem();
   journal.full = in.full();
+  journal.scrub = Get(in.scrub());
   if (in.has_disk_free()) journal.disk_free = in.disk_free();
   return journal;
 }
@@ -355,6 +376,21 @@ StatusOr<Origin> DecodeOrigin(const rpc::Reply& reply) {
   origin.started_without_peers = in.started_without_peers();
   origin.stale = in.stale();
   return origin;
+}
+
+std::string EncodeScrub(const ScrubCall& call) {
+  pb::Scrub out;
+  out.set_pass(call.pass);
+  out.set_rate(call.rate);
+  Put(call.status, out.mutable_status());
+  return out.SerializeAsString();
+}
+
+StatusOr<ScrubCall> DecodeScrub(const std::string& header) {
+  pb::Scrub in;
+  Status parsed = Parse(header, &in);
+  VLOG_RETURN_IF_ERROR(parsed);
+  return ScrubCall{in.pass(), in.rate(), Get(in.status())};
 }
 
 }  // namespace vlog::server

@@ -16,6 +16,8 @@ namespace vlog::server {
 inline constexpr rpc::Method kStatusMethod = rpc::kNodeBase + 1;
 inline constexpr rpc::Method kMembersMethod = rpc::kNodeBase + 2;
 inline constexpr rpc::Method kOriginMethod = rpc::kNodeBase + 3;
+// Both its request and its reply are a ScrubCall.
+inline constexpr rpc::Method kScrubMethod = rpc::kNodeBase + 4;
 
 // What a node says of its own connection to the one that asks. Neither connected nor tried: it does
 // not know.
@@ -57,6 +59,16 @@ struct Origin {
   bool stale = false;                  // its disk was refused as stale, and it does not serve
   friend bool operator==(const Origin&, const Origin&) = default;
 };
+
+// Asks a node for a scrub pass, and then again and again for its progress.
+struct ScrubCall {
+  uint64_t pass = 0;   // that the caller waits for, as the last reply said; 0: a new one
+  uint64_t rate = 0;   // bytes a second while the caller keeps asking; 0: as configured
+  ScrubStatus status;  // in the reply
+};
+
+std::string EncodeScrub(const ScrubCall& call);
+StatusOr<ScrubCall> DecodeScrub(const std::string& header);
 
 rpc::Message EncodeStatus(const NodeStatus& status);
 rpc::Message EncodeMembers(const Members& members, const Vitals& vitals = {});

@@ -24,9 +24,11 @@ struct SavedLog {
   loglets::Policy policy;  // in its cluster, with the loglet type of its last segment
   LsnRange records;        // from the trim point to the tail
   uint32_t checksum = 0;   // of the records, their LSNs and their ids
-  // These two are reported when the log is copied, and are not stored in the manifest.
+  // These three are reported when the log is copied, and are not stored in the manifest.
   std::vector<LsnRange> missing;
   Lsn confirmed;  // records from here on were stored, but are not known to have been committed
+  // Why records above `records.end` may be missing; "" if nothing suggests it.
+  std::string cut_short = {};
 };
 
 struct Manifest {

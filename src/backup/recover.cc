@@ -1,5 +1,6 @@
 #include "backup/recover.h"
 
+#include <algorithm>
 #include <map>
 #include <memory>
 #include <set>
@@ -7,6 +8,9 @@
 
 #include "backup/restore.h"
 #include "backup/salvaged_log.h"
+#include "backup/stopped_node.h"
+#include "loglets/electing/params.h"
+#include "loglets/striped/layout_core.h"
 #include "metastore/paxos/acceptor_server.h"
 #include "server/kinds.h"
 #include "server/node.h"
@@ -19,34 +23,73 @@ std::string UserValueOf(const Bytes& value) {
   return decoded.ok() ? decoded->user : std::string();
 }
 
+// The replicas that know where a segment ends.
+struct Witnesses {
+  std::vector<Replica> replicas;
+  size_t quorum = 1;  // so many of them hold every acknowledged record
+};
+
+Witnesses WitnessesOf(const virtuallog::Proposal& made) {
+  Witnesses witnesses;
+  if (made.kind == "raft" || made.kind == "paxos") {
+    auto params = loglets::electing::DecodeParams(made.params);
+    if (!params.ok()) return witnesses;
+    for (const auto& member : params->members) witnesses.replicas.push_back(member.replica);
+    witnesses.quorum = params->members.size() - params->write_quorum + 1;
+    return witnesses;
+  }
+  auto params = loglets::sequencer::DecodeParams(made.params);
+  if (made.kind == kStripedKind) {
+    auto parts = loglets::striped::DecodeParts(made.params);
+    if (parts.ok()) params = parts->front();
+  }
+  return params.ok() ? Witnesses{params->replicas, params->seal_quorum()} : witnesses;
+}
+
 class Survivors {
  public:
+  explicit Survivors(std::function<void(const std::string&)> warn) : warn_(std::move(warn)) {}
+
   Task<Status> Add(env::Env* disk) {
     std::string name = disk->disk().RootName();
-    StatusOr<server::NodeIdentity> identity = co_await server::ReadIdentity(*disk);
-    if (absl::IsNotFound(identity.status()) || absl::IsDataLoss(identity.status())) {
+    StatusOr<StoppedNode> node = co_await ReadStoppedNode(disk);
+    if (absl::IsNotFound(node.status())) {
       co_return absl::InvalidArgumentError(
           name + " has no readable identity; name only the data directories of nodes");
     }
-    VLOG_CO_RETURN_IF_ERROR(identity);
-    storage::StateFactory states = NodeStreamStates();
-    auto journal = co_await storage::JournalView::Open(*disk, server::kJournalDirectory, states);
-    if (!journal.ok()) co_return Annotate(journal.status(), name);
-    const metastore::AcceptorCore* acceptor = metastore::FindAcceptor((*journal)->streams());
-    if (journals_.empty()) cluster_ = identity->cluster;
+    if (absl::IsDataLoss(node.status())) {
+      warn_("disk " + name + " is damaged and was left out: " + Message(node.status()));
+      unknown_disk_ = true;
+      co_return absl::OkStatus();
+    }
+    if (!node.ok()) co_return Annotate(node.status(), name);
+    std::string damage = node->DescribeDamage();
+    if (!damage.empty()) warn_("disk " + name + " is damaged: " + damage);
+    const metastore::AcceptorCore* acceptor = metastore::FindAcceptor(node->journal->streams());
+    bool anonymous = node->identity.cluster == ClusterId();
+    unknown_disk_ = unknown_disk_ || anonymous;
+    if (cluster_ == ClusterId()) cluster_ = node->identity.cluster;
     bool votes = acceptor != nullptr && acceptor->formatted();
     bool other_bootstrap = votes && !acceptors_.empty() &&
                            acceptor->record().acceptors != acceptors_[0]->record().acceptors;
-    if (identity->cluster != cluster_ || other_bootstrap) {
+    if ((!anonymous && node->identity.cluster != cluster_) || other_bootstrap) {
       co_return absl::InvalidArgumentError(name +
                                            " belongs to another cluster than those before it");
     }
     if (votes) acceptors_.push_back(acceptor);
-    journals_.push_back(*std::move(journal));
+    for (const auto& [id, corrupt] : node->corrupt_records) {
+      newest_held_[id.log] = std::max(newest_held_[id.log], id.segment);
+    }
+    nodes_.push_back(*std::move(node));
     co_return absl::OkStatus();
   }
 
-  StatusOr<BackupSource> Describe(const std::function<void(const std::string&)>& warn) {
+  StatusOr<BackupSource> Describe() {
+    bool all_damaged = std::ranges::all_of(nodes_, &StoppedNode::lost_entries);
+    if (acceptors_.empty() && all_damaged)
+      return absl::DataLossError(
+          "no disk has a readable list of logs; add another disk, or use a backup");
+    if (all_damaged) Miss("whole logs may be missing, because every disk has lost entries");
     if (acceptors_.empty())
       return absl::InvalidArgumentError("none of these nodes has ever served");
     StatusOr<metastore::Directory> directory = metastore::DecodeDirectory(
@@ -57,6 +100,7 @@ class Survivors {
     for (const metastore::AcceptorCore* acceptor : acceptors_) {
       for (const auto& [name, mark] : acceptor->marks()) names.insert(name);
     }
+    for (const auto& [name, segment] : newest_held_) names.insert(name);
     names.erase(metastore::kDirectoryLog);
     BackupSource source;
     source.cluster = cluster_;
@@ -66,16 +110,34 @@ class Survivors {
       if (chain.ok() && !chain->deleted()) source.logs.push_back(name);
       if (chain.ok() && chain->archive() != nullptr &&
           chain->keeping()->floor < chain->keeping()->evicted) {
-        warn(absl::StrCat("log ", name, ": the records below ", chain->keeping()->evicted.value(),
-                          " are only in its archive; 'vlog restore ",
-                          chain->archive()->options.store, " ", chain->archive()->table,
-                          "' brings them back"));
+        warn_(absl::StrCat("log ", name, ": the records below ", chain->keeping()->evicted.value(),
+                           " are only in its archive; 'vlog restore ",
+                           chain->archive()->options.store, " ", chain->archive()->table,
+                           "' brings them back"));
       }
-      if (chain.ok() || !directory->logs.contains(name)) continue;
-      warn("log " + name + ": missing entirely, because these disks do not have its chain");
+      bool lacks_chain = chain.ok() ? chain->deleted() && HoldsLaterSegment(name, *chain)
+                                    : directory->logs.contains(name) || newest_held_.contains(name);
+      if (lacks_chain)
+        Miss("log " + name + ": missing entirely, because these disks do not have its chain");
     }
     source.open = [this](std::string name) { return Open(std::move(name)); };
     return source;
+  }
+
+  // Adds what is known about the end of a log that has been copied.
+  SavedLog Judge(SavedLog log) {
+    log.cut_short = WhyCutShort(log.name, *ChainOf(log.name));
+    complete_ = complete_ && log.missing.empty() && log.cut_short.empty();
+    return log;
+  }
+
+  // After the last log. False: something is missing.
+  bool Conclude() const {
+    if (unproven_ends_ > 0) {
+      warn_(absl::StrCat("these disks are too few to prove where ", unproven_ends_,
+                         " of the logs ended; other nodes may have acknowledged later records"));
+    }
+    return complete_;
   }
 
  private:
@@ -83,6 +145,34 @@ class Survivors {
     std::string decided;
     std::string accepted;  // for the version after that; it may have been decided elsewhere
   };
+
+  void Miss(const std::string& what) {
+    warn_(what);
+    complete_ = false;
+  }
+
+  bool HoldsLaterSegment(const std::string& log, const virtuallog::Chain& chain) const {
+    auto held = newest_held_.find(log);
+    return held != newest_held_.end() && held->second > chain.last().index;
+  }
+
+  std::string WhyCutShort(const std::string& log, const virtuallog::Chain& chain) {
+    if (HoldsLaterSegment(log, chain)) return "a disk holds a later segment than its chain names";
+    if (chain.ended()) return "";
+    Witnesses witnesses = WitnessesOf(chain.last().made);
+    std::set<Replica> intact;
+    bool damaged = unknown_disk_;
+    for (const StoppedNode& node : nodes_) {
+      if (std::ranges::count(witnesses.replicas, node.identity.replica()) == 0) continue;
+      if (!node.lost_entries()) intact.insert(node.identity.replica());
+      damaged = damaged || node.lost_entries();
+    }
+    if (damaged && intact.size() < witnesses.quorum)
+      return "a damaged disk may have held the end of its open segment";
+    if (intact.empty()) return "these disks have no replica of its open segment";
+    if (intact.size() < witnesses.quorum) ++unproven_ends_;
+    return "";
+  }
 
   Values Newest(const std::string& log) const {
     const metastore::AcceptorCore* newest = acceptors_[0];
@@ -119,32 +209,40 @@ class Survivors {
   std::vector<SalvagedPart> PartsOf(const std::string& log, const virtuallog::Segment& segment) {
     LogletId id{log, segment.index, segment.made.id};
     std::vector<SalvagedPart> parts;
-    for (const std::unique_ptr<storage::JournalView>& journal : journals_) {
+    for (const StoppedNode& node : nodes_) {
       for (SalvagedPart& part :
-           Salvage(journal.get(), id, segment.made.kind, segment.made.params)) {
+           Salvage(node.journal.get(), id, segment.made.kind, segment.made.params)) {
         parts.push_back(std::move(part));
       }
     }
     return parts;
   }
 
+  const std::function<void(const std::string&)> warn_;
   ClusterId cluster_;
-  std::vector<std::unique_ptr<storage::JournalView>> journals_;
+  std::vector<StoppedNode> nodes_;
+  std::map<std::string, SegmentIndex> newest_held_;  // by log: the last segment with records
+  bool unknown_disk_ = false;                        // a damaged disk may have been any replica
+  bool complete_ = true;
+  size_t unproven_ends_ = 0;
   std::vector<const metastore::AcceptorCore*> acceptors_;
 };
 
 }  // namespace
 
-Task<Status> Recover(env::Env* target, std::vector<env::Env*> disks, LogProgress tell,
-                     std::function<void(const std::string&)> warn) {
-  Survivors survivors;
+Task<StatusOr<bool>> Recover(env::Env* target, std::vector<env::Env*> disks, LogProgress tell,
+                             std::function<void(const std::string&)> warn) {
+  Survivors survivors(std::move(warn));
   for (env::Env* disk : disks) {
     Status added = co_await survivors.Add(disk);
     VLOG_CO_RETURN_IF_ERROR(added);
   }
-  StatusOr<BackupSource> source = survivors.Describe(warn);
+  StatusOr<BackupSource> source = survivors.Describe();
   VLOG_CO_RETURN_IF_ERROR(source);
-  co_return co_await WriteBackup(target, *std::move(source), std::move(tell));
+  LogProgress judge = [&](const SavedLog& log) { tell(survivors.Judge(log)); };
+  Status written = co_await WriteBackup(target, *std::move(source), judge);
+  VLOG_CO_RETURN_IF_ERROR(written);
+  co_return survivors.Conclude();
 }
 
 }  // namespace vlog::backup

@@ -11,10 +11,11 @@
 namespace vlog::backup {
 
 // Only reads `disks`, the data directories of stopped nodes. All run on the caller's executor.
-// `warn` is told of logs that the disks know by name only. kInvalidArgument: the disks are not of
-// one cluster. Other errors are those of ReadIdentity() and WriteBackup().
-Task<Status> Recover(env::Env* target, std::vector<env::Env*> disks, LogProgress tell,
-                     std::function<void(const std::string&)> warn);
+// `warn` is told of damaged disks, and of logs that the disks know by name only. False: the backup
+// is written, but something is missing. kInvalidArgument: the disks are not of one cluster.
+// kDataLoss: none can be opened. Other errors are those of ReadIdentity() and WriteBackup().
+Task<StatusOr<bool>> Recover(env::Env* target, std::vector<env::Env*> disks, LogProgress tell,
+                             std::function<void(const std::string&)> warn);
 
 }  // namespace vlog::backup
 

@@ -26,6 +26,17 @@ std::vector<loglets::StoredBatch> ToBatches(const loglets::Remains& remains,
   return batches;
 }
 
+// An I/O error counts as corruption, so that another disk is tried.
+Task<StatusOr<storage::JournalRead>> ReadPlace(const SalvagedPart* part,
+                                               loglets::Remains::Place place, size_t max_bytes) {
+  auto read = co_await part->journal->Read(part->remains.stream, place.from, place.to, max_bytes);
+  if (!absl::IsDataLoss(read.status())) co_return std::move(read);
+  storage::JournalRead lost;
+  const storage::Stream* stream = part->journal->streams().Find(part->remains.stream);
+  lost.lost_end = std::min(stream->corrupt.NextOutside(place.from), place.to);
+  co_return std::move(lost);
+}
+
 // The batch that `pointer` stands for; none if no disk has its body.
 Task<StatusOr<std::optional<Batch>>> FindBody(const std::vector<SalvagedPart>* stripes,
                                               Batch pointer) {
@@ -37,7 +48,7 @@ Task<StatusOr<std::optional<Batch>>> FindBody(const std::vector<SalvagedPart>* s
     if (found || part.stripe != named.stripe || !within) continue;
     loglets::Remains::Place place = remains.find(named.offset, named.offset + 1);
     if (place.from >= place.to) continue;
-    auto read = co_await part.journal->Read(remains.stream, place.from, place.to, 1);
+    auto read = co_await ReadPlace(&part, place, 1);
     VLOG_CO_RETURN_IF_ERROR(read);
     std::vector<loglets::StoredBatch> bodies = ToBatches(remains, read->entries);
     if (!bodies.empty()) found = loglets::striped::Resolve(pointer, bodies.front().batch);
@@ -105,8 +116,7 @@ class SalvagedLog final : public LogSource {
         resume = std::min(resume, std::max(place.next, from + 1));
         continue;
       }
-      StatusOr<storage::JournalRead> read =
-          co_await part.journal->Read(remains.stream, place.from, place.to, kSalvageReadBytes);
+      StatusOr<storage::JournalRead> read = co_await ReadPlace(&part, place, kSalvageReadBytes);
       VLOG_CO_RETURN_IF_ERROR(read);
       std::vector<loglets::StoredBatch> batches = ToBatches(remains, read->entries);
       if (segment.stripes && !batches.empty()) {
@@ -140,18 +150,24 @@ class SalvagedLog final : public LogSource {
     };
     std::stable_sort(parts.begin(), parts.end(), by_rank);
     Offset tail = committed;
-    std::optional<SalvagedPart> suffix;
+    // Undecided records of the newest term. The other replicas stand in where the first is corrupt.
+    std::vector<SalvagedPart> suffixes;
     for (SalvagedPart& part : parts) {
       loglets::Remains& remains = part.remains;
       if (remains.trim > Offset()) first_ = std::max(first_, base + remains.trim.value());
-      if (remains.rank && !end && !suffix && remains.tail > committed) suffix = part;
+      bool newest = remains.rank && remains.rank->first == parts[0].remains.rank->first;
+      if (newest && !end && remains.tail > committed) suffixes.push_back(part);
       if (remains.rank) remains.tail = remains.committed;
       if (end) remains.tail = std::min(remains.tail, Offset(*end - base));
       tail = std::max(tail, remains.tail);
     }
     extent_.confirmed = end.value_or(base + committed.value());
     segments_.push_back({base, end.value_or(base + tail.value()), std::move(parts)});
-    if (suffix) segments_.push_back({base, base + suffix->remains.tail.value(), {*suffix}});
+    if (!suffixes.empty()) {
+      Offset last = suffixes[0].remains.tail;
+      for (SalvagedPart& part : suffixes) part.remains.tail = std::min(part.remains.tail, last);
+      segments_.push_back({base, base + last.value(), std::move(suffixes)});
+    }
     extent_.tail = segments_.back().end;
     first_ = std::min(first_, extent_.tail);
   }

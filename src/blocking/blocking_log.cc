@@ -118,6 +118,15 @@ Status BlockingLog::Reconfigure(const std::string& kind, const std::string& reas
                      [=](LogSession& session) { return session.log.Reconfigure(kind, reason); });
 }
 
+StatusOr<Lsn> BlockingLog::ForceTrim(Lsn to) {
+  return Run<StatusOr<Lsn>>(true, [to](LogSession& session) { return session.log.ForceTrim(to); });
+}
+
+Status BlockingLog::ForceReconfigure(const std::string& kind, const std::string& reason) {
+  return Run<Status>(
+      true, [=](LogSession& session) { return session.log.ForceReconfigure(kind, reason); });
+}
+
 Status BlockingLog::SealLog(const std::string& reason) {
   return Run<Status>(true, [=](LogSession& session) { return session.log.SealLog(reason); });
 }

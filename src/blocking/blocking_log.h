@@ -69,9 +69,13 @@ class BlockingLog {
   // The same; finding out whether there is something can take longer than `patience`.
   std::future<StatusOr<LogRead>> ReadAsync(Lsn from, size_t max_bytes, Duration patience);
   StatusOr<Lsn> Tail();
+  // Trim() stops at the records that a consumer or a state machine needs; ForceTrim() does not.
   StatusOr<Lsn> Trim(Lsn to);
+  StatusOr<Lsn> ForceTrim(Lsn to);
   // Starts a new segment of `kind` ("": the same kind) under the running log.
   Status Reconfigure(const std::string& kind, const std::string& reason);
+  // The same, even if that lowers the write quorum.
+  Status ForceReconfigure(const std::string& kind, const std::string& reason);
   Status SealLog(const std::string& reason);
   Status SetRetention(virtuallog::Retention retention);
   Status SetArchive(const virtuallog::ArchiveOptions& options);

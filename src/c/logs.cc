@@ -1,6 +1,5 @@
 // The operations on logs and writers.
 #include "c/op.h"
-#include "smr/repairs.h"
 
 struct vlog_writer : vlog::c::OnLoop {};
 
@@ -9,14 +8,15 @@ namespace {
 
 using blocking::LogSession;
 
-// Records that cannot be read can still be trimmed, unless the archive may only be unreachable.
-Task<StatusOr<Lsn>> TrimUnneeded(virtuallog::SharedLog* log, Lsn to) {
-  StatusOr<std::optional<Lsn>> safe = co_await smr::FindSafeTrim(*log);
-  if (!safe.ok() && log->known_chain()->archive() != nullptr) {
-    co_return Annotate(safe.status(), "cannot tell whether a state machine needs the records");
-  }
-  if (safe.ok()) to = std::min(to, safe->value_or(to));
-  co_return co_await log->Trim(to);
+vlog_op* BeginSwap(vlog_log* log, const char* kind, const char* reason, bool force) {
+  return Guarded([=]() -> StatusOr<vlog_op*> {
+    if (log == nullptr) return Missing("log");
+    return BeginTask(
+        log->log->loop(), Late::kUnknown,
+        [open = &log->log->session()->log, to = TextOr(kind), why = TextOr(reason), force] {
+          return force ? open->ForceReconfigure(to, why) : open->Reconfigure(to, why);
+        });
+  });
 }
 
 struct WriterHandle final : blocking::Handle {
@@ -136,18 +136,16 @@ vlog_op* vlog_begin_tail(vlog_log* log) {
 
 vlog_op* vlog_begin_trim(vlog_log* log, uint64_t to, int force) {
   return BeginForLsn(log, Late::kUnknown, [=](virtuallog::SharedLog& open) {
-    return force != 0 ? open.ForceTrim(Lsn(to)) : TrimUnneeded(&open, Lsn(to));
+    return force != 0 ? open.ForceTrim(Lsn(to)) : open.Trim(Lsn(to));
   });
 }
 
 vlog_op* vlog_begin_reconfigure(vlog_log* log, const char* kind, const char* reason) {
-  return Guarded([=]() -> StatusOr<vlog_op*> {
-    if (log == nullptr) return Missing("log");
-    return BeginTask(log->log->loop(), Late::kUnknown,
-                     [session = log->log->session(), to = TextOr(kind), why = TextOr(reason)] {
-                       return session->log.Reconfigure(to, why);
-                     });
-  });
+  return BeginSwap(log, kind, reason, /*force=*/false);
+}
+
+vlog_op* vlog_begin_force_reconfigure(vlog_log* log, const char* kind, const char* reason) {
+  return BeginSwap(log, kind, reason, /*force=*/true);
 }
 
 vlog_op* vlog_set_retention(vlog_log* log, uint64_t keep_for_ms, uint64_t keep_bytes) {

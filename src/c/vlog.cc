@@ -224,6 +224,21 @@ int vlog_reconfigure(vlog_log* log, const char* kind, const char* reason, vlog_e
   });
 }
 
+int vlog_force_trim(vlog_log* log, uint64_t to, uint64_t* trim_point, vlog_error* error) {
+  return Run(error, [=] {
+    if (trim_point != nullptr) *trim_point = 0;
+    if (log == nullptr) return Missing("log");
+    return Give(log->log->ForceTrim(Lsn(to)), trim_point);
+  });
+}
+
+int vlog_force_reconfigure(vlog_log* log, const char* kind, const char* reason, vlog_error* error) {
+  return Run(error, [=] {
+    if (log == nullptr) return Missing("log");
+    return log->log->ForceReconfigure(kind == nullptr ? "" : kind, reason == nullptr ? "" : reason);
+  });
+}
+
 int vlog_tail(vlog_log* log, uint64_t* lsn, vlog_error* error) {
   return Run(error, [=] {
     if (lsn == nullptr) return Missing("lsn");

@@ -121,13 +121,16 @@ int vlog_close(vlog_log* log, vlog_error* error);
 int vlog_append(vlog_log* log, const void* data, size_t size, uint64_t* lsn, vlog_error* error);
 
 /* Gives up all records below `to`, or all there are if `to` is higher; durable. `trim_point`, which
- * may be NULL, gets the first position that is left. It stops at the lowest consumer's cursor. */
+ * may be NULL, gets the first position that is left. It stops at the records that a consumer or a
+ * state machine needs; vlog_force_trim does not, and can destroy their state. */
 int vlog_trim(vlog_log* log, uint64_t to, uint64_t* trim_point, vlog_error* error);
+int vlog_force_trim(vlog_log* log, uint64_t to, uint64_t* trim_point, vlog_error* error);
 
 /* Lets a new segment follow, while the log is written and read: of another `kind` ("raft", "paxos",
  * "sequencer"; a directory has "local" only), or of the same one (NULL). `reason` is for people,
- * and may be NULL. */
+ * and may be NULL. Only vlog_force_reconfigure may lower the write quorum. */
 int vlog_reconfigure(vlog_log* log, const char* kind, const char* reason, vlog_error* error);
+int vlog_force_reconfigure(vlog_log* log, const char* kind, const char* reason, vlog_error* error);
 
 /* ---- Read ----------------------------------------------------------------------------- */
 

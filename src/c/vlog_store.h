@@ -119,6 +119,7 @@ vlog_op* vlog_next_many(vlog_log* log, uint64_t from, size_t max_bytes, uint32_t
 vlog_op* vlog_begin_tail(vlog_log* log);
 vlog_op* vlog_begin_trim(vlog_log* log, uint64_t to, int force);
 vlog_op* vlog_begin_reconfigure(vlog_log* log, const char* kind, const char* reason);
+vlog_op* vlog_begin_force_reconfigure(vlog_log* log, const char* kind, const char* reason);
 
 /* Retention and archives, as 'vlog retention' and 'vlog archive'. A limit of 0 is none. */
 vlog_op* vlog_set_retention(vlog_log* log, uint64_t keep_for_ms, uint64_t keep_bytes);

@@ -68,6 +68,7 @@ Task<Status> AskedActs::Reconfigure(std::string log, virtuallog::ReconfigureRequ
   call.request.placement = std::move(request.placement);
   call.request.segment = request.replaces;
   call.request.repair = request.repair;
+  call.request.allow_fewer_copies = request.allow_fewer_copies;
   call.request.policy = std::move(request.policy);
   call.patience = call.node_patience = std::chrono::seconds(30);
   call.repeatable = false;
@@ -95,9 +96,14 @@ Task<StatusOr<Lsn>> AskedActs::ForceTrim(std::string log, Lsn to) {
   return AskToTrim(std::move(log), to, /*force=*/true);
 }
 
-Task<StatusOr<Lsn>> AskedActs::AskToTrim(std::string log, Lsn to, bool force) {
+Task<StatusOr<Lsn>> AskedActs::TrimToCursors(std::string log, Lsn to) {
+  return AskToTrim(std::move(log), to, /*force=*/false, /*only_cursors=*/true);
+}
+
+Task<StatusOr<Lsn>> AskedActs::AskToTrim(std::string log, Lsn to, bool force, bool only_cursors) {
   ActCall call = CallOf(server::kTrimMethod, std::move(log), What::kDo);
   call.request.force = force;
+  call.request.only_cursors = only_cursors;
   call.request.lsn = to;
   StatusOr<ActReply> reply = co_await caller_.Run(std::move(call));
   VLOG_CO_RETURN_IF_ERROR(reply);

@@ -26,6 +26,7 @@ class AskedActs final : public virtuallog::Acts {
                       loglets::Policy policy) override;
   Task<StatusOr<Lsn>> Trim(std::string log, Lsn to) override;
   Task<StatusOr<Lsn>> ForceTrim(std::string log, Lsn to) override;
+  Task<StatusOr<Lsn>> TrimToCursors(std::string log, Lsn to) override;
   Task<StatusOr<Lsn>> TrimPoint(std::string log) override;
   Task<StatusOr<virtuallog::RehomeReport>> Rehome(std::string log,
                                                   virtuallog::RehomeOrder order) override;
@@ -36,7 +37,7 @@ class AskedActs final : public virtuallog::Acts {
                                             loglets::ProposeRequest request);
 
  private:
-  Task<StatusOr<Lsn>> AskToTrim(std::string log, Lsn to, bool force);
+  Task<StatusOr<Lsn>> AskToTrim(std::string log, Lsn to, bool force, bool only_cursors = false);
   ActCall CallOf(rpc::Method method, std::string log, server::ActRequest::What what) const;
 
   env::Env& env_;

@@ -13,6 +13,7 @@
 #include "env/real/real_env.h"
 #include "metastore/cluster/node_metastore.h"
 #include "metastore/engine/engine_metastore.h"
+#include "smr/repairs.h"
 #include "virtuallog/log_names.h"
 
 namespace vlog::client {
@@ -102,6 +103,7 @@ Task<Status> Cluster::Find() {
   metastore_ = std::make_unique<FollowingMetastore>(*env_, *caller_, [this] { ReadChainsAgain(); });
   keeper_ = std::make_unique<AskedKeeper>(*caller_);
   factory_.TellKeepService(keeper_.get());
+  factory_.TellMachineHold(smr::FindSafeTrim);
   factory_.TellRecordLimit([this] { return members().max_record_bytes; });
   factory_.TellFullDisks([this] { return AskFullDisks(); });
   factory_.TellLoader([this](std::string kind) { return LoadKind(std::move(kind)); });

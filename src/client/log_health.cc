@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "base/user_text.h"
+
 namespace vlog::client {
 namespace {
 
@@ -11,24 +13,24 @@ using virtuallog::Fault;
 using virtuallog::Liveness;
 
 // What a node says about its parts of the open segment.
-std::vector<HostedLoglet> PartsOn(const ClusterView& view, const LogView& log, NodeId node) {
+std::vector<HostedLoglet> PartsOn(const ClusterView& view, const LogView& log, NodeId node,
+                                  size_t number = 0) {
   std::vector<HostedLoglet> parts;
   auto it = view.nodes.find(node);
   if (it == view.nodes.end()) return parts;
   const SegmentView& open = *log.open_segment();
+  const LogletId wanted = loglets::PartOf({log.name, open.index, open.proposal}, number);
   for (const server::LogletStatus& each : it->second.status.loglets) {
-    const LogletId& id = each.loglet.id;
-    bool this_one = id.log == log.name && id.segment == open.index && id.proposal == open.proposal;
-    if (this_one) parts.push_back(each.loglet);
+    if (each.loglet.id == wanted) parts.push_back(each.loglet);
   }
   return parts;
 }
 
 // What is committed, as far as any node knows.
-Offset Committed(const ClusterView& view, const LogView& log) {
+Offset Committed(const ClusterView& view, const LogView& log, size_t number = 0) {
   Offset committed;
   for (const auto& [node, each] : view.nodes) {
-    for (const HostedLoglet& part : PartsOn(view, log, node)) {
+    for (const HostedLoglet& part : PartsOn(view, log, node, number)) {
       committed = std::max(committed, part.known_tail);
     }
   }
@@ -180,6 +182,9 @@ virtuallog::Verdict VerdictOf(const ClusterView& view, const LogView& log,
   const SegmentView* open = log.open_segment();
   virtuallog::SegmentState state = static_cast<const virtuallog::SegmentState&>(segment);
   if (&segment == open) state.committed = Committed(view, log);
+  for (size_t part = 1; &segment == open && part < segment.needs.parts.size(); ++part) {
+    state.committed_in_parts[part] = Committed(view, log, part);
+  }
   loglets::Needs active = open == nullptr ? loglets::Needs() : open->needs;
   return virtuallog::Reconcile(virtuallog::TargetOf(log.policy, active), state, cluster);
 }
@@ -253,6 +258,27 @@ LogHealth HealthOf(const ClusterView& view, const LogView& log) {
   AddProblem(Problem(view, weakest, needs.least), &health);
   AddProblem(no_room, &health);
   return health;
+}
+
+std::vector<NodeId> DisksToReplace(const ClusterView& view) {
+  std::vector<NodeId> nodes;
+  for (const auto& [number, node] : view.nodes) {
+    if (node.status.lost_votes || !node.status.journal.scrub.beyond_repair.empty())
+      nodes.push_back(number);
+  }
+  return nodes;
+}
+
+std::string ReplaceDiskText(const ClusterView& view, NodeId node) {
+  std::string why = Printable(view.nodes.at(node).status.journal.scrub.beyond_repair);
+  if (why.empty()) why = "its journal has lost entries, so it no longer votes";
+  std::string advice = absl::StrCat(
+      "once the other replicas are verified and complete, start it on an empty disk and run 'vlog "
+      "replace-disk ",
+      node.value(), "'");
+  if (view.voters.acceptors.size() < 3)
+    advice = "keep its directory, and restore a backup or use 'vlogd --recover'";
+  return absl::StrCat("node ", node.value(), ": ", why, "; ", advice);
 }
 
 }  // namespace vlog::client

@@ -57,6 +57,11 @@ std::vector<LogProblem> ProblemsOf(const ClusterView& view, const LogView& log);
 // For a log that has ended: its tail, and what is wrong with its segments.
 LogHealth HealthOf(const ClusterView& view, const LogView& log);
 
+// The nodes whose disks have lost what no other replica can supply, such as votes.
+std::vector<NodeId> DisksToReplace(const ClusterView& view);
+// "node 3: its journal has lost entries; ..."
+std::string ReplaceDiskText(const ClusterView& view, NodeId node);
+
 }  // namespace vlog::client
 
 #endif  // VLOG_CLIENT_LOG_HEALTH_H_

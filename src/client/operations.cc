@@ -2,6 +2,7 @@
 
 #include "absl/strings/str_join.h"
 #include "client/rehome.h"
+#include "client/scrub.h"
 
 namespace vlog::client {
 namespace {
@@ -12,6 +13,8 @@ constexpr int kMostRounds = 10;
 constexpr Duration kBetweenRounds = std::chrono::milliseconds(100);
 // A node that has just come back is not reached by everybody at once.
 constexpr Duration kMovePatience = std::chrono::seconds(3);
+
+constexpr uint64_t kRemoveScrubRate = 256 << 20;
 
 using MakePlan = std::function<MembershipPlan(const ClusterView&, NodeId)>;
 
@@ -100,6 +103,29 @@ Task<Status> CarryOut(Cluster& cluster, MembershipPlan plan, Progress tell) {
   co_return absl::OkStatus();
 }
 
+// With fewer than three voters, the chains depend on each remaining disk. Those are scrubbed
+// first, which also rewrites their checkpoints if they need it.
+Task<Status> VerifyLastVoters(Cluster& cluster, NodeId going, MakePlan make, Progress tell) {
+  LookOptions options;
+  ClusterView view = co_await Look(cluster, options);
+  std::vector<NodeId> staying = NodesOf(view.voters.acceptors);
+  std::erase(staying, going);
+  bool goes_ahead = view.metastore.ok() && view.whole.ok() && make(view, going).refusals.empty();
+  if (staying.size() >= 3 || !goes_ahead) co_return absl::OkStatus();
+  tell("verifying the disks of nodes " + Listed(staying));
+  std::function<void(const ScrubProgress&)> quiet = [](const ScrubProgress&) {};
+  ScrubProgress scrubs = co_await ScrubNodes(cluster, kRemoveScrubRate, quiet, staying);
+  for (const auto& [node, scrub] : scrubs) {
+    std::string why = scrub.outcome.ok() ? scrub.status.beyond_repair : Message(scrub.outcome);
+    bool older = absl::IsUnimplemented(scrub.outcome);
+    if (older) tell(absl::StrCat("node ", node.value(), " is not verified: ", why));
+    if (older || why.empty()) continue;
+    co_return absl::UnavailableError(
+        absl::StrCat("the cluster cannot rely on the disk of node ", node.value(), ": ", why));
+  }
+  co_return absl::OkStatus();
+}
+
 // The view in which nothing is left to do.
 Task<StatusOr<ClusterView>> Run(Cluster& cluster, NodeId node, MakePlan make, Progress tell,
                                 OperationResult* result) {
@@ -162,6 +188,8 @@ Task<StatusOr<OperationResult>> Remove(Cluster& cluster, NodeId node, Progress t
   MakePlan retire = [allow_fewer_copies](const ClusterView& now, NodeId going) {
     return PlanRemove(now, going, allow_fewer_copies);
   };
+  Status verified = co_await VerifyLastVoters(cluster, node, drain, tell);
+  VLOG_CO_RETURN_IF_ERROR(verified);
   StatusOr<ClusterView> view = co_await Run(cluster, node, drain, tell, &result);
   VLOG_CO_RETURN_IF_ERROR(view);
   RehomeOptions options;

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <set>
 
+#include "virtuallog/swap_guard.h"
+
 namespace vlog::client {
 namespace {
 
@@ -166,16 +168,9 @@ std::vector<std::string> ReasonsAgainst(const ClusterView& view, const Swap& swa
     reasons.push_back(
         absl::StrCat("the sequencer's node ", life.node.value(), " ", Why(view, life.node)));
   }
-  size_t acknowledging = swap.after.acknowledging();
-  size_t had = swap.before.promised();
-  // An in-sync set counts as a majority of its members, and is judged by its minimum too.
-  if (swap.before.min_in_sync > 0) had = std::max(had, swap.before.acknowledging() / 2 + 1);
-  if (swap.after.promised() < swap.before.promised()) acknowledging = swap.after.promised();
-  if (acknowledging < had && !swap.allow_fewer_copies && !swap.after.external) {
-    bool least = acknowledging < swap.after.acknowledging();
-    reasons.push_back(absl::StrCat("records would be on ", least ? "as few as " : "", acknowledging,
-                                   " nodes when they are acknowledged, now they are on ", had,
-                                   "; if that is meant, add --allow-fewer-copies"));
+  Status kept = virtuallog::CheckKeepsQuorum(swap.before, swap.after);
+  if (!kept.ok() && !swap.allow_fewer_copies) {
+    reasons.push_back(Message(kept) + "; if that is meant, add --allow-fewer-copies");
   }
   std::optional<std::string> zone = loglets::FindFatalZone(view.Zones(), swap.after);
   if (zone && swap.strict_zones) {

@@ -27,6 +27,11 @@ std::string NameOf(const Misplaced& each) {
 // What came of it, for people.
 std::string Told(const virtuallog::RehomeReport& report, const Misplaced& each, bool dry_run) {
   if (!report.changed && report.bytes == 0) {
+    if (each.why.ends_with("has corrupt records")) {
+      return "stays: " + each.why +
+             "; either no replica can read them ('vlog read' names the range), or that disk takes "
+             "no repair ('vlog status' says why)";
+    }
     return "stays: " +
            (each.why.empty()
                 ? "all copies are where they should be"
@@ -40,6 +45,20 @@ std::string Told(const virtuallog::RehomeReport& report, const Misplaced& each, 
     absl::StrAppend(&text, "; still on ", report.least_copies, " nodes only");
   }
   return text;
+}
+
+size_t TellCorruptOpenSegments(const ClusterView& view, const Progress& tell) {
+  size_t count = 0;
+  auto corrupt = [](const loglets::Inventory& each) { return each.corrupt_at.has_value(); };
+  for (const LogView& log : view.logs) {
+    const SegmentView* open = log.open_segment();
+    if (open == nullptr || std::ranges::none_of(open->inventories, corrupt)) continue;
+    tell(absl::StrCat("log ", log.name, "  segment ", open->index.value(),
+                      "  stays: it has a corrupt replica and is still open; the nodes seal and "
+                      "repair it after monitor.replace_after"));
+    ++count;
+  }
+  return count;
 }
 
 Task<StatusOr<virtuallog::RehomeReport>> Move(Cluster& cluster, Misplaced each,
@@ -99,6 +118,8 @@ Task<StatusOr<RehomeResult>> Rehome(Cluster& cluster, RehomeOptions options, Pro
         absl::StrCat("log ", options.only, " has no sealed segment ", options.segment->value()));
   }
   RehomeResult result;
+  if (!options.segment && options.node == NodeId())
+    result.stayed = TellCorruptOpenSegments(view, tell);
   std::set<std::pair<std::string, SegmentIndex>> unchanged;
   for (const Misplaced& each : misplaced) {
     StatusOr<virtuallog::RehomeReport> report = co_await Move(cluster, each, options);

@@ -44,7 +44,10 @@ MembershipPlan PlanDrainToRemove(const ClusterView& view, NodeId node, bool allo
   std::erase(others, node);
   const LogView* told = nullptr;
   ForSegmentsOn(view, node, [&](const LogView& log, const SegmentView& segment) {
-    size_t copies = NodesWithCopies(segment.needs).size();
+    size_t copies = 0;
+    for (const loglets::Needs& part : segment.needs.groups()) {
+      copies = std::max(copies, NodesWithCopies(part).size());
+    }
     size_t fewest = virtuallog::FewestReplicas(log.policy, allow_fewer_copies);
     if (std::min(copies, fewest) <= others.size() || std::exchange(told, &log) == &log) return;
     plan.refusals.push_back(absl::StrCat("log ", log.name, ": segment ", segment.index.value(),

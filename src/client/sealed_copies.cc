@@ -26,30 +26,40 @@ bool LostSome(const ClusterView& view, const NodeLife& life) {
   return status.lost_votes || status.journal.damaged > 0;
 }
 
+// What is left of one part of a sealed segment.
+SealedCopy CopyOfPart(const ClusterView& view, const virtuallog::SegmentState& part,
+                      const IsGoing& going) {
+  SealedCopy copy;
+  copy.copies = part.needs.some_of.size();
+  copy.flagged = part.least_copies > 0;
+  copy.least = copy.flagged ? part.least_copies : part.needs.acknowledging();
+  for (const NodeLife& life : part.needs.some_of) {
+    // Nobody knows whether a node that is silent comes back.
+    bool lost = going(life) || IsGone(view, life) || !view.Lives(life) || LostSome(view, life);
+    if (lost) ++copy.lost;
+    if (!lost) copy.others.push_back(life.node);
+  }
+  auto complete = [&part](NodeId node) { return virtuallog::IsComplete(part, node); };
+  copy.incomplete = !part.inventories.empty() && std::ranges::none_of(copy.others, complete);
+  return copy;
+}
+
+// A segment fares as the worst of the parts that lose a replica.
 std::vector<SealedCopy> SealedCopies(const ClusterView& view, const IsGoing& going) {
   std::vector<SealedCopy> copies;
   for (const LogView& log : view.logs) {
     for (const SegmentView& segment : log.segments) {
-      const std::vector<NodeLife>& all = segment.needs.some_of;
-      if (!segment.end || std::none_of(all.begin(), all.end(), going)) continue;
-      SealedCopy copy;
-      copy.log = log.name;
-      copy.index = segment.index;
-      copy.base = segment.base;
-      copy.end = *segment.end;
-      copy.copies = all.size();
-      copy.least = segment.least();
-      copy.flagged = segment.under_replicated();
-      for (const NodeLife& life : all) {
-        // Nobody knows whether a node that is silent comes back.
-        bool lost = going(life) || IsGone(view, life) || !view.Lives(life) || LostSome(view, life);
-        if (lost) ++copy.lost;
-        if (!lost) copy.others.push_back(life.node);
+      std::optional<SealedCopy> worst;
+      for (const virtuallog::SegmentState& part : virtuallog::SplitIntoParts(segment)) {
+        bool affected = segment.end && std::ranges::any_of(part.needs.some_of, going);
+        if (affected && (!worst || worst->readable())) worst = CopyOfPart(view, part, going);
       }
-      auto complete = [&segment](NodeId node) { return virtuallog::IsComplete(segment, node); };
-      copy.incomplete = !segment.inventories.empty() &&
-                        std::none_of(copy.others.begin(), copy.others.end(), complete);
-      copies.push_back(std::move(copy));
+      if (!worst) continue;
+      worst->log = log.name;
+      worst->index = segment.index;
+      worst->base = segment.base;
+      worst->end = *segment.end;
+      copies.push_back(*std::move(worst));
     }
   }
   return copies;

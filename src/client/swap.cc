@@ -98,6 +98,7 @@ Task<StatusOr<SwapPlan>> PlanSwap(Cluster& cluster, std::string log, SwapWish wi
   plan.request = std::move(request);
   plan.request.placement = PlacementOf(plan.swap.after, plan.swap.wish);
   plan.request.replaces = plan.replaces;
+  plan.request.allow_fewer_copies = wish.allow_fewer_copies;
   plan.request.policy = plan.policy;
   co_return std::move(plan);
 }

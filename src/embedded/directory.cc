@@ -6,6 +6,7 @@
 #include "keep/keepers.h"
 #include "loglets/local/local_core.h"
 #include "loglets/local/local_host.h"
+#include "smr/repairs.h"
 #include "virtuallog/log_names.h"
 
 namespace vlog::embedded {
@@ -81,6 +82,7 @@ void Directory::MakeKeepers() {
   options.read_only = journal_ == nullptr;
   keepers_ = std::make_unique<keep::Keepers>(*env_, *metastore_, factory_, std::move(options));
   factory_.TellKeepService(keepers_.get());
+  factory_.TellMachineHold(smr::FindSafeTrim);
 }
 
 virtuallog::KeepService* Directory::keep_service() { return keepers_.get(); }

@@ -48,6 +48,10 @@ class File {
   virtual Task<StatusOr<Bytes>> Read(uint64_t offset, size_t length) = 0;
   virtual Task<Status> Sync() = 0;  // what is read after it comes from the medium itself
   virtual Task<StatusOr<uint64_t>> Size() = 0;
+  // As Read(), but synced data comes from the medium and does not stay in the page cache.
+  virtual Task<StatusOr<Bytes>> ReadUncached(uint64_t offset, size_t length) {
+    return Read(offset, length);
+  }
 };
 
 enum class OpenMode {

@@ -220,6 +220,7 @@ Task<void> LogWorkload::SwapOnce() {
   request.placement = Wish();
   bool loaded = open_appends_ > 0;
   uint64_t begun = appends_begun_;
+  request.allow_fewer_copies = true;  // the experiment asks for this swap
   Status swapped = co_await log_.Reconfigure(std::move(request));
   loaded |= appends_begun_ > begun;
   if (!swapped.ok() || !loaded) co_return;
@@ -268,6 +269,7 @@ Task<Status> LogWorkload::FinalCheck() {
   VLOG_CO_RETURN_IF_ERROR(read);
   virtuallog::ReconfigureRequest request;
   request.reason = "final";
+  request.allow_fewer_copies = true;  // the experiment asks for this swap
   Status swapped = co_await log_.Reconfigure(std::move(request));
   if (!swapped.ok()) co_return Annotate(swapped, "final swap");
   std::unique_ptr<virtuallog::Appender> appender = log_.NewAppender();

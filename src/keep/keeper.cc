@@ -205,7 +205,7 @@ Task<Status> Keeper::Expire(bool finish) {
   if (expiry_.ok()) expiry_ = co_await CheckMayExpire(log_.get());
   to = std::min(to, marker_.With(Known()).Expired(marker_.time()));
   if (expiry_.ok()) {
-    StatusOr<Lsn> trimmed = co_await log_->Trim(to);
+    StatusOr<Lsn> trimmed = co_await log_->TrimToCursors(to);
     expiry_ = trimmed.status();
     if (trimmed.ok()) expired_ = *trimmed;
   }

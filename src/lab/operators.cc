@@ -39,6 +39,7 @@ Task<Status> Operators::Run(virtuallog::SharedLog* log, scenario::Swap swap,
     request.policy = trace::PolicyOf(swap.place, request.kind, log->known_chain()->policy());
     request.reason = scenario::Print(scenario::Event(swap));
     request.times = times.get();
+    request.allow_fewer_copies = true;  // the experiment asks for this swap
     done = co_await log->Reconfigure(std::move(request));
     if (!absl::IsAborted(done)) break;
   }

@@ -1,6 +1,6 @@
 # The contract, and the loglet types that need no network.
 vlog_library(loglets
-  SOURCES copies.cc dead_segments.cc factory.cc kind.cc stream_key.cc tombstones.cc
+  SOURCES copies.cc dead_segments.cc factory.cc kind.cc remains.cc stream_key.cc tombstones.cc
           writers_table.cc zones.cc memory/memory_loglet.cc local/local_core.cc local/local_host.cc
           local/local_loglet.cc
   DEPS vlog_storage
@@ -8,7 +8,8 @@ vlog_library(loglets
 # Code shared by all loglet types that run on nodes.
 vlog_library(loglet_on_nodes
   SOURCES on_nodes/append_outbox.cc on_nodes/census.cc on_nodes/copies_core.cc
-          on_nodes/copy_poll.cc on_nodes/home_core.cc on_nodes/wire.cc
+          on_nodes/copy_poll.cc on_nodes/home_core.cc on_nodes/patch_state_core.cc
+          on_nodes/patches.cc on_nodes/wire.cc
   PROTOS on_nodes/on_nodes.proto
   DEPS vlog_loglets vlog_rpc
   ALIASES loglet_on_nodes_core loglet_on_nodes_proto)
@@ -16,7 +17,7 @@ vlog_library(loglet_sequencer
   SOURCES sequencer/append_queue.cc sequencer/batch_log_core.cc sequencer/copy_poll.cc
           sequencer/log_server_core.cc sequencer/log_server_host.cc
           sequencer/log_server_state_core.cc sequencer/loglet_client.cc sequencer/params.cc
-          sequencer/owner_store.cc sequencer/patches.cc sequencer/pull.cc sequencer/server_kind.cc
+          sequencer/owner_store.cc sequencer/pull.cc sequencer/server_kind.cc
           sequencer/placement_core.cc sequencer/reach.cc sequencer/rehome_core.cc
           sequencer/rehome_run.cc sequencer/repair_core.cc sequencer/seal_core.cc
           sequencer/seal_run.cc sequencer/sequencer_core.cc sequencer/sequencer_host.cc
@@ -40,7 +41,7 @@ vlog_library(loglet_electing
           electing/electing_kind.cc electing/electing_loglet.cc electing/leader_search.cc
           electing/log_map.cc electing/params.cc electing/placement_core.cc electing/rehome_run.cc
           electing/replica.cc electing/replica_client.cc electing/replica_effects.cc
-          electing/replica_host.cc electing/replica_read.cc electing/wire.cc
+          electing/replica_host.cc electing/replica_read.cc electing/patched_replica.cc electing/wire.cc
   PROTOS electing/electing.proto
   DEPS vlog_loglet_on_nodes
   ALIASES loglet_electing_core loglet_electing_proto loglet_replicated loglet_replicated_core

@@ -2,10 +2,12 @@
 #ifndef VLOG_LOGLETS_COPIES_H_
 #define VLOG_LOGLETS_COPIES_H_
 
+#include <algorithm>
 #include <compare>
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <optional>
 #include <span>
 #include <string>
 #include <vector>
@@ -46,8 +48,12 @@ struct Needs {
   size_t promised() const { return min_in_sync > 0 ? min_in_sync : acknowledging(); }
   // The parts, or else the whole.
   std::span<const Needs> groups() const { return parts.empty() ? std::span(this, 1) : parts; }
-  // Replicas of each record.
-  size_t replica_count() const { return groups()[0].some_of.size() + beside.size(); }
+  // Replicas of the part that has the fewest.
+  size_t replica_count() const {
+    size_t fewest = SIZE_MAX;
+    for (const Needs& group : groups()) fewest = std::min(fewest, group.some_of.size());
+    return fewest + beside.size();
+  }
   // The group of the loglet `whole` whose ID has the proposal `part`; null if there is none.
   const Needs* FindGroup(ProposalId whole, ProposalId part) const {
     uint64_t number = part.value() - whole.value();
@@ -91,6 +97,24 @@ struct Inventory {
   Offset tail = {};
   bool sealed = false;
   bool damaged = false;  // it may have acknowledged records above `tail`
+  size_t part = 0;  // the one of Needs::groups() that it is a replica of, whose offsets these are
+  std::optional<Offset> corrupt_at = {};  // set while it is corrupt: the first record that it lacks
+};
+
+// A read of [from, to) from the replica on one node.
+struct ReplicaRead {
+  LogletId id;
+  std::string params;
+  size_t part = 0;
+  NodeId node;
+  Offset from;
+  Offset to;
+};
+
+// The records from ReplicaRead::from up to `end`.
+struct ReplicaRange {
+  Offset end;
+  bool intact = false;  // or trimmed; otherwise the replica cannot read them
 };
 
 // How far a move may change the number of a sealed segment's replicas.

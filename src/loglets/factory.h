@@ -5,6 +5,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
@@ -18,6 +19,7 @@
 
 namespace vlog::virtuallog {
 class KeepService;
+class SharedLog;
 }  // namespace vlog::virtuallog
 
 namespace vlog::loglets {
@@ -84,10 +86,17 @@ class LogletFactory {
   // Serves the archived records of all logs that are opened with this factory, and outlives them.
   void TellKeepService(virtuallog::KeepService* service) { keep_service_ = service; }
   virtuallog::KeepService* keep_service() const { return keep_service_; }
+  // Finds the first record below `tail` that a state machine on the log needs, at which
+  // SharedLog::Trim() stops. None: the log has no state machine. Not set: no log has one.
+  using FindMachineHold =
+      std::function<Task<StatusOr<std::optional<Lsn>>>(virtuallog::SharedLog& log, Lsn tail)>;
+  void TellMachineHold(FindMachineHold find) { machine_hold_ = std::move(find); }
+  const FindMachineHold& machine_hold() const { return machine_hold_; }
 
  private:
   virtuallog::KeepService* keep_service_ = nullptr;
   Loader load_;
+  FindMachineHold machine_hold_;
   std::function<size_t()> record_limit_;
   std::map<std::string, std::unique_ptr<LogletKind>> kinds_;
   std::set<std::string> defaults_;

@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -127,6 +128,12 @@ class HostableKind {
                                        const LogletId& id) const {
     (void)streams, (void)id;
     return {};
+  }
+  // Optional: the loglet whose records a stream holds, if the stream is of this type. With
+  // Salvage(), it lets the node tell which replica is corrupt and when it is repaired.
+  virtual std::optional<LogletId> LogletOf(const storage::Stream& stream) const {
+    (void)stream;
+    return std::nullopt;
   }
 };
 

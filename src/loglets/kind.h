@@ -110,6 +110,12 @@ class LogletKind {
   // No segment of `log` in [from, to) is or ever will be in its chain again: what this kind stores
   // for them is deleted, for good, and is never made again. Idempotent.
   virtual Task<Status> Drop(std::string log, SegmentIndex from, SegmentIndex to) = 0;
+  // Optional. Reads about 1 MiB from one replica and verifies the checksums. Without it, replicas
+  // of this type are dropped on the word of Survey().
+  virtual Task<StatusOr<ReplicaRange>> ReadReplica(ReplicaRead read) {
+    (void)read;
+    co_return absl::UnimplementedError("this loglet type cannot read a single replica");
+  }
 };
 
 }  // namespace vlog::loglets

@@ -1,10 +1,11 @@
-// What the journal of a stopped node holds of one loglet, for offline recovery.
+// What a journal holds of one loglet, for repairs and for offline recovery.
 #ifndef VLOG_LOGLETS_REMAINS_H_
 #define VLOG_LOGLETS_REMAINS_H_
 
 #include <functional>
 #include <optional>
 #include <utility>
+#include <vector>
 
 #include "loglets/loglet.h"
 #include "storage/stream_table.h"
@@ -33,6 +34,15 @@ struct Remains {
   // None: the entry is no batch that counts.
   std::function<std::optional<StoredBatch>(const storage::Entry&)> to_batch;
 };
+
+// Offsets of the records that some streams of one loglet hold together.
+struct Holdings {
+  storage::RangeSet intact;   // as far as is known
+  storage::RangeSet corrupt;  // neither repaired nor trimmed
+};
+
+// Reads nothing from the disk.
+Holdings HoldingsOf(const storage::StreamTable& streams, const std::vector<Remains>& all);
 
 }  // namespace vlog::loglets
 

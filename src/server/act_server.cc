@@ -4,6 +4,7 @@
 
 #include "env/trust.h"
 #include "server/act_rights.h"
+#include "smr/repairs.h"
 
 namespace vlog::server {
 namespace {
@@ -78,6 +79,7 @@ void ActServer::Begin(rpc::Peers& peers, loglets::LogletFactory& factory, ActOpt
   factory_ = &factory;
   options_ = std::move(acts);
   factory.TellKeepService(this);
+  factory.TellMachineHold(smr::FindSafeTrim);
   if (env_.network().certificate() != nullptr) NeedRules();
 }
 
@@ -272,9 +274,10 @@ Task<StatusOr<ActReply>> ActServer::Trim(rpc::Request request, ActRequest act) {
   VLOG_CO_RETURN_IF_ERROR(may);
   auto log = co_await logs_->Open(act.log, act.born);
   VLOG_CO_RETURN_IF_ERROR(log);
-  Task<StatusOr<Lsn>> task = looks       ? (*log)->TrimPoint()
-                             : act.force ? (*log)->ForceTrim(act.lsn)
-                                         : (*log)->Trim(act.lsn);
+  Task<StatusOr<Lsn>> task = looks              ? (*log)->TrimPoint()
+                             : act.force        ? (*log)->ForceTrim(act.lsn)
+                             : act.only_cursors ? (*log)->TrimToCursors(act.lsn)
+                                                : (*log)->Trim(act.lsn);
   StatusOr<Lsn> point = co_await std::move(task);
   VLOG_CO_RETURN_IF_ERROR(point);
   ActReply reply;
@@ -305,6 +308,7 @@ Task<StatusOr<ActReply>> ActServer::Swap(std::string who, ActRequest act) {
   request.placement = std::move(act.placement);
   request.replaces = act.segment;
   request.repair = act.repair;
+  request.allow_fewer_copies = act.allow_fewer_copies;
   request.policy = std::move(act.policy);
   request.who = std::move(who);
   request.times = &reply.times;

@@ -46,6 +46,7 @@ class ClusterWatch {
   // How this node finds the others.
   ConnectionHealth& health() { return health_; }
   const virtuallog::Monitor& monitor() const { return monitor_; }
+  void SetCorrupt(virtuallog::SegmentSet segments) { monitor_.SetCorrupt(std::move(segments)); }
   const SegmentSweep& sweep() const { return sweep_; }
   const std::vector<ConsumerStatus>& consumers() const { return consumers_.consumers(); }
 

@@ -56,6 +56,8 @@ struct NodeConfig {
   struct {
     uint64_t segment_size = 0;
     std::string io;  // "auto" or "thread"
+    Duration scrub_every{0};
+    uint64_t scrub_rate = 0;
   } storage;
   struct {
     std::string kind;

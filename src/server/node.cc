@@ -11,6 +11,7 @@
 #include "server/known_directory.h"
 #include "server/member_table.h"
 #include "server/node_limits.h"
+#include "server/scrubber.h"
 #include "server/tls_watch.h"
 
 namespace vlog::server {
@@ -61,6 +62,7 @@ Task<StatusOr<std::unique_ptr<Node>>> Node::Start(env::Env& env, NodeOptions opt
     Status closed = co_await node->journal_->Close();
     co_return started;
   }
+  co_await node->LoadScrubber();
   started = co_await node->StartHosts();
   if (started.ok()) started = co_await node->LinkEngine();
   if (started.ok()) started = co_await node->Listen();
@@ -73,6 +75,7 @@ Task<StatusOr<std::unique_ptr<Node>>> Node::Start(env::Env& env, NodeOptions opt
   node->keeping_.Spawn(node->KeepMemory());
   node->tasks_.Spawn(node->WatchJournal());
   node->tasks_.Spawn(node->WatchDisk());
+  node->tasks_.Spawn(node->scrubber_->Run());
   node->tasks_.Spawn(node->WatchComplaints());
   node->tasks_.Spawn(node->Join());
   co_return std::move(node);
@@ -115,6 +118,13 @@ Task<Status> Node::OpenJournal() {
   auto factory = [this](const std::string& kind) { return NewStreamState(kind); };
   StatusOr<std::unique_ptr<storage::Journal>> journal =
       co_await storage::Journal::Open(env_, kJournalDirectory, options, factory);
+  if (absl::IsDataLoss(journal.status())) {
+    // The journal's own advice is for an embedded directory.
+    std::string why = Message(journal.status());
+    co_return absl::DataLossError(
+        why.substr(0, why.rfind("; restore ")) +
+        "; keep this directory, start the node on an empty disk and run 'vlog replace-disk'");
+  }
   VLOG_CO_RETURN_IF_ERROR(journal);
   journal_ = *std::move(journal);
   journal_->OnProgress([this](storage::JournalPosition end) { NoteWritten(end); });
@@ -254,11 +264,13 @@ void Node::TellJoined() {
   changed_.NotifyAll();
   log_.Info("serves", {{"listen", server_->address().ToString()}});
   if (!acceptor_->core().votes()) {
-    log_.Error("the journal lost entries, so this node does not vote any more",
-               {{"advice",
-                 absl::StrCat("stop it, empty its directory, format it with 'vlogd --init', start "
-                              "it and run 'vlog replace-disk ",
-                              identity().node.value(), "'")}});
+    log_.Error(
+        "the journal lost entries, so this node does not vote any more",
+        {{"advice",
+          absl::StrCat(
+              "stop it, move its directory aside, format a new one with 'vlogd --init', start "
+              "it and run 'vlog replace-disk ",
+              identity().node.value(), "'")}});
   }
 }
 
@@ -353,6 +365,7 @@ Task<Status> Node::Stop(Instant deadline) {
   if (acts_ != nullptr) co_await acts_->Stop();
   if (watch_ != nullptr) co_await watch_->Stop();
   join_->Stop();
+  scrubber_->Stop();
   co_await tasks_.Join();
   if (server_ != nullptr) tasks_.Spawn(StopServer(server_, deadline));
   Status turned = co_await env_.scheduler().Sleep(Duration(0));
@@ -361,7 +374,8 @@ Task<Status> Node::Stop(Instant deadline) {
     if (hosted->started) co_await hosted->host->Stop();
   }
   co_await tasks_.Join();
-  for (rpc::Method method : {kStatusMethod, kMembersMethod, kOriginMethod, kTestimonyMethod}) {
+  for (rpc::Method method :
+       {kStatusMethod, kMembersMethod, kOriginMethod, kTestimonyMethod, kScrubMethod}) {
     dispatcher_.Unregister(method);
   }
   co_await dispatcher_.Drain();

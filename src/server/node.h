@@ -44,6 +44,7 @@ class ActServer;
 class Audit;
 class EngineLink;
 class MemberTable;
+class Scrubber;
 class TlsWatch;
 
 // The folder of the journal in the data directory.
@@ -145,6 +146,7 @@ class Node {
   keep::KeepOptions MakeKeepOptions();
   Task<void> WatchJournal();
   Task<void> WatchDisk();
+  Task<void> LoadScrubber();
   Task<void> WatchComplaints();  // in node_report.cc
   std::unique_ptr<storage::StreamState> NewStreamState(const std::string& kind) const;
   void RegisterMethods();
@@ -203,6 +205,7 @@ class Node {
   const std::shared_ptr<uint64_t> reached_;  // Identity::reached
   async::Event progress_;                    // of the journal
   std::unique_ptr<storage::Journal> journal_;
+  std::unique_ptr<Scrubber> scrubber_;
   std::optional<uint64_t> disk_free_;  // bytes, a moment ago
   PeerMemory memory_;
   std::unique_ptr<rpc::Peers> peers_;

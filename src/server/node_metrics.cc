@@ -77,8 +77,16 @@ void AddJournal(const JournalStatus& journal, Page* page) {
   page->Count("vlog_journal_entries_total", "Entries written.", journal.stats.entries);
   page->Count("vlog_journal_bytes_total", "Bytes written.", journal.stats.bytes);
   page->Measure("vlog_journal_segments", "Files of the journal.", journal.segments);
-  page->Measure("vlog_journal_damaged", "Stretches that were found damaged at the start.",
+  page->Measure("vlog_journal_damaged",
+                "Corrupt replicas that are not repaired yet, plus stretches that recovery lost.",
                 journal.damaged);
+  page->Count("vlog_journal_corruptions_total", "Corrupt ranges and files found.",
+              journal.scrub.found);
+  page->Count("vlog_scrub_passes_total", "Number of the last finished scrub pass.",
+              journal.scrub.finished);
+  page->Measure("vlog_scrub_finished_timestamp_seconds",
+                "When the last scrub pass finished; 0 if none has.",
+                static_cast<uint64_t>(journal.scrub.finished_at.unix_millis / 1000));
   page->Measure("vlog_journal_stopped", "One if the journal has stopped for good.",
                 uint64_t{!journal.problem.empty()});
   page->Measure("vlog_disk_full", "One while the disk has no room for records.",

@@ -5,6 +5,7 @@
 #include "server/act_server.h"
 #include "server/member_table.h"
 #include "server/node.h"
+#include "server/scrubber.h"
 #include "server/tls_watch.h"
 
 namespace vlog::server {
@@ -93,7 +94,13 @@ NodeStatus Node::status() const {
   status.voters = roster.voters;
   status.journal.stats = journal_->stats();
   status.journal.segments = journal_->segment_count();
-  status.journal.damaged = journal_->damage().size();
+  status.journal.scrub = scrubber_->status();
+  // What an earlier recovery has lost stays lost.
+  status.journal.damaged =
+      std::max<uint64_t>(
+          journal_->damage().size(),
+          journal_->streams().lost_bound() || !status.journal.scrub.beyond_repair.empty() ? 1 : 0) +
+      status.journal.scrub.corrupt_replicas;
   if (!journal_->status().ok()) status.journal.problem = Message(journal_->status());
   status.journal.disk_free = disk_free_;
   if (!journal_->full().ok()) status.journal.full = FullDiskText(disk_free_);
@@ -187,6 +194,22 @@ Members Node::members() const {
   members.new_logs.replicas = static_cast<uint32_t>(config_.new_logs.replicas);
   members.new_logs.write_quorum = static_cast<uint32_t>(config_.new_logs.write_quorum);
   return members;
+}
+
+Task<void> Node::LoadScrubber() {
+  auto repair = [this](virtuallog::SegmentSet segments) {
+    if (watch_ != nullptr) watch_->SetCorrupt(std::move(segments));
+  };
+  Scrubber::Options options{config_.storage.scrub_every, config_.storage.scrub_rate, repair,
+                            [this](Status why) { Fail(std::move(why)); }};
+  scrubber_ = std::make_unique<Scrubber>(env_, *journal_, kinds_, options, log_.Component("scrub"));
+  auto serve = [this](const rpc::Request& request, rpc::Responder respond) {
+    StatusOr<ScrubCall> call = DecodeScrub(request.header);
+    if (!call.ok()) return respond(call.status());
+    respond(rpc::Message(EncodeScrub(scrubber_->Serve(*call)), rpc::Payload()));
+  };
+  dispatcher_.Register(kScrubMethod, rpc::Access::kOperate, serve);
+  return scrubber_->Load();
 }
 
 }  // namespace vlog::server

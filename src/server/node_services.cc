@@ -67,7 +67,10 @@ Status Node::ApplySettings() {
   if (is_set(format, "logging.format")) log_.SetFormat(ParseLogFormat(format));
 
   if (env::RealDisk* disk = env_.disk().real(); disk != nullptr && config_.storage.io != "thread") {
-    StatusOr<std::unique_ptr<env::WriteRing>> ring = env::NewUring(env_.scheduler().executor());
+    auto failed = [log = log_](const Status& why) {
+      log.Warning("writes the journal without io_uring until the next start", {{"reason", why}});
+    };
+    auto ring = env::NewUring(env_.scheduler().executor(), std::move(failed));
     if (ring.ok()) {
       disk->UseRing(*std::move(ring));
     } else {

@@ -65,7 +65,7 @@ Task<void> SegmentSweep::Run() {
     Prune(logs);
     pause = std::min(kShare * (env_.scheduler().Now() - began), kReadEvery);
     read_every_ = kReadEvery * (1 + static_cast<int64_t>(logs.size() / kManyLogs));
-    co_await surplus_.DeleteSome(&logs, &stopping_);
+    if (surplus_.has_work()) tasks_.Spawn(surplus_.DeleteSome(logs, &stopping_));
     for (auto& [log, hosted] : logs) {
       if (stopping_) break;
       if (!IsDue(log)) continue;

@@ -94,32 +94,35 @@ std::multimap<Instant, const HostedReplica*> SurplusReplicas::FindDue(const Host
   return due;
 }
 
-Task<void> SurplusReplicas::DeleteSome(const HostedLogs* logs, const bool* stopping) {
-  if (surplus_.empty()) co_return;
+Task<void> SurplusReplicas::DeleteSome(HostedLogs logs, const bool* stopping) {
+  deleting_ = true;
   size_t deleted = 0;
-  for (const auto& [when, each] : FindDue(*logs)) {
-    if (*stopping || deleted++ == kDeletionsPerSweep) co_return;
+  for (const auto& [when, each] : FindDue(logs)) {
+    if (*stopping || deleted++ == kDeletionsPerSweep) break;
     const LogletId& id = each->loglet.id;
-    Task<Status> release = Release(id, each->loglet.trim);
+    Task<Status> release = Release(id, each->loglet.trim, stopping);
     Status vacated = co_await each->host->Vacate(id, std::move(release));
     if (vacated.ok()) {
       log_.Info("deleted a surplus replica", {{"log", id.log}, {"segment", id.segment}});
       surplus_.erase(id);
       continue;
     }
+    if (!surplus_.contains(id)) continue;
     Surplus& surplus = surplus_.at(id);
     surplus.due = env_.scheduler().Now() + surplus.pause;
     surplus.pause = std::min(2 * surplus.pause, kLongestVacatePause);
-    // An attempt that fails may have waited for a timeout, and the sweep has other work.
-    if (!absl::IsAborted(vacated)) co_return;
+    // An attempt that fails may have waited for a timeout, so `logs` is out of date.
+    if (!absl::IsAborted(vacated)) break;
   }
+  deleting_ = false;
 }
 
-Task<Status> SurplusReplicas::Release(LogletId id, Offset trim) {
+Task<Status> SurplusReplicas::Release(LogletId id, Offset trim, const bool* stopping) {
   StatusOr<std::unique_ptr<virtuallog::SharedLog>> log =
       co_await virtuallog::SharedLog::Open(env_, metastore_, factory_, id.log);
   VLOG_CO_RETURN_IF_ERROR(log);
-  Status released = co_await (*log)->ReleaseReplica(std::move(id), options_.self, trim);
+  std::function<bool()> give_up = [stopping] { return *stopping; };
+  Status released = co_await (*log)->VerifyAndRelease(std::move(id), options_.self, trim, give_up);
   co_await (*log)->Close();
   co_return released;
 }

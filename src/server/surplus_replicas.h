@@ -2,7 +2,7 @@
 // away, those of an interrupted move, and loglets that were prepared but never chosen.
 //
 // A deletion races with a move back to this node, so it has four steps (KindHost::Vacate and
-// virtuallog::ReleaseReplica): stop serving, confirm that the named replicas are complete, abort
+// virtuallog::ReleaseReplica): stop serving, read the named replicas in full, abort
 // the moves in flight, and replace the replica with a marker.
 #ifndef VLOG_SERVER_SURPLUS_REPLICAS_H_
 #define VLOG_SERVER_SURPLUS_REPLICAS_H_
@@ -42,8 +42,11 @@ class SurplusReplicas {
 
   // Compares what the node holds of one log with its chain.
   void Note(const std::vector<HostedReplica>& hosted, const virtuallog::Chain& chain);
-  // Deletes some of those that are due, given what the node holds now.
-  Task<void> DeleteSome(const HostedLogs* logs, const bool* stopping);
+  // Deletes some of those that are due, given what the node holds now. That reads whole segments,
+  // so
+  // Note() may be called meanwhile. REQUIRES: has_work().
+  Task<void> DeleteSome(HostedLogs logs, const bool* stopping);
+  [[nodiscard]] bool has_work() const { return !surplus_.empty() && !deleting_; }
 
  private:
   struct Surplus {
@@ -58,7 +61,7 @@ class SurplusReplicas {
                                                    const virtuallog::Chain& chain) const;
   [[nodiscard]] Instant DueAt(const Surplus& surplus) const;
   std::multimap<Instant, const HostedReplica*> FindDue(const HostedLogs& logs);
-  Task<Status> Release(LogletId id, Offset trim);
+  Task<Status> Release(LogletId id, Offset trim, const bool* stopping);
 
   env::Env& env_;
   metastore::Metastore& metastore_;
@@ -66,6 +69,7 @@ class SurplusReplicas {
   const Options options_;
   Logger log_;
   std::map<LogletId, Surplus> surplus_;
+  bool deleting_ = false;
 };
 
 }  // namespace vlog::server

@@ -11,6 +11,7 @@ namespace vlog::smr {
 namespace {
 
 constexpr uint64_t kRecentRecords = 1024;
+constexpr uint64_t kRecentBytes = 4 << 20;
 constexpr Duration kGuardTimeout = std::chrono::seconds(10);
 // For a running replica to begin a snapshot, and between its records; that includes the time in
 // which an abandoned claim still holds others back.
@@ -70,18 +71,33 @@ Task<StatusOr<bool>> AwaitImage(virtuallog::SharedLog* log, Survey survey, Lsn n
   co_return true;
 }
 
-Task<StatusOr<bool>> EndsWithMachine(virtuallog::SharedLog* log, Lsn tail, Instant deadline) {
-  std::unique_ptr<virtuallog::Reader> reader =
-      log->NewReader(Lsn(tail.value() - std::min(tail.value(), kRecentRecords)));
+// Reads backwards in growing steps, so that large records do not make every trim expensive.
+Task<StatusOr<bool>> EndsWithMachine(virtuallog::SharedLog* log, Lsn first, Lsn tail) {
+  Instant deadline = log->env().scheduler().Now() + kGuardTimeout;
   bool found = false;
-  while (!found && reader->position() < tail) {
-    StatusOr<virtuallog::ReadItem> item = co_await reader->Next(deadline);
-    VLOG_CO_RETURN_IF_ERROR(item);
-    for (const virtuallog::RecordRun& run : item->runs) {
-      run.ForEach([&found](Lsn, std::string_view record) { found |= !!DecodeRecord(record); });
+  uint64_t bytes = 0;
+  Lsn to = tail;
+  for (uint64_t count = 1; to > first && count <= kRecentRecords && bytes < kRecentBytes / 4;
+       count *= 4) {
+    Lsn from(tail.value() - std::min(tail - first, count));
+    std::unique_ptr<virtuallog::Reader> reader = log->NewReader(from);
+    if (count == 1) reader->set_read_bytes(1);
+    while (reader->position() < to && bytes < kRecentBytes) {
+      StatusOr<virtuallog::ReadItem> item = co_await reader->Next(deadline);
+      // The newest records decide if older ones are out of reach.
+      if (!item.ok() && to < tail) co_return false;
+      VLOG_CO_RETURN_IF_ERROR(item);
+      for (const virtuallog::RecordRun& run : item->runs) {
+        run.ForEach([&](Lsn at, std::string_view record) {
+          found = found || DecodeRecord(record).has_value();
+          bytes += at < to ? record.size() : 0;
+        });
+      }
+      if (found) co_return true;
     }
+    to = from;
   }
-  co_return found;
+  co_return false;
 }
 
 bool EndsCommand(std::string_view record) {
@@ -104,19 +120,19 @@ Task<StatusOr<LogReport>> InspectLog(virtuallog::SharedLog& log) {
   co_return LogReport{*std::move(status), std::move(survey->verdicts)};
 }
 
-Task<StatusOr<std::optional<Lsn>>> FindSafeTrim(virtuallog::SharedLog& log) {
-  StatusOr<Lsn> tail = co_await log.CheckTail();
-  VLOG_CO_RETURN_IF_ERROR(tail);
+Task<StatusOr<std::optional<Lsn>>> FindSafeTrim(virtuallog::SharedLog& log, Lsn tail) {
   Instant deadline = log.env().scheduler().Now() + kGuardTimeout;
-  StatusOr<FirstRecord> first = co_await ReadFirstRecord(log, *tail, deadline);
-  VLOG_CO_RETURN_IF_ERROR(first);
-  StatusOr<bool> has_machine = first->foreign == false;
-  if (!*has_machine) has_machine = co_await EndsWithMachine(&log, *tail, deadline);
+  StatusOr<FirstRecord> read = co_await ReadFirstRecord(log, tail, deadline);
+  // A trim must be able to give up a first segment whose nodes are gone, but a store may return.
+  if (!read.ok() && log.known_chain()->archive() != nullptr) co_return read.status();
+  FirstRecord first = read.value_or(FirstRecord());
+  StatusOr<bool> has_machine = first.foreign == false;
+  if (!*has_machine) has_machine = co_await EndsWithMachine(&log, first.trim_point, tail);
   VLOG_CO_RETURN_IF_ERROR(has_machine);
   if (!*has_machine) co_return std::optional<Lsn>();
   // Nothing more is safe to trim of a log from which no replica can start.
   StatusOr<ReplicaStatus> status = co_await ReadStatus(&log);
-  co_return std::optional(std::max(first->trim_point, status.ok() ? status->safe_trim : Lsn()));
+  co_return std::optional(std::max(first.trim_point, status.ok() ? status->safe_trim : Lsn()));
 }
 
 Task<Status> Adopt(virtuallog::SharedLog& log, std::string name) {

@@ -130,7 +130,7 @@ Task<Status> Replica::Impl::TrimToSafePoint(Self self) {
   if (first->foreign == true) {
     co_return absl::FailedPreconditionError("it begins with another application's records");
   }
-  StatusOr<Lsn> trimmed = co_await self->log.Trim(safe);
+  StatusOr<Lsn> trimmed = co_await self->log.TrimToCursors(safe);
   co_return trimmed.status();
 }
 

@@ -3,6 +3,7 @@
 
 #include "storage/compactor.h"
 #include "storage/journal.h"
+#include "storage/scrub_pass.h"
 
 namespace vlog::storage {
 namespace {
@@ -44,6 +45,7 @@ bool Journal::CheckpointDue() const {
   // Both are there early: a full disk has room for one only in the place of another.
   bool lacks_one = std::min(reach_[0], reach_[1]) == JournalPosition();
   if (lacks_one && contents_.segments.size() > 2) return true;
+  if (!stale_checkpoints_.empty()) return true;
   return checkpoint_for_space_ || since_checkpoint_ > std::max(apart, kWorth * checkpoint_bytes_);
 }
 
@@ -136,6 +138,8 @@ Task<void> Journal::WriteCheckpoint() {
   uint64_t size = encoded.size();
   uint64_t covered = since_checkpoint_;
   size_t older = reach_[0] <= reach_[1] ? 0 : 1;
+  if (reach_[0] == reach_[1] && !stale_checkpoints_.empty()) older = *stale_checkpoints_.begin();
+  rewriting_ = stale_checkpoints_.erase(older) > 0;
   Status written = co_await contents_.files.WriteCheckpoint(older, encoded);
   if (absl::IsResourceExhausted(written) && checkpoint_for_space_ &&
       reach_[older] < reach_[1 - older]) {
@@ -150,6 +154,7 @@ Task<void> Journal::WriteCheckpoint() {
   }
   // Without room for it, the newest one that there is must do for whoever wants space.
   if (checkpoint_for_space_) reclaim_ = true;
+  if (std::exchange(rewriting_, false) && !written.ok()) stale_checkpoints_.insert(older);
   if (!NoteWritten(written)) co_return;
   checkpoint_for_space_ = false;
   reach_[older] = checkpoint.at;
@@ -174,6 +179,15 @@ bool Journal::MayWriteIndex() const { return env_.scheduler().Now() >= index_ret
 void Journal::ReclaimSoon() {
   reclaim_ = trimmed_ = true;
   compactor_->Wake();
+  housekeeping_.NotifyAll();
+}
+
+std::unique_ptr<ScrubPass> Journal::NewScrubPass(uint64_t from_segment) {
+  return std::make_unique<ScrubPass>(contents_, reader_, from_segment);
+}
+
+void Journal::RewriteCheckpoints() {
+  stale_checkpoints_ = {0, 1};
   housekeeping_.NotifyAll();
 }
 

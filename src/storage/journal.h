@@ -30,6 +30,7 @@
 namespace vlog::storage {
 
 class Compactor;
+class ScrubPass;
 
 struct JournalOptions {
   uint64_t segment_bytes = 64 << 20;
@@ -94,6 +95,11 @@ class Journal {
   Task<StatusOr<JournalRead>> Read(StreamId stream, uint64_t from, uint64_t to, size_t max_bytes) {
     return reader_.Read(stream, from, to, max_bytes);
   }
+  // The same, or with kMedium around the page cache and the open files, as evidence.
+  Task<StatusOr<JournalRead>> ReadVia(ReadFrom source, StreamId stream, uint64_t from, uint64_t to,
+                                      size_t max_bytes) {
+    return reader_.Read(stream, from, to, max_bytes, source);
+  }
   // Random, made with the journal.
   JournalId id() const { return contents_.id; }
   // Everything below is durable and applied.
@@ -104,6 +110,15 @@ class Journal {
   void OnProgress(std::function<void(JournalPosition)> reached) { progress_ = std::move(reached); }
   // A stream's trim point moved: segments may have become free.
   void ReclaimSoon();
+  // `found` hears what any read adds to Stream::corrupt.
+  void OnCorruption(CorruptionListener found) { contents_.on_corruption = std::move(found); }
+  // For a node's scrubber. The journal outlives the pass.
+  std::unique_ptr<ScrubPass> NewScrubPass(uint64_t from_segment);
+  // Replaces both checkpoints soon, so that no recovery replays what has been written so far.
+  void RewriteCheckpoints();
+  bool rewrites_checkpoints() const { return !stale_checkpoints_.empty() || rewriting_; }
+  // The last process did not close it, so recovery may have taken lost writes for a torn one.
+  bool crashed() const { return crashed_; }
   // Waits until what was appended is durable, leaves a checkpoint, stops.
   Task<Status> Close();
 
@@ -172,6 +187,7 @@ class Journal {
   std::unique_ptr<Compactor> compactor_;
   std::unique_ptr<StateFile> meta_;
   uint64_t boot_ = 0;
+  bool crashed_ = false;
   bool marked_dirty_ = false;  // the meta file says that this life has written
 
   // Writing.
@@ -206,6 +222,8 @@ class Journal {
   bool checkpoint_for_space_ = false;  // segments wait for one to be recycled
   Instant index_retry_;                // after a failure, no index or checkpoint is written before
   std::deque<std::shared_ptr<SegmentIndex>> closed_;  // indexes that are not yet on disk
+  std::set<size_t> stale_checkpoints_;
+  bool rewriting_ = false;  // one of them
   bool reclaim_ = false;
   bool trimmed_ = false;  // in this life
   std::map<uint64_t, std::pair<StreamId, uint64_t>>

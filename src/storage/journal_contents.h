@@ -2,6 +2,7 @@
 #ifndef VLOG_STORAGE_JOURNAL_CONTENTS_H_
 #define VLOG_STORAGE_JOURNAL_CONTENTS_H_
 
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
@@ -28,6 +29,12 @@ std::string EncodeMeta(const JournalMeta& meta);
 // kDataLoss; kInvalidArgument for another format version.
 StatusOr<JournalMeta> DecodeMeta(const std::string& data);
 
+// Is told of positions of a stream that were not known to be corrupt.
+using CorruptionListener = std::function<void(const Stream&, uint64_t from, uint64_t to)>;
+
+// The bound on Stream::corrupt.
+inline constexpr size_t kMostCorruptRanges = 64;
+
 struct JournalContents {
   JournalContents(env::Env& env, std::string directory, uint64_t segment_bytes,
                   StateFactory factory)
@@ -47,6 +54,13 @@ struct JournalContents {
     if (stream != nullptr) stream->places.Add(active->segment(), entry.first);
     return applied;
   }
+  void NoteCorrupt(StreamId owner, uint64_t from, uint64_t to) {
+    Stream* stream = streams.Find(owner);
+    if (stream == nullptr || stream->corrupt.NextOutside(from) >= to) return;
+    stream->corrupt.Add(from, to);
+    stream->corrupt.Coarsen(kMostCorruptRanges);
+    if (on_corruption) on_corruption(*stream, from, to);
+  }
 
   JournalId id;
   SegmentFiles files;
@@ -56,6 +70,7 @@ struct JournalContents {
   JournalPosition durable_end;           // everything below is durable and applied
   uint64_t ordinal = 0;                  // records below durable_end, of all streams
   std::vector<Damage> damage;            // found when the journal was opened
+  CorruptionListener on_corruption;
 };
 
 }  // namespace vlog::storage

@@ -86,10 +86,12 @@ Task<Status> Journal::OpenContents() {
   VLOG_CO_RETURN_IF_ERROR(meta);
   contents_.id = meta->id;
   boot_ = meta->boot;
+  crashed_ = meta->boot > 0 && !meta->clean_end;
   // Segments are made before a life writes anything, and the last one is never discarded.
   bool missing = contents_.segments.empty()
                      ? meta->boot > 0
-                     : meta->clean_end && contents_.segments.back() < meta->clean_end->segment;
+                     : meta->clean_end &&
+                           std::ranges::count(contents_.segments, meta->clean_end->segment) == 0;
   if (missing) {
     co_return absl::DataLossError(absl::StrCat(env_.disk().RootName(), "/", files.directory(),
                                                ": segment files are missing; restore them from a "

@@ -10,6 +10,8 @@ namespace {
 constexpr size_t kCachedIndexes = 16;
 constexpr size_t kOpenFiles = 16;
 constexpr size_t kHints = 1024;
+// In one read. A disk may take seconds for each.
+constexpr size_t kMostBadBlocks = 8;
 constexpr uint64_t kChunk = 256 * 1024;
 constexpr size_t kOverhead = 1024;  // beside the payload of a small read
 
@@ -17,11 +19,36 @@ Status FileWasReplaced() { return absl::NotFoundError("the journal file was comp
 
 }  // namespace
 
+Task<StatusOr<Bytes>> ReadAroundBadSectors(std::shared_ptr<env::File> file, uint64_t offset,
+                                           size_t length, ReadFrom source, Status* bad_sector) {
+  auto read = source == ReadFrom::kMedium ? &env::File::ReadUncached : &env::File::Read;
+  Task<StatusOr<Bytes>> whole = ((*file).*read)(offset, length);
+  StatusOr<Bytes> data = co_await std::move(whole);
+  if (!absl::IsDataLoss(data.status())) co_return data;
+  std::string blocks;
+  for (size_t bad = 0; blocks.size() < length;) {
+    uint64_t at = offset + blocks.size();
+    size_t wanted =
+        std::min<size_t>(env::kBlockBytes - at % env::kBlockBytes, length - blocks.size());
+    data = co_await file->ReadUncached(at, wanted);
+    if (absl::IsDataLoss(data.status()) && ++bad <= kMostBadBlocks) {
+      *bad_sector = data.status();
+      data = Bytes(std::string(wanted, '\0'));
+    }
+    VLOG_CO_RETURN_IF_ERROR(data);
+    blocks += data->view();
+    if (data->size() < wanted) break;
+  }
+  co_return Bytes(std::move(blocks));
+}
+
 struct JournalReader::Scan {
   StreamId stream;
   uint64_t next;  // the first position still wanted
   uint64_t to;
   size_t bytes_left;
+  ReadFrom source;
+  Status bad_sector;
   uint64_t segment_end = UINT64_MAX;  // of the stream, in a closed segment
   JournalRead result;
   JournalPosition stopped_at;
@@ -205,39 +232,55 @@ Task<StatusOr<JournalPosition>> JournalReader::Locate(StreamId stream, uint64_t 
 }
 
 Task<StatusOr<JournalRead>> JournalReader::Read(StreamId stream, uint64_t from, uint64_t to,
-                                                size_t max_bytes) {
+                                                size_t max_bytes, ReadFrom source) {
   for (;;) {
     uint64_t changes = changes_;
-    StatusOr<JournalRead> read = co_await ReadOnce(stream, from, to, max_bytes);
-    if (changes == changes_) co_return read;
-    hints_.erase(stream);
+    Scan scan{.stream = stream,
+              .next = from,
+              .to = to,
+              .bytes_left = std::max<size_t>(max_bytes, 1),
+              .source = source};
+    Status read = co_await ReadOnce(&scan);
+    if (changes != changes_) {
+      hints_.erase(stream);
+      continue;
+    }
+    if (!read.ok() && !absl::IsDataLoss(read)) co_return read;
+    if (!scan.result.entries.empty()) co_return std::move(scan.result);
+    uint64_t file_end = scan.segment_end > from ? std::min(scan.segment_end, to) : to;
+    contents_.NoteCorrupt(stream, from, read.ok() ? scan.result.lost_end : file_end);
+    // An I/O error may pass, so it does not prove that the entries are lost.
+    read.Update(scan.bad_sector);
+    VLOG_CO_RETURN_IF_ERROR(read);
+    co_return std::move(scan.result);
   }
 }
 
-Task<StatusOr<JournalRead>> JournalReader::ReadOnce(StreamId stream, uint64_t from, uint64_t to,
-                                                    size_t max_bytes) {
-  Scan scan{.stream = stream, .next = from, .to = to, .bytes_left = std::max<size_t>(max_bytes, 1)};
+Task<Status> JournalReader::ReadOnce(Scan* scan) {
+  const StreamId stream = scan->stream;
+  const uint64_t from = scan->next;
   StatusOr<JournalPosition> at = co_await Locate(stream, from);
   VLOG_CO_RETURN_IF_ERROR(at);
   while (at->segment <= contents_.active->segment()) {
-    StatusOr<bool> complete = co_await ScanSegment(&scan, *at);
+    StatusOr<bool> complete = co_await ScanSegment(scan, *at);
     Stream* live = contents_.streams.Find(stream);
     if (live == nullptr || from < live->state->trim()) {
       co_return absl::OutOfRangeError("trimmed");
     }
     VLOG_CO_RETURN_IF_ERROR(complete);
-    if (*complete || !scan.result.entries.empty()) break;
+    if (*complete || !scan->result.entries.empty()) break;
     const auto& segments = contents_.segments;
     auto above = std::upper_bound(segments.begin(), segments.end(), at->segment);
     if (above == segments.end()) break;
     at = JournalPosition{*above, 0};
   }
-  if (scan.result.entries.empty() && scan.result.lost_end <= from) scan.result.lost_end = to;
-  if (!scan.result.entries.empty()) {
+  if (scan->result.entries.empty() && scan->result.lost_end <= from)
+    scan->result.lost_end = scan->to;
+  if (!scan->result.entries.empty()) {
     if (hints_.size() >= kHints) hints_.clear();
-    hints_[stream] = {scan.next, scan.stopped_at};
+    hints_[stream] = {scan->next, scan->stopped_at};
   }
-  co_return std::move(scan.result);
+  co_return absl::OkStatus();
 }
 
 Task<StatusOr<bool>> JournalReader::ScanSegment(Scan* scan, JournalPosition at) {
@@ -245,6 +288,10 @@ Task<StatusOr<bool>> JournalReader::ScanSegment(Scan* scan, JournalPosition at) 
   if (absl::IsNotFound(index.status())) co_return false;
   VLOG_CO_RETURN_IF_ERROR(index);
   if (!(*index)->ends().contains(scan->stream)) co_return false;
+  // An open descriptor would hide that the file was removed or replaced.
+  if (scan->source == ReadFrom::kMedium) {
+    std::erase_if(open_files_, [&at](const auto& open) { return open.first == at.segment; });
+  }
   StatusOr<std::shared_ptr<env::File>> file = co_await FileOf(at.segment);
   if (absl::IsNotFound(file.status())) co_return false;
   VLOG_CO_RETURN_IF_ERROR(file);
@@ -256,13 +303,14 @@ Task<StatusOr<bool>> JournalReader::ScanSegment(Scan* scan, JournalPosition at) 
     uint64_t limit = durable_ends_here ? contents_.durable_end.offset : UINT64_MAX;
     if (at.offset >= limit) co_return false;
     uint64_t asked = std::min(want, limit - at.offset);
-    StatusOr<Bytes> data = co_await (*file)->Read(at.offset, asked);
-    VLOG_CO_RETURN_IF_ERROR(data);
-    if (data->size() < kFrameHeaderBytes) co_return false;
+    StatusOr<Bytes> data =
+        co_await ReadAroundBadSectors(*file, at.offset, asked, scan->source, &scan->bad_sector);
     // The segment may have been closed meanwhile; what lies behind its last group is not to be
     // read.
     bool closed = !IsActive(at.segment);
     scan->segment_end = closed ? (*index)->ends().at(scan->stream) : UINT64_MAX;
+    VLOG_CO_RETURN_IF_ERROR(data);
+    if (data->size() < kFrameHeaderBytes) co_return false;
     bool more_behind = data->size() == asked && asked < limit - at.offset;
     uint64_t used = ScanChunk(scan, at, *data, more_behind);
     if (scan->complete) co_return true;

@@ -19,6 +19,13 @@ struct JournalRead {
   uint64_t lost_end = 0;
 };
 
+enum class ReadFrom { kCache, kMedium };
+
+// Reads a part of a file with zeros in the place of bad sectors, and then sets `bad_sector` to the
+// error. kDataLoss: there are too many of them.
+Task<StatusOr<Bytes>> ReadAroundBadSectors(std::shared_ptr<env::File> file, uint64_t offset,
+                                           size_t length, ReadFrom source, Status* bad_sector);
+
 // Thread rule: the Env's executor. Reads may overlap. Memory is bounded: a few indexes and files
 // are kept open, whatever the size of the journal.
 class JournalReader {
@@ -28,7 +35,9 @@ class JournalReader {
   // Entries of `stream` that cover [from, ...), at least one, up to about `max_bytes` of payload
   // and none that begins at `to` or above. REQUIRES: from < to <= the stream's end(). kOutOfRange:
   // `from` is below the stream's trim point. kUnavailable: the disk did not answer.
-  Task<StatusOr<JournalRead>> Read(StreamId stream, uint64_t from, uint64_t to, size_t max_bytes);
+  // kDataLoss: an I/O error. What cannot be read is added to Stream::corrupt.
+  Task<StatusOr<JournalRead>> Read(StreamId stream, uint64_t from, uint64_t to, size_t max_bytes,
+                                   ReadFrom source = ReadFrom::kCache);
 
   // The index of a closed segment; rebuilt by a scan if its file is damaged.
   Task<StatusOr<std::shared_ptr<SegmentIndex>>> IndexOf(uint64_t segment);
@@ -52,8 +61,7 @@ class JournalReader {
     JournalPosition at;
   };
   struct Scan;
-  Task<StatusOr<JournalRead>> ReadOnce(StreamId stream, uint64_t from, uint64_t to,
-                                       size_t max_bytes);
+  Task<Status> ReadOnce(Scan* scan);
   // A view may lag so far that the segment it takes for the active one has been compacted.
   bool IsActive(uint64_t segment) const {
     return segment == contents_.active->segment() && !contents_.files.IsPack(segment);

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "storage/recovery.h"
+#include "storage/scrub_pass.h"
 #include "storage/state_file.h"
 
 namespace vlog::storage {
@@ -66,6 +67,15 @@ Task<StatusOr<JournalRead>> JournalView::Read(StreamId stream, uint64_t from, ui
     VLOG_CO_RETURN_IF_ERROR(listed);
     if (packs == contents_.files.packs()) co_return read;
   }
+}
+
+Task<StatusOr<std::vector<Damage>>> JournalView::Verify() {
+  ScrubPass pass(contents_, reader_, 0);
+  while (!pass.done()) {
+    Status stepped = co_await pass.Step();
+    VLOG_CO_RETURN_IF_ERROR(stepped);
+  }
+  co_return pass.TakeDamage();
 }
 
 Task<StatusOr<std::vector<uint64_t>>> JournalView::Relist() {
@@ -154,6 +164,8 @@ Task<StatusOr<bool>> JournalView::TakeGroup() {
 Task<StatusOr<std::vector<JournalView::Seen>>> JournalView::ReadGroup(JournalPosition start) {
   std::vector<Seen> group;
   StatusOr<Bytes> data = co_await file_->Read(start.offset, kViewChunk);
+  // A bad sector may lie beyond the group.
+  if (absl::IsDataLoss(data.status())) data = co_await file_->Read(start.offset, kGroupFrameBytes);
   VLOG_CO_RETURN_IF_ERROR(data);
   Frame frame;
   FrameState state = DecodeFrame(contents_.id, start, *data, &frame);
@@ -234,5 +246,7 @@ Status JournalView::ApplyDurable() {
   }
   return absl::OkStatus();
 }
+
+bool IsFileGone(const Status& status) { return status == OpenAgain(); }
 
 }  // namespace vlog::storage

@@ -34,7 +34,7 @@ class JournalView {
   const StreamTable& streams() const { return contents_.streams; }
   const std::vector<Damage>& damage() const { return contents_.damage; }
   // Reads every segment from its start, and its index, and reports all damage below what is
-  // durable, also where opening did not look.
+  // durable, also where opening did not look. It also fills Stream::corrupt.
   Task<StatusOr<std::vector<Damage>>> Verify();
 
  private:
@@ -53,8 +53,6 @@ class JournalView {
   Task<Status> SettleDoubt();
   bool in_doubt() const { return synced_ < doubt_end_; }
   Status ApplyDurable();
-  // kNotFound: it was recycled.
-  Task<Status> VerifySegment(uint64_t segment, std::vector<Damage>* damage);
 
   async::Scheduler& scheduler_;
   JournalContents contents_;
@@ -69,6 +67,9 @@ class JournalView {
   JournalPosition doubt_end_;  // of the last group when it was first seen without a mark behind it
   Instant doubt_since_;
 };
+
+// Whether a view has failed because the file that it stood on is gone or is not what it was.
+bool IsFileGone(const Status& status);
 
 }  // namespace vlog::storage
 

@@ -15,7 +15,7 @@ Task<StatusOr<Found>> FindCheckpoint(JournalContents* contents) {
   Found found;
   for (size_t number = 0; number < SegmentFiles::kCheckpoints; ++number) {
     StatusOr<Bytes> data = co_await contents->files.ReadCheckpoint(number);
-    if (absl::IsNotFound(data.status())) continue;
+    if (absl::IsNotFound(data.status()) || absl::IsDataLoss(data.status())) continue;
     VLOG_CO_RETURN_IF_ERROR(data);
     StatusOr<Checkpoint> checkpoint = DecodeCheckpoint(contents->id, data->view());
     if (!checkpoint.ok()) continue;

@@ -31,6 +31,8 @@ struct Damage {
   uint64_t lost_records = 0;
   // Not empty: it is this file beside the segments that is damaged. It holds no record.
   std::string file = {};
+  // The segment or pack that `begin` lies in, if a scrub found the damage.
+  std::string data_file = {};
 };
 
 struct RecoveryPlan {

@@ -54,6 +54,8 @@ std::string SegmentFiles::IndexNameOf(uint64_t segment) const {
   return IndexFileOf(NameOf(segment));
 }
 
+std::string SegmentFiles::DataNameOf(uint64_t segment) const { return DataFileOf(NameOf(segment)); }
+
 std::string SegmentFiles::SpareFile(size_t number) {
   return number == 0 ? "spare" : absl::StrCat("spare-", number + 1);
 }

@@ -81,6 +81,7 @@ class SegmentFiles {
   Task<StatusOr<Bytes>> ReadCheckpoint(size_t number);
   static std::string IndexName(uint64_t segment);  // of a plain segment
   std::string IndexNameOf(uint64_t segment) const;
+  std::string DataNameOf(uint64_t segment) const;
   static std::string CheckpointName(size_t number);  // 0 is the first
 
   const std::string& directory() const { return directory_; }

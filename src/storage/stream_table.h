@@ -10,9 +10,11 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <utility>
 
 #include "base/status.h"
 #include "storage/format.h"
+#include "storage/range_set.h"
 #include "storage/stream_places.h"
 
 namespace vlog::storage {
@@ -39,6 +41,9 @@ class StreamState {
   virtual uint64_t end() const = 0;
   virtual std::string Encode() const = 0;
   virtual Status Decode(std::string_view data) = 0;
+  // The first range of positions at or above `from` that entries cover; an empty one if there is
+  // none. A stream that skips positions overrides this, or the scrubber takes them for corrupt.
+  virtual std::pair<uint64_t, uint64_t> NextStored(uint64_t from) const { return {from, end()}; }
 };
 
 struct Stream {
@@ -47,6 +52,9 @@ struct Stream {
   std::string key;  // unique among live streams
   std::unique_ptr<StreamState> state;
   StreamPlaces places;
+  // Positions whose entries were written and could not be read back. It may include intact ones
+  // between them, so reads do not rely on it.
+  RangeSet corrupt = {};
 };
 
 // Makes the empty state of a stream kind; null if the kind is unknown.

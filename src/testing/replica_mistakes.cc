@@ -144,11 +144,8 @@ Task<Status> ReplicaMistakes::Trim(bool force) {
   virtuallog::SharedLog& log = *operator_->log;
   StatusOr<Lsn> to = co_await log.CheckTail();
   VLOG_CO_RETURN_IF_ERROR(to);
-  StatusOr<std::optional<Lsn>> safe = std::optional<Lsn>();
-  if (!force) safe = co_await smr::FindSafeTrim(log);
-  VLOG_CO_RETURN_IF_ERROR(safe);
-  if (safe->has_value()) to = **safe;
-  StatusOr<Lsn> trimmed = co_await log.Trim(*to);
+  Task<StatusOr<Lsn>> trim = force ? log.ForceTrim(*to) : log.Trim(*to);
+  StatusOr<Lsn> trimmed = co_await std::move(trim);
   if (trimmed.ok()) ++verdict_.faults[force ? "forced trim" : "manual trim"];
   co_return trimmed.status();
 }

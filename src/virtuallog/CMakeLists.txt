@@ -4,5 +4,5 @@ vlog_library(virtuallog
           find_batches.cc log_context.cc
           log_names.cc monitor.cc monitor_core.cc reader.cc reconciler_core.cc reconfigurer.cc
           rehomer.cc repairer.cc segment_loglet.cc shared_log.cc shared_log_keeping.cc
-          shared_log_trim.cc
+          shared_log_trim.cc replica_check.cc swap_guard.cc
   DEPS vlog_loglets vlog_metastore)

@@ -46,6 +46,10 @@ class Acts {
   virtual Task<StatusOr<Lsn>> TrimPoint(std::string log) = 0;
   // RehomeSegment().
   virtual Task<StatusOr<RehomeReport>> Rehome(std::string log, RehomeOrder order) = 0;
+  // SharedLog::TrimToCursors().
+  virtual Task<StatusOr<Lsn>> TrimToCursors(std::string log, Lsn to) {
+    return Trim(std::move(log), to);
+  }
 };
 
 }  // namespace vlog::virtuallog

@@ -29,7 +29,9 @@ Task<Status> ScanStates(SharedLog* log, Lsn from, bool whole, LastState* last) {
         if (lsn >= last->tail) return;
         StatusOr<ConsumerState> state = DecodeState(record);
         if (absl::IsDataLoss(state.status())) decoded = state.status();
-        if (state.ok()) last->state = *std::move(state);
+        if (!state.ok()) return;
+        last->state = *std::move(state);
+        last->at = lsn;
       });
     }
     if (!decoded.ok()) co_return Annotate(decoded, "log '" + log->name() + "'");

@@ -60,6 +60,7 @@ StatusOr<ConsumerState> DecodeState(std::string_view record);
 struct LastState {
   Lsn tail;
   std::optional<ConsumerState> state;  // none: the log is empty, or it is no consumer's
+  Lsn at = {};                         // of the state
 };
 
 // The newest state, linearizably. Stray records after it are skipped. The log outlives the task.

@@ -62,6 +62,7 @@ class Monitor {
   uint64_t replacements() const { return repairer_.replacements(); }
   // Of the segments that this node is in charge of.
   FaultCounts faults() const { return repairer_.faults(); }
+  void SetCorrupt(SegmentSet segments) { repairer_.SetCorrupt(std::move(segments)); }
 
  private:
   // One log under watch.

@@ -1,6 +1,7 @@
 #include "virtuallog/reconciler_core.h"
 
 #include <algorithm>
+#include <set>
 #include <utility>
 
 namespace vlog::virtuallog {
@@ -40,7 +41,10 @@ std::optional<Problem> JudgeRecords(const SegmentState& segment, NodeId node) {
   if (own->state == Inventory::State::kOnlyVotes || (segment.end && trim >= end)) {
     return std::nullopt;
   }
-  bool lacks = own->state == Inventory::State::kLost || own->holds_from > trim;
+  bool beyond_end = segment.end && own->corrupt_at >= end;
+  if (own->corrupt_at && !beyond_end)
+    return AboutNode(Fault::kIncomplete, node, "has corrupt records");
+  bool lacks = own->state == Inventory::State::kLost || (own->holds_from > trim && !beyond_end);
   if (lacks || (segment.end && own->tail < end)) {
     return AboutNode(Fault::kIncomplete, node, "lacks records");
   }
@@ -96,7 +100,7 @@ void FindProblems(const Target& target, const SegmentState& segment, const Clust
   }
   size_t nodes = cluster.in_service ? cluster.in_service->size() : target.replicas;
   size_t wanted = target.policy.copies > 0 ? target.replicas : std::min(target.replicas, nodes);
-  size_t count = segment.needs.replica_count();
+  size_t count = replicas.size();
   if (count < wanted) {
     std::string text = absl::StrCat("it has ", count, " of the ", wanted, " copies that it wants");
     if (nodes < wanted) absl::StrAppend(&text, ": only ", nodes, " nodes are in service");
@@ -162,7 +166,7 @@ std::vector<NodeId> WithSpares(std::vector<NodeId> nodes, size_t count, const Ta
 std::optional<Step> StepForZones(const Target& target, const loglets::Needs& needs,
                                  const ClusterState& cluster, const Verdict& verdict) {
   const Problem* problem = FindFault(verdict, Fault::kZone);
-  if (problem == nullptr || verdict.living < ReplicasOf(needs).size()) return std::nullopt;
+  if (problem == nullptr || FindFault(verdict, Fault::kUnavailable) != nullptr) return std::nullopt;
   std::vector<NodeId> spares = cluster.in_service.value_or(std::vector<NodeId>());
   std::erase_if(spares, [&cluster](NodeId node) { return !IsUp(cluster, node); });
   std::vector<NodeId> nodes = SpreadNodes(target, needs, cluster.zones, spares);
@@ -198,7 +202,14 @@ std::optional<Step> StepForActive(const Target& target, const loglets::Needs& ne
                              " that it wants"),
                 wider};
   }
-  if (verdict.living < members.size()) return std::nullopt;
+  if (FindFault(verdict, Fault::kUnavailable) != nullptr) return std::nullopt;
+  // A part can get more replicas on the nodes of the others.
+  const Problem* few = FindFault(verdict, Fault::kTooFew);
+  bool roomy = members.size() > needs.replica_count() && members.size() >= target.first_step;
+  if (few != nullptr && roomy && cluster.in_service &&
+      FindFault(verdict, Fault::kNotInService) == nullptr) {
+    return Step{few->fault, "copies added: " + few->text, members};
+  }
   const Problem* low = FindFault(verdict, Fault::kLowQuorum);
   if (low != nullptr && needs.some_of.size() >= target.first_step) {
     return Step{low->fault, "write quorum restored: " + low->text, members};
@@ -213,9 +224,7 @@ std::optional<Step> StepForSealed(const Target& target, const SegmentState& segm
                                   const ClusterState& cluster, const Verdict& verdict) {
   const loglets::Needs& needs = segment.needs;
   size_t replicas = ReplicasOf(needs).size();
-  bool has_spare = std::ranges::any_of(needs.groups(), [&](const loglets::Needs& group) {
-    return !WithSpares({}, 1, target, group, cluster).empty();
-  });
+  bool has_spare = !WithSpares({}, 1, target, needs, cluster).empty();
   // A replica that has been away only briefly may return, and a rehome would replace it too.
   Step replace = ReplacementOf(needs, cluster);
   auto is_away = [&](const NodeLife& life) { return cluster.liveness(life) != Liveness::kAlive; };
@@ -242,6 +251,28 @@ std::optional<Step> StepForSealed(const Target& target, const SegmentState& segm
 }
 
 }  // namespace
+
+std::vector<SegmentState> SplitIntoParts(const SegmentState& segment) {
+  std::vector<SegmentState> parts(segment.needs.groups().size());
+  for (const Inventory& each : segment.inventories) {
+    if (each.part < parts.size()) parts[each.part].inventories.push_back(each);
+  }
+  for (size_t number = 0; number < parts.size(); ++number) {
+    SegmentState& part = parts[number];
+    part.index = segment.index;
+    part.base = segment.base;
+    part.needs = segment.needs.groups()[number];
+    auto committed = segment.committed_in_parts.find(number);
+    if (committed != segment.committed_in_parts.end()) part.committed = committed->second;
+    Offset highest;
+    for (const Inventory& each : part.inventories) highest = std::max(highest, each.tail);
+    if (segment.end) part.end = segment.base + highest.value();
+  }
+  parts[0].end = segment.end;
+  parts[0].least_copies = segment.least_copies;
+  parts[0].committed = segment.committed;
+  return parts;
+}
 
 Target TargetOf(const loglets::Policy& policy, const loglets::Needs& active) {
   Target target{policy, loglets::CopiesWanted(policy)};
@@ -275,23 +306,21 @@ size_t QuorumAfterDrain(const loglets::Policy& policy, const loglets::Needs& act
 }
 
 std::optional<Offset> MissedTrim(const SegmentState& segment) {
-  Offset highest;
-  Offset lowest = kMaxOffset;
+  std::map<size_t, std::set<Offset>> trims;  // by part
   for (const Inventory& each : segment.inventories) {
     // kMaxOffset: the node has dropped the whole segment, as every node will.
     if (each.state != Inventory::State::kServes || each.trim == kMaxOffset) continue;
-    highest = std::max(highest, each.trim);
-    lowest = std::min(lowest, each.trim);
+    trims[each.part].insert(each.trim);
   }
-  return lowest < highest ? std::optional(highest) : std::nullopt;
+  bool missed = std::ranges::any_of(trims, [](const auto& part) { return part.second.size() > 1; });
+  return missed && trims.contains(0) ? std::optional(*trims[0].rbegin()) : std::nullopt;
 }
 
-bool IsComplete(const SegmentState& segment, NodeId node) {
+bool IsComplete(const SegmentState& part, NodeId node) {
   auto serves = [node](const Inventory& each) {
     return each.node == node && each.state == Inventory::State::kServes;
   };
-  return std::any_of(segment.inventories.begin(), segment.inventories.end(), serves) &&
-         !JudgeRecords(segment, node);
+  return std::ranges::any_of(part.inventories, serves) && !JudgeRecords(part, node);
 }
 
 bool IsSurplus(const SegmentState& segment, const Replica& replica) {
@@ -304,8 +333,10 @@ bool IsSurplus(const SegmentState& segment, const Replica& replica) {
 
 std::optional<Problem> FindIncomplete(const SegmentState& segment) {
   if (segment.least_copies > 0) return Problem{Fault::kIncomplete, kFlagged};
-  for (const NodeLife& life : ReplicasOf(segment.needs)) {
-    if (std::optional<Problem> problem = JudgeRecords(segment, life.node)) return problem;
+  for (const SegmentState& part : SplitIntoParts(segment)) {
+    for (const NodeLife& life : ReplicasOf(part.needs)) {
+      if (std::optional<Problem> problem = JudgeRecords(part, life.node)) return problem;
+    }
   }
   return std::nullopt;
 }
@@ -325,10 +356,20 @@ Verdict Reconcile(const Target& target, const SegmentState& segment, const Clust
     verdict.problems.push_back({Fault::kUnknown, "this program does not know its replicas"});
     return verdict;
   }
-  verdict.living = LivingReplicas(segment.needs, cluster.liveness).size();
-  FindProblems(target, segment, cluster, &verdict.problems);
-  verdict.step = segment.end ? StepForSealed(target, segment, cluster, verdict)
-                             : StepForActive(target, segment.needs, cluster, verdict);
+  verdict.living = SIZE_MAX;
+  for (const SegmentState& part : SplitIntoParts(segment)) {
+    Verdict own;
+    own.living = LivingReplicas(part.needs, cluster.liveness).size();
+    FindProblems(target, part, cluster, &own.problems);
+    if (segment.end && !verdict.step) verdict.step = StepForSealed(target, part, cluster, own);
+    verdict.living = std::min(verdict.living, own.living);
+    for (Problem& problem : own.problems) {
+      bool known = std::ranges::count(verdict.problems, problem.text, &Problem::text) > 0;
+      if (!known) verdict.problems.push_back(std::move(problem));
+    }
+  }
+  // A swap replaces all parts at once.
+  if (!segment.end) verdict.step = StepForActive(target, segment.needs, cluster, verdict);
   bool overdue = !ReplacementOf(segment.needs, cluster).gone.empty();
   verdict.wants_nodes =
       !cluster.in_service && (overdue || FindFault(verdict, Fault::kTooFew) != nullptr ||

@@ -42,7 +42,12 @@ struct SegmentState {
   uint32_t least_copies = 0;
   std::vector<loglets::Inventory> inventories;  // a replica without one is unknown
   Offset committed;  // of an active segment: known before the inventories were taken
+  std::map<size_t, Offset> committed_in_parts = {};  // the same for its parts above 0
 };
+
+// Each of needs.groups() as a segment of its own, in its own offsets. The chain knows only where
+// part 0 ends; the others end at the highest tail of their replicas.
+std::vector<SegmentState> SplitIntoParts(const SegmentState& segment);
 
 struct ClusterState {
   LivenessOf liveness;
@@ -88,12 +93,13 @@ struct Verdict {
   bool wants_nodes = false;
 };
 
+// Judges every part of the segment.
 Verdict Reconcile(const Target& target, const SegmentState& segment, const ClusterState& cluster);
 
 // The trim point that some replicas have and others have missed, if there is one.
 std::optional<Offset> MissedTrim(const SegmentState& segment);
-// Whether the inventory of the replica on `node` shows every record of the segment.
-bool IsComplete(const SegmentState& segment, NodeId node);
+// Whether the inventory of the replica on `node` shows every record of one part.
+bool IsComplete(const SegmentState& part, NodeId node);
 // Whether the segment is sealed and does not name this replica, which its node then deletes.
 bool IsSurplus(const SegmentState& segment, const Replica& replica);
 // Why a surplus replica must stay: a named one is incomplete or has not said what it holds.

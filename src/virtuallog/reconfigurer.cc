@@ -5,6 +5,7 @@
 #include "base/user_text.h"
 #include "virtuallog/acts.h"
 #include "virtuallog/monitor_core.h"
+#include "virtuallog/swap_guard.h"
 
 namespace vlog::virtuallog {
 namespace {
@@ -105,6 +106,8 @@ Task<Status> Reconfigurer::Reconfigure(ReconfigureRequest request) {
       StatusOr<Proposal> proposed = co_await Propose(request, last);
       VLOG_CO_RETURN_IF_ERROR(proposed);
       proposal = *std::move(proposed);
+      Status kept = CheckSwap(context_.factory(), request, last.made, proposal);
+      VLOG_CO_RETURN_IF_ERROR(kept);
       proposed_on = last.index;
       continue;
     }

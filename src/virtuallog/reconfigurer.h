@@ -30,6 +30,9 @@ struct ReconfigureRequest {
   bool repair = false;
   // Not 0: `who` is to own the new segment; see LogletKind::NewClaim().
   uint64_t claim = 0;
+  // A swap that lowers the write quorum is refused, unless this is set or the request names that
+  // quorum itself.
+  bool allow_fewer_copies = false;
 };
 
 // Thread rule: the context's. The context outlives it. Calls overlap.
@@ -76,6 +79,7 @@ class Reconfigurer {
   // Whether an intent still binds; one whose deadline has passed is free to be replaced.
   bool Counts(const Intent& intent, const Segment& last);
   Task<StatusOr<Proposal>> Propose(ReconfigureRequest request, Segment last);
+
   Task<Status> DeclareIntent(Proposal proposal);
   Task<Status> Prepare(Proposal proposal, SegmentIndex index);
   Task<StatusOr<Choice>> ChooseSuccessor(Segment last, std::string kept_proposal);

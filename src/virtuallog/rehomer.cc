@@ -2,9 +2,12 @@
 
 #include "virtuallog/reconciler_core.h"
 
+#include <algorithm>
+#include <set>
 #include <utility>
 
 #include "virtuallog/acts.h"
+#include "virtuallog/replica_check.h"
 
 namespace vlog::virtuallog {
 namespace {
@@ -76,6 +79,49 @@ Task<void> CarryTrim(LogContext& context, Segment old, Offset end) {
   (void)carried;
 }
 
+// The nodes that stand in for the replicas that a move drops: those that take their places, or
+// all that remain if there are fewer.
+std::vector<NodeId> HeirsOf(const loglets::Needs& before, const loglets::Needs& after) {
+  auto replicas_of = [](const loglets::Needs& needs) {
+    std::set<loglets::NodeLife> all(needs.some_of.begin(), needs.some_of.end());
+    all.insert(needs.beside.begin(), needs.beside.end());
+    return all;
+  };
+  std::set<loglets::NodeLife> had = replicas_of(before);
+  std::set<loglets::NodeLife> has = replicas_of(after);
+  std::vector<NodeId> heirs;
+  if (std::ranges::includes(has, had)) return heirs;
+  for (const loglets::NodeLife& life : has) {
+    if (has.size() < had.size() || !had.contains(life)) heirs.push_back(life.node);
+  }
+  return heirs;
+}
+
+// LogletKind::Rehome(), which goes by what the replicas say, and then the proof.
+Task<StatusOr<loglets::Rehomed>> MoveAndCheck(async::Scheduler* scheduler,
+                                              loglets::LogletKind* kind,
+                                              loglets::RehomeRequest request) {
+  uint64_t bytes = 0;
+  for (bool repaired = false;; repaired = true) {
+    StatusOr<loglets::Rehomed> moved = co_await kind->Rehome(request);
+    if (!moved.ok() || request.only_plan) co_return std::move(moved);
+    moved->bytes = bytes += moved->bytes;
+    loglets::Needs before = kind->NeedsOf(request.params);
+    loglets::Needs after = kind->NeedsOf(moved->params);
+    size_t group = before.parts.empty() ? 0 : request.part;
+    ReplicaCheck check{request.id,
+                       moved->params,
+                       group,
+                       request.end,
+                       HeirsOf(before.groups()[group], after.groups()[group]),
+                       request.give_up};
+    Status intact = co_await CheckReplicas(scheduler, kind, std::move(check));
+    if (intact.ok()) co_return std::move(moved);
+    // The reads have made the corruption known, so a second move repairs it.
+    if (repaired || !absl::IsDataLoss(intact)) co_return intact;
+  }
+}
+
 // `parts`: is set to how many the segment has.
 Task<StatusOr<RehomeReport>> RehomePart(LogContext& context, RehomeOrder order, size_t part,
                                         size_t* parts) {
@@ -109,7 +155,8 @@ Task<StatusOr<RehomeReport>> RehomePart(LogContext& context, RehomeOrder order, 
     loglets::Needs needs = active.ok() ? (*active)->NeedsOf(last.params) : loglets::Needs();
     request.resize.most = TargetOf(chain->policy(), needs).replicas;
   }
-  StatusOr<loglets::Rehomed> rehomed = co_await (*kind)->Rehome(request);
+  StatusOr<loglets::Rehomed> rehomed =
+      co_await MoveAndCheck(&context.env().scheduler(), *kind, request);
   if (absl::IsFailedPrecondition(rehomed.status())) {
     co_return absl::AbortedError(Message(rehomed.status()));  // a truncate was quicker
   }
@@ -153,6 +200,11 @@ Task<StatusOr<RehomeReport>> RehomeSegment(LogContext& context, RehomeOrder orde
 }
 
 Task<Status> ReleaseReplica(LogContext& context, LogletId id, Replica self, Offset trim) {
+  return VerifyAndRelease(context, std::move(id), self, trim, nullptr);
+}
+
+Task<Status> VerifyAndRelease(LogContext& context, LogletId id, Replica self, Offset trim,
+                              std::function<bool()> give_up) {
   Status ready = co_await context.CheckProtocol(kDeletesReplicas);
   if (ready.ok()) ready = co_await context.Refresh();
   VLOG_CO_RETURN_IF_ERROR(ready);
@@ -189,6 +241,14 @@ Task<Status> ReleaseReplica(LogContext& context, LogletId id, Replica self, Offs
     co_return absl::UnavailableError(problem->text);
   }
 
+  ReplicaCheck check{context.IdOf(segment),
+                     segment.made.params,
+                     id.proposal.value() - segment.made.id.value(),
+                     Offset(*state.end - state.base),
+                     LivingReplicas(*group, all),
+                     std::move(give_up)};
+  Status intact = co_await CheckReplicas(&context.env().scheduler(), *kind, std::move(check));
+  VLOG_CO_RETURN_IF_ERROR(intact);
   loglets::Rehomed same;
   same.params = segment.made.params;
   Rehoming rehoming{absl::StrCat("node ", self.node.value(), " deleted a surplus replica"),

@@ -46,9 +46,13 @@ struct RehomeReport {
 Task<StatusOr<RehomeReport>> RehomeSegment(LogContext& context, RehomeOrder order);
 
 // Decides whether `self` may delete its replica of `id`, which is trimmed to `trim`. OK: the chain
-// does not name it, the named replicas are complete, and every move that counted on it will fail.
-// REQUIRES: the node has stopped serving the replica, and serves it again only after an error.
+// does not name it, the named replicas were read in full, and every move that counted on it will
+// fail. REQUIRES: the node has stopped serving the replica, and serves it again only after an
+// error.
 Task<Status> ReleaseReplica(LogContext& context, LogletId id, Replica self, Offset trim);
+// The same; the reads end soon after `give_up` returns true.
+Task<Status> VerifyAndRelease(LogContext& context, LogletId id, Replica self, Offset trim,
+                              std::function<bool()> give_up);
 
 // Whether each record of a sealed segment is on as many servers as the log promises, or on as few
 // as its policy puts up with. Has what is missing copied to those of the segment's own servers that

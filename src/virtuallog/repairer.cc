@@ -106,7 +106,8 @@ bool Repairer::InCharge(const loglets::Needs& needs) const {
   return living.empty() || *std::min_element(living.begin(), living.end()) == options_.self;
 }
 
-void Repairer::Track(const Chain& chain, const Segment& segment, Tracked* tracked) {
+void Repairer::Track(const SharedLog& log, const Chain& chain, const Segment& segment,
+                     Tracked* tracked) {
   SegmentState& state = tracked->state;
   if (state.index != segment.index || tracked->params != segment.made.params) {
     *tracked = Tracked();
@@ -118,6 +119,11 @@ void Repairer::Track(const Chain& chain, const Segment& segment, Tracked* tracke
     state.needs = NeedsOf(segment);
   }
   state.least_copies = segment.least_copies;
+  bool corrupt = !corrupt_.empty() && corrupt_.contains({log.name(), segment.index});
+  if (std::exchange(tracked->corrupt_here, corrupt) != corrupt) {
+    tracked->survey_at = Now();
+    state.inventories.clear();
+  }
   if (std::exchange(tracked->epoch, epoch_) == epoch_) return;
   tracked->survey_at = std::min(tracked->survey_at, Now() + options_.replace_after);
 }
@@ -134,17 +140,24 @@ Task<void> Repairer::Survey(SharedLog* log, Segment segment, Tracked* tracked) {
   bool silent = std::any_of(inventories.begin(), inventories.end(), [](const auto& each) {
     return each.state == loglets::Inventory::State::kSilent;
   });
-  tracked->survey_at = Now() + (silent ? kShortestRest : kSurveyEvery);
+  // A corrupt replica repairs itself, and tells nobody when it is done.
+  bool corrupt = std::ranges::any_of(inventories,
+                                     [](const auto& each) { return each.corrupt_at.has_value(); });
+  tracked->survey_at = Now() + (silent || corrupt ? kShortestRest : kSurveyEvery);
   tracked->state.inventories = std::move(inventories);
   std::optional<Offset> trim = MissedTrim(tracked->state);
-  // A trim may have reached only the first part, which is all that inventories show.
+  // A trim may have reached only the first part.
   for (const loglets::Inventory& each : tracked->state.inventories) {
-    bool new_point = each.trim > tracked->released && each.trim != kMaxOffset;
+    bool new_point = each.part == 0 && each.trim > tracked->released && each.trim != kMaxOffset;
     if (new_point && !tracked->state.needs.parts.empty()) trim = std::max(trim, {each.trim});
   }
+  if (!trim) tracked->trim_rest = Duration(0);
   if (!trim || stopping_) co_return;
   StatusOr<Lsn> trimmed = co_await log->Release(segment.base + trim->value());
-  if (!trimmed.ok()) tracked->survey_at = Now() + kShortestRest;
+  // A trim succeeds on a quorum, so it may have missed the same replica again.
+  tracked->trim_rest = std::clamp(2 * tracked->trim_rest, kTroubledLook, kSurveyEvery);
+  tracked->survey_at =
+      std::min(tracked->survey_at, Now() + (trimmed.ok() ? tracked->trim_rest : kShortestRest));
   if (trimmed.ok() && tracked->state.end) tracked->released = *trim;
 }
 
@@ -185,17 +198,19 @@ Task<Duration> Repairer::RepairActive(Minded* minded) {
   std::shared_ptr<const Chain> chain = minded->log->known_chain();
   Tracked& active = minded->active;
   if (active.state.index != chain->last().index) minded->due.reset();
-  Track(*chain, chain->last(), &active);
+  Track(*minded->log, *chain, chain->last(), &active);
   const loglets::Needs& needs = active.state.needs;
   if (needs.some_of.empty()) {
     minded->active_faults = {};
     co_return kCalmLook;
   }
-  if (InCharge(needs) && surveys_ < kSurveysAtOnce && Now() >= active.survey_at) {
+  if ((active.corrupt_here || InCharge(needs)) && surveys_ < kSurveysAtOnce &&
+      Now() >= active.survey_at) {
     co_await Survey(minded->log, chain->last(), &active);
     // Followers of an elected leader catch up by themselves and have no holes. They can only miss
-    // a trim.
-    if (ElectsItsLeader(needs)) active.state.inventories.clear();
+    // a trim, or be corrupt.
+    auto intact = [](const loglets::Inventory& each) { return !each.corrupt_at; };
+    if (ElectsItsLeader(needs)) std::erase_if(active.state.inventories, intact);
   }
   ClusterState cluster = NewClusterState();
   minded->absences.Note(needs, liveness_, Now());
@@ -227,7 +242,9 @@ Task<Duration> Repairer::RepairActive(Minded* minded) {
     if (cause == Fault::kLowQuorum || cause == Fault::kZone) grace = options_.replace_after;
     if (needs.min_in_sync > 0)
       grace = PatienceToGrow(*chain, options_.replace_after, env_.WallNow());
-    if (cause == Fault::kIncomplete) grace = options_.rehome_after;
+    if (cause == Fault::kIncomplete) {
+      grace = active.corrupt_here ? options_.replace_after : options_.rehome_after;
+    }
     bool due = Now() >= minded->due->second + grace && Now() >= active.rest_until;
     if (due) co_await Swap(minded, target, cluster);
   }
@@ -252,6 +269,7 @@ Task<void> Repairer::Swap(Minded* minded, Target target, ClusterState cluster) {
   request.reason = verdict.step->reason;
   request.replaces = active.state.index;
   request.repair = verdict.step->cause != Fault::kIncomplete;
+  request.allow_fewer_copies = true;  // the policy decides
   Status swapped = co_await log->Reconfigure(std::move(request));
   if (absl::IsAborted(swapped)) co_return;  // somebody else did
   if (swapped.ok() && !verdict.step->gone.empty()) ++replacements_;
@@ -269,7 +287,7 @@ ClusterState Repairer::TrackSealed(const Chain& chain, Minded* minded) {
   for (const Segment& segment : chain.segments()) {
     if (segment.index == chain.last().index) break;
     Tracked& tracked = minded->sealed[segment.index];
-    Track(chain, segment, &tracked);
+    Track(*minded->log, chain, segment, &tracked);
     for (const loglets::NodeLife& life : tracked.state.needs.some_of) {
       if (liveness_(life) == Liveness::kAlive) continue;
       auto known = minded->away_since.find(life);
@@ -295,7 +313,8 @@ Task<Duration> Repairer::RepairSealed(Minded* minded) {
   bool calm = minded->away_since.empty();
   for (auto& [index, tracked] : minded->sealed) {
     if (stopping_) co_return options_.look_every;
-    if (!InCharge(tracked.state.needs)) continue;
+    bool in_charge = InCharge(tracked.state.needs);
+    if (!in_charge && !tracked.corrupt_here) continue;
     bool stale = Now() >= tracked.survey_at;
     if (stale && surveyed < kSurveysPerLook && surveys_ < kSurveysAtOnce) {
       ++surveyed;
@@ -306,7 +325,7 @@ Task<Duration> Repairer::RepairSealed(Minded* minded) {
       cluster.in_service = co_await LikelyInService();
       verdict = Reconcile(target, tracked.state, cluster);
     }
-    CountFaults(verdict, &faults);
+    if (in_charge) CountFaults(verdict, &faults);
     calm = calm && !stale && !verdict.step;
     if (verdict.problems.empty()) tracked.rest = Duration(0);
     bool due = verdict.step && Now() >= tracked.rest_until;

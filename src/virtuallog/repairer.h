@@ -42,6 +42,9 @@ struct LogNews {
   async::Event told;
 };
 
+// Segments, with the names of their logs.
+using SegmentSet = std::set<std::pair<std::string, SegmentIndex>>;
+
 // The number of segments with each fault.
 using FaultCounts = std::array<uint64_t, kFaultNames.size()>;
 
@@ -56,6 +59,9 @@ class Repairer {
   void Stop();
   // A node may have restarted or missed records, so inventories are taken again.
   void NoteLivenessChange() { ++epoch_; }
+  // The segments whose replica on this node is corrupt. It repairs those itself, because the node
+  // in charge hears of them only at its next survey.
+  void SetCorrupt(SegmentSet segments) { corrupt_ = std::move(segments); }
 
   uint64_t replacements() const { return replacements_; }
   FaultCounts faults() const;
@@ -68,7 +74,9 @@ class Repairer {
     Instant survey_at;
     Instant rest_until;  // after a step
     Duration rest{0};
-    Offset released;  // the trim point that the parts of a sealed segment were given
+    bool corrupt_here = false;
+    Duration trim_rest{0};  // until the survey that follows a repeated trim
+    Offset released;        // the trim point that the parts of a sealed segment were given
   };
   struct Minded {
     Minded(SharedLog* log, Duration replace_after) : log(log), absences(replace_after) {}
@@ -88,7 +96,7 @@ class Repairer {
   ClusterState NewClusterState() const;
   bool InCharge(const loglets::Needs& needs) const;
   // Brings `tracked` up to date with the chain.
-  void Track(const Chain& chain, const Segment& segment, Tracked* tracked);
+  void Track(const SharedLog& log, const Chain& chain, const Segment& segment, Tracked* tracked);
   Task<void> Survey(SharedLog* log, Segment segment, Tracked* tracked);
   // From a cache that all logs share; none if the metastore does not answer.
   Task<std::optional<std::vector<NodeId>>> LikelyInService();
@@ -112,6 +120,7 @@ class Repairer {
   const RepairerOptions options_;
   LivenessOf liveness_;
   std::set<const Minded*> minded_;
+  SegmentSet corrupt_;
   std::optional<std::vector<NodeId>> in_service_;
   Instant in_service_until_;
   uint64_t epoch_ = 0;

@@ -4,6 +4,7 @@
 #include "base/user_text.h"
 #include "virtuallog/check_tail.h"
 #include "virtuallog/conditional_writer.h"
+#include "virtuallog/swap_guard.h"
 
 namespace vlog::virtuallog {
 namespace {
@@ -234,10 +235,21 @@ Task<Status> SharedLog::Reconfigure(ReconfigureRequest request) {
 }
 
 Task<Status> SharedLog::Reconfigure(std::string kind, std::string reason) {
+  return SwapTo(std::move(kind), std::move(reason), /*allow_fewer_copies=*/false);
+}
+
+Task<Status> SharedLog::ForceReconfigure(std::string kind, std::string reason) {
+  return SwapTo(std::move(kind), std::move(reason), /*allow_fewer_copies=*/true);
+}
+
+Task<Status> SharedLog::SwapTo(std::string kind, std::string reason, bool allow_fewer_copies) {
+  Status named = CheckNamedKind(kind);
+  VLOG_CO_RETURN_IF_ERROR(named);
   ReconfigureRequest request;
   request.kind = std::move(kind);
   request.reason = std::move(reason);
-  return Reconfigure(std::move(request));
+  request.allow_fewer_copies = allow_fewer_copies;
+  co_return co_await Reconfigure(std::move(request));
 }
 
 Task<StatusOr<bool>> SharedLog::FailOver(SegmentIndex broken, ReconfigureRequest request,

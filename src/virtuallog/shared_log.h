@@ -60,6 +60,12 @@ struct Ownership {
   std::unique_ptr<Appender> appender;
 };
 
+struct StateHold {
+  enum class Owner { kNone, kStateMachine, kCursor };
+  Owner owner = Owner::kNone;
+  Lsn from;  // the first record that the owner needs; the tail if there is none
+};
+
 // The consumer that is furthest behind.
 struct ConsumerHold {
   std::string consumer;
@@ -122,10 +128,12 @@ class SharedLog {
   // Gives up all records below `to`, clamped to the tail; durable when OK. Returns the trim point
   // in force. Monotone, idempotent, exact to the record; gives whole segments back. kUnavailable:
   // nothing was trimmed. kUnknown: perhaps, and perhaps only a part of it; try again.
-  // It stops at the lowest cursor of the log's consumers. An archive keeps them for its history.
+  // It stops at the lowest cursor of the log's consumers, and at FindStateHold().
   Task<StatusOr<Lsn>> Trim(Lsn to);
-  // The same without regard to consumers.
-  Task<StatusOr<Lsn>> ForceTrim(Lsn to);
+  // The same for a caller that knows that no state needs the records, such as the state machine.
+  Task<StatusOr<Lsn>> TrimToCursors(Lsn to);
+  Task<StatusOr<Lsn>> ForceTrim(Lsn to);      // without regard to consumers or state
+  Task<StatusOr<StateHold>> FindStateHold();  // what a state that is stored in the log needs
   // Where Trim() stops, by the consumers that this program may read; none without consumers.
   Task<StatusOr<std::optional<ConsumerHold>>> FindHold();
   // The first position that is not trimmed, as far as the copies that answer know.
@@ -156,6 +164,8 @@ class SharedLog {
   // Seals the last segment and starts another, live; see Reconfigurer.
   Task<Status> Reconfigure(ReconfigureRequest request);
   Task<Status> Reconfigure(std::string kind, std::string reason);
+  // The same with ReconfigureRequest::allow_fewer_copies. Both refuse kMarkerKind; see SealLog().
+  Task<Status> ForceReconfigure(std::string kind, std::string reason);
   // For monitors; see Reconfigurer.
   Task<StatusOr<bool>> FailOver(SegmentIndex broken, ReconfigureRequest request, bool proven);
   // Moves the copies of a sealed segment, live; see RehomeSegment().
@@ -163,6 +173,10 @@ class SharedLog {
   // For nodes; see virtuallog::ReleaseReplica().
   Task<Status> ReleaseReplica(LogletId id, Replica self, Offset trim) {
     return virtuallog::ReleaseReplica(context_, std::move(id), self, trim);
+  }
+  Task<Status> VerifyAndRelease(LogletId id, Replica self, Offset trim,
+                                std::function<bool()> give_up) {
+    return virtuallog::VerifyAndRelease(context_, std::move(id), self, trim, std::move(give_up));
   }
   // What others ask this process to do for them: see Reconfigurer::Help() and AwaitCopies().
   Task<Status> Help(SegmentIndex sealed_segment) { return reconfigurer_.Help(sealed_segment); }
@@ -217,7 +231,8 @@ class SharedLog {
   Task<StatusOr<Lsn>> TrimSegment(Lsn to);
   // Where its loglet is now.
   Task<StatusOr<Lsn>> TrimSegmentOnce(Segment segment, Lsn to);
-  Task<StatusOr<Lsn>> AskToTrim(Lsn to, bool force);
+  Task<StatusOr<Lsn>> AskToTrim(Lsn to, Task<StatusOr<Lsn>> (Acts::*trim)(std::string, Lsn));
+  Task<Status> SwapTo(std::string kind, std::string reason, bool allow_fewer_copies);
   Task<StatusOr<Lsn>> TrimLoglets(Lsn to, bool trims_log);
   Task<StatusOr<Lsn>> RaiseFloor(Lsn to, Lsn tail);
   Task<Status> Truncate(Lsn to);

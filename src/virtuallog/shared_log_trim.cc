@@ -10,6 +10,15 @@ namespace {
 
 constexpr int kTrimAttempts = 5;
 
+Status CannotTell(const std::string& who, const Status& why) {
+  std::string text =
+      "nothing was trimmed, because " + who +
+      " may need the records and they cannot be read; try again, or force the trim: " +
+      Message(why);
+  bool passing = absl::IsUnknown(why) || absl::IsDeadlineExceeded(why);
+  return passing ? absl::UnavailableError(text) : Status(why.code(), text);
+}
+
 // Some copies may have taken it: the next trim, or a server that returns, finishes it.
 Status PartlyDone(const Status& why) {
   if (!absl::IsUnavailable(why)) return why;
@@ -19,7 +28,31 @@ Status PartlyDone(const Status& why) {
 }  // namespace
 
 Task<StatusOr<Lsn>> SharedLog::Trim(Lsn to) {
-  if (context_.acts() != nullptr) co_return co_await AskToTrim(to, /*force=*/false);
+  if (context_.acts() != nullptr) co_return co_await AskToTrim(to, &Acts::Trim);
+  StatusOr<StateHold> hold = co_await FindStateHold();
+  VLOG_CO_RETURN_IF_ERROR(hold);
+  co_return co_await TrimToCursors(std::min(to, hold->from));
+}
+
+Task<StatusOr<StateHold>> SharedLog::FindStateHold() {
+  StatusOr<Lsn> tail = co_await CheckTail();
+  // The chain is too long for a successor, and only a trim of its sealed segments helps.
+  if (absl::IsInvalidArgument(tail.status())) tail = context_.chain()->last().base;
+  VLOG_CO_RETURN_IF_ERROR(tail);
+  if (ParseConsumerLog(name())) {
+    StatusOr<LastState> last = co_await ReadLastState(*this);
+    if (!last.ok()) co_return CannotTell("a consumer", last.status());
+    if (last->state) co_return StateHold{StateHold::Owner::kCursor, last->at};
+  }
+  StatusOr<std::optional<Lsn>> needed = std::optional<Lsn>();
+  if (const auto& find = context_.factory().machine_hold()) needed = co_await find(*this, *tail);
+  if (!needed.ok()) co_return CannotTell("a state machine", needed.status());
+  if (needed->has_value()) co_return StateHold{StateHold::Owner::kStateMachine, **needed};
+  co_return StateHold{StateHold::Owner::kNone, *tail};
+}
+
+Task<StatusOr<Lsn>> SharedLog::TrimToCursors(Lsn to) {
+  if (context_.acts() != nullptr) co_return co_await AskToTrim(to, &Acts::TrimToCursors);
   StatusOr<std::optional<ConsumerHold>> hold = co_await FindHold();
   if (!hold.ok()) {
     // A read that failed has changed nothing.
@@ -30,13 +63,14 @@ Task<StatusOr<Lsn>> SharedLog::Trim(Lsn to) {
   co_return co_await ForceTrim(to);
 }
 
-Task<StatusOr<Lsn>> SharedLog::AskToTrim(Lsn to, bool force) {
+Task<StatusOr<Lsn>> SharedLog::AskToTrim(Lsn to,
+                                         Task<StatusOr<Lsn>> (Acts::*trim)(std::string, Lsn)) {
   Acts* acts = context_.acts();
   // Nodes of older versions do not check which log of this name is meant.
   Status same = co_await context_.Look();
   VLOG_CO_RETURN_IF_ERROR(same);
-  if (force) co_return co_await acts->ForceTrim(name(), to);
-  co_return co_await acts->Trim(name(), to);
+  Task<StatusOr<Lsn>> asked = (acts->*trim)(name(), to);
+  co_return co_await std::move(asked);
 }
 
 Task<StatusOr<std::optional<ConsumerHold>>> SharedLog::FindHold() {
@@ -69,7 +103,7 @@ Task<StatusOr<std::optional<ConsumerHold>>> SharedLog::FindHold() {
 }
 
 Task<StatusOr<Lsn>> SharedLog::ForceTrim(Lsn to) {
-  if (context_.acts() != nullptr) co_return co_await AskToTrim(to, /*force=*/true);
+  if (context_.acts() != nullptr) co_return co_await AskToTrim(to, &Acts::ForceTrim);
   co_return co_await TrimLoglets(to, /*trims_log=*/true);
 }
 
@@ -107,7 +141,7 @@ Task<StatusOr<Lsn>> SharedLog::TrimLoglets(Lsn to, bool trims_log) {
     to = std::min(to, *tail);
     Status fresh = co_await context_.Refresh();
     VLOG_CO_RETURN_IF_ERROR(fresh);
-    if (trims_log && context_.acts() != nullptr) co_return co_await AskToTrim(to, /*force=*/true);
+    if (trims_log && context_.acts() != nullptr) co_return co_await AskToTrim(to, &Acts::ForceTrim);
     if (archived()) co_return co_await RaiseFloor(to, *tail);
     if (to < context_.chain()->first_lsn()) co_return co_await TrimPoint();
     StatusOr<Lsn> trimmed = co_await TrimSegment(to);

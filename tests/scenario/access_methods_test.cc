@@ -69,7 +69,7 @@ void AddElecting(rpc::Method base, Rows* rows) {
     (*rows)[base + verb] = {Access::kRead, electing::Encode(request)};
   }
   for (electing::Verb verb : {electing::kPeerVerb, electing::kSealVerb, electing::kTrimVerb,
-                              electing::kNodeVerb, electing::kFillVerb}) {
+                              electing::kNodeVerb, electing::kFillVerb, electing::kPatchVerb}) {
     (*rows)[base + verb] = {Access::kNode, rpc::Message()};
   }
 }
@@ -99,6 +99,7 @@ Rows AllRows() {
   Rows rows;
   rows[server::kStatusMethod] = {Access::kAnybody, rpc::Message()};
   rows[server::kMembersMethod] = {Access::kAnybody, rpc::Message()};
+  rows[server::kScrubMethod] = {Access::kOperate, rpc::Message()};
   rows[server::kOriginMethod] = {Access::kNode, rpc::Message()};
   rows[server::kTestimonyMethod] = {Access::kNode, rpc::Message()};
   for (rpc::Method method :

@@ -261,7 +261,7 @@ struct ArchiveWorld {
     return *Retry([this] { return log->CheckTail(); });
   }
   Lsn Trim(uint64_t to) {
-    return *Retry([&] { return log->Trim(Lsn(to)); });
+    return *Retry([&] { return log->TrimToCursors(Lsn(to)); });
   }
   void ArchiveNow() {
     (void)Retry([this] { return log->ArchiveNow(); });

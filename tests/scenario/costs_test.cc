@@ -150,7 +150,7 @@ TEST_CASE(
 }
 
 TEST_CASE("Costs: once a frozen sequencer is suspected, nobody waits for its node") {
-  uint64_t seed = GENERATE(range(1, 9));
+  uint64_t seed = GENERATE(range(11, 19));
   bool tls = GENERATE(false, true);  // such a client reads chains through one node
   CAPTURE(seed, tls);
   World world("sequencer", kNewestProtocol, seed, tls);

@@ -170,7 +170,8 @@ TEST_CASE("Workflow: a passive client saves the runs after a trim that no snapsh
   OperatorWorld world(1);
   Process client(world.nodes, "client");
   client.Start("r");
-  REQUIRE(client.Run(client.client->log().Trim(client.client->replica()->status().position)).ok());
+  REQUIRE(
+      client.Run(client.client->log().ForceTrim(client.client->replica()->status().position)).ok());
   world.nodes.RunFor(seconds(15));
   REQUIRE(client.client->replica()->status().image.has_value());
   Process worker(world.nodes, "worker");

@@ -37,16 +37,16 @@ TEST_CASE("Isr: the follower alone has every acknowledged record, even after a p
   CHECK(world.ReadAll(*world.other, world.Theirs(), 0, 2).value().size() == 2);
 }
 
-TEST_CASE("Isr: what only the leader has is not acknowledged, kept by a seal or read") {
+TEST_CASE("Isr: what only the leader has is not acknowledged, and a seal copies it") {
   Pair world;
   world.Cut("n1", {2});
   CHECK(absl::IsUnknown(world.Append(*world.loglet, 1, 1).status()));
   loglets::Sealed sealed = world.OtherSeals().value();
-  CHECK(sealed.tail == Offset(1));
+  CHECK(sealed.tail == Offset(2));
   CHECK(sealed.least_copies == 0);
-  world.CrashNode(2);
+  world.CrashNode(1);
   auto read = world.Run(*world.other, world.Theirs().Read(Offset(0), sealed.tail, 1 << 20));
-  CHECK(read.value().batches.size() == 1);
+  CHECK(read.value().batches.size() == 2);
 }
 
 TEST_CASE("Isr: a node with another disk is no member, and cannot end the segment") {

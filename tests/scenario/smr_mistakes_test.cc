@@ -257,7 +257,7 @@ TEST_CASE("Trims: a replica takes a snapshot when somebody trims past the last o
   World r;
   auto a = r.Start("a");
   r.Add("a", *a, "x");
-  CHECK(r.w.Run("admin", smr::FindSafeTrim(r.Admin())).value() == Lsn());
+  CHECK(r.w.Run("admin", smr::FindSafeTrim(r.Admin(), r.Tail())).value() == Lsn());
   Lsn tail = r.Tail();
   REQUIRE(r.w.Run("admin", r.Admin().Trim(tail)).ok());
   bool closes = GENERATE(false, true);

@@ -60,6 +60,7 @@ TEST_CASE("Striped: a trim keeps the bodies of remaining and future pointers") {
         Payloads{"w2.0", "w2.1", "w1.2", "w1.3"});
   auto stripe = world.Run(
       *world.other, world.other->kind->Survey(world.id, world.params, {NodeId(1), NodeId(4)}));
+  REQUIRE(stripe.size() == 2);
   for (const loglets::Inventory& node : stripe) CHECK(node.trim == Offset(2));
 }
 

@@ -24,6 +24,8 @@ class FakeRing final : public env::WriteRing {
   explicit FakeRing(async::Scheduler& scheduler) : scheduler_(scheduler) {}
   bool Write(int fd, std::string_view data, uint64_t offset, Done done) override {
     ++writes;
+    // Nothing else makes a direct write durable.
+    CHECK((::fcntl(fd, F_GETFL) & (O_DSYNC | O_DIRECT)) == (O_DSYNC | O_DIRECT));
     CHECK(offset % env::kBlockBytes == 0);
     CHECK(data.size() % env::kBlockBytes == 0);
     int64_t result = std::exchange(next_result, 0);

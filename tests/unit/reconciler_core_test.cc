@@ -60,6 +60,25 @@ struct Scene {
   std::map<NodeId, Liveness> states;
 };
 
+TEST_CASE("Reconciler: each part is judged by its own replicas and offsets") {
+  const bool sealed = GENERATE(true, false);
+  Scene scene({1, 2, 3}, {1, 2, 3}, sealed);
+  std::vector<loglets::Needs> parts(2, scene.segment.needs);
+  scene.segment.needs.parts = parts;
+  scene.segment.committed_in_parts[1] = Offset(7);
+  for (Inventory each : std::vector(scene.segment.inventories)) {
+    each.part = 1;
+    each.tail = Offset(7);
+    scene.segment.inventories.push_back(each);
+  }
+  CHECK(scene.Faults().empty());
+  scene.segment.inventories.back().tail = Offset(6);
+  CHECK(scene.Faults() == (sealed ? "incomplete" : "lagging"));
+  scene.segment.needs.parts[1].some_of.pop_back();
+  CHECK(scene.Faults() == "too_few");
+  CHECK(scene.NextStep().cause == Fault::kTooFew);
+}
+
 TEST_CASE("Reconciler: only complete replicas on all nodes are clean, and unknown is not") {
   Scene scene({1, 2, 3}, {1, 2, 3, 4}, GENERATE(true, false));
   CHECK(scene.Faults().empty());

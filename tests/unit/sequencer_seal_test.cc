@@ -5,6 +5,7 @@
 #include <string>
 
 #include "loglets/sequencer/seal_core.h"
+#include "loglets/sequencer/tail_check_core.h"
 #include "unit/sequencer_fixture.h"
 
 namespace vlog::loglets::sequencer::sequencer_seal_test {
@@ -40,6 +41,8 @@ struct Cluster {
         if (down.contains(seal.server)) continue;
         at(seal.server).core.Step(seal.request, ++at(seal.server).last);
         ServerWord word = Finish(seal.server);
+        word.restarted = restarted;
+        word.clean_start = clean_start;
         core->OnSealReply(seal.server, seal.attempt, word, {}, now);
       }
       for (const RepairCore::Read& read : output.reads) {
@@ -110,6 +113,8 @@ struct Cluster {
   int reads = 0;
   int writes = 0;
   bool asked_sequencer = false;
+  bool restarted = false;  // all servers
+  bool clean_start = false;
 };
 
 TEST_CASE("Seal: W answers of the highest tail need no repair") {
@@ -138,6 +143,52 @@ TEST_CASE("Seal: R2, the tail is the highest of a seal quorum and repaired befor
   CHECK(cluster.at(0).core.durable().known_tail() == Offset(2));
   CHECK(cluster.at(1).core.durable().known_tail() == Offset(2));
   CHECK_FALSE(cluster.result().under_replicated());
+}
+
+TEST_CASE("Seal: one restarted server of three does not decide, and does not lower the tail") {
+  Cluster cluster(3, 3);
+  cluster.params.min_in_sync = GENERATE(0, 2);
+  cluster.restarted = true;
+  cluster.Fill(0, 2, 1);  // it has lost its last writes
+  cluster.Fill(1, 5, 1);
+  cluster.down = {1, 2};
+  cluster.Begin();
+  cluster.Exchange();
+  cluster.Wait(2000);
+  cluster.Wait(2000);
+  REQUIRE_FALSE(cluster.core->result());
+  SECTION("a second one returns") {
+    cluster.down = {2};
+    if (GENERATE(false, true)) cluster.full = {0};
+    cluster.Wait(200);
+    cluster.Wait(2000);
+    CHECK(cluster.result().tail == Offset(5));
+    CHECK(cluster.result().least_copies == 2 - cluster.full.size());
+  }
+  SECTION("it is restarted in good order") {
+    cluster.clean_start = true;
+    cluster.Begin();
+    cluster.Exchange();
+    for (int i = 0; i < 2; ++i) cluster.Wait(2000);
+    CHECK(cluster.result().tail == Offset(2));
+  }
+  SECTION("a second disk is gone") {
+    cluster.core->OnLost(1, cluster.now);
+    cluster.Wait(2000);
+    CHECK(cluster.result().tail == Offset(2));
+  }
+}
+
+TEST_CASE("Seal: until then, a tail check does not report that server's tail") {
+  Cluster cluster(3, 3);
+  TailCheckCore check(cluster.params, {}, cluster.now);
+  ServerWord word;
+  word.restarted = GENERATE(false, true);
+  for (size_t server : {0, 1, 2}) {
+    word.durable_tail = Offset(server == 0 ? 2 : 5);
+    check.OnWord(server, word, cluster.now);
+  }
+  CHECK(check.result().has_value() == !word.restarted);
 }
 
 TEST_CASE("Seal: race 1, two sealers may learn different tails, both cover what W servers hold") {

@@ -66,7 +66,9 @@ struct DeleteArguments {
   virtuallog::DeleteOrder order{"vlog delete"};
 };
 Task<int> DeleteLog(Shell& shell, DeleteArguments arguments);
-Task<int> Verify(Shell& shell);
+// `rate`: bytes a second on each node of a cluster; 0: as they are configured.
+Task<int> Verify(Shell& shell, uint64_t rate);
+Task<int> VerifyCluster(Shell& shell, uint64_t rate);
 // Into a new directory, or else into the archives in a store.
 int BackUp(Shell& shell, const std::string& path, const std::string& store);
 void PrintSaved(Shell& shell, const backup::SavedLog& log);

@@ -3,9 +3,9 @@
 #include "commands.h"
 #include "exit_code.h"
 #include "input.h"
-#include "smr/repairs.h"
 #include "time_text.h"
 #include "virtuallog/consumer_log.h"
+#include "virtuallog/swap_guard.h"
 
 namespace vlog::cli {
 
@@ -30,7 +30,7 @@ Task<void> SayWhyShort(virtuallog::SharedLog* log, Lsn trimmed) {
                      (*hold)->consumer, "'; --force trims further"));
   } else {
     Say(absl::StrCat("trimmed up to ", trimmed.value(),
-                     ", where the log ended or the cursor of a consumer stands"));
+                     ", where the log ended, or a consumer or a state machine needs the rest"));
   }
 }
 
@@ -39,33 +39,31 @@ Task<void> SayWhyShort(virtuallog::SharedLog* log, Lsn trimmed) {
 Task<int> Trim(Shell& shell, Lsn to, bool force) {
   StatusOr<virtuallog::SharedLog*> log = co_await shell.OpenLog(Shell::Access::kWrite);
   if (!log.ok()) co_return Fail(log.status());
-  if (!force && virtuallog::ParseConsumerLog((*log)->name())) {
-    StatusOr<virtuallog::LastState> last = co_await virtuallog::ReadLastState(**log);
-    if (last.ok() && last->state) {
-      co_return Fail(absl::InvalidArgumentError("this log holds a consumer's cursor"),
-                     "the consumer trims it; 'vlog consumers delete NAME' deletes both");
-    }
+  // The library would stop short of the state. A person is told, and nothing is trimmed.
+  using Owner = virtuallog::StateHold::Owner;
+  StatusOr<virtuallog::StateHold> hold = co_await (*log)->FindStateHold();
+  // For a client that may not read the log, a node applies the limit.
+  if (!hold.ok() && !force && !absl::IsPermissionDenied(hold.status()))
+    co_return Fail(hold.status());
+  Owner harmed = hold.ok() && to > hold->from ? hold->owner : Owner::kNone;
+  if (harmed == Owner::kCursor && !force) {
+    co_return Fail(absl::InvalidArgumentError("this log holds a consumer's cursor"),
+                   "the consumer trims it; 'vlog consumers delete NAME' deletes both");
   }
-  StatusOr<std::optional<Lsn>> safe = co_await smr::FindSafeTrim(**log);
-  if (!safe.ok() && !force && (*log)->known_chain()->archive() != nullptr) {
-    co_return Fail(Annotate(safe.status(), "cannot tell whether a state machine needs the records"),
-                   "nothing was trimmed; repair the store, or add --force");
-  }
-  if (!safe.ok()) {
-    Say("cannot tell whether a state machine needs these records: " + Message(safe.status()));
-  }
-  bool harms = safe.ok() && safe->has_value() && to > **safe;
+  bool harms = harmed == Owner::kStateMachine;
   if (harms && force) {
     Say("keep a replica of this state machine running until 'vlog smr status' shows a snapshot");
   } else if (harms) {
     co_return Fail(
         absl::InvalidArgumentError(
             absl::StrCat("this is a state machine's log, which needs the records from ",
-                         (*safe)->value(), " on; nothing was trimmed")),
+                         hold->from.value(), " on; nothing was trimmed")),
         "its replicas trim it after each snapshot (BGSAVE in vlog-kv). --force trims all "
         "the same, and can destroy the state");
   }
-  Task<StatusOr<Lsn>> trim = force ? (*log)->ForceTrim(to) : (*log)->Trim(to);
+  Task<StatusOr<Lsn>> trim = force       ? (*log)->ForceTrim(to)
+                             : hold.ok() ? (*log)->TrimToCursors(std::min(to, hold->from))
+                                         : (*log)->Trim(to);
   StatusOr<Lsn> trimmed = co_await std::move(trim);
   if (!trimmed.ok()) co_return Fail(trimmed.status());
   if (*trimmed < to) co_await SayWhyShort(*log, *trimmed);
@@ -82,9 +80,7 @@ Task<int> Trim(Shell& shell, Lsn to, bool force) {
 Task<int> Reconfigure(Shell& shell, ReconfigureArguments arguments) {
   virtuallog::ReconfigureRequest& request = arguments.request;
   const std::string& kind = request.kind;
-  if (kind == virtuallog::kMarkerKind) {
-    co_return Fail(absl::InvalidArgumentError("a marker ends the log: that is 'vlog seal'"));
-  }
+  if (Status named = virtuallog::CheckNamedKind(kind); !named.ok()) co_return Fail(named);
   if (shell.on_cluster()) co_return co_await ReconfigureOnCluster(shell, std::move(arguments));
   if (kind == "memory") {
     co_return Fail(absl::InvalidArgumentError(

@@ -218,6 +218,24 @@ void AddDelete(CommandLine& line) {
   line.AddFormat(remove);
 }
 
+void AddVerify(CommandLine& line) {
+  auto rate = std::make_shared<uint64_t>(0);
+  CLI::App* command =
+      line.Add("verify", "Read all stored records and report corruption",
+               "  vlog --cluster localhost:7400 verify --rate 200MiB\n"
+               "  vlog --dir d verify    # an embedded directory, a backup or a stopped node\n",
+               [rate](Shell& shell) { return shell.Run(Verify(shell, *rate)); });
+  auto take = [rate](const std::string& text) {
+    *rate = ParseSize(text.ends_with("/s") ? text.substr(0, text.size() - 2) : text);
+    if (*rate < (1 << 20)) throw CLI::ValidationError("--rate is at least 1MiB");
+  };
+  command
+      ->add_option_function<std::string>(
+          "--rate", take, "Bytes per second that each node reads (default: its storage.scrub_rate)")
+      ->type_name("SIZE");
+  line.AddFormat(command);
+}
+
 void AddCreate(CommandLine& line) {
   auto arguments = std::make_shared<CreateArguments>();
   CLI::App* create = line.Add(
@@ -247,9 +265,7 @@ void AddLogCommands(CommandLine& line) {
   line.AddFormat(line.Add("logs", "List the logs", "  vlog --dir d logs\n",
                           [](Shell& shell) { return shell.Run(ListLogs(shell)); }));
   AddDelete(line);
-  line.AddFormat(line.Add("verify", "Read all stored records and report corruption",
-                          "  vlog --dir d verify\n",
-                          [](Shell& shell) { return shell.Run(Verify(shell)); }));
+  AddVerify(line);
   AddCreate(line);
   auto target = std::make_shared<std::string>();
   auto store = std::make_shared<std::string>();

@@ -149,7 +149,9 @@ class ReadRun {
     bool trimmed = gap.why == virtuallog::Gap::Why::kTrimmed;
     ++gaps_;
     Say(absl::StrCat("the records [", gap.begin.value(), ", ", end, ") ",
-                     trimmed ? "are trimmed" : "are lost: the directory is damaged"));
+                     trimmed               ? "are trimmed"
+                     : shell_.on_cluster() ? "are lost: no replica can read them"
+                                           : "are lost: the directory is damaged"));
     if (arguments_.format != ReadArguments::Format::kJson) return;
     shell_.out().Line(absl::StrCat("{\"gap\":[", gap.begin.value(), ",", end, "],\"why\":\"",
                                    trimmed ? "trimmed" : "data_loss", "\"}"));

@@ -104,6 +104,8 @@ std::string NodeTable(const ClusterView& view, const std::vector<LogHealth>& log
       row[10] = Printable(status.problem);
       if (row[10].empty()) row[10] = Printable(status.journal.full);
       if (row[10].empty()) row[10] = Printable(status.unreached);
+      uint64_t corrupt = status.journal.scrub.corrupt_replicas;
+      if (row[10].empty() && corrupt > 0) row[10] = absl::StrCat("corrupt replicas: ", corrupt);
     }
     if (zoned) row.insert(row.begin() + 2, zones[number].empty() ? "-" : Printable(zones[number]));
     rows.push_back(std::move(row));
@@ -131,6 +133,8 @@ std::string TlsText(const ClusterView& view) {
 // Nodes that wait for a command of the operator.
 std::string MembershipText(const ClusterView& view) {
   std::string text;
+  for (NodeId node : client::DisksToReplace(view))
+    text += client::ReplaceDiskText(view, node) + "\n";
   for (const auto& [number, node] : view.nodes) {
     if (!node.serves() || !view.metastore.ok()) continue;
     const std::vector<Replica>& in_service = view.directory.default_acceptors;
@@ -258,7 +262,7 @@ bool QuorumsLive(const ClusterView& view) {
 
 bool IsReplicated(const ClusterView& view) {
   auto is_clean = [&view](const LogView& log) { return client::ProblemsOf(view, log).empty(); };
-  return view.whole.ok() && QuorumsLive(view) &&
+  return view.whole.ok() && QuorumsLive(view) && client::DisksToReplace(view).empty() &&
          std::all_of(view.logs.begin(), view.logs.end(), is_clean);
 }
 

@@ -1,9 +1,17 @@
 // vlog verify: reads every byte of the journal and every record of every log.
+#include "backup/stopped_node.h"
 #include "commands.h"
+#include "env/real/real_env.h"
 #include "exit_code.h"
+#include "server/node_identity_core.h"
+
+#include <filesystem>
 
 namespace vlog::cli {
 namespace {
+
+constexpr char kReplaceIt[] =
+    "keep this directory, start the node on an empty disk, and run 'vlog replace-disk'";
 
 class VerifyRun {
  public:
@@ -37,6 +45,43 @@ class VerifyRun {
     co_return kDamage;
   }
 
+  Task<int> RunOnNode() {
+    const std::string& path = shell_.arguments().directory;
+    if (backup::IsInUse(path)) {
+      co_return Fail(absl::InvalidArgumentError(path + " belongs to a running node"),
+                     "stop the node, or run 'vlog --cluster HOST:PORT verify'");
+    }
+    std::unique_ptr<env::Env> disk = env::NewRealEnv(shell_.executor(), path);
+    StatusOr<backup::StoppedNode> node = co_await backup::ReadStoppedNode(disk.get());
+    if (absl::IsDataLoss(node.status())) co_return Fail(node.status(), kReplaceIt);
+    if (!node.ok()) co_return Fail(node.status());
+    for (const storage::Damage& range : node->damage) PrintDamage(range);
+    const bool replace = node->lost_entries() || !node->lost_file.empty();
+    bool repair = false;
+    for (const auto& [id, count] : node->corrupt_records) {
+      if (count == 0) continue;
+      repair = true;
+      Print(absl::StrCat("log ", id.log, ": segment ", id.segment.value(),
+                         ": corrupt or missing records: ", count));
+      JsonObject json;
+      json.Text("log", id.log).Number("segment", id.segment.value());
+      logs_.Raw(json.Number("corrupt_records", count).Finish());
+    }
+    std::string damage = node->DescribeDamage();
+    JsonObject json;
+    json.Bool("ok", !replace && !repair).Number("node", node->identity.node.value());
+    json.Bool("lost_entries", node->lost_entries());
+    json.Raw("damage", damage_.Finish()).Raw("logs", logs_.Finish());
+    shell_.Answer(absl::StrCat("node ", node->identity.node.value(), ": ",
+                               damage.empty() ? "every journal file read, no damage" : damage),
+                  json);
+    if (!replace && !repair) co_return kDone;
+    Say(replace ? kReplaceIt
+                : "start the node and run 'vlog verify' on the cluster, which repairs "
+                  "records from other replicas");
+    co_return kDamage;
+  }
+
  private:
   void Print(const std::string& line) {
     if (!shell_.json()) shell_.out().Line(line);
@@ -49,20 +94,12 @@ class VerifyRun {
       damage_.Raw(JsonObject().Text("file", "journal/" + range.file).Finish());
       return;
     }
+    std::string file = "journal/" + range.data_file;
     JsonObject json;
-    json.Text("file", absl::StrFormat("journal/%016x.seg", range.begin.segment));
-    json.Number("from_byte", range.begin.offset);
-    json.Text("end_file", absl::StrFormat("journal/%016x.seg", range.end.segment));
+    json.Text("file", file).Number("from_byte", range.begin.offset).Text("end_file", file);
     damage_.Raw(json.Number("end_byte", range.end.offset).Finish());
-    std::string begin = absl::StrFormat("journal/%016x.seg", range.begin.segment);
-    std::string bytes;
-    if (range.begin.segment == range.end.segment) {
-      bytes = absl::StrCat("bytes [", range.begin.offset, ", ", range.end.offset, ")");
-    } else {
-      bytes = absl::StrFormat("from byte %d to byte %d of journal/%016x.seg", range.begin.offset,
-                              range.end.offset, range.end.segment);
-    }
-    Print(absl::StrCat("damage: ", begin, " ", bytes));
+    Print(absl::StrCat("damage: ", file, " bytes [", range.begin.offset, ", ", range.end.offset,
+                       ")"));
   }
 
   Task<Status> VerifyLog(std::string name) {
@@ -123,8 +160,15 @@ class VerifyRun {
 
 }  // namespace
 
-Task<int> Verify(Shell& shell) {
+Task<int> Verify(Shell& shell, uint64_t rate) {
+  if (shell.on_cluster()) co_return co_await VerifyCluster(shell, rate);
+  if (rate > 0)
+    co_return Fail(absl::InvalidArgumentError("--rate is for a cluster; use --cluster"));
   VerifyRun run(shell);
+  std::filesystem::path directory = shell.arguments().directory;
+  std::error_code error;
+  if (!directory.empty() && std::filesystem::exists(directory / server::kIdentityFile, error))
+    co_return co_await run.RunOnNode();
   co_return co_await run.Run();
 }
 

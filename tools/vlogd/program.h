@@ -11,8 +11,9 @@ namespace vlog::vlogd {
 
 enum ExitCode {
   kGood = 0,
-  kFailed = 1,  // the log says why
-  kUsage = 2,   // wrong arguments or configuration; nothing was done
+  kFailed = 1,      // the log says why
+  kUsage = 2,       // wrong arguments or configuration; nothing was done
+  kIncomplete = 4,  // --recover wrote a backup in which something is missing
 };
 
 // Prints the cluster's id to stdout, and nothing else there.

@@ -1,12 +1,7 @@
 #include "recovery.h"
 
-#include <fcntl.h>
-#include <sys/file.h>
-#include <unistd.h>
-
 #include <algorithm>
 #include <boost/asio/io_context.hpp>
-#include <cerrno>
 #include <cstdio>
 #include <filesystem>
 #include <memory>
@@ -14,27 +9,20 @@
 
 #include "async/task_group.h"
 #include "backup/recover.h"
+#include "backup/stopped_node.h"
 #include "env/real/real_env.h"
-#include "server/node_identity_core.h"
 
 namespace vlog::vlogd {
 namespace {
 
-Task<void> StoreOutcome(Task<Status> task, Status* outcome) { *outcome = co_await std::move(task); }
+Task<void> StoreOutcome(Task<StatusOr<bool>> task, StatusOr<bool>* outcome) {
+  *outcome = co_await std::move(task);
+}
 
 bool IsInside(const std::string& path, const std::string& directory) {
   std::error_code error;
   std::filesystem::path relative = std::filesystem::relative(path, directory, error);
   return !error && !relative.empty() && *relative.begin() != "..";
-}
-
-// Does not write to the directory, as taking its lock would.
-bool IsInUse(const std::string& directory) {
-  int fd = ::open((directory + "/" + server::kLockFile).c_str(), O_RDONLY | O_CLOEXEC);
-  if (fd < 0) return false;
-  bool held = ::flock(fd, LOCK_SH | LOCK_NB) != 0 && errno == EWOULDBLOCK;
-  ::close(fd);
-  return held;
 }
 
 }  // namespace
@@ -46,7 +34,7 @@ ExitCode RecoverDisks(const std::string& target, const std::vector<std::string>&
                  target.c_str());
     return kUsage;
   }
-  auto running = std::find_if(directories.begin(), directories.end(), IsInUse);
+  auto running = std::find_if(directories.begin(), directories.end(), backup::IsInUse);
   if (running != directories.end()) {
     std::fprintf(stderr, "vlogd: %s is in use; stop its node, or use 'vlog backup' instead\n",
                  running->c_str());
@@ -62,20 +50,24 @@ ExitCode RecoverDisks(const std::string& target, const std::vector<std::string>&
   }
   auto print = [](const std::string& line) { std::printf("%s\n", line.c_str()); };
   auto tell = [print](const backup::SavedLog& log) { print(backup::DescribeRanges(log)); };
-  Status outcome = absl::UnknownError("the recovery did not finish");
+  StatusOr<bool> outcome = absl::UnknownError("the recovery did not finish");
   async::SpawnRoot(loop.get_executor(),
                    StoreOutcome(backup::Recover(backup.get(), disks, tell, print), &outcome));
   loop.run();
   std::fflush(stdout);
   if (!outcome.ok()) {
-    std::fprintf(stderr, "vlogd: %s\n", Message(outcome).c_str());
-    return absl::IsInvalidArgument(outcome) ? kUsage : kFailed;
+    std::fprintf(stderr, "vlogd: %s\n", Message(outcome.status()).c_str());
+    return absl::IsInvalidArgument(outcome.status()) ? kUsage : kFailed;
   }
   std::fprintf(stderr,
                "vlogd: wrote the backup %s. It lacks any later records, logs, permissions and "
                "revocations that only the lost nodes knew of\n",
                target.c_str());
-  return kGood;
+  if (*outcome) return kGood;
+  std::fprintf(stderr,
+               "vlogd: records are missing, as listed above; if there are more disks, recover "
+               "again with all of them\n");
+  return kIncomplete;
 }
 
 }  // namespace vlog::vlogd

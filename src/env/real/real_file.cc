@@ -54,6 +54,22 @@ class RealFile final : public File, public std::enable_shared_from_this<RealFile
     co_return co_await std::move(pending);
   }
 
+  Task<StatusOr<Bytes>> ReadUncached(uint64_t offset, size_t length) override {
+    auto call = [fd = fd_, name = name_, offset, length] {
+      // The kernel evicts only the folios that lie wholly inside the range.
+      constexpr uint64_t kFolio = 2 << 20;
+      auto from = static_cast<off_t>(offset / kFolio * kFolio);
+      auto to = static_cast<off_t>(((offset + length) / kFolio + 1) * kFolio);
+      ::posix_fadvise(fd->get(), from, to - from, POSIX_FADV_DONTNEED);
+      ::posix_fadvise(fd->get(), 0, 0, POSIX_FADV_RANDOM);  // turns read-ahead off
+      StatusOr<Bytes> data = ReadAll(fd->get(), offset, length, name);
+      ::posix_fadvise(fd->get(), 0, 0, POSIX_FADV_NORMAL);
+      ::posix_fadvise(fd->get(), from, to - from, POSIX_FADV_DONTNEED);
+      return data;
+    };
+    return paths_.RunOn<StatusOr<Bytes>>(paths_.reader, std::move(call));
+  }
+
   Task<Status> Sync() override {
     Invalidate(0);
     auto call = [fd = fd_, name = name_] {

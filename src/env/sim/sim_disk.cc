@@ -30,6 +30,7 @@ std::unique_ptr<SimDiskImage> SimDiskImage::Copy() const {
     if (made == nullptr) {
       made = std::make_shared<Inode>();
       made->current = made->durable = inode->durable;
+      made->broken = inode->broken;
     }
     copy->durable_names_[name] = made;
   }
@@ -65,6 +66,17 @@ void SimDiskImage::FlipBit(const std::string& name, uint64_t offset) {
   flip(inode.current);
   flip(inode.durable);
   Count("bit rot");
+}
+
+void SimDiskImage::Overwrite(const std::string& name, uint64_t offset, std::string_view data) {
+  Inode& inode = *names_.at(name);
+  VLOG_CHECK(offset + data.size() <= inode.durable.size(), "damage strikes inside a file");
+  inode.current.replace(offset, data.size(), data);
+  inode.durable.replace(offset, data.size(), data);
+}
+
+void SimDiskImage::BreakSector(const std::string& name, uint64_t offset) {
+  names_.at(name)->broken.insert(offset / kSectorBytes);
 }
 
 void SimDiskImage::Truncate(const std::string& name, uint64_t size) {
@@ -167,6 +179,7 @@ Status SimDiskImage::WriteNow(Inode& inode, uint64_t offset, const BytesList& da
       for (uint64_t s = offset / kSectorBytes; s <= (offset + fits.size() - 1) / kSectorBytes;
            ++s) {
         inode.dirty.insert(s);
+        inode.broken.erase(s);  // a disk remaps a bad sector when it is written
       }
       world_.Trace("write", offset ^ (uint64_t{Crc32c(fits)} << 32));
     }
@@ -253,6 +266,10 @@ class SimFile final : public File {
     Status waited = co_await disk_.Latency();
     VLOG_CO_RETURN_IF_ERROR(waited);
     if (offset >= inode->current.size()) co_return Bytes();
+    auto broken = inode->broken.lower_bound(offset / kSectorBytes);
+    if (broken != inode->broken.end() && *broken * kSectorBytes < offset + length) {
+      co_return absl::DataLossError("read: Input/output error");
+    }
     co_return Bytes(inode->current.substr(offset, length));
   }
 

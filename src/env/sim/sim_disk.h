@@ -57,6 +57,10 @@ class SimDiskImage {
   // The sector at `to` holds what that at `from` does. REQUIRES: both lie in the file.
   void Misdirect(const std::string& name, uint64_t from, uint64_t to);
 
+  // Replaces bytes at rest. REQUIRES: they lie in the file.
+  void Overwrite(const std::string& name, uint64_t offset, std::string_view data);
+  // Reads that touch the sector with this byte fail with an I/O error from now on.
+  void BreakSector(const std::string& name, uint64_t offset);
   std::vector<std::string> names() const;
   std::string contents(const std::string& name) const;
   const std::map<std::string, uint64_t>& fault_counts() const { return fault_counts_; }
@@ -72,6 +76,7 @@ class SimDiskImage {
     std::string durable;       // what surely survives a crash
     std::set<uint64_t> dirty;  // sectors of `current` written since the last good sync
     bool size_dirty = false;
+    std::set<uint64_t> broken;  // sectors
     // Reads see the platter again. REQUIRES: nothing is dirty.
     void DropCache() {
       size_t size = current.size();

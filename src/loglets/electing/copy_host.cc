@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "loglets/electing/patched_replica.h"
+
 namespace vlog::loglets::electing {
 
 // ---- what there is ----
@@ -89,18 +91,17 @@ Task<void> CopyHost::RunRead(Self self, ReplicaRequest request, rpc::Responder r
   }
   Offset to = std::min(request.to, reply.word.applied_end);
   auto [begin, end] = self->Find(request.loglet)->Find(request.from, to);
-  StatusOr<storage::JournalRead> read = co_await self->context_->journal.Read(
-      self->StreamFor(request.loglet), begin, end, request.max_bytes);
+  StatusOr<storage::JournalRead> read = co_await self->context_->journal.ReadVia(
+      on_nodes::SourceOf(request.uncached), self->StreamFor(request.loglet), begin, end,
+      request.max_bytes);
   // It may have been trimmed or dropped meanwhile.
   reply = self->PlanRead(request);
   if (reply.word.code != Code::kOk) {
     respond(Encode(reply));
     co_return;
   }
-  if (!read.ok()) {
-    respond(read.status());
-    co_return;
-  }
+  Status failed = read.status();
+  if (!failed.ok()) read = storage::JournalRead();
   Offset expected;
   for (const storage::Entry& entry : read->entries) {
     StatusOr<StoredBatch> stored = CopyState::ToBatch(entry);
@@ -110,10 +111,12 @@ Task<void> CopyHost::RunRead(Self self, ReplicaRequest request, rpc::Responder r
     reply.batches.push_back(*std::move(stored));
   }
   if (reply.batches.empty()) {
-    // What is unreadable here others have.
     uint64_t lost = std::max(read->lost_end, begin + 1) - begin;
     reply.word.code = Code::kLacks;
     reply.next = std::min(request.from + lost, request.to);
+    co_await AnswerFromPatches(self->context_, std::move(request), std::move(reply), failed,
+                               std::move(respond));
+    co_return;
   }
   respond(Encode(reply));
 }

@@ -96,8 +96,27 @@ Task<std::vector<Inventory>> SurveyMembers(std::shared_ptr<ReplicaClient> client
     inventory.state = serves ? Inventory::State::kServes : Inventory::State::kOnlyVotes;
     inventory.trim = word.code == Code::kGone ? kMaxOffset : word.trim;
     inventory.tail = word.applied_end;
+    inventory.corrupt_at = word.corrupt_at;
   }
   co_return inventories;
+}
+
+Task<StatusOr<ReplicaRange>> ReadMember(std::shared_ptr<ReplicaClient> client, ReplicaRead read) {
+  std::optional<size_t> member = client->params.Find(read.node);
+  if (!member) co_return absl::InvalidArgumentError("the node has no replica");
+  ReplicaRequest request;
+  request.from = read.from;
+  request.to = read.to;
+  request.max_bytes = on_nodes::kReplicaReadBytes;
+  request.uncached = true;
+  StatusOr<ReplicaReply> reply =
+      co_await client->Run(*member, kReadVerb, std::move(request), client->timing().answer);
+  VLOG_CO_RETURN_IF_ERROR(reply);
+  ReplicaRange range{read.to, reply->word.code == Code::kGone};
+  if (reply->word.code == Code::kLacks) range.end = reply->next;
+  if (reply->word.code == Code::kTrimmed) range = {reply->word.trim, true};
+  if (!reply->batches.empty()) range = {reply->batches.back().end(), true};
+  co_return range;
 }
 
 }  // namespace vlog::loglets::electing

@@ -18,6 +18,9 @@ Task<std::vector<CopyWord>> PollCopies(std::shared_ptr<ReplicaClient> client, Of
 Task<std::vector<Inventory>> SurveyMembers(std::shared_ptr<ReplicaClient> client,
                                            std::vector<NodeId> nodes);
 
+// As LogletKind::ReadReplica().
+Task<StatusOr<ReplicaRange>> ReadMember(std::shared_ptr<ReplicaClient> client, ReplicaRead read);
+
 }  // namespace vlog::loglets::electing
 
 #endif  // VLOG_LOGLETS_ELECTING_COPY_POLL_H_

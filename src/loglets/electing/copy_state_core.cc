@@ -101,6 +101,15 @@ std::pair<uint64_t, uint64_t> CopyState::Find(Offset from, Offset to) const {
   return {run->position + (from - run->offset), end};
 }
 
+std::pair<uint64_t, uint64_t> CopyState::NextStored(uint64_t from) const {
+  for (Offset at = trim_; at < tail_;) {
+    auto [begin, end] = Find(at, tail_);
+    if (end > from) return {std::max(begin, from), end};
+    at += end - begin;
+  }
+  return {from, from};
+}
+
 std::string CopyState::Encode() const {
   std::string out;
   PutFixed(&out, kFormatVersion);
@@ -137,6 +146,22 @@ void CopyState::CheckInvariants() const {
   VLOG_CHECK(!begun() || tail_ <= *end_, "nothing above the loglet's end is held");
   VLOG_CHECK(trim() <= end_position_, "what is held was written");
   VLOG_CHECK(trim_ == tail_ || map_.FindOffset(trim_).has_value(), "what is held has a place");
+}
+
+Remains RemainsOfCopy(const CopyState* copy) {
+  Remains remains;
+  remains.trim = copy->trim_point();
+  remains.committed = remains.tail = copy->tail();
+  remains.find = [copy](Offset from, Offset to) {
+    auto [begin, end] = copy->Find(from, to);
+    return Remains::Place{begin, end};
+  };
+  remains.to_batch = [](const storage::Entry& entry) -> std::optional<StoredBatch> {
+    StatusOr<StoredBatch> batch = CopyState::ToBatch(entry);
+    if (!batch.ok()) return std::nullopt;
+    return *std::move(batch);
+  };
+  return remains;
 }
 
 }  // namespace vlog::loglets::electing

@@ -20,6 +20,7 @@
 #include "base/batch.h"
 #include "loglets/electing/log_map.h"
 #include "loglets/loglet.h"
+#include "loglets/remains.h"
 #include "storage/stream_table.h"
 
 namespace vlog::loglets::electing {
@@ -51,6 +52,7 @@ class CopyState final : public storage::StreamState {
   uint64_t end() const override { return end_position_; }
   std::string Encode() const override;
   Status Decode(std::string_view data) override;
+  std::pair<uint64_t, uint64_t> NextStored(uint64_t from) const override;
 
   // It was told where it begins and ends.
   bool begun() const { return end_.has_value(); }
@@ -71,6 +73,9 @@ class CopyState final : public storage::StreamState {
   Offset trim_;
   Offset tail_;
 };
+
+// Without the ID of the stream. `copy` outlives the result.
+Remains RemainsOfCopy(const CopyState* copy);
 
 }  // namespace vlog::loglets::electing
 

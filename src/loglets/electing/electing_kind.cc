@@ -97,6 +97,13 @@ class ElectingKind final : public LogletKind {
     co_return co_await electing::SurveyMembers(std::move(client), std::move(nodes));
   }
 
+  Task<StatusOr<ReplicaRange>> ReadReplica(ReplicaRead read) override {
+    StatusOr<Params> decoded = electing::DecodeParams(read.params);
+    VLOG_CO_RETURN_IF_ERROR(decoded);
+    std::shared_ptr<ReplicaClient> client = NewClient(read.id, *decoded);
+    co_return co_await electing::ReadMember(std::move(client), std::move(read));
+  }
+
   Task<Status> Prepare(LogletId id, std::string params) override {
     StatusOr<Params> decoded = electing::DecodeParams(params);
     VLOG_CO_RETURN_IF_ERROR(decoded);
@@ -215,22 +222,6 @@ class ElectingKind final : public LogletKind {
   const ElectingKindOptions options_;
 };
 
-Remains RemainsOfCopy(const electing::CopyState* copy) {
-  Remains remains;
-  remains.trim = copy->trim_point();
-  remains.committed = remains.tail = copy->tail();
-  remains.find = [copy](Offset from, Offset to) {
-    auto [begin, end] = copy->Find(from, to);
-    return Remains::Place{begin, end};
-  };
-  remains.to_batch = [](const storage::Entry& entry) -> std::optional<StoredBatch> {
-    StatusOr<StoredBatch> batch = electing::CopyState::ToBatch(entry);
-    if (!batch.ok()) return std::nullopt;
-    return *std::move(batch);
-  };
-  return remains;
-}
-
 class ElectingHostable final : public HostableKind {
  public:
   explicit ElectingHostable(ReplicaKind kind) : kind_(std::move(kind)) {}
@@ -238,6 +229,7 @@ class ElectingHostable final : public HostableKind {
   std::unique_ptr<storage::StreamState> NewStreamState(const std::string& kind) const override {
     if (IsTombstoneKind(kind, kind_.tombstones)) return std::make_unique<TombstoneState>();
     if (kind == kind_.stream_kind) return kind_.new_state();
+    if (kind == on_nodes::kPatchStreamKind) return std::make_unique<on_nodes::PatchState>();
     if (kind == kind_.copies) return std::make_unique<electing::CopyState>();
     return nullptr;
   }
@@ -257,7 +249,14 @@ class ElectingHostable final : public HostableKind {
       all.push_back(kind_.salvage(*own->state));
       all.back().stream = own->id;
     }
+    on_nodes::AddPatchRemains(streams, id, &all);
     return all;
+  }
+
+  std::optional<LogletId> LogletOf(const storage::Stream& stream) const override {
+    bool own = stream.kind == kind_.stream_kind || stream.kind == kind_.copies;
+    if (!own) return on_nodes::LogletOfPatch(stream);
+    return electing::ParseReplicaStreamKey(stream.kind, stream.key);
   }
 
  private:

@@ -68,6 +68,11 @@ Task<StatusOr<RehomeRun::Outcome>> RehomeRun::Attempt() {
   VLOG_CO_RETURN_IF_ERROR(asked);
   Status woken = co_await WakeLaggards();
   VLOG_CO_RETURN_IF_ERROR(woken);
+  for (const Seat& seat : seats_) {
+    Status patched = co_await Patch(seat);
+    if (absl::IsOutOfRange(patched)) co_return Outcome::kAgain;
+    VLOG_CO_RETURN_IF_ERROR(patched);
+  }
   Offset trim = trimmed();
   StatusOr<Offset> begin = co_await FindBegin(trim);
   if (absl::IsOutOfRange(begin.status())) co_return Outcome::kAgain;
@@ -208,6 +213,7 @@ Task<StatusOr<std::vector<StoredBatch>>> RehomeRun::ReadAt(Offset at, size_t max
   request.to = order_.end;
   request.max_bytes = max_bytes;
   bool silent = order_.somebody_silent;
+  readable_from_ = order_.end;
   for (size_t tried = 0; tried < seats_.size(); ++tried) {
     size_t number = (reads_from_ + tried) % seats_.size();
     const Seat& seat = seats_[number];
@@ -218,6 +224,7 @@ Task<StatusOr<std::vector<StoredBatch>>> RehomeRun::ReadAt(Offset at, size_t max
     silent = silent || !reply.ok();
     if (!reply.ok()) continue;
     if (reply->word.code == Code::kTrimmed) co_return absl::OutOfRangeError("trimmed");
+    if (reply->word.code == Code::kLacks) readable_from_ = std::min(readable_from_, reply->next);
     if (reply->word.code != Code::kOk) continue;
     reads_from_ = number;
     co_return std::move(reply->batches);
@@ -226,6 +233,32 @@ Task<StatusOr<std::vector<StoredBatch>>> RehomeRun::ReadAt(Offset at, size_t max
                                      order_.end.value(), ") of this loglet");
   if (silent) co_return absl::UnavailableError(message);
   co_return absl::DataLossError(message);
+}
+
+Task<Status> RehomeRun::Patch(Seat seat) {
+  if (!seat.place || !seat.word) co_return absl::OkStatus();
+  for (Offset at = seat.word->corrupt_at.value_or(kMaxOffset);
+       std::max(at, trimmed()) < order_.end;) {
+    if (order_.give_up && order_.give_up()) co_return absl::CancelledError("given up");
+    StatusOr<std::vector<StoredBatch>> batches = co_await ReadAt(at, timing_.chunk_bytes);
+    if (absl::IsOutOfRange(batches.status())) co_return batches.status();
+    ReplicaRequest request;
+    request.begin = std::max(batches.ok() ? batches->back().end() : readable_from_, at + 1);
+    uint64_t bytes = 0;
+    for (size_t i = 0; batches.ok() && i < batches->size(); ++i) {
+      request.from = batches->front().first;
+      bytes += request.batches.emplace_back((*batches)[i].batch).body.size();
+    }
+    StatusOr<ReplicaReply> reply =
+        co_await seat.client->Run(seat.member, kPatchVerb, request, timing_.answer);
+    // A replica with a full disk stays corrupt, and the next survey says so.
+    if (!reply.ok() || reply->word.code != Code::kOk) break;
+    result_.bytes += bytes;
+    at = std::max(reply->next, request.begin);
+    Status slept = co_await scheduler_.Sleep(timing_.pace);
+    VLOG_CO_RETURN_IF_ERROR(slept);
+  }
+  co_return absl::OkStatus();
 }
 
 // What is trimmed anywhere is trimmed on all that hold it. They are asked as clients will ask them:

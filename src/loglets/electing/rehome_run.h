@@ -84,6 +84,8 @@ class RehomeRun : public std::enable_shared_from_this<RehomeRun> {
   Task<StatusOr<std::vector<StoredBatch>>> ReadAt(Offset at, size_t max_bytes);
   // Gives `batches`, which begin at `at`, to those that stand there.
   Task<Status> Fill(Offset begin, Offset at, std::vector<StoredBatch> batches);
+  // Replaces the corrupt records of a seat, as far as others can read them.
+  Task<Status> Patch(Seat seat);
   Task<Status> SettleHome();
 
   // Asks some of the seats; what they say is in their words.
@@ -99,6 +101,7 @@ class RehomeRun : public std::enable_shared_from_this<RehomeRun> {
   async::Scheduler& scheduler_;
   std::vector<Seat> seats_;  // those of the new home by place, then those that leave
   size_t reads_from_ = 0;    // the seat that had what was read last
+  Offset readable_from_;     // after a ReadAt() that failed: the next record that any seat may have
   bool gone_ = false;        // somebody said so
   RehomeResult result_;
 };

@@ -14,6 +14,7 @@
 #include "loglets/electing/replica_kind.h"
 #include "loglets/electing/wire.h"
 #include "loglets/host.h"
+#include "loglets/on_nodes/patches.h"
 #include "loglets/open_questions.h"
 #include "loglets/stream_key.h"
 
@@ -28,6 +29,7 @@ struct ReplicaContext {
         kind(std::move(kind)),
         report(host.report),
         max_record_bytes(host.max_record_bytes),
+        patches(host.env.scheduler(), host.journal),
         tasks(host.env.scheduler()) {}
   Replica self() const { return {peers.identity().node, peers.identity().disk}; }
 
@@ -37,6 +39,7 @@ struct ReplicaContext {
   const ReplicaKind kind;
   const decltype(HostContext::report) report;
   const size_t max_record_bytes;
+  on_nodes::Patches patches;
   async::TaskGroup tasks;  // those that read the journal
   bool closing = false;    // nobody is kept waiting any more
   // Lets go of a replica that became forgettable while nobody asked for it. May be null.

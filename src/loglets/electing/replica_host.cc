@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "loglets/electing/patched_replica.h"
+
 namespace vlog::loglets::electing {
 namespace {
 
@@ -64,7 +66,7 @@ void ReplicaHost::Register(Verb verb, rpc::Handler handler) {
 Task<Status> ReplicaHost::Start() {
   DropDead();  // what a crash left of what was dropped
   for (Verb verb : {kPeerVerb, kAppendVerb, kTailVerb, kSealVerb, kTrimVerb, kReadVerb, kWatchVerb,
-                    kCampaignVerb, kStatusVerb, kFillVerb, kAppendAtVerb}) {
+                    kCampaignVerb, kStatusVerb, kFillVerb, kPatchVerb, kAppendAtVerb}) {
     if (verb == kAppendAtVerb && context_.peers.identity().protocols.newest < kAppendsAt) break;
     Register(verb, [this, verb](rpc::Request in, rpc::Responder respond) {
       Serve(verb, std::move(in), std::move(respond));
@@ -128,7 +130,13 @@ void ReplicaHost::Serve(Verb verb, rpc::Request in, rpc::Responder respond) {
   Status takes = known ? absl::OkStatus() : context_.Takes(in, request->loglet);
   if (!takes.ok()) return respond(takes);
   if (verb == kFillVerb) return copies_->Fill(*std::move(request), std::move(respond));
-  if (IsCopy(request->loglet)) return copies_->Serve(verb, *std::move(request), std::move(respond));
+  bool is_copy = IsCopy(request->loglet);
+  if (verb == kPatchVerb) {
+    return shared_->tasks.Spawn(
+        AnswerPatch(shared_, *std::move(request), is_copy, std::move(respond)));
+  }
+  respond = WithPatches(shared_, verb, *request, is_copy, std::move(respond));
+  if (is_copy) return copies_->Serve(verb, *std::move(request), std::move(respond));
   if (!replicas_.contains(request->loglet)) {
     std::optional<ReplicaReply> stored;
     if (verb == kStatusVerb) stored = StoredStatus(request->loglet);
@@ -256,7 +264,10 @@ Task<Status> ReplicaHost::Vacate(LogletId id, Task<Status> release) {
 
 std::vector<std::string> ReplicaHost::StreamKeysOf(const LogletId& id) const {
   const ReplicaKind& kind = shared_->kind;
-  return {ReplicaStreamKey(kind.stream_kind, id), ReplicaStreamKey(kind.copies, id)};
+  std::vector<std::string> keys = shared_->patches.KeysOf(id);
+  keys.push_back(ReplicaStreamKey(kind.stream_kind, id));
+  keys.push_back(ReplicaStreamKey(kind.copies, id));
+  return keys;
 }
 
 // Most replicas know the end: no object is made for them.
@@ -280,6 +291,8 @@ void ReplicaHost::DropDead() {
   const ReplicaKind& kind = shared_->kind;
   std::vector<storage::StreamId> dropped;
   for (const auto& [id, stream] : context_.journal.streams().streams()) {
+    std::optional<LogletId> patched = on_nodes::LogletOfPatch(*stream);
+    if (patched && dead.Contains(*patched)) dropped.push_back(id);
     bool ours = stream->kind == kind.stream_kind || stream->kind == kind.copies;
     if (!ours) continue;
     LogletId loglet = ParseReplicaStreamKey(stream->kind, stream->key);

@@ -5,6 +5,8 @@
 
 #include "loglets/electing/replica.h"
 
+#include "loglets/electing/patched_replica.h"
+
 namespace vlog::loglets::electing {
 namespace {
 
@@ -94,24 +96,24 @@ Task<void> HostedReplica::AnswerRead(std::shared_ptr<HostedReplica> self, Replic
     co_return;
   }
   uint64_t to = std::min(place.to, self->StreamEnd());
-  StatusOr<storage::JournalRead> read =
-      co_await self->context_->journal.Read(self->stream_, place.from, to, request.max_bytes);
+  StatusOr<storage::JournalRead> read = co_await self->context_->journal.ReadVia(
+      on_nodes::SourceOf(request.uncached), self->stream_, place.from, to, request.max_bytes);
   ReplicaCore::Place now;
   ReplicaReply reply = self->PlanRead(request, &now);
   if (reply.word.code != Code::kOk) {
     respond(Encode(reply));
     co_return;
   }
-  if (!read.ok()) {
-    respond(read.status());
-    co_return;
-  }
+  Status failed = read.status();
+  if (!failed.ok()) read = storage::JournalRead();
   reply.batches = ToBatches(*self->core_, read->entries, request.from);
   if (reply.batches.empty()) {
-    // What is unreadable here others have.
     uint64_t lost = std::max(read->lost_end, place.from + 1) - place.from;
     reply.word.code = Code::kLacks;
     reply.next = std::min(request.from + lost, request.to);
+    co_await AnswerFromPatches(self->context_, std::move(request), std::move(reply), failed,
+                               std::move(respond));
+    co_return;
   }
   respond(Encode(reply));
 }

@@ -79,6 +79,7 @@ rpc::Message Encode(const ReplicaRequest& request) {
   out.set_to(request.to.value());
   out.set_begin(request.begin.value());
   out.set_max_bytes(request.max_bytes);
+  out.set_uncached(request.uncached);
   out.set_wait_ms(on_nodes::PutWait(request.wait));
   out.set_proposal(request.proposal);
   out.set_at_once(request.at_once);
@@ -106,12 +107,13 @@ StatusOr<ReplicaRequest> DecodeRequest(Verb verb, const std::string& header, Byt
   request.to = Offset(in.to());
   request.begin = Offset(in.begin());
   request.max_bytes = std::min<uint64_t>(in.max_bytes(), kMaxReadBytes);
+  request.uncached = in.uncached();
   request.wait = on_nodes::GetWait(in.wait_ms());
   request.proposal = std::move(*in.mutable_proposal());
   request.at_once = in.at_once();
   request.except = NodeId(in.except());
   if (verb == kReadVerb && request.from >= request.to) return Malformed("an empty range");
-  if (IsAppend(verb) || verb == kFillVerb) {
+  if (IsAppend(verb) || verb == kFillVerb || verb == kPatchVerb) {
     Status taken = TakeBatches(verb, in, payload, &request);
     VLOG_RETURN_IF_ERROR(taken);
   }
@@ -125,6 +127,7 @@ rpc::Message Encode(const ReplicaReply& reply) {
   out.set_applied_end(reply.word.applied_end.value());
   out.set_trim(reply.word.trim.value());
   out.set_sealed(reply.word.sealed);
+  if (reply.word.corrupt_at) out.set_corrupt_at(reply.word.corrupt_at->value());
   out.set_leader(reply.word.leader.value());
   out.set_proposal(reply.word.proposal);
   out.set_offset(reply.offset.value());
@@ -150,6 +153,7 @@ StatusOr<ReplicaReply> DecodeReply(Verb verb, const std::string& header, Bytes p
   reply.word.applied_end = Offset(in.applied_end());
   reply.word.trim = Offset(in.trim());
   reply.word.sealed = in.sealed();
+  if (in.has_corrupt_at()) reply.word.corrupt_at = Offset(in.corrupt_at());
   reply.word.leader = NodeId(in.leader());
   reply.word.proposal = std::move(*in.mutable_proposal());
   reply.offset = Offset(in.offset());

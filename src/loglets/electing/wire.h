@@ -2,6 +2,7 @@
 #ifndef VLOG_LOGLETS_ELECTING_WIRE_H_
 #define VLOG_LOGLETS_ELECTING_WIRE_H_
 
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -26,6 +27,7 @@ enum Verb : rpc::Method {
   kNodeVerb = 10,      // names no loglet: which disk and which life the node is
   kFillVerb = 11,      // of any node: holds these batches of a sealed loglet from now on
   kAppendAtVerb = 12,  // kAppendVerb, and some batch has an expected offset
+  kPatchVerb = 13,     // as kFillVerb, for corrupt records; `next` is the first one from `begin` on
 };
 
 constexpr bool IsAppend(Verb verb) { return verb == kAppendVerb || verb == kAppendAtVerb; }
@@ -54,9 +56,10 @@ struct Word {
   Code code = Code::kOk;
   Offset applied_end;  // decided, and applied here
   Offset trim;
-  bool sealed = false;   // SEAL is applied here: applied_end is the sealed tail
-  NodeId leader;         // as far as it knows; node 0: nobody it knows of
-  std::string proposal;  // of the first SEAL, in answers to a seal
+  bool sealed = false;                    // SEAL is applied here: applied_end is the sealed tail
+  NodeId leader;                          // as far as it knows; node 0: nobody it knows of
+  std::string proposal;                   // of the first SEAL, in answers to a seal
+  std::optional<Offset> corrupt_at = {};  // as Inventory's, in answers to kStatusVerb
 };
 
 using on_nodes::kMaxProposalBytes;
@@ -84,6 +87,7 @@ struct ReplicaRequest {
   bool at_once = false;        // campaign: see ReplicaCore::Campaign()
   NodeId except;               // campaign: who did not answer as leader
   PeerMessage peer;            // from another replica
+  bool uncached = false;       // read: from the disk itself
 };
 rpc::Message Encode(const ReplicaRequest& request);
 // kInvalidArgument: not what this version understands, or out of bounds. kDataLoss: a body does not

@@ -26,6 +26,8 @@ class CopyPoll {
   size_t waiting_;
 };
 
+inline constexpr size_t kReplicaReadBytes = 1 << 20;  // of LogletKind::ReadReplica()
+
 }  // namespace vlog::loglets::on_nodes
 
 #endif  // VLOG_LOGLETS_ON_NODES_COPY_POLL_H_

@@ -9,7 +9,8 @@ namespace vlog::loglets {
 
 namespace {
 
-// The accepted commands count as a leader would choose them, with no-ops in the gaps.
+// The accepted commands count up to the first missing slot. Other acceptors may have chosen a
+// batch for that slot, so the offsets of later ones are unknown.
 Remains RemainsOfAcceptor(const storage::StreamState& state) {
   const auto* acceptor = static_cast<const paxos::PaxosState*>(&state);
   auto suffix = std::make_shared<std::map<Offset, Remains::Place>>();  // by first offset
@@ -17,6 +18,7 @@ Remains RemainsOfAcceptor(const storage::StreamState& state) {
   electing::AppliedState applied = acceptor->applied();
   std::pair<uint64_t, uint64_t> rank(0, acceptor->log().end().slot.value());
   for (const auto& [slot, accepted] : acceptor->accepted()) {
+    if (slot.value() != rank.second) break;
     Offset first = applied.end();
     electing::AppliedState::Result result{};
     uint32_t records = paxos::ApplyCommand(applied, accepted.command, &result);
@@ -31,7 +33,10 @@ Remains RemainsOfAcceptor(const storage::StreamState& state) {
   remains.tail = applied.end();
   remains.rank = rank;
   remains.find = [acceptor, suffix](Offset from, Offset to) {
-    if (from >= acceptor->applied().end()) return std::prev(suffix->upper_bound(from))->second;
+    if (from >= acceptor->applied().end()) {
+      auto [first, batch] = *std::prev(suffix->upper_bound(from));
+      return Remains::Place{batch.from + (from - first), batch.to};
+    }
     electing::ReplicaCore::Place place = acceptor->log().FindRecords(from, to);
     return Remains::Place{place.from, place.to, place.next};
   };

@@ -1,5 +1,6 @@
 #include "loglets/sequencer/copy_poll.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "loglets/on_nodes/copies_core.h"
@@ -96,8 +97,25 @@ Task<std::vector<Inventory>> SurveyServers(std::shared_ptr<LogletClient> client,
     inventory.tail = word.syncing_from.value_or(word.durable_tail);
     inventory.sealed = word.sealed;
     inventory.damaged = !word.exact();
+    inventory.corrupt_at = word.corrupt_at;
   }
   co_return inventories;
+}
+
+Task<StatusOr<ReplicaRange>> ReadServer(std::shared_ptr<LogletClient> client, ReplicaRead read) {
+  const std::vector<Replica>& replicas = client->params.replicas;
+  auto server = std::ranges::find(replicas, read.node, &Replica::node);
+  if (server == replicas.end()) co_return absl::InvalidArgumentError("the node has no replica");
+  ReadRequest request{server->disk, read.from, read.to, on_nodes::kReplicaReadBytes,
+                      /*uncached=*/true};
+  StatusOr<ReadReply> reply =
+      co_await client->Read(static_cast<size_t>(server - replicas.begin()), request);
+  VLOG_CO_RETURN_IF_ERROR(reply);
+  ReplicaRange range{read.to, reply->code == ReadCode::kGone};
+  if (reply->code == ReadCode::kLacks) range.end = reply->next;
+  if (reply->code == ReadCode::kTrimmed) range = {reply->word.trim, true};
+  if (!reply->batches.empty()) range = {reply->batches.back().end(), true};
+  co_return range;
 }
 
 }  // namespace vlog::loglets::sequencer

@@ -17,6 +17,9 @@ Task<std::vector<CopyWord>> PollCopies(std::shared_ptr<LogletClient> client, Off
 Task<std::vector<Inventory>> SurveyServers(std::shared_ptr<LogletClient> client,
                                            std::vector<NodeId> nodes);
 
+// As LogletKind::ReadReplica().
+Task<StatusOr<ReplicaRange>> ReadServer(std::shared_ptr<LogletClient> client, ReplicaRead read);
+
 }  // namespace vlog::loglets::sequencer
 
 #endif  // VLOG_LOGLETS_SEQUENCER_COPY_POLL_H_

@@ -74,7 +74,7 @@ class LogServerCore {
   // The journal lost entries and this loglet was not found: it may have existed, with up to `bound`
   // records. Seals it so; REQUIRES: nothing was done with this core before.
   void SealAsLost(Offset bound);
-  // A read of the journal found [from, to) unreadable.
+  // The journal has no entries for [from, to).
   void NoteHole(Offset from, Offset to) { durable_.NoteHole(from, to); }
   // It was deleted: every request, those that wait too, is answered `code` from now on. That is
   // kWrongDisk if other nodes still serve the loglet.

@@ -193,10 +193,7 @@ Task<Status> LogServerHost::Forget(LogletId id) {
 }
 
 Task<Status> LogServerHost::Vacate(LogletId id, Task<Status> release) {
-  std::vector<std::string> keys;
-  for (const storage::Stream* patch : FindPatches(context_.journal.streams(), id)) {
-    keys.push_back(patch->key);
-  }
+  std::vector<std::string> keys = serving_->patches.KeysOf(id);
   // Last, because after a crash only this stream shows that something is left.
   keys.push_back(LogServerStreamKey(id));
   auto end = [this, id] { EndServed(id, ServerCode::kWrongDisk); };
@@ -220,8 +217,8 @@ void LogServerHost::DropDead() {
   for (const auto& [id, stream] : context_.journal.streams().streams()) {
     bool ours = stream->kind == kLogServerStreamKind;
     if (ours && dead().Contains(ParseLogServerStreamKey(stream->key))) dropped.push_back(id);
-    bool patch = stream->kind == kPatchStreamKind;
-    if (patch && dead().Contains(ParsePatchStreamKey(stream->key))) dropped.push_back(id);
+    std::optional<LogletId> patched = on_nodes::LogletOfPatch(*stream);
+    if (patched && dead().Contains(*patched)) dropped.push_back(id);
   }
   for (auto it = loglets_.begin(); it != loglets_.end();) {
     if (dead().Contains(it->first)) {

@@ -5,6 +5,7 @@
 #include "base/check.h"
 #include "base/coding.h"
 #include "base/crc32c.h"
+#include "loglets/on_nodes/patch_state_core.h"
 
 namespace vlog::loglets::sequencer {
 namespace {
@@ -149,11 +150,7 @@ void LogServerState::ApplyBatch(const storage::Entry& entry) {
 
 void LogServerState::ApplyTrim(Offset to) {
   trim_ = std::max(trim_, std::min(to, known_));
-  while (!holes_.empty() && holes_.begin()->first < trim_) {
-    Offset end = holes_.begin()->second;
-    holes_.erase(holes_.begin());
-    if (end > trim_) holes_[trim_] = end;
-  }
+  holes_.Remove(0, trim_.value());
 }
 
 void LogServerState::Damaged(uint64_t lost) {
@@ -170,36 +167,22 @@ void LogServerState::SkipTo(uint64_t end) {
 }
 
 void LogServerState::NoteHole(Offset from, Offset to) {
-  from = std::max(from, trim_);
-  if (from >= to) return;
-  // Joins all that it touches.
-  auto it = holes_.upper_bound(from);
-  if (it != holes_.begin() && std::prev(it)->second >= from) --it;
-  while (it != holes_.end() && it->first <= to) {
-    from = std::min(from, it->first);
-    to = std::max(to, it->second);
-    it = holes_.erase(it);
-  }
-  holes_[from] = to;
+  holes_.Add(std::max(from, trim_).value(), to.value());
 }
 
 Offset LogServerState::HoldsFrom() const {
   if (known_ > tail_) return known_;
-  Offset last_hole = holes_.empty() ? Offset() : std::prev(holes_.end())->second;
+  Offset last_hole(holes_.empty() ? 0 : holes_.ranges().rbegin()->second);
   return std::max(trim_, last_hole);
 }
 
 Offset LogServerState::HeldUntil(Offset from) const {
   if (from < trim_ || from >= tail_) return from;
-  auto above = holes_.upper_bound(from);
-  if (above != holes_.begin() && std::prev(above)->second > from) return from;
-  return above == holes_.end() ? tail_ : above->first;
+  return std::min(Offset(holes_.NextInside(from.value())), tail_);
 }
 
 Offset LogServerState::NextHeld(Offset from) const {
-  from = std::max(from, trim_);
-  auto above = holes_.upper_bound(from);
-  if (above != holes_.begin()) from = std::max(from, std::prev(above)->second);
+  from = Offset(holes_.NextOutside(std::max(from, trim_).value()));
   return from < tail_ ? from : kMaxOffset;
 }
 
@@ -215,9 +198,9 @@ std::string LogServerState::Encode() const {
   PutFixed(&out, sequencer.node.value());
   PutFixed(&out, sequencer.incarnation.value());
   PutFixed(&out, sequencer.disk.value());
-  for (const auto& [begin, end] : holes_) {
-    PutFixed(&out, begin.value());
-    PutFixed(&out, end.value());
+  for (const auto& [begin, end] : holes_.ranges()) {
+    PutFixed(&out, begin);
+    PutFixed(&out, end);
   }
   return out;
 }
@@ -241,26 +224,42 @@ Status LogServerState::Decode(std::string_view data) {
   sequencer.disk = DiskId(in.Fixed<uint64_t>());
   if (has_sequencer) sequencer_ = sequencer;
   while (in.ok() && in.remaining() > 0) {
-    Offset begin(in.Fixed<uint64_t>());
-    holes_[begin] = Offset(in.Fixed<uint64_t>());
+    auto begin = in.Fixed<uint64_t>();
+    holes_.Add(begin, in.Fixed<uint64_t>());
   }
   return in.ok() ? absl::OkStatus() : absl::DataLossError("malformed state of a log server");
 }
 
 void LogServerState::CheckInvariants() const {
   VLOG_CHECK(trim_ <= known_, "only what is committed is trimmed");
-  Offset last;
-  for (const auto& [begin, end] : holes_) {
-    VLOG_CHECK(begin >= trim_ && begin < end && end <= tail_, "holes lie in what is kept");
-    VLOG_CHECK(last == Offset() || begin > last, "holes do not touch");
-    last = end;
+  for (const auto& [begin, end] : holes_.ranges()) {
+    VLOG_CHECK(Offset(begin) >= trim_ && Offset(end) <= tail_, "holes lie in what is kept");
   }
   VLOG_CHECK(sealed_ || (!seal_recorded_ && proposal_.empty()), "a proposal comes with a seal");
   VLOG_CHECK(sealed_ || possible_ == Offset(), "who is not sealed has lost nothing");
 }
 
+Remains RemainsOf(storage::StreamId stream, const LogServerState* state) {
+  Remains remains;
+  remains.stream = stream;
+  remains.trim = state->trim_point();
+  remains.committed = state->known_tail();
+  remains.tail = state->journal_end();
+  remains.find = [state](Offset from, Offset to) {
+    return Remains::Place{from.value(), std::min(state->HeldUntil(from), to).value(),
+                          state->NextHeld(from)};
+  };
+  remains.to_batch = [](const storage::Entry& entry) -> std::optional<StoredBatch> {
+    StatusOr<StoredBatch> batch = LogServerState::ToBatch(entry);
+    if (!batch.ok()) return std::nullopt;
+    return *std::move(batch);
+  };
+  return remains;
+}
+
 std::unique_ptr<storage::StreamState> NewSequencerStreamState(const std::string& kind) {
-  if (kind != kLogServerStreamKind && kind != kPatchStreamKind) return nullptr;
+  if (kind == on_nodes::kPatchStreamKind) return std::make_unique<on_nodes::PatchState>();
+  if (kind != kLogServerStreamKind) return nullptr;
   return std::make_unique<LogServerState>();
 }
 

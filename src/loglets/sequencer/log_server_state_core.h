@@ -15,6 +15,7 @@
 #include <optional>
 #include <string>
 
+#include "loglets/remains.h"
 #include "loglets/sequencer/messages.h"
 #include "loglets/stream_key.h"
 #include "storage/stream_table.h"
@@ -22,7 +23,6 @@
 namespace vlog::loglets::sequencer {
 
 inline constexpr char kLogServerStreamKind[] = "sequencer";
-inline constexpr char kPatchStreamKind[] = "sequencer-patch";  // see patches.h
 
 enum LogServerEntryType : uint16_t {
   kStoreEntry = 1,   // a batch from the sequencer
@@ -55,10 +55,14 @@ class LogServerState final : public storage::StreamState {
   uint64_t end() const override { return tail_.value(); }
   std::string Encode() const override;
   Status Decode(std::string_view data) override;
+  std::pair<uint64_t, uint64_t> NextStored(uint64_t from) const override {
+    Offset begin = NextHeld(Offset(from));
+    return {begin.value(), HeldUntil(begin).value()};
+  }
 
   // Raises the known tail, in memory only: it is told again after a crash.
   void Learn(Offset known) { known_ = std::max(known_, known); }
-  // A read found [from, to) unreadable.
+  // The journal has no entries for [from, to).
   void NoteHole(Offset from, Offset to);
 
   Offset journal_end() const { return tail_; }
@@ -93,8 +97,11 @@ class LogServerState final : public storage::StreamState {
   bool seal_recorded_ = false;
   std::string proposal_;                  // of the first sealer
   std::optional<SequencerId> sequencer_;  // of the first batch
-  std::map<Offset, Offset> holes_;        // begin -> end
+  storage::RangeSet holes_;
 };
+
+// `state` outlives the result.
+Remains RemainsOf(storage::StreamId stream, const LogServerState* state);
 
 // The durable states of this kind's streams, for the journal; null for other kinds.
 std::unique_ptr<storage::StreamState> NewSequencerStreamState(const std::string& kind);

@@ -75,6 +75,7 @@ struct ReadRequest {
   Offset from;
   Offset to;  // from < to
   size_t max_bytes = 0;
+  bool uncached = false;  // from the disk itself
 };
 
 // ---- from a log server ----
@@ -112,6 +113,11 @@ struct ServerWord {
   // Set if the known tail is ahead of the disk, but there is no hole: the records below this offset
   // are stored, and the rest below holds_from only waits for its fsync.
   std::optional<Offset> syncing_from = {};
+  std::optional<Offset> corrupt_at = {};  // as Inventory's
+  // It has not heard the sequencer since its node started, so the tails come from its disk alone.
+  // A disk can lose its last writes unnoticed, because that looks like a torn write.
+  bool restarted = false;
+  bool clean_start = false;  // its node was shut down in good order before that start
   bool exact() const { return possible_tail == durable_tail; }
   bool possible() const {
     return std::max({durable_tail, possible_tail, known_tail, holds_from, trim}) <= kHighestTail;

@@ -103,7 +103,8 @@ StatusOr<Params> DecodeParams(std::string_view data) {
   }
   if (version == kParamsVersion) {
     params.owner = std::string(in.String());
-    params.min_in_sync = in.Fixed<uint32_t>();
+    // Version 0.1.4 kept the minimum when it dropped replicas.
+    params.min_in_sync = std::min(in.Fixed<uint32_t>(), count);
   }
   if (!in.done()) return absl::DataLossError("malformed parameters of a sequencer loglet");
   Status valid = Validate(params);

@@ -46,6 +46,8 @@ struct Params {
   // A successor may do without one of its members.
   bool may_shrink() const { return min_in_sync > 0 && replicas.size() > min_in_sync; }
 
+  // A record keeps two copies if one disk loses it, so no tail may rest on that disk's word.
+  bool outvotes_one_disk() const { return write_quorum >= 3; }
   size_t replica_count() const { return replicas.size(); }
   size_t seal_quorum() const { return replicas.size() - write_quorum + 1; }
   friend bool operator==(const Params&, const Params&) = default;

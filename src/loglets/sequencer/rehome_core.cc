@@ -1,5 +1,6 @@
 #include "loglets/sequencer/rehome_core.h"
 
+#include <algorithm>
 #include <utility>
 
 namespace vlog::loglets::sequencer {
@@ -27,6 +28,7 @@ StatusOr<Home> ChooseHome(const HomeWanted& wanted, const on_nodes::Census& cens
   if (home.resized) {
     auto count = static_cast<uint32_t>(home.params.replica_count());
     home.params.write_quorum = home.params.min_in_sync > 0 ? count : count / 2 + 1;
+    home.params.min_in_sync = std::min(home.params.min_in_sync, count);
   }
   home.lives = std::move(copies->lives);
   home.comes = std::move(copies->comes);

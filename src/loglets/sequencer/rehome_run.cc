@@ -174,6 +174,8 @@ Task<Status> RehomeRun::PatchHoles(size_t server, Offset trim) {
     result_.bytes += bytes;
     words_[server] = reply->word;
     Offset at = std::max(reply->next, from);
+    // Holes above the end of the segment do not matter.
+    if (from == trim && at >= end_) words_[server]->holds_from = trim;
     if (at >= end_) co_return absl::OkStatus();
     if (give_up_ && give_up_()) co_return absl::CancelledError("given up");
     Status slept = co_await client_->env.scheduler().Sleep(timing_.pace);

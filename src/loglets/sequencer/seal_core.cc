@@ -81,6 +81,11 @@ void SealCore::OnUnreachable(size_t server, Instant now) {
   if (attempt_ > 0) Judge(now);
 }
 
+void SealCore::OnLost(size_t server, Instant now) {
+  lost_.insert(server);
+  OnUnreachable(server, now);
+}
+
 bool SealCore::AllReachableAnswered() const {
   for (size_t server = 0; server < answers_.size(); ++server) {
     if (!answers_[server] && !unreachable_.contains(server)) return false;
@@ -104,12 +109,14 @@ void SealCore::Judge(Instant now) {
   if (done_ || pause_until_ != Instant::Max()) return;
   if (!repair_) FixTail(now);
   if (!repair_) return;
-  if (!unreachable_.empty() && AllReachableAnswered()) repair_->StopGathering(now);
+  bool in_sync = params_.min_in_sync > 0;
+  if (in_sync || (!unreachable_.empty() && AllReachableAnswered())) repair_->StopGathering(now);
   repair_->Advance(now);
   if (repair_->state() == RepairCore::State::kDone) {
     // With nothing to repair the whole is committed, wherever its W copies are.
     bool few = repair_->holders() < params_.write_quorum && repair_->needed();
-    if (few && MostAcknowledged() < tail_) {
+    bool keeps = DoubtsATail() || (in_sync && repair_->holders() >= params_.min_in_sync);
+    if (few && !keeps && MostAcknowledged() < tail_) {
       BeginRepair(MostAcknowledged(), now);
       return Judge(now);
     }
@@ -145,29 +152,35 @@ std::optional<Offset> SealCore::ChooseTail(bool waited) const {
   return std::nullopt;
 }
 
-// False if no undamaged member has answered: then the rule for other loglets applies.
-bool SealCore::SealInSync(Instant now) {
-  Offset known = HighestKnown();
-  Offset lowest = kMaxOffset;
-  uint32_t holders = 0;
-  for (const std::optional<Answer>& answer : answers_) {
-    if (!answer || !answer->word.exact()) continue;
-    lowest = std::min(lowest, answer->word.durable_tail);
-    holders += answer->word.holds_from <= std::max(known, answer->word.trim);
-  }
+size_t SealCore::CountAnswers() const {
+  return static_cast<size_t>(std::ranges::count_if(answers_, &std::optional<Answer>::has_value));
+}
+
+bool SealCore::DoubtsATail() const {
+  auto restarted = [](const std::optional<Answer>& each) { return each && each->word.restarted; };
+  bool guarded = params_.outvotes_one_disk() || params_.min_in_sync > 0;
+  return guarded && std::ranges::any_of(answers_, restarted);
+}
+
+// T would rest on a single disk, while two others may hold more.
+bool SealCore::NeedsWitness() const {
+  auto clean = [](const std::optional<Answer>& each) { return each && each->word.clean_start; };
+  return DoubtsATail() && CountAnswers() == 1 && std::ranges::none_of(answers_, clean) &&
+         params_.replica_count() - lost_.size() >= 3;
+}
+
+bool SealCore::AwaitsAnswers(Instant now) {
   if (now >= stragglers_until_) stragglers_until_ = Instant::Max();
-  if (holders == 0) return false;
-  bool enough = holders >= params_.min_in_sync && stragglers_until_ == Instant::Max();
-  if (!enough && !gathered_ && !AllReachableAnswered()) return true;
-  SealResult result{std::max(known, lowest), KeptProposal()};
-  if (holders < params_.replica_count() && result.tail > known) result.least_copies = holders;
-  done_ = std::move(result);
-  return true;
+  if (NeedsWitness()) return true;
+  if (gathered_ || AllReachableAnswered()) return false;
+  if (DoubtsATail() && CountAnswers() <= params_.seal_quorum()) return true;
+  if (params_.min_in_sync == 0) return false;
+  return CountAnswers() < params_.min_in_sync || stragglers_until_ != Instant::Max();
 }
 
 void SealCore::FixTail(Instant now) {
   gathered_ = gathered_ || now >= gather_until_;
-  if (params_.min_in_sync > 0 && SealInSync(now)) return;
+  if (AwaitsAnswers(now)) return;
   std::optional<Offset> chosen = ChooseTail(gathered_);
   if (chosen) BeginRepair(*chosen, now);
 }
@@ -247,9 +260,14 @@ void SealCore::Tick(Instant now) {
   if (repair_) repair_->Tick(now);
   Judge(now);
   if (done_ || repair_ || now < give_up_at_) return;
-  auto answered = std::count_if(answers_.begin(), answers_.end(),
-                                [](const std::optional<Answer>& a) { return a.has_value(); });
-  done_ = absl::UnavailableError(absl::StrCat("only ", answered, " of the ", params_.seal_quorum(),
+  if (params_.seal_quorum() == 1 && NeedsWitness()) {
+    done_ = absl::UnavailableError(
+        "only one log server answers, and it has crashed since its last write; start a second one, "
+        "or stop and start that node in good order to rely on its disk alone");
+    return;
+  }
+  done_ = absl::UnavailableError(absl::StrCat("only ", CountAnswers(), " of the ",
+                                              params_.seal_quorum(),
                                               " log servers that a seal needs answer"));
 }
 

@@ -17,8 +17,8 @@
 // brought to W of them: its writers append it again, and nobody counts on too few copies. Pure; one
 // object a seal.
 //
-// An in-sync set is the exception to R2. All members have stored what was acknowledged, so T is the
-// lowest answer and nothing is repaired.
+// A restarted server may have lost its last writes unnoticed (ServerWord::restarted). With W >= 3
+// or an in-sync set, such an answer never cuts T, and the seal waits for one answer more than S.
 #ifndef VLOG_LOGLETS_SEQUENCER_SEAL_CORE_H_
 #define VLOG_LOGLETS_SEQUENCER_SEAL_CORE_H_
 
@@ -94,6 +94,8 @@ class SealCore {
                    const std::vector<PlacedBatch>& held, Instant now);
   // The server is probably down. If all servers acknowledge, the seal does not wait for it.
   void OnUnreachable(size_t server, Instant now);
+  // Its node has another disk, so it will never answer.
+  void OnLost(size_t server, Instant now);
   void OnRead(Attempt attempt, QuestionId id, const ReadReply& reply, Instant now);
   void OnWritten(Attempt attempt, QuestionId id, const ServerWord& word, Instant now);
   void Tick(Instant now);
@@ -116,7 +118,10 @@ class SealCore {
   void SendSeals();
   void FixTail(Instant now);
   bool AllReachableAnswered() const;
-  bool SealInSync(Instant now);
+  size_t CountAnswers() const;
+  bool DoubtsATail() const;
+  bool NeedsWitness() const;
+  bool AwaitsAnswers(Instant now);
   void BeginRepair(Offset tail, Instant now);
   std::optional<Offset> ChooseTail(bool waited) const;
   Offset HighestKnown() const;
@@ -132,6 +137,7 @@ class SealCore {
   std::vector<std::optional<Answer>> answers_;  // of this attempt
   std::set<size_t> doubtful_;  // could not serve what they should hold, in the attempt before
   std::set<size_t> unreachable_;
+  std::set<size_t> lost_;
   Instant stragglers_until_;  // of an in-sync set
   Offset tail_;               // T, once `repair_` is set
   std::optional<RepairCore> repair_;

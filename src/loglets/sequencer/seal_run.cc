@@ -71,6 +71,8 @@ void SealRun::Send(SealCore::Seal seal) {
                    attempt = seal.attempt](StatusOr<ServerAnswer> answer) {
     if (answer.ok() && answer->word.code != ServerCode::kWrongDisk) {
       self->core_.OnSealReply(server, attempt, answer->word, answer->held, self->client_->Now());
+    } else if (answer.ok()) {
+      self->core_.OnLost(server, self->client_->Now());
     } else {
       self->core_.OnUnreachable(server, self->client_->Now());  // it is asked again
     }

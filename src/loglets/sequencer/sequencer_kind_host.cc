@@ -61,25 +61,6 @@ class SequencerKindHost final : public KindHost {
   SequencerHost sequencers_;
 };
 
-Remains RemainsOf(const storage::Stream& stream) {
-  const auto* state = static_cast<const sequencer::LogServerState*>(stream.state.get());
-  Remains remains;
-  remains.stream = stream.id;
-  remains.trim = state->trim_point();
-  remains.committed = state->known_tail();
-  remains.tail = state->journal_end();
-  remains.find = [state](Offset from, Offset to) {
-    return Remains::Place{from.value(), std::min(state->HeldUntil(from), to).value(),
-                          state->NextHeld(from)};
-  };
-  remains.to_batch = [](const storage::Entry& entry) -> std::optional<StoredBatch> {
-    StatusOr<StoredBatch> batch = sequencer::LogServerState::ToBatch(entry);
-    if (!batch.ok()) return std::nullopt;
-    return *std::move(batch);
-  };
-  return remains;
-}
-
 class SequencerHostable final : public HostableKind {
  public:
   explicit SequencerHostable(sequencer::SequencerOptions options) : options_(options) {}
@@ -99,11 +80,17 @@ class SequencerHostable final : public HostableKind {
                                const LogletId& id) const override {
     std::vector<Remains> all;
     const storage::Stream* main = streams.Find(sequencer::LogServerStreamKey(id));
-    if (main != nullptr) all.push_back(RemainsOf(*main));
-    for (const storage::Stream* patch : sequencer::FindPatches(streams, id)) {
-      all.push_back(RemainsOf(*patch));
+    if (main != nullptr) {
+      const auto* state = static_cast<const sequencer::LogServerState*>(main->state.get());
+      all.push_back(sequencer::RemainsOf(main->id, state));
     }
+    on_nodes::AddPatchRemains(streams, id, &all);
     return all;
+  }
+
+  std::optional<LogletId> LogletOf(const storage::Stream& stream) const override {
+    if (stream.kind != sequencer::kLogServerStreamKind) return on_nodes::LogletOfPatch(stream);
+    return sequencer::ParseLogServerStreamKey(stream.key);
   }
 
  private:

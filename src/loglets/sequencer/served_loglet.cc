@@ -35,7 +35,7 @@ ServedLoglet::ServedLoglet(std::shared_ptr<ServingContext> context, LogletId id)
     : context_(std::move(context)),
       id_(std::move(id)),
       core_(context_->disk, StateOf(context_->journal, id_)),
-      patches_(context_->journal, id_) {}
+      patched_(!context_->patches.KeysOf(id_).empty()) {}
 
 void ServedLoglet::Recover(bool new_for_sure) {
   const storage::StreamTable& streams = context_->journal.streams();
@@ -172,7 +172,7 @@ void ServedLoglet::Persisted(Ticket ticket, bool trim, const Status& status) {
   if (status.ok()) {
     core_.Persisted(ticket);
     if (trim) context_->journal.ReclaimSoon();
-    if (trim && !gone_) patches_.Trim(core_.durable().trim_point());
+    if (trim && patched_ && !gone_) context_->patches.Trim(id_, core_.durable().trim_point());
   } else if (absl::IsResourceExhausted(status) || absl::IsUnavailable(status)) {
     core_.Refused(ticket);  // certainly not done, and the journal goes on
   } else {
@@ -184,9 +184,18 @@ void ServedLoglet::Persisted(Ticket ticket, bool trim, const Status& status) {
 ServerAnswer ServedLoglet::Now(ServerWord word) const {
   ServerAnswer answer;
   answer.word = std::move(word);
-  if (!patches_.empty()) answer.word.holds_from = patches_.HoldsFrom(core_.durable());
+  const storage::Stream* stream = context_->journal.streams().Find(stream_);
+  if (stream != nullptr && (patched_ || !stream->corrupt.empty())) {
+    Holdings held = Held();
+    storage::RangeSet missing = Missing(held);
+    answer.word.holds_from =
+        missing.empty() ? core_.durable().trim_point() : Offset(missing.ranges().rbegin()->second);
+    if (!held.corrupt.empty()) answer.word.corrupt_at = Offset(missing.NextInside(0));
+  }
   if (core_.sequencer_heard_at()) {
     answer.silence = context_->env.scheduler().Now() - *core_.sequencer_heard_at();
+  } else {
+    answer.word.clean_start = !context_->journal.crashed();
   }
   return answer;
 }
@@ -226,8 +235,8 @@ Task<void> ServedLoglet::AnswerSeal(std::shared_ptr<ServedLoglet> self, ServerWo
 }
 
 void ServedLoglet::Read(ReadRequest request, rpc::Responder respond) {
-  ReadReply reply = PlanRead(request);
-  bool patched = reply.code == ReadCode::kLacks && reply.next == request.from;
+  ReadReply reply = core_.Plan(request);
+  bool patched = reply.code == ReadCode::kLacks && patched_;
   if (reply.code != ReadCode::kBatches && !patched) return respond(Encode(reply));
   context_->tasks.Spawn(AnswerRead(shared_from_this(), request, std::move(respond)));
 }
@@ -235,10 +244,10 @@ void ServedLoglet::Read(ReadRequest request, rpc::Responder respond) {
 Task<void> ServedLoglet::AnswerRead(std::shared_ptr<ServedLoglet> self, ReadRequest request,
                                     rpc::Responder respond) {
   // It may have been trimmed or dropped since it was asked.
-  StatusOr<ReadReply> reply = self->PlanRead(request);
+  StatusOr<ReadReply> reply = self->core_.Plan(request);
   if (reply->code == ReadCode::kBatches) reply = co_await self->ReadJournal(request, reply->next);
-  bool lacks = reply.ok() && reply->code == ReadCode::kLacks;
-  if (lacks && !self->patches_.empty()) reply = co_await self->ReadPatches(request);
+  bool lacks = !reply.ok() || reply->code == ReadCode::kLacks;
+  if (lacks && self->patched_) reply = co_await self->ReadPatches(request, std::move(reply));
   if (reply.ok()) {
     respond(Encode(*reply));
   } else {
@@ -249,43 +258,57 @@ Task<void> ServedLoglet::AnswerRead(std::shared_ptr<ServedLoglet> self, ReadRequ
 // REQUIRES: [request.from, until) is held, as the core says.
 Task<StatusOr<ReadReply>> ServedLoglet::ReadJournal(ReadRequest request, Offset until) {
   std::shared_ptr<ServedLoglet> self = shared_from_this();
-  StatusOr<storage::JournalRead> read = co_await context_->journal.Read(
-      stream_, request.from.value(), until.value(), request.max_bytes);
+  StatusOr<storage::JournalRead> read =
+      co_await context_->journal.ReadVia(on_nodes::SourceOf(request.uncached), stream_,
+                                         request.from.value(), until.value(), request.max_bytes);
   // Trimmed or dropped meanwhile.
   ReadReply reply = core_.Plan(request);
   if (reply.code != ReadCode::kBatches) co_return reply;
   VLOG_CO_RETURN_IF_ERROR(read);
   reply.batches = ToBatches(read->entries);
-  if (reply.batches.empty()) {
-    // What is unreadable here becomes a hole: others have it.
-    Offset lost_end = std::clamp(Offset(read->lost_end), request.from + 1, until);
-    core_.NoteHole(request.from, lost_end);
-    co_return core_.Plan(request);
-  }
   reply.word = Now(core_.Word()).word;
+  if (reply.batches.empty()) {
+    reply.code = ReadCode::kLacks;
+    reply.next =
+        core_.durable().NextHeld(std::clamp(Offset(read->lost_end), request.from + 1, until));
+    co_return reply;
+  }
   reply.next = reply.batches.back().end();
   co_return reply;
 }
 
 // ---- patches ----
 
-ReadReply ServedLoglet::PlanRead(const ReadRequest& request) const {
-  ReadReply reply = core_.Plan(request);
-  if (patches_.empty()) return reply;
-  reply.word = Now(reply.word).word;
-  if (reply.code == ReadCode::kLacks) reply.next = patches_.NextHeld(core_.durable(), request.from);
-  return reply;
+Holdings ServedLoglet::Held() const {
+  const storage::StreamTable& streams = context_->journal.streams();
+  std::vector<Remains> all;
+  if (streams.Find(stream_) != nullptr) all.push_back(RemainsOf(stream_, &core_.durable()));
+  on_nodes::AddPatchRemains(streams, id_, &all);
+  return HoldingsOf(streams, all);
 }
 
-Task<StatusOr<ReadReply>> ServedLoglet::ReadPatches(ReadRequest request) {
-  auto entries = co_await patches_.Read(request.from, request.to, request.max_bytes);
-  ReadReply reply = PlanRead(request);  // it may have been trimmed or dropped meanwhile
-  if (reply.code != ReadCode::kLacks) co_return reply;
-  VLOG_CO_RETURN_IF_ERROR(entries);
-  reply.batches = ToBatches(*entries);
-  if (reply.batches.empty()) co_return reply;
+storage::RangeSet ServedLoglet::Missing(const Holdings& held) const {
+  storage::RangeSet missing;
+  missing.Add(core_.durable().trim(), core_.durable().durable_tail().value());
+  missing.Remove(held.intact);
+  return missing;
+}
+
+Task<StatusOr<ReadReply>> ServedLoglet::ReadPatches(ReadRequest request, StatusOr<ReadReply> main) {
+  auto batches = co_await context_->patches.Read(id_, request.from, request.to, request.max_bytes,
+                                                 request.uncached);
+  ReadReply reply = core_.Plan(request);  // it may have been trimmed or dropped meanwhile
+  if (reply.code != ReadCode::kLacks && reply.code != ReadCode::kBatches) co_return reply;
+  VLOG_CO_RETURN_IF_ERROR(batches);
+  if (batches->empty()) {
+    if (main.ok())
+      main->next = std::min(main->next, context_->patches.NextAfter(id_, request.from));
+    co_return std::move(main);
+  }
   reply.code = ReadCode::kBatches;
-  reply.next = reply.batches.back().end();
+  reply.word = Now(reply.word).word;
+  reply.next = batches->back().end();
+  reply.batches = *std::move(batches);
   co_return reply;
 }
 
@@ -303,17 +326,11 @@ void ServedLoglet::Patch(RepairRequest request, rpc::Responder respond) {
 
 Task<void> ServedLoglet::AnswerPatch(std::shared_ptr<ServedLoglet> self, RepairRequest request,
                                      rpc::Responder respond) {
-  const LogServerState& main = self->core_.durable();
-  // Only the batches from the first to the last missing one are stored.
-  auto is_missing = [&](const PlacedBatch& placed) {
-    return self->patches_.NextMissing(main, placed.first) < placed.end();
-  };
-  std::vector<PlacedBatch>& batches = request.batches;
-  batches.erase(batches.begin(), std::find_if(batches.begin(), batches.end(), is_missing));
-  while (!batches.empty() && !is_missing(batches.back())) batches.pop_back();
-  if (self->gone_) batches.clear();
-  async::Scheduler* scheduler = &self->context_->env.scheduler();
-  Status stored = co_await self->patches_.Store(scheduler, std::move(batches));
+  if (self->gone_) request.batches.clear();
+  self->patched_ = true;
+  storage::RangeSet missing = self->Missing(self->Held());
+  Status stored = co_await self->context_->patches.Store(self->id_, std::move(missing),
+                                                         std::move(request.batches));
   if (!stored.ok()) {
     respond(stored);
     co_return;
@@ -321,7 +338,7 @@ Task<void> ServedLoglet::AnswerPatch(std::shared_ptr<ServedLoglet> self, RepairR
   ReadReply reply;
   reply.code = self->gone_ ? ReadCode::kWrongDisk : ReadCode::kLacks;
   reply.word = self->Now(self->core_.Word()).word;
-  reply.next = self->patches_.NextMissing(main, request.known_tail);
+  reply.next = Offset(self->Missing(self->Held()).NextInside(request.known_tail.value()));
   respond(Encode(reply));
 }
 

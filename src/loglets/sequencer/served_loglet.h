@@ -10,8 +10,8 @@
 
 #include "async/task_group.h"
 #include "loglets/host.h"
+#include "loglets/on_nodes/patches.h"
 #include "loglets/sequencer/log_server_core.h"
-#include "loglets/sequencer/patches.h"
 #include "loglets/sequencer/wire.h"
 
 namespace vlog::loglets::sequencer {
@@ -22,11 +22,13 @@ struct ServingContext {
       : env(host.env),
         journal(host.journal),
         disk(host.peers.identity().disk),
+        patches(host.env.scheduler(), host.journal),
         tasks(host.env.scheduler()) {}
 
   env::Env& env;
   storage::Journal& journal;
   const DiskId disk;
+  on_nodes::Patches patches;
   async::TaskGroup tasks;  // those that read the journal
   bool closing = false;
   // Lets go of a loglet that became forgettable while nobody asked for it. May be null.
@@ -86,16 +88,18 @@ class ServedLoglet : public std::enable_shared_from_this<ServedLoglet> {
                                rpc::Responder respond);
   static Task<void> AnswerPatch(std::shared_ptr<ServedLoglet> self, RepairRequest request,
                                 rpc::Responder respond);
-  // As the core's plan, but `word` and `next` count the patches.
-  ReadReply PlanRead(const ReadRequest& request) const;
-  Task<StatusOr<ReadReply>> ReadPatches(ReadRequest request);
+  // Of the main stream and the patches together.
+  Holdings Held() const;
+  storage::RangeSet Missing(const Holdings& held) const;
+  // Replaces `main`, an answer without records, if a patch has them.
+  Task<StatusOr<ReadReply>> ReadPatches(ReadRequest request, StatusOr<ReadReply> main);
   Task<StatusOr<ReadReply>> ReadJournal(ReadRequest request, Offset until);
 
   std::shared_ptr<ServingContext> context_;
   const LogletId id_;
   storage::StreamId stream_;  // 0: not created yet
   LogServerCore core_;
-  Patches patches_;
+  bool patched_;  // it may have patches
   bool gone_ = false;
   std::map<ReplyTo, Asked> asked_;
   ReplyTo next_reply_ = 1;

@@ -144,6 +144,13 @@ Task<std::vector<Inventory>> ServerKind::Survey(LogletId id, std::string params,
   co_return co_await SurveyServers(std::move(client), std::move(nodes));
 }
 
+Task<StatusOr<ReplicaRange>> ServerKind::ReadReplica(ReplicaRead read) {
+  StatusOr<Params> decoded = DecodeParams(read.params);
+  VLOG_CO_RETURN_IF_ERROR(decoded);
+  auto client = NewClient(read.id, *std::move(decoded));
+  co_return co_await ReadServer(std::move(client), std::move(read));
+}
+
 Task<Status> ServerKind::Prepare(LogletId id, std::string params) {
   StatusOr<Params> decoded = DecodeParams(params);
   VLOG_CO_RETURN_IF_ERROR(decoded);

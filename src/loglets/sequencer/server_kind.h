@@ -29,6 +29,7 @@ class ServerKind : public LogletKind {
   Task<std::vector<CopyWord>> AskCopies(LogletId id, std::string params, Offset offset) override;
   Task<std::vector<Inventory>> Survey(LogletId id, std::string params,
                                       std::vector<NodeId> nodes) override;
+  Task<StatusOr<ReplicaRange>> ReadReplica(ReplicaRead read) override;
   Task<Status> Prepare(LogletId id, std::string params) override;
   Task<StatusOr<Rehomed>> Rehome(RehomeRequest request) override;
   Task<StatusOr<std::shared_ptr<Loglet>>> Open(LogletId id, std::string params,

@@ -47,6 +47,8 @@ void TailCheckCore::OnWord(size_t server, const ServerWord& word, Instant now) {
     return;
   }
   if (word.code != ServerCode::kOk) return;
+  restarted_.erase(server);
+  if (word.restarted) restarted_.insert(server);
   bool news = !tails_[server] || *tails_[server] < word.durable_tail;
   tails_[server] = std::max(tails_[server].value_or(Offset()), word.durable_tail);
   Judge();
@@ -62,6 +64,11 @@ void TailCheckCore::Judge() {
   size_t needed = std::max<size_t>(params_.write_quorum, params_.seal_quorum());
   if (tails.size() < needed) return;
   CommittedBounds bounds = BoundsOf(tails, params_.replica_count(), params_.write_quorum);
+  // One restarted server may have acknowledged more than it says, like a silent one.
+  size_t witnesses = tails.size() + params_.write_quorum - params_.replica_count();
+  if (params_.outvotes_one_disk() && !restarted_.empty() && witnesses > 1) {
+    bounds.possible = NthLargest(tails, witnesses - 1);
+  }
   if (bounds.proven >= bounds.possible) done_ = Answer{bounds.proven, false};
 }
 

@@ -16,6 +16,7 @@
 #include <algorithm>
 #include <cstdint>
 #include <optional>
+#include <set>
 #include <utility>
 #include <vector>
 
@@ -70,6 +71,7 @@ class TailCheckCore {
   const Params params_;
   const TailCheckOptions options_;
   std::vector<std::optional<Offset>> tails_;  // of unsealed servers, as told in this round
+  std::set<size_t> restarted_;                // see ServerWord
   std::vector<bool> lost_;                    // other disks
   Instant deadline_;
   Instant resend_at_;

@@ -73,6 +73,8 @@ void Put(const ServerWord& word, pb::ServerReply* out) {
   out->set_trim(word.trim.value());
   out->set_proposal(word.proposal);
   out->set_waiters(word.waiters);
+  out->set_clean_start(word.clean_start);
+  if (word.corrupt_at) out->set_corrupt_at(word.corrupt_at->value());
   if (word.syncing_from) out->set_syncing_from(word.syncing_from->value());
 }
 
@@ -86,6 +88,8 @@ ServerWord GetWord(const pb::ServerReply& in) {
   word.trim = Offset(in.trim());
   word.proposal = in.proposal();
   word.waiters = in.waiters();
+  word.clean_start = in.clean_start();
+  if (in.has_corrupt_at()) word.corrupt_at = Offset(in.corrupt_at());
   if (in.has_syncing_from()) word.syncing_from = Offset(in.syncing_from());
   return word;
 }
@@ -137,6 +141,7 @@ rpc::Message Encode(const LogletId& loglet, const ReadRequest& request) {
   out.set_from(request.from.value());
   out.set_to(request.to.value());
   out.set_max_bytes(request.max_bytes);
+  out.set_uncached(request.uncached);
   return rpc::Message(out.SerializeAsString());
 }
 
@@ -204,6 +209,7 @@ StatusOr<Addressed<ReadRequest>> DecodeRead(const std::string& header) {
   request.from = Offset(parsed->in.from());
   request.to = Offset(parsed->in.to());
   request.max_bytes = std::min<uint64_t>(parsed->in.max_bytes(), kMaxReadBytes);
+  request.uncached = parsed->in.uncached();
   if (request.from >= request.to) return Malformed("an empty range");
   return Addressed<ReadRequest>{std::move(parsed->loglet), request};
 }
@@ -238,6 +244,7 @@ StatusOr<ServerAnswer> DecodeServerAnswer(const std::string& header, const Bytes
   answer.word = GetWord(in);
   answer.word.code = static_cast<ServerCode>(in.code());
   answer.held = *std::move(held);
+  answer.word.restarted = in.silence_ms_plus_1() == 0;
   if (uint64_t silence = in.silence_ms_plus_1(); silence > 0) {
     answer.silence = std::chrono::milliseconds(std::min<uint64_t>(silence - 1, UINT32_MAX));
   }

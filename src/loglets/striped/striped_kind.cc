@@ -56,37 +56,10 @@ std::vector<NodeId> ServersOf(const Needs& needs) {
   return nodes;
 }
 
-// The highest of each value that the replicas of one part have.
-Inventory HighestOf(const std::vector<Inventory>& replicas) {
-  Inventory highest;
-  for (const Inventory& each : replicas) {
-    highest.trim = std::max(highest.trim, each.trim);
-    highest.tail = std::max(highest.tail, each.tail);
-    highest.sealed = highest.sealed || each.sealed;
-  }
+Offset HighestTail(const std::vector<Inventory>& replicas) {
+  Offset highest;
+  for (const Inventory& each : replicas) highest = std::max(highest, each.tail);
   return highest;
-}
-
-// What each node holds, in the offsets of the order loglet. A node that lacks anything of a stripe
-// counts as lacking it there.
-std::vector<Inventory> MergeInventories(const std::vector<std::vector<Inventory>>& parts) {
-  std::vector<Inventory> merged = parts.front();
-  Inventory order = HighestOf(merged);
-  for (size_t part = 1; part < parts.size(); ++part) {
-    Inventory highest = HighestOf(parts[part]);
-    for (const Inventory& own : parts[part]) {
-      auto node = std::ranges::find(merged, own.node, &Inventory::node);
-      if (node == merged.end()) {
-        node = merged.insert(node, {own.node, own.state, order.trim, Offset(), kMaxOffset});
-      }
-      if (own.state != Inventory::State::kServes) node->state = own.state;
-      if (own.state != Inventory::State::kServes || highest.trim == kMaxOffset) continue;
-      bool lacks = own.holds_from > highest.trim || (order.sealed && own.tail < highest.tail);
-      if (lacks) node->holds_from = kMaxOffset;
-      if (own.trim < highest.trim && order.trim != kMaxOffset) node->trim = Offset();
-    }
-  }
-  return merged;
 }
 
 class StripedKind final : public LogletKind {
@@ -201,8 +174,22 @@ class StripedKind final : public LogletKind {
 
   Task<std::vector<Inventory>> Survey(LogletId id, std::string params,
                                       std::vector<NodeId> nodes) override {
-    auto parts = co_await SurveyParts(std::move(id), std::move(params), std::move(nodes));
-    co_return parts.empty() ? std::vector<Inventory>() : MergeInventories(parts);
+    std::vector<Task<std::vector<Inventory>>> tasks;
+    for (std::string& part : PartsOf(params)) {
+      tasks.push_back(part_kind_.Survey(PartOf(id, tasks.size()), std::move(part), nodes));
+    }
+    auto parts = co_await RunAll(scheduler_, std::move(tasks));
+    std::vector<Inventory> all;
+    for (size_t part = 0; part < parts.size(); ++part) {
+      for (const Inventory& each : parts[part]) all.emplace_back(each).part = part;
+    }
+    co_return all;
+  }
+
+  Task<StatusOr<ReplicaRange>> ReadReplica(ReplicaRead read) override {
+    read.id = PartOf(read.id, read.part);
+    read.params = PartsOf(read.params).at(read.part);
+    return part_kind_.ReadReplica(std::move(read));
   }
 
   Task<bool> MustEndToTrim(LogletId id, std::string params, Duration age) override {
@@ -213,11 +200,9 @@ class StripedKind final : public LogletKind {
       auto is_full = [](const auto& each) { return each.second.full; };
       if (!census.ok() || std::ranges::none_of(census->nodes, is_full)) co_return false;
     }
-    auto parts = co_await SurveyParts(std::move(id), std::move(params), std::move(nodes));
-    for (size_t part = 1; part < parts.size(); ++part) {
-      if (HighestOf(parts[part]).tail > Offset()) co_return true;
-    }
-    co_return false;
+    auto held = co_await Survey(std::move(id), std::move(params), std::move(nodes));
+    std::erase_if(held, [](const Inventory& each) { return each.part == 0; });
+    co_return HighestTail(held) > Offset();
   }
 
   Task<StatusOr<Rehomed>> Rehome(RehomeRequest request) override {
@@ -241,15 +226,6 @@ class StripedKind final : public LogletKind {
   }
 
  private:
-  Task<std::vector<std::vector<Inventory>>> SurveyParts(LogletId id, std::string params,
-                                                        std::vector<NodeId> nodes) {
-    std::vector<Task<std::vector<Inventory>>> tasks;
-    for (std::string& part : PartsOf(params)) {
-      tasks.push_back(part_kind_.Survey(PartOf(id, tasks.size()), std::move(part), nodes));
-    }
-    co_return co_await RunAll(scheduler_, std::move(tasks));
-  }
-
   // The chain does not know where a stripe ends. Every body with a pointer is on W servers, so the
   // highest tail of any N - W + 1 undamaged ones covers them all. With fewer, the pointers tell.
   Task<StatusOr<Offset>> FindStripeEnd(RehomeRequest request, Parts parts) {
@@ -258,15 +234,14 @@ class StripedKind final : public LogletKind {
     std::vector<Inventory> held = co_await part_kind_.Survey(
         PartOf(request.id, request.part), sequencer::EncodeParams(stripe), servers);
     size_t exact = 0;
-    size_t silent = 0;
+
     for (const Inventory& each : held) {
       exact += each.state == Inventory::State::kServes && !each.damaged;
-      silent += each.state == Inventory::State::kSilent;
     }
-    if (exact >= stripe.seal_quorum() || silent == 0) co_return HighestOf(held).tail;
+    Offset end = HighestTail(held);
+    if (exact >= stripe.seal_quorum()) co_return end;
     std::shared_ptr<Loglet> order =
         *co_await part_kind_.Open(request.id, sequencer::EncodeParams(parts[0]), request.end);
-    Offset end;
     for (Offset at; at < request.end;) {
       StatusOr<ReadResult> read = co_await order->Read(at, request.end, striped::kScanBytes);
       if (absl::IsOutOfRange(read.status()) && order->TrimHint() > at) {

@@ -176,6 +176,14 @@ std::vector<Row> SizeRows() {
                "it. With \"thread\", all of them go through the page cache and fdatasync on a "
                "thread. Both are equally durable and write the same format.",
                VLOG_CONFIG_FIELD(storage.io))),
+      Time(Duration(0), hours(8760),
+           Name("storage.scrub_every", "24h",
+                "How often the node rereads its whole journal to find corruption, from the start "
+                "of one pass to the start of the next. With 0s, only 'vlog verify' starts a pass.",
+                VLOG_CONFIG_FIELD(storage.scrub_every))),
+      Bytes(kMiB, 64 * kGiB,
+            Name("storage.scrub_rate", "8MiB", "Maximum bytes per second that a scrub pass reads.",
+                 VLOG_CONFIG_FIELD(storage.scrub_rate))),
       Name("new_logs.kind", "sequencer",
            "Default loglet type for new logs: \"sequencer\", \"raft\", \"paxos\", \"ledger\", "
            "\"isr\" or \"striped\". Clients read the new_logs settings from the first node they "

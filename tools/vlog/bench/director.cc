@@ -166,6 +166,7 @@ Task<Status> Director::SwapOnce(scenario::Swap swap, DoneEvent* event) {
   request.placement = trace::PlacementOf(swap.place);
   request.policy = trace::PolicyOf(swap.place, request.kind, log_.known_chain()->policy());
   request.reason = means_.reason + scenario::Print(scenario::Event(swap));
+  request.allow_fewer_copies = true;  // the experiment asks for this swap
   request.times = &event->times;
   Status done = co_await log_.Reconfigure(std::move(request));
   if (done.ok()) event->segment = log_.known_chain()->last().index;

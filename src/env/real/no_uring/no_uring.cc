@@ -3,7 +3,8 @@
 
 namespace vlog::env {
 
-StatusOr<std::unique_ptr<WriteRing>> NewUring(const boost::asio::any_io_executor& /*executor*/) {
+StatusOr<std::unique_ptr<WriteRing>> NewUring(const boost::asio::any_io_executor& /*executor*/,
+                                              std::function<void(const Status&)> /*failed*/) {
   return absl::UnavailableError("this program was built without liburing");
 }
 

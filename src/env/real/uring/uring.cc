@@ -17,7 +17,8 @@ constexpr unsigned kEntries = 8;
 
 class Uring final : public WriteRing {
  public:
-  explicit Uring(const boost::asio::any_io_executor& executor) : completions_(executor) {}
+  Uring(const boost::asio::any_io_executor& executor, std::function<void(const Status&)> failed)
+      : failed_(std::move(failed)), completions_(executor) {}
 
   // The result is 0 or a negative errno.
   int Open() {
@@ -50,7 +51,12 @@ class Uring final : public WriteRing {
     io_uring_prep_write(request, fd, data.data(), static_cast<unsigned>(data.size()), offset);
     request->user_data = ++last_;
     // The next submission would start a request that is left in the ring, so there is none.
-    broken_ = io_uring_submit(&ring_) != 1;
+    int submitted = io_uring_submit(&ring_);
+    broken_ = submitted != 1;
+    if (broken_ && failed_) {
+      failed_(absl::UnavailableError(std::string("io_uring_submit: ") +
+                                     std::strerror(submitted < 0 ? -submitted : EAGAIN)));
+    }
     if (broken_) return false;
     in_flight_[last_] = std::move(done);
     Await();
@@ -79,6 +85,7 @@ class Uring final : public WriteRing {
     ended.mapped()(result);  // last, because it may destroy this ring
   }
 
+  std::function<void(const Status&)> failed_;
   io_uring ring_{};
   boost::asio::posix::stream_descriptor completions_;
   std::map<uint64_t, Done> in_flight_;
@@ -91,8 +98,9 @@ class Uring final : public WriteRing {
 
 }  // namespace
 
-StatusOr<std::unique_ptr<WriteRing>> NewUring(const boost::asio::any_io_executor& executor) {
-  auto ring = std::make_unique<Uring>(executor);
+StatusOr<std::unique_ptr<WriteRing>> NewUring(const boost::asio::any_io_executor& executor,
+                                              std::function<void(const Status&)> failed) {
+  auto ring = std::make_unique<Uring>(executor, std::move(failed));
   int result = ring->Open();
   if (result == 0) return ring;
   return absl::UnavailableError(std::string("io_uring_setup: ") + std::strerror(-result));

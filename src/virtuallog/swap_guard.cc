@@ -1,0 +1,46 @@
+#include "virtuallog/swap_guard.h"
+
+#include <algorithm>
+
+#include "absl/strings/str_cat.h"
+#include "virtuallog/chain.h"
+
+namespace vlog::virtuallog {
+
+Status CheckNamedKind(const std::string& kind) {
+  if (kind != kMarkerKind) return absl::OkStatus();
+  return absl::InvalidArgumentError(
+      "a marker ends the log: that is 'vlog seal', or SealLog() in C++");
+}
+
+Status CheckKeepsQuorum(const loglets::Needs& before, const loglets::Needs& after) {
+  size_t acknowledging = after.acknowledging();
+  size_t had = before.promised();
+  // An in-sync set counts as a majority of its members, and is judged by its minimum too.
+  if (before.min_in_sync > 0) had = std::max(had, before.acknowledging() / 2 + 1);
+  if (after.promised() < before.promised()) acknowledging = after.promised();
+  if (acknowledging >= had || after.some_of.empty()) return absl::OkStatus();
+  return absl::InvalidArgumentError(absl::StrCat(
+      "records would be on ", acknowledging < after.acknowledging() ? "as few as " : "",
+      acknowledging, " nodes when they are acknowledged, now they are on ", had));
+}
+
+Status CheckSwap(const loglets::LogletFactory& factory, const ReconfigureRequest& request,
+                 const Proposal& last, const Proposal& next) {
+  // Repairs and claims follow the log's policy, as failovers do.
+  if (request.allow_fewer_copies || request.repair || request.claim != 0) return absl::OkStatus();
+  auto needs_of = [&factory](const Proposal& made) {
+    StatusOr<loglets::LogletKind*> kind = factory.Find(made.kind);
+    return kind.ok() ? (*kind)->NeedsOf(made.params) : loglets::Needs();
+  };
+  loglets::Needs after = needs_of(next);
+  size_t named = request.placement.write_quorum;
+  if (named == 0 && request.policy) named = request.policy->write_quorum;
+  Status kept = CheckKeepsQuorum(needs_of(last), after);
+  if (kept.ok() || (named > 0 && named <= after.promised())) return absl::OkStatus();
+  return absl::InvalidArgumentError(Message(kept) +
+                                    "; nothing was changed. To accept that, set allow_fewer_copies "
+                                    "or use the 'force' form of this call");
+}
+
+}  // namespace vlog::virtuallog

@@ -1,0 +1,25 @@
+// The swaps that need an explicit override, from whichever interface they come. Pure.
+#ifndef VLOG_VIRTUALLOG_SWAP_GUARD_H_
+#define VLOG_VIRTUALLOG_SWAP_GUARD_H_
+
+#include <string>
+
+#include "base/status.h"
+#include "loglets/copies.h"
+#include "virtuallog/reconfigurer.h"
+
+namespace vlog::virtuallog {
+
+// kInvalidArgument if a user has named the marker as a loglet type.
+Status CheckNamedKind(const std::string& kind);
+
+// kInvalidArgument if fewer nodes would hold a record when it is acknowledged.
+Status CheckKeepsQuorum(const loglets::Needs& before, const loglets::Needs& after);
+
+// The same for a swap from `last` to `next`, unless the request overrides it.
+Status CheckSwap(const loglets::LogletFactory& factory, const ReconfigureRequest& request,
+                 const Proposal& last, const Proposal& next);
+
+}  // namespace vlog::virtuallog
+
+#endif  // VLOG_VIRTUALLOG_SWAP_GUARD_H_
