@@ -189,7 +189,7 @@ class Backup(fixture.Cluster):
         running = self.run_program(fixture.VLOGD, "--recover", "saved", self.nodes[0].directory, code=2)
         self.assertIn("is in use", running.stderr)
         self.kill_all()
-        report = self.run_program(fixture.VLOGD, "--recover", "saved", self.nodes[0].directory).stdout
+        report = self.run_program(fixture.VLOGD, "--recover", "saved", self.nodes[0].directory, code=4).stdout
         self.assertRegex(report, r"log a: confirmed \[0, 10\), missing \[10, 20\), \w+ \[20, .*30\)")
         merged = self.run_program(fixture.VLOGD, "--recover", "merged", self.nodes[0].directory,
                                   self.nodes[1].directory).stdout

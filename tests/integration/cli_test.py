@@ -292,9 +292,10 @@ class Mistakes(Cli):
         os.mkdir(self.dir)
         with open(os.path.join(self.dir, "identity"), "wb"):
             pass
-        for command in (["read"], ["logs"], ["verify"], ["append", "x"]):
+        for command in (["read"], ["logs"], ["append", "x"]):
             _, err = self.vlog(*command, code=2)
             self.assertIn("is the data directory of a cluster's node", err)
+        self.vlog("verify", code=4)
         self.assertEqual(os.listdir(self.dir), ["identity"])
 
     def test_usage_errors_exit_2(self):

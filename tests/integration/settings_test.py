@@ -236,6 +236,8 @@ TABLE: dict[str, Row] = {
     "tls.grace": observes("1h", accepts_expired_node, False),
     "storage.segment_size": observes("32MiB", journal_files, True),
     "storage.io": observes("thread", tries_io_uring, False),
+    "storage.scrub_every": simulated,
+    "storage.scrub_rate": simulated,
     "new_logs.kind": observes("raft", new_log("KIND"), "raft", nodes=3),
     "new_logs.replicas": observes("1", new_log("QUORUM"), "1/1", nodes=3),
     "new_logs.write_quorum": observes("3", new_log("QUORUM"), "3/3", nodes=3),

@@ -412,11 +412,11 @@ TEST_CASE("Explain: each copy of a record is asked for, and the chain says who m
   world.nodes.Crash(3);
   CHECK(WordsOf(explain(3)) == "1:yes 2:yes 3:no answer ");
   world.Append();
-  world.nodes.Start(3);
-  REQUIRE(world.nodes.AwaitJoined());
   virtuallog::ReconfigureRequest request;
   request.reason = "for a change";
   REQUIRE(world.user.Run(world.log->Reconfigure(request)).ok());
+  world.nodes.Start(3);
+  REQUIRE(world.nodes.AwaitJoined());
   world.nodes.RunFor(std::chrono::seconds(2));
   Explanation sealed = explain(5);
   CHECK(sealed.fate == Fate::kStored);

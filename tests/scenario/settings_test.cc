@@ -60,6 +60,26 @@ struct World {
   std::unique_ptr<virtuallog::Appender> appender;
 };
 
+// The passes that node 1 finishes in half a minute.
+uint64_t ScrubPasses(const Settings& settings) {
+  World world(settings);
+  for (int i = 0; i < 32; ++i) {
+    REQUIRE(world.user.Run(world.appender->Append(std::string(128 << 10, 'x'))).ok());
+  }
+  world.nodes.RunFor(seconds(30));
+  return world.nodes.node(1)->status().journal.scrub.finished;
+}
+
+TEST_CASE("Setting storage.scrub_every") {
+  CHECK(ScrubPasses({}) <= 1);
+  CHECK(ScrubPasses({{"storage-scrub-every", "5s"}}) >= 3);
+}
+
+TEST_CASE("Setting storage.scrub_rate") {
+  CHECK(ScrubPasses({{"storage-scrub-every", "1s"}}) > 10);
+  CHECK(ScrubPasses({{"storage-scrub-every", "1s"}, {"storage-scrub-rate", "1MiB"}}) < 10);
+}
+
 TEST_CASE("Setting timeouts.keep_alive") {
   auto longest_silence = [](const Settings& settings) {
     World world(settings);

@@ -8,6 +8,8 @@
 #include "base/user_text.h"
 #include "client/log_health.h"
 #include "client/scrub.h"
+#include "commands.h"
+#include "exit_code.h"
 
 namespace vlog::cli {
 namespace {
