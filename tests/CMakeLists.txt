@@ -187,8 +187,9 @@ vlog_test(consume SOURCES scenario/conditional_append_test.cc scenario/consumer_
 vlog_test(flow SOURCES scenario/flow_worker_test.cc unit/flow_test.cc unit/workflows_test.cc
           DEPS vlog_check_machine vlog_embedded vlog_harness)
 vlog_test(archive
-  SOURCES scenario/archive_faults_test.cc scenario/archive_test.cc scenario/retention_test.cc
-  DEPS vlog_archive vlog_harness)
+  SOURCES scenario/archive_faults_test.cc scenario/archive_loss_test.cc scenario/archive_test.cc
+          scenario/retention_test.cc
+  DEPS vlog_archive vlog_backup vlog_harness)
 # These two cannot share a program: one replaces functions of libc, the other links libvlog.so.
 vlog_test(real_system SOURCES unit/real_system_test.cc DEPS vlog_env_real ${CMAKE_DL_LIBS})
 vlog_test(c_interface SOURCES unit/c_interface_test.cc DEPS vlog_c vlog_env_real)
@@ -262,7 +263,7 @@ vlog_script_test(c-interface integration/c_interface_test.py ${PROJECT_SOURCE_DI
                 $<TARGET_FILE:vlog_c> $<TARGET_FILE:vlogd> $<TARGET_FILE:example-plain-c>
                 $<TARGET_FILE:example-cluster>)
 # The Python package, archives, consumers, workflows and members on real processes.
-foreach(name archive consume flow guards members python verify)
+foreach(name archive consume flow guards members python restores verify)
   vlog_script_test(${name} integration/${name}_test.py ${CMAKE_BINARY_DIR})
 endforeach()
 # With the objects of libvlog.so, because a process can hold the Protobuf messages only once.

@@ -136,7 +136,10 @@ rpc::Message Encode(const ActRequest& request) {
   Put(request.acceptors, out.mutable_acceptors());
   Put(request.members, out.mutable_members());
   out.set_access(metastore::EncodeAccessChange(request.access));
-  if (request.keep) PutField(out.mutable_keep(), *request.keep);
+  if (request.keep) {
+    PutField(out.mutable_keep(), *request.keep);
+    PutField(out.mutable_keep(), request.keep->more);
+  }
   return rpc::Message(out.SerializeAsString());
 }
 
@@ -178,7 +181,8 @@ StatusOr<ActRequest> DecodeActRequest(const rpc::Request& received) {
   if (!in.has_keep()) return request;
   Decoder fields(in.keep());
   GetField(fields, request.keep.emplace());
-  if (!fields.ok() || request.keep->what > virtuallog::KeepRequest::What::kProbe)
+  if (!fields.done()) GetField(fields, request.keep->more);
+  if (!fields.ok() || request.keep->what > virtuallog::KeepRequest::What::kDescribeTable)
     return Malformed();
   return request;
 }
@@ -230,6 +234,7 @@ StatusOr<ActReply> DecodeActReply(const rpc::Reply& received) {
 ActReply ActReplyOf(const virtuallog::KeepReply& reply) {
   ActReply out;
   PutField(&out.value, reply);
+  PutField(&out.value, reply.origin);
   return out;
 }
 
@@ -238,6 +243,7 @@ StatusOr<virtuallog::KeepReply> KeepReplyOf(const StatusOr<ActReply>& reply) {
   virtuallog::KeepReply out;
   Decoder fields(reply->value);
   GetField(fields, out);
+  if (!fields.done()) GetField(fields, out.origin);
   if (!fields.ok()) return absl::InvalidArgumentError("the answer of the node cannot be read");
   return out;
 }

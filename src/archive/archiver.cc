@@ -1,6 +1,5 @@
 #include "archive/archiver.h"
 
-#include <list>
 #include <map>
 #include <utility>
 #include <vector>
@@ -9,6 +8,7 @@
 #include "archive/digest.h"
 #include "archive/inspect.h"
 #include "archive/restore.h"
+#include "archive/table_check.h"
 #include "archive/table_writer.h"
 #include "base/user_text.h"
 
@@ -23,8 +23,39 @@ using What = KeepRequest::What;
 constexpr size_t kEncoders = 2;
 // For each store. Each holds a few copies of one file in memory.
 constexpr size_t kMostUploads = 2;
-constexpr size_t kMostPausedRestores = 4;
+
 constexpr Duration kForgetTableAfter = std::chrono::hours(1);
+
+Status WithRemedy(const Status& status) {
+  if (!absl::IsDataLoss(status)) return status;
+  return absl::DataLossError(Message(status) +
+                             "; 'vlog archive repair' uploads again what the nodes hold");
+}
+
+Task<StatusOr<KeepReply>> DescribeOrigin(std::shared_ptr<Table> table, bool only_access) {
+  KeepReply reply;
+  if (only_access) {
+    StatusOr<pb::Access> access = co_await ReadAccess(table);
+    VLOG_CO_RETURN_IF_ERROR(access);
+    reply.origin = {
+        .writer = access->writer(), .access = access->table(), .access_at = {access->time()}};
+    co_return reply;
+  }
+  Status read = co_await table->AdvanceToNewest();
+  if (absl::IsNotFound(read)) {
+    // A restore names its files for commit 0. Any others mean that commits were lost.
+    StatusOr<std::vector<std::string>> files = co_await table->List("data/");
+    auto uploaded = [](const std::string& name) { return NumberOf(name) > uint64_t{0}; };
+    if (!files.ok()) read = files.status();
+    if (files.ok() && std::ranges::none_of(*files, uploaded))
+      read = absl::NotFoundError(virtuallog::kUnfinishedTable);
+  }
+  reply.ranges.push_back(table->Describe());
+  reply.ranges.back().problem = Message(read);
+  const pb::Origin& origin = table->state().settings().origin();
+  reply.origin = {origin.writer(), {origin.created()}, origin.source(), Lsn(origin.restored_end())};
+  co_return reply;
+}
 
 class StoreArchiver final : public keep::Archiver {
  public:
@@ -51,6 +82,8 @@ class StoreArchiver final : public keep::Archiver {
     commit.mutable_trim()->set_floor(keeping.floor.value());
     commit.mutable_trim()->set_tail(keeping.floor_tail.value());
     *commit.mutable_settings() = SettingsOf(*log->known_chain(), options);
+    commit.mutable_settings()->mutable_origin()->set_writer(limits_.writer);
+    commit.mutable_settings()->mutable_origin()->set_created(commit.time());
     std::string text = CommitText(pb::State(), commit);
     Status written = co_await (*table)->Mark();
     if (written.ok()) written = co_await (*table)->Publish(0, text);
@@ -67,7 +100,7 @@ class StoreArchiver final : public keep::Archiver {
     TableWriter writer(*log, (*known)->table, limits_, now);
     Status done = co_await writer.Upload(std::move(times));
     EndTurn(**known);
-    co_return done;
+    co_return WithRemedy(done);
   }
 
   Task<StatusOr<WallTime>> Maintain(SharedLog* log, WallTime now) override {
@@ -80,37 +113,57 @@ class StoreArchiver final : public keep::Archiver {
   }
 
   Task<StatusOr<KeepReply>> Serve(SharedLog* log, KeepRequest request) override {
-    if (request.what == What::kListTables) co_return co_await ListTables(request.archive.store);
+    if (request.what == What::kListTables)
+      co_return co_await ListTables(request.archive.store, request.force);
     if (log == nullptr) co_return co_await ServeTable(std::move(request));
     StatusOr<KeepReply> reply = co_await ServeLog(log, request);
     // This process may have slept while a file was merged and deleted.
     if (!absl::IsDataLoss(reply.status())) co_return reply;
     auto fresh = co_await log->ReadChain();
     if (fresh.ok()) reply = co_await ServeLog(log, request);
+    if (!reply.ok() && request.what == What::kDescribe) co_return WithRemedy(reply.status());
     co_return reply;
   }
 
-  Task<StatusOr<keep::Restored>> Restore(KeepRequest request) override {
-    StatusOr<std::shared_ptr<Table>> source = Open(request.archive.store, request.table);
-    VLOG_CO_RETURN_IF_ERROR(source);
-    std::unique_ptr<Restoration> restoration;
-    for (std::unique_ptr<Restoration>& paused : restores_) {
-      if (restoration == nullptr && paused->Continues(request)) restoration = std::move(paused);
-    }
-    restores_.remove_if(
-        [&](const auto& paused) { return paused == nullptr || paused->IsOf(request); });
-    if (restoration == nullptr) {
-      Restoration::OpenTable open = [this, store = (*source)->store(),
-                                     called = request.archive.store](std::string name) {
-        return std::make_shared<Table>(env_, compute_, store, called, std::move(name));
-      };
-      restoration = std::make_unique<Restoration>(env_, std::move(open), std::move(request));
-    }
-    StatusOr<keep::Restored> step = co_await restoration->Step(StepEnd());
-    if (step.ok() && !step->reply.done) restores_.push_back(std::move(restoration));
-    if (restores_.size() > kMostPausedRestores) restores_.pop_front();
-    co_return step;
+  Task<StatusOr<Lsn>> CheckRecords(SharedLog* log, Lsn to) override {
+    StatusOr<std::shared_ptr<Known>> known = co_await AwaitTurn(log);
+    VLOG_CO_RETURN_IF_ERROR(known);
+    std::shared_ptr<Table> table = (*known)->table;
+    const virtuallog::Keeping keeping = *log->known_chain()->keeping();
+    Status present = co_await table->Advance(keeping.archive->commit, keeping.archive->digest);
+    if (present.ok()) present = co_await CheckCommits(table, *keeping.archive);
+    StatusOr<Lsn> intact = std::max(keeping.evicted, keeping.floor);
+    if (present.ok()) intact = co_await CheckStoredRecords(table, *intact, to, limits_.file_bytes);
+    EndTurn(**known);
+    present.Update(intact.status());
+    if (!present.ok()) co_return WithRemedy(present);
+    co_return intact;
   }
+
+  Task<Status> SaveSettings(SharedLog* log, WallTime now, std::string access) override {
+    StatusOr<std::shared_ptr<Known>> known = KnownOf(*log);
+    VLOG_CO_RETURN_IF_ERROR(known);
+    TableWriter writer(*log, (*known)->table, limits_, now);
+    co_return co_await writer.SaveSettings(std::move(access));
+  }
+
+  StatusOr<std::unique_ptr<keep::TableRestore>> NewRestore(
+      KeepRequest request, const virtuallog::Chain* chain) override {
+    if (chain != nullptr) {
+      request.archive = chain->archive()->options;
+      request.table = chain->archive()->table;
+    }
+    StatusOr<std::shared_ptr<Table>> source = Open(request.archive.store, request.table);
+    VLOG_RETURN_IF_ERROR(source);
+    Restoration::OpenTable open = [this, store = (*source)->store(),
+                                   called = request.archive.store](std::string name) {
+      return std::make_shared<Table>(env_, compute_, store, called, std::move(name));
+    };
+    return std::make_unique<Restoration>(Restoration::Tools{env_, cold_, limits_, std::move(open)},
+                                         std::move(request), chain);
+  }
+
+  void SetWriter(std::string identity) override { limits_.writer = std::move(identity); }
 
   void Close() override {
     *closed_ = true;
@@ -210,7 +263,12 @@ class StoreArchiver final : public keep::Archiver {
     }
     Status read = co_await table->Advance(archive.commit, archive.digest);
     VLOG_CO_RETURN_IF_ERROR(read);
-    if (request.what == What::kDescribe) co_return DescribeTable(*table);
+    if (request.what == What::kDescribe) {
+      read = co_await CheckCommits(table, archive);
+      if (read.ok()) read = co_await CheckFilesExist(table, chain->keeping()->floor);
+      VLOG_CO_RETURN_IF_ERROR(read);
+      co_return DescribeTable(*table);
+    }
     if (request.what == What::kFiles) co_return ListFiles(*table, from);
     if (!reads) co_return co_await VerifyFiles(&env_, table, from, StepEnd());
     co_return co_await Read(std::move(table), std::move(request));
@@ -242,12 +300,14 @@ class StoreArchiver final : public keep::Archiver {
     StatusOr<std::shared_ptr<Table>> table = Open(request.archive.store, request.table);
     VLOG_CO_RETURN_IF_ERROR(table);
     if (request.what == What::kPurge) co_return co_await Purge(&env_, *table, StepEnd());
+    if (request.what == What::kDescribeTable)
+      co_return co_await DescribeOrigin(*table, request.force);
     Status present = co_await (*table)->CheckMarker();
     VLOG_CO_RETURN_IF_ERROR(present);
     co_return KeepReply();
   }
 
-  Task<StatusOr<KeepReply>> ListTables(std::string store_name) {
+  Task<StatusOr<KeepReply>> ListTables(std::string store_name, bool only_names) {
     StatusOr<std::shared_ptr<ObjectStore>> store = Find(store_name);
     VLOG_CO_RETURN_IF_ERROR(store);
     StatusOr<std::vector<std::string>> names = co_await (*store)->List(std::string());
@@ -255,12 +315,12 @@ class StoreArchiver final : public keep::Archiver {
     KeepReply reply;
     for (const std::string& name : *names) {
       if (virtuallog::LogOfTable(name).empty()) continue;
-      Table table(env_, compute_, *store, store_name, name);
-      Status read = co_await table.AdvanceToNewest();
+      reply.ranges.push_back({name});
+      if (only_names) continue;
+      auto table = std::make_shared<Table>(env_, compute_, *store, store_name, name);
+      StatusOr<KeepReply> described = co_await DescribeOrigin(table, /*only_access=*/false);
       if (*closed_) co_return absl::UnavailableError("the process is stopping");
-      reply.ranges.push_back(table.Describe());
-      reply.ranges.back().problem =
-          absl::IsNotFound(read) ? virtuallog::kUnfinishedTable : Message(read);
+      reply.ranges.back() = described->ranges.front();
     }
     co_return reply;
   }
@@ -275,7 +335,6 @@ class StoreArchiver final : public keep::Archiver {
   Workers compute_;
   ColdReader cold_;
   std::map<std::string, std::shared_ptr<Known>> tables_;
-  std::list<std::unique_ptr<Restoration>> restores_;  // between two steps
 };
 
 }  // namespace

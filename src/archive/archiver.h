@@ -20,6 +20,7 @@ struct Limits {
   void (*begin_encoder)() = nullptr;  // runs first on each thread that encodes or checks files
   // Set by the archiver when it closes.
   std::shared_ptr<const bool> closed = {};
+  std::string writer = {};  // see keep::Archiver::SetWriter()
 };
 
 // Returns the same object while the store's settings stay the same. kInvalidArgument: there is no

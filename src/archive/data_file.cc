@@ -176,4 +176,31 @@ StatusOr<Lsn> FindTime(const pb::File& entry, std::string_view file, WallTime ti
   return at;
 }
 
+StatusOr<pb::File> DescribeFile(const std::string& path, std::string_view file) {
+  pb::File entry;
+  entry.set_path(path);
+  entry.set_size(file.size());
+  Status whole = CheckDigest(entry, file);
+  VLOG_RETURN_IF_ERROR(whole);
+  StatusOr<std::string_view> opaque = parquet::FindOpaque(file);
+  VLOG_RETURN_IF_ERROR(opaque);
+  StatusOr<pb::Index> index = pb::Index();
+  if (!index->ParseFromString(std::string(*opaque)) || index->groups().empty())
+    return absl::DataLossError("it has no index");
+  entry.set_index_offset(static_cast<uint64_t>(opaque->data() - file.data()));
+  entry.set_index_size(opaque->size());
+  entry.set_index_digest(Sha256(*opaque));
+  entry.set_begin(index->groups(0).begin());
+  entry.set_end(index->groups().rbegin()->end());
+  index = VisitGroups(entry, file, [&entry](const Rows& rows) {
+    if (rows.count() == 0) return true;
+    if (entry.raw_size() == 0) entry.set_oldest(rows.time(0).unix_millis);
+    entry.set_newest(rows.time(rows.count() - 1).unix_millis);
+    entry.set_raw_size(entry.raw_size() + rows.payloads.size() + rows.count() * kRowBytes);
+    return true;
+  });
+  VLOG_RETURN_IF_ERROR(index);
+  return entry;
+}
+
 }  // namespace vlog::archive

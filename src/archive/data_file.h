@@ -62,6 +62,9 @@ StatusOr<Rows> DecodeRows(const pb::Index::Group& group, std::string_view data);
 // Where the file's first record with a time of at least `time` is, or else its end.
 StatusOr<Lsn> FindTime(const pb::File& entry, std::string_view file, WallTime time);
 
+// The entry that a commit would have for the file with this path.
+StatusOr<pb::File> DescribeFile(const std::string& path, std::string_view file);
+
 }  // namespace vlog::archive
 
 #endif  // VLOG_ARCHIVE_DATA_FILE_H_

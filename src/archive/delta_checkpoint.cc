@@ -9,8 +9,8 @@
 namespace vlog::archive {
 namespace {
 
-// Each row is one action, and the rows of an action are consecutive. Maps are empty and lists have
-// at most one element, so each row has one level in each column.
+// Each row is one action, and the rows of an action are consecutive. Maps and lists have at most
+// one element, so each row has one level in each column.
 class CheckpointWriter {
  public:
   explicit CheckpointWriter(size_t rows) : rows_(rows) {}
@@ -35,11 +35,11 @@ class CheckpointWriter {
   void False(const std::string& name) {
     Field(name, parquet::kBoolean, std::string((count_ + 7) / 8, '\0'));
   }
-  void EmptyMap(const std::string& name) {
-    Repeated(name, parquet::kMap, "key_value", {"key", "value"}, "");
+  void Map(const std::string& name, const std::string& keys = "", const std::string& values = "") {
+    Repeated(name, parquet::kMap, "key_value", {{"key", keys}, {"value", values}});
   }
   void List(const std::string& name, const std::string& values) {
-    Repeated(name, parquet::kList, "list", {"element"}, values);
+    Repeated(name, parquet::kList, "list", {{"element", values}});
   }
 
   std::string Finish() && {
@@ -67,11 +67,11 @@ class CheckpointWriter {
   }
 
   void Repeated(const std::string& name, parquet::Converted converted, const std::string& middle,
-                const std::vector<std::string>& leaves, const std::string& values) {
+                const std::vector<std::pair<std::string, std::string>>& leaves) {
     schema_.push_back({name, std::nullopt, parquet::kRequired, converted, 1});
     schema_.push_back(
         {middle, std::nullopt, parquet::kRepeated, std::nullopt, static_cast<int>(leaves.size())});
-    for (const std::string& leaf : leaves) {
+    for (const auto& [leaf, values] : leaves) {
       schema_.push_back({leaf, parquet::kByteArray, parquet::kRequired, parquet::kUtf8});
       AddColumn({name, middle, leaf}, parquet::kByteArray,
                 Levels(0).append(Levels(values.empty() ? 1 : 2)).append(values));
@@ -126,15 +126,15 @@ std::string CheckpointFile(const std::string& table, const pb::State& state) {
   out.Field("id", parquet::kByteArray, Plain(TableUuid(table)));
   out.BeginStruct("format", 2);
   out.Field("provider", parquet::kByteArray, Plain("parquet"));
-  out.EmptyMap("options");
+  out.Map("options");
   out.EndStruct();
   out.Field("schemaString", parquet::kByteArray, Plain(SchemaJson()));
   out.List("partitionColumns", "");
-  out.EmptyMap("configuration");
+  out.Map("configuration", Plain(kRetentionProperty), Plain(kRetentionValue));
 
   out.Action("add", 6, files.size());
   out.Field("path", parquet::kByteArray, PlainOfEach(files, path));
-  out.EmptyMap("partitionValues");
+  out.Map("partitionValues");
   out.Field("size", parquet::kInt64,
             PlainOfEach(files, [](const auto& each) { return each.size(); }));
   out.Field("modificationTime", parquet::kInt64,

@@ -88,7 +88,8 @@ std::string TableActions(const std::string& table) {
   protocol.Raw("writerFeatures", JsonArray().Raw(JsonString(kWriterFeature)).Finish());
   JsonObject meta;
   meta.Text("id", TableUuid(table)).Raw("format", R"({"provider":"parquet","options":{}})");
-  meta.Text("schemaString", SchemaJson()).Raw("partitionColumns", "[]").Raw("configuration", "{}");
+  meta.Text("schemaString", SchemaJson()).Raw("partitionColumns", "[]");
+  meta.Raw("configuration", JsonObject().Text(kRetentionProperty, kRetentionValue).Finish());
   return Action("protocol", protocol) + Action("metaData", meta);
 }
 
@@ -111,6 +112,11 @@ std::optional<uint64_t> NumberOf(std::string_view entry) {
   auto [end, error] = std::from_chars(entry.data(), entry.data() + entry.size(), number);
   if (error != std::errc() || end != entry.data() + kNumberDigits) return std::nullopt;
   return number;
+}
+
+std::optional<uint64_t> BeginOf(std::string_view entry) {
+  if (!NumberOf(entry) || !entry.ends_with(".parquet")) return std::nullopt;
+  return NumberOf(entry.substr(kNumberDigits + 1));
 }
 
 std::string TableUuid(const std::string& table) {
@@ -167,7 +173,8 @@ std::string CommitText(const pb::State& state, const pb::Commit& commit) {
   JsonObject info;
   info.Number("timestamp", commit.time()).Text("operation", merges ? "OPTIMIZE" : operation);
   std::string text = Action("commitInfo", info.Text("engineInfo", "VirtualLog").Raw("vlog", own));
-  if (commit.number() == 0) text += TableActions(commit.table());
+  bool upgrades = commit.settings().keeps_commits() && !state.settings().keeps_commits();
+  if (commit.number() == 0 || upgrades) text += TableActions(commit.table());
   for (const pb::File& file : commit.files()) {
     JsonObject add;
     add.Text("path", file.path()).Raw("partitionValues", "{}").Number("size", file.size());

@@ -29,6 +29,8 @@ std::string DataName(uint64_t commit, uint64_t begin, const std::string& digest)
 inline constexpr char kLastCheckpoint[] = "_delta_log/_last_checkpoint";
 // The number with which an entry of such a folder begins.
 std::optional<uint64_t> NumberOf(std::string_view entry);
+// The first LSN in the name of a data file; none for any other entry of data/.
+std::optional<uint64_t> BeginOf(std::string_view entry);
 
 // A commit after `state` that changes nothing yet. An empty state has no commit.
 pb::Commit NextCommit(const std::string& table, const pb::State& state, WallTime now);
@@ -53,6 +55,9 @@ inline constexpr int kReaderVersion = 1;
 inline constexpr int kWriterVersion = 7;
 // Other writers do not know this feature, so they refuse to change the table.
 inline constexpr char kWriterFeature[] = "vlogOwned";
+// Their cleanup ignores that feature, but deletes no commit that is younger than this.
+inline constexpr char kRetentionProperty[] = "delta.logRetentionDuration";
+inline constexpr char kRetentionValue[] = "interval 36500 days";
 
 }  // namespace vlog::archive
 

@@ -21,6 +21,7 @@ class ObjectStore {
   virtual ~ObjectStore() = default;
 
   // Atomic, and durable on OK. With `if_absent`, a store that can check it returns kAlreadyExists.
+  // kPermissionDenied: the store refuses to write with these keys, or is mounted read-only.
   virtual Task<Status> Put(std::string name, Bytes data, bool if_absent) = 0;
   // Up to `length` bytes from `offset`; with a length of 0 the whole object. kNotFound.
   virtual Task<StatusOr<Bytes>> Get(std::string name, uint64_t offset, uint64_t length) = 0;

@@ -4,6 +4,8 @@
 #include <thrift/protocol/TCompactProtocol.h>
 #include <thrift/transport/TBufferTransports.h>
 #include <zstd.h>
+#include <algorithm>
+#include <array>
 #include <memory>
 
 #include "base/check.h"
@@ -104,6 +106,32 @@ void PutSchema(const std::vector<Node>& schema, Thrift& out) {
   }
 }
 
+// Where the last column chunk ends. It descends from FileMetaData to each ColumnMetaData.
+uint64_t ReadChunksEnd(wire::TProtocol& in, size_t depth) {
+  constexpr std::array<int16_t, 3> kPath = {4, 1, 3};
+  uint64_t end = 0;
+  std::string name;
+  wire::TType type{};
+  int16_t field = 0;
+  in.readStructBegin(name);
+  for (in.readFieldBegin(name, type, field); type != wire::T_STOP;
+       in.readFieldBegin(name, type, field)) {
+    if (depth < kPath.size() && field == kPath[depth]) {
+      uint32_t count = 1;
+      if (type == wire::T_LIST) in.readListBegin(type, count);
+      for (; count > 0; --count) end = std::max(end, ReadChunksEnd(in, depth + 1));
+    } else if (depth == kPath.size() && (field == 7 || field == 9)) {  // its size and its offset
+      int64_t value = 0;
+      in.readI64(value);
+      end += static_cast<uint64_t>(value);
+    } else {
+      in.skip(type);
+    }
+  }
+  in.readStructEnd();
+  return end;
+}
+
 }  // namespace
 
 Writer::Writer(std::vector<Node> schema, bool compresses)
@@ -198,6 +226,25 @@ StatusOr<std::string> ReadPage(std::string_view group, const pb::Index::Page& pa
   size_t size = ZSTD_decompress(values.data(), values.size(), stored.data(), stored.size());
   if (size != values.size()) return absl::DataLossError("a page cannot be decompressed");
   return values;
+}
+
+StatusOr<std::string_view> FindOpaque(std::string_view file) {
+  constexpr size_t kTrailerBytes = 8;
+  Status malformed = absl::DataLossError("its Parquet footer is malformed");
+  if (file.size() < kTrailerBytes) return malformed;
+  size_t trailer = file.size() - kTrailerBytes;
+  auto size = GetFixed<uint32_t>(file.data() + trailer);
+  if (size > trailer) return malformed;
+  auto buffer = std::make_shared<TMemoryBuffer>();
+  buffer->write(reinterpret_cast<const uint8_t*>(file.data() + trailer - size), size);
+  wire::TCompactProtocolT<TMemoryBuffer> in(buffer);
+  try {
+    uint64_t begin = ReadChunksEnd(in, 0);
+    if (begin > trailer - size) return malformed;
+    return file.substr(begin, trailer - size - begin);
+  } catch (const apache::thrift::TException&) {
+    return malformed;
+  }
 }
 
 }  // namespace vlog::archive::parquet

@@ -67,6 +67,9 @@ class Writer {
 // The values of a compressed page. `group` has the bytes of its row group. kDataLoss.
 StatusOr<std::string> ReadPage(std::string_view group, const pb::Index::Page& page);
 
+// What Writer::AddOpaque() has added between the last row group and the footer. kDataLoss.
+StatusOr<std::string_view> FindOpaque(std::string_view file);
+
 }  // namespace vlog::archive::parquet
 
 #endif  // VLOG_ARCHIVE_PARQUET_H_

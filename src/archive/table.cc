@@ -38,7 +38,13 @@ virtuallog::ArchivedRange Table::Describe(const pb::File& file) const {
 }
 
 Status Table::InStore(const Status& status) const {
+  // The caller's own permissions are not meant.
+  if (absl::IsPermissionDenied(status)) return InStore(absl::UnavailableError(Message(status)));
   return Annotate(status, "store '" + store_name_ + "'");
+}
+
+Status Table::Missing(const std::string& object) const {
+  return InStore(absl::DataLossError(Url(object) + " is missing"));
 }
 
 Status Table::Corrupt(const Status& status, const std::string& object) const {
@@ -51,13 +57,30 @@ Status Table::Corrupt(const Status& status, const pb::File& file) const {
                   absl::StrCat("records [", file.begin(), ", ", file.end(), ")"));
 }
 
-Task<Status> Table::Mark() { return Put(kTableMarker, Bytes::CopyOf(kMarkerText)); }
+Task<Status> Table::Mark() {
+  constexpr size_t kProbeBytes = 10;
+  const Bytes text = Bytes::CopyOf(kMarkerText);
+  Status put = co_await Put(kTableMarker, text);
+  VLOG_CO_RETURN_IF_ERROR(put);
+  StatusOr<Bytes> middle = co_await Get(kTableMarker, kProbeBytes, kProbeBytes);
+  if (!middle.ok() || *middle == text.Slice(kProbeBytes, kProbeBytes)) co_return middle.status();
+  co_return InStore(absl::UnavailableError(
+      "it returns wrong bytes for a range request, so evicted records could not be read"));
+}
+
+Task<bool> Table::IsReadOnly() {
+  Status put = co_await store_->Put(name_ + "/" + kTableMarker, Bytes::CopyOf(kMarkerText),
+                                    /*if_absent=*/false);
+  co_return absl::IsPermissionDenied(put);
+}
 
 Task<Status> Table::CheckMarker() {
   StatusOr<Bytes> marker = co_await store_->Get(name_ + "/" + kTableMarker, 0, 0);
   if (!absl::IsNotFound(marker.status())) co_return InStore(marker.status());
   co_return InStore(absl::UnavailableError(
-      Url(kTableMarker) + " is not there; check the store's url, and that a folder is mounted"));
+      Url(kTableMarker) +
+      " is not there; check the store's url, and that a folder is mounted. If the table is gone, "
+      "'vlog archive repair' uploads again what the nodes hold"));
 }
 
 Task<StatusOr<Bytes>> Table::Get(std::string object, uint64_t offset, uint64_t length) {
@@ -69,7 +92,7 @@ Task<StatusOr<Bytes>> Table::Get(std::string object, uint64_t offset, uint64_t l
     Status present = co_await CheckMarker();
     VLOG_CO_RETURN_IF_ERROR(present);
   }
-  co_return InStore(absl::DataLossError(Url(object) + " is missing"));
+  co_return Missing(object);
 }
 
 Task<StatusOr<Bytes>> Table::GetFile(pb::File file) {
@@ -88,6 +111,22 @@ Task<Status> Table::CheckFile(pb::File file) {
   };
   Status checked = co_await Compute<Status>(std::move(check));
   co_return Corrupt(checked, file);
+}
+
+Task<Status> Table::CheckRows(pb::File file, Lsn from, Lsn to) {
+  StatusOr<Bytes> data = co_await Get(file.path(), file.index_offset(), file.index_size());
+  VLOG_CO_RETURN_IF_ERROR(data);
+  StatusOr<pb::Index> index = DecodeIndex(file, data->view());
+  if (!index.ok()) co_return Corrupt(index.status(), file);
+  for (const pb::Index::Group& group : index->groups()) {
+    if (Lsn(group.end()) <= from || Lsn(group.begin()) >= to) continue;
+    data = co_await Get(file.path(), group.offset(), group.size());
+    VLOG_CO_RETURN_IF_ERROR(data);
+    auto check = [group, rows = *data] { return DecodeRows(group, rows.view()).status(); };
+    Status checked = co_await Compute<Status>(std::move(check));
+    if (!checked.ok()) co_return Corrupt(checked, file);
+  }
+  co_return absl::OkStatus();
 }
 
 Task<Status> Table::Put(std::string object, Bytes data) {
@@ -118,7 +157,8 @@ Task<Status> Table::Publish(uint64_t number, std::string text) {
   co_return InStore(absl::AlreadyExistsError(
       Url(CommitName(number)) +
       " was written by another program, or by a copy of this cluster or directory. Nothing more "
-      "is uploaded to this table, or deleted from it"));
+      "is uploaded to this table, or deleted from it; 'vlog archive repair' gives the log a table "
+      "of its own"));
 }
 
 Task<StatusOr<pb::File>> Table::PutFile(uint64_t commit, DataFile file) {

@@ -41,13 +41,18 @@ class Table {
   // Checks `digest` in the same way. Sets it, if it is "".
   Task<StatusOr<pb::Commit>> ReadCommit(uint64_t number, std::string* digest);
 
+  // Also checks that the store serves ranges.
   Task<Status> Mark();
+  // Tries to write the marker.
+  Task<bool> IsReadOnly();
   Task<Status> CheckMarker();
   Task<StatusOr<Bytes>> Get(std::string object, uint64_t offset = 0, uint64_t length = 0);
   // A whole data file. The caller checks its digest.
   Task<StatusOr<Bytes>> GetFile(pb::File file);
   // Reads a data file, checks its digest and decodes it.
   Task<Status> CheckFile(pb::File file);
+  // The same for the row groups with the records [from, to).
+  Task<Status> CheckRows(pb::File file, Lsn from, Lsn to);
   // Stores the object and reads it back.
   Task<Status> Put(std::string object, Bytes data);
   // Stores a commit, unless it is there. kAlreadyExists: other bytes are there.
@@ -62,6 +67,7 @@ class Table {
   Task<T> Compute(Call call) {
     return compute_.Run<T>([call = std::move(call)](size_t) mutable { return call(); });
   }
+  Status Missing(const std::string& object) const;
   // `status` with the object's URL, if it is kDataLoss.
   Status Corrupt(const Status& status, const std::string& object) const;
   Status Corrupt(const Status& status, const pb::File& file) const;

@@ -5,6 +5,8 @@
 
 #include "archive/table_writer.h"
 
+#include "archive/table_check.h"
+
 namespace vlog::archive {
 namespace {
 
@@ -80,6 +82,9 @@ Task<Status> TableWriter::Merge(std::vector<pb::File> files, std::set<std::strin
 
 // What is unused follows from published commits alone, never from the age of an object.
 Task<Status> TableWriter::Sweep() {
+  // Files that were merged may be the only copies left.
+  Status whole = co_await CheckFilesExist(table_, chain_->keeping()->floor);
+  VLOG_CO_RETURN_IF_ERROR(whole);
   const pb::State& state = table_->state();
   uint64_t published = state.number();
   int64_t old = now_.unix_millis - kKeepRemovedMillis;

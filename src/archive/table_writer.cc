@@ -17,6 +17,12 @@ using virtuallog::SharedLog;
 constexpr Duration kReadPatience = std::chrono::seconds(30);
 constexpr Duration kReadRetry = std::chrono::milliseconds(200);
 
+constexpr char kAccessObject[] = "_vlog/access";
+
+std::string AccessDigest(const pb::Access& access) {
+  return Sha256(absl::StrCat(access.time(), " ", access.writer(), " ", access.table()));
+}
+
 Status MovedOn() { return absl::AbortedError("another keeper has changed the archive"); }
 
 Status OfChain(const Status& status) {
@@ -92,7 +98,23 @@ pb::Settings SettingsOf(const Chain& chain, const virtuallog::ArchiveOptions& op
   settings.set_local_for_ns(options.local_for.count());
   settings.set_local_bytes(options.local_bytes);
   settings.set_history_ns(options.history.count());
+  settings.set_keeps_commits(true);
+  if (const Keeping* keeping = chain.keeping()) {
+    settings.set_keep_for_ns(keeping->retention.keep_for.count());
+    settings.set_keep_bytes(keeping->retention.keep_bytes);
+  }
   return settings;
+}
+
+Task<StatusOr<pb::Access>> ReadAccess(std::shared_ptr<Table> table) {
+  pb::Access access;
+  StatusOr<Bytes> data = co_await table->store()->Get(table->name() + "/" + kAccessObject, 0, 0);
+  if (absl::IsNotFound(data.status())) co_return access;
+  VLOG_CO_RETURN_IF_ERROR(data);
+  if (access.ParseFromString(std::string(data->view())) && access.digest() == AccessDigest(access))
+    co_return access;
+  co_return table->Corrupt(absl::DataLossError("its SHA-256 is not the recorded one"),
+                           kAccessObject);
 }
 
 Status TableWriter::CheckCurrent() const {
@@ -148,8 +170,9 @@ Task<StatusOr<ReadItem>> TableWriter::Gather(Lsn from, Lsn until) {
 
 Task<Status> TableWriter::AddRecords(virtuallog::Marks times) {
   Lsn from(commit_.end());
-  // While the store is down, the log is not read again and again.
-  Status present = co_await table_->CheckMarker();
+  // While the store is down or rolled back, the log is not read again and again.
+  std::string digest = commit_.previous();
+  StatusOr<pb::Commit> present = co_await table_->ReadCommit(commit_.number() - 1, &digest);
   VLOG_CO_RETURN_IF_ERROR(present);
   StatusOr<ReadItem> item = co_await Gather(from, times.last().lsn);
   VLOG_CO_RETURN_IF_ERROR(item);
@@ -176,6 +199,34 @@ Task<Status> TableWriter::AddRecords(virtuallog::Marks times) {
   co_return absl::OkStatus();
 }
 
+void TableWriter::AddSettings() {
+  pb::Settings settings = SettingsOf(*chain_, chain_->archive()->options);
+  *settings.mutable_origin() = table_->state().settings().origin();
+  settings.mutable_origin()->set_writer(limits_.writer);
+  if (chain_->ended() && chain_->last().base == Lsn(commit_.end())) {
+    settings.set_sealed(chain_->last().made.reason);
+  }
+  if (settings.SerializeAsString() != table_->state().settings().SerializeAsString()) {
+    *commit_.mutable_settings() = std::move(settings);
+  }
+}
+
+Task<Status> TableWriter::SaveSettings(std::string access) {
+  Status done = co_await Begin();
+  if (done.ok()) AddSettings();
+  if (commit_.has_settings()) done = co_await Commit();
+  VLOG_CO_RETURN_IF_ERROR(done);
+  StatusOr<pb::Access> saved = co_await ReadAccess(table_);
+  if (saved.ok() ? saved->table() == access : !absl::IsDataLoss(saved.status()))
+    co_return saved.status();
+  pb::Access now;
+  now.set_table(std::move(access));
+  now.set_time(now_.unix_millis);
+  now.set_writer(limits_.writer);
+  now.set_digest(AccessDigest(now));
+  co_return co_await table_->Put(kAccessObject, Bytes(now.SerializeAsString()));
+}
+
 Task<Status> TableWriter::Upload(virtuallog::Marks times) {
   Status done = co_await Begin();
   VLOG_CO_RETURN_IF_ERROR(done);
@@ -188,13 +239,7 @@ Task<Status> TableWriter::Upload(virtuallog::Marks times) {
     commit_.mutable_trim()->set_tail(keeping.floor_tail.value());
     commit_.mutable_trim()->set_time(keeping.floor_at.unix_millis);
   }
-  pb::Settings settings = SettingsOf(*chain_, keeping.archive->options);
-  if (chain_->ended() && chain_->last().base == Lsn(commit_.end())) {
-    settings.set_sealed(chain_->last().made.reason);
-  }
-  if (settings.SerializeAsString() != table_->state().settings().SerializeAsString()) {
-    *commit_.mutable_settings() = std::move(settings);
-  }
+  AddSettings();
   bool changes =
       Lsn(commit_.end()) > keeping.archive->end || commit_.has_trim() || commit_.has_settings();
   if (changes) done = co_await Commit();

@@ -29,6 +29,7 @@ class TableWriter {
 
   // As keep::Archiver's.
   Task<Status> Upload(virtuallog::Marks times);
+  Task<Status> SaveSettings(std::string access);
   // What this process remembers between calls.
   struct Swept {
     std::optional<uint64_t> commit;  // at the last sweep
@@ -44,6 +45,7 @@ class TableWriter {
   Task<StatusOr<virtuallog::ReadItem>> Gather(Lsn from, Lsn until);
   Task<Status> AddRecords(virtuallog::Marks times);
   Task<Status> Merge(std::vector<pb::File> files, std::set<std::string>* corrupt);
+  void AddSettings();
   Task<Status> WriteCheckpoint();
   Task<Status> Commit();
   Task<Status> Publish(std::string text);
@@ -59,7 +61,10 @@ class TableWriter {
   pb::Commit commit_;                               // the next one
 };
 
+// Without the seal and the origin.
 pb::Settings SettingsOf(const virtuallog::Chain& chain, const virtuallog::ArchiveOptions& options);
+// Empty if the cluster had the default permissions. Errors as Table's.
+Task<StatusOr<pb::Access>> ReadAccess(std::shared_ptr<Table> table);
 
 }  // namespace vlog::archive
 

@@ -12,59 +12,12 @@ namespace {
 using virtuallog::Chain;
 using virtuallog::Gap;
 using virtuallog::Proposal;
-using virtuallog::ReadItem;
+
 using virtuallog::RecordRun;
 
-constexpr Duration kReadPatience = std::chrono::seconds(30);
-constexpr Duration kReadRetry = std::chrono::milliseconds(200);
 constexpr int kMostRestarts = 20;
 // A local loglet remembers every writer of a segment until it is sealed.
 constexpr size_t kMostWriters = 10'000;
-
-class LiveLog final : public LogSource {
- public:
-  LiveLog(virtuallog::SharedLog* log, std::optional<Lsn> tail)
-      : log_(log), reader_(log->NewReader(Lsn())), tail_(tail) {}
-
-  Task<StatusOr<Extent>> Measure() override {
-    StatusOr<Lsn> tail = co_await log_->CheckTail();
-    VLOG_CO_RETURN_IF_ERROR(tail);
-    // The replica that is read may have missed a trim.
-    StatusOr<Lsn> trim = co_await log_->TrimPoint();
-    VLOG_CO_RETURN_IF_ERROR(trim);
-    trim_ = *trim;
-    std::shared_ptr<const Chain> chain = log_->known_chain();
-    Extent extent;
-    extent.tail = extent.confirmed = std::min(*tail, tail_.value_or(*tail));
-    extent.policy = chain->policy();
-    if (chain->ended() && chain->last().base == extent.tail)
-      extent.ended = chain->last().made.reason;
-    co_return extent;
-  }
-
-  Task<StatusOr<ReadItem>> Next() override {
-    if (reader_->position() < trim_) {
-      ReadItem trimmed;
-      trimmed.gap = Gap{reader_->position(), trim_};
-      reader_->SkipTo(trim_);
-      co_return trimmed;
-    }
-    async::Scheduler& scheduler = log_->env().scheduler();
-    Instant deadline = scheduler.Now() + kReadPatience;
-    for (;;) {
-      StatusOr<ReadItem> item = co_await reader_->Next(deadline);
-      if (!absl::IsUnavailable(item.status()) || scheduler.Now() >= deadline) co_return item;
-      Status slept = co_await scheduler.Sleep(kReadRetry);
-      VLOG_CO_RETURN_IF_ERROR(slept);
-    }
-  }
-
- private:
-  virtuallog::SharedLog* log_;
-  std::unique_ptr<virtuallog::Reader> reader_;
-  const std::optional<Lsn> tail_;
-  Lsn trim_;
-};
 
 // The records of `run` as a batch of their own. The body is shared if it holds exactly these.
 Batch BatchOf(const RecordRun& run) {
@@ -83,15 +36,23 @@ Batch BatchOf(const RecordRun& run) {
 }
 
 // Writes one log. Lost ranges get segments of their own, so that the others can be replicated.
-class SegmentWriter {
+class SegmentWriter final : public keep::LogSink {
  public:
   SegmentWriter(env::Env* env, storage::Journal* journal, SegmentFormat format, std::string name)
       : env_(env), journal_(journal), format_(std::move(format)) {
     summary_.name = std::move(name);
   }
 
-  Lsn position() const { return summary_.records.end; }
-  bool empty() const { return segments_.empty(); }
+  Lsn position() const override { return summary_.records.end; }
+
+  Task<Status> Skip(Gap gap) override {
+    if (gap.why == Gap::Why::kDataLoss) co_return co_await Lose(gap.end);
+    if (!segments_.empty() && ++restarts_ > kMostRestarts) {
+      co_return absl::UnavailableError("it is trimmed faster than it can be copied");
+    }
+    Restart(gap.end);
+    co_return absl::OkStatus();
+  }
 
   // Discards what was written; the log begins at `first`.
   void Restart(Lsn first) {
@@ -106,10 +67,8 @@ class SegmentWriter {
     summary_.checksum = 0;
   }
 
-  Task<Status> Write(std::vector<RecordRun> runs, Lsn tail) {
-    for (RecordRun& run : runs) {
-      if (run.begin >= tail) break;
-      run.end = std::min(run.end, tail);
+  Task<Status> Write(std::vector<RecordRun> runs) override {
+    for (const RecordRun& run : runs) {
       Batch batch = BatchOf(run);
       auto known = writers_.find(batch.header.writer);
       bool fits = known == writers_.end() ? writers_.size() < kMostWriters
@@ -144,6 +103,7 @@ class SegmentWriter {
   // REQUIRES: the last segment is sealed.
   StatusOr<CopiedLog> Finish(const LogSource::Extent& extent, const loglets::Policy& policy) {
     summary_.policy = extent.policy;
+    summary_.retention = extent.retention;
     summary_.confirmed = std::clamp(extent.confirmed, summary_.records.begin, position());
     WallTime now = env_->WallNow();
     // A chain begins at LSN 0, so segment 0 stands for what is trimmed, and is dropped at once.
@@ -221,6 +181,7 @@ class SegmentWriter {
   const SegmentFormat format_;
   SavedLog summary_;
   std::vector<Written> segments_;
+  int restarts_ = 0;
   // Of the last segment.
   bool open_ = false;
   bool lost_ = false;
@@ -229,10 +190,6 @@ class SegmentWriter {
 };
 
 }  // namespace
-
-std::unique_ptr<LogSource> ReadLiveLog(virtuallog::SharedLog* log, std::optional<Lsn> tail) {
-  return std::make_unique<LiveLog>(log, tail);
-}
 
 Task<Status> AppendEntries(env::Env* env, storage::Journal* journal, storage::StreamId stream,
                            std::vector<storage::Entry> entries) {
@@ -267,26 +224,8 @@ Task<Status> AppendEntries(env::Env* env, storage::Journal* journal, storage::St
 Task<StatusOr<CopiedLog>> CopyLog(env::Env* env, storage::Journal* journal, SegmentFormat format,
                                   std::string name, LogSource* source, loglets::Policy policy) {
   SegmentWriter writer(env, journal, std::move(format), std::move(name));
-  StatusOr<LogSource::Extent> extent = co_await source->Measure();
-  int restarts = 0;
-  while (extent.ok() && writer.position() < extent->tail) {
-    StatusOr<ReadItem> item = co_await source->Next();
-    VLOG_CO_RETURN_IF_ERROR(item);
-    Status written;
-    if (!item->gap) {
-      written = co_await writer.Write(std::move(item->runs), extent->tail);
-    } else if (item->gap->why == Gap::Why::kDataLoss) {
-      Lsn end = std::min(item->gap->end, extent->tail);
-      written = co_await writer.Lose(end);
-    } else {
-      if (!writer.empty() && ++restarts > kMostRestarts) {
-        co_return absl::UnavailableError("it is trimmed faster than it can be copied");
-      }
-      writer.Restart(item->gap->end);
-      extent = co_await source->Measure();
-    }
-    VLOG_CO_RETURN_IF_ERROR(written);
-  }
+  StatusOr<LogSource::Extent> extent =
+      co_await keep::CopyRecords(&env->scheduler(), source, &writer);
   VLOG_CO_RETURN_IF_ERROR(extent);
   Status sealed = co_await writer.Seal();
   VLOG_CO_RETURN_IF_ERROR(sealed);

@@ -1,5 +1,4 @@
-// The copy loop of backup, recovery and restore. It writes a log into a journal as sealed segments,
-// and keeps LSNs, record ids and gaps.
+// Writes a log into a journal as sealed segments, and keeps LSNs, record ids and gaps.
 #ifndef VLOG_BACKUP_LOG_COPY_H_
 #define VLOG_BACKUP_LOG_COPY_H_
 
@@ -10,30 +9,14 @@
 #include <vector>
 
 #include "backup/manifest.h"
+#include "keep/log_source.h"
 #include "storage/journal.h"
 #include "virtuallog/shared_log.h"
 
 namespace vlog::backup {
 
-// A log that is read once, in order, from LSN 0.
-class LogSource {
- public:
-  struct Extent {
-    Lsn tail;
-    Lsn confirmed;  // see SavedLog
-    loglets::Policy policy;
-    std::optional<std::string> ended;  // the reason, if the log was sealed for good
-  };
-
-  virtual ~LogSource() = default;
-  // How far to copy. It is asked again after each trimmed range.
-  virtual Task<StatusOr<Extent>> Measure() = 0;
-  // As Reader::Next(). REQUIRES: what was read so far ends below the last measured tail.
-  virtual Task<StatusOr<virtuallog::ReadItem>> Next() = 0;
-};
-
-// `log` outlives the result. With `tail`, nothing from there on is copied.
-std::unique_ptr<LogSource> ReadLiveLog(virtuallog::SharedLog* log, std::optional<Lsn> tail = {});
+using keep::LogSource;
+using keep::ReadLiveLog;
 
 // How a loglet type stores a sealed segment in a journal.
 struct SegmentFormat {

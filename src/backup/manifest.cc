@@ -1,9 +1,11 @@
 #include "backup/manifest.h"
 
+#include <algorithm>
 #include <memory>
 #include <optional>
 #include <utility>
 
+#include "base/fields.h"
 #include "storage/state_file.h"
 #include "virtuallog/chain.h"
 
@@ -11,11 +13,14 @@ namespace vlog::backup {
 namespace {
 
 constexpr char kManifestFile[] = "MANIFEST";
-constexpr uint32_t kManifestFormat = 1;
+constexpr uint32_t kWithoutRetention = 1;
+constexpr uint32_t kManifestFormat = 2;
 
 std::string EncodeManifest(const Manifest& manifest) {
   std::string out;
-  PutFixed(&out, kManifestFormat);
+  bool retains =
+      std::ranges::any_of(manifest.logs, &virtuallog::Retention::any, &SavedLog::retention);
+  PutFixed(&out, retains ? kManifestFormat : kWithoutRetention);
   PutFixed(&out, manifest.cluster.value());
   PutFixed(&out, static_cast<uint64_t>(manifest.taken.unix_millis));
   metastore::PutAccessTable(&out, manifest.access);
@@ -30,6 +35,7 @@ std::string EncodeManifest(const Manifest& manifest) {
     PutFixed(&out, log.records.begin.value());
     PutFixed(&out, log.records.end.value());
     PutFixed(&out, log.checksum);
+    if (retains) PutField(&out, log.retention);
   }
   return out;
 }
@@ -37,7 +43,7 @@ std::string EncodeManifest(const Manifest& manifest) {
 StatusOr<Manifest> DecodeManifest(std::string_view data) {
   Decoder in(data);
   auto format = in.Fixed<uint32_t>();
-  if (in.ok() && format != kManifestFormat) {
+  if (in.ok() && format != kManifestFormat && format != kWithoutRetention) {
     return absl::InvalidArgumentError(absl::StrCat("the backup has format ", format,
                                                    "; restore it with the version that made it"));
   }
@@ -55,6 +61,7 @@ StatusOr<Manifest> DecodeManifest(std::string_view data) {
     log.records.begin = Lsn(in.Fixed<uint64_t>());
     log.records.end = log.confirmed = Lsn(in.Fixed<uint64_t>());
     log.checksum = in.Fixed<uint32_t>();
+    if (format != kWithoutRetention) GetField(in, log.retention);
   }
   if (!in.done()) return absl::DataLossError("the manifest is malformed");
   return manifest;

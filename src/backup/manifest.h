@@ -8,6 +8,7 @@
 #include "env/env.h"
 #include "loglets/placement.h"
 #include "metastore/paxos/access_table.h"
+#include "virtuallog/chain_keeping.h"
 
 namespace vlog::backup {
 
@@ -29,6 +30,7 @@ struct SavedLog {
   Lsn confirmed;  // records from here on were stored, but are not known to have been committed
   // Why records above `records.end` may be missing; "" if nothing suggests it.
   std::string cut_short = {};
+  virtuallog::Retention retention = {};  // in its cluster
 };
 
 struct Manifest {

@@ -6,6 +6,7 @@
 #include <set>
 #include <utility>
 
+#include "backup/joined_log.h"
 #include "backup/restore.h"
 #include "backup/salvaged_log.h"
 #include "backup/stopped_node.h"
@@ -48,7 +49,8 @@ Witnesses WitnessesOf(const virtuallog::Proposal& made) {
 
 class Survivors {
  public:
-  explicit Survivors(std::function<void(const std::string&)> warn) : warn_(std::move(warn)) {}
+  Survivors(std::function<void(const std::string&)> warn, keep::Archiver* archiver)
+      : warn_(std::move(warn)), archiver_(archiver) {}
 
   Task<Status> Add(env::Env* disk) {
     std::string name = disk->disk().RootName();
@@ -108,13 +110,6 @@ class Survivors {
     for (const std::string& name : names) {
       StatusOr<virtuallog::Chain> chain = ChainOf(name);
       if (chain.ok() && !chain->deleted()) source.logs.push_back(name);
-      if (chain.ok() && chain->archive() != nullptr &&
-          chain->keeping()->floor < chain->keeping()->evicted) {
-        warn_(absl::StrCat("log ", name, ": the records below ", chain->keeping()->evicted.value(),
-                           " are only in its archive; 'vlog restore ",
-                           chain->archive()->options.store, " ", chain->archive()->table,
-                           "' brings them back"));
-      }
       bool lacks_chain = chain.ok() ? chain->deleted() && HoldsLaterSegment(name, *chain)
                                     : directory->logs.contains(name) || newest_held_.contains(name);
       if (lacks_chain)
@@ -203,7 +198,31 @@ class Survivors {
     for (const virtuallog::Segment& segment : chain->segments()) {
       parts.push_back(PartsOf(log, segment));
     }
-    co_return ReadSalvagedLog(*chain, std::move(parts));
+    std::unique_ptr<LogSource> disks = ReadSalvagedLog(*chain, std::move(parts));
+    if (chain->archive() == nullptr) co_return std::move(disks);
+    Status read = co_await OpenTable(*chain);
+    if (!read.ok()) {
+      warn_("log " + log + ": its archive " + chain->archive()->table +
+            " was not read: " + Message(read));
+      co_return std::move(disks);
+    }
+    ArchivedPart archive{table_.get(), table_->restored().origin.keeping.floor,
+                         chain->archive()->end};
+    co_return co_await JoinArchive(std::move(disks), archive);
+  }
+
+  Task<Status> OpenTable(virtuallog::Chain chain) {
+    if (archiver_ == nullptr)
+      co_return absl::InvalidArgumentError("add --config with a file that has its store");
+    virtuallog::KeepRequest request;
+    request.what = virtuallog::KeepRequest::What::kRestoreReadOnly;
+    request.force = true;
+    auto table = archiver_->NewRestore(std::move(request), &chain);
+    VLOG_CO_RETURN_IF_ERROR(table);
+    table_ = *std::move(table);
+    StatusOr<bool> planned = false;
+    while (planned.ok() && !*planned) planned = co_await table_->Plan();
+    co_return planned.status();
   }
 
   std::vector<SalvagedPart> PartsOf(const std::string& log, const virtuallog::Segment& segment) {
@@ -219,6 +238,8 @@ class Survivors {
   }
 
   const std::function<void(const std::string&)> warn_;
+  keep::Archiver* const archiver_;
+  std::unique_ptr<keep::TableRestore> table_;  // of the log that is being copied
   ClusterId cluster_;
   std::vector<StoppedNode> nodes_;
   std::map<std::string, SegmentIndex> newest_held_;  // by log: the last segment with records
@@ -231,8 +252,9 @@ class Survivors {
 }  // namespace
 
 Task<StatusOr<bool>> Recover(env::Env* target, std::vector<env::Env*> disks, LogProgress tell,
-                             std::function<void(const std::string&)> warn) {
-  Survivors survivors(std::move(warn));
+                             std::function<void(const std::string&)> warn,
+                             keep::Archiver* archiver) {
+  Survivors survivors(std::move(warn), archiver);
   for (env::Env* disk : disks) {
     Status added = co_await survivors.Add(disk);
     VLOG_CO_RETURN_IF_ERROR(added);

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "backup/backup.h"
+#include "keep/archiver.h"
 
 namespace vlog::backup {
 
@@ -14,8 +15,10 @@ namespace vlog::backup {
 // `warn` is told of damaged disks, and of logs that the disks know by name only. False: the backup
 // is written, but something is missing. kInvalidArgument: the disks are not of one cluster.
 // kDataLoss: none can be opened. Other errors are those of ReadIdentity() and WriteBackup().
+// Without `archiver`, evicted records are missing. It only reads.
 Task<StatusOr<bool>> Recover(env::Env* target, std::vector<env::Env*> disks, LogProgress tell,
-                             std::function<void(const std::string&)> warn);
+                             std::function<void(const std::string&)> warn,
+                             keep::Archiver* archiver = nullptr);
 
 }  // namespace vlog::backup
 

@@ -112,7 +112,13 @@ class Restorer {
           "be read");
     }
     tell_(copied->summary);
-    co_return co_await Decide(saved.name, std::move(copied->chain));
+    virtuallog::Keeping keeping;
+    keeping.retention = saved.retention;
+    if (keeping.retention.any()) keeping.keeper = self_.node;
+    StatusOr<virtuallog::Chain> chain = virtuallog::Chain::Decode(copied->chain);
+    if (chain.ok()) chain = chain->WithKeeping(std::move(keeping));
+    VLOG_CO_RETURN_IF_ERROR(chain);
+    co_return co_await Decide(saved.name, chain->Encode());
   }
 
   // Makes `value` the first version of a register.

@@ -92,16 +92,31 @@ class SalvagedLog final : public LogSource {
     }
     if (const virtuallog::Keeping* keeping = chain.keeping()) {
       first_ = std::min(std::max({first_, keeping->floor, keeping->evicted}), extent_.tail);
+      extent_.retention = keeping->retention;
+    }
+    floor_ = first_;
+    if (chain.archive() != nullptr) {
+      // The loglets of an archived log trim what is evicted.
+      floor_ = chain.keeping()->floor;
+      Lsn committed = std::max(floor_, chain.archive()->end);
+      if (committed > extent_.tail) segments_.push_back({extent_.tail, committed, {}});
+      extent_.tail = segments_.back().end;
     }
   }
 
   Task<StatusOr<Extent>> Measure() override { co_return extent_; }
 
+  void Seek(Lsn to) override {
+    if (std::exchange(next_, to) > to) at_ = 0;
+  }
+
   Task<StatusOr<virtuallog::ReadItem>> Next() override {
     virtuallog::ReadItem item;
-    if (next_ < first_) {
-      item.gap =
-          virtuallog::Gap{std::exchange(next_, first_), first_, virtuallog::Gap::Why::kTrimmed};
+    if (next_ < std::max(floor_, first_)) {
+      bool trimmed = next_ < floor_;
+      item.gap = {next_, trimmed ? floor_ : first_,
+                  trimmed ? virtuallog::Gap::Why::kTrimmed : virtuallog::Gap::Why::kDataLoss};
+      next_ = item.gap->end;
       co_return item;
     }
     while (segments_[at_].end <= next_) ++at_;
@@ -193,6 +208,7 @@ class SalvagedLog final : public LogSource {
   std::vector<Span> segments_;
   Extent extent_;
   Lsn first_;  // the highest trim point of any disk
+  Lsn floor_;  // the log's own
   Lsn next_;
   size_t at_ = 0;  // the segment with next_
 };

@@ -37,7 +37,9 @@ inline constexpr Protocol kAttachesEngines{7};
 inline constexpr Protocol kKeepsLogs{8};
 // Chains may hold ledger, isr and striped segments and strict zones; the directory may hold `own`.
 inline constexpr Protocol kMoreKinds{9};
-inline constexpr Protocol kNewestProtocol{9};
+// A copy that begins earlier may replace the first segment of a chain.
+inline constexpr Protocol kRecallsRecords{10};
+inline constexpr Protocol kNewestProtocol{10};
 
 // The loglet types that came with kMoreKinds.
 inline constexpr char kLedgerKind[] = "ledger";

@@ -58,7 +58,10 @@ struct Location {
   std::string password = {};
 
   uint64_t max_segment_bytes = uint64_t{256} << 20;  // of untrimmed records
-  uint64_t max_db_bytes = uint64_t{1} << 30;         // in use by all tenants of an etcd
+  // In use by all tenants of an etcd; UINT64_MAX: no limit.
+  uint64_t max_db_bytes = uint64_t{1} << 30;
+  // Reads `ca`, `certificate` and `key` again; false if they are unusable now. May be null.
+  std::function<bool(Location*)> reload = {};
 
   // For how long reads and appends are repeated. It outlasts an election, which ZooKeeper by
   // default begins only 10 s after its leader has frozen.
@@ -98,7 +101,7 @@ class Engine {
   //   kAborted  a check failed
   //   kUnknown  it was sent, and may take effect now or later. That includes error replies,
   //             because etcd can store a write that it answers with an error
-  // After any other error it was not sent, or the engine's access rules refused it.
+  // After any other error it was not sent, or the engine refused it and says why.
   virtual Task<Status> Commit(Transaction transaction) = 0;
 
   // Each read is linearizable and follows the one before it. They need not be one snapshot.

@@ -2,6 +2,7 @@
 
 #include <openssl/err.h>
 #include <openssl/pem.h>
+#include <filesystem>
 
 #include "engine/etcd/etcd_engine.h"
 #include "engine/zookeeper/zookeeper_engine.h"
@@ -55,6 +56,10 @@ Status Apply(const std::string& file, const std::string& key, const std::string&
   if (key == "certificate") return ReadPem(file, value, &location->certificate);
   if (key == "key") return ReadPem(file, value, &location->key);
   if (key == "max_segment_bytes") return ReadSize(value, &location->max_segment_bytes);
+  if (key == "max_db_bytes" && value == "unlimited") {
+    location->max_db_bytes = UINT64_MAX;
+    return absl::OkStatus();
+  }
   if (key == "max_db_bytes") return ReadSize(value, &location->max_db_bytes);
   if (key != "user" && key != "password") {
     return absl::InvalidArgumentError(
@@ -96,6 +101,11 @@ StatusOr<std::shared_ptr<Engine>> Connect([[maybe_unused]] env::Env& env, const 
   std::string file = config_file.empty() ? env::Variable("VLOG_ENGINE_CONFIG") : config_file;
   Status configured = file.empty() ? absl::OkStatus() : Configure(file, &*location);
   VLOG_RETURN_IF_ERROR(configured);
+  if (location->tls && !file.empty()) {
+    std::error_code ignored;
+    location->reload = [path = std::filesystem::absolute(file, ignored).string()](
+                           Location* renewed) { return Configure(path, renewed).ok(); };
+  }
 #ifdef VLOG_WITH_ETCD
   if (location->kind == kEtcd) return NewEtcdEngine(env, *std::move(location));
 #endif

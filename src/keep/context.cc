@@ -64,8 +64,31 @@ StatusOr<Archiver*> Context::archiver() {
         "this program cannot use archives: link VirtualLog::archive, and set the option "
         "archive_driver to archive::Connect");
   }
-  if (archiver_ == nullptr) archiver_ = options.driver(env, options.stores);
+  if (archiver_ == nullptr) {
+    archiver_ = options.driver(env, options.stores);
+    archiver_->SetWriter(absl::StrFormat("%016x", options.identity()));
+  }
   return archiver_.get();
+}
+
+Task<StatusOr<virtuallog::KeepReply>> Context::ConfirmTable(virtuallog::SharedLog* log) {
+  constexpr int kMostRaces = 10;
+  StatusOr<Archiver*> store = archiver();
+  VLOG_CO_RETURN_IF_ERROR(store);
+  virtuallog::KeepRequest request;
+  request.what = virtuallog::KeepRequest::What::kDescribe;
+  StatusOr<virtuallog::KeepReply> table = co_await (*store)->Serve(log, std::move(request));
+  VLOG_CO_RETURN_IF_ERROR(table);
+  StatusOr<WallTime> now = co_await Now();
+  VLOG_CO_RETURN_IF_ERROR(now);
+  StatusOr<std::string> access = std::string();
+  if (options.access) access = co_await options.access();
+  VLOG_CO_RETURN_IF_ERROR(access);
+  for (int races = 0;; ++races) {
+    Status saved = co_await (*store)->SaveSettings(log, *now, *access);
+    if (saved.ok()) co_return table;
+    if (!absl::IsAborted(saved) || races == kMostRaces) co_return saved;
+  }
 }
 
 std::vector<NodeId> Context::Live() const {
@@ -97,6 +120,11 @@ Task<Status> CheckMayExpire(virtuallog::SharedLog* log) {
   Status oldest = co_await CheckRecordAt(log, *first);
   VLOG_CO_RETURN_IF_ERROR(oldest);
   co_return co_await CheckRecordAt(log, Lsn(tail->value() - 1));
+}
+
+Status NotArchived(const std::string& log) {
+  return absl::InvalidArgumentError("the log '" + log +
+                                    "' has no archive; 'vlog archive on STORE' starts one");
 }
 
 }  // namespace vlog::keep

@@ -23,6 +23,8 @@ struct KeepOptions {
   const Stores* stores = nullptr;
   loglets::Policy new_logs;  // for a restored log whose own policy does not fit here
   bool read_only = false;
+  std::string sealed_kind;             // the loglet type for records that come back from a store
+  std::function<uint64_t()> identity;  // of the cluster or directory; a restore gets another
 
   // The rest is for nodes.
   NodeId self;
@@ -30,6 +32,7 @@ struct KeepOptions {
   // Sends a kProbe to every node that is up, and joins their notes.
   std::function<Task<StatusOr<virtuallog::KeepReply>>(virtuallog::KeepRequest)> probe;
   std::function<void(const std::string& log, const Status& why)> report;
+  std::function<Task<StatusOr<std::string>>()> access;  // see virtuallog::TableOrigin
 };
 
 // Thread rule: the Env's executor.
@@ -41,6 +44,8 @@ class Context {
   Task<StatusOr<WallTime>> Now();
   // kInvalidArgument: this program has no driver.
   StatusOr<Archiver*> archiver();
+  // Asks the store whether it has the log's table, and then saves the settings in it.
+  Task<StatusOr<virtuallog::KeepReply>> ConfirmTable(virtuallog::SharedLog* log);
   std::vector<NodeId> Live() const;
   void Close();
 
@@ -58,6 +63,9 @@ class Context {
 
 // kInvalidArgument if retention would destroy what a state machine or a consumer keeps in `log`.
 Task<Status> CheckMayExpire(virtuallog::SharedLog* log);
+
+// The error of a request that needs an archive.
+Status NotArchived(const std::string& log);
 
 }  // namespace vlog::keep
 

@@ -15,6 +15,7 @@ constexpr Duration kShortestTurn = std::chrono::milliseconds(20);
 constexpr Duration kTakeOverAfter = std::chrono::seconds(3);
 constexpr Duration kExpiryRetry = std::chrono::seconds(5);
 constexpr Duration kLongestBackoff = std::chrono::seconds(10);
+constexpr Duration kCheckEvery = std::chrono::hours(1);
 // A failover or an election is no fault of a keeper.
 constexpr Duration kTransient = std::chrono::seconds(30);
 // Once every node has failed, a node tries this long before it hands over; it doubles four times.
@@ -23,6 +24,12 @@ constexpr uint32_t kMostDoublings = 4;
 // A longer chain is cut to its newest segments.
 constexpr size_t kMostLocalSegments = 1000;
 constexpr size_t kKeptSegments = 100;
+
+// REQUIRES: the log has an archive.
+auto SavedSettings(const Chain& chain) {
+  return std::tuple(chain.archive()->table, chain.archive()->options, chain.keeping()->retention,
+                    chain.policy());
+}
 
 NodeId NextAfter(NodeId node, const std::vector<NodeId>& live) {
   auto next = std::upper_bound(live.begin(), live.end(), node);
@@ -101,14 +108,17 @@ Task<void> Keeper::StandBy() {
     StatusOr<Lsn> tail = co_await log_->CheckTail();
     marked = std::max(marked, tail.value_or(marked));
   }
-  bool relieves = full && (known.evicted < known.archive->end ||
-                           (!known.archive->due && known.archive->end < marked));
+  if (full && !takes && Now() >= relieve_at_) {
+    Status evicted = co_await Evict(/*all=*/false);
+    if (!evicted.ok()) relieve_at_ = Now() + kLongestBackoff;
+  }
+  bool relieves = full && !known.archive->due && known.archive->end < marked;
   if (!takes && !relieves) co_return;
   SharedLog::KeepingChange change = [&](const Chain&, Keeping& keeping) {
     if (keeping == Keeping()) return absl::OkStatus();
     if (takes && keeping.keeper == known.keeper) keeping.keeper = context_.options.self;
     if (!relieves || !keeping.archive) return absl::OkStatus();
-    keeping.evicted = std::max(keeping.evicted, keeping.archive->end);
+
     if (!keeping.archive->due && keeping.archive->end < marked) keeping.archive->due = marked;
     return absl::OkStatus();
   };
@@ -148,6 +158,7 @@ Task<void> Keeper::Lead() {
 
 void Keeper::ForgetUpload() {
   uploaded_.reset();
+  check_at_ = Instant();
   backoff_ = Duration(0);
 }
 
@@ -190,8 +201,8 @@ Task<Status> Keeper::Tend(bool finish) {
   Status done = marked_;
   Status expired = co_await Expire(finish);
   done.Update(Annotate(expired, "cannot apply the retention"));
-  Status evicted = co_await Evict();
-  done.Update(Annotate(evicted, "cannot evict"));
+  Status released = co_await Release();
+  done.Update(Annotate(released, "cannot evict"));
   co_return done;
 }
 
@@ -214,33 +225,55 @@ Task<Status> Keeper::Expire(bool finish) {
 }
 
 Lsn Keeper::EvictionTarget() const {
-  if (context_.options.disk_full()) return marker_.tail();
+  if (context_.options.disk_full()) return kMaxLsn;
   Lsn target = marker_.With(Known()).Evictable(marker_.time());
   const std::vector<virtuallog::Segment>& segments = log_->known_chain()->segments();
   if (segments.size() <= kMostLocalSegments) return target;
   return std::max(target, segments[segments.size() - kKeptSegments].base);
 }
 
-Task<Status> Keeper::Evict() {
+Task<Status> Keeper::Evict(bool all) {
+  do {
+    const Keeping known = Known();
+    Lsn to = known.archive ? std::min(EvictionTarget(), known.archive->end) : Lsn();
+    if (to <= std::max(known.evicted, known.floor)) co_return absl::OkStatus();
+    StatusOr<Archiver*> archiver = context_.archiver();
+    VLOG_CO_RETURN_IF_ERROR(archiver);
+    StatusOr<Lsn> intact = co_await (*archiver)->CheckRecords(log_.get(), to);
+    if (!intact.ok()) co_return Annotate(intact.status(), "the records stay on the nodes");
+    SharedLog::KeepingChange change = [&](const Chain&, Keeping& keeping) {
+      if (!keeping.archive || keeping.archive->table != known.archive->table)
+        return absl::OkStatus();
+      keeping.evicted = std::max(keeping.evicted, std::min(*intact, EvictionTarget()));
+      return absl::OkStatus();
+    };
+    Status evicted = co_await log_->ChangeKeeping(std::move(change));
+    if (!evicted.ok()) co_return absl::AbortedError(Message(evicted));
+  } while (all);
+  co_return absl::OkStatus();
+}
+
+Task<Status> Keeper::Release() {
   Keeping known = Known();
-  if (known.archive && std::min(EvictionTarget(), known.archive->end) > known.evicted) {
-    SharedLog::KeepingChange change = [this](const Chain&, Keeping& keeping) {
+  if (known.archive && std::min(known.floor, known.archive->end) > known.evicted) {
+    SharedLog::KeepingChange change = [](const Chain&, Keeping& keeping) {
       if (!keeping.archive) return absl::OkStatus();
-      keeping.evicted = std::max(keeping.evicted, std::min(EvictionTarget(), keeping.archive->end));
+      keeping.evicted = std::max(keeping.evicted, std::min(keeping.floor, keeping.archive->end));
       return absl::OkStatus();
     };
     Status evicted = co_await log_->ChangeKeeping(std::move(change));
     VLOG_CO_RETURN_IF_ERROR(evicted);
     known = Known();
   }
-  if (known.evicted > released_) {
+  // A recall lowers the eviction point.
+  if (known.evicted != released_) {
     StatusOr<Lsn> released = co_await log_->Release(known.evicted);
     VLOG_CO_RETURN_IF_ERROR(released);
     released_ = known.evicted;
   }
   if (known.archive || known.retention.any()) co_return absl::OkStatus();
   SharedLog::KeepingChange leave = [this](const Chain&, Keeping& keeping) {
-    if (!keeping.archive && !keeping.retention.any() && keeping.evicted <= released_) keeping = {};
+    if (!keeping.archive && !keeping.retention.any() && keeping.evicted == released_) keeping = {};
     return absl::OkStatus();
   };
   co_return co_await log_->ChangeKeeping(std::move(leave));
@@ -254,11 +287,12 @@ bool Keeper::UploadIsDue() const {
   bool failing = backoff_ > Duration(0);
   if (Now() < upload_at_ && (failing || (!archive.due && known.fault.count == 0))) return false;
   if (!uploaded_ || failing || archive.due || !archive.pending.empty()) return true;
-  if (marker_.time() >= maintain_at_ || archive.options != maintained_) return true;
+  if (marker_.time() >= maintain_at_ || CheckIsDue()) return true;
+  if (std::min(EvictionTarget(), archive.end) > std::max(known.evicted, known.floor)) return true;
   int64_t age = marker_.time().unix_millis - archive.uploaded_at.unix_millis;
   return known.Unsaved(marker_.tail(), log_->known_chain()->ended()) &&
          (std::abs(age) >= virtuallog::Millis(archive.options.every) ||
-          EvictionTarget() > archive.end);
+          std::min(EvictionTarget(), marker_.tail()) > archive.end);
 }
 
 Task<void> Keeper::RunUpload() {
@@ -270,13 +304,40 @@ Task<void> Keeper::RunUpload() {
   news_->NotifyAll();
 }
 
+bool Keeper::CheckIsDue() const {
+  std::shared_ptr<const Chain> chain = log_->known_chain();
+  return chain->archive() != nullptr && (Now() >= check_at_ || SavedSettings(*chain) != checked_);
+}
+
+Task<Status> Keeper::CheckTable() {
+  if (!CheckIsDue()) co_return absl::OkStatus();
+  checked_ = SavedSettings(*log_->known_chain());
+  StatusOr<virtuallog::KeepReply> table = co_await context_.ConfirmTable(log_.get());
+  check_at_ = table.ok() ? Now() + kCheckEvery : Instant();
+  co_return table.status();
+}
+
+// A table that has lost an object still takes uploads, but nothing is evicted.
 Task<Status> Keeper::Upload(bool all) {
+  Status checked = co_await CheckTable();
+  if (absl::IsUnavailable(checked) && !context_.options.disk_full()) co_return checked;
+  Status evicted = absl::IsDataLoss(checked) ? checked : absl::OkStatus();
+  Status done = co_await UploadRecords(all, &evicted);
+  checked.Update(evicted);
+  checked.Update(done);
+  co_return checked;
+}
+
+Task<Status> Keeper::UploadRecords(bool all, Status* evicted) {
   StatusOr<Archiver*> archiver = context_.archiver();
   VLOG_CO_RETURN_IF_ERROR(archiver);
   Keeping began = Known();
   Lsn tail = marker_.tail();
   bool sealed = log_->known_chain()->ended() && log_->known_chain()->last().base == tail;
-  for (Keeping known = began;; known = Known()) {
+  for (bool answered = false;;) {
+    if (evicted->ok()) *evicted = co_await Evict(all);
+    if (answered) break;
+    Keeping known = Known();
     if (!known.archive) co_return absl::OkStatus();
     if (!all && (stopping_ || known.keeper != context_.options.self)) {
       co_return absl::AbortedError("another node is in charge");
@@ -288,12 +349,12 @@ Task<Status> Keeper::Upload(bool all) {
     Status uploaded =
         co_await (*archiver)->Upload(log_.get(), marker_.Times(known), marker_.time());
     VLOG_CO_RETURN_IF_ERROR(uploaded);
-    if (awaited && Known().archive && Known().archive->end >= tail) break;
+    answered = awaited && Known().archive && Known().archive->end >= tail;
   }
   StatusOr<WallTime> next = co_await (*archiver)->Maintain(log_.get(), marker_.time());
   VLOG_CO_RETURN_IF_ERROR(next);
   maintain_at_ = *next;
-  if (began.archive) maintained_ = began.archive->options;
+
   co_return absl::OkStatus();
 }
 
@@ -304,9 +365,9 @@ Task<Status> Keeper::Finish(bool upload) {
   while (done.ok() && marker_.counting()) done = co_await Tend(/*finish=*/true);
   if (Known().archive) {
     Status uploaded = co_await Upload(/*all=*/true);
-    Status evicted = co_await Evict();
+    Status released = co_await Release();
     done.Update(Annotate(uploaded, virtuallog::kArchiveFault));
-    done.Update(evicted);
+    done.Update(released);
   }
   leads_since_ = Now();
   if (!done.ok() || Known().fault.count > 0) co_await TellFault(done);

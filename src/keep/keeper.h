@@ -7,6 +7,8 @@
 
 #include <memory>
 #include <optional>
+#include <string>
+#include <tuple>
 #include <utility>
 
 #include "async/task_group.h"
@@ -35,12 +37,18 @@ class Keeper {
   Task<void> StandBy();
   Task<Status> Tend(bool finish);
   Task<Status> Expire(bool finish);
-  Task<Status> Evict();
+  // Frees what is evicted, or both trimmed and archived. It needs no store.
+  Task<Status> Release();
+  // Evicts the records that are due and that the store has just returned intact.
+  Task<Status> Evict(bool all);
+  Task<Status> CheckTable();
+  bool CheckIsDue() const;
   // Below it, records are to leave the nodes as soon as they are archived.
   Lsn EvictionTarget() const;
   bool UploadIsDue() const;
   Task<void> RunUpload();
   Task<Status> Upload(bool all);
+  Task<Status> UploadRecords(bool all, Status* evicted);
   void ForgetUpload();
   Task<void> TellFault(Status why);
 
@@ -64,7 +72,11 @@ class Keeper {
   Duration backoff_{0};
   uint32_t faults_at_upload_ = 0;
   WallTime maintain_at_;
-  virtuallog::ArchiveOptions maintained_;
+  Instant check_at_;
+  Instant relieve_at_;
+  // What the last check has saved in the table.
+  std::tuple<std::string, virtuallog::ArchiveOptions, virtuallog::Retention, loglets::Policy>
+      checked_;
   async::TaskGroup uploading_;
 };
 

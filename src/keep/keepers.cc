@@ -82,6 +82,7 @@ void Keepers::Stop() {
   }
   context_.Close();
   keepers_.clear();
+  transfers_.clear();
 }
 
 }  // namespace vlog::keep

@@ -2,6 +2,7 @@
 #ifndef VLOG_KEEP_KEEPERS_H_
 #define VLOG_KEEP_KEEPERS_H_
 
+#include <list>
 #include <map>
 #include <memory>
 #include <set>
@@ -9,6 +10,7 @@
 #include <vector>
 
 #include "keep/keeper.h"
+#include "keep/refill.h"
 
 namespace vlog::keep {
 
@@ -46,13 +48,35 @@ class Keepers final : public virtuallog::KeepService {
   // Whether every node can serve the log, and reads `request.table` if there is one.
   Task<Status> CheckNodes(virtuallog::KeepRequest request);
   Task<Status> CheckUnused(virtuallog::KeepRequest request);
-  Task<StatusOr<virtuallog::KeepReply>> Restore(virtuallog::KeepRequest request);
-  Task<Status> CreateRestored(virtuallog::KeepRequest request, Restored restored);
+
+  // A restore, repair or recall; in transfers.cc. A step that does not find it here starts it
+  // again, and skips what is copied.
+  struct Transfer {
+    virtuallog::KeepRequest request;
+    Log log;
+    std::unique_ptr<TableRestore> table;
+    bool planned = false;
+    std::unique_ptr<LogSource> source;  // of a recall, up to the `end` of the segment `first`
+    virtuallog::Segment first;
+    Lsn end;
+    std::unique_ptr<Refill> refill;
+    virtuallog::KeepReply refilled;
+  };
+  using Step = Task<StatusOr<virtuallog::KeepReply>>;
+  Step Continue(virtuallog::KeepRequest request);
+  Step Restore(Transfer* transfer);
+  Task<StatusOr<bool>> IsRestored(virtuallog::KeepRequest request);
+  Task<Status> PlanRestore(Transfer* transfer);
+  Task<Status> CreateRestored(Transfer* transfer);
+  Step Repair(Transfer* transfer);
+  Step Recall(Transfer* transfer);
+  Task<Status> PlanRecall(Transfer* transfer);
 
   Context context_;
   metastore::Metastore& metastore_;
   std::map<std::string, std::shared_ptr<Keeper>> keepers_;  // null while the log is opened
-  std::set<std::string> asked_;  // for which Keep() was called since their chains were read
+  std::set<std::string> asked_;    // for which Keep() was called since their chains were read
+  std::list<Transfer> transfers_;  // between two steps, the oldest first
   bool stopping_ = false;
   async::Event stop_;
   async::TaskGroup tasks_;

@@ -18,11 +18,6 @@ using What = KeepRequest::What;
 constexpr Duration kShortestSpan = std::chrono::seconds(1);
 constexpr uint64_t kMostLimitBytes = uint64_t{1} << 62;
 
-Status NotArchived(const std::string& log) {
-  return absl::InvalidArgumentError("the log '" + log +
-                                    "' has no archive; 'vlog archive on STORE' starts one");
-}
-
 Status CheckValues(const KeepRequest& request) {
   const virtuallog::Retention& retention = request.retention;
   const virtuallog::ArchiveOptions& archive = request.archive;
@@ -56,7 +51,8 @@ Status ChangeArchive(const KeepRequest& request, const Chain& chain, Keeping& ke
   } else if (keeping.floor < keeping.evicted && !request.force) {
     return absl::InvalidArgumentError(
         absl::StrCat("the records [", keeping.floor.value(), ", ", keeping.evicted.value(),
-                     ") are only in the store, and the log would lose them; --discard trims them"));
+                     ") are only in the store, and the log would lose them; --recall copies them "
+                     "back, and --discard trims them"));
   } else {
     keeping.floor = keeping.evicted = std::max(keeping.floor, keeping.evicted);
     keeping.archive.reset();
@@ -65,19 +61,21 @@ Status ChangeArchive(const KeepRequest& request, const Chain& chain, Keeping& ke
   return absl::OkStatus();
 }
 
-std::string RestoreReason(const KeepRequest& request) { return "restored from " + request.table; }
-
 }  // namespace
 
 Task<StatusOr<KeepReply>> Keepers::Serve(KeepRequest request) {
   What what = request.what;
   bool changes = what == What::kSetRetention || what == What::kSetArchive ||
                  what == What::kArchiveOff || what == What::kArchiveSoon || what == What::kSkip;
-  bool of_store = what == What::kListTables || what == What::kPurge || what == What::kProbe;
-  if (context_.options.read_only && (changes || what == What::kRestore)) {
+  bool of_store = what == What::kListTables || what == What::kPurge || what == What::kProbe ||
+                  what == What::kDescribeTable;
+  bool transfers = what == What::kRestore || what == What::kRestoreReadOnly ||
+                   what == What::kRepair || what == What::kRecall;
+  bool confirms = what == What::kDescribe && request.force;
+  if (context_.options.read_only && (changes || transfers || confirms)) {
     co_return absl::InvalidArgumentError("the directory is open only for reading");
   }
-  if (what == What::kRestore) co_return co_await Restore(std::move(request));
+  if (transfers) co_return co_await Continue(std::move(request));
   if (what == What::kProbe && request.table.empty()) co_return KeepReply();
   StatusOr<Log> log = Log();
   if (!of_store) log = co_await context_.options.open(request.log, request.born);
@@ -104,6 +102,7 @@ Task<StatusOr<KeepReply>> Keepers::Serve(KeepRequest request) {
     co_return absl::UnavailableError(Message(archiver.status()));
   }
   VLOG_CO_RETURN_IF_ERROR(archiver);
+  if (confirms) co_return co_await context_.ConfirmTable(log->get());
   co_return co_await (*archiver)->Serve(log->get(), std::move(request));
 }
 
@@ -131,12 +130,18 @@ Task<Status> Keepers::Change(Log log, KeepRequest request) {
 }
 
 Task<Status> Keepers::CheckNodes(KeepRequest request) {
-  Status known = co_await metastore_.CheckProtocol(kKeepsLogs);
+  Status known = co_await metastore_.CheckProtocol(std::max(request.more.needed, kKeepsLogs));
   if (!known.ok() || !context_.options.probe) co_return known;
   request.what = What::kProbe;
   StatusOr<KeepReply> probed = co_await context_.options.probe(request);
   VLOG_CO_RETURN_IF_ERROR(probed);
   if (probed->notes.empty() || request.force) co_return absl::OkStatus();
+  if (request.more.needed > kKeepsLogs) {
+    co_return absl::InvalidArgumentError(
+        "older clients that have this log open would fail until they restart, and these are "
+        "connected: " +
+        absl::StrJoin(probed->notes, ", ") + ". Stop them, or add --force");
+  }
   co_return absl::InvalidArgumentError(
       "older clients could neither read nor append to this log any more, and these are "
       "connected: " +
@@ -231,64 +236,6 @@ Task<Status> Keepers::CheckUnused(KeepRequest request) {
   if (archive == nullptr || archive->table != request.table) co_return absl::OkStatus();
   co_return absl::InvalidArgumentError("the log '" + name + "' uses the table " + request.table +
                                        "; delete the log or turn its archive off first");
-}
-
-Task<StatusOr<KeepReply>> Keepers::Restore(KeepRequest request) {
-  Status may = metastore::CheckLogName(request.log);
-  VLOG_CO_RETURN_IF_ERROR(may);
-  StatusOr<Log> log = co_await context_.options.open(request.log, std::nullopt);
-  may = log.status();
-  if (log.ok()) may = (co_await (*log)->ReadChain()).status();
-  if (may.ok()) {
-    // The answer to the last step may have been lost.
-    virtuallog::Segment first = (*log)->known_chain()->segments().front();
-    StatusOr<Lsn> tail = co_await (*log)->CheckTail();
-    // A first segment that is a marker has the reason of the seal.
-    bool restored = first.made.reason == RestoreReason(request) ||
-                    (first.is_marker() && (*log)->known_chain()->archive() != nullptr);
-    bool same = restored && request.until == first.base;
-    if (same && request.from && tail.ok() && *tail == first.base) co_return KeepReply();
-    co_return absl::AlreadyExistsError("there is a log '" + request.log + "' already");
-  }
-  if (!absl::IsNotFound(may)) co_return may;
-  StatusOr<Archiver*> archiver = context_.archiver();
-  VLOG_CO_RETURN_IF_ERROR(archiver);
-  StatusOr<Restored> restored = co_await (*archiver)->Restore(request);
-  VLOG_CO_RETURN_IF_ERROR(restored);
-  KeepReply reply = restored->reply;
-  if (!reply.done) co_return reply;
-  Status created = co_await CreateRestored(std::move(request), *std::move(restored));
-  VLOG_CO_RETURN_IF_ERROR(created);
-  co_return reply;
-}
-
-Task<Status> Keepers::CreateRestored(KeepRequest request, Restored restored) {
-  virtuallog::OpenOptions options;
-  options.who = request.who;
-  options.create_origin = std::move(restored.origin);
-  options.create_origin.reason = RestoreReason(request);
-  options.create_origin.keeping.keeper = context_.options.self;
-  request.table = options.create_origin.keeping.archive->table;
-  request.force = true;  // no client has this log open
-  Status done = co_await CheckNodes(request);
-  VLOG_CO_RETURN_IF_ERROR(done);
-  StatusOr<std::unique_ptr<SharedLog>> log = absl::InvalidArgumentError("no loglet type");
-  for (const loglets::Policy* policy :
-       {&std::as_const(restored.policy), &context_.options.new_logs}) {
-    if (!absl::IsInvalidArgument(log.status()) || policy->kind.empty()) continue;
-    options.create_with_kind = policy->kind;
-    options.create_policy = *policy;
-    log =
-        co_await SharedLog::Open(context_.env, metastore_, context_.factory, request.log, options);
-  }
-  VLOG_CO_RETURN_IF_ERROR(log);
-  const virtuallog::Archive* archive = (*log)->known_chain()->archive();
-  if (archive == nullptr || archive->table != request.table) {
-    done = absl::AlreadyExistsError("a log '" + request.log + "' was created during the restore");
-  }
-  co_await (*log)->Close();
-  Keep(request.log);
-  co_return done;
 }
 
 }  // namespace vlog::keep

@@ -11,6 +11,7 @@
 #include "base/ids.h"
 #include "base/protocol.h"
 #include "loglets/copies.h"
+#include "loglets/filler.h"
 #include "loglets/loglet.h"
 #include "loglets/placement.h"
 
@@ -115,6 +116,10 @@ class LogletKind {
   virtual Task<StatusOr<ReplicaRange>> ReadReplica(ReplicaRead read) {
     (void)read;
     co_return absl::UnimplementedError("this loglet type cannot read a single replica");
+  }
+  // Optional; null if loglets of this type cannot be filled.
+  virtual std::unique_ptr<Filler> NewFiller(const LogletId& /*id*/, const std::string& /*params*/) {
+    return nullptr;
   }
 };
 

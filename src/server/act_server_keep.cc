@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "loglets/sequencer/sequencer_kind.h"
 #include "server/act_rights.h"
 #include "server/act_server.h"
 
@@ -21,7 +22,7 @@ Status MayKeep(const rpc::Request& request, const KeepRequest& keep) {
     case KeepRequest::What::kVerify:
       return request.Check(rpc::Right::kRead, keep.log);
     case KeepRequest::What::kDescribe:
-      return MayLook(request, keep.log);
+      return keep.force ? request.Check(rpc::Right::kAppend, keep.log) : MayLook(request, keep.log);
     case KeepRequest::What::kArchiveSoon:
       return request.Check(rpc::Right::kAppend, keep.log);
     case KeepRequest::What::kSetRetention:
@@ -29,6 +30,16 @@ Status MayKeep(const rpc::Request& request, const KeepRequest& keep) {
     default:
       return request.Check(rpc::Right::kOperate, rpc::kCluster);
   }
+}
+
+Task<StatusOr<std::string>> EncodedAccess(metastore::ClusterMetastore* store) {
+  auto directory = co_await store->ReadSharedDirectory();
+  VLOG_CO_RETURN_IF_ERROR(directory);
+  metastore::AccessTable access = (*directory)->access;
+  access.acts.clear();
+  std::string encoded;
+  if (access != metastore::AccessTable()) metastore::PutAccessTable(&encoded, access);
+  co_return encoded;
 }
 
 }  // namespace
@@ -39,6 +50,9 @@ void ActServer::MakeKeepers() {
     return logs_->Open(std::move(name), born);
   };
   options.probe = [this](KeepRequest request) { return Probe(std::move(request)); };
+  options.access = [this] { return EncodedAccess(store_.get()); };
+  options.identity = [this] { return *peers_->identity().cluster_incarnation; };
+  options.sealed_kind = loglets::kSequencerKind;
   keepers_ = std::make_unique<keep::Keepers>(env_, *store_, *factory_, std::move(options));
 }
 
@@ -66,9 +80,9 @@ Task<StatusOr<ActReply>> ActServer::AnswerKeep(rpc::Request request, ActRequest 
   VLOG_CO_RETURN_IF_ERROR(may);
   keep.who = request.Who();
   bool probes = keep.what == KeepRequest::What::kProbe;
-  StatusOr<KeepReply> reply = co_await Serve(std::move(keep));
+  StatusOr<KeepReply> reply = co_await Serve(keep);
   VLOG_CO_RETURN_IF_ERROR(reply);
-  if (probes) reply->notes = options_.old_clients();
+  if (probes) reply->notes = options_.old_clients(keep.more.needed);
   co_return ActReplyOf(*reply);
 }
 

@@ -27,6 +27,9 @@ std::optional<Audit::Entry> DescribeKeep(const virtuallog::KeepRequest& keep) {
       return Audit::Entry{"sets the retention", keep.log, ""};
     case What::kSetArchive:
       return Audit::Entry{"archives to " + keep.archive.store, keep.log, ""};
+    case What::kRepair:
+      return Audit::Entry{"repairs the archive", keep.log, ""};
+    case What::kRecall:
     case What::kArchiveOff:
       return Audit::Entry{"turns the archive off", keep.log, ""};
     case What::kSkip:
@@ -34,6 +37,7 @@ std::optional<Audit::Entry> DescribeKeep(const virtuallog::KeepRequest& keep) {
     case What::kPurge:
       return Audit::Entry{"purges " + keep.table, "cluster", ""};
     case What::kRestore:
+    case What::kRestoreReadOnly:
       return Audit::Entry{"restores " + keep.table, keep.log, ""};
     default:
       return Audit::Entry{"uses an archive", keep.log, "", /*only_if_denied=*/true};

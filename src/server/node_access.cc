@@ -28,10 +28,10 @@ std::vector<std::string> ConnectedClients(const rpc::Server& server) {
   return {names.begin(), names.end()};
 }
 
-std::vector<std::string> OldClients(const rpc::Server& server) {
+std::vector<std::string> OldClients(const rpc::Server& server, Protocol needed) {
   std::vector<std::string> names;
   for (const std::shared_ptr<const rpc::Peer>& peer : server.peers()) {
-    bool old = peer->protocol != Protocol() && peer->protocol < kKeepsLogs;
+    bool old = peer->protocol != Protocol() && peer->protocol < needed;
     if (old && peer->node == NodeId()) names.push_back(Printable(peer->process));
   }
   return names;
@@ -153,7 +153,7 @@ void Node::BeginToAct() {
   options.cut_off = [this] { return CertificateTrouble(); };
   options.connected = [this] { return ConnectedClients(*server_); };
   if (engine_ != nullptr) options.engine = engine_->for_metastore();
-  options.old_clients = [this] { return OldClients(*server_); };
+  options.old_clients = [this](Protocol needed) { return OldClients(*server_, needed); };
   options.keep = MakeKeepOptions();
   client_factory_.TellClocks(
       [this] { return AskNodeClocks(&env_, peers_.get(), members().voters); });

@@ -312,8 +312,7 @@ Task<Status> Appender::Resolve() {
   std::shared_ptr<const Chain> chain = context_.chain();
   Findings findings;
   if (chain->Find(segment_.index) == nullptr) {
-    // Dropped from the chain: if the chain still starts at or below its base, it ended empty.
-    if (chain->first_lsn() > segment_.base) findings.lost_end = kMaxOffset;
+    if (chain->Truncated(segment_)) findings.lost_end = kMaxOffset;
   } else {
     std::optional<Lsn> chain_end = chain->EndOf(segment_.index);
     VLOG_CHECK(chain_end.has_value(), "a segment that was helped has a successor");

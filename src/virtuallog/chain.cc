@@ -47,6 +47,16 @@ const Segment* Chain::Find(SegmentIndex index) const {
   return found != segments_.end() && found->index == index ? &*found : nullptr;
 }
 
+const Segment* Chain::Find(const Segment& older) const {
+  const Segment* now = Find(older.index);
+  return now != nullptr && now->made.id == older.made.id ? now : nullptr;
+}
+
+bool Chain::Truncated(const Segment& older) const {
+  const Segment& first = segments_.front();
+  return older.index < first.index && (older.base < first.base || first.is_recalled());
+}
+
 std::optional<Lsn> Chain::EndOf(SegmentIndex index) const {
   auto above = std::partition_point(segments_.begin(), segments_.end(),
                                     [index](const Segment& each) { return each.index <= index; });
@@ -129,6 +139,24 @@ Chain Chain::Truncate(Lsn to, ProposalId proposal) const {
   next.Remember(proposal);
   next.CheckInvariants();
   return next;
+}
+
+StatusOr<Chain> Chain::Recall(Segment copy, Lsn end, Proposal successor) const {
+  // A keeper may still be releasing what is evicted. It stops if the segment at that LSN is gone.
+  const Segment* evicting = archive() == nullptr ? nullptr : Find(keeping_->evicted);
+  if (evicting != segments_.data() || evicting->index != copy.index ||
+      copy.base > keeping_->floor || EndOf(copy.index).value_or(end) != end) {
+    return absl::AbortedError("the log's first segment has changed meanwhile");
+  }
+  Chain next = *this;
+  next.keeping_->archive.reset();
+  next.keeping_->evicted = keeping_->floor;
+  next.keeping_->fault = {};
+  next.Remember(copy.made.id);
+  copy.made.reason = kRecallReason;
+  next.segments_.front() = copy;
+  if (segments_.size() > 1) return next;
+  return next.Extend(copy.index, end, std::move(successor), copy.made_at);
 }
 
 Chain Chain::Delete(Proposal why, WallTime now) const {

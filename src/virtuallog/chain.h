@@ -26,6 +26,8 @@ namespace vlog::virtuallog {
 
 // A segment of this kind is no loglet: the log ends there for good.
 inline constexpr char kMarkerKind[] = "marker";
+// The reason of a segment that Chain::Recall() has made.
+inline constexpr char kRecallReason[] = "recalled from the archive";
 
 // Who proposed a loglet, as what, and why.
 struct Proposal {
@@ -58,6 +60,7 @@ struct Segment {
   std::optional<Rehoming> rehomed = {};  // none: it is where it was made
 
   bool is_marker() const { return made.kind == kMarkerKind; }
+  bool is_recalled() const { return made.reason == kRecallReason; }
 };
 
 // A planned swap that anybody may finish. It counts only while `replaces` is the last segment.
@@ -108,6 +111,10 @@ class Chain {
   // The segment that covers `lsn`; null below first_lsn(). Above every end it is the last one.
   const Segment* Find(Lsn lsn) const;
   const Segment* Find(SegmentIndex index) const;
+  // A segment of an older chain as it is now; null if it was dropped or replaced.
+  const Segment* Find(const Segment& older) const;
+  // Whether a truncation may have dropped it. Any other segment whose index is gone was empty.
+  bool Truncated(const Segment& older) const;
   // Where the segment with this index ends: the base of the next higher index. None while it may
   // still grow. REQUIRES: the chain does not start above it.
   std::optional<Lsn> EndOf(SegmentIndex index) const;
@@ -133,6 +140,9 @@ class Chain {
   // Drops the segments that lie wholly below `to`; never the last, and of an archived log only
   // evicted ones.
   Chain Truncate(Lsn to, ProposalId proposal) const;
+  // Turns the archive off. `copy` has all untrimmed records below `end`, where the first segment is
+  // sealed, and takes its place. If that is the last segment, `successor` follows the copy.
+  StatusOr<Chain> Recall(Segment copy, Lsn end, Proposal successor) const;
   // Drops all segments, for good. `why`: a marker. What was prepared to follow the last one is
   // passed over as well.
   Chain Delete(Proposal why, WallTime now) const;

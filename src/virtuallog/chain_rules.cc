@@ -45,8 +45,14 @@ Status Chain::CheckFollows(const Chain& older) const {
     return above || same ? absl::OkStatus() : refuse("what was deleted is there again");
   }
   if (last().index < older.last().index) return refuse("it holds older segments only");
-  if (older.ended() && last().index != older.last().index) return refuse("the log had ended");
-  if (first_lsn() < older.first_lsn()) return refuse("what was truncated is there again");
+  // A recall may give the marker a new index.
+  if (older.ended() && (!ended() || last().base != older.last().base))
+    return refuse("the log had ended");
+  const Segment& first = segments_.front();
+  bool recalled = first.is_recalled() && segments_.size() > 1 && older.Find(first) == nullptr &&
+                  first.index >= older.segments_.front().index;
+  if (!recalled && first_lsn() < older.first_lsn())
+    return refuse("what was truncated is there again");
   if (archive() != nullptr && older.archive() != nullptr &&
       archive()->table == older.archive()->table) {
     bool back = archive()->commit < older.archive()->commit ||
@@ -54,8 +60,10 @@ Status Chain::CheckFollows(const Chain& older) const {
                 keeping_->evicted < older.keeping_->evicted;
     if (back) return refuse("its archive has gone back");
   }
-  size_t at = 0;
+
+  size_t at = recalled ? 1 : 0;
   for (const Segment& before : older.segments_) {
+    if (recalled && before.index <= first.index) continue;
     const Segment& now = segments_[at];
     auto name = [&] { return absl::StrCat("segment ", std::min(before.index, now.index).value()); };
     if (now.index < before.index) return refuse(name() + " was passed over and is there again");

@@ -10,6 +10,7 @@
 
 #include "async/task.h"
 #include "base/bytes.h"
+#include "base/protocol.h"
 #include "base/status.h"
 #include "virtuallog/chain_keeping.h"
 
@@ -26,13 +27,18 @@ struct KeepRequest {
     kArchiveOff,    // `force`: although records are only in the store
     kArchiveSoon,   // has the keeper upload the records below `from`
     kSkip,          // evicts trimmed records that are not archived
-    kDescribe,      // the log's table
+    kDescribe,      // the log's table, if the store has it. `force`: saves the log's settings first
     kFiles,         // its files from `from` on; steps
     kVerify,        // its corrupt objects from `from` on; steps
-    kListTables,    // of archive.store
+    kListTables,    // of archive.store. `force`: only their names
     kPurge,         // deletes `table`; steps
     kRestore,       // creates `log` from `table`; steps. `force`: accepts gaps
     kProbe,         // between nodes: reads the marker of `table`, and names older clients
+    kRestoreReadOnly,  // as kRestore, onto the nodes and without an archive
+    kRepair,           // gives the log a new table; steps. `force`: accepts gaps
+    kRecall,           // copies evicted records back and turns the archive off; steps. `force` as
+                       // kSetArchive
+    kDescribeTable,    // `table` and its origin. `force`: its permissions instead
   };
   What what = What::kRead;
   std::string log;
@@ -46,6 +52,17 @@ struct KeepRequest {
   uint64_t max_bytes = 0;
   bool force = false;
   std::string who;  // a node sets it to the caller's name
+  // Absent before version 0.1.5.
+  struct More {
+    bool reads_notes = false;  // the caller shows notes, and accepts restore steps without a range
+    bool with_retention = false;   // of a restore
+    bool leave_evicted = false;    // the same: copies no record to the nodes
+    Protocol needed = kKeepsLogs;  // of a probe
+
+    static auto Fields(auto& self) {
+      return std::tie(self.reads_notes, self.with_retention, self.leave_evicted, self.needed);
+    }
+  } more;
 
   static auto Fields(auto& self) {
     return std::tie(self.what, self.log, self.born, self.retention, self.archive, self.table,
@@ -89,6 +106,21 @@ struct ArchivedRange {
 // The problem of a table without a commit.
 inline constexpr char kUnfinishedTable[] = "unfinished; repeat its restore, or purge it";
 
+// Where a table comes from. Tables of version 0.1.4 have none of it.
+struct TableOrigin {
+  std::string writer;  // identifies the cluster or directory
+  WallTime created;
+  std::string source;  // the table that it was restored from, up to `restored_end`
+  Lsn restored_end;
+  std::string access;  // the cluster's encoded permissions at `access_at`; "": it had the defaults
+  WallTime access_at;
+
+  static auto Fields(auto& self) {
+    return std::tie(self.writer, self.created, self.source, self.restored_end, self.access,
+                    self.access_at);
+  }
+};
+
 struct KeepReply {
   std::vector<ArchivedRun> runs;  // of a read; none: a gap up to `next`
   bool lost = false;              // that gap is data loss, and no trim
@@ -99,6 +131,7 @@ struct KeepReply {
   bool done = true;
   uint64_t worked = 0;  // the progress, in bytes or objects
   uint64_t total = 0;
+  TableOrigin origin = {};  // follows the other fields on the wire
 
   static auto Fields(auto& self) {
     return std::tie(self.runs, self.lost, self.ranges, self.gaps, self.notes, self.next, self.done,

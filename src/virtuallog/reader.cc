@@ -166,7 +166,8 @@ Task<StatusOr<std::optional<ReadItem>>> Reader::ReadSegment(std::shared_ptr<logl
     Lsn trimmed = segment.base + std::min(std::max(loglet->TrimHint(), at + 1), limit).value();
     Status fresh = co_await context_.Refresh();
     VLOG_CO_RETURN_IF_ERROR(fresh);
-    if (next_ < LogletsFrom(*context_.chain())) co_return std::optional<ReadItem>();
+    bool moved = context_.chain()->Find(segment) == nullptr;
+    if (moved || next_ < LogletsFrom(*context_.chain())) co_return std::optional<ReadItem>();
     co_return std::optional<ReadItem>(TakeGap(trimmed, Gap::Why::kTrimmed));
   }
   VLOG_CO_RETURN_IF_ERROR(read);

@@ -47,7 +47,7 @@ Task<Status> WriteChain(LogContext& context, Segment old, loglets::Rehomed rehom
     Version version = context.version();
     // A node may have deleted a replica that this move counts on, with the parameters unchanged.
     const Segment* now = chain->Find(old.index);
-    if (now != nullptr && LastMoveOf(*now) != LastMoveOf(old)) {
+    if (now != nullptr && (now->made.id != old.made.id || LastMoveOf(*now) != LastMoveOf(old))) {
       co_return absl::AbortedError("superseded: the segment's replicas changed meanwhile");
     }
     StatusOr<Chain> next = chain->Modify(old.index, old.made.params, rehomed.params,

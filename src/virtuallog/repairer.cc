@@ -109,8 +109,10 @@ bool Repairer::InCharge(const loglets::Needs& needs) const {
 void Repairer::Track(const SharedLog& log, const Chain& chain, const Segment& segment,
                      Tracked* tracked) {
   SegmentState& state = tracked->state;
-  if (state.index != segment.index || tracked->params != segment.made.params) {
+  if (state.index != segment.index || tracked->id != segment.made.id ||
+      tracked->params != segment.made.params) {
     *tracked = Tracked();
+    tracked->id = segment.made.id;
     tracked->params = segment.made.params;
     tracked->survey_at = Now() + options_.replace_after;
     state.index = segment.index;
@@ -153,7 +155,7 @@ Task<void> Repairer::Survey(SharedLog* log, Segment segment, Tracked* tracked) {
   }
   if (!trim) tracked->trim_rest = Duration(0);
   if (!trim || stopping_) co_return;
-  StatusOr<Lsn> trimmed = co_await log->Release(segment.base + trim->value());
+  StatusOr<Lsn> trimmed = co_await log->ReleaseIn(segment, segment.base + trim->value());
   // A trim succeeds on a quorum, so it may have missed the same replica again.
   tracked->trim_rest = std::clamp(2 * tracked->trim_rest, kTroubledLook, kSurveyEvery);
   tracked->survey_at =

@@ -68,6 +68,7 @@ class Repairer {
 
  private:
   struct Tracked {
+    ProposalId id;
     std::string params;  // that `state` was made from
     SegmentState state;
     uint64_t epoch = 0;  // when the next survey was scheduled

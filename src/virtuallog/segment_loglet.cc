@@ -32,7 +32,7 @@ std::optional<Offset> EndIn(const Chain& chain, const Segment& segment) {
   if (chain.Find(segment.index) != nullptr) {
     return Offset(*chain.EndOf(segment.index) - segment.base);
   }
-  if (chain.first_lsn() <= segment.base) return Offset();
+  if (!chain.Truncated(segment)) return Offset();
   return std::nullopt;
 }
 
@@ -55,7 +55,8 @@ SegmentLoglet::OpenCall::OpenCall(SegmentLoglet* owner)
 
 bool SegmentLoglet::Dropped() const {
   std::shared_ptr<const Chain> chain = context_.chain();
-  return chain->Find(segment_.index) == nullptr && chain->first_lsn() > segment_.base;
+  bool replaced = chain->Find(segment_.index) != chain->Find(segment_);
+  return replaced || chain->Truncated(segment_);
 }
 
 // ---- the chain's word ----
@@ -123,7 +124,7 @@ Task<StatusOr<std::shared_ptr<Loglet>>> SegmentLoglet::Current() {
 }
 
 std::string SegmentLoglet::HomeNow() const {
-  const Segment* now = context_.chain()->Find(segment_.index);
+  const Segment* now = context_.chain()->Find(segment_);
   return now == nullptr ? home_ : now->made.params;
 }
 

@@ -60,7 +60,7 @@ Task<Status> SharedLog::Create(OpenOptions options) {
   propose.wish = std::move(options.create_placement);
   propose.policy = policy;
   // A restore does not wait for lost zones. The monitor spreads the replicas when they are back.
-  if (options.create_origin.keeping.archive) propose.policy.strict_zones = false;
+  if (options.create_origin.reason != Origin().reason) propose.policy.strict_zones = false;
   if (context_.version() == Version()) {
     // What is refused gets no name.
     loglets::ProposeRequest same = propose;
@@ -82,6 +82,11 @@ Task<Status> SharedLog::Create(OpenOptions options) {
   first.reason = std::move(origin.reason);
   first.who = options.who.empty() ? context_.env().ProcessName() : std::move(options.who);
   SegmentIndex index = std::max(context_.NextIndex(), origin.born);
+  if (origin.filled) {
+    if (origin.filled->index != index)
+      co_return absl::UnavailableError("a log of this name was deleted during the restore");
+    index = SegmentIndex(index.value() + 1);
+  }
   // What an interrupted deletion left; what stays now goes with a trim.
   if (context_.NextIndex() != SegmentIndex()) {
     Status dropped = co_await context_.DropDead();
@@ -90,8 +95,13 @@ Task<Status> SharedLog::Create(OpenOptions options) {
   LogletId id{context_.log(), index, first.id};
   Status prepared = co_await (*kind)->Prepare(std::move(id), first.params);
   VLOG_CO_RETURN_IF_ERROR(prepared);
-  StatusOr<Chain> chain = Chain::Begin(std::move(first), env().WallNow(), index, origin.base)
-                              .WithKeeping(std::move(origin.keeping));
+  WallTime now = env().WallNow();
+  StatusOr<Chain> chain = Chain::Begin(first, now, index, origin.base);
+  if (const std::optional<Segment>& filled = origin.filled) {
+    chain = Chain::Begin(filled->made, now, filled->index, filled->base)
+                .Extend(filled->index, origin.base, std::move(first), now);
+  }
+  if (chain.ok()) chain = chain->WithKeeping(std::move(origin.keeping));
   if (chain.ok() && origin.sealed) {
     Proposal end{ProposalId(env().RandomId()), kMarkerKind, "", *origin.sealed,
                  chain->last().made.who};

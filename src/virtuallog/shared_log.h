@@ -29,7 +29,8 @@ struct Origin {
   SegmentIndex born;  // at least
   Keeping keeping;
   std::string reason = "created";
-  std::optional<std::string> sealed;  // the reason, if it has ended at `base`
+  std::optional<std::string> sealed;   // the reason, if it has ended at `base`
+  std::optional<Segment> filled = {};  // a sealed segment that ends at `base`
 };
 
 struct OpenOptions {
@@ -158,7 +159,15 @@ class SharedLog {
   using KeepingChange = std::function<Status(const Chain&, Keeping&)>;
   Task<Status> ChangeKeeping(KeepingChange change);
   // Trims the loglets, but not an archived log. REQUIRES: a trim or an eviction has reached `to`.
-  Task<StatusOr<Lsn>> Release(Lsn to) { return TrimLoglets(to, /*trims_log=*/false); }
+  Task<StatusOr<Lsn>> Release(Lsn to);
+  // The same for an LSN of `segment`. kAborted once that has left the chain, because the records
+  // may have been recalled.
+  Task<StatusOr<Lsn>> ReleaseIn(Segment segment, Lsn to) {
+    return TrimLoglets(to, std::move(segment));
+  }
+  // Applies Chain::Recall() to the segment `first`, and frees its space. If it is still open, it
+  // must be empty. kAborted: it has changed.
+  Task<Status> ReplaceFirst(Segment first, Segment copy, Lsn end);
   std::unique_ptr<Reader> NewLogletReader(Lsn from);
 
   // Seals the last segment and starts another, live; see Reconfigurer.
@@ -222,21 +231,25 @@ class SharedLog {
   Task<void> Close();
 
  private:
+  using Released = std::optional<Segment>;  // of ReleaseIn(); none for a trim of the log
+
   SharedLog(env::Env& env, metastore::Metastore& metastore, loglets::LogletFactory& factory,
             std::string log, bool read_only);
   Task<Status> Create(OpenOptions options);
   Task<Status> DeleteThis(DeleteOrder order);
   Task<Status> SealForGood(Segment last, std::string proposal);
   // In the segment that holds `to`: the trim point in force there, or at least `to`.
-  Task<StatusOr<Lsn>> TrimSegment(Lsn to);
+  Task<StatusOr<Lsn>> TrimSegment(Lsn to, Released in);
   // Where its loglet is now.
   Task<StatusOr<Lsn>> TrimSegmentOnce(Segment segment, Lsn to);
   Task<StatusOr<Lsn>> AskToTrim(Lsn to, Task<StatusOr<Lsn>> (Acts::*trim)(std::string, Lsn));
   Task<Status> SwapTo(std::string kind, std::string reason, bool allow_fewer_copies);
-  Task<StatusOr<Lsn>> TrimLoglets(Lsn to, bool trims_log);
+  Task<StatusOr<Lsn>> TrimLoglets(Lsn to, Released in);
+  Status CheckReleased(const Released& in) const;
+  Task<StatusOr<Proposal>> SealEmpty(Segment last);
   Task<StatusOr<Lsn>> RaiseFloor(Lsn to, Lsn tail);
-  Task<Status> Truncate(Lsn to);
-  Task<void> EndTrimmedSegment(Lsn to);
+  Task<Status> Truncate(Lsn to, Released in);
+  Task<void> EndTrimmedSegment(Lsn to, Released in);
   // Without `ask`: as far as this process knows.
   Task<StatusOr<Lsn>> FindTrimPoint(bool ask);
 

@@ -79,7 +79,7 @@ Task<StatusOr<Lsn>> SharedLog::ArchiveNow(std::function<void(Lsn archived, Lsn t
     }
     bool saved = archive->end >= *tail && archive->saved_floor >= asked->keeping()->floor &&
                  (archive->saved_seal || !asked->ended());
-    if (saved) co_return tail;
+    if (saved) break;
     const KeeperFault& fault = chain->keeping()->fault;
     if (fault.everywhere && fault.error.starts_with(kArchiveFault)) {
       co_return absl::UnavailableError(fault.error);
@@ -88,6 +88,55 @@ Task<StatusOr<Lsn>> SharedLog::ArchiveNow(std::function<void(Lsn archived, Lsn t
     news = co_await context_.AwaitChange(context_.version(), env().scheduler().Now() + kAskAgain);
     if (absl::IsDeadlineExceeded(news)) news = co_await context_.Refresh();
   }
+  request.what = KeepRequest::What::kDescribe;
+  request.force = true;
+  reply = co_await AskKeeper(request);
+  VLOG_CO_RETURN_IF_ERROR(reply);
+  co_return tail;
+}
+
+// Returns the successor, which others who find the seal propose too.
+Task<StatusOr<Proposal>> SharedLog::SealEmpty(Segment last) {
+  Proposal next = last.made;
+  next.id = ProposalId(env().RandomId());
+  if (last.is_marker()) co_return next;
+  StatusOr<loglets::LogletKind*> kind = context_.factory().Find(next.kind);
+  VLOG_CO_RETURN_IF_ERROR(kind);
+  loglets::ProposeRequest request{{}, context_.chain()->policy(), next.kind, next.params};
+  StatusOr<std::string> params = co_await (*kind)->ProposeParams(std::move(request));
+  VLOG_CO_RETURN_IF_ERROR(params);
+  next = {next.id, next.kind, *params, "the archive was turned off", env().ProcessName()};
+  LogletId id{name(), SegmentIndex(last.index.value() + 1), next.id};
+  Status prepared = co_await (*kind)->Prepare(std::move(id), next.params);
+  VLOG_CO_RETURN_IF_ERROR(prepared);
+  StatusOr<std::shared_ptr<loglets::Loglet>> loglet = co_await context_.Open(last);
+  VLOG_CO_RETURN_IF_ERROR(loglet);
+  StatusOr<loglets::Sealed> sealed = co_await (*loglet)->Seal(EncodeProposal(next));
+  VLOG_CO_RETURN_IF_ERROR(sealed);
+  if (sealed->tail == Offset() && sealed->proposal == EncodeProposal(next)) co_return next;
+  (void)co_await Help(last.index);
+  co_return absl::AbortedError("the log's first segment has changed meanwhile");
+}
+
+Task<Status> SharedLog::ReplaceFirst(Segment first, Segment copy, Lsn end) {
+  StatusOr<Proposal> successor = Proposal();
+  if (context_.chain()->last().index == first.index) successor = co_await SealEmpty(first);
+  VLOG_CO_RETURN_IF_ERROR(successor);
+  Status written;
+  do {
+    written = co_await context_.Refresh();
+    VLOG_CO_RETURN_IF_ERROR(written);
+    const Segment* now = context_.chain()->Find(first);
+    if (now == nullptr)
+      co_return absl::AbortedError("the log's first segment has changed meanwhile");
+    first = *now;
+    StatusOr<Chain> next = context_.chain()->Recall(copy, end, *successor);
+    VLOG_CO_RETURN_IF_ERROR(next);
+    written = co_await context_.CompareAndSet(context_.version(), *std::move(next));
+  } while (absl::IsAborted(written));
+  // What fails here is freed when the copy is trimmed.
+  if (written.ok() && end > first.base) (void)co_await TrimSegmentOnce(first, end);
+  co_return written;
 }
 
 Task<Status> SharedLog::ChangeKeeping(KeepingChange change) {

@@ -104,7 +104,20 @@ Task<StatusOr<std::optional<ConsumerHold>>> SharedLog::FindHold() {
 
 Task<StatusOr<Lsn>> SharedLog::ForceTrim(Lsn to) {
   if (context_.acts() != nullptr) co_return co_await AskToTrim(to, &Acts::ForceTrim);
-  co_return co_await TrimLoglets(to, /*trims_log=*/true);
+  co_return co_await TrimLoglets(to, std::nullopt);
+}
+
+Task<StatusOr<Lsn>> SharedLog::Release(Lsn to) {
+  std::shared_ptr<const Chain> chain = context_.chain();
+  const Segment* segment = chain->Find(to);
+  return segment == nullptr ? TrimPoint() : ReleaseIn(*segment, to);
+}
+
+Status SharedLog::CheckReleased(const Released& in) const {
+  std::shared_ptr<const Chain> chain = context_.chain();
+  if (!in || !chain->segments().front().is_recalled() || chain->Find(*in) != nullptr)
+    return absl::OkStatus();
+  return absl::AbortedError("the records were recalled from the archive meanwhile");
 }
 
 Task<StatusOr<Lsn>> SharedLog::RaiseFloor(Lsn to, Lsn tail) {
@@ -124,7 +137,8 @@ Task<StatusOr<Lsn>> SharedLog::RaiseFloor(Lsn to, Lsn tail) {
   co_return keeping == nullptr ? to : keeping->floor;
 }
 
-Task<StatusOr<Lsn>> SharedLog::TrimLoglets(Lsn to, bool trims_log) {
+Task<StatusOr<Lsn>> SharedLog::TrimLoglets(Lsn to, Released in) {
+  const bool trims_log = !in;
   auto archived = [&] { return trims_log && context_.chain()->archive() != nullptr; };
   StatusOr<Lsn> tail;
   for (int attempt = 0;; ++attempt) {
@@ -132,7 +146,7 @@ Task<StatusOr<Lsn>> SharedLog::TrimLoglets(Lsn to, bool trims_log) {
     tail = co_await CheckTail();
     if (absl::IsInvalidArgument(tail.status())) {
       // Sealed, and the register has no room for a successor. Segments that have ended make it.
-      Status shortened = co_await Truncate(std::min(to, context_.chain()->last().base));
+      Status shortened = co_await Truncate(std::min(to, context_.chain()->last().base), in);
       if (!shortened.ok()) co_return PartlyDone(shortened);
       tail = co_await CheckTail();
       if (!tail.ok()) co_return PartlyDone(tail.status());
@@ -144,7 +158,7 @@ Task<StatusOr<Lsn>> SharedLog::TrimLoglets(Lsn to, bool trims_log) {
     if (trims_log && context_.acts() != nullptr) co_return co_await AskToTrim(to, &Acts::ForceTrim);
     if (archived()) co_return co_await RaiseFloor(to, *tail);
     if (to < context_.chain()->first_lsn()) co_return co_await TrimPoint();
-    StatusOr<Lsn> trimmed = co_await TrimSegment(to);
+    StatusOr<Lsn> trimmed = co_await TrimSegment(to, in);
     if (!trimmed.ok()) co_return PartlyDone(trimmed.status());
     if (*trimmed >= to) break;
     // It was sealed meanwhile, so that its loglet knew less than the tail that was checked.
@@ -153,16 +167,18 @@ Task<StatusOr<Lsn>> SharedLog::TrimLoglets(Lsn to, bool trims_log) {
           absl::StrCat("trimmed only up to ", trimmed->value(), "; try again"));
     }
   }
-  co_await EndTrimmedSegment(to);
-  Status truncated = co_await Truncate(to);
+  co_await EndTrimmedSegment(to, in);
+  Status truncated = co_await Truncate(to, in);
   if (!truncated.ok()) co_return PartlyDone(truncated);
   StatusOr<Lsn> point = co_await FindTrimPoint(false);
   if (archived()) co_return co_await RaiseFloor(to, *tail);  // it was turned on meanwhile
   co_return point;
 }
 
-Task<StatusOr<Lsn>> SharedLog::TrimSegment(Lsn to) {
+Task<StatusOr<Lsn>> SharedLog::TrimSegment(Lsn to, Released in) {
   for (;;) {
+    Status same = CheckReleased(in);
+    VLOG_CO_RETURN_IF_ERROR(same);
     const Segment* found = context_.chain()->Find(to);
     if (found == nullptr) co_return to;  // dropped by a trim further up
     Segment segment = *found;
@@ -173,7 +189,9 @@ Task<StatusOr<Lsn>> SharedLog::TrimSegment(Lsn to) {
     Status fresh = co_await context_.Refresh();
     VLOG_CO_RETURN_IF_ERROR(fresh);
     const Segment* now = context_.chain()->Find(segment.index);
-    if (now == nullptr || now->made.params == segment.made.params) co_return trimmed;
+    if (now == nullptr) co_return trimmed;
+    if (now->made.id == segment.made.id && now->made.params == segment.made.params)
+      co_return trimmed;
   }
 }
 
@@ -192,7 +210,7 @@ Task<StatusOr<Lsn>> SharedLog::TrimSegmentOnce(Segment segment, Lsn to) {
 }
 
 // The trim is in force already. What fails here only leaves the space to a later one.
-Task<void> SharedLog::EndTrimmedSegment(Lsn to) {
+Task<void> SharedLog::EndTrimmedSegment(Lsn to, Released in) {
   Segment last = context_.chain()->last();
   StatusOr<loglets::LogletKind*> kind = context_.factory().Find(last.made.kind);
   if (to <= last.base || !kind.ok()) co_return;
@@ -205,14 +223,16 @@ Task<void> SharedLog::EndTrimmedSegment(Lsn to) {
   request.replaces = last.index;
   request.repair = true;
   (void)co_await reconfigurer_.Reconfigure(std::move(request));
-  if (context_.chain()->last().index > last.index) (void)co_await TrimSegment(to);
+  if (context_.chain()->last().index > last.index) (void)co_await TrimSegment(to, in);
 }
 
-Task<Status> SharedLog::Truncate(Lsn to) {
+Task<Status> SharedLog::Truncate(Lsn to, Released in) {
   ProposalId proposal(context_.env().RandomId());
   for (;;) {
     std::shared_ptr<const Chain> chain = context_.chain();
     Version version = context_.version();
+    Status same = CheckReleased(in);
+    VLOG_CO_RETURN_IF_ERROR(same);
     Chain next = chain->Truncate(to, proposal);
     if (next.segments().size() == chain->segments().size()) break;
     Status written = co_await context_.CompareAndSet(version, std::move(next));

@@ -1,8 +1,9 @@
 #!/usr/bin/env python3
-"""Archives of real nodes and directories, in a folder and on MinIO: archive_test.py BUILD_DIR [TEST...]"""
+"""Archives of real nodes and directories, in a folder, on MinIO and on rclone: archive_test.py BUILD_DIR [TEST...]"""
 
 import datetime
 import hashlib
+import itertools
 import json
 import math
 import os
@@ -408,10 +409,72 @@ class Folder(AnyStore, Rig):
         self.vlog(*where, "archive", "on", "cold")
 
 
-class S3(AnyStore, Rig):
+class AnyS3(AnyStore):
     def store(self):
-        self.endpoint = self.endpoint or self.minio().endpoint
+        self.endpoint = self.endpoint or self.server().endpoint
         return self.s3_store(self.endpoint)
+
+    def test_each_request_breaks_in_turn(self):
+        server = self.server()
+        records = "".join(f"{number}\n" for number in range(50))
+
+        def round_trip(name, answer):
+            proxy.answer = answer
+            store = self.s3_store(proxy.endpoint, "logs/" + name)
+            old, new = self.directory_with(store, name), self.directory_with(store, name + "-new")
+            self.vlog(*old, "append", "--lines", "-", text=records)
+            self.vlog(*old, "archive", "on", "cold")
+            self.vlog(*old, "archive", "now")
+            self.vlog(*old, "archive", "verify")
+            self.vlog(*new, "restore", "cold", "--all")
+            table = self.status(*new)["table"]["name"]
+            self.vlog(*new, "archive", "off", "--recall")
+            self.vlog(*new, "archive", "purge", "cold", table, "--yes")
+            self.assertEqual(self.vlog(*new, "read"), records)
+
+        def break_first_attempt(*request):
+            # libcurl itself repeats a request that fails on a connection that it has used before.
+            attempts = [how, how, 0] if how in ("lost request", "lost reply") else [how, 0]
+            return next(turns.setdefault(request, itertools.cycle(attempts)))
+
+        proxy = archive_tools.Proxy(self, server)
+        for number, how in enumerate(proxy.BREAKS):
+            with self.subTest(how):
+                turns = {}
+                round_trip(f"run{number}", break_first_attempt)
+                self.assertEqual({method for method, _ in turns}, {"GET", "PUT", "DELETE"})
+
+    def test_a_restore_with_read_only_keys(self):
+        proxy = archive_tools.Proxy(self, self.server())
+        old, new = (self.directory_with(self.s3_store(proxy.endpoint), name) for name in ("old", "new"))
+        self.vlog(*old, "append", "a record")
+        self.vlog(*old, "backup", "--store", "cold")
+        proxy.answer = lambda method, path: 0 if method == "GET" else 403
+        self.assertIn("the log has no archive", self.vlog(*new, "restore", "cold", "--all"))
+        proxy.answer = lambda method, path: 403
+        self.assertEqual(self.vlog(*new, "read"), "a record\n")
+
+    def test_a_listing_of_several_pages(self):
+        where = self.directory_with(self.store())
+        table = "gone-0123456789abcdef"
+        archive_tools.run_reader(fixture.BUILD, f"""
+import pyarrow.fs
+system = pyarrow.fs.S3FileSystem(endpoint_override="{self.endpoint}", region="us-east-1", access_key="{KEY}",
+                                 secret_key="{SECRET}")
+for number in range(1100):
+    system.open_output_stream("logs/a/b/{table}/data/%d+&" % number).close()
+""")
+        said = self.vlog(*where, "archive", "purge", "cold", table, "--yes", "--format", "json")
+        self.assertEqual(json.loads(said.splitlines()[-1])["objects"], 1100)
+
+
+class Rclone(AnyS3, Rig):
+    def server(self):
+        return archive_tools.Rclone(self, fixture.BUILD, self.path("rclone"))
+
+
+class S3(AnyS3, Rig):
+    server = Rig.minio
 
     def test_wrong_keys_and_buckets_are_named_and_keys_are_read_again(self):
         where = self.directory_with(self.store().replace("s3://logs", "s3://lgos"))
@@ -460,19 +523,6 @@ class S3(AnyStore, Rig):
         self.assertIn("ca_file", self.vlog(*where, "archive", "on", "cold", code=1))
         self.directory_with(store + f'ca_file = "{certificates}/public.crt"\n')
         self.assertEqual(self.vlog(*where, "backup", "--store", "cold"), "log default: confirmed [0, 1)\n")
-
-    def test_a_listing_of_several_pages(self):
-        where = self.directory_with(self.store())
-        table = "gone-0123456789abcdef"
-        archive_tools.run_reader(fixture.BUILD, f"""
-import pyarrow.fs
-system = pyarrow.fs.S3FileSystem(endpoint_override="{self.endpoint}", region="us-east-1", access_key="{KEY}",
-                                 secret_key="{SECRET}")
-for number in range(1100):
-    system.open_output_stream("logs/a/b/{table}/data/%d+&" % number).close()
-""")
-        said = self.vlog(*where, "archive", "purge", "cold", table, "--yes", "--format", "json")
-        self.assertEqual(json.loads(said.splitlines()[-1])["objects"], 1100)
 
 
 if __name__ == "__main__":

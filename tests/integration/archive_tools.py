@@ -1,4 +1,4 @@
-"""MinIO on loopback, and the programs of others that read Delta tables. All come from conda-forge.
+"""MinIO and rclone on loopback, and the programs of others that read Delta tables. All come from conda-forge.
 
 They are installed into the build folder once. VLOG_ARCHIVE_TOOLS names an environment that has them.
 """
@@ -19,14 +19,14 @@ from fixture import free_ports, poll
 
 HOST = "127.0.0.1"
 KEY, SECRET = "testkey", "testsecret"
-PACKAGES = ["minio-server", "python=3.12", "deltalake", "pyarrow", "python-duckdb"]
+PACKAGES = ["minio-server", "rclone", "python=3.12", "deltalake", "pyarrow", "python-duckdb"]
 
 
 @functools.cache
 def _install(build):
     """The folder of the programs, or why there is none."""
     prefix = pathlib.Path(os.environ.get("VLOG_ARCHIVE_TOOLS") or build / "archive-tools")
-    if "VLOG_ARCHIVE_TOOLS" in os.environ or (prefix / "complete").exists():
+    if "VLOG_ARCHIVE_TOOLS" in os.environ or all((prefix / name).exists() for name in ("complete", "bin/rclone")):
         return prefix / "bin"
     if not shutil.which("micromamba"):
         return "micromamba is missing, so MinIO and the Delta readers cannot be installed"
@@ -50,7 +50,8 @@ def programs(build):
 
 def clean_environment():
     kept = {name: value for name, value in os.environ.items()
-            if not name.upper().startswith(("AWS", "MINIO", "PYTHON")) and not name.lower().endswith("_proxy")}
+            if not name.upper().startswith(("AWS", "MINIO", "PYTHON", "RCLONE"))
+            and not name.lower().endswith("_proxy")}
     return {**kept, "AWS_EC2_METADATA_DISABLED": "true"}
 
 
@@ -89,14 +90,35 @@ class Minio:
         self.process.wait()
 
 
-class Proxy(http.server.ThreadingHTTPServer):
-    """Passes requests on to MinIO, unless `answer(method, path)` returns a status, or None to hang."""
+class Rclone:
+    """'rclone serve s3' with the bucket "logs"."""
 
+    def __init__(self, test, build, folder):
+        assert ipaddress.ip_address(HOST).is_loopback
+        self.port, = free_ports(1)
+        self.endpoint = f"http://{HOST}:{self.port}"
+        os.makedirs(os.path.join(folder, "data", "logs"))
+        log = pathlib.Path(folder, "log")
+        with open(log, "w") as output:
+            process = subprocess.Popen(
+                [programs(build) / "rclone", "serve", "s3", os.path.join(folder, "data"), "--config", os.devnull,
+                 "--addr", f"{HOST}:{self.port}", "--auth-key", f"{KEY},{SECRET}"],
+                env={**clean_environment(), "HOME": folder}, stdout=output, stderr=output)
+        test.addCleanup(process.wait)
+        test.addCleanup(process.kill)
+        poll(lambda: "Starting s3 server" in log.read_text(), log.read_text)
+
+
+class Proxy(http.server.ThreadingHTTPServer):
+    """Passes a request on if `answer(method, path)` returns 0. It may also return an HTTP status, None to hang,
+    or one of BREAKS."""
+
+    BREAKS = ("lost request", "lost reply", "half a reply", 400, 500)
     daemon_threads = True
 
-    def __init__(self, test, minio):
+    def __init__(self, test, server):
         super().__init__((HOST, 0), _Relay)
-        self.target, self.answer, self.over = minio.port, lambda method, path: 0, threading.Event()
+        self.target, self.answer, self.over = server.port, lambda method, path: 0, threading.Event()
         self.endpoint = f"http://{HOST}:{self.server_port}"
         threading.Thread(target=self.serve_forever, daemon=True).start()
         for step in (self.server_close, self.shutdown, self.over.set):
@@ -109,20 +131,27 @@ class _Relay(http.server.BaseHTTPRequestHandler):
     def relay(self):
         self.connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         body = self.rfile.read(int(self.headers.get("content-length", 0)))
-        status, data = self.server.answer(self.command, self.path), b"<Error><Code>SlowDown</Code></Error>"
-        if status is None:
+        status = answer = self.server.answer(self.command, self.path)
+        code = {400: b"RequestTimeout", 403: b"AccessDenied"}.get(answer, b"SlowDown")
+        data, span = b"<Error><Code>%s</Code></Error>" % code, None
+        if answer is None:
             self.server.over.wait()
             return
-        if status == 0:
-            minio = http.client.HTTPConnection(HOST, self.server.target)
-            minio.request(self.command, self.path, body, dict(self.headers))
-            reply = minio.getresponse()
-            status, data = reply.status, reply.read()
-            minio.close()
+        if answer in (0, "lost reply", "half a reply"):
+            target = http.client.HTTPConnection(HOST, self.server.target)
+            target.request(self.command, self.path, body, dict(self.headers))
+            reply = target.getresponse()
+            status, data, span = reply.status, reply.read(), reply.getheader("content-range")
+            target.close()
+        self.close_connection = isinstance(answer, str)
+        if answer in ("lost request", "lost reply"):
+            return
         self.send_response(status)
         self.send_header("content-length", str(len(data)))
+        if span:
+            self.send_header("content-range", span)
         self.end_headers()
-        self.wfile.write(data)
+        self.wfile.write(data[:len(data) // 2] if answer == "half a reply" else data)
 
     do_GET = do_PUT = do_DELETE = relay
 

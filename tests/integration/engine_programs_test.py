@@ -257,6 +257,13 @@ class Etcd(Cases, Rig):
         self.insist(*budget, "append", "second")
         follower.await_text("first\nsecond\n")
 
+    def test_a_refused_request_fails_with_the_text_of_etcd(self):
+        self.serve(1, ["--max-request-bytes", "100000"])
+        self.vlog("engine", "init")
+        self.assertIn("request is too large", self.vlog("append", "--lines", "-", text="x" * 200_000, code=1))
+        self.vlog("append", "small")
+        self.assertEqual(self.vlog("read"), "small\n")
+
     def test_tls_and_login(self):
         def certify(name, *signer):
             subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256",
@@ -298,10 +305,25 @@ class Etcd(Cases, Rig):
                 call.result()
         wrong_key = self.config(**{**tls, "key": "other.key"})
         self.assertIn("private key", self.vlog("--engine-config", wrong_key, "logs", code=2))
+        # A running client reads its renewed certificate when etcd no longer accepts the old one.
+        self.servers.kill()
+        certify("ca")
+        for name in ("server", "client"):
+            certify(name, "-CA", "ca.crt", "-CAkey", "ca.key")
+        self.servers.secure(self.path("ca.crt"), self.path("server")).start().leader()
+        self.assertEqual(log.append(b"third"), 2)
 
 
 class ZooKeeper(Cases, Rig):
     Servers = engine_servers.ZooKeeper
+
+    def test_a_hard_quota_fails_the_append(self):
+        self.serve(1, ["-Dzookeeper.enforceQuota=true"])
+        self.vlog("engine", "init")
+        self.vlog("append", "first")
+        self.servers.ctl("setquota", "-B", "100000", "/vlog")
+        self.assertIn("Quota has exceeded", self.vlog("append", "--lines", "-", text="x" * 200_000, code=1))
+        self.assertEqual(self.vlog("read"), "first\n")
 
     def test_login(self):
         self.serve()

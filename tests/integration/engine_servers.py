@@ -105,7 +105,7 @@ class ZooKeeper(Servers):
         lines += [f"server.{each + 1}={HOST}:{self.peer_ports[each]}:{self.election_ports[each]}"
                   for each in range(self.count)]
         (data / "zoo.cfg").write_text("\n".join(lines))
-        return ["java", "-Xmx256m", "-XX:TieredStopAtLevel=1", "-cp", ZOOKEEPER_JAR,
+        return ["java", "-Xmx256m", "-XX:TieredStopAtLevel=1", *self.flags, "-cp", ZOOKEEPER_JAR,
                 "org.apache.zookeeper.server.quorum.QuorumPeerMain", data / "zoo.cfg"]
 
     def role(self, port):
@@ -113,3 +113,7 @@ class ZooKeeper(Servers):
             connection.sendall(b"srvr")
             status = connection.makefile().read()
         return next((line[6:] for line in status.splitlines() if line.startswith("Mode: ")), "")
+
+    def ctl(self, *words):
+        subprocess.run(["java", "-cp", ZOOKEEPER_JAR, "org.apache.zookeeper.ZooKeeperMain", "-server",
+                        f"{HOST}:{self.ports[0]}", *words], check=True, capture_output=True)

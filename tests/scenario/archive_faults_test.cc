@@ -136,7 +136,15 @@ void TakeRandomStep(ArchiveWorld& world, Model* model) {
     world.Create();
     *model = Model();
     world.TurnOn();
-  } else if (draw < 87) {
+  } else if (draw < 78) {
+    bool recalls = draw < 77;
+    (void)world.Retry([&] {
+      return world.Transfer(recalls ? KeepRequest::What::kRecall : KeepRequest::What::kRepair);
+    });
+    world.CheckReads(model->trim_point);
+    model->table_begin = model->trim_point;
+    world.TurnOn();
+  } else if (draw < 89) {
     world.CheckReads(model->trim_point);
   } else {
     world.CheckStore(model->table_begin);

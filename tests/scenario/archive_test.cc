@@ -27,12 +27,6 @@ void RestartAll(ArchiveWorld& world) {
   world.nodes.RunFor(seconds(5));
 }
 
-void FlipByte(Bytes* object, size_t at) {
-  std::string data(object->view());
-  data.at(at) ^= 1;
-  *object = Bytes(std::move(data));
-}
-
 TEST_CASE("Archive: evicted records keep their LSNs and ids, and leave the chain") {
   ArchiveWorld world(1);
   for (const char* kind : {"raft", "paxos", "sequencer"}) {

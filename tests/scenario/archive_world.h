@@ -38,6 +38,7 @@ struct Bucket {
   std::set<std::string> hung;
   double unreliable = 0;  // the share of requests that fail, and may take effect later
   bool conditional = true;
+  bool read_only = false;
   uint64_t requests = 0;
   // Runs when a request has taken effect, and returns how long its reply takes.
   std::function<Duration(const std::string& host, const std::string& object)> hook;
@@ -50,6 +51,7 @@ class SimStore final : public archive::ObjectStore {
 
   Task<Status> Put(std::string name, Bytes data, bool if_absent) override {
     return Request(name, [&bucket = bucket_, name, data, if_absent] {
+      if (bucket.read_only) return absl::PermissionDeniedError(name);
       if (if_absent && bucket.conditional && bucket.objects.contains(name)) {
         return absl::AlreadyExistsError(name);
       }
@@ -177,14 +179,21 @@ inline Task<StatusOr<Contents>> ContentsOf(virtuallog::SharedLog* log,
   co_return contents;
 }
 
+// All steps of a restore, a repair or a recall.
 inline Task<Status> RunRestore(virtuallog::KeepService* service, KeepRequest request) {
-  request.what = KeepRequest::What::kRestore;
   for (;;) {
     StatusOr<KeepReply> reply = co_await service->Serve(request);
     if (!reply.ok() || reply->done) co_return reply.status();
+    if (reply->ranges.empty()) continue;
     request.from = reply->ranges.at(0).begin;
     request.until = reply->ranges.at(0).end;
   }
+}
+
+inline void FlipByte(Bytes* object, size_t at) {
+  std::string data(object->view());
+  data.at(at) ^= 1;
+  *object = Bytes(std::move(data));
 }
 
 // A process with a directory of its own.
@@ -272,6 +281,13 @@ struct ArchiveWorld {
   }
   StatusOr<KeepReply> Ask(KeepRequest::What what) {
     return user.Run(log->AskKeeper(RequestTo(what)));
+  }
+  // A repair or a recall.
+  Task<Status> Transfer(KeepRequest::What what, bool force = false) {
+    KeepRequest request = RequestTo(what, Kept().archive.value_or(virtuallog::Archive()).table);
+    request.log = "a";
+    request.force = force;
+    return RunRestore(user.cluster->keep_service(), std::move(request));
   }
   std::vector<std::string> Verify() {
     std::vector<std::string> problems;

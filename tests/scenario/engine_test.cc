@@ -187,6 +187,18 @@ TEST_CASE("Engine loglet: a distant writer is not starved") {
   CHECK(acked[1] > 10);
 }
 
+TEST_CASE("Engine loglet: on ZooKeeper the overhead of a znode counts towards a full segment") {
+  Scene scene(1);
+  scene.server.location.kind = "zookeeper";
+  scene.server.location.max_segment_bytes = 60'000;
+  Loglet& loglet = scene.Open(scene.Connect());
+  uint64_t stored = 0;
+  while (scene.Wait(Scene::Start(loglet, BatchOf(1, stored, 50))).ok()) ++stored;
+  CHECK((stored > 90 && stored <= 101));
+  REQUIRE(scene.world->Run(loglet.Trim(Offset(10)))->ok());
+  CHECK(scene.Wait(Scene::Start(loglet, BatchOf(1, stored, 50))).ok());
+}
+
 TEST_CASE("Engine loglet: a full segment refuses appends until a trim deletes slots and parts") {
   Scene scene(1);
   scene.server.location.max_segment_bytes = 2'000'000;

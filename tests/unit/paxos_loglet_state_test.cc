@@ -1,6 +1,7 @@
 // What a Paxos replica's journal entries amount to, and where its records lie.
 #include <catch2/catch.hpp>
 
+#include "loglets/paxos/paxos_kind.h"
 #include "loglets/paxos/paxos_state_core.h"
 #include "unit/paxos_loglet_cluster.h"
 
@@ -12,6 +13,13 @@ const Ballot kSecond{2, NodeId(2), Incarnation(1)};
 
 SlotEntry BatchIn(uint64_t slot, Ballot ballot, char writer, uint32_t count) {
   return {Slot(slot), ballot, Command::OfBatch(MakeBatch(writer, 0, count, std::nullopt))};
+}
+
+TEST_CASE("Paxos state: a recovery stops at a slot that the acceptor lacks") {
+  PaxosState state;
+  state.Apply(PaxosState::AcceptEntry(0, BatchIn(0, kFirst, 'a', 3), Slot(0)));
+  state.Apply(PaxosState::AcceptEntry(3, BatchIn(2, kFirst, 'b', 1), Slot(0)));
+  CHECK(PaxosReplicaKind({}).salvage(state).tail == Offset(3));
 }
 
 TEST_CASE("Paxos state: what is known as chosen is applied, the rest is kept with its ballot") {

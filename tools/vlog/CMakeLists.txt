@@ -3,7 +3,7 @@ add_subdirectory(console)
 add_subdirectory(report)
 vlog_program(vlog
   SOURCES access.cc access_commands.cc append.cc append_run.cc archive.cc archive_commands.cc
-          archive_text.cc restore.cc time_text.cc backup.cc cert.cc chain.cc
+          archive_text.cc restore.cc store_tables.cc time_text.cc backup.cc cert.cc chain.cc
           chain_text.cc consume.cc consumer_commands.cc consumers.cc handler_process.cc
           check.cc cluster.cc command_line.cc completion.cc control.cc delete.cc engine.cc
           engine_commands.cc exit_code.cc flow.cc flow_commands.cc

@@ -3,6 +3,7 @@
 #include <unistd.h>
 #include <algorithm>
 #include <memory>
+#include <set>
 #include <utility>
 #include <vector>
 
@@ -10,7 +11,7 @@
 #include "exit_code.h"
 #include "input.h"
 #include "server/config/values.h"
-#include "table.h"
+#include "store_tables.h"
 #include "time_text.h"
 
 namespace vlog::cli {
@@ -37,12 +38,13 @@ std::string LsnRange(Lsn begin, Lsn end) {
   return absl::StrCat("[", begin.value(), ", ", end.value(), ")");
 }
 
-std::string RangeJson(const ArchivedRange& range) {
+std::string RangeJson(const ArchivedRange& range, const virtuallog::TableOrigin* origin = nullptr) {
   auto time = [&range](WallTime at) { return range.files == 0 ? "null" : JsonString(IsoTime(at)); };
   JsonObject json;
   json.Text("name", range.name).Text("url", range.url).Number("begin", range.begin.value());
   json.Number("end", range.end.value()).Raw("oldest", time(range.oldest));
   json.Raw("newest", time(range.newest)).Number("bytes", range.bytes).Number("files", range.files);
+  if (origin != nullptr) json.Text("writer", origin->writer).Text("source", origin->source);
   return json.Text("problem", range.problem).Finish();
 }
 
@@ -113,11 +115,42 @@ Task<int> TurnOn(Shell& shell, SharedLog* log, ArchiveArguments arguments) {
   co_return co_await ShowArchive(shell, log);
 }
 
-Task<int> TurnOff(Shell& shell, SharedLog* log, bool discard) {
+Task<StatusOr<KeepReply>> Transfer(Shell& shell, SharedLog* log, KeepRequest request,
+                                   std::string verb) {
+  request.log = log->name();
+  request.born = log->known_chain()->born();
+  virtuallog::KeepService* service =
+      shell.on_cluster() ? shell.cluster().keep_service()
+                         : static_cast<embedded::Directory&>(shell.store()).keep_service();
+  return RunTransfer(&shell.scheduler(), service, std::move(request), std::move(verb));
+}
+
+Task<Status> RepairArchive(Shell& shell, SharedLog* log, bool accept_gaps) {
+  virtuallog::Archive old = KeepingOf(*log).archive.value_or(virtuallog::Archive());
+  KeepRequest request = RequestTo(KeepRequest::What::kRepair);
+  request.table = old.table;
+  request.force = accept_gaps;
+  StatusOr<KeepReply> reply = co_await Transfer(shell, log, request, "repaired");
+  VLOG_CO_RETURN_IF_ERROR(reply);
+  for (const ArchivedRange& gap : reply->gaps)
+    Say("the records " + LsnRange(gap.begin, gap.end) + " are lost");
+  Say("the log has a new table. Unless a copy of this log uses the old one, delete what is left of "
+      "it with 'vlog archive purge " +
+      old.options.store + " " + old.table + "'");
+  co_return (co_await log->ReadChain()).status();
+}
+
+Task<int> TurnOff(Shell& shell, SharedLog* log, ArchiveArguments arguments) {
   Keeping keeping = KeepingOf(*log);
   KeepRequest request = RequestTo(KeepRequest::What::kArchiveOff);
-  request.force = discard;
-  StatusOr<KeepReply> reply = co_await log->AskKeeper(std::move(request));
+  request.force = arguments.discard || arguments.force;
+  if (arguments.recall) request.what = KeepRequest::What::kRecall;
+  StatusOr<KeepReply> reply = co_await Transfer(shell, log, request, "recalled");
+  if (!reply.ok() && arguments.recall && !absl::IsInvalidArgument(reply.status())) {
+    co_return Fail(
+        reply.status(),
+        "correct the cause and run it again; until then the archive is on, but may evict nothing");
+  }
   if (!reply.ok()) co_return Fail(reply.status());
   if (keeping.archive) SayTableStays(*keeping.archive);
   shell.Answer("off", JsonObject().Text("log", log->name()).Raw("archive", "null"));
@@ -190,19 +223,17 @@ Task<int> ShowTables(Shell& shell, std::string store) {
   StatusOr<virtuallog::KeepService*> service =
       co_await OpenKeepService(shell, Shell::Access::kRead);
   if (!service.ok()) co_return Fail(service.status());
-  StatusOr<KeepReply> reply = co_await ListTables(*service, store);
-  if (!reply.ok()) co_return FailInStore(reply.status());
-  std::vector<Row> rows = {{"TABLE", "BEGIN", "END", "OLDEST", "NEWEST", "BYTES", "PROBLEM"}};
-  JsonArray tables;
-  for (const ArchivedRange& table : reply->ranges) {
-    auto time = [&table](WallTime at) { return table.files == 0 ? "-" : IsoTime(at); };
-    rows.push_back({table.name, std::to_string(table.begin.value()),
-                    std::to_string(table.end.value()), time(table.oldest), time(table.newest),
-                    std::to_string(table.bytes), Printable(table.problem)});
-    tables.Raw(RangeJson(table));
-  }
-  shell.out().Write(shell.json() ? JsonObject().Raw("tables", tables.Finish()).Finish() + "\n"
-                                 : Table(rows, {"BEGIN", "END", "BYTES"}));
+  StatusOr<std::vector<StoredTable>> tables = co_await ListTables(*service, store);
+  if (!tables.ok()) co_return FailInStore(tables.status());
+  std::vector<StoredTable*> all;
+  for (StoredTable& table : *tables) all.push_back(&table);
+  KeepRequest request;
+  request.archive.store = store;
+  co_await DescribeTables(&shell.scheduler(), *service, request, all);
+  JsonArray json;
+  for (const StoredTable& table : *tables) json.Raw(RangeJson(table.range, &table.origin));
+  shell.out().Write(shell.json() ? JsonObject().Raw("tables", json.Finish()).Finish() + "\n"
+                                 : TablesText(*tables));
   co_return kDone;
 }
 
@@ -241,8 +272,9 @@ Status CheckArchiveArguments(const ArchiveArguments& arguments) {
     return absl::InvalidArgumentError("write '" + usage + "'");
   }
   bool sets = arguments.every || arguments.local_for || arguments.local_bytes || arguments.history;
-  if (((sets || arguments.force) && action != "on") || (arguments.discard && action != "off") ||
-      (arguments.from && action != "verify")) {
+  if (((sets || (arguments.force && !arguments.recall)) && action != "on") ||
+      ((arguments.discard || arguments.recall) && action != "off") ||
+      (arguments.accept_gaps && action != "repair") || (arguments.from && action != "verify")) {
     return absl::InvalidArgumentError("'" + usage + "' does not take that flag");
   }
   if (!purges || arguments.yes) return absl::OkStatus();
@@ -274,10 +306,27 @@ Task<StatusOr<virtuallog::KeepService*>> OpenKeepService(Shell& shell, Shell::Ac
   co_return (*directory)->keep_service();
 }
 
-Task<StatusOr<KeepReply>> ListTables(virtuallog::KeepService* service, std::string store) {
-  KeepRequest request = RequestTo(KeepRequest::What::kListTables);
-  request.archive.store = std::move(store);
-  return service->Serve(std::move(request));
+Task<StatusOr<KeepReply>> RunTransfer(async::Scheduler* scheduler, virtuallog::KeepService* service,
+                                      KeepRequest request, std::string verb) {
+  request.more.reads_notes = true;
+  ProgressLine progress(*scheduler, verb + " of " + request.log);
+  std::set<std::string> said;
+  for (KeepReply last;;) {
+    StatusOr<KeepReply> reply = co_await service->Serve(request);
+    VLOG_CO_RETURN_IF_ERROR(reply);
+    for (const std::string& note : reply->notes) {
+      if (said.insert(note).second) Say("log " + request.log + ": " + note);
+    }
+    // A last step that was repeated has no range.
+    if (!reply->ranges.empty()) {
+      last = *reply;
+      // Another node may take the next step, and the source may grow meanwhile.
+      request.from = last.ranges.front().begin;
+      request.until = last.ranges.front().end;
+    }
+    if (reply->done) co_return last;
+    progress.Tell(reply->worked, reply->total);
+  }
 }
 
 Task<StatusOr<Lsn>> ArchiveNow(SharedLog* log) {
@@ -323,11 +372,13 @@ Task<int> RunArchiveCommand(Shell& shell, ArchiveArguments arguments) {
   StatusOr<SharedLog*> log = co_await shell.OpenLog(access);
   if (!log.ok()) co_return Fail(log.status());
   if (action == "on") co_return co_await TurnOn(shell, *log, std::move(arguments));
-  if (action == "off") co_return co_await TurnOff(shell, *log, arguments.discard);
+  if (action == "off") co_return co_await TurnOff(shell, *log, std::move(arguments));
   if (action == "skip") co_return co_await Skip(shell, *log);
   if (action == "status") co_return co_await ShowArchive(shell, *log);
   if (action == "files") co_return co_await ShowFiles(shell, *log);
   if (action == "verify") co_return co_await VerifyArchive(shell, *log, arguments.from);
+  if (action == "repair") fine = co_await RepairArchive(shell, *log, arguments.accept_gaps);
+  if (!fine.ok()) co_return FailInStore(fine);
   StatusOr<Lsn> tail = co_await ArchiveNow(*log);
   if (!tail.ok()) co_return FailInStore(tail.status());
   shell.Answer(std::to_string(tail->value()), JsonObject().Number("archived", tail->value()));

@@ -27,6 +27,8 @@ struct ArchiveArguments {
   bool force = false;
   std::optional<Lsn> from;
   bool discard = false;
+  bool recall = false;
+  bool accept_gaps = false;
   bool yes = false;
 };
 Task<int> RunArchiveCommand(Shell& shell, ArchiveArguments arguments);
@@ -36,14 +38,19 @@ Task<int> KeepDirectory(Shell& shell);
 struct RestoreArguments {
   virtuallog::KeepRequest request;  // `log` is "" for the table's own name
   bool all = false;
+  bool read_only = false;
+  std::string writer;  // with `all`: only its tables
 };
 Task<int> Restore(Shell& shell, RestoreArguments arguments);
 
 // The service of the directory or the cluster, for requests that name a store. A directory need
 // not have a log yet.
 Task<StatusOr<virtuallog::KeepService*>> OpenKeepService(Shell& shell, Shell::Access access);
-Task<StatusOr<virtuallog::KeepReply>> ListTables(virtuallog::KeepService* service,
-                                                 std::string store);
+// Repeats a restore, repair or recall until it is done, and shows its progress and its notes.
+Task<StatusOr<virtuallog::KeepReply>> RunTransfer(async::Scheduler* scheduler,
+                                                  virtuallog::KeepService* service,
+                                                  virtuallog::KeepRequest request,
+                                                  std::string verb);
 // As Fail(), with advice that fits an object store.
 int FailInStore(const Status& status);
 // Brings the log's archive up to its tail, and shows the progress.

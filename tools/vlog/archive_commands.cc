@@ -74,13 +74,14 @@ void AddArchive(CommandLine& line) {
       "status shows the table, the lag and the last error, and exits with status 1 on an error.\n"
       "now returns when the current tail is in the store. files lists the Parquet files.\n"
       "verify checks every digest. skip gives up trimmed records that are not archived yet.\n"
+      "repair gives the log a new table, after the store has lost or rolled back objects.\n"
       "list STORE shows all tables, and purge STORE TABLE deletes one that no log uses.\n"
       "See docs/operate/archive.md.\n",
       [arguments](Shell& shell) { return shell.Run(RunArchiveCommand(shell, *arguments)); });
   command->add_option("WHAT", arguments->action, "Action to perform")
       ->required()
       ->check(CLI::IsMember(
-          {"on", "off", "status", "now", "files", "verify", "skip", "list", "purge"}));
+          {"on", "off", "status", "now", "files", "verify", "repair", "skip", "list", "purge"}));
   command
       ->add_option("STORE", arguments->store,
                    "NAME of [stores.NAME] in node.toml or DIR/stores.toml")
@@ -93,9 +94,16 @@ void AddArchive(CommandLine& line) {
            "Keep only this much of them on the nodes (default: unlimited)");
   AddSpan(command, "--history", &arguments->history,
           "Keep trimmed records in the store this long, or 'forever' (default: 7d)");
-  command->add_flag("--force", arguments->force, "For on: although older clients are connected");
+  command->add_flag("--force", arguments->force,
+                    "For on and --recall: although older clients are connected");
   command->add_flag("--discard", arguments->discard,
                     "For off: trim the records that are only in the store");
+  command
+      ->add_flag("--recall", arguments->recall,
+                 "For off: copy those records back to the nodes first")
+      ->excludes("--discard");
+  command->add_flag("--accept-gaps", arguments->accept_gaps,
+                    "For repair: although evicted records are lost");
   AddNumber(command, "--from", &arguments->from,
             "For verify: resume with the file that has this LSN");
   command->add_flag("--yes", arguments->yes, "For purge: do not ask");
@@ -132,7 +140,19 @@ void AddRestore(CommandLine& line) {
   command->add_option("STORE", request.archive.store, "The store")->required()->type_name("");
   command->add_option("TABLE", request.table, "The table")->type_name("");
   command->add_flag("--all", arguments->all,
-                    "Restore each log that is missing from its newest table");
+                    "Restore each log that is missing, unless its table is ambiguous");
+  command
+      ->add_option("--writer", arguments->writer,
+                   "For --all: only the tables with this WRITER in 'vlog archive list'")
+      ->type_name("ID")
+      ->needs("--all");
+  command->add_flag(
+      "--read-only", arguments->read_only,
+      "Write nothing to the store: copy the records to the nodes, and start no archive");
+  command
+      ->add_flag("--leave-evicted", request.more.leave_evicted,
+                 "Copy no records to the nodes, even with --local-for forever")
+      ->excludes("--read-only");
   command->add_option("--into", request.log, "Name of the new log (default: the original's)")
       ->type_name("LOG");
   auto until = [&request](const std::string& text) {
@@ -149,7 +169,7 @@ void AddRestore(CommandLine& line) {
       ->type_name("LSN|TIME");
   AddNumber(command, "--from", &request.from, "First LSN (default: the trim point at that moment)");
   command->add_flag("--accept-gaps", request.force,
-                    "Restore although records or files are missing");
+                    "Restore although records, files or commits are missing");
   line.AddFormat(command);
 }
 

@@ -21,6 +21,15 @@ Task<std::string> SizeText(virtuallog::SharedLog& log) {
   co_return absl::StrCat("with its records [", from->value(), ", ", tail->value(), ")");
 }
 
+Task<void> SayUnarchived(virtuallog::SharedLog* log) {
+  if (log->known_chain()->archive() == nullptr) co_return;
+  Lsn archived = log->known_chain()->archive()->end;
+  StatusOr<Lsn> tail = co_await log->CheckTail();
+  if (!tail.ok() || *tail <= archived) co_return;
+  Say(absl::StrCat("the records [", archived.value(), ", ", tail->value(),
+                   ") are not archived, so no restore can bring them back"));
+}
+
 Task<Status> DeleteNow(Shell& shell, DeleteArguments arguments) {
   if (shell.on_cluster()) {
     co_return co_await shell.cluster().DeleteLog(arguments.name, std::move(arguments.order));
@@ -45,6 +54,7 @@ Task<int> DeleteLog(Shell& shell, DeleteArguments arguments) {
   // Of one that is gone an interrupted deletion may have left something.
   if (!log.ok() && !absl::IsNotFound(log.status())) co_return Fail(log.status());
   if (!log.ok() && !shell.open()) co_return Fail(log.status());
+  if (log.ok() && !arguments.order.unsealed) co_await SayUnarchived(*log);
   if (log.ok() && !arguments.yes) {
     std::string size = co_await SizeText(**log);
     bool sure = SaysYes("delete the log '" + arguments.name + "', " + size + ", for good? [y/N] ");

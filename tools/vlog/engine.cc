@@ -89,6 +89,8 @@ Task<int> InitEngine(Shell* shell, engine::Engine* engine, env::Env* env) {
   StatusOr<EngineId> id = co_await engine::Initialize(engine, env);
   if (absl::IsAlreadyExists(id.status())) co_return Fail(id.status(), "nothing was changed");
   if (!id.ok()) co_return Fail(id.status());
+  Status room = co_await engine->CheckRoom(engine::Engine::Write::kRecords);
+  if (!room.ok()) Say("appends will fail: " + Message(room));
   std::string text = server::HexIdText(id->value());
   shell->Answer(text, JsonObject().Text("id", text));
   co_return kDone;

@@ -1,15 +1,19 @@
 // vlog restore.
+#include <algorithm>
+#include <cstdio>
 #include <map>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "archive.h"
+#include "async/for_each.h"
 #include "backup/backup.h"
 #include "chain_text.h"
 #include "commands.h"
 #include "consume/catalog.h"
 #include "exit_code.h"
+#include "store_tables.h"
 
 namespace vlog::cli {
 namespace {
@@ -21,45 +25,19 @@ using virtuallog::KeepRequest;
 // The logs that were restored under their own names, with the Chain::born() of each original.
 using Births = std::map<std::string, SegmentIndex>;
 
-Task<StatusOr<backup::SavedLog>> RestoreOne(Shell& shell, virtuallog::KeepService* service,
-                                            KeepRequest request, Births* births) {
-  request.what = KeepRequest::What::kRestore;
-  if (request.log.empty()) request.log = virtuallog::LogOfTable(request.table);
-  ProgressLine progress(shell.scheduler(), "restored of " + request.log);
-  backup::SavedLog saved;
-  saved.name = request.log;
-  for (bool done = false; !done;) {
-    StatusOr<KeepReply> reply = co_await service->Serve(request);
-    VLOG_CO_RETURN_IF_ERROR(reply);
-    done = reply->done;
-    if (reply->ranges.empty()) break;  // the last step was repeated
-    // Another node may take the next step, and the source may grow meanwhile.
-    request.from = saved.records.begin = reply->ranges.front().begin;
-    request.until = saved.records.end = saved.confirmed = reply->ranges.front().end;
-    if (done && request.log == virtuallog::LogOfTable(request.table)) {
-      (*births)[request.log] = reply->ranges.front().born;
-    }
-    saved.missing.clear();
-    for (const ArchivedRange& gap : reply->gaps) saved.missing.push_back({gap.begin, gap.end});
-    progress.Tell(reply->worked, reply->total);
-  }
-  co_return saved;
-}
+constexpr size_t kRestoresAtOnce = 4;
 
-// For each log, the table that was written last. One that cannot be read may be that table.
-Status ChooseTables(const std::vector<ArchivedRange>& tables,
-                    std::map<std::string, ArchivedRange>* chosen) {
-  for (const ArchivedRange& table : tables) {
-    if (table.problem == virtuallog::kUnfinishedTable) continue;
-    auto [entry, added] = chosen->emplace(virtuallog::LogOfTable(table.name), table);
-    ArchivedRange& best = entry->second;
-    bool newer = table.changed > best.changed;
-    if (!added && best.problem.empty() && (newer || !table.problem.empty())) best = table;
+// From the rules of a new cluster to the saved ones.
+metastore::AccessChange ChangeTo(const metastore::AccessTable& saved) {
+  metastore::AccessChange change{saved.rules, metastore::FirstRules(), saved.rates, saved.revoked};
+  for (metastore::AccessRule& first : change.remove) {
+    for (const metastore::AccessRule& rule : saved.rules) {
+      if (rule.who == first.who && rule.log == first.log)
+        first.rights &= static_cast<metastore::Rights>(~rule.rights);
+    }
   }
-  return chosen->empty()
-             ? absl::UnavailableError(
-                   "the store has no table; check its url, and that a folder is mounted")
-             : absl::OkStatus();
+  std::erase_if(change.remove, [](const metastore::AccessRule& rule) { return rule.rights == 0; });
+  return change;
 }
 
 // A restored log is a new one to the consumers of the original, which it would refuse and not wait
@@ -104,50 +82,189 @@ Task<Status> AdoptConsumers(virtuallog::LogStore* store, Births births) {
   co_return done;
 }
 
+class RestoreRun {
+ public:
+  RestoreRun(Shell& shell, virtuallog::KeepService* service, RestoreArguments arguments)
+      : shell_(shell), service_(service), arguments_(std::move(arguments)) {}
+
+  Task<int> Run() {
+    Status ready;
+    if (arguments_.all) ready = co_await ChooseTables();
+    if (!ready.ok()) co_return FailInStore(ready);
+    if (!arguments_.all) chosen_.push_back({{arguments_.request.table}, {}});
+    ProgressLine progress(shell_.scheduler(), "restored of all logs");
+    async::IndexedWork restore = [&](size_t i) {
+      progress.Tell(i, chosen_.size());
+      return RestoreOne(chosen_[i].range.name);
+    };
+    co_await async::ForEach(&shell_.scheduler(), chosen_.size(), kRestoresAtOnce,
+                            std::move(restore));
+    if (restored_ == 0 && !arguments_.all) co_return code_;
+    Status rewound = co_await AdoptConsumers(&shell_.store(), births_);
+    if (!rewound.ok()) code_ = Fail(Annotate(rewound, "the consumers' cursors were not checked"));
+    if (refused_ > 0) {
+      code_ =
+          Fail(absl::InvalidArgumentError(absl::StrCat(
+                   "logs that were not restored, because their table is ambiguous or unreadable: ",
+                   refused_)),
+               "name a table with 'vlog restore STORE TABLE', or choose one cluster's tables with "
+               "--all --writer ID");
+    }
+    if (restored_ == 0) co_return code_;
+    Say("LSNs from the end of a restored log on are used again: discard saved positions and the "
+        "local stores of state machines");
+    co_return code_;
+  }
+
+ private:
+  Task<Status> ChooseTables() {
+    KeepRequest request;
+    request.archive.store = arguments_.request.archive.store;
+    StatusOr<std::vector<StoredTable>> tables =
+        co_await ListTables(service_, request.archive.store);
+    VLOG_CO_RETURN_IF_ERROR(tables);
+    StatusOr<std::vector<std::string>> logs = co_await shell_.store().Logs();
+    VLOG_CO_RETURN_IF_ERROR(logs);
+    std::map<std::string, std::vector<StoredTable>> missing;
+    for (const StoredTable& table : *tables)
+      missing[virtuallog::LogOfTable(table.range.name)].push_back(table);
+    size_t existing = 0;
+    for (const std::string& log : *logs) {
+      if (missing.erase(log) == 0) continue;
+      Say("log " + log + ": it exists, and is left as it is");
+      ++existing;
+    }
+    std::vector<StoredTable*> unclear;
+    for (auto& [log, of_log] : missing) {
+      if (of_log.size() == 1 && arguments_.writer.empty()) continue;
+      for (StoredTable& table : of_log) unclear.push_back(&table);
+    }
+    co_await DescribeTables(&shell_.scheduler(), service_, request, unclear);
+    for (const auto& [log, of_log] : missing) Choose(log, Candidates(of_log, arguments_.writer));
+    if (chosen_.size() + refused_ + existing == 0) {
+      co_return absl::UnavailableError(
+          arguments_.writer.empty()
+              ? "the store has no table; check its url, and that a folder is mounted"
+              : "no table has this writer; 'vlog archive list STORE' shows them");
+    }
+    // Before the records, so that they are never open to all clients.
+    bool new_nodes = !tables->empty() && tables->front().range.url.empty();
+    if (!shell_.on_cluster() || chosen_.empty() || !new_nodes) co_return absl::OkStatus();
+    co_return co_await RestorePermissions(request, logs->empty());
+  }
+
+  void Choose(const std::string& log, const std::vector<StoredTable>& tables) {
+    if (tables.empty()) {
+      Say("log " + log + ": it is left out, because it has no finished table" +
+          (arguments_.writer.empty() ? "" : " of this writer"));
+    } else if (tables.size() == 1 && tables[0].range.problem.empty()) {
+      chosen_.push_back(tables[0]);
+    } else {
+      Say("log " + log + ": it is not clear which table to restore:");
+      std::fputs(TablesText(tables).c_str(), stderr);
+      ++refused_;
+    }
+  }
+
+  Task<Status> RestorePermissions(KeepRequest request, bool empty_cluster) {
+    std::vector<StoredTable*> tables;
+    for (StoredTable& table : chosen_) tables.push_back(&table);
+    request.force = true;
+    co_await DescribeTables(&shell_.scheduler(), service_, request, tables);
+    const virtuallog::TableOrigin& newest =
+        std::ranges::max(tables, {}, [](const StoredTable* each) {
+          return each->origin.access_at;
+        })->origin;
+    Status clear;
+    for (const StoredTable& table : chosen_) {
+      bool differs = !table.origin.writer.empty() && table.origin.writer != newest.writer &&
+                     table.origin.access != newest.access;
+      if (differs)
+        clear = absl::InvalidArgumentError(
+            "the tables have the permissions of several clusters; choose one with --writer");
+      if (!table.range.problem.empty())
+        clear = absl::UnavailableError("the permissions cannot be read: " + table.range.problem);
+    }
+    Decoder in(newest.access);
+    metastore::AccessTable saved =
+        newest.access.empty() ? metastore::AccessTable() : metastore::GetAccessTable(in);
+    if (!in.done())
+      clear =
+          absl::InvalidArgumentError("the permissions have a newer format; upgrade this program");
+    StatusOr<metastore::Directory> now = co_await shell_.cluster().metastore().ReadDirectory();
+    VLOG_CO_RETURN_IF_ERROR(now);
+    now->access.acts.clear();
+    if (clear.ok() && (newest.access.empty() || saved == now->access)) co_return clear;
+    if (!empty_cluster || now->access != metastore::AccessTable()) {
+      Say("the saved permissions and revocations are not restored, because this cluster has logs "
+          "or permissions of its own");
+      co_return absl::OkStatus();
+    }
+    VLOG_CO_RETURN_IF_ERROR(clear);
+    env::Env& env = shell_.cluster().env();
+    metastore::Act act{env.WallNow(), env.ProcessName(), NodeId(), "restore the permissions", ""};
+    metastore::AccessChange change = ChangeTo(saved);
+    Status changed =
+        co_await shell_.cluster().metastore().ChangeAccess(std::move(change), std::move(act));
+    if (changed.ok())
+      Say("restored the permissions and revocations; 'vlog access list' shows them");
+    co_return changed;
+  }
+
+  Task<void> RestoreOne(std::string table) {
+    KeepRequest request = arguments_.request;
+    request.what =
+        arguments_.read_only ? KeepRequest::What::kRestoreReadOnly : KeepRequest::What::kRestore;
+    request.table = table;
+    request.more.with_retention = !request.from && !request.until && !request.until_time;
+    if (request.log.empty()) request.log = virtuallog::LogOfTable(table);
+    StatusOr<KeepReply> reply =
+        co_await RunTransfer(&shell_.scheduler(), service_, request, "restored");
+    if (!reply.ok()) co_return Report(request.log, reply.status());
+    ArchivedRange range{table, "", request.from.value_or(Lsn()), request.until.value_or(Lsn())};
+    if (!reply->ranges.empty()) range = reply->ranges.front();
+    backup::SavedLog saved{
+        .name = request.log, .records = {range.begin, range.end}, .confirmed = range.end};
+    for (const ArchivedRange& gap : reply->gaps) saved.missing.push_back({gap.begin, gap.end});
+    if (request.log == virtuallog::LogOfTable(table)) births_[request.log] = range.born;
+    ++restored_;
+    if (arguments_.all) Say("log " + request.log + ": restored from " + table);
+    PrintSaved(shell_, saved);
+  }
+
+  void Report(const std::string& log, const Status& failed) {
+    Status named = arguments_.all ? Annotate(failed, "log " + log) : failed;
+    if (arguments_.all && absl::IsAlreadyExists(failed)) {
+      Say("log " + log + ": it exists, and is left as it is");
+    } else if (absl::IsDataLoss(failed) && Message(failed).starts_with("records")) {
+      code_ = Fail(named, "put the file back, or restore the rest with --accept-gaps");
+    } else if (absl::IsNotFound(failed)) {
+      code_ = Fail(named, "'vlog archive list STORE' shows the tables");
+    } else if (absl::IsResourceExhausted(failed)) {
+      code_ = Fail(named, "add disk space, or keep the records in the store with --leave-evicted");
+    } else {
+      code_ = FailInStore(named);
+    }
+  }
+
+  Shell& shell_;
+  virtuallog::KeepService* const service_;
+  const RestoreArguments arguments_;
+  std::vector<StoredTable> chosen_;
+  Births births_;
+  size_t restored_ = 0;
+  size_t refused_ = 0;
+  int code_ = kDone;
+};
+
 }  // namespace
 
 Task<int> Restore(Shell& shell, RestoreArguments arguments) {
-  KeepRequest& request = arguments.request;
   StatusOr<virtuallog::KeepService*> service =
       co_await OpenKeepService(shell, Shell::Access::kAppend);
   if (!service.ok()) co_return Fail(service.status());
-  std::map<std::string, ArchivedRange> tables;
-  if (arguments.all) {
-    StatusOr<KeepReply> listed = co_await ListTables(*service, request.archive.store);
-    Status chosen = listed.ok() ? ChooseTables(listed->ranges, &tables) : listed.status();
-    if (!chosen.ok()) co_return FailInStore(chosen);
-  } else {
-    tables[request.log].name = request.table;
-  }
-  Births births;
-  int code = kDone;
-  size_t restored = 0;
-  for (const auto& [log, table] : tables) {
-    request.table = table.name;
-    StatusOr<backup::SavedLog> saved = co_await RestoreOne(shell, *service, request, &births);
-    if (saved.ok()) {
-      ++restored;
-      if (arguments.all)
-        Say("log " + log + ": restored from " + table.name + ", its table that was written last");
-      PrintSaved(shell, *saved);
-    } else if (arguments.all && absl::IsAlreadyExists(saved.status())) {
-      Say("log " + log + ": it exists, and is left as it is");
-    } else if (absl::IsDataLoss(saved.status()) && Message(saved.status()).starts_with("records")) {
-      code = Fail(saved.status(), "put the file back, or restore the rest with --accept-gaps");
-    } else if (absl::IsNotFound(saved.status())) {
-      code = Fail(saved.status(), "'vlog archive list STORE' shows the tables");
-    } else {
-      code = FailInStore(arguments.all ? Annotate(saved.status(), "log " + log) : saved.status());
-    }
-  }
-  if (restored == 0 && !arguments.all) co_return code;
-  Status rewound = co_await AdoptConsumers(&shell.store(), births);
-  if (!rewound.ok()) code = Fail(Annotate(rewound, "the consumers' cursors were not checked"));
-  if (restored == 0) co_return code;
-  Say("LSNs from the end of a restored log on are used again: discard saved positions and the "
-      "local "
-      "stores of state machines. Retention is off; certificates and permissions are not restored");
-  co_return code;
+  RestoreRun run(shell, *service, std::move(arguments));
+  co_return co_await run.Run();
 }
 
 }  // namespace vlog::cli

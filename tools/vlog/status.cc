@@ -1,5 +1,6 @@
 // vlog status: the nodes of a cluster, what they do, and how its logs fare.
 #include "archive.h"
+#include "async/for_each.h"
 #include "client/log_health.h"
 #include "commands.h"
 #include "consumers.h"
@@ -12,6 +13,7 @@ namespace vlog::cli {
 namespace {
 
 constexpr int kCheckRounds = 10;
+constexpr size_t kArchivesAtOnce = 8;
 constexpr Duration kCheckPause = std::chrono::milliseconds(200);
 
 // The logs whose only problems may pass in a moment: a replica lags, or no leader is elected.
@@ -61,6 +63,22 @@ Task<std::vector<consume::ConsumerInfo>> ConsumersIn(client::Cluster* cluster,
   co_return consumers;
 }
 
+// Asks the store for the log's table. A failure is shown as the keeper's.
+Task<void> CheckArchive(client::Cluster* cluster, client::LogView* log, bool* intact) {
+  if (!log->keeping || !log->keeping->archive) co_return;
+  std::string& error = log->keeping->fault.error;
+  if (!log->keeping->fault.everywhere || !error.starts_with(virtuallog::kArchiveFault)) {
+    virtuallog::KeepRequest request;
+    request.what = virtuallog::KeepRequest::What::kDescribe;
+    request.log = log->name;
+    StatusOr<virtuallog::KeepReply> table =
+        co_await cluster->keep_service()->Serve(std::move(request));
+    if (table.ok() || absl::IsNotFound(table.status())) co_return;
+    error = Message(table.status());
+  }
+  *intact = false;
+}
+
 }  // namespace
 
 Task<int> ShowStatus(Shell& shell, bool json, bool check) {
@@ -82,6 +100,12 @@ Task<int> ShowStatus(Shell& shell, bool json, bool check) {
     co_await WakeLogs(*opened, std::move(unsettled));
     view = co_await client::Look(**opened, options);
   }
+  bool archived = true;
+  async::IndexedWork ask = [&](size_t i) {
+    return CheckArchive(*opened, &view.logs[i], &archived);
+  };
+  if (check)
+    co_await async::ForEach(&shell.scheduler(), view.logs.size(), kArchivesAtOnce, std::move(ask));
   std::vector<consume::ConsumerInfo> consumers = co_await ConsumersIn(*opened, &view);
   if (json) {
     shell.out().Line(ClusterStatusJson(view, ConsumersJson(consumers)));
@@ -93,7 +117,7 @@ Task<int> ShowStatus(Shell& shell, bool json, bool check) {
     }
     if (!consumers.empty()) shell.out().Write("\n" + ConsumersTable(consumers));
   }
-  bool good = check ? IsReplicated(view) : QuorumsLive(view);
+  bool good = check ? IsReplicated(view) && archived : QuorumsLive(view);
   co_return good ? kDone : kNotDone;
 }
 

@@ -164,7 +164,11 @@ bool ScenarioRunner::ReportPairs() {
   std::printf("%-14s swaps under load", scenario_.name.c_str());
   PrintPairs(pairs_);
   std::printf("\n");
-  bool due = run_.swaps_a_pair > 0 || seeds_run_ >= kSeedsForFaults;
+  // With fewer swaps, chance alone can leave a pair out.
+  constexpr uint64_t kSwapsToExpectAPair = 20;
+  bool due =
+      run_.swaps_a_pair > 0 || (seeds_run_ >= kSeedsForFaults &&
+                                swaps_ >= kSwapsToExpectAPair * ExpectedPairs(scenario_).size());
   if (!due || HasAllPairs()) return true;
   std::printf("%-14s FAILED: some kinds were swapped fewer than %" PRIu64 " times\n",
               scenario_.name.c_str(), std::max<uint64_t>(run_.swaps_a_pair, 1));

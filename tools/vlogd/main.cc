@@ -10,6 +10,7 @@
 #include "recovery.h"
 #include "server/config.h"
 #include "server/config/keys.h"
+#include "server/config/stores.h"
 #include "server/config/values.h"
 #include "server/kinds.h"
 #include "server/node.h"
@@ -30,8 +31,10 @@ constexpr char kHelpHead[] =
     "       vlogd [--config FILE] [settings] --init --restore DIR\n"
     "                                                   initialize the first node of a new\n"
     "                                                   cluster from the backup in DIR\n"
-    "       vlogd --recover DIR DATA_DIR...             write a backup to DIR from the data\n"
-    "                                                   directories of stopped nodes\n"
+    "       vlogd [--config FILE] --recover DIR DATA_DIR...\n"
+    "                                                   write a backup to DIR from the data\n"
+    "                                                   directories of stopped nodes, and\n"
+    "                                                   from the archives in FILE's stores\n"
     "       vlogd --help | --version\n"
     "\n"
     "To run three nodes with mutual TLS on one machine, first create the certificates, which\n"
@@ -130,6 +133,13 @@ StatusOr<server::LoadedConfig> Load(const Arguments& arguments) {
   return server::LoadNodeConfig(input);
 }
 
+StatusOr<keep::Stores> LoadStores(const std::string& file) {
+  if (file.empty()) return keep::Stores();
+  StatusOr<std::string> text = env::ReadUserFile(file, /*most_mib=*/1);
+  if (!text.ok()) return Annotate(text.status(), "--config");
+  return server::ParseStoresFile(file, *text, /*only_stores=*/false);
+}
+
 int Run(const Arguments& arguments) {
   if (arguments.help) {
     std::printf("%s%s", kHelpHead, server::ConfigHelpText().c_str());
@@ -148,7 +158,9 @@ int Run(const Arguments& arguments) {
     if (other || paths.size() < 2 || std::count(paths.begin(), paths.end(), kEmptyStandIn) > 0) {
       return Complain("use 'vlogd --recover DIR DATA_DIR...', where DIR is the backup to write");
     }
-    return RecoverDisks(paths[0], {paths.begin() + 1, paths.end()});
+    StatusOr<keep::Stores> stores = LoadStores(arguments.config_file);
+    if (!stores.ok()) return Complain(Message(stores.status()));
+    return RecoverDisks(paths[0], {paths.begin() + 1, paths.end()}, *stores);
   }
   if (!arguments.restore.empty() && (!arguments.init || arguments.restore == kEmptyStandIn)) {
     return Complain("use 'vlogd --init --restore DIR', which formats an empty data directory");

@@ -7,6 +7,7 @@
 #include <memory>
 #include <utility>
 
+#include "archive/connect.h"
 #include "async/task_group.h"
 #include "backup/recover.h"
 #include "backup/stopped_node.h"
@@ -15,8 +16,10 @@
 namespace vlog::vlogd {
 namespace {
 
-Task<void> StoreOutcome(Task<StatusOr<bool>> task, StatusOr<bool>* outcome) {
+Task<void> StoreOutcome(Task<StatusOr<bool>> task, StatusOr<bool>* outcome,
+                        keep::Archiver* archiver) {
   *outcome = co_await std::move(task);
+  if (archiver != nullptr) archiver->Close();
 }
 
 bool IsInside(const std::string& path, const std::string& directory) {
@@ -27,7 +30,8 @@ bool IsInside(const std::string& path, const std::string& directory) {
 
 }  // namespace
 
-ExitCode RecoverDisks(const std::string& target, const std::vector<std::string>& directories) {
+ExitCode RecoverDisks(const std::string& target, const std::vector<std::string>& directories,
+                      const keep::Stores& stores) {
   auto holds_target = [&target](const std::string& each) { return IsInside(target, each); };
   if (std::any_of(directories.begin(), directories.end(), holds_target)) {
     std::fprintf(stderr, "vlogd: %s is inside a data directory; write the backup elsewhere\n",
@@ -51,8 +55,11 @@ ExitCode RecoverDisks(const std::string& target, const std::vector<std::string>&
   auto print = [](const std::string& line) { std::printf("%s\n", line.c_str()); };
   auto tell = [print](const backup::SavedLog& log) { print(backup::DescribeRanges(log)); };
   StatusOr<bool> outcome = absl::UnknownError("the recovery did not finish");
+  std::shared_ptr<keep::Archiver> archiver;
+  if (!stores.empty()) archiver = archive::Connect(*backup, &stores);
   async::SpawnRoot(loop.get_executor(),
-                   StoreOutcome(backup::Recover(backup.get(), disks, tell, print), &outcome));
+                   StoreOutcome(backup::Recover(backup.get(), disks, tell, print, archiver.get()),
+                                &outcome, archiver.get()));
   loop.run();
   std::fflush(stdout);
   if (!outcome.ok()) {

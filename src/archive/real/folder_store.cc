@@ -20,8 +20,10 @@ namespace {
 constexpr char kPartial[] = ".partial-";
 
 Status Failed(const char* call, const std::string& path) {
-  return absl::UnavailableError(
-      absl::StrCat("cannot ", call, " ", path, ": ", std::strerror(errno)));
+  bool denied =
+      std::string_view(call) == "create" && (errno == EACCES || errno == EROFS || errno == EPERM);
+  std::string text = absl::StrCat("cannot ", call, " ", path, ": ", std::strerror(errno));
+  return denied ? absl::PermissionDeniedError(text) : absl::UnavailableError(text);
 }
 
 Status Unreachable(const Status& status) {

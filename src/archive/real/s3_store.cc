@@ -39,6 +39,8 @@ struct S3Request {
 struct S3Reply {
   long status = 0;
   std::string body;
+  std::string content_range;
+  Status broken;  // the transfer began and failed, so it may be repeated
 };
 
 // As AWS Signature Version 4 requires.
@@ -103,6 +105,7 @@ class S3Store final : public BlockingStore {
   Status Put(const std::string& name, const Bytes& data, bool if_absent) override {
     S3Request request{"PUT", prefix_ + name};
     request.body = data.view();
+    request.headers["content-type"] = "application/octet-stream";
     // Not every store checks the SHA-256 of the signature.
     request.headers["content-md5"] = absl::Base64Escape(Md5(data.view()));
     if (if_absent) request.headers["if-none-match"] = "*";
@@ -110,6 +113,7 @@ class S3Store final : public BlockingStore {
     VLOG_RETURN_IF_ERROR(reply);
     if (if_absent && reply->status == 501) return Put(name, data, /*if_absent=*/false);
     if (if_absent && reply->status == 412) return absl::AlreadyExistsError(name);
+    if (reply->status == 403) return absl::PermissionDeniedError(Message(Refusal(request, *reply)));
     return reply->status == 200 ? absl::OkStatus() : Refusal(request, *reply);
   }
 
@@ -121,7 +125,12 @@ class S3Store final : public BlockingStore {
     StatusOr<S3Reply> reply = Send(request);
     VLOG_RETURN_IF_ERROR(reply);
     if (reply->status == 416) return Bytes();
-    if (reply->status == 200 && length > 0) {  // the store has ignored the range
+    bool partial = reply->status / 100 == 2 && !reply->content_range.empty();
+    if (partial && !reply->content_range.starts_with(absl::StrCat("bytes ", offset, "-"))) {
+      return absl::UnavailableError(config_.endpoint + " returned another range of " + name +
+                                    " than the requested one");
+    }
+    if (reply->status == 200 && length > 0 && !partial) {  // the store has ignored the range
       return Bytes(reply->body.substr(std::min<size_t>(offset, reply->body.size()), length));
     }
     if (reply->status == 200 || reply->status == 206) return Bytes(std::move(reply->body));
@@ -178,7 +187,7 @@ class S3Store final : public BlockingStore {
                                                Printable(code), advice));
   }
 
-  // Backs off while the store is busy.
+  // Backs off while the store is busy or transfers break.
   StatusOr<S3Reply> Send(const S3Request& request) {
     std::string digest = Sha256(request.body);
     std::chrono::milliseconds pause(100);
@@ -186,9 +195,16 @@ class S3Store final : public BlockingStore {
       StatusOr<Pairs> keys = ReadCredentials(config_.credentials_file);
       if (!keys.ok()) return absl::UnavailableError(Message(keys.status()));
       StatusOr<S3Reply> reply = Perform(request, digest, *keys);
-      long status = reply.ok() ? reply->status : 0;
-      bool busy = status == 409 || status == 429 || (status >= 500 && status != 501);
-      if (!busy || tried == kTries || *stop_) return reply;
+      VLOG_RETURN_IF_ERROR(reply);
+      long status = reply->status;
+      bool busy =
+          !reply->broken.ok() || status == 408 || status == 409 || status == 429 ||
+          (status >= 500 && status != 501) ||
+          (status == 400 && ParseXml(reply->body).get("Error.Code", "") == "RequestTimeout");
+      if (!busy || tried == kTries || *stop_) {
+        VLOG_RETURN_IF_ERROR(reply->broken);
+        return reply;
+      }
       std::this_thread::sleep_for(pause);  // lint: allow(determinism-thread): never simulated
     }
   }
@@ -231,6 +247,15 @@ class S3Store final : public BlockingStore {
     return size;
   }
 
+  static size_t ReceiveHeader(char* data, size_t /*one*/, size_t size, void* range) {
+    constexpr std::string_view kName = "content-range:";
+    std::string line = absl::AsciiStrToLower(std::string(data, size));
+    if (line.starts_with(kName))
+      *static_cast<std::string*>(range) =
+          std::string(absl::StripAsciiWhitespace(line.substr(kName.size())));
+    return size;
+  }
+
   static int Stops(void* stop, curl_off_t, curl_off_t, curl_off_t, curl_off_t) {
     return *static_cast<std::atomic<bool>*>(stop) ? 1 : 0;
   }
@@ -269,7 +294,7 @@ class S3Store final : public BlockingStore {
     for (const auto& [name, value] : request.query) {
       absl::StrAppend(&query, query.empty() ? "" : "&", name, "=", UriEncode(value, false));
     }
-    curl_slist* headers = curl_slist_append(nullptr, "content-type: application/octet-stream");
+    curl_slist* headers = nullptr;
     for (const auto& [name, value] : Sign(request, path, query, digest, keys)) {
       headers = curl_slist_append(headers, absl::StrCat(name, ": ", value).c_str());
     }
@@ -280,14 +305,22 @@ class S3Store final : public BlockingStore {
     curl_easy_setopt(curl_.get(), CURLOPT_URL, url.c_str());
     curl_easy_setopt(curl_.get(), CURLOPT_HTTPHEADER, headers);
     curl_easy_setopt(curl_.get(), CURLOPT_WRITEDATA, &reply.body);
+    curl_easy_setopt(curl_.get(), CURLOPT_HEADERFUNCTION, &ReceiveHeader);
+    curl_easy_setopt(curl_.get(), CURLOPT_HEADERDATA, &reply.content_range);
     CURLcode done = curl_easy_perform(curl_.get());
     curl_slist_free_all(headers);
     curl_easy_getinfo(curl_.get(), CURLINFO_RESPONSE_CODE, &reply.status);
     if (done == CURLE_OK) return reply;
     bool trust = done == CURLE_PEER_FAILED_VERIFICATION || done == CURLE_SSL_CACERT_BADFILE;
-    return absl::UnavailableError(absl::StrCat(request.method, " ", scheme_, host_, path, ": ",
-                                               curl_easy_strerror(done),
-                                               trust ? "; check ca_file" : ""));
+    reply.broken = absl::UnavailableError(absl::StrCat(request.method, " ", scheme_, host_, path,
+                                                       ": ", curl_easy_strerror(done),
+                                                       trust ? "; check ca_file" : ""));
+    for (CURLcode passing :
+         {CURLE_PARTIAL_FILE, CURLE_GOT_NOTHING, CURLE_SEND_ERROR, CURLE_RECV_ERROR,
+          CURLE_SSL_CONNECT_ERROR, CURLE_HTTP2, CURLE_HTTP2_STREAM}) {
+      if (done == passing) return reply;
+    }
+    return reply.broken;
   }
 
   const keep::StoreConfig config_;

@@ -26,6 +26,7 @@ constexpr int64_t kListPage = 10'000;
 constexpr Duration kRepeatPause = std::chrono::milliseconds(50);
 // The size of the database is read again after this time, or after so many bytes were written.
 constexpr Duration kSizeAge = std::chrono::seconds(1);
+constexpr Duration kDeniedAge = std::chrono::seconds(30);
 constexpr uint64_t kSizeBytes = 16 << 20;
 constexpr int64_t kManyRevisions = 100'000;
 
@@ -72,7 +73,20 @@ class EtcdEngine final : public Engine {
     Status sent = co_await Send(kTxnMethod, request.SerializeAsString(), &reply);
     if (sent.ok()) co_return reply.succeeded() ? sent : absl::AbortedError("a check failed");
     if (absl::IsUnavailable(sent) || absl::IsPermissionDenied(sent)) co_return sent;
-    if (absl::IsResourceExhausted(sent)) measured_at_.reset();
+    // etcd and its gRPC server check the size before they propose anything.
+    if (Says(sent, "request is too large") || Says(sent, "larger than max")) {
+      co_return absl::ResourceExhaustedError(
+          Message(sent) + "; run etcd with --max-request-bytes of at least 1MiB, or its default");
+    }
+    if (Says(sent, "too many operations")) {
+      co_return absl::ResourceExhaustedError(
+          Message(sent) + "; run etcd with --max-txn-ops of at least 128, its default");
+    }
+    if (Says(sent, "database space exceeded")) {
+      if (measured_.ok()) measured_at_.reset();
+      refusal_ = sent;
+      refused_at_ = scheduler_.Now();
+    }
     co_return absl::UnknownError(Message(sent));
   }
 
@@ -134,25 +148,41 @@ class EtcdEngine final : public Engine {
 
   Task<Status> CheckRoom(Write write) override {
     Instant now = scheduler_.Now();
-    if (!measured_at_ || now - *measured_at_ > kSizeAge || unmeasured_bytes_ > kSizeBytes) {
-      measured_at_ = now;
+    // Each denied request costs a login.
+    bool denied = absl::IsPermissionDenied(measured_);
+    if (!measured_at_ || now - *measured_at_ > (denied ? kDeniedAge : kSizeAge) ||
+        (!denied && unmeasured_bytes_ > kSizeBytes)) {
+      // Until there is a first answer, every caller asks.
+      if (measured_at_) measured_at_ = now;
       unmeasured_bytes_ = 0;
       Status asked = co_await Send(kStatusMethod, "", &status_);
+      measured_ = asked;
+      measured_at_ = now;
+      if (!asked.ok() && !absl::IsPermissionDenied(asked)) measured_at_.reset();
       if (absl::IsUnavailable(asked)) co_return asked;
-      if (!asked.ok()) status_.Clear();  // the user may lack the permission
+      if (!asked.ok()) status_.Clear();
       // etcd counts the pages that a compaction has freed only at a later write.
       if (status_.db_size_in_use() > location().max_db_bytes) (void)co_await Overwrite("probe", "");
     }
-    for (const std::string& error : status_.errors()) {
-      if (!absl::StrContains(error, "NOSPACE")) continue;
+    auto is_alarm = [](const std::string& error) { return absl::StrContains(error, "NOSPACE"); };
+    bool refuses = !measured_.ok() && !refusal_.ok() && now - refused_at_ < kSizeAge;
+    if (refuses || std::ranges::any_of(status_.errors(), is_alarm)) {
       co_return absl::ResourceExhaustedError(
           "etcd has exceeded its quota and refuses all writes; run 'etcdctl compact', 'etcdctl "
           "defrag' on each member and 'etcdctl alarm disarm', or raise --quota-backend-bytes first "
           "if the logs need all that space");
     }
-    if (write == Write::kControl || status_.db_size_in_use() <= location().max_db_bytes) {
+    if (write == Write::kControl || location().max_db_bytes == UINT64_MAX)
       co_return absl::OkStatus();
+    if (absl::IsPermissionDenied(measured_)) {
+      co_return absl::PermissionDeniedError(
+          Message(measured_) +
+          ". Without the size of its database, which some versions report only to root, "
+          "max_db_bytes cannot be enforced; grant the user that role, or set max_db_bytes = "
+          "\"unlimited\"");
     }
+    if (!measured_.ok()) co_return absl::UnavailableError(Message(measured_));
+    if (status_.db_size_in_use() <= location().max_db_bytes) co_return absl::OkStatus();
     co_return absl::ResourceExhaustedError(absl::StrCat(
         "etcd uses ", status_.db_size_in_use(), " bytes, and max_db_bytes is ",
         location().max_db_bytes, "; trim the logs and let etcd compact, or swap them to nodes"));
@@ -165,7 +195,9 @@ class EtcdEngine final : public Engine {
           co_await client_.CallMember(health.members.size(), kStatusMethod, "");
       pb::StatusResponse status;
       if (bytes.ok() && !status.ParseFromString(*bytes)) bytes = NotEtcd();
-      health.members.push_back({address, bytes.status(),
+      bool only_root = absl::IsPermissionDenied(bytes.status());
+      if (only_root) health.warning = "etcd reports its version and size only to root";
+      health.members.push_back({address, only_root ? absl::OkStatus() : bytes.status(),
                                 bytes.ok() && status.leader() == status.header().member_id(),
                                 status.version(), status.db_size(), status.db_size_in_use()});
       if (status.header().revision() < kManyRevisions || !health.warning.empty()) continue;
@@ -284,6 +316,9 @@ class EtcdEngine final : public Engine {
   uint64_t logins_ = 0;
   async::Event logged_in_;
   pb::StatusResponse status_;
+  Status measured_;
+  Status refusal_;  // the last time that etcd answered a write with its quota, and when
+  Instant refused_at_;
   std::optional<Instant> measured_at_;
   uint64_t unmeasured_bytes_ = 0;
 };

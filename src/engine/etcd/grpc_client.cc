@@ -9,6 +9,7 @@ namespace {
 
 constexpr Duration kConnectPoll = std::chrono::milliseconds(50);
 constexpr Duration kConnectPatience = std::chrono::milliseconds(500);  // with one member
+constexpr Duration kReloadEvery = std::chrono::seconds(1);
 constexpr Duration kResubscribe = std::chrono::milliseconds(100);
 
 gpr_timespec TimeSpan(std::chrono::nanoseconds time) {
@@ -73,6 +74,20 @@ struct GrpcClient::Subscription {
 
 GrpcClient::GrpcClient(env::Env& env, const Location& location)
     : scheduler_(env.scheduler()), location_(location), worker_(env.NewWorker()) {
+  OpenChannels(location);
+}
+
+void GrpcClient::ReloadCertificates() {
+  if (!location_.reload || scheduler_.Now() < reloaded_at_ + kReloadEvery) return;
+  reloaded_at_ = scheduler_.Now();
+  Location renewed = location_;
+  if (location_.reload(&renewed) && renewed.ca + renewed.certificate != pem_) OpenChannels(renewed);
+}
+
+// Calls in flight keep their old channels.
+void GrpcClient::OpenChannels(const Location& location) {
+  pem_ = location.ca + location.certificate;
+  channels_.clear();
   auto credentials = location.tls
                          ? grpc::SslCredentials({location.ca, location.key, location.certificate})
                          : grpc::InsecureChannelCredentials();
@@ -143,6 +158,7 @@ Task<Status> GrpcClient::AwaitConnection() {
   Instant since = scheduler_.Now();
   Instant deadline = since + location_.timeout;
   for (size_t refusals = 0; !closed_;) {
+    if (channels_[member_]->GetState(false) != GRPC_CHANNEL_READY) ReloadCertificates();
     std::shared_ptr<grpc::Channel> channel = channels_[member_];
     grpc_connectivity_state state = channel->GetState(/*try_to_connect=*/true);
     connected_ = connected_ || state == GRPC_CHANNEL_READY;

@@ -45,6 +45,8 @@ class GrpcClient {
   struct Subscription;
   using Done = absl::AnyInvocable<void(bool ok)>;
 
+  void OpenChannels(const Location& location);
+  void ReloadCertificates();
   Task<Status> AwaitConnection();
   Task<Status> WhyUnreachable();
   void Avoid(size_t member);
@@ -66,6 +68,8 @@ class GrpcClient {
   std::vector<std::shared_ptr<grpc::Channel>> channels_;
   size_t member_ = 0;
   std::set<Operation*> operations_;  // in the queue
+  std::string pem_;                  // that the channels use
+  Instant reloaded_at_;
   std::string token_;
   bool polling_ = false;
   bool connected_ = false;  // ever

@@ -26,6 +26,15 @@ Status NoAuth() {
       "configuration file");
 }
 
+// The C library has no name for this code.
+constexpr int kQuotaExceeded = -125;
+
+Status OverQuota() {
+  return absl::ResourceExhaustedError(
+      "ZooKeeper: Quota has exceeded; raise the hard limit of the prefix with 'setquota', or trim "
+      "the logs");
+}
+
 class ZooKeeperEngine final : public Engine {
  public:
   ZooKeeperEngine(env::Env& env, Location where)
@@ -44,6 +53,7 @@ class ZooKeeperEngine final : public Engine {
       int code = replies->front().code;
       if (code == ZOK) co_return absl::OkStatus();
       if (code == ZNOAUTH) co_return NoAuth();
+      if (code == kQuotaExceeded) co_return OverQuota();
       if (code != ZNONODE && code != ZNODEEXISTS && code != ZBADVERSION) {
         co_return absl::UnknownError(TextOf(code));
       }
@@ -168,6 +178,7 @@ class ZooKeeperEngine final : public Engine {
       for (size_t i = 0; done.ok() && i < replies->size(); ++i) {
         int code = (*replies)[i].code;
         if (code == ZOK || code == ZNONODE || code == ZNODEEXISTS || code == ZNOTEMPTY) continue;
+        if (code == kQuotaExceeded) co_return OverQuota();
         done = code == ZNOAUTH ? NoAuth() : absl::UnknownError(TextOf(code));
       }
       if (done.ok()) co_return replies;

@@ -12,6 +12,7 @@ namespace {
 constexpr size_t kSlotWriters = 64;
 constexpr size_t kSlotBatchBytes = 48;              // beside its body
 constexpr uint64_t kMostSlots = uint64_t{1} << 30;  // versions of znodes have 32 bits
+constexpr uint64_t kSlotOverhead = 550;             // of a znode in ZooKeeper's heap
 constexpr uint64_t kMostWriters = 10'000;
 constexpr int kConflictsBeforeTurn = 3;
 constexpr Duration kTurnPatience = std::chrono::milliseconds(250);
@@ -223,7 +224,10 @@ StatusOr<Offset> AppendQueue::Judge(const SlotBatch& each, Plan* plan) const {
   if (first != plan->head.tail) return first < plan->head.tail ? OffsetTaken() : OffsetAhead();
   uint64_t freed = std::min(state_->trim().bytes, plan->head.bytes);
   uint64_t most_bytes = state_->engine.location().max_segment_bytes;
-  if (plan->head.bytes - freed + batch.body.size() > most_bytes) {
+  uint64_t slots = plan->head.next_slot - std::min(state_->trim().first_slot, plan->head.next_slot);
+  uint64_t overhead =
+      state_->engine.location().kind == vlog::engine::kZooKeeper ? slots * kSlotOverhead : 0;
+  if (plan->head.bytes - freed + overhead + batch.body.size() > most_bytes) {
     return absl::ResourceExhaustedError(
         absl::StrCat("a segment may keep ", most_bytes,
                      " bytes on the engine (max_segment_bytes); trim the log"));

@@ -68,7 +68,12 @@ class EngineKind final : public LogletKind {
     needs.external = true;
     return needs;
   }
-  uint64_t capacity() const override { return engine_.location().max_segment_bytes; }
+  uint64_t capacity() const override {
+    constexpr uint64_t kSmallRecordFactor = 16;  // a znode with one small record is mostly overhead
+    const vlog::engine::Location& where = engine_.location();
+    return where.max_segment_bytes /
+           (where.kind == vlog::engine::kZooKeeper ? kSmallRecordFactor : 1);
+  }
 
   // The parameters are the engine's id.
   Task<StatusOr<std::string>> ProposeParams(ProposeRequest request) override {

@@ -15,7 +15,9 @@ void LocalState::Apply(const storage::Entry& entry) {
       VLOG_CHECK(header.ok() && entry.first == tail_, "batches follow each other");
       VLOG_CHECK(!sealed_, "no batch follows the seal in the journal");
       tail_ = entry.first + entry.count;
-      writers_.Take(*header, Offset(entry.first));
+      // No batch of a filled loglet is a writer's first, so its table stays empty.
+      if (header->first_in_loglet || writers_.size() > 0)
+        writers_.Take(*header, Offset(entry.first));
       break;
     }
     case kSealEntry:

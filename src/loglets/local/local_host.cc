@@ -9,6 +9,19 @@
 namespace vlog::loglets {
 namespace {
 
+class LocalFiller final : public Filler {
+ public:
+  explicit LocalFiller(std::shared_ptr<LocalLoglet> loglet) : loglet_(std::move(loglet)) {}
+  Task<StatusOr<Offset>> Begin() override { co_return loglet_->TailHint(); }
+  Task<Status> Write(std::vector<StoredBatch> batches) override {
+    return loglet_->Fill(std::move(batches));
+  }
+  Task<Status> Finish(Offset end) override { return loglet_->WriteSeal(std::string(), end); }
+
+ private:
+  const std::shared_ptr<LocalLoglet> loglet_;
+};
+
 class LocalKind final : public LogletKind {
  public:
   LocalKind(env::Env& env, storage::Journal& journal, LocalOptions options)
@@ -45,6 +58,12 @@ class LocalKind final : public LogletKind {
       VLOG_CO_RETURN_IF_ERROR(sealed);
     }
     co_return loglet;
+  }
+
+  std::unique_ptr<Filler> NewFiller(const LogletId& id, const std::string&) override {
+    std::shared_ptr<LocalLoglet> loglet = Find(id);
+    if (dead().Contains(id)) loglet->MarkGone();
+    return std::make_unique<LocalFiller>(std::move(loglet));
   }
 
   Task<Status> Drop(std::string log, SegmentIndex from, SegmentIndex to) override {

@@ -62,12 +62,9 @@ void LocalLoglet::Append(Batch batch, AppendDone done) {
     at_once = GoneError();
   } else if (sealing_ > 0 || durable().sealed()) {
     at_once = absl::FailedPreconditionError("sealed");
-  } else if (batch.body.size() + kBatchHeaderBytes > journal_.MaxEntryBytes()) {
+  } else if (Status fits = CheckFits(batch); !fits.ok()) {
     // Before anything counts on its place: what follows must not leave a hole.
-    at_once = absl::InvalidArgumentError(
-        absl::StrCat("a batch of ", batch.body.size(),
-                     " bytes does not fit a journal segment; open the directory "
-                     "with a larger segment size"));
+    at_once = fits;
   } else if (verdict.judgement == Judgement::kTooOld) {
     at_once = absl::UnknownError("may be stored: its writer has sent too much since to tell");
   } else if (verdict.judgement == Judgement::kOutOfOrder) {
@@ -90,10 +87,44 @@ void LocalLoglet::Append(Batch batch, AppendDone done) {
     env_.scheduler().Post([done = std::move(done), at_once]() mutable { done(at_once); });
     return;
   }
+  writers_.Take(batch.header, tail_);
+  Store(batch, tail_, std::move(done));
+}
+
+Task<Status> LocalLoglet::Fill(std::vector<StoredBatch> batches) {
+  if (gone_) co_return absl::AbortedError("the segment was dropped meanwhile");
+  if (in_flight_ > 0 || sealing_ > 0)
+    co_return absl::UnavailableError("the same copy is in progress");
+  std::erase_if(batches, [this](const StoredBatch& each) { return each.first < tail_; });
+  if (batches.empty()) co_return absl::OkStatus();
+  if (durable().sealed()) co_return absl::AbortedError("an earlier copy is corrupt");
+  for (const StoredBatch& each : batches) {
+    Status fits = CheckFits(each.batch);
+    VLOG_CO_RETURN_IF_ERROR(fits);
+  }
+  // The journal refuses all entries after one that it has refused.
+  auto start = [&](async::Completer<Status> completer) {
+    for (StoredBatch& each : batches) each.batch.header.first_in_loglet = false;
+    for (size_t i = 0; i + 1 < batches.size(); ++i)
+      Store(batches[i].batch, batches[i].first, [](const StatusOr<Offset>&) {});
+    Store(batches.back().batch, batches.back().first,
+          [completer = std::move(completer)](const StatusOr<Offset>& last) mutable {
+            completer(last.status());
+          });
+  };
+  co_return co_await async::Completer<Status>::Await(env_.scheduler(), start);
+}
+
+Status LocalLoglet::CheckFits(const Batch& batch) const {
+  if (batch.body.size() + kBatchHeaderBytes <= journal_.MaxEntryBytes()) return absl::OkStatus();
+  return absl::InvalidArgumentError(absl::StrCat(
+      "a batch of ", batch.body.size(),
+      " bytes does not fit a journal segment; open the directory with a larger segment size"));
+}
+
+void LocalLoglet::Store(const Batch& batch, Offset offset, AppendDone done) {
   Create();
-  Offset offset = tail_;
-  writers_.Take(batch.header, offset);
-  tail_ += batch.header.count;
+  tail_ = offset + batch.header.count;
   ++in_flight_;
   storage::Entry entry;
   entry.stream = stream_;

@@ -38,12 +38,16 @@ class LocalLoglet final : public Loglet, public std::enable_shared_from_this<Loc
   Task<Status> WriteSeal(std::string proposal, Offset at_least);
   // Makes sure that the stream is on its way into the journal.
   void Create();
+  // As Filler::Write().
+  Task<Status> Fill(std::vector<StoredBatch> batches);
 
  private:
   const LocalState& durable() const;
   void AppendSeal(std::string proposal, Offset at_least, storage::AppendDone done);
   void Finish(Offset offset, StatusOr<Offset> result, AppendDone done);
   void RollBack();
+  Status CheckFits(const Batch& batch) const;
+  void Store(const Batch& batch, Offset offset, AppendDone done);
   bool MustDefer(const Batch& batch, const Verdict& verdict);
 
   env::Env& env_;

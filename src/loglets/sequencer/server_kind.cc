@@ -5,6 +5,7 @@
 
 #include "loglets/sequencer/copy_poll.h"
 #include "loglets/sequencer/sequencer_loglet.h"
+#include "loglets/sequencer/server_filler.h"
 
 namespace vlog::loglets::sequencer {
 
@@ -168,6 +169,11 @@ Task<Status> ServerKind::Prepare(LogletId id, std::string params) {
   bool other_life = absl::IsNotFound(why);  // it has started again since it was proposed
   if (absl::IsUnknown(why) || other_life) why = absl::UnavailableError(Message(why));
   co_return why;
+}
+
+std::unique_ptr<Filler> ServerKind::NewFiller(const LogletId& id, const std::string& params) {
+  StatusOr<Params> decoded = DecodeParams(params);
+  return decoded.ok() ? NewServerFiller(NewClient(id, *decoded)) : nullptr;
 }
 
 Task<StatusOr<Rehomed>> ServerKind::Rehome(RehomeRequest request) {

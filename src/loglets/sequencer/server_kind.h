@@ -30,6 +30,7 @@ class ServerKind : public LogletKind {
   Task<std::vector<Inventory>> Survey(LogletId id, std::string params,
                                       std::vector<NodeId> nodes) override;
   Task<StatusOr<ReplicaRange>> ReadReplica(ReplicaRead read) override;
+  std::unique_ptr<Filler> NewFiller(const LogletId& id, const std::string& params) override;
   Task<Status> Prepare(LogletId id, std::string params) override;
   Task<StatusOr<Rehomed>> Rehome(RehomeRequest request) override;
   Task<StatusOr<std::shared_ptr<Loglet>>> Open(LogletId id, std::string params,

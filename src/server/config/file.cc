@@ -274,7 +274,8 @@ void ConfigLoader::TakeFile(const std::string& name, std::string_view text) {
   }
 }
 
-StatusOr<keep::Stores> ParseStoresFile(const std::string& name, const std::string& text) {
+StatusOr<keep::Stores> ParseStoresFile(const std::string& name, const std::string& text,
+                                       bool only_stores) {
   auto at_line = [&name](uint32_t line, const std::string& what) {
     return absl::InvalidArgumentError(absl::StrCat(name, ":", line, ": ", what));
   };
@@ -284,6 +285,7 @@ StatusOr<keep::Stores> ParseStoresFile(const std::string& name, const std::strin
   try {
     for (const auto& [key, value] : toml::parse(text)) {
       toml::source_region at = key.source();
+      if (key.str() != kStores && !only_stores) continue;
       if (key.str() != kStores) return at_line(at.begin.line, expected);
       Status taken = TakeStores(value, &stores, &at);
       if (!taken.ok()) return at_line(at.begin.line, Message(taken));

@@ -12,8 +12,9 @@ namespace vlog::server {
 Status SetStoreKey(const std::string& key, const std::string& value, keep::StoreConfig* store);
 // Whether the name is valid and the keys fit together.
 Status CheckStore(const std::string& name, const keep::StoreConfig& store);
-// A file that has only such tables.
-StatusOr<keep::Stores> ParseStoresFile(const std::string& name, const std::string& text);
+// The tables of a file. Anything else is an error with `only_stores`, and is ignored without.
+StatusOr<keep::Stores> ParseStoresFile(const std::string& name, const std::string& text,
+                                       bool only_stores = true);
 // The tables as TOML.
 std::string StoresText(const keep::Stores& stores);
 

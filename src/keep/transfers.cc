@@ -1,0 +1,321 @@
+// The requests that copy records out of a table, step by step.
+#include <algorithm>
+#include <utility>
+
+#include "keep/keepers.h"
+
+namespace vlog::keep {
+namespace {
+
+using virtuallog::Chain;
+using virtuallog::Keeping;
+using virtuallog::KeepReply;
+using virtuallog::KeepRequest;
+using virtuallog::SharedLog;
+
+constexpr size_t kMostPausedTransfers = 16;
+
+std::string RestoreReason(const KeepRequest& request) { return "restored from " + request.table; }
+
+auto TransferKey(const KeepRequest& request) {
+  return std::tuple_cat(KeepRequest::Fields(request), KeepRequest::More::Fields(request.more));
+}
+
+// The register of a name without a log.
+struct FreeName {
+  Version version;
+  SegmentIndex next;  // above all segments that logs of this name have had
+};
+
+Task<StatusOr<FreeName>> ReadFreeName(metastore::Metastore* metastore, std::string log) {
+  StatusOr<metastore::Versioned> read = co_await metastore->Read(log);
+  if (absl::IsNotFound(read.status())) co_return FreeName();
+  VLOG_CO_RETURN_IF_ERROR(read);
+  if (read->value.empty()) co_return FreeName{read->version, SegmentIndex()};
+  StatusOr<Chain> chain = Chain::Decode(read->value);
+  VLOG_CO_RETURN_IF_ERROR(chain);
+  if (!chain->deleted()) co_return absl::AlreadyExistsError("there is a log '" + log + "' already");
+  co_return FreeName{read->version, SegmentIndex(chain->last().index.value() + 1)};
+}
+
+// Frees the copy of a failed restore as a deleted log, so that no other restore can still use it.
+Task<void> DiscardCopy(Context* context, metastore::Metastore* metastore, std::string log,
+                       virtuallog::Segment copy) {
+  StatusOr<FreeName> name = co_await ReadFreeName(metastore, log);
+  if (!name.ok() || name->next > copy.index) co_return;
+  virtuallog::Proposal why{copy.made.id, virtuallog::kMarkerKind, "", "its restore failed",
+                           copy.made.who};
+  Chain grave = Chain::Begin(copy.made, copy.made_at, copy.index).Delete(why, copy.made_at);
+  StatusOr<Version> written = co_await metastore->Write(log, grave.Encode(), name->version);
+  loglets::LogletKind* kind = *context->factory.Find(copy.made.kind);
+  if (written.ok()) (void)co_await kind->Drop(log, SegmentIndex(), grave.last().index);
+}
+
+Status SwitchTable(const std::string& old, const Keeping& repaired, Keeping& keeping) {
+  if (!keeping.archive || keeping.archive->table != old)
+    return absl::UnavailableError("the log's archive was changed during the repair");
+  if (keeping.evicted > std::max(repaired.archive->end, keeping.floor)) {
+    return absl::UnavailableError(
+        "records were evicted during the repair; prevent that with 'vlog archive on STORE "
+        "--local-for forever'");
+  }
+  virtuallog::ArchiveOptions options = keeping.archive->options;
+  keeping.archive = repaired.archive;
+  keeping.archive->options = std::move(options);
+  keeping.fault = {};
+  return absl::OkStatus();
+}
+
+}  // namespace
+
+Keepers::Step Keepers::Continue(KeepRequest request) {
+  Transfer transfer;
+  transfer.request = request;
+  auto paused = std::ranges::find_if(
+      transfers_, [&](const Transfer& each) { return each.request.log == request.log; });
+  if (paused != transfers_.end()) {
+    if (TransferKey(paused->request) == TransferKey(request)) transfer = std::move(*paused);
+    transfers_.erase(paused);
+  }
+  Step (Keepers::*step)(Transfer*) = &Keepers::Restore;
+  if (request.what == KeepRequest::What::kRepair) step = &Keepers::Repair;
+  if (request.what == KeepRequest::What::kRecall) step = &Keepers::Recall;
+  if (step != &Keepers::Restore) {
+    StatusOr<Log> log = transfer.log;
+    if (*log == nullptr) log = co_await context_.options.open(request.log, request.born);
+    VLOG_CO_RETURN_IF_ERROR(log);
+    transfer.log = *log;
+    auto chain = co_await transfer.log->ReadChain();
+    VLOG_CO_RETURN_IF_ERROR(chain);
+  }
+  Step task = (this->*step)(&transfer);
+  StatusOr<KeepReply> reply = co_await std::move(task);
+  if (absl::IsAborted(reply.status())) reply = absl::UnavailableError(Message(reply.status()));
+  if (!reply.ok() || reply->done || stopping_) co_return reply;
+  // The caller names the range in its next steps.
+  if (!reply->ranges.empty()) {
+    transfer.request.from = reply->ranges.front().begin;
+    transfer.request.until = reply->ranges.front().end;
+  }
+  transfers_.push_back(std::move(transfer));
+  if (transfers_.size() > kMostPausedTransfers) transfers_.pop_front();
+  co_return reply;
+}
+
+// True: the answer to the last step was lost. kAlreadyExists: the name belongs to another log.
+Task<StatusOr<bool>> Keepers::IsRestored(KeepRequest request) {
+  Status named = metastore::CheckLogName(request.log);
+  VLOG_CO_RETURN_IF_ERROR(named);
+  StatusOr<Log> log = co_await context_.options.open(request.log, std::nullopt);
+  Status found = log.status();
+  if (log.ok()) found = (co_await (*log)->ReadChain()).status();
+  if (absl::IsNotFound(found)) co_return false;
+  VLOG_CO_RETURN_IF_ERROR(found);
+  std::shared_ptr<const Chain> chain = (*log)->known_chain();
+  StatusOr<Lsn> tail = co_await (*log)->CheckTail();
+  // A first segment that is a marker has the reason of the seal.
+  const virtuallog::Segment& first = chain->segments().front();
+  bool restored = first.made.reason == RestoreReason(request) ||
+                  (first.is_marker() && chain->archive() != nullptr);
+  if (restored && request.from && tail.ok() && request.until == *tail &&
+      *tail == chain->last().base)
+    co_return true;
+  co_return absl::AlreadyExistsError("there is a log '" + request.log + "' already");
+}
+
+Task<Status> Keepers::PlanRestore(Transfer* transfer) {
+  const KeepRequest& request = transfer->request;
+  if (transfer->table == nullptr) {
+    StatusOr<Archiver*> archiver = context_.archiver();
+    VLOG_CO_RETURN_IF_ERROR(archiver);
+    auto table = (*archiver)->NewRestore(
+        request, transfer->log == nullptr ? nullptr : transfer->log->known_chain().get());
+    VLOG_CO_RETURN_IF_ERROR(table);
+    transfer->table = *std::move(table);
+  }
+  do {
+    StatusOr<bool> planned = co_await transfer->table->Plan();
+    VLOG_CO_RETURN_IF_ERROR(planned);
+    transfer->planned = *planned;
+  } while (!transfer->planned && !request.more.reads_notes);
+  const virtuallog::Origin& origin = transfer->table->restored().origin;
+  if (!transfer->planned || origin.keeping.evicted == origin.base) co_return absl::OkStatus();
+  StatusOr<FreeName> name = co_await ReadFreeName(&metastore_, request.log);
+  VLOG_CO_RETURN_IF_ERROR(name);
+  Refill::Order order{request.log,
+                      {std::max(name->next, origin.born), origin.keeping.floor},
+                      origin.base,
+                      absl::StrCat(request.force, request.table),
+                      transfer->table->restored().policy};
+  order.segment.made.reason = RestoreReason(request);
+  order.segment.made.who = request.who.empty() ? context_.env.ProcessName() : request.who;
+  transfer->refill = std::make_unique<Refill>(context_, *transfer->table, std::move(order));
+  transfer->refilled.done = false;
+  co_return absl::OkStatus();
+}
+
+// A step that plans does nothing else, so that the caller can name the same range in later ones.
+Keepers::Step Keepers::Restore(Transfer* transfer) {
+  StatusOr<bool> done = co_await IsRestored(transfer->request);
+  VLOG_CO_RETURN_IF_ERROR(done);
+  if (*done) co_return KeepReply();
+  Status step;
+  if (!transfer->planned) {
+    step = co_await PlanRestore(transfer);
+  } else if (!transfer->refilled.done) {
+    StatusOr<KeepReply> refilled = co_await transfer->refill->Step();
+    step = refilled.status();
+    if (step.ok()) transfer->refilled = *refilled;
+    if (absl::IsResourceExhausted(step) || absl::IsAborted(step)) {
+      co_await DiscardCopy(&context_, &metastore_, transfer->request.log,
+                           transfer->refill->segment());
+    }
+  } else {
+    done = co_await transfer->table->Copy();
+    step = done.status();
+    if (done.ok() && *done) step = co_await CreateRestored(transfer);
+  }
+  VLOG_CO_RETURN_IF_ERROR(step);
+  KeepReply reply = transfer->table->restored().reply;
+  reply.done = *done;
+  if (transfer->refill == nullptr) co_return reply;
+  reply.gaps = transfer->refilled.gaps;
+  reply.worked += transfer->refilled.worked;
+  reply.total += transfer->refilled.total;
+  co_return reply;
+}
+
+Task<Status> Keepers::CreateRestored(Transfer* transfer) {
+  KeepRequest request = transfer->request;
+  const Restored& restored = transfer->table->restored();
+  virtuallog::OpenOptions options;
+  options.who = request.who;
+  virtuallog::Origin& origin = options.create_origin = restored.origin;
+  origin.reason = RestoreReason(request);
+  if (transfer->refill != nullptr) origin.filled = transfer->refill->segment();
+  origin.keeping.keeper = context_.options.self;
+  if (!origin.keeping.archive && !origin.keeping.retention.any()) origin.keeping = {};
+  request.table = origin.keeping.archive ? origin.keeping.archive->table : "";
+  request.force = true;  // no client has this log open
+  Status done = co_await CheckNodes(request);
+  VLOG_CO_RETURN_IF_ERROR(done);
+  StatusOr<std::unique_ptr<SharedLog>> log = absl::InvalidArgumentError("no loglet type");
+  for (const loglets::Policy* policy : {&restored.policy, &context_.options.new_logs}) {
+    if (!absl::IsInvalidArgument(log.status()) || policy->kind.empty()) continue;
+    options.create_with_kind = policy->kind;
+    options.create_policy = *policy;
+    log =
+        co_await SharedLog::Open(context_.env, metastore_, context_.factory, request.log, options);
+  }
+  VLOG_CO_RETURN_IF_ERROR(log);
+  std::shared_ptr<const Chain> chain = (*log)->known_chain();
+  bool ours =
+      origin.filled ? chain->Find(*origin.filled) != nullptr : chain->first_lsn() == origin.base;
+  if (!ours || request.table != (chain->archive() == nullptr ? "" : chain->archive()->table)) {
+    done = absl::AlreadyExistsError("a log '" + request.log + "' was created during the restore");
+  }
+  co_await (*log)->Close();
+  Keep(request.log);
+  co_return done;
+}
+
+// The new table gets the evicted records from the old one. The keeper then uploads the rest.
+Keepers::Step Keepers::Repair(Transfer* transfer) {
+  KeepRequest request = transfer->request;
+  const virtuallog::Archive* archive = transfer->log->known_chain()->archive();
+  if (archive == nullptr) co_return NotArchived(request.log);
+  if (archive->table != request.table) co_return KeepReply();  // the last step was repeated
+  Status step;
+  if (!transfer->planned) step = co_await PlanRestore(transfer);
+  VLOG_CO_RETURN_IF_ERROR(step);
+  StatusOr<bool> done = false;
+  if (transfer->planned) done = co_await transfer->table->Copy();
+  VLOG_CO_RETURN_IF_ERROR(done);
+  KeepReply reply = transfer->table->restored().reply;
+  reply.done = *done;
+  if (!*done) co_return reply;
+  const Keeping& repaired = transfer->table->restored().origin.keeping;
+  request.archive = repaired.archive->options;
+  request.table = repaired.archive->table;
+  request.force = true;
+  step = co_await CheckNodes(request);
+  SharedLog::KeepingChange change = [&](const Chain&, Keeping& keeping) {
+    return SwitchTable(transfer->request.table, repaired, keeping);
+  };
+  if (step.ok()) step = co_await transfer->log->ChangeKeeping(std::move(change));
+  VLOG_CO_RETURN_IF_ERROR(step);
+  Keep(request.log);
+  co_return reply;
+}
+
+// Stops the evictions, and seals the first segment unless it is empty.
+Task<Status> Keepers::PlanRecall(Transfer* transfer) {
+  SharedLog& log = *transfer->log;
+  KeepRequest request = transfer->request;
+  request.table.clear();
+  request.more.needed = kRecallsRecords;
+  Status done = co_await CheckNodes(request);
+  Keeping kept;
+  SharedLog::KeepingChange hold = [&kept](const Chain&, Keeping& keeping) {
+    if (!keeping.archive) return absl::AbortedError("the archive was turned off meanwhile");
+    keeping.archive->options.local_for = virtuallog::kForever;
+    keeping.archive->options.local_bytes = 0;
+    if (keeping.byte_limit() == 0) keeping.sizes = {};
+    kept = keeping;
+    return absl::OkStatus();
+  };
+  if (done.ok()) done = co_await log.ChangeKeeping(std::move(hold));
+  VLOG_CO_RETURN_IF_ERROR(done);
+  StatusOr<Lsn> tail = co_await log.CheckTail();
+  VLOG_CO_RETURN_IF_ERROR(tail);
+  Lsn open_from = log.known_chain()->last().base;
+  if (open_from <= kept.evicted && open_from < *tail)
+    done = co_await log.Reconfigure("", "sealed to recall archived records");
+  const Keeping* keeping = log.known_chain()->keeping();
+  if (done.ok() && keeping != nullptr) done = (co_await log.Release(keeping->evicted)).status();
+  VLOG_CO_RETURN_IF_ERROR(done);
+  std::shared_ptr<const Chain> chain = log.known_chain();
+  transfer->first = chain->segments().front();
+  transfer->end = chain->EndOf(transfer->first.index).value_or(transfer->first.base);
+  if (transfer->end < kept.evicted || transfer->end <= kept.floor)
+    co_return absl::AbortedError("the log was trimmed or swapped meanwhile");
+  Refill::Order order{log.name(),
+                      {transfer->first.index, kept.floor},
+                      transfer->end,
+                      kept.archive->table,
+                      chain->policy()};
+  order.segment.made.who = request.who.empty() ? context_.env.ProcessName() : request.who;
+  transfer->refill = nullptr;
+  transfer->source = ReadLiveLog(&log, transfer->end);
+  transfer->refill = std::make_unique<Refill>(context_, *transfer->source, std::move(order));
+  co_return absl::OkStatus();
+}
+
+Keepers::Step Keepers::Recall(Transfer* transfer) {
+  SharedLog& log = *transfer->log;
+  StatusOr<Lsn> tail = co_await log.CheckTail();
+  VLOG_CO_RETURN_IF_ERROR(tail);
+  std::shared_ptr<const Chain> chain = log.known_chain();
+  if (chain->archive() == nullptr || chain->keeping()->evicted <= chain->keeping()->floor) {
+    KeepRequest off;
+    off.what = KeepRequest::What::kArchiveOff;
+    Status done = co_await Change(transfer->log, std::move(off));
+    VLOG_CO_RETURN_IF_ERROR(done);
+    co_return KeepReply();
+  }
+  Status done;
+  // A first segment that was empty may have received records, or a successor.
+  bool outdated = transfer->end == transfer->first.base &&
+                  (*tail > transfer->end || chain->Find(transfer->first) == nullptr);
+  if (transfer->refill == nullptr || outdated) done = co_await PlanRecall(transfer);
+  VLOG_CO_RETURN_IF_ERROR(done);
+  StatusOr<KeepReply> reply = co_await transfer->refill->Step();
+  if (!reply.ok() || !reply->done) co_return reply;
+  done = co_await log.ReplaceFirst(transfer->first, transfer->refill->segment(), transfer->end);
+  reply->done = !absl::IsAborted(done) || transfer->end != transfer->first.base;
+  if (!done.ok() && reply->done) co_return done;
+  Keep(log.name());
+  co_return reply;
+}
+
+}  // namespace vlog::keep
