@@ -34,26 +34,34 @@ Status WithRemedy(const Status& status) {
 
 Task<StatusOr<KeepReply>> DescribeOrigin(std::shared_ptr<Table> table, bool only_access) {
   KeepReply reply;
+  virtuallog::TableOrigin& origin = reply.origin;
+  StatusOr<pb::Access> access = co_await ReadAccess(table);
+  if (access.ok())
+    origin = {.writer = access->writer(), .access = access->table(), .access_at = {access->time()}};
   if (only_access) {
-    StatusOr<pb::Access> access = co_await ReadAccess(table);
     VLOG_CO_RETURN_IF_ERROR(access);
-    reply.origin = {
-        .writer = access->writer(), .access = access->table(), .access_at = {access->time()}};
     co_return reply;
   }
   Status read = co_await table->AdvanceToNewest();
-  if (absl::IsNotFound(read)) {
-    // A restore names its files for commit 0. Any others mean that commits were lost.
-    StatusOr<std::vector<std::string>> files = co_await table->List("data/");
-    auto uploaded = [](const std::string& name) { return NumberOf(name) > uint64_t{0}; };
-    if (!files.ok()) read = files.status();
-    if (files.ok() && std::ranges::none_of(*files, uploaded))
-      read = absl::NotFoundError(virtuallog::kUnfinishedTable);
-  }
+  bool unfinished = false;
+  if (absl::IsNotFound(read)) unfinished = co_await table->IsUnfinished();
+  read.Update(access.status());
   reply.ranges.push_back(table->Describe());
-  reply.ranges.back().problem = Message(read);
-  const pb::Origin& origin = table->state().settings().origin();
-  reply.origin = {origin.writer(), {origin.created()}, origin.source(), Lsn(origin.restored_end())};
+  reply.ranges.back().problem = unfinished ? virtuallog::kUnfinishedTable : Message(read);
+  const pb::State& state = table->state();
+  const pb::Settings& settings = state.settings();
+  origin.writer = settings.origin().writer();
+  origin.created = {settings.origin().created()};
+  origin.source = settings.origin().source();
+  origin.restored_end = Lsn(settings.origin().restored_end());
+  origin.restored_all = settings.origin().restored_all();
+  origin.commit = state.number();
+  origin.digest = state.digest();
+  origin.repaired_commit = settings.origin().repaired_commit();
+  origin.repaired_digest = settings.origin().repaired_digest();
+  if (!state.trims().empty()) origin.floor = Lsn(state.trims().rbegin()->floor());
+  origin.sealed = settings.has_sealed();
+  origin.retention = {Duration(settings.keep_for_ns()), settings.keep_bytes()};
   co_return reply;
 }
 
@@ -310,10 +318,11 @@ class StoreArchiver final : public keep::Archiver {
   Task<StatusOr<KeepReply>> ListTables(std::string store_name, bool only_names) {
     StatusOr<std::shared_ptr<ObjectStore>> store = Find(store_name);
     VLOG_CO_RETURN_IF_ERROR(store);
-    StatusOr<std::vector<std::string>> names = co_await (*store)->List(std::string());
+    StatusOr<Listing> names = co_await (*store)->List(std::string());
     if (!names.ok()) co_return Annotate(names.status(), "store '" + store_name + "'");
     KeepReply reply;
-    for (const std::string& name : *names) {
+    for (const auto& entry : *names) {
+      const std::string& name = entry.first;
       if (virtuallog::LogOfTable(name).empty()) continue;
       reply.ranges.push_back({name});
       if (only_names) continue;

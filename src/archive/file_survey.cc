@@ -33,12 +33,18 @@ Task<Status> FileSurvey::List() {
   VLOG_CO_RETURN_IF_ERROR(names);
   std::set<std::string> others(names->begin(), names->end());
   for (const pb::File& file : state_.files()) {
-    if (others.erase(file.path().substr(file.path().find('/') + 1)) > 0) found_.push_back(file);
+    if (others.erase(file.path().substr(file.path().find('/') + 1)) > 0) {
+      found_.push_back(file);
+    } else {
+      missing_.insert(file.path());
+    }
   }
-  bool whole = std::ssize(found_) == state_.files_size();
+
   for (const std::string& name : others) {
     std::optional<uint64_t> begin = BeginOf(name);
-    if (!begin || Lsn(*begin) >= limit_ || (whole && *begin < state_.end())) continue;
+    if (!begin || Lsn(*begin) >= limit_) continue;
+    bool lost_race = !state_.digest().empty() && NumberOf(name) <= state_.number();
+    if (*begin < state_.end() ? missing_.empty() : lost_race) continue;
     unknown_.push_back(name);
     lowest_ = std::min(lowest_, *begin);
   }

@@ -1,10 +1,12 @@
 // Finds the records of a table in its data files, where the commits are lost or do not tell all.
 //
-// Every data file holds committed records, even one that no commit has added.
+// Every data file holds committed records, even one that no commit has added. One that has lost the
+// race for its commit may be from a copy of the log, so it is used only to fill a hole.
 #ifndef VLOG_ARCHIVE_FILE_SURVEY_H_
 #define VLOG_ARCHIVE_FILE_SURVEY_H_
 
 #include <memory>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -25,6 +27,7 @@ class FileSurvey {
 
   // Its files and gaps cover its range, but a file may reach into the next.
   const pb::State& state() const { return state_; }
+  bool IsMissing(const pb::File& file) const { return missing_.contains(file.path()); }
   size_t files_read() const { return read_; }
   size_t files_to_read() const { return unknown_.size(); }
   // Not OK if a corrupt file begins at the end of state() or later.
@@ -40,6 +43,7 @@ class FileSurvey {
   const Lsn limit_;
   std::vector<std::string> unknown_;  // entries of data/
   size_t read_ = 0;
+  std::set<std::string> missing_;
   std::vector<pb::File> found_;
   uint64_t lowest_ = UINT64_MAX;  // the first LSN of any file, and the highest of a corrupt one
   uint64_t corrupt_from_ = 0;

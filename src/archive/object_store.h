@@ -3,6 +3,8 @@
 #define VLOG_ARCHIVE_OBJECT_STORE_H_
 
 #include <array>
+#include <map>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -11,6 +13,9 @@
 #include "base/status.h"
 
 namespace vlog::archive {
+
+// The objects in a folder and its folders, with their sizes if the store reports them.
+using Listing = std::map<std::string, std::optional<uint64_t>>;
 
 // Names have '/' between their parts. Each call ends within a deadline. Every error that is not
 // listed is kUnavailable, after which a Put() or Delete() may still take effect, now or later.
@@ -25,8 +30,8 @@ class ObjectStore {
   virtual Task<Status> Put(std::string name, Bytes data, bool if_absent) = 0;
   // Up to `length` bytes from `offset`; with a length of 0 the whole object. kNotFound.
   virtual Task<StatusOr<Bytes>> Get(std::string name, uint64_t offset, uint64_t length) = 0;
-  // The names of the objects and folders in `folder`, which is "" or ends with '/'. Sorted.
-  virtual Task<StatusOr<std::vector<std::string>>> List(std::string folder) = 0;
+  // `folder` is "" or ends with '/'.
+  virtual Task<StatusOr<Listing>> List(std::string folder) = 0;
   // Also OK if there is no such object.
   virtual Task<Status> Delete(std::string name) = 0;
   // As other tools name it.
@@ -39,6 +44,8 @@ inline constexpr std::array<const char*, 3> kTableFolders = {"data/", "_delta_lo
 // The first object of each table. While it is missing, the table counts as unreachable and not as
 // corrupt, so an unmounted folder is never taken for data loss.
 inline constexpr char kTableMarker[] = "_vlog/table";
+// Exists while a restore or a repair fills the table.
+inline constexpr char kUnfinishedMarker[] = "_vlog/unfinished";
 
 }  // namespace vlog::archive
 

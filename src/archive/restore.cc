@@ -8,6 +8,9 @@
 namespace vlog::archive {
 
 constexpr size_t kIdDigits = 16;
+// Precedes the first commit. A write of that commit may arrive late, so no other attempt follows
+// it.
+constexpr char kClaim[] = "claimed";
 constexpr uint64_t kRestoreReadBytes = 2 << 20;
 
 std::string RangeText(uint64_t begin, uint64_t end) {
@@ -49,13 +52,17 @@ Task<Status> Restoration::ChooseTarget() {
     StatusOr<std::vector<std::string>> commits = co_await target_->List("_delta_log/");
     VLOG_CO_RETURN_IF_ERROR(commits);
     auto is_commit = [](const std::string& name) { return name.ends_with(".json"); };
-    if (std::none_of(commits->begin(), commits->end(), is_commit)) break;
+    if (std::any_of(commits->begin(), commits->end(), is_commit)) continue;
+    StatusOr<Listing> markers = co_await target_->ListSizes("_vlog/");
+    VLOG_CO_RETURN_IF_ERROR(markers);
+    if (!markers->contains(kClaim)) break;
   }
   commit_.set_table(target_->name());
   StatusOr<std::vector<std::string>> files = co_await target_->List("data/");
   VLOG_CO_RETURN_IF_ERROR(files);
   for (const std::string& name : *files) present_.insert("data/" + name);
   Status marked = co_await target_->Mark();
+  if (marked.ok()) marked = co_await target_->Put(kUnfinishedMarker, Bytes::CopyOf(request_.table));
   if (marked.ok() || repairs() || !request_.more.reads_notes || request_.more.leave_evicted)
     co_return marked;
   bool read_only = co_await target_->IsReadOnly();
@@ -117,10 +124,13 @@ Task<Status> Restoration::Finish() {
     co_return absl::UnavailableError(target_->Url(file.path()) + " was deleted during the restore");
   }
   std::string text = CommitText(pb::State(), commit_);
-  Status done = co_await target_->Publish(0, text);
+  Status done =
+      co_await target_->Put(absl::StrCat("_vlog/", kClaim), Bytes::CopyOf(request_.table));
+  if (done.ok()) done = co_await target_->Publish(0, text);
   if (absl::IsAlreadyExists(done)) {
     co_return absl::UnavailableError("the same restore has just ended elsewhere; run it again");
   }
+  if (done.ok()) done = co_await target_->Delete(kUnfinishedMarker);
   if (done.ok()) done = co_await target_->Advance(0, Sha256(text));
   VLOG_CO_RETURN_IF_ERROR(done);
   restored_.reply.ranges.assign(1, target_->Describe());

@@ -29,7 +29,11 @@ Task<Status> Restoration::OpenSource() {
                   repairs() ? chain_->keeping()->evicted : kMaxLsn);
   Status listed = co_await survey_->List();
   if (!listed.ok() || read.ok() || repairs()) co_return listed;
+  bool unfinished = false;
+  if (absl::IsNotFound(read) && !chain_) unfinished = co_await source_->IsUnfinished();
+  if (unfinished) co_return absl::NotFoundError(virtuallog::kUnfinishedTable);
   if (survey_->files_to_read() == 0) co_return read;
+  if (chain_) co_return absl::OkStatus();
   if (!request_.force)
     co_return absl::DataLossError(Message(read) +
                                   "; --accept-gaps restores the log from its data files alone");
@@ -134,6 +138,10 @@ Task<Status> Restoration::ChooseRange() {
     StatusOr<Lsn> cut = co_await FindCut();
     VLOG_CO_RETURN_IF_ERROR(cut);
     commit_.set_end(cut->value());
+    const pb::State& committed = source_->state();
+    if (!chain_ && !committed.digest().empty() && commit_.end() > committed.end())
+      Note("the records " + RangeText(committed.end(), commit_.end()) +
+           " come from data files whose commit is missing");
     trim = co_await FindFloor(*cut);
     VLOG_CO_RETURN_IF_ERROR(trim);
   }
@@ -148,6 +156,9 @@ Status Restoration::ChooseFiles() {
   uint64_t next = commit_.begin();
   for (const pb::File& file : survey_->state().files()) {
     if (std::max(file.begin(), next) >= std::min(file.end(), commit_.end())) continue;
+    if (survey_->IsMissing(file) && !request_.force)
+      return Annotate(source_->Missing(file.path()),
+                      "records " + RangeText(file.begin(), file.end()));
     if (file.begin() <= commit_.begin()) commit_.clear_files();
     if (file.begin() > next) AddGap(next, file.begin());
     next = (*commit_.add_files() = file).end();
@@ -160,9 +171,10 @@ Status Restoration::ChooseFiles() {
   if (known == nullptr)
     return absl::DataLossError(
         text + "; if the store is mounted and they are gone, --accept-gaps goes on without them");
-  return absl::InvalidArgumentError(text +
-                                    (known->lost() ? ", which were lost" : ", which were trimmed") +
-                                    " before they were archived; --accept-gaps restores the rest");
+  return absl::InvalidArgumentError(
+      text +
+      (known->lost() ? ", which were lost" : ", which were trimmed before they were archived") +
+      "; --accept-gaps restores the rest");
 }
 
 void Restoration::ChooseSettings() {
@@ -177,15 +189,19 @@ void Restoration::ChooseSettings() {
   settings.set_keeps_commits(true);
   settings.mutable_origin()->set_writer(tools_.limits.writer);
   settings.mutable_origin()->set_created(commit_.time());
-  if (repairs()) return;
   settings.mutable_origin()->set_source(request_.table);
+  settings.mutable_origin()->set_repaired_commit(repairs() ? chain_->archive()->commit : 0);
+  settings.mutable_origin()->set_repaired_digest(repairs() ? chain_->archive()->digest : "");
+  if (chain_) return;
+  restored_.reply.origin.retention = {Duration(settings.keep_for_ns()), settings.keep_bytes()};
   settings.mutable_origin()->set_restored_end(commit_.end());
+  settings.mutable_origin()->set_restored_all(commit_.end() == state.end());
   if (commit_.end() != state.end()) settings.clear_sealed();
   if (request_.more.with_retention || (settings.keep_for_ns() == 0 && settings.keep_bytes() == 0))
     return;
   Note(
-      "its retention is off, because it could trim the chosen records; set it with 'vlog "
-      "retention'");
+      "its retention is off, because it could trim records that are still needed; 'vlog retention' "
+      "sets it");
   settings.clear_keep_for_ns();
   settings.clear_keep_bytes();
 }

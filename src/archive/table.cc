@@ -168,10 +168,26 @@ Task<StatusOr<pb::File>> Table::PutFile(uint64_t commit, DataFile file) {
   co_return std::move(file.entry);
 }
 
+Task<StatusOr<Listing>> Table::ListSizes(std::string folder) {
+  StatusOr<Listing> listing = co_await store_->List(name_ + "/" + folder);
+  if (!listing.ok()) co_return InStore(listing.status());
+  co_return listing;
+}
+
 Task<StatusOr<std::vector<std::string>>> Table::List(std::string folder) {
-  StatusOr<std::vector<std::string>> names = co_await store_->List(name_ + "/" + folder);
-  if (!names.ok()) co_return InStore(names.status());
+  StatusOr<Listing> listing = co_await ListSizes(std::move(folder));
+  VLOG_CO_RETURN_IF_ERROR(listing);
+  std::vector<std::string> names;
+  for (const auto& [name, size] : *listing) names.push_back(name);
   co_return names;
+}
+
+Task<bool> Table::IsUnfinished() {
+  StatusOr<Listing> files = co_await ListSizes("data/");
+  if (!files.ok()) co_return false;
+  std::string name = files->empty() ? kTableMarker : kUnfinishedMarker;
+  StatusOr<Bytes> marker = co_await Get(name);
+  co_return marker.ok();
 }
 
 Task<Status> Table::Delete(std::string object) {

@@ -46,6 +46,8 @@ class Table {
   // Tries to write the marker.
   Task<bool> IsReadOnly();
   Task<Status> CheckMarker();
+  // Of a table without a commit: whether it never had one.
+  Task<bool> IsUnfinished();
   Task<StatusOr<Bytes>> Get(std::string object, uint64_t offset = 0, uint64_t length = 0);
   // A whole data file. The caller checks its digest.
   Task<StatusOr<Bytes>> GetFile(pb::File file);
@@ -60,6 +62,7 @@ class Table {
   // Stores a data file under its name for that commit, and returns its entry.
   Task<StatusOr<pb::File>> PutFile(uint64_t commit, DataFile file);
   Task<StatusOr<std::vector<std::string>>> List(std::string folder);
+  Task<StatusOr<Listing>> ListSizes(std::string folder);
   Task<Status> Delete(std::string object);
 
   // Runs `call` off the event loop. It owns what it touches.

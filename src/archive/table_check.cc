@@ -32,11 +32,18 @@ Task<Status> CheckCommits(std::shared_ptr<Table> table, virtuallog::Archive arch
 Task<Status> CheckFilesExist(std::shared_ptr<Table> table, Lsn from) {
   // A file that is committed during the listing may not be in it.
   const uint64_t published = table->state().number();
-  StatusOr<std::vector<std::string>> names = co_await table->List("data/");
+  StatusOr<Listing> names = co_await table->ListSizes("data/");
   VLOG_CO_RETURN_IF_ERROR(names);
   for (const pb::File& file : table->state().files()) {
-    if (Lsn(file.end()) <= from || IsListed(*names, file.path())) continue;
-    if (NumberOf(file.path().substr(file.path().find('/') + 1)) > published) continue;
+    const std::string name = file.path().substr(file.path().find('/') + 1);
+    if (Lsn(file.end()) <= from || NumberOf(name) > published) continue;
+    if (auto listed = names->find(name); listed != names->end()) {
+      const uint64_t size = listed->second.value_or(file.size());
+      if (size == file.size()) continue;
+      co_return table->Corrupt(
+          absl::DataLossError(absl::StrCat("it has ", size, " bytes instead of ", file.size())),
+          file);
+    }
     co_return Annotate(table->Missing(file.path()),
                        absl::StrCat("records [", file.begin(), ", ", file.end(), ")"));
   }

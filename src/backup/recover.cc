@@ -15,6 +15,7 @@
 #include "metastore/paxos/acceptor_server.h"
 #include "server/kinds.h"
 #include "server/node.h"
+#include "server/origin_core.h"
 
 namespace vlog::backup {
 namespace {
@@ -121,9 +122,38 @@ class Survivors {
 
   // Adds what is known about the end of a log that has been copied.
   SavedLog Judge(SavedLog log) {
+    ends_[log.name] = log.records.end;
     log.cut_short = WhyCutShort(log.name, *ChainOf(log.name));
     complete_ = complete_ && log.missing.empty() && log.cut_short.empty();
     return log;
+  }
+
+  // After the last log. Stale disks may not know a log, or its latest table.
+  Task<void> FindNewerTables(std::string store) {
+    const std::string writer =
+        absl::StrFormat("%016x", server::ClusterIncarnation(acceptors_[0]->record().acceptors));
+    virtuallog::KeepRequest request;
+    request.what = virtuallog::KeepRequest::What::kListTables;
+    request.archive.store = std::move(store);
+    request.force = true;
+    StatusOr<virtuallog::KeepReply> tables = co_await archiver_->Serve(nullptr, request);
+    if (!tables.ok()) co_return Miss("newer tables may be missing: " + Message(tables.status()));
+    request.what = virtuallog::KeepRequest::What::kDescribeTable;
+    request.force = false;
+    for (const virtuallog::ArchivedRange& listed : tables->ranges) {
+      const std::string log = virtuallog::LogOfTable(request.table = listed.name);
+      StatusOr<virtuallog::Chain> chain = ChainOf(log);
+      if (chain.ok() && chain->archive() != nullptr && chain->archive()->table == listed.name)
+        continue;
+      StatusOr<virtuallog::KeepReply> table = co_await archiver_->Serve(nullptr, request);
+      if (!table.ok() || table->origin.writer != writer) continue;
+      const virtuallog::ArchivedRange& range = table->ranges.front();
+      bool newer = !chain.ok() || range.born > chain->last().index ||
+                   (ends_.contains(log) && range.born == chain->born() && range.end > ends_[log]);
+      if (newer)
+        Miss(absl::StrCat("log ", log, ": the table ", range.name,
+                          " is newer than these disks, and ends at LSN ", range.end.value()));
+    }
   }
 
   // After the last log. False: something is missing.
@@ -204,8 +234,11 @@ class Survivors {
     if (!read.ok()) {
       warn_("log " + log + ": its archive " + chain->archive()->table +
             " was not read: " + Message(read));
+      complete_ = complete_ && archiver_ == nullptr;
       co_return std::move(disks);
     }
+    for (const std::string& note : table_->restored().reply.notes)
+      Miss(absl::StrCat("log ", log, ": ", note));
     ArchivedPart archive{table_.get(), table_->restored().origin.keeping.floor,
                          chain->archive()->end};
     co_return co_await JoinArchive(std::move(disks), archive);
@@ -246,15 +279,15 @@ class Survivors {
   bool unknown_disk_ = false;                        // a damaged disk may have been any replica
   bool complete_ = true;
   size_t unproven_ends_ = 0;
+  std::map<std::string, Lsn> ends_;  // of the recovered logs
   std::vector<const metastore::AcceptorCore*> acceptors_;
 };
 
 }  // namespace
 
 Task<StatusOr<bool>> Recover(env::Env* target, std::vector<env::Env*> disks, LogProgress tell,
-                             std::function<void(const std::string&)> warn,
-                             keep::Archiver* archiver) {
-  Survivors survivors(std::move(warn), archiver);
+                             std::function<void(const std::string&)> warn, Archives archives) {
+  Survivors survivors(std::move(warn), archives.archiver);
   for (env::Env* disk : disks) {
     Status added = co_await survivors.Add(disk);
     VLOG_CO_RETURN_IF_ERROR(added);
@@ -264,6 +297,7 @@ Task<StatusOr<bool>> Recover(env::Env* target, std::vector<env::Env*> disks, Log
   LogProgress judge = [&](const SavedLog& log) { tell(survivors.Judge(log)); };
   Status written = co_await WriteBackup(target, *std::move(source), judge);
   VLOG_CO_RETURN_IF_ERROR(written);
+  for (const std::string& store : archives.stores) co_await survivors.FindNewerTables(store);
   co_return survivors.Conclude();
 }
 

@@ -2,7 +2,7 @@
 
 #include <openssl/err.h>
 #include <openssl/pem.h>
-#include <filesystem>
+#include <filesystem>  // lint: allow(determinism-files): never simulated
 
 #include "engine/etcd/etcd_engine.h"
 #include "engine/zookeeper/zookeeper_engine.h"
@@ -102,9 +102,10 @@ StatusOr<std::shared_ptr<Engine>> Connect([[maybe_unused]] env::Env& env, const 
   Status configured = file.empty() ? absl::OkStatus() : Configure(file, &*location);
   VLOG_RETURN_IF_ERROR(configured);
   if (location->tls && !file.empty()) {
+    namespace fs = std::filesystem;  // lint: allow(determinism-files): never simulated
     std::error_code ignored;
-    location->reload = [path = std::filesystem::absolute(file, ignored).string()](
-                           Location* renewed) { return Configure(path, renewed).ok(); };
+    const std::string path = fs::absolute(file, ignored).string();
+    location->reload = [path](Location* renewed) { return Configure(path, renewed).ok(); };
   }
 #ifdef VLOG_WITH_ETCD
   if (location->kind == kEtcd) return NewEtcdEngine(env, *std::move(location));

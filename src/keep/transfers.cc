@@ -166,7 +166,7 @@ Keepers::Step Keepers::Restore(Transfer* transfer) {
     StatusOr<KeepReply> refilled = co_await transfer->refill->Step();
     step = refilled.status();
     if (step.ok()) transfer->refilled = *refilled;
-    if (absl::IsResourceExhausted(step) || absl::IsAborted(step)) {
+    if (absl::IsResourceExhausted(step) || absl::IsDataLoss(step) || absl::IsAborted(step)) {
       co_await DiscardCopy(&context_, &metastore_, transfer->request.log,
                            transfer->refill->segment());
     }
@@ -310,6 +310,12 @@ Keepers::Step Keepers::Recall(Transfer* transfer) {
   if (transfer->refill == nullptr || outdated) done = co_await PlanRecall(transfer);
   VLOG_CO_RETURN_IF_ERROR(done);
   StatusOr<KeepReply> reply = co_await transfer->refill->Step();
+  // The copy is freed with the index of the first segment. A full disk evicts one with records.
+  if (absl::IsResourceExhausted(reply.status()) && transfer->end == transfer->first.base) {
+    done = co_await log.Reconfigure("", "the recalled records do not fit");
+    if (done.ok() && log.known_chain()->archive() != nullptr)
+      (void)co_await log.Release(transfer->end);
+  }
   if (!reply.ok() || !reply->done) co_return reply;
   done = co_await log.ReplaceFirst(transfer->first, transfer->refill->segment(), transfer->end);
   reply->done = !absl::IsAborted(done) || transfer->end != transfer->first.base;

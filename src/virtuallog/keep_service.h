@@ -114,10 +114,22 @@ struct TableOrigin {
   Lsn restored_end;
   std::string access;  // the cluster's encoded permissions at `access_at`; "": it had the defaults
   WallTime access_at;
+  bool restored_all = false;  // that `source` had then
+  // Its newest commit, and that of `source` which a repair has continued.
+  uint64_t commit = 0;
+  std::string digest;
+  uint64_t repaired_commit = 0;
+  std::string repaired_digest;
+  // Of its log. A restore reports the retention too.
+  Lsn floor;
+  bool sealed = false;
+  Retention retention;
 
   static auto Fields(auto& self) {
     return std::tie(self.writer, self.created, self.source, self.restored_end, self.access,
-                    self.access_at);
+                    self.access_at, self.restored_all, self.commit, self.digest,
+                    self.repaired_commit, self.repaired_digest, self.floor, self.sealed,
+                    self.retention);
   }
 };
 

@@ -14,6 +14,7 @@
 #include "virtuallog/appender.h"
 #include "virtuallog/conflict.h"
 #include "virtuallog/explain.h"
+#include "virtuallog/log_options.h"
 #include "virtuallog/reader.h"
 #include "virtuallog/reconfigurer.h"
 #include "virtuallog/rehomer.h"
@@ -22,38 +23,6 @@ namespace vlog::virtuallog {
 
 // Of the reason for a swap, seal or deletion, which every later version of the chain carries.
 inline constexpr size_t kMostReasonBytes = 4096;
-
-// How a restored log begins.
-struct Origin {
-  Lsn base;
-  SegmentIndex born;  // at least
-  Keeping keeping;
-  std::string reason = "created";
-  std::optional<std::string> sealed;   // the reason, if it has ended at `base`
-  std::optional<Segment> filled = {};  // a sealed segment that ends at `base`
-};
-
-struct OpenOptions {
-  // A log that does not exist is created with a first segment of this kind; "": kNotFound instead.
-  std::string create_with_kind;
-  loglets::Placement create_placement = {};
-  // What the chain keeps for its successors; the kind is that of the first segment.
-  loglets::Policy create_policy = {};
-  std::string who = {};  // makes it; "": this process
-  // Nothing is written and no reconfiguration is helped along.
-  bool read_only = false;
-  // Who does what is more than to append and to read; null: this process. Outlives the log.
-  Acts* acts = nullptr;
-  Origin create_origin = {};
-};
-
-struct DeleteOrder {
-  std::string reason;  // for whoever has it open
-  // Also a log whose copies do not answer, so that nobody can seal it: what others append at this
-  // moment may be acknowledged, and is gone.
-  bool unsealed = false;
-  std::string who = {};  // "": this process
-};
 
 // The result of a take-over. The token grows with each owner, so outside systems can fence by it.
 struct Ownership {

@@ -14,6 +14,7 @@ import signal
 import subprocess
 import sys
 import time
+from concurrent.futures import ThreadPoolExecutor
 
 import archive_tools
 import embedding_rig
@@ -416,11 +417,15 @@ class AnyS3(AnyStore):
 
     def test_each_request_breaks_in_turn(self):
         server = self.server()
+        direct = self.s3_store(server.endpoint)
         records = "".join(f"{number}\n" for number in range(50))
 
-        def round_trip(name, answer):
-            proxy.answer = answer
-            store = self.s3_store(proxy.endpoint, "logs/" + name)
+        def round_trip(how):
+            # libcurl itself repeats a request that fails on a connection that it has used before.
+            attempts = [how, how, 0] if how in ("lost request", "lost reply") else [how, 0]
+            proxy, turns, name = archive_tools.Proxy(self, server), {}, str(how).replace(" ", "-")
+            proxy.answer = lambda *request: next(turns.setdefault(request, itertools.cycle(attempts)))
+            store = direct.replace(server.endpoint, proxy.endpoint).replace("/a/b", "/" + name)
             old, new = self.directory_with(store, name), self.directory_with(store, name + "-new")
             self.vlog(*old, "append", "--lines", "-", text=records)
             self.vlog(*old, "archive", "on", "cold")
@@ -431,18 +436,10 @@ class AnyS3(AnyStore):
             self.vlog(*new, "archive", "off", "--recall")
             self.vlog(*new, "archive", "purge", "cold", table, "--yes")
             self.assertEqual(self.vlog(*new, "read"), records)
+            self.assertEqual({method for method, _ in turns}, {"GET", "PUT", "DELETE"})
 
-        def break_first_attempt(*request):
-            # libcurl itself repeats a request that fails on a connection that it has used before.
-            attempts = [how, how, 0] if how in ("lost request", "lost reply") else [how, 0]
-            return next(turns.setdefault(request, itertools.cycle(attempts)))
-
-        proxy = archive_tools.Proxy(self, server)
-        for number, how in enumerate(proxy.BREAKS):
-            with self.subTest(how):
-                turns = {}
-                round_trip(f"run{number}", break_first_attempt)
-                self.assertEqual({method for method, _ in turns}, {"GET", "PUT", "DELETE"})
+        with ThreadPoolExecutor(len(archive_tools.Proxy.BREAKS)) as pool:
+            list(pool.map(round_trip, archive_tools.Proxy.BREAKS))
 
     def test_a_restore_with_read_only_keys(self):
         proxy = archive_tools.Proxy(self, self.server())
@@ -469,6 +466,8 @@ for number in range(1100):
 
 
 class Rclone(AnyS3, Rig):
+    test_other_tools_read_every_byte_in_place = None  # deltalake rejects its replies to range requests
+
     def server(self):
         return archive_tools.Rclone(self, fixture.BUILD, self.path("rclone"))
 

@@ -82,8 +82,7 @@ class Restores(archive_test.Rig):
 
     def test_both_kinds_of_backup_carry_policy_retention_and_permissions(self):
         def settings():
-            rules = json.loads(self.vlog("access", "list", "--format", "json"))["rules"]
-            return rules, self.vlog("retention")
+            return self.vlog("access", "list"), self.vlog("retention").strip().partition(",")[0]
 
         self.cluster_with(self.store())
         self.vlog("create", "default", "--kind", "paxos", "--replication", "3/3")
@@ -114,6 +113,7 @@ class Restores(archive_test.Rig):
         self.assertEqual(self.objects(), before)
         self.vlog(*rehearsal, "restore", "cold", "--all")
         self.back_up(production, "second")
+        self.assertIn("[0, 2)", self.vlog(*self.fresh("clear"), "restore", "cold", "--all", "--read-only"))
         other = self.back_up(rehearsal, "rehearsed")
         said = self.vlog(*new, "restore", "cold", "--all", code=2)
         self.assertTrue(table in said and other in said, said)
@@ -134,6 +134,44 @@ class Restores(archive_test.Rig):
         os.rename(self.path("commits"), self.path("cold", table, "_delta_log"))
         self.vlog(*new, "restore", "cold", "--all")
         self.assertEqual(self.vlog(*new, "read"), "current\n")
+
+    def test_a_copy_of_the_directory_is_not_taken_for_the_original(self):
+        where, copy = self.fresh("old"), ("--dir", self.path("copy"))
+        table = self.back_up(where, "trimmed", "kept")
+        shutil.copytree(where[1], copy[1])
+        self.vlog(*where, "trim", "1")
+        self.back_up(where)
+        self.vlog(*copy, "append", "of the copy")
+        self.vlog(*copy, "archive", "now", code=1)
+        self.vlog(*copy, "archive", "repair")
+        new = self.fresh("new")
+        self.vlog(*new, "restore", "cold", "--all", code=2)
+        self.vlog(*new, "restore", "cold", table)
+        self.assertEqual(self.vlog(*new, "read"), "kept\n")
+
+    def test_a_restored_table_counts_after_a_trim_and_without_its_commits(self):
+        self.back_up(self.fresh("first"), "a", "b")
+        second, third = self.fresh("second"), self.fresh("third")
+        self.vlog(*second, "restore", "cold", "--all")
+        self.vlog(*self.fresh("rehearsal"), "restore", "cold", "--all", "--read-only")
+        self.vlog(*second, "trim", "1")
+        table = self.back_up(second)
+        self.vlog(*third, "restore", "cold", "--all", code=2)
+        shutil.rmtree(self.path("cold", table, "_delta_log"))
+        self.vlog(*third, "restore", "cold", "--all", code=2)
+
+    def test_retention_waits_until_the_consumers_are_restored(self):
+        where, alone, whole = map(self.fresh, ("old", "alone", "whole"))
+        self.vlog(*where, "append", "handled")
+        self.vlog(*where, "consume", "mail", "--until-tail", "--", "true")
+        self.vlog(*where, "retention", "--keep-bytes", "1KiB")
+        table = self.back_up(where, *["x" * 1000] * 3)
+        self.assertIn("retention is off", self.vlog(*alone, "restore", "cold", table, "--read-only"))
+        self.vlog(*whole, "restore", "cold", "--all")
+        self.assertEqual(self.vlog(*whole, "retention"), self.vlog(*where, "retention"))
+        for new in (alone, whole):
+            self.vlog(*new, "keep")
+            self.assertEqual(self.vlog(*new, "read").count("x"), 3000)
 
     def test_the_housekeeping_of_delta_tools_deletes_no_commit(self):
         where = self.fresh("d")

@@ -48,7 +48,7 @@ void CheckHome(ArchiveWorld& world, uint64_t trim_point) {
 }
 
 TEST_CASE("Store loss: the nodes keep what the store lacks, and a repair uploads it again") {
-  std::string loss = GENERATE("all", "rollback", "file", "bit", "commit");
+  std::string loss = GENERATE("all", "rollback", "file", "empty", "bit", "commit");
   CAPTURE(loss);
   ArchiveWorld world(1);
   world.TurnOn(virtuallog::kForever, /*local_for=*/minutes(5));
@@ -58,6 +58,7 @@ TEST_CASE("Store loss: the nodes keep what the store lacks, and a repair uploads
   if (loss == "all") bucket.objects.clear();
   if (loss == "rollback") bucket.objects = earlier;
   if (loss == "file") EraseNamed(bucket, "/data/");
+  if (loss == "empty") bucket.objects.at(bucket.Named("/data/").at(0)) = Bytes();
   if (loss == "bit") FlipByte(&bucket.objects.at(bucket.Named("/data/").at(0)), 50);
   if (loss == "commit") bucket.objects.erase(bucket.Named(".json").at(0));
   if (loss != "bit") CHECK_FALSE(world.user.Run(world.log->ArchiveNow()).ok());
@@ -222,17 +223,23 @@ TEST_CASE("Restore: onto the nodes, a missing file is refused or becomes an exac
 
 TEST_CASE("Recovery: one disk and the archive fill each other's gaps") {
   std::string kind = GENERATE("sequencer", "raft", "paxos", "ledger", "isr", "striped");
-  std::string state = GENERATE("current", "stale disk", "no commits", "no store");
+  std::string state = GENERATE("current", "stale disk", "no commits", "no store", "newer table");
   CAPTURE(kind, state);
   ArchiveWorld world(8);
   world.Swap(kind);
   EvictEight(world);
   world.Trim(2);
   world.nodes.RunFor(seconds(3));
-  if (state == "stale disk") world.nodes.Crash(3);
+  bool stale = state == "stale disk" || state == "newer table";
+  if (stale) world.nodes.Crash(3);
   AppendAndArchive(world, 4);
+  const uint64_t known = state == "newer table" ? world.written.size() : UINT64_MAX;
+  if (state == "newer table") {
+    REQUIRE(world.user.Run(world.Transfer(What::kRepair)).ok());
+    AppendAndArchive(world, 1);
+  }
   world.bucket->refused = {"n1", "n2", "n3"};
-  if (state != "stale disk") world.Append(4);
+  if (!stale) world.Append(4);
   world.nodes.RunFor(seconds(3));
   for (uint64_t node : {1, 2, 3}) world.nodes.Crash(node);
   if (state == "no commits") EraseNamed(*world.bucket, "/_delta_log/");
@@ -242,13 +249,16 @@ TEST_CASE("Recovery: one disk and the archive fill each other's gaps") {
   env::SimEnv disk(world.nodes.world, world.nodes.image(3), "rescuer");
   std::shared_ptr<keep::Archiver> archiver;
   if (state != "no store") archiver = DriverOf(*world.bucket, SmallLimits())(*rescuer.env, nullptr);
+  backup::Archives archives;
+  if (archiver != nullptr) archives = {archiver.get(), {"cold"}};
   auto ignore = [](const auto&) {};
   StatusOr<bool> complete =
-      rescuer.Run(backup::Recover(rescuer.env.get(), {&disk}, ignore, ignore, archiver.get()));
-  CHECK(complete.value() == (archiver != nullptr));
+      rescuer.Run(backup::Recover(rescuer.env.get(), {&disk}, ignore, ignore, archives));
+  CHECK(complete.value() == (archiver != nullptr && state != "newer table"));
   auto directory = rescuer.Run(embedded::Directory::OpenOn(rescuer.env, {})).value();
   virtuallog::SharedLog* log = rescuer.Run(directory->OpenLog("a", false)).value();
-  CHECK(rescuer.Run(ContentsOf(log)).value() == WithLoss(world.Written(2), 2, archiver ? 2 : 8));
+  CHECK(rescuer.Run(ContentsOf(log)).value() ==
+        WithLoss(world.Written(2, known), 2, archiver ? 2 : 8));
   rescuer.env->Crash();
 }
 

@@ -606,7 +606,7 @@ TEST_CASE("Restore: it resumes after a crash at each request, and only reads its
     Embedded target(world.nodes, copy);
     REQUIRE(target.Run(RunRestore(target.directory->keep_service(), request)).ok());
     if (step == 0) whole = copy.requests;
-    if (step + 8 == whole) CHECK(copy.requests + 4 < whole);
+    if (step + 11 == whole) CHECK(copy.requests + 4 < whole);
     virtuallog::SharedLog* log = *target.Run(target.directory->OpenLog("b", false));
     CHECK(target.Run(ContentsOf(log)).value() == world.written);
     CHECK(log->known_chain()->ended());

@@ -71,18 +71,19 @@ class SimStore final : public archive::ObjectStore {
     if (length == 0) co_return *data;
     co_return Bytes::CopyOf(data->view().substr(std::min(offset, data->size()), length));
   }
-  Task<StatusOr<std::vector<std::string>>> List(std::string folder) override {
-    auto names = std::make_shared<std::set<std::string>>();
+  Task<StatusOr<archive::Listing>> List(std::string folder) override {
+    auto names = std::make_shared<archive::Listing>();
     std::function<Status()> list = [&bucket = bucket_, folder, names] {
       for (const auto& [name, data] : bucket.objects) {
         if (!name.starts_with(folder)) continue;
-        names->insert(name.substr(folder.size(), name.find('/', folder.size()) - folder.size()));
+        names->emplace(name.substr(folder.size(), name.find('/', folder.size()) - folder.size()),
+                       data.size());
       }
       return absl::OkStatus();
     };
     Status listed = co_await Request(folder, list);
     VLOG_CO_RETURN_IF_ERROR(listed);
-    co_return std::vector<std::string>(names->begin(), names->end());
+    co_return *names;
   }
   Task<Status> Delete(std::string name) override {
     return Request(name, [&bucket = bucket_, name] {

@@ -210,6 +210,7 @@ TEST_CASE("Attach: clients follow a log from the engine to nodes, through faults
            records.size() >= acked_end.value();
   }));
   CheckHistory(stage, records);
+  stage.nodes.RunFor(std::chrono::seconds(6));  // the idle client may have missed its notification
   CHECK(stage.Append(idle, idle_log).value_or(Lsn()) == acked_end);
   CHECK(Stage::Open(idle, "new")->known_chain()->last().made.kind == "sequencer");
   CHECK(admin.Run(log->Trim(acked_end)).value_or(Lsn()) == acked_end);

@@ -119,9 +119,11 @@ TEST_CASE("Consumer: a failed batch runs singly, and its bad record becomes a de
 TEST_CASE("Consumer: a record that kills its process is counted") {
   World world(2);
   ConsumerOptions options{.name = "", .batch = 2, .tries = 2};
-  for (const char* expected : {"0+2 try 1", "0+1 try 1", "0+1 try 2", "1+1 try 1"}) {
+  for (const char* expected : {"0+2 try 1", "0+1 try 1", "0+1 try 2"}) {
     CHECK(world.Start(options)->Take() == expected);
   }
+  std::unique_ptr<Holder> survivor = world.Start(options);
+  CHECK(survivor->Take() == "1+1 try 1");
   CHECK_THAT(world.Read("a.dead.c").at(0), Contains("the process ended"));
 }
 

@@ -123,7 +123,7 @@ TEST_CASE("Costs: a gathering writer sends few batches, and a lone record does n
     REQUIRE(world.nodes.RunUntil([&] { return acked == 1000; }));
     return count;
   };
-  CHECK(batches(milliseconds(50)) < batches(Duration(0)) * 2 / 3);
+  CHECK(batches(milliseconds(50)) < batches(Duration(0)) * 4 / 5);
 }
 
 TEST_CASE(

@@ -125,6 +125,11 @@ Task<StatusOr<KeepReply>> Transfer(Shell& shell, SharedLog* log, KeepRequest req
   return RunTransfer(&shell.scheduler(), service, std::move(request), std::move(verb));
 }
 
+void SayLost(const KeepReply& reply) {
+  for (const ArchivedRange& gap : reply.gaps)
+    Say("the records " + LsnRange(gap.begin, gap.end) + " are lost");
+}
+
 Task<Status> RepairArchive(Shell& shell, SharedLog* log, bool accept_gaps) {
   virtuallog::Archive old = KeepingOf(*log).archive.value_or(virtuallog::Archive());
   KeepRequest request = RequestTo(KeepRequest::What::kRepair);
@@ -132,12 +137,14 @@ Task<Status> RepairArchive(Shell& shell, SharedLog* log, bool accept_gaps) {
   request.force = accept_gaps;
   StatusOr<KeepReply> reply = co_await Transfer(shell, log, request, "repaired");
   VLOG_CO_RETURN_IF_ERROR(reply);
-  for (const ArchivedRange& gap : reply->gaps)
-    Say("the records " + LsnRange(gap.begin, gap.end) + " are lost");
-  Say("the log has a new table. Unless a copy of this log uses the old one, delete what is left of "
-      "it with 'vlog archive purge " +
+  SayLost(*reply);
+  Status uploaded = (co_await log->ReadChain()).status();
+  if (uploaded.ok()) uploaded = (co_await ArchiveNow(log)).status();
+  VLOG_CO_RETURN_IF_ERROR(uploaded);
+  Say("the log has a new table. Unless you need the old one's trimmed history, or a copy of this "
+      "log uses it, delete it with 'vlog archive purge " +
       old.options.store + " " + old.table + "'");
-  co_return (co_await log->ReadChain()).status();
+  co_return uploaded;
 }
 
 Task<int> TurnOff(Shell& shell, SharedLog* log, ArchiveArguments arguments) {
@@ -146,12 +153,14 @@ Task<int> TurnOff(Shell& shell, SharedLog* log, ArchiveArguments arguments) {
   request.force = arguments.discard || arguments.force;
   if (arguments.recall) request.what = KeepRequest::What::kRecall;
   StatusOr<KeepReply> reply = co_await Transfer(shell, log, request, "recalled");
-  if (!reply.ok() && arguments.recall && !absl::IsInvalidArgument(reply.status())) {
+  if (!reply.ok() && arguments.recall && !absl::IsInvalidArgument(reply.status()) &&
+      !absl::IsPermissionDenied(reply.status())) {
     co_return Fail(
         reply.status(),
         "correct the cause and run it again; until then the archive is on, but may evict nothing");
   }
   if (!reply.ok()) co_return Fail(reply.status());
+  SayLost(*reply);
   if (keeping.archive) SayTableStays(*keeping.archive);
   shell.Answer("off", JsonObject().Text("log", log->name()).Raw("archive", "null"));
   co_return kDone;
@@ -324,6 +333,7 @@ Task<StatusOr<KeepReply>> RunTransfer(async::Scheduler* scheduler, virtuallog::K
       request.from = last.ranges.front().begin;
       request.until = last.ranges.front().end;
     }
+    if (!reply->gaps.empty()) last.gaps = reply->gaps;
     if (reply->done) co_return last;
     progress.Tell(reply->worked, reply->total);
   }

@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <cstdio>
 #include <map>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -88,10 +89,16 @@ class RestoreRun {
       : shell_(shell), service_(service), arguments_(std::move(arguments)) {}
 
   Task<int> Run() {
-    Status ready;
-    if (arguments_.all) ready = co_await ChooseTables();
-    if (!ready.ok()) co_return FailInStore(ready);
+    StatusOr<std::vector<StoredTable>> tables =
+        co_await ListTables(service_, arguments_.request.archive.store);
+    Status ready = tables.status();
+    if (ready.ok()) ready = co_await FindConsumers(*tables);
+    if (ready.ok() && arguments_.all) ready = co_await ChooseTables(&*tables);
     if (!arguments_.all) chosen_.push_back({{arguments_.request.table}, {}});
+    // Before the records, so that they are never open to all clients.
+    bool new_nodes = ready.ok() && !tables->empty() && tables->front().range.url.empty();
+    if (new_nodes && shell_.on_cluster() && !chosen_.empty()) ready = co_await RestorePermissions();
+    if (!ready.ok()) co_return FailInStore(ready);
     ProgressLine progress(shell_.scheduler(), "restored of all logs");
     async::IndexedWork restore = [&](size_t i) {
       progress.Tell(i, chosen_.size());
@@ -102,6 +109,9 @@ class RestoreRun {
     if (restored_ == 0 && !arguments_.all) co_return code_;
     Status rewound = co_await AdoptConsumers(&shell_.store(), births_);
     if (!rewound.ok()) code_ = Fail(Annotate(rewound, "the consumers' cursors were not checked"));
+    for (const auto& held : retention_) {
+      if (rewound.ok()) co_await ResumeRetention(held.first, held.second);
+    }
     if (refused_ > 0) {
       code_ =
           Fail(absl::InvalidArgumentError(absl::StrCat(
@@ -111,25 +121,44 @@ class RestoreRun {
                "--all --writer ID");
     }
     if (restored_ == 0) co_return code_;
+    if (shell_.on_cluster() && !has_permissions_)
+      Say("no permissions or revocations were restored; check 'vlog access list'");
     Say("LSNs from the end of a restored log on are used again: discard saved positions and the "
         "local stores of state machines");
     co_return code_;
   }
 
  private:
-  Task<Status> ChooseTables() {
-    KeepRequest request;
-    request.archive.store = arguments_.request.archive.store;
-    StatusOr<std::vector<StoredTable>> tables =
-        co_await ListTables(service_, request.archive.store);
-    VLOG_CO_RETURN_IF_ERROR(tables);
+  Task<Status> FindConsumers(std::vector<StoredTable> tables) {
     StatusOr<std::vector<std::string>> logs = co_await shell_.store().Logs();
     VLOG_CO_RETURN_IF_ERROR(logs);
+    present_.insert(logs->begin(), logs->end());
+    for (const StoredTable& table : tables)
+      logs->push_back(virtuallog::LogOfTable(table.range.name));
+    for (const std::string& log : *logs) {
+      if (auto name = virtuallog::ParseConsumerLog(log)) cursors_[name->source].insert(log);
+    }
+    co_return absl::OkStatus();
+  }
+
+  // Only a cursor that is restored and adopted holds retention back.
+  Task<void> ResumeRetention(std::string name, virtuallog::Retention retention) {
+    if (!std::ranges::includes(present_, cursors_[name])) co_return;
+    StatusOr<virtuallog::SharedLog*> log = co_await shell_.store().OpenLog(name, false);
+    Status set = log.status();
+    if (set.ok()) set = co_await (*log)->SetRetention(retention, /*force=*/true);
+    if (!set.ok()) co_return Report(name, set);
+    Say("log " + name + ": its consumers are back, so its retention is on again");
+  }
+
+  Task<Status> ChooseTables(const std::vector<StoredTable>* tables) {
+    KeepRequest request;
+    request.archive.store = arguments_.request.archive.store;
     std::map<std::string, std::vector<StoredTable>> missing;
     for (const StoredTable& table : *tables)
       missing[virtuallog::LogOfTable(table.range.name)].push_back(table);
     size_t existing = 0;
-    for (const std::string& log : *logs) {
+    for (const std::string& log : present_) {
       if (missing.erase(log) == 0) continue;
       Say("log " + log + ": it exists, and is left as it is");
       ++existing;
@@ -147,10 +176,7 @@ class RestoreRun {
               ? "the store has no table; check its url, and that a folder is mounted"
               : "no table has this writer; 'vlog archive list STORE' shows them");
     }
-    // Before the records, so that they are never open to all clients.
-    bool new_nodes = !tables->empty() && tables->front().range.url.empty();
-    if (!shell_.on_cluster() || chosen_.empty() || !new_nodes) co_return absl::OkStatus();
-    co_return co_await RestorePermissions(request, logs->empty());
+    co_return absl::OkStatus();
   }
 
   void Choose(const std::string& log, const std::vector<StoredTable>& tables) {
@@ -166,7 +192,9 @@ class RestoreRun {
     }
   }
 
-  Task<Status> RestorePermissions(KeepRequest request, bool empty_cluster) {
+  Task<Status> RestorePermissions() {
+    KeepRequest request;
+    request.archive.store = arguments_.request.archive.store;
     std::vector<StoredTable*> tables;
     for (StoredTable& table : chosen_) tables.push_back(&table);
     request.force = true;
@@ -194,18 +222,16 @@ class RestoreRun {
     StatusOr<metastore::Directory> now = co_await shell_.cluster().metastore().ReadDirectory();
     VLOG_CO_RETURN_IF_ERROR(now);
     now->access.acts.clear();
-    if (clear.ok() && (newest.access.empty() || saved == now->access)) co_return clear;
-    if (!empty_cluster || now->access != metastore::AccessTable()) {
-      Say("the saved permissions and revocations are not restored, because this cluster has logs "
-          "or permissions of its own");
-      co_return absl::OkStatus();
-    }
+    has_permissions_ = clear.ok() && !newest.access.empty() && saved == now->access;
+    if (clear.ok() && (newest.access.empty() || has_permissions_)) co_return clear;
+    if (!present_.empty() || now->access != metastore::AccessTable()) co_return absl::OkStatus();
     VLOG_CO_RETURN_IF_ERROR(clear);
     env::Env& env = shell_.cluster().env();
     metastore::Act act{env.WallNow(), env.ProcessName(), NodeId(), "restore the permissions", ""};
     metastore::AccessChange change = ChangeTo(saved);
     Status changed =
         co_await shell_.cluster().metastore().ChangeAccess(std::move(change), std::move(act));
+    has_permissions_ = changed.ok();
     if (changed.ok())
       Say("restored the permissions and revocations; 'vlog access list' shows them");
     co_return changed;
@@ -216,8 +242,9 @@ class RestoreRun {
     request.what =
         arguments_.read_only ? KeepRequest::What::kRestoreReadOnly : KeepRequest::What::kRestore;
     request.table = table;
-    request.more.with_retention = !request.from && !request.until && !request.until_time;
     if (request.log.empty()) request.log = virtuallog::LogOfTable(table);
+    const bool whole = !request.from && !request.until && !request.until_time;
+    request.more.with_retention = whole && !cursors_.contains(request.log);
     StatusOr<KeepReply> reply =
         co_await RunTransfer(&shell_.scheduler(), service_, request, "restored");
     if (!reply.ok()) co_return Report(request.log, reply.status());
@@ -228,6 +255,9 @@ class RestoreRun {
     for (const ArchivedRange& gap : reply->gaps) saved.missing.push_back({gap.begin, gap.end});
     if (request.log == virtuallog::LogOfTable(table)) births_[request.log] = range.born;
     ++restored_;
+    present_.insert(request.log);
+    if (whole && !request.more.with_retention && reply->origin.retention.any())
+      retention_[request.log] = reply->origin.retention;
     if (arguments_.all) Say("log " + request.log + ": restored from " + table);
     PrintSaved(shell_, saved);
   }
@@ -236,6 +266,8 @@ class RestoreRun {
     Status named = arguments_.all ? Annotate(failed, "log " + log) : failed;
     if (arguments_.all && absl::IsAlreadyExists(failed)) {
       Say("log " + log + ": it exists, and is left as it is");
+    } else if (arguments_.all && failed == absl::NotFoundError(virtuallog::kUnfinishedTable)) {
+      Choose(log, {});
     } else if (absl::IsDataLoss(failed) && Message(failed).starts_with("records")) {
       code_ = Fail(named, "put the file back, or restore the rest with --accept-gaps");
     } else if (absl::IsNotFound(failed)) {
@@ -252,6 +284,10 @@ class RestoreRun {
   const RestoreArguments arguments_;
   std::vector<StoredTable> chosen_;
   Births births_;
+  std::set<std::string> present_;                           // logs
+  std::map<std::string, std::set<std::string>> cursors_;    // the logs of each log's consumers
+  std::map<std::string, virtuallog::Retention> retention_;  // that waits for them
+  bool has_permissions_ = false;
   size_t restored_ = 0;
   size_t refused_ = 0;
   int code_ = kDone;

@@ -30,6 +30,11 @@ Task<void> DescribeOne(virtuallog::KeepService* service, virtuallog::KeepRequest
 
 // The same cluster went on in `later`: with a restored or new log, or with all of the same one.
 bool IsSuccessor(const StoredTable& later, const StoredTable& old) {
+  // Any other commit is from a copy of the log, which has the same writer.
+  if (!later.origin.repaired_digest.empty() && later.origin.source == old.range.name) {
+    return old.origin.commit < later.origin.repaired_commit ||
+           old.origin.digest == later.origin.repaired_digest;
+  }
   bool follows = !old.origin.writer.empty() && later.origin.writer == old.origin.writer &&
                  later.origin.created > old.origin.created &&
                  later.origin.created >= old.range.changed;
@@ -37,10 +42,16 @@ bool IsSuccessor(const StoredTable& later, const StoredTable& old) {
                      later.range.end >= old.range.end);
 }
 
-// Another cluster has restored all of `source`, and neither has appended since.
+// Another cluster has restored all of `source`, and has appended nothing. Either the original has
+// gone on, or both logs are alike.
 bool IsUnchangedCopy(const StoredTable& copy, const StoredTable& source) {
+  auto state = [](const StoredTable& of) {
+    return std::tie(of.range.end, of.origin.floor, of.origin.sealed, of.origin.retention);
+  };
+  bool same_access = copy.origin.access.empty() || copy.origin.access == source.origin.access;
   return copy.origin.source == source.range.name && copy.origin.writer != source.origin.writer &&
-         copy.origin.restored_end == copy.range.end && copy.range.end == source.range.end;
+         copy.origin.restored_end == copy.range.end && copy.origin.restored_all &&
+         (source.range.end > copy.range.end || (state(copy) == state(source) && same_access));
 }
 
 }  // namespace

@@ -56,10 +56,13 @@ ExitCode RecoverDisks(const std::string& target, const std::vector<std::string>&
   auto tell = [print](const backup::SavedLog& log) { print(backup::DescribeRanges(log)); };
   StatusOr<bool> outcome = absl::UnknownError("the recovery did not finish");
   std::shared_ptr<keep::Archiver> archiver;
+  std::vector<std::string> names;
+  for (const auto& [name, store] : stores) names.push_back(name);
   if (!stores.empty()) archiver = archive::Connect(*backup, &stores);
-  async::SpawnRoot(loop.get_executor(),
-                   StoreOutcome(backup::Recover(backup.get(), disks, tell, print, archiver.get()),
-                                &outcome, archiver.get()));
+  async::SpawnRoot(
+      loop.get_executor(),
+      StoreOutcome(backup::Recover(backup.get(), disks, tell, print, {archiver.get(), names}),
+                   &outcome, archiver.get()));
   loop.run();
   std::fflush(stdout);
   if (!outcome.ok()) {
@@ -73,7 +76,7 @@ ExitCode RecoverDisks(const std::string& target, const std::vector<std::string>&
   if (*outcome) return kGood;
   std::fprintf(stderr,
                "vlogd: records are missing, as listed above; if there are more disks, recover "
-               "again with all of them\n");
+               "again with all of them, and with every store reachable\n");
   return kIncomplete;
 }
 

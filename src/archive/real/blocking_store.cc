@@ -33,9 +33,9 @@ class ThreadedStore final : public ObjectStore {
       return store.Get(name, offset, length);
     });
   }
-  Task<StatusOr<std::vector<std::string>>> List(std::string folder) override {
-    return Run<StatusOr<std::vector<std::string>>>(
-        kUnknownBytes, [=](BlockingStore& store) { return store.List(folder); });
+  Task<StatusOr<Listing>> List(std::string folder) override {
+    return Run<StatusOr<Listing>>(kUnknownBytes,
+                                  [=](BlockingStore& store) { return store.List(folder); });
   }
   Task<Status> Delete(std::string name) override {
     return Run<Status>(0, [=](BlockingStore& store) { return store.Delete(name); });

@@ -20,7 +20,7 @@ class BlockingStore {
   virtual ~BlockingStore() = default;
   virtual Status Put(const std::string& name, const Bytes& data, bool if_absent) = 0;
   virtual StatusOr<Bytes> Get(const std::string& name, uint64_t offset, uint64_t length) = 0;
-  virtual StatusOr<std::vector<std::string>> List(const std::string& folder) = 0;
+  virtual StatusOr<Listing> List(const std::string& folder) = 0;
   virtual Status Delete(const std::string& name) = 0;
 };
 

@@ -73,10 +73,21 @@ class FolderStore final : public BlockingStore {
     return read.ok() ? read : Unreachable(read.status());
   }
 
-  StatusOr<std::vector<std::string>> List(const std::string& folder) override {
+  StatusOr<Listing> List(const std::string& folder) override {
     StatusOr<std::vector<std::string>> names = env::ListFolder(root_ + folder);
-    if (absl::IsNotFound(names.status()) && !folder.empty()) return std::vector<std::string>();
-    return names.ok() ? names : Unreachable(names.status());
+    if (absl::IsNotFound(names.status()) && !folder.empty()) return Listing();
+    if (!names.ok()) return Unreachable(names.status());
+    Listing listing;
+    for (const std::string& name : *names) {
+      const std::string path = absl::StrCat(root_, folder, name);
+      struct stat file {};
+      if (::stat(path.c_str(), &file) == 0) {
+        listing[name] = static_cast<uint64_t>(file.st_size);
+      } else if (errno != ENOENT) {
+        return Failed("read", path);
+      }
+    }
+    return listing;
   }
 
   Status Delete(const std::string& name) override {

@@ -139,10 +139,10 @@ class S3Store final : public BlockingStore {
     return missing ? absl::NotFoundError(name) : Refusal(request, *reply);
   }
 
-  StatusOr<std::vector<std::string>> List(const std::string& folder) override {
+  StatusOr<Listing> List(const std::string& folder) override {
     std::string prefix = prefix_ + folder;
     S3Request request{"GET", "", {{"delimiter", "/"}, {"list-type", "2"}, {"prefix", prefix}}};
-    std::vector<std::string> names;
+    Listing names;
     for (bool more = true; more;) {
       StatusOr<S3Reply> reply = Send(request);
       VLOG_RETURN_IF_ERROR(reply);
@@ -152,7 +152,9 @@ class S3Store final : public BlockingStore {
       for (const auto& [tag, entry] : *result) {
         std::string name = entry.get(tag == "Contents" ? "Key" : "Prefix", "");
         if (name.ends_with('/')) name.pop_back();
-        if (name.size() > prefix.size()) names.push_back(name.substr(prefix.size()));
+        if (name.size() <= prefix.size()) continue;
+        std::optional<uint64_t>& size = names[name.substr(prefix.size())];
+        if (auto listed = entry.get_optional<uint64_t>("Size")) size = *listed;
       }
       more = result->get("IsTruncated", "") == "true";
       std::string token = result->get("NextContinuationToken", "");
@@ -160,7 +162,7 @@ class S3Store final : public BlockingStore {
         return absl::UnavailableError(config_.endpoint + " does not continue a listing");
       }
     }
-    std::sort(names.begin(), names.end());
+
     return names;
   }
 
