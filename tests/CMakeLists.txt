@@ -97,12 +97,12 @@ vlog_test(env
           unit/trust_test.cc contract/net_world.cc unit/test_certificates.cc
   DEPS vlog_env_uring vlog_harness)
 vlog_test(tools
-  SOURCES scenario/lab_test.cc unit/bench_measure_test.cc unit/bench_plan_test.cc
+  SOURCES scenario/lab_test.cc scenario/workloads_test.cc unit/bench_measure_test.cc unit/bench_plan_test.cc
           unit/bench_result_test.cc unit/bench_verifier_test.cc unit/checker_bruteforce_test.cc
           unit/checker_chain_test.cc unit/checker_format_test.cc unit/checker_rules_test.cc
           unit/console_test.cc unit/key_judge_test.cc unit/lab_parts_test.cc unit/report_test.cc
           unit/scenario_doc_test.cc unit/scenario_events_test.cc unit/scenario_file_test.cc
-  DEPS vlog_lab vlog_key_judge vlog_bench_engine vlog_console_core vlog_report)
+  DEPS vlog_sim vlog_key_judge vlog_bench_engine vlog_console_core vlog_report)
 vlog_test(virtuallog
   SOURCES contract/loglet_contract_test.cc contract/tandem_contract_test.cc
           scenario/appender_resolution_test.cc scenario/composite_races_test.cc
@@ -111,7 +111,7 @@ vlog_test(virtuallog
           sim/exhaustive_test.cc unit/appender_core_test.cc unit/chain_test.cc
           unit/dead_segments_test.cc unit/monitor_core_test.cc unit/reconciler_core_test.cc
           unit/writers_table_test.cc scenario/tandem_kind.cc scenario/tandem_loglet.cc
-  DEPS vlog_scenario)
+  DEPS vlog_scenario vlog_lab)
 vlog_test_library(metastore_suite SOURCES contract/metastore_suite.cc DEPS vlog_contract_world)
 vlog_test(metastore
   SOURCES contract/metastore_contract_test.cc scenario/metastore_competition_test.cc

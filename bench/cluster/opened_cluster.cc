@@ -3,7 +3,7 @@
 #include "env/real/temp_directory.h"
 #include "env/real/tls/tls_folder.h"
 #include "run_on.h"
-#include "scenario/parse.h"
+#include "sim/scenario/parse.h"
 
 namespace vlog::bench {
 namespace {

@@ -8,8 +8,8 @@
 
 #include "client/open_replica.h"
 #include "embedded/open_replica.h"
+#include "sim/workloads/check_machine.h"
 #include "smr/metrics.h"
-#include "testing/check_machine.h"
 
 class Counter final : public vlog::smr::SmallMachine {
  public:

@@ -15,5 +15,5 @@ vlog_library(archive
           table_check.cc table_upkeep.cc table_writer.cc
           workers.cc real/blocking_store.cc real/folder_store.cc real/s3_store.cc
   PROTOS table.proto
-  DEPS vlog_keep vlog_server OpenSSL::Crypto ISAL::isal absl::time zstd curl thrift)
+  DEPS vlog_keep vlog_config OpenSSL::Crypto ISAL::isal absl::time zstd curl thrift)
 vlog_cold(vlog_archive)

@@ -13,8 +13,8 @@
 #include "archive/archiver.h"
 #include "archive/real/blocking_store.h"
 #include "base/user_text.h"
+#include "config/stores.h"
 #include "env/real/text_file.h"
-#include "server/config/stores.h"
 
 namespace vlog::archive {
 namespace {

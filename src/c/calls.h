@@ -13,8 +13,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "archive/connect.h"
-#include "blocking/blocking_log.h"
 #include "c/vlog.h"
+#include "store/blocking_log.h"
 
 struct vlog_log {
   std::shared_ptr<vlog::blocking::BlockingLog> log;

@@ -6,11 +6,11 @@
 #include <memory>
 #include <string>
 
-#include "blocking/store_loop.h"
 #include "c/calls.h"
 #include "c/vlog_store.h"
 #include "env/real/completion.h"
 #include "store/handles.h"
+#include "store/store_loop.h"
 
 namespace vlog::c {
 

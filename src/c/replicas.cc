@@ -1,7 +1,7 @@
 // State machines whose rules are C callbacks.
 #include "base/json_text.h"
 #include "c/op.h"
-#include "smr/replica_handle.h"
+#include "store/replica_handle.h"
 
 struct vlog_replica : vlog::c::OnLoop {};
 

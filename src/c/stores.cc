@@ -2,7 +2,7 @@
 #include "c/op.h"
 #include "client/home.h"
 #include "embedded/home.h"
-#include "engines/drivers.h"
+#include "engine/drivers/drivers.h"
 #include "member/home.h"
 
 namespace vlog::c {

@@ -10,7 +10,7 @@
 #include "c/calls.h"
 #include "client/blocking_log.h"
 #include "embedded/blocking_log.h"
-#include "engines/drivers.h"
+#include "engine/drivers/drivers.h"
 
 // Handles as the header names them. A reader keeps the log's object, so that it may outlive
 // vlog_close().

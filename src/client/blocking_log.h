@@ -6,9 +6,9 @@
 #include <optional>
 #include <string>
 
-#include "blocking/blocking_log.h"
 #include "client/credentials.h"
 #include "engine/access.h"
+#include "store/blocking_log.h"
 
 namespace vlog::client {
 

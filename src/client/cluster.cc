@@ -102,11 +102,11 @@ Task<Status> Cluster::Find() {
                                       [this](const std::string& kind) { return AsksFor(kind); });
   metastore_ = std::make_unique<FollowingMetastore>(*env_, *caller_, [this] { ReadChainsAgain(); });
   keeper_ = std::make_unique<AskedKeeper>(*caller_);
-  factory_.TellKeepService(keeper_.get());
-  factory_.TellMachineHold(smr::FindSafeTrim);
-  factory_.TellRecordLimit([this] { return members().max_record_bytes; });
-  factory_.TellFullDisks([this] { return AskFullDisks(); });
-  factory_.TellLoader([this](std::string kind) { return LoadKind(std::move(kind)); });
+  factory_.services().keep = keeper_.get();
+  factory_.services().machine_hold = smr::FindSafeTrim;
+  factory_.services().record_limit = [this] { return members().max_record_bytes; };
+  factory_.services().full_disks = [this] { return AskFullDisks(); };
+  factory_.services().load_kind = [this](std::string kind) { return LoadKind(std::move(kind)); };
   if (nodes_ == nullptr) co_return co_await FindEngine();
   if (only_asks) co_return absl::OkStatus();
   metastore::ClusterMetastoreOptions options;
@@ -122,10 +122,12 @@ void Cluster::UseNodes(std::unique_ptr<server::NodeClient> nodes) {
     for (auto& [name, log] : logs_) log->Abandon(why);
   });
   auto in_service = [this] { return metastore_->NodesInService(); };
-  RegisterKinds(*env_, nodes_->peers(), nodes_->peers().Nodes(), in_service, &factory_);
+  if (!options_.register_kinds) options_.register_kinds = RegisterKinds;
+  options_.register_kinds(*env_, nodes_->peers(), nodes_->peers().Nodes(), in_service, &factory_);
   if (members().tls_grace) env_->network().SetNodeGrace(*members().tls_grace);
-  factory_.TellClocks(
-      [this] { return server::AskNodeClocks(env_.get(), &nodes_->peers(), members().voters); });
+  factory_.services().clocks = [this] {
+    return server::AskNodeClocks(env_.get(), &nodes_->peers(), members().voters);
+  };
 }
 
 bool Cluster::AsksFor(const std::string& kind) const {

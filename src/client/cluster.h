@@ -42,6 +42,10 @@ struct ClusterOptions {
   std::optional<Credentials> credentials = {};  // none: CredentialsOfEnvironment()
   std::string engine_url = {};                  // instead of seeds
   engine::Access engine = {};
+  // Takes the place of RegisterKinds() in client/kinds.h, for a cluster with further loglet types.
+  std::function<void(env::Env&, rpc::Peers&, std::vector<NodeId>, loglets::NodesInService,
+                     loglets::LogletFactory*)>
+      register_kinds = {};
 };
 
 // What a log is made of that does not exist yet. Where nothing is said of its kind, or of its

@@ -5,9 +5,9 @@
 #include <memory>
 #include <string>
 
-#include "blocking/store_home.h"
 #include "client/blocking_log.h"
 #include "client/cluster.h"
+#include "store/store_home.h"
 
 namespace vlog::client {
 

@@ -11,7 +11,7 @@ namespace vlog::client {
 
 void RegisterKinds(env::Env& env, rpc::Peers& peers, std::vector<NodeId> nodes,
                    loglets::NodesInService in_service, loglets::LogletFactory* factory) {
-  factory->TellRoundTrip([&peers] { return peers.round_trip(); });
+  factory->services().round_trip = [&peers] { return peers.round_trip(); };
   if (in_service) nodes.clear();
   loglets::SequencerKindOptions sequencer;
   sequencer.nodes = nodes;

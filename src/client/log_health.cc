@@ -29,12 +29,19 @@ std::vector<HostedLoglet> PartsOn(const ClusterView& view, const LogView& log, N
 // What is committed, as far as any node knows.
 Offset Committed(const ClusterView& view, const LogView& log, size_t number = 0) {
   Offset committed;
+  std::vector<Offset> tails;
   for (const auto& [node, each] : view.nodes) {
     for (const HostedLoglet& part : PartsOn(view, log, node, number)) {
       committed = std::max(committed, part.known_tail);
+      tails.push_back(part.tail);
     }
   }
-  return committed;
+  // The owner of a ledger acknowledges what a write quorum has before any node knows that.
+  const loglets::Needs& needs = log.open_segment()->needs;
+  if (needs.owner.empty() || needs.acknowledging() == 0 || tails.size() < needs.acknowledging())
+    return committed;
+  std::ranges::sort(tails);
+  return std::max(committed, tails[tails.size() - needs.acknowledging()]);
 }
 
 // A sequencer stores nothing; its tail is what it has assigned.

@@ -1,7 +1,7 @@
 #include "client/open_replica.h"
 
-#include "blocking/store_loop.h"
 #include "client/home.h"
+#include "store/store_loop.h"
 
 namespace vlog::client {
 

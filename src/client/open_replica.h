@@ -6,7 +6,7 @@
 #include <string>
 
 #include "client/blocking_log.h"
-#include "smr/blocking_replica.h"
+#include "store/blocking_replica.h"
 
 namespace vlog::client {
 

@@ -7,8 +7,8 @@
 #include <optional>
 #include <string>
 
-#include "blocking/blocking_log.h"
 #include "keep/stores.h"
+#include "store/blocking_log.h"
 
 namespace vlog::embedded {
 

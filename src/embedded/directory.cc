@@ -82,8 +82,8 @@ void Directory::MakeKeepers() {
   options.identity = [this] { return journal_ == nullptr ? 0 : journal_->id().value(); };
   options.read_only = journal_ == nullptr;
   keepers_ = std::make_unique<keep::Keepers>(*env_, *metastore_, factory_, std::move(options));
-  factory_.TellKeepService(keepers_.get());
-  factory_.TellMachineHold(smr::FindSafeTrim);
+  factory_.services().keep = keepers_.get();
+  factory_.services().machine_hold = smr::FindSafeTrim;
 }
 
 virtuallog::KeepService* Directory::keep_service() { return keepers_.get(); }

@@ -5,8 +5,8 @@
 #include <memory>
 #include <string>
 
-#include "blocking/store_home.h"
 #include "embedded/blocking_log.h"
+#include "store/store_home.h"
 
 namespace vlog::embedded {
 

@@ -1,7 +1,7 @@
 #include "embedded/open_store.h"
 
-#include "blocking/store_loop.h"
 #include "embedded/home.h"
+#include "store/store_loop.h"
 
 namespace vlog::embedded {
 

@@ -45,8 +45,8 @@ Task<StatusOr<WallTime>> Context::Now() {
     return checked_at_ && env.scheduler().Now() - *checked_at_ < kClockTrusted &&
            std::chrono::abs(epoch() - checked_epoch_) < kClockJump;
   };
-  if (factory.clocks() && !trusted()) {
-    loglets::NodeClocks clocks = co_await factory.clocks()();
+  if (factory.services().clocks && !trusted()) {
+    loglets::NodeClocks clocks = co_await factory.services().clocks();
     Duration own = epoch();
     StatusOr<smr::ClockVerdict> verdict = smr::JudgeClock(own, clocks, kMostSkew);
     VLOG_CO_RETURN_IF_ERROR(verdict);

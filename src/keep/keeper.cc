@@ -233,7 +233,7 @@ Lsn Keeper::EvictionTarget() const {
 }
 
 Task<Status> Keeper::Evict(bool all) {
-  do {
+  for (;;) {
     const Keeping known = Known();
     Lsn to = known.archive ? std::min(EvictionTarget(), known.archive->end) : Lsn();
     if (to <= std::max(known.evicted, known.floor)) co_return absl::OkStatus();
@@ -249,8 +249,8 @@ Task<Status> Keeper::Evict(bool all) {
     };
     Status evicted = co_await log_->ChangeKeeping(std::move(change));
     if (!evicted.ok()) co_return absl::AbortedError(Message(evicted));
-  } while (all);
-  co_return absl::OkStatus();
+    if (!all) co_return absl::OkStatus();
+  }
 }
 
 Task<Status> Keeper::Release() {

@@ -27,7 +27,7 @@ StatusOr<LogletKind*> LogletFactory::Find(const std::string& name) const {
 
 Task<StatusOr<LogletKind*>> LogletFactory::Load(std::string name) const {
   Status loaded;
-  if (load_ && !kinds_.contains(name)) loaded = co_await load_(name);
+  if (services_.load_kind && !kinds_.contains(name)) loaded = co_await services_.load_kind(name);
   VLOG_CO_RETURN_IF_ERROR(loaded);
   co_return Find(name);
 }

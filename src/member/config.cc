@@ -6,9 +6,9 @@
 #include "absl/strings/str_split.h"
 #include "base/json_text.h"
 #include "base/user_text.h"
+#include "config/keys.h"
+#include "config/stores.h"
 #include "env/network.h"
-#include "server/config/keys.h"
-#include "server/config/stores.h"
 #include "server/kinds.h"
 
 namespace vlog::member {

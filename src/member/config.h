@@ -2,8 +2,8 @@
 #ifndef VLOG_MEMBER_CONFIG_H_
 #define VLOG_MEMBER_CONFIG_H_
 
+#include "config/node_config.h"
 #include "member/member_options.h"
-#include "server/config.h"
 
 namespace vlog::member {
 

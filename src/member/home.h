@@ -4,8 +4,8 @@
 
 #include <memory>
 
-#include "blocking/store_home.h"
 #include "member/member_options.h"
+#include "store/store_home.h"
 
 namespace vlog::member {
 

@@ -1,7 +1,7 @@
 #include "member/member.h"
 
-#include "blocking/store_loop.h"
 #include "member/home.h"
+#include "store/store_loop.h"
 
 namespace vlog {
 

@@ -1,8 +1,8 @@
 #include "member/node_run.h"
 
 #include "client/kinds.h"
+#include "config/values.h"
 #include "env/real/real_env.h"
-#include "server/config/values.h"
 #include "server/kinds.h"
 
 namespace vlog::member {

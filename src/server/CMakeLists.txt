@@ -1,18 +1,8 @@
-find_path(TOMLPLUSPLUS_INCLUDE toml++/toml.h)
-if(NOT TOMLPLUSPLUS_INCLUDE)
-  if(PROJECT_IS_TOP_LEVEL)
-    message(FATAL_ERROR "toml++ is missing: run tools/setup")
-  endif()
-  return()
-endif()
 vlog_library(server
-  SOURCES config/check.cc config/field.cc config/file.cc config/keys.cc config/loader.cc
-          config/stores.cc config/text.cc config/values.cc log.cc log_line.cc metrics.cc node_identity.cc
-          node_identity_core.cc
-  DEPS vlog_engine vlog_env_real vlog_storage)
-target_include_directories(vlog_server SYSTEM PRIVATE ${TOMLPLUSPLUS_INCLUDE})
+  SOURCES log.cc log_line.cc metrics.cc node_identity.cc node_identity_core.cc
+  DEPS vlog_config vlog_storage)
 vlog_cold(vlog_server)
-# The node itself, apart from its configuration, log and metrics.
+# The node itself, apart from its identity, log and metrics.
 vlog_library(node
   SOURCES act_rights.cc act_server.cc act_server_cluster.cc act_server_keep.cc
           audit.cc cluster_join.cc cluster_watch.cc complaints.cc

@@ -78,8 +78,8 @@ void ActServer::Begin(rpc::Peers& peers, loglets::LogletFactory& factory, ActOpt
   peers_ = &peers;
   factory_ = &factory;
   options_ = std::move(acts);
-  factory.TellKeepService(this);
-  factory.TellMachineHold(smr::FindSafeTrim);
+  factory.services().keep = this;
+  factory.services().machine_hold = smr::FindSafeTrim;
   if (env_.network().certificate() != nullptr) NeedRules();
 }
 

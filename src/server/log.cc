@@ -6,8 +6,8 @@
 #include <tuple>
 
 #include "base/check.h"
+#include "config/values.h"
 #include "env/real/line_writer.h"
-#include "server/config/values.h"
 #include "server/log_line.h"
 
 namespace vlog::server {

@@ -276,7 +276,7 @@ void Node::TellJoined() {
 
 void Node::StartWatch() {
   auto in_service = [this] { return watch_->NodesInService(); };
-  client_factory_.TellRoundTrip([this] { return peers_->round_trip(); });
+  client_factory_.services().round_trip = [this] { return peers_->round_trip(); };
   client_kinds_(env_, *peers_, peers_->Nodes(), in_service, &client_factory_);
   WatchOptions options;
   options.bounds = {config_.timeouts.suspect_min, config_.timeouts.suspect_max};

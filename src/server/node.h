@@ -17,6 +17,7 @@
 
 #include "admin/node_status.h"
 #include "async/task_group.h"
+#include "config/node_config.h"
 #include "engine/access.h"
 #include "loglets/host.h"
 #include "metastore/paxos/acceptor_server.h"
@@ -24,7 +25,6 @@
 #include "rpc/server.h"
 #include "server/cluster_join.h"
 #include "server/cluster_watch.h"
-#include "server/config.h"
 #include "server/log.h"
 #include "server/node_identity.h"
 #include "server/own_lives.h"

@@ -155,8 +155,9 @@ void Node::BeginToAct() {
   if (engine_ != nullptr) options.engine = engine_->for_metastore();
   options.old_clients = [this](Protocol needed) { return OldClients(*server_, needed); };
   options.keep = MakeKeepOptions();
-  client_factory_.TellClocks(
-      [this] { return AskNodeClocks(&env_, peers_.get(), members().voters); });
+  client_factory_.services().clocks = [this] {
+    return AskNodeClocks(&env_, peers_.get(), members().voters);
+  };
   acts_->Begin(*peers_, client_factory_, std::move(options));
 }
 

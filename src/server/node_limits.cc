@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <set>
 
-#include "server/config/values.h"
+#include "config/values.h"
 
 namespace vlog::server {
 namespace {

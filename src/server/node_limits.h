@@ -6,9 +6,9 @@
 #include <string>
 #include <vector>
 
+#include "config/node_config.h"
 #include "rpc/peers.h"
 #include "rpc/server.h"
-#include "server/config.h"
 
 namespace vlog::server {
 

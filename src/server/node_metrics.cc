@@ -1,5 +1,5 @@
 // The metrics page of a node.
-#include "server/config/values.h"
+#include "config/values.h"
 #include "server/metrics.h"
 #include "server/node_figures.h"
 #include "server/node_pages.h"

@@ -1,8 +1,8 @@
 #include "server/node_pages.h"
 
 #include "base/json_text.h"
+#include "config/values.h"
 #include "env/trust.h"
-#include "server/config/values.h"
 #include "server/node_figures.h"
 
 namespace vlog::server {

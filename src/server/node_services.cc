@@ -1,13 +1,13 @@
 // The parts of a node that only the real world has: certificate files, HTTP endpoints and engines.
 #include <utility>
 
+#include "config/keys.h"
+#include "config/values.h"
 #include "env/real/process_stats.h"
 #include "env/real/real_disk.h"
 #include "env/real/real_network.h"
 #include "env/real/uring/uring.h"
 #include "server/audit.h"
-#include "server/config/keys.h"
-#include "server/config/values.h"
 #include "server/engine_link.h"
 #include "server/node.h"
 #include "server/node_http.h"

@@ -5,9 +5,9 @@
 
 #include <algorithm>
 #include "absl/strings/str_cat.h"
+#include "config/values.h"
 #include "env/real/tls/tls_files.h"
 #include "env/trust.h"
-#include "server/config/values.h"
 
 namespace vlog::server {
 namespace {

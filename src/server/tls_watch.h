@@ -9,8 +9,8 @@
 #include <vector>
 
 #include "admin/node_status.h"
+#include "config/node_config.h"
 #include "env/real/tls/tls_security.h"
-#include "server/config.h"
 #include "server/log.h"
 
 namespace vlog::server {

@@ -7,7 +7,6 @@ vlog_library(smr SOURCES image_search.cc log_clock.cc metrics.cc repairs.cc repl
                          replica_images.cc replica_load.cc replica_loss.cc replica_reads.cc
                          replica_stored.cc stored_turn.cc
                  DEPS vlog_smr_machine vlog_virtuallog)
-vlog_library(smr_blocking SOURCES blocking_replica.cc replica_handle.cc DEPS vlog_blocking vlog_smr)
 
 # For states that lie in RocksDB, where it is installed. Nothing else needs it.
 find_path(ROCKSDB_INCLUDE_DIR rocksdb/utilities/write_batch_with_index.h)

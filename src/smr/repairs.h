@@ -19,7 +19,7 @@ Task<StatusOr<LogReport>> InspectLog(virtuallog::SharedLog& log);
 
 // How far the log may be trimmed without harm to its state machine; none if it has no machine's
 // record first or among its last 1,024 below `tail` (or about 4 MiB, if that is less). It is the
-// argument of LogletFactory::TellMachineHold().
+// value of LogServices::machine_hold.
 Task<StatusOr<std::optional<Lsn>>> FindSafeTrim(virtuallog::SharedLog& log, Lsn tail);
 
 // Sets or changes the name of the log's machine. Running replicas with another name stop.

@@ -360,4 +360,10 @@ Task<Status> Journal::Close() {
   co_return co_await WriteMeta(last_end_);
 }
 
+uint64_t Journal::QueuedBytes() const {
+  uint64_t bytes = 0;
+  for (const Pending& pending : queue_) bytes += EntryFrameBytes(pending.entry);
+  return bytes;
+}
+
 }  // namespace vlog::storage

@@ -129,6 +129,8 @@ class Journal {
   const Status& full() const { return full_; }
   const std::vector<Damage>& damage() const { return contents_.damage; }
   const JournalStats& stats() const { return stats_; }
+  // Of the entries that wait for a write.
+  uint64_t QueuedBytes() const;
   size_t segment_count() const { return contents_.segments.size(); }
 
  private:

@@ -6,8 +6,8 @@
 #include <string>
 #include <vector>
 
-#include "blocking/store_loop.h"
 #include "flow/worker.h"
+#include "store/store_loop.h"
 
 namespace vlog::store {
 

@@ -7,8 +7,8 @@
 #include <string>
 #include <vector>
 
-#include "blocking/store_loop.h"
 #include "consume/consumer.h"
+#include "store/store_loop.h"
 
 namespace vlog::store {
 

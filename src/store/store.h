@@ -9,9 +9,9 @@
 #include <string>
 #include <vector>
 
-#include "blocking/blocking_log.h"
 #include "consume/consumer.h"
-#include "smr/blocking_replica.h"
+#include "store/blocking_log.h"
+#include "store/blocking_replica.h"
 #include "store/workflows.h"
 
 namespace vlog {

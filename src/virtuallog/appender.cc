@@ -164,7 +164,7 @@ void Appender::Send() {
 }
 
 void Appender::WatchSoon() {
-  if (watch_ || !context_.factory().full_disks()) return;
+  if (watch_ || !context_.factory().services().full_disks) return;
   async::Scheduler& scheduler = context_.env().scheduler();
   watch_ = scheduler.StartTimer(scheduler.Now() + kPatience, [this, answers = answers_] {
     watch_.reset();
@@ -176,7 +176,7 @@ void Appender::WatchSoon() {
 
 Task<void> Appender::AskWhy() {
   uint64_t answers = answers_;
-  Task<loglets::FullDisks> ask = context_.factory().full_disks()();
+  Task<loglets::FullDisks> ask = context_.factory().services().full_disks();
   loglets::FullDisks full = co_await std::move(ask);
   std::string why = NoRoom(full);
   if (answers == answers_ && !why.empty()) {

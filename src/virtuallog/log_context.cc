@@ -239,12 +239,12 @@ Task<Status> LogContext::CompareAndSet(Version expected, Chain next) {
 
 Task<StatusOr<KeepReply>> LogContext::AskKeeper(KeepRequest request) {
   if (deleted()) co_return Deleted();
-  if (factory_.keep_service() == nullptr) {
+  if (factory_.services().keep == nullptr) {
     co_return absl::InvalidArgumentError("retention and archives need a directory or a cluster");
   }
   request.log = log_;
   request.born = chain_->born();
-  co_return co_await factory_.keep_service()->Serve(std::move(request));
+  co_return co_await factory_.services().keep->Serve(std::move(request));
 }
 
 void LogContext::WatchSoon() {

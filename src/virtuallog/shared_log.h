@@ -186,7 +186,7 @@ class SharedLog {
 
   const std::string& name() const { return context_.log(); }
   env::Env& env() { return context_.env(); }
-  const loglets::AskClocks& clocks() { return context_.factory().clocks(); }
+  const loglets::AskClocks& clocks() { return context_.factory().services().clocks; }
   bool read_only() const { return context_.read_only(); }
   // All that is left to do is to close it.
   bool deleted() const { return context_.deleted(); }

@@ -45,7 +45,8 @@ Task<StatusOr<StateHold>> SharedLog::FindStateHold() {
     if (last->state) co_return StateHold{StateHold::Owner::kCursor, last->at};
   }
   StatusOr<std::optional<Lsn>> needed = std::optional<Lsn>();
-  if (const auto& find = context_.factory().machine_hold()) needed = co_await find(*this, *tail);
+  if (const auto& find = context_.factory().services().machine_hold)
+    needed = co_await find(*this, *tail);
   if (!needed.ok()) co_return CannotTell("a state machine", needed.status());
   if (needed->has_value()) co_return StateHold{StateHold::Owner::kStateMachine, **needed};
   co_return StateHold{StateHold::Owner::kNone, *tail};

@@ -6,7 +6,7 @@
 #include <string>
 
 #include "env/sim/sim_env.h"
-#include "harness/contract_world.h"
+#include "sim/world/contract_world.h"
 
 namespace vlog::testing::disk_contract_test {
 namespace {

@@ -6,9 +6,9 @@
 #include <memory>
 #include <string>
 
-#include "harness/contract_world.h"
 #include "loglets/factory.h"
 #include "loglets/kind.h"
+#include "sim/world/contract_world.h"
 
 namespace vlog::testing {
 

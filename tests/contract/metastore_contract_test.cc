@@ -4,11 +4,11 @@
 #include <string>
 
 #include "contract/metastore_suite.h"
-#include "harness/contract_world.h"
 #include "metastore/file/file_metastore.h"
 #include "metastore/memory/memory_metastore.h"
 #include "metastore/paxos/paxos_metastore.h"
 #include "scenario/acceptor_node.h"
+#include "sim/world/contract_world.h"
 
 namespace vlog::testing::metastore_contract_test {
 namespace {

@@ -6,8 +6,8 @@
 #include <memory>
 #include <string>
 
-#include "harness/contract_world.h"
 #include "metastore/metastore.h"
+#include "sim/world/contract_world.h"
 
 namespace vlog::testing::metastore_contract_test {
 

@@ -9,7 +9,7 @@
 
 #include "env/env.h"
 #include "env/sim/sim_fabric.h"
-#include "harness/run_task.h"
+#include "sim/world/run_task.h"
 
 namespace vlog::env {
 class Security;

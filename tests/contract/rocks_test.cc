@@ -11,7 +11,7 @@
 #include "contract/machine_suite.h"
 #include "contract/rocks_store.h"
 #include "env/sim/sim_blocking_file.h"
-#include "testing/stored_map.h"
+#include "sim/workloads/stored_map.h"
 
 namespace vlog::testing {
 namespace {

@@ -1,5 +1,5 @@
 // The reference of machines with a store of their own, on a simulated disk and on a real one.
-#include "testing/stored_map.h"
+#include "sim/workloads/stored_map.h"
 
 #include <catch2/catch.hpp>
 
@@ -8,7 +8,7 @@
 #include "env/real/real_blocking_file.h"
 #include "env/real/temp_directory.h"
 #include "env/sim/sim_blocking_file.h"
-#include "testing/check_machine.h"
+#include "sim/workloads/check_machine.h"
 
 namespace vlog::testing::stored_map_test {
 namespace {

@@ -8,7 +8,7 @@
 #include <thread>
 #include <vector>
 
-#include "harness/contract_world.h"
+#include "sim/world/contract_world.h"
 
 namespace vlog::testing::worker_contract_test {
 namespace {

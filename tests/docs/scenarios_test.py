@@ -41,7 +41,7 @@ class Scenarios(manual.TestCase):
         self.assertTrue((self.folder / "real.json").exists())
 
     def test_invariants_are_those_of_the_checker(self):
-        checked = set(re.findall(r'"(I\d+) ', manual.read("src/checker/report.h")))
+        checked = set(re.findall(r'"(I\d+) ', manual.read("src/sim/checker/report.h")))
         self.assertCountEqual(re.findall(r"^\| (I\d+) ", manual.read(PAGE, "Invariants"), re.M), checked)
 
 

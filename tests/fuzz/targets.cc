@@ -5,7 +5,7 @@
 
 #include "base/check.h"
 #include "kv/request.h"
-#include "scenario/parse.h"
+#include "sim/scenario/parse.h"
 #include "storage/checkpoint.h"
 #include "storage/journal_contents.h"
 #include "storage/recovery_core.h"

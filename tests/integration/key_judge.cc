@@ -1,6 +1,6 @@
 // Judges what real clients did to keys: lines of "WHAT KEY VALUE COUNT BEGAN ENDED" on standard
 // input, as testing/key_judge.h has them, with "-" for no value and for an end that nobody saw.
-#include "testing/key_judge.h"
+#include "sim/workloads/key_judge.h"
 
 #include <iostream>
 #include <map>

@@ -152,6 +152,18 @@ class OwnLoglet(Installed):
             self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
         self.assertEqual(done.stdout, "0 hello\n")
 
+    def test_3_the_simulator_finds_and_shrinks_the_bug_of_a_state_machine(self):
+        page = read(os.path.join(SOURCE, "docs", "develop", "simulate.md"))
+        folder = shutil.copytree(os.path.join(SOURCE, "docs", "examples", "simulated"), self.folder + "/simulated")
+        for name in ("CMakeLists.txt", "new_nodes.vlog"):
+            self.assertIn(read(os.path.join(folder, name)), page)
+        found, fixed = (subprocess.run(["bash", "-ec", block], cwd=folder, stdout=subprocess.PIPE, text=True,
+                                       env={**self.environment, "CMAKE_PREFIX_PATH": self.prefix}).stdout
+                        for block in re.findall(r"^```sh\n(.*?)^```", page, re.M | re.S))
+        self.assertRegex(found, r'(?s)replicas differ.*"take".*has loaded a snapshot.*exit status 4')
+        self.assertNotRegex(read(os.path.join(folder, "smallest.vlog")), "archive|swap|add|remove")
+        self.assertEqual(fixed.count(": ok, 2 seeds"), 2, fixed)
+
     def test_3_the_suite_passes(self):
         code, output = self.run_block("suite")
         self.assertEqual(code, 0, output)

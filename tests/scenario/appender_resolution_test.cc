@@ -3,9 +3,9 @@
 #include <catch2/catch.hpp>
 
 #include "env/sim/sim_env.h"
-#include "harness/run_task.h"
 #include "loglets/memory/memory_loglet.h"
 #include "metastore/memory/memory_metastore.h"
+#include "sim/world/run_task.h"
 #include "virtuallog/shared_log.h"
 
 namespace vlog::testing::appender_resolution_test {

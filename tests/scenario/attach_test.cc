@@ -7,7 +7,7 @@
 #include "client/operations.h"
 #include "metastore/engine/engine_metastore.h"
 #include "scenario/operator_world.h"
-#include "testing/sim_engine.h"
+#include "sim/world/sim_engine.h"
 
 namespace vlog::testing::attach_test {
 namespace {

@@ -3,7 +3,6 @@
 #include <catch2/catch.hpp>
 
 #include "scenario/cluster_scene.h"
-#include "testing/sim.h"
 
 namespace vlog::testing::cluster_races_client_test {
 namespace {
@@ -117,25 +116,6 @@ TEST_CASE("Race 25: a client of a cluster that hears of a seal instead of an ans
     CHECK(scene.Verdict() == "");
   }
   CHECK(stored_before > 0);
-}
-
-TEST_CASE("Race 29: a run of a cluster in which nothing happened is told by its counts") {
-  SimScenario idle = *FindSimScenario("cluster");
-  idle.steps_a_life = 1;
-  idle.crashes = false;
-  // How much its one step appends depends on the seed.
-  SimVerdict verdict = RunSim(idle, 1, false);
-  for (uint64_t seed = 2; seed <= 20 && verdict.acked >= 10; ++seed) {
-    verdict = RunSim(idle, seed, false);
-  }
-  CHECK(verdict.acked < 10);
-  CHECK(verdict.swaps_under_load == 0);
-  CHECK(verdict.faults["crash"] == 0);
-  // And one in which it did.
-  SimVerdict busy = RunSim(*FindSimScenario("cluster"), 29, false);
-  CHECK(busy.ok);
-  CHECK(busy.acked > 200);
-  CHECK(busy.faults["crash"] > 1);
 }
 
 }  // namespace

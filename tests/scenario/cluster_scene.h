@@ -7,8 +7,8 @@
 #include <string>
 #include <vector>
 
-#include "harness/log_workload.h"
-#include "testing/log_process.h"
+#include "sim/workloads/log_workload.h"
+#include "sim/world/log_process.h"
 
 namespace vlog::testing {
 

@@ -4,7 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "scenario/engine_world.h"
-#include "testing/sim_engine.h"
+#include "sim/world/sim_engine.h"
 #include "virtuallog/shared_log.h"
 
 namespace vlog::testing::engine_test {

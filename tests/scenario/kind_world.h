@@ -12,9 +12,9 @@
 #include <vector>
 
 #include "env/sim/sim_env.h"
-#include "harness/run_task.h"
 #include "loglets/factory.h"
 #include "scenario/kind_node.h"
+#include "sim/world/run_task.h"
 
 namespace vlog::testing {
 

@@ -2,7 +2,7 @@
 
 #include <catch2/catch.hpp>
 
-#include "testing/redis_client.h"
+#include "sim/workloads/redis_client.h"
 
 namespace vlog::testing {
 namespace {

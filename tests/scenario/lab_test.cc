@@ -4,9 +4,9 @@
 #include <chrono>
 #include <string>
 
-#include "lab/availability.h"
-#include "lab/experiment.h"
-#include "scenario/parse.h"
+#include "sim/runner/availability.h"
+#include "sim/runner/experiment.h"
+#include "sim/scenario/parse.h"
 
 namespace vlog::testing::lab_test {
 namespace {

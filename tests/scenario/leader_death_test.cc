@@ -2,7 +2,7 @@
 #include <catch2/catch.hpp>
 
 #include "client/log_health.h"
-#include "testing/log_process.h"
+#include "sim/world/log_process.h"
 
 namespace vlog::testing::leader_death_test {
 namespace {

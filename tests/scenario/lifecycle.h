@@ -8,9 +8,9 @@
 
 #include "client/log_health.h"
 #include "client/operations.h"
-#include "harness/stored_replicas.h"
 #include "scenario/operator_world.h"
 #include "server/kinds.h"
+#include "sim/world/stored_replicas.h"
 
 namespace vlog::testing::lifecycle {
 

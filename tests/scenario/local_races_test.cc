@@ -3,11 +3,11 @@
 
 #include "embedded/directory.h"
 #include "env/sim/sim_env.h"
-#include "harness/run_task.h"
 #include "loglets/local/local_core.h"
 #include "loglets/local/local_host.h"
 #include "metastore/memory/memory_metastore.h"
-#include "testing/sim.h"
+#include "sim/runner/sim.h"
+#include "sim/world/run_task.h"
 
 namespace vlog::testing::local_races_test {
 namespace {

@@ -3,8 +3,8 @@
 #include <catch2/catch.hpp>
 
 #include "env/sim/sim_env.h"
-#include "harness/run_task.h"
 #include "metastore/memory/memory_metastore.h"
+#include "sim/world/run_task.h"
 #include "virtuallog/log_context.h"
 
 namespace vlog::virtuallog::lost_write_test {

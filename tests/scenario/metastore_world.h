@@ -10,10 +10,10 @@
 #include <vector>
 
 #include "env/sim/sim_env.h"
-#include "harness/run_task.h"
 #include "metastore/paxos/paxos_metastore.h"
 #include "rpc/peers.h"
 #include "scenario/acceptor_node.h"
+#include "sim/world/run_task.h"
 
 namespace vlog::testing {
 

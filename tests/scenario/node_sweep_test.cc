@@ -2,9 +2,9 @@
 #include <catch2/catch.hpp>
 
 #include "client/cluster.h"
-#include "harness/node_world.h"
 #include "loglets/electing/wire.h"
 #include "loglets/sequencer/wire.h"
+#include "sim/world/node_world.h"
 
 namespace vlog::testing::node_sweep_test {
 namespace {

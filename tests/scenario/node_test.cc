@@ -2,7 +2,7 @@
 #include <catch2/catch.hpp>
 
 #include "async/event.h"
-#include "harness/node_world.h"
+#include "sim/world/node_world.h"
 
 namespace vlog::testing::node_test {
 namespace {

@@ -2,7 +2,7 @@
 // out, and the node that they were copied from does not suffer.
 #include <catch2/catch.hpp>
 
-#include "harness/node_world.h"
+#include "sim/world/node_world.h"
 
 namespace vlog::testing::old_disk_test {
 namespace {

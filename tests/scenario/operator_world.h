@@ -10,7 +10,7 @@
 
 #include "client/cluster.h"
 #include "client/cluster_view.h"
-#include "harness/node_world.h"
+#include "sim/world/node_world.h"
 
 namespace vlog::testing {
 

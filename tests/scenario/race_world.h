@@ -8,9 +8,9 @@
 #include <string>
 #include <vector>
 
-#include "harness/history_recorder.h"
-#include "harness/run_task.h"
-#include "testing/fake_quorum.h"
+#include "sim/world/fake_quorum.h"
+#include "sim/world/history_recorder.h"
+#include "sim/world/run_task.h"
 #include "virtuallog/shared_log.h"
 
 namespace vlog::testing {

@@ -7,9 +7,9 @@
 #include <set>
 
 #include "env/sim/sim_env.h"
-#include "harness/run_task.h"
 #include "loglets/memory/memory_loglet.h"
 #include "metastore/memory/memory_metastore.h"
+#include "sim/world/run_task.h"
 #include "virtuallog/shared_log.h"
 
 namespace vlog::virtuallog::retired_nodes_test {

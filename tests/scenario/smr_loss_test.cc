@@ -4,10 +4,10 @@
 #include "embedded/directory.h"
 #include "env/sim/sim_blocking_file.h"
 #include "env/sim/sim_env.h"
-#include "harness/run_task.h"
+#include "sim/workloads/stored_map.h"
+#include "sim/world/run_task.h"
 #include "smr/repairs.h"
 #include "smr/replica.h"
-#include "testing/stored_map.h"
 
 namespace vlog::testing::smr_loss_test {
 namespace {

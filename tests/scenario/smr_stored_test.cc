@@ -3,10 +3,10 @@
 
 #include "env/sim/sim_blocking_file.h"
 #include "scenario/race_world.h"
+#include "sim/workloads/stored_map.h"
 #include "smr/image_records.h"
 #include "smr/place.h"
 #include "smr/replica.h"
-#include "testing/stored_map.h"
 
 namespace vlog::testing::smr_stored_test {
 namespace {

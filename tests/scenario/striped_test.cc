@@ -1,11 +1,11 @@
 // Striped loglets: pointers and bodies on log servers, and their life on whole nodes.
 #include <catch2/catch.hpp>
 
-#include "harness/stored_replicas.h"
 #include "loglets/striped/layout_core.h"
 #include "loglets/striped/pointer_core.h"
 #include "scenario/operator_world.h"
 #include "scenario/variant_world.h"
+#include "sim/world/stored_replicas.h"
 
 namespace vlog::testing::striped_test {
 namespace {

@@ -6,10 +6,10 @@
 
 #include "embedded/directory.h"
 #include "env/sim/sim_env.h"
-#include "harness/history_recorder.h"
-#include "harness/log_workload.h"
-#include "harness/run_task.h"
-#include "testing/reader_process.h"
+#include "sim/workloads/log_workload.h"
+#include "sim/workloads/reader_process.h"
+#include "sim/world/history_recorder.h"
+#include "sim/world/run_task.h"
 
 namespace vlog::testing::exhaustive_test {
 namespace {

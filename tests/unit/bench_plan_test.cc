@@ -2,7 +2,7 @@
 #include <catch2/catch.hpp>
 #include <cmath>
 
-#include "scenario/parse.h"
+#include "sim/scenario/parse.h"
 #include "vlog/bench/plan.h"
 #include "vlog/bench/plan_file.h"
 #include "vlog/bench/result.h"

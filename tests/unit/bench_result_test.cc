@@ -3,7 +3,7 @@
 #include <catch2/catch.hpp>
 #include <set>
 
-#include "scenario/parse.h"
+#include "sim/scenario/parse.h"
 #include "vlog/bench/arguments.h"
 #include "vlog/bench/judge.h"
 #include "vlog/bench/live_text.h"

@@ -10,8 +10,8 @@
 #include <string>
 #include <vector>
 
-#include "checker/checker.h"
-#include "checker/event.h"
+#include "sim/checker/checker.h"
+#include "sim/checker/event.h"
 
 namespace vlog::checker::checker_bruteforce_test {
 namespace {

@@ -5,8 +5,8 @@
 #include <set>
 #include <string>
 
-#include "checker/history.h"
-#include "checker/history_format.h"
+#include "sim/checker/history.h"
+#include "sim/checker/history_format.h"
 
 namespace vlog::checker::checker_format_test {
 namespace {

@@ -3,7 +3,7 @@
 
 #include <string>
 
-#include "checker/history.h"
+#include "sim/checker/history.h"
 
 namespace vlog::checker {
 

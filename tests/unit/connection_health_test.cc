@@ -5,9 +5,9 @@
 
 #include "env/sim/sim_env.h"
 #include "env/sim/sim_fabric.h"
-#include "harness/run_task.h"
 #include "rpc/server.h"
 #include "server/health_wire.h"
+#include "sim/world/run_task.h"
 
 namespace vlog::server::connection_health_test {
 namespace {

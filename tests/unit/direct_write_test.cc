@@ -11,7 +11,7 @@
 #include "env/real/real_disk.h"
 #include "env/real/temp_directory.h"
 #include "env/real/uring/uring.h"
-#include "harness/contract_world.h"
+#include "sim/world/contract_world.h"
 
 namespace vlog::testing::direct_write_test {
 namespace {

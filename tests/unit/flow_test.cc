@@ -4,7 +4,7 @@
 #include "base/crc32c.h"
 #include "flow/machine.h"
 #include "flow/replay.h"
-#include "testing/check_machine.h"
+#include "sim/workloads/check_machine.h"
 
 namespace vlog::flow::flow_test {
 namespace {

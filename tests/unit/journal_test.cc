@@ -7,7 +7,7 @@
 
 #include "base/crc32c.h"
 #include "env/sim/sim_env.h"
-#include "harness/run_task.h"
+#include "sim/world/run_task.h"
 #include "storage/journal_view.h"
 #include "unit/journal_node.h"
 

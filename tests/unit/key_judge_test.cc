@@ -1,5 +1,5 @@
 // Histories of keys that one order explains, and such that none does.
-#include "testing/key_judge.h"
+#include "sim/workloads/key_judge.h"
 
 #include <catch2/catch.hpp>
 

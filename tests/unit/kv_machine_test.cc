@@ -3,7 +3,7 @@
 
 #include "kv/run.h"
 #include "kv/server/machine.h"
-#include "testing/check_machine.h"
+#include "sim/workloads/check_machine.h"
 
 namespace vlog::kv::kv_machine_test {
 namespace {

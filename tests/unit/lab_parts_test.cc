@@ -6,13 +6,13 @@
 #include <string>
 #include <vector>
 
-#include "lab/agenda.h"
-#include "lab/coverage.h"
-#include "lab/judge.h"
-#include "lab/play_result.h"
-#include "lab/run_key.h"
-#include "lab/shrink.h"
-#include "scenario/parse.h"
+#include "sim/runner/agenda.h"
+#include "sim/runner/coverage.h"
+#include "sim/runner/judge.h"
+#include "sim/runner/play_result.h"
+#include "sim/runner/run_key.h"
+#include "sim/runner/shrink.h"
+#include "sim/scenario/parse.h"
 
 namespace vlog::testing::lab_parts_test {
 namespace {

@@ -3,9 +3,9 @@
 #include <catch2/catch.hpp>
 
 #include "env/sim/sim_env.h"
-#include "harness/run_task.h"
 #include "server/own_lives.h"
 #include "server/peer_memory.h"
+#include "sim/world/run_task.h"
 
 namespace vlog::server::own_lives_test {
 namespace {

@@ -4,10 +4,10 @@
 #include <string>
 
 #include "env/sim/sim_env.h"
-#include "harness/run_task.h"
 #include "rpc/frame.h"
 #include "rpc/handshake.h"
 #include "rpc/server_link.h"
+#include "sim/world/run_task.h"
 #include "unit/rpc_service.h"
 
 namespace vlog::testing::rpc_fault_test {

@@ -6,8 +6,8 @@
 #include <vector>
 
 #include "env/sim/sim_env.h"
-#include "harness/run_task.h"
 #include "rpc/frame.h"
+#include "sim/world/run_task.h"
 #include "unit/rpc_corpus.h"
 #include "unit/rpc_service.h"
 

@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "scenario/parse.h"
+#include "sim/scenario/parse.h"
 
 namespace vlog::scenario::scenario_doc_test {
 namespace {

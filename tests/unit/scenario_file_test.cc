@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "scenario/parse.h"
+#include "sim/scenario/parse.h"
 
 namespace vlog::scenario::scenario_file_test {
 namespace {
@@ -149,7 +149,8 @@ TEST_CASE("Scenario file: an error names its line and what is allowed") {
       {"log raft", ": a line as \"10s end\" is missing"},
       {"log raft\n\nnods 3",
        ":3: found \"nods\"; did you mean nodes? Allowed: nodes, log, write, read, delay, zones, "
-       "links, disks, batches, warmup, expect, each, every, when, sometimes, a time as 1.5s"},
+       "links, disks, batches, warmup, logs, cpu, certificates, archive, rehome, draw, run, "
+       "expect, each, every, when, sometimes, a time as 1.5s"},
       {"nodes 0", ":1: found \"0\" after \"nodes\"; allowed: 1 to 100 nodes"},
       {"nodes three", ":1: found \"three\" after \"nodes\"; allowed: 1 to 100 nodes"},
       {"nodes 3 4", ":1: found \"4\" after \"nodes 3\"; allowed: the end of the line"},

@@ -1,6 +1,6 @@
 // A node's configuration: what it takes, what it refuses and how it says so, and that the table,
 // the documentation and the parser are the same.
-#include "server/config.h"
+#include "config/node_config.h"
 
 #include <algorithm>
 #include <catch2/catch.hpp>
@@ -8,8 +8,8 @@
 #include <set>
 #include <sstream>
 
-#include "server/config/keys.h"
-#include "server/config/values.h"
+#include "config/keys.h"
+#include "config/values.h"
 #include "server/node_limits.h"
 
 namespace vlog::server::server_config_test {

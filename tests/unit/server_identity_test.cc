@@ -5,10 +5,10 @@
 #include <set>
 
 #include "env/sim/sim_env.h"
-#include "harness/contract_world.h"
-#include "harness/run_task.h"
 #include "server/node_identity.h"
 #include "server/node_identity_core.h"
+#include "sim/world/contract_world.h"
+#include "sim/world/run_task.h"
 
 namespace vlog::server::server_identity_test {
 namespace {

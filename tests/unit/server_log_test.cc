@@ -8,8 +8,8 @@
 #include <catch2/catch.hpp>
 
 #include "base/json_text.h"
+#include "config/keys.h"
 #include "env/real/line_writer.h"
-#include "server/config/keys.h"
 #include "server/log_line.h"
 
 namespace vlog::server::server_log_test {

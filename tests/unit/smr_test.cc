@@ -5,12 +5,12 @@
 
 #include "base/coding.h"
 #include "env/sim/sim_env.h"
+#include "sim/workloads/check_machine.h"
 #include "smr/applier.h"
 #include "smr/fresh_reads.h"
 #include "smr/log_clock.h"
 #include "smr/metrics.h"
 #include "smr/proposals.h"
-#include "testing/check_machine.h"
 
 namespace vlog::smr::smr_test {
 namespace {

@@ -6,7 +6,7 @@
 #include <catch2/catch.hpp>
 
 #include "env/sim/sim_env.h"
-#include "harness/run_task.h"
+#include "sim/world/run_task.h"
 
 namespace vlog::storage::state_file_test {
 namespace {

@@ -84,7 +84,7 @@ def _check_bans(file):
 
 def _may_own_a_loop(file, text):
     # The embedded library, and the contract suites' real world, run an event loop of their own.
-    return file.path.startswith(("src/embedded/", "src/harness/contract_world")) and _IO_CONTEXT.search(text)
+    return file.path.startswith(("src/embedded/", "src/sim/world/contract_world")) and _IO_CONTEXT.search(text)
 
 
 # ---- determinism-hash-iteration -----------------------------------------------------------------

@@ -6,7 +6,7 @@ RULES = {
     "pure-core": "Cores, chain*, base, consensus, checker: no coroutine, async, env, Asio, Now().",
 }
 
-_PURE_FILE = re.compile(r"src/(?:(?:base|consensus|checker|metastore/paxos/slot)/"
+_PURE_FILE = re.compile(r"src/(?:(?:base|consensus|sim/checker|metastore/paxos/slot)/"
                         r"|(?:.*/)?\w+_core\.(?:h|cc)\Z|virtuallog/(?:.*/)?chain\w*\.(?:h|cc)\Z)")
 _PURE_CODE = re.compile(r"\bco_await\b|\bco_return\b|\bTask\s*<|\bNow\s*\(")
 # base holds what coroutines and clocks need too, such as macros that co_return a status.

@@ -6,10 +6,10 @@
 #include "absl/strings/str_join.h"
 #include "chain_text.h"
 #include "commands.h"
+#include "config/values.h"
 #include "env/trust.h"
 #include "exit_code.h"
 #include "revocation.h"
-#include "server/config/values.h"
 #include "table.h"
 
 namespace vlog::cli {

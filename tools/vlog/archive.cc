@@ -7,10 +7,11 @@
 #include <utility>
 #include <vector>
 
+#include "base/user_text.h"
 #include "chain_text.h"
+#include "config/values.h"
 #include "exit_code.h"
 #include "input.h"
-#include "server/config/values.h"
 #include "store_tables.h"
 #include "time_text.h"
 

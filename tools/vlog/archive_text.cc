@@ -5,8 +5,8 @@
 #include "archive.h"
 #include "base/user_text.h"
 #include "chain_text.h"
+#include "config/values.h"
 #include "exit_code.h"
-#include "server/config/values.h"
 #include "time_text.h"
 
 namespace vlog::cli {

@@ -6,12 +6,12 @@
 #include "base/user_text.h"
 #include "client/credentials.h"
 #include "commands.h"
+#include "config/values.h"
 #include "env/real/real_env.h"
 #include "env/real/tls/tls_files.h"
 #include "env/real/tls/tls_folder.h"
 #include "env/trust.h"
 #include "exit_code.h"
-#include "server/config/values.h"
 
 namespace vlog::cli {
 namespace {

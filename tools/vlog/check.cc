@@ -6,10 +6,10 @@
 #include <functional>
 
 #include "base/user_text.h"
-#include "checker/checker.h"
-#include "checker/history_format.h"
 #include "commands.h"
 #include "exit_code.h"
+#include "sim/checker/checker.h"
+#include "sim/checker/history_format.h"
 
 namespace vlog::cli {
 namespace {

@@ -7,8 +7,8 @@
 #include "client/kinds.h"
 #include "client/swap.h"
 #include "commands.h"
+#include "config/values.h"
 #include "exit_code.h"
-#include "server/config/values.h"
 
 namespace vlog::cli {
 namespace {

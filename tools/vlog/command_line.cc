@@ -1,8 +1,8 @@
 #include "command_line.h"
 
 #include "absl/strings/numbers.h"
+#include "config/values.h"
 #include "help/layout.h"
-#include "server/config/values.h"
 
 namespace vlog::cli {
 namespace {

@@ -2,9 +2,9 @@
 #include <algorithm>
 
 #include "command_line.h"
+#include "config/values.h"
 #include "consumers.h"
 #include "exit_code.h"
-#include "server/config/values.h"
 
 namespace vlog::cli {
 namespace {

@@ -2,11 +2,11 @@
 #include "base/user_text.h"
 #include "client/engine_admin.h"
 #include "commands.h"
-#include "engines/drivers.h"
+#include "config/values.h"
+#include "engine/drivers/drivers.h"
 #include "env/real/real_env.h"
 #include "exit_code.h"
 #include "metastore/engine/engine_metastore.h"
-#include "server/config/values.h"
 #include "table.h"
 
 namespace vlog::cli {

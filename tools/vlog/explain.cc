@@ -7,8 +7,8 @@
 #include "chain_text.h"
 #include "client/cluster_view.h"
 #include "commands.h"
+#include "config/values.h"
 #include "exit_code.h"
-#include "server/config/values.h"
 #include "table.h"
 #include "virtuallog/explain.h"
 

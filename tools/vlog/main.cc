@@ -10,8 +10,8 @@
 #include "base/user_text.h"
 #include "command_line.h"
 #include "completion.h"
+#include "engine/drivers/drivers.h"
 #include "engine/engine.h"
-#include "engines/drivers.h"
 #include "exit_code.h"
 #include "stop_signals/stop_signals.h"
 

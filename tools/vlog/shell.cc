@@ -7,7 +7,7 @@
 #include "async/task_group.h"
 #include "base/near_words.h"
 #include "client/engine_admin.h"
-#include "engines/drivers.h"
+#include "engine/drivers/drivers.h"
 #include "exit_code.h"
 #include "virtuallog/log_names.h"
 

@@ -5,8 +5,8 @@
 #include "base/json_text.h"
 #include "chain_text.h"
 #include "client/log_health.h"
+#include "config/values.h"
 #include "consensus/quorum.h"
-#include "server/config/values.h"
 #include "status_text.h"
 
 namespace vlog::cli {

@@ -4,8 +4,8 @@
 #include <map>
 
 #include "client/log_health.h"
+#include "config/values.h"
 #include "consensus/quorum.h"
-#include "server/config/values.h"
 #include "table.h"
 
 namespace vlog::cli {

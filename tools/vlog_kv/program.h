@@ -4,8 +4,8 @@
 
 #include <memory>
 
-#include "blocking/store_home.h"
 #include "kv/server/server.h"
+#include "store/store_home.h"
 
 namespace vlog::kv_program {
 

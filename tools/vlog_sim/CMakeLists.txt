@@ -1,5 +1,5 @@
 vlog_program(vlog-sim
-  SOURCES main.cc runner.cc
-  DEPS vlog_lab vlog_testing)
+  SOURCES main.cc
+  DEPS vlog_sim)
 vlog_cold(vlog-sim)
 vlog_fast_malloc(vlog-sim)

@@ -5,13 +5,13 @@
 #include <optional>
 
 #include "base/user_text.h"
+#include "config/keys.h"
+#include "config/node_config.h"
+#include "config/stores.h"
+#include "config/values.h"
 #include "env/real/text_file.h"
 #include "program.h"
 #include "recovery.h"
-#include "server/config.h"
-#include "server/config/keys.h"
-#include "server/config/stores.h"
-#include "server/config/values.h"
 #include "server/kinds.h"
 #include "server/node.h"
 

@@ -5,7 +5,7 @@
 
 #include <functional>
 
-#include "server/config.h"
+#include "config/node_config.h"
 
 namespace vlog::vlogd {
 

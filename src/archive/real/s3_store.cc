@@ -13,8 +13,8 @@
 #include "archive/digest.h"
 #include "archive/real/blocking_store.h"
 #include "base/user_text.h"
+#include "config/flat_file.h"
 #include "env/real/text_file.h"
-#include "server/config/flat_file.h"
 
 namespace vlog::archive {
 namespace {

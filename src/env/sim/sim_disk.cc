@@ -209,23 +209,6 @@ Status SimDiskImage::SyncNow(Inode& inode) {
 
 // --- One life's view ---------------------------------------------------------------------------
 
-Duration SimDisk::DrawLatency() {
-  auto spread = static_cast<uint64_t>((image_.max_latency_ - image_.min_latency_).count());
-  return image_.min_latency_ + Duration(static_cast<int64_t>(image_.random_->Below(spread + 1)));
-}
-
-Task<Status> SimDisk::Latency() { return scheduler_.Sleep(DrawLatency()); }
-
-Task<Status> SimDisk::Turn(uint64_t written_bytes) {
-  Duration latency = DrawLatency();
-  if (image_.bandwidth_ > 0) {
-    latency += Duration(static_cast<int64_t>(written_bytes * 1'000'000'000 / image_.bandwidth_));
-  }
-  // One nanosecond apart at least, so that turns never tie.
-  busy_until_ = std::max(busy_until_, scheduler_.Now()) + latency + Duration(1);
-  return scheduler_.SleepUntil(busy_until_);
-}
-
 class SimFile final : public File {
  public:
   SimFile(SimDisk& disk, std::shared_ptr<SimDiskImage::Inode> inode)

@@ -44,6 +44,8 @@ class SimDiskImage {
   uint64_t free() const { return capacity_ - std::min(capacity_, used()); }
   // Latency of each operation is uniform in [min, max].
   void SetLatency(Duration min, Duration max) { min_latency_ = min, max_latency_ = max; }
+  // Operations that begin while it hangs wait until that ends.
+  void SetHung(bool hung) { hung_ = hung; }
   // A write also takes the time for its bytes. 0: none.
   void SetBandwidth(uint64_t bytes_per_second) { bandwidth_ = bytes_per_second; }
   // Without the zeros that preallocate a file, which come in large steps.
@@ -111,6 +113,7 @@ class SimDiskImage {
   std::set<std::string> locked_;
   bool fail_next_sync_ = false;
   bool direct_ = true;
+  bool hung_ = false;
   uint64_t holes_ = 0;
   uint64_t bandwidth_ = 0;
   uint64_t bytes_written_ = 0;
@@ -143,10 +146,14 @@ class SimDisk final : public Disk {
   // the other, in the order of their calls, like those of a disk thread.
   Task<Status> Turn(uint64_t written_bytes = 0);
   Task<Status> Latency();
+  Task<Status> Occupy(uint64_t written_bytes);
+  Task<Status> TurnAfterHang(uint64_t ticket, uint64_t written_bytes);
 
   async::Scheduler& scheduler_;
   SimDiskImage& image_;
   Instant busy_until_;
+  uint64_t tickets_ = 0;  // of operations that met a hang, which keep their order
+  uint64_t served_ = 0;
 };
 
 }  // namespace vlog::env

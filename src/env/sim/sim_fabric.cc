@@ -252,4 +252,19 @@ void SimBacklog::Tell(const std::shared_ptr<SimBacklog>& backlog) {
   acceptor(std::move(link));
 }
 
+std::optional<Instant> SimFabric::Compute(const std::string& host) {
+  auto found = cpus_.find(host);
+  if (found == cpus_.end()) return std::nullopt;
+  Cpu& cpu = found->second;
+  return cpu.busy_until = std::max(cpu.busy_until, world_.now()) + cpu.cost;
+}
+
+std::map<std::string, uint64_t> SimFabric::QueuedBytes() {
+  std::map<std::string, uint64_t> bytes;
+  for (const std::shared_ptr<SimLink>& link : Links()) {
+    for (int side : {0, 1}) bytes[link->owner(side).host] += link->queued(side);
+  }
+  return bytes;
+}
+
 }  // namespace vlog::env

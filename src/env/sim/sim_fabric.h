@@ -74,6 +74,10 @@ class SimFabric {
   // What each host can send, and receive, in a second; its connections share that. 0: no limit.
   void SetBandwidth(uint64_t bytes_per_second) { bandwidth_ = bytes_per_second; }
 
+  // The host's one CPU takes this long for each message that it receives; connections take turns.
+  void SetMessageCost(const std::string& host, Duration cost) { cpus_[host].cost = cost; }
+  // By host: the bytes that its process has written and not sent, or received and not read.
+  std::map<std::string, uint64_t> QueuedBytes();
   struct Traffic {
     uint64_t sent = 0;
     uint64_t received = 0;
@@ -88,8 +92,9 @@ class SimFabric {
   // Both directions between each host of `some` and every other one.
   void Isolate(const std::set<std::string>& some);
   // As a firewall between them that says "refused" for `to`: open connections are reset, and no new
-  // ones are made from `from`, until HealAll().
+  // ones are made from `from`, until Admit() or HealAll().
   void Refuse(const std::string& from, const std::string& to);
+  void Admit(const std::string& from, const std::string& to) { refusals_.erase({from, to}); }
   void HealAll();
   // The host is off: nothing reaches it and nobody refuses. Its life, if any, does not notice.
   void SetMachineDown(const std::string& host, bool down);
@@ -101,6 +106,8 @@ class SimFabric {
   // All that one Write() call sent arrives twice, with this probability. The first call of each
   // side, which shakes hands, is spared.
   void SetDuplication(double probability) { duplication_ = probability; }
+  // The host's protocol relies on TCP to deliver each byte once.
+  void NeverDuplicate(const std::string& host) { exact_.insert(host); }
   // When a side closes or drops a connection, what it has on its way may be late by up to `most`:
   // it may arrive after the bytes of the connection that came next.
   void SetStragglers(double probability, Duration most) {
@@ -144,6 +151,8 @@ class SimFabric {
   Duration DrawDelay(const std::string& from, const std::string& to);
   // Counts bytes that set out now on `stream`, and returns when the last of them arrives.
   Instant Transmit(const std::string& from, const std::string& to, uint64_t stream, size_t bytes);
+  // Queues a message for the CPU, and returns when it has been paid for; none: it is free.
+  std::optional<Instant> Compute(const std::string& host);
   SimTap* tap() const { return tap_; }
   void At(Instant when, async::Work work) { world_.StartTimer(life_, when, std::move(work)); }
   void Count(const std::string& fault) {
@@ -154,6 +163,7 @@ class SimFabric {
   double loss() const { return loss_; }
   Duration longest_stall() const { return longest_stall_; }
   double duplication() const { return duplication_; }
+  bool IsExact(const std::string& host) const { return exact_.contains(host); }
   double stragglers() const { return stragglers_; }
   Duration straggler_delay() const { return straggler_delay_; }
 
@@ -166,6 +176,10 @@ class SimFabric {
 
     // When bytes have passed that take `alone` on the idle line.
     Instant Pass(uint64_t stream, Instant now, Duration alone);
+  };
+  struct Cpu {
+    Duration cost{0};
+    Instant busy_until;
   };
   struct Port {
     Line out;
@@ -188,11 +202,13 @@ class SimFabric {
   std::optional<std::pair<Duration, Duration>> zone_delay_;
   uint64_t bandwidth_ = 0;
   std::map<std::string, Port> ports_;
+  std::map<std::string, Cpu> cpus_;
   SimTap* tap_ = nullptr;
   std::set<Direction> cuts_;
   std::set<Direction> refusals_;
   std::set<std::string> machines_down_;
   std::set<std::string> shortages_;
+  std::set<std::string> exact_;
   std::map<std::string, std::shared_ptr<const Certificate>> certificates_;
   double loss_ = 0;
   Duration longest_stall_{0};

@@ -71,8 +71,8 @@ void SimLink::Write(int side, BytesList pieces) {
   Side& me = sides_[side];
   if (!me.error.ok() || me.closing) return;
   BytesList late = std::exchange(me.late_copy, {});
-  bool twice =
-      me.writes++ > 0 && fabric_.duplication() > 0 && chance(side).Chance(fabric_.duplication());
+  bool twice = me.writes++ > 0 && fabric_.duplication() > 0 && !fabric_.IsExact(owner(0).host) &&
+               chance(side).Chance(fabric_.duplication());
   BytesList all = pieces;
   if (twice) fabric_.Count("duplicated message");
   if (twice && chance(side).Chance(0.5)) {

@@ -39,7 +39,12 @@ class SimLink : public std::enable_shared_from_this<SimLink> {
   void Abandon(int side);
   const Owner& owner(int side) const { return sides_[side].owner; }
 
+  std::optional<Instant> Compute(int side) { return fabric_.Compute(owner(side).host); }
+
   // --- what the fabric does ---
+  size_t queued(int side) const {
+    return sides_[side].process ? sides_[side].unsent + sides_[side].buffer.size() : 0;
+  }
   bool Connects(const std::string& from, const std::string& to) const;
   void Crash(int side, bool silent);
   void Tear();

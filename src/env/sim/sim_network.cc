@@ -23,13 +23,25 @@ class SimConnection final : public Connection {
   Task<StatusOr<Bytes>> Read(size_t at_least) override {
     VLOG_CO_RETURN_IF_ERROR(verdict_);
     std::optional<StatusOr<Bytes>> ready = link_->TryRead(side_, at_least);
-    if (ready.has_value()) co_return *std::move(ready);
-    auto start = [link = link_, side = side_, at_least](SimLink::ReadDone done) {
-      link->StartRead(side, at_least, std::move(done));
-    };
-    co_return co_await SimLink::ReadDone::Await(scheduler_, std::move(start));
+    if (!ready.has_value()) {
+      auto start = [link = link_, side = side_, at_least](SimLink::ReadDone done) {
+        link->StartRead(side, at_least, std::move(done));
+      };
+      StatusOr<Bytes> read = co_await SimLink::ReadDone::Await(scheduler_, std::move(start));
+      if (!read.ok()) co_return read;
+      ready = std::move(read);
+    }
+    std::optional<Instant> paid;
+    if (ready->ok() && !std::exchange(charged_, true)) paid = link_->Compute(side_);
+    if (!paid) co_return *std::move(ready);
+    Status slept = co_await scheduler_.SleepUntil(*paid);
+    VLOG_CO_RETURN_IF_ERROR(slept);
+    co_return *link_->TryRead(side_, at_least);
   }
-  void Consume(size_t bytes) override { link_->Consume(side_, bytes); }
+  void Consume(size_t bytes) override {
+    charged_ = false;
+    link_->Consume(side_, bytes);
+  }
   uint64_t received() const override { return link_->received(side_); }
   void Write(BytesList pieces) override { link_->Write(side_, std::move(pieces)); }
   size_t unsent() const override { return link_->unsent(side_); }
@@ -52,6 +64,7 @@ class SimConnection final : public Connection {
   std::shared_ptr<SimLink> link_;
   const int side_;
   const Status verdict_;
+  bool charged_ = false;  // for the message that is being read
 };
 
 // What a process says of whoever has connected.

@@ -1,6 +1,6 @@
 // Prints the first records of a cluster's log: client HOST:PORT
 #include <vlog/async/task_group.h>
-#include <vlog/client/cluster.h>
+#include <vlog/virtuallog.h>
 
 #include <boost/asio/io_context.hpp>
 #include <cstdio>

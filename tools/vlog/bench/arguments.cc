@@ -3,8 +3,8 @@
 #include <filesystem>
 
 #include "absl/strings/numbers.h"
-#include "scenario/line_reader.h"
-#include "scenario/values.h"
+#include "sim/scenario/line_reader.h"
+#include "sim/scenario/values.h"
 #include "vlog/bench/judge.h"
 
 namespace vlog::cli::bench {

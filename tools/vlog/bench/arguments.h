@@ -6,7 +6,7 @@
 #include <string_view>
 #include <vector>
 
-#include "scenario/scenario.h"
+#include "sim/scenario/scenario.h"
 #include "vlog/bench/result.h"
 #include "vlog/console/wish.h"
 

@@ -7,10 +7,10 @@
 
 #include "env/real/temp_directory.h"
 #include "env/real/text_file.h"
-#include "scenario/parse.h"
+#include "sim/scenario/parse.h"
+#include "sim/trace/messages.h"
+#include "sim/trace/placement.h"
 #include "stop_signals/stop_signals.h"
-#include "trace/messages.h"
-#include "trace/placement.h"
 #include "vlog/bench/beside/floor_server.h"
 #include "vlog/bench/beside/run.h"
 #include "vlog/bench/drawing.h"

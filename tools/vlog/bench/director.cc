@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "scenario/parse.h"
-#include "trace/placement.h"
+#include "sim/scenario/parse.h"
+#include "sim/trace/placement.h"
 #include "vlog/bench/segment_facts.h"
 
 namespace vlog::cli::bench {

@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
-#include "scenario/parse.h"
-#include "trace/trace.h"
+#include "sim/scenario/parse.h"
+#include "sim/trace/trace.h"
 #include "vlog/wires/wires.h"
 
 namespace vlog::cli::bench {

@@ -4,7 +4,7 @@
 
 #include <string>
 
-#include "trace/frames.h"
+#include "sim/trace/frames.h"
 #include "vlog/bench/result.h"
 
 namespace vlog::cli::bench {

@@ -1,7 +1,7 @@
 // The flags of 'vlog bench'.
 #include <memory>
 
-#include "scenario/parse.h"
+#include "sim/scenario/parse.h"
 #include "vlog/bench/beside/peer.h"
 #include "vlog/bench/command.h"
 #include "vlog/command_line.h"

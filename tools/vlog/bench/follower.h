@@ -2,7 +2,7 @@
 #ifndef VLOG_TOOLS_VLOG_BENCH_FOLLOWER_H_
 #define VLOG_TOOLS_VLOG_BENCH_FOLLOWER_H_
 
-#include "trace/history_recorder.h"
+#include "sim/trace/history_recorder.h"
 #include "virtuallog/shared_log.h"
 #include "vlog/bench/verifier.h"
 

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "scenario/parse.h"
+#include "sim/scenario/parse.h"
 
 namespace vlog::cli::bench {
 namespace {
@@ -65,7 +65,10 @@ struct Judges {
     return {absl::StrCat("there were ", count), count <= wanted.most};
   }
 
-  Judgement operator()(const scenario::Violates&) const { return {"nobody looked", false}; }
+  template <typename ForSimulator>
+  Judgement operator()(const ForSimulator&) const {
+    return {"nobody looked", false};
+  }
 };
 
 bool SwapEndedWith(const Result& result, absl::StatusCode code) {
@@ -82,6 +85,11 @@ Status CheckExpectation(const scenario::Expectation& expectation) {
       (latency != nullptr && !latency->phase.empty())) {
     return absl::InvalidArgumentError("--expect '" + scenario::Print(expectation) +
                                       "': only the simulator, vlog-sim, measures that by phase");
+  }
+  if (std::holds_alternative<scenario::GoodputAtLeast>(expectation) ||
+      std::holds_alternative<scenario::CostAtMost>(expectation)) {
+    return absl::InvalidArgumentError("--expect '" + scenario::Print(expectation) +
+                                      "': only the simulator, vlog-sim, measures that");
   }
   if (!std::holds_alternative<scenario::Violates>(expectation)) return absl::OkStatus();
   return absl::InvalidArgumentError("--expect '" + scenario::Print(expectation) +

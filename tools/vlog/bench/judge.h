@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "scenario/scenario.h"
+#include "sim/scenario/scenario.h"
 #include "vlog/bench/result.h"
 #include "vlog/exit_code.h"
 

@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "base/ids.h"
-#include "trace/pause_finder.h"
+#include "sim/trace/pause_finder.h"
 #include "vlog/bench/ack_samples.h"
 #include "vlog/bench/ack_series.h"
 #include "vlog/bench/latency.h"

@@ -6,7 +6,7 @@
 #include <string_view>
 #include <vector>
 
-#include "trace/history_recorder.h"
+#include "sim/trace/history_recorder.h"
 #include "virtuallog/shared_log.h"
 
 namespace vlog::cli::bench {

@@ -1,7 +1,7 @@
 #include "vlog/bench/own_engine.h"
 
+#include "engine/drivers/drivers.h"
 #include "engine/root.h"
-#include "engines/drivers.h"
 #include "env/real/real_env.h"
 
 namespace vlog::cli::bench {

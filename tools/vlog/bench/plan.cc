@@ -6,7 +6,7 @@
 
 #include "absl/strings/str_join.h"
 #include "engine/access.h"
-#include "scenario/parse.h"
+#include "sim/scenario/parse.h"
 
 namespace vlog::cli::bench {
 namespace {
@@ -87,7 +87,10 @@ Status Check(const scenario::Event& event, const Stage& stage) {
                    "the bench does nothing to nodes that it did not start; without --cluster it "
                    "starts three");
   }
-  return std::visit(Checks{stage, event}, event);
+  Status possible = std::visit(Checks{stage, event}, event);
+  return possible.ok() && IsForSimulator(event)
+             ? Refused(event, "only the simulator, vlog-sim, can do that")
+             : possible;
 }
 
 // When it happens again. Random moments are as far apart as those of a memoryless process.
@@ -123,8 +126,13 @@ bool IsForSimulator(const scenario::Event& event) {
   const auto* kill = std::get_if<scenario::Kill>(&event);
   const auto* pause = std::get_if<scenario::Pause>(&event);
   const auto* cut = std::get_if<scenario::Cut>(&event);
+  const auto* swap = std::get_if<scenario::Swap>(&event);
   return std::holds_alternative<scenario::Disk>(event) ||
-         std::holds_alternative<scenario::Clock>(event) ||
+         std::holds_alternative<scenario::Load>(event) ||
+         std::holds_alternative<scenario::Outage>(event) ||
+         std::holds_alternative<scenario::Secure>(event) ||
+         (swap != nullptr && std::ranges::count(swap->kinds, scenario::kAnyKind) > 0) ||
+         (cut != nullptr && cut->refuses) || std::holds_alternative<scenario::Clock>(event) ||
          std::holds_alternative<scenario::Trim>(event) ||
          std::holds_alternative<scenario::Restart>(event) ||
          std::holds_alternative<scenario::Slow>(event) ||

@@ -9,7 +9,7 @@
 
 #include "base/status.h"
 #include "base/time.h"
-#include "scenario/event.h"
+#include "sim/scenario/event.h"
 
 namespace vlog::cli::bench {
 

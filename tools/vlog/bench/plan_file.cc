@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
-#include "scenario/check.h"
-#include "scenario/parse.h"
+#include "sim/scenario/check.h"
+#include "sim/scenario/parse.h"
 #include "vlog/bench/judge.h"
 #include "vlog/bench/plan.h"
 
@@ -63,7 +63,12 @@ Status TakePlan(std::string_view text, const std::string& name, Arguments* argum
   for (auto [given, setting] :
        {std::pair(!plan.zones.empty(), "zones"), std::pair(plan.link_bytes_per_second > 0, "links"),
         std::pair(plan.disks != scenario::Disks(), "disks"),
-        std::pair(plan.batch_bytes > 0, "batches"),
+        std::pair(plan.batch_bytes > 0, "batches"), std::pair(!plan.runs.empty(), "run"),
+        std::pair(plan.logs > 1, "logs"), std::pair(plan.cpu > Duration(0), "cpu"),
+        std::pair(plan.certificates != scenario::Certificates::kNone, "certificates"),
+        std::pair(plan.archive_every > Duration(0), "archive"),
+        std::pair(plan.rehome_after > Duration(0), "rehome"),
+        std::pair(plan.draw.thousandths > 0, "draw"),
         std::pair(plan.warmup > Duration(0), "warmup")}) {
     if (given) arguments->left_out.emplace_back(setting);
   }

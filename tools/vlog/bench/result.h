@@ -8,7 +8,7 @@
 
 #include "base/ids.h"
 #include "base/status.h"
-#include "scenario/event.h"
+#include "sim/scenario/event.h"
 #include "virtuallog/reconfigure_times.h"
 #include "vlog/bench/measure.h"
 #include "vlog/bench/verifier.h"

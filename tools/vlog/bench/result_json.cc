@@ -4,7 +4,7 @@
 #include <set>
 
 #include "base/json_text.h"
-#include "scenario/parse.h"
+#include "sim/scenario/parse.h"
 
 namespace vlog::cli::bench {
 namespace {

@@ -1,6 +1,6 @@
 #include "vlog/bench/result_text.h"
 
-#include "scenario/parse.h"
+#include "sim/scenario/parse.h"
 #include "vlog/output.h"
 
 namespace vlog::cli::bench {

@@ -5,7 +5,7 @@
 #include <array>
 
 #include "client/cluster.h"
-#include "scenario/event.h"
+#include "sim/scenario/event.h"
 
 namespace vlog::cli::bench {
 

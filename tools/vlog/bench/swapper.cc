@@ -3,8 +3,8 @@
 #include <filesystem>
 
 #include "absl/strings/str_join.h"
-#include "scenario/parse.h"
-#include "trace/placement.h"
+#include "sim/scenario/parse.h"
+#include "sim/trace/placement.h"
 #include "vlog/exit_code.h"
 
 namespace vlog::cli::bench {

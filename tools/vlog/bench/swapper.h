@@ -6,7 +6,7 @@
 
 #include "async/scheduler.h"
 #include "local_cluster/child_process.h"
-#include "scenario/event.h"
+#include "sim/scenario/event.h"
 
 namespace vlog::cli::bench {
 

@@ -5,8 +5,8 @@
 #include <utility>
 
 #include "async/task_group.h"
-#include "blocking/on_loop.h"
 #include "rpc/handshake.h"
+#include "store/on_loop.h"
 #include "vlog/wires/pipe.h"
 
 namespace vlog::cli {

@@ -8,8 +8,8 @@
 #include <string>
 
 #include "env/network.h"
-#include "scenario/event.h"
-#include "trace/frames.h"
+#include "sim/scenario/event.h"
+#include "sim/trace/frames.h"
 
 namespace vlog::cli {
 

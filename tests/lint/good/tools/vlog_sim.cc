@@ -1,3 +1,3 @@
 #include "env/sim/sim_env.h"
-#include "testing/cluster.h"
+#include "sim/world/cluster.h"
 #include "tools/options.h"

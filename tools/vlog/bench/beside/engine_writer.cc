@@ -1,6 +1,6 @@
 #include "vlog/bench/beside/engine_writer.h"
 
-#include "engines/drivers.h"
+#include "engine/drivers/drivers.h"
 #include "vlog/bench/beside/peer.h"
 
 namespace vlog::cli::bench::beside {

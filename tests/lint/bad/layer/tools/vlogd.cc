@@ -1,1 +1,1 @@
-#include "testing/cluster.h"  // BAD
+#include "sim/world/cluster.h"  // BAD

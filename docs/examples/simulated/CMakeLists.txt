@@ -1,0 +1,5 @@
+cmake_minimum_required(VERSION 3.22)
+project(Tickets LANGUAGES CXX)
+find_package(VirtualLog REQUIRED)
+add_executable(tickets-sim tickets.cc)
+target_link_libraries(tickets-sim PRIVATE VirtualLog::sim)

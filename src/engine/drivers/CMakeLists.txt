@@ -1,0 +1,10 @@
+# All drivers that were built, and their configuration file.
+vlog_library(engines SOURCES drivers.cc DEPS vlog_engine vlog_config vlog_env_tls OpenSSL::Crypto)
+vlog_cold(vlog_engines)
+foreach(driver etcd zookeeper)
+  if(TARGET vlog_engines AND TARGET vlog_${driver})
+    string(TOUPPER ${driver} name)
+    target_link_libraries(vlog_engines PRIVATE vlog_${driver})
+    target_compile_definitions(vlog_engines PRIVATE VLOG_WITH_${name})
+  endif()
+endforeach()

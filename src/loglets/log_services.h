@@ -1,0 +1,70 @@
+// What a directory, a client or a node provides to the logs that it opens, beside the loglet types.
+#ifndef VLOG_LOGLETS_LOG_SERVICES_H_
+#define VLOG_LOGLETS_LOG_SERVICES_H_
+
+#include <functional>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "async/task.h"
+#include "base/ids.h"
+#include "base/round_trip.h"
+#include "base/status.h"
+
+namespace vlog::virtuallog {
+class KeepService;
+class SharedLog;
+}  // namespace vlog::virtuallog
+
+namespace vlog::loglets {
+
+// A node whose disk has no room for more records.
+struct FullDisk {
+  NodeId node;
+  std::string what;  // for people: what to do about it
+};
+struct FullDisks {
+  std::vector<FullDisk> nodes;
+  bool chains = false;      // so many are full that chains may not change any more
+  std::string engine = {};  // why the engine that has the chains takes no writes; "" if it does
+};
+// Asks all nodes; who does not answer soon is none.
+using AskFullDisks = std::function<Task<FullDisks>()>;
+
+// What the voters of a cluster say the time is.
+struct NodeClocks {
+  struct Answer {
+    NodeId node;
+    Duration epoch;  // its wall clock minus the asker's Env::NowWithSleep()
+    Duration round_trip;
+  };
+  size_t voters = 0;
+  size_t older = 0;  // that answered, and are of a version that does not tell the time
+  std::vector<Answer> answers;
+};
+using AskClocks = std::function<Task<NodeClocks>()>;
+
+// Any of them may be null.
+struct LogServices {
+  // Awaited for a loglet type that is missing. It may register the type, or return a better error.
+  std::function<Task<Status>(std::string name)> load_kind;
+  // Explains an append that waits for long.
+  AskFullDisks full_disks;
+  // State machines and keepers check their clock against the nodes'.
+  AskClocks clocks;
+  // Of the network between this process and its loglets, for timeouts.
+  std::function<RoundTrip()> round_trip;
+  // The size of the largest record that the nodes accept; 0: they do not say.
+  std::function<size_t()> record_limit;
+  // Serves archived records, and outlives the logs.
+  virtuallog::KeepService* keep = nullptr;
+  // Finds the first record below `tail` that a state machine on the log needs, at which
+  // SharedLog::Trim() stops. None: the log has no state machine.
+  std::function<Task<StatusOr<std::optional<Lsn>>>(virtuallog::SharedLog& log, Lsn tail)>
+      machine_hold;
+};
+
+}  // namespace vlog::loglets
+
+#endif  // VLOG_LOGLETS_LOG_SERVICES_H_

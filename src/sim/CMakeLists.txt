@@ -1,0 +1,6 @@
+add_subdirectory(checker)
+add_subdirectory(scenario)
+add_subdirectory(trace)
+add_subdirectory(world)
+add_subdirectory(workloads)
+add_subdirectory(runner)

@@ -1,0 +1,32 @@
+# Runs scenario files and the built-in simulations.
+vlog_library(lab
+  SOURCES actions.cc admin_commands.cc agenda.cc availability.cc built_in_runs.cc
+          client_work.cc clients.cc comparison.cc coverage.cc disk_copies.cc embedded_sim.cc
+          experiment.cc experiment_end.cc faults.cc faults_disks.cc figures.cc judge.cc leader.cc
+          lifecycle.cc meter.cc observations.cc operators.cc other_logs.cc play.cc play_result.cc
+          quorum_sim.cc resends.cc run_key.cc run_report.cc seed_runs.cc shrink.cc shrink_run.cc
+          sim.cc sim_main.cc status_line.cc trace.cc workload_set.cc
+  DEPS vlog_workloads)
+if(NOT TARGET vlog_lab)
+  return()
+endif()
+
+set(built_in "")
+foreach(name cluster cluster-lossy cluster-disks cluster-kinds cluster-kinds-disks
+             cluster-certificates cluster-rivals consumers workflows replicas replica-mistakes kv
+             random)
+  file(READ built_in/${name}.vlog text)
+  string(APPEND built_in "{\"${name}\", R\"vlog(${text})vlog\"},\n")
+  set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS built_in/${name}.vlog)
+endforeach()
+file(CONFIGURE OUTPUT ${PROJECT_BINARY_DIR}/proto/sim/runner/built_in.inc CONTENT "@built_in@" @ONLY)
+target_include_directories(vlog_lab SYSTEM PRIVATE ${PROJECT_BINARY_DIR}/proto)
+set_source_files_properties(sim.cc sim_main.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
+
+# The same with archives and vlog-kv, which need further libraries, and with a user's machine.
+vlog_library(sim SOURCES simulate.cc DEPS vlog_lab vlog_archive)
+if(TARGET vlog_sim AND TARGET vlog_kv_workload)
+  target_compile_definitions(vlog_sim PRIVATE VLOG_SIMULATES_KV)
+  target_link_libraries(vlog_sim PUBLIC vlog_kv_workload)
+endif()
+vlog_cold(vlog_lab vlog_sim)

@@ -1,0 +1,268 @@
+#include "sim/runner/actions.h"
+
+#include <absl/cleanup/cleanup.h>
+#include <utility>
+
+namespace vlog::testing {
+namespace {
+
+using Role = scenario::Process::Role;
+
+// None: until all is healed.
+Faults::Lasts DrawLasts(scenario::Event* event, env::RandomStream& random) {
+  std::optional<scenario::Span>* lasts = std::visit(
+      [](auto& each) -> std::optional<scenario::Span>* {
+        if constexpr (requires { each.lasts; }) return &each.lasts;
+        return nullptr;
+      },
+      *event);
+  if (lasts == nullptr || !lasts->has_value()) return std::nullopt;
+  scenario::Span& span = **lasts;
+  Duration drawn = span.least + env::DrawUpTo(random, span.most - span.least);
+  span = {drawn, drawn};
+  return drawn;
+}
+
+}  // namespace
+
+struct Actions::Doing {
+  Actions& self;
+  Faults::Lasts lasts;
+
+  Status operator()(const scenario::Swap& swap) const {
+    self.operators_.Swap(swap);
+    self.NoteRaces(swap);
+    return absl::OkStatus();
+  }
+  Status operator()(const scenario::Kill& kill) const {
+    return self.ForEach(kill.who,
+                        [&](const auto& who) { return self.Kill(who, kill.power, lasts); });
+  }
+  Status operator()(const scenario::Pause& pause) const {
+    if (pause.who.role == scenario::Process::Role::kClient)
+      return self.PauseClient(pause.who.number, lasts);
+    Status paused =
+        self.ForEach(pause.who, [&](const auto& who) { return self.faults_.Pause(who, lasts); });
+    if (paused.ok()) self.Tell("paused node");
+    return paused;
+  }
+  Status operator()(const scenario::Cut& cut) const { return self.Cut(cut, lasts); }
+  Status operator()(const scenario::Lose& lose) const {
+    return self.faults_.Lose(lose.percent.value() / 100, lasts);
+  }
+  Status operator()(const scenario::Disk& disk) const { return self.faults_.Break(disk, lasts); }
+  Status operator()(const scenario::Clock& clock) const {
+    scenario::Process who = clock.who.value_or(
+        scenario::Process{Role::kNode, static_cast<uint32_t>(clock.node.value())});
+    if (who.role != Role::kClient)
+      return self.ForEach(who,
+                          [&](const auto& each) { return self.faults_.JumpClock(each, clock.by); });
+    if (!self.clients_.IsUp(who.number)) return absl::FailedPreconditionError("it is down");
+    self.clients_.MoveClock(who.number, clock.by);
+    self.Tell("client clock jump");
+    return absl::OkStatus();
+  }
+  Status operator()(const scenario::Load& load) const {
+    self.clients_.SetLoad(load);
+    return absl::OkStatus();
+  }
+  Status operator()(const scenario::Outage&) const {
+    std::set<std::string>& refused = self.surroundings_.bucket().refused;
+    if (!refused.insert("*").second) return absl::FailedPreconditionError("it is down already");
+    self.faults_.UndoAt(lasts ? self.nodes_.world.now() + *lasts : Instant::Max(),
+                        [&refused] { refused.clear(); });
+    self.Tell("store outage");
+    return absl::OkStatus();
+  }
+  Status operator()(const scenario::Secure&) const {
+    if (!self.surroundings_.RequireCertificates(self.members_))
+      return absl::FailedPreconditionError("they are required already");
+    for (uint32_t number = 1; number <= self.scenario_.CountClients(); ++number) {
+      bool plain = self.nodes_.fabric.CertificateOf(self.clients_.HostOf(number)) == nullptr;
+      if (plain && self.clients_.Kill(number)) self.clients_.Start(number);
+    }
+    self.Tell("certificates required");
+    return absl::OkStatus();
+  }
+  Status operator()(const scenario::Slow& slow) const {
+    return self.ForEach(slow.who, [&](const auto& who) {
+      return self.Slow({who, slow.to, slow.by, slow.lasts}, lasts);
+    });
+  }
+  Status operator()(const scenario::Admin& admin) const { return self.lifecycle_.Do(admin, lasts); }
+  Status operator()(const scenario::Restart& restart) const {
+    return self.faults_.Restart(restart);
+  }
+  Status operator()(const scenario::Trim&) const {
+    if (!self.clients_.Trim()) return absl::FailedPreconditionError("no client works");
+    self.Tell("trim");
+    return absl::OkStatus();
+  }
+  Status operator()(const scenario::Heal&) const {
+    self.faults_.Heal();
+    return absl::OkStatus();
+  }
+  Status operator()(const scenario::Phase&) const { return absl::OkStatus(); }
+  Status operator()(const scenario::End&) const { return absl::OkStatus(); }
+};
+
+Status Actions::Do(scenario::Event* event, env::RandomStream& random) {
+  Faults::Lasts lasts = DrawLasts(event, random);
+  Status drawn = DrawChoices(event, random);
+  VLOG_RETURN_IF_ERROR(drawn);
+  return std::visit(Doing{*this, lasts}, *event);
+}
+
+// Puts a node or a client in the place of a role that chance or the log decides.
+Status Actions::Resolve(scenario::Process* who, env::RandomStream& random) const {
+  if (who->role == Role::kClient && who->number == 0) {
+    if (scenario_.CountClients() == 0) return absl::FailedPreconditionError("there is no client");
+    who->number = 1 + static_cast<uint32_t>(random.Below(scenario_.CountClients()));
+  }
+  std::vector<uint64_t> nodes(members_.begin(), members_.end());
+  if (who->role == Role::kFollower) nodes = roles_().followers;
+  if (who->role == Role::kAny || who->role == Role::kFollower) {
+    if (nodes.empty()) return absl::FailedPreconditionError("no follower is up");
+    *who = {Role::kNode, static_cast<uint32_t>(nodes[random.Below(nodes.size())])};
+  }
+  uint32_t owner = who->role == Role::kLeader ? clients_.NumberOf(roles_().owner) : 0;
+  if (owner != 0) *who = {Role::kClient, owner};
+  return absl::OkStatus();
+}
+
+std::vector<scenario::Process> Actions::Expand(const scenario::Process& who) const {
+  if (who.role != Role::kZone) return {who};
+  std::vector<scenario::Process> all;
+  for (uint64_t node : members_) {
+    if (scenario_.ZoneOf(NodeId(node)) == who.zone)
+      all.push_back({Role::kNode, static_cast<uint32_t>(node)});
+  }
+  return all;
+}
+
+Status Actions::ForEach(const scenario::Process& who,
+                        const std::function<Status(const scenario::Process&)>& act) const {
+  Status any = absl::FailedPreconditionError("the zone has no node");
+  for (const scenario::Process& each : Expand(who)) {
+    Status done = act(each);
+    if (!any.ok()) any = done;
+  }
+  return any;
+}
+
+Status Actions::Cut(scenario::Cut cut, Faults::Lasts lasts) {
+  scenario::Process who = cut.who.value_or(scenario::Process());
+  if (cut.who && who.role != Role::kClient) {
+    for (const scenario::Process& each : Expand(who)) {
+      StatusOr<uint64_t> node = faults_.NumberOf(each);
+      VLOG_RETURN_IF_ERROR(node);
+      cut.from.emplace_back(*node);
+    }
+  }
+  if (cut.to.empty()) cut.to = std::vector<NodeId>(members_.begin(), members_.end());
+  for (NodeId node : cut.from) std::erase(cut.to, node);
+  if (cut.to.empty()) return absl::FailedPreconditionError("no node is on the other side");
+  if (cut.one_way) Tell("one-way cut");
+  if (who.role != Role::kClient) return faults_.Cut(cut, lasts);
+  faults_.CutClient(clients_.HostOf(who.number), cut, lasts);
+  return absl::OkStatus();
+}
+
+Status Actions::DrawChoices(scenario::Event* event, env::RandomStream& random) const {
+  Status resolved = std::visit(
+      [&](auto& each) {
+        using Each = std::decay_t<decltype(each)>;
+        if constexpr (std::is_same_v<Each, scenario::Cut>) {
+          if (each.from.empty() && !each.who) each.who = {Role::kAny};
+          if (each.who) return Resolve(&*each.who, random);
+        } else if constexpr (std::is_same_v<Each, scenario::Clock>) {
+          if (each.who) return Resolve(&*each.who, random);
+        } else if constexpr (std::is_same_v<Each, scenario::Disk>) {
+          if (each.node == NodeId()) each.node = NodeId(faults_.weak_disk());
+        } else if constexpr (std::is_same_v<Each, scenario::Swap>) {
+          if (each.kinds[0] == scenario::kAnyKind)
+            each.kinds[0] = kinds_[random.Below(kinds_.size())];
+        } else if constexpr (requires { each.who; }) {
+          // No procedure is about a client.
+          bool keeps = std::is_same_v<Each, scenario::Admin> && each.who.role == Role::kLeader;
+          if (!keeps) return Resolve(&each.who, random);
+        }
+        return absl::OkStatus();
+      },
+      *event);
+  VLOG_RETURN_IF_ERROR(resolved);
+  auto* cut = std::get_if<scenario::Cut>(event);
+  if (cut != nullptr && cut->who && cut->who->role == Role::kNode) {
+    NodeId node(cut->who->number);
+    cut->who.reset();
+    cut->from = {node};
+    if (cut->to.empty()) cut->to = std::vector<NodeId>(members_.begin(), members_.end());
+    std::erase(cut->to, node);
+    if (cut->to.empty()) return absl::FailedPreconditionError("no node is on the other side");
+  }
+  if (auto* slow = std::get_if<scenario::Slow>(event)) {
+    slow->by.most = slow->by.least += env::DrawUpTo(random, slow->by.most - slow->by.least);
+  }
+  if (auto* admin = std::get_if<scenario::Admin>(event)) {
+    auto& [least, most] = admin->replicas;
+    most = least += static_cast<uint32_t>(random.Below(most - least + 1));
+  }
+  return absl::OkStatus();
+}
+
+Status Actions::Slow(const scenario::Slow& slow, Faults::Lasts lasts) {
+  if (slow.who.role == scenario::Process::Role::kClient) {
+    faults_.Slow(clients_.HostOf(slow.who.number), slow.to, slow.by.least, lasts);
+    return absl::OkStatus();
+  }
+  StatusOr<uint64_t> node = faults_.NumberOf(slow.who);
+  if (node.ok()) faults_.Slow(NodeWorld::Host(*node), slow.to, slow.by.least, lasts);
+  return node.status();
+}
+
+Status Actions::Kill(const scenario::Process& who, bool power, Faults::Lasts lasts) {
+  nodes_.fabric.SetCrashNews(power ? env::CrashNews::kSilent : env::CrashNews::kReset);
+  absl::Cleanup at_random = [this] { nodes_.fabric.SetCrashNews(env::CrashNews::kRandom); };
+  if (who.role == Role::kClient) return KillClient(who.number, lasts);
+  if (who.role == Role::kOperator) {
+    bool swaps = operators_.swapping() > 0;
+    if (!operators_.Kill()) return absl::FailedPreconditionError("there is no operator");
+    if (swaps) Tell("a swapper died");
+    return absl::OkStatus();
+  }
+  Status killed = faults_.Kill(who, power, lasts);
+  if (killed.ok()) Tell(power ? "power loss" : "killed process");
+  return killed;
+}
+
+Status Actions::KillClient(uint32_t number, Faults::Lasts lasts) {
+  if (!clients_.Kill(number)) return absl::FailedPreconditionError("it is down already");
+  Tell("killed client");
+  Instant back = lasts ? nodes_.world.now() + *lasts : Instant::Max();
+  faults_.UndoAt(back, [&clients = clients_, number] {
+    if (!clients.IsUp(number)) clients.Start(number);
+  });
+  return absl::OkStatus();
+}
+
+Status Actions::PauseClient(uint32_t number, Faults::Lasts lasts) {
+  if (!clients_.IsUp(number)) return absl::FailedPreconditionError("it is down");
+  Tell("a client takes nothing");
+  faults_.Freeze(clients_.LifeOf(number), lasts);
+  return absl::OkStatus();
+}
+
+// What makes a race out of a swap, and is no event itself.
+void Actions::NoteRaces(const scenario::Swap& swap) {
+  const auto& segments = seen_.segments();
+  if (!segments.empty() && segments.rbegin()->second.segment.made.kind != swap.kinds.front()) {
+    Tell("swap to another kind");
+  }
+  if (operators_.swapping() > 1) Tell("competing swaps");
+  if (seen_.HasOpenAppends()) Tell("appends open at a swap");
+  for (uint64_t node : members_) {
+    if (!nodes_.IsUp(node)) return Tell("swap without one node");
+  }
+}
+
+}  // namespace vlog::testing

@@ -1,0 +1,78 @@
+#include "sim/runner/availability.h"
+
+#include <variant>
+
+#include "client/cluster_view.h"
+#include "sim/runner/clients.h"
+#include "sim/runner/faults.h"
+#include "sim/runner/observations.h"
+#include "sim/runner/play_result.h"
+
+namespace vlog::testing {
+namespace {
+
+// Above timeouts.suspect_max and the failover that follows.
+constexpr Duration kLocalStallLimit = std::chrono::seconds(5);
+// A failover takes up to 40 round trips, and a second one may follow.
+constexpr int kStallRoundTrips = 80;
+
+}  // namespace
+
+bool MayServe(const scenario::Scenario& scenario, Clients& clients, Faults& faults,
+              const Observations& seen) {
+  uint32_t waiting = 0;
+  for (uint32_t writer = 1; writer <= scenario.write.writers && waiting == 0; ++writer) {
+    bool runs = clients.IsUp(writer) && !faults.IsFrozen(clients.LifeOf(writer));
+    runs = runs && !faults.IsCutOff(clients.HostOf(writer));
+    if (runs && seen.HasOpenAppends(clients.HostOf(writer))) waiting = writer;
+  }
+  if (waiting == 0 || seen.segments().empty()) return false;
+  const virtuallog::Proposal& open = seen.segments().rbegin()->second.segment.made;
+  StatusOr<loglets::LogletKind*> kind = clients.FactoryOf(waiting).Find(open.kind);
+  if (!kind.ok()) return false;
+  loglets::Needs needs = (*kind)->NeedsOf(open.params);
+  // A type without quorums needs all of its nodes.
+  bool replicated = !needs.some_of.empty();
+  std::vector<NodeId> replicas = client::NodesOf(replicated ? needs.some_of : needs.all_of);
+  if (!replicated) return !replicas.empty() && faults.HasSoundQuorum(replicas, replicas.size());
+  return std::ranges::all_of(needs.groups(), [&faults](const loglets::Needs& group) {
+    size_t least = std::max({group.least, group.acknowledging(), group.to_seal});
+    if (group.min_in_sync > 0) least = group.min_in_sync;
+    return faults.HasSoundQuorum(client::NodesOf(group.some_of), least);
+  });
+}
+
+Availability::Availability(const scenario::Scenario& scenario) {
+  Duration one_way =
+      std::max(scenario.delay.most, scenario.zone_delay.value_or(scenario.delay).most);
+  for (const scenario::TimedEvent& each : scenario.events) {
+    if (const auto* slow = std::get_if<scenario::Slow>(&each.event)) one_way += slow->by.most;
+  }
+  stall_limit_ = kLocalStallLimit + kStallRoundTrips * 2 * one_way;
+}
+
+void Availability::Look(const Sample& sample, RunReport* report) {
+  if (sample.faulty) excused_until_ = sample.at + stall_limit_;
+  if (!sample.may_serve || sample.acked != acked_) moved_at_ = sample.at;
+  acked_ = sample.acked;
+  if (sample.at - moved_at_ <= stall_limit_) return;
+  report->Fail(kRule, "a connected majority acknowledged nothing for " +
+                          Milliseconds(stall_limit_) + ", from " + Milliseconds(moved_at_) + " on");
+}
+
+void Availability::OnEvent(Duration at, const scenario::Event& event) {
+  bool harmless = std::holds_alternative<scenario::Swap>(event) ||
+                  std::holds_alternative<scenario::Phase>(event) ||
+                  std::holds_alternative<scenario::End>(event) ||
+                  std::holds_alternative<scenario::Heal>(event);
+  if (!harmless) excused_until_ = at + stall_limit_;
+}
+
+void Availability::OnFailure(Duration at, const std::string& what, const Status& why,
+                             RunReport* report) const {
+  if (at <= excused_until_) return;
+  report->Fail(kRule,
+               what + " failed at " + Milliseconds(at) + " without a fault: " + Message(why));
+}
+
+}  // namespace vlog::testing

@@ -1,0 +1,88 @@
+// The clients of an experiment, numbered from 1: writers, readers, and those of each workload.
+#ifndef VLOG_SIM_RUNNER_CLIENTS_H_
+#define VLOG_SIM_RUNNER_CLIENTS_H_
+
+#include <functional>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "sim/runner/client_work.h"
+#include "sim/scenario/scenario.h"
+#include "sim/workloads/workload.h"
+
+namespace vlog::testing {
+
+class Clients {
+ public:
+  using NewClient =
+      std::function<std::unique_ptr<LabClient>(const std::string& host, const std::string& log)>;
+  Clients(const scenario::Scenario& scenario, env::SimWorld& world, HistoryRecorder& history,
+          AppendWatch& watch, NewClient new_client,
+          const std::vector<std::unique_ptr<Workload>>& workloads);
+  ~Clients() { Stop(); }
+
+  // REQUIRES: the client is down. Nothing happens after Stop().
+  void Start(uint32_t number);
+  void StartAll();
+  // False: it is down already.
+  bool Kill(uint32_t number);
+  // The first one that works does it. False: there is none.
+  bool Trim();
+  void Stop();
+  void StopWritersAndReaders();
+  void SetLoad(const scenario::Load& load);
+  // Until its next start. REQUIRES: it is up.
+  void MoveClock(uint32_t number, Duration by);
+  // After each step of the world: who has the log open begins to work.
+  void Turn();
+
+  bool IsUp(uint32_t number) const { return all_.at(number - 1).client != nullptr; }
+  // REQUIRES: it is up.
+  const loglets::LogletFactory& FactoryOf(uint32_t number) const {
+    return all_.at(number - 1).client->factory();
+  }
+  // 0: no client has this host.
+  uint32_t NumberOf(const std::string& host) const;
+  env::LifeId LifeOf(uint32_t number) const { return all_.at(number - 1).client->env().life(); }
+  bool AllWork() const;
+  // Whether every client that works has the node's address.
+  bool AllKnow(uint64_t node, const env::Address& address) const;
+  // The host of a client whose appends or reads have not succeeded since then; "" if there is none.
+  std::string FindStuck(Instant since) const;
+  std::vector<virtuallog::SharedLog*> logs() const;
+  static std::string HostOf(const scenario::Scenario& scenario, uint32_t number);
+  std::string HostOf(uint32_t number) const { return HostOf(scenario_, number); }
+
+ private:
+  struct Client {
+    int lives = 0;
+    std::unique_ptr<LabClient> client;  // null: it is down
+    std::unique_ptr<ClientWork> work;
+    std::vector<std::unique_ptr<ClientWork>> old_work;  // on logs that were deleted
+    std::string log;                                    // that `read_to` is about
+    Lsn read_to;
+    Duration clock_error{0};
+    Workload* workload = nullptr;  // of which it is the client `index`
+    uint32_t index = 0;
+    Outcome<Status> run;
+
+    bool works() const { return work != nullptr || run != nullptr; }
+  };
+  void Work(uint32_t number);
+  void Supervise(uint32_t number);
+
+  const scenario::Scenario& scenario_;
+  env::SimWorld& world_;
+  HistoryRecorder& history_;
+  AppendWatch& watch_;
+  const NewClient new_client_;
+  std::vector<Client> all_;
+  scenario::Writers load_;
+  bool stopped_ = false;
+  size_t opening_ = 0;  // those that have no work yet
+};
+
+}  // namespace vlog::testing
+
+#endif  // VLOG_SIM_RUNNER_CLIENTS_H_

@@ -1,0 +1,146 @@
+// What follows the end of a scenario: the healing, the last checks and the report.
+#include "absl/strings/match.h"
+#include "absl/strings/str_join.h"
+#include "sim/runner/experiment_run.h"
+#include "sim/runner/judge.h"
+#include "sim/runner/trace.h"
+
+namespace vlog::testing {
+
+// Connections are made again and dead leaders replaced within this; then everything must work.
+constexpr Duration kRecovery = std::chrono::seconds(5);
+
+void Experiment::AwaitOperator() {
+  // After many failovers, an in-sync set waits up to eleven minutes before it grows.
+  bool done = RunUntil([this] { return !lifecycle_.busy(); }, 3 * kFinalLimit);
+  if (!done && Fine()) Fail("lifecycle", "after all is healed, " + lifecycle_.Waiting());
+}
+
+void Experiment::FinishChanges() {
+  if (!Heal()) return;
+  AwaitOperator();
+  Instant since = world().now();
+  bool served = RunUntil([&] { return clients_->FindStuck(since).empty(); });
+  if (served || !Fine()) return;
+  Fail("lifecycle", clients_->FindStuck(since) + " is not served after all is healed");
+}
+
+bool Experiment::Heal() {
+  faults_.Heal();
+  // Keepers upload nothing while the clocks disagree.
+  for (uint64_t node : members_) {
+    if (scenario_.archive_every > Duration(0)) nodes_.SetWallClockError(node, Duration(0));
+  }
+  bool joined =
+      RunUntil([this] { return !faults_.tries_a_copy() && HaveJoined(nodes_, members_); });
+  if (!joined && Fine()) Fail("recovery", "the nodes do not find together after all is healed");
+  return joined;
+}
+
+void Experiment::FinishWorkloads() {
+  if (!Heal()) return;
+  clients_->StopWritersAndReaders();
+  std::vector<Outcome<Status>> ends;
+  ends.reserve(workloads_.size());
+  for (size_t i = 0; i < workloads_.size(); ++i)
+    ends.push_back(StartTask(drivers_[i]->env(), workloads_[i]->Finish(drivers_[i].get())));
+  for (size_t i = 0; i < workloads_.size(); ++i) {
+    RunUntil([&] { return ends[i]->has_value(); }, kFinalLimit);
+    if (!Fine()) return;
+    Status stalled = absl::DeadlineExceededError("it does not finish after all is healed" +
+                                                 workloads_[i]->DescribeStall());
+    workloads_[i]->Check(ends[i]->value_or(stalled));
+  }
+}
+
+Task<Status> Experiment::CheckPlainLogs(LabClient* client) {
+  const std::vector<std::string> names = PlainLogs(scenario_);
+  for (const std::string& name : names) {
+    StatusOr<virtuallog::SharedLog*> log = co_await client->cluster().OpenLog(name);
+    VLOG_CO_RETURN_IF_ERROR(log);
+    LogWorkload* last = client
+                            ->Keep<LogWorkload>(client->env(), world(), **log, history_, "last",
+                                                WorkloadOptions(), last_counts_)
+                            .lock()
+                            .get();
+    Status checked = co_await last->FinalCheck();
+    VLOG_CO_RETURN_IF_ERROR(checked);
+  }
+  co_return co_await ExtendIdleLogs(client, &scenario_, 1);
+}
+
+void Experiment::Recover() {
+  if (!Heal()) return;
+  // The workloads have waited already.
+  Instant ready = world().now() + (scenario_.runs.empty() ? kRecovery : Duration(0));
+  if (!RunUntil([this, ready] { return world().now() >= ready; })) return;
+  std::unique_ptr<LabClient> client = Connect("last", watched_, "recovery");
+  if (client == nullptr) return;
+  seen_.OnChain(client->log().chain_version(), *client->log().known_chain());
+  open_kind_ = client->log().known_chain()->last().made.kind;
+  if (Await(*client, CheckPlainLogs(client.get()), "recovery") &&
+      scenario_.archive_every > Duration(0))
+    Await(*client, CheckArchives(client.get(), logs_), "archive");
+}
+
+void Experiment::CountSwapsAndMoves() {
+  const virtuallog::Segment* before = nullptr;
+  for (const auto& [index, seen] : seen_.segments()) {
+    const virtuallog::Segment& made = seen.segment;
+    bool follows =
+        before != nullptr && before->index.value() + 1 == index.value() && before->base < made.base;
+    if (follows && absl::StrContains(made.made.reason, "swap"))
+      ++report_.swaps_by_kinds[before->made.kind + " to " + made.made.kind];
+    before = &made;
+  }
+  if (absl::StrContains(nodes_.log(), "moved segment ")) world().TellFault("segment moved");
+}
+
+void Experiment::Finish() {
+  const checker::Report& judged = history_.Finish();
+  if (!judged.ok) report_.Fail(judged.violation, judged.explanation);
+  if (!faults_.violation().ok()) report_.Fail("a node gives up", Message(faults_.violation()));
+  if (report_.ok() && (scenario_.write.writers > 0 || watched_ != kLabLog) && seen_.acked() == 0) {
+    Fail("vacuous", "no append was acknowledged");
+  }
+  RunFacts facts{seen_.Pauses(),
+                 seen_.start(),
+                 {},
+                 0,
+                 open_kind_,
+                 report_.ended,
+                 meter_.Acknowledgements(),
+                 scenario_.warmup,
+                 report_.failed,
+                 segments_};
+  for (const SeenEvent& each : seen_.events()) {
+    facts.events.push_back({each.at - seen_.start(), each.event});
+  }
+  for (const SwapRun& run : Swaps()) facts.swaps += run.result && run.result->ok();
+  report_.figures = meter_.Finish(report_.ended);
+  Judge(scenario_, facts, &report_);
+  report_.trace_hash = world().trace_hash();
+  report_.steps = world().steps();
+  report_.acked = seen_.acked() + served_;
+  report_.swaps = facts.swaps;
+  report_.longest_pause = facts.pauses.Longest()->length;
+  CountSwapsAndMoves();
+  report_.faults = seen_.Faults();
+  if (options_.history) report_.history = absl::StrJoin(history_.lines(), "\n") + "\n";
+  if (options_.trace) {
+    TraceInput input{scenario_,
+                     seen_,
+                     Swaps(),
+                     faults_.troubles(),
+                     tap_->frames(),
+                     report_.ended,
+                     report_.rule,
+                     report_.why,
+                     judged.lines,
+                     options_,
+                     lifecycle_.highest_node()};
+    report_.trace = MakeTrace(input);
+  }
+}
+
+}  // namespace vlog::testing

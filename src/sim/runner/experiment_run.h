@@ -1,0 +1,117 @@
+// The parts of one run of a scenario; see experiment.h.
+#ifndef VLOG_SIM_RUNNER_EXPERIMENT_RUN_H_
+#define VLOG_SIM_RUNNER_EXPERIMENT_RUN_H_
+
+#include <memory>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "sim/runner/actions.h"
+#include "sim/runner/availability.h"
+#include "sim/runner/clients.h"
+#include "sim/runner/experiment.h"
+#include "sim/runner/faults.h"
+#include "sim/runner/frame_tap.h"
+#include "sim/runner/leader.h"
+#include "sim/runner/meter.h"
+#include "sim/runner/other_logs.h"
+#include "sim/workloads/log_workload.h"
+
+namespace vlog::testing {
+
+class Experiment {
+ public:
+  Experiment(const scenario::Scenario& scenario, uint64_t seed, const RunOptions& options);
+  ~Experiment();
+  RunReport Run();
+
+ private:
+  static constexpr Duration kStartLimit = std::chrono::minutes(1);
+  static constexpr Duration kFinalLimit = std::chrono::minutes(5);
+
+  env::SimWorld& world() { return nodes_.world; }
+  bool Fine() { return report_.ok() && history_.ok() && faults_.violation().ok(); }
+
+  std::unique_ptr<LabClient> NewClient(const std::string& host, LabClient::Target target,
+                                       env::PeerKind kind);
+  // Null: the run has failed.
+  std::unique_ptr<LabClient> Connect(const std::string& host, const std::string& log,
+                                     const std::string& rule);
+  // Fails the run under `rule` unless the task succeeds.
+  bool Await(LabClient& client, Task<Status> task, const std::string& rule);
+  bool AllKnow(uint64_t node);
+  void StopClients();
+
+  // ---- before the start ----
+
+  bool Begin();
+  std::unique_ptr<Workload> NewWorkload(const scenario::Run& run);
+  bool SetUpLogs();
+  bool Fail(const std::string& rule, const std::string& why);
+  // Steps the world, with all that comes after each step, until then.
+  bool RunUntil(std::function<bool()> done, Duration limit = kStartLimit);
+  bool Step();
+
+  // ---- from the start to the end ----
+
+  void Play();
+  void JudgeAvailability();
+  env::RandomStream& RandomOf(size_t event);
+  // A message has come to where some event waits for one like it.
+  void OnFrame(const trace::SeenFrame& frame);
+  void Happen(size_t number, Actions& actions);
+  const std::vector<SwapRun>& Swaps() const;
+  Roles RolesNow();
+  // The newest chain that any client knows.
+  void LookAtChains();
+
+  // ---- after the end; in experiment_end.cc ----
+
+  void AwaitOperator();
+  // The clients that lived through the changes must still be served.
+  void FinishChanges();
+  bool Heal();
+  void FinishWorkloads();
+  // An append, a swap and a read of everything, on each log of the writers.
+  Task<Status> CheckPlainLogs(LabClient* client);
+  void Recover();
+  void CountSwapsAndMoves();
+  void Finish();
+
+  const scenario::Scenario& scenario_;
+  const RunOptions& options_;
+  const uint64_t seed_;
+  std::unique_ptr<FrameTap> tap_;
+  NodeWorld nodes_;
+  Surroundings surroundings_;
+  HistoryRecorder history_;
+  Observations seen_;
+  RunReport report_;
+  std::set<uint64_t> members_;
+  RoleFinder roles_;
+  Meter meter_;
+  Faults faults_;
+  Lifecycle lifecycle_;
+  Availability availability_;
+  Instant next_sample_;
+  size_t swaps_judged_ = 0;
+  std::vector<uint64_t> times_;  // how often each event has happened
+  const env::LifeId life_;       // of the timers that stop time where an event is due
+  const std::string watched_ = WatchedLog(scenario_);
+  std::vector<std::string> logs_;  // that are in use, the watched one first
+  std::vector<std::unique_ptr<Workload>> workloads_;
+  std::vector<std::unique_ptr<LabClient>> drivers_;
+  uint64_t served_ = 0;  // operations of workloads on other logs
+  WorkloadCounts last_counts_;
+  std::unique_ptr<Operators> operators_;
+  std::unique_ptr<Clients> clients_;
+  std::vector<size_t> reached_;  // events whose message has come just now
+  Version chain_seen_;
+  std::string open_kind_;
+  uint64_t segments_ = 0;  // that the log had by the end
+};
+
+}  // namespace vlog::testing
+
+#endif  // VLOG_SIM_RUNNER_EXPERIMENT_RUN_H_

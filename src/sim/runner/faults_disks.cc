@@ -1,0 +1,106 @@
+// The faults of disks.
+#include "sim/runner/faults.h"
+
+namespace vlog::testing {
+
+using scenario::Disk;
+
+constexpr scenario::Span kSlowDisk{std::chrono::milliseconds(5), std::chrono::milliseconds(50)};
+
+Status Faults::Break(const Disk& disk, Lasts lasts) {
+  uint64_t node = disk.node.value();
+  if (!members_.contains(node) || !nodes_.HasDisk(node)) return NotNow("the node has no disk");
+  if (disk.state == Disk::State::kOld && !old_disks_.contains(node)) return NotNow("it is new");
+  bool restarts = disk.state == Disk::State::kWiped || disk.state == Disk::State::kOld;
+  if (restarts && real_disks_.contains(node)) return NotNow("an old disk is in already");
+  if (copies_.busy()) return NotNow("a copy of a disk is being tried");
+  if (disk.state == Disk::State::kHangs && !hung_.insert(node).second)
+    return NotNow("it hangs already");
+  bad_disks_.insert(node);
+  env::SimDiskImage& image = nodes_.image(node);
+  std::function<void()> undo;
+  switch (disk.state) {
+    case Disk::State::kSlow:
+      image.SetLatency(disk.by.value_or(kSlowDisk).least, disk.by.value_or(kSlowDisk).most);
+      world_.TellFault("slow disk");
+      undo = [this, node] { nodes_.RetuneDisk(node); };
+      break;
+    case Disk::State::kFull:
+      image.SetCapacity(image.used() + random_.Below(1000));
+      undo = [this, node] { nodes_.image(node).SetCapacity(UINT64_MAX); };
+      break;
+    case Disk::State::kHangs:
+      image.SetHung(true);
+      world_.TellFault("hung disk");
+      undo = [this, node] {
+        hung_.erase(node);
+        nodes_.image(node).SetHung(false);
+      };
+      break;
+    case Disk::State::kStale:
+    case Disk::State::kCloned:
+      return copies_.Begin(node, disk.state == Disk::State::kCloned)
+                 ? absl::OkStatus()
+                 : NotNow("it needs three nodes that serve");
+    case Disk::State::kFails:
+      image.FailNextSync();
+      return absl::OkStatus();
+    case Disk::State::kRots:
+    case Disk::State::kMisdirects:
+      Damage(node, disk.state);
+      return absl::OkStatus();
+    case Disk::State::kTruncated:
+      nodes_.Crash(node);
+      Damage(node, disk.state);
+      nodes_.Start(node);
+      return absl::OkStatus();
+    case Disk::State::kWiped:
+      Wipe(node);
+      return absl::OkStatus();
+    case Disk::State::kOld:
+      PutOldDiskIn(node);
+      return absl::OkStatus();
+  }
+  std::string words = disk.state == Disk::State::kSlow ? "slow disk" : "full disk";
+  if (disk.state == Disk::State::kHangs) words = "hung disk";
+  UndoAt(EndOf(world_.now(), lasts), [undo, over = Tell(Trouble::Kind::kDisk, node, words)] {
+    over();
+    undo();
+  });
+  return absl::OkStatus();
+}
+
+// One file of the journal, anywhere.
+void Faults::Damage(uint64_t node, Disk::State how) {
+  env::SimDiskImage& image = nodes_.image(node);
+  std::vector<std::string> files;
+  for (const std::string& name : image.names()) {
+    if (name.ends_with(".seg") && !image.contents(name).empty()) files.push_back(name);
+  }
+  if (files.empty()) return;
+  const std::string& name = files[random_.Below(files.size())];
+  uint64_t size = image.contents(name).size();
+  uint64_t at = random_.Below(size);
+  if (how == Disk::State::kRots) image.FlipBit(name, at);
+  if (how == Disk::State::kMisdirects) image.Misdirect(name, random_.Below(size), at);
+  if (how == Disk::State::kTruncated) image.Truncate(name, random_.Chance(0.5) ? at : 0);
+}
+
+void Faults::Wipe(uint64_t node) {
+  nodes_.Crash(node);
+  nodes_.Format(node);
+  nodes_.Start(node);
+  world_.TellFault("wiped disk");
+}
+
+void Faults::PutOldDiskIn(uint64_t node) {
+  nodes_.Crash(node);
+  real_disks_[node] = nodes_.SwapDisk(node, old_disks_.at(node)->Copy());
+  // Their ends would reach only the copy.
+  real_disks_[node]->SetHung(false);
+  real_disks_[node]->SetCapacity(UINT64_MAX);
+  nodes_.Start(node);
+  world_.TellFault("old disk");
+}
+
+}  // namespace vlog::testing

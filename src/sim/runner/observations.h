@@ -1,0 +1,100 @@
+// What can be seen of a run: appends, events, faults and the chain, each with its time. The judge,
+// the coverage and the drawing are made from it.
+#ifndef VLOG_SIM_RUNNER_OBSERVATIONS_H_
+#define VLOG_SIM_RUNNER_OBSERVATIONS_H_
+
+#include <map>
+#include <string>
+#include <vector>
+
+#include "sim/runner/client_work.h"
+#include "sim/runner/run_report.h"
+#include "sim/scenario/event.h"
+#include "sim/trace/pause_finder.h"
+#include "sim/world/history_recorder.h"
+
+namespace vlog::testing {
+
+struct SeenAppend {
+  std::string host;
+  Instant sent;
+  std::optional<Instant> ended;
+  std::optional<Lsn> at;  // if it was acknowledged
+  // Where it stands in the history: what was written down before it, and before its end.
+  uint64_t sent_line = 0;
+  uint64_t ended_line = 0;
+};
+
+struct SeenSegment {
+  virtuallog::Segment segment;
+  Instant from;  // somebody knew of it
+};
+
+struct SeenEvent {
+  Instant at;
+  size_t number = 0;  // of the scenario's events
+  scenario::Event event;
+};
+
+class Observations final : public AppendWatch {
+ public:
+  Observations(env::SimWorld& world, const HistoryRecorder& history)
+      : world_(world), history_(history) {}
+
+  // The run begins now; times before it do not count.
+  void Start();
+  // The scenario is over. Pauses that begin later do not count.
+  void End() { end_ = world_.now(); }
+  Instant start() const { return start_; }
+  bool started() const { return started_; }
+
+  uint64_t OnAppend(const std::string& host) override;
+  void OnAppended(uint64_t append, const StatusOr<Lsn>& result) override;
+  void OnGone(const std::string& host) override { open_.erase(host); }
+  // An operation of a workload has succeeded just now.
+  void OnServed(const std::string& host, Instant began, Lsn at) {
+    uint64_t number = OnAppend(host);
+    appends_[number].sent = began;
+    OnAppended(number, at);
+  }
+  void OnEvent(size_t number, const scenario::Event& event);
+  void OnFault(const std::string& fault, bool during_swap);
+  void OnChain(Version version, const virtuallog::Chain& chain);
+
+  uint64_t acked() const { return acked_; }
+  // Its events are numbered as events(). REQUIRES: End() was called.
+  trace::PauseFinder Pauses() const;
+  const std::vector<SeenAppend>& appends() const { return appends_; }
+  const std::vector<SeenEvent>& events() const { return events_; }
+  // By index.
+  const std::map<SegmentIndex, SeenSegment>& segments() const { return segments_; }
+  bool HasOpenAppends() const;
+  bool HasOpenAppends(const std::string& host) const {
+    return open_.contains(host) && open_.at(host) > 0;
+  }
+  // Appends that failed or have an unknown outcome, and the status of the last one.
+  uint64_t failed() const { return failed_; }
+  const Status& last_failure() const { return last_failure_; }
+  std::map<std::string, FaultCount> Faults() const;
+
+ private:
+  env::SimWorld& world_;
+  const HistoryRecorder& history_;
+  Instant start_;
+  bool started_ = false;
+  Instant end_ = Instant::Max();
+  uint64_t acked_ = 0;
+  uint64_t failed_ = 0;
+  Status last_failure_;
+  trace::PauseFinder pauses_;
+  std::vector<SeenAppend> appends_;
+  std::map<std::string, uint64_t> open_;  // by host
+  std::vector<SeenEvent> events_;
+  std::map<std::string, FaultCount> faults_;  // acked_after: how many were acknowledged before
+  Version version_;
+  std::map<SegmentIndex, SeenSegment> segments_;
+};
+
+}  // namespace vlog::testing
+
+#endif  // VLOG_SIM_RUNNER_OBSERVATIONS_H_

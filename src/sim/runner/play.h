@@ -1,0 +1,80 @@
+// Plays the scenarios of a file and tells a person what came of them: the verdict, which line was
+// not met, how to see the same run again, and the smallest scenario that fails in the same way.
+#ifndef VLOG_SIM_RUNNER_PLAY_H_
+#define VLOG_SIM_RUNNER_PLAY_H_
+
+#include <cstdint>
+#include <map>
+#include <string>
+#include <vector>
+
+#include "sim/runner/comparison.h"
+#include "sim/runner/lab_kinds.h"
+#include "sim/runner/play_result.h"
+#include "sim/runner/seed_runs.h"
+
+namespace vlog::testing {
+
+struct PlayOptions {
+  std::string program;  // as it was called
+  std::vector<std::string> files;
+  std::vector<std::string> set;  // "kind=raft"
+  uint64_t first = 1;            // seed
+  uint64_t seeds = 10;
+  int jobs = 0;              // 0: as many as there are processors
+  std::string replay;        // the key of a run, which the same program and file must have
+  std::string trace;         // a file for the first run that failed, or else the first one
+  std::string history;       // the same
+  std::string smallest;      // a file for the scenario that shrinking finds
+  std::string csv = {};      // a file for the figures of all runs
+  std::string results = {};  // the same, for 'vlog report'
+  bool by_host = false;      // also print the bytes of each host
+  Duration shrink_for{0};    // 0: not at all
+  bool coverage = false;     // tell all kinds of faults; one that never fired is a failure
+};
+
+inline constexpr char kMachineWorkload[] = "machine";
+
+// As scenario::ParseScenarios(), for this program. A user's machine runs in every scenario, and
+// replaces the workloads of a built-in one.
+StatusOr<std::vector<scenario::Scenario>> ReadScenarios(std::string_view text,
+                                                        const std::string& file,
+                                                        const std::vector<std::string>& set,
+                                                        const LabKinds& kinds);
+
+class Play {
+ public:
+  Play(LabKinds kinds, PlayOptions options);
+  // Returns the exit code: 0; 1: not as expected; 2: a file, a choice or a key is wrong; 4: a
+  // promise of the log was broken.
+  int Run();
+
+ private:
+  int PlayFile(const std::string& file);
+  int Replay(const std::string& file, const std::vector<scenario::Scenario>& all);
+  int PlayScenario(const std::string& file, const scenario::Scenario& scenario, uint64_t first,
+                   uint64_t seeds);
+  void TellHowToRepeat(const std::string& file, const scenario::Scenario& scenario, uint64_t seed);
+  // What was asked for of the run with this seed, if it is the first that failed, or the first
+  // of all.
+  Status WriteRun(const std::string& file, const scenario::Scenario& scenario, uint64_t seed,
+                  bool failed);
+  // `seeds`: that were played.
+  void TellSmallest(const scenario::Scenario& scenario, const BrokenRule& broken, uint64_t seeds);
+  Status WriteSmallest(const scenario::Scenario& smallest, const std::string& head = "") const;
+  Status WriteFigures() const;
+  int TellCoverage() const;
+  SeedRuns Runs(bool recorded = false, const std::string& title = "") const;
+
+  const LabKinds kinds_;
+  const PlayOptions options_;
+  std::map<std::string, FaultCount> faults_;
+  Comparison comparison_;
+  bool written_ = false;  // the files of a run
+  bool failure_written_ = false;
+  bool measures_ = false;  // the current file does
+};
+
+}  // namespace vlog::testing
+
+#endif  // VLOG_SIM_RUNNER_PLAY_H_

@@ -1,0 +1,31 @@
+#include "sim/runner/simulate.h"
+
+#include <utility>
+
+#include "sim/runner/play.h"
+#include "sim/runner/sim_main.h"
+#include "sim/workloads/workload.h"
+#include "sim/world/sim_store.h"
+
+namespace vlog::testing {
+
+int SimulateMachine(int argc, char** argv, SimMachine machine) {
+  VLOG_CHECK(machine.make && machine.command, "a SimMachine needs `make` and `command`");
+  LabKinds kinds = WithAllFeatures({});
+  kinds.workloads[kMachineWorkload] = [&machine](WorkloadContext context) {
+    return NewMachineWorkload(std::move(context), machine);
+  };
+  return SimMain(argc, argv, std::move(kinds));
+}
+
+LabKinds WithAllFeatures(LabKinds kinds) {
+  archive::Limits limits = SmallLimits();
+  limits.file_bytes = 1 << 20;
+  kinds.archiver = [limits](Bucket& bucket) { return DriverOf(bucket, limits); };
+#ifdef VLOG_SIMULATES_KV
+  kinds.workloads["kv"] = NewKvWorkload;
+#endif
+  return kinds;
+}
+
+}  // namespace vlog::testing

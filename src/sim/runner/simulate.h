@@ -1,0 +1,20 @@
+// The command line of vlog-sim for your own state machine. Link VirtualLog::sim.
+#ifndef VLOG_SIM_RUNNER_SIMULATE_H_
+#define VLOG_SIM_RUNNER_SIMULATE_H_
+
+#include "sim/workloads/sim_machine.h"
+
+namespace vlog::testing {
+
+struct LabKinds;
+
+// The whole main() of a program in whose scenarios `run machine` starts replicas of `machine`.
+// Returns the exit status.
+int SimulateMachine(int argc, char** argv, SimMachine machine);
+
+// Adds archives and the workload kv, for SimMain() in sim_main.h.
+LabKinds WithAllFeatures(LabKinds kinds);
+
+}  // namespace vlog::testing
+
+#endif  // VLOG_SIM_RUNNER_SIMULATE_H_

@@ -1,0 +1,21 @@
+// The part of a scenario that one seed runs.
+#ifndef VLOG_SIM_SCENARIO_DRAW_H_
+#define VLOG_SIM_SCENARIO_DRAW_H_
+
+#include <string>
+#include <vector>
+
+#include "sim/scenario/scenario.h"
+
+namespace vlog::scenario {
+
+// Resolves `log any` among `kinds`. With `draw`, it keeps that share of the workloads and repeating
+// events, and the archive and the certificates as often. It never keeps both lifecycle events and
+// faults that destroy data, because together they can destroy the last copy. `kept` receives the
+// numbers that the remaining events had.
+Scenario Drawn(Scenario scenario, uint64_t seed, const std::vector<std::string>& kinds,
+               std::vector<size_t>* kept);
+
+}  // namespace vlog::scenario
+
+#endif  // VLOG_SIM_SCENARIO_DRAW_H_

@@ -1,0 +1,206 @@
+// A run as a scenario file describes it: a log, its load, what happens, and what is expected.
+// Plain values; parse.h reads and writes them.
+#ifndef VLOG_SIM_SCENARIO_SCENARIO_H_
+#define VLOG_SIM_SCENARIO_SCENARIO_H_
+
+#include <algorithm>
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <variant>
+#include <vector>
+
+#include "base/time.h"
+#include "sim/scenario/event.h"
+
+namespace vlog::scenario {
+
+// `log raft, led by 1`: the first segment.
+struct Log {
+  std::string kind = "sequencer";
+  Place place;
+  friend bool operator==(const Log&, const Log&) = default;
+};
+
+// `write 2 writers, 60 B, 300/s`, or `20 outstanding`.
+struct Writers {
+  uint32_t writers = 2;             // 0: nobody writes
+  Range<uint64_t> bytes{100, 100};  // of a record
+  using Rate = scenario::Rate;
+  using Outstanding = scenario::Outstanding;
+  std::variant<Rate, Outstanding> load = Rate{{300'000}};
+  friend bool operator==(const Writers&, const Writers&) = default;
+};
+
+// `run kv, 2 clients`: a workload, on a log of the same name.
+struct Run {
+  std::string name;
+  uint32_t clients = 3;
+  friend bool operator==(const Run&, const Run&) = default;
+};
+
+enum class Certificates { kNone, kOptional, kRequired };
+
+// `zones a 1 2, b 3 4`. Clients are in the first zone.
+struct Zone {
+  std::string name;
+  std::vector<NodeId> nodes;
+  friend bool operator==(const Zone&, const Zone&) = default;
+};
+
+// `disks 20 MB/s, 1..2ms`
+struct Disks {
+  uint64_t bytes_per_second = 0;  // of writes; 0: no limit
+  Span latency{std::chrono::microseconds(50), std::chrono::microseconds(300)};  // of an operation
+  friend bool operator==(const Disks&, const Disks&) = default;
+};
+
+// ---- What is expected, besides what holds for every run -----------------------------------------
+
+struct PauseBelow {  // `expect pause < 1s in PHASE`: between two acknowledgements of all writers
+  Duration limit{0};
+  std::string phase;  // "": in the whole run
+  friend bool operator==(const PauseBelow&, const PauseBelow&) = default;
+};
+
+struct AppendsWithin {  // `expect appends within 1s of each event`: an acknowledgement, after each
+  Duration limit{0};
+  friend bool operator==(const AppendsWithin&, const AppendsWithin&) = default;
+};
+
+struct CountAtLeast {  // `expect swaps >= 10`, `expect kill >= 10`
+  std::string event;   // its first word: "swap", "kill"...
+  uint64_t least = 0;
+  friend bool operator==(const CountAtLeast&, const CountAtLeast&) = default;
+};
+
+struct IsOpen {  // `expect raft is open`: at the end, the last segment
+  std::string kind;
+  friend bool operator==(const IsOpen&, const IsOpen&) = default;
+};
+
+struct Violates {          // `expect violation I4`: the run is to break this invariant
+  uint32_t invariant = 0;  // from 1
+  friend bool operator==(const Violates&, const Violates&) = default;
+};
+
+struct RateAtLeast {  // `expect rate >= 1000/s in PHASE`: of acknowledged records
+  Decimal a_second;
+  std::string phase;
+  friend bool operator==(const RateAtLeast&, const RateAtLeast&) = default;
+};
+
+// The percentiles of the append latency that runs report and expectations name.
+struct Percentile {
+  std::string_view name;
+  double share;
+};
+inline constexpr std::array<Percentile, 5> kPercentiles = {
+    {{"p50", 0.5}, {"p90", 0.9}, {"p99", 0.99}, {"p999", 0.999}, {"max", 1}}};
+
+struct LatencyBelow {     // `expect p99 < 5ms in PHASE`
+  size_t percentile = 0;  // of kPercentiles
+  Duration limit{0};
+  std::string phase;
+  friend bool operator==(const LatencyBelow&, const LatencyBelow&) = default;
+};
+
+struct NoFailures {  // `expect no failed appends`: nor one with an unknown outcome
+  friend bool operator==(const NoFailures&, const NoFailures&) = default;
+};
+
+struct SegmentsAtMost {  // `expect segments <= 1`: that the log has had by the end
+  uint64_t most = 0;
+  friend bool operator==(const SegmentsAtMost&, const SegmentsAtMost&) = default;
+};
+
+struct GoodputAtLeast {  // `expect goodput >= 5 MB/s in PHASE`
+  uint64_t bytes_per_second = 0;
+  std::string phase;
+  friend bool operator==(const GoodputAtLeast&, const GoodputAtLeast&) = default;
+};
+struct CostAtMost {  // `expect resent <= 10 %`, `expect requests <= 500`, `expect queued <= 32 MiB`
+  enum class What { kResent, kRequests, kQueued };
+  What what = What::kResent;
+  Decimal most;  // in the unit of its line
+  friend bool operator==(const CostAtMost&, const CostAtMost&) = default;
+};
+using Expectation =
+    std::variant<PauseBelow, AppendsWithin, CountAtLeast, IsOpen, Violates, RateAtLeast,
+                 LatencyBelow, NoFailures, SegmentsAtMost, GoodputAtLeast, CostAtMost>;
+
+// ---- All of it ----------------------------------------------------------------------------------
+
+// What one `$name` stands for: `each kind sequencer paxos raft` gives one scenario for each value.
+struct Choice {
+  std::string name;
+  std::string value;
+  friend bool operator==(const Choice&, const Choice&) = default;
+};
+
+// The lines of a scenario's events and expectations in its file, from 1; for messages. Scenarios
+// that say the same are equal, wherever it stands.
+struct FileLines {
+  std::vector<size_t> events;
+  std::vector<size_t> expect;
+  friend bool operator==(const FileLines&, const FileLines&) { return true; }
+};
+
+struct Scenario {
+  std::vector<Choice> choices;  // that made this scenario out of its file
+  uint32_t nodes = 3;           // they are numbered from 1
+  Log log;
+  Writers write;
+  uint32_t readers = 0;
+  Span delay{std::chrono::microseconds(100), std::chrono::milliseconds(1)};  // of each message
+  std::vector<TimedEvent> events;  // in the order of the file, without `end`
+  Duration end{0};
+  std::vector<Expectation> expect;
+  FileLines lines;
+  std::optional<Span> zone_delay = {};  // `delay 1ms, 30ms between zones`
+  std::vector<Zone> zones = {};
+  uint64_t link_bytes_per_second = 0;  // `links 20 MB/s`: of each host, each way; 0: no limit
+  Disks disks = {};
+  uint64_t batch_bytes = 0;  // `batches 32 KiB`: the writers' largest; 0: not given
+  Duration warmup{0};        // `warmup 2s`: figures count from then on
+
+  std::vector<Run> runs = {};
+  uint32_t logs = 1;  // `logs 1000`: those of the writers and readers
+  Duration cpu{0};    // `cpu 50us`: for each message that a node receives
+  Certificates certificates = Certificates::kNone;
+  Duration archive_every{0};  // `archive every 1s`; 0: no archive
+  Duration rehome_after{0};   // `rehome after 300ms`; 0: not given
+  Decimal draw = {};          // `draw 40 %`, see Drawn(); 0: not given
+
+  uint32_t CountClients() const {
+    uint32_t count = write.writers + readers;
+    for (const Run& run : runs) count += run.clients;
+    return count;
+  }
+  template <typename Kind>
+  bool Has() const {
+    return std::ranges::any_of(
+        events, [](const TimedEvent& each) { return std::holds_alternative<Kind>(each.event); });
+  }
+  // Whether a disk may lose data, or stop its node.
+  bool HarmsDisks() const {
+    return std::ranges::any_of(events, [](const TimedEvent& each) {
+      const auto* disk = std::get_if<Disk>(&each.event);
+      return disk != nullptr && !disk->passes();
+    });
+  }
+  // "" without zones. Nodes that no zone names take them in turn.
+  std::string ZoneOf(NodeId node) const {
+    for (const Zone& zone : zones) {
+      if (std::ranges::count(zone.nodes, node) > 0) return zone.name;
+    }
+    return zones.empty() ? "" : zones[(node.value() - 1) % zones.size()].name;
+  }
+  friend bool operator==(const Scenario&, const Scenario&) = default;
+};
+
+}  // namespace vlog::scenario
+
+#endif  // VLOG_SIM_SCENARIO_SCENARIO_H_

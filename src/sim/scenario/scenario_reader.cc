@@ -1,0 +1,125 @@
+#include "sim/scenario/scenario_reader.h"
+
+#include "absl/strings/str_cat.h"
+#include "sim/scenario/check.h"
+#include "sim/scenario/events.h"
+#include "sim/scenario/parse.h"
+#include "sim/scenario/settings.h"
+#include "sim/scenario/values.h"
+
+namespace vlog::scenario {
+namespace {
+
+constexpr std::string_view kSettings[] = {
+    "nodes",   "log",    "write", "read", "delay",        "zones",   "links",  "disks",
+    "batches", "warmup", "logs",  "cpu",  "certificates", "archive", "rehome", "draw"};
+
+}  // namespace
+
+void ScenarioReader::Once(const std::string& what, LineReader& in, size_t line) {
+  auto [known, first] = once_.emplace(what, line);
+  if (!first) in.Fail(absl::StrCat(Quoted(what), " stands in line ", known->second, " already"));
+}
+
+void ScenarioReader::ReadSetting(std::string_view setting, LineReader& in) {
+  if (setting == "nodes") scenario_.nodes = ReadNodeCount(in);
+  if (setting == "log") scenario_.log = ReadLog(in);
+  if (setting == "write") scenario_.write = ReadWriters(in);
+  if (setting == "read") scenario_.readers = ReadReaders(in);
+  if (setting == "delay") ReadDelays(in, &scenario_);
+  if (setting == "zones") scenario_.zones = ReadZones(in);
+  if (setting == "links") scenario_.link_bytes_per_second = ReadBandwidth(in);
+  if (setting == "disks") scenario_.disks = ReadDisks(in);
+  if (setting == "batches") scenario_.batch_bytes = ReadBatchSize(in);
+  if (setting == "warmup") scenario_.warmup = ReadTime(in);
+  if (setting == "logs")
+    scenario_.logs = static_cast<uint32_t>(ReadWhole(in, {1, 20'000, "1 to 20000 logs"}));
+  if (setting == "cpu") scenario_.cpu = ReadTime(in);
+  if (setting == "certificates") {
+    bool optional = in.Accept("optional");
+    if (!optional) in.Expect("required");
+    scenario_.certificates = optional ? Certificates::kOptional : Certificates::kRequired;
+  } else if (setting == "archive") {
+    in.Expect("every");
+    scenario_.archive_every = ReadTime(in, std::chrono::seconds(1));
+  } else if (setting == "rehome") {
+    in.Expect("after");
+    scenario_.rehome_after = ReadTime(in, std::chrono::milliseconds(100));
+  } else if (setting == "draw") {
+    scenario_.draw = ReadDecimal(in, {1000, 100'000, "a percentage from 1 to 100"});
+    in.Expect("%");
+  }
+}
+
+void ScenarioReader::ReadEvent(LineReader& in, size_t line) {
+  TimedEvent event = ReadTimedEvent(in);
+  if (in.failed()) return;
+  if (std::holds_alternative<End>(event.event)) {
+    Once("end", in, line);
+    scenario_.end = std::get<At>(event.when).time;
+    if (scenario_.end == Duration(0)) in.Fail("the run would end before it begins");
+    return;
+  }
+  if (std::holds_alternative<Phase>(event.event)) Once(Print(event.event), in, line);
+  scenario_.events.push_back(std::move(event));
+  scenario_.lines.events.push_back(line);
+}
+
+Status ScenarioReader::Read(const Line& line) {
+  LineReader in(line.text);
+  for (std::string_view setting : kSettings) {
+    if (!in.Accept(setting)) continue;
+    Once(std::string(setting), in, line.number);
+    ReadSetting(setting, in);
+    return in.Finish();
+  }
+  if (in.Accept("run")) {
+    Once("run " + scenario_.runs.emplace_back(ReadRun(in)).name, in, line.number);
+    if (!once_.contains("write")) scenario_.write.writers = 0;
+    return in.Finish();
+  }
+  if (in.Accept("expect")) {
+    scenario_.expect.push_back(ReadExpectation(in));
+    scenario_.lines.expect.push_back(line.number);
+    return in.Finish();
+  }
+  in.Allow("each");
+  ReadEvent(in, line.number);
+  return in.Finish();
+}
+
+Status ScenarioReader::Check(const Vocabulary& known, size_t* wrong) const {
+  *wrong = 0;
+  if (!once_.contains("end")) {
+    return absl::InvalidArgumentError("a line as " + Quoted("10s end") + " is missing");
+  }
+  for (const char* setting : {"zones", "delay", "warmup"}) {
+    if (!once_.contains(setting)) continue;
+    *wrong = once_.at(setting);
+    Status fits = CheckSetting(scenario_, setting);
+    VLOG_RETURN_IF_ERROR(fits);
+  }
+  for (const Run& run : scenario_.runs) {
+    *wrong = once_.at("run " + run.name);
+    Status exists = CheckWords(known, run);
+    VLOG_RETURN_IF_ERROR(exists);
+  }
+  if (once_.contains("log")) *wrong = once_.at("log");
+  Status log = CheckLog(scenario_);
+  if (log.ok()) log = CheckWords(known, scenario_.log);
+  VLOG_RETURN_IF_ERROR(log);
+  for (size_t i = 0; i < scenario_.events.size(); ++i) {
+    *wrong = scenario_.lines.events[i];
+    Status event = CheckEvent(scenario_, scenario_.events[i]);
+    if (event.ok()) event = CheckWords(known, scenario_.events[i]);
+    VLOG_RETURN_IF_ERROR(event);
+  }
+  for (size_t i = 0; i < scenario_.expect.size(); ++i) {
+    *wrong = scenario_.lines.expect[i];
+    Status expectation = CheckExpectation(scenario_, scenario_.expect[i]);
+    VLOG_RETURN_IF_ERROR(expectation);
+  }
+  return absl::OkStatus();
+}
+
+}  // namespace vlog::scenario

@@ -1,0 +1,88 @@
+#include "sim/workloads/replica_process.h"
+
+#include <utility>
+
+#include "base/coding.h"
+#include "sim/world/run_task.h"
+
+namespace vlog::testing {
+namespace {
+
+using std::chrono::milliseconds;
+using std::chrono::seconds;
+
+constexpr int kWorkers = 3;
+
+smr::ReplicaOptions Options(bool checks_clock) {
+  smr::ReplicaOptions options;
+  if (!checks_clock) options.max_clock_skew = Duration(0);
+  options.image_every_bytes = 3000;  // and as many as the last image was long
+  options.image_grace = milliseconds(300);
+  return options;
+}
+
+}  // namespace
+
+Task<Status> ReplicaProcess::Start() {
+  auto started = co_await smr::Replica::Start(client_.log(), program_.machine->machine(),
+                                              Options(program_.checks_clock));
+  VLOG_CO_RETURN_IF_ERROR(started);
+  replica_ = *std::move(started);
+  co_return absl::OkStatus();
+}
+
+void ReplicaProcess::Work() {
+  for (int i = 0; i < kWorkers; ++i) StartTask(env(), Run());
+}
+
+Task<Status> ReplicaProcess::Propose(Duration patience) {
+  const std::string command = absl::StrCat(program_.life, "#", commands_++, " ",
+                                           program_.command(workload_.world().Random()));
+  const Instant sent = workload_.world().now();
+  Lsn began = judge_.Began();
+  StatusOr<std::string> result =
+      co_await replica_->Propose(command, env().scheduler().Now() + patience);
+  if (result.ok()) {
+    Decoder in(*result);
+    Lsn at(in.Fixed<uint64_t>());
+    workload_.context().served(env().ProcessName(), sent, at);
+    judge_.Wrote(began, command, at, in.Fixed<uint64_t>());
+  } else if (!absl::IsUnknown(result.status())) {
+    judge_.Refused(command);
+  }
+  co_return result.status();
+}
+
+Task<Status> ReplicaProcess::Read(Duration patience) {
+  Lsn began = judge_.Began();
+  auto look = [this] { return machine().state(); };
+  StatusOr<JudgedState> seen = co_await replica_->Read(look, env().scheduler().Now() + patience);
+  if (seen.ok()) judge_.Read(began, seen->end, seen->sum);
+  co_return seen.status();
+}
+
+Task<Status> ReplicaProcess::Run() {
+  env::SimWorld& world = workload_.world();
+  while (!rests_) {
+    auto pause = milliseconds(world.RandomBelow(30));
+    Status slept = co_await env().scheduler().Sleep(pause);
+    VLOG_CO_RETURN_IF_ERROR(slept);
+    auto patience = seconds(1 + world.RandomBelow(30));
+    if (world.Chance(0.3)) {
+      Status read = co_await Read(patience);
+      (void)read;
+      continue;
+    }
+    Status proposed = co_await Propose(patience);
+    (void)proposed;
+  }
+  co_return absl::OkStatus();
+}
+
+Task<Status> ReplicaProcess::FinalCheck() {
+  Status proposed = co_await Propose(seconds(60));
+  VLOG_CO_RETURN_IF_ERROR(proposed);
+  co_return co_await Read(seconds(60));
+}
+
+}  // namespace vlog::testing

@@ -1,0 +1,24 @@
+// A user's state machine, as the simulator needs it.
+#ifndef VLOG_SIM_WORKLOADS_SIM_MACHINE_H_
+#define VLOG_SIM_WORKLOADS_SIM_MACHINE_H_
+
+#include <functional>
+#include <memory>
+#include <string>
+
+#include "smr/machine.h"
+
+namespace vlog::testing {
+
+struct SimMachine {
+  // An empty machine. One with a store gets a new store at each call.
+  std::function<std::unique_ptr<smr::Machine>()> make;
+  // The next command, which follows from the random number alone.
+  std::function<std::string(uint64_t random)> command;
+  // Optional. It must hold on each replica after each command, tick and loaded snapshot.
+  std::function<bool(const smr::Machine& machine)> invariant = {};
+};
+
+}  // namespace vlog::testing
+
+#endif  // VLOG_SIM_WORKLOADS_SIM_MACHINE_H_

@@ -1,0 +1,124 @@
+#include "sim/world/stored_replicas.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "absl/strings/escaping.h"
+#include "absl/strings/str_cat.h"
+#include "backup/restore.h"
+#include "backup/salvaged_log.h"
+#include "loglets/tombstones.h"
+#include "metastore/paxos/acceptor_server.h"
+
+namespace vlog::testing {
+
+StoredReplicas::StoredReplicas(NodeWorld& world, const std::set<uint64_t>& nodes) {
+  for (uint64_t node : nodes) disks_[node].image = world.image(node).Copy();
+  for (auto& [node, disk] : disks_) {
+    disk.image->SetLatency(Duration(0), Duration(0));
+    disk.env = std::make_unique<env::SimEnv>(world.world, *disk.image, "oracle", &world.fabric);
+    auto opened = RunTask(world.world, *disk.env,
+                          storage::JournalView::Open(*disk.env, server::kJournalDirectory,
+                                                     backup::NodeStreamStates()));
+    if (opened && opened->ok()) disk.journal = std::move(**opened);
+    disk.env->Crash();
+  }
+}
+
+std::vector<loglets::Remains> StoredReplicas::PartsOf(const DiskCopy& disk, const std::string& log,
+                                                      const client::SegmentView& segment,
+                                                      size_t group) {
+  std::vector<loglets::Remains> parts;
+  if (disk.journal == nullptr) return parts;
+  LogletId id{log, segment.index, segment.proposal};
+  for (auto& part : backup::Salvage(disk.journal.get(), id, segment.kind, segment.params)) {
+    if (part.stripe == group) parts.push_back(std::move(part.remains));
+  }
+  return parts;
+}
+
+std::string StoredReplicas::FindUnderReplicated(const std::string& log,
+                                                const client::SegmentView& segment, size_t group,
+                                                Lsn tail, size_t wanted) const {
+  std::vector<std::vector<loglets::Remains>> replicas;
+  Offset trim;
+  Offset committed;
+  for (const auto& [node, disk] : disks_) {
+    replicas.push_back(PartsOf(disk, log, segment, group));
+    for (const loglets::Remains& part : replicas.back()) {
+      trim = std::max(trim, part.trim);
+      committed = std::max(committed, part.committed);
+    }
+  }
+  Offset end(std::max(std::min(segment.end.value_or(tail), tail), segment.base) - segment.base);
+  // The log's tail says nothing about the offsets of a stripe.
+  if (group > 0) end = segment.end ? committed : Offset();
+  for (Offset at = trim; at < end; at += 1) {
+    auto holds = [at](const loglets::Remains& part) {
+      if (at >= part.tail) return false;
+      loglets::Remains::Place place = part.find(at, at + 1);
+      return place.from < place.to;
+    };
+    size_t count = 0;
+    for (const auto& parts : replicas) count += std::any_of(parts.begin(), parts.end(), holds);
+    if (count >= wanted) continue;
+    std::string what = group == 0 ? absl::StrCat("record ", segment.base.value() + at.value())
+                                  : absl::StrCat("offset ", at.value(), " in stripe ", group);
+    return absl::StrCat(what, " of ", segment.kind, " segment ", segment.index.value(), " is on ",
+                        count, " disks, not ", wanted);
+  }
+  return "";
+}
+
+std::string StoredReplicas::FindUnderReplicated(const client::LogView& log, Lsn tail,
+                                                size_t wanted) const {
+  for (const client::SegmentView& segment : log.segments) {
+    for (size_t group = 0; group < segment.needs.groups().size(); ++group) {
+      std::string found = FindUnderReplicated(log.name, segment, group, tail, wanted);
+      if (!found.empty()) return found;
+    }
+  }
+  return "";
+}
+
+std::string StoredReplicas::FindMissedTrim(const client::LogView& log) const {
+  for (const client::SegmentView& segment : log.segments) {
+    std::set<Offset> trims;
+    for (const auto& [node, disk] : disks_) {
+      std::vector<loglets::Remains> parts = PartsOf(disk, log.name, segment, 0);
+      if (!parts.empty()) trims.insert(parts.front().trim);
+    }
+    if (trims.size() > 1) return absl::StrCat("segment ", segment.index.value(), " missed a trim");
+  }
+  return "";
+}
+
+std::string StoredReplicas::FindUnassigned(const std::vector<client::LogView>& logs) const {
+  for (const auto& [node, disk] : disks_) {
+    if (disk.journal == nullptr) continue;
+    std::set<storage::StreamId> assigned;
+    auto assign = [&, node = node, &disk = disk](const client::LogView& log,
+                                                 const client::SegmentView& segment) {
+      for (size_t group = 0; group < segment.needs.groups().size(); ++group) {
+        std::vector<NodeId> named = client::NodesWithCopies(segment.needs.groups()[group]);
+        if (std::find(named.begin(), named.end(), NodeId(node)) == named.end()) continue;
+        for (const loglets::Remains& part : PartsOf(disk, log.name, segment, group)) {
+          assigned.insert(part.stream);
+        }
+      }
+    };
+    for (const client::LogView& log : logs) {
+      for (const client::SegmentView& segment : log.segments) assign(log, segment);
+    }
+    for (const auto& [id, stream] : disk.journal->streams().streams()) {
+      bool is_replica = metastore::NewAcceptorStreamState(stream->kind) == nullptr &&
+                        dynamic_cast<loglets::TombstoneState*>(stream->state.get()) == nullptr;
+      if (!is_replica || assigned.contains(id)) continue;
+      return absl::StrCat("node ", node, " keeps the ", stream->kind, " stream ",
+                          absl::CHexEscape(stream->key));
+    }
+  }
+  return "";
+}
+
+}  // namespace vlog::testing

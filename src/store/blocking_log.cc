@@ -1,0 +1,156 @@
+#include "store/blocking_log.h"
+
+#include "store/store_loop.h"
+
+namespace vlog::blocking {
+namespace {
+
+using Late = StoreLoop::Late;
+
+// An append whose handle may go before it has answered: even then its future gets a value.
+class AppendAnswer {
+ public:
+  ~AppendAnswer() {
+    if (!told_) Tell(absl::UnknownError("the log was closed before the append had ended"));
+  }
+  std::future<StatusOr<Lsn>> future() { return promise_.get_future(); }
+  void Tell(StatusOr<Lsn> result) {
+    told_ = true;
+    promise_.set_value(std::move(result));
+  }
+
+ private:
+  std::promise<StatusOr<Lsn>> promise_;
+  bool told_ = false;
+};
+
+Task<StatusOr<LogRead>> ReadRecords(Task<StatusOr<virtuallog::ReadItem>> reading) {
+  StatusOr<virtuallog::ReadItem> item = co_await std::move(reading);
+  VLOG_CO_RETURN_IF_ERROR(item);
+  LogRead result;
+  for (const virtuallog::RecordRun& run : item->runs) {
+    run.ForEach([&](Lsn lsn, std::string_view payload) {
+      result.records.push_back({lsn, std::string(payload)});
+    });
+    result.next = run.end;
+  }
+  if (item->gap) {
+    bool lost = item->gap->why == virtuallog::Gap::Why::kDataLoss;
+    result.gap = LogRead::Gap{item->gap->begin, item->gap->end, lost};
+    result.next = item->gap->end;
+  }
+  co_return std::move(result);
+}
+
+}  // namespace
+
+BlockingLog::BlockingLog(std::shared_ptr<StoreLoop> loop, LogSession* session, bool owns_store)
+    : loop_(std::move(loop)), session_(session), owns_store_(owns_store) {}
+
+BlockingLog::~BlockingLog() {
+  Status closed = Close();  // whoever wants to know calls Close()
+}
+
+template <typename R, typename Make>
+R BlockingLog::Run(bool has_effects, Make make) {
+  if (*closed_) return StoreLoop::ClosedError();
+  return loop_->Run<R>(
+      has_effects ? Late::kUnknown : Late::kFailed,
+      [session = session_, make = std::move(make)]() mutable { return make(*session); });
+}
+
+StatusOr<Lsn> BlockingLog::Append(std::string_view payload) {
+  Status may = loop_->MayBlock();
+  VLOG_RETURN_IF_ERROR(may);
+  return loop_->Await(AppendAsync(payload), Late::kUnknown);
+}
+
+std::future<StatusOr<Lsn>> BlockingLog::AppendAsync(std::string_view payload) {
+  auto answer = std::make_shared<AppendAnswer>();
+  std::future<StatusOr<Lsn>> future = answer->future();
+  loop_->Post([session = session_, closed = closed_->load(), payload = std::string(payload),
+               answer] {
+    if (closed || session->closed) return answer->Tell(StoreLoop::ClosedError());
+    session->appender->Append(std::string_view(payload),
+                              [answer](StatusOr<Lsn> result) { answer->Tell(std::move(result)); });
+  });
+  return future;
+}
+
+StatusOr<Lsn> BlockingLog::AppendAll(std::vector<std::string> records) {
+  return Run<StatusOr<Lsn>>(true, [records = std::move(records)](LogSession& session) mutable {
+    return session.appender->AppendAll(std::move(records));
+  });
+}
+
+StatusOr<Lsn> BlockingLog::AppendAt(Lsn tail, std::vector<std::string> records) {
+  return Run<StatusOr<Lsn>>(true,
+                            [tail, records = std::move(records)](LogSession& session) mutable {
+                              return session.log.AppendAt(tail, std::move(records));
+                            });
+}
+
+std::optional<Duration> BlockingLog::patience() const { return loop_->patience(); }
+
+StatusOr<LogRead> BlockingLog::Read(Lsn from, size_t max_bytes, Duration patience) {
+  Status may = loop_->MayBlock();
+  VLOG_RETURN_IF_ERROR(may);
+  return ReadAsync(from, max_bytes, patience).get();
+}
+
+std::future<StatusOr<LogRead>> BlockingLog::ReadAsync(Lsn from, size_t max_bytes,
+                                                      Duration patience) {
+  return loop_->Call<StatusOr<LogRead>>([=, session = session_, closed = closed_] {
+    return ReadRecords(session->Read(from, max_bytes, patience, closed));
+  });
+}
+
+StatusOr<Lsn> BlockingLog::Tail() {
+  return Run<StatusOr<Lsn>>(false, [](LogSession& session) { return session.log.CheckTail(); });
+}
+
+StatusOr<Lsn> BlockingLog::Trim(Lsn to) {
+  return Run<StatusOr<Lsn>>(true, [to](LogSession& session) { return session.log.Trim(to); });
+}
+
+Status BlockingLog::Reconfigure(const std::string& kind, const std::string& reason) {
+  return Run<Status>(true,
+                     [=](LogSession& session) { return session.log.Reconfigure(kind, reason); });
+}
+
+StatusOr<Lsn> BlockingLog::ForceTrim(Lsn to) {
+  return Run<StatusOr<Lsn>>(true, [to](LogSession& session) { return session.log.ForceTrim(to); });
+}
+
+Status BlockingLog::ForceReconfigure(const std::string& kind, const std::string& reason) {
+  return Run<Status>(
+      true, [=](LogSession& session) { return session.log.ForceReconfigure(kind, reason); });
+}
+
+Status BlockingLog::SealLog(const std::string& reason) {
+  return Run<Status>(true, [=](LogSession& session) { return session.log.SealLog(reason); });
+}
+
+Status BlockingLog::SetRetention(virtuallog::Retention retention) {
+  return Run<Status>(true,
+                     [=](LogSession& session) { return session.log.SetRetention(retention); });
+}
+
+Status BlockingLog::SetArchive(const virtuallog::ArchiveOptions& options) {
+  return Run<Status>(true, [=](LogSession& session) { return session.log.SetArchive(options); });
+}
+
+StatusOr<Lsn> BlockingLog::LsnAt(WallTime time) {
+  return Run<StatusOr<Lsn>>(false, [=](LogSession& session) { return session.log.LsnAt(time); });
+}
+
+StatusOr<Lsn> BlockingLog::ArchiveNow() {
+  return Run<StatusOr<Lsn>>(true, [](LogSession& session) { return session.log.ArchiveNow(); });
+}
+
+Status BlockingLog::Close() {
+  *closed_ = true;
+  return owns_store_ ? loop_->Close() : absl::OkStatus();
+}
+
+}  // namespace vlog::blocking
