@@ -26,6 +26,9 @@ std::vector<HostedLoglet> PartsOn(const ClusterView& view, const LogView& log, N
   return parts;
 }
 
+// A sequencer stores nothing; its tail is what it has assigned.
+bool IsCopy(const HostedLoglet& part) { return part.role != "sequencer"; }
+
 // What is committed, as far as any node knows.
 Offset Committed(const ClusterView& view, const LogView& log, size_t number = 0) {
   Offset committed;
@@ -33,19 +36,17 @@ Offset Committed(const ClusterView& view, const LogView& log, size_t number = 0)
   for (const auto& [node, each] : view.nodes) {
     for (const HostedLoglet& part : PartsOn(view, log, node, number)) {
       committed = std::max(committed, part.known_tail);
-      tails.push_back(part.tail);
+      if (IsCopy(part)) tails.push_back(part.tail);
     }
   }
-  // The owner of a ledger acknowledges what a write quorum has before any node knows that.
+  // A ledger's owner and its tail checks count what a write quorum has before any node knows that.
   const loglets::Needs& needs = log.open_segment()->needs;
-  if (needs.owner.empty() || needs.acknowledging() == 0 || tails.size() < needs.acknowledging())
+  if (log.open_segment()->kind != kLedgerKind || needs.acknowledging() == 0 ||
+      tails.size() < needs.acknowledging())
     return committed;
   std::ranges::sort(tails);
   return std::max(committed, tails[tails.size() - needs.acknowledging()]);
 }
-
-// A sequencer stores nothing; its tail is what it has assigned.
-bool IsCopy(const HostedLoglet& part) { return part.role != "sequencer"; }
 
 CopyHealth CopyOn(const ClusterView& view, const LogView& log, const NodeLife& life,
                   Offset committed) {

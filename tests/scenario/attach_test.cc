@@ -187,6 +187,8 @@ TEST_CASE("Attach: clients follow a log from the engine to nodes, through faults
         [&] { return stage.writers[0]->log->known_chain()->last().made.kind == kind; }));
   }
   advance();
+  // A client that has missed the notification finds the nodes only at its next look at the engine.
+  REQUIRE(stage.nodes.RunUntil([&] { return !idle.cluster->members().nodes.empty(); }));
   stage.server.fault_percent = 0;
   CHECK(absl::IsFailedPrecondition(admin.Run(client::DetachEngine(admin.cluster.get()))));
   Lsn native = acked_end;
