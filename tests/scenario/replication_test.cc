@@ -60,6 +60,21 @@ TEST_CASE("Replication: 1 to 3 to 5 to 3 to 1 nodes, and every record has its re
   expect_replicas({3});
 }
 
+TEST_CASE("Replication: a record that a replica has only in memory is no copy") {
+  std::string kind = GENERATE("sequencer", "ledger", "raft", "paxos");
+  CAPTURE(kind);
+  OperatorWorld world(1, 3, OfKind(kind));
+  world.Append();
+  world.nodes.RunFor(milliseconds(100));
+  world.nodes.image(3).SetHung(true);
+  world.Append();
+  world.nodes.RunFor(milliseconds(100));
+  CHECK_THAT(Problems(world), Catch::Contains("node 3"));
+  world.nodes.image(3).SetHung(false);
+  world.nodes.RunFor(seconds(1));
+  CHECK_THAT(Problems(world), Catch::Equals(""));
+}
+
 TEST_CASE("Replication: a node gets the records that it missed, and serves them alone") {
   uint64_t seed = GENERATE(range(1, 3));
   OperatorWorld world(seed, 3, OfKind("sequencer"), seconds(20));

@@ -36,9 +36,12 @@ struct Adder final : smr::SmallMachine {
     sum += entry.command.size();
     return bug == "forgets" ? std::to_string(++unsaved) : "";
   }
-  std::string Save() const override { return std::to_string(sum); }
+  std::string Save() const override {
+    if (bug == "cannot save") throw std::runtime_error("no");
+    return std::to_string(sum);
+  }
   Status Restore(std::string_view saved) override {
-    if (bug != "ignores") sum = std::stoull(std::string(saved));
+    if (bug != "ignores") sum = std::stoull(std::string(saved)) + (bug == "merges" ? sum : 0);
     return bug == "refuses" ? absl::DataLossError("no") : absl::OkStatus();
   }
   std::string bug;
@@ -51,7 +54,9 @@ TEST_CASE("Workloads: each mistake in a user's machine is found without any faul
                                                     {"forgets", "replicas differ"},
                                                     {"ignores", "replicas differ"},
                                                     {"refuses", "the machine fails"},
-                                                    {"throws", "workload machine"},
+                                                    {"throws", "the machine fails"},
+                                                    {"cannot save", "the machine fails"},
+                                                    {"merges", "replicas differ"},
                                                     {"overflows", "the machine's invariant"}};
   for (const auto& each : rules) {
     const std::string& bug = each.first;

@@ -61,7 +61,7 @@ HostedLoglet HostedReplica::Row() const {
   return {id_,
           core_->role(),
           core_->trim_point(),
-          core_->applied_end(),
+          core_->stored_end(),
           core_->applied_end(),
           core_->sealed(),
           core_->bytes_in_memory(),
@@ -117,8 +117,13 @@ void HostedReplica::Serve(Verb verb, ReplicaRequest request, Replica from, rpc::
     case kWatchVerb:
       return Wait(verb, request, std::move(respond));
     default:
-      return respond(Plain());
+      break;
   }
+  // Surveys and moves count copies by the status, so it shows only what the disk has.
+  ReplicaReply status;
+  status.word = Now();
+  status.word.applied_end = core_->stored_end();
+  respond(Encode(status));
 }
 
 Token HostedReplica::Expect(rpc::Responder respond, bool wants_proposal) {

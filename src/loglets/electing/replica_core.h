@@ -162,6 +162,9 @@ class ReplicaCore {
 
   // CHECKs the invariants of its kind, in release builds too.
   virtual void CheckInvariants() const = 0;
+
+  // The applied records below this offset are on this replica's disk.
+  virtual Offset stored_end() const { return applied_end(); }
 };
 
 }  // namespace vlog::loglets::electing

@@ -37,6 +37,7 @@ class PaxosReplica final : public electing::ReplicaCore {
   void Loaded(uint64_t id, StatusOr<std::vector<storage::Entry>> entries, Instant now) override;
 
   Offset applied_end() const override { return core_.log().applied().end(); }
+  Offset stored_end() const override { return core_.log().mapped().end().offset; }
   Offset trim_point() const override { return core_.log().mapped().trim(); }
   bool sealed() const override { return core_.log().seal_proven(); }
   bool seal_applied() const override { return core_.log().applied().sealed(); }

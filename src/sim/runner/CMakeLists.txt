@@ -13,7 +13,7 @@ endif()
 
 set(built_in "")
 foreach(name cluster cluster-lossy cluster-disks cluster-kinds cluster-kinds-disks
-             cluster-certificates cluster-rivals consumers workflows replicas replica-mistakes kv
+             cluster-certificates cluster-rivals raft-rivals consumers workflows replicas replica-mistakes kv
              random)
   file(READ built_in/${name}.vlog text)
   string(APPEND built_in "{\"${name}\", R\"vlog(${text})vlog\"},\n")

@@ -75,15 +75,23 @@ StatusOr<std::vector<scenario::Scenario>> ReadScenarios(std::string_view text,
                                                         const LabKinds& kinds) {
   scenario::Vocabulary known{server::NamesOf(kinds.hosted()), trace::MessageWords(kinds.messages)};
   for (const auto& [name, make] : kinds.workloads) known.workloads.push_back(name);
+  const bool has_machine = kinds.workloads.contains(kMachineWorkload);
+  const bool built_in = FindSimScenario(file) != nullptr;
   auto all = scenario::ParseScenarios(text, file, set, known);
+  // This fails if the file has that line already.
+  if (has_machine && !built_in) {
+    auto extended =
+        scenario::ParseScenarios(std::string(text) + "\nrun machine\n", file, set, known);
+    if (extended.ok()) all = std::move(extended);
+  }
   VLOG_RETURN_IF_ERROR(all);
   for (scenario::Scenario& each : *all) {
     if (each.archive_every > Duration(0) && !kinds.archiver)
       return absl::InvalidArgumentError(
           file + ": this program has no archives; link VirtualLog::sim and use WithAllFeatures()");
     bool named = std::ranges::count(each.runs, kMachineWorkload, &scenario::Run::name) > 0;
-    if (named || !kinds.workloads.contains(kMachineWorkload)) continue;
-    if (FindSimScenario(file) != nullptr) each.runs.clear();
+    if (named || !has_machine) continue;
+    if (built_in) each.runs.clear();
     each.runs.push_back({kMachineWorkload});
   }
   return all;
@@ -172,7 +180,7 @@ int Play::PlayScenario(const std::string& file, const scenario::Scenario& scenar
                              " seeds, ", result.failed(), " failed"));
     return true;
   });
-  if (result.ok() && seeds >= kSeedsForARepeat) {
+  if (result.ok() && (seeds >= kSeedsForARepeat || kinds_.workloads.contains(kMachineWorkload))) {
     runs.Run(scenario, From(first, 1), [&](uint64_t seed, const RunReport& report) {
       if (report.trace_hash != first_hash) result.AddUnlike(seed);
       return true;
@@ -242,8 +250,8 @@ void Play::TellSmallest(const scenario::Scenario& scenario, const BrokenRule& br
   status.Clear();
   auto took = std::chrono::duration_cast<std::chrono::seconds>(env::ProgramTime() - start).count();
   std::string text = scenario::Print(shrunk.scenario, scenario::Settings::kUnusual);
-  Say(absl::StrCat("  The smallest scenario that was found to fail so, with ", shrunk.failed,
-                   " of ", shrunk.seeds, " seeds, as ", shrunk.seed, " (", shrunk.runs, " runs, ",
+  Say(absl::StrCat("  The smallest scenario with this failure fails in ", shrunk.failed, " of ",
+                   shrunk.seeds, " seeds, such as seed ", shrunk.seed, " (", shrunk.runs, " runs, ",
                    took, " s):\n\n", Indented(text), "\n"));
   if (options_.smallest.empty()) return;
   Status written =

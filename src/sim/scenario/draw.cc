@@ -16,7 +16,7 @@ Scenario Drawn(Scenario scenario, uint64_t seed, const std::vector<std::string>&
   const size_t runs = scenario.runs.size();
   const size_t sure = runs == 0 ? 0 : dice() % runs;
   for (size_t i = runs; i-- > 0;) {
-    if (i != sure && drops())
+    if (i != sure && drops() && scenario.runs[i].name != "machine")
       scenario.runs.erase(scenario.runs.begin() + static_cast<ptrdiff_t>(i));
   }
   if (drops()) scenario.archive_every = Duration(0);

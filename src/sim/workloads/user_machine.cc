@@ -1,5 +1,7 @@
 #include "sim/workloads/user_machine.h"
 
+#include <bit>
+#include <exception>
 #include <utility>
 
 #include "base/coding.h"
@@ -51,9 +53,9 @@ class UserMachines::Copy final : public JudgedMachine, public smr::SmallMachine 
     std::string saved;
     PutFixed(&saved, state_.end.value());
     PutFixed(&saved, state_.sum);
-    std::string bytes = all_.BytesOf(own_->Freeze());
+    std::string bytes = all_.SnapshotOf(*own_);
     bool level = at_ && *at_ == all_.results_.rbegin()->first;
-    if (level) Compare("the snapshot", bytes, all_.BytesOf(all_.reference_->Freeze()));
+    if (level) Compare("the snapshot", bytes, all_.SnapshotOf(*all_.reference_));
     frozen_ = own_->Freeze();
     frozen_bytes_ = bytes;
     return saved + bytes;
@@ -66,11 +68,9 @@ class UserMachines::Copy final : public JudgedMachine, public smr::SmallMachine 
     at_.reset();
     frozen_.reset();
     const std::string_view bytes = in.Raw(in.remaining());
-    PiecesOf pieces(bytes);
-    all_.Require(Annotate(own_->Load(pieces), "it refuses its own snapshot"));
-    all_.Require(CommitIfStored(*own_));
+    all_.Load(*own_, bytes);
     Status loaded = CheckLoaded(state_, 0);
-    Compare("the state", all_.BytesOf(own_->Freeze()), bytes);
+    Compare("the state", all_.SnapshotOf(*own_), bytes);
     CheckInvariant("after a snapshot was loaded");
     return loaded;
   }
@@ -92,6 +92,7 @@ class UserMachines::Copy final : public JudgedMachine, public smr::SmallMachine 
       Compare("wakes() after " + what, std::to_string(wakes().unix_millis),
               std::to_string(all_.reference_->wakes().unix_millis));
     CheckInvariant("after " + what);
+    if (first && std::has_single_bit(all_.results_.size())) all_.CheckReload();
   }
 
   void Compare(const std::string& what, std::string_view found, std::string_view expected) const {
@@ -103,13 +104,15 @@ class UserMachines::Copy final : public JudgedMachine, public smr::SmallMachine 
         "replicas differ",
         absl::StrCat(what, from == 0 ? "" : absl::StrCat(" from byte ", from), " is ",
                      scenario::Quoted(found.substr(from)), " instead of ",
-                     scenario::Quoted(expected.substr(from)), " on a replica that has loaded ",
-                     loaded() > 0 ? "a" : "no", " snapshot"));
+                     scenario::Quoted(expected.substr(from)),
+                     loaded() > 0 ? " on a replica that has loaded a snapshot" : ""));
   }
 
   void CheckInvariant(const std::string& when) const {
-    if (all_.user_.invariant && !all_.user_.invariant(*own_))
-      all_.context_.fail("the machine's invariant", "it does not hold " + when);
+    bool holds = true;
+    if (all_.user_.invariant)
+      all_.Guard("the invariant", [&] { holds = all_.user_.invariant(*own_); });
+    if (!holds) all_.context_.fail("the machine's invariant", "it does not hold " + when);
   }
 
   UserMachines& all_;
@@ -122,7 +125,51 @@ class UserMachines::Copy final : public JudgedMachine, public smr::SmallMachine 
 };
 
 UserMachines::UserMachines(SimMachine user, const WorkloadContext& context)
-    : user_(std::move(user)), context_(context), reference_(Make()) {}
+    : user_(std::move(user)),
+      context_(context),
+      reference_(Make()),
+      empty_(SnapshotOf(*reference_)) {}
+
+void UserMachines::Guard(std::string_view what, absl::FunctionRef<void()> call) const {
+  try {
+    call();
+  } catch (const std::exception& error) {
+    Require(absl::InternalError(std::string(what) + " throws: " + error.what()));
+  } catch (...) {
+    Require(absl::InternalError(std::string(what) + " throws"));
+  }
+}
+
+std::string UserMachines::NewCommand(uint64_t random) const {
+  std::string command;
+  Guard("the command generator", [&] { command = user_.command(random); });
+  return command;
+}
+
+std::string UserMachines::SnapshotOf(smr::Machine& machine) const {
+  std::string bytes;
+  Guard("saving a snapshot", [&] { bytes = BytesOf(machine.Freeze()); });
+  return bytes;
+}
+
+void UserMachines::Load(smr::Machine& machine, std::string_view bytes) const {
+  PiecesOf pieces(bytes);
+  Guard("loading a snapshot",
+        [&] { Require(Annotate(machine.Load(pieces), "it refuses its own snapshot")); });
+  Require(CommitIfStored(machine));
+}
+
+void UserMachines::CheckReload() const {
+  std::unique_ptr<smr::Machine> machine = Make();
+  for (const std::string& bytes : {SnapshotOf(*reference_), empty_}) {
+    Load(*machine, bytes);
+    std::string again = SnapshotOf(*machine);
+    if (again == bytes) continue;
+    context_.fail("replicas differ",
+                  absl::StrCat("a machine that has loaded ", scenario::Quoted(bytes), " saves ",
+                               scenario::Quoted(again), "; loading must replace the whole state"));
+  }
+}
 
 std::unique_ptr<JudgedMachine> UserMachines::NewReplica(MachineJudge& judge) {
   return std::make_unique<Copy>(*this, judge);
@@ -141,8 +188,13 @@ std::unique_ptr<smr::Machine> UserMachines::Make() const {
 }
 
 std::string UserMachines::Feed(smr::Machine& machine, const smr::Entry& entry, bool command) const {
-  if (!command) machine.Tick(entry);
-  std::string result = command ? machine.Apply(entry) : "";
+  std::string result;
+  Guard(absl::StrCat(command ? scenario::Quoted(entry.command) : "the tick", " at LSN ",
+                     entry.lsn.value()),
+        [&] {
+          if (!command) return machine.Tick(entry);
+          result = machine.Apply(entry);
+        });
   Require(CommitIfStored(machine));
   return result;
 }

@@ -7,6 +7,7 @@
 #include <memory>
 #include <string>
 
+#include "absl/functional/function_ref.h"
 #include "sim/workloads/replica_machines.h"
 #include "sim/workloads/workload.h"
 
@@ -18,7 +19,7 @@ class UserMachines {
   UserMachines(SimMachine user, const WorkloadContext& context);
 
   std::unique_ptr<JudgedMachine> NewReplica(MachineJudge& judge);
-  const SimMachine& user() const { return user_; }
+  std::string NewCommand(uint64_t random) const;
 
  private:
   class Copy;
@@ -27,11 +28,18 @@ class UserMachines {
   std::unique_ptr<smr::Machine> Make() const;
   std::string Feed(smr::Machine& machine, const smr::Entry& entry, bool command) const;
   std::string BytesOf(std::unique_ptr<smr::Image> image) const;
+  std::string SnapshotOf(smr::Machine& machine) const;
+  void Load(smr::Machine& machine, std::string_view bytes) const;
+  // Loads the present state into a new machine, and then the initial state over it.
+  void CheckReload() const;
+  // Fails the run if the user's code throws.
+  void Guard(std::string_view what, absl::FunctionRef<void()> call) const;
   void Require(const Status& status) const;
 
   const SimMachine user_;
   const WorkloadContext& context_;
   const std::unique_ptr<smr::Machine> reference_;
+  const std::string empty_;               // its snapshot before the first entry
   std::map<Place, std::string> results_;  // of the reference
 };
 
