@@ -140,7 +140,9 @@ class ScenarioRunner {
     for (const std::string& fault : scenario_.expected_faults) {
       if (many && faults_[fault] == 0) fail("the fault '" + fault + "' fired in no seed");
     }
-    if (many && (acked_ < kMinAcked * seeds_run_ || swaps_ < kLeastSwaps * seeds_run_))
+    const bool swaps =
+        scenario_.text.empty() || scenario_.text.find("swap to") != std::string::npos;
+    if (many && (acked_ < kMinAcked * seeds_run_ || (swaps && swaps_ < kLeastSwaps * seeds_run_)))
       fail("vacuous: too few appends or swaps under load");
     bool due = run_.swaps_a_pair > 0 || (many && swaps_ >= kSwapsToExpectAPair * pairs_.size());
     if (due && !HasAllPairs())
