@@ -37,6 +37,30 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "The disk of {{ $labels.instance }} is full. Trim logs or add space."
+      - alert: VlogNodeImpaired
+        expr: vlog_node_impaired == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} has a hung disk or takes no new connections. Run 'vlog status'."
+      - alert: VlogDiskSlow
+        expr: vlog_journal_delay_seconds > 0.5
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The disk of {{ $labels.instance }} is slow or overloaded."
+      - alert: VlogLinksOverloaded
+        expr: vlog_link_delay_seconds > 0.5
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The links of {{ $labels.instance }} do not carry its load."
+      - alert: VlogPeersUnreachable
+        expr: vlog_peers_unreachable > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} cannot reach some of its peers. Run 'vlog status'."
       - alert: VlogDiskFillsUp
         expr: predict_linear(vlog_disk_free_bytes[1h], 6 * 3600) < 0
         for: 30m

@@ -1,6 +1,7 @@
 # The admin and status messages that clients and nodes exchange.
 vlog_library(admin
-  SOURCES act_wire.cc member_follower.cc node_client.cc node_clocks.cc node_status.cc node_wire.cc seed_search.cc
+  SOURCES act_wire.cc member_follower.cc members_wire.cc
+          node_client.cc node_clocks.cc node_status.cc node_wire.cc seed_search.cc
   PROTOS acts.proto node.proto
   DEPS vlog_metastore_paxos vlog_virtuallog
   ALIASES node_proto)

@@ -4,6 +4,8 @@
 #include <utility>
 
 #include "async/task_group.h"
+#include "base/backoff.h"
+#include "base/user_text.h"
 #include "consensus/quorum.h"
 
 namespace vlog::server {
@@ -64,9 +66,9 @@ Task<void> MemberFollower::Follow(std::shared_ptr<MemberFollower> self) {
       co_return;
     }
     self->wanted_ = !suspected.ok();  // Its own failed requests are no reason to ask again.
-    Status slept = co_await scheduler.Sleep(pause);
+    Status slept = co_await scheduler.Sleep(Jittered(pause, self->env_.RandomId()));
     if (!slept.ok()) co_return;
-    pause = std::min(2 * pause, kLongestRefreshPause);
+    pause = Backoff{kShortestRefreshPause, kLongestRefreshPause}.Following(pause);
   }
 }
 
@@ -76,6 +78,7 @@ Task<void> MemberFollower::Refresh(std::shared_ptr<MemberFollower> self) {
   async::TaskGroup asking(self->env_.scheduler());
   for (NodeId node : self->peers_->Nodes()) asking.Spawn(Ask(self, node, &answers));
   co_await asking.Join();
+  co_await TrySeeds(self);
   if (answers > 0 || self->peers_ == nullptr) co_return;
   Instant deadline =
       self->env_.scheduler().Now() + self->peers_->round_trip().Nested(kMembersTimeout);
@@ -85,13 +88,54 @@ Task<void> MemberFollower::Refresh(std::shared_ptr<MemberFollower> self) {
   if (found.ok() && self->peers_ != nullptr) self->TakeMembers(found->members);
 }
 
+Task<void> MemberFollower::CheckAddress(std::shared_ptr<MemberFollower> self, NodeId node) {
+  size_t answers = 0;
+  co_await Ask(self, node, &answers);
+  if (answers == 0) co_await Refresh(self);
+}
+
+std::vector<NodeId> MemberFollower::Unreachable() const {
+  std::vector<NodeId> nodes = peers_->Nodes();
+  std::erase_if(nodes,
+                [this](NodeId node) { return !env::DisconnectOf(peers_->LastErrorOf(node)); });
+  return nodes;
+}
+
+Task<void> MemberFollower::TrySeeds(std::shared_ptr<MemberFollower> self) {
+  if (self->peers_ == nullptr || self->Unreachable().empty()) co_return;
+  std::vector<env::Address> unused = self->seeds_;
+  for (NodeId node : self->peers_->Nodes()) std::erase(unused, self->peers_->AddressOf(node));
+  async::TaskGroup asking(self->env_.scheduler());
+  for (const env::Address& seed : unused) asking.Spawn(TrySeed(self, seed));
+  co_await asking.Join();
+}
+
+Task<void> MemberFollower::TrySeed(std::shared_ptr<MemberFollower> self, env::Address seed) {
+  if (self->peers_ == nullptr) co_return;
+  Instant deadline =
+      self->env_.scheduler().Now() + self->peers_->round_trip().Nested(kMembersTimeout / 2);
+  std::vector<env::Address> one(1, seed);
+  StatusOr<SeedAnswer> found =
+      co_await AskSeeds(self->env_, self->peers_->identity(), std::move(one), deadline);
+  if (!found.ok() || self->peers_ == nullptr ||
+      std::ranges::count(self->Unreachable(), found->node) == 0)
+    co_return;
+  self->peers_->LearnAddress(found->node, seed);
+  const std::string& advertised = found->members.nodes[found->node].address;
+  if (advertised == seed.ToString() || !self->warned_.insert(found->node).second) co_return;
+  self->env_.Warn(
+      absl::StrCat("node ", found->node.value(), " cannot be reached at its advertised address ",
+                   Printable(advertised), ", so ", seed.ToString(),
+                   " is used; behind forwarded ports, give a client the address of every node"));
+}
+
 Task<void> MemberFollower::Ask(std::shared_ptr<MemberFollower> self, NodeId node, size_t* answers) {
   if (self->peers_ == nullptr) co_return;
-  std::shared_ptr<rpc::Channel> channel = self->peers_->To(node);
+  std::shared_ptr<rpc::Channel> channel = self->peers_->Beside(node);
   bool idle = channel->peer() != nullptr && channel->pending_bytes() < rpc::kSmallRequest;
   Instant began = self->env_.scheduler().Now();
   Instant deadline = began + self->peers_->round_trip().Nested(kMembersTimeout);
-  rpc::Call call(kMembersMethod, std::string(), rpc::Payload(), deadline);
+  rpc::Call call(kMembersMethod, EncodeUnreachable(self->Unreachable()), rpc::Payload(), deadline);
   // The task must not keep the channel open once the peers are gone.
   Task<StatusOr<rpc::Reply>> asked = std::exchange(channel, nullptr)->Run(std::move(call));
   StatusOr<rpc::Reply> reply = co_await std::move(asked);

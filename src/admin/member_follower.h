@@ -25,6 +25,8 @@ class MemberFollower {
 
   static Task<void> Follow(std::shared_ptr<MemberFollower> self);
   static Task<void> Refresh(std::shared_ptr<MemberFollower> self);
+  // Finds out whether `node`, which has answered at a seed, can also be reached where it says.
+  static Task<void> CheckAddress(std::shared_ptr<MemberFollower> self, NodeId node);
   void Stop();
 
   const Members& members() const { return members_; }
@@ -33,6 +35,10 @@ class MemberFollower {
 
  private:
   static Task<void> Ask(std::shared_ptr<MemberFollower> self, NodeId node, size_t* answers);
+  // Uses a seed for the node that answers there, if that node's own address has failed.
+  static Task<void> TrySeeds(std::shared_ptr<MemberFollower> self);
+  static Task<void> TrySeed(std::shared_ptr<MemberFollower> self, env::Address seed);
+  std::vector<NodeId> Unreachable() const;
   void TakeMembers(const Members& told);
   void TakeVitals(NodeId from, Vitals vitals);
   bool IsRolledBack(NodeId node) const;
@@ -43,6 +49,7 @@ class MemberFollower {
   const std::vector<env::Address> seeds_;
   Members members_;
   std::function<void(const Status&)> on_lost_;
+  std::set<NodeId> warned_;
   bool wanted_ = false;
   async::Event wake_;
 };

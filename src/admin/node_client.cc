@@ -54,6 +54,8 @@ Task<StatusOr<Members>> NodeClient::FindMembers(Instant deadline) {
   options.limits.max_pending_bytes += options.limits.max_payload_bytes;
   peers_ = std::make_unique<rpc::Peers>(env_, std::move(self), nullptr, options);
   follower_ = std::make_shared<MemberFollower>(env_, *peers_, seeds_, *found);
+  if (peers_->AddressOf(found->node) != found->seed)
+    co_await MemberFollower::CheckAddress(follower_, found->node);
   async::SpawnRoot(env_.scheduler().executor(), MemberFollower::Follow(follower_));
   co_return std::move(found->members);
 }
@@ -68,7 +70,7 @@ void NodeClient::OnLost(std::function<void(const Status&)> lost) {
 
 Task<StatusOr<NodeStatus>> NodeClient::StatusOf(NodeId node, Instant deadline) {
   VLOG_CHECK(peers_ != nullptr, "the members are known");
-  co_return co_await AskStatus(peers_->To(node), deadline);
+  co_return co_await AskStatus(peers_->Beside(node), deadline);
 }
 
 }  // namespace vlog::server

@@ -50,7 +50,7 @@ Task<loglets::NodeClocks> AskNodeClocks(env::Env* env, rpc::Peers* peers,
       open->clocks.answers.push_back({node, wall - now.since_start(), now - asked});
     };
     rpc::Call call(kMembersMethod, std::string(), rpc::Payload(), deadline);
-    peers->To(node)->Start(std::move(call), std::move(heard));
+    peers->Beside(node)->Start(std::move(call), std::move(heard));
   }
   Status waited;
   while (poll->waiting > 0 && waited.ok()) {

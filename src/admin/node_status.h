@@ -118,6 +118,17 @@ struct JournalStatus {
 // "the disk is full: ..." and what to do about it.
 std::string FullDiskText(std::optional<uint64_t> free_bytes);
 
+// Whether a node keeps up with its work.
+struct LoadStatus {
+  Duration stalled{0};     // the age of the journal's unfinished write
+  Duration disk_delay{0};  // see rpc::NodeLoad
+  Duration link_delay{0};
+  uint64_t queued_bytes = 0;    // in the journal
+  std::vector<NodeId> unheard;  // peers that it neither reaches nor hears
+  bool impaired = false;        // its disk hangs, or it takes no new connections
+  std::string problem;          // that, or what is slow; "" if nothing is
+};
+
 // A status shows at most so many loglets, those that are not sealed first.
 inline constexpr size_t kMostLogletsShown = 1000;
 inline constexpr size_t kMostPeersShown = 1000;
@@ -149,6 +160,7 @@ struct NodeStatus {
   std::map<std::string, uint64_t> segment_problems;
   std::vector<ConsumerStatus> consumers;  // the same
   std::vector<KeptStatus> kept;           // the same
+  LoadStatus load = {};
 };
 
 struct Member {

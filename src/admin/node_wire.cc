@@ -161,6 +161,7 @@ void Put(const rpc::ServerStats& stats, pb::RpcStatus* out) {
   out->set_unknown_methods(stats.unknown_methods);
   out->set_paused_reads(stats.paused_reads);
   out->set_accept_failures(stats.accept_failures);
+  out->set_expired(stats.expired);
   out->set_connections(stats.connections);
   out->set_bytes(stats.bytes);
 }
@@ -178,6 +179,7 @@ rpc::ServerStats Get(const pb::RpcStatus& in) {
   stats.unknown_methods = in.unknown_methods();
   stats.paused_reads = in.paused_reads();
   stats.accept_failures = in.accept_failures();
+  stats.expired = in.expired();
   stats.connections = in.connections();
   stats.bytes = in.bytes();
   return stats;
@@ -204,6 +206,26 @@ Status Parse(std::string_view data, T* out) {
   return absl::InvalidArgumentError("the answer of the node cannot be read");
 }
 
+void PutLoad(const LoadStatus& load, pb::LoadStatus* out) {
+  out->set_stalled_ns(load.stalled.count());
+  out->set_disk_delay_ns(load.disk_delay.count());
+  out->set_link_delay_ns(load.link_delay.count());
+  out->set_queued_bytes(load.queued_bytes);
+  for (NodeId node : load.unheard) out->add_unheard(node.value());
+  out->set_impaired(load.impaired);
+  out->set_problem(load.problem);
+}
+
+LoadStatus GetLoad(const pb::LoadStatus& in) {
+  return {Duration(in.stalled_ns()),
+          Duration(in.disk_delay_ns()),
+          Duration(in.link_delay_ns()),
+          in.queued_bytes(),
+          std::vector<NodeId>(in.unheard().begin(), in.unheard().end()),
+          in.impaired(),
+          in.problem()};
+}
+
 }  // namespace
 
 rpc::Message EncodeStatus(const NodeStatus& status) {
@@ -220,6 +242,7 @@ rpc::Message EncodeStatus(const NodeStatus& status) {
   out.set_state(static_cast<uint32_t>(status.state));
   out.set_problem(status.problem);
   out.set_unreached(status.unreached);
+  PutLoad(status.load, out.mutable_load());
   out.set_uptime_ns(static_cast<uint64_t>(status.uptime.count()));
   out.set_listen(status.listen);
   out.set_advertise(status.advertise);
@@ -254,6 +277,7 @@ StatusOr<NodeStatus> DecodeStatus(const rpc::Reply& reply) {
   status.state = static_cast<NodeState>(in.state());
   status.problem = in.problem();
   status.unreached = in.unreached();
+  status.load = GetLoad(in.load());
   status.uptime = GetDuration(in.uptime_ns());
   status.listen = in.listen();
   status.advertise = in.advertise();
@@ -280,65 +304,6 @@ std::vector<NodeId> Roster::Removed() const {
     if (each == metastore::RemovalOf(each.node) && !votes) removed.push_back(each.node);
   }
   return removed;
-}
-
-rpc::Message EncodeMembers(const Members& members, const Vitals& vitals) {
-  pb::MembersReply out;
-  out.set_cluster(members.cluster.value());
-  out.set_cluster_name(members.cluster_name);
-  for (const auto& [node, member] : members.nodes) {
-    pb::Member* added = out.add_members();
-    added->set_node(node.value());
-    added->set_name(member.name);
-    added->set_address(member.address);
-  }
-  out.mutable_new_logs()->set_kind(members.new_logs.kind);
-  out.mutable_new_logs()->set_replicas(members.new_logs.replicas);
-  out.mutable_new_logs()->set_write_quorum(members.new_logs.write_quorum);
-  out.set_max_record_bytes(members.max_record_bytes);
-  if (members.tls_grace) out.set_tls_grace_ns(members.tls_grace->count());
-  out.set_cluster_incarnation(members.cluster_incarnation);
-  for (NodeId node : members.voters) out.add_voters(node.value());
-  for (NodeId node : members.removed) out.add_removed(node.value());
-  out.set_round_trip_ns(static_cast<uint64_t>(vitals.round_trip.count()));
-  out.set_wall_millis(vitals.now.unix_millis);
-  for (const auto& [replica, life] : vitals.served) {
-    pb::ServedLife* added = out.add_served();
-    added->set_node(replica.node.value());
-    added->set_disk(replica.disk.value());
-    added->set_incarnation(life.incarnation.value());
-    added->set_instance(life.instance);
-    added->set_reached(life.reached);
-  }
-  return rpc::Message(out.SerializeAsString());
-}
-
-StatusOr<Members> DecodeMembers(const rpc::Reply& reply, Vitals* vitals) {
-  pb::MembersReply in;
-  Status parsed = Parse(reply.header, &in);
-  VLOG_RETURN_IF_ERROR(parsed);
-  Members members;
-  members.cluster = ClusterId(in.cluster());
-  members.cluster_name = in.cluster_name();
-  for (const pb::Member& member : in.members()) {
-    members.nodes[NodeId(member.node())] = {member.name(), member.address()};
-  }
-  members.new_logs.kind = in.new_logs().kind();
-  members.new_logs.replicas = in.new_logs().replicas();
-  members.new_logs.write_quorum = in.new_logs().write_quorum();
-  members.max_record_bytes = in.max_record_bytes();
-  if (in.has_tls_grace_ns()) members.tls_grace = Duration(in.tls_grace_ns());
-  members.cluster_incarnation = in.cluster_incarnation();
-  for (uint64_t node : in.voters()) members.voters.emplace_back(node);
-  for (uint64_t node : in.removed()) members.removed.emplace_back(node);
-  if (vitals == nullptr) return members;
-  vitals->now.unix_millis = in.wall_millis();
-  vitals->round_trip = GetDuration(in.round_trip_ns());
-  for (const pb::ServedLife& life : in.served()) {
-    vitals->served[{NodeId(life.node()), DiskId(life.disk())}] = {
-        Incarnation(life.incarnation()), life.instance(), /*named=*/true, life.reached()};
-  }
-  return members;
 }
 
 rpc::Message EncodeOrigin(const Origin& origin) {

@@ -72,6 +72,9 @@ StatusOr<ScrubCall> DecodeScrub(const std::string& header);
 
 rpc::Message EncodeStatus(const NodeStatus& status);
 rpc::Message EncodeMembers(const Members& members, const Vitals& vitals = {});
+// The header of the request: the nodes that the client cannot connect to.
+std::string EncodeUnreachable(const std::vector<NodeId>& nodes);
+std::vector<NodeId> DecodeUnreachable(const std::string& header);
 rpc::Message EncodeOrigin(const Origin& origin);
 
 // kInvalidArgument: not what this version understands.

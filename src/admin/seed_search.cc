@@ -24,6 +24,7 @@ struct Search {
     std::optional<env::Disconnect> why = env::DisconnectOf(answer.status());
     busy = busy || why == env::Disconnect::kSilent || why == env::Disconnect::kReset ||
            why == env::Disconnect::kClosed;
+    if (answer.ok()) answer->seed = seed;
     if (!answer.ok()) answer = Annotate(answer.status(), seed.ToString());
     if (!final) reasons += (reasons.empty() ? "" : "; ") + Message(answer.status());
     if (final && !found) found = std::move(answer);

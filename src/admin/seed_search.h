@@ -14,6 +14,7 @@ struct SeedAnswer {
   Members members;
   Vitals vitals;
   Duration took{0};  // to connect, shake hands and ask
+  env::Address seed = {};
 };
 
 // Asks the seeds in turn, one more whenever those before it are silent, until one answers. A seed

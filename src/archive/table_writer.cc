@@ -146,7 +146,11 @@ Task<StatusOr<ReadItem>> TableWriter::Gather(Lsn from, Lsn until) {
   ReadItem gathered;
   uint64_t bytes = 0;
   while (reader->position() < until) {
-    StatusOr<ReadItem> item = co_await reader->Next(deadline);
+    // An upload yields to appends that wait for a disk or a link.
+    Duration pause = std::min<Duration>(log_.round_trip().load(), std::chrono::milliseconds(250));
+    if (pause > Duration(0)) (void)co_await scheduler.Sleep(pause);
+    deadline = deadline + pause;
+    StatusOr<ReadItem> item = co_await reader->Fetch(deadline);
     if (absl::IsUnavailable(item.status()) && scheduler.Now() < deadline && !*limits_.closed) {
       Status slept = co_await scheduler.Sleep(kReadRetry);
       VLOG_CO_RETURN_IF_ERROR(slept);

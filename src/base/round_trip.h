@@ -12,32 +12,53 @@ namespace vlog {
 // A timeout is its value for a local network plus a number of round trips, which depends on what
 // it waits for. An outer timeout has a later class than those inside it, so it stays the longer
 // one. Heartbeats, polling intervals and deadlines that users set do not change.
+//
+// Those that wait for a quorum's work also grow with the load: the time that the quorum's disks
+// and links need at present for what is queued. Failure detection, by Exchange(), does not.
 class RoundTrip {
  public:
   // The values for a local network already allow for this much.
   static constexpr Duration kLocal = std::chrono::milliseconds(5);
   static constexpr Duration kLongest = std::chrono::seconds(1);
+  // The same two for the load.
+  static constexpr Duration kUsualLoad = std::chrono::milliseconds(50);
+  static constexpr Duration kHighestLoad = std::chrono::minutes(1);
 
   RoundTrip() = default;
   explicit RoundTrip(Duration measured)
       : excess_(std::clamp(measured, kLocal, kLongest) - kLocal) {}
 
+  // With this load, unless it has a higher one.
+  RoundTrip WithLoad(Duration load) const {
+    RoundTrip loaded = *this;
+    loaded.load_ = std::max(load_, std::min(load, kHighestLoad) - kUsualLoad);
+    return loaded;
+  }
+  // Above the usual.
+  Duration load() const { return load_; }
+
   // A request and its reply.
   Duration Exchange(Duration local) const { return local + 2 * excess_; }
+  // The same, if the reply waits for an fsync.
+  Duration Write(Duration local) const { return Exchange(local) + 2 * load_; }
   // A request whose handler makes requests itself, or one that must connect first.
-  Duration Nested(Duration local) const { return local + 4 * excess_; }
+  Duration Nested(Duration local) const { return local + 4 * excess_ + 3 * load_; }
   // The bounds of the silence after which an election starts.
-  Duration ElectionMin(Duration local) const { return local + 5 * excess_; }
-  Duration ElectionMax(Duration local) const { return local + 10 * excess_; }
+  Duration ElectionMin(Duration local) const { return local + 5 * excess_ + 2 * vote_load(); }
+  Duration ElectionMax(Duration local) const { return local + 10 * excess_ + 4 * vote_load(); }
   // An election or a swap that another process runs.
-  Duration Handover(Duration local) const { return local + 16 * excess_; }
+  Duration Handover(Duration local) const { return local + 16 * excess_ + 6 * load_; }
   // A whole operation, with its retries.
-  Duration Operation(Duration local) const { return local + 40 * excess_; }
+  Duration Operation(Duration local) const { return local + 40 * excess_ + 12 * load_; }
 
   friend bool operator==(const RoundTrip&, const RoundTrip&) = default;
 
  private:
+  // Votes do not queue behind bulk data on a link.
+  Duration vote_load() const { return std::min<Duration>(load_, std::chrono::seconds(4)); }
+
   Duration excess_{0};
+  Duration load_{0};
 };
 
 }  // namespace vlog

@@ -19,7 +19,7 @@ Task<void> AskClients(Cluster& cluster, NodeId node, std::set<std::string>* clie
   Instant deadline =
       cluster.env().scheduler().Now() + cluster.nodes().peers().round_trip().Nested(kAnswer);
   rpc::Call call(server::kAccessMethod, std::move(message.header), rpc::Payload(), deadline);
-  StatusOr<rpc::Reply> reply = co_await cluster.nodes().peers().To(node)->Run(std::move(call));
+  StatusOr<rpc::Reply> reply = co_await cluster.nodes().peers().Beside(node)->Run(std::move(call));
   if (!reply.ok()) co_return;
   StatusOr<server::ActReply> told = server::DecodeActReply(*reply);
   if (told.ok()) clients->insert(told->names.begin(), told->names.end());

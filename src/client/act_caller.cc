@@ -111,7 +111,9 @@ Task<StatusOr<rpc::Reply>> ActCaller::Ask(NodeId node, const ActCall* call, Inst
     asked->heard.NotifyAll();
   };
   rpc::Call sent(call->method, std::move(message.header), std::move(message.payload), deadline);
-  peers_->Beside(node)->Start(std::move(sent), std::move(heard));
+  // Archived records come this way too.
+  rpc::Lane lane = call->method == server::kKeepMethod ? rpc::Lane::kBulk : rpc::Lane::kControl;
+  peers_->Start(node, lane, std::move(sent), std::move(heard));
   Status waited;
   // Watches are many and long, so only plain reads look for silence. A writer that waits makes one.
   bool looks = !pending->read.empty() && call->request.wait == Duration(0);

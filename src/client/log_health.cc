@@ -289,4 +289,14 @@ std::string ReplaceDiskText(const ClusterView& view, NodeId node) {
   return absl::StrCat("node ", node.value(), ": ", why, "; ", advice);
 }
 
+std::string ImpairmentOf(const ClusterView& view, NodeId node) {
+  const server::LoadStatus& load = view.nodes.at(node).status.load;
+  if (load.impaired) return load.problem;
+  std::vector<NodeId> cut = load.unheard;
+  std::erase_if(cut, [&view](NodeId peer) { return !view.Lives({peer, Incarnation(), DiskId()}); });
+  return cut.empty()
+             ? ""
+             : absl::StrCat("it cannot reach node", cut.size() == 1 ? " " : "s ", Listed(cut));
+}
+
 }  // namespace vlog::client

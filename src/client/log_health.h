@@ -59,6 +59,8 @@ LogHealth HealthOf(const ClusterView& view, const LogView& log);
 
 // The nodes whose disks have lost what no other replica can supply, such as votes.
 std::vector<NodeId> DisksToReplace(const ClusterView& view);
+// Why a node that answers is impaired, or cut off from others that answer; "" if it is not.
+std::string ImpairmentOf(const ClusterView& view, NodeId node);
 // "node 3: its journal has lost entries; ..."
 std::string ReplaceDiskText(const ClusterView& view, NodeId node);
 

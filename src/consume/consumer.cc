@@ -4,6 +4,7 @@
 
 #include "absl/cleanup/cleanup.h"
 #include "absl/strings/str_cat.h"
+#include "base/backoff.h"
 #include "consume/catalog.h"
 #include "consume/dead_letter.h"
 #include "consume/output.h"
@@ -219,7 +220,7 @@ class LogConsumer final : public Consumer {
   // Makes records_ hold the record at the cursor. kFailedPrecondition: the log has ended.
   Task<Status> Fill(Instant until) {
     if (reader_->position() > state_.cursor) co_return absl::OkStatus();
-    StatusOr<virtuallog::ReadItem> item = co_await reader_->Next(until);
+    StatusOr<virtuallog::ReadItem> item = co_await reader_->Fetch(until);
     VLOG_CO_RETURN_IF_ERROR(item);
     if (item->gap) {
       // A holder that was replaced meanwhile meets the trims that its successor allowed.
@@ -283,9 +284,9 @@ class LogConsumer final : public Consumer {
     state_.singly_until = std::max(state_.singly_until, state_.cursor + count);
     state_.last_error = error.empty() ? "failed" : std::move(error);
     bool last = options_.tries > 0 && state_.tries >= options_.tries;
-    Duration backoff = options_.min_backoff;
-    for (uint32_t i = 1; i < state_.tries && backoff < options_.max_backoff; ++i) backoff *= 2;
-    if (!last) retry_at_ = scheduler_.Now() + std::min(backoff, options_.max_backoff);
+    if (!last)
+      retry_at_ = scheduler_.Now() +
+                  Backoff{options_.min_backoff, options_.max_backoff}.After(state_.tries);
     co_return co_await lease_.Commit();
   }
 

@@ -20,7 +20,7 @@ Task<StatusOr<bool>> HoldsPending(virtuallog::SharedLog* log, const PendingOutpu
   std::unique_ptr<virtuallog::Reader> reader = log->NewReader(pending->at);
   while (same && reader->position() < end) {
     Instant deadline = log->env().scheduler().Now() + kOutputTimeout;
-    StatusOr<virtuallog::ReadItem> item = co_await reader->Next(deadline);
+    StatusOr<virtuallog::ReadItem> item = co_await reader->Fetch(deadline);
     VLOG_CO_RETURN_IF_ERROR(item);
     for (const virtuallog::RecordRun& run : item->runs) {
       run.ForEach([&](Lsn lsn, std::string_view record) {

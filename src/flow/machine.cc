@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
+#include "base/backoff.h"
 #include "base/user_text.h"
 
 namespace vlog::flow {
@@ -15,7 +16,7 @@ constexpr Duration kFirstBackoff = std::chrono::milliseconds(100);
 constexpr Duration kLongestBackoff = std::chrono::seconds(30);
 
 Duration Backoff(uint32_t tries) {
-  return std::min(kLongestBackoff, kFirstBackoff * (int64_t{1} << std::min(tries - 1, 16U)));
+  return vlog::Backoff{kFirstBackoff, kLongestBackoff}.After(int64_t{tries - 1} + 1);
 }
 
 Status HasFinished(const RunState& run) {

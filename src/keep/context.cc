@@ -19,7 +19,7 @@ Task<Status> CheckRecordAt(virtuallog::SharedLog* log, Lsn lsn) {
   std::unique_ptr<virtuallog::Reader> reader = log->NewReader(lsn);
   reader->set_read_bytes(1);
   StatusOr<virtuallog::ReadItem> item =
-      co_await reader->Next(log->env().scheduler().Now() + kRecordPatience);
+      co_await reader->Fetch(log->env().scheduler().Now() + kRecordPatience);
   VLOG_CO_RETURN_IF_ERROR(item);
   bool machine = false;
   for (const virtuallog::RecordRun& run : item->runs) {

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <vector>
 
+#include "base/backoff.h"
+
 namespace vlog::keep {
 namespace {
 
@@ -297,7 +299,7 @@ bool Keeper::UploadIsDue() const {
 
 Task<void> Keeper::RunUpload() {
   Status done = co_await Upload(/*all=*/false);
-  backoff_ = done.ok() ? Duration(0) : std::clamp(2 * backoff_, kSampleEvery, kLongestBackoff);
+  backoff_ = done.ok() ? Duration(0) : Backoff{kSampleEvery, kLongestBackoff}.Following(backoff_);
   upload_at_ = Now() + backoff_;
   // A lost race is no fault, but a chain that cannot be written for long is one.
   if (!absl::IsAborted(done) || backoff_ == kLongestBackoff) uploaded_ = std::move(done);

@@ -45,7 +45,7 @@ class LiveLog final : public LogSource {
     async::Scheduler& scheduler = log_->env().scheduler();
     Instant deadline = scheduler.Now() + kReadPatience;
     for (;;) {
-      StatusOr<ReadItem> item = co_await reader_->Next(deadline);
+      StatusOr<ReadItem> item = co_await reader_->Fetch(deadline);
       if (!absl::IsUnavailable(item.status()) || scheduler.Now() >= deadline) co_return item;
       Status slept = co_await scheduler.Sleep(kReadRetry);
       VLOG_CO_RETURN_IF_ERROR(slept);

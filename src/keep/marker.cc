@@ -58,7 +58,7 @@ Task<Status> Marker::Count() {
   async::Scheduler& scheduler = context_.env.scheduler();
   Instant until = scheduler.Now() + kCountFor;
   while (counting() && scheduler.Now() < until) {
-    StatusOr<virtuallog::ReadItem> item = co_await reader->Next(until);
+    StatusOr<virtuallog::ReadItem> item = co_await reader->Fetch(until);
     if (absl::IsDeadlineExceeded(item.status())) break;
     VLOG_CO_RETURN_IF_ERROR(item);
     for (const virtuallog::RecordRun& run : item->runs) {

@@ -9,7 +9,7 @@ vlog_library(loglets
 vlog_library(loglet_on_nodes
   SOURCES on_nodes/append_outbox.cc on_nodes/census.cc on_nodes/copies_core.cc
           on_nodes/copy_poll.cc on_nodes/home_core.cc on_nodes/patch_state_core.cc
-          on_nodes/patches.cc on_nodes/wire.cc
+          on_nodes/append_gate.cc on_nodes/patches.cc on_nodes/wire.cc
   PROTOS on_nodes/on_nodes.proto
   DEPS vlog_loglets vlog_rpc
   ALIASES loglet_on_nodes_core loglet_on_nodes_proto)

@@ -51,6 +51,8 @@ uint64_t CallTable::Add(const Call& call, CallDone done) {
   entry.bytes = call.header.size() + call.payload.size();
   bytes_ += entry.bytes;
   if (call.deadline != Instant::Max()) {
+    entry.expiry = call.expiry;
+    if (call.expiry == Expiry::kWithoutProgress) entry.timeout = call.deadline - scheduler_.Now();
     entry.deadline = call.deadline - postponed_;
     deadlines_.emplace(entry.deadline, id);
     Arm();
@@ -58,9 +60,14 @@ uint64_t CallTable::Add(const Call& call, CallDone done) {
   return id;
 }
 
-void CallTable::MarkSent(uint64_t id) {
+void CallTable::MarkSent(uint64_t id, uint64_t end) {
   auto it = calls_.find(id);
-  if (it != calls_.end()) it->second.sent = true;
+  if (it == calls_.end()) return;
+  Entry& entry = it->second;
+  entry.sent = true;
+  entry.end = end;
+  if (entry.expiry == Expiry::kWithConnection)
+    deadlines_.erase({std::exchange(entry.deadline, Instant::Max()), id});
 }
 
 CallTable::Entry CallTable::Take(std::map<uint64_t, Entry>::iterator it) {
@@ -74,6 +81,7 @@ CallTable::Entry CallTable::Take(std::map<uint64_t, Entry>::iterator it) {
 void CallTable::Finish(uint64_t id, StatusOr<Reply> result) {
   auto it = calls_.find(id);
   if (it == calls_.end()) return;
+  answered_ = {id, scheduler_.Now()};
   Entry entry = Take(it);
   entry.done(std::move(result));
 }
@@ -104,11 +112,28 @@ void CallTable::Arm() {
   });
 }
 
+bool CallTable::Extend(uint64_t id, Entry& entry) {
+  if (!entry.sent || entry.expiry != Expiry::kWithoutProgress) return false;
+  const Movement movement = movement_ ? movement_() : Movement();
+  Instant moved = movement.inbound;
+  if (!std::exchange(entry.delivered, movement.delivered >= entry.end))
+    moved = std::max(moved, movement.outbound);
+  if (answered_.first < id) moved = std::max(moved, answered_.second);
+  if (moved + entry.timeout <= scheduler_.Now()) return false;
+  deadlines_.erase({entry.deadline, id});
+  entry.deadline = moved + entry.timeout - postponed_;
+  deadlines_.emplace(entry.deadline, id);
+  return true;
+}
+
 void CallTable::Expire() {
   Instant now = scheduler_.Now() - postponed_;
   std::vector<Entry> expired;
   while (!deadlines_.empty() && deadlines_.begin()->first <= now) {
-    expired.push_back(Take(calls_.find(deadlines_.begin()->second)));
+    auto due = calls_.find(deadlines_.begin()->second);
+    if (Extend(due->first, due->second)) continue;
+    if (due->second.sent && expired_) expired_(due->first);
+    expired.push_back(Take(due));
   }
   Arm();
   for (Entry& entry : expired) {

@@ -2,6 +2,7 @@
 #ifndef VLOG_RPC_CALL_TABLE_H_
 #define VLOG_RPC_CALL_TABLE_H_
 
+#include <functional>
 #include <map>
 #include <memory>
 #include <set>
@@ -9,6 +10,7 @@
 
 #include "async/scheduler.h"
 #include "rpc/channel.h"
+#include "rpc/link_progress.h"
 
 namespace vlog::rpc {
 
@@ -23,7 +25,14 @@ class CallTable : public std::enable_shared_from_this<CallTable> {
   // The id of the new call.
   uint64_t Add(const Call& call, CallDone done);
   // It may be on its way from now on: it no longer ends as "not sent".
-  void MarkSent(uint64_t id);
+  // `end`: where it ends among the bytes that Movement::delivered counts.
+  void MarkSent(uint64_t id, uint64_t end = 0);
+  // `movement` is asked when a deadline has come, and `expired` hears of each sent call that ends
+  // so.
+  void Follow(std::function<Movement()> movement, std::function<void(uint64_t id)> expired) {
+    movement_ = std::move(movement);
+    expired_ = std::move(expired);
+  }
   // Nothing happens if the call has ended already: a late reply.
   void Finish(uint64_t id, StatusOr<Reply> result);
   // Every call that was sent ends kUnknown, every other kUnavailable; `why` says the rest.
@@ -44,10 +53,16 @@ class CallTable : public std::enable_shared_from_this<CallTable> {
     Instant deadline;
     size_t bytes = 0;
     bool sent = false;
+    Expiry expiry = Expiry::kFixed;
+    Duration timeout{0};
+    uint64_t end = 0;
+    bool delivered = false;  // when its deadline last came
   };
   Entry Take(std::map<uint64_t, Entry>::iterator it);
   void Arm();
   void Expire();
+  // Gives a call whose deadline has come more time, if it has made progress.
+  bool Extend(uint64_t id, Entry& entry);
 
   async::Scheduler& scheduler_;
   uint64_t next_id_ = 1;
@@ -57,6 +72,9 @@ class CallTable : public std::enable_shared_from_this<CallTable> {
   Duration postponed_{0};
   size_t bytes_ = 0;
   Instant armed_ = Instant::Max();
+  std::function<Movement()> movement_;
+  std::function<void(uint64_t)> expired_;
+  std::pair<uint64_t, Instant> answered_;  // the last reply
 };
 
 // `why` as the end of a call that may have been sent, or certainly was not; keeps its Disconnect

@@ -15,6 +15,15 @@
 
 namespace vlog::rpc {
 
+// What a call's deadline means once the call has been sent.
+enum class Expiry : uint8_t {
+  kFixed,
+  // Its time starts again while its bytes, or those ahead of it, move. Pings do not count.
+  kWithoutProgress,
+  // It lasts as long as the connection. For records, whose second copy would wait behind the first.
+  kWithConnection,
+};
+
 // One call. A declared constructor makes it safe beside co_await.
 struct Call {
   Call() = default;
@@ -35,6 +44,7 @@ struct Call {
   // During the backoff after a failed connection, a call normally fails with that old error. This
   // one connects at once, unless a certificate was refused.
   bool skips_backoff = false;
+  Expiry expiry = Expiry::kFixed;
 };
 
 using CallDone = absl::AnyInvocable<void(StatusOr<Reply>)>;
@@ -43,7 +53,7 @@ using CallDone = absl::AnyInvocable<void(StatusOr<Reply>)>;
 // in that order. Replies come in any order. A call is sent at most once; nothing is ever re-sent.
 //
 // Time in which the peer delays this client because of a rate limit does not count toward
-// deadlines.
+// deadlines. The peer is told when a call expires, and skips it if it has not started it.
 //
 // How a call ends:
 //   OK, or the handler's own error with its code, message and detail

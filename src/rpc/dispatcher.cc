@@ -136,6 +136,9 @@ void Intake::Take(Request request, Responder responder) {
     Status admitted = dispatcher_.gate_(request.method);
     if (!admitted.ok()) return responder(std::move(admitted));
   }
+  if (dispatcher_.payload_gate_ && !request.payload.empty()) {
+    if (Status room = dispatcher_.payload_gate_(); !room.ok()) return responder(std::move(room));
+  }
   Status allowed = dispatcher_.Admit(it->second->access, &request, &responder);
   if (!allowed.ok()) return responder(std::move(allowed));
   if (it->second->handler && waiting_.empty() && !task_starting_) {

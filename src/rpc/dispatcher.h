@@ -6,6 +6,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <set>
 #include <utility>
 
 #include "absl/functional/any_invocable.h"
@@ -77,6 +78,11 @@ class Dispatcher {
   // Asked before each request: an error is the answer to it, and no handler sees it. Without one,
   // all are admitted.
   void SetGate(std::function<Status(Method)> gate) { gate_ = std::move(gate); }
+  // The same for requests with a payload.
+  void SetPayloadGate(std::function<Status()> gate) { payload_gate_ = std::move(gate); }
+  // The method reads records. A server bounds the number of such requests, and lets them yield.
+  void MarkRead(Method method) { reads_.insert(method); }
+  bool IsRead(Method method) const { return reads_.contains(method); }
   // From the next request on.
   void SetGuard(Guard guard) { guard_ = std::make_shared<const Guard>(std::move(guard)); }
   // All that are registered, and for whom.
@@ -99,6 +105,8 @@ class Dispatcher {
 
   env::Env& env_;
   std::function<Status(Method)> gate_;
+  std::function<Status()> payload_gate_;
+  std::set<Method> reads_;
   std::shared_ptr<const Guard> guard_ = std::make_shared<const Guard>();
   std::map<Method, std::shared_ptr<const Entry>> entries_;
   uint64_t unknown_methods_ = 0;

@@ -27,9 +27,9 @@ inline constexpr size_t kFixedHeaderBytes = 32;
 enum class FrameType : uint8_t {
   kHello = 1,  // first in each direction
   kRequest = 2,
-  kReply = 3,    // header and payload are the handler's
-  kError = 4,    // the answer to one request: an error
-  kPing = 5,     // a sign of life; between nodes it may say how far the sender has got
+  kReply = 3,  // header and payload are the handler's
+  kError = 4,  // the answer to one request: an error
+  kPing = 5,  // a sign of life; it may report progress, or that the request with its id has expired
   kGoodbye = 6,  // why the sender closes the connection: an error for all
 };
 

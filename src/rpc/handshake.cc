@@ -39,6 +39,7 @@ std::string EncodeHello(const Identity& self, NodeId expected_node) {
   hello.set_instance(self.instance);
   hello.set_process(self.process.substr(0, 256));
   hello.set_zone(self.zone);
+  hello.set_secondary(self.secondary);
   hello.set_expected_node(expected_node.value());
   hello.set_begin(self.past.begin);
   hello.set_forgotten(self.past.forgotten.value());
@@ -67,6 +68,7 @@ StatusOr<Hello> DecodeHello(std::string_view header) {
   hello.identity.incarnation = Incarnation(parsed.incarnation());
   hello.identity.disk = DiskId(parsed.disk());
   hello.identity.instance = parsed.instance();
+  hello.identity.secondary = parsed.secondary();
   hello.identity.process = parsed.process();
   hello.identity.zone = parsed.zone().substr(0, 256);
   hello.expected_node = NodeId(parsed.expected_node());

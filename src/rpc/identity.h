@@ -28,6 +28,8 @@ struct Identity {
   // matches any. A node sets it when it joins.
   std::shared_ptr<const uint64_t> cluster_incarnation;
   std::string zone;  // node.zone
+  // Of a connection beside the first to a node. It gives way at the connection limits.
+  bool secondary = false;
 };
 
 }  // namespace vlog::rpc

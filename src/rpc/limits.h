@@ -59,6 +59,8 @@ struct ChannelLimits {
   // to a half. Calls made in the pause fail at once.
   Duration min_backoff = std::chrono::milliseconds(10);
   Duration max_backoff = std::chrono::milliseconds(200);
+  // Calls that have expired and that the peer has not worked off. Beyond them none is sent.
+  size_t max_overdue_calls = 1024;
 };
 
 // Both ends: a side that sent nothing for `ping_every` sends a ping; one that heard nothing in

@@ -57,6 +57,7 @@ struct Peer {
   Protocol protocol;        // the newest that both ends speak
   uint64_t connection = 0;  // unique in this process; a reconnect is another one
   std::shared_ptr<const env::Certificate> certificate;  // null: a plain connection
+  bool closed = false;                                  // the connection has ended
 };
 
 // A request as its handler gets it.

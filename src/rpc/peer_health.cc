@@ -20,7 +20,10 @@ NodeHealth& PeerHealth::At(NodeId node) {
       bool older = victim == nodes_.end() || it->second.last_heard < victim->second.last_heard;
       if (older) victim = it;
     }
-    if (victim != nodes_.end()) nodes_.erase(victim);
+    if (victim != nodes_.end()) {
+      load_.Forget(victim->first);
+      nodes_.erase(victim);
+    }
   }
   return nodes_[node];
 }
@@ -33,6 +36,7 @@ Status PeerHealth::Connected(const Identity& peer, Instant now) {
   node.incarnation = peer.incarnation;
   node.disk = peer.disk;
   SetZone(peer.node, peer.zone);
+  load_.Meet(peer.node, peer.disk, peer.incarnation);
   node.failure.reset();
   // Silence while there was no connection says nothing about what is usual on one.
   node.last_heard = std::max(node.last_heard, now);

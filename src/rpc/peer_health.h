@@ -12,6 +12,7 @@
 #include "base/status.h"
 #include "base/time.h"
 #include "env/network.h"
+#include "rpc/cluster_load.h"
 #include "rpc/identity.h"
 #include "rpc/peer_disks.h"
 
@@ -71,6 +72,8 @@ class PeerHealth {
   void SetZone(NodeId node, std::string zone) { zones_[node] = std::move(zone); }
 
   PeerDisks& disks() { return disks_; }
+  ClusterLoad& load() { return load_; }
+  const ClusterLoad& load() const { return load_; }
 
   // Whether a node that was called and has this certificate is believed. Asked at the handshake,
   // and again and again while the connection lasts. Null: each one.
@@ -105,6 +108,7 @@ class PeerHealth {
   std::map<NodeId, NodeHealth> nodes_;
   std::map<NodeId, std::string> zones_;
   PeerDisks disks_;
+  ClusterLoad load_;
 };
 
 }  // namespace vlog::rpc

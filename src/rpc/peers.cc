@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "rpc/pacer.h"
 #include "rpc/remote_channel.h"
 
 namespace vlog::rpc {
@@ -14,6 +15,9 @@ constexpr size_t kMostWithoutAddress = 256;
 constexpr Duration kSeemsSilent = std::chrono::milliseconds(250);
 // A server reads no more of a connection that has so much unanswered, and some of it is on its way.
 constexpr size_t kMuchUnanswered = ServerLimits().max_request_bytes / 4;
+// Between two attempts to open a secondary connection.
+constexpr Duration kSecondaryPause = std::chrono::seconds(2);
+constexpr uint64_t kRetriesASecond = 1000;  // to one node
 
 }  // namespace
 
@@ -23,7 +27,7 @@ Peers::Peers(env::Env& env, Identity identity, Dispatcher* local, PeersOptions o
   if (identity_.node != NodeId()) health_.SetZone(identity_.node, identity_.zone);
 }
 
-Peers::~Peers() = default;
+Peers::~Peers() { *alive_ = false; }
 
 void Peers::SetAddress(NodeId node, env::Address address) {
   configured_.insert(node);
@@ -41,9 +45,9 @@ void Peers::SuggestAddress(NodeId node, env::Address address) {
 
 void Peers::Redirect(NodeId node, const env::Address& address) {
   health_.disks().Expect(node);
-  for (const auto* channels : {&channels_, &beside_}) {
-    auto it = channels->find(node);
-    if (it != channels->end()) it->second->SetAddress(address);
+  if (auto it = channels_.find(node); it != channels_.end()) it->second->SetAddress(address);
+  for (auto& [key, secondary] : secondaries_) {
+    if (key.first == node) secondary.channel->SetAddress(address);
   }
 }
 
@@ -78,7 +82,7 @@ std::optional<env::Address> Peers::AddressOf(NodeId node) const {
 bool Peers::SeemsSilent(NodeId node) const {
   NodeHealth health = health_.Of(node);
   if (node == identity_.node || health.last_heard == Instant() || health.failure) return false;
-  Duration bound = std::max(round_trip().Exchange(kSeemsSilent), 2 * health.usual_gap);
+  Duration bound = std::max(health_.round_trip().Exchange(kSeemsSilent), 2 * health.usual_gap);
   return env_.scheduler().Now() - health.last_heard > bound;
 }
 
@@ -93,13 +97,42 @@ std::shared_ptr<Channel> Peers::To(NodeId node) {
   return channels_[node];
 }
 
-std::shared_ptr<Channel> Peers::Beside(NodeId node) {
-  std::shared_ptr<Channel> channel = To(node);
-  bool crowded = local_ == nullptr && channel->pending_bytes() > kMuchUnanswered;
-  if (!crowded) return channel;
-  std::shared_ptr<RemoteChannel>& beside = beside_[node];
-  if (beside == nullptr) beside = NewRemote(node);
-  return beside;
+std::shared_ptr<Channel> Peers::Beside(NodeId node) { return ChannelOf(node, Lane::kControl); }
+
+std::shared_ptr<Channel> Peers::ChannelOf(NodeId node, Lane lane) {
+  auto it = secondaries_.find({node, lane});
+  if (it != secondaries_.end() && it->second.channel->peer() != nullptr) return it->second.channel;
+  std::shared_ptr<Channel> first = To(node);
+  bool stuck = it != secondaries_.end() && first->pending_bytes() > kMuchUnanswered;
+  if (stuck) OpenSecondary(node, lane);
+  return first;
+}
+
+void Peers::OpenSecondary(NodeId node, Lane lane) {
+  Secondary& secondary = secondaries_[{node, lane}];
+  if (secondary.channel == nullptr) secondary.channel = NewRemote(node, /*secondary=*/true);
+  if (secondary.channel->peer() != nullptr || env_.scheduler().Now() < secondary.retry_at) return;
+  secondary.retry_at = env_.scheduler().Now() + kSecondaryPause;
+  secondary.channel->ConnectOnce();
+}
+
+void Peers::Start(NodeId node, Lane lane, Call call, CallDone done) {
+  call.expiry = lane == Lane::kWrite ? Expiry::kWithConnection : Expiry::kWithoutProgress;
+  ChannelOf(node, lane)->Start(std::move(call), std::move(done));
+}
+
+void Peers::Retry(NodeId node, Duration pause, async::Work retry) {
+  std::shared_ptr<Pacer>& budget = retries_[addresses_.contains(node) ? node : NodeId()];
+  if (budget == nullptr) {
+    auto bucket = std::make_shared<RateBucket>();
+    bucket->SetRate(kRetriesASecond);
+    budget = std::make_shared<Pacer>(env_.scheduler(), std::move(bucket), [] {});
+  }
+  env_.scheduler().StartTimer(env_.scheduler().Now() + Jittered(pause, env_.RandomId()),
+                              [weak = std::weak_ptr(budget), retry = std::move(retry)]() mutable {
+                                if (std::shared_ptr<Pacer> alive = weak.lock())
+                                  alive->Add(1, std::move(retry));
+                              });
 }
 
 void Peers::KeepConnected(NodeId node) {
@@ -119,19 +152,28 @@ void Peers::MakeRoom() {
   });
 }
 
-std::shared_ptr<RemoteChannel> Peers::NewRemote(NodeId node) {
+std::shared_ptr<RemoteChannel> Peers::NewRemote(NodeId node, bool secondary) {
+  Identity self = identity_;
+  self.secondary = secondary;
   ChannelOptions options;
   options.address = AddressOf(node).value_or(env::Address());
   options.expected_node = node;
   options.limits = options_.limits;
   options.keep_alive = options_.keep_alive;
-  return std::make_shared<RemoteChannel>(env_, identity_, std::move(options), &health_);
+  return std::make_shared<RemoteChannel>(env_, std::move(self), std::move(options), &health_);
 }
 
 RemoteChannel& Peers::RemoteTo(NodeId node) {
   if (!channels_.contains(node)) MakeRoom();
   std::shared_ptr<RemoteChannel>& channel = channels_[node];
-  if (channel == nullptr) channel = NewRemote(node);
+  if (channel != nullptr) return *channel;
+  channel = NewRemote(node, /*secondary=*/false);
+  channel->OnBacklog([this, node, alive = alive_] {
+    if (!*alive) return;
+    OpenSecondary(node, Lane::kControl);
+    // Appends that wait for room on a disk must not hold up reads.
+    if (To(node)->pending_bytes() > kMuchUnanswered) OpenSecondary(node, Lane::kBulk);
+  });
   return *channel;
 }
 

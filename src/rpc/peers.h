@@ -6,14 +6,24 @@
 #include <memory>
 #include <optional>
 #include <set>
+#include <span>
 #include <vector>
 
+#include "base/backoff.h"
 #include "rpc/channel.h"
 #include "rpc/dispatcher.h"
 
 namespace vlog::rpc {
 
+class Pacer;
 class RemoteChannel;
+
+// The kinds of traffic to a node. They share one connection until it has a backlog.
+enum class Lane : uint8_t {
+  kWrite,    // appends and their replication: in order, and with Expiry::kWithConnection
+  kBulk,     // reads and repairs
+  kControl,  // heartbeats, votes, seals, chain writes and other small calls
+};
 
 struct PeersOptions {
   ChannelLimits limits;
@@ -51,10 +61,14 @@ class Peers {
   // Never null. Calls to a node without an address fail with kUnavailable (kUnreachable) until it
   // gets one.
   std::shared_ptr<Channel> To(NodeId node);
-  // The same for calls that need no order with others. While much is unanswered on a client's
-  // connection they take one beside it: appends that wait for room on a disk must not hold up the
-  // trim that makes it.
+  // The same for calls that need no order with others: a second connection, once the first has had
+  // a backlog.
   std::shared_ptr<Channel> Beside(NodeId node);
+  // Makes a call whose deadline follows its progress.
+  void Start(NodeId node, Lane lane, Call call, CallDone done);
+  // Runs `retry` after `pause` and some jitter, within the budget of retries to that node.
+  void Retry(NodeId node, Duration pause, async::Work retry);
+
   // Connects to `node`, and again whenever the connection is lost, although nobody calls: so that
   // its life or death is noticed. The node itself needs none.
   void KeepConnected(NodeId node);
@@ -69,10 +83,33 @@ class Peers {
   // The node is connected, and nothing was heard of it for much longer than usual. Only a hint whom
   // to ask last, or not to wait for.
   bool SeemsSilent(NodeId node) const;
-  RoundTrip round_trip() const { return health_.round_trip(); }
+
+  // --- Load; in peers_load.cc ---
+  // With the load of the fastest majority of the nodes, so one slow node stretches no timeout.
+  RoundTrip round_trip() const;
+  // Also with that of the fastest `disks` disks and `links` links of these replicas.
+  RoundTrip round_trip(std::span<const Replica> replicas, size_t disks, size_t links) const;
+  // How long this process's bytes wait on their way to a majority.
+  Duration LinkDelay() const;
+  // Why the node should not lead although it is up; "" if it may. Never a majority is impaired.
+  std::string ImpairmentOf(NodeId node) const;
+  // It has been heard just now.
+  bool Hears(NodeId node) const;
+  // Of all sequencers in this process, because a successor gets the same hardware.
+  GrowingBound& commit_bound() { return commit_bound_; }
 
  private:
-  std::shared_ptr<RemoteChannel> NewRemote(NodeId node);
+  struct Secondary {
+    std::shared_ptr<RemoteChannel> channel;
+    Instant retry_at;
+  };
+  enum class Resource { kDisk, kLink };
+
+  Duration QuorumDelay(std::span<const NodeId> nodes, size_t quorum, Resource resource) const;
+  std::string ComplaintAbout(NodeId node, const std::vector<NodeId>& nodes) const;
+  void OpenSecondary(NodeId node, Lane lane);
+  std::shared_ptr<Channel> ChannelOf(NodeId node, Lane lane);
+  std::shared_ptr<RemoteChannel> NewRemote(NodeId node, bool secondary);
   RemoteChannel& RemoteTo(NodeId node);
   void MakeRoom();
   void Redirect(NodeId node, const env::Address& address);
@@ -86,8 +123,12 @@ class Peers {
   std::set<NodeId> removed_;
   std::map<NodeId, DiskId> disks_;
   std::map<NodeId, std::shared_ptr<RemoteChannel>> channels_;
-  std::map<NodeId, std::shared_ptr<RemoteChannel>> beside_;  // of clients, made when needed
-  std::shared_ptr<Channel> local_;                           // null for clients
+  std::map<std::pair<NodeId, Lane>, Secondary> secondaries_;
+  std::map<NodeId, std::shared_ptr<Pacer>> retries_;
+  GrowingBound commit_bound_;
+  mutable std::pair<Instant, Duration> load_;  // of the cluster, and until when that holds
+  const std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);  // channels may outlive this
+  std::shared_ptr<Channel> local_;                                    // null for clients
 };
 
 // The short-cut by itself: a channel to a dispatcher of this process.

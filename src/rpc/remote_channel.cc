@@ -7,6 +7,7 @@
 
 #include "async/event.h"
 #include "async/task_group.h"
+#include "base/backoff.h"
 #include "rpc/call_table.h"
 #include "rpc/session.h"
 
@@ -21,6 +22,7 @@ constexpr Duration kRefusedPause = std::chrono::seconds(1);
 constexpr Duration kLongestRefusedPause = std::chrono::seconds(20);
 constexpr Duration kLookForCertificate = std::chrono::seconds(1);
 constexpr int kMostDoublings = 3;
+constexpr size_t kBacklogBytes = 64 << 10;
 
 }  // namespace
 
@@ -37,6 +39,11 @@ class RemoteChannel::State : public std::enable_shared_from_this<State> {
 
   void Start(Call call, CallDone done);
   void SetAddress(env::Address address);
+  void ConnectOnce() {
+    wanted_ = true;
+    wake_.NotifyAll();
+  }
+  void OnBacklog(std::function<void()> backlog) { backlog_ = std::move(backlog); }
   void KeepConnected();
   void TellReached() {
     if (session_ != nullptr) session_->TellReached();
@@ -83,6 +90,9 @@ class RemoteChannel::State : public std::enable_shared_from_this<State> {
   Duration backoff_{0};                            // of the next failure; zero after a success
   Instant retry_at_;                               // no attempt before
   std::shared_ptr<const env::Certificate> shown_;  // at the last attempt
+  std::function<void()> backlog_;
+  size_t overdue_ = 0;  // calls on this connection that expired and have no reply yet
+  bool wanted_ = false;
   bool got_reply_ = false;
   bool was_up_ = false;
   int timeouts_ = 0;  // of attempts before the first connection
@@ -100,6 +110,8 @@ void RemoteChannel::State::Start(Call call, CallDone done) {
     admitted = absl::CancelledError("stopping");
   } else if (admitted.ok() && session_ != nullptr) {
     admitted = CheckMeant(call);
+    if (overdue_ >= options_.limits.max_overdue_calls)
+      admitted = NotSent(env::DisconnectError(Disconnect::kSilent, "the peer is far behind"));
   } else if (admitted.ok() && !MayConnect()) {
     admitted = NotSent(last_error_);
   }
@@ -122,8 +134,9 @@ void RemoteChannel::State::Refuse(CallDone done, Status why) {
 }
 
 void RemoteChannel::State::SendNow(uint64_t id, Call call) {
-  calls_->MarkSent(id);
   session_->Send(FrameType::kRequest, call.method, id, call.header, call.payload);
+  calls_->MarkSent(id, session_->sent());
+  if (backlog_ && !call.payload.pieces.empty() && calls_->bytes() > kBacklogBytes) backlog_();
 }
 
 Status RemoteChannel::State::CheckMeant(const Call& call) const {
@@ -148,7 +161,7 @@ Status RemoteChannel::State::CheckMeant(const Call& call) const {
 Task<void> RemoteChannel::State::Loop(std::shared_ptr<State> self) {
   async::Scheduler& scheduler = self->env_.scheduler();
   while (!self->shut_ && !scheduler.stopping()) {
-    bool wanted = !self->queue_.empty() || self->options_.keep_connected;
+    bool wanted = self->wanted_ || !self->queue_.empty() || self->options_.keep_connected;
     if (!wanted || !self->MayConnect()) {
       Instant until =
           wanted ? std::min(self->retry_at_, self->Now() + kLookForCertificate) : Instant::Max();
@@ -157,6 +170,7 @@ Task<void> RemoteChannel::State::Loop(std::shared_ptr<State> self) {
       continue;
     }
     StatusOr<std::shared_ptr<Session>> session = co_await self->Connect();
+    self->wanted_ = false;
     if (self->shut_) break;
     if (!session.ok()) {
       self->Failed(session.status());
@@ -199,7 +213,8 @@ Task<StatusOr<std::shared_ptr<Session>>> RemoteChannel::State::Connect() {
   Instant began = Now();
   Status shaken = co_await session->Handshake(began + ConnectTimeout());
   VLOG_CO_RETURN_IF_ERROR(shaken);
-  if (health_ != nullptr && !shut_) health_->Sample(options_.expected_node, Now() - began);
+  if (health_ != nullptr && !shut_ && !identity_.secondary)
+    health_->Sample(options_.expected_node, Now() - began);
   if (address != options_.address) {
     session->End(absl::UnavailableError("another address is in force"));
     co_return env::DisconnectError(Disconnect::kClosedHere, "the address has changed");
@@ -210,6 +225,14 @@ Task<StatusOr<std::shared_ptr<Session>>> RemoteChannel::State::Connect() {
 void RemoteChannel::State::Up(std::shared_ptr<Session> session) {
   session_ = std::move(session);
   session_->OnHeld([calls = calls_](Duration time) { calls->Postpone(time); });
+  session_->OnBacklog(backlog_);
+  // Only a call that was sent on this session gets here, and it ends with the session.
+  calls_->Follow([this] { return session_->SampleMovement(); },
+                 [this](uint64_t id) {
+                   ++overdue_;
+                   session_->TellExpired(id);
+                 });
+  overdue_ = 0;
   last_error_ = absl::OkStatus();
   was_up_ = true;
   timeouts_ = 0;
@@ -239,7 +262,10 @@ Task<Status> RemoteChannel::State::ReadReplies(std::shared_ptr<Session> session)
     got_reply_ = true;
     Frame taken = *std::move(frame);
     uint64_t id = taken.fixed.request_id;
-    if (health_ != nullptr && !calls_->Has(id)) health_->Trouble();
+    if (!calls_->Has(id)) {
+      overdue_ -= overdue_ > 0;
+      if (health_ != nullptr) health_->Trouble();
+    }
     if (taken.fixed.type == FrameType::kError) {
       calls_->Finish(id, DecodeError(taken.header));
       continue;
@@ -261,7 +287,7 @@ void RemoteChannel::State::Failed(Status why) {
   if (!was_up_ && reason == Disconnect::kSilent)
     timeouts_ = std::min(timeouts_ + 1, kMostDoublings);
   if (health_ != nullptr) health_->Trouble();
-  if (health_ != nullptr && reason.has_value()) {
+  if (health_ != nullptr && reason.has_value() && !identity_.secondary) {
     health_->Failed(options_.expected_node, *reason, Now());
   }
   // A connection that worked is tried again at once; one that never did, after a pause.
@@ -278,15 +304,11 @@ void RemoteChannel::State::Pause() {
   const ChannelLimits& limits = options_.limits;
   bool refused = RefusedByCertificate();
   backoff_ = refused ? std::max(backoff_, kRefusedPause) : std::min(backoff_, limits.max_backoff);
-  Duration pause = backoff_;
-  if (pause > Duration(0)) {
-    pause += Duration(env_.RandomBelow(static_cast<uint64_t>(pause.count()) / 2 + 1));
-  }
-  retry_at_ = Now() + pause;
+  retry_at_ = Now() + (backoff_ > Duration(0) ? Jittered(backoff_, env_.RandomId()) : backoff_);
   Duration most = refused ? kRefusedPause : limits.max_backoff;
   // Only a client whose own certificate is refused knows when to try again: once it has another.
   if (refused && !absl::IsUnavailable(last_error_)) most = kLongestRefusedPause;
-  backoff_ = std::clamp(backoff_ * 2, limits.min_backoff, most);
+  backoff_ = Backoff{limits.min_backoff, most}.Following(backoff_);
 }
 
 // A client's first connection may be one of many that a busy node accepts at once.
@@ -317,6 +339,7 @@ void RemoteChannel::State::KeepConnected() {
 
 void RemoteChannel::State::Shut() {
   if (std::exchange(shut_, true)) return;
+  backlog_ = nullptr;
   queue_.clear();
   Status why = absl::CancelledError("the channel is gone, or the node stops");
   if (session_ != nullptr) session_->End(why);
@@ -340,6 +363,10 @@ RemoteChannel::~RemoteChannel() { state_->Shut(); }
 void RemoteChannel::KeepConnected() { state_->KeepConnected(); }
 
 void RemoteChannel::TellReached() { state_->TellReached(); }
+void RemoteChannel::ConnectOnce() { state_->ConnectOnce(); }
+void RemoteChannel::OnBacklog(std::function<void()> backlog) {
+  state_->OnBacklog(std::move(backlog));
+}
 
 void RemoteChannel::SetAddress(env::Address address) { state_->SetAddress(std::move(address)); }
 

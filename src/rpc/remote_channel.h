@@ -19,6 +19,10 @@ class RemoteChannel final : public Channel {
   void KeepConnected();
   // As Session::TellReached(), if there is a connection.
   void TellReached();
+  // Makes one attempt to connect, although nobody calls.
+  void ConnectOnce();
+  // Called whenever a small call would have to wait behind bulk data.
+  void OnBacklog(std::function<void()> backlog);
 
   void Start(Call call, CallDone done) override;
   Task<StatusOr<Reply>> Run(Call call) override;

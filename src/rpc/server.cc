@@ -82,6 +82,7 @@ class State : public std::enable_shared_from_this<State> {
     if (listener_ != nullptr) accept_failures_ += listener_->accept_failures();
     listener_ = nullptr;
     for (auto& [id, link] : links_) link->StopReading();
+    if (budget_->catch_up != nullptr) budget_->catch_up->Flush();
   }
 
   static Task<void> AcceptLoop(std::shared_ptr<State> self, std::weak_ptr<env::Listener> listener) {

@@ -24,6 +24,8 @@ struct NameRates {
   uint64_t read = 0;
 };
 
+class RateBucket;
+
 struct ServerOptions {
   ServerLimits limits;
   KeepAlive keep_alive;
@@ -34,6 +36,8 @@ struct ServerOptions {
   std::function<NameRates(const env::Certificate& who)> rates = {};
   std::function<void(const env::Certificate& who, const std::string& address)> connected = {};
   std::function<void(const Peer& who, const Status& why)> turned_away = {};
+  // Paces the large replies to reads, of all connections together. May be null.
+  std::shared_ptr<RateBucket> catch_up = {};
 };
 
 // Counts since the start; each is one line of the metrics page.
@@ -51,6 +55,7 @@ struct ServerStats {
   uint64_t accept_failures = 0;  // no file descriptor left
   size_t connections = 0;        // now
   size_t bytes = 0;              // now, counted against max_total_bytes
+  uint64_t expired = 0;          // requests that were skipped, because their callers had given up
 };
 
 // A connection that sends anything malformed is told why, counted and closed; the others do not

@@ -13,6 +13,14 @@ constexpr Duration kRoomCheck = std::chrono::milliseconds(100);
 // A delay is announced this far in advance.
 constexpr Duration kDelayAhead = std::chrono::milliseconds(100);
 
+// Reads in progress: of one connection, and by the bytes of the budget that each stands for. A
+// connection may always have one.
+constexpr size_t kMostOpenReads = 16;
+constexpr size_t kBytesPerRead = 4 << 20;
+// A reader that gets this much at once is catching up. It pays for no more than the second.
+constexpr size_t kCatchUpBytes = 256 << 10;
+constexpr size_t kMostPacedBytes = 1 << 20;
+
 // Rate limits count records, not chains or status reports.
 bool CarriesRecords(Method method) {
   return method >= kNodeEnd && (method < kClientBase || method >= kTestBase);
@@ -29,42 +37,14 @@ ServerLink::ServerLink(env::Env& env, std::shared_ptr<Session> session,
       budget_(std::move(budget)),
       limits_(budget_->options.limits),
       number_(budget_->next_link++),
+      dispatcher_(dispatcher),
       intake_(std::make_shared<Intake>(dispatcher)) {
   budget_->links[number_] = this;
 }
 
-void ServerBudget::Recount() {
-  for (auto& [number, link] : links) link->CountUnsent();
-}
-
-size_t ServerBudget::FreeFor(bool client) const {
-  size_t own = client ? client_bytes : bytes - client_bytes;
-  size_t share = max_bytes - max_bytes / 4;
-  return std::min(share - std::min(share, own), max_bytes - std::min(max_bytes, bytes));
-}
-
-std::shared_ptr<NameUse> ServerBudget::UseOf(const std::string& name, Instant now) {
-  std::shared_ptr<NameUse> use = names[name];
-  if (use == nullptr) names[name] = use = std::make_shared<NameUse>();
-  std::erase_if(names, [now](const auto& entry) {
-    return entry.second.use_count() == 1 && entry.second->Rested(now);
-  });
-  return use;
-}
-
-void ServerBudget::EndSlowest(bool client) {
-  ServerLink* slowest = nullptr;
-  for (auto& [number, link] : links) {
-    size_t held = link->client() == client ? link->trickling() : 0;
-    if (held > (slowest == nullptr ? 0 : slowest->trickling())) slowest = link;
-  }
-  if (slowest == nullptr) return;
-  slowest->End(env::DisconnectError(env::Disconnect::kSilent,
-                                    "a large message came too slowly while others waited"));
-}
-
 ServerLink::~ServerLink() {
   budget_->links.erase(number_);
+  std::erase_if(budget_->reads, [this](const auto& each) { return each.second.link == number_; });
   GiveBack(request_bytes_ + unsent_);
   budget_->clients -= admitted_ && client_;
   if (name_ != nullptr) --name_->connections;
@@ -78,11 +58,13 @@ Status ServerLink::Admit(const Identity& peer) {
   CountUnsent();
   GiveBack(unsent_);
   client_ = peer.node == NodeId();
+  secondary_ = peer.secondary;
   Status admitted = AdmitOwner();
   Use(unsent_);
-  if (!admitted.ok()) TellTurnedAway(admitted);
+  if (!admitted.ok() && !secondary_) TellTurnedAway(admitted);
   VLOG_RETURN_IF_ERROR(admitted);
-  if (client_ && budget_->clients >= budget_->max_clients) {
+  if (client_ && budget_->clients >= budget_->max_clients &&
+      (secondary_ || !budget_->EndSecondary(nullptr))) {
     return WithRefusal(absl::ResourceExhaustedError(
                            absl::StrCat("the server has its ", budget_->max_clients,
                                         " connections of clients; raise the limit or close some")),
@@ -106,7 +88,8 @@ Status ServerLink::AdmitOwner() {
   if (owner_->kind == env::PeerKind::kClient) {
     std::string name = env::NameOf(*owner_);
     std::shared_ptr<NameUse> use = budget_->UseOf(name, env_.scheduler().Now());
-    if (use->connections >= limits_.max_name_connections) {
+    if (use->connections >= limits_.max_name_connections &&
+        (secondary_ || !budget_->EndSecondary(use.get()))) {
       return WithRefusal(absl::ResourceExhaustedError(absl::StrCat(
                              name, " has its ", limits_.max_name_connections,
                              " connections to this node; raise the limit or close some")),
@@ -175,7 +158,9 @@ Task<Status> ServerLink::TakeOne() {
   StatusOr<FrameHeader> header = co_await session_->NextHeader();
   if (!header.ok()) co_return header.status();
   size_t bytes = header->frame_bytes() + kRequestCost;
-  Status room = co_await AwaitRoom(bytes);
+  const uint64_t read = dispatcher_.IsRead(header->method) ? budget_->next_read++ : 0;
+  if (read != 0) budget_->reads[read] = {number_, env_.scheduler().Now()};
+  Status room = co_await AwaitRoom(bytes, read != 0);
   VLOG_CO_RETURN_IF_ERROR(room);
   // From here on the memory for it may be in use, whether or not it has arrived.
   Charge(bytes);
@@ -186,6 +171,7 @@ Task<Status> ServerLink::TakeOne() {
     if (self != nullptr) self->Answer(id, bytes, paced, std::move(reply));
   };
   Responder responder(std::move(answer));
+  if (read != 0) responder = AsRead(read, std::move(responder));
   arriving_ = bytes;
   StatusOr<Frame> frame = co_await session_->TakeFrame(*header);
   arriving_ = 0;
@@ -193,6 +179,11 @@ Task<Status> ServerLink::TakeOne() {
   if (stop_reading_) {
     responder(absl::UnavailableError("the server stops; the request was not started"));
     co_return absl::CancelledError("the server stops");
+  }
+  if (session_->HasExpired(id)) {
+    ++budget_->stats.expired;
+    responder(absl::UnavailableError("the request has expired and was not started"));
+    co_return absl::OkStatus();
   }
   ++budget_->stats.requests;
   Frame taken = *std::move(frame);
@@ -214,6 +205,31 @@ Task<Status> ServerLink::TakeOne() {
   co_return absl::OkStatus();
 }
 
+Responder ServerLink::AsRead(uint64_t read, Responder responder) {
+  ++open_reads_;
+  return Responder([weak = weak_from_this(), read,
+                    responder = std::move(responder)](StatusOr<Message> reply) mutable {
+    std::shared_ptr<ServerLink> self = weak.lock();
+    if (self == nullptr) return;
+    const size_t size = reply.ok() ? reply->payload.size() : 0;
+    Pacer* pacer = self->budget_->catch_up.get();
+    // The link keeps the reply, so that it is freed with the connection.
+    self->ready_reads_.emplace(read, std::pair(std::move(responder), std::move(reply)));
+    if (size < kCatchUpBytes || pacer == nullptr || !pacer->limits()) return self->EndRead(read);
+    pacer->Add(std::min(size, kMostPacedBytes), [weak, read] {
+      if (std::shared_ptr<ServerLink> alive = weak.lock()) alive->EndRead(read);
+    });
+  });
+}
+
+void ServerLink::EndRead(uint64_t read) {
+  --open_reads_;
+  Duration took = env_.scheduler().Now() - budget_->reads.extract(read).mapped().since;
+  if (took > RoundTrip::kUsualLoad) budget_->TellReaders(read);
+  auto ready = ready_reads_.extract(read);
+  ready.mapped().first(std::move(ready.mapped().second));
+}
+
 void ServerLink::Dispatch(Request request, Responder responder) {
   if (stop_reading_ || ended()) {
     return responder(absl::UnavailableError("the connection ends; the request was not started"));
@@ -221,26 +237,33 @@ void ServerLink::Dispatch(Request request, Responder responder) {
   intake_->Take(std::move(request), std::move(responder));
 }
 
-Task<Status> ServerLink::AwaitRoom(size_t bytes) {
-  if (HasRoom(bytes)) co_return absl::OkStatus();
+Task<Status> ServerLink::AwaitRoom(size_t bytes, bool read) {
+  if (HasRoom(bytes, read)) co_return absl::OkStatus();
   ++budget_->stats.paused_reads;
   session_->set_reading(false);
   Status status;
-  while (status.ok() && !stop_reading_ && !HasRoom(bytes)) {
+  while (status.ok() && !stop_reading_ && !HasRoom(bytes, read)) {
     Status waited = co_await budget_->changed.Wait(env_.scheduler().Now() + kRoomCheck);
     status = absl::IsCancelled(waited) ? waited : session_->status();
     if (absl::IsDeadlineExceeded(waited) && IsCrowded(bytes)) budget_->EndSlowest(client_);
   }
   session_->set_reading(true);
-  if (status.ok() && !HasRoom(bytes)) co_return absl::CancelledError("the server stops");
+  if (status.ok() && !HasRoom(bytes, read)) co_return absl::CancelledError("the server stops");
   co_return status;
 }
 
-bool ServerLink::HasRoom(size_t bytes) {
+bool ServerLink::HasRoom(size_t bytes, bool read) {
+  if (read && open_reads_ > 0 &&
+      (open_reads_ >= kMostOpenReads || budget_->reads.size() > budget_->max_bytes / kBytesPerRead))
+    return false;
   CountUnsent();
   bool sent = unsent_ <= limits_.max_unsent_bytes;
   if (requests_ == 0 && bytes <= kSmallRequest) return sent;
-  if (IsCrowded(bytes)) budget_->Recount();
+  if (IsCrowded(bytes) &&
+      env_.scheduler().Now() - budget_->counted_at >= std::chrono::milliseconds(1)) {
+    budget_->counted_at = env_.scheduler().Now();
+    budget_->Recount();
+  }
   // One large request is always taken: what is larger than a limit must not wait for ever, and
   // there are nearly always small ones that wait for news.
   bool only_large = bytes > kSmallRequest && budget_->large[client_] == 0;

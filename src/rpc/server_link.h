@@ -21,12 +21,8 @@ class ServerLink;
 
 // What all connections of one server share.
 struct ServerBudget {
-  ServerBudget(async::Scheduler& scheduler, const ServerOptions& given)
-      : options(given),
-        max_bytes(given.limits.max_total_bytes),
-        max_clients(given.limits.max_connections -
-                    std::min<size_t>(given.limits.max_connections / 8, 64)),
-        changed(scheduler) {}
+  ServerBudget(async::Scheduler& scheduler, const ServerOptions& given);
+
   const ServerOptions options;
   const size_t max_bytes;
   const size_t max_clients;
@@ -40,6 +36,15 @@ struct ServerBudget {
   uint64_t next_link = 1;
   // Of clients with certificates, while they have connections or a debt; by env::NameOf().
   std::map<std::string, std::shared_ptr<NameUse>> names;
+  // Reads without a reply, in the order of their arrival.
+  struct Read {
+    uint64_t link;
+    Instant since;
+  };
+  std::map<uint64_t, Read> reads;
+  uint64_t next_read = 1;
+  std::shared_ptr<Pacer> catch_up;  // may be null
+  Instant counted_at;
   async::Event changed;  // `bytes` or `requests` fell
 
   // Brings `bytes` up to date with what the system has taken meanwhile.
@@ -50,6 +55,11 @@ struct ServerBudget {
   // Of the clients, or nodes, whose frames trickle in the one with the largest loses its
   // connection.
   void EndSlowest(bool client);
+  // Closes a secondary connection of a client, with this name unless it is null. False: there is
+  // none.
+  bool EndSecondary(const NameUse* name);
+  // The queue of reads moves, so the callers of those after `read` are to wait on.
+  void TellReaders(uint64_t read);
 };
 
 // Thread rule: the scheduler's executor. Responders hold it weakly.
@@ -70,6 +80,11 @@ class ServerLink : public std::enable_shared_from_this<ServerLink> {
   // Ends it if the peer is not admitted any more, and learns its rates anew.
   void Recheck();
   void CountUnsent();
+  void TellDelayed();
+  bool IsSecondaryOf(const NameUse* name) const {
+    return secondary_ && client_ && admitted_ && !ended() &&
+           (name == nullptr || name == name_.get());
+  }
   // It has not said yet who it is.
   bool stranger() const { return session_->peer() == nullptr; }
   bool ended() const { return !session_->status().ok(); }
@@ -83,14 +98,16 @@ class ServerLink : public std::enable_shared_from_this<ServerLink> {
   Status AdmitOwner();
   void TellTurnedAway(const Status& why) const;
   Task<Status> TakeOne();
-  Task<Status> AwaitRoom(size_t bytes);
-  bool HasRoom(size_t bytes);
+  Task<Status> AwaitRoom(size_t bytes, bool read);
+  bool HasRoom(size_t bytes, bool read);
+  Responder AsRead(uint64_t read, Responder responder);
+  void EndRead(uint64_t read);
   bool IsCrowded(size_t bytes) const;
   void Charge(size_t bytes);
   void Use(size_t bytes);
   void GiveBack(size_t bytes);
   void StartPacing();
-  void TellDelayed();
+
   void Dispatch(Request request, Responder responder);
   // `paced`: the reply counts against the client's read limit.
   void Answer(uint64_t request_id, size_t bytes, bool paced, StatusOr<Message> reply);
@@ -102,6 +119,7 @@ class ServerLink : public std::enable_shared_from_this<ServerLink> {
   const std::shared_ptr<ServerBudget> budget_;
   const ServerLimits limits_;
   const uint64_t number_;
+  const Dispatcher& dispatcher_;
   std::shared_ptr<Intake> intake_;
   std::shared_ptr<const env::Certificate> owner_;  // null: a plain connection
   std::shared_ptr<NameUse> name_;                  // of a client with a certificate
@@ -114,6 +132,9 @@ class ServerLink : public std::enable_shared_from_this<ServerLink> {
   size_t large_ = 0;          // those of them above kSmallRequest
   size_t arriving_ = 0;       // of the request that is being received
   size_t unsent_ = 0;         // as last counted in the budget
+  size_t open_reads_ = 0;
+  std::map<uint64_t, std::pair<Responder, StatusOr<Message>>> ready_reads_;  // of them
+  bool secondary_ = false;
   bool client_ = true;
   bool admitted_ = false;  // and counted, if it is a client
   bool stop_reading_ = false;

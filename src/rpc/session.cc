@@ -3,7 +3,6 @@
 #include <utility>
 
 #include "env/trust.h"
-#include "rpc/rpc.pb.h"
 
 namespace vlog::rpc {
 
@@ -12,13 +11,12 @@ using env::DisconnectError;
 
 namespace {
 
-// The room for a frame is reserved when it begins: nobody may hold it for longer.
-constexpr Duration kFrameTimeout = std::chrono::seconds(30);
-// While others wait for room it has to come at this rate, after a moment to begin.
-constexpr Duration kFrameStart = std::chrono::seconds(1);
-constexpr uint64_t kLeastBytesAMilli = 1024;
 // A process that was heard within so many of its pings is taken for alive.
 constexpr int kLivelyPings = 3;
+
+bool IsCall(FrameType type) {
+  return type == FrameType::kRequest || type == FrameType::kReply || type == FrameType::kError;
+}
 
 }  // namespace
 
@@ -73,10 +71,12 @@ Task<Status> Session::Handshake(Instant deadline, Admission admit) {
   peer->protocol = Common(self_.protocols, hello->identity.protocols);
   peer->connection = env_.RandomId();
   peer->certificate = connection_->certificate();
+  closed_ = &peer->closed;
   peer_ = std::move(peer);
   Heard();
   ArmTick();
   TellReached();
+  TellProgress();
   co_return absl::OkStatus();
 }
 
@@ -158,9 +158,7 @@ Task<StatusOr<FrameHeader>> Session::NextHeader() {
     StatusOr<FrameHeader> fixed = DecodeFixedHeader(window->view(), options_.frame_limits);
     if (!fixed.ok()) co_return Malformed(fixed.status());
     *window = Bytes();  // or the buffer could not be used again
-    bool for_owner = fixed->type == FrameType::kRequest || fixed->type == FrameType::kReply ||
-                     fixed->type == FrameType::kError;
-    if (for_owner) {
+    if (IsCall(fixed->type)) {
       // Each side has its half of the protocol.
       if (options_.server == (fixed->type == FrameType::kRequest)) co_return fixed;
       co_return Malformed(absl::DataLossError("a frame of the wrong direction"));
@@ -188,49 +186,38 @@ Task<StatusOr<Frame>> Session::TakeFrame(FrameHeader header) {
   std::shared_ptr<Session> self = shared_from_this();
   frame_since_ = env_.scheduler().Now();
   frame_from_ = connection_->received();
+  if (peer_ != nullptr && IsCall(header.type)) arriving_ = header.frame_bytes();
   StatusOr<Bytes> window = co_await ReadBytes(header.frame_bytes());
+  if (frame_since_ < last_heard_ - RoundTrip::kUsualLoad) SampleMovement();
+  taken_ += std::exchange(arriving_, 0);
   frame_since_.reset();
   VLOG_CO_RETURN_IF_ERROR(window);
   StatusOr<Frame> frame = DecodeFrame(header, *window);
   if (!frame.ok()) co_return Malformed(frame.status());
+  scanned_ -= std::min(scanned_, header.frame_bytes());
+  if (options_.server) FindExpired(window->view().substr(header.frame_bytes()));
   connection_->Consume(header.frame_bytes());
   co_return frame;
 }
 
-Status Session::TakePing(const Frame& ping) {
-  if (ping.header.empty()) return absl::OkStatus();
-  pb::Progress progress;
-  if (!progress.ParseFromString(ping.header)) {
-    return Malformed(absl::DataLossError("a ping that cannot be read"));
+// A server that has fallen behind finds the notices in what it has received and not taken yet.
+void Session::FindExpired(std::string_view window) {
+  while (scanned_ + kFixedHeaderBytes <= window.size()) {
+    StatusOr<FrameHeader> fixed = DecodeFixedHeader(window.substr(scanned_), options_.frame_limits);
+    if (!fixed.ok()) return;
+    if (fixed->type == FrameType::kPing && fixed->request_id != 0)
+      expired_.insert(fixed->request_id);
+    scanned_ += fixed->frame_bytes();
   }
-  if (held_ && progress.held_ns() > 0) {
-    held_(Duration(std::min<uint64_t>(progress.held_ns(), Duration(kFrameTimeout).count())));
-  }
-  if (presence_ == nullptr || progress.reached() == 0) return absl::OkStatus();
-  Status believed = options_.health->disks().Serves(*presence_, progress.reached());
-  if (!believed.ok()) End(believed);
-  return believed;
-}
-
-void Session::TellReached() {
-  if (peer_ == nullptr || peer_->node == NodeId() || peer_->protocol < kTellsProgress) return;
-  if (self_.reached == nullptr || *self_.reached == 0) return;
-  pb::Progress progress;
-  progress.set_reached(*self_.reached);
-  Send(FrameType::kPing, 0, 0, progress.SerializeAsString(), Payload());
-}
-
-void Session::TellHeld(Duration time) {
-  pb::Progress progress;
-  progress.set_held_ns(static_cast<uint64_t>(time.count()));
-  Send(FrameType::kPing, 0, 0, progress.SerializeAsString(), Payload());
 }
 
 void Session::Send(FrameType type, Method method, uint64_t request_id, const std::string& header,
                    const Payload& payload) {
   if (!ended_.ok()) return;
   BytesList pieces = EncodeFrame(type, method, request_id, header, payload);
+  const uint64_t before = written_;
   for (const Bytes& piece : pieces) written_ += piece.size();
+  if (IsCall(type)) outbound_.Sent(written_ - before, env_.scheduler().Now());
   connection_->Write(std::move(pieces));
 }
 
@@ -252,115 +239,7 @@ void Session::End(const Status& why) {
 void Session::Ended(const Status& why) {
   ended_ = why;
   presence_ = nullptr;
-}
-
-bool Session::trickles() const {
-  if (!frame_since_) return false;
-  Duration taken = env_.scheduler().Now() - *frame_since_ - kFrameStart;
-  int64_t millis = std::chrono::duration_cast<std::chrono::milliseconds>(taken).count();
-  uint64_t arrived = connection_->received() - frame_from_;
-  return millis > 0 && arrived < static_cast<uint64_t>(millis) * kLeastBytesAMilli;
-}
-
-// ---- signs of life ----
-
-void Session::Heard() {
-  last_heard_ = env_.scheduler().Now();
-  dated_bytes_ = connection_->received();
-  if (presence_ != nullptr) presence_->last_heard = last_heard_;
-  if (options_.health != nullptr && peer_ != nullptr) {
-    options_.health->Heard(peer_->node, last_heard_);
-  }
-}
-
-void Session::ArmTick() {
-  Instant next = env_.scheduler().Now() + options_.keep_alive.ping_every;
-  env_.scheduler().StartTimer(next, [weak = weak_from_this()] {
-    if (std::shared_ptr<Session> self = weak.lock()) self->Tick();
-  });
-}
-
-void Session::Tick() {
-  if (!ended_.ok()) return;
-  Status protection = CheckProtection();
-  if (protection.ok()) protection = CheckCalled();
-  if (!protection.ok() && !options_.server && peer_->certificate != nullptr) {
-    protection = AsUnavailable(protection);
-  }
-  if (!protection.ok()) {
-    End(protection);
-    return;
-  }
-  if (PeerIsSilent()) {
-    End(DisconnectError(Disconnect::kSilent, connection_->remote() + ": nothing was heard"));
-    return;
-  }
-  // A client waits for its server: the deadlines of its calls end what takes too long.
-  if (options_.server && PeerIsStuck()) {
-    End(DisconnectError(Disconnect::kSilent,
-                        connection_->remote() + ": the peer does not take what is sent"));
-    return;
-  }
-  if (frame_since_.has_value() && env_.scheduler().Now() - *frame_since_ > kFrameTimeout) {
-    End(DisconnectError(Disconnect::kSilent,
-                        connection_->remote() + ": a frame does not come to its end"));
-    return;
-  }
-  if (written_ == written_at_check_) Send(FrameType::kPing, 0, 0, "", Payload());
-  written_at_check_ = written_;
-  ArmTick();
-}
-
-// Of those who call, a server has its own word.
-Status Session::CheckCalled() const {
-  std::shared_ptr<const env::Certificate> proven = connection_->certificate();
-  if (options_.server || options_.health == nullptr || proven == nullptr) return absl::OkStatus();
-  Status trusted = options_.health->Trusts(*proven);
-  return trusted.ok() ? trusted : AsUnavailable(WithRefusal(trusted, Refusal::kCertificate));
-}
-
-Status Session::CheckProtection() const {
-  const std::shared_ptr<const env::Certificate>& proven = peer_->certificate;
-  if (proven == nullptr) {
-    if (env_.network().allows_plain()) return absl::OkStatus();
-    return WithRefusal(absl::PermissionDeniedError("TLS is needed from now on"),
-                       Refusal::kCertificate);
-  }
-  Status admitted = env_.network().Admits(*proven);
-  if (!admitted.ok()) return WithRefusal(admitted, Refusal::kCertificate);
-  // A node whose new CA the others do not trust must find that out, or it would go on leading logs
-  // that no new client can reach.
-  std::shared_ptr<const env::Certificate> own = env_.network().certificate();
-  bool nodes = self_.node != NodeId() && peer_->node != NodeId();
-  if (nodes && own != shown_ && shown_ != nullptr && own != nullptr && !own->keys.empty() &&
-      !shown_->keys.empty() && own->keys.back() != shown_->keys.back()) {
-    return absl::UnavailableError("this node now has a certificate from another CA");
-  }
-  // The network knows the grace of nodes; clients have none.
-  bool ends = options_.server && proven->kind != env::PeerKind::kNode;
-  if (!ends || env::Lasts(*proven, env::TrustRules(), env_.WallNow())) return absl::OkStatus();
-  return WithRefusal(
-      absl::PermissionDeniedError("the certificate of " + env::NameOf(*proven) + " ended at " +
-                                  env::DateText(proven->ends) + "; 'vlog cert make' renews it"),
-      Refusal::kCertificate);
-}
-
-bool Session::PeerIsSilent() {
-  uint64_t received = connection_->received();
-  bool heard = received != heard_bytes_;
-  // What a read has seen was heard then, not now: a later time would delay every failover.
-  if (received != dated_bytes_) Heard();
-  heard_bytes_ = received;
-  silent_checks_ = heard || !reading_ ? 0 : silent_checks_ + 1;
-  return silent_checks_ >= options_.keep_alive.dead_after_checks;
-}
-
-bool Session::PeerIsStuck() {
-  uint64_t taken = written_ - connection_->unsent();
-  bool moves = taken != taken_at_check_ || connection_->unsent() == 0;
-  taken_at_check_ = taken;
-  stuck_checks_ = moves ? 0 : stuck_checks_ + 1;
-  return stuck_checks_ >= options_.keep_alive.dead_after_checks;
+  if (closed_ != nullptr) *closed_ = true;
 }
 
 }  // namespace vlog::rpc

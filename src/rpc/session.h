@@ -6,6 +6,7 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 
 #include "async/task.h"
@@ -14,6 +15,7 @@
 #include "rpc/frame.h"
 #include "rpc/handshake.h"
 #include "rpc/limits.h"
+#include "rpc/link_progress.h"
 #include "rpc/peer_health.h"
 
 namespace vlog::rpc {
@@ -58,6 +60,16 @@ class Session : public std::enable_shared_from_this<Session> {
   void TellHeld(Duration time);
   // Called with what the peer tells by TellHeld().
   void OnHeld(std::function<void(Duration)> held) { held_ = std::move(held); }
+  // Called when bytes are found to wait in either direction.
+  void OnBacklog(std::function<void()> backlog) { backlog_ = std::move(backlog); }
+  Movement SampleMovement();
+  // Bytes of requests or replies so far.
+  uint64_t sent() const { return outbound_.sent(); }
+  // Tells the server that nobody waits for this request any more.
+  void TellExpired(uint64_t request_id) { Send(FrameType::kPing, 0, request_id, "", Payload()); }
+  // Whether that notice has arrived behind the request that was just taken.
+  bool HasExpired(uint64_t request_id) const { return expired_.contains(request_id); }
+
   size_t unsent() const { return connection_->unsent(); }
 
   // The frame that is being received comes so slowly that nobody should have to wait for its room.
@@ -81,6 +93,10 @@ class Session : public std::enable_shared_from_this<Session> {
   Status CheckProtection() const;
   Status CheckCalled() const;
   void Ended(const Status& why);
+  void FindExpired(std::string_view window);
+  void NoteLag(Duration lag);
+  // False if there is nothing new.
+  bool TellProgress();
   void Heard();
   void ArmTick();
   void Tick();
@@ -95,6 +111,8 @@ class Session : public std::enable_shared_from_this<Session> {
   std::shared_ptr<const Peer> peer_;
   std::shared_ptr<Presence> presence_;  // of a node, while the session lasts
   std::function<void(Duration)> held_;
+  std::function<void()> backlog_;
+  bool* closed_ = nullptr;  // in `peer_`
   Status ended_;
   bool reading_ = true;
 
@@ -108,6 +126,17 @@ class Session : public std::enable_shared_from_this<Session> {
   uint64_t written_at_check_ = 0;
   uint64_t taken_at_check_ = 0;  // written and taken by the system
   int stuck_checks_ = 0;
+
+  LinkProgress outbound_;
+  Movement movement_;
+  Duration inbound_lag_{0};
+  uint64_t sampled_bytes_ = 0;  // received by movement_.inbound
+  uint64_t arriving_ = 0;       // the size of the request or reply that is being received
+  uint64_t taken_ = 0;          // bytes of those before it
+  uint64_t told_taken_ = 0;
+  uint64_t told_load_ = 0;  // its version
+  size_t scanned_ = 0;      // bytes ahead that FindExpired() has seen
+  std::set<uint64_t> expired_;
 };
 
 }  // namespace vlog::rpc

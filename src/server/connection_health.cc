@@ -95,7 +95,14 @@ void ConnectionHealth::LookSoon() {
   if (look_) return;
   look_ = env_.scheduler().StartTimer(env_.scheduler().Now() + kLook, [this] {
     look_.reset();
-    for (auto& [node, noted] : noted_) Note(node);
+    for (auto& [node, noted] : noted_) {
+      Note(node);
+      if (ImpairmentOf(node).empty()) {
+        impaired_.erase(node);
+      } else if (impaired_.insert(node).second) {
+        changed_.NotifyAll();
+      }
+    }
     if (waiting_ > 0) LookSoon();
   });
 }
@@ -114,7 +121,7 @@ Task<std::vector<virtuallog::Testimony>> ConnectionHealth::Ask(
       if (silent.ok()) hearing->testimonies.push_back({witness, *std::move(silent)});
     };
     rpc::Call call(kTestimonyMethod, EncodeTestimonyCall(lives).header, rpc::Payload(), deadline);
-    peers_.To(witness)->Start(std::move(call), std::move(heard));
+    peers_.Start(witness, rpc::Lane::kControl, std::move(call), std::move(heard));
   }
   while (hearing->waiting > 0) {
     Status waited = co_await hearing->heard.Wait(deadline);

@@ -43,6 +43,7 @@ class ConnectionHealth final : public virtuallog::NodeHealth {
 
   virtuallog::Liveness Of(const loglets::NodeLife& life) override;
   Task<Status> AwaitChange(Instant deadline) override;
+  std::string ImpairmentOf(NodeId node) override { return peers_.ImpairmentOf(node); }
   Task<std::vector<virtuallog::Testimony>> Ask(std::vector<NodeId> witnesses,
                                                std::vector<loglets::NodeLife> lives) override;
   // The node's own testimony: answers a request of kTestimonyMethod. kInvalidArgument.
@@ -59,6 +60,7 @@ class ConnectionHealth final : public virtuallog::NodeHealth {
   SuspicionBounds bounds_;
   Instant began_;                                 // silence before it is not the node's
   std::map<NodeId, virtuallog::Liveness> noted_;  // of those that anybody asked about
+  std::set<NodeId> impaired_;                     // of the same
   size_t waiting_ = 0;
   std::optional<async::TimerId> look_;
   async::Event changed_;

@@ -9,20 +9,13 @@
 #include "server/engine_link.h"
 #include "server/health_wire.h"
 #include "server/known_directory.h"
+#include "server/load_watch.h"
 #include "server/member_table.h"
 #include "server/node_limits.h"
 #include "server/scrubber.h"
 #include "server/tls_watch.h"
 
 namespace vlog::server {
-namespace {
-
-// How often a node looks whether its journal still works.
-constexpr Duration kJournalWatch = std::chrono::milliseconds(50);
-// The same for the room on its disk.
-constexpr Duration kDiskWatch = std::chrono::seconds(1);
-
-}  // namespace
 
 Node::Node(env::Env& env, NodeOptions options, Logger log)
     : env_(env),
@@ -115,6 +108,7 @@ Task<Status> Node::OpenJournal() {
   storage::JournalOptions options;
   options.segment_bytes = config_.storage.segment_size;
   options.compact_at_close = Duration(0);
+  options.backlog_bytes = config_.limits.in_flight / 8;
   auto factory = [this](const std::string& kind) { return NewStreamState(kind); };
   StatusOr<std::unique_ptr<storage::Journal>> journal =
       co_await storage::Journal::Open(env_, kJournalDirectory, options, factory);
@@ -157,6 +151,7 @@ Task<Status> Node::OpenPeers() {
   self.cluster_incarnation = cluster_incarnation_;
   peers_ =
       std::make_unique<rpc::Peers>(env_, std::move(self), &dispatcher_, PeersOptionsOf(config_));
+  load_ = std::make_unique<LoadWatch>(env_, *journal_, *peers_, log_.Component("load"));
   for (const PeerConfig& peer : config_.peers) {
     StatusOr<env::Address> address = env::Address::Parse(peer.address);
     VLOG_CHECK(address.ok(), "the configuration has only addresses");
@@ -219,7 +214,14 @@ void Node::RegisterMethods() {
   auto tell_status = [this](const rpc::Request& request, rpc::Responder respond) {
     respond(EncodeStatus(StatusFor(request)));
   };
-  auto tell_members = [this](const rpc::Request&, rpc::Responder respond) {
+  // The rpc budget forgets the requests of a connection that ends, but the journal keeps them.
+  dispatcher_.SetPayloadGate([this] {
+    if (journal_->QueuedBytes() <= config_.limits.in_flight) return absl::OkStatus();
+    return absl::UnavailableError(absl::StrCat("the disk of node ", identity().node.value(),
+                                               " is behind by limits.in_flight"));
+  });
+  auto tell_members = [this](const rpc::Request& request, rpc::Responder respond) {
+    for (NodeId node : DecodeUnreachable(request.header)) load_->Complain(node);
     respond(EncodeMembers(members(), vitals()));
   };
   dispatcher_.Register(kStatusMethod, rpc::Access::kAnybody, std::move(tell_status));
@@ -298,30 +300,6 @@ void Node::StartWatch() {
   watch_ = std::make_unique<ClusterWatch>(env_, *peers_, client_factory_, std::move(hosts), options,
                                           log_.Component("monitor"));
   watch_->Start();
-}
-
-Task<void> Node::WatchJournal() {
-  while (!stopping_ && failure_.ok()) {
-    if (!journal_->status().ok()) Fail(Annotate(journal_->status(), "the journal has stopped"));
-    Status waited = co_await changed_.Wait(env_.scheduler().Now() + kJournalWatch);
-    if (absl::IsCancelled(waited)) co_return;
-  }
-}
-
-Task<void> Node::WatchDisk() {
-  bool was_full = false;
-  while (!stopping_ && failure_.ok()) {
-    StatusOr<uint64_t> free = co_await env_.disk().FreeBytes();
-    if (free.ok()) disk_free_ = *free;
-    bool full = !journal_->full().ok();
-    if (full && !was_full) log_.Error("refuses records", {{"reason", FullDiskText(disk_free_)}});
-    if (was_full && !full) log_.Info("has room for records again");
-    was_full = full;
-    Instant next = env_.scheduler().Now() + kDiskWatch;
-    Status waited;
-    while (waited.ok() && !stopping_ && failure_.ok()) waited = co_await changed_.Wait(next);
-    if (absl::IsCancelled(waited)) co_return;
-  }
 }
 
 void Node::Fail(Status why) {

@@ -43,6 +43,7 @@ namespace vlog::server {
 class ActServer;
 class Audit;
 class EngineLink;
+class LoadWatch;
 class MemberTable;
 class Scrubber;
 class TlsWatch;
@@ -209,6 +210,7 @@ class Node {
   std::optional<uint64_t> disk_free_;  // bytes, a moment ago
   PeerMemory memory_;
   std::unique_ptr<rpc::Peers> peers_;
+  std::unique_ptr<LoadWatch> load_;
   std::unique_ptr<metastore::AcceptorServer> acceptor_;
   const std::shared_ptr<uint64_t> cluster_incarnation_ = std::make_shared<uint64_t>(0);
   std::unique_ptr<MemberTable> members_;

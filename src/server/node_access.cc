@@ -10,6 +10,7 @@
 #include "server/audit.h"
 #include "server/engine_link.h"
 #include "server/known_directory.h"
+#include "server/load_watch.h"
 #include "server/member_table.h"
 #include "server/node.h"
 #include "server/node_limits.h"
@@ -99,6 +100,7 @@ rpc::Guard Node::MakeGuard() const {
 
 rpc::ServerOptions Node::MakeServerOptions() const {
   rpc::ServerOptions options = ServerOptionsOf(config_);
+  options.catch_up = load_->catch_up();
   options.admit = [this](const env::Certificate& who) { return Admits(who); };
   options.rates = [this](const env::Certificate& who) { return acts_->RatesOf(who); };
   options.connected = [this](const env::Certificate& who, const std::string& address) {

@@ -50,8 +50,8 @@ rpc::PeersOptions PeersOptionsOf(const NodeConfig& config) {
   rpc::PeersOptions options;
   options.keep_alive = KeepAliveOf(config);
   options.limits.max_payload_bytes = config.limits.frame;
-  options.limits.max_pending_bytes =
-      std::max<size_t>(options.limits.max_pending_bytes, config.limits.frame);
+  options.limits.max_pending_bytes = std::max<size_t>(
+      {options.limits.max_pending_bytes, config.limits.frame, config.limits.in_flight});
   return options;
 }
 

@@ -26,6 +26,8 @@ std::vector<RpcFigure> RpcCounters(const rpc::ServerStats& stats) {
        "Times that a limit made the node stop reading from a connection.", stats.paused_reads},
       {"accept_failures", "vlog_rpc_accept_failures_total",
        "Times that no file descriptor was left for a connection.", stats.accept_failures},
+      {"expired", "vlog_rpc_expired_total", "Requests skipped because their callers had given up.",
+       stats.expired},
   };
 }
 
@@ -94,6 +96,23 @@ void AddJournal(const JournalStatus& journal, Page* page) {
   if (!journal.disk_free) return;
   page->Measure("vlog_disk_free_bytes", "Free on the disk that holds the journal.",
                 *journal.disk_free);
+}
+
+void AddLoad(const LoadStatus& load, Page* page) {
+  auto seconds = [](Duration time) { return std::chrono::duration<double>(time).count(); };
+  page->Measure("vlog_journal_stalled_seconds", "Age of the journal's unfinished write.",
+                seconds(load.stalled));
+  page->Measure("vlog_journal_delay_seconds",
+                "Time that a write needs at present, with its wait in the queue.",
+                seconds(load.disk_delay));
+  page->Measure("vlog_journal_queued_bytes", "Bytes that wait for a write.", load.queued_bytes);
+  page->Measure("vlog_link_delay_seconds",
+                "Time that data waits on its way to a majority of the nodes.",
+                seconds(load.link_delay));
+  page->Measure("vlog_peers_unreachable", "Peers that this node neither reaches nor hears.",
+                uint64_t{load.unheard.size()});
+  page->Measure("vlog_node_impaired", "One while its disk hangs or it takes no new connections.",
+                uint64_t{load.impaired});
 }
 
 void AddRpc(const rpc::ServerStats& stats, Page* page) {
@@ -199,6 +218,7 @@ std::string MetricsText(const NodeStatus& status, const ProcessStats& process) {
   Page page;
   AddNode(status, &page);
   AddJournal(status.journal, &page);
+  AddLoad(status.load, &page);
   AddRpc(status.rpc, &page);
   AddTls(status.tls, &page);
   AddPeers(status.peers, &page);

@@ -110,6 +110,7 @@ std::string StatusJson(const NodeStatus& status) {
   json.Raw("cluster", cluster.Finish()).Raw("node", node.Finish());
   json.Text("state", ToString(status.state)).Text("problem", status.problem);
   json.Text("unreached", status.unreached);
+  json.Bool("impaired", status.load.impaired).Text("load_problem", status.load.problem);
   json.Real("uptime_seconds", Seconds(status.uptime));
   json.Raw("metastore", metastore.Finish()).Raw("journal", JournalJson(status.journal));
   json.Raw("tls", TlsJson(status.tls));
@@ -124,11 +125,13 @@ Health HealthOf(const NodeStatus& status) {
   health.text = health.healthy ? "ok" : ToString(status.state);
   if (!health.healthy && !status.problem.empty()) health.text += ": " + status.problem;
   if (health.healthy && !status.tls.cut_off.empty()) health = {false, status.tls.cut_off};
+  const std::string impairment = status.load.impaired ? status.load.problem : "";
   const char* joint = ", but ";
   // It still reads and trims, and starting it again makes no room. Nor does that make others reach
   // it; and whoever gives out the addresses of healthy nodes only would never give it out again.
   // Certificates that expire together must not take all nodes out of service.
-  for (const std::string* trouble : {&status.journal.full, &status.unreached, &status.tls.alarm}) {
+  for (const std::string* trouble :
+       {&status.journal.full, &status.unreached, &status.tls.alarm, &impairment}) {
     if (!health.healthy || trouble->empty()) continue;
     health.text += joint + *trouble;
     joint = "; and ";

@@ -3,6 +3,7 @@
 #include <set>
 
 #include "server/act_server.h"
+#include "server/load_watch.h"
 #include "server/member_table.h"
 #include "server/node.h"
 #include "server/scrubber.h"
@@ -11,6 +12,10 @@
 namespace vlog::server {
 namespace {
 
+// How often a node looks whether its journal still works.
+constexpr Duration kJournalWatch = std::chrono::milliseconds(50);
+// The same for the room on its disk.
+constexpr Duration kDiskWatch = std::chrono::seconds(1);
 constexpr Duration kComplaintsWatch = std::chrono::seconds(1);
 constexpr size_t kMostPlainShown = 100;
 
@@ -42,6 +47,31 @@ std::string Node::Unreached() const {
   StatusOr<env::Address> listen = env::Address::Parse(config_.network.listen);
   if (server_ != nullptr && listen.ok()) loopback = NameOfLoopback(*listen, server_->address());
   return join_->complaints().Text(Advertised(), loopback, env_.scheduler().Now());
+}
+
+Task<void> Node::WatchJournal() {
+  while (!stopping_ && failure_.ok()) {
+    if (!journal_->status().ok()) Fail(Annotate(journal_->status(), "the journal has stopped"));
+    load_->Look();
+    Status waited = co_await changed_.Wait(env_.scheduler().Now() + kJournalWatch);
+    if (absl::IsCancelled(waited)) co_return;
+  }
+}
+
+Task<void> Node::WatchDisk() {
+  bool was_full = false;
+  while (!stopping_ && failure_.ok()) {
+    StatusOr<uint64_t> free = co_await env_.disk().FreeBytes();
+    if (free.ok()) disk_free_ = *free;
+    bool full = !journal_->full().ok();
+    if (full && !was_full) log_.Error("refuses records", {{"reason", FullDiskText(disk_free_)}});
+    if (was_full && !full) log_.Info("has room for records again");
+    was_full = full;
+    Instant next = env_.scheduler().Now() + kDiskWatch;
+    Status waited;
+    while (waited.ok() && !stopping_ && failure_.ok()) waited = co_await changed_.Wait(next);
+    if (absl::IsCancelled(waited)) co_return;
+  }
 }
 
 Task<void> Node::WatchComplaints() {
@@ -111,6 +141,7 @@ NodeStatus Node::status() const {
   if (!status.tls.cut_off.empty()) status.tls.problems.push_back(status.tls.cut_off);
   if (status.tls.mode == "both" && server_ != nullptr) status.tls.plain = PlainPeers(*server_);
   status.peers = PeerStatuses();
+  status.load = load_->status();
   AddLoglets(&status);
   if (watch_ != nullptr) status.consumers = watch_->consumers();
   if (acts_ != nullptr) status.kept = acts_->kept_logs();

@@ -4,6 +4,7 @@
 #include <array>
 #include <utility>
 
+#include "base/round_trip.h"
 #include "loglets/on_nodes/patches.h"
 #include "server/lives_format.h"
 #include "server/node_identity.h"
@@ -125,6 +126,9 @@ Task<void> Scrubber::Step() {
       static_cast<double>(std::max(rate, kLowestScrubRate)));
   // However slow the disk is, half of its time is left to others.
   step_at_ = began + std::max(std::chrono::duration_cast<Duration>(share), 2 * (Now() - began));
+  // It also yields to appends that wait for the disk.
+  Duration delay = journal_.load().Delay(Now());
+  if (delay > RoundTrip::kUsualLoad) step_at_ = step_at_ + std::min(delay, kScrubTick);
   if (!stepped.ok()) step_at_ = Now() + kScrubTick;
   if (running()) {
     record_.resume_at = pass_->resume_at();

@@ -4,6 +4,7 @@
 #include <memory>
 #include <utility>
 
+#include "base/backoff.h"
 #include "server/kinds.h"
 #include "virtuallog/reconciler_core.h"
 #include "virtuallog/shared_log.h"
@@ -110,7 +111,7 @@ Task<void> SurplusReplicas::DeleteSome(HostedLogs logs, const bool* stopping) {
     if (!surplus_.contains(id)) continue;
     Surplus& surplus = surplus_.at(id);
     surplus.due = env_.scheduler().Now() + surplus.pause;
-    surplus.pause = std::min(2 * surplus.pause, kLongestVacatePause);
+    surplus.pause = Backoff{surplus.pause, kLongestVacatePause}.After(2);
     // An attempt that fails may have waited for a timeout, so `logs` is out of date.
     if (!absl::IsAborted(vacated)) break;
   }

@@ -20,7 +20,7 @@ static Task<StatusOr<virtuallog::ReadItem>> NextItem(virtuallog::SharedLog& log,
                                                      virtuallog::Reader* reader) {
   async::Scheduler& scheduler = log.env().scheduler();
   while (!log.closing()) {
-    StatusOr<virtuallog::ReadItem> item = co_await reader->Next(scheduler.Now() + kLook);
+    StatusOr<virtuallog::ReadItem> item = co_await reader->Fetch(scheduler.Now() + kLook);
     bool passes = absl::IsUnavailable(item.status()) || absl::IsDeadlineExceeded(item.status()) ||
                   absl::IsUnknown(item.status());
     if (!passes) co_return item;
@@ -102,7 +102,7 @@ Task<StatusOr<FirstRecord>> ReadFirstRecord(virtuallog::SharedLog& log, Lsn end,
   reader->set_read_bytes(1);
   FirstRecord first;
   while (first.trim_point < end) {
-    StatusOr<virtuallog::ReadItem> item = co_await reader->Next(deadline);
+    StatusOr<virtuallog::ReadItem> item = co_await reader->Fetch(deadline);
     VLOG_CO_RETURN_IF_ERROR(item);
     if (item->gap && item->gap->why == virtuallog::Gap::Why::kTrimmed) {
       first.trim_point = item->gap->end;

@@ -83,7 +83,7 @@ Task<StatusOr<bool>> EndsWithMachine(virtuallog::SharedLog* log, Lsn first, Lsn 
     std::unique_ptr<virtuallog::Reader> reader = log->NewReader(from);
     if (count == 1) reader->set_read_bytes(1);
     while (reader->position() < to && bytes < kRecentBytes) {
-      StatusOr<virtuallog::ReadItem> item = co_await reader->Next(deadline);
+      StatusOr<virtuallog::ReadItem> item = co_await reader->Fetch(deadline);
       // The newest records decide if older ones are out of reach.
       if (!item.ok() && to < tail) co_return false;
       VLOG_CO_RETURN_IF_ERROR(item);

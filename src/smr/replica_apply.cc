@@ -152,7 +152,7 @@ Task<Status> Replica::Impl::ReadOn(Self self, virtuallog::Reader* reader) {
   }
   if (self->ended() || self->rewound || self->place().position > reader->position())
     co_return absl::OkStatus();
-  StatusOr<virtuallog::ReadItem> item = co_await reader->Next(self->scheduler.Now() + kLook);
+  StatusOr<virtuallog::ReadItem> item = co_await reader->Fetch(self->scheduler.Now() + kLook);
   VLOG_CO_RETURN_IF_ERROR(item);
   if (self->ended()) co_return absl::OkStatus();
   if (item->gap) co_return self->Missing(*item->gap);

@@ -110,7 +110,7 @@ Task<StatusOr<bool>> Replica::Impl::CheckOrigin(Self self, RecordId last) {
   StatusOr<virtuallog::ReadItem> item = absl::UnavailableError("not read yet");
   while (!item.ok() && MayPass(item.status()) && !self->ended()) {
     Instant until = self->scheduler.Now() + kRetry;
-    item = co_await reader->Next(until);
+    item = co_await reader->Fetch(until);
     if (!item.ok()) (void)co_await self->scheduler.SleepUntil(until);
   }
   VLOG_CO_RETURN_IF_ERROR(item);

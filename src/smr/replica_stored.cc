@@ -1,6 +1,7 @@
 // Replicas whose machine has a store of its own and a thread for it.
 #include <algorithm>
 
+#include "base/backoff.h"
 #include "smr/catch_all.h"
 #include "smr/replica_impl.h"
 
@@ -132,7 +133,7 @@ Task<void> Replica::Impl::Reopen(Self self) {
       co_return;
     }
     self->halted = Annotate(stored.status(), "the machine's store");
-    pause = std::min(2 * pause, kLongestReopen);
+    pause = Backoff{kFirstReopen, kLongestReopen}.Following(pause);
   }
 }
 

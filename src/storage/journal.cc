@@ -62,7 +62,8 @@ void Journal::Append(Entry entry, EntryClass entry_class, AppendDone done) {
     return;
   }
   if (queue_.empty()) work_.NotifyAll();
-  queue_.push_back({std::move(entry), entry_class, std::move(done)});
+  queued_bytes_ += EntryFrameBytes(entry);
+  queue_.push_back({std::move(entry), entry_class, std::move(done), env_.scheduler().Now()});
 }
 
 Task<Status> Journal::AppendControl(Entry entry, EntryClass entry_class) {
@@ -76,7 +77,9 @@ Task<Status> Journal::AppendControl(Entry entry, EntryClass entry_class) {
 Task<void> Journal::WriteLoop() {
   while (stopped_.ok() && !env_.scheduler().stopping()) {
     if (!queue_.empty()) {
+      load_.Begin(queue_.front().since, env_.scheduler().Now());
       co_await WriteNextGroup(false);
+      load_.End(env_.scheduler().Now());
       continue;
     }
     if (closing_) break;
@@ -85,7 +88,10 @@ Task<void> Journal::WriteLoop() {
       continue;
     }
     Status woken = co_await work_.Wait(env_.scheduler().Now() + options_.idle_mark);
-    if (queue_.empty() && absl::IsDeadlineExceeded(woken)) co_await WriteNextGroup(true);
+    if (!queue_.empty() || !absl::IsDeadlineExceeded(woken)) continue;
+    load_.Begin(env_.scheduler().Now(), env_.scheduler().Now());
+    co_await WriteNextGroup(true);
+    load_.End(env_.scheduler().Now());
   }
   writer_done_ = true;
   housekeeping_.NotifyAll();
@@ -230,6 +236,7 @@ std::vector<Journal::Pending> Journal::TakeGroup() {
     bool fits = group.empty() || HasRoom(next.entry_class, write_end_.offset + bytes + size);
     if (!fits) break;
     bytes += size;
+    queued_bytes_ -= size;
     group.push_back(std::move(next));
     queue_.pop_front();
   }
@@ -311,6 +318,8 @@ void Journal::RefuseLowest(std::vector<Pending> group, const Status& why) {
   for (Pending& pending : group) sort_out(pending);
   for (Pending& pending : queue_) sort_out(pending);
   queue_ = std::move(kept);
+  queued_bytes_ = 0;
+  for (const Pending& pending : queue_) queued_bytes_ += EntryFrameBytes(pending.entry);
   Status status = why;
   if (absl::IsResourceExhausted(why)) {
     status = absl::ResourceExhaustedError(
@@ -326,6 +335,7 @@ void Journal::StopForGood(std::vector<Pending> group, const Status& why) {
         "the journal has stopped for good; fix the disk and open it again (" + Message(why) + ")");
   }
   Status unknown = absl::UnknownError(Message(stopped_));
+  queued_bytes_ = 0;
   for (Pending& pending : group) pending.done(unknown);
   for (Pending& pending : std::exchange(queue_, {})) pending.done(stopped_);
   housekeeping_.NotifyAll();
@@ -358,12 +368,6 @@ Task<Status> Journal::Close() {
   // Also where a full disk had no room for the checkpoint: no mark follows the last group, and this
   // takes no space.
   co_return co_await WriteMeta(last_end_);
-}
-
-uint64_t Journal::QueuedBytes() const {
-  uint64_t bytes = 0;
-  for (const Pending& pending : queue_) bytes += EntryFrameBytes(pending.entry);
-  return bytes;
 }
 
 }  // namespace vlog::storage

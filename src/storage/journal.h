@@ -23,31 +23,16 @@
 
 #include "async/task_group.h"
 #include "storage/journal_contents.h"
+#include "storage/journal_options.h"
 #include "storage/journal_reader.h"
 #include "storage/recovery.h"
 #include "storage/state_file.h"
+#include "storage/write_load.h"
 
 namespace vlog::storage {
 
 class Compactor;
 class ScrubPass;
-
-struct JournalOptions {
-  uint64_t segment_bytes = 64 << 20;
-  // Bytes handed to the disk at once, about 2 ms' worth, so that a seal never queues behind more;
-  // two batches of 512 KiB with their headers fit.
-  uint64_t max_group_bytes = (1 << 20) + (64 << 10);
-  // Checkpoints are at least so many bytes of the journal apart, and several times their own size:
-  // they cost a part of what was written since. This bounds how much is read when the journal is
-  // opened after a crash.
-  uint64_t checkpoint_bytes = 8 << 20;
-  // When idle for this long, an empty group makes the last "synced up to" durable, which shows the
-  // last entries to readers in other processes.
-  Duration idle_mark = std::chrono::milliseconds(10);
-  // After a trim, Close() continues compaction for at most this long, so that short-lived processes
-  // free space too.
-  Duration compact_at_close = std::chrono::seconds(5);
-};
 
 // From the first to be refused on a full disk to the last.
 enum class EntryClass {
@@ -130,7 +115,11 @@ class Journal {
   const std::vector<Damage>& damage() const { return contents_.damage; }
   const JournalStats& stats() const { return stats_; }
   // Of the entries that wait for a write.
-  uint64_t QueuedBytes() const;
+  uint64_t QueuedBytes() const { return queued_bytes_; }
+  bool backlogged() const {
+    return queued_bytes_ + 2 * sizeof(Pending) * queue_.size() > options_.backlog_bytes;
+  }
+  const WriteLoad& load() const { return load_; }
   size_t segment_count() const { return contents_.segments.size(); }
 
  private:
@@ -138,6 +127,7 @@ class Journal {
     Entry entry;
     EntryClass entry_class;
     AppendDone done;
+    Instant since;
   };
   Journal(env::Env& env, std::string directory, JournalOptions options, StateFactory factory);
 
@@ -200,6 +190,8 @@ class Journal {
   bool mark_due_ = false;            // no durable group header calls the last entries synced
   std::set<StreamId> unmarked_;      // streams that moved since the last mark
   std::deque<Pending> queue_;
+  uint64_t queued_bytes_ = 0;
+  WriteLoad load_;
   std::deque<AppendDone> delivered_;  // durable and applied, to be told
   Status stopped_;
   bool closing_ = false;

@@ -15,7 +15,7 @@ Task<StatusOr<virtuallog::ReadItem>> AwaitItem(LogSession* session, virtuallog::
   Instant deadline = scheduler.Now() + wait;
   while (!session->closed && !*cancel) {
     Instant until = std::min(deadline, scheduler.Now() + kPiece);
-    StatusOr<virtuallog::ReadItem> item = co_await reader->Next(until);
+    StatusOr<virtuallog::ReadItem> item = co_await reader->Fetch(until);
     if (!absl::IsDeadlineExceeded(item.status()) || until == deadline) co_return item;
   }
   co_return absl::CancelledError("the log is being closed");

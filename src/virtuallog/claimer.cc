@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/backoff.h"
 #include "virtuallog/reconfigurer.h"
 
 namespace vlog::virtuallog {
@@ -83,7 +84,7 @@ Task<void> Claimer::Run(SegmentIndex replaces) {
     (void)co_await context_.Open(last);
   } else if (watched_ == replaces) {
     bool refused = absl::IsPermissionDenied(claimed) || absl::IsInvalidArgument(claimed);
-    wait_ = std::min(std::max(2 * wait_, refused ? kRefusedClaimWait : Duration(0)), kClaimMemory);
+    wait_ = Backoff{refused ? kRefusedClaimWait : Duration(0), kClaimMemory}.Following(wait_);
     next_ = kMaxOffset;
   }
   claiming_ = false;

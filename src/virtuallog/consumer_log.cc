@@ -17,7 +17,7 @@ Task<Status> ScanStates(SharedLog* log, Lsn from, bool whole, LastState* last) {
   if (!whole) reader->set_read_bytes(1);
   do {
     Instant deadline = log->env().scheduler().Now() + kStateReadTimeout;
-    StatusOr<ReadItem> item = co_await reader->Next(deadline);
+    StatusOr<ReadItem> item = co_await reader->Fetch(deadline);
     VLOG_CO_RETURN_IF_ERROR(item);
     if (item->gap && item->gap->why == Gap::Why::kTrimmed)
       co_return absl::OutOfRangeError("trimmed");

@@ -85,7 +85,7 @@ Task<void> ReadIt(LogContext& context, Reconfigurer& reconfigurer, Explanation* 
   Reader reader(context, reconfigurer, explanation->lsn);
   reader.set_read_bytes(1);
   Instant deadline = context.env().scheduler().Now() + context.round_trip().Nested(kExplainTimeout);
-  StatusOr<ReadItem> item = co_await reader.Next(deadline);
+  StatusOr<ReadItem> item = co_await reader.Fetch(deadline);
   if (item.ok()) {
     explanation->problem.clear();
     TakeItem(*item, explanation);

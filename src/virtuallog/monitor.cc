@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/backoff.h"
 #include "base/user_text.h"
 
 namespace vlog::virtuallog {
@@ -152,10 +153,8 @@ Task<void> Monitor::LookOn(Watched* watched) {
       continue;
     }
     if (options_.report) options_.report(watched->log->name(), "cannot help", looked);
-    auto most = static_cast<uint64_t>(backoff.count() / 2);
-    Duration jitter(static_cast<int64_t>(env_.RandomBelow(most + 1)));
-    co_await Pause(backoff + jitter);
-    backoff = std::min(backoff * 2, options_.max_backoff);
+    co_await Pause(Jittered(backoff, env_.RandomId()));
+    backoff = Backoff{options_.min_backoff, options_.max_backoff}.Following(backoff);
   }
 }
 
@@ -209,12 +208,23 @@ Task<Status> Monitor::LookAfter(Watched* watched) {
   if (diagnosis.state == Liveness::kAlive) {
     watched->doubt = Duration(0);
     if (!needs->owner.empty()) co_return co_await WatchOwner(watched, chain->last(), *needs);
-    co_return absl::OkStatus();
+    co_return co_await ReplaceImpaired(log, *std::move(needs));
   }
   diagnosis = co_await AwaitTurn(log, *needs, diagnosis);
   if (IsDoubtful(diagnosis.state)) diagnosis = co_await Confirm(watched, *needs, diagnosis);
   if (diagnosis.state == Liveness::kAlive || stopping_) co_return absl::OkStatus();
   co_return co_await FailOver(log, broken, diagnosis);
+}
+
+Task<Status> Monitor::ReplaceImpaired(SharedLog* log, loglets::Needs needs) {
+  if (DiagnoseImpaired(needs, health_).state == Liveness::kAlive) co_return absl::OkStatus();
+  std::shared_ptr<const Chain> chain = log->known_chain();
+  Duration damping =
+      std::chrono::milliseconds(MillisToWait(*chain, Liveness::kSuspected, env_.WallNow()));
+  co_await Pause(damping + TurnOf(options_.self, needs, liveness_, factory_.round_trip()));
+  Diagnosis diagnosis = DiagnoseImpaired(needs, health_);
+  if (diagnosis.state == Liveness::kAlive || stopping_) co_return absl::OkStatus();
+  co_return co_await FailOver(log, chain->last().index, std::move(diagnosis));
 }
 
 Task<Status> Monitor::WatchOwner(Watched* watched, Segment segment, loglets::Needs needs) {
@@ -282,7 +292,7 @@ Task<Diagnosis> Monitor::Confirm(Watched* watched, loglets::Needs needs, Diagnos
     options_.report(log->name(), "waits: " + diagnosis.reason + ", for a minority only",
                     absl::OkStatus());
   }
-  watched->doubt = std::clamp(2 * watched->doubt, kShortestDoubt, kLongestDoubt);
+  watched->doubt = Backoff{kShortestDoubt, kLongestDoubt}.Following(watched->doubt);
   Instant until = env_.scheduler().Now() + watched->doubt;
   diagnosis = co_await Linger(log, needs, diagnosis, until);
   if (diagnosis.state == Liveness::kDead) co_return diagnosis;

@@ -89,6 +89,7 @@ class Monitor {
   Duration Calm(SharedLog* log) const;
   // One look at a log; OK if it fares well or was helped.
   Task<Status> LookAfter(Watched* watched);
+  Task<Status> ReplaceImpaired(SharedLog* log, loglets::Needs needs);
   // Fails over if the log servers no longer hear the client that owns the segment.
   Task<Status> WatchOwner(Watched* watched, Segment segment, loglets::Needs needs);
   Task<Status> FailOver(SharedLog* log, SegmentIndex broken, Diagnosis diagnosis);

@@ -70,6 +70,27 @@ Diagnosis Diagnose(const loglets::Needs& needs, const LivenessOf& of) {
   return diagnosis;
 }
 
+Diagnosis DiagnoseImpaired(const loglets::Needs& needs, NodeHealth& health) {
+  for (const loglets::Needs& part : needs.parts) {
+    Diagnosis diagnosis = DiagnoseImpaired(part, health);
+    if (diagnosis.state != Liveness::kAlive) return diagnosis;
+  }
+  if (!needs.parts.empty()) return {};
+  auto sound = [&health](const loglets::NodeLife& life) {
+    return health.Of(life) == Liveness::kAlive && health.ImpairmentOf(life.node).empty();
+  };
+  for (const auto& [lives, least] : {std::pair(&needs.all_of, size_t{1}),
+                                     std::pair(&needs.some_of, size_t{needs.min_in_sync})}) {
+    for (const loglets::NodeLife& life : *lives) {
+      std::string why = least > 0 ? health.ImpairmentOf(life.node) : "";
+      if (why.empty() || std::cmp_less(std::ranges::count_if(needs.some_of, sound), least))
+        continue;
+      return {Liveness::kSuspected, NameOf(life) + " is impaired: " + why};
+    }
+  }
+  return {};
+}
+
 std::vector<loglets::NodeLife> SuspectsOf(const loglets::Needs& needs, const LivenessOf& of) {
   std::set<loglets::NodeLife> suspects;
   for (const auto* lives : {&needs.all_of, &needs.some_of}) {

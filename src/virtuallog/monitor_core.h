@@ -26,6 +26,9 @@ struct Diagnosis {
 };
 Diagnosis Diagnose(const loglets::Needs& needs, const LivenessOf& of);
 
+// Suspected if a sequencer, or a member of an in-sync set, is impaired and can be done without.
+Diagnosis DiagnoseImpaired(const loglets::Needs& needs, NodeHealth& health);
+
 // A suspicion may come from a link that is cut between two nodes only, and a refusal from a
 // firewall or a proxy before one of them. So either counts when a majority of the log servers share
 // it, or, where fewer are left, all that are left and could seal the loglet. What is proven needs

@@ -42,6 +42,9 @@ class NodeHealth {
   // Asks other nodes how they find these lives. Who does not answer soon says nothing.
   virtual Task<std::vector<Testimony>> Ask(std::vector<NodeId> witnesses,
                                            std::vector<loglets::NodeLife> lives) = 0;
+
+  // Why a living node should not lead, as witnesses have confirmed; "" if it may.
+  virtual std::string ImpairmentOf(NodeId /*node*/) { return ""; }
 };
 
 }  // namespace vlog::virtuallog

@@ -25,7 +25,52 @@ class Reading {
 
 }  // namespace
 
-Task<StatusOr<ReadItem>> Reader::Next(Instant deadline) {
+struct Reader::Transfer {
+  Transfer(async::Scheduler& scheduler, std::shared_ptr<loglets::Loglet> loglet, Offset from)
+      : loglet(std::move(loglet)),
+        from(from),
+        least(scheduler.Now() + std::chrono::seconds(2)),
+        ended(scheduler) {}
+
+  static Task<void> Run(std::shared_ptr<Transfer> self, Offset to, size_t max_bytes) {
+    StatusOr<loglets::ReadResult> read = co_await self->loglet->Read(self->from, to, max_bytes);
+    self->result = std::move(read);
+    self->ended.NotifyAll();
+  }
+
+  const std::shared_ptr<loglets::Loglet> loglet;
+  const Offset from;
+  const Instant least;
+  std::optional<StatusOr<loglets::ReadResult>> result;
+  async::Event ended;
+};
+
+Task<StatusOr<loglets::ReadResult>> Reader::ReadLoglet(std::shared_ptr<loglets::Loglet> loglet,
+                                                       Offset from, Offset to) {
+  std::shared_ptr<Transfer> transfer = std::exchange(transfer_, nullptr);
+  if (transfer == nullptr || transfer->loglet != loglet || transfer->from != from ||
+      from < loglet->TrimHint()) {
+    if (transfer_deadline_ == Instant::Max())
+      co_return co_await loglet->Read(from, to, read_bytes_);
+    transfer = std::make_shared<Transfer>(context_.env().scheduler(), loglet, from);
+    context_.tasks().Spawn(Transfer::Run(transfer, to, read_bytes_));
+  }
+  Status waited;
+  if (!transfer->result)
+    waited = co_await transfer->ended.Wait(std::max(transfer_deadline_, transfer->least));
+  if (transfer->result) co_return *std::move(transfer->result);
+  if (absl::IsCancelled(waited)) co_return waited;
+  transfer_ = std::move(transfer);
+  co_return absl::UnavailableError(
+      "the records have not arrived by the deadline; read again to continue");
+}
+
+Task<StatusOr<ReadItem>> Reader::Next(Instant deadline) { return Read(deadline, deadline); }
+
+Task<StatusOr<ReadItem>> Reader::Fetch(Instant deadline) { return Read(deadline, Instant::Max()); }
+
+Task<StatusOr<ReadItem>> Reader::Read(Instant deadline, Instant transfer_deadline) {
+  transfer_deadline_ = transfer_deadline;
   Reading reading(reading_);
   for (;;) {
     StatusOr<std::optional<ReadItem>> tried = co_await TryNext(deadline, What::kRead);
@@ -159,7 +204,7 @@ Task<StatusOr<std::optional<ReadItem>>> Reader::ReadArchive() {
 Task<StatusOr<std::optional<ReadItem>>> Reader::ReadSegment(std::shared_ptr<loglets::Loglet> loglet,
                                                             Segment segment, Offset limit) {
   Offset at(next_ - segment.base);
-  StatusOr<loglets::ReadResult> read = co_await loglet->Read(at, limit, read_bytes_);
+  StatusOr<loglets::ReadResult> read = co_await ReadLoglet(loglet, at, limit);
   if (absl::IsOutOfRange(read.status())) {
     // The hint is taken first, because a later one may come from an eviction that the chain read
     // below does not show.

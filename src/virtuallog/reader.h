@@ -39,7 +39,11 @@ class Reader {
   // What follows, beginning at position(); waits for it. kDeadlineExceeded: nothing by then.
   // kFailedPrecondition: the log has ended and all of it was read. kNotFound: it was deleted.
   // kUnavailable: try again. kDataLoss: an object of the archive is missing or corrupt.
+  // A read gets at least two seconds. If it outlasts those and the deadline, the result is
+  // kUnavailable, and the next call takes up the same read.
   Task<StatusOr<ReadItem>> Next(Instant deadline = Instant::Max());
+  // The same, but the deadline bounds only the wait for new records, not their transfer.
+  Task<StatusOr<ReadItem>> Fetch(Instant deadline);
   // Waits until something lies at position() or above, records or a gap, and reads nothing. Ends as
   // Next().
   Task<Status> AwaitMore(Instant deadline = Instant::Max());
@@ -53,6 +57,10 @@ class Reader {
  private:
   // Only looking it returns an empty item instead of what it would read.
   enum class What { kRead, kLook };
+  struct Transfer;
+  Task<StatusOr<ReadItem>> Read(Instant deadline, Instant transfer_deadline);
+  Task<StatusOr<loglets::ReadResult>> ReadLoglet(std::shared_ptr<loglets::Loglet> loglet,
+                                                 Offset from, Offset to);
   Task<StatusOr<std::optional<ReadItem>>> TryNext(Instant deadline, What what);
   // These two return no item if the chain has moved on, so that the caller decides again.
   Task<StatusOr<std::optional<ReadItem>>> ReadSegment(std::shared_ptr<loglets::Loglet> loglet,
@@ -73,7 +81,9 @@ class Reader {
   // While nothing comes: since when, or since the tail was checked; and until the next check.
   std::optional<Instant> quiet_since_;
   Duration patience_{0};
-  bool reading_ = false;  // Next() or AwaitMore() is under way
+  Instant transfer_deadline_;
+  std::shared_ptr<Transfer> transfer_;  // that has outlasted its call
+  bool reading_ = false;                // Next() or AwaitMore() is under way
 };
 
 }  // namespace vlog::virtuallog

@@ -301,7 +301,7 @@ Task<Status> Reconfigurer::Help(SegmentIndex sealed_segment) {
   // Nobody waits for a read: one that meets the chain half written pauses, a watch is told at once.
   if (!context_.watching() || !context_.chain()->intent()) context_.RefreshSoon();
   int64_t grace = 1 + static_cast<int64_t>(context_.env().RandomBelow(kGraceMillis));
-  Instant until = Now() + context_.round_trip().Exchange(std::chrono::milliseconds(grace));
+  Instant until = Now() + context_.round_trip().Write(std::chrono::milliseconds(grace));
   Status changed;
   do {
     Duration more =

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "async/task_group.h"
+#include "base/backoff.h"
 
 namespace vlog::virtuallog {
 namespace {
@@ -157,7 +158,7 @@ Task<void> Repairer::Survey(SharedLog* log, Segment segment, Tracked* tracked) {
   if (!trim || stopping_) co_return;
   StatusOr<Lsn> trimmed = co_await log->ReleaseIn(segment, segment.base + trim->value());
   // A trim succeeds on a quorum, so it may have missed the same replica again.
-  tracked->trim_rest = std::clamp(2 * tracked->trim_rest, kTroubledLook, kSurveyEvery);
+  tracked->trim_rest = Backoff{kTroubledLook, kSurveyEvery}.Following(tracked->trim_rest);
   tracked->survey_at =
       std::min(tracked->survey_at, Now() + (trimmed.ok() ? tracked->trim_rest : kShortestRest));
   if (trimmed.ok() && tracked->state.end) tracked->released = *trim;
@@ -234,6 +235,9 @@ Task<Duration> Repairer::RepairActive(Minded* minded) {
   // A loglet type may be unable to have the policy's write quorum. One attempt shows that.
   bool futile = verdict.step && verdict.step->cause == Fault::kLowQuorum &&
                 verdict.step->reason == chain->last().made.reason;
+  auto impaired = [this](NodeId node) { return !health_.ImpairmentOf(node).empty(); };
+  if (verdict.step && needs.min_in_sync > 0 && std::ranges::any_of(verdict.step->nodes, impaired))
+    futile = true;
   if (!verdict.step || futile) {
     minded->due.reset();
   } else {
@@ -341,7 +345,7 @@ Task<Duration> Repairer::RepairSealed(Minded* minded) {
   Verdict verdict = co_await Confirm(target, first->state, cluster);
   if (verdict.step) co_await Rehome(minded->log, *verdict.step, first);
   copying_ = false;
-  first->rest = std::clamp(2 * first->rest, kShortestRest, kLongestRest);
+  first->rest = Backoff{kShortestRest, kLongestRest}.Following(first->rest);
   first->rest_until = Now() + first->rest;
   co_return std::min(options_.look_every, kShortestLook);
 }

@@ -187,6 +187,7 @@ class SharedLog {
   const std::string& name() const { return context_.log(); }
   env::Env& env() { return context_.env(); }
   const loglets::AskClocks& clocks() { return context_.factory().services().clocks; }
+  RoundTrip round_trip() const { return context_.round_trip(); }
   bool read_only() const { return context_.read_only(); }
   // All that is left to do is to close it.
   bool deleted() const { return context_.deleted(); }

@@ -560,5 +560,52 @@ TEST_CASE("Rpc faults: the same seed gives the same run") {
   CHECK(hashes.size() == 20);
 }
 
+TEST_CASE("Rpc faults: a deadline follows moving bytes, unless it is the caller's own") {
+  Pair pair(1);
+  REQUIRE(pair.Call("connect").ok());
+  pair.fabric.SetBandwidth(100'000);
+  auto start = [&pair](rpc::Method method, size_t bytes, rpc::Expiry expiry) {
+    rpc::Call call = MakeCall(*pair.client.env, method, "", std::string(bytes, 'x'), seconds(1));
+    call.expiry = expiry;
+    pair.client.channel->Start(std::move(call), pair.client.results.Done(static_cast<int>(bytes)));
+  };
+  const auto& results = pair.client.results.all;
+  start(kEcho, 4'000'000, rpc::Expiry::kWithoutProgress);
+  start(kEcho, 1, rpc::Expiry::kWithoutProgress);
+  start(kEcho, 2, rpc::Expiry::kFixed);
+  pair.Pass(milliseconds(1001));
+  REQUIRE(results.size() == 1);
+  CHECK(results[0].first == 2);
+  pair.Pass(seconds(90));
+  REQUIRE(results.size() == 3);
+  CHECK(results[1].second.ok());
+  CHECK(results[2].second.ok());
+
+  // Pings are no progress.
+  start(kHold, 3, rpc::Expiry::kWithoutProgress);
+  start(kHold, 4, rpc::Expiry::kWithConnection);
+  pair.Pass(seconds(30));
+  REQUIRE(results.size() == 4);
+  CHECK(results[3].first == 3);
+  pair.fabric.Cut("server", "client");
+  REQUIRE(pair.Await(5));
+  CHECK(absl::IsUnknown(results[4].second.status()));
+}
+
+TEST_CASE("Rpc faults: a server that falls behind skips what has expired, and gets no more") {
+  Pair pair(1);
+  REQUIRE(pair.Call("connect").ok());
+  pair.world.Pause(pair.server.env->life(), pair.world.now() + seconds(2));
+  const size_t most = rpc::ChannelLimits().max_overdue_calls;
+  for (size_t i = 0; i < most; ++i) pair.client.Start(0, kEcho, "hasty", milliseconds(100));
+  pair.client.Start(1, kEcho, "patient");
+  pair.Pass(seconds(1));
+  CHECK(absl::IsUnavailable(pair.Call("refused").status()));
+  REQUIRE(pair.Await(most + 1));
+  CHECK(pair.Call("after").ok());
+  CHECK(pair.server.service->started == std::vector<std::string>{"connect", "patient", "after"});
+  CHECK(pair.server.server->stats().expired == most);
+}
+
 }  // namespace
 }  // namespace vlog::testing::rpc_fault_test

@@ -148,7 +148,8 @@ struct Wrong {
 TEST_CASE("Scenario: what is wrong with an event is said, and what is allowed there") {
   const std::string events =
       "swap, kill, crash, pause, cut, lose, disk, clock, restart, trim, slow, add, remove, drain, "
-      "replace, move, rehome, policy, recreate, status, refuse, load, outage, secure, phase, heal, "
+      "replace, move, rehome, policy, recreate, status, refuse, load, outage, secure, throttle, "
+      "firewall, phase, heal, "
       "end";
   CHECK(Error("10s swop to raft") ==
         "found \"swop\" after \"10s\"; did you mean swap? Allowed: " + events);
@@ -230,7 +231,7 @@ TEST_CASE("Scenario: a user's text stays text in a message") {
   CHECK(Error("1s \xff") ==
         "found \"\\ufffd\" after \"1s\"; allowed: swap, kill, crash, pause, cut, lose, "
         "disk, clock, restart, trim, slow, add, remove, drain, replace, move, rehome, policy, "
-        "recreate, status, refuse, load, outage, secure, phase, heal, end");
+        "recreate, status, refuse, load, outage, secure, throttle, firewall, phase, heal, end");
   std::string error = Error("1s " + std::string(1'000'000, 'x'));
   CHECK(error.size() == Error("1s x").size() + 62);
   CHECK(error.starts_with("found \"" + std::string(60, 'x') + "...\" after \"1s\"; allowed: swap"));

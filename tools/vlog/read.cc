@@ -77,7 +77,7 @@ class ReadRun {
     while (next_ < to_ && shell_.out().status().ok()) {
       bool waits = arguments_.follow || endless_.ok();
       Instant until = waits ? Instant::Max() : shell_.scheduler().Now() + kPatience;
-      StatusOr<virtuallog::ReadItem> item = co_await reader_->Next(until);
+      StatusOr<virtuallog::ReadItem> item = co_await reader_->Fetch(until);
       if (item.ok()) {
         Print(*item);
         next_ = reader_->position();

@@ -90,6 +90,8 @@ std::string NodeJson(const ClusterView& view, NodeId number, const NodeView& nod
     json.Text("version", status.version).Number("loglets", status.loglet_count);
     json.Raw("tls", TlsJson(status.tls));
     json.Text("disk_full", status.journal.full).Text("unreached", status.unreached);
+    json.Text("impaired", client::ImpairmentOf(view, status.identity.node))
+        .Text("load_problem", status.load.problem);
     json.Number("corrupt_replicas", status.journal.scrub.corrupt_replicas)
         .Bool("replace_disk", status.lost_votes || !status.journal.scrub.beyond_repair.empty());
     if (status.journal.disk_free) json.Number("disk_free", *status.journal.disk_free);

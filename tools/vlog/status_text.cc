@@ -106,6 +106,8 @@ std::string NodeTable(const ClusterView& view, const std::vector<LogHealth>& log
       if (row[10].empty()) row[10] = Printable(status.unreached);
       uint64_t corrupt = status.journal.scrub.corrupt_replicas;
       if (row[10].empty() && corrupt > 0) row[10] = absl::StrCat("corrupt replicas: ", corrupt);
+      if (row[10].empty()) row[10] = Printable(client::ImpairmentOf(view, number));
+      if (row[10].empty()) row[10] = Printable(status.load.problem);
     }
     if (zoned) row.insert(row.begin() + 2, zones[number].empty() ? "-" : Printable(zones[number]));
     rows.push_back(std::move(row));
@@ -262,7 +264,9 @@ bool QuorumsLive(const ClusterView& view) {
 
 bool IsReplicated(const ClusterView& view) {
   auto is_clean = [&view](const LogView& log) { return client::ProblemsOf(view, log).empty(); };
-  return view.whole.ok() && QuorumsLive(view) && client::DisksToReplace(view).empty() &&
+  auto impaired = [](const auto& node) { return node.second.status.load.impaired; };
+  return view.whole.ok() && QuorumsLive(view) && std::ranges::none_of(view.nodes, impaired) &&
+         client::DisksToReplace(view).empty() &&
          std::all_of(view.logs.begin(), view.logs.end(), is_clean);
 }
 

@@ -12,6 +12,7 @@
 #include "absl/time/clock.h"
 #include "archive/digest.h"
 #include "archive/real/blocking_store.h"
+#include "base/backoff.h"
 #include "base/user_text.h"
 #include "config/flat_file.h"
 #include "env/real/text_file.h"
@@ -192,8 +193,8 @@ class S3Store final : public BlockingStore {
   // Backs off while the store is busy or transfers break.
   StatusOr<S3Reply> Send(const S3Request& request) {
     std::string digest = Sha256(request.body);
-    std::chrono::milliseconds pause(100);
-    for (int tried = 1;; ++tried, pause *= 2) {
+    constexpr Backoff kPauses{std::chrono::milliseconds(100), std::chrono::minutes(1)};
+    for (int tried = 1;; ++tried) {
       StatusOr<Pairs> keys = ReadCredentials(config_.credentials_file);
       if (!keys.ok()) return absl::UnavailableError(Message(keys.status()));
       StatusOr<S3Reply> reply = Perform(request, digest, *keys);
@@ -207,6 +208,7 @@ class S3Store final : public BlockingStore {
         VLOG_RETURN_IF_ERROR(reply->broken);
         return reply;
       }
+      Duration pause = Jittered(kPauses.After(tried), std::hash<std::string>()(digest));
       std::this_thread::sleep_for(pause);  // lint: allow(determinism-thread): never simulated
     }
   }

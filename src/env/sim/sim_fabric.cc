@@ -214,7 +214,7 @@ void SimFabric::Knock(std::shared_ptr<SimAttempt> attempt) {
     Finish(*this, attempt, DisconnectError(Disconnect::kUnreachable, to + ": no such host"));
     return;
   }
-  if (IsCut(attempt->from, to) || IsCut(to, attempt->from)) {
+  if (IsCut(attempt->from, to) || IsCut(to, attempt->from) || firewalls_[to] > 0) {
     Count("connect into a cut");
     At(world_.now() + kKnockAgain, [this, attempt] { Knock(attempt); });
     return;

@@ -95,6 +95,8 @@ class SimFabric {
   // ones are made from `from`, until Admit() or HealAll().
   void Refuse(const std::string& from, const std::string& to);
   void Admit(const std::string& from, const std::string& to) { refusals_.erase({from, to}); }
+  // The host drops new connections without an answer, and keeps those that are open.
+  void DropConnects(const std::string& host, bool drops) { firewalls_[host] += drops ? 1 : -1; }
   void HealAll();
   // The host is off: nothing reaches it and nobody refuses. Its life, if any, does not notice.
   void SetMachineDown(const std::string& host, bool down);
@@ -160,6 +162,7 @@ class SimFabric {
     world_.TellFault(fault);
   }
   SimWorld& world() { return world_; }
+  uint64_t bandwidth() const { return bandwidth_; }
   double loss() const { return loss_; }
   Duration longest_stall() const { return longest_stall_; }
   double duplication() const { return duplication_; }
@@ -206,6 +209,7 @@ class SimFabric {
   SimTap* tap_ = nullptr;
   std::set<Direction> cuts_;
   std::set<Direction> refusals_;
+  std::map<std::string, int> firewalls_;
   std::set<std::string> machines_down_;
   std::set<std::string> shortages_;
   std::set<std::string> exact_;

@@ -10,6 +10,8 @@ namespace {
 
 // What may be on its way or unread at the receiver before the sender has to wait.
 constexpr size_t kWindowBytes = 256 * 1024;
+constexpr size_t kPacketBytes = 1460;
+constexpr size_t kPiecesASecond = 500;
 constexpr Duration kRetransmission = std::chrono::milliseconds(200);
 constexpr double kForgotten = 0.3;  // of connections that lost something in a cut
 
@@ -34,6 +36,8 @@ bool SimLink::Connects(const std::string& from, const std::string& to) const {
 std::optional<StatusOr<Bytes>> SimLink::TryRead(int side, size_t at_least) {
   Side& me = sides_[side];
   if (me.closing) return StatusOr<Bytes>(DisconnectError(Disconnect::kClosedHere, "closed"));
+  if (!me.fresh.empty() && me.unread() >= at_least)
+    me.buffer = Bytes(std::move(std::exchange(me.fresh, {}).insert(0, me.buffer.view())));
   if (me.buffer.size() >= at_least) return StatusOr<Bytes>(me.buffer);
   if (!me.error.ok()) return StatusOr<Bytes>(me.error);
   return std::nullopt;
@@ -98,7 +102,7 @@ void SimLink::Pump(int side) {
   size_t window = std::max(kWindowBytes, other(side).wanted);
   std::string chunk;
   while (!me.queue.empty()) {
-    size_t used = me.flight_bytes + other(side).buffer.size() + chunk.size();
+    size_t used = me.flight_bytes + other(side).unread() + chunk.size();
     size_t room = window > used ? window - used : 0;
     if (room == 0) break;
     Bytes& front = me.queue.front();
@@ -114,6 +118,11 @@ void SimLink::Pump(int side) {
   if (chunk.empty()) return;
   // A stream knows no message boundaries: now and then a piece arrives in two.
   Bytes bytes(std::move(chunk));
+  // On a limited link they arrive little by little.
+  const size_t packet = std::max(kPacketBytes, fabric_.bandwidth() / kPiecesASecond);
+  for (; fabric_.bandwidth() > 0 && bytes.size() > packet;
+       bytes = bytes.Slice(packet, bytes.size() - packet))
+    Fly(side, bytes.Slice(0, packet), End::kNone);
   if (bytes.size() > 1 && chance(side).Chance(0.1)) {
     size_t cut = 1 + chance(side).Below(bytes.size() - 1);
     Fly(side, bytes.Slice(0, cut), End::kNone);
@@ -235,11 +244,9 @@ void SimLink::DeliverBytes(int from, Bytes bytes) {
   if (to.closing || !to.error.ok()) return;
   to.received += bytes.size();
   if (fabric_.tap() != nullptr) fabric_.tap()->OnArrived(stream(from), bytes.size());
-  std::string joined(to.buffer.view());
-  joined.append(bytes.view());
-  to.buffer = to.buffer.empty() ? std::move(bytes) : Bytes(std::move(joined));
-  Wake(1 - from);
-  if (to.buffer.size() < to.wanted) Pump(from);
+  to.fresh.append(bytes.view());
+  if (to.unread() >= to.wanted) return Wake(1 - from);
+  Pump(from);
 }
 
 // ---- the end ----

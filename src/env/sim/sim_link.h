@@ -43,7 +43,7 @@ class SimLink : public std::enable_shared_from_this<SimLink> {
 
   // --- what the fabric does ---
   size_t queued(int side) const {
-    return sides_[side].process ? sides_[side].unsent + sides_[side].buffer.size() : 0;
+    return sides_[side].process ? sides_[side].unsent + sides_[side].unread() : 0;
   }
   bool Connects(const std::string& from, const std::string& to) const;
   void Crash(int side, bool silent);
@@ -80,7 +80,9 @@ class SimLink : public std::enable_shared_from_this<SimLink> {
     uint64_t writes = 0;
     BytesList late_copy;  // of a write that will be duplicated behind the next one
 
-    Bytes buffer;  // arrived, not consumed
+    Bytes buffer;       // arrived, not consumed
+    std::string fresh;  // behind it, not joined to it yet
+    size_t unread() const { return buffer.size() + fresh.size(); }
     uint64_t received = 0;
     size_t wanted = 0;
     ReadDone reader;

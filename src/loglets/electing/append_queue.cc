@@ -197,14 +197,14 @@ void AppendQueue::Break(bool at_once) {
   const ClientTiming timing = client_->timing();
   Duration backoff{0};
   if (failures_ > 0 || !at_once) {
-    backoff = on_nodes::Backoff(timing.min_backoff, timing.max_backoff, failures_);
+    backoff = Backoff{timing.min_backoff, timing.max_backoff}.After(failures_);
   }
   ++failures_;
   auto resume = [self = shared_from_this()] {
     self->pausing_ = false;
     self->Resume();
   };
-  client_->env.scheduler().StartTimer(client_->Now() + backoff, std::move(resume));
+  client_->peers.Retry(client_->NodeOf(sent_to_.value_or(0)), backoff, std::move(resume));
 }
 
 void AppendQueue::Resume() {

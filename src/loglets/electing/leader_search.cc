@@ -109,8 +109,9 @@ void LeaderSearch::EndRound() {
   };
   // Where nobody answers at all, nobody is asked a hundred times a second.
   silent_rounds_ = std::exchange(heard_, false) ? 0 : std::min(silent_rounds_ + 1, kMostDoublings);
-  Duration pause = client_->timing().pause * (1 << silent_rounds_);
-  client_->env.scheduler().StartTimer(client_->Now() + pause, std::move(again));
+  const Backoff pauses{client_->timing().pause, client_->timing().max_backoff};
+  client_->peers.Retry(client_->params.first_leader, pauses.After(silent_rounds_ + 1),
+                       std::move(again));
 }
 
 void LeaderSearch::Found(size_t member) {

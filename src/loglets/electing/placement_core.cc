@@ -111,13 +111,17 @@ StatusOr<NodeId> ChooseLeader(const Wanted& wanted, const Params& params, const 
     return absl::InvalidArgumentError(
         absl::StrCat("node ", wished.value(), " is to lead and is no member"));
   }
-  if (wanted.previous && may_lead(wanted.previous->first_leader)) {
+  auto sound = [&](NodeId node) { return may_lead(node) && !census.at(node).impaired; };
+  const bool any_sound =
+      std::ranges::any_of(census, [&](const auto& each) { return sound(each.first); });
+  auto fit = [&](NodeId node) { return any_sound ? sound(node) : may_lead(node); };
+  if (wanted.previous && fit(wanted.previous->first_leader)) {
     return wanted.previous->first_leader;
   }
   // One that votes as well needs one answer less from others.
   for (bool votes : {true, false}) {
     for (const Member& member : params.members) {
-      if (member.votes == votes && may_lead(member.replica.node)) return member.replica.node;
+      if (member.votes == votes && fit(member.replica.node)) return member.replica.node;
     }
   }
   return absl::UnavailableError("nobody who may lead answers");

@@ -137,6 +137,7 @@ class HostedReplica : public std::enable_shared_from_this<HostedReplica> {
   News TellNews() const;
 
   void FollowRoundTrip();
+  bool MustAbdicate() const;
   void SettleSoon();
   void Settle();
   void Persist(ReplicaCore::Persist persist);

@@ -83,9 +83,11 @@ void ReplicaClient::Ask(size_t member, Verb verb, ReplicaRequest request, Durati
     self->env.scheduler().Post(
         [done = std::move(done), why = reply.status()]() mutable { done(why); });
   };
-  std::shared_ptr<rpc::Channel> channel =
-      IsAppend(verb) ? peers.To(replica.node) : peers.Beside(replica.node);
-  channel->Start(std::move(call), std::move(answered));
+  bool bulk = verb == kReadVerb || verb == kFillVerb || verb == kPatchVerb;
+  rpc::Lane lane = IsAppend(verb) ? rpc::Lane::kWrite
+                   : bulk         ? rpc::Lane::kBulk
+                                  : rpc::Lane::kControl;
+  peers.Start(replica.node, lane, std::move(call), std::move(answered));
 }
 
 Task<StatusOr<ReplicaReply>> ReplicaClient::Run(size_t member, Verb verb, ReplicaRequest request,

@@ -16,7 +16,7 @@
 namespace vlog::loglets::electing {
 
 struct ClientTiming {
-  // One append; a leader that loses its followers answers earlier.
+  // For the connection that an append needs. Once sent, it lasts as long as that connection.
   Duration append = std::chrono::seconds(2);
   // A leader that owes answers for so long: the others are asked whether it still leads.
   Duration doubt = std::chrono::milliseconds(100);

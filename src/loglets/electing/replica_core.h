@@ -71,6 +71,7 @@ class ReplicaCore {
     Replica to;
     PeerMessage message;
     Duration patience;
+    bool control = false;  // a vote or a heartbeat, which may overtake other messages
   };
   struct Reply {
     ReplyTo to;
@@ -124,6 +125,8 @@ class ReplicaCore {
   // The host of `node` refuses connections. If it led, nobody has to wait out its silence; the sign
   // may be wrong, so the others are asked as ever.
   virtual void NodeGone(NodeId, Instant) {}
+  // Clients cannot use this node, and the others can do without it. REQUIRES: it leads.
+  virtual void Abdicate(Instant /*now*/) {}
 
   // --- What became of effects ---
   // Durable. REQUIRES: of the entries that were not refused, this is the oldest.

@@ -47,9 +47,27 @@ void HostedReplica::FollowRoundTrip() {
   if (std::exchange(trip_, trip) != trip) core_->SetRoundTrip(trip);
 }
 
+bool HostedReplica::MustAbdicate() const {
+  const rpc::Peers& peers = context_->peers;
+  const NodeId self = context_->self().node;
+  if (core_->leader() != self || core_->sealed() || peers.ImpairmentOf(self).empty()) return false;
+  size_t voters = 0;
+  bool successor = false;
+  for (const Member& member : params_.members) {
+    NodeId node = member.replica.node;
+    bool sound = peers.Hears(node) && peers.ImpairmentOf(node).empty() &&
+                 context_->peers.health().Of(node).disk == member.replica.disk;
+    voters += sound && member.votes;
+    successor = successor || (sound && member.serves);
+  }
+  return successor && 2 * voters > static_cast<size_t>(
+                                       std::ranges::count(params_.members, true, &Member::votes));
+}
+
 void HostedReplica::Settle() {
   if (ended()) return;
   FollowRoundTrip();
+  if (MustAbdicate()) core_->Abdicate(Clock());
   ReplicaCore::Output output = core_->TakeOutput();
   for (ReplicaCore::Persist& persist : output.persist) Persist(std::move(persist));
   for (ReplicaCore::Send& send : output.send) Send(std::move(send));
@@ -111,6 +129,11 @@ void HostedReplica::Send(ReplicaCore::Send send) {
   auto answered = [self = shared_from_this(), id = send.call](StatusOr<rpc::Reply> reply) {
     self->Sent(id, std::move(reply));
   };
+  if (send.control)
+    return context_->peers.Start(send.to.node, rpc::Lane::kControl, std::move(call),
+                                 std::move(answered));
+  call.expiry =
+      call.payload.size() > 0 ? rpc::Expiry::kWithConnection : rpc::Expiry::kWithoutProgress;
   context_->peers.To(send.to.node)->Start(std::move(call), std::move(answered));
 }
 
@@ -180,6 +203,7 @@ void HostedReplica::Arm() {
     if (self == nullptr || self->ended() || self->armed_ != next) return;
     self->armed_ = Instant::Max();
     if (self->forgettable() && self->context_->forget) return self->context_->forget(self->id_);
+    self->FollowRoundTrip();
     self->core_->Tick(self->Clock());
     self->Settle();
   };

@@ -60,6 +60,7 @@ ReplicaHost::~ReplicaHost() {
 void ReplicaHost::Register(Verb verb, rpc::Handler handler) {
   rpc::Method method = shared_->kind.base + verb;
   methods_.push_back(method);
+  if (verb == kReadVerb) context_.dispatcher.MarkRead(method);
   context_.dispatcher.Register(method, AccessOf(verb), std::move(handler));
 }
 
@@ -106,6 +107,7 @@ Status ReplicaHost::Ready() const {
 }
 
 void ReplicaHost::Serve(Verb verb, rpc::Request in, rpc::Responder respond) {
+  const size_t bytes = in.payload.size();
   StatusOr<ReplicaRequest> request = DecodeRequest(verb, in.header, std::move(in.payload));
   if (!request.ok()) return respond(request.status());
   if (IsAppend(verb)) verb = kAppendVerb;
@@ -114,44 +116,55 @@ void ReplicaHost::Serve(Verb verb, rpc::Request in, rpc::Responder respond) {
     Status fits = CheckRecordSizes(request->batches[i], context_.max_record_bytes);
     if (!fits.ok()) return respond(fits);
   }
+  if (verb != kAppendVerb || gate_->Ignores(bytes))
+    return Route(verb, in, *std::move(request), std::move(respond));
+  const LogletId id = request->loglet;
+  gate_->Add(id, in.peer, bytes, std::move(respond),
+             [this, in, append = *std::move(request)](rpc::Responder admitted) mutable {
+               Route(kAppendVerb, in, std::move(append), std::move(admitted));
+             });
+}
+
+void ReplicaHost::Route(Verb verb, const rpc::Request& in, ReplicaRequest request,
+                        rpc::Responder respond) {
   if (Status ready = Ready(); !ready.ok()) return respond(ready);
   // What replicas still tell each other lets the last appends end.
   bool refused = shared_->closing && verb != kPeerVerb;
   if (refused) return respond(absl::UnavailableError("this node is stopping"));
-  if (tombstones_.dead().Contains(request->loglet)) {
-    return respond(CodeReply(Code::kGone, request->batches.size()));
+  if (tombstones_.dead().Contains(request.loglet)) {
+    return respond(CodeReply(Code::kGone, request.batches.size()));
   }
-  if (leaving_.Has(request->loglet)) return respond(CodeReply(Code::kUnavailable));
-  if (request->disk != shared_->self().disk) return respond(CodeReply(Code::kLost));
-  bool vacant = leaving_.IsVacated(request->loglet) && copies_->Find(request->loglet) == nullptr;
+  if (leaving_.Has(request.loglet)) return respond(CodeReply(Code::kUnavailable));
+  if (request.disk != shared_->self().disk) return respond(CodeReply(Code::kLost));
+  bool vacant = leaving_.IsVacated(request.loglet) && copies_->Find(request.loglet) == nullptr;
   if (vacant && verb != kFillVerb) return respond(CodeReply(Code::kLost));
-  bool known = replicas_.contains(request->loglet) || HasReplica(request->loglet) ||
-               copies_->Find(request->loglet) != nullptr;
-  Status takes = known ? absl::OkStatus() : context_.Takes(in, request->loglet);
+  bool known = replicas_.contains(request.loglet) || HasReplica(request.loglet) ||
+               copies_->Find(request.loglet) != nullptr;
+  Status takes = known ? absl::OkStatus() : context_.Takes(in, request.loglet);
   if (!takes.ok()) return respond(takes);
-  if (verb == kFillVerb) return copies_->Fill(*std::move(request), std::move(respond));
-  bool is_copy = IsCopy(request->loglet);
+  if (verb == kFillVerb) return copies_->Fill(std::move(request), std::move(respond));
+  bool is_copy = IsCopy(request.loglet);
   if (verb == kPatchVerb) {
     return shared_->tasks.Spawn(
-        AnswerPatch(shared_, *std::move(request), is_copy, std::move(respond)));
+        AnswerPatch(shared_, std::move(request), is_copy, std::move(respond)));
   }
-  respond = WithPatches(shared_, verb, *request, is_copy, std::move(respond));
-  if (is_copy) return copies_->Serve(verb, *std::move(request), std::move(respond));
-  if (!replicas_.contains(request->loglet)) {
+  respond = WithPatches(shared_, verb, request, is_copy, std::move(respond));
+  if (is_copy) return copies_->Serve(verb, std::move(request), std::move(respond));
+  if (!replicas_.contains(request.loglet)) {
     std::optional<ReplicaReply> stored;
-    if (verb == kStatusVerb) stored = StoredStatus(request->loglet);
+    if (verb == kStatusVerb) stored = StoredStatus(request.loglet);
     if (stored) return respond(Encode(*stored));
-    Status believed = context_.Believes(in, request->loglet, request->params);
+    Status believed = context_.Believes(in, request.loglet, request.params);
     if (!believed.ok()) return respond(believed);
   }
-  StatusOr<std::shared_ptr<HostedReplica>> replica = Find(verb, *request);
+  StatusOr<std::shared_ptr<HostedReplica>> replica = Find(verb, request);
   if (absl::IsNotFound(replica.status())) return respond(CodeReply(Code::kLost));
   if (!replica.ok()) return respond(replica.status());
   Replica from{in.peer->node, in.peer->disk};
   bool stranger = verb == kPeerVerb && !(*replica)->HasMember(from);
   if (stranger) return respond(CodeReply(Code::kMalformed));
-  LogletId id = request->loglet;
-  (*replica)->Serve(verb, *std::move(request), from, std::move(respond));
+  LogletId id = request.loglet;
+  (*replica)->Serve(verb, std::move(request), from, std::move(respond));
   ForgetIfEmpty(id);
 }
 

@@ -10,6 +10,7 @@
 #include "loglets/electing/copy_host.h"
 #include "loglets/electing/replica.h"
 #include "loglets/host.h"
+#include "loglets/on_nodes/append_gate.h"
 #include "loglets/tombstones.h"
 
 namespace vlog::loglets::electing {
@@ -46,6 +47,7 @@ class ReplicaHost final : public KindHost {
  private:
   void Register(Verb verb, rpc::Handler handler);
   void Serve(Verb verb, rpc::Request in, rpc::Responder respond);
+  void Route(Verb verb, const rpc::Request& in, ReplicaRequest request, rpc::Responder respond);
   Status Ready() const;
   // What is served is the copy, not a replica.
   bool IsCopy(const LogletId& id) const;
@@ -68,6 +70,8 @@ class ReplicaHost final : public KindHost {
   uint64_t listener_ = 0;  // of the peers' health
   std::map<LogletId, std::shared_ptr<HostedReplica>> replicas_;
   bool ended_ = false;
+  const std::shared_ptr<on_nodes::AppendGate> gate_ =
+      std::make_shared<on_nodes::AppendGate>(context_.env.scheduler());
 };
 
 }  // namespace vlog::loglets::electing

@@ -24,7 +24,7 @@ size_t MinInSync(const sequencer::Wanted& wanted, size_t count) {
 
 bool IsInSync(NodeId node, const on_nodes::Census& census) {
   auto names = [node](const auto& each) { return on_nodes::Contains(each.second.laggards, node); };
-  return !census.at(node).full && std::ranges::none_of(census, names);
+  return !census.at(node).full && !census.at(node).impaired && std::ranges::none_of(census, names);
 }
 
 }  // namespace

@@ -91,7 +91,9 @@ class LedgerKind final : public sequencer::ServerKind {
       request.tail.disk = decoded->replicas[server].disk;
       auto note = [hearing](const StatusOr<sequencer::ServerAnswer>& answer) {
         bool heard = answer.ok() && answer->silence && !answer->word.sealed;
-        hearing->silences.push_back(heard ? *answer->silence : Duration::max());
+        // A server that does not answer is no witness against the owner.
+        Duration unheard = answer.ok() ? Duration::max() : Duration(0);
+        hearing->silences.push_back(heard ? *answer->silence : unheard);
         hearing->answered.NotifyAll();
       };
       client->Ask(server, sequencer::kTailMethod, request, client->timing().answer,

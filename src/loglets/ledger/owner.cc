@@ -44,13 +44,14 @@ void Owner::End() {
 }
 
 void Owner::WatchIdleness() {
-  scheduler_.StartTimer(used_at_ + kOwnerIdle, [weak = weak_from_this()] {
+  scheduler_.StartTimer(scheduler_.Now() + kOwnerHeartbeat, [weak = weak_from_this()] {
     std::shared_ptr<Owner> self = weak.lock();
     if (self == nullptr || self->life_ == nullptr) return;
     Instant now = self->scheduler_.Now();
     if (self->scheduler_.stopping()) return self->End();
     if (!self->life_->idle()) self->used_at_ = now;
     if (now - self->used_at_ >= kOwnerIdle) return self->End();
+    self->life_->Beat();
     self->WatchIdleness();
   });
 }

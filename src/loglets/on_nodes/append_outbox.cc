@@ -21,12 +21,6 @@ Status Explained(const Status& why, const Batch& batch, rpc::Channel& node) {
                                   " runs a version without conditional appends; upgrade all nodes");
 }
 
-Duration Backoff(Duration first, Duration longest, int failures) {
-  Duration backoff = first;
-  for (int i = 1; i < failures && backoff < longest; ++i) backoff *= 2;
-  return std::min(backoff, longest);
-}
-
 AppendOutbox::Pending& AppendOutbox::Add(Batch batch, AppendDone done) {
   Pending& pending = queue_.emplace_back();
   pending.batch = std::move(batch);

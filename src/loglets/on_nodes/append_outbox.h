@@ -21,9 +21,6 @@ Status Rotten();
 // `why` a node refused a batch, or, if the node is too old for a conditional append, that.
 Status Explained(const Status& why, const Batch& batch, rpc::Channel& node);
 
-// The pause before the next attempt: `first` after one failure, then doubled, up to `longest`.
-Duration Backoff(Duration first, Duration longest, int failures);
-
 // Thread rule: the scheduler's.
 class AppendOutbox : public std::enable_shared_from_this<AppendOutbox> {
  public:

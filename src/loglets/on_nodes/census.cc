@@ -40,7 +40,7 @@ Task<StatusOr<CensusResult>> TakeCensus(env::Env& env, rpc::Peers& peers, Census
     ++asked->waiting;
     auto answered = [asked, node](StatusOr<rpc::Reply> reply) { asked->Take(node, reply); };
     rpc::Call call(request.method, std::string(), rpc::Payload(), deadline);
-    peers.To(node)->Start(std::move(call), std::move(answered));
+    peers.Start(node, rpc::Lane::kControl, std::move(call), std::move(answered));
   }
   while (asked->waiting > 0) {
     bool enough = request.enough && request.enough(asked->result.nodes);
@@ -53,6 +53,8 @@ Task<StatusOr<CensusResult>> TakeCensus(env::Env& env, rpc::Peers& peers, Census
     if (absl::IsDeadlineExceeded(waited)) break;
     VLOG_CO_RETURN_IF_ERROR(waited);
   }
+  for (auto& [node, answer] : asked->result.nodes)
+    answer.impaired = !peers.ImpairmentOf(node).empty();
   co_return asked->result;
 }
 

@@ -23,6 +23,7 @@ struct NodeAnswer {
   bool full = false;  // its disk has no room for records
   // Nodes that have just held back an in-sync set that this node led.
   std::vector<NodeId> laggards = {};
+  bool impaired = false;  // as the asker finds; see rpc::Peers::ImpairmentOf()
 };
 // The nodes that have answered.
 using Census = std::map<NodeId, NodeAnswer>;

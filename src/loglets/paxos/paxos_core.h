@@ -72,6 +72,7 @@ class PaxosCore {
   void Trim(Offset to, electing::Token token, Instant now);
   void Campaign(bool at_once, Instant now);
   void NodeGone(NodeId node, Instant now);
+  void Abdicate(Instant now);
   void Persisted(Ticket ticket, Instant now);
   void Refused(Ticket ticket, Instant now);
   void Loaded(uint64_t id, StatusOr<std::vector<storage::Entry>> entries, Instant now);

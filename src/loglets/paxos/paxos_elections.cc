@@ -8,7 +8,6 @@ namespace vlog::loglets::paxos {
 void PaxosCore::SetRoundTrip(RoundTrip trip) {
   options_ = local_options_.Stretched(trip);
   election_.CapDeadline(now_);
-  proposer_.CapDeadline(now_);
 }
 
 void PaxosCore::BeginProbe(Instant now) {
@@ -43,6 +42,11 @@ void PaxosCore::NodeGone(NodeId node, Instant now) {
     turn += group_.members[member].serves && group_.members[member].replica.node != node;
   }
   election_.Hurry(turn, now);
+}
+
+void PaxosCore::Abdicate(Instant now) {
+  proposer_.Resign();
+  election_.Rearm(now + options_.silence_max);
 }
 
 void PaxosCore::BeginBallot(Instant now) {

@@ -39,7 +39,10 @@ PaxosReplica::Output PaxosReplica::TakeOutput() {
   output.persist = std::move(taken.persist);
   for (PaxosCore::Send& send : taken.send) {
     const Replica& to = members_[send.to].replica;
-    output.send.push_back({send.call, to, Encode(send.request), send.patience});
+    const auto* accept = std::get_if<Accept>(&send.request);
+    bool control = accept != nullptr ? accept->entries.empty() && !accept->checkpoint
+                                     : !std::holds_alternative<Fetch>(send.request);
+    output.send.push_back({send.call, to, Encode(send.request), send.patience, control});
   }
   output.replies = std::exchange(malformed_, {});
   for (const PaxosCore::Answered& answered : taken.replies) {

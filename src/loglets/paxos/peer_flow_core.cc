@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/backoff.h"
 #include "base/check.h"
 
 namespace vlog::loglets::paxos {
@@ -12,14 +13,15 @@ bool PeerFlow::HasRoom(Instant now) const {
 }
 
 void PeerFlow::OnSent(uint64_t tag, const Sent& sent, Instant now) {
-  in_flight_[tag] = sent;
+  (in_flight_[tag] = sent).overtakes = sent.beat && requests_ > 0;
+  // Entries that queue behind unanswered ones do not replace a beat.
+  if (sent.beat || requests_ == 0 || last_heard_ >= last_sent_) last_sent_ = now;
   beat_in_flight_ = beat_in_flight_ || sent.beat;
   requests_ += !sent.beat;
   bytes_ += sent.bytes;
   next_ = std::max(next_, sent.to);
   announced_ = std::max(announced_, sent.announced);
   round_sent_ = std::max(round_sent_, sent.round);
-  last_sent_ = now;
   borne_.Announced(sent.rest);
 }
 
@@ -39,7 +41,7 @@ void PeerFlow::Rewind(const Sent& sent, Instant now) {
   // What fails together counts once.
   if (now >= retry_at_) {
     failures_ = std::min(failures_ + 1, 4u);
-    retry_at_ = now + options_.retry * (1 << (failures_ - 1));
+    retry_at_ = now + Backoff{options_.retry, 8 * options_.retry}.After(failures_);
   }
   if (sent.from < sent.to) next_ = std::min(next_, sent.from);
   // It may never have been heard: what was announced with it is told again.
@@ -56,7 +58,8 @@ bool PeerFlow::OnItsWay(Slot slot) const {
 
 void PeerFlow::OnReport(const Sent& sent, const AcceptReply& reply) {
   // A restart may take back what it knew as chosen.
-  reported_ = reply.standing.chosen;
+  if (!sent.overtakes || reply.standing.chosen.slot > reported_.slot)
+    reported_ = reply.standing.chosen;
   sealed_ = reply.standing.sealed;
   borne_.Agreed(reply.rest);
   if (reply.granted) failures_ = 0;
@@ -64,7 +67,7 @@ void PeerFlow::OnReport(const Sent& sent, const AcceptReply& reply) {
   if (reply.granted && reply.standing.votes) confirmed_ = std::max(confirmed_, sent.round);
   // Told that a slot is chosen, it did not take it: it lacks the command, or has one that lost.
   bool lacks = reported_.slot < sent.announced && reported_.slot < next_;
-  if (lacks && !OnItsWay(reported_.slot)) next_ = reported_.slot;
+  if (lacks && !sent.overtakes && !OnItsWay(reported_.slot)) next_ = reported_.slot;
 }
 
 void PeerFlow::CheckInvariants() const {

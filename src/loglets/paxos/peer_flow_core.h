@@ -24,7 +24,8 @@ class PeerFlow {
     uint64_t round = 0;  // of tail checks that began before it was sent
     Slot announced;
     bool beat = false;
-    Duration rest{0};  // that was announced
+    Duration rest{0};        // that was announced
+    bool overtakes = false;  // a beat that may arrive before entries that were sent earlier
   };
 
   PeerFlow() = default;
@@ -33,7 +34,7 @@ class PeerFlow {
 
   // --- What may be sent ---
   bool HasRoom(Instant now) const;
-  bool MayBeat() const { return !beat_in_flight_ && !Stalled(); }
+  bool MayBeat() const { return !beat_in_flight_; }
   void OnSent(uint64_t tag, const Sent& sent, Instant now);
   // A laggard's commands are being read from the journal. REQUIRES for Help(): idle().
   bool helping() const { return helping_; }
@@ -77,7 +78,7 @@ class PeerFlow {
   void CheckInvariants() const;
 
  private:
-  bool Stalled() const { return failures_ > 0 && !in_flight_.empty(); }
+  bool Stalled() const { return failures_ > 0 && requests_ > 0; }
   bool OnItsWay(Slot slot) const;
 
   PaxosOptions options_;

@@ -20,11 +20,11 @@ void ProposerCore::Begin(const Ballot& ballot, Instant now) {
   first_tag_ = next_tag_;
   fetch_.reset();
   fetch_at_ = now;
-  give_up_at_ = now + options_.prepare_bound;
+  progress_at_ = now;
 }
 
-void ProposerCore::CapDeadline(Instant now) {
-  give_up_at_ = std::min(give_up_at_, now + options_.prepare_bound);
+Instant ProposerCore::GiveUpAt() const {
+  return progress_at_ + ballot_bound_.Of(options_.prepare_bound, progress_at_);
 }
 
 void ProposerCore::PumpPhase1(Instant now) {
@@ -56,7 +56,7 @@ void ProposerCore::OnPromise(size_t member, const StatusOr<Reply>& reply, Instan
     return;
   }
   if (promise->ballot != ballot_) return;
-  give_up_at_ = now + options_.prepare_bound;
+  progress_at_ = now;
   phase1_->OnPromise(member, *promise);
   std::string odd = phase1_->TakeContradiction();
   if (!odd.empty()) output_.odd.push_back(std::move(odd));
@@ -66,7 +66,7 @@ void ProposerCore::OnFetched(const StatusOr<Reply>& reply, Instant now) {
   fetch_.reset();
   const FetchReply* fetched = reply.ok() ? std::get_if<FetchReply>(&*reply) : nullptr;
   bool useful = fetched != nullptr && (!fetched->chosen.empty() || fetched->checkpoint);
-  if (useful) give_up_at_ = now + options_.prepare_bound;
+  if (useful) progress_at_ = now;
   // Without an answer this ballot gives up after its bound, and the next one asks again.
 }
 
@@ -300,7 +300,10 @@ void ProposerCore::OnReply(size_t member, uint64_t tag, const StatusOr<Reply>& r
 
 void ProposerCore::Pump(Instant now) {
   if (state_ == State::kPreparing) PumpPhase1(now);
-  if (state_ == State::kPreparing && now >= give_up_at_) Resign();
+  if (state_ == State::kPreparing && now >= GiveUpAt()) {
+    ballot_bound_.Expired(progress_at_, now);
+    Resign();
+  }
   if (state_ != State::kLeading) return;
   if (!queued_.empty() && std::exchange(judged_at_, proposals_.first()) != proposals_.first()) {
     for (Queued& queued : std::exchange(queued_, {})) Admit(std::move(queued), now);
@@ -340,7 +343,7 @@ void ProposerCore::PumpFlows(Instant now) {
 Instant ProposerCore::due(Instant now) const {
   if (state_ == State::kIdle) return Instant::Max();
   if (state_ == State::kPreparing) {
-    Instant at = give_up_at_;
+    Instant at = GiveUpAt();
     for (size_t member = 0; member < asked_at_.size(); ++member) {
       bool asked = group_.members[member].votes || member == group_.self;
       if (asked && phase1_->NextPage(member)) at = std::min(at, asked_at_[member]);

@@ -24,6 +24,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/backoff.h"
 #include "loglets/paxos/learner_core.h"
 #include "loglets/paxos/peer_flow_core.h"
 #include "loglets/paxos/phase1_core.h"
@@ -62,8 +63,6 @@ class ProposerCore {
   void Begin(const Ballot& ballot, Instant now);
   // This ballot cannot win, or is suspected to have lost.
   void Resign();
-  // As ElectionCore::CapDeadline(), for phase 1.
-  void CapDeadline(Instant now);
 
   // --- Clients, as ReplicaCore says ---
   void Append(Batch batch, electing::Token token, Instant now);
@@ -118,6 +117,7 @@ class ProposerCore {
   void OnPromise(size_t member, const StatusOr<Reply>& reply, Instant now);
   void OnFetched(const StatusOr<Reply>& reply, Instant now);
   void PumpPhase1(Instant now);
+  Instant GiveUpAt() const;
   void Lead(Instant now);
   // Phase 2; in proposer_flows.cc.
   void OnAccepted(size_t member, uint64_t tag, const StatusOr<Reply>& reply, Instant now);
@@ -160,7 +160,8 @@ class ProposerCore {
   std::optional<uint64_t> fetch_;  // that is unanswered
   Instant fetch_at_;               // not before, unless something was learnt
   Slot fetched_;                   // what was known at the last one
-  Instant give_up_at_;
+  Instant progress_at_;
+  GrowingBound ballot_bound_;
   std::deque<Queued> queued_;
 
   // kLeading.

@@ -4,6 +4,8 @@
 
 #include "loglets/raft/follower_flow_core.h"
 
+#include "base/backoff.h"
+
 namespace vlog::loglets::raft {
 
 std::optional<FollowerFlow::InFlight> FollowerFlow::Take(CallId call) {
@@ -80,7 +82,8 @@ void FollowerFlow::OnError(CallId call, bool lost, Instant now) {
   } else if (sent->what != What::kHeartbeat) {
     // What fails together counts once.
     if (errors_ == 0 || now >= not_before_) errors_ = std::min(errors_ + 1, 5u);
-    Retreat(*sent, std::max(not_before_, now + options_.retry * (1 << (errors_ - 1))));
+    Retreat(*sent, std::max(not_before_,
+                            now + Backoff{options_.retry, 16 * options_.retry}.After(errors_)));
   }
 }
 

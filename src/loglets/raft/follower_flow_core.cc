@@ -173,7 +173,8 @@ void FollowerFlow::Note(CallId call, What what, const Leader& leader, const Appe
   bytes_ += sent.bytes;
   in_flight_[call] = sent;
   round_sent_ = leader.round;
-  last_sent_ = now;
+  // Entries that queue behind unanswered ones do not replace a heartbeat.
+  if (!sent.entries || with_entries_ == 1 || heard_at_ >= last_sent_) last_sent_ = now;
   borne_.Announced(request.rest);
   Index told = std::min(request.commit, request.prev + request.entries.size());
   commit_sent_ = std::max(commit_sent_, told);

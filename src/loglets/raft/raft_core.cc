@@ -53,7 +53,11 @@ void RaftCore::Tick(Instant now) {
     if (disk_behind_since_) return StandAside(options_.election_max * 4, now);
     return IsStuck() ? StandAside(options_.longest_aside(), now) : StepDown(now);
   }
-  if (now >= election_at_) BeginPreVote(now);
+  if (now < election_at_) return;
+  // A split vote ends with all answers in, and needs no more time.
+  bool slow = !log_.hard_durable() || votes_.count() + asked_.size() >= majority();
+  if (role_ == Role::kCandidate && slow) vote_bound_.Expired(now, now);
+  BeginPreVote(now);
 }
 
 Instant RaftCore::next_tick() const {
@@ -69,7 +73,8 @@ void RaftCore::SetRoundTrip(RoundTrip trip) {
   options_ = local_options_.Stretched(trip);
   aside_until_ = std::min(aside_until_, now_ + options_.longest_aside());
   if (election_at_ == Instant::Max()) return;
-  Instant latest = std::max(now_ + options_.election_max, aside_until_) + leader_rests_;
+  Instant latest =
+      std::max(now_ + vote_bound_.Of(options_.election_max, now_), aside_until_) + leader_rests_;
   election_at_ = std::min(election_at_, latest);
 }
 

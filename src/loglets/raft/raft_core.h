@@ -36,6 +36,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/backoff.h"
 #include "base/time.h"
 #include "consensus/quorum.h"
 #include "loglets/raft/follower_flow_core.h"
@@ -92,6 +93,7 @@ class RaftCore {
   void Trim(Offset to, Token token, Instant now);
   void Campaign(bool at_once, Instant now);
   void NodeGone(NodeId node, Instant now);
+  void Abdicate(Instant now) { StandAside(options_.longest_aside(), now); }
   void Persisted(Ticket ticket, Instant now);
   void Refused(Ticket ticket, Instant now);
   void Loaded(uint64_t id, StatusOr<std::vector<storage::Entry>> entries, Instant now);
@@ -181,6 +183,7 @@ class RaftCore {
   RaftConfig config_;
   const RaftOptions local_options_;
   RaftOptions options_ = local_options_;
+  GrowingBound vote_bound_;  // of a candidate
   Random random_;
   RaftLog log_;
   Role role_ = Role::kFollower;

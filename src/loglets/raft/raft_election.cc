@@ -70,6 +70,7 @@ void RaftCore::BeginPreVote(Instant now) {
 void RaftCore::BeginElection(Instant now) {
   hurries_ = 0;
   ResetElection(now);
+  if (election_at_ != Instant::Max()) election_at_ = now + vote_bound_.Of(election_at_ - now, now);
   role_ = Role::kCandidate;
   leader_ = NodeId();
   votes_.Clear();
@@ -88,7 +89,7 @@ void RaftCore::AskForVotes(bool pre) {
     if (voter == config_.self) continue;
     CallId call = next_call_++;
     asked_[call] = {voter, term(), pre};
-    SendTo(voter, request, options_.vote_patience, call);
+    SendTo(voter, request, vote_bound_.Of(options_.vote_patience, now_), call);
   }
 }
 

@@ -45,7 +45,10 @@ ReplicaCore::Output RaftReplica::TakeOutput() {
   Output output = std::exchange(malformed_, {});
   output.persist = std::move(typed.persist);
   for (const RaftCore::Send& send : typed.send) {
-    output.send.push_back({send.call, send.to, Encode(send.message), send.patience});
+    const auto* append = std::get_if<AppendRequest>(&send.message);
+    bool control = append != nullptr ? append->entries.empty()
+                                     : std::holds_alternative<VoteRequest>(send.message);
+    output.send.push_back({send.call, send.to, Encode(send.message), send.patience, control});
   }
   for (const RaftCore::Reply& reply : typed.replies) {
     output.replies.push_back({reply.to, Encode(reply.message)});

@@ -51,6 +51,23 @@ void AppendQueue::SendReady() {
   unsent_ = std::max(unsent_, outbox_->first());
   size_t most = outbox_->next() - unsent_ > 1 ? MostBatches() : 1;
   while (unsent_ < outbox_->next()) SendOne(unsent_ < alone_until_ ? 1 : most);
+  Watch();
+}
+
+// What was sent is not sent again while its connection lasts, but the loglet may have ended.
+void AppendQueue::Watch() {
+  if (outbox_->empty() || !outbox_->ended().ok() || std::exchange(watching_, true)) return;
+  auto look = [weak = weak_from_this(), oldest = outbox_->first()] {
+    std::shared_ptr<AppendQueue> self = weak.lock();
+    if (self == nullptr) return;
+    self->watching_ = false;
+    if (self->outbox_->first() == oldest && !self->pausing_) {
+      self->silent_ = true;
+      self->Probe();
+    }
+    self->Watch();
+  };
+  client_->env.scheduler().StartTimer(client_->Now() + client_->timing().append, std::move(look));
 }
 
 // A call names the sequencer's incarnation, so no other version of the program can get it.
@@ -96,6 +113,7 @@ void AppendQueue::Answered(const Sent& sent, StatusOr<rpc::Reply> reply) {
       pending->result = MayBeStored(answer.status());
     } else if (const StatusOr<Offset>& result = answer->results[i]; result.ok()) {
       failures_ = 0;
+      silent_ = false;
       // It acknowledges in order: all below is committed as well.
       client_->LearnTail(std::max(*result + pending->batch.header.count, answer->committed));
       pending->result = *result;
@@ -158,10 +176,11 @@ void AppendQueue::Break() {
   ++epoch_;
   pausing_ = true;
   const ClientTiming timing = client_->timing();
-  Duration backoff = on_nodes::Backoff(timing.min_backoff, timing.max_backoff, ++failures_);
+  Duration backoff = Backoff{timing.min_backoff, timing.max_backoff}.After(++failures_);
+  silent_ = true;
   Probe();
   auto resume = [self = shared_from_this()] { self->Resume(); };
-  client_->env.scheduler().StartTimer(client_->Now() + backoff, std::move(resume));
+  client_->peers.Retry(client_->params.sequencer.node, backoff, std::move(resume));
 }
 
 void AppendQueue::Resume() {
@@ -178,7 +197,7 @@ void AppendQueue::Probe() {
     auto answered = [weak = weak_from_this()](StatusOr<ServerAnswer> answer) {
       std::shared_ptr<AppendQueue> self = weak.lock();
       bool over = answer.ok() && (answer->word.sealed || answer->word.code == ServerCode::kGone);
-      if (self == nullptr || !over || self->failures_ == 0) return;
+      if (self == nullptr || !over || !self->silent_) return;
       self->EndAll(absl::FailedPreconditionError("sealed; this batch was not stored"));
     };
     client_->Ask(server, kTailMethod, request, client_->timing().answer, std::move(answered));

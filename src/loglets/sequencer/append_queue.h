@@ -45,6 +45,7 @@ class AppendQueue : public std::enable_shared_from_this<AppendQueue> {
   // Sends everything again, later.
   void Break();
   void Resume();
+  void Watch();
   void Probe();
   void EndAll(const Status& why);
 
@@ -55,7 +56,9 @@ class AppendQueue : public std::enable_shared_from_this<AppendQueue> {
   uint64_t alone_until_ = 0;  // a message with those below was refused whole: each goes alone
   bool sending_soon_ = false;
   bool pausing_ = false;
-  int failures_ = 0;  // since the last success
+  bool watching_ = false;
+  bool silent_ = false;  // the sequencer, since the last success
+  int failures_ = 0;     // since the last success
 };
 
 }  // namespace vlog::loglets::sequencer

@@ -255,6 +255,7 @@ void LogServerCore::Refused(Ticket ticket) {
     if (!left.control) refusing_ = true;
     if (left.entry.type == kSkipEntry) journaled_ = std::max(journaled_, Offset(left.entry.first));
   }
+  AnswerStores();
 }
 
 void LogServerCore::Drop(const InFlight& refused) {
@@ -279,7 +280,9 @@ void LogServerCore::Drop(const InFlight& refused) {
 
 void LogServerCore::AnswerStores() {
   std::erase_if(stores_, [&](const PendingStore& pending) {
-    bool durable = pending.until <= durable_.durable_tail();
+    bool writing = backlogged_ && !in_flight_.empty() &&
+                   std::min(pending.until, journaled_) > durable_.journal_end();
+    bool durable = !writing && pending.until <= durable_.durable_tail();
     if (durable) Send(pending.to, durable_.sealed() ? ServerCode::kSealed : pending.code);
     return durable;
   });

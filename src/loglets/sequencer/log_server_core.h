@@ -54,6 +54,10 @@ class LogServerCore {
 
   // --- Requests; each is answered through the output, now or later ---
   void Step(StoreRequest request, ReplyTo to, Instant now);
+  // While set, a store is answered only once this disk has it, even if others have committed it.
+  // The
+  // sequencer's window then bounds what waits for the disk.
+  void SetBacklogged(bool backlogged) { backlogged_ = backlogged; }
   void Step(SealRequest request, ReplyTo to);
   void Step(RepairRequest request, ReplyTo to);
   void Step(const TrimRequest& request, ReplyTo to);
@@ -139,6 +143,7 @@ class LogServerCore {
   bool settle_ = false;                   // it counts stores that were refused
   std::optional<SequencerId> sequencer_;  // who may store
   bool refusing_ = false;                 // data was refused and some is still on its way
+  bool backlogged_ = false;
   Ticket next_ticket_ = 1;
 
   std::optional<Instant> heard_at_;

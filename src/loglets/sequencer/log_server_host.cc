@@ -76,6 +76,7 @@ void LogServerHost::Start(std::function<std::vector<NodeId>()> laggards) {
   Register(kTailMethod, rpc::Access::kRead, [this](rpc::Request in, rpc::Responder respond) {
     Serve(in, DecodeTail(in.header), &ServedLoglet::Tail, std::move(respond));
   });
+  context_.dispatcher.MarkRead(kReadMethod);
   Register(kReadMethod, rpc::Access::kRead,
            [this](rpc::Request in, rpc::Responder respond) { ServeRead(in, std::move(respond)); });
   Register(kWelcomeMethod, rpc::Access::kNode, [this](rpc::Request in, rpc::Responder respond) {
@@ -248,7 +249,7 @@ std::vector<HostedLoglet> LogServerHost::Loglets() const {
     HostedLoglet row{loglet,
                      "log server",
                      state.trim_point(),
-                     state.durable_tail(),
+                     state.journal_end(),
                      state.known_tail(),
                      state.sealed(),
                      served != loglets_.end() ? served->second->core().bytes_in_flight() : 0};

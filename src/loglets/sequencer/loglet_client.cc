@@ -47,8 +47,9 @@ void LogletClient::Call(NodeId node, rpc::Call call, rpc::CallDone done) {
         [done = std::move(done), reply = std::move(reply)]() mutable { done(std::move(reply)); });
   };
   bool appends = call.method == kAppendMethod || call.method == kAppendAtMethod;
-  std::shared_ptr<rpc::Channel> channel = appends ? peers.To(node) : peers.Beside(node);
-  channel->Start(std::move(call), std::move(answered));
+  bool bulk = call.method == kReadMethod || !call.payload.pieces.empty();
+  rpc::Lane lane = appends ? rpc::Lane::kWrite : bulk ? rpc::Lane::kBulk : rpc::Lane::kControl;
+  peers.Start(node, lane, std::move(call), std::move(answered));
 }
 
 void LogletClient::Start(size_t server, rpc::Method method, rpc::Message message, Duration patience,

@@ -20,7 +20,7 @@ namespace vlog::loglets::sequencer {
 struct ClientTiming {
   TailCheckOptions tail_check;
   SealOptions seal;
-  // One append; the sequencer gives up earlier.
+  // Without an answer to an append for so long, the log servers are asked for a seal.
   Duration append = std::chrono::seconds(1);
   // Between two attempts to append; doubles from the first to the second.
   Duration min_backoff = std::chrono::milliseconds(10);
@@ -49,6 +49,14 @@ struct ClientTiming {
     return out;
   }
 };
+
+// With the load of a write quorum. An in-sync set waits for a member whose link moves, but not for
+// a slow disk that it can do without.
+inline RoundTrip RoundTripOf(const rpc::Peers& peers, const Params& params) {
+  return peers.round_trip(params.replicas,
+                          params.may_shrink() ? params.min_in_sync : params.write_quorum,
+                          params.write_quorum);
+}
 
 using ServerDone = absl::AnyInvocable<void(StatusOr<ServerAnswer>)>;
 using ReadDone = absl::AnyInvocable<void(StatusOr<ReadReply>)>;
@@ -89,7 +97,7 @@ class LogletClient : public std::enable_shared_from_this<LogletClient> {
   void AskSequencer(rpc::Method method, std::vector<Batch> batches, std::string proposal,
                     Duration patience, rpc::CallDone done);
 
-  ClientTiming timing() const { return timing_.Stretched(peers.round_trip()); }
+  ClientTiming timing() const { return timing_.Stretched(RoundTripOf(peers, params)); }
   Instant Now() const { return env.scheduler().Now(); }
 
   env::Env& env;

@@ -101,8 +101,6 @@ void PullLink::WatchSoon() {
     if (self == nullptr || self->session_ != session) return;
     Instant now = self->env_.scheduler().Now();
     if (self->calls_.empty() && now - self->used_at_ >= kPullIdle) return self->Close();
-    bool late = !self->calls_.empty() && now >= self->calls_.begin()->second.call.deadline;
-    if (late) return self->Fail(absl::UnknownError("the follower does not fetch"));
     self->WatchSoon();
   };
   env_.scheduler().StartTimer(env_.scheduler().Now() + kPullWatch, std::move(look));

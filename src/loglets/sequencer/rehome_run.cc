@@ -223,6 +223,7 @@ Task<StatusOr<RehomeRun::Outcome>> RehomeRun::Copy(Offset begin, Offset trim) {
     Status waited = co_await moved_.Wait(repair_->next_tick());
     if (waited.ok()) continue;
     if (!absl::IsDeadlineExceeded(waited)) co_return waited;
+    if (transfers_ > 0) repair_->Prolong(client_->Now());
     repair_->Tick(client_->Now());
     Pump();
   }
@@ -253,10 +254,12 @@ void RehomeRun::Pump() {
 void RehomeRun::Send(RepairCore::Read read) {
   auto answered = [self = shared_from_this(), id = read.id,
                    attempt = attempt_](StatusOr<ReadReply> answer) {
+    --self->transfers_;
     if (!answer.ok() || attempt != self->attempt_) return;  // silence is noticed
     self->repair_->OnRead(id, *answer, self->client_->Now());
     self->Moved();
   };
+  ++transfers_;
   client_->AskRead(read.server, read.request, std::move(answered));
 }
 
@@ -265,11 +268,13 @@ void RehomeRun::Send(RepairCore::Write write) {
   for (const PlacedBatch& placed : write.request.batches) bytes += placed.batch.body.size();
   auto answered = [self = shared_from_this(), id = write.id, bytes,
                    attempt = attempt_](StatusOr<ServerAnswer> answer) {
+    --self->transfers_;
     if (!answer.ok() || attempt != self->attempt_) return;  // silence is noticed
     if (answer->word.code == ServerCode::kOk) self->result_.bytes += bytes;
     self->repair_->OnWritten(id, answer->word, self->client_->Now());
     self->Moved();
   };
+  ++transfers_;
   client_->Ask(write.server, kRepairMethod, write.request, timing_.answer, std::move(answered));
 }
 

@@ -97,6 +97,7 @@ class RehomeRun : public std::enable_shared_from_this<RehomeRun> {
   Instant read_at_;  // the next read is not sent before
   RehomeResult result_;
   async::Event moved_;
+  size_t transfers_ = 0;  // reads and writes that rpc has not given up
 };
 
 }  // namespace vlog::loglets::sequencer

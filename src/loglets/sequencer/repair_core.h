@@ -33,7 +33,7 @@ struct RepairOptions {
   RepairOptions Stretched(RoundTrip trip) const {
     RepairOptions out = *this;
     out.answer = trip.Nested(answer);
-    out.gather = trip.Exchange(gather);
+    out.gather = trip.Write(gather);
     return out;
   }
 };
@@ -80,6 +80,8 @@ class RepairCore {
   void OnRead(QuestionId id, const ReadReply& reply, Instant now);
   void OnWritten(QuestionId id, const ServerWord& word, Instant now);
   void Tick(Instant now);
+  // What was asked is still in transfer, so the wait for its answer begins again.
+  void Prolong(Instant now) { patience_ = std::max(patience_, now + options_.answer / 4); }
   Instant next_tick() const;
 
   enum class State {

@@ -49,7 +49,7 @@ struct SealOptions {
     SealOptions out = *this;
     out.repair = repair.Stretched(trip);
     out.hedge = trip.Nested(hedge);
-    out.resend = trip.Exchange(resend);
+    out.resend = trip.Write(resend);
     out.give_up = trip.Operation(give_up);
     return out;
   }
@@ -99,6 +99,10 @@ class SealCore {
   void OnRead(Attempt attempt, QuestionId id, const ReadReply& reply, Instant now);
   void OnWritten(Attempt attempt, QuestionId id, const ServerWord& word, Instant now);
   void Tick(Instant now);
+  // As RepairCore::Prolong().
+  void Prolong(Instant now) {
+    if (repair_) repair_->Prolong(now);
+  }
   Instant next_tick() const;
 
   // Set once it is over. OK: after it nothing is acknowledged that was not before.

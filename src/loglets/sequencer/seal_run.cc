@@ -27,6 +27,7 @@ Task<StatusOr<SealResult>> SealRun::Run(std::shared_ptr<SealRun> self) {
     Status waited = co_await self->moved_.Wait(self->core_.next_tick());
     if (waited.ok()) continue;
     if (!absl::IsDeadlineExceeded(waited)) co_return waited;
+    if (self->transfers_ > 0) self->core_.Prolong(self->client_->Now());
     self->core_.Tick(self->client_->Now());
     self->Pump();
   }
@@ -84,21 +85,25 @@ void SealRun::Send(SealCore::Seal seal) {
 
 void SealRun::Send(RepairCore::Read read, Attempt attempt) {
   auto answered = [self = shared_from_this(), id = read.id, attempt](StatusOr<ReadReply> answer) {
+    --self->transfers_;
     if (!answer.ok()) return;  // silence is noticed
     self->core_.OnRead(attempt, id, *answer, self->client_->Now());
     self->Moved();
   };
+  ++transfers_;
   client_->AskRead(read.server, read.request, std::move(answered));
 }
 
 void SealRun::Send(RepairCore::Write write, Attempt attempt) {
   auto answered = [self = shared_from_this(), id = write.id,
                    attempt](StatusOr<ServerAnswer> answer) {
+    --self->transfers_;
     if (!answer.ok()) return;  // silence is noticed
     self->core_.OnWritten(attempt, id, answer->word, self->client_->Now());
     self->Moved();
   };
-  client_->Ask(write.server, kRepairMethod, write.request, client_->timing().append,
+  ++transfers_;
+  client_->Ask(write.server, kRepairMethod, write.request, client_->timing().seal.repair.answer,
                std::move(answered));
 }
 

@@ -36,6 +36,7 @@ class SealRun : public std::enable_shared_from_this<SealRun> {
   SealCore core_;
   async::Event moved_;
   bool stopped_ = false;
+  size_t transfers_ = 0;  // reads and writes that rpc has not given up
 };
 
 }  // namespace vlog::loglets::sequencer

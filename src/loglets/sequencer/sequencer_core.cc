@@ -151,11 +151,15 @@ bool SequencerCore::lacks_room() const {
 }
 
 Instant SequencerCore::commit_deadline() const {
+  Duration bound = params_.may_shrink() ? options_.lag_bound : options_.commit_bound;
   return waiting_since_ +
-         trip_.Nested(params_.may_shrink() ? options_.lag_bound : options_.commit_bound);
+         trip_.Nested(bound_ == nullptr ? bound : bound_->Of(bound, waiting_since_));
 }
 
 void SequencerCore::GiveUpWaiting(Instant now) {
+  // An in-sync set that can drop a laggard needs no more time.
+  bool shrinks = params_.may_shrink() && proven_ > log_.committed();
+  if (bound_ != nullptr && !shrinks) bound_->Expired(waiting_since_, now);
   BeginDrain("nothing was committed for too long", now);
   if (params_.min_in_sync == 0) return;
   drain_until_ = now;

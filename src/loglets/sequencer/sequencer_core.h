@@ -17,8 +17,8 @@
 //
 // Pure. Effects come out of TakeOutput() and are carried out in the order send, deliver; nothing is
 // persisted here, a sequencer lives once (see SequencerLives). The shell keeps one connection to
-// each log server, calls Connected() for each new one, passes requests on in order, passes no
-// answer on that belongs to an older connection, and breaks one on which an answer is overdue.
+// each log server, calls Connected() for each new one, passes requests on in order, and passes no
+// answer on that belongs to an older connection.
 #ifndef VLOG_LOGLETS_SEQUENCER_SEQUENCER_CORE_H_
 #define VLOG_LOGLETS_SEQUENCER_SEQUENCER_CORE_H_
 
@@ -29,6 +29,7 @@
 #include <vector>
 
 #include <map>
+#include "base/backoff.h"
 #include "base/round_trip.h"
 #include "base/status.h"
 #include "base/time.h"
@@ -59,6 +60,8 @@ class SequencerCore {
   SequencerCore(Params params, SequencerOptions options);
 
   void SetRoundTrip(RoundTrip trip) { trip_ = trip; }
+  // Grows when the servers answer and commit nothing in time. It outlives the core.
+  void ShareCommitBound(GrowingBound* bound) { bound_ = bound; }
 
   struct Store {
     size_t server;
@@ -165,6 +168,7 @@ class SequencerCore {
   const Params params_;
   const SequencerOptions options_;
   RoundTrip trip_;
+  GrowingBound* bound_ = nullptr;
   State state_ = State::kRunning;
   BatchLogCore log_;
   WritersTable writers_;

@@ -123,9 +123,20 @@ void SequencerHost::Append(rpc::Request in, rpc::Responder respond) {
         absl::StrCat("a batch of ", batch.body.size(),
                      " bytes; the largest that a log server takes has ", most)));
   }
-  StatusOr<std::shared_ptr<SequencerLife>> life = Get(in, *request);
+  const size_t bytes = in.payload.size();
+  if (gate_->Ignores(bytes)) return Order(in, *std::move(request), std::move(respond));
+  const LogletId id = request->loglet;
+  gate_->Add(id, in.peer, bytes, std::move(respond),
+             [this, in, append = *std::move(request)](rpc::Responder admitted) mutable {
+               Order(in, std::move(append), std::move(admitted));
+             });
+}
+
+void SequencerHost::Order(const rpc::Request& in, SequencerRequest request,
+                          rpc::Responder respond) {
+  StatusOr<std::shared_ptr<SequencerLife>> life = Get(in, request);
   if (!life.ok()) return respond(life.status());
-  (*life)->Append(std::move(request->batches), std::move(respond));
+  (*life)->Append(std::move(request.batches), std::move(respond));
 }
 
 void SequencerHost::Fetch(rpc::Request in, rpc::Responder respond) {

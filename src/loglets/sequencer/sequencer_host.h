@@ -11,6 +11,7 @@
 #include "async/task_group.h"
 #include "loglets/dead_segments.h"
 #include "loglets/host.h"
+#include "loglets/on_nodes/append_gate.h"
 #include "loglets/sequencer/seal_run.h"
 #include "loglets/sequencer/sequencer_life.h"
 #include "loglets/sequencer/sequencer_lives_core.h"
@@ -55,6 +56,7 @@ class SequencerHost final : public SequencerOwner {
 
  private:
   void Append(rpc::Request in, rpc::Responder respond);
+  void Order(const rpc::Request& in, SequencerRequest request, rpc::Responder respond);
   void Fetch(rpc::Request in, rpc::Responder respond);
   void HandOver(rpc::Request in, rpc::Responder respond);
   void Prepare(rpc::Request in, rpc::Responder respond);
@@ -80,6 +82,8 @@ class SequencerHost final : public SequencerOwner {
   async::Event closed_;
   bool started_ = false;
   bool closing_ = false;
+  const std::shared_ptr<on_nodes::AppendGate> gate_ =
+      std::make_shared<on_nodes::AppendGate>(context_.env.scheduler());
 };
 
 }  // namespace vlog::loglets::sequencer

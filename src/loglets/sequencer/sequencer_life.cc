@@ -4,6 +4,7 @@
 #include <optional>
 #include <utility>
 
+#include "loglets/sequencer/loglet_client.h"
 #include "loglets/sequencer/owner_store.h"
 #include "loglets/sequencer/reach.h"
 
@@ -47,6 +48,12 @@ void SequencerLife::Fetch(NodeId follower, Pulled pulled, rpc::Responder respond
   }
   respond(absl::UnavailableError("this node does not pull from that loglet"));
 }
+
+SequencerTiming SequencerLife::timing() const {
+  return timing_.Stretched(RoundTripOf(peers_, core_.params()));
+}
+
+void SequencerLife::FollowLoad() { core_.SetRoundTrip(RoundTripOf(peers_, core_.params())); }
 
 void SequencerLife::Start() {
   if (std::exchange(started_, true)) return;
@@ -103,6 +110,7 @@ void SequencerLife::SettleSoon() {
   env_.scheduler().Post([self = shared_from_this()] {
     self->settling_soon_ = false;
     if (self->ended_) return;
+    self->FollowLoad();
     self->core_.Tick(self->Now());
     self->Settle();
   });
@@ -162,6 +170,7 @@ void SequencerLife::HandOver(std::string proposal, rpc::Responder respond) {
   Start();
   HandOverToken token = next_token_++;
   hand_overs_.emplace(token, std::move(respond));
+  FollowLoad();
   core_.HandOverTo(std::move(proposal), token, Now());
   Settle();
 }
@@ -187,7 +196,7 @@ void SequencerLife::Disconnect(size_t server) {
   auto reconnect = [weak = weak_from_this(), server] {
     if (std::shared_ptr<SequencerLife> self = weak.lock()) self->Connect(server);
   };
-  env_.scheduler().StartTimer(Now() + timing().reconnect, std::move(reconnect));
+  peers_.Retry(core_.params().replicas[server].node, timing().reconnect, std::move(reconnect));
   Settle();
 }
 
@@ -195,6 +204,7 @@ rpc::Call SequencerLife::CallTo(size_t server, rpc::Method method, rpc::Message 
   rpc::Call call(method, std::move(message.header), std::move(message.payload),
                  Now() + timing().answer);
   call.disk = core_.params().replicas[server].disk;
+  call.expiry = rpc::Expiry::kWithConnection;
   return call;
 }
 
@@ -214,6 +224,22 @@ void SequencerLife::Send(SequencerCore::Store store) {
   links_[server].Start(std::move(call), std::move(answered));
 }
 
+void SequencerLife::Beat() {
+  if (ended_ || idle() || core_.state() != SequencerCore::State::kRunning) return;
+  for (size_t server = 0; server < links_.size(); ++server) {
+    Link& link = links_[server];
+    if (std::exchange(link.heard, false) || std::exchange(link.beating, true)) continue;
+    const Replica& replica = core_.params().replicas[server];
+    rpc::Call call = CallTo(server, kOwnerStoreMethod,
+                            Encode(id_, StoreRequest{replica.disk, core_.params().sequencer}));
+    call.header += owner_proof_;
+    peers_.Start(replica.node, rpc::Lane::kControl, std::move(call),
+                 [weak = weak_from_this(), server](const StatusOr<rpc::Reply>&) {
+                   if (auto self = weak.lock()) self->links_[server].beating = false;
+                 });
+  }
+}
+
 void SequencerLife::Send(SequencerCore::Seal seal) {
   size_t server = seal.server;
   if (!links_[server].up) return;
@@ -231,6 +257,7 @@ void SequencerLife::Send(SequencerCore::Seal seal) {
 std::optional<ServerWord> SequencerLife::WordOf(size_t server, uint64_t epoch,
                                                 StatusOr<rpc::Reply> reply) {
   if (ended_ || links_[server].epoch != epoch) return std::nullopt;
+  links_[server].heard = true;
   if (reply.ok()) {
     StatusOr<ServerAnswer> answer = DecodeServerAnswer(reply->header, reply->payload);
     if (answer.ok()) return std::move(answer->word);
@@ -249,7 +276,7 @@ std::optional<ServerWord> SequencerLife::WordOf(size_t server, uint64_t epoch,
 
 void SequencerLife::Settle() {
   if (ended_) return;
-  core_.SetRoundTrip(peers_.round_trip());
+  FollowLoad();
   ReleaseHeld();
   if (core_.successor_wanted() && !std::exchange(successor_asked_, true)) {
     core_.HandOverTo(std::string(), kOwnWish, Now());
@@ -324,6 +351,12 @@ void SequencerLife::Arm() {
     // An earlier one may have taken its place.
     if (self == nullptr || self->ended_ || self->armed_ != next) return;
     self->armed_ = Instant::Max();
+    // More time does not help against a partition.
+    auto heard = [&self](const Replica& each) { return self->peers_.Hears(each.node); };
+    const Params& params = self->core_.params();
+    bool connected = std::ranges::count_if(params.replicas, heard) >= params.write_quorum;
+    self->core_.ShareCommitBound(connected ? &self->peers_.commit_bound() : nullptr);
+    self->FollowLoad();
     self->core_.Tick(self->Now());
     self->Settle();
   };

@@ -20,7 +20,7 @@
 namespace vlog::loglets::sequencer {
 
 struct SequencerTiming {
-  // A log server that owes an answer for so long is connected to anew.
+  // For a connection to a log server. A request that was sent lasts as long as its connection.
   Duration answer = std::chrono::seconds(2);
   // Between a lost connection and the next attempt.
   Duration reconnect = std::chrono::milliseconds(20);
@@ -83,6 +83,8 @@ class SequencerLife : public std::enable_shared_from_this<SequencerLife> {
   void HandOver(std::string proposal, rpc::Responder respond);
   // OK: it works, and W log servers answer. kAborted: it has stopped. kUnavailable: who is silent.
   static Task<Status> Prepare(std::shared_ptr<SequencerLife> self);
+  // Shows the log servers that it lives, past the stores that wait for them.
+  void Beat();
   // Answers no one any more and sends nothing.
   void End();
   // Nobody waits for an answer.
@@ -97,6 +99,8 @@ class SequencerLife : public std::enable_shared_from_this<SequencerLife> {
   struct Link {
     uint64_t epoch = 0;  // of the connection
     bool up = false;
+    bool heard = false;  // since the last Beat()
+    bool beating = false;
     std::shared_ptr<rpc::Channel> channel;
     std::shared_ptr<PullLink> pull;  // null: calls are pushed
 
@@ -137,7 +141,8 @@ class SequencerLife : public std::enable_shared_from_this<SequencerLife> {
   void Answer(SequencerCore::HandedOver handed_over);
   void Arm();
   bool finished() const { return core_.state() == SequencerCore::State::kStopped && idle(); }
-  SequencerTiming timing() const { return timing_.Stretched(peers_.round_trip()); }
+  SequencerTiming timing() const;
+  void FollowLoad();
   Instant Now() const { return env_.scheduler().Now(); }
 
   env::Env& env_;

@@ -81,6 +81,7 @@ bool ServedLoglet::Fits(const std::vector<PlacedBatch>& batches) const {
 
 void ServedLoglet::Store(StoreRequest request, rpc::Responder respond) {
   if (!Fits(request.batches)) return respond(Encode(Now(core_.Word(ServerCode::kMalformed))));
+  core_.SetBacklogged(context_->journal.backlogged());
   core_.Step(std::move(request), Expect(std::move(respond)), context_->env.scheduler().Now());
   Flush();
 }

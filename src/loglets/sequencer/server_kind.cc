@@ -97,6 +97,9 @@ Task<std::vector<NodeId>> ServerKind::FindCandidates(Wanted wanted) const {
 
 Task<StatusOr<Params>> ServerKind::ChooseSequencer(Copies copies,
                                                    std::vector<SequencerId> sequencers) {
+  std::ranges::stable_partition(sequencers, [this](const SequencerId& each) {
+    return peers_.ImpairmentOf(each.node).empty();
+  });
   using Answer = std::optional<Status>;
   auto answers = std::make_shared<std::vector<Answer>>(sequencers.size());
   auto heard = std::make_shared<async::Event>(env_.scheduler());
@@ -110,7 +113,7 @@ Task<StatusOr<Params>> ServerKind::ChooseSequencer(Copies copies,
       heard->NotifyAll();
     };
     rpc::Call call(kReachMethod, EncodeParams(*params), rpc::Payload(), deadline);
-    peers_.To(sequencers[i].node)->Start(std::move(call), std::move(answered));
+    peers_.Start(sequencers[i].node, rpc::Lane::kControl, std::move(call), std::move(answered));
   }
   for (size_t i = 0; i < sequencers.size(); ++i) {
     while (!(*answers)[i]) {

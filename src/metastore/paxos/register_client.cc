@@ -31,9 +31,8 @@ Task<void> RunningOperation::Drive(std::shared_ptr<RunningOperation> self, Insta
 Duration RunningOperation::NextWait() {
   const RegisterTiming timing = context_->timing();
   int doublings = std::min(pausing_ ? core_.attempts() : quiet_rounds_++, 20);
-  Duration base = pausing_ ? timing.pause : timing.retry;
-  for (int i = 0; i < doublings && base < timing.longest_retry; ++i) base *= 2;
-  base = std::min(base, timing.longest_retry);
+  Duration base =
+      Backoff{pausing_ ? timing.pause : timing.retry, timing.longest_retry}.After(doublings + 1);
   // A pause is random all over, so that two who collided part; a retry has some jitter only.
   Duration fixed = pausing_ ? Duration(0) : base / 2;
   auto random = static_cast<uint64_t>((base - fixed).count()) + 1;
@@ -110,7 +109,7 @@ void RunningOperation::SendCall(Replica to, const VoteCall& vote, rpc::CallDone 
   Instant deadline = context_->env.scheduler().Now() + context_->timing().call_timeout;
   rpc::Call call(kVoteMethod, std::move(message.header), std::move(message.payload), deadline);
   call.disk = to.disk;
-  context_->peers.Beside(to.node)->Start(std::move(call), std::move(done));
+  context_->peers.Start(to.node, rpc::Lane::kControl, std::move(call), std::move(done));
 }
 
 Bytes RunningOperation::DeltaOf(const Bytes& value) {
@@ -183,7 +182,7 @@ Task<std::vector<NodeInfo>> AskNodes(std::shared_ptr<RegisterContext> context,
     call.disk = replica.disk;
     ++census->waiting;
     auto counted = [census](StatusOr<rpc::Reply> reply) { Counted(*census, std::move(reply)); };
-    context->peers.Beside(replica.node)->Start(std::move(call), std::move(counted));
+    context->peers.Start(replica.node, rpc::Lane::kControl, std::move(call), std::move(counted));
   }
   while (census->infos.size() < enough && census->waiting > 0) {
     Status waited = co_await census->heard.Wait(end);
@@ -217,7 +216,7 @@ Task<void> AwaitNews(std::shared_ptr<RegisterContext> context, std::shared_ptr<N
     auto heard = [news, known](StatusOr<rpc::Reply> reply) {
       Heard(*news, known, std::move(reply));
     };
-    context->peers.Beside(replica.node)->Start(std::move(call), std::move(heard));
+    context->peers.Start(replica.node, rpc::Lane::kControl, std::move(call), std::move(heard));
   }
   // Those who refuse do so at once; one that waits is enough to wait for.
   auto over = [&] {

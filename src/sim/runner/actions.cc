@@ -29,6 +29,7 @@ struct Actions::Doing {
   Actions& self;
   Faults::Lasts lasts;
 
+  Instant end() const { return lasts ? self.nodes_.world.now() + *lasts : Instant::Max(); }
   Status operator()(const scenario::Swap& swap) const {
     self.operators_.Swap(swap);
     self.NoteRaces(swap);
@@ -66,11 +67,30 @@ struct Actions::Doing {
     self.clients_.SetLoad(load);
     return absl::OkStatus();
   }
+  Status operator()(const scenario::Throttle& throttle) const {
+    env::SimFabric& fabric = self.nodes_.fabric;
+    const uint64_t usual = self.scenario_.link_bytes_per_second;
+    if (fabric.bandwidth() != usual)
+      return absl::FailedPreconditionError("the links are throttled already");
+    fabric.SetBandwidth(throttle.bytes_per_second);
+    self.faults_.UndoAt(end(), [&fabric, usual] { fabric.SetBandwidth(usual); });
+    return absl::OkStatus();
+  }
+  Status operator()(const scenario::Firewall& firewall) const {
+    return self.ForEach(firewall.who, [&](const auto& who) {
+      StatusOr<uint64_t> node = self.faults_.NumberOf(who);
+      if (!node.ok()) return node.status();
+      self.nodes_.fabric.DropConnects(NodeWorld::Host(*node), true);
+      self.faults_.UndoAt(end(), [&fabric = self.nodes_.fabric, host = NodeWorld::Host(*node)] {
+        fabric.DropConnects(host, false);
+      });
+      return absl::OkStatus();
+    });
+  }
   Status operator()(const scenario::Outage&) const {
     std::set<std::string>& refused = self.surroundings_.bucket().refused;
     if (!refused.insert("*").second) return absl::FailedPreconditionError("it is down already");
-    self.faults_.UndoAt(lasts ? self.nodes_.world.now() + *lasts : Instant::Max(),
-                        [&refused] { refused.clear(); });
+    self.faults_.UndoAt(end(), [&refused] { refused.clear(); });
     self.Tell("store outage");
     return absl::OkStatus();
   }

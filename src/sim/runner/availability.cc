@@ -16,6 +16,19 @@ constexpr Duration kLocalStallLimit = std::chrono::seconds(5);
 // A failover takes up to 40 round trips, and a second one may follow.
 constexpr int kStallRoundTrips = 80;
 
+// For a message of 1 MiB from each writer and to each node over one link, and a few disk writes.
+Duration TransferTime(const scenario::Scenario& scenario) {
+  uint64_t slowest = scenario.link_bytes_per_second;
+  for (const scenario::TimedEvent& each : scenario.events) {
+    const auto* throttle = std::get_if<scenario::Throttle>(&each.event);
+    if (throttle != nullptr && (slowest == 0 || throttle->bytes_per_second < slowest))
+      slowest = throttle->bytes_per_second;
+  }
+  const uint64_t bytes = uint64_t{scenario.write.writers + scenario.nodes} << 20;
+  return std::chrono::seconds(slowest == 0 ? 0 : bytes / slowest) +
+         std::chrono::floor<std::chrono::seconds>(20 * scenario.disks.latency.most);
+}
+
 }  // namespace
 
 bool MayServe(const scenario::Scenario& scenario, Clients& clients, Faults& faults,
@@ -48,7 +61,7 @@ Availability::Availability(const scenario::Scenario& scenario) {
   for (const scenario::TimedEvent& each : scenario.events) {
     if (const auto* slow = std::get_if<scenario::Slow>(&each.event)) one_way += slow->by.most;
   }
-  stall_limit_ = kLocalStallLimit + kStallRoundTrips * 2 * one_way;
+  stall_limit_ = kLocalStallLimit + kStallRoundTrips * 2 * one_way + TransferTime(scenario);
 }
 
 void Availability::Look(const Sample& sample, RunReport* report) {

@@ -92,6 +92,11 @@ struct NamesChecker {
   Status operator()(const Load&) const {
     return Needs(scenario.write.writers > 0, "write 2 writers");
   }
+  Status operator()(const Firewall& e) const {
+    if (e.who.role == Process::Role::kClient)
+      return absl::InvalidArgumentError("a client takes no connections; name a node");
+    return (*this)(Pause{e.who, e.lasts});
+  }
   Status operator()(const Outage&) const {
     return Needs(scenario.archive_every > Duration(0), "archive every 1s");
   }

@@ -192,6 +192,18 @@ struct Secure {  // `secure`: all clients get certificates, and the nodes requir
   friend bool operator==(const Secure&, const Secure&) = default;
 };
 
+struct Throttle {  // `throttle 0.25 MB/s for 2s`: the bandwidth of all links
+  uint64_t bytes_per_second = 0;
+  std::optional<Span> lasts;
+  friend bool operator==(const Throttle&, const Throttle&) = default;
+};
+
+struct Firewall {  // `firewall leader for 5s`: a node drops new connections
+  Process who;
+  std::optional<Span> lasts;
+  friend bool operator==(const Firewall&, const Firewall&) = default;
+};
+
 struct Phase {  // `phase NAME` begins a part of the run, which expectations can name
   std::string name;
   friend bool operator==(const Phase&, const Phase&) = default;
@@ -206,7 +218,7 @@ struct End {  // `10s end`: only at a time
 };
 
 using Event = std::variant<Swap, Kill, Pause, Cut, Lose, Disk, Clock, Phase, Heal, End, Trim,
-                           Restart, Slow, Admin, Load, Outage, Secure>;
+                           Restart, Slow, Admin, Load, Outage, Secure, Throttle, Firewall>;
 
 // What happens the nth time, from 0: of a swap to several kinds the one whose turn it is, and all
 // else as it stands there.

@@ -105,6 +105,12 @@ struct EventPrinter {
   std::string operator()(const Load& e) const { return "load " + scenario::Text(e); }
   std::string operator()(const Outage& e) const { return "outage" + Lasts(e.lasts); }
   std::string operator()(const Secure&) const { return "secure"; }
+  std::string operator()(const Throttle& e) const {
+    return "throttle " + BandwidthText(e.bytes_per_second) + Lasts(e.lasts);
+  }
+  std::string operator()(const Firewall& e) const {
+    return "firewall " + Text(e.who) + Lasts(e.lasts);
+  }
   std::string operator()(const Trim&) const { return "trim"; }
   std::string operator()(const Phase& e) const { return "phase " + e.name; }
   std::string operator()(const Heal&) const { return "heal"; }

@@ -194,6 +194,8 @@ Event ReadEvent(LineReader& in) {
   if (in.Accept("load")) return ReadLoad(in);
   if (in.Accept("outage")) return Outage{ReadLasts(in)};
   if (in.Accept("secure")) return Secure{};
+  if (in.Accept("throttle")) return Throttle{ReadBandwidth(in), ReadLasts(in)};
+  if (in.Accept("firewall")) return Firewall{ReadProcess(in, false), ReadLasts(in)};
   if (in.Accept("phase")) return Phase{in.ExpectName("a name for what begins")};
   if (in.Accept("heal")) return Heal{};
   in.Expect("end");

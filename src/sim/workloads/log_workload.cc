@@ -291,7 +291,7 @@ Task<Status> LogWorkload::ReadAll(std::string handle, Lsn tail) {
   std::vector<checker::ReadItem> items;
   while (reader->position() < tail) {
     Instant deadline = env_.scheduler().Now() + std::chrono::seconds(60);
-    StatusOr<virtuallog::ReadItem> item = co_await reader->Next(deadline);
+    StatusOr<virtuallog::ReadItem> item = co_await reader->Fetch(deadline);
     if (!item.ok()) co_return Annotate(item.status(), "final read");
     for (checker::ReadItem& each : HistoryRecorder::Items(*item)) items.push_back(std::move(each));
   }

@@ -17,7 +17,7 @@ Task<Status> Follower::Run() {
     Instant now = scheduler.Now();
     uint64_t call = 0;
     if (history_ != nullptr) call = history_->InvokeRead(log_.name(), "reader", reader->position());
-    StatusOr<virtuallog::ReadItem> item = co_await reader->Next(now + kLook);
+    StatusOr<virtuallog::ReadItem> item = co_await reader->Fetch(now + kLook);
     if (item.ok()) {
       if (history_ != nullptr) history_->OkRead(log_.name(), call, *item);
       See(*item);

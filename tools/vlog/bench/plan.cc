@@ -130,6 +130,8 @@ bool IsForSimulator(const scenario::Event& event) {
   return std::holds_alternative<scenario::Disk>(event) ||
          std::holds_alternative<scenario::Load>(event) ||
          std::holds_alternative<scenario::Outage>(event) ||
+         std::holds_alternative<scenario::Throttle>(event) ||
+         std::holds_alternative<scenario::Firewall>(event) ||
          std::holds_alternative<scenario::Secure>(event) ||
          (swap != nullptr && std::ranges::count(swap->kinds, scenario::kAnyKind) > 0) ||
          (cut != nullptr && cut->refuses) || std::holds_alternative<scenario::Clock>(event) ||

@@ -1,0 +1,60 @@
+// The retry policy, and timeouts that adapt to their own expiries. Pure.
+#ifndef VLOG_BASE_BACKOFF_H_
+#define VLOG_BASE_BACKOFF_H_
+
+#include <algorithm>
+#include <cstdint>
+
+#include "base/time.h"
+
+namespace vlog {
+
+// Pauses that double from `first` up to `longest`.
+struct Backoff {
+  Duration first;
+  Duration longest;
+
+  // After this many failures in a row, from 1.
+  constexpr Duration After(int64_t failures) const {
+    Duration pause = first;
+    for (; failures > 1 && pause < longest; --failures) pause *= 2;
+    return std::min(pause, longest);
+  }
+  // After a pause of `last`, which is 0 before the first failure.
+  constexpr Duration Following(Duration last) const {
+    return std::min(std::max(2 * last, first), longest);
+  }
+};
+
+// Adds up to a half, so that processes that failed together do not retry together.
+inline Duration Jittered(Duration pause, uint64_t random) {
+  return pause + Duration(random % (static_cast<uint64_t>(pause.count()) / 2 + 1));
+}
+
+// A timeout that doubles after an expiry, and halves for each kDecay without one.
+class GrowingBound {
+ public:
+  static constexpr int kMostDoublings = 4;
+  static constexpr Duration kDecay = std::chrono::seconds(15);
+
+  Duration Of(Duration usual, Instant now) const { return usual * (1 << DoublingsAt(now)); }
+  // A wait that began at `began` has expired. Waits that overlap count once.
+  void Expired(Instant began, Instant now) {
+    if (began < expired_at_) return;
+    doublings_ = std::min(DoublingsAt(now) + 1, kMostDoublings);
+    expired_at_ = now;
+  }
+
+ private:
+  int DoublingsAt(Instant now) const {
+    return doublings_ -
+           static_cast<int>(std::clamp<int64_t>((now - expired_at_) / kDecay, 0, doublings_));
+  }
+
+  int doublings_ = 0;
+  Instant expired_at_;
+};
+
+}  // namespace vlog
+
+#endif  // VLOG_BASE_BACKOFF_H_

@@ -1,0 +1,56 @@
+// How far behind the nodes' disks and this process's links are. Pure; Peers draws the conclusions.
+#ifndef VLOG_RPC_CLUSTER_LOAD_H_
+#define VLOG_RPC_CLUSTER_LOAD_H_
+
+#include <map>
+#include <vector>
+
+#include "base/ids.h"
+#include "base/time.h"
+
+namespace vlog::rpc {
+
+// What a node reports about itself in its pings. Delays up to RoundTrip::kUsualLoad are 0.
+struct NodeLoad {
+  Duration disk{0};              // that a write needs, with its time in the queue
+  Duration links{0};             // that bytes wait on its way to a majority
+  bool hung = false;             // no write finishes
+  std::vector<NodeId> unusable;  // nodes that it hears, but that take no new connection from it
+  friend bool operator==(const NodeLoad&, const NodeLoad&) = default;
+};
+
+class ClusterLoad {
+ public:
+  struct Entry {
+    NodeLoad load;
+    std::pair<DiskId, Incarnation> life;
+    uint64_t version = 0;  // of `load` in that life; reports overtake each other
+    Duration link{0};      // the recent peak of the lag
+    Instant link_until;
+  };
+
+  // Of this process, which is `node`.
+  void SetOwn(NodeId node, NodeLoad load);
+  // A handshake with another life of the node discards its reports.
+  void Meet(NodeId node, DiskId disk, Incarnation incarnation);
+  void Reported(NodeId node, Incarnation incarnation, uint64_t version, NodeLoad load);
+  // Bytes that move to or from the node have waited for `lag`.
+  void SampleLink(NodeId node, Duration lag, Instant now);
+  void Forget(NodeId node);
+
+  const Entry& Of(NodeId node) const;
+  // Nothing is slow or impaired.
+  bool calm(Instant now) const { return !reported_ && now >= links_until_; }
+
+ private:
+  void Review();
+
+  std::map<NodeId, Entry> nodes_;
+  Entry none_;
+  bool reported_ = false;
+  Instant links_until_;
+};
+
+}  // namespace vlog::rpc
+
+#endif  // VLOG_RPC_CLUSTER_LOAD_H_

@@ -1,0 +1,223 @@
+// The pings of a session: signs of life, progress and load, and when a connection is given up.
+#include <algorithm>
+
+#include "env/trust.h"
+#include "rpc/rpc.pb.h"
+#include "rpc/session.h"
+
+namespace vlog::rpc {
+namespace {
+
+using env::Disconnect;
+using env::DisconnectError;
+
+// The room for a frame is reserved when it begins. It may take this long, and a millisecond more
+// for each byte that has arrived.
+constexpr Duration kFrameTimeout = std::chrono::seconds(30);
+// While others wait for room it has to come at this rate, after a moment to begin.
+constexpr Duration kFrameStart = std::chrono::seconds(1);
+constexpr uint64_t kLeastBytesAMilli = 4;
+constexpr Duration kMilli = std::chrono::milliseconds(1);
+
+NodeLoad LoadOf(const pb::Load& told) {
+  NodeLoad load{told.disk_ms() * kMilli, told.links_ms() * kMilli, told.hung()};
+  for (uint64_t node : told.unusable()) load.unusable.emplace_back(node);
+  return load;
+}
+
+void PutLoad(const ClusterLoad::Entry& own, pb::Load* out) {
+  out->set_version(own.version);
+  out->set_disk_ms(static_cast<uint32_t>(own.load.disk / kMilli));
+  out->set_links_ms(static_cast<uint32_t>(own.load.links / kMilli));
+  out->set_hung(own.load.hung);
+  for (NodeId node : own.load.unusable) out->add_unusable(node.value());
+}
+
+}  // namespace
+
+Status Session::TakePing(const Frame& ping) {
+  expired_.erase(ping.fixed.request_id);
+  if (ping.header.empty()) return absl::OkStatus();
+  pb::Progress progress;
+  if (!progress.ParseFromString(ping.header)) {
+    return Malformed(absl::DataLossError("a ping that cannot be read"));
+  }
+  if (held_ && progress.held_ns() > 0) {
+    held_(Duration(std::min<uint64_t>(progress.held_ns(), Duration(kFrameTimeout).count())));
+  }
+  const Instant now = env_.scheduler().Now();
+  PeerHealth* health = options_.health;
+  Duration lag = outbound_.Delivered(progress.taken(),
+                                     health == nullptr ? now : now - health->longest_round_trip());
+  movement_.delivered = outbound_.delivered();
+  if (lag > RoundTrip::kUsualLoad) movement_.outbound = now;
+  NoteLag(lag);
+  if (health != nullptr && progress.has_load() && peer_->node != self_.node)
+    health->load().Reported(peer_->node, peer_->incarnation, progress.load().version(),
+                            LoadOf(progress.load()));
+  if (presence_ == nullptr || progress.reached() == 0) return absl::OkStatus();
+  Status believed = options_.health->disks().Serves(*presence_, progress.reached());
+  if (!believed.ok()) End(believed);
+  return believed;
+}
+
+void Session::TellReached() {
+  if (peer_ == nullptr || peer_->node == NodeId() || peer_->protocol < kTellsProgress) return;
+  if (self_.reached == nullptr || *self_.reached == 0) return;
+  pb::Progress progress;
+  progress.set_reached(*self_.reached);
+  Send(FrameType::kPing, 0, 0, progress.SerializeAsString(), Payload());
+}
+
+void Session::TellHeld(Duration time) {
+  pb::Progress progress;
+  progress.set_held_ns(static_cast<uint64_t>(time.count()));
+  Send(FrameType::kPing, 0, 0, progress.SerializeAsString(), Payload());
+}
+
+bool Session::TellProgress() {
+  if (peer_->protocol < kTellsProgress) return false;
+  pb::Progress progress;
+  uint64_t taken = taken_ + std::min(arriving_, connection_->received() - frame_from_);
+  if (std::exchange(told_taken_, taken) != taken) progress.set_taken(taken);
+  if (options_.health != nullptr) {
+    const ClusterLoad::Entry& own = options_.health->load().Of(self_.node);
+    if (std::exchange(told_load_, own.version) != own.version)
+      PutLoad(own, progress.mutable_load());
+  }
+  std::string header = progress.SerializeAsString();
+  if (!header.empty()) Send(FrameType::kPing, 0, 0, header, Payload());
+  return !header.empty();
+}
+
+void Session::NoteLag(Duration lag) {
+  if (lag <= RoundTrip::kUsualLoad || !ended_.ok()) return;
+  if (options_.health != nullptr)
+    options_.health->load().SampleLink(peer_->node, lag, env_.scheduler().Now());
+  if (backlog_) backlog_();
+}
+
+Movement Session::SampleMovement() {
+  if (!frame_since_ || arriving_ == 0) return movement_;
+  const uint64_t received = connection_->received();
+  if (std::exchange(sampled_bytes_, received) == received) return movement_;
+  movement_.inbound = received == frame_from_ ? *frame_since_ : env_.scheduler().Now();
+  inbound_lag_ = std::min(movement_.inbound - *frame_since_, inbound_lag_ + kMostLagStep);
+  NoteLag(inbound_lag_ - (options_.health == nullptr || !ended_.ok()
+                              ? Duration(0)
+                              : options_.health->longest_round_trip()));
+  return movement_;
+}
+
+bool Session::trickles() const {
+  if (!frame_since_) return false;
+  Duration taken = env_.scheduler().Now() - *frame_since_ - kFrameStart;
+  int64_t millis = std::chrono::duration_cast<std::chrono::milliseconds>(taken).count();
+  uint64_t arrived = connection_->received() - frame_from_;
+  return millis > 0 && arrived < static_cast<uint64_t>(millis) * kLeastBytesAMilli;
+}
+
+void Session::Heard() {
+  last_heard_ = env_.scheduler().Now();
+  dated_bytes_ = connection_->received();
+  if (presence_ != nullptr) presence_->last_heard = last_heard_;
+  if (options_.health != nullptr && peer_ != nullptr) {
+    options_.health->Heard(peer_->node, last_heard_);
+  }
+}
+
+void Session::ArmTick() {
+  Instant next = env_.scheduler().Now() + options_.keep_alive.ping_every;
+  env_.scheduler().StartTimer(next, [weak = weak_from_this()] {
+    if (std::shared_ptr<Session> self = weak.lock()) self->Tick();
+  });
+}
+
+void Session::Tick() {
+  if (!ended_.ok()) return;
+  Status protection = CheckProtection();
+  if (protection.ok()) protection = CheckCalled();
+  if (!protection.ok() && !options_.server && peer_->certificate != nullptr) {
+    protection = AsUnavailable(protection);
+  }
+  if (!protection.ok()) {
+    End(protection);
+    return;
+  }
+  if (PeerIsSilent()) {
+    End(DisconnectError(Disconnect::kSilent, connection_->remote() + ": nothing was heard"));
+    return;
+  }
+  // A client waits for its server: the deadlines of its calls end what takes too long.
+  if (options_.server && PeerIsStuck()) {
+    End(DisconnectError(Disconnect::kSilent,
+                        connection_->remote() + ": the peer does not take what is sent"));
+    return;
+  }
+  if (frame_since_.has_value() &&
+      env_.scheduler().Now() - *frame_since_ >
+          kFrameTimeout + static_cast<int64_t>(connection_->received() - frame_from_) * kMilli) {
+    End(DisconnectError(Disconnect::kSilent,
+                        connection_->remote() + ": a frame does not come to its end"));
+    return;
+  }
+  SampleMovement();
+  if (!TellProgress() && written_ == written_at_check_) Send(FrameType::kPing, 0, 0, "", Payload());
+  written_at_check_ = written_;
+  ArmTick();
+}
+
+// Of those who call, a server has its own word.
+Status Session::CheckCalled() const {
+  std::shared_ptr<const env::Certificate> proven = connection_->certificate();
+  if (options_.server || options_.health == nullptr || proven == nullptr) return absl::OkStatus();
+  Status trusted = options_.health->Trusts(*proven);
+  return trusted.ok() ? trusted : AsUnavailable(WithRefusal(trusted, Refusal::kCertificate));
+}
+
+Status Session::CheckProtection() const {
+  const std::shared_ptr<const env::Certificate>& proven = peer_->certificate;
+  if (proven == nullptr) {
+    if (env_.network().allows_plain()) return absl::OkStatus();
+    return WithRefusal(absl::PermissionDeniedError("TLS is needed from now on"),
+                       Refusal::kCertificate);
+  }
+  Status admitted = env_.network().Admits(*proven);
+  if (!admitted.ok()) return WithRefusal(admitted, Refusal::kCertificate);
+  // A node whose new CA the others do not trust must find that out, or it would go on leading logs
+  // that no new client can reach.
+  std::shared_ptr<const env::Certificate> own = env_.network().certificate();
+  bool nodes = self_.node != NodeId() && peer_->node != NodeId();
+  if (nodes && own != shown_ && shown_ != nullptr && own != nullptr && !own->keys.empty() &&
+      !shown_->keys.empty() && own->keys.back() != shown_->keys.back()) {
+    return absl::UnavailableError("this node now has a certificate from another CA");
+  }
+  // The network knows the grace of nodes; clients have none.
+  bool ends = options_.server && proven->kind != env::PeerKind::kNode;
+  if (!ends || env::Lasts(*proven, env::TrustRules(), env_.WallNow())) return absl::OkStatus();
+  return WithRefusal(
+      absl::PermissionDeniedError("the certificate of " + env::NameOf(*proven) + " ended at " +
+                                  env::DateText(proven->ends) + "; 'vlog cert make' renews it"),
+      Refusal::kCertificate);
+}
+
+bool Session::PeerIsSilent() {
+  uint64_t received = connection_->received();
+  bool heard = received != heard_bytes_;
+  // What a read has seen was heard then, not now: a later time would delay every failover.
+  if (received != dated_bytes_) Heard();
+  heard_bytes_ = received;
+  silent_checks_ = heard || !reading_ ? 0 : silent_checks_ + 1;
+  return silent_checks_ >= options_.keep_alive.dead_after_checks;
+}
+
+bool Session::PeerIsStuck() {
+  // The system takes bytes in large steps, which are seconds apart on a slow link.
+  uint64_t taken = written_ - connection_->unsent() + outbound_.delivered();
+  bool moves = taken != taken_at_check_ || connection_->unsent() == 0;
+  taken_at_check_ = taken;
+  stuck_checks_ = moves ? 0 : stuck_checks_ + 1;
+  return stuck_checks_ >= options_.keep_alive.dead_after_checks;
+}
+
+}  // namespace vlog::rpc

@@ -1,0 +1,153 @@
+#include "server/load_watch.h"
+
+#include <algorithm>
+
+#include "absl/strings/str_format.h"
+#include "admin/node_wire.h"
+
+namespace vlog::server {
+namespace {
+
+constexpr Duration kHungAfter = std::chrono::seconds(5);
+constexpr Duration kSlowAbove = std::chrono::milliseconds(500);
+constexpr Duration kUnheardAfter = std::chrono::seconds(3);
+constexpr Duration kLogLoadEvery = std::chrono::seconds(5);
+
+constexpr Duration kProbeEvery = std::chrono::seconds(1);
+constexpr int kFailedProbes = 3;
+// Several packets of the full size, which a path with a wrong MTU drops.
+constexpr size_t kProbeBytes = size_t{8} << 10;
+constexpr Backoff kUnusableFor{std::chrono::seconds(10), std::chrono::minutes(5)};
+
+// With more than about two groups in the journal's queue, the disk is what appends wait for.
+constexpr uint64_t kCongestedBytes = uint64_t{2} << 20;
+constexpr uint64_t kLeastCatchUpRate = uint64_t{256} << 10;
+constexpr std::chrono::seconds kMeasureWritesOver(5);
+
+Duration AboveUsual(Duration delay) {
+  return delay > RoundTrip::kUsualLoad ? std::min(delay, RoundTrip::kHighestLoad) : Duration(0);
+}
+
+std::string InSeconds(Duration time) {
+  return absl::StrFormat("%.1f s", std::chrono::duration<double>(time).count());
+}
+
+}  // namespace
+
+void LoadWatch::Look() {
+  const NodeId self = peers_.identity().node;
+  rpc::ClusterLoad& cluster = peers_.health().load();
+  rpc::NodeLoad own{AboveUsual(journal_.load().Delay(Now())), AboveUsual(peers_.LinkDelay()),
+                    journal_.load().Stalled(Now()) >= kHungAfter};
+  for (NodeId witness : cluster.calm(Now()) ? std::vector<NodeId>() : peers_.Nodes()) {
+    if (!peers_.Hears(witness)) continue;
+    for (NodeId node : cluster.Of(witness).load.unusable) Complain(node);
+  }
+  for (auto& [node, suspect] : suspects_) {
+    Examine(node, suspect);
+    if (Now() < suspect.unusable_until) own.unusable.push_back(node);
+  }
+  PaceCatchUp(own.links > Duration(0) ||
+              (own.disk > Duration(0) && journal_.QueuedBytes() > kCongestedBytes));
+  cluster.SetOwn(self, std::move(own));
+  LogChanges();
+}
+
+void LoadWatch::Complain(NodeId node) {
+  if (node != peers_.identity().node && peers_.AddressOf(node) && peers_.Hears(node))
+    suspects_[node].wanted = true;
+}
+
+void LoadWatch::Examine(NodeId node, Suspect& suspect) {
+  const Incarnation incarnation = peers_.health().Of(node).incarnation;
+  if (suspect.incarnation != incarnation)
+    suspect = Suspect{.incarnation = incarnation, .wanted = suspect.wanted};
+  if (suspect.result != nullptr && suspect.result->has_value()) {
+    // Any answer is a success, even a refusal. A silent node is left to the monitors.
+    bool failed = env::DisconnectOf(suspect.result->value_or(Status())) && peers_.Hears(node);
+    suspect.result = nullptr;
+    suspect.channel = nullptr;
+    suspect.failures = failed ? std::min(suspect.failures + 1, kFailedProbes) : 0;
+    suspect.wanted = failed;
+    if (suspect.failures == kFailedProbes) {
+      if (Now() > suspect.unusable_until + kUnusableFor.longest) suspect.hold = Duration(0);
+      if (Now() >= suspect.unusable_until) suspect.hold = kUnusableFor.Following(suspect.hold);
+      suspect.unusable_until = Now() + suspect.hold;
+    }
+  }
+  if (suspect.wanted && suspect.channel == nullptr && Now() >= suspect.probe_at)
+    Probe(node, suspect);
+}
+
+void LoadWatch::Probe(NodeId node, Suspect& suspect) {
+  const Duration timeout = peers_.round_trip().Handover(kProbeEvery);
+  rpc::ChannelOptions options;
+  options.address = peers_.AddressOf(node).value_or(env::Address());
+  options.expected_node = node;
+  options.limits.connect_timeout = timeout;
+  suspect.probe_at = Now() + kProbeEvery;
+  suspect.channel = rpc::NewChannel(env_, peers_.identity(), std::move(options), nullptr);
+  suspect.result = std::make_shared<std::optional<Status>>();
+  rpc::Call call(kMembersMethod, "", rpc::Payload(Bytes(std::string(kProbeBytes, '\0'))),
+                 Now() + timeout);
+  call.expiry = rpc::Expiry::kWithoutProgress;
+  suspect.channel->Start(
+      std::move(call),
+      [result = suspect.result](const StatusOr<rpc::Reply>& reply) { *result = reply.status(); });
+}
+
+// All readers that catch up get half of the bytes that writers do.
+void LoadWatch::PaceCatchUp(bool congested) {
+  if (Now() - measured_at_ >= kMeasureWritesOver) {
+    const uint64_t bytes = journal_.stats().bytes;
+    write_rate_ = (bytes - std::exchange(measured_bytes_, bytes)) / kMeasureWritesOver.count();
+    measured_at_ = Now();
+  }
+  bool writes = write_rate_ > 0 || journal_.stats().bytes > measured_bytes_;
+  catch_up_->SetRate(congested && writes ? std::max(write_rate_ / 2, kLeastCatchUpRate) : 0);
+}
+
+std::vector<NodeId> LoadWatch::UnheardPeers() const {
+  std::vector<NodeId> nodes = peers_.Nodes();
+  std::erase_if(nodes, [this](NodeId node) {
+    const rpc::NodeHealth health = peers_.health().Of(node);
+    return !health.failure || Now() - health.last_heard < kUnheardAfter;
+  });
+  return nodes;
+}
+
+LoadStatus LoadWatch::status() const {
+  const NodeId self = peers_.identity().node;
+  LoadStatus status;
+  status.stalled = journal_.load().Stalled(Now());
+  status.disk_delay = journal_.load().Delay(Now());
+  status.link_delay = peers_.LinkDelay();
+  status.queued_bytes = journal_.QueuedBytes();
+  status.unheard = UnheardPeers();
+  const std::string impairment = peers_.ImpairmentOf(self);
+  status.impaired = status.stalled >= kHungAfter || !impairment.empty();
+  if (status.stalled >= kHungAfter) {
+    status.problem =
+        "its disk has finished no write for " + InSeconds(status.stalled) + "; check the disk";
+  } else if (status.impaired) {
+    status.problem = impairment + "; check its firewall and its network";
+  } else if (status.disk_delay > kSlowAbove) {
+    status.problem =
+        "its disk is slow or overloaded: a write takes " + InSeconds(status.disk_delay);
+  } else if (status.link_delay > kSlowAbove) {
+    status.problem = "its links to the other nodes are overloaded: data waits for " +
+                     InSeconds(status.link_delay);
+  }
+  return status;
+}
+
+void LoadWatch::LogChanges() {
+  if (Now() < log_at_) return;
+  log_at_ = Now() + kLogLoadEvery;
+  const std::string problem = status().problem;
+  if (std::exchange(logged_, !problem.empty()) == !problem.empty()) return;
+  if (problem.empty()) return log_.Info("keeps up with its work again");
+  log_.Warning("does not keep up with its work", {{"reason", problem}});
+}
+
+}  // namespace vlog::server

@@ -1,0 +1,32 @@
+// The sizes and intervals of a journal.
+#ifndef VLOG_STORAGE_JOURNAL_OPTIONS_H_
+#define VLOG_STORAGE_JOURNAL_OPTIONS_H_
+
+#include <cstdint>
+
+#include "base/time.h"
+
+namespace vlog::storage {
+
+struct JournalOptions {
+  uint64_t segment_bytes = uint64_t{64} << 20;
+  // Bytes handed to the disk at once, about 2 ms' worth, so that a seal never queues behind more;
+  // two batches of 512 KiB with their headers fit.
+  uint64_t max_group_bytes = (1 << 20) + (64 << 10);
+  // Checkpoints are at least so many bytes of the journal apart, and several times their own size:
+  // they cost a part of what was written since. This bounds how much is read when the journal is
+  // opened after a crash.
+  uint64_t checkpoint_bytes = 8 << 20;
+  // When idle for this long, an empty group makes the last "synced up to" durable, which shows the
+  // last entries to readers in other processes.
+  Duration idle_mark = std::chrono::milliseconds(10);
+  // After a trim, Close() continues compaction for at most this long, so that short-lived processes
+  // free space too.
+  Duration compact_at_close = std::chrono::seconds(5);
+  // With more than this in the queue, writers that could run ahead of the disk wait for it.
+  uint64_t backlog_bytes = uint64_t{32} << 20;
+};
+
+}  // namespace vlog::storage
+
+#endif  // VLOG_STORAGE_JOURNAL_OPTIONS_H_
