@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 #include "absl/strings/str_cat.h"
+#include "metastore/interrupted.h"
 
 namespace vlog::client {
 namespace {
@@ -131,7 +132,8 @@ Task<StatusOr<rpc::Reply>> ActCaller::Ask(NodeId node, const ActCall* call, Inst
 
 void ActCaller::End(Pending& pending) {
   if (!pending.reply) {
-    pending.reply = absl::DeadlineExceededError("nobody waits for this any more");
+    pending.reply =
+        metastore::Interrupted(absl::DeadlineExceededError("nobody waits for this any more"));
   }
   pending.heard.NotifyAll();
 }

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/user_text.h"
+#include "metastore/interrupted.h"
 #include "virtuallog/acts.h"
 
 namespace vlog::virtuallog {
@@ -155,6 +156,7 @@ Status LogContext::LearnValue(const metastore::Versioned& read) {
 Task<Status> LogContext::Refresh() {
   VLOG_CO_RETURN_IF_ERROR(abandoned_);
   StatusOr<metastore::Versioned> read = co_await metastore_.Read(log_);
+  if (metastore::IsInterrupted(read.status()) && !closing_) co_return co_await Refresh();
   VLOG_CO_RETURN_IF_ERROR(read);
   may_be_old_ = false;
   co_return LearnValue(*read);
@@ -163,6 +165,7 @@ Task<Status> LogContext::Refresh() {
 Task<Status> LogContext::Look() {
   VLOG_CO_RETURN_IF_ERROR(abandoned_);
   StatusOr<metastore::Versioned> read = co_await metastore_.ReadKnown(log_);
+  if (metastore::IsInterrupted(read.status()) && !closing_) co_return co_await Look();
   VLOG_CO_RETURN_IF_ERROR(read);
   may_be_old_ = read->may_be_old;
   co_return LearnValue(*read);

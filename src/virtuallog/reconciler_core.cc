@@ -63,6 +63,10 @@ bool IsUp(const ClusterState& cluster, NodeId node) {
   return cluster.liveness({node, Incarnation(), DiskId()}) == Liveness::kAlive;
 }
 
+bool HasNewDisk(const ClusterState& cluster, const NodeLife& gone) {
+  return cluster.in_service && IsListed(*cluster.in_service, gone.node) && IsUp(cluster, gone.node);
+}
+
 // The segment's nodes after replicas have moved so that it survives the loss of any zone. Empty if
 // it does already, or if the `spares` are not enough for that.
 std::vector<NodeId> SpreadNodes(const Target& target, const loglets::Needs& needs,
@@ -187,6 +191,10 @@ std::optional<Step> StepForActive(const Target& target, const loglets::Needs& ne
   // The parts of a loglet can share the nodes that are left.
   bool shares = !replace.gone.empty() && staying.size() >= needs.replica_count();
   if (replace.nodes.empty() && shares && !target.policy.strict_zones) replace.nodes = staying;
+  // A swap while a node was down may have named the disk that it had before.
+  auto has_new_disk = [&cluster](const NodeLife& life) { return HasNewDisk(cluster, life); };
+  if (replace.nodes.empty() && std::ranges::any_of(replace.gone, has_new_disk))
+    replace.nodes = members;
   if (!replace.nodes.empty()) {
     // With too few spares some absent nodes stay, or the log would have fewer replicas for good.
     for (const NodeLife& life : replace.gone) {
@@ -230,10 +238,7 @@ std::optional<Step> StepForSealed(const Target& target, const SegmentState& segm
   auto is_away = [&](const NodeLife& life) { return cluster.liveness(life) != Liveness::kAlive; };
   auto away =
       static_cast<size_t>(std::count_if(needs.some_of.begin(), needs.some_of.end(), is_away));
-  auto has_new_disk = [&cluster](const NodeLife& life) {
-    return cluster.in_service && IsListed(*cluster.in_service, life.node) &&
-           cluster.liveness({life.node, Incarnation(), DiskId()}) == Liveness::kAlive;
-  };
+  auto has_new_disk = [&cluster](const NodeLife& life) { return HasNewDisk(cluster, life); };
   bool can_replace =
       has_spare || std::any_of(replace.gone.begin(), replace.gone.end(), has_new_disk);
   if (away > 0 && replace.gone.size() == away && can_replace) return replace;

@@ -75,6 +75,33 @@ TEST_CASE("Replication: a record that a replica has only in memory is no copy") 
   CHECK_THAT(Problems(world), Catch::Equals(""));
 }
 
+TEST_CASE("Replication: an open segment that names a former disk gets the present one") {
+  std::string kind = GENERATE("sequencer", "raft", "striped");
+  CAPTURE(kind);
+  OperatorWorld world(1, 3, OfKind(kind), seconds(15));
+  world.Append();
+  world.nodes.Crash(3);
+  world.nodes.RunFor(seconds(2));
+  world.nodes.Format(3);
+  world.nodes.Start(3);
+  world.nodes.RunFor(seconds(90));
+  CHECK_THAT(Problems(world), Catch::Equals(""));
+  CHECK(OnlyLog(world).open_segment()->index <= SegmentIndex(3));
+}
+
+TEST_CASE("Replication: closing one handle of a log fails no read of another") {
+  OperatorWorld world(1);
+  client::Cluster& cluster = *world.user.cluster;
+  auto other = world.user.Run(
+      virtuallog::SharedLog::Open(cluster.env(), cluster.metastore(), cluster.factory(), "a"));
+  REQUIRE(other.ok());
+  auto swapped = StartTask(cluster.env(), world.log->Reconfigure({}));
+  world.nodes.RunFor(std::chrono::microseconds(1));
+  async::SpawnRoot(cluster.env().scheduler().executor(), (*other)->Close());
+  REQUIRE(world.nodes.RunUntil([&] { return swapped->has_value(); }));
+  CHECK(*swapped == absl::OkStatus());
+}
+
 TEST_CASE("Replication: a node gets the records that it missed, and serves them alone") {
   uint64_t seed = GENERATE(range(1, 3));
   OperatorWorld world(seed, 3, OfKind("sequencer"), seconds(20));

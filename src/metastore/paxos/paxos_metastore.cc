@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "metastore/interrupted.h"
+
 namespace vlog::metastore {
 namespace {
 
@@ -68,6 +70,7 @@ Task<StatusOr<Versioned>> PaxosMetastore::ReadKnown(std::string log) {
   Instant deadline = Patience();
   Instant soon = env_.scheduler().Now() + context_->peers.round_trip().Handover(kSoon);
   StatusOr<Chosen> chosen = co_await ReadLog(log, std::min(soon, deadline));
+  if (IsInterrupted(chosen.status())) co_return chosen.status();
   // Who voted in vain has told what was decided before, also one that lost its votes.
   auto known = known_.find(log);
   bool told = known != known_.end() && known->second.version != Version();
@@ -95,6 +98,7 @@ Task<StatusOr<Chosen>> PaxosMetastore::ReadLog(std::string log, Instant deadline
     VLOG_CO_RETURN_IF_ERROR(known);
     StatusOr<Chosen> chosen = co_await ReadRegister(log, *std::move(known), until);
     bool over = context_->closed || EndsOf(log) != ends;
+    if (!chosen.ok() && over && !context_->closed) co_return Interrupted(chosen.status());
     if (absl::IsUnavailable(chosen.status()) && !over && until < deadline) {
       Forget(log);
       until = deadline;

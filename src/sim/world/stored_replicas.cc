@@ -9,6 +9,7 @@
 #include "backup/salvaged_log.h"
 #include "loglets/tombstones.h"
 #include "metastore/paxos/acceptor_server.h"
+#include "server/stream_owners.h"
 
 namespace vlog::testing {
 
@@ -114,6 +115,13 @@ std::string StoredReplicas::FindUnassigned(const std::vector<client::LogView>& l
       bool is_replica = metastore::NewAcceptorStreamState(stream->kind) == nullptr &&
                         dynamic_cast<loglets::TombstoneState*>(stream->state.get()) == nullptr;
       if (!is_replica || assigned.contains(id)) continue;
+      // A prepared successor stays until the chain has passed it, because it may still be chosen.
+      std::optional<LogletId> loglet = server::FindLogletOf(server::HostableKinds(), *stream);
+      auto precedes = [&loglet](const client::LogView& log) {
+        return loglet && log.name == loglet->log && !log.segments.empty() &&
+               log.segments.back().index < loglet->segment;
+      };
+      if (std::ranges::any_of(logs, precedes)) continue;
       return absl::StrCat("node ", node, " keeps the ", stream->kind, " stream ",
                           absl::CHexEscape(stream->key));
     }
