@@ -128,7 +128,7 @@ void Peers::Retry(NodeId node, Duration pause, async::Work retry) {
     bucket->SetRate(kRetriesASecond);
     budget = std::make_shared<Pacer>(env_.scheduler(), std::move(bucket), [] {});
   }
-  env_.scheduler().StartTimer(env_.scheduler().Now() + Jittered(pause, env_.RandomId()),
+  env_.scheduler().StartTimer(env_.scheduler().Now() + Jittered(pause * 2 / 3, env_.RandomId()),
                               [weak = std::weak_ptr(budget), retry = std::move(retry)]() mutable {
                                 if (std::shared_ptr<Pacer> alive = weak.lock())
                                   alive->Add(1, std::move(retry));

@@ -66,7 +66,7 @@ class Peers {
   std::shared_ptr<Channel> Beside(NodeId node);
   // Makes a call whose deadline follows its progress.
   void Start(NodeId node, Lane lane, Call call, CallDone done);
-  // Runs `retry` after `pause` and some jitter, within the budget of retries to that node.
+  // Runs `retry` after `pause` less some jitter, within the budget of retries to that node.
   void Retry(NodeId node, Duration pause, async::Work retry);
 
   // Connects to `node`, and again whenever the connection is lost, although nobody calls: so that

@@ -92,8 +92,9 @@ TEST_CASE("Replication: an open segment that names a former disk gets the presen
 TEST_CASE("Replication: closing one handle of a log fails no read of another") {
   OperatorWorld world(1);
   client::Cluster& cluster = *world.user.cluster;
-  auto other = world.user.Run(
-      virtuallog::SharedLog::Open(cluster.env(), cluster.metastore(), cluster.factory(), "a"));
+  loglets::LogletFactory factory;
+  auto other =
+      world.user.Run(virtuallog::SharedLog::Open(cluster.env(), cluster.metastore(), factory, "a"));
   REQUIRE(other.ok());
   auto swapped = StartTask(cluster.env(), world.log->Reconfigure({}));
   world.nodes.RunFor(std::chrono::microseconds(1));

@@ -295,7 +295,8 @@ Task<Status> LogWorkload::ReadAll(std::string handle, Lsn tail) {
     if (!item.ok()) co_return Annotate(item.status(), "final read");
     for (checker::ReadItem& each : HistoryRecorder::Items(*item)) items.push_back(std::move(each));
   }
-  items.push_back(checker::ReadItem::Unwritten(tail.value()));
+  // The backlog of writers that have ended may have moved the tail meanwhile.
+  items.push_back(checker::ReadItem::Unwritten(reader->position().value()));
   history_.OkReadToEnd(name_, id, std::move(items));
   co_return absl::OkStatus();
 }

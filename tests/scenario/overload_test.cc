@@ -1,0 +1,254 @@
+// Overload slows a log down and never stops it. All times are simulated.
+#include <catch2/catch.hpp>
+#include <list>
+
+#include "base/backoff.h"
+#include "scenario/lifecycle.h"
+#include "sim/runner/experiment.h"
+#include "sim/scenario/parse.h"
+
+namespace vlog::testing::overload_test {
+namespace {
+
+using namespace lifecycle;  // NOLINT(google-build-using-namespace)
+using std::chrono::milliseconds;
+using std::chrono::seconds;
+
+auto Kinds() {
+  return Catch::Generators::values<std::string>(
+      {"sequencer", "raft", "paxos", "ledger", "isr", "striped"});
+}
+
+RunReport Passes(const std::string& kind, const std::string& lines) {
+  const std::string text = "log " + kind + ", led by 1\n" + lines;
+  INFO(text);
+  StatusOr<scenario::Scenario> parsed = scenario::ParseScenario(text, "a.vlog");
+  REQUIRE(parsed.status() == absl::OkStatus());
+  RunReport report = RunExperiment(*parsed, 1, RunOptions());
+  INFO(report.rule << ": " << report.why);
+  CHECK(report.ok());
+  return report;
+}
+
+// A client that keeps a number of appends in flight.
+struct Writer {
+  Writer(NodeWorld& nodes, const std::string& host) : person(nodes, host) {
+    person.Connect(2);
+    log = person.Run(person.cluster->OpenLog("a")).value();
+    appender = log->NewAppender();
+  }
+  Writer(const Writer&) = delete;
+  Writer& operator=(const Writer&) = delete;
+  ~Writer() { person.env->Crash(); }
+
+  void Keep(int appends, size_t bytes) {
+    for (; appends > 0; --appends, ++open) {
+      appender->Append(std::string(bytes, 'x'), [this, bytes](const StatusOr<Lsn>& at) {
+        --open;
+        acked += at.ok() ? bytes : 0;
+        if (goes_on) Keep(1, bytes);
+      });
+    }
+  }
+
+  Person person;
+  virtuallog::SharedLog* log = nullptr;
+  std::unique_ptr<virtuallog::Appender> appender;
+  uint64_t acked = 0;  // bytes
+  int open = 0;
+  bool goes_on = true;
+};
+
+Duration TimeToAppend(OperatorWorld& world) {
+  const Instant began = world.nodes.world.now();
+  REQUIRE(world.user.Run(world.appender->Append(std::string("light"))).ok());
+  return world.nodes.world.now() - began;
+}
+
+client::ClusterView View(OperatorWorld& world) {
+  return world.user.Run(client::Look(*world.user.cluster, {}));
+}
+
+TEST_CASE("Overload: ten times the load keeps the goodput, without resending or a failover") {
+  const std::string kind = GENERATE(Kinds());
+  const auto [hardware, capacity] = GENERATE(
+      table<std::string, int>({{"links 2 MB/s\nbatches 64 KiB\nwrite 6 writers, 20000 B, ", 90},
+                               {"disks 1 MB/s\nbatches 64 KiB\nwrite 6 writers, 20000 B, ", 50},
+                               {"cpu 2ms\nbatches 1 KiB\nwrite 6 writers, 500 B, ", 400}}));
+  const std::string rest =
+      "/s\nwarmup 3s\n9s end\nexpect segments <= 1\nexpect resent <= 1 %\nexpect queued <= 8 "
+      "MiB\nexpect no failed appends\n";
+  const double peak = Passes(kind, absl::StrCat(hardware, capacity, rest)).figures.appends.rate();
+  const double overloaded =
+      Passes(kind, absl::StrCat(hardware, 10 * capacity, rest)).figures.appends.rate();
+  CAPTURE(kind, hardware);
+  CHECK(overloaded >= 0.8 * peak);
+  CHECK(overloaded < 1.5 * capacity);
+}
+
+TEST_CASE(
+    "Overload: a light writer passes a backlog, and its latency is normal once that has drained") {
+  const std::string kind = GENERATE(Kinds());
+  const bool links = GENERATE(true, false);
+  CAPTURE(kind, links);
+  OperatorWorld world(1, 3, OfKind(kind));
+  if (links) world.nodes.fabric.SetBandwidth(12'000'000);
+  if (!links) world.nodes.TuneDisks([](env::SimDiskImage& disk) { disk.SetBandwidth(6'000'000); });
+  std::list<Writer> heavy;
+  for (int i = 0; i < 16; ++i) heavy.emplace_back(world.nodes, absl::StrCat("heavy", i));
+  for (Writer& each : heavy) {
+    each.goes_on = false;
+    each.Keep(20, 100'000);
+  }
+  auto drained = [&heavy] {
+    return std::ranges::all_of(heavy, [](const Writer& each) { return each.open == 0; });
+  };
+  Duration longest(0);
+  while (!drained()) longest = std::max(longest, TimeToAppend(world));
+  // The backlog takes over five seconds. Each stripe has a queue of its own.
+  CHECK(longest < (kind == "striped" ? seconds(4) : seconds(2)));
+  for (const Writer& each : heavy) CHECK(each.acked == 2'000'000);
+  CHECK(OnlyLog(world).open_segment()->index == SegmentIndex(0));
+  world.nodes.RunFor(seconds(2));
+  CHECK(TimeToAppend(world) < milliseconds(20));
+}
+
+TEST_CASE("Overload: appends, large reads, swaps and snapshots finish on slow links and disks") {
+  const std::string kind = GENERATE(Kinds());
+  const std::string swap = "8s swap to " + kind + ", led by 2\nexpect swaps >= 1\n";
+  const std::string slow_disks =
+      "1s disk 1 slow by 1s\n1s disk 2 slow by 1s\n1s disk 3 slow by 1s\n";
+  CHECK(Passes(kind, swap + "links 0.25 MB/s\nwrite 1 writer, 1048576 B, 1 outstanding\n45s "
+                            "end\nexpect no failed appends")
+            .acked >= 2);
+  Passes(kind, swap + slow_disks +
+                   "write 2 writers, 1048576 B, 0.1/s\nwarmup 1s\n80s end\nexpect no failed "
+                   "appends\nexpect segments <= 2");
+  CHECK(Passes(kind, "links 0.25 MB/s\nrun replicas, 2 clients\n5s end")
+            .faults["image loaded into a store"]
+            .fired > 0);
+}
+
+TEST_CASE("Overload: a reader's own deadline holds, and its next call continues the transfer") {
+  OperatorWorld world(1);
+  REQUIRE(world.user.Run(world.appender->Append(std::string(1 << 20, 'x'))).ok());
+  world.nodes.RunFor(seconds(1));
+  world.nodes.fabric.SetBandwidth(250'000);
+  std::unique_ptr<virtuallog::Reader> reader = world.log->NewReader(Lsn());
+  const Instant began = world.nodes.world.now();
+  CHECK(absl::IsUnavailable(world.user.Run(reader->Next(began + seconds(3))).status()));
+  CHECK(world.nodes.world.now() == began + seconds(3));
+  CHECK(world.user.Run(reader->Next(began + seconds(5))).ok());
+}
+
+Task<Status> ReadOverAndOver(virtuallog::SharedLog* log, int* reads) {
+  for (;; ++*reads) {
+    std::unique_ptr<virtuallog::Reader> reader = log->NewReader(Lsn());
+    StatusOr<virtuallog::ReadItem> item = co_await reader->Next();
+    VLOG_CO_RETURN_IF_ERROR(item);
+  }
+}
+
+TEST_CASE("Overload: readers that catch up yield to appends, and do not fail") {
+  OperatorWorld world(1);
+  world.nodes.fabric.SetBandwidth(4'000'000);
+  std::list<Writer> readers;
+  for (int i = 0; i < 24; ++i) readers.emplace_back(world.nodes, absl::StrCat("reader", i));
+  Writer writer(world.nodes, "writer");
+  writer.Keep(20, 100'000);
+  world.nodes.RunFor(seconds(6));
+  const uint64_t alone = writer.acked;
+  int reads = 0;
+  std::list<Outcome<Status>> ends;
+  for (Writer& each : readers)
+    ends.push_back(StartTask(*each.person.env, ReadOverAndOver(each.log, &reads)));
+  world.nodes.RunFor(seconds(6));
+  CHECK(writer.acked - alone > alone * 6 / 10);
+  CHECK(reads > 0);
+  for (const Outcome<Status>& each : ends) CHECK_FALSE(each->has_value());
+}
+
+TEST_CASE("Overload: a hung disk holds bounded memory, and the status names it with its lag") {
+  const std::string kind = GENERATE(Kinds());
+  const uint64_t hung = GENERATE(1, 3);
+  CAPTURE(kind, hung);
+  OperatorWorld world(1, 3, OfKind(kind));
+  world.nodes.SetSetting("limits-in-flight", "16MiB");
+  REQUIRE(world.nodes.Stop(3).ok());
+  world.nodes.Start(3);
+  world.nodes.RunFor(seconds(15));
+  world.Append();
+  world.nodes.image(hung).SetHung(true);
+  const int records = hung == 3 ? 120 : 2;
+  for (int i = 0; i < records; ++i)
+    REQUIRE(world.user.Run(world.appender->Append(std::string(200'000, 'x'))).ok());
+  CHECK(world.nodes.node(hung)->journal().QueuedBytes() < (8U << 20));
+  client::ClusterView view = View(world);
+  for (const client::CopyHealth& copy : client::HealthOf(view, view.logs[0]).copies) {
+    if (copy.replica.node == NodeId(3) && hung == 3) CHECK(copy.lag >= 100);
+  }
+  world.nodes.RunFor(seconds(7));
+  view = View(world);
+  CHECK_THAT(client::ImpairmentOf(view, NodeId(hung)), Catch::Contains("finished no write"));
+  CHECK(client::ImpairmentOf(view, NodeId(2)).empty());
+  const client::LogHealth health = client::HealthOf(view, view.logs[0]);
+  CHECK(health.leader != NodeId(hung));
+  for (const loglets::NodeLife& sequencer : health.sequencers)
+    CHECK(sequencer.node != NodeId(hung));
+  CHECK(TimeToAppend(world) < seconds(1));
+}
+
+TEST_CASE("Overload: the status names a node that reaches none of its peers") {
+  OperatorWorld world(1);
+  for (const char* peer : {"n1", "n2"}) {
+    world.nodes.fabric.Cut("n3", peer);
+    world.nodes.fabric.Cut(peer, "n3");
+  }
+  world.nodes.RunFor(seconds(6));
+  CHECK(client::ImpairmentOf(View(world), NodeId(3)) == "it cannot reach nodes 1, 2");
+}
+
+TEST_CASE("Overload: a leader that drops new connections is replaced within ten seconds") {
+  const std::string kind = GENERATE(Kinds());
+  Passes(kind,
+         "write 1 writer, 20000 B, 2/s\n600ms firewall leader\n700ms kill client 1 for 10ms\n40s "
+         "end\nexpect pause < 10s\nexpect segments <= 3");
+}
+
+TEST_CASE("Overload: neither one client's complaint nor an unusable majority moves a log") {
+  OperatorWorld world(1);
+  Writer writer(world.nodes, "cut");
+  const bool majority = GENERATE(false, true);
+  for (const char* node : {"n1", "n2"}) {
+    world.nodes.fabric.Cut("cut", node);
+    if (majority) world.nodes.fabric.DropConnects(node, true);
+  }
+  writer.Keep(1, 10);
+  world.nodes.RunFor(seconds(30));
+  CHECK(writer.acked == 0);
+  CHECK_FALSE(world.nodes.node(1)->status().load.impaired);
+  CHECK(world.OpenNeeds().all_of[0].node == NodeId(1));
+}
+
+TEST_CASE("Overload: a killed or frozen leader is replaced as fast as ever") {
+  const std::string kind = GENERATE(Kinds());
+  Passes(kind, "1s kill leader\n2s end\nexpect pause < 40ms");
+  Passes(kind, "1s pause leader\n2s end\nexpect pause < " +
+                   std::string(kind == "isr" ? "470ms" : "370ms"));
+}
+
+TEST_CASE("Overload: a bound doubles once for overlapping expiries, and decays") {
+  GrowingBound bound;
+  const Instant start(seconds(100));
+  bound.Expired(start, start + seconds(1));
+  bound.Expired(start, start + seconds(2));
+  CHECK(bound.Of(seconds(1), start + seconds(2)) == seconds(2));
+  for (int i = 2; i < 10; ++i) bound.Expired(start + seconds(i), start + seconds(i + 1));
+  CHECK(bound.Of(seconds(1), start + seconds(10)) == seconds(16));
+  CHECK(bound.Of(seconds(1), start + seconds(40)) == seconds(4));
+  CHECK(bound.Of(seconds(1), start + seconds(400)) == seconds(1));
+}
+
+}  // namespace
+
+}  // namespace vlog::testing::overload_test
