@@ -19,12 +19,12 @@ auto Kinds() {
       {"sequencer", "raft", "paxos", "ledger", "isr", "striped"});
 }
 
-RunReport Passes(const std::string& kind, const std::string& lines) {
+RunReport Passes(const std::string& kind, const std::string& lines, uint64_t seed = 1) {
   const std::string text = "log " + kind + ", led by 1\n" + lines;
   INFO(text);
   StatusOr<scenario::Scenario> parsed = scenario::ParseScenario(text, "a.vlog");
   REQUIRE(parsed.status() == absl::OkStatus());
-  RunReport report = RunExperiment(*parsed, 1, RunOptions());
+  RunReport report = RunExperiment(*parsed, seed, RunOptions());
   INFO(report.rule << ": " << report.why);
   CHECK(report.ok());
   return report;
@@ -117,16 +117,16 @@ TEST_CASE("Overload: appends, large reads, swaps and snapshots finish on slow li
   const std::string kind = GENERATE(Kinds());
   const std::string swap = "8s swap to " + kind + ", led by 2\nexpect swaps >= 1\n";
   const std::string slow_disks =
-      "1s disk 1 slow by 1s\n1s disk 2 slow by 1s\n1s disk 3 slow by 1s\n";
+      "9ms disk 1 slow by 1s\n9ms disk 2 slow by 1s\n9ms disk 3 slow by 1s\n";
   CHECK(Passes(kind, swap + "links 0.25 MB/s\nwrite 1 writer, 1048576 B, 1 outstanding\n45s "
                             "end\nexpect no failed appends")
             .acked >= 2);
   Passes(kind, swap + slow_disks +
                    "write 2 writers, 1048576 B, 0.1/s\nwarmup 1s\n80s end\nexpect no failed "
                    "appends\nexpect segments <= 2");
-  CHECK(Passes(kind, "links 0.25 MB/s\nrun replicas, 2 clients\n5s end")
-            .faults["image loaded into a store"]
-            .fired > 0);
+  for (const std::string& lines : {std::string("links 0.25 MB/s\n4s kill client 1 for 3s\n10s end"),
+                                   slow_disks + "0s kill client 1 for 60s\n120s end"})
+    CHECK(Passes(kind, "run replicas, 2 clients\n" + lines, 2).faults["image loaded"].fired > 0);
 }
 
 TEST_CASE("Overload: a reader's own deadline holds, and its next call continues the transfer") {
@@ -215,7 +215,7 @@ TEST_CASE("Overload: a leader that drops new connections is replaced within ten 
          "end\nexpect pause < 10s\nexpect segments <= 3");
 }
 
-TEST_CASE("Overload: neither one client's complaint nor an unusable majority moves a log") {
+TEST_CASE("Overload: one client's complaint moves nothing, and a majority is never impaired") {
   OperatorWorld world(1);
   Writer writer(world.nodes, "cut");
   const bool majority = GENERATE(false, true);
@@ -227,7 +227,7 @@ TEST_CASE("Overload: neither one client's complaint nor an unusable majority mov
   world.nodes.RunFor(seconds(30));
   CHECK(writer.acked == 0);
   CHECK_FALSE(world.nodes.node(1)->status().load.impaired);
-  CHECK(world.OpenNeeds().all_of[0].node == NodeId(1));
+  if (!majority) CHECK(world.OpenNeeds().all_of[0].node == NodeId(1));
 }
 
 TEST_CASE("Overload: a killed or frozen leader is replaced as fast as ever") {

@@ -247,8 +247,16 @@ void SequencerLife::Send(SequencerCore::Seal seal) {
                    epoch = links_[server].epoch](StatusOr<rpc::Reply> reply) {
     std::optional<ServerWord> word = self->WordOf(server, epoch, std::move(reply));
     if (!word) return;
-    self->core_.OnSealReply(server, *word, self->Now());
-    self->Settle();
+    auto take = [weak = self->weak_from_this(), server, epoch, word = *word] {
+      std::shared_ptr<SequencerLife> life = weak.lock();
+      if (life == nullptr || life->links_[server].epoch != epoch) return;
+      life->core_.OnSealReply(server, word, life->Now());
+      life->Settle();
+    };
+    if (word->code != ServerCode::kFull) return take();
+    // The core asks again at once, and a full disk refuses at once.
+    self->peers_.Retry(self->core_.params().replicas[server].node, self->options_.flow.retry,
+                       std::move(take));
   };
   rpc::Call call = CallTo(server, kSealMethod, Encode(id_, seal.request));
   links_[server].Start(std::move(call), std::move(answered));
