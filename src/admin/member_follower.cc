@@ -91,7 +91,8 @@ Task<void> MemberFollower::Refresh(std::shared_ptr<MemberFollower> self) {
 Task<void> MemberFollower::CheckAddress(std::shared_ptr<MemberFollower> self, NodeId node) {
   size_t answers = 0;
   co_await Ask(self, node, &answers);
-  if (answers == 0) co_await Refresh(self);
+  // The first attempts to connect to the other nodes may outlast one round.
+  for (int round = 0; answers == 0 && round < 2; ++round) co_await Refresh(self);
 }
 
 std::vector<NodeId> MemberFollower::Unreachable() const {

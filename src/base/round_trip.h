@@ -11,10 +11,11 @@ namespace vlog {
 
 // A timeout is its value for a local network plus a number of round trips, which depends on what
 // it waits for. An outer timeout has a later class than those inside it, so it stays the longer
-// one. Heartbeats, polling intervals and deadlines that users set do not change.
+// one. Polling intervals and deadlines that users set do not change.
 //
 // Those that wait for a quorum's work also grow with the load: the time that the quorum's disks
-// and links need at present for what is queued. Failure detection, by Exchange(), does not.
+// and links need at present for what is queued. Failure detection does not. It grows only with the
+// stall: the time for which TCP may deliver nothing on a congested link.
 class RoundTrip {
  public:
   // The values for a local network already allow for this much.
@@ -34,22 +35,38 @@ class RoundTrip {
     loaded.load_ = std::max(load_, std::min(load, kHighestLoad) - kUsualLoad);
     return loaded;
   }
+  RoundTrip WithStall(Duration stall) const {
+    RoundTrip stalled = *this;
+    stalled.stall_ = stall;
+    return stalled;
+  }
+  Duration stall() const { return stall_; }
   // Above the usual.
   Duration load() const { return load_; }
 
   // A request and its reply.
   Duration Exchange(Duration local) const { return local + 2 * excess_; }
-  // The same, if the reply waits for an fsync.
-  Duration Write(Duration local) const { return Exchange(local) + 2 * load_; }
+  // The silence after which a peer is suspected.
+  Duration Silence(Duration local) const { return Exchange(local) + stall_; }
+  // The pause between heartbeats, which must not fill a congested link.
+  Duration Heartbeat(Duration local) const { return local + std::min(stall_ / 16, kLongest / 2); }
+  // A request whose reply waits for an fsync.
+  Duration Write(Duration local) const { return Exchange(local) + 2 * load_ + stall_ / 4; }
   // A request whose handler makes requests itself, or one that must connect first.
-  Duration Nested(Duration local) const { return local + 4 * excess_ + 3 * load_; }
+  Duration Nested(Duration local) const { return local + 4 * excess_ + 3 * load_ + stall_; }
   // The bounds of the silence after which an election starts.
-  Duration ElectionMin(Duration local) const { return local + 5 * excess_ + 2 * vote_load(); }
-  Duration ElectionMax(Duration local) const { return local + 10 * excess_ + 4 * vote_load(); }
+  Duration ElectionMin(Duration local) const {
+    return local + 5 * excess_ + 2 * vote_load() + stall_;
+  }
+  Duration ElectionMax(Duration local) const {
+    return local + 10 * excess_ + 4 * vote_load() + 2 * stall_;
+  }
   // An election or a swap that another process runs.
-  Duration Handover(Duration local) const { return local + 16 * excess_ + 6 * load_; }
+  Duration Handover(Duration local) const { return local + 16 * excess_ + 6 * load_ + 2 * stall_; }
   // A whole operation, with its retries.
-  Duration Operation(Duration local) const { return local + 40 * excess_ + 12 * load_; }
+  Duration Operation(Duration local) const {
+    return local + 40 * excess_ + 12 * load_ + 4 * stall_;
+  }
 
   friend bool operator==(const RoundTrip&, const RoundTrip&) = default;
 
@@ -59,6 +76,7 @@ class RoundTrip {
 
   Duration excess_{0};
   Duration load_{0};
+  Duration stall_{0};
 };
 
 }  // namespace vlog

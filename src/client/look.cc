@@ -13,7 +13,15 @@ namespace {
 constexpr int kLooksAtOnce = 16;
 
 Task<void> AskNode(Cluster& cluster, NodeId node, Instant deadline, NodeView* view) {
+  const std::optional<env::Address> address = cluster.nodes().peers().AddressOf(node);
   StatusOr<server::NodeStatus> status = co_await cluster.nodes().StatusOf(node, deadline);
+  // Meanwhile the node may have been found at another address, or its link to be congested.
+  rpc::Peers& peers = cluster.nodes().peers();
+  if (!status.ok() &&
+      (peers.AddressOf(node) != address || peers.round_trip().stall() > Duration(0))) {
+    deadline = cluster.env().scheduler().Now() + peers.round_trip().Nested(std::chrono::seconds(1));
+    status = co_await cluster.nodes().StatusOf(node, deadline);
+  }
   view->answer = status.status();
   if (status.ok()) view->status = *std::move(status);
 }
@@ -44,6 +52,9 @@ void GuessVoters(ClusterView* view) {
 
 Status CheckVoters(const ClusterView& view) {
   const std::vector<Replica>& voters = view.voters.acceptors;
+  if (std::ranges::none_of(view.nodes, [](const auto& each) { return each.second.answer.ok(); }))
+    return absl::UnavailableError(
+        "no node answered in time; the nodes are down, unreachable or overloaded");
   if (voters.empty()) return absl::UnavailableError("no node has joined the cluster yet");
   size_t serving = view.Serving(voters);
   size_t needed = consensus::Majority(voters.size());

@@ -52,6 +52,7 @@ uint64_t CallTable::Add(const Call& call, CallDone done) {
   bytes_ += entry.bytes;
   if (call.deadline != Instant::Max()) {
     entry.expiry = call.expiry;
+    entry.added = scheduler_.Now();
     if (call.expiry == Expiry::kWithoutProgress) entry.timeout = call.deadline - scheduler_.Now();
     entry.deadline = call.deadline - postponed_;
     deadlines_.emplace(entry.deadline, id);
@@ -119,6 +120,7 @@ bool CallTable::Extend(uint64_t id, Entry& entry) {
   if (!std::exchange(entry.delivered, movement.delivered >= entry.end))
     moved = std::max(moved, movement.outbound);
   if (answered_.first < id) moved = std::max(moved, answered_.second);
+  moved = std::max(moved, entry.added) + movement.stall;
   if (moved + entry.timeout <= scheduler_.Now()) return false;
   deadlines_.erase({entry.deadline, id});
   entry.deadline = moved + entry.timeout - postponed_;

@@ -54,6 +54,7 @@ class CallTable : public std::enable_shared_from_this<CallTable> {
     size_t bytes = 0;
     bool sent = false;
     Expiry expiry = Expiry::kFixed;
+    Instant added;
     Duration timeout{0};
     uint64_t end = 0;
     bool delivered = false;  // when its deadline last came

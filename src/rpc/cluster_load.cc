@@ -1,6 +1,7 @@
 #include "rpc/cluster_load.h"
 
 #include <algorithm>
+#include <utility>
 
 namespace vlog::rpc {
 
@@ -37,6 +38,12 @@ void ClusterLoad::SampleLink(NodeId node, Duration lag, Instant now) {
   entry.link = lag;
   entry.link_until = now + std::min(kShortestPeak + lag, kLongestPeak);
   links_until_ = std::max(links_until_, entry.link_until);
+}
+
+void ClusterLoad::SampleClient(uint64_t client, Duration lag, Instant now) {
+  constexpr Duration kTogether = std::chrono::seconds(1);
+  const auto [other, at] = std::exchange(lagging_client_, {client, now});
+  if (other != client && now - at < kTogether) clients_.Raise(std::min(4 * lag, kTogether), now);
 }
 
 void ClusterLoad::Forget(NodeId node) {

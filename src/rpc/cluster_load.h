@@ -7,6 +7,7 @@
 
 #include "base/ids.h"
 #include "base/time.h"
+#include "rpc/congestion.h"
 
 namespace vlog::rpc {
 
@@ -17,6 +18,13 @@ struct NodeLoad {
   bool hung = false;             // no write finishes
   std::vector<NodeId> unusable;  // nodes that it hears, but that take no new connection from it
   friend bool operator==(const NodeLoad&, const NodeLoad&) = default;
+};
+
+// Packet loss counts as congestion only while some node moves bulk data. Otherwise the link is
+// faulty, and its node is better replaced.
+struct Congestion {
+  Instant busy_until;
+  Stall stall;
 };
 
 class ClusterLoad {
@@ -36,9 +44,19 @@ class ClusterLoad {
   void Reported(NodeId node, Incarnation incarnation, uint64_t version, NodeLoad load);
   // Bytes that move to or from the node have waited for `lag`.
   void SampleLink(NodeId node, Duration lag, Instant now);
+  // The same for a client. Only a lag that two clients share can be this node's.
+  void SampleClient(uint64_t client, Duration lag, Instant now);
+  Duration ClientLag(Instant now) const { return clients_.At(now); }
   void Forget(NodeId node);
 
   const Entry& Of(NodeId node) const;
+  // What this process has measured, which it reports in its pings, and what nodes have reported.
+  Congestion& measured() { return measured_; }
+  Congestion& told() { return told_; }
+  bool busy(Instant now) const { return now < std::max(measured_.busy_until, told_.busy_until); }
+  Duration stall(Instant now) const {
+    return std::max(measured_.stall.At(now), told_.stall.At(now));
+  }
   // Nothing is slow or impaired.
   bool calm(Instant now) const { return !reported_ && now >= links_until_; }
 
@@ -49,6 +67,10 @@ class ClusterLoad {
   Entry none_;
   bool reported_ = false;
   Instant links_until_;
+  Congestion measured_;
+  Congestion told_;
+  Stall clients_;
+  std::pair<uint64_t, Instant> lagging_client_;
 };
 
 }  // namespace vlog::rpc

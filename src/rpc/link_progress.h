@@ -17,6 +17,7 @@ struct Movement {
   Instant inbound;
   Instant outbound;
   uint64_t delivered = 0;
+  Duration stall{0};
 };
 
 class LinkProgress {

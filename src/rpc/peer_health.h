@@ -57,6 +57,7 @@ class PeerHealth {
   Duration longest_round_trip() const { return longest_; }
   // The longest that was measured or reported, for all timeouts of this process.
   RoundTrip round_trip() const { return round_trip_; }
+  RoundTrip round_trip(Instant now) const { return round_trip_.WithStall(load_.stall(now)); }
   // The node has left the cluster.
   void Forget(NodeId node);
 

@@ -82,7 +82,8 @@ std::optional<env::Address> Peers::AddressOf(NodeId node) const {
 bool Peers::SeemsSilent(NodeId node) const {
   NodeHealth health = health_.Of(node);
   if (node == identity_.node || health.last_heard == Instant() || health.failure) return false;
-  Duration bound = std::max(health_.round_trip().Exchange(kSeemsSilent), 2 * health.usual_gap);
+  Duration bound = std::max(health_.round_trip(env_.scheduler().Now()).Silence(kSeemsSilent),
+                            2 * health.usual_gap);
   return env_.scheduler().Now() - health.last_heard > bound;
 }
 

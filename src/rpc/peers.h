@@ -87,8 +87,9 @@ class Peers {
   // --- Load; in peers_load.cc ---
   // With the load of the fastest majority of the nodes, so one slow node stretches no timeout.
   RoundTrip round_trip() const;
-  // Also with that of the fastest `disks` disks and `links` links of these replicas.
-  RoundTrip round_trip(std::span<const Replica> replicas, size_t disks, size_t links) const;
+  // For a leader: also with that of its clients, and of the links and the fastest `disks` disks of
+  // these replicas.
+  RoundTrip round_trip(std::span<const Replica> replicas, size_t disks) const;
   // How long this process's bytes wait on their way to a majority.
   Duration LinkDelay() const;
   // Why the node should not lead although it is up; "" if it may. Never a majority is impaired.

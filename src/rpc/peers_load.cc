@@ -25,7 +25,8 @@ bool Peers::Hears(NodeId node) const {
   const NodeHealth health = health_.Of(node);
   if (health.last_heard == Instant() || (health.failure && health.failed_at >= health.last_heard))
     return false;
-  Duration bound = std::max(health_.round_trip().Exchange(kNotHeard), 2 * health.usual_gap);
+  Duration bound =
+      std::max(health_.round_trip(env_.scheduler().Now()).Silence(kNotHeard), 2 * health.usual_gap);
   return env_.scheduler().Now() - health.last_heard <= bound;
 }
 
@@ -56,7 +57,7 @@ Duration Peers::LinkDelay() const {
 
 RoundTrip Peers::round_trip() const {
   const Instant now = env_.scheduler().Now();
-  if (health_.load().calm(now)) return health_.round_trip();
+  if (health_.load().calm(now)) return health_.round_trip(now);
   if (now >= load_.first) {
     const std::vector<NodeId> nodes = Nodes();
     Duration links = QuorumDelay(nodes, MajorityOf(nodes), Resource::kLink);
@@ -66,15 +67,22 @@ RoundTrip Peers::round_trip() const {
     }
     load_ = {now + kLoadHolds, links + QuorumDelay(nodes, MajorityOf(nodes), Resource::kDisk)};
   }
-  return health_.round_trip().WithLoad(load_.second);
+  return health_.round_trip(now).WithLoad(load_.second);
 }
 
-RoundTrip Peers::round_trip(std::span<const Replica> replicas, size_t disks, size_t links) const {
-  if (health_.load().calm(env_.scheduler().Now())) return health_.round_trip();
+RoundTrip Peers::round_trip(std::span<const Replica> replicas, size_t disks) const {
+  const Instant now = env_.scheduler().Now();
+  const RoundTrip trip = round_trip().WithLoad(health_.load().ClientLag(now));
+  if (health_.load().calm(now)) return trip;
   absl::InlinedVector<NodeId, kUsualNodes> nodes;
-  for (const Replica& replica : replicas) nodes.push_back(replica.node);
-  return round_trip().WithLoad(QuorumDelay(nodes, disks, Resource::kDisk) +
-                               QuorumDelay(nodes, links, Resource::kLink));
+  for (const Replica& replica : replicas) {
+    // An impaired replica is replaced, not waited for.
+    if (!health_.load().Of(replica.node).load.hung || ImpairmentOf(replica.node).empty())
+      nodes.push_back(replica.node);
+  }
+  // The slowest link counts, because the others may share it and be waiting to retransmit.
+  return trip.WithLoad(QuorumDelay(nodes, disks, Resource::kDisk) +
+                       QuorumDelay(nodes, nodes.size(), Resource::kLink));
 }
 
 std::string Peers::ComplaintAbout(NodeId node, const std::vector<NodeId>& nodes) const {

@@ -315,7 +315,7 @@ void RemoteChannel::State::Pause() {
 Duration RemoteChannel::State::ConnectTimeout() const {
   Duration timeout = options_.limits.connect_timeout;
   if (identity_.node == NodeId()) timeout *= 1 << timeouts_;
-  return health_ == nullptr || shut_ ? timeout : health_->round_trip().Nested(timeout);
+  return health_ == nullptr || shut_ ? timeout : health_->round_trip(Now()).Nested(timeout);
 }
 
 bool RemoteChannel::State::MayConnect() const {

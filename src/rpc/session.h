@@ -63,6 +63,8 @@ class Session : public std::enable_shared_from_this<Session> {
   // Called when bytes are found to wait in either direction.
   void OnBacklog(std::function<void()> backlog) { backlog_ = std::move(backlog); }
   Movement SampleMovement();
+  // See congestion.h.
+  Duration stall() const;
   // Bytes of requests or replies so far.
   uint64_t sent() const { return outbound_.sent(); }
   // Tells the server that nobody waits for this request any more.
@@ -95,6 +97,8 @@ class Session : public std::enable_shared_from_this<Session> {
   void Ended(const Status& why);
   void FindExpired(std::string_view window);
   void NoteLag(Duration lag);
+  void MeasureCongestion();
+  int64_t ChecksUntilDead() const;
   // False if there is nothing new.
   bool TellProgress();
   void Heard();
@@ -127,6 +131,10 @@ class Session : public std::enable_shared_from_this<Session> {
   uint64_t taken_at_check_ = 0;  // written and taken by the system
   int stuck_checks_ = 0;
 
+  CongestionMeter meter_;
+  Stall stall_;
+  Instant ping_at_;
+  Instant tell_busy_at_;
   LinkProgress outbound_;
   Movement movement_;
   Duration inbound_lag_{0};

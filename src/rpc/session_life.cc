@@ -19,6 +19,10 @@ constexpr Duration kFrameStart = std::chrono::seconds(1);
 constexpr uint64_t kLeastBytesAMilli = 4;
 constexpr Duration kMilli = std::chrono::milliseconds(1);
 
+// A process is busy for so long after it had so many bytes in flight on one connection.
+constexpr Duration kBusyFor = std::chrono::seconds(10);
+constexpr uint64_t kBulkBytes = uint64_t{16} << 10;
+
 NodeLoad LoadOf(const pb::Load& told) {
   NodeLoad load{told.disk_ms() * kMilli, told.links_ms() * kMilli, told.hung()};
   for (uint64_t node : told.unusable()) load.unusable.emplace_back(node);
@@ -55,6 +59,11 @@ Status Session::TakePing(const Frame& ping) {
   if (health != nullptr && progress.has_load() && peer_->node != self_.node)
     health->load().Reported(peer_->node, peer_->incarnation, progress.load().version(),
                             LoadOf(progress.load()));
+  if (health != nullptr && peer_->node != NodeId()) {
+    Congestion& told = health->load().told();
+    if (progress.busy()) told.busy_until = now + kBusyFor;
+    told.stall.Raise(progress.stall_ms() * kMilli, now);
+  }
   if (presence_ == nullptr || progress.reached() == 0) return absl::OkStatus();
   Status believed = options_.health->disks().Serves(*presence_, progress.reached());
   if (!believed.ok()) End(believed);
@@ -84,6 +93,12 @@ bool Session::TellProgress() {
     const ClusterLoad::Entry& own = options_.health->load().Of(self_.node);
     if (std::exchange(told_load_, own.version) != own.version)
       PutLoad(own, progress.mutable_load());
+    const Instant now = env_.scheduler().Now();
+    const Congestion& measured = options_.health->load().measured();
+    progress.set_busy(now < measured.busy_until && now >= tell_busy_at_);
+    if (progress.busy()) tell_busy_at_ = now + kBusyFor / 4;
+    const Duration stall = peer_->node == NodeId() ? this->stall() : measured.stall.At(now);
+    progress.set_stall_ms(static_cast<uint32_t>(stall / kMilli));
   }
   std::string header = progress.SerializeAsString();
   if (!header.empty()) Send(FrameType::kPing, 0, 0, header, Payload());
@@ -92,12 +107,43 @@ bool Session::TellProgress() {
 
 void Session::NoteLag(Duration lag) {
   if (lag <= RoundTrip::kUsualLoad || !ended_.ok()) return;
-  if (options_.health != nullptr)
-    options_.health->load().SampleLink(peer_->node, lag, env_.scheduler().Now());
+  const Instant now = env_.scheduler().Now();
+  if (options_.health != nullptr && peer_->node != NodeId()) {
+    options_.health->load().SampleLink(peer_->node, lag, now);
+  } else if (options_.health != nullptr) {
+    options_.health->load().SampleClient(peer_->connection, lag, now);
+  }
   if (backlog_) backlog_();
 }
 
+Duration Session::stall() const {
+  const Instant now = env_.scheduler().Now();
+  if (options_.health == nullptr || !ended_.ok()) return Duration(0);
+  return std::max(stall_.At(now), options_.health->load().stall(now));
+}
+
+void Session::MeasureCongestion() {
+  if (options_.health == nullptr) return;
+  const Instant now = env_.scheduler().Now();
+  ClusterLoad& load = options_.health->load();
+  // A client of an older version reports no deliveries, and so counts as busy.
+  const bool bulk = std::max(arriving_, outbound_.sent() - outbound_.delivered()) >= kBulkBytes;
+  if (!bulk && !load.busy(now)) return;
+  const std::optional<env::TransportStats> stats = connection_->transport();
+  if (!stats) return;
+  if (bulk) load.measured().busy_until = now + kBusyFor;
+  if (connection_->received() == heard_bytes_) return;
+  const Duration stall = meter_.Sample(*stats, now);
+  // One client's slow link says nothing about the links between nodes.
+  (peer_->node == NodeId() ? stall_ : load.measured().stall).Raise(stall, now);
+}
+
+int64_t Session::ChecksUntilDead() const {
+  return options_.keep_alive.dead_after_checks + stall() / options_.keep_alive.ping_every;
+}
+
 Movement Session::SampleMovement() {
+  movement_.stall = stall();
   if (!frame_since_ || arriving_ == 0) return movement_;
   const uint64_t received = connection_->received();
   if (std::exchange(sampled_bytes_, received) == received) return movement_;
@@ -144,6 +190,7 @@ void Session::Tick() {
     End(protection);
     return;
   }
+  MeasureCongestion();
   if (PeerIsSilent()) {
     End(DisconnectError(Disconnect::kSilent, connection_->remote() + ": nothing was heard"));
     return;
@@ -162,8 +209,13 @@ void Session::Tick() {
     return;
   }
   SampleMovement();
-  if (!TellProgress() && written_ == written_at_check_) Send(FrameType::kPing, 0, 0, "", Payload());
-  written_at_check_ = written_;
+  // Pings to many clients must not fill a congested link.
+  if (const Instant now = env_.scheduler().Now(); now >= ping_at_) {
+    if (!TellProgress() && written_ == written_at_check_)
+      Send(FrameType::kPing, 0, 0, "", Payload());
+    written_at_check_ = written_;
+    if (peer_->node == NodeId()) ping_at_ = now + std::min(stall() / 8, RoundTrip::kLongest);
+  }
   ArmTick();
 }
 
@@ -208,7 +260,7 @@ bool Session::PeerIsSilent() {
   if (received != dated_bytes_) Heard();
   heard_bytes_ = received;
   silent_checks_ = heard || !reading_ ? 0 : silent_checks_ + 1;
-  return silent_checks_ >= options_.keep_alive.dead_after_checks;
+  return silent_checks_ >= ChecksUntilDead();
 }
 
 bool Session::PeerIsStuck() {
@@ -217,7 +269,7 @@ bool Session::PeerIsStuck() {
   bool moves = taken != taken_at_check_ || connection_->unsent() == 0;
   taken_at_check_ = taken;
   stuck_checks_ = moves ? 0 : stuck_checks_ + 1;
-  return stuck_checks_ >= options_.keep_alive.dead_after_checks;
+  return stuck_checks_ >= ChecksUntilDead();
 }
 
 }  // namespace vlog::rpc

@@ -110,7 +110,7 @@ void ConnectionHealth::LookSoon() {
 Task<std::vector<virtuallog::Testimony>> ConnectionHealth::Ask(
     std::vector<NodeId> witnesses, std::vector<loglets::NodeLife> lives) {
   auto hearing = std::make_shared<Hearing>(env_.scheduler());
-  Instant deadline = env_.scheduler().Now() + peers_.round_trip().Exchange(kTestimony);
+  Instant deadline = env_.scheduler().Now() + peers_.round_trip().Silence(kTestimony);
   for (NodeId witness : witnesses) {
     ++hearing->waiting;
     auto heard = [hearing, witness](StatusOr<rpc::Reply> reply) {

@@ -20,8 +20,8 @@ struct SuspicionBounds {
 
   SuspicionBounds Stretched(RoundTrip trip) const {
     SuspicionBounds out = *this;
-    out.shortest = trip.Exchange(shortest);
-    out.longest = trip.Exchange(longest);
+    out.shortest = trip.Silence(shortest);
+    out.longest = trip.Silence(longest);
     return out;
   }
 };

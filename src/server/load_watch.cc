@@ -63,8 +63,10 @@ void LoadWatch::Examine(NodeId node, Suspect& suspect) {
   if (suspect.incarnation != incarnation)
     suspect = Suspect{.incarnation = incarnation, .wanted = suspect.wanted};
   if (suspect.result != nullptr && suspect.result->has_value()) {
-    // Any answer is a success, even a refusal. A silent node is left to the monitors.
-    bool failed = env::DisconnectOf(suspect.result->value_or(Status())) && peers_.Hears(node);
+    // Any answer is a success, even a refusal. A silent node is left to the monitors, and a
+    // congested link drops new connections too.
+    bool failed = env::DisconnectOf(suspect.result->value_or(Status())) && peers_.Hears(node) &&
+                  peers_.round_trip().stall() == Duration(0);
     suspect.result = nullptr;
     suspect.channel = nullptr;
     suspect.failures = failed ? std::min(suspect.failures + 1, kFailedProbes) : 0;
@@ -137,6 +139,8 @@ LoadStatus LoadWatch::status() const {
   } else if (status.link_delay > kSlowAbove) {
     status.problem = "its links to the other nodes are overloaded: data waits for " +
                      InSeconds(status.link_delay);
+  } else if (peers_.health().load().measured().stall.At(Now()) > kSlowAbove) {
+    status.problem = "its links to the other nodes are overloaded: packets are delayed or dropped";
   }
   return status;
 }

@@ -85,11 +85,13 @@ TEST_CASE("Experiment: the same file and seed are the same run, looked at or not
 
 TEST_CASE("Experiment: an event less changes little of what comes before it") {
   std::string file = "log raft, led by 1\n1s kill 3 for 200ms\n";
-  RunReport with = Run(file + "2s cut 1 | 2 for 100ms\n3s end\n");
-  RunReport without = Run(file + "3s end\n");
-  // Which of a dying node's writes survive, and whether its power or only its process is gone.
-  CHECK(with.faults.at("crash of a peer with a reset").fired ==
-        without.faults.at("crash of a peer with a reset").fired);
+  RunOptions options;
+  options.history = true;
+  RunReport with = Run(file + "2s cut 1 | 2 for 100ms\n3s end\n", 1, options);
+  RunReport without = Run(file + "3s end\n", 1, options);
+  const size_t killed = with.history.find("kill 3");
+  REQUIRE(killed != std::string::npos);
+  CHECK(with.history.compare(killed, killed / 2, without.history, killed, killed / 2) == 0);
   CHECK(with.faults.contains("power loss") == without.faults.contains("power loss"));
 }
 

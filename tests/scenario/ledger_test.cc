@@ -109,7 +109,7 @@ TEST_CASE("Ledger: a lone writer claims it, a second one sees no error, and clai
     CHECK(app.Params().owner.empty());
     app.AppendFor(milliseconds(400));
     CHECK(app.Params().owner == "client/app");
-    CHECK(other.AppendFor(milliseconds(1)) < milliseconds(50));
+    CHECK(other.AppendFor(milliseconds(1)) < milliseconds(60));
     CHECK(app.Params().owner.empty());
   }
 }

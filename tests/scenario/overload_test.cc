@@ -125,8 +125,12 @@ TEST_CASE("Overload: appends, large reads, swaps and snapshots finish on slow li
                    "write 2 writers, 1048576 B, 0.1/s\nwarmup 1s\n80s end\nexpect no failed "
                    "appends\nexpect segments <= 2");
   for (const std::string& lines : {std::string("links 0.25 MB/s\n4s kill client 1 for 3s\n10s end"),
-                                   slow_disks + "0s kill client 1 for 60s\n120s end"})
-    CHECK(Passes(kind, "run replicas, 2 clients\n" + lines, 2).faults["image loaded"].fired > 0);
+                                   slow_disks + "0s kill client 1 for 60s\n120s end"}) {
+    CAPTURE(kind, lines);
+    RunReport report = Passes(kind, "run replicas, 2 clients\n" + lines, 2);
+    CHECK(report.faults["image loaded"].fired + report.faults["image loaded into a store"].fired >
+          0);
+  }
 }
 
 TEST_CASE("Overload: a reader's own deadline holds, and its next call continues the transfer") {
@@ -235,6 +239,44 @@ TEST_CASE("Overload: a killed or frozen leader is replaced as fast as ever") {
   Passes(kind, "1s kill leader\n2s end\nexpect pause < 40ms");
   Passes(kind, "1s pause leader\n2s end\nexpect pause < " +
                    std::string(kind == "isr" ? "470ms" : "370ms"));
+}
+
+TEST_CASE("Overload: a hung disk that every write needs is replaced") {
+  const std::string kind = GENERATE("isr, least copies 2", "sequencer");
+  Passes(kind + ", on 1 2, 2/2",
+         "write 2 writers, 100 B, 50/s\n2s disk 2 hangs\n20s end\nexpect pause < 12s");
+}
+
+TEST_CASE("Overload: competing creations finish on disks that have just become slow") {
+  OperatorWorld world(1);
+  std::list<Writer> clients;
+  for (int i = 0; i < 6; ++i) clients.emplace_back(world.nodes, absl::StrCat("creator", i));
+  for (uint64_t node = 1; node <= 3; ++node)
+    world.nodes.image(node).SetLatency(seconds(1), seconds(1));
+  std::list<Outcome<StatusOr<virtuallog::SharedLog*>>> made;
+  for (Writer& each : clients)
+    made.push_back(StartTask(*each.person.env,
+                             each.person.cluster->CreateLog(absl::StrCat("new", made.size()))));
+  for (int second = 0;
+       second < 400 &&
+       !std::ranges::all_of(made, [](const auto& each) { return each->has_value(); });
+       ++second)
+    world.nodes.RunFor(seconds(1));
+  for (const auto& each : made)
+    CHECK(each->value_or(absl::UnknownError("unfinished")).status() == absl::OkStatus());
+}
+
+TEST_CASE("Overload: heavy loss or a long queue is congestion, and its stall decays") {
+  const Instant start(seconds(100));
+  rpc::CongestionMeter meter;
+  CHECK(meter.Sample({1000, 500, milliseconds(40), milliseconds(200)}, start) == seconds(0));
+  CHECK(meter.Sample({2000, 505, milliseconds(40), milliseconds(200)}, start) == seconds(0));
+  CHECK(meter.Sample({2100, 560, milliseconds(40), milliseconds(200)}, start) == seconds(3));
+  CHECK(meter.Sample({2110, 560, milliseconds(300), milliseconds(600)}, start) == seconds(9));
+  rpc::Stall stall;
+  stall.Raise(seconds(3600), start);
+  CHECK(stall.At(start + seconds(10)) == seconds(15));
+  CHECK(stall.At(start + seconds(40)) == seconds(0));
 }
 
 TEST_CASE("Overload: a bound doubles once for overlapping expiries, and decays") {

@@ -184,7 +184,7 @@ TEST_CASE("Sequencer: what waits for a connection is bounded too, and comes agai
     REQUIRE(s.w.Append(*s.log, 99, 0).ok());
     s.w.CrashNode(2);
     s.w.CrashNode(3);
-    s.w.RunFor(seconds(3));  // their silence is noticed
+    s.w.RunFor(seconds(4));  // their silence is noticed
     Flood flood(s);
     Instant back = s.w.world.now() + milliseconds(300);
     s.w.world.RunUntil([&] { return flood.Done(); }, back);

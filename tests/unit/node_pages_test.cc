@@ -61,7 +61,7 @@ constexpr char kStatusJson[] =
     R"("disk":"00000000000000d1","boot":7,)"
     R"("process":"host:99","version":"1.2.3","listen":"a:1","advertise":"b:2"},)"
     R"("state":"serving","problem":"none to speak of","unreached":"node 9 does not reach it",)"
-    R"("uptime_seconds":1.5,)"
+    R"("impaired":false,"load_problem":"","uptime_seconds":1.5,)"
     R"("metastore":{"votes":true,"first_acceptors":[{"node":3,"disk":"00000000000000d1"},)"
     R"({"node":4,"disk":"00000000000000d2"}],"directory_version":5,)"
     R"("voters":[{"node":3,"disk":"00000000000000d1"}]},)"

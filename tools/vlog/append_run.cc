@@ -127,11 +127,11 @@ void AppendRun::Look(Instant now) {
   } else if (!interrupted_ && !told_quiet_ && now - last_news_ >= kQuiet) {
     told_quiet_ = true;
     progress_.Clear();
-    Say(absl::StrCat(
-        "the cluster has not answered for ", kQuiet / std::chrono::seconds(1), " s; ",
-        outstanding(),
-        " records wait for it. 'vlog status' shows unreachable nodes and 'vlog access' rate ",
-        "limits; Ctrl-C ends this and says what is appended"));
+    Say(absl::StrCat("the cluster has not answered for ", kQuiet / std::chrono::seconds(1), " s; ",
+                     outstanding(),
+                     " records wait for it. 'vlog status' shows unreachable or overloaded nodes "
+                     "and 'vlog access' rate ",
+                     "limits; Ctrl-C ends this and says what is appended"));
   }
 }
 

@@ -43,7 +43,8 @@ void HostedReplica::SettleSoon() {
 }
 
 void HostedReplica::FollowRoundTrip() {
-  RoundTrip trip = context_->peers.round_trip();
+  const bool leads = core_->leader() == context_->self().node;
+  RoundTrip trip = leads ? context_->peers.round_trip({}, 0) : context_->peers.round_trip();
   if (std::exchange(trip_, trip) != trip) core_->SetRoundTrip(trip);
 }
 

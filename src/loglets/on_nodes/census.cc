@@ -35,7 +35,7 @@ Task<StatusOr<CensusResult>> TakeCensus(env::Env& env, rpc::Peers& peers, Census
   async::Scheduler& scheduler = env.scheduler();
   auto asked = std::make_shared<Asked>(scheduler);
   Instant deadline = scheduler.Now() + peers.round_trip().Nested(request.patience);
-  Duration stragglers = peers.round_trip().Exchange(request.stragglers);
+  Duration stragglers = peers.round_trip().Silence(request.stragglers);
   for (NodeId node : request.nodes) {
     ++asked->waiting;
     auto answered = [asked, node](StatusOr<rpc::Reply> reply) { asked->Take(node, reply); };

@@ -71,11 +71,14 @@ size_t LeastAnswers(const Wanted& wanted, const Before& before, size_t voters) {
 std::vector<Replica> ChooseReplicas(const Wanted& wanted, const Before& before,
                                     const std::vector<NodeId>& candidates, size_t count,
                                     const Census& census) {
-  // Answering nodes that the operator named, other answering ones, and silent ones.
+  // Answering nodes that the operator named, other answering ones, and silent ones. An impaired
+  // node counts as silent where every replica is needed.
   std::array<std::vector<NodeId>, 3> tiers;
   for (NodeId node : candidates) {
     if (census.contains(node)) {
-      tiers[Contains(wanted.policy.candidates, node) ? 0 : 1].push_back(node);
+      size_t tier = Contains(wanted.policy.candidates, node) ? 0 : 1;
+      tiers[census.at(node).impaired && before.write_quorum == before.voters ? 2 : tier].push_back(
+          node);
     } else if (DiskOf(wanted, before, node) != DiskId()) {
       tiers[2].push_back(node);
     }

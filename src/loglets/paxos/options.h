@@ -48,6 +48,7 @@ struct PaxosOptions {
 
   PaxosOptions Stretched(RoundTrip trip) const {
     PaxosOptions out = *this;
+    out.heartbeat = trip.Heartbeat(heartbeat);
     out.silence_min = trip.ElectionMin(silence_min);
     out.silence_max = trip.ElectionMax(silence_max);
     out.turn = trip.Exchange(turn);

@@ -91,7 +91,7 @@ FollowerFlow::Next FollowerFlow::Heartbeat(const Leader& leader, CallId call, In
 Instant FollowerFlow::HeartbeatDue(const Leader& leader) const {
   bool known = leader.log.state().TermAt(match_).has_value();
   bool untold = known && commit_sent_ < std::min(leader.log.commit(), match_);
-  Duration pause = std::max(options_.heartbeat, Pause(leader));
+  Duration pause = std::max({options_.heartbeat, leader.heartbeat, Pause(leader)});
   if (untold && with_entries_ == 0) pause = options_.commit_delay;
   // Whoever seals waits for those that do not know that SEAL is decided.
   if (untold && leader.log.state().log().applied().sealed()) pause = Duration(0);

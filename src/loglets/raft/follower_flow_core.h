@@ -52,11 +52,12 @@ class FollowerFlow {
   struct Leader {
     const RaftLog& log;
     Term term;
-    Index last_sendable;  // entries above it stay here for now
-    uint64_t round;       // of reads: every request counts for the rounds that began before it
-    bool urgent;          // SEAL is not decided yet
-    bool quiet;           // nobody needs heartbeats
-    Instant used_at;      // when anybody wanted anything of this loglet last
+    Index last_sendable;    // entries above it stay here for now
+    uint64_t round;         // of reads: every request counts for the rounds that began before it
+    bool urgent;            // SEAL is not decided yet
+    bool quiet;             // nobody needs heartbeats
+    Instant used_at;        // when anybody wanted anything of this loglet last
+    Duration heartbeat{0};  // if that is longer than the usual pause
   };
   // Where the next entries lie in the journal. OnLoaded() answers.
   struct Load {

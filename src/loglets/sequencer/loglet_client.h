@@ -54,8 +54,7 @@ struct ClientTiming {
 // a slow disk that it can do without.
 inline RoundTrip RoundTripOf(const rpc::Peers& peers, const Params& params) {
   return peers.round_trip(params.replicas,
-                          params.may_shrink() ? params.min_in_sync : params.write_quorum,
-                          params.write_quorum);
+                          params.may_shrink() ? params.min_in_sync : params.write_quorum);
 }
 
 using ServerDone = absl::AnyInvocable<void(StatusOr<ServerAnswer>)>;

@@ -53,7 +53,12 @@ SequencerTiming SequencerLife::timing() const {
   return timing_.Stretched(RoundTripOf(peers_, core_.params()));
 }
 
-void SequencerLife::FollowLoad() { core_.SetRoundTrip(RoundTripOf(peers_, core_.params())); }
+void SequencerLife::FollowLoad() {
+  // A process that was paused reads the waiting replies before it gives up on them.
+  const Instant now = Now();
+  if (armed_ < now - 2 * RoundTrip::kUsualLoad) paused_.Raise(now - armed_, now);
+  core_.SetRoundTrip(RoundTripOf(peers_, core_.params()).WithLoad(paused_.At(now)));
+}
 
 void SequencerLife::Start() {
   if (std::exchange(started_, true)) return;
@@ -358,13 +363,13 @@ void SequencerLife::Arm() {
     std::shared_ptr<SequencerLife> self = weak.lock();
     // An earlier one may have taken its place.
     if (self == nullptr || self->ended_ || self->armed_ != next) return;
+    self->FollowLoad();
     self->armed_ = Instant::Max();
     // More time does not help against a partition.
     auto heard = [&self](const Replica& each) { return self->peers_.Hears(each.node); };
     const Params& params = self->core_.params();
     bool connected = std::ranges::count_if(params.replicas, heard) >= params.write_quorum;
     self->core_.ShareCommitBound(connected ? &self->peers_.commit_bound() : nullptr);
-    self->FollowLoad();
     self->core_.Tick(self->Now());
     self->Settle();
   };

@@ -166,6 +166,7 @@ class SequencerLife : public std::enable_shared_from_this<SequencerLife> {
   bool resting_ = false;
   bool settling_soon_ = false;
   Instant armed_ = Instant::Max();
+  rpc::Stall paused_;
   bool started_ = false;
   bool ended_ = false;
 };

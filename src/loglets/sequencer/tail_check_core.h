@@ -34,7 +34,7 @@ struct TailCheckOptions {
   TailCheckOptions Stretched(RoundTrip trip) const {
     TailCheckOptions out = *this;
     out.bound = trip.Nested(bound);
-    out.resend = trip.Exchange(resend);
+    out.resend = trip.Heartbeat(trip.Exchange(resend));
     return out;
   }
 };

@@ -186,6 +186,9 @@ Task<StatusOr<Version>> PaxosMetastore::Finish(std::string log, std::string user
                                                std::shared_ptr<RunningOperation> operation,
                                                Instant deadline) {
   co_await RunningOperation::Await(operation, deadline);
+  while (!operation->ended() && !env_.scheduler().stopping() &&
+         env_.scheduler().Now() < context_->Extended(deadline))
+    co_await RunningOperation::Await(operation, env_.scheduler().Now() + kSoon);
   StatusOr<Version> outcome = operation->Outcome();
   Learn(log, operation->core().known());
   if (operation->core().result()) co_return outcome;

@@ -20,10 +20,10 @@ Task<Status> PaxosMetastore::ChangeDirectory(std::function<bool(Directory&)> cha
   }
   while (!own->result) {
     // Whoever writes it keeps to its deadline, and knows what became of it.
-    Status waited = co_await own->ended.Wait(deadline);
+    Status waited = co_await own->ended.Wait(context_->Extended(deadline));
     if (own->result) break;
     if (!waited.ok() && !absl::IsDeadlineExceeded(waited)) co_return waited;
-    if (waited.ok()) continue;
+    if (waited.ok() || env_.scheduler().Now() < context_->Extended(deadline)) continue;
     if (std::erase(changes_, own) > 0) co_return absl::UnavailableError("the directory is busy");
     deadline = Instant::Max();
   }
@@ -75,7 +75,9 @@ Task<Status> PaxosMetastore::CreateLog(std::string log, Instant deadline) {
   std::function<bool(Directory&)> change = create;
   Status created = co_await ChangeDirectory(std::move(change), deadline);
   // The log's own value was not proposed yet.
-  if (absl::IsUnknown(created)) co_return absl::UnavailableError(Message(created));
+  if (absl::IsUnknown(created))
+    co_return absl::UnavailableError(
+        "the log was not created, because a majority of the voters did not answer in time");
   co_return created;
 }
 

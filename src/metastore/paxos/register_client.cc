@@ -12,14 +12,17 @@ Task<void> RunningOperation::Drive(std::shared_ptr<RunningOperation> self, Insta
   async::Scheduler& scheduler = self->context_->env.scheduler();
   self->core_.Start();
   self->Pump();
-  while (!self->ended() && scheduler.Now() < deadline) {
+  while (!self->ended() && scheduler.Now() < self->context_->Extended(deadline)) {
     // Answers are taken as they come; this loop only sees to it that time does not stand still.
     bool paused = self->pausing_;
-    Instant until = std::min(deadline, scheduler.Now() + self->NextWait());
+    Instant until =
+        std::min(self->context_->Extended(deadline), scheduler.Now() + self->NextWait());
     Status waited = co_await self->moved_.Wait(until);
     if (waited.ok()) continue;
     if (!absl::IsDeadlineExceeded(waited)) break;
-    if (self->ended() || paused != self->pausing_ || scheduler.Now() >= deadline) continue;
+    if (self->ended() || paused != self->pausing_ ||
+        scheduler.Now() >= self->context_->Extended(deadline))
+      continue;
     self->pausing_ = false;
     self->core_.Tick();
     self->Pump();

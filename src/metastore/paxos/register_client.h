@@ -46,6 +46,11 @@ struct RegisterContext {
         ballots(node, Incarnation(env.RandomId())) {}
 
   RegisterTiming timing() const { return local_timing.Stretched(peers.round_trip()); }
+  // A deadline may have been set before the load showed, and competing writers take turns.
+  Instant Extended(Instant deadline) const {
+    if (closed || deadline == Instant::Max()) return deadline;
+    return deadline + std::min<Duration>(48 * peers.round_trip().load(), std::chrono::minutes(5));
+  }
 
   env::Env& env;
   rpc::Peers& peers;

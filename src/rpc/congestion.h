@@ -1,0 +1,62 @@
+// How long TCP may deliver nothing on a congested link although both ends are up. Pure.
+//
+// A full queue drops heartbeats like any other packet, and each loss in a row doubles the
+// retransmission timeout.
+#ifndef VLOG_RPC_CONGESTION_H_
+#define VLOG_RPC_CONGESTION_H_
+
+#include <algorithm>
+#include <optional>
+
+#include "base/time.h"
+#include "env/network.h"
+
+namespace vlog::rpc {
+
+// The highest recent estimate. It decays by half a second per second.
+class Stall {
+ public:
+  static constexpr Duration kLongest = std::chrono::seconds(20);
+
+  void Raise(Duration stall, Instant now) {
+    until_ = std::max(until_, now + 2 * std::min(stall, kLongest));
+  }
+  Duration At(Instant now) const { return now < until_ ? (until_ - now) / 2 : Duration(0); }
+
+ private:
+  Instant until_;
+};
+
+// Estimates the stall of one connection.
+class CongestionMeter {
+ public:
+  // REQUIRES: the peer has just been heard, because a dead host causes retransmissions too.
+  Duration Sample(const env::TransportStats& stats, Instant now) {
+    if (!base_ || now - based_at_ > 2 * kWindow) Restart(stats, now);
+    const uint32_t lost = stats.retransmitted - base_.value_or(stats).retransmitted;
+    const bool lossy =
+        lost >= kLeastLost && lost >= (stats.packets - base_.value_or(stats).packets) / kLossyOneIn;
+    if (lossy || now - based_at_ > kWindow) Restart(stats, now);
+    return lossy || stats.queueing > kLongQueue ? kTimeouts * stats.timeout : Duration(0);
+  }
+
+ private:
+  static constexpr Duration kWindow = std::chrono::seconds(2);
+  // Delayed acknowledgements and tail loss probes stay below these.
+  static constexpr Duration kLongQueue = std::chrono::milliseconds(80);
+  static constexpr uint32_t kLeastLost = 3;
+  static constexpr uint32_t kLossyOneIn = 20;
+  static constexpr int kTimeouts = 15;  // four losses in a row
+
+  void Restart(const env::TransportStats& stats, Instant now) {
+    base_ = stats;
+    based_at_ = now;
+  }
+
+  std::optional<env::TransportStats> base_;
+  Instant based_at_;
+};
+
+}  // namespace vlog::rpc
+
+#endif  // VLOG_RPC_CONGESTION_H_
