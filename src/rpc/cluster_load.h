@@ -2,6 +2,7 @@
 #ifndef VLOG_RPC_CLUSTER_LOAD_H_
 #define VLOG_RPC_CLUSTER_LOAD_H_
 
+#include <functional>
 #include <map>
 #include <vector>
 
@@ -25,6 +26,12 @@ struct NodeLoad {
 struct Congestion {
   Instant busy_until;
   Stall stall;
+};
+
+struct Bursts {
+  BurstOnset of_connections;
+  BurstOnset of_frames;
+  std::function<void()> warn;  // sends a ping to each node at once; may be null
 };
 
 class ClusterLoad {
@@ -53,6 +60,7 @@ class ClusterLoad {
   // What this process has measured, which it reports in its pings, and what nodes have reported.
   Congestion& measured() { return measured_; }
   Congestion& told() { return told_; }
+  Bursts& bursts() { return bursts_; }
   bool busy(Instant now) const { return now < std::max(measured_.busy_until, told_.busy_until); }
   Duration stall(Instant now) const {
     return std::max(measured_.stall.At(now), told_.stall.At(now));
@@ -69,6 +77,7 @@ class ClusterLoad {
   Instant links_until_;
   Congestion measured_;
   Congestion told_;
+  Bursts bursts_;
   Stall clients_;
   std::pair<uint64_t, Instant> lagging_client_;
 };

@@ -7,6 +7,7 @@
 
 #include <algorithm>
 #include <optional>
+#include <utility>
 
 #include "base/time.h"
 #include "env/network.h"
@@ -55,6 +56,30 @@ class CongestionMeter {
 
   std::optional<env::TransportStats> base_;
   Instant based_at_;
+};
+
+// Finds the start of a burst of clients' traffic. It can fill a slow link's queue before TCP has
+// measured anything.
+class BurstOnset {
+ public:
+  static constexpr Duration kStall = std::chrono::seconds(1);
+
+  // A large frame begins, or a connection. True once for each burst.
+  bool Note(size_t bytes, Instant now) {
+    if (now - since_ > kStall) {
+      since_ = now;
+      bytes_ = 0;
+    }
+    bytes_ += bytes;
+    return bytes_ >= kBurstBytes && std::exchange(quiet_at_, now + kQuiet) <= now;
+  }
+
+ private:
+  static constexpr size_t kBurstBytes = size_t{128} << 10;
+  static constexpr Duration kQuiet = std::chrono::seconds(10);
+  Instant since_;
+  Instant quiet_at_;
+  size_t bytes_ = 0;
 };
 
 }  // namespace vlog::rpc

@@ -25,6 +25,7 @@ Peers::Peers(env::Env& env, Identity identity, Dispatcher* local, PeersOptions o
     : env_(env), identity_(std::move(identity)), options_(options) {
   if (local != nullptr) local_ = NewLocalChannel(env, identity_, *local, options.limits);
   if (identity_.node != NodeId()) health_.SetZone(identity_.node, identity_.zone);
+  health_.load().bursts().warn = [this] { TellReached(); };
 }
 
 Peers::~Peers() { *alive_ = false; }

@@ -98,6 +98,8 @@ class Session : public std::enable_shared_from_this<Session> {
   void FindExpired(std::string_view window);
   void NoteLag(Duration lag);
   void MeasureCongestion();
+  // Of a frame, or 0 for a new connection.
+  void NoteBurst(size_t bytes);
   int64_t ChecksUntilDead() const;
   // False if there is nothing new.
   bool TellProgress();

@@ -76,6 +76,7 @@ void Session::TellReached() {
   pb::Progress progress;
   progress.set_reached(*self_.reached);
   Send(FrameType::kPing, 0, 0, progress.SerializeAsString(), Payload());
+  if (stall() > Duration(0)) TellProgress();
 }
 
 void Session::TellHeld(Duration time) {
@@ -136,6 +137,21 @@ void Session::MeasureCongestion() {
   const Duration stall = meter_.Sample(*stats, now);
   // One client's slow link says nothing about the links between nodes.
   (peer_->node == NodeId() ? stall_ : load.measured().stall).Raise(stall, now);
+}
+
+void Session::NoteBurst(size_t bytes) {
+  if ((bytes > 0 && bytes < kBulkBytes) || options_.health == nullptr || !options_.server ||
+      (peer_ != nullptr && peer_->node != NodeId()))
+    return;
+  const Instant now = env_.scheduler().Now();
+  ClusterLoad& load = options_.health->load();
+  Bursts& bursts = load.bursts();
+  const bool begins = bytes == 0 ? bursts.of_connections.Note(kBulkBytes / 2, now)
+                                 : bursts.of_frames.Note(bytes, now);
+  if (!begins || !connection_->transport()) return;
+  load.measured().busy_until = now + kBusyFor;
+  load.measured().stall.Raise(BurstOnset::kStall, now);
+  if (bursts.warn) bursts.warn();
 }
 
 int64_t Session::ChecksUntilDead() const {

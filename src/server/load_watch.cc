@@ -139,7 +139,7 @@ LoadStatus LoadWatch::status() const {
   } else if (status.link_delay > kSlowAbove) {
     status.problem = "its links to the other nodes are overloaded: data waits for " +
                      InSeconds(status.link_delay);
-  } else if (peers_.health().load().measured().stall.At(Now()) > kSlowAbove) {
+  } else if (peers_.health().load().measured().stall.At(Now()) > rpc::BurstOnset::kStall) {
     status.problem = "its links to the other nodes are overloaded: packets are delayed or dropped";
   }
   return status;

@@ -273,6 +273,9 @@ TEST_CASE("Overload: heavy loss or a long queue is congestion, and its stall dec
   CHECK(meter.Sample({2000, 505, milliseconds(40), milliseconds(200)}, start) == seconds(0));
   CHECK(meter.Sample({2100, 560, milliseconds(40), milliseconds(200)}, start) == seconds(3));
   CHECK(meter.Sample({2110, 560, milliseconds(300), milliseconds(600)}, start) == seconds(9));
+  rpc::BurstOnset onset;
+  for (int second : {0, 5, 14, 25})
+    CHECK(onset.Note(1 << 20, start + seconds(second)) == (second % 25 == 0));
   rpc::Stall stall;
   stall.Raise(seconds(3600), start);
   CHECK(stall.At(start + seconds(10)) == seconds(15));

@@ -71,7 +71,7 @@ constexpr char kStatusJson[] =
     R"("problems":["renew it"],"plain":["node 4 at c"]},)"
     R"("rpc":{"connections":32,"bytes":33,"accepted":21,"refused_handshakes":22,)"
     R"("refused_connections":23,"malformed":24,"silent":25,"requests":26,"replies":27,)"
-    R"("errors":28,"unknown_methods":29,"paused_reads":30,"accept_failures":31},)"
+    R"("errors":28,"unknown_methods":29,"paused_reads":30,"accept_failures":31,"expired":0},)"
     R"("peers":[{"id":4,"name":"four","address":"c:3","boot":2,"disk":"00000000000000d2",)"
     R"("silent_seconds":0.25,"failure":""},{"id":5,"name":"five","address":"d:4","boot":0,)"
     R"("disk":"0000000000000000","silent_seconds":null,"failure":"refused"}],)"

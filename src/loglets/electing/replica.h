@@ -146,6 +146,7 @@ class HostedReplica : public std::enable_shared_from_this<HostedReplica> {
   void Sent(CallId call, StatusOr<rpc::Reply> reply);
   void Reply(ReplicaCore::Reply reply);
   void Answer(const electing::Answer& answer);
+  Instant NextTick() const;
   void Arm();
 
   static Task<void> RunLoad(std::shared_ptr<HostedReplica> self, ReplicaCore::Load load);
@@ -170,6 +171,7 @@ class HostedReplica : public std::enable_shared_from_this<HostedReplica> {
   Stage stage_ = Stage::kLive;
   bool settling_soon_ = false;
   Instant armed_ = Instant::Max();
+  Instant heard_at_;  // from another replica
   Instant asked_at_;  // when it was last asked anything
 
   std::map<Token, Asked> asked_;

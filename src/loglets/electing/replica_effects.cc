@@ -195,8 +195,16 @@ void HostedReplica::Answer(const electing::Answer& answer) {
   call.respond(Encode(reply));
 }
 
+// A follower's timer may have been set before its leader's link was known to be congested.
+Instant HostedReplica::NextTick() const {
+  const NodeId leader = core_->leader();
+  const bool follows = leader != NodeId() && leader != context_->self().node;
+  if (!follows || trip_.stall() == Duration(0)) return core_->next_tick();
+  return std::max(core_->next_tick(), heard_at_ + trip_.stall());
+}
+
 void HostedReplica::Arm() {
-  Instant next = core_->next_tick();
+  Instant next = NextTick();
   if (next >= armed_) return;
   armed_ = next;
   auto tick = [weak = weak_from_this(), next] {
@@ -205,7 +213,8 @@ void HostedReplica::Arm() {
     self->armed_ = Instant::Max();
     if (self->forgettable() && self->context_->forget) return self->context_->forget(self->id_);
     self->FollowRoundTrip();
-    self->core_->Tick(self->Clock());
+    if (self->NextTick() <= std::max(self->Clock(), self->core_->next_tick()))
+      self->core_->Tick(self->Clock());
     self->Settle();
   };
   context_->env.scheduler().StartTimer(next, std::move(tick));

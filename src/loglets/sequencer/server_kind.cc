@@ -193,6 +193,8 @@ Task<StatusOr<Rehomed>> ServerKind::Rehome(RehomeRequest request) {
   StatusOr<CensusResult> census = co_await AskNodes(HomeCandidates(wanted), all);
   VLOG_CO_RETURN_IF_ERROR(census);
   wanted.zones = peers_.health().zones();
+  // A node whose disk hangs answers, but stores nothing.
+  std::erase_if(census->nodes, [](const auto& each) { return each.second.impaired; });
   wanted.most_per_zone = on_nodes::ZoneLimit(request.policy, NeedsOfParams(*from));
   StatusOr<Home> home = ChooseHome(wanted, census->nodes);
   VLOG_CO_RETURN_IF_ERROR(home);
