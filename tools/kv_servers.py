@@ -198,9 +198,9 @@ class Servers:
         server.start()
         return server
 
-    def start_nodes(self, settings: str = "") -> None:
-        """Three vlogd, ready. `settings` are added to their configuration file."""
-        ports = free_ports(3)
+    def start_nodes(self, settings: str = "", pages: list[int] | None = None) -> None:
+        """Three vlogd, or one for each HTTP port in `pages`, ready. `settings` are added to their configuration file."""
+        ports = free_ports(len(pages) if pages else 3)
         config = self.path("nodes.toml")
         with open(config, "w", encoding="utf-8") as file:
             file.write(peer_tables(dict(enumerate(ports, 1))) + settings)
@@ -208,7 +208,8 @@ class Servers:
         for number, port in enumerate(ports, 1):
             command = [self.program("vlogd"), "--config", config, "--node-id", str(number),
                        "--node-data-dir", self.path(f"node{number}"), "--network-listen",
-                       f"{HOST}:{port}", "--network-http", ""]
+                       f"{HOST}:{port}", "--network-http",
+                       f"{HOST}:{pages[number - 1]}" if pages else ""]
             made = run(*command, "--init", *cluster).strip()
             cluster = ["--cluster-id", made]
             self.nodes.append(self.add(f"node{number}", port, command, says("msg=ready ")))

@@ -128,6 +128,7 @@ rpc::Message Encode(const ActRequest& request) {
   out.set_unsealed(request.unsealed);
   out.set_force(request.force);
   out.set_only_cursors(request.only_cursors);
+  for (const std::string& log : request.logs) out.add_logs(log);
   out.set_allow_fewer_copies(request.allow_fewer_copies);
   out.set_only_plan(request.only_plan);
   out.set_fewest_replicas(request.fewest_replicas);
@@ -166,6 +167,7 @@ StatusOr<ActRequest> DecodeActRequest(const rpc::Request& received) {
   request.unsealed = in.unsealed();
   request.force = in.force();
   request.only_cursors = in.only_cursors();
+  request.logs.assign(in.logs().begin(), in.logs().end());
   // An older vlog has judged the swap itself, and sends a policy with it.
   request.allow_fewer_copies =
       in.has_allow_fewer_copies() ? in.allow_fewer_copies() : in.has_policy();

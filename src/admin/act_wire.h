@@ -74,6 +74,7 @@ struct ActRequest {
   uint64_t claim = 0;               // ReconfigureRequest::claim
   bool only_cursors = false;        // of a trim: SharedLog::TrimToCursors()
   bool allow_fewer_copies = false;  // as ReconfigureRequest's
+  std::vector<std::string> logs;    // to purge
 };
 rpc::Message Encode(const ActRequest& request);
 // kInvalidArgument: not what this version understands.

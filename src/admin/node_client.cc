@@ -13,7 +13,13 @@
 namespace vlog::server {
 
 Task<StatusOr<NodeStatus>> AskStatus(std::shared_ptr<rpc::Channel> channel, Instant deadline) {
-  rpc::Call call(kStatusMethod, std::string(), rpc::Payload(), deadline);
+  return AskStatus(std::move(channel), deadline, "");
+}
+
+Task<StatusOr<NodeStatus>> AskStatus(std::shared_ptr<rpc::Channel> channel, Instant deadline,
+                                     std::string logs) {
+  rpc::Call call(kStatusMethod, logs, rpc::Payload(), deadline);
+  if (!logs.empty()) call.expiry = rpc::Expiry::kWithoutProgress;
   StatusOr<rpc::Reply> reply = co_await channel->Run(std::move(call));
   VLOG_CO_RETURN_IF_ERROR(reply);
   co_return DecodeStatus(*reply);

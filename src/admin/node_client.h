@@ -13,6 +13,9 @@ namespace vlog::server {
 
 // Errors as rpc::Channel; kInvalidArgument: the node's version answers something else.
 Task<StatusOr<NodeStatus>> AskStatus(std::shared_ptr<rpc::Channel> channel, Instant deadline);
+// With the loglets of one log, or with up to 100,000 for rpc::kAllLogs.
+Task<StatusOr<NodeStatus>> AskStatus(std::shared_ptr<rpc::Channel> channel, Instant deadline,
+                                     std::string logs);
 Task<StatusOr<Members>> AskMembers(std::shared_ptr<rpc::Channel> channel, Instant deadline);
 
 class MemberFollower;

@@ -109,6 +109,7 @@ class Survivors {
     source.cluster = cluster_;
     source.access = directory->access;
     for (const std::string& name : names) {
+      if (Newest(name).decided == metastore::kPurgedValue && !newest_held_.contains(name)) continue;
       StatusOr<virtuallog::Chain> chain = ChainOf(name);
       if (chain.ok() && !chain->deleted()) source.logs.push_back(name);
       bool lacks_chain = chain.ok() ? chain->deleted() && HoldsLaterSegment(name, *chain)

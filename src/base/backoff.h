@@ -55,6 +55,26 @@ class GrowingBound {
   Instant expired_at_;
 };
 
+// Limits the requests that a process makes only in case it has missed something.
+class PollBudget {
+ public:
+  bool Take(Instant now) {
+    if (paid_until_ > now + kBurst) return false;
+    paid_until_ = std::max(paid_until_, now) + kEach;
+    return true;
+  }
+
+ private:
+  static constexpr Duration kEach = std::chrono::milliseconds(10);
+  static constexpr Duration kBurst = std::chrono::seconds(1);
+  Instant paid_until_;
+};
+
+// How long a reader's request may wait at a replica, after `idle` without a record.
+inline Duration WatchTime(Duration usual, Duration idle) {
+  return std::clamp(idle / 8, usual, 10 * usual);
+}
+
 }  // namespace vlog
 
 #endif  // VLOG_BASE_BACKOFF_H_

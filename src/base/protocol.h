@@ -39,7 +39,9 @@ inline constexpr Protocol kKeepsLogs{8};
 inline constexpr Protocol kMoreKinds{9};
 // A copy that begins earlier may replace the first segment of a chain.
 inline constexpr Protocol kRecallsRecords{10};
-inline constexpr Protocol kNewestProtocol{10};
+// Deleted names may leave the log catalog, which then has a floor.
+inline constexpr Protocol kPurgesNames{11};
+inline constexpr Protocol kNewestProtocol{11};
 
 // The loglet types that came with kMoreKinds.
 inline constexpr char kLedgerKind[] = "ledger";

@@ -3,7 +3,7 @@ vlog_library(client
           cluster_view.cc engine_admin.cc
           credentials.cc drain_plan.cc home.cc kinds.cc log_health.cc look.cc open_replica.cc open_store.cc
           operations.cc placement_plan.cc plan_parts.cc rehome.cc remove_plan.cc replace_disk_plan.cc
-          scrub.cc sealed_copies.cc swap.cc
+          purge.cc rebalance.cc scrub.cc sealed_copies.cc swap.cc
   DEPS vlog_store vlog_admin vlog_env_tls vlog_virtuallog vlog_metastore_cluster vlog_loglet_engine
        vlog_loglet_sequencer vlog_loglet_variants vlog_loglet_raft vlog_loglet_paxos)
 vlog_cold(vlog_client)

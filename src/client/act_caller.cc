@@ -9,6 +9,8 @@ namespace vlog::client {
 namespace {
 
 constexpr Duration kLookForSilence = std::chrono::milliseconds(25);
+// Each takes room on a connection. Further logs learn of a new chain when they meet the seal.
+constexpr size_t kMostWatches = 1000;
 
 // Whether another node may do better.
 bool MayGoOn(const Status& status, bool repeatable) {
@@ -48,7 +50,9 @@ void ActCaller::LeaveSilent() {
       std::none_of(nodes.begin(), nodes.end(), well)) {
     return;
   }
-  for (const std::shared_ptr<Pending>& pending : pending_) {
+  if (env_.scheduler().Now() < looked_at_ + kLookForSilence / 2) return;
+  looked_at_ = env_.scheduler().Now();
+  for (const auto& [log, pending] : pending_) {
     if (pending->read.empty() || pending->reply || !silent(pending->node)) continue;
     pending->reply =
         absl::UnavailableError(absl::StrCat("node ", pending->node.value(), " is silent"));
@@ -104,7 +108,16 @@ Task<StatusOr<rpc::Reply>> ActCaller::Ask(NodeId node, const ActCall* call, Inst
   auto pending = std::make_shared<Pending>(env_.scheduler());
   pending->node = node;
   if (call->method == server::kReadChainMethod) pending->read = call->request.log;
-  auto place = pending_.insert(pending_.end(), pending);
+  auto place = pending_.emplace(pending->read, pending);
+  const size_t watch = call->request.wait > Duration(0) ? 1 : 0;
+  if (watch > 0 && watches_ >= kMostWatches) {
+    pending->node = NodeId();
+    Status waited = co_await pending->heard.Wait(env_.scheduler().Now() + call->request.wait);
+    pending_.erase(place);
+    co_return pending->reply.value_or(
+        waited.ok() ? absl::DeadlineExceededError("no change is known") : waited);
+  }
+  watches_ += watch;
   auto heard = [weak = std::weak_ptr<Pending>(pending)](StatusOr<rpc::Reply> reply) {
     std::shared_ptr<Pending> asked = weak.lock();
     if (asked == nullptr || asked->reply) return;
@@ -125,6 +138,7 @@ Task<StatusOr<rpc::Reply>> ActCaller::Ask(NodeId node, const ActCall* call, Inst
     waited = absl::OkStatus();
     LeaveSilent();
   }
+  watches_ -= watch;
   pending_.erase(place);
   if (!waited.ok()) co_return waited;
   co_return *std::move(pending->reply);
@@ -140,14 +154,12 @@ void ActCaller::End(Pending& pending) {
 
 void ActCaller::EndReads(const std::string& log) {
   ++ends_;
-  for (const std::shared_ptr<Pending>& pending : pending_) {
-    if (pending->read == log) End(*pending);
-  }
+  for (auto [it, end] = pending_.equal_range(log); it != end; ++it) End(*it->second);
 }
 
 void ActCaller::Close() {
   closed_ = true;
-  for (const std::shared_ptr<Pending>& pending : pending_) End(*pending);
+  for (const auto& [log, pending] : pending_) End(*pending);
 }
 
 }  // namespace vlog::client

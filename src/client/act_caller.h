@@ -4,7 +4,7 @@
 #define VLOG_CLIENT_ACT_CALLER_H_
 
 #include <functional>
-#include <list>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -64,8 +64,11 @@ class ActCaller {
   env::Env& env_;
   const FindPeers find_;
   rpc::Peers* peers_ = nullptr;
-  NodeId preferred_;  // it answered last
-  std::list<std::shared_ptr<Pending>> pending_;
+  NodeId preferred_;                                              // it answered last
+  std::multimap<std::string, std::shared_ptr<Pending>> pending_;  // by Pending::read
+  size_t watches_ = 0;
+  Instant looked_at_;  // for silent nodes
+
   uint64_t ends_ = 0;  // calls of EndReads()
   bool closed_ = false;
 };

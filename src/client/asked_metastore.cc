@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "absl/strings/str_split.h"
 #include "client/cluster_view.h"
 
 namespace vlog::client {
@@ -43,6 +44,7 @@ ActCall EngineCallOf(metastore::EngineStep step, EngineId engine) {
 
 StatusOr<metastore::Versioned> ValueOf(StatusOr<ActReply> reply) {
   VLOG_RETURN_IF_ERROR(reply);
+  if (reply->done) return metastore::Purged(absl::NotFoundError(reply->text));
   metastore::Versioned read;
   read.version = reply->version;
   read.value = std::move(reply->value);
@@ -86,9 +88,11 @@ Task<StatusOr<metastore::Versioned>> AskedMetastore::AwaitNewer(std::string log,
 }
 
 Task<StatusOr<std::vector<std::string>>> AskedMetastore::List() {
-  ActCall call = MetastoreCallOf(server::kListLogsMethod, std::string(), ActRequest::What::kLook);
+  ActCall call = MetastoreCallOf(server::kListLogsMethod, std::string(), ActRequest::What::kDo);
   StatusOr<ActReply> reply = co_await caller_.Run(std::move(call));
   VLOG_CO_RETURN_IF_ERROR(reply);
+  for (auto name : absl::StrSplit(reply->value, '\n', absl::SkipEmpty()))
+    reply->names.emplace_back(name);
   co_return std::move(reply->names);
 }
 

@@ -117,6 +117,9 @@ class Cluster : public virtuallog::LogStore {
   // Close the handles first.
   Task<void> Close();
 
+  // Sends admin requests to the nodes.
+  ActCaller& caller() { return *caller_; }
+
  private:
   Cluster(std::shared_ptr<env::Env> env, ClusterOptions options);
   Task<Status> Find();

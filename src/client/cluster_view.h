@@ -22,6 +22,7 @@ struct NodeView {
   server::Member member;
   Status answer;              // OK: `status` is what it said; else why it said nothing
   server::NodeStatus status;  // empty without an answer
+  bool sorted = false;        // its loglets are, by ID
 
   bool serves() const {
     return answer.ok() && status.state == server::NodeState::kServing && status.tls.cut_off.empty();
@@ -99,6 +100,7 @@ struct LookOptions {
   std::string only;                           // this log and no other; "": all
   Duration answer = std::chrono::seconds(2);  // how long a node is waited for
   bool survey = false;                        // asks the replicas of every segment what they hold
+  bool skip_deleted = false;  // `unfinished` may lack the deleted logs, which saves their reads
 };
 
 // Asks every node and, if a majority of the voters serves, the metastore. It never fails because

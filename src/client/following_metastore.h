@@ -40,6 +40,7 @@ class FollowingMetastore final : public metastore::RoutedMetastore {
     asked_.EndWaits(log);
   }
   std::string names_log() const override { return First().names_log(); }
+  size_t known_logs() const override { return First().known_logs(); }
   size_t max_value_bytes() const override { return First().max_value_bytes(); }
   Task<Status> ChangeEngine(metastore::EngineStep step, EngineId engine) override {
     return asked_.ChangeEngine(step, engine);

@@ -1,6 +1,7 @@
 #include "client/log_health.h"
 
 #include <algorithm>
+#include <span>
 
 #include "base/user_text.h"
 
@@ -20,7 +21,14 @@ std::vector<HostedLoglet> PartsOn(const ClusterView& view, const LogView& log, N
   if (it == view.nodes.end()) return parts;
   const SegmentView& open = *log.open_segment();
   const LogletId wanted = loglets::PartOf({log.name, open.index, open.proposal}, number);
-  for (const server::LogletStatus& each : it->second.status.loglets) {
+  std::span<const server::LogletStatus> all = it->second.status.loglets;
+  if (it->second.sorted) {
+    auto from = std::partition_point(all.begin(), all.end(),
+                                     [&](const auto& each) { return each.loglet.id < wanted; });
+    all = {from, std::find_if(from, all.end(),
+                              [&](const auto& each) { return each.loglet.id != wanted; })};
+  }
+  for (const server::LogletStatus& each : all) {
     if (each.loglet.id == wanted) parts.push_back(each.loglet);
   }
   return parts;

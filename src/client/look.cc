@@ -1,8 +1,10 @@
 // Looking at a cluster: asks its nodes and its metastore.
 #include <algorithm>
 
+#include "absl/strings/str_split.h"
 #include "async/task_group.h"
 #include "client/access.h"
+#include "client/act_caller.h"
 #include "client/cluster.h"
 #include "client/cluster_view.h"
 #include "consensus/quorum.h"
@@ -12,29 +14,35 @@ namespace {
 
 constexpr int kLooksAtOnce = 16;
 
-Task<void> AskNode(Cluster& cluster, NodeId node, Instant deadline, NodeView* view) {
+Task<void> AskNode(Cluster& cluster, NodeId node, Instant deadline, std::string logs,
+                   NodeView* view) {
   const std::optional<env::Address> address = cluster.nodes().peers().AddressOf(node);
-  StatusOr<server::NodeStatus> status = co_await cluster.nodes().StatusOf(node, deadline);
+  StatusOr<server::NodeStatus> status =
+      co_await server::AskStatus(cluster.nodes().peers().Beside(node), deadline, logs);
   // Meanwhile the node may have been found at another address, or its link to be congested.
   rpc::Peers& peers = cluster.nodes().peers();
   if (!status.ok() &&
       (peers.AddressOf(node) != address || peers.round_trip().stall() > Duration(0))) {
     deadline = cluster.env().scheduler().Now() + peers.round_trip().Nested(std::chrono::seconds(1));
-    status = co_await cluster.nodes().StatusOf(node, deadline);
+    status = co_await server::AskStatus(cluster.nodes().peers().Beside(node), deadline, logs);
   }
   view->answer = status.status();
   if (status.ok()) view->status = *std::move(status);
+  std::ranges::stable_sort(view->status.loglets,
+                           [](const auto& a, const auto& b) { return a.loglet.id < b.loglet.id; });
+  view->sorted = true;
 }
 
 // Those that are not in the view yet.
-Task<void> AskNodes(Cluster& cluster, Duration patience, ClusterView* view) {
+Task<void> AskNodes(Cluster& cluster, LookOptions options, ClusterView* view) {
+  const std::string logs = options.logs && options.only.empty() ? rpc::kAllLogs : options.only;
   async::Scheduler& scheduler = cluster.env().scheduler();
-  Instant deadline = scheduler.Now() + cluster.nodes().peers().round_trip().Nested(patience);
+  Instant deadline = scheduler.Now() + cluster.nodes().peers().round_trip().Nested(options.answer);
   async::TaskGroup asking(scheduler);
   for (const auto& [node, member] : cluster.members().nodes) {
     auto [each, added] = view->nodes.try_emplace(node);
     each->second.member = member;
-    if (added) asking.Spawn(AskNode(cluster, node, deadline, &each->second));
+    if (added) asking.Spawn(AskNode(cluster, node, deadline, logs, &each->second));
   }
   co_await asking.Join();
 }
@@ -77,6 +85,9 @@ Task<StatusOr<LogView>> LookAtLog(Cluster& cluster, std::string name, bool on_no
   LogView log;
   log.name = name;
   StatusOr<metastore::Versioned> value = co_await cluster.metastore().Read(name);
+  if (metastore::IsPurged(value.status()))
+    co_return metastore::Purged(
+        absl::UnavailableError("its name is being purged; 'vlog purge' completes that"));
   if (!value.ok() && !absl::IsNotFound(value.status())) co_return value.status();
   // A register whose acceptors were moved before anything was written has an empty value.
   if (value.ok() && !value->value.empty()) {
@@ -135,6 +146,27 @@ Task<void> Survey(Cluster& cluster, ClusterView* view) {
   co_await asking.Join();
 }
 
+// Leaves out the names that a majority of their acceptors knows to be deleted.
+Task<void> SkipDeleted(Cluster* cluster, const ClusterView* view, std::vector<std::string>* names) {
+  std::map<std::string, size_t> votes;
+  for (const auto& [node, each] : view->nodes) {
+    if (!each.serves()) continue;
+    ActCall call;
+    call.method = server::kListLogsMethod;
+    call.request.what = server::ActRequest::What::kDelete;
+    call.only = node;
+    StatusOr<server::ActReply> reply = co_await cluster->caller().Run(std::move(call));
+    if (!reply.ok()) continue;
+    for (auto name : absl::StrSplit(reply->value, '\n', absl::SkipEmpty()))
+      ++votes[std::string(name)];
+  }
+  std::erase_if(*names, [&](const std::string& name) {
+    auto anchor = view->directory.logs.find(name);
+    return anchor != view->directory.logs.end() &&
+           2 * votes[name] > std::max(anchor->second.acceptors.size(), view->nodes.size());
+  });
+}
+
 Task<Status> AskMetastore(Cluster& cluster, LookOptions options, ClusterView* view) {
   StatusOr<metastore::Anchor> voters =
       co_await cluster.metastore().ReadAcceptors(metastore::kDirectoryLog);
@@ -157,6 +189,8 @@ Task<Status> AskMetastore(Cluster& cluster, LookOptions options, ClusterView* vi
   }
   if (!options.only.empty())
     std::erase_if(names, [&](const auto& name) { return name != options.only; });
+  if (options.skip_deleted && names.size() > kLooksAtOnce)
+    co_await SkipDeleted(&cluster, view, &names);
   // Each that cannot be read takes the whole patience of a read: the others need not wait for it.
   async::TaskGroup looking(cluster.env().scheduler());
   for (int i = 0; i < kLooksAtOnce; ++i) looking.Spawn(LookAtLogs(cluster, &names, view));
@@ -203,12 +237,12 @@ Task<ClusterView> Look(Cluster& cluster, LookOptions options) {
   view.metastore = co_await cluster.AwaitNodes();
   if (!view.metastore.ok()) co_return std::move(view);
   view.cluster = cluster.members().cluster;
-  co_await AskNodes(cluster, options.answer, &view);
+  co_await AskNodes(cluster, options, &view);
   GuessVoters(&view);
   auto unknown = [&view](const Replica& voter) { return !view.nodes.contains(voter.node); };
   if (std::any_of(view.voters.acceptors.begin(), view.voters.acceptors.end(), unknown)) {
     co_await cluster.nodes().Refresh();
-    co_await AskNodes(cluster, options.answer, &view);
+    co_await AskNodes(cluster, options, &view);
     GuessVoters(&view);
   }
   view.metastore = CheckVoters(view);

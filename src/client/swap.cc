@@ -80,6 +80,7 @@ Task<StatusOr<SwapPlan>> PlanSwap(Cluster& cluster, std::string log, SwapWish wi
   loglets::ProposeRequest propose;
   propose.policy = *policy;
   propose.wish = request.placement;
+  propose.spread = loglets::SpreadOf(log, plan.view.directory.logs.size());
   propose.previous_kind = last->made.kind;
   propose.previous_params = last->made.params;
   if (plan.to_kind != plan.from_kind) propose.policy = NearTo(plan.swap.before, *policy);

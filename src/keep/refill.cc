@@ -11,19 +11,12 @@ constexpr size_t kRefillBatchBytes = 32 << 10;
 constexpr size_t kRefillWriteBytes = 1 << 20;
 constexpr size_t kRefillWriteBatches = 1000;
 
-// FNV-1a, which is the same in every process.
-uint64_t StableHash(const std::string& text) {
-  uint64_t hash = 0xcbf29ce484222325;
-  for (char c : text) hash = (hash ^ static_cast<unsigned char>(c)) * 0x100000001b3;
-  return hash;
-}
-
 }  // namespace
 
 Task<Status> Refill::Begin() {
   virtuallog::Proposal& made = order_.segment.made;
   made.kind = context_.options.sealed_kind;
-  made.id = ProposalId(StableHash(
+  made.id = ProposalId(loglets::StableHash(
       absl::StrCat(segment().base.value(), " ", order_.end.value(), " ", order_.content)));
   order_.segment.made_at = context_.env.WallNow();
   StatusOr<loglets::LogletKind*> kind = context_.factory.Find(made.kind);

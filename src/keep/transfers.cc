@@ -142,6 +142,13 @@ Task<Status> Keepers::PlanRestore(Transfer* transfer) {
   if (!transfer->planned || origin.keeping.evicted == origin.base) co_return absl::OkStatus();
   StatusOr<FreeName> name = co_await ReadFreeName(&metastore_, request.log);
   VLOG_CO_RETURN_IF_ERROR(name);
+  // After a purge, the first index is known only once the name is in the catalog.
+  StatusOr<metastore::Versioned> empty = co_await metastore_.Read(request.log);
+  if (metastore::IsPurged(empty.status())) {
+    (void)co_await metastore_.Reserve(request.log, Version());
+    empty = co_await metastore_.Read(request.log);
+  }
+  if (empty.ok() && empty->value.empty()) name->next = metastore::FirstIndexAt(empty->version);
   Refill::Order order{request.log,
                       {std::max(name->next, origin.born), origin.keeping.floor},
                       origin.base,

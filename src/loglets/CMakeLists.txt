@@ -21,7 +21,7 @@ vlog_library(loglet_sequencer
           sequencer/placement_core.cc sequencer/reach.cc sequencer/rehome_core.cc
           sequencer/rehome_run.cc sequencer/repair_core.cc sequencer/seal_core.cc
           sequencer/seal_run.cc sequencer/sequencer_core.cc sequencer/sequencer_host.cc
-          sequencer/sequencer_kind.cc sequencer/sequencer_kind_host.cc sequencer/sequencer_life.cc
+          sequencer/sequencer_kind.cc sequencer/sequencer_kind_host.cc sequencer/sequencer_life.cc sequencer/sequencer_links.cc
           sequencer/sequencer_loglet.cc sequencer/served_loglet.cc sequencer/server_flow_core.cc
           sequencer/tail_check_core.cc sequencer/tail_rounds.cc sequencer/wire.cc
   PROTOS sequencer/sequencer.proto

@@ -36,6 +36,11 @@ class LogletFactory {
   // Of all logs that are opened with this factory.
   LogServices& services() { return services_; }
   const LogServices& services() const { return services_; }
+  LogBudget& budget(async::Scheduler& scheduler) {
+    if (budget_ == nullptr || budget_->recoveries->scheduler() != &scheduler)
+      budget_ = std::make_shared<LogBudget>(scheduler);
+    return *budget_;
+  }
   RoundTrip round_trip() const {
     return services_.round_trip ? services_.round_trip() : RoundTrip();
   }
@@ -57,6 +62,7 @@ class LogletFactory {
   std::map<std::string, std::unique_ptr<LogletKind>> kinds_;
   std::set<std::string> defaults_;
   LogServices services_;
+  std::shared_ptr<LogBudget> budget_;
 };
 
 }  // namespace vlog::loglets

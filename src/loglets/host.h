@@ -14,6 +14,7 @@
 #include "base/batch.h"
 #include "base/ids.h"
 #include "env/env.h"
+#include "loglets/cache_budget.h"
 #include "loglets/remains.h"
 #include "rpc/dispatcher.h"
 #include "rpc/peers.h"
@@ -37,6 +38,9 @@ struct HostContext {
   std::function<bool(const LogletId& id, std::string_view params)> as_in_chain = {};
   // limits.record. A kind refuses larger appends with CheckRecordSizes().
   size_t max_record_bytes = kMostRecordBytes;
+  std::shared_ptr<CacheBudget> cache = std::make_shared<CacheBudget>();  // one for the whole node
+  // A client may be waiting for this log. May be null.
+  std::function<void(const std::string& log)> awaited = {};
 
   Status Takes(const LogletId& id) const {
     if (takes_new == nullptr || takes_new(id)) return absl::OkStatus();

@@ -26,6 +26,7 @@ struct ProposeRequest {
   // Not 0: the client `owner` is to order the new loglet, with this result of NewClaim().
   uint64_t claim = 0;
   std::string owner = {};
+  uint64_t spread = 0;  // orders the nodes that nobody named; see SpreadOf()
 };
 
 // For kinds that understand none: kInvalidArgument if the request has options for this kind.

@@ -3,11 +3,14 @@
 #define VLOG_LOGLETS_LOG_SERVICES_H_
 
 #include <functional>
+#include <memory>
 #include <optional>
 #include <string>
 #include <vector>
 
 #include "async/task.h"
+#include "async/work_queue.h"
+#include "base/backoff.h"
 #include "base/ids.h"
 #include "base/round_trip.h"
 #include "base/status.h"
@@ -44,6 +47,29 @@ struct NodeClocks {
   std::vector<Answer> answers;
 };
 using AskClocks = std::function<Task<NodeClocks>()>;
+
+// What all logs of a process share, so that their work does not grow with their number.
+struct LogBudget {
+  explicit LogBudget(async::Scheduler& scheduler)
+      : recoveries(std::make_shared<async::WorkQueue>(scheduler)),
+        refreshes(std::make_shared<async::WorkQueue>(scheduler)) {}
+
+  // The ranks in `recoveries`. A node takes what is another's turn in random order, from kShuffled
+  // ranks, so that the two rarely meet.
+  static constexpr uint64_t kShuffled = 1 << 20;
+  enum Rank : uint64_t {
+    kAwaited,
+    kFailover,
+    kOpening,
+    kSecond,
+    kRepair = kSecond + kShuffled,
+    kSecondRepair
+  };
+
+  const std::shared_ptr<async::WorkQueue> recoveries;  // by log
+  const std::shared_ptr<async::WorkQueue> refreshes;   // of chains, in the background
+  PollBudget polls;
+};
 
 // Any of them may be null.
 struct LogServices {

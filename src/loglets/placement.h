@@ -2,9 +2,11 @@
 #ifndef VLOG_LOGLETS_PLACEMENT_H_
 #define VLOG_LOGLETS_PLACEMENT_H_
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "base/ids.h"
@@ -39,6 +41,32 @@ struct Policy {
 inline constexpr size_t kUsualCopies = 3;
 inline size_t CopiesWanted(const Policy& policy) {
   return policy.copies > 0 ? policy.copies : kUsualCopies;
+}
+
+// A new log for which nobody named a number has a replica on each node, up to so many.
+inline constexpr size_t kMostDefaultCopies = 5;
+
+// FNV-1a, which is the same in every process.
+inline uint64_t StableHash(std::string_view text) {
+  uint64_t hash = 0xcbf29ce484222325;
+  for (char c : text) hash = (hash ^ static_cast<unsigned char>(c)) * 0x100000001b3;
+  return hash;
+}
+
+// What orders the nodes for one of so many logs. The only log of a cluster takes them by ID.
+inline uint64_t SpreadOf(const std::string& log, size_t logs) {
+  return logs > 1 ? StableHash(log) : 0;
+}
+
+// Rendezvous hashing: a node that joins or leaves does not change the order of the others.
+inline std::vector<NodeId> InSpreadOrder(std::vector<NodeId> nodes, uint64_t spread) {
+  auto weight = [spread](NodeId node) {
+    uint64_t mixed = spread + node.value() * 0x9e3779b97f4a7c15;
+    for (int round = 0; round < 3; ++round) mixed = (mixed ^ (mixed >> 31)) * 0xbf58476d1ce4e5b9;
+    return mixed;
+  };
+  if (spread != 0) std::ranges::sort(nodes, {}, weight);
+  return nodes;
 }
 
 }  // namespace vlog::loglets

@@ -6,7 +6,7 @@ vlog_library(metastore
 vlog_library(metastore_paxos
   SOURCES paxos/access_table.cc paxos/acceptor_core.cc paxos/acceptor_encoding.cc paxos/acceptor_server.cc paxos/directory.cc
           paxos/operation_core.cc paxos/paxos_metastore.cc paxos/register_changes.cc paxos/register_client.cc
-          paxos/register_lookup.cc
+          paxos/register_lookup.cc paxos/register_purge.cc
           paxos/register_value.cc paxos/register_wire.cc paxos/slot/acceptor.cc paxos/slot/proposer.cc
           paxos/slot/query_tally.cc paxos/value_delta.cc
   DEPS vlog_metastore vlog_consensus vlog_rpc vlog_storage absl::flat_hash_map

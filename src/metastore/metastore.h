@@ -82,6 +82,9 @@ class Metastore {
 
   // The largest value that Write() accepts; SIZE_MAX: there is no limit.
   virtual size_t max_value_bytes() const { return SIZE_MAX; }
+
+  // The number of names as last seen, without a request; 0 if it is not known.
+  virtual size_t known_logs() const { return 0; }
 };
 
 // OK if `log` may name a log: 1 to 100 letters, digits, '.', '_' or '-', not beginning with '.'.
@@ -90,6 +93,19 @@ Status CheckLogName(const std::string& log);
 // A kUnavailable which says that another metastore has the register, and that nothing was done.
 Status Elsewhere(const std::string& why);
 bool IsElsewhere(const Status& status);
+
+// A kNotFound of a metastore from which names have been purged: a log of this name is gone for
+// good.
+inline Status Purged(Status why) { return WithPayload(std::move(why), "vlog/purged", "1"); }
+inline bool IsPurged(const Status& status) { return PayloadOf(status, "vlog/purged").has_value(); }
+
+// After a purge, a new register starts empty at a floor, which is a multiple of this and above all
+// versions and segment indexes of the purged logs.
+inline constexpr uint64_t kFloorStep = 1000;
+// The lowest index for the first segment of a log whose register is empty at `version`.
+inline SegmentIndex FirstIndexAt(Version version) {
+  return SegmentIndex(version.value() / kFloorStep * kFloorStep);
+}
 
 }  // namespace vlog::metastore
 

@@ -17,7 +17,7 @@ constexpr Duration kSeemsSilent = std::chrono::milliseconds(250);
 constexpr size_t kMuchUnanswered = ServerLimits().max_request_bytes / 4;
 // Between two attempts to open a secondary connection.
 constexpr Duration kSecondaryPause = std::chrono::seconds(2);
-constexpr uint64_t kRetriesASecond = 1000;  // to one node
+constexpr uint64_t kRetriesASecond = 500;  // to one node
 
 }  // namespace
 
@@ -123,11 +123,11 @@ void Peers::Start(NodeId node, Lane lane, Call call, CallDone done) {
   ChannelOf(node, lane)->Start(std::move(call), std::move(done));
 }
 
-void Peers::Retry(NodeId node, Duration pause, async::Work retry) {
-  std::shared_ptr<Pacer>& budget = retries_[addresses_.contains(node) ? node : NodeId()];
+void Peers::Retry(NodeId node, Duration pause, async::Work retry, bool idle) {
+  std::shared_ptr<Pacer>& budget = retries_[{addresses_.contains(node) ? node : NodeId(), idle}];
   if (budget == nullptr) {
     auto bucket = std::make_shared<RateBucket>();
-    bucket->SetRate(kRetriesASecond);
+    bucket->SetRate(idle ? kRetriesASecond / 2 : kRetriesASecond);
     budget = std::make_shared<Pacer>(env_.scheduler(), std::move(bucket), [] {});
   }
   env_.scheduler().StartTimer(env_.scheduler().Now() + Jittered(pause * 2 / 3, env_.RandomId()),
@@ -135,6 +135,23 @@ void Peers::Retry(NodeId node, Duration pause, async::Work retry) {
                                 if (std::shared_ptr<Pacer> alive = weak.lock())
                                   alive->Add(1, std::move(retry));
                               });
+}
+
+void Peers::Share(NodeId node, Call call, CallDone done) {
+  // An older call may be waiting on a connection that is about to be given up.
+  constexpr Duration kFresh = std::chrono::milliseconds(20);
+  const Instant now = env_.scheduler().Now();
+  std::erase_if(shared_, [&](const auto& each) { return each.second.first + kFresh < now; });
+  auto& [since, weak] = shared_[{node, call.method, call.header}];
+  std::shared_ptr<std::vector<CallDone>> waiting = weak.lock();
+  if (waiting != nullptr && !waiting->empty() && !call.skips_backoff)
+    return waiting->push_back(std::move(done));
+  weak = waiting = std::make_shared<std::vector<CallDone>>();
+  since = now;
+  waiting->push_back(std::move(done));
+  Start(node, Lane::kControl, std::move(call), [waiting](const StatusOr<Reply>& reply) {
+    for (CallDone& each : std::exchange(*waiting, {})) each(reply);
+  });
 }
 
 void Peers::KeepConnected(NodeId node) {

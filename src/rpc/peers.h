@@ -7,6 +7,7 @@
 #include <optional>
 #include <set>
 #include <span>
+#include <tuple>
 #include <vector>
 
 #include "base/backoff.h"
@@ -67,7 +68,12 @@ class Peers {
   // Makes a call whose deadline follows its progress.
   void Start(NodeId node, Lane lane, Call call, CallDone done);
   // Runs `retry` after `pause` less some jitter, within the budget of retries to that node.
-  void Retry(NodeId node, Duration pause, async::Work retry);
+  // Retries that nobody waits for are `idle`, and have a smaller budget of their own.
+  void Retry(NodeId node, Duration pause, async::Work retry, bool idle = false);
+  // A control call without effects or payload. It takes the reply to an equal one that is in
+  // flight.
+  void Share(NodeId node, Call call, CallDone done);
+  bool MayPoll() { return polls_.Take(env_.scheduler().Now()); }
 
   // Connects to `node`, and again whenever the connection is lost, although nobody calls: so that
   // its life or death is noticed. The node itself needs none.
@@ -125,7 +131,11 @@ class Peers {
   std::map<NodeId, DiskId> disks_;
   std::map<NodeId, std::shared_ptr<RemoteChannel>> channels_;
   std::map<std::pair<NodeId, Lane>, Secondary> secondaries_;
-  std::map<NodeId, std::shared_ptr<Pacer>> retries_;
+  std::map<std::pair<NodeId, bool>, std::shared_ptr<Pacer>> retries_;
+  PollBudget polls_;
+  std::map<std::tuple<NodeId, Method, std::string>,
+           std::pair<Instant, std::weak_ptr<std::vector<CallDone>>>>
+      shared_;
   GrowingBound commit_bound_;
   mutable std::pair<Instant, Duration> load_;  // of the cluster, and until when that holds
   const std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);  // channels may outlive this

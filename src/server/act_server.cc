@@ -185,21 +185,16 @@ Task<StatusOr<ActReply>> ActServer::ReadChain(rpc::Request request, ActRequest a
   } else {
     read = co_await store_->Read(act.log);
   }
-  VLOG_CO_RETURN_IF_ERROR(read);
   ActReply reply;
+  // An error loses this mark on its way.
+  reply.done = metastore::IsPurged(read.status()) && request.peer != nullptr &&
+               request.peer->protocol >= kPurgesNames;
+  reply.text = Message(read.status());
+  if (reply.done) co_return std::move(reply);
+  VLOG_CO_RETURN_IF_ERROR(read);
   reply.version = read->version;
   reply.may_be_old = read->may_be_old;
   reply.value = std::move(read->value);
-  co_return std::move(reply);
-}
-
-Task<StatusOr<ActReply>> ActServer::ListLogs(rpc::Request request, ActRequest) {
-  StatusOr<std::vector<std::string>> logs = co_await store_->List();
-  VLOG_CO_RETURN_IF_ERROR(logs);
-  ActReply reply;
-  for (std::string& log : *logs) {
-    if (MayLook(request, log).ok()) reply.names.push_back(std::move(log));
-  }
   co_return std::move(reply);
 }
 
@@ -366,6 +361,7 @@ Task<StatusOr<ActReply>> ActServer::Propose(ActRequest act) {
   VLOG_CO_RETURN_IF_ERROR(kind);
   loglets::ProposeRequest propose;
   propose.wish = std::move(act.placement);
+  propose.spread = loglets::SpreadOf(act.log, store_->known_logs());
   if (act.policy) propose.policy = *std::move(act.policy);
   propose.previous_kind = std::move(act.previous_kind);
   propose.previous_params = std::move(act.previous_params);

@@ -17,6 +17,7 @@
 #include "keep/keepers.h"
 #include "loglets/factory.h"
 #include "metastore/cluster/node_metastore.h"
+#include "metastore/paxos/acceptor_core.h"
 #include "rpc/dispatcher.h"
 #include "rpc/server.h"
 #include "server/audit.h"
@@ -32,6 +33,7 @@ struct ActOptions {
   const metastore::NodeEngine* engine = nullptr;
   keep::KeepOptions keep;                                         // without `open` and `probe`
   std::function<std::vector<std::string>(Protocol)> old_clients;  // those that do not speak it
+  const metastore::AcceptorCore* acceptor = nullptr;              // this node's
 };
 
 // Changes logs, members and rules with the code that the node's monitor runs, and writes down who
@@ -82,6 +84,7 @@ class ActServer final : public virtuallog::KeepService {
   Task<StatusOr<ActReply>> Reconfigure(rpc::Request request, ActRequest act);
   Task<StatusOr<ActReply>> ChangeMembers(rpc::Request request, ActRequest act);
   Task<StatusOr<ActReply>> ChangeAccess(rpc::Request request, ActRequest act);
+  Task<StatusOr<ActReply>> Purge(std::vector<std::string> logs);
   Task<StatusOr<ActReply>> ChangeEngine(rpc::Request request, ActRequest act);
   Task<StatusOr<ActReply>> AnswerKeep(rpc::Request request, ActRequest act);
   void MakeKeepers();

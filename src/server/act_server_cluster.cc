@@ -1,13 +1,66 @@
-// The admin requests that concern the whole cluster: members, the engine and access rules.
+// The admin requests that concern the whole cluster: the log catalog, members, the engine and
+// access rules.
 #include "metastore/paxos/acceptor_core.h"
 #include "server/act_rights.h"
 #include "server/act_server.h"
+#include "virtuallog/log_names.h"
 
 namespace vlog::server {
 
 using metastore::Directory;
 using rpc::Right;
 using What = ActRequest::What;
+
+namespace {
+
+// It votes on the log's next chain, and has accepted nothing since the deletion.
+bool HoldsDeletion(const metastore::AcceptorCore& acceptor, const std::string& log) {
+  if (!acceptor.votes() || !acceptor.open_slot(log).accepted.none()) return false;
+  StatusOr<metastore::RegisterValue> value =
+      metastore::DecodeRegisterValue(acceptor.chosen(log).view());
+  return value.ok() && std::ranges::count(value->acceptors, acceptor.record().self) > 0 &&
+         virtuallog::IsDeleted(value->user);
+}
+
+}  // namespace
+
+// kLook answers in the header, which holds too few names. kDo answers with lines in the payload,
+// and kDelete with those of the logs that are deleted as far as this node knows.
+Task<StatusOr<ActReply>> ActServer::ListLogs(rpc::Request request, ActRequest act) {
+  StatusOr<std::vector<std::string>> logs = co_await store_->List();
+  VLOG_CO_RETURN_IF_ERROR(logs);
+  ActReply reply;
+  for (std::string& log : *logs) {
+    if (!MayLook(request, log).ok()) continue;
+    if (act.what == What::kLook) {
+      reply.names.push_back(std::move(log));
+    } else if (act.what != What::kDelete ||
+               (options_.acceptor != nullptr && HoldsDeletion(*options_.acceptor, log))) {
+      reply.value += log + "\n";
+    }
+  }
+  co_return std::move(reply);
+}
+
+Task<StatusOr<ActReply>> ActServer::Purge(std::vector<std::string> logs) {
+  std::map<std::string, Version> versions;
+  SegmentIndex highest;
+  for (const std::string& log : logs) {
+    StatusOr<metastore::Versioned> read = co_await store_->Read(log);
+    if (absl::IsNotFound(read.status())) read = metastore::Versioned();
+    VLOG_CO_RETURN_IF_ERROR(read);
+    StatusOr<virtuallog::Chain> chain = virtuallog::Chain::Decode(read->value);
+    if (chain.ok() ? !chain->deleted() : !read->value.empty()) continue;
+    if (chain.ok()) highest = std::max(highest, chain->last().index);
+    versions[log] = read->version;
+  }
+  StatusOr<size_t> removed = co_await store_->Purge(std::move(versions), highest);
+  VLOG_CO_RETURN_IF_ERROR(removed);
+  ActReply reply;
+  reply.done = true;
+  reply.lsn = Lsn(*removed);
+  co_return std::move(reply);
+}
 
 Task<StatusOr<ActReply>> ActServer::ChangeMembers(rpc::Request request, ActRequest act) {
   ActReply reply;
@@ -28,6 +81,7 @@ Task<StatusOr<ActReply>> ActServer::ChangeMembers(rpc::Request request, ActReque
   }
   Status may = request.Check(Right::kOperate, rpc::kCluster);
   VLOG_CO_RETURN_IF_ERROR(may);
+  if (act.what == What::kDelete) co_return co_await Purge(std::move(act.logs));
   if (act.what == What::kChangeAcceptors) {
     StatusOr<Version> changed =
         co_await store_->ChangeAcceptors(act.log, std::move(act.acceptors), act.version);

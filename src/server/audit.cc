@@ -95,6 +95,8 @@ std::optional<Audit::Entry> Audit::Describe(rpc::Method method, const ActRequest
     case kMembersActMethod:
       if (act.what == What::kLook || act.what == What::kAcceptors) return std::nullopt;
       if (act.what == What::kChangeAcceptors) return of_log("moves the votes");
+      if (act.what == What::kDelete)
+        return Entry{"purges the names of deleted logs", "cluster", ""};
       return Entry{metastore::ToString(act.members), "cluster", act.reason};
     case kEngineMethod:
       if (act.what == What::kLook) return Entry{"checks the engine", "cluster", "", true};

@@ -2,6 +2,30 @@
 
 namespace vlog::server {
 
+namespace {
+
+Task<StatusOr<std::vector<std::string>>> ListUnlessPurged(metastore::ClusterMetastore* store) {
+  StatusOr<std::vector<std::string>> names = co_await store->List();
+  auto directory = co_await store->ReadSharedDirectory();
+  VLOG_CO_RETURN_IF_ERROR(directory);
+  if ((*directory)->floor != Version())
+    co_return absl::FailedPreconditionError("names have been purged");
+  co_return names;
+}
+
+// After a purge, a register without a name in the catalog may be one that must never be revived.
+SegmentSweep::Options KeepingPurged(metastore::ClusterMetastore* store,
+                                    SegmentSweep::Options options) {
+  if (!options.forget_registers) return options;
+  options.forget_registers =
+      [store, forget = options.forget_registers](const SegmentSweep::Options::ListLogs&) {
+        return forget([store] { return ListUnlessPurged(store); });
+      };
+  return options;
+}
+
+}  // namespace
+
 ClusterWatch::ClusterWatch(env::Env& env, rpc::Peers& peers, loglets::LogletFactory& factory,
                            std::vector<loglets::KindHost*> hosts, WatchOptions options, Logger log)
     : log_(std::move(log)),
@@ -11,7 +35,8 @@ ClusterWatch::ClusterWatch(env::Env& env, rpc::Peers& peers, loglets::LogletFact
       monitor_(env, *metastore_, factory, health_, MakeOptions(peers, options)),
       surplus_(env, *metastore_, factory,
                {{peers.identity().node, peers.identity().disk}, options.rehome_after}, log_),
-      sweep_(env, *metastore_, std::move(hosts), surplus_, std::move(options.sweep), log_),
+      sweep_(env, *metastore_, std::move(hosts), surplus_,
+             KeepingPurged(metastore_.get(), std::move(options.sweep)), log_),
       consumers_(env, *metastore_, factory, std::move(options.consumers)),
       stopping_(env.scheduler()) {}
 

@@ -50,6 +50,8 @@ class ClusterWatch {
   const SegmentSweep& sweep() const { return sweep_; }
   const std::vector<ConsumerStatus>& consumers() const { return consumers_.consumers(); }
 
+  void NoteAwaited(const std::string& log) { monitor_.NoteAwaited(log); }
+
  private:
   static metastore::ClusterMetastoreOptions MetastoreOptions(const rpc::Peers& peers);
   virtuallog::MonitorOptions MakeOptions(rpc::Peers& peers, const WatchOptions& watch);

@@ -48,7 +48,9 @@ ConnectionHealth::ConnectionHealth(env::Env& env, rpc::Peers& peers, SuspicionBo
       bounds_(bounds),
       began_(env.scheduler().Now()),
       changed_(env.scheduler()) {
-  peers_.health().OnChange([this] { changed_.NotifyAll(); });
+  peers_.health().OnChange([this] {
+    for (auto& [node, noted] : noted_) Note(node);
+  });
 }
 
 ConnectionHealth::~ConnectionHealth() {
@@ -77,7 +79,9 @@ void ConnectionHealth::Note(NodeId node) {
   rpc::NodeHealth health = peers_.health().Of(node);
   health.last_heard = std::max(health.last_heard, began_);
   loglets::NodeLife any{node, Incarnation(), DiskId()};
-  Liveness now = Judge(health, any, env_.scheduler().Now(), bounds_.Stretched(peers_.round_trip()));
+  const Noted now(
+      Judge(health, any, env_.scheduler().Now(), bounds_.Stretched(peers_.round_trip())),
+      health.incarnation, health.disk);
   auto [noted, added] = noted_.emplace(node, now);
   if (!added && noted->second != now) changed_.NotifyAll();
   noted->second = now;
@@ -121,7 +125,7 @@ Task<std::vector<virtuallog::Testimony>> ConnectionHealth::Ask(
       if (silent.ok()) hearing->testimonies.push_back({witness, *std::move(silent)});
     };
     rpc::Call call(kTestimonyMethod, EncodeTestimonyCall(lives).header, rpc::Payload(), deadline);
-    peers_.Start(witness, rpc::Lane::kControl, std::move(call), std::move(heard));
+    peers_.Share(witness, std::move(call), std::move(heard));
   }
   while (hearing->waiting > 0) {
     Status waited = co_await hearing->heard.Wait(deadline);

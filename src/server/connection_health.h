@@ -4,6 +4,7 @@
 
 #include <map>
 #include <optional>
+#include <tuple>
 
 #include "async/event.h"
 #include "base/round_trip.h"
@@ -58,9 +59,10 @@ class ConnectionHealth final : public virtuallog::NodeHealth {
   env::Env& env_;
   rpc::Peers& peers_;
   SuspicionBounds bounds_;
-  Instant began_;                                 // silence before it is not the node's
-  std::map<NodeId, virtuallog::Liveness> noted_;  // of those that anybody asked about
-  std::set<NodeId> impaired_;                     // of the same
+  Instant began_;  // silence before it is not the node's
+  using Noted = std::tuple<virtuallog::Liveness, Incarnation, DiskId>;
+  std::map<NodeId, Noted> noted_;  // of those that anybody asked about
+  std::set<NodeId> impaired_;      // of the same
   size_t waiting_ = 0;
   std::optional<async::TimerId> look_;
   async::Event changed_;

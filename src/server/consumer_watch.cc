@@ -7,6 +7,9 @@ namespace vlog::server {
 
 constexpr Duration kConsumerLook = std::chrono::seconds(5);
 constexpr size_t kMostConsumersShown = 1000;
+// Of more consumers than this, a node inspects one after each pause.
+constexpr size_t kFewConsumers = 20;
+constexpr Duration kConsumerPause = std::chrono::milliseconds(200);
 
 ConsumerWatch::ConsumerWatch(env::Env& env, metastore::Metastore& metastore,
                              loglets::LogletFactory& factory, Known known)
@@ -40,6 +43,8 @@ Task<void> ConsumerWatch::Run() {
       if (stopping_ || found.size() == kMostConsumersShown) break;
       std::optional<ConsumerStatus> status = co_await Look(name);
       if (status) found.push_back(*std::move(status));
+      if (names.size() > kFewConsumers && !stopping_)
+        (void)co_await stop_.Wait(env_.scheduler().Now() + kConsumerPause);
     }
     consumers_ = std::move(found);
   }

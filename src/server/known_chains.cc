@@ -9,6 +9,8 @@ constexpr size_t kMostLogs = 1000;  // that are remembered
 constexpr size_t kMostReads = 32;   // at once
 // Beyond that number a log stays while it is in use: a ledger's owner asks with every store.
 constexpr Duration kInUse = std::chrono::milliseconds(250);
+// A client with very many logs takes this long to repeat a request that was refused.
+constexpr Duration kRetriedWithin = std::chrono::seconds(30);
 // A log whose chain lacks the loglet is read again after this.
 constexpr Duration kAgain = std::chrono::milliseconds(20);
 
@@ -27,7 +29,7 @@ bool KnownChains::Holds(const LogletId& id, std::optional<std::string_view> para
     forgot_at_ = now;
     std::erase_if(logs_, [now](const auto& entry) {
       const Known& each = entry.second;
-      return !each.reading && (!each.chain || now - each.asked_at >= kInUse);
+      return !each.reading && (!each.chain || now - each.asked_at >= kRetriedWithin);
     });
   }
   Known& known = logs_[id.log];

@@ -183,8 +183,13 @@ Task<Status> Node::StartHosts() {
     return absl::UnavailableError(absl::StrCat("node ", identity().node.value(),
                                                " does not serve yet: ", join_->waiting_for()));
   });
+  auto cache = std::make_shared<loglets::CacheBudget>();
   for (const auto& kind : kinds_) {
     loglets::HostContext context{env_, *journal_, dispatcher_, *peers_};
+    context.cache = cache;
+    context.awaited = [this](const std::string& log) {
+      if (watch_ != nullptr) watch_->NoteAwaited(log);
+    };
     context.report = [log = log_.Component(kind->name())](const LogletId& id,
                                                           const std::string& what) {
       log.Error("refuses what no sound program says", {{"loglet", ToString(id)}, {"reason", what}});

@@ -113,7 +113,8 @@ class Node {
   // The same for the HTTP endpoints; "" if there are none.
   std::string http_address() const;
   bool joined() const { return serving_; }
-  NodeStatus status() const;
+  // `logs`: see AskStatus().
+  NodeStatus status(const std::string& logs = "") const;
   // The nodes of the configuration and those that the log catalog names, without removed ones.
   Members members() const;
 
@@ -172,7 +173,7 @@ class Node {
   std::string Unreached() const;  // NodeStatus::unreached
   std::vector<PeerStatus> PeerStatuses() const;
   Vitals vitals() const;
-  void AddLoglets(NodeStatus* status) const;
+  void AddLoglets(const std::string& logs, NodeStatus* status) const;
 
   struct HostedKind {
     std::string name;

@@ -41,7 +41,7 @@ std::vector<std::string> OldClients(const rpc::Server& server, Protocol needed) 
 }  // namespace
 
 NodeStatus Node::StatusFor(const rpc::Request& request) const {
-  NodeStatus told = status();
+  NodeStatus told = status(request.header);
   std::erase_if(told.loglets, [&request](const LogletStatus& each) {
     return !request.Check(rpc::Right::kRead, each.loglet.id.log).ok();
   });
@@ -153,6 +153,7 @@ void Node::BeginToAct() {
   ActOptions options;
   options.changed = [this] { server_->Recheck(); };
   options.cut_off = [this] { return CertificateTrouble(); };
+  options.acceptor = &acceptor_->core();
   options.connected = [this] { return ConnectedClients(*server_); };
   if (engine_ != nullptr) options.engine = engine_->for_metastore();
   options.old_clients = [this](Protocol needed) { return OldClients(*server_, needed); };

@@ -94,7 +94,7 @@ Task<void> Node::WatchComplaints() {
   }
 }
 
-NodeStatus Node::status() const {
+NodeStatus Node::status(const std::string& logs) const {
   NodeStatus status;
   status.identity = identity();
   status.name = config_.node.name;
@@ -142,7 +142,10 @@ NodeStatus Node::status() const {
   if (status.tls.mode == "both" && server_ != nullptr) status.tls.plain = PlainPeers(*server_);
   status.peers = PeerStatuses();
   status.load = load_->status();
-  AddLoglets(&status);
+  const size_t backlog = watch_ == nullptr ? 0 : watch_->monitor().backlog();
+  if (backlog > 0 && status.load.problem.empty())
+    status.load.problem = absl::StrCat(backlog, " logs wait to be checked or recovered");
+  AddLoglets(logs, &status);
   if (watch_ != nullptr) status.consumers = watch_->consumers();
   if (acts_ != nullptr) status.kept = acts_->kept_logs();
   virtuallog::FaultCounts faults = {};
@@ -174,7 +177,7 @@ std::vector<PeerStatus> Node::PeerStatuses() const {
   return peers;
 }
 
-void Node::AddLoglets(NodeStatus* status) const {
+void Node::AddLoglets(const std::string& logs, NodeStatus* status) const {
   for (const HostedKind& hosted : hosts_) {
     if (!hosted.started) continue;
     for (loglets::HostedLoglet& loglet : hosted.host->Loglets()) {
@@ -184,7 +187,11 @@ void Node::AddLoglets(NodeStatus* status) const {
   status->loglet_count = status->loglets.size();
   auto open = [](const LogletStatus& each) { return !each.loglet.sealed; };
   std::stable_partition(status->loglets.begin(), status->loglets.end(), open);
-  if (status->loglets.size() > kMostLogletsShown) status->loglets.resize(kMostLogletsShown);
+  if (!logs.empty() && logs != rpc::kAllLogs)
+    std::erase_if(status->loglets,
+                  [&logs](const LogletStatus& each) { return each.loglet.id.log != logs; });
+  status->loglets.resize(
+      std::min(status->loglets.size(), kMostLogletsShown * (logs.empty() ? 1 : 100)));
 }
 
 Vitals Node::vitals() const {

@@ -1,6 +1,7 @@
 #include "smr/image_search.h"
 
 #include <algorithm>
+#include <set>
 
 #include "smr/record.h"
 #include "smr/retry.h"
@@ -8,8 +9,10 @@
 namespace vlog::smr {
 namespace {
 
-constexpr uint64_t kFirstStep = 1024;  // records
+constexpr uint64_t kFirstStep = 128;  // records
 constexpr uint64_t kStepGrows = 4;
+constexpr uint64_t kStepBytes = uint64_t{32} << 20;
+constexpr uint64_t kLongestStep = 1 << 16;
 
 constexpr size_t kMostVerdicts = 256;
 
@@ -88,12 +91,64 @@ Task<StatusOr<Survey>> SurveyAll(virtuallog::SharedLog& log, Lsn from, Lsn tail)
   co_return survey;
 }
 
-Task<StatusOr<Survey>> FindImage(virtuallog::SharedLog& log, Lsn from, Lsn tail) {
-  for (uint64_t step = kFirstStep;; step *= kStepGrows) {
-    Lsn begin = from < tail && tail - from > step ? Lsn(tail.value() - step) : from;
-    StatusOr<Survey> survey = co_await SurveyAll(log, begin, tail);
-    // Whatever was claimed later than this image lies in the same stretch.
-    if (!survey.ok() || survey->claims.newest() != nullptr || begin == from) co_return survey;
+namespace {
+
+// What a backward search keeps of the ranges that it has read.
+struct SearchNotes {
+  void Take(Lsn at, std::string_view record) {
+    bytes += record.size();
+    const std::optional<Record> ours = DecodeRecord(record);
+    const auto kind = static_cast<RecordKind>(ours ? ours->kind : 0);
+    if (!ours || (kind != RecordKind::kOwner && !IsOfImage(kind))) return commands.Note(at, record);
+    if (auto word = kind == RecordKind::kGood ? DecodeWord(ours->body) : std::nullopt)
+      approved.insert(word->claim);
+    if (auto chunk = kind == RecordKind::kChunk ? DecodeChunk(ours->body) : std::nullopt) {
+      // A snapshot without an approval is kept until the end of its range, where one may follow.
+      if (commands.chunks != nullptr) by_claim[chunk->claim].emplace(at, record);
+      record.remove_suffix(chunk->bytes.size());
+    }
+    records.emplace(at, record);
+  }
+
+  Survey Replay() {
+    Survey survey = commands;
+    for (const auto& [at, record] : records) survey.Note(at, record);
+    if (survey.chunks != nullptr && survey.claims.newest() != nullptr)
+      *survey.chunks = std::move(by_claim[survey.claims.newest()->at]);
+    return survey;
+  }
+
+  Survey commands;
+  std::map<Lsn, std::string> records;  // all others, chunks without their bytes
+  std::set<Lsn> approved;              // claims that the search has not reached yet
+  std::map<Lsn, FoundChunks> by_claim;
+  uint64_t bytes = 0;
+};
+
+}  // namespace
+
+Task<StatusOr<Survey>> FindImage(virtuallog::SharedLog& log, Lsn from, Lsn tail, bool keep_chunks) {
+  SearchNotes notes;
+  if (keep_chunks) notes.commands.chunks = std::make_shared<FoundChunks>();
+  Visit take = [&notes](Lsn at, std::string_view record) { notes.Take(at, record); };
+  Lsn begin = tail;
+  for (uint64_t step = kFirstStep;;) {
+    const Lsn end = begin;
+    begin = from < end && end - from > step ? Lsn(end.value() - step) : from;
+    if (!notes.approved.empty()) begin = std::max(from, *notes.approved.rbegin());
+    Status scanned = co_await Scan(log, begin, end, &take);
+    VLOG_CO_RETURN_IF_ERROR(scanned);
+    // Whatever was claimed later than an image lies in what has been read.
+    if (std::erase_if(notes.approved, [begin](Lsn claim) { return claim >= begin; }) > 0 ||
+        begin == from) {
+      Survey survey = notes.Replay();
+      if (survey.claims.newest() != nullptr || begin == from) co_return survey;
+    }
+    std::erase_if(notes.by_claim,
+                  [&notes](const auto& each) { return !notes.approved.contains(each.first); });
+    const uint64_t each = std::exchange(notes.bytes, 0) / (end - begin);
+    step = std::min(step, tail.value() / kStepGrows + 1) * kStepGrows;
+    if (each > 0) step = std::min({step, kLongestStep, kStepBytes / each + 1});
   }
 }
 
@@ -115,6 +170,14 @@ Task<StatusOr<FirstRecord>> ReadFirstRecord(virtuallog::SharedLog& log, Lsn end,
     break;
   }
   co_return first;
+}
+
+ImageReader::ImageReader(virtuallog::SharedLog& log, const ClaimsCore::Claim& claim,
+                         FoundChunks* found)
+    : log_(log), claim_(claim) {
+  for (; found != nullptr && !found->empty(); found->erase(found->begin()))
+    Take(found->begin()->first, found->begin()->second);
+  reader_ = log.NewReader(chunks_ == claim.chunks ? claim.end : claim.first_chunk);
 }
 
 std::string ImageReader::Name() const {

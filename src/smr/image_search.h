@@ -3,6 +3,7 @@
 #define VLOG_SMR_IMAGE_SEARCH_H_
 
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 
@@ -26,6 +27,9 @@ struct Verdict {
   RecordKind kind;  // kClaim: it wrote the snapshot
 };
 
+// The records of a snapshot that a search has read, so that they are not downloaded again.
+using FoundChunks = std::map<Lsn, std::string>;
+
 // What a stretch of the log up to its tail says, without a machine.
 struct Survey {
   ClaimsCore claims;
@@ -35,7 +39,8 @@ struct Survey {
   std::vector<std::pair<Lsn, OwnerRecord>> owners;
   std::vector<Verdict> verdicts;  // since the newest approved claim
   bool has_foreign = false;
-  bool has_own = false;  // records of a machine, other than `owner`
+  bool has_own = false;                 // records of a machine, other than `owner`
+  std::shared_ptr<FoundChunks> chunks;  // may be null
 
   void Note(Lsn at, std::string_view record);
   // The owner at the tail, if `owner` is that at `from`.
@@ -44,9 +49,10 @@ struct Survey {
 
 // Of all of [from, tail). kCancelled: the log closes.
 Task<StatusOr<Survey>> SurveyAll(virtuallog::SharedLog& log, Lsn from, Lsn tail);
-// Of enough of it to hold the newest image. It reads backwards from the tail, in growing steps, so
+// Of enough of it to hold the newest image. It reads backwards from the tail, each range once, so
 // what it costs does not depend on how old the log is.
-Task<StatusOr<Survey>> FindImage(virtuallog::SharedLog& log, Lsn from, Lsn tail);
+Task<StatusOr<Survey>> FindImage(virtuallog::SharedLog& log, Lsn from, Lsn tail,
+                                 bool keep_chunks = false);
 
 struct FirstRecord {
   Lsn trim_point;
@@ -58,9 +64,9 @@ Task<StatusOr<FirstRecord>> ReadFirstRecord(virtuallog::SharedLog& log, Lsn end,
 // Reads an image piece by piece. The log outlives it.
 class ImageReader {
  public:
-  // REQUIRES: FindImage() found `claim`.
-  ImageReader(virtuallog::SharedLog& log, const ClaimsCore::Claim& claim)
-      : log_(log), claim_(claim), reader_(log.NewReader(claim.first_chunk)) {}
+  // REQUIRES: FindImage() found `claim`. Empties `found`.
+  ImageReader(virtuallog::SharedLog& log, const ClaimsCore::Claim& claim,
+              FoundChunks* found = nullptr);
 
   // Where the image stands, which it begins with. REQUIRES: the first call.
   Task<StatusOr<Place>> ReadPlace();

@@ -54,7 +54,8 @@ Task<StatusOr<bool>> Replica::Impl::LoadImage(Self self, Lsn tail, const Survey*
     StatusOr<Survey> found = known == nullptr ? Survey() : *known;
     if (std::exchange(known, nullptr) == nullptr) {
       Lsn from = any ? Lsn() : self->place().position;
-      found = co_await FindImage(self->log, from, tail);
+      found = co_await FindImage(self->log, from, tail,
+                                 self->stored == nullptr && !self->options.only_status);
     }
     VLOG_CO_RETURN_IF_ERROR(found);
     const ClaimsCore::Claim* newest = found->claims.newest();
@@ -65,7 +66,7 @@ Task<StatusOr<bool>> Replica::Impl::LoadImage(Self self, Lsn tail, const Survey*
     }
     if (newest == nullptr) co_return false;
     self->Foresee(*found, tail);
-    auto image = std::make_shared<ImageReader>(self->log, *newest);
+    auto image = std::make_shared<ImageReader>(self->log, *newest, found->chunks.get());
     Status loaded = co_await Load(self, image, &*found);
     if (self->ended()) co_return self->WhyEnded();  // the machine may be gone too
     if (!image->trimmed()) {

@@ -11,9 +11,10 @@ Status OfAnotherLog(const std::string& why) {
 }
 
 // The owner at the tail, by the newest image and the records since. Fills `survey`.
-Task<StatusOr<Owner>> FindOwner(virtuallog::SharedLog* log, Lsn* tail, Survey* survey) {
+Task<StatusOr<Owner>> FindOwner(virtuallog::SharedLog* log, Lsn* tail, bool keep_chunks,
+                                Survey* survey) {
   for (Lsn trim_point;;) {
-    StatusOr<Survey> found = co_await FindImage(*log, Lsn(), *tail);
+    StatusOr<Survey> found = co_await FindImage(*log, Lsn(), *tail, keep_chunks);
     VLOG_CO_RETURN_IF_ERROR(found);
     *survey = *std::move(found);
     if (survey->claims.newest() == nullptr) {
@@ -59,7 +60,9 @@ Task<Status> Replica::Impl::Prepare(Self self, Lsn tail) {
   VLOG_CO_RETURN_IF_ERROR(same_log);
   Survey newest;
   StatusOr<Owner> owner = Owner();
-  if (!*same_log) owner = co_await FindOwner(&self->log, &tail, &newest);
+  if (!*same_log)
+    owner = co_await FindOwner(&self->log, &tail,
+                               self->stored == nullptr && !self->options.only_status, &newest);
   VLOG_CO_RETURN_IF_ERROR(owner);
 
   bool loads = place.position == Lsn() || store->loading;

@@ -269,7 +269,8 @@ void Journal::Complete(std::vector<Pending> group, JournalPosition at, uint64_t 
   for (Pending& pending : group) {
     contents_.ordinal += pending.entry.count;
     if (pending.entry.count > 0) unmarked_.insert(pending.entry.stream);
-    Status applied = contents_.Apply(pending.entry, at.offset);
+    Status applied = contents_.Apply(pending.entry, at.offset + kGroupFrameBytes);
+    at.offset += EntryFrameBytes(pending.entry);
     VLOG_CHECK(applied.ok(), Message(applied));
   }
   // Told by a task of their own: the next group is on its way to the disk while the callers of this

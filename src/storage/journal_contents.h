@@ -43,10 +43,10 @@ struct JournalContents {
   // Starts the index of a segment that follows.
   void BeginSegment(uint64_t segment) { active = std::make_shared<SegmentIndex>(segment); }
 
-  // Takes a durable entry of the group that starts at `group_offset` of the active segment.
-  Status Apply(const Entry& entry, uint64_t group_offset) {
+  // Takes a durable entry whose frame starts at `offset` of the active segment.
+  Status Apply(const Entry& entry, uint64_t offset) {
     if (entry.count > 0) {
-      active->Add(entry.stream, entry.first, entry.first + entry.count, group_offset,
+      active->Add(entry.stream, entry.first, entry.first + entry.count, offset,
                   EntryFrameBytes(entry));
     }
     Status applied = streams.Apply(entry);

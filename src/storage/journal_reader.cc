@@ -1,6 +1,7 @@
 #include "storage/journal_reader.h"
 
 #include <algorithm>
+#include <span>
 
 #include "base/coding.h"
 
@@ -14,6 +15,17 @@ constexpr size_t kHints = 1024;
 constexpr size_t kMostBadBlocks = 8;
 constexpr uint64_t kChunk = 256 * 1024;
 constexpr size_t kOverhead = 1024;  // beside the payload of a small read
+
+// For one reply, because each may cost a seek.
+constexpr size_t kMostReads = 128;
+
+// Copies payloads that would keep a buffer of more than twice their size alive.
+void Unpin(std::span<Entry> entries, size_t buffer_bytes) {
+  size_t bytes = 0;
+  for (const Entry& entry : entries) bytes += entry.payload.size();
+  if (2 * bytes >= buffer_bytes) return;
+  for (Entry& entry : entries) entry.payload = Bytes::CopyOf(entry.payload.view());
+}
 
 Status FileWasReplaced() { return absl::NotFoundError("the journal file was compacted"); }
 
@@ -295,9 +307,16 @@ Task<StatusOr<bool>> JournalReader::ScanSegment(Scan* scan, JournalPosition at) 
   StatusOr<std::shared_ptr<env::File>> file = co_await FileOf(at.segment);
   if (absl::IsNotFound(file.status())) co_return false;
   VLOG_CO_RETURN_IF_ERROR(file);
-  if (at.offset == 0) at.offset = (*index)->Seek(scan->stream, scan->next).value_or(0);
-  uint64_t want = std::min<uint64_t>(kChunk, scan->bytes_left + kOverhead);
-  for (;;) {
+  uint64_t cut = 0;  // the size of a frame that did not fit the last read
+  for (size_t reads = 0;; ++reads) {
+    if (reads >= kMostReads && !scan->result.entries.empty()) co_return true;
+    at.offset = std::max(at.offset, (*index)->Seek(scan->stream, scan->next).value_or(0));
+    const uint64_t most =
+        reads > 0
+            ? kChunk
+            : std::min<uint64_t>(kChunk, std::min<uint64_t>(scan->bytes_left, kChunk) + kOverhead);
+    const uint64_t want =
+        std::max(cut, (*index)->ReadSize(scan->stream, scan->next, at.offset, most));
     bool durable_ends_here =
         at.segment == contents_.durable_end.segment && !contents_.files.IsPack(at.segment);
     uint64_t limit = durable_ends_here ? contents_.durable_end.offset : UINT64_MAX;
@@ -312,11 +331,12 @@ Task<StatusOr<bool>> JournalReader::ScanSegment(Scan* scan, JournalPosition at) 
     VLOG_CO_RETURN_IF_ERROR(data);
     if (data->size() < kFrameHeaderBytes) co_return false;
     bool more_behind = data->size() == asked && asked < limit - at.offset;
+    const size_t before = scan->result.entries.size();
     uint64_t used = ScanChunk(scan, at, *data, more_behind);
+    Unpin(std::span(scan->result.entries).subspan(before), data->size());
     if (scan->complete) co_return true;
     if (closed && scan->next >= scan->segment_end) co_return false;
-    want = kChunk;
-    if (used == 0) want = std::max(kChunk, ClaimedFrameBytes(data->view()));
+    cut = used == 0 ? ClaimedFrameBytes(data->view()) : 0;
     at.offset += used;
   }
 }

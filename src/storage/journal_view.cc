@@ -241,7 +241,7 @@ Status JournalView::ApplyDurable() {
     }
     contents_.durable_end = seen.frame.end();
     if (seen.frame.group) continue;
-    Status applied = contents_.Apply(seen.frame.entry, seen.group_offset);
+    Status applied = contents_.Apply(seen.frame.entry, seen.frame.at.offset);
     VLOG_RETURN_IF_ERROR(applied);
   }
   return absl::OkStatus();

@@ -72,7 +72,7 @@ Task<StatusOr<std::vector<SegmentBytes>>> ReadSegments(JournalContents* contents
 
 Status ApplyPlan(JournalContents* contents, Recovered* recovered, bool durable_only) {
   RecoveryPlan& plan = recovered->plan;
-  uint64_t group_offset = 0;
+
   size_t damage = 0;
   for (size_t i = 0; i < plan.frames.size(); ++i) {
     while (damage < plan.damage.size() && plan.damage_before[damage] <= i) {
@@ -83,9 +83,9 @@ Status ApplyPlan(JournalContents* contents, Recovered* recovered, bool durable_o
       recovered->unwritten.push_back(contents->active);
       contents->BeginSegment(frame.at.segment);
     }
-    if (frame.group || group_offset == 0) group_offset = frame.at.offset;
+
     if (frame.group) continue;
-    Status applied = contents->Apply(frame.entry, group_offset);
+    Status applied = contents->Apply(frame.entry, frame.at.offset);
     VLOG_RETURN_IF_ERROR(applied);
   }
   while (damage < plan.damage.size()) {

@@ -7,6 +7,7 @@ namespace {
 
 // A point of the index covers at least this many bytes of its segment.
 constexpr uint64_t kPointSpacing = 32 * 1024;
+constexpr uint64_t kLeastRead = 512;  // more than the header of a frame
 
 }  // namespace
 
@@ -44,6 +45,20 @@ std::optional<uint64_t> SegmentIndex::Seek(StreamId stream, uint64_t first) cons
                                 [](uint64_t f, const Point& p) { return f < p.first; });
   // Below the first point lies what is lost; the scan starts there and says so.
   return above == points.begin() ? above->offset : std::prev(above)->offset;
+}
+
+uint64_t SegmentIndex::ReadSize(StreamId stream, uint64_t first, uint64_t offset,
+                                uint64_t most) const {
+  const std::vector<Point>& points = points_.at(stream);
+  auto next = std::ranges::upper_bound(points, first, {}, &Point::first);
+  if (!sized_ || next == points.begin()) return most;
+  uint64_t end = std::prev(next)->offset + std::prev(next)->bytes;
+  for (; next != points.end() && next->offset <= end + kPointSpacing && end < offset + most; ++next)
+    end = next->offset + next->bytes;
+  // Frames of other streams lie between those of the point.
+  if (end < offset + kLeastRead)
+    end += offset > std::prev(next)->offset ? kPointSpacing : kLeastRead;
+  return end < offset + kLeastRead ? most : std::min(most, end - offset);
 }
 
 void SegmentIndex::EncodeTo(std::string* out) const {

@@ -18,17 +18,20 @@ class SegmentIndex {
  public:
   explicit SegmentIndex(uint64_t segment) : segment_(segment) {}
 
-  // A group that starts at `offset` holds an entry of `stream` that covers [first, end). Its frame
-  // has `bytes`.
+  // The frame at `offset` has `bytes`, and holds an entry of `stream` that covers [first, end).
+  // Older files have the offset of its group instead.
   void Add(StreamId stream, uint64_t first, uint64_t end, uint64_t offset, uint64_t bytes = 0);
 
   uint64_t segment() const { return segment_; }
   // The stream's first position in this segment; none if it holds none. An index of format 1 also
   // knows where each other stream stood that lived when the segment was begun.
   std::optional<uint64_t> StartOf(StreamId stream) const;
-  // The offset of a group from which a forward scan meets position `first` of `stream`, or learns
+  // An offset from which a forward scan meets position `first` of `stream`, or learns
   // that it is lost; none if the segment holds nothing of the stream.
   std::optional<uint64_t> Seek(StreamId stream, uint64_t first) const;
+  // How much a scan at `offset` should read to get position `first` and those that lie near it:
+  // between 1 and `most`.
+  uint64_t ReadSize(StreamId stream, uint64_t first, uint64_t offset, uint64_t most) const;
   // The streams that the segment holds positions of, and the end of those positions.
   const std::map<StreamId, uint64_t>& ends() const { return ends_; }
 

@@ -153,4 +153,12 @@ StreamId StreamTable::TakeId() {
   return id;
 }
 
+std::vector<const Stream*> StreamTable::EndingWith(const std::string& suffix) const {
+  std::vector<const Stream*> found;
+  for (auto it = by_key_.lower_bound(suffix); it != by_key_.end() && it->first.ends_with(suffix);
+       ++it)
+    found.push_back(Find(it->second));
+  return found;
+}
+
 }  // namespace vlog::storage

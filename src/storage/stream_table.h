@@ -4,6 +4,7 @@
 #ifndef VLOG_STORAGE_STREAM_TABLE_H_
 #define VLOG_STORAGE_STREAM_TABLE_H_
 
+#include <algorithm>
 #include <functional>
 #include <map>
 #include <memory>
@@ -11,6 +12,7 @@
 #include <set>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "base/status.h"
 #include "storage/format.h"
@@ -85,6 +87,8 @@ class StreamTable {
 
   Stream* Find(const std::string& key) const;
   Stream* Find(StreamId id) const;
+  // The streams whose keys end so, as those of one log do.
+  std::vector<const Stream*> EndingWith(const std::string& suffix) const;
   const std::map<StreamId, std::unique_ptr<Stream>>& streams() const { return streams_; }
   Status Restore(StreamId id, std::string kind, std::string key, std::string_view state);
   StreamId next_id() const { return next_id_; }
@@ -98,7 +102,12 @@ class StreamTable {
 
   StateFactory factory_;
   std::map<StreamId, std::unique_ptr<Stream>> streams_;
-  std::map<std::string, StreamId> by_key_;
+  struct FromEnd {
+    bool operator()(const std::string& a, const std::string& b) const {
+      return std::lexicographical_compare(a.rbegin(), a.rend(), b.rbegin(), b.rend());
+    }
+  };
+  std::map<std::string, StreamId, FromEnd> by_key_;
   StreamId next_id_{1};
   bool damaged_ = false;
   uint64_t unplaced_ = 0;

@@ -69,6 +69,8 @@ void LogContext::Learn(Version version, std::shared_ptr<const Chain> chain) {
   if (!deleted()) {
     bool same = chain_ == nullptr || (!chain->deleted() && chain->born() == chain_->born());
     if (!same) chain = std::make_shared<const Chain>(EndOfDeleted(*chain_, *chain));
+    if (chain_ != nullptr && chain->last().index != chain_->last().index)
+      budget().recoveries->Release(log_);
     chain_ = std::move(chain);
   }
   changed_.NotifyAll();
@@ -112,10 +114,25 @@ Status LogContext::Deleted() const {
 }
 
 SegmentIndex LogContext::NextIndex() const {
-  return grave_ == nullptr ? SegmentIndex() : SegmentIndex(grave_->last().index.value() + 1);
+  return grave_ == nullptr ? metastore::FirstIndexAt(version_)
+                           : SegmentIndex(grave_->last().index.value() + 1);
 }
 
-Status LogContext::LearnValue(const metastore::Versioned& read) {
+Status LogContext::LearnValue(const StatusOr<metastore::Versioned>& result) {
+  const bool purged = result.ok() ? result->value.empty() && result->version > version_ &&
+                                        metastore::FirstIndexAt(result->version) != SegmentIndex()
+                                  : metastore::IsPurged(result.status());
+  if (purged && chain_ != nullptr) {
+    Abandon(absl::NotFoundError("the log '" + log_ + "' was deleted"));
+    abandoned_ = Deleted();
+    return abandoned_;
+  }
+  if (purged) {
+    grave_ = nullptr;
+    version_ = Version();
+  }
+  VLOG_RETURN_IF_ERROR(result);
+  const metastore::Versioned& read = *result;
   if (chain_ != nullptr && read.version <= version_) {
     return deleted() ? Deleted() : absl::OkStatus();
   }
@@ -157,18 +174,16 @@ Task<Status> LogContext::Refresh() {
   VLOG_CO_RETURN_IF_ERROR(abandoned_);
   StatusOr<metastore::Versioned> read = co_await metastore_.Read(log_);
   if (metastore::IsInterrupted(read.status()) && !closing_) co_return co_await Refresh();
-  VLOG_CO_RETURN_IF_ERROR(read);
-  may_be_old_ = false;
-  co_return LearnValue(*read);
+  if (read.ok()) may_be_old_ = false;
+  co_return LearnValue(read);
 }
 
 Task<Status> LogContext::Look() {
   VLOG_CO_RETURN_IF_ERROR(abandoned_);
   StatusOr<metastore::Versioned> read = co_await metastore_.ReadKnown(log_);
   if (metastore::IsInterrupted(read.status()) && !closing_) co_return co_await Look();
-  VLOG_CO_RETURN_IF_ERROR(read);
-  may_be_old_ = read->may_be_old;
-  co_return LearnValue(*read);
+  if (read.ok()) may_be_old_ = read->may_be_old;
+  co_return LearnValue(read);
 }
 
 Task<StatusOr<bool>> LogContext::EndsSealed(SegmentIndex last) {
@@ -186,8 +201,9 @@ void LogContext::RefreshSoon() {
 
 Task<void> LogContext::RefreshOnce() {
   // What fails now is tried again by whoever still has no answer.
-  Status read = co_await Refresh();
-  (void)read;
+  const uint64_t ticket = co_await budget().refreshes->Enter(log_, 0);
+  if (!closing_) (void)co_await Refresh();
+  budget().refreshes->Leave(ticket);
   refreshing_ = false;
   done_.NotifyAll();
 }
@@ -272,8 +288,7 @@ Task<void> LogContext::Watch() {
     // What is broken does not mend itself: only a newer version is news.
     Version known = std::max(version_, broken_version_);
     StatusOr<metastore::Versioned> newer = co_await metastore_.AwaitNewer(log_, known, until);
-    Status learnt = newer.status();
-    if (newer.ok()) learnt = LearnValue(*newer);
+    Status learnt = LearnValue(newer);
     if (learnt.ok() || absl::IsDeadlineExceeded(learnt)) continue;
     // What failed shows again in the next round.
     Duration pause = absl::IsPermissionDenied(learnt) ? kForbidden : kChainRetry;
@@ -340,6 +355,8 @@ Task<void> LogContext::Close() {
   closing_ = true;
   changed_.NotifyAll();
   metastore_.EndWaits(log_);
+  budget().refreshes->Release(log_);
+  budget().recoveries->Release(log_);
   co_await tasks_.Join();
 }
 

@@ -31,6 +31,9 @@ class LogContext {
   loglets::LogletFactory& factory() const { return factory_; }
   metastore::Metastore& metastore() const { return metastore_; }
   RoundTrip round_trip() const { return factory_.round_trip(); }
+  loglets::LogBudget& budget() const { return factory_.budget(env_.scheduler()); }
+  // See ProposeRequest::spread.
+  uint64_t spread() const { return loglets::SpreadOf(log_, metastore_.known_logs()); }
   const std::string& log() const { return log_; }
   bool read_only() const { return read_only_; }
   // Who is asked for what changes the log; null: it is done here. Outlives the context.
@@ -49,6 +52,8 @@ class LogContext {
   // The log was deleted while it was open here. Its chain has ended then, above all that it held,
   // for good: whichever log gets the name later is another one.
   bool deleted() const { return chain_ != nullptr && chain_->deleted(); }
+  // There is no log, but the chain of a deleted one.
+  bool buried() const { return grave_ != nullptr; }
   // kNotFound, and who did it. REQUIRES: deleted().
   Status Deleted() const;
   // Ends the log in this process, as a deletion does, but with this error.
@@ -114,7 +119,7 @@ class LogContext {
   void CloseUnused();
   void Learn(Version version, std::shared_ptr<const Chain> chain);
   void LearnEncoded(Version version, Chain chain, const std::string& encoded);
-  Status LearnValue(const metastore::Versioned& read);
+  Status LearnValue(const StatusOr<metastore::Versioned>& result);
   Task<void> Watch();
   Task<void> RefreshOnce();
 

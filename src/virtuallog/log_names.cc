@@ -19,12 +19,7 @@ Task<void> Sift(env::Env& env, metastore::Metastore& metastore, Instant until,
     std::string name = std::move(left->back());
     left->pop_back();
     StatusOr<metastore::Versioned> read = co_await metastore.ReadKnown(name);
-    bool deleted = false;
-    if (read.ok() && !read->value.empty()) {
-      StatusOr<Chain> chain = Chain::Decode(read->value);
-      deleted = chain.ok() && chain->deleted();
-    }
-    if (!deleted) there->push_back(std::move(name));
+    if (!read.ok() || !IsDeleted(read->value)) there->push_back(std::move(name));
   }
 }
 
@@ -48,6 +43,11 @@ Task<StatusOr<std::vector<std::string>>> ListLogs(env::Env& env, metastore::Meta
   StatusOr<std::vector<std::string>> names = co_await metastore.List();
   VLOG_CO_RETURN_IF_ERROR(names);
   co_return co_await NotDeleted(env, metastore, *std::move(names));
+}
+
+bool IsDeleted(const std::string& value) {
+  StatusOr<Chain> chain = Chain::Decode(value);
+  return chain.ok() && chain->deleted();
 }
 
 }  // namespace vlog::virtuallog

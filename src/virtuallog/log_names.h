@@ -19,6 +19,9 @@ Task<std::vector<std::string>> NotDeleted(env::Env& env, metastore::Metastore& m
 // The names of all logs, sorted. Errors as Metastore::List().
 Task<StatusOr<std::vector<std::string>>> ListLogs(env::Env& env, metastore::Metastore& metastore);
 
+// Whether the value of a register is the chain of a deleted log.
+bool IsDeleted(const std::string& value);
+
 }  // namespace vlog::virtuallog
 
 #endif  // VLOG_VIRTUALLOG_LOG_NAMES_H_

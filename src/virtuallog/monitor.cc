@@ -4,6 +4,7 @@
 
 #include "base/backoff.h"
 #include "base/user_text.h"
+#include "virtuallog/log_names.h"
 
 namespace vlog::virtuallog {
 namespace {
@@ -18,6 +19,12 @@ constexpr Duration kAwaitNews = std::chrono::minutes(1);
 
 // An owner sends a heartbeat at least every 100 ms.
 constexpr Duration kOwnerSilence = std::chrono::milliseconds(500);
+
+// Logs are woken in portions, so that the node keeps answering its peers.
+constexpr size_t kLogsPerWake = 100;
+constexpr Duration kWakePause = std::chrono::milliseconds(5);
+constexpr Duration kListPerLog = std::chrono::microseconds(100);
+constexpr int kPromptRetries = 3;
 
 RepairerOptions RepairOptions(const MonitorOptions& monitor) {
   RepairerOptions options;
@@ -42,13 +49,17 @@ Monitor::Monitor(env::Env& env, metastore::Metastore& metastore, loglets::Loglet
       options_(std::move(options)),
       liveness_([this](const loglets::NodeLife& life) { return health_.Of(life); }),
       repairer_(env, factory, health, RepairOptions(options_)),
+      queue_(factory.budget(env.scheduler()).recoveries),
       stop_(env.scheduler()),
       tasks_(env.scheduler()) {}
 
 Task<void> Monitor::Stop() {
   stopping_ = true;
   stop_.NotifyAll();
-  for (auto& [log, news] : watched_) news->Tell();
+  for (auto& [log, news] : watched_) {
+    news->Tell();
+    queue_->Release(log);
+  }
   for (const std::string& log : absent_) metastore_.EndWaits(log);
   metastore_.EndWaits(metastore_.names_log());
   repairer_.Stop();
@@ -67,7 +78,6 @@ Task<void> Monitor::Pause(Duration duration) {
 Task<void> Monitor::FindLogs() {
   Version seen;
   while (!stopping_) {
-    bool all = false;
     StatusOr<std::vector<std::string>> logs = co_await metastore_.List();
     if (logs.ok() && !stopping_) {
       for (const std::string& log : *logs) {
@@ -76,11 +86,12 @@ Task<void> Monitor::FindLogs() {
         entry->second = std::make_shared<LogNews>(env_.scheduler());
         tasks_.Spawn(Watch(log));
       }
-      // The Watch() of some may have ended already.
-      all = std::all_of(logs->begin(), logs->end(),
-                        [this](const std::string& log) { return watched_.contains(log); });
     }
-    bool told = all && co_await AwaitNames(&seen);
+    // A long list is read less often.
+    if (watched_.size() > kLogsPerWake)
+      co_await Pause(kListPerLog * static_cast<int64_t>(watched_.size()));
+    bool told = false;
+    if (logs.ok() && !stopping_) told = co_await AwaitNames(&seen);
     if (!told) co_await Pause(options_.find_every);
   }
 }
@@ -94,31 +105,46 @@ Task<bool> Monitor::AwaitNames(Version* seen) {
   co_return changed.ok();
 }
 
-void Monitor::Forget(const std::string& log) {
-  watched_.erase(log);
-  metastore_.EndWaits(metastore_.names_log());
+void Monitor::SetCorrupt(SegmentSet segments) {
+  for (const auto& [log, segment] : segments) {
+    if (auto found = watched_.find(log); found != watched_.end()) found->second->Tell();
+  }
+  repairer_.SetCorrupt(std::move(segments));
 }
 
+void Monitor::NoteAwaited(const std::string& log) {
+  queue_->Promote(log, loglets::LogBudget::kOpening);
+  auto found = watched_.find(log);
+  if (found != watched_.end() && (std::exchange(found->second->dozing, false) || waking_))
+    found->second->Tell();
+}
+
+// One task follows a name through all logs that have it.
 Task<void> Monitor::Watch(std::string name) {
-  StatusOr<std::unique_ptr<SharedLog>> opened =
-      co_await SharedLog::Open(env_, metastore_, factory_, name, OpenOptions());
-  if (!opened.ok()) {
-    if (absl::IsNotFound(opened.status())) co_await AwaitMade(name);
-    bool odd = absl::IsDataLoss(opened.status()) || absl::IsInvalidArgument(opened.status());
-    if (odd && options_.report) options_.report(name, "cannot help", opened.status());
-    if (odd) co_await Pause(options_.max_backoff);
-    Forget(name);  // it is found again
-    co_return;
+  while (!stopping_ && !env_.scheduler().stopping()) {
+    const uint64_t ticket = co_await queue_->Enter(name, loglets::LogBudget::kOpening);
+    StatusOr<std::unique_ptr<SharedLog>> opened = absl::CancelledError("stopping");
+    if (!stopping_) opened = co_await SharedLog::Open(env_, metastore_, factory_, name);
+    queue_->Leave(ticket);
+    Status why = opened.status();
+    if (opened.ok()) co_await Mind(*std::move(opened), watched_[name]);
+    if (absl::IsNotFound(why) && !metastore::IsPurged(why)) why = co_await AwaitMade(name);
+    if (metastore::IsPurged(why)) break;
+    bool odd = absl::IsDataLoss(why) || absl::IsInvalidArgument(why);
+    if (odd && options_.report) options_.report(name, "cannot help", why);
+    if (!why.ok()) co_await Pause(odd ? options_.max_backoff : options_.find_every);
   }
-  Watched watched{*std::move(opened), watched_[name], Duration(0)};
+  watched_.erase(name);
+}
+
+Task<void> Monitor::Mind(std::unique_ptr<SharedLog> opened, std::shared_ptr<LogNews> news) {
+  Watched watched{std::move(opened), std::move(news), Duration(0)};
   SharedLog* log = watched.log.get();
   async::TaskGroup keeping(env_.scheduler());
   async::TaskGroup telling(env_.scheduler());
   keeping.Spawn(repairer_.Mind(log, watched.news));
   telling.Spawn(TellChain(&watched));
   co_await LookOn(&watched);
-  // A new log may have its name already, and is to be found soon.
-  if (log->deleted()) Forget(name);
   watched.news->Tell();
   co_await keeping.Join();
   co_await log->Close();
@@ -126,25 +152,28 @@ Task<void> Monitor::Watch(std::string name) {
 }
 
 // Of a log that was deleted only the register is left, and tells when another one is made.
-Task<void> Monitor::AwaitMade(std::string name) {
+Task<Status> Monitor::AwaitMade(std::string name) {
   StatusOr<metastore::Versioned> read = co_await metastore_.Read(name);
-  if (!read.ok() || stopping_) co_return;
-  StatusOr<Chain> chain = Chain::Decode(read->value);
-  bool absent = read->value.empty() || (chain.ok() && chain->deleted());
-  if (!absent) co_return;  // it was made just now
+  if (absl::IsNotFound(read.status()) && !metastore::IsPurged(read.status()))
+    read = metastore::Versioned();
+  VLOG_CO_RETURN_IF_ERROR(read);
+  if (!read->value.empty() && !IsDeleted(read->value)) co_return absl::OkStatus();
   absent_.insert(name);
-  Instant until = env_.scheduler().Now() + kAwaitNews;
-  (void)co_await metastore_.AwaitChange(name, read->version, until);
+  StatusOr<Version> changed = absl::DeadlineExceededError("no log has the name");
+  while (!stopping_ && absl::IsDeadlineExceeded(changed.status()))
+    changed =
+        co_await metastore_.AwaitChange(name, read->version, env_.scheduler().Now() + kAwaitNews);
   absent_.erase(name);
+  co_return changed.status();
 }
 
 Task<void> Monitor::LookOn(Watched* watched) {
-  Duration backoff = options_.min_backoff;
+  const Backoff backoff{options_.min_backoff, options_.max_backoff};
   while (!stopping_ && !watched->log->deleted()) {
     uint64_t news = watched->news->count;
     Status looked = co_await LookAfter(watched);
     if (looked.ok()) {
-      backoff = options_.min_backoff;
+      watched->failures = 0;
       // There was news while it looked, or others were asked and it has waited since then.
       if (watched->news->count != news || watched->doubt > Duration(0)) continue;
       Instant until = env_.scheduler().Now() + Calm(watched->log.get());
@@ -153,8 +182,12 @@ Task<void> Monitor::LookOn(Watched* watched) {
       continue;
     }
     if (options_.report) options_.report(watched->log->name(), "cannot help", looked);
-    co_await Pause(Jittered(backoff, env_.RandomId()));
-    backoff = Backoff{options_.min_backoff, options_.max_backoff}.Following(backoff);
+    co_await Pause(Jittered(backoff.After(++watched->failures), env_.RandomId()));
+    const Duration more = repairer_.Calm(backoff.longest) - backoff.longest;
+    if (watched->failures <= kPromptRetries || more == Duration(0) || watched->news->count != news)
+      continue;
+    watched->news->dozing = true;
+    (void)co_await watched->news->told.Wait(env_.scheduler().Now() + more);
   }
 }
 
@@ -164,8 +197,22 @@ Task<void> Monitor::TellHealth() {
     if (absl::IsCancelled(changed)) co_return;
     if (!changed.ok()) continue;
     repairer_.NoteLivenessChange();
-    for (auto& [log, news] : watched_) news->Tell();
+    ++changes_;
+    if (!std::exchange(waking_, true)) tasks_.Spawn(WakeLogs());
   }
+}
+
+Task<void> Monitor::WakeLogs() {
+  for (uint64_t told = 0; !stopping_ && std::exchange(told, changes_) != changes_;) {
+    size_t count = 0;
+    for (auto next = watched_.begin(); next != watched_.end();) {
+      next->second->Tell();
+      const std::string last = next->first;
+      if (++count % kLogsPerWake == 0) co_await Pause(kWakePause);
+      next = watched_.upper_bound(last);
+    }
+  }
+  waking_ = false;
 }
 
 Task<void> Monitor::TellChain(Watched* watched) {
@@ -180,14 +227,14 @@ Task<void> Monitor::TellChain(Watched* watched) {
 
 Duration Monitor::Calm(SharedLog* log) const {
   StatusOr<loglets::Needs> needs = NeedsOf(*log->known_chain());
-  if (!needs.ok()) return options_.look_every;
+  if (!needs.ok()) return repairer_.Calm(options_.look_every);
   auto amiss = [this](const loglets::NodeLife& life) {
     return liveness_(life) != Liveness::kAlive;
   };
   bool calm = std::none_of(needs->all_of.begin(), needs->all_of.end(), amiss) &&
               std::none_of(needs->some_of.begin(), needs->some_of.end(), amiss);
-  if (calm && !needs->owner.empty()) return 2 * options_.look_every;
-  return calm ? options_.calm_look_every : options_.look_every;
+  if (!needs->owner.empty()) return (calm ? 2 : 1) * options_.look_every;
+  return repairer_.Calm(calm ? options_.calm_look_every : options_.look_every);
 }
 
 StatusOr<loglets::Needs> Monitor::NeedsOf(const Chain& chain) const {
@@ -208,23 +255,43 @@ Task<Status> Monitor::LookAfter(Watched* watched) {
   if (diagnosis.state == Liveness::kAlive) {
     watched->doubt = Duration(0);
     if (!needs->owner.empty()) co_return co_await WatchOwner(watched, chain->last(), *needs);
-    co_return co_await ReplaceImpaired(log, *std::move(needs));
+    co_return co_await ReplaceImpaired(watched, *std::move(needs));
   }
-  diagnosis = co_await AwaitTurn(log, *needs, diagnosis);
-  if (IsDoubtful(diagnosis.state)) diagnosis = co_await Confirm(watched, *needs, diagnosis);
+  diagnosis = co_await AwaitTurn(watched, *needs, diagnosis);
   if (diagnosis.state == Liveness::kAlive || stopping_) co_return absl::OkStatus();
-  co_return co_await FailOver(log, broken, diagnosis);
+  const uint64_t ticket = co_await Enter(watched, *needs);
+  diagnosis = stopping_ || log->known_chain()->last().index != broken ? Diagnosis()
+                                                                      : Diagnose(*needs, liveness_);
+  if (IsDoubtful(diagnosis.state)) diagnosis = co_await Confirm(watched, *needs, diagnosis);
+  Status done;
+  if (diagnosis.state != Liveness::kAlive) done = co_await FailOver(log, broken, diagnosis);
+  queue_->Leave(ticket);
+  co_return done;
 }
 
-Task<Status> Monitor::ReplaceImpaired(SharedLog* log, loglets::Needs needs) {
+Task<uint64_t> Monitor::Enter(Watched* watched, const loglets::Needs& needs) {
+  using loglets::LogBudget;
+  const bool first =
+      watched->failures <= kPromptRetries && TurnOf(options_.self, needs, liveness_) == Duration(0);
+  return queue_->Enter(watched->log->name(),
+                       first ? uint64_t{LogBudget::kFailover}
+                             : LogBudget::kSecond + env_.RandomBelow(LogBudget::kShuffled));
+}
+
+Task<Status> Monitor::ReplaceImpaired(Watched* watched, loglets::Needs needs) {
+  SharedLog* log = watched->log.get();
   if (DiagnoseImpaired(needs, health_).state == Liveness::kAlive) co_return absl::OkStatus();
   std::shared_ptr<const Chain> chain = log->known_chain();
   Duration damping =
       std::chrono::milliseconds(MillisToWait(*chain, Liveness::kSuspected, env_.WallNow()));
   co_await Pause(damping + TurnOf(options_.self, needs, liveness_, factory_.round_trip()));
+  const uint64_t ticket = co_await Enter(watched, needs);
   Diagnosis diagnosis = DiagnoseImpaired(needs, health_);
-  if (diagnosis.state == Liveness::kAlive || stopping_) co_return absl::OkStatus();
-  co_return co_await FailOver(log, chain->last().index, std::move(diagnosis));
+  Status done;
+  if (diagnosis.state != Liveness::kAlive)
+    done = co_await FailOver(log, chain->last().index, std::move(diagnosis));
+  queue_->Leave(ticket);
+  co_return done;
 }
 
 Task<Status> Monitor::WatchOwner(Watched* watched, Segment segment, loglets::Needs needs) {
@@ -244,16 +311,20 @@ Task<Status> Monitor::WatchOwner(Watched* watched, Segment segment, loglets::Nee
   Duration silence = co_await kind->OwnerSilence(std::move(id), segment.made.params);
   if (silence < bound || stopping_) co_return absl::OkStatus();
   Diagnosis diagnosis{Liveness::kSuspected, "the owner " + Printable(needs.owner) + " is silent"};
-  co_return co_await FailOver(log, segment.index, std::move(diagnosis));
+  const uint64_t ticket = co_await Enter(watched, needs);
+  Status done = co_await FailOver(log, segment.index, std::move(diagnosis));
+  queue_->Leave(ticket);
+  co_return done;
 }
 
-Task<Diagnosis> Monitor::Linger(SharedLog* log, loglets::Needs needs, Diagnosis diagnosis,
+Task<Diagnosis> Monitor::Linger(Watched* watched, loglets::Needs needs, Diagnosis diagnosis,
                                 Instant until) {
+  SharedLog* log = watched->log.get();
   SegmentIndex broken = log->known_chain()->last().index;
   Liveness before = diagnosis.state;
   while (!stopping_ && diagnosis.state == before && env_.scheduler().Now() < until) {
-    Instant look = std::min(until, env_.scheduler().Now() + options_.look_every);
-    Status changed = co_await health_.AwaitChange(look);
+    Instant look = std::min(until, env_.scheduler().Now() + repairer_.Calm(options_.look_every));
+    Status changed = co_await watched->news->told.Wait(look);
     if (absl::IsCancelled(changed)) stopping_ = true;
     // Meanwhile somebody else may have helped, or the node was heard again, or is proven dead.
     diagnosis = Diagnose(needs, liveness_);
@@ -262,14 +333,15 @@ Task<Diagnosis> Monitor::Linger(SharedLog* log, loglets::Needs needs, Diagnosis 
   co_return diagnosis;
 }
 
-Task<Diagnosis> Monitor::AwaitTurn(SharedLog* log, loglets::Needs needs, Diagnosis diagnosis) {
+Task<Diagnosis> Monitor::AwaitTurn(Watched* watched, loglets::Needs needs, Diagnosis diagnosis) {
+  SharedLog* log = watched->log.get();
   Instant began = env_.scheduler().Now();
   for (;;) {
     Liveness before = diagnosis.state;
     int64_t wait = MillisToWait(*log->known_chain(), before, env_.WallNow());
     Duration turn = TurnOf(options_.self, needs, liveness_, factory_.round_trip());
     Instant until = began + std::max(turn, Duration(std::chrono::milliseconds(wait)));
-    diagnosis = co_await Linger(log, needs, diagnosis, until);
+    diagnosis = co_await Linger(watched, needs, diagnosis, until);
     bool same = diagnosis.state == before || diagnosis.state == Liveness::kAlive;
     if (same || stopping_) co_return diagnosis;
   }
@@ -294,14 +366,14 @@ Task<Diagnosis> Monitor::Confirm(Watched* watched, loglets::Needs needs, Diagnos
   }
   watched->doubt = Backoff{kShortestDoubt, kLongestDoubt}.Following(watched->doubt);
   Instant until = env_.scheduler().Now() + watched->doubt;
-  diagnosis = co_await Linger(log, needs, diagnosis, until);
+  diagnosis = co_await Linger(watched, needs, diagnosis, until);
   if (diagnosis.state == Liveness::kDead) co_return diagnosis;
   co_return Diagnosis();
 }
 
 Task<Status> Monitor::FailOver(SharedLog* log, SegmentIndex broken, Diagnosis diagnosis) {
   std::shared_ptr<const Chain> chain = log->known_chain();
-  if (chain->last().index != broken) co_return absl::OkStatus();
+  if (stopping_ || chain->last().index != broken) co_return absl::OkStatus();
   ReconfigureRequest request;
   request.reason = "fail-over: " + diagnosis.reason;
   request.fail_overs = NextFailOver(*chain, env_.WallNow());

@@ -62,7 +62,11 @@ class Monitor {
   uint64_t replacements() const { return repairer_.replacements(); }
   // Of the segments that this node is in charge of.
   FaultCounts faults() const { return repairer_.faults(); }
-  void SetCorrupt(SegmentSet segments) { repairer_.SetCorrupt(std::move(segments)); }
+  void SetCorrupt(SegmentSet segments);
+  // A client has asked about this log, so its failover goes before those of idle logs.
+  void NoteAwaited(const std::string& log);
+  // Logs that wait for their turn to be opened, failed over or repaired.
+  size_t backlog() const { return queue_->waiting(); }
 
  private:
   // One log under watch.
@@ -71,35 +75,40 @@ class Monitor {
     std::shared_ptr<LogNews> news;
     // While nobody shares a suspicion: how long until the others are asked again; 0: none.
     Duration doubt{0};
+    int failures = 0;  // of looks in a row
+
     // The last segment with an owner, and when it was first seen.
     std::optional<std::pair<SegmentIndex, Instant>> owned = {};
   };
   Task<void> FindLogs();
   // Waits until there may be new logs. False: nobody can tell, or it has been long.
   Task<bool> AwaitNames(Version* seen);
-  // A log is watched no more, unless FindLogs() finds it again.
-  void Forget(const std::string& log);
   // Wakes all logs when the liveness of a node has changed, and one when its chain has.
   Task<void> TellHealth();
+  Task<void> WakeLogs();
   Task<void> TellChain(Watched* watched);
   Task<void> Watch(std::string log);
-  Task<void> AwaitMade(std::string name);
+  Task<void> Mind(std::unique_ptr<SharedLog> opened, std::shared_ptr<LogNews> news);
+  Task<Status> AwaitMade(std::string name);
   Task<void> LookOn(Watched* watched);
   // How long the next look may wait if nothing happens.
   Duration Calm(SharedLog* log) const;
   // One look at a log; OK if it fares well or was helped.
   Task<Status> LookAfter(Watched* watched);
-  Task<Status> ReplaceImpaired(SharedLog* log, loglets::Needs needs);
+  Task<Status> ReplaceImpaired(Watched* watched, loglets::Needs needs);
   // Fails over if the log servers no longer hear the client that owns the segment.
   Task<Status> WatchOwner(Watched* watched, Segment segment, loglets::Needs needs);
+  // Waits for a place among the failovers of this node.
+  Task<uint64_t> Enter(Watched* watched, const loglets::Needs& needs);
   Task<Status> FailOver(SharedLog* log, SegmentIndex broken, Diagnosis diagnosis);
   // Waits until the turn to act on `diagnosis`, with the pause that it is due; returns what is the
   // case then. Alive: there is nothing to do any more.
-  Task<Diagnosis> AwaitTurn(SharedLog* log, loglets::Needs needs, Diagnosis diagnosis);
+  Task<Diagnosis> AwaitTurn(Watched* watched, loglets::Needs needs, Diagnosis diagnosis);
   // Asks the others about a suspicion. Alive: they do not share it, and some time has passed.
   Task<Diagnosis> Confirm(Watched* watched, loglets::Needs needs, Diagnosis diagnosis);
   // Waits until `until`, or less long if the log's state becomes another one. What it is then.
-  Task<Diagnosis> Linger(SharedLog* log, loglets::Needs needs, Diagnosis diagnosis, Instant until);
+  Task<Diagnosis> Linger(Watched* watched, loglets::Needs needs, Diagnosis diagnosis,
+                         Instant until);
   StatusOr<loglets::Needs> NeedsOf(const Chain& chain) const;
   // Waits, but not beyond Stop().
   Task<void> Pause(Duration duration);
@@ -111,6 +120,10 @@ class Monitor {
   const MonitorOptions options_;
   LivenessOf liveness_;
   Repairer repairer_;
+  const std::shared_ptr<async::WorkQueue> queue_;
+  bool waking_ = false;
+  uint64_t changes_ = 0;  // of liveness
+
   std::map<std::string, std::shared_ptr<LogNews>> watched_;  // by log
   std::set<std::string> absent_;  // of those: there is no such log, a new one is waited for
   uint64_t fail_overs_ = 0;

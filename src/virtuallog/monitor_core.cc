@@ -11,6 +11,8 @@ namespace {
 constexpr int64_t kCalmMillis = 30'000;
 constexpr std::array<int64_t, 5> kPauses = {0, 50, 200, 1000, 5000};
 constexpr Duration kTurn = std::chrono::milliseconds(30);
+// Of a node without a replica.
+constexpr Duration kBystandersTurn = std::chrono::seconds(2);
 // Times the patience is as long as anybody is waited for.
 constexpr int64_t kMostPatience = 6;
 
@@ -198,11 +200,14 @@ int64_t MillisToWait(const Chain& chain, Liveness state, WallTime now) {
 }
 
 Duration TurnOf(NodeId self, const loglets::Needs& needs, const LivenessOf& of, RoundTrip trip) {
-  std::set<NodeId> before;
+  int64_t before = 0;
   for (const loglets::NodeLife& life : needs.some_of) {
-    if (life.node < self && of(life) == Liveness::kAlive) before.insert(life.node);
+    if (life.node == self) return trip.Handover(kTurn) * before;
+    before += of(life) == Liveness::kAlive;
   }
-  return trip.Handover(kTurn) * static_cast<int64_t>(before.size());
+  if (needs.some_of.empty()) return Duration(0);
+  return trip.Operation(kBystandersTurn) +
+         trip.Handover(4 * kTurn) * static_cast<int64_t>(self.value() % 16);
 }
 
 }  // namespace vlog::virtuallog

@@ -65,6 +65,7 @@ class Reconfigurer {
   Task<Status> Help(SegmentIndex sealed_segment);
 
  private:
+  Task<Status> HelpNow(SegmentIndex sealed_segment);
   struct Choice {
     Proposal successor;
     ProposalId refused;  // an intent that was tried and would not work; 0: none

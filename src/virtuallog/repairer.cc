@@ -57,6 +57,11 @@ FaultCounts Repairer::faults() const {
   return sum;
 }
 
+Duration Repairer::Spread(Duration pause, Duration per_log) const {
+  const Duration all = per_log * static_cast<int64_t>(minded_.size());
+  return all <= pause ? pause : Jittered(all, env_.RandomId());
+}
+
 void Repairer::Report(SharedLog* log, const std::string& what, const Status& status) const {
   if (options_.report && !stopping_) options_.report(log->name(), what, status);
 }
@@ -65,7 +70,7 @@ Task<void> Repairer::Mind(SharedLog* log, std::shared_ptr<LogNews> news) {
   Minded minded(log, options_.replace_after);
   minded_.insert(&minded);
   async::TaskGroup sealed(env_.scheduler());
-  sealed.Spawn(MindSealed(&minded));
+  sealed.Spawn(MindSealed(&minded, news));
   while (!stopping_ && !log->deleted()) {
     uint64_t seen = news->count;
     Duration pause = co_await RepairActive(&minded);
@@ -77,11 +82,15 @@ Task<void> Repairer::Mind(SharedLog* log, std::shared_ptr<LogNews> news) {
   minded_.erase(&minded);
 }
 
-Task<void> Repairer::MindSealed(Minded* minded) {
-  Duration pause = options_.look_every;
+Task<void> Repairer::MindSealed(Minded* minded, std::shared_ptr<LogNews> news) {
+  Duration pause = Troubled(options_.look_every);
   while (!stopping_ && !minded->log->deleted()) {
-    Status waited = co_await stop_.Wait(Now() + pause);
-    if (absl::IsCancelled(waited) || stopping_) co_return;
+    Instant until = Now() + pause;
+    for (Status waited; waited.ok();) {
+      waited = co_await news->told.Wait(until);
+      if (absl::IsCancelled(waited) || stopping_ || minded->log->deleted()) co_return;
+      if (waited.ok()) until = std::min(until, Now() + Troubled(kCalmFactor * options_.look_every));
+    }
     pause = co_await RepairSealed(minded);
   }
 }
@@ -174,7 +183,8 @@ Task<std::optional<std::vector<NodeId>>> Repairer::LikelyInService() {
   co_return in_service_;
 }
 
-Task<Verdict> Repairer::Confirm(Target target, SegmentState segment, ClusterState cluster) {
+Task<Verdict> Repairer::Confirm(const SharedLog* log, Target target, SegmentState segment,
+                                ClusterState cluster) {
   loglets::Needs replicas = segment.needs;
   replicas.all_of.clear();
   std::vector<loglets::NodeLife> suspects = SuspectsOf(replicas, liveness_);
@@ -190,7 +200,9 @@ Task<Verdict> Repairer::Confirm(Target target, SegmentState segment, ClusterStat
   if (cluster.in_service) {
     StatusOr<std::vector<NodeId>> told = co_await options_.spares();
     cluster.in_service.reset();
-    if (told.ok()) cluster.in_service = *std::move(told);
+    if (told.ok())
+      cluster.in_service =
+          loglets::InSpreadOrder(*std::move(told), loglets::SpreadOf(log->name(), minded_.size()));
   }
   co_return stopping_ ? Verdict() : Reconcile(target, segment, cluster);
 }
@@ -205,7 +217,7 @@ Task<Duration> Repairer::RepairActive(Minded* minded) {
   const loglets::Needs& needs = active.state.needs;
   if (needs.some_of.empty()) {
     minded->active_faults = {};
-    co_return kCalmLook;
+    co_return Calm(kCalmLook);
   }
   if ((active.corrupt_here || InCharge(needs)) && surveys_ < kSurveysAtOnce &&
       Now() >= active.survey_at) {
@@ -252,22 +264,35 @@ Task<Duration> Repairer::RepairActive(Minded* minded) {
       grace = active.corrupt_here ? options_.replace_after : options_.rehome_after;
     }
     bool due = Now() >= minded->due->second + grace && Now() >= active.rest_until;
-    if (due) co_await Swap(minded, target, cluster);
+    if (due) co_await SwapInTurn(minded, target, cluster);
   }
-  if (verdict.problems.empty()) co_return narrow ? 2 * kTroubledLook : kCalmLook;
-  co_return std::clamp(options_.replace_after, kShortestLook, kTroubledLook);
+  if (verdict.problems.empty()) co_return Calm(narrow ? 2 * kTroubledLook : kCalmLook);
+  co_return Troubled(std::clamp(options_.replace_after, kShortestLook, kTroubledLook));
+}
+
+Task<void> Repairer::SwapInTurn(Minded* minded, Target target, ClusterState cluster) {
+  using loglets::LogBudget;
+  Tracked& active = minded->active;
+  active.rest_until = Now() + kTroubledLook;
+  // The first of the living replicas acts; the others find it done.
+  Duration turn = TurnOf(options_.self, active.state.needs, liveness_, factory_.round_trip());
+  const uint64_t rank = turn == Duration(0)
+                            ? uint64_t{LogBudget::kRepair}
+                            : LogBudget::kSecondRepair + env_.RandomBelow(LogBudget::kShuffled);
+  if (minded->due->first == Fault::kTooFew) turn += kOperatorsTurn;
+  Status waited = co_await stop_.Wait(Now() + turn);
+  if (absl::IsCancelled(waited) || stopping_) co_return;
+  async::WorkQueue& queue = *factory_.budget(env_.scheduler()).recoveries;
+  const uint64_t ticket = co_await queue.Enter(minded->log->name(), rank);
+  if (!stopping_ && minded->log->known_chain()->last().index == active.state.index)
+    co_await Swap(minded, std::move(target), std::move(cluster));
+  queue.Leave(ticket);
 }
 
 Task<void> Repairer::Swap(Minded* minded, Target target, ClusterState cluster) {
   SharedLog* log = minded->log;
   Tracked& active = minded->active;
-  active.rest_until = Now() + kTroubledLook;
-  // The first of the living replicas acts; the others find it done.
-  Duration turn = TurnOf(options_.self, active.state.needs, liveness_, factory_.round_trip());
-  if (minded->due->first == Fault::kTooFew) turn += kOperatorsTurn;
-  Status waited = co_await stop_.Wait(Now() + turn);
-  if (absl::IsCancelled(waited) || stopping_) co_return;
-  Verdict verdict = co_await Confirm(std::move(target), active.state, std::move(cluster));
+  Verdict verdict = co_await Confirm(log, std::move(target), active.state, std::move(cluster));
   bool same = verdict.step && verdict.step->cause == minded->due->first;
   if (!same || log->known_chain()->last().index != active.state.index) co_return;
   ReconfigureRequest request;
@@ -340,9 +365,10 @@ Task<Duration> Repairer::RepairSealed(Minded* minded) {
     fewest = verdict.living;
   }
   minded->sealed_faults = faults;
-  if (first == nullptr || copying_) co_return (calm ? kCalmFactor : 1) * options_.look_every;
+  if (first == nullptr || copying_)
+    co_return calm ? Calm(kCalmFactor * options_.look_every) : Troubled(options_.look_every);
   copying_ = true;
-  Verdict verdict = co_await Confirm(target, first->state, cluster);
+  Verdict verdict = co_await Confirm(minded->log, target, first->state, cluster);
   if (verdict.step) co_await Rehome(minded->log, *verdict.step, first);
   copying_ = false;
   first->rest = Backoff{kShortestRest, kLongestRest}.Following(first->rest);

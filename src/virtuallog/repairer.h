@@ -39,6 +39,8 @@ struct LogNews {
   }
 
   uint64_t count = 0;
+  bool dozing = false;  // it has something to do, but leaves it for later unless a client waits
+
   async::Event told;
 };
 
@@ -65,6 +67,10 @@ class Repairer {
 
   uint64_t replacements() const { return replacements_; }
   FaultCounts faults() const;
+  // Pauses between the looks at one log, lengthened so that a node makes about 100 looks a second
+  // at all logs without a problem, and 500 at the others.
+  Duration Calm(Duration pause) const { return Spread(pause, std::chrono::milliseconds(10)); }
+  Duration Troubled(Duration pause) const { return Spread(pause, std::chrono::milliseconds(2)); }
 
  private:
   struct Tracked {
@@ -92,6 +98,7 @@ class Repairer {
     FaultCounts active_faults = {};
   };
 
+  Duration Spread(Duration pause, Duration per_log) const;
   loglets::Needs NeedsOf(const Segment& segment) const;
   // With the liveness and the zones of the nodes.
   ClusterState NewClusterState() const;
@@ -103,13 +110,15 @@ class Repairer {
   Task<std::optional<std::vector<NodeId>>> LikelyInService();
   // The verdict just before a step: with the current members, and only with absences that other
   // nodes confirm.
-  Task<Verdict> Confirm(Target target, SegmentState segment, ClusterState cluster);
+  Task<Verdict> Confirm(const SharedLog* log, Target target, SegmentState segment,
+                        ClusterState cluster);
 
   // Each returns the time until the next look.
   Task<Duration> RepairActive(Minded* minded);
   Task<Duration> RepairSealed(Minded* minded);
-  Task<void> MindSealed(Minded* minded);
+  Task<void> MindSealed(Minded* minded, std::shared_ptr<LogNews> news);
   ClusterState TrackSealed(const Chain& chain, Minded* minded);
+  Task<void> SwapInTurn(Minded* minded, Target target, ClusterState cluster);
   Task<void> Swap(Minded* minded, Target target, ClusterState cluster);
   Task<void> Rehome(SharedLog* log, Step step, Tracked* tracked);
   void Report(SharedLog* log, const std::string& what, const Status& status) const;

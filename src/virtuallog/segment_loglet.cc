@@ -103,7 +103,8 @@ void SegmentLoglet::Tick() {
   if (!flights_->empty()) oldest = flights_->begin()->second.since;
   if (!calls_.empty()) oldest = std::min(oldest, calls_.begin()->second);
   if (now - oldest >= kNotice) context_.WatchSoon();
-  if (now - oldest >= context_.round_trip().Nested(kBound)) context_.RefreshSoon();
+  if (now - oldest >= context_.round_trip().Nested(kBound) && context_.budget().polls.Take(now))
+    context_.RefreshSoon();
   Guard();
 }
 

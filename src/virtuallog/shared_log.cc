@@ -71,6 +71,7 @@ Task<Status> SharedLog::Create(OpenOptions options) {
     Status named = co_await context_.Reserve();
     VLOG_CO_RETURN_IF_ERROR(named);
   }
+  propose.spread = context_.spread();
   StatusOr<std::string> params = co_await (*kind)->ProposeParams(std::move(propose));
   VLOG_CO_RETURN_IF_ERROR(params);
   Proposal first;
@@ -88,7 +89,7 @@ Task<Status> SharedLog::Create(OpenOptions options) {
     index = SegmentIndex(index.value() + 1);
   }
   // What an interrupted deletion left; what stays now goes with a trim.
-  if (context_.NextIndex() != SegmentIndex()) {
+  if (context_.buried()) {
     Status dropped = co_await context_.DropDead();
     (void)dropped;
   }
@@ -132,7 +133,7 @@ Task<Status> SharedLog::DeleteThis(DeleteOrder order) {
   Status fits = CheckLength("the reason", order.reason, kMostReasonBytes);
   VLOG_CO_RETURN_IF_ERROR(fits);
   Status fresh = co_await context_.Refresh();
-  if (context_.NextIndex() != SegmentIndex()) co_return co_await context_.DropDead();
+  if (context_.buried()) co_return co_await context_.DropDead();
   VLOG_CO_RETURN_IF_ERROR(fresh);
   // Once it is sealed it is too late to leave it as it was.
   Status known = co_await context_.CheckProtocol(kDeletesLogs);

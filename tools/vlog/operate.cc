@@ -1,5 +1,8 @@
-// Operations on the nodes of a cluster: drain, undrain, remove, replace-disk, rehome.
+// Operations on the nodes of a cluster: drain, undrain, remove, replace-disk, rehome, rebalance,
+// purge.
 #include "client/operations.h"
+#include "client/purge.h"
+#include "client/rebalance.h"
 #include "commands.h"
 #include "exit_code.h"
 
@@ -161,6 +164,54 @@ Task<int> RehomeSegments(Shell& shell, client::RehomeOptions options) {
     shell.out().Line(json.Finish());
   }
   co_return result->stayed == 0 ? kDone : kNotDone;
+}
+
+Task<int> RebalanceLogs(Shell& shell, bool dry_run) {
+  if (shell.arguments().log_named)
+    co_return Fail(absl::InvalidArgumentError(
+        "rebalance works on all logs; to move one, use 'vlog reconfigure'"));
+  StatusOr<client::Cluster*> cluster = co_await shell.OpenNodes();
+  if (!cluster.ok()) co_return Fail(cluster.status());
+  client::Progress tell = PrintTo(shell);
+  StatusOr<client::RebalanceResult> result =
+      co_await client::Rebalance(*cluster, dry_run, std::move(tell));
+  if (!result.ok()) co_return FailOperation(result.status());
+  const client::RebalancePlan& plan = result->plan;
+  const size_t moved = plan.moves.size() - result->failed;
+  shell.Answer(absl::StrCat(dry_run ? "to move: " : "moved: ", moved, ", failed: ", result->failed,
+                            ", pinned: ", plan.pinned, ", unhealthy: ", plan.unhealthy),
+               JsonObject()
+                   .Number("moved", moved)
+                   .Number("failed", result->failed)
+                   .Number("pinned", plan.pinned)
+                   .Number("unhealthy", plan.unhealthy)
+                   .Bool("dry_run", dry_run));
+  if (result->failed + plan.unhealthy == 0) co_return kDone;
+  Say("some logs were not moved; run it again when 'vlog status' shows no problem");
+  co_return kNotDone;
+}
+
+Task<int> PurgeNames(Shell& shell, bool dry_run, bool yes) {
+  if (shell.arguments().log_named)
+    co_return Fail(absl::InvalidArgumentError("purge works on all deleted logs; leave out --log"));
+  if (!dry_run && !yes)
+    co_return Fail(absl::InvalidArgumentError(
+        "programs before version 0.1.5 cannot use a cluster after a purge; upgrade all nodes and "
+        "clients first, then confirm with --yes"));
+  StatusOr<client::Cluster*> cluster = co_await shell.OpenNodes();
+  if (!cluster.ok()) co_return Fail(cluster.status());
+  client::Progress tell = PrintTo(shell);
+  StatusOr<client::PurgeResult> result = co_await client::Purge(*cluster, dry_run, std::move(tell));
+  if (!result.ok()) co_return FailOperation(result.status());
+  shell.Answer(absl::StrCat(dry_run ? "names to purge: " : "names purged: ", result->purged),
+               JsonObject()
+                   .Number("purged", result->purged)
+                   .Number("held", result->held)
+                   .Bool("dry_run", dry_run));
+  if (result->held > 0)
+    Say(absl::StrCat("names kept because nodes still hold their records: ", result->held,
+                     "; run it again in a minute"));
+  co_return kDone;
 }
 
 }  // namespace vlog::cli

@@ -93,6 +93,7 @@ Task<int> ShowStatus(Shell& shell, bool json, bool check) {
   if (!found.ok()) co_return Fail(found, "'vlog engine status' shows the engine alone");
   client::LookOptions options;
   options.survey = true;
+  options.skip_deleted = true;
   client::ClusterView view = co_await client::Look(**opened, options);
   for (int round = 1; check && round < kCheckRounds; ++round) {
     std::vector<std::string> unsettled = UnsettledLogs(view);

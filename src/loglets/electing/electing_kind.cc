@@ -194,6 +194,7 @@ class ElectingKind final : public LogletKind {
       if (previous.ok()) wanted.previous = *std::move(previous);
     }
     wanted.wish = std::move(request.wish);
+    wanted.spread = request.spread;
     wanted.policy = std::move(request.policy);
     return wanted;
   }

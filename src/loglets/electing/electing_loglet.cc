@@ -146,7 +146,9 @@ void ElectingLoglet::Watch() {
   size_t member = watched_;
   ReplicaRequest request;
   request.from = client_->known_tail();
-  request.wait = client_->timing().watch;
+  if (!idle_ || idle_->first != client_->known_tail())
+    idle_.emplace(client_->known_tail(), client_->Now());
+  request.wait = WatchTime(client_->timing().watch, client_->Now() - idle_->second);
   Offset beyond = request.from;
   auto answered = [weak = weak_from_this(), member, beyond](StatusOr<ReplicaReply> reply) {
     if (std::shared_ptr<ElectingLoglet> self = weak.lock()) self->Watched(member, beyond, reply);

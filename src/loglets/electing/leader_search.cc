@@ -43,7 +43,7 @@ void LeaderSearch::Failed(size_t member, NodeId hint) {
 }
 
 void LeaderSearch::Doubt() {
-  if (!leader_ || asking_ > 0) return;
+  if (!leader_ || asking_ > 0 || !client_->peers.MayPoll()) return;
   failed_ = leader_;
   Ask(std::nullopt);
 }

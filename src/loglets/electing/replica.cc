@@ -100,6 +100,10 @@ void HostedReplica::SealUnused() {
 void HostedReplica::Serve(Verb verb, ReplicaRequest request, Replica from, rpc::Responder respond) {
   if (ended()) return respond(Only(EndCode()));
   asked_at_ = Clock();
+  context_->crowd.Note(std::exchange(counted_at_, asked_at_), asked_at_);
+  const RestOptions rest =
+      context_->crowd.Rest(context_->journal.streams().streams().size(), asked_at_);
+  core_->SetRest(rest == RestOptions() ? std::nullopt : std::optional(rest));
   switch (verb) {
     case kPeerVerb:
       return Peer(std::move(request), from, std::move(respond));
@@ -189,7 +193,8 @@ void HostedReplica::Campaign(const ReplicaRequest& request, rpc::Responder respo
   NodeId leader = core_->leader();
   bool known = leader != NodeId() && leader != request.except;
   if (!known && !core_->sealed()) {
-    core_->Campaign(request.at_once, Clock());
+    core_->Campaign(request.at_once && MayElect(), Clock());
+    if (queued_) context_->elections->Promote(id_.log, UINT64_MAX);
     SettleSoon();
   }
   Wait(kCampaignVerb, request, std::move(respond));

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "async/task_group.h"
+#include "async/work_queue.h"
 #include "loglets/electing/replica_kind.h"
 #include "loglets/electing/wire.h"
 #include "loglets/host.h"
@@ -30,7 +31,9 @@ struct ReplicaContext {
         report(host.report),
         max_record_bytes(host.max_record_bytes),
         patches(host.env.scheduler(), host.journal),
-        tasks(host.env.scheduler()) {}
+        tasks(host.env.scheduler()),
+        cache(host.cache),
+        elections(std::make_shared<async::WorkQueue>(host.env.scheduler())) {}
   Replica self() const { return {peers.identity().node, peers.identity().disk}; }
 
   env::Env& env;
@@ -44,6 +47,9 @@ struct ReplicaContext {
   bool closing = false;    // nobody is kept waiting any more
   // Lets go of a replica that became forgettable while nobody asked for it. May be null.
   std::function<void(const LogletId&)> forget;
+  const std::shared_ptr<CacheBudget> cache;
+  const std::shared_ptr<async::WorkQueue> elections;  // by log
+  Crowd crowd;
 };
 
 // Of a replica's journal stream. `stream_kind`: see ReplicaKind.
@@ -137,6 +143,11 @@ class HostedReplica : public std::enable_shared_from_this<HostedReplica> {
   News TellNews() const;
 
   void FollowRoundTrip();
+  // The leader that this replica knows is on a node that is up.
+  bool IsLed() const;
+  // False if an election has to wait for its turn on this node; Tick() runs then.
+  bool MayElect();
+  void Tick();
   bool MustAbdicate() const;
   void SettleSoon();
   void Settle();
@@ -183,6 +194,10 @@ class HostedReplica : public std::enable_shared_from_this<HostedReplica> {
   uint64_t next_waiter_ = 1;
   News told_;       // as it was when the waiters were last looked at
   Offset trimmed_;  // the trim point for which the journal was last reclaimed
+  CacheBudget::Account cache_{context_->cache, [this] { core_->DropCache(); }};
+  async::WorkQueue::Ticket election_ = 0;
+  bool queued_ = false;  // for an election
+  Instant counted_at_;   // in the crowd
 };
 
 }  // namespace vlog::loglets::electing

@@ -23,6 +23,7 @@
 #include "base/round_trip.h"
 #include "base/status.h"
 #include "base/time.h"
+#include "loglets/electing/rest_core.h"
 #include "storage/format.h"
 
 namespace vlog::loglets::electing {
@@ -168,6 +169,11 @@ class ReplicaCore {
 
   // The applied records below this offset are on this replica's disk.
   virtual Offset stored_end() const { return applied_end(); }
+  // From the next use on; none: as the core's own options say.
+  virtual void SetRest(std::optional<RestOptions> /*rest*/) {}
+  // Durable entries that are kept in memory for lagging replicas.
+  virtual size_t cached_bytes() const { return 0; }
+  virtual void DropCache() {}
 };
 
 }  // namespace vlog::loglets::electing

@@ -45,7 +45,40 @@ void HostedReplica::SettleSoon() {
 void HostedReplica::FollowRoundTrip() {
   const bool leads = core_->leader() == context_->self().node;
   RoundTrip trip = leads ? context_->peers.round_trip({}, 0) : context_->peers.round_trip();
+  // Among many loglets, late heartbeats say less than the liveness of their node.
+  if (const Duration load = context_->crowd.Load(Clock()); load > Duration(0) && IsLed())
+    trip = trip.WithLoad(load);
   if (std::exchange(trip_, trip) != trip) core_->SetRoundTrip(trip);
+}
+
+bool HostedReplica::IsLed() const {
+  return core_->leader() != NodeId() && context_->peers.Hears(core_->leader());
+}
+
+bool HostedReplica::MayElect() {
+  async::WorkQueue& queue = *context_->elections;
+  if (IsLed() || core_->sealed() || queue.Holds(election_)) return true;
+  election_ = queue.TryEnter();
+  if (election_ != 0 || std::exchange(queued_, true)) return election_ != 0;
+  // In random order, so that two replicas rarely campaign at once.
+  const uint64_t rank = waiters_.empty() ? context_->env.RandomId() : 0;
+  queue.Add(id_.log, rank,
+            [weak = weak_from_this(), elections = queue.weak_from_this()](uint64_t ticket) {
+              std::shared_ptr<HostedReplica> self = weak.lock();
+              if (self != nullptr && !self->ended() && std::exchange(self->queued_, false)) {
+                self->election_ = ticket;
+                self->Tick();
+              } else if (std::shared_ptr<async::WorkQueue> alive = elections.lock()) {
+                alive->Leave(ticket);
+              }
+            });
+  return false;
+}
+
+void HostedReplica::Tick() {
+  FollowRoundTrip();
+  if (NextTick() <= std::max(Clock(), core_->next_tick())) core_->Tick(Clock());
+  Settle();
 }
 
 bool HostedReplica::MustAbdicate() const {
@@ -84,6 +117,11 @@ void HostedReplica::Settle() {
   if (core_->trim_point() > trimmed_) {
     trimmed_ = core_->trim_point();
     context_->journal.ReclaimSoon();
+  }
+  cache_.Set(core_->cached_bytes());
+  if ((election_ != 0 || queued_) && (IsLed() || core_->sealed())) {
+    context_->elections->Leave(std::exchange(election_, 0));
+    queued_ = false;
   }
   Arm();
   // Last of all: this may be the end of this object.
@@ -205,17 +243,14 @@ Instant HostedReplica::NextTick() const {
 
 void HostedReplica::Arm() {
   Instant next = NextTick();
-  if (next >= armed_) return;
+  if (next >= armed_ || queued_) return;
   armed_ = next;
   auto tick = [weak = weak_from_this(), next] {
     std::shared_ptr<HostedReplica> self = weak.lock();
     if (self == nullptr || self->ended() || self->armed_ != next) return;
     self->armed_ = Instant::Max();
     if (self->forgettable() && self->context_->forget) return self->context_->forget(self->id_);
-    self->FollowRoundTrip();
-    if (self->NextTick() <= std::max(self->Clock(), self->core_->next_tick()))
-      self->core_->Tick(self->Clock());
-    self->Settle();
+    if (self->core_->next_tick() > self->Clock() || self->MayElect()) self->Tick();
   };
   context_->env.scheduler().StartTimer(next, std::move(tick));
 }

@@ -234,9 +234,9 @@ void ReplicaHost::ForgetIfEmpty(const LogletId& id) {
 }
 
 Task<Status> ReplicaHost::Drop(std::string log, SegmentIndex from, SegmentIndex to) {
-  Status written = co_await tombstones_.Add(std::move(log), from, to);
+  Status written = co_await tombstones_.Add(log, from, to);
   VLOG_CO_RETURN_IF_ERROR(written);
-  DropDead();
+  DropDead(log);
   co_return absl::OkStatus();
 }
 
@@ -299,11 +299,12 @@ void ReplicaHost::OnSealed(const std::string& kind, const LogletId& id, const st
   if (replica.ok()) (*replica)->Wake();
 }
 
-void ReplicaHost::DropDead() {
+void ReplicaHost::DropDead(const std::string& log) {
   const DeadSegments& dead = tombstones_.dead();
   const ReplicaKind& kind = shared_->kind;
   std::vector<storage::StreamId> dropped;
-  for (const auto& [id, stream] : context_.journal.streams().streams()) {
+  for (const storage::Stream* stream : context_.journal.streams().EndingWith(log)) {
+    const storage::StreamId id = stream->id;
     std::optional<LogletId> patched = on_nodes::LogletOfPatch(*stream);
     if (patched && dead.Contains(*patched)) dropped.push_back(id);
     bool ours = stream->kind == kind.stream_kind || stream->kind == kind.copies;
@@ -313,7 +314,8 @@ void ReplicaHost::DropDead() {
     if (vacated || dead.Contains(loglet)) dropped.push_back(id);
   }
   leaving_.DropMarkers(dead);
-  for (auto it = replicas_.begin(); it != replicas_.end();) {
+  for (auto it = replicas_.lower_bound({log, SegmentIndex(), ProposalId()});
+       it != replicas_.end() && it->first.log == log;) {
     if (dead.Contains(it->first)) {
       it->second->MarkGone();
       it = replicas_.erase(it);

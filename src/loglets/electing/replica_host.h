@@ -58,7 +58,8 @@ class ReplicaHost final : public KindHost {
   StatusOr<std::shared_ptr<HostedReplica>> Make(const ReplicaRequest& request);
   void ForgetIfEmpty(const LogletId& id);
   std::vector<std::string> StreamKeysOf(const LogletId& id) const;
-  void DropDead();
+  void DropDead(const std::string& log = "");  // "": of all logs
+
   bool Idle() const;
 
   HostContext context_;

@@ -11,6 +11,7 @@
 #define VLOG_LOGLETS_ELECTING_REST_CORE_H_
 
 #include <algorithm>
+#include <utility>
 
 #include "base/time.h"
 
@@ -19,11 +20,14 @@ namespace vlog::loglets::electing {
 struct RestOptions {
   Duration after = std::chrono::seconds(1);  // without any use; many heartbeats
   Duration longest = std::chrono::seconds(20);
+  Duration shortest{0};
+  friend bool operator==(const RestOptions&, const RestOptions&) = default;
+  static constexpr Duration kLongestBorne = std::chrono::minutes(10);
 
   // The silence that is announced at `now`, beyond the usual; 0: none. It grows with the rest.
   Duration At(Instant now, Instant used_at) const {
     Duration unused = now - used_at;
-    return unused < after ? Duration(0) : std::min(unused, longest);
+    return unused < after ? Duration(0) : std::clamp(unused, shortest, longest);
   }
 };
 
@@ -42,6 +46,42 @@ class BorneSilence {
 
  private:
   Duration agreed_{0};
+};
+
+// The number of a node's replicas that are in use. With many, their heartbeats would take its CPU.
+class Crowd {
+ public:
+  // A replica is asked at `now`, and was last asked at `before`.
+  void Note(Instant before, Instant now) {
+    if (now >= since_ + kWindow) {
+      last_ = std::exchange(count_, 0) * (now < since_ + 2 * kWindow ? 1 : 0);
+      since_ = now;
+    }
+    count_ += before < since_ ? 1 : 0;
+  }
+  // The delay that their messages may cause each other.
+  Duration Load(Instant now) const {
+    const int64_t used = now < since_ + 2 * kWindow ? std::max(count_, last_) : 0;
+    return std::chrono::milliseconds(2) * std::clamp<int64_t>(used - kFew, 0, 1000);
+  }
+  // Among many, a loglet rests right after each use, and for longer.
+  RestOptions Rest(size_t replicas, Instant now) const {
+    RestOptions rest;
+    rest.longest =
+        std::clamp<Duration>(std::chrono::milliseconds(40) * static_cast<int64_t>(replicas),
+                             rest.longest, RestOptions::kLongestBorne);
+    if (Load(now) == Duration(0)) return rest;
+    rest.after = std::chrono::milliseconds(20);
+    rest.shortest = rest.longest / 4;
+    return rest;
+  }
+
+ private:
+  static constexpr Duration kWindow = std::chrono::seconds(1);
+  static constexpr int64_t kFew = 64;
+  Instant since_;
+  int64_t count_ = 0;
+  int64_t last_ = 0;
 };
 
 }  // namespace vlog::loglets::electing

@@ -40,7 +40,7 @@ Task<StatusOr<CensusResult>> TakeCensus(env::Env& env, rpc::Peers& peers, Census
     ++asked->waiting;
     auto answered = [asked, node](StatusOr<rpc::Reply> reply) { asked->Take(node, reply); };
     rpc::Call call(request.method, std::string(), rpc::Payload(), deadline);
-    peers.Start(node, rpc::Lane::kControl, std::move(call), std::move(answered));
+    peers.Share(node, std::move(call), std::move(answered));
   }
   while (asked->waiting > 0) {
     bool enough = request.enough && request.enough(asked->result.nodes);

@@ -36,7 +36,11 @@ std::vector<NodeId> CandidatesOf(const Wanted& wanted, const Before& before,
     if (Contains(holders, node) || Contains(spares, node)) add(node);
   }
   for (NodeId node : holders) add(node);
-  for (NodeId node : spares) add(node);
+  // A leader that is named must be among the first replicas.
+  if ((wanted.spread != 0 || spares.size() > kMostDefaultCopies) &&
+      Contains(spares, wanted.wish.sequencer))
+    add(wanted.wish.sequencer);
+  for (NodeId node : InSpreadOrder(spares, wanted.spread)) add(node);
   return nodes;
 }
 
@@ -49,6 +53,11 @@ size_t CountOf(const Wanted& wanted, const Before& before, size_t candidates,
     count = std::min<size_t>(wanted.policy.copies, candidates);
   } else if (had > 0) {
     count = std::max(had, std::min(candidates, kUsualCopies));
+  } else if (wanted.wish.options.empty() && wanted.policy.options.empty()) {
+    // A larger quorum needs more replicas to survive the same two failures.
+    const size_t quorum = std::max(wanted.write_quorum(), wanted.policy.least_copies);
+    count = std::min(candidates,
+                     std::max({kMostDefaultCopies, quorum + 2, wanted.policy.candidates.size()}));
   }
   if (had == 0 || wanted.write_quorum() > 0) return count;
   uint32_t quorum = QuorumOf(wanted, before, count);

@@ -34,6 +34,7 @@ struct Wanted {
   // That nodes in service have, also those that are silent.
   std::map<NodeId, DiskId> disks;
   Zones zones = {};
+  uint64_t spread = 0;
 
   // 0: nobody says.
   uint32_t write_quorum() const {

@@ -12,7 +12,7 @@ constexpr int kHurries = 5;
 void ElectionCore::HeardLeader(const Ballot& ballot, Duration rest, Instant now) {
   leader_ = ballot;
   heard_at_ = now;
-  Rearm(now, std::min(rest, options_.rest.longest));
+  Rearm(now, std::min(rest, electing::RestOptions::kLongestBorne));
 }
 
 void ElectionCore::Rearm(Instant now, Duration rest) {

@@ -64,6 +64,9 @@ class PaxosCore {
   void Tick(Instant now);
   Instant next_tick() const;
   void SetRoundTrip(RoundTrip trip);
+  void SetRest(std::optional<electing::RestOptions> rest) { proposer_.SetRest(rest); }
+  size_t cached_bytes() const { return log_.cached_bytes(); }
+  void DropCache() { log_.DropCache(); }
   void OnRequest(size_t from, Request request, electing::ReplyTo to, Instant now);
   void OnReply(electing::CallId call, StatusOr<Reply> reply, Instant now);
   void Append(Batch batch, electing::Token token, Instant now);

@@ -324,6 +324,7 @@ void ProposerCore::Pump(Instant now) {
 void ProposerCore::NoteUse(Instant now) {
   bool rested = RestAt(now) > Duration(0);
   used_at_ = now;
+  rest_ = next_rest_;
   if (!rested) return;
   for (PeerFlow& flow : flows_) flow.EndRest(now);
 }

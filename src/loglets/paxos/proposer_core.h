@@ -87,7 +87,8 @@ class ProposerCore {
   void NoteUse(Instant now);
   // The silence that a leader announces now; 0: none.
   Duration RestAt(Instant now) const {
-    return state_ == State::kLeading ? options_.rest.At(now, used_at_) : Duration(0);
+    return state_ == State::kLeading ? rest_.value_or(options_.rest).At(now, used_at_)
+                                     : Duration(0);
   }
   Instant due(Instant now) const;
 
@@ -96,6 +97,8 @@ class ProposerCore {
   size_t waiting_bytes() const { return proposals_.waiting_bytes(); }
   const Proposals& proposals() const { return proposals_; }
   void CheckInvariants() const;
+
+  void SetRest(std::optional<electing::RestOptions> rest) { next_rest_ = rest; }
 
  private:
   // Waits for a round of confirmations that begins after it, and for slots: a tail check, or an
@@ -149,6 +152,7 @@ class ProposerCore {
 
   const Group& group_;
   const PaxosOptions& options_;
+  std::optional<electing::RestOptions> rest_, next_rest_;
   const ReplicaLog& log_;
   State state_ = State::kIdle;
   Ballot ballot_;

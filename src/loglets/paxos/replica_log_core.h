@@ -124,6 +124,11 @@ class ReplicaLog {
   const electing::AppliedState& applied() const { return applied_; }
   const MappedLog& mapped() const { return mapped_; }
   size_t bytes_in_memory() const { return held_bytes_ + cache_bytes_ + history_.bytes(); }
+  size_t cached_bytes() const { return cache_bytes_; }
+  void DropCache() {
+    cache_.clear();
+    cache_bytes_ = 0;
+  }
 
   void CheckInvariants() const;
 

@@ -107,7 +107,7 @@ Instant FollowerFlow::WorkDue(const Leader& leader) const {
 
 Duration FollowerFlow::Pause(const Leader& leader) const {
   bool silent = heard_at_ + options_.rest.after <= last_sent_;
-  return borne_.Pause(options_.rest.At(last_sent_, leader.used_at), silent);
+  return borne_.Pause(leader.rest.value_or(options_.rest).At(last_sent_, leader.used_at), silent);
 }
 
 Instant FollowerFlow::due(const Leader& leader) const {
@@ -121,7 +121,7 @@ Instant FollowerFlow::due(const Leader& leader) const {
 
 AppendRequest FollowerFlow::Begin(const Leader& leader, Index prev, Instant now) const {
   AppendRequest request;
-  request.rest = options_.rest.At(now, leader.used_at);
+  request.rest = leader.rest.value_or(options_.rest).At(now, leader.used_at);
   request.term = leader.term;
   request.prev = prev;
   if (prev > Index()) {

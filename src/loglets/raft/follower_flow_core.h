@@ -58,6 +58,7 @@ class FollowerFlow {
     bool quiet;             // nobody needs heartbeats
     Instant used_at;        // when anybody wanted anything of this loglet last
     Duration heartbeat{0};  // if that is longer than the usual pause
+    std::optional<electing::RestOptions> rest = {};
   };
   // Where the next entries lie in the journal. OnLoaded() answers.
   struct Load {

@@ -85,6 +85,9 @@ class RaftCore {
   void Tick(Instant now);
   Instant next_tick() const;
   void SetRoundTrip(RoundTrip trip);
+  void SetRest(std::optional<electing::RestOptions> rest) { next_rest_ = rest; }
+  size_t cached_bytes() const { return std::min(log_.bytes_in_memory(), options_.cache_bytes); }
+  void DropCache() { log_.DropCache(); }
   void OnRequest(const Replica& from, RequestMessage request, ReplyTo to, Instant now);
   void OnReply(CallId call, const StatusOr<ReplyMessage>& reply, Instant now);
   void Append(Batch batch, Token token, Instant now);
@@ -211,6 +214,7 @@ class RaftCore {
   std::map<CallId, AskedVote> asked_;
 
   // Of a leader.
+  std::optional<electing::RestOptions> rest_, next_rest_;
   std::map<Replica, FollowerFlow> flows_;
   Index first_of_term_;  // its no-op
   Index sent_;           // the highest entry that was ever sent

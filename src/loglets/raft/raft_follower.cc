@@ -42,7 +42,7 @@ bool RaftCore::FollowLeader(const Replica& from, DiskId disk, Term term, ReplyTo
 
 void RaftCore::OnAppend(const Replica& from, AppendRequest request, ReplyTo to, Instant now) {
   if (!FollowLeader(from, request.disk, request.term, to, now)) return;
-  leader_rests_ = std::min(request.rest, options_.flow.rest.longest);
+  leader_rests_ = std::min(request.rest, electing::RestOptions::kLongestBorne);
   if (election_at_ != Instant::Max()) election_at_ = election_at_ + leader_rests_;
   if (std::optional<AppendReply> conflict = Conflict(request)) return Tell(to, *conflict);
   Index agreed = request.prev + request.entries.size();

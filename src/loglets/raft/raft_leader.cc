@@ -11,8 +11,8 @@ FollowerFlow::Leader RaftCore::View(const FollowerFlow& flow) const {
   bool urgent = log_.state().log().sealed() && !sealed();
   bool silent = now_ - std::max(flow.heard_at(), leader_since_) >= options_.silent_after;
   bool quiet = sealed() && log_.commit() == log_.last() && (flow.sealed() || silent);
-  return {log_,   term(), sendable, rounds_.round(),
-          urgent, quiet,  used_at_, options_.flow.heartbeat};
+  return {log_, term(), sendable, rounds_.round(), urgent, quiet, used_at_, options_.flow.heartbeat,
+          rest_};
 }
 
 // Somebody waits, or something is not done yet. What a sealed loglet needs has an end by itself.
@@ -22,8 +22,9 @@ bool RaftCore::IsUsed() const {
 }
 
 void RaftCore::NoteUse(Instant now) {
-  bool rested = now - used_at_ >= options_.flow.rest.after;
+  bool rested = now - used_at_ >= rest_.value_or(options_.flow.rest).after;
   used_at_ = now;
+  rest_ = next_rest_;
   if (!rested) return;
   for (auto& [replica, flow] : flows_) flow.EndRest(now);
 }
@@ -56,6 +57,7 @@ void RaftCore::CountCopies() {
   Index reached(*consensus::HighestReachedBy(copies, config_.commit_quorum));
   bool own_term = reached > log_.commit() && log_.state().TermAt(reached) == term();
   if (own_term) log_.Commit(reached);
+  if (std::ranges::min(copies) == log_.last().value()) log_.DropCache();
   // A new leader does not know how much is decided before it has decided something (8).
   if (log_.commit() >= first_of_term_ && rounds_.Start()) ConfirmRounds();
   if (log_.commit() <= log_.durable()) {

@@ -79,6 +79,11 @@ class RaftLog {
   // The disk refused data and has not taken any since.
   bool disk_suspect() const { return disk_suspect_; }
   size_t bytes_in_memory() const { return cache_bytes_; }
+  void DropCache() {
+    const size_t limit = cache_limit_;
+    set_cache_limit(0);
+    cache_limit_ = limit;
+  }
 
   // An entry that is in memory: all above durable(), and some below. Null: to be read back.
   struct Cached {

@@ -28,6 +28,9 @@ class RaftReplica final : public ReplicaCore {
   void Tick(Instant now) override { core_.Tick(now); }
   Instant next_tick() const override { return core_.next_tick(); }
   void SetRoundTrip(RoundTrip trip) override { core_.SetRoundTrip(trip); }
+  void SetRest(std::optional<electing::RestOptions> rest) override { core_.SetRest(rest); }
+  size_t cached_bytes() const override { return core_.cached_bytes(); }
+  void DropCache() override { core_.DropCache(); }
   void OnRequest(const Replica& from, electing::PeerMessage message, ReplyTo to,
                  Instant now) override;
   void OnReply(CallId call, StatusOr<electing::PeerMessage> reply, Instant now) override;

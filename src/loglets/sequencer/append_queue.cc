@@ -61,7 +61,7 @@ void AppendQueue::Watch() {
     std::shared_ptr<AppendQueue> self = weak.lock();
     if (self == nullptr) return;
     self->watching_ = false;
-    if (self->outbox_->first() == oldest && !self->pausing_) {
+    if (self->outbox_->first() == oldest && !self->pausing_ && self->client_->peers.MayPoll()) {
       self->silent_ = true;
       self->Probe();
     }

@@ -66,8 +66,8 @@ std::vector<BatchLogCore::Waiting> BatchLogCore::Commit(Offset tail) {
   return done;
 }
 
-void BatchLogCore::DropKept(size_t bytes) {
-  while (committed_slots_ > 0 && kept_bytes_ > bytes) {
+void BatchLogCore::DropKept(size_t bytes, Offset stored) {
+  while (committed_slots_ > 0 && (kept_bytes_ > bytes || slots_.front().placed.end() <= stored)) {
     kept_bytes_ -= slots_.front().placed.batch.body.size();
     slots_.pop_front();
     --committed_slots_;

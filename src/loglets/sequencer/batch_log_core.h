@@ -38,6 +38,7 @@ class BatchLogCore {
   size_t waiting_batches() const { return slots_.size() - committed_slots_; }
   size_t waiting_bytes() const { return waiting_bytes_; }
   size_t kept_bytes() const { return kept_bytes_; }
+  size_t kept_memory() const { return kept_bytes_ + committed_slots_ * 2 * sizeof(Slot); }
 
   // `at` is kept and a batch begins there.
   bool BeginsBatch(Offset at) const;
@@ -56,7 +57,8 @@ class BatchLogCore {
   // next().
   std::vector<Waiting> Commit(Offset tail);
   // Drops the oldest committed batches while they take more than `bytes`.
-  void DropKept(size_t bytes);
+  // Those up to `stored` go in any case.
+  void DropKept(size_t bytes, Offset stored = Offset());
   // Takes back what was never sent: a suffix. next() falls.
   std::vector<Waiting> CutUnsent();
   // Ends it all: who waits for what is not committed, in order. The batches stay.

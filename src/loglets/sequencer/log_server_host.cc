@@ -74,7 +74,10 @@ void LogServerHost::Start(std::function<std::vector<NodeId>()> laggards) {
     Serve(in, DecodeTrim(in.header), &ServedLoglet::Trim, std::move(respond));
   });
   Register(kTailMethod, rpc::Access::kRead, [this](rpc::Request in, rpc::Responder respond) {
-    Serve(in, DecodeTail(in.header), &ServedLoglet::Tail, std::move(respond));
+    auto tail = DecodeTail(in.header);
+    const bool client = in.peer != nullptr && in.peer->node == NodeId();
+    if (client && tail.ok() && context_.awaited) context_.awaited(tail->loglet.log);
+    Serve(in, std::move(tail), &ServedLoglet::Tail, std::move(respond));
   });
   context_.dispatcher.MarkRead(kReadMethod);
   Register(kReadMethod, rpc::Access::kRead,
@@ -174,9 +177,9 @@ void LogServerHost::ForgetEmpty() {
 }
 
 Task<Status> LogServerHost::Drop(std::string log, SegmentIndex from, SegmentIndex to) {
-  Status written = co_await tombstones_.Add(std::move(log), from, to);
+  Status written = co_await tombstones_.Add(log, from, to);
   VLOG_CO_RETURN_IF_ERROR(written);
-  DropDead();
+  DropDead(log);
   co_return absl::OkStatus();
 }
 
@@ -212,16 +215,18 @@ void LogServerHost::EndServed(const LogletId& id, ServerCode code) {
   if (!served.empty()) served.mapped()->MarkGone(code);
 }
 
-void LogServerHost::DropDead() {
+void LogServerHost::DropDead(const std::string& log) {
   leaving_.DropMarkers(dead());
   std::vector<storage::StreamId> dropped;
-  for (const auto& [id, stream] : context_.journal.streams().streams()) {
+  for (const storage::Stream* stream : context_.journal.streams().EndingWith(log)) {
+    const storage::StreamId id = stream->id;
     bool ours = stream->kind == kLogServerStreamKind;
     if (ours && dead().Contains(ParseLogServerStreamKey(stream->key))) dropped.push_back(id);
     std::optional<LogletId> patched = on_nodes::LogletOfPatch(*stream);
     if (patched && dead().Contains(*patched)) dropped.push_back(id);
   }
-  for (auto it = loglets_.begin(); it != loglets_.end();) {
+  for (auto it = loglets_.lower_bound({log, SegmentIndex(), ProposalId()});
+       it != loglets_.end() && it->first.log == log;) {
     if (dead().Contains(it->first)) {
       it->second->MarkGone();
       it = loglets_.erase(it);

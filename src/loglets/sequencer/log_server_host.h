@@ -59,7 +59,7 @@ class LogServerHost {
   // The replica was deleted, and no new copy has begun. A copy begins with a seal.
   bool IsVacant(const LogletId& id) const;
   void EndServed(const LogletId& id, ServerCode code);
-  void DropDead();
+  void DropDead(const std::string& log = "");  // "": of all logs
 
   HostContext context_;
   std::shared_ptr<ServingContext> serving_;

@@ -35,7 +35,7 @@ void Ask(rpc::Peers& peers, const Params& params, const std::shared_ptr<Tally>& 
       }
       tally->heard.NotifyAll();
     };
-    peers.Start(node, rpc::Lane::kControl, tally->question.ask(server), std::move(answered));
+    peers.Share(node, tally->question.ask(server), std::move(answered));
   }
 }
 

@@ -177,7 +177,9 @@ void SequencerCore::Settle(Instant now) {
   SettleDrain(now);
   SettleHandOver(now);
   if (!log_.waiting() || state_ == State::kStopped) AnswerLate();
-  log_.DropKept(options_.max_kept_bytes);
+  Offset stored = log_.committed();
+  for (const ServerFlowCore& flow : flows_) stored = std::min(stored, flow.acked());
+  log_.DropKept(options_.max_kept_bytes, stored);
 }
 
 void SequencerCore::Commit(Instant now) {

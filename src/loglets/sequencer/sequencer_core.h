@@ -128,6 +128,8 @@ class SequencerCore {
   Offset assigned() const { return log_.next(); }
   // Bodies in memory.
   size_t bytes() const { return log_.waiting_bytes() + log_.kept_bytes(); }
+  size_t cached_bytes() const { return log_.kept_memory(); }
+  void DropCache() { log_.DropKept(0); }
   // It stopped for good: the loglet must be sealed by its servers, and why.
   bool seal_wanted() const { return seal_wanted_; }
   const std::string& stop_reason() const { return stop_reason_; }

@@ -106,6 +106,7 @@ StatusOr<std::shared_ptr<SequencerLife>> SequencerHost::Get(const rpc::Request& 
   auto life = std::make_shared<SequencerLife>(context_.env, context_.peers, request.loglet,
                                               *std::move(params), options_, timing_, *this);
   if (life->core().params().min_in_sync > 0) life->LetPull(pull_sessions_);
+  life->UseCache(context_.cache);
   sequencers_[request.loglet] = life;
   return life;
 }
@@ -234,7 +235,8 @@ void SequencerHost::Over(const LogletId& id) {
 }
 
 void SequencerHost::Forget(const std::string& log, SegmentIndex from, SegmentIndex to) {
-  for (auto it = sequencers_.begin(); it != sequencers_.end();) {
+  for (auto it = sequencers_.lower_bound({log, from, ProposalId()});
+       it != sequencers_.end() && it->first.log == log;) {
     const LogletId& id = it->first;
     if (id.log == log && id.segment >= from && id.segment < to) {
       it->second->End();

@@ -30,7 +30,7 @@ namespace vlog::loglets::sequencer {
 //   max_kept_bytes     committed, for slow log servers
 // All that waits is unanswered as well: of all sequencers and log servers of a node together no
 // more waits than rpc::ServerLimits::max_total_bytes; beyond, its connections are not read. A node
-// with n running sequencers thus keeps n * max_kept_bytes + max_total_bytes. A log server keeps
+// with n running sequencers thus keeps its CacheBudget + max_total_bytes. A log server keeps
 // nothing once its journal has it; before that, FlowOptions::window_bytes and one request for each
 // of its loglets.
 //

@@ -94,6 +94,7 @@ void SequencerLife::Append(std::vector<Batch> batches, rpc::Responder respond) {
   for (const Batch& batch : batches) {
     waiting.firsts.push_back({batch.header.writer, batch.header.first});
   }
+  for (size_t server = 0; server < links_.size(); ++server) Reconnect(server, timing_.reconnect);
   bool hold = !held_.empty() || MustHold();
   for (size_t i = 0; i < batches.size(); ++i) {
     RecordId first{batches[i].header.writer, batches[i].header.first};
@@ -175,114 +176,10 @@ void SequencerLife::HandOver(std::string proposal, rpc::Responder respond) {
   Start();
   HandOverToken token = next_token_++;
   hand_overs_.emplace(token, std::move(respond));
+  for (size_t server = 0; server < links_.size(); ++server) Reconnect(server, timing_.reconnect);
   FollowLoad();
   core_.HandOverTo(std::move(proposal), token, Now());
   Settle();
-}
-
-// ---- log servers ----
-
-void SequencerLife::Connect(size_t server) {
-  if (ended_ || finished()) return;
-  Link& link = links_[server];
-  ++link.epoch;
-  link.up = true;
-  core_.Connected(server, Now());
-  Settle();
-}
-
-void SequencerLife::Disconnect(size_t server) {
-  Link& link = links_[server];
-  if (!link.up) return;
-  link.up = false;
-  ++link.epoch;
-  if (link.pull != nullptr) link.pull->Close();
-  core_.Disconnected(server, Now());
-  auto reconnect = [weak = weak_from_this(), server] {
-    if (std::shared_ptr<SequencerLife> self = weak.lock()) self->Connect(server);
-  };
-  peers_.Retry(core_.params().replicas[server].node, timing().reconnect, std::move(reconnect));
-  Settle();
-}
-
-rpc::Call SequencerLife::CallTo(size_t server, rpc::Method method, rpc::Message message) const {
-  rpc::Call call(method, std::move(message.header), std::move(message.payload),
-                 Now() + timing().answer);
-  call.disk = core_.params().replicas[server].disk;
-  call.expiry = rpc::Expiry::kWithConnection;
-  return call;
-}
-
-void SequencerLife::Send(SequencerCore::Store store) {
-  size_t server = store.server;
-  if (!links_[server].up) return;
-  auto answered = [self = shared_from_this(), server, id = store.id,
-                   epoch = links_[server].epoch](StatusOr<rpc::Reply> reply) {
-    std::optional<ServerWord> word = self->WordOf(server, epoch, std::move(reply));
-    if (!word) return;
-    self->core_.OnStoreReply(server, id, *word, self->Now());
-    self->Settle();
-  };
-  rpc::Method method = owner_proof_.empty() ? kStoreMethod : kOwnerStoreMethod;
-  rpc::Call call = CallTo(server, method, Encode(id_, store.request));
-  call.header += owner_proof_;
-  links_[server].Start(std::move(call), std::move(answered));
-}
-
-void SequencerLife::Beat() {
-  if (ended_ || idle() || core_.state() != SequencerCore::State::kRunning) return;
-  for (size_t server = 0; server < links_.size(); ++server) {
-    Link& link = links_[server];
-    if (std::exchange(link.heard, false) || std::exchange(link.beating, true)) continue;
-    const Replica& replica = core_.params().replicas[server];
-    rpc::Call call = CallTo(server, kOwnerStoreMethod,
-                            Encode(id_, StoreRequest{replica.disk, core_.params().sequencer}));
-    call.header += owner_proof_;
-    peers_.Start(replica.node, rpc::Lane::kControl, std::move(call),
-                 [weak = weak_from_this(), server](const StatusOr<rpc::Reply>&) {
-                   if (auto self = weak.lock()) self->links_[server].beating = false;
-                 });
-  }
-}
-
-void SequencerLife::Send(SequencerCore::Seal seal) {
-  size_t server = seal.server;
-  if (!links_[server].up) return;
-  auto answered = [self = shared_from_this(), server,
-                   epoch = links_[server].epoch](StatusOr<rpc::Reply> reply) {
-    std::optional<ServerWord> word = self->WordOf(server, epoch, std::move(reply));
-    if (!word) return;
-    auto take = [weak = self->weak_from_this(), server, epoch, word = *word] {
-      std::shared_ptr<SequencerLife> life = weak.lock();
-      if (life == nullptr || life->links_[server].epoch != epoch) return;
-      life->core_.OnSealReply(server, word, life->Now());
-      life->Settle();
-    };
-    if (word->code != ServerCode::kFull) return take();
-    // The core asks again at once, and a full disk refuses at once.
-    self->peers_.Retry(self->core_.params().replicas[server].node, self->options_.flow.retry,
-                       std::move(take));
-  };
-  rpc::Call call = CallTo(server, kSealMethod, Encode(id_, seal.request));
-  links_[server].Start(std::move(call), std::move(answered));
-}
-
-std::optional<ServerWord> SequencerLife::WordOf(size_t server, uint64_t epoch,
-                                                StatusOr<rpc::Reply> reply) {
-  if (ended_ || links_[server].epoch != epoch) return std::nullopt;
-  links_[server].heard = true;
-  if (reply.ok()) {
-    StatusOr<ServerAnswer> answer = DecodeServerAnswer(reply->header, reply->payload);
-    if (answer.ok()) return std::move(answer->word);
-  } else if (rpc::RefusalOf(reply.status()) == rpc::Refusal::kOtherDisk) {
-    ServerWord lost;
-    lost.code = ServerCode::kWrongDisk;
-    return lost;
-  } else if (env_.scheduler().stopping()) {
-    return std::nullopt;
-  }
-  Disconnect(server);
-  return std::nullopt;
 }
 
 // ---- effects: first send, then deliver ----
@@ -306,6 +203,7 @@ void SequencerLife::Settle() {
   for (SequencerCore::Appended& appended : output.appended) Answer(std::move(appended));
   for (SequencerCore::HandedOver& handed : output.handed_over) Answer(std::move(handed));
   if (finished()) Rest();
+  if (cache_) cache_->Set(core_.cached_bytes());
   Arm();
 }
 

@@ -3,6 +3,7 @@
 #ifndef VLOG_LOGLETS_SEQUENCER_SEQUENCER_LIFE_H_
 #define VLOG_LOGLETS_SEQUENCER_SEQUENCER_LIFE_H_
 
+#include <array>
 #include <map>
 #include <memory>
 #include <optional>
@@ -12,6 +13,7 @@
 
 #include "async/event.h"
 #include "base/round_trip.h"
+#include "loglets/cache_budget.h"
 #include "loglets/open_questions.h"
 #include "loglets/sequencer/pull.h"
 #include "loglets/sequencer/sequencer_core.h"
@@ -95,12 +97,18 @@ class SequencerLife : public std::enable_shared_from_this<SequencerLife> {
   size_t bytes() const { return core_.bytes() + held_bytes_; }
   const LogletId& id() const { return id_; }
 
+  void UseCache(std::shared_ptr<CacheBudget> budget) {
+    cache_.emplace(std::move(budget), [this] { core_.DropCache(); });
+  }
+
  private:
   struct Link {
     uint64_t epoch = 0;  // of the connection
     bool up = false;
     bool heard = false;  // since the last Beat()
     bool beating = false;
+    std::array<bool, 2> retrying = {};  // for an append, and in the background
+
     std::shared_ptr<rpc::Channel> channel;
     std::shared_ptr<PullLink> pull;  // null: calls are pushed
 
@@ -130,6 +138,7 @@ class SequencerLife : public std::enable_shared_from_this<SequencerLife> {
   void Rest();
   void Connect(size_t server);
   void Disconnect(size_t server);
+  void Reconnect(size_t server, Duration pause);
   void SettleSoon();
   void Settle();
   void Send(SequencerCore::Store store);
@@ -167,6 +176,7 @@ class SequencerLife : public std::enable_shared_from_this<SequencerLife> {
   bool settling_soon_ = false;
   Instant armed_ = Instant::Max();
   rpc::Stall paused_;
+  std::optional<CacheBudget::Account> cache_;
   bool started_ = false;
   bool ended_ = false;
 };

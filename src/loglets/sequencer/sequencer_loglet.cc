@@ -126,7 +126,9 @@ void SequencerLoglet::Watch() {
   request.tail.disk = client_->params.replicas[watched_].disk;
   request.tail.wait = WaitFor::kKnown;
   request.tail.beyond = client_->known_tail();
-  request.wait = client_->timing().watch;
+  if (!idle_ || idle_->first != client_->known_tail())
+    idle_.emplace(client_->known_tail(), client_->Now());
+  request.wait = WatchTime(client_->timing().watch, client_->Now() - idle_->second);
   auto answered = [weak = weak_from_this()](StatusOr<ServerAnswer> answer) {
     if (std::shared_ptr<SequencerLoglet> self = weak.lock()) self->Watched(std::move(answer));
   };

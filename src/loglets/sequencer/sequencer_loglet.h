@@ -51,6 +51,8 @@ class SequencerLoglet : public Loglet, public std::enable_shared_from_this<Seque
   size_t reads_from_ = 0;  // the log server that served the last read
   size_t watched_ = 0;     // the one that tells of news
   bool watching_ = false;
+  std::optional<std::pair<Offset, Instant>> idle_;  // the known tail, and since when
+
   size_t watchers_ = 0;
 };
 

@@ -136,8 +136,10 @@ Instant ServerFlowCore::due() const {
 }
 
 Instant ServerFlowCore::next_beat() const {
-  return last_sent_ +
-         std::clamp(last_sent_ - last_news_, options_.heartbeat, options_.rarest_heartbeat);
+  // Pauses double at first, and then grow faster.
+  const Duration idle = last_sent_ - last_news_;
+  return last_sent_ + std::clamp(idle > 4 * options_.heartbeat ? 4 * idle : idle,
+                                 options_.heartbeat, options_.rarest_heartbeat);
 }
 
 void ServerFlowCore::CheckInvariants() const {

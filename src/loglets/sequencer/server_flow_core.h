@@ -27,10 +27,10 @@ struct FlowOptions {
   size_t request_bytes = 1 << 20;  // of bodies in one of them; a larger batch goes alone
   Duration retry = std::chrono::milliseconds(20);        // before a new hello after a refusal
   Duration full_retry = std::chrono::milliseconds(250);  // the same where the disk is full
-  // When idle; then after as long as it has been idle, up to the rarest. So a loglet that nobody
+  // When idle; then after ever longer pauses, up to the rarest. So a loglet that nobody
   // uses costs nothing, and its sequencer hears in the end that somebody has sealed it.
   Duration heartbeat = std::chrono::milliseconds(10);
-  Duration rarest_heartbeat = std::chrono::seconds(30);
+  Duration rarest_heartbeat = std::chrono::minutes(10);
 };
 
 using RequestId = uint64_t;  // of one request on one flow; the answer names it

@@ -36,6 +36,7 @@ Task<StatusOr<std::string>> ServerKind::ProposeParams(ProposeRequest request) {
   VLOG_CO_RETURN_IF_ERROR(refused);
   Wanted wanted;
   wanted.wish = request.wish;
+  wanted.spread = request.spread;
   wanted.policy = request.policy;
   StatusOr<Params> previous = DecodeParams(request.previous_params);
   if (request.previous_kind == name_ && previous.ok()) wanted.previous = *previous;
@@ -113,7 +114,7 @@ Task<StatusOr<Params>> ServerKind::ChooseSequencer(Copies copies,
       heard->NotifyAll();
     };
     rpc::Call call(kReachMethod, EncodeParams(*params), rpc::Payload(), deadline);
-    peers_.Start(sequencers[i].node, rpc::Lane::kControl, std::move(call), std::move(answered));
+    peers_.Share(sequencers[i].node, std::move(call), std::move(answered));
   }
   for (size_t i = 0; i < sequencers.size(); ++i) {
     while (!(*answers)[i]) {

@@ -82,6 +82,7 @@ class StripedKind final : public LogletKind {
     VLOG_CO_RETURN_IF_ERROR(stripes);
     sequencer::Wanted wanted;
     wanted.wish = request.wish;
+    wanted.spread = request.spread;
     wanted.policy = request.policy;
     Needs before;
     if (!previous.empty()) {

@@ -49,6 +49,7 @@ class AttachedMetastore final : public RoutedMetastore {
     co_return std::vector<std::string>(names.begin(), names.end());
   }
   std::string names_log() const override { return attached() ? "" : paxos_->names_log(); }
+  size_t known_logs() const override { return attached() ? SIZE_MAX : paxos_->known_logs(); }
   size_t max_value_bytes() const override {
     return attached() ? engine_.max_value_bytes() : paxos_->max_value_bytes();
   }

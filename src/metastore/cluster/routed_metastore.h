@@ -30,6 +30,9 @@ class RoutedMetastore : public ClusterMetastore {
   Task<Status> ChangeAccess(AccessChange change, Act act) override {
     return Cluster().ChangeAccess(std::move(change), std::move(act));
   }
+  Task<StatusOr<size_t>> Purge(std::map<std::string, Version> logs, SegmentIndex highest) override {
+    return Cluster().Purge(std::move(logs), highest);
+  }
   Task<StatusOr<Directory>> ReadDirectory() override { return Cluster().ReadDirectory(); }
   Task<StatusOr<std::shared_ptr<const Directory>>> ReadSharedDirectory() override {
     return Cluster().ReadSharedDirectory();

@@ -58,6 +58,12 @@ class ClusterMetastore : public Metastore {
 
   // Ends all calls, waits for what runs.
   virtual Task<void> Close() = 0;
+  // Removes these names from the catalog, each if its register is still at that version, and
+  // returns how many it removed. `highest`: of their segment indexes. After an error, call again.
+  virtual Task<StatusOr<size_t>> Purge(std::map<std::string, Version> /*logs*/,
+                                       SegmentIndex /*highest*/) {
+    co_return absl::PermissionDeniedError("only nodes purge names");
+  }
 };
 
 }  // namespace vlog::metastore

@@ -7,14 +7,16 @@
 namespace vlog::metastore {
 namespace {
 
-// The second one has retired disks, the third one rights too, the fourth an engine. The oldest that
-// says all is written, for older programs.
+// The second one has retired disks, the third one rights too, the fourth an engine, the fifth a
+// floor. The oldest that says all is written, for older programs.
 constexpr uint8_t kPlainFormat = 1;
 constexpr uint8_t kWithRetired = 2;
 constexpr uint8_t kWithAccess = 3;
 constexpr uint8_t kWithEngine = 4;
+constexpr uint8_t kWithFloor = 5;
 
 uint8_t FormatNeeded(const Directory& directory) {
+  if (directory.floor != Version()) return kWithFloor;
   if (directory.engine != EngineId()) return kWithEngine;
   if (directory.access != AccessTable()) return kWithAccess;
   return directory.retired.empty() ? kPlainFormat : kWithRetired;
@@ -75,7 +77,14 @@ std::string ToString(const MemberChange& change) {
   return text.empty() ? "addresses" : text;
 }
 
+Chosen StartOf(const Anchor& anchor) {
+  Chosen start = Bootstrap(anchor.acceptors);
+  if (!anchor.at_floor) return start;
+  return {anchor.version, NextValue(start, ProposalId(anchor.version.value()), "")};
+}
+
 Protocol Directory::protocol() const {
+  if (floor != Version()) return kPurgesNames;
   auto owns = [](const AccessRule& rule) { return (rule.rights & Bit(rpc::Right::kOwn)) != 0; };
   if (std::any_of(access.rules.begin(), access.rules.end(), owns)) return kMoreKinds;
   if (engine != EngineId()) return kAttachesEngines;
@@ -92,6 +101,7 @@ std::string EncodeDirectory(const Directory& directory) {
     PutString(&out, log);
     PutFixed(&out, anchor.version.value());
     PutReplicas(&out, anchor.acceptors);
+    if (format >= kWithFloor) PutFixed(&out, static_cast<uint8_t>(anchor.at_floor));
   }
   PutFixed(&out, static_cast<uint32_t>(directory.addresses.size()));
   for (const auto& [node, address] : directory.addresses) {
@@ -101,6 +111,7 @@ std::string EncodeDirectory(const Directory& directory) {
   if (format >= kWithRetired) PutReplicas(&out, directory.retired);
   if (format >= kWithAccess) PutAccessTable(&out, directory.access);
   if (format >= kWithEngine) PutFixed(&out, directory.engine.value());
+  if (format >= kWithFloor) PutFixed(&out, directory.floor.value());
   return out;
 }
 
@@ -110,7 +121,7 @@ StatusOr<Directory> DecodeDirectory(std::string_view data, const std::vector<Rep
   if (data.empty()) return directory;
   Decoder in(data);
   auto format = in.Fixed<uint8_t>();
-  if (in.ok() && format > kWithEngine) {
+  if (in.ok() && format > kWithFloor) {
     return absl::InvalidArgumentError("the directory was written by a newer version");
   }
   directory.default_acceptors = GetReplicas(in);
@@ -118,9 +129,10 @@ StatusOr<Directory> DecodeDirectory(std::string_view data, const std::vector<Rep
   auto logs = in.Fixed<uint32_t>();
   for (uint32_t i = 0; i < logs && in.ok(); ++i) {
     std::string log(in.String());
-    Anchor& anchor = directory.logs[log];
+    Anchor& anchor = directory.logs.try_emplace(directory.logs.end(), std::move(log))->second;
     anchor.version = Version(in.Fixed<uint64_t>());
     anchor.acceptors = GetReplicas(in);
+    anchor.at_floor = format >= kWithFloor && in.Fixed<uint8_t>() != 0;
     fine = fine && NormalizeAcceptors(&anchor.acceptors).ok();
   }
   auto addresses = in.Fixed<uint32_t>();
@@ -131,6 +143,7 @@ StatusOr<Directory> DecodeDirectory(std::string_view data, const std::vector<Rep
   if (format >= kWithRetired) directory.retired = GetReplicas(in);
   if (format >= kWithAccess) directory.access = GetAccessTable(in);
   if (format >= kWithEngine) directory.engine = EngineId(in.Fixed<uint64_t>());
+  if (format >= kWithFloor) directory.floor = Version(in.Fixed<uint64_t>());
   if (!in.done() || !fine) return absl::DataLossError("malformed directory of the cluster");
   return directory;
 }

@@ -12,6 +12,7 @@
 #include "base/protocol.h"
 #include "base/status.h"
 #include "metastore/paxos/access_table.h"
+#include "metastore/paxos/register_value.h"
 
 namespace vlog::metastore {
 
@@ -21,8 +22,17 @@ namespace vlog::metastore {
 struct Anchor {
   Version version;
   std::vector<Replica> acceptors;
+  bool at_floor = false;  // nobody wrote `version`: its value is StartOf() this anchor
+
   friend bool operator==(const Anchor&, const Anchor&) = default;
 };
+
+// The value from which a register is looked for.
+Chosen StartOf(const Anchor& anchor);
+
+// The last value of a register whose name is being purged. Nothing is written after it, and
+// acceptors keep it, so a process that remembers the register cannot revive it.
+inline constexpr std::string_view kPurgedValue = "\xffpurged";
 
 // A log that is not here does not exist: it gets its anchor, for version 0, before its first write,
 // so that two creators never vote in two places. Creation is thus one compare-and-set here.
@@ -36,6 +46,7 @@ struct Directory {
   AccessTable access = {};
   // Not 0: this engine has the chains of the logs that are not in `logs`, and creates logs.
   EngineId engine = {};
+  Version floor = {};  // where new registers start, once names have been purged
 
   // Whoever speaks it reads what EncodeDirectory() writes.
   Protocol protocol() const;

@@ -30,6 +30,7 @@ PaxosMetastore::~PaxosMetastore() { context_->closed = true; }
 Task<void> PaxosMetastore::Close() {
   context_->closed = true;
   for (Orphan& orphan : orphans_) orphan.operation->Stop();
+  directory_ended_.NotifyAll();
   for (auto& [number, news] : watches_) news->End();
   co_await tasks_.Join();
 }
@@ -50,7 +51,7 @@ void PaxosMetastore::Learn(const std::string& log, const Chosen& chosen) {
 void PaxosMetastore::Forget(const std::string& log) {
   // The acceptors may have moved and the former be gone: whoever comes next looks for them anew.
   known_.erase(log);
-  known_.erase(kDirectoryLog);
+  doubts_directory_ = true;
 }
 
 Task<StatusOr<Versioned>> PaxosMetastore::Read(std::string log) {
@@ -73,7 +74,8 @@ Task<StatusOr<Versioned>> PaxosMetastore::ReadKnown(std::string log) {
   if (IsInterrupted(chosen.status())) co_return chosen.status();
   // Who voted in vain has told what was decided before, also one that lost its votes.
   auto known = known_.find(log);
-  bool told = known != known_.end() && known->second.version != Version();
+  bool told = known != known_.end() && known->second.version != Version() &&
+              known->second.value.user != kPurgedValue;
   Versioned result;
   if (absl::IsUnavailable(chosen.status()) && told) {
     chosen = known->second;
@@ -105,6 +107,7 @@ Task<StatusOr<Chosen>> PaxosMetastore::ReadLog(std::string log, Instant deadline
       continue;
     }
     VLOG_CO_RETURN_IF_ERROR(chosen);
+    if (chosen->value.user == kPurgedValue) continue;
     if (chosen->version == Version()) {
       co_return absl::NotFoundError("there is no log '" + log + "'");
     }
@@ -266,7 +269,7 @@ Task<StatusOr<Version>> PaxosMetastore::AwaitChange(std::string log, Version kno
     } else if (IsElsewhere(now.status()) || (!now.ok() && !absl::IsUnavailable(now.status()))) {
       co_return now.status();
     }
-    Status waited = co_await AwaitRegister(std::move(watched), above, deadline);
+    Status waited = co_await AwaitRegister(log, std::move(watched), above, deadline);
     VLOG_CO_RETURN_IF_ERROR(waited);
   }
 }
@@ -276,7 +279,8 @@ Task<StatusOr<Versioned>> PaxosMetastore::AwaitNewer(std::string log, Version kn
   StatusOr<Version> changed = co_await AwaitChange(log, known, deadline);
   VLOG_CO_RETURN_IF_ERROR(changed);
   auto it = known_.find(log);
-  if (it == known_.end() || it->second.version <= known) co_return co_await Read(std::move(log));
+  if (it == known_.end() || it->second.version <= known || it->second.value.user == kPurgedValue)
+    co_return co_await Read(std::move(log));
   Versioned result;
   result.version = it->second.version;
   result.value = it->second.value.user;
@@ -290,10 +294,7 @@ uint64_t PaxosMetastore::EndsOf(const std::string& log) const {
 
 void PaxosMetastore::EndWaits(const std::string& log) {
   ++ends_[log];
-  for (auto& [number, news] : watches_) {
-    // One who waits for a log to be made watches the directory.
-    if (news->log == log || news->log == kDirectoryLog) news->End();
-  }
+  for (auto [it, last] = watches_.equal_range(log); it != last; ++it) it->second->End();
   auto [begin, end] = reads_.equal_range(log);
   for (auto it = begin; it != end; ++it) it->second->Stop();
 }
@@ -313,7 +314,8 @@ bool PaxosMetastore::VotesHere(const std::vector<Replica>& acceptors) const {
 // Each watch is a request without an answer, and a connection has room for so many. A node that
 // votes is told of changes itself. What it missed, and the last of very many logs that a client has
 // open, are read after a while.
-Task<Status> PaxosMetastore::AwaitRegister(std::string log, Version known, Instant deadline) {
+Task<Status> PaxosMetastore::AwaitRegister(std::string waiter, std::string log, Version known,
+                                           Instant deadline) {
   auto it = known_.find(log);
   if (it == known_.end()) {
     // Nobody who knows it answers: try again after a while.
@@ -324,8 +326,7 @@ Task<Status> PaxosMetastore::AwaitRegister(std::string log, Version known, Insta
   Version from = std::max(known, it->second.version);
   auto news = std::make_shared<News>(env_.scheduler(), log);
   news->takes_deltas = from == it->second.version && from != Version();
-  uint64_t number = next_watch_++;
-  watches_[number] = news;
+  auto watch = watches_.emplace(std::move(waiter), news);
   bool votes = VotesHere(it->second.value.acceptors);
   std::vector<Replica> asked = it->second.value.acceptors;
   if (votes) asked = {Self()};
@@ -334,7 +335,7 @@ Task<Status> PaxosMetastore::AwaitRegister(std::string log, Version known, Insta
   asking_ += asks;
   co_await AwaitNews(context_, news, std::move(asked), from, wait);
   asking_ -= asks;
-  watches_.erase(number);
+  watches_.erase(watch);
   if (news->best.version > from) {
     it = known_.find(log);
     // The caller looks again if another call has learnt something meanwhile.
@@ -348,7 +349,8 @@ Task<Status> PaxosMetastore::AwaitRegister(std::string log, Version known, Insta
   }
   if (context_->closed) co_return absl::CancelledError("the metastore is closed");
   // After a whole watch without news the register is read; of very many logs each one less often.
-  bool due = wait > options_.watch / 2 && env_.RandomBelow(1 + watches_.size() / kMostWatches) == 0;
+  bool due = wait > options_.watch / 2 &&
+             env_.RandomBelow(1 + (votes ? 4 : 1) * (watches_.size() / kMostWatches)) == 0;
   if ((env_.scheduler().Now() >= deadline && !due) || news->ended) co_return absl::OkStatus();
   // Half accepted for some time, or nothing heard: a read completes it, or finds the acceptors'
   // successors.

@@ -61,6 +61,8 @@ class PaxosMetastore final : public ClusterMetastore {
   Task<StatusOr<std::vector<std::string>>> List() override;
   std::string names_log() const override { return kDirectoryLog; }
   size_t max_value_bytes() const override { return options_.max_value_bytes; }
+  size_t known_logs() const override { return decoded_ == nullptr ? 0 : decoded_->logs.size(); }
+  Task<StatusOr<size_t>> Purge(std::map<std::string, Version> logs, SegmentIndex highest) override;
 
   Task<StatusOr<Version>> ChangeAcceptors(std::string log, std::vector<Replica> acceptors,
                                           Version expected) override;
@@ -111,6 +113,12 @@ class PaxosMetastore final : public ClusterMetastore {
   Task<StatusOr<Chosen>> Locate(std::string log, Instant deadline);
   Task<StatusOr<Chosen>> LocateByAnchor(std::string log, Anchor anchor, Instant deadline);
   Task<StatusOr<Chosen>> ReadDirectoryRegister(Instant deadline);
+  // Callers that overlap share one read, which begins after each of them has called.
+  using SharedDirectory = StatusOr<std::shared_ptr<const Directory>>;
+  Task<SharedDirectory> ReadDirectoryBy(Instant deadline);
+  // Whether the register that this anchor leads to is known to end in kPurgedValue.
+  bool IsPurgedAt(const std::string& log, const Anchor& anchor) const;
+  Task<void> Retire(std::string log, Version expected, Status* failure);
   // Decoded once a version: with many logs it is large, and asked for often.
   StatusOr<std::shared_ptr<const Directory>> Decode(const Chosen& chosen);
 
@@ -145,7 +153,8 @@ class PaxosMetastore final : public ClusterMetastore {
   uint64_t EndsOf(const std::string& log) const;
   Replica Self() const;
   bool VotesHere(const std::vector<Replica>& acceptors) const;
-  Task<Status> AwaitRegister(std::string log, Version known, Instant deadline);
+  // EndWaits(waiter) ends it.
+  Task<Status> AwaitRegister(std::string waiter, std::string log, Version known, Instant deadline);
 
   env::Env& env_;
   const PaxosMetastoreOptions options_;
@@ -154,13 +163,20 @@ class PaxosMetastore final : public ClusterMetastore {
   std::vector<Replica> first_acceptors_;      // of the directory; empty until joined
   std::shared_ptr<const Directory> decoded_;  // the directory as of `decoded_version_`
   Version decoded_version_;
+  bool doubts_directory_ = false;  // an anchor in `decoded_` may have led nowhere
+  uint64_t directory_reads_ = 0;   // that have begun
+  uint64_t directory_read_ = 0;    // the last that succeeded, and its result
+  std::shared_ptr<const Directory> directory_;
+  bool reads_directory_ = false;
+  async::Event directory_ended_{env_.scheduler()};
+  size_t directory_bytes_ = 0;  // of the value that is being changed
+
   std::vector<std::shared_ptr<DirectoryChange>> changes_;  // that no write has taken yet
   bool is_changing_ = false;
   std::map<std::string, Reservation> reserved_;
   std::map<std::string, std::shared_ptr<RunningOperation>> reserving_;  // under way
   std::list<Orphan> orphans_;                                           // oldest first
-  std::map<uint64_t, std::shared_ptr<News>> watches_;                   // under way, by number
-  uint64_t next_watch_ = 0;
+  std::multimap<std::string, std::shared_ptr<News>> watches_;           // under way, by waiter
   size_t asking_ = 0;  // watches that other nodes have to answer
   // Reads that are under way, by log; and how often each log's waits were ended.
   std::multimap<std::string, std::shared_ptr<RunningOperation>> reads_;

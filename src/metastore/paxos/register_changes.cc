@@ -52,6 +52,7 @@ Task<Status> PaxosMetastore::WriteTogether(std::vector<std::shared_ptr<Directory
     StatusOr<std::shared_ptr<const Directory>> decoded = Decode(*read);
     VLOG_CO_RETURN_IF_ERROR(decoded);
     Directory directory = **decoded;
+    directory_bytes_ = read->value.user.size();
     bool changed = false;
     for (const auto& change : changes) changed = change->apply(directory) || changed;
     if (!changed) co_return absl::OkStatus();
@@ -66,14 +67,30 @@ Task<Status> PaxosMetastore::WriteTogether(std::vector<std::shared_ptr<Directory
 }
 
 Task<Status> PaxosMetastore::CreateLog(std::string log, Instant deadline) {
-  auto create = [log](Directory& directory) {
-    Anchor anchor;
-    anchor.acceptors = directory.default_acceptors;
+  auto full = std::make_shared<bool>(false);
+  auto create = [this, log, full](Directory& directory) {
+    auto there = directory.logs.find(log);
+    *full = false;
     // The caller's next lookup says why nothing was created.
-    return directory.engine == EngineId() && directory.logs.emplace(log, std::move(anchor)).second;
+    if (directory.engine != EngineId() ||
+        (there != directory.logs.end() && !IsPurgedAt(log, there->second)))
+      return false;
+    // The rest is kept for members and permissions.
+    directory_bytes_ += log.size() + sizeof(Replica) * (directory.default_acceptors.size() + 1);
+    *full = directory_bytes_ > options_.max_value_bytes - options_.max_value_bytes / 32;
+    if (*full) return false;
+    // A purge that has ended this register has raised the floor before, so with an older catalog
+    // the write loses.
+    directory.logs[log] = {directory.floor, directory.default_acceptors,
+                           directory.floor != Version()};
+    return true;
   };
   std::function<bool(Directory&)> change = create;
   Status created = co_await ChangeDirectory(std::move(change), deadline);
+  if (*full)
+    co_return absl::ResourceExhaustedError("the log '" + log +
+                                           "' was not created, because the log catalog is full; "
+                                           "delete logs, and remove their names with 'vlog purge'");
   // The log's own value was not proposed yet.
   if (absl::IsUnknown(created))
     co_return absl::UnavailableError(
@@ -161,7 +178,8 @@ Task<StatusOr<Version>> PaxosMetastore::ChangeAcceptors(std::string log,
   VLOG_CO_RETURN_IF_ERROR(known);
   StatusOr<Chosen> current = co_await ReadRegister(log, *std::move(known), deadline);
   VLOG_CO_RETURN_IF_ERROR(current);
-  if (current->version != expected) co_return absl::AbortedError("the version is another one");
+  if (current->version != expected || current->value.user == kPurgedValue)
+    co_return absl::AbortedError("the version is another one");
   fine = co_await CheckReachable(acceptors);
   VLOG_CO_RETURN_IF_ERROR(fine);
   WriteProposal proposal;
@@ -194,7 +212,8 @@ Task<Status> PaxosMetastore::SetEngine(EngineId engine) {
   auto refused = std::make_shared<bool>();
   std::function<bool(Directory&)> change = [engine, refused](Directory& directory) {
     if (directory.engine == engine) return *refused = false;
-    *refused = !directory.logs.empty() || directory.engine != EngineId();
+    *refused =
+        !directory.logs.empty() || directory.floor != Version() || directory.engine != EngineId();
     if (!*refused) directory.engine = engine;
     return !*refused;
   };

@@ -89,38 +89,52 @@ Task<StatusOr<Chosen>> PaxosMetastore::Locate(std::string log, Instant deadline)
     });
   };
   auto known = known_.find(log);
-  if (known != known_.end() && has_member(known->second.value.acceptors)) co_return known->second;
-  if (known != known_.end()) Forget(log);
-  if (!known_.contains(kDirectoryLog)) {
+  const bool purged = known != known_.end() && known->second.value.user == kPurgedValue;
+  if (known != known_.end() && !purged) {
+    if (has_member(known->second.value.acceptors)) co_return known->second;
+    Forget(log);
+  }
+  if (!known_.contains(kDirectoryLog) && (log == kDirectoryLog || decoded_ == nullptr)) {
     Status joined = co_await Join(deadline);
     VLOG_CO_RETURN_IF_ERROR(joined);
   }
   known = known_.find(kDirectoryLog);
-  if (known == known_.end()) co_return absl::UnavailableError("no node of the cluster answers");
-  if (log == kDirectoryLog) co_return known->second;
-  StatusOr<std::shared_ptr<const Directory>> directory = Decode(known->second);
+  if (log == kDirectoryLog && known != known_.end()) co_return known->second;
+  SharedDirectory directory = decoded_;
+  if (known != known_.end()) directory = Decode(known->second);
   VLOG_CO_RETURN_IF_ERROR(directory);
+  if (*directory == nullptr || log == kDirectoryLog)
+    co_return absl::UnavailableError("no node of the cluster answers");
   auto cached = (*directory)->logs.find(log);
-  if (cached == (*directory)->logs.end() || !has_member(cached->second.acceptors)) {
+  const bool usable =
+      cached != (*directory)->logs.end() && !purged && has_member(cached->second.acceptors);
+  if (!usable || std::exchange(doubts_directory_, false)) {
     // What is cached may be old; only the register itself says that there is no such log.
-    StatusOr<Chosen> newest = co_await ReadDirectoryRegister(deadline);
-    VLOG_CO_RETURN_IF_ERROR(newest);
-    directory = Decode(*newest);
+    const Instant now = env_.scheduler().Now();
+    SharedDirectory read = co_await ReadDirectoryBy(usable ? now + (deadline - now) / 2 : deadline);
+    if (read.ok() || !usable) directory = std::move(read);
     VLOG_CO_RETURN_IF_ERROR(directory);
   }
   std::shared_ptr<const Directory> newest = *directory;
   auto anchor = newest->logs.find(log);
-  if (anchor == newest->logs.end()) {
+  if (anchor == newest->logs.end() || IsPurgedAt(log, anchor->second)) {
     if (newest->engine != EngineId()) co_return OnEngine();
-    co_return absl::NotFoundError("there is no log '" + log + "'");
+    Status none = absl::NotFoundError("there is no log '" + log + "'");
+    co_return newest->floor == Version() ? none : Purged(none);
   }
   co_return co_await LocateByAnchor(log, anchor->second, deadline);
 }
 
+bool PaxosMetastore::IsPurgedAt(const std::string& log, const Anchor& anchor) const {
+  auto known = known_.find(log);
+  return known != known_.end() && known->second.value.user == kPurgedValue &&
+         anchor.version <= known->second.version;
+}
+
 Task<StatusOr<Chosen>> PaxosMetastore::LocateByAnchor(std::string log, Anchor anchor,
                                                       Instant deadline) {
-  Chosen start = Bootstrap(anchor.acceptors);
-  if (anchor.version == Version()) {
+  Chosen start = StartOf(anchor);
+  if (anchor.version == start.version) {
     Learn(log, start);
     co_return start;
   }
@@ -152,10 +166,31 @@ Task<StatusOr<Chosen>> PaxosMetastore::ReadDirectoryRegister(Instant deadline) {
   }
 }
 
-Task<StatusOr<std::shared_ptr<const Directory>>> PaxosMetastore::ReadSharedDirectory() {
-  StatusOr<Chosen> read = co_await ReadDirectoryRegister(Patience());
+Task<PaxosMetastore::SharedDirectory> PaxosMetastore::ReadDirectoryBy(Instant deadline) {
+  const uint64_t begun = directory_reads_;
+  while (reads_directory_ && directory_read_ <= begun) {
+    Status waited = co_await directory_ended_.Wait(context_->Extended(deadline));
+    if (absl::IsCancelled(waited) || context_->closed)
+      co_return absl::CancelledError("the metastore is closed");
+    if (env_.scheduler().Now() >= context_->Extended(deadline))
+      co_return absl::UnavailableError("no majority of the acceptors answered in time");
+  }
+  if (directory_read_ > begun && directory_ != nullptr) co_return directory_;
+  reads_directory_ = true;
+  const uint64_t number = ++directory_reads_;
+  StatusOr<Chosen> read = co_await ReadDirectoryRegister(deadline);
+  reads_directory_ = false;
+  directory_ended_.NotifyAll();
   VLOG_CO_RETURN_IF_ERROR(read);
-  co_return Decode(*read);
+  SharedDirectory directory = Decode(*read);
+  VLOG_CO_RETURN_IF_ERROR(directory);
+  directory_read_ = number;
+  directory_ = *directory;
+  co_return directory;
+}
+
+Task<StatusOr<std::shared_ptr<const Directory>>> PaxosMetastore::ReadSharedDirectory() {
+  return ReadDirectoryBy(Patience());
 }
 
 Task<StatusOr<Directory>> PaxosMetastore::ReadDirectory() {
@@ -223,6 +258,7 @@ Task<StatusOr<Anchor>> PaxosMetastore::ReadAcceptors(std::string log) {
   StatusOr<Chosen> read = co_await ReadRegister(log, *std::move(known), deadline);
   if (absl::IsUnavailable(read.status())) Forget(log);
   VLOG_CO_RETURN_IF_ERROR(read);
+  if (read->value.user == kPurgedValue) co_return co_await ReadAcceptors(std::move(log));
   Anchor anchor;
   anchor.version = read->version;
   anchor.acceptors = read->value.acceptors;

@@ -1,0 +1,176 @@
+#include "client/rebalance.h"
+
+#include <algorithm>
+#include <map>
+#include <set>
+
+#include "absl/strings/str_cat.h"
+#include "async/for_each.h"
+#include "client/cluster.h"
+#include "client/log_health.h"
+
+namespace vlog::client {
+namespace {
+
+constexpr size_t kSwapsAtOnce = 8;
+
+// The open segment of a log that may move.
+struct Movable {
+  RebalanceMove move;
+  loglets::Placement from;
+  bool lopsided = false;  // its stripes could have their leaders on more nodes
+};
+
+class Balance {
+ public:
+  explicit Balance(const ClusterView& view) : zones_(view.Zones()) {
+    for (const Replica& each : view.directory.default_acceptors) {
+      if (view.Serves(each) && ImpairmentOf(view, each.node).empty() &&
+          view.nodes.at(each.node).status.journal.full.empty())
+        usable_.insert(each.node);
+    }
+  }
+
+  void Count(const std::vector<NodeId>& replicas, const std::set<NodeId>& leaders) {
+    for (NodeId node : replicas) ++replicas_[node];
+    for (NodeId node : leaders) ++leads_[node];
+  }
+  bool Usable(const std::vector<NodeId>& nodes) const {
+    return std::ranges::all_of(nodes, [this](NodeId node) { return usable_.contains(node); });
+  }
+
+  // Each returns whether it has changed something. Every change makes its counts more even, so
+  // repeating them ends.
+  bool MoveReplicas(loglets::Placement& log) {
+    bool moved = false;
+    for (NodeId& from : log.nodes) {
+      NodeId to = from;
+      for (NodeId node : usable_) {
+        if (replicas_[node] < replicas_[to] && MayReplace(log.nodes, from, node)) to = node;
+      }
+      if (replicas_[to] + 1 >= replicas_[from]) continue;
+      if (log.sequencer == from) Shift(leads_, log.sequencer, to);
+      Shift(replicas_, from, to);
+      moved = true;
+    }
+    return moved;
+  }
+  bool MoveLeader(loglets::Placement& log) {
+    const NodeId to = std::ranges::min(log.nodes, {}, [this](NodeId node) { return leads_[node]; });
+    if (log.sequencer == NodeId() || leads_[to] + 1 >= leads_[log.sequencer]) return false;
+    Shift(leads_, log.sequencer, to);
+    return true;
+  }
+
+ private:
+  static void Shift(std::map<NodeId, size_t>& counts, NodeId& from, NodeId to) {
+    --counts[std::exchange(from, to)];
+    ++counts[to];
+  }
+  bool MayReplace(const std::vector<NodeId>& nodes, NodeId from, NodeId to) {
+    auto in_zone_of = [&](NodeId one) {
+      return std::ranges::count_if(nodes, [&](NodeId node) { return zones_[node] == zones_[one]; });
+    };
+    return std::ranges::count(nodes, to) == 0 &&
+           (zones_[from] == zones_[to] ||
+            (!zones_[from].empty() && !zones_[to].empty() && in_zone_of(to) < in_zone_of(from)));
+  }
+
+  loglets::Zones zones_;
+  std::set<NodeId> usable_;
+  std::map<NodeId, size_t> replicas_;
+  std::map<NodeId, size_t> leads_;
+};
+
+std::vector<Movable> FindMovable(const ClusterView& view, Balance& balance, RebalancePlan& plan) {
+  std::vector<Movable> movable;
+  for (const LogView& log : view.logs) {
+    const SegmentView* open = log.open_segment();
+    if (open == nullptr || open->needs.some_of.empty()) continue;
+    const LogHealth health = HealthOf(view, log);
+    loglets::Placement now{NodesWithCopies(open->needs)};
+    std::set<NodeId> leaders;
+    for (NodeId node : NodesOf(health.sequencers)) leaders.insert(node);
+    if (health.leader) leaders.insert(*health.leader);
+    balance.Count(now.nodes, leaders);
+    const size_t parts = open->needs.parts.size();
+    if (parts == 0 && !leaders.empty()) now.sequencer = *leaders.begin();
+    if (!log.policy.candidates.empty() || !open->needs.owner.empty() ||
+        (parts == 0 && !log.policy.options.empty())) {
+      ++plan.pinned;
+    } else if (!health.problem.empty() || !balance.Usable(now.nodes)) {
+      ++plan.unhealthy;
+    } else {
+      movable.push_back({{log.name, open->index, now},
+                         now,
+                         leaders.size() < std::min(parts, open->needs.groups()[0].some_of.size())});
+    }
+  }
+  return movable;
+}
+
+Task<Status> SwapTo(Cluster* cluster, RebalanceMove move) {
+  StatusOr<virtuallog::SharedLog*> log = co_await cluster->OpenLog(move.log);
+  VLOG_CO_RETURN_IF_ERROR(log);
+  virtuallog::ReconfigureRequest request;
+  request.reason = "vlog rebalance";
+  request.replaces = move.replaces;
+  request.placement = std::move(move.to);
+  co_return co_await (*log)->Reconfigure(std::move(request));
+}
+
+struct RebalanceRun {
+  Task<void> Move(size_t number) {
+    const RebalanceMove& move = result.plan.moves[number];
+    Status moved;
+    if (!dry_run) moved = co_await SwapTo(cluster, move);
+    result.failed += moved.ok() ? 0 : 1;
+    std::string line = absl::StrCat(++done, "/", result.plan.moves.size(), " log ", move.log,
+                                    ": nodes ", Listed(move.to.nodes));
+    if (move.to.sequencer != NodeId())
+      absl::StrAppend(&line, ", leader ", move.to.sequencer.value());
+    if (tell) tell(moved.ok() ? line : line + ": failed: " + Message(moved));
+  }
+
+  Cluster* cluster;
+  bool dry_run;
+  Progress tell;
+  RebalanceResult result;
+  size_t done = 0;
+};
+
+}  // namespace
+
+RebalancePlan PlanRebalance(const ClusterView& view) {
+  RebalancePlan plan;
+  plan.unhealthy = view.unreadable.size();
+  Balance balance(view);
+  std::vector<Movable> movable = FindMovable(view, balance, plan);
+  for (auto step : {&Balance::MoveReplicas, &Balance::MoveLeader}) {
+    for (bool moved = true; std::exchange(moved, false);) {
+      for (Movable& each : movable) moved = (balance.*step)(each.move.to) || moved;
+    }
+  }
+  for (Movable& each : movable) {
+    const loglets::Placement& to = each.move.to;
+    if (each.lopsided || to.sequencer != each.from.sequencer ||
+        !std::ranges::is_permutation(to.nodes, each.from.nodes))
+      plan.moves.push_back(std::move(each.move));
+  }
+  return plan;
+}
+
+Task<StatusOr<RebalanceResult>> Rebalance(Cluster* cluster, bool dry_run, Progress tell) {
+  LookOptions options;
+  options.skip_deleted = true;
+  const ClusterView view = co_await Look(*cluster, options);
+  VLOG_CO_RETURN_IF_ERROR(view.metastore);
+  VLOG_CO_RETURN_IF_ERROR(view.whole);
+  RebalanceRun run{cluster, dry_run, std::move(tell), {PlanRebalance(view)}};
+  async::IndexedWork move = [&run](size_t number) { return run.Move(number); };
+  co_await async::ForEach(&cluster->env().scheduler(), run.result.plan.moves.size(), kSwapsAtOnce,
+                          std::move(move));
+  co_return std::move(run.result);
+}
+
+}  // namespace vlog::client

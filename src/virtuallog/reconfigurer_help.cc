@@ -1,0 +1,96 @@
+// Reconfigurations that nobody planned: after a seal, and after a failure.
+#include "virtuallog/acts.h"
+#include "virtuallog/reconfigurer.h"
+
+namespace vlog::virtuallog {
+namespace {
+
+constexpr int64_t kGraceMillis = 20;
+// Before that, where a plan stands: its owner is most likely at work, and two who write the chain
+// outbid each other.
+constexpr Duration kOwnersTime = std::chrono::milliseconds(20);
+
+}  // namespace
+
+Task<Status> Reconfigurer::Help(SegmentIndex sealed_segment) {
+  // What is known to be passed needs no metastore, which may be away.
+  if (context_.chain()->last().index > sealed_segment) co_return absl::OkStatus();
+  // Nobody waits for a read: one that meets the chain half written pauses, a watch is told at once.
+  if (!context_.watching() || !context_.chain()->intent()) context_.RefreshSoon();
+  int64_t grace = 1 + static_cast<int64_t>(context_.env().RandomBelow(kGraceMillis));
+  Instant until = Now() + context_.round_trip().Write(std::chrono::milliseconds(grace));
+  Status changed;
+  do {
+    Duration more =
+        context_.chain()->intent() ? context_.round_trip().Handover(kOwnersTime) : Duration(0);
+    changed = co_await context_.AwaitChange(context_.version(), until + more);
+    if (context_.chain()->last().index > sealed_segment) co_return absl::OkStatus();
+  } while (changed.ok());
+  if (!absl::IsDeadlineExceeded(changed)) co_return changed;
+  const uint64_t ticket =
+      co_await context_.budget().recoveries->Enter(context_.log(), loglets::LogBudget::kAwaited);
+  Status helped;
+  if (context_.closing()) helped = absl::CancelledError("closing");
+  if (helped.ok() && context_.chain()->last().index <= sealed_segment)
+    helped = co_await HelpNow(sealed_segment);
+  context_.budget().recoveries->Leave(ticket);
+  co_return helped;
+}
+
+Task<Status> Reconfigurer::HelpNow(SegmentIndex sealed_segment) {
+  Status fresh = co_await context_.Refresh();
+  VLOG_CO_RETURN_IF_ERROR(fresh);
+  if (context_.chain()->last().index > sealed_segment) co_return absl::OkStatus();
+  if (context_.read_only()) co_return absl::UnavailableError("waiting for the writing process");
+  for (;;) {
+    Segment last = context_.chain()->last();
+    if (last.index > sealed_segment) co_return absl::OkStatus();
+    if (Acts* acts = context_.ActsToFollow()) co_return co_await AskForHelp(acts, sealed_segment);
+    Status finished = co_await Finish(last, std::string());
+    // Superseded is as good if the chain has moved on; else another intent came: follow that one.
+    if (!finished.ok() && !absl::IsAborted(finished)) co_return finished;
+    if (context_.chain()->last().index > sealed_segment) co_return absl::OkStatus();
+    fresh = co_await context_.Refresh();
+    VLOG_CO_RETURN_IF_ERROR(fresh);
+  }
+}
+
+Task<Status> Reconfigurer::AskForHelp(Acts* acts, SegmentIndex sealed_segment) {
+  Status helped = co_await acts->Help(context_.log(), sealed_segment);
+  VLOG_CO_RETURN_IF_ERROR(helped);
+  Status fresh = co_await context_.Refresh();
+  VLOG_CO_RETURN_IF_ERROR(fresh);
+  if (context_.chain()->last().index > sealed_segment) co_return absl::OkStatus();
+  co_return absl::UnavailableError("the segment was to have a successor, and has none yet");
+}
+
+Task<StatusOr<bool>> Reconfigurer::FailOver(SegmentIndex broken, ReconfigureRequest request,
+                                            bool proven) {
+  if (proven) {
+    // Every moment counts: what is known of the chain will do, the compare-and-set tells if not.
+    context_.tasks().Spawn(ReserveBeside());
+  } else {
+    Status fresh = co_await context_.Refresh();
+    VLOG_CO_RETURN_IF_ERROR(fresh);
+    Status reserved = co_await context_.Reserve();
+    if (!reserved.ok()) {
+      co_return absl::UnavailableError("nothing was sealed: " + Message(reserved));
+    }
+  }
+  Segment last = context_.chain()->last();
+  if (last.index != broken || last.is_marker()) co_return false;
+  StatusOr<Proposal> successor = co_await Propose(std::move(request), last);
+  VLOG_CO_RETURN_IF_ERROR(successor);
+  while (context_.chain()->last().index == broken) {
+    Status finished = co_await Finish(last, EncodeProposal(*successor));
+    if (!finished.ok() && !absl::IsAborted(finished)) co_return finished;
+    // Another plan came, or the one that was carried out was withdrawn.
+    Status fresh = co_await context_.Refresh();
+    VLOG_CO_RETURN_IF_ERROR(fresh);
+  }
+  // An earlier attempt of this process may have sealed and left its proposal there.
+  const Proposal& made = context_.chain()->last().made;
+  co_return made.id == successor->id || made.who == successor->who;
+}
+
+}  // namespace vlog::virtuallog
