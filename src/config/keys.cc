@@ -192,7 +192,8 @@ std::vector<Row> SizeRows() {
       Count(0, 15,
             Name("new_logs.replicas", "0",
                  "Default replication factor for new logs, capped at the number of nodes in "
-                 "service. 0 means all nodes that are in service when the log is created, or three "
+                 "service. 0 means up to five of the nodes in service when the log is created, or "
+                 "three "
                  "for isr and striped.",
                  VLOG_CONFIG_FIELD(new_logs.replicas))),
       Count(0, 15,

@@ -7,6 +7,7 @@
 
 #include "async/task.h"
 #include "base/ids.h"
+#include "base/payload.h"
 #include "base/protocol.h"
 #include "base/status.h"
 #include "base/time.h"

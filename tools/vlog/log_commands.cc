@@ -242,7 +242,7 @@ void AddCreate(CommandLine& line) {
       "create", "Create a log on a cluster",
       "  vlog --cluster localhost:7400 create orders --replication 2/3\n"
       "  vlog --cluster localhost:7400 create orders --nodes 1,2,3 --sequencer 2\n\n"
-      "Without --nodes, the log is placed on all nodes in service, or on the first N that\n"
+      "Without --nodes, the log is placed on up to five nodes in service, or on N that\n"
       "respond if a replication factor is set. For isr and each part of striped, N defaults to\n"
       "three. Exits with status 1 if the log already exists.\n",
       [arguments](Shell& shell) { return shell.Run(CreateLog(shell, *arguments)); });
