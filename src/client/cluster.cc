@@ -27,6 +27,29 @@ constexpr char kFirstKind[] = "sequencer";
 // For a node to say whether its disk is full.
 constexpr Duration kDiskAnswer = std::chrono::seconds(1);
 
+// The appenders of all logs share one question about full disks, and its answer for a while.
+struct SharedDisks {
+  explicit SharedDisks(async::Scheduler& scheduler) : scheduler(scheduler), answered(scheduler) {}
+
+  static Task<loglets::FullDisks> Get(std::shared_ptr<SharedDisks> self,
+                                      Task<loglets::FullDisks> ask) {
+    if (self->holds_until == Instant::Max()) {
+      (void)co_await self->answered.Wait();
+    } else if (self->scheduler.Now() >= self->holds_until) {
+      self->holds_until = Instant::Max();
+      self->full = co_await std::move(ask);
+      self->holds_until = self->scheduler.Now() + kDiskAnswer / 2;
+      self->answered.NotifyAll();
+    }
+    co_return self->full;
+  }
+
+  async::Scheduler& scheduler;
+  async::Event answered;
+  Instant holds_until;
+  loglets::FullDisks full;
+};
+
 Task<void> AskDisk(server::NodeClient& nodes, NodeId node, Instant deadline,
                    std::vector<loglets::FullDisk>* full) {
   StatusOr<server::NodeStatus> status = co_await nodes.StatusOf(node, deadline);
@@ -105,7 +128,10 @@ Task<Status> Cluster::Find() {
   factory_.services().keep = keeper_.get();
   factory_.services().machine_hold = smr::FindSafeTrim;
   factory_.services().record_limit = [this] { return members().max_record_bytes; };
-  factory_.services().full_disks = [this] { return AskFullDisks(); };
+  factory_.services().full_disks = [this,
+                                    shared = std::make_shared<SharedDisks>(env_->scheduler())] {
+    return SharedDisks::Get(shared, AskFullDisks());
+  };
   factory_.services().load_kind = [this](std::string kind) { return LoadKind(std::move(kind)); };
   if (nodes_ == nullptr) co_return co_await FindEngine();
   if (only_asks) co_return absl::OkStatus();

@@ -216,8 +216,19 @@ Task<Status> Node::StartHosts() {
 }
 
 void Node::RegisterMethods() {
-  auto tell_status = [this](const rpc::Request& request, rpc::Responder respond) {
-    respond(EncodeStatus(StatusFor(request)));
+  // A status costs in proportion to the logs, and older clients ask once for each log that waits.
+  auto tell_status = [this, recent = std::map<std::string, rpc::Message>(), until = Instant()](
+                         const rpc::Request& request, rpc::Responder respond) mutable {
+    if (!request.header.empty() || journal_->streams().streams().size() < kMostLogletsShown)
+      return respond(EncodeStatus(StatusFor(request)));
+    if (const Instant now = env_.scheduler().Now(); now >= until) {
+      recent.clear();
+      until = now + std::chrono::seconds(1);
+    }
+    const bool proven = request.peer != nullptr && request.peer->certificate != nullptr;
+    auto [reply, added] = recent.try_emplace(proven ? request.Who() : "");
+    if (added) reply->second = EncodeStatus(StatusFor(request));
+    respond(reply->second);
   };
   // The rpc budget forgets the requests of a connection that ends, but the journal keeps them.
   dispatcher_.SetPayloadGate([this] {
