@@ -13,6 +13,9 @@ namespace vlog::client {
 namespace {
 
 constexpr size_t kSwapsAtOnce = 8;
+// The nodes in service are read again after so many.
+constexpr size_t kSwapsPerRound = 64;
+constexpr Duration kTargetAnswers = std::chrono::seconds(3);
 
 // The open segment of a log that may move.
 struct Movable {
@@ -119,9 +122,29 @@ Task<Status> SwapTo(Cluster* cluster, RebalanceMove move) {
   co_return co_await (*log)->Reconfigure(std::move(request));
 }
 
+// A swap accepts the nodes that it is told, even if they are down or drained by now.
+Task<Status> CheckTargets(Cluster* cluster, std::vector<NodeId> nodes) {
+  rpc::Peers& peers = cluster->nodes().peers();
+  for (NodeId node : nodes) {
+    StatusOr<server::Members> members = co_await server::AskMembers(
+        peers.Beside(node),
+        cluster->env().scheduler().Now() + peers.round_trip().Nested(kTargetAnswers));
+    if (!members.ok() || std::ranges::count(members->voters, node) == 0)
+      co_return absl::UnavailableError(absl::StrCat("the rebalance has stopped, because node ",
+                                                    node.value(),
+                                                    " is no longer up and in service"));
+  }
+  co_return absl::OkStatus();
+}
+
 struct RebalanceRun {
   Task<void> Move(size_t number) {
     const RebalanceMove& move = result.plan.moves[number];
+    if (!dry_run && stopped.ok()) {
+      Status usable = co_await CheckTargets(cluster, move.to.nodes);
+      stopped.Update(usable);
+    }
+    if (!stopped.ok()) co_return;
     Status moved;
     if (!dry_run) moved = co_await SwapTo(cluster, move);
     result.failed += moved.ok() ? 0 : 1;
@@ -137,6 +160,7 @@ struct RebalanceRun {
   Progress tell;
   RebalanceResult result;
   size_t done = 0;
+  Status stopped = {};
 };
 
 }  // namespace
@@ -167,9 +191,20 @@ Task<StatusOr<RebalanceResult>> Rebalance(Cluster* cluster, bool dry_run, Progre
   VLOG_CO_RETURN_IF_ERROR(view.metastore);
   VLOG_CO_RETURN_IF_ERROR(view.whole);
   RebalanceRun run{cluster, dry_run, std::move(tell), {PlanRebalance(view)}};
-  async::IndexedWork move = [&run](size_t number) { return run.Move(number); };
-  co_await async::ForEach(&cluster->env().scheduler(), run.result.plan.moves.size(), kSwapsAtOnce,
-                          std::move(move));
+  const size_t moves = run.result.plan.moves.size();
+  for (size_t first = 0;; first += kSwapsPerRound) {
+    StatusOr<std::vector<NodeId>> in_service = co_await cluster->metastore().NodesInService();
+    VLOG_CO_RETURN_IF_ERROR(in_service);
+    if (*in_service != view.InService())
+      co_return absl::UnavailableError(
+          "the rebalance has stopped, because the nodes in service have changed; repeat any drain "
+          "that ran meanwhile");
+    VLOG_CO_RETURN_IF_ERROR(run.stopped);
+    if (first >= moves) break;
+    async::IndexedWork move = [&run, first](size_t number) { return run.Move(first + number); };
+    co_await async::ForEach(&cluster->env().scheduler(), std::min(kSwapsPerRound, moves - first),
+                            kSwapsAtOnce, std::move(move));
+  }
   co_return std::move(run.result);
 }
 

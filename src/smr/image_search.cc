@@ -104,7 +104,8 @@ struct SearchNotes {
       approved.insert(word->claim);
     if (auto chunk = kind == RecordKind::kChunk ? DecodeChunk(ours->body) : std::nullopt) {
       // A snapshot without an approval is kept until the end of its range, where one may follow.
-      if (commands.chunks != nullptr) by_claim[chunk->claim].emplace(at, record);
+      if (commands.chunks != nullptr && (approved.empty() || chunk->claim == *approved.rbegin()))
+        by_claim[chunk->claim].emplace(at, record);
       record.remove_suffix(chunk->bytes.size());
     }
     records.emplace(at, record);

@@ -58,7 +58,9 @@ void Claimer::OnAcknowledged(const Segment& segment, Offset first, uint32_t coun
   }
   if (!claimable_) return;
   Instant now = context_.env().scheduler().Now();
-  if (std::exchange(next_, first + count) != first) alone_since_ = now;
+  // A writer that appends rarely would only pay for the heartbeats of an owner.
+  const bool rare = now - alone_since_ > wait_ + context_.round_trip().Nested(kFirstClaimWait);
+  if (std::exchange(next_, first + count) != first || rare) alone_since_ = now;
   if (now - alone_since_ >= wait_) Begin(segment.index);
 }
 
@@ -75,7 +77,7 @@ Task<void> Claimer::Run(SegmentIndex replaces) {
     request.reason = "claimed by a writer";
     request.replaces = replaces;
     request.claim = (*context_.factory().Find(last.made.kind))->NewClaim();
-    claimed = co_await reconfigurer_.Reconfigure(std::move(request));
+    if (request.claim != 0) claimed = co_await reconfigurer_.Reconfigure(std::move(request));
   }
   last = context_.chain()->last();
   if (claimed.ok() && last.index.value() == replaces.value() + 1 && !last.is_marker()) {

@@ -262,17 +262,24 @@ Task<Status> Monitor::LookAfter(Watched* watched) {
   const uint64_t ticket = co_await Enter(watched, *needs);
   diagnosis = stopping_ || log->known_chain()->last().index != broken ? Diagnosis()
                                                                       : Diagnose(*needs, liveness_);
+  const Diagnosis suspected = diagnosis;
   if (IsDoubtful(diagnosis.state)) diagnosis = co_await Confirm(watched, *needs, diagnosis);
   Status done;
   if (diagnosis.state != Liveness::kAlive) done = co_await FailOver(log, broken, diagnosis);
   queue_->Leave(ticket);
+  if (diagnosis.state == Liveness::kAlive && IsDoubtful(suspected.state) &&
+      log->known_chain()->last().index == broken) {
+    const Duration pause =
+        watched->doubt < kLongestDoubt ? watched->doubt : repairer_.Troubled(kLongestDoubt);
+    (void)co_await Linger(watched, *needs, suspected, env_.scheduler().Now() + pause);
+  }
   co_return done;
 }
 
 Task<uint64_t> Monitor::Enter(Watched* watched, const loglets::Needs& needs) {
   using loglets::LogBudget;
-  const bool first =
-      watched->failures <= kPromptRetries && TurnOf(options_.self, needs, liveness_) == Duration(0);
+  const bool first = watched->failures <= kPromptRetries && watched->doubt < kLongestDoubt &&
+                     TurnOf(options_.self, needs, liveness_) == Duration(0);
   return queue_->Enter(watched->log->name(),
                        first ? uint64_t{LogBudget::kFailover}
                              : LogBudget::kSecond + env_.RandomBelow(LogBudget::kShuffled));
@@ -365,9 +372,6 @@ Task<Diagnosis> Monitor::Confirm(Watched* watched, loglets::Needs needs, Diagnos
                     absl::OkStatus());
   }
   watched->doubt = Backoff{kShortestDoubt, kLongestDoubt}.Following(watched->doubt);
-  Instant until = env_.scheduler().Now() + watched->doubt;
-  diagnosis = co_await Linger(watched, needs, diagnosis, until);
-  if (diagnosis.state == Liveness::kDead) co_return diagnosis;
   co_return Diagnosis();
 }
 

@@ -232,7 +232,7 @@ class Completion(Cli):
     def test_words_are_completed_where_they_stand(self) -> None:
         self.assertEqual(self.complete("vlog re"),
                          ["read", "reconfigure", "retention", "restore", "remove", "replace-disk",
-                          "rehome", "report"])
+                          "rehome", "rebalance", "report"])
         self.assertEqual(self.complete("vlog --dir d read --fo"), ["--follow", "--format"])
         self.assertEqual(self.complete("vlog --dir d read --format "), ["lines", "json", "raw"])
         self.assertEqual(self.complete("vlog chain --format=j"), ["json"])

@@ -336,8 +336,8 @@ TEST_CASE("Operations: a log whose creation was held up by a drain is not on the
     INFO((*made)->status().message() << "; " << again.message());
     REQUIRE(again.ok());
     for (const client::LogView& log : LookAt(world).logs) {
-      CHECK(client::NodesOf(log.open_segment()->needs.some_of) ==
-            std::vector<NodeId>{NodeId(1), NodeId(2)});
+      CHECK_THAT(client::NodesOf(log.open_segment()->needs.some_of),
+                 Catch::UnorderedEquals(std::vector<NodeId>{NodeId(1), NodeId(2)}));
     }
   }
   CHECK(held_up > 0);

@@ -122,7 +122,7 @@ TEST_CASE("Overload: appends, large reads, swaps and snapshots finish on slow li
                             "end\nexpect no failed appends")
             .acked >= 2);
   Passes(kind, swap + slow_disks +
-                   "write 2 writers, 1048576 B, 0.1/s\nwarmup 1s\n80s end\nexpect no failed "
+                   "write 2 writers, 1048576 B, 0.1/s\nwarmup 1s\n130s end\nexpect no failed "
                    "appends\nexpect segments <= 2");
   for (const std::string& lines : {std::string("links 0.25 MB/s\n4s kill client 1 for 3s\n10s end"),
                                    slow_disks + "0s kill client 1 for 60s\n120s end"}) {

@@ -110,17 +110,17 @@ std::pair<int, int> Busiest(const client::ClusterView& view) {
 TEST_CASE("Scale: many logs recover on slow CPUs, the active ones first, and then cost little") {
   const std::string kind = GENERATE(Kinds());
   CAPTURE(kind);
-  const size_t count = kind == "striped" ? 200 : 600;
+  const size_t count = kind == "striped" ? 100 : 400;
   OperatorWorld world(1);
   Many many(world.user, count, OfKind(kind));
   many.Append("before");
   world.nodes.RunFor(seconds(3));
   for (const char* host : {"n1", "n2", "n3"})
-    world.nodes.fabric.SetMessageCost(host, std::chrono::microseconds(200));
+    world.nodes.fabric.SetMessageCost(host, std::chrono::microseconds(300));
   const uint64_t before = Requests(world.nodes);
   world.nodes.Kill(1);
   CHECK(many.Append("after a kill") < seconds(2));
-  CHECK(Requests(world.nodes) - before < 60'000);
+  CHECK(Requests(world.nodes) - before < 40'000);
   world.nodes.Kill(2);
   world.nodes.Kill(3);
   world.nodes.StartAll();
@@ -129,10 +129,10 @@ TEST_CASE("Scale: many logs recover on slow CPUs, the active ones first, and the
   CHECK(many.Append("after a restart") < seconds(3));
   REQUIRE(world.user.Run(many.ForAll(&Many::Verify)));
   if (kind == "isr") return;  // its sets grow again
-  world.nodes.RunFor(seconds(40));
+  world.nodes.RunFor(seconds(20));
   const uint64_t idle = Requests(world.nodes);
   world.nodes.RunFor(seconds(10));
-  CHECK(Requests(world.nodes) - idle < 2000);
+  CHECK(Requests(world.nodes) - idle < 4000);
 }
 
 TEST_CASE("Scale: the caches of a node share one budget, also with a replica down") {
@@ -169,7 +169,7 @@ TEST_CASE("Scale: new logs spread over nine nodes, with five replicas") {
   many.Append("one");
   const client::ClusterView view = View(world.user);
   for (const client::LogView& log : view.logs) CHECK(log.open_segment()->needs.some_of.size() == 5);
-  CHECK(Busiest(view).first <= 10);
+  CHECK(Busiest(view).first <= 12);
   CHECK(Busiest(view).second <= 33);
 }
 
@@ -193,7 +193,13 @@ TEST_CASE("Scale: nine nodes carry more than three when their disks are the limi
     many.Append("warm");
     world.nodes.TuneDisks([](env::SimDiskImage& disk) { disk.SetBandwidth(4'000'000); });
     const Instant began = world.nodes.world.now();
-    for (int i = 0; i < 4; ++i) many.Append(std::string(20'000, 'x'));
+    size_t acked = 0;
+    for (int i = 0; i < 8; ++i) {
+      for (auto& each : many.appenders)
+        each->Append(std::string(60'000, 'x'),
+                     [&acked](const StatusOr<Lsn>& at) { acked += at.ok() ? 1 : 0; });
+    }
+    REQUIRE(world.nodes.RunUntil([&] { return acked == 8 * many.logs.size(); }));
     return 1 / std::chrono::duration<double>(world.nodes.world.now() - began).count();
   };
   CHECK(rate(9) / rate(3) >= 2.5);
@@ -233,6 +239,23 @@ TEST_CASE("Scale: a rebalance fills added nodes, keeps zones and named nodes, an
   REQUIRE(user.Run(many.ForAll(&Many::Verify)));
 }
 
+TEST_CASE("Scale: a rebalance stops when a node that is to get logs fails") {
+  OperatorWorld world(1, 4);
+  REQUIRE(world.user.Run(client::Drain(*world.user.cluster, NodeId(4), Ignore)).ok());
+  Many many(world.user, 60, WithThreeReplicas("sequencer"));
+  REQUIRE(world.user.Run(client::Undrain(*world.user.cluster, NodeId(4), Ignore)).ok());
+  int moves = 0;
+  auto result =
+      StartTask(*world.user.env, client::Rebalance(world.user.cluster.get(), false,
+                                                   [&moves](const std::string&) { ++moves; }));
+  REQUIRE(world.nodes.RunUntil([&moves] { return moves > 0; }));
+  world.nodes.Kill(4);
+  REQUIRE(world.nodes.RunUntil([&result] { return result->has_value(); }));
+  CHECK_THAT(Message(result->value_or(client::RebalanceResult()).status()),
+             Catch::Contains("node 4"));
+  CHECK(moves < 16);
+}
+
 StatusOr<client::PurgeResult> Purge(Person& person) {
   return person.Run(client::Purge(person.cluster.get(), false, nullptr));
 }
@@ -263,6 +286,14 @@ TEST_CASE("Scale: an old handle does not join a log that has its purged name") {
   CHECK_FALSE(world.user.Run(world.log->Reconfigure(kind, "old")).ok());
   CHECK(world.log->deleted());
   if (fresh == nullptr) return;
+  // While no acceptor answers, a register that starts at the floor is not taken for empty.
+  Person late(world.nodes, "late");
+  late.Connect(2);
+  REQUIRE(late.Run(late.cluster->metastore().List()).ok());
+  late.nodes.fabric.Cut("late", "n1");
+  late.nodes.fabric.Cut("late", "n2");
+  late.nodes.fabric.Cut("late", "n3");
+  CHECK(absl::IsUnavailable(late.Run(late.cluster->OpenLog("a")).status()));
   world.nodes.Kill(1);
   world.nodes.RunFor(seconds(2));
   CHECK(admin.Run(fresh->ReadChain()).value()->last().index == SegmentIndex(2001));

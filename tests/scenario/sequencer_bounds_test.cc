@@ -67,6 +67,7 @@ struct Stage {
 TEST_CASE(
     "Sequencer: its batches are given back when it ends, later itself, and never made again") {
   Stage s(1);
+  s.w.CrashNode(3);
   s.Fill(20);
   CHECK(s.Row(1, "sequencer")->bytes_in_memory >= 20 * kBody);
   REQUIRE(s.w.Run(*s.client, s.log->Seal(""))->tail == Offset(20));

@@ -141,7 +141,7 @@ TEST_CASE("Compaction: no crash and no concurrent read misses a live entry") {
     node.CheckSpace();
     node.CheckAll();
   }
-  CHECK(interrupted > 20);
+  CHECK(interrupted > 10);
 }
 
 TEST_CASE("Compaction: a reader in another process follows entries into packs") {

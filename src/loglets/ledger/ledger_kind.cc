@@ -17,6 +17,9 @@ using sequencer::Params;
 
 // Claims whose segments were never opened are forgotten beyond this number.
 constexpr size_t kMostOpenClaims = 4096;
+// Each owned ledger costs about 75 requests a second. Nodes order the others of this process.
+constexpr size_t kMostOwned = 32;
+constexpr Duration kClaimTime = std::chrono::seconds(10);
 
 // An owned segment. Without `owner`, another process has it.
 class OwnedLedger final : public sequencer::SequencerLoglet {
@@ -68,9 +71,17 @@ class LedgerKind final : public sequencer::ServerKind {
 
   bool ownable() const override { return true; }
 
+  // 0 if this process has too many.
   uint64_t NewClaim() override {
+    const Instant now = env().scheduler().Now();
+    std::erase_if(claiming_, [now](const auto& each) { return now - each.second > kClaimTime; });
+    const auto owned = std::ranges::count_if(owners_, [](const auto& each) {
+      return !each.second.expired() && !each.second.lock()->ended();
+    });
+    if (static_cast<size_t>(owned) + claiming_.size() >= kMostOwned) return 0;
     if (unused_.size() == kMostOpenClaims) unused_.pop_front();
-    return unused_.emplace_back(env().RandomId());
+    claiming_[unused_.emplace_back(env().RandomId())] = now;
+    return unused_.back();
   }
 
   Task<Status> Prepare(LogletId id, std::string params) override {
@@ -135,10 +146,12 @@ class LedgerKind final : public sequencer::ServerKind {
     std::shared_ptr<ledger::Owner> owner =
         ledger::Owner::Start(env(), peers(), client.id, client.params);
     owners_[client.id] = owner;
+    claiming_.erase(token);
     return owner;
   }
 
-  std::deque<uint64_t> unused_;  // tokens, oldest first
+  std::deque<uint64_t> unused_;           // tokens, oldest first
+  std::map<uint64_t, Instant> claiming_;  // the recent ones
   std::map<LogletId, std::weak_ptr<ledger::Owner>> owners_;
 };
 

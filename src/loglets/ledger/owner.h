@@ -27,6 +27,7 @@ class Owner final : public sequencer::SequencerOwner, public std::enable_shared_
   void Append(std::vector<Batch> batches, rpc::CallDone done);
   // Later appends are refused.
   void End();
+  bool ended() const { return life_ == nullptr; }
 
  private:
   // The appender that finds the loglet stopped has it sealed, or else a monitor does.

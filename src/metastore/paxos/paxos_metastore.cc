@@ -75,7 +75,7 @@ Task<StatusOr<Versioned>> PaxosMetastore::ReadKnown(std::string log) {
   // Who voted in vain has told what was decided before, also one that lost its votes.
   auto known = known_.find(log);
   bool told = known != known_.end() && known->second.version != Version() &&
-              known->second.value.user != kPurgedValue;
+              known->second.value.user != kPurgedValue && !known->second.value.user.empty();
   Versioned result;
   if (absl::IsUnavailable(chosen.status()) && told) {
     chosen = known->second;
@@ -147,6 +147,7 @@ Task<StatusOr<Version>> PaxosMetastore::Write(std::string log, std::string value
     if (expected != Version()) co_return absl::AbortedError("there is no log '" + log + "'");
     Status created = co_await CreateLog(log, deadline);
     VLOG_CO_RETURN_IF_ERROR(created);
+    deadline = Patience();
     known = co_await Locate(log, deadline);
   }
   VLOG_CO_RETURN_IF_ERROR(known);
@@ -189,8 +190,9 @@ Task<StatusOr<Version>> PaxosMetastore::Finish(std::string log, std::string user
                                                std::shared_ptr<RunningOperation> operation,
                                                Instant deadline) {
   co_await RunningOperation::Await(operation, deadline);
-  while (!operation->ended() && !env_.scheduler().stopping() &&
-         env_.scheduler().Now() < context_->Extended(deadline))
+  for (Instant limit = context_->Extended(deadline);
+       !operation->ended() && !env_.scheduler().stopping() && env_.scheduler().Now() < limit;
+       limit = std::max(limit, context_->Extended(deadline)))
     co_await RunningOperation::Await(operation, env_.scheduler().Now() + kSoon);
   StatusOr<Version> outcome = operation->Outcome();
   Learn(log, operation->core().known());
@@ -226,6 +228,7 @@ Task<Status> PaxosMetastore::Reserve(std::string log, Version expected) {
   if (absl::IsNotFound(known.status()) && expected == Version()) {
     Status created = co_await CreateLog(log, deadline);
     VLOG_CO_RETURN_IF_ERROR(created);
+    deadline = Patience();
     known = co_await Locate(log, deadline);
   }
   VLOG_CO_RETURN_IF_ERROR(known);

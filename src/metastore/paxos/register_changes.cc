@@ -46,6 +46,7 @@ Task<void> PaxosMetastore::WriteChanges() {
 
 Task<Status> PaxosMetastore::WriteTogether(std::vector<std::shared_ptr<DirectoryChange>> changes,
                                            Instant deadline) {
+  const Instant latest = deadline + std::chrono::minutes(5);
   for (;;) {
     StatusOr<Chosen> read = co_await ReadDirectoryRegister(deadline);
     VLOG_CO_RETURN_IF_ERROR(read);
@@ -63,6 +64,7 @@ Task<Status> PaxosMetastore::WriteTogether(std::vector<std::shared_ptr<Directory
     StatusOr<Version> written =
         co_await WriteRegister(kDirectoryLog, *std::move(read), std::move(proposal), deadline);
     if (!absl::IsAborted(written.status())) co_return written.status();
+    deadline = std::clamp(Patience(), deadline, latest);  // another writer's success is progress
   }
 }
 

@@ -10,19 +10,19 @@ namespace vlog::metastore {
 
 Task<void> RunningOperation::Drive(std::shared_ptr<RunningOperation> self, Instant deadline) {
   async::Scheduler& scheduler = self->context_->env.scheduler();
+  auto limit = [&, longest = deadline]() mutable {
+    return longest = std::max(longest, self->context_->Extended(deadline));
+  };
   self->core_.Start();
   self->Pump();
-  while (!self->ended() && scheduler.Now() < self->context_->Extended(deadline)) {
+  while (!self->ended() && scheduler.Now() < limit()) {
     // Answers are taken as they come; this loop only sees to it that time does not stand still.
     bool paused = self->pausing_;
-    Instant until =
-        std::min(self->context_->Extended(deadline), scheduler.Now() + self->NextWait());
+    Instant until = std::min(limit(), scheduler.Now() + self->NextWait());
     Status waited = co_await self->moved_.Wait(until);
     if (waited.ok()) continue;
     if (!absl::IsDeadlineExceeded(waited)) break;
-    if (self->ended() || paused != self->pausing_ ||
-        scheduler.Now() >= self->context_->Extended(deadline))
-      continue;
+    if (self->ended() || paused != self->pausing_ || scheduler.Now() >= limit()) continue;
     self->pausing_ = false;
     self->core_.Tick();
     self->Pump();
