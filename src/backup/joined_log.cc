@@ -38,6 +38,7 @@ class JoinedLog final : public keep::LogSource {
     co_return absl::OkStatus();
   }
 
+  SegmentIndex born() const override { return disks_->born(); }
   Task<StatusOr<Extent>> Measure() override { co_return extent_; }
   void Seek(Lsn to) override { next_ = to; }
 

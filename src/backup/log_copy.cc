@@ -38,8 +38,9 @@ Batch BatchOf(const RecordRun& run) {
 // Writes one log. Lost ranges get segments of their own, so that the others can be replicated.
 class SegmentWriter final : public keep::LogSink {
  public:
-  SegmentWriter(env::Env* env, storage::Journal* journal, SegmentFormat format, std::string name)
-      : env_(env), journal_(journal), format_(std::move(format)) {
+  SegmentWriter(env::Env* env, storage::Journal* journal, SegmentFormat format, std::string name,
+                SegmentIndex born)
+      : env_(env), journal_(journal), format_(std::move(format)), born_(born) {
     summary_.name = std::move(name);
   }
 
@@ -106,10 +107,11 @@ class SegmentWriter final : public keep::LogSink {
     summary_.retention = extent.retention;
     summary_.confirmed = std::clamp(extent.confirmed, summary_.records.begin, position());
     WallTime now = env_->WallNow();
-    // A chain begins at LSN 0, so segment 0 stands for what is trimmed, and is dropped at once.
+    // A chain begins at LSN 0, so its first segment stands for what is trimmed, and is dropped at
+    // once.
     Proposal trimmed = Propose(format_.active);
     trimmed.policy = policy;
-    StatusOr<Chain> chain = Chain::Begin(std::move(trimmed), now);
+    StatusOr<Chain> chain = Chain::Begin(std::move(trimmed), now, born_);
     for (const Written& segment : segments_) {
       chain = chain->Extend(chain->last().index, segment.base, segment.made, now);
       VLOG_RETURN_IF_ERROR(chain);
@@ -143,7 +145,7 @@ class SegmentWriter final : public keep::LogSink {
     Status sealed = co_await Seal();
     VLOG_CO_RETURN_IF_ERROR(sealed);
     Proposal made = Propose(format_.sealed);
-    LogletId id{summary_.name, SegmentIndex(segments_.size() + 1), made.id};
+    LogletId id{summary_.name, SegmentIndex(born_.value() + segments_.size() + 1), made.id};
     // If the stream cannot be created, its entries fail too.
     storage::StreamId stream =
         journal_->CreateStream(format_.stream_kind, format_.stream_key(id), [](const Status&) {});
@@ -179,6 +181,7 @@ class SegmentWriter final : public keep::LogSink {
   env::Env* env_;
   storage::Journal* journal_;
   const SegmentFormat format_;
+  const SegmentIndex born_;
   SavedLog summary_;
   std::vector<Written> segments_;
   int restarts_ = 0;
@@ -223,7 +226,7 @@ Task<Status> AppendEntries(env::Env* env, storage::Journal* journal, storage::St
 
 Task<StatusOr<CopiedLog>> CopyLog(env::Env* env, storage::Journal* journal, SegmentFormat format,
                                   std::string name, LogSource* source, loglets::Policy policy) {
-  SegmentWriter writer(env, journal, std::move(format), std::move(name));
+  SegmentWriter writer(env, journal, std::move(format), std::move(name), source->born());
   StatusOr<LogSource::Extent> extent =
       co_await keep::CopyRecords(&env->scheduler(), source, &writer);
   VLOG_CO_RETURN_IF_ERROR(extent);

@@ -77,7 +77,7 @@ Task<Status> ResolvePointers(const std::vector<SalvagedPart>* stripes,
 class SalvagedLog final : public LogSource {
  public:
   SalvagedLog(const virtuallog::Chain& chain, std::vector<std::vector<SalvagedPart>> parts)
-      : first_(chain.first_lsn()) {
+      : born_(chain.born()), first_(chain.first_lsn()) {
     extent_.policy = chain.policy();
     if (chain.ended()) extent_.ended = chain.last().made.reason;
     for (size_t i = 0; i < parts.size(); ++i) {
@@ -104,6 +104,7 @@ class SalvagedLog final : public LogSource {
     }
   }
 
+  SegmentIndex born() const override { return born_; }
   Task<StatusOr<Extent>> Measure() override { co_return extent_; }
 
   void Seek(Lsn to) override {
@@ -207,6 +208,7 @@ class SalvagedLog final : public LogSource {
 
   std::vector<Span> segments_;
   Extent extent_;
+  SegmentIndex born_;
   Lsn first_;  // the highest trim point of any disk
   Lsn floor_;  // the log's own
   Lsn next_;

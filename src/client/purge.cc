@@ -17,9 +17,10 @@ StatusOr<std::set<std::string>> LogsWithReplicas(const ClusterView& view) {
   std::set<std::string> logs;
   for (const auto& [number, node] : view.nodes) {
     if (!node.serves() || node.status.loglets.size() < node.status.loglet_count)
-      return absl::UnavailableError(
-          absl::StrCat("nothing was purged, because node ", number.value(),
-                       " did not list all its replicas; start, upgrade or remove it"));
+      return absl::UnavailableError(absl::StrCat(
+          "nothing was purged, because node ", number.value(),
+          node.serves() ? " did not list all its replicas; upgrade it, or trim the logs"
+                        : " is down; start or remove it"));
     for (const server::LogletStatus& each : node.status.loglets) {
       if (each.loglet.tail > Offset()) logs.insert(each.loglet.id.log);
     }
@@ -47,6 +48,7 @@ Task<StatusOr<PurgeResult>> Purge(Cluster* cluster, bool dry_run, Progress tell)
   }
   const size_t all = names.size();
   if (dry_run) result.purged = all;
+  for (size_t i = 0; dry_run && tell && i < all; ++i) tell(names[i]);
   while (!dry_run && !names.empty()) {
     ActCall call;
     call.method = server::kMembersActMethod;

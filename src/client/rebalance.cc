@@ -95,8 +95,16 @@ std::vector<Movable> FindMovable(const ClusterView& view, Balance& balance, Reba
     std::set<NodeId> leaders;
     for (NodeId node : NodesOf(health.sequencers)) leaders.insert(node);
     if (health.leader) leaders.insert(*health.leader);
-    balance.Count(now.nodes, leaders);
     const size_t parts = open->needs.parts.size();
+    // A failover may have taken a pinned log off its nodes.
+    const std::vector<NodeId>& named = log.policy.candidates;
+    if (named.size() == now.nodes.size() && !std::ranges::is_permutation(named, now.nodes) &&
+        balance.Usable(named) && open->needs.owner.empty()) {
+      now.nodes = named;
+      plan.moves.push_back({log.name, open->index, now});
+    }
+    // A striped log spreads its leaders over its own nodes.
+    balance.Count(now.nodes, parts == 0 ? leaders : std::set<NodeId>());
     if (parts == 0 && !leaders.empty()) now.sequencer = *leaders.begin();
     if (!log.policy.candidates.empty() || !open->needs.owner.empty() ||
         (parts == 0 && !log.policy.options.empty())) {

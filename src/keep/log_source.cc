@@ -18,6 +18,8 @@ class LiveLog final : public LogSource {
   LiveLog(virtuallog::SharedLog* log, std::optional<Lsn> tail)
       : log_(log), reader_(log->NewReader(Lsn())), tail_(tail) {}
 
+  SegmentIndex born() const override { return log_->known_chain()->born(); }
+
   Task<StatusOr<Extent>> Measure() override {
     StatusOr<Lsn> tail = co_await log_->CheckTail();
     VLOG_CO_RETURN_IF_ERROR(tail);

@@ -28,6 +28,8 @@ class LogSource {
   // As Reader::Next(). REQUIRES: the position is below the last measured tail.
   virtual Task<StatusOr<virtuallog::ReadItem>> Next() = 0;
   virtual void Seek(Lsn to) = 0;
+  // Chain::born(), by which cursors tell their log from another of the same name.
+  virtual SegmentIndex born() const { return {}; }
 };
 
 // `log` outlives the result. With `tail`, nothing from there on is copied.

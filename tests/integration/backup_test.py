@@ -74,6 +74,23 @@ class Backup(fixture.Cluster):
         for log in ("mixed", "ended", "empty"):
             self.assertEqual(self.records(log), before[log])
 
+    def test_cursors_still_tell_their_log_from_another_of_its_name(self):
+        self.start(3)
+        consume = ("--until-tail", "--", "true")
+        self.append("jobs", 5)
+        self.vlog("--log", "jobs", "consume", "stale", *consume)
+        self.vlog("create", "unused")
+        for log in "jobs", "unused":
+            self.vlog("delete", log, "--yes")
+        self.assertIn("upgrade all nodes and clients", self.run_vlog("purge", code=2).stderr)
+        self.assertRegex(self.run_vlog("purge", "--yes").stdout, "names purged: [12]")
+        self.append("jobs", 8)
+        self.vlog("--log", "jobs", "consume", "fresh", *consume)
+        self.vlog("backup", "saved")
+        self.restore("saved")
+        self.vlog("--log", "jobs", "consume", "fresh", *consume)
+        self.assertIn("created again", self.run_vlog("--log", "jobs", "consume", "stale", *consume, code=1).stderr)
+
     def test_a_restored_node_works_after_a_restart_and_beside_the_original(self):
         self.start(3)
         for kind in KINDS:

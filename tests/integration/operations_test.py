@@ -229,7 +229,7 @@ class Operations(fixture.Cluster):
             self.node(leader).stop(signal.SIGKILL)
             poll(lambda: explain()["segment"]["leader"] not in (None, leader),
                  lambda: "nobody else leads: %s" % explain())
-            self.assertEqual(explain()["nodes"][leader - 1]["has_it"], "no answer")
+            self.assertEqual([n["node"] for n in explain()["nodes"] if n["has_it"] == "no answer"], [leader])
             self.node(leader).start()
             self.node(leader).await_ready()
 

@@ -153,7 +153,8 @@ TEST_CASE("Archive: a full disk evicts what is archived before its time") {
     world.nodes.image(node).SetCapacity(world.nodes.image(node).used());
   for (uint64_t lsn = room; lsn < 600; ++lsn) {
     world.written[lsn] = std::string(300'000, 'f');
-    REQUIRE(world.user.Run(world.appender->Append(world.written[lsn])).ok());
+    const Status appended = world.user.Run(world.appender->Append(world.written[lsn])).status();
+    if (!appended.ok()) FAIL("LSN " << lsn << ": " << appended << "\n" << world.nodes.log());
   }
   CHECK(world.Kept().evicted >= Lsn(600 - 2 * room));
   bool same = *world.Retry([&] { return ContentsOf(world.log); }) == world.written;

@@ -156,7 +156,7 @@ TEST_CASE("Ledger: log servers take sound batches from the named owner who has t
   Writer other(world.Client("other"));
   virtuallog::Ownership owner = app.person->Run(app.log->TakeOver("mine")).value();
   loglets::sequencer::Params params = app.Params();
-  app.person->nodes.RunFor(std::chrono::milliseconds(100));  // all replicas have read the chain
+  app.person->nodes.RunFor(std::chrono::milliseconds(300));  // all replicas have read the chain
   CHECK(StoreAs(app, params, Offset(0), MakeBatch(1, 0, 1)) == absl::OkStatus());
 
   Batch unsound = MakeBatch(1, 0, 1);

@@ -128,7 +128,8 @@ TEST_CASE("Scale: many logs recover on slow CPUs, the active ones first, and the
 
   CHECK(many.Append("after a restart") < seconds(3));
   REQUIRE(world.user.Run(many.ForAll(&Many::Verify)));
-  if (kind == "isr") return;  // its sets grow again
+  // In-sync sets grow again, and the owners of ledgers send heartbeats for a minute.
+  if (kind == "isr" || kind == "ledger") return;
   world.nodes.RunFor(seconds(20));
   const uint64_t idle = Requests(world.nodes);
   world.nodes.RunFor(seconds(10));

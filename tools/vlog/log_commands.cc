@@ -18,7 +18,7 @@ void AddPlacement(CLI::App* command, loglets::Placement* placement) {
             }
           },
           "Nodes that store replicas (cluster only; default: unchanged, or all\n"
-          "nodes for a new log)")
+          "nodes, up to five, for a new log)")
       ->type_name("1,2,...");
   AddNumber(command, "--write-quorum", &placement->write_quorum,
             "Replicas that must fsync a record before it is acknowledged (cluster\n"

@@ -187,7 +187,7 @@ Task<int> RebalanceLogs(Shell& shell, bool dry_run) {
                    .Number("unhealthy", plan.unhealthy)
                    .Bool("dry_run", dry_run));
   if (result->failed + plan.unhealthy == 0) co_return kDone;
-  Say("some logs were not moved; run it again when 'vlog status' shows no problem");
+  Say("some logs have a problem and stay; run it again when 'vlog status' shows no problem");
   co_return kNotDone;
 }
 
