@@ -231,6 +231,8 @@ Task<bool> Journal::ReclaimOne() {
     std::erase_if(closed_, [&](const auto& closed) { return closed->segment() == segment; });
     Status discarded = co_await contents_.files.Discard(segment, SparesWanted());
     if (absl::IsInternal(discarded)) StopForGood(std::vector<Pending>(), discarded);
+    // Without a reserve, the next full disk may have no room for the checkpoint that frees it.
+    if (was_full_ && full_.ok() && discarded.ok()) (void)co_await compactor_->TopUpReserve();
     // Space returned: a segment that could not be made may be tried again.
     make_status_ = absl::OkStatus();
     co_return discarded.ok();
