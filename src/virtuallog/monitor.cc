@@ -132,7 +132,8 @@ Task<void> Monitor::Watch(std::string name) {
     if (metastore::IsPurged(why)) break;
     bool odd = absl::IsDataLoss(why) || absl::IsInvalidArgument(why);
     if (odd && options_.report) options_.report(name, "cannot help", why);
-    if (!why.ok()) co_await Pause(odd ? options_.max_backoff : options_.find_every);
+    const Duration pause = odd ? options_.max_backoff : options_.find_every;
+    if (!why.ok()) co_await Pause(pause);
   }
   watched_.erase(name);
 }
@@ -276,7 +277,7 @@ Task<Status> Monitor::LookAfter(Watched* watched) {
   co_return done;
 }
 
-Task<uint64_t> Monitor::Enter(Watched* watched, const loglets::Needs& needs) {
+Task<uint64_t> Monitor::Enter(Watched* watched, loglets::Needs needs) {
   using loglets::LogBudget;
   const bool first = watched->failures <= kPromptRetries && watched->doubt < kLongestDoubt &&
                      TurnOf(options_.self, needs, liveness_) == Duration(0);

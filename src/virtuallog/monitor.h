@@ -99,7 +99,7 @@ class Monitor {
   // Fails over if the log servers no longer hear the client that owns the segment.
   Task<Status> WatchOwner(Watched* watched, Segment segment, loglets::Needs needs);
   // Waits for a place among the failovers of this node.
-  Task<uint64_t> Enter(Watched* watched, const loglets::Needs& needs);
+  Task<uint64_t> Enter(Watched* watched, loglets::Needs needs);
   Task<Status> FailOver(SharedLog* log, SegmentIndex broken, Diagnosis diagnosis);
   // Waits until the turn to act on `diagnosis`, with the pause that it is due; returns what is the
   // case then. Alive: there is nothing to do any more.

@@ -57,11 +57,6 @@ FaultCounts Repairer::faults() const {
   return sum;
 }
 
-Duration Repairer::Spread(Duration pause, Duration per_log) const {
-  const Duration all = per_log * static_cast<int64_t>(minded_.size());
-  return all <= pause ? pause : Jittered(all, env_.RandomId());
-}
-
 void Repairer::Report(SharedLog* log, const std::string& what, const Status& status) const {
   if (options_.report && !stopping_) options_.report(log->name(), what, status);
 }

@@ -98,7 +98,10 @@ class Repairer {
     FaultCounts active_faults = {};
   };
 
-  Duration Spread(Duration pause, Duration per_log) const;
+  Duration Spread(Duration pause, Duration per_log) const {
+    const Duration all = per_log * static_cast<int64_t>(minded_.size());
+    return all <= pause ? pause : Jittered(all, env_.RandomId());
+  }
   loglets::Needs NeedsOf(const Segment& segment) const;
   // With the liveness and the zones of the nodes.
   ClusterState NewClusterState() const;

@@ -111,7 +111,8 @@ Task<StatusOr<Chosen>> PaxosMetastore::Locate(std::string log, Instant deadline)
   if (!usable || std::exchange(doubts_directory_, false)) {
     // What is cached may be old; only the register itself says that there is no such log.
     const Instant now = env_.scheduler().Now();
-    SharedDirectory read = co_await ReadDirectoryBy(usable ? now + (deadline - now) / 2 : deadline);
+    const Instant until = usable ? now + (deadline - now) / 2 : deadline;
+    SharedDirectory read = co_await ReadDirectoryBy(until);
     if (read.ok() || !usable) directory = std::move(read);
     VLOG_CO_RETURN_IF_ERROR(directory);
   }
