@@ -140,7 +140,7 @@ LoadStatus LoadWatch::status() const {
     status.problem = "its links to the other nodes are overloaded: data waits for " +
                      InSeconds(status.link_delay);
   } else if (peers_.health().load().measured().stall.At(Now()) > rpc::BurstOnset::kStall) {
-    status.problem = "its links to the other nodes are overloaded: packets are delayed or dropped";
+    status.problem = "its CPU or its links to the other nodes are overloaded: messages are delayed";
   }
   return status;
 }

@@ -18,6 +18,8 @@ constexpr Duration kJournalWatch = std::chrono::milliseconds(50);
 constexpr Duration kDiskWatch = std::chrono::seconds(1);
 constexpr Duration kComplaintsWatch = std::chrono::seconds(1);
 constexpr size_t kMostPlainShown = 100;
+constexpr size_t kManyStreams = 500;
+constexpr Duration kLongestCpuStall = std::chrono::seconds(5);
 
 // Who is connected without a certificate, each process once.
 std::vector<std::string> PlainPeers(const rpc::Server& server) {
@@ -53,8 +55,15 @@ Task<void> Node::WatchJournal() {
   while (!stopping_ && failure_.ok()) {
     if (!journal_->status().ok()) Fail(Annotate(journal_->status(), "the journal has stopped"));
     load_->Look();
-    Status waited = co_await changed_.Wait(env_.scheduler().Now() + kJournalWatch);
+    const Instant due = env_.scheduler().Now() + kJournalWatch;
+    Status waited = co_await changed_.Wait(due);
     if (absl::IsCancelled(waited)) co_return;
+    // The work of many logs delays every reply, like a congested link. Timeouts would only add to
+    // it.
+    const Instant now = env_.scheduler().Now();
+    if (now - due > kJournalWatch && journal_->streams().streams().size() > kManyStreams)
+      peers_->health().load().measured().stall.Raise(std::min(8 * (now - due), kLongestCpuStall),
+                                                     now);
   }
 }
 
