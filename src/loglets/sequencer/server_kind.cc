@@ -98,7 +98,7 @@ Task<std::vector<NodeId>> ServerKind::FindCandidates(Wanted wanted) const {
 
 Task<StatusOr<Params>> ServerKind::ChooseSequencer(Copies copies,
                                                    std::vector<SequencerId> sequencers) {
-  std::ranges::stable_partition(sequencers, [this](const SequencerId& each) {
+  std::stable_partition(sequencers.begin(), sequencers.end(), [this](const SequencerId& each) {
     return peers_.ImpairmentOf(each.node).empty();
   });
   using Answer = std::optional<Status>;
