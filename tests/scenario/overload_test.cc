@@ -123,7 +123,8 @@ TEST_CASE("Overload: appends, large reads, swaps and snapshots finish on slow li
             .acked >= 2);
   Passes(kind, swap + slow_disks +
                    "write 2 writers, 1048576 B, 0.1/s\nwarmup 1s\n130s end\nexpect no failed "
-                   "appends\nexpect segments <= 2");
+                   "appends\nexpect segments <= " +
+                   (kind == "ledger" ? "3" : "2"));  // a writer claims a ledger
   for (const std::string& lines : {std::string("links 0.25 MB/s\n4s kill client 1 for 3s\n10s end"),
                                    slow_disks + "0s kill client 1 for 60s\n120s end"}) {
     CAPTURE(kind, lines);
