@@ -7,6 +7,7 @@ import signal
 import socket
 import subprocess
 import tempfile
+import threading
 import time
 from collections.abc import Callable
 from typing import BinaryIO
@@ -232,6 +233,29 @@ class Servers:
     def vlog(self, *arguments: str) -> str:
         """What `vlog` prints about the data's log."""
         return run(self.program("vlog"), "--cluster", self.place, "--log", "kv", *arguments)
+
+
+class Throttle:
+    """Lets the nodes run for `share` of each 25 ms, until the `with` block ends."""
+
+    def __init__(self, servers: Servers, share: float) -> None:
+        self.servers, self.share = servers, share
+        self.thread = threading.Thread(target=self._run)
+
+    def __enter__(self) -> None:
+        self.thread.start()
+
+    def __exit__(self, *_: object) -> None:
+        self.share = 1
+        self.thread.join()
+
+    def _run(self) -> None:
+        while self.share < 1:
+            processes = [node.process for node in self.servers.nodes if node.process]
+            for how, part in (signal.SIGSTOP, 1 - self.share), (signal.SIGCONT, self.share):
+                for process in processes:
+                    process.send_signal(how)
+                time.sleep(0.025 * part)
 
 
 def end_on_signals() -> None:

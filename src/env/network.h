@@ -64,8 +64,9 @@ std::optional<Disconnect> DisconnectOf(const Status& status);
 struct TransportStats {
   uint32_t packets = 0;  // sent with data
   uint32_t retransmitted = 0;
-  Duration queueing{0};  // the smoothed round-trip time above its minimum
-  Duration timeout{0};   // of the next retransmission
+  Duration queueing{0};         // the smoothed round-trip time above its minimum
+  Duration timeout{0};          // of the next retransmission
+  uint32_t unacknowledged = 0;  // packets
 };
 
 class Connection {

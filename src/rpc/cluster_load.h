@@ -31,7 +31,8 @@ struct Congestion {
 struct Bursts {
   BurstOnset of_connections;
   BurstOnset of_frames;
-  std::function<void()> warn;  // sends a ping to each node at once; may be null
+  Instant probe_until;
+  std::function<void()> warn;  // starts the probes to each node; may be null
 };
 
 class ClusterLoad {

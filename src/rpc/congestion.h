@@ -6,6 +6,7 @@
 #define VLOG_RPC_CONGESTION_H_
 
 #include <algorithm>
+#include <deque>
 #include <optional>
 #include <utility>
 
@@ -59,10 +60,11 @@ class CongestionMeter {
 };
 
 // Finds the start of a burst of clients' traffic. It can fill a slow link's queue before TCP has
-// measured anything.
+// measured anything, so all nodes probe their links for a while.
 class BurstOnset {
  public:
-  static constexpr Duration kStall = std::chrono::seconds(1);
+  static constexpr Duration kStall = std::chrono::seconds(1);  // after a late probe
+  static constexpr Duration kProbeFor = std::chrono::seconds(2);
 
   // A large frame begins, or a connection. True once for each burst.
   bool Note(size_t bytes, Instant now) {
@@ -80,6 +82,24 @@ class BurstOnset {
   Instant since_;
   Instant quiet_at_;
   size_t bytes_ = 0;
+};
+
+// Finds packets that the peer's kernel acknowledges late. It does so promptly for a frozen process,
+// so only a full link delays a failover.
+class AckProbe {
+ public:
+  static constexpr Duration kEvery = std::chrono::milliseconds(20);
+
+  bool IsLate(const env::TransportStats& stats, Duration round_trip, Instant now) {
+    const uint32_t sent = stats.packets - stats.retransmitted;
+    sent_.emplace_back(now, sent);
+    while (!sent_.empty() && sent - sent_.front().second >= stats.unacknowledged) sent_.pop_front();
+    return !sent_.empty() && now - sent_.front().first > round_trip + kDelayedAck;
+  }
+
+ private:
+  static constexpr Duration kDelayedAck = std::chrono::milliseconds(55);  // Linux waits for 40
+  std::deque<std::pair<Instant, uint32_t>> sent_;  // counts that are not acknowledged yet
 };
 
 }  // namespace vlog::rpc

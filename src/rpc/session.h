@@ -100,6 +100,8 @@ class Session : public std::enable_shared_from_this<Session> {
   void MeasureCongestion();
   // Of a frame, or 0 for a new connection.
   void NoteBurst(size_t bytes);
+  void BeginBurst();
+  void Probe();
   int64_t ChecksUntilDead() const;
   // False if there is nothing new.
   bool TellProgress();
@@ -134,6 +136,7 @@ class Session : public std::enable_shared_from_this<Session> {
   int stuck_checks_ = 0;
 
   CongestionMeter meter_;
+  std::optional<AckProbe> probe_;
   Stall stall_;
   Instant ping_at_;
   Instant tell_busy_at_;

@@ -63,6 +63,7 @@ Status Session::TakePing(const Frame& ping) {
     Congestion& told = health->load().told();
     if (progress.busy()) told.busy_until = now + kBusyFor;
     told.stall.Raise(progress.stall_ms() * kMilli, now);
+    if (progress.burst() && self_.node != NodeId()) BeginBurst();
   }
   if (presence_ == nullptr || progress.reached() == 0) return absl::OkStatus();
   Status believed = options_.health->disks().Serves(*presence_, progress.reached());
@@ -75,8 +76,11 @@ void Session::TellReached() {
   if (self_.reached == nullptr || *self_.reached == 0) return;
   pb::Progress progress;
   progress.set_reached(*self_.reached);
+  const bool probes = !options_.server && options_.health != nullptr && ended_.ok() &&
+                      env_.scheduler().Now() < options_.health->load().bursts().probe_until;
+  progress.set_burst(probes && !probe_);
   Send(FrameType::kPing, 0, 0, progress.SerializeAsString(), Payload());
-  if (stall() > Duration(0)) TellProgress();
+  if (progress.burst()) Probe();
 }
 
 void Session::TellHeld(Duration time) {
@@ -144,14 +148,37 @@ void Session::NoteBurst(size_t bytes) {
       (peer_ != nullptr && peer_->node != NodeId()))
     return;
   const Instant now = env_.scheduler().Now();
-  ClusterLoad& load = options_.health->load();
-  Bursts& bursts = load.bursts();
+  Bursts& bursts = options_.health->load().bursts();
   const bool begins = bytes == 0 ? bursts.of_connections.Note(kBulkBytes / 2, now)
                                  : bursts.of_frames.Note(bytes, now);
-  if (!begins || !connection_->transport()) return;
+  if (begins && connection_->transport()) BeginBurst();
+}
+
+void Session::BeginBurst() {
+  const Instant now = env_.scheduler().Now();
+  ClusterLoad& load = options_.health->load();
+  // The other nodes echo the warning.
+  if (now + BurstOnset::kProbeFor / 2 < load.bursts().probe_until) return;
   load.measured().busy_until = now + kBusyFor;
-  load.measured().stall.Raise(BurstOnset::kStall, now);
-  if (bursts.warn) bursts.warn();
+  load.bursts().probe_until = now + BurstOnset::kProbeFor;
+  if (load.bursts().warn) load.bursts().warn();
+}
+
+void Session::Probe() {
+  if (!ended_.ok()) return;
+  const Instant now = env_.scheduler().Now();
+  ClusterLoad& load = options_.health->load();
+  const std::optional<env::TransportStats> stats = connection_->transport();
+  if (!stats || now >= load.bursts().probe_until) return probe_.reset();
+  if (!probe_) probe_.emplace();
+  if (probe_->IsLate(*stats, options_.health->longest_round_trip(), now)) {
+    load.measured().stall.Raise(BurstOnset::kStall, now);
+    return probe_.reset();
+  }
+  Send(FrameType::kPing, 0, 0, "", Payload());
+  env_.scheduler().StartTimer(now + AckProbe::kEvery, [weak = weak_from_this()] {
+    if (std::shared_ptr<Session> self = weak.lock()) self->Probe();
+  });
 }
 
 int64_t Session::ChecksUntilDead() const {

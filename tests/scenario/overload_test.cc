@@ -285,6 +285,19 @@ TEST_CASE("Overload: heavy loss or a long queue is congestion, and its stall dec
   CHECK(stall.At(start + seconds(40)) == seconds(0));
 }
 
+TEST_CASE("Overload: a burst delays a failover only if the peer's kernel acknowledges late") {
+  const auto [in_flight, round_trip, expected] = GENERATE(table<uint32_t, int, bool>(
+      {{0, 0, false}, {3, 0, false}, {4, 0, true}, {6, 60, false}, {7, 60, true}}));
+  rpc::AckProbe probe;
+  bool late = false;
+  for (uint32_t i = 0; i < 20; ++i) {
+    const env::TransportStats stats{
+        .packets = UINT32_MAX - 5 + i, .retransmitted = 2, .unacknowledged = in_flight};
+    late |= probe.IsLate(stats, milliseconds(round_trip), Instant(i * rpc::AckProbe::kEvery));
+  }
+  CHECK(late == expected);
+}
+
 TEST_CASE("Overload: a bound doubles once for overlapping expiries, and decays") {
   GrowingBound bound;
   const Instant start(seconds(100));

@@ -14,6 +14,7 @@ std::optional<TransportStats> ReadTcpStats(int socket) {
   // and Asio rules out <linux/tcp.h>.
   enum : size_t {
     kRto = 2,
+    kUnacked = 6,
     kRtt = 17,
     kTotalRetrans = 25,
     kMinRtt = 37,
@@ -28,7 +29,7 @@ std::optional<TransportStats> ReadTcpStats(int socket) {
   using std::chrono::microseconds;
   return TransportStats{info[kDataSegsOut], info[kTotalRetrans],
                         microseconds(info[kRtt] - std::min(info[kRtt], info[kMinRtt])),
-                        microseconds(info[kRto])};
+                        microseconds(info[kRto]), info[kUnacked]};
 }
 
 }  // namespace vlog::env
