@@ -16,7 +16,7 @@ namespace vlog::rpc {
 struct NodeLoad {
   Duration disk{0};              // that a write needs, with its time in the queue
   Duration links{0};             // that bytes wait on its way to a majority
-  bool hung = false;             // no write finishes
+  Duration hung{0};              // for which no write has finished, once that is seconds
   std::vector<NodeId> unusable;  // nodes that it hears, but that take no new connection from it
   friend bool operator==(const NodeLoad&, const NodeLoad&) = default;
 };

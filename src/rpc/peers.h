@@ -96,6 +96,8 @@ class Peers {
   // For a leader: also with that of its clients, and of the links and the fastest `disks` disks of
   // these replicas.
   RoundTrip round_trip(std::span<const Replica> replicas, size_t disks) const;
+  // For a replica of an elected leader: with the load of that leader and of `quorum` voters only.
+  RoundTrip RoundTripAmong(std::span<const NodeId> voters, size_t quorum, NodeId leader) const;
   // How long this process's bytes wait on their way to a majority.
   Duration LinkDelay() const;
   // Why the node should not lead although it is up; "" if it may. Never a majority is impaired.

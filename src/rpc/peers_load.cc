@@ -13,8 +13,8 @@ constexpr Duration kLoadHolds = std::chrono::milliseconds(5);
 // Without a sign of life for so long, a node is not counted on, and then its report is void.
 constexpr Duration kNotHeard = std::chrono::milliseconds(300);
 constexpr Duration kReportHolds = std::chrono::seconds(3);
-// A disk counts as hung only while a majority is faster than this.
-constexpr Duration kSoundDisk = std::chrono::seconds(1);
+// A disk counts as hung only while a majority is this many times faster.
+constexpr int kSoundDisk = 5;
 
 size_t MajorityOf(const std::vector<NodeId>& nodes) { return nodes.size() / 2 + 1; }
 
@@ -77,7 +77,8 @@ RoundTrip Peers::round_trip(std::span<const Replica> replicas, size_t disks) con
   absl::InlinedVector<NodeId, kUsualNodes> nodes;
   for (const Replica& replica : replicas) {
     // An impaired replica is replaced, not waited for.
-    if (!health_.load().Of(replica.node).load.hung || ImpairmentOf(replica.node).empty())
+    if (health_.load().Of(replica.node).load.hung == Duration(0) ||
+        ImpairmentOf(replica.node).empty())
       nodes.push_back(replica.node);
   }
   // The slowest link counts, because the others may share it and be waiting to retransmit.
@@ -85,9 +86,21 @@ RoundTrip Peers::round_trip(std::span<const Replica> replicas, size_t disks) con
                        QuorumDelay(nodes, nodes.size(), Resource::kLink));
 }
 
+RoundTrip Peers::RoundTripAmong(std::span<const NodeId> voters, size_t quorum,
+                                NodeId leader) const {
+  const Instant now = env_.scheduler().Now();
+  RoundTrip trip = health_.round_trip(now);
+  if (leader == identity_.node) trip = trip.WithLoad(health_.load().ClientLag(now));
+  if (health_.load().calm(now)) return trip;
+  Duration links = QuorumDelay(voters, quorum, Resource::kLink);
+  if (Hears(leader)) links = std::max(links, health_.load().Of(leader).load.links);
+  return trip.WithLoad(links + QuorumDelay(voters, quorum, Resource::kDisk));
+}
+
 std::string Peers::ComplaintAbout(NodeId node, const std::vector<NodeId>& nodes) const {
-  if (health_.load().Of(node).load.hung && Hears(node) &&
-      QuorumDelay(nodes, MajorityOf(nodes), Resource::kDisk) < kSoundDisk)
+  const Duration hung = health_.load().Of(node).load.hung;
+  if (hung > Duration(0) && Hears(node) &&
+      QuorumDelay(nodes, MajorityOf(nodes), Resource::kDisk) < hung / kSoundDisk)
     return "its disk hangs";
   size_t witnesses = 0;
   size_t failed = 0;

@@ -11,8 +11,12 @@ ServerBudget::ServerBudget(async::Scheduler& scheduler, const ServerOptions& giv
       max_clients(given.limits.max_connections -
                   std::min<size_t>(given.limits.max_connections / 8, 64)),
       changed(scheduler) {
-  if (given.catch_up != nullptr)
-    catch_up = std::make_shared<Pacer>(scheduler, given.catch_up, [this] { TellReaders(0); });
+  if (given.catch_up == nullptr) return;
+  catch_up = std::make_shared<Pacer>(scheduler, given.catch_up, [this] {
+    for (const auto& [number, read] : reads) {
+      if (ServerLink* link = links.at(read.link); link->HasPacedRead()) link->TellDelayed();
+    }
+  });
 }
 
 void ServerBudget::Recount() {

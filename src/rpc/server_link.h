@@ -81,6 +81,7 @@ class ServerLink : public std::enable_shared_from_this<ServerLink> {
   void Recheck();
   void CountUnsent();
   void TellDelayed();
+  bool HasPacedRead() const { return !ready_reads_.empty(); }
   bool IsSecondaryOf(const NameUse* name) const {
     return secondary_ && client_ && admitted_ && !ended() &&
            (name == nullptr || name == name_.get());

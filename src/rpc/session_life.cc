@@ -24,7 +24,7 @@ constexpr Duration kBusyFor = std::chrono::seconds(10);
 constexpr uint64_t kBulkBytes = uint64_t{16} << 10;
 
 NodeLoad LoadOf(const pb::Load& told) {
-  NodeLoad load{told.disk_ms() * kMilli, told.links_ms() * kMilli, told.hung()};
+  NodeLoad load{told.disk_ms() * kMilli, told.links_ms() * kMilli, told.hung_ms() * kMilli};
   for (uint64_t node : told.unusable()) load.unusable.emplace_back(node);
   return load;
 }
@@ -33,7 +33,7 @@ void PutLoad(const ClusterLoad::Entry& own, pb::Load* out) {
   out->set_version(own.version);
   out->set_disk_ms(static_cast<uint32_t>(own.load.disk / kMilli));
   out->set_links_ms(static_cast<uint32_t>(own.load.links / kMilli));
-  out->set_hung(own.load.hung);
+  out->set_hung_ms(static_cast<uint32_t>(own.load.hung / kMilli));
   for (NodeId node : own.load.unusable) out->add_unusable(node.value());
 }
 

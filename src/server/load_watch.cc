@@ -37,8 +37,9 @@ std::string InSeconds(Duration time) {
 void LoadWatch::Look() {
   const NodeId self = peers_.identity().node;
   rpc::ClusterLoad& cluster = peers_.health().load();
+  const Duration stalled = journal_.load().Stalled(Now());
   rpc::NodeLoad own{AboveUsual(journal_.load().Delay(Now())), AboveUsual(peers_.LinkDelay()),
-                    journal_.load().Stalled(Now()) >= kHungAfter};
+                    stalled >= kHungAfter ? AboveUsual(stalled) : Duration(0)};
   for (NodeId witness : cluster.calm(Now()) ? std::vector<NodeId>() : peers_.Nodes()) {
     if (!peers_.Hears(witness)) continue;
     for (NodeId node : cluster.Of(witness).load.unusable) Complain(node);
@@ -62,16 +63,22 @@ void LoadWatch::Examine(NodeId node, Suspect& suspect) {
   const Incarnation incarnation = peers_.health().Of(node).incarnation;
   if (suspect.incarnation != incarnation)
     suspect = Suspect{.incarnation = incarnation, .wanted = suspect.wanted};
-  if (suspect.result != nullptr && suspect.result->has_value()) {
-    // Any answer is a success, even a refusal. A silent node is left to the monitors, and a
-    // congested link drops new connections too.
-    bool failed = env::DisconnectOf(suspect.result->value_or(Status())) && peers_.Hears(node) &&
-                  peers_.round_trip().stall() == Duration(0);
+  const RoundTrip trip = peers_.round_trip();
+  // The load may have fallen since the probe began.
+  const bool late = suspect.channel != nullptr && suspect.channel->peer() == nullptr &&
+                    Now() > suspect.probe_at + trip.Handover(Duration(0));
+  if (suspect.result != nullptr && (suspect.result->has_value() || late)) {
+    // Any answer is a success, even a refusal. A silent node is left to the monitors.
+    bool failed =
+        (!suspect.result->has_value() || env::DisconnectOf(suspect.result->value_or(Status()))) &&
+        peers_.Hears(node);
+    // A congested link drops new connections too.
+    const int needed = trip.stall() > Duration(0) ? 2 * kFailedProbes : kFailedProbes;
     suspect.result = nullptr;
     suspect.channel = nullptr;
-    suspect.failures = failed ? std::min(suspect.failures + 1, kFailedProbes) : 0;
+    suspect.failures = failed ? std::min(suspect.failures + 1, 2 * kFailedProbes) : 0;
     suspect.wanted = failed;
-    if (suspect.failures == kFailedProbes) {
+    if (suspect.failures >= needed) {
       if (Now() > suspect.unusable_until + kUnusableFor.longest) suspect.hold = Duration(0);
       if (Now() >= suspect.unusable_until) suspect.hold = kUnusableFor.Following(suspect.hold);
       suspect.unusable_until = Now() + suspect.hold;

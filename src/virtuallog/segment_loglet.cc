@@ -90,7 +90,10 @@ void SegmentLoglet::Guard() {
   guarded_ = true;
   Duration wait = context_.watching() ? kBound : kNotice;
   async::Scheduler& scheduler = context_.env().scheduler();
-  scheduler.StartTimer(scheduler.Now() + wait, [weak = weak_from_this()] {
+  Instant since = scheduler.Now();
+  if (!flights_->empty() && since - flights_->begin()->second.since < wait)
+    since = flights_->begin()->second.since;
+  scheduler.StartTimer(since + wait, [weak = weak_from_this()] {
     if (std::shared_ptr<SegmentLoglet> self = weak.lock()) self->Tick();
   });
 }

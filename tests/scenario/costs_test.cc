@@ -162,7 +162,7 @@ TEST_CASE("Costs: once a frozen sequencer is suspected, nobody waits for its nod
   Instant began = world.nodes.world.now();
   world.nodes.world.Pause(world.nodes.env(1).life(), began + seconds(100));
   REQUIRE(world.AppendTogether({10})[0].ok());
-  CHECK(world.nodes.world.now() - began < milliseconds(tls ? 410 : 380));
+  CHECK(world.nodes.world.now() - began < milliseconds(380));
 }
 
 }  // namespace

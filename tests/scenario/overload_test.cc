@@ -250,6 +250,28 @@ TEST_CASE("Overload: a hung disk that every write needs is replaced") {
          "write 2 writers, 100 B, 50/s\n2s disk 2 hangs\n20s end\nexpect pause < 12s");
 }
 
+TEST_CASE("Overload: elections follow the load of the log's own voters") {
+  const std::string kind = GENERATE("raft", "paxos");
+  Passes(kind + ", on 1 2 3",
+         "nodes 7\nwrite 2 writers, 100 B, 10/s\n2s disk 1 slow by 1s\n2s disk 2 slow by 1s\n2s "
+         "disk 3 slow by 1s\n10s kill 1\n60s end\nexpect pause < 45s");
+  Passes(kind,
+         "nodes 5\nwrite 2 writers, 100 B, 50/s\n2s slow 5 by 900ms\n6s pause leader\n12s "
+         "end\nexpect pause < 1s");
+}
+
+TEST_CASE("Overload: a failover on full links sends no backlog twice") {
+  Passes("sequencer",
+         "links 1 MB/s\nwrite 4 writers, 100000 B, 80 outstanding\nwarmup 1s\n8s pause leader\n30s "
+         "end\nexpect resent <= 25 %");
+}
+
+TEST_CASE("Overload: a hung disk stays impaired beside slow ones") {
+  Passes(GENERATE("isr", "raft"),
+         "write 2 writers, 100 B, 10/s\n2s disk 2 slow by 200ms\n2s disk 3 slow by 200ms\n8s disk "
+         "1 hangs\n90s end\nexpect no failed appends\nexpect segments <= 2");
+}
+
 TEST_CASE("Overload: competing creations finish on disks that have just become slow") {
   OperatorWorld world(1);
   std::list<Writer> clients;

@@ -1,10 +1,20 @@
 #include "loglets/electing/replica_client.h"
+#include "absl/container/inlined_vector.h"
 
 #include <algorithm>
 #include <functional>
 #include <utility>
 
 namespace vlog::loglets::electing {
+
+RoundTrip RoundTripOf(const rpc::Peers& peers, const Params& params, NodeId leader) {
+  absl::InlinedVector<NodeId, kMaxMembers> voters;
+  for (const Member& member : params.members) {
+    if (member.votes) voters.push_back(member.replica.node);
+  }
+  return peers.RoundTripAmong(
+      voters, std::max<size_t>(params.write_quorum, params.election_quorum()), leader);
+}
 
 ReplicaClient::ReplicaClient(env::Env& env, rpc::Peers& peers, rpc::Method base, LogletId id,
                              Params params, ClientTiming timing)
@@ -44,6 +54,7 @@ void ReplicaClient::Learn(size_t member, const Word& word) {
   if (word.code == Code::kLost || word.code == Code::kMalformed) return;
   if (word.code == Code::kGone) return LearnSealed();
   LearnTail(word.applied_end);
+  if (word.leader != NodeId()) leader_ = word.leader;
   if (word.sealed) LearnSealed();
   trims_[member] = std::max(trims_[member], word.trim);
 }

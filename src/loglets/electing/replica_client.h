@@ -55,6 +55,9 @@ struct ClientTiming {
   }
 };
 
+// With the load of the leader and of a quorum of the voters.
+RoundTrip RoundTripOf(const rpc::Peers& peers, const Params& params, NodeId leader);
+
 using ReplyDone = absl::AnyInvocable<void(StatusOr<ReplicaReply>)>;
 
 // Thread rule: the Env's executor. Env and peers outlive it.
@@ -89,7 +92,7 @@ class ReplicaClient : public std::enable_shared_from_this<ReplicaClient> {
   Task<StatusOr<ReplicaReply>> Run(size_t member, Verb verb, ReplicaRequest request,
                                    Duration patience);
 
-  ClientTiming timing() const { return timing_.Stretched(peers.round_trip()); }
+  ClientTiming timing() const { return timing_.Stretched(RoundTripOf(peers, params, leader_)); }
   Instant Now() const { return env.scheduler().Now(); }
   NodeId NodeOf(size_t member) const { return params.members[member].replica.node; }
   size_t members() const { return params.members.size(); }
@@ -108,7 +111,8 @@ class ReplicaClient : public std::enable_shared_from_this<ReplicaClient> {
   const ClientTiming timing_;
   Offset known_tail_;
   bool sealed_ = false;
-  std::vector<Offset> trims_;  // by member
+  NodeId leader_ = params.first_leader;  // that a replica has named last
+  std::vector<Offset> trims_;            // by member
   async::Event changed_;
 };
 

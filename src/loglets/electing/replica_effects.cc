@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "loglets/electing/replica.h"
+#include "loglets/electing/replica_client.h"
 
 namespace vlog::loglets::electing {
 namespace {
@@ -43,8 +44,7 @@ void HostedReplica::SettleSoon() {
 }
 
 void HostedReplica::FollowRoundTrip() {
-  const bool leads = core_->leader() == context_->self().node;
-  RoundTrip trip = leads ? context_->peers.round_trip({}, 0) : context_->peers.round_trip();
+  RoundTrip trip = RoundTripOf(context_->peers, params_, core_->leader());
   // Among many loglets, late heartbeats say less than the liveness of their node.
   if (const Duration load = context_->crowd.Load(Clock()); load > Duration(0) && IsLed())
     trip = trip.WithLoad(load);

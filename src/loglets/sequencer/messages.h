@@ -75,7 +75,8 @@ struct ReadRequest {
   Offset from;
   Offset to;  // from < to
   size_t max_bytes = 0;
-  bool uncached = false;  // from the disk itself
+  bool uncached = false;      // from the disk itself
+  bool headers_only = false;  // the bodies may be left out
 };
 
 // ---- from a log server ----

@@ -81,6 +81,12 @@ void SealCore::OnUnreachable(size_t server, Instant now) {
   if (attempt_ > 0) Judge(now);
 }
 
+void SealCore::OnAlive(size_t server, Instant now) {
+  if (answers_[server] || lost_.contains(server) || CountAnswers() >= params_.min_in_sync) return;
+  unreachable_.erase(server);
+  gather_until_ = std::min(now + options_.repair.gather, give_up_at_);
+}
+
 void SealCore::OnLost(size_t server, Instant now) {
   lost_.insert(server);
   OnUnreachable(server, now);

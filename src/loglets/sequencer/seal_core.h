@@ -94,6 +94,8 @@ class SealCore {
                    const std::vector<PlacedBatch>& held, Instant now);
   // The server is probably down. If all servers acknowledge, the seal does not wait for it.
   void OnUnreachable(size_t server, Instant now);
+  // The server is up. An in-sync set waits for it rather than end below its minimum.
+  void OnAlive(size_t server, Instant now);
   // Its node has another disk, so it will never answer.
   void OnLost(size_t server, Instant now);
   void OnRead(Attempt attempt, QuestionId id, const ReadReply& reply, Instant now);

@@ -28,11 +28,19 @@ Task<StatusOr<SealResult>> SealRun::Run(std::shared_ptr<SealRun> self) {
     if (waited.ok()) continue;
     if (!absl::IsDeadlineExceeded(waited)) co_return waited;
     if (self->transfers_ > 0) self->core_.Prolong(self->client_->Now());
+    for (size_t server = 0; server < replicas.size(); ++server) {
+      if (self->IsAlive(server)) self->core_.OnAlive(server, self->client_->Now());
+    }
     self->core_.Tick(self->client_->Now());
     self->Pump();
   }
   if (self->core_.result()->ok()) self->client_->LearnSealed();
   co_return *self->core_.result();
+}
+
+bool SealRun::IsAlive(size_t server) const {
+  const NodeId node = client_->params.replicas[server].node;
+  return client_->peers.Hears(node) && client_->peers.ImpairmentOf(node).empty();
 }
 
 void SealRun::Stop() {
@@ -68,13 +76,16 @@ void SealRun::AskSequencer() {
 }
 
 void SealRun::Send(SealCore::Seal seal) {
+  if (!sealing_.emplace(seal.server, seal.attempt).second) return;
   auto answered = [self = shared_from_this(), server = seal.server,
                    attempt = seal.attempt](StatusOr<ServerAnswer> answer) {
+    self->sealing_.erase({server, attempt});
     if (answer.ok() && answer->word.code != ServerCode::kWrongDisk) {
       self->core_.OnSealReply(server, attempt, answer->word, answer->held, self->client_->Now());
     } else if (answer.ok()) {
       self->core_.OnLost(server, self->client_->Now());
-    } else {
+    } else if (env::DisconnectOf(answer.status()) != env::Disconnect::kSilent ||
+               !self->IsAlive(server)) {
       self->core_.OnUnreachable(server, self->client_->Now());  // it is asked again
     }
     self->Moved();

@@ -3,6 +3,7 @@
 #define VLOG_LOGLETS_SEQUENCER_SEAL_RUN_H_
 
 #include <memory>
+#include <set>
 #include <string>
 
 #include "loglets/sequencer/loglet_client.h"
@@ -25,6 +26,7 @@ class SealRun : public std::enable_shared_from_this<SealRun> {
 
  private:
   static bool MayHandOver(const LogletClient& client);
+  bool IsAlive(size_t server) const;
   void Pump();
   void AskSequencer();
   void Send(SealCore::Seal seal);
@@ -36,7 +38,8 @@ class SealRun : public std::enable_shared_from_this<SealRun> {
   SealCore core_;
   async::Event moved_;
   bool stopped_ = false;
-  size_t transfers_ = 0;  // reads and writes that rpc has not given up
+  std::set<std::pair<size_t, Attempt>> sealing_;  // servers whose replies rpc still awaits
+  size_t transfers_ = 0;                          // reads and writes that rpc has not given up
 };
 
 }  // namespace vlog::loglets::sequencer

@@ -156,17 +156,15 @@ void SequencerLoglet::Watched(StatusOr<ServerAnswer> answer) {
 
 // ---- reads and trims ----
 
-Task<StatusOr<ReadResult>> SequencerLoglet::Read(Offset from, Offset to, size_t max_bytes) {
+Task<StatusOr<ReadResult>> SequencerLoglet::ReadInTurn(ReadRequest request) {
   std::shared_ptr<SequencerLoglet> self = shared_from_this();
   std::shared_ptr<LogletClient> client = client_;
   size_t servers = client->params.replica_count();
   size_t lacking = 0;
-  Offset next = to;
+  const Offset from = request.from;
+  Offset next = request.to;
   Status silent = absl::UnavailableError("no log server answered");
-  ReadRequest request;
-  request.from = from;
-  request.to = to;
-  request.max_bytes = std::max<size_t>(max_bytes, 1);
+  request.max_bytes = std::max<size_t>(request.max_bytes, 1);
   // Each server once: other reads may move reads_from_ meanwhile.
   for (size_t server : InTurnFrom(*client, reads_from_)) {
     if (from < TrimHint()) co_return Trimmed();

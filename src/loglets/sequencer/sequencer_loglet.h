@@ -30,7 +30,12 @@ class SequencerLoglet : public Loglet, public std::enable_shared_from_this<Seque
   Offset TailHint() override { return client_->known_tail(); }
   Task<void> RefreshTailHint() override;
   Task<StatusOr<Tail>> AwaitTail(Offset beyond, Instant deadline) override;
-  Task<StatusOr<ReadResult>> Read(Offset from, Offset to, size_t max_bytes) override;
+  Task<StatusOr<ReadResult>> Read(Offset from, Offset to, size_t max_bytes) override {
+    return ReadInTurn({.from = from, .to = to, .max_bytes = max_bytes});
+  }
+  Task<StatusOr<ReadResult>> ReadHeaders(Offset from, Offset to, size_t max_bytes) override {
+    return ReadInTurn({.from = from, .to = to, .max_bytes = max_bytes, .headers_only = true});
+  }
   Task<StatusOr<Offset>> Trim(Offset to) override;
   Offset TrimHint() override { return client_->trims().highest(); }
   Task<StatusOr<Sealed>> Seal(std::string proposal) override;
@@ -40,6 +45,7 @@ class SequencerLoglet : public Loglet, public std::enable_shared_from_this<Seque
   const std::optional<Offset>& end() const { return end_; }
 
  private:
+  Task<StatusOr<ReadResult>> ReadInTurn(ReadRequest request);
   // Keeps one log server telling of news as long as somebody waits for them.
   void Watch();
   void Watched(StatusOr<ServerAnswer> answer);

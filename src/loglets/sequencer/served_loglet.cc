@@ -250,6 +250,8 @@ Task<void> ServedLoglet::AnswerRead(std::shared_ptr<ServedLoglet> self, ReadRequ
   bool lacks = !reply.ok() || reply->code == ReadCode::kLacks;
   if (lacks && self->patched_) reply = co_await self->ReadPatches(request, std::move(reply));
   if (reply.ok()) {
+    for (size_t i = 0; request.headers_only && i < reply->batches.size(); ++i)
+      reply->batches[i].batch = {reply->batches[i].batch.header, Bytes(), 0};
     respond(Encode(*reply));
   } else {
     respond(reply.status());

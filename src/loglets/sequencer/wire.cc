@@ -142,6 +142,7 @@ rpc::Message Encode(const LogletId& loglet, const ReadRequest& request) {
   out.set_to(request.to.value());
   out.set_max_bytes(request.max_bytes);
   out.set_uncached(request.uncached);
+  out.set_headers_only(request.headers_only);
   return rpc::Message(out.SerializeAsString());
 }
 
@@ -210,6 +211,7 @@ StatusOr<Addressed<ReadRequest>> DecodeRead(const std::string& header) {
   request.to = Offset(parsed->in.to());
   request.max_bytes = std::min<uint64_t>(parsed->in.max_bytes(), kMaxReadBytes);
   request.uncached = parsed->in.uncached();
+  request.headers_only = parsed->in.headers_only();
   if (request.from >= request.to) return Malformed("an empty range");
   return Addressed<ReadRequest>{std::move(parsed->loglet), request};
 }

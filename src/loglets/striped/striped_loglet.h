@@ -24,9 +24,7 @@ class StripedLoglet final : public sequencer::SequencerLoglet {
   void Append(Batch batch, AppendDone done) override;
   // A body that is lost, or is not the one that its pointer names, is a loss of that batch only.
   Task<StatusOr<ReadResult>> Read(Offset from, Offset to, size_t max_bytes) override;
-  Task<StatusOr<ReadResult>> ReadHeaders(Offset from, Offset to, size_t max_bytes) override {
-    return SequencerLoglet::Read(from, to, max_bytes);
-  }
+
   // The stripes are trimmed only if the loglet was opened with its end.
   Task<StatusOr<Offset>> Trim(Offset to) override;
   Task<StatusOr<Sealed>> Seal(std::string proposal) override;
