@@ -1,5 +1,6 @@
 // What a node says about itself and its cluster.
 #include <algorithm>
+#include <bit>
 #include <set>
 
 #include "server/act_server.h"
@@ -19,6 +20,11 @@ constexpr Duration kDiskWatch = std::chrono::seconds(1);
 constexpr Duration kComplaintsWatch = std::chrono::seconds(1);
 constexpr size_t kMostPlainShown = 100;
 constexpr size_t kManyStreams = 500;
+// A node is short of CPU if so many of its last eight looks were this late. One pause is not
+// enough.
+constexpr int kLateLooks = 3;
+constexpr Duration kLateLook = std::chrono::milliseconds(10);
+constexpr Duration kShortestCpuStall = std::chrono::seconds(1);
 constexpr Duration kLongestCpuStall = std::chrono::seconds(5);
 
 // Who is connected without a certificate, each process once.
@@ -52,18 +58,23 @@ std::string Node::Unreached() const {
 }
 
 Task<void> Node::WatchJournal() {
+  uint8_t late_looks = 0;
   while (!stopping_ && failure_.ok()) {
     if (!journal_->status().ok()) Fail(Annotate(journal_->status(), "the journal has stopped"));
     load_->Look();
     const Instant due = env_.scheduler().Now() + kJournalWatch;
     Status waited = co_await changed_.Wait(due);
     if (absl::IsCancelled(waited)) co_return;
-    // The work of many logs delays every reply, like a congested link. Timeouts would only add to
-    // it.
+    // Too much work delays every reply, like a congested link. Timeouts would only add to it.
     const Instant now = env_.scheduler().Now();
-    if (now - due > kJournalWatch && journal_->streams().streams().size() > kManyStreams)
-      peers_->health().load().measured().stall.Raise(std::min(8 * (now - due), kLongestCpuStall),
-                                                     now);
+    const Duration lag = now - due;
+    late_looks = static_cast<uint8_t>(2 * late_looks + (lag > kLateLook ? 1 : 0));
+    rpc::ClusterLoad& load = peers_->health().load();
+    const bool many = journal_->streams().streams().size() > kManyStreams;
+    if (std::popcount(late_looks) >= kLateLooks && (many || load.busy(now)))
+      load.measured().stall.Raise(std::clamp(8 * lag, kShortestCpuStall, kLongestCpuStall), now);
+    if (many && lag > kJournalWatch)
+      load.measured().stall.Raise(std::min(8 * lag, kLongestCpuStall), now);
   }
 }
 

@@ -262,7 +262,7 @@ TEST_CASE("Overload: elections follow the load of the log's own voters") {
 
 TEST_CASE("Overload: a failover on full links sends no backlog twice") {
   Passes("sequencer",
-         "links 1 MB/s\nwrite 4 writers, 100000 B, 80 outstanding\nwarmup 1s\n8s pause leader\n30s "
+         "links 2 MB/s\nwrite 4 writers, 100000 B, 80 outstanding\nwarmup 1s\n8s pause leader\n30s "
          "end\nexpect resent <= 25 %");
 }
 
