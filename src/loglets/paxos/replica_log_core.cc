@@ -332,7 +332,7 @@ void ReplicaLog::MapDurable() {
   while (!held_.empty() && held_.begin()->first == mapped_.end().slot) {
     auto it = held_.begin();
     Version& newest = it->second.versions.back();
-    if (!it->second.records || newest.ticket != 0 || newest.refused) return;
+    if (!it->second.records || newest.ticket != 0 || newest.refused) break;
     mapped_.Append(newest.entry.ballot, *it->second.records, newest.position,
                    newest.entry.command.positions());
     if (newest.loaded) {
@@ -390,6 +390,7 @@ void ReplicaLog::CheckInvariants() const {
                  "what was refused is known");
     }
   }
+  VLOG_CHECK(cache_bytes_ <= cache_limit_, "the cache keeps its bound");
   VLOG_CHECK(bytes == held_bytes_, "bytes are counted right");
 }
 
