@@ -219,5 +219,39 @@ TEST_CASE("Archive: a sweep leaves the file of an upload in flight, and deletes 
   }
 }
 
+TEST_CASE("Archive: a node is killed with two uploads in flight, and more waiting") {
+  ArchiveWorld world(1);
+  std::map<std::string, int> uploads;
+  world.bucket->hook = [&uploads](const std::string& host, const std::string& object) {
+    if (!object.ends_with(".parquet")) return Duration(0);
+    ++uploads[host];
+    return Duration(seconds(20));
+  };
+  std::vector<virtuallog::SharedLog*> logs;
+  for (int i = 0; i < 12; ++i) {
+    logs.push_back(
+        world.log =
+            world.user.Run(world.user.cluster->OpenOrCreateLog(absl::StrCat("b", i))).value());
+    REQUIRE(world.user.Run(world.log->AppendAt(Lsn(), {"r"})).ok());
+    world.TurnOn();
+  }
+  uint64_t busy = 0;
+  REQUIRE(world.nodes.RunUntil([&] {
+    busy = busy % 3 + 1;
+    return uploads[world.nodes.env(busy).ProcessName()] >= 2;
+  }));
+  world.nodes.RunFor(seconds(5));
+  CHECK(uploads[world.nodes.env(busy).ProcessName()] == 2);
+  world.nodes.Kill(busy);
+  world.bucket->hook = nullptr;
+  world.nodes.RunFor(minutes(2));
+  world.written = {{0, "r"}};
+  for (virtuallog::SharedLog* log : logs) {
+    world.log = log;
+    CHECK(world.Kept().evicted == Lsn(1));
+    world.CheckReads(0);
+  }
+}
+
 }  // namespace
 }  // namespace vlog::testing::archive_faults_test

@@ -90,6 +90,20 @@ TEST_CASE("Corruption: it is logged, counted, shown, remembered and repaired, al
   scene.CheckAll();
 }
 
+TEST_CASE("Corruption: a replica with eight patches survives a kill") {
+  Scene scene(OfKind(GENERATE("sequencer", "raft")));
+  for (int copies = 1; copies <= 8; ++copies) {
+    REQUIRE(scene.Flip(3, 2) == copies);
+    scene.Verify();
+    scene.nodes.RunFor(minutes(1));
+  }
+  scene.Restart(3);
+  CHECK(scene.Journal(3).damaged == 0);
+  scene.Flip(1, 2);
+  scene.Flip(2, 2);
+  scene.CheckAll();
+}
+
 TEST_CASE("Corruption: replicas repair each other, around a record that none of them has") {
   Scene scene(OfKind(GENERATE("sequencer", "striped", "raft", "paxos")));
   REQUIRE(scene.user.Run(scene.log->Reconfigure("", "test")).ok());
