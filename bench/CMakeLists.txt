@@ -11,8 +11,8 @@ vlog_program(vlog-bench
 vlog_program(vlog-cluster-bench
   SOURCES cluster/bare_stream.cc cluster/idle.cc cluster/main.cc cluster/memory.cc
           cluster/opened_cluster.cc cluster/progress.cc cluster/reading.cc cluster/stalls.cc cluster/swaps.cc
-          cluster/throughput.cc cluster/unread_run.cc cluster/tls.cc cluster/scrub.cc
-  DEPS vlog_bench_rows)
+          cluster/throughput.cc cluster/unread_run.cc cluster/tls.cc cluster/scrub.cc cluster/members.cc
+  DEPS vlog_bench_rows vlog_member)
 add_dependencies(vlog-cluster-bench vlogd)
 vlog_cold(vlog_bench_rows vlog-cluster-bench)
 vlog_fast_malloc(vlog-cluster-bench)

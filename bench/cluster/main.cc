@@ -42,6 +42,8 @@ const std::vector<Group>& ClusterGroups() {
       {"cluster-tls", "TLS compared with plaintext", 4 * kGiB, 8 * kGiB, RunClusterTls},
       {"cluster-scrub", "appends and memory while the nodes scrub their journals", 4 * kGiB,
        4 * kGiB, RunClusterScrub},
+      {"cluster-members", "a state machine on three embedded nodes", kGiB, 4 * kGiB,
+       RunClusterMembers},
   };
   return groups;
 }

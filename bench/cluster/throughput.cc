@@ -118,7 +118,9 @@ Status RunClusterWriters(const Settings& settings) {
 }
 
 Status RunClusterFloor(const Settings& settings) {
-  Status done = CompareEach(settings, "cluster", "floor", {{.outstanding = 1}, {.trimmed = true}});
+  Status done =
+      CompareEach(settings, "cluster", "floor",
+                  {{.outstanding = 1}, {.writers = 64, .outstanding = 64}, {.trimmed = true}});
   return done.ok() ? Compare(settings, "cluster", "growing-floor", {}) : done;
 }
 

@@ -41,6 +41,8 @@ inline constexpr Protocol kMoreKinds{9};
 inline constexpr Protocol kRecallsRecords{10};
 // Deleted names may leave the log catalog, which then has a floor.
 inline constexpr Protocol kPurgesNames{11};
+// A prepared loglet may get appends before the chain holds it.
+inline constexpr Protocol kAppendsEarly{11};
 inline constexpr Protocol kNewestProtocol{11};
 
 // The loglet types that came with kMoreKinds.

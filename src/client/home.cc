@@ -1,6 +1,7 @@
 #include "client/home.h"
 
 #include "env/real/real_env.h"
+#include "env/real/real_network.h"
 
 namespace vlog::client {
 
@@ -12,6 +13,7 @@ Task<StatusOr<virtuallog::LogStore*>> ClusterHome::Open(boost::asio::any_io_exec
       SecurityOf(options_.credentials.value_or(CredentialsOfEnvironment()));
   VLOG_CO_RETURN_IF_ERROR(security);
   env_ = env::NewRealEnv(executor, "/nonexistent", *std::move(security));
+  env_->network().real()->Share(pipes_);
   async::Scheduler& scheduler = env_->scheduler();
   if (options_.patience && *options_.patience < std::chrono::hours(24 * 365)) {
     limit_ = scheduler.StartTimer(scheduler.Now() + *options_.patience, [this] {
@@ -23,6 +25,7 @@ Task<StatusOr<virtuallog::LogStore*>> ClusterHome::Open(boost::asio::any_io_exec
       co_await Cluster::ConnectOn(env_, *std::move(options));
   VLOG_CO_RETURN_IF_ERROR(connected);
   cluster_ = *std::move(connected);
+  if (own_node_ != NodeId()) cluster_->nodes().peers().SetHome(own_node_);
   co_return cluster_.get();
 }
 

@@ -7,6 +7,7 @@
 
 #include "client/blocking_log.h"
 #include "client/cluster.h"
+#include "env/real/memory_pipe.h"
 #include "store/store_home.h"
 
 namespace vlog::client {
@@ -22,6 +23,11 @@ class ClusterHome final : public blocking::StoreHome {
   void Interrupt() override;
   Task<Status> Close() override;
 
+  // Before Open(): this node runs in the process, and its network shares `pipes`.
+  void SetOwnNode(NodeId node, std::shared_ptr<env::MemoryPipes> pipes) {
+    own_node_ = node;
+    pipes_ = std::move(pipes);
+  }
   // REQUIRES: Open() was OK.
   Cluster& cluster() { return *cluster_; }
 
@@ -32,6 +38,8 @@ class ClusterHome final : public blocking::StoreHome {
   std::unique_ptr<Cluster> cluster_;
   std::optional<async::TimerId> limit_;
   bool late_ = false;
+  NodeId own_node_;
+  std::shared_ptr<env::MemoryPipes> pipes_;
 };
 
 inline std::unique_ptr<ClusterHome> NewHome(const std::string& nodes, BlockingOptions options) {

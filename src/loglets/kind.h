@@ -122,6 +122,11 @@ class LogletKind {
   virtual std::unique_ptr<Filler> NewFiller(const LogletId& /*id*/, const std::string& /*params*/) {
     return nullptr;
   }
+  // Optional; null if it cannot. As Open(), but it asks no replica, so the hints start at 0.
+  virtual std::shared_ptr<Loglet> OpenAtOnce(const LogletId& /*id*/,
+                                             const std::string& /*params*/) {
+    return nullptr;
+  }
 };
 
 }  // namespace vlog::loglets

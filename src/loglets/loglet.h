@@ -122,6 +122,12 @@ class Loglet {
   // After OK nothing is acknowledged that was not before; the tail covers every acknowledged append
   // and falls between batches. Idempotent: the first sealer's proposal is kept and returned.
   virtual Task<StatusOr<Sealed>> Seal(std::string proposal) = 0;
+
+  // Optional. Whether Append() may be called while the chain only intends this loglet. Preparing it
+  // again must then keep what it has taken, and only LogletKind::Drop() may delete that.
+  virtual bool takes_early_appends() { return false; }
+  // No chain will ever hold this loglet, so its appends need no more retries.
+  virtual void StopAppends() {}
 };
 
 }  // namespace vlog::loglets

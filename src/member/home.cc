@@ -10,6 +10,7 @@
 #include "client/operations.h"
 #include "client/rehome.h"
 #include "env/real/real_env.h"
+#include "env/real/real_network.h"
 #include "member/config.h"
 #include "member/node_run.h"
 
@@ -34,10 +35,13 @@ class NodeThread {
     loop_.Post([this, &loaded, &options, on_failure = std::move(on_failure)]() mutable {
       run_ = std::make_unique<NodeRun>(loop_.executor(), loaded, options.engine_driver,
                                        options.archive_driver);
+      run_->network().real()->Share(pipes_);
       async::SpawnRoot(loop_.executor(), Main(std::move(on_failure)));
     });
     return started.get();
   }
+
+  const std::shared_ptr<env::MemoryPipes>& pipes() const { return pipes_; }
 
   // An error if the node has failed.
   StatusOr<server::NodeStatus> status() {
@@ -66,6 +70,7 @@ class NodeThread {
     if (!result_.ok()) on_failure(result_);
   }
 
+  const std::shared_ptr<env::MemoryPipes> pipes_ = std::make_shared<env::MemoryPipes>();
   env::LoopThread loop_;
   std::unique_ptr<NodeRun> run_;
   std::promise<Status> started_;
@@ -199,6 +204,7 @@ class MemberHome final : public blocking::StoreHome {
     client::BlockingOptions options;
     options.credentials = credentials();
     cluster_ = client::NewHome(seeds, options);
+    cluster_->SetOwnNode(config_.node.id, node_.pipes());
     StatusOr<virtuallog::LogStore*> store = co_await cluster_->Open(std::move(executor));
     VLOG_CO_RETURN_IF_ERROR(store);
     // The others may have answered this node before they serve themselves.

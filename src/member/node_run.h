@@ -31,6 +31,7 @@ class NodeRun {
   // Null unless it runs.
   server::Node* node() { return node_.get(); }
   const server::Logger& log() const { return log_; }
+  env::Network& network() { return env_->network(); }
   async::Scheduler& scheduler() { return env_->scheduler(); }
 
  private:

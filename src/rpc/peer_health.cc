@@ -89,6 +89,12 @@ void PeerHealth::Forget(NodeId node) {
   if (distances_.erase(node) > 0) UpdateRoundTrip();
 }
 
+std::optional<Duration> PeerHealth::RoundTripTo(NodeId node) const {
+  auto known = distances_.find(node);
+  if (known == distances_.end() || known->second.samples.empty()) return std::nullopt;
+  return std::ranges::min(known->second.samples);
+}
+
 void PeerHealth::UpdateRoundTrip() {
   longest_ = Duration(0);
   Duration reported(0);

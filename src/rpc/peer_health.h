@@ -53,6 +53,8 @@ class PeerHealth {
   void Sample(NodeId node, Duration round_trip);
   // What that node has measured itself: its own longest_round_trip().
   void Reported(NodeId node, Duration round_trip);
+  // None if it was never measured.
+  std::optional<Duration> RoundTripTo(NodeId node) const;
   // Of this process to any node.
   Duration longest_round_trip() const { return longest_; }
   // The longest that was measured or reported, for all timeouts of this process.

@@ -88,6 +88,21 @@ bool Peers::SeemsSilent(NodeId node) const {
   return env_.scheduler().Now() - health.last_heard > bound;
 }
 
+bool Peers::IsNearer(NodeId node, NodeId other) const {
+  if (other == home_ || health_.Of(node).failure || SeemsSilent(node)) return false;
+  auto distance = [this](NodeId each) {
+    return each == identity_.node
+               ? Duration(0)
+               : health_.RoundTripTo(each).value_or(health_.longest_round_trip());
+  };
+  return node == home_ || distance(node) + RoundTrip::kLocal < distance(other);
+}
+
+bool Peers::Speaks(NodeId node, Protocol protocol) {
+  const std::shared_ptr<const Peer> peer = To(node)->peer();
+  return peer != nullptr && peer->protocol >= protocol;
+}
+
 DiskId Peers::DiskOf(NodeId node) const {
   auto it = disks_.find(node);
   return it == disks_.end() ? DiskId() : it->second;

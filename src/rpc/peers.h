@@ -90,6 +90,13 @@ class Peers {
   // to ask last, or not to wait for.
   bool SeemsSilent(NodeId node) const;
 
+  // Whether `node` is up and clearly nearer than `other`: in this process, or in a closer region.
+  bool IsNearer(NodeId node, NodeId other) const;
+  // The node that runs in the process of this client.
+  void SetHome(NodeId node) { home_ = node; }
+  // Whether it is connected and speaks this protocol.
+  bool Speaks(NodeId node, Protocol protocol);
+
   // --- Load; in peers_load.cc ---
   // With the load of the fastest majority of the nodes, so one slow node stretches no timeout.
   RoundTrip round_trip() const;
@@ -126,6 +133,7 @@ class Peers {
   env::Env& env_;
   Identity identity_;
   PeersOptions options_;
+  NodeId home_;
   PeerHealth health_;
   std::map<NodeId, env::Address> addresses_;
   std::set<NodeId> configured_;  // by SetAddress()

@@ -1,5 +1,5 @@
 vlog_library(virtuallog
-  SOURCES appender.cc appender_core.cc chain.cc chain_encoding.cc chain_keeping.cc chain_rules.cc
+  SOURCES appender.cc appender_core.cc appender_move.cc chain.cc chain_encoding.cc chain_keeping.cc chain_rules.cc
           check_tail.cc claimer.cc conditional_writer.cc conflict.cc consumer_log.cc explain.cc
           find_batches.cc log_context.cc
           log_names.cc monitor.cc monitor_core.cc reader.cc reconciler_core.cc reconfigurer.cc reconfigurer_help.cc

@@ -3,15 +3,9 @@
 #include <algorithm>
 #include <map>
 
-#include "base/user_text.h"
-#include "virtuallog/check_tail.h"
-#include "virtuallog/find_batches.h"
-#include "virtuallog/rehomer.h"
-
 namespace vlog::virtuallog {
 namespace {
 
-constexpr Duration kRetry = std::chrono::milliseconds(5);
 // A handle that sent nothing for so long has the committed tail told anew before it sends: what
 // lies between that tail and the segment's end is read if the outcome of a batch is unknown.
 constexpr Duration kIdle = std::chrono::seconds(1);
@@ -19,8 +13,13 @@ constexpr size_t kDeliverAtOnce = 256;
 // Without any answer for so long the nodes are asked whether their disks are full.
 constexpr Duration kPatience = std::chrono::seconds(5);
 
-AppenderOptions Clamped(AppenderOptions options) {
-  options.window = std::clamp<size_t>(options.window, 1, loglets::kMaxAppendWindow);
+SendWindow WindowOf(const AppenderOptions& options) {
+  const size_t local = std::clamp<size_t>(options.window, 1, loglets::kMaxAppendWindow);
+  return SendWindow(local, local < AppenderOptions().window ? local : loglets::kMaxAppendWindow);
+}
+
+AppenderOptions WithWindow(AppenderOptions options, size_t window) {
+  options.window = window;
   return options;
 }
 
@@ -29,7 +28,8 @@ AppenderOptions Clamped(AppenderOptions options) {
 Appender::Appender(LogContext& context, Reconfigurer& reconfigurer, AppenderOptions options)
     : context_(context),
       reconfigurer_(reconfigurer),
-      core_(WriterId(context.env().RandomId()), Clamped(options)),
+      window_(WindowOf(options)),
+      core_(WriterId(context.env().RandomId()), WithWindow(options, window_.most())),
       settled_(context.env().scheduler()),
       tasks_(context.env().scheduler()) {}
 
@@ -117,27 +117,29 @@ void Appender::Pump() {
     moving_ = true;
     tasks_.Spawn(Move());
   }
-  if (moving_ || freshening_ || loglet_ == nullptr || core_.idle()) return;
+  if (moving_ || freshening_ || early_ || loglet_ == nullptr || core_.idle()) return;
   Instant now = context_.env().scheduler().Now();
   if (core_.nothing_sent() && now - last_sent_ > kIdle) {
     freshening_ = true;
     tasks_.Spawn(Freshen());
     return;
   }
-  if (core_.next_is_small() && now < last_sent_ + core_.gather()) return PumpLater();
+  if (core_.next_is_small() && now < last_sent_ + core_.gather())
+    return PumpAt(last_sent_ + core_.gather());
   last_sent_ = now;
   Send();
 }
 
 bool Appender::MustMove() {
+  if (early_) return !core_.all_told();
   if (loglet_ == nullptr || core_.must_move()) return true;
   if (!core_.conditional() || !core_.nothing_sent()) return false;
   return !loglet_->appends_conditionally() || core_.must_check_tail(loglet_->TailHint());
 }
 
-void Appender::PumpLater() {
+void Appender::PumpAt(Instant when) {
   if (std::exchange(pump_timed_, true)) return;
-  context_.env().scheduler().StartTimer(last_sent_ + core_.gather(), [this, alive = alive_] {
+  context_.env().scheduler().StartTimer(when, [this, alive = alive_] {
     if (!*alive) return;
     pump_timed_ = false;
     Pump();
@@ -146,21 +148,36 @@ void Appender::PumpLater() {
 
 void Appender::Send() {
   std::shared_ptr<loglets::Loglet> loglet = loglet_;
-  while (std::optional<Batch> batch = core_.NextSend(loglet->TailHint())) {
-    SeqNo first = batch->header.first;
-    uint32_t count = batch->header.count;
-    loglet->Append(*std::move(batch),
-                   [this, alive = alive_, first, count](StatusOr<Offset> result) {
-                     if (!*alive) return;
-                     ++answers_;
-                     if (result.ok())
-                       reconfigurer_.claimer().OnAcknowledged(segment_, *result, count);
-                     Offset known_tail = result.ok() ? Offset() : loglet_->TailHint();
-                     core_.OnResult(first, std::move(result), known_tail);
-                     Deliver();
-                     PumpSoon();
-                   });
+  const Instant now = context_.env().scheduler().Now();
+  // A writer that is far from the leader needs two round trips.
+  const Duration distance = DistanceOf(context_.round_trip());
+  for (;;) {
+    const Instant opens =
+        window_.OpensAt(core_.in_flight(), std::clamp(latency_, distance, 2 * distance));
+    if (opens == Instant::Max()) return;
+    if (now < opens && !early_) return PumpAt(opens);
+    std::optional<Batch> batch = core_.NextSend(loglet->TailHint());
+    if (!batch) return;
+    window_.Sent(now);
+    auto answered = [this, alive = alive_, first = batch->header.first, count = batch->header.count,
+                     now, taken_back = taken_back_](StatusOr<Offset> result) {
+      if (!*alive || taken_back != taken_back_) return;
+      if (early_) return early_->answers.push_back({first, count, std::move(result)});
+      latency_ = context_.env().scheduler().Now() - now;
+      Take({first, count, std::move(result)});
+      Deliver();
+      PumpSoon();
+    };
+    loglet->Append(*std::move(batch), std::move(answered));
   }
+}
+
+void Appender::Take(Answer answer) {
+  ++answers_;
+  if (answer.result.ok())
+    reconfigurer_.claimer().OnAcknowledged(segment_, *answer.result, answer.count);
+  Offset known_tail = answer.result.ok() ? Offset() : loglet_->TailHint();
+  core_.OnResult(answer.first, std::move(answer.result), known_tail);
 }
 
 void Appender::WatchSoon() {
@@ -238,110 +255,6 @@ void Appender::Deliver() {
   }
   delivering_ = false;
   if (core_.all_told()) settled_.NotifyAll();
-}
-
-Task<void> Appender::Move() {
-  for (;;) {
-    Status moved = co_await MoveOnce();
-    if (moved.ok() || (closing_ && core_.all_told())) break;
-    bool final = absl::IsInternal(moved) || absl::IsFailedPrecondition(moved) ||
-                 absl::IsCancelled(moved) || absl::IsDataLoss(moved) ||
-                 absl::IsInvalidArgument(moved) || absl::IsPermissionDenied(moved) ||
-                 absl::IsUnimplemented(moved) || context_.deleted() ||
-                 context_.env().scheduler().stopping();
-    if (final) {
-      // Later appends come here again and get the same answer, or a better one.
-      core_.FailAll(moved);
-      loglet_ = nullptr;
-      break;
-    }
-    Status slept = co_await context_.env().scheduler().Sleep(kRetry);
-    if (!slept.ok()) continue;  // the next attempt ends with kCancelled
-  }
-  moving_ = false;
-  Deliver();
-  PumpSoon();
-}
-
-Task<Status> Appender::MoveOnce() {
-  if (context_.env().scheduler().stopping()) co_return absl::CancelledError("stopping");
-  if (core_.must_move()) {
-    Status helped = co_await reconfigurer_.Help(segment_.index);
-    VLOG_CO_RETURN_IF_ERROR(helped);
-    Status resolved = co_await Resolve();
-    VLOG_CO_RETURN_IF_ERROR(resolved);
-    last_sent_ = context_.env().scheduler().Now();  // the next segment is young
-  }
-  Status entered = co_await EnterLastSegment();
-  if (!entered.ok() || !core_.conditional()) co_return entered;
-  bool able = loglet_->appends_conditionally();
-  if (able && !core_.must_check_tail(loglet_->TailHint())) co_return absl::OkStatus();
-  StatusOr<Lsn> tail = co_await CheckTail(context_, reconfigurer_);
-  VLOG_CO_RETURN_IF_ERROR(tail);
-  core_.OnTail(*tail);
-  if (able || context_.chain()->last().index > segment_.index) co_return absl::OkStatus();
-  co_return absl::UnimplementedError("loglets of type '" + segment_.made.kind +
-                                     "' cannot append conditionally; swap the log to another type");
-}
-
-Task<Status> Appender::EnterLastSegment() {
-  std::shared_ptr<const Chain> chain = context_.chain();
-  if (chain->deleted()) co_return context_.Deleted();
-  if (chain->ended()) {
-    co_return absl::FailedPreconditionError("the log has ended: " +
-                                            Printable(chain->last().made.reason));
-  }
-  Segment last = chain->last();
-  StatusOr<std::shared_ptr<loglets::Loglet>> loglet = co_await context_.Open(last);
-  VLOG_CO_RETURN_IF_ERROR(loglet);
-  // The loglet still knows this writer's last batch.
-  if (loglet_ != nullptr && !core_.must_move() && last.index == segment_.index) {
-    co_return absl::OkStatus();
-  }
-  segment_ = last;
-  loglet_ = *loglet;
-  core_.Enter(last.base);
-  co_return absl::OkStatus();
-}
-
-// The chain decides where the segment ends; from then on each batch's fate is fixed
-// (protocols 4.2).
-Task<Status> Appender::Resolve() {
-  std::vector<Unresolved> unresolved = core_.unresolved();
-  if (unresolved.empty()) co_return absl::OkStatus();
-  std::shared_ptr<const Chain> chain = context_.chain();
-  Findings findings;
-  if (chain->Find(segment_.index) == nullptr) {
-    if (chain->Truncated(segment_)) findings.lost_end = kMaxOffset;
-  } else {
-    std::optional<Lsn> chain_end = chain->EndOf(segment_.index);
-    VLOG_CHECK(chain_end.has_value(), "a segment that was helped has a successor");
-    Offset end(*chain_end - segment_.base);
-    StatusOr<Findings> found = co_await FindBatches(loglet_, core_.writer(), unresolved, end);
-    VLOG_CO_RETURN_IF_ERROR(found);
-    findings = *std::move(found);
-  }
-  // What only the end of the segment saved may be on fewer servers than an acknowledgement
-  // promises.
-  bool safe = true;
-  if (!findings.found.empty()) safe = co_await AwaitCopies(context_, segment_.index);
-  for (const Unresolved& each : unresolved) {
-    auto it = findings.found.find(each.first);
-    if (it != findings.found.end() && safe) {
-      core_.ResolveFound(each.first, it->second);
-    } else if (it != findings.found.end()) {
-      core_.ResolveUnknown(
-          each.first, absl::UnknownError(
-                          absl::StrCat("stored at ", (segment_.base + it->second.value()).value(),
-                                       ", but on fewer disks than the log promises")));
-    } else if (each.from < findings.lost_end) {
-      core_.ResolveUnknown(each.first,
-                           absl::UnknownError("the range that tells is trimmed or lost"));
-    } else {
-      core_.ResolveAbsent(each.first);
-    }
-  }
-  co_return absl::OkStatus();
 }
 
 Task<void> Appender::Flush() {

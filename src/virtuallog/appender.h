@@ -6,6 +6,7 @@
 #include <string_view>
 
 #include "async/task_group.h"
+#include "base/send_window.h"
 #include "virtuallog/appender_core.h"
 #include "virtuallog/reconfigurer.h"
 #include "virtuallog/record_run.h"
@@ -76,11 +77,23 @@ class Appender {
   friend class SharedLog;
   friend class ConditionalWriter;
 
+  struct Answer {
+    SeqNo first;
+    uint32_t count;
+    StatusOr<Offset> result;
+  };
+  // Batches that were sent to the intended successor of `segment_` (tests/spec/early.pml).
+  struct Early {
+    Segment successor;
+    std::vector<Answer> answers;  // which count only once the chain holds it
+  };
+
   RecordDone WithDeadline(Instant deadline, RecordDone done);
   void PumpSoon();
   void Pump();
-  void PumpLater();
+  void PumpAt(Instant when);
   void Send();
+  void Take(Answer answer);
   // After idleness: has the committed tail told anew, then sends.
   Task<void> Freshen();
   void Deliver();
@@ -88,16 +101,23 @@ class Appender {
   void WatchSoon();
   Task<void> AskWhy();
   std::string NoRoom(const loglets::FullDisks& full) const;
-  // Moves on to the segment that follows the one that ended.
+  // Moves on to the segment that follows the one that ended; in appender_move.cc.
   Task<void> Move();
   bool MustMove();
   Task<Status> MoveOnce();
+  void SendEarly();
+  // Whether the chain holds the successor. REQUIRES: it has passed `segment_`.
+  bool SettleEarly();
   Task<Status> EnterLastSegment();
   Task<Status> Resolve();
 
   LogContext& context_;
   Reconfigurer& reconfigurer_;
+  SendWindow window_;
+  Duration latency_{0};  // of the last batch
   AppenderCore core_;
+  std::optional<Early> early_;
+  uint64_t taken_back_ = 0;                  // answers from before the last time are void
   Segment segment_;                          // that the core sends to
   std::shared_ptr<loglets::Loglet> loglet_;  // null: not entered yet
   bool pump_posted_ = false;

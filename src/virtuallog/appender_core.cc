@@ -119,6 +119,17 @@ void AppenderCore::Enter(Lsn base) {
   last_taken_.reset();
 }
 
+void AppenderCore::TakeBack(const Status& doubt) {
+  ended_ = true;
+  Entries sent = std::exchange(in_flight_, {});
+  if (doubt.ok()) {
+    closed_.insert(closed_.begin(), std::make_move_iterator(sent.begin()),
+                   std::make_move_iterator(sent.end()));
+    return;
+  }
+  for (Entry& entry : sent) Complete(std::move(entry), doubt);
+}
+
 bool AppenderCore::next_is_small() const {
   if (!forming_ || !closed_.empty()) return false;
   size_t records = 0;

@@ -25,7 +25,8 @@ namespace vlog::virtuallog {
 
 struct AppenderOptions {
   // Batches in flight; an Appender keeps it within [1, loglets::kMaxAppendWindow], beyond which a
-  // loglet could not tell what became of them.
+  // loglet could not tell what became of them. Over a long distance, a window of 4 or more grows to
+  // that bound.
   size_t window = 4;
   size_t max_batch_bytes = 512 * 1024;  // a larger record is a batch of its own
   size_t max_record_bytes = kDefaultMaxRecordBytes;
@@ -80,6 +81,12 @@ class AppenderCore {
   // The segment that follows sends begin in; its records have LSN base + offset. REQUIRES: nothing
   // is in flight.
   void Enter(Lsn base);
+  size_t in_flight() const { return in_flight_.size(); }
+  // For a segment that was entered before the chain held it. REQUIRES: no result was passed on.
+  void SetBase(Lsn base) { base_ = base; }
+  // The chain does not hold that segment. What is in flight is sent to the next one, unless `doubt`
+  // says why it may be in the log.
+  void TakeBack(const Status& doubt);
   // No batch waits for its answer or its resolution.
   bool nothing_sent() const { return in_flight_.empty() && unknown_.empty(); }
   // The next batch would be smaller than what is in flight, and may still grow.

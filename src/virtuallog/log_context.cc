@@ -323,6 +323,17 @@ Task<StatusOr<std::shared_ptr<loglets::Loglet>>> LogContext::Open(Segment segmen
   co_return opened;
 }
 
+std::shared_ptr<loglets::Loglet> LogContext::OpenAtOnce(const Segment& segment) {
+  const LogletId id = IdOf(segment);
+  if (auto known = open_.find(id); known != open_.end()) return known->second;
+  StatusOr<loglets::LogletKind*> kind = factory_.Find(segment.made.kind);
+  if (!kind.ok() || opening_.contains(id)) return nullptr;
+  std::shared_ptr<loglets::Loglet> loglet = (*kind)->OpenAtOnce(id, segment.made.params);
+  if (loglet == nullptr) return nullptr;
+  CloseUnused();
+  return open_[id] = std::make_shared<SegmentLoglet>(*this, segment, std::move(loglet), false);
+}
+
 void LogContext::CloseUnused() {
   SegmentIndex last = chain_->last().index;
   for (auto it = open_.begin(); it != open_.end() && open_.size() > kMostOpen;) {

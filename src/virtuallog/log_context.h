@@ -104,6 +104,9 @@ class LogContext {
   LogletId IdOf(const Segment& segment) const { return {log_, segment.index, segment.made.id}; }
   // The loglet of a segment, one object for all who ask. REQUIRES: no marker.
   Task<StatusOr<std::shared_ptr<loglets::Loglet>>> Open(Segment segment);
+  // The same without a round trip, for the last segment or its intended successor; null if that is
+  // not possible. Of a successor, `base` is a lower bound.
+  std::shared_ptr<loglets::Loglet> OpenAtOnce(const Segment& segment);
   // Lets the kinds delete what the chain passes over: what was truncated and what was replaced
   // while it was empty; all segments of a log that was deleted.
   Task<Status> DropDead();

@@ -94,6 +94,7 @@ class Reconfigurer {
   Task<Status> ExtendTo(Segment last, loglets::Sealed sealed, Choice choice);
   Task<Status> ClearIntent(ProposalId proposal);
   Task<void> ReserveBeside();
+  Task<void> PrepareBeside(Proposal proposal, SegmentIndex index);
 
   LogContext& context_;
   Claimer claimer_;

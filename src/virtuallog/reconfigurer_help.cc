@@ -1,4 +1,5 @@
 // Reconfigurations that nobody planned: after a seal, and after a failure.
+#include "base/send_window.h"
 #include "virtuallog/acts.h"
 #include "virtuallog/reconfigurer.h"
 
@@ -64,6 +65,11 @@ Task<Status> Reconfigurer::AskForHelp(Acts* acts, SegmentIndex sealed_segment) {
   co_return absl::UnavailableError("the segment was to have a successor, and has none yet");
 }
 
+// A failure shows again when the successor is chosen.
+Task<void> Reconfigurer::PrepareBeside(Proposal proposal, SegmentIndex index) {
+  (void)co_await Prepare(std::move(proposal), index);
+}
+
 Task<StatusOr<bool>> Reconfigurer::FailOver(SegmentIndex broken, ReconfigureRequest request,
                                             bool proven) {
   if (proven) {
@@ -81,7 +87,10 @@ Task<StatusOr<bool>> Reconfigurer::FailOver(SegmentIndex broken, ReconfigureRequ
   if (last.index != broken || last.is_marker()) co_return false;
   StatusOr<Proposal> successor = co_await Propose(std::move(request), last);
   VLOG_CO_RETURN_IF_ERROR(successor);
+  if (DistanceOf(context_.round_trip()) > Duration(0))
+    context_.tasks().Spawn(PrepareBeside(*successor, SegmentIndex(broken.value() + 1)));
   while (context_.chain()->last().index == broken) {
+    context_.OpenAtOnce(last);  // the replies to the seal tell the hints
     Status finished = co_await Finish(last, EncodeProposal(*successor));
     if (!finished.ok() && !absl::IsAborted(finished)) co_return finished;
     // Another plan came, or the one that was carried out was withdrawn.

@@ -40,6 +40,7 @@ SegmentLoglet::SegmentLoglet(LogContext& context, Segment segment, std::shared_p
                              bool opened_with_end)
     : context_(context),
       segment_(std::move(segment)),
+      intended_(context.chain()->last().index < segment_.index),
       loglet_(std::move(loglet)),
       home_(segment_.made.params),
       opened_with_end_(opened_with_end),
@@ -63,6 +64,13 @@ bool SegmentLoglet::Dropped() const {
 
 void SegmentLoglet::ChainChanged() {
   std::shared_ptr<const Chain> chain = context_.chain();
+  if (intended_ && chain->last().index >= segment_.index) {
+    intended_ = false;
+    const Segment* held = chain->Find(segment_);
+    ended_ = held == nullptr;
+    if (ended_) return loglet_->StopAppends();
+    segment_.base = held->base;
+  }
   if (ended_ || chain->last().index <= segment_.index) return;
   ended_ = true;
   end_ = EndIn(*chain, segment_);

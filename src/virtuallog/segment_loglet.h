@@ -60,6 +60,7 @@ class SegmentLoglet final : public loglets::Loglet,
   Task<StatusOr<Offset>> Trim(Offset to) override;
   Offset TrimHint() override;
   Task<StatusOr<loglets::Sealed>> Seal(std::string proposal) override;
+  bool takes_early_appends() override { return loglet_->takes_early_appends(); }
 
   // The context has learnt a newer chain.
   void ChainChanged();
@@ -109,7 +110,8 @@ class SegmentLoglet final : public loglets::Loglet,
   void Flush();
 
   LogContext& context_;
-  const Segment segment_;
+  Segment segment_;
+  bool intended_;  // the chain has not given its index away yet
   std::shared_ptr<loglets::Loglet> loglet_;
   std::string home_;  // the parameters that it was opened with
   bool opened_with_end_;

@@ -10,6 +10,8 @@
 
 #include "contract/net_world.h"
 #include "env/network.h"
+#include "env/real/memory_pipe.h"
+#include "env/real/real_network.h"
 #include "unit/test_certificates.h"
 
 namespace vlog::testing::network_contract_test {
@@ -275,6 +277,34 @@ TEST_CASE("Network contract: the real network, protected by certificates") {
     return certificates.Open("node/" + std::to_string(number + 1));
   };
   RunSuite([&] { return NewRealNetWorld(security); });
+}
+
+TEST_CASE("Network contract: two networks of one process, through memory") {
+  TestCertificates certificates;
+  std::function<std::shared_ptr<env::Security>(int)> security;
+  if (GENERATE(false, true))
+    security = [&](int number) { return certificates.Open("node/" + std::to_string(number + 1)); };
+  auto make = [&] {
+    std::unique_ptr<NetWorld> world = NewRealNetWorld(security);
+    auto pipes = std::make_shared<env::MemoryPipes>();
+    for (int number : {0, 1}) world->env(number).network().real()->Share(pipes);
+    return world;
+  };
+  RunSuite(make);
+
+  std::unique_ptr<NetWorld> world = make();
+  Fixture f(*world);
+  f.Pair();
+  for (size_t i = 0; i < 100; ++i) {
+    const std::string text(i % 50 == 1 ? 3 << 20 : 100, static_cast<char>(i));
+    f.client->Write({Bytes(text), Bytes(text)});
+    if (i == 99) f.client->Close();
+    REQUIRE((world->Run(0, f.server->Read(2 * text.size())).value_or(Bytes()).value().view() ==
+             text + text));
+    f.server->Consume(2 * text.size());
+    if (i == 98) CHECK(f.client->transport().value_or(env::TransportStats{100}).packets < 10);
+  }
+  CHECK((f.server->certificate() != nullptr) == (security != nullptr));
 }
 
 // Leaves the process as many more file descriptors as it says, while it lives.

@@ -166,6 +166,8 @@ struct LoopThread::Loop {
   boost::asio::io_context context{1};
   boost::asio::executor_work_guard<boost::asio::io_context::executor_type> guard =
       boost::asio::make_work_guard(context);
+  // What many threads post while the loop is busy runs as one handler.
+  std::shared_ptr<RunQueue> posted = std::make_shared<RunQueue>(context.get_executor());
   std::thread thread = StartQuietThread("vlog-loop", [this] { context.run(); });
 };
 
@@ -180,6 +182,6 @@ void LoopThread::Join() {
 
 boost::asio::any_io_executor LoopThread::executor() { return loop_->context.get_executor(); }
 
-void LoopThread::Post(async::Work work) { boost::asio::post(loop_->context, std::move(work)); }
+void LoopThread::Post(async::Work work) { loop_->posted->Post(std::move(work)); }
 
 }  // namespace vlog::env

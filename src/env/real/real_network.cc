@@ -44,6 +44,7 @@ struct Acceptor {
   const std::shared_ptr<Protection> protection;  // null: none
   tcp::acceptor acceptor;
   uint64_t failures = 0;
+  std::shared_ptr<MemoryPipes> pipes;
 };
 
 StatusOr<std::shared_ptr<Connection>> Accepted(Acceptor& acceptor, const ErrorCode& error,
@@ -56,6 +57,7 @@ StatusOr<std::shared_ptr<Connection>> Accepted(Acceptor& acceptor, const ErrorCo
   std::shared_ptr<Protection> protection = InForce(acceptor.protection);
   auto stream = std::make_shared<RealStream>(std::move(socket), EndpointName(remote),
                                              acceptor.queue, protection);
+  stream->Offer(acceptor.pipes);
   if (protection != nullptr) stream->Greet();
   return NewRealConnection(acceptor.scheduler, std::move(stream));
 }
@@ -176,6 +178,7 @@ Task<StatusOr<std::shared_ptr<Connection>>> RealNetwork::Connect(Address to, Ins
   for (const auto& address : *found) endpoints.emplace_back(address, to.port);
   async::Scheduler& scheduler = scheduler_;
   std::shared_ptr<RunQueue> queue = queue_;
+  std::shared_ptr<MemoryPipes> pipes = pipes_;
   std::shared_ptr<Protection> protection = InForce(protection_);
   if (protection != nullptr) protection->nodes.insert(found->begin(), found->end());
   for (;;) {
@@ -184,6 +187,7 @@ Task<StatusOr<std::shared_ptr<Connection>>> RealNetwork::Connect(Address to, Ins
     VLOG_CO_RETURN_IF_ERROR(connected);
     auto stream = std::make_shared<RealStream>(std::move((*connected)->socket),
                                                (*connected)->remote, queue, protection);
+    stream->Offer(pipes);
     std::shared_ptr<Connection> connection = NewRealConnection(scheduler, stream);
     if (protection == nullptr) co_return connection;
     Status shaken = co_await Shake(scheduler, stream, deadline + kHandshakeTime);
@@ -205,6 +209,7 @@ Task<StatusOr<std::shared_ptr<Listener>>> RealNetwork::Listen(Address at) {
   StatusOr<IpAddresses> found = co_await names_.Find(at.host, Instant::Max());
   VLOG_CO_RETURN_IF_ERROR(found);
   auto acceptor = std::make_shared<Acceptor>(scheduler_, queue_, protection_);
+  acceptor->pipes = pipes_;
   tcp::endpoint endpoint(found->front(), at.port);
   Status opened = OpenAcceptor(acceptor->acceptor, endpoint, at);
   VLOG_CO_RETURN_IF_ERROR(opened);

@@ -8,6 +8,7 @@
 
 namespace vlog::env {
 
+class MemoryPipes;
 class RunQueue;
 class Security;
 struct Protection;
@@ -33,12 +34,16 @@ class RealNetwork final : public Network {
   // Protects the listeners and connections that are created from now on.
   void Protect(std::shared_ptr<Security> security);
 
+  // From now on, connections between the networks that share `pipes` carry their bytes in memory.
+  void Share(std::shared_ptr<MemoryPipes> pipes) { pipes_ = std::move(pipes); }
+
   static constexpr Duration kHandshakeTime = std::chrono::seconds(3);
 
  private:
   async::Scheduler& scheduler_;
   const std::shared_ptr<RunQueue> queue_;
   NameLookup names_;
+  std::shared_ptr<MemoryPipes> pipes_;
   std::shared_ptr<Protection> protection_;  // null: none
 };
 

@@ -21,6 +21,15 @@ using ErrorCode = boost::system::error_code;
 constexpr size_t kMaxPieces = IOV_MAX;
 constexpr size_t kRecordBytes = 16 * 1024;  // the most that one record holds
 
+Address AddressOf(const RealStream::Socket::endpoint_type& endpoint) {
+  namespace ip = boost::asio::ip;
+  ip::address host = endpoint.address();
+  // A peer of IPv4 at a socket that takes both kinds.
+  if (host.is_v6() && host.to_v6().is_v4_mapped())
+    host = ip::make_address_v4(ip::v4_mapped, host.to_v6());
+  return {host.to_string(), endpoint.port()};
+}
+
 Disconnect ReasonOf(const ErrorCode& error) {
   namespace asio_error = boost::asio::error;
   if (error == asio_error::connection_refused) return Disconnect::kRefused;
@@ -55,15 +64,25 @@ RealStream::RealStream(Socket socket, std::string remote, std::shared_ptr<RunQue
 }
 
 std::string RealStream::local_host() const {
-  namespace ip = boost::asio::ip;
   ErrorCode closed;
-  ip::address host = socket_.local_endpoint(closed).address();
-  if (closed) return "";
-  // A peer of IPv4 at a socket that takes both kinds.
-  if (host.is_v6() && host.to_v6().is_v4_mapped()) {
-    host = ip::make_address_v4(ip::v4_mapped, host.to_v6());
-  }
-  return host.to_string();
+  const Socket::endpoint_type local = socket_.local_endpoint(closed);
+  return closed ? "" : AddressOf(local).host;
+}
+
+void RealStream::Offer(const std::shared_ptr<MemoryPipes>& pipes) {
+  if (pipes == nullptr) return;
+  ErrorCode closed;
+  const Address local = AddressOf(socket_.local_endpoint(closed));
+  const Address remote = AddressOf(socket_.remote_endpoint(closed));
+  if (closed) return;
+  auto moved = [weak = weak_from_this()] {
+    std::shared_ptr<RealStream> self = weak.lock();
+    if (self == nullptr) return;
+    if (!self->flush_pending_ && !self->queue_.empty()) self->Flush();
+    self->TellReader();
+  };
+  pipe_.emplace(pipes, local.ToString(), remote.ToString(),
+                [work = work_, moved] { work->Post(moved); });
 }
 
 // ---- receiving ----
@@ -74,6 +93,9 @@ std::optional<StatusOr<Bytes>> RealStream::TryRead(size_t at_least) {
   if (!settled_) return error_.ok() ? std::nullopt : std::optional<StatusOr<Bytes>>(error_);
   if (!verdict_.ok()) return StatusOr<Bytes>(verdict_);
   if (session_ != nullptr && buffer_.available() < at_least) Decrypt(at_least);
+  // A receive that is pending gets no more plaintext, so the buffer may move.
+  if (pipe_ && pipe_->joined() && buffer_.available() < at_least)
+    received_ += pipe_->Read(&buffer_, at_least, socket_in_);
   if (buffer_.available() >= at_least) return StatusOr<Bytes>(buffer_.Window());
   if (!error_.ok()) return StatusOr<Bytes>(error_);
   return std::nullopt;
@@ -100,6 +122,7 @@ void RealStream::OnReceived(const ErrorCode& error, size_t bytes) {
   receiving_ = false;
   (session_ == nullptr ? buffer_ : cipher_).Received(bytes);
   received_ += bytes;
+  if (session_ == nullptr) socket_in_ += bytes;
   if (!settled_ && !error) {
     // Also while it closes: only then can the peer be told why.
     Meet();
@@ -148,6 +171,7 @@ void RealStream::Decrypt(size_t wanted) {
     }
     if (*opened == 0) return;
     buffer_.Received(*opened);
+    socket_in_ += *opened;
   }
 }
 
@@ -168,6 +192,11 @@ void RealStream::Write(BytesList pieces) {
 void RealStream::Flush() {
   flush_pending_ = false;
   while (error_.ok() && HasToSend()) {
+    // The first bytes take the socket, because they tell a server whether TLS is spoken.
+    if (pipe_ && pipe_->joined() && socket_out_ > 0 && sealed_.empty()) {
+      unsent_ -= pipe_->Write(&queue_, socket_out_, closing_);
+      break;
+    }
     if (SendSome()) continue;
     if (!error_.ok()) break;
     flush_pending_ = true;
@@ -267,6 +296,7 @@ Status RealStream::SealQueue(SealedBytes* out) {
 }
 
 void RealStream::Unqueue(size_t bytes) {
+  socket_out_ += bytes;
   while (bytes > 0) {
     Bytes& front = queue_.front();
     if (bytes < front.size()) {
@@ -317,6 +347,7 @@ void RealStream::Fail(Status why) {
 void RealStream::Close() {
   if (closing_) return;
   closing_ = true;
+  if (pipe_) pipe_->Detach();
   if (!error_.ok()) return;
   linger_.expires_after(kCloseLinger);
   linger_.async_wait([self = shared_from_this()](const ErrorCode&) { self->CloseSocket(); });
@@ -350,6 +381,7 @@ void RealStream::Drain() {
 }
 
 void RealStream::CloseSocket() {
+  if (pipe_) pipe_->Detach();
   ErrorCode ignored;
   socket_.close(ignored);
 }

@@ -18,6 +18,7 @@
 #include "async/scheduler.h"
 #include "env/network.h"
 #include "env/real/handshakes.h"
+#include "env/real/memory_pipe.h"
 #include "env/real/receive_buffer.h"
 #include "env/real/run_queue.h"
 #include "env/real/security.h"
@@ -50,6 +51,8 @@ class RealStream : public std::enable_shared_from_this<RealStream> {
   RealStream(Socket socket, std::string remote, std::shared_ptr<RunQueue> work,
              std::shared_ptr<Protection> protection);
 
+  // Bypasses the socket if the other end does the same. REQUIRES: before anything else.
+  void Offer(const std::shared_ptr<MemoryPipes>& pipes);
   // Waits for the peer's first byte, which tells whether it speaks plainly.
   void Greet() { Receive(); }
   // Proves to the peer who this is, and learns who that is, until `deadline`. Errors: see Network.
@@ -124,6 +127,9 @@ class RealStream : public std::enable_shared_from_this<RealStream> {
 
   ReceiveBuffer buffer_;
   uint64_t received_ = 0;
+  std::optional<PipeEnd> pipe_;
+  uint64_t socket_in_ = 0;  // plaintext bytes
+  uint64_t socket_out_ = 0;
   size_t wanted_ = 0;
   bool receiving_ = false;
   bool awaited_read_ = false;  // somebody waits at `reader_`

@@ -75,6 +75,7 @@ void RealStream::MeetStranger() {
   if (first == kTlsByte) {
     session_ = protection_->security->NewSession(true);
     cipher_ = std::exchange(buffer_, ReceiveBuffer());
+    socket_in_ = 0;
     TakeStep();
     return;
   }

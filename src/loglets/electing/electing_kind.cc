@@ -123,6 +123,12 @@ class ElectingKind final : public LogletKind {
     co_return loglet;
   }
 
+  std::shared_ptr<Loglet> OpenAtOnce(const LogletId& id, const std::string& params) override {
+    StatusOr<Params> decoded = electing::DecodeParams(params);
+    if (!decoded.ok()) return nullptr;
+    return std::make_shared<ElectingLoglet>(NewClient(id, *std::move(decoded)), std::nullopt);
+  }
+
   // Replicas of older versions refuse to serve other members than they were made for.
   Protocol RehomeProtocol() const override { return kMovesReplicas; }
 

@@ -44,6 +44,11 @@ ElectingLoglet::ElectingLoglet(std::shared_ptr<ReplicaClient> client, std::optio
   if (end_) client_->LearnTail(*end_);
   // Handles spread over the replicas.
   reads_from_ = NextServing(static_cast<size_t>(client_->env.RandomBelow(client_->members())));
+  for (size_t each = 0; each < client_->members(); ++each) {
+    if (client_->params.members[each].serves &&
+        client_->peers.IsNearer(client_->NodeOf(each), client_->NodeOf(reads_from_)))
+      reads_from_ = each;
+  }
   watched_ = search_->leader().value_or(reads_from_);
 }
 

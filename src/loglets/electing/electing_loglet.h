@@ -37,6 +37,10 @@ class ElectingLoglet final : public Loglet, public std::enable_shared_from_this<
   Task<StatusOr<Offset>> Trim(Offset to) override;
   Offset TrimHint() override { return client_->highest_trim(); }
   Task<StatusOr<Sealed>> Seal(std::string proposal) override;
+  bool takes_early_appends() override {
+    return client_->peers.Speaks(client_->params.first_leader, kAppendsEarly);
+  }
+  void StopAppends() override { appends_->Stop(); }
 
  private:
   // Keeps one replica telling of news as long as somebody waits for them.

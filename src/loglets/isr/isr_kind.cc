@@ -22,7 +22,7 @@ class IsrKind final : public sequencer::ServerKind {
         leaders.begin(), leaders.end(), [&members](const sequencer::SequencerId& leader) {
           return std::ranges::count(members->replicas, leader.node, &Replica::node) > 0;
         });
-    co_return co_await ChooseSequencer(*std::move(members), std::move(leaders));
+    co_return co_await ChooseSequencer(*std::move(members), std::move(leaders), roll.census.nodes);
   }
 };
 

@@ -9,6 +9,7 @@
 
 #include "base/ids.h"
 #include "base/round_trip.h"
+#include "base/send_window.h"
 #include "base/time.h"
 #include "consensus/quorum.h"
 #include "loglets/electing/rest_core.h"
@@ -45,9 +46,11 @@ struct PaxosOptions {
   size_t cache_bytes = 4 << 20;  // of applied commands, for laggards
   // Beyond: seals itself, so that a successor takes over; this table fits into one message.
   size_t max_writers = 10'000;
+  Duration distance{0};  // see SendWindow
 
   PaxosOptions Stretched(RoundTrip trip) const {
     PaxosOptions out = *this;
+    out.distance = DistanceOf(trip);
     out.heartbeat = trip.Heartbeat(heartbeat);
     out.silence_min = trip.ElectionMin(silence_min);
     out.silence_max = trip.ElectionMax(silence_max);

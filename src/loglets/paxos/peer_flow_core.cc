@@ -7,9 +7,10 @@
 
 namespace vlog::loglets::paxos {
 
-bool PeerFlow::HasRoom(Instant now) const {
-  bool room = requests_ < options_.window && (bytes_ < options_.window_bytes || requests_ == 0);
-  return room && !helping_ && now >= retry_at_ && !Stalled();
+Instant PeerFlow::RoomAt(Duration distance) const {
+  if ((bytes_ >= options_.window_bytes && requests_ > 0) || helping_ || Stalled())
+    return Instant::Max();
+  return std::max(retry_at_, window_.OpensAt(requests_, distance));
 }
 
 void PeerFlow::OnSent(uint64_t tag, const Sent& sent, Instant now) {
@@ -18,6 +19,7 @@ void PeerFlow::OnSent(uint64_t tag, const Sent& sent, Instant now) {
   if (sent.beat || requests_ == 0 || last_heard_ >= last_sent_) last_sent_ = now;
   beat_in_flight_ = beat_in_flight_ || sent.beat;
   requests_ += !sent.beat;
+  if (!sent.beat) window_.Sent(now);
   bytes_ += sent.bytes;
   next_ = std::max(next_, sent.to);
   announced_ = std::max(announced_, sent.announced);

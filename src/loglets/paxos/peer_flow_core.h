@@ -1,8 +1,8 @@
 // A leader's flow to one member: what was sent, what is unanswered, what the member reported, and
 // when something is due. Pure; part of ProposerCore, which forms the messages.
 //
-// Invariants: at most `window` requests with entries and one beat are unanswered; after a failure
-// one at a time until the member answers again.
+// Invariants: at most a SendWindow of requests with entries and one beat are unanswered; after a
+// failure one at a time until the member answers again.
 #ifndef VLOG_LOGLETS_PAXOS_PEER_FLOW_CORE_H_
 #define VLOG_LOGLETS_PAXOS_PEER_FLOW_CORE_H_
 
@@ -33,7 +33,7 @@ class PeerFlow {
       : options_(options), next_(next), last_heard_(now) {}
 
   // --- What may be sent ---
-  bool HasRoom(Instant now) const;
+  Instant RoomAt(Duration distance) const;
   bool MayBeat() const { return !beat_in_flight_; }
   void OnSent(uint64_t tag, const Sent& sent, Instant now);
   // A laggard's commands are being read from the journal. REQUIRES for Help(): idle().
@@ -82,6 +82,7 @@ class PeerFlow {
   bool OnItsWay(Slot slot) const;
 
   PaxosOptions options_;
+  SendWindow window_{options_.window};
   Slot next_;
   ChosenPoint reported_;
   bool sealed_ = false;

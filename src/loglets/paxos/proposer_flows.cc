@@ -45,6 +45,13 @@ void ProposerCore::PumpFlow(size_t member, Instant now) {
   while (SendEntries(member, now)) {
   }
   if (BeatDue(member, now)) SendAccept(member, {}, std::nullopt, true, now);
+  // Over a long distance a beat is nearly always in flight, and the seal must not wait for its
+  // reply.
+  const PeerFlow& flow = flows_[member];
+  const bool untold = log_.applied().sealed() && flow.announced() < log_.chosen().slot;
+  if (untold && options_.distance > Duration(0) && member != group_.self && !flow.idle() &&
+      !flow.failing())
+    SendAccept(member, {}, std::nullopt, false, now);
 }
 
 // True if it sent some and there may be more.
@@ -53,7 +60,7 @@ bool ProposerCore::SendEntries(size_t member, Instant now) {
   bool own = member == group_.self;
   if (flow.next() >= proposals_.next()) return false;
   // This node's own replica holds the same bytes anyway: no window.
-  if (now < RetryAt(member) || (!own && !flow.HasRoom(now))) return false;
+  if (now < RetryAt(member) || (!own && now < flow.RoomAt(options_.distance))) return false;
   std::vector<SlotEntry> entries;
   size_t bytes = 0;
   for (Slot slot = flow.next(); slot < proposals_.next(); slot += 1) {
@@ -127,6 +134,8 @@ Instant ProposerCore::FlowDue(size_t member, Instant now) const {
   bool beats = member != group_.self && !Retired(member, now) && flow.MayBeat();
   if (beats) at = BeatAt(member);
   if (flow.next() < proposals_.next() && now < RetryAt(member)) at = std::min(at, RetryAt(member));
+  const Instant room = flow.RoomAt(options_.distance);
+  if (flow.next() < proposals_.next() && now < room) at = std::min(at, room);
   return at;
 }
 

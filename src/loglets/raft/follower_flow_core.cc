@@ -40,7 +40,7 @@ FollowerFlow::Next FollowerFlow::Probe(const Leader& leader, CallId call, Instan
 }
 
 FollowerFlow::Next FollowerFlow::Stream(const Leader& leader, CallId call, Instant now) {
-  if (next_ > leader.last_sendable || !HasRoom()) return Next();
+  if (next_ > leader.last_sendable || now < RoomAt(leader)) return Next();
   if (!leader.log.state().TermAt(Index(next_.value() - 1))) {
     DropLoaded();
     state_ = State::kMoveUp;
@@ -114,8 +114,9 @@ Instant FollowerFlow::due(const Leader& leader) const {
   if (leader.quiet) return Instant::Max();
   Instant due = Instant::Max();
   if (heartbeats_ < options_.most_heartbeats && state_ != State::kLost) due = HeartbeatDue(leader);
-  bool work = state_ != State::kStream || (next_ <= leader.last_sendable && HasRoom());
-  if (work && !waiting_for_) due = std::min(due, WorkDue(leader));
+  const bool streams = state_ == State::kStream;
+  if ((!streams || next_ <= leader.last_sendable) && !waiting_for_)
+    due = std::min(due, std::max(WorkDue(leader), streams ? RoomAt(leader) : Instant()));
   return due;
 }
 
@@ -169,6 +170,7 @@ void FollowerFlow::Note(CallId call, What what, const Leader& leader, const Appe
   }
   sent.entries = !request.entries.empty();
   with_entries_ += sent.entries;
+  if (sent.entries) window_.Sent(now);
   heartbeats_ += what == What::kHeartbeat;
   bytes_ += sent.bytes;
   in_flight_[call] = sent;

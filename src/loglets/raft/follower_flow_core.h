@@ -19,6 +19,7 @@
 #include <variant>
 #include <vector>
 
+#include "base/send_window.h"
 #include "base/time.h"
 #include "loglets/electing/rest_core.h"
 #include "loglets/raft/raft_log_core.h"
@@ -39,6 +40,7 @@ struct FlowOptions {
   // After an error and of a full disk; longer while errors go on.
   Duration retry = std::chrono::milliseconds(30);
   Duration lost_retry = std::chrono::milliseconds(500);  // of a replica that is not one any more
+  Duration distance{0};                                  // see SendWindow
 };
 
 class FollowerFlow {
@@ -59,6 +61,7 @@ class FollowerFlow {
     Instant used_at;        // when anybody wanted anything of this loglet last
     Duration heartbeat{0};  // if that is longer than the usual pause
     std::optional<electing::RestOptions> rest = {};
+    Duration distance{0};
   };
   // Where the next entries lie in the journal. OnLoaded() answers.
   struct Load {
@@ -122,10 +125,12 @@ class FollowerFlow {
             Instant now);
   Instant HeartbeatDue(const Leader& leader) const;
   Instant WorkDue(const Leader& leader) const;
-  // Whether more entries may be under way. What waits for room is not due: a clock that is always
+  // When more entries may be sent. What waits for room is not due: a clock that is always
   // late would leave no time for the answers.
-  bool HasRoom() const {
-    return with_entries_ < options_.window && bytes_ < options_.window_bytes && !load_;
+  Instant RoomAt(const Leader& leader) const {
+    return bytes_ < options_.window_bytes && !load_
+               ? window_.OpensAt(with_entries_, leader.distance)
+               : Instant::Max();
   }
   std::optional<InFlight> Take(CallId call);
   void OnAgreed(const InFlight& sent, const AppendReply& reply, const RaftLog& log);
@@ -135,6 +140,7 @@ class FollowerFlow {
   void DropLoaded();
 
   FlowOptions options_;
+  SendWindow window_{options_.window};
   State state_ = State::kProbe;
   Index match_;
   Offset match_end_;  // of the records up to match_

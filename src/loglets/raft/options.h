@@ -35,6 +35,7 @@ struct RaftOptions {
 
   RaftOptions Stretched(RoundTrip trip) const {
     RaftOptions out = *this;
+    out.flow.distance = DistanceOf(trip);
     out.flow.heartbeat = trip.Heartbeat(flow.heartbeat);
     out.election_min = trip.ElectionMin(election_min);
     out.election_max = trip.ElectionMax(election_max);

@@ -11,8 +11,11 @@ FollowerFlow::Leader RaftCore::View(const FollowerFlow& flow) const {
   bool urgent = log_.state().log().sealed() && !sealed();
   bool silent = now_ - std::max(flow.heard_at(), leader_since_) >= options_.silent_after;
   bool quiet = sealed() && log_.commit() == log_.last() && (flow.sealed() || silent);
-  return {log_, term(), sendable, rounds_.round(), urgent, quiet, used_at_, options_.flow.heartbeat,
-          rest_};
+  return {log_,     term(),
+          sendable, rounds_.round(),
+          urgent,   quiet,
+          used_at_, options_.flow.heartbeat,
+          rest_,    options_.flow.distance};
 }
 
 // Somebody waits, or something is not done yet. What a sealed loglet needs has an end by itself.

@@ -73,8 +73,7 @@ void AppendQueue::Watch() {
 // A call names the sequencer's incarnation, so no other version of the program can get it.
 size_t AppendQueue::MostBatches() const {
   if (client_->params.owned()) return kSharedBatches;
-  std::shared_ptr<const rpc::Peer> peer = client_->peers.To(client_->params.sequencer.node)->peer();
-  return peer != nullptr && peer->protocol >= kSharesAppends ? kSharedBatches : 1;
+  return client_->peers.Speaks(client_->params.sequencer.node, kSharesAppends) ? kSharedBatches : 1;
 }
 
 void AppendQueue::SendOne(size_t most) {

@@ -25,6 +25,9 @@ class AppendQueue : public std::enable_shared_from_this<AppendQueue> {
 
   // As Loglet::Append().
   void Append(Batch batch, AppendDone done);
+  void Stop() {
+    EndAll(absl::FailedPreconditionError("another loglet has taken the place of this one"));
+  }
   bool empty() const { return outbox_->empty(); }
 
  private:

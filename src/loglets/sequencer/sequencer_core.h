@@ -59,7 +59,10 @@ class SequencerCore {
   // REQUIRES: params are valid and name this process; this is its first core for the loglet.
   SequencerCore(Params params, SequencerOptions options);
 
-  void SetRoundTrip(RoundTrip trip) { trip_ = trip; }
+  void SetRoundTrip(RoundTrip trip) {
+    trip_ = trip;
+    for (ServerFlowCore& flow : flows_) flow.SetDistance(DistanceOf(trip));
+  }
   // Grows when the servers answer and commit nothing in time. It outlives the core.
   void ShareCommitBound(GrowingBound* bound) { bound_ = bound; }
 
@@ -109,6 +112,7 @@ class SequencerCore {
 
   // --- The connections ---
   void Connected(size_t server, Instant now);
+  void Welcomed(size_t server, Instant now) { flows_[server].Welcomed(now); }
   void Disconnected(size_t server, Instant now);
   void OnStoreReply(size_t server, RequestId id, const ServerWord& word, Instant now);
   void OnSealReply(size_t server, const ServerWord& word, Instant now);

@@ -105,7 +105,10 @@ StatusOr<std::shared_ptr<SequencerLife>> SequencerHost::Get(const rpc::Request& 
   VLOG_RETURN_IF_ERROR(claimed);
   auto life = std::make_shared<SequencerLife>(context_.env, context_.peers, request.loglet,
                                               *std::move(params), options_, timing_, *this);
-  if (life->core().params().min_in_sync > 0) life->LetPull(pull_sessions_);
+  // Over a long distance, waiting for a fetch would cost a round trip.
+  if (life->core().params().min_in_sync > 0 &&
+      DistanceOf(context_.peers.round_trip()) == Duration(0))
+    life->LetPull(pull_sessions_);
   life->UseCache(context_.cache);
   sequencers_[request.loglet] = life;
   return life;

@@ -62,7 +62,15 @@ void SequencerLife::FollowLoad() {
 
 void SequencerLife::Start() {
   if (std::exchange(started_, true)) return;
-  for (size_t server = 0; server < links_.size(); ++server) Connect(server);
+  const bool welcomed = WelcomedWithin(timing().grace);
+  for (size_t server = 0; server < links_.size(); ++server) {
+    if (welcomed) {
+      links_[server].up = true;
+      core_.Welcomed(server, Now());
+    } else {
+      Connect(server);
+    }
+  }
 }
 
 void SequencerLife::End() {
@@ -281,10 +289,17 @@ Task<Status> SequencerLife::Prepare(std::shared_ptr<SequencerLife> self) {
   if (self->core_.state() != SequencerCore::State::kRunning) {
     co_return absl::AbortedError("the sequencer has stopped: " + self->core_.stop_reason());
   }
-  bool is_new = self->core_.assigned() == Offset();
-  if (!is_new) co_return absl::OkStatus();
-  co_return co_await AwaitWelcome(self->env_, self->peers_, self->id_, self->core_.params(),
-                                  self->timing_.prepare);
+  if (self->core_.committed() > Offset() ||
+      self->WelcomedWithin(4 * DistanceOf(self->peers_.round_trip())))
+    co_return absl::OkStatus();
+  // Early appends may be stored already, so the servers must not take the loglet for new again.
+  if (self->core_.assigned() > Offset())
+    co_return co_await AwaitReach(self->env_, self->peers_, self->core_.params(),
+                                  self->Now() + self->timing().prepare);
+  Status welcomed = co_await AwaitWelcome(self->env_, self->peers_, self->id_, self->core_.params(),
+                                          self->timing_.prepare);
+  if (welcomed.ok()) self->welcomed_at_ = self->Now();
+  co_return welcomed;
 }
 
 }  // namespace vlog::loglets::sequencer

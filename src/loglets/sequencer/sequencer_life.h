@@ -132,6 +132,7 @@ class SequencerLife : public std::enable_shared_from_this<SequencerLife> {
     Instant since;
   };
   bool MustHold() const;
+  bool WelcomedWithin(Duration time) const { return welcomed_at_ && Now() - *welcomed_at_ < time; }
   void Hold(AppendToken token, Batch batch);
   void ReleaseHeld();
   std::vector<Held> TakeHeld();
@@ -176,6 +177,7 @@ class SequencerLife : public std::enable_shared_from_this<SequencerLife> {
   bool settling_soon_ = false;
   Instant armed_ = Instant::Max();
   rpc::Stall paused_;
+  std::optional<Instant> welcomed_at_;  // by W log servers
   std::optional<CacheBudget::Account> cache_;
   bool started_ = false;
   bool ended_ = false;

@@ -21,6 +21,14 @@ std::vector<size_t> InTurnFrom(const LogletClient& client, size_t first) {
   return order;
 }
 
+size_t NearestOr(const LogletClient& client, size_t server) {
+  const std::vector<Replica>& replicas = client.params.replicas;
+  for (size_t each = 0; each < replicas.size(); ++each) {
+    if (client.peers.IsNearer(replicas[each].node, replicas[server].node)) server = each;
+  }
+  return server;
+}
+
 // What the answers to one question to all servers have come to.
 struct Poll {
   explicit Poll(async::Scheduler& scheduler) : heard(scheduler) {}
@@ -60,7 +68,7 @@ SequencerLoglet::SequencerLoglet(std::shared_ptr<LogletClient> client, std::opti
   if (end_) client_->LearnTail(*end_);
   // Handles spread over the servers.
   size_t servers = client_->params.replica_count();
-  reads_from_ = watched_ = static_cast<size_t>(client_->env.RandomBelow(servers));
+  reads_from_ = watched_ = NearestOr(*client_, client_->env.RandomBelow(servers));
 }
 
 Task<void> SequencerLoglet::WarmUp(std::shared_ptr<LogletClient> client) {
@@ -91,7 +99,7 @@ Task<StatusOr<Tail>> SequencerLoglet::CheckTail() {
 
 Task<void> SequencerLoglet::RefreshTailHint() {
   std::shared_ptr<LogletClient> client = client_;
-  size_t server = watched_;
+  size_t server = NearestOr(*client, watched_);
   TimedTailRequest request;
   request.tail.disk = client->params.replicas[server].disk;
   auto poll = std::make_shared<Poll>(client->env.scheduler());

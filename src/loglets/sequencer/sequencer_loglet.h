@@ -39,6 +39,10 @@ class SequencerLoglet : public Loglet, public std::enable_shared_from_this<Seque
   Task<StatusOr<Offset>> Trim(Offset to) override;
   Offset TrimHint() override { return client_->trims().highest(); }
   Task<StatusOr<Sealed>> Seal(std::string proposal) override;
+  bool takes_early_appends() override {
+    return client_->peers.Speaks(client_->params.sequencer.node, kAppendsEarly);
+  }
+  void StopAppends() override { appends_->Stop(); }
 
  protected:
   const std::shared_ptr<LogletClient>& client() const { return client_; }

@@ -11,6 +11,12 @@ void ServerFlowCore::Connected(Instant now) {
   if (state_ == State::kDown) Restart(now);
 }
 
+void ServerFlowCore::Welcomed(Instant now) {
+  VLOG_CHECK(state_ == State::kDown && next_id_ == 1, "nothing was sent to the server yet");
+  state_ = State::kOpen;
+  last_sent_ = last_news_ = now;
+}
+
 void ServerFlowCore::Disconnected() {
   in_flight_.clear();
   with_batches_ = bytes_ = 0;
@@ -56,8 +62,10 @@ std::optional<ServerFlowCore::Request> ServerFlowCore::Next(BatchLogCore& log, I
 }
 
 std::optional<ServerFlowCore::Request> ServerFlowCore::NextBatches(BatchLogCore& log, Instant now) {
-  bool room = with_batches_ < options_.window && bytes_ < options_.window_bytes;
-  if (!room) return std::nullopt;
+  const bool waits = next_ < log.next() && bytes_ < options_.window_bytes;
+  opens_at_ = waits ? window_.OpensAt(with_batches_, distance_) : Instant::Max();
+  if (now < opens_at_) return std::nullopt;
+  opens_at_ = Instant::Max();
   // What is committed and was dropped here need not reach a slow server: it skips to the rest.
   next_ = std::max(next_, log.first_kept());
   if (next_ >= log.next()) return std::nullopt;
@@ -74,6 +82,7 @@ std::optional<ServerFlowCore::Request> ServerFlowCore::NextBatches(BatchLogCore&
   sent.batches = batches.size();
   for (const PlacedBatch& placed : batches) sent.bytes += placed.batch.body.size();
   ++with_batches_;
+  window_.Sent(now);
   bytes_ += sent.bytes;
   next_ = end;
   request.store.batches = std::move(batches);
@@ -131,8 +140,8 @@ void ServerFlowCore::OnReply(RequestId id, const ServerWord& word, Offset assign
 
 Instant ServerFlowCore::due() const {
   if (state_ == State::kHello) return restart_ && in_flight_.empty() ? restart_at_ : Instant::Max();
-  if (state_ != State::kOpen || !in_flight_.empty()) return Instant::Max();
-  return next_beat();
+  if (state_ != State::kOpen) return Instant::Max();
+  return in_flight_.empty() ? next_beat() : opens_at_;
 }
 
 Instant ServerFlowCore::next_beat() const {
@@ -151,7 +160,7 @@ void ServerFlowCore::CheckInvariants() const {
     bytes += sent.bytes;
   }
   VLOG_CHECK(with_batches == with_batches_ && bytes == bytes_, "what is in flight is counted");
-  VLOG_CHECK(with_batches_ <= options_.window, "the window holds");
+  VLOG_CHECK(with_batches_ <= window_.most(), "the window holds");
   VLOG_CHECK(known_sent_ <= std::max(next_, acked_) || state_ != State::kOpen,
              "a known tail lies below what was sent");
 }

@@ -7,7 +7,7 @@
 //
 // Invariants: acked() only grows, and only by the word of an unsealed server; a known tail that is
 // sent never lies above what was sent on the flow before it, so that no server skips what is on its
-// way; at most `window` requests with batches are unanswered.
+// way; a SendWindow bounds the unanswered requests with batches.
 #ifndef VLOG_LOGLETS_SEQUENCER_SERVER_FLOW_CORE_H_
 #define VLOG_LOGLETS_SEQUENCER_SERVER_FLOW_CORE_H_
 
@@ -15,6 +15,7 @@
 #include <map>
 #include <optional>
 
+#include "base/send_window.h"
 #include "base/time.h"
 #include "loglets/sequencer/batch_log_core.h"
 #include "loglets/sequencer/messages.h"
@@ -45,11 +46,14 @@ class ServerFlowCore {
     kLost,    // another disk, or it holds what it should not: not this replica any more
   };
 
-  explicit ServerFlowCore(FlowOptions options) : options_(options) {}
+  explicit ServerFlowCore(FlowOptions options) : options_(options), window_(options.window) {}
+  void SetDistance(Duration distance) { distance_ = distance; }
 
   // A new connection; answers that come from older ones are not passed on. A lost one.
   void Connected(Instant now);
   void Disconnected();
+  // The first connection, to a server that has just welcomed the loglet. It needs no hello.
+  void Welcomed(Instant now);
 
   struct Request {
     RequestId id;
@@ -89,6 +93,9 @@ class ServerFlowCore {
   Instant next_beat() const;
 
   FlowOptions options_;
+  SendWindow window_;
+  Duration distance_{0};
+  Instant opens_at_ = Instant::Max();  // for batches that wait
   State state_ = State::kDown;
   Offset acked_;       // durable on this server
   Offset next_;        // everything below was sent on this connection or need not be sent

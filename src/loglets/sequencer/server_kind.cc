@@ -80,7 +80,7 @@ Task<StatusOr<Params>> ServerKind::ChooseParams(ProposeRequest, Roll roll) {
   VLOG_CO_RETURN_IF_ERROR(copies);
   std::vector<SequencerId> sequencers =
       SequencersOf(roll.wanted, copies->replicas, roll.census.nodes);
-  co_return co_await ChooseSequencer(*std::move(copies), std::move(sequencers));
+  co_return co_await ChooseSequencer(*std::move(copies), std::move(sequencers), roll.census.nodes);
 }
 
 Task<std::vector<NodeId>> ServerKind::FindCandidates(Wanted wanted) const {
@@ -97,7 +97,8 @@ Task<std::vector<NodeId>> ServerKind::FindCandidates(Wanted wanted) const {
 }
 
 Task<StatusOr<Params>> ServerKind::ChooseSequencer(Copies copies,
-                                                   std::vector<SequencerId> sequencers) {
+                                                   std::vector<SequencerId> sequencers,
+                                                   Census census) {
   std::stable_partition(sequencers.begin(), sequencers.end(), [this](const SequencerId& each) {
     return peers_.ImpairmentOf(each.node).empty();
   });
@@ -109,6 +110,15 @@ Task<StatusOr<Params>> ServerKind::ChooseSequencer(Copies copies,
   for (size_t i = 0; i < sequencers.size(); ++i) {
     StatusOr<Params> params = MakeParams(copies.replicas, copies.write_quorum, sequencers[i]);
     VLOG_CO_RETURN_IF_ERROR(params);
+    // The census has just shown which servers this node reaches.
+    auto reached = [&census](const Replica& each) {
+      return census.contains(each.node) && census[each.node].disk == each.disk;
+    };
+    if (sequencers[i].node == peers_.identity().node &&
+        std::ranges::count_if(copies.replicas, reached) >= copies.write_quorum) {
+      (*answers)[i] = absl::OkStatus();
+      break;
+    }
     auto answered = [answers, heard, i](StatusOr<rpc::Reply> reply) {
       (*answers)[i] = reply.status();
       heard->NotifyAll();
@@ -230,6 +240,13 @@ Task<StatusOr<std::shared_ptr<Loglet>>> ServerKind::Open(LogletId id, std::strin
   std::shared_ptr<Loglet> loglet = NewLoglet(client, known_tail);
   if (!known_tail) co_await SequencerLoglet::WarmUp(client);
   co_return loglet;
+}
+
+std::shared_ptr<Loglet> ServerKind::OpenAtOnce(const LogletId& id, const std::string& params) {
+  StatusOr<Params> decoded = DecodeParams(params);
+  // Opening an owned loglet uses its claim up.
+  if (!decoded.ok() || decoded->owned()) return nullptr;
+  return NewLoglet(NewClient(id, *std::move(decoded)), std::nullopt);
 }
 
 std::shared_ptr<Loglet> ServerKind::NewLoglet(std::shared_ptr<LogletClient> client,

@@ -35,6 +35,7 @@ class ServerKind : public LogletKind {
   Task<StatusOr<Rehomed>> Rehome(RehomeRequest request) override;
   Task<StatusOr<std::shared_ptr<Loglet>>> Open(LogletId id, std::string params,
                                                std::optional<Offset> known_tail) override;
+  std::shared_ptr<Loglet> OpenAtOnce(const LogletId& id, const std::string& params) override;
   Task<Status> Drop(std::string log, SegmentIndex from, SegmentIndex to) override;
 
   // Who may hold the copies of a new loglet, and who of them answers.
@@ -46,7 +47,8 @@ class ServerKind : public LogletKind {
   Task<StatusOr<Roll>> CallRoll(Wanted wanted);
   // With the first of `sequencers` that itself reaches a write quorum of the copies. That a client
   // reaches it is not enough (race 24). All are asked at once.
-  Task<StatusOr<Params>> ChooseSequencer(Copies copies, std::vector<SequencerId> sequencers);
+  Task<StatusOr<Params>> ChooseSequencer(Copies copies, std::vector<SequencerId> sequencers,
+                                         on_nodes::Census census);
   // Until all have answered, or a moment longer than until they are `enough`.
   Task<StatusOr<on_nodes::CensusResult>> AskNodes(std::vector<NodeId> nodes,
                                                   on_nodes::Enough enough);

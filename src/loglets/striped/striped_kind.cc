@@ -103,7 +103,8 @@ class StripedKind final : public LogletKind {
     }
     std::vector<Task<StatusOr<Params>>> choices;
     for (striped::PartPlan& plan : *plans) {
-      choices.push_back(part_kind_.ChooseSequencer(plan.copies, plan.sequencers));
+      choices.push_back(
+          part_kind_.ChooseSequencer(plan.copies, plan.sequencers, roll->census.nodes));
     }
     std::vector<StatusOr<Params>> chosen = co_await RunAll(scheduler_, std::move(choices));
     Parts parts;
@@ -144,14 +145,18 @@ class StripedKind final : public LogletKind {
                                                std::optional<Offset> known_tail) override {
     StatusOr<Parts> parts = DecodeParts(params);
     VLOG_CO_RETURN_IF_ERROR(parts);
-    std::vector<std::shared_ptr<sequencer::LogletClient>> clients;
-    for (Params& part : *parts) {
-      clients.push_back(part_kind_.NewClient(PartOf(id, clients.size()), std::move(part)));
-    }
+    auto clients = NewClients(id, *std::move(parts));
     if (!known_tail) co_await sequencer::SequencerLoglet::WarmUp(clients.front());
     std::shared_ptr<Loglet> loglet =
         std::make_shared<striped::StripedLoglet>(clients, known_tail, inline_bytes_);
     co_return loglet;
+  }
+
+  std::shared_ptr<Loglet> OpenAtOnce(const LogletId& id, const std::string& params) override {
+    StatusOr<Parts> parts = DecodeParts(params);
+    if (!parts.ok()) return nullptr;
+    return std::make_shared<striped::StripedLoglet>(NewClients(id, *std::move(parts)), std::nullopt,
+                                                    inline_bytes_);
   }
 
   Task<Status> Drop(std::string log, SegmentIndex from, SegmentIndex to) override {
@@ -227,6 +232,14 @@ class StripedKind final : public LogletKind {
   }
 
  private:
+  std::vector<std::shared_ptr<sequencer::LogletClient>> NewClients(const LogletId& id,
+                                                                   Parts parts) {
+    std::vector<std::shared_ptr<sequencer::LogletClient>> clients;
+    for (Params& part : parts)
+      clients.push_back(part_kind_.NewClient(PartOf(id, clients.size()), std::move(part)));
+    return clients;
+  }
+
   // The chain does not know where a stripe ends. Every body with a pointer is on W servers, so the
   // highest tail of any N - W + 1 undamaged ones covers them all. With fewer, the pointers tell.
   Task<StatusOr<Offset>> FindStripeEnd(RehomeRequest request, Parts parts) {

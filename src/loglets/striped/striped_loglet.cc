@@ -126,6 +126,17 @@ void StripedLoglet::Order() {
   if (broken_) unsent_.clear();
 }
 
+bool StripedLoglet::takes_early_appends() {
+  return SequencerLoglet::takes_early_appends() &&
+         std::ranges::all_of(stripes_,
+                             [](const Stripe& each) { return each.loglet->takes_early_appends(); });
+}
+
+void StripedLoglet::StopAppends() {
+  SequencerLoglet::StopAppends();
+  for (const Stripe& stripe : stripes_) stripe.loglet->StopAppends();
+}
+
 Task<StatusOr<Sealed>> StripedLoglet::Seal(std::string proposal) {
   std::shared_ptr<StripedLoglet> self = Self();
   StatusOr<Sealed> sealed = co_await SequencerLoglet::Seal(std::move(proposal));

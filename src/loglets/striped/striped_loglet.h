@@ -28,6 +28,8 @@ class StripedLoglet final : public sequencer::SequencerLoglet {
   // The stripes are trimmed only if the loglet was opened with its end.
   Task<StatusOr<Offset>> Trim(Offset to) override;
   Task<StatusOr<Sealed>> Seal(std::string proposal) override;
+  bool takes_early_appends() override;
+  void StopAppends() override;
 
  private:
   struct Stripe {

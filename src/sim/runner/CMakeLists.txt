@@ -14,7 +14,7 @@ endif()
 set(built_in "")
 foreach(name cluster cluster-lossy cluster-disks cluster-kinds cluster-kinds-disks
              cluster-certificates cluster-rivals raft-rivals consumers workflows replicas replica-mistakes kv
-             random)
+             far-swaps random)
   file(READ built_in/${name}.vlog text)
   string(APPEND built_in "{\"${name}\", R\"vlog(${text})vlog\"},\n")
   set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS built_in/${name}.vlog)

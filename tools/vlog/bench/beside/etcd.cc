@@ -1,4 +1,5 @@
 // etcd: puts over gRPC, to its leader.
+#include "vlog/bench/beside/etcd_dialog.h"
 #include "vlog/bench/beside/peer.h"
 
 namespace vlog::cli::bench::beside {
@@ -46,9 +47,22 @@ class EtcdPeer final : public Peer {
   }
 
   std::string scheme() const override { return "etcd"; }
+#ifdef VLOG_HAS_NGHTTP2
+  static constexpr const char* kClient = "libnghttp2";
+  bool has_dialog() const override { return true; }
+  uint32_t ConnectionsFor(uint32_t) const override { return 1; }
+  std::unique_ptr<Dialog> NewDialog(const std::string& address, const std::string&,
+                                    uint32_t) const override {
+    return NewEtcdDialog(address);
+  }
+#else
+  static constexpr const char* kClient = "gRPC's C++ library, which slows etcd down";
+#endif
   std::string Terms(const std::string&) const override {
-    return "three members with default settings; a put over gRPC to the leader, fsynced by a "
-           "majority";
+    return absl::StrCat(
+        "three members with default settings; a put over gRPC to the leader, fsynced by a "
+        "majority; the client is ",
+        kClient);
   }
 };
 

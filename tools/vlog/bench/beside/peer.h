@@ -67,8 +67,10 @@ class Peer {
   virtual bool copies() const { return true; }
   // How many connections to a server carry the load of so many writers best.
   virtual uint32_t ConnectionsFor(uint32_t writers) const { return writers; }
-  // Of its URL, if it is an engine. Those are written through their drivers, others by a Dialog.
+  // Of its URL, if it is an engine.
   virtual std::string scheme() const { return ""; }
+  // Without a Dialog, it is written through its engine's driver.
+  virtual bool has_dialog() const { return scheme().empty(); }
   // Of one connection to `address`; `writer`: its number, from 0.
   virtual std::unique_ptr<Dialog> NewDialog(const std::string& /*address*/,
                                             const std::string& /*version*/,

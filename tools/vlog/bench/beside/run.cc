@@ -82,7 +82,7 @@ Task<Status> PeerRun::Write(Duration time, Result* result) {
 }
 
 Task<StatusOr<Outlets>> PeerRun::Connect() {
-  if (!peer_.scheme().empty()) {
+  if (!peer_.has_dialog()) {
     co_return co_await EngineWriter::Connect(env_.get(), processes_.url(), setup_.writers);
   }
   async::Scheduler& scheduler = env_->scheduler();
