@@ -6,6 +6,14 @@
 
 namespace vlog::loglets::sequencer {
 
+namespace {
+
+// While writers append right after each commit, their next batch carries the known tail for free.
+constexpr Duration kPromptWithin = std::chrono::microseconds(400);
+constexpr uint64_t kPromptRequests = 8;
+
+}  // namespace
+
 void ServerFlowCore::Connected(Instant now) {
   Disconnected();
   if (state_ == State::kDown) Restart(now);
@@ -52,10 +60,19 @@ std::optional<ServerFlowCore::Request> ServerFlowCore::Next(BatchLogCore& log, I
     return Make(Offset(), now);
   }
   if (state_ != State::kOpen) return std::nullopt;
-  if (std::optional<Request> request = NextBatches(log, now)) return request;
+  if (std::exchange(committed_, log.committed()) != log.committed()) committed_at_ = now;
+  push_at_ = Instant::Max();
+  if (std::optional<Request> request = NextBatches(log, now)) {
+    prompt_ = now - committed_at_ < kPromptWithin ? prompt_ + 1 : 0;
+    return request;
+  }
   // A known tail is pushed one at a time; what follows it carries the next.
   Offset known = std::min(log.committed(), next_);
   bool push = waiters_ && known > known_sent_ && in_flight_.size() == with_batches_;
+  if (push && prompt_ >= kPromptRequests && now < committed_at_ + kPromptWithin) {
+    push_at_ = committed_at_ + kPromptWithin;
+    push = false;
+  }
   bool beat = in_flight_.empty() && now >= next_beat();
   if (push || beat) return Make(known, now);
   return std::nullopt;
@@ -141,7 +158,7 @@ void ServerFlowCore::OnReply(RequestId id, const ServerWord& word, Offset assign
 Instant ServerFlowCore::due() const {
   if (state_ == State::kHello) return restart_ && in_flight_.empty() ? restart_at_ : Instant::Max();
   if (state_ != State::kOpen) return Instant::Max();
-  return in_flight_.empty() ? next_beat() : opens_at_;
+  return std::min(push_at_, in_flight_.empty() ? next_beat() : opens_at_);
 }
 
 Instant ServerFlowCore::next_beat() const {

@@ -108,7 +108,11 @@ class ServerFlowCore {
   bool restart_ = false;  // once nothing is in flight: a hello, at restart_at_
   Instant restart_at_;
   Instant last_sent_;
-  Instant last_news_;     // the last request that told anything new
+  Instant last_news_;  // the last request that told anything new
+  Offset committed_;
+  Instant committed_at_;
+  uint64_t prompt_ = 0;  // requests in a row that followed a commit at once
+  Instant push_at_ = Instant::Max();
   bool waiters_ = false;  // at the server
   bool full_ = false;
 };

@@ -19,36 +19,62 @@ Task<StatusOr<Tail>> TailRounds::Check(std::shared_ptr<TailRounds> self) {
 void TailRounds::Begin(uint64_t round) {
   round_ = round;
   core_.emplace(client_->params, client_->timing().tail_check, client_->Now());
+  deferred_.clear();
+  awaited_ = std::exchange(answered_, 0);
+  if (!still_) awaited_.reset();
   Pump();
 }
 
+void TailRounds::Send(const TailCheckCore::Ask& ask) {
+  const ClientTiming timing = client_->timing();
+  TimedTailRequest request{ask.request, timing.tail_check.bound};
+  auto answered = [self = shared_from_this(), round = round_,
+                   server = ask.server](StatusOr<ServerAnswer> answer) {
+    bool old = self->round_ != round || self->finished_ == round;
+    if (old) return;
+    if (absl::IsPermissionDenied(answer.status())) return self->Finish(answer.status());
+    if (!answer.ok()) return self->Widen();
+    self->answered_.set(server);
+    self->awaited_.reset(server);
+    self->core_->OnWord(server, answer->word, self->client_->Now());
+    self->Pump();
+  };
+  client_->Ask(ask.server, kTailMethod, request, request.wait + timing.answer, std::move(answered));
+}
+
+void TailRounds::Widen() {
+  awaited_.reset();
+  for (const TailCheckCore::Ask& ask : std::exchange(deferred_, {})) Send(ask);
+}
+
 void TailRounds::Pump() {
-  for (const TailCheckCore::Ask& ask : core_->TakeOutput()) {
-    TimedTailRequest request{ask.request, client_->timing().tail_check.bound};
-    auto answered = [self = shared_from_this(), round = round_,
-                     server = ask.server](StatusOr<ServerAnswer> answer) {
-      bool old = self->round_ != round || self->finished_ == round;
-      if (old) return;
-      if (absl::IsPermissionDenied(answer.status())) return self->Finish(answer.status());
-      if (!answer.ok()) return;
-      self->core_->OnWord(server, answer->word, self->client_->Now());
-      self->Pump();
-    };
-    Duration patience = request.wait + client_->timing().answer;
-    client_->Ask(ask.server, kTailMethod, request, patience, std::move(answered));
-  }
+  constexpr Duration kHedge = std::chrono::milliseconds(2);
   if (core_->result()) return Finish(*core_->result());
-  auto tick = [weak = weak_from_this(), round = round_] {
+  for (const TailCheckCore::Ask& ask : core_->TakeOutput()) {
+    if (awaited_[ask.server]) {
+      Send(ask);
+    } else {
+      deferred_.push_back(ask);
+    }
+  }
+  if (awaited_.none()) Widen();
+  auto tick = [weak = weak_from_this()] {
     std::shared_ptr<TailRounds> self = weak.lock();
-    if (self == nullptr || self->round_ != round || self->finished_ == round) return;
-    if (self->client_->Now() < self->core_->next_tick()) return;  // a later one is set
+    if (self == nullptr) return;
+    self->awaited_.reset();
     self->core_->Tick(self->client_->Now());
     self->Pump();
   };
-  client_->env.scheduler().StartTimer(core_->next_tick(), std::move(tick));
+  async::Scheduler& scheduler = client_->env.scheduler();
+  const async::TimerId earlier = std::exchange(
+      timer_, scheduler.StartTimer(awaited_.any() ? client_->Now() + kHedge : core_->next_tick(),
+                                   std::move(tick)));
+  if (earlier != 0) scheduler.CancelTimer(earlier);
 }
 
 void TailRounds::Finish(StatusOr<TailCheckCore::Answer> result) {
+  client_->env.scheduler().CancelTimer(std::exchange(timer_, 0));
+  still_ = result.ok() && last_.ok() && result->tail == last_->tail;
   finished_ = round_;
   last_ = std::move(result);
   if (last_.ok() && last_->sealed) client_->LearnSealed();

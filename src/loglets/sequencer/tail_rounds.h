@@ -2,8 +2,10 @@
 #ifndef VLOG_LOGLETS_SEQUENCER_TAIL_ROUNDS_H_
 #define VLOG_LOGLETS_SEQUENCER_TAIL_ROUNDS_H_
 
+#include <bitset>
 #include <memory>
 #include <optional>
+#include <vector>
 
 #include "loglets/loglet.h"
 #include "loglets/sequencer/loglet_client.h"
@@ -24,6 +26,8 @@ class TailRounds : public std::enable_shared_from_this<TailRounds> {
  private:
   void Begin(uint64_t round);
   void Pump();
+  void Send(const TailCheckCore::Ask& ask);
+  void Widen();
   void Finish(StatusOr<TailCheckCore::Answer> result);
 
   std::shared_ptr<LogletClient> client_;
@@ -33,6 +37,12 @@ class TailRounds : public std::enable_shared_from_this<TailRounds> {
   uint64_t finished_ = 0;
   StatusOr<TailCheckCore::Answer> last_;  // of round finished_
   async::Event over_;
+  // While the tail stands still, a round first asks only the servers that ended the one before.
+  std::bitset<kMaxReplicas> answered_;
+  std::bitset<kMaxReplicas> awaited_;  // none: all questions are sent
+  std::vector<TailCheckCore::Ask> deferred_;
+  bool still_ = false;
+  async::TimerId timer_ = 0;
 };
 
 }  // namespace vlog::loglets::sequencer
