@@ -16,12 +16,19 @@ constexpr size_t kSalvagedBodyBytes = 16 << 20;
 
 // Up to the first entry that is no sound batch.
 std::vector<loglets::StoredBatch> ToBatches(const loglets::Remains& remains,
-                                            const std::vector<storage::Entry>& entries) {
+                                            const std::vector<storage::Entry>& entries,
+                                            const loglets::Remains::Place& place) {
   std::vector<loglets::StoredBatch> batches;
   for (const storage::Entry& entry : entries) {
-    std::optional<loglets::StoredBatch> stored = remains.to_batch(entry);
-    if (!stored || !ValidateBatch(stored->batch).ok()) break;
-    batches.push_back(*std::move(stored));
+    std::vector<loglets::StoredBatch> held;
+    if (remains.to_batches) {
+      held = remains.to_batches(entry, place);
+    } else if (auto stored = remains.to_batch(entry)) {
+      held.push_back(*std::move(stored));
+    }
+    auto sound = [](const loglets::StoredBatch& each) { return ValidateBatch(each.batch).ok(); };
+    if (held.empty() || !std::ranges::all_of(held, sound)) break;
+    batches.insert(batches.end(), held.begin(), held.end());
   }
   return batches;
 }
@@ -50,7 +57,7 @@ Task<StatusOr<std::optional<Batch>>> FindBody(const std::vector<SalvagedPart>* s
     if (place.from >= place.to) continue;
     auto read = co_await ReadPlace(&part, place, 1);
     VLOG_CO_RETURN_IF_ERROR(read);
-    std::vector<loglets::StoredBatch> bodies = ToBatches(remains, read->entries);
+    std::vector<loglets::StoredBatch> bodies = ToBatches(remains, read->entries, place);
     if (!bodies.empty()) found = loglets::striped::Resolve(pointer, bodies.front().batch);
   }
   co_return std::move(found);
@@ -134,7 +141,7 @@ class SalvagedLog final : public LogSource {
       }
       StatusOr<storage::JournalRead> read = co_await ReadPlace(&part, place, kSalvageReadBytes);
       VLOG_CO_RETURN_IF_ERROR(read);
-      std::vector<loglets::StoredBatch> batches = ToBatches(remains, read->entries);
+      std::vector<loglets::StoredBatch> batches = ToBatches(remains, read->entries, place);
       if (segment.stripes && !batches.empty()) {
         resume = std::min(resume, std::max(batches.front().end(), from + 1));
         Status resolved = co_await ResolvePointers(&*segment.stripes, &batches);

@@ -16,7 +16,7 @@ vlog_library(loglet_on_nodes
 vlog_library(loglet_sequencer
   SOURCES sequencer/append_queue.cc sequencer/batch_log_core.cc sequencer/copy_poll.cc
           sequencer/log_server_core.cc sequencer/log_server_host.cc
-          sequencer/log_server_state_core.cc sequencer/loglet_client.cc sequencer/params.cc
+          sequencer/bundle_core.cc sequencer/log_server_state_core.cc sequencer/loglet_client.cc sequencer/params.cc
           sequencer/owner_store.cc sequencer/pull.cc sequencer/server_filler.cc sequencer/server_kind.cc
           sequencer/placement_core.cc sequencer/reach.cc sequencer/rehome_core.cc
           sequencer/rehome_run.cc sequencer/repair_core.cc sequencer/seal_core.cc

@@ -33,6 +33,8 @@ struct Remains {
   std::function<Place(Offset from, Offset to)> find;
   // None: the entry is no batch that counts.
   std::function<std::optional<StoredBatch>(const storage::Entry&)> to_batch;
+  // Instead of `to_batch`, where an entry may hold several: those at this place.
+  std::function<std::vector<StoredBatch>(const storage::Entry&, const Place&)> to_batches = {};
 };
 
 // Offsets of the records that some streams of one loglet hold together.

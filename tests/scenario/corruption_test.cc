@@ -104,6 +104,30 @@ TEST_CASE("Corruption: a replica with eight patches survives a kill") {
   scene.CheckAll();
 }
 
+TEST_CASE("Corruption: an entry with the records of many writers is repaired") {
+  Scene scene(OfKind("sequencer"));
+  std::vector<std::unique_ptr<virtuallog::Appender>> writers(64);
+  for (auto& each : writers) each = scene.log->NewAppender();
+  const uint64_t before = scene.Journal(3).stats.bytes;
+  scene.acknowledged.resize(6 + 2 * writers.size());
+  for (size_t i = 0; i < 2 * writers.size(); ++i) {
+    const std::string record = absl::StrCat("<record ", 100 + i, ">", std::string(88, '.'));
+    writers[i % 64]->Append(record, [&scene, record](StatusOr<Lsn> at) {
+      scene.acknowledged.at(at.value().value()) = record;
+    });
+    if (i % 64 == 63) scene.nodes.RunFor(std::chrono::milliseconds(100));
+  }
+  CHECK((scene.Journal(3).stats.bytes - before) / 128 < 150);
+  REQUIRE(scene.Flip(3, 200) == 1);
+  CHECK(scene.Verify().at(NodeId(3)).found == 1);
+  scene.nodes.RunFor(minutes(1));
+  scene.Restart(3);
+  scene.Flip(1, 210);
+  scene.Flip(2, 190);
+  scene.CheckAll();
+  scene.user.env->Crash();
+}
+
 TEST_CASE("Corruption: replicas repair each other, around a record that none of them has") {
   Scene scene(OfKind(GENERATE("sequencer", "striped", "raft", "paxos")));
   REQUIRE(scene.user.Run(scene.log->Reconfigure("", "test")).ok());

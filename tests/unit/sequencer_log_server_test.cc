@@ -42,6 +42,33 @@ TEST_CASE("Log server: a duplicate writes nothing and is answered by the durable
   CHECK(server.answer(late).durable_tail == Offset(2));
 }
 
+TEST_CASE("Log server: small batches share an entry, which an older format cannot hold") {
+  TestServer server;
+  const std::vector<PlacedBatch> batches = {Placed(0, 2), Placed(2, 3), Placed(5), Placed(6),
+                                            Placed(7)};
+  CHECK(server.Replayed().Encode()[0] == 2);
+  ReplyTo stored = server.Store(0, batches);
+  server.Sync();
+  CHECK(server.answer(stored).durable_tail == Offset(8));
+  LogServerState decoded;
+  REQUIRE(decoded.Decode(server.Replayed().Encode()).ok());
+  CHECK(decoded.Encode()[0] == 3);
+  REQUIRE(server.synced.size() == 1);
+  storage::Entry entry = server.synced[0];
+  const std::vector<PlacedBatch> back = LogServerState::ToBatches(entry, Offset(3), Offset(7));
+  REQUIRE(back.size() == 3);
+  for (size_t i = 0; i < back.size(); ++i) {
+    CHECK(back[i].first == batches[i + 1].first);
+    CHECK(back[i].batch.header == batches[i + 1].batch.header);
+    CHECK(back[i].batch.body == batches[i + 1].batch.body);
+    CHECK(back[i].batch.body_crc == batches[i + 1].batch.body_crc);
+  }
+  while (!entry.payload.empty()) {
+    entry.payload = entry.payload.Slice(0, entry.payload.size() - 1);
+    CHECK(LogServerState::ToBatches(entry, Offset(), Offset(8)).empty());
+  }
+}
+
 TEST_CASE("Log server: a gap is refused and a batch across the tail fits nothing") {
   TestServer server;
   server.Store(0, {Placed(0, 2)});

@@ -157,10 +157,11 @@ ReadReply ModelWorld::ReadAt(size_t number, const ReadRequest& request) {
   // The shell's half: from the journal.
   Offset at = request.from;
   for (const storage::Entry& entry : server.synced) {
-    bool batch = entry.type == kStoreEntry || entry.type == kRepairEntry;
+    bool batch = entry.count > 0;
     if (!batch || Offset(entry.first + entry.count) <= at || at >= reply.next) continue;
     if (Offset(entry.first) > at) break;
-    reply.batches.push_back(*LogServerState::ToBatch(entry));
+    for (PlacedBatch& each : LogServerState::ToBatches(entry, at, reply.next))
+      reply.batches.push_back(each);
     at = reply.batches.back().end();
     if (Chance(0.3)) break;
   }

@@ -80,10 +80,8 @@ struct Cluster {
     ReadReply reply = at(server).core.Plan(request);
     if (reply.code != ReadCode::kBatches) return reply;
     for (const storage::Entry& entry : at(server).synced) {
-      bool batch = entry.type == kStoreEntry || entry.type == kRepairEntry;
-      if (!batch || Offset(entry.first) < request.from || Offset(entry.first) >= reply.next)
-        continue;
-      reply.batches.push_back(*LogServerState::ToBatch(entry));
+      for (PlacedBatch& each : LogServerState::ToBatches(entry, request.from, reply.next))
+        reply.batches.push_back(each);
     }
     return reply;
   }

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/check.h"
+#include "loglets/sequencer/bundle_core.h"
 
 namespace vlog::loglets::sequencer {
 
@@ -172,17 +173,23 @@ ServerCode LogServerCore::TakeBatches(const std::vector<PlacedBatch>& batches,
                                       LogServerEntryType type, Offset known, SequencerId from,
                                       Offset* end) {
   output_.persist.reserve(batches.size());
-  for (const PlacedBatch& placed : batches) {
+  for (std::span rest(batches); !rest.empty();) {
+    const PlacedBatch& placed = rest.front();
+    size_t count = 1;
     Offset accepted = accepted_tail();
     bool held = placed.first < accepted;
     if (held && placed.end() > accepted) return ServerCode::kMalformed;
     if (!held) {
       if (placed.first > accepted && placed.first > known) return ServerCode::kGap;
       SkipToKnown(placed.first);
-      Write(LogServerState::BatchEntry(type, placed, known, from), false);
-      journaled_ = placed.end();
+      if (type == kStoreEntry) count = CountToBundle(rest);
+      Write(count > 1 ? LogServerState::BundleEntry(rest.first(count), known, from)
+                      : LogServerState::BatchEntry(type, placed, known, from),
+            false);
+      journaled_ = rest[count - 1].end();
     }
-    *end = placed.end();
+    *end = rest[count - 1].end();
+    rest = rest.subspan(count);
   }
   return ServerCode::kOk;
 }
@@ -265,7 +272,7 @@ void LogServerCore::Drop(const InFlight& refused) {
   } else if (!refused.control && seal_ && refused.ticket < *seal_) {
     settle_ = true;
   }
-  bool store = refused.entry.type == kStoreEntry;
+  bool store = refused.entry.type == kStoreEntry || refused.entry.type == kBundleEntry;
   std::erase_if(stores_, [&](const PendingStore& pending) {
     bool waits = store && pending.until > Offset(refused.entry.first);
     if (waits) Send(pending.to, ServerCode::kFull);

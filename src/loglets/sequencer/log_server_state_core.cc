@@ -6,11 +6,14 @@
 #include "base/coding.h"
 #include "base/crc32c.h"
 #include "loglets/on_nodes/patch_state_core.h"
+#include "loglets/sequencer/bundle_core.h"
 
 namespace vlog::loglets::sequencer {
 namespace {
 
-constexpr uint8_t kFormatVersion = 2;
+// Format 3 differs only in that the stream has bundles, which older versions must refuse.
+constexpr uint8_t kFormatVersion = 3;
+constexpr uint8_t kUnbundledFormat = 2;
 constexpr size_t kSourceBytes = 4 * sizeof(uint64_t);  // known tail, sequencer
 // In the first format a sequencer had no disk.
 constexpr size_t kOldSourceBytes = 3 * sizeof(uint64_t);
@@ -41,6 +44,15 @@ storage::Entry LogServerState::BatchEntry(LogServerEntryType type, const PlacedB
   PutFixed(&entry.meta, sequencer.disk.value());
   entry.payload = placed.batch.body;
   entry.payload_crc = placed.batch.body_crc;
+  return entry;
+}
+
+storage::Entry LogServerState::BundleEntry(std::span<const PlacedBatch> batches, Offset known,
+                                           SequencerId sequencer) {
+  storage::Entry entry = BatchEntry(kBundleEntry, batches.front(), known, sequencer);
+  entry.count = static_cast<uint32_t>(batches.back().end() - batches.front().first);
+  entry.payload = Bytes(EncodeBundle(batches));
+  entry.payload_crc = Crc32c(entry.payload.view());
   return entry;
 }
 
@@ -78,7 +90,7 @@ storage::Entry LogServerState::SettleEntry(Offset tail) {
 
 StatusOr<PlacedBatch> LogServerState::ToBatch(const storage::Entry& entry) {
   std::string_view meta = entry.meta;
-  if (meta.size() != kBatchHeaderBytes + kSourceBytes) {
+  if (meta.size() != kBatchHeaderBytes + kSourceBytes || entry.type == kBundleEntry) {
     return absl::DataLossError("malformed batch entry of a log server");
   }
   StatusOr<BatchHeader> header = DecodeBatchHeader(meta.substr(0, kBatchHeaderBytes));
@@ -91,12 +103,26 @@ StatusOr<PlacedBatch> LogServerState::ToBatch(const storage::Entry& entry) {
   return placed;
 }
 
+std::vector<PlacedBatch> LogServerState::ToBatches(const storage::Entry& entry, Offset from,
+                                                   Offset to) {
+  std::vector<PlacedBatch> batches;
+  if (entry.type == kBundleEntry) {
+    batches = DecodeBundle(entry.payload, Offset(entry.first), Offset(entry.first + entry.count));
+  } else if (StatusOr<PlacedBatch> placed = ToBatch(entry); placed.ok()) {
+    batches.push_back(*std::move(placed));
+  }
+  std::erase_if(batches,
+                [&](const PlacedBatch& each) { return each.end() <= from || each.first >= to; });
+  return batches;
+}
+
 Status LogServerState::Check(const storage::Entry& entry) const {
-  if (entry.type < kStoreEntry || entry.type > kSettleEntry) {
+  if (entry.type < kStoreEntry || entry.type > kBundleEntry) {
     return OtherFormat(absl::StrCat("entry of type ", entry.type, " of a log server"),
                        kFormatVersion + 1);
   }
-  if (entry.type != kStoreEntry && entry.type != kRepairEntry) return absl::OkStatus();
+  if (entry.type != kStoreEntry && entry.type != kRepairEntry && entry.type != kBundleEntry)
+    return absl::OkStatus();
   if (entry.meta.size() == kBatchHeaderBytes + kOldSourceBytes) {
     return OtherFormat("batch entry of a log server", 1);
   }
@@ -109,6 +135,7 @@ void LogServerState::Apply(const storage::Entry& entry) {
   switch (entry.type) {
     case kStoreEntry:
     case kRepairEntry:
+    case kBundleEntry:
       ApplyBatch(entry);
       break;
     case kSkipEntry:
@@ -135,6 +162,7 @@ void LogServerState::Apply(const storage::Entry& entry) {
 
 void LogServerState::ApplyBatch(const storage::Entry& entry) {
   VLOG_CHECK(entry.first == tail_.value(), "batches follow each other");
+  bundled_ = bundled_ || entry.type == kBundleEntry;
   bool repair = entry.type == kRepairEntry;
   VLOG_CHECK(repair || !seal_recorded_, "no store follows the seal in the journal");
   Decoder in(std::string_view(entry.meta).substr(kBatchHeaderBytes));
@@ -188,7 +216,7 @@ Offset LogServerState::NextHeld(Offset from) const {
 
 std::string LogServerState::Encode() const {
   std::string out;
-  PutFixed(&out, kFormatVersion);
+  PutFixed(&out, bundled_ ? kFormatVersion : kUnbundledFormat);
   for (Offset position : {trim_, tail_, known_, possible_}) PutFixed(&out, position.value());
   PutFixed(&out, static_cast<uint8_t>(sealed_));
   PutFixed(&out, static_cast<uint8_t>(seal_recorded_));
@@ -208,7 +236,8 @@ std::string LogServerState::Encode() const {
 Status LogServerState::Decode(std::string_view data) {
   Decoder in(data);
   auto version = in.Fixed<uint8_t>();
-  if (in.ok() && version != kFormatVersion) {
+  bundled_ = version == kFormatVersion;
+  if (in.ok() && !bundled_ && version != kUnbundledFormat) {
     return OtherFormat("state of a log server", version);
   }
   for (Offset* position : {&trim_, &tail_, &known_, &possible_}) {
@@ -249,10 +278,8 @@ Remains RemainsOf(storage::StreamId stream, const LogServerState* state) {
     return Remains::Place{from.value(), std::min(state->HeldUntil(from), to).value(),
                           state->NextHeld(from)};
   };
-  remains.to_batch = [](const storage::Entry& entry) -> std::optional<StoredBatch> {
-    StatusOr<StoredBatch> batch = LogServerState::ToBatch(entry);
-    if (!batch.ok()) return std::nullopt;
-    return *std::move(batch);
+  remains.to_batches = [](const storage::Entry& entry, const Remains::Place& place) {
+    return LogServerState::ToBatches(entry, Offset(place.from), Offset(place.to));
   };
   return remains;
 }

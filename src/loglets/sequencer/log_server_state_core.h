@@ -13,6 +13,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 
 #include "loglets/remains.h"
@@ -31,6 +32,7 @@ enum LogServerEntryType : uint16_t {
   kRepairEntry = 4,  // a batch from a sealer
   kTrimEntry = 5,    // `first`: the trim point
   kSettleEntry = 6,  // what the seal counted above the tail was refused: the tail is exact
+  kBundleEntry = 7,  // several batches from the sequencer; the meta is that of the first
 };
 
 // Positions are offsets of the loglet. Thread rule: none, plain data.
@@ -39,12 +41,16 @@ class LogServerState final : public storage::StreamState {
   // The entries; the shell sets their stream. `known`: see StoreRequest::known_tail.
   static storage::Entry BatchEntry(LogServerEntryType type, const PlacedBatch& placed, Offset known,
                                    SequencerId sequencer);
+  static storage::Entry BundleEntry(std::span<const PlacedBatch> batches, Offset known,
+                                    SequencerId sequencer);
   static storage::Entry SkipEntry(Offset to, Offset known);
   static storage::Entry SealEntry(Offset tail, const std::string& proposal);
   static storage::Entry TrimEntry(Offset to, Offset known);
   static storage::Entry SettleEntry(Offset tail);
   // The batch of a store or repair entry that was read back. kDataLoss.
   static StatusOr<PlacedBatch> ToBatch(const storage::Entry& entry);
+  // The same for any entry with batches: those that overlap [from, to). None if it is malformed.
+  static std::vector<PlacedBatch> ToBatches(const storage::Entry& entry, Offset from, Offset to);
 
   Status Check(const storage::Entry& entry) const override;
   void Apply(const storage::Entry& entry) override;
@@ -93,6 +99,7 @@ class LogServerState final : public storage::StreamState {
   Offset tail_;
   Offset known_;
   Offset possible_;
+  bool bundled_ = false;  // the stream has had a bundle
   bool sealed_ = false;
   bool seal_recorded_ = false;
   std::string proposal_;                  // of the first sealer

@@ -18,13 +18,14 @@ LogServerState StateOf(const storage::Journal& journal, const LogletId& id) {
 }
 
 // The batches of what was read, as long as they follow each other.
-std::vector<PlacedBatch> ToBatches(const std::vector<storage::Entry>& entries) {
+std::vector<PlacedBatch> ToBatches(const std::vector<storage::Entry>& entries, Offset from,
+                                   Offset to) {
   std::vector<PlacedBatch> batches;
   for (const storage::Entry& entry : entries) {
-    StatusOr<PlacedBatch> placed = LogServerState::ToBatch(entry);
-    bool follows = placed.ok() && (batches.empty() || placed->first == batches.back().end());
-    if (!follows || batches.size() == kMaxBatches) break;
-    batches.push_back(*std::move(placed));
+    for (PlacedBatch& placed : LogServerState::ToBatches(entry, from, to)) {
+      if (placed.first > from || batches.size() == kMaxBatches) return batches;
+      from = batches.emplace_back(std::move(placed)).end();
+    }
   }
   return batches;
 }
@@ -268,7 +269,7 @@ Task<StatusOr<ReadReply>> ServedLoglet::ReadJournal(ReadRequest request, Offset 
   ReadReply reply = core_.Plan(request);
   if (reply.code != ReadCode::kBatches) co_return reply;
   VLOG_CO_RETURN_IF_ERROR(read);
-  reply.batches = ToBatches(read->entries);
+  reply.batches = ToBatches(read->entries, request.from, until);
   reply.word = Now(core_.Word()).word;
   if (reply.batches.empty()) {
     reply.code = ReadCode::kLacks;
