@@ -183,7 +183,13 @@ class Survivors {
   }
 
   std::string WhyCutShort(const std::string& log, const virtuallog::Chain& chain) {
-    if (HoldsLaterSegment(log, chain)) return "a disk holds a later segment than its chain names";
+    if (HoldsLaterSegment(log, chain)) {
+      return absl::StrCat(
+          "a disk holds a later segment than its chain names",
+          chain.intent()
+              ? "; its records were never acknowledged if the cluster stopped during that swap"
+              : "");
+    }
     if (chain.ended()) return "";
     Witnesses witnesses = WitnessesOf(chain.last().made);
     std::set<Replica> intact;

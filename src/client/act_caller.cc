@@ -74,6 +74,9 @@ Task<StatusOr<server::ActReply>> ActCaller::Run(ActCall call) {
   Duration node_patience = call.repeatable ? trip.Handover(call.node_patience) : Duration::max();
   Status failed = absl::UnavailableError("the cluster has no nodes");
   LeaveSilent();
+  for (NodeId node : peers_->Nodes()) {
+    if (!failed_over_ && peers_->IsNearer(node, preferred_)) preferred_ = node;
+  }
   std::vector<NodeId> order = InOrder();
   if (call.only != NodeId()) order = {call.only};
   for (size_t i = 0; i < order.size(); ++i) {
@@ -85,6 +88,7 @@ Task<StatusOr<server::ActReply>> ActCaller::Run(ActCall call) {
         co_await Ask(node, &call, now + std::min(deadline - now, node_patience));
     if (reply.ok()) {
       preferred_ = node;
+      failed_over_ = failed_over_ || i > 0;
       co_return server::DecodeActReply(*reply);
     }
     // A first connection that timed out gets another turn, with a longer timeout.

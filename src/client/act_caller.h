@@ -64,7 +64,8 @@ class ActCaller {
   env::Env& env_;
   const FindPeers find_;
   rpc::Peers* peers_ = nullptr;
-  NodeId preferred_;                                              // it answered last
+  bool failed_over_ = false;  // until then, the nearest node is preferred
+  NodeId preferred_;          // it answered last
   std::multimap<std::string, std::shared_ptr<Pending>> pending_;  // by Pending::read
   size_t watches_ = 0;
   Instant looked_at_;  // for silent nodes

@@ -102,6 +102,9 @@ bool Appender::SettleEarly() {
   const Segment* other = chain->Find(early.successor.index);
   const bool dropped = chain->deleted() || chain->Truncated(early.successor) ||
                        (other != nullptr && other->is_recalled());
+  for (Answer& answer : early.answers) {
+    if (dropped && absl::IsFailedPrecondition(answer.result.status())) Take(std::move(answer));
+  }
   ++taken_back_;
   core_.TakeBack(dropped ? CannotCheck(context_.log()) : absl::OkStatus());
   return false;

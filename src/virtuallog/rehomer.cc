@@ -261,8 +261,7 @@ Task<bool> AwaitCopies(LogContext& context, SegmentIndex segment) {
   async::Scheduler& scheduler = context.env().scheduler();
   Instant until = scheduler.Now() + context.round_trip().Handover(kCopiesPatience);
   if (HasCopies(context, segment)) co_return true;
-  // A member that is missing from an in-sync set is not about to return.
-  if (MinInSync(context, segment) > 0) co_return false;
+
   if (context.acts() != nullptr) {
     StatusOr<bool> there = co_await context.acts()->AwaitCopies(context.log(), segment);
     co_return there.ok() && *there;

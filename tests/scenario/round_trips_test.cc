@@ -20,11 +20,11 @@ auto Kinds() {
 constexpr const char* kLoad = "write 2 writers, 100 B, 400/s\n";
 
 // A round trip takes 60 ms, and the writers are beside the leader.
-RunReport AcrossRegions(const std::string& kind, const std::string& lines) {
-  const std::string text = "log " + kind +
-                           ", led by 1\nzones east 1, west 2, north 3\ndelay 0.2..0.3ms, 30ms "
-                           "between zones\nwarmup 1s\nexpect no failed appends\n" +
-                           lines;
+RunReport AcrossRegions(const std::string& kind, const std::string& lines,
+                        const std::string& one_way = "30ms") {
+  const std::string text =
+      "log " + kind + ", led by 1\nzones east 1, west 2, north 3\ndelay 0.2..0.3ms, " + one_way +
+      " between zones\nwarmup 1s\nexpect no failed appends\n" + lines;
   RunReport report =
       RunExperiment(scenario::ParseScenario(text, "a.vlog").value(), 1, RunOptions());
   INFO(text << report.why);
@@ -41,9 +41,10 @@ TEST_CASE("Round trips: an append takes one, under load and after idleness") {
   const std::string load = GENERATE(as<std::string>(), kLoad, "write 1 writer, 100 B, 2000/s\n",
                                     "write 1 writer, 100 B, 0.5/s\n");
   const std::string kind = GENERATE(Kinds());
-  // A lone writer claims a ledger.
-  AcrossRegions(
-      kind, load + "5s end\nexpect p50 < 69ms\n" + (kind == "ledger" ? "" : "expect p99 < 78ms"));
+  // A lone writer claims a ledger, and the first of few appends opens the segment.
+  AcrossRegions(kind,
+                load + "7s end\nexpect p50 < 69ms\n" +
+                    (kind == "ledger" || load.ends_with("0.5/s\n") ? "" : "expect p99 < 78ms"));
 }
 
 TEST_CASE("Round trips: a swap stalls writers for one, or for two from Raft or Paxos") {
@@ -52,6 +53,12 @@ TEST_CASE("Round trips: a swap stalls writers for one, or for two from Raft or P
   CAPTURE(kind, next);
   CHECK(StallInTrips(kind, "1s swap to " + next + ", led by 1\nexpect swaps >= 1") <=
         (kind == "raft" || kind == "paxos" ? 2.2 : 1.2));
+}
+
+TEST_CASE("Round trips: neither certificates nor a longer distance add one to a swap") {
+  CHECK(StallInTrips("sequencer", "certificates required\n1s swap to raft, led by 1") <= 1.2);
+  CHECK(AcrossRegions("raft", kLoad + std::string("6s swap to raft, led by 1\n9s end"), "50ms")
+            .figures.stall < milliseconds(220));
 }
 
 TEST_CASE("Round trips: a killed leader is replaced in a few") {
@@ -134,6 +141,10 @@ TEST_CASE("Early appends: they are in no log if a rival gets the index, and are 
   world.acknowledged = {"0", "other", "rival", "early"};
   CHECK(world.AwaitResult().value() == Lsn(3));
   world.CheckAll();
+  world.nodes.RunFor(seconds(30));
+  for (const auto& each : world.nodes.node(3)->status().loglets)
+    CHECK(each.loglet.id.proposal ==
+          world.log->known_chain()->Find(each.loglet.id.segment)->made.id);
 }
 
 TEST_CASE("Early appends: the outcome is unknown once the index is trimmed") {

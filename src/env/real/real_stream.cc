@@ -113,7 +113,10 @@ void RealStream::Receive() {
   ReceiveBuffer& buffer = session_ == nullptr ? buffer_ : cipher_;
   buffer.MakeRoom(session_ == nullptr ? wanted_ : 1);
   auto room = boost::asio::buffer(buffer.room(), buffer.room_size());
-  socket_.async_read_some(room, [self = shared_from_this()](const ErrorCode& error, size_t bytes) {
+  // Bytes from the pipe may replace the buffer meanwhile.
+  Bytes pin = pipe_ && pipe_->joined() ? buffer.Window() : Bytes();
+  socket_.async_read_some(room, [self = shared_from_this(), pin = std::move(pin)](
+                                    const ErrorCode& error, size_t bytes) {
     self->work_->OnEvent([&] { self->OnReceived(error, bytes); });
   });
 }

@@ -1,6 +1,7 @@
 #include "env/real/receive_buffer.h"
 
 #include <algorithm>
+#include <atomic>
 #include <cstdlib>
 #include <cstring>
 
@@ -35,6 +36,8 @@ void ReceiveBuffer::Consume(size_t bytes) {
 
 void ReceiveBuffer::MakeRoom(size_t wanted) {
   bool sole = memory_ != nullptr && memory_.use_count() == 1;
+  // Another thread may have released the last window.
+  std::atomic_thread_fence(std::memory_order_acquire);
   if (sole && available() == 0) begin_ = end_ = 0;
   size_t needed = std::max(wanted, available() + kMinRoom);
   // What was made for a large frame is not kept for small ones: a slice would pin too much.

@@ -258,13 +258,14 @@ Task<StatusOr<rpc::Message>> AcceptorServer::Watch(rpc::Request request) {
   Instant accepted_since = now;
   auto accepted = [&] { return !core().open_slot(call->log).accepted.none(); };
   while (!closing_ && Newest(call->log).version <= call->known && now < deadline) {
-    if (!accepted()) accepted_since = now;
+    const bool was_accepted = accepted();
     Instant stalled_at = accepted_since + options_.round_trip().Nested(options_.stalled_after);
     if (accepted() && now >= stalled_at) break;
     Instant until = accepted() ? std::min(deadline, stalled_at) : deadline;
     Status waited = co_await AwaitNews(call->log, until);
     if (!waited.ok() && !absl::IsDeadlineExceeded(waited)) break;
     now = env_.scheduler().Now();
+    if (!was_accepted) accepted_since = now;
   }
   --running_;
   if (closing_) stopped_.NotifyAll();

@@ -61,7 +61,8 @@ Status TakePlan(std::string_view text, const std::string& name, Arguments* argum
   arguments->delay = plan.delay;
   arguments->calm = plan.events.empty();
   for (auto [given, setting] :
-       {std::pair(!plan.zones.empty(), "zones"), std::pair(plan.link_bytes_per_second > 0, "links"),
+       {std::pair(!plan.zones.empty(), "zones and the delay between them"),
+        std::pair(plan.link_bytes_per_second > 0, "links"),
         std::pair(plan.disks != scenario::Disks(), "disks"),
         std::pair(plan.batch_bytes > 0, "batches"), std::pair(!plan.runs.empty(), "run"),
         std::pair(plan.logs > 1, "logs"), std::pair(plan.cpu > Duration(0), "cpu"),
@@ -72,6 +73,8 @@ Status TakePlan(std::string_view text, const std::string& name, Arguments* argum
         std::pair(plan.warmup > Duration(0), "warmup")}) {
     if (given) arguments->left_out.emplace_back(setting);
   }
+  if (!arguments->beside.empty() && plan.delay != scenario::Scenario().delay)
+    arguments->left_out.emplace_back("delay, for the systems of --beside");
   for (const scenario::TimedEvent& event : plan.events) {
     bool possible = !IsForSimulator(event.event);
     if (possible) arguments->events.push_back(event);
