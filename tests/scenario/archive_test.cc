@@ -499,7 +499,8 @@ TEST_CASE("Archive: a log takes 20,000 swaps without a trim, and its chain stays
     world.Append(1, 20);
     REQUIRE(world.user.Run(world.log->Reconfigure("sequencer", "test")).ok());
     std::shared_ptr<const virtuallog::Chain> chain = world.log->known_chain();
-    if (std::exchange(before, chain->segments().size()) > before + 100) {
+    // About 100 segments from the last upload go first, and the others once they are uploaded.
+    if (std::exchange(before, chain->segments().size()) > chain->segments().size() + 500) {
       after_eviction = std::max(after_eviction, chain->Encode().size());
     }
     longest = std::max(longest, before);
