@@ -16,7 +16,7 @@
 /* BUG_CONDITIONAL         at == b            the expected offset comes from a base that is too low */
 /* BUG_TAIL_BEFORE_CHAIN   reported <= tail   */
 /* BUG_SWEPT               told[b] == at      the successor is dropped while the chain may take it */
-/* BUG_PREPARE_EMPTIES     told[b] == at      */
+/* BUG_PREPARE_EMPTIES     reported <= tail   */
 /* BUG_NO_PERMISSION       allowed            an intent is taken for a permission */
 
 #define BATCHES 3
