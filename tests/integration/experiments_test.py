@@ -47,8 +47,15 @@ class Experiments(unittest.TestCase):
         self.assertLessEqual(written["isr, 2/2"], 0.7 * written["sequencer"])
 
     def test_a_move_copies_no_record(self):
-        (run,) = simulate("c_segments")
-        self.assertLess(sum(int(run[f"n{n}_sent"]) for n in (1, 2, 3)), int(run["n4_sent"]) / 100)
+        """What the old nodes still send are heartbeats, which do not depend on the size of the records."""
+        small = Path(self.enterContext(tempfile.TemporaryDirectory()), "small")
+        scenario = (COMPARE["EXPERIMENTS"] / "c_segments.vlog").read_text()
+        small.with_suffix(".vlog").write_text(scenario.replace("1 KiB", "60 B"))
+        (run,), (control,) = simulate("c_segments"), simulate(small)
+        sent, heartbeats = (sum(int(row[f"n{n}_sent"]) for n in (1, 2, 3)) for row in (run, control))
+        self.assertLess(int(control["n4_sent"]), int(run["n4_sent"]) / 4)
+        self.assertLess(sent - heartbeats, 2 * 1024)
+        self.assertLess(sent, int(run["n4_sent"]) / 80)
 
     def test_the_order_loglet_stores_few_bytes(self):
         (run,) = simulate("d_pointers")
