@@ -30,7 +30,7 @@ constexpr bool IsBelievable(uint64_t told, uint64_t known) {
 // "round 9 is none that anybody can have counted up to from 3".
 inline Status Unreachable(const std::string& what, uint64_t told, uint64_t known) {
   return absl::InvalidArgumentError(
-      absl::StrCat(what, " ", told, " is none that anybody can have counted up to from ", known));
+      absl::StrCat(what, " ", told, " is implausibly far ahead of the last known value, ", known));
 }
 
 }  // namespace vlog::consensus

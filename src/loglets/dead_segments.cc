@@ -58,7 +58,7 @@ StatusOr<DeadSegments> DeadSegments::Decode(std::string_view data) {
       dead.Add(log, from, to);
     }
   }
-  if (!in.ok()) return absl::DataLossError("malformed list of dead segments");
+  if (!in.ok()) return absl::DataLossError("malformed list of deleted segments");
   return dead;
 }
 

@@ -45,20 +45,19 @@ struct HostContext {
   Status Takes(const LogletId& id) const {
     if (takes_new == nullptr || takes_new(id)) return absl::OkStatus();
     return absl::UnavailableError(
-        "this node has too many loglets that belong to no log, and takes no new log until they are "
-        "deleted");
+        "this node has too many orphaned loglets and accepts no new log until they are deleted");
   }
   // The same for what `request` asks for. Only nodes make loglets: one that a client names is there
   // already, or stands in its log's chain.
   Status Takes(const rpc::Request& request, const LogletId& id) const {
     if (!OfClient(request) || in_chain == nullptr || in_chain(id)) return Takes(id);
-    return absl::UnavailableError("this node does not know yet that the log has this loglet");
+    return absl::UnavailableError("the loglet is not yet in this node's view of the chain");
   }
   // Before a loglet is set to work by the parameters in a request: no client chooses its members.
   Status Believes(const rpc::Request& request, const LogletId& id, std::string_view params) const {
     if (!OfClient(request) || as_in_chain == nullptr || as_in_chain(id, params))
       return absl::OkStatus();
-    return absl::UnavailableError("this node does not know yet that the loglet has these members");
+    return absl::UnavailableError("this node has not yet seen these members in the chain");
   }
 
   // Whether the request comes with a certificate that is not a node's.
@@ -107,7 +106,7 @@ class KindHost {
   // Otherwise it serves the replica again. REQUIRES: started.
   virtual Task<Status> Vacate(LogletId id, Task<Status> release) {
     (void)id, (void)release;
-    co_return absl::UnimplementedError("this loglet type keeps surplus replicas");
+    co_return absl::UnimplementedError("this loglet type cannot delete surplus replicas");
   }
 
   virtual std::vector<HostedLoglet> Loglets() const = 0;

@@ -8,10 +8,8 @@ Status RefuseOptions(const std::string& kind, const ProposeRequest& request) {
   if (wished.starts_with("stripes=")) {
     return absl::InvalidArgumentError("only the loglet type striped has stripes, not " + kind);
   }
-  return absl::InvalidArgumentError("all nodes of a " + kind +
-                                    " loglet do the same, they have no "
-                                    "roles; '" +
-                                    wished + "' is for kinds that have, as paxos");
+  return absl::InvalidArgumentError("the nodes of a " + kind + " loglet have no roles; '" + wished +
+                                    "' needs a loglet type with roles, such as paxos");
 }
 
 }  // namespace vlog::loglets

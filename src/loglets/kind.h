@@ -103,7 +103,7 @@ class LogletKind {
   //   kDataLoss            a range that is not trimmed has no copy left; the message names it
   virtual Task<StatusOr<Rehomed>> Rehome(RehomeRequest request) {
     (void)request;
-    co_return absl::UnimplementedError("loglets of kind '" + name() + "' are not moved");
+    co_return absl::UnimplementedError("loglets of type '" + name() + "' cannot be re-replicated");
   }
   // Opens a loglet, whether or not anybody used it before. `known_tail`: its end as the chain says,
   // so that nobody has to be asked for it.

@@ -62,7 +62,7 @@ inline Status OffsetTaken() {
   return absl::AlreadyExistsError("another batch is committed at the expected offset");
 }
 inline Status OffsetAhead() {
-  return absl::InvalidArgumentError("out of order: the expected offset is above the next one");
+  return absl::InvalidArgumentError("out of order: the expected offset is beyond the tail");
 }
 
 class Loglet {

@@ -62,7 +62,7 @@ StatusOr<WritersTable> WritersTable::Decode(std::string_view data) {
       writer.window.push_back(taken);
     }
   }
-  if (!in.ok()) return absl::DataLossError("malformed writers' table");
+  if (!in.ok()) return absl::DataLossError("malformed deduplication table");
   return table;
 }
 

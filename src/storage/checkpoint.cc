@@ -20,7 +20,7 @@ uint32_t Checksum(JournalId journal, std::string_view body) {
 }
 
 StatusOr<Decoder> Open(JournalId journal, std::string_view data) {
-  Status bad = absl::DataLossError("damaged file of a journal");
+  Status bad = absl::DataLossError("a journal checkpoint or index file is corrupt");
   if (data.size() < sizeof(uint32_t)) return bad;
   std::string_view body = data.substr(0, data.size() - sizeof(uint32_t));
   if (Checksum(journal, body) != GetFixed<uint32_t>(data.data() + body.size())) return bad;
@@ -86,7 +86,8 @@ Status RestoreStreams(const Checkpoint& checkpoint, uint64_t first_segment, Stre
     streams->Find(id)->places = std::move(places);
   }
   streams->set_next_id(std::max(streams->next_id(), checkpoint.next_stream));
-  return in.ok() ? absl::OkStatus() : absl::DataLossError("malformed stream states");
+  return in.ok() ? absl::OkStatus()
+                 : absl::DataLossError("malformed stream states in a journal checkpoint");
 }
 
 std::string EncodeCheckpoint(JournalId journal, const Checkpoint& checkpoint) {
@@ -108,7 +109,8 @@ StatusOr<Checkpoint> DecodeCheckpoint(JournalId journal, std::string_view data) 
   StatusOr<Decoder> in = Open(journal, data);
   VLOG_RETURN_IF_ERROR(in);
   auto magic = in->Fixed<uint64_t>();
-  if (magic != kCheckpoint && magic != kFormat1) return absl::DataLossError("no checkpoint");
+  if (magic != kCheckpoint && magic != kFormat1)
+    return absl::DataLossError("the file is not a journal checkpoint");
   bool closed = false;
   return DecodeBody(*in, magic == kFormat1 ? 1 : 2, &closed);
 }
@@ -126,11 +128,11 @@ StatusOr<SegmentIndex> DecodeIndexFile(JournalId journal, std::string_view data)
   VLOG_RETURN_IF_ERROR(in);
   auto magic = in->Fixed<uint64_t>();
   if (magic == kIndex) return SegmentIndex::Decode(in->Raw(in->remaining()));
-  if (magic != kFormat1) return absl::DataLossError("no segment index");
+  if (magic != kFormat1) return absl::DataLossError("the file is not a journal index");
   bool closed = false;
   StatusOr<Checkpoint> checkpoint = DecodeBody(*in, 1, &closed);
   VLOG_RETURN_IF_ERROR(checkpoint);
-  if (!closed) return absl::NotFoundError("the index of a part of the segment");
+  if (!closed) return absl::NotFoundError("the index covers only part of the journal file");
   return std::move(checkpoint->index);
 }
 

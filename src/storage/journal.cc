@@ -333,7 +333,8 @@ void Journal::StopForGood(std::vector<Pending> group, const Status& why) {
   Deliver();
   if (stopped_.ok()) {
     stopped_ = absl::InternalError(
-        "the journal has stopped for good; fix the disk and open it again (" + Message(why) + ")");
+        "the journal has stopped after an error; fix the disk and reopen the data directory (" +
+        Message(why) + ")");
   }
   Status unknown = absl::UnknownError(Message(stopped_));
   queued_bytes_ = 0;
@@ -351,7 +352,7 @@ Task<Status> Journal::Close() {
   co_await tasks_.Join();
   Deliver();
   VLOG_CO_RETURN_IF_ERROR(stopped_);
-  if (env_.scheduler().stopping()) co_return absl::CancelledError("stopping");
+  if (env_.scheduler().stopping()) co_return absl::CancelledError("the process is stopping");
   for (Pending& pending : std::exchange(queue_, {})) {
     pending.done(absl::CancelledError("the journal is closing"));
   }

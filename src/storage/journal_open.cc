@@ -30,7 +30,7 @@ StatusOr<JournalMeta> DecodeMeta(const std::string& data) {
   uint32_t version = in.Fixed<uint32_t>();
   if (in.ok() && (version < kOldestFormat || version > kFormatVersion)) {
     return absl::InvalidArgumentError(absl::StrCat("the journal has format version ", version,
-                                                   ", this program knows ", kFormatVersion,
+                                                   ", but this program supports ", kFormatVersion,
                                                    "; use the program that wrote it"));
   }
   JournalMeta meta;
@@ -105,10 +105,9 @@ Task<Status> Journal::OpenContents() {
   StatusOr<Recovered> recovered = co_await Recover(&contents_, meta->clean_end, false);
   VLOG_CO_RETURN_IF_ERROR(recovered);
   if (meta->clean_end && recovered->plan.end < *meta->clean_end) {
-    co_return absl::DataLossError(
-        absl::StrCat(env_.disk().RootName(), "/", files.directory(), " ends at ",
-                     ToString(recovered->plan.end), ", but was closed in good order at ",
-                     ToString(*meta->clean_end), "; restore it from a backup"));
+    co_return absl::DataLossError(absl::StrCat(
+        env_.disk().RootName(), "/", files.directory(), " ends at ", ToString(recovered->plan.end),
+        ", but was closed cleanly at ", ToString(*meta->clean_end), "; restore it from a backup"));
   }
   for (auto& index : recovered->unwritten) {
     reader_.Remember(index);

@@ -277,7 +277,7 @@ Task<Status> JournalReader::ReadOnce(Scan* scan) {
     StatusOr<bool> complete = co_await ScanSegment(scan, *at);
     Stream* live = contents_.streams.Find(stream);
     if (live == nullptr || from < live->state->trim()) {
-      co_return absl::OutOfRangeError("trimmed");
+      co_return absl::OutOfRangeError("the records were trimmed");
     }
     VLOG_CO_RETURN_IF_ERROR(complete);
     if (*complete || !scan->result.entries.empty()) break;

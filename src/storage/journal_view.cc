@@ -16,7 +16,7 @@ constexpr Duration kLook = std::chrono::milliseconds(5);
 
 Status OpenAgain() {
   return absl::UnavailableError(
-      "the segment that was read was recycled or damaged; open the journal again");
+      "the journal file being read was recycled or is corrupt; reopen the data directory");
 }
 
 }  // namespace

@@ -79,7 +79,7 @@ Task<Status> PackWriter::CopyChunk() {
     VLOG_CO_RETURN_IF_ERROR(data);
   }
   uint64_t used = TakeFrames(*data);
-  if (used == 0) co_return absl::DataLossError("a frame header is corrupt");
+  if (used == 0) co_return absl::DataLossError("a journal frame header is corrupt");
   offset_ += used;
   co_return absl::OkStatus();
 }

@@ -134,8 +134,9 @@ Task<Status> SegmentFiles::CheckFree(std::string name) {
       co_await env_.disk().Open(name, env::OpenMode::kRead);
   if (absl::IsNotFound(there.status())) co_return absl::OkStatus();
   VLOG_CO_RETURN_IF_ERROR(there);
-  co_return absl::InternalError(env_.disk().RootName() + "/" + name +
-                                " exists, though it was not listed; check the file system");
+  co_return absl::InternalError(
+      env_.disk().RootName() + "/" + name +
+      " exists but was missing from the directory listing; check the file system");
 }
 
 Task<Status> SegmentFiles::Make(uint64_t segment) {

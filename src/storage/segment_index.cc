@@ -103,7 +103,7 @@ StatusOr<SegmentIndex> SegmentIndex::Decode(std::string_view data) {
   Decoder in(data);
   SegmentIndex index(in.Fixed<uint64_t>());
   index.DecodePoints(in);
-  if (!in.done()) return absl::DataLossError("malformed segment index");
+  if (!in.done()) return absl::DataLossError("malformed index of a journal file");
   return index;
 }
 
@@ -116,7 +116,7 @@ StatusOr<SegmentIndex> SegmentIndex::DecodeFormat1(std::string_view data) {
     index.starts_[stream] = in.Fixed<uint64_t>();
   }
   index.DecodePoints(in);
-  if (!in.done()) return absl::DataLossError("malformed segment index");
+  if (!in.done()) return absl::DataLossError("malformed index of a journal file");
   return index;
 }
 

@@ -66,7 +66,7 @@ Status StreamTable::CreateFrom(StreamId id, std::string_view names) {
   Decoder in(names);
   std::string kind(in.String());
   std::string key(in.String());
-  if (!in.done()) return absl::DataLossError("malformed creation of a stream");
+  if (!in.done()) return absl::DataLossError("malformed stream creation entry in the journal");
   return Create(id, std::move(kind), std::move(key));
 }
 

@@ -338,7 +338,7 @@ class Folder(AnyStore, Rig):
                                               ["archive", "purge", "cold", table, "--yes"]]}
         for right, needing in commands.items():
             for command in needing:
-                self.assertIn("has no right", self.vlog("--as", "app", *command, code=1))
+                self.assertIn("has no permission", self.vlog("--as", "app", *command, code=1))
             if right:
                 self.vlog("access", "allow", "app", right, "default")
                 for command in needing:

@@ -247,7 +247,7 @@ class Views(Rig):
         self.vlog("cert", "client", "guest")
         self.vlog("--log", "payroll", "append", "x")
         self.vlog("access", "remove", "*", "append,trim,reconfigure", "*")
-        self.await_output("has no right", "--as", "guest", "--log", "payroll", "tail")
+        self.await_output("has no permission", "--as", "guest", "--log", "payroll", "tail")
 
     def test_a_partial_view_is_never_a_verdict(self) -> None:
         self.with_guest()

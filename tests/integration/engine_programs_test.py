@@ -101,7 +101,8 @@ class Cases:
         self.launch("--engine-url", self.url)
         self.insist("engine", "attach", "127.0.0.1:%d" % self.nodes[0].rpc_port)
         name = self.servers.name
-        self.assertRegex(self.vlog("--log", "kv", "reconfigure", "--to", "zk", code=2), "there are: .*sequencer")
+        self.assertRegex(self.vlog("--log", "kv", "reconfigure", "--to", "zk", code=2),
+                         "available types: .*sequencer")
         for kind in ("raft", name, "paxos", name, "sequencer"):
             self.insist("--log", "kv", "reconfigure", "--to", kind)
             advance()

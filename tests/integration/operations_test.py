@@ -214,7 +214,7 @@ class Operations(fixture.Cluster):
         for kind in ("raft", "paxos"):
             # Nodes of this program may not host it.
             _, err = self.run_vlog("create", kind, "--kind", kind, code=None)
-            if "there is no loglet kind" in err:
+            if "is not available here" in err:
                 continue
             self.append(kind)
             explain = lambda: json.loads(self.run_vlog("--log", kind, "explain", "4", "--format",
@@ -255,16 +255,16 @@ class Operations(fixture.Cluster):
 
     def test_roles_are_for_kinds_that_have_them(self):
         self.start(3)
-        for kind, why in (("sequencer", "they have no roles"), ("raft", "votes and serves")):
+        for kind, why in (("sequencer", "loglet have no roles"), ("raft", "vote and serve")):
             err = self.refused("create", "x", "--kind", kind, "--roles", "acceptors=1", code=2)
             self.assertIn(why, err)
-        self.assertIn("roles are", self.refused("create", "x", "--kind", "raft", "--roles",
+        self.assertIn("roles must look", self.refused("create", "x", "--kind", "raft", "--roles",
                                                 "voters=1", code=2))
         self.vlog("create", "a")
         self.append("a")
         out, err = self.run_vlog("--log", "a", "reconfigure", "--to", "paxos", "--roles",
                                  "acceptors=1", "--replication", "2/3", code=None)
-        if "there is no loglet kind" in err:
+        if "is not available here" in err:
             return  # nodes of this program do not host it
         self.append("a")
         chain = json.loads(self.run_vlog("--log", "a", "chain", "--format", "json")[0])
@@ -277,7 +277,7 @@ class Operations(fixture.Cluster):
         self.assertIn("too few acceptors",
                       self.refused("--log", "a", "reconfigure", "--roles", "learners=1,2",
                                    code=2))
-        self.assertIn("holds no copy", self.refused("--log", "a", "reconfigure", "--roles",
+        self.assertIn("but no replica", self.refused("--log", "a", "reconfigure", "--roles",
                                                     "acceptors=9", code=2))
         self.vlog("--log", "a", "reconfigure", "--roles", "all")
         roles = {c["node"]: c["role"] for c in self.log_status("a")["copies"]}

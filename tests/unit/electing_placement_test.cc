@@ -63,7 +63,7 @@ TEST_CASE("Electing placement: a new log begins with a majority of those that ar
   CHECK(MembersOf(*params) == Nodes({1, 2, 3}));
   CHECK(params->write_quorum == 2);
   Status few = Choose(wanted, Nodes({1, 2, 3, 4, 5}), Answering({1, 2})).status();
-  CHECK(Message(few) == "2 nodes that vote answer; this loglet needs 3");
+  CHECK(Message(few) == "2 voting nodes are reachable; this loglet needs 3");
   CHECK(absl::IsUnavailable(Choose(wanted, Nodes({1, 2, 3}), Answering({1})).status()));
   wanted.policy.least_copies = 2;
   CHECK(Choose(wanted, Nodes({1, 2, 3, 4, 5}), Answering({1, 2})).ok());
@@ -225,7 +225,7 @@ TEST_CASE("Electing placement: too few acceptors, nobody to lead and strangers a
   CHECK(refused("learners=1,2", 2).find("too few acceptors: 1 of nodes 1, 2, 3") == 0);
   CHECK(refused("learners=1,2,3", 0).find("too few acceptors: 0 of") == 0);
   CHECK(refused("acceptors=1,2,3", 0).find("every node would be only an acceptor") == 0);
-  CHECK(refused("acceptors=9", 0).find("node 9 is given a role and holds no copy") == 0);
+  CHECK(refused("acceptors=9", 0).find("node 9 has a role but no replica") == 0);
 }
 
 TEST_CASE("Electing placement: everybody does everything again if that is asked for") {

@@ -232,7 +232,7 @@ TEST_CASE("Journal: a failed sync is final and nothing behind it is acknowledged
   CHECK(absl::IsUnknown(failed));
   Status after = node.AppendNow(stream, 2, 1);
   CHECK(absl::IsInternal(after));
-  CHECK(Message(after).find("stopped for good") != std::string::npos);
+  CHECK(Message(after).find("stopped after an error") != std::string::npos);
   node.Crash();
   REQUIRE(node.Start().ok());
   CHECK(node.journal->streams().Find("s")->state->end() >= 1);

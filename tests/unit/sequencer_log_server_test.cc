@@ -526,7 +526,7 @@ TEST_CASE("Formats: a journal of an older version is refused with its format and
   old.meta.resize(old.meta.size() - sizeof(uint64_t));
   Status refused = apply(old);
   CHECK(absl::IsInvalidArgument(refused));
-  CHECK(Message(refused).find("format 1, of an older version") != std::string::npos);
+  CHECK(Message(refused).find("format 1 was written by an older version") != std::string::npos);
   CHECK(Message(refused).find("replace-disk") != std::string::npos);
   storage::Entry cut = entry;
   cut.meta.resize(5);
@@ -544,7 +544,7 @@ TEST_CASE("Formats: parameters of an older version are refused with their format
   bytes[0] = 1;
   Status refused = DecodeParams(bytes).status();
   CHECK(absl::IsInvalidArgument(refused));
-  CHECK(Message(refused).find("format 1, of an older version") != std::string::npos);
+  CHECK(Message(refused).find("format 1 was written by an older version") != std::string::npos);
   CHECK(Message(refused).find("append it to a new one") != std::string::npos);
   bytes[0] = 9;
   CHECK(Message(DecodeParams(bytes).status()).find("use that version") != std::string::npos);

@@ -9,7 +9,7 @@ namespace {
 using on_nodes::AppendOutbox;
 
 Status SealedNotStored() {
-  return absl::FailedPreconditionError("sealed; this batch was not stored");
+  return absl::FailedPreconditionError("the loglet is sealed; this batch was not stored");
 }
 
 }  // namespace
@@ -94,11 +94,13 @@ void AppendQueue::Answered(const Sent& sent, StatusOr<ReplicaReply> reply) {
       Pending* pending = outbox_->Find(number);
       if (pending != nullptr && !reply->results.empty()) --pending->open_attempts;
     }
-    return EndAll(absl::FailedPreconditionError("gone: this loglet was dropped"));
+    return EndAll(absl::FailedPreconditionError("the loglet was sealed and deleted"));
   }
-  if (word.code == Code::kLost) return Failed(sent, absl::NotFoundError("this member is lost"));
+  if (word.code == Code::kLost)
+    return Failed(sent, absl::NotFoundError("the replica has lost its data"));
   bool complete = word.code == Code::kOk && reply->results.size() == sent.numbers.size();
-  if (!complete) return Failed(sent, absl::UnknownError("an answer that says nothing"));
+  if (!complete)
+    return Failed(sent, absl::UnknownError("the replica's reply has no result for the batch"));
   Next next = Next::kGoOn;
   bool leads = true;
   for (size_t i = 0; i < sent.numbers.size(); ++i) {
@@ -137,7 +139,8 @@ AppendQueue::Next AppendQueue::Judge(const Sent& sent, uint64_t number,
       pending->result = OffsetTaken();
       return Next::kGoOn;
     case Code::kTooOld:
-      pending->result = on_nodes::MayBeStored(absl::OutOfRangeError("it is too old to tell"));
+      pending->result =
+          on_nodes::MayBeStored(absl::OutOfRangeError("the batch left the deduplication window"));
       return Next::kGoOn;
     case Code::kUnknown:
       return Next::kAgain;

@@ -164,7 +164,9 @@ void CopyHost::Fill(ReplicaRequest request, rpc::Responder respond) {
   Offset end = request.from;
   for (const Batch& batch : request.batches) end += batch.header.count;
   bool fits = request.begin <= request.from && end <= request.to;
-  if (!fits) return respond(absl::InvalidArgumentError("these batches lie beside the loglet"));
+  if (!fits)
+    return respond(
+        absl::InvalidArgumentError("the copied batches are outside the segment's offset range"));
   context_->tasks.Spawn(RunFill(shared_from_this(), std::move(request), std::move(respond)));
 }
 

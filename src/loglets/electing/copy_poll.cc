@@ -103,7 +103,7 @@ Task<std::vector<Inventory>> SurveyMembers(std::shared_ptr<ReplicaClient> client
 
 Task<StatusOr<ReplicaRange>> ReadMember(std::shared_ptr<ReplicaClient> client, ReplicaRead read) {
   std::optional<size_t> member = client->params.Find(read.node);
-  if (!member) co_return absl::InvalidArgumentError("the node has no replica");
+  if (!member) co_return absl::InvalidArgumentError("the node has no replica of this segment");
   ReplicaRequest request;
   request.from = read.from;
   request.to = read.to;

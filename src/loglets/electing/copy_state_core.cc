@@ -45,7 +45,7 @@ StatusOr<StoredBatch> CopyState::ToBatch(const storage::Entry& entry) {
   StatusOr<BatchHeader> header = DecodeBatchHeader(in.Raw(kBatchHeaderBytes));
   bool valid = entry.type == kCopyBatchEntry && in.done() && header.ok() &&
                header->count == entry.count && entry.count > 0;
-  if (!valid) return absl::DataLossError("malformed batch of a copy");
+  if (!valid) return absl::DataLossError("malformed batch in a replica of a sealed loglet");
   stored.batch = {*header, entry.payload, entry.payload_crc};
   return stored;
 }

@@ -39,10 +39,12 @@ class ElectingKind final : public LogletKind {
     std::vector<NodeId> spares = co_await InService();
     std::vector<NodeId> candidates = electing::CandidatesOf(*wanted, spares);
     if (candidates.empty() && options_.in_service) {
-      co_return absl::UnavailableError("nobody tells which nodes are in service");
+      co_return absl::UnavailableError(
+          "cannot get the list of nodes in service from the metastore");
     }
     if (candidates.empty()) {
-      co_return absl::InvalidArgumentError("a " + kind_.name + " loglet needs nodes to live on");
+      co_return absl::InvalidArgumentError("a " + kind_.name +
+                                           " loglet needs at least one node for its replicas");
     }
     for (NodeId node : candidates) {
       DiskId disk = peers_.DiskOf(node);
@@ -144,7 +146,8 @@ class ElectingKind final : public LogletKind {
     wanted.most_per_zone = on_nodes::ZoneLimit(request.policy, NeedsOf(request.params));
     wanted.in_service = co_await InService();
     if (wanted.in_service.empty()) {
-      co_return absl::UnavailableError("nobody tells which nodes are in service");
+      co_return absl::UnavailableError(
+          "cannot get the list of nodes in service from the metastore");
     }
     on_nodes::Enough all;
     StatusOr<CensusResult> census = co_await AskNodes(HomeCandidates(wanted), all);

@@ -29,8 +29,8 @@ std::shared_ptr<Poll> AskAll(const std::shared_ptr<ReplicaClient>& client, Verb 
   return poll;
 }
 
-Status Trimmed() { return absl::OutOfRangeError("trimmed"); }
-Status Gone() { return absl::FailedPreconditionError("this loglet is gone: sealed and dropped"); }
+Status Trimmed() { return absl::OutOfRangeError("the records were trimmed"); }
+Status Gone() { return absl::FailedPreconditionError("the loglet was sealed and deleted"); }
 
 }  // namespace
 
@@ -195,7 +195,7 @@ Task<StatusOr<ReadResult>> ElectingLoglet::ReadOnce(ReplicaRequest request) {
   std::shared_ptr<ReplicaClient> client = client_;
   Offset next = request.to;
   bool all_lack = true;
-  Status silent = absl::UnavailableError("those that answer are behind");
+  Status silent = absl::UnavailableError("the reachable replicas are lagging");
   // Other reads may move reads_from_ meanwhile.
   size_t first = reads_from_;
   size_t member = first;
@@ -223,7 +223,7 @@ Task<StatusOr<ReadResult>> ElectingLoglet::ReadOnce(ReplicaRequest request) {
     }
   } while (member != first);
   if (!all_lack) {
-    co_return absl::UnavailableError("no replica that answers has it: " + Message(silent));
+    co_return absl::UnavailableError("no reachable replica has the records: " + Message(silent));
   }
   ReadResult lost;
   lost.lost_end = std::max(next, request.from + 1);
@@ -284,7 +284,7 @@ Task<StatusOr<Offset>> ElectingLoglet::Trim(Offset to) {
     VLOG_CO_RETURN_IF_ERROR(slept);
   } while (client->Now() < deadline);
   co_return absl::UnavailableError(
-      absl::StrCat("fewer than the ", needed, " replicas that a trim needs have it"));
+      absl::StrCat("fewer than the ", needed, " required replicas confirmed the trim"));
 }
 
 Task<StatusOr<Sealed>> ElectingLoglet::Seal(std::string proposal) {

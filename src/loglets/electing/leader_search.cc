@@ -131,7 +131,7 @@ Task<StatusOr<ReplicaReply>> LeaderSearch::AskLeader(std::shared_ptr<LeaderSearc
                                                      ReplicaRequest request, Duration bound) {
   std::shared_ptr<ReplicaClient> client = self->client_;
   Instant deadline = client->Now() + bound;
-  Status why = absl::UnavailableError("nobody leads this loglet");
+  Status why = absl::UnavailableError("the loglet has no leader");
   while (client->Now() < deadline) {
     if (!self->leader_) {
       self->Want();
@@ -163,7 +163,7 @@ Task<StatusOr<ReplicaReply>> LeaderSearch::AskLeader(std::shared_ptr<LeaderSearc
       continue;
     }
     if (code == Code::kMalformed) co_return absl::InvalidArgumentError("malformed request");
-    why = absl::UnavailableError("the leader could not tell");
+    why = absl::UnavailableError("the leader could not complete the request");
     Status slept = co_await client->env.scheduler().Sleep(client->timing().min_backoff);
     VLOG_CO_RETURN_IF_ERROR(slept);
   }

@@ -13,12 +13,12 @@ constexpr uint8_t kVotes = 1;
 constexpr uint8_t kServes = 2;
 
 Status Invalid(const std::string& what) {
-  return absl::InvalidArgumentError("an electing loglet: " + what);
+  return absl::InvalidArgumentError("invalid Raft or Paxos loglet: " + what);
 }
 
 Status ValidateMembers(const std::vector<Member>& members) {
   if (members.empty() || members.size() > kMaxMembers) {
-    return Invalid(absl::StrCat("1 to ", kMaxMembers, " members, not ", members.size()));
+    return Invalid(absl::StrCat("it needs 1 to ", kMaxMembers, " members, not ", members.size()));
   }
   std::set<NodeId> nodes;
   for (const Member& member : members) {
@@ -30,7 +30,7 @@ Status ValidateMembers(const std::vector<Member>& members) {
       return Invalid(absl::StrCat("node ", node.value(), " is named twice"));
     }
     if (!member.votes && !member.serves) {
-      return Invalid(absl::StrCat("node ", node.value(), " neither votes nor serves"));
+      return Invalid(absl::StrCat("node ", node.value(), " neither votes nor serves reads"));
     }
   }
   return absl::OkStatus();
@@ -73,7 +73,7 @@ Status Validate(const Params& params) {
   VLOG_RETURN_IF_ERROR(members);
   bool serves = std::any_of(params.members.begin(), params.members.end(),
                             [](const Member& member) { return member.serves; });
-  if (!serves) return Invalid("nobody serves reads");
+  if (!serves) return Invalid("no member serves reads");
   size_t voters = params.voters();
   if (params.write_quorum == 0 || params.write_quorum > voters) {
     return Invalid(absl::StrCat("a write quorum of ", params.write_quorum, " is impossible with ",
@@ -81,8 +81,9 @@ Status Validate(const Params& params) {
   }
   std::optional<size_t> first = params.Find(params.first_leader);
   if (!first || !params.members[*first].serves) {
-    return Invalid(absl::StrCat("node ", params.first_leader.value(),
-                                " is to lead and is no member, or one that only votes"));
+    return Invalid(
+        absl::StrCat("node ", params.first_leader.value(),
+                     " cannot be the leader: it is not a member, or is only an acceptor"));
   }
   return absl::OkStatus();
 }
@@ -124,7 +125,7 @@ StatusOr<Params> DecodeParams(std::string_view data) {
     member.serves = (roles & kServes) != 0;
     params.members.push_back(member);
   }
-  if (!in.done()) return absl::DataLossError("malformed parameters of an electing loglet");
+  if (!in.done()) return absl::DataLossError("malformed parameters of a Raft or Paxos loglet");
   Status valid = Validate(params);
   VLOG_RETURN_IF_ERROR(valid);
   return params;

@@ -20,7 +20,8 @@ on_nodes::Before BeforeOf(const Wanted& wanted) {
 
 Status BadRoles(const std::string& word) {
   return absl::InvalidArgumentError(
-      "roles are \"acceptors=1,2 learners=4,5\", one of them, or \"all\", not \"" + word + "\"");
+      "roles must look like \"acceptors=1,2 learners=4,5\" (either or both) or \"all\", not \"" +
+      word + "\"");
 }
 
 Member Newcomer(const Wanted& wanted, NodeId node) {
@@ -103,13 +104,13 @@ StatusOr<NodeId> ChooseLeader(const Wanted& wanted, const Params& params, const 
     if (std::optional<size_t> member = params.Find(wished)) {
       if (!params.members[*member].serves) {
         return absl::InvalidArgumentError(
-            absl::StrCat("node ", wished.value(), " is to lead and is only an acceptor"));
+            absl::StrCat("node ", wished.value(), " cannot be the leader: it is only an acceptor"));
       }
       return absl::UnavailableError(
-          absl::StrCat("node ", wished.value(), " is to lead and does not answer"));
+          absl::StrCat("node ", wished.value(), " cannot be the leader: it is unreachable"));
     }
-    return absl::InvalidArgumentError(
-        absl::StrCat("node ", wished.value(), " is to lead and is no member"));
+    return absl::InvalidArgumentError(absl::StrCat(
+        "node ", wished.value(), " cannot be the leader: it is not a member of the loglet"));
   }
   auto sound = [&](NodeId node) { return may_lead(node) && !census.at(node).impaired; };
   const bool any_sound =
@@ -124,7 +125,7 @@ StatusOr<NodeId> ChooseLeader(const Wanted& wanted, const Params& params, const 
       if (member.votes == votes && fit(member.replica.node)) return member.replica.node;
     }
   }
-  return absl::UnavailableError("nobody who may lead answers");
+  return absl::UnavailableError("no eligible leader is reachable");
 }
 
 std::string Listed(const std::vector<NodeId>& nodes) {
@@ -144,24 +145,24 @@ Status CheckRoles(const Wanted& wanted, const std::vector<NodeId>& candidates) {
   }
   if (serving.empty()) {
     return absl::InvalidArgumentError(
-        "every node would be only an acceptor: nobody would lead and serve reads; leave one out "
-        "of acceptors=, or name a learner");
+        "every node would be only an acceptor: no node could lead or serve reads; leave one out of "
+        "acceptors=, or name a learner");
   }
   uint32_t wished = wanted.write_quorum();
   bool apart = voting.size() < candidates.size();
   if (apart && (voting.empty() || wished > voting.size())) {
-    return absl::InvalidArgumentError(absl::StrCat(
-        "too few acceptors: ", voting.size(), " of nodes ", Listed(candidates), " would vote, ",
-        std::max(wished, 1U), " are needed before an acknowledgement"));
+    return absl::InvalidArgumentError(
+        absl::StrCat("too few acceptors: ", voting.size(), " of nodes ", Listed(candidates),
+                     " would vote, but the write quorum needs ", std::max(wished, 1U)));
   }
   // What is wished now must be meant; an older policy may name nodes that have left.
   if (wanted.wish.options.empty()) return absl::OkStatus();
   for (const std::set<NodeId>* named : {&wanted.roles.acceptors, &wanted.roles.learners}) {
     for (NodeId node : *named) {
       if (Contains(candidates, node)) continue;
-      return absl::InvalidArgumentError(absl::StrCat("node ", node.value(),
-                                                     " is given a role and holds no copy; nodes ",
-                                                     Listed(candidates), " do"));
+      return absl::InvalidArgumentError(absl::StrCat(
+          "node ", node.value(), " has a role but no replica; the replicas are on nodes ",
+          Listed(candidates)));
     }
   }
   return absl::OkStatus();
@@ -231,7 +232,7 @@ StatusOr<Params> ChooseParams(const Wanted& wanted, const std::vector<NodeId>& c
   if (params.write_quorum <= params.voters()) needed = std::max(needed, params.election_quorum());
   if (alive < needed) {
     return absl::UnavailableError(
-        absl::StrCat(alive, " nodes that vote answer; this loglet needs ", needed));
+        absl::StrCat(alive, " voting nodes are reachable; this loglet needs ", needed));
   }
   StatusOr<NodeId> leader = ChooseLeader(wanted, params, census);
   VLOG_RETURN_IF_ERROR(leader);

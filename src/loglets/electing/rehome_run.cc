@@ -60,7 +60,7 @@ Task<StatusOr<RehomeResult>> RehomeRun::Run(std::shared_ptr<RehomeRun> self) {
     VLOG_CO_RETURN_IF_ERROR(outcome);
     if (*outcome == Outcome::kDone) co_return self->result_;
   }
-  co_return absl::UnavailableError("it is trimmed all the time");
+  co_return absl::UnavailableError("concurrent trims kept interrupting re-replication; try again");
 }
 
 Task<StatusOr<RehomeRun::Outcome>> RehomeRun::Attempt() {
@@ -125,7 +125,7 @@ Task<Status> RehomeRun::Ask(Verb verb, ReplicaRequest request, Duration patience
     Status waited = co_await poll->heard.Wait();  // each question has its deadline
     VLOG_CO_RETURN_IF_ERROR(waited);
   }
-  if (gone_) co_return absl::FailedPreconditionError("this loglet is gone: sealed and dropped");
+  if (gone_) co_return absl::FailedPreconditionError("the loglet was sealed and deleted");
   co_return absl::OkStatus();
 }
 
@@ -170,7 +170,8 @@ Task<StatusOr<RehomeRun::Outcome>> RehomeRun::Copy(Offset begin) {
   Status begun = co_await Fill(begin, begin, std::move(nothing));
   VLOG_CO_RETURN_IF_ERROR(begun);
   for (;;) {
-    if (order_.give_up && order_.give_up()) co_return absl::CancelledError("given up");
+    if (order_.give_up && order_.give_up())
+      co_return absl::CancelledError("re-replication was cancelled");
     Offset at = order_.end;
     for (Seat& seat : seats_) {
       seat.fills = seat.fills && seat.word && seat.word->code == Code::kOk;
@@ -223,13 +224,14 @@ Task<StatusOr<std::vector<StoredBatch>>> RehomeRun::ReadAt(Offset at, size_t max
         co_await seat.client->Run(seat.member, kReadVerb, request, order_.before->timing().answer);
     silent = silent || !reply.ok();
     if (!reply.ok()) continue;
-    if (reply->word.code == Code::kTrimmed) co_return absl::OutOfRangeError("trimmed");
+    if (reply->word.code == Code::kTrimmed)
+      co_return absl::OutOfRangeError("the records were trimmed");
     if (reply->word.code == Code::kLacks) readable_from_ = std::min(readable_from_, reply->next);
     if (reply->word.code != Code::kOk) continue;
     reads_from_ = number;
     co_return std::move(reply->batches);
   }
-  std::string message = absl::StrCat("no node that answers has the records [", at.value(), ", ",
+  std::string message = absl::StrCat("no reachable node has the records [", at.value(), ", ",
                                      order_.end.value(), ") of this loglet");
   if (silent) co_return absl::UnavailableError(message);
   co_return absl::DataLossError(message);
@@ -239,7 +241,8 @@ Task<Status> RehomeRun::Patch(Seat seat) {
   if (!seat.place || !seat.word) co_return absl::OkStatus();
   for (Offset at = seat.word->corrupt_at.value_or(kMaxOffset);
        std::max(at, trimmed()) < order_.end;) {
-    if (order_.give_up && order_.give_up()) co_return absl::CancelledError("given up");
+    if (order_.give_up && order_.give_up())
+      co_return absl::CancelledError("re-replication was cancelled");
     StatusOr<std::vector<StoredBatch>> batches = co_await ReadAt(at, timing_.chunk_bytes);
     if (absl::IsOutOfRange(batches.status())) co_return batches.status();
     ReplicaRequest request;
@@ -280,7 +283,8 @@ Task<Status> RehomeRun::SettleHome() {
     result_.holds[place] = IsWhole(seats_[place]) && seats_[place].word->trim >= trim;
     bool needed = whole[place] || order_.home.comes[place] || order_.home.resized;
     if (!needed || result_.holds[place]) continue;
-    const char* why = whole[place] ? " does not serve it" : " did not take all of it";
+    const char* why = whole[place] ? " stored the segment but did not confirm that it serves it"
+                                   : " did not store a complete replica of the segment";
     co_return absl::UnavailableError(
         absl::StrCat("node ", order_.home.replicas[place].node.value(), why));
   }

@@ -144,7 +144,7 @@ void HostedReplica::Append(ReplicaRequest request, rpc::Responder respond) {
   for (const Batch& batch : request.batches) {
     if (batch.body.size() <= most) continue;
     return respond(absl::InvalidArgumentError(absl::StrCat(
-        "a batch of ", batch.body.size(), " bytes; the largest that a replica takes has ", most)));
+        "a batch of ", batch.body.size(), " bytes exceeds the replica's limit of ", most)));
   }
   if (core_->sealed()) {
     // Every replica that applied SEAL knows that it is too late, the leader or not.
@@ -162,7 +162,7 @@ void HostedReplica::Append(ReplicaRequest request, rpc::Responder respond) {
     RecordId first{header.writer, header.first};
     Token token = next_token_++;
     for (Token earlier : appending_.Ask(first, token, Clock())) {
-      Answer({earlier, absl::UnknownError("asked again")});
+      Answer({earlier, absl::UnknownError("superseded by a retry of the same append")});
     }
     Asked& asked = asked_[token];
     asked.append = call;
@@ -302,7 +302,7 @@ void HostedReplica::MarkGone() {
 void HostedReplica::Stop() {
   End();
   AnswerAll([](rpc::Responder& respond) {
-    respond(absl::UnknownError("this node stopped before it was decided"));
+    respond(absl::UnknownError("outcome unknown: the node stopped during the request"));
   });
 }
 

@@ -76,7 +76,9 @@ void ReplicaClient::Ask(size_t member, Verb verb, ReplicaRequest request, Durati
                         ReplyDone done) {
   async::Scheduler& scheduler = env.scheduler();
   if (scheduler.stopping()) {
-    scheduler.Post([done = std::move(done)]() mutable { done(absl::CancelledError("stopping")); });
+    scheduler.Post([done = std::move(done)]() mutable {
+      done(absl::CancelledError("the process is stopping"));
+    });
     return;
   }
   const Replica& replica = params.members[member].replica;

@@ -189,9 +189,9 @@ void HostedReplica::Sent(CallId call, StatusOr<rpc::Reply> reply) {
     } else if (decoded->word.code == Code::kOk) {
       message = std::move(decoded->peer);
     } else if (decoded->word.code == Code::kGone || decoded->word.code == Code::kLost) {
-      message = absl::NotFoundError("this replica is not there any more");
+      message = absl::NotFoundError("the replica was deleted or lost");
     } else {
-      message = absl::UnavailableError("the replica refused");
+      message = absl::UnavailableError("the replica refused the request");
     }
   }
   core_->OnReply(call, std::move(message), Clock());

@@ -200,7 +200,8 @@ StatusOr<std::shared_ptr<HostedReplica>> ReplicaHost::Find(Verb verb,
   // shows is decided whoever the members are; who they are matters while it is not sealed.
   bool shows = verb == kReadVerb || verb == kTrimVerb || verb == kWatchVerb || verb == kStatusVerb;
   if (replica.params() != request.params && !shows && !replica.sealed()) {
-    return absl::InvalidArgumentError("this loglet has other parameters here");
+    return absl::InvalidArgumentError(
+        "the loglet parameters in the request differ from this replica's");
   }
   return known->second;
 }
@@ -213,11 +214,11 @@ StatusOr<std::shared_ptr<HostedReplica>> ReplicaHost::Make(const ReplicaRequest&
     VLOG_RETURN_IF_ERROR(fits);
   }
   std::optional<size_t> self = params->Find(shared_->self());
-  if (!self) return absl::InvalidArgumentError("this node is no member of the loglet");
+  if (!self) return absl::InvalidArgumentError("this node is not a member of the loglet");
   const storage::StreamTable& streams = context_.journal.streams();
   bool missing = streams.lost_bound() && !HasReplica(request.loglet);
   bool is_new = params->members[*self].born == context_.peers.identity().incarnation;
-  if (missing && !is_new) return absl::NotFoundError("this replica lost what it stored");
+  if (missing && !is_new) return absl::NotFoundError("this replica has lost its data");
   auto replica = std::make_shared<HostedReplica>(shared_, request.loglet, *std::move(params));
   // After a loss only what was seen to be new counts as new, also in the next life.
   if (missing) replica->Create();

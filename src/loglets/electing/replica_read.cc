@@ -37,7 +37,8 @@ uint64_t HostedReplica::StreamEnd() const {
 }
 
 Task<void> HostedReplica::RunLoad(std::shared_ptr<HostedReplica> self, ReplicaCore::Load load) {
-  StatusOr<std::vector<storage::Entry>> loaded = absl::UnavailableError("not there yet");
+  StatusOr<std::vector<storage::Entry>> loaded =
+      absl::UnavailableError("the entries are not in the journal yet");
   uint64_t to = std::min(load.to, self->StreamEnd());
   if (load.from < to) {
     StatusOr<storage::JournalRead> read =
@@ -45,7 +46,7 @@ Task<void> HostedReplica::RunLoad(std::shared_ptr<HostedReplica> self, ReplicaCo
     if (!read.ok()) {
       loaded = read.status();
     } else if (read->entries.empty()) {
-      loaded = absl::DataLossError("these entries cannot be read");
+      loaded = absl::DataLossError("the replica's entries cannot be read from the journal");
     } else {
       loaded = std::move(read->entries);
     }

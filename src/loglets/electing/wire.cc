@@ -51,7 +51,7 @@ Status TakeResults(const std::string& rows, std::vector<AppendResult>* results) 
   Decoder in(rows);
   for (size_t i = 0; i < count; ++i) {
     auto code = in.Fixed<uint8_t>();
-    if (code > kLastCode) return Malformed("the code of a result");
+    if (code > kLastCode) return Malformed("unknown result code");
     results->push_back({static_cast<Code>(code), Offset(in.Fixed<uint64_t>())});
   }
   return absl::OkStatus();
@@ -64,7 +64,7 @@ Status TakeRead(const pb::Reply& in, const Bytes& payload, ReplicaReply* reply) 
   VLOG_RETURN_IF_ERROR(placed);
   reply->batches = *std::move(placed);
   bool read = reply->word.code == Code::kOk;
-  if (read == reply->batches.empty()) return Malformed("an answer to a read");
+  if (read == reply->batches.empty()) return Malformed("invalid read reply");
   return absl::OkStatus();
 }
 
@@ -97,8 +97,8 @@ StatusOr<ReplicaRequest> DecodeRequest(Verb verb, const std::string& header, Byt
   if (!in.ParseFromString(header)) return Malformed("header");
   StatusOr<LogletId> loglet = on_nodes::Get(in.loglet());
   VLOG_RETURN_IF_ERROR(loglet);
-  if (in.params().size() > kMaxParamsBytes) return Malformed("large parameters");
-  if (in.proposal().size() > kMaxProposalBytes) return Malformed("a large proposal");
+  if (in.params().size() > kMaxParamsBytes) return Malformed("the parameters are too large");
+  if (in.proposal().size() > kMaxProposalBytes) return Malformed("the seal proposal is too large");
   ReplicaRequest request;
   request.loglet = *std::move(loglet);
   request.disk = DiskId(in.disk());
@@ -112,7 +112,7 @@ StatusOr<ReplicaRequest> DecodeRequest(Verb verb, const std::string& header, Byt
   request.proposal = std::move(*in.mutable_proposal());
   request.at_once = in.at_once();
   request.except = NodeId(in.except());
-  if (verb == kReadVerb && request.from >= request.to) return Malformed("an empty range");
+  if (verb == kReadVerb && request.from >= request.to) return Malformed("the read range is empty");
   if (IsAppend(verb) || verb == kFillVerb || verb == kPatchVerb) {
     Status taken = TakeBatches(verb, in, payload, &request);
     VLOG_RETURN_IF_ERROR(taken);
@@ -147,7 +147,8 @@ rpc::Message Encode(const ReplicaReply& reply) {
 
 StatusOr<ReplicaReply> DecodeReply(Verb verb, const std::string& header, Bytes payload) {
   pb::Reply in;
-  if (!in.ParseFromString(header) || in.code() > kLastCode) return Malformed("answer of a replica");
+  if (!in.ParseFromString(header) || in.code() > kLastCode)
+    return Malformed("invalid reply from a replica");
   ReplicaReply reply;
   reply.word.code = static_cast<Code>(in.code());
   reply.word.applied_end = Offset(in.applied_end());

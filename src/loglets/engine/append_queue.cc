@@ -206,7 +206,7 @@ AppendQueue::Plan AppendQueue::MakePlan(size_t count) const {
 
 StatusOr<Offset> AppendQueue::Judge(const SlotBatch& each, Plan* plan) const {
   const Batch& batch = each.batch;
-  Status sealed = absl::FailedPreconditionError("sealed");
+  Status sealed = absl::FailedPreconditionError("the loglet is sealed");
   // The rows of a dead loglet may be deleted already.
   if (view_->dead) return UnlessSent(batch.header, sealed);
   WriterId writer = batch.header.writer;
@@ -215,11 +215,11 @@ StatusOr<Offset> AppendQueue::Judge(const SlotBatch& each, Plan* plan) const {
   bool taken = verdict.judgement == Judgement::kDuplicate;
   if (taken && !view_->sealed()) return verdict.offset;
   if (taken || verdict.judgement == Judgement::kTooOld) {
-    return absl::UnknownError("may be stored: taken before");
+    return absl::UnknownError("may be stored: an earlier attempt may have succeeded");
   }
   if (view_->sealed()) return sealed;
   if (verdict.judgement == Judgement::kOutOfOrder)
-    return absl::InvalidArgumentError("out of order");
+    return absl::InvalidArgumentError("out of order: an earlier batch is missing");
   Offset first = batch.expected.value_or(plan->head.tail);
   if (first != plan->head.tail) return first < plan->head.tail ? OffsetTaken() : OffsetAhead();
   uint64_t freed = std::min(state_->trim().bytes, plan->head.bytes);
@@ -229,7 +229,7 @@ StatusOr<Offset> AppendQueue::Judge(const SlotBatch& each, Plan* plan) const {
       state_->engine.location().kind == vlog::engine::kZooKeeper ? slots * kSlotOverhead : 0;
   if (plan->head.bytes - freed + overhead + batch.body.size() > most_bytes) {
     return absl::ResourceExhaustedError(
-        absl::StrCat("a segment may keep ", most_bytes,
+        absl::StrCat("the segment would exceed its limit of ", most_bytes,
                      " bytes on the engine (max_segment_bytes); trim the log"));
   }
   Row& changed = plan->rows.try_emplace(writer, row).first->second;

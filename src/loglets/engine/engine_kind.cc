@@ -82,7 +82,8 @@ class EngineKind final : public LogletKind {
     const Placement& wish = request.wish;
     if (!wish.nodes.empty() || wish.write_quorum > 0 || wish.sequencer != NodeId()) {
       co_return absl::InvalidArgumentError(
-          name() + " replicates its segments itself; name no nodes or quorum");
+          name() +
+          " replicates its segments itself; do not specify nodes, a sequencer or a write quorum");
     }
     StatusOr<engine::Root> root = co_await engine::ReadRoot(&engine_);
     if (absl::IsNotFound(root.status())) co_return absl::UnavailableError(Message(root.status()));
@@ -130,8 +131,8 @@ class EngineKind final : public LogletKind {
   }
   Status NoNewSegments() const {
     return absl::UnavailableError(name() +
-                                  " takes no segment of this log: the nodes are not attached to "
-                                  "it, or 'vlog engine detach' was run");
+                                  " cannot store a new segment of this log: the nodes are not "
+                                  "attached to it, or 'vlog engine detach' was run");
   }
 
   Task<Status> MarkDead(std::string log, SegmentIndex from, SegmentIndex to) {

@@ -102,8 +102,7 @@ Task<StatusOr<Sealed>> LogletState::Seal(std::string proposal) {
     VLOG_CO_RETURN_IF_ERROR(tried);
     StatusOr<View> view = co_await ReadCreated();
     VLOG_CO_RETURN_IF_ERROR(view);
-    if (view->dead)
-      co_return absl::FailedPreconditionError("this loglet is gone: sealed and dropped");
+    if (view->dead) co_return absl::FailedPreconditionError("the loglet was sealed and deleted");
     if (!view->sealed()) continue;
     if (watch_ != nullptr) watch_->Hint();
     co_return Sealed{view->head.tail, std::move(view->seal.value)};

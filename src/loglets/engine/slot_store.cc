@@ -99,7 +99,8 @@ Task<StatusOr<ReadResult>> SlotStore::Read(Offset from, Offset to, size_t max_by
     if (!absl::IsNotFound(read.status())) co_return read;
     StatusOr<View> view = co_await state_.Read();
     VLOG_CO_RETURN_IF_ERROR(view);
-    if (view->dead || from < view->trim.point) co_return absl::OutOfRangeError("trimmed");
+    if (view->dead || from < view->trim.point)
+      co_return absl::OutOfRangeError("the records were trimmed");
     // No trim explains it.
     if (trim_version == view->trim_version) co_return absl::DataLossError(Message(read.status()));
     trim_version = view->trim_version;

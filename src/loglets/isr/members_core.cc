@@ -49,7 +49,7 @@ StatusOr<sequencer::Copies> ChooseMembers(const sequencer::Wanted& wanted,
       candidates.size(), std::max(least, static_cast<size_t>(out_of_sync - candidates.begin()))));
   if (candidates.size() < least) {
     return absl::UnavailableError(
-        absl::StrCat(candidates.size(), " nodes answer; the in-sync set needs ", least));
+        absl::StrCat(candidates.size(), " nodes are reachable; the in-sync set needs ", least));
   }
   sequencer::Copies members;
   members.replicas = on_nodes::ChooseReplicas(wanted, {}, candidates, count, census);

@@ -32,7 +32,7 @@ void Owner::Append(std::vector<Batch> batches, rpc::CallDone done) {
           done(std::move(reply));
         });
       });
-  if (scheduler_.stopping()) return respond(absl::CancelledError("stopping"));
+  if (scheduler_.stopping()) return respond(absl::CancelledError("the process is stopping"));
   if (life_ == nullptr)
     return respond(absl::AbortedError("this process no longer owns the ledger"));
   used_at_ = scheduler_.Now();

@@ -124,7 +124,8 @@ class LocalReaderLoglet final : public Loglet {
   Offset TailHint() override { return Offset(state() == nullptr ? 0 : state()->end()); }
   Task<StatusOr<Tail>> AwaitTail(Offset beyond, Instant deadline) override {
     while (TailHint() <= beyond && !sealed()) {
-      if (env_.scheduler().Now() >= deadline) co_return absl::DeadlineExceededError("no growth");
+      if (env_.scheduler().Now() >= deadline)
+        co_return absl::DeadlineExceededError("no new records arrived before the deadline");
       Status looked = co_await LookAgain();
       VLOG_CO_RETURN_IF_ERROR(looked);
     }
@@ -139,13 +140,14 @@ class LocalReaderLoglet final : public Loglet {
     if (from >= TailHint()) {
       // Durable before the chain said so: what is still missing is lost, if anything is.
       if (view_.damage().empty()) {
-        co_return absl::UnavailableError("these records are not to be seen; open the log again");
+        co_return absl::UnavailableError(
+            "these records are not visible in this read-only view; open the log again");
       }
       ReadResult lost;
       lost.lost_end = to;
       co_return std::move(lost);
     }
-    if (from < TrimHint()) co_return absl::OutOfRangeError("trimmed");
+    if (from < TrimHint()) co_return absl::OutOfRangeError("the records were trimmed");
     to = std::min(to, TailHint());
     storage::Stream* stream = view_.streams().Find(key_);
     StatusOr<storage::JournalRead> read =
@@ -158,7 +160,7 @@ class LocalReaderLoglet final : public Loglet {
 
  private:
   static Status ReadOnly() {
-    return absl::UnavailableError("opened for reading only, beside the process that writes");
+    return absl::UnavailableError("the data directory was opened for reading only");
   }
   const LocalState* state() const {
     storage::Stream* stream = view_.streams().Find(key_);
@@ -192,7 +194,9 @@ class LocalReaderKind final : public LogletKind {
   Task<Status> Drop(std::string, SegmentIndex, SegmentIndex) override { co_return ReadOnly(); }
 
  private:
-  static Status ReadOnly() { return absl::UnavailableError("opened for reading only"); }
+  static Status ReadOnly() {
+    return absl::UnavailableError("the data directory was opened for reading only");
+  }
 
   env::Env& env_;
   storage::JournalView& view_;

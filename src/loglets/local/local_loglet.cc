@@ -10,9 +10,7 @@ static_assert(WritersTable::kWindow == kMaxAppendWindow);
 
 namespace {
 
-Status GoneError() {
-  return absl::FailedPreconditionError("this loglet is gone: sealed and dropped");
-}
+Status GoneError() { return absl::FailedPreconditionError("the loglet was sealed and deleted"); }
 
 }  // namespace
 
@@ -61,14 +59,14 @@ void LocalLoglet::Append(Batch batch, AppendDone done) {
   if (gone_) {
     at_once = GoneError();
   } else if (sealing_ > 0 || durable().sealed()) {
-    at_once = absl::FailedPreconditionError("sealed");
+    at_once = absl::FailedPreconditionError("the loglet is sealed");
   } else if (Status fits = CheckFits(batch); !fits.ok()) {
     // Before anything counts on its place: what follows must not leave a hole.
     at_once = fits;
   } else if (verdict.judgement == Judgement::kTooOld) {
-    at_once = absl::UnknownError("may be stored: its writer has sent too much since to tell");
+    at_once = absl::UnknownError("may be stored: the batch left the deduplication window");
   } else if (verdict.judgement == Judgement::kOutOfOrder) {
-    at_once = absl::InvalidArgumentError("out of order: the writer's batch before it is missing");
+    at_once = absl::InvalidArgumentError("out of order: the writer's previous batch is missing");
   } else if (verdict.judgement == Judgement::kDuplicate && verdict.offset < TailHint()) {
     at_once = verdict.offset;
   } else if (verdict.judgement == Judgement::kDuplicate) {
@@ -78,7 +76,7 @@ void LocalLoglet::Append(Batch batch, AppendDone done) {
     at_once = *batch.expected < tail_ ? OffsetTaken() : OffsetAhead();
   } else if (batch.header.first_in_loglet && writers_.size() >= most_writers_) {
     // The table never forgets a writer. It is full: a sealed loglet gets a successor.
-    at_once = absl::FailedPreconditionError("sealed: it knows as many writers as it can");
+    at_once = absl::FailedPreconditionError("the loglet is sealed: too many writers");
     AppendSeal(std::string(), Offset(), [](const Status&) {});
   } else {
     settled = false;
@@ -92,12 +90,12 @@ void LocalLoglet::Append(Batch batch, AppendDone done) {
 }
 
 Task<Status> LocalLoglet::Fill(std::vector<StoredBatch> batches) {
-  if (gone_) co_return absl::AbortedError("the segment was dropped meanwhile");
+  if (gone_) co_return absl::AbortedError("the segment was deleted while it was being copied");
   if (in_flight_ > 0 || sealing_ > 0)
-    co_return absl::UnavailableError("the same copy is in progress");
+    co_return absl::UnavailableError("the segment is already being copied");
   std::erase_if(batches, [this](const StoredBatch& each) { return each.first < tail_; });
   if (batches.empty()) co_return absl::OkStatus();
-  if (durable().sealed()) co_return absl::AbortedError("an earlier copy is corrupt");
+  if (durable().sealed()) co_return absl::AbortedError("an earlier copy of the segment is corrupt");
   for (const StoredBatch& each : batches) {
     Status fits = CheckFits(each.batch);
     VLOG_CO_RETURN_IF_ERROR(fits);
@@ -204,7 +202,7 @@ StatusOr<ReadResult> ToReadResult(StatusOr<storage::JournalRead> read) {
 }
 
 Task<StatusOr<ReadResult>> LocalLoglet::Read(Offset from, Offset to, size_t max_bytes) {
-  if (gone_ || from < TrimHint()) co_return absl::OutOfRangeError("trimmed");
+  if (gone_ || from < TrimHint()) co_return absl::OutOfRangeError("the records were trimmed");
   if (to > TailHint()) {
     // The chain knows of more than the journal does: damage has swallowed the rest.
     VLOG_CHECK(journal_.streams().lost_bound(), "a read ends at a committed tail");
@@ -222,7 +220,7 @@ Task<StatusOr<ReadResult>> LocalLoglet::Read(Offset from, Offset to, size_t max_
 }
 
 Task<StatusOr<Offset>> LocalLoglet::Trim(Offset to) {
-  if (gone_) co_return absl::OutOfRangeError("trimmed: this loglet is dropped");
+  if (gone_) co_return absl::OutOfRangeError("the loglet was trimmed and deleted");
   to = std::min(to, TailHint());
   if (to <= TrimHint()) co_return TrimHint();
   storage::Entry entry;

@@ -40,7 +40,7 @@ class MemoryLoglet final : public Loglet {
   }
 
   Task<StatusOr<ReadResult>> Read(Offset from, Offset to, size_t max_bytes) override {
-    if (gone_ || from < trim_) co_return absl::OutOfRangeError("trimmed");
+    if (gone_ || from < trim_) co_return absl::OutOfRangeError("the records were trimmed");
     VLOG_CHECK(from < to && to <= tail_, "a read ends at a committed tail");
     ReadResult result;
     auto it = std::upper_bound(batches_.begin(), batches_.end(), from,
@@ -63,7 +63,7 @@ class MemoryLoglet final : public Loglet {
   Offset TrimHint() override { return trim_; }
 
   Task<StatusOr<Sealed>> Seal(std::string proposal) override {
-    if (gone_) co_return absl::FailedPreconditionError("this loglet is gone: sealed and dropped");
+    if (gone_) co_return absl::FailedPreconditionError("the loglet was sealed and deleted");
     if (!sealed_) {
       sealed_ = true;
       proposal_ = std::move(proposal);
@@ -78,11 +78,11 @@ class MemoryLoglet final : public Loglet {
     bool taken = verdict.judgement == Judgement::kDuplicate;
     if (taken && !sealed_) return verdict.offset;
     if (taken || verdict.judgement == Judgement::kTooOld) {
-      return absl::UnknownError("may be stored: taken before");
+      return absl::UnknownError("may be stored: an earlier attempt may have succeeded");
     }
-    if (sealed_) return absl::FailedPreconditionError("sealed");
+    if (sealed_) return absl::FailedPreconditionError("the loglet is sealed");
     if (verdict.judgement == Judgement::kOutOfOrder) {
-      return absl::InvalidArgumentError("out of order");
+      return absl::InvalidArgumentError("out of order: an earlier batch is missing");
     }
     Offset first = std::exchange(batch.expected, std::nullopt).value_or(tail_);
     if (first != tail_) return first < tail_ ? OffsetTaken() : OffsetAhead();

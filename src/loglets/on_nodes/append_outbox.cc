@@ -10,7 +10,7 @@ Status MayBeStored(const Status& why) {
 }
 
 Status Rotten() {
-  return absl::InternalError("not stored: the batch was damaged in the memory of this process");
+  return absl::InternalError("not stored: the batch was corrupted in the memory of this process");
 }
 
 Status Explained(const Status& why, const Batch& batch, rpc::Channel& node) {

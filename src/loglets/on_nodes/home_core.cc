@@ -160,8 +160,9 @@ StatusOr<Home> ChooseHome(const HomeWanted& wanted, const Census& answers) {
   if (wanted.resize.most > 0) Spread(wanted, spares, &home);
   auto living = static_cast<size_t>(std::count(home.lives.begin(), home.lives.end(), true));
   if (living < wanted.least) {
-    return absl::UnavailableError(absl::StrCat(
-        living, " of the nodes that would hold it answer; its copies need ", wanted.least));
+    return absl::UnavailableError(
+        absl::StrCat(living, " of the segment's target nodes are reachable; re-replication needs ",
+                     wanted.least));
   }
   return home;
 }

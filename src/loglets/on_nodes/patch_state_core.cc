@@ -85,7 +85,8 @@ std::string PatchState::Encode() const {
 Status PatchState::Decode(std::string_view data) {
   Decoder in(data);
   if (in.Fixed<uint8_t>() != kPatchFormat && in.ok()) {
-    return absl::InvalidArgumentError("a newer version wrote this patch stream; use that version");
+    return absl::InvalidArgumentError(
+        "a newer version wrote this replica's repair data; use that version");
   }
   trim_ = in.Fixed<uint64_t>();
   end_ = in.Fixed<uint64_t>();
@@ -96,7 +97,7 @@ Status PatchState::Decode(std::string_view data) {
     auto from = in.Fixed<uint64_t>();
     gaps_.Add(from, in.Fixed<uint64_t>());
   }
-  return in.ok() ? absl::OkStatus() : absl::DataLossError("the state of a patch is malformed");
+  return in.ok() ? absl::OkStatus() : absl::DataLossError("malformed repair data of a replica");
 }
 
 }  // namespace vlog::loglets::on_nodes

@@ -111,7 +111,8 @@ Task<StatusOr<storage::StreamId>> Patches::PatchFor(LogletId id, Offset first) {
     number = static_cast<char>(patch->key[kNumberInKey] + 1);
   }
   if (number > kLastPatch) {
-    co_return absl::ResourceExhaustedError("this replica was patched too often; replace its disk");
+    co_return absl::ResourceExhaustedError(
+        "this replica was repaired too many times; replace its disk");
   }
   storage::StreamId stream;
   auto create = [this, &stream, key = PatchStreamKey(number, id)](async::Completer<Status> done) {

@@ -15,7 +15,7 @@ constexpr uint64_t kMaxWaitMs = 60'000;
 }  // namespace
 
 Status Malformed(const std::string& what) {
-  return absl::InvalidArgumentError("malformed message of a loglet: " + what);
+  return absl::InvalidArgumentError("malformed loglet message: " + what);
 }
 
 void Put(const LogletId& id, pb::Loglet* out) {
@@ -25,7 +25,8 @@ void Put(const LogletId& id, pb::Loglet* out) {
 }
 
 StatusOr<LogletId> Get(const pb::Loglet& in) {
-  if (in.log().empty() || in.log().size() > kMaxLogNameBytes) return Malformed("no loglet");
+  if (in.log().empty() || in.log().size() > kMaxLogNameBytes)
+    return Malformed("the log name is missing or too long");
   return LogletId{in.log(), SegmentIndex(in.segment()), ProposalId(in.proposal())};
 }
 
@@ -71,15 +72,16 @@ StatusOr<Batch> GetRow(Decoder& row, BodyReader& bodies) {
   auto size = row.Fixed<uint32_t>();
   Batch batch;
   batch.body_crc = row.Fixed<uint32_t>();
-  if (!header.ok() || !row.ok()) return Malformed("a batch header");
-  if (!bodies.Take(size, &batch.body)) return Malformed("a body is cut off");
+  if (!header.ok() || !row.ok()) return Malformed("invalid batch header");
+  if (!bodies.Take(size, &batch.body)) return Malformed("truncated batch body");
   batch.header = *header;
   return batch;
 }
 
 StatusOr<std::vector<Batch>> GetRows(const std::string& rows, const Bytes& payload, size_t most) {
   size_t count = rows.size() / kRowBytes;
-  if (rows.size() % kRowBytes != 0 || count > most) return Malformed("rows of batches");
+  if (rows.size() % kRowBytes != 0 || count > most)
+    return Malformed("invalid size of the batch list");
   std::vector<Batch> batches;
   batches.reserve(count);
   BodyReader bodies(std::span(&payload, 1));
@@ -89,7 +91,7 @@ StatusOr<std::vector<Batch>> GetRows(const std::string& rows, const Bytes& paylo
     VLOG_RETURN_IF_ERROR(batch);
     batches.push_back(*std::move(batch));
   }
-  if (!bodies.done()) return Malformed("bytes behind the last batch");
+  if (!bodies.done()) return Malformed("extra bytes after the last batch");
   return batches;
 }
 
@@ -113,25 +115,25 @@ Status GetExpected(std::string_view encoded, std::vector<Batch>* batches) {
   for (Batch& batch : *batches) {
     if (auto value = in.Fixed<uint64_t>(); value != 0) batch.expected = Offset(value - 1);
   }
-  return in.done() ? absl::OkStatus() : Malformed("expected offsets");
+  return in.done() ? absl::OkStatus() : Malformed("invalid list of expected offsets");
 }
 
 Status VerifyBody(const Bytes& body, uint32_t crc) {
   if (Crc32c(body.view()) == crc) return absl::OkStatus();
-  return absl::DataLossError("a batch arrived without its checksum");
+  return absl::DataLossError("a received batch failed its checksum");
 }
 
 Status VerifyNew(const Batch& batch) {
   Status whole = VerifyBody(batch.body, batch.body_crc);
   if (!whole.ok() || HoldsItsRecords(batch)) return whole;
-  return Malformed("a batch is not what its header says");
+  return Malformed("a batch does not match its header");
 }
 
 StatusOr<std::vector<StoredBatch>> PlaceRows(uint64_t first, std::vector<Batch> batches) {
   std::vector<StoredBatch> placed;
   placed.reserve(batches.size());
   for (Batch& batch : batches) {
-    if (first > UINT64_MAX - batch.header.count) return Malformed("an impossible offset");
+    if (first > UINT64_MAX - batch.header.count) return Malformed("offset out of range");
     Status whole = VerifyBody(batch.body, batch.body_crc);
     VLOG_RETURN_IF_ERROR(whole);
     uint64_t next = first + batch.header.count;
@@ -154,7 +156,7 @@ rpc::Message Encode(const NodeAnswer& answer) {
 
 StatusOr<NodeAnswer> DecodeNodeAnswer(const std::string& header) {
   pb::NodeReply in;
-  if (!in.ParseFromString(header)) return Malformed("answer of a node");
+  if (!in.ParseFromString(header)) return Malformed("invalid reply from a node");
   NodeAnswer answer{DiskId(in.disk()), Incarnation(in.incarnation()), in.full()};
   for (uint64_t node : in.laggards()) answer.laggards.emplace_back(node);
   return answer;

@@ -159,7 +159,7 @@ Instant PaxosCore::next_tick() const {
 
 void PaxosCore::Append(Batch batch, electing::Token token, Instant now) {
   if (log_.applied().sealed()) {
-    output_.answers.push_back({token, absl::FailedPreconditionError("sealed")});
+    output_.answers.push_back({token, absl::FailedPreconditionError("the loglet is sealed")});
   } else {
     proposer_.Append(std::move(batch), token, now);
   }
@@ -263,7 +263,7 @@ bool PaxosCore::SettleOnce(Instant now) {
   for (ReplicaLog::Applied& applied : log_.TakeApplied()) {
     if (!proposer_.Expects(applied)) {
       log_.Contradict(absl::StrCat("slot ", applied.slot.value(),
-                                   " is said to hold what its leader did not propose"));
+                                   " was decided with a command that its leader did not propose"));
       ResignIfOutbid(now);
     }
     proposer_.OnApplied(applied, now);
@@ -355,9 +355,9 @@ std::string PaxosCore::role() const {
 std::string PaxosCore::impaired() const {
   if (!log_.impaired()) return "";
   if (!log_.contradiction().empty()) {
-    return log_.contradiction() + ": it takes no part until its node is started again";
+    return log_.contradiction() + ": the replica is disabled until its node restarts";
   }
-  return "its journal lost entries, perhaps promises: it does not vote";
+  return "its journal lost entries, possibly Paxos promises, so the replica does not vote";
 }
 
 void PaxosCore::CheckInvariants() const {

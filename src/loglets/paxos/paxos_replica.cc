@@ -77,7 +77,7 @@ void PaxosReplica::OnReply(electing::CallId call, StatusOr<electing::PeerMessage
   StatusOr<paxos::Reply> decoded = DecodeReply(*reply);
   Status fine = decoded.ok() ? CheckReach(*decoded, core_.known()) : absl::OkStatus();
   if (!fine.ok()) {
-    odd_.push_back("an answer: " + Message(fine));
+    odd_.push_back("invalid reply: " + Message(fine));
     decoded = fine;
   }
   core_.OnReply(call, std::move(decoded), now);

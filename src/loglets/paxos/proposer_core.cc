@@ -90,7 +90,8 @@ void ProposerCore::Resign() {
   phase1_.reset();
   flows_.clear();
   for (Proposals::Waiter& waiter : proposals_.End()) {
-    StatusOr<Offset> answer = absl::UnknownError("the leadership ended before this was decided");
+    StatusOr<Offset> answer =
+        absl::UnknownError("outcome unknown: the leader stepped down before the commit");
     if (waiter.verdict) answer = *std::move(waiter.verdict);
     // Its SEAL may never be chosen.
     if (absl::IsFailedPrecondition(answer.status())) answer = absl::AbortedError("not the leader");
@@ -139,7 +140,8 @@ void ProposerCore::Admit(Queued queued, Instant now) {
   if (state_ == State::kIdle) return Tell(queued.token, absl::AbortedError("not the leader"));
   if (state_ == State::kPreparing) {
     if (queued_.size() < options_.max_queued) return queued_.push_back(std::move(queued));
-    return Tell(queued.token, absl::ResourceExhaustedError("too many calls wait for a leader"));
+    return Tell(queued.token, absl::ResourceExhaustedError(
+                                  "too many requests are waiting for a leader election"));
   }
   if (queued.batch) return AdmitAppend(*std::move(queued.batch), queued.token, now);
   if (queued.seal) return AdmitSeal(*queued.seal, queued.token);
@@ -170,7 +172,7 @@ bool ProposerCore::AdmitPosition(Batch& batch, electing::Token token, Outcome ou
   } else if (queued_.size() < options_.max_queued) {
     queued_.push_back({token, std::move(batch), std::nullopt});
   } else {
-    Refuse(writer, token, absl::ResourceExhaustedError("too many conditional appends wait"));
+    Refuse(writer, token, absl::ResourceExhaustedError("too many conditional appends are waiting"));
   }
   return false;
 }
@@ -184,11 +186,13 @@ void ProposerCore::AdmitAppend(Batch batch, electing::Token token, Instant now) 
       if (judged.slot) return proposals_.Wait(*judged.slot, {token, std::nullopt});
       return TellAfter(writer, token, judged.offset);
     case Outcome::kOutOfOrder:
-      return Refuse(writer, token, absl::InvalidArgumentError("out of order"));
+      return Refuse(writer, token,
+                    absl::InvalidArgumentError("out of order: an earlier batch is missing"));
     case Outcome::kTooOld:
-      return TellAfter(writer, token, absl::OutOfRangeError("too old to tell what became of it"));
+      return TellAfter(writer, token,
+                       absl::OutOfRangeError("the batch left the deduplication window"));
     case Outcome::kSealed: {
-      Status sealed = absl::FailedPreconditionError("sealed");
+      Status sealed = absl::FailedPreconditionError("the loglet is sealed");
       // A SEAL that is only proposed ends nothing yet.
       std::optional<Slot> slot = proposals_.seal();
       return slot ? proposals_.Wait(*slot, {token, sealed}) : Tell(token, sealed);
@@ -198,11 +202,13 @@ void ProposerCore::AdmitAppend(Batch batch, electing::Token token, Instant now) 
   }
   bool full = proposals_.waiting_bytes() + batch.body.size() > options_.max_waiting_bytes ||
               proposals_.size() >= options_.max_waiting_commands || now < full_until_;
-  if (full) return Refuse(writer, token, absl::ResourceExhaustedError("too much waits"));
+  if (full)
+    return Refuse(writer, token,
+                  absl::ResourceExhaustedError("too many uncommitted appends, or a disk is full"));
   if (batch.header.first_in_loglet && log_.applied().writers() >= options_.max_writers) {
     // A successor's table of writers starts empty: this loglet ends.
     if (!proposals_.seal()) proposals_.Propose(Command::OfSeal(""), log_.applied());
-    Status full_up = absl::FailedPreconditionError("sealed: too many writers");
+    Status full_up = absl::FailedPreconditionError("the loglet is sealed: too many writers");
     return proposals_.Wait(*proposals_.seal(), {token, full_up});
   }
   Slot slot = proposals_.Propose(Command::OfBatch(std::move(batch)), log_.applied());
@@ -234,13 +240,13 @@ void ProposerCore::OnApplied(const ReplicaLog::Applied& applied, Instant now) {
         Tell(waiter.token, applied.result.offset);
         break;
       case Outcome::kOutOfOrder:
-        Tell(waiter.token, absl::InvalidArgumentError("out of order"));
+        Tell(waiter.token, absl::InvalidArgumentError("out of order: an earlier batch is missing"));
         break;
       case Outcome::kTooOld:
-        Tell(waiter.token, absl::OutOfRangeError("too old to tell what became of it"));
+        Tell(waiter.token, absl::OutOfRangeError("the batch left the deduplication window"));
         break;
       case Outcome::kSealed:
-        Tell(waiter.token, absl::FailedPreconditionError("sealed"));
+        Tell(waiter.token, absl::FailedPreconditionError("the loglet is sealed"));
         break;
     }
   }

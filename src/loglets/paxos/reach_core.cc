@@ -35,7 +35,8 @@ Status CheckCheckpoint(const std::optional<Checkpoint>& checkpoint, const Known&
   VLOG_RETURN_IF_ERROR(fine);
   uint64_t end = checkpoint->applied.end().value();
   uint64_t ours = known.chosen.offset.value();
-  if (end < ours) return absl::InvalidArgumentError("a checkpoint takes chosen records back");
+  if (end < ours)
+    return absl::InvalidArgumentError("a received checkpoint would discard committed records");
   return IsBelievable(end, ours) ? absl::OkStatus() : Unreachable("offset", end, ours);
 }
 

@@ -63,7 +63,8 @@ bool GetCommand(Decoder& row, Command* command, uint32_t* size) {
 
 StatusOr<std::vector<SlotEntry>> GetEntries(const std::string& rows, BodyReader& bodies) {
   size_t count = rows.size() / kEntryBytes;
-  if (rows.size() % kEntryBytes != 0 || count > kMaxEntries) return Malformed("rows of entries");
+  if (rows.size() % kEntryBytes != 0 || count > kMaxEntries)
+    return Malformed("invalid size of the entry list");
   std::vector<SlotEntry> entries;
   entries.reserve(count);
   for (size_t i = 0; i < count; ++i) {
@@ -72,11 +73,12 @@ StatusOr<std::vector<SlotEntry>> GetEntries(const std::string& rows, BodyReader&
     entry.slot = Slot(row.Fixed<uint64_t>());
     entry.ballot = consensus::GetBallot(row);
     bool follows = entries.empty() || entry.slot > entries.back().slot;
-    if (!follows || entry.slot.value() >= kMaxCount) return Malformed("slots");
-    if (!Valid(entry.ballot)) return Malformed("the ballot of an entry");
+    if (!follows || entry.slot.value() >= kMaxCount)
+      return Malformed("slots out of order or out of range");
+    if (!Valid(entry.ballot)) return Malformed("invalid ballot in an entry");
     uint32_t size = 0;
-    if (!GetCommand(row, &entry.command, &size)) return Malformed("a command");
-    if (!bodies.Take(size, &entry.command.body)) return Malformed("a body is cut off");
+    if (!GetCommand(row, &entry.command, &size)) return Malformed("invalid Paxos command");
+    if (!bodies.Take(size, &entry.command.body)) return Malformed("truncated batch body");
     Status whole = on_nodes::VerifyBody(entry.command.body, entry.command.body_crc);
     VLOG_RETURN_IF_ERROR(whole);
     entries.push_back(std::move(entry));
@@ -96,15 +98,15 @@ void PutCheckpoint(const Checkpoint& checkpoint, pb::Checkpoint* out, BytesList*
 
 StatusOr<Checkpoint> GetCheckpoint(const pb::Checkpoint& in, BodyReader& bodies) {
   Bytes state;
-  if (!bodies.Take(in.applied_bytes(), &state)) return Malformed("a checkpoint is cut off");
+  if (!bodies.Take(in.applied_bytes(), &state)) return Malformed("truncated checkpoint");
   StatusOr<electing::AppliedState> applied = electing::AppliedState::Decode(state.view());
-  if (!applied.ok()) return Malformed("the state of a checkpoint");
+  if (!applied.ok()) return Malformed("invalid checkpoint state");
   Checkpoint checkpoint;
   checkpoint.slot = Slot(in.slot());
   checkpoint.promised = Get(in.promised());
   checkpoint.applied = *std::move(applied);
   bool valid = in.slot() > 0 && in.slot() < kMaxCount && Valid(checkpoint.promised);
-  if (!valid) return Malformed("a checkpoint");
+  if (!valid) return Malformed("invalid checkpoint");
   return checkpoint;
 }
 
@@ -125,26 +127,28 @@ StatusOr<Request> GetAccept(const pb::Request& in, BodyReader& bodies) {
   Accept accept;
   accept.ballot = Get(in.ballot());
   accept.rest = std::chrono::milliseconds(in.rest_ms());
-  if (in.chosen_size() > static_cast<int>(kMaxBallotRuns)) return Malformed("ballot runs");
+  if (in.chosen_size() > static_cast<int>(kMaxBallotRuns))
+    return Malformed("too many ballot ranges");
   for (const pb::BallotRun& row : in.chosen()) {
     BallotRun run{Slot(row.from()), Slot(row.to()), Get(row.ballot())};
     bool valid = run.from < run.to && run.to.value() < kMaxCount && Valid(run.ballot) &&
                  run.ballot <= accept.ballot;
-    if (!valid) return Malformed("a ballot run");
+    if (!valid) return Malformed("invalid ballot range");
     accept.chosen.push_back(run);
   }
   StatusOr<std::vector<SlotEntry>> entries = GetEntries(in.rows(), bodies);
   VLOG_RETURN_IF_ERROR(entries);
   accept.entries = *std::move(entries);
   for (const SlotEntry& entry : accept.entries) {
-    if (entry.ballot > accept.ballot) return Malformed("an entry of a later leader");
+    if (entry.ballot > accept.ballot)
+      return Malformed("an entry has a higher ballot than its request");
   }
   if (in.has_checkpoint()) {
     StatusOr<Checkpoint> checkpoint = GetCheckpoint(in.checkpoint(), bodies);
     VLOG_RETURN_IF_ERROR(checkpoint);
     accept.checkpoint = *std::move(checkpoint);
   }
-  if (!bodies.done()) return Malformed("bytes behind the last body");
+  if (!bodies.done()) return Malformed("extra bytes after the last body");
   return Request(std::move(accept));
 }
 
@@ -163,7 +167,7 @@ StatusOr<Standing> GetStanding(const pb::Reply& in) {
   standing.promised = Get(in.promised());
   standing.chosen = {Slot(in.chosen_slot()), Offset(in.chosen_offset())};
   bool valid = standing.promised.round < kMaxCount && in.chosen_slot() < kMaxCount;
-  if (!valid) return Malformed("how a replica stands");
+  if (!valid) return Malformed("the replica's ballot or slot is out of range");
   return standing;
 }
 
@@ -199,7 +203,7 @@ StatusOr<Reply> GetFetchReply(const pb::Reply& in, Standing standing,
     VLOG_RETURN_IF_ERROR(checkpoint);
     reply.checkpoint = *std::move(checkpoint);
   }
-  if (!bodies.done()) return Malformed("bytes behind the last body");
+  if (!bodies.done()) return Malformed("extra bytes after the last body");
   return Reply(std::move(reply));
 }
 
@@ -239,11 +243,11 @@ electing::PeerMessage Encode(const Reply& reply) {
 
 StatusOr<Request> DecodeRequest(const electing::PeerMessage& message) {
   pb::Request in;
-  if (!in.ParseFromString(message.header)) return Malformed("a request");
+  if (!in.ParseFromString(message.header)) return Malformed("invalid Paxos request");
   bool ballot_valid = Valid(Get(in.ballot()));
   bool has_ballot = in.kind() == kPrepare || in.kind() == kAccept;
-  if (has_ballot && !ballot_valid) return Malformed("a ballot");
-  if (in.slot() >= kMaxCount) return Malformed("a slot");
+  if (has_ballot && !ballot_valid) return Malformed("invalid ballot");
+  if (in.slot() >= kMaxCount) return Malformed("slot out of range");
   BodyReader bodies(message.bodies);
   switch (in.kind()) {
     case kProbe:
@@ -261,14 +265,15 @@ StatusOr<Request> DecodeRequest(const electing::PeerMessage& message) {
 
 StatusOr<Reply> DecodeReply(const electing::PeerMessage& message) {
   pb::Reply in;
-  if (message.header.empty() || !in.ParseFromString(message.header)) return Malformed("a reply");
+  if (message.header.empty() || !in.ParseFromString(message.header))
+    return Malformed("invalid Paxos reply");
   StatusOr<Standing> standing = GetStanding(in);
   VLOG_RETURN_IF_ERROR(standing);
   BodyReader bodies(message.bodies);
   StatusOr<std::vector<SlotEntry>> entries = GetEntries(in.rows(), bodies);
   VLOG_RETURN_IF_ERROR(entries);
-  if (in.kind() != kFetch && !bodies.done()) return Malformed("bytes behind the last body");
-  if (in.next() > kMaxCount) return Malformed("where a page ends");
+  if (in.kind() != kFetch && !bodies.done()) return Malformed("extra bytes after the last body");
+  if (in.next() > kMaxCount) return Malformed("next slot out of range");
   Ballot ballot = Get(in.ballot());
   switch (in.kind()) {
     case kProbe:

@@ -11,7 +11,7 @@ namespace {
 constexpr size_t kMostUndecided = 65'536;
 
 Status NotLeader() { return absl::AbortedError("not the leader"); }
-Status Sealed() { return absl::FailedPreconditionError("sealed"); }
+Status Sealed() { return absl::FailedPreconditionError("the loglet is sealed"); }
 
 }  // namespace
 
@@ -20,7 +20,8 @@ Status RaftCore::Admit(const BatchHeader& batch) {
   bool crowded = log_.bytes_in_memory() >= options_.max_undecided_bytes ||
                  log_.state().log().unapplied().size() >= kMostUndecided;
   if (crowded || !log_.may_write()) {
-    return absl::ResourceExhaustedError("too much is undecided, or the leader's disk is full");
+    return absl::ResourceExhaustedError(
+        "too many uncommitted appends, or the leader's disk is full");
   }
   bool too_many = batch.first_in_loglet && applied().writers() >= options_.most_writers;
   return too_many ? Sealed() : absl::OkStatus();
@@ -37,9 +38,9 @@ void RaftCore::Append(Batch batch, Token token, Instant now) {
     appends_.emplace(result.offset, token);
   } else if (result.outcome == Outcome::kOutOfOrder) {
     // A leader that was outvoted does not know what its successor took.
-    rounds_.Add({token, absl::InvalidArgumentError("out of order: something before is missing")});
+    rounds_.Add({token, absl::InvalidArgumentError("out of order: an earlier batch is missing")});
   } else if (result.outcome == Outcome::kTooOld) {
-    Answered(token, absl::OutOfRangeError("older than what is remembered of its writer"));
+    Answered(token, absl::OutOfRangeError("the batch left the deduplication window"));
   } else if (result.outcome == Outcome::kSealed) {
     // As long as SEAL is undecided nobody can say that this loglet is sealed.
     behind_seal_.push_back(token);
@@ -140,7 +141,7 @@ void RaftCore::AnswerClients() {
 
 // The leadership ends: what is undecided may be decided by somebody else.
 void RaftCore::FailClients() {
-  Status unknown = absl::UnknownError("the leader changed before this was decided");
+  Status unknown = absl::UnknownError("outcome unknown: the leader changed before the commit");
   for (const auto& [offset, token] : std::exchange(appends_, {})) Answered(token, unknown);
   for (const auto& [offset, token] : std::exchange(contested_, {})) Answered(token, NotLeader());
   for (Token token : std::exchange(seals_, {})) Answered(token, unknown);

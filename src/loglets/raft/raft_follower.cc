@@ -26,7 +26,7 @@ bool RaftCore::FollowLeader(const Replica& from, DiskId disk, Term term, ReplyTo
   if (term == this->term() && leader_ != NodeId() && leader_ != from.node) {
     Believes(absl::InternalError(absl::StrCat("node ", from.node.value(), " claims to lead term ",
                                               term.value(), ", which node ", leader_.value(),
-                                              " leads: it is not followed")));
+                                              " leads; the claim is ignored")));
     Tell(to, ReplyWith(Code::kNo));
     return false;
   }
@@ -82,7 +82,7 @@ Code RaftCore::TakeEntries(AppendRequest& request) {
     if (!log_.may_write()) return Code::kFull;
     if (entry.term < log_.state().last_term()) {
       Believes(absl::InternalError(absl::StrCat("an entry of term ", entry.term.value(),
-                                                " is to follow one of a later term")));
+                                                " cannot follow an entry of a later term")));
       return Code::kNo;
     }
     log_.Append(std::move(entry), request.urgent);

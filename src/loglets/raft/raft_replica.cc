@@ -21,16 +21,16 @@ RaftConfig ConfigOf(const electing::CoreSetup& setup) {
 Status CheckParams(const electing::Params& params) {
   for (const electing::Member& member : params.members) {
     if (!member.votes || !member.serves) {
-      return absl::InvalidArgumentError(
-          absl::StrCat("every member of a Raft loglet votes and serves, node ",
-                       member.replica.node.value(), " as well"));
+      return absl::InvalidArgumentError(absl::StrCat("a Raft loglet has no roles, so node ",
+                                                     member.replica.node.value(),
+                                                     " must both vote and serve reads"));
     }
   }
   size_t majority = consensus::Majority(params.members.size());
   // More would keep it from being sealed while fewer than that live.
   if (params.write_quorum != majority) {
     return absl::InvalidArgumentError(
-        absl::StrCat("a Raft loglet decides by majorities: on ", params.members.size(),
+        absl::StrCat("a Raft loglet uses majority quorums: on ", params.members.size(),
                      " nodes its write quorum is ", majority, ", not ", params.write_quorum));
   }
   return absl::OkStatus();

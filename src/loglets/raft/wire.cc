@@ -34,11 +34,11 @@ StatusOr<LogEntry> GetEntry(Decoder& in, on_nodes::BodyReader& bodies) {
   entry.term = Term(in.Fixed<uint64_t>());
   if (type < static_cast<uint8_t>(EntryType::kNoOp) ||
       type > static_cast<uint8_t>(EntryType::kSeal)) {
-    return Malformed("the type of an entry");
+    return Malformed("unknown entry type");
   }
   entry.type = static_cast<EntryType>(type);
   if (entry.type == EntryType::kSeal) entry.proposal = std::string(in.String());
-  if (entry.proposal.size() > kMaxProposalBytes) return Malformed("a large proposal");
+  if (entry.proposal.size() > kMaxProposalBytes) return Malformed("the seal proposal is too large");
   if (entry.type == EntryType::kBatch) {
     StatusOr<Batch> batch = on_nodes::GetRow(in, bodies);
     VLOG_RETURN_IF_ERROR(batch);
@@ -65,14 +65,15 @@ StatusOr<AppendRequest> GetAppend(const pb::Append& in, const Bytes& payload) {
     if (request.entries.size() == kMaxEntries) return Malformed("too many entries");
     StatusOr<LogEntry> entry = GetEntry(entries, bodies);
     VLOG_RETURN_IF_ERROR(entry);
-    if (!entries.ok()) return Malformed("an entry is cut off");
+    if (!entries.ok()) return Malformed("truncated entry");
     // Terms rise along a log and end in the leader's.
-    if (entry->term < last || entry->term > request.term) return Malformed("an impossible term");
+    if (entry->term < last || entry->term > request.term)
+      return Malformed("Raft term out of range");
     last = entry->term;
     request.entries.push_back(*std::move(entry));
   }
-  if (!bodies.done()) return Malformed("bytes behind the last batch");
-  if (request.prev.value() > UINT64_MAX / 2) return Malformed("an impossible index");
+  if (!bodies.done()) return Malformed("extra bytes after the last batch");
+  if (request.prev.value() > UINT64_MAX / 2) return Malformed("Raft index out of range");
   return request;
 }
 
@@ -83,9 +84,9 @@ StatusOr<MoveUpRequest> GetMoveUp(const pb::MoveUp& in, const Bytes& payload) {
   request.index = Index(in.index());
   request.index_term = Term(in.index_term());
   request.state = payload;
-  if (request.index.value() > UINT64_MAX / 2) return Malformed("an impossible index");
+  if (request.index.value() > UINT64_MAX / 2) return Malformed("Raft index out of range");
   if (Crc32c(payload.view()) != in.state_crc()) {
-    return absl::DataLossError("a state arrived without its checksum");
+    return absl::DataLossError("a received Raft snapshot failed its checksum");
   }
   return request;
 }
@@ -149,7 +150,7 @@ PeerMessage Encode(const ReplyMessage& reply) {
 StatusOr<RequestMessage> DecodeRequest(const PeerMessage& message) {
   pb::Request in;
   if (!in.ParseFromString(message.header)) return Malformed("header");
-  if (message.bodies.size() > 1) return Malformed("bodies in pieces");
+  if (message.bodies.size() > 1) return Malformed("more than one payload");
   Bytes payload = message.bodies.empty() ? Bytes() : message.bodies[0];
   if (in.has_vote()) {
     const pb::Vote& vote = in.vote();

@@ -197,7 +197,8 @@ void AppendQueue::Probe() {
       std::shared_ptr<AppendQueue> self = weak.lock();
       bool over = answer.ok() && (answer->word.sealed || answer->word.code == ServerCode::kGone);
       if (self == nullptr || !over || !self->silent_) return;
-      self->EndAll(absl::FailedPreconditionError("sealed; this batch was not stored"));
+      self->EndAll(
+          absl::FailedPreconditionError("the loglet is sealed; this batch was not stored"));
     };
     client_->Ask(server, kTailMethod, request, client_->timing().answer, std::move(answered));
   }

@@ -26,7 +26,7 @@ class AppendQueue : public std::enable_shared_from_this<AppendQueue> {
   // As Loglet::Append().
   void Append(Batch batch, AppendDone done);
   void Stop() {
-    EndAll(absl::FailedPreconditionError("another loglet has taken the place of this one"));
+    EndAll(absl::FailedPreconditionError("the loglet was replaced by a newer segment"));
   }
   bool empty() const { return outbox_->empty(); }
 

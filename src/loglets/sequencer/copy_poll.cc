@@ -105,7 +105,8 @@ Task<std::vector<Inventory>> SurveyServers(std::shared_ptr<LogletClient> client,
 Task<StatusOr<ReplicaRange>> ReadServer(std::shared_ptr<LogletClient> client, ReplicaRead read) {
   const std::vector<Replica>& replicas = client->params.replicas;
   auto server = std::ranges::find(replicas, read.node, &Replica::node);
-  if (server == replicas.end()) co_return absl::InvalidArgumentError("the node has no replica");
+  if (server == replicas.end())
+    co_return absl::InvalidArgumentError("the node has no replica of this segment");
   ReadRequest request{server->disk, read.from, read.to, on_nodes::kReplicaReadBytes,
                       /*uncached=*/true};
   StatusOr<ReadReply> reply =

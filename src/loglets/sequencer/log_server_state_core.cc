@@ -21,11 +21,11 @@ constexpr size_t kOldSourceBytes = 3 * sizeof(uint64_t);
 Status OtherFormat(const std::string& what, uint32_t format) {
   bool older = format < kFormatVersion;
   return absl::InvalidArgumentError(absl::StrCat(
-      what, " in format ", format, ", of ", older ? "an older" : "a newer",
+      what, " in format ", format, " was written by ", older ? "an older" : "a newer",
       " version of this program, which reads format ", kFormatVersion,
       ": start the node with that ",
-      "version again, or give it an empty directory ('vlogd --init') and 'vlog replace-disk' it ",
-      "while the other copies are there"));
+      "version again, or give it an empty directory ('vlogd --init') and run 'vlog replace-disk' ",
+      "while the other replicas are available"));
 }
 
 }  // namespace

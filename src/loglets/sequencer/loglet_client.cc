@@ -37,7 +37,9 @@ void LogletClient::Learn(size_t server, const ServerWord& word) {
 void LogletClient::Call(NodeId node, rpc::Call call, rpc::CallDone done) {
   async::Scheduler& scheduler = env.scheduler();
   if (scheduler.stopping()) {
-    scheduler.Post([done = std::move(done)]() mutable { done(absl::CancelledError("stopping")); });
+    scheduler.Post([done = std::move(done)]() mutable {
+      done(absl::CancelledError("the process is stopping"));
+    });
     return;
   }
   // A channel that goes away says so at once, in the middle of what takes it down.

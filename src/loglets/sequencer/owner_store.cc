@@ -32,10 +32,10 @@ Status CheckOwnerStore(const HostContext& context, const rpc::Request& in,
     Status named = context.Believes(in, store.loglet, proof.params());
     VLOG_RETURN_IF_ERROR(named);
   }
-  if (request.known_tail > kHighestOwnedTail) return on_nodes::Malformed("an impossible tail");
+  if (request.known_tail > kHighestOwnedTail) return on_nodes::Malformed("tail out of range");
   for (const PlacedBatch& placed : request.batches) {
-    if (placed.end() > kHighestOwnedTail) return on_nodes::Malformed("an impossible offset");
-    if (!HoldsItsRecords(placed.batch)) return on_nodes::Malformed("a batch without its records");
+    if (placed.end() > kHighestOwnedTail) return on_nodes::Malformed("offset out of range");
+    if (!HoldsItsRecords(placed.batch)) return on_nodes::Malformed("batch and header mismatch");
     Status fits = CheckRecordSizes(placed.batch, context.max_record_bytes);
     VLOG_RETURN_IF_ERROR(fits);
   }

@@ -48,7 +48,8 @@ Status Validate(const Params& params) {
     }
   }
   if (params.min_in_sync > 0 && params.write_quorum != n) {
-    return absl::InvalidArgumentError("all members of an in-sync set acknowledge");
+    return absl::InvalidArgumentError(
+        "the write quorum of an isr loglet must equal its number of replicas");
   }
   const SequencerId& sequencer = params.sequencer;
   if (sequencer.node == NodeId() || sequencer.incarnation == Incarnation() ||
@@ -83,7 +84,7 @@ StatusOr<Params> DecodeParams(std::string_view data) {
   if (in.ok() && version != kPlainParams && version != kParamsVersion) {
     bool older = version < kPlainParams;
     return absl::InvalidArgumentError(
-        absl::StrCat("parameters of a sequencer loglet in format ", version, ", of ",
+        absl::StrCat("a sequencer loglet in format ", version, " was written by ",
                      older ? "an older" : "a newer",
                      " version of this program, which reads format ", kParamsVersion,
                      older ? ": read this log with that version and append it to a new one"

@@ -61,7 +61,7 @@ StatusOr<Copies> ChooseCopies(const Wanted& wanted, const std::vector<NodeId>& c
   size_t needed = std::max<size_t>(copies.write_quorum, LeastAnswers(wanted, before, count));
   if (alive < needed) {
     return absl::UnavailableError(
-        absl::StrCat(alive, " nodes answer; a sequencer loglet needs ", needed));
+        absl::StrCat(alive, " nodes are reachable; a sequencer loglet needs ", needed));
   }
   return copies;
 }

@@ -29,7 +29,9 @@ rpc::Payload Bodies(Bytes bytes) {
   return payload;
 }
 
-Status SessionEnded() { return absl::UnavailableError("the pull session has ended"); }
+Status SessionEnded() {
+  return absl::UnavailableError("the follower's replication session has ended");
+}
 
 }  // namespace
 
@@ -125,7 +127,7 @@ void Fetchers::Follow(const rpc::Request& in, rpc::Responder respond) {
   StatusOr<Pulled> hello = DecodePulled(in.header, Bytes());
   if (!hello.ok()) return respond(hello.status());
   if (in.peer == nullptr || in.peer->node == NodeId()) {
-    return respond(absl::InvalidArgumentError("only a node leads an in-sync set"));
+    return respond(absl::InvalidArgumentError("only a node, not a client, can lead an isr loglet"));
   }
   if (stopped_ || sessions_.contains(hello->session)) return respond(SessionEnded());
   auto session = std::make_shared<Session>();
@@ -152,7 +154,7 @@ void Fetchers::Fetched(const std::shared_ptr<Session>& session, StatusOr<rpc::Re
   StatusOr<Pulled> pulled = DecodePulled(reply->header, std::move(reply->payload));
   bool known = pulled.ok() && (pulled->method == kStoreMethod || pulled->method == kSealMethod);
   if (!known || pulled->number <= session->started) {
-    return End(session, on_nodes::Malformed("a pulled call"));
+    return End(session, on_nodes::Malformed("invalid request fetched from the leader"));
   }
   uint64_t arrived = pulled->number;
   session->early[arrived] = *std::move(pulled);

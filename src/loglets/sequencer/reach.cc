@@ -85,7 +85,7 @@ Task<Status> AwaitReach(env::Env& env, rpc::Peers& peers, Params params, Instant
     StatusOr<on_nodes::NodeAnswer> answer = on_nodes::DecodeNodeAnswer(reply.header);
     VLOG_RETURN_IF_ERROR(answer);
     if (answer->disk == replicas[server].disk) return absl::OkStatus();
-    return absl::UnavailableError("it has another disk");
+    return absl::UnavailableError("its disk was replaced");
   };
   Status reached = co_await AwaitQuorum(env, peers, params, question, deadline);
   if (!absl::IsUnavailable(reached) || env.scheduler().Now() >= deadline) co_return reached;

@@ -35,11 +35,13 @@ Task<StatusOr<RehomeResult>> RehomeRun::Run(std::shared_ptr<RehomeRun> self) {
     if (outcome.ok() && *outcome == Outcome::kDone) co_return self->result_;
     if (outcome.ok() && attempt < kAttempts) continue;
     VLOG_CO_RETURN_IF_ERROR(outcome);
-    if (!self->repair_) co_return absl::UnavailableError("it is trimmed all the time");
+    if (!self->repair_)
+      co_return absl::UnavailableError(
+          "concurrent trims kept interrupting re-replication; try again");
     const RepairCore& repair = *self->repair_;
     std::string message =
-        absl::StrCat("no log server that answers has the records [", repair.lost_from().value(),
-                     ", ", self->end_.value(), ") of this loglet");
+        absl::StrCat("no reachable log server has the records [", repair.lost_from().value(), ", ",
+                     self->end_.value(), ") of this loglet");
     if (repair.nobody_silent()) co_return absl::DataLossError(message);
     co_return absl::UnavailableError(message);
   }
@@ -68,8 +70,9 @@ Task<StatusOr<RehomeRun::Outcome>> RehomeRun::Attempt() {
   for (size_t server = 0; server < home_.comes.size(); ++server) {
     bool needed = home_.comes[server] || home_.resized;
     if (!needed || result_.holds[server]) continue;
-    co_return absl::UnavailableError(absl::StrCat(
-        "node ", home_.params.replicas[server].node.value(), " did not take all of it"));
+    co_return absl::UnavailableError(
+        absl::StrCat("node ", home_.params.replicas[server].node.value(),
+                     " did not store a complete replica of the segment"));
   }
   co_return Outcome::kDone;
 }
@@ -98,7 +101,7 @@ Task<Status> RehomeRun::AwaitAnswers() {
     Status waited = co_await moved_.Wait();  // each answer has its deadline
     VLOG_CO_RETURN_IF_ERROR(waited);
   }
-  if (gone_) co_return absl::FailedPreconditionError("this loglet is gone: sealed and dropped");
+  if (gone_) co_return absl::FailedPreconditionError("the loglet was sealed and deleted");
   co_return absl::OkStatus();
 }
 
@@ -118,7 +121,7 @@ Task<StatusOr<Offset>> RehomeRun::FindBegin(Offset trim) {
   request.from = trim;
   request.to = end_;
   request.max_bytes = 1;
-  Status silent = absl::UnavailableError("no log server answers");
+  Status silent = absl::UnavailableError("no log server is reachable");
   for (size_t server = 0; server < words_.size(); ++server) {
     if (!words_[server] || words_[server]->durable_tail <= trim) continue;
     StatusOr<ReadReply> reply = co_await client_->Read(server, request);
@@ -128,7 +131,7 @@ Task<StatusOr<Offset>> RehomeRun::FindBegin(Offset trim) {
       co_return reply->batches[0].first;
     }
   }
-  co_return absl::UnavailableError(absl::StrCat("no log server that answers has the record at ",
+  co_return absl::UnavailableError(absl::StrCat("no reachable log server has the record at offset ",
                                                 trim.value(), ": ", Message(silent)));
 }
 
@@ -177,7 +180,7 @@ Task<Status> RehomeRun::PatchHoles(size_t server, Offset trim) {
     // Holes above the end of the segment do not matter.
     if (from == trim && at >= end_) words_[server]->holds_from = trim;
     if (at >= end_) co_return absl::OkStatus();
-    if (give_up_ && give_up_()) co_return absl::CancelledError("given up");
+    if (give_up_ && give_up_()) co_return absl::CancelledError("re-replication was cancelled");
     Status slept = co_await client_->env.scheduler().Sleep(timing_.pace);
     VLOG_CO_RETURN_IF_ERROR(slept);
     request = co_await ReadPatch(server, at);
@@ -219,7 +222,7 @@ Task<StatusOr<RehomeRun::Outcome>> RehomeRun::Copy(Offset begin, Offset trim) {
   repair_->Advance(client_->Now());
   Pump();
   while (repair_->state() == RepairCore::State::kWorking) {
-    if (give_up_ && give_up_()) co_return absl::CancelledError("given up");
+    if (give_up_ && give_up_()) co_return absl::CancelledError("re-replication was cancelled");
     Status waited = co_await moved_.Wait(repair_->next_tick());
     if (waited.ok()) continue;
     if (!absl::IsDeadlineExceeded(waited)) co_return waited;

@@ -65,7 +65,7 @@ void SealCore::OnSealReply(size_t server, Attempt attempt, const ServerWord& wor
                            const std::vector<PlacedBatch>& held, Instant now) {
   if (done_ || attempt != attempt_ || answers_[server]) return;
   if (word.code == ServerCode::kGone) {
-    done_ = absl::FailedPreconditionError("this loglet is gone: sealed and dropped");
+    done_ = absl::FailedPreconditionError("the loglet was sealed and deleted");
     return;
   }
   // A tail counts only in the same answer that says "sealed".
@@ -228,9 +228,10 @@ void SealCore::Fail(Instant now) {
     pause_until_ = now + options_.pause;
     return;
   }
-  std::string message = absl::StrCat("sealed, but no log server that answers has the records [",
-                                     repair_->lost_from().value(), ", ", tail_.value(),
-                                     ") of this loglet; bring a server back, or declare them lost");
+  std::string message =
+      absl::StrCat("the loglet is sealed, but no reachable log server has the records [",
+                   repair_->lost_from().value(), ", ", tail_.value(),
+                   ") of this loglet; start a node that stores them");
   bool all = std::all_of(answers_.begin(), answers_.end(),
                          [](const std::optional<Answer>& answer) { return answer.has_value(); });
   bool said = all && repair_->nobody_silent();
@@ -268,13 +269,13 @@ void SealCore::Tick(Instant now) {
   if (done_ || repair_ || now < give_up_at_) return;
   if (params_.seal_quorum() == 1 && NeedsWitness()) {
     done_ = absl::UnavailableError(
-        "only one log server answers, and it has crashed since its last write; start a second one, "
-        "or stop and start that node in good order to rely on its disk alone");
+        "only one log server is reachable, and it has crashed since its last write; start a second "
+        "one, or restart that node cleanly to rely on its disk alone");
     return;
   }
-  done_ = absl::UnavailableError(absl::StrCat("only ", CountAnswers(), " of the ",
-                                              params_.seal_quorum(),
-                                              " log servers that a seal needs answer"));
+  done_ = absl::UnavailableError(
+      absl::StrCat("only ", CountAnswers(), " of the ", params_.seal_quorum(),
+                   " log servers needed to seal the loglet are reachable"));
 }
 
 Instant SealCore::next_tick() const {

@@ -23,7 +23,7 @@ Task<StatusOr<SealResult>> SealRun::Run(std::shared_ptr<SealRun> self) {
   }
   self->Pump();
   while (!self->core_.result()) {
-    if (self->stopped_) co_return absl::CancelledError("stopping");
+    if (self->stopped_) co_return absl::CancelledError("the process is stopping");
     Status waited = co_await self->moved_.Wait(self->core_.next_tick());
     if (waited.ok()) continue;
     if (!absl::IsDeadlineExceeded(waited)) co_return waited;

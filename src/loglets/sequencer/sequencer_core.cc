@@ -7,7 +7,9 @@
 namespace vlog::loglets::sequencer {
 namespace {
 
-Status SealedError() { return absl::FailedPreconditionError("sealed; this batch was not stored"); }
+Status SealedError() {
+  return absl::FailedPreconditionError("the loglet is sealed; this batch was not stored");
+}
 
 }  // namespace
 
@@ -24,18 +26,18 @@ SequencerCore::SequencerCore(Params params, SequencerOptions options)
 
 void SequencerCore::Take(Batch batch, AppendToken token, Instant now) {
   if (batch.header.count == 0) {
-    return Answer(token, absl::InvalidArgumentError("a batch without records"));
+    return Answer(token, absl::InvalidArgumentError("the batch has no records"));
   }
   Verdict verdict = writers_.Judge(batch.header);
   if (verdict.judgement == Judgement::kDuplicate) {
     Repeat(verdict.offset, token);
   } else if (verdict.judgement == Judgement::kTooOld) {
-    Answer(token, absl::UnknownError("may be stored: its writer has sent too much since to tell"));
+    Answer(token, absl::UnknownError("may be stored: the batch left the deduplication window"));
   } else if (state_ != State::kRunning) {
     late_.push_back(token);
   } else if (verdict.judgement == Judgement::kOutOfOrder) {
     Answer(token,
-           absl::InvalidArgumentError("out of order: the writer's batch before it is missing"));
+           absl::InvalidArgumentError("out of order: the writer's previous batch is missing"));
   } else if (batch.expected > log_.next()) {
     Answer(token, OffsetAhead());
   } else if (batch.expected && *batch.expected < log_.next()) {
@@ -54,7 +56,7 @@ void SequencerCore::Take(Batch batch, AppendToken token, Instant now) {
 void SequencerCore::Contest(Offset expected, AppendToken token) {
   if (expected < log_.committed()) return Answer(token, OffsetTaken());
   if (contested_.size() >= options_.max_waiting_batches) {
-    return Answer(token, absl::ResourceExhaustedError("too many conditional appends wait"));
+    return Answer(token, absl::ResourceExhaustedError("too many conditional appends are waiting"));
   }
   contested_.emplace(expected, token);
 }
@@ -63,8 +65,8 @@ Status SequencerCore::Room(const Batch& batch) {
   // What is said of a writer that is new also holds of one that is not: nothing was stored.
   if (batch.header.first_in_loglet && writers_.size() >= options_.max_writers) {
     successor_wanted_ = true;
-    return absl::UnavailableError(absl::StrCat("this loglet has its ", options_.max_writers,
-                                               " writers; a successor is on its way"));
+    return absl::UnavailableError(absl::StrCat("the loglet is limited to ", options_.max_writers,
+                                               " writers; a swap is pending"));
   }
   bool full =
       log_.waiting_batches() >= options_.max_waiting_batches ||
@@ -304,7 +306,7 @@ void SequencerCore::SettleHandOver(Instant now) {
   if (done && state_ == State::kHandingOver) state_ = State::kStopped;
   seal_wanted_ = !done;
   StatusOr<HandOver> result = HandOver{log_.next(), kept_proposal_};
-  if (!done) result = absl::UnavailableError("the sequencer could not seal; seal the log servers");
+  if (!done) result = absl::UnavailableError("the sequencer could not seal the loglet");
   for (HandOverToken token : std::exchange(hand_overs_, {})) {
     output_.handed_over.push_back({token, result});
   }

@@ -92,7 +92,8 @@ Task<void> SequencerHost::Stop() {
 StatusOr<std::shared_ptr<SequencerLife>> SequencerHost::Get(const rpc::Request& in,
                                                             const SequencerRequest& request) {
   if (closing_) return absl::UnavailableError("this node is stopping");
-  if (dead_().Contains(request.loglet)) return absl::AbortedError("dead: this loglet is gone");
+  if (dead_().Contains(request.loglet))
+    return absl::AbortedError("the sequencer's loglet was deleted");
   auto known = sequencers_.find(request.loglet);
   if (known != sequencers_.end()) return known->second;
   Status takes = context_.Takes(in, request.loglet);
@@ -101,7 +102,8 @@ StatusOr<std::shared_ptr<SequencerLife>> SequencerHost::Get(const rpc::Request& 
   StatusOr<Params> params = DecodeParams(request.params);
   if (!params.ok()) return absl::InvalidArgumentError(Message(params.status()));
   Status claimed = lives_.Claim(request.loglet, *params);
-  if (absl::IsAlreadyExists(claimed)) return absl::AbortedError("dead: " + Message(claimed));
+  if (absl::IsAlreadyExists(claimed))
+    return absl::AbortedError("the sequencer has stopped: " + Message(claimed));
   VLOG_RETURN_IF_ERROR(claimed);
   auto life = std::make_shared<SequencerLife>(context_.env, context_.peers, request.loglet,
                                               *std::move(params), options_, timing_, *this);
@@ -123,9 +125,8 @@ void SequencerHost::Append(rpc::Request in, rpc::Responder respond) {
     Status fits = CheckRecordSizes(batch, context_.max_record_bytes);
     if (!fits.ok()) return respond(fits);
     if (batch.body.size() <= most) continue;
-    return respond(absl::InvalidArgumentError(
-        absl::StrCat("a batch of ", batch.body.size(),
-                     " bytes; the largest that a log server takes has ", most)));
+    return respond(absl::InvalidArgumentError(absl::StrCat(
+        "a batch of ", batch.body.size(), " bytes exceeds the log server's limit of ", most)));
   }
   const size_t bytes = in.payload.size();
   if (gate_->Ignores(bytes)) return Order(in, *std::move(request), std::move(respond));
@@ -185,7 +186,8 @@ void SequencerHost::Reach(rpc::Request in, rpc::Responder respond) {
   if (!params.ok()) return respond(absl::InvalidArgumentError(Message(params.status())));
   if (closing_) return respond(absl::UnavailableError("this node is stopping"));
   bool self = params->sequencer == Self(context_);
-  if (!self) return respond(absl::AbortedError("this process is another one than is named"));
+  if (!self)
+    return respond(absl::AbortedError("the requested sequencer is another node or incarnation"));
   tasks_.Spawn(AnswerReach(*std::move(params), std::move(respond)));
 }
 

@@ -46,7 +46,7 @@ void SequencerLife::Fetch(NodeId follower, Pulled pulled, rpc::Responder respond
       continue;
     return links_[server].pull->Fetch(std::move(pulled), std::move(respond));
   }
-  respond(absl::UnavailableError("this node does not pull from that loglet"));
+  respond(absl::UnavailableError("the requesting node is not a follower of this loglet"));
 }
 
 SequencerTiming SequencerLife::timing() const {
@@ -107,7 +107,8 @@ void SequencerLife::Append(std::vector<Batch> batches, rpc::Responder respond) {
   for (size_t i = 0; i < batches.size(); ++i) {
     RecordId first{batches[i].header.writer, batches[i].header.first};
     for (AppendToken earlier : appending_.Ask(first, first_token + i, now)) {
-      Answer(SequencerCore::Appended{earlier, absl::UnknownError("asked again")});
+      Answer(SequencerCore::Appended{
+          earlier, absl::UnknownError("superseded by a retry of the same append")});
     }
     if (hold) {
       Hold(first_token + i, std::move(batches[i]));
@@ -238,7 +239,7 @@ void SequencerLife::Answer(SequencerCore::Appended appended) {
   waiting.answered[batch] = true;
   appending_.Close(waiting.firsts[batch], appended.token);
   if (waiting.late && appended.result.ok()) {
-    appended.result = absl::UnknownError("sealed; whether this batch was stored, a read tells");
+    appended.result = absl::UnknownError("append outcome unknown: the loglet was sealed");
   }
   waiting.answer.results[batch] = std::move(appended.result);
   if (--waiting.open > 0) return;

@@ -27,11 +27,12 @@ class SequencerLives {
   // the loglet is gone; seal it and refresh the chain.
   Status Claim(const LogletId& id, const Params& params) {
     if (params.sequencer != self_) {
-      return absl::AbortedError("dead: this loglet's sequencer was another process");
+      return absl::AbortedError("the loglet's sequencer ran in another node incarnation");
     }
-    if (id.segment < FloorOf(id.log)) return absl::AbortedError("dead: this loglet is gone");
+    if (id.segment < FloorOf(id.log))
+      return absl::AbortedError("the sequencer's loglet was deleted");
     if (!claimed_.insert(id).second) {
-      return absl::AlreadyExistsError("this process has made the sequencer of this loglet before");
+      return absl::AlreadyExistsError("it cannot restart in this loglet");
     }
     return absl::OkStatus();
   }

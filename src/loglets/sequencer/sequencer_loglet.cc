@@ -8,7 +8,7 @@
 namespace vlog::loglets::sequencer {
 namespace {
 
-Status Trimmed() { return absl::OutOfRangeError("trimmed"); }
+Status Trimmed() { return absl::OutOfRangeError("the records were trimmed"); }
 
 // All servers, beginning with `first`; those that seem silent come last.
 std::vector<size_t> InTurnFrom(const LogletClient& client, size_t first) {
@@ -196,7 +196,7 @@ Task<StatusOr<ReadResult>> SequencerLoglet::ReadInTurn(ReadRequest request) {
     if (reply->code == ReadCode::kLacks) next = std::min(next, reply->next);
   }
   if (lacking < servers) {
-    co_return absl::UnavailableError("no log server that answers has it: " + Message(silent));
+    co_return absl::UnavailableError("no reachable log server has the records: " + Message(silent));
   }
   ReadResult lost;
   lost.lost_end = std::max(next, from + 1);
@@ -230,7 +230,7 @@ Task<StatusOr<Offset>> SequencerLoglet::Trim(Offset to) {
   }
   if (!done()) {
     co_return absl::UnavailableError(absl::StrCat("only ", poll->answers, " of the ", needed,
-                                                  " log servers that a trim needs have it"));
+                                                  " required log servers confirmed the trim"));
   }
   co_return client->trims().effective();
 }

@@ -15,7 +15,8 @@ Status FillOutcome(const StatusOr<ServerAnswer>& answer, Offset least) {
   if (!answer.ok()) return absl::UnavailableError(Message(answer.status()));
   ServerCode code = answer->word.code;
   if (code == ServerCode::kFull) return absl::ResourceExhaustedError("its disk is full");
-  if (code == ServerCode::kGone) return absl::AbortedError("the segment was dropped meanwhile");
+  if (code == ServerCode::kGone)
+    return absl::AbortedError("the segment was deleted while it was being copied");
   if (code == ServerCode::kOk && answer->word.durable_tail >= least) return absl::OkStatus();
   return absl::UnavailableError("it did not store the records");
 }

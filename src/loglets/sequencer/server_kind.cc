@@ -60,10 +60,11 @@ Task<StatusOr<ServerKind::Roll>> ServerKind::CallRoll(Wanted wanted) {
     if (disk != DiskId()) wanted.disks[node] = disk;
   }
   if (candidates.empty() && options_.in_service) {
-    co_return absl::UnavailableError("nobody tells which nodes are in service");
+    co_return absl::UnavailableError("cannot get the list of nodes in service from the metastore");
   }
   if (candidates.empty()) {
-    co_return absl::InvalidArgumentError("a " + name_ + " loglet needs nodes to live on");
+    co_return absl::InvalidArgumentError("a " + name_ +
+                                         " loglet needs at least one node for its replicas");
   }
   std::vector<NodeId> asked = candidates;
   NodeId wished = wanted.wish.sequencer;
@@ -106,7 +107,7 @@ Task<StatusOr<Params>> ServerKind::ChooseSequencer(Copies copies,
   auto answers = std::make_shared<std::vector<Answer>>(sequencers.size());
   auto heard = std::make_shared<async::Event>(env_.scheduler());
   Instant deadline = env_.scheduler().Now() + peers_.round_trip().Handover(options_.prepare);
-  std::string refusals = sequencers.empty() ? "; nobody who may be the sequencer answers" : "";
+  std::string refusals = sequencers.empty() ? "; no eligible node is reachable" : "";
   for (size_t i = 0; i < sequencers.size(); ++i) {
     StatusOr<Params> params = MakeParams(copies.replicas, copies.write_quorum, sequencers[i]);
     VLOG_CO_RETURN_IF_ERROR(params);

@@ -1,6 +1,7 @@
 #include "loglets/sequencer/tail_check_core.h"
 
 #include <algorithm>
+#include <string>
 
 namespace vlog::loglets::sequencer {
 
@@ -75,8 +76,16 @@ void TailCheckCore::Judge() {
 void TailCheckCore::Tick(Instant now) {
   if (done_) return;
   if (now >= deadline_) {
-    done_ = absl::UnavailableError(
-        "the log servers that answer do not agree on the tail; the loglet must be replaced");
+    size_t reachable = 0;
+    for (const std::optional<Offset>& tail : tails_) {
+      if (tail) ++reachable;
+    }
+    size_t needed = std::max<size_t>(params_.write_quorum, params_.seal_quorum());
+    std::string cause = reachable < needed ? absl::StrCat("the quorum is ", needed)
+                                           : std::string("their tails differ");
+    done_ = absl::UnavailableError(absl::StrCat("cannot determine the tail: ", reachable, " of ",
+                                                params_.replica_count(),
+                                                " replicas are reachable, but ", cause));
     return;
   }
   if (now < resend_at_) return;

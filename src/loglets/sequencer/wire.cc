@@ -54,8 +54,9 @@ StatusOr<Parsed> Parse(const std::string& header) {
   if (!parsed.in.ParseFromString(header)) return Malformed("header");
   StatusOr<LogletId> loglet = on_nodes::Get(parsed.in.loglet());
   VLOG_RETURN_IF_ERROR(loglet);
-  if (parsed.in.proposal().size() > kMaxProposalBytes) return Malformed("a large proposal");
-  if (Offset(parsed.in.known_tail()) > kHighestTail) return Malformed("an impossible tail");
+  if (parsed.in.proposal().size() > kMaxProposalBytes)
+    return Malformed("the seal proposal is too large");
+  if (Offset(parsed.in.known_tail()) > kHighestTail) return Malformed("tail out of range");
   parsed.loglet = *std::move(loglet);
   parsed.disk = DiskId(parsed.in.disk());
   return parsed;
@@ -193,7 +194,7 @@ StatusOr<Addressed<TrimRequest>> DecodeTrim(const std::string& header) {
 StatusOr<Addressed<TimedTailRequest>> DecodeTail(const std::string& header) {
   StatusOr<Parsed> parsed = Parse(header);
   VLOG_RETURN_IF_ERROR(parsed);
-  if (parsed->in.wait_for() > kLastWaitFor) return Malformed("what to wait for");
+  if (parsed->in.wait_for() > kLastWaitFor) return Malformed("unknown wait condition");
   TimedTailRequest request;
   request.tail.disk = parsed->disk;
   request.tail.wait = static_cast<WaitFor>(parsed->in.wait_for());
@@ -212,7 +213,7 @@ StatusOr<Addressed<ReadRequest>> DecodeRead(const std::string& header) {
   request.max_bytes = std::min<uint64_t>(parsed->in.max_bytes(), kMaxReadBytes);
   request.uncached = parsed->in.uncached();
   request.headers_only = parsed->in.headers_only();
-  if (request.from >= request.to) return Malformed("an empty range");
+  if (request.from >= request.to) return Malformed("the read range is empty");
   return Addressed<ReadRequest>{std::move(parsed->loglet), request};
 }
 
@@ -239,7 +240,7 @@ rpc::Message Encode(const ServerAnswer& answer) {
 StatusOr<ServerAnswer> DecodeServerAnswer(const std::string& header, const Bytes& payload) {
   pb::ServerReply in;
   bool fine = in.ParseFromString(header) && in.code() <= kLastServerCode;
-  if (!fine || !GetWord(in).possible()) return Malformed("answer of a log server");
+  if (!fine || !GetWord(in).possible()) return Malformed("invalid reply from a log server");
   StatusOr<std::vector<PlacedBatch>> held = Get(in.batches(), payload);
   VLOG_RETURN_IF_ERROR(held);
   ServerAnswer answer;
@@ -266,7 +267,7 @@ rpc::Message Encode(const ReadReply& reply) {
 StatusOr<ReadReply> DecodeReadReply(const std::string& header, const Bytes& payload) {
   pb::ServerReply in;
   bool fine = in.ParseFromString(header) && in.code() <= kLastReadCode;
-  if (!fine || !GetWord(in).possible()) return Malformed("answer to a read");
+  if (!fine || !GetWord(in).possible()) return Malformed("invalid read reply");
   StatusOr<std::vector<PlacedBatch>> batches = Get(in.batches(), payload);
   VLOG_RETURN_IF_ERROR(batches);
   ReadReply reply;
@@ -302,7 +303,7 @@ namespace {
 StatusOr<SequencerRequest> GetRequest(pb::SequencerRequest* in) {
   StatusOr<LogletId> loglet = on_nodes::Get(in->loglet());
   VLOG_RETURN_IF_ERROR(loglet);
-  if (in->proposal().size() > kMaxProposalBytes) return Malformed("a large proposal");
+  if (in->proposal().size() > kMaxProposalBytes) return Malformed("the seal proposal is too large");
   SequencerRequest request;
   request.loglet = *std::move(loglet);
   request.params = std::move(*in->mutable_params());
@@ -347,7 +348,7 @@ rpc::Message Encode(const SequencerAnswer& answer) {
 
 StatusOr<SequencerAnswer> DecodeSequencerAnswer(const std::string& header) {
   pb::SequencerReply in;
-  if (!in.ParseFromString(header)) return Malformed("answer of a sequencer");
+  if (!in.ParseFromString(header)) return Malformed("invalid reply from a sequencer");
   return SequencerAnswer{Offset(in.offset()), Offset(in.committed()), in.proposal()};
 }
 
@@ -373,15 +374,16 @@ StatusOr<rpc::Message> Encode(const AppendAnswer& answer) {
 
 StatusOr<AppendAnswer> DecodeAppendAnswer(const std::string& header, size_t batches) {
   pb::SequencerReply in;
-  if (!in.ParseFromString(header)) return Malformed("answer of a sequencer");
+  if (!in.ParseFromString(header)) return Malformed("invalid reply from a sequencer");
   AppendAnswer answer;
   answer.committed = Offset(in.committed());
   answer.results.reserve(batches);
   if (batches == 1 && in.offsets().empty()) answer.results.emplace_back(Offset(in.offset()));
   for (uint64_t offset : in.offsets()) answer.results.emplace_back(Offset(offset));
-  if (answer.results.size() != batches) return Malformed("an answer to other batches");
+  if (answer.results.size() != batches)
+    return Malformed("the reply does not match the batches sent");
   for (const pb::FailedBatch& failed : in.failed()) {
-    if (failed.index() >= batches) return Malformed("an answer to other batches");
+    if (failed.index() >= batches) return Malformed("the reply does not match the batches sent");
     answer.results[failed.index()] = rpc::DecodeError(failed.error());
   }
   return answer;

@@ -39,7 +39,8 @@ std::string EncodeParts(const Parts& parts) {
 StatusOr<Parts> DecodeParts(std::string_view data) {
   Decoder in(data);
   if (in.Fixed<uint16_t>() != kPartsVersion && in.ok()) {
-    return absl::InvalidArgumentError("a striped loglet of a newer version; upgrade this program");
+    return absl::InvalidArgumentError(
+        "the striped loglet was written by a newer version; upgrade this program");
   }
   Parts parts;
   while (in.ok() && !in.done()) {

@@ -263,7 +263,8 @@ class StripedKind final : public LogletKind {
         continue;
       }
       VLOG_CO_RETURN_IF_ERROR(read);
-      if (read->batches.empty()) co_return absl::UnavailableError("the pointers cannot be read");
+      if (read->batches.empty())
+        co_return absl::UnavailableError("cannot read the batch pointers of the striped segment");
       at = read->batches.back().end();
       for (const StoredBatch& stored : read->batches) {
         if (!striped::IsPointer(stored.batch)) continue;

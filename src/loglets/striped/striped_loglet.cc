@@ -111,7 +111,9 @@ void StripedLoglet::Stored(uint64_t number, size_t stripe, const StatusOr<Offset
 void StripedLoglet::Order() {
   while (!unordered_.empty() && (broken_ || unordered_.begin()->second.ready)) {
     auto next = unordered_.extract(unordered_.begin());
-    if (broken_) next.mapped().refusal = absl::FailedPreconditionError("a stripe has ended");
+    if (broken_)
+      next.mapped().refusal =
+          absl::FailedPreconditionError("a stripe of the loglet is sealed or has failed");
     if (!next.mapped().refusal.ok()) {
       answers_->At(next.key()).result = next.mapped().refusal;
       answers_->DeliverSoon();

@@ -100,7 +100,8 @@ class AttachedMetastore final : public RoutedMetastore {
   }
 
   Status CheckFree(const engine::Root& root) const {
-    if (root.closed) return absl::FailedPreconditionError("this prefix was detached for good");
+    if (root.closed)
+      return absl::FailedPreconditionError("this engine prefix was permanently detached");
     if (root.cluster == ClusterId() || root.cluster == cluster_) return absl::OkStatus();
     return absl::FailedPreconditionError(
         absl::StrFormat("the engine is attached to another cluster, %016x", root.cluster.value()));

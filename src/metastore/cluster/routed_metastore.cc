@@ -26,7 +26,8 @@ Task<T> RoutedMetastore::Route(bool writes, Task<T> (Metastore::*call)(std::stri
     home = co_await Next(*home, log, writes);
     // The next one has not heard that this wait was ended.
     bool waits = (std::is_same_v<Arguments, Instant> || ...);
-    if (waits && EndsOf(log) != ends) co_return absl::DeadlineExceededError("the wait was ended");
+    if (waits && EndsOf(log) != ends)
+      co_return absl::DeadlineExceededError("the wait for a chain update ended");
   }
   co_return home.status();
 }

@@ -137,7 +137,7 @@ Task<Status> EngineMetastore::Create(std::string log, engine::Transaction create
   for (;;) {
     StatusOr<std::vector<engine::Entry>> read = co_await Get(keys);
     VLOG_CO_RETURN_IF_ERROR(read);
-    if (read->back().version != 0) co_return absl::AbortedError("the log exists");
+    if (read->back().version != 0) co_return absl::AbortedError("the log already exists");
     if (root_.closed) co_return OnNodes();
     engine::Transaction attempt = create;
     attempt.checks = {{engine::kRootKey, root_.version}};
@@ -178,7 +178,7 @@ Task<StatusOr<Versioned>> EngineMetastore::AwaitNewer(std::string log, Version k
     Status waited = co_await waiters->watch.Wait(hints, deadline);
     VLOG_CO_RETURN_IF_ERROR(waited);
   }
-  co_return absl::DeadlineExceededError("the wait was ended");
+  co_return absl::DeadlineExceededError("the wait for a chain update ended");
 }
 
 void EngineMetastore::EndWaits(const std::string& log) {

@@ -88,7 +88,8 @@ Task<StatusOr<Version>> FileMetastore::Write(std::string log, std::string value,
 
 Task<StatusOr<Version>> FileMetastore::WriteLocked(std::string log, std::string value,
                                                    Version expected) {
-  if (access_ == Access::kRead) co_return absl::UnavailableError("opened for reading only");
+  if (access_ == Access::kRead)
+    co_return absl::UnavailableError("the data directory was opened for reading only");
   StatusOr<Versioned> current = co_await ReadLocked(log);
   if (!current.ok() && !absl::IsNotFound(current.status())) {
     co_return absl::UnavailableError(Message(current.status()));
@@ -124,7 +125,7 @@ Task<StatusOr<Version>> FileMetastore::AwaitChange(std::string log, Version know
     if (current.ok() && current->version > known) co_return current->version;
     Instant now = env_.scheduler().Now();
     if (now >= deadline || ends_[log] != ends) {
-      co_return absl::DeadlineExceededError("the chain did not change");
+      co_return absl::DeadlineExceededError("the chain did not change during the wait");
     }
     Instant until = access_ == Access::kRead ? std::min(deadline, now + kPoll) : deadline;
     Status waited = co_await changed_.Wait(until);

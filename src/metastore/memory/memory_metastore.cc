@@ -28,7 +28,8 @@ Task<StatusOr<Version>> MemoryMetastore::AwaitChange(std::string log, Version kn
   for (;;) {
     auto it = registers_.find(log);
     if (it != registers_.end() && it->second.version > known) co_return it->second.version;
-    if (ends_[log] != ends) co_return absl::DeadlineExceededError("the wait was ended");
+    if (ends_[log] != ends)
+      co_return absl::DeadlineExceededError("the wait for a chain update ended");
     Status waited = co_await changed_.Wait(deadline);
     VLOG_CO_RETURN_IF_ERROR(waited);
   }

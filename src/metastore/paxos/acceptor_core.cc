@@ -225,19 +225,21 @@ void AcceptorCore::CheckInvariants() const {
 
 Status Validate(const RegisterRequest& request) {
   if (request.log.empty() || request.log.size() > kMaxLogName || request.slot == Version()) {
-    return absl::InvalidArgumentError("a request names a log and a slot");
+    return absl::InvalidArgumentError("the metastore request lacks a valid log name or slot");
   }
   if (!request.chosen.empty()) {
     StatusOr<RegisterValue> value = DecodeRegisterHead(request.chosen.view());
     VLOG_RETURN_IF_ERROR(value);
     if (value->proposal != request.previous) {
-      return absl::InvalidArgumentError("the decided value is of another proposal");
+      return absl::InvalidArgumentError(
+          "the decided value in the metastore request belongs to another proposal");
     }
   }
   if (request.announce || request.paxos.kind == PaxosRequest::Kind::kQuery) {
     return absl::OkStatus();
   }
-  if (request.paxos.ballot.none()) return absl::InvalidArgumentError("the ballot is missing");
+  if (request.paxos.ballot.none())
+    return absl::InvalidArgumentError("the metastore request has no ballot");
   if (request.paxos.kind == PaxosRequest::Kind::kPrepare) return absl::OkStatus();
   return DecodeRegisterHead(request.paxos.value.view()).status();
 }

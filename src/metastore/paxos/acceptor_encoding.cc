@@ -49,7 +49,8 @@ StatusOr<std::vector<AcceptorChange>> DecodeChanges(std::string_view data) {
     auto kind = in.Fixed<uint8_t>();
     change.is_delta = (kind & kDelta) != 0;
     kind &= static_cast<uint8_t>(~kDelta);
-    if (kind < 1 || kind > 5) return absl::DataLossError("unknown entry of an acceptor");
+    if (kind < 1 || kind > 5)
+      return absl::DataLossError("unknown type of metastore entry in the journal");
     change.kind = static_cast<AcceptorChange::Kind>(kind);
     if (change.kind == AcceptorChange::Kind::kFormat) {
       change.record = GetRecord(in);
@@ -61,7 +62,7 @@ StatusOr<std::vector<AcceptorChange>> DecodeChanges(std::string_view data) {
     }
     changes.push_back(std::move(change));
   }
-  if (!in.ok()) return absl::DataLossError("malformed entry of an acceptor");
+  if (!in.ok()) return absl::DataLossError("malformed metastore entry in the journal");
   return changes;
 }
 
@@ -82,7 +83,8 @@ std::string AcceptorCore::Encode() const {
 Status AcceptorCore::Decode(std::string_view data) {
   Decoder in(data);
   if (in.Fixed<uint8_t>() != kStateFormat) {
-    return absl::InvalidArgumentError("the acceptor's state is of another version");
+    return absl::InvalidArgumentError(
+        "the metastore voter's state was written by an incompatible version");
   }
   record_ = GetRecord(in);
   lost_memory_ = in.Fixed<uint8_t>() != 0;
@@ -99,7 +101,7 @@ Status AcceptorCore::Decode(std::string_view data) {
     reg.open = GetAcceptorState(in);
     if (IsMadeUp(reg.open.promised)) reg.open.promised = reg.open.accepted;
   }
-  return in.ok() ? absl::OkStatus() : absl::DataLossError("malformed state of an acceptor");
+  return in.ok() ? absl::OkStatus() : absl::DataLossError("malformed state of a metastore voter");
 }
 
 }  // namespace vlog::metastore

@@ -98,7 +98,8 @@ Task<Status> AcceptorServer::Format(ClusterRecord record) {
   Status fine = NormalizeAcceptors(&record.acceptors);
   VLOG_CO_RETURN_IF_ERROR(fine);
   if (record.cluster == ClusterId() || record.self.disk == DiskId()) {
-    co_return absl::InvalidArgumentError("a cluster and a disk have ids");
+    co_return absl::InvalidArgumentError(
+        "cannot initialize a metastore voter without a cluster id and a disk id");
   }
   if (core().formatted()) {
     if (core().record() == record) co_return absl::OkStatus();
@@ -107,7 +108,9 @@ Task<Status> AcceptorServer::Format(ClusterRecord record) {
                      " of cluster ", core().record().cluster.value()));
   }
   if (stream_ != storage::StreamId(0) || journal_.streams().lost_bound()) {
-    co_return absl::DataLossError("this disk may have voted before its journal lost entries");
+    co_return absl::DataLossError(
+        "cannot initialize a metastore voter: this disk's journal lost entries, which may include "
+        "votes");
   }
   stream_ = journal_.CreateStream(kAcceptorStreamKind, kAcceptorStreamKind, [](const Status&) {});
   AcceptorChange change;
@@ -129,8 +132,8 @@ Task<Status> AcceptorServer::Persist(std::vector<AcceptorChange> changes,
 Status AcceptorServer::CheckCluster(ClusterId cluster) const {
   if (!core().formatted()) return absl::UnavailableError("this node belongs to no cluster yet");
   if (cluster == record().cluster) return absl::OkStatus();
-  return absl::InvalidArgumentError(
-      absl::StrCat("this is cluster ", record().cluster.value(), ", not ", cluster.value()));
+  return absl::InvalidArgumentError(absl::StrCat(
+      "this node belongs to cluster ", record().cluster.value(), ", not ", cluster.value()));
 }
 
 Task<StatusOr<rpc::Message>> AcceptorServer::Vote(rpc::Request request) {
@@ -172,7 +175,7 @@ Task<StatusOr<RegisterReply>> AcceptorServer::Decide(RegisterRequest request,
     bool wait = output.send.outcome == RegisterReply::Outcome::kBehind &&
                 busy_.contains(request.log) && !closing_;
     if (output.persist.empty() && !wait) co_return std::move(output.send);
-    if (closing_) co_return absl::UnavailableError("stopping");
+    if (closing_) co_return absl::UnavailableError("the process is stopping");
     if (busy_.insert(request.log).second) {
       // It is decided whatever becomes of this disk, so watchers need not wait for it.
       if (request.announce && !output.persist.front().ballot.none()) {

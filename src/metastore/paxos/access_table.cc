@@ -43,12 +43,15 @@ bool IsPattern(std::string_view text) {
 Status CheckRule(const AccessRule& rule) {
   StatusOr<std::string> who = ParseWho(rule.who);
   VLOG_RETURN_IF_ERROR(who);
-  if (*who != rule.who) return absl::InvalidArgumentError("'" + rule.who + "' is no full name");
+  if (*who != rule.who)
+    return absl::InvalidArgumentError("'" + rule.who +
+                                      "' is not a full client name such as 'client/billing'");
   if (rule.rights == Bit(Right::kOperate) && rule.log == rpc::kCluster) return absl::OkStatus();
   bool on_logs = rule.rights != 0 && (rule.rights & ~kLogRights) == 0 && IsPattern(rule.log);
   if (on_logs) return absl::OkStatus();
   return absl::InvalidArgumentError(
-      "'operate' is a right on the cluster and stands alone; all others are rights on a log");
+      "'operate' applies to the cluster and cannot be combined with a log or other permissions; "
+      "all others need a log");
 }
 
 template <typename T, typename Key>
@@ -108,7 +111,7 @@ Status CheckRight(const AccessTable& table, const env::Certificate& who, Right r
   if (log != rpc::kAllLogs && log != rpc::kCluster) absl::StrAppend(&command, " ", log);
   if (right == Right::kRead) command += " (a writer needs append instead of read)";
   return absl::PermissionDeniedError(
-      name + " has no right to this; an operator gives it with: " + command);
+      name + " has no permission for this; an operator can grant it with: " + command);
 }
 
 AccessRate RateOf(const AccessTable& table, const std::string& who) {
@@ -160,7 +163,7 @@ StatusOr<Rights> ParseRights(std::string_view text) {
     auto same = [&word](Right right) { return word == ToString(right); };
     auto found = std::find_if(kRights.begin(), kRights.end(), same);
     if (found == kRights.end()) {
-      return absl::InvalidArgumentError("there is no right '" + word + "'; there are: " +
+      return absl::InvalidArgumentError("unknown permission '" + word + "'; valid permissions: " +
                                         RightsText(kLogRights | Bit(Right::kOperate)));
     }
     rights |= Bit(*found);
@@ -173,16 +176,15 @@ StatusOr<std::string> ParseWho(std::string_view text) {
   if (who.find('/') == std::string::npos) who = kClients + who;
   bool named = who.starts_with(kClients) && who.size() > sizeof kClients - 1;
   if (named && IsPattern(who)) return who;
-  return absl::InvalidArgumentError(
-      "'" + std::string(text) +
-      "' is no client: rules are for the name in a client's certificate, or for a beginning and '*'"
-      "; operators may do everything");
+  return absl::InvalidArgumentError("'" + std::string(text) +
+                                    "' is not a client name or a prefix such as 'billing*'; "
+                                    "operators always have all permissions");
 }
 
 StatusOr<std::string> ParseLogs(std::string_view text) {
   if (IsPattern(text)) return std::string(text);
   return absl::InvalidArgumentError("'" + std::string(text) +
-                                    "' is neither a log nor a beginning of names and '*'");
+                                    "' is not a log name or a prefix such as 'orders*'");
 }
 
 StatusOr<AccessTable> Change(AccessTable table, const AccessChange& change, WallTime now) {
@@ -209,9 +211,9 @@ StatusOr<AccessTable> Change(AccessTable table, const AccessChange& change, Wall
   std::erase_if(table.revoked, [now](const Revoked& revoked) { return revoked.until < now; });
   size_t most = std::max({table.rules.size(), table.rates.size(), table.revoked.size()});
   if (most <= kMostRules) return table;
-  return absl::ResourceExhaustedError(
-      absl::StrCat("nothing was changed: a cluster has at most ", kMostRules,
-                   " rules, rates and revoked certificates each; use names that end with '*'"));
+  return absl::ResourceExhaustedError(absl::StrCat(
+      "nothing was changed: a cluster has at most ", kMostRules,
+      " ACL entries, rate limits and revoked certificates each; use names that end with '*'"));
 }
 
 std::string ToString(const AccessChange& change) {
@@ -307,7 +309,7 @@ StatusOr<AccessChange> DecodeAccessChange(std::string_view data) {
   Decoder in(data);
   AccessTable set = GetAccessTable(in);
   AccessTable gone = GetAccessTable(in);
-  if (!in.done()) return absl::InvalidArgumentError("malformed change of rights");
+  if (!in.done()) return absl::InvalidArgumentError("malformed permission change");
   change.allow = std::move(set.rules);
   change.rates = std::move(set.rates);
   change.revoke = std::move(set.revoked);

@@ -62,7 +62,7 @@ class ClusterMetastore : public Metastore {
   // returns how many it removed. `highest`: of their segment indexes. After an error, call again.
   virtual Task<StatusOr<size_t>> Purge(std::map<std::string, Version> /*logs*/,
                                        SegmentIndex /*highest*/) {
-    co_return absl::PermissionDeniedError("only nodes purge names");
+    co_return absl::PermissionDeniedError("only a node can purge names from the log catalog");
   }
 };
 

@@ -33,7 +33,7 @@ StatusOr<Directory> Change(Directory directory, const MemberChange& change) {
   for (const Replica& joining : change.join) {
     if (!Contains(directory.retired, joining)) continue;
     return absl::FailedPreconditionError(absl::StrFormat(
-        "nothing was changed: disk %016x of node %d was replaced before and never counts again",
+        "nothing was changed: disk %016x of node %d was replaced and cannot rejoin the cluster",
         joining.disk.value(), joining.node.value()));
   }
   for (const Replica& voter : directory.default_acceptors) {
@@ -44,7 +44,8 @@ StatusOr<Directory> Change(Directory directory, const MemberChange& change) {
   }
   if (voters.empty()) {
     return absl::FailedPreconditionError(
-        "nothing was changed: no node would be left to vote on new logs; let another one in first");
+        "nothing was changed: no node would be left to vote on new logs; put another node into "
+        "service first ('vlog undrain')");
   }
   Status fine = NormalizeAcceptors(&voters);
   VLOG_RETURN_IF_ERROR(fine);
@@ -122,7 +123,8 @@ StatusOr<Directory> DecodeDirectory(std::string_view data, const std::vector<Rep
   Decoder in(data);
   auto format = in.Fixed<uint8_t>();
   if (in.ok() && format > kWithFloor) {
-    return absl::InvalidArgumentError("the directory was written by a newer version");
+    return absl::InvalidArgumentError(
+        "the log catalog was written by a newer version; upgrade this program");
   }
   directory.default_acceptors = GetReplicas(in);
   bool fine = NormalizeAcceptors(&directory.default_acceptors).ok();
@@ -144,7 +146,7 @@ StatusOr<Directory> DecodeDirectory(std::string_view data, const std::vector<Rep
   if (format >= kWithAccess) directory.access = GetAccessTable(in);
   if (format >= kWithEngine) directory.engine = EngineId(in.Fixed<uint64_t>());
   if (format >= kWithFloor) directory.floor = Version(in.Fixed<uint64_t>());
-  if (!in.done() || !fine) return absl::DataLossError("malformed directory of the cluster");
+  if (!in.done() || !fine) return absl::DataLossError("malformed log catalog");
   return directory;
 }
 

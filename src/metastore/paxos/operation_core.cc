@@ -51,13 +51,15 @@ void OperationCore::Proceed() {
 
 void OperationCore::Settle() {
   Version own(want_.expected.value() + 1);
-  Status lost = absl::AbortedError(absl::StrCat(
-      "the register is at version ", known_.version.value(), ", not ", want_.expected.value()));
+  Status lost =
+      absl::AbortedError(absl::StrCat("the metastore register is at version ",
+                                      known_.version.value(), ", not ", want_.expected.value()));
   // What was never proposed is not the one that won.
   if (!proposed_) return Finish(lost);
   std::optional<ProposalId> winner = ProposalAt(known_, own);
   if (!winner) {
-    return Finish(absl::UnknownError("its slot was decided too long ago to tell by whom"));
+    return Finish(absl::UnknownError(
+        "metastore write outcome unknown: too many later writes have followed it"));
   }
   // Chosen is chosen, whoever completed it; and an equal value of another writer is not this one.
   if (*winner == want_.id) return Finish(own);
@@ -91,13 +93,13 @@ void OperationCore::Attempt() {
 
 Status OperationCore::CheckReach(const RegisterReply& reply) const {
   if (!consensus::IsReachable(reply.version.value(), known_.version.value())) {
-    return absl::DataLossError(absl::StrCat("an acceptor tells of version ", reply.version.value(),
-                                            ", which nobody can have written"));
+    return absl::DataLossError(absl::StrCat("a metastore voter reports version ",
+                                            reply.version.value(), ", which is implausibly high"));
   }
   uint64_t round = std::max(reply.paxos.promised.round, reply.paxos.accepted.round);
   if (round <= consensus::kHighest) return absl::OkStatus();
   return absl::DataLossError(
-      absl::StrCat("an acceptor has promised round ", round, ", to which nobody can have counted"));
+      absl::StrCat("a metastore voter has promised round ", round, ", which is implausibly high"));
 }
 
 void OperationCore::Step(const Replica& from, const RegisterReply& reply) {
@@ -133,9 +135,9 @@ void OperationCore::OnQueryAnswer(const Replica& from, const PaxosReply& reply) 
       return;
     case QueryTally::Verdict::kNothing:
       if (goal_ == Goal::kRead) return Finish(known_.version);
-      return Finish(
-          absl::AbortedError(absl::StrCat("the register is at version ", known_.version.value(),
-                                          ", not ", want_.expected.value())));
+      return Finish(absl::AbortedError(absl::StrCat("the metastore register is at version ",
+                                                    known_.version.value(), ", not ",
+                                                    want_.expected.value())));
     case QueryTally::Verdict::kChosen: {
       Bytes value = tally_->value();
       return OnDecided(value);
@@ -174,8 +176,9 @@ void OperationCore::OnPrepared() {
   }
   // A read quorum promised and had accepted nothing: the slot was not decided until then.
   if (goal_ == Goal::kRead) return Finish(known_.version);
-  Finish(absl::AbortedError(absl::StrCat("the register is at version ", known_.version.value(),
-                                         ", not ", want_.expected.value())));
+  Finish(
+      absl::AbortedError(absl::StrCat("the metastore register is at version ",
+                                      known_.version.value(), ", not ", want_.expected.value())));
 }
 
 void OperationCore::Propose(Bytes own) {

@@ -134,7 +134,7 @@ Task<StatusOr<Version>> PaxosMetastore::Write(std::string log, std::string value
   VLOG_CO_RETURN_IF_ERROR(fine);
   if (value.size() > options_.max_value_bytes) {
     co_return absl::InvalidArgumentError(
-        absl::StrCat("a value of ", value.size(), " bytes is larger than the limit of ",
+        absl::StrCat("a metastore value of ", value.size(), " bytes is larger than the limit of ",
                      options_.max_value_bytes, ": trim the log, which shortens its chain"));
   }
   Instant deadline = Patience();
@@ -260,7 +260,7 @@ Task<StatusOr<Version>> PaxosMetastore::AwaitChange(std::string log, Version kno
     StatusOr<Chosen> now = co_await Locate(log, std::min(deadline, Patience()));
     if (now.ok() && now->version > known) co_return now->version;
     if (env_.scheduler().Now() >= deadline || EndsOf(log) != ends) {
-      co_return absl::DeadlineExceededError("the chain did not change");
+      co_return absl::DeadlineExceededError("the chain did not change during the wait");
     }
     std::string watched = log;
     Version above = known;

@@ -24,7 +24,8 @@ Task<Status> PaxosMetastore::ChangeDirectory(std::function<bool(Directory&)> cha
     if (own->result) break;
     if (!waited.ok() && !absl::IsDeadlineExceeded(waited)) co_return waited;
     if (waited.ok() || env_.scheduler().Now() < context_->Extended(deadline)) continue;
-    if (std::erase(changes_, own) > 0) co_return absl::UnavailableError("the directory is busy");
+    if (std::erase(changes_, own) > 0)
+      co_return absl::UnavailableError("timed out waiting for earlier changes to the log catalog");
     deadline = Instant::Max();
   }
   co_return *own->result;
@@ -165,7 +166,7 @@ Task<Status> PaxosMetastore::CheckReachable(std::vector<Replica> acceptors) {
     if (static_cast<size_t>(count) >= majority) co_return absl::OkStatus();
   }
   co_return absl::UnavailableError(
-      "no majority of the new acceptors answers and has its votes still");
+      "no majority of the new metastore voters is reachable with intact data");
 }
 
 Task<StatusOr<Version>> PaxosMetastore::ChangeAcceptors(std::string log,
@@ -181,7 +182,8 @@ Task<StatusOr<Version>> PaxosMetastore::ChangeAcceptors(std::string log,
   StatusOr<Chosen> current = co_await ReadRegister(log, *std::move(known), deadline);
   VLOG_CO_RETURN_IF_ERROR(current);
   if (current->version != expected || current->value.user == kPurgedValue)
-    co_return absl::AbortedError("the version is another one");
+    co_return absl::AbortedError(
+        "cannot change the voters: the metastore register was modified concurrently");
   fine = co_await CheckReachable(acceptors);
   VLOG_CO_RETURN_IF_ERROR(fine);
   WriteProposal proposal;
@@ -202,8 +204,8 @@ Task<StatusOr<Version>> PaxosMetastore::ChangeAcceptors(std::string log,
     moved = co_await MoveAnchor(log, std::move(anchor), deadline);
   }
   if (!moved.ok()) {
-    co_return absl::UnknownError("the acceptors have changed, but not all is told: " +
-                                 Message(moved));
+    co_return absl::UnknownError(
+        "the metastore voters were changed, but announcing the change failed: " + Message(moved));
   }
   co_return written;
 }
@@ -222,7 +224,7 @@ Task<Status> PaxosMetastore::SetEngine(EngineId engine) {
   Status changed = co_await ChangeDirectory(std::move(change), Patience());
   if (!*refused) co_return changed;
   co_return absl::FailedPreconditionError(
-      "this cluster has had logs of its own, or has another engine; attach new nodes");
+      "this cluster has had logs of its own, or has another engine; attach a new cluster instead");
 }
 
 Task<Status> PaxosMetastore::ClearEngine(std::vector<std::string> logs) {
@@ -233,7 +235,9 @@ Task<Status> PaxosMetastore::ClearEngine(std::vector<std::string> logs) {
     return *whole && std::exchange(directory.engine, EngineId()) != EngineId();
   };
   Status changed = co_await ChangeDirectory(std::move(change), Patience());
-  co_return *whole ? changed : absl::UnavailableError("a log has not left the engine yet");
+  co_return *whole
+      ? changed
+      : absl::UnavailableError("a log's chain has not yet moved from the engine to the nodes");
 }
 
 Task<Status> PaxosMetastore::Adopt(std::string log, std::optional<Chosen> last) {

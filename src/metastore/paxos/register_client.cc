@@ -63,9 +63,10 @@ void RunningOperation::Stop() {
 
 StatusOr<Version> RunningOperation::Outcome() const {
   if (core_.result()) return *core_.result();
-  std::string why = last_error_.ok() ? "no majority of the acceptors answered in time"
-                                     : "no majority of the acceptors answered in time; one said: " +
-                                           Message(last_error_);
+  std::string why = last_error_.ok()
+                        ? "no majority of the metastore voters answered in time"
+                        : "no majority of the metastore voters answered in time; last error: " +
+                              Message(last_error_);
   if (core_.may_be_written()) return absl::UnknownError("may have been written: " + why);
   return absl::UnavailableError(why);
 }

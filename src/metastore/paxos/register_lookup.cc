@@ -47,8 +47,8 @@ Status PaxosMetastore::TakeInfo(const NodeInfo& info) {
   uint64_t from = known == known_.end() ? 0 : known->second.version.value();
   if (!consensus::IsReachable(info.directory_version.value(), from)) {
     return absl::DataLossError(absl::StrCat("node ", info.record.self.node.value(),
-                                            " tells of version ", info.directory_version.value(),
-                                            " of the directory, which nobody can have written"));
+                                            " reports version ", info.directory_version.value(),
+                                            " of the log catalog, which is implausibly high"));
   }
   first_acceptors_ = info.record.acceptors;
   Chosen directory = Bootstrap(first_acceptors_);
@@ -77,7 +77,8 @@ StatusOr<std::shared_ptr<const Directory>> PaxosMetastore::Decode(const Chosen& 
 }
 
 Status PaxosMetastore::OnEngine() {
-  return Elsewhere("an engine has the chains of this cluster, and this node has no engine.url");
+  return Elsewhere(
+      "this cluster's chains are stored in an engine, but this node has no engine.url");
 }
 
 // A decided version of the log from which its newest can be found; kNotFound: no such log.
@@ -146,7 +147,7 @@ Task<StatusOr<Chosen>> PaxosMetastore::LocateByAnchor(std::string log, Anchor an
   co_await RunningOperation::Drive(operation, deadline);
   Chosen found = operation->core().known();
   if (found.version < anchor.version) {
-    co_return absl::UnavailableError("the acceptors of '" + log + "' do not answer");
+    co_return absl::UnavailableError("the metastore voters of log '" + log + "' do not answer");
   }
   Learn(log, found);
   co_return found;
@@ -174,7 +175,7 @@ Task<PaxosMetastore::SharedDirectory> PaxosMetastore::ReadDirectoryBy(Instant de
     if (absl::IsCancelled(waited) || context_->closed)
       co_return absl::CancelledError("the metastore is closed");
     if (env_.scheduler().Now() >= context_->Extended(deadline))
-      co_return absl::UnavailableError("no majority of the acceptors answered in time");
+      co_return absl::UnavailableError("no majority of the metastore voters answered in time");
   }
   if (directory_read_ > begun && directory_ != nullptr) co_return directory_;
   reads_directory_ = true;
@@ -236,11 +237,11 @@ Task<Status> PaxosMetastore::CheckProtocol(Protocol protocol) {
   if (older == members.end()) co_return absl::OkStatus();
   std::string node = absl::StrCat("node ", older->node.value());
   if (spoken[*older] == Protocol()) {
-    co_return absl::UnavailableError(node + " does not answer, and nobody knows its version: " +
+    co_return absl::UnavailableError(node + " does not answer, and its version is unknown: " +
                                      "start it, or take it out of service ('vlog drain')");
   }
   co_return absl::UnavailableError(
-      node + " runs an older version, which does not know this: upgrade it first");
+      node + " runs an older version, which does not support this operation: upgrade it first");
 }
 
 Task<StatusOr<std::vector<std::string>>> PaxosMetastore::List() {

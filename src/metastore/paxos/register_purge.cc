@@ -33,7 +33,7 @@ Task<StatusOr<size_t>> PaxosMetastore::Purge(std::map<std::string, Version> logs
   VLOG_CO_RETURN_IF_ERROR(done);
   if (engine() != EngineId())
     co_return absl::InvalidArgumentError(
-        "an engine has the names of this cluster's logs, so there is no catalog to purge");
+        "an engine stores the names of this cluster's logs, so there is no catalog to purge");
   if (logs.empty()) co_return 0;
   uint64_t above = highest.value();
   for (const auto& [log, version] : logs) above = std::max(above, version.value() + 1);

@@ -47,7 +47,8 @@ StatusOr<RegisterValue> DecodeValue(std::string_view data, bool with_user) {
   Decoder in(data);
   auto format = in.Fixed<uint8_t>();
   if (in.ok() && format > kFormat) {
-    return absl::InvalidArgumentError("the register was written by a newer version");
+    return absl::InvalidArgumentError(
+        "the metastore register was written by a newer version; upgrade this program");
   }
   RegisterValue value;
   value.proposal = ProposalId(in.Fixed<uint64_t>());
@@ -59,7 +60,7 @@ StatusOr<RegisterValue> DecodeValue(std::string_view data, bool with_user) {
   std::string_view user = in.String();
   if (with_user) value.user = user;
   if (!in.done() || format != kFormat || !NormalizeAcceptors(&value.acceptors).ok()) {
-    return absl::DataLossError("malformed value of a register");
+    return absl::DataLossError("malformed metastore value");
   }
   return value;
 }
@@ -82,16 +83,17 @@ ProposalId ProposalOf(std::string_view data) {
 }
 
 Status NormalizeAcceptors(std::vector<Replica>* acceptors) {
-  if (acceptors->empty()) return absl::InvalidArgumentError("a register needs an acceptor");
+  if (acceptors->empty())
+    return absl::InvalidArgumentError("the metastore needs at least one voter");
   std::sort(acceptors->begin(), acceptors->end());
   for (size_t i = 0; i < acceptors->size(); ++i) {
     const Replica& replica = (*acceptors)[i];
     if (replica.node == NodeId() || replica.disk == DiskId()) {
-      return absl::InvalidArgumentError("an acceptor needs a node id and a disk id");
+      return absl::InvalidArgumentError("a metastore voter needs a node id and a disk id");
     }
     if (i > 0 && (*acceptors)[i - 1].node == replica.node) {
       return absl::InvalidArgumentError(
-          absl::StrCat("node ", replica.node.value(), " would vote twice"));
+          absl::StrCat("node ", replica.node.value(), " is listed twice as a voter"));
     }
   }
   return absl::OkStatus();

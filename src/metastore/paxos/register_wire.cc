@@ -10,7 +10,7 @@ using consensus::Ballot;
 constexpr uint32_t kHighestKind = static_cast<uint32_t>(PaxosRequest::Kind::kAccept);
 constexpr uint32_t kHighestOutcome = static_cast<uint32_t>(RegisterReply::Outcome::kNoVote);
 
-Status Malformed() { return absl::InvalidArgumentError("malformed message of a register"); }
+Status Malformed() { return absl::InvalidArgumentError("malformed metastore message"); }
 
 void Put(const Ballot& ballot, pb::Ballot* out) {
   out->set_round(ballot.round);
