@@ -213,7 +213,7 @@ rpc::Message Encode(const ActReply& reply) {
 StatusOr<ActReply> DecodeActReply(const rpc::Reply& received) {
   acts::pb::Reply in;
   if (!in.ParseFromString(received.header)) {
-    return absl::InvalidArgumentError("the answer of the node cannot be read");
+    return absl::InvalidArgumentError("cannot parse the node's reply");
   }
   ActReply reply;
   reply.value = std::string(received.payload.view());
@@ -246,7 +246,7 @@ StatusOr<virtuallog::KeepReply> KeepReplyOf(const StatusOr<ActReply>& reply) {
   Decoder fields(reply->value);
   GetField(fields, out);
   if (!fields.done()) GetField(fields, out.origin);
-  if (!fields.ok()) return absl::InvalidArgumentError("the answer of the node cannot be read");
+  if (!fields.ok()) return absl::InvalidArgumentError("cannot parse the node's reply");
   return out;
 }
 

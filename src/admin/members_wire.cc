@@ -52,7 +52,7 @@ rpc::Message EncodeMembers(const Members& members, const Vitals& vitals) {
 StatusOr<Members> DecodeMembers(const rpc::Reply& reply, Vitals* vitals) {
   pb::MembersReply in;
   if (!in.ParseFromString(reply.header))
-    return absl::InvalidArgumentError("the answer of the node cannot be read");
+    return absl::InvalidArgumentError("cannot parse the node's reply");
   Members members;
   members.cluster = ClusterId(in.cluster());
   members.cluster_name = in.cluster_name();

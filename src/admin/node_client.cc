@@ -48,7 +48,7 @@ rpc::Identity NodeClient::IdentityIn(ClusterId cluster) {
 }
 
 Task<StatusOr<Members>> NodeClient::FindMembers(Instant deadline) {
-  if (seeds_.empty()) co_return absl::InvalidArgumentError("no address of any node is given");
+  if (seeds_.empty()) co_return absl::InvalidArgumentError("no node address was given");
   StatusOr<SeedAnswer> found = co_await AskSeeds(env_, IdentityIn(cluster_), seeds_, deadline);
   VLOG_CO_RETURN_IF_ERROR(found);
   if (follower_ != nullptr) follower_->Stop();

@@ -9,7 +9,7 @@ const char* ToString(NodeState state) {
     case NodeState::kServing:
       return "serving";
     case NodeState::kStopping:
-      return "stopping";
+      return "shutting down";
     case NodeState::kFailed:
       return "failed";
   }

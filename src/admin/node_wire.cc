@@ -203,7 +203,7 @@ std::map<NodeId, std::string> Get(const google::protobuf::RepeatedPtrField<pb::M
 template <typename T>
 Status Parse(std::string_view data, T* out) {
   if (out->ParseFromArray(data.data(), static_cast<int>(data.size()))) return absl::OkStatus();
-  return absl::InvalidArgumentError("the answer of the node cannot be read");
+  return absl::InvalidArgumentError("cannot parse the node's reply");
 }
 
 void PutLoad(const LoadStatus& load, pb::LoadStatus* out) {

@@ -12,7 +12,7 @@ void Scheduler::DropWaits() {
 
 void Scheduler::Stop() {
   stopping_ = true;
-  while (!waits_.empty()) waits_.front().Cancel(absl::CancelledError("stopping"));
+  while (!waits_.empty()) waits_.front().Cancel(absl::CancelledError("shutting down"));
   DropTimers();
 }
 
@@ -60,7 +60,7 @@ void Event::Expire(uint64_t key) {
   if (it == waiters_.end()) return;
   Waiter waiter = std::move(it->second);
   waiters_.erase(it);
-  waiter.completer(absl::DeadlineExceededError("the wait ran out of time"));
+  waiter.completer(absl::DeadlineExceededError("the wait timed out"));
 }
 
 void Event::NotifyAll() {

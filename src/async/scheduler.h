@@ -147,7 +147,7 @@ class Completer {
       completer.wait_ = wait;
       completer.Attach();
       if (scheduler->stopping_) {
-        wait->Cancel(absl::CancelledError("stopping"));
+        wait->Cancel(absl::CancelledError("shutting down"));
         return;
       }
       start(std::move(completer));
@@ -158,7 +158,9 @@ class Completer {
     if (wait_ != nullptr) wait_->completer = this;
   }
   void Abandon() {
-    if (wait_ != nullptr) wait_->Cancel(absl::CancelledError("abandoned: its owner is gone"));
+    if (wait_ != nullptr)
+      wait_->Cancel(absl::CancelledError(
+          "the operation was abandoned, because the component that ran it was closed"));
   }
 
   Waiting* wait_ = nullptr;

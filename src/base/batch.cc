@@ -94,10 +94,10 @@ bool HoldsItsRecords(const Batch& batch) {
 
 Status ValidateBatch(const Batch& batch) {
   if (Crc32c(batch.body.view()) != batch.body_crc) {
-    return absl::DataLossError("a batch does not have its checksum");
+    return absl::DataLossError("checksum mismatch in a record batch");
   }
   if (HoldsItsRecords(batch)) return absl::OkStatus();
-  return absl::DataLossError("a batch does not hold the records that its header says");
+  return absl::DataLossError("a batch's records do not match its header");
 }
 
 }  // namespace vlog

@@ -55,7 +55,7 @@ void ActCaller::LeaveSilent() {
   for (const auto& [log, pending] : pending_) {
     if (pending->read.empty() || pending->reply || !silent(pending->node)) continue;
     pending->reply =
-        absl::UnavailableError(absl::StrCat("node ", pending->node.value(), " is silent"));
+        absl::UnavailableError(absl::StrCat("node ", pending->node.value(), " is unresponsive"));
     pending->heard.NotifyAll();
   }
 }
@@ -67,7 +67,7 @@ Task<StatusOr<server::ActReply>> ActCaller::Run(ActCall call) {
     VLOG_CO_RETURN_IF_ERROR(found);
     Use(*found);
     bool ended = ends != ends_ && call.request.wait > Duration(0);
-    if (ended) co_return absl::DeadlineExceededError("the wait may have been ended");
+    if (ended) co_return absl::DeadlineExceededError("the wait for a chain change was interrupted");
   }
   RoundTrip trip = peers_->round_trip();
   Instant deadline = env_.scheduler().Now() + trip.Operation(call.patience);
@@ -103,7 +103,7 @@ Task<StatusOr<server::ActReply>> ActCaller::Run(ActCall call) {
     if (!lost && !hides) failed = reply.status();
     if (!MayGoOn(reply.status(), call.repeatable)) break;
   }
-  if (closed_) co_return absl::CancelledError("closing");
+  if (closed_) co_return absl::CancelledError("the client is closing");
   co_return failed;
 }
 
@@ -119,7 +119,8 @@ Task<StatusOr<rpc::Reply>> ActCaller::Ask(NodeId node, const ActCall* call, Inst
     Status waited = co_await pending->heard.Wait(env_.scheduler().Now() + call->request.wait);
     pending_.erase(place);
     co_return pending->reply.value_or(
-        waited.ok() ? absl::DeadlineExceededError("no change is known") : waited);
+        waited.ok() ? absl::DeadlineExceededError("no chain change was reported before the timeout")
+                    : waited);
   }
   watches_ += watch;
   auto heard = [weak = std::weak_ptr<Pending>(pending)](StatusOr<rpc::Reply> reply) {
@@ -150,8 +151,8 @@ Task<StatusOr<rpc::Reply>> ActCaller::Ask(NodeId node, const ActCall* call, Inst
 
 void ActCaller::End(Pending& pending) {
   if (!pending.reply) {
-    pending.reply =
-        metastore::Interrupted(absl::DeadlineExceededError("nobody waits for this any more"));
+    pending.reply = metastore::Interrupted(
+        absl::DeadlineExceededError("the wait for a chain change was cancelled"));
   }
   pending.heard.NotifyAll();
 }

@@ -66,7 +66,7 @@ Task<StatusOr<metastore::Versioned>> AskedMetastore::ReadKnown(std::string log) 
 }
 
 Task<StatusOr<Version>> AskedMetastore::Write(std::string log, std::string, Version) {
-  co_return absl::PermissionDeniedError("only nodes write the chain of '" + log + "'");
+  co_return absl::PermissionDeniedError("only nodes may write the chain of '" + log + "'");
 }
 
 Task<StatusOr<Version>> AskedMetastore::AwaitChange(std::string log, Version known,

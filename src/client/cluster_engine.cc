@@ -67,13 +67,14 @@ Task<Status> Cluster::FindAttached() {
   if (read.ok() && directory->engine != root.id) {
     (void)co_await on_engine_->RefreshRoot();
     bool detached = directory->engine == EngineId() && on_engine_->root().closed;
-    if (!detached) read = absl::UnavailableError("they are a new cluster with the same id");
+    if (!detached) read = absl::UnavailableError("they belong to a new cluster with the same ID");
   }
   if (absl::IsPermissionDenied(read) && !std::exchange(warned_, true)) {
     env_->Warn("logs that move to the attached nodes will wait, because " + Message(read));
   }
   // Whatever the cause, an operator can mend it while appends wait.
-  if (!read.ok()) co_return absl::UnavailableError("the attached nodes: " + Message(read));
+  if (!read.ok())
+    co_return absl::UnavailableError("cannot use the attached nodes: " + Message(read));
   UseNodes(std::move(nodes));
   co_return absl::OkStatus();
 }

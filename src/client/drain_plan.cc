@@ -17,7 +17,7 @@ void NoteNarrow(const std::string& what, const std::vector<NodeId>& nodes, size_
                 MembershipPlan* plan) {
   if (nodes.size() > needed) return;
   plan->notes.push_back(absl::StrCat(what, ": ", needed, " of ", nodes.size(),
-                                     " are needed from now on (nodes ", Listed(nodes),
+                                     " are needed for a quorum from now on (nodes ", Listed(nodes),
                                      "), so none of them may fail"));
 }
 
@@ -48,7 +48,8 @@ void DrainMembers(const ClusterView& view, NodeId node, MembershipPlan* plan) {
     if (voter.node == node) plan->members.leave.push_back(voter);
   }
   if (!plan->members.leave.empty() && plan->members.leave == view.directory.default_acceptors) {
-    plan->refusals.push_back(absl::StrCat("node ", node.value(), " is the only one in service"));
+    plan->refusals.push_back(absl::StrCat(
+        "node ", node.value(), " is the only node in service; 'vlog undrain' another node first"));
     return;
   }
   JudgeMembers(view, plan);
@@ -97,8 +98,9 @@ void WidenLogs(const ClusterView& view, NodeId node, MembershipPlan* plan) {
     std::vector<NodeId> nodes = NodesWithCopies(needs);
     size_t copies = nodes.size();
     if (copies == 0) {
-      plan->notes.push_back("log " + log.name + ": this program does not know on which nodes a '" +
-                            log.open_segment()->kind + "' loglet lives; it gets no copy there");
+      plan->notes.push_back("log " + log.name + ": this program cannot locate the replicas of a '" +
+                            log.open_segment()->kind +
+                            "' loglet, so no replica is added on the node");
       continue;
     }
     virtuallog::Target target = virtuallog::TargetOf(log.policy, needs);
@@ -106,7 +108,7 @@ void WidenLogs(const ClusterView& view, NodeId node, MembershipPlan* plan) {
     if (copies + 1 < target.first_step) continue;  // the monitor adds several replicas at once
     if (log.policy.strict_zones) {
       plan->notes.push_back("log " + log.name + " has strict zones: the nodes add its replicas " +
-                            "once they can be spread");
+                            "once they can be spread over the zones");
       continue;
     }
     nodes.push_back(node);
@@ -141,8 +143,9 @@ MembershipPlan PlanDrainAllowing(const ClusterView& view, NodeId node, bool allo
   DrainLogs(view, node, allow_fewer_copies, &plan);
   for (const LogView& log : view.unfinished) {
     if (log.deleted) continue;
-    plan.notes.push_back("log " + log.name + " is being made, or its creation never ended: 'vlog " +
-                         "create " + log.name + "' ends it, on nodes in service");
+    plan.notes.push_back("log " + log.name +
+                         " is being created, or its creation was interrupted: 'vlog " + "create " +
+                         log.name + "' completes it on nodes in service");
   }
   RefuseUnknownKinds(view, &plan);
   RefuseUnreadable(view, &plan);
@@ -156,9 +159,10 @@ MembershipPlan PlanUndrain(const ClusterView& view, NodeId node) {
   Replica self{node, view.DiskOf(node)};
   for (const Replica& voter : view.voters.acceptors) {
     if (!refusal.empty() || voter.node != node || voter == self) continue;
-    refusal = absl::StrCat("node ", node.value(),
-                           " has another disk than the one that votes: that is 'vlog replace-disk ",
-                           node.value(), "'");
+    refusal = absl::StrCat(
+        "node ", node.value(),
+        " has a different disk from the one registered as a voter; run 'vlog replace-disk ",
+        node.value(), "'");
   }
   if (refusal.empty()) refusal = WhyRetired(view, self);
   if (!refusal.empty()) {
@@ -174,7 +178,8 @@ MembershipPlan PlanUndrain(const ClusterView& view, NodeId node) {
   };
   MoveRegisters(view, with, &plan);
   WidenLogs(view, node, &plan);
-  NoteUnreadable(view, "it keeps its voters and gets no copy there", &plan);
+  NoteUnreadable(view, "until then its voters are unchanged and it gets no replica on the node",
+                 &plan);
   return plan;
 }
 

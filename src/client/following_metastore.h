@@ -51,7 +51,9 @@ class FollowingMetastore final : public metastore::RoutedMetastore {
   }
 
  private:
-  static Status Moved() { return absl::UnavailableError("the chain has just moved; try again"); }
+  static Status Moved() {
+    return absl::UnavailableError("the log's chain has just moved to another metastore; try again");
+  }
 
   ClusterMetastore& Cluster() override { return nodes_ != nullptr ? *nodes_ : asked_; }
   Metastore& First() const override { return asks() ? asked_ : *direct_; }

@@ -95,7 +95,7 @@ std::string NoRoomText(const LogHealth& health) {
   }
   if (full.empty() || Counting(health) - full.size() >= health.write_quorum) return "";
   std::string where = full.size() == 1 ? "a full disk on node " : "full disks on nodes ";
-  return "no room for records: " + where + Listed(full);
+  return "no space for records: " + where + Listed(full);
 }
 
 // "node 3 does not vote: its disk was replaced"
@@ -114,8 +114,8 @@ std::string Problem(const ClusterView& view, const LogHealth& health, size_t nee
   std::string no_vote = NoVoteText(health);
   if (serving < needed) {
     return absl::StrCat("no write quorum: ", serving, " of ", health.copies.size(),
-                        " copies serve, ", needed, " are needed", no_vote.empty() ? "" : "; ",
-                        no_vote);
+                        " replicas are available, ", needed, " are needed",
+                        no_vote.empty() ? "" : "; ", no_vote);
   }
   for (const NodeLife& life : health.sequencers) {
     if (!view.Lives(life)) {
@@ -125,7 +125,7 @@ std::string Problem(const ClusterView& view, const LogHealth& health, size_t nee
   if (!no_vote.empty()) return no_vote;
   if (serving == health.copies.size()) return "";
   return absl::StrCat(health.copies.size() - serving, " of ", health.copies.size(),
-                      " copies do not serve");
+                      " replicas are unavailable");
 }
 
 // Also a member that counts in no quorum may lead.
@@ -150,7 +150,7 @@ std::string FlagsText(const std::vector<SegmentView>& flagged) {
   if (text.empty()) return text;
   bool one = flagged.size() == 1;
   return absl::StrCat("segment", one ? " " : "s ", text, one ? " has" : " have",
-                      " fewer copies than were promised");
+                      " records on fewer replicas than the write quorum");
 }
 
 // The problems of the active segment that its replicas' liveness and lag do not show.

@@ -68,7 +68,7 @@ Status CheckVoters(const ClusterView& view) {
   size_t needed = consensus::Majority(voters.size());
   if (serving >= needed) return absl::OkStatus();
   return absl::UnavailableError(absl::StrCat("the metastore has no majority: ", serving, " of ",
-                                             voters.size(), " voters serve, ", needed,
+                                             voters.size(), " voters are available, ", needed,
                                              " are needed (nodes ", Listed(NodesOf(voters)), ")"));
 }
 

@@ -25,13 +25,13 @@ std::string Counted(size_t count, const std::string& what) {
 // kAborted: the register has changed since the look.
 Task<Status> MoveRegister(Cluster& cluster, RegisterMove move, Progress tell) {
   bool of_directory = move.log == metastore::kDirectoryLog;
-  std::string what = of_directory ? "metastore" : "log " + move.log + ": its register";
+  std::string what = of_directory ? "metastore" : "log " + move.log + ": its metastore register";
   std::string voters = Listed(NodesOf(move.acceptors));
   StatusOr<Version> moved = co_await cluster.metastore().ChangeAcceptors(
       move.log, std::move(move.acceptors), move.expected);
   if (absl::IsAborted(moved.status())) co_return moved.status();
   if (!moved.ok()) co_return Annotate(moved.status(), what);
-  tell(what + " is voted on by nodes " + voters);
+  tell(what + " now has its voters on nodes " + voters);
   co_return absl::OkStatus();
 }
 
@@ -60,7 +60,7 @@ Task<Status> MoveLog(Cluster& cluster, LogMove move, Progress tell) {
   }
   if (absl::IsAborted(done)) co_return done;  // superseded: the next look shows by what
   if (!done.ok()) co_return Annotate(done, what);
-  tell(what + " goes on with copies on nodes " + nodes + sequencer);
+  tell(what + " now has replicas on nodes " + nodes + sequencer);
   co_return absl::OkStatus();
 }
 
@@ -74,8 +74,8 @@ std::string Text(const metastore::MemberChange& change) {
   }
   for (const Replica& each : change.retire) {
     if (each == metastore::RemovalOf(each.node)) continue;
-    parts.push_back(absl::StrFormat("disk %016x of node %d never counts again", each.disk.value(),
-                                    each.node.value()));
+    parts.push_back(absl::StrFormat("disk %016x of node %d is permanently retired",
+                                    each.disk.value(), each.node.value()));
   }
   return parts.empty() ? "the member list is updated" : absl::StrJoin(parts, "; ");
 }
@@ -147,8 +147,8 @@ Task<StatusOr<ClusterView>> Run(Cluster& cluster, NodeId node, MakePlan make, Pr
     VLOG_CO_RETURN_IF_ERROR(done);
   }
   co_return absl::UnavailableError(
-      absl::StrCat("something else changes the cluster all the time; gave up after ",
-                   Counted(kMostRounds, "round"), ". Run it again, it goes on where it stopped"));
+      absl::StrCat("concurrent changes to the cluster keep interfering; gave up after ",
+                   Counted(kMostRounds, "round"), ". Run it again to resume"));
 }
 
 }  // namespace

@@ -59,13 +59,13 @@ StatusOr<loglets::Placement> PlaceNewLog(const ClusterView& view, NewPlacement p
   size_t copies = placement.copies;
   bool fits = placement.pool ? copies <= placed.nodes.size() : copies == placed.nodes.size();
   if (!placed.nodes.empty() && copies != 0 && !fits) {
-    return absl::InvalidArgumentError(absl::StrCat("a replication of ", copies,
-                                                   " copies does not fit ", placed.nodes.size(),
-                                                   " nodes (", Listed(placed.nodes), ")"));
+    return absl::InvalidArgumentError(
+        absl::StrCat("a replication factor of ", copies, " does not match the given ",
+                     placed.nodes.size(), " nodes (", Listed(placed.nodes), ")"));
   }
   if (copies > view.nodes.size()) {
     return absl::InvalidArgumentError(absl::StrCat(
-        copies, " copies are impossible on a cluster of ", view.nodes.size(), " nodes"));
+        copies, " replicas are impossible on a cluster of ", view.nodes.size(), " nodes"));
   }
   std::vector<NodeId> in_service = view.InService();
   if (placed.nodes.empty() && copies == 0) placed.nodes = in_service;
@@ -74,8 +74,8 @@ StatusOr<loglets::Placement> PlaceNewLog(const ClusterView& view, NewPlacement p
   }
   if (placed.nodes.size() < copies) {
     return absl::UnavailableError(absl::StrCat(
-        "only ", placed.nodes.size(), " nodes in service answer (", Listed(placed.nodes), "), ",
-        copies, " are needed; start or 'vlog undrain' some, or name them with --nodes"));
+        "only ", placed.nodes.size(), " nodes in service are available (", Listed(placed.nodes),
+        "), ", copies, " are needed; start or 'vlog undrain' some, or name them with --nodes"));
   }
   Status fine = CheckWish(view, placed);
   VLOG_RETURN_IF_ERROR(fine);
@@ -109,8 +109,9 @@ loglets::Policy PolicyOf(const NewPlacement& placement) {
 
 Status CheckLeastCopies(uint32_t least_copies, size_t write_quorum) {
   if (least_copies <= write_quorum) return absl::OkStatus();
-  return absl::InvalidArgumentError(absl::StrCat(
-      "at least ", least_copies, " copies are more than the write quorum of ", write_quorum));
+  return absl::InvalidArgumentError(
+      absl::StrCat("a minimum of ", least_copies,
+                   " replicas (--least-copies) exceeds the write quorum of ", write_quorum));
 }
 
 StatusOr<loglets::Policy> PolicyAfter(loglets::Policy policy, const PolicyChange& change) {
@@ -118,8 +119,8 @@ StatusOr<loglets::Policy> PolicyAfter(loglets::Policy policy, const PolicyChange
   std::string kind = change.kind.empty() ? policy.kind : change.kind;
   bool pool = kind == kStripedKind;
   if (nodes > 0 && change.copies > 0 && (pool ? change.copies > nodes : change.copies != nodes)) {
-    return absl::InvalidArgumentError(absl::StrCat("a replication of ", change.copies,
-                                                   " copies does not fit ", nodes, " nodes (",
+    return absl::InvalidArgumentError(absl::StrCat("a replication factor of ", change.copies,
+                                                   " does not match the given ", nodes, " nodes (",
                                                    Listed(change.wish.nodes), ")"));
   }
   bool other_kind = !change.kind.empty() && change.kind != policy.kind;
@@ -136,7 +137,7 @@ StatusOr<loglets::Policy> PolicyAfter(loglets::Policy policy, const PolicyChange
   if (policy.copies > 0 && policy.write_quorum > policy.copies) {
     return absl::InvalidArgumentError(absl::StrCat("a write quorum of ", policy.write_quorum,
                                                    " is impossible on ", policy.copies,
-                                                   " copies; give both with --replication W/N"));
+                                                   " replicas; set both with --replication W/N"));
   }
   // What was allowed to become fewer than a quorum that is now smaller itself.
   bool moot = policy.write_quorum > 0 && policy.least_copies >= policy.write_quorum;
@@ -155,13 +156,15 @@ std::vector<std::string> ReasonsAgainst(const ClusterView& view, const Swap& swa
   std::vector<NodeId> copies = NodesWithCopies(swap.after);
   for (NodeId node : swap.wish.nodes) {
     if (HasNode(copies, node) || (!swap.after.parts.empty() && Serves(view, node))) continue;
-    reasons.push_back(absl::StrCat("node ", node.value(), " ", Why(view, node),
-                                   ", and nobody else knows its disk; start it or leave it out"));
+    reasons.push_back(
+        absl::StrCat("node ", node.value(), " ", Why(view, node),
+                     ", and no other node knows its disk ID; start it or leave it out"));
   }
   size_t living = view.Living(swap.after.some_of);
   if (living < swap.after.least) {
-    reasons.push_back(absl::StrCat("it would need ", swap.after.least, " nodes, and only ", living,
-                                   " of the nodes ", Listed(nodes), " serve"));
+    reasons.push_back(absl::StrCat("the new segment would need ", swap.after.least,
+                                   " nodes, and only ", living, " of the nodes ", Listed(nodes),
+                                   " are available"));
   }
   for (const loglets::NodeLife& life : swap.after.all_of) {
     if (view.Lives(life)) continue;
@@ -170,18 +173,18 @@ std::vector<std::string> ReasonsAgainst(const ClusterView& view, const Swap& swa
   }
   Status kept = virtuallog::CheckKeepsQuorum(swap.before, swap.after);
   if (!kept.ok() && !swap.allow_fewer_copies) {
-    reasons.push_back(Message(kept) + "; if that is meant, add --allow-fewer-copies");
+    reasons.push_back(Message(kept) + "; to accept that, add --allow-fewer-copies");
   }
   std::optional<std::string> zone = loglets::FindFatalZone(view.Zones(), swap.after);
   if (zone && swap.strict_zones) {
-    reasons.push_back("the zones are to be strict, but " + loglets::FatalZoneText(*zone));
+    reasons.push_back("the log requires strict zones, but " + loglets::FatalZoneText(*zone));
   }
   const loglets::Needs& sealed = swap.before.groups()[0];
   size_t seal = sealed.to_seal;
   size_t sealing = view.Living(sealed.some_of);
   if (sealing < seal) {
     reasons.push_back(absl::StrCat("the open segment cannot be sealed: ", sealing, " of its ",
-                                   sealed.some_of.size(), " copies serve (nodes ",
+                                   sealed.some_of.size(), " replicas are available (nodes ",
                                    Listed(NodesOf(sealed.some_of)), "), ", seal, " are needed"));
   }
   return reasons;

@@ -42,8 +42,8 @@ std::string WhyUnusable(const ClusterView& view, NodeId number) {
 std::string WhyRetired(const ClusterView& view, const Replica& replica) {
   if (!Contains(view.directory.retired, replica)) return "";
   return absl::StrFormat(
-      "disk %016x of node %d was replaced before and never counts again: empty its directory, "
-      "format it with 'vlogd --init' and start it",
+      "disk %016x of node %d was replaced and is permanently retired: empty its directory, format "
+      "it with 'vlogd --init' and start it",
       replica.disk.value(), replica.node.value());
 }
 
@@ -94,17 +94,18 @@ void LogMover::Check(const LogView& log, const std::vector<NodeId>& nodes, size_
   size_t seal = needs.to_seal;
   size_t living = view_.Living(needs.some_of);
   if (living < seal) {
-    plan_->refusals.push_back(
-        absl::StrCat("log ", log.name, ": its open segment cannot be sealed: ", living, " of its ",
-                     needs.some_of.size(), " copies serve (nodes ", Listed(NodesOf(needs.some_of)),
-                     "), ", seal, " are needed; start the missing nodes"));
+    plan_->refusals.push_back(absl::StrCat(
+        "log ", log.name, ": its open segment cannot be sealed: ", living, " of its ",
+        needs.some_of.size(), " replicas are available (nodes ", Listed(NodesOf(needs.some_of)),
+        "), ", seal, " are needed; start the missing nodes"));
   }
   auto serves = [this](NodeId node) { return NodeServes(view_, node); };
   auto next = static_cast<size_t>(std::count_if(nodes.begin(), nodes.end(), serves));
   if (next >= (needs.min_in_sync > 0 ? std::min(quorum, needs.min_in_sync) : quorum)) return;
   plan_->refusals.push_back(absl::StrCat(
       "log ", log.name, ": its write quorum is ", quorum, ", and only ", next, " of nodes ",
-      Listed(nodes), " serve; start or add a node, or give it a smaller write quorum with 'vlog ",
+      Listed(nodes),
+      " are available; start or add a node, or give it a smaller write quorum with 'vlog ",
       "--log ", log.name, " reconfigure --replication ", next / 2 + 1, "/",
       std::max<size_t>(next, 1), " --allow-fewer-copies'"));
 }
@@ -117,21 +118,21 @@ void MoveRegisters(const ClusterView& view,
     std::sort(acceptors.begin(), acceptors.end());
     if (acceptors == now.acceptors && anchored) return;
     bool of_directory = log == metastore::kDirectoryLog;
-    std::string what = of_directory ? "the metastore" : "the register of log " + log;
+    std::string what = of_directory ? "the metastore" : "the metastore register of log " + log;
     size_t serving = view.Serving(now.acceptors);
     size_t needed = consensus::Majority(now.acceptors.size());
     if (acceptors.empty()) {
       plan->refusals.push_back(what + " has no other voter; 'vlog undrain' another node first");
     } else if (serving < needed) {
       plan->refusals.push_back(absl::StrCat(what, " has no majority: ", serving, " of its ",
-                                            now.acceptors.size(), " voters serve (nodes ",
+                                            now.acceptors.size(), " voters are available (nodes ",
                                             Listed(NodesOf(now.acceptors)), "), ", needed,
                                             " are needed; start the missing nodes"));
     } else if (view.Serving(acceptors) < consensus::Majority(acceptors.size())) {
       plan->refusals.push_back(absl::StrCat(what, " would be left with ", acceptors.size(),
                                             " voters (nodes ", Listed(NodesOf(acceptors)),
                                             "), of which only ", view.Serving(acceptors),
-                                            " serve; start the missing nodes"));
+                                            " are available; start the missing nodes"));
     }
     plan->registers.push_back({log, std::move(acceptors), now.version});
   };
@@ -184,7 +185,7 @@ void NoteUnreadable(const ClusterView& view, const std::string& undone, Membersh
 
 void RefuseUnreadable(const ClusterView& view, MembershipPlan* plan) {
   for (const UnreadableLog& log : view.unreadable) {
-    plan->refusals.push_back(Unreadable(log) + ": nobody knows whether it can do without the node");
+    plan->refusals.push_back(Unreadable(log) + ": the log may still depend on the node");
   }
 }
 
@@ -192,9 +193,9 @@ void RefuseUnknownKinds(const ClusterView& view, MembershipPlan* plan) {
   for (const LogView& log : view.logs) {
     if (log.open_segment() == nullptr || !log.open_segment()->needs.some_of.empty()) continue;
     if (log.open_segment()->needs.external) continue;
-    plan->refusals.push_back("log " + log.name + ": this program does not know on which nodes a '" +
-                             log.open_segment()->kind +
-                             "' loglet lives; use the version of it that made the segment");
+    plan->refusals.push_back(
+        "log " + log.name + ": this program cannot locate the replicas of a '" +
+        log.open_segment()->kind + "' loglet; use the version that created the segment");
   }
 }
 

@@ -29,14 +29,16 @@ std::string Told(const virtuallog::RehomeReport& report, const Misplaced& each, 
   if (!report.changed && report.bytes == 0) {
     if (each.why.ends_with("has corrupt records")) {
       return "stays: " + each.why +
-             "; either no replica can read them ('vlog read' names the range), or that disk takes "
-             "no repair ('vlog status' says why)";
+             "; either no replica can read them ('vlog read' reports the range), or that disk "
+             "cannot be repaired ('vlog status' shows why)";
     }
     return "stays: " +
            (each.why.empty()
-                ? "all copies are where they should be"
-                : each.why + ", and no other node can take a copy (one in service that answers" +
-                      (each.policy.strict_zones ? ", and that strict zones allow)" : ")"));
+                ? "all replicas are correctly placed"
+                : each.why +
+                      ", and no other node can take a replica (it must be in service and "
+                      "reachable" +
+                      (each.policy.strict_zones ? ", and allowed by strict zones)" : ")"));
   }
   std::string text = dry_run ? "would move: " : "moved: ";
   absl::StrAppend(&text, report.what.empty() ? "missing records were copied" : report.what);

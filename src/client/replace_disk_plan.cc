@@ -74,7 +74,7 @@ MembershipPlan PlanReplaceDisk(const ClusterView& view, NodeId node) {
   MoveRegisters(view, replaced, &plan);
   MoveLogs(view, self, &plan);
   RefuseUnknownKinds(view, &plan);
-  NoteUnreadable(view, "what it has on the old disk still counts on it", &plan);
+  NoteUnreadable(view, "until then the log may still refer to the old disk", &plan);
   for (const std::string& unknown : UnknownCopies(view)) {
     plan.notes.push_back(unknown + ": they may have been on the old disk");
   }

@@ -57,7 +57,7 @@ Task<void> ScrubNode(Cluster* cluster, NodeId node, uint64_t rate, NodeScrub* sc
       finished = now.finished >= request.pass;
       if (!finished || !now.problem.empty()) {
         scrub->outcome =
-            absl::UnavailableError(now.problem.empty() ? "its disk does not answer" : now.problem);
+            absl::UnavailableError(now.problem.empty() ? "its disk is unresponsive" : now.problem);
       }
     }
     scrub->done = finished || absl::IsPermissionDenied(scrub->outcome) ||

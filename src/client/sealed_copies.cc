@@ -83,10 +83,10 @@ std::vector<std::string> UnknownCopies(const ClusterView& view) {
     for (const SegmentView& segment : log.segments) {
       bool holds = segment.end && *segment.end > segment.base;
       if (!holds || !segment.needs.some_of.empty() || segment.needs.external) continue;
-      unknown.push_back(absl::StrCat("log ", log.name, ": this program does not know on which ",
-                                     "nodes records of [", segment.base.value(), ", ",
-                                     segment.end->value(), ") are (segment ", segment.index.value(),
-                                     ", a '", segment.kind, "' loglet)"));
+      unknown.push_back(
+          absl::StrCat("log ", log.name, ": this program cannot locate the records of [",
+                       segment.base.value(), ", ", segment.end->value(), ") (segment ",
+                       segment.index.value(), ", a '", segment.kind, "' loglet)"));
     }
   }
   return unknown;
@@ -100,13 +100,15 @@ std::vector<std::string> ReasonsToKeep(const ClusterView& view, NodeId node) {
   }
   MembershipPlan left = PlanDrain(view, node);
   reasons = left.refusals;
-  for (const LogMove& move : left.logs) reasons.push_back("log " + move.log + " is still on it");
+  for (const LogMove& move : left.logs)
+    reasons.push_back("log " + move.log + " still has its open segment on the node");
   if (left.changes_members || !left.registers.empty()) {
-    reasons.push_back("it still has votes in the metastore");
+    reasons.push_back("it is still a metastore voter");
   }
   const std::vector<Replica>& voters = view.voters.acceptors;
   if (view.Serving(voters) < consensus::Majority(voters.size())) {
-    reasons.push_back("too few of the other voters serve (nodes " + Listed(NodesOf(voters)) + ")");
+    reasons.push_back("too few of the other voters are available (nodes " +
+                      Listed(NodesOf(voters)) + ")");
   }
   for (const LogView& log : view.logs) {
     if (log.open_segment() == nullptr) continue;
@@ -125,12 +127,12 @@ std::vector<std::string> ReasonsToKeep(const ClusterView& view, NodeId node) {
                                      copy.index.value(), "; run 'vlog rehome', and drain again"));
       continue;
     }
-    reasons.push_back(absl::StrCat("log ", copy.log, ": records of [", copy.base.value(), ", ",
-                                   copy.end.value(), ") may have no copy elsewhere (segment ",
-                                   copy.index.value(), ": on at least ", copy.least, " of ",
-                                   copy.copies, " nodes, ",
-                                   copy.flagged ? "for too few lived when it was sealed, " : "",
-                                   copy.lost, " gone, going or damaged)"));
+    reasons.push_back(
+        absl::StrCat("log ", copy.log, ": records of [", copy.base.value(), ", ", copy.end.value(),
+                     ") may have no replica elsewhere (segment ", copy.index.value(),
+                     ": on at least ", copy.least, " of ", copy.copies, " nodes, ",
+                     copy.flagged ? "because too few were up when it was sealed, " : "", copy.lost,
+                     " unavailable, draining or damaged)"));
   }
   for (const std::string& unknown : UnknownCopies(view)) reasons.push_back(unknown);
   return reasons;

@@ -39,7 +39,8 @@ Task<StatusOr<virtuallog::Chain>> OpenChain(Cluster& cluster, std::string log) {
   VLOG_CO_RETURN_IF_ERROR(chain);
   if (chain->deleted()) co_return absl::NotFoundError("there is no log '" + log + "'");
   if (chain->ended()) {
-    co_return absl::FailedPreconditionError("the log has ended: " + chain->last().made.reason);
+    co_return absl::FailedPreconditionError("the log is permanently sealed: " +
+                                            chain->last().made.reason);
   }
   co_return std::move(chain);
 }

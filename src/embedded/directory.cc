@@ -45,7 +45,7 @@ Task<StatusOr<std::unique_ptr<Directory>>> Directory::Open(boost::asio::any_io_e
   if (options.journal.segment_bytes < kMinSegmentBytes) {
     co_return absl::InvalidArgumentError(
         absl::StrCat("a segment size of ", options.journal.segment_bytes,
-                     " bytes is below the least, ", kMinSegmentBytes));
+                     " bytes is below the minimum of ", kMinSegmentBytes));
   }
   std::shared_ptr<env::Env> env = env::NewRealEnv(std::move(executor), std::move(path));
   co_return co_await OpenOn(env, options);
@@ -118,7 +118,7 @@ Task<Status> Directory::OpenForWriting() {
   VLOG_CO_RETURN_IF_ERROR(made);
   StatusOr<std::unique_ptr<env::DiskLock>> lock = co_await disk.Lock(kLock);
   if (absl::IsAlreadyExists(lock.status())) {
-    co_return Annotate(lock.status(), disk.RootName() + " is being written");
+    co_return Annotate(lock.status(), disk.RootName() + " is already open for writing");
   }
   VLOG_CO_RETURN_IF_ERROR(lock);
   lock_ = *std::move(lock);
@@ -136,7 +136,8 @@ Task<Status> Directory::OpenForWriting() {
 
 Task<Status> Directory::OpenForReading() {
   // The writer may recycle a segment, or make the journal, at this very moment: look again.
-  StatusOr<std::unique_ptr<storage::JournalView>> view = absl::UnavailableError("not opened");
+  StatusOr<std::unique_ptr<storage::JournalView>> view =
+      absl::UnavailableError("the journal is not open yet");
   for (int attempt = 0; attempt < kOpenAttempts; ++attempt) {
     view = co_await storage::JournalView::Open(*env_, kJournal, loglets::NewLocalStreamState);
     bool final =
@@ -147,7 +148,7 @@ Task<Status> Directory::OpenForReading() {
   }
   if (absl::IsNotFound(view.status())) {
     co_return absl::NotFoundError("there is no log in " + env_->disk().RootName() +
-                                  "; 'vlog append' makes one");
+                                  "; 'vlog append' creates one");
   }
   VLOG_CO_RETURN_IF_ERROR(view);
   view_ = *std::move(view);

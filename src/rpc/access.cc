@@ -25,7 +25,7 @@ Status Inquiry::Check(Right right, const std::string& log) {
   if (who_ == nullptr) return absl::OkStatus();
   if (ask_ != nullptr && *ask_) return (*ask_)(*who_, right, log);
   return absl::PermissionDeniedError(
-      "this node knows no rules yet, so that only nodes may do this");
+      "this node has not loaded the ACL yet, so only nodes may make this request");
 }
 
 }  // namespace vlog::rpc

@@ -31,14 +31,14 @@ Status NotSent(const Status& why) {
 Status CallTable::Admit(const Call& call, const ChannelLimits& limits, size_t unsent) const {
   size_t payload = call.payload.size();
   if (call.header.size() > limits.max_header_bytes || payload > limits.max_payload_bytes) {
-    return absl::InvalidArgumentError(
-        absl::StrCat("a call of ", call.header.size(), " + ", payload, " bytes; the limits are ",
-                     limits.max_header_bytes, " + ", limits.max_payload_bytes));
+    return absl::InvalidArgumentError(absl::StrCat(
+        "the request is too large: header and payload have ", call.header.size(), " + ", payload,
+        " bytes; the limits are ", limits.max_header_bytes, " + ", limits.max_payload_bytes));
   }
   size_t pending = std::max(bytes_, unsent) + call.header.size() + payload;
   if (calls_.size() >= limits.max_pending_calls || pending > limits.max_pending_bytes) {
     return absl::ResourceExhaustedError(
-        absl::StrCat("too much is pending: ", calls_.size(), " calls, ", bytes_, " bytes"));
+        absl::StrCat("too many pending requests: ", calls_.size(), " calls, ", bytes_, " bytes"));
   }
   return absl::OkStatus();
 }

@@ -47,7 +47,7 @@ struct Watch {
   void operator()(StatusOr<Message> reply) {
     if (must_ask && reply.ok() && !inquiry->asked()) {
       VLOG_CHECK(!guard->strict, absl::StrFormat("method 0x%04x asks for its right", method));
-      reply = absl::InternalError("the node did not ask whether this is allowed");
+      reply = absl::InternalError("the request handler skipped its permission check");
     }
     bool refused = absl::IsPermissionDenied(reply.status()) && peer != nullptr;
     if (refused && guard->refused) guard->refused(*peer, method, reply.status());
@@ -68,7 +68,7 @@ Responder& Responder::operator=(Responder&& other) noexcept {
 }
 
 Responder::~Responder() {
-  if (send_) (*this)(absl::UnknownError("the handler ended without an answer"));
+  if (send_) (*this)(absl::UnknownError("the request handler ended without a reply"));
 }
 
 void Responder::operator()(StatusOr<Message> reply) {
@@ -115,7 +115,7 @@ Status Dispatcher::Admit(Access access, Request* request, Responder* responder) 
   request->inquiry = inquiry;
   if (access == Access::kNode && who != nullptr) {
     return absl::PermissionDeniedError(
-        absl::StrFormat("only nodes of the cluster may call method 0x%04x, and this is %s",
+        absl::StrFormat("only nodes of the cluster may call method 0x%04x, but the caller is %s",
                         request->method, env::NameOf(*who)));
   }
   return AskAtOnce(access, *inquiry);
@@ -127,9 +127,10 @@ void Intake::Take(Request request, Responder responder) {
   auto it = dispatcher_.entries_.find(request.method);
   if (it == dispatcher_.entries_.end()) {
     ++dispatcher_.unknown_methods_;
-    responder(absl::InvalidArgumentError(absl::StrFormat(
-        "this node does not serve method 0x%04x: it runs another version or hosts other kinds",
-        request.method)));
+    responder(absl::InvalidArgumentError(
+        absl::StrFormat("this node does not serve method 0x%04x: it runs another version or hosts "
+                        "other loglet types",
+                        request.method)));
     return;
   }
   if (dispatcher_.gate_) {

@@ -79,11 +79,11 @@ StatusOr<FrameHeader> DecodeFixedHeader(std::string_view data, const FrameLimits
   if (!IsKnown(type)) return absl::DataLossError(absl::StrCat("unknown frame type ", int{type}));
   header.type = static_cast<FrameType>(type);
   if (header.header_bytes > limits.max_header_bytes) {
-    return absl::DataLossError(absl::StrCat("a header of ", header.header_bytes,
+    return absl::DataLossError(absl::StrCat("received a frame header of ", header.header_bytes,
                                             " bytes; the limit is ", limits.max_header_bytes));
   }
   if (header.payload_bytes > limits.max_payload_bytes) {
-    return absl::DataLossError(absl::StrCat("a payload of ", header.payload_bytes,
+    return absl::DataLossError(absl::StrCat("received a frame payload of ", header.payload_bytes,
                                             " bytes; the limit is ", limits.max_payload_bytes));
   }
   return header;
@@ -93,12 +93,12 @@ StatusOr<Frame> DecodeFrame(const FrameHeader& fixed, const Bytes& window) {
   std::string_view data = window.view();
   std::string_view header = data.substr(kFixedHeaderBytes, fixed.header_bytes);
   if (Crc32c(header, Crc32c(data.substr(0, kHeadCrcOffset))) != fixed.head_crc) {
-    return absl::DataLossError("the head of a frame has a wrong checksum");
+    return absl::DataLossError("checksum mismatch in a frame header");
   }
   Bytes payload = window.Slice(kFixedHeaderBytes + fixed.header_bytes, fixed.payload_bytes);
   bool checked_here = (fixed.flags & kPayloadCheckedByReceiver) == 0;
   if (checked_here && Crc32c(payload.view()) != fixed.payload_crc) {
-    return absl::DataLossError("the payload of a frame has a wrong checksum");
+    return absl::DataLossError("checksum mismatch in a frame payload");
   }
   Frame frame;
   frame.fixed = fixed;
@@ -127,7 +127,7 @@ Status DecodeError(std::string_view header) {
   bool parsed = error.ParseFromArray(header.data(), static_cast<int>(header.size()));
   // Codes as gRPC numbers them, 1 to 16.
   if (!parsed || error.code() < 1 || error.code() > 16) {
-    return absl::DataLossError("an error reply that cannot be read");
+    return absl::DataLossError("cannot parse the peer's error reply");
   }
   Status status(static_cast<absl::StatusCode>(error.code()), error.message());
   if (!error.detail().empty()) status = WithDetail(std::move(status), error.detail());

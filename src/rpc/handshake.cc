@@ -56,7 +56,7 @@ StatusOr<Hello> DecodeHello(std::string_view header) {
   pb::Hello parsed;
   if (!parsed.ParseFromArray(header.data(), static_cast<int>(header.size())) ||
       parsed.oldest() == 0) {
-    return absl::DataLossError("the first frame is no hello");
+    return absl::DataLossError("the first frame is not a valid handshake");
   }
   Hello hello;
   Protocols& protocols = hello.identity.protocols;
@@ -92,12 +92,11 @@ Status CheckHello(const Hello& hello, const Identity& self, NodeId expected) {
   }
   bool both_know = peer.cluster != ClusterId() && self.cluster != ClusterId();
   if (both_know && peer.cluster != self.cluster) {
-    return WithRefusal(
-        absl::AbortedError(absl::StrFormat(
-            "%s belongs to cluster %016x, %s to cluster %016x; check the address, or wipe the "
-            "node's directory if it shall change clusters",
-            peer.process, peer.cluster.value(), self.process, self.cluster.value())),
-        Refusal::kOtherCluster);
+    return WithRefusal(absl::AbortedError(absl::StrFormat(
+                           "%s belongs to cluster %016x, %s to cluster %016x; check the address, "
+                           "or wipe the node's directory to move it to another cluster",
+                           peer.process, peer.cluster.value(), self.process, self.cluster.value())),
+                       Refusal::kOtherCluster);
   }
   uint64_t theirs = ClusterIncarnationOf(peer);
   uint64_t ours = ClusterIncarnationOf(self);
@@ -110,7 +109,7 @@ Status CheckHello(const Hello& hello, const Identity& self, NodeId expected) {
   }
   if (expected != NodeId() && peer.node != expected) {
     return WithRefusal(absl::NotFoundError(absl::StrCat(
-                           "node ", expected.value(), " was expected, node ", peer.node.value(),
+                           "node ", expected.value(), " was expected, but node ", peer.node.value(),
                            " (", peer.process, ") answered; check the addresses of the members")),
                        Refusal::kOtherNode);
   }
@@ -128,7 +127,7 @@ Status CheckProven(const Identity& peer, const env::Certificate& certificate) {
   if (peer.node == certificate.node && same_cluster) return absl::OkStatus();
   return WithRefusal(
       absl::PermissionDeniedError(absl::StrFormat(
-          "%s of cluster %016x shows the certificate of %s; check node.id and tls.dir",
+          "%s of cluster %016x presented the certificate of %s; check node.id and tls.dir",
           NameOf(peer), peer.cluster.value(), env::UriOf(certificate))),
       Refusal::kCertificate);
 }
@@ -137,8 +136,8 @@ std::string AnswerToBrowser(std::string_view first, const std::string& pages) {
   bool asks = first.starts_with("GET ") || first.starts_with("HEAD ") || first.starts_with("POST ");
   if (!asks) return "";
   std::string text = "This port is for nodes and clients of VirtualLog. ";
-  text += pages.empty() ? "The node serves no pages; network.http turns them on.\n"
-                        : "The pages of this node: " + pages + "\n";
+  text += pages.empty() ? "The node's HTTP endpoints are off; set network.http to enable them.\n"
+                        : "The HTTP endpoints of this node: " + pages + "\n";
   return absl::StrCat(
       "HTTP/1.1 400 Bad Request\r\nContent-Type: text/plain; charset=utf-8\r\nContent-Length: ",
       text.size(), "\r\nConnection: close\r\n\r\n", text);

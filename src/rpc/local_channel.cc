@@ -45,7 +45,8 @@ class LocalState : public std::enable_shared_from_this<LocalState> {
 
   void Start(Call call, CallDone done) {
     Status admitted = calls_->Admit(call, limits_, 0);
-    if (admitted.ok() && env_.scheduler().stopping()) admitted = absl::CancelledError("stopping");
+    if (admitted.ok() && env_.scheduler().stopping())
+      admitted = absl::CancelledError("shutting down");
     if (admitted.ok()) admitted = CheckMeant(call);
     if (!admitted.ok()) {
       env_.scheduler().Post(
@@ -59,7 +60,7 @@ class LocalState : public std::enable_shared_from_this<LocalState> {
 
   void Shut() {
     requests_.clear();
-    calls_->CancelAll(absl::CancelledError("the channel is gone"));
+    calls_->CancelAll(absl::CancelledError("the connection was closed locally"));
   }
 
   async::Scheduler& scheduler() { return env_.scheduler(); }
@@ -70,11 +71,11 @@ class LocalState : public std::enable_shared_from_this<LocalState> {
  private:
   Status CheckMeant(const Call& call) const {
     if (call.disk != DiskId() && call.disk != peer_->disk) {
-      return WithRefusal(absl::NotFoundError("this node has another disk now"),
+      return WithRefusal(absl::NotFoundError("this node's disk has been replaced"),
                          Refusal::kOtherDisk);
     }
     if (call.incarnation != Incarnation() && call.incarnation != peer_->incarnation) {
-      return WithRefusal(absl::NotFoundError("this node is in another life"),
+      return WithRefusal(absl::NotFoundError("this node has restarted with a new incarnation"),
                          Refusal::kOtherIncarnation);
     }
     return absl::OkStatus();

@@ -107,11 +107,12 @@ void RemoteChannel::State::Start(Call call, CallDone done) {
   if (call.skips_backoff && !RefusedByCertificate()) retry_at_ = Instant();
   Status admitted = calls_->Admit(call, options_.limits, session_ ? session_->unsent() : 0);
   if (admitted.ok() && (shut_ || env_.scheduler().stopping())) {
-    admitted = absl::CancelledError("stopping");
+    admitted = absl::CancelledError("shutting down");
   } else if (admitted.ok() && session_ != nullptr) {
     admitted = CheckMeant(call);
     if (overdue_ >= options_.limits.max_overdue_calls)
-      admitted = NotSent(env::DisconnectError(Disconnect::kSilent, "the peer is far behind"));
+      admitted = NotSent(
+          env::DisconnectError(Disconnect::kSilent, "the peer has too many overdue requests"));
   } else if (admitted.ok() && !MayConnect()) {
     admitted = NotSent(last_error_);
   }
@@ -143,14 +144,14 @@ Status RemoteChannel::State::CheckMeant(const Call& call) const {
   const Peer& peer = *session_->peer();
   if (call.disk != DiskId() && call.disk != peer.disk) {
     return WithRefusal(absl::NotFoundError(absl::StrFormat(
-                           "node %d has disk %016x now, not %016x: that replica is gone",
+                           "node %d has disk %016x now, not %016x: its disk was replaced",
                            peer.node.value(), peer.disk.value(), call.disk.value())),
                        Refusal::kOtherDisk);
   }
   if (call.incarnation != Incarnation() && call.incarnation != peer.incarnation) {
     return WithRefusal(absl::NotFoundError(absl::StrCat(
-                           "node ", peer.node.value(), " is in its life ", peer.incarnation.value(),
-                           ", not ", call.incarnation.value())),
+                           "node ", peer.node.value(), " is in incarnation ",
+                           peer.incarnation.value(), ", not ", call.incarnation.value())),
                        Refusal::kOtherIncarnation);
   }
   return absl::OkStatus();
@@ -201,7 +202,7 @@ Task<StatusOr<std::shared_ptr<Session>>> RemoteChannel::State::Connect() {
     co_return AsUnavailable(WithRefusal(connection.status(), Refusal::kCertificate));
   }
   VLOG_CO_RETURN_IF_ERROR(connection);
-  if (shut_) co_return absl::CancelledError("the channel is closed");
+  if (shut_) co_return absl::CancelledError("the connection was closed locally");
   SessionOptions options;
   options.keep_alive = options_.keep_alive;
   options.frame_limits.max_header_bytes = options_.limits.max_header_bytes;
@@ -216,8 +217,8 @@ Task<StatusOr<std::shared_ptr<Session>>> RemoteChannel::State::Connect() {
   if (health_ != nullptr && !shut_ && !identity_.secondary)
     health_->Sample(options_.expected_node, Now() - began);
   if (address != options_.address) {
-    session->End(absl::UnavailableError("another address is in force"));
-    co_return env::DisconnectError(Disconnect::kClosedHere, "the address has changed");
+    session->End(absl::UnavailableError("the node's address has changed"));
+    co_return env::DisconnectError(Disconnect::kClosedHere, "the node's address has changed");
   }
   co_return session;
 }
@@ -258,7 +259,7 @@ Task<Status> RemoteChannel::State::ReadReplies(std::shared_ptr<Session> session)
     if (!header.ok()) co_return header.status();
     StatusOr<Frame> frame = co_await session->TakeFrame(*header);
     if (!frame.ok()) co_return frame.status();
-    if (shut_) co_return absl::CancelledError("the channel is gone");
+    if (shut_) co_return absl::CancelledError("the connection was closed locally");
     got_reply_ = true;
     Frame taken = *std::move(frame);
     uint64_t id = taken.fixed.request_id;
@@ -329,7 +330,7 @@ void RemoteChannel::State::SetAddress(env::Address address) {
   last_error_ = absl::OkStatus();
   retry_at_ = Instant();
   backoff_ = Duration(0);
-  if (session_ != nullptr) session_->End(absl::UnavailableError("another address is in force"));
+  if (session_ != nullptr) session_->End(absl::UnavailableError("the node's address has changed"));
   wake_.NotifyAll();
 }
 
@@ -341,12 +342,13 @@ void RemoteChannel::State::Shut() {
   if (std::exchange(shut_, true)) return;
   backlog_ = nullptr;
   queue_.clear();
-  Status why = absl::CancelledError("the channel is gone, or the node stops");
+  Status why =
+      absl::CancelledError("the connection was closed locally, or the process is shutting down");
   if (session_ != nullptr) session_->End(why);
   wake_.NotifyAll();
   calls_->CancelAll(why);
   if (std::shared_ptr<Session> session = shaking_.lock()) {
-    session->End(absl::CancelledError("the channel is closed"));
+    session->End(absl::CancelledError("the connection was closed locally"));
   }
 }
 

@@ -43,13 +43,14 @@ class State : public std::enable_shared_from_this<State> {
     BeginStop();
     Status waited;
     while (waited.ok() && budget_->requests > 0) waited = co_await budget_->changed.Wait(deadline);
-    for (auto& [id, link] : links_) link->End(absl::UnavailableError("the server stops"));
+    for (auto& [id, link] : links_)
+      link->End(absl::UnavailableError("the server is shutting down"));
     while (waited.ok() && !links_.empty()) waited = co_await changed_.Wait(deadline);
   }
 
   void Shut() {
     BeginStop();
-    for (auto& [id, link] : links_) link->End(absl::UnavailableError("the server is gone"));
+    for (auto& [id, link] : links_) link->End(absl::UnavailableError("the server has shut down"));
   }
 
   void Recheck() {
@@ -111,10 +112,11 @@ class State : public std::enable_shared_from_this<State> {
         std::make_shared<Session>(env_, identity_, std::move(connection), std::move(options));
     if (links_.size() >= options_.limits.max_connections && !EndStranger()) {
       ++budget_->stats.refused_connections;
-      session->End(WithRefusal(absl::ResourceExhaustedError(absl::StrCat(
-                                   "the server has its ", options_.limits.max_connections,
-                                   " connections; raise the limit or close some")),
-                               Refusal::kTooMany));
+      session->End(
+          WithRefusal(absl::ResourceExhaustedError(absl::StrCat(
+                          "the server has reached its limit of ", options_.limits.max_connections,
+                          " connections; raise limits.connections or close some")),
+                      Refusal::kTooMany));
       return;
     }
     auto link = std::make_shared<ServerLink>(env_, std::move(session), std::move(proven),

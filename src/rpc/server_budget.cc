@@ -45,14 +45,15 @@ void ServerBudget::EndSlowest(bool client) {
     if (held > (slowest == nullptr ? 0 : slowest->trickling())) slowest = link;
   }
   if (slowest == nullptr) return;
-  slowest->End(env::DisconnectError(env::Disconnect::kSilent,
-                                    "a large message came too slowly while others waited"));
+  slowest->End(env::DisconnectError(
+      env::Disconnect::kSilent, "a large request arrived too slowly and blocked other requests"));
 }
 
 bool ServerBudget::EndSecondary(const NameUse* name) {
   for (auto& [number, link] : links) {
     if (!link->IsSecondaryOf(name)) continue;
-    link->End(absl::UnavailableError("another client needs this connection's place"));
+    link->End(absl::UnavailableError(
+        "connection limit reached: this secondary connection was closed to admit another client"));
     return true;
   }
   return false;

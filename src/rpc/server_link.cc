@@ -65,9 +65,9 @@ Status ServerLink::Admit(const Identity& peer) {
   VLOG_RETURN_IF_ERROR(admitted);
   if (client_ && budget_->clients >= budget_->max_clients &&
       (secondary_ || !budget_->EndSecondary(nullptr))) {
-    return WithRefusal(absl::ResourceExhaustedError(
-                           absl::StrCat("the server has its ", budget_->max_clients,
-                                        " connections of clients; raise the limit or close some")),
+    return WithRefusal(absl::ResourceExhaustedError(absl::StrCat(
+                           "the server has reached its limit of ", budget_->max_clients,
+                           " client connections; raise limits.connections or close some")),
                        Refusal::kTooMany);
   }
   budget_->clients += client_;
@@ -90,10 +90,11 @@ Status ServerLink::AdmitOwner() {
     std::shared_ptr<NameUse> use = budget_->UseOf(name, env_.scheduler().Now());
     if (use->connections >= limits_.max_name_connections &&
         (secondary_ || !budget_->EndSecondary(use.get()))) {
-      return WithRefusal(absl::ResourceExhaustedError(absl::StrCat(
-                             name, " has its ", limits_.max_name_connections,
-                             " connections to this node; raise the limit or close some")),
-                         Refusal::kTooMany);
+      return WithRefusal(
+          absl::ResourceExhaustedError(absl::StrCat(
+              name, " has reached its limit of ", limits_.max_name_connections,
+              " connections to this node; raise limits.client_connections or close some")),
+          Refusal::kTooMany);
     }
     ++use->connections;
     name_ = std::move(use);
@@ -177,8 +178,8 @@ Task<Status> ServerLink::TakeOne() {
   arriving_ = 0;
   if (!frame.ok()) co_return frame.status();
   if (stop_reading_) {
-    responder(absl::UnavailableError("the server stops; the request was not started"));
-    co_return absl::CancelledError("the server stops");
+    responder(absl::UnavailableError("the server is shutting down; the request was not started"));
+    co_return absl::CancelledError("the server is shutting down");
   }
   if (session_->HasExpired(id)) {
     ++budget_->stats.expired;
@@ -232,7 +233,8 @@ void ServerLink::EndRead(uint64_t read) {
 
 void ServerLink::Dispatch(Request request, Responder responder) {
   if (stop_reading_ || ended()) {
-    return responder(absl::UnavailableError("the connection ends; the request was not started"));
+    return responder(
+        absl::UnavailableError("the connection is closing; the request was not started"));
   }
   intake_->Take(std::move(request), std::move(responder));
 }
@@ -248,7 +250,8 @@ Task<Status> ServerLink::AwaitRoom(size_t bytes, bool read) {
     if (absl::IsDeadlineExceeded(waited) && IsCrowded(bytes)) budget_->EndSlowest(client_);
   }
   session_->set_reading(true);
-  if (status.ok() && !HasRoom(bytes, read)) co_return absl::CancelledError("the server stops");
+  if (status.ok() && !HasRoom(bytes, read))
+    co_return absl::CancelledError("the server is shutting down");
   co_return status;
 }
 
@@ -307,9 +310,9 @@ Status ServerLink::CheckReply(const Message& reply) const {
   bool fits = reply.header.size() <= limits_.max_header_bytes &&
               reply.payload.size() <= limits_.max_payload_bytes;
   if (fits) return absl::OkStatus();
-  return absl::UnknownError(absl::StrCat("the reply of ", reply.header.size(), " + ",
-                                         reply.payload.size(),
-                                         " bytes is above the limits; raise limits.frame"));
+  return absl::UnknownError(
+      absl::StrCat("the reply of ", reply.header.size(), " + ", reply.payload.size(),
+                   " bytes exceeds the frame size limits; raise limits.frame"));
 }
 
 void ServerLink::Answer(uint64_t request_id, size_t bytes, bool paced, StatusOr<Message> reply) {
@@ -353,7 +356,7 @@ Task<void> ServerLink::Drain() {
     Status waited = co_await budget_->changed.Wait();
     status = absl::IsCancelled(waited) ? waited : session_->status();
   }
-  session_->End(absl::UnavailableError("the server stops"));
+  session_->End(absl::UnavailableError("the server is shutting down"));
 }
 
 void ServerLink::StopReading() {

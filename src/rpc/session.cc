@@ -39,7 +39,7 @@ void CloseAt(env::Env& env, std::weak_ptr<Session> session, Instant deadline) {
   env.scheduler().StartTimer(deadline, [session = std::move(session)] {
     std::shared_ptr<Session> alive = session.lock();
     if (alive == nullptr || alive->peer() != nullptr) return;
-    alive->End(DisconnectError(Disconnect::kSilent, "no handshake in time"));
+    alive->End(DisconnectError(Disconnect::kSilent, "the handshake timed out"));
   });
 }
 
@@ -91,7 +91,8 @@ Task<StatusOr<Hello>> Session::ReadHello() {
   std::string browser = options_.server ? AnswerToBrowser(window->view(), options_.pages) : "";
   if (!browser.empty()) {
     connection_->Write(BytesList(1, Bytes(std::move(browser))));
-    Ended(absl::DataLossError(connection_->remote() + ": a browser came to the wrong port"));
+    Ended(
+        absl::DataLossError(connection_->remote() + ": received an HTTP request on the RPC port"));
     connection_->Close();
     co_return ended_;
   }
@@ -103,7 +104,7 @@ Task<StatusOr<Hello>> Session::ReadHello() {
     co_return ended_;
   }
   if (fixed->type != FrameType::kHello) {
-    co_return Malformed(absl::DataLossError("the first frame is no hello"));
+    co_return Malformed(absl::DataLossError("the first frame is not a valid handshake"));
   }
   StatusOr<Hello> hello = DecodeHello(frame->header);
   if (!hello.ok()) co_return Malformed(hello.status());
@@ -162,21 +163,22 @@ Task<StatusOr<FrameHeader>> Session::NextHeader() {
     if (IsCall(fixed->type)) {
       // Each side has its half of the protocol.
       if (options_.server == (fixed->type == FrameType::kRequest)) co_return fixed;
-      co_return Malformed(absl::DataLossError("a frame of the wrong direction"));
+      co_return Malformed(absl::DataLossError("a request from a server or a reply from a client"));
     }
     if (fixed->payload_bytes > 0 || fixed->header_bytes > kMaxHelloBytes) {
-      co_return Malformed(absl::DataLossError("a control frame that is too large"));
+      co_return Malformed(absl::DataLossError("a control frame is too large"));
     }
     StatusOr<Frame> frame = co_await TakeFrame(*fixed);
     VLOG_CO_RETURN_IF_ERROR(frame);
     if (fixed->type == FrameType::kGoodbye) {
       Status why = DecodeError(frame->header);
-      Ended(DisconnectError(Disconnect::kClosed, "the peer said: " + vlog::Message(why)));
+      Ended(DisconnectError(Disconnect::kClosed,
+                            "the peer closed the connection: " + vlog::Message(why)));
       connection_->Close();
       co_return ended_;
     }
     if (fixed->type != FrameType::kPing) {
-      co_return Malformed(absl::DataLossError("a second hello"));
+      co_return Malformed(absl::DataLossError("unexpected second handshake"));
     }
     Status taken = TakePing(*frame);
     VLOG_CO_RETURN_IF_ERROR(taken);
@@ -227,7 +229,8 @@ void Session::Send(FrameType type, Method method, uint64_t request_id, const std
 // ---- the end ----
 
 Status Session::Malformed(const Status& why) {
-  Status told = absl::DataLossError(connection_->remote() + ": malformed: " + vlog::Message(why));
+  Status told =
+      absl::DataLossError(connection_->remote() + ": malformed message: " + vlog::Message(why));
   End(told);
   return told;
 }

@@ -44,7 +44,7 @@ Status Session::TakePing(const Frame& ping) {
   if (ping.header.empty()) return absl::OkStatus();
   pb::Progress progress;
   if (!progress.ParseFromString(ping.header)) {
-    return Malformed(absl::DataLossError("a ping that cannot be read"));
+    return Malformed(absl::DataLossError("cannot parse a heartbeat"));
   }
   if (held_ && progress.held_ns() > 0) {
     held_(Duration(std::min<uint64_t>(progress.held_ns(), Duration(kFrameTimeout).count())));
@@ -235,20 +235,22 @@ void Session::Tick() {
   }
   MeasureCongestion();
   if (PeerIsSilent()) {
-    End(DisconnectError(Disconnect::kSilent, connection_->remote() + ": nothing was heard"));
+    End(DisconnectError(Disconnect::kSilent,
+                        connection_->remote() + ": timed out waiting for the peer's heartbeat"));
     return;
   }
   // A client waits for its server: the deadlines of its calls end what takes too long.
   if (options_.server && PeerIsStuck()) {
-    End(DisconnectError(Disconnect::kSilent,
-                        connection_->remote() + ": the peer does not take what is sent"));
+    End(DisconnectError(
+        Disconnect::kSilent,
+        connection_->remote() + ": the peer has stopped reading from the connection"));
     return;
   }
   if (frame_since_.has_value() &&
       env_.scheduler().Now() - *frame_since_ >
           kFrameTimeout + static_cast<int64_t>(connection_->received() - frame_from_) * kMilli) {
     End(DisconnectError(Disconnect::kSilent,
-                        connection_->remote() + ": a frame does not come to its end"));
+                        connection_->remote() + ": timed out waiting for the rest of a frame"));
     return;
   }
   SampleMovement();
@@ -274,8 +276,9 @@ Status Session::CheckProtection() const {
   const std::shared_ptr<const env::Certificate>& proven = peer_->certificate;
   if (proven == nullptr) {
     if (env_.network().allows_plain()) return absl::OkStatus();
-    return WithRefusal(absl::PermissionDeniedError("TLS is needed from now on"),
-                       Refusal::kCertificate);
+    return WithRefusal(
+        absl::PermissionDeniedError("TLS is now required; reconnect with a certificate"),
+        Refusal::kCertificate);
   }
   Status admitted = env_.network().Admits(*proven);
   if (!admitted.ok()) return WithRefusal(admitted, Refusal::kCertificate);
@@ -291,7 +294,7 @@ Status Session::CheckProtection() const {
   bool ends = options_.server && proven->kind != env::PeerKind::kNode;
   if (!ends || env::Lasts(*proven, env::TrustRules(), env_.WallNow())) return absl::OkStatus();
   return WithRefusal(
-      absl::PermissionDeniedError("the certificate of " + env::NameOf(*proven) + " ended at " +
+      absl::PermissionDeniedError("the certificate of " + env::NameOf(*proven) + " expired on " +
                                   env::DateText(proven->ends) + "; 'vlog cert make' renews it"),
       Refusal::kCertificate);
 }

@@ -41,7 +41,7 @@ void Appender::AppendAll(std::span<const std::string_view> payloads, RecordDone 
                          Instant deadline) {
   if (deadline != Instant::Max()) done = WithDeadline(deadline, std::move(done));
   Status taken =
-      closing_ ? absl::CancelledError("the handle is closed") : core_.Submit(payloads, done);
+      closing_ ? absl::CancelledError("the log handle is closed") : core_.Submit(payloads, done);
   if (!taken.ok()) {
     context_.env().scheduler().Post(
         [done = std::move(done), taken]() mutable { done(std::move(taken)); });
@@ -55,7 +55,8 @@ RecordDone Appender::WithDeadline(Instant deadline, RecordDone done) {
   auto waiting = std::make_shared<RecordDone>(std::move(done));
   async::TimerId timer = scheduler.StartTimer(deadline, [this, alive = alive_, waiting] {
     // What a conditional appender has not sent yet must not follow an unknown outcome.
-    if (*alive && core_.conditional()) GiveUp(absl::DeadlineExceededError("the deadline passed"));
+    if (*alive && core_.conditional())
+      GiveUp(absl::DeadlineExceededError("the deadline passed before the append was acknowledged"));
     if (*waiting == nullptr) return;
     std::exchange(*waiting, nullptr)(
         absl::UnknownError("the deadline passed; the record may still be appended"));

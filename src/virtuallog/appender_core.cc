@@ -30,13 +30,14 @@ Status AppenderCore::Admit(std::span<const std::string_view> payloads, size_t by
   bytes -= RecordBytes(0);
   size_t most = std::max(options_.max_record_bytes, kDefaultMaxRecordBytes);
   if (bytes > most) {
-    return absl::InvalidArgumentError(absl::StrCat(
-        payloads.size(), " records take ", bytes, " bytes with their lengths, and one ",
-        "atomic append holds ", most, "; split them over several calls"));
+    return absl::InvalidArgumentError(
+        absl::StrCat(payloads.size(), " records need ", bytes,
+                     " bytes including length prefixes, but one atomic append holds at most ", most,
+                     "; split them over several calls"));
   }
   if (waiting_bytes_ + bytes > options_.max_waiting_bytes && waiting_bytes_ > 0) {
     return absl::ResourceExhaustedError(absl::StrCat(
-        waiting_bytes_, " bytes are waiting already; await some appends before the next"));
+        waiting_bytes_, " bytes are already queued; await some appends before submitting more"));
   }
   return absl::OkStatus();
 }
@@ -251,7 +252,7 @@ bool AppenderCore::all_told() const {
 }
 
 void AppenderCore::GiveUp(const Status& why) {
-  Status open = absl::UnknownError("may still be appended: " + Message(why));
+  Status open = absl::UnknownError("the record may still be appended: " + Message(why));
   for (Entry& entry : unknown_) Tell(&entry, open);
   for (Entry& entry : in_flight_) Tell(&entry, open);
   FailUnsent(why);

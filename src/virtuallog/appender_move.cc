@@ -48,7 +48,7 @@ Task<void> Appender::Move() {
 }
 
 Task<Status> Appender::MoveOnce() {
-  if (context_.env().scheduler().stopping()) co_return absl::CancelledError("stopping");
+  if (context_.env().scheduler().stopping()) co_return absl::CancelledError("shutting down");
   if (core_.must_move() || early_) {
     if (!early_) SendEarly();
     Status helped = co_await reconfigurer_.Help(segment_.index);
@@ -114,7 +114,7 @@ Task<Status> Appender::EnterLastSegment() {
   std::shared_ptr<const Chain> chain = context_.chain();
   if (chain->deleted()) co_return context_.Deleted();
   if (chain->ended()) {
-    co_return absl::FailedPreconditionError("the log has ended: " +
+    co_return absl::FailedPreconditionError("the log is permanently sealed: " +
                                             Printable(chain->last().made.reason));
   }
   Segment last = chain->last();
@@ -162,10 +162,10 @@ Task<Status> Appender::Resolve() {
     if (it != findings.found.end() && safe) {
       core_.ResolveFound(each.first, it->second);
     } else if (it != findings.found.end()) {
-      core_.ResolveUnknown(
-          each.first, absl::UnknownError(
-                          absl::StrCat("stored at ", (segment_.base + it->second.value()).value(),
-                                       ", but on fewer disks than the log promises")));
+      core_.ResolveUnknown(each.first, absl::UnknownError(absl::StrCat(
+                                           "the record is stored at LSN ",
+                                           (segment_.base + it->second.value()).value(),
+                                           ", but on fewer replicas than the write quorum")));
     } else if (each.from < findings.lost_end) {
       core_.ResolveUnknown(each.first, CannotCheck(context_.log()));
     } else {

@@ -73,11 +73,12 @@ bool Chain::Holds(ProposalId proposal) const {
 StatusOr<Chain> Chain::Extend(SegmentIndex replaces, Lsn end, Proposal successor, WallTime now,
                               uint32_t least_copies) const {
   if (last().index != replaces || ended()) {
-    return absl::AbortedError("superseded: the chain has a newer last segment");
+    return absl::AbortedError("superseded: another reconfiguration finished first");
   }
   // The end is what the segment's servers say.
-  Status impossible = absl::DataLossError(absl::StrCat("the segment from ", last().base.value(),
-                                                       " on is said to end at ", end.value()));
+  Status impossible =
+      absl::DataLossError(absl::StrCat("the segment that starts at LSN ", last().base.value(),
+                                       " reports an impossible end, LSN ", end.value()));
   if (end < last().base) return impossible;
   Chain next = *this;
   Segment segment;
@@ -101,7 +102,7 @@ StatusOr<Chain> Chain::Extend(SegmentIndex replaces, Lsn end, Proposal successor
 
 StatusOr<Chain> Chain::WithIntent(Intent intent) const {
   if (last().index != intent.replaces || ended()) {
-    return absl::AbortedError("superseded: the chain has a newer last segment");
+    return absl::AbortedError("superseded: another reconfiguration finished first");
   }
   Chain next = *this;
   next.intent_ = std::move(intent);
@@ -110,7 +111,7 @@ StatusOr<Chain> Chain::WithIntent(Intent intent) const {
 
 StatusOr<Chain> Chain::WithoutIntent(ProposalId proposal) const {
   if (!intent_ || intent_->successor.id != proposal) {
-    return absl::AbortedError("the intent is not there any more");
+    return absl::AbortedError("the planned reconfiguration is no longer pending");
   }
   Chain next = *this;
   next.intent_.reset();
@@ -124,7 +125,7 @@ StatusOr<Chain> Chain::WithKeeping(Keeping keeping) const {
   std::string_view broken = next.BrokenRule();
   if (!broken.empty()) return absl::InvalidArgumentError(std::string(broken));
   if (next.archive() != nullptr && next.keeping_->evicted < first_lsn()) {
-    return absl::AbortedError("superseded: the log was trimmed meanwhile");
+    return absl::AbortedError("superseded: the log was trimmed concurrently");
   }
   return next;
 }
@@ -146,7 +147,7 @@ StatusOr<Chain> Chain::Recall(Segment copy, Lsn end, Proposal successor) const {
   const Segment* evicting = archive() == nullptr ? nullptr : Find(keeping_->evicted);
   if (evicting != segments_.data() || evicting->index != copy.index ||
       copy.base > keeping_->floor || EndOf(copy.index).value_or(end) != end) {
-    return absl::AbortedError("the log's first segment has changed meanwhile");
+    return absl::AbortedError("the log's first segment changed during the recall from the archive");
   }
   Chain next = *this;
   next.keeping_->archive.reset();
@@ -182,10 +183,11 @@ Chain Chain::Delete(Proposal why, WallTime now) const {
 StatusOr<Chain> Chain::Modify(SegmentIndex index, const std::string& from, std::string params,
                               uint32_t least_copies, Rehoming rehoming, ProposalId proposal) const {
   const Segment* found = Find(index);
-  if (found == nullptr) return absl::AbortedError("superseded: the chain has dropped the segment");
+  if (found == nullptr)
+    return absl::AbortedError("superseded: the segment is no longer in the chain");
   if (index == last().index) return absl::AbortedError("the segment is not sealed yet");
   if (found->made.params != from) {
-    return absl::AbortedError("superseded: the segment was moved meanwhile");
+    return absl::AbortedError("superseded: another process re-replicated the segment");
   }
   Chain next = *this;
   Segment& moved = next.segments_[static_cast<size_t>(found - segments_.data())];

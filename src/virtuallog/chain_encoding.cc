@@ -183,8 +183,9 @@ StatusOr<Chain> Chain::Decode(std::string_view data, uint32_t skipped, size_t sk
   Decoder in(data);
   uint32_t format = in.Fixed<uint32_t>();
   if (in.ok() && (format < kOldestFormat || format > kFormatVersion)) {
-    return absl::InvalidArgumentError(absl::StrCat("the chain has format version ", format,
-                                                   ", this program knows ", kFormatVersion));
+    return absl::InvalidArgumentError(
+        absl::StrCat("the chain has format version ", format,
+                     ", which is unsupported; the newest supported version is ", kFormatVersion));
   }
   Chain chain;
   uint32_t segments = in.Fixed<uint32_t>();
@@ -219,12 +220,12 @@ StatusOr<Chain> Chain::Decode(std::string_view data, uint32_t skipped, size_t sk
   uint32_t crc = in.Fixed<uint32_t>();
   if (!in.done() || chain.segments_.empty() ||
       Crc32c(data.substr(0, data.size() - sizeof crc)) != crc) {
-    return absl::DataLossError("the chain is damaged");
+    return absl::DataLossError("the log's chain is damaged: invalid checksum or encoding");
   }
   if (format < 3 && !chain.ended()) chain.policy_.kind = chain.last().made.kind;
   std::string_view broken = chain.BrokenRule();
   if (broken.empty()) return chain;
-  return absl::DataLossError("the chain breaks a rule: " + std::string(broken));
+  return absl::DataLossError("the log's chain is invalid: " + std::string(broken));
 }
 
 // The first segment of the end is sealed and compared too, so the rules hold across the cut.

@@ -70,7 +70,7 @@ void Claimer::Begin(SegmentIndex replaces) {
 }
 
 Task<void> Claimer::Run(SegmentIndex replaces) {
-  Status claimed = absl::AbortedError("superseded");
+  Status claimed = absl::AbortedError("superseded: another reconfiguration finished first");
   Segment last = context_.chain()->last();
   if (last.index == replaces) {
     ReconfigureRequest request;

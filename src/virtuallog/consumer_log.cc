@@ -20,7 +20,7 @@ Task<Status> ScanStates(SharedLog* log, Lsn from, bool whole, LastState* last) {
     StatusOr<ReadItem> item = co_await reader->Fetch(deadline);
     VLOG_CO_RETURN_IF_ERROR(item);
     if (item->gap && item->gap->why == Gap::Why::kTrimmed)
-      co_return absl::OutOfRangeError("trimmed");
+      co_return absl::OutOfRangeError("the consumer's state was trimmed");
     if (item->gap)
       co_return absl::DataLossError("records of the log '" + log->name() + "' are lost");
     Status decoded;
@@ -43,7 +43,7 @@ Task<Status> ScanStates(SharedLog* log, Lsn from, bool whole, LastState* last) {
 Task<Status> ScanFromTrimPoint(SharedLog* log, LastState* last) {
   StatusOr<Lsn> first = co_await log->TrimPoint();
   VLOG_CO_RETURN_IF_ERROR(first);
-  if (*first >= last->tail) co_return absl::OutOfRangeError("trimmed");
+  if (*first >= last->tail) co_return absl::OutOfRangeError("the consumer's state was trimmed");
   Status scanned = co_await ScanStates(log, *first, /*whole=*/false, last);
   if (!scanned.ok() || !last->state) co_return scanned;
   co_return co_await ScanStates(log, *first, /*whole=*/true, last);
@@ -93,10 +93,11 @@ std::string EncodeState(const ConsumerState& state) {
 }
 
 StatusOr<ConsumerState> DecodeState(std::string_view record) {
-  if (!record.starts_with(kStateMagic)) return absl::NotFoundError("not a consumer's state");
+  if (!record.starts_with(kStateMagic))
+    return absl::NotFoundError("the record is not a consumer's state");
   Decoder in(record.substr(kStateMagic.size()));
   if (in.Fixed<uint8_t>() != kStateFormat) {
-    return absl::DataLossError("a newer version wrote this state; upgrade this program");
+    return absl::DataLossError("a newer version wrote this consumer's state; upgrade this program");
   }
   ConsumerState state;
   state.holder_id = in.Fixed<uint64_t>();
@@ -115,7 +116,7 @@ StatusOr<ConsumerState> DecodeState(std::string_view record) {
   state.pending.dead = in.Fixed<uint8_t>() != 0;
   state.pending.at = Lsn(in.Fixed<uint64_t>());
   while (in.ok() && !in.done()) state.pending.records.emplace_back(in.String());
-  if (!in.ok()) return absl::NotFoundError("not a consumer's state");
+  if (!in.ok()) return absl::NotFoundError("the record is not a consumer's state");
   return state;
 }
 

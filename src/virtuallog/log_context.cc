@@ -99,10 +99,9 @@ Status LogContext::CheckRoomForSwap() const {
   if (limit == SIZE_MAX) return absl::OkStatus();
   size_t bytes = encoded_.empty() ? chain_->Encode().size() : encoded_.size();
   if (bytes <= limit - limit / 8) return absl::OkStatus();
-  return absl::InvalidArgumentError(
-      absl::StrCat("the chain of '", log_, "' takes ", bytes, " of ", limit,
-                   " bytes, and the rest is kept for failovers: trim the log, which shortens its "
-                   "chain"));
+  return absl::InvalidArgumentError(absl::StrCat(
+      "the chain of '", log_, "' uses ", bytes, " of ", limit,
+      " bytes, and the rest is reserved for failovers: trim the log to shorten its chain"));
 }
 
 Status LogContext::Deleted() const {
@@ -275,7 +274,7 @@ void LogContext::WatchSoon() {
 Task<Status> LogContext::AwaitChange(Version known, Instant deadline) {
   WatchSoon();
   while (version_ <= known) {
-    if (closing_) co_return absl::CancelledError("closing");
+    if (closing_) co_return absl::CancelledError("the log is closing");
     Status waited = co_await changed_.Wait(deadline);
     VLOG_CO_RETURN_IF_ERROR(waited);
   }

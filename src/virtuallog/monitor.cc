@@ -123,7 +123,7 @@ void Monitor::NoteAwaited(const std::string& log) {
 Task<void> Monitor::Watch(std::string name) {
   while (!stopping_ && !env_.scheduler().stopping()) {
     const uint64_t ticket = co_await queue_->Enter(name, loglets::LogBudget::kOpening);
-    StatusOr<std::unique_ptr<SharedLog>> opened = absl::CancelledError("stopping");
+    StatusOr<std::unique_ptr<SharedLog>> opened = absl::CancelledError("shutting down");
     if (!stopping_) opened = co_await SharedLog::Open(env_, metastore_, factory_, name);
     queue_->Leave(ticket);
     Status why = opened.status();
@@ -131,7 +131,7 @@ Task<void> Monitor::Watch(std::string name) {
     if (absl::IsNotFound(why) && !metastore::IsPurged(why)) why = co_await AwaitMade(name);
     if (metastore::IsPurged(why)) break;
     bool odd = absl::IsDataLoss(why) || absl::IsInvalidArgument(why);
-    if (odd && options_.report) options_.report(name, "cannot help", why);
+    if (odd && options_.report) options_.report(name, "cannot check or recover the log", why);
     const Duration pause = odd ? options_.max_backoff : options_.find_every;
     if (!why.ok()) co_await Pause(pause);
   }
@@ -160,7 +160,7 @@ Task<Status> Monitor::AwaitMade(std::string name) {
   VLOG_CO_RETURN_IF_ERROR(read);
   if (!read->value.empty() && !IsDeleted(read->value)) co_return absl::OkStatus();
   absent_.insert(name);
-  StatusOr<Version> changed = absl::DeadlineExceededError("no log has the name");
+  StatusOr<Version> changed = absl::DeadlineExceededError("the log does not exist yet");
   while (!stopping_ && absl::IsDeadlineExceeded(changed.status()))
     changed =
         co_await metastore_.AwaitChange(name, read->version, env_.scheduler().Now() + kAwaitNews);
@@ -182,7 +182,8 @@ Task<void> Monitor::LookOn(Watched* watched) {
       if (absl::IsCancelled(changed)) co_return;
       continue;
     }
-    if (options_.report) options_.report(watched->log->name(), "cannot help", looked);
+    if (options_.report)
+      options_.report(watched->log->name(), "cannot check or recover the log", looked);
     co_await Pause(Jittered(backoff.After(++watched->failures), env_.RandomId()));
     const Duration more = repairer_.Calm(backoff.longest) - backoff.longest;
     if (watched->failures <= kPromptRetries || more == Duration(0) || watched->news->count != news)
@@ -369,8 +370,10 @@ Task<Diagnosis> Monitor::Confirm(Watched* watched, loglets::Needs needs, Diagnos
     co_return confirmed;
   }
   if (watched->doubt == kToldDoubt && options_.report) {
-    options_.report(log->name(), "waits: " + diagnosis.reason + ", for a minority only",
-                    absl::OkStatus());
+    options_.report(
+        log->name(),
+        "failover postponed: " + diagnosis.reason + ", but no majority of nodes confirms it",
+        absl::OkStatus());
   }
   watched->doubt = Backoff{kShortestDoubt, kLongestDoubt}.Following(watched->doubt);
   co_return Diagnosis();

@@ -77,7 +77,7 @@ Task<StatusOr<ReadItem>> Reader::Read(Instant deadline, Instant transfer_deadlin
     VLOG_CO_RETURN_IF_ERROR(tried);
     if (tried->has_value()) co_return **std::move(tried);
     if (context_.env().scheduler().Now() >= deadline) {
-      co_return absl::DeadlineExceededError("nothing to read yet");
+      co_return absl::DeadlineExceededError("no record to read before the deadline");
     }
   }
 }
@@ -89,7 +89,7 @@ Task<Status> Reader::AwaitMore(Instant deadline) {
     VLOG_CO_RETURN_IF_ERROR(tried);
     if (tried->has_value()) co_return absl::OkStatus();
     if (context_.env().scheduler().Now() >= deadline) {
-      co_return absl::DeadlineExceededError("nothing new yet");
+      co_return absl::DeadlineExceededError("no new record before the deadline");
     }
   }
 }
@@ -114,7 +114,8 @@ Task<StatusOr<std::optional<ReadItem>>> Reader::TryNext(Instant deadline, What w
   }
   Segment segment = *chain->Find(next_);
   if (segment.is_marker()) {
-    co_return absl::FailedPreconditionError("the log has ended: " + Printable(segment.made.reason));
+    co_return absl::FailedPreconditionError("the log is permanently sealed: " +
+                                            Printable(segment.made.reason));
   }
   StatusOr<std::shared_ptr<loglets::Loglet>> opened = co_await context_.Open(segment);
   VLOG_CO_RETURN_IF_ERROR(opened);

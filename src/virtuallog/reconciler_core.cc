@@ -35,7 +35,7 @@ std::optional<Problem> JudgeRecords(const SegmentState& segment, NodeId node) {
     trim = std::max(trim, each.trim);
   }
   if (own == nullptr || own->state == Inventory::State::kSilent) {
-    return AboutNode(Fault::kUnknown, node, "has not said what it holds");
+    return AboutNode(Fault::kUnknown, node, "has not reported its replica's state");
   }
   Offset end = segment.end ? Offset(*segment.end - segment.base) : segment.committed;
   if (own->state == Inventory::State::kOnlyVotes || (segment.end && trim >= end)) {
@@ -358,7 +358,8 @@ Verdict Reconcile(const Target& target, const SegmentState& segment, const Clust
   Verdict verdict;
   if (segment.needs.external) return verdict;
   if (segment.needs.some_of.empty()) {
-    verdict.problems.push_back({Fault::kUnknown, "this program does not know its replicas"});
+    verdict.problems.push_back(
+        {Fault::kUnknown, "this program cannot locate the replicas of its loglet type"});
     return verdict;
   }
   verdict.living = SIZE_MAX;

@@ -32,10 +32,12 @@ Task<StatusOr<Proposal>> Reconfigurer::Propose(ReconfigureRequest request, Segme
   StatusOr<loglets::LogletKind*> kind = context_.factory().Find(proposal.kind);
   VLOG_CO_RETURN_IF_ERROR(kind);
   if (request.claim != 0 && !(*kind)->ownable()) {
-    co_return absl::InvalidArgumentError("a " + proposal.kind + " segment has no owner");
+    co_return absl::InvalidArgumentError("a " + proposal.kind +
+                                         " segment has no owner, so a writer cannot claim it");
   }
   if (request.claim != 0 && context_.chain()->segments().size() > kMostSegmentsForClaims) {
-    co_return absl::InvalidArgumentError("the chain is too long for a claim; trim the log");
+    co_return absl::InvalidArgumentError(
+        "the chain has too many segments for a writer to claim the log; trim the log");
   }
   loglets::ProposeRequest propose;
   propose.claim = request.claim;
@@ -94,14 +96,14 @@ Task<Status> Reconfigurer::Reconfigure(ReconfigureRequest request) {
       co_return absl::OkStatus();
     }
     if (chain->ended()) {
-      co_return absl::FailedPreconditionError("the log has ended: " +
+      co_return absl::FailedPreconditionError("the log is permanently sealed: " +
                                               Printable(chain->last().made.reason));
     }
     // Nothing was declared yet, and the chain now shows work that is not this process' to do.
     if (context_.ActsToFollow(request.kind) != nullptr) co_return co_await Reconfigure(request);
     Segment last = chain->last();
     if (request.replaces && last.index != *request.replaces) {
-      co_return absl::AbortedError("superseded: another segment is the last by now");
+      co_return absl::AbortedError("superseded: another reconfiguration finished first");
     }
     if (proposed_on != last.index) {
       // Nothing was declared yet. What another swap changed meanwhile, kind and policy, is what
@@ -144,7 +146,7 @@ Task<Status> Reconfigurer::Reconfigure(ReconfigureRequest request) {
     bool superseded = absl::IsAborted(swapped) && context_.chain()->last().index > last.index;
     if (swapped.ok() || superseded) co_return swapped;
     // The plan stands: whoever finds the segment sealed carries it out.
-    co_return absl::UnknownError("it may still happen: " + Message(swapped));
+    co_return absl::UnknownError("the reconfiguration may still happen: " + Message(swapped));
   }
 }
 
@@ -163,14 +165,15 @@ Task<Status> Reconfigurer::Withdraw(Proposal proposal, Segment last, Status why)
   // Somebody to whom the successor answered may have carried it out.
   if (context_.chain()->Holds(proposal.id)) co_return absl::OkStatus();
   if (!cleared.ok()) {
-    co_return absl::UnknownError("it may still happen: the plan could not be withdrawn: " +
-                                 Message(cleared) + "; it was to be, because: " + Message(why));
+    co_return absl::UnknownError(
+        "the reconfiguration may still happen, because cancelling it failed: " + Message(cleared) +
+        "; original error: " + Message(why));
   }
   if (context_.chain()->last().index > last.index) {
-    co_return absl::AbortedError("superseded: another segment follows; this one would not do: " +
-                                 Message(why));
+    co_return absl::AbortedError(
+        "superseded: another reconfiguration finished, and this one failed: " + Message(why));
   }
-  co_return Annotate(why, "the plan was withdrawn");
+  co_return Annotate(why, "the reconfiguration was cancelled");
 }
 
 Task<Status> Reconfigurer::DeclareIntent(Proposal proposal) {
@@ -205,7 +208,7 @@ Task<Status> Reconfigurer::SealAndExtend(Segment last, Choice choice, std::strin
     Status fresh = co_await context_.Refresh();
     VLOG_CO_RETURN_IF_ERROR(fresh);
     if (context_.chain()->Holds(choice.successor.id)) co_return absl::OkStatus();
-    co_return absl::AbortedError("superseded: the segment is gone");
+    co_return absl::AbortedError("superseded: the segment no longer exists");
   }
   VLOG_CO_RETURN_IF_ERROR(sealed);
   if (choice.times != nullptr) choice.times->Sealed(Now());
@@ -221,9 +224,9 @@ Task<Status> Reconfigurer::ExtendTo(Segment last, loglets::Sealed sealed, Choice
     const std::optional<Intent>& intent = chain->intent();
     bool bound = intent && Counts(*intent, last) && intent->successor.id != choice.successor.id &&
                  intent->successor.id != choice.refused;
-    if (bound) co_return absl::AbortedError("superseded: another swap was planned meanwhile");
+    if (bound) co_return absl::AbortedError("superseded: another reconfiguration is pending");
     bool withdrawn = choice.planned && (!intent || intent->successor.id != choice.successor.id);
-    if (withdrawn) co_return absl::AbortedError("superseded: the plan was withdrawn");
+    if (withdrawn) co_return absl::AbortedError("superseded: the reconfiguration was cancelled");
     StatusOr<Chain> next = chain->Extend(last.index, end, choice.successor,
                                          context_.env().WallNow(), sealed.least_copies);
     if (!next.ok()) co_return next.status();
@@ -290,7 +293,8 @@ Task<StatusOr<Reconfigurer::Choice>> Reconfigurer::ChooseSuccessor(Segment last,
     // The index was dropped meanwhile. Callers would take this code for the end of the log.
     Status fresh = co_await context_.Refresh();
     VLOG_CO_RETURN_IF_ERROR(fresh);
-    if (context_.chain()->last().index > last.index) co_return absl::AbortedError("superseded");
+    if (context_.chain()->last().index > last.index)
+      co_return absl::AbortedError("superseded: another reconfiguration finished first");
     co_return absl::UnavailableError(Message(prepared));
   }
   VLOG_CO_RETURN_IF_ERROR(prepared);
@@ -310,7 +314,7 @@ Task<Status> Reconfigurer::Finish(Segment last, std::string proposal) {
   std::shared_ptr<loglets::Loglet> keep = *loglet;
   StatusOr<loglets::Sealed> sealed = co_await keep->Seal(std::move(proposal));
   if (absl::IsFailedPrecondition(sealed.status())) {
-    co_return absl::AbortedError("superseded: the segment is gone");
+    co_return absl::AbortedError("superseded: the segment no longer exists");
   }
   VLOG_CO_RETURN_IF_ERROR(sealed);
   StatusOr<Choice> choice = co_await ChooseSuccessor(last, sealed->proposal);

@@ -31,7 +31,7 @@ Task<Status> Reconfigurer::Help(SegmentIndex sealed_segment) {
   const uint64_t ticket =
       co_await context_.budget().recoveries->Enter(context_.log(), loglets::LogBudget::kAwaited);
   Status helped;
-  if (context_.closing()) helped = absl::CancelledError("closing");
+  if (context_.closing()) helped = absl::CancelledError("the log is closing");
   if (helped.ok() && context_.chain()->last().index <= sealed_segment)
     helped = co_await HelpNow(sealed_segment);
   context_.budget().recoveries->Leave(ticket);
@@ -42,7 +42,8 @@ Task<Status> Reconfigurer::HelpNow(SegmentIndex sealed_segment) {
   Status fresh = co_await context_.Refresh();
   VLOG_CO_RETURN_IF_ERROR(fresh);
   if (context_.chain()->last().index > sealed_segment) co_return absl::OkStatus();
-  if (context_.read_only()) co_return absl::UnavailableError("waiting for the writing process");
+  if (context_.read_only())
+    co_return absl::UnavailableError("waiting for the writing process to start the next segment");
   for (;;) {
     Segment last = context_.chain()->last();
     if (last.index > sealed_segment) co_return absl::OkStatus();
@@ -62,7 +63,7 @@ Task<Status> Reconfigurer::AskForHelp(Acts* acts, SegmentIndex sealed_segment) {
   Status fresh = co_await context_.Refresh();
   VLOG_CO_RETURN_IF_ERROR(fresh);
   if (context_.chain()->last().index > sealed_segment) co_return absl::OkStatus();
-  co_return absl::UnavailableError("the segment was to have a successor, and has none yet");
+  co_return absl::UnavailableError("the reconfiguration has not added the next segment yet");
 }
 
 // A failure shows again when the successor is chosen.

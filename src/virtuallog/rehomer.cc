@@ -48,7 +48,7 @@ Task<Status> WriteChain(LogContext& context, Segment old, loglets::Rehomed rehom
     // A node may have deleted a replica that this move counts on, with the parameters unchanged.
     const Segment* now = chain->Find(old.index);
     if (now != nullptr && (now->made.id != old.made.id || LastMoveOf(*now) != LastMoveOf(old))) {
-      co_return absl::AbortedError("superseded: the segment's replicas changed meanwhile");
+      co_return absl::AbortedError("superseded: the segment's replicas changed concurrently");
     }
     StatusOr<Chain> next = chain->Modify(old.index, old.made.params, rehomed.params,
                                          rehomed.least_copies, rehoming, proposal);
@@ -129,7 +129,7 @@ Task<StatusOr<RehomeReport>> RehomePart(LogContext& context, RehomeOrder order, 
   VLOG_CO_RETURN_IF_ERROR(fresh);
   std::shared_ptr<const Chain> chain = context.chain();
   const Segment* found = chain->Find(order.segment);
-  if (found == nullptr) co_return absl::AbortedError("the chain holds no such segment");
+  if (found == nullptr) co_return absl::AbortedError("the segment is not in the log's chain");
   Segment segment = *found;
   std::optional<Lsn> end = chain->EndOf(segment.index);
   if (!end) co_return absl::FailedPreconditionError("the segment is not sealed yet");
@@ -210,7 +210,7 @@ Task<Status> VerifyAndRelease(LogContext& context, LogletId id, Replica self, Of
   VLOG_CO_RETURN_IF_ERROR(ready);
   std::shared_ptr<const Chain> chain = context.chain();
   const Segment* found = chain->Find(id.segment);
-  if (found == nullptr) co_return absl::AbortedError("the chain holds no such segment");
+  if (found == nullptr) co_return absl::AbortedError("the segment is not in the log's chain");
   Segment segment = *found;
   StatusOr<loglets::LogletKind*> kind = context.factory().Find(segment.made.kind);
   loglets::Needs whole = kind.ok() ? (*kind)->NeedsOf(segment.made.params) : loglets::Needs();
@@ -223,7 +223,8 @@ Task<Status> VerifyAndRelease(LogContext& context, LogletId id, Replica self, Of
   state.end = chain->EndOf(segment.index);
   state.needs = *group;
   state.least_copies = segment.least_copies;
-  if (!IsSurplus(state, self)) co_return absl::AbortedError("the chain names this replica");
+  if (!IsSurplus(state, self))
+    co_return absl::AbortedError("the replica is still in use by the log's chain");
 
   state.needs = whole;
   if (trim > Offset() && id.proposal == segment.made.id) {

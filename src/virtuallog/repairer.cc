@@ -300,7 +300,7 @@ Task<void> Repairer::Swap(Minded* minded, Target target, ClusterState cluster) {
   if (absl::IsAborted(swapped)) co_return;  // somebody else did
   if (swapped.ok() && !verdict.step->gone.empty()) ++replacements_;
   if (!swapped.ok()) active.rest_until = Now() + 2 * kTroubledLook;
-  Report(log, swapped.ok() ? verdict.step->reason : "cannot help", swapped);
+  Report(log, swapped.ok() ? verdict.step->reason : "cannot repair the open segment", swapped);
 }
 
 // ---- sealed segments ----

@@ -18,7 +18,8 @@ Task<Status> ReadWholeReplica(async::Scheduler* scheduler, loglets::LogletKind* 
   std::string node = absl::StrCat("node ", read.node.value());
   bool intact = true;
   for (int errors = 0; read.from < read.to && errors < kMostReadErrors;) {
-    if (give_up && give_up()) co_return absl::CancelledError("given up");
+    if (give_up && give_up())
+      co_return absl::CancelledError("the replica's verification was cancelled");
     StatusOr<loglets::ReplicaRange> range = co_await kind->ReadReplica(read);
     if (absl::IsUnimplemented(range.status())) break;
     if (absl::IsDataLoss(range.status())) {

@@ -22,7 +22,9 @@ constexpr Duration kGrace = std::chrono::milliseconds(5);
 // A wait for the tail that nobody needs any more ends within this.
 constexpr Duration kPiece = std::chrono::milliseconds(500);
 
-Status Ended() { return absl::FailedPreconditionError("sealed: another segment follows"); }
+Status Ended() {
+  return absl::FailedPreconditionError("the segment is sealed and has a successor");
+}
 Status Trimmed() { return absl::OutOfRangeError("trimmed: the segment was dropped"); }
 
 }  // namespace
@@ -86,7 +88,8 @@ void SegmentLoglet::ChainChanged() {
 void SegmentLoglet::Flush() {
   for (auto& [number, flight] : std::exchange(*flights_, {})) {
     if (flight.sent) {
-      flight.done(absl::UnknownError("may be stored: the segment has ended, no answer came"));
+      flight.done(
+          absl::UnknownError("append outcome unknown: the segment was sealed before a reply"));
     } else {
       flight.done(Ended());
     }

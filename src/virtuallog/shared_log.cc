@@ -172,7 +172,8 @@ Task<Status> SharedLog::SealForGood(Segment last, std::string proposal) {
   Status fresh = co_await context_.Refresh();
   if (context_.deleted() || context_.chain()->last().index > last.index) co_return absl::OkStatus();
   VLOG_CO_RETURN_IF_ERROR(fresh);
-  co_return absl::UnavailableError("the last segment is gone, and the chain does not say why yet");
+  co_return absl::UnavailableError(
+      "the log's last segment no longer exists, but the chain still lists it; try again");
 }
 
 size_t SharedLog::max_record_bytes() const {

@@ -75,7 +75,7 @@ Task<StatusOr<Lsn>> SharedLog::ArchiveNow(std::function<void(Lsn archived, Lsn t
     std::shared_ptr<const Chain> chain = context_.chain();
     const Archive* archive = chain->archive();
     if (archive == nullptr || asked->archive() == nullptr) {
-      co_return absl::UnavailableError("the archive was turned off meanwhile");
+      co_return absl::UnavailableError("the archive was turned off during the operation");
     }
     bool saved = archive->end >= *tail && archive->saved_floor >= asked->keeping()->floor &&
                  (archive->saved_seal || !asked->ended());
@@ -115,7 +115,8 @@ Task<StatusOr<Proposal>> SharedLog::SealEmpty(Segment last) {
   VLOG_CO_RETURN_IF_ERROR(sealed);
   if (sealed->tail == Offset() && sealed->proposal == EncodeProposal(next)) co_return next;
   (void)co_await Help(last.index);
-  co_return absl::AbortedError("the log's first segment has changed meanwhile");
+  co_return absl::AbortedError(
+      "the log's first segment changed during the recall from the archive");
 }
 
 Task<Status> SharedLog::ReplaceFirst(Segment first, Segment copy, Lsn end) {
@@ -128,7 +129,8 @@ Task<Status> SharedLog::ReplaceFirst(Segment first, Segment copy, Lsn end) {
     VLOG_CO_RETURN_IF_ERROR(written);
     const Segment* now = context_.chain()->Find(first);
     if (now == nullptr)
-      co_return absl::AbortedError("the log's first segment has changed meanwhile");
+      co_return absl::AbortedError(
+          "the log's first segment changed during the recall from the archive");
     first = *now;
     StatusOr<Chain> next = context_.chain()->Recall(copy, end, *successor);
     VLOG_CO_RETURN_IF_ERROR(next);

@@ -22,7 +22,7 @@ Status CannotTell(const std::string& who, const Status& why) {
 // Some copies may have taken it: the next trim, or a server that returns, finishes it.
 Status PartlyDone(const Status& why) {
   if (!absl::IsUnavailable(why)) return why;
-  return absl::UnknownError("it may be trimmed, and may be only in part: " + Message(why));
+  return absl::UnknownError("the trim may have taken effect in whole or in part: " + Message(why));
 }
 
 }  // namespace
@@ -57,7 +57,8 @@ Task<StatusOr<Lsn>> SharedLog::TrimToCursors(Lsn to) {
   StatusOr<std::optional<ConsumerHold>> hold = co_await FindHold();
   if (!hold.ok()) {
     // A read that failed has changed nothing.
-    Status why = Annotate(hold.status(), "nothing was trimmed, because a cursor cannot be read");
+    Status why =
+        Annotate(hold.status(), "nothing was trimmed, because a consumer's cursor cannot be read");
     co_return absl::IsUnknown(why) ? absl::UnavailableError(Message(why)) : why;
   }
   if (hold->has_value()) to = std::min(to, (*hold)->cursor);
@@ -118,12 +119,12 @@ Status SharedLog::CheckReleased(const Released& in) const {
   std::shared_ptr<const Chain> chain = context_.chain();
   if (!in || !chain->segments().front().is_recalled() || chain->Find(*in) != nullptr)
     return absl::OkStatus();
-  return absl::AbortedError("the records were recalled from the archive meanwhile");
+  return absl::AbortedError("the records were recalled from the archive during the trim");
 }
 
 Task<StatusOr<Lsn>> SharedLog::RaiseFloor(Lsn to, Lsn tail) {
   KeepingChange raise = [to, tail, now = env().WallNow()](const Chain&, Keeping& keeping) {
-    if (!keeping.archive) return absl::AbortedError("the archive was turned off");
+    if (!keeping.archive) return absl::AbortedError("the archive was turned off during the trim");
     if (to <= keeping.floor) return absl::OkStatus();
     keeping.floor = to;
     keeping.floor_tail = tail;
@@ -165,7 +166,7 @@ Task<StatusOr<Lsn>> SharedLog::TrimLoglets(Lsn to, Released in) {
     // It was sealed meanwhile, so that its loglet knew less than the tail that was checked.
     if (attempt == kTrimAttempts) {
       co_return absl::UnknownError(
-          absl::StrCat("trimmed only up to ", trimmed->value(), "; try again"));
+          absl::StrCat("the log was trimmed only up to LSN ", trimmed->value(), "; try again"));
     }
   }
   co_await EndTrimmedSegment(to, in);

@@ -10,7 +10,8 @@ namespace vlog::virtuallog {
 Status CheckNamedKind(const std::string& kind) {
   if (kind != kMarkerKind) return absl::OkStatus();
   return absl::InvalidArgumentError(
-      "a marker ends the log: that is 'vlog seal', or SealLog() in C++");
+      "'marker' is not a loglet type; to seal the log permanently, use 'vlog seal', or SealLog() "
+      "in C++");
 }
 
 Status CheckKeepsQuorum(const loglets::Needs& before, const loglets::Needs& after) {
@@ -22,7 +23,7 @@ Status CheckKeepsQuorum(const loglets::Needs& before, const loglets::Needs& afte
   if (acknowledging >= had || after.some_of.empty()) return absl::OkStatus();
   return absl::InvalidArgumentError(absl::StrCat(
       "records would be on ", acknowledging < after.acknowledging() ? "as few as " : "",
-      acknowledging, " nodes when they are acknowledged, now they are on ", had));
+      acknowledging, " nodes when they are acknowledged, instead of the current ", had));
 }
 
 Status CheckSwap(const loglets::LogletFactory& factory, const ReconfigureRequest& request,

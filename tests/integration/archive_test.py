@@ -299,7 +299,7 @@ class Folder(AnyStore, Rig):
         self.assertEqual(self.vlog(*where, "restore", "cold", "--all").count("it exists"), 2)
         self.vlog(*where, "--log", "a", "append", "second")
         self.assertEqual(self.vlog(*where, "--log", "a", "read"), "first of a\nsecond\n")
-        self.assertIn("ended", self.vlog(*where, "--log", "b", "append", "second", code=1))
+        self.assertIn("permanently sealed", self.vlog(*where, "--log", "b", "append", "second", code=1))
 
     def test_all_takes_the_table_of_an_earlier_restore_and_not_the_mistake(self):
         where = self.directory_with(self.store())

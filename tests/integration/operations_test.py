@@ -83,13 +83,13 @@ class Operations(fixture.Cluster):
         self.assertIn("there is a log 'wide' already", self.refused("create", "wide"))
         self.assertIn("W/N", self.refused("create", "a", "--replication", "2", code=2))
         self.assertIn("at most N", self.refused("create", "a", "--replication", "3/2", code=2))
-        self.assertIn("more than the write quorum of 2",
+        self.assertIn("exceeds the write quorum of 2",
                       self.refused("create", "a", "--least-copies", "3", code=2))
         self.assertIn("cluster of 3 nodes", self.refused("create", "a", "--replication", "2/4",
                                                          code=2))
         self.assertIn("no node 9", self.refused("create", "a", "--nodes", "1,9", code=2))
-        self.assertIn("does not fit", self.refused("create", "a", "--nodes", "1,2",
-                                                   "--replication", "2/3", code=2))
+        self.assertIn("does not match", self.refused("create", "a", "--nodes", "1,2",
+                                                     "--replication", "2/3", code=2))
         self.assertIn("named twice", self.refused("create", "a", "--nodes", "1,1", code=2))
         # A node that is away gets no copy of a new log.
         self.node(1).stop(signal.SIGKILL)
@@ -303,7 +303,7 @@ class Operations(fixture.Cluster):
         status = self.cluster_status()
         self.assertEqual([n["answers"] for n in status["nodes"]], [True, True, False])
         self.assertEqual(status["nodes"][2]["state"], "no answer")
-        self.assertEqual(status["logs"][0]["problem"], "1 of 3 copies do not serve")
+        self.assertEqual(status["logs"][0]["problem"], "1 of 3 replicas are unavailable")
         out, _ = self.run_vlog("status")
         self.assertIn("2 of 3 voters serve, 2 are needed", out)
         self.node(2).stop(signal.SIGKILL)
@@ -345,7 +345,7 @@ class Operations(fixture.Cluster):
             node.await_ready()
         self.append("a")
         self.check_all("a")
-        self.assertIn("kept for failovers", self.refused(*one_more, code=2))
+        self.assertIn("reserved for failovers", self.refused(*one_more, code=2))
         self.vlog("--log", "a", "trim", "50")
         self.vlog(*one_more)
         self.append("a")
@@ -363,7 +363,7 @@ class Operations(fixture.Cluster):
         self.assertEqual((self.voters(), self.copies("a")), ([1, 2], [1, 2]))
         again, _ = self.run_vlog("drain", "3")
         self.assertTrue(again.endswith("safe to stop\n"), again)
-        self.assertNotIn("goes on", again)
+        self.assertNotIn("now has replicas", again)
         segment = self.log_status("a")["segment"]
         self.assertEqual(self.node(3).stop(), 0)
         self.append("a")
@@ -410,7 +410,7 @@ class Operations(fixture.Cluster):
         self.node(2).await_ready()
         out, _ = self.run_vlog("replace-disk", "3")
         self.assertIn("its new disk counts", out)
-        self.assertIn(lost + " of node 3 never counts again", out)
+        self.assertIn(lost + " of node 3 is permanently retired", out)
         self.assertIn("log a  segment 0  [0, 5)  on at least 2 of 3 nodes, left: 1, 2", out)
         new = self.disk_of(3)
         self.assertNotEqual(new, lost)

@@ -50,7 +50,7 @@ class Security(fixture.Cluster):
         http = self.nodes[0].await_log(r'msg="serves pages" http=(\S+)').group(1)
         answer = self.knock(b"GET /status HTTP/1.1\r\nHost: localhost\r\n\r\n").decode()
         self.assertTrue(answer.startswith("HTTP/1.1 400 "), answer)
-        self.assertIn("The pages of this node: http://127.0.0.1", answer)
+        self.assertIn("The HTTP endpoints of this node: http://127.0.0.1", answer)
         self.assertTrue(http)
         status = self.nodes[0].status()
         self.assertEqual(status["tls"]["mode"], "required")

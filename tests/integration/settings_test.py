@@ -182,7 +182,7 @@ def admits_a_second_process(rig: Rig) -> bool:
         assert first.stdin and first.stdout
         first.stdin.write(b"x\n")
         rig.assertEqual(first.stdout.readline(), b"0\n")
-        return "has its 1 connections" not in rig.attempt("--as", "app", "tail")[1]
+        return "has reached its limit of 1 connections" not in rig.attempt("--as", "app", "tail")[1]
 
 
 def peers(rig: Rig, key: str) -> None:

@@ -20,7 +20,8 @@ def faults(result):
     for index, event in enumerate(events):
         error = event.get("error")
         killed = [other.get("node") for other in events[max(index - 1, 0):index + 2] if other["kind"] == "kill"]
-        if error and not (error.startswith("the plan was withdrawn") and any(f"node {n}" in error for n in killed)):
+        if error and not (error.startswith("the reconfiguration was cancelled")
+                          and any(f"node {n}" in error for n in killed)):
             yield f"{event['kind']} at {event['at_ms']} ms: {error}"
 
 

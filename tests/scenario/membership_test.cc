@@ -218,7 +218,7 @@ TEST_CASE("Chain: planned swaps leave room for repairs and failovers") {
     world.Append();
     swapped = world.user.Run(log->Reconfigure("", "a test"));
   }
-  CHECK_THAT(Message(swapped), Catch::Contains("kept for failovers"));
+  CHECK_THAT(Message(swapped), Catch::Contains("reserved for failovers"));
   CHECK_FALSE(log->known_chain()->intent().has_value());
   world.Append();
   virtuallog::ReconfigureRequest repair;

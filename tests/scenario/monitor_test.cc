@@ -352,7 +352,8 @@ TEST_CASE("Monitor: a chain that breaks a rule is data loss for its log and harm
       world.Run(SharedLog::Open(world.env, world.metastore, world.factory, "nonsense", {}));
   CHECK(absl::IsDataLoss(opened.status()));
   world.Pass(seconds(11));
-  CHECK(std::count(world.reports.begin(), world.reports.end(), "cannot help") > 2);
+  CHECK(std::count(world.reports.begin(), world.reports.end(), "cannot check or recover the log") >
+        2);
   world.health.Set(1, Liveness::kDead);
   world.Pass(seconds(1));
   CHECK(world.Last(sound).index == SegmentIndex(1));

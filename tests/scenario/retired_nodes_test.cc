@@ -440,7 +440,7 @@ TEST_CASE("Retired: a plan that was withdrawn is not carried out by a helper") {
   REQUIRE(plan->has_value());
   REQUIRE(help->has_value());
   CHECK(absl::IsUnavailable(**plan));
-  CHECK(Message(**plan).find("withdrawn") != std::string::npos);
+  CHECK(Message(**plan).find("was cancelled") != std::string::npos);
   CHECK((*help)->ok());
   std::shared_ptr<const Chain> chain = *world.Run(world.fresh.log->ReadChain());
   for (const Segment& segment : chain->segments()) CHECK(segment.made.reason != "planned");

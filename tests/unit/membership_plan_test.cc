@@ -153,9 +153,9 @@ TEST_CASE("Drain: it is refused if a log or the metastore could not go on") {
   AddLog(view, "a", NeedsOf(Disks({1, 2, 3}), 2, 1));
   Stop(view, 2);
   std::vector<std::string> refusals = PlanDrain(view, NodeId(3)).refusals;
-  CHECK(Mentions(refusals, "log a: its write quorum is 2, and only 1 of nodes 1, 2 serve"));
+  CHECK(Mentions(refusals, "log a: its write quorum is 2, and only 1 of nodes 1, 2 are available"));
   CHECK(Mentions(refusals, "the metastore would be left with 2 voters"));
-  CHECK(Mentions(PlanDrain(View(1), NodeId(1)).refusals, "is the only one in service"));
+  CHECK(Mentions(PlanDrain(View(1), NodeId(1)).refusals, "is the only node in service"));
   CHECK(Mentions(PlanDrain(View(3), NodeId(9)).refusals, "there is no node 9"));
 }
 
@@ -203,7 +203,7 @@ TEST_CASE("Drain: a node that may have the only copy of a record is not safe to 
     CHECK(sealed[1].readable());
     std::vector<std::string> reasons = ReasonsToKeep(after, NodeId(3));
     CHECK(reasons.empty() == (least == 0));
-    if (least == 1) CHECK(Mentions(reasons, "too few lived when it was sealed"));
+    if (least == 1) CHECK(Mentions(reasons, "too few were up when it was sealed"));
   }
 }
 
@@ -216,7 +216,7 @@ TEST_CASE("Status: a log says that a segment of it has too few copies") {
   CHECK(health.has_quorum);
   REQUIRE(health.under_replicated.size() == 1);
   CHECK(health.under_replicated[0].least() == 1);
-  CHECK(health.problem == "segment 0 has fewer copies than were promised");
+  CHECK(health.problem == "segment 0 has records on fewer replicas than the write quorum");
   log.ended = true;
   CHECK(HealthOf(view, log).under_replicated.size() == 1);
 }
@@ -262,7 +262,7 @@ TEST_CASE("Plans: the register of a log that was never written moves like any ot
   CHECK(plan.registers[0].log == "half");
   CHECK(plan.registers[0].expected == Version(0));
   CHECK(plan.registers[0].acceptors == Disks({1, 2}));
-  CHECK(Mentions(plan.notes, "'vlog create half' ends it"));
+  CHECK(Mentions(plan.notes, "'vlog create half' completes it"));
   Wipe(view, 3, 1);
   plan = PlanReplaceDisk(view, NodeId(3));
   REQUIRE(plan.registers.size() == 2);
@@ -367,7 +367,7 @@ TEST_CASE("Drain: a sealed segment whose records may be nowhere else keeps the n
   CHECK(sealed[0].end == Lsn(10));
   CHECK(sealed[0].others == Nodes({1, 2}));
   CHECK_FALSE(sealed[0].readable());
-  CHECK(Mentions(ReasonsToKeep(view, NodeId(3)), "[0, 10) may have no copy elsewhere"));
+  CHECK(Mentions(ReasonsToKeep(view, NodeId(3)), "[0, 10) may have no replica elsewhere"));
   // Two of three is enough for one to go, but not if another is lost already.
   view = View(3);
   AddLog(view, "b", NeedsOf(Disks({1, 2, 3}), 2, 1));
@@ -392,7 +392,7 @@ TEST_CASE("Drain: a sealed segment of a kind that nobody knows keeps every node"
   CHECK(PlanDrain(after, NodeId(3)).nothing_to_do());
   for (uint64_t node : {1, 2, 3}) {
     CHECK(Mentions(ReasonsToKeep(after, NodeId(node)),
-                   "on which nodes records of [0, 10) are (segment 0, a 'single' loglet)"));
+                   "cannot locate the records of [0, 10) (segment 0, a 'single' loglet)"));
   }
   Wipe(view, 3, 1);
   CHECK(Mentions(PlanReplaceDisk(view, NodeId(3)).notes, "they may have been on the old disk"));
@@ -405,11 +405,11 @@ TEST_CASE("Drain: a copy on a disk that lost something is none to rely on") {
   CHECK(ReasonsToKeep(view, NodeId(3)).empty());
   ClusterView lost = view;
   lost.nodes.at(NodeId(2)).status.lost_votes = true;
-  CHECK(Mentions(ReasonsToKeep(lost, NodeId(3)), "[0, 10) may have no copy elsewhere"));
+  CHECK(Mentions(ReasonsToKeep(lost, NodeId(3)), "[0, 10) may have no replica elsewhere"));
   CHECK(SealedCopiesOn(lost, NodeId(3)).front().others == Nodes({1}));
   ClusterView damaged = view;
   damaged.nodes.at(NodeId(1)).status.journal.damaged = 1;
-  CHECK(Mentions(ReasonsToKeep(damaged, NodeId(3)), "[0, 10) may have no copy elsewhere"));
+  CHECK(Mentions(ReasonsToKeep(damaged, NodeId(3)), "[0, 10) may have no replica elsewhere"));
 }
 
 // As of kinds whose seal is an entry like any other.
@@ -432,7 +432,7 @@ TEST_CASE("Plans: a log is sealed by as many copies as its kind needs for that")
   Stop(view, 2);
   Stop(view, 3);
   std::vector<std::string> refusals = PlanDrain(view, NodeId(2)).refusals;
-  CHECK(Mentions(refusals, "its open segment cannot be sealed: 3 of its 5 copies serve"));
+  CHECK(Mentions(refusals, "its open segment cannot be sealed: 3 of its 5 replicas are available"));
   CHECK(Mentions(ReasonsAgainst(view, swap), "cannot be sealed: 3 of its 5"));
 }
 
@@ -453,7 +453,8 @@ TEST_CASE("Undrain: a log of a kind that nobody knows stays as it is, with a not
   CHECK(plan.refusals.empty());
   CHECK(plan.logs.empty());
   CHECK(plan.changes_members);
-  CHECK(Mentions(plan.notes, "on which nodes a 'single' loglet lives; it gets no copy there"));
+  CHECK(Mentions(plan.notes,
+                 "cannot locate the replicas of a 'single' loglet, so no replica is added"));
 }
 
 TEST_CASE("Undrain: what a drain made narrow is as wide as before, and nothing else moves") {
@@ -510,7 +511,8 @@ TEST_CASE("Replace-disk: the new disk takes every place of the old one, which is
   CHECK(sealed[0].readable());
   // The old disk is put back: it is not taken again.
   Wipe(view, 3, 0);
-  CHECK(Mentions(PlanReplaceDisk(view, NodeId(3)).refusals, "was replaced before"));
+  CHECK(Mentions(PlanReplaceDisk(view, NodeId(3)).refusals,
+                 "was replaced and is permanently retired"));
 }
 
 TEST_CASE("Replace-disk: interrupted after any step, the rest is planned again") {
@@ -590,7 +592,7 @@ TEST_CASE("Placement: a swap that would lose a quorum is told why not") {
   CHECK(Mentions(ReasonsAgainst(view, swap), "the sequencer's node 2 does not answer"));
   swap.after = NeedsOf(Disks({1, 2}), 2, 1);
   CHECK(Mentions(ReasonsAgainst(view, swap),
-                 "it would need 2 nodes, and only 1 of the nodes 1, 2 serve"));
+                 "the new segment would need 2 nodes, and only 1 of the nodes 1, 2 are available"));
   Stop(view, 3);
   swap.after = NeedsOf(Disks({1}), 1, 1);
   CHECK(Mentions(ReasonsAgainst(view, swap), "the open segment cannot be sealed: 1 of its 3"));
@@ -666,7 +668,7 @@ TEST_CASE("Health: full disks count where they keep a log from taking records") 
   view.nodes.at(NodeId(3)).status.journal.full = "the disk is full";
   health = HealthOf(view, log);
   CHECK_FALSE(health.has_quorum);
-  CHECK(health.problem == "no room for records: full disks on nodes 2, 3");
+  CHECK(health.problem == "no space for records: full disks on nodes 2, 3");
 }
 
 TEST_CASE("Health: a voter that lost its disk, or part of its state, is told not to vote") {
@@ -684,8 +686,8 @@ TEST_CASE("Health: a voter that lost its disk, or part of its state, is told not
   health = HealthOf(view, log);
   CHECK_FALSE(health.has_quorum);
   CHECK(health.problem ==
-        "no write quorum: 1 of 3 copies serve, 2 are needed; node 2 does not vote: its journal "
-        "lost entries; node 3 does not vote: its disk was replaced");
+        "no write quorum: 1 of 3 replicas are available, 2 are needed; node 2 does not vote: its "
+        "journal lost entries; node 3 does not vote: its disk was replaced");
 }
 
 TEST_CASE("Drain: a node that is only a learner is left as well, the other learners stay") {

@@ -160,7 +160,7 @@ TEST_CASE("Handshake: a hello says what the certificate of its sender says") {
   Status refused = CheckProven(Node(3), certificate);
   CHECK(absl::IsPermissionDenied(refused));
   CHECK(RefusalOf(refused) == Refusal::kCertificate);
-  CHECK(vlog::Message(refused).find("shows the certificate of vlog://") != std::string::npos);
+  CHECK(vlog::Message(refused).find("presented the certificate of vlog://") != std::string::npos);
   CHECK(!CheckProven(Node(0), certificate).ok());
   certificate.cluster = ClusterId(6);
   CHECK(!CheckProven(Node(4), certificate).ok());
