@@ -59,7 +59,7 @@ void ConfigLoader::CheckSizes() {
   if (config.limits.frame < config.limits.record + kFrameOverhead) {
     ReportKey("limits.frame", "is " + ValueOf(config, "limits.frame") +
                                   ", less than limits.record, " + ValueOf(config, "limits.record") +
-                                  ", and 64KiB");
+                                  ", plus 64KiB");
   }
   if (config.limits.in_flight < config.limits.frame) {
     ReportKey("limits.in_flight", "is " + ValueOf(config, "limits.in_flight") +
@@ -79,10 +79,10 @@ void ConfigLoader::CheckSizes() {
 void ConfigLoader::CheckKind(const std::vector<std::string>& kinds) {
   const std::string& kind = loaded_.config.new_logs.kind;
   if (kinds.empty() || std::find(kinds.begin(), kinds.end(), kind) != kinds.end()) return;
-  std::string why = "is " + QuotedText(kind) + ", and there is no such kind of loglet";
+  std::string why = "is " + QuotedText(kind) + ", which is not a loglet type";
   std::optional<std::string> meant = ClosestName(kind, kinds);
   if (meant) why += "; did you mean " + QuotedText(*meant) + "?";
-  if (!meant) why += "; there are: " + absl::StrJoin(kinds, ", ");
+  if (!meant) why += "; the types are: " + absl::StrJoin(kinds, ", ");
   ReportKey("new_logs.kind", why);
 }
 
@@ -118,17 +118,18 @@ void ConfigLoader::CheckAddresses() {
 void ConfigLoader::CheckTls() {
   const NodeConfig& config = loaded_.config;
   if (config.tls.dir.empty() && config.tls.mode != "off") {
-    ReportKey("tls.mode", "is " + QuotedText(config.tls.mode) +
-                              ", and no tls.dir says where the certificates are; 'vlog cert make' "
-                              "makes some");
+    ReportKey(
+        "tls.mode",
+        "is " + QuotedText(config.tls.mode) +
+            ", but tls.dir is not set; create certificates with 'vlog cert make' and set tls.dir");
   }
   StatusOr<env::Address> listen = ParseAddress(config.network.listen);
   bool told = OriginOf("tls.mode") != "derived from tls.dir";
   if (told || config.tls.mode != "off" || !listen.ok() || IsLoopback(*listen)) return;
-  loaded_.warnings.push_back(
-      "whoever reaches network.listen, " + config.network.listen +
-      ", may do everything: 'vlog cert make' makes certificates, and tls.dir names their folder; "
-      "where only a trusted network gets there, say tls.mode = \"off\"");
+  loaded_.warnings.push_back("TLS is off, so anyone who can connect to network.listen, " +
+                             config.network.listen +
+                             ", has full access: create certificates with 'vlog cert make' and set "
+                             "tls.dir, or set tls.mode = \"off\" if the network is trusted");
 }
 
 void ConfigLoader::CheckPeers() {
@@ -144,7 +145,7 @@ void ConfigLoader::CheckPeers() {
     auto [other, fresh] = ids.emplace(peer.id, OriginOf(key + ".id"));
     if (!fresh) {
       ReportKey(key + ".id", absl::StrCat("is ", peer.id.value(), " again, after ", other->second,
-                                          ": each node stands here once"));
+                                          ": list each node only once"));
       continue;
     }
     if (peer.id == config.node.id) {
@@ -182,7 +183,7 @@ void ConfigLoader::DropOwnPeer() {
   loaded_.origins.merge(origins);
   if (config.new_logs.replicas > config.peers.size() + 1) {
     loaded_.warnings.push_back(absl::StrCat(
-        "new_logs.replicas is ", config.new_logs.replicas, ", and peers names only ",
+        "new_logs.replicas is ", config.new_logs.replicas, ", but peers lists only ",
         config.peers.size(), " other nodes: new logs need more nodes to join, or fewer replicas"));
   }
 }

@@ -77,7 +77,8 @@ Status CheckText(const ConfigKey& key, std::string_view text) {
     case ConfigType::kHexId: {
       StatusOr<uint64_t> id = ParseHexId(text);
       VLOG_RETURN_IF_ERROR(id);
-      if (*id == 0) return absl::InvalidArgumentError("is not an id: zero names no cluster");
+      if (*id == 0)
+        return absl::InvalidArgumentError("is not a valid cluster ID: it must not be zero");
       return absl::OkStatus();
     }
     case ConfigType::kChoice:

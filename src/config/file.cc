@@ -38,11 +38,11 @@ std::string TypeName(const toml::node& value) {
     case toml::node_type::array:
       return "a list";
     case toml::node_type::string:
-      return "a text";
+      return "a string";
     case toml::node_type::integer:
       return "a whole number";
     case toml::node_type::floating_point:
-      return "a number with a point";
+      return "a floating-point number";
     case toml::node_type::boolean:
       return "true or false";
     default:
@@ -201,7 +201,7 @@ class ConfigFile {
       return;
     }
     std::optional<std::string> meant = ClosestName(key.str(), names);
-    loader_.Report(At(key.source()), "a peer has no " + std::string(key.str()) +
+    loader_.Report(At(key.source()), "a peer has no setting " + std::string(key.str()) +
                                          (meant ? "; did you mean " + *meant + "?" : ""));
   }
 
@@ -254,7 +254,7 @@ void ConfigLoader::TakeFile(const std::string& name, std::string_view text) {
   if (std::count(text.begin(), text.end(), '.') > kMaxDots) {
     where.place = name;
     Report(std::move(where),
-           absl::StrCat("has more than ", kMaxDots, " dots; a key has two parts"));
+           absl::StrCat("has more than ", kMaxDots, " dots, too many for a configuration file"));
     return;
   }
   if (text.size() > kMaxFileBytes) {
@@ -270,7 +270,7 @@ void ConfigLoader::TakeFile(const std::string& name, std::string_view text) {
   } catch (const TomlAssertion&) {
     where.line = LineOfAssertion(text);
     where.place = absl::StrCat(name, ":", where.line, ":1");
-    Report(std::move(where), "this is no TOML: write [table], [[peers]] or name = value");
+    Report(std::move(where), "invalid TOML: expected [table], [[peers]] or name = value");
   }
 }
 

@@ -69,14 +69,14 @@ void ConfigLoader::TakeEnvironment(const std::map<std::string, std::string>& env
     if (!meant) strangers.push_back(variable);
     if (!meant) continue;
     loaded_.warnings.push_back("the environment variable " + variable +
-                               " is no setting; did you mean " + *meant + "?");
+                               " matches no setting; did you mean " + *meant + "?");
   }
   if (strangers.empty()) return;
   // Kubernetes makes seven for each port of a service.
   size_t more = strangers.size() - 1;
   loaded_.warnings.push_back(
       "the environment variable " + strangers.front() +
-      (more == 0 ? " is no setting" : absl::StrCat(" and ", more, " more are no settings")));
+      (more == 0 ? " matches no setting" : absl::StrCat(" and ", more, " more match no setting")));
 }
 
 void ConfigLoader::TakeFlags(const std::map<std::string, std::string>& flags) {

@@ -58,7 +58,7 @@ Status SetStoreKey(const std::string& key, const std::string& value, keep::Store
   if (key != "path_style") {
     return absl::InvalidArgumentError(
         "a store has no setting " + key +
-        "; there are url, endpoint, region, path_style, ca_file and credentials_file");
+        "; the settings are url, endpoint, region, path_style, ca_file and credentials_file");
   }
   store->path_style = value == "true";
   if (store->path_style || value == "false") return absl::OkStatus();
@@ -75,7 +75,7 @@ Status CheckStore(const std::string& name, const keep::StoreConfig& store) {
   } else if (!store.url.starts_with("file:///")) {
     problem = "set url to \"file:///ABSOLUTE/FOLDER\" or \"s3://BUCKET/PREFIX\"";
   } else if (store != keep::StoreConfig{store.url}) {
-    problem = "a folder has only the setting url";
+    problem = "a file:// store accepts only the setting url";
   }
   if (problem.empty()) return absl::OkStatus();
   return absl::InvalidArgumentError("[stores." + name + "]: " + std::string(problem));

@@ -56,7 +56,7 @@ StatusOr<Location> ParseUrl(const std::string& url) {
   location.members = absl::StrSplit(rest.substr(0, slash), ',');
   for (const std::string& member : location.members) {
     StatusOr<env::Address> address = env::Address::Parse(member);
-    if (!address.ok()) return BadUrl("has a bad member: " + Message(address.status()));
+    if (!address.ok()) return BadUrl("has an invalid server address: " + Message(address.status()));
   }
   return location;
 }

@@ -24,14 +24,14 @@ StatusOr<Address> Address::Parse(const std::string& text) {
     if (address.host.back() != ']') return wrong("the bracket is not closed before the port");
     address.host = address.host.substr(1, address.host.size() - 2);
   } else if (address.host.find(':') != std::string::npos) {
-    return wrong("an IPv6 address stands in brackets");
+    return wrong("an IPv6 address must be in brackets");
   }
   if (address.host.empty()) return wrong("it has no host");
   const char* begin = text.data() + colon + 1;
   const char* end = text.data() + text.size();
   auto [stop, error] = std::from_chars(begin, end, address.port);
   if (begin == end || error != std::errc() || stop != end) {
-    return wrong("the port is no number from 0 to 65535");
+    return wrong("the port must be a number from 0 to 65535");
   }
   return address;
 }

@@ -40,7 +40,8 @@ int64_t Millis(Duration duration) {
 
 Status NoName(const std::string& what) {
   return absl::InvalidArgumentError(
-      what + "; a name is like vlog://0123456789abcdef/node/3, .../operator/ann, .../client/app");
+      what +
+      "; expected a URI such as vlog://0123456789abcdef/node/3, .../operator/ann, .../client/app");
 }
 
 bool Ended(const Certificate& certificate, const TrustRules& rules, WallTime now) {
@@ -64,7 +65,7 @@ Status CheckName(PeerKind kind, const std::string& name) {
     if (number > 0 && number <= UINT32_MAX && std::to_string(number) == name) {
       return absl::OkStatus();
     }
-    return absl::InvalidArgumentError("'" + name + "' is not the number of a node");
+    return absl::InvalidArgumentError("'" + name + "' is not a valid node ID");
   }
   auto fits = [](char c) {
     bool letter = (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9');
@@ -76,21 +77,21 @@ Status CheckName(PeerKind kind, const std::string& name) {
   }
   return absl::InvalidArgumentError(
       absl::StrCat("'", name.substr(0, kMostNameBytes), "' is not a name: 1 to ", kMostNameBytes,
-                   " letters, digits, '.', '_', '-' and '@', and no '.' in front"));
+                   " letters, digits, '.', '_', '-' and '@', not starting with '.'"));
 }
 
 StatusOr<Certificate> ParseUri(const std::string& uri) {
   std::string shown = "'" + uri.substr(0, 128) + "'";
-  if (uri.rfind(kScheme, 0) != 0) return NoName(shown + " is no name of this system");
+  if (uri.rfind(kScheme, 0) != 0) return NoName(shown + " does not start with vlog://");
   size_t slash = uri.find('/', kSchemeBytes);
   size_t second = slash == std::string::npos ? slash : uri.find('/', slash + 1);
-  if (second == std::string::npos) return NoName(shown + " is not a whole name");
+  if (second == std::string::npos) return NoName(shown + " is incomplete");
   std::string cluster = uri.substr(kSchemeBytes, slash - kSchemeBytes);
   std::string kind = uri.substr(slash + 1, second - slash - 1);
   Certificate certificate;
   certificate.cluster = ClusterId(NumberOf(cluster, 16));
   if (cluster.size() != kClusterDigits || certificate.cluster == ClusterId()) {
-    return NoName(shown + " has no cluster's id");
+    return NoName(shown + " has no valid cluster ID");
   }
   auto known = std::find_if(std::begin(kKinds), std::end(kKinds),
                             [&](const KindName& each) { return kind == each.text; });
@@ -106,8 +107,8 @@ StatusOr<Certificate> ParseUri(const std::string& uri) {
 }
 
 StatusOr<Certificate> ParseUris(const std::vector<std::string>& uris) {
-  if (uris.empty()) return NoName("it has no URI, so it names nobody");
-  if (uris.size() > 1) return NoName("it has several URIs, so it names nobody");
+  if (uris.empty()) return NoName("it has no URI as a subject alternative name");
+  if (uris.size() > 1) return NoName("it has several URIs, but must have exactly one");
   return ParseUri(uris.front());
 }
 
@@ -116,7 +117,7 @@ StatusOr<Certificate> Judge(const Presented& shown, const TrustRules& rules, Wal
   std::string whose = named.ok() ? " of " + NameOf(*named) : "";
   auto refuse = [&](const std::string& why) {
     return absl::PermissionDeniedError(
-        "the certificate" + whose + " is not taken: " + why +
+        "the certificate" + whose + " was rejected: " + why +
         (shown.serial.empty() ? "" : " (serial " + shown.serial + ")"));
   };
   // A stranger's names and dates are of no interest.
@@ -127,17 +128,17 @@ StatusOr<Certificate> Judge(const Presented& shown, const TrustRules& rules, Wal
   certificate.ends = shown.ends;
   certificate.keys = shown.keys;
   if (rules.cluster != ClusterId() && certificate.cluster != rules.cluster) {
-    return refuse(absl::StrFormat("it is for cluster %016x, this one is %016x",
+    return refuse(absl::StrFormat("it is for cluster %016x, but this cluster is %016x",
                                   certificate.cluster.value(), rules.cluster.value()));
   }
-  if (rules.nodes_only && certificate.kind != PeerKind::kNode) return refuse("a node was called");
+  if (rules.nodes_only && certificate.kind != PeerKind::kNode) return refuse("it names no node");
   if (now < shown.begins) {
-    return refuse("it begins at " + DateText(shown.begins) + ", and here it is " + DateText(now) +
-                  "; set the clocks");
+    return refuse("it is not valid before " + DateText(shown.begins) +
+                  ", and the time on this host is " + DateText(now) + "; check the clocks");
   }
   if (Ended(certificate, rules, now)) {
-    return refuse("it ended at " + DateText(shown.ends) + ", and here it is " + DateText(now) +
-                  "; 'vlog cert make' renews it");
+    return refuse("it expired at " + DateText(shown.ends) + ", and the time on this host is " +
+                  DateText(now) + "; 'vlog cert make' renews it");
   }
   return certificate;
 }

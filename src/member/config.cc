@@ -29,7 +29,7 @@ StatusOr<std::map<uint64_t, std::string>> ParsePeers(const std::string& text) {
     std::pair<std::string, std::string> parts = absl::StrSplit(entry, absl::MaxSplits('=', 1));
     uint64_t id = 0;
     if (!absl::SimpleAtoi(parts.first, &id) || id == 0) {
-      return BadPeers(absl::StrCat("'", entry, "' does not begin with a node's ID, from 1"));
+      return BadPeers(absl::StrCat("'", entry, "' does not begin with a node ID of 1 or more"));
     }
     absl::StripAsciiWhitespace(&parts.second);
     StatusOr<env::Address> address = env::Address::Parse(parts.second);
@@ -45,7 +45,8 @@ StatusOr<std::string> FlagOf(const std::string& setting) {
   for (const auto& row : server::NodeRows()) {
     if (row.key.key == setting) return row.key.FlagName();
   }
-  return absl::InvalidArgumentError("settings: there is no '" + Printable(setting.substr(0, 100)) +
+  return absl::InvalidArgumentError("settings: there is no setting '" +
+                                    Printable(setting.substr(0, 100)) +
                                     "'; docs/node.toml lists them, as in 'limits.record'");
 }
 
@@ -71,7 +72,8 @@ StatusOr<server::LoadedConfig> ConfigOf(const MemberOptions& options) {
   if (!peers->contains(options.id)) {
     return BadPeers(absl::StrCat("this node's ID, ", options.id, ", is not among them"));
   }
-  if (options.directory.empty()) return absl::InvalidArgumentError("directory: it has no name");
+  if (options.directory.empty())
+    return absl::InvalidArgumentError("directory: the path must not be empty");
   if (options.init && options.replace_disk) {
     return absl::InvalidArgumentError(
         "init is for a node that never ran, and replace_disk for one that lost its disk; set one");

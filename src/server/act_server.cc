@@ -18,7 +18,7 @@ using What = ActRequest::What;
 constexpr Duration kFollow = std::chrono::seconds(5);
 constexpr Duration kRetry = std::chrono::milliseconds(250);
 
-Status NotYet() { return absl::UnavailableError("this node does not serve yet, or stops"); }
+Status NotYet() { return absl::UnavailableError("this node is starting or stopping"); }
 
 }  // namespace
 
@@ -145,7 +145,7 @@ Task<void> ActServer::Follow() {
 
 Status ActServer::Check(const env::Certificate& who, Right right, const std::string& log) const {
   if (directory_ != nullptr) return metastore::CheckRight(directory_->access, who, right, log);
-  return absl::UnavailableError("this node does not know yet who may do what");
+  return absl::UnavailableError("this node has not loaded the permissions yet");
 }
 
 bool ActServer::InChain(const LogletId& id, std::optional<std::string_view> params) {
@@ -204,7 +204,7 @@ Task<StatusOr<ActReply>> ActServer::Help(rpc::Request request, ActRequest act) {
   // Who only reads does not end a segment; but where a swap was left half done, it is finished.
   bool reads = !may.ok() && request.Check(Right::kRead, act.log).ok();
   if (!may.ok() && !reads) co_return may;
-  if (!act.segment) co_return absl::InvalidArgumentError("which segment?");
+  if (!act.segment) co_return absl::InvalidArgumentError("the recovery request names no segment");
   auto log = co_await logs_->Open(act.log, act.born);
   VLOG_CO_RETURN_IF_ERROR(log);
   ActReply reply;
@@ -226,7 +226,8 @@ Task<StatusOr<ActReply>> ActServer::Claim(rpc::Request request, ActRequest act) 
   Status may = request.Check(act.log);
   if (may.ok()) may = request.Check(Right::kOwn, act.log);
   VLOG_CO_RETURN_IF_ERROR(may);
-  if (!act.segment || act.claim == 0) co_return absl::InvalidArgumentError("an incomplete claim");
+  if (!act.segment || act.claim == 0)
+    co_return absl::InvalidArgumentError("the ledger claim lacks a segment or a claim ID");
   // To an owner, stores that are held back would look like failed log servers.
   if (request.peer != nullptr && request.peer->certificate != nullptr &&
       RatesOf(*request.peer->certificate).append > 0) {
@@ -337,7 +338,7 @@ Task<StatusOr<ActReply>> ActServer::Delete(std::string who, ActRequest act) {
 }
 
 Task<StatusOr<ActReply>> ActServer::Rehome(std::string who, ActRequest act) {
-  if (!act.segment) co_return absl::InvalidArgumentError("which segment?");
+  if (!act.segment) co_return absl::InvalidArgumentError("the rehome request names no segment");
   auto log = co_await logs_->Open(act.log, act.born);
   VLOG_CO_RETURN_IF_ERROR(log);
   virtuallog::RehomeOrder order{*act.segment, std::move(act.reason), std::move(who)};

@@ -70,7 +70,8 @@ Task<StatusOr<KeepReply>> ActServer::Serve(KeepRequest request) {
   --running_;
   idle_.NotifyAll();
   // The client goes on to another node.
-  if (!reply.ok() && stopping_) co_return absl::UnknownError("the node has stopped meanwhile");
+  if (!reply.ok() && stopping_)
+    co_return absl::UnknownError("outcome unknown: the node stopped during the request");
   co_return reply;
 }
 

@@ -137,8 +137,8 @@ Status ClusterJoin::CheckRecord() const {
   const metastore::ClusterRecord& record = acceptor_.record();
   if (record.cluster == self_.cluster && record.self == self_.replica()) return absl::OkStatus();
   return absl::DataLossError(
-      absl::StrCat("the journal in the data directory is that of node ", record.self.node.value(),
-                   ", and the identity beside it is of ", DescribeIdentity(self_),
+      absl::StrCat("the journal in the data directory belongs to node ", record.self.node.value(),
+                   ", but the identity file belongs to ", DescribeIdentity(self_),
                    ": files of two directories were mixed; restore them as they were"));
 }
 
@@ -162,7 +162,7 @@ Status ClusterJoin::JudgeRound(const Round& round) {
   if (now - *other_since_ < kOtherPatience) return absl::OkStatus();
   return absl::AlreadyExistsError(
       absl::StrCat("another process runs on this disk or on a copy of it (", Message(round.other),
-                   "). If this directory is the copy, delete it; if it is the original, end the "
+                   "). If this directory is the copy, delete it; if it is the original, stop the "
                    "other process and start this one again"));
 }
 
@@ -180,7 +180,7 @@ Task<Status> ClusterJoin::FindOrigin() {
     Status paused = co_await Pause(kJoinPause);
     VLOG_CO_RETURN_IF_ERROR(paused);
   }
-  co_return absl::CancelledError("the node stops");
+  co_return absl::CancelledError("this node is stopping");
 }
 
 Task<Status> ClusterJoin::AwaitRestore() {
@@ -196,18 +196,19 @@ Task<Status> ClusterJoin::AwaitRestore() {
       if (!restored && voter != self_.replica()) absl::StrAppend(&missing, " ", voter.node.value());
     }
     if (missing.empty()) {
-      log_.Warning("admits its stale disk, because all voters started without the file 'peers'");
+      log_.Warning(
+          "accepted this node's stale disk, because all voters started without the file 'peers'");
       co_return co_await lives_.Admit();
     }
     Tell(
-        "its disk was refused as stale, and serves only when all voters have started without "
-        "the file 'peers'; it waits for nodes" +
+        "this node's disk was refused as stale and is accepted only when all voters have started "
+        "without the file 'peers'; waiting for nodes" +
             missing,
         /*conflict=*/true);
     Status paused = co_await Pause(kJoinPause);
     VLOG_CO_RETURN_IF_ERROR(paused);
   }
-  co_return absl::CancelledError("the node stops");
+  co_return absl::CancelledError("this node is stopping");
 }
 
 std::set<NodeId> ClusterJoin::KnownVoters() const {
@@ -242,8 +243,8 @@ Task<Status> ClusterJoin::Show() {
       co_return absl::OkStatus();
     }
     std::string waiting = absl::StrFormat(
-        "only %d of %d nodes answer; it serves once most of them, or of its cluster's %d voters, "
-        "do",
+        "waiting for a quorum: only %d of %d nodes answer; a majority of them, or of the cluster's "
+        "%d voters, is needed",
         witnesses.size(), everybody.size(), voters.size());
     if (!strangers_.empty()) waiting += "; " + StrangersText();
     if (!round->other.ok()) waiting = Message(round->other);
@@ -251,7 +252,7 @@ Task<Status> ClusterJoin::Show() {
     Status paused = co_await Pause(kJoinPause);
     VLOG_CO_RETURN_IF_ERROR(paused);
   }
-  co_return absl::CancelledError("the node stops");
+  co_return absl::CancelledError("this node is stopping");
 }
 
 Task<Status> ClusterJoin::Watch() {
@@ -263,7 +264,7 @@ Task<Status> ClusterJoin::Watch() {
     Status paused = co_await Pause(kWatchPause);
     VLOG_CO_RETURN_IF_ERROR(paused);
   }
-  co_return absl::CancelledError("the node stops");
+  co_return absl::CancelledError("this node is stopping");
 }
 
 // Up to twice as long, at random, so that nodes that start together do not stay in step.
@@ -340,7 +341,8 @@ Task<Status> ClusterJoin::Settle(OriginVerdict verdict) {
   waiting_for_.clear();
   const std::vector<Replica>& first = verdict.first_acceptors;
   bool votes = std::find(first.begin(), first.end(), self_.replica()) != first.end();
-  log_.Info(verdict.settled_here ? "settled who votes first" : "learnt who votes first",
+  log_.Info(verdict.settled_here ? "chose the cluster's initial voters"
+                                 : "learned the cluster's initial voters",
             {{"acceptors", first.size()}, {"votes", votes}});
   co_return absl::OkStatus();
 }
@@ -349,9 +351,9 @@ std::string ClusterJoin::StrangersText() const {
   std::string nodes;
   for (NodeId node : strangers_) absl::StrAppend(&nodes, nodes.empty() ? "" : ", ", node.value());
   return absl::StrFormat(
-      "this node is of cluster %016x, and %s not. 'vlogd --init' without --cluster-id begins a new "
-      "cluster each time: choose one, empty the directories of the nodes that are not in it, and "
-      "format these again with --cluster-id and its id",
+      "this node is in cluster %016x, and %s not. 'vlogd --init' without --cluster-id creates a "
+      "new cluster each time: choose one, empty the data directories of the nodes that are not in "
+      "it, and run 'vlogd --init --cluster-id ID' on them",
       self_.cluster.value(),
       strangers_.size() == 1 ? "node " + nodes + " is" : "nodes " + nodes + " are");
 }

@@ -32,7 +32,7 @@ std::string Complaints::Text(const std::string& advertised, const std::string& l
                                   one ? " does" : " do", " not reach it (", first->error, "): ");
   if (!loopback.empty()) return text + loopback;
   if (first->tried == advertised) {
-    return text + "look at network.listen, network.advertise and the firewalls on the way";
+    return text + "check network.listen, network.advertise and any firewalls between the nodes";
   }
   return text + "it is at " + advertised +
          " now; correct its address in their configuration and start them again";
@@ -51,11 +51,10 @@ std::string NameOfLoopback(const env::Address& listen, const env::Address& bound
                 listen.host.find(':') != std::string::npos;
   bool asked_for = number || listen.host.find("localhost") != std::string::npos;
   if (!loopback || asked_for) return "";
-  return absl::StrCat("only programs on this machine reach it, for ", listen.host, " means ",
-                      bound.host,
-                      " here: set network.listen to an address of the network, or to "
-                      "0.0.0.0:",
-                      listen.port, " and network.advertise to the name");
+  return absl::StrCat(
+      "it is reachable only from this machine, because ", listen.host, " resolves to ", bound.host,
+      " here: set network.listen to a non-loopback address, or to 0.0.0.0:", listen.port,
+      " and network.advertise to the name");
 }
 
 }  // namespace vlog::server

@@ -101,7 +101,7 @@ Task<void> EngineLink::Keep() {
     if (done.ok() && !stopping_) done = co_await Announce();
     if (stopping_ || std::exchange(told, done).code() == done.code()) continue;
     if (done.ok()) {
-      log_.Info("reaches the engine again");
+      log_.Info("the engine is reachable again");
     } else {
       log_.Error("cannot use the engine", {{"reason", done}});
     }

@@ -19,7 +19,7 @@ void Put(const Lives& lives, PbLives* out) {
 
 StatusOr<Lives> Get(const PbLives& in) {
   if (static_cast<size_t>(in.size()) > kMostLivesAsked) {
-    return absl::InvalidArgumentError("a question about too many lives");
+    return absl::InvalidArgumentError("a health message lists too many node incarnations");
   }
   Lives lives;
   for (const pb::Life& life : in) {
@@ -28,7 +28,7 @@ StatusOr<Lives> Get(const PbLives& in) {
   return lives;
 }
 
-Status Malformed() { return absl::InvalidArgumentError("malformed: a question about lives"); }
+Status Malformed() { return absl::InvalidArgumentError("malformed health message"); }
 
 }  // namespace
 

@@ -157,8 +157,8 @@ void LoadWatch::LogChanges() {
   log_at_ = Now() + kLogLoadEvery;
   const std::string problem = status().problem;
   if (std::exchange(logged_, !problem.empty()) == !problem.empty()) return;
-  if (problem.empty()) return log_.Info("keeps up with its work again");
-  log_.Warning("does not keep up with its work", {{"reason", problem}});
+  if (problem.empty()) return log_.Info("this node is no longer overloaded or impaired");
+  log_.Warning("this node is overloaded or impaired", {{"reason", problem}});
 }
 
 }  // namespace vlog::server

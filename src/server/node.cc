@@ -123,9 +123,9 @@ Task<Status> Node::OpenJournal() {
   journal_ = *std::move(journal);
   journal_->OnProgress([this](storage::JournalPosition end) { NoteWritten(end); });
   for (const storage::Damage& damage : journal_->damage()) {
-    log_.Error("found damage in the journal", {{"from", storage::ToString(damage.begin)},
-                                               {"to", storage::ToString(damage.end)},
-                                               {"lost_records", damage.lost_records}});
+    log_.Error("found corruption in the journal", {{"from", storage::ToString(damage.begin)},
+                                                   {"to", storage::ToString(damage.end)},
+                                                   {"lost_records", damage.lost_records}});
   }
   Status noted = co_await directory_->NoteJournal();
   if (noted.ok()) noted = co_await lives_->Begin(journal_->id(), ReachOf(journal_->durable_end()));
@@ -165,7 +165,7 @@ Task<Status> Node::StartHosts() {
   voting.protocols = [this] { return peers_->health().disks().protocols(); };
   voting.round_trip = [this] { return peers_->round_trip(); };
   voting.report = [log = log_.Component("metastore")](const std::string& name, const Status& why) {
-    log.Error("refuses what no sound program asks for", {{"log", name}, {"reason", why}});
+    log.Error("rejected an invalid metastore request", {{"log", name}, {"reason", why}});
   };
   acceptor_ =
       std::make_unique<metastore::AcceptorServer>(env_, *journal_, dispatcher_, std::move(voting));
@@ -181,7 +181,7 @@ Task<Status> Node::StartHosts() {
     bool open = joined() || (method >= rpc::kNodeBase && method < rpc::kNodeEnd);
     if (open) return absl::OkStatus();
     return absl::UnavailableError(absl::StrCat("node ", identity().node.value(),
-                                               " does not serve yet: ", join_->waiting_for()));
+                                               " is not ready yet: ", join_->waiting_for()));
   });
   auto cache = std::make_shared<loglets::CacheBudget>();
   for (const auto& kind : kinds_) {
@@ -192,7 +192,8 @@ Task<Status> Node::StartHosts() {
     };
     context.report = [log = log_.Component(kind->name())](const LogletId& id,
                                                           const std::string& what) {
-      log.Error("refuses what no sound program says", {{"loglet", ToString(id)}, {"reason", what}});
+      log.Error("detected a violation of the replication protocol",
+                {{"loglet", ToString(id)}, {"reason", what}});
     };
     context.takes_new = [this](const LogletId& id) {
       return watch_ == nullptr || watch_->sweep().Takes(id);
@@ -209,7 +210,7 @@ Task<Status> Node::StartHosts() {
   }
   for (HostedKind& hosted : hosts_) {
     Status started = co_await hosted.host->Start();
-    if (!started.ok()) co_return Annotate(started, "loglets of kind " + hosted.name);
+    if (!started.ok()) co_return Annotate(started, "cannot start loglets of type " + hosted.name);
     hosted.started = true;
   }
   co_return absl::OkStatus();
@@ -234,7 +235,7 @@ void Node::RegisterMethods() {
   dispatcher_.SetPayloadGate([this] {
     if (journal_->QueuedBytes() <= config_.limits.in_flight) return absl::OkStatus();
     return absl::UnavailableError(absl::StrCat("the disk of node ", identity().node.value(),
-                                               " is behind by limits.in_flight"));
+                                               " has a backlog above limits.in_flight"));
   });
   auto tell_members = [this](const rpc::Request& request, rpc::Responder respond) {
     for (NodeId node : DecodeUnreachable(request.header)) load_->Complain(node);
@@ -244,8 +245,8 @@ void Node::RegisterMethods() {
   dispatcher_.Register(kMembersMethod, rpc::Access::kAnybody, std::move(tell_members));
   dispatcher_.Register(kTestimonyMethod, rpc::Access::kNode,
                        [this](const rpc::Request& request, rpc::Responder respond) {
-                         StatusOr<rpc::Message> reply =
-                             absl::UnavailableError("this node watches over nobody yet");
+                         StatusOr<rpc::Message> reply = absl::UnavailableError(
+                             "this node's failure detector has not started yet");
                          if (watch_ != nullptr) reply = watch_->health().Testify(request);
                          respond(std::move(reply));
                        });
@@ -321,7 +322,7 @@ void Node::StartWatch() {
 void Node::Fail(Status why) {
   if (!failure_.ok() || stopping_) return;
   failure_ = std::move(why);
-  log_.Error("cannot go on", {{"reason", failure_}});
+  log_.Error("the node has failed", {{"reason", failure_}});
   changed_.NotifyAll();
 }
 

@@ -83,7 +83,7 @@ std::string Node::CertificateTrouble() const {
     why = Message(error);
   }
   if (why.empty() || left >= consensus::Majority(voters.size())) return "";
-  return "certificates keep this node from a majority: " + why;
+  return "this node cannot reach a majority because of certificate errors: " + why;
 }
 
 rpc::Guard Node::MakeGuard() const {
@@ -143,8 +143,9 @@ keep::KeepOptions Node::MakeKeepOptions() {
     return std::vector<NodeId>(live.begin(), live.end());
   };
   options.report = [log = log_.Component("keeper")](const std::string& name, const Status& why) {
-    if (why.ok()) return log.Info("keeps the log again", {{"log", name}});
-    log.Warning("cannot keep the log", {{"log", name}, {"reason", why}});
+    if (why.ok())
+      return log.Info("retention and archiving of the log have resumed", {{"log", name}});
+    log.Warning("retention or archiving of the log failed", {{"log", name}, {"reason", why}});
   };
   return options;
 }

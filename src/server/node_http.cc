@@ -31,7 +31,8 @@ StatusOr<NodeStatus> StatusShownTo(const HttpRequest& request, const NodePages& 
   if (for_all || !request.secure) return pages.status();
   if (request.who != nullptr) return pages.status_for(*request.who);
   return absl::PermissionDeniedError(
-      "this page needs a certificate of the cluster (curl --cert, --key), or network.http_open");
+      "this endpoint needs a client certificate (curl --cert, --key), unless network.http_open "
+      "lists it");
 }
 
 }  // namespace

@@ -31,7 +31,7 @@ Task<StatusOr<std::unique_ptr<StateFile>>> OpenIdentityFile(env::Env& env, env::
   if (absl::IsDataLoss(file.status())) {
     Status lost = Annotate(file.status(), env.disk().RootName());
     co_return absl::DataLossError(
-        Message(lost) + ": this disk is not to be trusted. Empty the directory, run 'vlogd " +
+        Message(lost) + ": this disk is unsafe to use. Empty the directory, run 'vlogd " +
         "--init' and then, on a node that works, 'vlog replace-disk NODE'");
   }
   co_return std::move(file);
@@ -98,7 +98,7 @@ Task<StatusOr<std::unique_ptr<DataDirectory>>> DataDirectory::Open(env::Env& env
   identity->incarnation = Incarnation(identity->incarnation.value() + 1);
   std::string value = EncodeIdentity(*identity);
   Status counted = co_await (*file)->Write(std::move(value));
-  if (!counted.ok()) co_return Annotate(counted, "the boot number could not be written");
+  if (!counted.ok()) co_return Annotate(counted, "cannot write the node's incarnation number");
   directory->identity_ = *identity;
   directory->file_ = *std::move(file);
   co_return std::move(directory);
@@ -110,8 +110,8 @@ Task<Status> DataDirectory::CheckJournal(std::string name) {
   if (names.ok() && !names->empty()) co_return absl::OkStatus();
   if (!names.ok() && !absl::IsNotFound(names.status())) co_return names.status();
   co_return absl::DataLossError(
-      env_.disk().RootName() + "/" + name + " is gone, and with it all that this node stored and " +
-      "promised. If it lies elsewhere, put it back. If it is lost, empty the directory, run " +
+      env_.disk().RootName() + "/" + name + " is missing, with all of this node's records and " +
+      "votes. If it was moved, move it back. If it is lost, empty the directory, run " +
       "'vlogd --init' and then, on a node that works, 'vlog replace-disk NODE'");
 }
 
@@ -121,7 +121,7 @@ Task<Status> DataDirectory::NoteJournal() {
   next.has_journal = true;
   std::string value = EncodeIdentity(next);
   Status written = co_await file_->Write(std::move(value));
-  if (!written.ok()) co_return Annotate(written, "the identity could not be written");
+  if (!written.ok()) co_return Annotate(written, "cannot write the node's identity file");
   identity_ = std::move(next);
   co_return absl::OkStatus();
 }

@@ -60,7 +60,7 @@ StatusOr<NodeIdentity> DecodeIdentity(std::string_view data) {
   Decoder in(data);
   uint32_t magic = in.Fixed<uint32_t>();
   uint32_t version = in.Fixed<uint32_t>();
-  if (!in.ok() || magic != kMagic) return absl::DataLossError("is no identity of a node");
+  if (!in.ok() || magic != kMagic) return absl::DataLossError("is not a node identity file");
   if (version != kFormatVersion) {
     return absl::InvalidArgumentError(absl::StrCat(
         "has format version ", version, ", and this program knows only ", kFormatVersion,
@@ -103,14 +103,13 @@ Status HasIdentity(const std::vector<std::string>& names, const std::string& dir
     return absl::DataLossError(
         directory + " holds files (" + Listed(others) + ") and no identity: it is not the data " +
         "directory of a node, or its identity was lost. Check node.data_dir. If it is the right " +
-        "one, this disk is not to be trusted: empty it, run 'vlogd --init' and then, on a node " +
+        "one, this disk is unsafe to use: empty it, run 'vlogd --init' and then, on a node " +
         "that works, 'vlog replace-disk NODE'");
   }
   return absl::NotFoundError(
       directory + " is empty. Check node.data_dir, and that its disk is mounted. For a node that " +
       "never ran, format it with 'vlogd --init'. If a disk was lost or wiped, do that too, and " +
-      "then, on a node that works, run 'vlog replace-disk NODE', so that the others stop "
-      "counting " +
+      "then, on a node that works, run 'vlog replace-disk NODE', so that the others stop relying " +
       "on what it held");
 }
 
@@ -123,10 +122,10 @@ Status MatchIdentity(const NodeIdentity& found, const ExpectedIdentity& expected
         directory, DescribeIdentity(found), expected.cluster->value()));
   }
   if (expected.node != found.node) {
-    return absl::InvalidArgumentError(absl::StrFormat(
-        "%s belongs to %s, and node.id is %d: check node.id and node.data_dir; a disk never "
-        "changes its node",
-        directory, DescribeIdentity(found), expected.node.value()));
+    return absl::InvalidArgumentError(
+        absl::StrFormat("%s belongs to %s, and node.id is %d: check node.id and node.data_dir; the "
+                        "node ID of a data directory cannot be changed",
+                        directory, DescribeIdentity(found), expected.node.value()));
   }
   return absl::OkStatus();
 }

@@ -64,8 +64,8 @@ std::string FitOpenFiles(uint64_t files, NodeConfig* config) {
   limits.http_connections =
       std::min<uint64_t>(limits.http_connections, std::max<uint64_t>(left / 8, 1));
   limits.connections = std::min<uint64_t>(limits.connections, left - limits.http_connections);
-  return absl::StrCat("only ", files, " files may be open, ", wanted,
-                      " are wanted: limits.connections is lowered to ", limits.connections,
+  return absl::StrCat("the open file limit is ", files, ", but ", wanted,
+                      " are needed: limits.connections is lowered to ", limits.connections,
                       " and limits.http_connections to ", limits.http_connections,
                       "; raise the limit ('ulimit -n', LimitNOFILE)");
 }

@@ -54,13 +54,13 @@ Task<void> Node::TellReached() {
 Task<void> Node::KeepMemory() {
   Status kept = co_await memory_.Keep();
   if (!kept.ok() && !absl::IsCancelled(kept)) {
-    Fail(Annotate(kept, "what the node knows of the others cannot be kept"));
+    Fail(Annotate(kept, "cannot save the incarnations of other nodes in the file 'peers'"));
   }
 }
 
 Task<void> Node::RefuseForGood(Status why) {
   Status noted = co_await lives_->Refuse(Message(why));
-  if (!noted.ok()) log_.Error("the disk does not remember that it is old", {{"reason", noted}});
+  if (!noted.ok()) log_.Error("cannot record that this disk is stale", {{"reason", noted}});
 }
 
 }  // namespace vlog::server

@@ -60,7 +60,7 @@ std::string Node::Unreached() const {
 Task<void> Node::WatchJournal() {
   uint8_t late_looks = 0;
   while (!stopping_ && failure_.ok()) {
-    if (!journal_->status().ok()) Fail(Annotate(journal_->status(), "the journal has stopped"));
+    if (!journal_->status().ok()) Fail(Annotate(journal_->status(), "the journal has failed"));
     load_->Look();
     const Instant due = env_.scheduler().Now() + kJournalWatch;
     Status waited = co_await changed_.Wait(due);
@@ -84,8 +84,9 @@ Task<void> Node::WatchDisk() {
     StatusOr<uint64_t> free = co_await env_.disk().FreeBytes();
     if (free.ok()) disk_free_ = *free;
     bool full = !journal_->full().ok();
-    if (full && !was_full) log_.Error("refuses records", {{"reason", FullDiskText(disk_free_)}});
-    if (was_full && !full) log_.Info("has room for records again");
+    if (full && !was_full)
+      log_.Error("the disk is full; rejecting appends", {{"reason", FullDiskText(disk_free_)}});
+    if (was_full && !full) log_.Info("the disk has free space again; accepting appends");
     was_full = full;
     Instant next = env_.scheduler().Now() + kDiskWatch;
     Status waited;
@@ -100,9 +101,9 @@ Task<void> Node::WatchComplaints() {
   while (!stopping_ && failure_.ok()) {
     std::string unreached = Unreached();
     if (unreached != told && !unreached.empty()) {
-      log_.Warning("others cannot reach this node", {{"reason", unreached}});
+      log_.Warning("other nodes cannot reach this node", {{"reason", unreached}});
     } else if (unreached != told) {
-      log_.Info("others reach this node");
+      log_.Info("other nodes can reach this node again");
     }
     told = std::move(unreached);
     if (tls_watch_ != nullptr && env_.scheduler().Now() >= next_look) {

@@ -68,13 +68,13 @@ Status Node::ApplySettings() {
 
   if (env::RealDisk* disk = env_.disk().real(); disk != nullptr && config_.storage.io != "thread") {
     auto failed = [log = log_](const Status& why) {
-      log.Warning("writes the journal without io_uring until the next start", {{"reason", why}});
+      log.Warning("writing the journal without io_uring until the next start", {{"reason", why}});
     };
     auto ring = env::NewUring(env_.scheduler().executor(), std::move(failed));
     if (ring.ok()) {
       disk->UseRing(*std::move(ring));
     } else {
-      log_.Info("writes the journal without io_uring", {{"reason", ring.status()}});
+      log_.Info("writing the journal without io_uring", {{"reason", ring.status()}});
     }
   }
   env::RealNetwork* network = env_.network().real();
@@ -89,7 +89,7 @@ Status Node::ApplySettings() {
   StatusOr<std::shared_ptr<env::TlsSecurity>> security = OpenCertificates(&config_, &warnings);
   VLOG_RETURN_IF_ERROR(security);
   for (const std::string& each : warnings) {
-    log_.Warning("the configuration is unusual", {{"what", each}});
+    log_.Warning("configuration warning", {{"what", each}});
   }
   if (*security == nullptr) return absl::OkStatus();
   network->Protect(*security);
@@ -111,13 +111,13 @@ Task<Status> Node::LinkEngine() {
 
 void Node::Reload(const StatusOr<LoadedConfig>& fresh) {
   if (!fresh.ok()) {
-    log_.Warning("the configuration cannot be read again", {{"reason", fresh.status()}});
+    log_.Warning("cannot reload the configuration", {{"reason", fresh.status()}});
   } else if (std::string changed = ChangedSettings(given_, fresh->config); !changed.empty()) {
     log_.Warning("changed settings need a restart", {{"settings", changed}});
   }
   if (fresh.ok() && config_.stores != fresh->config.stores) {
     config_.stores = fresh->config.stores;
-    log_.Info("uses the changed stores", {{"stores", uint64_t{config_.stores.size()}}});
+    log_.Info("reloaded the object store settings", {{"stores", uint64_t{config_.stores.size()}}});
   }
   if (tls_watch_ == nullptr) return;
   if (fresh.ok()) tls_watch_->Reconfigure(fresh->config);
@@ -133,7 +133,7 @@ Task<Status> Node::ServePages() {
   if (served.ok()) co_return served;
   served = Annotate(served, "network.http = " + config_.network.http);
   if (needs_default_http_ || config_.network.http != DefaultOf("network.http")) co_return served;
-  log_.Warning("serves no pages", {{"reason", served}});
+  log_.Warning("cannot serve the HTTP endpoints", {{"reason", served}});
   co_return absl::OkStatus();
 }
 

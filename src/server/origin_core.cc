@@ -38,7 +38,7 @@ OriginVerdict TakeSettled(NodeId from, const std::map<NodeId, OriginAnswer>& ans
     const std::vector<Replica>& other = answer.origin.first_acceptors;
     if (other.empty() || other == list) continue;
     return Conflict(absl::StrCat("nodes ", from.value(), " and ", node.value(),
-                                 " began two clusters with one id, of nodes ",
+                                 " formed two clusters with the same ID, of nodes ",
                                  Listed(NodesOf(list)), " and of nodes ", Listed(NodesOf(other)),
                                  ": empty the directory of the one that is wrong, correct its "
                                  "peers and format it again"));
@@ -86,7 +86,7 @@ OriginVerdict SettleOrigin(const Replica& self, const std::vector<NodeId>& confi
   if (!missing.empty()) return Wait("waiting for the first start of node " + Listed(missing));
   if (configured.front() != self.node) {
     return Wait(absl::StrCat("waiting for node ", configured.front().value(),
-                             " to settle who votes first"));
+                             " to choose the initial voters"));
   }
   verdict.settled_here = true;
   return verdict;

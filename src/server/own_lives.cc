@@ -8,7 +8,7 @@ namespace {
 // So the record always fits the room that the file has from the start, on a full disk too.
 constexpr size_t kMostRefusedBytes = 1000;
 constexpr char kAdvice[] =
-    ": this disk is not to be trusted. Empty the directory, run 'vlogd --init' and then, on a node "
+    ": this disk is unsafe to use. Empty the directory, run 'vlogd --init' and then, on a node "
     "that works, 'vlog replace-disk NODE'";
 
 }  // namespace
@@ -28,17 +28,17 @@ Task<StatusOr<std::unique_ptr<OwnLives>>> OwnLives::Open(env::Env& env) {
       co_await storage::StateFile::Open(env, kLivesFile, env::OpenMode::kReadWrite);
   if (absl::IsNotFound(file.status())) co_return std::move(lives);
   if (absl::IsDataLoss(file.status()))
-    co_return absl::DataLossError(name + " is damaged" + kAdvice);
+    co_return absl::DataLossError(name + " is corrupt" + kAdvice);
   VLOG_CO_RETURN_IF_ERROR(file);
   StatusOr<LivesRecord> record = DecodeLives((*file)->value());
   if (absl::IsDataLoss(record.status()))
-    co_return absl::DataLossError(name + " is damaged" + kAdvice);
+    co_return absl::DataLossError(name + " is corrupt" + kAdvice);
   if (!record.ok()) co_return Annotate(record.status(), name);
   bool stale = record->refused.find(kRefusedAsStale) != std::string::npos;
   if (!record->refused.empty() && !(stale && lives->without_peers_)) {
     const char* how = stale ? " was refused as stale" : " was refused for good";
     co_return absl::DataLossError(env.disk().RootName() + how +
-                                  " in an earlier life: " + record->refused);
+                                  " in an earlier run: " + record->refused);
   }
   lives->record_ = *std::move(record);
   lives->file_ = *std::move(file);

@@ -142,7 +142,7 @@ Task<void> Scrubber::Step() {
 void Scrubber::NoteFailure(const Status& why) {
   if (absl::IsInternal(why)) options_.fail(why);
   if (++failures_ < kScrubAttempts) return;
-  if (MayLog()) log_.Error("skips what it cannot read", {{"reason", why}});
+  if (MayLog()) log_.Error("the scrubber skipped data that it cannot read", {{"reason", why}});
   status_.problem = Message(why);
   failures_ = 0;
   pass_->Skip();
@@ -162,7 +162,7 @@ Task<void> Scrubber::EndPass() {
   Instant deadline = Now() + kCheckpointPatience;
   while (journal_.rewrites_checkpoints() && !stopping_ && status_.problem.empty()) {
     Status slept = co_await env_.scheduler().Sleep(kScrubTick / 50);
-    if (!slept.ok() || Now() >= deadline) status_.problem = "it cannot write new checkpoints";
+    if (!slept.ok() || Now() >= deadline) status_.problem = "cannot write new journal checkpoints";
   }
   Review();
   record_.finished = record_.begun;
@@ -197,7 +197,7 @@ void Scrubber::NoteDamage(const storage::Damage& damage) {
   ++(damage.file.empty() ? bad_ranges_ : status_.found);
   if (!MayLog()) return;
   if (!damage.file.empty())
-    return log_.Error("rewrites a corrupt journal file", {{"file", damage.file}});
+    return log_.Error("rewriting a corrupt journal file", {{"file", damage.file}});
   log_.Warning(
       "a journal file has corrupt bytes",
       {{"file", damage.data_file}, {"from", damage.begin.offset}, {"to", damage.end.offset}});
@@ -220,7 +220,7 @@ void Scrubber::Review() {
     if (loglets::HoldingsOf(streams, remains).corrupt.empty()) continue;
     unrepaired.emplace(id->log, id->segment);
     if (remains.size() > loglets::on_nodes::kMostPatches)
-      verdict = "one of its replicas is corrupt again and again";
+      verdict = "one of its replicas has become corrupt too many times";
   }
   if (!lost_file_.empty())
     verdict = "its file " + lost_file_ + " is missing or corrupt, so it cannot start again";

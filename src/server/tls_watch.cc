@@ -79,9 +79,9 @@ StatusOr<std::shared_ptr<env::TlsSecurity>> OpenCertificates(NodeConfig* config,
   config->cluster.id = cluster;
   StatusOr<env::Address> listen = ParseAddress(config->network.listen);
   if (listen.ok() && !IsLoopback(*listen) && HasFile(dir, env::kAuthorityKeyFile)) {
-    warnings->push_back(dir + " holds " + env::kAuthorityKeyFile +
-                        ", with which anybody can make certificates: keep it on a machine that "
-                        "serves nobody");
+    warnings->push_back(
+        dir + " holds " + env::kAuthorityKeyFile +
+        ", with which anybody can issue certificates: move it to a machine that runs no node");
   }
   return security;
 }
@@ -114,8 +114,8 @@ std::vector<TlsWatch::Problem> TlsWatch::Problems() const {
   auto check = [&](const std::string& name, WallTime begins, WallTime ends) {
     int64_t left = ends.unix_millis - now.unix_millis;
     if (left > std::min(Millis(kWarnBefore), (ends.unix_millis - begins.unix_millis) / 3)) return;
-    problems.push_back({"the certificate of " + name + (left > 0 ? " ends at " : " ended at ") +
-                            env::DateText(ends) +
+    problems.push_back({"the certificate of " + name +
+                            (left > 0 ? " expires at " : " expired at ") + env::DateText(ends) +
                             "; 'vlog cert make' renews it, then copy ca.crt, " + options.pair +
                             ".crt and " + options.pair + ".key to " + options.folder,
                         left <= 0});
@@ -125,8 +125,8 @@ std::vector<TlsWatch::Problem> TlsWatch::Problems() const {
   check("ca", FirstAuthority().begins, FirstAuthority().ends);
   if (security_->mode() == Mode::kBoth) {
     problems.push_back(
-        {"tls.mode is \"both\": whoever comes without a certificate may do everything; "
-         "once all have one, set \"required\" and send SIGHUP"});
+        {"tls.mode is \"both\": peers without a certificate have full access; once all have one, "
+         "set \"required\" and send SIGHUP"});
   }
   return problems;
 }
@@ -144,8 +144,9 @@ void TlsWatch::Look(bool now) {
     int64_t pause = Millis(std::chrono::hours(problem.urgent ? 1 : 24));
     auto last = told_.find(problem.text);
     bool due = last == told_.end() || time.unix_millis - last->second.unix_millis >= pause;
-    if (due && problem.urgent) log_.Error("a certificate has ended", {{"advice", problem.text}});
-    if (due && !problem.urgent) log_.Warning("certificates need care", {{"advice", problem.text}});
+    if (due && problem.urgent) log_.Error("a certificate has expired", {{"advice", problem.text}});
+    if (due && !problem.urgent)
+      log_.Warning("the TLS configuration needs attention", {{"advice", problem.text}});
     told[problem.text] = due ? time : last->second;
   }
   told_ = std::move(told);
@@ -155,7 +156,7 @@ void TlsWatch::Look(bool now) {
 void TlsWatch::TellRefusals() {
   for (const auto& [what, times] : security_->TakeRefusals()) {
     log_.Component("audit").Always(
-        LogLevel::kWarning, "no protected connection comes about",
+        LogLevel::kWarning, "TLS handshake failed",
         {{"peer", what.first}, {"times", times}, {"reason", what.second}});
   }
 }

@@ -62,14 +62,14 @@ class Nodes(Rig):
     def test_an_expired_leader_serves_during_the_grace(self) -> None:
         self.led_by_node_1()
         self.expire_node_1()
-        self.await_readiness(200, "ok, but the certificate of node/1 ended at")
+        self.await_readiness(200, "ok, but the certificate of node/1 expired at")
         self.check_logs_go_on()
-        self.assertIn("node 1: the certificate of node/1 ended at", self.vlog("status"))
+        self.assertIn("node 1: the certificate of node/1 expired at", self.vlog("status"))
 
     def test_an_expired_leader_is_replaced_after_the_grace(self) -> None:
         self.led_by_node_1("--tls-grace", "0")
         self.expire_node_1()
-        self.await_readiness(503, "ended at")
+        self.await_readiness(503, "expired at")
         self.check_logs_go_on()
         self.assertIn("2 of 3 voters serve", self.vlog("status"))
         self.vlog("cert", "make", self.certs)
@@ -110,7 +110,7 @@ class Nodes(Rig):
         for name in ("node-1.crt", "node-1.key"):
             shutil.copy(self.path("new", name), self.path("own", name))
         self.reload()
-        self.await_readiness(503, "certificates keep this node from a majority")
+        self.await_readiness(503, "cannot reach a majority because of certificate errors")
         self.check_logs_go_on()
 
     def test_a_reload_keeps_the_old_certificate_if_the_new_one_is_unusable(self) -> None:

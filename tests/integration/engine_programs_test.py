@@ -140,7 +140,7 @@ class Cases:
         self.assertIn("initialized already", self.vlog("engine", "init", code=1))
         self.assertIn("not initialized", self.vlog("--engine", self.url + "2", "append", "x", code=1))
         self.assertIn("no nodes are attached", self.vlog("drain", "1", code=1))
-        self.assertIn("is no setting", self.vlog("--engine-config", self.config(usr="a"), "logs", code=2))
+        self.assertIn("is not a setting", self.vlog("--engine-config", self.config(usr="a"), "logs", code=2))
 
         log = self.store(engine_config=self.config(max_segment_bytes="2MiB")).log("default")
         large = bytes(range(256)) * 3500

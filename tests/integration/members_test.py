@@ -143,9 +143,9 @@ class Members(embedding_rig.Rig):
 
     def test_wrong_options_create_nothing(self):
         good = {"id": 1, "peers": self.peers, "directory": self.path("data"), "init": True}
-        for wrong, text in (({"id": 4}, "not among them"), ({"peers": "127.0.0.1:1"}, "node's ID"),
+        for wrong, text in (({"id": 4}, "not among them"), ({"peers": "127.0.0.1:1"}, "a node ID"),
                             ({"peers": "1=127.0.0.1:1,1=127.0.0.1:2"}, "twice"),
-                            ({"replace_disk": True}, "set one"), ({"directory": ""}, "no name"),
+                            ({"replace_disk": True}, "set one"), ({"directory": ""}, "not be empty"),
                             ({"settings": {"limit.record": 1}}, "no 'limit.record'"),
                             ({"settings": {"limits.record": "big"}}, "limits.record"),
                             ({"certificates": self.folder}, "vlog cert make"),

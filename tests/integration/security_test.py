@@ -68,11 +68,11 @@ class Security(fixture.Cluster):
         ours = self.certs
         self.certs = os.path.join(self.folder, "others")
         self.vlog("cert", "make", self.certs)
-        self.assertIn("no authority in ca.crt vouches for it", self.run_vlog("tail", code=1)[1])
+        self.assertIn("no CA in ca.crt signed it", self.run_vlog("tail", code=1)[1])
         with open(os.path.join(ours, "ca.crt")) as known:
             with open(os.path.join(self.certs, "ca.crt"), "a") as file:
                 file.write(known.read())
-        self.assertRegex(self.run_vlog("tail", code=1)[1], "is for cluster|no authority in ca.crt")
+        self.assertRegex(self.run_vlog("tail", code=1)[1], "is for cluster|no CA in ca.crt")
 
     def test_a_new_pair_is_used_without_a_restart(self) -> None:
         self.start(1, tls=True)
@@ -103,7 +103,7 @@ class Security(fixture.Cluster):
             self.append(VLOG_CERTS="")
         self.append()
         status, _ = self.run_vlog("status", VLOG_CERTS="")
-        self.assertIn('tls.mode is "both": whoever comes without a certificate may do', status)
+        self.assertIn('tls.mode is "both": peers without a certificate have full access', status)
         self.assertIn("takes connections without a certificate, from ", status)
         self.configure("required")
         for node in self.nodes:
@@ -133,7 +133,7 @@ class Security(fixture.Cluster):
     def test_a_client_with_a_certificate_is_told_by_a_plain_node(self) -> None:
         self.start(1)
         self.vlog("cert", "make", self.certs, "--cluster-id", self.cluster)
-        self.assertIn("knows no certificates", self.run_vlog("tail", code=1)[1])
+        self.assertIn("does not use TLS", self.run_vlog("tail", code=1)[1])
 
     def test_a_thousand_clients_with_a_bad_certificate_hold_up_nobody(self) -> None:
         self.start(3, tls=True)
@@ -159,7 +159,7 @@ class Security(fixture.Cluster):
             for _ in range(5):
                 self.append()
             for answer in answers:
-                self.assertIn(b"no authority in ca.crt vouches for it", answer)
+                self.assertIn(b"no CA in ca.crt signed it", answer)
         self.check_all()
         chain = self.run_vlog("chain", "--format", "json")[0]
         self.assertEqual(len(json.loads(chain)["segments"]), 1, "no sequencer was replaced")
@@ -193,7 +193,7 @@ class Security(fixture.Cluster):
         plain = http.client.HTTPConnection("127.0.0.1", port, timeout=PATIENCE)
         plain.request("GET", "/livez")
         answer = plain.getresponse()
-        self.assertEqual((answer.status, answer.read()), (400, b"only HTTPS is spoken here\n"))
+        self.assertEqual((answer.status, answer.read()), (400, b"this endpoint requires HTTPS\n"))
 
     def test_rules_say_who_may_do_what(self) -> None:
         self.start(1, tls=True)
@@ -227,7 +227,7 @@ class Security(fixture.Cluster):
         self.assertIn("is not a name", self.run_vlog("cert", "client", "a b", code=2)[1])
         self.assertIn("where are the certificates?",
                       self.run_vlog("cert", "client", "a", code=2, VLOG_CERTS="")[1])
-        self.assertIn("holds the authority of cluster",
+        self.assertIn("holds the CA of cluster",
                       self.run_vlog("cert", "make", self.certs, "--cluster-id", "0" * 15 + "1",
                                     code=1)[1])
         # The key stays where the request was made.

@@ -65,7 +65,7 @@ class Cluster(fixture.Cluster):
         with open(config, "w") as file:
             file.write(text)
         moved.start()
-        moved.await_log("others cannot reach this node")
+        moved.await_log("other nodes cannot reach this node")
         words = re.compile(r"^ok, but nodes 1, 3 do not reach it \(%s: .*\): it is at %s now" %
                            (re.escape(old), re.escape(new)))
         poll(lambda: words.search(moved.get("/healthz")[1]), lambda: moved.get("/healthz")[1])
@@ -98,7 +98,7 @@ class Cluster(fixture.Cluster):
             node.start()
         for node, others in zip(nodes, ("2, 3", "1, 3", "1, 2")):
             node.await_log("level=error .*has not joined .* and nodes %s are not" % others)
-            self.assertIn("again with --cluster-id", node.log())
+            self.assertIn("run 'vlogd --init --cluster-id ID'", node.log())
             self.assertIn("and nodes %s are not" % others, node.get("/healthz")[1])
         # As it says.
         for node in nodes[1:]:
@@ -201,7 +201,7 @@ class Directories(fixture.Cluster):
         shutil.rmtree(os.path.join(first.directory, "journal"))
         first.start()
         self.assertEqual(first.wait(), 1)
-        self.assertIn("journal is gone", first.log())
+        self.assertIn("journal is missing", first.log())
         shutil.copytree(os.path.join(second.directory, "journal"),
                         os.path.join(first.directory, "journal"))
         first.start()
@@ -224,7 +224,7 @@ class Directories(fixture.Cluster):
         os.rename(copy, second.directory)
         second.start()
         self.assertEqual(second.wait(), 1)
-        self.assertIn("cannot go on", second.log())
+        self.assertIn("the node has failed", second.log())
         self.assertIn("an old copy", second.log())
         self.assertIn("'vlog replace-disk 2'", second.log())
         self.assertGreater(first.metric("vlog_rpc_refused_handshakes_total"), 0)
@@ -234,7 +234,7 @@ class Directories(fixture.Cluster):
                 first.stop()
             second.start()
             self.assertEqual(second.wait(), 1)
-            self.assertIn("refused as stale in an earlier life", second.log())
+            self.assertIn("refused as stale in an earlier run", second.log())
 
     def test_a_copy_beside_the_original_ends_and_the_original_goes_on(self):
         first, second, third = self.start(3)

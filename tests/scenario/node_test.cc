@@ -171,7 +171,7 @@ TEST_CASE("Node: a journal that is gone is not taken for a new one") {
   cluster.Start(2);
   REQUIRE(cluster.RunUntil([&] { return !cluster.StartError(2).ok(); }));
   CHECK(absl::IsDataLoss(cluster.StartError(2)));
-  CHECK(Message(cluster.StartError(2)).find("journal is gone") != std::string::npos);
+  CHECK(Message(cluster.StartError(2)).find("journal is missing") != std::string::npos);
 }
 
 TEST_CASE("Node: one on an old copy of its disk is refused before it serves anybody") {
@@ -207,7 +207,8 @@ TEST_CASE("Node: one that starts alone serves once a majority answers, and says 
   REQUIRE(cluster.node(1) != nullptr);
   CHECK(cluster.node(1)->status().state == NodeState::kJoining);
   CHECK(cluster.node(1)->status().problem ==
-        "only 1 of 3 nodes answer; it serves once most of them, or of its cluster's 3 voters, do");
+        "waiting for a quorum: only 1 of 3 nodes answer; a majority of them, or of the cluster's 3 "
+        "voters, is needed");
   auto client = cluster.NewClient("c1");
   REQUIRE(cluster.Connect(*client).ok());
   StatusOr<metastore::Versioned> read = cluster.Read(*client);
@@ -305,7 +306,8 @@ TEST_CASE("Node: a failed sync ends the node, and the others go on") {
   CHECK_FALSE((*failed)->ok());
   CHECK(cluster.node(3)->status().state == NodeState::kFailed);
   CHECK_FALSE(cluster.node(3)->status().journal.problem.empty());
-  CHECK(cluster.log().find("level=error component=n3 msg=\"cannot go on\"") != std::string::npos);
+  CHECK(cluster.log().find("level=error component=n3 msg=\"the node has failed\"") !=
+        std::string::npos);
   CHECK_FALSE(cluster.Stop(3).ok());
   CHECK(cluster.Write(*client, "two", 1).ok());
   cluster.Start(3);
@@ -350,11 +352,11 @@ TEST_CASE("Node: one that the others do not get through to says so, until they d
   REQUIRE(cluster.RunUntil([&] { return unreached() != ""; }));
   cluster.RunFor(std::chrono::seconds(5));
   CHECK(unreached() ==
-        "nodes 1, 3 do not reach it (n2:7400: refused): look at network.listen, network.advertise "
-        "and the firewalls on the way");
+        "nodes 1, 3 do not reach it (n2:7400: refused): check network.listen, network.advertise "
+        "and any firewalls between the nodes");
   CHECK(cluster.node(2)->status().state == NodeState::kServing);
   CHECK(cluster.node(1)->status().unreached == "");
-  CHECK(cluster.log().find("others cannot reach this node") != std::string::npos);
+  CHECK(cluster.log().find("other nodes cannot reach this node") != std::string::npos);
   cluster.fabric.HealAll();
   CHECK(cluster.RunUntil([&] { return unreached() == ""; }));
 }

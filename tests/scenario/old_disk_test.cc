@@ -88,7 +88,7 @@ TEST_CASE("Old disk: one that is put back to a moment of its newest life is refu
   cluster.Start(1);
   Status refused = StartUntilOver(cluster, 3);
   CHECK(absl::IsDataLoss(refused));
-  CHECK(Says(refused, "refused as stale in an earlier life"));
+  CHECK(Says(refused, "refused as stale in an earlier run"));
   cluster.Crash(3);
   cluster.SwapDisk(3, std::move(real));
   CHECK(StartUntilOver(cluster, 3).ok());

@@ -24,8 +24,8 @@ TEST_CASE("Complaints: they count once they have lasted, and while they are fres
   }
   complaints.Note(NodeId(1), InVain("a:2"), At(105));
   CHECK(complaints.Text("a:2", "", At(105)) ==
-        "node 1 does not reach it (a:2: refused): look at network.listen, network.advertise and "
-        "the firewalls on the way");
+        "node 1 does not reach it (a:2: refused): check network.listen, network.advertise and "
+        "any firewalls between the nodes");
   CHECK(complaints.Text("a:9", "", At(105)) ==
         "node 1 does not reach it (a:2: refused): it is at a:9 now; correct its address in their "
         "configuration and start them again");
@@ -52,8 +52,9 @@ TEST_CASE("Complaints: a name that means loopback is a reason until somebody get
 TEST_CASE("Complaints: whoever listens on loopback by a host's name is told, nobody else") {
   env::Address loopback{"127.0.1.1", 7400};
   CHECK(NameOfLoopback({"db1", 7400}, loopback) ==
-        "only programs on this machine reach it, for db1 means 127.0.1.1 here: set network.listen "
-        "to an address of the network, or to 0.0.0.0:7400 and network.advertise to the name");
+        "it is reachable only from this machine, because db1 resolves to 127.0.1.1 here: set "
+        "network.listen "
+        "to a non-loopback address, or to 0.0.0.0:7400 and network.advertise to the name");
   CHECK(NameOfLoopback({"db1", 7400}, {"::1", 7400}) != "");
   CHECK(NameOfLoopback({"db1", 7400}, {"10.0.0.1", 7400}) == "");
   for (const char* asked_for : {"127.0.1.1", "127.1", "localhost", "ip6-localhost", "::1"}) {

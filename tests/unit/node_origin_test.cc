@@ -90,7 +90,7 @@ TEST_CASE("Origin: two lists in one cluster are reported and none is taken") {
   Answers answers{{NodeId(1), Settled(10, {R(1, 10), R(2, 20)})},
                   {NodeId(2), Settled(20, {R(2, 20), R(3, 30)})}};
   OriginVerdict verdict = SettleOrigin(R(3, 30), kThree, answers);
-  Says(verdict, "nodes 1 and 2 began two clusters");
+  Says(verdict, "nodes 1 and 2 formed two clusters");
   CHECK(verdict.conflict);
 }
 

@@ -88,7 +88,7 @@ TEST_CASE("Own lives: a disk that was refused for good says so at each later sta
     m.PowerCut();
     Status refused = m.Open();
     CHECK(absl::IsDataLoss(refused));
-    CHECK(Message(refused).find("refused for good in an earlier life: it is old") !=
+    CHECK(Message(refused).find("refused for good in an earlier run: it is old") !=
           std::string::npos);
   }
 }

@@ -211,7 +211,7 @@ TEST_CASE("Config: a key that does not exist is refused with its place and what 
            {"[limits]\nbananas = 1\n", "n.toml:4:1: there is no setting limits.bananas"},
            {"[storage]\nsegment_size.x = \"8MiB\"\n", "must be a size from 4MiB to 4GiB"},
            {"[[peers]]\nid = 2\nadress = \"a:1\"\naddress = \"a:1\"\n",
-            "n.toml:5:1: a peer has no adress; did you mean address?"},
+            "n.toml:5:1: a peer has no setting adress; did you mean address?"},
            {"[[network]]\nlisten = \"a:1\"\n", "network is a table: write [network]"},
            {"[peers]\nid = 2\n", "peers is a list of tables: write [[peers]]"},
            {"[[peer]]\nid = 2\n", "there is no setting peer"},
@@ -244,10 +244,10 @@ TEST_CASE("Config: a value of another type or out of range is refused with what 
            {"[timeouts]\nkeep_alive = \"0s\"\n", "is not a duration from 1ms to 1h"},
            {"[timeouts]\nkeep_alive = \"99999999999999h\"\n", "is too large"},
            {"[limits]\nconnections = \"many\"\n",
-            "must be a whole number from 8 to 1000000, without quotes; this is a text"},
+            "must be a whole number from 8 to 1000000, without quotes; this is a string"},
            {"[limits]\nconnections = -1\n", "\"-1\" is not a whole number"},
            {"[limits]\nconnections = 7\n", "\"7\" is not a whole number from 8 to 1000000"},
-           {"[limits]\nconnections = 1e3\n", "this is a number with a point"},
+           {"[limits]\nconnections = 1e3\n", "this is a floating-point number"},
            {"[limits]\nconnections = true\n", "this is true or false"},
            {"[limits]\nrecord = \"1MB\"\n", "one of B, KiB, MiB, GiB"},
            {"[limits]\nrecord = [\"1MiB\"]\n", "this is a list"},
@@ -263,7 +263,7 @@ TEST_CASE("Config: a value of another type or out of range is refused with what 
            {"[network]\nadvertise = \"a:0\"\n", "is not an address that others can connect to"},
            {"[network]\nadvertise = \"0.0.0.0:1\"\n", "others can connect to"},
            {"[cluster]\nid = \"12\"\n", "\"12\" is not an id: 16 hexadecimal digits"},
-           {"[cluster]\nid = \"0000000000000000\"\n", "zero names no cluster"},
+           {"[cluster]\nid = \"0000000000000000\"\n", "it must not be zero"},
            {"[cluster]\nname = \"a b\"\n", "\"a b\" is not a name"},
            {"[cluster]\nname = \"\"\n", "is not a name"},
            {"[storage]\nsegment_size = \"1MiB\"\n", "is not a size from 4MiB to 4GiB"},
@@ -331,7 +331,7 @@ TEST_CASE("Config: malformed files are refused with their place, whatever is in 
     CHECK(complaint.rfind("n.toml:", 0) == 0);
   }
   CHECK(Complaint("[node]\nid = 1\nid = 2\n").rfind("n.toml:3:", 0) == 0);
-  CHECK(Complaint("# one\n[node]\nid = 1\n[!]\n").rfind("n.toml:4:1: this is no TOML", 0) == 0);
+  CHECK(Complaint("# one\n[node]\nid = 1\n[!]\n").rfind("n.toml:4:1: invalid TOML", 0) == 0);
   CHECK(Complaint(std::string(2'000'000, '#')).find("is longer than") != std::string::npos);
 }
 
@@ -368,10 +368,10 @@ TEST_CASE("Config: a variable that is no setting is only told, and others are no
   REQUIRE(loaded.ok());
   REQUIRE(loaded->warnings.size() == 2);
   CHECK(loaded->warnings[0] ==
-        "the environment variable VLOG_NODE_NAM is no setting; did you mean VLOG_NODE_NAME?");
+        "the environment variable VLOG_NODE_NAM matches no setting; did you mean VLOG_NODE_NAME?");
   CHECK(Load(kLeast, {{"VLOG_DIR", "d"}, {"VLOG_CLUSTER", "a:1"}})->warnings.empty());
   CHECK(Load(kLeast + "[new_logs]\nreplicas = 3\n")->warnings.size() == 1);  // on one node
-  CHECK(loaded->warnings[1] == "the environment variable VLOG_SERVICE_PORT_WEB is no setting");
+  CHECK(loaded->warnings[1] == "the environment variable VLOG_SERVICE_PORT_WEB matches no setting");
   // What Kubernetes sets for a service of the name VLOG gets one line.
   loaded = Load(kLeast, {{"VLOG_SERVICE_HOST", "10.96.0.7"},
                          {"VLOG_SERVICE_PORT", "7400"},
@@ -380,7 +380,7 @@ TEST_CASE("Config: a variable that is no setting is only told, and others are no
   REQUIRE(loaded.ok());
   REQUIRE(loaded->warnings.size() == 1);
   CHECK(loaded->warnings[0] ==
-        "the environment variable VLOG_NODE_PORT and 3 more are no settings");
+        "the environment variable VLOG_NODE_PORT and 3 more match no setting");
 }
 
 TEST_CASE("Config: new logs are only of kinds that the program has") {
@@ -390,11 +390,11 @@ TEST_CASE("Config: new logs are only of kinds that the program has") {
   for (auto [kind, complaint] : std::initializer_list<std::pair<std::string, std::string>>{
            {"raft", ""},
            {"rat",
-            "n.toml:4:8: new_logs.kind is \"rat\", and there is no such kind of loglet; did "
+            "n.toml:4:8: new_logs.kind is \"rat\", which is not a loglet type; did "
             "you mean \"raft\"?"},
            {"marker",
-            "n.toml:4:8: new_logs.kind is \"marker\", and there is no such kind of "
-            "loglet; there are: sequencer, raft"}}) {
+            "n.toml:4:8: new_logs.kind is \"marker\", which is not a "
+            "loglet type; the types are: sequencer, raft"}}) {
     input.file_text = kLeast + "[new_logs]\nkind = \"" + kind + "\"\n";
     CHECK(Message(LoadNodeConfig(input).status()) == complaint);
   }

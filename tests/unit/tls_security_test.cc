@@ -40,7 +40,7 @@ TEST_CASE("TLS files: a pair that is half copied changes nothing until the other
   std::string path = certificates.folder() + "/node-3";
   REQUIRE(env::WriteSmallFile(path + ".crt", fresh.certificate, 0644).ok());
   CHECK(!security->Look(true));
-  CHECK(Message(security->problem()).find("do not fit each other") != std::string::npos);
+  CHECK(Message(security->problem()).find("does not match the certificate") != std::string::npos);
   CHECK(SerialOf(*security) == serial);
   REQUIRE(env::WriteSmallFile(path + ".key", fresh.key.substr(0, 40), 0600).ok());
   CHECK(!security->Look(true));
@@ -65,10 +65,10 @@ TEST_CASE("TLS files: what peers would refuse is not taken into use") {
     CHECK(Message(security->problem()).find(why) != std::string::npos);
     CHECK(SerialOf(*security) == serial);
   };
-  refuses(certificates.Issue("node/4"), "is of vlog://000000000000004d/node/4, not of");
-  refuses(others.Issue("node/3"), "no authority in ca.crt vouches for it");
-  refuses(certificates.Issue("node/3", kDay), "begins at");
-  refuses(certificates.Issue("node/3", -9 * kDay, -kDay), "ended at");
+  refuses(certificates.Issue("node/4"), "is for vlog://000000000000004d/node/4, not for");
+  refuses(others.Issue("node/3"), "no CA in ca.crt signed it");
+  refuses(certificates.Issue("node/3", kDay), "is not valid before");
+  refuses(certificates.Issue("node/3", -9 * kDay, -kDay), "expired at");
   refuses(certificates.authority().Issue({}, {}), "no URI");
 }
 

@@ -126,9 +126,9 @@ TEST_CASE("TLS: who called is told by the server why his certificate is not take
     std::string why;
   };
   for (const Case& c :
-       {Case{certificates.Open("client/late"), "client/late is not taken: it ended"},
-        Case{certificates.Open("client/early"), "set the clocks"},
-        Case{others.Open("client/stranger"), "no authority in ca.crt"}}) {
+       {Case{certificates.Open("client/late"), "client/late was rejected: it expired"},
+        Case{certificates.Open("client/early"), "check the clocks"},
+        Case{others.Open("client/stranger"), "no CA in ca.crt"}}) {
     CAPTURE(c.why);
     Ends ends(*c.client, *node);
     ends.Shake();
@@ -150,11 +150,11 @@ TEST_CASE("TLS: a client ends the handshake with a server that it does not belie
   Ends strange(*client, *others.Open("node/3"));
   strange.Shake();
   CHECK(absl::IsPermissionDenied(strange.client_over.status()));
-  CHECK(Message(strange.client_over.status()).find("no authority in ca.crt") != std::string::npos);
+  CHECK(Message(strange.client_over.status()).find("no CA in ca.crt") != std::string::npos);
   CHECK(absl::IsPermissionDenied(strange.server_over.status()));
   Ends clients(*client, *certificates.Open("client/other"));
   clients.Shake();
-  CHECK(Message(clients.client_over.status()).find("a node was called") != std::string::npos);
+  CHECK(Message(clients.client_over.status()).find("it names no node") != std::string::npos);
 }
 
 TEST_CASE("TLS: what is no TLS ends the handshake with an error") {

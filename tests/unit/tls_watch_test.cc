@@ -34,7 +34,7 @@ TEST_CASE("TLS dates: an end is told once a day for a month, and once an hour af
   REQUIRE(lines_in(30 * kDay) == 30);
   CHECK_THAT(lines.back(), Catch::Contains("'vlog cert make' renews it"));
   REQUIRE(lines_in(kDay) == 24);
-  CHECK_THAT(lines.back(), Catch::Contains("a certificate has ended"));
+  CHECK_THAT(lines.back(), Catch::Contains("a certificate has expired"));
 }
 
 TEST_CASE("TLS dates: a short-lived certificate is reported in its last third only") {
@@ -63,7 +63,7 @@ TEST_CASE("TLS dates: a new certificate is taken where the clock is a day off") 
   };
   CHECK(judged(hours(-24)).ok());
   CHECK(judged(hours(24)).ok());
-  CHECK_THAT(Message(judged(hours(-48))), Catch::Contains("set the clocks"));
+  CHECK_THAT(Message(judged(hours(-48))), Catch::Contains("check the clocks"));
 }
 
 }  // namespace

@@ -52,7 +52,7 @@ TEST_CASE("Trust: what names nobody, or two, is refused") {
         "vlog://00000000000000ab/client/a b", "vlog://00000000000000ab/client/a/b",
         "vlog://00000000000000ab/client/.a", "vlog://00000000000000AG/client/a"}) {
     CAPTURE(uri);
-    CHECK(Refusal(Shown(uri), TrustRules()).find("is not taken") != std::string::npos);
+    CHECK(Refusal(Shown(uri), TrustRules()).find("was rejected") != std::string::npos);
   }
   Presented two = Shown(kNode);
   two.uris.push_back(kClient);
@@ -70,23 +70,23 @@ TEST_CASE("Trust: other clusters, strangers and clients in the place of nodes ar
   rules = TrustRules();
   rules.nodes_only = true;
   CHECK(Judge(Shown(kNode), rules, kNow).ok());
-  CHECK(Refusal(Shown(kClient), rules).find("a node was called") != std::string::npos);
+  CHECK(Refusal(Shown(kClient), rules).find("it names no node") != std::string::npos);
   Presented stranger = Shown(kNode);
   stranger.flaw = "nobody vouches for it";
   CHECK(Refusal(stranger, rules).find("nobody vouches for it") != std::string::npos);
 }
 
 TEST_CASE("Trust: dates count, and between nodes an ended certificate has its grace") {
-  CHECK(Refusal(Shown(kNode, 1, 9), TrustRules()).find("set the clocks") != std::string::npos);
+  CHECK(Refusal(Shown(kNode, 1, 9), TrustRules()).find("check the clocks") != std::string::npos);
   CHECK(Refusal(Shown(kClient, -9, -1), TrustRules())
-            .find("of client/billing is not taken: it "
-                  "ended at 2027-01-14") != std::string::npos);
-  CHECK(Refusal(Shown(kNode, -9, -1), TrustRules()).find("ended") != std::string::npos);
+            .find("of client/billing was rejected: it "
+                  "expired at 2027-01-14") != std::string::npos);
+  CHECK(Refusal(Shown(kNode, -9, -1), TrustRules()).find("expired") != std::string::npos);
   TrustRules kind;
   kind.node_grace = std::chrono::hours(30 * 24);
   CHECK(Judge(Shown(kNode, -90, -29), kind, kNow).ok());
-  CHECK(Refusal(Shown(kNode, -90, -31), kind).find("ended") != std::string::npos);
-  CHECK(Refusal(Shown(kClient, -90, -1), kind).find("ended") != std::string::npos);
+  CHECK(Refusal(Shown(kNode, -90, -31), kind).find("expired") != std::string::npos);
+  CHECK(Refusal(Shown(kClient, -90, -1), kind).find("expired") != std::string::npos);
 }
 
 }  // namespace

@@ -150,7 +150,7 @@ int Run(const Arguments& arguments) {
     return kGood;
   }
   if (arguments.init && arguments.check_config) {
-    return Complain("--init and --check-config are two different things; give one of them");
+    return Complain("--init and --check-config cannot be used together");
   }
   if (!arguments.recover.empty()) {
     const std::vector<std::string>& paths = arguments.recover;

@@ -53,7 +53,8 @@ class Program {
 
  private:
   void OnSignal() {
-    run_.log().Info("was told to stop", {{"advice", "a second signal ends the process at once"}});
+    run_.log().Info("received a stop signal",
+                    {{"advice", "a second signal ends the process at once"}});
     run_.RequestStop();
   }
 
@@ -75,7 +76,7 @@ class Program {
 
   void LimitStop() {
     run_.scheduler().StartTimer(run_.scheduler().Now() + kStopLimit, [this] {
-      run_.log().Error("does not stop by itself and is ended");
+      run_.log().Error("shutdown timed out; exiting immediately");
       run_.log().Flush();
       std::_Exit(kFailed);
     });
@@ -132,7 +133,7 @@ ExitCode FormatNode(server::LoadedConfig loaded, const std::string& backup) {
   std::unique_ptr<env::Env> env = env::NewRealEnv(loop.get_executor(), config.node.data_dir);
   server::FormatRequest request = server::FormatRequestOf(config);
   bool is_new = !request.cluster.has_value();
-  Status none = absl::UnknownError("not formatted");
+  Status none = absl::UnknownError("the data directory was not initialized");
   auto result = std::make_shared<StatusOr<server::NodeIdentity>>(none);
   std::shared_ptr<env::Env> source;
   if (!backup.empty()) source = env::NewRealEnv(loop.get_executor(), backup);

@@ -63,8 +63,8 @@ Status Apply(const std::string& file, const std::string& key, const std::string&
   if (key == "max_db_bytes") return ReadSize(value, &location->max_db_bytes);
   if (key != "user" && key != "password") {
     return absl::InvalidArgumentError(
-        "is no setting; there are ca, certificate, key, user, password, max_segment_bytes and "
-        "max_db_bytes");
+        "is not a setting; the settings are ca, certificate, key, user, password, "
+        "max_segment_bytes and max_db_bytes");
   }
   (key == "user" ? location->user : location->password) = value;
   return absl::OkStatus();

@@ -71,7 +71,9 @@ class EtcdEngine final : public Engine {
     unmeasured_bytes_ += request.ByteSizeLong();
     pb::TxnResponse reply;
     Status sent = co_await Send(kTxnMethod, request.SerializeAsString(), &reply);
-    if (sent.ok()) co_return reply.succeeded() ? sent : absl::AbortedError("a check failed");
+    if (sent.ok())
+      co_return reply.succeeded() ? sent
+                                  : absl::AbortedError("transaction conflict: a key has changed");
     if (absl::IsUnavailable(sent) || absl::IsPermissionDenied(sent)) co_return sent;
     // etcd and its gRPC server check the size before they propose anything.
     if (Says(sent, "request is too large") || Says(sent, "larger than max")) {
@@ -229,7 +231,9 @@ class EtcdEngine final : public Engine {
     compare->set_version(static_cast<int64_t>(version));
   }
 
-  static Status NotEtcd() { return absl::UnknownError("the reply is not that of etcd"); }
+  static Status NotEtcd() {
+    return absl::UnknownError("malformed reply; check that the server is etcd");
+  }
 
   // One at a time. Other calls keep the old token meanwhile, because without one etcd would take
   // the name in the client's certificate for the user.

@@ -30,7 +30,7 @@ std::string TextOf(const grpc::ByteBuffer& buffer) {
   return text;
 }
 
-Status ClientClosed() { return absl::UnavailableError("the client of etcd is closed"); }
+Status ClientClosed() { return absl::UnavailableError("the etcd client is closed"); }
 
 Status ErrorOf(const grpc::Status& status) {
   std::string text = status.error_message();
@@ -45,7 +45,7 @@ Status ErrorOf(const grpc::Status& status) {
     case grpc::UNAUTHENTICATED:
       return Status(static_cast<absl::StatusCode>(status.error_code()), text);
     case grpc::DEADLINE_EXCEEDED:
-      return absl::UnknownError("no answer in time; it may have no quorum");
+      return absl::UnknownError("the request timed out; etcd may have no quorum");
     default:
       return absl::UnknownError(text);
   }

@@ -211,12 +211,12 @@ void Session::WakeServer() {
 Task<Status> Session::AwaitConnection() {
   Instant deadline = scheduler_.Now() + location_.timeout;
   while (handle_ == nullptr || zoo_state(handle_) != ZOO_CONNECTED_STATE || !announced_) {
-    if (closed_) co_return absl::UnavailableError("the client of ZooKeeper is closed");
+    if (closed_) co_return absl::UnavailableError("the ZooKeeper client is closed");
     if (scheduler_.Now() >= deadline) {
       // Servers that were restored refuse a session that has seen later writes, for ever. A new
       // one is let in, and its reads then show the loss.
       if (std::exchange(served_, false)) Connect();
-      co_return absl::UnavailableError("no member of ZooKeeper answers and has a quorum at " +
+      co_return absl::UnavailableError("no ZooKeeper server with a quorum is reachable at " +
                                        absl::StrJoin(location_.members, ", "));
     }
     if (handle_ == nullptr) Connect();
@@ -260,7 +260,8 @@ Task<StatusOr<std::vector<Reply>>> Session::Send(std::vector<Request> requests) 
       co_return absl::UnknownError("ZooKeeper did not answer in time; it may have no quorum");
     WakeServer();
   }
-  if (connection != connections_) co_return absl::UnknownError("ZooKeeper's connection was lost");
+  if (connection != connections_)
+    co_return absl::UnknownError("the connection to ZooKeeper was lost");
   co_return std::move(replies->all);
 }
 

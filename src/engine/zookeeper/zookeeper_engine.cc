@@ -59,7 +59,7 @@ class ZooKeeperEngine final : public Engine {
       }
       const Operation& failed = multi[0].operations[replies->front().failed];
       if (code != ZNONODE || failed.what != Operation::What::kCreate) {
-        co_return absl::AbortedError("a check failed");
+        co_return absl::AbortedError("transaction conflict: a key has changed");
       }
       // Only the folder was missing, and nothing was written.
       Status made = co_await MakeFolder(ParentOf(failed.path));

@@ -110,7 +110,7 @@ std::unique_ptr<ChildRuns::Ended> ChildRuns::End(uint64_t id) {
   ended->whole = WIFEXITED(status) && WEXITSTATUS(status) == 0 && !child->result.empty() &&
                  child->result.back() == kWhole;
   if (WIFSIGNALED(status) && ended->errors.empty())
-    ended->errors = "the process was ended by signal " + std::to_string(WTERMSIG(status));
+    ended->errors = "the process was killed by signal " + std::to_string(WTERMSIG(status));
   if (!ended->whole) return ended;
   child->result.pop_back();
   ended->result = std::move(child->result);

@@ -91,7 +91,8 @@ class Race : public std::enable_shared_from_this<Race> {
     bool refused = DisconnectOf(failure_) == Disconnect::kRefused;
     std::string remote = NameOf(endpoints_.front());
     Finish(refused ? failure_
-                   : DisconnectError(Disconnect::kSilent, remote + ": no answer in time"));
+                   : DisconnectError(Disconnect::kSilent,
+                                     remote + ": the connection attempt timed out"));
   }
 
   void Finish(ConnectedOr result) {

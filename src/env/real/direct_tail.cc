@@ -50,8 +50,8 @@ Status DirectTail::AwaitOrphans(int fd, const std::string& path) {
     if (!held || mark.l_start != WriterMark(F_RDLCK).l_start) return absl::OkStatus();
     ::usleep(1000);
   }
-  return absl::UnavailableError("a write of an earlier process to " + path +
-                                " has not ended for a minute; check the disk");
+  return absl::UnavailableError("an earlier process's write to " + path +
+                                " is still in flight after a minute; check the disk");
 }
 
 DirectTail::DirectTail(int fd, FileId id)

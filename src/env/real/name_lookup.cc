@@ -71,7 +71,7 @@ Task<StatusOr<IpAddresses>> NameLookup::Find(std::string host, Instant deadline)
   if (absl::IsCancelled(answered)) co_return answered;  // this object may be gone
   if (!name.known.empty()) co_return name.known;
   if (answered.ok()) co_return name.error;
-  co_return DisconnectError(Disconnect::kSilent, "no answer yet to the name " + host);
+  co_return DisconnectError(Disconnect::kSilent, "timed out resolving the host name " + host);
 }
 
 void NameLookup::Ask(const std::string& host, Name& name) {
@@ -87,7 +87,7 @@ void NameLookup::Ask(const std::string& host, Name& name) {
     StartQuietThread("vlog-names", [tell, host, ask = ask_] { tell(ask(host)); }).detach();
   } catch (const std::system_error& error) {
     tell(DisconnectError(Disconnect::kUnreachable,
-                         "no thread to look up " + host + ": " + error.what()));
+                         "cannot start a thread to resolve " + host + ": " + error.what()));
   }
 }
 

@@ -196,7 +196,8 @@ StatusOr<std::vector<std::string>> ListFolder(const std::string& path) {
 
 StatusOr<uint64_t> FreeBytes(const std::string& path) {
   struct statvfs system {};
-  if (::statvfs(path.c_str(), &system) != 0) return ErrnoStatus(errno, "look at " + path);
+  if (::statvfs(path.c_str(), &system) != 0)
+    return ErrnoStatus(errno, "get the free space of " + path);
   return uint64_t{system.f_bavail} * system.f_frsize;
 }
 

@@ -41,7 +41,7 @@ void RealStream::StartShaking(Instant deadline, SentDone done) {
   linger_.expires_at(std::chrono::steady_clock::time_point(deadline.since_start()));
   linger_.async_wait([self = shared_from_this()](const ErrorCode& error) {
     if (error || self->settled_) return;
-    self->Fail(DisconnectError(Disconnect::kSilent, self->remote_ + ": no handshake in time"));
+    self->Fail(DisconnectError(Disconnect::kSilent, self->remote_ + ": the handshake timed out"));
   });
   session_ = protection_->security->NewSession(false);
   TakeStep();
@@ -54,16 +54,14 @@ void RealStream::Meet() {
     return;
   }
   if (received_ - cipher_.available() > kMostShaking || cipher_.available() > kMostShaking) {
-    Fail(DisconnectError(Disconnect::kReset, remote_ + ": the handshake has no end"));
+    Fail(DisconnectError(Disconnect::kReset, remote_ + ": the TLS handshake exceeds 64 KiB"));
     return;
   }
   bool first = !called_ && received_ == cipher_.available();
   if (first && *cipher_.begin() == kFrameByte) {
     met_plain_ = true;
     Fail(absl::PermissionDeniedError(
-        remote_ +
-        " knows no certificates and speaks plainly; give the node a tls.dir, or unset "
-        "VLOG_CERTS"));
+        remote_ + " does not use TLS; give the node a tls.dir, or unset VLOG_CERTS"));
     return;
   }
   TakeStep();
@@ -102,7 +100,7 @@ void RealStream::TakeStep() {
     turn = begins || received_ == 0 ? Handshakes::Step::kUrgent : Handshakes::Step::kUrgentGoOn;
   }
   if (begins && protection_->handshakes.Full(turn)) {
-    Fail(DisconnectError(Disconnect::kReset, remote_ + ": too many handshakes wait"));
+    Fail(DisconnectError(Disconnect::kReset, remote_ + ": too many TLS handshakes are pending"));
     return;
   }
   protection_->handshakes.Start(

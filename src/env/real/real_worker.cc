@@ -106,7 +106,8 @@ RealWorker::~RealWorker() {
     dropped.swap(jobs_->waiting);
   }
   for (const std::weak_ptr<Feed>& each : feeds_) {
-    if (std::shared_ptr<Feed> feed = each.lock()) feed->End(absl::CancelledError("it stops"));
+    if (std::shared_ptr<Feed> feed = each.lock())
+      feed->End(absl::CancelledError("the worker thread is stopping"));
   }
   thread_.reset();  // waits for the call that runs
   // Unlocked before the jobs are destroyed, whose destructors are anybody's.

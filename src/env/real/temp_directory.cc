@@ -24,7 +24,7 @@ StatusOr<std::unique_ptr<TempDirectory>> TempDirectory::Make(std::string parent,
   if (parent.empty()) parent = base != nullptr ? base : "/tmp";
   std::string path = parent + "/" + prefix + "-XXXXXX";
   if (::mkdtemp(path.data()) == nullptr) {
-    return absl::InvalidArgumentError("cannot make a folder in " + parent + ": " +
+    return absl::InvalidArgumentError("cannot create a temporary directory in " + parent + ": " +
                                       std::strerror(errno));
   }
   return std::unique_ptr<TempDirectory>(new TempDirectory(std::move(path)));

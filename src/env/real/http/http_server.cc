@@ -132,7 +132,7 @@ class HttpServer::Impl::Session : public std::enable_shared_from_this<Session> {
     if (error == http::error::header_limit) {
       Refuse(431, "the header is too long");
     } else if (error == http::error::bad_version) {
-      Refuse(505, "HTTP/1.0 and HTTP/1.1 are spoken here");
+      Refuse(505, "only HTTP/1.0 and HTTP/1.1 are supported");
     } else if (error == http::error::end_of_stream || error == beast::error::timeout) {
       Close();
     } else if (error.category() == http::make_error_code(http::error::bad_method).category()) {
@@ -158,13 +158,13 @@ class HttpServer::Impl::Session : public std::enable_shared_from_this<Session> {
     if (!readable && !post) {
       Refuse(405, "only GET and HEAD are served here");
     } else if (readable && (!parser_->is_done() || parser_->chunked())) {
-      Refuse(400, "a body makes no sense here");
+      Refuse(400, "a GET or HEAD request must not have a body");
     } else if (header.version() == 11 && header.count(http::field::host) != 1) {
-      Refuse(400, "one Host is needed");
+      Refuse(400, "the request must have exactly one Host header");
     } else if (!IsKnownHost(request_.host, server_->options().hosts)) {
-      Refuse(421, "this is not the Host that the request names");
+      Refuse(421, "the Host header does not match this server");
     } else if (!stream_.secure() && server_->needs_tls()) {
-      Refuse(400, "only HTTPS is spoken here");
+      Refuse(400, "this endpoint requires HTTPS");
     } else if (post) {
       ReadBody();
     } else {
@@ -280,7 +280,7 @@ StatusOr<tcp::endpoint> LookUpEndpoint(const std::string& address) {
   auto found =
       resolver.resolve(parsed->host, std::to_string(parsed->port), tcp::resolver::passive, error);
   if (error || found.empty()) {
-    return absl::UnavailableError("look up " + parsed->host + ": " + error.message());
+    return absl::UnavailableError("cannot resolve " + parsed->host + ": " + error.message());
   }
   return found.begin()->endpoint();
 }
@@ -359,7 +359,7 @@ HttpResponse HttpServer::Impl::Answer(const HttpRequest& request, Handlers& hand
   auto handler = handlers.find(request.path);
   bool found = handler != handlers.end();
   CountRequest(!found);
-  return found ? handler->second(request) : Refusal(404, "there is no such page");
+  return found ? handler->second(request) : Refusal(404, "there is no such HTTP endpoint");
 }
 
 HttpServer::HttpServer(std::shared_ptr<Impl> impl) : impl_(std::move(impl)) {}

@@ -30,9 +30,9 @@ std::string FlawText(int error, const X509* certificate) {
     case X509_V_ERR_DEPTH_ZERO_SELF_SIGNED_CERT:
     case X509_V_ERR_SELF_SIGNED_CERT_IN_CHAIN:
     case X509_V_ERR_CERT_SIGNATURE_FAILURE:
-      return "no authority in ca.crt vouches for it; its issuer is " + IssuerOf(certificate);
+      return "no CA in ca.crt signed it; its issuer is " + IssuerOf(certificate);
     case X509_V_ERR_INVALID_PURPOSE:
-      return "its extended key usage must allow both ends of a connection, or not be there";
+      return "its extended key usage must include both serverAuth and clientAuth, or be absent";
     default:
       return X509_verify_cert_error_string(error);
   }
@@ -110,7 +110,7 @@ StatusOr<std::shared_ptr<const TlsContext>> TlsContext::New(const TlsTexts& text
 
 Status TlsContext::Trust(const std::string& authorities) {
   StatusOr<std::vector<X509Ptr>> known = ReadCertificates(authorities);
-  if (!known.ok()) return Annotate(known.status(), "the authorities");
+  if (!known.ok()) return Annotate(known.status(), "the CA certificates");
   X509_STORE* store = SSL_CTX_get_cert_store(ssl_.get());
   for (const X509Ptr& authority : *known) {
     auto renews = [&authority](const X509Ptr& other) {
@@ -150,7 +150,8 @@ Status TlsContext::Prove(const TlsTexts& texts) {
               SSL_CTX_use_PrivateKey(ssl_.get(), key->get()) == 1;
   ERR_clear_error();
   if (!fits) {
-    return absl::InvalidArgumentError("key and certificate do not fit each other; copy both");
+    return absl::InvalidArgumentError(
+        "the key does not match the certificate; copy both files again");
   }
   // As a peer will: whatever it would refuse is said here first.
   StoreContextPtr store(X509_STORE_CTX_new());

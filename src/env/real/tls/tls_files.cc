@@ -90,13 +90,13 @@ StatusOr<std::string> FindPair(const std::string& folder, const std::string& nam
   if (meant.empty() && IsCalled(NameInSecret(folder), name)) return std::string(kSecretPair);
   if (meant.size() == 1) return meant.front();
   if (meant.size() > 1) {
-    return absl::InvalidArgumentError("which certificate of " + folder + "? There are " +
-                                      Joined(meant) + "; say it with --as or VLOG_AS");
+    return absl::InvalidArgumentError("there are several certificates in " + folder + ": " +
+                                      Joined(meant) + "; choose one with --as or VLOG_AS");
   }
   return absl::NotFoundError(
       folder + " has no certificate" +
       (name.empty() ? " of an operator or client" : " called '" + name + "'") +
-      "; there are: " + Joined(*pairs) + "; 'vlog cert client NAME' makes one");
+      "; there are: " + Joined(*pairs) + "; 'vlog cert client NAME' creates one");
 }
 
 Status CheckKeyFile(const std::string& path) {

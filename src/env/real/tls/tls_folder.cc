@@ -77,8 +77,8 @@ StatusOr<CertificateFolder> CertificateFolder::OpenOrMake(const std::string& pat
   if (Exists(path + "/" + kAuthorityFile)) {
     StatusOr<CertificateFolder> opened = Open(path);
     if (!opened.ok() || !cluster || *cluster == opened->cluster()) return opened;
-    return absl::AlreadyExistsError(absl::StrFormat("%s holds the authority of cluster %016x", path,
-                                                    opened->cluster().value()));
+    return absl::AlreadyExistsError(absl::StrFormat("%s already holds the CA of cluster %016x",
+                                                    path, opened->cluster().value()));
   }
   Status there = MakeFolder(path);
   VLOG_RETURN_IF_ERROR(there);

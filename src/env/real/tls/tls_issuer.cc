@@ -105,7 +105,8 @@ StatusOr<X509RequestPtr> ReadRequest(const std::string& text) {
   bool signed_by_key = request != nullptr &&
                        X509_REQ_verify(request.get(), X509_REQ_get0_pubkey(request.get())) == 1;
   ERR_clear_error();
-  if (!signed_by_key) return absl::InvalidArgumentError("this is no request for a certificate");
+  if (!signed_by_key)
+    return absl::InvalidArgumentError("not a valid certificate signing request in PEM format");
   return request;
 }
 
@@ -157,7 +158,7 @@ StatusOr<Authority> Authority::Read(const KeyPair& pair) {
     authority.key_ = *std::move(key);
     return authority;
   }
-  return absl::InvalidArgumentError("the key of the authority does not fit its certificate");
+  return absl::InvalidArgumentError("the CA's key does not match its certificate");
 }
 
 KeyPair Authority::pair() const { return {PemOf(certificate_.get()), PemOf(key_.get())}; }
@@ -186,9 +187,9 @@ StatusOr<std::string> Authority::Sign(const std::string& request, Validity valid
   StatusOr<Certificate> whose = NameIn(request);
   VLOG_RETURN_IF_ERROR(whose);
   if (whose->cluster != cluster_) {
-    return absl::InvalidArgumentError(
-        absl::StrFormat("it asks for a name of cluster %016x, and this is the authority of %016x",
-                        whose->cluster.value(), cluster_.value()));
+    return absl::InvalidArgumentError(absl::StrFormat(
+        "the signing request is for cluster %016x, but this CA is for cluster %016x",
+        whose->cluster.value(), cluster_.value()));
   }
   StatusOr<X509RequestPtr> read = ReadRequest(request);
   VLOG_RETURN_IF_ERROR(read);
@@ -236,7 +237,7 @@ StatusOr<ClusterId> ClusterOfAuthority(const Presented& shown) {
   size_t end = name.rfind("/ca");
   StatusOr<Certificate> as_client = ParseUri(name.substr(0, end) + "/client/any");
   if (end != std::string::npos && as_client.ok()) return as_client->cluster;
-  return absl::InvalidArgumentError("the authority is not of 'vlog cert make'");
+  return absl::InvalidArgumentError("the CA was not created by 'vlog cert make'");
 }
 
 StatusOr<std::vector<Presented>> DescribeAll(const std::string& certificates) {

@@ -42,13 +42,13 @@ Status TlsSecurity::CheckDates(const TlsContext& fresh) const {
   const Certificate& is = *fresh.self();
   std::string path = options_.folder + "/" + options_.pair + ".crt";
   if (UriOf(was) != UriOf(is)) {
-    return absl::InvalidArgumentError(path + " is of " + UriOf(is) + ", not of " + UriOf(was));
+    return absl::InvalidArgumentError(path + " is for " + UriOf(is) + ", not for " + UriOf(was));
   }
   if (Now() < fresh.begins()) {
-    return absl::InvalidArgumentError(path + " begins at " + DateText(fresh.begins()));
+    return absl::InvalidArgumentError(path + " is not valid before " + DateText(fresh.begins()));
   }
   bool worse = is.ends < Now() && is.ends < was.ends;
-  if (worse) return absl::InvalidArgumentError(path + " ended at " + DateText(is.ends));
+  if (worse) return absl::InvalidArgumentError(path + " expired at " + DateText(is.ends));
   return absl::OkStatus();
 }
 
@@ -108,7 +108,7 @@ Status TlsSecurity::Admits(const Certificate& peer) {
   const Certificate* own = context_->self().get();
   for (const Certificate* each : {&peer, own->kind == PeerKind::kNode ? own : &peer}) {
     if (Lasts(*each, Rules(), Now())) continue;
-    return absl::PermissionDeniedError("the certificate of " + NameOf(*each) + " ended at " +
+    return absl::PermissionDeniedError("the certificate of " + NameOf(*each) + " expired at " +
                                        DateText(each->ends) + "; 'vlog cert make' renews it");
   }
   return absl::OkStatus();

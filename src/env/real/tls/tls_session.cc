@@ -65,7 +65,8 @@ class TlsSession final : public SecureSession {
     in_ = nullptr;
     if (why == SSL_ERROR_NONE) return bytes;
     if (why == SSL_ERROR_WANT_READ) return 0;
-    if (why == SSL_ERROR_ZERO_RETURN) return absl::CancelledError("the peer has ended it");
+    if (why == SSL_ERROR_ZERO_RETURN)
+      return absl::CancelledError("the peer closed the TLS connection");
     return absl::DataLossError("TLS: " + TakeTlsError());
   }
 
@@ -120,9 +121,9 @@ class TlsSession final : public SecureSession {
     int reason = ERR_GET_REASON(ERR_peek_last_error());
     std::string error = TakeTlsError();
     if (reason >= SSL_AD_REASON_OFFSET) {
-      return absl::PermissionDeniedError("the other end refuses, as TLS says it: " + error);
+      return absl::PermissionDeniedError("the peer rejected the TLS handshake: " + error);
     }
-    return absl::PermissionDeniedError("no TLS connection comes about: " + error);
+    return absl::PermissionDeniedError("the TLS handshake failed: " + error);
   }
 
   void Conclude() {
@@ -132,10 +133,11 @@ class TlsSession final : public SecureSession {
     // A browser may do without saying so.
     bool agreed = length + 1 == Protocol().size() || speech_ == Speech::kPages;
     if (verdict_.ok() && !agreed) {
-      verdict_ = absl::PermissionDeniedError("the two do not speak the same protocol over TLS");
+      verdict_ = absl::PermissionDeniedError(
+          "the peer did not negotiate the VirtualLog protocol (TLS ALPN)");
     }
     if (verdict_.ok() && peer_ == nullptr) {
-      verdict_ = absl::PermissionDeniedError("no certificate was shown");
+      verdict_ = absl::PermissionDeniedError("the peer presented no certificate");
     }
     if (!verdict_.ok()) peer_ = nullptr;
   }
@@ -238,7 +240,8 @@ Status TryHandshake(const std::shared_ptr<const TlsContext>& context) {
     VLOG_RETURN_IF_ERROR(over);
   }
   VLOG_RETURN_IF_ERROR(called.verdict());
-  return called.peer() != nullptr ? absl::OkStatus() : absl::InternalError("it does not finish");
+  return called.peer() != nullptr ? absl::OkStatus()
+                                  : absl::InternalError("the TLS handshake did not finish");
 }
 
 std::unique_ptr<SecureSession> NewTlsSession(std::shared_ptr<const TlsContext> context, bool server,

@@ -52,7 +52,7 @@ std::string TakeTlsError() {
   unsigned long error = ERR_peek_last_error();  // NOLINT(google-runtime-int): its type
   const char* reason = error == 0 ? nullptr : ERR_reason_error_string(error);
   ERR_clear_error();
-  return reason == nullptr ? "an error without a name" : reason;
+  return reason == nullptr ? "unknown OpenSSL error" : reason;
 }
 
 StatusOr<std::vector<X509Ptr>> ReadCertificates(const std::string& pem) {
