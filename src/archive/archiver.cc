@@ -28,8 +28,9 @@ constexpr Duration kForgetTableAfter = std::chrono::hours(1);
 
 Status WithRemedy(const Status& status) {
   if (!absl::IsDataLoss(status)) return status;
-  return absl::DataLossError(Message(status) +
-                             "; 'vlog archive repair' uploads again what the nodes hold");
+  return absl::DataLossError(
+      Message(status) +
+      "; 'vlog archive repair' re-uploads the records that are still on the nodes");
 }
 
 Task<StatusOr<KeepReply>> DescribeOrigin(std::shared_ptr<Table> table, bool only_access) {
@@ -206,8 +207,9 @@ class StoreArchiver final : public keep::Archiver {
 
   StatusOr<std::shared_ptr<Table>> Open(const std::string& store_name, const std::string& name) {
     if (virtuallog::LogOfTable(name).empty()) {
-      return absl::InvalidArgumentError("'" + Printable(name) +
-                                        "' is no table; 'vlog archive list STORE' shows them");
+      return absl::InvalidArgumentError(
+          "'" + Printable(name) +
+          "' is not an archive table name; 'vlog archive list STORE' lists the tables");
     }
     StatusOr<std::shared_ptr<ObjectStore>> store = Find(store_name);
     VLOG_RETURN_IF_ERROR(store);
@@ -216,7 +218,7 @@ class StoreArchiver final : public keep::Archiver {
 
   StatusOr<std::shared_ptr<Known>> KnownOf(const SharedLog& log) {
     const virtuallog::Archive* archive = log.known_chain()->archive();
-    if (archive == nullptr) return absl::OutOfRangeError("the archive is off");
+    if (archive == nullptr) return absl::OutOfRangeError("the log's archive is turned off");
     StatusOr<std::shared_ptr<Table>> table = Open(archive->options.store, archive->table);
     // Another node may have the store in its configuration.
     if (!table.ok()) return absl::UnavailableError(Message(table.status()));
@@ -236,7 +238,8 @@ class StoreArchiver final : public keep::Archiver {
   Task<StatusOr<std::shared_ptr<Known>>> AwaitTurn(SharedLog* log) {
     for (;;) {
       StatusOr<std::shared_ptr<Known>> known = KnownOf(*log);
-      if (absl::IsOutOfRange(known.status())) co_return absl::AbortedError("the archive is off");
+      if (absl::IsOutOfRange(known.status()))
+        co_return absl::AbortedError("the log's archive is turned off");
       VLOG_CO_RETURN_IF_ERROR(known);
       if (uploads_[(*known)->store] < kMostUploads) {
         ++uploads_[(*known)->store];
@@ -291,7 +294,7 @@ class StoreArchiver final : public keep::Archiver {
       co_return reply;
     }
     const pb::File* file = FileAt(table->state(), from);
-    if (file == nullptr) co_return absl::OutOfRangeError("the record has left the archive");
+    if (file == nullptr) co_return absl::OutOfRangeError("the record is no longer in the archive");
     if (request.what == What::kExplain) {
       StatusOr<std::string> origin = co_await cold_.Explain(table, *file, from);
       VLOG_CO_RETURN_IF_ERROR(origin);

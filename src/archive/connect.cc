@@ -38,7 +38,7 @@ class ConfiguredStores {
                                 env_.scheduler().Now() - read_at_ > kReadStoresAgain)) {
       StatusOr<std::string> text = env::ReadUserFile(file, /*most_mib=*/1);
       of_file_ = text.ok() ? server::ParseStoresFile(file, *text)
-                           : Annotate(text.status(), "the stores cannot be read");
+                           : Annotate(text.status(), "cannot read the object store configuration");
       read_at_ = env_.scheduler().Now();
     }
     VLOG_RETURN_IF_ERROR(of_file_);

@@ -126,7 +126,7 @@ DataFile DataFileWriter::Finish() && {
 
 Status CheckDigest(const pb::File& entry, std::string_view file) {
   if (entry.path().ends_with(Sha256(file) + ".parquet")) return absl::OkStatus();
-  return absl::DataLossError("its SHA-256 is not the one in its name");
+  return absl::DataLossError("its SHA-256 does not match the digest in its name");
 }
 
 StatusOr<pb::Index> DecodeIndex(const pb::File& entry, std::string_view index) {
@@ -139,8 +139,7 @@ StatusOr<pb::Index> DecodeIndex(const pb::File& entry, std::string_view index) {
   for (const pb::Index::Group& group : decoded.groups()) {
     if (group.begin() == next && group.end() > next) next = group.end();
   }
-  if (next != entry.end())
-    return absl::DataLossError("it holds other records than its commit says");
+  if (next != entry.end()) return absl::DataLossError("its LSN range does not match its commit");
   return decoded;
 }
 

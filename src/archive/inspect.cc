@@ -26,7 +26,8 @@ Task<Status> CheckObject(std::shared_ptr<Table> table, std::string object, std::
   StatusOr<Bytes> data = co_await table->Get(object);
   VLOG_CO_RETURN_IF_ERROR(data);
   if (Sha256(data->view()) == digest) co_return absl::OkStatus();
-  co_return table->Corrupt(absl::DataLossError("its SHA-256 is not the recorded one"), object);
+  co_return table->Corrupt(absl::DataLossError("its SHA-256 does not match the recorded digest"),
+                           object);
 }
 
 }  // namespace

@@ -218,7 +218,7 @@ std::string Writer::Finish() && {
 
 StatusOr<std::string> ReadPage(std::string_view group, const pb::Index::Page& page) {
   if (page.offset() > group.size() || page.size() > group.size() - page.offset()) {
-    return absl::DataLossError("it is too short");
+    return absl::DataLossError("a Parquet page extends past the end of its row group");
   }
   std::string_view stored = group.substr(page.offset(), page.size());
   if (PageCrc(stored) != page.crc()) return absl::DataLossError("a page has a wrong checksum");

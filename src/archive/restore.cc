@@ -128,7 +128,8 @@ Task<Status> Restoration::Finish() {
       co_await target_->Put(absl::StrCat("_vlog/", kClaim), Bytes::CopyOf(request_.table));
   if (done.ok()) done = co_await target_->Publish(0, text);
   if (absl::IsAlreadyExists(done)) {
-    co_return absl::UnavailableError("the same restore has just ended elsewhere; run it again");
+    co_return absl::UnavailableError(
+        "another process has just finished the same restore; run the command again");
   }
   if (done.ok()) done = co_await target_->Delete(kUnfinishedMarker);
   if (done.ok()) done = co_await target_->Advance(0, Sha256(text));

@@ -38,8 +38,8 @@ Task<Status> Restoration::OpenSource() {
     co_return absl::DataLossError(Message(read) +
                                   "; --accept-gaps restores the log from its data files alone");
   Note(
-      "it comes from its data files alone, so it has default settings, trimmed records may be "
-      "back, and newer records may be missing");
+      "it was rebuilt from its data files alone, so it has default settings, trimmed records may "
+      "reappear, and newer records may be missing");
   co_return absl::OkStatus();
 }
 
@@ -47,9 +47,9 @@ Task<StatusOr<Lsn>> Restoration::FindCut() {
   const pb::State& state = survey_->state();
   Lsn cut = request_.until.value_or(Lsn(state.end()));
   if (cut < Lsn(state.begin()) || cut > Lsn(state.end())) {
-    co_return absl::InvalidArgumentError(absl::StrCat("the table has the records ",
-                                                      RangeText(state.begin(), state.end()),
-                                                      ", so a log cannot end at ", cut.value()));
+    co_return absl::InvalidArgumentError(
+        absl::StrCat("the table has the records ", RangeText(state.begin(), state.end()),
+                     ", so the restored log cannot end at ", cut.value()));
   }
   if (request_.until || !request_.until_time) co_return cut;
   WallTime time = *request_.until_time;
@@ -170,7 +170,7 @@ Status Restoration::ChooseFiles() {
   std::string text = "the table lacks the records " + RangeText(gap.begin(), gap.end());
   if (known == nullptr)
     return absl::DataLossError(
-        text + "; if the store is mounted and they are gone, --accept-gaps goes on without them");
+        text + "; if the store is mounted and they are lost, --accept-gaps restores the rest");
   return absl::InvalidArgumentError(
       text +
       (known->lost() ? ", which were lost" : ", which were trimmed before they were archived") +

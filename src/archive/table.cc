@@ -79,8 +79,8 @@ Task<Status> Table::CheckMarker() {
   if (!absl::IsNotFound(marker.status())) co_return InStore(marker.status());
   co_return InStore(absl::UnavailableError(
       Url(kTableMarker) +
-      " is not there; check the store's url, and that a folder is mounted. If the table is gone, "
-      "'vlog archive repair' uploads again what the nodes hold"));
+      " is not there; check the store's url and, for a folder, that it is mounted. If the table is "
+      "lost, 'vlog archive repair' re-uploads the records that are still on the nodes"));
 }
 
 Task<StatusOr<Bytes>> Table::Get(std::string object, uint64_t offset, uint64_t length) {
@@ -200,10 +200,11 @@ Task<StatusOr<pb::Commit>> Table::ReadCommit(uint64_t number, std::string* diges
   VLOG_CO_RETURN_IF_ERROR(text);
   std::string found = Sha256(text->view());
   if (digest->empty()) *digest = found;
-  StatusOr<pb::Commit> commit = absl::DataLossError("its SHA-256 is not the recorded one");
+  StatusOr<pb::Commit> commit =
+      absl::DataLossError("its SHA-256 does not match the recorded digest");
   if (found == *digest) commit = ParseCommit(text->view());
   if (commit.ok() && commit->number() != number)
-    commit = absl::DataLossError("its number is wrong");
+    commit = absl::DataLossError("its commit number does not match its file name");
   if (!commit.ok()) co_return Corrupt(commit.status(), CommitName(number));
   co_return commit;
 }

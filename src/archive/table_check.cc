@@ -59,7 +59,8 @@ Task<StatusOr<Lsn>> CheckStoredRecords(std::shared_ptr<Table> table, Lsn from, L
       continue;
     }
     const pb::File* file = FileAt(table->state(), from);
-    if (file == nullptr) co_return absl::AbortedError("the records were trimmed meanwhile");
+    if (file == nullptr)
+      co_return absl::AbortedError("the records were trimmed while the archive was being checked");
     // Many small evictions may lie in one file, and only the first reads all of it.
     Task<Status> check =
         from == Lsn(file->begin()) ? table->CheckFile(*file) : table->CheckRows(*file, from, to);

@@ -23,7 +23,9 @@ std::string AccessDigest(const pb::Access& access) {
   return Sha256(absl::StrCat(access.time(), " ", access.writer(), " ", access.table()));
 }
 
-Status MovedOn() { return absl::AbortedError("another keeper has changed the archive"); }
+Status MovedOn() {
+  return absl::AbortedError("another node or process changed the archive concurrently");
+}
 
 Status OfChain(const Status& status) {
   return status.ok() ? status : absl::AbortedError(Message(status));
@@ -113,7 +115,7 @@ Task<StatusOr<pb::Access>> ReadAccess(std::shared_ptr<Table> table) {
   VLOG_CO_RETURN_IF_ERROR(data);
   if (access.ParseFromString(std::string(data->view())) && access.digest() == AccessDigest(access))
     co_return access;
-  co_return table->Corrupt(absl::DataLossError("its SHA-256 is not the recorded one"),
+  co_return table->Corrupt(absl::DataLossError("its SHA-256 does not match the recorded digest"),
                            kAccessObject);
 }
 

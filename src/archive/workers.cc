@@ -6,7 +6,8 @@ Task<Status> Workers::Wait(Instant deadline) {
   Status waited;
   if (!closed_) waited = co_await changed_.Wait(deadline);
   if (closed_) co_return absl::UnavailableError("the process is stopping");
-  if (absl::IsDeadlineExceeded(waited)) co_return absl::UnavailableError("no answer in time");
+  if (absl::IsDeadlineExceeded(waited))
+    co_return absl::UnavailableError("the archive operation timed out");
   co_return waited;
 }
 

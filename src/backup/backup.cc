@@ -191,7 +191,7 @@ std::string DescribeRanges(const SavedLog& log) {
   add_records(at, log.records.end);
   if (!log.cut_short.empty()) {
     parts.push_back(absl::StrCat("missing from LSN ", log.records.end.value(),
-                                 " on, if it went further (", log.cut_short, ")"));
+                                 " on, if it had more records (", log.cut_short, ")"));
   }
   if (parts.empty()) parts.push_back(absl::StrCat("empty at LSN ", at.value()));
   return "log " + log.name + ": " + absl::StrJoin(parts, ", ");

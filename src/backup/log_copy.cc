@@ -49,7 +49,7 @@ class SegmentWriter final : public keep::LogSink {
   Task<Status> Skip(Gap gap) override {
     if (gap.why == Gap::Why::kDataLoss) co_return co_await Lose(gap.end);
     if (!segments_.empty() && ++restarts_ > kMostRestarts) {
-      co_return absl::UnavailableError("it is trimmed faster than it can be copied");
+      co_return absl::UnavailableError("the log is being trimmed faster than it can be copied");
     }
     Restart(gap.end);
     co_return absl::OkStatus();
@@ -205,7 +205,7 @@ Task<Status> AppendEntries(env::Env* env, storage::Journal* journal, storage::St
   for (const storage::Entry& entry : entries) {
     if (entry.payload.size() + entry.meta.size() <= journal->MaxEntryBytes()) continue;
     co_return absl::InvalidArgumentError(
-        "a batch does not fit a journal file; raise the segment size");
+        "a batch is too large for a journal file; raise the segment size");
   }
   if (entries.empty()) co_return absl::OkStatus();
   auto append = [journal, stream, &entries](async::Completer<Status> done) {

@@ -55,7 +55,7 @@ StatusOr<Manifest> DecodeManifest(std::string_view data) {
     SavedLog& log = manifest.logs.emplace_back();
     log.name = std::string(in.String());
     std::optional<virtuallog::Proposal> carrier = virtuallog::DecodeProposal(in.String());
-    if (!carrier) return absl::DataLossError("the manifest is malformed");
+    if (!carrier) return absl::DataLossError("the backup's manifest is malformed");
     log.policy = carrier->policy.value_or(loglets::Policy());
     log.policy.kind = carrier->kind;
     log.records.begin = Lsn(in.Fixed<uint64_t>());
@@ -63,7 +63,7 @@ StatusOr<Manifest> DecodeManifest(std::string_view data) {
     log.checksum = in.Fixed<uint32_t>();
     if (format != kWithoutRetention) GetField(in, log.retention);
   }
-  if (!in.done()) return absl::DataLossError("the manifest is malformed");
+  if (!in.done()) return absl::DataLossError("the backup's manifest is malformed");
   return manifest;
 }
 
@@ -79,7 +79,7 @@ Task<StatusOr<Manifest>> ReadManifest(env::Env& env) {
   auto file = co_await storage::StateFile::Open(env, kManifestFile, env::OpenMode::kRead);
   if (absl::IsNotFound(file.status())) {
     co_return absl::InvalidArgumentError(
-        env.disk().RootName() + " has no MANIFEST, so it is no backup or an unfinished one; make " +
+        env.disk().RootName() + " has no MANIFEST, so it is not a complete backup; create " +
         "one with 'vlog backup' or 'vlogd --recover'");
   }
   if (!file.ok()) co_return Annotate(file.status(), env.disk().RootName());

@@ -58,7 +58,7 @@ class Survivors {
     StatusOr<StoppedNode> node = co_await ReadStoppedNode(disk);
     if (absl::IsNotFound(node.status())) {
       co_return absl::InvalidArgumentError(
-          name + " has no readable identity; name only the data directories of nodes");
+          name + " has no readable identity file; specify only node data directories");
     }
     if (absl::IsDataLoss(node.status())) {
       warn_("disk " + name + " is damaged and was left out: " + Message(node.status()));
@@ -76,8 +76,8 @@ class Survivors {
     bool other_bootstrap = votes && !acceptors_.empty() &&
                            acceptor->record().acceptors != acceptors_[0]->record().acceptors;
     if ((!anonymous && node->identity.cluster != cluster_) || other_bootstrap) {
-      co_return absl::InvalidArgumentError(name +
-                                           " belongs to another cluster than those before it");
+      co_return absl::InvalidArgumentError(
+          name + " belongs to another cluster than the directories listed before it");
     }
     if (votes) acceptors_.push_back(acceptor);
     for (const auto& [id, corrupt] : node->corrupt_records) {
@@ -94,7 +94,8 @@ class Survivors {
           "no disk has a readable list of logs; add another disk, or use a backup");
     if (all_damaged) Miss("whole logs may be missing, because every disk has lost entries");
     if (acceptors_.empty())
-      return absl::InvalidArgumentError("none of these nodes has ever served");
+      return absl::InvalidArgumentError(
+          "none of these disks has an initialized metastore; add the data directory of a voter");
     StatusOr<metastore::Directory> directory = metastore::DecodeDirectory(
         Newest(metastore::kDirectoryLog).decided, acceptors_[0]->record().acceptors);
     VLOG_RETURN_IF_ERROR(directory);
@@ -185,7 +186,7 @@ class Survivors {
   std::string WhyCutShort(const std::string& log, const virtuallog::Chain& chain) {
     if (HoldsLaterSegment(log, chain)) {
       return absl::StrCat(
-          "a disk holds a later segment than its chain names",
+          "a disk holds a later segment than the recovered chain lists",
           chain.intent()
               ? "; its records were never acknowledged if the cluster stopped during that swap"
               : "");
@@ -253,7 +254,8 @@ class Survivors {
 
   Task<Status> OpenTable(virtuallog::Chain chain) {
     if (archiver_ == nullptr)
-      co_return absl::InvalidArgumentError("add --config with a file that has its store");
+      co_return absl::InvalidArgumentError(
+          "add --config with a file that defines its object store");
     virtuallog::KeepRequest request;
     request.what = virtuallog::KeepRequest::What::kRestoreReadOnly;
     request.force = true;

@@ -49,13 +49,13 @@ int Run(vlog_error* error, Call call) noexcept {
   } catch (const std::bad_alloc&) {
     return Tell(VLOG_RESOURCE_EXHAUSTED, "out of memory", error);
   } catch (const std::length_error&) {
-    return Tell(VLOG_INVALID_ARGUMENT, "no memory holds so many bytes", error);
+    return Tell(VLOG_INVALID_ARGUMENT, "the requested size is too large to allocate", error);
   } catch (const std::system_error& no_thread) {
     return Tell(VLOG_RESOURCE_EXHAUSTED, no_thread.what(), error);
   } catch (const std::exception& unexpected) {
     return Tell(VLOG_UNKNOWN, unexpected.what(), error);
   } catch (...) {
-    return Tell(VLOG_UNKNOWN, "an exception of no known type", error);
+    return Tell(VLOG_UNKNOWN, "an exception of unknown type was thrown", error);
   }
 }
 
@@ -64,8 +64,9 @@ inline Status Missing(const char* what) {
 }
 
 inline Status UnknownOption() {
-  return absl::InvalidArgumentError("an option that this version of libvlog does not know: " +
-                                    std::string(vlog_version()));
+  return absl::InvalidArgumentError(
+      "an option is set that this version of libvlog does not support: " +
+      std::string(vlog_version()));
 }
 
 // `given` as this version of the library has it: what is not there yet is zero. `first_size`: of
@@ -76,7 +77,8 @@ StatusOr<Struct> TakeStruct(const Struct* given, size_t first_size, const char* 
   Struct taken = {};
   if (given == nullptr) return taken;
   if (given->size < first_size || given->size > kMostBytes) {
-    return absl::InvalidArgumentError(absl::StrCat(name, ".size is not sizeof(", name, ")"));
+    return absl::InvalidArgumentError(
+        absl::StrCat(name, ".size must be set to sizeof(", name, ")"));
   }
   size_t known = std::min(given->size, sizeof taken);
   std::memcpy(&taken, given, known);

@@ -85,7 +85,8 @@ Status Give(StatusOr<std::unique_ptr<Log>> opened, vlog_log** log) {
 
 Status Open(const char* directory, const vlog_options* given, vlog_log** log) {
   if (directory == nullptr) return Missing("directory");
-  if (*directory == '\0') return absl::InvalidArgumentError("the directory has no name");
+  if (*directory == '\0')
+    return absl::InvalidArgumentError("the argument 'directory' is an empty string");
   StatusOr<vlog_options> taken = TakeOptions(given);
   VLOG_RETURN_IF_ERROR(taken);
   auto options = OptionsFrom<vlog::embedded::BlockingOptions>(*taken);
@@ -99,7 +100,9 @@ Status Connect(const char* nodes, const vlog_options* given, vlog_log** log) {
   StatusOr<vlog_options> taken = TakeOptions(given);
   VLOG_RETURN_IF_ERROR(taken);
   if (taken->segment_bytes != 0) {
-    return absl::InvalidArgumentError("segment_bytes is for directories; nodes have their own");
+    return absl::InvalidArgumentError(
+        "segment_bytes applies only to a local directory; on a cluster, set storage.segment_size "
+        "on the nodes");
   }
   auto options = OptionsFrom<vlog::client::BlockingOptions>(*taken);
   options.engine.driver = vlog::engine::Connect;
@@ -130,7 +133,7 @@ StatusOr<LogRead> ReadInTime(vlog_reader& reader) {
     bool earlier = reader.pending.valid();
     if (!earlier) reader.pending = reader.log->ReadAsync(reader.next, kReadBytes, reader.patience);
     if (limit && reader.pending.wait_until(deadline) != std::future_status::ready) {
-      return absl::DeadlineExceededError("the log has not answered in time; call again");
+      return absl::DeadlineExceededError("the read timed out and is still in flight; call again");
     }
     StatusOr<LogRead> read = reader.pending.get();
     // What an earlier call failed to find says nothing about now.
@@ -285,7 +288,7 @@ int vlog_next(vlog_reader* reader, const vlog_record** record, vlog_error* error
     end = *found == nullptr;
     return absl::OkStatus();
   });
-  return end ? Tell(VLOG_END, "all was read", error) : code;
+  return end ? Tell(VLOG_END, "no more records to read", error) : code;
 }
 
 void vlog_reader_close(vlog_reader* reader) { delete reader; }

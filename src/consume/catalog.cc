@@ -23,12 +23,13 @@ constexpr Duration kCatalogTimeout = std::chrono::seconds(10);
 Status CheckName(const ConsumerName& name) {
   auto allowed = [](char c) { return absl::ascii_isalnum(c) || c == '_' || c == '-'; };
   if (name.name.empty() || !std::all_of(name.name.begin(), name.name.end(), allowed)) {
-    return absl::InvalidArgumentError("'" + Printable(name.name.substr(0, kMostLogNameBytes)) +
-                                      "' cannot name a consumer; use letters, digits, '_' or '-'");
+    return absl::InvalidArgumentError(
+        "'" + Printable(name.name.substr(0, kMostLogNameBytes)) +
+        "' is not a valid consumer name; use letters, digits, '_' or '-'");
   }
   if (StateLogOf(name).size() <= kMostLogNameBytes) return absl::OkStatus();
   return absl::InvalidArgumentError(
-      "the names of a log and its consumer may have 90 characters together; use a shorter one");
+      "the log name and consumer name must not exceed 90 characters together; use a shorter name");
 }
 
 Status CheckOptions(const ConsumerName& name, const ConsumerOptions& options) {
@@ -36,12 +37,13 @@ Status CheckOptions(const ConsumerName& name, const ConsumerOptions& options) {
   if (valid.ok()) valid = CheckLease(options.lease);
   VLOG_RETURN_IF_ERROR(valid);
   if (options.batch == 0 || options.batch > kMostBatch) {
-    return absl::InvalidArgumentError("a batch has 1 to 1,000,000 records");
+    return absl::InvalidArgumentError("a batch must have 1 to 1,000,000 records");
   }
   if (options.to == name.source || options.to == DeadLetterLogOf(name) ||
       virtuallog::ParseConsumerLog(options.to)) {
-    return absl::InvalidArgumentError("the outputs need a log of their own, not '" + options.to +
-                                      "'");
+    return absl::InvalidArgumentError(
+        "the output log must not be the source, its dead-letter log or a consumer's state log: '" +
+        options.to + "'");
   }
   return absl::OkStatus();
 }
@@ -118,8 +120,8 @@ std::string ConsumersJson(const std::vector<ConsumerInfo>& consumers) {
 Status CheckSource(const virtuallog::ConsumerState& state, const SharedLog& source) {
   if (state.source_born == source.known_chain()->born()) return absl::OkStatus();
   return absl::FailedPreconditionError("the log '" + source.name() +
-                                       "' was deleted and created again, so the cursor is of "
-                                       "another log; seek or delete the consumer");
+                                       "' was deleted and created again, so the cursor is no "
+                                       "longer valid; seek or delete the consumer");
 }
 
 Task<StatusOr<SharedLog*>> OpenOrCreate(LogStore& store, SharedLog* source,
@@ -132,10 +134,10 @@ Task<StatusOr<SharedLog*>> OpenOrCreate(LogStore& store, SharedLog* source,
     VLOG_CO_RETURN_IF_ERROR(last);
     if (last->state && last->state->output != options.to) {
       std::string was = last->state->output;
-      co_return absl::InvalidArgumentError(
-          absl::StrCat("the consumer '", name.name, "' was created ",
-                       was.empty() ? "without an output log" : "with the output log '" + was + "'",
-                       "; use it that way, choose another name, or delete it"));
+      co_return absl::InvalidArgumentError(absl::StrCat(
+          "the consumer '", name.name, "' was created ",
+          was.empty() ? "without an output log" : "with the output log '" + was + "'",
+          "; use the same output setting, choose another name, or delete the consumer"));
     }
     if (last->state) co_return co_await store.OpenLog(StateLogOf(name), /*create=*/false);
     if (last->tail > Lsn()) {

@@ -45,9 +45,10 @@ Task<StatusOr<Output::Target*>> Output::TargetOf(bool dead) {
     std::string name = dead ? dead_letter_log_ : lease_.state().output;
     StatusOr<virtuallog::SharedLog*> log = co_await store_.OpenLog(std::move(name), dead);
     if (!dead && absl::IsNotFound(log.status())) {
-      co_return absl::FailedPreconditionError(absl::StrCat(
-          "the output log '", lease_.state().output, "' was deleted; to go on in a new one, seek ",
-          "this consumer to ", lease_.state().cursor.value()));
+      co_return absl::FailedPreconditionError(
+          absl::StrCat("the output log '", lease_.state().output,
+                       "' was deleted; to continue in a new one, seek ", "this consumer to ",
+                       lease_.state().cursor.value()));
     }
     VLOG_CO_RETURN_IF_ERROR(log);
     if (target->writer != nullptr) target->writer->Close();
@@ -64,7 +65,8 @@ Task<StatusOr<Lsn>> Output::NextPosition(bool dead) {
   VLOG_CO_RETURN_IF_ERROR(target);
   StatusOr<Lsn> tail = co_await (*target)->log->CheckTail();
   // An operator may delete the dead letters at any time.
-  if (dead && absl::IsNotFound(tail.status())) co_return absl::UnavailableError("it was deleted");
+  if (dead && absl::IsNotFound(tail.status()))
+    co_return absl::UnavailableError("the dead-letter log was deleted");
   co_return tail;
 }
 
@@ -87,7 +89,7 @@ Task<void> Output::Run() {
     if (!IsTransient(tried)) {
       status_ = tried;
     } else if (!lease_.owned() || given_up_) {
-      status_ = absl::AbortedError("the lease was lost");
+      status_ = absl::AbortedError("the consumer's lease was lost");
     } else {
       status_ = co_await store_.env().scheduler().Sleep(kOutputPause);
     }
@@ -114,7 +116,7 @@ Task<Status> Output::TryOnce() {
         "the output log '", (*target)->log->name(),
         "' was written by another program or replaced: ", "its tail is at ", tail->value(),
         ", not at ", pending.at.value(), ". Stop the other ", "writer, then seek this consumer to ",
-        lease_.state().cursor.value(), " to go on"));
+        lease_.state().cursor.value(), " to continue"));
   }
   // Nobody can write them at the old position any more, so they may move.
   pending.at = *tail;

@@ -13,7 +13,7 @@ constexpr Duration kProposeAgain = std::chrono::milliseconds(50);
 // A wait that has no time left still gets this long to see the current state.
 constexpr Duration kLeastSync = std::chrono::seconds(2);
 
-Status ClientClosed() { return absl::CancelledError("the workflows are closed"); }
+Status ClientClosed() { return absl::CancelledError("the workflow client is closed"); }
 
 bool IsHeartbeat(std::string_view bytes) {
   std::optional<Command> command = DecodeCommand(bytes);
@@ -118,7 +118,7 @@ Task<StatusOr<RunInfo>> Client::Await(std::string id, Wait wait) {
     }
     if (!rests && health().ok() && log_.known_chain()->ended() &&
         replica_->status().position >= log_.known_chain()->last().base) {
-      co_return absl::FailedPreconditionError("the log has ended, so the run '" + id +
+      co_return absl::FailedPreconditionError("the log is permanently sealed, so the run '" + id +
                                               "' cannot finish");
     }
     synced = rests || (!synced && scheduler_.Now() >= wait.deadline && !seen_unfinished);
@@ -195,10 +195,11 @@ Task<StatusOr<std::string>> Client::Propose(Command command, Instant deadline) {
 
 Task<Status> Client::WaitFor(async::Event* event, Wait wait) {
   if (Status healthy = health(); !healthy.ok()) co_return healthy;
-  if (scheduler_.Now() >= wait.deadline) co_return absl::DeadlineExceededError("nothing to do yet");
+  if (scheduler_.Now() >= wait.deadline)
+    co_return absl::DeadlineExceededError("timed out waiting for workflow activity");
   Status waited = co_await event->Wait(std::min(wait.deadline, scheduler_.Now() + kLookAgain));
   if (wait.abandoned != nullptr && *wait.abandoned) {
-    co_return absl::CancelledError("the caller has given up");
+    co_return absl::CancelledError("the caller cancelled the wait");
   }
   co_return absl::IsDeadlineExceeded(waited) ? absl::OkStatus() : waited;
 }

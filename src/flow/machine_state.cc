@@ -51,7 +51,9 @@ class RunsImage final : public smr::Image {
   size_t next_ = 0;
 };
 
-Status NoSnapshot() { return absl::DataLossError("not a snapshot of workflows"); }
+Status NoSnapshot() {
+  return absl::DataLossError("the snapshot is corrupt or is not a workflow snapshot");
+}
 
 // Takes the items of a snapshot from pieces of any size.
 class ItemReader {
@@ -123,8 +125,9 @@ Status Machine::Load(smr::Image& image) {
   SnapshotHead head;
   Status read = reader.Read(head);
   if (head.format > kSnapshotFormat) {
-    return absl::FailedPreconditionError(absl::StrCat("the snapshot of the workflows has format ",
-                                                      head.format, "; start a newer program"));
+    return absl::FailedPreconditionError(
+        absl::StrCat("the snapshot of the workflows has format ", head.format,
+                     ", which requires a newer program; upgrade this one"));
   }
   VLOG_RETURN_IF_ERROR(read);
   last_epoch_ = head.last_epoch;
@@ -179,7 +182,7 @@ RunInfo Machine::Describe(const RunState& run, bool details) const {
     if (!has_threads) info.reason = "its workers are stopping, or all their threads hang in steps";
     if (!served) info.reason = "no worker serves the workflow '" + run.workflow + "'";
   }
-  if (run.cancel_wanted) info.reason = "it is cancelled when its current step ends";
+  if (run.cancel_wanted) info.reason = "it will be cancelled when its current step ends";
   bool failed = run.finished() ? run.status != RunStatus::kDone : run.compensates();
   if (failed && info.reason.empty()) info.reason = run.result;
   return info;

@@ -19,10 +19,10 @@ StatusOr<std::shared_ptr<Worker>> Worker::Start(std::shared_ptr<Client> client,
     valid.Update(absl::InvalidArgumentError("define 1 to 1000 workflows before a worker starts"));
   }
   if (options.threads == 0 || options.threads > kMostThreads) {
-    valid.Update(absl::InvalidArgumentError("a worker has 1 to 4096 threads"));
+    valid.Update(absl::InvalidArgumentError("a worker must have 1 to 4096 threads"));
   }
   if (options.lease < std::chrono::milliseconds(100) || options.lease > std::chrono::hours(1)) {
-    valid.Update(absl::InvalidArgumentError("a worker's lease lasts from 100 ms to one hour"));
+    valid.Update(absl::InvalidArgumentError("a worker's lease must be from 100 ms to one hour"));
   }
   for (const std::string& name : workflows) valid.Update(CheckName("the name of a workflow", name));
   VLOG_RETURN_IF_ERROR(valid);
@@ -202,7 +202,7 @@ void Worker::Expire(uint64_t ticket) {
   const RunState* run = client_->machine().Find(execution.id);
   if (!execution.replay.Owns(run) || !client_->health().ok()) return;
   client_->log().env().Warn("log " + client_->log().name() + ": the run '" + execution.id +
-                            "' has timed out, and its thread is lost until the code returns");
+                            "' has timed out, and its thread stays blocked until the code returns");
   given_up_.insert(ticket);
   client_->log().Spawn(Report(shared_from_this(), execution.replay.Expire(*run)));
 }

@@ -30,7 +30,7 @@ Task<Status> CheckRecordAt(virtuallog::SharedLog* log, Lsn lsn) {
   if (!machine) co_return absl::OkStatus();
   co_return absl::InvalidArgumentError(
       "'" + log->name() +
-      "' is a state machine's log, and retention would cut its snapshot. Its replicas trim it; "
+      "' is a state machine's log, and retention could trim its snapshot. Its replicas trim it; "
       "'vlog retention --off' removes a limit");
 }
 

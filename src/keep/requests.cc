@@ -22,16 +22,17 @@ Status CheckValues(const KeepRequest& request) {
   const virtuallog::Retention& retention = request.retention;
   const virtuallog::ArchiveOptions& archive = request.archive;
   if (retention.keep_for != Duration(0) && retention.keep_for < kShortestSpan) {
-    return absl::InvalidArgumentError("records are kept for at least 1s");
+    return absl::InvalidArgumentError("the retention time must be at least 1s");
   }
   if (archive.every < kShortestSpan) {
-    return absl::InvalidArgumentError("the time between uploads is at least 1s");
+    return absl::InvalidArgumentError("the time between uploads must be at least 1s");
   }
   if (archive.local_for < Duration(0) || archive.history < Duration(0)) {
-    return absl::InvalidArgumentError("a duration cannot be negative");
+    return absl::InvalidArgumentError(
+        "the archive's local retention and history times cannot be negative");
   }
   if (std::max(retention.keep_bytes, archive.local_bytes) > kMostLimitBytes) {
-    return absl::InvalidArgumentError("the limit in bytes is too large");
+    return absl::InvalidArgumentError("the retention size limit is too large");
   }
   return absl::OkStatus();
 }
@@ -93,7 +94,8 @@ Task<StatusOr<KeepReply>> Keepers::Serve(KeepRequest request) {
       VLOG_CO_RETURN_IF_ERROR(done);
     }
     if ((*log)->known_chain()->archive() == nullptr) {
-      co_return reads ? absl::OutOfRangeError("the archive is off") : NotArchived(request.log);
+      co_return reads ? absl::OutOfRangeError("the log's archive is turned off")
+                      : NotArchived(request.log);
     }
   }
   StatusOr<Archiver*> archiver = context_.archiver();
@@ -175,7 +177,8 @@ Task<Status> Keepers::SetArchive(Log log, KeepRequest request) {
     if (!keeping.archive) return NotArchived(request.log);
     if (keeping.archive->options.store != request.archive.store) {
       return absl::InvalidArgumentError("the log '" + request.log + "' is archived in the store '" +
-                                        keeping.archive->options.store + "', and has only one");
+                                        keeping.archive->options.store +
+                                        "', and a log can have only one archive");
     }
     keeping.archive->options = request.archive;
     if (keeping.byte_limit() == 0) keeping.sizes = {};

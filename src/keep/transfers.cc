@@ -206,7 +206,8 @@ Task<Status> Keepers::CreateRestored(Transfer* transfer) {
   request.force = true;  // no client has this log open
   Status done = co_await CheckNodes(request);
   VLOG_CO_RETURN_IF_ERROR(done);
-  StatusOr<std::unique_ptr<SharedLog>> log = absl::InvalidArgumentError("no loglet type");
+  StatusOr<std::unique_ptr<SharedLog>> log =
+      absl::InvalidArgumentError("no loglet type is configured for the restored log");
   for (const loglets::Policy* policy : {&restored.policy, &context_.options.new_logs}) {
     if (!absl::IsInvalidArgument(log.status()) || policy->kind.empty()) continue;
     options.create_with_kind = policy->kind;
@@ -264,7 +265,7 @@ Task<Status> Keepers::PlanRecall(Transfer* transfer) {
   Status done = co_await CheckNodes(request);
   Keeping kept;
   SharedLog::KeepingChange hold = [&kept](const Chain&, Keeping& keeping) {
-    if (!keeping.archive) return absl::AbortedError("the archive was turned off meanwhile");
+    if (!keeping.archive) return absl::AbortedError("the archive was turned off during the recall");
     keeping.archive->options.local_for = virtuallog::kForever;
     keeping.archive->options.local_bytes = 0;
     if (keeping.byte_limit() == 0) keeping.sizes = {};
@@ -285,7 +286,8 @@ Task<Status> Keepers::PlanRecall(Transfer* transfer) {
   transfer->first = chain->segments().front();
   transfer->end = chain->EndOf(transfer->first.index).value_or(transfer->first.base);
   if (transfer->end < kept.evicted || transfer->end <= kept.floor)
-    co_return absl::AbortedError("the log was trimmed or swapped meanwhile");
+    co_return absl::AbortedError(
+        "the log was trimmed or reconfigured during the recall; try again");
   Refill::Order order{log.name(),
                       {transfer->first.index, kept.floor},
                       transfer->end,

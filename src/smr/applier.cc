@@ -22,8 +22,9 @@ StatusOr<Applied> Applier::Apply(std::string_view record) {
     return applied;
   }
   if (!IsKnown(ours->kind)) {
-    return absl::FailedPreconditionError(absl::StrCat(
-        "the entry at ", position().value(), " is of a kind that only a newer program knows"));
+    return absl::FailedPreconditionError(
+        absl::StrCat("the entry at ", position().value(),
+                     " has a record type that requires a newer program; upgrade this one"));
   }
   auto kind = static_cast<RecordKind>(ours->kind);
   Status done;
@@ -102,7 +103,7 @@ void Applier::ApplyImageRecord(const Record& record, Applied* applied) {
   if (!step) return;
   Lsn claim = step->word.claim;
   if (step->counts && step->range && !place_.passed.Covers(*step->range)) {
-    applied->rebuild = "an operator has made entries void that this replica has applied";
+    applied->rebuild = "an operator has skipped entries that this replica already applied";
   }
   bool resolves = step->counts && kind == RecordKind::kGood && claim == claims.resolved();
   if (resolves && claim != trusted_) {
@@ -120,9 +121,9 @@ void Applier::ApplyImageRecord(const Record& record, Applied* applied) {
 
 Status Applier::CheckVersion(Lsn from, uint32_t version) const {
   if (version <= machine_.known_version()) return absl::OkStatus();
-  return absl::FailedPreconditionError(
-      absl::StrCat("from the entry at ", from.value(), " on the rules have version ", version,
-                   "; this program knows up to ", machine_.known_version(), ": start a newer one"));
+  return absl::FailedPreconditionError(absl::StrCat(
+      "from the entry at ", from.value(), " on, the log requires state machine version ", version,
+      ", but this program supports up to ", machine_.known_version(), ": start a newer one"));
 }
 
 Status Applier::Enable(std::string_view body) {

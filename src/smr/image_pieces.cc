@@ -30,7 +30,7 @@ StatusOr<std::string> ImageSource::NextChunk() {
 }
 
 StatusOr<Place> LoadedImage::TakePlaceOff() {
-  if (pieces_.empty()) return absl::DataLossError("the image is empty");
+  if (pieces_.empty()) return absl::DataLossError("the snapshot is empty");
   std::string_view rest = pieces_.front();
   StatusOr<Place> place = TakePlace(rest);
   VLOG_RETURN_IF_ERROR(place);
@@ -43,7 +43,8 @@ StatusOr<Place> LoadedImage::TakePlaceOff() {
 StatusOr<bool> LoadedImage::TakePartsOff(HeldParts* parts) {
   if (pieces_.empty()) return false;
   // The first chunk has room for the place and this length.
-  if (pieces_.front().size() < sizeof(uint32_t)) return absl::DataLossError("the image is cut off");
+  if (pieces_.front().size() < sizeof(uint32_t))
+    return absl::DataLossError("the snapshot is truncated");
   size_t size = sizeof(uint32_t) + GetFixed<uint32_t>(pieces_.front().data());
   size_t held = 0;
   for (const std::string& piece : pieces_) held += piece.size();
@@ -53,7 +54,7 @@ StatusOr<bool> LoadedImage::TakePartsOff(HeldParts* parts) {
   if (section.size() > size) pieces_.push_front(section.substr(size));
   section.resize(size);
   if (parts->Decode(std::string_view(section).substr(sizeof(uint32_t)))) return true;
-  return absl::DataLossError("the held parts of the image are damaged");
+  return absl::DataLossError("the snapshot's section of incomplete large commands is corrupt");
 }
 
 StatusOr<std::string> LoadedImage::Next() {

@@ -182,12 +182,12 @@ ImageReader::ImageReader(virtuallog::SharedLog& log, const ClaimsCore::Claim& cl
 }
 
 std::string ImageReader::Name() const {
-  return absl::StrCat("the image of entry ", claim_.at.value());
+  return absl::StrCat("the snapshot at entry ", claim_.at.value());
 }
 
 Status ImageReader::Trimmed() {
   trimmed_ = true;
-  return absl::OutOfRangeError(Name() + " was trimmed while it was read");
+  return absl::OutOfRangeError(Name() + " was trimmed while it was being read");
 }
 
 void ImageReader::Take(Lsn at, std::string_view record) {
@@ -237,7 +237,7 @@ Task<StatusOr<std::string>> ImageReader::Next() {
     VLOG_CO_RETURN_IF_ERROR(read);
   }
   if (chunks_ < claim_.chunks) co_return Trimmed();
-  if (sum_ != claim_.sum) co_return absl::DataLossError(Name() + " is damaged");
+  if (sum_ != claim_.sum) co_return absl::DataLossError(Name() + " is corrupt: checksum mismatch");
   co_return std::string();
 }
 

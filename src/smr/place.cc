@@ -32,12 +32,12 @@ std::string EncodePlace(const Place& place) {
 StatusOr<Place> TakePlace(std::string_view& rest) {
   Decoder in(rest);
   std::string_view fields = in.String();
-  if (!in.ok()) return absl::DataLossError("what an image begins with is cut off");
+  if (!in.ok()) return absl::DataLossError("the snapshot header is truncated");
   Decoder place_in(fields);
   auto format = place_in.Fixed<uint8_t>();
   if (format > kFormat) {
     return absl::FailedPreconditionError(
-        "only a newer program knows the format of the image; start one");
+        "the snapshot format requires a newer program; upgrade this one");
   }
   Place place;
   place.position = Lsn(place_in.Fixed<uint64_t>());
@@ -54,7 +54,7 @@ StatusOr<Place> TakePlace(std::string_view& rest) {
     place.claims.set_resolved(Lsn(place_in.Fixed<uint64_t>()));
   }
   whole = whole && place_in.done();
-  if (!whole) return absl::DataLossError("what an image begins with is damaged");
+  if (!whole) return absl::DataLossError("the snapshot header is corrupt");
   rest = rest.substr(rest.size() - in.remaining());
   return place;
 }

@@ -138,7 +138,7 @@ Task<StatusOr<std::optional<Lsn>>> FindSafeTrim(virtuallog::SharedLog& log, Lsn 
 Task<Status> Adopt(virtuallog::SharedLog& log, std::string name) {
   if (name.size() > kMaxNameBytes) {
     co_return absl::InvalidArgumentError(
-        absl::StrCat("the name of a state machine has at most ", kMaxNameBytes, " bytes"));
+        absl::StrCat("the name of a state machine must be at most ", kMaxNameBytes, " bytes"));
   }
   OwnerRecord owner{std::move(name), log.env().RandomId(), /*adopts=*/true};
   StatusOr<Lsn> appended = co_await AppendOrder(&log, RecordKind::kOwner, EncodeOwner(owner));
@@ -207,7 +207,7 @@ Task<Status> AcceptLoss(virtuallog::SharedLog& log, LostRange range) {
   VLOG_CO_RETURN_IF_ERROR(tail);
   if (range.from >= range.to || range.to > *tail) {
     co_return absl::InvalidArgumentError(
-        absl::StrCat("FROM is below TO, and TO at most the tail, which is ", tail->value()));
+        absl::StrCat("FROM must be below TO, and TO at most the tail, which is ", tail->value()));
   }
   std::optional<Lsn> there;
   Visit note = [&there](Lsn at, std::string_view) {
@@ -217,22 +217,24 @@ Task<Status> AcceptLoss(virtuallog::SharedLog& log, LostRange range) {
   VLOG_CO_RETURN_IF_ERROR(scanned);
   if (there) {
     co_return absl::InvalidArgumentError(
-        absl::StrCat("entry ", there->value(), " is not lost; name the range that replicas name"));
+        absl::StrCat("entry ", there->value(),
+                     " is not lost; specify the range that the replicas report as lost"));
   }
   StatusOr<Survey> image = co_await FindImage(log, range.to, *tail);
   VLOG_CO_RETURN_IF_ERROR(image);
   if (image->claims.newest() != nullptr) {
     co_return absl::InvalidArgumentError(
-        absl::StrCat("nothing is lost: the image at entry ", image->claims.newest()->at.value(),
-                     " holds what these entries did, and replicas go on from there"));
+        absl::StrCat("nothing is lost: the snapshot at entry ", image->claims.newest()->at.value(),
+                     " covers these entries, and replicas continue from it"));
   }
   Instant deadline = log.env().scheduler().Now() + kGuardTimeout;
   StatusOr<FirstRecord> first = co_await ReadFirstRecord(log, *tail, deadline);
   VLOG_CO_RETURN_IF_ERROR(first);
   if (range.from < first->trim_point) {
-    co_return absl::InvalidArgumentError(absl::StrCat(
-        "the entries below ", first->trim_point.value(),
-        " are trimmed, not lost. Only a replica that still runs, or a backup, has their effect"));
+    co_return absl::InvalidArgumentError(
+        absl::StrCat("the entries below ", first->trim_point.value(),
+                     " are trimmed, not lost; their state can be recovered only from a running "
+                     "replica or a backup"));
   }
   StatusOr<Lsn> appended = co_await AppendOrder(&log, RecordKind::kLoss, EncodeRange(range));
   co_return appended.status();

@@ -55,7 +55,8 @@ void Replica::Impl::AppendProposal(RecordKind kind, std::string_view body, Done 
 // Nobody applies it here, so nobody knows what it did.
 Status Replica::Impl::Covered() {
   return absl::UnknownError(
-      "in the log, but what it did is not known here: the state came from elsewhere");
+      "result unknown: the command is in the log, but this replica loaded a later state instead of "
+      "applying it");
 }
 
 void Replica::Impl::TellCovered() {
@@ -67,13 +68,13 @@ void Replica::Impl::TellCovered() {
 
 Status Replica::Impl::Refusal(RecordKind kind, std::string_view body) const {
   if (ended()) {
-    return absl::FailedPreconditionError("this replica has ended: " + Message(WhyEnded()));
+    return absl::FailedPreconditionError("this replica has stopped: " + Message(WhyEnded()));
   }
   if (reads_only()) {
-    return absl::FailedPreconditionError("the log is only read here");
+    return absl::FailedPreconditionError("cannot propose a command: this replica is read-only");
   }
   if (!halted.ok()) {
-    return absl::UnavailableError("nothing is applied now: " + Message(halted));
+    return absl::UnavailableError("this replica is not applying entries: " + Message(halted));
   }
   size_t most = place().format >= 2 ? kMaxLargeCommandBytes : CommandRoom(log);
   if (body.size() > most) {
@@ -93,8 +94,10 @@ Status Replica::Impl::Refusal(RecordKind kind, std::string_view body) const {
   }
   size_t first_record = std::min(body.size(), kMaxCommandBytes);
   if (proposals.bytes() > 0 && proposals.bytes() + first_record > options.max_waiting_bytes) {
-    return absl::ResourceExhaustedError(absl::StrCat(
-        proposals.bytes(), " bytes of commands wait already; await some before the next"));
+    return absl::ResourceExhaustedError(
+        absl::StrCat(proposals.bytes(),
+                     " bytes of commands are already in flight; wait for some to complete before "
+                     "proposing more"));
   }
   return absl::OkStatus();
 }
@@ -139,7 +142,8 @@ Task<StatusOr<std::string>> Replica::Impl::Ask(Self self, RecordKind kind, std::
     auto waiter = std::make_shared<Waiter>(std::move(completer));
     async::Scheduler& scheduler = self->scheduler;
     async::TimerId timer = scheduler.StartTimer(deadline, [waiter] {
-      (*waiter)(absl::UnknownError("the deadline passed; it may still be applied"));
+      (*waiter)(absl::UnknownError(
+          "outcome unknown: the deadline passed, but the command may still be applied"));
     });
     auto told = [&scheduler, waiter, timer](StatusOr<std::string> result) {
       scheduler.CancelTimer(timer);
@@ -150,7 +154,7 @@ Task<StatusOr<std::string>> Replica::Impl::Ask(Self self, RecordKind kind, std::
   StatusOr<std::string> result = co_await Waiter::Await(self->scheduler, std::move(start));
   // The process stops, and nobody waits for what is under way.
   if (absl::IsCancelled(result.status())) {
-    co_return absl::UnknownError("perhaps in the log: " + Message(result.status()));
+    co_return absl::UnknownError("command outcome unknown: " + Message(result.status()));
   }
   co_return result;
 }
@@ -235,8 +239,9 @@ Task<Status> Replica::MakeImage(Instant deadline) { return Impl::MakeImage(impl_
 Task<Status> Replica::Enable(uint32_t version) {
   std::shared_ptr<Impl> impl = impl_;
   if (version > impl->machine.known_version()) {
-    co_return absl::InvalidArgumentError(absl::StrCat(
-        "this program knows versions up to ", impl->machine.known_version(), ", not ", version));
+    co_return absl::InvalidArgumentError(
+        absl::StrCat("this program supports state machine versions up to ",
+                     impl->machine.known_version(), ", not ", version));
   }
   std::string body;
   PutFixed(&body, version);

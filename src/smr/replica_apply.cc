@@ -134,7 +134,7 @@ Task<void> Replica::Impl::Follow(Self self, Lsn tail) {
   if (!self->gone && self->stopped.ok()) self->Stop(self->WhyEnded());
   if (self->appender == nullptr) co_return;
   // What is under way may take as long as the cluster does.
-  Status why = absl::CancelledError("the replica has ended");
+  Status why = absl::CancelledError("the replica has stopped");
   self->appender->GiveUp(why);
   self->images->GiveUp(why);
   co_await self->appender->Close();
@@ -171,8 +171,8 @@ Status Replica::Impl::Missing(const virtuallog::Gap& gap) {
   std::string range = absl::StrCat("[", gap.begin.value(), ", ", gap.end.value(), ")");
   if (gap.why == virtuallog::Gap::Why::kTrimmed) {
     return absl::OutOfRangeError("the entries " + range +
-                                 " are trimmed, and no image of the state covers them; a replica "
-                                 "that still runs takes one within a minute");
+                                 " are trimmed, and no snapshot covers them; a replica that is "
+                                 "still running takes one within a minute");
   }
   hole = LostRange{std::max(gap.begin, place().position), gap.end};
   return absl::DataLossError("the entries " + range + " are lost");
@@ -259,7 +259,8 @@ void Replica::Impl::Stop(Status why) {
   memory.clear();
   DropKept();
   reads.EndAll(stopped);
-  TellAll(absl::UnknownError("perhaps in the log; this replica has stopped: " + Message(stopped)));
+  TellAll(
+      absl::UnknownError("command outcome unknown: this replica has stopped: " + Message(stopped)));
   moved.NotifyAll();
 }
 
@@ -277,8 +278,8 @@ void Replica::Impl::LetGo() {
   if (wake_timer != 0) scheduler.CancelTimer(wake_timer);
   memory.clear();
   DropKept();
-  reads.EndAll(absl::CancelledError("the replica is gone"));
-  TellAll(absl::UnknownError("perhaps in the log; the replica is gone"));
+  reads.EndAll(absl::CancelledError("the replica is closed"));
+  TellAll(absl::UnknownError("command outcome unknown: the replica was closed"));
   moved.NotifyAll();
 }
 

@@ -100,7 +100,8 @@ bool Replica::Impl::TooMuchToReplay() const {
 }
 
 Task<Status> Replica::Impl::MakeImage(Self self, Instant deadline) {
-  if (self->reads_only()) co_return absl::FailedPreconditionError("the log is only read here");
+  if (self->reads_only())
+    co_return absl::FailedPreconditionError("cannot take a snapshot: this replica is read-only");
   Lsn from = self->place().position;
   self->claim_error = absl::OkStatus();
   while (!self->ended()) {
@@ -111,7 +112,8 @@ Task<Status> Replica::Impl::MakeImage(Self self, Instant deadline) {
       co_return absl::InternalError("the replicas have different states; see 'vlog smr status'");
     }
     Instant now = self->scheduler.Now();
-    if (now >= deadline) co_return absl::DeadlineExceededError("no image is whole yet");
+    if (now >= deadline)
+      co_return absl::DeadlineExceededError("timed out waiting for the snapshot to complete");
     self->wanted = std::max(self->wanted.value_or(from), from);
     self->hurries = true;
     self->ClaimSoon();

@@ -38,7 +38,7 @@ Task<StatusOr<std::string>> Replica::Impl::NextChunk(Self self, std::shared_ptr<
   }
   self->image_cost += self->scheduler.Now() - began;
   if (chunk.ok() || self->kept != kept) co_return chunk;
-  self->Warn("no snapshot: " + Message(chunk.status()));
+  self->Warn("no snapshot was taken: " + Message(chunk.status()));
   if (kept->writes) self->claim_error = chunk.status();
   co_return chunk;
 }
@@ -96,12 +96,14 @@ void Replica::Impl::OnClaim(const ImageWord& claim, bool resolves) {
   auto freezing = std::make_shared<Freezing>();
   Self self = shared_from_this();
   auto freeze = [self, freezing] {
-    freezing->frozen = CatchAll("taking it", [&] { freezing->image = self->machine.Freeze(); });
+    freezing->frozen =
+        CatchAll("the state machine", [&] { freezing->image = self->machine.Freeze(); });
   };
   auto keep = [self, freezing, claim, resolves, at = place(), began = scheduler.Now()] {
     if (self->ended() || self->kept != nullptr) return;
     if (!freezing->frozen.ok() && claim.replica == self->id) self->claim_error = freezing->frozen;
-    if (!freezing->frozen.ok()) return self->Warn("no snapshot: " + Message(freezing->frozen));
+    if (!freezing->frozen.ok())
+      return self->Warn("no snapshot was taken: " + Message(freezing->frozen));
     self->image_cost = self->scheduler.Now() - began;
     self->Keep(std::make_shared<Kept>(Kept{claim.claim, ImageSource(at, std::move(freezing->image)),
                                            claim.replica == self->id, resolves, at.format < 2}));

@@ -50,7 +50,7 @@ struct Replica::Impl : std::enable_shared_from_this<Replica::Impl>,
   bool ended() const { return gone || !stopped.ok() || log.closing(); }
   // Why; OK: it goes on.
   Status WhyEnded() const {
-    if (gone) return absl::CancelledError("the replica is gone");
+    if (gone) return absl::CancelledError("the replica is closed");
     return !stopped.ok() || !log.closing() ? stopped : absl::CancelledError("the log is closed");
   }
 

@@ -61,8 +61,8 @@ Task<StatusOr<bool>> Replica::Impl::LoadImage(Self self, Lsn tail, const Survey*
     const ClaimsCore::Claim* newest = found->claims.newest();
     if (newest == nullptr && self->must_load) {
       co_return absl::DataLossError(
-          "an image was being loaded into the store, and the log has none any more; begin with an "
-          "empty store");
+          "loading a snapshot into the store was interrupted, and the log no longer has one; "
+          "restart with an empty store");
     }
     if (newest == nullptr) co_return false;
     self->Foresee(*found, tail);

@@ -72,8 +72,8 @@ void Replica::Impl::BeginRebuild(const char* why) {
   rebuilds = why;
   rewound = true;
   memory.clear();
-  Halt(absl::UnavailableError(absl::StrCat("it loads a snapshot, because ", why)));
-  TellAll(absl::UnknownError("perhaps in the log; " + Message(halted)));
+  Halt(absl::UnavailableError(absl::StrCat("the replica is loading a snapshot, because ", why)));
+  TellAll(absl::UnknownError("command outcome unknown: " + Message(halted)));
 }
 
 Task<Status> Replica::Impl::Rebuild(Self self) {
@@ -87,9 +87,10 @@ Task<Status> Replica::Impl::Rebuild(Self self) {
   if (self->halted != rebuilding) self->rebuilds = nullptr;
   VLOG_CO_RETURN_IF_ERROR(loaded);
   if (!*loaded) {
-    co_return absl::FailedPreconditionError(absl::StrCat(
-        "at entry ", self->place().position.value(), " ", why,
-        ", and the log has no snapshot: start it again, a machine with a store with an empty one"));
+    co_return absl::FailedPreconditionError(
+        absl::StrCat("at entry ", self->place().position.value(), " ", why,
+                     ", and the log has no snapshot: start it again (with an empty store, if the "
+                     "state machine has one)"));
   }
   self->Warn(absl::StrCat("this replica has loaded a snapshot, because ", why));
   ++self->stats.rebuilds;

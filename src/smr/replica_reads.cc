@@ -14,7 +14,8 @@ constexpr int64_t kLongestTimerMillis = 3'600'000;
 
 Task<Status> Replica::Impl::Sync(Self self, Instant deadline) {
   if (self->reads_only()) {
-    co_return absl::FailedPreconditionError("the log is only read here");
+    co_return absl::FailedPreconditionError(
+        "cannot sync with the log's tail: this replica is read-only");
   }
   for (;;) {
     if (self->ended()) co_return self->WhyEnded();

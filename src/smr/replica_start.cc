@@ -40,7 +40,7 @@ Task<StatusOr<Owner>> FindOwner(virtuallog::SharedLog* log, Lsn* tail, bool keep
 Task<Status> Replica::Impl::Prepare(Self self, Lsn tail) {
   if (self->machine.name().size() > kMaxNameBytes) {
     co_return absl::InvalidArgumentError(
-        absl::StrCat("the name of a state machine has at most ", kMaxNameBytes, " bytes"));
+        absl::StrCat("the name of a state machine must be at most ", kMaxNameBytes, " bytes"));
   }
   StatusOr<StorePlace> store = StorePlace();
   if (self->stored != nullptr) store = co_await Open(self, tail);
@@ -94,13 +94,13 @@ Task<StatusOr<StorePlace>> Replica::Impl::Open(Self self, Lsn tail) {
   if (self->ended()) co_return self->WhyEnded();
   absl::AnyInvocable<StatusOr<StorePlace>()> open = [self] { return self->OpenStore(); };
   StatusOr<StorePlace> stored = co_await self->worker->Call<StatusOr<StorePlace>>(std::move(open));
-  if (!stored.ok()) co_return Annotate(stored.status(), "the machine's store");
+  if (!stored.ok()) co_return Annotate(stored.status(), "the state machine's store");
   if (self->ended()) co_return self->WhyEnded();
   Lsn position = stored->place.position;
   if (position > tail) {
     co_return absl::FailedPreconditionError(
-        absl::StrCat("the store stands at entry ", position.value(), ", the log ends at ",
-                     tail.value(), ": it belongs to another log"));
+        absl::StrCat("the store's applied position is ", position.value(), ", but the log ends at ",
+                     tail.value(), ": the store belongs to another log"));
   }
   self->Publish(*stored);
   self->must_load = stored->loading;

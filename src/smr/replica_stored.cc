@@ -24,17 +24,18 @@ StatusOr<StorePlace> Replica::Impl::OpenStore() {
   Status set = applier.Reset(stands->place);
   VLOG_RETURN_IF_ERROR(set);
   stands->wakes = stored->wakes();
-  whole = stands->loading ? absl::UnavailableError("an image is half loaded") : absl::OkStatus();
+  whole = stands->loading ? absl::UnavailableError("a snapshot is only partly loaded")
+                          : absl::OkStatus();
   return stands;
 }
 
 Task<Status> Replica::Impl::Visit(Self self, absl::AnyInvocable<void()> visit) {
-  if (self->stored == nullptr) co_return CatchAll("the read", [&] { visit(); });
+  if (self->stored == nullptr) co_return CatchAll("the read callback", [&] { visit(); });
   if (self->worker == nullptr) co_return self->WhyEnded();
   absl::AnyInvocable<Status()> call = [self, visit = std::move(visit)]() mutable {
     // The turn behind which it has waited may have failed.
-    if (!self->whole.ok()) return Annotate(self->whole, "the machine's store");
-    return CatchAll("the read", [&] { visit(); });
+    if (!self->whole.ok()) return Annotate(self->whole, "the state machine's store");
+    return CatchAll("the read callback", [&] { visit(); });
   };
   co_return co_await self->worker->Call<Status>(std::move(call));
 }
@@ -102,7 +103,7 @@ void Replica::Impl::Persist() {
 }
 
 void Replica::Impl::StoreFails(Status why) {
-  why = Annotate(why, "the machine's store");
+  why = Annotate(why, "the state machine's store");
   if (!started) return Stop(why);  // nobody could ask why Start() does not end
   Halt(why);
   memory.clear();
@@ -132,7 +133,7 @@ Task<void> Replica::Impl::Reopen(Self self) {
       self->moved.NotifyAll();
       co_return;
     }
-    self->halted = Annotate(stored.status(), "the machine's store");
+    self->halted = Annotate(stored.status(), "the state machine's store");
     pause = Backoff{kFirstReopen, kLongestReopen}.Following(pause);
   }
 }

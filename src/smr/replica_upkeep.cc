@@ -72,7 +72,7 @@ Task<void> Replica::Impl::CheckClockAgain(Self self) {
 void Replica::Impl::WarnOfLead() {
   Duration lead = clock.Lead();
   if (options.only_status || lead <= std::max(2 * options.max_clock_skew, kUsualLead)) return;
-  Warn(absl::StrCat("its clock is ", WholeSeconds(lead),
+  Warn(absl::StrCat("the log's clock is ", WholeSeconds(lead),
                     " s ahead of this host's. If this host's is right, call RebaseClock(), or "
                     "start vlog-kv with --rebase-clock"));
 }
@@ -83,11 +83,10 @@ Status Replica::Impl::CheckDowntime() const {
   if (!checks || place().time == WallTime() || down <= options.max_downtime) {
     return absl::OkStatus();
   }
-  return absl::FailedPreconditionError(
-      absl::StrCat("by this host's clock the last record is ", WholeSeconds(down),
-                   " s old, more than the ", WholeSeconds(options.max_downtime),
-                   " s of the maximum downtime; correct the clock, or raise "
-                   "that limit"));
+  return absl::FailedPreconditionError(absl::StrCat(
+      "by this host's clock the last record is ", WholeSeconds(down),
+      " s old, which exceeds the maximum downtime of ", WholeSeconds(options.max_downtime),
+      " s; correct the clock, or raise that limit"));
 }
 
 // ---- trims ----
@@ -98,7 +97,7 @@ Task<void> Replica::Impl::CheckTrim(Self self) {
   self->moved.NotifyAll();
   if (self->ended()) co_return;
   bool is_news = !trimmed.ok() && trimmed.code() != self->trim_error.code();
-  if (is_news) self->Warn("it cannot be trimmed, and grows: " + Message(trimmed));
+  if (is_news) self->Warn("the log cannot be trimmed and keeps growing: " + Message(trimmed));
   self->trim_error = std::move(trimmed);
 }
 
@@ -119,7 +118,7 @@ Task<Status> Replica::Impl::TrimToSafePoint(Self self) {
   }
   if (!covered() && self->wanted < std::optional(first->trim_point)) {
     self->Warn(absl::StrCat(
-        "it was trimmed up to ", first->trim_point.value(),
+        "the log was trimmed up to ", first->trim_point.value(),
         ", which no snapshot covers. Keep this replica running until 'vlog smr status' shows one"));
     self->wanted = first->trim_point;
   }
@@ -128,7 +127,7 @@ Task<Status> Replica::Impl::TrimToSafePoint(Self self) {
   bool trims = self->options.trim && (!self->passive || self->written);
   if (!trims || safe <= first->trim_point) co_return absl::OkStatus();
   if (first->foreign == true) {
-    co_return absl::FailedPreconditionError("it begins with another application's records");
+    co_return absl::FailedPreconditionError("the log begins with another application's records");
   }
   StatusOr<Lsn> trimmed = co_await self->log.TrimToCursors(safe);
   co_return trimmed.status();

@@ -113,13 +113,14 @@ class ImageReader {
     Decoder in(*header);
     auto key = in.Fixed<uint32_t>();
     auto value = in.Fixed<uint32_t>();
-    if (in.Fixed<uint32_t>() != checksum_) return absl::DataLossError("the image is damaged");
+    if (in.Fixed<uint32_t>() != checksum_)
+      return absl::DataLossError("the RocksDB snapshot is corrupt: checksum mismatch");
     checksum_ = Crc32c(header->substr(kLengthsBytes), checksum_);
     if (key == kEnd) {
       StatusOr<std::string> more = image_.Next();
       VLOG_RETURN_IF_ERROR(more);
       if (read_ == buffer_.size() && more->empty()) return std::optional<Entry>();
-      return absl::DataLossError("the image goes on behind its end");
+      return absl::DataLossError("the RocksDB snapshot has data after its end marker");
     }
     StatusOr<std::string_view> body = Read(size_t{key} + value);
     VLOG_RETURN_IF_ERROR(body);
@@ -133,7 +134,7 @@ class ImageReader {
       buffer_.erase(0, std::exchange(read_, 0));
       StatusOr<std::string> piece = image_.Next();
       VLOG_RETURN_IF_ERROR(piece);
-      if (piece->empty()) return absl::DataLossError("the image is cut");
+      if (piece->empty()) return absl::DataLossError("the snapshot is truncated");
       buffer_ += *piece;
     }
     read_ += length;
@@ -234,7 +235,8 @@ Status PersistRocks(rocksdb::DB* db) {
     if (!flushed.ok()) return FromRocks(flushed);
     uint64_t under_way = 0;
     if (!db->GetIntProperty(rocksdb::DB::Properties::kNumImmutableMemTable, &under_way)) {
-      return absl::InternalError("RocksDB does not tell what is durable");
+      return absl::InternalError(
+          "cannot check durability: RocksDB did not report its number of unflushed memtables");
     }
     if (under_way == 0) return absl::OkStatus();
     db->GetEnv()->SleepForMicroseconds(kMicrosBetweenLooks);
@@ -247,7 +249,9 @@ std::unique_ptr<Image> FreezeRocks(rocksdb::DB* db, const std::string& prefix) {
 
 Status LoadRocks(rocksdb::DB* db, const std::string& prefix, Image& image) {
   std::string end = Behind(prefix);
-  if (end.empty()) return absl::InvalidArgumentError("the prefix holds all keys to the last");
+  if (end.empty())
+    return absl::InvalidArgumentError(
+        "the key prefix must not be empty or consist only of 0xFF bytes");
   rocksdb::WriteBatch batch;
   rocksdb::Status done = batch.DeleteRange(prefix, end);
   ImageReader reader(image);

@@ -396,7 +396,7 @@ class Folder(AnyStore, Rig):
                 ("read --since yesterday", "zone"), ("read --since 2026-01-31T09:30:00", "zone"),
                 ("archive on", "STORE"), ("archive on clod", "only cold"), ("archive now", "archive on"),
                 ("archive on cold --every 0s", "at least 1s"), ("archive now --every 5s", "flag"),
-                ("archive purge cold default-0123456789abcdef", "--yes"), ("archive purge cold .. --yes", "no table"),
+                ("archive purge cold default-0123456789abcdef", "--yes"), ("archive purge cold .. --yes", "not an archive table"),
                 ("restore cold", "--all"), ("restore cold default", "archive list"),
                 ("restore cold --all --until 7", "time"), ("backup", "--store")):
             self.assertIn(advice, self.vlog(*where, *command.split(), code=2), command)

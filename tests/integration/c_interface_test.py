@@ -160,7 +160,7 @@ class Cluster(fixture.Cluster):
         for node in self.nodes:
             node.process.send_signal(signal.SIGSTOP)
         # The read itself would fail much later, and with another message.
-        with self.assertRaisesRegex(self.c.LogError, "has not answered in time"):
+        with self.assertRaisesRegex(self.c.LogError, "timed out and is still in flight"):
             self.c.call("vlog_next", reader, ctypes.byref(record))
         options = Options(ctypes.sizeof(Options), None, 0, 100, 0)
         with self.assertRaisesRegex(self.c.LogError, "not opened within the timeout"):

@@ -188,8 +188,8 @@ class CommandLine(embedding_rig.Rig):
         self.log.append_all([b"one", b"two\nlines"])
         for arguments, code, text in (
                 (["c"], 2, "-- COMMAND"), (["c", "cat"], 2, "-- COMMAND"), (["--", "cat", "x"], 2, "-- COMMAND"),
-                (["c", "--", "./missing"], 2, "not an executable"), (["a.b", "--", "cat"], 2, "cannot name"),
-                (["c", "--to", "default", "--", "cat"], 2, "of their own"),
+                (["c", "--", "./missing"], 2, "not an executable"), (["a.b", "--", "cat"], 2, "not a valid consumer name"),
+                (["c", "--to", "default", "--", "cat"], 2, "output log must not be the source"),
                 (["c", "--from", "9", "--", "cat"], 2, "between the trim point"),
                 (["c", "--batch", "0", "--", "cat"], 2, "a batch"), (["c", "--lease", "10", "--", "cat"], 2, "--lease"),
                 (["--log", "typo", "c", "--", "cat"], 1, "no log")):

@@ -85,7 +85,7 @@ class OnNodes(embedding_rig.Rig):
         flows.start("w", "r")
         self.assertRaisesRegex(vl.Timeout, "no worker serves", flows.result, "r", 0)
         self.vlog("--log", "shop", "seal", "--yes", "--reason", "over")
-        self.assertRaisesRegex(vl.Error, "the log has ended", flows.result, "r", PATIENCE)
+        self.assertRaisesRegex(vl.Error, "the log is permanently sealed", flows.result, "r", PATIENCE)
 
     def test_a_null_signal_is_no_timeout(self):
         self.secure(3)

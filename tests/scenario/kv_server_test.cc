@@ -208,7 +208,7 @@ TEST_CASE("Kv servers: a transaction over 64 MiB is refused while it grows") {
   CHECK(world.Ask("ann", "a", "MULTI") == "+OK");
   std::string last;
   for (int i = 0; i < 1200; ++i) last = world.Ask("ann", "a", "SET k " + std::string(60'000, 'v'));
-  CHECK(last.starts_with("-ERR a transaction has up to"));
+  CHECK(last.starts_with("-ERR the transaction exceeds the limit of"));
   CHECK(world.Ask("ann", "a", "EXEC").starts_with("-EXECABORT"));
   CHECK(world.Ask("ann", "a", "GET k") == "$-1");
 }

@@ -251,7 +251,7 @@ TEST_CASE("Stored replicas: a start ends with the reason if the store takes noth
   REQUIRE(a.Start().ok());
   a.Fill(5);
   b.disk.SetCapacity(500);
-  CHECK_THAT(Message(b.Start()), Catch::Contains("the machine's store"));
+  CHECK_THAT(Message(b.Start()), Catch::Contains("the state machine's store"));
   b.disk.SetCapacity(UINT64_MAX);
   REQUIRE(b.Start().ok());
   CHECK(a.Values() == b.Values());

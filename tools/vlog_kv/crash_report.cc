@@ -33,15 +33,15 @@ bool ReportEntry(std::string_view what, std::string_view advice) {
 }
 
 void OnCrash(int signal) {
-  ReportEntry("vlog-kv: crashed at entry ", "; if every server does, run 'vlog smr skip ");
+  ReportEntry("vlog-kv: crashed at entry ", "; if every server crashes there, run 'vlog smr skip ");
   (void)std::raise(signal);  // the default action is back
 }
 
 // An exception could be caught by a script, and this server would go on with other data.
 void OnOutOfMemory() {
   bool reported = ReportEntry("vlog-kv: out of memory at entry ",
-                              "; give it more and set maxmemory, or run 'vlog smr skip ");
-  if (!reported) Print("vlog-kv: out of memory; give it more, and set maxmemory\n");
+                              "; add memory and set maxmemory, or run 'vlog smr skip ");
+  if (!reported) Print("vlog-kv: out of memory; add memory, and set maxmemory\n");
   std::_Exit(1);
 }
 

@@ -91,7 +91,7 @@ struct Arguments {
 };
 
 int Complain(const std::string& what) {
-  std::fprintf(stderr, "vlog-kv: %s\n  'vlog-kv --help' shows how to begin\n",
+  std::fprintf(stderr, "vlog-kv: %s\n  run 'vlog-kv --help' for usage\n",
                PrintableLines(what).c_str());
   return kUsage;
 }
@@ -154,7 +154,8 @@ Status CheckPlace(Arguments* arguments) {
   int places = !arguments->directory.empty() + !arguments->cluster.empty();
   if (places == 0 && arguments->engine.empty()) arguments->engine = env::Variable("VLOG_ENGINE");
   if (places + !arguments->engine.empty() != 1) {
-    return absl::InvalidArgumentError("give --dir or --cluster, or --engine: where the data are");
+    return absl::InvalidArgumentError(
+        "give --dir or --cluster, or --engine: exactly one is required");
   }
   return places == 1 ? absl::OkStatus() : engine::ParseUrl(arguments->engine).status();
 }

@@ -55,7 +55,7 @@ class Program {
       exit_code_ = kFailed;
     }
     env_->scheduler().StartTimer(env_->scheduler().Now() + kStopLimit, [] {
-      Say("does not stop by itself and is ended");
+      Say("graceful shutdown timed out; exiting");
       std::_Exit(kFailed);
     });
     if (server_ != nullptr) co_await server_->Stop();

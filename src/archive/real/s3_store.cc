@@ -128,8 +128,8 @@ class S3Store final : public BlockingStore {
     if (reply->status == 416) return Bytes();
     bool partial = reply->status / 100 == 2 && !reply->content_range.empty();
     if (partial && !reply->content_range.starts_with(absl::StrCat("bytes ", offset, "-"))) {
-      return absl::UnavailableError(config_.endpoint + " returned another range of " + name +
-                                    " than the requested one");
+      return absl::UnavailableError(config_.endpoint + " returned a different byte range of " +
+                                    name + " than the requested one");
     }
     if (reply->status == 200 && length > 0 && !partial) {  // the store has ignored the range
       return Bytes(reply->body.substr(std::min<size_t>(offset, reply->body.size()), length));
@@ -160,7 +160,8 @@ class S3Store final : public BlockingStore {
       more = result->get("IsTruncated", "") == "true";
       std::string token = result->get("NextContinuationToken", "");
       if (more && std::exchange(request.query["continuation-token"], token) == token) {
-        return absl::UnavailableError(config_.endpoint + " does not continue a listing");
+        return absl::UnavailableError(
+            config_.endpoint + " returned a truncated listing without a new continuation token");
       }
     }
 
@@ -184,7 +185,7 @@ class S3Store final : public BlockingStore {
     std::string advice;
     if (reply.status == 403) advice = "; check " + config_.credentials_file + " and the clock";
     if (reply.status / 100 == 3 || reply.status == 400) advice = "; check endpoint and region";
-    if (code == "NoSuchBucket") advice = "; create the bucket, or correct url";
+    if (code == "NoSuchBucket") advice = "; create the bucket, or correct the store's url";
     return absl::UnavailableError(absl::StrCat(request.method, " ", scheme_, host_, root_,
                                                request.key, ": HTTP ", reply.status, " ",
                                                Printable(code), advice));

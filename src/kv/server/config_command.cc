@@ -39,7 +39,8 @@ std::string MaxMemoryRefusal(Session& session, std::optional<uint64_t> bytes) {
   const std::string failed = "ERR CONFIG SET failed (possibly related to argument 'maxmemory') - ";
   Database& data = session.shared().data();
   if (!bytes) return failed + "argument must be a memory value";
-  if (session.shared().log->replica() == nullptr) return failed + "the data are being read";
+  if (session.shared().log->replica() == nullptr)
+    return failed + "the server is still loading the dataset";
   if (*bytes == data.max_memory()) return "";
   if (!session.may_answer_later()) return failed + "it cannot change inside a transaction";
   if (data.rules() < kRulesWithBudgets) return failed + "start one server with --upgrade first";

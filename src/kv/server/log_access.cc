@@ -24,7 +24,7 @@ void LogAccess::Propose(std::string_view record, smr::Done done) {
   bool late = !waiting_.empty() && now - std::max(waiting_.front().began, answered_) > kPatience;
   if (late || replica_ == nullptr) {
     Status refused = absl::UnavailableError(late ? "the log has not answered for two seconds"
-                                                 : "the data are being read");
+                                                 : "the server is still loading the dataset");
     return env_.scheduler().Post([done = std::move(done), refused]() mutable { done(refused); });
   }
   uint64_t number = first_ + waiting_.size();
@@ -39,7 +39,8 @@ void LogAccess::Propose(std::string_view record, smr::Done done) {
 }
 
 Task<Status> LogAccess::Fresh(Duration stale) {
-  if (replica_ == nullptr) co_return absl::UnavailableError("the data are being read");
+  if (replica_ == nullptr)
+    co_return absl::UnavailableError("the server is still loading the dataset");
   Instant deadline = env_.scheduler().Now() + kPatience;
   if (stale > Duration(0)) co_return co_await replica_->SyncWithin(stale, deadline);
   co_return co_await replica_->Sync(deadline);
@@ -48,10 +49,12 @@ Task<Status> LogAccess::Fresh(Duration stale) {
 std::string RefusalText(const Status& status) {
   std::string why = Message(status);
   if (absl::IsInvalidArgument(status)) return "ERR " + why;
-  if (absl::IsResourceExhausted(status)) return "OOM the log takes no more: " + why;
-  if (absl::IsPermissionDenied(status)) return "NOPERM the log refuses this server: " + why;
-  if (absl::IsNotFound(status) || absl::IsDataLoss(status)) return "ERR not done: " + why;
-  return "TRYAGAIN not done: " + why;
+  if (absl::IsResourceExhausted(status)) return "OOM the log is not accepting writes: " + why;
+  if (absl::IsPermissionDenied(status))
+    return "NOPERM this server is denied access to the log: " + why;
+  if (absl::IsNotFound(status) || absl::IsDataLoss(status))
+    return "ERR command not executed: " + why;
+  return "TRYAGAIN command not executed: " + why;
 }
 
 }  // namespace vlog::kv

@@ -15,7 +15,8 @@ class FrozenData final : public smr::Image {
   explicit FrozenData(Database& data) : snapshot_(data) {}
   StatusOr<std::string> Next() override {
     std::optional<std::string> piece = snapshot_.Next();
-    if (!piece) return absl::AbortedError("an image has replaced these data");
+    if (!piece)
+      return absl::AbortedError("the dataset was replaced while its snapshot was being taken");
     return *std::move(piece);
   }
 
@@ -51,7 +52,8 @@ Status Machine::Load(smr::Image& image) {
     StatusOr<std::string> piece = image.Next();
     VLOG_RETURN_IF_ERROR(piece);
     bool valid = piece->empty() ? restoring.whole() : restoring.Add(*piece);
-    if (!valid) return absl::DataLossError("the snapshot is not one of vlog-kv; use another log");
+    if (!valid)
+      return absl::DataLossError("the log's snapshot was not written by vlog-kv; use another log");
     if (piece->empty()) break;
   }
   if (data_.observer() != nullptr) data_.observer()->Replaced();

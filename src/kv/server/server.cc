@@ -52,8 +52,9 @@ Task<Status> GiveSeed(std::shared_ptr<Shared> shared, smr::Replica* replica, std
 
 Task<StatusOr<std::unique_ptr<Server>>> Server::Listen(env::Env& env, ServerOptions options) {
   if (!IsLoopback(options.listen.host) && options.password.empty()) {
-    co_return absl::InvalidArgumentError("whoever reaches " + options.listen.ToString() +
-                                         " could read and change all data: give a password");
+    co_return absl::InvalidArgumentError("any client that can reach " + options.listen.ToString() +
+                                         " could read and change all data: give a password with "
+                                         "--password-file or VLOG_KV_PASSWORD");
   }
   StatusOr<std::shared_ptr<env::Listener>> listener = co_await env.network().Listen(options.listen);
   VLOG_CO_RETURN_IF_ERROR(listener);

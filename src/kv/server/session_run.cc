@@ -29,7 +29,7 @@ std::string ErrorReply(const std::string& text) {
 std::string Session::Refusal(const Request& request, const Command* command) const {
   std::string complaint = Complaint(request.words);
   if (request.too_large && command != nullptr) {
-    return "ERR a command has up to 64 MiB";
+    return "ERR the command exceeds the limit of 64 MiB";
   }
   if (!complaint.empty()) return complaint;
   bool stranger = !client.known && (command->flags & kStranger) == 0;
@@ -46,13 +46,14 @@ std::string Session::Refusal(const Request& request, const Command* command) con
   }
   bool queued = client.transaction.open && (command->flags & kAtOnce) == 0;
   if (queued && client.transaction.bytes + RecordBytes(request.words) > kMostRequestBytes) {
-    return "ERR a transaction has up to 64 MiB";
+    return "ERR the transaction exceeds the limit of 64 MiB";
   }
   bool needs_data = (command->flags & (kReads | kWrites)) != 0;
   if (needs_data && shared_->log->replica() == nullptr) {
     return "LOADING Redis is loading the dataset in memory";
   }
-  if (needs_data && shared_->machine.broken()) return "TRYAGAIN this server has failed and stops";
+  if (needs_data && shared_->machine.broken())
+    return "TRYAGAIN this server has failed and is shutting down";
   return "";
 }
 

@@ -56,15 +56,17 @@ int64_t Shared::now() const {
 
 Task<Status> Shared::Save(std::shared_ptr<Shared> self) {
   constexpr Duration kLongestSave = std::chrono::minutes(30);
-  if (self->log->replica() == nullptr) co_return absl::UnavailableError("the data are being read");
+  if (self->log->replica() == nullptr)
+    co_return absl::UnavailableError("the server is still loading the dataset");
   ++self->saves;
   Status saved = co_await self->log->Fresh(Duration(0));
-  if (self->log->replica() == nullptr) saved = absl::CancelledError("the server stops");
+  if (self->log->replica() == nullptr) saved = absl::CancelledError("the server is shutting down");
   Instant deadline = self->env.scheduler().Now() + kLongestSave;
   if (saved.ok()) saved = co_await self->log->replica()->MakeImage(deadline);
   --self->saves;
   self->save_failed = !saved.ok();
-  if (!saved.ok() && !absl::IsCancelled(saved)) self->env.Warn("no snapshot: " + Message(saved));
+  if (!saved.ok() && !absl::IsCancelled(saved))
+    self->env.Warn("no snapshot was taken: " + Message(saved));
   co_return saved;
 }
 
