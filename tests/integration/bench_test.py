@@ -79,7 +79,7 @@ class Bench(fixture.Cluster):
         out, err = self.run_vlog("bench", "--plan", plan, "--messages", "messages.json")
         self.assertIn("none lost, doubled or reordered", out)
         self.assertIn("ok: expected raft is open", out)
-        self.assertIn("left out, for only the simulator, vlog-sim, can do it: 1.5s disk 1 full", err)
+        self.assertIn("left out (simulator only): 1.5s disk 1 full", err)
         with open(os.path.join(self.folder, "messages.json")) as file:
             drawn = json.load(file)
         self.assertEqual(drawn["format"], "vlog-trace/1")
@@ -100,7 +100,7 @@ class Bench(fixture.Cluster):
         node, = self.start(1)
         cluster = ["--cluster", self.addresses()]
         _, err = self.run_vlog(*cluster, "bench", "--at", "1s kill leader", code=2)
-        self.assertIn("does nothing to nodes that it did not start", err)
+        self.assertIn("only into nodes that the benchmark starts", err)
         out, _ = self.run_vlog(*cluster, "bench", "--outstanding", "16", "--time", "1s",
                                "--at", "0.5s swap to raft", "--json", "-")
         run = json.loads(out)

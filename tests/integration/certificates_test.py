@@ -225,7 +225,7 @@ class Revocations(Rig):
     def test_an_operator_is_not_locked_out_by_accident(self) -> None:
         self.secure(1)
         own = self.path("certs", "operator-ann.crt")
-        self.assertIn("vouches for node 1",
+        self.assertIn("issued the certificate of node 1",
                       self.vlog("access", "revoke", self.path("certs", "ca.crt"), "--force", code=2))
         self.assertIn("--force", self.vlog("access", "revoke", own, code=2))
         self.attempt("access", "revoke", own, "--force")

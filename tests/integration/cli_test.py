@@ -174,7 +174,7 @@ class Convenience(Cli):
         self.assertEqual(self.vlog("append", "first")[1], "")
         self.vlog("append", "a", "--log", "orders", "--create")
         said = self.vlog("append", "a", "--log", "ordres")[1]
-        self.assertIn("made the log 'ordres'; did you mean orders?", said)
+        self.assertIn("created the log 'ordres'; did you mean orders?", said)
         self.assertEqual(self.vlog("append", "a", "--log", "ordres", "--create")[1], "")
         said = self.vlog("append", "a", "--log", "odrers", "--no-create", code=1)[1]
         self.assertIn("did you mean ", said)
@@ -257,7 +257,7 @@ class Deletion(Cli):
         self.assertEqual(self.vlog("delete", "default", "--yes")[0], b"default\n")
         self.assertEqual(self.vlog("logs")[0], b"other\n")
         self.assertIn("deleted", self.vlog("read", code=1)[1])
-        self.assertIn("deleted before", self.vlog("delete", "default", "--yes")[1])
+        self.assertIn("already deleted", self.vlog("delete", "default", "--yes")[1])
         self.assertEqual(self.vlog("append", "new")[0], b"0 0\n")
         self.assertEqual(self.vlog("read", "--from", "0")[0], b"new\n")
         self.assertEqual(self.vlog("read", "--log", "other")[0], b"stays\n")
@@ -273,7 +273,7 @@ class Deletion(Cli):
             os.close(theirs)
             os.write(ours, answer)
             self.assertEqual(process.wait(timeout=20), code)
-            self.assertIn(b"delete the log 'default', with its records [0, 1), for good? [y/N]",
+            self.assertIn(b"delete the log 'default', with its records [0, 1), permanently? [y/N]",
                           process.stderr.read())
             os.close(ours)
         self.assertEqual(self.vlog("logs")[0], b"")
@@ -331,7 +331,7 @@ class Mistakes(Cli):
         self.assertIn("trimmed; the log begins at 1", self.vlog("explain", "0")[0].decode())
         self.vlog("seal", "--reason", "moved away")
         text = self.vlog("explain", "5")[0].decode()
-        self.assertIn("the log has ended at 2", text)
+        self.assertIn("the log was sealed at 2", text)
         self.assertIn("moved away", text)
 
     def test_an_unknown_command_is_named_and_near_ones_are_listed(self):
@@ -341,7 +341,7 @@ class Mistakes(Cli):
         self.assertIn("there is no command 'reconf'; did you mean reconfigure?", said)
         said = self.vlog("bogus", "--format", "json", code=2)[1]
         self.assertIn("there is no command 'bogus'; there are: append, read,", said)
-        self.assertIn("which command? There are: append, read,", self.vlog(code=2)[1])
+        self.assertIn("no command was given; choose one of: append, read,", self.vlog(code=2)[1])
 
     def test_a_missing_log_exits_1_and_nothing_is_made(self):
         for command in (["read"], ["tail"], ["trim", "1"], ["chain"], ["reconfigure"],
@@ -595,7 +595,7 @@ class Report(Cli):
         run = self.path("run.json", self.RUN)
         older = self.path("older.html", self.RUN)
         for arguments in ((run, "-o", run), (run, older, "-o", older), (older,)):
-            self.assertIn("made from", self.run_vlog("report", *arguments, code=2)[1])
+            self.assertIn("is its input", self.run_vlog("report", *arguments, code=2)[1])
         for path in (run, older):
             with open(path, "rb") as file:
                 self.assertEqual(file.read(), self.RUN)
@@ -603,7 +603,7 @@ class Report(Cli):
     def test_a_file_that_is_no_run_is_refused_with_its_name(self) -> None:
         run = self.path("run.json", self.RUN)
         for data, why in ((b"", "empty"), (self.RUN[:-5], "cut off"), (b"a", "not JSON"),
-                          (b"{}", "no result of a run")):
+                          (b"{}", "not the result of a run")):
             bad = self.path("bad.json", data)
             for arguments in ((bad,), (run, bad)):
                 _, said = self.run_vlog("report", *arguments, code=2)

@@ -120,7 +120,7 @@ class Console(fixture.Cluster):
         self.addCleanup(bench.send_signal, signal.SIGINT)
         assert bench.stderr is not None
         CHROMIUM.look()
-        self.visit(next(line for line in bench.stderr if "a live page" in line).split()[-1])
+        self.visit(next(line for line in bench.stderr if "live console" in line).split()[-1])
         self.await_page(lambda: "All nodes are up" in self.text("#sentence"))
         self.await_page(lambda: CHROMIUM.run(PRESS, "Kill"))
         self.await_page(lambda: "Node 1 is unavailable. The log is available" in

@@ -120,7 +120,7 @@ class OnNodes(DemoTest):
 
     def test_a_text_without_enough_lines_is_written_all_the_same(self):
         out = self.demo(b"one\ntwo\n", "--swaps", "1")
-        self.assertIn("the text had no more", out)
+        self.assertIn("the input had no more lines", out)
 
     def test_an_interrupt_ends_the_demo_and_its_nodes(self):
         text = self.path("text", words(2_000_000))

@@ -107,7 +107,7 @@ class Cases:
             self.insist("--log", "kv", "reconfigure", "--to", kind)
             advance()
         self.insist("status", "--check")  # a replica that was behind at a swap is repaired first
-        self.assertIn("an engine has the chains", self.vlog("status"))
+        self.assertIn("the chains are stored in an engine", self.vlog("status"))
         self.assertIn("segments on the engine: kv, orders\n", self.vlog("engine", "detach", code=1))
         self.vlog("--log", "orders", "reconfigure", "--to", "raft")
         self.vlog("--log", "orders", "trim", "1")

@@ -57,7 +57,7 @@ class Security(fixture.Cluster):
         self.assertEqual([each["name"] for each in status["tls"]["certificates"]],
                          ["node/1", "ca"])
         shown, _ = self.run_vlog("cert", "show", "127.0.0.1:%d" % self.nodes[0].rpc_port)
-        self.assertRegex(shown, r"^vlog://[0-9a-f]{16}/node/1  serial [0-9a-f]+  ends at 20")
+        self.assertRegex(shown, r"^vlog://[0-9a-f]{16}/node/1  serial [0-9a-f]+  expires on 20")
         # Several certificates: one has to be chosen.
         self.vlog("cert", "client", "billing")
         self.assertIn("client-billing, operator-", self.run_vlog("tail", code=2)[1])
@@ -104,7 +104,7 @@ class Security(fixture.Cluster):
         self.append()
         status, _ = self.run_vlog("status", VLOG_CERTS="")
         self.assertIn('tls.mode is "both": peers without a certificate have full access', status)
-        self.assertIn("takes connections without a certificate, from ", status)
+        self.assertIn("accepts connections without a certificate, from ", status)
         self.configure("required")
         for node in self.nodes:
             node.process.send_signal(signal.SIGHUP)
@@ -208,7 +208,7 @@ class Security(fixture.Cluster):
         access("remove", "*", "append,trim,reconfigure", "*")
         access("remove", "*", "append", "*", code=1)
         access("allow", "billing", "read", "default")
-        poll(lambda: "no rule gives it" in access("explain", "billing", "append", "default", code=1),
+        poll(lambda: "no ACL entry grants it" in access("explain", "billing", "append", "default", code=1),
              lambda: "it may still append")
         self.assertIn("may not own", access("explain", "billing", "own", "default", code=1))
         self.assertEqual(self.run_vlog("--as", "billing", "read")[0], "0\n1\n")
@@ -221,11 +221,11 @@ class Security(fixture.Cluster):
     def test_certificates_are_made_once_and_for_names_that_can_be_one(self) -> None:
         first, said = self.run_vlog("cert", "make", self.certs, "--nodes", "2")
         self.assertEqual(len(first.splitlines()), 3)
-        self.assertIn("whoever has that file can make certificates", said)
+        self.assertIn("keep that file secret, because it can issue certificates", said)
         self.assertNotIn("is new", self.run_vlog("cert", "make", self.certs)[0])
         self.assertIn("node-3.crt is new", self.run_vlog("cert", "make", self.certs, "--nodes", "3")[0])
         self.assertIn("is not a name", self.run_vlog("cert", "client", "a b", code=2)[1])
-        self.assertIn("where are the certificates?",
+        self.assertIn("no certificate directory was given",
                       self.run_vlog("cert", "client", "a", code=2, VLOG_CERTS="")[1])
         self.assertIn("holds the CA of cluster",
                       self.run_vlog("cert", "make", self.certs, "--cluster-id", "0" * 15 + "1",
@@ -247,7 +247,7 @@ class Security(fixture.Cluster):
         self.assertEqual(key.read_text(), before)
         # Nobody becomes an operator by the name of a file.
         os.rename(self.run_vlog("--certs", far, "cert", "request", "operator/eve")[0].strip(), request)
-        self.assertIn("asks to be operator/eve", self.run_vlog("cert", "sign", request, code=2)[1])
+        self.assertIn("requests the identity operator/eve", self.run_vlog("cert", "sign", request, code=2)[1])
 
 
 if __name__ == "__main__":

@@ -71,8 +71,8 @@ class Lab(report_test.Page):
         why = re.findall(r"nothing was acknowledged for .*", said)[0]
         self.assertIn(why, self.play(scenario, "--replay", key, "--shrink", "0", code=1))
         other = key[:-1] + ("1" if key.endswith("0") else "0")
-        self.assertIn("another program", self.play(scenario, "--replay", other, code=2))
-        self.assertIn("not the one", self.play(scenario + "nodes 5", "--replay", key, code=2))
+        self.assertIn("a different build", self.play(scenario, "--replay", other, code=2))
+        self.assertIn("differs from the one", self.play(scenario + "nodes 5", "--replay", key, code=2))
 
     def test_a_fault_that_never_fired_fails_the_whole(self) -> None:
         self.assertIn("never fired: torn write", self.play("1s end", "--seeds", "1", "--coverage", code=1))

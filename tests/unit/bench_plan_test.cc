@@ -67,7 +67,7 @@ TEST_CASE("Bench plan: of several scenarios one has to be chosen") {
   const char* text = "each kind raft paxos\nlog $kind\n3s end\n";
   Arguments arguments;
   Status several = TakePlan(text, "a.vlog", &arguments);
-  CHECK(Message(several) == "a.vlog has 2 scenarios, and the bench plays one: --set kind=raft");
+  CHECK(Message(several) == "a.vlog has 2 scenarios; choose one, for example with --set kind=raft");
   arguments.set = {"kind=paxos"};
   REQUIRE(TakePlan(text, "a.vlog", &arguments).ok());
   CHECK(arguments.log.kind == "paxos");

@@ -80,7 +80,7 @@ TEST_CASE("Judge: an expectation that was not met is named with its line") {
   CHECK(Judged("expect appends within 300ms of each event", acks).rule ==
         "expected appends within 300ms of each event");
   CHECK(Judged("expect swaps >= 2", acks).why == "there were 1");
-  CHECK(Judged("expect raft is open", acks).why == "paxos is");
+  CHECK(Judged("expect raft is open", acks).why == "paxos is open instead");
 }
 
 TEST_CASE("Judge: a violation that was expected is none, and its absence is one") {

@@ -58,7 +58,7 @@ TEST_CASE("Report: what is no run is refused with what to do") {
   CHECK_THAT(Refusal(run.substr(0, run.size() - 9)), Contains("cut off after"));
   CHECK_THAT(Refusal("{\n\"a\": x}"), Contains("not JSON") && Contains("line 2"));
   CHECK_THAT(Refusal(run + "{}"), Contains("not JSON"));
-  CHECK_THAT(Refusal("[1]"), Contains("no result of a run"));
+  CHECK_THAT(Refusal("[1]"), Contains("not the result of a run"));
   CHECK_THAT(Refusal("{}"), Contains("\"format\" is missing"));
   CHECK_THAT(Refusal(R"({"format":"vlog-trace/1"})"), Contains("not that of a run"));
   CHECK_THAT(Refusal(R"({"format":"vlog-bench/2"})"), Contains("a newer one"));
@@ -68,7 +68,7 @@ TEST_CASE("Report: a field that is missing or of another type is named") {
   CHECK_THAT(Refusal(R"({"format":"vlog-bench/1"})"), Contains("verdict is missing"));
   CHECK_THAT(Refusal(Run(R"({"kind":"swap","at_ms":1},{"kind":"swap"})")),
              Contains("events[1].at_ms is missing"));
-  CHECK_THAT(Refusal(Run("", R"(,"segments":7)")), Contains("segments is no list"));
+  CHECK_THAT(Refusal(Run("", R"(,"segments":7)")), Contains("segments must be a JSON array"));
   CHECK_THAT(Refusal(Run("", R"(,"kinds":{"a b":[[1,2,3]]})")),
              Contains("kinds.\"a b\"[0] has 3 values, not 2"));
   CHECK_THAT(Refusal(Run("", R"(,"got_per_second":1e999)")), Contains("JSON") || Contains("large"));

@@ -155,15 +155,15 @@ TEST_CASE("Scenario: what is wrong with an event is said, and what is allowed th
         "found \"swop\" after \"10s\"; did you mean swap? Allowed: " + events);
   CHECK(Error("10s") == "found nothing after \"10s\"; allowed: " + events);
   const std::vector<Wrong> rows = {
-      {"", "found nothing; allowed: every, when, sometimes, a time as 1.5s"},
-      {"kill 1 at 2s", "found \"kill\"; allowed: every, when, sometimes, a time as 1.5s"},
+      {"", "found nothing; allowed: every, when, sometimes, a time such as 1.5s"},
+      {"kill 1 at 2s", "found \"kill\"; allowed: every, when, sometimes, a time such as 1.5s"},
       {"10s swap too raft", "found \"too\" after \"10s swap\"; allowed: to"},
       {"10s swap to", "found nothing after \"10s swap to\"; allowed: a kind"},
       {"10s swap to raft led by 2",
        "found \"led\" after \"swap to raft\"; allowed: another kind, \",\", the end of the line"},
       {"10s swap to raft, lead by 2",
        "found \"lead\" after \"to raft,\"; did you mean led? Allowed: led, on, least, stripes, "
-       "acceptors, learners, strict, quorums as 2/3, how often"},
+       "acceptors, learners, strict, a quorum such as 2/3, how often"},
       {"10s swap to raft, on 1 2 1", "found \"1\" after \"on 1 2\"; allowed: each node once"},
       {"10s kill leader 2s",
        "found \"2\" after \"10s kill leader\"; allowed: for, the end of the line"},
@@ -182,8 +182,10 @@ TEST_CASE("Scenario: what is wrong with an event is said, and what is allowed th
        "found \"for\" after \"disk 2 wiped\"; allowed: the end of the line"},
       {"10s clock 2 1h", "found \"1\" after \"10s clock 2\"; allowed: \"-\", \"+\""},
       {"sometimes kill 1", "found nothing after \"sometimes kill 1\"; allowed: for, \",\""},
-      {"every 1s end", "found \"end\" after \"every 1s\"; allowed: 'end' at a time, as 10s end"},
-      {"every 1s phase x", "found \"phase x\" after \"every 1s\"; allowed: what can happen again"},
+      {"every 1s end",
+       "found \"end\" after \"every 1s\"; allowed: 'end' at a fixed time, such as 10s end"},
+      {"every 1s phase x",
+       "found \"phase x\" after \"every 1s\"; allowed: an event that can repeat"},
       {"1s heal\n2s heal", "found \"2\" after \"1s heal\"; allowed: the end of the line"},
   };
   for (const Wrong& row : rows) {
@@ -202,7 +204,7 @@ TEST_CASE("Scenario: numbers have limits and are never cut to what fits") {
       {"1e99s heal", "found \"e99s\" after \"1\"; allowed: ns, us, ms, s, min, h"},
       {"10S heal", "found \"S\" after \"10\"; did you mean s? Allowed: ns, us, ms, s, min, h"},
       {"10 heal", "found \"heal\" after \"10\"; allowed: ns, us, ms, s, min, h"},
-      {"-1s heal", "found \"-\"; allowed: every, when, sometimes, a time as 1.5s"},
+      {"-1s heal", "found \"-\"; allowed: every, when, sometimes, a time such as 1.5s"},
       {"every 0s heal",
        "found \"0s\" after \"every\"; allowed: a time from 1ms to 100000h, in whole ns"},
       {"1s kill 0", "found \"0\" after \"1s kill\"; allowed: the number of a node, from 1"},
@@ -217,7 +219,7 @@ TEST_CASE("Scenario: numbers have limits and are never cut to what fits") {
       {"1s lose 100.001 %",
        "found \"100.001\" after \"1s lose\"; allowed: a percentage from 0.001 to 100"},
       {"sometimes heal, 0/s",
-       "found \"0\" after \"sometimes heal,\"; allowed: how often, as 2/s: 0.001 to 1000"},
+       "found \"0\" after \"sometimes heal,\"; allowed: a rate such as 2/s, from 0.001 to 1000"},
   };
   for (const Wrong& row : rows) {
     INFO(row.text);

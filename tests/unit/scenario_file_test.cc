@@ -107,19 +107,21 @@ TEST_CASE("Scenario file: each value of a choice makes a scenario") {
 }
 
 TEST_CASE("Scenario file: a choice that cannot be made is told") {
-  CHECK(Error(kPartition, {"kind=rfat"}) == "a.vlog: kind is never \"rfat\"; did you mean raft?");
+  CHECK(Error(kPartition, {"kind=rfat"}) ==
+        "a.vlog: kind has no value \"rfat\"; did you mean raft?");
   CHECK(Error(kPartition, {"kind=x"}) ==
-        "a.vlog: kind is never \"x\"; there are: sequencer, paxos, raft");
+        "a.vlog: kind has no value \"x\"; there are: sequencer, paxos, raft");
   CHECK(Error(kPartition, {"knd=raft"}) ==
         "a.vlog: there is no line \"each knd\"; did you mean kind?");
-  CHECK(Error(kPartition, {"raft"}) == "a.vlog: \"raft\" is no choice as kind=raft");
+  CHECK(Error(kPartition, {"raft"}) == "a.vlog: \"raft\" must be NAME=VALUE, such as kind=raft");
   CHECK(Error("log $kind\n1s end") == "a.vlog:1: there is no line \"each kind\"");
-  CHECK(Error("log x\n1s end\neach n 1 2") == "a.vlog:3: no line has \"$n\"");
-  CHECK(Error("log x$nn\n1s end\neach n 1 2\neach nn 1") == "a.vlog:3: no line has \"$n\"");
+  CHECK(Error("log x\n1s end\neach n 1 2") == "a.vlog:3: no line uses the variable \"$n\"");
+  CHECK(Error("log x$nn\n1s end\neach n 1 2\neach nn 1") ==
+        "a.vlog:3: no line uses the variable \"$n\"");
   CHECK(Error("each n 1 2\neach n 3") ==
-        "a.vlog:2: found \"n\" after \"each\"; allowed: another name than in line 1");
+        "a.vlog:2: found \"n\" after \"each\"; allowed: a name other than the one in line 1");
   CHECK(Error("each n 1, 2") ==
-        "a.vlog:1: found \"1,\" after \"each n\"; allowed: values with blanks between them");
+        "a.vlog:1: found \"1,\" after \"each n\"; allowed: values separated by spaces");
   CHECK(Error("each n 1 1") ==
         "a.vlog:1: found \"1\" after \"each n 1\"; allowed: each value once");
   CHECK(Error("each n") == "a.vlog:1: found nothing after \"each n\"; allowed: a value");
@@ -127,16 +129,16 @@ TEST_CASE("Scenario file: a choice that cannot be made is told") {
         "a.vlog:4: found \"x\" after \"0s kill\"; allowed: leader, follower, zone, client, any, "
         "operator, the "
         "number of a "
-        "node, from 1; here the line is \"0s kill x\"");
+        "node, from 1; the line expands to \"0s kill x\"");
   CHECK(Message(ParseScenario(kPartition, "a.vlog").status()) ==
-        "a.vlog: these are 3 scenarios: choose one, as kind=sequencer");
+        "a.vlog: the file defines 3 scenarios: choose one, such as kind=sequencer");
   std::string many = "log x\n1s end\n0s kill $a$b$c\n";
   for (const char* name : {"a", "b", "c"}) {
     many += std::string("each ") + name;
     for (int i = 0; i < 11; ++i) many += " " + std::to_string(i);
     many += "\n";
   }
-  CHECK(Error(many) == "a.vlog:6: these are more than 1000 scenarios in one file");
+  CHECK(Error(many) == "a.vlog:6: the 'each' lines produce more than 1000 scenarios in one file");
 }
 
 TEST_CASE("Scenario file: an error names its line and what is allowed") {
@@ -145,19 +147,19 @@ TEST_CASE("Scenario file: an error names its line and what is allowed") {
     const char* error;
   };
   const std::vector<Row> rows = {
-      {"", ": a line as \"10s end\" is missing"},
-      {"log raft", ": a line as \"10s end\" is missing"},
+      {"", ": a line such as \"10s end\" is missing"},
+      {"log raft", ": a line such as \"10s end\" is missing"},
       {"log raft\n\nnods 3",
        ":3: found \"nods\"; did you mean nodes? Allowed: nodes, log, write, read, delay, zones, "
        "links, disks, batches, warmup, logs, cpu, certificates, archive, rehome, draw, run, "
-       "expect, each, every, when, sometimes, a time as 1.5s"},
+       "expect, each, every, when, sometimes, a time such as 1.5s"},
       {"nodes 0", ":1: found \"0\" after \"nodes\"; allowed: 1 to 100 nodes"},
       {"nodes three", ":1: found \"three\" after \"nodes\"; allowed: 1 to 100 nodes"},
       {"nodes 3 4", ":1: found \"4\" after \"nodes 3\"; allowed: the end of the line"},
-      {"nodes 3\nnodes 3", ":2: \"nodes\" stands in line 1 already"},
-      {"log raft\n1s end\n2s end", ":3: \"end\" stands in line 2 already"},
+      {"nodes 3\nnodes 3", ":2: \"nodes\" is already set in line 1"},
+      {"log raft\n1s end\n2s end", ":3: \"end\" is already set in line 2"},
       {"log raft\n0s end", ":2: the run would end before it begins"},
-      {"1s phase a\n2s phase a", ":2: \"phase a\" stands in line 1 already"},
+      {"1s phase a\n2s phase a", ":2: \"phase a\" is already set in line 1"},
       {"write 2 writers, 3 writers",
        ":1: found \"writers\" after \"writers, 3\"; allowed: \"..\", B, KiB, MiB, \"/\", "
        "outstanding"},
@@ -206,7 +208,7 @@ TEST_CASE("Scenario file: however a text was saved it says the same") {
   CHECK((Parsed(text.substr(0, text.size() - 1)) == scenario));
   CHECK(
       Error(Replaced("log raft\n\n1s end\nx", "\n", "\r\n")).starts_with("a.vlog:4: found \"x\""));
-  CHECK(Error("\xFF\xFEl\0o\0g\0") == "a.vlog: this is UTF-16: save it as UTF-8");
+  CHECK(Error("\xFF\xFEl\0o\0g\0") == "a.vlog: the file is UTF-16: save it as UTF-8");
 
   // The order of lines does not matter, but for events and expectations among themselves.
   Scenario turned = Parsed(

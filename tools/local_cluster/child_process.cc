@@ -136,8 +136,8 @@ void ChildProcess::Signal(int number) {
 
 void ChildProcess::NoteEnd(int status) {
   if (WIFEXITED(status)) end_code_ = WEXITSTATUS(status);
-  end_ = WIFSIGNALED(status) ? absl::StrCat("was ended by signal ", WTERMSIG(status))
-                             : absl::StrCat("ended with code ", WEXITSTATUS(status));
+  end_ = WIFSIGNALED(status) ? absl::StrCat("was killed by signal ", WTERMSIG(status))
+                             : absl::StrCat("exited with status ", WEXITSTATUS(status));
   pid_ = 0;
 }
 

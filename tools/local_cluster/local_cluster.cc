@@ -27,8 +27,8 @@ StatusOr<std::string> ProgramBesideThis(const std::string& name) {
   fs::path self = fs::read_symlink("/proc/self/exe", error);
   fs::path program = self.parent_path() / name;
   if (::access(program.c_str(), X_OK) == 0) return program.string();
-  return absl::InvalidArgumentError("there is no " + program.string() +
-                                    ", which runs the nodes; build it");
+  return absl::InvalidArgumentError("cannot find the executable " + program.string() +
+                                    ", which runs the nodes; build or install it there");
 }
 
 std::string ReadAll(const std::string& path) {
@@ -75,7 +75,8 @@ Status LocalCluster::Begin() {
   fs::create_directories(options_.directory, error);
   if (!error) fs::create_directories(options_.logs, error);
   if (error) {
-    return absl::InvalidArgumentError("cannot make " + options_.directory + ": " + error.message());
+    return absl::InvalidArgumentError("cannot create " + options_.directory + ": " +
+                                      error.message());
   }
   Status done = ChoosePorts();
   if (done.ok()) done = WriteConfig();
@@ -199,7 +200,7 @@ Status LocalCluster::Health(const Node& node) {
 Status LocalCluster::NotServing(NodeId id) const {
   const Node& node = Find(id);
   std::string why = node.process.end();
-  if (why.empty()) why = "does not serve: " + Message(Health(node));
+  if (why.empty()) why = "is not ready: " + Message(Health(node));
   std::string log = LastLines(LogOf(node));
   return absl::UnavailableError(absl::StrCat("node ", node.id.value(), " ", why, "\n", log));
 }

@@ -91,7 +91,7 @@ StatusOr<std::vector<uint16_t>> FreePorts(size_t count) {
   }
   if (ports.size() == count) return ports;
   return absl::ResourceExhaustedError(
-      absl::StrCat("of ", count, " free ports on loopback only ", ports.size(), " were found"));
+      absl::StrCat("need ", count, " free loopback ports, but only ", ports.size(), " were found"));
 }
 
 StatusOr<Page> GetPage(uint16_t port, const std::string& path) {
@@ -104,7 +104,7 @@ StatusOr<Page> GetPage(uint16_t port, const std::string& path) {
   std::string answer = socket.Send(request) ? socket.ReceiveAll() : "";
   size_t end_of_head = answer.find("\r\n\r\n");
   if (answer.rfind("HTTP/1.", 0) != 0 || end_of_head == std::string::npos) {
-    return absl::UnavailableError(where + ": no answer");
+    return absl::UnavailableError(where + ": no valid HTTP response");
   }
   constexpr size_t kCodeAt = sizeof "HTTP/1.1" - 1;
   return Page{std::atoi(answer.c_str() + kCodeAt), answer.substr(end_of_head + 4)};

@@ -50,7 +50,7 @@ StatusOr<AccessRule> RuleOf(const AccessArguments& arguments) {
   rule.rights = *rights;
   if (rule.rights == metastore::Bit(rpc::Right::kOperate) && arguments.log.empty()) return rule;
   if (arguments.log.empty()) {
-    return absl::InvalidArgumentError("on which log? A name, its beginning and '*', or '*'");
+    return absl::InvalidArgumentError("specify a log name, a prefix such as 'orders*', or '*'");
   }
   StatusOr<std::string> log = metastore::ParseLogs(arguments.log);
   VLOG_RETURN_IF_ERROR(log);
@@ -126,9 +126,9 @@ int Explain(Shell& shell, const AccessArguments& arguments, const AccessView& vi
     const AccessRule* rule = metastore::FindRule(view.table, asked->who, right, asked->log);
     std::string may = asked->who + (rule == nullptr ? " may not " : " may ") + ToString(right);
     if (!asked->log.empty()) may += " on " + asked->log;
-    std::string why = "no rule gives it";
+    std::string why = "no ACL entry grants it";
     if (rule != nullptr) {
-      why = "by the rule: " + rule->who + " " + metastore::RightsText(rule->rights);
+      why = "by the ACL entry: " + rule->who + " " + metastore::RightsText(rule->rights);
       if (!rule->log.empty()) why += " " + rule->log;
     }
     JsonObject json;
@@ -151,7 +151,7 @@ StatusOr<AccessChange> ChangeOf(const AccessArguments& arguments, const AccessVi
                                       (each.rights & rule->rights) != 0;
                              });
     if (arguments.action == "remove" && !there) {
-      return absl::NotFoundError("there is no such rule: 'vlog access list' shows all");
+      return absl::NotFoundError("there is no such ACL entry; 'vlog access list' shows all");
     }
     (arguments.action == "allow" ? change.allow : change.remove) = {*std::move(rule)};
     return change;
@@ -159,7 +159,7 @@ StatusOr<AccessChange> ChangeOf(const AccessArguments& arguments, const AccessVi
   StatusOr<std::string> who = metastore::ParseWho(arguments.who);
   VLOG_RETURN_IF_ERROR(who);
   if (who->ends_with("*"))
-    return absl::InvalidArgumentError("a limit is for one name, without '*'");
+    return absl::InvalidArgumentError("a rate limit applies to one client name, without '*'");
   metastore::AccessRate rate = metastore::RateOf(view.table, *who);
   rate.who = *std::move(who);
   for (auto [flag, text, bytes] : {std::tuple("--append", &arguments.append, &rate.append),

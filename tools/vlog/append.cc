@@ -31,7 +31,7 @@ Task<StatusOr<std::string>> ReadWhole(Input& input, size_t most) {
     whole += *piece;
     if (whole.size() > most) {
       co_return absl::InvalidArgumentError(
-          absl::StrCat(input.name(), " is larger than a record", " may be, ", most, " bytes"));
+          absl::StrCat(input.name(), " exceeds the record size", " limit of ", most, " bytes"));
     }
   }
 }
@@ -68,7 +68,7 @@ Task<int> AppendLines(Shell& shell, std::unique_ptr<Input> input, AppendArgument
   int code = run.Report();
   if (read.ok() || code != kDone) co_return code;
   Fail(read);
-  Say("the records before it are appended, as printed; nothing after it was");
+  Say("the records before this error were appended, as printed; nothing after it was");
   co_return kNotDone;
 }
 

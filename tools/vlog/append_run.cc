@@ -99,7 +99,7 @@ void AppendRun::WakeSoon() {
     if (acks_) shell_.out().Flush();
     Instant now = shell_.scheduler().Now();
     last_news_ = now;
-    if (std::exchange(told_quiet_, false) && failed_ == 0) Say("the cluster answers again");
+    if (std::exchange(told_quiet_, false) && failed_ == 0) Say("the cluster is responding again");
     if (progress_.Due(now)) ShowProgress(now);
     room_.NotifyAll();
   });
@@ -129,9 +129,9 @@ void AppendRun::Look(Instant now) {
     progress_.Clear();
     Say(absl::StrCat("the cluster has not answered for ", kQuiet / std::chrono::seconds(1), " s; ",
                      outstanding(),
-                     " records wait for it. 'vlog status' shows unreachable or overloaded nodes "
+                     " records are waiting. 'vlog status' shows unreachable or overloaded nodes "
                      "and 'vlog access' rate ",
-                     "limits; Ctrl-C ends this and says what is appended"));
+                     "limits; Ctrl-C stops and reports what was appended"));
   }
 }
 
@@ -177,7 +177,9 @@ int AppendRun::ReportFailure() {
     shell_.out().Line(JsonObject().Bool("conflict", true).Number("tail", tail->value()).Finish());
   }
   ExitCode code =
-      tail ? Fail(failure_, "read what the log holds now, and decide again") : Fail(failure_);
+      tail ? Fail(failure_,
+                  "read the log's new records, then retry at the current tail if still needed")
+           : Fail(failure_);
   Say(absl::StrCat(Done(), "; ", failed_ - unknown_, " certainly not, ", unknown_,
                    " with unknown outcome; nothing after these was sent"));
   if (unknown_ > 0) return kUnknownOutcome;

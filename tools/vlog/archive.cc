@@ -81,7 +81,8 @@ Task<int> ShowArchive(Shell& shell, SharedLog* log) {
   if (!chain.ok()) co_return Fail(chain.status());
   Keeping keeping = KeepingOf(*log);
   if (!keeping.archive)
-    co_return Fail(described.ok() ? absl::AbortedError("it is off") : described.status());
+    co_return Fail(described.ok() ? absl::AbortedError("the log's archive is turned off")
+                                  : described.status());
   const virtuallog::Archive& archive = *keeping.archive;
   std::string lag = tail.ok() ? std::to_string(std::max(*tail, archive.end) - archive.end) : "";
   if (keeping.fault.error.empty()) keeping.fault.error = Message(described.status());
@@ -174,7 +175,7 @@ Task<int> Skip(Shell& shell, SharedLog* log) {
   Keeping keeping = KeepingOf(*log);
   Lsn begin = keeping.archive ? keeping.archive->end : keeping.evicted;
   Lsn end = std::max(begin, keeping.evicted);
-  if (begin == end) Say("no trimmed record waits for the store; trim the log first");
+  if (begin == end) Say("no trimmed records are waiting to be archived; trim the log first");
   shell.Answer("skipped " + LsnRange(begin, end),
                JsonObject().Number("begin", begin.value()).Number("end", end.value()));
   co_return kDone;
@@ -209,7 +210,8 @@ Task<int> VerifyArchive(Shell& shell, SharedLog* log, std::optional<Lsn> from) {
   for (bool done = false; !done;) {
     StatusOr<KeepReply> reply = co_await log->AskKeeper(request);
     std::string resume = absl::StrCat("--from ", request.from.value_or(Lsn()).value());
-    if (!reply.ok() && request.from) co_return Fail(reply.status(), resume + " goes on from here");
+    if (!reply.ok() && request.from)
+      co_return Fail(reply.status(), resume + " resumes the verification");
     if (!reply.ok()) co_return FailInStore(reply.status());
     for (const std::string& note : reply->notes) {
       problems.Raw(JsonString(note));
@@ -279,7 +281,7 @@ Status CheckArchiveArguments(const ArchiveArguments& arguments) {
   std::string usage =
       "vlog archive " + action + (of_store ? " STORE" : "") + (purges ? " TABLE" : "");
   if (arguments.store.empty() == of_store || arguments.table.empty() == purges) {
-    return absl::InvalidArgumentError("write '" + usage + "'");
+    return absl::InvalidArgumentError("usage: '" + usage + "'");
   }
   bool sets = arguments.every || arguments.local_for || arguments.local_bytes || arguments.history;
   if (((sets || (arguments.force && !arguments.recall)) && action != "on") ||
@@ -306,7 +308,7 @@ Task<StatusOr<virtuallog::KeepService*>> OpenKeepService(Shell& shell, Shell::Ac
   // A mistyped directory is not created.
   std::string stores = shell.arguments().directory + "/stores.toml";
   if (!shell.arguments().directory.empty() && ::access(stores.c_str(), F_OK) != 0) {
-    co_return absl::InvalidArgumentError("there is no " + stores + " that names the stores");
+    co_return absl::InvalidArgumentError("there is no " + stores + " to define the object stores");
   }
   StatusOr<embedded::Directory*> directory = co_await shell.OpenDirectory(access);
   if (absl::IsNotFound(directory.status())) {
@@ -319,7 +321,7 @@ Task<StatusOr<virtuallog::KeepService*>> OpenKeepService(Shell& shell, Shell::Ac
 Task<StatusOr<KeepReply>> RunTransfer(async::Scheduler* scheduler, virtuallog::KeepService* service,
                                       KeepRequest request, std::string verb) {
   request.more.reads_notes = true;
-  ProgressLine progress(*scheduler, verb + " of " + request.log);
+  ProgressLine progress(*scheduler, verb + " log " + request.log);
   std::set<std::string> said;
   for (KeepReply last;;) {
     StatusOr<KeepReply> reply = co_await service->Serve(request);
@@ -342,7 +344,7 @@ Task<StatusOr<KeepReply>> RunTransfer(async::Scheduler* scheduler, virtuallog::K
 
 Task<StatusOr<Lsn>> ArchiveNow(SharedLog* log) {
   auto progress =
-      std::make_shared<ProgressLine>(log->env().scheduler(), "archived of " + log->name());
+      std::make_shared<ProgressLine>(log->env().scheduler(), "archived log " + log->name());
   Keeping keeping = KeepingOf(*log);
   Lsn began = keeping.archive ? keeping.archive->end : Lsn();
   return log->ArchiveNow([progress, began](Lsn archived, Lsn tail) {
@@ -351,8 +353,8 @@ Task<StatusOr<Lsn>> ArchiveNow(SharedLog* log) {
 }
 
 void SayTableStays(const virtuallog::Archive& archive) {
-  Say("its table stays in the store; 'vlog archive purge " + archive.options.store + " " +
-      archive.table + "' deletes it");
+  Say("the log's archive table stays in the store; 'vlog archive purge " + archive.options.store +
+      " " + archive.table + "' deletes it");
 }
 
 Task<int> SetRetention(Shell& shell, RetentionArguments arguments) {
@@ -398,8 +400,8 @@ Task<int> RunArchiveCommand(Shell& shell, ArchiveArguments arguments) {
 
 Task<int> KeepDirectory(Shell& shell) {
   if (shell.on_cluster()) {
-    co_return Fail(
-        absl::InvalidArgumentError("nodes keep their logs themselves; this is for --dir"));
+    co_return Fail(absl::InvalidArgumentError(
+        "'vlog keep' is for --dir; a cluster's nodes apply retention and archive by themselves"));
   }
   StatusOr<virtuallog::LogStore*> store = co_await shell.OpenStore(Shell::Access::kWrite);
   if (!store.ok()) co_return Fail(store.status());

@@ -24,7 +24,7 @@ void ProgressLine::Tell(uint64_t done, uint64_t total, const std::string& more) 
 
 int FailInStore(const Status& status) {
   if (absl::IsDataLoss(status)) {
-    return Fail(status, "put the object back from a copy or from the bucket's older versions");
+    return Fail(status, "restore the object from a backup or from the bucket's older versions");
   }
   if (absl::IsAlreadyExists(status) && Message(status).starts_with("there is a log")) {
     return Fail(status,

@@ -18,15 +18,15 @@ namespace {
 
 constexpr char kNoDisk[] = "/nonexistent";
 constexpr char kWhere[] =
-    "say with --certs, or VLOG_CERTS, which folder holds ca.crt and ca.key; 'vlog cert make' makes "
+    "set --certs or VLOG_CERTS to the directory with ca.crt and ca.key; 'vlog cert make' creates "
     "them";
 
 void Print(Shell& shell, const env::CertificateFolder::Made& made) {
   JsonObject json;
   json.Text("file", made.path).Text("ends", env::DateText(made.ends)).Bool("fresh", made.fresh);
-  shell.Answer(
-      made.path + (made.fresh ? " is new, and ends at " : " ends at ") + env::DateText(made.ends),
-      json);
+  shell.Answer(made.path + (made.fresh ? " is new, and expires on " : " expires on ") +
+                   env::DateText(made.ends),
+               json);
 }
 
 StatusOr<std::optional<ClusterId>> ClusterIn(const CertArguments& arguments) {
@@ -70,9 +70,9 @@ Status Make(Shell& shell, const CertArguments& arguments) {
     VLOG_RETURN_IF_ERROR(made);
     Print(shell, *made);
   }
-  Say("cluster " + server::HexIdText(folder->cluster().value()) + "; its authority, " +
-      arguments.what + "/ca.key, ends at " + env::DateText(folder->authority_ends()) +
-      ": whoever has that file can make certificates");
+  Say("cluster " + server::HexIdText(folder->cluster().value()) + "; its CA, " + arguments.what +
+      "/ca.key, expires on " + env::DateText(folder->authority_ends()) +
+      ": keep that file secret, because it can issue certificates");
   return absl::OkStatus();
 }
 
@@ -107,8 +107,8 @@ Status MakeRequest(Shell& shell, const CertArguments& arguments, const std::stri
   if (written.ok()) written = env::WriteSmallFile(path + ".csr", made->request, 0644);
   VLOG_RETURN_IF_ERROR(written);
   shell.Answer(path + ".csr", JsonObject().Text("file", path + ".csr"));
-  Say("take it to where ca.key is, 'vlog cert sign' it there, and bring the certificate back; the "
-      "key stays here");
+  Say("run 'vlog cert sign' on this request on the host that has ca.key, and copy the certificate "
+      "back; the key stays here");
   return absl::OkStatus();
 }
 
@@ -122,9 +122,9 @@ Status Sign(Shell& shell, const CertArguments& arguments, const std::string& whe
   // Whoever signs has seen no more than the name of the file.
   std::string expected = env::FileNameOf(*whose) + ".csr";
   if (whose->kind != env::PeerKind::kClient && !("/" + arguments.what).ends_with("/" + expected)) {
-    return absl::InvalidArgumentError(arguments.what + " asks to be " + env::NameOf(*whose) +
-                                      ", who may do everything; if that is meant, call it " +
-                                      expected);
+    return absl::InvalidArgumentError(
+        arguments.what + " requests the identity " + env::NameOf(*whose) +
+        ", which has all permissions; if that is intended, rename the file to " + expected);
   }
   StatusOr<std::string> signed_now = folder->Sign(*request);
   if (!signed_now.ok()) return Annotate(signed_now.status(), arguments.what);
@@ -135,14 +135,14 @@ Status Sign(Shell& shell, const CertArguments& arguments, const std::string& whe
   Status written = env::WriteSmallFile(made.path, *signed_now, 0644);
   VLOG_RETURN_IF_ERROR(written);
   Print(shell, made);
-  Say("whoever has its key is " + env::NameOf(*whose));
+  Say("the certificate authenticates its holder as " + env::NameOf(*whose));
   return absl::OkStatus();
 }
 
 void PrintShown(Shell& shell, const std::string& name, const std::string& serial, WallTime ends) {
   JsonObject json;
   json.Text("name", name).Text("serial", serial).Text("ends", env::DateText(ends));
-  shell.Answer(name + "  serial " + serial + "  ends at " + env::DateText(ends), json);
+  shell.Answer(name + "  serial " + serial + "  expires on " + env::DateText(ends), json);
 }
 
 Status ShowFile(Shell& shell, const std::string& path) {
@@ -159,7 +159,8 @@ Status ShowFile(Shell& shell, const std::string& path) {
 Task<int> ShowServed(Shell& shell, env::Address address) {
   StatusOr<std::shared_ptr<env::Security>> security = client::SecurityOf(shell.credentials());
   if (!security.ok()) co_return Fail(security.status());
-  if (*security == nullptr) co_return Fail(absl::InvalidArgumentError("as whom? "), kWhere);
+  if (*security == nullptr)
+    co_return Fail(absl::InvalidArgumentError("a client certificate is needed to connect"), kWhere);
   std::unique_ptr<env::Env> env = env::NewRealEnv(shell.executor(), kNoDisk, *std::move(security));
   Instant deadline = env->scheduler().Now() + std::chrono::seconds(3);
   StatusOr<std::shared_ptr<env::Connection>> connected =
@@ -189,7 +190,7 @@ int Cert(Shell& shell, CertArguments arguments) {
   } else if (arguments.action == "show") {
     done = ShowFile(shell, arguments.what);
   } else if (where.empty()) {
-    return Fail(absl::InvalidArgumentError("where are the certificates?"), kWhere);
+    return Fail(absl::InvalidArgumentError("no certificate directory was given"), kWhere);
   } else if (arguments.action == "client") {
     done = MakeClient(shell, arguments, where);
   } else if (arguments.action == "request") {

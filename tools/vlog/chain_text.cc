@@ -41,7 +41,7 @@ std::string FlagText(const Segment& segment) {
   if (segment.least_copies == 0) return "";
   return absl::StrCat("segment ", segment.index.value(), ": records may be on ",
                       segment.least_copies, segment.least_copies == 1 ? " node" : " nodes",
-                      " only, for too few lived when it was sealed\n");
+                      " only, because too few were up when it was sealed\n");
 }
 
 std::string MovedText(const Segment& segment) {
@@ -114,8 +114,8 @@ Task<StatusOr<ChainState>> ReadChainState(virtuallog::SharedLog& log) {
 
 void SayIfOld(const virtuallog::SharedLog& log) {
   if (!log.chain_may_be_old()) return;
-  Say("no majority of the metastore's nodes answers, so this may leave out the last swaps; 'vlog "
-      "status' says who is away");
+  Say("no majority of the metastore's voters is reachable, so the latest swaps may be missing; "
+      "'vlog status' shows the unreachable nodes");
 }
 
 std::string ChainTable(const ChainState& state, size_t max_rows) {

@@ -65,7 +65,7 @@ Status Feed(const std::string& path, checker::Checker* checker) {
         if (!parsed.ok() && !whole) {
           if (events == 0) {
             return absl::InvalidArgumentError(path +
-                                              " has no whole event: its only line is cut off");
+                                              " has no complete event: its only line is cut off");
           }
           // Its writer died: an operation that never completes has an unknown outcome.
           Say(absl::StrCat("line ", number, " is cut off and ignored"));

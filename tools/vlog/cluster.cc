@@ -14,7 +14,7 @@ namespace vlog::cli {
 namespace {
 
 constexpr char kOtherName[] =
-    "choose another name; 'vlog --cluster ... logs' lists those there are";
+    "choose another name; 'vlog --cluster ... logs' lists the existing logs";
 
 std::string Text(const loglets::Needs& needs) {
   if (needs.external) return "replicated by the engine";
@@ -86,7 +86,8 @@ bool IsOnEngine(client::Cluster* cluster, const std::string& kind) {
 
 Status CheckNoCopies(uint32_t copies, uint32_t least_copies) {
   if (copies == 0 && least_copies == 0) return absl::OkStatus();
-  return absl::InvalidArgumentError("an engine replicates its segments itself; name no quorum");
+  return absl::InvalidArgumentError(
+      "an engine replicates its segments itself; leave out the replication and quorum flags");
 }
 
 Task<int> Create(Shell& shell, std::string name, client::NewLog made) {
@@ -196,9 +197,9 @@ Task<int> ReconfigureOnCluster(Shell& shell, ReconfigureArguments arguments) {
   size_t copies = plan->swap.after.replica_count();
   if (copies < plan->policy.copies && plan->view.InService().size() < plan->policy.copies &&
       !plan->swap.after.external) {
-    Say(absl::StrCat("it has ", copies, " copies now and is to have ", plan->policy.copies,
+    Say(absl::StrCat("the log has ", copies, " replicas instead of ", plan->policy.copies,
                      ": only ", plan->view.InService().size(),
-                     " nodes are in service; it gets the others when more are ('vlog undrain')"));
+                     " nodes are in service; the rest are added when more are ('vlog undrain')"));
   }
   co_return co_await PrintSwap(shell, **log, times);
 }

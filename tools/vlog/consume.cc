@@ -71,7 +71,8 @@ class ConsumeRun {
     std::string rival = consumer_.holds_lease() ? "" : consumer_.rival();
     if (stopping() || std::exchange(rival_, rival) == rival) return;
     std::string who = "consumer '" + arguments_.options.name + "': ";
-    Say(who + (rival.empty() ? "taking over" : "standing by, because " + rival + " holds it"));
+    Say(who +
+        (rival.empty() ? "taking over" : "standing by, because " + rival + " holds the lease"));
   }
 
   StatusOr<HandlerProcess> Start(const consume::Delivery& delivery) {

@@ -30,7 +30,8 @@ Task<void> SayWhyShort(virtuallog::SharedLog* log, Lsn trimmed) {
                      (*hold)->consumer, "'; --force trims further"));
   } else {
     Say(absl::StrCat("trimmed up to ", trimmed.value(),
-                     ", where the log ended, or a consumer or a state machine needs the rest"));
+                     ", which is the log's tail or the first record that a consumer or state "
+                     "machine still needs"));
   }
 }
 
@@ -54,12 +55,11 @@ Task<int> Trim(Shell& shell, Lsn to, bool force) {
   if (harms && force) {
     Say("keep a replica of this state machine running until 'vlog smr status' shows a snapshot");
   } else if (harms) {
-    co_return Fail(
-        absl::InvalidArgumentError(
-            absl::StrCat("this is a state machine's log, which needs the records from ",
-                         hold->from.value(), " on; nothing was trimmed")),
-        "its replicas trim it after each snapshot (BGSAVE in vlog-kv). --force trims all "
-        "the same, and can destroy the state");
+    co_return Fail(absl::InvalidArgumentError(
+                       absl::StrCat("this is a state machine's log, which needs the records from ",
+                                    hold->from.value(), " on; nothing was trimmed")),
+                   "its replicas trim it after each snapshot (BGSAVE in vlog-kv). --force trims "
+                   "anyway, and can destroy the state");
   }
   Task<StatusOr<Lsn>> trim = force       ? (*log)->ForceTrim(to)
                              : hold.ok() ? (*log)->TrimToCursors(std::min(to, hold->from))
@@ -84,7 +84,7 @@ Task<int> Reconfigure(Shell& shell, ReconfigureArguments arguments) {
   if (shell.on_cluster()) co_return co_await ReconfigureOnCluster(shell, std::move(arguments));
   if (kind == "memory") {
     co_return Fail(absl::InvalidArgumentError(
-        "a directory keeps its records, the kind 'memory' does not; use --to local"));
+        "the loglet type 'memory' is not durable, so a directory cannot use it; use --to local"));
   }
   const loglets::Placement& placement = request.placement;
   bool placed = !placement.nodes.empty() || placement.write_quorum > 0 ||

@@ -10,12 +10,12 @@ namespace vlog::cli {
 namespace {
 
 constexpr char kDeleteAgain[] =
-    "run the same command again when the cause is gone, it goes on there; a log whose copies are "
-    "lost for good goes with --lost";
+    "correct the cause and run the same command again to resume; if the log's replicas are "
+    "permanently lost, add --lost";
 
 Task<std::string> SizeText(virtuallog::SharedLog& log) {
   StatusOr<Lsn> tail = co_await log.CheckTail();
-  if (!tail.ok()) co_return "of which nobody can say now how many records it has";
+  if (!tail.ok()) co_return "whose size cannot be determined now";
   StatusOr<Lsn> from = co_await log.TrimPoint();
   if (!from.ok() || *from >= *tail) co_return "which holds no record";
   co_return absl::StrCat("with its records [", from->value(), ", ", tail->value(), ")");
@@ -46,8 +46,8 @@ Task<Status> DeleteNow(Shell& shell, DeleteArguments arguments) {
 Task<int> DeleteLog(Shell& shell, DeleteArguments arguments) {
   if (!arguments.yes && ::isatty(STDIN_FILENO) == 0) {
     co_return Fail(
-        absl::InvalidArgumentError("standard input is no terminal that could be asked whether the "
-                                   "log is to go for good; say so with --yes"));
+        absl::InvalidArgumentError("cannot ask for confirmation, because standard input is not a "
+                                   "terminal; confirm the permanent deletion with --yes"));
   }
   shell.UseLog(arguments.name);
   StatusOr<virtuallog::SharedLog*> log = co_await shell.OpenLog(Shell::Access::kRead);
@@ -57,7 +57,8 @@ Task<int> DeleteLog(Shell& shell, DeleteArguments arguments) {
   if (log.ok() && !arguments.order.unsealed) co_await SayUnarchived(*log);
   if (log.ok() && !arguments.yes) {
     std::string size = co_await SizeText(**log);
-    bool sure = SaysYes("delete the log '" + arguments.name + "', " + size + ", for good? [y/N] ");
+    bool sure =
+        SaysYes("delete the log '" + arguments.name + "', " + size + ", permanently? [y/N] ");
     if (!sure) {
       Say("nothing was deleted");
       co_return kNotDone;
@@ -68,7 +69,7 @@ Task<int> DeleteLog(Shell& shell, DeleteArguments arguments) {
   Status deleted = co_await DeleteNow(shell, std::move(arguments));
   if (absl::IsNotFound(deleted)) co_return Fail(log.ok() ? deleted : log.status());
   if (!deleted.ok()) co_return Fail(deleted, kDeleteAgain);
-  if (!log.ok()) Say("the log '" + name + "' was deleted before");
+  if (!log.ok()) Say("the log '" + name + "' was already deleted");
   if (chain != nullptr && chain->archive() != nullptr) SayTableStays(*chain->archive());
   shell.Answer(name, JsonObject().Text("deleted", name));
   co_return kDone;

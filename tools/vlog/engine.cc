@@ -151,7 +151,7 @@ Task<int> RunEngineCommand(Shell& shell, std::string action, std::string nodes) 
   if (action == "detach" && shell.on_cluster()) co_return co_await Detach(&shell);
   if (!engine::IsUrl(shell.arguments().cluster)) {
     co_return Fail(
-        absl::InvalidArgumentError("which engine? Add --engine URL, or set VLOG_ENGINE"));
+        absl::InvalidArgumentError("no engine was given; add --engine URL, or set VLOG_ENGINE"));
   }
   if (action == "attach") co_return co_await Attach(&shell, std::move(nodes));
   co_return co_await RunOnDriver(&shell, action == "init");

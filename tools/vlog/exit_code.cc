@@ -11,23 +11,24 @@ namespace {
 const char* NextStep(const Status& status) {
   switch (status.code()) {
     case absl::StatusCode::kAlreadyExists:
-      return "one process writes at a time: wait until it ends or stop it; 'read', 'tail', "
-             "'chain', 'logs' and 'verify' work beside it";
+      return "only one process can write at a time: wait for it to exit or stop it; 'read', "
+             "'tail', 'chain', 'logs' and 'verify' work meanwhile";
     case absl::StatusCode::kNotFound:
       return "check --dir, --cluster or --engine, and --log; 'vlog logs' with the same flag lists "
              "the logs";
     case absl::StatusCode::kFailedPrecondition:
-      return "an ended log stays readable; append to another one with --log NAME";
+      return "a sealed log stays readable; append to another one with --log NAME";
     case absl::StatusCode::kResourceExhausted:
-      return "nothing of it was stored; free space and try again";
+      return "the rejected write was not stored; free space and try again";
     case absl::StatusCode::kUnknown:
-      return "it may or may not have happened; look with 'read' or 'chain' before you try again";
+      return "outcome unknown: it may or may not have happened; check with 'vlog read' or 'vlog "
+             "chain' before you try again";
     case absl::StatusCode::kDataLoss:
-      return "in a directory 'vlog --dir DIR verify' says which bytes; on a cluster the log of the "
-             "node does. Replace a damaged disk; after a restore, restart the clients";
+      return "to locate corruption, run 'vlog --dir DIR verify' or, on a cluster, see the node's "
+             "log output. Replace a damaged disk; after a restore, restart the clients";
     case absl::StatusCode::kInternal:
-      return "check the disk and the system log; of a directory, run 'vlog --dir DIR verify', of a "
-             "cluster, 'vlog --cluster HOST:PORT status'";
+      return "check the disk and the system log, then run 'vlog --dir DIR verify' or 'vlog "
+             "--cluster HOST:PORT status'";
     case absl::StatusCode::kInvalidArgument:
       return "'vlog --help' and 'vlog COMMAND --help' show examples";
     default:

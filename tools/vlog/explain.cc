@@ -28,11 +28,11 @@ std::string FateText(const Explanation& e) {
     case Fate::kTrimmed:
       return "trimmed; the log begins at " + until + " or above";
     case Fate::kLost:
-      return "lost: no copy is left of what is below " + until;
+      return "lost: no replica has the records from here up to " + until;
     case Fate::kNotWritten:
       return "not written; the log ends at " + until;
     case Fate::kEnded:
-      return "not written, and never will be; the log has ended at " + until;
+      return "not written, and never will be; the log was sealed at " + until;
     case Fate::kUnknown:
       return "unknown: " + Printable(e.problem);
   }
@@ -82,7 +82,8 @@ std::string QuorumText(const Explanation& e) {
   }
   uint32_t least = e.segment->least_copies;
   if (least > 0) {
-    absl::StrAppend(&text, "; for too few lived when it was sealed, on ", least, " at least");
+    absl::StrAppend(&text, "; sealed with too few nodes up, so records may be on only ", least,
+                    " of the nodes");
   }
   return text;
 }

@@ -90,7 +90,7 @@ Task<Status> StartFlowRun(Shell* shell, flow::Client* client, FlowArguments argu
   VLOG_CO_RETURN_IF_ERROR(made);
   const flow::RunState* run = client->machine().Find(words[1]);
   if (!*made) {
-    Say("the run existed, and nothing was changed");
+    Say("the run already exists; nothing was changed");
   } else if (run != nullptr && run->status == flow::RunStatus::kReady) {
     std::string reason = client->machine().Describe(*run, /*details=*/false).reason;
     if (!reason.empty()) Say(reason + " now; the run waits for one");

@@ -101,7 +101,7 @@ Task<Status> LineReader::Fill() {
   size_t line_bytes = std::min(buffer_.find('\n'), buffer_.size());
   if (line_bytes > max_line_bytes_) {
     co_return absl::InvalidArgumentError(absl::StrCat("line ", lines_ + 1, " of ", input_->name(),
-                                                      " is longer than a record may be, ",
+                                                      " exceeds the record size limit of ",
                                                       max_line_bytes_, " bytes"));
   }
   StatusOr<std::string> piece = co_await input_->ReadSome();

@@ -24,14 +24,14 @@ std::string Describe(const smr::LogReport& report) {
                    "\nclock           ", IsoTime(status.time), "\nversion         ", status.version,
                    "\nimage           ");
   if (status.image) {
-    absl::StrAppend(&text, "of all before entry ", status.image->value());
+    absl::StrAppend(&text, "covers the log before entry ", status.image->value());
   } else {
     absl::StrAppend(&text, "none yet");
   }
   absl::StrAppend(&text, "\nto replay       ", status.commands_to_replay, " bytes of commands");
   // The log records the replicas' threshold only with a snapshot.
   if (status.image) {
-    absl::StrAppend(&text, "; the next image is due after ", status.image_due_after);
+    absl::StrAppend(&text, "; the next snapshot is due after ", status.image_due_after);
   }
   absl::StrAppend(&text, "\nsafe to trim    below ", status.safe_trim.value());
   if (status.foreign_records > 0) {
@@ -82,7 +82,7 @@ Task<int> AcceptLoss(Shell* shell, virtuallog::SharedLog* log, smr::LostRange ra
   if (!accepted.ok()) co_return Fail(accepted);
   uint64_t from = range.from.value();
   uint64_t to = range.to.value();
-  shell->Answer(absl::StrCat("entries ", from, " to ", to - 1, " are void"),
+  shell->Answer(absl::StrCat("entries ", from, " to ", to - 1, " are now no-ops"),
                 JsonObject().Number("from", from).Number("to", to));
   co_return kDone;
 }
@@ -126,15 +126,15 @@ Task<int> RefuseSkip(virtuallog::SharedLog* log, Lsn entry) {
                      JsonString(command->substr(0, kShownBytes))));
   }
   StatusOr<smr::LogReport> report = co_await smr::InspectLog(*log);
-  const char* next = "to leave it out all the same, add --yes; that cannot be undone";
+  const char* next = "to skip it anyway, add --yes; that cannot be undone";
   if (report.ok() && report->status.differs) {
     next =
         "the replicas have diverged, so they take no snapshot. If one still runs, use 'vlog smr "
         "resolve' first, which loses nothing; otherwise add --yes";
   }
-  co_return Fail(absl::InvalidArgumentError(absl::StrCat(
-                     "no replica has a snapshot past entry ", entry.value(),
-                     ". Leaving it out may change results that were acknowledged since")),
+  co_return Fail(absl::InvalidArgumentError(
+                     absl::StrCat("no replica has a snapshot past entry ", entry.value(),
+                                  ". Skipping it may change results that were acknowledged since")),
                  next);
 }
 

@@ -51,12 +51,13 @@ Status TakeVariables(CommandLine& line) {
   std::string cluster = Variable("VLOG_CLUSTER");
   if (!directory.empty() && !cluster.empty()) {
     return absl::InvalidArgumentError(
-        "VLOG_DIR and VLOG_CLUSTER are both set; say with --dir or --cluster which one is meant");
+        "VLOG_DIR and VLOG_CLUSTER are both set; choose one with --dir or --cluster");
   }
   arguments.engine = Variable("VLOG_ENGINE");
   if (!arguments.engine.empty() && !(directory + cluster).empty()) {
     return absl::InvalidArgumentError(
-        "VLOG_ENGINE is set beside VLOG_DIR or VLOG_CLUSTER; say with a flag which one is meant");
+        "VLOG_ENGINE is set together with VLOG_DIR or VLOG_CLUSTER; choose one with --engine, "
+        "--dir or --cluster");
   }
   arguments.directory = std::move(directory);
   arguments.cluster = std::move(cluster);
@@ -111,7 +112,7 @@ std::string UnknownCommand(const CLI::App& app, const CLI::ParseError& error) {
   for (const CLI::App* each : app.get_subcommands({})) commands.push_back(each->get_name());
   std::vector<std::string> words = app.remaining();
   std::erase_if(words, [](const std::string& word) { return word.empty() || word[0] == '-'; });
-  if (words.empty()) return "which command? There are: " + absl::StrJoin(commands, ", ");
+  if (words.empty()) return "no command was given; choose one of: " + absl::StrJoin(commands, ", ");
   std::vector<std::string> near = NearWords(words.front(), commands);
   std::string hint = "; there are: " + absl::StrJoin(commands, ", ");
   if (!near.empty()) hint = "; did you mean " + absl::StrJoin(near, " or ") + "?";

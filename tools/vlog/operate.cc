@@ -10,7 +10,7 @@ namespace vlog::cli {
 namespace {
 
 constexpr char kAgain[] =
-    "what was done stays; run the same command again when the cause is gone, it goes on there";
+    "completed steps are kept; correct the cause and run the same command again to resume";
 
 ExitCode FailOperation(const Status& why) {
   return absl::IsInvalidArgument(why) ? Fail(why) : Fail(why, kAgain);
@@ -143,8 +143,9 @@ Task<int> ReplaceDisk(Shell& shell, NodeId node) {
                            "; 'vlog rehome' copies them back:"),
               shell.out());
   PrintNotes(*result, shell.out());
-  std::string end = ": nothing to do, its disk is the one that the cluster counts on";
-  if (result->changed) end = ": its new disk counts, the old one never again";
+  std::string end = ": nothing to do, its current disk is already registered";
+  if (result->changed)
+    end = ": its new disk is registered, and the old one is permanently rejected";
   shell.out().Line(absl::StrCat("node ", node.value(), end));
   co_return kDone;
 }
@@ -187,7 +188,8 @@ Task<int> RebalanceLogs(Shell& shell, bool dry_run) {
                    .Number("unhealthy", plan.unhealthy)
                    .Bool("dry_run", dry_run));
   if (result->failed + plan.unhealthy == 0) co_return kDone;
-  Say("some logs have a problem and stay; run it again when 'vlog status' shows no problem");
+  Say("some logs were not moved because of a problem; run it again when 'vlog status' shows no "
+      "problem");
   co_return kNotDone;
 }
 

@@ -51,8 +51,8 @@ class ReadRun {
     if (arguments_.since) trim_point = co_await log_->LsnAt(*arguments_.since);
     VLOG_CO_RETURN_IF_ERROR(trim_point);
     if (arguments_.since && log_->known_chain()->keeping() == nullptr) {
-      Say("without retention or an archive a log knows only when its segments began, so this may "
-          "begin much earlier");
+      Say("without retention or an archive a log records only when its segments began, so --since "
+          "may start much earlier");
     }
     StatusOr<Lsn> tail = co_await log_->CheckTail();
     // Too few copies answer to say where the log ends; what is known to be there can be read.
@@ -87,8 +87,8 @@ class ReadRun {
       }
       if (absl::IsDeadlineExceeded(item.status())) {
         co_return absl::UnavailableError(absl::StrCat("read up to ", next_.value(),
-                                                      ", and nobody can say now whether there is ",
-                                                      "more: ", Message(endless_)));
+                                                      ", but cannot determine whether the log has ",
+                                                      "more records: ", Message(endless_)));
       }
       if (absl::IsFailedPrecondition(item.status())) {
         Say(Message(item.status()) + "; all of it was read");

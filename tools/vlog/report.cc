@@ -16,7 +16,7 @@ namespace {
 namespace fs = std::filesystem;
 
 constexpr char kNextStep[] =
-    "'vlog bench --json RUN.json' writes such a file, 'vlog demo FILE --keep DIR' such a folder";
+    "create the input with 'vlog bench --json RUN.json' or 'vlog demo FILE --keep DIR'";
 
 // A run and the files that it came from.
 struct ReportInput {
@@ -56,8 +56,8 @@ Status CheckOutput(const std::string& output, const std::vector<std::string>& fi
   for (const std::string& file : files) {
     std::error_code error;
     if (!fs::equivalent(output, file, error)) continue;
-    return absl::InvalidArgumentError("the page would replace " + file +
-                                      ", which it is made from; name another file with -o");
+    return absl::InvalidArgumentError("the report would overwrite " + file +
+                                      ", which is its input; name another file with -o");
   }
   return absl::OkStatus();
 }
@@ -71,10 +71,11 @@ int WritePage(Shell& shell, const ReportArguments& arguments, const std::string&
     return shell.out().status().ok() ? kDone : kNotDone;
   }
   std::string output = arguments.output.empty() ? DefaultOutput(arguments.run) : arguments.output;
-  Status written = output.empty() ? absl::InvalidArgumentError("where shall the page go?")
-                                  : CheckOutput(output, files);
+  Status written = output.empty()
+                       ? absl::InvalidArgumentError("cannot derive a file name for the report")
+                       : CheckOutput(output, files);
   if (written.ok()) written = report::WriteWholeFile(output, page);
-  if (!written.ok()) return Fail(written, "-o FILE says where the page goes");
+  if (!written.ok()) return Fail(written, "choose the output file with -o FILE");
   shell.Answer(output, JsonObject().Text("page", output).Number("bytes", page.size()));
   shell.out().Flush();
   return kDone;
@@ -85,7 +86,7 @@ int DrawExperiment(Shell& shell, const ReportArguments& arguments, const std::st
   bool trace = report::IsTrace(text);
   StatusOr<std::string> page = trace ? report::TracePage(text) : report::ComparisonPage(text);
   if (page.ok() && !arguments.older.empty()) {
-    page = absl::InvalidArgumentError("experiments are drawn one by one");
+    page = absl::InvalidArgumentError("a simulation result cannot be compared with another file");
   }
   if (!page.ok()) {
     return Fail(Annotate(page.status(), "cannot use " + arguments.run),

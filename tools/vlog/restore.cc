@@ -59,7 +59,7 @@ Task<Status> AdoptConsumer(virtuallog::LogStore* store, virtuallog::ConsumerName
   StatusOr<Lsn> moved = co_await consume::Seek(*store, name, std::min(cursor, *tail));
   if (!moved.ok()) co_return Annotate(moved.status(), "consumer '" + name.name + "'");
   Say(absl::StrCat("the consumer '", name.name, "' of ", name.source, " was at ", cursor.value(),
-                   " and goes on at ", moved->value()));
+                   " and resumes at ", moved->value()));
   co_return absl::OkStatus();
 }
 
@@ -99,7 +99,7 @@ class RestoreRun {
     bool new_nodes = ready.ok() && !tables->empty() && tables->front().range.url.empty();
     if (new_nodes && shell_.on_cluster() && !chosen_.empty()) ready = co_await RestorePermissions();
     if (!ready.ok()) co_return FailInStore(ready);
-    ProgressLine progress(shell_.scheduler(), "restored of all logs");
+    ProgressLine progress(shell_.scheduler(), "restoring all logs");
     async::IndexedWork restore = [&](size_t i) {
       progress.Tell(i, chosen_.size());
       return RestoreOne(chosen_[i].range.name);
@@ -148,7 +148,7 @@ class RestoreRun {
     Status set = log.status();
     if (set.ok()) set = co_await (*log)->SetRetention(retention, /*force=*/true);
     if (!set.ok()) co_return Report(name, set);
-    Say("log " + name + ": its consumers are back, so its retention is on again");
+    Say("log " + name + ": its consumers are restored, so its retention is on again");
   }
 
   Task<Status> ChooseTables(const std::vector<StoredTable>* tables) {
@@ -269,7 +269,8 @@ class RestoreRun {
     } else if (arguments_.all && failed == absl::NotFoundError(virtuallog::kUnfinishedTable)) {
       Choose(log, {});
     } else if (absl::IsDataLoss(failed) && Message(failed).starts_with("records")) {
-      code_ = Fail(named, "put the file back, or restore the rest with --accept-gaps");
+      code_ = Fail(
+          named, "restore the archive file from a backup, or restore the rest with --accept-gaps");
     } else if (absl::IsNotFound(failed)) {
       code_ = Fail(named, "'vlog archive list STORE' shows the tables");
     } else if (absl::IsResourceExhausted(failed)) {

@@ -94,8 +94,8 @@ Status CheckAuthority(const env::Presented& target, const client::ClusterView& v
     }
     if (std::count(tls.keys.begin(), tls.keys.end(), target.keys.front()) > 0) {
       return absl::InvalidArgumentError(
-          absl::StrCat("this CA vouches for node ", number.value(),
-                       "; first give the nodes certificates of another one"));
+          absl::StrCat("this CA issued the certificate of node ", number.value(),
+                       "; first give the nodes certificates from another CA"));
     }
   }
   return absl::OkStatus();
@@ -120,7 +120,7 @@ Task<StatusOr<Revocation>> PlanRevocation(Shell& shell, AccessArguments argument
     if (!node.answer.ok() || node.status.tls.mode == "required") continue;
     revocation.holds =
         absl::UnavailableError(absl::StrCat("the revocation is recorded, but node ", number.value(),
-                                            " still lets the holder in without a certificate"));
+                                            " still accepts connections without a certificate"));
   }
   metastore::Revoked& entry = revocation.entry;
   entry.serial = target->serial;

@@ -47,7 +47,7 @@ Task<void> Shell::RunAndClose(Task<int> command) {
 
 Task<StatusOr<client::Cluster*>> Shell::OpenCluster() {
   if (!on_cluster()) {
-    co_return absl::InvalidArgumentError("which cluster? Add --cluster HOST:PORT,...");
+    co_return absl::InvalidArgumentError("no cluster was given; add --cluster HOST:PORT,...");
   }
   if (cluster_ != nullptr && !cluster_closed_) co_return cluster_.get();
   StatusOr<client::ClusterOptions> options = client::ClusterOptions::Of(arguments_.cluster);
@@ -106,7 +106,8 @@ Task<StatusOr<embedded::Directory*>> Shell::OpenDirectory(Access access) {
   }
   if (arguments_.directory.empty()) {
     co_return absl::InvalidArgumentError(
-        "which directory or cluster? Add --dir DIR or --cluster HOST:PORT,... (or --engine URL)");
+        "no directory or cluster was given; add --dir DIR or --cluster HOST:PORT,... (or --engine "
+        "URL)");
   }
   embedded::DirectoryOptions options;
   options.journal.segment_bytes = arguments_.segment_bytes;
@@ -182,9 +183,9 @@ void Shell::SayMade(const std::vector<std::string>& near) {
   std::string meant;
   if (!near.empty()) {
     meant = "; did you mean " + absl::StrJoin(near, " or ") + "? 'vlog delete " + arguments_.log +
-            "' takes it away again, and with --no-create none is made";
+            "' deletes the new log, and --no-create prevents creating one";
   }
-  Say("made the log '" + arguments_.log + "'" + meant);
+  Say("created the log '" + arguments_.log + "'" + meant);
 }
 
 }  // namespace vlog::cli

@@ -68,7 +68,7 @@ std::string MetastoreLine(const ClusterView& view) {
   if (auto zone = loglets::FindCrowdedZone(view.Zones(), client::NodesOf(voters), spare)) {
     line += "; " + loglets::FatalZoneText(*zone);
   }
-  if (view.directory.engine != EngineId()) line += "; an engine has the chains";
+  if (view.directory.engine != EngineId()) line += "; the chains are stored in an engine";
   if (!view.metastore.ok()) line += "; " + Message(view.metastore);
   return line;
 }
@@ -121,7 +121,7 @@ std::string TlsText(const ClusterView& view) {
   for (const auto& [number, node] : view.nodes) {
     for (const std::string& problem : node.status.tls.problems) nodes[problem].push_back(number);
     for (const std::string& peer : node.status.tls.plain) {
-      nodes["takes connections without a certificate, from " + peer].push_back(number);
+      nodes["accepts connections without a certificate, from " + peer].push_back(number);
     }
   }
   std::string text;
@@ -250,7 +250,7 @@ std::string FlagText(const LogView& log, const client::SegmentView& segment) {
                       segment.base.value(), ", ", segment.end.value_or(segment.base).value(),
                       "), may be on ", segment.least(), " of nodes ",
                       client::Listed(client::NodesOf(segment.needs.some_of)),
-                      " only, for too few lived when it was sealed\n");
+                      " only, because too few were up when it was sealed\n");
 }
 
 }  // namespace
@@ -284,11 +284,11 @@ std::string StatusTable(const ClusterView& view, bool all_problems) {
   for (const LogView& log : view.unfinished) {
     if (log.deleted) continue;
     absl::StrAppend(&text, "log ", log.name, ": its creation never ended; 'vlog create ", log.name,
-                    "' ends it\n");
+                    "' completes it\n");
   }
   for (const client::UnreadableLog& log : view.unreadable) {
     absl::StrAppend(&text, "log ", log.name, ": its chain cannot be read (",
-                    Printable(Message(log.why)), "); it was voted on by nodes ",
+                    Printable(Message(log.why)), "); its metastore voters are nodes ",
                     client::Listed(client::NodesOf(log.acceptors)), "\n");
   }
   return text;

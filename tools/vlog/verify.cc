@@ -90,7 +90,7 @@ class VerifyRun {
   void PrintDamage(const storage::Damage& range) {
     damaged_ = true;
     if (!range.file.empty()) {
-      Print("damage: journal/" + range.file + "; no record is in it");
+      Print("damage: journal/" + range.file + "; this file holds no records");
       damage_.Raw(JsonObject().Text("file", "journal/" + range.file).Finish());
       return;
     }
@@ -144,7 +144,7 @@ class VerifyRun {
     bool lost = gap.why == virtuallog::Gap::Why::kDataLoss;
     damaged_ |= lost;
     Print(absl::StrCat("log ", name, ": records [", gap.begin.value(), ", ", gap.end.value(), ") ",
-                       lost ? "are lost" : "were trimmed now"));
+                       lost ? "are lost" : "were trimmed during the check"));
     JsonObject json;
     json.Number("begin", gap.begin.value()).Number("end", gap.end.value());
     return json.Text("why", lost ? "data_loss" : "trimmed").Finish();

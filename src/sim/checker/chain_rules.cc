@@ -28,9 +28,10 @@ bool ChainRules::Observe(OpIndex op, const ChainView& observed) {
   if (!CheckShape(op, version.chain)) return false;
   if (known != versions_.end()) {
     if (known->second.chain == version.chain) return true;
-    return Fail(violation::kTwoContents,
-                absl::StrCat("Version ", observed.version, " has two contents."), known->second.op,
-                op);
+    return Fail(
+        violation::kTwoContents,
+        absl::StrCat("Version ", observed.version, " was seen with two different contents."),
+        known->second.op, op);
   }
   auto at = versions_.emplace(observed.version, std::move(version)).first;
   if (at != versions_.begin() && !CheckStep(std::prev(at)->second, at->second)) return false;
@@ -62,10 +63,11 @@ bool ChainRules::CheckShape(OpIndex op, ChainView& chain) {
   }
   const ChainSegment& last = chain.segments.back();
   if (last.end.has_value() != chain.ended || last.end.value_or(last.base) < last.base) {
-    return Fail(violation::kChainOpen,
-                absl::StrCat("Version ", chain.version,
-                             ": the last segment is open unless the log has ended."),
-                op, kNoOp);
+    return Fail(
+        violation::kChainOpen,
+        absl::StrCat("Version ", chain.version,
+                     ": the last segment must be open, or have a valid end if the log is sealed."),
+        op, kNoOp);
   }
   if (!chain.archived && FirstKept(chain) < chain.segments.front().base) {
     return Fail(violation::kChainHole,
@@ -96,8 +98,9 @@ bool ChainRules::CheckStep(const Version& older, const Version& newer) {
   }
   if (older.chain.ended && (!newer.chain.ended || now.back().index != old.back().index)) {
     return Fail(violation::kChainEnded,
-                absl::StrCat("Version ", older.chain.version, " ended the log."), older.op,
-                newer.op);
+                absl::StrCat("Version ", older.chain.version,
+                             " sealed the log permanently, but a later version extends it."),
+                older.op, newer.op);
   }
   size_t new_at = 0;
   for (size_t old_at = 0; old_at < old.size() && new_at < now.size(); ++old_at) {
@@ -213,7 +216,7 @@ bool ChainRules::CheckAcks(uint64_t index, const Segment& segment) {
   if (segment.end.has_value() && segment.highest_ack > *segment.end) {
     return Fail(violation::kSealedGrew,
                 absl::StrCat("Segment ", index, " ends at ", *segment.end,
-                             ", but acknowledged all below ", segment.highest_ack, "."),
+                             ", but acknowledged all positions below ", segment.highest_ack, "."),
                 segment.highest_op, segment.seen);
   }
   if (segment.base.has_value() && segment.lowest_ack < *segment.base) {

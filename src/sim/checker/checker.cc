@@ -24,13 +24,13 @@ void Checker::Add(const Event& event) {
 bool Checker::CheckOrder(const Event& event) {
   uint64_t line = event.line != 0 ? event.line : line_ + 1;
   if (line <= line_) {
-    FailMalformed(event, "its line number does not grow");
+    FailMalformed(event, "its line number does not increase");
     return false;
   }
   bool first = line_ == 0;
   line_ = line;
   if (!first && event.t < t_) {
-    FailMalformed(event, "its time lies before that of the event before it");
+    FailMalformed(event, "its time is earlier than that of the previous event");
     return false;
   }
   t_ = event.t;
@@ -70,7 +70,7 @@ LogChecker& Checker::LogOf(const std::string& name) {
 void Checker::FailMalformed(const Event& event, const char* why) {
   verdict_.Fail(violation::kMalformed,
                 absl::StrCat("Line ", line_, " (", OpName(event.op), " id ", event.id,
-                             ") cannot be judged: ", why, "."),
+                             ") cannot be checked: ", why, "."),
                 {line_});
 }
 

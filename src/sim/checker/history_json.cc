@@ -24,13 +24,13 @@ bool JsonReader::Number(const Json* value, uint64_t& out) {
     out = value->get_uint64();
     return true;
   }
-  if (!value->is_int64() || value->get_int64() < 0) return Fail("not a whole number from 0 up");
+  if (!value->is_int64() || value->get_int64() < 0) return Fail("expected a non-negative integer");
   out = static_cast<uint64_t>(value->get_int64());
   return true;
 }
 
 bool JsonReader::Integer(const Json* value, int64_t& out) {
-  if (value == nullptr || !value->is_int64()) return Fail("not a whole number");
+  if (value == nullptr || !value->is_int64()) return Fail("expected an integer");
   out = value->get_int64();
   return true;
 }
@@ -38,13 +38,13 @@ bool JsonReader::Integer(const Json* value, int64_t& out) {
 bool JsonReader::Bool(const Json* value, bool& out) {
   out = false;
   if (value == nullptr) return true;
-  if (!value->is_bool()) return Fail("not true or false");
+  if (!value->is_bool()) return Fail("expected true or false");
   out = value->get_bool();
   return true;
 }
 
 bool JsonReader::Text(const Json* value, std::string& out) {
-  if (value == nullptr || !value->is_string()) return Fail("not a string");
+  if (value == nullptr || !value->is_string()) return Fail("expected a string");
   out.assign(value->get_string().data(), value->get_string().size());
   return true;
 }
@@ -64,7 +64,7 @@ bool JsonReader::Record(const Json& value, std::string& out) {
   const json::object* object = value.if_object();
   const Json* base64 = object != nullptr ? Find(*object, "b64") : nullptr;
   if (base64 == nullptr || !base64->is_string()) {
-    return Fail("a record is a string or {\"b64\":string}");
+    return Fail("a record must be a string or {\"b64\":string}");
   }
   const json::string& text = base64->get_string();
   if (absl::Base64Unescape(absl::string_view(text.data(), text.size()), &out)) return true;
@@ -73,7 +73,7 @@ bool JsonReader::Record(const Json& value, std::string& out) {
 
 bool JsonReader::Pair(const Json* value, Position& from, Position& to) {
   const json::array* pair = value != nullptr ? value->if_array() : nullptr;
-  if (pair == nullptr || pair->size() != 2) return Fail("not a pair of positions");
+  if (pair == nullptr || pair->size() != 2) return Fail("expected a pair of positions");
   return Number(&(*pair)[0], from) && Number(&(*pair)[1], to);
 }
 

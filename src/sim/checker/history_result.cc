@@ -10,7 +10,7 @@ namespace json = boost::json;
 
 bool JsonReader::Items(const Json& res, Event& event) {
   const json::array* items = res.if_array();
-  if (items == nullptr) return Fail("the result of a read is an array");
+  if (items == nullptr) return Fail("the result of a read must be an array");
   event.items.resize(items->size());
   for (size_t i = 0; i < items->size(); ++i) {
     if (!Item((*items)[i], event.items[i])) return false;
@@ -21,7 +21,8 @@ bool JsonReader::Items(const Json& res, Event& event) {
 bool JsonReader::Item(const Json& item, ReadItem& out) {
   if (const json::object* object = item.if_object()) return Gap(*object, out);
   const json::array* pair = item.if_array();
-  if (pair == nullptr || pair->size() != 2) return Fail("not [position, value]");
+  if (pair == nullptr || pair->size() != 2)
+    return Fail("a record in a read result must be [position, value]");
   out.kind = ReadItem::Kind::kRecord;
   if (!Number(&(*pair)[0], out.from)) return false;
   out.to = out.from + 1;
@@ -37,10 +38,10 @@ bool JsonReader::Gap(const json::object& item, ReadItem& out) {
   }
   const Json* gap = Find(item, "gap");
   std::string reason;
-  if (gap == nullptr) return Fail("neither a gap nor unwritten");
+  if (gap == nullptr) return Fail("an object in a read result needs \"gap\" or \"unwritten\"");
   if (!Text(Find(item, "reason"), reason)) return Fail("a gap needs a reason");
   if (reason != "trimmed" && reason != "data_loss") {
-    return Fail("the reason of a gap is \"trimmed\" or \"data_loss\"");
+    return Fail("the reason of a gap must be \"trimmed\" or \"data_loss\"");
   }
   out.kind = reason == "trimmed" ? ReadItem::Kind::kTrimmed : ReadItem::Kind::kDataLoss;
   return Pair(gap, out.from, out.to);
@@ -48,7 +49,7 @@ bool JsonReader::Gap(const json::object& item, ReadItem& out) {
 
 bool JsonReader::Chain(const Json& res, Event& event) {
   const json::object* chain = res.if_object();
-  if (chain == nullptr) return Fail("a chain is an object");
+  if (chain == nullptr) return Fail("a chain must be an object");
   const Json* segments = Find(*chain, "segments");
   if (segments == nullptr || !segments->is_array() || segments->get_array().empty()) {
     return Fail("a chain needs \"segments\"");
@@ -67,7 +68,7 @@ bool JsonReader::Chain(const Json& res, Event& event) {
 
 bool JsonReader::Segment(const Json& value, ChainSegment& out) {
   const json::object* segment = value.if_object();
-  if (segment == nullptr) return Fail("a segment is an object");
+  if (segment == nullptr) return Fail("a segment must be an object");
   const Json* end = Find(*segment, "end");
   if (end != nullptr && !end->is_null() && !Number(end, out.end.emplace())) return false;
   return Text(Need(*segment, "kind"), out.kind) && Number(Need(*segment, "index"), out.index) &&

@@ -117,10 +117,11 @@ void LogChecker::AppendOk(const PendingOp& pending, const Event& event) {
   counts_.acked_records += count;
   Position end = event.position + count;
   if (end < event.position || !records_.Bounded(end)) {
-    verdict_.Fail(violation::kUnexplained,
-                  absl::StrCat(operations_.Describe(pending.index), " was acknowledged at ",
-                               event.position, ", but too few records exist to fill all below."),
-                  operations_.Lines({pending.index}));
+    verdict_.Fail(
+        violation::kUnexplained,
+        absl::StrCat(operations_.Describe(pending.index), " was acknowledged at ", event.position,
+                     ", but too few records were appended to fill the lower positions."),
+        operations_.Lines({pending.index}));
     return;
   }
   records_.Ack(pending.index, pending.batch, event.position);
@@ -145,11 +146,11 @@ void LogChecker::ReadOk(const PendingOp& pending, const Event& event) {
     // Whatever follows an unwritten position would break the prefix property (I5).
     bool last = i + 1 == event.items.size();
     if (misplaced || (item.kind == ReadItem::Kind::kUnwritten && !last)) {
-      verdict_.Fail(
-          violation::kNotGapless,
-          absl::StrCat(operations_.Describe(pending.index), " has item ", i, " of its answer at ",
-                       item.from, "; it read from ", pending.from, " and had got to ", cursor, "."),
-          operations_.Lines({pending.index}));
+      verdict_.Fail(violation::kNotGapless,
+                    absl::StrCat(operations_.Describe(pending.index), " has item ", i,
+                                 " of its result at position ", item.from, "; it read from ",
+                                 pending.from, " and the next position should be ", cursor, "."),
+                    operations_.Lines({pending.index}));
       return;
     }
     cursor = ReadOne(pending, item, cursor, pending.stale);
@@ -170,13 +171,13 @@ Position LogChecker::ReadOne(const PendingOp& pending, const ReadItem& item, Pos
   if (cursor < pending.trimmed) {
     verdict_.Fail(violation::kTrimBack,
                   absl::StrCat(operations_.Describe(pending.index), " showed the record at ",
-                               cursor, " after its handle had been told that all below ",
+                               cursor, " after its handle had seen that the log below ",
                                pending.trimmed, " is trimmed."),
                   operations_.Lines({pending.index}));
   } else if (!records_.Bounded(cursor + 1)) {
     verdict_.Fail(violation::kUnexplained,
                   absl::StrCat(operations_.Describe(pending.index), " showed a record at ", cursor,
-                               ", but too few records exist to fill all below."),
+                               ", but too few records were appended to fill the lower positions."),
                   operations_.Lines({pending.index}));
   } else {
     records_.Read(pending.index, cursor, item.value);
@@ -210,8 +211,8 @@ void LogChecker::TrimOk(const PendingOp& pending, Position trim_point) {
   if (trim_point < pending.trimmed && !allow_data_loss_) {
     verdict_.Fail(
         violation::kTrimBack,
-        absl::StrCat(operations_.Describe(pending.index), " was told trim point ", trim_point,
-                     " after its handle had been told ", pending.trimmed, "."),
+        absl::StrCat(operations_.Describe(pending.index), " returned trim point ", trim_point,
+                     " after its handle had seen trim point ", pending.trimmed, "."),
         operations_.Lines({pending.index}));
     return;
   }
@@ -235,7 +236,7 @@ bool LogChecker::ShownWritten(Position end, OpIndex op, Proof proof) {
     return true;
   }
   verdict_.Fail(Linearizability::UnexplainedName(proof),
-                absl::StrCat(operations_.Describe(op), " shows that all below ", end,
+                absl::StrCat(operations_.Describe(op), " shows that every position below ", end,
                              " was written, but fewer records had been appended by then."),
                 operations_.Lines({op}));
   return false;

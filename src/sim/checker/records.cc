@@ -49,7 +49,7 @@ BatchIndex Records::Retry(OpIndex op, BatchIndex index, SessionIndex session,
   if (!same) {
     verdict_.Fail(violation::kMalformed,
                   absl::StrCat("Value \"", values.front(), "\" of ", operations_.Describe(op),
-                               " was appended before, and this is no retry: a retry repeats all "
+                               " was appended before, and this is not a retry: a retry repeats all "
                                "values, the handle and the sequence number."),
                   operations_.Lines({batch.origin, op}));
     return kNoBatch;
@@ -93,8 +93,8 @@ void Records::Ack(OpIndex op, BatchIndex index, Position first) {
   Batch& batch = batches_[index];
   if (batch.ack != kNoOp && batch.first != first) {
     verdict_.Fail(violation::kRetryMoved,
-                  absl::StrCat(operations_.Describe(op), " was told position ", first, ", but ",
-                               operations_.Describe(batch.ack), " was told position ", batch.first,
+                  absl::StrCat(operations_.Describe(op), " returned position ", first, ", but ",
+                               operations_.Describe(batch.ack), " returned position ", batch.first,
                                " for the same record."),
                   operations_.Lines({op, batch.ack}));
     return;
@@ -119,7 +119,7 @@ void Records::Fail(OpIndex op, BatchIndex index) {
   possible_ -= batch.count;
   if (batch.first == kNoPosition) return;
   verdict_.Fail(violation::kFailedAppears,
-                absl::StrCat(operations_.Describe(op), " failed for certain, but ",
+                absl::StrCat(operations_.Describe(op), " reported a definite failure, but ",
                              operations_.Describe(batch.witness), " showed its record at position ",
                              batch.first, "."),
                 operations_.Lines({op, batch.witness}));
@@ -133,7 +133,7 @@ void Records::Read(OpIndex reader, Position at, const std::string& value) {
   if (found == kNoValue) {
     verdict_.Fail(violation::kInvented,
                   absl::StrCat(operations_.Describe(reader), " showed value \"", value,
-                               "\" at position ", at, ", which nobody had appended."),
+                               "\" at position ", at, ", which was never appended."),
                   operations_.Lines({reader}));
     return;
   }
@@ -143,7 +143,7 @@ void Records::Read(OpIndex reader, Position at, const std::string& value) {
     verdict_.Fail(
         violation::kFailedAppears,
         absl::StrCat(operations_.Describe(reader), " showed value \"", value, "\" at position ", at,
-                     ", but ", operations_.Describe(batch.origin), " failed for certain."),
+                     ", but ", operations_.Describe(batch.origin), " reported a definite failure."),
         operations_.Lines({reader, batch.origin}));
     return;
   }

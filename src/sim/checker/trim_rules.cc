@@ -31,10 +31,11 @@ void TrimRules::Finish() {
 }
 
 void TrimRules::FailShown(const Shown& shown, Position asked) {
-  verdict_.Fail(violation::kTrimInvented,
-                absl::StrCat(operations_.Describe(shown.op), " showed all below ", shown.end,
-                             " as trimmed, but no trim asked for more than ", asked, " by then."),
-                operations_.Lines({shown.op}));
+  verdict_.Fail(
+      violation::kTrimInvented,
+      absl::StrCat(operations_.Describe(shown.op), " showed all positions below ", shown.end,
+                   " as trimmed, but no trim asked for more than ", asked, " by then."),
+      operations_.Lines({shown.op}));
 }
 
 }  // namespace vlog::checker

@@ -58,7 +58,7 @@ struct Actions::Doing {
     if (who.role != Role::kClient)
       return self.ForEach(who,
                           [&](const auto& each) { return self.faults_.JumpClock(each, clock.by); });
-    if (!self.clients_.IsUp(who.number)) return absl::FailedPreconditionError("it is down");
+    if (!self.clients_.IsUp(who.number)) return absl::FailedPreconditionError("the client is down");
     self.clients_.MoveClock(who.number, clock.by);
     self.Tell("client clock jump");
     return absl::OkStatus();
@@ -89,14 +89,15 @@ struct Actions::Doing {
   }
   Status operator()(const scenario::Outage&) const {
     std::set<std::string>& refused = self.surroundings_.bucket().refused;
-    if (!refused.insert("*").second) return absl::FailedPreconditionError("it is down already");
+    if (!refused.insert("*").second)
+      return absl::FailedPreconditionError("the object store is already down");
     self.faults_.UndoAt(end(), [&refused] { refused.clear(); });
     self.Tell("store outage");
     return absl::OkStatus();
   }
   Status operator()(const scenario::Secure&) const {
     if (!self.surroundings_.RequireCertificates(self.members_))
-      return absl::FailedPreconditionError("they are required already");
+      return absl::FailedPreconditionError("certificates are already required");
     for (uint32_t number = 1; number <= self.scenario_.CountClients(); ++number) {
       bool plain = self.nodes_.fabric.CertificateOf(self.clients_.HostOf(number)) == nullptr;
       if (plain && self.clients_.Kill(number)) self.clients_.Start(number);
@@ -114,7 +115,8 @@ struct Actions::Doing {
     return self.faults_.Restart(restart);
   }
   Status operator()(const scenario::Trim&) const {
-    if (!self.clients_.Trim()) return absl::FailedPreconditionError("no client works");
+    if (!self.clients_.Trim())
+      return absl::FailedPreconditionError("no client is running to trim the log");
     self.Tell("trim");
     return absl::OkStatus();
   }
@@ -181,7 +183,8 @@ Status Actions::Cut(scenario::Cut cut, Faults::Lasts lasts) {
   }
   if (cut.to.empty()) cut.to = std::vector<NodeId>(members_.begin(), members_.end());
   for (NodeId node : cut.from) std::erase(cut.to, node);
-  if (cut.to.empty()) return absl::FailedPreconditionError("no node is on the other side");
+  if (cut.to.empty())
+    return absl::FailedPreconditionError("no node is on the other side of the partition");
   if (cut.one_way) Tell("one-way cut");
   if (who.role != Role::kClient) return faults_.Cut(cut, lasts);
   faults_.CutClient(clients_.HostOf(who.number), cut, lasts);
@@ -218,7 +221,8 @@ Status Actions::DrawChoices(scenario::Event* event, env::RandomStream& random) c
     cut->from = {node};
     if (cut->to.empty()) cut->to = std::vector<NodeId>(members_.begin(), members_.end());
     std::erase(cut->to, node);
-    if (cut->to.empty()) return absl::FailedPreconditionError("no node is on the other side");
+    if (cut->to.empty())
+      return absl::FailedPreconditionError("no node is on the other side of the partition");
   }
   if (auto* slow = std::get_if<scenario::Slow>(event)) {
     slow->by.most = slow->by.least += env::DrawUpTo(random, slow->by.most - slow->by.least);
@@ -256,7 +260,7 @@ Status Actions::Kill(const scenario::Process& who, bool power, Faults::Lasts las
 }
 
 Status Actions::KillClient(uint32_t number, Faults::Lasts lasts) {
-  if (!clients_.Kill(number)) return absl::FailedPreconditionError("it is down already");
+  if (!clients_.Kill(number)) return absl::FailedPreconditionError("the client is already down");
   Tell("killed client");
   Instant back = lasts ? nodes_.world.now() + *lasts : Instant::Max();
   faults_.UndoAt(back, [&clients = clients_, number] {
@@ -266,7 +270,7 @@ Status Actions::KillClient(uint32_t number, Faults::Lasts lasts) {
 }
 
 Status Actions::PauseClient(uint32_t number, Faults::Lasts lasts) {
-  if (!clients_.IsUp(number)) return absl::FailedPreconditionError("it is down");
+  if (!clients_.IsUp(number)) return absl::FailedPreconditionError("the client is down");
   Tell("a client takes nothing");
   faults_.Freeze(clients_.LifeOf(number), lasts);
   return absl::OkStatus();

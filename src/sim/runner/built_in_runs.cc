@@ -81,7 +81,8 @@ class ScenarioRunner {
   RunReport Judge(uint64_t seed) const {
     RunReport report = RunSeed(seed);
     if (report.ok() && seed % kRepeatEvery == 0 && RunSeed(seed).trace_hash != report.trace_hash)
-      report.Fail("not deterministic", "a second run has another trace hash");
+      report.Fail("not deterministic",
+                  "a second run with the same seed has a different trace hash");
     return report;
   }
 
@@ -146,7 +147,7 @@ class ScenarioRunner {
       fail("vacuous: too few appends or swaps under load");
     bool due = run_.swaps_a_pair > 0 || (many && swaps_ >= kSwapsToExpectAPair * pairs_.size());
     if (due && !HasAllPairs())
-      fail(absl::StrCat("some kinds were swapped fewer than ",
+      fail(absl::StrCat("some pairs of loglet types were swapped fewer than ",
                         std::max<uint64_t>(run_.swaps_a_pair, 1), " times"));
     std::fflush(stdout);
     return ok;

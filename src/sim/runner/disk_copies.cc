@@ -93,14 +93,14 @@ Status DiskCopies::Turn(bool other_faults) {
 Status DiskCopies::Judge() {
   const uint64_t machine = beside_ ? kCloneMachine : node_;
   if (beside_ && nodes_.node(machine) != nullptr && nodes_.node(machine)->joined())
-    return absl::InternalError("a copy of a disk serves beside the original");
+    return absl::InternalError("a node on a cloned disk joined while the original was running");
   Status ended = nodes_.Failure(machine);
   if (ended.ok())
     return nodes_.world.now() < rejected_by_
                ? ended
-               : absl::InternalError("a node on a copy of its disk is not rejected");
+               : absl::InternalError("a node on a stale or cloned disk was not rejected");
   if (beside_ ? !absl::IsAlreadyExists(ended) : !absl::IsDataLoss(ended))
-    return Annotate(ended, "a node on a copy of its disk ends with another error");
+    return Annotate(ended, "a node on a stale or cloned disk stopped with an unexpected error");
   nodes_.world.TellFault(beside_ ? "copy beside the original" : "old disk refused");
   if (starts_left_ > 0) {
     StartCopy();

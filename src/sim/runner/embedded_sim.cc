@@ -59,7 +59,7 @@ class EmbeddedSim {
       }
     }
     world_.RunUntil([&] { return opened->has_value(); }, world_.now() + kOpenLimit);
-    if (!opened->has_value()) return Fail("opening the directory does not end");
+    if (!opened->has_value()) return Fail("opening the directory timed out");
     if (!(*opened)->ok()) {
       return Fail("cannot open the directory: " + (*opened)->status().ToString());
     }
@@ -67,7 +67,7 @@ class EmbeddedSim {
     opened->reset();
     for (const std::string& name : logs_) {
       auto log = RunTask(world_, *env_, directory_->OpenLog(name, true), kOpenLimit);
-      if (!log) return Fail("opening log " + name + " does not end");
+      if (!log) return Fail("opening log " + name + " timed out");
       if (!log->ok()) return Fail("cannot open log " + name + ": " + log->status().ToString());
       std::string prefix = name + std::to_string(life);
       WorkloadOptions options;
@@ -108,7 +108,7 @@ class EmbeddedSim {
     for (uint64_t step = 0; step < steps && verdict_.ok; ++step) {
       if (step % 500 == 0) TurnKnobs();
       if (!world_.Step()) {
-        Fail("nothing moves any more");
+        Fail("the simulation is deadlocked: no event is pending");
         return;
       }
       if (!history_.ok()) return;
@@ -139,10 +139,11 @@ class EmbeddedSim {
       if (!StopClients()) return;
       std::optional<Status> closed = RunTask(world_, *env_, directory_->Close(), kOpenLimit);
       if (!closed) {
-        Fail("closing the directory does not end");
+        Fail("closing the directory timed out");
         return;
       }
-      if (!closed->ok() && !scenario_.failed_syncs) Fail("closing: " + closed->ToString());
+      if (!closed->ok() && !scenario_.failed_syncs)
+        Fail("cannot close the directory: " + closed->ToString());
     } else if (scenario_.bit_rot) {
       // Rot of what no durable mark covers yet looks like a torn write: let the idle mark come.
       if (!StopClients()) return;
@@ -162,7 +163,7 @@ class EmbeddedSim {
     for (auto& workload : workloads_) {
       Outcome<bool> stopped = StartTask(*env_, Finish(workload->Stop()));
       world_.RunUntil([&] { return stopped->has_value(); }, world_.now() + kOpenLimit);
-      if (!stopped->has_value()) return Fail("the clients do not come to an end");
+      if (!stopped->has_value()) return Fail("stopping the clients timed out");
     }
     return true;
   }
@@ -203,14 +204,14 @@ class EmbeddedSim {
       std::optional<Status> checked = RunTask(world_, *env_, workload->FinalCheck(), kOpenLimit);
       if (!history_.ok()) return;
       if (!checked) {
-        Fail("the final check does not end");
+        Fail("the final check timed out");
       } else if (!checked->ok()) {
-        Fail("the final check fails: " + checked->ToString());
+        Fail("the final check failed: " + checked->ToString());
       }
       if (!verdict_.ok) return;
     }
     std::optional<Status> closed = RunTask(world_, *env_, directory_->Close(), kOpenLimit);
-    if (!closed || !closed->ok()) Fail("the last close fails");
+    if (!closed || !closed->ok()) Fail("the final close of the directory failed");
   }
 
   void Judge() {

@@ -106,7 +106,7 @@ std::unique_ptr<LabClient> Experiment::Connect(const std::string& host, const st
                                                const std::string& rule) {
   std::unique_ptr<LabClient> client = NewClient(host, {log}, env::PeerKind::kOperator);
   RunUntil([&] { return client->opened().has_value(); }, kFinalLimit);
-  Status opened = client->opened().value_or(absl::DeadlineExceededError("no answer"));
+  Status opened = client->opened().value_or(absl::DeadlineExceededError("the request timed out"));
   if (!opened.ok() && Fine()) Fail(rule, "the log cannot be opened: " + Message(opened));
   return opened.ok() ? std::move(client) : nullptr;
 }
@@ -114,7 +114,7 @@ std::unique_ptr<LabClient> Experiment::Connect(const std::string& host, const st
 bool Experiment::Await(LabClient& client, Task<Status> task, const std::string& rule) {
   Outcome<Status> done = StartTask(client.env(), std::move(task));
   RunUntil([&] { return done->has_value(); }, kFinalLimit);
-  Status result = done->value_or(absl::DeadlineExceededError("it does not end"));
+  Status result = done->value_or(absl::DeadlineExceededError("the operation timed out"));
   if (!result.ok() && Fine()) Fail(rule, Message(result));
   return Fine();
 }
@@ -134,13 +134,13 @@ void Experiment::StopClients() {
 
 bool Experiment::Begin() {
   nodes_.StartAll();
-  if (!nodes_.AwaitJoined()) return Fail("start", "the nodes do not find together");
+  if (!nodes_.AwaitJoined()) return Fail("start", "the nodes did not form a cluster");
   faults_.CopyDisks(scenario_.events);
   operators_ = std::make_unique<Operators>([this](const std::string& host) {
     return NewClient(host, {watched_, OptionsToCreate(scenario_.log)}, env::PeerKind::kOperator);
   });
   if (!RunUntil([this] { return !operators_->logs().empty() || !operators_->problem().ok(); })) {
-    return Fail("start", "the log cannot be made: " + Message(operators_->delay()));
+    return Fail("start", "the log cannot be created: " + Message(operators_->delay()));
   }
   const Status& problem = operators_->problem();
   if (!problem.ok())
@@ -209,9 +209,9 @@ bool Experiment::RunUntil(std::function<bool()> done, Duration limit) {
 bool Experiment::Step() {
   auto seconds = static_cast<uint64_t>(world().now().since_start() / std::chrono::seconds(1));
   if (world().steps() > (seconds + 2) * kMostStepsASecond) {
-    return Fail("livelock", "time does not go on");
+    return Fail("livelock", "events keep running, but simulated time barely advances");
   }
-  if (!world().Step()) return Fail("start", "nothing moves any more");
+  if (!world().Step()) return Fail("start", "the simulation is deadlocked: no event is pending");
   faults_.Turn();
   lifecycle_.Turn();
   if (operators_ != nullptr) operators_->Turn();

@@ -13,7 +13,7 @@ constexpr Duration kRecovery = std::chrono::seconds(5);
 void Experiment::AwaitOperator() {
   // After many failovers, an in-sync set waits up to eleven minutes before it grows.
   bool done = RunUntil([this] { return !lifecycle_.busy(); }, 3 * kFinalLimit);
-  if (!done && Fine()) Fail("lifecycle", "after all is healed, " + lifecycle_.Waiting());
+  if (!done && Fine()) Fail("lifecycle", "after all faults were healed, " + lifecycle_.Waiting());
 }
 
 void Experiment::FinishChanges() {
@@ -22,7 +22,7 @@ void Experiment::FinishChanges() {
   Instant since = world().now();
   bool served = RunUntil([&] { return clients_->FindStuck(since).empty(); });
   if (served || !Fine()) return;
-  Fail("lifecycle", clients_->FindStuck(since) + " is not served after all is healed");
+  Fail("lifecycle", clients_->FindStuck(since) + " makes no progress after all faults were healed");
 }
 
 bool Experiment::Heal() {
@@ -33,7 +33,8 @@ bool Experiment::Heal() {
   }
   bool joined =
       RunUntil([this] { return !faults_.tries_a_copy() && HaveJoined(nodes_, members_); });
-  if (!joined && Fine()) Fail("recovery", "the nodes do not find together after all is healed");
+  if (!joined && Fine())
+    Fail("recovery", "the nodes did not rejoin the cluster after all faults were healed");
   return joined;
 }
 
@@ -47,8 +48,9 @@ void Experiment::FinishWorkloads() {
   for (size_t i = 0; i < workloads_.size(); ++i) {
     RunUntil([&] { return ends[i]->has_value(); }, kFinalLimit);
     if (!Fine()) return;
-    Status stalled = absl::DeadlineExceededError("it does not finish after all is healed" +
-                                                 workloads_[i]->DescribeStall());
+    Status stalled =
+        absl::DeadlineExceededError("the workload did not finish after all faults were healed" +
+                                    workloads_[i]->DescribeStall());
     workloads_[i]->Check(ends[i]->value_or(stalled));
   }
 }

@@ -116,14 +116,14 @@ bool Faults::HasSoundQuorum(const std::vector<NodeId>& replicas, size_t least) c
 
 StatusOr<uint64_t> Faults::NumberOf(const scenario::Process& who) const {
   uint64_t node = who.role == scenario::Process::Role::kLeader ? leader_() : who.number;
-  if (node == 0) return NotNow("nobody leads the log");
+  if (node == 0) return NotNow("the log has no leader");
   return node;
 }
 
 StatusOr<uint64_t> Faults::Find(const scenario::Process& who) const {
   StatusOr<uint64_t> node = NumberOf(who);
   if (!node.ok() || nodes_.IsUp(*node)) return node;
-  return NotNow("node " + std::to_string(*node) + " is away already");
+  return NotNow("node " + std::to_string(*node) + " is already down");
 }
 
 void Faults::Start(uint64_t node) {
@@ -167,7 +167,7 @@ void Faults::Freeze(env::LifeId life, Lasts lasts) {
 
 Status Faults::Restart(const scenario::Restart& restart) {
   uint64_t node = restart.node.value();
-  if (!nodes_.IsUp(node)) return NotNow("it is away");
+  if (!nodes_.IsUp(node)) return NotNow("the node is down");
   nodes_.Kill(node);
   nodes_.SetProtocols(node,
                       restart.older ? Protocols{kFirstProtocol, kFirstProtocol} : Protocols());
@@ -189,7 +189,8 @@ void Faults::WatchNodes() {
 void Faults::OnFailure(uint64_t node, const Status& why) {
   if (leaving_.contains(node) && absl::IsDataLoss(why)) return nodes_.Crash(node);
   if (!bad_disks_.contains(node)) {
-    violation_ = Annotate(why, "node " + std::to_string(node) + " gives up without a reason");
+    violation_ =
+        Annotate(why, "node " + std::to_string(node) + " stopped without an injected disk fault");
     return;
   }
   bool started = nodes_.node(node) != nullptr;
@@ -292,7 +293,7 @@ void Faults::Slow(const std::string& host, const std::vector<NodeId>& to, Durati
 
 Status Faults::JumpClock(const scenario::Process& who, Duration by) {
   uint64_t node = NumberOf(who).value_or(0);
-  if (!members_.contains(node)) return NotNow("the node is no member");
+  if (!members_.contains(node)) return NotNow("the node is not a member of the cluster");
   clocks_[node] += by;
   nodes_.SetWallClockError(node, clocks_[node]);
   world_.TellFault("clock jump");

@@ -10,12 +10,14 @@ constexpr scenario::Span kSlowDisk{std::chrono::milliseconds(5), std::chrono::mi
 Status Faults::Break(const Disk& disk, Lasts lasts) {
   uint64_t node = disk.node.value();
   if (!members_.contains(node) || !nodes_.HasDisk(node)) return NotNow("the node has no disk");
-  if (disk.state == Disk::State::kOld && !old_disks_.contains(node)) return NotNow("it is new");
+  if (disk.state == Disk::State::kOld && !old_disks_.contains(node))
+    return NotNow("there is no earlier state of this disk to restore");
   bool restarts = disk.state == Disk::State::kWiped || disk.state == Disk::State::kOld;
-  if (restarts && real_disks_.contains(node)) return NotNow("an old disk is in already");
-  if (copies_.busy()) return NotNow("a copy of a disk is being tried");
+  if (restarts && real_disks_.contains(node))
+    return NotNow("the node already runs on a stale disk");
+  if (copies_.busy()) return NotNow("another stale or cloned disk is being tested");
   if (disk.state == Disk::State::kHangs && !hung_.insert(node).second)
-    return NotNow("it hangs already");
+    return NotNow("the disk is already hung");
   bad_disks_.insert(node);
   env::SimDiskImage& image = nodes_.image(node);
   std::function<void()> undo;
@@ -41,7 +43,7 @@ Status Faults::Break(const Disk& disk, Lasts lasts) {
     case Disk::State::kCloned:
       return copies_.Begin(node, disk.state == Disk::State::kCloned)
                  ? absl::OkStatus()
-                 : NotNow("it needs three nodes that serve");
+                 : NotNow("this disk fault needs three serving nodes");
     case Disk::State::kFails:
       image.FailNextSync();
       return absl::OkStatus();

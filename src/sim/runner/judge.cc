@@ -37,9 +37,10 @@ struct Judges {
       if (!IsTrouble(each.event) || facts.end - each.at < wanted.limit) continue;
       std::optional<Instant> next = facts.pauses.answered_at(i);
       if (next && *next - facts.start - each.at <= wanted.limit) continue;
-      std::string after =
-          "after '" + scenario::Print(each.event) + "' at " + scenario::Text(each.at) + " it took ";
-      return after + (next ? Millis(*next - facts.start - each.at) : "until the end");
+      std::string after = "after '" + scenario::Print(each.event) + "' at " +
+                          scenario::Text(each.at) + " the next acknowledgement took ";
+      return after +
+             (next ? Millis(*next - facts.start - each.at) : "longer than the rest of the run");
     }
     return "";
   }
@@ -55,7 +56,7 @@ struct Judges {
   }
 
   std::string operator()(const scenario::IsOpen& wanted) const {
-    return facts.open_kind == wanted.kind ? "" : facts.open_kind + " is";
+    return facts.open_kind == wanted.kind ? "" : facts.open_kind + " is open instead";
   }
 
   std::string operator()(const scenario::Violates&) const { return ""; }
@@ -116,7 +117,7 @@ void Judge(const scenario::Scenario& scenario, const RunFacts& facts, RunReport*
     if (violates == nullptr) continue;
     std::string invariant = absl::StrCat("I", violates->invariant, " ");
     if (!report->rule.starts_with(invariant)) {
-      fail(i, "the run kept that rule");
+      fail(i, "the run did not violate that invariant");
       return;
     }
     report->rule.clear();

@@ -50,7 +50,9 @@ Status Lifecycle::CheckSafe(const scenario::Admin& admin, uint64_t node) const {
     safe = safe && drained_.empty() && in_service >= kDefaultReplicas;
   }
   if (admin.verb == Verb::kReplace) safe = safe && (policy_ == 0 || policy_ >= kDefaultReplicas);
-  return safe ? absl::OkStatus() : absl::FailedPreconditionError("the cluster cannot take that");
+  return safe ? absl::OkStatus()
+              : absl::FailedPreconditionError(
+                    "the cluster's current nodes do not allow this operation safely");
 }
 
 Status Lifecycle::Do(const scenario::Admin& admin, Faults::Lasts lasts) {

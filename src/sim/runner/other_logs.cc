@@ -28,7 +28,7 @@ Task<Status> ExtendIdleLog(LabClient* client, std::string name, client::NewLog m
   bool intact = !item->runs.empty();
   for (const virtuallog::RecordRun& run : item->runs)
     run.ForEach([&](Lsn, std::string_view payload) { intact = intact && payload == name; });
-  co_return intact ? absl::OkStatus() : absl::DataLossError("its record is lost");
+  co_return intact ? absl::OkStatus() : absl::DataLossError("the log's record was lost or changed");
 }
 
 Task<void> CollectError(std::string log, Task<Status> task, Status* first) {

@@ -157,11 +157,13 @@ int Play::Replay(const std::string& file, const std::vector<scenario::Scenario>&
   StatusOr<uint32_t> program = ChecksumOfProgram();
   if (!program.ok()) return Refuse(Message(program.status()));
   if (key->program != *program) {
-    return Refuse("that run was one of another program: in this one the same seed is another run");
+    return Refuse(
+        "the replay key is from a different build, so this program cannot reproduce the run");
   }
   auto same = [&](const scenario::Scenario& each) { return ChecksumOf(each) == key->scenario; };
   auto found = std::find_if(all.begin(), all.end(), same);
-  if (found == all.end()) return Refuse(file + ": the scenario is not the one of that run");
+  if (found == all.end())
+    return Refuse(file + ": the scenario differs from the one in the replay key");
   return PlayScenario(file, *found, key->seed, 1);
 }
 
@@ -190,7 +192,7 @@ int Play::PlayScenario(const std::string& file, const scenario::Scenario& scenar
   status.Clear();
   const BrokenRule* broken = result.FirstFailure();
   if (broken != nullptr && broken->report.rule == "log") {
-    return Refuse(NameOf(file, scenario) + ": the line 'log' is refused: " + broken->report.why);
+    return Refuse(NameOf(file, scenario) + ": the 'log' line was rejected: " + broken->report.why);
   }
   Say(result.Text());
   for (const auto& [fault, count] : result.faults()) faults_[fault].Add(count);
@@ -233,8 +235,8 @@ void Play::TellSmallest(const scenario::Scenario& scenario, const BrokenRule& br
   if (options_.shrink_for <= Duration(0) || !CanShrink(broken.report.rule)) return;
   StatusLine status;
   auto tell = [&](const scenario::Scenario& smaller, uint64_t runs) {
-    status.Show(absl::StrCat("  making it smaller: ", smaller.events.size(), " events left after ",
-                             runs, " runs"));
+    status.Show(absl::StrCat("  minimizing: ", smaller.events.size(), " events left after ", runs,
+                             " runs"));
     if (!options_.smallest.empty()) (void)WriteSmallest(smaller);
   };
   double share = static_cast<double>(broken.seeds) / static_cast<double>(seeds);

@@ -63,7 +63,7 @@ void PlayResult::Add(uint64_t seed, const RunReport& report) {
 void PlayResult::AddUnlike(uint64_t seed) {
   BrokenRule& broken = broken_["not deterministic"];
   broken = {1, seed, {}};
-  broken.report.Fail("not deterministic", "a second run with this seed went another way");
+  broken.report.Fail("not deterministic", "a second run with the same seed behaved differently");
 }
 
 void PlayResult::Finish() {

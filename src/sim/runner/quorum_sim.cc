@@ -52,7 +52,7 @@ class QuorumSim {
     for (uint64_t step = 0; step < steps && Fine(); ++step) {
       if (step % 400 == 0) TurnKnobs();
       AdvanceClients();
-      if (!world_.Step()) verdict_.Fail("nothing moves any more");
+      if (!world_.Step()) verdict_.Fail("the simulation is deadlocked: no event is pending");
     }
     if (Fine()) Heal();
     for (auto& client : clients_) client.reset();
@@ -86,7 +86,7 @@ class QuorumSim {
         continue;
       }
       if (!opened.ok()) {
-        verdict_.Fail("cannot open: " + opened.ToString());
+        verdict_.Fail("cannot open the log: " + opened.ToString());
         return;
       }
       client->log = **std::move(*client->opened);
@@ -127,7 +127,7 @@ class QuorumSim {
     QuorumSimClient& client = *clients_[0];
     world_.RunUntil([&] { return client.opened->has_value(); }, world_.now() + kQuorumLimit);
     if (!client.opened->has_value() || !(*client.opened)->ok()) {
-      verdict_.Fail("cannot open after healing");
+      verdict_.Fail("cannot open the log after all faults were healed");
       return;
     }
     client.log = **std::move(*client.opened);
@@ -137,9 +137,9 @@ class QuorumSim {
         RunTask(world_, client.env, workload.FinalCheck(), kQuorumLimit);
     if (!Fine()) return;
     if (!checked) {
-      verdict_.Fail("the final check does not end");
+      verdict_.Fail("the final check timed out");
     } else if (!checked->ok()) {
-      verdict_.Fail("the final check fails: " + checked->ToString());
+      verdict_.Fail("the final check failed: " + checked->ToString());
     }
   }
 

@@ -23,7 +23,8 @@ StatusOr<RunKey> ParseRunKey(std::string_view text) {
               absl::SimpleHexAtoi(parts[1], &key.scenario) &&
               absl::SimpleHexAtoi(parts[2], &key.program) && Print(key) == whole;
   if (read) return key;
-  return absl::InvalidArgumentError("'" + whole + "' does not name a run, as 7-1f3a22c0-9c01d4aa");
+  return absl::InvalidArgumentError("'" + whole +
+                                    "' is not a replay key such as 7-1f3a22c0-9c01d4aa");
 }
 
 uint32_t ChecksumOf(const scenario::Scenario& scenario) {

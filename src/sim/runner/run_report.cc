@@ -66,7 +66,7 @@ StatusOr<RunReport> DecodeRunReport(std::string_view data) {
   report.figures = GetFigures(in);
   report.history = in.String();
   report.trace = in.String();
-  if (!in.done()) return absl::DataLossError("the answer of a run is cut short");
+  if (!in.done()) return absl::DataLossError("the result from a simulation process is truncated");
   return report;
 }
 

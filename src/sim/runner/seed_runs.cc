@@ -14,7 +14,8 @@ void ReadLastWords(const std::string& errors, RunReport* report) {
   constexpr std::string_view kCheck = "CHECK failed: ";
   size_t check = errors.find(kCheck);
   if (check == std::string::npos) {
-    report->Fail("a crash", errors.empty() ? "the process ended without a word" : errors);
+    report->Fail("a crash",
+                 errors.empty() ? "the process exited without an error message" : errors);
     return;
   }
   size_t line = errors.rfind('\n', check) + 1;

@@ -102,7 +102,7 @@ StatusOr<PlayOptions> ReadArguments(const LabArguments& arguments) {
               (!range || absl::SimpleAtoi(arguments.seeds.substr(0, dots), &play.first));
   if (!read || play.first == 0 || last < play.first) {
     return absl::InvalidArgumentError(
-        "--seeds is a number, as 20, or the first and the last, as 7..30");
+        "--seeds must be a count such as 20, or a range such as 7..30");
   }
   play.seeds = last - play.first + 1;
   return play;
@@ -126,7 +126,7 @@ StatusOr<int> RunArguments(LabArguments lab, LabKinds kinds) {
     return absl::InvalidArgumentError("there is no scenario '" + run.name + "'; --list names them");
   if (lab.seeds.empty())
     return absl::InvalidArgumentError(
-        "say which scenario file, or --seed S or --seeds N; --help has examples");
+        "specify a scenario file, --seed S or --seeds N; --help has examples");
   run.seeds = play->seeds;
   run.one_seed = lab.seed != 0;
   run.trace = run.trace && run.one_seed;

@@ -94,7 +94,7 @@ struct NamesChecker {
   }
   Status operator()(const Firewall& e) const {
     if (e.who.role == Process::Role::kClient)
-      return absl::InvalidArgumentError("a client takes no connections; name a node");
+      return absl::InvalidArgumentError("a client accepts no connections; name a node");
     return (*this)(Pause{e.who, e.lasts});
   }
   Status operator()(const Outage&) const {
@@ -116,7 +116,7 @@ struct NamesChecker {
     bool zone_exists = std::ranges::count(scenario.zones, who.zone, &Zone::name) > 0;
     if (who.role == Process::Role::kZone && !zone_exists) {
       return Refused("there is no zone " + Quoted(who.zone) +
-                     "; a line as 'zones a 1, b 2, c 3' names them");
+                     "; define zones with a line such as 'zones a 1, b 2, c 3'");
     }
     uint32_t clients = scenario.CountClients();
     if (who.role != Process::Role::kClient || who.number <= clients) return absl::OkStatus();
@@ -243,7 +243,7 @@ Status CheckSetting(const Scenario& scenario, std::string_view setting) {
   if (setting == "warmup") return CheckTime(scenario, At{scenario.warmup});
   if (setting == "delay") {
     if (!scenario.zone_delay || !scenario.zones.empty()) return absl::OkStatus();
-    return Refused("there are no zones; a line as 'zones a 1, b 2, c 3' names them");
+    return Refused("there are no zones; define them with a line such as 'zones a 1, b 2, c 3'");
   }
   std::set<NodeId> placed;
   for (const Zone& zone : scenario.zones) {

@@ -42,7 +42,7 @@ void Choices::Read(LineReader& in, size_t line) {
   Each each{line, in.ExpectName("a name for the values"), {}};
   for (const Each& other : all_) {
     if (other.name == each.name) {
-      in.WrongSince(start, absl::StrCat("another name than in line ", other.line));
+      in.WrongSince(start, absl::StrCat("a name other than the one in line ", other.line));
     }
   }
   for (;;) {
@@ -53,7 +53,7 @@ void Choices::Read(LineReader& in, size_t line) {
     if (quoted) value = ReadQuoted(in, value.substr(1));
     bool plain =
         !value.empty() && value.find_first_of(quoted ? "$\"" : ",$\"") == std::string::npos;
-    if (!plain) in.WrongSince(start, "values with blanks between them");
+    if (!plain) in.WrongSince(start, "values separated by spaces");
     bool twice = std::find(each.values.begin(), each.values.end(), value) != each.values.end();
     if (twice) in.WrongSince(start, "each value once");
     each.values.push_back(value);
@@ -62,14 +62,15 @@ void Choices::Read(LineReader& in, size_t line) {
   if (in.failed()) return;
   all_.push_back(std::move(each));
   if (count() > kMostScenarios) {
-    in.Fail(absl::StrCat("these are more than ", kMostScenarios, " scenarios in one file"));
+    in.Fail(absl::StrCat("the 'each' lines produce more than ", kMostScenarios,
+                         " scenarios in one file"));
   }
 }
 
 Status Choices::Set(std::string_view choice) {
   size_t equals = choice.find('=');
   if (equals == std::string_view::npos) {
-    return absl::InvalidArgumentError(Quoted(choice) + " is no choice as kind=raft");
+    return absl::InvalidArgumentError(Quoted(choice) + " must be NAME=VALUE, such as kind=raft");
   }
   std::string name(choice.substr(0, equals));
   std::string value(choice.substr(equals + 1));
@@ -79,7 +80,8 @@ Status Choices::Set(std::string_view choice) {
   if (found == names.end()) return NoSuchName(name, names);
   std::vector<std::string>& values = all_[static_cast<size_t>(found - names.begin())].values;
   if (std::find(values.begin(), values.end(), value) == values.end()) {
-    return absl::InvalidArgumentError(name + " is never " + Quoted(value) + Hint(value, values));
+    return absl::InvalidArgumentError(name + " has no value " + Quoted(value) +
+                                      Hint(value, values));
   }
   values = {value};
   return absl::OkStatus();

@@ -9,7 +9,7 @@ namespace vlog::scenario {
 StatusOr<std::vector<Line>> SplitLines(std::string_view text) {
   for (std::string_view mark : {"\xFF\xFE", "\xFE\xFF"}) {
     if (text.starts_with(mark)) {
-      return absl::InvalidArgumentError("this is UTF-16: save it as UTF-8");
+      return absl::InvalidArgumentError("the file is UTF-16: save it as UTF-8");
     }
   }
   constexpr std::string_view kByteOrderMark = "\xEF\xBB\xBF";

@@ -44,7 +44,7 @@ StatusOr<Choices> TakeChoices(std::vector<Line>& lines, size_t* wrong) {
     *wrong = each.line;
     auto uses = [&](const Line& line) { return Choices::Uses(line.text, each.name); };
     if (each.values.size() == 1 || std::any_of(lines.begin(), lines.end(), uses)) continue;
-    return absl::InvalidArgumentError("no line has " + Quoted("$" + each.name));
+    return absl::InvalidArgumentError("no line uses the variable " + Quoted("$" + each.name));
   }
   return choices;
 }
@@ -58,7 +58,7 @@ StatusOr<Scenario> ReadScenario(const std::vector<Line>& lines, std::vector<Choi
     VLOG_RETURN_IF_ERROR(filled);
     Status read = reader.Read({line.number, *filled});
     if (!read.ok() && *filled != line.text) {
-      return absl::InvalidArgumentError(Message(read) + "; here the line is " + Quoted(*filled));
+      return absl::InvalidArgumentError(Message(read) + "; the line expands to " + Quoted(*filled));
     }
     VLOG_RETURN_IF_ERROR(read);
   }
@@ -74,7 +74,7 @@ std::string Choose(const std::vector<Scenario>& scenarios) {
   for (size_t i = 0; i < first.size(); ++i) {
     if (first[i].value != last[i].value) open.push_back(first[i].name + "=" + first[i].value);
   }
-  return absl::StrCat("these are ", scenarios.size(), " scenarios: choose one, as ",
+  return absl::StrCat("the file defines ", scenarios.size(), " scenarios: choose one, such as ",
                       absl::StrJoin(open, " "));
 }
 

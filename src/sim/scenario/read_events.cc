@@ -10,7 +10,7 @@ namespace vlog::scenario {
 namespace {
 
 constexpr Limits kClients = {1, 100'000, "the number of a client, from 1"};
-constexpr Limits kASecond = {1, 1'000'000, "how often, as 2/s: 0.001 to 1000"};
+constexpr Limits kASecond = {1, 1'000'000, "a rate such as 2/s, from 0.001 to 1000"};
 constexpr Limits kPercent = {1, 100'000, "a percentage from 0.001 to 100"};
 // More often than that nothing else would happen.
 constexpr Duration kShortestPeriod = std::chrono::milliseconds(1);
@@ -196,7 +196,7 @@ Event ReadEvent(LineReader& in) {
   if (in.Accept("secure")) return Secure{};
   if (in.Accept("throttle")) return Throttle{ReadBandwidth(in), ReadLasts(in)};
   if (in.Accept("firewall")) return Firewall{ReadProcess(in, false), ReadLasts(in)};
-  if (in.Accept("phase")) return Phase{in.ExpectName("a name for what begins")};
+  if (in.Accept("phase")) return Phase{in.ExpectName("a name for the phase")};
   if (in.Accept("heal")) return Heal{};
   in.Expect("end");
   return End{};
@@ -205,7 +205,7 @@ Event ReadEvent(LineReader& in) {
 // `2/3`. False: what follows is how often an event happens, as `2/s`, or no number at all.
 bool AcceptReplication(LineReader& in, Place* place) {
   size_t start = in.place();
-  if (in.AcceptNumber("quorums as 2/3").empty()) return false;
+  if (in.AcceptNumber("a quorum such as 2/3").empty()) return false;
   bool is = in.Accept("/") && !in.Accept("s");
   in.GoBack(start);
   if (!is) return false;
@@ -240,7 +240,7 @@ When ReadWhen(LineReader& in) {
   if (in.Accept("every")) return Every{ReadTime(in, kShortestPeriod)};
   if (in.Accept("when")) {
     WhenReaches when;
-    when.message = in.ExpectName("a message as seal");
+    when.message = in.ExpectName("a message type such as seal");
     in.Expect("reaches");
     when.node = ReadNode(in);
     return when;
@@ -280,9 +280,9 @@ TimedEvent ReadTimedEvent(LineReader& in) {
   bool once = std::holds_alternative<Phase>(event.event);
   bool at_a_time = std::holds_alternative<End>(event.event);
   if (at_a_time && !std::holds_alternative<At>(event.when)) {
-    in.WrongSince(what, "'end' at a time, as 10s end");
+    in.WrongSince(what, "'end' at a fixed time, such as 10s end");
   }
-  if (once && Repeats(event.when)) in.WrongSince(what, "what can happen again");
+  if (once && Repeats(event.when)) in.WrongSince(what, "an event that can repeat");
   if (auto* sometimes = std::get_if<Sometimes>(&event.when)) {
     in.Expect(",");
     sometimes->a_second = ReadDecimal(in, kASecond);

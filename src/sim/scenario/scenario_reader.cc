@@ -18,7 +18,7 @@ constexpr std::string_view kSettings[] = {
 
 void ScenarioReader::Once(const std::string& what, LineReader& in, size_t line) {
   auto [known, first] = once_.emplace(what, line);
-  if (!first) in.Fail(absl::StrCat(Quoted(what), " stands in line ", known->second, " already"));
+  if (!first) in.Fail(absl::StrCat(Quoted(what), " is already set in line ", known->second));
 }
 
 void ScenarioReader::ReadSetting(std::string_view setting, LineReader& in) {
@@ -91,7 +91,7 @@ Status ScenarioReader::Read(const Line& line) {
 Status ScenarioReader::Check(const Vocabulary& known, size_t* wrong) const {
   *wrong = 0;
   if (!once_.contains("end")) {
-    return absl::InvalidArgumentError("a line as " + Quoted("10s end") + " is missing");
+    return absl::InvalidArgumentError("a line such as " + Quoted("10s end") + " is missing");
   }
   for (const char* setting : {"zones", "delay", "warmup"}) {
     if (!once_.contains(setting)) continue;

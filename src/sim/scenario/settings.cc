@@ -164,7 +164,7 @@ uint64_t ReadBatchSize(LineReader& in) {
 Disks ReadDisks(LineReader& in) {
   Disks disks;
   size_t start = in.place();
-  bool limited = !in.AcceptNumber("a speed as 20 MB/s").empty() && in.Accept("MB");
+  bool limited = !in.AcceptNumber("a speed such as 20 MB/s").empty() && in.Accept("MB");
   in.GoBack(start);
   if (limited) disks.bytes_per_second = ReadBandwidth(in);
   if (!limited || in.Accept(",")) disks.latency = ReadSpan(in);

@@ -38,7 +38,7 @@ Duration ToTime(LineReader& in, size_t start, std::string_view number, const Uni
   return least;
 }
 
-constexpr char kATime[] = "a time as 1.5s";
+constexpr char kATime[] = "a time such as 1.5s";
 
 // `value` parts of which a whole has so many; without decimals where there are none.
 std::string WithDecimals(uint64_t value, uint64_t whole) {

@@ -92,12 +92,13 @@ Status CheckMachine(const std::function<std::unique_ptr<smr::Machine>()>& make,
     VLOG_RETURN_IF_ERROR(image);
     StatusOr<std::string> other = BytesOf(*restarted->machine);
     VLOG_RETURN_IF_ERROR(other);
-    if (*image != *other) return Differ(steady.applier, "the images of equal states differ");
+    if (*image != *other) return Differ(steady.applier, "the snapshots of equal states differ");
     restarted = std::make_unique<Copy>(make(), steady.applier.place());
     VLOG_RETURN_IF_ERROR(restarted->opened);
     Recut pieces(*std::move(image));
     Status loaded = restarted->machine->Load(pieces);
-    if (!loaded.ok()) return Differ(steady.applier, "an image is refused: " + Message(loaded));
+    if (!loaded.ok())
+      return Differ(steady.applier, "a snapshot failed to load: " + Message(loaded));
   }
   return absl::OkStatus();
 }

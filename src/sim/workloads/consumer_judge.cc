@@ -40,7 +40,8 @@ void ConsumerJudge::Finish(Lsn tail, const std::vector<std::string>& outputs,
     }
     if (seen_[lsn].outputs.empty()) Fail("K1 the cursor passed a record that was not handled", lsn);
     auto end = output + std::min(static_cast<ptrdiff_t>(lsn.value() % 3), outputs.end() - output);
-    if (!seen_[lsn].outputs.contains({output, end})) Fail("K3 the outputs are not one run's", lsn);
+    if (!seen_[lsn].outputs.contains({output, end}))
+      Fail("K3 the outputs do not come from a single run of the handler", lsn);
     output = end;
   }
   if (output != outputs.end()) Fail("K3 there are too many outputs", tail);

@@ -50,7 +50,7 @@ void FlowJudge::Returned(const std::string& run, const flow::Call& call, const A
   bool has_value = answer.what == Answer::What::kValue;
   if (call.op == flow::Call::Op::kWait) {
     if (!has_value && index.signal_was_there)
-      Fail("W4 a signal was passed over", run, answer.index);
+      Fail("W4 a wait missed a pending signal", run, answer.index);
     if (!has_value) return;
     if (seen.signal_consumed_at.value_or(answer.index) != answer.index) {
       Fail("W4 a signal was consumed twice", run, answer.index);
@@ -58,7 +58,8 @@ void FlowJudge::Returned(const std::string& run, const flow::Call& call, const A
     seen.signal_consumed_at = answer.index;
   } else if (has_value) {
     auto made = index.tickets.find(answer.text);
-    if (made == index.tickets.end()) return Fail("W1 no try had this result", run, answer.index);
+    if (made == index.tickets.end())
+      return Fail("W1 no attempt returned this result", run, answer.index);
     // A later owner has seen the journal without this result.
     if (made->second < index.newest_ticket) {
       Fail("W1 a result was written under an old epoch", run, answer.index);

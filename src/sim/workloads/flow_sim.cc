@@ -133,7 +133,8 @@ class FlowSim final : public Workload {
       judge_.Calls(task.id, index, call);
       const Instant began = world().now();
       flow::Answer answer = co_await worker->Ask(task.ticket, call);
-      if (changed && answer.what != What::kUnwind) Fail("changed code went on");
+      if (changed && answer.what != What::kUnwind)
+        Fail("a run continued although its code no longer matches its journal");
       if (answer.what == What::kExecute) {
         bool has_undo = call.op == Op::kStepWithUndo;
         std::string result = judge_.Execute(task.id, task.ticket, answer, has_undo);
@@ -169,7 +170,7 @@ class FlowSim final : public Workload {
     flow::StartRun start{id, "order", world().Chance(0.2) ? "ship" : "", 0, std::chrono::hours(1)};
     for (bool first : {true, false}) {
       StatusOr<bool> made = co_await client.Start(start, Instant::Max());
-      if (!made.ok() || *made != first) Fail("a run was not started once: " + id);
+      if (!made.ok() || *made != first) Fail("a run was not started exactly once: " + id);
     }
     bool cancels = Happens("cancel", 0.25);
     for (int round = 0; round < 2; ++round) {

@@ -48,7 +48,8 @@ std::string JudgeOrder(const std::vector<Held>& all) {
     auto later = [](uint64_t moment, const Held* held) { return moment < held->first_end; };
     auto next = std::upper_bound(certain.begin(), certain.end(), each.last_began, later);
     if (next == certain.begin() || each.first_end > (*std::prev(next))->last_began) continue;
-    return absl::StrCat("'", each.value, "' was there while '", (*std::prev(next))->value, "' was");
+    return absl::StrCat("'", each.value, "' was observed while the value must have been '",
+                        (*std::prev(next))->value, "'");
   }
   return "";
 }
@@ -60,7 +61,8 @@ std::string JudgeRegister(const Calls& calls) {
   for (const KeyCall* call : calls) {
     if (call->what != What::kSet) continue;
     Held& value = held[call->value];
-    if (value.set) return absl::StrCat("'", call->value, "' is set twice: nobody can judge that");
+    if (value.set)
+      return absl::StrCat("'", call->value, "' is set twice; the checker needs unique values");
     value.set = true;
     value.set_began = call->began;
     value.Add(*call);
@@ -68,9 +70,9 @@ std::string JudgeRegister(const Calls& calls) {
   for (const KeyCall* call : calls) {
     if (call->what != What::kGet || call->ended == kNeverEnded) continue;
     Held& value = held[call->value];
-    if (!value.set) return absl::StrCat("nobody has set '", call->value, "', which was read");
+    if (!value.set) return absl::StrCat("no call set '", call->value, "', which was read");
     if (call->ended < value.set_began) {
-      return absl::StrCat("'", call->value, "' was read before anybody set it");
+      return absl::StrCat("'", call->value, "' was read before it was set");
     }
     value.Add(*call);
   }
@@ -98,10 +100,11 @@ std::string JudgeCounter(const Calls& calls) {
     told.push_back(call);
     highest = std::max(highest, call->count);
     bool again = call->what == What::kAdd && !sums.insert(call->count).second;
-    if (again) return absl::StrCat("two calls made it ", call->count);
+    if (again) return absl::StrCat("two increments both returned ", call->count);
   }
   if (highest > sums.size() + unknown) {
-    return absl::StrCat("it is ", highest, " after ", sums.size() + unknown, " calls at most");
+    return absl::StrCat("the counter is ", highest, " after ", sums.size() + unknown,
+                        " increments at most");
   }
   Calls by_end = told;
   std::sort(told.begin(), told.end(), [](auto* a, auto* b) { return a->began < b->began; });
@@ -111,7 +114,8 @@ std::string JudgeCounter(const Calls& calls) {
   for (const KeyCall* call : told) {
     for (; (*next)->ended < call->began; ++next) known = std::max(known, (*next)->count);
     uint64_t least = known + (call->what == What::kAdd ? 1 : 0);
-    if (call->count < least) return absl::StrCat("it was ", known, ", and then ", call->count);
+    if (call->count < least)
+      return absl::StrCat("the counter was ", known, ", but a later call returned ", call->count);
   }
   return "";
 }
@@ -144,11 +148,11 @@ std::string JudgeOrder(const Calls& calls) {
     if (call->what == What::kPush) {
       auto pop = pops.find(call->value);
       bool overtook = pop != pops.end() && pop->second->ended < held_until(call->began);
-      if (overtook) return absl::StrCat("'", call->value, "' came out before an older element");
+      if (overtook) return absl::StrCat("'", call->value, "' was popped before an older element");
     } else if (call->value.empty() && call->ended != kNeverEnded) {
       uint64_t empty = call->began;
       while (empty < call->ended && held_until(empty) > empty) empty = held_until(empty);
-      if (empty > call->ended) return "it was called empty while it held an element";
+      if (empty > call->ended) return "a pop found the list empty while it held an element";
     }
   }
   return "";
@@ -170,9 +174,10 @@ std::string JudgeQueue(const Calls& calls) {
     if (call->value.empty()) continue;
     auto push = pushed.find(call->value);
     if (push == pushed.end() || push->second->began > call->ended) {
-      return absl::StrCat("'", call->value, "' came out, and nobody had put it in");
+      return absl::StrCat("'", call->value, "' was popped without having been pushed");
     }
-    if (!popped.insert(call->value).second) return absl::StrCat("'", call->value, "' came twice");
+    if (!popped.insert(call->value).second)
+      return absl::StrCat("'", call->value, "' was popped twice");
   }
   uint64_t lost = 0;
   std::string first;
@@ -182,8 +187,8 @@ std::string JudgeQueue(const Calls& calls) {
     if (first.empty()) first = value;
   }
   if (lost <= unknown) return JudgeOrder(calls);
-  return absl::StrCat(lost, " elements are gone, '", first, "' among them, and ", unknown,
-                      " calls at most can have them");
+  return absl::StrCat(lost, " elements are missing, '", first, "' among them, but only ", unknown,
+                      " pops have an unknown outcome");
 }
 
 }  // namespace

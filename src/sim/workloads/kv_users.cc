@@ -74,7 +74,8 @@ void KvUsers::End(size_t number, const StatusOr<std::string>& answer) {
   KeyCall& call = calls_.at(number);
   if (*answer == kNothing || (*answer)[0] == '-') {
     bool expected = *answer == kNothing || IsRefusal(*answer);
-    if (!expected && odd_.empty()) odd_ = "'" + Line(call) + "' is answered by '" + *answer + "'";
+    if (!expected && odd_.empty())
+      odd_ = "'" + Line(call) + "' got the unexpected reply '" + *answer + "'";
     calls_.erase(number);
     return;
   }

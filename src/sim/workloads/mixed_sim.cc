@@ -28,7 +28,7 @@ class MixedWorkload final : public Workload {
       over_ = true;
       RestartClients();
     } else if (!over_ && world().now() > late_) {
-      Fail("no append succeeds although nothing fails any more");
+      Fail("no append succeeds although all faults were healed");
     }
     for (; counts_.conflicts > 0; --counts_.conflicts) world().TellFault("conflict");
     for (; counts_.take_overs > 0; --counts_.take_overs) world().TellFault("take-over");

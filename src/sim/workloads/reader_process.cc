@@ -47,7 +47,7 @@ Status ReadInOtherProcess(env::SimWorld& world, env::SimDiskImage& image,
       RunTask(world, *env, ReadLogs(env, &world, options, logs, name, &history, &directory));
   env->Crash();
   directory.reset();
-  if (!read) return absl::InternalError("a reader without a writer does not come to its end");
+  if (!read) return absl::InternalError("reading the directory without a writer timed out");
   // What a failed sync had covered stands in the page cache only, until a reader looks closer.
   bool cached = image.fault_counts().contains("failed sync");
   if (read->ok() && !cached && FilesOf(image) != before) {

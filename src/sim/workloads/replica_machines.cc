@@ -27,7 +27,7 @@ StatusOr<JudgedState> Decode(std::string_view encoded) {
   state.sum = in.Fixed<uint64_t>();
   state.version = in.Fixed<uint32_t>();
   state.unjudged = in.Fixed<uint64_t>();
-  if (!in.ok()) return absl::DataLossError("cut off");
+  if (!in.ok()) return absl::DataLossError("the snapshot is truncated");
   return state;
 }
 
@@ -53,7 +53,8 @@ std::string JudgedMachine::Judge(const smr::Entry& entry, uint32_t version, Judg
 
 Status JudgedMachine::CheckLoaded(const StatusOr<JudgedState>& state, uint32_t version) {
   VLOG_RETURN_IF_ERROR(state);
-  if (state->version > version) return absl::DataLossError("an image has newer rules than it says");
+  if (state->version > version)
+    return absl::DataLossError("a snapshot's state is newer than its declared version");
   ++loaded_;
   return absl::OkStatus();
 }

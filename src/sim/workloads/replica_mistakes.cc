@@ -51,7 +51,7 @@ void ReplicaMistakes::Observe(const smr::ReplicaStatus& status) {
       status.time.unix_millis > operator_->env().WallNow().unix_millis + kClockToleranceMillis) {
     workload_.Fail("one wrong clock has moved the log's clock");
   }
-  if (status.differs && !proposed_noise_) workload_.Fail("equal states have different images");
+  if (status.differs && !proposed_noise_) workload_.Fail("equal states have different snapshots");
   if (status.differs && (!diverged_at_ || status.position < *diverged_at_)) {
     diverged_at_ = status.position;
   }

@@ -128,7 +128,8 @@ StatusOr<smr::Rows> StoredMap::Open() {
   // What follows a torn frame was written after it and is lost with it: the log has it all.
   Decoder in(*file);
   for (std::string_view changes; NextFrame(in, &changes);) {
-    if (!Change(changes, &values_, &rows_)) return absl::DataLossError("not a map's file");
+    if (!Change(changes, &values_, &rows_))
+      return absl::DataLossError("the stored map's file is malformed");
   }
   // Behind a torn one nothing could be appended.
   Status written = WriteAll();
@@ -153,7 +154,7 @@ Status StoredMap::Load(smr::Image& image) {
   Values values;
   smr::Rows none;
   if (!NextFrame(in, &changes) || !in.done() || !Change(changes, &values, &none)) {
-    return absl::DataLossError("the image is damaged or cut");
+    return absl::DataLossError("the snapshot is corrupt or truncated");
   }
   values_ = std::move(values);
   changes_.clear();

@@ -154,8 +154,9 @@ std::string UserMachines::SnapshotOf(smr::Machine& machine) const {
 
 void UserMachines::Load(smr::Machine& machine, std::string_view bytes) const {
   PiecesOf pieces(bytes);
-  Guard("loading a snapshot",
-        [&] { Require(Annotate(machine.Load(pieces), "it refuses its own snapshot")); });
+  Guard("loading a snapshot", [&] {
+    Require(Annotate(machine.Load(pieces), "the state machine cannot load its own snapshot"));
+  });
   Require(CommitIfStored(machine));
 }
 
@@ -202,7 +203,7 @@ std::string UserMachines::Feed(smr::Machine& machine, const smr::Entry& entry, b
 std::string UserMachines::BytesOf(std::unique_ptr<smr::Image> image) const {
   for (std::string bytes;;) {
     StatusOr<std::string> piece = image->Next();
-    Require(Annotate(piece.status(), "it cannot save its state"));
+    Require(Annotate(piece.status(), "the state machine cannot save its state"));
     if (!piece.ok() || piece->empty()) return bytes;
     bytes += *piece;
   }

@@ -38,7 +38,7 @@ Status CheckExtended(const Chain& before, const Segment& added, WallTime now) {
 // One segment was moved: then nothing else changed.
 Status CheckMoved(const Chain& before, const Chain& after) {
   if (before.segments().size() != after.segments().size()) {
-    return Violation("moved and changed otherwise in one step");
+    return Violation("a segment was moved and the segment count changed in one step");
   }
   const auto& intent = before.intent();
   bool kept = intent.has_value() == after.intent().has_value() &&
@@ -61,7 +61,8 @@ Status CheckChainStep(const Chain& before, const Chain& after, WallTime now) {
     return Violation("the last segment was changed or dropped");
   }
   // What is left may only have lost segments in front.
-  if (got.size() > expected.size()) return Violation("a segment came from nowhere");
+  if (got.size() > expected.size())
+    return Violation("a segment was inserted before the end of the chain");
   size_t moved = 0;
   for (size_t i = 1; i <= got.size(); ++i) {
     const Segment& old = expected[expected.size() - i];

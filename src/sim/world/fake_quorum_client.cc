@@ -107,7 +107,8 @@ class FakeQuorumLoglet final : public loglets::Loglet {
         hint_ = std::max(hint_, tail->offset);
         if (hint_ > beyond) co_return Tail{hint_, false};
       }
-      if (env_.scheduler().Now() >= deadline) co_return absl::DeadlineExceededError("no growth");
+      if (env_.scheduler().Now() >= deadline)
+        co_return absl::DeadlineExceededError("the tail did not advance before the timeout");
       Status slept = co_await env_.scheduler().Sleep(kPoll);
       VLOG_CO_RETURN_IF_ERROR(slept);
     }
@@ -213,7 +214,7 @@ class FakeQuorumLoglet final : public loglets::Loglet {
     FakeSequencer& sequencer = cluster.loglet(id).sequencer;
     loglets::Verdict verdict = sequencer.writers.Judge(batch.header);
     if (verdict.judgement == loglets::Judgement::kDuplicate) {
-      reply(absl::UnknownError("a duplicate on its way"));
+      reply(absl::UnknownError("a duplicate of this batch is in flight"));
     } else if (sequencer.stopped) {
       reply(absl::FailedPreconditionError("sealed"));  // never assigned: certainly not stored
     } else if (verdict.judgement == loglets::Judgement::kOutOfOrder) {
@@ -257,9 +258,11 @@ class FakeQuorumLoglet final : public loglets::Loglet {
       return read;
     }
     auto it = store->batches.upper_bound(from);
-    if (it == store->batches.begin()) return absl::UnavailableError("I lack it");
+    if (it == store->batches.begin())
+      return absl::UnavailableError("this replica does not have the record");
     --it;
-    if (it->first + it->second.header.count <= from) return absl::UnavailableError("I lack it");
+    if (it->first + it->second.header.count <= from)
+      return absl::UnavailableError("this replica does not have the record");
     size_t bytes = 0;
     for (; it != store->batches.end() && it->first < to; ++it) {
       if (!read.result.batches.empty() && bytes >= max_bytes) break;
@@ -368,7 +371,8 @@ class FakeMetastore final : public metastore::Metastore {
     for (;;) {
       StatusOr<metastore::Versioned> read = co_await Read(log);
       if (read.ok() && read->version > known) co_return read->version;
-      if (env_.scheduler().Now() >= deadline) co_return absl::DeadlineExceededError("no change");
+      if (env_.scheduler().Now() >= deadline)
+        co_return absl::DeadlineExceededError("the chain did not change before the timeout");
       Status slept = co_await env_.scheduler().Sleep(kPoll);
       VLOG_CO_RETURN_IF_ERROR(slept);
     }

@@ -202,7 +202,9 @@ std::unique_ptr<NodeWorldClient> NodeWorld::NewClient(const std::string& host, u
 Status NodeWorld::Connect(NodeWorldClient& client) {
   Instant deadline = world.now() + std::chrono::seconds(10);
   auto members = RunTask(world, client.env, client.nodes.FindMembers(deadline));
-  if (!members) return absl::DeadlineExceededError("nothing moves any more");
+  if (!members)
+    return absl::DeadlineExceededError(
+        "the simulation stalled while discovering the cluster's nodes");
   VLOG_RETURN_IF_ERROR(*members);
   metastore::PaxosMetastoreOptions options;
   options.cluster = (*members)->cluster;

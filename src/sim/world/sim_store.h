@@ -99,7 +99,7 @@ class SimStore final : public archive::ObjectStore {
                                                   : std::chrono::milliseconds(world.RandomBelow(5));
     Status waited = co_await closed_.Wait(world.now() + delay);
     if (!absl::IsDeadlineExceeded(waited) || delay == std::chrono::seconds(20)) {
-      co_return absl::UnavailableError("no answer in time");
+      co_return absl::UnavailableError("the object store request timed out");
     }
     if (bucket_.refused.contains(host_) || bucket_.refused.contains("*")) {
       co_return absl::UnavailableError("connection refused");

@@ -250,15 +250,15 @@ class BenchCommand {
   Task<Status> DropLog(client::Cluster* cluster) {
     if (on_own_nodes_) co_return absl::OkStatus();
     if (!result_.findings.clean() || !result_.read_back.ok()) {
-      Say("the log '" + log_ + "' stays, for a look at what is wrong with it");
+      Say("the log '" + log_ + "' was kept so that you can inspect the problem");
       co_return absl::OkStatus();
     }
     virtuallog::DeleteOrder order;
     order.reason = "vlog bench is over";
     Status deleted = co_await cluster->DeleteLog(log_, std::move(order));
     if (!deleted.ok()) {
-      Say("the log '" + log_ + "' is still there: " + Message(deleted) + "; 'vlog delete " + log_ +
-          "' takes it away");
+      Say("the log '" + log_ + "' could not be deleted: " + Message(deleted) + "; 'vlog delete " +
+          log_ + "' deletes it");
     }
     co_return absl::OkStatus();
   }
@@ -343,7 +343,7 @@ Status ReadPlan(const GlobalArguments& global, Arguments* arguments) {
   Status taken = TakePlan(*text, arguments->plan, arguments);
   VLOG_RETURN_IF_ERROR(taken);
   for (const std::string& line : arguments->left_out) {
-    Say("left out, for only the simulator, vlog-sim, can do it: " + line);
+    Say("left out (simulator only): " + line);
   }
   return absl::OkStatus();
 }
@@ -351,11 +351,11 @@ Status ReadPlan(const GlobalArguments& global, Arguments* arguments) {
 Status CheckWhere(const GlobalArguments& arguments) {
   if (!arguments.directory.empty()) {
     return absl::InvalidArgumentError(
-        "the bench swaps between nodes: use --cluster HOST:PORT, or neither it nor --dir for three "
-        "nodes of its own");
+        "'vlog bench' needs a cluster: use --cluster HOST:PORT, or omit --dir to start three local "
+        "nodes");
   }
   if (!arguments.log_named) return absl::OkStatus();
-  return absl::InvalidArgumentError("the bench makes a log of its own: leave out --log");
+  return absl::InvalidArgumentError("'vlog bench' creates its own log: leave out --log");
 }
 
 }  // namespace
@@ -369,7 +369,7 @@ int RunBench(Shell& shell, bench::Arguments arguments) {
     arguments.report = bench::kUsualReport;
     Status writable = bench::CheckRunFiles(arguments);
     if (!writable.ok()) {
-      Say("there will be no page: " + Message(writable));
+      Say("no HTML report will be written: " + Message(writable));
       arguments.report.clear();
     }
   }

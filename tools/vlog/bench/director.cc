@@ -61,7 +61,8 @@ Task<void> Director::RunSwaps(std::vector<Action> swaps, Instant start) {
     if (scheduler_.Now() < start + action.at) break;
     DoneEvent missed = Begin("swap");
     missed.to = std::get<scenario::Swap>(action.event).kinds.front();
-    End(std::move(missed), absl::DeadlineExceededError("the run was over before its turn came"));
+    End(std::move(missed),
+        absl::DeadlineExceededError("the run ended before this swap could start"));
   }
 }
 
@@ -95,7 +96,7 @@ Task<void> Director::RunReached(std::vector<Action> waiting) {
   }
   for (const Action& action : waiting) {
     End(Begin("nothing", action.event),
-        absl::NotFoundError("no such message came: " + action.when->message));
+        absl::NotFoundError("the triggering message was never seen: " + action.when->message));
   }
 }
 

@@ -29,7 +29,8 @@ Task<Status> Follower::Run() {
     if (!again) co_return item.status();
     // Before the end is known, the writers may just have nothing to write.
     if (end_ == kMaxLsn) last = now;
-    if (now > last + kReadTimeout) co_return Annotate(item.status(), "nothing came for 30 s");
+    if (now > last + kReadTimeout)
+      co_return Annotate(item.status(), "the reader received no record for 30 s");
     Status slept = co_await scheduler.Sleep(kRetry);
     VLOG_CO_RETURN_IF_ERROR(slept);
   }

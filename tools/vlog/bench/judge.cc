@@ -25,7 +25,8 @@ struct Judges {
       std::optional<Instant> next;
       if (pauses.settled(*event.measured)) next = pauses.settled_at(*event.measured);
       if (!event.swap()) next = pauses.answered_at(*event.measured);
-      if (!next && result.failed > 0) return {"none came after " + event.kind, false};
+      if (!next && result.failed > 0)
+        return {"no append was acknowledged after " + event.kind, false};
       // If the run ended first, the writers waited until the last acknowledgement.
       longest = std::max(longest, next.value_or(pauses.last_ack()) - event.at);
     }
@@ -42,7 +43,7 @@ struct Judges {
 
   Judgement operator()(const scenario::IsOpen& wanted) const {
     std::string last = result.segments.empty() ? "nothing" : result.segments.back().kind;
-    return {last + " is", last == wanted.kind};
+    return {last + " is open", last == wanted.kind};
   }
 
   Judgement operator()(const scenario::RateAtLeast& wanted) const {
@@ -67,7 +68,7 @@ struct Judges {
 
   template <typename ForSimulator>
   Judgement operator()(const ForSimulator&) const {
-    return {"nobody looked", false};
+    return {"only the simulator checks this", false};
   }
 };
 
@@ -93,7 +94,7 @@ Status CheckExpectation(const scenario::Expectation& expectation) {
   }
   if (!std::holds_alternative<scenario::Violates>(expectation)) return absl::OkStatus();
   return absl::InvalidArgumentError("--expect '" + scenario::Print(expectation) +
-                                    "': only the simulator, vlog-sim, knows the invariants");
+                                    "': only the simulator, vlog-sim, checks the invariants");
 }
 
 Judgement Judge(const scenario::Expectation& expectation, const Result& result) {

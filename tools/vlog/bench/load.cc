@@ -157,7 +157,8 @@ Task<void> Load::Finish() {
     ended = ended_;
   }
   if (!AllEnded()) {
-    Status why = absl::UnknownError("no answer for 30 s after the end of the run");
+    Status why =
+        absl::UnknownError("appends were still unacknowledged 30 s after the end of the run");
     for (Writer& writer : writers_) writer.outlet->GiveUp(why);
   }
   for (Writer& writer : writers_) co_await writer.outlet->Close();

@@ -14,7 +14,8 @@ namespace {
 constexpr Duration kBetweenSwaps = std::chrono::milliseconds(1500);  // at least, in the usual run
 
 Status Refused(const scenario::Event& event, const std::string& why) {
-  return absl::InvalidArgumentError("'" + scenario::Print(event) + "' cannot happen here: " + why);
+  return absl::InvalidArgumentError("'" + scenario::Print(event) +
+                                    "' cannot run in this benchmark: " + why);
 }
 
 // Whether an event can happen on a stage.
@@ -26,7 +27,7 @@ struct Checks {
     for (const std::string& kind : swap.kinds) {
       bool known = std::find(stage.kinds.begin(), stage.kinds.end(), kind) != stage.kinds.end();
       if (!known) {
-        return Refused(event, "there is no kind '" + kind + "'; there are " +
+        return Refused(event, "there is no loglet type '" + kind + "'; there are " +
                                   absl::StrJoin(stage.kinds, ", "));
       }
     }
@@ -55,7 +56,9 @@ struct Checks {
     return absl::OkStatus();
   }
   Status operator()(const scenario::Lose&) const { return absl::OkStatus(); }
-  Status operator()(const scenario::End&) const { return Refused(event, "--time says it"); }
+  Status operator()(const scenario::End&) const {
+    return Refused(event, "set the length of the run with --time");
+  }
   template <typename Other>
   Status operator()(const Other&) const {
     return Refused(event, "only the simulator, vlog-sim, can do that");
@@ -75,7 +78,7 @@ struct Checks {
       return Exists(NodeId(who.number)) ? absl::OkStatus() : NoNode(NodeId(who.number));
     }
     if (who.role == Role::kAny || who.role == Role::kZone) return Refused(event, "name the node");
-    return Refused(event, "the writers are this process");
+    return Refused(event, "the writers run inside the benchmark process; name a node");
   }
 };
 
@@ -83,9 +86,9 @@ Status Check(const scenario::Event& event, const Stage& stage) {
   bool harmless = std::holds_alternative<scenario::Swap>(event) ||
                   std::holds_alternative<scenario::Phase>(event);
   if (!stage.own_nodes && !harmless) {
-    return Refused(event,
-                   "the bench does nothing to nodes that it did not start; without --cluster it "
-                   "starts three");
+    return Refused(
+        event,
+        "faults can be injected only into nodes that the benchmark starts; leave out --cluster");
   }
   Status possible = std::visit(Checks{stage, event}, event);
   return possible.ok() && IsForSimulator(event)
@@ -174,14 +177,16 @@ StatusOr<std::vector<Action>> PlanActions(const std::vector<scenario::TimedEvent
     VLOG_RETURN_IF_ERROR(possible);
     if (const auto* when = std::get_if<scenario::WhenReaches>(&timed.when)) {
       if (!stage.own_nodes) {
-        return Refused(timed.event, "messages are only read on nodes that the bench started");
+        return Refused(
+            timed.event,
+            "message triggers work only on nodes that the benchmark starts; leave out --cluster");
       }
       actions.push_back(Action{Duration(0), scenario::Turn(timed.event, 0), *when});
       continue;
     }
     const auto* at = std::get_if<scenario::At>(&timed.when);
     if (at != nullptr && at->time >= stage.time) {
-      return Refused(timed.event, "the run is over before; a longer one: --time");
+      return Refused(timed.event, "the run ends before this event is due; raise --time");
     }
     uint64_t turn = 0;
     for (Duration time = Next(timed.when, Duration(0), stage); time < stage.time;) {
@@ -190,7 +195,7 @@ StatusOr<std::vector<Action>> PlanActions(const std::vector<scenario::TimedEvent
       time = Next(timed.when, time, stage);
     }
     if (turn == 0 && std::holds_alternative<scenario::Every>(timed.when)) {
-      return Refused(timed.event, "the run is over before; a longer one: --time");
+      return Refused(timed.event, "the run ends before this event is due; raise --time");
     }
   }
   std::stable_sort(actions.begin(), actions.end(),

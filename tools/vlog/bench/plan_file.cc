@@ -17,7 +17,7 @@ Status CheckOne(const std::vector<scenario::Scenario>& all, const std::string& n
     absl::StrAppend(&choices, " --set ", choice.name, "=", choice.value);
   }
   return absl::InvalidArgumentError(
-      absl::StrCat(name, " has ", all.size(), " scenarios, and the bench plays one:", choices));
+      absl::StrCat(name, " has ", all.size(), " scenarios; choose one, for example with", choices));
 }
 
 void TakeLoad(const scenario::Scenario& plan, Setup* setup) {

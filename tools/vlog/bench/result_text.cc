@@ -7,8 +7,7 @@ namespace vlog::cli::bench {
 namespace {
 
 constexpr double kSparseMillis = 10;  // between two records: as long as many a pause
-constexpr char kTooLong[] =
-    ": this machine had too much to do, and all times below are too long.\n";
+constexpr char kTooLong[] = ": this machine was overloaded, so all times below are too high.\n";
 
 std::string Warnings(const Result& result) {
   const Setup& setup = result.setup;
@@ -27,11 +26,11 @@ std::string Warnings(const Result& result) {
   }
   if (result.tails_behind) {
     double got = static_cast<double>(result.tails.count()) * 1000 / Millis(result.ran);
-    absl::StrAppendFormat(
-        &out,
-        "Asked %s/s tail checks, got %s/s: one follows the other. Their latencies "
-        "are left out.\n",
-        Grouped(static_cast<uint64_t>(setup.tails)), Grouped(static_cast<uint64_t>(got)));
+    absl::StrAppendFormat(&out,
+                          "Asked %s/s tail checks, got %s/s, because they run one at a time. Their "
+                          "latencies are left out.\n",
+                          Grouped(static_cast<uint64_t>(setup.tails)),
+                          Grouped(static_cast<uint64_t>(got)));
   }
   return out;
 }
@@ -60,7 +59,7 @@ std::string Verdict(const Result& result) {
   } else {
     out += ": ";
     if (LostIsKnown(result)) absl::StrAppend(&out, Grouped(findings.lost), " LOST, ");
-    absl::StrAppendFormat(&out, "%s DOUBLED, %s REORDERED, %s of nobody.\n",
+    absl::StrAppendFormat(&out, "%s DOUBLED, %s REORDERED, %s from an unknown writer.\n",
                           Grouped(findings.twice), Grouped(findings.reordered),
                           Grouped(findings.foreign));
   }
@@ -71,7 +70,7 @@ std::string Verdict(const Result& result) {
   if (!result.violation.empty()) absl::StrAppend(&out, "VIOLATION of ", result.violation, "\n");
   if (result.low_tails > 0) {
     absl::StrAppend(&out, result.low_tails,
-                    " TAIL CHECKS lay below what was acknowledged before.\n");
+                    " TAIL CHECKS returned a tail below an acknowledged append.\n");
   }
   if (result.failed > 0) {
     absl::StrAppend(&out, Grouped(result.failed), " appends failed, ", Grouped(result.unknown),
@@ -189,7 +188,9 @@ std::string BesideTable(const Result& result) {
     absl::StrAppend(&terms, name, ": ", peer.terms, ".\n");
   }
   size_t events = result.events.size();
-  if (events > 0) absl::StrAppend(&terms, "Only this log had ", events, " events meanwhile.\n");
+  if (events > 0)
+    absl::StrAppend(&terms, "Only this log had ", events,
+                    " events (swaps or faults) during its run.\n");
   return out + terms;
 }
 
@@ -200,7 +201,7 @@ std::string LoadLines(const Result& result) {
                                     setup.record_bytes, setup.writers, Millis(result.took) / 1000);
   if (setup.rate > 0) {
     absl::StrAppendFormat(&out,
-                          "; open loop: %s/s are due, and latency counts from then.\n"
+                          "; open loop: %s/s are due, and latency counts from the due time.\n"
                           "The generator was %.2f ms late in the median, %.2f ms at p99.\n",
                           Grouped(static_cast<uint64_t>(setup.rate)), MillisAt(result.late, 0.5),
                           MillisAt(result.late, 0.99));
@@ -211,11 +212,11 @@ std::string LoadLines(const Result& result) {
     }
   } else {
     absl::StrAppendFormat(&out,
-                          "; closed loop: %s under way at any time, so that a pause\n"
-                          "holds up no more than these. --rate shows what users would feel.\n",
+                          "; closed loop: %s in flight at any time, so a write stall\n"
+                          "delays only these. --rate shows the latency that users would see.\n",
                           Grouped(setup.outstanding));
   }
-  if (setup.in_memory) out += "The nodes store in memory: their syncs cost nothing.\n";
+  if (setup.in_memory) out += "The nodes use an in-memory file system, so fsync costs nothing.\n";
   return out;
 }
 

@@ -55,7 +55,8 @@ Status WriteRunFiles(const Arguments& arguments, const std::string& json,
   if (!arguments.messages.empty()) {
     Status written = report::WriteWholeFile(arguments.messages, messages);
     VLOG_RETURN_IF_ERROR(written);
-    Say("wrote " + arguments.messages + "; 'vlog report " + arguments.messages + "' draws it");
+    Say("wrote " + arguments.messages + "; 'vlog report " + arguments.messages +
+        "' creates an HTML report from it");
   }
   bool file = !arguments.json.empty() && arguments.json != "-";
   if (file) {
@@ -64,7 +65,7 @@ Status WriteRunFiles(const Arguments& arguments, const std::string& json,
   }
   if (arguments.report.empty()) return absl::OkStatus();
   Status written = WriteReport(arguments.report, json);
-  if (written.ok()) Say("wrote " + arguments.report + ", a page for a browser");
+  if (written.ok()) Say("wrote " + arguments.report + "; open it in a browser");
   return written;
 }
 

@@ -64,7 +64,8 @@ Task<StatusOr<NodeId>> FindNode(client::Cluster& cluster, virtuallog::SharedLog&
     co_return others[cluster.env().RandomBelow(others.size())];
   }
   if (node.ok() && *node == NodeId()) {
-    co_return absl::FailedPreconditionError("no node leads: the bench itself owns the ledger");
+    co_return absl::FailedPreconditionError(
+        "no node is the leader: the benchmark's client owns the ledger");
   }
   co_return node;
 }
@@ -82,7 +83,7 @@ Task<StatusOr<NodeId>> FindLeader(client::Cluster& cluster, virtuallog::SharedLo
     Status slept = co_await scheduler.Sleep(kLeaderPoll);
     VLOG_CO_RETURN_IF_ERROR(slept);
   }
-  co_return absl::UnavailableError("nobody leads the log, or more than one node");
+  co_return absl::UnavailableError("the log has no leader, or several nodes claim to lead it");
 }
 
 }  // namespace vlog::cli::bench

@@ -52,7 +52,7 @@ Task<Status> Swapper::Swap(scenario::Swap swap) {
     Status slept = co_await scheduler_.Sleep(kExitPoll);
     VLOG_CO_RETURN_IF_ERROR(slept);
   }
-  if (killed_) co_return absl::CancelledError("who did it was killed");
+  if (killed_) co_return absl::CancelledError("the process that ran the swap was killed");
   if (process_.end_code() == kDone) co_return absl::OkStatus();
   std::string said = local_cluster::LastLines(errors_);
   std::string why = said.substr(0, said.find('\n'));

@@ -15,7 +15,7 @@ StatusOr<std::unique_ptr<console::Console>> OpenBeside(const ConsoleWish& wish,
   options.own = own;
   options.tell = Say;
   auto opened = console::Console::Open(cluster, std::move(log), std::move(options));
-  if (opened.ok()) Say("a live page: " + (*opened)->address());
+  if (opened.ok()) Say("live console: " + (*opened)->address());
   return opened;
 }
 

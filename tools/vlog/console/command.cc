@@ -30,7 +30,8 @@ class ConsoleCommand {
       Say(line);
     };
     auto console = console::Console::Open(**cluster, shell_.arguments().log, std::move(options));
-    if (!console.ok()) co_return Fail(console.status(), "--listen says where it can be opened");
+    if (!console.ok())
+      co_return Fail(console.status(), "choose another address with --listen HOST:PORT");
     const std::string address = (*console)->address();
     shell_.Answer(address, JsonObject().Text("address", address));
     shell_.out().Flush();
@@ -58,7 +59,7 @@ class ConsoleCommand {
     }
     std::string there = logs->empty() ? "none yet" : absl::StrJoin(*logs, ", ");
     co_return absl::NotFoundError("there is no log '" + log + "'; there are: " + there +
-                                  "; --log NAME says which one is meant");
+                                  "; choose one with --log NAME");
   }
 
   Shell& shell_;

@@ -55,9 +55,10 @@ Status Console::Listen() {
   VLOG_RETURN_IF_ERROR(numeric);
   bool loopback = numeric->starts_with("127.") || numeric->starts_with("[::1]");
   if (!loopback && !key_.empty()) {
-    return absl::InvalidArgumentError(
-        "others could listen to what is sent to " + options_.listen +
-        ": a console that may do something listens on 127.0.0.1 only; 'ssh -L' leads there");
+    return absl::InvalidArgumentError("the access key would be sent in plaintext to " +
+                                      options_.listen +
+                                      ": a console that allows actions listens on 127.0.0.1 only; "
+                                      "use 'ssh -L' for remote access");
   }
   env::HttpServerOptions http;
   // The page of a stranger may give his own name the address of this machine.

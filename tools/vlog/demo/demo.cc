@@ -71,15 +71,17 @@ class DemoCommand {
   Status PrepareFolders() {
     bool in_folder = arguments_.embedded || !shell_.arguments().directory.empty();
     if (arguments_.console.open && in_folder) {
-      return absl::InvalidArgumentError("--console shows a cluster, and this log is in a folder");
+      return absl::InvalidArgumentError(
+          "--console needs a cluster, but this demo runs in a local directory");
     }
     StatusOr<MappedFile> text = MappedFile::Open(arguments_.file);
     VLOG_RETURN_IF_ERROR(text);
     text_ = *std::move(text);
     TextSize size = Measure(text_.view());
     if (size.longest + kPrefixBytes > virtuallog::AppenderOptions().max_record_bytes) {
-      return absl::InvalidArgumentError(absl::StrCat(
-          arguments_.file, " has a line of ", size.longest, " bytes, more than a record may have"));
+      return absl::InvalidArgumentError(
+          absl::StrCat(arguments_.file, " has a line of ", size.longest,
+                       " bytes, which exceeds the record size limit"));
     }
     report_.file = arguments_.file;
     report_.lines = report_.result.setup.records = size.lines;
@@ -88,7 +90,8 @@ class DemoCommand {
     std::error_code error;
     if (!arguments_.keep.empty()) fs::create_directories(arguments_.keep, error);
     if (error) {
-      return absl::InvalidArgumentError("cannot make " + arguments_.keep + ": " + error.message());
+      return absl::InvalidArgumentError("cannot create " + arguments_.keep + ": " +
+                                        error.message());
     }
     auto made = env::TempDirectory::Make(arguments_.keep, "vlog-demo");
     VLOG_RETURN_IF_ERROR(made);

@@ -14,9 +14,8 @@ constexpr uint64_t kBarWidth = 40;
 constexpr size_t kMostNames = 3;  // of events in a row
 constexpr size_t kChainRows = 12;
 constexpr char kHeldBack[] =
-    "Where an event outlasts its share of the text the writers are held back, so that the next "
-    "one\n"
-    "finds lines to write as well.\n\n";
+    "The writers are held back during a slow event, so that lines remain to be written\n"
+    "during the next one.\n\n";
 
 using bench::Millis;
 double Seconds(Duration time) { return Millis(time) / 1000; }
@@ -162,7 +161,7 @@ std::string CrashLine(const DemoReport& report) {
     if (event.kind == "kill") {
       absl::StrAppendFormat(&line, "SIGKILL      gap %.2f ms with %s appends in flight%s",
                             Millis(event.gap), Grouped(event.in_flight),
-                            event.in_flight < 1000 ? " (the text had no more)" : "");
+                            event.in_flight < 1000 ? " (the input had no more lines)" : "");
     } else if (event.kind == "return") {
       absl::StrAppendFormat(&line, "; the node is in use again after %.2f ms, gap %.2f ms\n",
                             Millis(event.call), Millis(event.gap));

@@ -16,7 +16,8 @@ namespace vlog::cli {
 namespace {
 
 Status Differs(uint64_t record, const std::string& how) {
-  return absl::DataLossError(absl::StrCat("what was read differs at record ", record, ": ", how));
+  return absl::DataLossError(
+      absl::StrCat("the log differs from the input at record ", record, ": ", how));
 }
 
 }  // namespace
@@ -43,8 +44,8 @@ StatusOr<MappedFile> MappedFile::Open(const std::string& path) {
   MappedFile file;
   Status status;
   if (::fstat(descriptor, &info) != 0 || !S_ISREG(info.st_mode)) {
-    status =
-        absl::InvalidArgumentError(path + " is no regular file, and it is read more than once");
+    status = absl::InvalidArgumentError(
+        path + " must be a regular file, because the demo reads it more than once");
   } else if (info.st_size > 0) {
     file.size_ = static_cast<size_t>(info.st_size);
     void* data = ::mmap(nullptr, file.size_, PROT_READ, MAP_PRIVATE, descriptor, 0);
@@ -98,7 +99,7 @@ Status CompareWithText(std::string_view text, std::string_view read, uint64_t wr
     }
     line.remove_prefix(static_cast<size_t>(digits_end + 1 - line.data()));
     if (line != next.line()) {
-      return Differs(records, absl::StrCat("line ", number, " has other bytes"));
+      return Differs(records, absl::StrCat("line ", number, " has different content"));
     }
     next.Advance(writers);
   }

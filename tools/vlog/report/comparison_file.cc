@@ -26,7 +26,7 @@ bool IsComparison(std::string_view text) {
 StatusOr<std::string> ComparisonPage(std::string_view text) {
   boost::system::error_code error;
   boost::json::value runs = boost::json::parse({text.data(), text.size()}, error);
-  if (error) return absl::InvalidArgumentError("it is no whole JSON file: " + error.message());
+  if (error) return absl::InvalidArgumentError("it is not valid JSON: " + error.message());
   Status fits = FitTo(kComparisonShape, &runs);
   VLOG_RETURN_IF_ERROR(fits);
   constexpr std::string_view kMark = "@RUNS@";

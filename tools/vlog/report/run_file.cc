@@ -70,7 +70,7 @@ StatusOr<json::value> ParseJson(std::string_view text) {
 Status CheckFormat(const json::object& run) {
   const json::value* format = run.if_contains("format");
   if (format == nullptr || !format->is_string()) {
-    return NoRun("it is JSON, but no result of a run: \"format\" is missing");
+    return NoRun("it is JSON, but not the result of a run: \"format\" is missing");
   }
   std::string name = json::value_to<std::string>(*format);
   if (name == kFormat) return absl::OkStatus();
@@ -111,7 +111,7 @@ RunFile::~RunFile() = default;
 StatusOr<RunFile> RunFile::Parse(std::string_view text, std::string_view chain) {
   StatusOr<json::value> run = ParseJson(text);
   VLOG_RETURN_IF_ERROR(run);
-  if (!run->is_object()) return NoRun("it is JSON, but no result of a run");
+  if (!run->is_object()) return NoRun("it is JSON, but not the result of a run");
   if (IsDemo(run->get_object())) {
     json::value chain_value;
     if (!chain.empty()) {

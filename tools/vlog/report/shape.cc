@@ -23,7 +23,7 @@ class Fitter {
   Status Fit(const json::value& shape, json::value* value) {
     if (shape.is_null()) return absl::OkStatus();
     if (shape.is_string()) {
-      return value->is_string() ? absl::OkStatus() : Wrong(path_, "is no string");
+      return value->is_string() ? absl::OkStatus() : Wrong(path_, "must be a string");
     }
     if (shape.is_object()) return FitObject(shape.get_object(), value);
     if (shape.is_array()) return FitArray(shape.get_array(), value);
@@ -32,7 +32,7 @@ class Fitter {
 
  private:
   Status FitNumber(json::value* value) const {
-    if (!value->is_number()) return Wrong(path_, "is no number");
+    if (!value->is_number()) return Wrong(path_, "must be a number");
     if (!value->is_double()) return absl::OkStatus();
     double rounded = std::round(value->get_double() * 1000) / 1000;
     if (!std::isfinite(rounded)) return Wrong(path_, "is too large");
@@ -50,7 +50,7 @@ class Fitter {
 
   Status FitArray(const json::array& shape, json::value* value) {
     json::array* array = value->if_array();
-    if (array == nullptr) return Wrong(path_, "is no list");
+    if (array == nullptr) return Wrong(path_, "must be a JSON array");
     if (shape.size() > 1 && array->size() != shape.size()) {
       return Wrong(path_, absl::StrCat("has ", array->size(), " values, not ", shape.size()));
     }
@@ -64,7 +64,7 @@ class Fitter {
 
   Status FitObject(const json::object& shape, json::value* value) {
     json::object* object = value->if_object();
-    if (object == nullptr) return Wrong(path_, "is no object");
+    if (object == nullptr) return Wrong(path_, "must be a JSON object");
     if (const json::value* any = shape.if_contains("*")) {
       for (json::key_value_pair& field : *object) {
         Status fits = FitInner("." + JsonString(Text(field.key())), *any, &field.value());

@@ -70,12 +70,14 @@ bool IsTrace(std::string_view text) {
 StatusOr<std::string> TracePage(std::string_view text) {
   boost::system::error_code error;
   json::value run = json::parse(json::string_view(text.data(), text.size()), error);
-  if (error) return absl::InvalidArgumentError("it is no whole JSON file: " + error.message());
+  if (error) return absl::InvalidArgumentError("it is not valid JSON: " + error.message());
   Status fits = FitTo(kTraceShape, &run);
   VLOG_RETURN_IF_ERROR(fits);
   const json::object& fields = run.get_object();
   bool good = fields.at("end").to_number<double>() > 0 && HasAllThatItNames(fields);
-  if (!good) return absl::InvalidArgumentError("it names processes or messages that it lacks");
+  if (!good)
+    return absl::InvalidArgumentError(
+        "the trace has no duration, or refers to processes or messages that it does not define");
   size_t mark = kTraceTemplate.find(kTraceMark);
   std::string page(kTraceTemplate.substr(0, mark));
   page += ForScript(json::serialize(run));

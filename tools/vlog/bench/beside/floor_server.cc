@@ -23,14 +23,15 @@ constexpr size_t kFileBytes = 64 << 20;  // as a journal segment: written before
 constexpr size_t kMostAtOnce = 4 << 20;
 
 Status ErrnoError(const std::string& what) {
-  return absl::UnavailableError("the floor could not " + what + ": " + std::strerror(errno));
+  return absl::UnavailableError("the baseline server could not " + what + ": " +
+                                std::strerror(errno));
 }
 
 class FloorServer {
  public:
   Status Open(uint16_t port, const std::string& path) {
     file_ = ::open(path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0600);
-    if (file_ < 0) return ErrnoError("make " + path);
+    if (file_ < 0) return ErrnoError("create " + path);
     grows_ = path.ends_with("/growing");
     for (size_t done = 0; !grows_ && done < kFileBytes; done += kMostAtOnce) {
       Status written = Store(kMostAtOnce);
@@ -125,7 +126,7 @@ Status ServeFloor(const std::string& where) {
   size_t colon = where.find(':');
   int port = std::atoi(where.c_str());
   if (colon == std::string::npos || port < 1 || port > 65'535) {
-    return absl::InvalidArgumentError("the floor needs PORT:FILE");
+    return absl::InvalidArgumentError("the baseline server needs PORT:FILE");
   }
   FloorServer server;
   Status opened = server.Open(static_cast<uint16_t>(port), where.substr(colon + 1));

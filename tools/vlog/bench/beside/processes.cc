@@ -32,7 +32,7 @@ Status Prepare(const std::string& folder, const Server& server) {
     file.close();
     if (!file) return absl::UnavailableError("cannot write " + path.string());
   }
-  return error ? absl::UnavailableError("cannot make " + folder) : absl::OkStatus();
+  return error ? absl::UnavailableError("cannot create " + folder) : absl::OkStatus();
 }
 
 }  // namespace
@@ -139,7 +139,7 @@ env::Address Processes::AddressOf(size_t number) const {
 
 Status Processes::NotReady(size_t number) const {
   std::string end = processes_[number].end();
-  if (end.empty()) end = "did not get ready";
+  if (end.empty()) end = "did not become ready";
   return absl::UnavailableError(absl::StrCat("server ", number + 1, " of ", peer_.name(), " ", end,
                                              "\n", local_cluster::LastLines(LogOf(number))));
 }

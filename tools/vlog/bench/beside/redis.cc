@@ -65,11 +65,12 @@ class RedisDialog final : public Dialog {
 
  private:
   Status TakeLine(std::string_view line, std::vector<Answer>* answers) {
-    if (line.empty() || answered_ == sent_) return absl::UnavailableError("not Redis' protocol");
+    if (line.empty() || answered_ == sent_)
+      return absl::UnavailableError("the reply does not follow the Redis protocol");
     if (line.front() == '*') return absl::OkStatus();  // its parts are lines as well
     if (line.front() == '-') return absl::UnknownError("Redis: " + std::string(line.substr(1)));
     if (stored_ < sent_) {
-      if (line.front() != '+') return absl::UnavailableError("not Redis' answer to SET");
+      if (line.front() != '+') return absl::UnavailableError("unexpected reply from Redis to SET");
       ++stored_;
       return absl::OkStatus();
     }
