@@ -5,10 +5,8 @@ import statistics
 import threading
 import time
 from collections import defaultdict
-from collections.abc import Callable
 from contextlib import suppress
 
-import shop
 from kv_servers import Client, Failed, Refused, Reply, Server, request
 
 import virtuallog as vl
@@ -56,8 +54,8 @@ class Load:
 
 
 class Orders(Load):
-    def __init__(self, log: vl.Log, also: Callable[[int], None]) -> None:
-        self.log, self.also = log, also
+    def __init__(self, log: vl.Log) -> None:
+        self.log = log
         self.acknowledged: dict[int, int] = {}  # by LSN
         self.unknown: set[int] = set()
         super().__init__(50)
@@ -69,8 +67,6 @@ class Orders(Load):
             self.unknown.add(self.steps)
         except vl.NotDone:
             pass
-        else:
-            self.also(self.steps)
 
     def verify(self, log: vl.Log) -> list[int]:
         """Returns the orders that the log holds."""
@@ -170,8 +166,3 @@ def report_growth(samples: dict[str, list[float]]) -> list[str]:
         if medians[3] > max(1.1 * medians[1], medians[1] + 8):
             grown.append(name)
     return grown
-
-
-def start_directly(flows: vl.Workflows, keep: float, until: threading.Event) -> Callable[[int], None]:
-    """Stands in for the consumer that starts orders, which needs upgraded nodes."""
-    return lambda order: None if until.is_set() else shop.start(flows, order, keep)
