@@ -1,10 +1,17 @@
-"""Packs python/virtuallog for pip (PEP 517), so that an installation needs no package index."""
+"""Builds the wheel for pip (PEP 517), with the stripped library and programs. It needs no package index.
+
+It compiles them with tools/build, unless $VLOG_BUILD names a build directory that already has them.
+"""
 
 import base64
 import hashlib
 import io
+import os
 import re
+import subprocess
+import sysconfig
 import tarfile
+import tempfile
 import zipfile
 from pathlib import Path
 
@@ -20,14 +27,33 @@ License: Apache-2.0
 Requires-Python: >=3.10
 Classifier: Typing :: Typed
 """.encode()
-WHEEL = b"Wheel-Version: 1.0\nGenerator: virtuallog\nRoot-Is-Purelib: true\nTag: py3-none-any\n"
+TAG = "py3-none-" + re.sub(r"\W", "_", sysconfig.get_platform())
+WHEEL = f"Wheel-Version: 1.0\nGenerator: virtuallog\nRoot-Is-Purelib: false\nTag: {TAG}\n".encode()
+BINARIES = {"lib/libvlog.so.0": "virtuallog/libvlog.so.0", "bin/vlog": f"{NAME}.data/scripts/vlog",
+            "bin/vlogd": f"{NAME}.data/scripts/vlogd"}
 SOURCES = [*sorted(ROOT.glob("python/virtuallog/*.py")), ROOT / "python/virtuallog/py.typed"]
+
+
+def stripped_binaries() -> dict[str, bytes]:
+    build = os.environ.get("VLOG_BUILD")
+    if not build and subprocess.run(["bash", ROOT / "tools/build", "vlog_c", "vlog", "vlogd"]).returncode != 0:
+        raise SystemExit("virtuallog: the build failed; tools/setup in a checkout installs the packages that it needs")
+    files = {}
+    with tempfile.TemporaryDirectory() as folder:
+        for source, name in BINARIES.items():
+            built, stripped = Path(build or ROOT / "build", source), Path(folder, "stripped")
+            if not built.exists():
+                raise SystemExit(f"virtuallog: {built} is missing; run 'tools/build vlog_c vlog vlogd', and give "
+                                 "VLOG_BUILD as an absolute path")
+            subprocess.run(["strip", "--strip-unneeded", "-o", stripped, built], check=True)
+            files[name] = stripped.read_bytes()
+    return files
 
 
 def build_wheel(wheel_directory: str, config_settings: object = None,
                 metadata_directory: object = None) -> str:
     info = f"{NAME}.dist-info"
-    files = {f"virtuallog/{source.name}": source.read_bytes() for source in SOURCES}
+    files = {f"virtuallog/{source.name}": source.read_bytes() for source in SOURCES} | stripped_binaries()
     files |= {f"{info}/METADATA": METADATA, f"{info}/WHEEL": WHEEL,
               f"{info}/LICENSE": (ROOT / "LICENSE").read_bytes()}
     record = ""
@@ -35,19 +61,21 @@ def build_wheel(wheel_directory: str, config_settings: object = None,
         digest = base64.urlsafe_b64encode(hashlib.sha256(data).digest()).rstrip(b"=").decode()
         record += f"{name},sha256={digest},{len(data)}\n"
     files[f"{info}/RECORD"] = f"{record}{info}/RECORD,,\n".encode()
-    path = Path(wheel_directory, f"{NAME}-py3-none-any.whl")
-    with zipfile.ZipFile(path, "w", zipfile.ZIP_DEFLATED) as wheel:
+    path = Path(wheel_directory, f"{NAME}-{TAG}.whl")
+    with zipfile.ZipFile(path, "w") as wheel:
         for name, data in files.items():
-            wheel.writestr(name, data)
+            entry = zipfile.ZipInfo(name)
+            entry.external_attr = (0o100755 if name in BINARIES.values() else 0o100644) << 16
+            wheel.writestr(entry, data, zipfile.ZIP_DEFLATED)
     return path.name
 
 
 def build_sdist(sdist_directory: str, config_settings: object = None) -> str:
     path = Path(sdist_directory, f"{NAME}.tar.gz")
-    others = ("CMakeLists.txt", "LICENSE", "pyproject.toml", "python/build_backend.py")
+    tracked = subprocess.run(["git", "-C", ROOT, "ls-files", "-z"], stdout=subprocess.PIPE, text=True, check=True)
     with tarfile.open(path, "w:gz") as archive:
-        for source in [*SOURCES, *(ROOT / name for name in others)]:
-            archive.add(source, f"{NAME}/{source.relative_to(ROOT)}")
+        for name in tracked.stdout.split("\0")[:-1]:
+            archive.add(ROOT / name, f"{NAME}/{name}")
         metadata = tarfile.TarInfo(f"{NAME}/PKG-INFO")
         metadata.size = len(METADATA)
         archive.addfile(metadata, io.BytesIO(METADATA))

@@ -12,6 +12,7 @@
 #include "embedded/directory.h"
 #include "embedded/open_replica.h"
 #include "embedded/open_store.h"
+#include "env/real/logging.h"
 #include "member/member.h"
 #include "store/workflows.h"
 

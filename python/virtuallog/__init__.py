@@ -9,24 +9,28 @@
             print(record.lsn, record.data)
 
 Records are bytes and times are seconds. Any thread may use any object, and Ctrl-C interrupts every
-call. After NotDone a call has had no effect; after OutcomeUnknown or Ctrl-C it may have.
+call. After NotDone a call has had no effect; after OutcomeUnknown or Ctrl-C it may have. Each call that
+waits also has a form NAME_async for asyncio. The library logs to the logger "virtuallog".
 """
 
-from ._consumer import Consumer, ConsumerInfo, Delivery, Lease
+from ._cluster import ClusterStatus, LogStatus, NodeStatus
+from ._consumer import Consumer, ConsumerInfo, Delivery
 from ._errors import (AlreadyExists, Cancelled, Closed, Conflict, Error, Failed, Gap, InvalidArgument,
                       LibraryNotFound, NotDone, NotFound, OutcomeUnknown, Parked, PermissionDenied,
                       Timeout, Unavailable)
 from ._flows import JournalEntry, RunInfo, Workflows
+from ._lease import Lease
 from ._log import Log, Record, Writer
 from ._pending import Pending
-from ._replica import Entry, Machine, Replica, ReplicaStatus
+from ._replica import Entry, Machine, Replica, ReplicaOptions, ReplicaStatus, TimedMachine, check_machine
 from ._run import Run
-from ._store import Store, connect, member, open
+from ._store import Store, connect, connect_async, member, member_async, open, open_async
 
 __all__ = [
-    "AlreadyExists", "Cancelled", "Closed", "Conflict", "Consumer", "ConsumerInfo", "Delivery", "Entry",
-    "Error", "Failed", "Gap", "InvalidArgument", "JournalEntry", "Lease", "LibraryNotFound", "Log",
-    "Machine", "NotDone", "NotFound", "OutcomeUnknown", "Parked", "Pending", "PermissionDenied", "Record",
-    "Replica", "ReplicaStatus", "Run", "RunInfo", "Store", "Timeout", "Unavailable", "Workflows",
-    "Writer", "connect", "member", "open",
+    "AlreadyExists", "Cancelled", "Closed", "ClusterStatus", "Conflict", "Consumer", "ConsumerInfo",
+    "Delivery", "Entry", "Error", "Failed", "Gap", "InvalidArgument", "JournalEntry", "Lease",
+    "LibraryNotFound", "Log", "LogStatus", "Machine", "NodeStatus", "NotDone", "NotFound", "OutcomeUnknown",
+    "Parked", "Pending", "PermissionDenied", "Record", "Replica", "ReplicaOptions", "ReplicaStatus", "Run",
+    "RunInfo", "Store", "TimedMachine", "Timeout", "Unavailable", "Workflows", "Writer", "check_machine",
+    "connect", "connect_async", "member", "member_async", "open", "open_async",
 ]

@@ -1,8 +1,10 @@
 """vlog_store.h and vlog_flow.h for ctypes, and the conversion of arguments and results."""
 
+import atexit
 import ctypes
 import functools
 import itertools
+import logging
 import math
 import operator
 import os
@@ -50,7 +52,19 @@ class MemberOptions(Options):
 
 class ConsumerOptions(Options):
     _fields_ = [("size", c_size_t), ("name", c_char_p), ("to", c_char_p), ("start", c_uint64),
-                ("batch", c_uint32), ("tries", c_uint32), ("lease_ms", c_uint32), ("flags", c_uint32)]
+                ("batch", c_uint32), ("tries", c_uint32), ("lease_ms", c_uint32), ("flags", c_uint32),
+                ("timeout_ms", c_uint64)]
+
+
+class Replication(Options):
+    _fields_ = [("size", c_size_t), ("replicas", c_uint32), ("write_quorum", c_uint32),
+                ("nodes", POINTER(c_uint64)), ("allow_fewer_copies", c_uint64)]
+
+
+class ReplicaOptions(Options):
+    _fields_ = [("size", c_size_t), ("max_waiting_bytes", c_uint64), ("snapshot_every_bytes", c_uint64),
+                ("snapshot_every_ms", c_uint64), ("snapshot_grace_ms", c_uint64),
+                ("max_clock_skew_ms", c_uint64), ("max_downtime_ms", c_uint64), ("flags", c_uint64)]
 
 
 class ArchiveOptions(Options):
@@ -69,14 +83,16 @@ Callback = ctypes.CFUNCTYPE(c_int, c_void_p, POINTER(Input), c_void_p)
 class MachineCallbacks(Options):
     _fields_ = [("size", c_size_t), ("name", c_char_p), ("context", c_void_p), ("apply", Callback),
                 ("save", Callback), ("restore", Callback), ("query", Callback),
-                ("known_version", c_uint64)]
+                ("known_version", c_uint64), ("wakes", Callback), ("tick", Callback), ("rebased", Callback)]
 
 
 # The result and the parameters of each function, a letter each.
 _TYPES: dict[str, Any] = {"v": None, "i": c_int, "u": c_uint32, "l": c_uint64, "z": c_size_t,
                           "s": c_char_p, "p": c_void_p}
 _FUNCTIONS = """
-    wait:ipupp op_notify:vpi op_free:vp close:ipp buffer_append:ipsz
+    wait:ipupp op_free:vp close:ipp buffer_append:ipsz set_log_callback:vpp
+    queue_new:p queue_fd:ip queue_add:ippl queue_take:zppz queue_free:vp
+    cluster_status:pp cluster_add:ppls cluster_drain:ppl cluster_remove:ppli cluster_set_replication:ppsp
     store_open:psp store_connect:psp store_member:ppp store_wait:pp store_close:ppu store_free:vp
     store_log:ppsu store_list:pp store_delete:pps
     append_many:ppsszl next_many:pplzu begin_tail:pp begin_trim:ppli begin_reconfigure:ppss
@@ -85,9 +101,11 @@ _FUNCTIONS = """
     writer_open:ppl take_over:ppsz writer_append:ppssz writer_free:vp
     consumer_open:ppp consumer_next:ppu consumer_ack:ppssz consumer_fail:pps consumer_close:pp
     consumer_free:vp consumer_list:pp consumer_seek:ppsl consumer_delete:pps
+    consumer_start_record:ip consumer_stop:pp
     lease_open:ppsu lease_acquire:ppu lease_check:pp lease_close:pp lease_free:vp
-    replica_open:ppp replica_propose:ppsz replica_read:ppsz replica_status:pp replica_enable:ppu
-    replica_snapshot:pp replica_close:pp replica_free:vp
+    replica_open_with:pppp replica_propose:ppsz replica_read:ppsz replica_status:pp replica_enable:ppu
+    replica_snapshot:pp replica_close:pp replica_free:vp replica_read_local:ppsz replica_metrics:pp
+    check_machine:ippsszlp
     flows_open:pp flows_start:ppssszl flows_signal:ppssszs flows_cancel:ppsi flows_retry:pps
     flows_result:ppsu flows_describe:pps flows_list:pps flows_close:pp flows_free:vp
     worker_open:ppsszuu worker_next:ppu worker_call:pplisszul worker_stop:pp worker_close:pp
@@ -96,8 +114,26 @@ _FUNCTIONS = """
 
 _HOW_TO_GET = """\
 To get libvlog.so.0, do one of these in a checkout of VirtualLog:
+  - run 'pip install .', which builds and bundles it
   - run 'tools/build vlog_c' and set VLOG_LIBRARY to the absolute path of build/lib/libvlog.so.0
   - install the Debian package python3-virtuallog or libvlog-dev (docs/install.md)"""
+
+
+logger = logging.getLogger("virtuallog")
+
+
+def _forward_line(context: object, level: int, line: bytes) -> None:
+    logger.log((logging.DEBUG, logging.INFO, logging.WARNING, logging.ERROR)[level], "%s",
+               line.decode(errors="replace"))
+
+
+_LOG_CALLBACK = ctypes.CFUNCTYPE(None, c_void_p, c_int, c_char_p)(_forward_line)
+
+
+@atexit.register  # It runs after the stores are closed.
+def _stop_forwarding() -> None:
+    if library.cache_info().currsize:
+        library().vlog_set_log_callback(None, None)
 
 
 @functools.cache
@@ -116,6 +152,7 @@ def library() -> ctypes.CDLL:
             raise LibraryNotFound(f"{name} is too old: it has no vlog_{short}\n{_HOW_TO_GET}")
         function.restype = _TYPES[letters[0]]
         function.argtypes = [_TYPES[letter] for letter in letters[1:]]
+    loaded.vlog_set_log_callback(_LOG_CALLBACK, None)
     return loaded
 
 

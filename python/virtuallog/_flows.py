@@ -1,5 +1,6 @@
 """Durable workflows: their definitions, their runs, and the threads of a worker."""
 
+import asyncio
 import threading
 import time
 from collections.abc import Callable
@@ -7,7 +8,7 @@ from contextlib import suppress
 from typing import Any, NamedTuple, TypeVar
 
 from . import _errors, _ffi
-from ._pending import INTERRUPTED_WAIT, SLICE_MS, Session, handle_of, json_of, nothing
+from ._pending import INTERRUPTED_WAIT, SLICE_MS, Pending, Session, blocking, handle_of, json_of, nothing, on_own_thread
 from ._run import Run, bytes_of, check_function, decode, encode
 
 Function = Callable[[Run, Any], object]
@@ -47,6 +48,13 @@ def _info(run: dict[str, Any]) -> RunInfo:
         decode(run.get("input", "")), decode(run.get("result", "")),
         [JournalEntry(each["kind"], each["name"], decode(each["value"])) for each in run.get("journal", ())],
         [(each["name"], decode(each["value"])) for each in run.get("inbox", ())])
+
+
+def _outcome(result: _ffi.Result) -> Any:
+    if result.text == b"done":
+        return decode(bytes_of(result))
+    kind = {b"failed": _errors.Failed, b"cancelled": _errors.Cancelled}.get(result.text, _errors.Parked)
+    raise kind(bytes_of(result).decode(errors="replace"))
 
 
 def _flag(result: _ffi.Result) -> bool:
@@ -146,7 +154,6 @@ class Workflows:
             for end in ends:
                 worker.join(end)
         except BaseException:
-            self._session.interrupted = True
             worker.stop()
             deadline = time.monotonic() + INTERRUPTED_WAIT
             for end in ends:
@@ -158,6 +165,14 @@ class Workflows:
         if worker.errors:
             raise worker.errors[0]
 
+    async def work_async(self, *, threads: int = 4, lease: float = 10) -> None:
+        """As work(); the steps still run on threads. Cancelling it calls stop()."""
+        try:
+            await on_own_thread(lambda: self.work(threads=threads, lease=lease))
+        except asyncio.CancelledError:
+            self.stop()
+            raise
+
     def stop(self) -> None:
         """Makes work() return once the steps in progress have ended or timed out, also if it is called later.
 
@@ -167,49 +182,62 @@ class Workflows:
         for worker in list(self._workers):
             worker.stop()
 
-    def start(self, workflow: str, id: str, input: object = None, *, keep: float = 86400) -> bool:
+    def start_async(self, workflow: str, id: str, input: object = None, *, keep: float = 86400) -> Pending[bool]:
         """Starts a run. False: a run with this ID existed, and nothing was changed.
 
         The finished run is remembered for `keep` seconds, after which its ID is new again.
         """
         value = encode(input, "the input")
-        return self._session.call(_flag, "flows_start", self._handle, _ffi.text(workflow, "a workflow's name"),
-                                  _run_id(id), value, len(value), _ffi.span(keep, "keep"))
+        return self._session.begin(_flag, "flows_start", self._handle, _ffi.text(workflow, "a workflow's name"),
+                                   _run_id(id), value, len(value), _ffi.span(keep, "keep"))
 
-    def signal(self, run: str, name: str, value: object = True, *, id: str | None = None) -> None:
+    start = blocking(start_async)
+
+    def signal_async(self, run: str, name: str, value: object = True, *, id: str | None = None) -> Pending[None]:
         """Sends a signal, which is dropped if the run has had one with this name and `id`."""
         if value is None:
             raise _errors.invalid("a signal's value must not be None, which wait() returns for a timeout")
         encoded = encode(value, "a signal's value")
-        self._session.call(nothing, "flows_signal", self._handle, _run_id(run),
-                           _ffi.text(name, "a signal's name"), encoded, len(encoded),
-                           None if id is None else _ffi.text(id, "a signal's ID"))
+        return self._session.begin(nothing, "flows_signal", self._handle, _run_id(run),
+                                   _ffi.text(name, "a signal's name"), encoded, len(encoded),
+                                   None if id is None else _ffi.text(id, "a signal's ID"))
 
-    def cancel(self, id: str, *, force: bool = False) -> None:
+    signal = blocking(signal_async)
+
+    def cancel_async(self, id: str, *, force: bool = False) -> Pending[None]:
         """Runs the undos once the current step has ended. `force` ends the run at once, without them."""
-        self._session.call(nothing, "flows_cancel", self._handle, _run_id(id), bool(force))
+        return self._session.begin(nothing, "flows_cancel", self._handle, _run_id(id), bool(force))
 
-    def retry(self, id: str) -> bool:
+    cancel = blocking(cancel_async)
+
+    def retry_async(self, id: str) -> Pending[bool]:
         """Resumes a parked run, or ends a backoff. False: there was neither."""
-        return self._session.call(_flag, "flows_retry", self._handle, _run_id(id))
+        return self._session.begin(_flag, "flows_retry", self._handle, _run_id(id))
 
-    def result(self, id: str, timeout: float | None = None) -> Any:
+    retry = blocking(retry_async)
+
+    def result_async(self, id: str, timeout: float | None = None) -> Pending[Any]:
         """Waits for the run's result. Raises Failed, Cancelled, Parked, NotFound or Timeout."""
-        status, value = self._session.call(lambda result: (result.text, bytes_of(result)), "flows_result",
-                                           self._handle, _run_id(id), _ffi.millis(timeout, "timeout"))
-        if status == b"done":
-            return decode(value)
-        kind = {b"failed": _errors.Failed, b"cancelled": _errors.Cancelled}.get(status, _errors.Parked)
-        raise kind(value.decode(errors="replace"))
+        return self._session.begin(_outcome, "flows_result", self._handle, _run_id(id),
+                                   _ffi.millis(timeout, "timeout"))
 
-    def describe(self, id: str) -> RunInfo:
-        return _info(self._session.call(json_of, "flows_describe", self._handle, _run_id(id)))
+    result = blocking(result_async)
 
-    def runs(self, status: str | None = None) -> list[RunInfo]:
+    def describe_async(self, id: str) -> Pending[RunInfo]:
+        return self._session.begin(lambda result: _info(json_of(result)), "flows_describe", self._handle, _run_id(id))
+
+    describe = blocking(describe_async)
+
+    def runs_async(self, status: str | None = None) -> Pending[list[RunInfo]]:
         """All runs, or those with this status, oldest first."""
         only = None if status is None else _ffi.text(status, "status")
-        return [_info(run) for run in self._session.call(json_of, "flows_list", self._handle, only)]
+        return self._session.begin(lambda result: list(map(_info, json_of(result))), "flows_list", self._handle, only)
+
+    runs = blocking(runs_async)
 
     def close(self) -> None:
         """Frees the replica. Closing the store does that too."""
         self._session.close("flows_close", self._handle)
+
+    async def close_async(self) -> None:
+        await self._session.close_async("flows_close", self._handle)

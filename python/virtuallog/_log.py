@@ -1,16 +1,13 @@
 """Logs, and writers that fence each other."""
 
 import ctypes
-import inspect
-import logging
-from collections.abc import Callable, Iterable, Iterator
-from contextlib import suppress
+from collections.abc import AsyncIterator, Iterable, Iterator
 from typing import Literal, NamedTuple
 
 from . import _errors, _ffi
-from ._consumer import Consumer, ConsumerInfo, Delivery
+from ._consumer import AsyncHandler, Consumer, ConsumerInfo, Handler, check_handler
 from ._ffi import Data
-from ._pending import Pending, Session, handle_of, json_of, lsn_of, nothing
+from ._pending import Pending, Session, blocking, handle_of, json_of, lsn_of, nothing
 
 _READ_BYTES = 1 << 20
 _UNTIL_TAIL = 1
@@ -28,6 +25,19 @@ def _records(result: _ffi.Result) -> list[Record]:
     if result.gap:
         raise _errors.Gap(result.lsn, result.next, lost=result.gap == 2)
     return list(map(Record._make, enumerate(_ffi.unpack(result), result.lsn)))
+
+
+def _consumers(result: _ffi.Result) -> list[ConsumerInfo]:
+    return [ConsumerInfo(*(each[field] for field in ConsumerInfo._fields)) for each in json_of(result)]
+
+
+def _resume_at(error: _errors.Error, start: int | None) -> int:
+    """Where a reader continues after this error, which is raised if it cannot."""
+    if isinstance(error, _errors.Gap) and start is None and not error.lost:
+        return error.end
+    if error.code == _errors.FAILED_PRECONDITION:  # the log is sealed, and all was read
+        return _ffi.ANYWHERE
+    raise error
 
 
 def _cursor(value: Cursor) -> int:
@@ -93,16 +103,20 @@ class Log:
         position = _ffi.ANYWHERE if at is None else _ffi.number(at, "at")
         return self._session.begin(lsn_of, "append_many", self._handle, *_ffi.pack(records), position)
 
-    def writer(self, at: int) -> Writer:
+    def writer_async(self, at: int) -> Pending[Writer]:
         """A writer whose first append expects the tail at `at`."""
-        return self._session.call(lambda result: Writer(self._session, result), "writer_open",
-                                  self._handle, _ffi.number(at, "at"))
+        return self._session.begin(lambda result: Writer(self._session, result), "writer_open",
+                                   self._handle, _ffi.number(at, "at"))
 
-    def take_over(self, data: Data) -> Writer:
+    writer = blocking(writer_async)
+
+    def take_over_async(self, data: Data) -> Pending[Writer]:
         """Appends an ordinary record, which fences all other writers, and returns the next one."""
         record = _ffi.data(data)
-        return self._session.call(lambda result: Writer(self._session, result), "take_over",
-                                  self._handle, record, len(record))
+        return self._session.begin(lambda result: Writer(self._session, result), "take_over",
+                                   self._handle, record, len(record))
+
+    take_over = blocking(take_over_async)
 
     def tail(self) -> int:
         """The first unwritten LSN, above all that was acknowledged before the call."""
@@ -120,6 +134,19 @@ class Log:
         """As read(), but waits for new records. Raises Timeout after `timeout` without one."""
         return self._iterate(start, _ffi.ANYWHERE, timeout)
 
+    async def follow_async(self, start: int | None = None, *, timeout: float | None = None) -> AsyncIterator[Record]:
+        """As follow(), for `async for`."""
+        position = 0 if start is None else _ffi.number(start, "start")
+        while position < _ffi.ANYWHERE:
+            try:
+                records = await self.read_async(position, timeout=timeout)
+            except _errors.Error as error:
+                position = _resume_at(error, start)
+                continue
+            for record in records:
+                yield record
+            start = position = position + len(records)
+
     def read_async(self, start: int, *, timeout: float | None = None) -> Pending[list[Record]]:
         """Up to about 1 MiB of records from `start` on, as soon as there is one."""
         return self._session.begin(_records, "next_many", self._handle, _ffi.number(start, "start"),
@@ -130,63 +157,71 @@ class Log:
         while position < end:
             try:
                 records = self.read_async(position, timeout=timeout).result()
-            except _errors.Gap as gap:
-                if start is not None or gap.lost:
-                    raise
-                position = gap.end
+            except _errors.Error as error:
+                position = _resume_at(error, start)
                 continue
-            except _errors.NotDone as error:
-                if error.code == _errors.FAILED_PRECONDITION:  # the log is sealed, and all was read
-                    return
-                raise
             yield from records[:min(len(records), end - position)]
             start = position = position + len(records)
 
-    def trim(self, to: int, *, force: bool = False) -> int:
+    def trim_async(self, to: int, *, force: bool = False) -> Pending[int]:
         """Discards the records below `to`, but without `force` none that a consumer or a state machine needs.
 
         Returns the first LSN that is left.
         """
-        return self._session.call(lsn_of, "begin_trim", self._handle, _ffi.number(to, "to"), force)
+        return self._session.begin(lsn_of, "begin_trim", self._handle, _ffi.number(to, "to"), force)
 
-    def reconfigure(self, loglet_type: str = "", *, reason: str = "", allow_fewer_copies: bool = False) -> None:
+    trim = blocking(trim_async)
+
+    def reconfigure_async(self, loglet_type: str = "", *, reason: str = "",
+                          allow_fewer_copies: bool = False) -> Pending[None]:
         """Swaps the log live to another loglet type, or to a new segment of its type.
 
         A swap that lowers the write quorum needs `allow_fewer_copies`.
         """
         call = "begin_force_reconfigure" if allow_fewer_copies else "begin_reconfigure"
-        self._session.call(nothing, call, self._handle,
-                           _ffi.text(loglet_type, "the loglet type"), _ffi.text(reason, "the reason"))
+        return self._session.begin(nothing, call, self._handle,
+                                   _ffi.text(loglet_type, "the loglet type"), _ffi.text(reason, "the reason"))
 
-    def set_retention(self, *, keep_for: float | None = None, keep_bytes: int | None = None) -> None:
+    reconfigure = blocking(reconfigure_async)
+
+    def set_retention_async(self, *, keep_for: float | None = None, keep_bytes: int | None = None) -> Pending[None]:
         """Trims records after `keep_for` seconds, or beyond `keep_bytes`. None means no limit."""
-        self._session.call(nothing, "set_retention", self._handle,
-                           0 if keep_for is None else _ffi.span(keep_for, "keep_for"),
-                           0 if keep_bytes is None else _ffi.number(keep_bytes, "keep_bytes", 1))
+        return self._session.begin(nothing, "set_retention", self._handle,
+                                   0 if keep_for is None else _ffi.span(keep_for, "keep_for"),
+                                   0 if keep_bytes is None else _ffi.number(keep_bytes, "keep_bytes", 1))
 
-    def lsn_at(self, unix_time: float) -> int:
+    set_retention = blocking(set_retention_async)
+
+    def lsn_at_async(self, unix_time: float) -> Pending[int]:
         """Where to read from to see all records appended since then. It may be early."""
-        return self._session.call(lsn_of, "lsn_at", self._handle, _ffi.span(unix_time, "unix_time"))
+        return self._session.begin(lsn_of, "lsn_at", self._handle, _ffi.span(unix_time, "unix_time"))
 
-    def set_archive(self, store: str, *, every: float = 60, local_for: float = 3600,
-                    local_bytes: int | None = None, history: float = 7 * 86400) -> None:
+    lsn_at = blocking(lsn_at_async)
+
+    def set_archive_async(self, store: str, *, every: float = 60, local_for: float = 3600,
+                          local_bytes: int | None = None, history: float = 7 * 86400) -> Pending[None]:
         """As 'vlog archive on'. Durations are in seconds, and math.inf means forever."""
         options = _ffi.ArchiveOptions(
             store=_ffi.text(store, "the store"), every_ms=_ffi.span(every, "every"),
             local_for_ms=_ffi.span(local_for, "local_for"), history_ms=_ffi.span(history, "history"),
             local_bytes=0 if local_bytes is None else _ffi.number(local_bytes, "local_bytes", 1))
-        self._session.call(nothing, "set_archive", self._handle, ctypes.byref(options))
+        return self._session.begin(nothing, "set_archive", self._handle, ctypes.byref(options))
 
-    def archive_now(self) -> int:
+    set_archive = blocking(set_archive_async)
+
+    def archive_now_async(self) -> Pending[int]:
         """Returns the tail once all records below it are in the store."""
-        return self._session.call(lsn_of, "archive_now", self._handle)
+        return self._session.begin(lsn_of, "archive_now", self._handle)
 
-    def consumer(self, name: str, *, to: "Log | str | None" = None, batch: int = 1,
-                 tries: int | None = None, lease: float = 10, start: Cursor | None = None,
-                 until_tail: bool = False) -> Consumer:
+    archive_now = blocking(archive_now_async)
+
+    def consumer_async(self, name: str, *, to: "Log | str | None" = None, batch: int = 1,
+                       tries: int | None = None, lease: float = 10, start: Cursor | None = None,
+                       until_tail: bool = False, timeout: float | None = None) -> Pending[Consumer]:
         """Opens the consumer `name`, which is created at `start` (the trim point) if it is new.
 
-        After `tries` failures a record goes to the log LOG.dead.NAME; None retries for ever.
+        After `tries` failures a record goes to the log LOG.dead.NAME; None retries forever. A handler
+        that takes longer than `timeout` has failed its try, and the lease goes to a standby.
         """
         if isinstance(to, Log) and to._session is not self._session:
             raise _errors.invalid("the output log must belong to the same store")
@@ -197,61 +232,43 @@ class Log:
             batch=_ffi.number(batch, "batch", 1, 1_000_000),
             tries=0 if tries is None else _ffi.number(tries, "tries", 1, 2**32 - 1),
             lease_ms=max(1, _ffi.millis(lease, "lease")),
+            timeout_ms=0 if timeout is None else _ffi.span(timeout, "timeout"),
             flags=(_UNTIL_TAIL if until_tail else 0) | (0 if start is None else _START_AT))
-        handle = self._session.call(handle_of, "consumer_open", self._handle, ctypes.byref(options))
-        return Consumer(self._session, handle)
+        return self._session.begin(lambda result: Consumer(self._session, handle_of(result), bool(output), timeout),
+                                   "consumer_open", self._handle, ctypes.byref(options))
 
-    def consume(self, name: str, handler: Callable[[Delivery], Iterable[Data] | None], *,
-                to: "Log | str | None" = None, batch: int = 1, tries: int | None = None,
-                lease: float = 10, start: Cursor | None = None, until_tail: bool = False) -> None:
-        """Calls `handler` for each record, until the consumer's end or until the store is closed.
+    consumer = blocking(consumer_async)
 
-        An exception is logged and counts as a failed try. With `to`, the records that the handler
-        returns are appended there exactly once. The cursor is stored after each `batch` records.
-        """
-        if not callable(handler):
-            raise TypeError("the handler must be a function of one record")
+    def consume(self, name: str, handler: Handler, *, to: "Log | str | None" = None, batch: int = 1,
+                tries: int | None = None, lease: float = 10, start: Cursor | None = None,
+                until_tail: bool = False, timeout: float | None = None) -> None:
+        """Opens a consumer, calls Consumer.run() and closes it."""
+        check_handler(handler)
         with self.consumer(name, to=to, batch=batch, tries=tries, lease=lease, start=start,
-                           until_tail=until_tail) as consumer, suppress(_errors.Closed):
-            while deliveries := consumer.next():
-                _handle(consumer, deliveries, handler, wants_outputs=bool(to))
+                           until_tail=until_tail, timeout=timeout) as consumer:
+            consumer.run(handler)
 
-    def consumers(self) -> list[ConsumerInfo]:
-        listed = self._session.call(json_of, "consumer_list", self._handle)
-        return [ConsumerInfo(*(each[field] for field in ConsumerInfo._fields)) for each in listed]
+    async def consume_async(self, name: str, handler: AsyncHandler, *, to: "Log | str | None" = None, batch: int = 1,
+                            tries: int | None = None, lease: float = 10, start: Cursor | None = None,
+                            until_tail: bool = False, timeout: float | None = None) -> None:
+        check_handler(handler)
+        async with await self.consumer_async(name, to=to, batch=batch, tries=tries, lease=lease, start=start,
+                                             until_tail=until_tail, timeout=timeout) as consumer:
+            await consumer.run_async(handler)
 
-    def seek_consumer(self, name: str, to: Cursor) -> int:
+    def consumers_async(self) -> Pending[list[ConsumerInfo]]:
+        return self._session.begin(_consumers, "consumer_list", self._handle)
+
+    consumers = blocking(consumers_async)
+
+    def seek_consumer_async(self, name: str, to: Cursor) -> Pending[int]:
         """Sets the cursor and returns it. A running consumer follows."""
-        return self._session.call(lsn_of, "consumer_seek", self._handle,
-                                  _ffi.text(name, "a consumer's name"), _cursor(to))
+        return self._session.begin(lsn_of, "consumer_seek", self._handle,
+                                   _ffi.text(name, "a consumer's name"), _cursor(to))
 
-    def delete_consumer(self, name: str) -> None:
-        self._session.call(nothing, "consumer_delete", self._handle, _ffi.text(name, "a consumer's name"))
+    seek_consumer = blocking(seek_consumer_async)
 
+    def delete_consumer_async(self, name: str) -> Pending[None]:
+        return self._session.begin(nothing, "consumer_delete", self._handle, _ffi.text(name, "a consumer's name"))
 
-def _handle(consumer: Consumer, deliveries: list[Delivery],
-            handler: Callable[[Delivery], Iterable[Data] | None], wants_outputs: bool) -> None:
-    """A handler of the wrong shape raises here, because no retry would help."""
-    outputs: list[Data] = []
-    for delivery in deliveries:
-        try:
-            returned = handler(delivery)
-            if inspect.isgenerator(returned):
-                returned = list(returned)
-        except Exception as error:
-            logging.getLogger("virtuallog").warning("%s: try %d failed", delivery.key, delivery.attempt,
-                                                    exc_info=True)
-            consumer.fail(f"{type(error).__name__}: {error}")
-            return
-        if returned is None:
-            continue
-        if type(returned) is not list and (inspect.isawaitable(returned) or inspect.isasyncgen(returned)):
-            raise TypeError("the handler returned an awaitable, which would never run; call "
-                            "asyncio.run() in a plain function")
-        if wants_outputs and isinstance(returned, (bytes, bytearray, memoryview, str)):
-            raise TypeError("the handler must return a list of records; write [record]")
-        if wants_outputs:
-            outputs += returned
-        elif isinstance(returned, list) and returned and isinstance(returned[0], bytes):
-            raise TypeError("the handler returned records, but there is no output log; pass `to`")
-    consumer.ack(outputs)
+    delete_consumer = blocking(delete_consumer_async)

@@ -1,22 +1,35 @@
 """Operations in flight, and the lifetime of the C library's handles."""
 
 import asyncio
+import concurrent.futures
 import ctypes
+import functools
+import itertools
 import json
 import os
+import sys
 import threading
 import time
 import weakref
-from collections.abc import Callable, Generator
-from contextlib import suppress
-from typing import Any, Generic, TypeVar
+from collections.abc import Callable, Generator, Iterator
+from contextlib import contextmanager, suppress
+from typing import Any, Concatenate, Generic, ParamSpec, Protocol, TypeVar
 
 from . import _errors, _ffi
 
 T = TypeVar("T")
+P = ParamSpec("P")
 
 SLICE_MS = 50  # Python runs signal handlers only between two waits in C.
 INTERRUPTED_WAIT = 1.0  # how long closing waits after Ctrl-C, in seconds
+
+
+def interrupted() -> bool:
+    """Whether Ctrl-C is unwinding this thread."""
+    error = sys.exc_info()[1]
+    while error is not None and not isinstance(error, KeyboardInterrupt):
+        error = error.__context__
+    return error is not None
 
 
 class Session:
@@ -25,7 +38,10 @@ class Session:
     def __init__(self) -> None:
         self.lib = _ffi.library()
         self.pid = os.getpid()
-        self.interrupted = False  # some call was given up, and may never end
+        self.handling: dict[Callable[[], None], int] = {}  # the stop() of each consumer in a handler, and its thread
+        self.deferred: dict[int, list[Callable[[], None]]] = {}  # by thread
+        self.on_close: set[Callable[[], None]] = set()
+        self.closed = False
         self.callback_threads: set[int] = set()
         self.kept: set[object] = set()  # what the library may call until the store is closed
 
@@ -41,15 +57,32 @@ class Session:
 
     def begin(self, convert: Callable[[_ffi.Result], T], name: str, *arguments: object) -> "Pending[T]":
         self.check_process()
-        return Pending(self, getattr(self.lib, "vlog_" + name)(*arguments), convert)
+        return Pending(self, getattr(self.lib, "vlog_" + name)(*arguments), convert, name)
 
     def call(self, convert: Callable[[_ffi.Result], T], name: str, *arguments: object) -> T:
         self.check_may_wait()
-        pending = self.begin(convert, name, *arguments)
+        return self.begin(convert, name, *arguments)._finish()
+
+    @contextmanager
+    def in_handler(self, stop: Callable[[], None]) -> Iterator[None]:
+        """Surrounds the handling of a delivery, which a close() on the same thread cannot wait for."""
+        thread = self.handling[stop] = threading.get_ident()
         try:
-            return pending.result()
+            yield
         finally:
-            pending._give_up(in_background=name.startswith("store_"))
+            del self.handling[stop]
+            for close in self.deferred.pop(thread, ()):
+                close()
+
+    def defer(self, close: Callable[[], None]) -> bool:
+        """Inside a handler, stops its consumer and postpones `close` until the record is acknowledged."""
+        thread = threading.get_ident()
+        stops = [stop for stop, owner in self.handling.copy().items() if owner == thread]
+        for stop in stops:
+            stop()
+        if stops:
+            self.deferred.setdefault(thread, []).append(close)
+        return bool(stops)
 
     def own(self, owner: object, free: str, *arguments: object) -> None:
         """Calls the C function when `owner` is collected, but not in a child process or at exit."""
@@ -63,9 +96,50 @@ class Session:
             return False
         self.check_may_wait()
         with suppress(_errors.Closed, TimeoutError):
-            self.begin(nothing, name, handle).result(INTERRUPTED_WAIT if self.interrupted else None)
+            self.begin(nothing, name, handle).result(INTERRUPTED_WAIT if interrupted() else None)
             return True
         return False
+
+    async def close_async(self, name: str, handle: int) -> bool:
+        with suppress(_errors.Closed):
+            await self.begin(nothing, name, handle)
+            return True
+        return False
+
+
+class _OfSession(Protocol):
+    _session: Session
+
+
+S = TypeVar("S", bound=_OfSession)
+
+
+def blocking(start: Callable[Concatenate[S, P], "Pending[T]"]) -> Callable[Concatenate[S, P], T]:
+    """The form of an _async method that waits for the result."""
+    @functools.wraps(start)
+    def wait(self: S, /, *arguments: P.args, **keywords: P.kwargs) -> T:
+        self._session.check_may_wait()
+        return start(self, *arguments, **keywords)._finish()
+
+    wait.__name__ = start.__name__.removesuffix("_async")
+    wait.__qualname__ = start.__qualname__.removesuffix("_async")
+    return wait
+
+
+async def on_own_thread(function: Callable[[], None]) -> None:
+    """Unlike asyncio.to_thread(), it neither waits for a free thread of the pool nor holds up the exit."""
+    ended: concurrent.futures.Future[None] = concurrent.futures.Future()
+
+    def run() -> None:
+        try:
+            function()
+            ended.set_result(None)
+        except BaseException as error:
+            ended.set_exception(error)
+
+    ended.set_running_or_notify_cancel()
+    threading.Thread(target=run, daemon=True).start()
+    await asyncio.wrap_future(ended)
 
 
 def nothing(result: _ffi.Result) -> None:
@@ -76,6 +150,10 @@ def lsn_of(result: _ffi.Result) -> int:
     return int(result.lsn)
 
 
+def texts_of(result: _ffi.Result) -> list[str]:
+    return [text.decode(errors="replace") for text in _ffi.unpack(result)]
+
+
 def json_of(result: _ffi.Result) -> Any:
     return json.loads(result.text)
 
@@ -84,11 +162,16 @@ def handle_of(result: _ffi.Result) -> int:
     return int(result.handle)
 
 
+_tags = itertools.count()
+
+
 class Pending(Generic[T]):
     """A call in flight. Wait for it with result(), or await it under asyncio."""
 
-    def __init__(self, session: Session, op: int, convert: Callable[[_ffi.Result], T]) -> None:
+    def __init__(self, session: Session, op: int, convert: Callable[[_ffi.Result], T], name: str = "") -> None:
         self._session = session
+        self._name = name
+        self._tag = next(_tags)
         self._convert = convert
         self._lock = threading.RLock()
         self._outcome: tuple[T] | Exception | None = None
@@ -106,26 +189,34 @@ class Pending(Generic[T]):
             self._wait(timeout)
         if isinstance(self._outcome, tuple):
             return self._outcome[0]
-        raise self._outcome or TimeoutError("the call has not ended yet")
+        raise self._outcome or TimeoutError("the call is still in flight")
 
     def __await__(self) -> Generator[Any, None, T]:
-        if not self.done():
-            yield from _Waker.of_running_loop().wait(self).__await__()
+        try:
+            if not self.done():
+                yield from _Waker.of_running_loop().wait(self).__await__()
+        except asyncio.CancelledError:
+            # These would take records or a lease that nobody receives.
+            if self._name in ("consumer_next", "lease_acquire") and self._outcome is None:
+                self._outcome = _errors.Closed("the call was cancelled")
+                self._give_up()
+            raise
         return self.result()
 
     def __del__(self) -> None:
-        if self._outcome is None:
-            self._give_up(in_background=False)
+        self._give_up()
+
+    def _finish(self) -> T:
+        try:
+            return self.result()
+        finally:
+            self._give_up()
 
     def _wait(self, timeout: float | None) -> None:
         deadline = None if timeout is None else time.monotonic() + _ffi.millis(timeout, "timeout") / 1000
-        try:
-            while not self._poll(SLICE_MS if deadline is None else _slice_before(deadline)):
-                if deadline is not None and time.monotonic() >= deadline:
-                    return
-        except BaseException:
-            self._session.interrupted = True
-            raise
+        while not self._poll(SLICE_MS if deadline is None else _slice_before(deadline)):
+            if deadline is not None and time.monotonic() >= deadline:
+                return
 
     def _poll(self, wait_ms: int) -> bool:
         with self._lock:
@@ -140,7 +231,7 @@ class Pending(Generic[T]):
             if code == 0:
                 try:
                     self._outcome = (self._convert(result.contents),)
-                except _errors.Error as raised:
+                except Exception as raised:
                     self._outcome = raised
             else:
                 conflict = code == _errors.ABORTED and result.contents.lsn != _ffi.ANYWHERE
@@ -150,17 +241,18 @@ class Pending(Generic[T]):
             lib.vlog_op_free(op)
             return True
 
-    def _notify(self, fd: int) -> None:
+    def _notify(self, queue: int) -> None:
         with self._lock:
-            self._session.lib.vlog_op_notify(self._op, fd)
+            if self._session.lib.vlog_queue_add(queue, self._op, self._tag) != 0:
+                raise MemoryError
 
-    def _give_up(self, in_background: bool) -> None:
+    def _give_up(self) -> None:
         """Freeing the opening or closing of a store can wait for the disk."""
         op, self._op = self._op, 0
         if not op or os.getpid() != self._session.pid:
             return
         with suppress(RuntimeError):  # no new thread while the interpreter exits
-            if in_background:
+            if self._name in ("store_open", "store_connect", "store_member", "store_close"):
                 return threading.Thread(target=self._session.lib.vlog_op_free, args=(op,)).start()
         self._session.lib.vlog_op_free(op)
 
@@ -170,14 +262,19 @@ def _slice_before(deadline: float) -> int:
 
 
 class _Waker:
-    """The one pipe through which operations wake an event loop, while it awaits any."""
+    """The completion queue through which operations wake an event loop, while it awaits any."""
 
     _of_loop: dict[asyncio.AbstractEventLoop, "_Waker"] = {}
 
     def __init__(self, loop: asyncio.AbstractEventLoop) -> None:
         self._loop = loop
-        self._fd, self._write_end = os.pipe2(os.O_NONBLOCK | os.O_CLOEXEC)
-        self._waiting: dict[Pending[Any], list[asyncio.Future[None]]] = {}
+        self._lib = _ffi.library()
+        self._queue = self._lib.vlog_queue_new()
+        if not self._queue:
+            raise _errors.OutcomeUnknown("the call cannot be awaited, because no file descriptor is left")
+        self._fd = self._lib.vlog_queue_fd(self._queue)
+        self._ended = (ctypes.c_uint64 * 1024)()
+        self._waiting: dict[int, set[asyncio.Future[None]]] = {}
         loop.add_reader(self._fd, self._wake)
 
     @classmethod
@@ -189,10 +286,10 @@ class _Waker:
 
     async def wait(self, pending: Pending[Any]) -> None:
         future = self._loop.create_future()
-        futures = self._waiting.setdefault(pending, [])
-        futures.append(future)
+        futures = self._waiting.setdefault(pending._tag, set())
+        futures.add(future)
         try:
-            pending._notify(self._write_end)
+            pending._notify(self._queue)
             await future
         finally:
             futures.remove(future)
@@ -200,19 +297,15 @@ class _Waker:
                 self._forget(pending)
 
     def _forget(self, pending: Pending[Any]) -> None:
-        pending._notify(-1)
-        pending._session.interrupted |= not pending.done()
-        del self._waiting[pending]
+        del self._waiting[pending._tag]
         if not self._waiting:
             del self._of_loop[self._loop]
             self._loop.remove_reader(self._fd)
-            os.close(self._fd)
-            os.close(self._write_end)
+            self._lib.vlog_queue_free(self._queue)
 
     def _wake(self) -> None:
-        with suppress(BlockingIOError):
-            os.read(self._fd, 1 << 16)
-        for pending, futures in self._waiting.items():
-            for future in futures:
-                if not future.done() and pending.done():
+        count = self._lib.vlog_queue_take(self._queue, self._ended, len(self._ended))
+        for tag in self._ended[:count]:
+            for future in self._waiting.get(tag, ()):
+                if not future.done():
                     future.set_result(None)

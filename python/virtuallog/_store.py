@@ -2,19 +2,22 @@
 
 import atexit
 import ctypes
+import functools
 import os
 import sys
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from contextlib import suppress
 from typing import TypeVar
 
 from . import _ffi
-from ._consumer import Lease
-from ._errors import Closed
+from ._cluster import _Operations
+from ._errors import Closed, Error, OutcomeUnknown
 from ._flows import Workflows
+from ._lease import Lease
 from ._log import Log
-from ._pending import INTERRUPTED_WAIT, Session, handle_of, nothing
-from ._replica import Machine, Replica
+from ._pending import (INTERRUPTED_WAIT, P, Pending, Session, blocking, handle_of, interrupted, nothing, on_own_thread,
+                       texts_of)
+from ._replica import Machine, Replica, ReplicaOptions, check_type
 
 M = TypeVar("M", bound=Machine)
 Path = str | os.PathLike[str]
@@ -26,7 +29,7 @@ _REPLACE_DISK = 2
 _open_stores: set["Store"] = set()
 
 
-class Store:
+class Store(_Operations):
     """Logs by name. It stays open until close(), the end of its `with` block, or exit."""
 
     def __init__(self, session: Session, handle: int, timeout: float | None) -> None:
@@ -36,70 +39,127 @@ class Store:
         session.own(self, "store_free", handle)
         _open_stores.add(self)
 
-    def log(self, name: str, *, create: bool = True) -> Log:
+    def log_async(self, name: str, *, create: bool = True) -> Pending[Log]:
         """Without `create`, a missing log raises NotFound."""
-        handle = self._session.call(handle_of, "store_log", self._handle, _ffi.text(name, "a log's name"),
-                                    0 if create else _MUST_EXIST)
-        return Log(self._session, handle, name)
+        return self._session.begin(lambda result: Log(self._session, handle_of(result), name), "store_log",
+                                   self._handle, _ffi.text(name, "a log's name"), 0 if create else _MUST_EXIST)
 
-    def logs(self) -> list[str]:
-        return [name.decode() for name in self._session.call(_ffi.unpack, "store_list", self._handle)]
+    log = blocking(log_async)
 
-    def delete(self, name: str) -> None:
+    def logs_async(self) -> Pending[list[str]]:
+        return self._session.begin(texts_of, "store_list", self._handle)
+
+    logs = blocking(logs_async)
+
+    def delete_async(self, name: str) -> Pending[None]:
         """Deletes a log and its records permanently."""
-        self._session.call(nothing, "store_delete", self._handle, _ffi.text(name, "a log's name"))
+        return self._session.begin(nothing, "store_delete", self._handle, _ffi.text(name, "a log's name"))
 
-    def replica(self, log: str, machine: M) -> Replica[M]:
+    delete = blocking(delete_async)
+
+    def replica(self, log: str, machine: M, options: ReplicaOptions | None = None) -> Replica[M]:
         """Returns when `machine`, a new object, has caught up with the log."""
-        if not isinstance(machine, Machine):
-            raise TypeError("the machine must be an instance of a subclass of virtuallog.Machine")
+        check_type(machine)
         opened = self.log(log)
-        return Replica(self._session, opened._handle, machine)
+        return Replica(self._session, opened._handle, machine, options)._open()._finish()
+
+    async def replica_async(self, log: str, machine: M, options: ReplicaOptions | None = None) -> Replica[M]:
+        check_type(machine)
+        opened = await self.log_async(log)
+        return await Replica(self._session, opened._handle, machine, options)._open()
 
     def lease(self, name: str, *, length: float = 10) -> Lease:
         """A lease that at most one process holds at a time; `with` acquires and releases it."""
         arguments = (_ffi.text(name, "a lease's name"), max(1, _ffi.millis(length, "length")))
         return Lease(self._session,
-                     lambda: self._session.call(handle_of, "lease_open", self._handle, *arguments))
+                     lambda: self._session.begin(handle_of, "lease_open", self._handle, *arguments))
 
     def workflows(self, log: str) -> Workflows:
         """The workflows of a log, which is created if it is missing. Open them once and keep them."""
         opened = self.log(log)
         return Workflows(self._session, self._session.call(handle_of, "flows_open", opened._handle))
 
+    async def workflows_async(self, log: str) -> Workflows:
+        opened = await self.log_async(log)
+        return Workflows(self._session, await self._session.begin(handle_of, "flows_open", opened._handle))
+
     def wait(self) -> None:
-        """Waits until the store is closed. Raises the error of a member's node if that fails."""
+        """Waits until the store is closed. Raises the error of a member's node, or of a replica that has stopped."""
         self._session.check_process()
         with suppress(Closed):
             self._session.call(nothing, "store_wait", self._handle)
 
-    def close(self) -> None:
-        """Closes replicas, releases leases, and waits for the calls in flight.
+    async def wait_async(self) -> None:
+        self._session.check_process()
+        with suppress(Closed):
+            await self._session.begin(nothing, "store_wait", self._handle)
 
-        It waits at most for the store's timeout, and for one second if a call was interrupted.
+    def close(self, timeout: float | None = None) -> None:
+        """Lets running handlers and steps finish, waits for the writes in flight, and releases the leases.
+
+        It takes at most `timeout`, or else the store's, and one second during Ctrl-C. It raises OutcomeUnknown
+        if it abandons writes. On the thread of a running handler, it takes effect when that has returned.
         """
         session = self._session
-        if os.getpid() != session.pid:
+        usual = INTERRUPTED_WAIT if interrupted() else self._timeout
+        wait = _ffi.millis(usual if timeout is None else timeout, "timeout")
+        if os.getpid() != session.pid or session.defer(lambda: self.close(timeout)):
             return
-        wait = _ffi.millis(INTERRUPTED_WAIT if session.interrupted else self._timeout, "timeout")
-        with suppress(Closed):  # calls in flight were given up
+        session.check_may_wait()
+        try:
             session.call(nothing, "store_close", self._handle, wait)
-        session.kept.clear()
+        except Error as error:
+            self._closed()
+            if not isinstance(error, Closed):  # only calls without effects were given up
+                raise
+        self._closed()
+
+    def _closed(self) -> None:
+        self._session.closed = True
+        self._session.kept.clear()
+        for wake in list(self._session.on_close):
+            wake()
         _open_stores.discard(self)
+
+    async def close_async(self, timeout: float | None = None) -> None:
+        """As close(). It waits for the handlers of other tasks, so call close() inside a handler."""
+        await on_own_thread(lambda: self.close(timeout))
 
     def __enter__(self) -> "Store":
         return self
 
     def __exit__(self, kind: type[BaseException] | None, *rest: object) -> None:
-        self._session.interrupted |= kind is not None and not issubclass(kind, Exception)
-        self.close()
+        with _not_hiding(kind):
+            self.close()
+
+    async def __aenter__(self) -> "Store":
+        return self
+
+    async def __aexit__(self, kind: type[BaseException] | None, *rest: object) -> None:
+        with _not_hiding(kind):
+            await self.close_async()
 
 
-def _start(function: str, where: object, timeout: float | None, **options: object) -> Store:
+def _not_hiding(kind: type[BaseException] | None) -> suppress:
+    """Abandoned writes are also logged, so they need not replace the error that ends a block."""
+    return suppress() if kind is None or kind is SystemExit else suppress(OutcomeUnknown)
+
+
+def _start(function: str, where: object, timeout: float | None, **options: object) -> Pending[Store]:
     timeout_ms = 0 if timeout is None else max(1, _ffi.millis(timeout, "timeout"))
     session = Session()
     struct = _ffi.StoreOptions(timeout_ms=timeout_ms, **options)
-    return Store(session, session.call(handle_of, function, where, ctypes.byref(struct)), timeout)
+    return session.begin(lambda result: Store(session, handle_of(result), timeout), function, where,
+                         ctypes.byref(struct))
+
+
+def _opener(start: Callable[P, Pending[Store]]) -> Callable[P, Store]:
+    @functools.wraps(start)
+    def wait(*arguments: P.args, **keywords: P.kwargs) -> Store:
+        return start(*arguments, **keywords)._finish()
+
+    wait.__name__ = wait.__qualname__ = start.__name__.removesuffix("_async")
+    return wait
 
 
 def _credentials(certificates: Path | None, client_name: str | None) -> dict[str, bytes | None]:
@@ -107,14 +167,14 @@ def _credentials(certificates: Path | None, client_name: str | None) -> dict[str
             "client_name": None if client_name is None else _ffi.text(client_name, "client_name")}
 
 
-def open(directory: Path, *, timeout: float | None = None, segment_bytes: int = 64 << 20) -> Store:
+def open_async(directory: Path, *, timeout: float | None = None, segment_bytes: int = 64 << 20) -> Pending[Store]:
     """The logs of a directory, which is created if it is missing. One process at a time opens it."""
     return _start("store_open", _ffi.path(directory, "the directory"), timeout,
                   segment_bytes=_ffi.number(segment_bytes, "segment_bytes", least=1))
 
 
-def connect(nodes: str, *, certificates: Path | None = None, client_name: str | None = None,
-            timeout: float | None = None, engine_config: Path | None = None) -> Store:
+def connect_async(nodes: str, *, certificates: Path | None = None, client_name: str | None = None,
+                  timeout: float | None = None, engine_config: Path | None = None) -> Pending[Store]:
     """The logs of the cluster at "HOST:PORT,HOST:PORT", or of the engine at "etcd://..." or "zk://...".
 
     The credentials default to $VLOG_CERTS, $VLOG_AS and $VLOG_ENGINE_CONFIG. `timeout` bounds each call
@@ -125,9 +185,9 @@ def connect(nodes: str, *, certificates: Path | None = None, client_name: str | 
                   **_credentials(certificates, client_name))
 
 
-def member(id: int, peers: str, directory: Path, *, init: bool = False, replace_disk: bool = False,
-           certificates: Path | None = None, client_name: str | None = None, http: str = "",
-           settings: Mapping[str, str | int] | None = None, timeout: float | None = None) -> Store:
+def member_async(id: int, peers: str, directory: Path, *, init: bool = False, replace_disk: bool = False,
+                 certificates: Path | None = None, client_name: str | None = None, http: str = "",
+                 settings: Mapping[str, str | int] | None = None, timeout: float | None = None) -> Pending[Store]:
     """Runs node `id` of "1=a:7400,2=b:7400,3=c:7400" in this process, and returns when it serves.
 
     An empty directory needs `init` on the node's first start, or `replace_disk` after a lost disk.
@@ -144,9 +204,19 @@ def member(id: int, peers: str, directory: Path, *, init: bool = False, replace_
                   **_credentials(certificates, client_name))
 
 
+open = _opener(open_async)
+connect = _opener(connect_async)
+member = _opener(member_async)
+
+
 @atexit.register
 def _close_all() -> None:
-    interrupted = isinstance(getattr(sys, "last_value", None), KeyboardInterrupt)
+    ctrl_c = isinstance(getattr(sys, "last_value", None), KeyboardInterrupt)
     for store in list(_open_stores):
-        store._session.interrupted |= interrupted  # other threads may have calls in flight
-        store.close()
+        store._session.handling.clear()  # a task that is still in a handler will not return
+        try:
+            store.close(INTERRUPTED_WAIT if ctrl_c else None)
+        except OutcomeUnknown:
+            pass  # the library has logged it
+        except Error as error:
+            _ffi.logger.error("closing a store at exit failed: %s", error)

@@ -102,7 +102,10 @@ uint64_t Nanos(Instant at, Instant began) { return static_cast<uint64_t>((at - b
 
 Instant After(uint64_t nanos) { return Instant(Duration(static_cast<int64_t>(nanos))); }
 
-Status Malformed() { return absl::InvalidArgumentError("malformed request of a client"); }
+Status Malformed() {
+  return WithCauses(absl::InvalidArgumentError("malformed request of a client"),
+                    kCauseMalformedRequest);
+}
 
 }  // namespace
 

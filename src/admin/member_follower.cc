@@ -95,6 +95,25 @@ Task<void> MemberFollower::CheckAddress(std::shared_ptr<MemberFollower> self, No
   for (int round = 0; answers == 0 && round < 2; ++round) co_await Refresh(self);
 }
 
+Task<Status> MemberFollower::Introduce(std::shared_ptr<MemberFollower> self, NodeId node,
+                                       env::Address address) {
+  Instant deadline =
+      self->env_.scheduler().Now() + self->peers_->round_trip().Nested(kMembersTimeout);
+  std::vector<env::Address> one(1, address);
+  StatusOr<SeedAnswer> found =
+      co_await AskSeeds(self->env_, self->peers_->identity(), std::move(one), deadline);
+  VLOG_CO_RETURN_IF_ERROR(found);
+  if (found->node != node) {
+    co_return absl::InvalidArgumentError(
+        absl::StrCat(address.ToString(), " is the address of node ", found->node.value(),
+                     ", not of node ", node.value()));
+  }
+  Members known = self->members_;
+  known.nodes[node] = found->members.nodes[node];
+  if (self->peers_ != nullptr) self->TakeMembers(known);
+  co_return absl::OkStatus();
+}
+
 std::vector<NodeId> MemberFollower::Unreachable() const {
   std::vector<NodeId> nodes = peers_->Nodes();
   std::erase_if(nodes,

@@ -27,6 +27,9 @@ class MemberFollower {
   static Task<void> Refresh(std::shared_ptr<MemberFollower> self);
   // Finds out whether `node`, which has answered at a seed, can also be reached where it says.
   static Task<void> CheckAddress(std::shared_ptr<MemberFollower> self, NodeId node);
+  // See NodeClient.
+  static Task<Status> Introduce(std::shared_ptr<MemberFollower> self, NodeId node,
+                                env::Address address);
   void Stop();
 
   const Members& members() const { return members_; }

@@ -70,6 +70,10 @@ const Members& NodeClient::members() const { return follower_->members(); }
 
 Task<void> NodeClient::Refresh() { return MemberFollower::Refresh(follower_); }
 
+Task<Status> NodeClient::Introduce(NodeId node, env::Address address) {
+  return MemberFollower::Introduce(follower_, node, std::move(address));
+}
+
 void NodeClient::OnLost(std::function<void(const Status&)> lost) {
   follower_->OnLost(std::move(lost));
 }

@@ -40,10 +40,12 @@ class NodeClient {
   // The status of one node. REQUIRES: FindMembers() was OK. Errors as AskStatus().
   Task<StatusOr<NodeStatus>> StatusOf(NodeId node, Instant deadline);
 
-  // The members as they are known now. The three below REQUIRE: FindMembers() was OK.
+  // The members as they are known now. The four below REQUIRE: FindMembers() was OK.
   const Members& members() const;
   // Asks for them now, rather than within a minute or after the next failure.
   Task<void> Refresh();
+  // Makes a node known to this client that has started at `address` and is not a member yet.
+  Task<Status> Introduce(NodeId node, env::Address address);
   // `lost` is called once, with kDataLoss, if a majority of the voters turns out to be rolled back
   // or to belong to another incarnation of the cluster. No connection is made after that.
   void OnLost(std::function<void(const Status&)> lost);

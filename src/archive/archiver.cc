@@ -322,7 +322,9 @@ class StoreArchiver final : public keep::Archiver {
     StatusOr<std::shared_ptr<ObjectStore>> store = Find(store_name);
     VLOG_CO_RETURN_IF_ERROR(store);
     StatusOr<Listing> names = co_await (*store)->List(std::string());
-    if (!names.ok()) co_return Annotate(names.status(), "store '" + store_name + "'");
+    if (!names.ok())
+      co_return WithCauses(Annotate(names.status(), "store '" + store_name + "'"),
+                           kCauseObjectStore);
     KeepReply reply;
     for (const auto& entry : *names) {
       const std::string& name = entry.first;

@@ -100,8 +100,9 @@ Task<ColdReader::Loaded> ColdReader::Fetch(std::shared_ptr<Table> table, pb::Fil
   uint64_t size = group ? group->size() : file.index_size();
   StatusOr<Bytes> data = co_await table->Get(file.path(), offset, size);
   if (!data.ok()) {
-    co_return Annotate(data.status(),
-                       absl::StrCat("records [", file.begin(), ", ", file.end(), ")"));
+    co_return WithCauses(
+        Annotate(data.status(), absl::StrCat("records [", file.begin(), ", ", file.end(), ")")),
+        kCauseArchivedRecords);
   }
   auto decode = [file, group, data = *std::move(data)](size_t) {
     return Decode(file, group, data);

@@ -71,8 +71,9 @@ Task<StatusOr<bool>> FileSurvey::Step() {
     co_return file.status();
   } else if (begin >= corrupt_from_) {
     corrupt_from_ = begin;
-    lost_end_ = Annotate(table_->Corrupt(file.status(), path),
-                         absl::StrCat("records from LSN ", begin, " on"));
+    lost_end_ = WithCauses(Annotate(table_->Corrupt(file.status(), path),
+                                    absl::StrCat("records from LSN ", begin, " on")),
+                           kCauseArchivedRecords);
   }
   co_return true;
 }

@@ -31,7 +31,8 @@ Task<Status> Restoration::OpenSource() {
   if (!listed.ok() || read.ok() || repairs()) co_return listed;
   bool unfinished = false;
   if (absl::IsNotFound(read) && !chain_) unfinished = co_await source_->IsUnfinished();
-  if (unfinished) co_return absl::NotFoundError(virtuallog::kUnfinishedTable);
+  if (unfinished)
+    co_return WithCauses(absl::NotFoundError(virtuallog::kUnfinishedTable), kCauseUnfinishedTable);
   if (survey_->files_to_read() == 0) co_return read;
   if (chain_) co_return absl::OkStatus();
   if (!request_.force)
@@ -157,8 +158,9 @@ Status Restoration::ChooseFiles() {
   for (const pb::File& file : survey_->state().files()) {
     if (std::max(file.begin(), next) >= std::min(file.end(), commit_.end())) continue;
     if (survey_->IsMissing(file) && !request_.force)
-      return Annotate(source_->Missing(file.path()),
-                      "records " + RangeText(file.begin(), file.end()));
+      return WithCauses(
+          Annotate(source_->Missing(file.path()), "records " + RangeText(file.begin(), file.end())),
+          kCauseArchivedRecords);
     if (file.begin() <= commit_.begin()) commit_.clear_files();
     if (file.begin() > next) AddGap(next, file.begin());
     next = (*commit_.add_files() = file).end();

@@ -40,7 +40,7 @@ virtuallog::ArchivedRange Table::Describe(const pb::File& file) const {
 Status Table::InStore(const Status& status) const {
   // The caller's own permissions are not meant.
   if (absl::IsPermissionDenied(status)) return InStore(absl::UnavailableError(Message(status)));
-  return Annotate(status, "store '" + store_name_ + "'");
+  return WithCauses(Annotate(status, "store '" + store_name_ + "'"), kCauseObjectStore);
 }
 
 Status Table::Missing(const std::string& object) const {
@@ -53,8 +53,9 @@ Status Table::Corrupt(const Status& status, const std::string& object) const {
 
 Status Table::Corrupt(const Status& status, const pb::File& file) const {
   if (!absl::IsDataLoss(status)) return status;
-  return Annotate(Corrupt(status, file.path()),
-                  absl::StrCat("records [", file.begin(), ", ", file.end(), ")"));
+  return WithCauses(Annotate(Corrupt(status, file.path()),
+                             absl::StrCat("records [", file.begin(), ", ", file.end(), ")")),
+                    kCauseArchivedRecords);
 }
 
 Task<Status> Table::Mark() {
@@ -99,7 +100,9 @@ Task<StatusOr<Bytes>> Table::GetFile(pb::File file) {
   // One byte more shows a file that has grown.
   StatusOr<Bytes> data = co_await Get(file.path(), 0, file.size() + 1);
   if (!absl::IsDataLoss(data.status())) co_return data;
-  co_return Annotate(data.status(), absl::StrCat("records [", file.begin(), ", ", file.end(), ")"));
+  co_return WithCauses(
+      Annotate(data.status(), absl::StrCat("records [", file.begin(), ", ", file.end(), ")")),
+      kCauseArchivedRecords);
 }
 
 Task<Status> Table::CheckFile(pb::File file) {

@@ -44,8 +44,9 @@ Task<Status> CheckFilesExist(std::shared_ptr<Table> table, Lsn from) {
           absl::DataLossError(absl::StrCat("it has ", size, " bytes instead of ", file.size())),
           file);
     }
-    co_return Annotate(table->Missing(file.path()),
-                       absl::StrCat("records [", file.begin(), ", ", file.end(), ")"));
+    co_return WithCauses(Annotate(table->Missing(file.path()),
+                                  absl::StrCat("records [", file.begin(), ", ", file.end(), ")")),
+                         kCauseArchivedRecords);
   }
   co_return absl::OkStatus();
 }

@@ -30,10 +30,26 @@ inline std::string Message(const Status& status) {
   return std::string(status.message().data(), status.message().size());
 }
 
-// `status` with `context: ` put before its message.
+// A payload that tells errors of one code apart, so that no caller depends on their wording. The
+// bits are sent to peers.
+enum ErrorCause : uint32_t {
+  kCauseUnknownMethod = 1,
+  kCauseMalformedRequest = 2,
+  kCauseLogExists = 4,
+  kCauseObjectStore = 8,
+  kCauseArchivedRecords = 16,  // a data file of an archive, as opposed to its metadata
+  kCauseUnfinishedTable = 32,
+};
+Status WithCauses(Status status, uint32_t causes);
+uint32_t CausesOf(const Status& status);
+inline bool HasCause(const Status& status, ErrorCause cause) {
+  return (CausesOf(status) & cause) != 0;
+}
+
+// `status` with `context: ` put before its message. Of its payloads, only the causes are kept.
 inline Status Annotate(const Status& status, const std::string& context) {
   if (status.ok()) return status;
-  return Status(status.code(), context + ": " + Message(status));
+  return WithCauses(Status(status.code(), context + ": " + Message(status)), CausesOf(status));
 }
 
 }  // namespace vlog

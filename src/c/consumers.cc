@@ -2,7 +2,9 @@
 #include "c/op.h"
 #include "consume/catalog.h"
 
-struct vlog_consumer : vlog::c::OnLoop {};
+struct vlog_consumer : vlog::c::OnLoop {
+  std::shared_ptr<vlog::consume::HandlerGate> gate;
+};
 struct vlog_lease : vlog::c::OnLoop {};
 
 namespace vlog::c {
@@ -15,7 +17,8 @@ StatusOr<consume::ConsumerOptions> TakeConsumer(const vlog_consumer_options* giv
   VLOG_RETURN_IF_ERROR(taken);
   if ((taken->flags & ~uint32_t{VLOG_UNTIL_TAIL | VLOG_START_AT}) != 0) return UnknownOption();
   bool starts_at = (taken->flags & VLOG_START_AT) != 0;
-  if (taken->from != 0 && !starts_at) return absl::InvalidArgumentError("from needs VLOG_START_AT");
+  if (taken->from != 0 && !starts_at)
+    return absl::InvalidArgumentError("vlog_consumer_options.from needs the flag VLOG_START_AT");
   consume::ConsumerOptions options;
   options.name = TextOr(taken->name);
   options.to = TextOr(taken->to);
@@ -23,6 +26,7 @@ StatusOr<consume::ConsumerOptions> TakeConsumer(const vlog_consumer_options* giv
   if (taken->batch != 0) options.batch = taken->batch;
   if (taken->lease_ms != 0) options.lease = std::chrono::milliseconds(taken->lease_ms);
   options.tries = taken->tries;
+  options.timeout = std::chrono::milliseconds(std::min<uint64_t>(taken->timeout_ms, UINT32_MAX));
   options.until_tail = (taken->flags & VLOG_UNTIL_TAIL) != 0;
   return options;
 }
@@ -47,8 +51,11 @@ vlog_op* vlog_consumer_open(vlog_log* log, const vlog_consumer_options* options)
     auto make = [loop, session = log->log->session(), taken = *taken](const auto&) {
       return store::OpenConsumer(loop, session->log.name(), taken);
     };
-    return BeginTask<HandleId>(log->log->loop(), Late::kFailed, make,
-                               [loop](HandleId id) { return KeptAs<vlog_consumer>(loop, id); });
+    Op op = OnLog(Late::kFailed, "opening a consumer of log", log);
+    return BeginTask<store::OpenedConsumer>(
+        log->log->loop(), op, make, [loop, name = op.name](const store::OpenedConsumer& opened) {
+          return KeptAs<vlog_consumer>(loop, opened.id, name, opened.gate);
+        });
   });
 }
 
@@ -57,8 +64,8 @@ vlog_op* vlog_consumer_next(vlog_consumer* consumer, uint32_t wait_ms) {
     if (consumer == nullptr) return Missing("consumer");
     StoreLoop* loop = consumer->loop.get();
     HandleId id = consumer->id;
-    auto make = [=](const blocking::CancelFlag& cancel) {
-      return store::NextDelivery(loop, id, WaitOf(wait_ms), cancel);
+    auto make = [=, thread = env::ThisThread()](const blocking::CancelFlag& cancel) {
+      return store::NextDelivery(loop, id, WaitOf(wait_ms), cancel, thread);
     };
     auto convert = [loop, id](store::OwnedDelivery delivery) {
       Outcome outcome = ToOutcome(delivery.first);
@@ -71,7 +78,9 @@ vlog_op* vlog_consumer_next(vlog_consumer* consumer, uint32_t wait_ms) {
       outcome.undo = [loop, id] { store::ReturnDelivery(loop, id); };
       return outcome;
     };
-    return BeginTask<store::OwnedDelivery>(consumer->loop, Late::kNever, make, convert);
+    return BeginTask<store::OwnedDelivery>(
+        consumer->loop, {Late::kWait, "consuming log", consumer->log, WaitOf(wait_ms)}, make,
+        convert);
   });
 }
 
@@ -82,7 +91,7 @@ vlog_op* vlog_consumer_ack(vlog_consumer* consumer, const void* data, const size
     StatusOr<store::Packed> outputs = TakeRecords(data, sizes, count);
     VLOG_RETURN_IF_ERROR(outputs);
     return BeginTask(
-        consumer->loop, Late::kUnknown,
+        consumer->loop, {Late::kUnknown, "storing a consumer's cursor for log", consumer->log},
         [loop = consumer->loop.get(), id = consumer->id, outputs = ToStrings(*outputs)]() mutable {
           return store::AckDelivery(loop, id, std::move(outputs));
         });
@@ -92,10 +101,25 @@ vlog_op* vlog_consumer_ack(vlog_consumer* consumer, const void* data, const size
 vlog_op* vlog_consumer_fail(vlog_consumer* consumer, const char* why) {
   return Guarded([=]() -> StatusOr<vlog_op*> {
     if (consumer == nullptr) return Missing("consumer");
-    return BeginTask(consumer->loop, Late::kUnknown,
+    return BeginTask(consumer->loop,
+                     {Late::kUnknown, "storing a consumer's cursor for log", consumer->log},
                      [loop = consumer->loop.get(), id = consumer->id, error = TextOr(why)] {
                        return store::FailDelivery(loop, id, error);
                      });
+  });
+}
+
+int vlog_consumer_start_record(vlog_consumer* consumer) {
+  return consumer != nullptr && consumer->gate->StartRecord() ? 1 : 0;
+}
+
+vlog_op* vlog_consumer_stop(vlog_consumer* consumer) {
+  return Guarded([=]() -> StatusOr<vlog_op*> {
+    if (consumer == nullptr) return Missing("consumer");
+    consumer->gate->Stop();
+    return BeginTask(
+        consumer->loop, Late::kNever,
+        [loop = consumer->loop.get(), id = consumer->id] { return store::StopConsumer(loop, id); });
   });
 }
 
@@ -109,8 +133,9 @@ vlog_op* vlog_consumer_list(vlog_log* log) {
     auto make = [loop = log->log->loop().get(), session = log->log->session()](const auto&) {
       return consume::ListConsumers(loop->store(), session->log.name());
     };
-    return BeginTask<std::vector<consume::ConsumerInfo>>(log->log->loop(), Late::kFailed, make,
-                                                         OutcomeOfList);
+    return BeginTask<std::vector<consume::ConsumerInfo>>(
+        log->log->loop(), OnLog(Late::kFailed, "listing the consumers of log", log), make,
+        OutcomeOfList);
   });
 }
 
@@ -121,7 +146,8 @@ vlog_op* vlog_consumer_seek(vlog_log* log, const char* name, uint64_t to) {
                  consumer = TextOr(name), to](const auto&) {
       return consume::Seek(loop->store(), {session->log.name(), consumer}, Lsn(to));
     };
-    return BeginTask<Lsn>(log->log->loop(), Late::kUnknown, make, ToOutcome);
+    return BeginTask<Lsn>(log->log->loop(), {Late::kRepeatable, "seeking consumer", TextOr(name)},
+                          make, ToOutcome);
   });
 }
 
@@ -132,7 +158,8 @@ vlog_op* vlog_consumer_delete(vlog_log* log, const char* name) {
                  consumer = TextOr(name)] {
       return consume::DeleteConsumer(loop->store(), {session->log.name(), consumer});
     };
-    return BeginTask(log->log->loop(), Late::kUnknown, make);
+    return BeginTask(log->log->loop(), {Late::kRepeatable, "deleting consumer", TextOr(name)},
+                     make);
   });
 }
 
@@ -145,7 +172,7 @@ vlog_op* vlog_lease_open(vlog_store* store, const char* name, uint32_t lease_ms)
     auto make = [loop, lease = std::string(name), length](const auto&) {
       return store::OpenLease(loop, lease, length);
     };
-    return BeginTask<HandleId>(store->loop, Late::kFailed, make,
+    return BeginTask<HandleId>(store->loop, {Late::kFailed, "opening lease", name}, make,
                                [loop](HandleId id) { return KeptAs<vlog_lease>(loop, id); });
   });
 }

@@ -27,16 +27,17 @@ StatusOr<vlog_op*> BeginOnFlows(vlog_flows* flows, Call call, Convert convert) {
   auto make = [loop = flows->loop.get(), id = flows->id, call](const auto&) {
     return FlowsHandle::With<StatusOr<T>>(loop, id, call);
   };
-  return BeginTask<T>(flows->loop, Late::kNever, std::move(make), convert);
+  return BeginTask<T>(flows->loop, FlowsHandle::OpOf<StatusOr<T>>(), std::move(make), convert);
 }
 
 // The same for a Task<Status>.
 template <typename Call>
 StatusOr<vlog_op*> BeginOnFlows(vlog_flows* flows, Call call) {
   if (flows == nullptr) return Missing("flows");
-  return BeginTask(flows->loop, Late::kNever, [loop = flows->loop.get(), id = flows->id, call] {
-    return FlowsHandle::With<Status>(loop, id, call);
-  });
+  return BeginTask(flows->loop, FlowsHandle::OpOf<Status>(),
+                   [loop = flows->loop.get(), id = flows->id, call] {
+                     return FlowsHandle::With<Status>(loop, id, call);
+                   });
 }
 
 Outcome OutcomeOfFlag(bool flag) { return {.what = flag ? 1 : 0}; }
@@ -66,7 +67,8 @@ vlog_op* vlog_flows_open(vlog_log* log) {
     auto make = [loop, session = log->log->session()](const auto&) {
       return FlowsHandle::Open(loop, session);
     };
-    return BeginTask<HandleId>(log->log->loop(), Late::kFailed, make,
+    return BeginTask<HandleId>(log->log->loop(),
+                               OnLog(Late::kFailed, "opening the workflows of log", log), make,
                                [loop](HandleId id) { return KeptAs<vlog_flows>(loop, id); });
   });
 }
@@ -174,8 +176,8 @@ vlog_op* vlog_worker_next(vlog_worker* worker, uint32_t wait_ms) {
     if (worker == nullptr) return Missing("worker");
     StoreLoop* loop = worker->loop.get();
     HandleId id = worker->id;
-    auto make = [=](const blocking::CancelFlag& cancel) {
-      return WorkerHandle::Next(loop, id, WaitOf(wait_ms), cancel);
+    auto make = [=, thread = env::ThisThread()](const blocking::CancelFlag& cancel) {
+      return WorkerHandle::Next(loop, id, WaitOf(wait_ms), cancel, thread);
     };
     auto convert = [loop, id](const flow::Assignment& task) {
       Outcome outcome = ToOutcome(Lsn(task.ticket));
@@ -220,7 +222,7 @@ vlog_op* vlog_worker_stop(vlog_worker* worker) {
   });
 }
 
-vlog_op* vlog_worker_close(vlog_worker* worker) { return CloseKept(worker); }
+vlog_op* vlog_worker_close(vlog_worker* worker) { return CloseKept(worker, /*at_once=*/true); }
 
 void vlog_worker_free(vlog_worker* worker) { FreeKept(worker); }
 

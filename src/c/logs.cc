@@ -12,7 +12,7 @@ vlog_op* BeginSwap(vlog_log* log, const char* kind, const char* reason, bool for
   return Guarded([=]() -> StatusOr<vlog_op*> {
     if (log == nullptr) return Missing("log");
     return BeginTask(
-        log->log->loop(), Late::kUnknown,
+        log->log->loop(), OnLog(Late::kRepeatable, "reconfiguring log", log),
         [open = &log->log->session()->log, to = TextOr(kind), why = TextOr(reason), force] {
           return force ? open->ForceReconfigure(to, why) : open->Reconfigure(to, why);
         });
@@ -22,16 +22,17 @@ vlog_op* BeginSwap(vlog_log* log, const char* kind, const char* reason, bool for
 struct WriterHandle final : blocking::Handle {
   explicit WriterHandle(std::unique_ptr<virtuallog::Appender> opened)
       : appender(std::move(opened)) {}
-  Task<void> Close() override { return appender->Close(); }
+  Task<void> Close(Instant /*deadline*/) override { return appender->Close(); }
 
   const std::unique_ptr<virtuallog::Appender> appender;
 };
 
-Task<StatusOr<Outcome>> KeepWriter(StoreLoop* loop, virtuallog::Ownership ownership) {
+Task<StatusOr<Outcome>> KeepWriter(StoreLoop* loop, LogSession* session,
+                                   virtuallog::Ownership ownership) {
   StatusOr<HandleId> id =
       co_await loop->Keep(std::make_shared<WriterHandle>(std::move(ownership.appender)));
   VLOG_CO_RETURN_IF_ERROR(id);
-  Outcome outcome = KeptAs<vlog_writer>(loop, *id);
+  Outcome outcome = KeptAs<vlog_writer>(loop, *id, session->log.name());
   outcome.lsn = ownership.token;
   co_return outcome;
 }
@@ -39,7 +40,7 @@ Task<StatusOr<Outcome>> KeepWriter(StoreLoop* loop, virtuallog::Ownership owners
 Task<StatusOr<Outcome>> TakeOver(StoreLoop* loop, LogSession* session, std::string record) {
   StatusOr<virtuallog::Ownership> ownership = co_await session->log.TakeOver(std::move(record));
   VLOG_CO_RETURN_IF_ERROR(ownership);
-  StatusOr<Outcome> kept = co_await KeepWriter(loop, *std::move(ownership));
+  StatusOr<Outcome> kept = co_await KeepWriter(loop, session, *std::move(ownership));
   if (!kept.ok()) co_return absl::UnknownError("the store was closed during the take-over");
   co_return kept;
 }
@@ -77,11 +78,11 @@ void AppendTo(virtuallog::Appender& appender, StoreLoop* loop, const store::Pack
 
 // `call(SharedLog&)` returns a Task<StatusOr<Lsn>>.
 template <typename Call>
-vlog_op* BeginForLsn(vlog_log* log, Late late, Call call) {
+vlog_op* BeginForLsn(vlog_log* log, Late late, const char* doing, Call call) {
   return Guarded([&]() -> StatusOr<vlog_op*> {
     if (log == nullptr) return Missing("log");
     auto make = [session = log->log->session(), call](const auto&) { return call(session->log); };
-    return BeginTask<Lsn>(log->log->loop(), late, make, ToOutcome);
+    return BeginTask<Lsn>(log->log->loop(), OnLog(late, doing, log), make, ToOutcome);
   });
 }
 
@@ -106,7 +107,7 @@ vlog_op* vlog_append_many(vlog_log* log, const void* data, const size_t* sizes, 
     StoreLoop* loop = log->log->loop().get();
     LogSession* session = log->log->session();
     if (at == VLOG_ANYWHERE) {
-      return BeginOp(log->log->loop(), Late::kNever,
+      return BeginOp(log->log->loop(), OnLog(Late::kWrite, "appending to log", log),
                      [loop, session, records = *std::move(records)](const auto& state) {
                        AppendTo(*session->appender, loop, records, state);
                      });
@@ -114,7 +115,8 @@ vlog_op* vlog_append_many(vlog_log* log, const void* data, const size_t* sizes, 
     auto make = [loop, session, at, records = ToStrings(*records)](const auto&) mutable {
       return session->log.AppendAt(Lsn(at), std::move(records), DeadlineOf(loop));
     };
-    return BeginTask<Lsn>(log->log->loop(), Late::kNever, std::move(make), ToOutcome);
+    return BeginTask<Lsn>(log->log->loop(), OnLog(Late::kWrite, "appending to log", log),
+                          std::move(make), ToOutcome);
   });
 }
 
@@ -124,18 +126,19 @@ vlog_op* vlog_next_many(vlog_log* log, uint64_t from, size_t max_bytes, uint32_t
     auto make = [=, session = log->log->session()](const blocking::CancelFlag& cancel) {
       return session->Read(Lsn(from), max_bytes, WaitOf(wait_ms), cancel);
     };
-    Late late = wait_ms == 0 ? Late::kFailed : Late::kNever;
-    return BeginTask<virtuallog::ReadItem>(log->log->loop(), late, make, OutcomeOfRead);
+    return BeginTask<virtuallog::ReadItem>(
+        log->log->loop(), Op::Read(log->log->session()->log.name(), WaitOf(wait_ms)), make,
+        OutcomeOfRead);
   });
 }
 
 vlog_op* vlog_begin_tail(vlog_log* log) {
-  return BeginForLsn(log, Late::kFailed,
+  return BeginForLsn(log, Late::kFailed, "reading the tail of log",
                      [](virtuallog::SharedLog& open) { return open.CheckTail(); });
 }
 
 vlog_op* vlog_begin_trim(vlog_log* log, uint64_t to, int force) {
-  return BeginForLsn(log, Late::kUnknown, [=](virtuallog::SharedLog& open) {
+  return BeginForLsn(log, Late::kRepeatable, "trimming log", [=](virtuallog::SharedLog& open) {
     return force != 0 ? open.ForceTrim(Lsn(to)) : open.Trim(Lsn(to));
   });
 }
@@ -152,15 +155,17 @@ vlog_op* vlog_set_retention(vlog_log* log, uint64_t keep_for_ms, uint64_t keep_b
   return Guarded([=]() -> StatusOr<vlog_op*> {
     if (log == nullptr) return Missing("log");
     virtuallog::Retention retention{SpanOf(keep_for_ms, Duration(0)), keep_bytes};
-    return BeginTask(log->log->loop(), Late::kUnknown, [session = log->log->session(), retention] {
-      return session->log.SetRetention(retention);
-    });
+    return BeginTask(log->log->loop(),
+                     OnLog(Late::kRepeatable, "setting the retention of log", log),
+                     [session = log->log->session(), retention] {
+                       return session->log.SetRetention(retention);
+                     });
   });
 }
 
 vlog_op* vlog_lsn_at(vlog_log* log, uint64_t unix_ms) {
   WallTime time{static_cast<int64_t>(std::min<uint64_t>(unix_ms, INT64_MAX))};
-  return BeginForLsn(log, Late::kFailed,
+  return BeginForLsn(log, Late::kFailed, "finding a time in log",
                      [time](virtuallog::SharedLog& open) { return open.LsnAt(time); });
 }
 
@@ -175,14 +180,14 @@ vlog_op* vlog_set_archive(vlog_log* log, const vlog_archive_options* options) {
     archive = {given->store, SpanOf(given->every_ms, archive.every),
                SpanOf(given->local_for_ms, archive.local_for), given->local_bytes,
                SpanOf(given->history_ms, archive.history)};
-    return BeginTask(log->log->loop(), Late::kUnknown, [session = log->log->session(), archive] {
-      return session->log.SetArchive(archive);
-    });
+    return BeginTask(
+        log->log->loop(), OnLog(Late::kRepeatable, "setting the archive of log", log),
+        [session = log->log->session(), archive] { return session->log.SetArchive(archive); });
   });
 }
 
 vlog_op* vlog_archive_now(vlog_log* log) {
-  return BeginForLsn(log, Late::kUnknown,
+  return BeginForLsn(log, Late::kRepeatable, "archiving log",
                      [](virtuallog::SharedLog& open) { return open.ArchiveNow(); });
 }
 
@@ -190,7 +195,7 @@ vlog_op* vlog_writer_open(vlog_log* log, uint64_t at) {
   return Guarded([=]() -> StatusOr<vlog_op*> {
     if (log == nullptr) return Missing("log");
     auto make = [at, loop = log->log->loop().get(), session = log->log->session()](const auto&) {
-      return KeepWriter(loop, {Lsn(at), session->log.NewAppenderAt(Lsn(at))});
+      return KeepWriter(loop, session, {Lsn(at), session->log.NewAppenderAt(Lsn(at))});
     };
     return BeginTask<Outcome>(log->log->loop(), Late::kNever, make, AsItIs);
   });
@@ -205,7 +210,8 @@ vlog_op* vlog_take_over(vlog_log* log, const void* data, size_t size) {
                  record = *std::move(record)](const auto&) {
       return TakeOver(loop, session, record);
     };
-    return BeginTask<Outcome>(log->log->loop(), Late::kUnknown, std::move(make), AsItIs);
+    return BeginTask<Outcome>(log->log->loop(), OnLog(Late::kUnknown, "taking over log", log),
+                              std::move(make), AsItIs);
   });
 }
 
@@ -215,7 +221,7 @@ vlog_op* vlog_writer_append(vlog_writer* writer, const void* data, const size_t*
     if (writer == nullptr) return Missing("writer");
     StatusOr<store::Packed> records = TakeRecords(data, sizes, count);
     VLOG_RETURN_IF_ERROR(records);
-    return BeginOp(writer->loop, Late::kNever,
+    return BeginOp(writer->loop, {Late::kWrite, "appending to log", writer->log},
                    [loop = writer->loop.get(), id = writer->id,
                     records = *std::move(records)](const auto& state) {
                      AppendTo(*loop->Find<WriterHandle>(id)->appender, loop, records, state);

@@ -2,6 +2,10 @@
 
 #include "virtuallog/conflict.h"
 
+struct vlog_queue {
+  std::shared_ptr<vlog::env::CompletionQueue> tags = std::make_shared<vlog::env::CompletionQueue>();
+};
+
 struct vlog_op {
   std::shared_ptr<vlog::blocking::StoreLoop> loop;  // null if it failed before it began
   std::shared_ptr<vlog::c::OpState> state;
@@ -37,16 +41,6 @@ void Publish(vlog_op& op) {
   if (outcome->make_handle) result.handle = outcome->make_handle(op.loop);
 }
 
-// Ends the operation when the store's timeout is over.
-void LimitOp(StoreLoop* loop, Late late, const std::shared_ptr<OpState>& state) {
-  if (late == Late::kNever || !loop->patience()) return;
-  async::Scheduler& scheduler = loop->scheduler();
-  async::TimerId timer = scheduler.StartTimer(scheduler.Now() + *loop->patience(), [state, late] {
-    state->Finish(StoreLoop::LateError(late));
-  });
-  state->on_finish = [&scheduler, timer] { scheduler.CancelTimer(timer); };
-}
-
 }  // namespace
 
 void OpState::Finish(StatusOr<Outcome> result) {
@@ -54,7 +48,9 @@ void OpState::Finish(StatusOr<Outcome> result) {
     if (result.ok() && result->undo) result->undo();
     return;
   }
-  if (on_finish) on_finish();
+  if (call != nullptr) {
+    if (Status error = call->End(result.status()); !error.ok()) result = std::move(error);
+  }
   outcome = std::move(result);
   if (*abandoned) Undo();
   completion.Complete();
@@ -65,7 +61,8 @@ void OpState::Undo() {
 }
 
 void ReleaseSoon(StoreLoop* loop, HandleId id) {
-  loop->Start<Status>([loop, id] { return loop->Release(id); }, [](const Status&) {});
+  loop->Start<Status>(
+      Late::kNever, [loop, id] { return loop->Release(id); }, [](const Status&) {});
 }
 
 vlog_op* NewOp(std::shared_ptr<StoreLoop> loop, const std::shared_ptr<OpState>& state,
@@ -73,14 +70,16 @@ vlog_op* NewOp(std::shared_ptr<StoreLoop> loop, const std::shared_ptr<OpState>& 
   return new vlog_op{std::move(loop), state, interrupts};
 }
 
-vlog_op* BeginOp(std::shared_ptr<StoreLoop> loop, Late late, Starter start) {
+vlog_op* BeginOp(std::shared_ptr<StoreLoop> loop, Op what, Starter start) {
   auto state = std::make_shared<OpState>();
   std::unique_ptr<vlog_op> op(NewOp(std::move(loop), state, /*interrupts=*/false));
-  op->loop->Post([loop = op->loop.get(), late, state, start = std::move(start)]() mutable {
-    if (loop->closed()) return state->Finish(absl::CancelledError("the store is closed"));
-    LimitOp(loop, late, state);
-    start(state);
-  });
+  op->loop->Post(
+      [loop = op->loop.get(), what = std::move(what), state, start = std::move(start)]() mutable {
+        if (loop->closed()) return state->Finish(absl::CancelledError("the store is closed"));
+        state->call = blocking::StoreCall::Begin(
+            *loop, std::move(what), [state](Status why) { state->Finish(std::move(why)); });
+        start(state);
+      });
   return op.release();
 }
 
@@ -90,12 +89,13 @@ vlog_op* FailedOp(Status why) {
   return NewOp(nullptr, state, /*interrupts=*/false);
 }
 
-vlog_op* CloseKept(const OnLoop* handle) {
-  return Guarded([handle]() -> StatusOr<vlog_op*> {
+vlog_op* CloseKept(const OnLoop* handle, bool at_once) {
+  return Guarded([=]() -> StatusOr<vlog_op*> {
     if (handle == nullptr) return Missing("handle");
     StoreLoop* loop = handle->loop.get();
-    return BeginTask(handle->loop, Late::kNever,
-                     [loop, id = handle->id] { return loop->Release(id); });
+    return BeginTask(handle->loop, Late::kNever, [=, id = handle->id, thread = env::ThisThread()] {
+      return at_once ? loop->Release(id) : loop->Finish(id, thread);
+    });
   });
 }
 
@@ -106,7 +106,8 @@ Duration WaitOf(uint32_t wait_ms) {
 StatusOr<std::string> TakeBytes(const void* data, size_t size) {
   if (size == 0) return std::string();
   if (data == nullptr) return Missing("data");
-  if (size > kMostCallBytes) return absl::InvalidArgumentError("one call takes at most 128 MiB");
+  if (size > kMostCallBytes)
+    return absl::InvalidArgumentError("the data of one call is limited to 128 MiB");
   return std::string(static_cast<const char*>(data), size);
 }
 
@@ -131,7 +132,7 @@ int vlog_wait(vlog_op* op, uint32_t wait_ms, const vlog_result** result, vlog_er
   if (result != nullptr) *result = nullptr;
   if (op == nullptr) return vlog::c::Tell(VLOG_RESOURCE_EXHAUSTED, "out of memory", error);
   if (!op->state->completion.Wait(vlog::c::WaitOf(wait_ms))) {
-    return vlog::c::Tell(VLOG_PENDING, "the operation has not ended yet", error);
+    return vlog::c::Tell(VLOG_PENDING, "the operation is still in flight", error);
   }
   return vlog::c::Run(error, [op, result] {
     if (!op->seen) vlog::c::Publish(*op);
@@ -144,6 +145,35 @@ int vlog_wait(vlog_op* op, uint32_t wait_ms, const vlog_result** result, vlog_er
 void vlog_op_notify(vlog_op* op, int fd) {
   if (op != nullptr) op->state->completion.Notify(fd);
 }
+
+vlog_queue* vlog_queue_new(void) {
+  std::unique_ptr<vlog_queue> queue;
+  vlog::c::Run(nullptr, [&queue] {
+    queue = std::make_unique<vlog_queue>();
+    return absl::OkStatus();
+  });
+  return vlog_queue_fd(queue.get()) < 0 ? nullptr : queue.release();
+}
+
+int vlog_queue_fd(const vlog_queue* queue) { return queue == nullptr ? -1 : queue->tags->fd(); }
+
+int vlog_queue_add(vlog_queue* queue, vlog_op* op, uint64_t tag) {
+  return vlog::c::Run(nullptr, [=] {
+    if (queue == nullptr) return vlog::c::Missing("queue");
+    if (op == nullptr) {
+      queue->tags->Push(tag);
+    } else {
+      op->state->completion.Notify(queue->tags, tag);
+    }
+    return absl::OkStatus();
+  });
+}
+
+size_t vlog_queue_take(vlog_queue* queue, uint64_t* tags, size_t most) {
+  return queue == nullptr || tags == nullptr ? 0 : queue->tags->Take({tags, most});
+}
+
+void vlog_queue_free(vlog_queue* queue) { delete queue; }
 
 void vlog_op_free(vlog_op* op) {
   std::unique_ptr<vlog_op> owned(op);

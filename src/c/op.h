@@ -15,13 +15,15 @@
 namespace vlog::c {
 
 using blocking::HandleId;
+using blocking::Late;
+using blocking::Op;
 using blocking::StoreLoop;
-using Late = StoreLoop::Late;
 
 // What the C handles of things on a loop hold.
 struct OnLoop {
   std::shared_ptr<StoreLoop> loop;
   HandleId id = 0;
+  std::string log = {};  // for errors
 };
 
 // What becomes a vlog_result.
@@ -48,7 +50,7 @@ class OpState {
   void Undo();
 
   const blocking::CancelFlag abandoned = std::make_shared<std::atomic<bool>>(false);
-  std::function<void()> on_finish;  // on the loop
+  std::shared_ptr<blocking::StoreCall> call;  // on the loop; null if it never began
   env::Completion completion;
   StatusOr<Outcome> outcome;  // the caller's after the completion, except `undo`
 
@@ -65,11 +67,11 @@ inline Outcome ToOutcome(Lsn lsn) {
 // Closes a handle that the loop keeps, without waiting.
 void ReleaseSoon(StoreLoop* loop, HandleId id);
 // Such a handle as a new `CHandle`.
-template <typename CHandle>
-Outcome KeptAs(StoreLoop* loop, HandleId id) {
+template <typename CHandle, typename... More>
+Outcome KeptAs(StoreLoop* loop, HandleId id, const std::string& log = "", const More&... more) {
   Outcome outcome;
-  outcome.make_handle = [id](std::shared_ptr<StoreLoop> shared) {
-    return new CHandle{{std::move(shared), id}};
+  outcome.make_handle = [=](std::shared_ptr<StoreLoop> shared) {
+    return new CHandle{{std::move(shared), id, log}, more...};
   };
   outcome.undo = [loop, id] { ReleaseSoon(loop, id); };
   return outcome;
@@ -77,7 +79,7 @@ Outcome KeptAs(StoreLoop* loop, HandleId id) {
 
 // Starts an operation on the loop; it ends by calling Finish() on the state.
 using Starter = absl::AnyInvocable<void(const std::shared_ptr<OpState>&)>;
-vlog_op* BeginOp(std::shared_ptr<StoreLoop> loop, Late late, Starter start);
+vlog_op* BeginOp(std::shared_ptr<StoreLoop> loop, Op op, Starter start);
 // An operation that has no part on the loop yet. `interrupts`: freeing it early interrupts the
 // loop.
 vlog_op* NewOp(std::shared_ptr<StoreLoop> loop, const std::shared_ptr<OpState>& state,
@@ -86,12 +88,15 @@ vlog_op* FailedOp(Status why);
 
 // Runs the task that `make(cancel)` returns, whose value `convert` turns into the outcome.
 template <typename T, typename Make, typename Convert>
-vlog_op* BeginTask(const std::shared_ptr<StoreLoop>& shared, Late late, Make make,
-                   Convert convert) {
-  return BeginOp(shared, late,
+vlog_op* BeginTask(const std::shared_ptr<StoreLoop>& shared, Op op, Make make, Convert convert) {
+  return BeginOp(shared, std::move(op),
                  [loop = shared.get(), make = std::move(make),
                   convert](const std::shared_ptr<OpState>& state) mutable {
-                   loop->Spawn<StatusOr<T>>(make(state->abandoned),
+                   auto attempt = [make = std::move(make), cancel = state->abandoned]() mutable {
+                     return make(cancel);
+                   };
+                   loop->Spawn<StatusOr<T>>(blocking::StoreCall::Attempt<StatusOr<T>>(
+                                                state->call, std::move(attempt), state->abandoned),
                                             [state, convert](StatusOr<T> value) {
                                               if (!value.ok()) return state->Finish(value.status());
                                               state->Finish(convert(*std::move(value)));
@@ -101,14 +106,16 @@ vlog_op* BeginTask(const std::shared_ptr<StoreLoop>& shared, Late late, Make mak
 
 // The same for a Task<Status> that `make()` returns.
 template <typename Make>
-vlog_op* BeginTask(const std::shared_ptr<StoreLoop>& shared, Late late, Make make) {
+vlog_op* BeginTask(const std::shared_ptr<StoreLoop>& shared, Op op, Make make) {
   return BeginOp(
-      shared, late,
+      shared, std::move(op),
       [loop = shared.get(), make = std::move(make)](const std::shared_ptr<OpState>& state) mutable {
-        loop->Spawn<Status>(make(), [state](const Status& status) {
-          if (!status.ok()) return state->Finish(status);
-          state->Finish(Outcome());
-        });
+        loop->Spawn<Status>(
+            blocking::StoreCall::Attempt<Status>(state->call, std::move(make), state->abandoned),
+            [state](const Status& status) {
+              if (!status.ok()) return state->Finish(status);
+              state->Finish(Outcome());
+            });
       });
 }
 
@@ -131,7 +138,7 @@ vlog_op* Guarded(Begin begin) noexcept {
 }
 
 // The _close and _free of a handle, which may be null.
-vlog_op* CloseKept(const OnLoop* handle);
+vlog_op* CloseKept(const OnLoop* handle, bool at_once = false);
 template <typename CHandle>
 void FreeKept(CHandle* handle) noexcept {
   std::unique_ptr<CHandle> owned(handle);
@@ -141,6 +148,9 @@ void FreeKept(CHandle* handle) noexcept {
   });
 }
 
+inline Op OnLog(Late late, const char* doing, const vlog_log* log) {
+  return {late, doing, log->log->session()->log.name()};
+}
 inline std::string TextOr(const char* text) { return text == nullptr ? "" : text; }
 Duration WaitOf(uint32_t wait_ms);
 StatusOr<std::string> TakeBytes(const void* data, size_t size);

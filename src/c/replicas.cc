@@ -1,6 +1,8 @@
 // State machines whose rules are C callbacks.
 #include "base/json_text.h"
 #include "c/op.h"
+#include "sim/workloads/check_machine.h"
+#include "smr/metrics.h"
 #include "store/replica_handle.h"
 
 struct vlog_replica : vlog::c::OnLoop {};
@@ -36,10 +38,13 @@ class CallbackMachine final : public smr::StoredMachine {
     return static_cast<uint32_t>(callbacks_.known_version);
   }
 
-  std::string Apply(const smr::Entry& entry) override {
-    StatusOr<std::string> result = Call(callbacks_.apply, entry);
-    if (!result.ok()) throw std::runtime_error(Message(result.status()));
-    return *std::move(result);
+  std::string Apply(const smr::Entry& entry) override { return Change(callbacks_.apply, entry); }
+
+  WallTime wakes() const override { return wakes_; }
+  void Tick(const smr::Entry& entry) override { Change(callbacks_.tick, entry); }
+  void Rebased(Duration delta) override {
+    if (callbacks_.rebased != nullptr)
+      Change(callbacks_.rebased, {Lsn(), WallTime{delta / std::chrono::milliseconds(1)}, ""});
   }
 
   std::unique_ptr<smr::Image> Freeze() override {
@@ -51,9 +56,11 @@ class CallbackMachine final : public smr::StoredMachine {
     for (;;) {
       StatusOr<std::string> piece = image.Next();
       VLOG_RETURN_IF_ERROR(piece);
-      if (piece->empty()) return Call(callbacks_.restore, {Lsn(), WallTime(), saved}).status();
+      if (piece->empty()) break;
       saved += *piece;
     }
+    Status restored = Call(callbacks_.restore, {Lsn(), WallTime(), saved}).status();
+    return restored.ok() ? AskWakes() : restored;
   }
 
   StatusOr<std::string> Query(std::string_view query) {
@@ -61,7 +68,11 @@ class CallbackMachine final : public smr::StoredMachine {
     return Call(callbacks_.query, {Lsn(), WallTime(), query});
   }
 
-  StatusOr<smr::Rows> Open() override { return rows_; }
+  StatusOr<smr::Rows> Open() override {
+    Status asked = AskWakes();
+    VLOG_RETURN_IF_ERROR(asked);
+    return rows_;
+  }
   Status Commit(const smr::Rows& changed) override {
     for (const auto& [key, row] : changed) {
       if (row.empty()) {
@@ -75,6 +86,24 @@ class CallbackMachine final : public smr::StoredMachine {
   Status Persist() override { return absl::OkStatus(); }
 
  private:
+  std::string Change(vlog_callback callback, const smr::Entry& entry) {
+    StatusOr<std::string> result = Call(callback, entry);
+    Status changed = result.ok() ? AskWakes() : result.status();
+    if (!changed.ok()) throw std::runtime_error(Message(changed));
+    return *std::move(result);
+  }
+
+  Status AskWakes() {
+    if (callbacks_.wakes == nullptr) return absl::OkStatus();
+    StatusOr<std::string> time = Call(callbacks_.wakes, {});
+    VLOG_RETURN_IF_ERROR(time);
+    if (!time->empty() && time->size() != sizeof(int64_t))
+      return absl::InternalError("the callback 'wakes' must output one int64_t or nothing");
+    wakes_ = {INT64_MAX};
+    std::memcpy(&wakes_.unix_millis, time->data(), time->size());
+    return absl::OkStatus();
+  }
+
   StatusOr<std::string> Call(vlog_callback callback, const smr::Entry& entry) {
     vlog_input input = {entry.command.data(), entry.command.size(), entry.lsn.value(),
                         entry.time.unix_millis, version()};
@@ -82,13 +111,54 @@ class CallbackMachine final : public smr::StoredMachine {
     int code = callback(callbacks_.context, &input, &output);
     if (output.failed) return absl::ResourceExhaustedError("out of memory");
     if (code == 0) return std::move(output.bytes);
-    return absl::InternalError(output.bytes.empty() ? "the callback failed" : output.bytes);
+    return absl::InternalError(output.bytes.empty()
+                                   ? "a callback of the state machine failed without a message"
+                                   : output.bytes);
   }
 
   const vlog_machine callbacks_;
   const std::string name_;
   smr::Rows rows_;
+  WallTime wakes_{INT64_MAX};
 };
+
+StatusOr<vlog_machine> TakeMachine(const vlog_machine* machine) {
+  constexpr size_t kFirst = offsetof(vlog_machine, known_version) + sizeof(uint64_t);
+  if (machine == nullptr) return Missing("machine");
+  StatusOr<vlog_machine> taken = TakeStruct(machine, kFirst, "vlog_machine");
+  VLOG_RETURN_IF_ERROR(taken);
+  if (taken->apply == nullptr || taken->save == nullptr || taken->restore == nullptr) {
+    return absl::InvalidArgumentError("a state machine needs apply, save and restore");
+  }
+  if ((taken->wakes == nullptr) != (taken->tick == nullptr))
+    return absl::InvalidArgumentError("a state machine with timers needs both wakes and tick");
+  return taken;
+}
+
+StatusOr<smr::ReplicaOptions> TakeReplicaOptions(const vlog_replica_options* given) {
+  constexpr size_t kFirst = offsetof(vlog_replica_options, flags) + sizeof(uint64_t);
+  StatusOr<vlog_replica_options> taken = TakeStruct(given, kFirst, "vlog_replica_options");
+  VLOG_RETURN_IF_ERROR(taken);
+  if ((taken->flags &
+       ~uint64_t{VLOG_READ_ONLY | VLOG_NO_TRIM | VLOG_PASSIVE | VLOG_NO_CLOCK_CHECK}) != 0)
+    return UnknownOption();
+  smr::ReplicaOptions options;
+  auto set = [](Duration& time, uint64_t ms) {
+    if (ms != 0) time = std::chrono::milliseconds(std::min(ms, uint64_t{1} << 40));
+  };
+  if (taken->max_waiting_bytes != 0) options.max_waiting_bytes = taken->max_waiting_bytes;
+  if (taken->snapshot_every_bytes != 0)
+    options.image_every_bytes = std::min(taken->snapshot_every_bytes, uint64_t{1} << 56);
+  set(options.image_every_time, taken->snapshot_every_ms);
+  set(options.image_grace, taken->snapshot_grace_ms);
+  set(options.max_clock_skew, taken->max_clock_skew_ms);
+  set(options.max_downtime, taken->max_downtime_ms);
+  if ((taken->flags & VLOG_NO_CLOCK_CHECK) != 0) options.max_clock_skew = Duration(0);
+  options.only_reads = (taken->flags & VLOG_READ_ONLY) != 0;
+  options.trim = (taken->flags & VLOG_NO_TRIM) == 0;
+  options.passive = (taken->flags & VLOG_PASSIVE) != 0;
+  return options;
+}
 
 Outcome OutcomeOfBytes(std::string bytes) {
   Outcome outcome;
@@ -97,15 +167,35 @@ Outcome OutcomeOfBytes(std::string bytes) {
   return outcome;
 }
 
-Task<StatusOr<std::string>> Query(StoreLoop* loop, HandleId id, std::string query) {
+Task<StatusOr<std::string>> Query(StoreLoop* loop, HandleId id, std::string query, bool local) {
   std::shared_ptr<ReplicaHandle> handle = loop->Find<ReplicaHandle>(id);
   if (handle == nullptr) co_return ReplicaHandle::Closed();
   auto read = [machine = std::static_pointer_cast<CallbackMachine>(handle->machine),
                query = std::move(query)] { return machine->Query(query); };
+  if (local) {
+    auto result = std::make_shared<StatusOr<std::string>>();
+    absl::AnyInvocable<void()> visit = [result, read] { *result = read(); };
+    Status visited = co_await ReplicaHandle::VisitLocal(handle->replica.get(), std::move(visit));
+    VLOG_CO_RETURN_IF_ERROR(visited);
+    co_return std::move(*result);
+  }
   Instant deadline = loop->scheduler().Now() + loop->patience().value_or(Duration::max());
   auto answer = co_await handle->replica->Read(std::move(read), deadline);
   VLOG_CO_RETURN_IF_ERROR(answer);
   co_return *std::move(answer);
+}
+
+vlog_op* BeginQuery(vlog_replica* replica, const void* query, size_t size, bool local) {
+  return Guarded([=]() -> StatusOr<vlog_op*> {
+    if (replica == nullptr) return Missing("replica");
+    StatusOr<std::string> bytes = TakeBytes(query, size);
+    VLOG_RETURN_IF_ERROR(bytes);
+    auto make = [local, loop = replica->loop.get(), id = replica->id,
+                 bytes = *std::move(bytes)](const auto&) { return Query(loop, id, bytes, local); };
+    return BeginTask<std::string>(replica->loop,
+                                  {Late::kFailed, "reading the replica of log", replica->log},
+                                  std::move(make), OutcomeOfBytes);
+  });
 }
 
 Outcome OutcomeOfStatus(const smr::ReplicaStatus& status) {
@@ -120,9 +210,9 @@ Outcome OutcomeOfStatus(const smr::ReplicaStatus& status) {
 
 // `use(Replica&, state)` finishes the operation.
 template <typename Use>
-vlog_op* BeginOnReplica(vlog_replica* replica, Late late, Use use) {
+vlog_op* BeginOnReplica(vlog_replica* replica, Op op, Use use) {
   return BeginOp(
-      replica->loop, late,
+      replica->loop, std::move(op),
       [loop = replica->loop.get(), id = replica->id, use = std::move(use)](const auto& state) {
         std::shared_ptr<ReplicaHandle> handle = loop->Find<ReplicaHandle>(id);
         if (handle == nullptr) return state->Finish(ReplicaHandle::Closed());
@@ -132,10 +222,10 @@ vlog_op* BeginOnReplica(vlog_replica* replica, Late late, Use use) {
 
 // `call(Replica&)` returns a Task<Status>.
 template <typename Call>
-vlog_op* BeginReplicaTask(vlog_replica* replica, Call call) {
+vlog_op* BeginReplicaTask(vlog_replica* replica, const char* doing, Call call) {
   return Guarded([&]() -> StatusOr<vlog_op*> {
     if (replica == nullptr) return Missing("replica");
-    return BeginTask(replica->loop, Late::kUnknown,
+    return BeginTask(replica->loop, {Late::kUnknown, doing, replica->log},
                      [loop = replica->loop.get(), id = replica->id, call] {
                        return ReplicaHandle::With<Status>(loop, id, call);
                      });
@@ -159,22 +249,26 @@ int vlog_buffer_append(vlog_buffer* buffer, const void* data, size_t size) {
 }
 
 vlog_op* vlog_replica_open(vlog_log* log, const vlog_machine* machine) {
+  return vlog_replica_open_with(log, machine, nullptr);
+}
+
+vlog_op* vlog_replica_open_with(vlog_log* log, const vlog_machine* machine,
+                                const vlog_replica_options* options) {
   return Guarded([=]() -> StatusOr<vlog_op*> {
-    constexpr size_t kFirst = offsetof(vlog_machine, known_version) + sizeof(uint64_t);
     if (log == nullptr) return Missing("log");
-    if (machine == nullptr) return Missing("machine");
-    StatusOr<vlog_machine> taken = TakeStruct(machine, kFirst, "vlog_machine");
+    StatusOr<vlog_machine> taken = TakeMachine(machine);
     VLOG_RETURN_IF_ERROR(taken);
-    if (taken->apply == nullptr || taken->save == nullptr || taken->restore == nullptr) {
-      return absl::InvalidArgumentError("a machine needs apply, save and restore");
-    }
+    StatusOr<smr::ReplicaOptions> wanted = TakeReplicaOptions(options);
+    VLOG_RETURN_IF_ERROR(wanted);
     StoreLoop* loop = log->log->loop().get();
-    auto make = [loop, session = log->log->session(),
+    auto make = [loop, wanted, session = log->log->session(),
                  rules = std::make_shared<CallbackMachine>(*taken)](const auto&) {
-      return ReplicaHandle::Open(loop, session, rules, smr::ReplicaOptions());
+      return ReplicaHandle::Open(loop, session, rules, *wanted);
     };
     return BeginTask<HandleId>(log->log->loop(), Late::kNever, make,
-                               [loop](HandleId id) { return KeptAs<vlog_replica>(loop, id); });
+                               [loop, session = log->log->session()](HandleId id) {
+                                 return KeptAs<vlog_replica>(loop, id, session->log.name());
+                               });
   });
 }
 
@@ -189,18 +283,49 @@ vlog_op* vlog_replica_propose(vlog_replica* replica, const void* command, size_t
         state->Finish(OutcomeOfBytes(*std::move(result)));
       });
     };
-    return BeginOnReplica(replica, Late::kUnknown, std::move(propose));
+    return BeginOnReplica(replica, {Late::kUnknown, "proposing to log", replica->log},
+                          std::move(propose));
   });
 }
 
 vlog_op* vlog_replica_read(vlog_replica* replica, const void* query, size_t size) {
+  return BeginQuery(replica, query, size, /*local=*/false);
+}
+
+vlog_op* vlog_replica_read_local(vlog_replica* replica, const void* query, size_t size) {
+  return BeginQuery(replica, query, size, /*local=*/true);
+}
+
+vlog_op* vlog_replica_metrics(vlog_replica* replica) {
   return Guarded([=]() -> StatusOr<vlog_op*> {
     if (replica == nullptr) return Missing("replica");
-    StatusOr<std::string> bytes = TakeBytes(query, size);
-    VLOG_RETURN_IF_ERROR(bytes);
-    auto make = [loop = replica->loop.get(), id = replica->id,
-                 bytes = *std::move(bytes)](const auto&) { return Query(loop, id, bytes); };
-    return BeginTask<std::string>(replica->loop, Late::kFailed, std::move(make), OutcomeOfBytes);
+    return BeginOnReplica(
+        replica, Late::kNever, [log = replica->log](smr::Replica& open, const auto& state) {
+          state->Finish(Outcome{.text = smr::MetricsText({{log, open.status()}})});
+        });
+  });
+}
+
+int vlog_check_machine(const vlog_machine* machine, void* (*create)(void* context),
+                       const void* commands, const size_t* sizes, size_t count, uint64_t seed,
+                       vlog_error* error) {
+  return Run(error, [=]() -> Status {
+    if (create == nullptr) return Missing("create");
+    StatusOr<vlog_machine> taken = TakeMachine(machine);
+    VLOG_RETURN_IF_ERROR(taken);
+    StatusOr<store::Packed> packed = TakeRecords(commands, sizes, count);
+    VLOG_RETURN_IF_ERROR(packed);
+    if (count == 0)
+      return absl::InvalidArgumentError("the determinism check needs at least one command");
+    auto make = [&] {
+      vlog_machine fresh = *taken;
+      fresh.context = create(taken->context);
+      return std::make_unique<CallbackMachine>(fresh);
+    };
+    auto next = [all = packed->Views(), i = size_t{0}](uint64_t) mutable {
+      return std::string(all[i++]);
+    };
+    return testing::CheckMachine(make, next, {seed, static_cast<int>(count)});
   });
 }
 
@@ -214,11 +339,13 @@ vlog_op* vlog_replica_status(vlog_replica* replica) {
 }
 
 vlog_op* vlog_replica_enable(vlog_replica* replica, uint32_t version) {
-  return BeginReplicaTask(replica, [version](smr::Replica& open) { return open.Enable(version); });
+  return BeginReplicaTask(replica, "enabling a version on log",
+                          [version](smr::Replica& open) { return open.Enable(version); });
 }
 
 vlog_op* vlog_replica_snapshot(vlog_replica* replica) {
-  return BeginReplicaTask(replica, [](smr::Replica& open) { return open.MakeImage(); });
+  return BeginReplicaTask(replica, "making a snapshot of log",
+                          [](smr::Replica& open) { return open.MakeImage(); });
 }
 
 vlog_op* vlog_replica_close(vlog_replica* replica) { return CloseKept(replica); }

@@ -3,6 +3,7 @@
 #include "client/home.h"
 #include "embedded/home.h"
 #include "engine/drivers/drivers.h"
+#include "env/real/logging.h"
 #include "member/home.h"
 
 namespace vlog::c {
@@ -18,7 +19,8 @@ StatusOr<StoreSettings> TakeSettings(const vlog_store_options* options, bool of_
   StatusOr<vlog_store_options> taken = TakeStruct(options, kFirst, "vlog_store_options");
   VLOG_RETURN_IF_ERROR(taken);
   if (!of_directory && taken->segment_bytes != 0) {
-    return absl::InvalidArgumentError("segment_bytes is for directories; nodes have their own");
+    return absl::InvalidArgumentError(
+        "segment_bytes applies only to directories; on nodes, set storage.segment_size");
   }
   StoreSettings settings{std::nullopt, *taken};
   if (taken->timeout_ms != 0) {
@@ -73,10 +75,22 @@ StatusOr<MemberOptions> TakeMember(const vlog_member_options* given,
 // C linkage makes these the functions of the header, whatever the namespace.
 extern "C" {
 
+void vlog_set_log_callback(vlog_log_callback callback, void* context) {
+  static_assert(static_cast<int>(Severity::kError) == VLOG_LEVEL_ERROR);
+  Run(nullptr, [=] {
+    LogCallback forward = [=](Severity severity, std::string_view line) {
+      callback(context, static_cast<int>(severity), std::string(line).c_str());
+    };
+    SetLogCallback(callback == nullptr ? nullptr : std::move(forward));
+    return absl::OkStatus();
+  });
+}
+
 vlog_op* vlog_store_open(const char* directory, const vlog_store_options* options) {
   return Guarded([=]() -> StatusOr<vlog_op*> {
     if (directory == nullptr) return Missing("directory");
-    if (*directory == '\0') return absl::InvalidArgumentError("the directory has no name");
+    if (*directory == '\0')
+      return absl::InvalidArgumentError("the argument 'directory' is an empty string");
     StatusOr<StoreSettings> settings = TakeSettings(options, /*of_directory=*/true);
     VLOG_RETURN_IF_ERROR(settings);
     embedded::BlockingOptions home;
@@ -147,7 +161,8 @@ vlog_op* vlog_store_log(vlog_store* store, const char* name, uint32_t flags) {
       return loop->OpenLog(log, /*create=*/flags == 0);
     };
     return BeginTask<blocking::LogSession*>(
-        store->loop, Late::kFailed, std::move(open), [](blocking::LogSession* session) {
+        store->loop, {Late::kFailed, "opening log", name}, std::move(open),
+        [](blocking::LogSession* session) {
           Outcome outcome;
           outcome.make_handle = [session](std::shared_ptr<StoreLoop> loop) {
             return new vlog_log{std::make_shared<blocking::BlockingLog>(std::move(loop), session,
@@ -162,8 +177,8 @@ vlog_op* vlog_store_list(vlog_store* store) {
   return Guarded([=]() -> StatusOr<vlog_op*> {
     if (store == nullptr) return Missing("store");
     auto list = [loop = store->loop.get()](const auto&) { return loop->store().Logs(); };
-    return BeginTask<std::vector<std::string>>(store->loop, Late::kFailed, list,
-                                               [](const std::vector<std::string>& names) {
+    return BeginTask<std::vector<std::string>>(store->loop, {Late::kFailed, "listing the logs"},
+                                               list, [](const std::vector<std::string>& names) {
                                                  Outcome outcome;
                                                  for (const std::string& name : names)
                                                    outcome.records.Add(name);
@@ -176,7 +191,7 @@ vlog_op* vlog_store_delete(vlog_store* store, const char* name) {
   return Guarded([=]() -> StatusOr<vlog_op*> {
     if (store == nullptr) return Missing("store");
     if (name == nullptr) return Missing("name");
-    return BeginTask(store->loop, Late::kUnknown,
+    return BeginTask(store->loop, {Late::kRepeatable, "deleting log", name},
                      [loop = store->loop.get(), log = std::string(name)] {
                        return loop->store().DeleteLog(log);
                      });

@@ -14,51 +14,18 @@
 #ifndef VLOG_C_VLOG_STORE_H_
 #define VLOG_C_VLOG_STORE_H_
 
-#include <vlog.h>
+#include <vlog_op.h>
 
 #ifdef __cplusplus
 extern "C" {
 #endif
 
-typedef struct vlog_op vlog_op;
 typedef struct vlog_store vlog_store;
 typedef struct vlog_writer vlog_writer;
 typedef struct vlog_consumer vlog_consumer;
 typedef struct vlog_lease vlog_lease;
 typedef struct vlog_replica vlog_replica;
 typedef struct vlog_buffer vlog_buffer;
-
-#define VLOG_ANYWHERE UINT64_MAX /* no position */
-
-/* ---- Operations ----------------------------------------------------------------------- */
-
-typedef struct vlog_result {
-  uint64_t lsn;        /* after a conflict (VLOG_ABORTED) the log's tail; else VLOG_ANYWHERE */
-  uint64_t next;       /* where to read on */
-  size_t count;        /* of records, which lie one after the other in `data` */
-  const size_t* sizes; /* of each record */
-  const void* data;
-  size_t size;
-  const char* text;
-  void* handle; /* the caller's from the first vlog_wait that returns VLOG_OK */
-  int gap;      /* 0, VLOG_TRIMMED or VLOG_LOST: [lsn, next) cannot be read */
-  uint32_t attempt;
-  int what; /* see vlog_flow.h */
-} vlog_result;
-
-/* The operation's code, or VLOG_PENDING if it has not ended after `wait_ms` (or VLOG_FOR_EVER).
- * `result`, which may be NULL, stays valid until the operation is freed. One thread at a time. */
-int vlog_wait(vlog_op* op, uint32_t wait_ms, const vlog_result** result, vlog_error* error);
-/* When it ends, 8 bytes are written to `fd`, a non-blocking eventfd or pipe that operations may
- * share. Nothing is written once the operation is freed. */
-void vlog_op_notify(vlog_op* op, int fd);
-/* Also before it has ended: a write goes on, a wait ends, an unseen handle is closed and an unseen
- * delivery returned. Only after the opening or closing of a store does this wait, for the disk. */
-void vlog_op_free(vlog_op* op);
-/* Both wait to the end and free the operation. They give the result's lsn, and its handle or NULL.
- */
-int vlog_finish(vlog_op* op, uint64_t* lsn, vlog_error* error);
-void* vlog_take(vlog_op* op, vlog_error* error);
 
 /* ---- Stores --------------------------------------------------------------------------- */
 
@@ -89,9 +56,12 @@ typedef struct vlog_member_options {
 vlog_op* vlog_store_open(const char* directory, const vlog_store_options* options);
 vlog_op* vlog_store_connect(const char* nodes, const vlog_store_options* options);
 vlog_op* vlog_store_member(const vlog_member_options* member, const vlog_store_options* options);
-/* Ends with the error of a member's node, or with VLOG_OK when the store is closed. */
+/* Ends with the error of a member's node or a stopped replica, or with VLOG_OK when the store is
+ * closed. */
 vlog_op* vlog_store_wait(vlog_store* store);
-/* Closes replicas, releases leases, and waits up to `wait_ms` for the calls in flight. */
+/* Within `wait_ms`, lets other threads answer the deliveries and steps that they have fetched,
+ * waits for the writes in flight, closes replicas and releases leases. VLOG_UNKNOWN: writes were
+ * abandoned. */
 vlog_op* vlog_store_close(vlog_store* store, uint32_t wait_ms);
 /* Closes it if that was not done, and waits for that. */
 void vlog_store_free(vlog_store* store);
@@ -162,6 +132,7 @@ typedef struct vlog_consumer_options {
   uint32_t tries;
   uint32_t lease_ms;
   uint32_t flags;
+  uint64_t timeout_ms; /* from a delivery or vlog_consumer_start_record to the answer */
 } vlog_consumer_options;
 
 /* Result: handle, a vlog_consumer. */
@@ -170,6 +141,12 @@ vlog_op* vlog_consumer_open(vlog_log* log, const vlog_consumer_options* options)
  * newlines. No records: it has reached its end. VLOG_DEADLINE_EXCEEDED: nothing within
  * `wait_ms`. */
 vlog_op* vlog_consumer_next(vlog_consumer* consumer, uint32_t wait_ms);
+/* Call it before each record; it does not wait. 0: the consumer is stopping or has no lease. Then
+ * skip the remaining records and send the ack, which passes only those that were started. */
+int vlog_consumer_start_record(vlog_consumer* consumer);
+/* No more records start, and the consumer reaches its end. The operation ends when an open delivery
+ * has been answered and the lease is released. */
+vlog_op* vlog_consumer_stop(vlog_consumer* consumer);
 /* One of these two answers each delivery; the records of an ack are its outputs. VLOG_ABORTED: the
  * delivery may come again; go on. */
 vlog_op* vlog_consumer_ack(vlog_consumer* consumer, const void* data, const size_t* sizes,
@@ -217,17 +194,50 @@ typedef struct vlog_machine {
   vlog_callback restore;
   vlog_callback query;    /* changes nothing; may be NULL */
   uint64_t known_version; /* the highest that the program knows */
+  /* Timers; all may be NULL. `wakes` outputs the time_ms (an int64_t) at which `tick` is due, or
+   * nothing. `rebased` gets in time_ms how far the log's clock was set back. */
+  vlog_callback wakes;
+  vlog_callback tick;
+  vlog_callback rebased;
 } vlog_machine;
+
+enum { VLOG_READ_ONLY = 1, VLOG_NO_TRIM = 2, VLOG_PASSIVE = 4, VLOG_NO_CLOCK_CHECK = 8 };
+
+/* As vlog::smr::ReplicaOptions. */
+typedef struct vlog_replica_options {
+  size_t size;
+  uint64_t max_waiting_bytes;
+  uint64_t snapshot_every_bytes;
+  uint64_t snapshot_every_ms;
+  uint64_t snapshot_grace_ms;
+  uint64_t max_clock_skew_ms;
+  uint64_t max_downtime_ms;
+  uint64_t flags;
+} vlog_replica_options;
+
+/* As vlog::testing::CheckMachine(), on the calling thread. `create` gets machine->context and
+ * returns the context of a new, empty machine; only the first and the latest are in use.
+ * VLOG_INTERNAL: the machine is not deterministic. */
+int vlog_check_machine(const vlog_machine* machine, void* (*create)(void* context),
+                       const void* commands, const size_t* sizes, size_t count, uint64_t seed,
+                       vlog_error* error);
 
 /* Ends when the machine, which is empty before, has caught up. Result: handle, a vlog_replica. */
 vlog_op* vlog_replica_open(vlog_log* log, const vlog_machine* machine);
+vlog_op* vlog_replica_open_with(vlog_log* log, const vlog_machine* machine,
+                                const vlog_replica_options* options);
 /* Result: data and size, from `apply`, and from `query` on a state that is up to date. */
 vlog_op* vlog_replica_propose(vlog_replica* replica, const void* command, size_t size);
 vlog_op* vlog_replica_read(vlog_replica* replica, const void* query, size_t size);
+/* The same on the state as it is here, which may be stale. */
+vlog_op* vlog_replica_read_local(vlog_replica* replica, const void* query, size_t size);
+/* Result: text, in the format of Prometheus. */
+vlog_op* vlog_replica_metrics(vlog_replica* replica);
 /* Result: text, a JSON object. */
 vlog_op* vlog_replica_status(vlog_replica* replica);
 vlog_op* vlog_replica_enable(vlog_replica* replica, uint32_t version);
 vlog_op* vlog_replica_snapshot(vlog_replica* replica);
+/* Waits for the proposals in flight, as vlog_store_close does. */
 vlog_op* vlog_replica_close(vlog_replica* replica);
 void vlog_replica_free(vlog_replica* replica);
 

@@ -21,7 +21,7 @@ Task<StatusOr<virtuallog::KeepReply>> AskedKeeper::Serve(virtuallog::KeepRequest
     co_return absl::UnavailableError("a node is too old for retention and archives; upgrade it");
   }
   // That is how nodes of version 0.1.4 answer.
-  if (recent && Message(reply.status()).ends_with("malformed request of a client")) {
+  if (recent && HasCause(reply.status(), kCauseMalformedRequest)) {
     co_return absl::UnavailableError("a node is too old for this command; upgrade it");
   }
   if (looks && (absl::IsUnknown(reply.status()) || absl::IsResourceExhausted(reply.status()))) {

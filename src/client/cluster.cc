@@ -4,6 +4,7 @@
 
 #include "absl/strings/str_split.h"
 #include "admin/node_clocks.h"
+#include "base/backoff.h"
 #include "client/asked_acts.h"
 #include "client/asked_keeper.h"
 #include "client/cluster_view.h"
@@ -22,6 +23,7 @@ namespace {
 // A client stores nothing.
 constexpr char kNoDisk[] = "/nonexistent";
 constexpr int kUnwindTurns = 8;
+constexpr Duration kFindAgain = std::chrono::milliseconds(250);
 // Where the nodes do not say, as those of older versions.
 constexpr char kFirstKind[] = "sequencer";
 // For a node to say whether its disk is full.
@@ -49,6 +51,18 @@ struct SharedDisks {
   Instant holds_until;
   loglets::FullDisks full;
 };
+
+// "node 2 at HOST:PORT, node 3 at HOST:PORT"
+std::string UnreachableNodes(rpc::Peers& peers) {
+  std::string text;
+  for (NodeId node : peers.Nodes()) {
+    std::optional<env::Address> address = peers.AddressOf(node);
+    if (!address || !peers.health().Of(node).failure) continue;
+    absl::StrAppend(&text, text.empty() ? "node " : ", node ", node.value(), " at ",
+                    address->ToString());
+  }
+  return text;
+}
 
 Task<void> AskDisk(server::NodeClient& nodes, NodeId node, Instant deadline,
                    std::vector<loglets::FullDisk>* full) {
@@ -115,6 +129,12 @@ Task<Status> Cluster::Find() {
     auto nodes = std::make_unique<server::NodeClient>(*env_, options_.seeds, options_.cluster);
     Instant deadline = env_->scheduler().Now() + options_.patience;
     StatusOr<server::Members> found = co_await nodes->FindMembers(deadline);
+    while (absl::IsUnavailable(found.status()) && env_->scheduler().Now() < options_.retry_until) {
+      Status slept = co_await env_->scheduler().Sleep(Jittered(kFindAgain, env_->RandomId()));
+      if (!slept.ok()) break;
+      auto again = co_await nodes->FindMembers(env_->scheduler().Now() + options_.patience);
+      if (!env_->scheduler().stopping()) found = std::move(again);
+    }
     VLOG_CO_RETURN_IF_ERROR(found);
     UseNodes(std::move(nodes));
   }
@@ -131,6 +151,9 @@ Task<Status> Cluster::Find() {
   factory_.services().full_disks = [this,
                                     shared = std::make_shared<SharedDisks>(env_->scheduler())] {
     return SharedDisks::Get(shared, AskFullDisks());
+  };
+  factory_.services().unreachable = [this] {
+    return nodes_ == nullptr ? "" : UnreachableNodes(nodes_->peers());
   };
   factory_.services().load_kind = [this](std::string kind) { return LoadKind(std::move(kind)); };
   if (nodes_ == nullptr) co_return co_await FindEngine();
@@ -234,7 +257,9 @@ Task<StatusOr<virtuallog::SharedLog*>> Cluster::OpenOrCreateLog(std::string name
 
 Task<StatusOr<virtuallog::SharedLog*>> Cluster::CreateLog(std::string name, NewLog made) {
   StatusOr<virtuallog::SharedLog*> existing = co_await OpenLog(name);
-  if (existing.ok()) co_return absl::AlreadyExistsError("there is a log '" + name + "' already");
+  if (existing.ok())
+    co_return WithCauses(absl::AlreadyExistsError("there is a log '" + name + "' already"),
+                         kCauseLogExists);
   if (!absl::IsNotFound(existing.status())) co_return existing;
   co_return co_await OpenOrCreateLog(std::move(name), std::move(made));
 }

@@ -46,6 +46,7 @@ struct ClusterOptions {
   std::function<void(env::Env&, rpc::Peers&, std::vector<NodeId>, loglets::NodesInService,
                      loglets::LogletFactory*)>
       register_kinds = {};
+  Instant retry_until = {};  // the seeds are asked again until then while none answers
 };
 
 // What a log is made of that does not exist yet. Where nothing is said of its kind, or of its

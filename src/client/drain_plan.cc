@@ -90,6 +90,23 @@ void DrainLogs(const ClusterView& view, NodeId node, bool allow_fewer_copies,
   }
 }
 
+// Five nodes suggest that two may fail, but existing logs keep their number of replicas.
+void NoteNarrowLogs(const ClusterView& view, MembershipPlan* plan) {
+  constexpr size_t kForTwoFailures = 5;
+  auto narrow = [](const LogView& log) {
+    const SegmentView* open = log.open_segment();
+    return open != nullptr && !open->needs.external &&
+           virtuallog::TargetOf(log.policy, open->needs).replicas < kForTwoFailures;
+  };
+  auto first = std::ranges::find_if(view.logs, narrow);
+  if (view.InService().size() < kForTwoFailures || first == view.logs.end()) return;
+  plan->notes.push_back(absl::StrCat(std::ranges::count_if(view.logs, narrow), " of ",
+                                     view.logs.size(),
+                                     " logs keep fewer than five replicas, so two failed nodes can "
+                                     "stop them; raise their replication, as with 'vlog --log ",
+                                     first->name, " reconfigure --replication 5'"));
+}
+
 void WidenLogs(const ClusterView& view, NodeId node, MembershipPlan* plan) {
   LogMover mover(view, absl::StrCat("undrain of node ", node.value()), plan);
   for (const LogView& log : view.logs) {
@@ -178,6 +195,7 @@ MembershipPlan PlanUndrain(const ClusterView& view, NodeId node) {
   };
   MoveRegisters(view, with, &plan);
   WidenLogs(view, node, &plan);
+  NoteNarrowLogs(view, &plan);
   NoteUnreadable(view, "until then its voters are unchanged and it gets no replica on the node",
                  &plan);
   return plan;

@@ -16,6 +16,7 @@ Task<StatusOr<virtuallog::LogStore*>> ClusterHome::Open(boost::asio::any_io_exec
   env_->network().real()->Share(pipes_);
   async::Scheduler& scheduler = env_->scheduler();
   if (options_.patience && *options_.patience < std::chrono::hours(24 * 365)) {
+    options->retry_until = scheduler.Now() + *options_.patience;
     limit_ = scheduler.StartTimer(scheduler.Now() + *options_.patience, [this] {
       late_ = true;
       Interrupt();
@@ -32,14 +33,21 @@ Task<StatusOr<virtuallog::LogStore*>> ClusterHome::Open(boost::asio::any_io_exec
 Status ClusterHome::Opened(Status result) {
   if (limit_) env_->scheduler().CancelTimer(*limit_);
   if (!late_) return result;
-  return absl::UnavailableError("the log was not opened within the timeout; nodes: " + nodes_);
+  return absl::UnavailableError(
+      "the log was not opened within the timeout; " +
+      (absl::IsUnavailable(result) ? Message(result) : "nodes: " + nodes_));
 }
 
 void ClusterHome::Interrupt() {
   if (env_ != nullptr) env_->scheduler().Stop();
 }
 
-Task<Status> ClusterHome::Close() {
+Task<Status> ClusterHome::CheckAvailable() {
+  StatusOr<std::vector<NodeId>> nodes = co_await cluster_->metastore().NodesInService();
+  co_return nodes.status();
+}
+
+Task<Status> ClusterHome::Close(Instant /*deadline*/) {
   if (cluster_ != nullptr) co_await cluster_->Close();
   co_return absl::OkStatus();
 }

@@ -21,7 +21,8 @@ class ClusterHome final : public blocking::StoreHome {
   Task<StatusOr<virtuallog::LogStore*>> Open(boost::asio::any_io_executor executor) override;
   Status Opened(Status result) override;
   void Interrupt() override;
-  Task<Status> Close() override;
+  Task<Status> CheckAvailable() override;
+  Task<Status> Close(Instant deadline) override;
 
   // Before Open(): this node runs in the process, and its network shares `pipes`.
   void SetOwnNode(NodeId node, std::shared_ptr<env::MemoryPipes> pipes) {

@@ -307,4 +307,28 @@ std::string ImpairmentOf(const ClusterView& view, NodeId node) {
              : absl::StrCat("it cannot reach node", cut.size() == 1 ? " " : "s ", Listed(cut));
 }
 
+bool QuorumsLive(const ClusterView& view) {
+  auto live = [&view](const LogView& log) { return HealthOf(view, log).has_quorum; };
+  return view.metastore.ok() && view.unreadable.empty() && std::ranges::all_of(view.logs, live);
+}
+
+bool IsReplicated(const ClusterView& view) {
+  auto is_clean = [&view](const LogView& log) { return ProblemsOf(view, log).empty(); };
+  auto impaired = [](const auto& node) { return node.second.status.load.impaired; };
+  return view.whole.ok() && QuorumsLive(view) && std::ranges::none_of(view.nodes, impaired) &&
+         DisksToReplace(view).empty() && std::all_of(view.logs.begin(), view.logs.end(), is_clean);
+}
+
+std::string ProblemOfNode(const ClusterView& view, NodeId node) {
+  const server::NodeStatus& status = view.nodes.at(node).status;
+  if (const Status& answer = view.nodes.at(node).answer; !answer.ok()) return Message(answer);
+  const uint64_t corrupt = status.journal.scrub.corrupt_replicas;
+  for (const std::string& problem :
+       {status.problem, status.journal.full, status.unreached,
+        corrupt > 0 ? absl::StrCat("corrupt replicas: ", corrupt) : "", ImpairmentOf(view, node)}) {
+    if (!problem.empty()) return problem;
+  }
+  return status.load.problem;
+}
+
 }  // namespace vlog::client

@@ -64,6 +64,16 @@ std::string ImpairmentOf(const ClusterView& view, NodeId node);
 // "node 3: its journal has lost entries; ..."
 std::string ReplaceDiskText(const ClusterView& view, NodeId node);
 
+// Whether the quorums live: a majority of the metastore's voters serves, and so many copies of each
+// log's open segment as its write quorum has. Single nodes may be away.
+bool QuorumsLive(const ClusterView& view);
+
+// The same, and the reconciler finds no problem and nothing unknown in any segment.
+bool IsReplicated(const ClusterView& view);
+
+// The most important problem of a node; "" if it has none.
+std::string ProblemOfNode(const ClusterView& view, NodeId node);
+
 }  // namespace vlog::client
 
 #endif  // VLOG_CLIENT_LOG_HEALTH_H_

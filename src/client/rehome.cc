@@ -27,7 +27,7 @@ std::string NameOf(const Misplaced& each) {
 // What came of it, for people.
 std::string Told(const virtuallog::RehomeReport& report, const Misplaced& each, bool dry_run) {
   if (!report.changed && report.bytes == 0) {
-    if (each.why.ends_with("has corrupt records")) {
+    if (each.corrupt) {
       return "stays: " + each.why +
              "; either no replica can read them ('vlog read' reports the range), or that disk "
              "cannot be repaired ('vlog status' shows why)";
@@ -97,6 +97,11 @@ std::vector<Misplaced> FindMisplaced(const ClusterView& view, const RehomeOption
       }
       if (why.empty() && !options.segment) continue;
       found.push_back({log.name, segment.index, segment.base, *segment.end, why, log.policy});
+      auto corrupt = [&](const loglets::Inventory& each) {
+        return each.corrupt_at && segment.base + each.corrupt_at->value() < *segment.end;
+      };
+      found.back().corrupt = options.node == NodeId() && !why.empty() &&
+                             std::ranges::any_of(segment.inventories, corrupt);
     }
   }
   return found;

@@ -27,6 +27,7 @@ struct Misplaced {
   Lsn end;
   std::string why;              // for people
   loglets::Policy policy = {};  // of the log
+  bool corrupt = false;         // a replica is
 };
 // Those in which the reconciler finds a problem. Pure.
 std::vector<Misplaced> FindMisplaced(const ClusterView& view, const RehomeOptions& options);

@@ -23,7 +23,7 @@ Task<StatusOr<server::ScrubCall>> AskScrubber(Cluster* cluster, NodeId node,
   rpc::Call call(server::kScrubMethod, server::EncodeScrub(request), rpc::Payload(), deadline);
   std::shared_ptr<rpc::Channel> channel = peers.Beside(node);
   StatusOr<rpc::Reply> reply = co_await channel->Run(std::move(call));
-  if (absl::StrContains(reply.status().message(), "does not serve method")) {
+  if (HasCause(reply.status(), kCauseUnknownMethod)) {
     co_return absl::UnimplementedError("it has no scrubber; upgrade it to 0.1.5 or later");
   }
   VLOG_CO_RETURN_IF_ERROR(reply);

@@ -10,20 +10,9 @@
 namespace vlog::server {
 namespace {
 
-struct Unit {
-  std::string_view name;
-  uint64_t value;
-};
-
-// From the smallest to the largest; each is a multiple of the one before.
-constexpr std::array<Unit, 6> kTimeUnits{{{"ns", 1},
-                                          {"us", 1'000},
-                                          {"ms", 1'000'000},
-                                          {"s", 1'000'000'000},
-                                          {"min", 60'000'000'000},
-                                          {"h", 3'600'000'000'000}}};
-constexpr std::array<Unit, 5> kSizeUnits{
-    {{"B", 1}, {"KiB", 1 << 10}, {"MiB", 1 << 20}, {"GiB", 1 << 30}, {"TiB", uint64_t{1} << 40}}};
+using units::kSizeUnits;
+using units::kTimeUnits;
+using units::Unit;
 
 // The number at the front of `text`, which it is removed from.
 std::optional<uint64_t> TakeNumber(std::string_view& text) {
@@ -32,21 +21,6 @@ std::optional<uint64_t> TakeNumber(std::string_view& text) {
   if (error != std::errc()) return std::nullopt;
   text.remove_prefix(static_cast<size_t>(end - text.data()));
   return number;
-}
-
-template <size_t n>
-StatusOr<uint64_t> ParseWithUnit(std::string_view text, const std::array<Unit, n>& units,
-                                 uint64_t limit, const char* expected) {
-  std::string_view rest = text;
-  std::optional<uint64_t> number = TakeNumber(rest);
-  auto unit =
-      std::find_if(units.begin(), units.end(), [&](const Unit& u) { return u.name == rest; });
-  if (!number || unit == units.end()) {
-    return absl::InvalidArgumentError(
-        absl::StrCat("is not ", expected, number && rest.empty() ? " (the unit is missing)" : ""));
-  }
-  if (*number > limit / unit->value) return absl::InvalidArgumentError("is too large");
-  return *number * unit->value;
 }
 
 template <size_t n>
@@ -65,23 +39,9 @@ bool IsHostCharacter(char c) {
 
 }  // namespace
 
-StatusOr<Duration> ParseDuration(std::string_view text) {
-  if (text == "0") return Duration(0);
-  StatusOr<uint64_t> nanoseconds =
-      ParseWithUnit(text, kTimeUnits, static_cast<uint64_t>(Duration::max().count()),
-                    "a duration like \"500ms\": a whole number and one of ns, us, ms, s, min, h");
-  VLOG_RETURN_IF_ERROR(nanoseconds);
-  return Duration(static_cast<int64_t>(*nanoseconds));
-}
-
 std::string DurationText(Duration duration) {
   if (duration == Duration(0)) return "0s";
   return TextWithUnit(static_cast<uint64_t>(duration.count()), kTimeUnits);
-}
-
-StatusOr<uint64_t> ParseSize(std::string_view text) {
-  return ParseWithUnit(text, kSizeUnits, UINT64_MAX,
-                       "a size like \"64MiB\": a whole number and one of B, KiB, MiB, GiB, TiB");
 }
 
 std::string SizeText(uint64_t bytes) { return TextWithUnit(bytes, kSizeUnits); }

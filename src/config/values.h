@@ -11,18 +11,17 @@
 
 #include "base/status.h"
 #include "base/time.h"
+#include "base/units.h"
 #include "env/network.h"
 
 namespace vlog::server {
 
-// A whole number and a unit: ns, us, ms, s, min or h; 0 needs none. Below zero there is nothing.
-// kInvalidArgument: no such notation, or more than fits.
-StatusOr<Duration> ParseDuration(std::string_view text);
-// The shortest such notation: 1500 ms is "1500ms", 60,000 ms is "1min".
+using units::ParseDuration;
+using units::ParseSize;
+
+// In the largest unit that divides it: 1500 ms is "1500ms", 60,000 ms is "1min".
 std::string DurationText(Duration duration);
 
-// A whole number and a unit: B, KiB, MiB, GiB or TiB.
-StatusOr<uint64_t> ParseSize(std::string_view text);
 std::string SizeText(uint64_t bytes);
 
 // Digits only.

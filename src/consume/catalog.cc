@@ -283,4 +283,13 @@ Task<Status> DeleteConsumer(LogStore& store, ConsumerName name) {
   co_return co_await store.DeleteLog(StateLogOf(name));
 }
 
+Status GapError(const virtuallog::Gap& gap, const std::string& log) {
+  bool trimmed = gap.why == virtuallog::Gap::Why::kTrimmed;
+  std::string text = absl::StrCat("the records ", gap.begin.value(), " to ", gap.end.value() - 1,
+                                  " of '", log, trimmed ? "' were trimmed" : "' were lost",
+                                  " before they were handled; to skip them, seek the consumer to ",
+                                  gap.end.value());
+  return trimmed ? absl::OutOfRangeError(text) : absl::DataLossError(text);
+}
+
 }  // namespace vlog::consume

@@ -50,6 +50,9 @@ Task<Status> TrimOldStates(virtuallog::SharedLog& log);
 // Its holders stop with kNotFound. The dead letters and the outputs stay.
 Task<Status> DeleteConsumer(virtuallog::LogStore& store, virtuallog::ConsumerName name);
 
+// The error that stops a consumer at a gap in `log`.
+Status GapError(const virtuallog::Gap& gap, const std::string& log);
+
 }  // namespace vlog::consume
 
 #endif  // VLOG_CONSUME_CATALOG_H_

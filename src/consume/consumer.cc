@@ -18,15 +18,6 @@ using virtuallog::SharedLog;
 constexpr Duration kConsumerPiece = std::chrono::milliseconds(500);  // as kLeasePiece
 constexpr Duration kConsumerPause = std::chrono::milliseconds(100);  // after a transient error
 
-Status GapError(const virtuallog::Gap& gap, const std::string& log) {
-  bool trimmed = gap.why == virtuallog::Gap::Why::kTrimmed;
-  std::string text = absl::StrCat("the records ", gap.begin.value(), " to ", gap.end.value() - 1,
-                                  " of '", log, trimmed ? "' were trimmed" : "' were lost",
-                                  " before they were handled; to skip them, seek the consumer to ",
-                                  gap.end.value());
-  return trimmed ? absl::OutOfRangeError(text) : absl::DataLossError(text);
-}
-
 class LogConsumer final : public Consumer {
  public:
   LogConsumer(virtuallog::LogStore& store, SharedLog& source, SharedLog& state_log,
@@ -42,16 +33,26 @@ class LogConsumer final : public Consumer {
         lease_(store, state_log, options_.lease, [this](ConsumerState& s) { return Adopt(s); }),
         state_(lease_.state()),
         output_(store, lease_, virtuallog::DeadLetterLogOf({source.name(), options_.name})),
-        changed_(scheduler_) {}
+        changed_(scheduler_),
+        expiring_(scheduler_) {
+    lease_.PublishTo(&gate_->lease_until);
+  }
 
   Task<StatusOr<Delivery>> Next(Instant deadline) override {
     Status may = Begin(/*answers=*/false);
     VLOG_CO_RETURN_IF_ERROR(may);
     auto end = absl::MakeCleanup([this] { End(); });
+    timed_out_ = false;
+    if (expiring_.active() > 0) co_await expiring_.Join();
     while (!closing_) {
+      if (gate_->stopped) co_return Delivery();
       Instant until = std::min(deadline, scheduler_.Now() + kConsumerPiece);
       StatusOr<std::optional<Delivery>> step = co_await Step(until);
       if (closing_) break;
+      if (gate_->stopped) {
+        Return();
+        continue;
+      }
       if (step.ok() && step->has_value()) co_return **step;
       if (!step.ok() && !IsTransient(step.status())) co_return Stop(step.status());
       if (!step.ok() && !absl::IsDeadlineExceeded(step.status())) {
@@ -59,7 +60,9 @@ class LogConsumer final : public Consumer {
       }
       // A dead letter or a new lease is no reason to report that there is nothing.
       if (!step.ok() && scheduler_.Now() >= deadline) {
-        co_return absl::DeadlineExceededError("nothing to deliver yet");
+        co_return absl::DeadlineExceededError(
+            "consumer '" + options_.name +
+            "' has nothing to deliver yet: " + Message(step.status()));
       }
     }
     co_return Closed();
@@ -72,7 +75,12 @@ class LogConsumer final : public Consumer {
     Status may = Begin(/*answers=*/true);
     VLOG_CO_RETURN_IF_ERROR(may);
     auto end = absl::MakeCleanup([this] { End(); });
-    size_t count = std::exchange(delivered_, 0);
+    if (gate_->refused && gate_->started == 0) {
+      Return();
+      co_return absl::AbortedError("no record was started, so none is acknowledged");
+    }
+    size_t count = EndDelivery();
+    if (gate_->refused) count = std::min(count, gate_->started.load());
     size_t bytes = 0;
     for (const std::string& output : outputs) bytes += RecordBytes(output.size());
     if (bytes <= room_) {
@@ -80,7 +88,7 @@ class LogConsumer final : public Consumer {
       Status advanced = co_await Advance(count, std::move(outputs), /*dead=*/false);
       co_return Answer(advanced);
     }
-    std::string why = absl::StrCat("the outputs take ", bytes, " bytes, and ", room_, " fit");
+    std::string why = absl::StrCat("the outputs take ", bytes, " bytes, but the limit is ", room_);
     most_records_ = std::max<size_t>(1, count / 2);
     Status noted;
     if (count == 1) noted = co_await CountFailure(count, why);
@@ -91,24 +99,29 @@ class LogConsumer final : public Consumer {
     Status may = Begin(/*answers=*/true);
     VLOG_CO_RETURN_IF_ERROR(may);
     auto end = absl::MakeCleanup([this] { End(); });
-    Status counted = co_await CountFailure(std::exchange(delivered_, 0), std::move(error));
+    Status counted = co_await CountFailure(EndDelivery(), std::move(error));
     co_return Answer(counted);
   }
 
   void Return() override {
-    if (std::exchange(delivered_, 0) > 0 && singly() && state_.tries > 0) --state_.tries;
+    if (EndDelivery() > 0 && singly() && state_.tries > 0) --state_.tries;
   }
 
+  std::shared_ptr<HandlerGate> gate() override { return gate_; }
   bool holds_lease() const override { return lease_.held(); }
   std::string rival() const override { return lease_.held_by_another() ? state_.holder : ""; }
 
   Task<void> Close() override {
     closing_ = true;
+    gate_->open = false;
     changed_.NotifyAll();
+
     co_await output_.Close();
     Return();
     co_await lease_.Close();
+    co_await expiring_.Join();
     while (busy_) (void)co_await changed_.Wait();
+    EndDelivery();
     co_await output_.Close();  // the last call may have started it again
   }
 
@@ -119,8 +132,13 @@ class LogConsumer final : public Consumer {
   Status Begin(bool answers) {
     if (closing_) return Closed();
     VLOG_RETURN_IF_ERROR(stopped_);
-    if (busy_) return absl::InvalidArgumentError("another call on this consumer has not ended");
-    if (answers && delivered_ == 0) return absl::InvalidArgumentError("no delivery is open");
+    if (busy_)
+      return absl::InvalidArgumentError("another call on this consumer is still in flight");
+    if (answers && std::exchange(timed_out_, false))
+      return absl::AbortedError("the handler has timed out, so its result is ignored");
+    if (answers && delivered_ == 0)
+      return absl::InvalidArgumentError(
+          "no delivery is open; fetch records before you answer them");
     if (!answers && delivered_ > 0) {
       return absl::InvalidArgumentError("acknowledge or fail the last delivery first");
     }
@@ -146,7 +164,8 @@ class LogConsumer final : public Consumer {
   }
 
   Status Adopt(ConsumerState& state) const {
-    if (state.output != options_.to) return absl::NotFoundError("it was deleted and created again");
+    if (state.output != options_.to)
+      return absl::NotFoundError("it was deleted and created again with another output log");
     // The last holder may have died of one of the records that it had in flight.
     if (state.holder_id != 0 && state.cursor >= state.singly_until) {
       state.singly_until = state.cursor + state.batch;
@@ -167,7 +186,7 @@ class LogConsumer final : public Consumer {
     VLOG_CO_RETURN_IF_ERROR(output_.status());
     if (scheduler_.Now() < retry_at_) {
       (void)co_await changed_.Wait(std::min(until, retry_at_));
-      co_return absl::DeadlineExceededError("backing off");
+      co_return absl::DeadlineExceededError("it is backing off after a failed try");
     }
     Status read = absl::FailedPreconditionError("at the end");
     if (state_.cursor < end_) read = co_await Fill(until);
@@ -193,7 +212,41 @@ class LogConsumer final : public Consumer {
     }
     if (!lease_.held()) co_return std::nullopt;
     delivered_ = delivery.records.size();
+    gate_->started = 0;
+    gate_->refused = false;
+    gate_->open = true;
+    gate_->started_at = source_.env().NowWithSleep();
+    if (options_.timeout > Duration(0)) WatchHandler(options_.timeout);
     co_return delivery;
+  }
+
+  // Returns the number of its records.
+  size_t EndDelivery() {
+    gate_->open = false;
+    if (watchdog_ != 0) scheduler_.CancelTimer(std::exchange(watchdog_, 0));
+    return std::exchange(delivered_, 0);
+  }
+
+  void WatchHandler(Duration wait) {
+    watchdog_ = scheduler_.StartTimer(scheduler_.Now() + wait, [this] {
+      auto left = [this] {
+        return gate_->started_at.load() + options_.timeout - source_.env().NowWithSleep();
+      };
+      // A record that starts meanwhile either finds the gate closed or is seen below.
+      if (left() <= Duration(0)) gate_->open = false;
+      if (Duration rest = left(); rest > Duration(0)) return WatchHandler(rest);
+      timed_out_ = true;
+      expiring_.Spawn(Expire(EndDelivery()));
+    });
+  }
+
+  Task<void> Expire(size_t count) {
+    std::string error = absl::StrCat("the handler timed out after ",
+                                     options_.timeout / std::chrono::milliseconds(1), " ms");
+    source_.env().Warn(absl::StrCat("log ", source_.name(), ": consumer '", options_.name,
+                                    "': ", error, "; the lease is released for a standby"));
+    (void)co_await CountFailure(count, std::move(error));
+    co_await lease_.Release();
   }
 
   // Acquires the lease, and goes on where its last holder stopped.
@@ -297,6 +350,7 @@ class LogConsumer final : public Consumer {
   const std::string key_prefix_;
   const size_t room_;    // for outputs in one state
   size_t most_records_;  // in a delivery; below the batch size while outputs are large
+  const std::shared_ptr<HandlerGate> gate_ = std::make_shared<HandlerGate>(source_.env());
   Lease lease_;
   ConsumerState& state_;
   Output output_;
@@ -310,7 +364,10 @@ class LogConsumer final : public Consumer {
   Status stopped_;
   bool busy_ = false;
   bool closing_ = false;
+  bool timed_out_ = false;  // the last delivery, whose answer has not come yet
+  async::TimerId watchdog_ = 0;
   async::Event changed_;
+  async::TaskGroup expiring_;
 };
 
 }  // namespace

@@ -15,6 +15,7 @@
 #include <string>
 #include <vector>
 
+#include "consume/handler_gate.h"
 #include "virtuallog/log_store.h"
 
 namespace vlog::consume {
@@ -30,6 +31,9 @@ struct ConsumerOptions {
   bool until_tail = false;  // it ends at the tail that the log has when the consumer is opened
   Duration min_backoff = std::chrono::milliseconds(100);  // doubles with each try
   Duration max_backoff = std::chrono::seconds(30);
+  // For one call of the handler; 0: no limit. After it the try has failed, the lease is released
+  // for a standby, and the handler's answer is kAborted.
+  Duration timeout{0};
 };
 
 // Consecutive records. They stay valid until the next call on the consumer.
@@ -72,6 +76,8 @@ class Consumer {
   virtual std::string rival() const = 0;
   // Ends a Next() that waits, returns an open delivery and releases the lease.
   virtual Task<void> Close() = 0;
+  // Never null for a consumer from Open().
+  virtual std::shared_ptr<HandlerGate> gate() { return nullptr; }
 };
 
 }  // namespace vlog::consume

@@ -33,7 +33,7 @@ Status CheckLease(Duration length) {
   if (length >= std::chrono::milliseconds(100) && length <= std::chrono::hours(1)) {
     return absl::OkStatus();
   }
-  return absl::InvalidArgumentError("a lease lasts from 100 ms to one hour");
+  return absl::InvalidArgumentError("the length of a lease must be from 100 ms to one hour");
 }
 
 Task<StatusOr<std::unique_ptr<Lease>>> Lease::Open(virtuallog::LogStore& store, std::string name,
@@ -72,7 +72,8 @@ Task<Status> Lease::Acquire(Instant deadline) {
     if (!closing_) result = co_await TryAcquire(until);
     if (result.ok()) continue;
     if (!IsTransient(result)) break;
-    result = absl::DeadlineExceededError("the lease is not free yet: " + Message(result));
+    result = absl::DeadlineExceededError("the lease '" + log_.name() +
+                                         "' was not acquired in time: " + Message(result));
     if (scheduler().Now() >= deadline) break;
     if (scheduler().Now() < until) (void)co_await stop_.Wait(scheduler().Now() + kLeasePause);
   }
@@ -136,13 +137,13 @@ Task<Status> Lease::Write() {
   untrimmed_bytes_ += record.emplace_back(virtuallog::EncodeState(state_)).size();
   StatusOr<Lsn> lsn = co_await writer_.AppendAt(tail_, std::move(record), Instant::Max());
   writing_ = false;
-  owned_ = lsn.ok();
+  if (lsn.ok()) held_until_ = until;
+  SetOwned(lsn.ok());
   changed_.NotifyAll();
   if (virtuallog::TailOfConflict(lsn.status())) yield_until_ = scheduler().Now() + kYield;
   if (!lsn.ok()) co_return IsTransient(lsn.status()) ? Lost() : lsn.status();
   tail_ = *lsn + 1;
   tail_since_.reset();
-  held_until_ = until;
   bool due = tail_.value() % kTrimEveryRecords == 0 || untrimmed_bytes_ >= kTrimEveryBytes;
   if (due && !closing_ && !std::exchange(trimming_, true)) tasks_.Spawn(TrimTo(*lsn));
   co_return absl::OkStatus();
@@ -153,7 +154,8 @@ Task<void> Lease::TrimTo(Lsn to) {
   StatusOr<Lsn> trimmed = co_await log_.ForceTrim(to);
   trimming_ = false;
   if (absl::IsPermissionDenied(trimmed.status())) {
-    log_.env().Warn("the log '" + log_.name() + "' grows: " + Message(trimmed.status()));
+    log_.env().Warn("the log '" + log_.name() +
+                    "' cannot be trimmed, and keeps growing: " + Message(trimmed.status()));
   }
 }
 
@@ -177,10 +179,21 @@ Task<void> Lease::WatchForRival(Instant until) {
   if (watch_ == nullptr || watch_->position() != tail_) watch_ = log_.NewReader(tail_);
   Status more = co_await watch_->AwaitMore(until);
   if (more.ok() || !IsTransient(more)) {
-    if (!writing_ && watch_->position() == tail_) owned_ = false;
+    if (!writing_ && watch_->position() == tail_) SetOwned(false);
   } else if (!absl::IsDeadlineExceeded(more)) {
     (void)co_await stop_.Wait(std::min(until, scheduler().Now() + kLeasePause));
   }
+}
+
+void Lease::SetOwned(bool owned) {
+  owned_ = owned;
+  if (published_ != nullptr) *published_ = owned ? held_until_ : Instant();
+}
+
+Task<void> Lease::Release() {
+  state_.holder_id = 0;
+  (void)co_await Commit();  // otherwise the lease runs out
+  SetOwned(false);
 }
 
 Task<void> Lease::Close() {
@@ -189,8 +202,7 @@ Task<void> Lease::Close() {
     changed_.NotifyAll();
     async::TimerId limit =
         scheduler().StartTimer(scheduler().Now() + kReleaseTimeout, [this] { writer_.Close(); });
-    state_.holder_id = 0;
-    (void)co_await Commit();  // otherwise the lease runs out
+    co_await Release();
     scheduler().CancelTimer(limit);
     writer_.Close();
   }

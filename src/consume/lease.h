@@ -6,6 +6,7 @@
 #ifndef VLOG_CONSUME_LEASE_H_
 #define VLOG_CONSUME_LEASE_H_
 
+#include <atomic>
 #include <functional>
 #include <memory>
 #include <string>
@@ -47,12 +48,17 @@ class Lease {
   virtuallog::ConsumerState& state() { return state_; }
   // Writes the state. kAborted: the lease is lost, and the state may or may not be stored.
   Task<Status> Commit();
+  // Writes the state without a holder. The lease can be acquired again.
+  Task<void> Release();
+  // Keeps in `until` when held() ends, for other threads. It outlives the lease.
+  void PublishTo(std::atomic<Instant>* until) { published_ = until; }
   // Releases the lease, unless the log takes more than two seconds to answer.
   Task<void> Close();
 
  private:
   Task<Status> TryAcquire(Instant deadline);
   Task<Status> Write();
+  void SetOwned(bool owned);
   Task<void> Renew();
   Task<void> WatchForRival(Instant until);
   Task<void> TrimTo(Lsn to);
@@ -71,6 +77,7 @@ class Lease {
   Lsn token_;
   Instant wrote_at_;    // when the last write began
   Instant held_until_;  // by Env::NowWithSleep()
+  std::atomic<Instant>* published_ = nullptr;
   Instant yield_until_;
   size_t untrimmed_bytes_ = 0;
   bool owned_ = false;

@@ -21,7 +21,7 @@ class DirectoryHome final : public blocking::StoreHome {
     co_return directory_.get();
   }
 
-  Task<Status> Close() override {
+  Task<Status> Close(Instant /*deadline*/) override {
     if (directory_ == nullptr) co_return absl::OkStatus();
     co_return co_await directory_->Close();
   }

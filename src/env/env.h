@@ -9,6 +9,7 @@
 #include <string>
 
 #include "async/scheduler.h"
+#include "base/severity.h"
 #include "base/step_watch.h"
 #include "base/time.h"
 #include "env/disk.h"
@@ -36,8 +37,11 @@ class Env {
   // A thread for calls that block (env/worker.h). It goes before this. By default there is none and
   // they block the executor.
   virtual std::unique_ptr<Worker> NewWorker();
-  // Prints one line for the operator on standard error. By default it is dropped.
+  // One line for the operator; see env/real/logging.h. By default it is dropped.
   virtual void Warn(const std::string& /*line*/) {}
+  virtual void Log(Severity severity, const std::string& line) {
+    if (severity >= Severity::kWarning) Warn(line);
+  }
   // Watches the entries that a state machine of `log` applies, and warns if one takes too long.
   // By default nobody watches.
   virtual std::unique_ptr<StepWatch> WatchEntries(const std::string& /*log*/) {

@@ -163,12 +163,12 @@ Task<StatusOr<std::vector<RunInfo>>> Client::List(std::optional<RunStatus> statu
   co_return runs;
 }
 
-Task<void> Client::Close() {
+Task<void> Client::Close(Instant deadline) {
   constexpr Duration kFinishSnapshot = std::chrono::seconds(30);
   std::shared_ptr<Client> self = shared_from_this();
   if (std::exchange(closing_, true)) co_return;
   OnChange(nullptr);
-  co_await replica_->FinishImage(scheduler_.Now() + kFinishSnapshot);
+  co_await replica_->FinishImage(std::min(deadline, scheduler_.Now() + kFinishSnapshot));
   replica_.reset();
 }
 

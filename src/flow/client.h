@@ -49,7 +49,7 @@ class Client : public std::enable_shared_from_this<Client> {
   Task<StatusOr<std::vector<RunInfo>>> List(std::optional<RunStatus> status, Instant deadline);
 
   // Finishes a snapshot that is due, for up to 30 s. Calls in flight end.
-  Task<void> Close();
+  Task<void> Close(Instant deadline = Instant::Max());
 
   // ---- for workers ----
   Task<StatusOr<std::string>> Propose(Command command, Instant deadline);

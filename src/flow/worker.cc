@@ -98,6 +98,11 @@ Task<Answer> Worker::Ask(uint64_t ticket, Call call) {
   }
 }
 
+bool Worker::busy() const {
+  auto runs = [](const auto& each) { return each.second->watchdog != 0 || each.second->asking; };
+  return !closed_ && std::ranges::any_of(executions_, runs);
+}
+
 void Worker::Stop() {
   stopping_ = true;
   slots_changed_.NotifyAll();

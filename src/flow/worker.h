@@ -40,6 +40,8 @@ class Worker : public std::enable_shared_from_this<Worker> {
 
   // No more steps begin, and Next() returns no more runs.
   void Stop();
+  // Whether any run is being executed and has not timed out.
+  [[nodiscard]] bool busy() const;
   // Gives up the lease, so that other workers take over at once. Steps in progress are repeated.
   Task<void> Close();
 

@@ -34,7 +34,9 @@ Task<StatusOr<FreeName>> ReadFreeName(metastore::Metastore* metastore, std::stri
   if (read->value.empty()) co_return FreeName{read->version, SegmentIndex()};
   StatusOr<Chain> chain = Chain::Decode(read->value);
   VLOG_CO_RETURN_IF_ERROR(chain);
-  if (!chain->deleted()) co_return absl::AlreadyExistsError("there is a log '" + log + "' already");
+  if (!chain->deleted())
+    co_return WithCauses(absl::AlreadyExistsError("there is a log '" + log + "' already"),
+                         kCauseLogExists);
   co_return FreeName{read->version, SegmentIndex(chain->last().index.value() + 1)};
 }
 
@@ -120,7 +122,8 @@ Task<StatusOr<bool>> Keepers::IsRestored(KeepRequest request) {
   if (restored && request.from && tail.ok() && request.until == *tail &&
       *tail == chain->last().base)
     co_return true;
-  co_return absl::AlreadyExistsError("there is a log '" + request.log + "' already");
+  co_return WithCauses(absl::AlreadyExistsError("there is a log '" + request.log + "' already"),
+                       kCauseLogExists);
 }
 
 Task<Status> Keepers::PlanRestore(Transfer* transfer) {

@@ -69,6 +69,9 @@ struct LogBudget {
   const std::shared_ptr<async::WorkQueue> recoveries;  // by log
   const std::shared_ptr<async::WorkQueue> refreshes;   // of chains, in the background
   PollBudget polls;
+  // Outages are logged at a bounded rate; see virtuallog::OutageWatch.
+  Instant outages_since;
+  uint64_t outages = 0;
 };
 
 // Any of them may be null.
@@ -89,6 +92,9 @@ struct LogServices {
   // SharedLog::Trim() stops. None: the log has no state machine.
   std::function<Task<StatusOr<std::optional<Lsn>>>(virtuallog::SharedLog& log, Lsn tail)>
       machine_hold;
+  // Names the nodes that a client cannot reach, or returns "". Only with it are outages and
+  // failovers logged.
+  std::function<std::string()> unreachable;
 };
 
 }  // namespace vlog::loglets

@@ -53,9 +53,9 @@ class NodeThread {
     return promise.get_future().get();
   }
 
-  Status Stop() {
+  Status Stop(Instant deadline = Instant::Max()) {
     if (run_ == nullptr) return result_;
-    loop_.Post([this] { run_->RequestStop(); });
+    loop_.Post([this, deadline] { run_->RequestStop(deadline); });
     loop_.Join();
     run_->log().Flush();
     run_.reset();
@@ -113,10 +113,12 @@ class MemberHome final : public blocking::StoreHome {
     if (cluster_ != nullptr) cluster_->Interrupt();
   }
 
-  Task<Status> Close() override {
-    if (cluster_ != nullptr) (void)co_await cluster_->Close();
+  Task<Status> CheckAvailable() override { return cluster_->CheckAvailable(); }
+
+  Task<Status> Close(Instant deadline) override {
+    if (cluster_ != nullptr) (void)co_await cluster_->Close(deadline);
     if (env_ != nullptr) env_->scheduler().Stop();
-    co_return node_.Stop();
+    co_return node_.Stop(deadline);
   }
 
  private:

@@ -4,6 +4,16 @@
 #include "store/store_loop.h"
 
 namespace vlog {
+namespace {
+
+template <typename Change, typename... Arguments>
+StatusOr<client::Notes> Operate(blocking::StoreLoop* loop, const char* doing, std::string name,
+                                Change change, Arguments... arguments) {
+  return loop->Run<StatusOr<client::Notes>>({blocking::Late::kRepeatable, doing, std::move(name)},
+                                            [=] { return change(&loop->store(), arguments...); });
+}
+
+}  // namespace
 
 StatusOr<std::unique_ptr<Member>> Member::Start(const MemberOptions& options) {
   auto loop = std::make_shared<blocking::StoreLoop>(member::NewHome(options), options.patience);
@@ -17,6 +27,31 @@ Status Member::Wait() {
   Status ended =
       loop->Run<Status>(blocking::StoreLoop::Late::kNever, [&loop] { return loop->AwaitEnd(); });
   return absl::IsCancelled(ended) ? absl::OkStatus() : ended;
+}
+
+StatusOr<client::ClusterStatus> Member::ReadStatus() {
+  return loop_->Run<StatusOr<client::ClusterStatus>>(
+      {blocking::Late::kFailed, "reading the cluster's status"},
+      [loop = loop_.get()] { return client::ReadClusterStatus(&loop->store()); });
+}
+
+StatusOr<client::Notes> Member::AddNode(uint64_t node, const std::string& address) {
+  return Operate(loop_.get(), "adding node", absl::StrCat(node), client::AddNode, node, address);
+}
+
+StatusOr<client::Notes> Member::DrainNode(uint64_t node) {
+  return Operate(loop_.get(), "draining node", absl::StrCat(node), client::DrainNode, node);
+}
+
+StatusOr<client::Notes> Member::RemoveNode(uint64_t node, bool allow_fewer_copies) {
+  return Operate(loop_.get(), "removing node", absl::StrCat(node), client::RemoveNode, node,
+                 allow_fewer_copies);
+}
+
+StatusOr<client::Notes> Member::SetReplication(const std::string& log,
+                                               const client::Replication& replication) {
+  return Operate(loop_.get(), "setting the replication of log", log, client::SetReplication, log,
+                 replication);
 }
 
 }  // namespace vlog

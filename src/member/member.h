@@ -6,6 +6,7 @@
 #include <memory>
 #include <string>
 
+#include "client/cluster_admin.h"
 #include "member/member_options.h"
 #include "store/store.h"
 
@@ -24,8 +25,17 @@ class Member final : public Store {
   //   kUnavailable         the patience ran out
   static StatusOr<std::unique_ptr<Member>> Start(const MemberOptions& options);
 
-  // Returns the node's failure, such as a broken disk, or OK once another thread calls Close().
+  // Returns the failure of the node, such as a broken disk, or of an open replica that has stopped.
+  // OK: another thread has called Close().
   Status Wait();
+
+  // See client/cluster_admin.h. With TLS, the changes of nodes need the `operate` permission.
+  StatusOr<client::ClusterStatus> ReadStatus();
+  StatusOr<client::Notes> AddNode(uint64_t node, const std::string& address = "");
+  StatusOr<client::Notes> DrainNode(uint64_t node);
+  StatusOr<client::Notes> RemoveNode(uint64_t node, bool allow_fewer_copies = false);
+  StatusOr<client::Notes> SetReplication(const std::string& log,
+                                         const client::Replication& replication);
 
   using Store::Store;
 };

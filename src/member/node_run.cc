@@ -35,7 +35,8 @@ NodeRun::NodeRun(boost::asio::any_io_executor executor, const server::LoadedConf
   }
 }
 
-void NodeRun::RequestStop() {
+void NodeRun::RequestStop(Instant deadline) {
+  stop_by_ = deadline;
   stop_ = true;
   changed_.NotifyAll();
 }
@@ -50,7 +51,7 @@ Task<Status> NodeRun::Run(Hooks hooks) {
   }
   if (node_ != nullptr) {
     if (hooks.stopping) hooks.stopping();
-    Status stopped = co_await node_->Stop(scheduler().Now() + kStopPatience);
+    Status stopped = co_await node_->Stop(std::min(stop_by_, scheduler().Now() + kStopPatience));
     co_await tasks_.Join();
     failure_.Update(stopped);
     node_.reset();

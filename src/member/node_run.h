@@ -26,7 +26,8 @@ class NodeRun {
   // Starts the node, serves until RequestStop() or a failure, and stops it. Returns the first
   // error.
   Task<Status> Run(Hooks hooks);
-  void RequestStop();
+  // Requests that have arrived get a few seconds, but only until `deadline`.
+  void RequestStop(Instant deadline = Instant::Max());
 
   // Null unless it runs.
   server::Node* node() { return node_.get(); }
@@ -48,6 +49,7 @@ class NodeRun {
   async::TaskGroup tasks_;
   std::unique_ptr<server::Node> node_;
   bool stop_ = false;
+  Instant stop_by_ = Instant::Max();
   Status failure_;
 };
 

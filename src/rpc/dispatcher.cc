@@ -127,10 +127,12 @@ void Intake::Take(Request request, Responder responder) {
   auto it = dispatcher_.entries_.find(request.method);
   if (it == dispatcher_.entries_.end()) {
     ++dispatcher_.unknown_methods_;
-    responder(absl::InvalidArgumentError(
-        absl::StrFormat("this node does not serve method 0x%04x: it runs another version or hosts "
-                        "other loglet types",
-                        request.method)));
+    responder(
+        WithCauses(absl::InvalidArgumentError(absl::StrFormat(
+                       "this node does not serve method 0x%04x: it runs another version or hosts "
+                       "other loglet types",
+                       request.method)),
+                   kCauseUnknownMethod));
     return;
   }
   if (dispatcher_.gate_) {

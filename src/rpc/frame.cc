@@ -5,6 +5,7 @@
 #include "base/coding.h"
 #include "base/crc32c.h"
 #include "rpc/limits.h"
+#include "rpc/released_errors.h"
 #include "rpc/rpc.pb.h"
 
 namespace vlog::rpc {
@@ -118,6 +119,8 @@ std::string EncodeError(const Status& status) {
   error.set_code(static_cast<int>(status.code()));
   error.set_message(vlog::Message(status));
   error.set_detail(DetailOf(status));
+  error.set_causes(CausesOf(status));
+  error.set_refused_node(RefusedNodeOf(status).value());
   error.set_refusal(static_cast<uint32_t>(RefusalOf(status)));
   return error.SerializeAsString();
 }
@@ -130,6 +133,10 @@ Status DecodeError(std::string_view header) {
     return absl::DataLossError("cannot parse the peer's error reply");
   }
   Status status(static_cast<absl::StatusCode>(error.code()), error.message());
+  if (error.causes() == 0 && error.refused_node() == 0)
+    status = WithPayloadsOfReleasedText(std::move(status));
+  status =
+      WithRefusedNode(WithCauses(std::move(status), error.causes()), NodeId(error.refused_node()));
   if (!error.detail().empty()) status = WithDetail(std::move(status), error.detail());
   if (error.refusal() == 0 || error.refusal() > static_cast<uint32_t>(Refusal::kOtherBootstrap)) {
     return status;

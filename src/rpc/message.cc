@@ -1,5 +1,6 @@
 #include "rpc/message.h"
 
+#include "absl/strings/numbers.h"
 #include "base/payload.h"
 #include "env/trust.h"
 
@@ -40,6 +41,17 @@ Status AsUnavailable(const Status& status) {
 Refusal RefusalOf(const Status& status) {
   std::string payload = PayloadOf(status, kRefusalUrl).value_or("");
   return payload.size() == 1 ? static_cast<Refusal>(payload[0]) : Refusal::kNone;
+}
+
+Status WithRefusedNode(Status status, NodeId node) {
+  if (node == NodeId()) return status;
+  return WithPayload(std::move(status), "vlog/refused-node", absl::StrCat(node.value()));
+}
+
+NodeId RefusedNodeOf(const Status& status) {
+  uint64_t node = 0;
+  return NodeId(absl::SimpleAtoi(PayloadOf(status, "vlog/refused-node").value_or(""), &node) ? node
+                                                                                             : 0);
 }
 
 }  // namespace vlog::rpc

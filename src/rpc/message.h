@@ -113,6 +113,9 @@ enum class Refusal {
   kOtherBootstrap,    // the same cluster ID, but another cluster incarnation
 };
 Status WithRefusal(Status status, Refusal refusal);
+// The node whose disk or process is refused, which can be either end; 0: none.
+Status WithRefusedNode(Status status, NodeId node);
+NodeId RefusedNodeOf(const Status& status);
 Refusal RefusalOf(const Status& status);
 // Turns a refusal of a certificate into kUnavailable, and leaves other errors alone. For the
 // certificates of nodes: one that cannot be trusted is as one that is down, and others may serve.

@@ -9,17 +9,18 @@ namespace {
 
 Replica ReplicaOf(const Identity& peer) { return {peer.node, peer.disk}; }
 
-// A refused node looks for these words, to know that a refusal is about itself.
-std::string Claim(const Identity& peer) {
-  return absl::StrCat("node ", peer.node.value(), " says that it is in its life ",
-                      peer.incarnation.value(), ", but ");
+// Released nodes recognize a refusal of themselves by the words "node N says".
+Status RefusePeer(const Identity& peer, Refusal refusal, const std::string& why) {
+  Status refused = absl::AbortedError(absl::StrCat("node ", peer.node.value(),
+                                                   " says that it is in incarnation ",
+                                                   peer.incarnation.value(), ", but ", why));
+  return WithRefusedNode(WithRefusal(std::move(refused), refusal), peer.node);
 }
 
 Status OtherProcess(const Identity& peer, Incarnation other) {
-  return WithRefusal(
-      absl::AbortedError(absl::StrCat(Claim(peer), "another process is heard, in life ",
-                                      other.value(), ", on the same disk or on a copy of it")),
-      Refusal::kOtherProcess);
+  return RefusePeer(peer, Refusal::kOtherProcess,
+                    absl::StrCat("another process is running, in incarnation ", other.value(),
+                                 ", on the same disk or on a copy of it"));
 }
 
 }  // namespace
@@ -53,27 +54,23 @@ void PeerDisks::ExpectLives(const Known& served) {
 Status PeerDisks::CheckDescent(const Known& lives, const Identity& peer) {
   auto known = lives.find(ReplicaOf(peer));
   if (known == lives.end()) return absl::OkStatus();
-  std::string last = absl::StrCat("life ", known->second.incarnation.value());
+  std::string last = absl::StrCat("incarnation ", known->second.incarnation.value());
   switch (CompareLives(known->second, peer)) {
     case Descent::kGoesOn:
       return absl::OkStatus();
     case Descent::kNumber:
-      return WithRefusal(
-          absl::AbortedError(absl::StrCat(
-              Claim(peer), "another process of its disk was seen in ", last,
-              ": it runs on an old copy of its disk; wipe the disk and let it join again")),
-          Refusal::kOldCopy);
+      return RefusePeer(
+          peer, Refusal::kOldCopy,
+          "another process of its disk was seen in " + last +
+              ": it runs on an old copy of its disk; wipe the disk and let it join again");
     case Descent::kForgot:
-      return WithRefusal(absl::AbortedError(absl::StrCat(
-                             Claim(peer), "its disk does not know the process that served in ",
-                             last, ": it is an old copy")),
-                         Refusal::kOldDisk);
+      return RefusePeer(
+          peer, Refusal::kOldDisk,
+          "its disk has no record of the process that ran as " + last + ": it is an old copy");
     case Descent::kHasLess:
-      return WithRefusal(
-          absl::AbortedError(absl::StrCat(
-              Claim(peer), "its disk came back from ", last,
-              " with less than it had: it is an old copy, or has lost what it had synced")),
-          Refusal::kOldDisk);
+      return RefusePeer(peer, Refusal::kOldDisk,
+                        "its disk has less data than it had in " + last +
+                            ": it is an old copy, or has lost fsynced data");
   }
   return absl::OkStatus();
 }

@@ -24,12 +24,9 @@ constexpr Duration kWatchPause = std::chrono::seconds(1);
 // Longer than any connection of a process that is gone lingers.
 constexpr Duration kOtherPatience = std::chrono::seconds(6);
 
-// Why a peer refused this node. The refusal itself does not tell which of the two sides it is
-// about; its text names the node.
+// Why a peer refused this node.
 rpc::Refusal RefusalOfSelf(const Status& status, NodeId self) {
-  std::string named = absl::StrCat("node ", self.value(), " says ");
-  bool about_self = Message(status).find(named) != std::string::npos;
-  return about_self ? rpc::RefusalOf(status) : rpc::Refusal::kNone;
+  return rpc::RefusedNodeOf(status) == self ? rpc::RefusalOf(status) : rpc::Refusal::kNone;
 }
 
 bool HasMajority(const std::set<NodeId>& witnesses, const std::set<NodeId>& of) {

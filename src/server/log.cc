@@ -8,6 +8,7 @@
 #include "base/check.h"
 #include "config/values.h"
 #include "env/real/line_writer.h"
+#include "env/real/logging.h"
 #include "server/log_line.h"
 
 namespace vlog::server {
@@ -43,7 +44,19 @@ void LogSink::Drain() {
   if (lines_ != nullptr) lines_->Drain(env::LineWriter::kLinger);
 }
 
-LogSink StderrSink() { return LogSink(std::make_shared<env::LineWriter>(STDERR_FILENO)); }
+void LogSink::Write(LogLevel level, std::string_view line) {
+  static_assert(static_cast<Severity>(LogLevel::kError) == Severity::kError);
+  if (prefers_callback_ &&
+      env::LogToCallback(static_cast<Severity>(level), line.substr(0, line.size() - 1)))
+    return;
+  take_(line);
+}
+
+LogSink StderrSink() {
+  LogSink sink(std::make_shared<env::LineWriter>(STDERR_FILENO));
+  sink.prefers_callback_ = true;
+  return sink;
+}
 
 class LogWriter {
  public:
@@ -133,7 +146,8 @@ class LogWriter {
   }
 
   void WriteText(const LogLine& line) {
-    sink_(options_.format == LogFormat::kJson ? JsonLine(line) : LogfmtLine(line));
+    sink_.Write(line.level,
+                options_.format == LogFormat::kJson ? JsonLine(line) : LogfmtLine(line));
   }
 
   static constexpr int64_t kLookMillis = 1000;

@@ -76,6 +76,7 @@ class LogSink {
   explicit LogSink(std::shared_ptr<env::LineWriter> lines);
 
   void operator()(std::string_view line) { take_(line); }
+  void Write(LogLevel level, std::string_view line);
   // As those of env::LineWriter.
   uint64_t TakeLost();
   void Drain();
@@ -83,11 +84,13 @@ class LogSink {
  private:
   absl::AnyInvocable<void(std::string_view)> take_;
   std::shared_ptr<env::LineWriter> lines_;  // null: nothing is lost
+  bool prefers_callback_ = false;
+  friend LogSink StderrSink();
 };
 using WallClock = absl::AnyInvocable<WallTime()>;
 
 // Stderr, each line in one call. A reader that is slow, stopped or gone holds nobody up: lines are
-// lost then.
+// lost then. The callback of env/real/logging.h, if there is one, gets them instead.
 LogSink StderrSink();
 
 class LogWriter;  // what all loggers of a node share

@@ -114,9 +114,9 @@ Task<Status> Node::OpenJournal() {
       co_await storage::Journal::Open(env_, kJournalDirectory, options, factory);
   if (absl::IsDataLoss(journal.status())) {
     // The journal's own advice is for an embedded directory.
-    std::string why = Message(journal.status());
+
     co_return absl::DataLossError(
-        why.substr(0, why.rfind("; restore ")) +
+        PayloadOf(journal.status(), storage::kJournalFaultUrl).value_or(Message(journal.status())) +
         "; keep this directory, start the node on an empty disk and run 'vlog replace-disk'");
   }
   VLOG_CO_RETURN_IF_ERROR(journal);

@@ -255,7 +255,10 @@ void Replica::Impl::Halt(Status why) {
 void Replica::Impl::Stop(Status why) {
   stopped = std::move(why);
   // Start() returns the reason, but later nobody may be asking.
-  if (started && !absl::IsCancelled(stopped)) Warn("this replica has stopped: " + Message(stopped));
+  if (started && !absl::IsCancelled(stopped)) {
+    log.env().Log(Severity::kError,
+                  "log " + log.name() + ": this replica has stopped: " + Message(stopped));
+  }
   memory.clear();
   DropKept();
   reads.EndAll(stopped);

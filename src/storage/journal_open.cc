@@ -72,8 +72,7 @@ Task<Status> Journal::OpenContents() {
   if (absl::IsNotFound(meta_file.status())) {
     // The meta file is made first: segments without one are not a new journal.
     if (!contents_.segments.empty()) {
-      co_return absl::DataLossError(env_.disk().RootName() + "/" + meta_name +
-                                    " is missing; restore it from a backup");
+      co_return NeedsRestore(env_.disk().RootName() + "/" + meta_name + " is missing");
     }
     JournalMeta meta;
     meta.id = JournalId(env_.RandomId());
@@ -93,9 +92,8 @@ Task<Status> Journal::OpenContents() {
                      : meta->clean_end &&
                            std::ranges::count(contents_.segments, meta->clean_end->segment) == 0;
   if (missing) {
-    co_return absl::DataLossError(absl::StrCat(env_.disk().RootName(), "/", files.directory(),
-                                               ": segment files are missing; restore them from a "
-                                               "backup"));
+    co_return NeedsRestore(absl::StrCat(env_.disk().RootName(), "/", files.directory(),
+                                        ": segment files are missing"));
   }
   if (contents_.segments.empty()) {
     Status made = co_await files.Make(1);
@@ -105,9 +103,9 @@ Task<Status> Journal::OpenContents() {
   StatusOr<Recovered> recovered = co_await Recover(&contents_, meta->clean_end, false);
   VLOG_CO_RETURN_IF_ERROR(recovered);
   if (meta->clean_end && recovered->plan.end < *meta->clean_end) {
-    co_return absl::DataLossError(absl::StrCat(
+    co_return NeedsRestore(absl::StrCat(
         env_.disk().RootName(), "/", files.directory(), " ends at ", ToString(recovered->plan.end),
-        ", but was closed cleanly at ", ToString(*meta->clean_end), "; restore it from a backup"));
+        ", but was closed cleanly at ", ToString(*meta->clean_end)));
   }
   for (auto& index : recovered->unwritten) {
     reader_.Remember(index);

@@ -5,6 +5,7 @@
 #include <array>
 #include <optional>
 
+#include "base/payload.h"
 #include "storage/journal_contents.h"
 
 namespace vlog::storage {
@@ -27,6 +28,13 @@ struct Recovered {
 // kDataLoss: a file that is needed is missing or damaged; the message names it.
 Task<StatusOr<Recovered>> Recover(JournalContents* contents,
                                   std::optional<JournalPosition> clean_end, bool durable_only);
+
+// kDataLoss with advice for a directory. The payload has the fault alone, for nodes.
+inline constexpr const char* kJournalFaultUrl = "vlog/journal-fault";
+inline Status NeedsRestore(const std::string& fault) {
+  return WithPayload(absl::DataLossError(fault + "; restore it from a backup"), kJournalFaultUrl,
+                     fault);
+}
 
 }  // namespace vlog::storage
 

@@ -5,13 +5,16 @@
 namespace vlog::blocking {
 namespace {
 
-using Late = StoreLoop::Late;
+Op AppendOp(const LogSession& session) {
+  return {Late::kUnknown, "appending to log", session.log.name()};
+}
 
 // An append whose handle may go before it has answered: even then its future gets a value.
 class AppendAnswer {
  public:
   ~AppendAnswer() {
-    if (!told_) Tell(absl::UnknownError("the log was closed before the append had ended"));
+    if (!told_)
+      Tell(absl::UnknownError("the log was closed during the append, which may still take effect"));
   }
   std::future<StatusOr<Lsn>> future() { return promise_.get_future(); }
   void Tell(StatusOr<Lsn> result) {
@@ -52,39 +55,45 @@ BlockingLog::~BlockingLog() {
 }
 
 template <typename R, typename Make>
-R BlockingLog::Run(bool has_effects, Make make) {
+R BlockingLog::Run(Late late, const char* doing, Make make) {
   if (*closed_) return StoreLoop::ClosedError();
   return loop_->Run<R>(
-      has_effects ? Late::kUnknown : Late::kFailed,
+      Op(late, doing, session_->log.name()),
       [session = session_, make = std::move(make)]() mutable { return make(*session); });
 }
 
 StatusOr<Lsn> BlockingLog::Append(std::string_view payload) {
   Status may = loop_->MayBlock();
   VLOG_RETURN_IF_ERROR(may);
-  return loop_->Await(AppendAsync(payload), Late::kUnknown);
+  return loop_->Await(AppendAsync(payload), AppendOp(*session_));
 }
 
 std::future<StatusOr<Lsn>> BlockingLog::AppendAsync(std::string_view payload) {
   auto answer = std::make_shared<AppendAnswer>();
   std::future<StatusOr<Lsn>> future = answer->future();
-  loop_->Post([session = session_, closed = closed_->load(), payload = std::string(payload),
-               answer] {
+  loop_->Post([loop = loop_.get(), session = session_, closed = closed_->load(),
+               payload = std::string(payload), answer] {
     if (closed || session->closed) return answer->Tell(StoreLoop::ClosedError());
+    loop->BeginWrite();
     session->appender->Append(std::string_view(payload),
-                              [answer](StatusOr<Lsn> result) { answer->Tell(std::move(result)); });
+                              [loop, session, answer](StatusOr<Lsn> result) {
+                                if (Status error = loop->EndWrite(result.status()); !error.ok())
+                                  result = AppendOp(*session).Explain(error);
+                                answer->Tell(std::move(result));
+                              });
   });
   return future;
 }
 
 StatusOr<Lsn> BlockingLog::AppendAll(std::vector<std::string> records) {
-  return Run<StatusOr<Lsn>>(true, [records = std::move(records)](LogSession& session) mutable {
-    return session.appender->AppendAll(std::move(records));
-  });
+  return Run<StatusOr<Lsn>>(Late::kUnknown, "appending to log",
+                            [records = std::move(records)](LogSession& session) mutable {
+                              return session.appender->AppendAll(std::move(records));
+                            });
 }
 
 StatusOr<Lsn> BlockingLog::AppendAt(Lsn tail, std::vector<std::string> records) {
-  return Run<StatusOr<Lsn>>(true,
+  return Run<StatusOr<Lsn>>(Late::kUnknown, "appending to log",
                             [tail, records = std::move(records)](LogSession& session) mutable {
                               return session.log.AppendAt(tail, std::move(records));
                             });
@@ -100,52 +109,61 @@ StatusOr<LogRead> BlockingLog::Read(Lsn from, size_t max_bytes, Duration patienc
 
 std::future<StatusOr<LogRead>> BlockingLog::ReadAsync(Lsn from, size_t max_bytes,
                                                       Duration patience) {
-  return loop_->Call<StatusOr<LogRead>>([=, session = session_, closed = closed_] {
-    return ReadRecords(session->Read(from, max_bytes, patience, closed));
-  });
+  return loop_->Call<StatusOr<LogRead>>(
+      Op::Read(session_->log.name(), patience), [=, session = session_, closed = closed_] {
+        return ReadRecords(session->Read(from, max_bytes, patience, closed));
+      });
 }
 
 StatusOr<Lsn> BlockingLog::Tail() {
-  return Run<StatusOr<Lsn>>(false, [](LogSession& session) { return session.log.CheckTail(); });
+  return Run<StatusOr<Lsn>>(Late::kFailed, "reading the tail of log",
+                            [](LogSession& session) { return session.log.CheckTail(); });
 }
 
 StatusOr<Lsn> BlockingLog::Trim(Lsn to) {
-  return Run<StatusOr<Lsn>>(true, [to](LogSession& session) { return session.log.Trim(to); });
+  return Run<StatusOr<Lsn>>(Late::kRepeatable, "trimming log",
+                            [to](LogSession& session) { return session.log.Trim(to); });
 }
 
 Status BlockingLog::Reconfigure(const std::string& kind, const std::string& reason) {
-  return Run<Status>(true,
+  return Run<Status>(Late::kRepeatable, "reconfiguring log",
                      [=](LogSession& session) { return session.log.Reconfigure(kind, reason); });
 }
 
 StatusOr<Lsn> BlockingLog::ForceTrim(Lsn to) {
-  return Run<StatusOr<Lsn>>(true, [to](LogSession& session) { return session.log.ForceTrim(to); });
+  return Run<StatusOr<Lsn>>(Late::kRepeatable, "trimming log",
+                            [to](LogSession& session) { return session.log.ForceTrim(to); });
 }
 
 Status BlockingLog::ForceReconfigure(const std::string& kind, const std::string& reason) {
-  return Run<Status>(
-      true, [=](LogSession& session) { return session.log.ForceReconfigure(kind, reason); });
+  return Run<Status>(Late::kRepeatable, "reconfiguring log", [=](LogSession& session) {
+    return session.log.ForceReconfigure(kind, reason);
+  });
 }
 
 Status BlockingLog::SealLog(const std::string& reason) {
-  return Run<Status>(true, [=](LogSession& session) { return session.log.SealLog(reason); });
+  return Run<Status>(Late::kRepeatable, "sealing log",
+                     [=](LogSession& session) { return session.log.SealLog(reason); });
 }
 
 Status BlockingLog::SetRetention(virtuallog::Retention retention) {
-  return Run<Status>(true,
+  return Run<Status>(Late::kRepeatable, "setting the retention of log",
                      [=](LogSession& session) { return session.log.SetRetention(retention); });
 }
 
 Status BlockingLog::SetArchive(const virtuallog::ArchiveOptions& options) {
-  return Run<Status>(true, [=](LogSession& session) { return session.log.SetArchive(options); });
+  return Run<Status>(Late::kRepeatable, "setting the archive of log",
+                     [=](LogSession& session) { return session.log.SetArchive(options); });
 }
 
 StatusOr<Lsn> BlockingLog::LsnAt(WallTime time) {
-  return Run<StatusOr<Lsn>>(false, [=](LogSession& session) { return session.log.LsnAt(time); });
+  return Run<StatusOr<Lsn>>(Late::kFailed, "finding a time in log",
+                            [=](LogSession& session) { return session.log.LsnAt(time); });
 }
 
 StatusOr<Lsn> BlockingLog::ArchiveNow() {
-  return Run<StatusOr<Lsn>>(true, [](LogSession& session) { return session.log.ArchiveNow(); });
+  return Run<StatusOr<Lsn>>(Late::kRepeatable, "archiving log",
+                            [](LogSession& session) { return session.log.ArchiveNow(); });
 }
 
 Status BlockingLog::Close() {

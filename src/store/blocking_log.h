@@ -23,6 +23,7 @@ namespace vlog::blocking {
 
 struct LogSession;
 class StoreLoop;
+enum class Late;
 
 struct LogRecord {
   Lsn lsn;
@@ -44,8 +45,8 @@ struct LogRead {
 // Safe to call from any thread. All appends of one BlockingLog are in the order of the calls.
 // Errors are those of virtuallog::SharedLog and its handles; after Close() kCancelled.
 //
-// With a `patience`, no call but Read() takes longer. What has effects and is not done by then ends
-// in kUnknown: it goes on, and may still be done.
+// Calls wait out an outage. With a `patience`, none takes longer, apart from the wait of Read().
+// What has effects and is not done by then ends in kUnknown: it goes on, and may still be done.
 class BlockingLog {
  public:
   // For the functions that open one. With `owns_store`, closing the log closes its store.
@@ -93,7 +94,7 @@ class BlockingLog {
 
  private:
   template <typename R, typename Make>
-  R Run(bool has_effects, Make make);
+  R Run(Late late, const char* doing, Make make);
 
   const std::shared_ptr<StoreLoop> loop_;
   LogSession* const session_;

@@ -1,10 +1,24 @@
 #include "store/blocking_replica.h"
 
+#include "env/real/logging.h"
+#include "smr/catch_all.h"
 #include "store/replica_handle.h"
 
 namespace vlog::smr {
 
 using blocking::StoreLoop;
+
+namespace {
+
+template <typename R>
+void Complete(absl::AnyInvocable<void(R)>& done, R result) {
+  Status threw = CatchAll("a completion callback", [&] {
+    if (done) done(std::move(result));
+  });
+  if (!threw.ok()) env::LogLine(Severity::kError, Message(threw));
+}
+
+}  // namespace
 
 struct BlockingReplica::Impl {
   // Not OK on a thread that the call would have to wait for.
@@ -24,13 +38,13 @@ struct BlockingReplica::Impl {
     });
   }
 
-  static Task<Status> SyncAndVisit(Replica* replica, absl::AnyInvocable<void()>* visit,
+  static Task<Status> SyncAndVisit(Replica* replica, absl::AnyInvocable<void()> visit,
                                    Instant deadline) {
-    auto read = [visit] {
-      (*visit)();
+    auto read = [visit = std::move(visit)]() mutable {
+      visit();
       return true;
     };
-    auto visited = co_await replica->Read(read, deadline);
+    auto visited = co_await replica->Read(std::move(read), deadline);
     co_return visited.status();
   }
 
@@ -82,26 +96,23 @@ StatusOr<std::string> BlockingReplica::Propose(std::string_view command, Duratio
   VLOG_RETURN_IF_ERROR(may);
   std::future<StatusOr<std::string>> answer = ProposeAsync(command);
   bool late = patience != Duration::max() && answer.wait_for(patience) != std::future_status::ready;
-  if (late) return absl::UnknownError("no answer in time; it may still be applied");
+  if (late)
+    return absl::UnknownError(
+        "the proposal timed out, but it may still be applied; check the cluster with 'vlog "
+        "status'");
   return answer.get();
 }
 
 std::future<StatusOr<std::string>> BlockingReplica::ProposeAsync(std::string_view command) {
   auto promise = std::make_shared<std::promise<StatusOr<std::string>>>();
   std::future<StatusOr<std::string>> answer = promise->get_future();
-  StoreLoop* loop = impl_->loop.get();
-  loop->Post([loop, id = impl_->id, command = std::string(command), promise] {
-    std::shared_ptr<ReplicaHandle> handle = loop->Find<ReplicaHandle>(id);
-    if (handle == nullptr) return promise->set_value(ReplicaHandle::Closed());
-    handle->replica->Propose(command, [promise](StatusOr<std::string> result) {
-      promise->set_value(std::move(result));
-    });
-  });
+  ProposeAsync(command,
+               [promise](StatusOr<std::string> result) { promise->set_value(std::move(result)); });
   if (impl_->MayBlock().ok()) return answer;
   auto get = [impl = impl_.get(), answer = std::move(answer)]() mutable -> StatusOr<std::string> {
     bool ready = answer.wait_for(Duration(0)) == std::future_status::ready;
     if (ready || impl->MayBlock().ok()) return answer.get();
-    return absl::UnknownError("it may still be applied; " + Message(impl->MayBlock()));
+    return absl::UnknownError("the command may still be applied; " + Message(impl->MayBlock()));
   };
   return std::async(  // lint: allow(determinism-thread): a deferred call starts no thread
       std::launch::deferred, std::move(get));
@@ -109,8 +120,55 @@ std::future<StatusOr<std::string>> BlockingReplica::ProposeAsync(std::string_vie
 
 Status BlockingReplica::SyncAndVisit(absl::AnyInvocable<void()> visit, Duration patience) {
   return impl_->Run([&](Replica& replica) {
-    return Impl::SyncAndVisit(&replica, &visit, impl_->loop->scheduler().Now() + patience);
+    return Impl::SyncAndVisit(&replica, std::move(visit),
+                              impl_->loop->scheduler().Now() + patience);
   });
+}
+
+void BlockingReplica::ProposeAsync(std::string_view command,
+                                   absl::AnyInvocable<void(StatusOr<std::string>)> done) {
+  StoreLoop* loop = impl_->loop.get();
+  loop->Post(
+      [loop, id = impl_->id, command = std::string(command), done = std::move(done)]() mutable {
+        std::shared_ptr<ReplicaHandle> handle = loop->Find<ReplicaHandle>(id);
+        if (handle == nullptr || loop->closed())
+          return Complete<StatusOr<std::string>>(done, ReplicaHandle::Closed());
+        loop->BeginWrite();
+        handle->replica->Propose(
+            command, [loop, done = std::move(done)](StatusOr<std::string> result) mutable {
+              if (Status error = loop->EndWrite(result.status()); !error.ok())
+                result = std::move(error);
+              Complete(done, std::move(result));
+            });
+      });
+}
+
+void BlockingReplica::ReadAsync(absl::AnyInvocable<void()> read,
+                                absl::AnyInvocable<void(Status)> done, Duration patience) {
+  StoreLoop* loop = impl_->loop.get();
+  auto visit = [loop, patience, read = std::move(read)](Replica& replica) mutable {
+    return Impl::SyncAndVisit(&replica, std::move(read), loop->scheduler().Now() + patience);
+  };
+  auto make = [loop, id = impl_->id, visit = std::move(visit)]() mutable {
+    return ReplicaHandle::With<Status>(loop, id, std::move(visit));
+  };
+  loop->Start<Status>(
+      StoreLoop::Late::kNever, std::move(make),
+      [done = std::move(done)](Status result) mutable { Complete(done, std::move(result)); });
+}
+
+Status BlockingReplica::VisitLocal(absl::AnyInvocable<void()> visit) {
+  return impl_->Run(
+      [&](Replica& replica) { return ReplicaHandle::VisitLocal(&replica, std::move(visit)); });
+}
+
+Status BlockingReplica::Close() {
+  Status may = impl_->MayBlock();
+  VLOG_RETURN_IF_ERROR(may);
+  StoreLoop& loop = *impl_->loop;
+  Status closed = loop.Run<Status>(StoreLoop::Late::kNever,
+                                   [&] { return loop.Finish(impl_->id, /*thread=*/0); });
+  return absl::IsCancelled(closed) ? loop.Close() : closed;
 }
 
 Status BlockingReplica::Enable(uint32_t version) {

@@ -35,6 +35,12 @@ class BlockingReplica {
   // The command's result, once it is applied here.
   StatusOr<std::string> Propose(std::string_view command, Duration patience = Duration::max());
   std::future<StatusOr<std::string>> ProposeAsync(std::string_view command);
+  // `done` runs once, on the store's thread, and must not block. Results come in the order of the
+  // calls.
+  void ProposeAsync(std::string_view command, absl::AnyInvocable<void(StatusOr<std::string>)> done);
+  // Read() with such a callback. `read` has run if the status is OK.
+  void ReadAsync(absl::AnyInvocable<void()> read, absl::AnyInvocable<void(Status)> done,
+                 Duration patience = Duration::max());
   // `read()` on the machine's thread, once the machine holds all that anybody was told before.
   template <typename Fn>
   StatusOr<std::invoke_result_t<Fn&>> Read(Fn read, Duration patience = Duration::max()) {
@@ -43,6 +49,16 @@ class BlockingReplica {
     VLOG_RETURN_IF_ERROR(visited);
     return *std::move(result);
   }
+  // `read()` on the state as it is here, which may be stale. It needs no other node.
+  template <typename Fn>
+  StatusOr<std::invoke_result_t<Fn&>> ReadLocal(Fn read) {
+    std::optional<std::invoke_result_t<Fn&>> result;
+    Status visited = VisitLocal([&] { result = read(); });
+    VLOG_RETURN_IF_ERROR(visited);
+    return *std::move(result);
+  }
+  // As the destructor, but it first waits for the commands in flight, as Store::Close() does.
+  Status Close();
   // See Replica::Enable().
   Status Enable(uint32_t version);
   // See Replica::MakeImage().
@@ -55,6 +71,7 @@ class BlockingReplica {
   struct Impl;
   explicit BlockingReplica(std::unique_ptr<Impl> impl);
   Status SyncAndVisit(absl::AnyInvocable<void()> visit, Duration patience);
+  Status VisitLocal(absl::AnyInvocable<void()> visit);
   std::unique_ptr<Impl> impl_;
 };
 

@@ -6,6 +6,8 @@ using blocking::HandleId;
 using blocking::StoreLoop;
 
 Task<StatusOr<HandleId>> FlowsHandle::Open(StoreLoop* loop, blocking::LogSession* session) {
+  Status available = co_await loop->AwaitLog(session);
+  VLOG_CO_RETURN_IF_ERROR(available);
   smr::ReplicaOptions options = flow::Client::DefaultOptions();
   options.alone = loop->store().lock_id() != 0;
   auto client = co_await flow::Client::Open(session->log, options);
@@ -24,11 +26,11 @@ Task<StatusOr<flow::RunInfo>> FlowsHandle::Await(StoreLoop* loop, HandleId id, s
   return With<StatusOr<flow::RunInfo>>(loop, id, std::move(call));
 }
 
-Task<void> FlowsHandle::Close() {
+Task<void> FlowsHandle::Close(Instant deadline) {
   for (const std::weak_ptr<flow::Worker>& weak : workers) {
     if (std::shared_ptr<flow::Worker> worker = weak.lock()) co_await worker->Close();
   }
-  co_await client->Close();
+  co_await client->Close(deadline);
 }
 
 Task<StatusOr<HandleId>> WorkerHandle::Open(StoreLoop* loop, HandleId flows,
@@ -46,9 +48,10 @@ Task<StatusOr<HandleId>> WorkerHandle::Open(StoreLoop* loop, HandleId flows,
 }
 
 Task<StatusOr<flow::Assignment>> WorkerHandle::Next(StoreLoop* loop, HandleId id, Duration wait,
-                                                    blocking::CancelFlag cancel) {
+                                                    blocking::CancelFlag cancel, uint64_t thread) {
   std::shared_ptr<WorkerHandle> handle = loop->Find<WorkerHandle>(id);
   if (handle == nullptr) co_return flow::Assignment();
+  handle->threads.insert(thread);
   flow::Wait until{loop->scheduler().Now() + wait, std::move(cancel)};
   co_return co_await handle->worker->Next(std::move(until));
 }

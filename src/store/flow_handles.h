@@ -24,11 +24,19 @@ struct FlowsHandle final : blocking::Handle {
     Task<R> task = call(*handle->client, deadline);
     co_return co_await std::move(task);
   }
+  // The calls that change a run are those that return no data.
+  template <typename R>
+  static blocking::Op OpOf() {
+    if (std::is_same_v<R, Status> || std::is_same_v<R, StatusOr<bool>>)
+      return {blocking::Late::kWrite, "changing a workflow run"};
+    return blocking::Late::kNever;
+  }
   static Task<StatusOr<flow::RunInfo>> Await(blocking::StoreLoop* loop, blocking::HandleId id,
                                              std::string run, Duration wait,
                                              blocking::CancelFlag cancel);
 
-  Task<void> Close() override;
+  Task<void> Close(Instant deadline) override;
+  [[nodiscard]] Status health() const override { return client->health(); }
 
   std::shared_ptr<flow::Client> client;
   std::vector<std::weak_ptr<flow::Worker>> workers;  // which are closed first
@@ -41,12 +49,15 @@ struct WorkerHandle final : blocking::Handle {
                                                  std::vector<std::string> workflows,
                                                  flow::WorkOptions options);
   static Task<StatusOr<flow::Assignment>> Next(blocking::StoreLoop* loop, blocking::HandleId id,
-                                               Duration wait, blocking::CancelFlag cancel);
+                                               Duration wait, blocking::CancelFlag cancel,
+                                               uint64_t thread);
   static Task<StatusOr<flow::Answer>> Ask(blocking::StoreLoop* loop, blocking::HandleId id,
                                           uint64_t ticket, flow::Call call);
   static Task<Status> Stop(blocking::StoreLoop* loop, blocking::HandleId id);
 
-  Task<void> Close() override { return worker->Close(); }
+  void Stop() override { worker->Stop(); }
+  [[nodiscard]] bool busy() const override { return worker->busy(); }
+  Task<void> Close(Instant /*deadline*/) override { return worker->Close(); }
 
   std::shared_ptr<flow::Worker> worker;
 };

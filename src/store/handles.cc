@@ -17,10 +17,14 @@ struct SerialHandle final : blocking::Handle {
   SerialHandle(async::Scheduler& scheduler, std::unique_ptr<T> object)
       : object(std::move(object)), idle(scheduler) {}
 
-  Task<void> Close() override { return object->Close(); }
+  void Stop() override {
+    if (gate != nullptr && !gate->stopped.exchange(true)) stopped_by_close = true;
+  }
+  [[nodiscard]] bool busy() const override { return gate != nullptr && (gate->open || answering); }
+  Task<void> Close(Instant /*deadline*/) override { return object->Close(); }
 
   void Leave() {
-    busy = false;
+    entered = answering = false;
     idle.NotifyAll();
   }
 
@@ -28,7 +32,7 @@ struct SerialHandle final : blocking::Handle {
   static Task<StatusOr<std::shared_ptr<SerialHandle>>> Enter(StoreLoop* loop, HandleId id) {
     std::shared_ptr<SerialHandle> handle = loop->Find<SerialHandle>(id);
     if (handle == nullptr) co_return absl::CancelledError("the consumer or lease is closed");
-    while (std::exchange(handle->busy, true)) {
+    while (std::exchange(handle->entered, true)) {
       Status waited = co_await handle->idle.Wait();
       VLOG_CO_RETURN_IF_ERROR(waited);
     }
@@ -39,15 +43,28 @@ struct SerialHandle final : blocking::Handle {
     StatusOr<std::unique_ptr<T>> object = co_await std::move(open);
     VLOG_CO_RETURN_IF_ERROR(object);
     auto handle = std::make_shared<SerialHandle>(loop->scheduler(), *std::move(object));
+    if constexpr (std::is_same_v<T, consume::Consumer>) handle->gate = handle->object->gate();
     co_return co_await loop->Keep(std::move(handle));
   }
 
   const std::unique_ptr<T> object;
-  bool busy = false;
+  bool entered = false;
   async::Event idle;
+  // Only for consumers.
+  std::shared_ptr<consume::HandlerGate> gate;
+  bool answering = false;
+  bool stopped_by_close = false;  // and not by the user, through the gate
 };
 using ConsumerHandle = SerialHandle<consume::Consumer>;
 using LeaseHandle = SerialHandle<consume::Lease>;
+
+Task<Status> AnswerDelivery(ConsumerHandle* handle, Task<Status> answer) {
+  handle->answering = true;
+  Status result = co_await std::move(answer);
+  if (!absl::IsCancelled(result) || !handle->gate->stopped || handle->stopped_by_close)
+    co_return result;
+  co_return absl::AbortedError("the consumer has stopped, so the records are delivered again");
+}
 
 }  // namespace
 
@@ -63,18 +80,30 @@ std::vector<std::string_view> Packed::Views() const {
 }
 
 void ReleaseHandle(StoreLoop& loop, HandleId id) {
-  std::future<Status> released = loop.Call<Status>([&loop, id] { return loop.Release(id); });
+  std::future<Status> released =
+      loop.Call<Status>(blocking::Late::kNever, [&loop, id] { return loop.Release(id); });
   if (loop.MayBlock().ok()) released.wait();
 }
 
-Task<StatusOr<HandleId>> OpenConsumer(StoreLoop* loop, std::string log,
-                                      consume::ConsumerOptions options) {
-  return ConsumerHandle::Keep(
-      loop, consume::Consumer::Open(loop->store(), std::move(log), std::move(options)));
+Task<StatusOr<OpenedConsumer>> OpenConsumer(StoreLoop* loop, std::string log,
+                                            consume::ConsumerOptions options) {
+  auto opening = consume::Consumer::Open(loop->store(), std::move(log), std::move(options));
+  StatusOr<HandleId> id = co_await ConsumerHandle::Keep(loop, std::move(opening));
+  VLOG_CO_RETURN_IF_ERROR(id);
+  co_return OpenedConsumer{*id, loop->Find<ConsumerHandle>(*id)->gate};
+}
+
+Task<Status> StopConsumer(StoreLoop* loop, HandleId consumer) {
+  std::shared_ptr<ConsumerHandle> handle = loop->Find<ConsumerHandle>(consumer);
+  if (handle == nullptr) co_return absl::OkStatus();
+
+  co_await loop->Drain(handle, /*thread=*/0, loop->DefaultDeadline());
+  co_await handle->object->Close();
+  co_return absl::OkStatus();
 }
 
 Task<StatusOr<OwnedDelivery>> NextDelivery(StoreLoop* loop, HandleId consumer, Duration wait,
-                                           blocking::CancelFlag cancel) {
+                                           blocking::CancelFlag cancel, uint64_t thread) {
   Instant deadline = loop->scheduler().Now() + wait;
   auto handle = co_await ConsumerHandle::Enter(loop, consumer);
   VLOG_CO_RETURN_IF_ERROR(handle);
@@ -82,8 +111,14 @@ Task<StatusOr<OwnedDelivery>> NextDelivery(StoreLoop* loop, HandleId consumer, D
   while (!*cancel) {
     Instant until = std::min(deadline, loop->scheduler().Now() + kHandlePiece);
     StatusOr<consume::Delivery> delivery = co_await (*handle)->object->Next(until);
+    if ((*handle)->gate->stopped && (!delivery.ok() || delivery->records.empty())) {
+      if (!(*handle)->stopped_by_close) co_return OwnedDelivery();
+      co_return absl::CancelledError("the consumer is closed");
+    }
     if (absl::IsDeadlineExceeded(delivery.status()) && until < deadline) continue;
     VLOG_CO_RETURN_IF_ERROR(delivery);
+    (*handle)->threads.clear();
+    (*handle)->threads.insert(thread);
     OwnedDelivery owned;
     owned.first = delivery->first;
     owned.attempt = delivery->attempt;
@@ -92,21 +127,21 @@ Task<StatusOr<OwnedDelivery>> NextDelivery(StoreLoop* loop, HandleId consumer, D
     for (std::string_view record : delivery->records) owned.records.Add(record);
     co_return std::move(owned);
   }
-  co_return absl::CancelledError("nobody waits any more");
+  co_return absl::CancelledError("the caller has cancelled the wait");
 }
 
 Task<Status> AckDelivery(StoreLoop* loop, HandleId consumer, std::vector<std::string> outputs) {
   auto handle = co_await ConsumerHandle::Enter(loop, consumer);
   VLOG_CO_RETURN_IF_ERROR(handle);
   auto leave = absl::MakeCleanup([&handle] { (*handle)->Leave(); });
-  co_return co_await (*handle)->object->Ack(std::move(outputs));
+  co_return co_await AnswerDelivery(handle->get(), (*handle)->object->Ack(std::move(outputs)));
 }
 
 Task<Status> FailDelivery(StoreLoop* loop, HandleId consumer, std::string error) {
   auto handle = co_await ConsumerHandle::Enter(loop, consumer);
   VLOG_CO_RETURN_IF_ERROR(handle);
   auto leave = absl::MakeCleanup([&handle] { (*handle)->Leave(); });
-  co_return co_await (*handle)->object->Fail(std::move(error));
+  co_return co_await AnswerDelivery(handle->get(), (*handle)->object->Fail(std::move(error)));
 }
 
 void ReturnDelivery(StoreLoop* loop, HandleId consumer) {
@@ -130,7 +165,7 @@ Task<StatusOr<Lsn>> AcquireLease(StoreLoop* loop, HandleId lease, Duration wait,
     VLOG_CO_RETURN_IF_ERROR(acquired);
     co_return (*handle)->object->token();
   }
-  co_return absl::CancelledError("nobody waits any more");
+  co_return absl::CancelledError("the caller has cancelled the wait");
 }
 
 Task<StatusOr<Lsn>> CheckLease(StoreLoop* loop, HandleId lease) {

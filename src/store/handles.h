@@ -37,19 +37,28 @@ struct OwnedDelivery {
   }
 };
 
+struct OpenedConsumer {
+  blocking::HandleId id = 0;
+  std::shared_ptr<consume::HandlerGate> gate;
+};
+
 // From any thread. It waits for the handle to close, except on the loop.
 void ReleaseHandle(blocking::StoreLoop& loop, blocking::HandleId id);
 
 // These are the calls of consume::Consumer and consume::Lease. They wait for each other, and a wait
 // for records or for the lease ends with kCancelled once `cancel` is set.
-Task<StatusOr<blocking::HandleId>> OpenConsumer(blocking::StoreLoop* loop, std::string log,
-                                                consume::ConsumerOptions options);
+Task<StatusOr<OpenedConsumer>> OpenConsumer(blocking::StoreLoop* loop, std::string log,
+                                            consume::ConsumerOptions options);
 Task<StatusOr<OwnedDelivery>> NextDelivery(blocking::StoreLoop* loop, blocking::HandleId consumer,
-                                           Duration wait, blocking::CancelFlag cancel);
+                                           Duration wait, blocking::CancelFlag cancel,
+                                           uint64_t thread);
 Task<Status> AckDelivery(blocking::StoreLoop* loop, blocking::HandleId consumer,
                          std::vector<std::string> outputs);
 Task<Status> FailDelivery(blocking::StoreLoop* loop, blocking::HandleId consumer,
                           std::string error);
+// After HandlerGate::Stop(): waits for the answer to an open delivery, and releases the lease.
+// NextDelivery() then reports the end.
+Task<Status> StopConsumer(blocking::StoreLoop* loop, blocking::HandleId consumer);
 void ReturnDelivery(blocking::StoreLoop* loop, blocking::HandleId consumer);
 
 Task<StatusOr<blocking::HandleId>> OpenLease(blocking::StoreLoop* loop, std::string name,

@@ -16,7 +16,9 @@ Task<StatusOr<virtuallog::ReadItem>> AwaitItem(LogSession* session, virtuallog::
   while (!session->closed && !*cancel) {
     Instant until = std::min(deadline, scheduler.Now() + kPiece);
     StatusOr<virtuallog::ReadItem> item = co_await reader->Fetch(until);
-    if (!absl::IsDeadlineExceeded(item.status()) || until == deadline) co_return item;
+    const bool outage = absl::IsUnavailable(item.status());
+    if (outage) (void)co_await scheduler.SleepUntil(until);
+    if (!(outage || absl::IsDeadlineExceeded(item.status())) || until == deadline) co_return item;
   }
   co_return absl::CancelledError("the log is being closed");
 }
@@ -35,7 +37,8 @@ Task<StatusOr<virtuallog::ReadItem>> LogSession::Read(Lsn from, size_t max_bytes
   if (*tail <= from) co_return item;
   item = co_await AwaitItem(this, reader.get(), kFetch, cancel);
   if (!absl::IsDeadlineExceeded(item.status())) co_return item;
-  co_return absl::UnavailableError("there is more to read, but nobody gives it now");
+  co_return absl::UnavailableError(
+      absl::StrCat("no replica has returned the record at LSN ", from.value(), " in time"));
 }
 
 }  // namespace vlog::blocking

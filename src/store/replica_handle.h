@@ -27,9 +27,13 @@ struct ReplicaHandle final : blocking::Handle {
   static Status Closed() { return absl::CancelledError("the replica is closed"); }
 
   // Finishes a snapshot that is due, for up to 30 s, and lets go of the machine.
-  Task<void> Close() override;
+  Task<void> Close(Instant deadline) override;
+  [[nodiscard]] size_t writes() const override;
+  [[nodiscard]] Status health() const override;
+  // Runs `visit` on the state as it is, unless the replica is halted.
+  static Task<Status> VisitLocal(Replica* replica, absl::AnyInvocable<void()> visit);
 
-  async::Scheduler* scheduler = nullptr;
+  virtuallog::SharedLog* log = nullptr;
   std::shared_ptr<Machine> machine;
   std::unique_ptr<Replica> replica;
 };

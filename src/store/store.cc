@@ -2,7 +2,6 @@
 
 #include <exception>
 
-#include "absl/cleanup/cleanup.h"
 #include "store/flow_handles.h"
 #include "store/handles.h"
 
@@ -18,7 +17,8 @@ blocking::CancelFlag NeverCancelled() { return std::make_shared<std::atomic<bool
 
 StatusOr<LogSession*> OpenSession(StoreLoop& loop, const std::string& name, bool create) {
   return loop.Run<StatusOr<LogSession*>>(
-      Late::kFailed, [&loop, name, create] { return loop.OpenLog(name, create); });
+      {Late::kFailed, "opening log", name},
+      [&loop, name, create] { return loop.OpenLog(name, create); });
 }
 
 StatusOr<std::vector<std::string>> Handle(const ConsumerHandler& handler,
@@ -61,11 +61,11 @@ StatusOr<std::unique_ptr<blocking::BlockingLog>> Store::OpenLog(const std::strin
 
 StatusOr<std::vector<std::string>> Store::Logs() {
   return loop_->Run<StatusOr<std::vector<std::string>>>(
-      Late::kFailed, [loop = loop_.get()] { return loop->store().Logs(); });
+      {Late::kFailed, "listing the logs"}, [loop = loop_.get()] { return loop->store().Logs(); });
 }
 
 Status Store::DeleteLog(const std::string& name) {
-  return loop_->Run<Status>(Late::kUnknown,
+  return loop_->Run<Status>({Late::kRepeatable, "deleting log", name},
                             [loop = loop_.get(), name] { return loop->store().DeleteLog(name); });
 }
 
@@ -79,21 +79,47 @@ StatusOr<std::unique_ptr<smr::BlockingReplica>> Store::OpenReplica(const std::st
 
 Status Store::Consume(const std::string& log, const consume::ConsumerOptions& options,
                       const ConsumerHandler& handler) {
+  StatusOr<std::unique_ptr<BlockingConsumer>> consumer = OpenConsumer(log, options);
+  VLOG_RETURN_IF_ERROR(consumer);
+  return (*consumer)->Run(handler);
+}
+
+StatusOr<std::unique_ptr<BlockingConsumer>> Store::OpenConsumer(
+    const std::string& log, const consume::ConsumerOptions& options) {
   std::shared_ptr<StoreLoop> keep = loop_;  // another thread may destroy the store
-  StoreLoop* loop = keep.get();
-  auto id = loop->Run<StatusOr<HandleId>>(Late::kNever,
-                                          [&] { return store::OpenConsumer(loop, log, options); });
-  VLOG_RETURN_IF_ERROR(id);
-  auto release = absl::MakeCleanup([&] { store::ReleaseHandle(*loop, *id); });
+  auto opened = keep->Run<StatusOr<store::OpenedConsumer>>(
+      {Late::kFailed, "opening a consumer of log", log},
+      [loop = keep.get(), log, options] { return store::OpenConsumer(loop, log, options); });
+  VLOG_RETURN_IF_ERROR(opened);
+  return std::make_unique<BlockingConsumer>(std::move(keep), opened->id, opened->gate);
+}
+
+BlockingConsumer::BlockingConsumer(std::shared_ptr<StoreLoop> loop, uint64_t id,
+                                   std::shared_ptr<consume::HandlerGate> gate)
+    : loop_(std::move(loop)), id_(id), gate_(std::move(gate)) {}
+
+BlockingConsumer::~BlockingConsumer() { store::ReleaseHandle(*loop_, id_); }
+
+void BlockingConsumer::Stop() {
+  gate_->Stop();
+  loop_->Start<Status>(
+      Late::kNever, [loop = loop_.get(), id = id_] { return store::StopConsumer(loop, id); },
+      [](const Status&) {});
+}
+
+Status BlockingConsumer::Run(const ConsumerHandler& handler) {
+  StoreLoop* loop = loop_.get();
+  const uint64_t thread = env::ThisThread();
   for (;;) {
     auto delivery = loop->Run<StatusOr<store::OwnedDelivery>>(Late::kNever, [&] {
-      return store::NextDelivery(loop, *id, Duration::max(), NeverCancelled());
+      return store::NextDelivery(loop, id_, Duration::max(), NeverCancelled(), thread);
     });
     if (!delivery.ok() || delivery->records.sizes.empty()) return delivery.status();
-    StatusOr<std::vector<std::string>> outputs = Handle(handler, *delivery);
+    StatusOr<std::vector<std::string>> outputs = std::vector<std::string>();
+    if (gate_->StartRecord()) outputs = Handle(handler, *delivery);
     Status answered = loop->Run<Status>(Late::kNever, [&] {
-      if (!outputs.ok()) return store::FailDelivery(loop, *id, Message(outputs.status()));
-      return store::AckDelivery(loop, *id, *std::move(outputs));
+      if (!outputs.ok()) return store::FailDelivery(loop, id_, Message(outputs.status()));
+      return store::AckDelivery(loop, id_, *std::move(outputs));
     });
     if (!answered.ok() && !absl::IsAborted(answered)) return answered;
   }
@@ -102,7 +128,8 @@ Status Store::Consume(const std::string& log, const consume::ConsumerOptions& op
 StatusOr<std::unique_ptr<BlockingLease>> Store::OpenLease(const std::string& name,
                                                           Duration length) {
   auto id = loop_->Run<StatusOr<HandleId>>(
-      Late::kNever, [&] { return store::OpenLease(loop_.get(), name, length); });
+      {Late::kFailed, "opening lease", name},
+      [loop = loop_.get(), name, length] { return store::OpenLease(loop, name, length); });
   VLOG_RETURN_IF_ERROR(id);
   return std::make_unique<BlockingLease>(loop_, *id);
 }

@@ -38,6 +38,26 @@ class BlockingLease {
 // Handles one delivery, and returns its outputs. An error or an exception is a failed try.
 using ConsumerHandler = std::function<StatusOr<std::vector<std::string>>(const consume::Delivery&)>;
 
+// A consumer that another thread, or its own handler, can stop.
+class BlockingConsumer {
+ public:
+  BlockingConsumer(std::shared_ptr<blocking::StoreLoop> loop, uint64_t id,
+                   std::shared_ptr<consume::HandlerGate> gate);
+  BlockingConsumer(const BlockingConsumer&) = delete;
+  BlockingConsumer& operator=(const BlockingConsumer&) = delete;
+  ~BlockingConsumer();  // releases the lease
+
+  // As Store::Consume(), and also OK after Stop(). One call at a time.
+  Status Run(const ConsumerHandler& handler);
+  // The current delivery is finished and acknowledged, and the lease is released. It does not wait.
+  void Stop();
+
+ private:
+  const std::shared_ptr<blocking::StoreLoop> loop_;
+  const uint64_t id_;
+  const std::shared_ptr<consume::HandlerGate> gate_;
+};
+
 // Safe to call from any thread. One thread of the library runs all that is opened here, including
 // Apply() of machines in memory. What outlives the store fails with kCancelled.
 class Store {
@@ -60,12 +80,16 @@ class Store {
   // kCancelled: the store was closed. Other errors are those of consume::Consumer.
   Status Consume(const std::string& log, const consume::ConsumerOptions& options,
                  const ConsumerHandler& handler);
+  StatusOr<std::unique_ptr<BlockingConsumer>> OpenConsumer(const std::string& log,
+                                                           const consume::ConsumerOptions& options);
   StatusOr<std::unique_ptr<BlockingLease>> OpenLease(const std::string& name,
                                                      Duration length = std::chrono::seconds(10));
   // Creates the log if it is missing, and returns when its runs are loaded.
   StatusOr<std::unique_ptr<Workflows>> OpenWorkflows(const std::string& log);
 
-  // Closes the replicas, releases the leases, and waits for the appends in flight. Idempotent.
+  // Lets handlers and steps on other threads finish, waits for the writes in flight, closes the
+  // replicas and releases the leases, all within the store's timeout. kUnknown: writes were
+  // abandoned. Idempotent.
   Status Close();
 
  protected:

@@ -20,8 +20,10 @@ class StoreHome {
   virtual Status Opened(Status result) { return result; }
   // Ends every wait for other processes, in Open() and later.
   virtual void Interrupt() {}
+  // kUnavailable while the cluster has no quorum.
+  virtual Task<Status> CheckAvailable() { co_return absl::OkStatus(); }
   // Stops the Env's scheduler, so that every wait ends. Also after an Open() that failed.
-  virtual Task<Status> Close() = 0;
+  virtual Task<Status> Close(Instant deadline) = 0;
 
   // Set before Open(). The home calls it, on that executor, if it fails later.
   std::function<void(Status)> on_failure;

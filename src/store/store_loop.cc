@@ -1,11 +1,6 @@
 #include "store/store_loop.h"
 
 namespace vlog::blocking {
-namespace {
-
-Task<void> CloseHandle(std::shared_ptr<Handle> handle) { co_await handle->Close(); }
-
-}  // namespace
 
 StoreLoop::StoreLoop(std::unique_ptr<StoreHome> home, std::optional<Duration> patience)
     : patience_(patience), home_(std::move(home)) {
@@ -34,11 +29,6 @@ Status StoreLoop::MayBlock() const {
   if (env::ThisThread() != thread_) return absl::OkStatus();
   return absl::FailedPreconditionError(
       "a blocking call to a replica or its store inside Apply() or Read() would deadlock");
-}
-
-Status StoreLoop::LateError(Late late) {
-  if (late == Late::kUnknown) return absl::UnknownError("no answer in time; it may still be done");
-  return absl::DeadlineExceededError("no answer in time");
 }
 
 void StoreLoop::Open(std::optional<FirstLog> first, Done<StatusOr<LogSession*>> done) {
@@ -70,7 +60,11 @@ Task<StatusOr<LogSession*>> StoreLoop::OpenHome(std::optional<FirstLog> first) {
   calls_ = std::make_unique<async::TaskGroup>(scheduler());
   ended_ = std::make_unique<async::Event>(scheduler());
   StatusOr<LogSession*> session = nullptr;
-  if (first) session = co_await OpenLog(first->name, first->create);
+  if (first) {
+    auto call = std::make_shared<StoreCall>(*this, Late::kFailed);
+    auto open_log = [this, &first] { return OpenLog(first->name, first->create); };
+    session = co_await StoreCall::Attempt<StatusOr<LogSession*>>(call, open_log, nullptr);
+  }
   Status opened = home_->Opened(session.status());
   VLOG_CO_RETURN_IF_ERROR(opened);
   co_return session;
@@ -89,74 +83,31 @@ Task<StatusOr<LogSession*>> StoreLoop::OpenLog(std::string name, bool create) {
 
 Task<StatusOr<HandleId>> StoreLoop::Keep(std::shared_ptr<Handle> handle) {
   if (closed_) {
-    co_await handle->Close();
+    co_await handle->Close(close_by_);
     co_return ClosedError();
   }
+  if (closing_) handle->Stop();
   handles_[next_handle_] = std::move(handle);
   co_return next_handle_++;
 }
 
-Task<Status> StoreLoop::Release(HandleId id) {
-  std::shared_ptr<Handle> handle = Find<Handle>(id);
-  handles_.erase(id);
-  if (handle != nullptr) co_await handle->Close();
-  co_return absl::OkStatus();
+Task<Status> StoreLoop::AwaitLog(LogSession* session) {
+  auto call =
+      std::make_shared<StoreCall>(*this, Op(Late::kFailed, "opening log", session->log.name()));
+  auto check = [session] { return session->log.CheckTail(); };
+  StatusOr<Lsn> tail = co_await StoreCall::Attempt<StatusOr<Lsn>>(call, check, nullptr);
+  co_return call->End(tail.status());
 }
 
 Task<Status> StoreLoop::AwaitEnd() {
-  while (failure_.ok() && !closed_) {
-    Status waited = co_await ended_->Wait();
-    if (!waited.ok()) break;
+  constexpr Duration kCheckEvery = std::chrono::milliseconds(250);
+  while (failure_.ok() && !closed_ && !scheduler().stopping()) {
+    for (const auto& [id, handle] : handles_) {
+      if (Status health = handle->health(); !health.ok()) co_return health;
+    }
+    (void)co_await ended_->Wait(scheduler().Now() + kCheckEvery);
   }
   co_return failure_;
-}
-
-void StoreLoop::Interrupt() {
-  loop_.Post([this] { home_->Interrupt(); });
-}
-
-void StoreLoop::Close(std::optional<Duration> wait, Done<Status> done) {
-  loop_.Post([this, wait, done = std::move(done)]() mutable {
-    if (close_result_) return done(absl::OkStatus());
-    if (!std::exchange(closed_, true)) close_wait_ = wait;
-    closers_.push_back(std::move(done));
-    if (opening_) home_->Interrupt();
-    CloseIfWanted();
-  });
-}
-
-Status StoreLoop::Close() {
-  Status may = MayBlock();
-  VLOG_RETURN_IF_ERROR(may);
-  std::promise<Status> promise;
-  std::future<Status> future = promise.get_future();
-  Close(patience_, [promise = std::move(promise)](Status closed) mutable {
-    promise.set_value(std::move(closed));
-  });
-  return future.get();
-}
-
-void StoreLoop::CloseIfWanted() {
-  if (!closed_ || opening_ || std::exchange(closing_, true)) return;
-  Done<Status> tell = [this](Status closed) {
-    close_result_ = closed;
-    for (Done<Status>& done : std::exchange(closers_, {})) done(closed);
-  };
-  async::SpawnRoot(loop_.executor(), Deliver(CloseHome(close_wait_), std::move(tell)));
-}
-
-Task<Status> StoreLoop::CloseHome(std::optional<Duration> wait) {
-  if (store_ == nullptr) co_return co_await home_->Close();
-  ended_->NotifyAll();
-  // What nobody answers would keep it for ever.
-  std::optional<async::TimerId> limit;
-  if (wait)
-    limit = scheduler().StartTimer(scheduler().Now() + *wait, [this] { scheduler().Stop(); });
-  for (auto& [id, handle] : std::exchange(handles_, {})) calls_->Spawn(CloseHandle(handle));
-  for (auto& [log, session] : sessions_) co_await session.appender->Close();
-  co_await calls_->Join();
-  if (limit) scheduler().CancelTimer(*limit);
-  co_return co_await home_->Close();
 }
 
 }  // namespace vlog::blocking

@@ -8,9 +8,11 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 
 #include "env/real/real_env.h"
+#include "store/call.h"
 #include "store/log_session.h"
 #include "store/store_home.h"
 
@@ -20,8 +22,19 @@ namespace vlog::blocking {
 class Handle {
  public:
   virtual ~Handle() = default;
+  // Closing has these steps: Stop(), a wait for busy() and then for writes(), and Close().
+  // Hands out no more records or runs.
+  virtual void Stop() {}
+  // The user's code is working on one.
+  [[nodiscard]] virtual bool busy() const { return false; }
+  [[nodiscard]] virtual size_t writes() const { return 0; }
   // Called once. Calls that wait on it end soon.
-  virtual Task<void> Close() = 0;
+  virtual Task<void> Close(Instant deadline) = 0;
+  // Not OK once it has stopped permanently, which ends StoreLoop::AwaitEnd().
+  [[nodiscard]] virtual Status health() const { return absl::OkStatus(); }
+
+  // The threads that make it busy. A close on one of them does not wait for that.
+  std::set<uint64_t> threads;
 };
 using HandleId = uint64_t;
 
@@ -46,7 +59,8 @@ class StoreLoop {
   // Before anything else. The result is the first log's session, or null without one.
   void Open(std::optional<FirstLog> first, Done<StatusOr<LogSession*>> done);
   StatusOr<LogSession*> Open(std::optional<FirstLog> first);
-  // Closes the handles, and waits for the calls in flight, at most for `wait`. Idempotent.
+  // Lets running handlers finish, refuses new calls, waits for the writes in flight and closes the
+  // handles, all within `wait`. kUnknown: writes were abandoned. A later call can shorten the wait.
   void Close(std::optional<Duration> wait, Done<Status> done);
   Status Close();
   // Ends the waits of Open() and Close() for other processes.
@@ -56,52 +70,65 @@ class StoreLoop {
 
   // Runs the task that `make()` returns on the loop. kCancelled once the store is closed.
   template <typename R, typename Make>
-  void Start(Make make, Done<R> done) {
-    loop_.Post([this, make = std::move(make), done = std::move(done)]() mutable {
-      if (closed_) return done(ClosedError());
-      Spawn<R>(make(), std::move(done));
-    });
+  void Start(Op op, Make make, Done<R> done) {
+    loop_.Post(
+        [this, op = std::move(op), make = std::move(make), done = std::move(done)]() mutable {
+          if (closed_) return done(ClosedError());
+          if (op.late == Late::kNever) return Spawn<R>(make(), std::move(done));
+          auto report = std::make_shared<Done<R>>(std::move(done));
+          auto call = StoreCall::Begin(*this, std::move(op),
+                                       [report](Status why) { (*report)(std::move(why)); });
+          Spawn<R>(StoreCall::Attempt<R>(call, std::move(make), nullptr), [call, report](R result) {
+            if (call->ended()) return;
+            if (Status error = call->End(internal::ToStatus(result)); !error.ok())
+              result = std::move(error);
+            (*report)(std::move(result));
+          });
+        });
   }
   template <typename R, typename Make>
-  std::future<R> Call(Make make) {
+  std::future<R> Call(Op op, Make make) {
     std::promise<R> promise;
     std::future<R> future = promise.get_future();
-    Start<R>(std::move(make), [promise = std::move(promise)](R result) mutable {
+    Start<R>(std::move(op), std::move(make), [promise = std::move(promise)](R result) mutable {
       promise.set_value(std::move(result));
     });
     return future;
   }
-  // What a call is like, for Run() and Await().
-  enum class Late {
-    kUnknown,  // it has effects: after the patience it ends in kUnknown, and goes on
-    kFailed,   // it has none: kDeadlineExceeded
-    kNever,    // it is awaited however long it takes
-  };
+  using Late = blocking::Late;
   template <typename R, typename Make>
-  R Run(Late late, Make make) {
+  R Run(const Op& op, Make make) {
     if (Status may = MayBlock(); !may.ok()) return may;
-    return Await(Call<R>(std::move(make)), late);
+    return Await(Call<R>(op, std::move(make)), op);
   }
+  // Keeps the timeout even if the loop is stuck in the user's code.
   template <typename R>
-  R Await(std::future<R> future, Late late) const {
+  R Await(std::future<R> future, const Op& op) const {
     // A clock can still be ahead so far.
     constexpr Duration kForEver = std::chrono::hours(24 * 365);
-    bool told = !patience_ || late == Late::kNever ||
-                future.wait_for(std::min(*patience_, kForEver)) == std::future_status::ready;
+    const Duration slack =
+        std::chrono::milliseconds(op.retries() ? 100 : 0);  // the loop knows the cause
+    bool told =
+        !patience_ || !op.times_out() ||
+        future.wait_for(std::min(*patience_, kForEver) + slack) == std::future_status::ready;
     if (told) return future.get();
-    return LateError(late);
+    return op.Explain(op.TimedOut());
   }
   // Not OK on the loop's thread, where a wait would never end.
   Status MayBlock() const;
   std::optional<Duration> patience() const { return patience_; }
   static Status ClosedError() { return absl::CancelledError("the log is closed"); }
-  static Status LateError(Late late);
 
   // --- On the loop, while the store is open. ---
 
   bool closed() const { return closed_; }
   virtuallog::LogStore& store() { return *store_; }
   async::Scheduler& scheduler() { return store_->env().scheduler(); }
+  StoreHome& home() { return *home_; }
+  Instant DefaultDeadline() { return scheduler().Now() + patience_.value_or(kDefaultWait); }
+  // Around each write, so that Close() can wait for it and report it. Returns the caller's error.
+  void BeginWrite() { ++writes_; }
+  Status EndWrite(const Status& result);
   // Close() waits for the task.
   template <typename R>
   void Spawn(Task<R> task, Done<R> done) {
@@ -109,6 +136,8 @@ class StoreLoop {
   }
   // The session lives as long as this.
   Task<StatusOr<LogSession*>> OpenLog(std::string name, bool create);
+  // Waits out an outage of the log, before work that cannot be repeated.
+  Task<Status> AwaitLog(LogSession* session);
   // kCancelled: the store is being closed, and so was the handle.
   Task<StatusOr<HandleId>> Keep(std::shared_ptr<Handle> handle);
   // Null once it is released. REQUIRES: it is a T.
@@ -117,9 +146,13 @@ class StoreLoop {
     auto it = handles_.find(id);
     return it == handles_.end() ? nullptr : std::static_pointer_cast<T>(it->second);
   }
-  // Closes the handle, unless that was done.
+  // Closes the handle at once, unless that was done.
   Task<Status> Release(HandleId id);
-  // Returns when the home has failed, or with OK when the store is being closed.
+  // The same with all steps of closing, for a caller on `thread`. kUnknown: writes were abandoned.
+  Task<Status> Finish(HandleId id, uint64_t thread);
+  // The first two of those steps.
+  Task<void> Drain(std::shared_ptr<Handle> handle, uint64_t thread, Instant deadline);
+  // Returns when the home or a handle has failed, or with OK when the store is being closed.
   Task<Status> AwaitEnd();
 
  private:
@@ -129,7 +162,12 @@ class StoreLoop {
     done(std::move(result));
   }
   Task<StatusOr<LogSession*>> OpenHome(std::optional<FirstLog> first);
-  Task<Status> CloseHome(std::optional<Duration> wait);
+  Task<Status> CloseHome();
+  void LimitClose(Duration wait);
+  void GiveUp();
+  bool HandlersRun() const;
+  // One pause of a wait during closing. False: the time is over.
+  Task<bool> PauseUntil(Instant deadline);
   void CloseIfWanted();
 
   const std::optional<Duration> patience_;
@@ -145,7 +183,15 @@ class StoreLoop {
   bool opening_ = false;
   bool closed_ = false;
   bool closing_ = false;
-  std::optional<Duration> close_wait_;
+  bool closing_home_ = false;
+  Duration close_wait_ = Duration::max();
+  Instant close_by_ = Instant::Max();
+  Instant handlers_by_ = Instant::Max();  // a little earlier, so that their leases can be released
+  async::TimerId close_timer_ = 0;
+  std::set<uint64_t> closing_threads_;
+  size_t writes_ = 0;
+  size_t releasing_ = 0;  // handles that are being closed by themselves
+  size_t abandoned_ = 0;
   std::optional<Status> close_result_;
   std::vector<Done<Status>> closers_;
   env::LoopThread loop_;  // last, so that it has run dry before the rest is destroyed

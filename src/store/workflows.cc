@@ -72,8 +72,8 @@ class Executor {
 
   Status Work(const std::map<std::string, Function>& functions) {
     for (;;) {
-      auto next = loop_.Run<StatusOr<Assignment>>(Late::kNever, [this] {
-        return store::WorkerHandle::Next(&loop_, worker_, Duration::max(), nullptr);
+      auto next = loop_.Run<StatusOr<Assignment>>(Late::kNever, [this, thread = env::ThisThread()] {
+        return store::WorkerHandle::Next(&loop_, worker_, Duration::max(), nullptr, thread);
       });
       if (absl::IsCancelled(next.status())) return absl::OkStatus();
       if (!next.ok() || next->ticket == 0) return next.status();
@@ -124,7 +124,7 @@ Workflows::~Workflows() { store::ReleaseHandle(*loop_, id_); }
 
 template <typename R, typename Call>
 R Workflows::With(Call call) {
-  return loop_->Run<R>(blocking::StoreLoop::Late::kNever,
+  return loop_->Run<R>(store::FlowsHandle::OpOf<R>(),
                        [&] { return store::FlowsHandle::With<R>(loop_.get(), id_, call); });
 }
 

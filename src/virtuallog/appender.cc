@@ -184,9 +184,11 @@ void Appender::Take(Answer answer) {
 void Appender::WatchSoon() {
   if (watch_ || !context_.factory().services().full_disks) return;
   async::Scheduler& scheduler = context_.env().scheduler();
+  delivered_ = false;
   watch_ = scheduler.StartTimer(scheduler.Now() + kPatience, [this, answers = answers_] {
     watch_.reset();
     if (core_.all_told()) return;
+    if (!delivered_) context_.outage().AppendsStalled(kPatience);
     if (answers != answers_) return WatchSoon();
     tasks_.Spawn(AskWhy());
   });
@@ -250,6 +252,8 @@ void Appender::Deliver() {
   }
   size_t delivered = 0;
   for (auto& [done, result] : core_.TakeCompletions()) {
+    delivered_ = true;
+    if (result.ok()) context_.outage().Appended();
     done(std::move(result));
     // What the first ones append again is on its way while the rest is told.
     if (++delivered % kDeliverAtOnce == 0) Pump();

@@ -127,6 +127,7 @@ class Appender {
   bool freshening_ = false;
   Instant last_sent_;
   uint64_t answers_ = 0;
+  bool delivered_ = false;  // any result, since the watch was started
   std::optional<async::TimerId> watch_;
   absl::AnyInvocable<void(RecordRun)> see_acknowledged_;
   const std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);

@@ -69,8 +69,10 @@ void LogContext::Learn(Version version, std::shared_ptr<const Chain> chain) {
   if (!deleted()) {
     bool same = chain_ == nullptr || (!chain->deleted() && chain->born() == chain_->born());
     if (!same) chain = std::make_shared<const Chain>(EndOfDeleted(*chain_, *chain));
-    if (chain_ != nullptr && chain->last().index != chain_->last().index)
+    if (chain_ != nullptr && chain->last().index != chain_->last().index) {
       budget().recoveries->Release(log_);
+      outage_.NewSegment(chain->last());
+    }
     chain_ = std::move(chain);
   }
   changed_.NotifyAll();

@@ -15,6 +15,7 @@
 #include "metastore/metastore.h"
 #include "virtuallog/chain.h"
 #include "virtuallog/keep_service.h"
+#include "virtuallog/outage_watch.h"
 #include "virtuallog/segment_loglet.h"
 
 namespace vlog::virtuallog {
@@ -35,6 +36,7 @@ class LogContext {
   // See ProposeRequest::spread.
   uint64_t spread() const { return loglets::SpreadOf(log_, metastore_.known_logs()); }
   const std::string& log() const { return log_; }
+  OutageWatch& outage() { return outage_; }
   bool read_only() const { return read_only_; }
   // Who is asked for what changes the log; null: it is done here. Outlives the context.
   void set_acts(Acts* acts) { acts_ = acts; }
@@ -131,6 +133,7 @@ class LogContext {
   loglets::LogletFactory& factory_;
   std::string log_;
   bool read_only_;
+  OutageWatch outage_{env_, factory_, log_};
   Acts* acts_ = nullptr;
   std::shared_ptr<Acts> bound_acts_;  // to this log, once its chain is known
   Status abandoned_;

@@ -63,11 +63,11 @@ Diagnosis Diagnose(const loglets::Needs& needs, const LivenessOf& of) {
   std::string counts =
       absl::StrCat(" of ", needs.some_of.size(), " log servers, ", needs.least, " are needed");
   if (needs.some_of.size() - dead < needs.least) {
-    worsen(Liveness::kDead, absl::StrCat("gone are ", dead, counts));
+    worsen(Liveness::kDead, absl::StrCat("lost ", dead, counts));
   } else if (needs.some_of.size() - dead - refused < needs.least) {
     worsen(Liveness::kRefused, absl::StrCat("no connection to ", dead + refused, counts));
   } else if (alive < needs.least) {
-    worsen(Liveness::kSuspected, absl::StrCat("only ", alive, " answer", counts));
+    worsen(Liveness::kSuspected, absl::StrCat("replies from only ", alive, counts));
   }
   return diagnosis;
 }

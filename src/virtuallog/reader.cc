@@ -74,6 +74,7 @@ Task<StatusOr<ReadItem>> Reader::Read(Instant deadline, Instant transfer_deadlin
   Reading reading(reading_);
   for (;;) {
     StatusOr<std::optional<ReadItem>> tried = co_await TryNext(deadline, What::kRead);
+    if (!tried.ok() || tried->has_value()) context_.outage().Read(tried.status());
     VLOG_CO_RETURN_IF_ERROR(tried);
     if (tried->has_value()) co_return **std::move(tried);
     if (context_.env().scheduler().Now() >= deadline) {
@@ -161,6 +162,7 @@ Task<Status> Reader::LookAgain(std::shared_ptr<loglets::Loglet> loglet, Segment 
   // What it finds shows in the hint. Without an answer there is nothing to do but to wait on: the
   // monitor, or whoever appends, lets another segment follow.
   StatusOr<loglets::Tail> tail = co_await loglet->CheckTail();
+  context_.outage().Read(tail.status());
   if (absl::IsPermissionDenied(tail.status())) co_return tail.status();
   if (!tail.ok() || !tail->sealed) co_return absl::OkStatus();
   Status helped = co_await reconfigurer_.Help(segment.index);

@@ -106,7 +106,8 @@ void FindProblems(const Target& target, const SegmentState& segment, const Clust
   size_t wanted = target.policy.copies > 0 ? target.replicas : std::min(target.replicas, nodes);
   size_t count = replicas.size();
   if (count < wanted) {
-    std::string text = absl::StrCat("it has ", count, " of the ", wanted, " copies that it wants");
+    std::string text =
+        absl::StrCat("it has ", count, " of the ", wanted, " copies that it should have");
     if (nodes < wanted) absl::StrAppend(&text, ": only ", nodes, " nodes are in service");
     problems->push_back({Fault::kTooFew, text});
   }
@@ -137,7 +138,7 @@ Step ReplacementOf(const loglets::Needs& needs, const ClusterState& cluster) {
     auto away = cluster.overdue.find(life);
     if (away == cluster.overdue.end() || cluster.liveness(life) == Liveness::kAlive) continue;
     absl::StrAppend(&step.reason, step.gone.empty() ? "" : ", ", "node ", life.node.value(),
-                    " is away for ", away->second / std::chrono::seconds(1), " s");
+                    " has been down for ", away->second / std::chrono::seconds(1), " s");
     step.gone.push_back(life);
   }
   return step;
@@ -207,7 +208,7 @@ std::optional<Step> StepForActive(const Target& target, const loglets::Needs& ne
   if (!wider.empty() && wider.size() >= target.first_step) {
     return Step{Fault::kTooFew,
                 absl::StrCat("copies added: it had ", members.size(), " of the ", target.replicas,
-                             " that it wants"),
+                             " that it should have"),
                 wider};
   }
   if (FindFault(verdict, Fault::kUnavailable) != nullptr) return std::nullopt;
@@ -244,7 +245,8 @@ std::optional<Step> StepForSealed(const Target& target, const SegmentState& segm
   if (away > 0 && replace.gone.size() == away && can_replace) return replace;
   if (needs.some_of.size() - away < needs.least) return std::nullopt;
 
-  if (segment.least_copies > 0) return Step{Fault::kIncomplete, "too few lived when it was sealed"};
+  if (segment.least_copies > 0)
+    return Step{Fault::kIncomplete, "too few replicas were up when it was sealed"};
   if (const Problem* lacks = FindFault(verdict, Fault::kIncomplete)) {
     return Step{lacks->fault, lacks->text};
   }

@@ -270,7 +270,7 @@ Task<bool> AwaitCopies(LogContext& context, SegmentIndex segment) {
   for (bool first = true; !HasCopies(context, segment); first = false) {
     RehomeOrder order;
     order.segment = segment;
-    order.reason = "too few lived when it was sealed";
+    order.reason = "too few replicas were up when it was sealed";
     // A spare needs the whole segment. If that takes long, waiting for the replica is quicker.
     order.replace_silent = first;
     order.give_up = [&scheduler, first, half = until - kCopiesPatience / 2] {

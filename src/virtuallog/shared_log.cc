@@ -237,7 +237,9 @@ std::unique_ptr<Reader> SharedLog::NewReader(Lsn from) {
 }
 
 Task<StatusOr<Lsn>> SharedLog::CheckTail() {
-  return virtuallog::CheckTail(context_, reconfigurer_);
+  StatusOr<Lsn> tail = co_await virtuallog::CheckTail(context_, reconfigurer_);
+  context_.outage().Read(tail.status());
+  co_return tail;
 }
 
 Task<Status> SharedLog::Reconfigure(ReconfigureRequest request) {

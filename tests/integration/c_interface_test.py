@@ -54,7 +54,7 @@ class Library(unittest.TestCase):
                                text=True, check=True).stdout
         names = [line.split()[-1] for line in shown.splitlines()]
         code = ""
-        for header in ("vlog.h", "vlog_flow.h", "vlog_store.h"):
+        for header in ("vlog.h", "vlog_cluster.h", "vlog_flow.h", "vlog_op.h", "vlog_store.h"):
             with open(os.path.join(SOURCE, "src", "c", header)) as file:
                 code += re.sub(r"/\*.*?\*/", "", file.read(), flags=re.S)
         self.assertEqual(sorted(names), sorted(re.findall(r"\b(vlog_\w+)\(", code)))

@@ -44,25 +44,14 @@ def runs(pid):
         return False
 
 
-def retried(call, *arguments):
-    """Repeats a call that had no effect because an election took long, as on a busy machine."""
-    def attempt():
-        try:
-            return [call(*arguments)]
-        except vl.Unavailable as error:
-            errors.append(error)
-    errors = []
-    return poll(attempt, lambda: errors[-1])[0]
-
-
 class UnderFaults(embedding_rig.Rig):
     def test_rival_writers_never_both_win_a_position(self):
         self.secure(3)
         log = self.connect().log("seats")
         rivals = [self.python(RIVAL) for _ in range(3)]
         for step, kind in enumerate(ALL_SWAPS):
-            goal = retried(log.tail) + 100
-            poll(lambda: retried(log.tail) >= goal, rivals[0].said)
+            goal = log.tail() + 100
+            poll(lambda: log.tail() >= goal, rivals[0].said)
             self.swap(log, kind)
             self.restart(self.nodes[step % 3])
             self.assertEqual(rivals[step % 3].stop(), -signal.SIGKILL, rivals[step % 3].said()[-999:])
@@ -86,12 +75,12 @@ class UnderFaults(embedding_rig.Rig):
         for step, kind in enumerate([*ALL_SWAPS, "raft"]):
             for first in range(step * 100_000, (step + 1) * 100_000, 20_000):
                 source.append_all([b"%d" % i for i in range(first, first + 20_000)])
-            poll(lambda: retried(out.tail) > step * 100_000, holders[0].said)
-            name = retried(source.consumers)[0].holder
+            poll(lambda: out.tail() > step * 100_000, holders[0].said)
+            name = source.consumers()[0].holder
             index = 0 if name.endswith(":%d" % holders[0].process.pid) else 1
             if step % 3 == 2:
                 holders[index].process.send_signal(signal.SIGSTOP)
-                poll(lambda: retried(source.consumers)[0].holder != name, source.consumers)
+                poll(lambda: source.consumers()[0].holder != name, source.consumers)
                 holders[index].process.send_signal(signal.SIGCONT)
             else:
                 self.assertEqual(holders[index].stop(), -signal.SIGKILL, holders[index].said())
@@ -100,8 +89,8 @@ class UnderFaults(embedding_rig.Rig):
                 self.swap(log, kind)
             if step % 2 == 1:
                 self.restart(self.nodes[step % 3])
-            retried(source.trim, retried(source.tail))
-        poll(lambda: retried(out.tail) >= 1_000_000 and retried(source.consumers)[0].lag == 0, source.consumers)
+            source.trim(source.tail())
+        poll(lambda: out.tail() >= 1_000_000 and source.consumers()[0].lag == 0, source.consumers)
         copied = [record.data.split() for record in out.read(0)]
         self.assertTrue([int(number) for number, _ in copied] == list(range(1_000_000)))
         self.assertGreater(len({pid for _, pid in copied}), 3)

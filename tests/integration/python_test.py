@@ -95,11 +95,11 @@ class InADirectory(embedding_rig.Rig):
                 await asyncio.wait_for(self.log.read_async(0), 0.01)
             lsns = await asyncio.gather(*(self.log.append_async(b"x") for _ in range(3000)))
             return lsns, (await waiting)[0]
-        def pipes():
-            return sum(path.is_fifo() for path in pathlib.Path("/proc/self/fd").iterdir())
-        before = pipes()
+        def queues():
+            return sum("eventfd" in os.path.realpath(path) for path in pathlib.Path("/proc/self/fd").iterdir())
+        before = queues()
         self.assertEqual(asyncio.run(main()), (list(range(3000)), (0, b"x")))
-        self.assertEqual(pipes(), before)
+        self.assertEqual(queues(), before)
 
     def test_a_handler_of_the_wrong_shape_passes_no_record(self):
         self.log.append(b"x")
@@ -278,17 +278,30 @@ def check_examples(test, **variables):
 
 
 class Installed(embedding_rig.Rig):
+    def pip(self, *arguments):
+        """The part 'wheel' of tools/test sets VLOG_BUILD to nothing, so that pip compiles the sources."""
+        subprocess.run(["/usr/bin/python3", "-m", "pip", *arguments, "--quiet", "--isolated", "--no-index",
+                        "--disable-pip-version-check", "--no-cache-dir"], check=True,
+                       env={"VLOG_BUILD": str(fixture.BUILD), **os.environ})
+
+    def check_installation(self, source):
+        site = pathlib.Path(self.path("site"))
+        self.pip("install", "--root-user-action=ignore", "--target", site, source)
+        self.assertTrue((site / "virtuallog/py.typed").exists())
+        check_examples(self, PYTHONPATH=str(site), VLOG_LIBRARY="")
+        self.assertNotIn(b".debug_info", (site / "virtuallog/libvlog.so.0").read_bytes())
+        version = subprocess.check_output([site / "bin/vlog", "--version"], text=True)
+        self.assertEqual(version, self.vlog("--version"))
+        self.assertTrue((site / f"virtuallog-{version.strip()}.dist-info").exists())
+
     def test_pip_installs_it_from_a_git_url(self):
         if subprocess.run(["git", "-C", ROOT, "cat-file", "-e", "HEAD:python/build_backend.py"]).returncode != 0:
             self.skipTest("the sources are not a git repository (environment)")
-        site = self.path("site")
-        subprocess.run(["/usr/bin/python3", "-m", "pip", "install", "--quiet", "--isolated", "--no-index",
-                        "--disable-pip-version-check", "--no-cache-dir",
-                        "--root-user-action=ignore", "--target", site, "git+" + ROOT.as_uri()], check=True)
-        self.assertTrue(os.path.exists(os.path.join(site, "virtuallog/py.typed")))
-        check_examples(self, PYTHONPATH=site, VLOG_LIBRARY=os.environ["VLOG_LIBRARY"])
-        version = self.vlog("--version").strip()
-        self.assertTrue(os.path.exists(os.path.join(site, "virtuallog-%s.dist-info" % version)))
+        self.check_installation("git+" + ROOT.as_uri())
+
+    def test_pip_builds_a_wheel(self):
+        self.pip("wheel", "--wheel-dir", self.folder, ROOT)
+        self.check_installation(*pathlib.Path(self.folder).glob("*.whl"))
 
     def test_without_the_library_it_says_how_to_get_it(self):
         program = self.python("os.environ['VLOG_LIBRARY'] = 'libvlog-missing.so.0'; vl.open('data')")

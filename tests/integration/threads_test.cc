@@ -12,6 +12,7 @@
 #include <thread>
 
 #include "embedded/open_store.h"
+#include "env/real/logging.h"
 #include "env/real/temp_directory.h"
 #include "member/member.h"
 
@@ -167,6 +168,82 @@ TEST_CASE("Threads: closing a store ends the calls of other threads") {
     }
   });
   CHECK(absl::IsCancelled(log->Append("late").status()));
+}
+
+TEST_CASE("Threads: a consumer is stopped or closed during a record") {
+  Stores stores(/*members=*/true);
+  const bool closes = GENERATE(false, true);
+  Must(Must(stores[0].OpenLog("log"))->AppendAll(std::vector<std::string>(kCalls, "x")));
+  consume::ConsumerOptions options{
+      .name = "c", .lease = std::chrono::seconds(20), .until_tail = true};
+  options.timeout = std::chrono::hours(1);
+  auto consumer = Must(stores[0].OpenConsumer("log", options));
+  std::latch entered(1);
+  size_t handled = 0;
+  auto handle = [&](const consume::Delivery&) {
+    if (handled++ == 0) entered.count_down();
+    return std::vector<std::string>();
+  };
+  OnThreads(3, [&](int thread) {
+    if (thread == 0) {
+      if (Status ended = consumer->Run(handle); !closes || !absl::IsCancelled(ended)) Must(ended);
+      return;
+    }
+    entered.wait();
+    closes ? Must(stores[0].Close()) : consumer->Stop();
+  });
+  Must(stores[1].Consume("log", options, handle));
+  CHECK(handled == kCalls);
+}
+
+TEST_CASE("Threads: callbacks complete before a replica closes") {
+  Stores stores(GENERATE(false, true));
+  Counter counter;
+  auto replica = Must(stores[0].OpenReplica("counter", counter));
+  std::atomic<size_t> applied = 0;
+  OnThreads(kThreads, [&](int) {
+    std::promise<Status> synced;
+    auto result = synced.get_future();
+    uint64_t seen = 0;
+    replica->ReadAsync(
+        [&] { seen = counter.total; },
+        [synced = std::move(synced)](const Status& read) mutable { synced.set_value(read); });
+    Must(result.get());
+    if (Must(replica->ReadLocal([&] { return counter.total; })) < seen)
+      throw std::runtime_error("a local read went back");
+    for (int i = 0; i < kRounds; ++i)
+      replica->ProposeAsync("add",
+                            [&](const StatusOr<std::string>& done) { applied += done.ok(); });
+  });
+  Must(replica->Close());
+  Must(stores[0].Close());
+  CHECK(applied == kCalls);
+  CHECK(counter.total == kCalls);
+}
+
+TEST_CASE("Threads: a member operates its cluster while the log callback changes") {
+  Stores stores(/*members=*/true);
+  auto& member = dynamic_cast<Member&>(stores[0]);
+  Must(Must(member.OpenLog("log"))->Append("x"));
+  auto logged = std::make_shared<std::atomic<bool>>(false);
+  auto set = [logged] {
+    SetLogCallback([logged](Severity, std::string_view) {
+      *logged = true;
+      logged->notify_all();
+    });
+  };
+  set();
+  OnThreads(2, [&](int thread) {
+    for (int i = 0; thread == 0 && i < kRounds; ++i) set();
+    if (thread == 1) Must(member.DrainNode(3));
+  });
+  logged->wait(false);
+  SetLogCallback(nullptr);
+  CHECK_FALSE(Must(member.ReadStatus()).nodes.at(2).in_service);
+  Must(member.AddNode(3));
+  Must(member.SetReplication("log", {.replicas = 3, .write_quorum = 3}));
+  CHECK(Must(member.ReadStatus()).logs.at(0).write_quorum == 3);
+  CHECK(absl::IsInvalidArgument(member.RemoveNode(9).status()));
 }
 
 uint64_t Finish(vlog_op* op) {

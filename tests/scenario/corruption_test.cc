@@ -249,7 +249,7 @@ TEST_CASE("Parts: stripes that an interrupted move has left behind are under-rep
   order.grow = true;
   order.give_up = [&scene] { return scene.log->known_chain()->segments()[0].rehomed.has_value(); };
   REQUIRE(absl::IsCancelled(scene.user.Run(scene.log->Rehome(order)).status()));
-  CHECK(Problems(scene) == "it has 1 of the 3 copies that it wants;");
+  CHECK(Problems(scene) == "it has 1 of the 3 copies that it should have;");
   scene.nodes.RunFor(minutes(1));
   CHECK(Problems(scene).empty());
   CHECK(FewestStoredReplicas(scene, {1, 2, 3}) == 3);

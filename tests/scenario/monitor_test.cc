@@ -239,7 +239,7 @@ TEST_CASE("Monitor: a log that has fewer copies than it wants gets them once a n
   world.spares.push_back(NodeId(103));
   world.Pass(seconds(5));
   CHECK(world.Last(log).index == SegmentIndex(1));
-  CHECK(world.Last(log).made.reason == "copies added: it had 2 of the 3 that it wants");
+  CHECK(world.Last(log).made.reason == "copies added: it had 2 of the 3 that it should have");
   CHECK(world.script.asked.back().wish.nodes ==
         std::vector<NodeId>{NodeId(101), NodeId(102), NodeId(103)});
   CHECK(world.Last(wide_enough).index == SegmentIndex(0));
@@ -495,7 +495,7 @@ TEST_CASE("Monitor: a member that is gone for long is replaced, one that comes b
   Segment last = world.Last();
   CHECK(last.index == SegmentIndex(1));
   CHECK(last.made.params == "1,2,4");
-  CHECK_THAT(last.made.reason, Catch::Matches("copies restored: node 3 is away for 1[89] s"));
+  CHECK_THAT(last.made.reason, Catch::Matches("copies restored: node 3 has been down for 1[89] s"));
   CHECK(last.made.fail_overs == 0);
   CHECK(world.monitor->replacements() == 1);
   CHECK(world.monitor->fail_overs() == 0);

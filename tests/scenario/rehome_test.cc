@@ -249,7 +249,7 @@ TEST_CASE("Rehome: the nodes bring what was sealed on too few to those that retu
   const virtuallog::Segment& sealed = world.Chain()->segments()[0];
   CHECK(sealed.least_copies == 0);
   REQUIRE(sealed.rehomed.has_value());
-  CHECK(sealed.rehomed->reason == "too few lived when it was sealed");
+  CHECK(sealed.rehomed->reason == "too few replicas were up when it was sealed");
   CHECK(world.nodes.log().find("moved segment 0") != std::string::npos);
   // It alone has all of it.
   StatusOr<virtuallog::Explanation> explained = world.user.Run(world.log->Explain(Lsn(5)));
@@ -297,7 +297,7 @@ TEST_CASE("Rehome: the nodes replace one that is away for long, and not before")
   world.nodes.RunFor(seconds(30));
   CHECK(world.HomeOf(0) == Nodes({1, 2, 4}));
   REQUIRE(world.Chain()->segments()[0].rehomed.has_value());
-  CHECK(world.Chain()->segments()[0].rehomed->reason.find("node 3 is away for 3") == 0);
+  CHECK(world.Chain()->segments()[0].rehomed->reason.find("node 3 has been down for 3") == 0);
   world.CheckAll();
 }
 

@@ -50,7 +50,7 @@ TEST_CASE("Monitor: the sequencer decides at once, log servers when too few are 
         Liveness::kDead);
   Diagnosis mixed = Diagnose(needs, Script({{2, Liveness::kDead}, {3, Liveness::kSuspected}}));
   CHECK(mixed.state == Liveness::kSuspected);
-  CHECK(mixed.reason == "only 1 answer of 3 log servers, 2 are needed");
+  CHECK(mixed.reason == "replies from only 1 of 3 log servers, 2 are needed");
 }
 
 TEST_CASE("Monitor: a suspicion counts if a majority of the log servers share it") {

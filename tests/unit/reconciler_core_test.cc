@@ -128,7 +128,7 @@ TEST_CASE("Reconciler: a replica is replaced only when it is overdue and a spare
   CHECK(scene.NextStep().reason == "none");
   scene.Lose(2, true);
   CHECK(scene.NextStep().gone == std::vector<NodeLife>{Life(2)});
-  CHECK_THAT(scene.NextStep().reason, Catch::Contains("node 2 is away for 60 s"));
+  CHECK_THAT(scene.NextStep().reason, Catch::Contains("node 2 has been down for 60 s"));
   if (!sealed) CHECK(scene.NextStep().nodes == Nodes({1, 3, 4}));
   scene.policy.candidates = Nodes({5});
   if (!sealed) CHECK(scene.NextStep().nodes == Nodes({1, 3, 5}));
@@ -143,7 +143,7 @@ TEST_CASE("Reconciler: a sealed segment waits for a replica that left only recen
   scene.Lose(3, false);
   CHECK(scene.NextStep().reason == "none");
   scene.segment.least_copies = 1;
-  CHECK(scene.NextStep().reason == "too few lived when it was sealed");
+  CHECK(scene.NextStep().reason == "too few replicas were up when it was sealed");
   CHECK(scene.NextStep().gone.empty());
 }
 

@@ -105,6 +105,14 @@ TEST_CASE("Errors: code, message, detail and refusal travel") {
   CHECK(vlog::Message(got) == "fenced \xff");
   CHECK(DetailOf(got) == std::string("a\0b", 3));
   CHECK(RefusalOf(got) == Refusal::kOtherDisk);
+  auto sent = [](const Status& error) { return DecodeError(EncodeError(error)); };
+  CHECK(CausesOf(sent(Annotate(WithCauses(status, kCauseLogExists), "a"))) == kCauseLogExists);
+  CHECK(RefusedNodeOf(sent(WithRefusedNode(status, NodeId(7)))) == NodeId(7));
+  // Released nodes send only the text.
+  CHECK(RefusedNodeOf(sent(absl::AbortedError("node 12 says that it is in its life 3"))) ==
+        NodeId(12));
+  CHECK(HasCause(sent(absl::InvalidArgumentError("this node does not serve method 0x0001")),
+                 kCauseUnknownMethod));
   CHECK(RefusalOf(DecodeError(EncodeError(absl::InternalError("x")))) == Refusal::kNone);
   CHECK(absl::IsDataLoss(DecodeError("\xff\xff")));
   CHECK(absl::IsDataLoss(DecodeError("")));  // "OK" is no error

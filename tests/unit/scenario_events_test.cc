@@ -201,9 +201,9 @@ TEST_CASE("Scenario: numbers have limits and are never cut to what fits") {
     CHECK(Error(std::string(time) + " heal") == "found \"" + std::string(time) + "\"" + a_time);
   }
   const std::vector<Wrong> rows = {
-      {"1e99s heal", "found \"e99s\" after \"1\"; allowed: ns, us, ms, s, min, h"},
-      {"10S heal", "found \"S\" after \"10\"; did you mean s? Allowed: ns, us, ms, s, min, h"},
-      {"10 heal", "found \"heal\" after \"10\"; allowed: ns, us, ms, s, min, h"},
+      {"1e99s heal", "found \"e99s\" after \"1\"; allowed: ns, us, ms, s, min, h, d"},
+      {"10S heal", "found \"S\" after \"10\"; did you mean s? Allowed: ns, us, ms, s, min, h, d"},
+      {"10 heal", "found \"heal\" after \"10\"; allowed: ns, us, ms, s, min, h, d"},
       {"-1s heal", "found \"-\"; allowed: every, when, sometimes, a time such as 1.5s"},
       {"every 0s heal",
        "found \"0s\" after \"every\"; allowed: a time from 1ms to 100000h, in whole ns"},
@@ -266,7 +266,7 @@ TEST_CASE("Scenario: expectations are read and printed") {
   CHECK((*ParseExpectation("kill >= 10") == Expectation(CountAtLeast{"kill", 10})));
   const std::vector<Wrong> wrong = {
       {"pause > 1s", "found \">\" after \"pause\"; allowed: \"<\", \">=\""},
-      {"pause < 1", "found nothing after \"pause < 1\"; allowed: ns, us, ms, s, min, h"},
+      {"pause < 1", "found nothing after \"pause < 1\"; allowed: ns, us, ms, s, min, h, d"},
       {"swaps >= 0", "found \"0\" after \"swaps >=\"; allowed: a number from 1"},
       {"raft is opne", "found \"opne\" after \"raft is\"; did you mean open?"},
       {"violation I14",

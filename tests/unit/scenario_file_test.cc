@@ -342,5 +342,10 @@ TEST_CASE("Scenario file: a text that was damaged is read or refused") {
   CHECK(refused > 1000);
 }
 
+TEST_CASE("Scenario: durations and sizes have the syntax of flags and settings") {
+  CHECK(Print(Parsed("write 1 writer, 1.5K, 1/s\ndisks 0.02GB/s\n1h30min heal\n1.5d end\n")) ==
+        Print(Parsed("write 1 writer, 1536 B, 1/s\ndisks 20 MB/s\n90min heal\n36h end\n")));
+}
+
 }  // namespace
 }  // namespace vlog::scenario::scenario_file_test

@@ -238,9 +238,9 @@ TEST_CASE("Config: a value of another type or out of range is refused with what 
             "n.toml:4:14: timeouts.keep_alive must be a duration from 1ms to 1h, in quotes; this "
             "is a whole number"},
            {"[timeouts]\nkeep_alive = \"100\"\n", "(the unit is missing)"},
-           {"[timeouts]\nkeep_alive = \"1.5s\"\n", "\"1.5s\" is not a duration like \"500ms\""},
+           {"[timeouts]\nkeep_alive = \"1,5s\"\n", "\"1,5s\" is not a duration like \"500ms\""},
            {"[timeouts]\nkeep_alive = \"-1s\"\n", "\"-1s\" is not a duration"},
-           {"[timeouts]\nkeep_alive = \"1 s\"\n", "\"1 s\" is not a duration"},
+           {"[timeouts]\nkeep_alive = \"1 sec\"\n", "\"1 sec\" is not a duration"},
            {"[timeouts]\nkeep_alive = \"0s\"\n", "is not a duration from 1ms to 1h"},
            {"[timeouts]\nkeep_alive = \"99999999999999h\"\n", "is too large"},
            {"[limits]\nconnections = \"many\"\n",
@@ -249,7 +249,7 @@ TEST_CASE("Config: a value of another type or out of range is refused with what 
            {"[limits]\nconnections = 7\n", "\"7\" is not a whole number from 8 to 1000000"},
            {"[limits]\nconnections = 1e3\n", "this is a floating-point number"},
            {"[limits]\nconnections = true\n", "this is true or false"},
-           {"[limits]\nrecord = \"1MB\"\n", "one of B, KiB, MiB, GiB"},
+           {"[limits]\nrecord = \"1Mb\"\n", "one of B, KiB, MiB, GiB"},
            {"[limits]\nrecord = [\"1MiB\"]\n", "this is a list"},
            {"[limits]\nrecord = \"1GiB\"\n", "is not a size from 1KiB to 64MiB"},
            {"[limits]\nframe = \"99999999999GiB\"\n", "is too large"},
@@ -417,6 +417,15 @@ TEST_CASE("Config: durations and sizes are written as they are read") {
     CHECK(SizeText(*ParseSize(text)) == text);
   }
   CHECK(DurationText(*ParseDuration("60000ms")) == "1min");
+  for (const char* text : {"1.5d", "36h", "1d12h", "35h59m60s", "2160 min"})
+    CHECK(ParseDuration(text) == StatusOr<Duration>(std::chrono::hours(36)));
+  for (const char* text : {"2M", "2MiB", "2048 K", "2.097152MB", "0.001953125GiB"})
+    CHECK(ParseSize(text).value_or(0) == 2 << 20);
+  CHECK(ParseSize("1.1KiB").value_or(0) == 1126);
+  for (const char* text : {"0.5B", "2m", "2M3", "1..5M", "BB", "2BB"})
+    CHECK_FALSE(ParseSize(text).ok());
+  for (const char* text : {"6m", "0.5ns", "1h30", "106751d24h"})
+    CHECK_FALSE(ParseDuration(text).ok());
   CHECK(*ParseDuration("9223372036854775807ns") == Duration::max());
   CHECK_FALSE(ParseDuration("9223372036854775808ns").ok());
   CHECK(*ParseSize("18446744073709551615B") == UINT64_MAX);

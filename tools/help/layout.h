@@ -4,7 +4,9 @@
 #define VLOG_TOOLS_HELP_LAYOUT_H_
 
 #include <CLI/CLI.hpp>
+#include <algorithm>
 #include <string>
+#include <vector>
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_replace.h"
@@ -33,6 +35,25 @@ class HelpLayout final : public CLI::Formatter {
 
   std::string make_subcommand(const CLI::App* command) const override {
     return Entry(command->get_name(), command->get_description());
+  }
+
+  // One list, in which a command's group is a subheading.
+  std::string make_subcommands(const CLI::App* app, CLI::AppFormatMode /*mode*/) const override {
+    std::vector<std::pair<std::string, std::string>> groups;
+    for (const CLI::App* command : app->get_subcommands({})) {
+      const std::string& name = command->get_group();
+      if (name.empty() || command->get_name().empty()) continue;
+      auto group = std::find_if(groups.begin(), groups.end(),
+                                [&](const auto& each) { return each.first == name; });
+      if (group == groups.end()) group = groups.emplace(group, name, "");
+      group->second += make_subcommand(command);
+    }
+    std::string text = groups.empty() ? "" : "\nSubcommands:\n";
+    for (const auto& [name, entries] : groups) {
+      if (groups.size() > 1) text += name + ":\n";
+      text += entries;
+    }
+    return text;
   }
 
  private:

@@ -25,16 +25,9 @@ std::string Rate(uint64_t bytes) {
 
 StatusOr<uint64_t> ParseRate(const std::string& flag, std::string text) {
   if (text.ends_with("/s")) text.resize(text.size() - 2);
-  if (text == "0") return 0;
   StatusOr<uint64_t> rate = server::ParseSize(text);
   if (rate.ok()) return rate;
-  uint64_t factor = 1;
-  for (const char* unit : {"KB", "MB", "GB"}) {
-    factor *= 1000;
-    if (!text.ends_with(unit)) continue;
-    StatusOr<uint64_t> count = server::ParseInteger(text.substr(0, text.size() - 2));
-    if (count.ok() && *count <= UINT64_MAX / factor) return *count * factor;
-  }
+
   return absl::InvalidArgumentError(flag + " is '" + text +
                                     "'; write '50MiB/s', or 0 for no limit");
 }

@@ -26,7 +26,7 @@ int FailInStore(const Status& status) {
   if (absl::IsDataLoss(status)) {
     return Fail(status, "restore the object from a backup or from the bucket's older versions");
   }
-  if (absl::IsAlreadyExists(status) && Message(status).starts_with("there is a log")) {
+  if (HasCause(status, kCauseLogExists)) {
     return Fail(status,
                 "a restore never overwrites; choose another name with --into, or delete it");
   }

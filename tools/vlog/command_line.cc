@@ -1,6 +1,7 @@
 #include "command_line.h"
 
 #include "absl/strings/numbers.h"
+#include "absl/strings/str_split.h"
 #include "config/values.h"
 #include "help/layout.h"
 
@@ -9,12 +10,22 @@ namespace {
 
 constexpr uint64_t kMinSegmentBytes = 4 << 20;  // a record may have 1 MiB
 
+// The headings of --help, with their commands.
+constexpr std::array<std::pair<const char*, const char*>, 7> kTasks{
+    {{"Write and read records", "append read tail trim"},
+     {"Run consumers, workflows and state machines", "consume consumers flow smr"},
+     {"Manage logs", "create logs chain explain reconfigure seal delete purge"},
+     {"Protect and retain data", "verify backup retention archive restore keep"},
+     {"Operate a cluster", "status drain undrain remove replace-disk rehome rebalance engine"},
+     {"Secure a cluster", "cert access audit"},
+     {"Experiment and explore", "demo bench console check report completion"}}};
+
 }  // namespace
 
 uint64_t ParseSize(std::string text) {
   bool digits = !text.empty() && text.find_first_not_of("0123456789") == std::string::npos;
   if (digits) text += "B";
-  if (text.size() > 1 && std::string("KMGT").find(text.back()) != std::string::npos) text += "iB";
+
   StatusOr<uint64_t> value = server::ParseSize(text);
   if (!value.ok()) throw CLI::ValidationError("'" + text + "' " + Message(value.status()));
   return *value;
@@ -89,6 +100,10 @@ CommandLine::CommandLine()
   AddBenchCommand(*this);
   AddConsoleCommand(*this);
   AddOtherCommands(*this);
+  for (const auto& [task, names] : kTasks) {
+    for (absl::string_view name : absl::StrSplit(names, ' '))
+      app_.get_subcommand(std::string(name))->group(task);
+  }
 }
 
 CLI::App* CommandLine::Add(const std::string& name, const std::string& what,

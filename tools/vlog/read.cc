@@ -29,7 +29,7 @@ class ReadRun {
     Status read = co_await ReadRange();
     shell_.out().Flush();
     if (shell_.out().closed()) co_return kDone;
-    if (absl::IsDataLoss(read) && Message(read).find("store '") != std::string::npos) {
+    if (absl::IsDataLoss(read) && HasCause(read, kCauseObjectStore)) {
       co_return FailInStore(read);
     }
     if (!read.ok()) co_return Fail(read);

@@ -266,9 +266,9 @@ class RestoreRun {
     Status named = arguments_.all ? Annotate(failed, "log " + log) : failed;
     if (arguments_.all && absl::IsAlreadyExists(failed)) {
       Say("log " + log + ": it exists, and is left as it is");
-    } else if (arguments_.all && failed == absl::NotFoundError(virtuallog::kUnfinishedTable)) {
+    } else if (arguments_.all && HasCause(failed, kCauseUnfinishedTable)) {
       Choose(log, {});
-    } else if (absl::IsDataLoss(failed) && Message(failed).starts_with("records")) {
+    } else if (absl::IsDataLoss(failed) && HasCause(failed, kCauseArchivedRecords)) {
       code_ = Fail(
           named, "restore the archive file from a backup, or restore the rest with --accept-gaps");
     } else if (absl::IsNotFound(failed)) {

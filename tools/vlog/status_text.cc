@@ -101,13 +101,7 @@ std::string NodeTable(const ClusterView& view, const std::vector<LogHealth>& log
       row[7] = server::HexIdText(status.identity.disk.value());
       row[8] = std::to_string(status.identity.incarnation.value());
       row[9] = Text(status.uptime);
-      row[10] = Printable(status.problem);
-      if (row[10].empty()) row[10] = Printable(status.journal.full);
-      if (row[10].empty()) row[10] = Printable(status.unreached);
-      uint64_t corrupt = status.journal.scrub.corrupt_replicas;
-      if (row[10].empty() && corrupt > 0) row[10] = absl::StrCat("corrupt replicas: ", corrupt);
-      if (row[10].empty()) row[10] = Printable(client::ImpairmentOf(view, number));
-      if (row[10].empty()) row[10] = Printable(status.load.problem);
+      row[10] = Printable(client::ProblemOfNode(view, number));
     }
     if (zoned) row.insert(row.begin() + 2, zones[number].empty() ? "-" : Printable(zones[number]));
     rows.push_back(std::move(row));
@@ -254,21 +248,6 @@ std::string FlagText(const LogView& log, const client::SegmentView& segment) {
 }
 
 }  // namespace
-
-bool QuorumsLive(const ClusterView& view) {
-  auto live = [](const LogHealth& health) { return health.has_quorum; };
-  std::vector<LogHealth> logs = HealthOfAll(view);
-  return view.metastore.ok() && view.unreadable.empty() &&
-         std::all_of(logs.begin(), logs.end(), live);
-}
-
-bool IsReplicated(const ClusterView& view) {
-  auto is_clean = [&view](const LogView& log) { return client::ProblemsOf(view, log).empty(); };
-  auto impaired = [](const auto& node) { return node.second.status.load.impaired; };
-  return view.whole.ok() && QuorumsLive(view) && std::ranges::none_of(view.nodes, impaired) &&
-         client::DisksToReplace(view).empty() &&
-         std::all_of(view.logs.begin(), view.logs.end(), is_clean);
-}
 
 std::string StatusTable(const ClusterView& view, bool all_problems) {
   std::vector<LogHealth> logs = HealthOfAll(view);

@@ -1,8 +1,8 @@
 #include "time_text.h"
 
-#include "absl/strings/numbers.h"
 #include "absl/strings/str_replace.h"
 #include "absl/time/clock.h"
+#include "base/units.h"
 #include "virtuallog/chain_keeping.h"
 
 namespace vlog::cli {
@@ -15,23 +15,11 @@ constexpr absl::Duration kLongestSpan = absl::Hours(100 * 365 * 24);
 
 StatusOr<Duration> ParseSpan(const std::string& text) {
   if (text == "forever") return virtuallog::kForever;
-  std::string rest = absl::StrReplaceAll(text, {{"min", "m"}});
-  uint32_t days = 0;
-  // It could be meant as months.
-  if (text.ends_with('m'))
-    return absl::InvalidArgumentError("'" + text + "': write minutes as min, and months in days");
-  size_t day = rest.find('d');
-  bool fine = !rest.empty() && rest.front() >= '0' && rest.front() <= '9';
-  if (day != std::string::npos) {
-    fine = fine && absl::SimpleAtoi(rest.substr(0, day), &days);
-    rest = "0s" + rest.substr(day + 1);
-  }
-  absl::Duration span;
-  if (!fine || !absl::ParseDuration(rest, &span) || span + days * kDay > kLongestSpan) {
-    return absl::InvalidArgumentError(
-        "'" + text + "' is not a duration of up to 100 years, such as 45s, 10min, 2h or 90d");
-  }
-  return absl::ToChronoNanoseconds(span + days * kDay);
+  StatusOr<Duration> span = units::ParseDuration(text);
+  if (span.ok() && absl::FromChrono(*span) <= kLongestSpan) return span;
+  return absl::InvalidArgumentError(
+      "'" + text + "' " +
+      (span.ok() ? "is not a duration of up to 100 years" : Message(span.status())));
 }
 
 std::string SpanText(Duration span) {

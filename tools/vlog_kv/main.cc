@@ -6,6 +6,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_split.h"
 #include "archive/connect.h"
+#include "base/units.h"
 #include "base/user_text.h"
 #include "client/home.h"
 #include "embedded/home.h"
@@ -52,16 +53,16 @@ constexpr char kHelp[] =
     "  --max-clients N       Maximum number of client connections (default: 10000)\n"
     "  --announce HOST:PORT  Address to give to Sentinel clients, for use behind NAT\n"
     "                        (default: the address that the client connected to)\n"
-    "  --stale MILLISECONDS  Maximum staleness of reads after READONLY (default: 1000)\n"
+    "  --stale TIME          Maximum staleness of reads after READONLY (default: 1s)\n"
     "  --upgrade             Enable this version's new features; upgrade all servers of the log\n"
     "                        first, because older servers stop\n"
     "  --certs DIR           TLS certificate directory of the cluster (default: $VLOG_CERTS)\n"
     "  --as NAME             Certificate to authenticate with (default: $VLOG_AS, or the only\n"
     "                        one in the directory)\n"
-    "  --max-clock-skew MS   How far this host's clock may be from the nodes' clocks, or 0 for\n"
-    "                        no check (default: 2000)\n"
-    "  --max-downtime S      With --dir, refuse to start if the last record is older than this\n"
-    "                        many seconds, because the clock may have jumped (default: no limit)\n"
+    "  --max-clock-skew T    How far this host's clock may be from the nodes' clocks, or 0 for\n"
+    "                        no check (default: 2s)\n"
+    "  --max-downtime TIME   With --dir, refuse to start if the last record is older than this\n"
+    "                        time, because the clock may have jumped (default: no limit)\n"
     "  --rebase-clock        Set the log's clock back to this host's; keys keep their TTL\n"
     "  --version, --help     Print the version or this help\n"
     "\n"
@@ -80,11 +81,11 @@ struct Arguments {
   std::string password_file;
   size_t max_clients = 10000;
   std::string announce;
-  uint32_t stale_millis = 1000;
+  Duration stale = std::chrono::seconds(1);
   bool upgrade = false;
   client::Credentials credentials = client::CredentialsOfEnvironment();
-  uint32_t skew_millis = 2000;
-  uint32_t downtime_seconds = 0;
+  Duration skew = std::chrono::seconds(2);
+  Duration downtime{0};
   bool rebase_clock = false;
   bool help = false;
   bool version = false;
@@ -110,12 +111,20 @@ void Declare(CLI::App* app, Arguments* arguments) {
   app->add_option("--password-file", arguments->password_file);
   app->add_option("--max-clients", arguments->max_clients);
   app->add_option("--announce", arguments->announce);
-  app->add_option("--stale", arguments->stale_millis);
+  auto add_time = [app](const char* flag, Duration* time, const char* bare_unit) {
+    app->add_option_function<std::string>(flag, [=](const std::string& text) {
+      StatusOr<Duration> parsed = units::ParseDuration(text, bare_unit);
+      if (!parsed.ok())
+        throw CLI::ValidationError(flag, "'" + text + "' " + Message(parsed.status()));
+      *time = std::min<Duration>(*parsed, std::chrono::seconds(UINT32_MAX));
+    });
+  };
+  add_time("--stale", &arguments->stale, "ms");
   app->add_flag("--upgrade", arguments->upgrade);
   app->add_option("--certs", arguments->credentials.folder);
   app->add_option("--as", arguments->credentials.name);
-  app->add_option("--max-clock-skew", arguments->skew_millis);
-  app->add_option("--max-downtime", arguments->downtime_seconds);
+  add_time("--max-clock-skew", &arguments->skew, "ms");
+  add_time("--max-downtime", &arguments->downtime, "s");
   app->add_flag("--rebase-clock", arguments->rebase_clock);
 }
 
@@ -184,11 +193,11 @@ int Main(int argc, char** argv) {
     if (!address.ok()) return Complain("--announce: " + Message(address.status()));
     options.announce = *address;
   }
-  options.stale = std::chrono::milliseconds(arguments.stale_millis);
+  options.stale = arguments.stale;
   options.upgrade = arguments.upgrade;
   options.rebase_clock = arguments.rebase_clock;
-  options.replica.max_clock_skew = std::chrono::milliseconds(arguments.skew_millis);
-  options.replica.max_downtime = std::chrono::seconds(arguments.downtime_seconds);
+  options.replica.max_clock_skew = arguments.skew;
+  options.replica.max_downtime = arguments.downtime;
   options.alone = !arguments.directory.empty();
   options.program_version = VLOG_VERSION;
   options.process_use = ReadProcessUse;

@@ -3,11 +3,34 @@
 #define VLOG_ENV_REAL_COMPLETION_H_
 
 #include <condition_variable>
+#include <cstdint>
+#include <deque>
+#include <memory>
 #include <mutex>
+#include <span>
+#include <vector>
 
 #include "base/time.h"
 
 namespace vlog::env {
+
+// The tags of completions, and a descriptor that is readable while there are any. Safe to call from
+// any thread.
+class CompletionQueue {
+ public:
+  CompletionQueue();
+  ~CompletionQueue();
+  // Negative if the process has no descriptor left.
+  [[nodiscard]] int fd() const { return fd_; }
+  void Push(uint64_t tag);
+  // Removes the oldest ones, and returns their number.
+  size_t Take(std::span<uint64_t> tags);
+
+ private:
+  const int fd_;
+  std::mutex mutex_;
+  std::deque<uint64_t> tags_;
+};
 
 // Safe to call from any thread.
 class Completion {
@@ -18,6 +41,8 @@ class Completion {
   // On completion, or at once after it, 8 bytes are written to `fd`, as an eventfd takes them.
   // After a call with -1 nothing is written any more.
   void Notify(int fd);
+  // The same, but `tag` is pushed once, if the queue still exists.
+  void Notify(const std::shared_ptr<CompletionQueue>& queue, uint64_t tag);
 
  private:
   void Signal();
@@ -26,6 +51,7 @@ class Completion {
   std::condition_variable changed_;
   bool complete_ = false;
   int fd_ = -1;
+  std::vector<std::pair<std::weak_ptr<CompletionQueue>, uint64_t>> queues_;
 };
 
 }  // namespace vlog::env

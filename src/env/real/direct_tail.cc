@@ -8,6 +8,7 @@
 #include <cstring>
 
 #include "base/check.h"
+#include "env/real/fork_guard.h"
 
 namespace vlog::env {
 namespace {
@@ -29,7 +30,8 @@ struct flock WriterMark(short type) {
 }  // namespace
 
 StatusOr<std::shared_ptr<DirectTail>> DirectTail::Open(const std::string& path, FileId id) {
-  int fd = ::open(path.c_str(), O_WRONLY | O_DIRECT | O_DSYNC | O_CLOEXEC);
+  int fd = OpenHiddenFromChildren(
+      [&] { return ::open(path.c_str(), O_WRONLY | O_DIRECT | O_DSYNC | O_CLOEXEC); });
   if (fd < 0 && errno == EINVAL) return absl::UnimplementedError("no O_DIRECT for " + path);
   if (fd < 0) return ErrnoStatus(errno, "open " + path);
   auto tail = std::make_shared<DirectTail>(fd, id);
@@ -65,6 +67,7 @@ DirectTail::DirectTail(int fd, FileId id)
 DirectTail::~DirectTail() {
   struct flock mark = WriterMark(F_UNLCK);
   ::fcntl(fd_.get(), F_OFD_SETLK, &mark);
+  StopHiding(fd_.get());
 }
 
 void DirectTail::Begin(uint64_t end, std::string_view last) {

@@ -9,6 +9,8 @@
 #include <string_view>
 #include <thread>
 #include <utility>
+#include "absl/strings/str_cat.h"
+#include "env/real/logging.h"
 #include "env/real/quiet_thread.h"
 
 namespace vlog::env {
@@ -45,11 +47,9 @@ class EntryWatchdog final : public StepWatch {
       uint64_t now = step();
       seconds = std::exchange(seen, now) == now && now != kIdle ? seconds + 1 : 0;
       if (seconds != kSecondsUntilHung) continue;
-      std::fprintf(stderr,
-                   "vlog: log %s: entry %" PRIu64
-                   " has been running for %d s; if it never ends, see 'vlog --log %s smr skip "
-                   "%" PRIu64 "'\n",
-                   log_.c_str(), now, seconds, log_.c_str(), now);
+      LogLine(Severity::kWarning,
+              absl::StrCat("log ", log_, ": entry ", now, " has been running for ", seconds,
+                           " s; if it never ends, see 'vlog --log ", log_, " smr skip ", now, "'"));
     }
   }
 

@@ -48,7 +48,7 @@ struct LineWriter::Queue {
       // It stays in the queue, and counts, until it is written.
       const std::string& line = lines.front();
       lock.unlock();
-      bool written = WriteWhole(descriptor, line);
+      bool written = take ? take(line) : WriteWhole(descriptor, line);
       lock.lock();
       if (!written) ++lost;
       bytes -= line.size();
@@ -59,6 +59,7 @@ struct LineWriter::Queue {
 
   const int descriptor;
   const size_t max_bytes;
+  std::function<bool(std::string_view)> take;
   std::mutex mutex;
   std::condition_variable changed;
   std::deque<std::string> lines;
@@ -72,6 +73,11 @@ LineWriter::LineWriter(int descriptor, size_t max_waiting_bytes)
                                      max_waiting_bytes)) {
   // SIGPIPE is blocked there, so a broken pipe is an error of write().
   StartQuietThread("vlog-log", [queue = queue_] { queue->Run(); }).detach();
+}
+
+LineWriter::LineWriter(std::function<bool(std::string_view)> take) : LineWriter(-1) {
+  std::lock_guard lock(queue_->mutex);
+  queue_->take = std::move(take);
 }
 
 LineWriter::~LineWriter() {

@@ -5,6 +5,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <string_view>
 
@@ -20,6 +21,8 @@ class LineWriter {
  public:
   // Takes a duplicate of `descriptor`, in whatever mode it is; without one every line is lost.
   explicit LineWriter(int descriptor, size_t max_waiting_bytes = 1 << 20);
+  // The thread passes the lines to `take`, which returns false if it has lost one.
+  explicit LineWriter(std::function<bool(std::string_view)> take);
   // As Drain(kLinger); what nobody has taken then is lost.
   ~LineWriter();
   LineWriter(const LineWriter&) = delete;

@@ -19,6 +19,7 @@
 #include <filesystem>
 
 #include "env/real/descriptor_reserve.h"
+#include "env/real/fork_guard.h"
 
 namespace vlog::env {
 
@@ -210,6 +211,7 @@ class FileLock final : public DiskLock {
   // gives up nor gives up what the owner keeps.
   ~FileLock() override {
     if (::getpid() == owner_) ::flock(fd_.get(), LOCK_UN);
+    StopHiding(fd_.get());
   }
 
  private:
@@ -220,7 +222,8 @@ class FileLock final : public DiskLock {
 }  // namespace
 
 StatusOr<std::unique_ptr<DiskLock>> LockFile(const std::string& root, const std::string& path) {
-  int fd = ::open(path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0600);
+  int fd = OpenHiddenFromChildren(
+      [&] { return ::open(path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0600); });
   if (fd < 0) return ErrnoStatus(errno, "open " + path);
   auto lock = std::make_unique<FileLock>(fd);
   GiveToOwnerOf(root, fd);

@@ -8,7 +8,6 @@
 #include <boost/asio/post.hpp>
 #include <boost/asio/steady_timer.hpp>
 #include <chrono>
-#include <cstdio>
 #include <map>
 #include <random>
 #include <thread>
@@ -16,6 +15,7 @@
 
 #include "absl/container/flat_hash_map.h"
 #include "env/real/entry_watchdog.h"
+#include "env/real/logging.h"
 #include "env/real/quiet_thread.h"
 #include "env/real/real_disk.h"
 #include "env/real/real_network.h"
@@ -136,7 +136,8 @@ class RealEnv final : public Env {
     return id == 0 ? 1 : id;
   }
   std::unique_ptr<Worker> NewWorker() override { return std::make_unique<RealWorker>(scheduler_); }
-  void Warn(const std::string& line) override { std::fprintf(stderr, "vlog: %s\n", line.c_str()); }
+  void Warn(const std::string& line) override { LogLine(Severity::kWarning, line); }
+  void Log(Severity severity, const std::string& line) override { LogLine(severity, line); }
   std::unique_ptr<StepWatch> WatchEntries(const std::string& log) override {
     return NewEntryWatchdog(log);
   }

@@ -9,13 +9,16 @@
 #include <boost/asio/ip/tcp.hpp>
 #include <cerrno>
 
+#include "env/real/fork_guard.h"
+
 namespace vlog::env {
 
 // As socket.open(protocol, error); `socket` may be an acceptor.
 template <typename Socket>
 void OpenSocket(Socket& socket, const boost::asio::ip::tcp& protocol,
                 boost::system::error_code& error) {
-  int fd = ::socket(protocol.family(), SOCK_STREAM | SOCK_CLOEXEC, IPPROTO_TCP);
+  int fd = OpenHiddenFromChildren(
+      [&] { return ::socket(protocol.family(), SOCK_STREAM | SOCK_CLOEXEC, IPPROTO_TCP); });
   error.assign(fd < 0 ? errno : 0, boost::asio::error::get_system_category());
   if (fd < 0) return;
   socket.assign(protocol, fd, error);
@@ -39,6 +42,7 @@ void AcceptSocket(Acceptor& acceptor, Done done) {
       return AcceptSocket(acceptor, std::move(done));
     }
     if (!error) {
+      HideFromChildren(fd);
       auto protocol = acceptor.local_endpoint(error).protocol();
       if (!error) socket.assign(protocol, fd, error);
       if (error) ::close(fd);

@@ -109,6 +109,12 @@ void AppendQueue::Answered(const Sent& sent, StatusOr<ReplicaReply> reply) {
     next = std::max(next, Judge(sent, sent.numbers[i], reply->results[i]));
   }
   if (leads) search_->Worked(sent.member);
+  if (leads && next == Next::kGoOn &&
+      std::exchange(last_leader_, sent.member).value_or(sent.member) != sent.member) {
+    client_->env.Log(Severity::kInfo, absl::StrCat("log ", client_->id.log,
+                                                   ": failover to the elected leader, node ",
+                                                   client_->NodeOf(sent.member).value()));
+  }
   if (next == Next::kGoOn) failures_ = 0;
   if (sent.epoch == epoch_ && next != Next::kGoOn) {
     if (!leads) search_->Failed(sent.member, word.leader);

@@ -55,10 +55,11 @@ class AppendQueue : public std::enable_shared_from_this<AppendQueue> {
   std::shared_ptr<ReplicaClient> client_;
   std::shared_ptr<LeaderSearch> search_;
   std::shared_ptr<on_nodes::AppendOutbox> outbox_;
-  uint64_t unsent_ = 0;            // from this one on nothing was sent in this epoch
-  uint64_t epoch_ = 0;             // answers of older ones tell only what became of a batch
-  std::optional<size_t> sent_to_;  // in this epoch
-  bool one_by_one_ = false;        // a message with several batches was refused as a whole
+  uint64_t unsent_ = 0;                // from this one on nothing was sent in this epoch
+  uint64_t epoch_ = 0;                 // answers of older ones tell only what became of a batch
+  std::optional<size_t> sent_to_;      // in this epoch
+  std::optional<size_t> last_leader_;  // that acknowledged an append
+  bool one_by_one_ = false;            // a message with several batches was refused as a whole
   bool sending_soon_ = false;
   bool pausing_ = false;    // a timer resumes
   bool searching_ = false;  // a leader is wanted

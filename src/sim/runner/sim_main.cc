@@ -4,6 +4,7 @@
 #include <cstdio>
 
 #include "absl/strings/numbers.h"
+#include "base/units.h"
 #include "base/user_text.h"
 #include "sim/runner/arguments.h"
 #include "sim/runner/built_in_runs.h"
@@ -13,6 +14,18 @@
 namespace vlog::testing {
 
 namespace {
+
+// Turns a duration into the number of `unit` that the flag stores. Bare numbers pass.
+CLI::Validator InUnit(const char* unit) {
+  auto convert = [unit](std::string& text) {
+    if (StatusOr<Duration> time = units::ParseDuration(text); time.ok()) {
+      text = absl::StrFormat(
+          "%.12g", static_cast<double>(time->count()) / static_cast<double>(units::TimeUnit(unit)));
+    }
+    return std::string();
+  };
+  return {convert, ""};
+}
 
 // What the command line fills; some of it still has to be read.
 struct LabArguments {
@@ -32,6 +45,7 @@ void AddBuiltInArguments(CLI::App& app, LabArguments* arguments) {
   app.add_option("--scenario", run.name, "Run only this simulation (see --list)")->group(built_in);
   app.add_option("--seconds", run.seconds,
                  "With --seeds: time limit for each simulation, in real seconds")
+      ->transform(InUnit("s"))
       ->group(built_in);
   app.add_option("--first", run.first, "With --seeds: first seed to run")
       ->capture_default_str()
@@ -74,6 +88,7 @@ void AddArguments(CLI::App& app, LabArguments* arguments) {
                "Also print the bytes that each host sent, received and wrote");
   app.add_option("--shrink", arguments->shrink_minutes,
                  "Minutes to spend minimizing a failing scenario (0 disables this)")
+      ->transform(InUnit("min"))
       ->capture_default_str()
       ->check(CLI::Range(0.0, 1e6));
   app.add_option("--smallest", play.smallest, "Also write the minimized scenario to this file");

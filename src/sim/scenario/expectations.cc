@@ -129,7 +129,13 @@ Expectation ReadExpectation(LineReader& in) {
     if (!in.Accept(kCosts[what].first)) continue;
     in.Expect("<=");
     Decimal most = ReadDecimal(in, {0, 1'000'000'000'000, "a number"});
-    if (!kCosts[what].second.empty()) in.Expect(kCosts[what].second);
+    if (kCosts[what].second == "%") in.Expect("%");
+    if (kCosts[what].second == "MiB") {
+      const uint64_t unit = AcceptSizeUnit(in);
+      if (unit == 0) in.Wrong();
+      most.thousandths = static_cast<uint64_t>(std::min(
+          1e12, static_cast<double>(most.thousandths) * static_cast<double>(unit) / (1 << 20)));
+    }
     return CostAtMost{static_cast<CostAtMost::What>(what), most};
   }
   if (in.Accept("violation")) {

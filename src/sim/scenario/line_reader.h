@@ -22,6 +22,8 @@ class LineReader {
   // ---- Fixed words and signs: "swap", ">=" ------------------------------------------------------
   // Takes `word` if it comes next.
   bool Accept(std::string_view word);
+  // The next word, which is not taken; "" at the end.
+  std::string_view Peek() const { return AtEnd() ? std::string_view() : words_[next_]; }
   // It must come next.
   void Expect(std::string_view word);
 

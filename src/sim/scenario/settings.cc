@@ -38,16 +38,26 @@ uint64_t One(LineReader& in, const Amount& amount, uint64_t unit, Limits limits)
   return limits.least;
 }
 
-// In bytes; 0: none comes next.
-uint64_t AcceptSizeUnit(LineReader& in) {
-  if (in.Accept("B")) return 1;
-  if (in.Accept("KiB")) return 1 << 10;
-  return in.Accept("MiB") ? 1 << 20 : 0;
+// A size, which is followed by "/s" if it is a `rate`.
+uint64_t ReadSize(LineReader& in, Limits limits, bool rate) {
+  const size_t start = in.place();
+  std::string_view number = in.AcceptNumber(limits.text);
+  if (rate && !number.empty()) in.Allow("MB");
+  const uint64_t unit = number.empty() ? 0 : AcceptSizeUnit(in);
+  if (unit == 0) in.Wrong();
+  std::optional<uint64_t> bytes =
+      units::ScaledSize(number, std::max<uint64_t>(unit, 1), limits.most);
+  if (!bytes || *bytes < limits.least) in.WrongSince(start, limits.text);
+  if (rate) {
+    in.Expect("/");
+    in.Expect("s");
+  }
+  return std::max(bytes.value_or(0), limits.least);
 }
 
 Range<uint64_t> Bytes(LineReader& in, const Amount& amount, uint64_t unit) {
-  std::optional<uint64_t> least = Scaled(amount.least, unit, kLargestRecord);
-  std::optional<uint64_t> most = Scaled(amount.most, unit, kLargestRecord);
+  std::optional<uint64_t> least = units::ScaledSize(amount.least, unit, kLargestRecord);
+  std::optional<uint64_t> most = units::ScaledSize(amount.most, unit, kLargestRecord);
   if (least && most && *least <= *most) return {*least, *most};
   in.WrongSince(amount.start, "0 B to 1 MiB, the smaller size first");
   return {};
@@ -149,22 +159,19 @@ std::vector<Zone> ReadZones(LineReader& in) {
 }
 
 uint64_t ReadBandwidth(LineReader& in) {
-  Decimal megabytes = ReadDecimal(in, {100, 100'000'000, "0.1 to 100000 MB/s"});
-  for (std::string_view word : {"MB", "/", "s"}) in.Expect(word);
-  return megabytes.thousandths * 1000;
+  // It is printed in MB/s with three decimals.
+  return ReadSize(in, {100'000, 100'000'000'000, "0.1 to 100000 MB/s"}, /*rate=*/true) / 1000 *
+         1000;
 }
 
 uint64_t ReadBatchSize(LineReader& in) {
-  Amount amount = ReadAmount(in);
-  uint64_t unit = AcceptSizeUnit(in);
-  if (unit == 0) in.Wrong();
-  return One(in, amount, std::max<uint64_t>(unit, 1), {1, 512 << 10, "1 B to 512 KiB"});
+  return ReadSize(in, {1, 512 << 10, "1 B to 512 KiB"}, /*rate=*/false);
 }
 
 Disks ReadDisks(LineReader& in) {
   Disks disks;
   size_t start = in.place();
-  bool limited = !in.AcceptNumber("a speed such as 20 MB/s").empty() && in.Accept("MB");
+  bool limited = !in.AcceptNumber("a speed such as 20 MB/s").empty() && AcceptSizeUnit(in) != 0;
   in.GoBack(start);
   if (limited) disks.bytes_per_second = ReadBandwidth(in);
   if (!limited || in.Accept(",")) disks.latency = ReadSpan(in);

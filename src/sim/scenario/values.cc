@@ -9,30 +9,24 @@
 namespace vlog::scenario {
 namespace {
 
-struct Unit {
-  std::string_view name;
-  uint64_t nanoseconds;
-};
-// From the smallest to the largest; each is a multiple of the one before.
-constexpr std::array<Unit, 6> kUnits{{{"ns", 1},
-                                      {"us", 1'000},
-                                      {"ms", 1'000'000},
-                                      {"s", 1'000'000'000},
-                                      {"min", 60'000'000'000},
-                                      {"h", 3'600'000'000'000}}};
+using units::Unit;
+constexpr const auto& kUnits = units::kTimeUnits;
 
-// nullptr: no unit comes next.
-const Unit* AcceptUnit(LineReader& in) {
-  auto unit = std::find_if(kUnits.begin(), kUnits.end(),
-                           [&](const Unit& each) { return in.Accept(each.name); });
-  return unit == kUnits.end() ? nullptr : &*unit;
+// What follows the first number of a duration, such as "ms" or "h30min"; "" if nothing does.
+std::string_view AcceptUnit(LineReader& in) {
+  std::string_view word = in.Peek();
+  if (NameLength(word) > 0 && units::ParseDuration(std::string("0").append(word)).ok() &&
+      in.Accept(word))
+    return word;
+  for (const Unit& unit : kUnits) in.Allow(std::string(unit.name));
+  in.Allow("d");
+  return {};
 }
 
-Duration ToTime(LineReader& in, size_t start, std::string_view number, const Unit& unit,
+Duration ToTime(LineReader& in, size_t start, std::string_view number, std::string_view unit,
                 Duration least) {
-  auto most = static_cast<uint64_t>(kLongestTime.count());
-  std::optional<uint64_t> time = Scaled(number, unit.nanoseconds, most);
-  if (time && Duration(*time) >= least) return Duration(*time);
+  StatusOr<Duration> time = units::ParseDuration(std::string(number).append(unit));
+  if (time.ok() && *time >= least && *time <= kLongestTime) return *time;
   in.WrongSince(start, absl::StrCat("a time from ", scenario::Text(least), " to ",
                                     scenario::Text(kLongestTime), ", in whole ns"));
   return least;
@@ -51,22 +45,11 @@ std::string WithDecimals(uint64_t value, uint64_t whole) {
 
 }  // namespace
 
-std::optional<uint64_t> Scaled(std::string_view number, uint64_t unit, uint64_t most) {
-  std::string_view whole = number.substr(0, number.find('.'));
-  std::string_view decimals = number.substr(std::min(whole.size() + 1, number.size()));
-  uint64_t value = 0;
-  for (char digit : whole) {
-    value = value * 10 + static_cast<uint64_t>(digit - '0');
-    if (value > most / unit) return std::nullopt;
-  }
-  value *= unit;
-  for (char digit : decimals) {
-    bool too_fine = unit == 0 || unit % 10 != 0;
-    if (digit != '0' && too_fine) return std::nullopt;
-    unit /= 10;
-    value += unit * static_cast<uint64_t>(digit - '0');
-  }
-  return value <= most ? std::optional(value) : std::nullopt;
+uint64_t AcceptSizeUnit(LineReader& in) {
+  const uint64_t unit = units::SizeUnit(in.Peek());
+  if (unit != 0 && in.Accept(in.Peek())) return unit;
+  for (const char* usual : {"B", "KiB", "MiB"}) in.Allow(usual);
+  return 0;
 }
 
 uint64_t ReadWhole(LineReader& in, Limits limits) {
@@ -115,8 +98,8 @@ std::vector<NodeId> ReadNodes(LineReader& in) {
 Duration ReadTime(LineReader& in, Duration least) {
   size_t start = in.place();
   std::string_view number = in.AcceptNumber(kATime);
-  const Unit* unit = number.empty() ? nullptr : AcceptUnit(in);
-  if (unit != nullptr) return ToTime(in, start, number, *unit, least);
+  std::string_view unit = number.empty() ? "" : AcceptUnit(in);
+  if (!unit.empty()) return ToTime(in, start, number, unit, least);
   in.Wrong();
   return least;
 }
@@ -128,22 +111,22 @@ Span ReadSpan(LineReader& in, Duration least) {
     in.Wrong();
     return {least, least};
   }
-  const Unit* unit = AcceptUnit(in);
+  std::string_view unit = AcceptUnit(in);
   if (!in.Accept("..")) {
-    if (unit == nullptr) in.Wrong();
-    Duration time = unit == nullptr ? least : ToTime(in, start, number, *unit, least);
+    if (unit.empty()) in.Wrong();
+    Duration time = unit.empty() ? least : ToTime(in, start, number, unit, least);
     return {time, time};
   }
   size_t second = in.place();
   std::string_view most = in.AcceptNumber(kATime);
-  const Unit* last = most.empty() ? nullptr : AcceptUnit(in);
-  if (last == nullptr) {
+  std::string_view last = most.empty() ? "" : AcceptUnit(in);
+  if (last.empty()) {
     in.Wrong();
     return {least, least};
   }
   // In `10..300ms` the unit is that of both.
-  Span span{ToTime(in, start, number, unit == nullptr ? *last : *unit, least),
-            ToTime(in, second, most, *last, least)};
+  Span span{ToTime(in, start, number, unit.empty() ? last : unit, least),
+            ToTime(in, second, most, last, least)};
   if (span.least > span.most) in.WrongSince(start, "the shorter time first");
   return span;
 }
@@ -158,13 +141,13 @@ std::string Text(Duration time) {
   if (value == 0) return "0s";
   size_t best = 0;
   for (size_t i = 0; i < kUnits.size(); ++i) {
-    if (value % kUnits[i].nanoseconds == 0) best = i;
+    if (value % kUnits[i].value == 0) best = i;
   }
   // 1500ms is better read as 1.5s.
   constexpr size_t kSeconds = 3;
-  while (best < kSeconds && value >= kUnits[best + 1].nanoseconds) ++best;
+  while (best < kSeconds && value >= kUnits[best + 1].value) ++best;
   const Unit& unit = kUnits[best];
-  return WithDecimals(value, unit.nanoseconds) + std::string(unit.name);
+  return WithDecimals(value, unit.value) + std::string(unit.name);
 }
 
 std::string Text(const Span& span) {

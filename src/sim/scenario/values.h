@@ -12,6 +12,7 @@
 
 #include "base/ids.h"
 #include "base/time.h"
+#include "base/units.h"
 #include "sim/scenario/event.h"
 #include "sim/scenario/line_reader.h"
 
@@ -27,8 +28,10 @@ struct Limits {
   std::string_view text;
 };
 
-// `number` times `unit`; nullopt if that is no whole number, or beyond `most`.
-std::optional<uint64_t> Scaled(std::string_view number, uint64_t unit, uint64_t most);
+using units::Scaled;
+
+// In bytes; 0: no unit comes next.
+uint64_t AcceptSizeUnit(LineReader& in);
 
 uint64_t ReadWhole(LineReader& in, Limits limits);
 // `limits` are in thousandths.

@@ -34,7 +34,7 @@ StatusOr<double> ParseRate(std::string_view text) {
   bool digits = !number.empty() && number.find_first_not_of("0123456789.") == number.npos;
   bool good = digits && absl::SimpleAtod(std::string(number), &value) && value > 0;
   if (good) return value * unit;
-  return Bad(scenario::Quoted(text) + " is no rate: 5000, 50k and 1.5M are so many a second");
+  return Bad(scenario::Quoted(text) + " is not a rate per second, such as 5000, 50k or 1.5M");
 }
 
 StatusOr<Duration> ParseTime(std::string_view text) {
@@ -52,7 +52,7 @@ Status Check(const Arguments& arguments) {
   if (setup.readers > kMostReaders) return Bad("--readers is 0 to 100");
   if (setup.record_bytes < RecordHead::kBytes || setup.record_bytes > kMostBytes) {
     return Bad(absl::StrCat("--size is ", RecordHead::kBytes,
-                            " B to 1MiB: each record begins with what tells it from all others"));
+                            " B to 1MiB: each record begins with a unique ID"));
   }
   if (setup.time < kLeastTime || setup.time > kMostTime) return Bad("--time is 1s to 24h");
   if (setup.rate > kMostRate) return Bad("--rate is 10M at most");

@@ -1,0 +1,165 @@
+"""Leases. The library excludes other clients, and a queue here excludes other threads and tasks."""
+
+import asyncio
+import collections
+import concurrent.futures
+import threading
+import time
+import weakref
+from collections.abc import Callable, Coroutine, Iterator
+from contextlib import contextmanager, suppress
+from typing import Any
+
+from . import _errors, _ffi
+from ._pending import Pending, Session, lsn_of
+
+Turn = concurrent.futures.Future[None]
+
+
+def _caller() -> object:
+    with suppress(RuntimeError):
+        if task := asyncio.current_task():
+            return task
+    return threading.current_thread()
+
+
+def _countdown(timeout: float | None) -> Callable[[], float | None]:
+    wait_ms, began = _ffi.millis(timeout, "timeout"), time.monotonic()
+    return lambda: None if wait_ms == _ffi.FOR_EVER else max(0, began + wait_ms / 1000 - time.monotonic())
+
+
+def _grant(turn: Turn) -> None:
+    with suppress(concurrent.futures.InvalidStateError):
+        turn.set_result(None)
+
+
+class _LeaseHandle:
+    def __init__(self, session: Session, handle: int) -> None:
+        self.handle = handle
+        session.own(self, "lease_free", handle)
+
+
+class Lease:
+    """Held by one thread or task of one process at a time, and renewed in the background."""
+
+    def __init__(self, session: Session, open_handle: Callable[[], Pending[int]]) -> None:
+        self._session = session
+        self._open_handle = open_handle
+        self._open: _LeaseHandle | None = None
+        self._lock = threading.RLock()
+        # Only the first caller in this queue uses the library's lease.
+        self._turns: collections.OrderedDict[object, Turn] = collections.OrderedDict()
+        self._refused: weakref.WeakSet[object] = weakref.WeakSet()  # whose release() is not the holder's
+        self._blocks: collections.Counter[object] = collections.Counter()  # nested `with` statements
+        self.token = -1  # of the last acquire(); it grows with each holder
+
+    def acquire(self, timeout: float | None = None) -> int:
+        """Returns the fencing token. Raises Timeout if another process, thread or task still holds the lease."""
+        self._session.check_may_wait()
+        left = _countdown(timeout)
+        with self._queued(_caller()) as turn:
+            turn.result(left())
+            opened = self._open = self._open or _LeaseHandle(self._session, self._open_handle()._finish())
+            self.token = self._session.call(lsn_of, "lease_acquire", opened.handle, _ffi.millis(left(), "timeout"))
+            return self.token
+
+    def acquire_async(self, timeout: float | None = None) -> Coroutine[Any, Any, int]:
+        return self._acquire_for(_caller(), _countdown(timeout))  # wait_for() may run it as another task
+
+    async def _acquire_for(self, caller: object, left: Callable[[], float | None]) -> int:
+        with self._queued(caller) as turn:
+            if not turn.done():
+                await asyncio.wait_for(asyncio.wrap_future(turn), left())
+            opened = self._open = self._open or _LeaseHandle(self._session, await self._open_handle())
+            self.token = await self._session.begin(lsn_of, "lease_acquire", opened.handle,
+                                                   _ffi.millis(left(), "timeout"))
+            return self.token
+
+    @contextmanager
+    def _queued(self, caller: object) -> Iterator[Turn]:
+        """The caller leaves the queue if its first attempt fails."""
+        with self._lock:
+            again = caller in self._turns
+            turn = self._turns.setdefault(caller, Turn())
+            self._refused.discard(caller)
+
+        def wake() -> None:
+            _grant(turn)
+
+        self._session.on_close.add(wake)
+        try:
+            if self._first() is caller or self._session.closed:
+                wake()
+            yield turn
+        except BaseException as error:
+            if not again:
+                self._refused.add(caller)
+                # After a timeout, the handle remembers how long the holder has been silent.
+                if opened := self._leave(caller, keep_handle=isinstance(error, _errors.Timeout)):
+                    self._session.begin(lsn_of, "lease_close", opened.handle)
+            if isinstance(error, (concurrent.futures.TimeoutError, asyncio.TimeoutError)):
+                raise _errors.of_code(_errors.DEADLINE_EXCEEDED,
+                                      "another thread or task of this process still holds the lease") from None
+            raise
+        finally:
+            self._session.on_close.discard(wake)
+
+    def _first(self) -> object:
+        with self._lock:
+            return next(iter(self._turns), None)
+
+    def _leave(self, caller: object, keep_handle: bool = False) -> _LeaseHandle | None:
+        """Returns the handle that must be closed."""
+        with self._lock:
+            opened = None
+            if self._first() is caller and not keep_handle:
+                opened, self._open = self._open, None
+            self._turns.pop(caller, None)
+            if self._turns:
+                _grant(self._turns[self._first()])
+            return opened
+
+    @property
+    def held(self) -> bool:
+        """False from the moment at which another process may have acquired it. It uses no network."""
+        opened = None if _caller() in self._refused else self._open
+        try:
+            return opened is not None and self._session.call(lsn_of, "lease_check", opened.handle) >= 0
+        except _errors.NotDone:
+            return False
+
+    def release(self) -> None:
+        """Any thread may release it, except one whose own acquire() has failed."""
+        if _caller() not in self._refused and (opened := self._leave(self._first())):
+            self._session.close("lease_close", opened.handle)
+
+    async def release_async(self) -> None:
+        if _caller() not in self._refused and (opened := self._leave(self._first())):
+            await self._session.close_async("lease_close", opened.handle)
+
+    def _end_block(self) -> _LeaseHandle | None:
+        with self._lock:
+            # Frameworks may enter and leave a block on different threads.
+            caller = _caller() if _caller() in self._blocks else next(iter(self._blocks), None)
+            self._blocks -= collections.Counter([caller])
+            return None if caller in self._blocks else self._leave(caller)
+
+    def __enter__(self) -> "Lease":
+        self.acquire()
+        with self._lock:
+            self._blocks[_caller()] += 1
+        return self
+
+    def __exit__(self, *exception: object) -> None:
+        if opened := self._end_block():
+            self._session.close("lease_close", opened.handle)
+
+    async def __aenter__(self) -> "Lease":
+        await self.acquire_async()
+        with self._lock:
+            self._blocks[_caller()] += 1
+        return self
+
+    async def __aexit__(self, *exception: object) -> None:
+        if opened := self._end_block():
+            await self._session.close_async("lease_close", opened.handle)

@@ -1,0 +1,136 @@
+#include "client/cluster_admin.h"
+
+#include <algorithm>
+
+#include "absl/strings/str_join.h"
+#include "client/log_health.h"
+#include "client/operations.h"
+#include "client/swap.h"
+
+namespace vlog::client {
+namespace {
+
+Task<StatusOr<Cluster*>> NodesOfStore(virtuallog::LogStore* store) {
+  auto* cluster = dynamic_cast<Cluster*>(store);
+  if (cluster == nullptr)
+    co_return absl::InvalidArgumentError("this call needs a cluster, but the store is a directory");
+  Status found = co_await cluster->AwaitNodes();
+  VLOG_CO_RETURN_IF_ERROR(found);
+  co_return cluster;
+}
+
+Progress LogProgress(Cluster* cluster) {
+  return [cluster](const std::string& step) { cluster->env().Log(Severity::kInfo, step); };
+}
+
+StatusOr<Notes> NotesOfOperation(StatusOr<OperationResult> result) {
+  VLOG_RETURN_IF_ERROR(result);
+  if (result->unsafe.empty()) return std::move(result->notes);
+  return absl::UnavailableError("the node is drained, but do not stop it yet: " +
+                                absl::StrJoin(result->unsafe, "; "));
+}
+
+ClusterStatus::Node SummaryOfNode(const ClusterView& view, NodeId id, const NodeView& node) {
+  std::vector<NodeId> in_service =
+      view.metastore.ok() ? view.InService() : NodesOf(view.voters.acceptors);
+  return {id.value(), node.member.address, node.serves(), std::ranges::count(in_service, id) > 0,
+          ProblemOfNode(view, id)};
+}
+
+ClusterStatus::Log SummaryOfLog(const ClusterView& view, const LogView& log) {
+  const LogHealth health = HealthOf(view, log);
+  ClusterStatus::Log summary;
+  summary.name = log.name;
+  if (log.open_segment() != nullptr) summary.loglet_type = log.open_segment()->kind;
+  if (!health.sequencers.empty()) summary.leader = health.sequencers.front().node.value();
+  if (health.leader) summary.leader = health.leader->value();
+  for (const CopyHealth& copy : health.copies)
+    summary.replicas.push_back(copy.replica.node.value());
+  summary.write_quorum = health.write_quorum;
+  summary.problem = health.problem;
+  std::vector<LogProblem> others = ProblemsOf(view, log);
+  if (summary.problem.empty() && !others.empty()) summary.problem = others.front().problem.text;
+  return summary;
+}
+
+}  // namespace
+
+Task<StatusOr<ClusterStatus>> ReadClusterStatus(virtuallog::LogStore* cluster) {
+  StatusOr<Cluster*> nodes = co_await NodesOfStore(cluster);
+  VLOG_CO_RETURN_IF_ERROR(nodes);
+  LookOptions options;
+  options.survey = true;
+  options.skip_deleted = true;
+  ClusterView view = co_await Look(**nodes, options);
+  ClusterStatus status;
+  status.available = QuorumsLive(view);
+  status.replicated = IsReplicated(view);
+  status.problem = Message(view.metastore.ok() ? view.whole : view.metastore);
+  for (const auto& [id, node] : view.nodes) status.nodes.push_back(SummaryOfNode(view, id, node));
+  for (const LogView& log : view.logs) status.logs.push_back(SummaryOfLog(view, log));
+  for (const UnreadableLog& log : view.unreadable) {
+    status.logs.emplace_back().name = log.name;
+    status.logs.back().problem = Message(log.why);
+  }
+  co_return std::move(status);
+}
+
+Task<StatusOr<Notes>> AddNode(virtuallog::LogStore* cluster, uint64_t node, std::string address) {
+  StatusOr<Cluster*> nodes = co_await NodesOfStore(cluster);
+  VLOG_CO_RETURN_IF_ERROR(nodes);
+  if (!address.empty()) {
+    StatusOr<env::Address> parsed = env::Address::Parse(address);
+    VLOG_CO_RETURN_IF_ERROR(parsed);
+    Status found = co_await (*nodes)->nodes().Introduce(NodeId(node), *parsed);
+    VLOG_CO_RETURN_IF_ERROR(found);
+  } else if (!(*nodes)->members().nodes.contains(NodeId(node))) {
+    co_return absl::InvalidArgumentError(
+        absl::StrCat("node ", node, " is not known here; start it, and pass its address"));
+  }
+  Progress tell = LogProgress(*nodes);
+  co_return NotesOfOperation(co_await Undrain(**nodes, NodeId(node), tell));
+}
+
+Task<StatusOr<Notes>> DrainNode(virtuallog::LogStore* cluster, uint64_t node) {
+  StatusOr<Cluster*> nodes = co_await NodesOfStore(cluster);
+  VLOG_CO_RETURN_IF_ERROR(nodes);
+  Progress tell = LogProgress(*nodes);
+  co_return NotesOfOperation(co_await Drain(**nodes, NodeId(node), tell));
+}
+
+Task<StatusOr<Notes>> RemoveNode(virtuallog::LogStore* cluster, uint64_t node,
+                                 bool allow_fewer_copies) {
+  StatusOr<Cluster*> nodes = co_await NodesOfStore(cluster);
+  VLOG_CO_RETURN_IF_ERROR(nodes);
+  Progress tell = LogProgress(*nodes);
+  co_return NotesOfOperation(co_await Remove(**nodes, NodeId(node), tell, allow_fewer_copies));
+}
+
+Task<StatusOr<Notes>> SetReplication(virtuallog::LogStore* cluster, std::string log,
+                                     Replication replication) {
+  StatusOr<Cluster*> nodes = co_await NodesOfStore(cluster);
+  VLOG_CO_RETURN_IF_ERROR(nodes);
+  SwapWish wish;
+  wish.copies = replication.replicas;
+  wish.allow_fewer_copies = replication.allow_fewer_copies;
+  wish.request.reason = "the replication policy was changed";
+  wish.request.placement.write_quorum = replication.write_quorum;
+  for (uint64_t node : replication.nodes) wish.request.placement.nodes.emplace_back(node);
+  StatusOr<SwapPlan> plan = co_await PlanSwap(**nodes, log, std::move(wish));
+  VLOG_CO_RETURN_IF_ERROR(plan);
+  if (!plan->refusals.empty())
+    co_return absl::UnavailableError(absl::StrJoin(plan->refusals, "; "));
+  StatusOr<virtuallog::SharedLog*> opened = co_await (*nodes)->OpenLog(log);
+  VLOG_CO_RETURN_IF_ERROR(opened);
+  Status swapped = co_await (*opened)->Reconfigure(std::move(plan->request));
+  VLOG_CO_RETURN_IF_ERROR(swapped);
+  Notes notes;
+  if (size_t placed = plan->swap.after.replica_count(); placed < plan->policy.copies) {
+    notes.push_back(
+        absl::StrCat("log ", log, " has ", placed, " of ", plan->policy.copies,
+                     " replicas, and gets the others when more nodes are up and in service"));
+  }
+  co_return notes;
+}
+
+}  // namespace vlog::client

@@ -1,0 +1,64 @@
+#include "store/call.h"
+
+#include "base/backoff.h"
+#include "store/store_loop.h"
+
+namespace vlog::blocking {
+
+Status Op::TimedOut() const {
+  const std::string advice = "; check the disk, or the cluster with 'vlog status'";
+  if (writes()) return absl::UnknownError("timed out, but it may still take effect" + advice);
+  return absl::DeadlineExceededError("timed out" + advice);
+}
+
+Status Op::Explain(const Status& error) const {
+  const bool external = absl::IsUnknown(error) || absl::IsUnavailable(error) ||
+                        absl::IsDeadlineExceeded(error) || absl::IsResourceExhausted(error) ||
+                        absl::IsDataLoss(error) || absl::IsInternal(error);
+  if (doing == nullptr || !external) return error;
+  return Annotate(error, name.empty() ? doing : absl::StrCat(doing, " '", name, "'"));
+}
+
+StoreCall::StoreCall(StoreLoop& loop, Op op) : loop_(loop), op_(std::move(op)) {
+  if (op_.writes()) loop.BeginWrite();
+  if (op_.retries()) retry_until_ = loop.DefaultDeadline();
+}
+
+std::shared_ptr<StoreCall> StoreCall::Begin(StoreLoop& loop, Op op,
+                                            absl::AnyInvocable<void(Status)> timed_out) {
+  auto call = std::make_shared<StoreCall>(loop, std::move(op));
+  if (!call->op_.times_out() || !loop.patience() || call->op_.wait == Duration::max()) return call;
+  auto expire = [call, timed_out = std::move(timed_out)]() mutable {
+    const bool not_done = !call->last_error_.ok() && (call->pausing_ || !call->op_.writes());
+    Status error =
+        call->End(not_done ? Annotate(call->last_error_, "timed out") : call->op_.TimedOut());
+    if (timed_out) timed_out(std::move(error));
+  };
+  call->timer_ =
+      loop.scheduler().StartTimer(loop.DefaultDeadline() + call->op_.wait, std::move(expire));
+  return call;
+}
+
+Status StoreCall::End(const Status& result) {
+  if (std::exchange(ended_, true)) return result;
+  if (timer_ != 0) loop_.scheduler().CancelTimer(timer_);
+  return op_.Explain(op_.writes() ? loop_.EndWrite(result) : result);
+}
+
+Task<bool> StoreCall::Pause(Status error) {
+  constexpr Backoff kRetryPause{std::chrono::milliseconds(50), std::chrono::milliseconds(500)};
+  last_error_ = std::move(error);
+  pausing_ = true;
+  if (op_.writes()) {
+    // The same code also reports refusals, which waiting does not change.
+    Status available = co_await loop_.home().CheckAvailable();
+    if (std::exchange(refused_, !absl::IsUnavailable(available)) && refused_) co_return false;
+  }
+  Duration pause = Jittered(kRetryPause.After(++failures_), loop_.store().env().RandomId());
+  Status slept = co_await loop_.scheduler().Sleep(pause);
+  pausing_ = false;
+  co_return slept.ok() && !ended_ && (op_.writes() || !loop_.closed()) &&
+      loop_.scheduler().Now() < retry_until_;
+}
+
+}  // namespace vlog::blocking
