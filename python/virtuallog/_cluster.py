@@ -83,7 +83,7 @@ class _Operations:
 
     def set_replication_async(self, log: str, replicas: int = 0, *, write_quorum: int = 0, nodes: Iterable[int] = (),
                               allow_fewer_copies: bool = False) -> Pending[list[str]]:
-        """As 'vlog reconfigure' with --replication, --write-quorum and --nodes; 0 leaves a number open."""
+        """As 'vlog reconfigure' with --replication, --write-quorum and --nodes. The default quorum is a majority."""
         ids = [*map(_node, nodes), 0]
         policy = _ffi.Replication(replicas=_ffi.number(replicas, "replicas", most=2**32 - 1),
                                   write_quorum=_ffi.number(write_quorum, "write_quorum", most=2**32 - 1),

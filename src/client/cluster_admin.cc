@@ -6,6 +6,7 @@
 #include "client/log_health.h"
 #include "client/operations.h"
 #include "client/swap.h"
+#include "consensus/quorum.h"
 
 namespace vlog::client {
 namespace {
@@ -115,6 +116,10 @@ Task<StatusOr<Notes>> SetReplication(virtuallog::LogStore* cluster, std::string 
   wish.allow_fewer_copies = replication.allow_fewer_copies;
   wish.request.reason = "the replication policy was changed";
   wish.request.placement.write_quorum = replication.write_quorum;
+  // The old quorum could be all of fewer replicas, so that one failure would stop the log.
+  const size_t count = replication.replicas != 0 ? replication.replicas : replication.nodes.size();
+  if (replication.write_quorum == 0 && count > 0)
+    wish.request.placement.write_quorum = static_cast<uint32_t>(consensus::Majority(count));
   for (uint64_t node : replication.nodes) wish.request.placement.nodes.emplace_back(node);
   StatusOr<SwapPlan> plan = co_await PlanSwap(**nodes, log, std::move(wish));
   VLOG_CO_RETURN_IF_ERROR(plan);
@@ -126,9 +131,10 @@ Task<StatusOr<Notes>> SetReplication(virtuallog::LogStore* cluster, std::string 
   VLOG_CO_RETURN_IF_ERROR(swapped);
   Notes notes;
   if (size_t placed = plan->swap.after.replica_count(); placed < plan->policy.copies) {
-    notes.push_back(
-        absl::StrCat("log ", log, " has ", placed, " of ", plan->policy.copies,
-                     " replicas, and gets the others when more nodes are up and in service"));
+    notes.push_back(absl::StrCat("log ", log, " has ", placed, " of ", plan->policy.copies,
+                                 " replicas with a write quorum of ",
+                                 plan->swap.after.acknowledging(),
+                                 ", and gets the others when more nodes are up and in service"));
   }
   co_return notes;
 }

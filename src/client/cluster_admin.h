@@ -37,7 +37,7 @@ struct ClusterStatus {
 
 struct Replication {
   uint32_t replicas = 0;             // 0: as many as `nodes` names, or as before
-  uint32_t write_quorum = 0;         // 0: as the log's policy says, or else a majority
+  uint32_t write_quorum = 0;         // 0: a majority of them
   std::vector<uint64_t> nodes = {};  // none: any in service
   bool allow_fewer_copies = false;   // the write quorum may become lower
 };

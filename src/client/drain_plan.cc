@@ -104,7 +104,7 @@ void NoteNarrowLogs(const ClusterView& view, MembershipPlan* plan) {
                                      view.logs.size(),
                                      " logs keep fewer than five replicas, so two failed nodes can "
                                      "stop them; raise their replication, as with 'vlog --log ",
-                                     first->name, " reconfigure --replication 5'"));
+                                     first->name, " reconfigure --replication 3/5'"));
 }
 
 void WidenLogs(const ClusterView& view, NodeId node, MembershipPlan* plan) {

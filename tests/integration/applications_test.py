@@ -303,7 +303,7 @@ class OnACluster(Rig):
             members.append(self.enterContext(start(id).result()))
             self.assertRaisesRegex(vl.InvalidArgument, "not of node 9", store.add_node, 9, addresses[id])
             notes = operate(store.add_node, id, addresses[id])
-        self.assertIn("--replication 5", notes[-1])
+        self.assertIn("--replication 3/5", notes[-1])
         operate(store.set_replication, "a", 5)
         poll(lambda: (status := store.status()).replicated and len(status.logs[0].replicas) == 5, store.status)
         self.assertRaises(vl.NotDone, store.set_replication, "a", 3)
