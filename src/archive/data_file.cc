@@ -148,7 +148,8 @@ StatusOr<Rows> DecodeRows(const pb::Index::Group& group, std::string_view data) 
   rows.begin = Lsn(group.begin());
   int column = 1;  // the LSNs follow from `begin`
   for (std::string* values : {&rows.times, &rows.writers, &rows.seqs, &rows.payloads}) {
-    if (column >= group.pages_size()) return absl::DataLossError("a column is missing");
+    if (column >= group.pages_size())
+      return absl::DataLossError("a required Parquet column is missing");
     StatusOr<std::string> page = parquet::ReadPage(data, group.pages(column++));
     VLOG_RETURN_IF_ERROR(page);
     *values = *std::move(page);
@@ -159,7 +160,7 @@ StatusOr<Rows> DecodeRows(const pb::Index::Group& group, std::string_view data) 
   while (cursor.Next()) ++payloads;
   bool even = rows.count() == count && payloads == count && cursor.ok() &&
               rows.times.size() == rows.seqs.size() && rows.writers.size() == rows.seqs.size();
-  if (!even) return absl::DataLossError("its columns differ in length");
+  if (!even) return absl::DataLossError("its Parquet columns differ in length");
   return rows;
 }
 
@@ -185,7 +186,7 @@ StatusOr<pb::File> DescribeFile(const std::string& path, std::string_view file) 
   VLOG_RETURN_IF_ERROR(opaque);
   StatusOr<pb::Index> index = pb::Index();
   if (!index->ParseFromString(std::string(*opaque)) || index->groups().empty())
-    return absl::DataLossError("it has no index");
+    return absl::DataLossError("the data file has no index");
   entry.set_index_offset(static_cast<uint64_t>(opaque->data() - file.data()));
   entry.set_index_size(opaque->size());
   entry.set_index_digest(Sha256(*opaque));

@@ -221,10 +221,11 @@ StatusOr<std::string> ReadPage(std::string_view group, const pb::Index::Page& pa
     return absl::DataLossError("a Parquet page extends past the end of its row group");
   }
   std::string_view stored = group.substr(page.offset(), page.size());
-  if (PageCrc(stored) != page.crc()) return absl::DataLossError("a page has a wrong checksum");
+  if (PageCrc(stored) != page.crc())
+    return absl::DataLossError("a Parquet page has a wrong checksum");
   std::string values(page.raw_size(), '\0');
   size_t size = ZSTD_decompress(values.data(), values.size(), stored.data(), stored.size());
-  if (size != values.size()) return absl::DataLossError("a page cannot be decompressed");
+  if (size != values.size()) return absl::DataLossError("a Parquet page cannot be decompressed");
   return values;
 }
 

@@ -80,8 +80,8 @@ Task<Status> Table::CheckMarker() {
   if (!absl::IsNotFound(marker.status())) co_return InStore(marker.status());
   co_return InStore(absl::UnavailableError(
       Url(kTableMarker) +
-      " is not there; check the store's url and, for a folder, that it is mounted. If the table is "
-      "lost, 'vlog archive repair' re-uploads the records that are still on the nodes"));
+      " was not found; check the store's url and, for a folder, that it is mounted. If the table "
+      "is lost, 'vlog archive repair' re-uploads the records that are still on the nodes"));
 }
 
 Task<StatusOr<Bytes>> Table::Get(std::string object, uint64_t offset, uint64_t length) {

@@ -158,7 +158,7 @@ Task<StatusOr<ReadItem>> TableWriter::Gather(Lsn from, Lsn until) {
       VLOG_CO_RETURN_IF_ERROR(slept);
       continue;
     }
-    if (!item.ok()) co_return Annotate(item.status(), "the log cannot be read");
+    if (!item.ok()) co_return Annotate(item.status(), "the log cannot be read for archiving");
     if (*limits_.closed) co_return absl::AbortedError("the process is stopping");
     if (item->gap && gathered.runs.empty()) co_return item;
     if (item->gap) break;

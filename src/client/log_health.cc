@@ -229,8 +229,8 @@ std::vector<LogProblem> ProblemsOf(const ClusterView& view, const LogView& log) 
     problems.push_back({{Fault::kTooFew, text}, {log.segments.back().index}});
   }
   if (!IsTailKnown(view, log) && !log.open_segment()->needs.external) {
-    problems.push_back(
-        {{Fault::kUnknown, "it has no leader that knows its tail"}, {log.open_segment()->index}});
+    problems.push_back({{Fault::kUnknown, "it has no leader that has determined the log's tail"},
+                        {log.open_segment()->index}});
   }
   return problems;
 }

@@ -33,8 +33,8 @@ Status CheckName(std::string_view text) {
       std::all_of(text.begin(), text.end(), fits)) {
     return absl::OkStatus();
   }
-  return absl::InvalidArgumentError(
-      absl::StrCat("is not a name: 1 to ", kMaxNameBytes, " letters, digits, '.', '_' and '-'"));
+  return absl::InvalidArgumentError(absl::StrCat("is not a valid name: use 1 to ", kMaxNameBytes,
+                                                 " letters, digits, '.', '_' and '-'"));
 }
 
 Status CheckPath(std::string_view text) {

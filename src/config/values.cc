@@ -57,7 +57,7 @@ StatusOr<uint64_t> ParseHexId(std::string_view text) {
   uint64_t id = 0;
   auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), id, 16);
   if (text.size() != 16 || error != std::errc() || end != text.data() + text.size()) {
-    return absl::InvalidArgumentError("is not an id: 16 hexadecimal digits");
+    return absl::InvalidArgumentError("is not a valid ID: use 16 hexadecimal digits");
   }
   return id;
 }

@@ -75,9 +75,9 @@ Status CheckName(PeerKind kind, const std::string& name) {
   if (sized && name[0] != '.' && std::all_of(name.begin(), name.end(), fits)) {
     return absl::OkStatus();
   }
-  return absl::InvalidArgumentError(
-      absl::StrCat("'", name.substr(0, kMostNameBytes), "' is not a name: 1 to ", kMostNameBytes,
-                   " letters, digits, '.', '_', '-' and '@', not starting with '.'"));
+  return absl::InvalidArgumentError(absl::StrCat(
+      "'", name.substr(0, kMostNameBytes), "' is not a valid name: use 1 to ", kMostNameBytes,
+      " letters, digits, '.', '_', '-' and '@', not starting with '.'"));
 }
 
 StatusOr<Certificate> ParseUri(const std::string& uri) {

@@ -199,8 +199,8 @@ Status Machine::CheckInvariants() const {
                    (run->owner == 0 || (owner != nullptr && owner->runs.contains(run->epoch))) &&
                    (run->wake == kNever || timers_.contains({run->wake, id}));
     if (!indexed || !HasWayOn(*run)) {
-      return absl::InternalError(
-          absl::StrCat("W3 nothing moves the ", NameOf(run->status), " run ", id, " on"));
+      return absl::InternalError(absl::StrCat("W3 no worker or timer will advance the ",
+                                              NameOf(run->status), " run ", id));
     }
     ready += queued;
     leased += run->owner != 0;
@@ -215,7 +215,8 @@ Status Machine::CheckInvariants() const {
     }
   }
   bool agree = ready == 0 && leased == 0 && timed == timers_.size() && bytes == bytes_;
-  return agree ? absl::OkStatus() : absl::InternalError("the indexes differ from the runs");
+  return agree ? absl::OkStatus()
+               : absl::InternalError("the workflow scheduler's indexes do not match its runs");
 }
 
 }  // namespace vlog::flow

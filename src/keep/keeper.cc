@@ -204,7 +204,7 @@ Task<Status> Keeper::Tend(bool finish) {
   Status expired = co_await Expire(finish);
   done.Update(Annotate(expired, "cannot apply the retention"));
   Status released = co_await Release();
-  done.Update(Annotate(released, "cannot evict"));
+  done.Update(Annotate(released, "cannot evict archived records from the nodes"));
   co_return done;
 }
 
@@ -342,7 +342,7 @@ Task<Status> Keeper::UploadRecords(bool all, Status* evicted) {
     Keeping known = Known();
     if (!known.archive) co_return absl::OkStatus();
     if (!all && (stopping_ || known.keeper != context_.options.self)) {
-      co_return absl::AbortedError("another node is in charge");
+      co_return absl::AbortedError("this node is no longer the log's keeper");
     }
     // Later records and trims wait for the next upload.
     known.floor = std::min(known.floor, began.floor);

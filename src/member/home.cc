@@ -127,7 +127,7 @@ class MemberHome final : public blocking::StoreHome {
 
   Status NeedsReplacement() const {
     return absl::FailedPreconditionError(
-        "the cluster knows another disk of " + Self() + ". If " + options_.directory +
+        "the cluster has registered a different disk for " + Self() + ". If " + options_.directory +
         " is the wrong directory, correct it. If the disk was lost, start once with replace_disk");
   }
 
@@ -169,7 +169,8 @@ class MemberHome final : public blocking::StoreHome {
     StatusOr<server::Members> others = co_await AskPeers();
     while (options_.replace_disk &&
            (others.ok() ? others->voters.empty() : absl::IsUnavailable(others.status()))) {
-      Status paused = co_await Pause("replace_disk waits for a node of the cluster", kRepairPause);
+      Status paused =
+          co_await Pause("replace_disk is waiting for another node to answer", kRepairPause);
       VLOG_CO_RETURN_IF_ERROR(paused);
       others = co_await AskPeers();
     }
@@ -251,7 +252,7 @@ class MemberHome final : public blocking::StoreHome {
       StatusOr<client::RehomeResult> copied =
           co_await client::Rehome(cluster_->cluster(), own, tell);
       if (copied.ok() && copied->stayed == 0) co_return absl::OkStatus();
-      Status paused = co_await Pause("replace_disk copies sealed segments", kRepairPause);
+      Status paused = co_await Pause("replace_disk is still copying sealed segments", kRepairPause);
       VLOG_CO_RETURN_IF_ERROR(paused);
     }
     co_return absl::UnavailableError(

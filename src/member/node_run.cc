@@ -31,7 +31,7 @@ NodeRun::NodeRun(boost::asio::any_io_executor executor, const server::LoadedConf
       changed_(env_->scheduler()),
       tasks_(env_->scheduler()) {
   for (const std::string& warning : loaded.warnings) {
-    log_.Warning("the configuration is unusual", {{"what", warning}});
+    log_.Warning("configuration warning", {{"what", warning}});
   }
 }
 

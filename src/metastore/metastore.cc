@@ -18,7 +18,7 @@ Status CheckLogName(const std::string& log) {
     return absl::OkStatus();
   }
   return absl::InvalidArgumentError(
-      "'" + log + "' cannot name a log; use 1 to 100 letters, digits, '.', '_' or '-'");
+      "'" + log + "' is not a valid log name; use 1 to 100 letters, digits, '.', '_' or '-'");
 }
 
 Status Elsewhere(const std::string& why) {

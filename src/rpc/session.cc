@@ -163,7 +163,8 @@ Task<StatusOr<FrameHeader>> Session::NextHeader() {
     if (IsCall(fixed->type)) {
       // Each side has its half of the protocol.
       if (options_.server == (fixed->type == FrameType::kRequest)) co_return fixed;
-      co_return Malformed(absl::DataLossError("a request from a server or a reply from a client"));
+      co_return Malformed(absl::DataLossError(
+          "wrong frame direction: a server sent a request, or a client a reply"));
     }
     if (fixed->payload_bytes > 0 || fixed->header_bytes > kMaxHelloBytes) {
       co_return Malformed(absl::DataLossError("a control frame is too large"));

@@ -280,7 +280,7 @@ void ClusterJoin::Stop() {
 Task<std::shared_ptr<ClusterJoin::Round>> ClusterJoin::AskAll(Duration timeout) {
   Instant deadline = env_.scheduler().Now() + peers_.round_trip().Exchange(timeout);
   auto round = std::make_shared<Round>();
-  round->Refuse(CheckRetired("the cluster's register", members_.roster().retired, self_));
+  round->Refuse(CheckRetired("the log catalog", members_.roster().retired, self_));
   async::TaskGroup asking(env_.scheduler());
   for (NodeId node : Everybody()) {
     if (node != self_.node) asking.Spawn(AskOne(node, deadline, round));

@@ -140,7 +140,7 @@ class LogWriter {
   void Write(const LogLine& line) {
     if (uint64_t lost = sink_.TakeLost(); lost > 0) {
       LogField count("lines", lost);
-      WriteText(LogLine{line.time, LogLevel::kWarning, "log", "lines were lost", {&count}});
+      WriteText(LogLine{line.time, LogLevel::kWarning, "log", "log lines were dropped", {&count}});
     }
     WriteText(line);
   }

@@ -30,9 +30,9 @@ Task<StatusOr<std::unique_ptr<StateFile>>> OpenIdentityFile(env::Env& env, env::
   StatusOr<std::unique_ptr<StateFile>> file = co_await StateFile::Open(env, kIdentityFile, mode);
   if (absl::IsDataLoss(file.status())) {
     Status lost = Annotate(file.status(), env.disk().RootName());
-    co_return absl::DataLossError(
-        Message(lost) + ": this disk is unsafe to use. Empty the directory, run 'vlogd " +
-        "--init' and then, on a node that works, 'vlog replace-disk NODE'");
+    co_return absl::DataLossError(Message(lost) +
+                                  ": this disk is unsafe to use. Empty the directory, run 'vlogd " +
+                                  "--init' and then, on a healthy node, 'vlog replace-disk NODE'");
   }
   co_return std::move(file);
 }
@@ -112,7 +112,7 @@ Task<Status> DataDirectory::CheckJournal(std::string name) {
   co_return absl::DataLossError(
       env_.disk().RootName() + "/" + name + " is missing, with all of this node's records and " +
       "votes. If it was moved, move it back. If it is lost, empty the directory, run " +
-      "'vlogd --init' and then, on a node that works, 'vlog replace-disk NODE'");
+      "'vlogd --init' and then, on a healthy node, 'vlog replace-disk NODE'");
 }
 
 Task<Status> DataDirectory::NoteJournal() {

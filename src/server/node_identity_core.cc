@@ -109,7 +109,7 @@ Status HasIdentity(const std::vector<std::string>& names, const std::string& dir
   return absl::NotFoundError(
       directory + " is empty. Check node.data_dir, and that its disk is mounted. For a node that " +
       "never ran, format it with 'vlogd --init'. If a disk was lost or wiped, do that too, and " +
-      "then, on a node that works, run 'vlog replace-disk NODE', so that the others stop relying " +
+      "then, on a healthy node, run 'vlog replace-disk NODE', so that the others stop relying " +
       "on what it held");
 }
 

@@ -40,8 +40,8 @@ OriginVerdict TakeSettled(NodeId from, const std::map<NodeId, OriginAnswer>& ans
     return Conflict(absl::StrCat("nodes ", from.value(), " and ", node.value(),
                                  " formed two clusters with the same ID, of nodes ",
                                  Listed(NodesOf(list)), " and of nodes ", Listed(NodesOf(other)),
-                                 ": empty the directory of the one that is wrong, correct its "
-                                 "peers and format it again"));
+                                 ": empty the data directory of the misconfigured node, correct "
+                                 "its peers and format it again"));
   }
   OriginVerdict verdict;
   verdict.first_acceptors = list;

@@ -8,8 +8,8 @@ namespace {
 // So the record always fits the room that the file has from the start, on a full disk too.
 constexpr size_t kMostRefusedBytes = 1000;
 constexpr char kAdvice[] =
-    ": this disk is unsafe to use. Empty the directory, run 'vlogd --init' and then, on a node "
-    "that works, 'vlog replace-disk NODE'";
+    ": this disk is unsafe to use. Empty the directory, run 'vlogd --init' and then, on a healthy "
+    "node, 'vlog replace-disk NODE'";
 
 }  // namespace
 

@@ -43,7 +43,7 @@ StatusOr<StorePlace> ReplaceState(StoredMachine& machine, Applier& applier, Stor
 struct Replica::Impl::Loading {
   Place place;
   std::shared_ptr<env::Feed> feed;
-  StatusOr<StorePlace> result = absl::UnknownError("not loaded yet");
+  StatusOr<StorePlace> result = absl::UnknownError("the snapshot has not been loaded yet");
   bool ended = false;  // and `result` may be read
 };
 

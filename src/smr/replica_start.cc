@@ -110,7 +110,8 @@ Task<StatusOr<StorePlace>> Replica::Impl::Open(Self self, Lsn tail) {
 Task<StatusOr<bool>> Replica::Impl::CheckOrigin(Self self, RecordId last) {
   Lsn at(self->published.position.value() - 1);
   std::unique_ptr<virtuallog::Reader> reader = self->log.NewReader(at);
-  StatusOr<virtuallog::ReadItem> item = absl::UnavailableError("not read yet");
+  StatusOr<virtuallog::ReadItem> item =
+      absl::UnavailableError("the last applied entry has not been read yet");
   while (!item.ok() && MayPass(item.status()) && !self->ended()) {
     Instant until = self->scheduler.Now() + kRetry;
     item = co_await reader->Fetch(until);
@@ -120,7 +121,7 @@ Task<StatusOr<bool>> Replica::Impl::CheckOrigin(Self self, RecordId last) {
   if (item->gap) co_return false;
   if (item->runs.front().first_id == last) co_return true;
   co_return OfAnotherLog(
-      absl::StrCat("entry ", at.value(), " is not the one that it applied last"));
+      absl::StrCat("entry ", at.value(), " differs from the last entry that the store applied"));
 }
 
 // If two machines start at once, the record at LSN 0 decides.

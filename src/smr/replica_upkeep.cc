@@ -73,8 +73,8 @@ void Replica::Impl::WarnOfLead() {
   Duration lead = clock.Lead();
   if (options.only_status || lead <= std::max(2 * options.max_clock_skew, kUsualLead)) return;
   Warn(absl::StrCat("the log's clock is ", WholeSeconds(lead),
-                    " s ahead of this host's. If this host's is right, call RebaseClock(), or "
-                    "start vlog-kv with --rebase-clock"));
+                    " s ahead of this host's. If this host's clock is correct, call RebaseClock(), "
+                    "or start vlog-kv with --rebase-clock"));
 }
 
 Status Replica::Impl::CheckDowntime() const {

@@ -53,9 +53,9 @@ void Journal::Append(Entry entry, EntryClass entry_class, AppendDone done) {
   Status refused = stopped_;
   if (refused.ok() && closing_) refused = absl::CancelledError("the journal is closing");
   if (refused.ok() && entry.payload.size() + entry.meta.size() > MaxEntryBytes()) {
-    refused = absl::InvalidArgumentError(
-        absl::StrCat("an entry of ", entry.payload.size(), " bytes does not fit a segment of ",
-                     options_.segment_bytes, "; open the directory with a larger segment size"));
+    refused = absl::InvalidArgumentError(absl::StrCat(
+        "an entry of ", entry.payload.size(), " bytes does not fit in a journal file of ",
+        options_.segment_bytes, "; open the directory with a larger segment size"));
   }
   if (!refused.ok()) {
     env_.scheduler().Post([done = std::move(done), refused]() mutable { done(refused); });

@@ -41,7 +41,7 @@ StatusOr<JournalMeta> DecodeMeta(const std::string& data) {
   end.segment = in.Fixed<uint64_t>();
   end.offset = in.Fixed<uint64_t>();
   if (clean) meta.clean_end = end;
-  if (!in.done()) return absl::DataLossError("the journal's meta file is damaged");
+  if (!in.done()) return absl::DataLossError("the journal's meta file is corrupt");
   return meta;
 }
 
@@ -93,7 +93,7 @@ Task<Status> Journal::OpenContents() {
                            std::ranges::count(contents_.segments, meta->clean_end->segment) == 0;
   if (missing) {
     co_return NeedsRestore(absl::StrCat(env_.disk().RootName(), "/", files.directory(),
-                                        ": segment files are missing"));
+                                        ": journal files are missing"));
   }
   if (contents_.segments.empty()) {
     Status made = co_await files.Make(1);

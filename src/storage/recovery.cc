@@ -63,7 +63,7 @@ Task<StatusOr<std::vector<SegmentBytes>>> ReadSegments(JournalContents* contents
   }
   if (result.empty() || result.front().start.segment != start.segment ||
       contents->segments.back() >= expected) {
-    co_return NeedsRestore(absl::StrFormat("journal segment %016x.seg is missing in %s",
+    co_return NeedsRestore(absl::StrFormat("journal file %016x.seg is missing in %s",
                                            result.empty() ? start.segment : expected - 1,
                                            contents->files.directory()));
   }

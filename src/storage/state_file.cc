@@ -132,13 +132,13 @@ Task<StatusOr<StateFile::Copies>> StateFile::ReadCopies() {
   slot_bytes_ = in.Fixed<uint64_t>();
   if (!in.ok() || magic != kMagic || slot_bytes_ > data->size() ||
       data->size() < kHeaderBytes + 2 * slot_bytes_) {
-    co_return absl::DataLossError(name_ + " is damaged: not a state file");
+    co_return absl::DataLossError(name_ + " is corrupt: not a state file");
   }
   Copies copies;
   copies.first = DecodeSlot(data->view().substr(kHeaderBytes, slot_bytes_));
   copies.second = DecodeSlot(data->view().substr(kHeaderBytes + slot_bytes_, slot_bytes_));
   if (!copies.first && !copies.second) {
-    co_return absl::DataLossError(name_ + " is damaged: neither copy is intact");
+    co_return absl::DataLossError(name_ + " is corrupt: neither copy is intact");
   }
   co_return std::move(copies);
 }

@@ -105,7 +105,7 @@ Status StreamTable::Create(StreamId id, std::string kind, std::string key) {
   stream->key = std::move(key);
   stream->state = factory_(stream->kind);
   if (stream->state == nullptr) {
-    return absl::InvalidArgumentError("the journal holds a stream of unknown kind '" +
+    return absl::InvalidArgumentError("the journal holds a stream of unknown type '" +
                                       stream->kind +
                                       "'; was this directory written by a newer version?");
   }

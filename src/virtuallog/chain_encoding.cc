@@ -220,7 +220,7 @@ StatusOr<Chain> Chain::Decode(std::string_view data, uint32_t skipped, size_t sk
   uint32_t crc = in.Fixed<uint32_t>();
   if (!in.done() || chain.segments_.empty() ||
       Crc32c(data.substr(0, data.size() - sizeof crc)) != crc) {
-    return absl::DataLossError("the log's chain is damaged: invalid checksum or encoding");
+    return absl::DataLossError("the log's chain is corrupt: invalid checksum or encoding");
   }
   if (format < 3 && !chain.ended()) chain.policy_.kind = chain.last().made.kind;
   std::string_view broken = chain.BrokenRule();

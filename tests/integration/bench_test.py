@@ -60,8 +60,9 @@ class Bench(fixture.Cluster):
                 (["--rate", "fast"], "50k"), (["--rate", "5", "--outstanding", "5"], "excludes"),
                 (["--at", "1s swap to zab"], "there are sequencer, paxos, raft"),
                 (["--at", "1s swop to raft"], "swop"), (["--at", "90s swap to raft"], "--time"),
-                (["--at", "1s disk 1 full"], "vlog-sim"), (["--size", "10"], "--size is 20"),
-                (["--outstanding", "0"], "--outstanding is 1"), (["--report", "-"], "--report"),
+                (["--at", "1s disk 1 full"], "vlog-sim"), (["--size", "10"], "--size must be 20"),
+                (["--outstanding", "0"], "--outstanding must be 1"),
+                (["--report", "-"], "--report"),
                 (["--time", "60"], "60"), (["--json", "no/such/folder/run.json"], "no/such"),
                 (["--dir", "d"], "--cluster"), (["--log", "mine"], "--log")]:
             with self.subTest(arguments):

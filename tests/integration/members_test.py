@@ -105,7 +105,7 @@ class Members(embedding_rig.Rig):
         copies[2].stop()
         self.assertIn("formatted already", self.refusal(3, "--init"))
         shutil.rmtree(self.path("data3"))
-        self.assertIn("another disk of node 3", self.refusal(3, "--init"))
+        self.assertIn("a different disk for node 3", self.refusal(3, "--init"))
         self.assertFalse(os.path.exists(self.path("data3")))
 
         # With the others down it cannot know, and fails once they are back.
@@ -115,8 +115,8 @@ class Members(embedding_rig.Rig):
         wiped.await_text("waiting for")
         copies = [self.example(1), self.example(2)]
         self.assertEqual(wiped.wait(), 1)
-        self.assertIn("another disk of node 3", wiped.said())
-        self.assertIn("another disk of node 3", self.refusal(3))
+        self.assertIn("a different disk for node 3", wiped.said())
+        self.assertIn("a different disk for node 3", self.refusal(3))
         for copy in copies:
             copy.await_text("start number")
         self.example(3, "--replace-disk").await_text("start number 6")
@@ -149,7 +149,8 @@ class Members(embedding_rig.Rig):
                             ({"settings": {"limit.record": 1}}, "no 'limit.record'"),
                             ({"settings": {"limits.record": "big"}}, "limits.record"),
                             ({"certificates": self.folder}, "vlog cert make"),
-                            ({"init": False, "replace_disk": True, "timeout": 0.5}, "waits for a node")):
+                            ({"init": False, "replace_disk": True, "timeout": 0.5},
+                             "waiting for another node")):
             with self.subTest(wrong), self.assertRaisesRegex(vl.NotDone, text):
                 vl.member(**{**good, **wrong})
         self.assertFalse(os.path.exists(self.path("data")))

@@ -224,7 +224,7 @@ class Security(fixture.Cluster):
         self.assertIn("keep that file secret, because it can issue certificates", said)
         self.assertNotIn("is new", self.run_vlog("cert", "make", self.certs)[0])
         self.assertIn("node-3.crt is new", self.run_vlog("cert", "make", self.certs, "--nodes", "3")[0])
-        self.assertIn("is not a name", self.run_vlog("cert", "client", "a b", code=2)[1])
+        self.assertIn("is not a valid name", self.run_vlog("cert", "client", "a b", code=2)[1])
         self.assertIn("no certificate directory was given",
                       self.run_vlog("cert", "client", "a", code=2, VLOG_CERTS="")[1])
         self.assertIn("holds the CA of cluster",

@@ -34,9 +34,9 @@ TEST_CASE("Sequencer params: what cannot work is refused, with the reason") {
   fails(good, 0, kSequencer, "write quorum of 0");
   fails(good, 4, kSequencer, "write quorum of 4");
   fails({good[0], good[0]}, 1, kSequencer, "twice");
-  fails({{NodeId(1), DiskId()}}, 1, kSequencer, "no disk id");
+  fails({{NodeId(1), DiskId()}}, 1, kSequencer, "no disk ID");
   fails(good, 2, {NodeId(1), Incarnation(), DiskId(1)}, "incarnation");
-  fails(good, 2, {NodeId(1), Incarnation(1), DiskId()}, "disk id");
+  fails(good, 2, {NodeId(1), Incarnation(1), DiskId()}, "disk ID");
 }
 
 TEST_CASE("Sequencer params: other versions and cut bytes are told apart") {

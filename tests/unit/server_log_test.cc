@@ -245,7 +245,7 @@ TEST_CASE("Log: with nobody reading it lines are lost, and once somebody reads i
     log.Info("turn " + std::to_string(i));
     read += pipe.ReadSome();
   }
-  size_t begin = read.find("level=warning component=log msg=\"lines were lost\" lines=");
+  size_t begin = read.find("level=warning component=log msg=\"log lines were dropped\" lines=");
   REQUIRE(begin != std::string::npos);
   uint64_t lost = std::stoull(read.substr(read.find("lines=", begin) + 6));
   uint64_t seen = 0;

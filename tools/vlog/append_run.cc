@@ -180,7 +180,7 @@ int AppendRun::ReportFailure() {
       tail ? Fail(failure_,
                   "read the log's new records, then retry at the current tail if still needed")
            : Fail(failure_);
-  Say(absl::StrCat(Done(), "; ", failed_ - unknown_, " certainly not, ", unknown_,
+  Say(absl::StrCat(Done(), "; ", failed_ - unknown_, " not appended, ", unknown_,
                    " with unknown outcome; nothing after these was sent"));
   if (unknown_ > 0) return kUnknownOutcome;
   return code == kUsage ? kNotDone : code;

@@ -30,14 +30,15 @@ CLI::Option* AddLimit(CLI::App* command, const std::string& name, std::optional<
     }
     *bytes = text == "unlimited" ? 0 : ParseSize(text);
     if (text != "unlimited" && *bytes == 0)
-      throw CLI::ValidationError("no limit is 'unlimited', not 0");
+      throw CLI::ValidationError("0 is not allowed; for no limit, use 'unlimited'");
   };
   return command->add_option_function<std::string>(name, take, what)->type_name("SIZE");
 }
 
 int RunRetention(Shell& shell, RetentionArguments arguments, bool off) {
   if (arguments.keep_for == Duration(0)) {
-    return Fail(absl::InvalidArgumentError("--keep-for is at least 1s; no limit is 'forever'"));
+    return Fail(
+        absl::InvalidArgumentError("--keep-for must be at least 1s; for no limit, use 'forever'"));
   }
   if (off || arguments.keep_for == virtuallog::kForever) arguments.keep_for = Duration(0);
   if (off) arguments.keep_bytes = 0;

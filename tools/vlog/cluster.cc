@@ -102,7 +102,7 @@ Task<int> Create(Shell& shell, std::string name, client::NewLog made) {
 Task<int> SwapOnEngine(Shell& shell, virtuallog::SharedLog* log, ReconfigureArguments arguments) {
   Status done = CheckNoCopies(arguments.copies, arguments.least_copies);
   if (arguments.dry_run)
-    done = absl::InvalidArgumentError("--dry-run is for swaps that involve nodes");
+    done = absl::InvalidArgumentError("--dry-run applies only to swaps that involve nodes");
   virtuallog::ReconfigureTimes times;
   arguments.request.times = &times;
   if (done.ok()) done = co_await log->Reconfigure(std::move(arguments.request));

@@ -35,7 +35,7 @@ uint64_t ParseNumber(const std::string& text) {
   uint64_t value = 0;
   bool digits = !text.empty() && text.find_first_not_of("0123456789") == std::string::npos;
   if (!digits || !absl::SimpleAtoi(text, &value)) {
-    throw CLI::ValidationError("'" + text + "' is not a number from 0 up");
+    throw CLI::ValidationError("'" + text + "' is not a non-negative integer");
   }
   return value;
 }
@@ -128,7 +128,8 @@ void CommandLine::AddSize(const std::string& name, uint64_t* bytes, const std::s
           name,
           [bytes, name](const std::string& text) {
             *bytes = ParseSize(text);
-            if (*bytes < kMinSegmentBytes) throw CLI::ValidationError(name + " is at least 4MiB");
+            if (*bytes < kMinSegmentBytes)
+              throw CLI::ValidationError(name + " must be at least 4MiB");
           },
           what)
       ->type_name("SIZE");

@@ -24,7 +24,7 @@ Task<void> SayWhyShort(virtuallog::SharedLog* log, Lsn trimmed) {
   StatusOr<Lsn> tail = co_await log->CheckTail();
   StatusOr<std::optional<virtuallog::ConsumerHold>> hold = co_await log->FindHold();
   if (tail.ok() && *tail == trimmed) {
-    Say(absl::StrCat("the log ends at ", trimmed.value(), "; trimmed that far"));
+    Say(absl::StrCat("the log ends at ", trimmed.value(), "; trimmed up to that LSN"));
   } else if (hold.ok() && hold->has_value()) {
     Say(absl::StrCat("trimmed only up to ", trimmed.value(), ", the cursor of the consumer '",
                      (*hold)->consumer, "'; --force trims further"));

@@ -43,7 +43,7 @@ std::string MadeText(const Segment& segment) {
   std::string text = absl::StrCat(IsoTime(segment.made_at), " by ", Printable(segment.made.who),
                                   ": ", Printable(segment.made.reason));
   if (segment.made.fail_overs > 1) {
-    absl::StrAppend(&text, " (fail-over ", segment.made.fail_overs, " in a row)");
+    absl::StrAppend(&text, " (failover ", segment.made.fail_overs, " in a row)");
   }
   return text;
 }
@@ -74,7 +74,7 @@ std::string QuorumText(const Explanation& e) {
   if (!e.needs.parts.empty()) absl::StrAppend(&text, ", ", e.needs.parts.size() - 1, " stripes");
   if (!e.needs.owner.empty()) absl::StrAppend(&text, ", owned by ", Printable(e.needs.owner));
   for (const loglets::NodeLife& life : e.needs.groups()[0].all_of) {
-    absl::StrAppend(&text, ", sequencer on node ", life.node.value(), " (boot ",
+    absl::StrAppend(&text, ", sequencer on node ", life.node.value(), " (incarnation ",
                     life.incarnation.value(), ")");
   }
   if (std::optional<NodeId> leader = LeaderOf(e)) {

@@ -112,7 +112,8 @@ Task<Status> ChangeRun(Shell* shell, flow::Client* client, FlowArguments argumen
     done = co_await client->Cancel(std::move(cancel), deadline);
   } else {
     StatusOr<bool> retried = co_await client->Retry(words[0], deadline);
-    if (retried.ok() && !*retried) Say("the run is neither parked nor in a backoff");
+    if (retried.ok() && !*retried)
+      Say("nothing to retry: the run is neither parked nor in a backoff");
     done = retried.status();
   }
   VLOG_CO_RETURN_IF_ERROR(done);

@@ -60,14 +60,13 @@ void ParseReplication(const std::string& text, loglets::Placement* placement, ui
   size_t slash = text.find('/');
   if (slash == std::string::npos) {
     throw CLI::ValidationError(
-        "--replication is W/N, as 2/3: copies before an acknowledgement, "
-        "of how many copies");
+        "--replication must be W/N, such as 2/3: the write quorum and the number of replicas");
   }
   uint64_t quorum = ParseNumber(text.substr(0, slash));
   uint64_t copies = ParseNumber(text.substr(slash + 1));
   if (quorum < 1 || quorum > copies || copies > 64) {
     throw CLI::ValidationError("--replication " + text +
-                               ": W is at least 1 and at most N, N at most 64");
+                               ": W must be at least 1 and at most N, and N at most 64");
   }
   placement->write_quorum = static_cast<uint32_t>(quorum);
   *all = static_cast<uint32_t>(copies);
@@ -227,7 +226,7 @@ void AddVerify(CommandLine& line) {
                [rate](Shell& shell) { return shell.Run(Verify(shell, *rate)); });
   auto take = [rate](const std::string& text) {
     *rate = ParseSize(text.ends_with("/s") ? text.substr(0, text.size() - 2) : text);
-    if (*rate < (1 << 20)) throw CLI::ValidationError("--rate is at least 1MiB");
+    if (*rate < (1 << 20)) throw CLI::ValidationError("--rate must be at least 1MiB");
   };
   command
       ->add_option_function<std::string>(

@@ -20,10 +20,11 @@ void PrintSealed(const client::OperationResult& result, const std::string& what,
   if (result.sealed.empty()) return;
   out.Line(what);
   for (const client::SealedCopy& copy : result.sealed) {
-    out.Line(absl::StrCat("  log ", copy.log, "  segment ", copy.index.value(), "  [",
-                          copy.base.value(), ", ", copy.end.value(), ")  on at least ", copy.least,
-                          " of ", copy.copies, " nodes, left: ", client::Listed(copy.others),
-                          copy.readable() ? "" : "  NOT ENOUGH: records may have no other copy"));
+    out.Line(
+        absl::StrCat("  log ", copy.log, "  segment ", copy.index.value(), "  [", copy.base.value(),
+                     ", ", copy.end.value(), ")  on at least ", copy.least, " of ", copy.copies,
+                     " nodes, left: ", client::Listed(copy.others),
+                     copy.readable() ? "" : "  NOT ENOUGH: records may have no other replica"));
   }
 }
 
@@ -74,7 +75,7 @@ void PrintDrained(Shell& shell, NodeId node, const client::OperationResult& resu
     return;
   }
   PrintSealed(result,
-              absl::StrCat("sealed segments with a copy on node ", node.value(),
+              absl::StrCat("sealed segments with a replica on node ", node.value(),
                            "; 'vlog rehome' copies them to nodes in service:"),
               shell.out());
   PrintNotes(result, shell.out());
@@ -139,7 +140,7 @@ Task<int> ReplaceDisk(Shell& shell, NodeId node) {
     co_return kDone;
   }
   PrintSealed(*result,
-              absl::StrCat("sealed segments that lost their copy on node ", node.value(),
+              absl::StrCat("sealed segments that lost their replica on node ", node.value(),
                            "; 'vlog rehome' copies them back:"),
               shell.out());
   PrintNotes(*result, shell.out());

@@ -29,7 +29,8 @@ void AddCheck(CommandLine& line) {
 
 int RunDemo(Shell& shell, const DemoArguments& arguments) {
   if (arguments.writers < 1 || arguments.writers > 1000 || arguments.swaps > 100'000) {
-    return Fail(absl::InvalidArgumentError("1 to 1000 writers, at most 100000 swaps"));
+    return Fail(
+        absl::InvalidArgumentError("--writers must be 1 to 1000, and --swaps at most 100000"));
   }
   return shell.Run(Demo(shell, arguments));
 }

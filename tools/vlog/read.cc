@@ -65,7 +65,8 @@ class ReadRun {
     }
     to_ = std::min(arguments_.to.value_or(*tail), *tail);
     if (arguments_.to.value_or(*tail) > *tail || next_ > *tail) {
-      Say(absl::StrCat("the log ends at ", tail->value(), " now; read that far (--follow waits)"));
+      Say(absl::StrCat("the log ends at ", tail->value(),
+                       " now; reading stops there (--follow waits for more records)"));
     }
     co_return absl::OkStatus();
   }

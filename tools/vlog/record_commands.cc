@@ -12,7 +12,8 @@ namespace {
 
 int RunAppend(Shell& shell, const AppendArguments& arguments) {
   if (arguments.source == AppendArguments::Source::kNone) {
-    return Fail(absl::InvalidArgumentError("what to append? TEXT, --lines FILE or --file FILE"));
+    return Fail(
+        absl::InvalidArgumentError("nothing to append; specify TEXT, --lines FILE or --file FILE"));
   }
   return shell.Run(Append(shell, arguments));
 }
@@ -31,9 +32,8 @@ void AddAppend(CommandLine& line) {
     return [arguments, source](const std::string& text) {
       if (source == Source::kText && text == "-") {
         throw CLI::ValidationError(
-            "what is '-'? Standard input is '--lines -', a record a line, or '--file -', all of "
-            "it "
-            "one record; a dash itself is '-- -'");
+            "'-' is ambiguous; to read standard input, use '--lines -' (one record per line) or "
+            "'--file -' (a single record); to append a dash, use '-- -'");
       }
       arguments->source = source;
       arguments->text = text;
@@ -72,7 +72,7 @@ void AddAppend(CommandLine& line) {
 
 int RunRead(Shell& shell, const ReadArguments& arguments) {
   if (arguments.from && arguments.to && *arguments.to < *arguments.from) {
-    return Fail(absl::InvalidArgumentError("--to lies below --from"));
+    return Fail(absl::InvalidArgumentError("--to must not be less than --from"));
   }
   return shell.Run(Read(shell, arguments));
 }

@@ -108,7 +108,7 @@ int Report(Shell& shell, const ReportArguments& arguments) {
   StatusOr<ReportInput> run = ReadRunFile(arguments.run);
   if (!run.ok()) return Fail(run.status(), kNextStep);
   std::vector<std::string> files = run->files;
-  StatusOr<ReportInput> older = absl::NotFoundError("not asked for");
+  StatusOr<ReportInput> older = absl::NotFoundError("no older run was given for comparison");
   if (!arguments.older.empty()) {
     older = ReadRunFile(arguments.older);
     if (!older.ok()) return Fail(older.status(), kNextStep);

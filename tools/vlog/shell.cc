@@ -165,7 +165,8 @@ Task<StatusOr<virtuallog::SharedLog*>> Shell::OpenInDirectory(Access access) {
   StatusOr<embedded::Directory*> directory = co_await OpenDirectory(access);
   VLOG_CO_RETURN_IF_ERROR(directory);
   if (access == Access::kRead && damaged()) {
-    Say(arguments_.directory + " is damaged, records may be missing; 'vlog verify' says more");
+    Say(arguments_.directory +
+        " is damaged and records may be missing; run 'vlog verify' for details");
   }
   StatusOr<virtuallog::SharedLog*> log = co_await (*directory)->OpenLog(arguments_.log, false);
   if (!absl::IsNotFound(log.status())) co_return log;

@@ -163,7 +163,7 @@ class VerifyRun {
 Task<int> Verify(Shell& shell, uint64_t rate) {
   if (shell.on_cluster()) co_return co_await VerifyCluster(shell, rate);
   if (rate > 0)
-    co_return Fail(absl::InvalidArgumentError("--rate is for a cluster; use --cluster"));
+    co_return Fail(absl::InvalidArgumentError("--rate applies only to a cluster; use --cluster"));
   VerifyRun run(shell);
   std::filesystem::path directory = shell.arguments().directory;
   std::error_code error;

@@ -25,9 +25,9 @@ void SayScrubProgress(const client::ScrubProgress& progress) {
   std::vector<std::string> parts;
   for (const auto& [node, scrub] : progress) {
     if (scrub.done) continue;
-    parts.push_back(
-        absl::StrCat("node ", node.value(), ": ",
-                     scrub.waiting ? "waits for an earlier pass" : ScrubbedText(scrub.status)));
+    parts.push_back(absl::StrCat("node ", node.value(), ": ",
+                                 scrub.waiting ? "waiting for an earlier scrub pass to finish"
+                                               : ScrubbedText(scrub.status)));
   }
   if (!parts.empty()) Say(absl::StrJoin(parts, "; "));
 }
@@ -105,7 +105,7 @@ Task<int> VerifyCluster(Shell& shell, uint64_t rate) {
         "--check' passes once nothing is left");
     co_return kDamage;
   }
-  if (!complete) Say("not every node was verified; remove the cause and run it again");
+  if (!complete) Say("not every node was verified; correct the cause and run it again");
   co_return complete ? kDone : kNotDone;
 }
 

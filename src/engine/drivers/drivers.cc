@@ -83,7 +83,7 @@ Status Configure(const std::string& file, Location* location) {
   if (location->certificate.empty() != location->key.empty()) {
     problem = "set both certificate and key, or neither";
   } else if (!location->key.empty() && !KeyFits(*location)) {
-    problem = "key is not the unencrypted private key of certificate";
+    problem = "'key' must be the unencrypted private key of 'certificate'";
   } else if (location->user.empty() != location->password.empty()) {
     problem = "set both user and password, or neither";
   } else if (!location->tls && !(location->ca + location->key).empty()) {

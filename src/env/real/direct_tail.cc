@@ -32,7 +32,8 @@ struct flock WriterMark(short type) {
 StatusOr<std::shared_ptr<DirectTail>> DirectTail::Open(const std::string& path, FileId id) {
   int fd = OpenHiddenFromChildren(
       [&] { return ::open(path.c_str(), O_WRONLY | O_DIRECT | O_DSYNC | O_CLOEXEC); });
-  if (fd < 0 && errno == EINVAL) return absl::UnimplementedError("no O_DIRECT for " + path);
+  if (fd < 0 && errno == EINVAL)
+    return absl::UnimplementedError("the file system does not support O_DIRECT for " + path);
   if (fd < 0) return ErrnoStatus(errno, "open " + path);
   auto tail = std::make_shared<DirectTail>(fd, id);
   StatusOr<FileFacts> facts = FactsOf(fd, path);

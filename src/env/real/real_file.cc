@@ -161,7 +161,9 @@ class RealFile final : public File, public std::enable_shared_from_this<RealFile
       };
       if (self->paths_.ring->Write(self->tail_->fd(), blocks.data, blocks.offset, ended)) return;
       self->refused_ = true;
-      self->paths_.queue->Post([shared] { (*shared)(absl::AbortedError("not started")); });
+      self->paths_.queue->Post([shared] {
+        (*shared)(absl::AbortedError("the write could not be submitted to io_uring"));
+      });
     };
     return async::Completer<Status>::Await(paths_.scheduler, std::move(start));
   }
@@ -178,7 +180,7 @@ class RealFile final : public File, public std::enable_shared_from_this<RealFile
       case EPERM:
       case EACCES:
         refused_ = true;
-        return absl::AbortedError("no direct writes");
+        return absl::AbortedError("the kernel rejected a direct (O_DIRECT) write");
       case EAGAIN:
       case EINTR:
       case ECANCELED:
@@ -186,7 +188,7 @@ class RealFile final : public File, public std::enable_shared_from_this<RealFile
       case ENOSPC:
       case EDQUOT:
       case EFBIG:
-        return absl::AbortedError("not written in full");
+        return absl::AbortedError("a direct (O_DIRECT) write did not complete");
       default:
         // It may be the sync that has failed, and a second one could report success.
         return absl::InternalError(

@@ -152,8 +152,7 @@ Status SimNetwork::Judge(const std::shared_ptr<const Certificate>& peer, bool ca
   if (!rules_) return absl::OkStatus();
   if (peer == nullptr) {
     if (rules_->allows_plain) return absl::OkStatus();
-    return absl::PermissionDeniedError(called ? "the node knows no certificates"
-                                              : "TLS is needed here");
+    return absl::PermissionDeniedError(called ? "the node does not use TLS" : "TLS is needed here");
   }
   std::shared_ptr<const Certificate> self = certificate();
   TrustRules rules;
@@ -195,7 +194,8 @@ Task<StatusOr<std::shared_ptr<Listener>>> SimNetwork::Listen(Address at) {
   if (at.port == 0) at.port = fabric_.FreePort();
   std::shared_ptr<SimBacklog> backlog = fabric_.Listen(at, life_);
   if (backlog == nullptr) {
-    co_return absl::AlreadyExistsError("cannot listen on " + at.ToString() + ": it is taken");
+    co_return absl::AlreadyExistsError("cannot listen on " + at.ToString() +
+                                       ": the address is in use");
   }
   Verdict judge = [this](const std::shared_ptr<const Certificate>& peer) {
     return Judge(peer, false);

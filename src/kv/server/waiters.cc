@@ -168,7 +168,8 @@ void Waiters::Popped(Waiter& waiter, StatusOr<std::string> result) {
   ended_.NotifyAll();
   waiter.popping.reset();
   bool missed = result.ok() && IsNothing(*result);
-  if (result.ok() && *result == kAnswerDropped) result = absl::UnknownError("too large");
+  if (result.ok() && *result == kAnswerDropped)
+    result = absl::UnknownError("the command's reply is too large");
   if (!missed) waiter.answer = std::move(result);
   waiter.changed.NotifyAll();
   if (missed) ServeKeys(waiter);

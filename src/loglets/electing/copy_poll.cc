@@ -37,8 +37,8 @@ std::string RoleOf(const Member& member, const Word& word) {
 // How it stands there, in offsets of the loglet.
 std::string DetailOf(const Member& member, const ReplicaReply& reply) {
   const Word& word = reply.word;
-  if (word.code == Code::kGone) return "the loglet was dropped there";
-  if (word.code == Code::kLost) return "the node has another disk now, or lost what it had stored";
+  if (word.code == Code::kGone) return "the node has deleted its replica of this segment";
+  if (word.code == Code::kLost) return "the node's disk was replaced, or has lost its data";
   std::string text = absl::StrCat(RoleOf(member, word), ", ", word.sealed ? "sealed" : "open",
                                   ", applied up to offset ", word.applied_end.value());
   if (word.code == Code::kTrimmed) absl::StrAppend(&text, ", trimmed to ", word.trim.value());

@@ -53,10 +53,9 @@ StatusOr<StoredBatch> CopyState::ToBatch(const storage::Entry& entry) {
 Status CopyState::Check(const storage::Entry& entry) const {
   bool known = entry.type >= kCopyBeginEntry && entry.type <= kCopyTrimEntry;
   if (!known) {
-    return absl::InvalidArgumentError(
-        absl::StrCat("entry of type ", entry.type,
-                     " in a copy of a sealed loglet; was this directory written by a newer "
-                     "version?"));
+    return absl::InvalidArgumentError(absl::StrCat(
+        "entry of type ", entry.type,
+        " in a replica of a sealed loglet; was this directory written by a newer version?"));
   }
   return entry.type == kCopyBatchEntry ? ToBatch(entry).status() : absl::OkStatus();
 }
@@ -127,8 +126,9 @@ Status CopyState::Decode(std::string_view data) {
   Decoder in(data);
   auto version = in.Fixed<uint8_t>();
   if (in.ok() && version != kFormatVersion) {
-    return absl::InvalidArgumentError(absl::StrCat("copy of a sealed loglet in format ", version,
-                                                   "; this program reads ", kFormatVersion));
+    return absl::InvalidArgumentError(absl::StrCat("replica of a sealed loglet in format ", version,
+                                                   " is not supported; this program reads format ",
+                                                   kFormatVersion));
   }
   bool begun = in.Fixed<uint8_t>() != 0;
   Offset end(in.Fixed<uint64_t>());
@@ -138,7 +138,7 @@ Status CopyState::Decode(std::string_view data) {
   end_position_ = in.Fixed<uint64_t>();
   batches_ = in.Fixed<uint64_t>();
   map_ = LogMap::Decode(in);
-  return in.done() ? absl::OkStatus() : absl::DataLossError("malformed copy of a sealed loglet");
+  return in.done() ? absl::OkStatus() : absl::DataLossError("malformed replica of a sealed loglet");
 }
 
 void CopyState::CheckInvariants() const {

@@ -24,7 +24,7 @@ Status ValidateMembers(const std::vector<Member>& members) {
   for (const Member& member : members) {
     NodeId node = member.replica.node;
     if (node == NodeId() || member.replica.disk == DiskId()) {
-      return Invalid("a member has no node id or no disk id");
+      return Invalid("a member has no node ID or no disk ID");
     }
     if (!nodes.insert(node).second) {
       return Invalid(absl::StrCat("node ", node.value(), " is named twice"));
@@ -108,8 +108,9 @@ StatusOr<Params> DecodeParams(std::string_view data) {
   Decoder in(data);
   auto version = in.Fixed<uint8_t>();
   if (in.ok() && version != kParamsVersion) {
-    return Invalid(absl::StrCat("its parameters are in format ", int{version},
-                                "; this program reads ", int{kParamsVersion}));
+    return Invalid(absl::StrCat("its parameter format ", int{version},
+                                " is not supported; this program reads format ",
+                                int{kParamsVersion}));
   }
   Params params;
   params.write_quorum = in.Fixed<uint32_t>();

@@ -178,7 +178,7 @@ void HostedReplica::Send(ReplicaCore::Send send) {
 
 void HostedReplica::Sent(CallId call, StatusOr<rpc::Reply> reply) {
   if (ended() || context_->env.scheduler().stopping()) return;
-  StatusOr<PeerMessage> message = absl::UnknownError("no answer");
+  StatusOr<PeerMessage> message = absl::UnknownError("the other replica did not reply");
   if (!reply.ok()) {
     message = reply.status();
   } else {

@@ -36,7 +36,7 @@ Status TakeBatches(Verb verb, const pb::Request& in, const Bytes& payload,
   StatusOr<std::vector<Batch>> batches =
       on_nodes::GetRows(in.rows(), payload, append ? kMaxBatches : kMaxReadBatches);
   VLOG_RETURN_IF_ERROR(batches);
-  if (append && batches->empty()) return Malformed("no batches");
+  if (append && batches->empty()) return Malformed("an append without a batch");
   for (const Batch& batch : *batches) {
     Status verified = on_nodes::VerifyNew(batch);
     VLOG_RETURN_IF_ERROR(verified);
@@ -47,7 +47,8 @@ Status TakeBatches(Verb verb, const pb::Request& in, const Bytes& payload,
 
 Status TakeResults(const std::string& rows, std::vector<AppendResult>* results) {
   size_t count = rows.size() / kResultBytes;
-  if (rows.size() % kResultBytes != 0 || count > kMaxBatches) return Malformed("results");
+  if (rows.size() % kResultBytes != 0 || count > kMaxBatches)
+    return Malformed("invalid size of the append result list");
   Decoder in(rows);
   for (size_t i = 0; i < count; ++i) {
     auto code = in.Fixed<uint8_t>();
@@ -94,7 +95,7 @@ rpc::Message Encode(const ReplicaRequest& request) {
 
 StatusOr<ReplicaRequest> DecodeRequest(Verb verb, const std::string& header, Bytes payload) {
   pb::Request in;
-  if (!in.ParseFromString(header)) return Malformed("header");
+  if (!in.ParseFromString(header)) return Malformed("cannot parse the header");
   StatusOr<LogletId> loglet = on_nodes::Get(in.loglet());
   VLOG_RETURN_IF_ERROR(loglet);
   if (in.params().size() > kMaxParamsBytes) return Malformed("the parameters are too large");

@@ -117,7 +117,7 @@ Status LocalLoglet::CheckFits(const Batch& batch) const {
   if (batch.body.size() + kBatchHeaderBytes <= journal_.MaxEntryBytes()) return absl::OkStatus();
   return absl::InvalidArgumentError(absl::StrCat(
       "a batch of ", batch.body.size(),
-      " bytes does not fit a journal segment; open the directory with a larger segment size"));
+      " bytes does not fit in a journal file; open the directory with a larger segment size"));
 }
 
 void LocalLoglet::Store(const Batch& batch, Offset offset, AppendDone done) {

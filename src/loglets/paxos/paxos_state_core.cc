@@ -225,7 +225,8 @@ Status PaxosState::Decode(std::string_view data) {
   auto version = in.Fixed<uint8_t>();
   if (in.ok() && version != kFormatVersion) {
     return absl::InvalidArgumentError(absl::StrCat("state of a Paxos replica in format ", version,
-                                                   "; this program reads ", kFormatVersion));
+                                                   " is not supported; this program reads format ",
+                                                   kFormatVersion));
   }
   promised_ = consensus::GetBallot(in);
   impaired_ = in.Fixed<uint8_t>() != 0;

@@ -259,7 +259,7 @@ StatusOr<Request> DecodeRequest(const electing::PeerMessage& message) {
     case kFetch:
       return Request(Fetch{{Slot(in.slot()), Offset(in.offset())}});
     default:
-      return Malformed("a request of an unknown kind");
+      return Malformed("unknown Paxos request type");
   }
 }
 
@@ -287,7 +287,7 @@ StatusOr<Reply> DecodeReply(const electing::PeerMessage& message) {
     case kFetch:
       return GetFetchReply(in, *standing, *std::move(entries), bodies);
     default:
-      return Malformed("a reply of an unknown kind");
+      return Malformed("unknown Paxos reply type");
   }
 }
 

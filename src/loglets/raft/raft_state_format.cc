@@ -123,7 +123,8 @@ Status RaftState::Decode(std::string_view data) {
   auto version = in.Fixed<uint8_t>();
   if (in.ok() && version != kFormatVersion) {
     return absl::InvalidArgumentError(absl::StrCat("state of a Raft replica in format ", version,
-                                                   "; this program reads ", kFormatVersion));
+                                                   " is not supported; this program reads format ",
+                                                   kFormatVersion));
   }
   hard_.term = Term(in.Fixed<uint64_t>());
   hard_.vote.node = NodeId(in.Fixed<uint64_t>());

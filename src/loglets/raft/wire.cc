@@ -149,8 +149,8 @@ PeerMessage Encode(const ReplyMessage& reply) {
 
 StatusOr<RequestMessage> DecodeRequest(const PeerMessage& message) {
   pb::Request in;
-  if (!in.ParseFromString(message.header)) return Malformed("header");
-  if (message.bodies.size() > 1) return Malformed("more than one payload");
+  if (!in.ParseFromString(message.header)) return Malformed("cannot parse the header");
+  if (message.bodies.size() > 1) return Malformed("a Raft request has more than one payload");
   Bytes payload = message.bodies.empty() ? Bytes() : message.bodies[0];
   if (in.has_vote()) {
     const pb::Vote& vote = in.vote();
@@ -162,7 +162,7 @@ StatusOr<RequestMessage> DecodeRequest(const PeerMessage& message) {
     VLOG_RETURN_IF_ERROR(append);
     return *std::move(append);
   }
-  if (!in.has_move_up()) return Malformed("an unknown request");
+  if (!in.has_move_up()) return Malformed("unknown Raft request type");
   StatusOr<MoveUpRequest> move = GetMoveUp(in.move_up(), payload);
   VLOG_RETURN_IF_ERROR(move);
   return *std::move(move);
@@ -170,12 +170,13 @@ StatusOr<RequestMessage> DecodeRequest(const PeerMessage& message) {
 
 StatusOr<ReplyMessage> DecodeReply(const PeerMessage& message) {
   pb::Reply in;
-  if (!in.ParseFromString(message.header)) return Malformed("header");
+  if (!in.ParseFromString(message.header)) return Malformed("cannot parse the header");
   if (in.has_vote()) {
-    if (in.vote().code() > kLastCode) return Malformed("an unknown code");
+    if (in.vote().code() > kLastCode) return Malformed("unknown result code in a Raft vote reply");
     return VoteReply{static_cast<Code>(in.vote().code()), Term(in.vote().term())};
   }
-  if (!in.has_append() || in.append().code() > kLastCode) return Malformed("an unknown reply");
+  if (!in.has_append() || in.append().code() > kLastCode)
+    return Malformed("unknown Raft reply type or result code");
   AppendReply reply;
   reply.code = static_cast<Code>(in.append().code());
   reply.term = Term(in.append().term());

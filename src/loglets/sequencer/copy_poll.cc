@@ -29,13 +29,13 @@ State StateOf(ReadCode code) {
 // How it stands there, in offsets of the loglet.
 std::string DetailOf(const ReadReply& reply) {
   const ServerWord& word = reply.word;
-  if (reply.code == ReadCode::kGone) return "the loglet was dropped there";
-  if (reply.code == ReadCode::kWrongDisk) return "the node has another disk now";
+  if (reply.code == ReadCode::kGone) return "the node has deleted its replica of this segment";
+  if (reply.code == ReadCode::kWrongDisk) return "the node's disk was replaced";
   std::string text = absl::StrCat(word.sealed ? "sealed" : "open", ", durable up to offset ",
                                   word.durable_tail.value());
   if (reply.code == ReadCode::kTrimmed) absl::StrAppend(&text, ", trimmed to ", word.trim.value());
   bool above = reply.code == ReadCode::kLacks && reply.next != kMaxOffset;
-  if (above) absl::StrAppend(&text, ", the next that it has is ", reply.next.value());
+  if (above) absl::StrAppend(&text, ", next stored offset ", reply.next.value());
   return text;
 }
 

@@ -40,7 +40,7 @@ Status Validate(const Params& params) {
   std::set<NodeId> nodes;
   for (const Replica& replica : params.replicas) {
     if (replica.node == NodeId() || replica.disk == DiskId()) {
-      return absl::InvalidArgumentError("a log server has no node id or no disk id");
+      return absl::InvalidArgumentError("a log server has no node ID or no disk ID");
     }
     if (!nodes.insert(replica.node).second) {
       return absl::InvalidArgumentError(
@@ -54,7 +54,8 @@ Status Validate(const Params& params) {
   const SequencerId& sequencer = params.sequencer;
   if (sequencer.node == NodeId() || sequencer.incarnation == Incarnation() ||
       sequencer.disk == DiskId()) {
-    return absl::InvalidArgumentError("the sequencer has no node id, no incarnation or no disk id");
+    return absl::InvalidArgumentError(
+        "the sequencer has no node ID, incarnation number or disk ID");
   }
   return absl::OkStatus();
 }

@@ -71,7 +71,7 @@ Task<Status> AwaitWelcome(env::Env& env, rpc::Peers& peers, LogletId id, Params 
     StatusOr<ServerAnswer> answer = DecodeServerAnswer(reply.header, reply.payload);
     VLOG_RETURN_IF_ERROR(answer);
     if (answer->word.code == ServerCode::kOk && !answer->word.sealed) return absl::OkStatus();
-    return absl::UnavailableError("it is sealed or gone there");
+    return absl::UnavailableError("the log server's replica is sealed or missing");
   };
   co_return co_await AwaitQuorum(env, peers, std::move(params), std::move(question), deadline);
 }

@@ -51,7 +51,7 @@ struct Parsed {
 
 StatusOr<Parsed> Parse(const std::string& header) {
   Parsed parsed;
-  if (!parsed.in.ParseFromString(header)) return Malformed("header");
+  if (!parsed.in.ParseFromString(header)) return Malformed("cannot parse the header");
   StatusOr<LogletId> loglet = on_nodes::Get(parsed.in.loglet());
   VLOG_RETURN_IF_ERROR(loglet);
   if (parsed.in.proposal().size() > kMaxProposalBytes)
@@ -187,7 +187,8 @@ StatusOr<Addressed<TrimRequest>> DecodeTrim(const std::string& header) {
   StatusOr<Parsed> parsed = Parse(header);
   VLOG_RETURN_IF_ERROR(parsed);
   TrimRequest request{parsed->disk, Offset(parsed->in.to()), Offset(parsed->in.known_tail())};
-  if (request.to > request.known_tail) return Malformed("a trim past what is committed");
+  if (request.to > request.known_tail)
+    return Malformed("the trim point is above the committed tail");
   return Addressed<TrimRequest>{std::move(parsed->loglet), request};
 }
 
@@ -315,7 +316,7 @@ StatusOr<SequencerRequest> GetRequest(pb::SequencerRequest* in) {
 
 StatusOr<SequencerRequest> DecodeAppend(const std::string& header, const Bytes& payload) {
   pb::SequencerRequest in;
-  if (!in.ParseFromString(header)) return Malformed("header");
+  if (!in.ParseFromString(header)) return Malformed("cannot parse the header");
   StatusOr<SequencerRequest> request = GetRequest(&in);
   VLOG_RETURN_IF_ERROR(request);
   StatusOr<std::vector<Batch>> batches =
@@ -334,7 +335,7 @@ StatusOr<SequencerRequest> DecodeAppend(const std::string& header, const Bytes& 
 
 StatusOr<SequencerRequest> DecodeSequencerRequest(const std::string& header) {
   pb::SequencerRequest in;
-  if (!in.ParseFromString(header)) return Malformed("header");
+  if (!in.ParseFromString(header)) return Malformed("cannot parse the header");
   return GetRequest(&in);
 }
 

@@ -119,7 +119,7 @@ class AttachedMetastore final : public RoutedMetastore {
     // The directory is written first, so these are other nodes than the ones that were attached.
     if (root->cluster == cluster_ && !root->closed && (*directory)->engine != id) {
       co_return absl::FailedPreconditionError(
-          "the engine is attached to an earlier cluster with this id");
+          "the engine is attached to an earlier cluster with this ID");
     }
     co_return CheckFree(*root);
   }
@@ -163,7 +163,9 @@ class AttachedMetastore final : public RoutedMetastore {
       Status moved = co_await engine_.Move(log, std::move(found->chain), std::move(to));
       if (!moved.ok() && !absl::IsAborted(moved) && !absl::IsUnknown(moved)) co_return moved;
     }
-    co_return absl::UnavailableError("the chain of '" + log + "' keeps changing");
+    co_return absl::UnavailableError(
+        "the chain of '" + log +
+        "' could not be moved from the engine, because it keeps changing; try again");
   }
 
   Task<Status> Detach() {

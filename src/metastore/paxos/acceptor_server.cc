@@ -99,7 +99,7 @@ Task<Status> AcceptorServer::Format(ClusterRecord record) {
   VLOG_CO_RETURN_IF_ERROR(fine);
   if (record.cluster == ClusterId() || record.self.disk == DiskId()) {
     co_return absl::InvalidArgumentError(
-        "cannot initialize a metastore voter without a cluster id and a disk id");
+        "cannot initialize a metastore voter without a cluster ID and a disk ID");
   }
   if (core().formatted()) {
     if (core().record() == record) co_return absl::OkStatus();

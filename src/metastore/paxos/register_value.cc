@@ -89,7 +89,7 @@ Status NormalizeAcceptors(std::vector<Replica>* acceptors) {
   for (size_t i = 0; i < acceptors->size(); ++i) {
     const Replica& replica = (*acceptors)[i];
     if (replica.node == NodeId() || replica.disk == DiskId()) {
-      return absl::InvalidArgumentError("a metastore voter needs a node id and a disk id");
+      return absl::InvalidArgumentError("a metastore voter needs a node ID and a disk ID");
     }
     if (i > 0 && (*acceptors)[i - 1].node == replica.node) {
       return absl::InvalidArgumentError(

@@ -101,7 +101,8 @@ void Experiment::CountSwapsAndMoves() {
 void Experiment::Finish() {
   const checker::Report& judged = history_.Finish();
   if (!judged.ok) report_.Fail(judged.violation, judged.explanation);
-  if (!faults_.violation().ok()) report_.Fail("a node gives up", Message(faults_.violation()));
+  if (!faults_.violation().ok())
+    report_.Fail("unexpected node behavior", Message(faults_.violation()));
   if (report_.ok() && (scenario_.write.writers > 0 || watched_ != kLabLog) &&
       seen_.acked() + served_ == 0) {
     Fail("vacuous", "no append was acknowledged");

@@ -167,7 +167,7 @@ void Lifecycle::AwaitClients(uint64_t going) {
   auto know_another = [this, going] {
     auto known = [&](uint64_t node) { return node != going && clients_know_(node); };
     if (std::any_of(members_.begin(), members_.end(), known)) return absl::OkStatus();
-    return absl::UnavailableError("a client knows no other node");
+    return absl::UnavailableError("a client knows the address of no other node");
   };
   steps_.push_back({absl::StrCat("wait before node ", going, " goes"), nullptr, know_another});
 }
@@ -262,7 +262,7 @@ void Lifecycle::FinishStep(const Status& result) {
 
 std::string Lifecycle::Waiting() const {
   return absl::StrCat("'", steps_.front().what, "' does not succeed: ",
-                      last_failure_.ok() ? "it hangs" : Message(last_failure_));
+                      last_failure_.ok() ? "it is still running" : Message(last_failure_));
 }
 
 }  // namespace vlog::testing

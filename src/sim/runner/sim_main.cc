@@ -103,7 +103,7 @@ StatusOr<PlayOptions> ReadArguments(const LabArguments& arguments) {
   for (const std::string& output : {play.csv, play.results}) {
     if (output == "-") return absl::InvalidArgumentError("--csv and --results need a file");
     if (std::ranges::count(play.files, output) == 0) continue;
-    return absl::InvalidArgumentError(output + " is a scenario; name another file for the figures");
+    return absl::InvalidArgumentError(output + " is a scenario; name another file for the results");
   }
   if (!play.csv.empty() && play.csv == play.results) {
     return absl::InvalidArgumentError("--csv and --results need different files");

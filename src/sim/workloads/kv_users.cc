@@ -174,7 +174,7 @@ Task<Status> KvUsers::GetAndSet(RedisClient& server, std::string key) {
   VLOG_CO_RETURN_IF_ERROR(got);
   End(get, got);
   if (*got == "$" + value && odd_.empty())
-    odd_ = "a read shows what was written after it: " + value;
+    odd_ = "a GET returned the value of a later SET: " + value;
   StatusOr<std::string> done = co_await server.Hear();
   End(set, done);
   co_return done.status();

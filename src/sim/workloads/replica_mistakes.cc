@@ -49,14 +49,14 @@ bool ReplicaMistakes::Excuses(const ReplicaProcess& process, const Status& why) 
 void ReplicaMistakes::Observe(const smr::ReplicaStatus& status) {
   if (ChecksClocks() &&
       status.time.unix_millis > operator_->env().WallNow().unix_millis + kClockToleranceMillis) {
-    workload_.Fail("one wrong clock has moved the log's clock");
+    workload_.Fail("one host's incorrect clock advanced the log's clock");
   }
   if (status.differs && !proposed_noise_) workload_.Fail("equal states have different snapshots");
   if (status.differs && (!diverged_at_ || status.position < *diverged_at_)) {
     diverged_at_ = status.position;
   }
   if (!resolving_ && diverged_at_ && status.position >= *diverged_at_ && !status.differs) {
-    workload_.Fail("a divergence is forgotten without a resolve");
+    workload_.Fail("a divergence was cleared although no operator resolved it");
   }
 }
 

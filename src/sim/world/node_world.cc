@@ -133,7 +133,7 @@ Status NodeWorld::Stop(uint64_t node) {
   Instant deadline = world.now() + std::chrono::seconds(5);
   std::optional<Status> stopped = RunTask(world, env(node), this->node(node)->Stop(deadline));
   Crash(node);
-  return stopped.value_or(absl::DeadlineExceededError("the node does not stop"));
+  return stopped.value_or(absl::DeadlineExceededError("the node's shutdown timed out"));
 }
 
 server::Node* NodeWorld::node(uint64_t node) {

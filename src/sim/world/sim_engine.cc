@@ -25,7 +25,9 @@ class SimEngine final : public engine::Engine {
     Status applied = server_.Apply(transaction);
     Status answered = co_await Travel();
     VLOG_CO_RETURN_IF_ERROR(answered);
-    co_return Fails() ? absl::UnknownError("the reply was an error") : applied;
+    co_return Fails()
+        ? absl::UnknownError("simulated engine error: the transaction's outcome is unknown")
+        : applied;
   }
 
   Task<StatusOr<std::vector<engine::Entry>>> Get(std::vector<std::string> keys) override {
@@ -131,7 +133,7 @@ Status SimEngineServer::Apply(const engine::Transaction& transaction) {
   };
   for (const engine::Check& each : transaction.checks) check(each.key, each.version);
   for (const engine::Put& put : transaction.puts) check(put.key, put.version);
-  if (!holds) return absl::AbortedError("a check failed");
+  if (!holds) return absl::AbortedError("transaction conflict: a key has changed");
   ++commits;
   for (const engine::Put& put : transaction.puts) {
     keys[put.key] = {put.version + 1, put.value};

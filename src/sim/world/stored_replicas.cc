@@ -122,7 +122,7 @@ std::string StoredReplicas::FindUnassigned(const std::vector<client::LogView>& l
                log.segments.back().index < loglet->segment;
       };
       if (std::ranges::any_of(logs, precedes)) continue;
-      return absl::StrCat("node ", node, " keeps the ", stream->kind, " stream ",
+      return absl::StrCat("node ", node, " has not deleted the unused ", stream->kind, " stream ",
                           absl::CHexEscape(stream->key));
     }
   }

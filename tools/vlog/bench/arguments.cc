@@ -47,24 +47,24 @@ StatusOr<Duration> ParseTime(std::string_view text) {
 
 Status Check(const Arguments& arguments) {
   const Setup& setup = arguments.setup;
-  if (setup.writers < 1 || setup.writers > kMostWriters) return Bad("--writers is 1 to 1000");
+  if (setup.writers < 1 || setup.writers > kMostWriters) return Bad("--writers must be 1 to 1000");
   // One always follows, for it is what verifies.
-  if (setup.readers > kMostReaders) return Bad("--readers is 0 to 100");
+  if (setup.readers > kMostReaders) return Bad("--readers must be 0 to 100");
   if (setup.record_bytes < RecordHead::kBytes || setup.record_bytes > kMostBytes) {
-    return Bad(absl::StrCat("--size is ", RecordHead::kBytes,
+    return Bad(absl::StrCat("--size must be ", RecordHead::kBytes,
                             " B to 1MiB: each record begins with a unique ID"));
   }
-  if (setup.time < kLeastTime || setup.time > kMostTime) return Bad("--time is 1s to 24h");
-  if (setup.rate > kMostRate) return Bad("--rate is 10M at most");
-  if (setup.tails > kMostRate / 1000) return Bad("--tails is 10k at most");
+  if (setup.time < kLeastTime || setup.time > kMostTime) return Bad("--time must be 1s to 24h");
+  if (setup.rate > kMostRate) return Bad("--rate must be at most 10M");
+  if (setup.tails > kMostRate / 1000) return Bad("--tails must be at most 10k");
   if (setup.rate == 0 && (setup.outstanding < 1 || setup.outstanding > kMostOutstanding)) {
-    return Bad("--outstanding is 1 to 1000000");
+    return Bad("--outstanding must be 1 to 1000000");
   }
   if (setup.rate == 0 && setup.outstanding * setup.record_bytes > kMostUnderWay) {
-    return Bad("--outstanding times --size is 256MiB at most: that many bytes are under way");
+    return Bad("--outstanding times --size (the bytes in flight) must be at most 256MiB");
   }
   if (arguments.calm && !arguments.events.empty()) {
-    return Bad("--calm and --at exclude each other");
+    return Bad("--calm and --at cannot be used together");
   }
   if (arguments.report == "-") return Bad("--report needs the name of a file");
   auto plain = [](const std::string& path) {

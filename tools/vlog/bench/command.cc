@@ -58,7 +58,8 @@ class BenchCommand {
  private:
   Task<Status> RunToTheEnd() {
     // Where the nodes are our own, all that is wrong shows before one is started.
-    StatusOr<std::vector<Action>> actions = absl::UnavailableError("not planned yet");
+    StatusOr<std::vector<Action>> actions =
+        absl::UnavailableError("the benchmark's events have not been planned yet");
     if (on_own_nodes_) {
       std::vector<std::string> kinds(kNodeKinds.begin(), kNodeKinds.end());
       if (!shell_.arguments().engine.empty()) kinds.push_back(shell_.arguments().engine);

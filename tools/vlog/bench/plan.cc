@@ -46,7 +46,7 @@ struct Checks {
   Status operator()(const scenario::Heal&) const { return absl::OkStatus(); }
   Status operator()(const scenario::Phase&) const { return absl::OkStatus(); }
   Status operator()(const scenario::Cut& cut) const {
-    if (cut.from.empty() && !cut.who) return Refused(event, "name the nodes");
+    if (cut.from.empty() && !cut.who) return Refused(event, "name the nodes to partition");
     if (Status known = cut.who ? Check(*cut.who) : absl::OkStatus(); !known.ok()) return known;
     for (const std::vector<NodeId>* side : {&cut.from, &cut.to}) {
       for (NodeId node : *side) {
@@ -77,7 +77,8 @@ struct Checks {
     if (who.role == Role::kNode) {
       return Exists(NodeId(who.number)) ? absl::OkStatus() : NoNode(NodeId(who.number));
     }
-    if (who.role == Role::kAny || who.role == Role::kZone) return Refused(event, "name the node");
+    if (who.role == Role::kAny || who.role == Role::kZone)
+      return Refused(event, "name the node by its number or role, such as leader");
     return Refused(event, "the writers run inside the benchmark process; name a node");
   }
 };

@@ -90,12 +90,13 @@ Status CompareWithText(std::string_view text, std::string_view read, uint64_t wr
     const char* line_end = line.data() + line.size();
     auto [digits_end, error] = std::from_chars(line.data(), line_end, number);
     if (error != std::errc() || digits_end == line_end || *digits_end != '\t') {
-      return Differs(records, "it is not a number, a tab and a line");
+      return Differs(records, "expected a line number, a tab and the line's text");
     }
     LineCursor& next = expected[number % writers];
     if (next.at_end() || next.number() != number) {
-      return Differs(records, absl::StrCat("line ", number, " came where writer ", number % writers,
-                                           " had line ", next.number(), " next"));
+      return Differs(records,
+                     absl::StrCat("line ", number, " is out of order: writer ", number % writers,
+                                  " should have written line ", next.number(), " next"));
     }
     line.remove_prefix(static_cast<size_t>(digits_end + 1 - line.data()));
     if (line != next.line()) {

@@ -47,7 +47,7 @@ Status NoRun(const std::string& why) { return absl::InvalidArgumentError(why); }
 
 StatusOr<json::value> ParseJson(std::string_view text) {
   if (text.find_first_not_of(" \t\r\n") == std::string_view::npos) {
-    return NoRun("it is empty: has the run that writes it ended?");
+    return NoRun("it is empty; wait for the run that writes it to finish");
   }
   json::parser parser;
   boost::system::error_code error;
@@ -86,7 +86,8 @@ Status CheckTimes(const json::object& run) {
   for (const char* time : {"duration_ms", "tick_ms", "latency_tick_ms", "buckets_per_octave"}) {
     const json::value* value = run.if_contains(time);
     if (value != nullptr && !(value->to_number<double>() > 0)) {
-      return NoRun(absl::StrCat(time, " is not above 0: was the run stopped at once?"));
+      return NoRun(
+          absl::StrCat(time, " is not above 0; the run may have been stopped at its start"));
     }
   }
   if (run.contains("latency") && !run.contains("latency_tick_ms")) {

@@ -109,7 +109,8 @@ Status CheckKeyFile(const std::string& path) {
   bool secret =
       (info.st_mode & 022) == 0 && path.ends_with("/" + std::string(kSecretPair) + ".key");
   if (own || shared || secret) return absl::OkStatus();
-  return absl::PermissionDeniedError("others can read the key " + path + ": chmod 600 " + path);
+  return absl::PermissionDeniedError("other users can read the key " + path + "; run chmod 600 " +
+                                     path);
 }
 
 std::string Variable(const char* name) {

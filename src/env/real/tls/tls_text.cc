@@ -68,7 +68,7 @@ StatusOr<std::vector<X509Ptr>> ReadCertificates(const std::string& pem) {
   if (!end) return absl::InvalidArgumentError("a certificate cannot be read: " + error);
   if (certificates.empty()) {
     return absl::InvalidArgumentError(
-        "there is no certificate in it in PEM format; 'openssl x509 -inform der' converts DER");
+        "it contains no certificate in PEM format; 'openssl x509 -inform der' converts DER");
   }
   return certificates;
 }
@@ -79,7 +79,7 @@ StatusOr<KeyPtr> ReadKey(const std::string& pem) {
   KeyPtr key(PEM_read_bio_PrivateKey(reader.get(), nullptr, NoPassphrase, &asked));
   std::string error = TakeTlsError();
   if (key != nullptr) return key;
-  if (asked) return absl::InvalidArgumentError("the key has a passphrase; write it without one");
+  if (asked) return absl::InvalidArgumentError("the key has a passphrase; save it without one");
   return absl::InvalidArgumentError("the key cannot be read: " + error);
 }
 

@@ -75,7 +75,7 @@ class RedisDialog final : public Dialog {
       return absl::OkStatus();
     }
     // How many have it: the primary, where it is asked, and replicas.
-    if (line == ":0") return absl::UnknownError("Redis: no second copy was stored");
+    if (line == ":0") return absl::UnknownError("Redis: no replica confirmed the write");
     if (--counts_ > 0) return absl::OkStatus();
     for (; answered_ < sent_; ++answered_) answers->push_back({answered_, absl::OkStatus()});
     return absl::OkStatus();
