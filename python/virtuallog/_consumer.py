@@ -4,8 +4,8 @@ import asyncio
 import inspect
 import itertools
 import threading
-from collections.abc import Awaitable, Callable, Iterable
-from contextlib import suppress
+from collections.abc import Awaitable, Callable, Iterable, Iterator
+from contextlib import contextmanager, suppress
 from typing import Any, NamedTuple
 
 from . import _errors, _ffi
@@ -88,7 +88,7 @@ class Consumer:
         check_handler(handler)
         with suppress(_errors.Closed):
             while deliveries := self.next():
-                with self._session.in_handler(self.stop):
+                with self._delivery():
                     self._handle_all(deliveries, handler)
 
     async def run_async(self, handler: AsyncHandler) -> None:
@@ -96,8 +96,35 @@ class Consumer:
         check_handler(handler)
         with suppress(_errors.Closed):
             while deliveries := await self.next_async():
-                with self._session.in_handler(self.stop):
-                    await self._handle_all_async(deliveries, handler)
+                with self._delivery():
+                    await self._until_closed(asyncio.create_task(self._handle_all_async(deliveries, handler)))
+
+    @contextmanager
+    def _delivery(self) -> Iterator[None]:
+        self._session.handling[self] = threading.get_ident()
+        try:
+            yield
+        except BaseException:
+            with suppress(_errors.Closed):
+                self._session.begin(nothing, "consumer_return", self._handle)
+            raise
+        finally:
+            self._session.end_handler(self)
+
+    async def _until_closed(self, handling: "asyncio.Task[bool]") -> None:
+        """Cancels a handler that outlasts the store's close()."""
+        def cancel() -> None:
+            with suppress(RuntimeError):  # its loop is closed
+                handling.get_loop().call_soon_threadsafe(handling.cancel)
+
+        self._session.on_close.add(cancel)
+        try:
+            await handling
+        except asyncio.CancelledError:
+            if not self._session.closed:
+                raise
+        finally:
+            self._session.on_close.discard(cancel)
 
     def _handle_all(self, deliveries: list[Delivery], handler: Handler) -> bool:
         outputs: list[_ffi.Data] = []
@@ -193,7 +220,7 @@ class Consumer:
 
     def _defers_close(self) -> bool:
         """This thread cannot wait for its own handler."""
-        inside = self._session.handling.get(self.stop) == threading.get_ident()
+        inside = self._session.handling.get(self) == threading.get_ident()
         if inside:
             self.stop()
         return inside

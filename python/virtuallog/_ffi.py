@@ -101,7 +101,7 @@ _FUNCTIONS = """
     writer_open:ppl take_over:ppsz writer_append:ppssz writer_free:vp
     consumer_open:ppp consumer_next:ppu consumer_ack:ppssz consumer_fail:pps consumer_close:pp
     consumer_free:vp consumer_list:pp consumer_seek:ppsl consumer_delete:pps
-    consumer_start_record:ip consumer_stop:pp
+    consumer_start_record:ip consumer_stop:pp consumer_return:pp store_flush:ppu store_close_later:ppu lease_pin:pp
     lease_open:ppsu lease_acquire:ppu lease_check:pp lease_close:pp lease_free:vp
     replica_open_with:pppp replica_propose:ppsz replica_read:ppsz replica_status:pp replica_enable:ppu
     replica_snapshot:pp replica_close:pp replica_free:vp replica_read_local:ppsz replica_metrics:pp

@@ -98,7 +98,7 @@ class _Worker:
         """Abandons a thread whose code has timed out, because the library ignores its result."""
         while not ended.wait(SLICE_MS / 1000):
             run = self.runs.get(ended)
-            if self.ending and run is not None and time.monotonic() > run._deadline:
+            if run is not None and (self.session.closed or (self.ending and time.monotonic() > run._deadline)):
                 return
 
     def stop(self) -> None:

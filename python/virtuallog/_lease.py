@@ -3,6 +3,7 @@
 import asyncio
 import collections
 import concurrent.futures
+import itertools
 import threading
 import time
 import weakref
@@ -13,7 +14,14 @@ from typing import Any
 from . import _errors, _ffi
 from ._pending import Pending, Session, lsn_of
 
-Turn = concurrent.futures.Future[None]
+_LEAST_OPEN_WAIT = 3.0  # for the lease's log, even with a shorter timeout
+_numbers = itertools.count()
+
+
+class Turn(concurrent.futures.Future[None]):
+    def __init__(self) -> None:
+        super().__init__()
+        self.number = next(_numbers)
 
 
 def _caller() -> object:
@@ -26,6 +34,10 @@ def _caller() -> object:
 def _countdown(timeout: float | None) -> Callable[[], float | None]:
     wait_ms, began = _ffi.millis(timeout, "timeout"), time.monotonic()
     return lambda: None if wait_ms == _ffi.FOR_EVER else max(0, began + wait_ms / 1000 - time.monotonic())
+
+
+def _open_wait(left: float | None) -> float | None:
+    return None if left is None else max(left, _LEAST_OPEN_WAIT)
 
 
 def _grant(turn: Turn) -> None:
@@ -49,7 +61,8 @@ class Lease:
         self._lock = threading.RLock()
         # Only the first caller in this queue uses the library's lease.
         self._turns: collections.OrderedDict[object, Turn] = collections.OrderedDict()
-        self._refused: weakref.WeakSet[object] = weakref.WeakSet()  # whose release() is not the holder's
+        # A caller whose acquire() has failed does not speak for the turns up to this number.
+        self._refused: weakref.WeakKeyDictionary[object, int] = weakref.WeakKeyDictionary()
         self._blocks: collections.Counter[object] = collections.Counter()  # nested `with` statements
         self.token = -1  # of the last acquire(); it grows with each holder
 
@@ -57,9 +70,14 @@ class Lease:
         """Returns the fencing token. Raises Timeout if another process, thread or task still holds the lease."""
         self._session.check_may_wait()
         left = _countdown(timeout)
-        with self._queued(_caller()) as turn:
+        caller, first = self._blocking_caller(), self._first()
+        if (isinstance(caller, asyncio.Task) and isinstance(first, asyncio.Task) and first is not caller
+                and first.get_loop() is caller.get_loop() and timeout is None):
+            raise _errors.invalid("another task of this event loop holds the lease; use 'async with' to wait for it")
+        with self._queued(caller) as turn:
             turn.result(left())
-            opened = self._open = self._open or _LeaseHandle(self._session, self._open_handle()._finish())
+            opened = self._open = self._open or _LeaseHandle(
+                self._session, self._open_handle().result(_open_wait(left())))
             self.token = self._session.call(lsn_of, "lease_acquire", opened.handle, _ffi.millis(left(), "timeout"))
             return self.token
 
@@ -70,7 +88,8 @@ class Lease:
         with self._queued(caller) as turn:
             if not turn.done():
                 await asyncio.wait_for(asyncio.wrap_future(turn), left())
-            opened = self._open = self._open or _LeaseHandle(self._session, await self._open_handle())
+            opened = self._open = self._open or _LeaseHandle(
+                self._session, await asyncio.wait_for(self._open_handle(), _open_wait(left())))
             self.token = await self._session.begin(lsn_of, "lease_acquire", opened.handle,
                                                    _ffi.millis(left(), "timeout"))
             return self.token
@@ -81,7 +100,7 @@ class Lease:
         with self._lock:
             again = caller in self._turns
             turn = self._turns.setdefault(caller, Turn())
-            self._refused.discard(caller)
+            self._refused.pop(caller, None)
 
         def wake() -> None:
             _grant(turn)
@@ -93,13 +112,14 @@ class Lease:
             yield turn
         except BaseException as error:
             if not again:
-                self._refused.add(caller)
+                self._refused[caller] = next(_numbers)
                 # After a timeout, the handle remembers how long the holder has been silent.
                 if opened := self._leave(caller, keep_handle=isinstance(error, _errors.Timeout)):
                     self._session.begin(lsn_of, "lease_close", opened.handle)
-            if isinstance(error, (concurrent.futures.TimeoutError, asyncio.TimeoutError)):
-                raise _errors.of_code(_errors.DEADLINE_EXCEEDED,
-                                      "another thread or task of this process still holds the lease") from None
+            if isinstance(error, (TimeoutError, concurrent.futures.TimeoutError, asyncio.TimeoutError)):
+                had_turn = turn.done() and not turn.cancelled()
+                why = "its log is unavailable" if had_turn else "another thread or task of this process holds it"
+                raise _errors.of_code(_errors.DEADLINE_EXCEEDED, f"the lease was not acquired in time: {why}") from None
             raise
         finally:
             self._session.on_close.discard(wake)
@@ -107,6 +127,19 @@ class Lease:
     def _first(self) -> object:
         with self._lock:
             return next(iter(self._turns), None)
+
+    def _blocking_caller(self) -> object:
+        return threading.current_thread() if self._first() is threading.current_thread() else _caller()
+
+    def _is_rival(self) -> bool:
+        with self._lock:
+            return bool(self._turns) and self._turns[self._first()].number < self._refused.get(_caller(), -1)
+
+    def _end_hold(self) -> _LeaseHandle | None:
+        with self._lock:
+            holder = self._first()
+            of_another = self._is_rival() or (holder in self._blocks and holder is not self._blocking_caller())
+            return None if of_another else self._leave(holder)
 
     def _leave(self, caller: object, keep_handle: bool = False) -> _LeaseHandle | None:
         """Returns the handle that must be closed."""
@@ -122,44 +155,57 @@ class Lease:
     @property
     def held(self) -> bool:
         """False from the moment at which another process may have acquired it. It uses no network."""
-        opened = None if _caller() in self._refused else self._open
+        opened = None if self._is_rival() else self._open
         try:
             return opened is not None and self._session.call(lsn_of, "lease_check", opened.handle) >= 0
         except _errors.NotDone:
             return False
 
     def release(self) -> None:
-        """Any thread may release it, except one whose own acquire() has failed."""
-        if _caller() not in self._refused and (opened := self._leave(self._first())):
+        """Any thread may release it, except one that has just failed to acquire it, or inside another's `with`."""
+        if opened := self._end_hold():
             self._session.close("lease_close", opened.handle)
 
     async def release_async(self) -> None:
-        if _caller() not in self._refused and (opened := self._leave(self._first())):
+        if opened := self._end_hold():
             await self._session.close_async("lease_close", opened.handle)
 
-    def _end_block(self) -> _LeaseHandle | None:
+    def _begin_block(self, caller: object) -> "Lease":
+        with self._lock:
+            self._blocks[caller] += 1
+            self._session.handling[self, caller] = threading.get_ident()
+            if self._open is not None:
+                self._session.begin(lsn_of, "lease_pin", self._open.handle)
+        return self
+
+    @contextmanager
+    def _end_block(self) -> Iterator[_LeaseHandle | None]:
         with self._lock:
             # Frameworks may enter and leave a block on different threads.
             caller = _caller() if _caller() in self._blocks else next(iter(self._blocks), None)
             self._blocks -= collections.Counter([caller])
-            return None if caller in self._blocks else self._leave(caller)
+            nested = caller in self._blocks
+            opened = None if nested else self._leave(caller)
+        try:
+            yield opened
+        finally:
+            if not nested:
+                self._session.end_handler((self, caller))
 
     def __enter__(self) -> "Lease":
         self.acquire()
-        with self._lock:
-            self._blocks[_caller()] += 1
-        return self
+        return self._begin_block(self._blocking_caller())
 
     def __exit__(self, *exception: object) -> None:
-        if opened := self._end_block():
-            self._session.close("lease_close", opened.handle)
+        with self._end_block() as opened:
+            if opened:
+                self._session.close("lease_close", opened.handle)
 
     async def __aenter__(self) -> "Lease":
         await self.acquire_async()
-        with self._lock:
-            self._blocks[_caller()] += 1
-        return self
+        return self._begin_block(_caller())
 
     async def __aexit__(self, *exception: object) -> None:
-        if opened := self._end_block():
-            await self._session.close_async("lease_close", opened.handle)
+        with self._end_block() as opened:
+            if opened:
+                await self._session.close_async("lease_close", opened.handle)

@@ -4,6 +4,7 @@ import asyncio
 import concurrent.futures
 import ctypes
 import functools
+import inspect
 import itertools
 import json
 import os
@@ -11,9 +12,9 @@ import sys
 import threading
 import time
 import weakref
-from collections.abc import Callable, Generator, Iterator
-from contextlib import contextmanager, suppress
-from typing import Any, Concatenate, Generic, ParamSpec, Protocol, TypeVar
+from collections.abc import Callable, Generator
+from contextlib import suppress
+from typing import Any, Concatenate, Generic, ParamSpec, Protocol, TypeVar, get_args
 
 from . import _errors, _ffi
 
@@ -38,7 +39,7 @@ class Session:
     def __init__(self) -> None:
         self.lib = _ffi.library()
         self.pid = os.getpid()
-        self.handling: dict[Callable[[], None], int] = {}  # the stop() of each consumer in a handler, and its thread
+        self.handling: dict[object, int] = {}  # the thread of each running handler and `with` block of a lease
         self.deferred: dict[int, list[Callable[[], None]]] = {}  # by thread
         self.on_close: set[Callable[[], None]] = set()
         self.closed = False
@@ -63,26 +64,15 @@ class Session:
         self.check_may_wait()
         return self.begin(convert, name, *arguments)._finish()
 
-    @contextmanager
-    def in_handler(self, stop: Callable[[], None]) -> Iterator[None]:
-        """Surrounds the handling of a delivery, which a close() on the same thread cannot wait for."""
-        thread = self.handling[stop] = threading.get_ident()
-        try:
-            yield
-        finally:
-            del self.handling[stop]
-            for close in self.deferred.pop(thread, ()):
-                close()
+    def end_handler(self, owner: object) -> None:
+        """The last handler of a thread completes the close() that was called on that thread."""
+        thread = self.handling.pop(owner, 0)
+        if not self.has_handler(thread) and os.getpid() == self.pid:
+            for finish in self.deferred.pop(thread, ()):
+                finish()
 
-    def defer(self, close: Callable[[], None]) -> bool:
-        """Inside a handler, stops its consumer and postpones `close` until the record is acknowledged."""
-        thread = threading.get_ident()
-        stops = [stop for stop, owner in self.handling.copy().items() if owner == thread]
-        for stop in stops:
-            stop()
-        if stops:
-            self.deferred.setdefault(thread, []).append(close)
-        return bool(stops)
+    def has_handler(self, thread: int) -> bool:
+        return thread in self.handling.copy().values()
 
     def own(self, owner: object, free: str, *arguments: object) -> None:
         """Calls the C function when `owner` is collected, but not in a child process or at exit."""
@@ -116,14 +106,21 @@ S = TypeVar("S", bound=_OfSession)
 
 def blocking(start: Callable[Concatenate[S, P], "Pending[T]"]) -> Callable[Concatenate[S, P], T]:
     """The form of an _async method that waits for the result."""
-    @functools.wraps(start)
     def wait(self: S, /, *arguments: P.args, **keywords: P.kwargs) -> T:
         self._session.check_may_wait()
         return start(self, *arguments, **keywords)._finish()
 
+    describe_as_blocking(wait, start)
+    return wait
+
+
+def describe_as_blocking(wait: Any, start: Any) -> None:
+    """For help()."""
+    signature = inspect.signature(start)
+    functools.update_wrapper(wait, start, assigned=("__module__", "__doc__"))
+    wait.__signature__ = signature.replace(return_annotation=get_args(signature.return_annotation)[0])
     wait.__name__ = start.__name__.removesuffix("_async")
     wait.__qualname__ = start.__qualname__.removesuffix("_async")
-    return wait
 
 
 async def on_own_thread(function: Callable[[], None]) -> None:
@@ -162,6 +159,7 @@ def handle_of(result: _ffi.Result) -> int:
     return int(result.handle)
 
 
+_OPENINGS = ("store_open", "store_connect", "store_member")
 _tags = itertools.count()
 
 
@@ -196,8 +194,8 @@ class Pending(Generic[T]):
             if not self.done():
                 yield from _Waker.of_running_loop().wait(self).__await__()
         except asyncio.CancelledError:
-            # These would take records or a lease that nobody receives.
-            if self._name in ("consumer_next", "lease_acquire") and self._outcome is None:
+            # These would take records, a lease or a directory that nobody receives.
+            if self._name in ("consumer_next", "lease_acquire", *_OPENINGS) and self._outcome is None:
                 self._outcome = _errors.Closed("the call was cancelled")
                 self._give_up()
             raise
@@ -252,7 +250,7 @@ class Pending(Generic[T]):
         if not op or os.getpid() != self._session.pid:
             return
         with suppress(RuntimeError):  # no new thread while the interpreter exits
-            if self._name in ("store_open", "store_connect", "store_member", "store_close"):
+            if self._name in (*_OPENINGS, "store_close", "store_close_later"):
                 return threading.Thread(target=self._session.lib.vlog_op_free, args=(op,)).start()
         self._session.lib.vlog_op_free(op)
 

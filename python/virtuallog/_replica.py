@@ -131,6 +131,8 @@ class _Callbacks:
         if isinstance(machine, TimedMachine):
             for method in (self.wakes, self.tick, self.rebased):
                 setattr(self.struct, method.__name__, self.wrap(method))
+        elif hasattr(machine, "wakes") and hasattr(machine, "tick"):
+            _ffi.logger.warning("%s gets no timers unless it derives from TimedMachine", type(machine).__name__)
 
     def wakes(self, given: _ffi.Input, data: bytes) -> bytes:
         time = self.machine.wakes()
@@ -226,6 +228,8 @@ class Replica(Generic[M]):
     """One copy of a state machine. It runs until it or its store is closed."""
 
     def __init__(self, session: Session, log: int, machine: M, options: ReplicaOptions | None = None) -> None:
+        if not isinstance(options, ReplicaOptions | None):
+            raise TypeError("the options must be a virtuallog.ReplicaOptions")
         self._options = (options or ReplicaOptions())._struct()
         if machine._has_replica:
             raise _errors.invalid("this machine has had a replica already; pass a new object")

@@ -2,9 +2,9 @@
 
 import atexit
 import ctypes
-import functools
 import os
 import sys
+import threading
 from collections.abc import Callable, Mapping
 from contextlib import suppress
 from typing import TypeVar
@@ -15,8 +15,8 @@ from ._errors import Closed, Error, OutcomeUnknown
 from ._flows import Workflows
 from ._lease import Lease
 from ._log import Log
-from ._pending import (INTERRUPTED_WAIT, P, Pending, Session, blocking, handle_of, interrupted, nothing, on_own_thread,
-                       texts_of)
+from ._pending import (INTERRUPTED_WAIT, P, Pending, Session, blocking, describe_as_blocking, handle_of, interrupted,
+                       nothing, on_own_thread, texts_of)
 from ._replica import Machine, Replica, ReplicaOptions, check_type
 
 M = TypeVar("M", bound=Machine)
@@ -98,16 +98,40 @@ class Store(_Operations):
         """Lets running handlers and steps finish, waits for the writes in flight, and releases the leases.
 
         It takes at most `timeout`, or else the store's, and one second during Ctrl-C. It raises OutcomeUnknown
-        if it abandons writes. On the thread of a running handler, it takes effect when that has returned.
+        if it abandons writes. On the thread of a running handler it waits only for the writes, and the rest
+        follows when the handler has returned.
         """
-        session = self._session
+        session, wait, thread = self._session, self._close_wait(timeout), threading.get_ident()
+        if os.getpid() != session.pid or not session.has_handler(thread):
+            return self._close_now(wait)
+        flushing = session.begin(nothing, "store_flush", self._handle, wait)
+        closing = session.begin(nothing, "store_close_later", self._handle, wait)
+        try:
+            flushing.result()
+        except Error:  # the time is over, or the store was closed before
+            return self._await_close(closing)
+        session.deferred.setdefault(thread, []).append(lambda: self._await_close(closing))
+        threading.Thread(target=self._watch_close, args=(wait,), daemon=True).start()
+
+    def _watch_close(self, wait: int) -> None:
+        """Wakes the waiters even if the handler never returns."""
+        with suppress(Error):
+            self._close_now(wait)
+
+    def _close_wait(self, timeout: float | None) -> int:
         usual = INTERRUPTED_WAIT if interrupted() else self._timeout
-        wait = _ffi.millis(usual if timeout is None else timeout, "timeout")
-        if os.getpid() != session.pid or session.defer(lambda: self.close(timeout)):
+        return _ffi.millis(usual if timeout is None else timeout, "timeout")
+
+    def _close_now(self, wait: int) -> None:
+        session = self._session
+        if os.getpid() != session.pid:
             return
         session.check_may_wait()
+        self._await_close(session.begin(nothing, "store_close", self._handle, wait))
+
+    def _await_close(self, closing: Pending[None]) -> None:
         try:
-            session.call(nothing, "store_close", self._handle, wait)
+            closing._finish()
         except Error as error:
             self._closed()
             if not isinstance(error, Closed):  # only calls without effects were given up
@@ -130,7 +154,7 @@ class Store(_Operations):
 
     def __exit__(self, kind: type[BaseException] | None, *rest: object) -> None:
         with _not_hiding(kind):
-            self.close()
+            self._close_now(self._close_wait(None))
 
     async def __aenter__(self) -> "Store":
         return self
@@ -154,11 +178,10 @@ def _start(function: str, where: object, timeout: float | None, **options: objec
 
 
 def _opener(start: Callable[P, Pending[Store]]) -> Callable[P, Store]:
-    @functools.wraps(start)
     def wait(*arguments: P.args, **keywords: P.kwargs) -> Store:
         return start(*arguments, **keywords)._finish()
 
-    wait.__name__ = wait.__qualname__ = start.__name__.removesuffix("_async")
+    describe_as_blocking(wait, start)
     return wait
 
 
@@ -213,9 +236,8 @@ member = _opener(member_async)
 def _close_all() -> None:
     ctrl_c = isinstance(getattr(sys, "last_value", None), KeyboardInterrupt)
     for store in list(_open_stores):
-        store._session.handling.clear()  # a task that is still in a handler will not return
         try:
-            store.close(INTERRUPTED_WAIT if ctrl_c else None)
+            store._close_now(store._close_wait(INTERRUPTED_WAIT if ctrl_c else None))
         except OutcomeUnknown:
             pass  # the library has logged it
         except Error as error:

@@ -21,7 +21,7 @@ set_target_properties(vlog_c PROPERTIES
   LINK_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/vlog.map)
 if(PROJECT_IS_TOP_LEVEL)
   install(TARGETS vlog_c LIBRARY)
-  install(FILES vlog.h vlog_cluster.h vlog_flow.h vlog_op.h vlog_store.h TYPE INCLUDE)
+  install(FILES vlog.h vlog_cluster.h vlog_flow.h vlog_op.h vlog_replica.h vlog_store.h TYPE INCLUDE)
 else()
   set_target_properties(vlog_c PROPERTIES EXCLUDE_FROM_ALL ON)
 endif()

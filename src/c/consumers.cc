@@ -113,6 +113,17 @@ int vlog_consumer_start_record(vlog_consumer* consumer) {
   return consumer != nullptr && consumer->gate->StartRecord() ? 1 : 0;
 }
 
+vlog_op* vlog_consumer_return(vlog_consumer* consumer) {
+  return Guarded([=]() -> StatusOr<vlog_op*> {
+    if (consumer == nullptr) return Missing("consumer");
+    return BeginOp(consumer->loop, Late::kNever,
+                   [loop = consumer->loop.get(), id = consumer->id](const auto& state) {
+                     store::ReturnDelivery(loop, id);
+                     state->Finish(Outcome());
+                   });
+  });
+}
+
 vlog_op* vlog_consumer_stop(vlog_consumer* consumer) {
   return Guarded([=]() -> StatusOr<vlog_op*> {
     if (consumer == nullptr) return Missing("consumer");
@@ -146,8 +157,8 @@ vlog_op* vlog_consumer_seek(vlog_log* log, const char* name, uint64_t to) {
                  consumer = TextOr(name), to](const auto&) {
       return consume::Seek(loop->store(), {session->log.name(), consumer}, Lsn(to));
     };
-    return BeginTask<Lsn>(log->log->loop(), {Late::kRepeatable, "seeking consumer", TextOr(name)},
-                          make, ToOutcome);
+    return BeginTask<Lsn>(log->log->loop(), {Late::kOnce, "seeking consumer", TextOr(name)}, make,
+                          ToOutcome);
   });
 }
 
@@ -158,8 +169,7 @@ vlog_op* vlog_consumer_delete(vlog_log* log, const char* name) {
                  consumer = TextOr(name)] {
       return consume::DeleteConsumer(loop->store(), {session->log.name(), consumer});
     };
-    return BeginTask(log->log->loop(), {Late::kRepeatable, "deleting consumer", TextOr(name)},
-                     make);
+    return BeginTask(log->log->loop(), {Late::kOnce, "deleting consumer", TextOr(name)}, make);
   });
 }
 
@@ -197,7 +207,17 @@ vlog_op* vlog_lease_check(vlog_lease* lease) {
   });
 }
 
-vlog_op* vlog_lease_close(vlog_lease* lease) { return CloseKept(lease); }
+vlog_op* vlog_lease_pin(vlog_lease* lease) {
+  return Guarded([=]() -> StatusOr<vlog_op*> {
+    if (lease == nullptr) return Missing("lease");
+    return BeginTask(lease->loop, Late::kNever,
+                     [loop = lease->loop.get(), id = lease->id, thread = env::ThisThread()] {
+                       return store::PinLease(loop, id, thread);
+                     });
+  });
+}
+
+vlog_op* vlog_lease_close(vlog_lease* lease) { return CloseKept(lease, /*at_once=*/true); }
 
 void vlog_lease_free(vlog_lease* lease) { FreeKept(lease); }
 

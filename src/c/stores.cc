@@ -44,6 +44,20 @@ vlog_op* BeginOpen(std::unique_ptr<blocking::StoreHome> home, std::optional<Dura
   return NewOp(std::move(loop), state, /*interrupts=*/true);
 }
 
+vlog_op* BeginClose(vlog_store* store, uint32_t wait_ms, uint64_t thread) {
+  return Guarded([=]() -> StatusOr<vlog_op*> {
+    if (store == nullptr) return Missing("store");
+    auto state = std::make_shared<OpState>();
+    std::optional<Duration> wait;
+    if (wait_ms != VLOG_FOR_EVER) wait = WaitOf(wait_ms);
+    store->loop->Close(wait, thread, [state](const Status& closed) {
+      if (!closed.ok()) return state->Finish(closed);
+      state->Finish(Outcome());
+    });
+    return NewOp(store->loop, state, /*interrupts=*/true);
+  });
+}
+
 StatusOr<MemberOptions> TakeMember(const vlog_member_options* given,
                                    const StoreSettings& settings) {
   constexpr size_t kFirst = offsetof(vlog_member_options, flags) + sizeof(uint64_t);
@@ -64,7 +78,9 @@ StatusOr<MemberOptions> TakeMember(const vlog_member_options* given,
   options.engine_driver = engine::Connect;
   options.archive_driver = ArchiveDriver();
   for (const char* const* pair = taken->settings; pair != nullptr && *pair != nullptr; pair += 2) {
-    if (pair[1] == nullptr) return absl::InvalidArgumentError("the last setting has no value");
+    if (pair[1] == nullptr)
+      return absl::InvalidArgumentError(
+          "settings are pairs of names and values, but the last setting has no value");
     options.settings[pair[0]] = pair[1];
   }
   return options;
@@ -133,18 +149,20 @@ vlog_op* vlog_store_wait(vlog_store* store) {
   });
 }
 
-vlog_op* vlog_store_close(vlog_store* store, uint32_t wait_ms) {
+vlog_op* vlog_store_flush(vlog_store* store, uint32_t wait_ms) {
   return Guarded([=]() -> StatusOr<vlog_op*> {
     if (store == nullptr) return Missing("store");
-    auto state = std::make_shared<OpState>();
-    std::optional<Duration> wait;
-    if (wait_ms != VLOG_FOR_EVER) wait = WaitOf(wait_ms);
-    store->loop->Close(wait, [state](const Status& closed) {
-      if (!closed.ok()) return state->Finish(closed);
-      state->Finish(Outcome());
-    });
-    return NewOp(store->loop, state, /*interrupts=*/true);
+    return BeginTask(store->loop, Late::kNever,
+                     [loop = store->loop.get(), wait_ms] { return loop->Flush(WaitOf(wait_ms)); });
   });
+}
+
+vlog_op* vlog_store_close(vlog_store* store, uint32_t wait_ms) {
+  return BeginClose(store, wait_ms, env::ThisThread());
+}
+
+vlog_op* vlog_store_close_later(vlog_store* store, uint32_t wait_ms) {
+  return BeginClose(store, wait_ms, /*thread=*/0);
 }
 
 void vlog_store_free(vlog_store* store) {
@@ -191,7 +209,7 @@ vlog_op* vlog_store_delete(vlog_store* store, const char* name) {
   return Guarded([=]() -> StatusOr<vlog_op*> {
     if (store == nullptr) return Missing("store");
     if (name == nullptr) return Missing("name");
-    return BeginTask(store->loop, {Late::kRepeatable, "deleting log", name},
+    return BeginTask(store->loop, {Late::kOnce, "deleting log", name},
                      [loop = store->loop.get(), log = std::string(name)] {
                        return loop->store().DeleteLog(log);
                      });

@@ -15,6 +15,7 @@
 #define VLOG_C_VLOG_STORE_H_
 
 #include <vlog_op.h>
+#include <vlog_replica.h>
 
 #ifdef __cplusplus
 extern "C" {
@@ -24,8 +25,6 @@ typedef struct vlog_store vlog_store;
 typedef struct vlog_writer vlog_writer;
 typedef struct vlog_consumer vlog_consumer;
 typedef struct vlog_lease vlog_lease;
-typedef struct vlog_replica vlog_replica;
-typedef struct vlog_buffer vlog_buffer;
 
 /* ---- Stores --------------------------------------------------------------------------- */
 
@@ -59,10 +58,14 @@ vlog_op* vlog_store_member(const vlog_member_options* member, const vlog_store_o
 /* Ends with the error of a member's node or a stopped replica, or with VLOG_OK when the store is
  * closed. */
 vlog_op* vlog_store_wait(vlog_store* store);
-/* Within `wait_ms`, lets other threads answer the deliveries and steps that they have fetched,
+/* Waits until the writes that were begun before it have ended. VLOG_UNKNOWN: not in time. */
+vlog_op* vlog_store_flush(vlog_store* store, uint32_t wait_ms);
+/* Within `wait_ms`, lets other threads finish the records and steps that they have started,
  * waits for the writes in flight, closes replicas and releases leases. VLOG_UNKNOWN: writes were
  * abandoned. */
 vlog_op* vlog_store_close(vlog_store* store, uint32_t wait_ms);
+/* The same, but it also waits for the calling thread, which must therefore not wait for it yet. */
+vlog_op* vlog_store_close_later(vlog_store* store, uint32_t wait_ms);
 /* Closes it if that was not done, and waits for that. */
 void vlog_store_free(vlog_store* store);
 
@@ -147,11 +150,12 @@ int vlog_consumer_start_record(vlog_consumer* consumer);
 /* No more records start, and the consumer reaches its end. The operation ends when an open delivery
  * has been answered and the lease is released. */
 vlog_op* vlog_consumer_stop(vlog_consumer* consumer);
-/* One of these two answers each delivery; the records of an ack are its outputs. VLOG_ABORTED: the
- * delivery may come again; go on. */
+/* One of these three answers each delivery; the records of an ack are its outputs. VLOG_ABORTED:
+ * the delivery may come again; go on. */
 vlog_op* vlog_consumer_ack(vlog_consumer* consumer, const void* data, const size_t* sizes,
                            size_t count);
 vlog_op* vlog_consumer_fail(vlog_consumer* consumer, const char* why);
+vlog_op* vlog_consumer_return(vlog_consumer* consumer); /* counts no try */
 /* Each _free closes in the background; the _close before it lets the caller wait for that. */
 vlog_op* vlog_consumer_close(vlog_consumer* consumer);
 void vlog_consumer_free(vlog_consumer* consumer);
@@ -166,80 +170,10 @@ vlog_op* vlog_lease_open(vlog_store* store, const char* name, uint32_t lease_ms)
 vlog_op* vlog_lease_acquire(vlog_lease* lease, uint32_t wait_ms);
 /* The same result, without the network. VLOG_ABORTED: it is not held. */
 vlog_op* vlog_lease_check(vlog_lease* lease);
+/* Closing the store then makes that check fail, and waits for the lease as for a handler. */
+vlog_op* vlog_lease_pin(vlog_lease* lease);
 vlog_op* vlog_lease_close(vlog_lease* lease);
 void vlog_lease_free(vlog_lease* lease);
-
-/* ---- State machines ------------------------------------------------------------------- */
-
-typedef struct vlog_input {
-  const void* data; /* a command, a snapshot or a query; valid during the callback */
-  size_t size;
-  uint64_t lsn;     /* of a command */
-  int64_t time_ms;  /* the log's clock at a command, since 1970 */
-  uint32_t version; /* of the rules in force */
-} vlog_input;
-
-/* Returns 0 with its result in `output`, or another number with an error message there. */
-typedef int (*vlog_callback)(void* context, const vlog_input* input, vlog_buffer* output);
-int vlog_buffer_append(vlog_buffer* buffer, const void* data, size_t size);
-
-/* The callbacks run one at a time on a thread of the replica's own, until the replica or its store
- * is closed, and must not wait for that store. An error of `apply` halts the replica. */
-typedef struct vlog_machine {
-  size_t size;
-  const char* name; /* a log belongs to one name */
-  void* context;
-  vlog_callback apply;
-  vlog_callback save;
-  vlog_callback restore;
-  vlog_callback query;    /* changes nothing; may be NULL */
-  uint64_t known_version; /* the highest that the program knows */
-  /* Timers; all may be NULL. `wakes` outputs the time_ms (an int64_t) at which `tick` is due, or
-   * nothing. `rebased` gets in time_ms how far the log's clock was set back. */
-  vlog_callback wakes;
-  vlog_callback tick;
-  vlog_callback rebased;
-} vlog_machine;
-
-enum { VLOG_READ_ONLY = 1, VLOG_NO_TRIM = 2, VLOG_PASSIVE = 4, VLOG_NO_CLOCK_CHECK = 8 };
-
-/* As vlog::smr::ReplicaOptions. */
-typedef struct vlog_replica_options {
-  size_t size;
-  uint64_t max_waiting_bytes;
-  uint64_t snapshot_every_bytes;
-  uint64_t snapshot_every_ms;
-  uint64_t snapshot_grace_ms;
-  uint64_t max_clock_skew_ms;
-  uint64_t max_downtime_ms;
-  uint64_t flags;
-} vlog_replica_options;
-
-/* As vlog::testing::CheckMachine(), on the calling thread. `create` gets machine->context and
- * returns the context of a new, empty machine; only the first and the latest are in use.
- * VLOG_INTERNAL: the machine is not deterministic. */
-int vlog_check_machine(const vlog_machine* machine, void* (*create)(void* context),
-                       const void* commands, const size_t* sizes, size_t count, uint64_t seed,
-                       vlog_error* error);
-
-/* Ends when the machine, which is empty before, has caught up. Result: handle, a vlog_replica. */
-vlog_op* vlog_replica_open(vlog_log* log, const vlog_machine* machine);
-vlog_op* vlog_replica_open_with(vlog_log* log, const vlog_machine* machine,
-                                const vlog_replica_options* options);
-/* Result: data and size, from `apply`, and from `query` on a state that is up to date. */
-vlog_op* vlog_replica_propose(vlog_replica* replica, const void* command, size_t size);
-vlog_op* vlog_replica_read(vlog_replica* replica, const void* query, size_t size);
-/* The same on the state as it is here, which may be stale. */
-vlog_op* vlog_replica_read_local(vlog_replica* replica, const void* query, size_t size);
-/* Result: text, in the format of Prometheus. */
-vlog_op* vlog_replica_metrics(vlog_replica* replica);
-/* Result: text, a JSON object. */
-vlog_op* vlog_replica_status(vlog_replica* replica);
-vlog_op* vlog_replica_enable(vlog_replica* replica, uint32_t version);
-vlog_op* vlog_replica_snapshot(vlog_replica* replica);
-/* Waits for the proposals in flight, as vlog_store_close does. */
-vlog_op* vlog_replica_close(vlog_replica* replica);
-void vlog_replica_free(vlog_replica* replica);
 
 #ifdef __cplusplus
 }

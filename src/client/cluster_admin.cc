@@ -20,16 +20,27 @@ Task<StatusOr<Cluster*>> NodesOfStore(virtuallog::LogStore* store) {
   co_return cluster;
 }
 
-Progress LogProgress(Cluster* cluster) {
-  return [cluster](const std::string& step) { cluster->env().Log(Severity::kInfo, step); };
-}
+// Logs the steps of one operation. After any of them, an error must not claim to have had no
+// effect.
+struct OperationSteps {
+  explicit OperationSteps(Cluster* cluster)
+      : tell([this, cluster](const std::string& step) {
+          any = true;
+          cluster->env().Log(Severity::kInfo, step);
+        }) {}
 
-StatusOr<Notes> NotesOfOperation(StatusOr<OperationResult> result) {
-  VLOG_RETURN_IF_ERROR(result);
-  if (result->unsafe.empty()) return std::move(result->notes);
-  return absl::UnavailableError("the node is drained, but do not stop it yet: " +
-                                absl::StrJoin(result->unsafe, "; "));
-}
+  [[nodiscard]] StatusOr<Notes> End(StatusOr<OperationResult> result) const {
+    if (result.ok() && result->unsafe.empty()) return std::move(result->notes);
+    Status error = result.status();
+    if (result.ok())
+      error = absl::UnavailableError("the node is drained, but do not stop it yet: " +
+                                     absl::StrJoin(result->unsafe, "; "));
+    return any ? absl::UnknownError("stopped partway: " + Message(error)) : error;
+  }
+
+  bool any = false;
+  const Progress tell;
+};
 
 ClusterStatus::Node SummaryOfNode(const ClusterView& view, NodeId id, const NodeView& node) {
   std::vector<NodeId> in_service =
@@ -88,23 +99,23 @@ Task<StatusOr<Notes>> AddNode(virtuallog::LogStore* cluster, uint64_t node, std:
     co_return absl::InvalidArgumentError(
         absl::StrCat("node ", node, " is not known here; start it, and pass its address"));
   }
-  Progress tell = LogProgress(*nodes);
-  co_return NotesOfOperation(co_await Undrain(**nodes, NodeId(node), tell));
+  OperationSteps steps(*nodes);
+  co_return steps.End(co_await Undrain(**nodes, NodeId(node), steps.tell));
 }
 
 Task<StatusOr<Notes>> DrainNode(virtuallog::LogStore* cluster, uint64_t node) {
   StatusOr<Cluster*> nodes = co_await NodesOfStore(cluster);
   VLOG_CO_RETURN_IF_ERROR(nodes);
-  Progress tell = LogProgress(*nodes);
-  co_return NotesOfOperation(co_await Drain(**nodes, NodeId(node), tell));
+  OperationSteps steps(*nodes);
+  co_return steps.End(co_await Drain(**nodes, NodeId(node), steps.tell));
 }
 
 Task<StatusOr<Notes>> RemoveNode(virtuallog::LogStore* cluster, uint64_t node,
                                  bool allow_fewer_copies) {
   StatusOr<Cluster*> nodes = co_await NodesOfStore(cluster);
   VLOG_CO_RETURN_IF_ERROR(nodes);
-  Progress tell = LogProgress(*nodes);
-  co_return NotesOfOperation(co_await Remove(**nodes, NodeId(node), tell, allow_fewer_copies));
+  OperationSteps steps(*nodes);
+  co_return steps.End(co_await Remove(**nodes, NodeId(node), steps.tell, allow_fewer_copies));
 }
 
 Task<StatusOr<Notes>> SetReplication(virtuallog::LogStore* cluster, std::string log,

@@ -45,8 +45,8 @@ struct Replication {
 // What an operator should know about a change that has succeeded.
 using Notes = std::vector<std::string>;
 
-// `cluster` outlives the tasks; a directory is kInvalidArgument. A change may stop partway and can
-// be repeated. kUnavailable: it is refused for now, and the message says why.
+// `cluster` outlives the tasks; a directory is kInvalidArgument. A change may stop partway
+// (kUnknown) and can be repeated. kUnavailable: it is refused for now, and the message says why.
 Task<StatusOr<ClusterStatus>> ReadClusterStatus(virtuallog::LogStore* cluster);
 // Puts a running node into service. `address` is needed if this client does not know it yet.
 Task<StatusOr<Notes>> AddNode(virtuallog::LogStore* cluster, uint64_t node, std::string address);

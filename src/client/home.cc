@@ -34,7 +34,7 @@ Status ClusterHome::Opened(Status result) {
   if (limit_) env_->scheduler().CancelTimer(*limit_);
   if (!late_) return result;
   return absl::UnavailableError(
-      "the log was not opened within the timeout; " +
+      "the cluster was not available within the timeout; " +
       (absl::IsUnavailable(result) ? Message(result) : "nodes: " + nodes_));
 }
 

@@ -42,7 +42,6 @@ class LogConsumer final : public Consumer {
     Status may = Begin(/*answers=*/false);
     VLOG_CO_RETURN_IF_ERROR(may);
     auto end = absl::MakeCleanup([this] { End(); });
-    timed_out_ = false;
     if (expiring_.active() > 0) co_await expiring_.Join();
     while (!closing_) {
       if (gate_->stopped) co_return Delivery();
@@ -104,6 +103,7 @@ class LogConsumer final : public Consumer {
   }
 
   void Return() override {
+    timed_out_ = false;
     if (EndDelivery() > 0 && singly() && state_.tries > 0) --state_.tries;
   }
 
@@ -138,8 +138,8 @@ class LogConsumer final : public Consumer {
       return absl::AbortedError("the handler has timed out, so its result is ignored");
     if (answers && delivered_ == 0)
       return absl::InvalidArgumentError(
-          "no delivery is open; fetch records before you answer them");
-    if (!answers && delivered_ > 0) {
+          "no delivery is open; fetch records before you acknowledge or fail them");
+    if (!answers && (delivered_ > 0 || timed_out_)) {
       return absl::InvalidArgumentError("acknowledge or fail the last delivery first");
     }
     busy_ = true;
@@ -235,6 +235,7 @@ class LogConsumer final : public Consumer {
       // A record that starts meanwhile either finds the gate closed or is seen below.
       if (left() <= Duration(0)) gate_->open = false;
       if (Duration rest = left(); rest > Duration(0)) return WatchHandler(rest);
+      if (gate_->started == 0) Return();
       timed_out_ = true;
       expiring_.Spawn(Expire(EndDelivery()));
     });
@@ -245,7 +246,7 @@ class LogConsumer final : public Consumer {
                                      options_.timeout / std::chrono::milliseconds(1), " ms");
     source_.env().Warn(absl::StrCat("log ", source_.name(), ": consumer '", options_.name,
                                     "': ", error, "; the lease is released for a standby"));
-    (void)co_await CountFailure(count, std::move(error));
+    if (count > 0) (void)co_await CountFailure(count, std::move(error));
     co_await lease_.Release();
   }
 
@@ -257,9 +258,9 @@ class LogConsumer final : public Consumer {
     StatusOr<Lsn> tail = co_await source_.CheckTail();
     VLOG_CO_RETURN_IF_ERROR(tail);
     if (state_.cursor > *tail) {
-      co_return absl::OutOfRangeError(absl::StrCat("its cursor, ", state_.cursor.value(),
-                                                   ", is above the log's tail, ", tail->value(),
-                                                   ", as after a restore; seek it"));
+      co_return absl::OutOfRangeError(
+          absl::StrCat("its cursor, ", state_.cursor.value(), ", is above the log's tail, ",
+                       tail->value(), ", as after a restore; seek it with 'vlog consumers seek'"));
     }
     state_.singly_until = std::min(state_.singly_until, *tail);
     token_ = lease_.token();

@@ -31,8 +31,8 @@ struct ConsumerOptions {
   bool until_tail = false;  // it ends at the tail that the log has when the consumer is opened
   Duration min_backoff = std::chrono::milliseconds(100);  // doubles with each try
   Duration max_backoff = std::chrono::seconds(30);
-  // For one call of the handler; 0: no limit. After it the try has failed, the lease is released
-  // for a standby, and the handler's answer is kAborted.
+  // For one call of the handler; 0: no limit. After it the lease is released for a standby, and the
+  // answer is kAborted. It is a failed try if HandlerGate::StartRecord() was called.
   Duration timeout{0};
 };
 

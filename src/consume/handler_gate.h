@@ -19,11 +19,12 @@ struct HandlerGate {
   bool StartRecord() {
     const Instant now = env.NowWithSleep();
     started_at = now;
+    ++started;  // first, so that a concurrent Stop() either is seen or sees this
     if (refused || !open || stopped || now >= lease_until.load()) {
       refused = true;
+      --started;
       return false;
     }
-    ++started;
     return true;
   }
   // No more records start, and Next() reports the consumer's end.

@@ -10,6 +10,7 @@ namespace {
 
 // For requests that have arrived, when the node is told to stop.
 constexpr Duration kStopPatience = std::chrono::seconds(5);
+constexpr Duration kLeastStop = std::chrono::milliseconds(250);
 
 server::Logger NewLogger(const server::NodeConfig& config, env::Env& env) {
   server::LogOptions options;
@@ -51,7 +52,12 @@ Task<Status> NodeRun::Run(Hooks hooks) {
   }
   if (node_ != nullptr) {
     if (hooks.stopping) hooks.stopping();
+    // Recoveries that wait for other nodes are cut short. The next start then treats it as a crash.
+    if (stop_by_ != Instant::Max())
+      scheduler().StartTimer(std::max(stop_by_, scheduler().Now() + kLeastStop),
+                             [this] { scheduler().Stop(); });
     Status stopped = co_await node_->Stop(std::min(stop_by_, scheduler().Now() + kStopPatience));
+    if (scheduler().stopping()) stopped = absl::OkStatus();
     co_await tasks_.Join();
     failure_.Update(stopped);
     node_.reset();

@@ -20,7 +20,10 @@ Status Op::Explain(const Status& error) const {
 }
 
 StoreCall::StoreCall(StoreLoop& loop, Op op) : loop_(loop), op_(std::move(op)) {
-  if (op_.writes()) loop.BeginWrite();
+  if (op_.writes()) {
+    loop.BeginWrite();
+    epoch_ = loop.write_epoch();
+  }
   if (op_.retries()) retry_until_ = loop.DefaultDeadline();
 }
 
@@ -41,8 +44,14 @@ std::shared_ptr<StoreCall> StoreCall::Begin(StoreLoop& loop, Op op,
 
 Status StoreCall::End(const Status& result) {
   if (std::exchange(ended_, true)) return result;
+  epoch_.reset();
   if (timer_ != 0) loop_.scheduler().CancelTimer(timer_);
-  return op_.Explain(op_.writes() ? loop_.EndWrite(result) : result);
+  if (op_.writes())
+    return op_.Explain(loop_.EndWrite(
+        maybe_done_ && !result.ok() ? absl::UnknownError(result.message()) : result));
+  return op_.Explain(op_.times_out() && absl::IsUnknown(result)
+                         ? absl::UnavailableError(result.message())
+                         : result);
 }
 
 Task<bool> StoreCall::Pause(Status error) {
@@ -50,9 +59,11 @@ Task<bool> StoreCall::Pause(Status error) {
   last_error_ = std::move(error);
   pausing_ = true;
   if (op_.writes()) {
+    maybe_done_ = maybe_done_ || absl::IsUnknown(last_error_);
+    if (maybe_done_ && op_.late == Late::kOnce) co_return false;
     // The same code also reports refusals, which waiting does not change.
     Status available = co_await loop_.home().CheckAvailable();
-    if (std::exchange(refused_, !absl::IsUnavailable(available)) && refused_) co_return false;
+    if (std::exchange(refused_, !MayBeOutage(available)) && refused_) co_return false;
   }
   Duration pause = Jittered(kRetryPause.After(++failures_), loop_.store().env().RandomId());
   Status slept = co_await loop_.scheduler().Sleep(pause);

@@ -21,6 +21,7 @@ enum class Late {
   kWait,        // it has none and retries by itself: it fails after its own wait and the timeout
   kUnknown,     // it has effects: it ends in kUnknown, and goes on
   kRepeatable,  // the same, but it is retried during an outage
+  kOnce,        // the same, but only while it certainly had no effect
   kWrite,       // it has effects, and keeps its own deadline
   kNever,       // it is awaited however long it takes
 };
@@ -37,9 +38,12 @@ struct Op {
   }
 
   [[nodiscard]] bool writes() const {
-    return late == Late::kUnknown || late == Late::kRepeatable || late == Late::kWrite;
+    return late == Late::kUnknown || late == Late::kRepeatable || late == Late::kOnce ||
+           late == Late::kWrite;
   }
-  [[nodiscard]] bool retries() const { return late == Late::kFailed || late == Late::kRepeatable; }
+  [[nodiscard]] bool retries() const {
+    return late == Late::kFailed || late == Late::kRepeatable || late == Late::kOnce;
+  }
   [[nodiscard]] bool times_out() const { return late != Late::kWrite && late != Late::kNever; }
   [[nodiscard]] Status TimedOut() const;
   // Adds the operation to an error whose cause lies in the cluster or the disk.
@@ -75,7 +79,7 @@ class StoreCall {
     for (;;) {
       Task<R> task = make();
       R result = co_await std::move(task);
-      if (!absl::IsUnavailable(internal::ToStatus(result))) co_return result;
+      if (!MayBeOutage(internal::ToStatus(result))) co_return result;
       bool again = co_await call->Pause(internal::ToStatus(result));
       if (!again || (cancel != nullptr && *cancel)) co_return result;
     }
@@ -88,9 +92,11 @@ class StoreCall {
   Instant retry_until_;
   async::TimerId timer_ = 0;
   Status last_error_;
+  std::shared_ptr<void> epoch_;  // of a write
   uint32_t failures_ = 0;
   bool pausing_ = false;
-  bool refused_ = false;  // the last attempt failed although the cluster was available
+  bool maybe_done_ = false;  // by an earlier attempt
+  bool refused_ = false;     // the last attempt failed although the cluster was available
   bool ended_ = false;
 };
 

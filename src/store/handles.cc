@@ -18,9 +18,12 @@ struct SerialHandle final : blocking::Handle {
       : object(std::move(object)), idle(scheduler) {}
 
   void Stop() override {
+    stopped = true;
     if (gate != nullptr && !gate->stopped.exchange(true)) stopped_by_close = true;
   }
-  [[nodiscard]] bool busy() const override { return gate != nullptr && (gate->open || answering); }
+  [[nodiscard]] bool busy() const override {
+    return gate == nullptr ? pinned : (gate->open && gate->started > 0) || answering;
+  }
   Task<void> Close(Instant /*deadline*/) override { return object->Close(); }
 
   void Leave() {
@@ -50,7 +53,9 @@ struct SerialHandle final : blocking::Handle {
   const std::unique_ptr<T> object;
   bool entered = false;
   async::Event idle;
-  // Only for consumers.
+  bool stopped = false;
+  bool pinned = false;  // only for leases
+                        // Only for consumers.
   std::shared_ptr<consume::HandlerGate> gate;
   bool answering = false;
   bool stopped_by_close = false;  // and not by the user, through the gate
@@ -97,6 +102,9 @@ Task<Status> StopConsumer(StoreLoop* loop, HandleId consumer) {
   std::shared_ptr<ConsumerHandle> handle = loop->Find<ConsumerHandle>(consumer);
   if (handle == nullptr) co_return absl::OkStatus();
 
+  // Only the handler's timeout or a close takes the lease from a running handler.
+  for (Status slept; slept.ok() && handle->gate->open;)
+    slept = co_await loop->scheduler().Sleep(kHandlePiece / 10);
   co_await loop->Drain(handle, /*thread=*/0, loop->DefaultDeadline());
   co_await handle->object->Close();
   co_return absl::OkStatus();
@@ -170,8 +178,17 @@ Task<StatusOr<Lsn>> AcquireLease(StoreLoop* loop, HandleId lease, Duration wait,
 
 Task<StatusOr<Lsn>> CheckLease(StoreLoop* loop, HandleId lease) {
   std::shared_ptr<LeaseHandle> handle = loop->Find<LeaseHandle>(lease);
-  if (handle != nullptr && handle->object->held()) co_return handle->object->token();
+  if (handle != nullptr && handle->object->held() && !(handle->pinned && handle->stopped))
+    co_return handle->object->token();
   co_return absl::AbortedError("the lease is not held");
+}
+
+Task<Status> PinLease(StoreLoop* loop, HandleId lease, uint64_t thread) {
+  std::shared_ptr<LeaseHandle> handle = loop->Find<LeaseHandle>(lease);
+  if (handle == nullptr) co_return absl::CancelledError("the lease is closed");
+  handle->pinned = true;
+  handle->threads.insert(thread);
+  co_return absl::OkStatus();
 }
 
 }  // namespace vlog::store

@@ -68,6 +68,9 @@ Task<StatusOr<Lsn>> AcquireLease(blocking::StoreLoop* loop, blocking::HandleId l
                                  blocking::CancelFlag cancel);
 Task<StatusOr<Lsn>> CheckLease(blocking::StoreLoop* loop, blocking::HandleId lease);
 
+// Closing the store waits for the release of the lease, as for a handler on `thread`.
+Task<Status> PinLease(blocking::StoreLoop* loop, blocking::HandleId lease, uint64_t thread);
+
 }  // namespace vlog::store
 
 #endif  // VLOG_STORE_HANDLES_H_

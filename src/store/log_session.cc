@@ -16,7 +16,7 @@ Task<StatusOr<virtuallog::ReadItem>> AwaitItem(LogSession* session, virtuallog::
   while (!session->closed && !*cancel) {
     Instant until = std::min(deadline, scheduler.Now() + kPiece);
     StatusOr<virtuallog::ReadItem> item = co_await reader->Fetch(until);
-    const bool outage = absl::IsUnavailable(item.status());
+    const bool outage = MayBeOutage(item.status());
     if (outage) (void)co_await scheduler.SleepUntil(until);
     if (!(outage || absl::IsDeadlineExceeded(item.status())) || until == deadline) co_return item;
   }

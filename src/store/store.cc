@@ -65,7 +65,7 @@ StatusOr<std::vector<std::string>> Store::Logs() {
 }
 
 Status Store::DeleteLog(const std::string& name) {
-  return loop_->Run<Status>({Late::kRepeatable, "deleting log", name},
+  return loop_->Run<Status>({Late::kOnce, "deleting log", name},
                             [loop = loop_.get(), name] { return loop->store().DeleteLog(name); });
 }
 

@@ -101,7 +101,7 @@ Task<Status> StoreLoop::AwaitLog(LogSession* session) {
 
 Task<Status> StoreLoop::AwaitEnd() {
   constexpr Duration kCheckEvery = std::chrono::milliseconds(250);
-  while (failure_.ok() && !closed_ && !scheduler().stopping()) {
+  while (failure_.ok() && !closing_ && !scheduler().stopping()) {
     for (const auto& [id, handle] : handles_) {
       if (Status health = handle->health(); !health.ok()) co_return health;
     }

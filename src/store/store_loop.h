@@ -61,7 +61,8 @@ class StoreLoop {
   StatusOr<LogSession*> Open(std::optional<FirstLog> first);
   // Lets running handlers finish, refuses new calls, waits for the writes in flight and closes the
   // handles, all within `wait`. kUnknown: writes were abandoned. A later call can shorten the wait.
-  void Close(std::optional<Duration> wait, Done<Status> done);
+  // The handlers on `thread` are not waited for.
+  void Close(std::optional<Duration> wait, uint64_t thread, Done<Status> done);
   Status Close();
   // Ends the waits of Open() and Close() for other processes.
   void Interrupt();
@@ -129,6 +130,9 @@ class StoreLoop {
   // Around each write, so that Close() can wait for it and report it. Returns the caller's error.
   void BeginWrite() { ++writes_; }
   Status EndWrite(const Status& result);
+  // Waits for the writes that hold the present epoch or an earlier one. kUnknown: some are left.
+  Task<Status> Flush(Duration wait);
+  std::shared_ptr<void> write_epoch() const { return epoch_; }
   // Close() waits for the task.
   template <typename R>
   void Spawn(Task<R> task, Done<R> done) {
@@ -189,6 +193,10 @@ class StoreLoop {
   Instant handlers_by_ = Instant::Max();  // a little earlier, so that their leases can be released
   async::TimerId close_timer_ = 0;
   std::set<uint64_t> closing_threads_;
+  struct Epoch {
+    std::shared_ptr<Epoch> next;
+  };
+  std::shared_ptr<Epoch> epoch_ = std::make_shared<Epoch>();
   size_t writes_ = 0;
   size_t releasing_ = 0;  // handles that are being closed by themselves
   size_t abandoned_ = 0;

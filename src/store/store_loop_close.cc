@@ -11,8 +11,8 @@ constexpr Duration kClosePoll = std::chrono::milliseconds(2);
 constexpr Duration kCloseCleanup = std::chrono::seconds(2);
 
 constexpr const char* kHandlerAbandoned =
-    "a consumer's handler or a workflow step did not finish in time while closing; another process "
-    "may now repeat it";
+    "closing timed out before a handler, step or lease holder had finished and its result was "
+    "stored; another process may now repeat that work";
 
 Task<void> CloseHandle(std::shared_ptr<Handle> handle, Instant deadline) {
   co_await handle->Close(deadline);
@@ -43,6 +43,18 @@ Task<bool> StoreLoop::PauseUntil(Instant deadline) {
   if (scheduler().Now() >= deadline) co_return false;
   Status slept = co_await scheduler().Sleep(kClosePoll);
   co_return slept.ok();
+}
+
+Task<Status> StoreLoop::Flush(Duration wait) {
+  const Instant deadline = scheduler().Now() + wait;
+  std::weak_ptr<Epoch> earlier = epoch_;
+  auto next = std::make_shared<Epoch>();
+  epoch_->next = next;
+  epoch_ = std::move(next);
+  for (bool waits = true; waits && !earlier.expired();) waits = co_await PauseUntil(deadline);
+  if (earlier.expired()) co_return absl::OkStatus();
+  co_return absl::UnknownError(
+      "writes are still in flight after the timeout, and may or may not take effect");
 }
 
 Task<Status> StoreLoop::Release(HandleId id) {
@@ -84,8 +96,8 @@ void StoreLoop::Interrupt() {
   });
 }
 
-void StoreLoop::Close(std::optional<Duration> wait, Done<Status> done) {
-  loop_.Post([this, wait, thread = env::ThisThread(), done = std::move(done)]() mutable {
+void StoreLoop::Close(std::optional<Duration> wait, uint64_t thread, Done<Status> done) {
+  loop_.Post([this, wait, thread, done = std::move(done)]() mutable {
     if (close_result_) return done(absl::OkStatus());
     close_wait_ = wait.value_or(Duration::max());
     closing_threads_.insert(thread);
@@ -103,7 +115,7 @@ Status StoreLoop::Close() {
   VLOG_RETURN_IF_ERROR(may);
   std::promise<Status> promise;
   std::future<Status> future = promise.get_future();
-  Close(patience_, [promise = std::move(promise)](Status closed) mutable {
+  Close(patience_, env::ThisThread(), [promise = std::move(promise)](Status closed) mutable {
     promise.set_value(std::move(closed));
   });
   return future.get();
@@ -153,10 +165,10 @@ void StoreLoop::GiveUp() {
 
 Task<Status> StoreLoop::CloseHome() {
   if (store_ == nullptr) co_return co_await home_->Close(Instant::Max());
+  ended_->NotifyAll();
   for (bool waits = true; waits && HandlersRun();) waits = co_await PauseUntil(handlers_by_);
   if (HandlersRun()) store_->env().Warn(kHandlerAbandoned);
   closed_ = true;
-  ended_->NotifyAll();
   // Leases protect these writes, and replicas answer them.
   for (bool waits = true; waits && writes_ > 0;) waits = co_await PauseUntil(handlers_by_);
   async::TaskGroup closing(scheduler());

@@ -7,6 +7,7 @@ import json
 import pickle
 import random
 import signal
+import sys
 import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
@@ -105,7 +106,12 @@ class InADirectory(Rig):
         self.assertIn(7, [run.result, *(entry.value for entry in run.journal)])
 
     def test_close_inside_a_handler_takes_effect_after_its_record(self):
-        self.log.consume("c", lambda record: self.store.close() if record.lsn == 1 else None, batch=10)
+        def handle(record):
+            if record.lsn == 1:
+                writes = [self.log.append_async(b"x" * 100_000) for _ in range(100)]
+                self.store.close()
+                self.assertTrue(all(write.done() for write in writes))
+        self.log.consume("c", handle, batch=10)
         self.assertRaises(vl.Closed, self.log.tail)
         self.reopen()
         self.assertEqual(self.state(), [(2, 0, "")])
@@ -120,6 +126,19 @@ class InADirectory(Rig):
             self.log.consume("c", hang, batch=10, lease=3600, timeout=1, until_tail=True)
             self.await_line(logs, "the handler timed out")
         self.assertEqual((first, second), ([0], list(range(10))))
+
+    def test_a_late_answer_passes_no_record_and_an_unstarted_one_uses_no_try(self):
+        with self.log.consumer("c", tries=1, timeout=0.01) as consumer:
+            consumer.next()
+            poll(lambda: self.state() == [(0, 0, "")], self.state)
+            self.assertRaises(vl.InvalidArgument, consumer.next)
+            self.assertFalse(consumer.ack())
+            self.assertEqual(consumer.next()[0].lsn, 0)
+
+    def test_an_interrupted_run_returns_its_delivery(self):
+        with self.log.consumer("c") as consumer:
+            self.assertRaises(SystemExit, consumer.run, sys.exit)
+            self.assertEqual([(each.lsn, each.attempt) for each in consumer.next()], [(0, 1)])
 
     def test_no_record_starts_once_the_lease_is_lost(self):
         with self.log.consumer("c", batch=10) as consumer:
@@ -140,6 +159,7 @@ class InADirectory(Rig):
         with lease:
             with lease:
                 self.assertFalse(self.background(refused).result())
+                self.background(lease.release).result()
             self.assertTrue(lease.held)
 
         async def hold():
@@ -153,6 +173,22 @@ class InADirectory(Rig):
         for thread in [self.background(asyncio.run, tasks()) for _ in range(2)]:
             thread.result(PATIENCE)
         self.assertEqual((tokens[::2], len(set(tokens))), (tokens[1::2], 4))
+
+    def test_close_waits_for_the_block_of_a_lease(self):
+        with self.store.lease("l") as lease:
+            self.store.close()
+            self.store.wait()
+            self.assertFalse(lease.held)
+            self.assertRaises(vl.Timeout, self.store.lease("l").acquire, 0.1)
+        self.assertRaises(vl.Closed, self.log.tail)
+
+    def test_close_cancels_a_coroutine_that_does_not_finish(self):
+        async def hang(record):
+            self.store.close(0.2)
+            await asyncio.Event().wait()
+        with self.assertLogs("virtuallog") as logs:
+            asyncio.run(self.log.consume_async("c", hang))
+            self.await_line(logs, "closing timed out")
 
     def test_a_completion_polls_no_idle_waiter(self):
         async def main():
@@ -251,6 +287,18 @@ class OnACluster(Rig):
         with calls[3].result() as late:
             self.assertEqual(late.log("a").tail(), 101)
 
+    def test_requests_to_a_frozen_node_are_repeated(self):
+        node = self.secure(1)
+        store = self.connect(timeout=PATIENCE)
+        log = store.log("a")
+        log.append(b"x")
+        with self.assertLogs("virtuallog") as logs:
+            node.process.send_signal(signal.SIGSTOP)
+            calls = [store.logs_async(), log.trim_async(1), log.append_async(b"y")]
+            self.await_line(logs, "log a is unavailable")
+            node.process.send_signal(signal.SIGCONT)
+        self.assertEqual([call.result() for call in calls], [["a"], 1, 1])
+
     def test_close_reports_the_writes_that_it_abandons(self):
         node = self.secure(1)
         store = self.connect()
@@ -291,7 +339,7 @@ class OnACluster(Rig):
         def operate(change, *arguments, **keywords):
             """On a busy machine, a change is refused while a node seems unresponsive."""
             for _ in range(5):
-                with contextlib.suppress(vl.Unavailable):
+                with contextlib.suppress(vl.Unavailable, vl.OutcomeUnknown):
                     return change(*arguments, **keywords)
                 time.sleep(1)
             return change(*arguments, **keywords)

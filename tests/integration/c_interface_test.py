@@ -54,7 +54,7 @@ class Library(unittest.TestCase):
                                text=True, check=True).stdout
         names = [line.split()[-1] for line in shown.splitlines()]
         code = ""
-        for header in ("vlog.h", "vlog_cluster.h", "vlog_flow.h", "vlog_op.h", "vlog_store.h"):
+        for header in ("vlog.h", "vlog_cluster.h", "vlog_flow.h", "vlog_op.h", "vlog_replica.h", "vlog_store.h"):
             with open(os.path.join(SOURCE, "src", "c", header)) as file:
                 code += re.sub(r"/\*.*?\*/", "", file.read(), flags=re.S)
         self.assertEqual(sorted(names), sorted(re.findall(r"\b(vlog_\w+)\(", code)))
@@ -163,7 +163,7 @@ class Cluster(fixture.Cluster):
         with self.assertRaisesRegex(self.c.LogError, "timed out and is still in flight"):
             self.c.call("vlog_next", reader, ctypes.byref(record))
         options = Options(ctypes.sizeof(Options), None, 0, 100, 0)
-        with self.assertRaisesRegex(self.c.LogError, "not opened within the timeout"):
+        with self.assertRaisesRegex(self.c.LogError, "not available within the timeout"):
             self.c.call("vlog_connect", self.nodes_text().encode(), ctypes.byref(options),
                         ctypes.byref(ctypes.c_void_p()))
         for node in self.nodes:

@@ -146,7 +146,7 @@ class Members(embedding_rig.Rig):
         for wrong, text in (({"id": 4}, "not among them"), ({"peers": "127.0.0.1:1"}, "a node ID"),
                             ({"peers": "1=127.0.0.1:1,1=127.0.0.1:2"}, "twice"),
                             ({"replace_disk": True}, "set one"), ({"directory": ""}, "not be empty"),
-                            ({"settings": {"limit.record": 1}}, "no 'limit.record'"),
+                            ({"settings": {"limit.record": 1}}, "no setting 'limit.record'"),
                             ({"settings": {"limits.record": "big"}}, "limits.record"),
                             ({"certificates": self.folder}, "vlog cert make"),
                             ({"init": False, "replace_disk": True, "timeout": 0.5},

@@ -139,7 +139,8 @@ class OwnLoglet(Installed):
         top = os.path.join(self.prefix, "include", "vlog")
         installed = {os.path.relpath(os.path.join(folder, file), top)
                      for folder, _, files in os.walk(os.path.dirname(top)) for file in files}
-        self.assertEqual(installed, public | {f"../vlog{part}.h" for part in ("", "_cluster", "_flow", "_op", "_store")})
+        of_c = {f"../vlog{part}.h" for part in ("", "_cluster", "_flow", "_op", "_replica", "_store")}
+        self.assertEqual(installed, public | of_c)
 
     def test_3_a_program_with_headers_of_the_same_name_uses_it(self):
         build = os.path.join(self.folder, "consumer")

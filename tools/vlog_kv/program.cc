@@ -59,7 +59,7 @@ class Program {
       std::_Exit(kFailed);
     });
     if (server_ != nullptr) co_await server_->Stop();
-    Status closed = co_await home_->Close();
+    Status closed = co_await home_->Close(Instant::Max());
     if (!closed.ok()) Say(Message(closed));
     ReportCrashesOf(nullptr);
     server_ = nullptr;

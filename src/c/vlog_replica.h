@@ -1,0 +1,88 @@
+/* State machines made of callbacks. vlog_store.h includes this, and has the rules for its calls. */
+#ifndef VLOG_C_VLOG_REPLICA_H_
+#define VLOG_C_VLOG_REPLICA_H_
+
+#include <vlog_op.h>
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+typedef struct vlog_replica vlog_replica;
+typedef struct vlog_buffer vlog_buffer;
+
+typedef struct vlog_input {
+  const void* data; /* a command, a snapshot or a query; valid during the callback */
+  size_t size;
+  uint64_t lsn;     /* of a command */
+  int64_t time_ms;  /* the log's clock at a command, since 1970 */
+  uint32_t version; /* of the rules in force */
+} vlog_input;
+
+/* Returns 0 with its result in `output`, or another number with an error message there. */
+typedef int (*vlog_callback)(void* context, const vlog_input* input, vlog_buffer* output);
+int vlog_buffer_append(vlog_buffer* buffer, const void* data, size_t size);
+
+/* The callbacks run one at a time on a thread of the replica's own, until the replica or its store
+ * is closed, and must not wait for that store. An error of `apply` halts the replica. */
+typedef struct vlog_machine {
+  size_t size;
+  const char* name; /* a log belongs to one name */
+  void* context;
+  vlog_callback apply;
+  vlog_callback save;
+  vlog_callback restore;
+  vlog_callback query;    /* changes nothing; may be NULL */
+  uint64_t known_version; /* the highest that the program knows */
+  /* Timers; all may be NULL. `wakes` outputs the time_ms (an int64_t) at which `tick` is due, or
+   * nothing. `rebased` gets in time_ms how far the log's clock was set back. */
+  vlog_callback wakes;
+  vlog_callback tick;
+  vlog_callback rebased;
+} vlog_machine;
+
+enum { VLOG_READ_ONLY = 1, VLOG_NO_TRIM = 2, VLOG_PASSIVE = 4, VLOG_NO_CLOCK_CHECK = 8 };
+
+/* As vlog::smr::ReplicaOptions. */
+typedef struct vlog_replica_options {
+  size_t size;
+  uint64_t max_waiting_bytes;
+  uint64_t snapshot_every_bytes;
+  uint64_t snapshot_every_ms;
+  uint64_t snapshot_grace_ms;
+  uint64_t max_clock_skew_ms;
+  uint64_t max_downtime_ms;
+  uint64_t flags;
+} vlog_replica_options;
+
+/* As vlog::testing::CheckMachine(), on the calling thread. `create` gets machine->context and
+ * returns the context of a new, empty machine; only the first and the latest are in use.
+ * VLOG_INTERNAL: the machine is not deterministic. */
+int vlog_check_machine(const vlog_machine* machine, void* (*create)(void* context),
+                       const void* commands, const size_t* sizes, size_t count, uint64_t seed,
+                       vlog_error* error);
+
+/* Ends when the machine, which is empty before, has caught up. Result: handle, a vlog_replica. */
+vlog_op* vlog_replica_open(vlog_log* log, const vlog_machine* machine);
+vlog_op* vlog_replica_open_with(vlog_log* log, const vlog_machine* machine,
+                                const vlog_replica_options* options);
+/* Result: data and size, from `apply`, and from `query` on a state that is up to date. */
+vlog_op* vlog_replica_propose(vlog_replica* replica, const void* command, size_t size);
+vlog_op* vlog_replica_read(vlog_replica* replica, const void* query, size_t size);
+/* The same on the state as it is here, which may be stale. */
+vlog_op* vlog_replica_read_local(vlog_replica* replica, const void* query, size_t size);
+/* Result: text, in the format of Prometheus. */
+vlog_op* vlog_replica_metrics(vlog_replica* replica);
+/* Result: text, a JSON object. */
+vlog_op* vlog_replica_status(vlog_replica* replica);
+vlog_op* vlog_replica_enable(vlog_replica* replica, uint32_t version);
+vlog_op* vlog_replica_snapshot(vlog_replica* replica);
+/* Waits for the proposals in flight, as vlog_store_close does. */
+vlog_op* vlog_replica_close(vlog_replica* replica);
+void vlog_replica_free(vlog_replica* replica);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* VLOG_C_VLOG_REPLICA_H_ */
