@@ -56,6 +56,10 @@ class NodeThread {
   Status Stop(Instant deadline = Instant::Max()) {
     if (run_ == nullptr) return result_;
     loop_.Post([this, deadline] { run_->RequestStop(deadline); });
+    ended_.wait();
+    // Sockets to unresponsive peers linger. If that would be too late, the destructor waits for
+    // them.
+    if (run_->scheduler().Now() + env::kCloseLinger > deadline) return result_;
     loop_.Join();
     run_->log().Flush();
     run_.reset();
@@ -68,12 +72,15 @@ class NodeThread {
     hooks.started = [this](const Status& started) { started_.set_value(started); };
     result_ = co_await run_->Run(std::move(hooks));
     if (!result_.ok()) on_failure(result_);
+    ending_.set_value();
   }
 
   const std::shared_ptr<env::MemoryPipes> pipes_ = std::make_shared<env::MemoryPipes>();
   env::LoopThread loop_;
   std::unique_ptr<NodeRun> run_;
   std::promise<Status> started_;
+  std::promise<void> ending_;
+  std::future<void> ended_ = ending_.get_future();
   Status result_;
 };
 
