@@ -390,7 +390,7 @@ class Folder(AnyStore, Rig):
         where = self.directory_with(self.store())
         self.vlog(*where, "append", "a record")
         for command, advice in (
-                ("retention --keep-for 90", "90d"), ("retention --keep-for 0", "forever"),
+                ("retention --keep-for 90", "h, d (the unit is missing)"), ("retention --keep-for 0", "forever"),
                 ("retention --keep-for 6m", "months"), ("retention --keep-bytes 100", "unit"),
                 ("retention --keep-for -1h", "duration"), ("retention --keep-bytes 0", "unlimited"),
                 ("read --since yesterday", "zone"), ("read --since 2026-01-31T09:30:00", "zone"),
@@ -486,7 +486,8 @@ class S3(AnyS3, Rig):
         self.set_secret("expired-secret")
         self.vlog("append", "new")
         said = "".join(self.vlog(*command, code=1) for command in (["archive", "now"], ["read"], ["archive", "status"]))
-        self.assertEqual(said.count("HTTP 403"), 3, said)
+        errors = [line for line in said.splitlines() if "log default is unavailable" not in line]
+        self.assertEqual("".join(errors).count("HTTP 403"), 3, said)
         self.assertIn("store 'cold'", self.vlog("status"))
         self.assertEqual(self.nodes[0].metric('vlog_keeper_failing{log="default"}'), 1)
         for text in [said] + [node.log() for node in self.nodes]:

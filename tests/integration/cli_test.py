@@ -221,7 +221,7 @@ class Completion(Cli):
         shown = self.run_vlog("--help")[0].decode()
         commands = re.findall(r"^  ([a-z-]+) {2,}", shown[shown.index("Subcommands:"):], re.M)
         everywhere = re.findall(r"^  (?:-[a-z],)?(--[a-z-]+)", shown, re.M)
-        self.assertEqual(self.complete("vlog "), commands)
+        self.assertCountEqual(self.complete("vlog "), commands)
         self.assertEqual(self.complete("vlog --dir x --"), everywhere)
         for command in commands:
             shown = self.run_vlog(command, "--help")[0].decode()

@@ -90,7 +90,7 @@ class Experiments(unittest.TestCase):
 
     def test_mistakes_are_usage_errors(self):
         for scenario, arguments, words in (
-            ("log raft, 3/3", [], "majorities"),
+            ("log raft, 3/3", [], "majority quorums"),
             ("log isr, stripes 2", [], "only the loglet type striped"),
             ("log isr, least copies 5", [], "it.vlog:1"),
             ("zones a 1 2", [], "node 3 is in no zone"),

@@ -232,5 +232,46 @@ TEST_CASE("Consumer: its own log stays short, and the nodes report its lag") {
   CHECK(reported[0].held);
 }
 
+TEST_CASE("Consumer: a stopped batch passes only the records that were started") {
+  World world(5);
+  std::unique_ptr<Holder> holder = world.Start({.name = "", .batch = 5});
+  consume::HandlerGate& gate = *holder->consumer->gate();
+  CHECK(holder->Take() == "0+5 try 1");
+  CHECK(gate.StartRecord());
+  gate.Stop();
+  CHECK_FALSE(gate.StartRecord());
+  REQUIRE(holder->Ack().ok());
+  CHECK(holder->Next()->records.empty());
+  holder->Close();
+  CHECK(world.Start()->Take() == "1+1 try 1");
+}
+
+TEST_CASE("Consumer: no record starts without the lease") {
+  World world(5);
+  std::unique_ptr<Holder> holder = world.Start({.name = "", .batch = 5});
+  CHECK(holder->Take() == "0+5 try 1");
+  world.nodes.RunFor(seconds(60));
+  CHECK(holder->consumer->gate()->StartRecord());
+  REQUIRE(world.Seek(Lsn(3)).ok());
+  world.nodes.RunFor(seconds(1));
+  CHECK_FALSE(holder->consumer->gate()->StartRecord());
+}
+
+TEST_CASE("Consumer: each record has the handler's timeout, after which a standby takes over") {
+  World world(5);
+  std::unique_ptr<Holder> holder = world.Start({.name = "", .batch = 5, .timeout = seconds(3)});
+  std::unique_ptr<Holder> standby = world.Start();
+  CHECK(holder->Take() == "0+5 try 1");
+  for (int record = 0; record < 3; ++record) {
+    CHECK(holder->consumer->gate()->StartRecord());
+    CHECK(absl::IsDeadlineExceeded(standby->Next(seconds(2)).status()));
+  }
+  StatusOr<Delivery> taken = standby->Next(seconds(2));
+  REQUIRE(taken.ok());
+  CHECK(taken->first == Lsn(0));
+  CHECK(absl::IsInvalidArgument(holder->Next().status()));
+  CHECK(absl::IsAborted(holder->Ack()));
+}
+
 }  // namespace
 }  // namespace vlog::testing::consumer_test

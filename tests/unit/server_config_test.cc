@@ -264,7 +264,7 @@ TEST_CASE("Config: a value of another type or out of range is refused with what 
            {"[network]\nadvertise = \"0.0.0.0:1\"\n", "others can connect to"},
            {"[cluster]\nid = \"12\"\n", "\"12\" is not a valid ID: use 16 hexadecimal digits"},
            {"[cluster]\nid = \"0000000000000000\"\n", "it must not be zero"},
-           {"[cluster]\nname = \"a b\"\n", "\"a b\" is not a name"},
+           {"[cluster]\nname = \"a b\"\n", "\"a b\" is not a valid name"},
            {"[cluster]\nname = \"\"\n", "is not a valid name"},
            {"[storage]\nsegment_size = \"1MiB\"\n", "is not a size from 4MiB to 4GiB"},
            {"[[peers]]\nid = 0\naddress = \"a:1\"\n", "a peer's id: \"0\" is not a whole number"},

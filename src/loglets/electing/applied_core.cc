@@ -55,7 +55,8 @@ StatusOr<AppliedState> AppliedState::Decode(std::string_view data) {
   state.proposal_ = std::string(in.String());
   StatusOr<WritersTable> writers = WritersTable::Decode(in.String());
   VLOG_RETURN_IF_ERROR(writers);
-  if (!in.done()) return absl::DataLossError("malformed state of a replicated log");
+  if (!in.done())
+    return absl::DataLossError("the snapshot of a Raft or Paxos replica is malformed");
   state.writers_ = *std::move(writers);
   return state;
 }

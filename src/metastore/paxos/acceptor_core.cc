@@ -232,7 +232,7 @@ Status Validate(const RegisterRequest& request) {
     VLOG_RETURN_IF_ERROR(value);
     if (value->proposal != request.previous) {
       return absl::InvalidArgumentError(
-          "the decided value in the metastore request belongs to another proposal");
+          "malformed metastore request: its value belongs to another proposal");
     }
   }
   if (request.announce || request.paxos.kind == PaxosRequest::Kind::kQuery) {
