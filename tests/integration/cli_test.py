@@ -154,9 +154,9 @@ class Convenience(Cli):
         self.assertIn("127.0.0.1:1", self.run_vlog("read", code=1)[1])
 
     def test_sizes_are_written_as_those_of_vlogd(self) -> None:
-        for size in ("4MiB", "4M", "4194304", "4096K", "8MiB"):
+        for size in ("4MiB", "4M", "4194304", "4096K", "8.5 MiB"):
             self.vlog("--segment-size", size, "append", "a")
-        for size in ("4MB", "1MiB", "x", "", "4 MiB", "99999999999999999999"):
+        for size in ("4MB", "1MiB", "x", "", "4 Mib", "99999999999999999999"):
             self.assertIn("iB", self.vlog("--segment-size", size, "append", "a", code=2)[1])
         self.assertEqual(self.vlog("tail")[0], b"5\n")
 
