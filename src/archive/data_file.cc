@@ -133,13 +133,15 @@ StatusOr<pb::Index> DecodeIndex(const pb::File& entry, std::string_view index) {
   pb::Index decoded;
   if (Sha256(index) != entry.index_digest() ||
       !decoded.ParseFromArray(index.data(), static_cast<int>(index.size()))) {
-    return absl::DataLossError("its index has a wrong digest");
+    return absl::DataLossError("its embedded LSN index has a wrong digest");
   }
   uint64_t next = entry.begin();
   for (const pb::Index::Group& group : decoded.groups()) {
     if (group.begin() == next && group.end() > next) next = group.end();
   }
-  if (next != entry.end()) return absl::DataLossError("its LSN range does not match its commit");
+  if (next != entry.end())
+    return absl::DataLossError(
+        "its LSN range does not match its commit in the archive's Delta log");
   return decoded;
 }
 
@@ -186,7 +188,7 @@ StatusOr<pb::File> DescribeFile(const std::string& path, std::string_view file) 
   VLOG_RETURN_IF_ERROR(opaque);
   StatusOr<pb::Index> index = pb::Index();
   if (!index->ParseFromString(std::string(*opaque)) || index->groups().empty())
-    return absl::DataLossError("the data file has no index");
+    return absl::DataLossError("the archive's data file has no index");
   entry.set_index_offset(static_cast<uint64_t>(opaque->data() - file.data()));
   entry.set_index_size(opaque->size());
   entry.set_index_digest(Sha256(*opaque));

@@ -196,7 +196,7 @@ StatusOr<pb::Commit> ParseCommit(std::string_view text) {
   std::string first(text.substr(0, text.find('\n')));
   if (!google::protobuf::util::JsonStringToMessage(first, &line, options).ok() ||
       line.commit_info().vlog().format() == 0) {
-    return absl::DataLossError("it is not a VirtualLog commit");
+    return absl::DataLossError("it is not a VirtualLog commit of a Delta table");
   }
   if (line.commit_info().vlog().format() > kTableFormat) {
     return absl::InvalidArgumentError("it has a newer format; upgrade this program");
@@ -206,7 +206,7 @@ StatusOr<pb::Commit> ParseCommit(std::string_view text) {
 
 Status Apply(const pb::Commit& commit, const std::string& digest, pb::State* state) {
   if (!Follows(*state, commit))
-    return absl::DataLossError("it does not follow the previous commit");
+    return absl::DataLossError("it does not follow the previous commit in the archive's Delta log");
   bool merges = Merges(*state, commit);
   auto [from, to] = RemovedBy(*state, commit);
   for (int i = from; i < to; ++i) {

@@ -90,7 +90,7 @@ Task<Status> FileSurvey::CheckAgree(pb::File a, pb::File b) {
     co_return absl::OkStatus();
   co_return absl::InvalidArgumentError(absl::StrCat(
       table_->Url(a.path()), " and ", b.path(), " have different records at LSN ", last.value(),
-      ", because a copy of the log wrote to the same table; move the copy's file away"));
+      ", because a copy of the log wrote to the same archive table; move the copy's file away"));
 }
 
 Task<Status> FileSurvey::Join() {

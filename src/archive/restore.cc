@@ -69,7 +69,7 @@ Task<Status> Restoration::ChooseTarget() {
   if (!read_only) co_return marked;
   target_ = nullptr;
   Note(
-      "the store refuses writes, so the records are copied to the nodes and the log has no "
+      "the object store refuses writes, so the records are copied to the nodes and the log has no "
       "archive");
   co_return absl::OkStatus();
 }

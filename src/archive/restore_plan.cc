@@ -49,7 +49,7 @@ Task<StatusOr<Lsn>> Restoration::FindCut() {
   Lsn cut = request_.until.value_or(Lsn(state.end()));
   if (cut < Lsn(state.begin()) || cut > Lsn(state.end())) {
     co_return absl::InvalidArgumentError(
-        absl::StrCat("the table has the records ", RangeText(state.begin(), state.end()),
+        absl::StrCat("the archive table has the records ", RangeText(state.begin(), state.end()),
                      ", so the restored log cannot end at ", cut.value()));
   }
   if (request_.until || !request_.until_time) co_return cut;
@@ -69,13 +69,14 @@ Task<StatusOr<Lsn>> Restoration::FindCut() {
   }
   if (cut == Lsn(state.end()) && !state.files().empty()) {
     absl::Time newest = absl::FromUnixMillis(state.files().rbegin()->newest());
-    Note(absl::StrCat("its table ends before --until, at LSN ", cut.value(), " and ",
+    Note(absl::StrCat("its archive table ends before --until, at LSN ", cut.value(), " and ",
                       absl::FormatTime("%Y-%m-%dT%H:%M:%E3SZ", newest, absl::UTCTimeZone()),
                       "; any later records were not archived"));
   }
   if (cut > Lsn(state.begin())) co_return cut;
   co_return absl::InvalidArgumentError(
-      "the table has no record that is known to be that old; 'vlog archive list' shows its times");
+      "the archive table has no record that is known to be that old (--until); 'vlog archive list' "
+      "shows its times");
 }
 
 Task<StatusOr<bool>> Restoration::IsOfMachine() {
@@ -116,8 +117,8 @@ Task<StatusOr<pb::Trim>> Restoration::FindFloor(Lsn cut) {
   if (*machine) {
     uint64_t first = state.trims().empty() ? state.end() : state.trims(0).tail();
     co_return absl::InvalidArgumentError(
-        absl::StrCat("the table has no snapshot of this state machine before LSN ", cut.value(),
-                     "; the earliest LSN that it can be restored to is ", first));
+        absl::StrCat("the archive table has no snapshot of this state machine before LSN ",
+                     cut.value(), "; the earliest LSN that it can be restored to is ", first));
   }
   pb::Trim trim;
   trim.set_floor(floor.value());
@@ -142,7 +143,8 @@ Task<Status> Restoration::ChooseRange() {
     const pb::State& committed = source_->state();
     if (!chain_ && !committed.digest().empty() && commit_.end() > committed.end())
       Note("the records " + RangeText(committed.end(), commit_.end()) +
-           " come from data files whose commit is missing");
+           " come from data files whose commit is missing from the archive's Delta log, as after "
+           "an interrupted upload");
     trim = co_await FindFloor(*cut);
     VLOG_CO_RETURN_IF_ERROR(trim);
   }
@@ -169,10 +171,11 @@ Status Restoration::ChooseFiles() {
   if (commit_.gaps().empty() || request_.force) return absl::OkStatus();
   const pb::Gap& gap = commit_.gaps(0);
   const pb::Gap* known = GapAt(source_->state(), Lsn(gap.begin()));
-  std::string text = "the table lacks the records " + RangeText(gap.begin(), gap.end());
+  std::string text = "the archive table lacks the records " + RangeText(gap.begin(), gap.end());
   if (known == nullptr)
     return absl::DataLossError(
-        text + "; if the store is mounted and they are lost, --accept-gaps restores the rest");
+        text +
+        "; if the object store is mounted and they are lost, --accept-gaps restores the rest");
   return absl::InvalidArgumentError(
       text +
       (known->lost() ? ", which were lost" : ", which were trimmed before they were archived") +

@@ -275,7 +275,9 @@ Task<Status> Table::AdvanceToNewest() {
     if (!name.ends_with(".json") && !name.ends_with(".parquet")) continue;
     newest = std::max(newest, NumberOf(name));
   }
-  if (!newest) co_return InStore(absl::NotFoundError(Url("") + " has no commit"));
+  if (!newest)
+    co_return InStore(absl::NotFoundError(
+        Url("") + " has no commit in its Delta log, so it is not a readable archive table"));
   co_return co_await Advance(*newest, std::string());
 }
 

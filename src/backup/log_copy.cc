@@ -205,7 +205,7 @@ Task<Status> AppendEntries(env::Env* env, storage::Journal* journal, storage::St
   for (const storage::Entry& entry : entries) {
     if (entry.payload.size() + entry.meta.size() <= journal->MaxEntryBytes()) continue;
     co_return absl::InvalidArgumentError(
-        "a batch is too large for a journal file; raise the segment size");
+        "a batch of records is too large for a journal file; raise the segment size");
   }
   if (entries.empty()) co_return absl::OkStatus();
   auto append = [journal, stream, &entries](async::Completer<Status> done) {

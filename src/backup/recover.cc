@@ -92,7 +92,8 @@ class Survivors {
     if (acceptors_.empty() && all_damaged)
       return absl::DataLossError(
           "no disk has a readable list of logs; add another disk, or use a backup");
-    if (all_damaged) Miss("whole logs may be missing, because every disk has lost entries");
+    if (all_damaged)
+      Miss("whole logs may be missing, because every disk has lost entries from its journal");
     if (acceptors_.empty())
       return absl::InvalidArgumentError(
           "none of these disks has an initialized metastore; add the data directory of a voter");
@@ -139,7 +140,8 @@ class Survivors {
     request.archive.store = std::move(store);
     request.force = true;
     StatusOr<virtuallog::KeepReply> tables = co_await archiver_->Serve(nullptr, request);
-    if (!tables.ok()) co_return Miss("newer tables may be missing: " + Message(tables.status()));
+    if (!tables.ok())
+      co_return Miss("newer tables of the archive may be missing: " + Message(tables.status()));
     request.what = virtuallog::KeepRequest::What::kDescribeTable;
     request.force = false;
     for (const virtuallog::ArchivedRange& listed : tables->ranges) {
@@ -153,7 +155,7 @@ class Survivors {
       bool newer = !chain.ok() || range.born > chain->last().index ||
                    (ends_.contains(log) && range.born == chain->born() && range.end > ends_[log]);
       if (newer)
-        Miss(absl::StrCat("log ", log, ": the table ", range.name,
+        Miss(absl::StrCat("log ", log, ": the archive table ", range.name,
                           " is newer than these disks, and ends at LSN ", range.end.value()));
     }
   }

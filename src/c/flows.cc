@@ -199,7 +199,8 @@ vlog_op* vlog_worker_call(vlog_worker* worker, uint64_t ticket, int call, const 
   return Guarded([=]() -> StatusOr<vlog_op*> {
     if (worker == nullptr) return Missing("worker");
     if (call < VLOG_STEP || call > VLOG_THROW) {
-      return absl::InvalidArgumentError("'call' must be a value from VLOG_STEP to VLOG_THROW");
+      return absl::InvalidArgumentError(
+          "vlog_worker_call: the argument 'call' must be a value from VLOG_STEP to VLOG_THROW");
     }
     StatusOr<std::string> bytes = TakeBytes(value, size);
     VLOG_RETURN_IF_ERROR(bytes);

@@ -41,7 +41,10 @@ Task<StatusOr<Outcome>> TakeOver(StoreLoop* loop, LogSession* session, std::stri
   StatusOr<virtuallog::Ownership> ownership = co_await session->log.TakeOver(std::move(record));
   VLOG_CO_RETURN_IF_ERROR(ownership);
   StatusOr<Outcome> kept = co_await KeepWriter(loop, session, *std::move(ownership));
-  if (!kept.ok()) co_return absl::UnknownError("the store was closed during the take-over");
+  if (!kept.ok())
+    co_return absl::UnknownError(
+        "the store was closed during the take-over of the log, so earlier writers may or may not "
+        "be fenced");
   co_return kept;
 }
 

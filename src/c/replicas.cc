@@ -98,7 +98,9 @@ class CallbackMachine final : public smr::StoredMachine {
     StatusOr<std::string> time = Call(callbacks_.wakes, {});
     VLOG_RETURN_IF_ERROR(time);
     if (!time->empty() && time->size() != sizeof(int64_t))
-      return absl::InternalError("the callback 'wakes' must output one int64_t or nothing");
+      return absl::InternalError(
+          "the callback 'wakes' must output one int64_t or nothing: the Unix time in ms of the "
+          "state machine's next timer, if it has one");
     wakes_ = {INT64_MAX};
     std::memcpy(&wakes_.unix_millis, time->data(), time->size());
     return absl::OkStatus();
@@ -128,10 +130,12 @@ StatusOr<vlog_machine> TakeMachine(const vlog_machine* machine) {
   StatusOr<vlog_machine> taken = TakeStruct(machine, kFirst, "vlog_machine");
   VLOG_RETURN_IF_ERROR(taken);
   if (taken->apply == nullptr || taken->save == nullptr || taken->restore == nullptr) {
-    return absl::InvalidArgumentError("a state machine needs apply, save and restore");
+    return absl::InvalidArgumentError(
+        "a state machine needs apply, save and restore callbacks in its vlog_machine");
   }
   if ((taken->wakes == nullptr) != (taken->tick == nullptr))
-    return absl::InvalidArgumentError("a state machine with timers needs both wakes and tick");
+    return absl::InvalidArgumentError(
+        "a state machine with timers needs both wakes and tick callbacks in its vlog_machine");
   return taken;
 }
 

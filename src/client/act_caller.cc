@@ -67,7 +67,9 @@ Task<StatusOr<server::ActReply>> ActCaller::Run(ActCall call) {
     VLOG_CO_RETURN_IF_ERROR(found);
     Use(*found);
     bool ended = ends != ends_ && call.request.wait > Duration(0);
-    if (ended) co_return absl::DeadlineExceededError("the wait for a chain change was interrupted");
+    if (ended)
+      co_return absl::DeadlineExceededError(
+          "the wait for a chain change was interrupted by this client");
   }
   RoundTrip trip = peers_->round_trip();
   Instant deadline = env_.scheduler().Now() + trip.Operation(call.patience);
@@ -152,7 +154,7 @@ Task<StatusOr<rpc::Reply>> ActCaller::Ask(NodeId node, const ActCall* call, Inst
 void ActCaller::End(Pending& pending) {
   if (!pending.reply) {
     pending.reply = metastore::Interrupted(
-        absl::DeadlineExceededError("the wait for a chain change was cancelled"));
+        absl::DeadlineExceededError("the wait for a chain change was cancelled by this client"));
   }
   pending.heard.NotifyAll();
 }

@@ -186,12 +186,14 @@ bool Cluster::AsksFor(const std::string& kind) const {
 Task<Status> Cluster::LoadKind(std::string kind) {
   if (IsNodeKind(kind)) co_return co_await AwaitNodes();
   if (nodes_ == nullptr) {
-    co_return absl::InvalidArgumentError(Message(factory_.Find(kind).status()) +
-                                         "; attached nodes add others, such as sequencer and raft");
+    co_return absl::InvalidArgumentError(
+        Message(factory_.Find(kind).status()) +
+        "; attached nodes add others, such as sequencer and raft (see 'vlog engine --help')");
   }
   if (engine_ != nullptr || !engine::IsEngineKind(kind)) co_return absl::OkStatus();
   co_return absl::InvalidArgumentError("segments on " + kind +
-                                       " need the engine's URL instead of the nodes' addresses");
+                                       " need the engine's URL instead of the nodes' addresses; "
+                                       "connect with etcd://... or zk://...");
 }
 
 Task<StatusOr<rpc::Peers*>> Cluster::AwaitPeers() {

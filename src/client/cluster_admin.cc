@@ -35,7 +35,8 @@ struct OperationSteps {
     if (result.ok())
       error = absl::UnavailableError("the node is drained, but do not stop it yet: " +
                                      absl::StrJoin(result->unsafe, "; "));
-    return any ? absl::UnknownError("stopped partway: " + Message(error)) : error;
+    return any ? absl::UnknownError("the change to the cluster stopped partway: " + Message(error))
+               : error;
   }
 
   bool any = false;
@@ -97,7 +98,9 @@ Task<StatusOr<Notes>> AddNode(virtuallog::LogStore* cluster, uint64_t node, std:
     VLOG_CO_RETURN_IF_ERROR(found);
   } else if (!(*nodes)->members().nodes.contains(NodeId(node))) {
     co_return absl::InvalidArgumentError(
-        absl::StrCat("node ", node, " is not known here; start it, and pass its address"));
+        absl::StrCat("node ", node,
+                     " is not known here (it is not in the cluster's member list); start it, and "
+                     "pass its address"));
   }
   OperationSteps steps(*nodes);
   co_return steps.End(co_await Undrain(**nodes, NodeId(node), steps.tell));

@@ -47,7 +47,7 @@ Task<Status> Cluster::FindAttached() {
   engine::Root root = on_engine_->root();
   if (root.cluster == ClusterId()) {
     co_return absl::UnavailableError(
-        "no nodes are attached to the engine; see 'vlog engine --help'");
+        "no nodes are attached to the engine (etcd or ZooKeeper); see 'vlog engine --help'");
   }
   std::vector<env::Address> seeds;
   for (const auto& [node, address] : root.seeds) {
@@ -70,11 +70,13 @@ Task<Status> Cluster::FindAttached() {
     if (!detached) read = absl::UnavailableError("they belong to a new cluster with the same ID");
   }
   if (absl::IsPermissionDenied(read) && !std::exchange(warned_, true)) {
-    env_->Warn("logs that move to the attached nodes will wait, because " + Message(read));
+    env_->Warn("logs that move from etcd or ZooKeeper to the attached nodes will wait, because " +
+               Message(read));
   }
   // Whatever the cause, an operator can mend it while appends wait.
   if (!read.ok())
-    co_return absl::UnavailableError("cannot use the attached nodes: " + Message(read));
+    co_return absl::UnavailableError(
+        "this client of etcd or ZooKeeper cannot use the attached nodes: " + Message(read));
   UseNodes(std::move(nodes));
   co_return absl::OkStatus();
 }

@@ -86,8 +86,8 @@ Task<StatusOr<LogView>> LookAtLog(Cluster& cluster, std::string name, bool on_no
   log.name = name;
   StatusOr<metastore::Versioned> value = co_await cluster.metastore().Read(name);
   if (metastore::IsPurged(value.status()))
-    co_return metastore::Purged(
-        absl::UnavailableError("its name is being purged; 'vlog purge' completes that"));
+    co_return metastore::Purged(absl::UnavailableError(
+        "the log was deleted, and its name is being purged; 'vlog purge' completes that"));
   if (!value.ok() && !absl::IsNotFound(value.status())) co_return value.status();
   // A register whose acceptors were moved before anything was written has an empty value.
   if (value.ok() && !value->value.empty()) {

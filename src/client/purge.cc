@@ -62,7 +62,8 @@ Task<StatusOr<PurgeResult>> Purge(Cluster* cluster, bool dry_run, Progress tell)
       co_return absl::UnavailableError(
           "a node runs a version that cannot purge; upgrade all nodes first");
     result.purged += reply->lsn.value();
-    if (tell && !names.empty()) tell(absl::StrCat("purged ", result.purged, " of ", all, " names"));
+    if (tell && !names.empty())
+      tell(absl::StrCat("purged ", result.purged, " of ", all, " names of deleted logs"));
   }
   co_return result;
 }

@@ -76,7 +76,7 @@ std::string Suggestion(const std::string& key) {
 
 // On an error, `at` is its place.
 Status TakeStores(const toml::node& tables, keep::Stores* stores, toml::source_region* at) {
-  Status no_table = absl::InvalidArgumentError("a store is a table: write [stores.NAME]");
+  Status no_table = absl::InvalidArgumentError("a store is a TOML table: write [stores.NAME]");
   *at = tables.source();
   if (!tables.is_table()) return no_table;
   for (const auto& [name, table] : *tables.as_table()) {

@@ -37,7 +37,8 @@ Status CheckOptions(const ConsumerName& name, const ConsumerOptions& options) {
   if (valid.ok()) valid = CheckLease(options.lease);
   VLOG_RETURN_IF_ERROR(valid);
   if (options.batch == 0 || options.batch > kMostBatch) {
-    return absl::InvalidArgumentError("a batch must have 1 to 1,000,000 records");
+    return absl::InvalidArgumentError(
+        "a batch must have 1 to 1,000,000 records; correct the consumer's option 'batch'");
   }
   if (options.to == name.source || options.to == DeadLetterLogOf(name) ||
       virtuallog::ParseConsumerLog(options.to)) {
@@ -141,9 +142,10 @@ Task<StatusOr<SharedLog*>> OpenOrCreate(LogStore& store, SharedLog* source,
     }
     if (last->state) co_return co_await store.OpenLog(StateLogOf(name), /*create=*/false);
     if (last->tail > Lsn()) {
-      co_return absl::FailedPreconditionError("the log '" + StateLogOf(name) +
-                                              "' holds other records, or was trimmed; delete it or "
-                                              "choose another name for the consumer");
+      co_return absl::FailedPreconditionError(
+          "the log '" + StateLogOf(name) +
+          "' holds other records, or was trimmed; delete it or "
+          "choose another name for the consumer, which needs that log for its cursor");
     }
     StatusOr<Lsn> cursor = co_await ResolveCursor(source, options.from);
     VLOG_CO_RETURN_IF_ERROR(cursor);

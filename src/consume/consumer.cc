@@ -76,7 +76,9 @@ class LogConsumer final : public Consumer {
     auto end = absl::MakeCleanup([this] { End(); });
     if (gate_->refused && gate_->started == 0) {
       Return();
-      co_return absl::AbortedError("no record was started, so none is acknowledged");
+      co_return absl::AbortedError(
+          "the delivery was withdrawn before the handler ran: no record was started, so none is "
+          "acknowledged");
     }
     size_t count = EndDelivery();
     if (gate_->refused) count = std::min(count, gate_->started.load());

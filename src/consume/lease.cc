@@ -19,7 +19,10 @@ constexpr Duration kReleaseTimeout = std::chrono::seconds(2);
 constexpr uint64_t kTrimEveryRecords = 1024;
 constexpr size_t kTrimEveryBytes = size_t{16} << 20;
 
-Status Lost() { return absl::AbortedError("the lease was lost"); }
+Status Lost() {
+  return absl::AbortedError(
+      "the lease was lost: it could not be renewed, or another process took it");
+}
 Status LeaseClosed() { return absl::CancelledError("the lease is closed"); }
 
 }  // namespace
@@ -93,7 +96,8 @@ Task<Status> Lease::TryAcquire(Instant deadline) {
   if (closing_) co_return LeaseClosed();
   if (!last->state && last->tail > Lsn()) {
     co_return absl::FailedPreconditionError(
-        "the log '" + log_.name() + "' holds other records, or was trimmed; delete it first");
+        "the log '" + log_.name() +
+        "' holds other records, or was trimmed; delete it first to use it for a lease");
   }
   Instant now = scheduler().Now();
   if (std::exchange(tail_, last->tail) != last->tail || !tail_since_) tail_since_ = now;

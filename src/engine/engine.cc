@@ -76,9 +76,9 @@ Status CheckSize(const Transaction& transaction) {
   for (const Check& check : transaction.checks) bytes += check.key.size();
   for (const Put& put : transaction.puts) bytes += put.key.size() + put.value.size();
   if (operations <= kMostOperations && bytes <= kMostTransactionBytes) return absl::OkStatus();
-  return absl::InvalidArgumentError(absl::StrCat("a transaction of ", operations,
-                                                 " operations and ", bytes,
-                                                 " bytes is too large for an engine"));
+  return absl::InvalidArgumentError(
+      absl::StrCat("a transaction of ", operations, " operations and ", bytes,
+                   " bytes is too large for an engine (etcd or ZooKeeper)"));
 }
 
 Task<Status> DeleteAll(Engine* engine, std::vector<std::string> keys) {

@@ -24,7 +24,8 @@ Task<Status> KeyWatch::Wait(uint64_t seen, Instant deadline) {
   if (hints_ == seen) waited = co_await hinted_.Wait(until);
   if (absl::IsCancelled(waited)) co_return waited;
   if (scheduler_.Now() >= deadline)
-    co_return absl::DeadlineExceededError("timed out waiting for a change in the engine");
+    co_return absl::DeadlineExceededError(
+        "timed out waiting for a change in the engine (etcd or ZooKeeper)");
   co_return absl::OkStatus();
 }
 

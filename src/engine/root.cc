@@ -31,7 +31,8 @@ StatusOr<Root> DecodeRoot(const Entry& entry) {
   Decoder in(entry.value);
   bool ours = in.Raw(kRootMagic.size()) == kRootMagic;
   if (ours && in.Fixed<uint32_t>() > kRootFormat) {
-    return absl::InvalidArgumentError("a newer version wrote this prefix; upgrade this program");
+    return absl::InvalidArgumentError(
+        "a newer version wrote this prefix of etcd or ZooKeeper; upgrade this program");
   }
   Root root;
   root.version = entry.version;
@@ -43,7 +44,8 @@ StatusOr<Root> DecodeRoot(const Entry& entry) {
     root.seeds[node] = in.String();
   }
   if (ours && in.done()) return root;
-  return absl::InvalidArgumentError("another program uses this prefix; choose another one");
+  return absl::InvalidArgumentError(
+      "another program uses this prefix; choose another one in the etcd or ZooKeeper URL");
 }
 
 Task<StatusOr<Entry>> GetRoot(Engine* engine) {
@@ -62,7 +64,8 @@ Task<StatusOr<EngineId>> Initialize(Engine* engine, env::Env* env) {
   for (int attempt = 0; attempt < kRootAttempts; ++attempt) {
     StatusOr<Root> found = co_await ReadRoot(engine);
     if (found.ok() && found->id == root.id) co_return root.id;
-    if (found.ok()) co_return absl::AlreadyExistsError("this prefix is initialized already");
+    if (found.ok())
+      co_return absl::AlreadyExistsError("this prefix is initialized already in etcd or ZooKeeper");
     if (!absl::IsNotFound(found.status())) co_return found.status();
     created = co_await engine->Commit(RootWrite(root));
     if (created.ok()) co_return root.id;
@@ -80,7 +83,9 @@ Task<StatusOr<Root>> ReadRoot(Engine* engine) {
 StatusOr<Root> CheckRoot(const Entry& entry, EngineId id) {
   StatusOr<Root> root = DecodeRoot(entry);
   if (root.ok() && root->id == id) return root;
-  return absl::DataLossError("the engine's prefix was deleted or initialized again");
+  return absl::DataLossError(
+      "the engine's prefix was deleted or initialized again in etcd or ZooKeeper since this "
+      "process connected");
 }
 
 Task<Status> ChangeRoot(Engine* engine, EngineId id, std::function<Status(Root&)> change) {

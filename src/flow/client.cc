@@ -52,7 +52,8 @@ Task<StatusOr<bool>> Client::Start(StartRun start, Instant deadline) {
   valid.Update(CheckName("the ID of a run", start.id));
   valid.Update(CheckValue("the input", start.input));
   if (start.keep < std::chrono::seconds(1)) {
-    valid.Update(absl::InvalidArgumentError("'keep' must be at least one second"));
+    valid.Update(absl::InvalidArgumentError(
+        "'keep' must be at least one second; it is how long a finished workflow run is retained"));
   }
   VLOG_CO_RETURN_IF_ERROR(valid);
   start.nonce = log_.env().RandomId();

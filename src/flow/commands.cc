@@ -43,7 +43,10 @@ std::string EncodeResult(const StatusOr<std::string>& result) {
 }
 
 StatusOr<std::string> DecodeResult(std::string_view bytes) {
-  if (bytes.empty()) return absl::AbortedError("an operator has skipped the command");
+  if (bytes.empty())
+    return absl::AbortedError(
+        "an operator has skipped the command with 'vlog smr skip', so it had no effect on the "
+        "workflows");
   std::string text(bytes.substr(1));
   if (bytes[0] == 0) return text;
   return Status(static_cast<absl::StatusCode>(bytes[0]), text);

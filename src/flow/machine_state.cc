@@ -211,7 +211,9 @@ Status Machine::CheckInvariants() const {
   for (const auto& [id, worker] : workers_) {
     leased -= worker.runs.size();
     if (worker.runs.size() < worker.last.slots && OldestReady(worker) != nullptr) {
-      return absl::InternalError("W3 a run is ready while a worker has a free slot");
+      return absl::InternalError(
+          "W3 a run is ready while a worker has a free slot, so the workflow scheduler missed an "
+          "assignment");
     }
   }
   bool agree = ready == 0 && leased == 0 && timed == timers_.size() && bytes == bytes_;

@@ -242,7 +242,9 @@ Task<Status> Keeper::Evict(bool all) {
     StatusOr<Archiver*> archiver = context_.archiver();
     VLOG_CO_RETURN_IF_ERROR(archiver);
     StatusOr<Lsn> intact = co_await (*archiver)->CheckRecords(log_.get(), to);
-    if (!intact.ok()) co_return Annotate(intact.status(), "the records stay on the nodes");
+    if (!intact.ok())
+      co_return Annotate(intact.status(),
+                         "the archive could not be verified, so the records stay on the nodes");
     SharedLog::KeepingChange change = [&](const Chain&, Keeping& keeping) {
       if (!keeping.archive || keeping.archive->table != known.archive->table)
         return absl::OkStatus();

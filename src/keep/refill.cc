@@ -108,8 +108,9 @@ Task<Status> Refill::ReadBack() {
   VLOG_CO_RETURN_IF_ERROR(item);
   if (!item->gap) {
     if (absl::IsUnavailable(read.status())) co_return read.status();
-    co_return absl::AbortedError(
-        absl::StrCat("the copy lacks the record at LSN ", checked_.value()));
+    co_return absl::AbortedError(absl::StrCat(
+        "copying from the archive to the nodes failed: the copy lacks the record at LSN ",
+        checked_.value()));
   }
   Lsn end = std::min(item->gap->end, order_.end);
   if (item->gap->why == virtuallog::Gap::Why::kDataLoss)

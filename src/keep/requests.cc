@@ -50,10 +50,10 @@ Status ChangeArchive(const KeepRequest& request, const Chain& chain, Keeping& ke
     keeping.archive->due = std::max(keeping.archive->due.value_or(tail), tail);
     keeping.fault = {};
   } else if (keeping.floor < keeping.evicted && !request.force) {
-    return absl::InvalidArgumentError(
-        absl::StrCat("the records [", keeping.floor.value(), ", ", keeping.evicted.value(),
-                     ") are only in the store, and the log would lose them; --recall copies them "
-                     "back, and --discard trims them"));
+    return absl::InvalidArgumentError(absl::StrCat(
+        "the records [", keeping.floor.value(), ", ", keeping.evicted.value(),
+        ") are only in the object store, and the log would lose them; --recall copies them "
+        "back, and --discard trims them"));
   } else {
     keeping.floor = keeping.evicted = std::max(keeping.floor, keeping.evicted);
     keeping.archive.reset();
@@ -176,9 +176,9 @@ Task<Status> Keepers::SetArchive(Log log, KeepRequest request) {
   SharedLog::KeepingChange change = [&request](const Chain&, Keeping& keeping) {
     if (!keeping.archive) return NotArchived(request.log);
     if (keeping.archive->options.store != request.archive.store) {
-      return absl::InvalidArgumentError("the log '" + request.log + "' is archived in the store '" +
-                                        keeping.archive->options.store +
-                                        "', and a log can have only one archive");
+      return absl::InvalidArgumentError(
+          "the log '" + request.log + "' is archived in the object store '" +
+          keeping.archive->options.store + "', and a log can have only one archive");
     }
     keeping.archive->options = request.archive;
     if (keeping.byte_limit() == 0) keeping.sizes = {};
@@ -237,7 +237,8 @@ Task<Status> Keepers::CheckUnused(KeepRequest request) {
   VLOG_CO_RETURN_IF_ERROR(read);
   const virtuallog::Archive* archive = (*log)->known_chain()->archive();
   if (archive == nullptr || archive->table != request.table) co_return absl::OkStatus();
-  co_return absl::InvalidArgumentError("the log '" + name + "' uses the table " + request.table +
+  co_return absl::InvalidArgumentError("the log '" + name + "' uses the archive table " +
+                                       request.table +
                                        "; delete the log or turn its archive off first");
 }
 

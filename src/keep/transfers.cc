@@ -268,7 +268,9 @@ Task<Status> Keepers::PlanRecall(Transfer* transfer) {
   Status done = co_await CheckNodes(request);
   Keeping kept;
   SharedLog::KeepingChange hold = [&kept](const Chain&, Keeping& keeping) {
-    if (!keeping.archive) return absl::AbortedError("the archive was turned off during the recall");
+    if (!keeping.archive)
+      return absl::AbortedError(
+          "the archive was turned off during the recall of its records to the nodes");
     keeping.archive->options.local_for = virtuallog::kForever;
     keeping.archive->options.local_bytes = 0;
     if (keeping.byte_limit() == 0) keeping.sizes = {};
@@ -290,7 +292,7 @@ Task<Status> Keepers::PlanRecall(Transfer* transfer) {
   transfer->end = chain->EndOf(transfer->first.index).value_or(transfer->first.base);
   if (transfer->end < kept.evicted || transfer->end <= kept.floor)
     co_return absl::AbortedError(
-        "the log was trimmed or reconfigured during the recall; try again");
+        "the log was trimmed or reconfigured during the recall of its archived records; try again");
   Refill::Order order{log.name(),
                       {transfer->first.index, kept.floor},
                       transfer->end,

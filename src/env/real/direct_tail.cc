@@ -40,7 +40,8 @@ StatusOr<std::shared_ptr<DirectTail>> DirectTail::Open(const std::string& path, 
   VLOG_RETURN_IF_ERROR(facts);
   struct flock mark = WriterMark(F_WRLCK);
   if (facts->id != id || ::fcntl(fd, F_OFD_SETLK, &mark) != 0) {
-    return absl::UnimplementedError(path + " was replaced, or cannot be locked");
+    return absl::UnimplementedError(
+        path + " was replaced, or cannot be locked for direct (O_DIRECT) writes");
   }
   return tail;
 }
