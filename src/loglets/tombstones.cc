@@ -91,7 +91,8 @@ Task<Status> Leaving::Vacate(LogletId id, std::vector<std::string> keys, std::fu
                              Task<Status> release) {
   if (scheduler_ == nullptr) {
     co_return absl::InvalidArgumentError(
-        "cannot vacate a replica: construct Leaving with a scheduler and a name for its markers");
+        "cannot delete a surplus replica: the loglet type's host must construct its "
+        "loglets::Leaving with a scheduler and a name for its deletion markers");
   }
   if (!HasAny(keys) || !ids_.insert(id).second) co_return absl::OkStatus();
   Status done = co_await std::move(release);

@@ -154,7 +154,9 @@ class MemberHome final : public blocking::StoreHome {
     for (const server::PeerConfig& peer : config_.peers) {
       seeds.push_back(*env::Address::Parse(peer.address));
     }
-    if (seeds.empty()) co_return absl::UnavailableError("there are no other nodes");
+    if (seeds.empty())
+      co_return absl::UnavailableError(
+          "there are no other nodes in 'peers' to ask for the cluster's members");
     server::NodeClient nodes(*env_, std::move(seeds));
     co_return co_await nodes.FindMembers(env_->scheduler().Now() + kAskPeers);
   }

@@ -46,7 +46,7 @@ class LocalState : public std::enable_shared_from_this<LocalState> {
   void Start(Call call, CallDone done) {
     Status admitted = calls_->Admit(call, limits_, 0);
     if (admitted.ok() && env_.scheduler().stopping())
-      admitted = absl::CancelledError("shutting down");
+      admitted = absl::CancelledError("the process is shutting down");
     if (admitted.ok()) admitted = CheckMeant(call);
     if (!admitted.ok()) {
       env_.scheduler().Post(

@@ -107,12 +107,12 @@ void RemoteChannel::State::Start(Call call, CallDone done) {
   if (call.skips_backoff && !RefusedByCertificate()) retry_at_ = Instant();
   Status admitted = calls_->Admit(call, options_.limits, session_ ? session_->unsent() : 0);
   if (admitted.ok() && (shut_ || env_.scheduler().stopping())) {
-    admitted = absl::CancelledError("shutting down");
+    admitted = absl::CancelledError("the process is shutting down");
   } else if (admitted.ok() && session_ != nullptr) {
     admitted = CheckMeant(call);
     if (overdue_ >= options_.limits.max_overdue_calls)
-      admitted = NotSent(
-          env::DisconnectError(Disconnect::kSilent, "the peer has too many overdue requests"));
+      admitted = NotSent(env::DisconnectError(
+          Disconnect::kSilent, "the peer has too many overdue requests that it has not answered"));
   } else if (admitted.ok() && !MayConnect()) {
     admitted = NotSent(last_error_);
   }

@@ -52,8 +52,9 @@ void ServerBudget::EndSlowest(bool client) {
 bool ServerBudget::EndSecondary(const NameUse* name) {
   for (auto& [number, link] : links) {
     if (!link->IsSecondaryOf(name)) continue;
-    link->End(absl::UnavailableError(
-        "connection limit reached: this secondary connection was closed to admit another client"));
+    link->End(
+        absl::UnavailableError("connection limit reached: this secondary connection of the client "
+                               "was closed to admit another client"));
     return true;
   }
   return false;

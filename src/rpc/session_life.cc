@@ -288,7 +288,9 @@ Status Session::CheckProtection() const {
   bool nodes = self_.node != NodeId() && peer_->node != NodeId();
   if (nodes && own != shown_ && shown_ != nullptr && own != nullptr && !own->keys.empty() &&
       !shown_->keys.empty() && own->keys.back() != shown_->keys.back()) {
-    return absl::UnavailableError("this node now has a certificate from another CA");
+    return absl::UnavailableError(
+        "this node now has a certificate from another CA, so its connections to other nodes must "
+        "be reopened");
   }
   // The network knows the grace of nodes; clients have none.
   bool ends = options_.server && proven->kind != env::PeerKind::kNode;

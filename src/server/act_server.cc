@@ -204,7 +204,8 @@ Task<StatusOr<ActReply>> ActServer::Help(rpc::Request request, ActRequest act) {
   // Who only reads does not end a segment; but where a swap was left half done, it is finished.
   bool reads = !may.ok() && request.Check(Right::kRead, act.log).ok();
   if (!may.ok() && !reads) co_return may;
-  if (!act.segment) co_return absl::InvalidArgumentError("the recovery request names no segment");
+  if (!act.segment)
+    co_return absl::InvalidArgumentError("the recovery request names no segment to replace");
   auto log = co_await logs_->Open(act.log, act.born);
   VLOG_CO_RETURN_IF_ERROR(log);
   ActReply reply;
@@ -227,11 +228,14 @@ Task<StatusOr<ActReply>> ActServer::Claim(rpc::Request request, ActRequest act) 
   if (may.ok()) may = request.Check(Right::kOwn, act.log);
   VLOG_CO_RETURN_IF_ERROR(may);
   if (!act.segment || act.claim == 0)
-    co_return absl::InvalidArgumentError("the ledger claim lacks a segment or a claim ID");
+    co_return absl::InvalidArgumentError(
+        "the writer's request to own a ledger lacks the segment or the request's ID");
   // To an owner, stores that are held back would look like failed log servers.
   if (request.peer != nullptr && request.peer->certificate != nullptr &&
       RatesOf(*request.peer->certificate).append > 0) {
-    co_return absl::PermissionDeniedError("a client with an append limit cannot own a ledger");
+    co_return absl::PermissionDeniedError(
+        "a client with an append limit cannot own a ledger, because throttling would look like "
+        "failed log servers");
   }
   auto log = co_await logs_->Open(act.log, act.born);
   VLOG_CO_RETURN_IF_ERROR(log);
@@ -338,7 +342,8 @@ Task<StatusOr<ActReply>> ActServer::Delete(std::string who, ActRequest act) {
 }
 
 Task<StatusOr<ActReply>> ActServer::Rehome(std::string who, ActRequest act) {
-  if (!act.segment) co_return absl::InvalidArgumentError("the rehome request names no segment");
+  if (!act.segment)
+    co_return absl::InvalidArgumentError("the re-replication request names no segment");
   auto log = co_await logs_->Open(act.log, act.born);
   VLOG_CO_RETURN_IF_ERROR(log);
   virtuallog::RehomeOrder order{*act.segment, std::move(act.reason), std::move(who)};

@@ -43,7 +43,9 @@ std::string MaxMemoryRefusal(Session& session, std::optional<uint64_t> bytes) {
     return failed + "the server is still loading the dataset";
   if (*bytes == data.max_memory()) return "";
   if (!session.may_answer_later()) return failed + "it cannot change inside a transaction";
-  if (data.rules() < kRulesWithBudgets) return failed + "start one server with --upgrade first";
+  if (data.rules() < kRulesWithBudgets)
+    return failed +
+           "this database has not enabled the feature yet; start one server with --upgrade first";
   return "";
 }
 

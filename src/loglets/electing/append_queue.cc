@@ -157,8 +157,9 @@ AppendQueue::Next AppendQueue::Judge(const Sent& sent, uint64_t number,
       --pending->open_attempts;
       if (sent.epoch != epoch_) return Next::kGoOn;  // it is being sent again
       if (outbox_->FollowsUnanswered(number)) return Next::kAgainLater;
-      AppendOutbox::Refuse(*pending,
-                           absl::InvalidArgumentError("out of order; this batch was not stored"));
+      AppendOutbox::Refuse(
+          *pending, absl::InvalidArgumentError(
+                        "the writer's batches arrived out of order; this batch was not stored"));
       return Next::kGoOn;
     default:
       --pending->open_attempts;

@@ -100,7 +100,9 @@ StatusOr<AppliedHistory> AppliedHistory::Decode(Decoder& in) {
     history.points_.push_back({index, std::make_shared<AppliedState>(*std::move(state))});
   }
   bool valid = in.ok() && !history.points_.empty();
-  if (!valid) return absl::DataLossError("malformed history of a replicated log");
+  if (!valid)
+    return absl::DataLossError(
+        "a Raft or Paxos replica holds a malformed history of its applied state");
   return history;
 }
 

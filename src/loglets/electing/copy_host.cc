@@ -165,8 +165,8 @@ void CopyHost::Fill(ReplicaRequest request, rpc::Responder respond) {
   for (const Batch& batch : request.batches) end += batch.header.count;
   bool fits = request.begin <= request.from && end <= request.to;
   if (!fits)
-    return respond(
-        absl::InvalidArgumentError("the copied batches are outside the segment's offset range"));
+    return respond(absl::InvalidArgumentError(
+        "cannot re-replicate: the copied batches are outside the segment's offset range"));
   context_->tasks.Spawn(RunFill(shared_from_this(), std::move(request), std::move(respond)));
 }
 

@@ -162,8 +162,9 @@ Task<StatusOr<ReplicaReply>> LeaderSearch::AskLeader(std::shared_ptr<LeaderSearc
       self->Failed(member, reply->word.leader);
       continue;
     }
-    if (code == Code::kMalformed) co_return absl::InvalidArgumentError("malformed request");
-    why = absl::UnavailableError("the leader could not complete the request");
+    if (code == Code::kMalformed)
+      co_return absl::InvalidArgumentError("the replica reported a malformed request");
+    why = absl::UnavailableError("the loglet's leader could not complete the request");
     Status slept = co_await client->env.scheduler().Sleep(client->timing().min_backoff);
     VLOG_CO_RETURN_IF_ERROR(slept);
   }

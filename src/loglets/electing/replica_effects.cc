@@ -178,7 +178,7 @@ void HostedReplica::Send(ReplicaCore::Send send) {
 
 void HostedReplica::Sent(CallId call, StatusOr<rpc::Reply> reply) {
   if (ended() || context_->env.scheduler().stopping()) return;
-  StatusOr<PeerMessage> message = absl::UnknownError("the other replica did not reply");
+  StatusOr<PeerMessage> message = absl::UnknownError("another replica of the loglet did not reply");
   if (!reply.ok()) {
     message = reply.status();
   } else {
@@ -191,7 +191,7 @@ void HostedReplica::Sent(CallId call, StatusOr<rpc::Reply> reply) {
     } else if (decoded->word.code == Code::kGone || decoded->word.code == Code::kLost) {
       message = absl::NotFoundError("the replica was deleted or lost");
     } else {
-      message = absl::UnavailableError("the replica refused the request");
+      message = absl::UnavailableError("another replica refused the Raft or Paxos request");
     }
   }
   core_->OnReply(call, std::move(message), Clock());

@@ -38,7 +38,7 @@ uint64_t HostedReplica::StreamEnd() const {
 
 Task<void> HostedReplica::RunLoad(std::shared_ptr<HostedReplica> self, ReplicaCore::Load load) {
   StatusOr<std::vector<storage::Entry>> loaded =
-      absl::UnavailableError("the entries are not in the journal yet");
+      absl::UnavailableError("the Raft or Paxos entries to read are not in the journal yet");
   uint64_t to = std::min(load.to, self->StreamEnd());
   if (load.from < to) {
     StatusOr<storage::JournalRead> read =

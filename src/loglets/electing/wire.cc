@@ -52,7 +52,7 @@ Status TakeResults(const std::string& rows, std::vector<AppendResult>* results) 
   Decoder in(rows);
   for (size_t i = 0; i < count; ++i) {
     auto code = in.Fixed<uint8_t>();
-    if (code > kLastCode) return Malformed("unknown result code");
+    if (code > kLastCode) return Malformed("unknown result code in an append reply");
     results->push_back({static_cast<Code>(code), Offset(in.Fixed<uint64_t>())});
   }
   return absl::OkStatus();
@@ -98,8 +98,10 @@ StatusOr<ReplicaRequest> DecodeRequest(Verb verb, const std::string& header, Byt
   if (!in.ParseFromString(header)) return Malformed("cannot parse the header");
   StatusOr<LogletId> loglet = on_nodes::Get(in.loglet());
   VLOG_RETURN_IF_ERROR(loglet);
-  if (in.params().size() > kMaxParamsBytes) return Malformed("the parameters are too large");
-  if (in.proposal().size() > kMaxProposalBytes) return Malformed("the seal proposal is too large");
+  if (in.params().size() > kMaxParamsBytes)
+    return Malformed("the loglet's parameters are too large");
+  if (in.proposal().size() > kMaxProposalBytes)
+    return Malformed("the next segment proposed with the seal is too large");
   ReplicaRequest request;
   request.loglet = *std::move(loglet);
   request.disk = DiskId(in.disk());

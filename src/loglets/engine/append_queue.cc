@@ -215,7 +215,8 @@ StatusOr<Offset> AppendQueue::Judge(const SlotBatch& each, Plan* plan) const {
   bool taken = verdict.judgement == Judgement::kDuplicate;
   if (taken && !view_->sealed()) return verdict.offset;
   if (taken || verdict.judgement == Judgement::kTooOld) {
-    return absl::UnknownError("may be stored: an earlier attempt may have succeeded");
+    return absl::UnknownError(
+        "may be stored: an earlier attempt may have succeeded in appending this batch");
   }
   if (view_->sealed()) return sealed;
   if (verdict.judgement == Judgement::kOutOfOrder)

@@ -92,10 +92,14 @@ void LocalLoglet::Append(Batch batch, AppendDone done) {
 Task<Status> LocalLoglet::Fill(std::vector<StoredBatch> batches) {
   if (gone_) co_return absl::AbortedError("the segment was deleted while it was being copied");
   if (in_flight_ > 0 || sealing_ > 0)
-    co_return absl::UnavailableError("the segment is already being copied");
+    co_return absl::UnavailableError(
+        "the segment is already being copied into this data directory");
   std::erase_if(batches, [this](const StoredBatch& each) { return each.first < tail_; });
   if (batches.empty()) co_return absl::OkStatus();
-  if (durable().sealed()) co_return absl::AbortedError("an earlier copy of the segment is corrupt");
+  if (durable().sealed())
+    co_return absl::AbortedError(
+        "the target segment is corrupt: an earlier attempt to copy it left it sealed but "
+        "incomplete");
   for (const StoredBatch& each : batches) {
     Status fits = CheckFits(each.batch);
     VLOG_CO_RETURN_IF_ERROR(fits);

@@ -78,7 +78,8 @@ class MemoryLoglet final : public Loglet {
     bool taken = verdict.judgement == Judgement::kDuplicate;
     if (taken && !sealed_) return verdict.offset;
     if (taken || verdict.judgement == Judgement::kTooOld) {
-      return absl::UnknownError("may be stored: an earlier attempt may have succeeded");
+      return absl::UnknownError(
+          "may be stored: an earlier attempt may have succeeded in appending this batch");
     }
     if (sealed_) return absl::FailedPreconditionError("the loglet is sealed");
     if (verdict.judgement == Judgement::kOutOfOrder) {

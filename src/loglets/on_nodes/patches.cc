@@ -112,7 +112,7 @@ Task<StatusOr<storage::StreamId>> Patches::PatchFor(LogletId id, Offset first) {
   }
   if (number > kLastPatch) {
     co_return absl::ResourceExhaustedError(
-        "this replica was repaired too many times; replace its disk");
+        "this replica was repaired too many times to store another repair; replace its disk");
   }
   storage::StreamId stream;
   auto create = [this, &stream, key = PatchStreamKey(number, id)](async::Completer<Status> done) {

@@ -115,7 +115,8 @@ Status GetExpected(std::string_view encoded, std::vector<Batch>* batches) {
   for (Batch& batch : *batches) {
     if (auto value = in.Fixed<uint64_t>(); value != 0) batch.expected = Offset(value - 1);
   }
-  return in.done() ? absl::OkStatus() : Malformed("invalid list of expected offsets");
+  return in.done() ? absl::OkStatus()
+                   : Malformed("invalid list of expected offsets for conditional appends");
 }
 
 Status VerifyBody(const Bytes& body, uint32_t crc) {

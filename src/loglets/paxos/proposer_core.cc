@@ -172,7 +172,8 @@ bool ProposerCore::AdmitPosition(Batch& batch, electing::Token token, Outcome ou
   } else if (queued_.size() < options_.max_queued) {
     queued_.push_back({token, std::move(batch), std::nullopt});
   } else {
-    Refuse(writer, token, absl::ResourceExhaustedError("too many conditional appends are waiting"));
+    Refuse(writer, token,
+           absl::ResourceExhaustedError("too many conditional appends are waiting at the leader"));
   }
   return false;
 }

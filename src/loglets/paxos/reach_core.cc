@@ -36,7 +36,8 @@ Status CheckCheckpoint(const std::optional<Checkpoint>& checkpoint, const Known&
   uint64_t end = checkpoint->applied.end().value();
   uint64_t ours = known.chosen.offset.value();
   if (end < ours)
-    return absl::InvalidArgumentError("a received checkpoint would discard committed records");
+    return absl::InvalidArgumentError(
+        "a checkpoint received from another Paxos replica would discard committed records");
   return IsBelievable(end, ours) ? absl::OkStatus() : Unreachable("offset", end, ours);
 }
 

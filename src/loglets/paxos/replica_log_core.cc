@@ -86,7 +86,8 @@ StatusOr<std::optional<Ticket>> ReplicaLog::Store(const SlotEntry& entry) {
       return newest.ticket == 0 ? std::nullopt : std::optional<Ticket>(newest.ticket);
     }
   }
-  if (refusing_) return absl::ResourceExhaustedError("the disk rejected an earlier write");
+  if (refusing_)
+    return absl::ResourceExhaustedError("the disk rejected an earlier write of this Paxos replica");
   promised_ = std::max(promised_, entry.ballot);
   Held& held = held_[entry.slot];
   held.versions.push_back({entry});

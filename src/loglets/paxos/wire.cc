@@ -64,7 +64,7 @@ bool GetCommand(Decoder& row, Command* command, uint32_t* size) {
 StatusOr<std::vector<SlotEntry>> GetEntries(const std::string& rows, BodyReader& bodies) {
   size_t count = rows.size() / kEntryBytes;
   if (rows.size() % kEntryBytes != 0 || count > kMaxEntries)
-    return Malformed("invalid size of the entry list");
+    return Malformed("invalid size of the Paxos entry list");
   std::vector<SlotEntry> entries;
   entries.reserve(count);
   for (size_t i = 0; i < count; ++i) {
@@ -74,8 +74,8 @@ StatusOr<std::vector<SlotEntry>> GetEntries(const std::string& rows, BodyReader&
     entry.ballot = consensus::GetBallot(row);
     bool follows = entries.empty() || entry.slot > entries.back().slot;
     if (!follows || entry.slot.value() >= kMaxCount)
-      return Malformed("slots out of order or out of range");
-    if (!Valid(entry.ballot)) return Malformed("invalid ballot in an entry");
+      return Malformed("Paxos slots out of order or out of range");
+    if (!Valid(entry.ballot)) return Malformed("invalid ballot in a Paxos entry");
     uint32_t size = 0;
     if (!GetCommand(row, &entry.command, &size)) return Malformed("invalid Paxos command");
     if (!bodies.Take(size, &entry.command.body)) return Malformed("truncated batch body");
@@ -98,15 +98,16 @@ void PutCheckpoint(const Checkpoint& checkpoint, pb::Checkpoint* out, BytesList*
 
 StatusOr<Checkpoint> GetCheckpoint(const pb::Checkpoint& in, BodyReader& bodies) {
   Bytes state;
-  if (!bodies.Take(in.applied_bytes(), &state)) return Malformed("truncated checkpoint");
+  if (!bodies.Take(in.applied_bytes(), &state))
+    return Malformed("truncated checkpoint of a Paxos replica");
   StatusOr<electing::AppliedState> applied = electing::AppliedState::Decode(state.view());
-  if (!applied.ok()) return Malformed("invalid checkpoint state");
+  if (!applied.ok()) return Malformed("invalid checkpoint state of a Paxos replica");
   Checkpoint checkpoint;
   checkpoint.slot = Slot(in.slot());
   checkpoint.promised = Get(in.promised());
   checkpoint.applied = *std::move(applied);
   bool valid = in.slot() > 0 && in.slot() < kMaxCount && Valid(checkpoint.promised);
-  if (!valid) return Malformed("invalid checkpoint");
+  if (!valid) return Malformed("invalid checkpoint of a Paxos replica");
   return checkpoint;
 }
 
@@ -128,12 +129,12 @@ StatusOr<Request> GetAccept(const pb::Request& in, BodyReader& bodies) {
   accept.ballot = Get(in.ballot());
   accept.rest = std::chrono::milliseconds(in.rest_ms());
   if (in.chosen_size() > static_cast<int>(kMaxBallotRuns))
-    return Malformed("too many ballot ranges");
+    return Malformed("too many Paxos ballot ranges");
   for (const pb::BallotRun& row : in.chosen()) {
     BallotRun run{Slot(row.from()), Slot(row.to()), Get(row.ballot())};
     bool valid = run.from < run.to && run.to.value() < kMaxCount && Valid(run.ballot) &&
                  run.ballot <= accept.ballot;
-    if (!valid) return Malformed("invalid ballot range");
+    if (!valid) return Malformed("invalid Paxos ballot range");
     accept.chosen.push_back(run);
   }
   StatusOr<std::vector<SlotEntry>> entries = GetEntries(in.rows(), bodies);
@@ -141,14 +142,14 @@ StatusOr<Request> GetAccept(const pb::Request& in, BodyReader& bodies) {
   accept.entries = *std::move(entries);
   for (const SlotEntry& entry : accept.entries) {
     if (entry.ballot > accept.ballot)
-      return Malformed("an entry has a higher ballot than its request");
+      return Malformed("a Paxos entry has a higher ballot than the request that carries it");
   }
   if (in.has_checkpoint()) {
     StatusOr<Checkpoint> checkpoint = GetCheckpoint(in.checkpoint(), bodies);
     VLOG_RETURN_IF_ERROR(checkpoint);
     accept.checkpoint = *std::move(checkpoint);
   }
-  if (!bodies.done()) return Malformed("extra bytes after the last body");
+  if (!bodies.done()) return Malformed("extra bytes after the last batch body of a Paxos message");
   return Request(std::move(accept));
 }
 
@@ -203,7 +204,7 @@ StatusOr<Reply> GetFetchReply(const pb::Reply& in, Standing standing,
     VLOG_RETURN_IF_ERROR(checkpoint);
     reply.checkpoint = *std::move(checkpoint);
   }
-  if (!bodies.done()) return Malformed("extra bytes after the last body");
+  if (!bodies.done()) return Malformed("extra bytes after the last batch body of a Paxos message");
   return Reply(std::move(reply));
 }
 
@@ -246,8 +247,8 @@ StatusOr<Request> DecodeRequest(const electing::PeerMessage& message) {
   if (!in.ParseFromString(message.header)) return Malformed("invalid Paxos request");
   bool ballot_valid = Valid(Get(in.ballot()));
   bool has_ballot = in.kind() == kPrepare || in.kind() == kAccept;
-  if (has_ballot && !ballot_valid) return Malformed("invalid ballot");
-  if (in.slot() >= kMaxCount) return Malformed("slot out of range");
+  if (has_ballot && !ballot_valid) return Malformed("invalid ballot in a Paxos request");
+  if (in.slot() >= kMaxCount) return Malformed("Paxos slot out of range");
   BodyReader bodies(message.bodies);
   switch (in.kind()) {
     case kProbe:
@@ -272,8 +273,9 @@ StatusOr<Reply> DecodeReply(const electing::PeerMessage& message) {
   BodyReader bodies(message.bodies);
   StatusOr<std::vector<SlotEntry>> entries = GetEntries(in.rows(), bodies);
   VLOG_RETURN_IF_ERROR(entries);
-  if (in.kind() != kFetch && !bodies.done()) return Malformed("extra bytes after the last body");
-  if (in.next() > kMaxCount) return Malformed("next slot out of range");
+  if (in.kind() != kFetch && !bodies.done())
+    return Malformed("extra bytes after the last batch body of a Paxos message");
+  if (in.next() > kMaxCount) return Malformed("next slot out of range in a Paxos reply");
   Ballot ballot = Get(in.ballot());
   switch (in.kind()) {
     case kProbe:

@@ -71,7 +71,9 @@ storage::Entry RaftState::MoveEntry(Index index, Term term, Bytes state) {
 }
 
 StatusOr<StoredEntry> RaftState::ToStored(const storage::Entry& entry) {
-  if (!RaftState::IsLogEntry(entry.type)) return absl::DataLossError("not an entry of a Raft log");
+  if (!RaftState::IsLogEntry(entry.type))
+    return absl::DataLossError(
+        "a Raft replica read a journal entry that is not an entry of a Raft log");
   Decoder in(entry.meta);
   StoredEntry stored;
   stored.index = Index(in.Fixed<uint64_t>());

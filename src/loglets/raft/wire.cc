@@ -34,11 +34,12 @@ StatusOr<LogEntry> GetEntry(Decoder& in, on_nodes::BodyReader& bodies) {
   entry.term = Term(in.Fixed<uint64_t>());
   if (type < static_cast<uint8_t>(EntryType::kNoOp) ||
       type > static_cast<uint8_t>(EntryType::kSeal)) {
-    return Malformed("unknown entry type");
+    return Malformed("unknown entry type in a Raft request");
   }
   entry.type = static_cast<EntryType>(type);
   if (entry.type == EntryType::kSeal) entry.proposal = std::string(in.String());
-  if (entry.proposal.size() > kMaxProposalBytes) return Malformed("the seal proposal is too large");
+  if (entry.proposal.size() > kMaxProposalBytes)
+    return Malformed("the next segment proposed with the seal is too large");
   if (entry.type == EntryType::kBatch) {
     StatusOr<Batch> batch = on_nodes::GetRow(in, bodies);
     VLOG_RETURN_IF_ERROR(batch);
@@ -62,10 +63,11 @@ StatusOr<AppendRequest> GetAppend(const pb::Append& in, const Bytes& payload) {
   on_nodes::BodyReader bodies(std::span(&payload, 1));
   Term last = request.prev_term;
   while (entries.remaining() > 0) {
-    if (request.entries.size() == kMaxEntries) return Malformed("too many entries");
+    if (request.entries.size() == kMaxEntries)
+      return Malformed("too many entries in a Raft request");
     StatusOr<LogEntry> entry = GetEntry(entries, bodies);
     VLOG_RETURN_IF_ERROR(entry);
-    if (!entries.ok()) return Malformed("truncated entry");
+    if (!entries.ok()) return Malformed("truncated entry in a Raft request");
     // Terms rise along a log and end in the leader's.
     if (entry->term < last || entry->term > request.term)
       return Malformed("Raft term out of range");

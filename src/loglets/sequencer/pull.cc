@@ -30,7 +30,7 @@ rpc::Payload Bodies(Bytes bytes) {
 }
 
 Status SessionEnded() {
-  return absl::UnavailableError("the follower's replication session has ended");
+  return absl::UnavailableError("the follower's replication session with the isr leader has ended");
 }
 
 }  // namespace
@@ -154,7 +154,8 @@ void Fetchers::Fetched(const std::shared_ptr<Session>& session, StatusOr<rpc::Re
   StatusOr<Pulled> pulled = DecodePulled(reply->header, std::move(reply->payload));
   bool known = pulled.ok() && (pulled->method == kStoreMethod || pulled->method == kSealMethod);
   if (!known || pulled->number <= session->started) {
-    return End(session, on_nodes::Malformed("invalid request fetched from the leader"));
+    return End(session,
+               on_nodes::Malformed("invalid request fetched from the leader of an isr loglet"));
   }
   uint64_t arrived = pulled->number;
   session->early[arrived] = *std::move(pulled);

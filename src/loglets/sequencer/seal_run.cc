@@ -63,7 +63,8 @@ void SealRun::Pump() {
 
 void SealRun::AskSequencer() {
   auto answered = [self = shared_from_this()](StatusOr<rpc::Reply> reply) {
-    StatusOr<HandOver> hand_over = absl::UnavailableError("the sequencer gave no answer");
+    StatusOr<HandOver> hand_over =
+        absl::UnavailableError("the sequencer gave no answer to the seal request");
     if (reply.ok()) {
       StatusOr<SequencerAnswer> answer = DecodeSequencerAnswer(reply->header);
       if (answer.ok()) hand_over = HandOver{answer->offset, std::move(answer->proposal)};

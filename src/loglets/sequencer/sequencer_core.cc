@@ -56,7 +56,8 @@ void SequencerCore::Take(Batch batch, AppendToken token, Instant now) {
 void SequencerCore::Contest(Offset expected, AppendToken token) {
   if (expected < log_.committed()) return Answer(token, OffsetTaken());
   if (contested_.size() >= options_.max_waiting_batches) {
-    return Answer(token, absl::ResourceExhaustedError("too many conditional appends are waiting"));
+    return Answer(token, absl::ResourceExhaustedError(
+                             "too many conditional appends are waiting at the leader"));
   }
   contested_.emplace(expected, token);
 }

@@ -187,7 +187,8 @@ void SequencerHost::Reach(rpc::Request in, rpc::Responder respond) {
   if (closing_) return respond(absl::UnavailableError("this node is stopping"));
   bool self = params->sequencer == Self(context_);
   if (!self)
-    return respond(absl::AbortedError("the requested sequencer is another node or incarnation"));
+    return respond(absl::AbortedError(
+        "the request is for a sequencer on another node, or in another incarnation of this node"));
   tasks_.Spawn(AnswerReach(*std::move(params), std::move(respond)));
 }
 

@@ -324,7 +324,10 @@ void ServedLoglet::Patch(RepairRequest request, rpc::Responder respond) {
     valid = valid && follows && batches[i].end() > batches[i].first &&
             ValidateBatch(batches[i].batch).ok();
   }
-  if (!valid) return respond(absl::InvalidArgumentError("invalid repair data for this replica"));
+  if (!valid)
+    return respond(
+        absl::InvalidArgumentError("invalid repair data for this replica: bad batches, wrong disk "
+                                   "ID, or the replica is not sealed"));
   context_->tasks.Spawn(AnswerPatch(shared_from_this(), std::move(request), std::move(respond)));
 }
 

@@ -18,7 +18,7 @@ Status FillOutcome(const StatusOr<ServerAnswer>& answer, Offset least) {
   if (code == ServerCode::kGone)
     return absl::AbortedError("the segment was deleted while it was being copied");
   if (code == ServerCode::kOk && answer->word.durable_tail >= least) return absl::OkStatus();
-  return absl::UnavailableError("the log server did not store the records");
+  return absl::UnavailableError("the log server did not store the records that were copied to it");
 }
 
 class ServerFiller final : public Filler {

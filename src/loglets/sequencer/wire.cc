@@ -55,7 +55,7 @@ StatusOr<Parsed> Parse(const std::string& header) {
   StatusOr<LogletId> loglet = on_nodes::Get(parsed.in.loglet());
   VLOG_RETURN_IF_ERROR(loglet);
   if (parsed.in.proposal().size() > kMaxProposalBytes)
-    return Malformed("the seal proposal is too large");
+    return Malformed("the next segment proposed with the seal is too large");
   if (Offset(parsed.in.known_tail()) > kHighestTail) return Malformed("tail out of range");
   parsed.loglet = *std::move(loglet);
   parsed.disk = DiskId(parsed.in.disk());
@@ -195,7 +195,8 @@ StatusOr<Addressed<TrimRequest>> DecodeTrim(const std::string& header) {
 StatusOr<Addressed<TimedTailRequest>> DecodeTail(const std::string& header) {
   StatusOr<Parsed> parsed = Parse(header);
   VLOG_RETURN_IF_ERROR(parsed);
-  if (parsed->in.wait_for() > kLastWaitFor) return Malformed("unknown wait condition");
+  if (parsed->in.wait_for() > kLastWaitFor)
+    return Malformed("unknown wait condition in a request for the tail");
   TimedTailRequest request;
   request.tail.disk = parsed->disk;
   request.tail.wait = static_cast<WaitFor>(parsed->in.wait_for());
@@ -276,7 +277,8 @@ StatusOr<ReadReply> DecodeReadReply(const std::string& header, const Bytes& payl
   reply.batches = *std::move(batches);
   reply.next = Offset(in.next());
   reply.word = GetWord(in);
-  if (reply.code == ReadCode::kBatches && reply.batches.empty()) return Malformed("no batches");
+  if (reply.code == ReadCode::kBatches && reply.batches.empty())
+    return Malformed("a successful read reply has no batches");
   return reply;
 }
 
@@ -304,7 +306,8 @@ namespace {
 StatusOr<SequencerRequest> GetRequest(pb::SequencerRequest* in) {
   StatusOr<LogletId> loglet = on_nodes::Get(in->loglet());
   VLOG_RETURN_IF_ERROR(loglet);
-  if (in->proposal().size() > kMaxProposalBytes) return Malformed("the seal proposal is too large");
+  if (in->proposal().size() > kMaxProposalBytes)
+    return Malformed("the next segment proposed with the seal is too large");
   SequencerRequest request;
   request.loglet = *std::move(loglet);
   request.params = std::move(*in->mutable_params());

@@ -264,7 +264,9 @@ class StripedKind final : public LogletKind {
       }
       VLOG_CO_RETURN_IF_ERROR(read);
       if (read->batches.empty())
-        co_return absl::UnavailableError("cannot read the batch pointers of the striped segment");
+        co_return absl::UnavailableError(
+            "cannot read the batch pointers of the striped segment, which order the batches of its "
+            "stripes");
       at = read->batches.back().end();
       for (const StoredBatch& stored : read->batches) {
         if (!striped::IsPointer(stored.batch)) continue;

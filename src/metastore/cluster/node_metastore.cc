@@ -91,7 +91,9 @@ class AttachedMetastore final : public RoutedMetastore {
       Decoder in(*found.moved_to);
       std::vector<Replica> acceptors = GetReplicas(in);
       if (!in.done() || !NormalizeAcceptors(&acceptors).ok()) {
-        co_return absl::DataLossError("the engine holds a malformed key moved/" + log);
+        co_return absl::DataLossError(
+            "cannot find the log's metastore voters: the engine holds a malformed key moved/" +
+            log);
       }
       last = {found.chain.version, NextValue(Bootstrap(acceptors), ProposalId(engine_.id().value()),
                                              std::move(found.chain.value))};
@@ -101,7 +103,8 @@ class AttachedMetastore final : public RoutedMetastore {
 
   Status CheckFree(const engine::Root& root) const {
     if (root.closed)
-      return absl::FailedPreconditionError("this engine prefix was permanently detached");
+      return absl::FailedPreconditionError(
+          "this engine prefix was permanently detached from its cluster by 'vlog engine detach'");
     if (root.cluster == ClusterId() || root.cluster == cluster_) return absl::OkStatus();
     return absl::FailedPreconditionError(
         absl::StrFormat("the engine is attached to another cluster, %016x", root.cluster.value()));
@@ -111,7 +114,7 @@ class AttachedMetastore final : public RoutedMetastore {
     StatusOr<engine::Root> root = co_await engine::ReadRoot(&engine_.engine());
     if (absl::IsNotFound(root.status()) || (root.ok() && root->id != id)) {
       co_return absl::FailedPreconditionError(
-          "the node's engine.url names another engine or prefix");
+          "the node's engine.url names another engine or prefix than the one in the request");
     }
     VLOG_CO_RETURN_IF_ERROR(root);
     StatusOr<std::shared_ptr<const Directory>> directory = co_await ReadSharedDirectory();
@@ -119,7 +122,7 @@ class AttachedMetastore final : public RoutedMetastore {
     // The directory is written first, so these are other nodes than the ones that were attached.
     if (root->cluster == cluster_ && !root->closed && (*directory)->engine != id) {
       co_return absl::FailedPreconditionError(
-          "the engine is attached to an earlier cluster with this ID");
+          "the engine is attached to an earlier cluster with this ID, not to these nodes");
     }
     co_return CheckFree(*root);
   }

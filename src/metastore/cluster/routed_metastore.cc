@@ -27,7 +27,7 @@ Task<T> RoutedMetastore::Route(bool writes, Task<T> (Metastore::*call)(std::stri
     // The next one has not heard that this wait was ended.
     bool waits = (std::is_same_v<Arguments, Instant> || ...);
     if (waits && EndsOf(log) != ends)
-      co_return absl::DeadlineExceededError("the wait for a chain update ended");
+      co_return absl::DeadlineExceededError("this process cancelled its wait for a chain update");
   }
   co_return home.status();
 }

@@ -15,7 +15,9 @@ std::string KeyOfLog(const std::string& log) {
 
 std::string MovedKey(const std::string& log) { return "moved/" + log; }
 
-Status OnNodes() { return Elsewhere("the logs have moved from the engine to the nodes"); }
+Status OnNodes() {
+  return Elsewhere("the logs have moved from the engine (etcd or ZooKeeper) to the nodes");
+}
 
 }  // namespace
 
@@ -178,7 +180,7 @@ Task<StatusOr<Versioned>> EngineMetastore::AwaitNewer(std::string log, Version k
     Status waited = co_await waiters->watch.Wait(hints, deadline);
     VLOG_CO_RETURN_IF_ERROR(waited);
   }
-  co_return absl::DeadlineExceededError("the wait for a chain update ended");
+  co_return absl::DeadlineExceededError("this process cancelled its wait for a chain update");
 }
 
 void EngineMetastore::EndWaits(const std::string& log) {

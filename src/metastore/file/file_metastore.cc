@@ -125,7 +125,8 @@ Task<StatusOr<Version>> FileMetastore::AwaitChange(std::string log, Version know
     if (current.ok() && current->version > known) co_return current->version;
     Instant now = env_.scheduler().Now();
     if (now >= deadline || ends_[log] != ends) {
-      co_return absl::DeadlineExceededError("the chain did not change during the wait");
+      co_return absl::DeadlineExceededError(
+          "the chain did not change during the wait for a new version");
     }
     Instant until = access_ == Access::kRead ? std::min(deadline, now + kPoll) : deadline;
     Status waited = co_await changed_.Wait(until);

@@ -29,7 +29,7 @@ Task<StatusOr<Version>> MemoryMetastore::AwaitChange(std::string log, Version kn
     auto it = registers_.find(log);
     if (it != registers_.end() && it->second.version > known) co_return it->second.version;
     if (ends_[log] != ends)
-      co_return absl::DeadlineExceededError("the wait for a chain update ended");
+      co_return absl::DeadlineExceededError("this process cancelled its wait for a chain update");
     Status waited = co_await changed_.Wait(deadline);
     VLOG_CO_RETURN_IF_ERROR(waited);
   }

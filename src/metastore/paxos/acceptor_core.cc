@@ -225,21 +225,22 @@ void AcceptorCore::CheckInvariants() const {
 
 Status Validate(const RegisterRequest& request) {
   if (request.log.empty() || request.log.size() > kMaxLogName || request.slot == Version()) {
-    return absl::InvalidArgumentError("the metastore request lacks a valid log name or slot");
+    return absl::InvalidArgumentError("the metastore request lacks a valid log name or Paxos slot");
   }
   if (!request.chosen.empty()) {
     StatusOr<RegisterValue> value = DecodeRegisterHead(request.chosen.view());
     VLOG_RETURN_IF_ERROR(value);
     if (value->proposal != request.previous) {
       return absl::InvalidArgumentError(
-          "malformed metastore request: its value belongs to another proposal");
+          "malformed metastore request: the chosen value that it carries belongs to another Paxos "
+          "proposal than the one it names");
     }
   }
   if (request.announce || request.paxos.kind == PaxosRequest::Kind::kQuery) {
     return absl::OkStatus();
   }
   if (request.paxos.ballot.none())
-    return absl::InvalidArgumentError("the metastore request has no ballot");
+    return absl::InvalidArgumentError("the metastore request has no Paxos ballot");
   if (request.paxos.kind == PaxosRequest::Kind::kPrepare) return absl::OkStatus();
   return DecodeRegisterHead(request.paxos.value.view()).status();
 }

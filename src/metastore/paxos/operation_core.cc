@@ -52,14 +52,15 @@ void OperationCore::Proceed() {
 void OperationCore::Settle() {
   Version own(want_.expected.value() + 1);
   Status lost =
-      absl::AbortedError(absl::StrCat("the metastore register is at version ",
+      absl::AbortedError(absl::StrCat("the chain or log catalog is at version ",
                                       known_.version.value(), ", not ", want_.expected.value()));
   // What was never proposed is not the one that won.
   if (!proposed_) return Finish(lost);
   std::optional<ProposalId> winner = ProposalAt(known_, own);
   if (!winner) {
-    return Finish(absl::UnknownError(
-        "metastore write outcome unknown: too many later writes have followed it"));
+    return Finish(
+        absl::UnknownError("metastore write outcome unknown: too many later writes have followed "
+                           "it to tell whether it was applied"));
   }
   // Chosen is chosen, whoever completed it; and an equal value of another writer is not this one.
   if (*winner == want_.id) return Finish(own);
@@ -98,8 +99,8 @@ Status OperationCore::CheckReach(const RegisterReply& reply) const {
   }
   uint64_t round = std::max(reply.paxos.promised.round, reply.paxos.accepted.round);
   if (round <= consensus::kHighest) return absl::OkStatus();
-  return absl::DataLossError(
-      absl::StrCat("a metastore voter has promised round ", round, ", which is implausibly high"));
+  return absl::DataLossError(absl::StrCat("a metastore voter has promised Paxos round ", round,
+                                          ", which is implausibly high"));
 }
 
 void OperationCore::Step(const Replica& from, const RegisterReply& reply) {
@@ -135,7 +136,7 @@ void OperationCore::OnQueryAnswer(const Replica& from, const PaxosReply& reply) 
       return;
     case QueryTally::Verdict::kNothing:
       if (goal_ == Goal::kRead) return Finish(known_.version);
-      return Finish(absl::AbortedError(absl::StrCat("the metastore register is at version ",
+      return Finish(absl::AbortedError(absl::StrCat("the chain or log catalog is at version ",
                                                     known_.version.value(), ", not ",
                                                     want_.expected.value())));
     case QueryTally::Verdict::kChosen: {
@@ -177,7 +178,7 @@ void OperationCore::OnPrepared() {
   // A read quorum promised and had accepted nothing: the slot was not decided until then.
   if (goal_ == Goal::kRead) return Finish(known_.version);
   Finish(
-      absl::AbortedError(absl::StrCat("the metastore register is at version ",
+      absl::AbortedError(absl::StrCat("the chain or log catalog is at version ",
                                       known_.version.value(), ", not ", want_.expected.value())));
 }
 

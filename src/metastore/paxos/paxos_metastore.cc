@@ -260,7 +260,8 @@ Task<StatusOr<Version>> PaxosMetastore::AwaitChange(std::string log, Version kno
     StatusOr<Chosen> now = co_await Locate(log, std::min(deadline, Patience()));
     if (now.ok() && now->version > known) co_return now->version;
     if (env_.scheduler().Now() >= deadline || EndsOf(log) != ends) {
-      co_return absl::DeadlineExceededError("the chain did not change during the wait");
+      co_return absl::DeadlineExceededError(
+          "the chain did not change during the wait for a new version");
     }
     std::string watched = log;
     Version above = known;

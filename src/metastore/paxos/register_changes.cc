@@ -183,7 +183,8 @@ Task<StatusOr<Version>> PaxosMetastore::ChangeAcceptors(std::string log,
   VLOG_CO_RETURN_IF_ERROR(current);
   if (current->version != expected || current->value.user == kPurgedValue)
     co_return absl::AbortedError(
-        "cannot change the voters: the metastore register was modified concurrently");
+        "cannot change the voters: the chain or log catalog that they store was modified "
+        "concurrently");
   fine = co_await CheckReachable(acceptors);
   VLOG_CO_RETURN_IF_ERROR(fine);
   WriteProposal proposal;
@@ -224,7 +225,8 @@ Task<Status> PaxosMetastore::SetEngine(EngineId engine) {
   Status changed = co_await ChangeDirectory(std::move(change), Patience());
   if (!*refused) co_return changed;
   co_return absl::FailedPreconditionError(
-      "this cluster has had logs of its own, or has another engine; attach a new cluster instead");
+      "cannot attach the engine: this cluster has had logs of its own, or has another engine; "
+      "attach a new cluster instead");
 }
 
 Task<Status> PaxosMetastore::ClearEngine(std::vector<std::string> logs) {
@@ -237,7 +239,8 @@ Task<Status> PaxosMetastore::ClearEngine(std::vector<std::string> logs) {
   Status changed = co_await ChangeDirectory(std::move(change), Patience());
   co_return *whole
       ? changed
-      : absl::UnavailableError("a log's chain has not yet moved from the engine to the nodes");
+      : absl::UnavailableError(
+            "a log's chain has not yet moved from the engine (etcd or ZooKeeper) to the nodes");
 }
 
 Task<Status> PaxosMetastore::Adopt(std::string log, std::optional<Chosen> last) {

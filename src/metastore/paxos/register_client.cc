@@ -67,7 +67,8 @@ StatusOr<Version> RunningOperation::Outcome() const {
                         ? "no majority of the metastore voters answered in time"
                         : "no majority of the metastore voters answered in time; last error: " +
                               Message(last_error_);
-  if (core_.may_be_written()) return absl::UnknownError("may have been written: " + why);
+  if (core_.may_be_written())
+    return absl::UnknownError("the metastore change may have been written: " + why);
   return absl::UnavailableError(why);
 }
 

@@ -48,7 +48,8 @@ StatusOr<RegisterValue> DecodeValue(std::string_view data, bool with_user) {
   auto format = in.Fixed<uint8_t>();
   if (in.ok() && format > kFormat) {
     return absl::InvalidArgumentError(
-        "the metastore register was written by a newer version; upgrade this program");
+        "a chain or the log catalog in the metastore was written by a newer version; upgrade this "
+        "program");
   }
   RegisterValue value;
   value.proposal = ProposalId(in.Fixed<uint64_t>());

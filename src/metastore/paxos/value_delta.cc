@@ -109,12 +109,14 @@ StatusOr<std::string> ApplyDelta(std::string_view before, std::string_view delta
     auto from = in.Fixed<uint64_t>();
     auto length = in.Fixed<uint64_t>();
     if (from > before.size() || length > before.size() - from || after.size() > kLongestValue) {
-      return absl::DataLossError("a metastore delta does not match its base value");
+      return absl::DataLossError(
+          "an incremental metastore update does not match the value that it is applied to");
     }
     after += before.substr(from, length);
   }
   if (!in.ok() || Crc32c(after) != crc)
-    return absl::DataLossError("a metastore delta does not match its base value");
+    return absl::DataLossError(
+        "an incremental metastore update does not match the value that it is applied to");
   return after;
 }
 
