@@ -101,8 +101,8 @@ Task<StatusOr<KeepReply>> ActServer::Probe(KeepRequest request) {
         KeepReplyOf(answer.ok() ? DecodeActReply(*answer) : answer.status());
     if (!reply.ok()) {
       co_return absl::UnavailableError(
-          absl::StrCat("every node must reach the same store, but node ", node.value(),
-                       " reports: ", Message(reply.status())));
+          absl::StrCat("every node must reach the same store (folder or S3 prefix), but node ",
+                       node.value(), " reports: ", Message(reply.status())));
     }
     names.insert(names.end(), reply->notes.begin(), reply->notes.end());
   }

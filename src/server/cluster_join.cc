@@ -194,7 +194,8 @@ Task<Status> ClusterJoin::AwaitRestore() {
     }
     if (missing.empty()) {
       log_.Warning(
-          "accepted this node's stale disk, because all voters started without the file 'peers'");
+          "accepted this node's stale disk, because all voters started without the file 'peers', "
+          "as after a restore of all nodes");
       co_return co_await lives_.Admit();
     }
     Tell(
@@ -358,8 +359,8 @@ std::string ClusterJoin::StrangersText() const {
 void ClusterJoin::Tell(const std::string& waiting, bool conflict) {
   if (waiting == waiting_for_) return;
   waiting_for_ = waiting;
-  log_.Log(conflict ? LogLevel::kError : LogLevel::kInfo, "has not joined its cluster yet",
-           {{"reason", waiting_for_}});
+  log_.Log(conflict ? LogLevel::kError : LogLevel::kInfo,
+           "this node has not joined its cluster yet", {{"reason", waiting_for_}});
 }
 
 }  // namespace vlog::server

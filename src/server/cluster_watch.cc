@@ -9,7 +9,8 @@ Task<StatusOr<std::vector<std::string>>> ListUnlessPurged(metastore::ClusterMeta
   auto directory = co_await store->ReadSharedDirectory();
   VLOG_CO_RETURN_IF_ERROR(directory);
   if ((*directory)->floor != Version())
-    co_return absl::FailedPreconditionError("deleted logs were purged from the log catalog");
+    co_return absl::FailedPreconditionError(
+        "cannot list every log that has existed: deleted logs were purged from the log catalog");
   co_return names;
 }
 

@@ -101,9 +101,9 @@ Task<void> EngineLink::Keep() {
     if (done.ok() && !stopping_) done = co_await Announce();
     if (stopping_ || std::exchange(told, done).code() == done.code()) continue;
     if (done.ok()) {
-      log_.Info("the engine is reachable again");
+      log_.Info("the engine (etcd or ZooKeeper) is reachable again");
     } else {
-      log_.Error("cannot use the engine", {{"reason", done}});
+      log_.Error("cannot use the engine (etcd or ZooKeeper)", {{"reason", done}});
     }
   }
 }

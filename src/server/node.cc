@@ -235,7 +235,7 @@ void Node::RegisterMethods() {
   dispatcher_.SetPayloadGate([this] {
     if (journal_->QueuedBytes() <= config_.limits.in_flight) return absl::OkStatus();
     return absl::UnavailableError(absl::StrCat("the disk of node ", identity().node.value(),
-                                               " has a backlog above limits.in_flight"));
+                                               " has a write backlog above limits.in_flight"));
   });
   auto tell_members = [this](const rpc::Request& request, rpc::Responder respond) {
     for (NodeId node : DecodeUnreachable(request.header)) load_->Complain(node);

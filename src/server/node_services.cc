@@ -80,7 +80,9 @@ Status Node::ApplySettings() {
   env::RealNetwork* network = env_.network().real();
   bool needs_tls = !config_.tls.mode.empty() && config_.tls.mode != "off";
   if (needs_tls && (config_.tls.dir.empty() || network == nullptr)) {
-    return absl::InvalidArgumentError("tls.mode needs tls.dir and a real network");
+    return absl::InvalidArgumentError(
+        "tls.mode needs tls.dir and a real network: set tls.dir to the certificate directory "
+        "(simulations have no TLS)");
   }
   if (network == nullptr) return absl::OkStatus();
   std::vector<std::string> warnings;

@@ -162,7 +162,8 @@ Task<void> Scrubber::EndPass() {
   Instant deadline = Now() + kCheckpointPatience;
   while (journal_.rewrites_checkpoints() && !stopping_ && status_.problem.empty()) {
     Status slept = co_await env_.scheduler().Sleep(kScrubTick / 50);
-    if (!slept.ok() || Now() >= deadline) status_.problem = "cannot write new journal checkpoints";
+    if (!slept.ok() || Now() >= deadline)
+      status_.problem = "the scrubber cannot write new journal checkpoints";
   }
   Review();
   record_.finished = record_.begun;

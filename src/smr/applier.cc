@@ -9,7 +9,9 @@ namespace vlog::smr {
 
 StatusOr<std::string> Applied::TakeAnswer() {
   if (!incomplete) return std::move(result).value_or(std::string());
-  return absl::ResourceExhaustedError("a part of the command did not reach the log in time");
+  return absl::ResourceExhaustedError(
+      "a large command was split into records and not applied: a part of the command did not reach "
+      "the log in time");
 }
 
 StatusOr<Applied> Applier::Apply(std::string_view record) {

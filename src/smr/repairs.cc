@@ -206,8 +206,9 @@ Task<Status> AcceptLoss(virtuallog::SharedLog& log, LostRange range) {
   StatusOr<Lsn> tail = co_await log.CheckTail();
   VLOG_CO_RETURN_IF_ERROR(tail);
   if (range.from >= range.to || range.to > *tail) {
-    co_return absl::InvalidArgumentError(
-        absl::StrCat("FROM must be below TO, and TO at most the tail, which is ", tail->value()));
+    co_return absl::InvalidArgumentError(absl::StrCat(
+        "invalid range of lost entries: FROM must be below TO, and TO at most the tail, which is ",
+        tail->value()));
   }
   std::optional<Lsn> there;
   Visit note = [&there](Lsn at, std::string_view) {

@@ -55,7 +55,8 @@ void Replica::Impl::AppendProposal(RecordKind kind, std::string_view body, Done 
 // Nobody applies it here, so nobody knows what it did.
 Status Replica::Impl::Covered() {
   return absl::UnknownError(
-      "result unknown: the command is in the log, but this replica loaded a later state instead of "
+      "result unknown: the command is in the log, but this replica loaded a later state from a "
+      "snapshot instead of "
       "applying it");
 }
 
@@ -276,7 +277,8 @@ Task<Status> Replica::RebaseClock() {
         co_await Impl::Ask(impl, RecordKind::kRebase, std::move(body), Instant::Max());
     VLOG_CO_RETURN_IF_ERROR(rebased);
   }
-  co_return absl::AbortedError("a replica keeps moving the log's clock ahead; stop it first");
+  co_return absl::AbortedError(
+      "a replica keeps moving the log's clock ahead; stop that replica first");
 }
 
 Task<void> Replica::FinishImage(Instant deadline) { return Impl::FinishImage(impl_, deadline); }

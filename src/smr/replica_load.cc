@@ -61,7 +61,8 @@ Task<StatusOr<bool>> Replica::Impl::LoadImage(Self self, Lsn tail, const Survey*
     const ClaimsCore::Claim* newest = found->claims.newest();
     if (newest == nullptr && self->must_load) {
       co_return absl::DataLossError(
-          "loading a snapshot into the store was interrupted, and the log no longer has one; "
+          "loading a snapshot into the state machine's store was interrupted, and the log no "
+          "longer has a snapshot; "
           "restart with an empty store");
     }
     if (newest == nullptr) co_return false;

@@ -7,7 +7,9 @@ namespace vlog::smr {
 namespace {
 
 Status OfAnotherLog(const std::string& why) {
-  return absl::FailedPreconditionError("the store belongs to another log: " + why);
+  return absl::FailedPreconditionError(
+      "cannot resume the state machine from its stored state: the store belongs to another log: " +
+      why);
 }
 
 // The owner at the tail, by the newest image and the records since. Fills `survey`.
@@ -78,7 +80,7 @@ Task<Status> Replica::Impl::Prepare(Self self, Lsn tail) {
   // A store without a log ID has to stand before the first owner.
   bool knows_id = place.owner.log_id != 0 || (owner->log_id != 0 && owner->since < place.position);
   if (knows_id && place.owner.log_id != owner->log_id) {
-    co_return OfAnotherLog("their log IDs differ");
+    co_return OfAnotherLog("the stored and the actual log IDs differ");
   }
   Status owned = self->CheckOwner(*owner, newest);
   VLOG_CO_RETURN_IF_ERROR(owned);
@@ -99,8 +101,8 @@ Task<StatusOr<StorePlace>> Replica::Impl::Open(Self self, Lsn tail) {
   Lsn position = stored->place.position;
   if (position > tail) {
     co_return absl::FailedPreconditionError(
-        absl::StrCat("the store's applied position is ", position.value(), ", but the log ends at ",
-                     tail.value(), ": the store belongs to another log"));
+        absl::StrCat("the state machine's stored applied position is ", position.value(),
+                     ", but the log ends at ", tail.value(), ": the store belongs to another log"));
   }
   self->Publish(*stored);
   self->must_load = stored->loading;
@@ -120,8 +122,8 @@ Task<StatusOr<bool>> Replica::Impl::CheckOrigin(Self self, RecordId last) {
   VLOG_CO_RETURN_IF_ERROR(item);
   if (item->gap) co_return false;
   if (item->runs.front().first_id == last) co_return true;
-  co_return OfAnotherLog(
-      absl::StrCat("entry ", at.value(), " differs from the last entry that the store applied"));
+  co_return OfAnotherLog(absl::StrCat(
+      "entry ", at.value(), " differs from the last entry that the state machine applied"));
 }
 
 // If two machines start at once, the record at LSN 0 decides.

@@ -127,7 +127,8 @@ Task<Status> Replica::Impl::TrimToSafePoint(Self self) {
   bool trims = self->options.trim && (!self->passive || self->written);
   if (!trims || safe <= first->trim_point) co_return absl::OkStatus();
   if (first->foreign == true) {
-    co_return absl::FailedPreconditionError("the log begins with another application's records");
+    co_return absl::FailedPreconditionError(
+        "the log begins with another application's records, which a replica never trims");
   }
   StatusOr<Lsn> trimmed = co_await self->log.TrimToCursors(safe);
   co_return trimmed.status();

@@ -55,7 +55,9 @@ StatusOr<StorePlace> DecodeRows(const Rows& rows) {
     Decoder in(last->second);
     WriterId writer(in.Fixed<uint64_t>());
     stored.last = RecordId{writer, SeqNo(in.Fixed<uint64_t>())};
-    if (!in.done()) return absl::DataLossError("a row of replica metadata is corrupt");
+    if (!in.done())
+      return absl::DataLossError(
+          "a row of replica metadata is corrupt in the state machine's store");
   }
   auto loading = rows.find(kLoadingRow);
   stored.loading = loading != rows.end() && !loading->second.empty();
@@ -68,7 +70,9 @@ StatusOr<StorePlace> DecodeRows(const Rows& rows) {
     if (row.empty()) continue;
     if (key == kMismatchRow) stored.place.mismatch = Lsn(in.Fixed<uint64_t>());
     if (key.starts_with(HeldParts::kKeyPrefix)) valid = stored.place.parts.Restore(key, row);
-    if (!valid || !in.ok()) return absl::DataLossError("a row of replica metadata is corrupt");
+    if (!valid || !in.ok())
+      return absl::DataLossError(
+          "a row of replica metadata is corrupt in the state machine's store");
   }
   return stored;
 }

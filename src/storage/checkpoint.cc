@@ -86,8 +86,9 @@ Status RestoreStreams(const Checkpoint& checkpoint, uint64_t first_segment, Stre
     streams->Find(id)->places = std::move(places);
   }
   streams->set_next_id(std::max(streams->next_id(), checkpoint.next_stream));
-  return in.ok() ? absl::OkStatus()
-                 : absl::DataLossError("malformed stream states in a journal checkpoint");
+  return in.ok()
+             ? absl::OkStatus()
+             : absl::DataLossError("malformed loglet or metastore state in a journal checkpoint");
 }
 
 std::string EncodeCheckpoint(JournalId journal, const Checkpoint& checkpoint) {

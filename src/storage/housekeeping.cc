@@ -94,7 +94,8 @@ Task<void> Journal::MakeNextSegment() {
   if (there) {
     made = co_await env_.disk().SyncDirectory(contents_.files.directory());
   } else if (compactor_->reserve_in_use()) {
-    made = absl::ResourceExhaustedError("compaction is using the last free space");
+    made = absl::ResourceExhaustedError(
+        "cannot create a journal file: compaction is using the last free space");
   } else {
     made = co_await contents_.files.Make(next);
     if (made.ok()) contents_.segments.push_back(next);

@@ -27,7 +27,9 @@ void Unpin(std::span<Entry> entries, size_t buffer_bytes) {
   for (Entry& entry : entries) entry.payload = Bytes::CopyOf(entry.payload.view());
 }
 
-Status FileWasReplaced() { return absl::NotFoundError("the journal file was compacted"); }
+Status FileWasReplaced() {
+  return absl::NotFoundError("the journal file was compacted during the read");
+}
 
 }  // namespace
 

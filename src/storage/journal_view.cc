@@ -39,7 +39,8 @@ Task<StatusOr<std::unique_ptr<JournalView>>> JournalView::Open(env::Env& env, st
   contents.id = meta->id;
   StatusOr<std::vector<uint64_t>> segments = co_await contents.files.List(true);
   VLOG_CO_RETURN_IF_ERROR(segments);
-  if (segments->empty()) co_return absl::NotFoundError("the journal is empty");
+  if (segments->empty())
+    co_return absl::NotFoundError("the journal is empty: its directory has no journal files");
   contents.segments = *std::move(segments);
   StatusOr<Recovered> recovered = co_await Recover(&contents, meta->clean_end, true);
   VLOG_CO_RETURN_IF_ERROR(recovered);

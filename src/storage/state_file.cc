@@ -138,7 +138,8 @@ Task<StatusOr<StateFile::Copies>> StateFile::ReadCopies() {
   copies.first = DecodeSlot(data->view().substr(kHeaderBytes, slot_bytes_));
   copies.second = DecodeSlot(data->view().substr(kHeaderBytes + slot_bytes_, slot_bytes_));
   if (!copies.first && !copies.second) {
-    co_return absl::DataLossError(name_ + " is corrupt: neither copy is intact");
+    co_return absl::DataLossError(
+        name_ + " is corrupt: neither copy is intact (the file stores its value twice)");
   }
   co_return std::move(copies);
 }

@@ -66,7 +66,10 @@ Status StreamTable::CreateFrom(StreamId id, std::string_view names) {
   Decoder in(names);
   std::string kind(in.String());
   std::string key(in.String());
-  if (!in.done()) return absl::DataLossError("malformed stream creation entry in the journal");
+  if (!in.done())
+    return absl::DataLossError(
+        "malformed stream creation entry in the journal (the entry that starts a loglet's or the "
+        "metastore's data)");
   return Create(id, std::move(kind), std::move(key));
 }
 
@@ -105,9 +108,9 @@ Status StreamTable::Create(StreamId id, std::string kind, std::string key) {
   stream->key = std::move(key);
   stream->state = factory_(stream->kind);
   if (stream->state == nullptr) {
-    return absl::InvalidArgumentError("the journal holds a stream of unknown type '" +
-                                      stream->kind +
-                                      "'; was this directory written by a newer version?");
+    return absl::InvalidArgumentError(
+        "the journal holds loglet or metastore data of unknown type '" + stream->kind +
+        "'; was this directory written by a newer version?");
   }
   next_id_ = std::max(next_id_, StreamId(id.value() + 1));
   by_key_[stream->key] = id;

@@ -30,7 +30,7 @@ bool ChainRules::Observe(OpIndex op, const ChainView& observed) {
     if (known->second.chain == version.chain) return true;
     return Fail(
         violation::kTwoContents,
-        absl::StrCat("Version ", observed.version, " was seen with two different contents."),
+        absl::StrCat("Chain version ", observed.version, " was seen with two different contents."),
         known->second.op, op);
   }
   auto at = versions_.emplace(observed.version, std::move(version)).first;
@@ -50,8 +50,10 @@ bool ChainRules::CheckShape(OpIndex op, ChainView& chain) {
     const ChainSegment& next = chain.segments[i + 1];
     std::string where = absl::StrCat("Version ", chain.version, ", segment ", segment.index, ": ");
     if (next.index <= segment.index) {
-      return Fail(violation::kChainIndex, absl::StrCat(where, "index ", next.index, " follows."),
-                  op, kNoOp);
+      return Fail(
+          violation::kChainIndex,
+          absl::StrCat(where, "index ", next.index, " follows, but segment indices must increase."),
+          op, kNoOp);
     }
     if (!segment.end.has_value()) segment.end = next.base;
     if (*segment.end != next.base || next.base < segment.base) {
@@ -233,8 +235,8 @@ void ChainRules::Won(OpIndex op, uint64_t version, const std::string& proposal) 
   auto [winner, added] = winners_.try_emplace(version, Winner{op, proposal});
   if (added || winner->second.proposal == proposal) return;
   Fail(violation::kTwoWinners,
-       absl::StrCat("Version ", version, " was won by \"", winner->second.proposal, "\" and by \"",
-                    proposal, "\"."),
+       absl::StrCat("The write of chain version ", version, " was won by \"",
+                    winner->second.proposal, "\" and by \"", proposal, "\"."),
        winner->second.op, op);
 }
 

@@ -99,11 +99,11 @@ void LogChecker::ConditionalFailed(const PendingOp& pending, const Event& event)
   }
   if (!event.tail.has_value()) return;
   if (event.tail == pending.at) {
-    verdict_.Fail(
-        violation::kFalseConflict,
-        absl::StrCat(operations_.Describe(pending.index), " reported a conflict, but names ",
-                     "the tail that it expected, ", *event.tail, "."),
-        operations_.Lines({pending.index}));
+    verdict_.Fail(violation::kFalseConflict,
+                  absl::StrCat(operations_.Describe(pending.index),
+                               " reported a conflict, but names as the actual tail ",
+                               "the tail that it expected, ", *event.tail, "."),
+                  operations_.Lines({pending.index}));
     return;
   }
   // A tail above the expected position is only a lower bound.

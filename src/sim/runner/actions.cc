@@ -138,7 +138,8 @@ Status Actions::Do(scenario::Event* event, env::RandomStream& random) {
 // Puts a node or a client in the place of a role that chance or the log decides.
 Status Actions::Resolve(scenario::Process* who, env::RandomStream& random) const {
   if (who->role == Role::kClient && who->number == 0) {
-    if (scenario_.CountClients() == 0) return absl::FailedPreconditionError("there is no client");
+    if (scenario_.CountClients() == 0)
+      return absl::FailedPreconditionError("there is no client in the scenario for this event");
     who->number = 1 + static_cast<uint32_t>(random.Below(scenario_.CountClients()));
   }
   std::vector<uint64_t> nodes(members_.begin(), members_.end());
@@ -250,7 +251,8 @@ Status Actions::Kill(const scenario::Process& who, bool power, Faults::Lasts las
   if (who.role == Role::kClient) return KillClient(who.number, lasts);
   if (who.role == Role::kOperator) {
     bool swaps = operators_.swapping() > 0;
-    if (!operators_.Kill()) return absl::FailedPreconditionError("there is no operator");
+    if (!operators_.Kill())
+      return absl::FailedPreconditionError("there is no operator process to kill");
     if (swaps) Tell("a swapper died");
     return absl::OkStatus();
   }

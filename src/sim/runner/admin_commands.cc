@@ -60,7 +60,7 @@ Task<StatusOr<client::ClusterView>> LookAtLog(Cluster* cluster, bool survey) {
   client::ClusterView view = co_await client::Look(*cluster, options);
   VLOG_CO_RETURN_IF_ERROR(view.metastore);
   if (!view.unreadable.empty()) co_return view.unreadable.front().why;
-  if (view.logs.empty()) co_return absl::NotFoundError("there is no log");
+  if (view.logs.empty()) co_return absl::NotFoundError("there is no log in the simulated cluster");
   co_return view;
 }
 

@@ -144,7 +144,7 @@ class ScenarioRunner {
     const bool swaps =
         scenario_.text.empty() || scenario_.text.find("swap to") != std::string::npos;
     if (many && (acked_ < kMinAcked * seeds_run_ || (swaps && swaps_ < kLeastSwaps * seeds_run_)))
-      fail("vacuous: too few appends or swaps under load");
+      fail("vacuous: too few appends or swaps under load for the runs to test anything");
     bool due = run_.swaps_a_pair > 0 || (many && swaps_ >= kSwapsToExpectAPair * pairs_.size());
     if (due && !HasAllPairs())
       fail(absl::StrCat("some pairs of loglet types were swapped fewer than ",

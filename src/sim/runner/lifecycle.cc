@@ -167,7 +167,8 @@ void Lifecycle::AwaitClients(uint64_t going) {
   auto know_another = [this, going] {
     auto known = [&](uint64_t node) { return node != going && clients_know_(node); };
     if (std::any_of(members_.begin(), members_.end(), known)) return absl::OkStatus();
-    return absl::UnavailableError("a client knows the address of no other node");
+    return absl::UnavailableError(
+        "the node cannot leave its address yet: a client knows the address of no other node");
   };
   steps_.push_back({absl::StrCat("wait before node ", going, " goes"), nullptr, know_another});
 }

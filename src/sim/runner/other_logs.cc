@@ -28,7 +28,9 @@ Task<Status> ExtendIdleLog(LabClient* client, std::string name, client::NewLog m
   bool intact = !item->runs.empty();
   for (const virtuallog::RecordRun& run : item->runs)
     run.ForEach([&](Lsn, std::string_view payload) { intact = intact && payload == name; });
-  co_return intact ? absl::OkStatus() : absl::DataLossError("the log's record was lost or changed");
+  co_return intact ? absl::OkStatus()
+                   : absl::DataLossError(
+                         "the log's record was lost or changed (a background log of the scenario)");
 }
 
 Task<void> CollectError(std::string log, Task<Status> task, Status* first) {

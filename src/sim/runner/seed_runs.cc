@@ -32,7 +32,7 @@ RunReport ReportOf(const env::ChildRuns::Ended& ended) {
     if (decoded.ok()) return *std::move(decoded);
     report.Fail("a crash", Message(decoded.status()));
   } else if (ended.late) {
-    report.Fail("a timeout", "it was still running after ten minutes");
+    report.Fail("a timeout", "the simulation was still running after ten minutes");
   } else {
     ReadLastWords(ended.errors, &report);
   }

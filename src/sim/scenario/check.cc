@@ -54,7 +54,9 @@ Status CheckPlace(const Scenario& scenario, const Place& place) {
   }
   uint64_t most = place.replicas > 0 ? place.replicas : HighestNode(scenario);
   if (place.least_copies > most) {
-    led.Update(Refused(absl::StrCat("there are only ", most, " replicas for 'least copies'")));
+    led.Update(
+        Refused(absl::StrCat("there are only ", most,
+                             " replicas for 'least copies'; the minimum ISR cannot exceed that")));
   }
   return led;
 }
@@ -62,7 +64,7 @@ Status CheckPlace(const Scenario& scenario, const Place& place) {
 Status NeedsWriters(const Scenario& scenario) {
   if (scenario.runs.empty() || scenario.write.writers > 0) return absl::OkStatus();
   return Refused(
-      "this applies to writers and not to workloads; add a line such as 'write 2 writers'");
+      "this line applies to writers and not to workloads; add a line such as 'write 2 writers'");
 }
 
 // Those whose nodes and clients exist.

@@ -77,7 +77,7 @@ class ConsumerSim final : public Workload {
     Process* process = (holders_[number] = client->Keep<Process>(client)).lock().get();
     Status status = co_await Open(process);
     while (status.ok() || absl::IsAborted(status)) status = co_await HandleNext(process);
-    Fail("K4 the consumer stops without a gap: " + status.ToString());
+    Fail("K4 the consumer stops without a gap in its log to justify it: " + status.ToString());
     co_return status;
   }
 

@@ -98,7 +98,7 @@ class FlowSim final : public Workload {
     for (;;) {
       flow::Wait for_ever;
       StatusOr<flow::Assignment> task = co_await worker->Next(for_ever);
-      Check(Annotate(task.status(), "a worker has stopped"));
+      Check(Annotate(task.status(), "a workflow worker has stopped"));
       if (!task.ok() || task->ticket == 0) co_return task.status();
       flow::Call end = co_await Order(process, worker.get(), *task);
       flow::Answer answer = co_await worker->Ask(task->ticket, std::move(end));
@@ -134,7 +134,7 @@ class FlowSim final : public Workload {
       const Instant began = world().now();
       flow::Answer answer = co_await worker->Ask(task.ticket, call);
       if (changed && answer.what != What::kUnwind)
-        Fail("a run continued although its code no longer matches its journal");
+        Fail("a workflow run continued although its code no longer matches its journal");
       if (answer.what == What::kExecute) {
         bool has_undo = call.op == Op::kStepWithUndo;
         std::string result = judge_.Execute(task.id, task.ticket, answer, has_undo);
@@ -170,7 +170,7 @@ class FlowSim final : public Workload {
     flow::StartRun start{id, "order", world().Chance(0.2) ? "ship" : "", 0, std::chrono::hours(1)};
     for (bool first : {true, false}) {
       StatusOr<bool> made = co_await client.Start(start, Instant::Max());
-      if (!made.ok() || *made != first) Fail("a run was not started exactly once: " + id);
+      if (!made.ok() || *made != first) Fail("a workflow run was not started exactly once: " + id);
     }
     bool cancels = Happens("cancel", 0.25);
     for (int round = 0; round < 2; ++round) {

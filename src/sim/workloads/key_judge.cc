@@ -41,7 +41,8 @@ std::string JudgeOrder(const std::vector<Held>& all) {
   std::sort(certain.begin(), certain.end(), by_begin);
   for (size_t i = 1; i < certain.size(); ++i) {
     if (certain[i]->first_end > certain[i - 1]->last_began) continue;
-    return absl::StrCat("'", certain[i - 1]->value, "' came back after '", certain[i]->value, "'");
+    return absl::StrCat("the overwritten value '", certain[i - 1]->value, "' came back after '",
+                        certain[i]->value, "'");
   }
   for (const Held& each : all) {
     if (each.certain()) continue;
@@ -72,7 +73,7 @@ std::string JudgeRegister(const Calls& calls) {
     Held& value = held[call->value];
     if (!value.set) return absl::StrCat("no call set '", call->value, "', which was read");
     if (call->ended < value.set_began) {
-      return absl::StrCat("'", call->value, "' was read before it was set");
+      return absl::StrCat("the key's value '", call->value, "' was read before it was set");
     }
     value.Add(*call);
   }
@@ -148,7 +149,9 @@ std::string JudgeOrder(const Calls& calls) {
     if (call->what == What::kPush) {
       auto pop = pops.find(call->value);
       bool overtook = pop != pops.end() && pop->second->ended < held_until(call->began);
-      if (overtook) return absl::StrCat("'", call->value, "' was popped before an older element");
+      if (overtook)
+        return absl::StrCat("the list element '", call->value,
+                            "' was popped before an older element");
     } else if (call->value.empty() && call->ended != kNeverEnded) {
       uint64_t empty = call->began;
       while (empty < call->ended && held_until(empty) > empty) empty = held_until(empty);
@@ -174,10 +177,12 @@ std::string JudgeQueue(const Calls& calls) {
     if (call->value.empty()) continue;
     auto push = pushed.find(call->value);
     if (push == pushed.end() || push->second->began > call->ended) {
-      return absl::StrCat("'", call->value, "' was popped without having been pushed");
+      return absl::StrCat("the list element '", call->value,
+                          "' was popped without having been pushed");
     }
     if (!popped.insert(call->value).second)
-      return absl::StrCat("'", call->value, "' was popped twice");
+      return absl::StrCat("the list element '", call->value,
+                          "' was popped twice, but pushed only once");
   }
   uint64_t lost = 0;
   std::string first;

@@ -58,7 +58,7 @@ class KvSim final : public Workload {
     while (!read->has_value()) (void)co_await Nap(driver, 50);
     std::string wrong = JudgeKeys(users_.calls());
     if (!wrong.empty()) Fail(wrong);
-    co_return Annotate(**read, "the last reads");
+    co_return Annotate(**read, "the last reads of all keys failed");
   }
 
  private:

@@ -120,7 +120,8 @@ Task<void> LogWorkload::WriteUntilFenced(std::unique_ptr<virtuallog::Appender> a
     Duration gap = options_.pause / (world_.Chance(0.6) ? 100 : 2);
     Status slept = co_await env_.scheduler().Sleep(gap);
     if (!slept.ok()) break;
-    if (world_.Chance(0.03)) appender->GiveUp(absl::DeadlineExceededError("the writer gives up"));
+    if (world_.Chance(0.03))
+      appender->GiveUp(absl::DeadlineExceededError("simulated timeout: the writer gives up"));
   }
   co_await appender->Close();
 }

@@ -51,7 +51,8 @@ Status ReadInOtherProcess(env::SimWorld& world, env::SimDiskImage& image,
   // What a failed sync had covered stands in the page cache only, until a reader looks closer.
   bool cached = image.fault_counts().contains("failed sync");
   if (read->ok() && !cached && FilesOf(image) != before) {
-    return absl::InternalError("a reader has changed the disk");
+    return absl::InternalError(
+        "a reader has changed the disk, although it opened the directory read-only");
   }
   return *read;
 }

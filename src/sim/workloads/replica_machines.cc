@@ -54,7 +54,8 @@ std::string JudgedMachine::Judge(const smr::Entry& entry, uint32_t version, Judg
 Status JudgedMachine::CheckLoaded(const StatusOr<JudgedState>& state, uint32_t version) {
   VLOG_RETURN_IF_ERROR(state);
   if (state->version > version)
-    return absl::DataLossError("a snapshot's state is newer than its declared version");
+    return absl::DataLossError(
+        "a snapshot's state is newer than its declared state machine version");
   ++loaded_;
   return absl::OkStatus();
 }

@@ -51,7 +51,8 @@ void ReplicaMistakes::Observe(const smr::ReplicaStatus& status) {
       status.time.unix_millis > operator_->env().WallNow().unix_millis + kClockToleranceMillis) {
     workload_.Fail("one host's incorrect clock advanced the log's clock");
   }
-  if (status.differs && !proposed_noise_) workload_.Fail("equal states have different snapshots");
+  if (status.differs && !proposed_noise_)
+    workload_.Fail("replicas with equal states have different snapshots");
   if (status.differs && (!diverged_at_ || status.position < *diverged_at_)) {
     diverged_at_ = status.position;
   }
@@ -95,7 +96,9 @@ Task<Status> ReplicaMistakes::TryStranger() {
           .get();
   Status started = co_await stranger->Start();
   if (started.ok() || stranger_judge_.commands() > 0 || stranger->machine().loaded() > 0)
-    workload_.Fail("a machine with another name has used the log");
+    workload_.Fail(
+        "a machine with another name has used the log, which must admit only the state machine "
+        "that owns it");
   if (absl::IsFailedPrecondition(started)) nodes_.world.TellFault("second machine refused");
   co_return started;
 }

@@ -23,14 +23,16 @@ Status Violation(const std::string& what) { return absl::InternalError("I6 chain
 
 Status CheckExtended(const Chain& before, const Segment& added, WallTime now) {
   if (added.index.value() != before.last().index.value() + 1) {
-    return Violation("a new segment's index is not one above the last");
+    return Violation("a new segment's index is not one above the last segment's");
   }
-  if (added.base < before.last().base) return Violation("a new segment begins below the last");
+  if (added.base < before.last().base)
+    return Violation("a new segment begins below the last segment's first LSN");
   const auto& intent = before.intent();
   bool binding = intent && intent->replaces == before.last().index && now < intent->deadline;
   bool refused = added.made.reason.find("refused") != std::string::npos;
   if (binding && intent->successor.id != added.made.id && !refused) {
-    return Violation("the intent was ignored");
+    return Violation(
+        "the intent was ignored: the new segment is not the one that the planned swap names");
   }
   return absl::OkStatus();
 }
@@ -38,12 +40,16 @@ Status CheckExtended(const Chain& before, const Segment& added, WallTime now) {
 // One segment was moved: then nothing else changed.
 Status CheckMoved(const Chain& before, const Chain& after) {
   if (before.segments().size() != after.segments().size()) {
-    return Violation("a segment was moved and the segment count changed in one step");
+    return Violation(
+        "a segment was moved to other nodes and the segment count changed in one step");
   }
   const auto& intent = before.intent();
   bool kept = intent.has_value() == after.intent().has_value() &&
               (!intent || intent->successor.id == after.intent()->successor.id);
-  return kept ? absl::OkStatus() : Violation("a moved segment changed the intent");
+  return kept ? absl::OkStatus()
+              : Violation(
+                    "a moved segment changed the intent: re-replication must leave the planned "
+                    "swap as it is");
 }
 
 }  // namespace
@@ -67,13 +73,16 @@ Status CheckChainStep(const Chain& before, const Chain& after, WallTime now) {
   for (size_t i = 1; i <= got.size(); ++i) {
     const Segment& old = expected[expected.size() - i];
     const Segment& now = got[got.size() - i];
-    if (!SameButHome(old, now)) return Violation("an old segment changed");
+    if (!SameButHome(old, now))
+      return Violation("an old segment changed in more than the placement of its replicas");
     if (!Same(old, now)) ++moved;
   }
-  if (moved > 1) return Violation("two segments were moved in one step");
+  if (moved > 1)
+    return Violation(
+        "two segments were moved in one step, but a chain update may re-replicate only one");
   if (moved == 1) return CheckMoved(before, after);
   if (extended && got.size() < expected.size()) {
-    return Violation("extended and truncated in one step");
+    return Violation("the chain was extended and truncated in one step");
   }
   return absl::OkStatus();
 }

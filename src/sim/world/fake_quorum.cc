@@ -74,7 +74,8 @@ void FakeCluster::Answered(LogletId id, Offset offset, bool stored) {
   for (auto& [at, waiting] : sequencer.waiting) {
     bool hopeless = waiting.answered - waiting.stored > kStores - kQuorum;
     if (!hopeless || !waiting.done) continue;
-    std::exchange(waiting.done, nullptr)(absl::UnknownError("a store is sealed"));
+    std::exchange(waiting.done,
+                  nullptr)(absl::UnknownError("append outcome unknown: a log server is sealed"));
   }
 }
 

@@ -125,9 +125,9 @@ class FakeQuorumLoglet final : public loglets::Loglet {
       if (!read.ok()) continue;
       if (!read->trimmed) co_return std::move(read->result);
       trim_hint_ = std::max(trim_hint_, read->trim);
-      co_return absl::OutOfRangeError("trimmed");
+      co_return absl::OutOfRangeError("the records were trimmed");
     }
-    co_return absl::UnavailableError("no store answered");
+    co_return absl::UnavailableError("no log server answered the read");
   }
 
   Task<StatusOr<Offset>> Trim(Offset to) override {
@@ -158,7 +158,7 @@ class FakeQuorumLoglet final : public loglets::Loglet {
 
   Task<StatusOr<Sealed>> Seal(std::string proposal) override {
     for (int attempt = 0; attempt < 50; ++attempt) {
-      if (gone()) co_return absl::FailedPreconditionError("gone");
+      if (gone()) co_return absl::FailedPreconditionError("the loglet is gone: it was deleted");
       std::vector<StoreAnswer> answers = co_await AskAll(true, proposal);
       if (answers.size() < kQuorum) continue;
       // The highest tail of a seal quorum covers every acknowledged append.
@@ -179,7 +179,7 @@ class FakeQuorumLoglet final : public loglets::Loglet {
       }
       if (repaired >= kQuorum) co_return Sealed{source.tail, kept};
     }
-    co_return absl::UnavailableError("no seal quorum");
+    co_return absl::UnavailableError("no seal quorum: too few log servers answered");
   }
 
  private:
@@ -208,7 +208,7 @@ class FakeQuorumLoglet final : public loglets::Loglet {
   static void Sequence(FakeCluster& cluster, const LogletId& id, const Batch& batch,
                        const std::function<void(StatusOr<Offset>)>& reply) {
     if (Gone(cluster, id)) {
-      reply(absl::FailedPreconditionError("gone"));
+      reply(absl::FailedPreconditionError("the loglet is gone: it was deleted"));
       return;
     }
     FakeSequencer& sequencer = cluster.loglet(id).sequencer;
@@ -218,7 +218,7 @@ class FakeQuorumLoglet final : public loglets::Loglet {
     } else if (sequencer.stopped) {
       reply(absl::FailedPreconditionError("sealed"));  // never assigned: certainly not stored
     } else if (verdict.judgement == loglets::Judgement::kOutOfOrder) {
-      reply(absl::InvalidArgumentError("out of order"));
+      reply(absl::InvalidArgumentError("the writer's batch is out of order"));
     } else {
       Offset offset = sequencer.next;
       sequencer.writers.Take(batch.header, offset);
@@ -233,7 +233,7 @@ class FakeQuorumLoglet final : public loglets::Loglet {
 
   static StatusOr<StoreAnswer> AskAt(const Target& target, bool seal, const std::string& proposal) {
     FakeStore* store = target.Reach();
-    if (store == nullptr) return absl::UnavailableError("down");
+    if (store == nullptr) return absl::UnavailableError("the log server is down");
     if (seal && !store->sealed) {
       store->sealed = true;
       store->proposal = proposal;
@@ -251,7 +251,7 @@ class FakeQuorumLoglet final : public loglets::Loglet {
       return read;
     }
     FakeStore* store = target.Reach();
-    if (store == nullptr) return absl::UnavailableError("down");
+    if (store == nullptr) return absl::UnavailableError("the log server is down");
     if (from < store->trim) {
       read.trimmed = true;
       read.trim = store->trim;
@@ -273,9 +273,9 @@ class FakeQuorumLoglet final : public loglets::Loglet {
   }
 
   static StatusOr<Offset> TrimAt(const Target& target, Offset to) {
-    if (target.gone()) return absl::OutOfRangeError("trimmed");
+    if (target.gone()) return absl::OutOfRangeError("the records were trimmed");
     FakeStore* store = target.Reach();
-    if (store == nullptr) return absl::UnavailableError("down");
+    if (store == nullptr) return absl::UnavailableError("the log server is down");
     store->trim = std::max(store->trim, to);
     return store->trim;
   }
@@ -283,7 +283,7 @@ class FakeQuorumLoglet final : public loglets::Loglet {
   // Repair writes to sealed stores only, whole batches, and never counts as an acknowledgement.
   static StatusOr<bool> RepairAt(const Target& target, const FakeStore& source) {
     FakeStore* store = target.Reach();
-    if (store == nullptr) return absl::UnavailableError("down");
+    if (store == nullptr) return absl::UnavailableError("the log server is down");
     for (auto it = source.batches.lower_bound(store->tail); it != source.batches.end(); ++it) {
       store->batches.insert(*it);
       store->tail = it->first + it->second.header.count;
@@ -359,12 +359,12 @@ class FakeMetastore final : public metastore::Metastore {
   Task<StatusOr<Version>> Write(std::string log, std::string value, Version expected) override {
     Status there = co_await Travel();
     VLOG_CO_RETURN_IF_ERROR(there);
-    if (cluster_.Loses()) co_return absl::UnknownError("no reply");
+    if (cluster_.Loses()) co_return absl::UnknownError("no reply from the metastore");
     StatusOr<Version> written =
         co_await cluster_.metastore().Write(log, std::move(value), expected);
     Status back = co_await Travel();
     VLOG_CO_RETURN_IF_ERROR(back);
-    if (cluster_.Loses()) co_return absl::UnknownError("no reply");
+    if (cluster_.Loses()) co_return absl::UnknownError("no reply from the metastore");
     co_return written;
   }
   Task<StatusOr<Version>> AwaitChange(std::string log, Version known, Instant deadline) override {

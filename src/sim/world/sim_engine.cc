@@ -17,7 +17,8 @@ class SimEngine final : public engine::Engine {
     if (sent.ok()) sent = co_await CheckRoom(Write::kControl);
     if (sent.ok()) sent = co_await Travel();
     VLOG_CO_RETURN_IF_ERROR(sent);
-    if (closed_ || Fails()) co_return absl::UnavailableError("not connected");
+    if (closed_ || Fails())
+      co_return absl::UnavailableError("not connected to the simulated etcd or ZooKeeper");
     if (!server_.has_quorum || Fails()) {
       server_.late.push_back(std::move(transaction));
       co_return absl::UnknownError("the request timed out");
@@ -85,7 +86,9 @@ class SimEngine final : public engine::Engine {
 
   Task<Status> CheckRoom(Write write) override {
     bool full = server_.quota_exceeded || (write == Write::kRecords && server_.over_budget);
-    co_return full ? absl::ResourceExhaustedError("the engine is full") : absl::OkStatus();
+    co_return full
+        ? absl::ResourceExhaustedError("the engine is full (simulated etcd or ZooKeeper quota)")
+        : absl::OkStatus();
   }
   Task<Status> Overwrite(std::string key, std::string value) override {
     engine::Transaction put;
@@ -111,7 +114,7 @@ class SimEngine final : public engine::Engine {
   Task<Status> Reach() {
     Status sent = co_await Travel();
     if (sent.ok() && (closed_ || !server_.has_quorum || Fails()))
-      sent = absl::UnavailableError("no leader");
+      sent = absl::UnavailableError("the simulated etcd or ZooKeeper has no leader");
     co_return sent;
   }
 

@@ -89,7 +89,9 @@ std::string StoredReplicas::FindMissedTrim(const client::LogView& log) const {
       std::vector<loglets::Remains> parts = PartsOf(disk, log.name, segment, 0);
       if (!parts.empty()) trims.insert(parts.front().trim);
     }
-    if (trims.size() > 1) return absl::StrCat("segment ", segment.index.value(), " missed a trim");
+    if (trims.size() > 1)
+      return absl::StrCat("segment ", segment.index.value(),
+                          " missed a trim on a replica: the trim points of its replicas differ");
   }
   return "";
 }
@@ -122,7 +124,8 @@ std::string StoredReplicas::FindUnassigned(const std::vector<client::LogView>& l
                log.segments.back().index < loglet->segment;
       };
       if (std::ranges::any_of(logs, precedes)) continue;
-      return absl::StrCat("node ", node, " has not deleted the unused ", stream->kind, " stream ",
+      return absl::StrCat("node ", node, " has not deleted the unused ", stream->kind,
+                          " replica that no chain assigns to it, with journal key ",
                           absl::CHexEscape(stream->key));
     }
   }
