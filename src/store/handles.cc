@@ -68,7 +68,8 @@ Task<Status> AnswerDelivery(ConsumerHandle* handle, Task<Status> answer) {
   Status result = co_await std::move(answer);
   if (!absl::IsCancelled(result) || !handle->gate->stopped || handle->stopped_by_close)
     co_return result;
-  co_return absl::AbortedError("the consumer has stopped, so the records are delivered again");
+  co_return absl::AbortedError(
+      "the consumer has stopped, so the records are delivered again when it next runs");
 }
 
 }  // namespace
@@ -180,7 +181,7 @@ Task<StatusOr<Lsn>> CheckLease(StoreLoop* loop, HandleId lease) {
   std::shared_ptr<LeaseHandle> handle = loop->Find<LeaseHandle>(lease);
   if (handle != nullptr && handle->object->held() && !(handle->pinned && handle->stopped))
     co_return handle->object->token();
-  co_return absl::AbortedError("the lease is not held");
+  co_return absl::AbortedError("the lease is not held by this process");
 }
 
 Task<Status> PinLease(StoreLoop* loop, HandleId lease, uint64_t thread) {

@@ -19,7 +19,8 @@ using What = Answer::What;
 constexpr char kFailedPayload[] = "vlog/flow-failed";
 
 Status Unwinding() {
-  return absl::CancelledError("the run is suspended; return this status from the workflow");
+  return absl::CancelledError(
+      "the workflow run is suspended; return this status from the workflow");
 }
 
 // Calls a step or an undo, and says how it ended.
@@ -202,7 +203,7 @@ StatusOr<std::string> Workflows::Result(const std::string& id, Duration wait) {
   VLOG_RETURN_IF_ERROR(run);
   if (run->state.status == flow::RunStatus::kDone) return std::move(run->state.result);
   if (run->state.finished()) return flow::Failed(run->reason);
-  return absl::FailedPreconditionError("the run '" + id + "' is parked: " + run->reason);
+  return absl::FailedPreconditionError("the workflow run '" + id + "' is parked: " + run->reason);
 }
 
 StatusOr<flow::RunInfo> Workflows::Describe(const std::string& id) {

@@ -37,7 +37,8 @@ Status AppenderCore::Admit(std::span<const std::string_view> payloads, size_t by
   }
   if (waiting_bytes_ + bytes > options_.max_waiting_bytes && waiting_bytes_ > 0) {
     return absl::ResourceExhaustedError(absl::StrCat(
-        waiting_bytes_, " bytes are already queued; await some appends before submitting more"));
+        waiting_bytes_,
+        " bytes are already queued in this writer; await some appends before submitting more"));
   }
   return absl::OkStatus();
 }

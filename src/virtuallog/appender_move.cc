@@ -48,7 +48,8 @@ Task<void> Appender::Move() {
 }
 
 Task<Status> Appender::MoveOnce() {
-  if (context_.env().scheduler().stopping()) co_return absl::CancelledError("shutting down");
+  if (context_.env().scheduler().stopping())
+    co_return absl::CancelledError("the append stopped because this process is shutting down");
   if (core_.must_move() || early_) {
     if (!early_) SendEarly();
     Status helped = co_await reconfigurer_.Help(segment_.index);

@@ -111,7 +111,9 @@ StatusOr<Chain> Chain::WithIntent(Intent intent) const {
 
 StatusOr<Chain> Chain::WithoutIntent(ProposalId proposal) const {
   if (!intent_ || intent_->successor.id != proposal) {
-    return absl::AbortedError("the planned reconfiguration is no longer pending");
+    return absl::AbortedError(
+        "the planned reconfiguration is no longer pending: it was completed, cancelled or "
+        "replaced");
   }
   Chain next = *this;
   next.intent_.reset();
@@ -147,7 +149,9 @@ StatusOr<Chain> Chain::Recall(Segment copy, Lsn end, Proposal successor) const {
   const Segment* evicting = archive() == nullptr ? nullptr : Find(keeping_->evicted);
   if (evicting != segments_.data() || evicting->index != copy.index ||
       copy.base > keeping_->floor || EndOf(copy.index).value_or(end) != end) {
-    return absl::AbortedError("the log's first segment changed during the recall from the archive");
+    return absl::AbortedError(
+        "the log's first segment changed during the recall from the archive, which copies evicted "
+        "records back");
   }
   Chain next = *this;
   next.keeping_->archive.reset();
@@ -185,7 +189,8 @@ StatusOr<Chain> Chain::Modify(SegmentIndex index, const std::string& from, std::
   const Segment* found = Find(index);
   if (found == nullptr)
     return absl::AbortedError("superseded: the segment is no longer in the chain");
-  if (index == last().index) return absl::AbortedError("the segment is not sealed yet");
+  if (index == last().index)
+    return absl::AbortedError("the segment is not sealed yet, so it cannot be re-replicated");
   if (found->made.params != from) {
     return absl::AbortedError("superseded: another process re-replicated the segment");
   }

@@ -20,7 +20,8 @@ Task<Status> ScanStates(SharedLog* log, Lsn from, bool whole, LastState* last) {
     StatusOr<ReadItem> item = co_await reader->Fetch(deadline);
     VLOG_CO_RETURN_IF_ERROR(item);
     if (item->gap && item->gap->why == Gap::Why::kTrimmed)
-      co_return absl::OutOfRangeError("the consumer's state was trimmed");
+      co_return absl::OutOfRangeError(
+          "the consumer's state was trimmed from the log that stores its cursor");
     if (item->gap)
       co_return absl::DataLossError("records of the log '" + log->name() + "' are lost");
     Status decoded;
@@ -43,7 +44,9 @@ Task<Status> ScanStates(SharedLog* log, Lsn from, bool whole, LastState* last) {
 Task<Status> ScanFromTrimPoint(SharedLog* log, LastState* last) {
   StatusOr<Lsn> first = co_await log->TrimPoint();
   VLOG_CO_RETURN_IF_ERROR(first);
-  if (*first >= last->tail) co_return absl::OutOfRangeError("the consumer's state was trimmed");
+  if (*first >= last->tail)
+    co_return absl::OutOfRangeError(
+        "the consumer's state was trimmed from the log that stores its cursor");
   Status scanned = co_await ScanStates(log, *first, /*whole=*/false, last);
   if (!scanned.ok() || !last->state) co_return scanned;
   co_return co_await ScanStates(log, *first, /*whole=*/true, last);
@@ -94,7 +97,7 @@ std::string EncodeState(const ConsumerState& state) {
 
 StatusOr<ConsumerState> DecodeState(std::string_view record) {
   if (!record.starts_with(kStateMagic))
-    return absl::NotFoundError("the record is not a consumer's state");
+    return absl::NotFoundError("the record in the cursor's log is not a consumer's state");
   Decoder in(record.substr(kStateMagic.size()));
   if (in.Fixed<uint8_t>() != kStateFormat) {
     return absl::DataLossError("a newer version wrote this consumer's state; upgrade this program");
@@ -116,7 +119,8 @@ StatusOr<ConsumerState> DecodeState(std::string_view record) {
   state.pending.dead = in.Fixed<uint8_t>() != 0;
   state.pending.at = Lsn(in.Fixed<uint64_t>());
   while (in.ok() && !in.done()) state.pending.records.emplace_back(in.String());
-  if (!in.ok()) return absl::NotFoundError("the record is not a consumer's state");
+  if (!in.ok())
+    return absl::NotFoundError("the record in the cursor's log is not a consumer's state");
   return state;
 }
 

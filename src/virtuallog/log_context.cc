@@ -260,7 +260,9 @@ Task<Status> LogContext::CompareAndSet(Version expected, Chain next) {
 Task<StatusOr<KeepReply>> LogContext::AskKeeper(KeepRequest request) {
   if (deleted()) co_return Deleted();
   if (factory_.services().keep == nullptr) {
-    co_return absl::InvalidArgumentError("retention and archives need a directory or a cluster");
+    co_return absl::InvalidArgumentError(
+        "retention and archives need a directory or a cluster of nodes, and this log was opened "
+        "without either");
   }
   request.log = log_;
   request.born = chain_->born();

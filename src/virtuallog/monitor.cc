@@ -123,7 +123,8 @@ void Monitor::NoteAwaited(const std::string& log) {
 Task<void> Monitor::Watch(std::string name) {
   while (!stopping_ && !env_.scheduler().stopping()) {
     const uint64_t ticket = co_await queue_->Enter(name, loglets::LogBudget::kOpening);
-    StatusOr<std::unique_ptr<SharedLog>> opened = absl::CancelledError("shutting down");
+    StatusOr<std::unique_ptr<SharedLog>> opened =
+        absl::CancelledError("the failover monitor is shutting down");
     if (!stopping_) opened = co_await SharedLog::Open(env_, metastore_, factory_, name);
     queue_->Leave(ticket);
     Status why = opened.status();

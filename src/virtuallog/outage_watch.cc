@@ -39,7 +39,7 @@ void OutageWatch::Begin(const std::string& symptom) {
     budget.outages = 0;
   }
   if (++budget.outages == kOutagesPerWindow + 1)
-    env_.Warn("more logs are unavailable; 'vlog status' lists them");
+    env_.Warn("more logs are unavailable than are reported here; 'vlog status' lists them");
   if (budget.outages > kOutagesPerWindow) return;
   logged_ = true;
   const std::string nodes = factory_.services().unreachable();

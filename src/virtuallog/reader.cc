@@ -192,7 +192,9 @@ Task<StatusOr<std::optional<ReadItem>>> Reader::ReadArchive() {
     (void)co_await context_.env().scheduler().Sleep(kStorePause);
   VLOG_CO_RETURN_IF_ERROR(reply);
   if (reply->runs.empty()) {
-    if (reply->next <= next_) co_return absl::UnavailableError("the archive returned no records");
+    if (reply->next <= next_)
+      co_return absl::UnavailableError(
+          "the archive returned no records at the reader's position; read again");
     Gap::Why why = reply->lost ? Gap::Why::kDataLoss : Gap::Why::kTrimmed;
     co_return std::optional<ReadItem>(TakeGap(reply->next, why));
   }

@@ -32,12 +32,14 @@ Task<StatusOr<Proposal>> Reconfigurer::Propose(ReconfigureRequest request, Segme
   StatusOr<loglets::LogletKind*> kind = context_.factory().Find(proposal.kind);
   VLOG_CO_RETURN_IF_ERROR(kind);
   if (request.claim != 0 && !(*kind)->ownable()) {
-    co_return absl::InvalidArgumentError("a " + proposal.kind +
-                                         " segment has no owner, so a writer cannot claim it");
+    co_return absl::InvalidArgumentError(
+        "a " + proposal.kind +
+        " segment has no owner, so a writer cannot claim it for exclusive appends");
   }
   if (request.claim != 0 && context_.chain()->segments().size() > kMostSegmentsForClaims) {
     co_return absl::InvalidArgumentError(
-        "the chain has too many segments for a writer to claim the log; trim the log");
+        "the chain has too many segments for a writer to claim the log for exclusive appends; trim "
+        "the log");
   }
   loglets::ProposeRequest propose;
   propose.claim = request.claim;
@@ -208,7 +210,7 @@ Task<Status> Reconfigurer::SealAndExtend(Segment last, Choice choice, std::strin
     Status fresh = co_await context_.Refresh();
     VLOG_CO_RETURN_IF_ERROR(fresh);
     if (context_.chain()->Holds(choice.successor.id)) co_return absl::OkStatus();
-    co_return absl::AbortedError("superseded: the segment no longer exists");
+    co_return absl::AbortedError("superseded: the segment to be sealed no longer exists");
   }
   VLOG_CO_RETURN_IF_ERROR(sealed);
   if (choice.times != nullptr) choice.times->Sealed(Now());
@@ -314,7 +316,7 @@ Task<Status> Reconfigurer::Finish(Segment last, std::string proposal) {
   std::shared_ptr<loglets::Loglet> keep = *loglet;
   StatusOr<loglets::Sealed> sealed = co_await keep->Seal(std::move(proposal));
   if (absl::IsFailedPrecondition(sealed.status())) {
-    co_return absl::AbortedError("superseded: the segment no longer exists");
+    co_return absl::AbortedError("superseded: the segment to be sealed no longer exists");
   }
   VLOG_CO_RETURN_IF_ERROR(sealed);
   StatusOr<Choice> choice = co_await ChooseSuccessor(last, sealed->proposal);

@@ -43,7 +43,9 @@ Task<Status> Reconfigurer::HelpNow(SegmentIndex sealed_segment) {
   VLOG_CO_RETURN_IF_ERROR(fresh);
   if (context_.chain()->last().index > sealed_segment) co_return absl::OkStatus();
   if (context_.read_only())
-    co_return absl::UnavailableError("waiting for the writing process to start the next segment");
+    co_return absl::UnavailableError(
+        "the log is open read-only and its last segment is sealed; waiting for the writing process "
+        "to start the next segment");
   for (;;) {
     Segment last = context_.chain()->last();
     if (last.index > sealed_segment) co_return absl::OkStatus();
@@ -81,7 +83,9 @@ Task<StatusOr<bool>> Reconfigurer::FailOver(SegmentIndex broken, ReconfigureRequ
     VLOG_CO_RETURN_IF_ERROR(fresh);
     Status reserved = co_await context_.Reserve();
     if (!reserved.ok()) {
-      co_return absl::UnavailableError("nothing was sealed: " + Message(reserved));
+      co_return absl::UnavailableError(
+          "the metastore is not ready to record a swap, so nothing was sealed: " +
+          Message(reserved));
     }
   }
   Segment last = context_.chain()->last();

@@ -129,10 +129,13 @@ Task<StatusOr<RehomeReport>> RehomePart(LogContext& context, RehomeOrder order, 
   VLOG_CO_RETURN_IF_ERROR(fresh);
   std::shared_ptr<const Chain> chain = context.chain();
   const Segment* found = chain->Find(order.segment);
-  if (found == nullptr) co_return absl::AbortedError("the segment is not in the log's chain");
+  if (found == nullptr)
+    co_return absl::AbortedError("the segment to re-replicate is not in the log's chain");
   Segment segment = *found;
   std::optional<Lsn> end = chain->EndOf(segment.index);
-  if (!end) co_return absl::FailedPreconditionError("the segment is not sealed yet");
+  if (!end)
+    co_return absl::FailedPreconditionError(
+        "the segment is not sealed yet, so it cannot be re-replicated");
   StatusOr<loglets::LogletKind*> kind = context.factory().Find(segment.made.kind);
   VLOG_CO_RETURN_IF_ERROR(kind);
   Status known = co_await context.CheckProtocol((*kind)->RehomeProtocol());
@@ -224,7 +227,8 @@ Task<Status> VerifyAndRelease(LogContext& context, LogletId id, Replica self, Of
   state.needs = *group;
   state.least_copies = segment.least_copies;
   if (!IsSurplus(state, self))
-    co_return absl::AbortedError("the replica is still in use by the log's chain");
+    co_return absl::AbortedError(
+        "the replica is still in use by the log's chain, so it is not deleted");
 
   state.needs = whole;
   if (trim > Offset() && id.proposal == segment.made.id) {

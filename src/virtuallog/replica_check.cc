@@ -37,8 +37,8 @@ Task<Status> ReadWholeReplica(async::Scheduler* scheduler, loglets::LogletKind* 
     VLOG_CO_RETURN_IF_ERROR(slept);
   }
   if (intact) co_return absl::OkStatus();
-  co_return absl::DataLossError(node +
-                                " cannot read all of its records, so no other replica is dropped");
+  co_return absl::DataLossError(
+      node + " cannot read all of its records, so no other replica of the segment is dropped");
 }
 
 }  // namespace

@@ -25,7 +25,9 @@ constexpr Duration kPiece = std::chrono::milliseconds(500);
 Status Ended() {
   return absl::FailedPreconditionError("the segment is sealed and has a successor");
 }
-Status Trimmed() { return absl::OutOfRangeError("trimmed: the segment was dropped"); }
+Status Trimmed() {
+  return absl::OutOfRangeError("trimmed: the segment was dropped from the log's chain");
+}
 
 }  // namespace
 

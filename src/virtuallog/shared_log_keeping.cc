@@ -116,7 +116,8 @@ Task<StatusOr<Proposal>> SharedLog::SealEmpty(Segment last) {
   if (sealed->tail == Offset() && sealed->proposal == EncodeProposal(next)) co_return next;
   (void)co_await Help(last.index);
   co_return absl::AbortedError(
-      "the log's first segment changed during the recall from the archive");
+      "the log's first segment changed during the recall from the archive, which copies evicted "
+      "records back");
 }
 
 Task<Status> SharedLog::ReplaceFirst(Segment first, Segment copy, Lsn end) {
@@ -130,7 +131,8 @@ Task<Status> SharedLog::ReplaceFirst(Segment first, Segment copy, Lsn end) {
     const Segment* now = context_.chain()->Find(first);
     if (now == nullptr)
       co_return absl::AbortedError(
-          "the log's first segment changed during the recall from the archive");
+          "the log's first segment changed during the recall from the archive, which copies "
+          "evicted records back");
     first = *now;
     StatusOr<Chain> next = context_.chain()->Recall(copy, end, *successor);
     VLOG_CO_RETURN_IF_ERROR(next);

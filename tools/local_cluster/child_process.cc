@@ -68,7 +68,7 @@ struct Prepared {
   ::dup2(prepared.errors, STDERR_FILENO);
   ::close_range(STDERR_FILENO + 1, ~0U, 0);
   ::execve(prepared.words[0], prepared.words, prepared.environment);
-  constexpr char kFailed[] = "the program cannot be run\n";
+  constexpr char kFailed[] = "the program cannot be run: execve failed in the child process\n";
   [[maybe_unused]] ssize_t written = ::write(STDERR_FILENO, kFailed, sizeof kFailed - 1);
   ::_exit(kCannotRun);
 }

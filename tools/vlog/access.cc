@@ -176,8 +176,8 @@ Task<int> Access(Shell& shell, AccessArguments arguments) {
   StatusOr<AccessView> view = co_await client::LookAtAccess(**cluster);
   if (!view.ok()) co_return Fail(view.status());
   if (arguments.action == "list") {
-    Status sees = CheckOperates(shell, view->table, "the entries of others");
-    if (!sees.ok()) Say("partial view: " + Message(sees));
+    Status sees = CheckOperates(shell, view->table, "the ACL entries of others");
+    if (!sees.ok()) Say("partial view of the ACL: " + Message(sees));
     co_return List(shell, *view);
   }
   if (arguments.action == "explain") co_return Explain(shell, arguments, *view);

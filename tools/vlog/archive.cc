@@ -143,7 +143,8 @@ Task<Status> RepairArchive(Shell& shell, SharedLog* log, bool accept_gaps) {
   Status uploaded = (co_await log->ReadChain()).status();
   if (uploaded.ok()) uploaded = (co_await ArchiveNow(log)).status();
   VLOG_CO_RETURN_IF_ERROR(uploaded);
-  Say("the log has a new table. Unless you need the old one's trimmed history, or a copy of this "
+  Say("the log has a new archive table. Unless you need the old one's trimmed history, or a copy "
+      "of this "
       "log uses it, delete it with 'vlog archive purge " +
       old.options.store + " " + old.table + "'");
   co_return uploaded;
@@ -266,7 +267,7 @@ Task<int> Purge(Shell& shell, ArchiveArguments arguments) {
     done = reply->done;
   }
   if (deleted == 0) {
-    co_return Fail(absl::NotFoundError("there is no table " + arguments.table),
+    co_return Fail(absl::NotFoundError("there is no archive table " + arguments.table),
                    "'vlog archive list STORE' shows the tables");
   }
   shell.Answer(arguments.table,
@@ -293,7 +294,8 @@ Status CheckArchiveArguments(const ArchiveArguments& arguments) {
   if (::isatty(STDIN_FILENO) == 0) {
     return absl::InvalidArgumentError("a purge cannot be undone; confirm it with --yes");
   }
-  bool sure = SaysYes("permanently delete the table " + Printable(arguments.table) + "? [y/N] ");
+  bool sure =
+      SaysYes("permanently delete the archive table " + Printable(arguments.table) + "? [y/N] ");
   return sure ? absl::OkStatus() : absl::CancelledError("nothing was deleted");
 }
 
@@ -353,8 +355,8 @@ Task<StatusOr<Lsn>> ArchiveNow(SharedLog* log) {
 }
 
 void SayTableStays(const virtuallog::Archive& archive) {
-  Say("the log's archive table stays in the store; 'vlog archive purge " + archive.options.store +
-      " " + archive.table + "' deletes it");
+  Say("the log's archive table stays in the object store; 'vlog archive purge " +
+      archive.options.store + " " + archive.table + "' deletes it");
 }
 
 Task<int> SetRetention(Shell& shell, RetentionArguments arguments) {

@@ -24,11 +24,13 @@ void ProgressLine::Tell(uint64_t done, uint64_t total, const std::string& more) 
 
 int FailInStore(const Status& status) {
   if (absl::IsDataLoss(status)) {
-    return Fail(status, "restore the object from a backup or from the bucket's older versions");
+    return Fail(status,
+                "restore the archive object from a backup or from the bucket's older versions");
   }
   if (HasCause(status, kCauseLogExists)) {
     return Fail(status,
-                "a restore never overwrites; choose another name with --into, or delete it");
+                "a restore never overwrites an existing log; choose another name with --into, or "
+                "delete it");
   }
   if (!absl::IsUnavailable(status)) return Fail(status);
   return Fail(status, "correct the cause and run the command again; uploads and restores resume");

@@ -57,7 +57,7 @@ Task<int> RunBackup(Shell* shell, env::Env* target) {
   }
   Say(absl::StrCat("backed up ", logs, logs == 1 ? " log" : " logs", " to ",
                    target->disk().RootName()));
-  if (missing) Say("the missing ranges were already lost in the source");
+  if (missing) Say("the missing ranges were already lost in the source logs before this backup");
   co_return missing ? kDamage : kDone;
 }
 

@@ -97,7 +97,7 @@ Status MakeRequest(Shell& shell, const CertArguments& arguments, const std::stri
   std::string path = where + "/" + env::FileNameOf(*whose);
   // A key that is there stays: its certificate is in use until the new one comes.
   StatusOr<std::string> key = env::ReadSmallFile(path + ".key");
-  if (arguments.replace) key = absl::NotFoundError("--replace discards the existing key");
+  if (arguments.replace) key = absl::NotFoundError("--replace discards the existing private key");
   if (key.ok()) Say("reusing " + path + ".key; if it was stolen, add --replace");
   if (!key.ok() && !absl::IsNotFound(key.status())) return key.status();
   StatusOr<env::Request> made = key.ok() ? env::NewRequest(uri, *key) : env::NewRequest(uri);

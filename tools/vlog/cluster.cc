@@ -87,7 +87,8 @@ bool IsOnEngine(client::Cluster* cluster, const std::string& kind) {
 Status CheckNoCopies(uint32_t copies, uint32_t least_copies) {
   if (copies == 0 && least_copies == 0) return absl::OkStatus();
   return absl::InvalidArgumentError(
-      "an engine replicates its segments itself; leave out the replication and quorum flags");
+      "an engine (etcd or ZooKeeper) replicates its segments itself; leave out the replication and "
+      "quorum flags");
 }
 
 Task<int> Create(Shell& shell, std::string name, client::NewLog made) {
@@ -111,7 +112,7 @@ Task<int> SwapOnEngine(Shell& shell, virtuallog::SharedLog* log, ReconfigureArgu
 }
 
 ExitCode Refuse(const client::SwapPlan& plan) {
-  Say("refused, nothing was changed");
+  Say("the swap was refused, nothing was changed");
   for (const std::string& reason : plan.refusals) Say("  " + reason);
   return kNotDone;
 }

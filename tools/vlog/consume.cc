@@ -71,8 +71,8 @@ class ConsumeRun {
     std::string rival = consumer_.holds_lease() ? "" : consumer_.rival();
     if (stopping() || std::exchange(rival_, rival) == rival) return;
     std::string who = "consumer '" + arguments_.options.name + "': ";
-    Say(who +
-        (rival.empty() ? "taking over" : "standing by, because " + rival + " holds the lease"));
+    Say(who + (rival.empty() ? "taking over the lease"
+                             : "standing by, because " + rival + " holds the lease"));
   }
 
   StatusOr<HandlerProcess> Start(const consume::Delivery& delivery) {
@@ -148,7 +148,8 @@ class ConsumeRun {
       if (!running || killed) continue;
       late = scheduler_.Now() >= deadline;
       killed = late || scheduler_.Now() >= stop_at_ || !consumer_.holds_lease();
-      if (killed && !late && !stopping()) Say("the lease was lost, so the command is killed");
+      if (killed && !late && !stopping())
+        Say("the consumer's lease was lost, so the command is killed");
       if (killed) group_.Kill();
     }
     if (late) end.failure = "the command was killed after its --timeout";

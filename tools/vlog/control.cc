@@ -69,7 +69,7 @@ Task<int> Trim(Shell& shell, Lsn to, bool force) {
   if (*trimmed < to) co_await SayWhyShort(*log, *trimmed);
   if (const virtuallog::Archive* archive = (*log)->known_chain()->archive()) {
     Duration history = archive->options.history;
-    Say(absl::StrCat("the trimmed records stay in the store '", archive->options.store, "' ",
+    Say(absl::StrCat("the trimmed records stay in the object store '", archive->options.store, "' ",
                      history == virtuallog::kForever ? "" : "for ", SpanText(history)));
   }
   shell.Answer(std::to_string(trimmed->value()),

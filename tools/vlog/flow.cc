@@ -75,7 +75,7 @@ Task<Status> ShowRuns(Shell* shell, flow::Client* client, FlowArguments argument
   if (shell->json()) {
     shell->out().Line(JsonObject().Raw("runs", RunsJson(*runs)).Finish());
   } else if (runs->empty()) {
-    Say(arguments.status ? "no run has this status" : "the log has no runs");
+    Say(arguments.status ? "no workflow run has this status" : "the log has no runs");
   } else {
     shell->out().Write(RunsTable(*runs));
   }
@@ -90,7 +90,7 @@ Task<Status> StartFlowRun(Shell* shell, flow::Client* client, FlowArguments argu
   VLOG_CO_RETURN_IF_ERROR(made);
   const flow::RunState* run = client->machine().Find(words[1]);
   if (!*made) {
-    Say("the run already exists; nothing was changed");
+    Say("the workflow run already exists; nothing was changed");
   } else if (run != nullptr && run->status == flow::RunStatus::kReady) {
     std::string reason = client->machine().Describe(*run, /*details=*/false).reason;
     if (!reason.empty()) Say(reason + " now; the run waits for one");
@@ -113,7 +113,7 @@ Task<Status> ChangeRun(Shell* shell, flow::Client* client, FlowArguments argumen
   } else {
     StatusOr<bool> retried = co_await client->Retry(words[0], deadline);
     if (retried.ok() && !*retried)
-      Say("nothing to retry: the run is neither parked nor in a backoff");
+      Say("nothing to retry: the workflow run is neither parked nor in a backoff");
     done = retried.status();
   }
   VLOG_CO_RETURN_IF_ERROR(done);

@@ -111,7 +111,8 @@ Task<int> AdoptLog(Shell* shell, virtuallog::SharedLog* log, std::string name, b
 Task<int> ResolveLog(Shell* shell, virtuallog::SharedLog* log, smr::ReplicaId replica) {
   Status resolved = co_await smr::Resolve(*log, replica);
   if (!resolved.ok()) {
-    co_return Fail(resolved, "name a running replica of a diverged log; each start has a new ID");
+    co_return Fail(
+        resolved, "name a running replica of a diverged log; each start of a replica has a new ID");
   }
   shell->Answer("resolved: the other replicas load the state of " + ReplicaText(replica),
                 JsonObject().Text("replica", ReplicaText(replica)));

@@ -212,8 +212,8 @@ Task<int> PurgeNames(Shell& shell, bool dry_run, bool yes) {
                    .Number("held", result->held)
                    .Bool("dry_run", dry_run));
   if (result->held > 0)
-    Say(absl::StrCat("names kept because nodes still hold their records: ", result->held,
-                     "; run it again in a minute"));
+    Say(absl::StrCat("deleted logs' names kept because nodes still hold their records: ",
+                     result->held, "; run it again in a minute"));
   co_return kDone;
 }
 

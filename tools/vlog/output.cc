@@ -26,7 +26,7 @@ Status WriteAll(int descriptor, std::string_view data) {
     } else if (errno == EPIPE) {
       return absl::CancelledError("standard output is closed");
     } else if (errno != EINTR) {
-      return absl::UnavailableError(absl::StrCat("write output: ", std::strerror(errno)));
+      return absl::UnavailableError(absl::StrCat("cannot write output: ", std::strerror(errno)));
     }
   }
   return absl::OkStatus();

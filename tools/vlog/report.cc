@@ -72,7 +72,8 @@ int WritePage(Shell& shell, const ReportArguments& arguments, const std::string&
   }
   std::string output = arguments.output.empty() ? DefaultOutput(arguments.run) : arguments.output;
   Status written = output.empty()
-                       ? absl::InvalidArgumentError("cannot derive a file name for the report")
+                       ? absl::InvalidArgumentError(
+                             "cannot derive a file name for the report from the input's path")
                        : CheckOutput(output, files);
   if (written.ok()) written = report::WriteWholeFile(output, page);
   if (!written.ok()) return Fail(written, "choose the output file with -o FILE");

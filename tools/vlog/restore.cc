@@ -108,15 +108,17 @@ class RestoreRun {
                             std::move(restore));
     if (restored_ == 0 && !arguments_.all) co_return code_;
     Status rewound = co_await AdoptConsumers(&shell_.store(), births_);
-    if (!rewound.ok()) code_ = Fail(Annotate(rewound, "the consumers' cursors were not checked"));
+    if (!rewound.ok())
+      code_ = Fail(
+          Annotate(rewound, "the consumers' cursors were not checked against the restored logs"));
     for (const auto& held : retention_) {
       if (rewound.ok()) co_await ResumeRetention(held.first, held.second);
     }
     if (refused_ > 0) {
       code_ =
-          Fail(absl::InvalidArgumentError(absl::StrCat(
-                   "logs that were not restored, because their table is ambiguous or unreadable: ",
-                   refused_)),
+          Fail(absl::InvalidArgumentError(absl::StrCat("logs that were not restored, because their "
+                                                       "archive table is ambiguous or unreadable: ",
+                                                       refused_)),
                "name a table with 'vlog restore STORE TABLE', or choose one cluster's tables with "
                "--all --writer ID");
     }
@@ -173,20 +175,20 @@ class RestoreRun {
     if (chosen_.size() + refused_ + existing == 0) {
       co_return absl::UnavailableError(
           arguments_.writer.empty()
-              ? "the store has no table; check its url, and that a folder is mounted"
-              : "no table has this writer; 'vlog archive list STORE' shows them");
+              ? "the object store has no table; check its url, and that a folder is mounted"
+              : "no archive table has this writer; 'vlog archive list STORE' shows them");
     }
     co_return absl::OkStatus();
   }
 
   void Choose(const std::string& log, const std::vector<StoredTable>& tables) {
     if (tables.empty()) {
-      Say("log " + log + ": it is left out, because it has no finished table" +
+      Say("log " + log + ": it is left out, because it has no finished archive table" +
           (arguments_.writer.empty() ? "" : " of this writer"));
     } else if (tables.size() == 1 && tables[0].range.problem.empty()) {
       chosen_.push_back(tables[0]);
     } else {
-      Say("log " + log + ": it is not clear which table to restore:");
+      Say("log " + log + ": it is not clear which archive table to restore:");
       std::fputs(TablesText(tables).c_str(), stderr);
       ++refused_;
     }
@@ -209,16 +211,18 @@ class RestoreRun {
                      table.origin.access != newest.access;
       if (differs)
         clear = absl::InvalidArgumentError(
-            "the tables have the permissions of several clusters; choose one with --writer");
+            "the archive tables have the permissions of several clusters; choose one with "
+            "--writer");
       if (!table.range.problem.empty())
-        clear = absl::UnavailableError("the permissions cannot be read: " + table.range.problem);
+        clear = absl::UnavailableError("the archived permissions cannot be read: " +
+                                       table.range.problem);
     }
     Decoder in(newest.access);
     metastore::AccessTable saved =
         newest.access.empty() ? metastore::AccessTable() : metastore::GetAccessTable(in);
     if (!in.done())
-      clear =
-          absl::InvalidArgumentError("the permissions have a newer format; upgrade this program");
+      clear = absl::InvalidArgumentError(
+          "the archived permissions have a newer format; upgrade this program");
     StatusOr<metastore::Directory> now = co_await shell_.cluster().metastore().ReadDirectory();
     VLOG_CO_RETURN_IF_ERROR(now);
     now->access.acts.clear();
@@ -274,7 +278,8 @@ class RestoreRun {
     } else if (absl::IsNotFound(failed)) {
       code_ = Fail(named, "'vlog archive list STORE' shows the tables");
     } else if (absl::IsResourceExhausted(failed)) {
-      code_ = Fail(named, "add disk space, or keep the records in the store with --leave-evicted");
+      code_ = Fail(named,
+                   "add disk space, or keep the records in the object store with --leave-evicted");
     } else {
       code_ = FailInStore(named);
     }

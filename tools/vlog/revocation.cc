@@ -76,7 +76,8 @@ StatusOr<env::Presented> FindTarget(const std::string& what, const std::string& 
                                       "hexadecimal with 0x in front, or give the certificate file");
   }
   if (serial->size() > kMostSerialDigits) {
-    return absl::InvalidArgumentError("a serial has at most 40 digits; this may be a fingerprint");
+    return absl::InvalidArgumentError(
+        "a certificate's serial has at most 40 digits; this may be a fingerprint");
   }
   Say("no certificate here has the serial " + *serial +
       ", so it cannot be checked. A CA can be revoked only by its file");

@@ -54,7 +54,8 @@ Task<std::vector<consume::ConsumerInfo>> ConsumersIn(client::Cluster* cluster,
     if (!name) continue;
     consume::ConsumerInfo info;
     info.name = *name;
-    info.problem = absl::UnavailableError("its logs have no quorum");
+    info.problem = absl::UnavailableError(
+        "its logs have no quorum (the consumed log or the one that stores the cursor)");
     if (!stalled.contains(log.name) && !stalled.contains(name->source)) {
       info = co_await consume::Describe(*cluster, *name);
     }

@@ -146,8 +146,8 @@ std::string MembershipText(const ClusterView& view) {
     } else if (stored != view.directory.addresses.end() &&
                stored->second != node.status.advertise) {
       absl::StrAppend(&text, "node ", id,
-                      ": the catalog has another address for it; 'vlog undrain ", id, "' records ",
-                      Printable(node.status.advertise), "\n");
+                      ": the log catalog has another address for it; 'vlog undrain ", id,
+                      "' records ", Printable(node.status.advertise), "\n");
     }
   }
   return text;

@@ -71,7 +71,7 @@ Task<StatusOr<std::vector<StoredTable>>> ListTables(virtuallog::KeepService* ser
 
 Task<void> DescribeTables(async::Scheduler* scheduler, virtuallog::KeepService* service,
                           virtuallog::KeepRequest request, std::vector<StoredTable*> tables) {
-  ProgressLine progress(*scheduler, "reading the tables");
+  ProgressLine progress(*scheduler, "reading the archive tables");
   async::IndexedWork describe = [&](size_t i) {
     progress.Tell(i, tables.size());
     return DescribeOne(service, request, tables[i]);

@@ -76,7 +76,7 @@ ExitCode RecoverDisks(const std::string& target, const std::vector<std::string>&
   if (*outcome) return kGood;
   std::fprintf(stderr,
                "vlogd: records are missing, as listed above; if there are more disks, recover "
-               "again with all of them, and with every store reachable\n");
+               "again with all of them, and with every object store reachable\n");
   return kIncomplete;
 }
 

@@ -12,7 +12,7 @@ struct Judges {
 
   Judgement operator()(const scenario::PauseBelow& wanted) const {
     std::optional<Pause> pause = result.measure.pauses().Longest(wanted.phase);
-    if (!pause) return {"the phase never began", false};
+    if (!pause) return {"the phase named in the expectation never began", false};
     Duration longest = pause->length;
     return {absl::StrFormat("the longest was %.1f ms", Millis(longest)), longest < wanted.limit};
   }

@@ -60,7 +60,9 @@ Task<StatusOr<NodeId>> FindNode(client::Cluster& cluster, virtuallog::SharedLog&
   if (node.ok() && who.role == Role::kFollower) {
     std::vector<NodeId> others = FactsOf(log.known_chain()->last()).replicas;
     std::erase(others, *node);
-    if (others.empty()) co_return absl::FailedPreconditionError("the segment has no follower");
+    if (others.empty())
+      co_return absl::FailedPreconditionError(
+          "the segment has no follower for the event to target");
     co_return others[cluster.env().RandomBelow(others.size())];
   }
   if (node.ok() && *node == NodeId()) {

@@ -55,7 +55,8 @@ StatusOr<Order> ParseOrder(std::string_view content_type, const std::string& bod
   std::string name = TextIn(object, "do");
   const Word* word = std::find_if(std::begin(kWords), std::end(kWords),
                                   [&name](const Word& each) { return name == each.word; });
-  if (word == std::end(kWords)) return absl::InvalidArgumentError("unknown action");
+  if (word == std::end(kWords))
+    return absl::InvalidArgumentError("unknown action in the request's 'do' field");
   if (!allowed.contains(word->group)) {
     return absl::PermissionDeniedError("--allow does not enable the action " + name);
   }
@@ -64,9 +65,10 @@ StatusOr<Order> ParseOrder(std::string_view content_type, const std::string& bod
   if (node != nullptr && node->is_int64() && node->get_int64() > 0) {
     order.node = NodeId(static_cast<uint64_t>(node->get_int64()));
   }
-  if (IsSwap(order) && order.kind.empty()) return absl::InvalidArgumentError("missing loglet type");
+  if (IsSwap(order) && order.kind.empty())
+    return absl::InvalidArgumentError("missing loglet type in the console request");
   if (!IsSwap(order) && order.node == NodeId()) {
-    return absl::InvalidArgumentError("missing node ID");
+    return absl::InvalidArgumentError("missing node ID in the console request");
   }
   return order;
 }

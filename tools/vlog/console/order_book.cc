@@ -104,7 +104,7 @@ Task<Status> OrderBook::Drain(EntryPtr entry) {
 Task<Status> OrderBook::Strike(Order order) {
   const std::vector<NodeId> nodes = own_->processes().nodes();
   if (std::find(nodes.begin(), nodes.end(), order.node) == nodes.end()) {
-    co_return absl::NotFoundError("there is no such node");
+    co_return absl::NotFoundError("there is no such node among those that the console controls");
   }
   if (order.what == What::kKill) own_->processes().Kill(order.node);
   if (order.what == What::kPause) own_->processes().Pause(order.node);

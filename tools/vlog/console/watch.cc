@@ -24,7 +24,7 @@ Watch::Watch(client::Cluster& cluster, std::string log)
   for (const auto& [number, member] : cluster.members().nodes) {
     client::NodeView& node = picture_.view.nodes[number];
     node.member = member;
-    node.answer = absl::UnavailableError("not polled yet");
+    node.answer = absl::UnavailableError("not polled yet by the console");
   }
 }
 

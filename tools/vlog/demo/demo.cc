@@ -63,7 +63,7 @@ class DemoCommand {
     if (!arguments_.keep.empty()) done = KeepFiles();
     if (!done.ok()) co_return Fail(done);
     shell_.out().Write(shell_.json() ? DemoJson(report_) + "\n" : DemoText(report_));
-    if (!arguments_.keep.empty()) Say("kept in " + arguments_.keep);
+    if (!arguments_.keep.empty()) Say("the demo's files are kept in " + arguments_.keep);
     co_return kDone;
   }
 
@@ -149,7 +149,8 @@ class DemoCommand {
     VLOG_CO_RETURN_IF_ERROR(tail);
     if (tail->value() != report_.lines) {
       co_return absl::DataLossError(
-          absl::StrCat("the log ends at ", tail->value(), ", not at ", report_.lines));
+          absl::StrCat("expected one record per input line, but the log ends at ", tail->value(),
+                       ", not at ", report_.lines));
     }
     StatusOr<ChainState> chain = co_await ReadChainState(log);
     VLOG_CO_RETURN_IF_ERROR(chain);

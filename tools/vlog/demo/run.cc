@@ -126,7 +126,8 @@ Task<std::string> DemoRun::KillSequencer() {
   Instant deadline = scheduler_.Now() + std::chrono::seconds(60);
   while (status_.ok() && Last().index == broken) {
     Status changed = co_await log_.AwaitChainChange(log_.chain_version(), deadline);
-    if (!changed.ok()) Stop(Annotate(changed, "waiting for another sequencer"));
+    if (!changed.ok())
+      Stop(Annotate(changed, "waiting for another sequencer to replace the killed one"));
   }
   co_return absl::StrCat("SIGKILL of node ", killed_.value(), ", then sequencer ",
                          bench::FactsOf(Last()).leader.value());

@@ -91,7 +91,7 @@ Status CheckTimes(const json::object& run) {
     }
   }
   if (run.contains("latency") && !run.contains("latency_tick_ms")) {
-    return NoRun("latency_tick_ms is missing");
+    return NoRun("the JSON field latency_tick_ms is missing");
   }
   return absl::OkStatus();
 }

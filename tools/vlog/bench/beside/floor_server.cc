@@ -126,7 +126,8 @@ Status ServeFloor(const std::string& where) {
   size_t colon = where.find(':');
   int port = std::atoi(where.c_str());
   if (colon == std::string::npos || port < 1 || port > 65'535) {
-    return absl::InvalidArgumentError("the baseline server needs PORT:FILE");
+    return absl::InvalidArgumentError(
+        "the baseline server needs PORT:FILE, the port to listen on and the file to write");
   }
   FloorServer server;
   Status opened = server.Open(static_cast<uint16_t>(port), where.substr(colon + 1));

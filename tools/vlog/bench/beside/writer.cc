@@ -44,7 +44,8 @@ Task<void> PeerWriter::Read(Link* link) {
   while (true) {
     StatusOr<Bytes> bytes = co_await link->connection->Read(least);
     if (!bytes.ok()) {
-      GiveUp(absl::UnknownError("the connection is lost: " + Message(bytes.status())));
+      GiveUp(absl::UnknownError("the connection to the compared system is lost: " +
+                                Message(bytes.status())));
       co_return;
     }
     StatusOr<size_t> taken = Take(link, *bytes);
@@ -93,7 +94,7 @@ void PeerWriter::GiveUp(const Status& why) {
 }
 
 Task<void> PeerWriter::Close() {
-  if (broken_.ok()) broken_ = absl::CancelledError("closed");
+  if (broken_.ok()) broken_ = absl::CancelledError("the benchmark's writer is closed");
   for (Link& link : links_) link.connection->Close();
   co_await reading_.Join();
 }
