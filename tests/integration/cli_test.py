@@ -156,8 +156,9 @@ class Convenience(Cli):
     def test_sizes_are_written_as_those_of_vlogd(self) -> None:
         for size in ("4MiB", "4M", "4194304", "4096K", "8.5 MiB"):
             self.vlog("--segment-size", size, "append", "a")
-        for size in ("4MB", "1MiB", "x", "", "4 Mib", "99999999999999999999"):
+        for size in ("4MB", "1MiB", "x", "", "4 Mib"):
             self.assertIn("iB", self.vlog("--segment-size", size, "append", "a", code=2)[1])
+        self.assertIn("too large", self.vlog("--segment-size", "9" * 20, "append", "a", code=2)[1])
         self.assertEqual(self.vlog("tail")[0], b"5\n")
 
     def test_a_mistyped_flag_is_named_with_what_was_meant(self) -> None:
