@@ -56,6 +56,10 @@ class Experiments(unittest.TestCase):
         self.assertLess(int(control["n4_sent"]), int(run["n4_sent"]) / 4)
         self.assertLess(sent - heartbeats, 2 * 1024)
         self.assertLess(sent, int(run["n4_sent"]) / 80)
+        longer = small.with_name("longer")
+        longer.with_suffix(".vlog").write_text(re.sub(r"2s +end", "4s end", scenario))
+        (run,) = simulate(longer)
+        self.assertLess(sum(int(run[f"n{n}_sent"]) for n in (1, 2, 3)), int(run["n4_sent"]) / 100)
 
     def test_the_order_loglet_stores_few_bytes(self):
         (run,) = simulate("d_pointers")
