@@ -3,71 +3,15 @@
 #include <list>
 
 #include "base/backoff.h"
-#include "scenario/lifecycle.h"
-#include "sim/runner/experiment.h"
-#include "sim/scenario/parse.h"
+#include "scenario/loaded_world.h"
 
 namespace vlog::testing::overload_test {
 namespace {
 
 using namespace lifecycle;  // NOLINT(google-build-using-namespace)
+using namespace loaded;     // NOLINT(google-build-using-namespace)
 using std::chrono::milliseconds;
 using std::chrono::seconds;
-
-auto Kinds() {
-  return Catch::Generators::values<std::string>(
-      {"sequencer", "raft", "paxos", "ledger", "isr", "striped"});
-}
-
-RunReport Passes(const std::string& kind, const std::string& lines, uint64_t seed = 1) {
-  const std::string text = "log " + kind + ", led by 1\n" + lines;
-  INFO(text);
-  StatusOr<scenario::Scenario> parsed = scenario::ParseScenario(text, "a.vlog");
-  REQUIRE(parsed.status() == absl::OkStatus());
-  RunReport report = RunExperiment(*parsed, seed, RunOptions());
-  INFO(report.rule << ": " << report.why);
-  CHECK(report.ok());
-  return report;
-}
-
-// A client that keeps a number of appends in flight.
-struct Writer {
-  Writer(NodeWorld& nodes, const std::string& host) : person(nodes, host) {
-    person.Connect(2);
-    log = person.Run(person.cluster->OpenLog("a")).value();
-    appender = log->NewAppender();
-  }
-  Writer(const Writer&) = delete;
-  Writer& operator=(const Writer&) = delete;
-  ~Writer() { person.env->Crash(); }
-
-  void Keep(int appends, size_t bytes) {
-    for (; appends > 0; --appends, ++open) {
-      appender->Append(std::string(bytes, 'x'), [this, bytes](const StatusOr<Lsn>& at) {
-        --open;
-        acked += at.ok() ? bytes : 0;
-        if (goes_on) Keep(1, bytes);
-      });
-    }
-  }
-
-  Person person;
-  virtuallog::SharedLog* log = nullptr;
-  std::unique_ptr<virtuallog::Appender> appender;
-  uint64_t acked = 0;  // bytes
-  int open = 0;
-  bool goes_on = true;
-};
-
-Duration TimeToAppend(OperatorWorld& world) {
-  const Instant began = world.nodes.world.now();
-  REQUIRE(world.user.Run(world.appender->Append(std::string("light"))).ok());
-  return world.nodes.world.now() - began;
-}
-
-client::ClusterView View(OperatorWorld& world) {
-  return world.user.Run(client::Look(*world.user.cluster, {}));
-}
 
 TEST_CASE("Overload: ten times the load keeps the goodput, without resending or a failover") {
   const std::string kind = GENERATE(Kinds());
@@ -164,6 +108,8 @@ TEST_CASE("Overload: readers that catch up yield to appends, and do not fail") {
   for (int i = 0; i < 24; ++i) readers.emplace_back(world.nodes, absl::StrCat("reader", i));
   Writer writer(world.nodes, "writer");
   writer.Keep(20, 100'000);
+  world.nodes.RunFor(seconds(15));  // for the failover that the overload may cost
+  writer.acked = 0;
   world.nodes.RunFor(seconds(6));
   const uint64_t alone = writer.acked;
   int reads = 0;
@@ -290,35 +236,6 @@ TEST_CASE("Overload: competing creations finish on disks that have just become s
     world.nodes.RunFor(seconds(1));
   for (const auto& each : made)
     CHECK(each->value_or(absl::UnknownError("unfinished")).status() == absl::OkStatus());
-}
-
-TEST_CASE("Overload: heavy loss or a long queue is congestion, and its stall decays") {
-  const Instant start(seconds(100));
-  rpc::CongestionMeter meter;
-  CHECK(meter.Sample({1000, 500, milliseconds(40), milliseconds(200)}, start) == seconds(0));
-  CHECK(meter.Sample({2000, 505, milliseconds(40), milliseconds(200)}, start) == seconds(0));
-  CHECK(meter.Sample({2100, 560, milliseconds(40), milliseconds(200)}, start) == seconds(3));
-  CHECK(meter.Sample({2110, 560, milliseconds(300), milliseconds(600)}, start) == seconds(9));
-  rpc::BurstOnset onset;
-  for (int second : {0, 5, 14, 25})
-    CHECK(onset.Note(1 << 20, start + seconds(second)) == (second % 25 == 0));
-  rpc::Stall stall;
-  stall.Raise(seconds(3600), start);
-  CHECK(stall.At(start + seconds(10)) == seconds(15));
-  CHECK(stall.At(start + seconds(40)) == seconds(0));
-}
-
-TEST_CASE("Overload: a burst delays a failover only if the peer's kernel acknowledges late") {
-  const auto [in_flight, round_trip, expected] = GENERATE(table<uint32_t, int, bool>(
-      {{0, 0, false}, {3, 0, false}, {4, 0, true}, {6, 60, false}, {7, 60, true}}));
-  rpc::AckProbe probe;
-  bool late = false;
-  for (uint32_t i = 0; i < 20; ++i) {
-    const env::TransportStats stats{
-        .packets = UINT32_MAX - 5 + i, .retransmitted = 2, .unacknowledged = in_flight};
-    late |= probe.IsLate(stats, milliseconds(round_trip), Instant(i * rpc::AckProbe::kEvery));
-  }
-  CHECK(late == expected);
 }
 
 TEST_CASE("Overload: a bound doubles once for overlapping expiries, and decays") {

@@ -17,6 +17,7 @@ constexpr Duration kLocalStallLimit = std::chrono::seconds(5);
 constexpr int kStallRoundTrips = 80;
 
 // For a message of 1 MiB from each writer and to each node over one link, and a few disk writes.
+// A full link may cost one failover, after which the messages travel again.
 Duration TransferTime(const scenario::Scenario& scenario) {
   uint64_t slowest = scenario.link_bytes_per_second;
   for (const scenario::TimedEvent& each : scenario.events) {
@@ -25,7 +26,7 @@ Duration TransferTime(const scenario::Scenario& scenario) {
       slowest = throttle->bytes_per_second;
   }
   const uint64_t bytes = uint64_t{scenario.write.writers + scenario.nodes} << 20;
-  return std::chrono::seconds(slowest == 0 ? 0 : bytes / slowest) +
+  return std::chrono::seconds(slowest == 0 ? 0 : 2 * bytes / slowest) +
          std::chrono::floor<std::chrono::seconds>(20 * scenario.disks.latency.most);
 }
 

@@ -98,7 +98,18 @@ void Experiment::Recover() {
   if (!Heal()) return;
   // The workloads have waited already.
   Instant ready = world().now() + (scenario_.runs.empty() ? kRecovery : Duration(0));
-  if (!RunUntil([this, ready] { return world().now() >= ready; })) return;
+  // A backlog on the links may still cost a failover, which would disturb the final check.
+  auto drains = [this](uint64_t node) {
+    const server::LoadStatus load =
+        nodes_.node(node) == nullptr ? server::LoadStatus() : nodes_.node(node)->status().load;
+    return load.link_delay > Duration(0) || load.impaired;
+  };
+  for (const Instant limit = ready + kFinalLimit;; ready = ready + std::chrono::seconds(1)) {
+    if (!RunUntil([this, ready] { return world().now() >= ready; })) return;
+    if (ready > limit || scenario_.link_bytes_per_second == 0 ||
+        std::ranges::none_of(members_, drains))
+      break;
+  }
   std::unique_ptr<LabClient> client = Connect("last", watched_, "recovery");
   if (client == nullptr) return;
   seen_.OnChain(client->log().chain_version(), *client->log().known_chain());
