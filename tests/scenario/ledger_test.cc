@@ -104,6 +104,7 @@ TEST_CASE("Ledger: a lone writer claims it, a second one sees no error, and clai
   AccessWorld world(GENERATE(1, 2, 3));
   Writer app(world.Client("app"));
   Writer other(world.Client("other"));
+  app.AppendFor(milliseconds(1));  // the wait counts from the first acknowledgement
   for (Duration wait : {seconds(1), seconds(2), seconds(4)}) {
     app.AppendFor(wait - milliseconds(200));
     CHECK(app.Params().owner.empty());
