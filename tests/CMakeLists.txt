@@ -31,13 +31,17 @@ function(vlog_test name)
   cmake_parse_arguments(ARG "" "" "SOURCES;DEPS" ${ARGN})
   add_executable(test_${name} ${ARG_SOURCES})
   target_include_directories(test_${name} PRIVATE ${PROJECT_SOURCE_DIR}/tests)
-  target_link_libraries(test_${name} PRIVATE ${ARG_DEPS} vlog_source_path Catch2::Catch2WithMain)
+  target_link_libraries(test_${name} PRIVATE ${ARG_DEPS} vlog_source_path vlog_rare_branches Catch2::Catch2WithMain)
   vlog_compile(test_${name} TEST)
   set_property(TARGET test_${name} PROPERTY CROSSCOMPILING_EMULATOR  # Catch2 starts the cases with it.
                ${CMAKE_CURRENT_SOURCE_DIR}/timed ${cpu_times}/test_${name} ${CMAKE_CROSSCOMPILING_EMULATOR})
   catch_discover_tests(test_${name} TEST_PREFIX "${name}: " PROPERTIES TIMEOUT 600 PROCESSORS 2)
   set_property(GLOBAL APPEND PROPERTY VLOG_TEST_PROGRAMS $<TARGET_FILE:test_${name}>)
 endfunction()
+
+add_library(vlog_rare_branches OBJECT rare_branches.cc)
+target_link_libraries(vlog_rare_branches PRIVATE vlog_base Catch2::Catch2)
+vlog_compile(vlog_rare_branches)
 
 # What several test programs share: vlog_test_library(NAME SOURCES ... DEPS ...).
 function(vlog_test_library name)
@@ -182,6 +186,7 @@ vlog_test(cluster
           scenario/operations_test.cc scenario/rehome_test.cc scenario/cluster_scene.cc
           scenario/dying_swapper.cc scenario/replication_test.cc scenario/surplus_replicas_test.cc
   DEPS vlog_backup vlog_testing)
+vlog_test(detector SOURCES scenario/detector_test.cc unit/detector_core_test.cc DEPS vlog_sim vlog_testing)
 vlog_test(overload SOURCES scenario/half_swaps_test.cc scenario/overload_test.cc scenario/round_trips_test.cc scenario/scale_test.cc DEPS vlog_sim vlog_testing)
 vlog_test(damage
   SOURCES scenario/corruption_test.cc scenario/damage_test.cc scenario/damage_world.cc

@@ -42,7 +42,7 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} has a hung disk or takes no new connections. Run 'vlog status'."
+          summary: "{{ $labels.instance }} has a hung disk, takes no new connections or stays slow. Run 'vlog status'."
       - alert: VlogDiskSlow
         expr: vlog_journal_delay_seconds > 0.5
         for: 5m

@@ -175,6 +175,7 @@ void MemberFollower::TakeMembers(const Members& told) {
   members_.removed = told.removed;
   for (NodeId node : told.removed) members_.nodes.erase(node);
   if (!told.voters.empty()) members_.voters = told.voters;
+  peers_->SetVoters(members_.voters);
   for (const auto& [node, member] : told.nodes) {
     StatusOr<env::Address> address = env::Address::Parse(member.address);
     if (!address.ok()) continue;

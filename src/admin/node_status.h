@@ -44,6 +44,10 @@ struct PeerStatus {
   std::optional<Duration> silence;       // since it was last heard; none: never heard
   std::string failure;                   // of the last connection, if none worked since; else ""
   std::optional<std::string> zone = {};  // of the last handshake
+  // The failure detector's estimate. Only the node's own process has it.
+  Duration round_trip{0};
+  Duration delay{0};
+  Duration suspect_after{0};
   friend bool operator==(const PeerStatus&, const PeerStatus&) = default;
 };
 
@@ -125,7 +129,7 @@ struct LoadStatus {
   Duration link_delay{0};
   uint64_t queued_bytes = 0;    // in the journal
   std::vector<NodeId> unheard;  // peers that it neither reaches nor hears
-  bool impaired = false;        // its disk hangs, or it takes no new connections
+  bool impaired = false;        // its disk hangs, it takes no new connections, or it stays slow
   std::string problem;          // that, or what is slow; "" if nothing is
 };
 

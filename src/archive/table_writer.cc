@@ -15,7 +15,6 @@ using virtuallog::ReadItem;
 using virtuallog::SharedLog;
 
 constexpr Duration kReadPatience = std::chrono::seconds(30);
-constexpr Duration kReadRetry = std::chrono::milliseconds(200);
 
 constexpr char kAccessObject[] = "_vlog/access";
 
@@ -145,6 +144,7 @@ Task<StatusOr<ReadItem>> TableWriter::Gather(Lsn from, Lsn until) {
   std::unique_ptr<virtuallog::Reader> reader = log_.NewLogletReader(from);
   reader->set_read_bytes(std::min<uint64_t>(limits_.file_bytes, 256 << 10));
   Instant deadline = scheduler.Now() + kReadPatience;
+  env::Retry retry = log_.NewRetry();
   ReadItem gathered;
   uint64_t bytes = 0;
   while (reader->position() < until) {
@@ -153,11 +153,8 @@ Task<StatusOr<ReadItem>> TableWriter::Gather(Lsn from, Lsn until) {
     if (pause > Duration(0)) (void)co_await scheduler.Sleep(pause);
     deadline = deadline + pause;
     StatusOr<ReadItem> item = co_await reader->Fetch(deadline);
-    if (absl::IsUnavailable(item.status()) && scheduler.Now() < deadline && !*limits_.closed) {
-      Status slept = co_await scheduler.Sleep(kReadRetry);
-      VLOG_CO_RETURN_IF_ERROR(slept);
-      continue;
-    }
+    const bool again = co_await retry.After(item.status(), deadline);
+    if (again && !*limits_.closed) continue;
     if (!item.ok()) co_return Annotate(item.status(), "the log cannot be read for archiving");
     if (*limits_.closed) co_return absl::AbortedError("the process is stopping");
     if (item->gap && gathered.runs.empty()) co_return item;

@@ -26,6 +26,12 @@ struct Backoff {
   }
 };
 
+// The pause between attempts or polls after an outage has `lasted` so long. It prolongs the outage
+// by at most a quarter, and by at most two seconds.
+constexpr Duration PauseInOutage(Duration usual, Duration lasted) {
+  return std::max(usual, std::min<Duration>(lasted / 4, std::chrono::seconds(2)));
+}
+
 // Adds up to a half, so that processes that failed together do not retry together.
 inline Duration Jittered(Duration pause, uint64_t random) {
   return pause + Duration(random % (static_cast<uint64_t>(pause.count()) / 2 + 1));

@@ -14,8 +14,8 @@ namespace vlog {
 // one. Polling intervals and deadlines that users set do not change.
 //
 // Those that wait for a quorum's work also grow with the load: the time that the quorum's disks
-// and links need at present for what is queued. Failure detection does not. It grows only with the
-// stall: the time for which TCP may deliver nothing on a congested link.
+// and links need at present for what is queued. The stall is the time for which a peer that is up
+// may deliver nothing. rpc::Detector estimates all three.
 class RoundTrip {
  public:
   // The values for a local network already allow for this much.
@@ -27,18 +27,33 @@ class RoundTrip {
 
   RoundTrip() = default;
   explicit RoundTrip(Duration measured)
-      : excess_(std::clamp(measured, kLocal, kLongest) - kLocal) {}
+      : excess_(std::clamp(measured, kLocal, kLongest) - kLocal), needed_{excess_} {}
 
   // With this load, unless it has a higher one.
   RoundTrip WithLoad(Duration load) const {
     RoundTrip loaded = *this;
     loaded.load_ = std::max(load_, std::min(load, kHighestLoad) - kUsualLoad);
+    loaded.needed_.load = std::max(needed_.load, std::min(load, kHighestLoad) - kUsualLoad);
     return loaded;
   }
   RoundTrip WithStall(Duration stall) const {
     RoundTrip stalled = *this;
-    stalled.stall_ = stall;
+    stalled.stall_ = stalled.needed_.stall = stall;
     return stalled;
+  }
+  // A deadline must allow for the slowest node. A pause that a failover has to wait out takes this
+  // instead, which covers only the leader and the fastest quorum.
+  RoundTrip Needed() const {
+    RoundTrip needed = *this;
+    needed.excess_ = needed_.excess;
+    needed.load_ = needed_.load;
+    needed.stall_ = needed_.stall;
+    return needed;
+  }
+  RoundTrip Needing(RoundTrip needed) const {
+    RoundTrip both = *this;
+    both.needed_ = needed.needed_;
+    return both;
   }
   Duration stall() const { return stall_; }
   // Above the usual.
@@ -77,6 +92,12 @@ class RoundTrip {
   Duration excess_{0};
   Duration load_{0};
   Duration stall_{0};
+  struct Part {
+    Duration excess{0};
+    Duration load{0};
+    Duration stall{0};
+    friend bool operator==(const Part&, const Part&) = default;
+  } needed_;
 };
 
 }  // namespace vlog

@@ -12,7 +12,7 @@ vlog_op* BeginSwap(vlog_log* log, const char* kind, const char* reason, bool for
   return Guarded([=]() -> StatusOr<vlog_op*> {
     if (log == nullptr) return Missing("log");
     return BeginTask(
-        log->log->loop(), OnLog(Late::kRepeatable, "reconfiguring log", log),
+        log->log->loop(), OnLog(Late::kOnce, "reconfiguring log", log),
         [open = &log->log->session()->log, to = TextOr(kind), why = TextOr(reason), force] {
           return force ? open->ForceReconfigure(to, why) : open->Reconfigure(to, why);
         });

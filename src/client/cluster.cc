@@ -23,7 +23,6 @@ namespace {
 // A client stores nothing.
 constexpr char kNoDisk[] = "/nonexistent";
 constexpr int kUnwindTurns = 8;
-constexpr Duration kFindAgain = std::chrono::milliseconds(250);
 // Where the nodes do not say, as those of older versions.
 constexpr char kFirstKind[] = "sequencer";
 // For a node to say whether its disk is full.
@@ -129,9 +128,9 @@ Task<Status> Cluster::Find() {
     auto nodes = std::make_unique<server::NodeClient>(*env_, options_.seeds, options_.cluster);
     Instant deadline = env_->scheduler().Now() + options_.patience;
     StatusOr<server::Members> found = co_await nodes->FindMembers(deadline);
-    while (absl::IsUnavailable(found.status()) && env_->scheduler().Now() < options_.retry_until) {
-      Status slept = co_await env_->scheduler().Sleep(Jittered(kFindAgain, env_->RandomId()));
-      if (!slept.ok()) break;
+    for (env::Retry retry(*env_);;) {
+      const bool tries = co_await retry.After(found.status(), options_.retry_until);
+      if (!tries) break;
       auto again = co_await nodes->FindMembers(env_->scheduler().Now() + options_.patience);
       if (!env_->scheduler().stopping()) found = std::move(again);
     }

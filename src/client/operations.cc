@@ -53,8 +53,9 @@ Task<Status> MoveLog(Cluster& cluster, LogMove move, Progress tell) {
   Instant deadline =
       scheduler.Now() + cluster.nodes().peers().round_trip().Operation(kMovePatience);
   Status done = co_await (*log)->Reconfigure(request);
+  env::Retry retry(cluster.env());
   while (absl::IsUnavailable(done) && scheduler.Now() < deadline) {
-    Status slept = co_await scheduler.Sleep(kBetweenRounds);
+    Status slept = co_await retry.Pause(deadline);
     VLOG_CO_RETURN_IF_ERROR(slept);
     done = co_await (*log)->Reconfigure(request);
   }

@@ -254,7 +254,7 @@ std::vector<Row> OtherRows() {
                 VLOG_CONFIG_FIELD(timeouts.suspect_min))),
       Time(milliseconds(2), hours(1),
            Name("timeouts.suspect_max", "3s",
-                "Upper bound of the adaptive failure detection timeout.",
+                "Upper bound of that timeout, apart from two round trips.",
                 VLOG_CONFIG_FIELD(timeouts.suspect_max))),
       Time(milliseconds(10), hours(1),
            Name("timeouts.http_idle", "10s",

@@ -16,7 +16,6 @@ using virtuallog::ConsumerState;
 using virtuallog::SharedLog;
 
 constexpr Duration kConsumerPiece = std::chrono::milliseconds(500);  // as kLeasePiece
-constexpr Duration kConsumerPause = std::chrono::milliseconds(100);  // after a transient error
 
 class LogConsumer final : public Consumer {
  public:
@@ -43,6 +42,7 @@ class LogConsumer final : public Consumer {
     VLOG_CO_RETURN_IF_ERROR(may);
     auto end = absl::MakeCleanup([this] { End(); });
     if (expiring_.active() > 0) co_await expiring_.Join();
+    env::Retry retry(source_.env(), &changed_);
     while (!closing_) {
       if (gate_->stopped) co_return Delivery();
       Instant until = std::min(deadline, scheduler_.Now() + kConsumerPiece);
@@ -53,9 +53,9 @@ class LogConsumer final : public Consumer {
         continue;
       }
       if (step.ok() && step->has_value()) co_return **step;
-      if (!step.ok() && !IsTransient(step.status())) co_return Stop(step.status());
+      if (!step.ok() && !env::IsRetryable(step.status())) co_return Stop(step.status());
       if (!step.ok() && !absl::IsDeadlineExceeded(step.status())) {
-        (void)co_await changed_.Wait(std::min(deadline, scheduler_.Now() + kConsumerPause));
+        (void)co_await retry.Pause(deadline);
       }
       // A dead letter or a new lease is no reason to report that there is nothing.
       if (!step.ok() && scheduler_.Now() >= deadline) {
@@ -162,7 +162,7 @@ class LogConsumer final : public Consumer {
 
   Status Answer(const Status& result) {
     if (result.ok()) return result;
-    return IsTransient(result) ? absl::AbortedError(Message(result)) : Stop(result);
+    return env::IsRetryable(result) ? absl::AbortedError(Message(result)) : Stop(result);
   }
 
   Status Adopt(ConsumerState& state) const {

@@ -27,11 +27,6 @@ Status LeaseClosed() { return absl::CancelledError("the lease is closed"); }
 
 }  // namespace
 
-bool IsTransient(const Status& status) {
-  return absl::IsUnavailable(status) || absl::IsUnknown(status) || absl::IsAborted(status) ||
-         absl::IsDeadlineExceeded(status) || absl::IsResourceExhausted(status);
-}
-
 Status CheckLease(Duration length) {
   if (length >= std::chrono::milliseconds(100) && length <= std::chrono::hours(1)) {
     return absl::OkStatus();
@@ -69,16 +64,17 @@ Task<Status> Lease::Acquire(Instant deadline) {
     co_return absl::InvalidArgumentError("another call is acquiring this lease already");
   }
   Status result;
+  env::Retry retry(log_.env(), &stop_);
   while (!held()) {
     Instant until = std::min(deadline, scheduler().Now() + kLeasePiece);
     result = LeaseClosed();
     if (!closing_) result = co_await TryAcquire(until);
     if (result.ok()) continue;
-    if (!IsTransient(result)) break;
+    if (!env::IsRetryable(result)) break;
     result = absl::DeadlineExceededError("the lease '" + log_.name() +
                                          "' was not acquired in time: " + Message(result));
     if (scheduler().Now() >= deadline) break;
-    if (scheduler().Now() < until) (void)co_await stop_.Wait(scheduler().Now() + kLeasePause);
+    if (scheduler().Now() < until && !closing_) (void)co_await retry.Pause(deadline);
   }
   acquiring_ = false;
   changed_.NotifyAll();
@@ -107,7 +103,7 @@ Task<Status> Lease::TryAcquire(Instant deadline) {
   if (Instant ends = *tail_since_ + state_.lease; !free && now < ends) {
     std::unique_ptr<virtuallog::Reader> reader = log_.NewReader(tail_);
     Status more = co_await reader->AwaitMore(std::min(deadline, ends));
-    if (!more.ok() && !IsTransient(more)) co_return more;
+    if (!more.ok() && !env::IsRetryable(more)) co_return more;
     if (scheduler().Now() >= ends) co_return absl::OkStatus();
     co_return absl::UnavailableError(state_.holder + " holds it");
   }
@@ -145,7 +141,7 @@ Task<Status> Lease::Write() {
   SetOwned(lsn.ok());
   changed_.NotifyAll();
   if (virtuallog::TailOfConflict(lsn.status())) yield_until_ = scheduler().Now() + kYield;
-  if (!lsn.ok()) co_return IsTransient(lsn.status()) ? Lost() : lsn.status();
+  if (!lsn.ok()) co_return env::IsRetryable(lsn.status()) ? Lost() : lsn.status();
   tail_ = *lsn + 1;
   tail_since_.reset();
   bool due = tail_.value() % kTrimEveryRecords == 0 || untrimmed_bytes_ >= kTrimEveryBytes;
@@ -182,7 +178,7 @@ Task<void> Lease::Renew() {
 Task<void> Lease::WatchForRival(Instant until) {
   if (watch_ == nullptr || watch_->position() != tail_) watch_ = log_.NewReader(tail_);
   Status more = co_await watch_->AwaitMore(until);
-  if (more.ok() || !IsTransient(more)) {
+  if (more.ok() || !env::IsRetryable(more)) {
     if (!writing_ && watch_->position() == tail_) SetOwned(false);
   } else if (!absl::IsDeadlineExceeded(more)) {
     (void)co_await stop_.Wait(std::min(until, scheduler().Now() + kLeasePause));

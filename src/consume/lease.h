@@ -17,8 +17,6 @@
 
 namespace vlog::consume {
 
-// Whether a call that failed so may succeed later without anybody's help.
-bool IsTransient(const Status& status);
 // kInvalidArgument unless it is between 100 ms and one hour.
 Status CheckLease(Duration length);
 

@@ -7,7 +7,6 @@ namespace {
 
 using virtuallog::PendingOutput;
 
-constexpr Duration kOutputPause = std::chrono::milliseconds(100);
 constexpr Duration kOutputTimeout = std::chrono::seconds(2);
 
 // Whether the log has these records at their position. Trimmed ones count as equal, because the
@@ -83,15 +82,16 @@ Task<Status> Output::Settle() {
 
 Task<void> Output::Run() {
   PendingOutput& pending = lease_.state().pending;
+  env::Retry retry(store_.env());
   while (status_.ok() && !pending.records.empty()) {
     Status tried = co_await TryOnce();
     if (tried.ok()) continue;
-    if (!IsTransient(tried)) {
+    if (!env::IsRetryable(tried)) {
       status_ = tried;
     } else if (!lease_.owned() || given_up_) {
       status_ = absl::AbortedError("the consumer's lease was lost");
     } else {
-      status_ = co_await store_.env().scheduler().Sleep(kOutputPause);
+      status_ = co_await retry.Pause();
     }
   }
 }

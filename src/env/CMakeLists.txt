@@ -1,5 +1,5 @@
 vlog_library(env
-  SOURCES network.cc trust.cc worker.cc
+  SOURCES network.cc retry.cc trust.cc worker.cc
   DEPS vlog_async absl::cord)
 vlog_library(env_real
   SOURCES real/child_runs.cc real/completion.cc real/connect_race.cc real/descriptor_reserve.cc

@@ -9,7 +9,6 @@ namespace vlog::flow {
 namespace {
 
 constexpr Duration kLookAgain = std::chrono::milliseconds(500);  // at the replica and the caller
-constexpr Duration kProposeAgain = std::chrono::milliseconds(50);
 // A wait that has no time left still gets this long to see the current state.
 constexpr Duration kLeastSync = std::chrono::seconds(2);
 
@@ -34,7 +33,11 @@ smr::ReplicaOptions Client::DefaultOptions() {
 }
 
 Client::Client(virtuallog::SharedLog& log, bool reads_only)
-    : log_(log), scheduler_(log.env().scheduler()), reads_only_(reads_only), assigned_(scheduler_) {
+    : log_(log),
+      env_(log.env()),
+      scheduler_(log.env().scheduler()),
+      reads_only_(reads_only),
+      assigned_(scheduler_) {
   machine_.on_change = [this](const RunState* run) { OnChange(run); };
 }
 
@@ -177,18 +180,19 @@ Task<StatusOr<std::string>> Client::Propose(Command command, Instant deadline) {
   std::shared_ptr<Client> self = shared_from_this();
   std::string bytes = EncodeCommand(command);
   bool of_worker = command.index() >= Command(Heartbeat()).index();
+  env::Retry retry(env_);
   for (bool unknown = false;;) {
     StatusOr<std::string> result = ClientClosed();
     if (!closing_) result = co_await replica_->Propose(bytes, deadline);
     if (result.ok()) co_return DecodeResult(*result);
     Status error = result.status();
     unknown = unknown || absl::IsUnknown(error);
-    bool passes = absl::IsUnknown(error) || absl::IsUnavailable(error);
+    bool passes = env::IsTransient(error);
     if (absl::IsResourceExhausted(error)) {
       passes = of_worker || closing_ || SnapshotIsDue(replica_->status());
     }
     Status slept = error;
-    if (passes && scheduler_.Now() < deadline) slept = co_await scheduler_.Sleep(kProposeAgain);
+    if (passes && scheduler_.Now() < deadline) slept = co_await retry.Pause(deadline);
     if (slept.ok()) continue;
     co_return unknown ? absl::UnknownError(error.message()) : error;
   }

@@ -69,6 +69,7 @@ class Client : public std::enable_shared_from_this<Client> {
   Task<Status> Sync(Instant deadline);
 
   virtuallog::SharedLog& log_;
+  env::Env& env_;
   async::Scheduler& scheduler_;
   const bool reads_only_;
   Machine machine_;

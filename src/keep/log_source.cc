@@ -11,7 +11,6 @@ using virtuallog::Gap;
 using virtuallog::ReadItem;
 
 constexpr Duration kReadPatience = std::chrono::seconds(30);
-constexpr Duration kReadRetry = std::chrono::milliseconds(200);
 
 class LiveLog final : public LogSource {
  public:
@@ -46,11 +45,10 @@ class LiveLog final : public LogSource {
     }
     async::Scheduler& scheduler = log_->env().scheduler();
     Instant deadline = scheduler.Now() + kReadPatience;
-    for (;;) {
+    for (env::Retry retry = log_->NewRetry();;) {
       StatusOr<ReadItem> item = co_await reader_->Fetch(deadline);
-      if (!absl::IsUnavailable(item.status()) || scheduler.Now() >= deadline) co_return item;
-      Status slept = co_await scheduler.Sleep(kReadRetry);
-      VLOG_CO_RETURN_IF_ERROR(slept);
+      const bool again = co_await retry.After(item.status(), deadline);
+      if (!again) co_return item;
     }
   }
 

@@ -2,6 +2,7 @@
 
 #include "base/check.h"
 #include "base/coding.h"
+#include "base/rare.h"
 
 namespace vlog::loglets {
 
@@ -17,11 +18,13 @@ Verdict WritersTable::Judge(const BatchHeader& batch) const {
   }
   for (const Taken& taken : writer.window) {
     if (taken.first == batch.first && taken.count == batch.count) {
+      RareBranch("append-duplicate");
       return {Judgement::kDuplicate, taken.offset};
     }
   }
   // What was taken and forgotten ended before the oldest batch that is known.
   bool forgotten = writer.window.size() == kWindow && batch.last() < writer.window.front().first;
+  RareBranch("append-too-old", forgotten);
   return {forgotten ? Judgement::kTooOld : Judgement::kOutOfOrder, Offset()};
 }
 

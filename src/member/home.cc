@@ -224,7 +224,7 @@ class MemberHome final : public blocking::StoreHome {
           co_await cluster_->cluster().metastore().NodesInService();
       Status serving = nodes.status();
       if (nodes.ok() && options_.init) serving = co_await CheckNoneJoins(*nodes);
-      if (!absl::IsUnavailable(serving) && !absl::IsUnknown(serving)) co_return serving;
+      if (!env::IsTransient(serving)) co_return serving;
       Status paused = co_await Pause(Message(serving), kStartPoll);
       VLOG_CO_RETURN_IF_ERROR(paused);
     }
@@ -250,7 +250,7 @@ class MemberHome final : public blocking::StoreHome {
           co_await client::ReplaceDisk(cluster_->cluster(), config_.node.id, tell);
       if (replaced.ok()) break;
       Status why = Annotate(replaced.status(), "replace_disk");
-      if (!absl::IsUnavailable(why) && !absl::IsUnknown(why)) co_return why;
+      if (!env::IsTransient(why)) co_return why;
       Status paused = co_await Pause(Message(why), kRepairPause);
       VLOG_CO_RETURN_IF_ERROR(paused);
     }

@@ -3,7 +3,24 @@
 #include <algorithm>
 #include <utility>
 
+#include "rpc/peer_health.h"
+
 namespace vlog::rpc {
+
+ClusterLoad& PeerHealth::load() {
+  std::as_const(*this).load();
+  return load_;
+}
+
+const ClusterLoad& PeerHealth::load() const {
+  for (const auto& [node, peer] : detector_.estimates()) {
+    const NodeLoad& load = peer.load;
+    load_.Meet(node, peer.life.first, peer.life.second);
+    load_.Reported(node, peer.life.second, peer.version,
+                   {load.disk, load.links, load.hung, load.unusable});
+  }
+  return load_;
+}
 
 void ClusterLoad::SetOwn(NodeId node, NodeLoad load) {
   Entry& own = nodes_[node];

@@ -1,4 +1,4 @@
-// How far behind the nodes' disks and this process's links are. Pure; Peers draws the conclusions.
+// A compatibility header for programs written against 0.1.5. VirtualLog uses rpc/detector.h.
 #ifndef VLOG_RPC_CLUSTER_LOAD_H_
 #define VLOG_RPC_CLUSTER_LOAD_H_
 
@@ -9,20 +9,10 @@
 #include "base/ids.h"
 #include "base/time.h"
 #include "rpc/congestion.h"
+#include "rpc/detector.h"
 
 namespace vlog::rpc {
 
-// What a node reports about itself in its pings. Delays up to RoundTrip::kUsualLoad are 0.
-struct NodeLoad {
-  Duration disk{0};              // that a write needs, with its time in the queue
-  Duration links{0};             // that bytes wait on its way to a majority
-  Duration hung{0};              // for which no write has finished, once that is seconds
-  std::vector<NodeId> unusable;  // nodes that it hears, but that take no new connection from it
-  friend bool operator==(const NodeLoad&, const NodeLoad&) = default;
-};
-
-// Packet loss counts as congestion only while some node moves bulk data. Otherwise the link is
-// faulty, and its node is better replaced.
 struct Congestion {
   Instant busy_until;
   Stall stall;

@@ -1,7 +1,4 @@
-// How long TCP may deliver nothing on a congested link although both ends are up. Pure.
-//
-// A full queue drops heartbeats like any other packet, and each loss in a row doubles the
-// retransmission timeout.
+// A compatibility header for programs written against 0.1.5. VirtualLog uses rpc/detector.h.
 #ifndef VLOG_RPC_CONGESTION_H_
 #define VLOG_RPC_CONGESTION_H_
 

@@ -5,7 +5,6 @@
 namespace vlog::rpc {
 namespace {
 
-constexpr size_t kRoundTripSamples = 5;
 constexpr int kFade = 64;  // an unusual silence is forgotten after some times so many signs of life
 
 }  // namespace
@@ -21,7 +20,7 @@ NodeHealth& PeerHealth::At(NodeId node) {
       if (older) victim = it;
     }
     if (victim != nodes_.end()) {
-      load_.Forget(victim->first);
+      detector_.Forget(victim->first);
       nodes_.erase(victim);
     }
   }
@@ -36,7 +35,8 @@ Status PeerHealth::Connected(const Identity& peer, Instant now) {
   node.incarnation = peer.incarnation;
   node.disk = peer.disk;
   SetZone(peer.node, peer.zone);
-  load_.Meet(peer.node, peer.disk, peer.incarnation);
+  detector_.Meet(peer.node, peer.disk, peer.incarnation);
+  detector_.Heard(peer.node, now);
   node.failure.reset();
   // Silence while there was no connection says nothing about what is usual on one.
   node.last_heard = std::max(node.last_heard, now);
@@ -52,6 +52,7 @@ void PeerHealth::Heard(NodeId node, Instant now) {
   Duration faded = health.usual_gap - health.usual_gap / kFade;
   if (health.last_heard != Instant()) health.usual_gap = std::max(gap, faded);
   health.last_heard = now;
+  detector_.Heard(node, now);
 }
 
 void PeerHealth::Failed(NodeId node, env::Disconnect why, Instant now) {
@@ -60,6 +61,7 @@ void PeerHealth::Failed(NodeId node, env::Disconnect why, Instant now) {
   bool refuses = why == env::Disconnect::kRefused && health.failure != why;
   health.failure = why;
   health.failed_at = now;
+  detector_.Failed(node);
   Changed();
   if (!refuses) return;
   for (auto& [number, refused] : refused_) refused(node);
@@ -70,42 +72,33 @@ uint64_t PeerHealth::OnRefused(std::function<void(NodeId)> refused) {
   return next_listener_++;
 }
 
+uint64_t PeerHealth::OnSuspected(std::function<void(NodeId)> suspected) {
+  silent_[next_listener_] = suspected;
+  return OnRefused(std::move(suspected));
+}
+
+void PeerHealth::TellSilent(NodeId node) {
+  for (auto& [number, silent] : silent_) silent(node);
+}
+
 void PeerHealth::Sample(NodeId node, Duration round_trip) {
-  if (!disks_.Expects(node)) return;
-  std::vector<Duration>& samples = distances_[node].samples;
-  if (samples.size() == kRoundTripSamples) samples.erase(samples.begin());
-  samples.push_back(round_trip);
-  UpdateRoundTrip();
+  if (disks_.Expects(node)) detector_.Sample(node, round_trip);
 }
 
 void PeerHealth::Reported(NodeId node, Duration round_trip) {
-  if (!disks_.Expects(node)) return;
-  distances_[node].reported = round_trip;
-  UpdateRoundTrip();
+  if (disks_.Expects(node)) detector_.SetFarthest(node, round_trip);
 }
 
 void PeerHealth::Forget(NodeId node) {
   zones_.erase(node);
-  if (distances_.erase(node) > 0) UpdateRoundTrip();
+  detector_.Forget(node);
+  // It may be added again without a new handshake.
+  if (nodes_.contains(node)) detector_.Meet(node, nodes_[node].disk, nodes_[node].incarnation);
 }
 
 std::optional<Duration> PeerHealth::RoundTripTo(NodeId node) const {
-  auto known = distances_.find(node);
-  if (known == distances_.end() || known->second.samples.empty()) return std::nullopt;
-  return std::ranges::min(known->second.samples);
-}
-
-void PeerHealth::UpdateRoundTrip() {
-  longest_ = Duration(0);
-  Duration reported(0);
-  for (const auto& [node, distance] : distances_) {
-    const std::vector<Duration>& samples = distance.samples;
-    if (!samples.empty()) {
-      longest_ = std::max(longest_, *std::min_element(samples.begin(), samples.end()));
-    }
-    reported = std::max(reported, distance.reported);
-  }
-  round_trip_ = RoundTrip(std::max(longest_, reported));
+  const Detector::Estimate& peer = detector_.Of(node);
+  return peer.round_trips.empty() ? std::nullopt : std::optional(peer.distance);
 }
 
 NodeHealth PeerHealth::Of(NodeId node) const {

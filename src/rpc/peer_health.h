@@ -31,7 +31,7 @@ struct NodeHealth {
   Instant failed_at;
 };
 
-// Evidence, not a verdict: the monitor decides. Any traffic counts as a sign of life. Pure.
+// Any traffic counts as a sign of life. Pure.
 class PeerHealth {
  public:
   // Judges the identity that a handshake told, and notes it; errors as of PeerDisks::Admit(), and
@@ -44,7 +44,13 @@ class PeerHealth {
   // Called with a node whose host has begun to refuse connections: the process seems to be gone.
   // The number is for ForgetListener().
   uint64_t OnRefused(std::function<void(NodeId)> refused);
-  void ForgetListener(uint64_t number) { refused_.erase(number); }
+  // The same, and also with a node that TellSilent() names.
+  uint64_t OnSuspected(std::function<void(NodeId)> suspected);
+  void TellSilent(NodeId node);
+  void ForgetListener(uint64_t number) {
+    refused_.erase(number);
+    silent_.erase(number);
+  }
   // All zero (and no failure) for a node that was never heard of.
   NodeHealth Of(NodeId node) const;
 
@@ -56,10 +62,10 @@ class PeerHealth {
   // None if it was never measured.
   std::optional<Duration> RoundTripTo(NodeId node) const;
   // Of this process to any node.
-  Duration longest_round_trip() const { return longest_; }
+  Duration longest_round_trip() const { return detector_.longest(); }
   // The longest that was measured or reported, for all timeouts of this process.
-  RoundTrip round_trip() const { return round_trip_; }
-  RoundTrip round_trip(Instant now) const { return round_trip_.WithStall(load_.stall(now)); }
+  RoundTrip round_trip() const { return RoundTrip(detector_.farthest()); }
+  RoundTrip round_trip(Instant /*now*/) const { return round_trip(); }
   // The node has left the cluster.
   void Forget(NodeId node);
 
@@ -75,8 +81,11 @@ class PeerHealth {
   void SetZone(NodeId node, std::string zone) { zones_[node] = std::move(zone); }
 
   PeerDisks& disks() { return disks_; }
-  ClusterLoad& load() { return load_; }
-  const ClusterLoad& load() const { return load_; }
+  Detector& detector() { return detector_; }
+  const Detector& detector() const { return detector_; }
+  // A copy of the nodes' reports, for programs written against 0.1.5.
+  ClusterLoad& load();
+  const ClusterLoad& load() const;
 
   // Whether a node that was called and has this certificate is believed. Asked at the handshake,
   // and again and again while the connection lasts. Null: each one.
@@ -94,24 +103,17 @@ class PeerHealth {
     if (changed_) changed_();
   }
 
-  struct Distance {
-    std::vector<Duration> samples;  // oldest first
-    Duration reported{0};
-  };
-  void UpdateRoundTrip();
-
-  std::map<NodeId, Distance> distances_;  // of nodes that have an address
-  Duration longest_{0};
-  RoundTrip round_trip_;
   std::function<void()> trouble_;
   Trust trust_;
   std::function<void()> changed_;
   std::map<uint64_t, std::function<void(NodeId)>> refused_;
+  std::map<uint64_t, std::function<void(NodeId)>> silent_;
   uint64_t next_listener_ = 1;
   std::map<NodeId, NodeHealth> nodes_;
   std::map<NodeId, std::string> zones_;
   PeerDisks disks_;
-  ClusterLoad load_;
+  Detector detector_;
+  mutable ClusterLoad load_;
 };
 
 }  // namespace vlog::rpc

@@ -11,8 +11,6 @@ namespace {
 
 // Channels to nodes of which nobody said where they are. Parameters of loglets may name any number.
 constexpr size_t kMostWithoutAddress = 256;
-// Somewhat less than the silence after which nodes replace a sequencer.
-constexpr Duration kSeemsSilent = std::chrono::milliseconds(250);
 // A server reads no more of a connection that has so much unanswered, and some of it is on its way.
 constexpr size_t kMuchUnanswered = ServerLimits().max_request_bytes / 4;
 // Between two attempts to open a secondary connection.
@@ -25,7 +23,7 @@ Peers::Peers(env::Env& env, Identity identity, Dispatcher* local, PeersOptions o
     : env_(env), identity_(std::move(identity)), options_(options) {
   if (local != nullptr) local_ = NewLocalChannel(env, identity_, *local, options.limits);
   if (identity_.node != NodeId()) health_.SetZone(identity_.node, identity_.zone);
-  health_.load().bursts().warn = [this] { TellReached(); };
+  health_.detector().SetSelf(identity_.node, options.keep_alive.ping_every);
 }
 
 Peers::~Peers() { *alive_ = false; }
@@ -78,14 +76,6 @@ std::optional<env::Address> Peers::AddressOf(NodeId node) const {
   auto it = addresses_.find(node);
   if (it == addresses_.end()) return std::nullopt;
   return it->second;
-}
-
-bool Peers::SeemsSilent(NodeId node) const {
-  NodeHealth health = health_.Of(node);
-  if (node == identity_.node || health.last_heard == Instant() || health.failure) return false;
-  Duration bound = std::max(health_.round_trip(env_.scheduler().Now()).Silence(kSeemsSilent),
-                            2 * health.usual_gap);
-  return env_.scheduler().Now() - health.last_heard > bound;
 }
 
 bool Peers::IsNearer(NodeId node, NodeId other) const {

@@ -86,8 +86,7 @@ class Peers {
   size_t channels() const { return channels_.size(); }
   // What was heard of the nodes, also by a server that was given this.
   PeerHealth& health() { return health_; }
-  // The node is connected, and nothing was heard of it for much longer than usual. Only a hint whom
-  // to ask last, or not to wait for.
+  // The node is connected, and the detector suspects it.
   bool SeemsSilent(NodeId node) const;
 
   // Whether `node` is up and clearly nearer than `other`: in this process, or in a closer region.
@@ -97,11 +96,12 @@ class Peers {
   // Whether it is connected and speaks this protocol.
   bool Speaks(NodeId node, Protocol protocol);
 
-  // --- Load; in peers_load.cc ---
-  // With the load of the fastest majority of the nodes, so one slow node stretches no timeout.
+  // --- What the detector concludes for the members; in peers_load.cc ---
+  // The voters of the metastore, which every swap needs. Until they are known, all members count.
+  void SetVoters(std::vector<NodeId> voters) { voters_ = std::move(voters); }
+  // For work that may involve any node, and needs a majority of the voters.
   RoundTrip round_trip() const;
-  // For a leader: also with that of its clients, and of the links and the fastest `disks` disks of
-  // these replicas.
+  // For work that needs so many of these replicas.
   RoundTrip round_trip(std::span<const Replica> replicas, size_t disks) const;
   // For a replica of an elected leader: with the load of that leader and of `quorum` voters only.
   RoundTrip RoundTripAmong(std::span<const NodeId> voters, size_t quorum, NodeId leader) const;
@@ -109,6 +109,8 @@ class Peers {
   Duration LinkDelay() const;
   // Why the node should not lead although it is up; "" if it may. Never a majority is impaired.
   std::string ImpairmentOf(NodeId node) const;
+  // It is impaired by more than slowness, so it is not worth waiting for.
+  bool IsUnusable(NodeId node) const;
   // It has been heard just now.
   bool Hears(NodeId node) const;
   // Of all sequencers in this process, because a successor gets the same hardware.
@@ -119,10 +121,7 @@ class Peers {
     std::shared_ptr<RemoteChannel> channel;
     Instant retry_at;
   };
-  enum class Resource { kDisk, kLink };
 
-  Duration QuorumDelay(std::span<const NodeId> nodes, size_t quorum, Resource resource) const;
-  std::string ComplaintAbout(NodeId node, const std::vector<NodeId>& nodes) const;
   void OpenSecondary(NodeId node, Lane lane);
   std::shared_ptr<Channel> ChannelOf(NodeId node, Lane lane);
   std::shared_ptr<RemoteChannel> NewRemote(NodeId node, bool secondary);
@@ -138,6 +137,7 @@ class Peers {
   std::map<NodeId, env::Address> addresses_;
   std::set<NodeId> configured_;  // by SetAddress()
   std::set<NodeId> removed_;
+  std::vector<NodeId> voters_;
   std::map<NodeId, DiskId> disks_;
   std::map<NodeId, std::shared_ptr<RemoteChannel>> channels_;
   std::map<std::pair<NodeId, Lane>, Secondary> secondaries_;
@@ -147,7 +147,7 @@ class Peers {
            std::pair<Instant, std::weak_ptr<std::vector<CallDone>>>>
       shared_;
   GrowingBound commit_bound_;
-  mutable std::pair<Instant, Duration> load_;  // of the cluster, and until when that holds
+  mutable std::pair<Instant, RoundTrip> trip_;  // of the cluster, and until when that holds
   const std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);  // channels may outlive this
   std::shared_ptr<Channel> local_;                                    // null for clients
 };

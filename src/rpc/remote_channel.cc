@@ -316,7 +316,9 @@ void RemoteChannel::State::Pause() {
 Duration RemoteChannel::State::ConnectTimeout() const {
   Duration timeout = options_.limits.connect_timeout;
   if (identity_.node == NodeId()) timeout *= 1 << timeouts_;
-  return health_ == nullptr || shut_ ? timeout : health_->round_trip(Now()).Nested(timeout);
+  if (health_ == nullptr || shut_) return timeout;
+  return health_->round_trip().Nested(timeout) +
+         health_->detector().Allowance(options_.expected_node, Now());
 }
 
 bool RemoteChannel::State::MayConnect() const {

@@ -144,7 +144,7 @@ void ServerLink::TellTurnedAway(const Status& why) const {
 
 Task<void> ServerLink::Serve() {
   std::shared_ptr<ServerLink> self = shared_from_this();
-  Instant deadline = env_.scheduler().Now() + limits_.handshake_timeout + session_->stall();
+  Instant deadline = env_.scheduler().Now() + limits_.handshake_timeout + session_->grace();
   Admission admit = [this](const Identity& peer) { return Admit(peer); };
   Status status = co_await session_->Handshake(deadline, std::move(admit));
   Refusal refusal = RefusalOf(status);

@@ -48,7 +48,6 @@ void CloseAt(env::Env& env, std::weak_ptr<Session> session, Instant deadline) {
 Task<Status> Session::Handshake(Instant deadline, Admission admit) {
   std::shared_ptr<Session> self = shared_from_this();
   CloseAt(env_, self, deadline);
-  NoteBurst(0);
   // A server shows itself only to who speaks the protocol.
   if (!options_.server) {
     Send(FrameType::kHello, 0, 0, EncodeHello(self_, options_.expected_node), Payload());
@@ -191,7 +190,6 @@ Task<StatusOr<Frame>> Session::TakeFrame(FrameHeader header) {
   frame_since_ = env_.scheduler().Now();
   frame_from_ = connection_->received();
   if (peer_ != nullptr && IsCall(header.type)) arriving_ = header.frame_bytes();
-  if (arriving_ > 0) NoteBurst(arriving_);
   StatusOr<Bytes> window = co_await ReadBytes(header.frame_bytes());
   if (frame_since_ < last_heard_ - RoundTrip::kUsualLoad) SampleMovement();
   taken_ += std::exchange(arriving_, 0);
@@ -223,7 +221,6 @@ void Session::Send(FrameType type, Method method, uint64_t request_id, const std
   const uint64_t before = written_;
   for (const Bytes& piece : pieces) written_ += piece.size();
   if (IsCall(type)) outbound_.Sent(written_ - before, env_.scheduler().Now());
-  NoteBurst(written_ - before);
   connection_->Write(std::move(pieces));
 }
 

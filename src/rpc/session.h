@@ -63,8 +63,9 @@ class Session : public std::enable_shared_from_this<Session> {
   // Called when bytes are found to wait in either direction.
   void OnBacklog(std::function<void()> backlog) { backlog_ = std::move(backlog); }
   Movement SampleMovement();
-  // See congestion.h.
-  Duration stall() const;
+  // How much longer the connection and its calls last because pings are late. Failovers do not wait
+  // for either, so this is generous.
+  Duration grace() const;
   // Bytes of requests or replies so far.
   uint64_t sent() const { return outbound_.sent(); }
   // Tells the server that nobody waits for this request any more.
@@ -96,12 +97,11 @@ class Session : public std::enable_shared_from_this<Session> {
   Status CheckCalled() const;
   void Ended(const Status& why);
   void FindExpired(std::string_view window);
-  void NoteLag(Duration lag);
-  void MeasureCongestion();
-  // Of a frame, or 0 for a new connection.
-  void NoteBurst(size_t bytes);
-  void BeginBurst();
-  void Probe();
+  // Null if the peer is no other node, or the session has ended.
+  Detector* detector() const;
+  Duration distance() const;
+  void TakeEcho(uint64_t echo_us);
+  void NoteLag(Duration lag, uint64_t waiting_bytes);
   int64_t ChecksUntilDead() const;
   // False if there is nothing new.
   bool TellProgress();
@@ -135,11 +135,12 @@ class Session : public std::enable_shared_from_this<Session> {
   uint64_t taken_at_check_ = 0;  // written and taken by the system
   int stuck_checks_ = 0;
 
-  CongestionMeter meter_;
-  std::optional<AckProbe> probe_;
-  Stall stall_;
+  std::optional<std::pair<uint64_t, Instant>> stamp_;  // to be echoed, and when it arrived
+  Instant began_ = last_heard_;                        // stamps count from here
+  Lateness echoes_;
+  Duration interval_{0};  // between pings, as the peer was told
+  Duration peer_interval_{0};
   Instant ping_at_;
-  Instant tell_busy_at_;
   LinkProgress outbound_;
   Movement movement_;
   Duration inbound_lag_{0};

@@ -19,22 +19,32 @@ constexpr Duration kFrameStart = std::chrono::seconds(1);
 constexpr uint64_t kLeastBytesAMilli = 4;
 constexpr Duration kMilli = std::chrono::milliseconds(1);
 
-// A process is busy for so long after it had so many bytes in flight on one connection.
-constexpr Duration kBusyFor = std::chrono::seconds(10);
+constexpr Duration kMicro = std::chrono::microseconds(1);
+constexpr Duration kLongestInterval = std::chrono::hours(1);
+constexpr Duration kLongestGrace = std::chrono::seconds(20);
+// With fewer bytes waiting, a late link is faulty and not full.
 constexpr uint64_t kBulkBytes = uint64_t{16} << 10;
 
 NodeLoad LoadOf(const pb::Load& told) {
   NodeLoad load{told.disk_ms() * kMilli, told.links_ms() * kMilli, told.hung_ms() * kMilli};
   for (uint64_t node : told.unusable()) load.unusable.emplace_back(node);
+  load.lag = told.lag_ms() * kMilli;
+  load.writes = told.writes();
+  load.slow = told.slow();
+  load.relieves = told.relieves();
   return load;
 }
 
-void PutLoad(const ClusterLoad::Entry& own, pb::Load* out) {
+void PutLoad(const Detector::Estimate& own, pb::Load* out) {
   out->set_version(own.version);
   out->set_disk_ms(static_cast<uint32_t>(own.load.disk / kMilli));
   out->set_links_ms(static_cast<uint32_t>(own.load.links / kMilli));
   out->set_hung_ms(static_cast<uint32_t>(own.load.hung / kMilli));
   for (NodeId node : own.load.unusable) out->add_unusable(node.value());
+  out->set_lag_ms(static_cast<uint32_t>(own.load.lag / kMilli));
+  out->set_writes(own.load.writes);
+  out->set_slow(own.load.slow);
+  out->set_relieves(own.load.relieves);
 }
 
 }  // namespace
@@ -50,20 +60,19 @@ Status Session::TakePing(const Frame& ping) {
     held_(Duration(std::min<uint64_t>(progress.held_ns(), Duration(kFrameTimeout).count())));
   }
   const Instant now = env_.scheduler().Now();
-  PeerHealth* health = options_.health;
-  Duration lag = outbound_.Delivered(progress.taken(),
-                                     health == nullptr ? now : now - health->longest_round_trip());
+  Duration lag = outbound_.Delivered(progress.taken(), now - distance());
   movement_.delivered = outbound_.delivered();
   if (lag > RoundTrip::kUsualLoad) movement_.outbound = now;
-  NoteLag(lag);
-  if (health != nullptr && progress.has_load() && peer_->node != self_.node)
-    health->load().Reported(peer_->node, peer_->incarnation, progress.load().version(),
-                            LoadOf(progress.load()));
-  if (health != nullptr && peer_->node != NodeId()) {
-    Congestion& told = health->load().told();
-    if (progress.busy()) told.busy_until = now + kBusyFor;
-    told.stall.Raise(progress.stall_ms() * kMilli, now);
-    if (progress.burst() && self_.node != NodeId()) BeginBurst();
+  NoteLag(lag, outbound_.sent() - outbound_.delivered());
+  if (!stamp_ && progress.stamp_us() != 0) stamp_.emplace(progress.stamp_us(), now);
+  TakeEcho(progress.echo_us());
+  if (progress.interval_ms() != 0 && peer_->node != NodeId())
+    peer_interval_ = std::min(progress.interval_ms() * kMilli, kLongestInterval);
+  if (Detector* detector = this->detector()) {
+    if (peer_interval_ > Duration(0)) detector->SetInterval(peer_->node, peer_interval_);
+    if (progress.has_load())
+      detector->Reported(peer_->node, peer_->incarnation, progress.load().version(),
+                         LoadOf(progress.load()), now);
   }
   if (presence_ == nullptr || progress.reached() == 0) return absl::OkStatus();
   Status believed = options_.health->disks().Serves(*presence_, progress.reached());
@@ -71,16 +80,32 @@ Status Session::TakePing(const Frame& ping) {
   return believed;
 }
 
+Detector* Session::detector() const {
+  if (options_.health == nullptr || !ended_.ok() || peer_ == nullptr || peer_->node == NodeId() ||
+      peer_->node == self_.node)
+    return nullptr;
+  return &options_.health->detector();
+}
+
+Duration Session::distance() const {
+  return detector() == nullptr ? Duration(0) : detector()->Of(peer_->node).distance;
+}
+
+void Session::TakeEcho(uint64_t echo_us) {
+  const Instant now = env_.scheduler().Now();
+  if (echo_us == 0 || std::cmp_greater(echo_us, (now - began_) / kMicro)) return;
+  const Duration round_trip = now - began_ - static_cast<int64_t>(echo_us) * kMicro;
+  echoes_.Add(round_trip - distance(), now);
+  if (detector() != nullptr && options_.health->disks().Expects(peer_->node))
+    detector()->Echoed(peer_->node, round_trip, now);
+}
+
 void Session::TellReached() {
   if (peer_ == nullptr || peer_->node == NodeId() || peer_->protocol < kTellsProgress) return;
   if (self_.reached == nullptr || *self_.reached == 0) return;
   pb::Progress progress;
   progress.set_reached(*self_.reached);
-  const bool probes = !options_.server && options_.health != nullptr && ended_.ok() &&
-                      env_.scheduler().Now() < options_.health->load().bursts().probe_until;
-  progress.set_burst(probes && !probe_);
   Send(FrameType::kPing, 0, 0, progress.SerializeAsString(), Payload());
-  if (progress.burst()) Probe();
 }
 
 void Session::TellHeld(Duration time) {
@@ -95,106 +120,56 @@ bool Session::TellProgress() {
   uint64_t taken = taken_ + std::min(arriving_, connection_->received() - frame_from_);
   if (std::exchange(told_taken_, taken) != taken) progress.set_taken(taken);
   if (options_.health != nullptr) {
-    const ClusterLoad::Entry& own = options_.health->load().Of(self_.node);
+    const Detector::Estimate& own = options_.health->detector().Of(self_.node);
     if (std::exchange(told_load_, own.version) != own.version)
       PutLoad(own, progress.mutable_load());
-    const Instant now = env_.scheduler().Now();
-    const Congestion& measured = options_.health->load().measured();
-    progress.set_busy(now < measured.busy_until && now >= tell_busy_at_);
-    if (progress.busy()) tell_busy_at_ = now + kBusyFor / 4;
-    const Duration stall = peer_->node == NodeId() ? this->stall() : measured.stall.At(now);
-    progress.set_stall_ms(static_cast<uint32_t>(stall / kMilli));
   }
+  const Instant now = env_.scheduler().Now();
+  const bool to_client = peer_->node == NodeId();
+  if (stamp_ || !to_client) progress.set_stamp_us((now - began_) / kMicro);
+  if (const auto stamp = std::exchange(stamp_, std::nullopt))
+    progress.set_echo_us(stamp->first + (now - stamp->second) / kMicro);
+  // Pings to many clients must not fill a congested link.
+  const Duration every = options_.keep_alive.ping_every;
+  const Duration skipped =
+      every * (to_client ? std::min(grace() / 8, RoundTrip::kLongest) / every : 0);
+  ping_at_ = now + skipped + every / 2;
+  if (std::exchange(interval_, every + skipped) != every + skipped)
+    progress.set_interval_ms(static_cast<uint32_t>(interval_ / kMilli));
   std::string header = progress.SerializeAsString();
   if (!header.empty()) Send(FrameType::kPing, 0, 0, header, Payload());
   return !header.empty();
 }
 
-void Session::NoteLag(Duration lag) {
+void Session::NoteLag(Duration lag, uint64_t waiting_bytes) {
   if (lag <= RoundTrip::kUsualLoad || !ended_.ok()) return;
-  const Instant now = env_.scheduler().Now();
-  if (options_.health != nullptr && peer_->node != NodeId()) {
-    options_.health->load().SampleLink(peer_->node, lag, now);
-  } else if (options_.health != nullptr) {
-    options_.health->load().SampleClient(peer_->connection, lag, now);
-  }
+  if (detector() != nullptr && waiting_bytes >= kBulkBytes)
+    detector()->Backlog(peer_->node, lag, env_.scheduler().Now());
   if (backlog_) backlog_();
 }
 
-Duration Session::stall() const {
-  const Instant now = env_.scheduler().Now();
-  if (options_.health == nullptr || !ended_.ok()) return Duration(0);
-  return std::max(stall_.At(now), options_.health->load().stall(now));
-}
-
-void Session::MeasureCongestion() {
-  if (options_.health == nullptr) return;
-  const Instant now = env_.scheduler().Now();
-  ClusterLoad& load = options_.health->load();
-  // A client of an older version reports no deliveries, and so counts as busy.
-  const bool bulk = std::max(arriving_, outbound_.sent() - outbound_.delivered()) >= kBulkBytes;
-  if (!bulk && !load.busy(now)) return;
-  const std::optional<env::TransportStats> stats = connection_->transport();
-  if (!stats) return;
-  if (bulk) load.measured().busy_until = now + kBusyFor;
-  if (connection_->received() == heard_bytes_) return;
-  const Duration stall = meter_.Sample(*stats, now);
-  // One client's slow link says nothing about the links between nodes.
-  (peer_->node == NodeId() ? stall_ : load.measured().stall).Raise(stall, now);
-}
-
-void Session::NoteBurst(size_t bytes) {
-  if ((bytes > 0 && bytes < kBulkBytes) || options_.health == nullptr || !options_.server ||
-      (peer_ != nullptr && peer_->node != NodeId()))
-    return;
-  const Instant now = env_.scheduler().Now();
-  Bursts& bursts = options_.health->load().bursts();
-  const bool begins = bytes == 0 ? bursts.of_connections.Note(kBulkBytes / 2, now)
-                                 : bursts.of_frames.Note(bytes, now);
-  if (begins && connection_->transport()) BeginBurst();
-}
-
-void Session::BeginBurst() {
-  const Instant now = env_.scheduler().Now();
-  ClusterLoad& load = options_.health->load();
-  // The other nodes echo the warning.
-  if (now + BurstOnset::kProbeFor / 2 < load.bursts().probe_until) return;
-  load.measured().busy_until = now + kBusyFor;
-  load.bursts().probe_until = now + BurstOnset::kProbeFor;
-  if (load.bursts().warn) load.bursts().warn();
-}
-
-void Session::Probe() {
-  if (!ended_.ok()) return;
-  const Instant now = env_.scheduler().Now();
-  ClusterLoad& load = options_.health->load();
-  const std::optional<env::TransportStats> stats = connection_->transport();
-  if (!stats || now >= load.bursts().probe_until) return probe_.reset();
-  if (!probe_) probe_.emplace();
-  if (probe_->IsLate(*stats, options_.health->longest_round_trip(), now)) {
-    load.measured().stall.Raise(BurstOnset::kStall, now);
-    return probe_.reset();
-  }
-  Send(FrameType::kPing, 0, 0, "", Payload());
-  env_.scheduler().StartTimer(now + AckProbe::kEvery, [weak = weak_from_this()] {
-    if (std::shared_ptr<Session> self = weak.lock()) self->Probe();
-  });
+Duration Session::grace() const {
+  Duration delay = echoes_.recurring();
+  if (options_.health != nullptr && ended_.ok())
+    delay = std::max(delay, options_.health->detector().Of(self_.node).load.lag);
+  if (detector() != nullptr) delay = std::max(delay, detector()->Of(peer_->node).load.lag);
+  return std::min(Detector::kTimesDelay * Detector::kTimesDelay * delay, kLongestGrace);
 }
 
 int64_t Session::ChecksUntilDead() const {
-  return options_.keep_alive.dead_after_checks + stall() / options_.keep_alive.ping_every;
+  const Duration every = options_.keep_alive.ping_every;
+  return std::max<int64_t>(options_.keep_alive.dead_after_checks, 3 * peer_interval_ / every) +
+         grace() / every;
 }
 
 Movement Session::SampleMovement() {
-  movement_.stall = stall();
+  movement_.stall = grace();
   if (!frame_since_ || arriving_ == 0) return movement_;
   const uint64_t received = connection_->received();
   if (std::exchange(sampled_bytes_, received) == received) return movement_;
   movement_.inbound = received == frame_from_ ? *frame_since_ : env_.scheduler().Now();
   inbound_lag_ = std::min(movement_.inbound - *frame_since_, inbound_lag_ + kMostLagStep);
-  NoteLag(inbound_lag_ - (options_.health == nullptr || !ended_.ok()
-                              ? Duration(0)
-                              : options_.health->longest_round_trip()));
+  NoteLag(inbound_lag_ - distance(), arriving_);
   return movement_;
 }
 
@@ -233,7 +208,6 @@ void Session::Tick() {
     End(protection);
     return;
   }
-  MeasureCongestion();
   if (PeerIsSilent()) {
     End(DisconnectError(Disconnect::kSilent,
                         connection_->remote() + ": timed out waiting for the peer's heartbeat"));
@@ -254,12 +228,10 @@ void Session::Tick() {
     return;
   }
   SampleMovement();
-  // Pings to many clients must not fill a congested link.
-  if (const Instant now = env_.scheduler().Now(); now >= ping_at_) {
+  if (env_.scheduler().Now() >= ping_at_) {
     if (!TellProgress() && written_ == written_at_check_)
       Send(FrameType::kPing, 0, 0, "", Payload());
     written_at_check_ = written_;
-    if (peer_->node == NodeId()) ping_at_ = now + std::min(stall() / 8, RoundTrip::kLongest);
   }
   ArmTick();
 }

@@ -16,7 +16,6 @@ using What = ActRequest::What;
 
 // The directory is read again after so long, whatever was heard of it.
 constexpr Duration kFollow = std::chrono::seconds(5);
-constexpr Duration kRetry = std::chrono::milliseconds(250);
 
 Status NotYet() { return absl::UnavailableError("this node is starting or stopping"); }
 
@@ -126,6 +125,7 @@ void ActServer::NeedRules() {
 
 Task<void> ActServer::Follow() {
   Version seen;
+  env::Retry retry(env_, &stop_);
   while (!stopping_) {
     StatusOr<std::shared_ptr<const Directory>> read = co_await store_->ReadSharedDirectory();
     if (read.ok() && *read != directory_ && !stopping_) {
@@ -138,7 +138,7 @@ Task<void> ActServer::Follow() {
         co_await store_->AwaitChange(metastore::kDirectoryLog, seen, now + kFollow);
     if (changed.ok()) seen = *changed;
     if (changed.ok() || absl::IsDeadlineExceeded(changed.status())) continue;
-    Status waited = co_await stop_.Wait(env_.scheduler().Now() + kRetry);
+    Status waited = co_await retry.Pause();
     if (absl::IsCancelled(waited)) co_return;
   }
 }

@@ -320,7 +320,7 @@ Task<void> ClusterJoin::AskOne(NodeId node, Instant deadline, std::shared_ptr<Ro
   std::shared_ptr<rpc::Channel> channel = peers_.To(node);
   // A queue on the connection is no distance.
   bool connected = channel->peer() != nullptr &&
-                   peers_.health().load().Of(node).link_until <= env_.scheduler().Now();
+                   peers_.health().detector().Of(node).backlog_until <= env_.scheduler().Now();
   Instant began = env_.scheduler().Now();
   rpc::Call call(kOriginMethod, std::string(), rpc::Payload(), deadline);
   StatusOr<rpc::Reply> reply = co_await channel->Run(std::move(call));

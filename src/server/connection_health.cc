@@ -10,7 +10,6 @@ namespace {
 
 using virtuallog::Liveness;
 
-constexpr int kTimesUsual = 4;
 constexpr Duration kLook = std::chrono::milliseconds(25);
 // A witness that is well answers in much less; a fail-over waits for this at most.
 constexpr Duration kTestimony = std::chrono::milliseconds(100);
@@ -26,14 +25,13 @@ struct Hearing {
 }  // namespace
 
 Liveness Judge(const rpc::NodeHealth& health, const loglets::NodeLife& wanted, Instant now,
-               const SuspicionBounds& bounds) {
+               Duration bound) {
   bool later = wanted.incarnation != Incarnation() && health.incarnation > wanted.incarnation;
   if (later) return Liveness::kDead;
   // Anything that was heard since then, over another connection, speaks against a failure.
   bool failed = health.failure.has_value() && health.failed_at >= health.last_heard;
   if (failed && *health.failure == env::Disconnect::kRefused) return Liveness::kRefused;
   if (failed) return Liveness::kSuspected;
-  Duration bound = std::clamp(kTimesUsual * health.usual_gap, bounds.shortest, bounds.longest);
   bool silent = now - health.last_heard > bound;
   // Disks have no order: only a node that is heard now proves which one it has.
   bool known = health.incarnation != Incarnation();
@@ -43,11 +41,8 @@ Liveness Judge(const rpc::NodeHealth& health, const loglets::NodeLife& wanted, I
 }
 
 ConnectionHealth::ConnectionHealth(env::Env& env, rpc::Peers& peers, SuspicionBounds bounds)
-    : env_(env),
-      peers_(peers),
-      bounds_(bounds),
-      began_(env.scheduler().Now()),
-      changed_(env.scheduler()) {
+    : env_(env), peers_(peers), began_(env.scheduler().Now()), changed_(env.scheduler()) {
+  peers_.health().detector().SetBounds(bounds);
   peers_.health().OnChange([this] {
     for (auto& [node, noted] : noted_) Note(node);
   });
@@ -67,24 +62,25 @@ Liveness ConnectionHealth::Of(const loglets::NodeLife& life) {
   }
   peers_.KeepConnected(life.node);
   Note(life.node);
+  return JudgeNow(life);
+}
+
+Liveness ConnectionHealth::JudgeNow(const loglets::NodeLife& life) const {
+  const Instant now = env_.scheduler().Now();
   rpc::NodeHealth health = peers_.health().Of(life.node);
   health.last_heard = std::max(health.last_heard, began_);
-  return Judge(health, life, env_.scheduler().Now(), bounds_.Stretched(peers_.round_trip()));
+  return Judge(health, life, now, peers_.health().detector().SilenceBound(life.node, now));
 }
 
 void ConnectionHealth::Note(NodeId node) {
   // Parameters may name any number; who is nowhere changes nothing.
   bool nowhere = !noted_.contains(node) && !peers_.AddressOf(node);
   if (nowhere && noted_.size() >= rpc::kMostStrangers) return;
-  rpc::NodeHealth health = peers_.health().Of(node);
-  health.last_heard = std::max(health.last_heard, began_);
-  loglets::NodeLife any{node, Incarnation(), DiskId()};
-  const Noted now(
-      Judge(health, any, env_.scheduler().Now(), bounds_.Stretched(peers_.round_trip())),
-      health.incarnation, health.disk);
-  auto [noted, added] = noted_.emplace(node, now);
-  if (!added && noted->second != now) changed_.NotifyAll();
-  noted->second = now;
+  const rpc::NodeHealth health = peers_.health().Of(node);
+  const Noted now(JudgeNow({node, Incarnation(), DiskId()}), health.incarnation, health.disk);
+  if (std::exchange(noted_.emplace(node, now).first->second, now) == now) return;
+  changed_.NotifyAll();
+  if (peers_.SeemsSilent(node)) peers_.health().TellSilent(node);
 }
 
 Task<Status> ConnectionHealth::AwaitChange(Instant deadline) {
@@ -111,8 +107,9 @@ void ConnectionHealth::LookSoon() {
   });
 }
 
-Task<std::vector<virtuallog::Testimony>> ConnectionHealth::Ask(
-    std::vector<NodeId> witnesses, std::vector<loglets::NodeLife> lives) {
+Task<std::vector<virtuallog::Testimony>> ConnectionHealth::Ask(std::vector<NodeId> witnesses,
+                                                               std::vector<loglets::NodeLife> lives,
+                                                               size_t enough) {
   auto hearing = std::make_shared<Hearing>(env_.scheduler());
   Instant deadline = env_.scheduler().Now() + peers_.round_trip().Silence(kTestimony);
   for (NodeId witness : witnesses) {
@@ -128,6 +125,8 @@ Task<std::vector<virtuallog::Testimony>> ConnectionHealth::Ask(
     peers_.Share(witness, std::move(call), std::move(heard));
   }
   while (hearing->waiting > 0) {
+    if (hearing->testimonies.size() >= enough)
+      deadline = std::min(deadline, env_.scheduler().Now() + kLook);
     Status waited = co_await hearing->heard.Wait(deadline);
     if (!waited.ok()) break;
   }

@@ -14,25 +14,15 @@
 
 namespace vlog::server {
 
-// A silence counts when it is longer than a few times what is usual for that node, within bounds.
-struct SuspicionBounds {
-  Duration shortest = std::chrono::milliseconds(300);
-  Duration longest = std::chrono::seconds(3);
-
-  SuspicionBounds Stretched(RoundTrip trip) const {
-    SuspicionBounds out = *this;
-    out.shortest = trip.Silence(shortest);
-    out.longest = trip.Silence(longest);
-    return out;
-  }
-};
+using SuspicionBounds = rpc::SuspicionBounds;
 
 // What one look at a node says. Pure.
 //   dead: a later life of it, or one on another disk, answers
 //   refused: its host refuses connections
-//   suspected: silent for too long, unreachable, or its connection was torn and not made again yet
+//   suspected: silent beyond `bound`, unreachable, or its connection was torn and not made again
+//   yet
 virtuallog::Liveness Judge(const rpc::NodeHealth& health, const loglets::NodeLife& wanted,
-                           Instant now, const SuspicionBounds& bounds);
+                           Instant now, Duration bound);
 
 // Keeps a connection to each node that it is asked about, so that there is something to hear.
 //
@@ -46,7 +36,11 @@ class ConnectionHealth final : public virtuallog::NodeHealth {
   Task<Status> AwaitChange(Instant deadline) override;
   std::string ImpairmentOf(NodeId node) override { return peers_.ImpairmentOf(node); }
   Task<std::vector<virtuallog::Testimony>> Ask(std::vector<NodeId> witnesses,
-                                               std::vector<loglets::NodeLife> lives) override;
+                                               std::vector<loglets::NodeLife> lives,
+                                               size_t enough) override;
+  void TookOver(NodeId from) override {
+    peers_.health().detector().TookOver(from, env_.scheduler().Now());
+  }
   // The node's own testimony: answers a request of kTestimonyMethod. kInvalidArgument.
   StatusOr<rpc::Message> Testify(const rpc::Request& request);
 
@@ -55,10 +49,10 @@ class ConnectionHealth final : public virtuallog::NodeHealth {
   void LookSoon();
   // Tells who waits if the node, whichever life it is in, fares otherwise than before.
   void Note(NodeId node);
+  virtuallog::Liveness JudgeNow(const loglets::NodeLife& life) const;
 
   env::Env& env_;
   rpc::Peers& peers_;
-  SuspicionBounds bounds_;
   Instant began_;  // silence before it is not the node's
   using Noted = std::tuple<virtuallog::Liveness, Incarnation, DiskId>;
   std::map<NodeId, Noted> noted_;  // of those that anybody asked about

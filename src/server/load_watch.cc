@@ -10,7 +10,6 @@ namespace {
 
 constexpr Duration kHungAfter = std::chrono::seconds(5);
 constexpr Duration kSlowAbove = std::chrono::milliseconds(500);
-constexpr Duration kUnheardAfter = std::chrono::seconds(3);
 constexpr Duration kLogLoadEvery = std::chrono::seconds(5);
 
 constexpr Duration kProbeEvery = std::chrono::seconds(1);
@@ -34,23 +33,25 @@ std::string InSeconds(Duration time) {
 
 }  // namespace
 
-void LoadWatch::Look() {
-  const NodeId self = peers_.identity().node;
-  rpc::ClusterLoad& cluster = peers_.health().load();
+void LoadWatch::Look(Duration late) {
+  rpc::Detector& detector = peers_.health().detector();
+  const std::vector<NodeId> members = peers_.Nodes();
   const Duration stalled = journal_.load().Stalled(Now());
-  rpc::NodeLoad own{AboveUsual(journal_.load().Delay(Now())), AboveUsual(peers_.LinkDelay()),
+  rpc::NodeLoad own{AboveUsual(journal_.load().Delay(Now())),
+                    AboveUsual(detector.LinkDelay(members, Now())),
                     stalled >= kHungAfter ? AboveUsual(stalled) : Duration(0)};
-  for (NodeId witness : cluster.calm(Now()) ? std::vector<NodeId>() : peers_.Nodes()) {
-    if (!peers_.Hears(witness)) continue;
-    for (NodeId node : cluster.Of(witness).load.unusable) Complain(node);
+  for (NodeId witness : members) {
+    if (detector.calm() || !peers_.Hears(witness)) continue;
+    for (NodeId node : detector.Of(witness).load.unusable) Complain(node);
   }
   for (auto& [node, suspect] : suspects_) {
     Examine(node, suspect);
     if (Now() < suspect.unusable_until) own.unusable.push_back(node);
   }
+  own.writes = stalled > Duration(0) || write_rate_ > 0 || journal_.stats().bytes > measured_bytes_;
   PaceCatchUp(own.links > Duration(0) ||
               (own.disk > Duration(0) && journal_.QueuedBytes() > kCongestedBytes));
-  cluster.SetOwn(self, std::move(own));
+  detector.Review(std::move(own), late, stalled, members, Now());
   LogChanges();
 }
 
@@ -71,7 +72,7 @@ void LoadWatch::Examine(NodeId node, Suspect& suspect) {
     // Any answer is a success, even a refusal. A silent node is left to the monitors.
     bool failed =
         (!suspect.result->has_value() || env::DisconnectOf(suspect.result->value_or(Status()))) &&
-        peers_.Hears(node);
+        peers_.Hears(node) && peers_.health().Of(node).last_heard > suspect.probe_at - kProbeEvery;
     // A congested link drops new connections too.
     const int needed = trip.stall() > Duration(0) ? 2 * kFailedProbes : kFailedProbes;
     suspect.result = nullptr;
@@ -116,15 +117,6 @@ void LoadWatch::PaceCatchUp(bool congested) {
   catch_up_->SetRate(congested && writes ? std::max(write_rate_ / 2, kLeastCatchUpRate) : 0);
 }
 
-std::vector<NodeId> LoadWatch::UnheardPeers() const {
-  std::vector<NodeId> nodes = peers_.Nodes();
-  std::erase_if(nodes, [this](NodeId node) {
-    const rpc::NodeHealth health = peers_.health().Of(node);
-    return !health.failure || Now() - health.last_heard < kUnheardAfter;
-  });
-  return nodes;
-}
-
 LoadStatus LoadWatch::status() const {
   const NodeId self = peers_.identity().node;
   LoadStatus status;
@@ -132,21 +124,27 @@ LoadStatus LoadWatch::status() const {
   status.disk_delay = journal_.load().Delay(Now());
   status.link_delay = peers_.LinkDelay();
   status.queued_bytes = journal_.QueuedBytes();
-  status.unheard = UnheardPeers();
+  const rpc::Detector& detector = peers_.health().detector();
+  for (NodeId node : peers_.Nodes()) {
+    const rpc::Detector::Estimate& peer = detector.Of(node);
+    if (peer.failed && (peer.heard == Instant() || detector.IsSilent(node, Now())))
+      status.unheard.push_back(node);
+  }
   const std::string impairment = peers_.ImpairmentOf(self);
   status.impaired = status.stalled >= kHungAfter || !impairment.empty();
   if (status.stalled >= kHungAfter) {
     status.problem =
         "its disk has finished no write for " + InSeconds(status.stalled) + "; check the disk";
   } else if (status.impaired) {
-    status.problem = impairment + "; check its firewall and its network";
+    status.problem = impairment + (peers_.IsUnusable(self) ? "; check its firewall and its network"
+                                                           : "; check its CPU, disk and network");
   } else if (status.disk_delay > kSlowAbove) {
     status.problem =
         "its disk is slow or overloaded: a write takes " + InSeconds(status.disk_delay);
   } else if (status.link_delay > kSlowAbove) {
     status.problem = "its links to the other nodes are overloaded: data waits for " +
                      InSeconds(status.link_delay);
-  } else if (peers_.health().load().measured().stall.At(Now()) > rpc::BurstOnset::kStall) {
+  } else if (detector.Of(self).load.lag > kSlowAbove) {
     status.problem = "its CPU or its links to the other nodes are overloaded: messages are delayed";
   }
   return status;

@@ -22,8 +22,8 @@ class LoadWatch {
   LoadWatch(env::Env& env, const storage::Journal& journal, rpc::Peers& peers, Logger log)
       : env_(env), journal_(journal), peers_(peers), log_(std::move(log)) {}
 
-  // Called many times a second.
-  void Look();
+  // Called many times a second, by a timer that is so late.
+  void Look(Duration late);
   // A client or a node could not use a new connection to `node`.
   void Complain(NodeId node);
   LoadStatus status() const;
@@ -46,7 +46,6 @@ class LoadWatch {
   void Probe(NodeId node, Suspect& suspect);
   void PaceCatchUp(bool congested);
   void LogChanges();
-  std::vector<NodeId> UnheardPeers() const;
   Instant Now() const { return env_.scheduler().Now(); }
 
   env::Env& env_;

@@ -21,6 +21,9 @@ const Roster& MemberTable::roster() {
 void MemberTable::Adopt(Roster roster) {
   if (roster.version <= roster_.version || roster.voters.empty()) return;
   roster_ = std::move(roster);
+  std::vector<NodeId> voters;
+  for (const Replica& voter : roster_.voters) voters.push_back(voter.node);
+  peers_.SetVoters(std::move(voters));
   peers_.SetRemoved(roster_.Removed());
   for (const auto& [node, text] : roster_.addresses) {
     StatusOr<env::Address> address = env::Address::Parse(text);

@@ -15,8 +15,10 @@ constexpr uint64_t kLeastConnections = 8;
 rpc::KeepAlive KeepAliveOf(const NodeConfig& config) {
   rpc::KeepAlive keep_alive;
   keep_alive.ping_every = config.timeouts.keep_alive;
-  int64_t checks = config.timeouts.suspect_max / config.timeouts.keep_alive;
-  keep_alive.dead_after_checks = static_cast<int>(std::clamp<int64_t>(checks, 2, 1'000'000));
+  // Clients do not know the node's settings, and no failover waits for a connection to end.
+  int64_t checks = std::max(config.timeouts.suspect_max, rpc::SuspicionBounds().longest) /
+                   config.timeouts.keep_alive;
+  keep_alive.dead_after_checks = static_cast<int>(std::clamp<int64_t>(checks, 3, INT32_MAX));
   return keep_alive;
 }
 

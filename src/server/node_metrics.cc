@@ -111,7 +111,8 @@ void AddLoad(const LoadStatus& load, Page* page) {
                 seconds(load.link_delay));
   page->Measure("vlog_peers_unreachable", "Peers that this node neither reaches nor hears.",
                 uint64_t{load.unheard.size()});
-  page->Measure("vlog_node_impaired", "One while its disk hangs or it takes no new connections.",
+  page->Measure("vlog_node_impaired",
+                "One while its disk hangs, it takes no new connections, or it stays slow.",
                 uint64_t{load.impaired});
 }
 
@@ -143,6 +144,13 @@ void AddPeers(const std::vector<PeerStatus>& peers, Page* page) {
     page->Measure("vlog_peer_failed", "One if the last connection to the peer failed.",
                   uint64_t{!peer.failure.empty()}, labels);
     if (!peer.silence) continue;
+    using Seconds = std::chrono::duration<double>;
+    page->Measure("vlog_peer_round_trip_seconds", "Shortest recent round-trip time to the peer.",
+                  Seconds(peer.round_trip).count(), labels);
+    page->Measure("vlog_peer_delay_seconds", "Recurring delay of the peer's heartbeats.",
+                  Seconds(peer.delay).count(), labels);
+    page->Measure("vlog_peer_suspect_after_seconds", "Silence after which the peer is suspected.",
+                  Seconds(peer.suspect_after).count(), labels);
     page->Measure("vlog_peer_silent_seconds", "Since the peer was last heard.",
                   std::chrono::duration<double>(*peer.silence).count(), labels);
   }

@@ -19,13 +19,6 @@ constexpr Duration kJournalWatch = std::chrono::milliseconds(50);
 constexpr Duration kDiskWatch = std::chrono::seconds(1);
 constexpr Duration kComplaintsWatch = std::chrono::seconds(1);
 constexpr size_t kMostPlainShown = 100;
-constexpr size_t kManyStreams = 500;
-// A node is short of CPU if so many of its last eight looks were this late. One pause is not
-// enough.
-constexpr int kLateLooks = 3;
-constexpr Duration kLateLook = std::chrono::milliseconds(10);
-constexpr Duration kShortestCpuStall = std::chrono::seconds(1);
-constexpr Duration kLongestCpuStall = std::chrono::seconds(5);
 
 // Who is connected without a certificate, each process once.
 std::vector<std::string> PlainPeers(const rpc::Server& server) {
@@ -58,23 +51,14 @@ std::string Node::Unreached() const {
 }
 
 Task<void> Node::WatchJournal() {
-  uint8_t late_looks = 0;
+  Instant due = env_.scheduler().Now();
   while (!stopping_ && failure_.ok()) {
     if (!journal_->status().ok()) Fail(Annotate(journal_->status(), "the journal has failed"));
-    load_->Look();
-    const Instant due = env_.scheduler().Now() + kJournalWatch;
+    load_->Look(std::max(env_.scheduler().Now() - due, Duration(0)));
+    // A fixed period would hide pauses of the same period, such as those of a CPU quota.
+    due = env_.scheduler().Now() + Duration(env_.RandomBelow(2 * kJournalWatch.count()));
     Status waited = co_await changed_.Wait(due);
     if (absl::IsCancelled(waited)) co_return;
-    // Too much work delays every reply, like a congested link. Timeouts would only add to it.
-    const Instant now = env_.scheduler().Now();
-    const Duration lag = now - due;
-    late_looks = static_cast<uint8_t>(2 * late_looks + (lag > kLateLook ? 1 : 0));
-    rpc::ClusterLoad& load = peers_->health().load();
-    const bool many = journal_->streams().streams().size() > kManyStreams;
-    if (std::popcount(late_looks) >= kLateLooks && (many || load.busy(now)))
-      load.measured().stall.Raise(std::clamp(8 * lag, kShortestCpuStall, kLongestCpuStall), now);
-    if (many && lag > kJournalWatch)
-      load.measured().stall.Raise(std::min(8 * lag, kLongestCpuStall), now);
   }
 }
 
@@ -192,6 +176,10 @@ std::vector<PeerStatus> Node::PeerStatuses() const {
     peer.disk = health.disk;
     if (peers_->health().zones().contains(node)) peer.zone = peers_->health().zones().at(node);
     if (health.last_heard != Instant()) peer.silence = now - health.last_heard;
+    const rpc::Detector& detector = peers_->health().detector();
+    peer.round_trip = detector.Of(node).distance;
+    peer.delay = detector.Of(node).delay.recurring();
+    peer.suspect_after = detector.SilenceBound(node, now);
     if (health.failure) peer.failure = env::ToString(*health.failure);
     peers.push_back(std::move(peer));
   }

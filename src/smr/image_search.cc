@@ -22,12 +22,11 @@ constexpr size_t kMostVerdicts = 256;
 static Task<StatusOr<virtuallog::ReadItem>> NextItem(virtuallog::SharedLog& log,
                                                      virtuallog::Reader* reader) {
   async::Scheduler& scheduler = log.env().scheduler();
+  env::Retry retry = log.NewRetry();
   while (!log.closing()) {
     StatusOr<virtuallog::ReadItem> item = co_await reader->Fetch(scheduler.Now() + kLook);
-    bool passes = absl::IsUnavailable(item.status()) || absl::IsDeadlineExceeded(item.status()) ||
-                  absl::IsUnknown(item.status());
-    if (!passes) co_return item;
-    Status slept = co_await scheduler.Sleep(kRetry);
+    if (!env::IsTransient(item.status())) co_return item;
+    Status slept = co_await retry.Pause();
     VLOG_CO_RETURN_IF_ERROR(slept);
   }
   co_return absl::CancelledError("the log is closed");

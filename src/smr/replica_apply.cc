@@ -74,6 +74,7 @@ Task<void> Replica::Impl::Follow(Self self, Lsn tail) {
   if (!self->ended()) self->Progress();  // a store may hold all of the log
   if (!self->ended()) self->Apply();
   std::unique_ptr<virtuallog::Reader> reader = self->log.NewReader(self->place().position);
+  env::Retry retry(self->log.env(), &self->moved);
   while (!self->ended()) {
     if (self->rebuilds != nullptr) {
       Status rebuilt = co_await Rebuild(self);
@@ -89,6 +90,7 @@ Task<void> Replica::Impl::Follow(Self self, Lsn tail) {
     if (std::exchange(self->rewound, false)) reader = self->log.NewReader(self->place().position);
     Status more = co_await FollowOnce(self, reader.get());
     if (self->ended()) break;
+    if (more.ok()) retry.Reset();
     if (more.ok() || absl::IsDeadlineExceeded(more)) continue;
     if (absl::IsOutOfRange(more)) {
       // The others went on, and trimmed what their images cover.
@@ -126,9 +128,7 @@ Task<void> Replica::Impl::Follow(Self self, Lsn tail) {
       break;
     }
     // All of a log that has ended is applied; else it is on its way to another segment.
-    Duration pause = kRetry;
-    if (self->log.known_chain()->ended()) pause = kLook;
-    Status waited = co_await self->moved.Wait(self->scheduler.Now() + pause);
+    Status waited = co_await retry.Pause();
     if (absl::IsCancelled(waited)) self->Stop(waited);
   }
   if (!self->gone && self->stopped.ok()) self->Stop(self->WhyEnded());

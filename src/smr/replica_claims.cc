@@ -107,7 +107,8 @@ Task<Status> Replica::Impl::MakeImage(Self self, Instant deadline) {
   while (!self->ended()) {
     const ClaimsCore::Claim* newest = self->place().claims.newest();
     if (newest != nullptr && newest->at >= from) co_return absl::OkStatus();
-    if (!self->claim_error.ok() && !MayPass(self->claim_error)) co_return self->claim_error;
+    if (!self->claim_error.ok() && !env::IsTransient(self->claim_error))
+      co_return self->claim_error;
     if (self->place().diverged()) {
       co_return absl::InternalError("the replicas have different states; see 'vlog smr status'");
     }

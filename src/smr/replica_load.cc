@@ -76,7 +76,7 @@ Task<StatusOr<bool>> Replica::Impl::LoadImage(Self self, Lsn tail, const Survey*
     }
     StatusOr<Lsn> now = co_await self->log.CheckTail();
     if (now.ok()) tail = *now;
-    if (!now.ok() && !MayPass(now.status())) co_return now.status();
+    if (!now.ok() && !env::IsTransient(now.status())) co_return now.status();
   }
   ++self->stats.images_loaded;
   self->TellCovered();

@@ -17,7 +17,8 @@ Task<Status> Replica::Impl::Sync(Self self, Instant deadline) {
     co_return absl::FailedPreconditionError(
         "cannot sync with the log's tail: this replica is read-only");
   }
-  for (;;) {
+  if (self->ended()) co_return self->WhyEnded();
+  for (env::Retry retry = self->log.NewRetry();;) {
     if (self->ended()) co_return self->WhyEnded();
     if (!self->halted.ok()) co_return self->halted;
     std::shared_ptr<FreshReads::Round> round = self->reads.Join(self->appender->next_seq());
@@ -28,9 +29,9 @@ Task<Status> Replica::Impl::Sync(Self self, Instant deadline) {
     }
     Status result = *round->result;
     if (self->gone) co_return self->WhyEnded();  // the machine may be gone too
-    if (!MayPass(result)) co_return result;
+    if (!env::IsTransient(result)) co_return result;
     if (self->scheduler.Now() >= deadline) co_return absl::DeadlineExceededError(Message(result));
-    Status slept = co_await self->scheduler.Sleep(kRetry);
+    Status slept = co_await retry.Pause(deadline);
     VLOG_CO_RETURN_IF_ERROR(slept);
   }
 }

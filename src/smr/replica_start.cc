@@ -114,8 +114,9 @@ Task<StatusOr<bool>> Replica::Impl::CheckOrigin(Self self, RecordId last) {
   std::unique_ptr<virtuallog::Reader> reader = self->log.NewReader(at);
   StatusOr<virtuallog::ReadItem> item =
       absl::UnavailableError("the last applied entry has not been read yet");
-  while (!item.ok() && MayPass(item.status()) && !self->ended()) {
-    Instant until = self->scheduler.Now() + kRetry;
+  env::Retry retry = self->log.NewRetry();
+  while (env::IsTransient(item.status()) && !self->ended()) {
+    Instant until = retry.NextAttempt();
     item = co_await reader->Fetch(until);
     if (!item.ok()) (void)co_await self->scheduler.SleepUntil(until);
   }

@@ -126,7 +126,7 @@ StatusOr<Lsn> BlockingLog::Trim(Lsn to) {
 }
 
 Status BlockingLog::Reconfigure(const std::string& kind, const std::string& reason) {
-  return Run<Status>(Late::kRepeatable, "reconfiguring log",
+  return Run<Status>(Late::kOnce, "reconfiguring log",
                      [=](LogSession& session) { return session.log.Reconfigure(kind, reason); });
 }
 
@@ -136,7 +136,7 @@ StatusOr<Lsn> BlockingLog::ForceTrim(Lsn to) {
 }
 
 Status BlockingLog::ForceReconfigure(const std::string& kind, const std::string& reason) {
-  return Run<Status>(Late::kRepeatable, "reconfiguring log", [=](LogSession& session) {
+  return Run<Status>(Late::kOnce, "reconfiguring log", [=](LogSession& session) {
     return session.log.ForceReconfigure(kind, reason);
   });
 }

@@ -55,7 +55,6 @@ Status StoreCall::End(const Status& result) {
 }
 
 Task<bool> StoreCall::Pause(Status error) {
-  constexpr Backoff kRetryPause{std::chrono::milliseconds(50), std::chrono::milliseconds(500)};
   last_error_ = std::move(error);
   pausing_ = true;
   if (op_.writes()) {
@@ -63,10 +62,10 @@ Task<bool> StoreCall::Pause(Status error) {
     if (maybe_done_ && op_.late == Late::kOnce) co_return false;
     // The same code also reports refusals, which waiting does not change.
     Status available = co_await loop_.home().CheckAvailable();
-    if (std::exchange(refused_, !MayBeOutage(available)) && refused_) co_return false;
+    if (std::exchange(refused_, !env::IsTransient(available)) && refused_) co_return false;
   }
-  Duration pause = Jittered(kRetryPause.After(++failures_), loop_.store().env().RandomId());
-  Status slept = co_await loop_.scheduler().Sleep(pause);
+  if (!retry_) retry_.emplace(loop_.store().env());
+  Status slept = co_await retry_->Pause();
   pausing_ = false;
   co_return slept.ok() && !ended_ && (op_.writes() || !loop_.closed()) &&
       loop_.scheduler().Now() < retry_until_;

@@ -79,8 +79,10 @@ class StoreCall {
     for (;;) {
       Task<R> task = make();
       R result = co_await std::move(task);
-      if (!MayBeOutage(internal::ToStatus(result))) co_return result;
-      bool again = co_await call->Pause(internal::ToStatus(result));
+      // A wait that has ended without news is an answer.
+      const Status error = internal::ToStatus(result);
+      if (!env::IsTransient(error) || absl::IsDeadlineExceeded(error)) co_return result;
+      bool again = co_await call->Pause(error);
       if (!again || (cancel != nullptr && *cancel)) co_return result;
     }
   }
@@ -93,7 +95,7 @@ class StoreCall {
   async::TimerId timer_ = 0;
   Status last_error_;
   std::shared_ptr<void> epoch_;  // of a write
-  uint32_t failures_ = 0;
+  std::optional<env::Retry> retry_;
   bool pausing_ = false;
   bool maybe_done_ = false;  // by an earlier attempt
   bool refused_ = false;     // the last attempt failed although the cluster was available

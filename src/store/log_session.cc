@@ -13,12 +13,13 @@ Task<StatusOr<virtuallog::ReadItem>> AwaitItem(LogSession* session, virtuallog::
                                                Duration wait, CancelFlag cancel) {
   async::Scheduler& scheduler = session->log.env().scheduler();
   Instant deadline = scheduler.Now() + wait;
+  env::Retry retry = session->log.NewRetry();
   while (!session->closed && !*cancel) {
     Instant until = std::min(deadline, scheduler.Now() + kPiece);
     StatusOr<virtuallog::ReadItem> item = co_await reader->Fetch(until);
-    const bool outage = MayBeOutage(item.status());
-    if (outage) (void)co_await scheduler.SleepUntil(until);
-    if (!(outage || absl::IsDeadlineExceeded(item.status())) || until == deadline) co_return item;
+    if (!env::IsTransient(item.status())) co_return item;
+    if (!absl::IsDeadlineExceeded(item.status())) (void)co_await retry.Pause(until);
+    if (scheduler.Now() >= deadline || scheduler.stopping()) co_return item;
   }
   co_return absl::CancelledError("the log is being closed");
 }

@@ -12,11 +12,6 @@ namespace vlog::blocking {
 // Set on any thread when nobody waits for a call any more.
 using CancelFlag = std::shared_ptr<std::atomic<bool>>;
 
-// A request whose connection broke ends in kUnknown, even if it only reads.
-inline bool MayBeOutage(const Status& error) {
-  return absl::IsUnavailable(error) || absl::IsUnknown(error);
-}
-
 // Thread rule: the loop's.
 struct LogSession {
   // What lies at `from`, about `max_bytes` of it; waits for it until `wait` is over.

@@ -1,5 +1,6 @@
 // How an appender goes from a segment that has ended to the next one.
 #include "absl/strings/str_cat.h"
+#include "base/rare.h"
 #include "base/user_text.h"
 #include "virtuallog/appender.h"
 #include "virtuallog/check_tail.h"
@@ -9,7 +10,6 @@
 namespace vlog::virtuallog {
 namespace {
 
-constexpr Duration kRetry = std::chrono::milliseconds(5);
 constexpr Duration kYoung = std::chrono::milliseconds(100);
 
 Status CannotCheck(const std::string& log) {
@@ -21,14 +21,16 @@ Status CannotCheck(const std::string& log) {
 }  // namespace
 
 Task<void> Appender::Move() {
+  env::Retry retry = context_.NewRetry();
   for (;;) {
+    const Version known = context_.version();
     Status moved = co_await MoveOnce();
     if (moved.ok() || (closing_ && core_.all_told())) break;
-    bool final = absl::IsInternal(moved) || absl::IsFailedPrecondition(moved) ||
-                 absl::IsCancelled(moved) || absl::IsDataLoss(moved) ||
-                 absl::IsInvalidArgument(moved) || absl::IsPermissionDenied(moved) ||
-                 absl::IsUnimplemented(moved) || context_.deleted() ||
-                 context_.env().scheduler().stopping();
+    // A segment may have been trimmed or moved meanwhile.
+    const bool stale =
+        absl::IsNotFound(moved) || absl::IsOutOfRange(moved) || absl::IsAlreadyExists(moved);
+    const bool final = !(env::IsRetryable(moved) || stale) || context_.deleted() ||
+                       context_.env().scheduler().stopping();
     if (final && early_) {
       core_.GiveUp(moved);
       break;
@@ -39,8 +41,8 @@ Task<void> Appender::Move() {
       loglet_ = nullptr;
       break;
     }
-    Status slept = co_await context_.env().scheduler().Sleep(kRetry);
-    if (!slept.ok()) continue;  // the next attempt ends with kCancelled
+    if (context_.version() != known) retry.Reset();
+    (void)co_await retry.Pause();  // if the process stops, the next attempt says so
   }
   moving_ = false;
   Deliver();
@@ -96,6 +98,7 @@ bool Appender::SettleEarly() {
   const std::shared_ptr<const Chain> chain = context_.chain();
   Early early = std::exchange(early_, std::nullopt).value_or(Early());
   if (const Segment* held = chain->Find(early.successor)) {
+    RareBranch("early-won");
     segment_ = *held;
     core_.SetBase(held->base);
     last_sent_ = context_.env().scheduler().Now();
@@ -108,6 +111,9 @@ bool Appender::SettleEarly() {
   for (Answer& answer : early.answers) {
     if (dropped && absl::IsFailedPrecondition(answer.result.status())) Take(std::move(answer));
   }
+  RareBranch("early-dropped", dropped);
+  RareBranch("early-rival", !dropped && other != nullptr);
+  RareBranch("early-empty", !dropped && other == nullptr);
   ++taken_back_;
   core_.TakeBack(dropped ? CannotCheck(context_.log()) : absl::OkStatus());
   return false;
@@ -163,15 +169,19 @@ Task<Status> Appender::Resolve() {
   for (const Unresolved& each : unresolved) {
     auto it = findings.found.find(each.first);
     if (it != findings.found.end() && safe) {
+      RareBranch("resolve-found");
       core_.ResolveFound(each.first, it->second);
     } else if (it != findings.found.end()) {
+      RareBranch("resolve-few-copies");
       core_.ResolveUnknown(each.first, absl::UnknownError(absl::StrCat(
                                            "the record is stored at LSN ",
                                            (segment_.base + it->second.value()).value(),
                                            ", but on fewer replicas than the write quorum")));
     } else if (each.from < findings.lost_end) {
+      RareBranch("resolve-trimmed");
       core_.ResolveUnknown(each.first, CannotCheck(context_.log()));
     } else {
+      RareBranch("resolve-absent");
       core_.ResolveAbsent(each.first);
     }
   }

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/rare.h"
 #include "base/user_text.h"
 #include "metastore/interrupted.h"
 #include "virtuallog/acts.h"
@@ -11,9 +12,6 @@ namespace {
 
 // A watch on the register ends and begins again this often, so that an idle log costs nothing.
 constexpr Duration kWatch = std::chrono::minutes(1);
-constexpr Duration kChainRetry = std::chrono::milliseconds(10);
-// The same for whoever may not read the chain any more.
-constexpr Duration kForbidden = std::chrono::seconds(1);
 // Of a chain of so many bytes, only the end that has changed is decoded.
 constexpr size_t kLongChain = 1024;
 // Loglets that stay open although nobody uses them.
@@ -231,6 +229,7 @@ Task<Status> LogContext::CompareAndSet(Version expected, Chain next) {
   }
   std::string value = next.Encode();
   bool unknown = false;
+  env::Retry retry = NewRetry();
   for (;;) {
     StatusOr<Version> written = co_await metastore_.Write(log_, value, expected);
     if (written.ok()) {
@@ -242,6 +241,7 @@ Task<Status> LogContext::CompareAndSet(Version expected, Chain next) {
       StatusOr<metastore::Versioned> read = co_await metastore_.Read(log_);
       if (!read.ok()) co_return absl::UnknownError(Message(read.status()));
       bool ours = read->version == Version(expected.value() + 1) && read->value == value;
+      RareBranch("chain-write-found", ours);
       if (!ours) co_return written.status();
       LearnEncoded(read->version, std::move(next), value);
       co_return absl::OkStatus();
@@ -252,7 +252,7 @@ Task<Status> LogContext::CompareAndSet(Version expected, Chain next) {
     }
     if (!absl::IsUnknown(written.status())) co_return written.status();
     unknown = true;
-    Status slept = co_await env_.scheduler().Sleep(kChainRetry);
+    Status slept = co_await retry.Pause();
     if (!slept.ok()) co_return absl::UnknownError(Message(slept));
   }
 }
@@ -286,16 +286,18 @@ Task<Status> LogContext::AwaitChange(Version known, Instant deadline) {
 }
 
 Task<void> LogContext::Watch() {
+  env::Retry retry = NewRetry();
   while (!closing_ && abandoned_.ok() && !env_.scheduler().stopping()) {
     Instant until = env_.scheduler().Now() + kWatch;
     // What is broken does not mend itself: only a newer version is news.
     Version known = std::max(version_, broken_version_);
     StatusOr<metastore::Versioned> newer = co_await metastore_.AwaitNewer(log_, known, until);
     Status learnt = LearnValue(newer);
-    if (learnt.ok() || absl::IsDeadlineExceeded(learnt)) continue;
-    // What failed shows again in the next round.
-    Duration pause = absl::IsPermissionDenied(learnt) ? kForbidden : kChainRetry;
-    Status slept = co_await env_.scheduler().Sleep(pause);
+    if (learnt.ok() || absl::IsDeadlineExceeded(learnt) || closing_) {
+      retry.Reset();
+      continue;
+    }
+    Status slept = co_await retry.Pause();
     if (!slept.ok()) break;
   }
 }

@@ -11,6 +11,7 @@
 #include "async/event.h"
 #include "async/task_group.h"
 #include "env/env.h"
+#include "env/retry.h"
 #include "loglets/factory.h"
 #include "metastore/metastore.h"
 #include "virtuallog/chain.h"
@@ -97,6 +98,8 @@ class LogContext {
 
   // Waits until a chain newer than `known` was learnt, here or by others. kDeadlineExceeded.
   Task<Status> AwaitChange(Version known, Instant deadline);
+  // For attempts on this log; a new chain ends their pauses.
+  env::Retry NewRetry() { return env::Retry(env_, &changed_); }
 
   // Whether the log ends at the sealed tail of this segment. Never for those who can let another
   // follow. Who only reads cannot, and there may be no writer any more: true as long as the newest

@@ -2,29 +2,33 @@
 
 #include <algorithm>
 
-#include "base/backoff.h"
-#include "base/user_text.h"
 #include "virtuallog/log_names.h"
 
 namespace vlog::virtuallog {
 namespace {
 
-// While the others do not share a suspicion they are asked again after this, and twice that, ...
-constexpr Duration kShortestDoubt = std::chrono::milliseconds(5);
-// Until then they may not have noticed yet what it is about.
-constexpr Duration kToldDoubt = 4 * kShortestDoubt;
-constexpr Duration kLongestDoubt = std::chrono::milliseconds(400);
 // For news that the metastore tells by itself.
 constexpr Duration kAwaitNews = std::chrono::minutes(1);
-
-// An owner sends a heartbeat at least every 100 ms.
-constexpr Duration kOwnerSilence = std::chrono::milliseconds(500);
 
 // Logs are woken in portions, so that the node keeps answering its peers.
 constexpr size_t kLogsPerWake = 100;
 constexpr Duration kWakePause = std::chrono::milliseconds(5);
 constexpr Duration kListPerLog = std::chrono::microseconds(100);
-constexpr int kPromptRetries = 3;
+
+// The nodes that have lost a role which `self` has in the next segment.
+std::vector<NodeId> Relieved(NodeId self, const loglets::Needs& before,
+                             const loglets::Needs& after) {
+  std::vector<NodeId> nodes;
+  for (const auto role : {&loglets::Needs::all_of, &loglets::Needs::some_of}) {
+    auto has = [&](NodeId node) {
+      return std::ranges::count(after.*role, node, &loglets::NodeLife::node) > 0;
+    };
+    for (const loglets::NodeLife& life : before.*role) {
+      if (has(self) && !has(life.node)) nodes.push_back(life.node);
+    }
+  }
+  return nodes;
+}
 
 RepairerOptions RepairOptions(const MonitorOptions& monitor) {
   RepairerOptions options;
@@ -169,31 +173,6 @@ Task<Status> Monitor::AwaitMade(std::string name) {
   co_return changed.status();
 }
 
-Task<void> Monitor::LookOn(Watched* watched) {
-  const Backoff backoff{options_.min_backoff, options_.max_backoff};
-  while (!stopping_ && !watched->log->deleted()) {
-    uint64_t news = watched->news->count;
-    Status looked = co_await LookAfter(watched);
-    if (looked.ok()) {
-      watched->failures = 0;
-      // There was news while it looked, or others were asked and it has waited since then.
-      if (watched->news->count != news || watched->doubt > Duration(0)) continue;
-      Instant until = env_.scheduler().Now() + Calm(watched->log.get());
-      Status changed = co_await watched->news->told.Wait(until);
-      if (absl::IsCancelled(changed)) co_return;
-      continue;
-    }
-    if (options_.report)
-      options_.report(watched->log->name(), "cannot check or recover the log", looked);
-    co_await Pause(Jittered(backoff.After(++watched->failures), env_.RandomId()));
-    const Duration more = repairer_.Calm(backoff.longest) - backoff.longest;
-    if (watched->failures <= kPromptRetries || more == Duration(0) || watched->news->count != news)
-      continue;
-    watched->news->dozing = true;
-    (void)co_await watched->news->told.Wait(env_.scheduler().Now() + more);
-  }
-}
-
 Task<void> Monitor::TellHealth() {
   while (!stopping_) {
     Status changed = co_await health_.AwaitChange(env_.scheduler().Now() + options_.look_every);
@@ -223,7 +202,14 @@ Task<void> Monitor::TellChain(Watched* watched) {
   Status changed;
   while (!absl::IsCancelled(changed)) {
     if (options_.kept && log->known_chain()->keeping() != nullptr) options_.kept(log->name());
+    const Proposal before = log->known_chain()->last().made;
     changed = co_await log->AwaitChainChange(log->chain_version(), Instant::Max());
+    const StatusOr<loglets::LogletKind*> kind = factory_.Find(before.kind);
+    const StatusOr<loglets::Needs> after = NeedsOf(*log->known_chain());
+    if (kind.ok() && after.ok()) {
+      for (NodeId node : Relieved(options_.self, (*kind)->NeedsOf(before.params), *after))
+        health_.TookOver(node);
+    }
     watched->news->Tell();
   }
 }
@@ -245,155 +231,6 @@ StatusOr<loglets::Needs> Monitor::NeedsOf(const Chain& chain) const {
   StatusOr<loglets::LogletKind*> kind = factory_.Find(chain.last().made.kind);
   VLOG_RETURN_IF_ERROR(kind);
   return (*kind)->NeedsOf(chain.last().made.params);
-}
-
-Task<Status> Monitor::LookAfter(Watched* watched) {
-  SharedLog* log = watched->log.get();
-  if (absl::IsDataLoss(log->broken_chain())) co_return log->broken_chain();
-  std::shared_ptr<const Chain> chain = log->known_chain();
-  StatusOr<loglets::Needs> needs = NeedsOf(*chain);
-  VLOG_CO_RETURN_IF_ERROR(needs);
-  SegmentIndex broken = chain->last().index;
-  Diagnosis diagnosis = Diagnose(*needs, liveness_);
-  if (diagnosis.state == Liveness::kAlive) {
-    watched->doubt = Duration(0);
-    if (!needs->owner.empty()) co_return co_await WatchOwner(watched, chain->last(), *needs);
-    co_return co_await ReplaceImpaired(watched, *std::move(needs));
-  }
-  diagnosis = co_await AwaitTurn(watched, *needs, diagnosis);
-  if (diagnosis.state == Liveness::kAlive || stopping_) co_return absl::OkStatus();
-  const uint64_t ticket = co_await Enter(watched, *needs);
-  diagnosis = stopping_ || log->known_chain()->last().index != broken ? Diagnosis()
-                                                                      : Diagnose(*needs, liveness_);
-  const Diagnosis suspected = diagnosis;
-  if (IsDoubtful(diagnosis.state)) diagnosis = co_await Confirm(watched, *needs, diagnosis);
-  Status done;
-  if (diagnosis.state != Liveness::kAlive) done = co_await FailOver(log, broken, diagnosis);
-  queue_->Leave(ticket);
-  if (diagnosis.state == Liveness::kAlive && IsDoubtful(suspected.state) &&
-      log->known_chain()->last().index == broken) {
-    const Duration pause =
-        watched->doubt < kLongestDoubt ? watched->doubt : repairer_.Troubled(kLongestDoubt);
-    (void)co_await Linger(watched, *needs, suspected, env_.scheduler().Now() + pause);
-  }
-  co_return done;
-}
-
-Task<uint64_t> Monitor::Enter(Watched* watched, loglets::Needs needs) {
-  using loglets::LogBudget;
-  const bool first = watched->failures <= kPromptRetries && watched->doubt < kLongestDoubt &&
-                     TurnOf(options_.self, needs, liveness_) == Duration(0);
-  return queue_->Enter(watched->log->name(),
-                       first ? uint64_t{LogBudget::kFailover}
-                             : LogBudget::kSecond + env_.RandomBelow(LogBudget::kShuffled));
-}
-
-Task<Status> Monitor::ReplaceImpaired(Watched* watched, loglets::Needs needs) {
-  SharedLog* log = watched->log.get();
-  if (DiagnoseImpaired(needs, health_).state == Liveness::kAlive) co_return absl::OkStatus();
-  std::shared_ptr<const Chain> chain = log->known_chain();
-  Duration damping =
-      std::chrono::milliseconds(MillisToWait(*chain, Liveness::kSuspected, env_.WallNow()));
-  co_await Pause(damping + TurnOf(options_.self, needs, liveness_, factory_.round_trip()));
-  const uint64_t ticket = co_await Enter(watched, needs);
-  Diagnosis diagnosis = DiagnoseImpaired(needs, health_);
-  Status done;
-  if (diagnosis.state != Liveness::kAlive)
-    done = co_await FailOver(log, chain->last().index, std::move(diagnosis));
-  queue_->Leave(ticket);
-  co_return done;
-}
-
-Task<Status> Monitor::WatchOwner(Watched* watched, Segment segment, loglets::Needs needs) {
-  SharedLog* log = watched->log.get();
-  if (std::ranges::count(needs.some_of, options_.self, &loglets::NodeLife::node) == 0) {
-    co_return absl::OkStatus();
-  }
-  Instant now = env_.scheduler().Now();
-  if (!watched->owned || watched->owned->first != segment.index) {
-    watched->owned.emplace(segment.index, now);
-  }
-  RoundTrip trip = factory_.round_trip();
-  Duration bound = trip.Handover(kOwnerSilence) + TurnOf(options_.self, needs, liveness_, trip);
-  if (now - watched->owned->second < bound) co_return absl::OkStatus();
-  LogletId id{log->name(), segment.index, segment.made.id};
-  loglets::LogletKind* kind = *factory_.Find(segment.made.kind);
-  Duration silence = co_await kind->OwnerSilence(std::move(id), segment.made.params);
-  if (silence < bound || stopping_) co_return absl::OkStatus();
-  Diagnosis diagnosis{Liveness::kSuspected, "the owner " + Printable(needs.owner) + " is silent"};
-  const uint64_t ticket = co_await Enter(watched, needs);
-  Status done = co_await FailOver(log, segment.index, std::move(diagnosis));
-  queue_->Leave(ticket);
-  co_return done;
-}
-
-Task<Diagnosis> Monitor::Linger(Watched* watched, loglets::Needs needs, Diagnosis diagnosis,
-                                Instant until) {
-  SharedLog* log = watched->log.get();
-  SegmentIndex broken = log->known_chain()->last().index;
-  Liveness before = diagnosis.state;
-  while (!stopping_ && diagnosis.state == before && env_.scheduler().Now() < until) {
-    Instant look = std::min(until, env_.scheduler().Now() + repairer_.Calm(options_.look_every));
-    Status changed = co_await watched->news->told.Wait(look);
-    if (absl::IsCancelled(changed)) stopping_ = true;
-    // Meanwhile somebody else may have helped, or the node was heard again, or is proven dead.
-    diagnosis = Diagnose(needs, liveness_);
-    if (log->known_chain()->last().index != broken) diagnosis = Diagnosis();
-  }
-  co_return diagnosis;
-}
-
-Task<Diagnosis> Monitor::AwaitTurn(Watched* watched, loglets::Needs needs, Diagnosis diagnosis) {
-  SharedLog* log = watched->log.get();
-  Instant began = env_.scheduler().Now();
-  for (;;) {
-    Liveness before = diagnosis.state;
-    int64_t wait = MillisToWait(*log->known_chain(), before, env_.WallNow());
-    Duration turn = TurnOf(options_.self, needs, liveness_, factory_.round_trip());
-    Instant until = began + std::max(turn, Duration(std::chrono::milliseconds(wait)));
-    diagnosis = co_await Linger(watched, needs, diagnosis, until);
-    bool same = diagnosis.state == before || diagnosis.state == Liveness::kAlive;
-    if (same || stopping_) co_return diagnosis;
-  }
-}
-
-Task<Diagnosis> Monitor::Confirm(Watched* watched, loglets::Needs needs, Diagnosis diagnosis) {
-  SharedLog* log = watched->log.get();
-  SegmentIndex broken = log->known_chain()->last().index;
-  std::vector<NodeId> witnesses = WitnessesOf(options_.self, needs, liveness_);
-  std::vector<loglets::NodeLife> suspects = SuspectsOf(needs, liveness_);
-  std::vector<Testimony> testimonies =
-      co_await health_.Ask(std::move(witnesses), std::move(suspects));
-  if (stopping_ || log->known_chain()->last().index != broken) co_return Diagnosis();
-  Diagnosis confirmed = DiagnoseConfirmed(options_.self, needs, liveness_, testimonies);
-  if (confirmed.state != Liveness::kAlive) {
-    watched->doubt = Duration(0);
-    co_return confirmed;
-  }
-  if (watched->doubt == kToldDoubt && options_.report) {
-    options_.report(
-        log->name(),
-        "failover postponed: " + diagnosis.reason + ", but no majority of nodes confirms it",
-        absl::OkStatus());
-  }
-  watched->doubt = Backoff{kShortestDoubt, kLongestDoubt}.Following(watched->doubt);
-  co_return Diagnosis();
-}
-
-Task<Status> Monitor::FailOver(SharedLog* log, SegmentIndex broken, Diagnosis diagnosis) {
-  std::shared_ptr<const Chain> chain = log->known_chain();
-  if (stopping_ || chain->last().index != broken) co_return absl::OkStatus();
-  ReconfigureRequest request;
-  request.reason = "fail-over: " + diagnosis.reason;
-  request.fail_overs = NextFailOver(*chain, env_.WallNow());
-  std::string what = request.reason;
-  bool proven = diagnosis.state == Liveness::kDead;
-  StatusOr<bool> done = co_await log->FailOver(broken, std::move(request), proven);
-  VLOG_CO_RETURN_IF_ERROR(done);
-  if (!*done) co_return absl::OkStatus();  // somebody else did
-  ++fail_overs_;
-  if (options_.report) options_.report(log->name(), what, absl::OkStatus());
-  co_return absl::OkStatus();
 }
 
 }  // namespace vlog::virtuallog

@@ -39,9 +39,12 @@ class NodeHealth {
   virtual Liveness Of(const loglets::NodeLife& life) = 0;
   // Waits until an answer of Of() may have changed. kDeadlineExceeded.
   virtual Task<Status> AwaitChange(Instant deadline) = 0;
-  // Asks other nodes how they find these lives. Who does not answer soon says nothing.
+  // Asks other nodes how they find these lives. Who does not answer soon says nothing, and
+  // after `enough` answers the rest get only a moment.
   virtual Task<std::vector<Testimony>> Ask(std::vector<NodeId> witnesses,
-                                           std::vector<loglets::NodeLife> lives) = 0;
+                                           std::vector<loglets::NodeLife> lives, size_t enough) = 0;
+  // This node has taken that one's place in a log.
+  virtual void TookOver(NodeId /*from*/) {}
 
   // Why a living node should not lead, as witnesses have confirmed; "" if it may.
   virtual std::string ImpairmentOf(NodeId /*node*/) { return ""; }

@@ -148,7 +148,7 @@ Task<StatusOr<std::optional<ReadItem>>> Reader::TryNext(Instant deadline, What w
   VLOG_CO_RETURN_IF_ERROR(tail);
   if (tail->sealed) {
     // What lies between here and the end is read when the chain says where the end is.
-    Status helped = co_await reconfigurer_.Help(segment.index);
+    Status helped = co_await reconfigurer_.HelpUntil(segment.index, deadline);
     if (!helped.ok() && !absl::IsUnavailable(helped)) co_return helped;
   }
   co_return std::optional<ReadItem>();
@@ -165,7 +165,7 @@ Task<Status> Reader::LookAgain(std::shared_ptr<loglets::Loglet> loglet, Segment 
   context_.outage().Read(tail.status());
   if (absl::IsPermissionDenied(tail.status())) co_return tail.status();
   if (!tail.ok() || !tail->sealed) co_return absl::OkStatus();
-  Status helped = co_await reconfigurer_.Help(segment.index);
+  Status helped = co_await reconfigurer_.HelpUntil(segment.index, Instant());
   co_return absl::IsUnavailable(helped) ? absl::OkStatus() : helped;
 }
 

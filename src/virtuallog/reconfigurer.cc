@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/rare.h"
 #include "base/user_text.h"
 #include "virtuallog/acts.h"
 #include "virtuallog/monitor_core.h"
@@ -226,8 +227,10 @@ Task<Status> Reconfigurer::ExtendTo(Segment last, loglets::Sealed sealed, Choice
     const std::optional<Intent>& intent = chain->intent();
     bool bound = intent && Counts(*intent, last) && intent->successor.id != choice.successor.id &&
                  intent->successor.id != choice.refused;
+    RareBranch("seal-meets-intent", bound);
     if (bound) co_return absl::AbortedError("superseded: another reconfiguration is pending");
     bool withdrawn = choice.planned && (!intent || intent->successor.id != choice.successor.id);
+    RareBranch("seal-intent-withdrawn", withdrawn);
     if (withdrawn) co_return absl::AbortedError("superseded: the reconfiguration was cancelled");
     StatusOr<Chain> next = chain->Extend(last.index, end, choice.successor,
                                          context_.env().WallNow(), sealed.least_copies);
@@ -271,6 +274,7 @@ Task<StatusOr<Reconfigurer::Choice>> Reconfigurer::ChooseSuccessor(Segment last,
     Status prepared = co_await Prepare(choice.successor, index);
     choice.planned = prepared.ok();
     if (prepared.ok()) co_return std::move(choice);
+    RareBranch("seal-intent-refused");
     choice.refused = choice.successor.id;
     refused = "; intent of " + choice.successor.who + " refused: " + Message(prepared);
   }

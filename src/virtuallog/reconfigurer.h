@@ -62,9 +62,15 @@ class Reconfigurer {
   // whoever sealed it, then finishes the reconfiguration itself: by the intent, else by the
   // proposal kept with the seal, else with the same kind again. kInternal: it cannot be finished
   // here.
-  Task<Status> Help(SegmentIndex sealed_segment);
+  Task<Status> Help(SegmentIndex sealed_segment) {
+    return HelpUntil(sealed_segment, Instant::Max());
+  }
+  // After a failure, all callers share one series of attempts. A caller whose turn has not come by
+  // `deadline` gets the last error.
+  Task<Status> HelpUntil(SegmentIndex sealed_segment, Instant deadline);
 
  private:
+  Task<Status> HelpOnce(SegmentIndex sealed_segment);
   Task<Status> HelpNow(SegmentIndex sealed_segment);
   struct Choice {
     Proposal successor;
@@ -98,6 +104,15 @@ class Reconfigurer {
 
   LogContext& context_;
   Claimer claimer_;
+  // Of the attempts to let a segment follow `segment`.
+  struct Stuck {
+    SegmentIndex segment;
+    env::Retry retry;
+    Status why;
+    Instant retry_at;
+    bool trying = false;
+  };
+  std::shared_ptr<Stuck> stuck_;
 };
 
 }  // namespace vlog::virtuallog

@@ -10,16 +10,43 @@ constexpr int64_t kGraceMillis = 20;
 // Before that, where a plan stands: its owner is most likely at work, and two who write the chain
 // outbid each other.
 constexpr Duration kOwnersTime = std::chrono::milliseconds(20);
+constexpr Duration kAttemptTime = std::chrono::milliseconds(500);
 
 }  // namespace
 
-Task<Status> Reconfigurer::Help(SegmentIndex sealed_segment) {
+Task<Status> Reconfigurer::HelpUntil(SegmentIndex sealed_segment, Instant deadline) {
+  std::shared_ptr<Stuck> stuck = stuck_;
+  if (stuck != nullptr && stuck->segment != sealed_segment) stuck = nullptr;
+  // A caller that finds the attempt taken waits once more, for its outcome.
+  for (int waits = 0; stuck != nullptr; ++waits) {
+    if (context_.chain()->last().index > sealed_segment) co_return absl::OkStatus();
+    if (!stuck->trying && Now() >= stuck->retry_at) break;
+    if (waits == 2 || Now() >= deadline) co_return stuck->why;
+    const Instant until = stuck->trying ? Now() + kAttemptTime : stuck->retry_at;
+    Status changed = co_await context_.AwaitChange(context_.version(), std::min(until, deadline));
+    if (absl::IsCancelled(changed)) co_return changed;
+    if (changed.ok()) stuck->retry_at = Now();
+  }
+  if (stuck != nullptr) stuck->trying = true;
+  Status helped = co_await HelpOnce(sealed_segment);
+  if (stuck != nullptr) stuck->trying = false;
+  if (!env::IsRetryable(helped)) co_return helped;
+  if (stuck_ == nullptr || stuck_->segment < sealed_segment)
+    stuck = stuck_ = std::make_shared<Stuck>(Stuck{sealed_segment, context_.NewRetry()});
+  if (stuck != nullptr) {
+    stuck->why = helped;
+    stuck->retry_at = stuck->retry.NextAttempt();
+  }
+  co_return helped;
+}
+
+Task<Status> Reconfigurer::HelpOnce(SegmentIndex sealed_segment) {
   // What is known to be passed needs no metastore, which may be away.
   if (context_.chain()->last().index > sealed_segment) co_return absl::OkStatus();
   // Nobody waits for a read: one that meets the chain half written pauses, a watch is told at once.
   if (!context_.watching() || !context_.chain()->intent()) context_.RefreshSoon();
   int64_t grace = 1 + static_cast<int64_t>(context_.env().RandomBelow(kGraceMillis));
-  Instant until = Now() + context_.round_trip().Write(std::chrono::milliseconds(grace));
+  Instant until = Now() + context_.round_trip().Needed().Write(std::chrono::milliseconds(grace));
   Status changed;
   do {
     Duration more =

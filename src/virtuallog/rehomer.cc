@@ -6,6 +6,7 @@
 #include <set>
 #include <utility>
 
+#include "base/rare.h"
 #include "virtuallog/acts.h"
 #include "virtuallog/replica_check.h"
 
@@ -222,6 +223,7 @@ Task<Status> VerifyAndRelease(LogContext& context, LogletId id, Replica self, Of
   if (group == nullptr && whole.some_of.empty() && whole.all_of.empty() && !whole.external)
     co_return absl::AbortedError(
         "this version cannot tell which replicas the segment has, so none is deleted");
+  RareBranch("delete-loser", group == nullptr);
   // Another proposal won this index, so no chain will ever name the loglet.
   if (group == nullptr) co_return absl::OkStatus();
   SegmentState state;
@@ -235,6 +237,7 @@ Task<Status> VerifyAndRelease(LogContext& context, LogletId id, Replica self, Of
 
   state.needs = whole;
   if (trim > Offset() && id.proposal == segment.made.id) {
+    RareBranch("delete-carries-trim");
     // A mover that crashed may not have carried the last trim over.
     StatusOr<std::shared_ptr<loglets::Loglet>> loglet = co_await context.Open(segment);
     VLOG_CO_RETURN_IF_ERROR(loglet);
@@ -246,6 +249,7 @@ Task<Status> VerifyAndRelease(LogContext& context, LogletId id, Replica self, Of
   state.inventories =
       co_await (*kind)->Survey(context.IdOf(segment), segment.made.params, std::move(nodes));
   if (std::optional<Problem> problem = FindIncomplete(state)) {
+    RareBranch("delete-refused-incomplete");
     co_return absl::UnavailableError(problem->text);
   }
 
@@ -256,6 +260,7 @@ Task<Status> VerifyAndRelease(LogContext& context, LogletId id, Replica self, Of
                      LivingReplicas(*group, all),
                      std::move(give_up)};
   Status intact = co_await CheckReplicas(&context.env().scheduler(), *kind, std::move(check));
+  RareBranch("delete-refused-corrupt", !intact.ok());
   VLOG_CO_RETURN_IF_ERROR(intact);
   loglets::Rehomed same;
   same.params = segment.made.params;

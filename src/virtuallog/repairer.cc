@@ -186,7 +186,7 @@ Task<Verdict> Repairer::Confirm(const SharedLog* log, Target target, SegmentStat
   if (!cluster.overdue.empty() && !suspects.empty()) {
     std::vector<NodeId> witnesses = WitnessesOf(options_.self, replicas, liveness_);
     std::vector<Testimony> testimonies =
-        co_await health_.Ask(std::move(witnesses), std::move(suspects));
+        co_await health_.Ask(std::move(witnesses), std::move(suspects), SIZE_MAX);
     LivenessOf confirmed = ConfirmedBy(options_.self, replicas, liveness_, std::move(testimonies));
     std::erase_if(cluster.overdue, [&confirmed](const auto& entry) {
       return confirmed(entry.first) == Liveness::kAlive;

@@ -81,7 +81,7 @@ void SegmentLoglet::ChainChanged() {
   for (auto& [number, over] : races_) over->NotifyAll();
   if (flights_->empty()) return;
   async::Scheduler& scheduler = context_.env().scheduler();
-  scheduler.StartTimer(scheduler.Now() + context_.round_trip().Exchange(kGrace),
+  scheduler.StartTimer(scheduler.Now() + context_.round_trip().Needed().Exchange(kGrace),
                        [weak = weak_from_this()] {
                          if (std::shared_ptr<SegmentLoglet> self = weak.lock()) self->Flush();
                        });
@@ -119,8 +119,11 @@ void SegmentLoglet::Tick() {
   if (!flights_->empty()) oldest = flights_->begin()->second.since;
   if (!calls_.empty()) oldest = std::min(oldest, calls_.begin()->second);
   if (now - oldest >= kNotice) context_.WatchSoon();
-  if (now - oldest >= context_.round_trip().Nested(kBound) && context_.budget().polls.Take(now))
+  if (now - oldest >= context_.round_trip().Nested(kBound) && now >= poll_at_ &&
+      context_.budget().polls.Take(now)) {
+    poll_at_ = now + PauseInOutage(kBound, now - oldest);
     context_.RefreshSoon();
+  }
   Guard();
 }
 

@@ -122,6 +122,7 @@ class SegmentLoglet final : public loglets::Loglet,
   std::map<uint64_t, Instant> calls_;  // when they began
   uint64_t next_number_ = 0;
   bool guarded_ = false;
+  Instant poll_at_;
   // Of the calls that race with the end, by number.
   std::map<uint64_t, std::shared_ptr<async::Event>> races_;
 };

@@ -177,6 +177,8 @@ class SharedLog {
   Task<Status> AwaitChainChange(Version known, Instant deadline) {
     return context_.AwaitChange(known, deadline);
   }
+  // For attempts on this log; a new chain ends their pauses.
+  env::Retry NewRetry() { return context_.NewRetry(); }
 
   // From now on each change of the chain is learnt at once, also while the log is idle.
   void WatchChain() { context_.WatchSoon(); }

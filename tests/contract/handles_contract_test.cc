@@ -16,7 +16,7 @@ Task<bool> Close(virtuallog::Appender* appender) {
 TEST_CASE("Appenders: a batch is handed over once, at its place, before its records are told") {
   RaceWorld w(GENERATE(range(1, 11)));
   for (const char* client : {"a", "b"}) w.Log(client);
-  w.cluster.SetLoss(0.05);  // so that some are only found when their segment has ended
+  w.SetLoss(0.05);  // so that some are only found when their segment has ended
   std::unique_ptr<virtuallog::Appender> appender = w.Log("a").NewAppender();
   std::map<Lsn, std::string> seen;
   appender->SeeAcknowledged([&](const virtuallog::RecordRun& run) {
@@ -47,7 +47,7 @@ TEST_CASE("Appenders: who gives up is told at once, and late answers find nobody
   std::unique_ptr<virtuallog::Appender> appender = w.Log("a").NewAppender(options);
   REQUIRE(w.Run("a", appender->Append("first")).ok());
   Instant back = w.world.now() + seconds(5);
-  w.world.Pause(w.cluster.life(), back);
+  w.PauseNodes(seconds(5));
   std::vector<Status> told;
   for (const char* record : {"sent", "waits"}) {
     appender->Append(record, [&](const StatusOr<Lsn>& at) { told.push_back(at.status()); });

@@ -185,7 +185,8 @@ TEST_CASE("Appender: one scan tells what became of all batches of the window") {
   CHECK(f.losses.reads.size() == 1);
 }
 
-TEST_CASE("Appender: what a seal saved on too few servers is no success until it has its copies") {
+TEST_CASE("Appender: what a seal saved on too few servers is no success until it has its copies",
+          "[reaches resolve-few-copies]") {
   for (bool copied : {true, false}) {
     CAPTURE(copied);
     LossyLog f(4);

@@ -13,26 +13,27 @@ using loglets::Tail;
 using std::chrono::microseconds;
 using std::chrono::milliseconds;
 
-const std::array<std::string, kParts> kPartKinds = {"first-part", "second-part"};
+using loglets::kSequencerKind;
+
+// Each part has three nodes of its own, and the first of them leads.
+NodeId NodeOf(size_t part, size_t server) { return NodeId(4 + 3 * part + server); }
+std::string HostOf(size_t part, size_t server) {
+  return KindWorld::Host(NodeOf(part, server).value());
+}
 
 // A log that begins on a tandem loglet. The client "b" seals part 1 first, all others part 0.
 struct Composite {
-  explicit Composite(uint64_t seed) : race(seed) {
-    auto servers = std::make_shared<std::vector<std::unique_ptr<FakeCluster>>>();
-    for (size_t i = 0; i < kParts; ++i) {
-      servers->push_back(std::make_unique<FakeCluster>(race.world));
-      parts[i] = servers->back().get();
-    }
-    race.UseKind(kTandemKind, [servers](const std::string& client, env::SimEnv& env,
-                                        loglets::LogletFactory& factory) {
-      TandemOptions options;
-      options.kinds = kPartKinds;
-      options.seals_first = client == "b" ? 1 : 0;
-      for (size_t i = 0; i < kParts; ++i) {
-        factory.Register(NewFakeQuorumKind(env, *(*servers)[i], kPartKinds[i]));
-      }
-      factory.Register(NewTandemKind(env, factory, options));
-    });
+  explicit Composite(uint64_t seed) : race(seed, 9) {
+    race.UseKind(kTandemKind,
+                 [](const std::string& client, env::SimEnv& env, loglets::LogletFactory& factory) {
+                   TandemOptions options;
+                   options.kinds = {kSequencerKind, kSequencerKind};
+                   options.seals_first = client == "b" ? 1 : 0;
+                   for (size_t i = 0; i < kParts; ++i) {
+                     options.nodes[i] = {NodeOf(i, 0), NodeOf(i, 1), NodeOf(i, 2)};
+                   }
+                   factory.Register(NewTandemKind(env, factory, options));
+                 });
   }
 
   // The first segment's loglet, or a part of it, as an outsider has it.
@@ -40,7 +41,9 @@ struct Composite {
     return Open(client, kTandemKind, first_id(client));
   }
   std::shared_ptr<loglets::Loglet> Part(const std::string& client, size_t number) {
-    return Open(client, kPartKinds[number], PartId(first_id(client), number));
+    const LogletId id = PartId(first_id(client), number);
+    params = PartParams(params, number);
+    return Open(client, kSequencerKind, id);
   }
 
   void StartAppends(const std::string& writer, int count) {
@@ -61,12 +64,7 @@ struct Composite {
   }
   // What was appended is there once, and nothing else; the checker says the rest.
   std::string Judge() {
-    for (FakeCluster* part : parts) {
-      for (int store = 0; store < kStores; ++store) {
-        part->SetStoreDown(store, false);
-        part->SetStoreDeaf(store, false);
-      }
-    }
+    race.fabric.HealAll();
     std::vector<std::string> all = race.ReadAll("reader");
     std::sort(all.begin(), all.end());
     std::sort(texts.begin(), texts.end());
@@ -75,7 +73,6 @@ struct Composite {
   }
 
   RaceWorld race;
-  std::array<FakeCluster*, kParts> parts;
   std::vector<std::string> texts;
   std::vector<AppendOutcome> appends;
 
@@ -163,13 +160,15 @@ TEST_CASE("Race 18: whoever asks a composite with one sealed part hears that it 
 
 Outcome<Status> SwapToQuorum(Composite& log) {
   virtuallog::ReconfigureRequest request;
-  request.kind = kFakeQuorumKind;
+  request.kind = kSequencerKind;
   request.reason = "a part failed";
   return StartTask(log.race.Env("operator"),
                    log.race.Log("operator").Reconfigure(std::move(request)));
 }
 
-TEST_CASE("Race 18: a part that takes nothing more is left for another loglet, and still read") {
+TEST_CASE("Race 18: a part that takes nothing more is left for another loglet, and still read",
+          "[reaches resolve-found]"
+          "[reaches resolve-absent]") {
   for (uint64_t seed = 1; seed <= 40; ++seed) {
     size_t failed = seed % kParts;
     CAPTURE(seed, failed);
@@ -179,8 +178,8 @@ TEST_CASE("Race 18: a part that takes nothing more is left for another loglet, a
     REQUIRE(log.AllAcknowledged());
     size_t before = log.appends.size();
     // One server died, and another one is cut off from the part's sequencer.
-    log.parts[failed]->SetStoreDown(0, true);
-    log.parts[failed]->SetStoreDeaf(1, true);
+    log.race.fabric.SetMachineDown(HostOf(failed, 2), true);
+    log.race.fabric.Cut(HostOf(failed, 0), HostOf(failed, 1));
     log.StartAppends("w", 8);
     log.race.Pass(milliseconds(50));
     CHECK_FALSE((log.appends.back()->has_value() && (*log.appends.back())->ok()));
@@ -190,7 +189,7 @@ TEST_CASE("Race 18: a part that takes nothing more is left for another loglet, a
     CHECK((*swap)->ok());
     CHECK(log.AllAcknowledged());
     auto chain = log.race.ReadChain("w");
-    CHECK(chain->last().made.kind == kFakeQuorumKind);
+    CHECK(chain->last().made.kind == kSequencerKind);
     CHECK(*chain->EndOf(SegmentIndex(0)) >= Lsn(before));
     // The dead server stays dead while all is read.
     CHECK(log.race.ReadAll("reader").size() == log.texts.size());
@@ -206,15 +205,16 @@ TEST_CASE("Race 18: with a part's servers all dead nobody is told anything until
     log.race.Log("operator");
     log.StartAppends("w", failed == 0 ? 2 : 6);
     REQUIRE(log.AllAcknowledged());
-    for (int store = 0; store < kStores; ++store) log.parts[failed]->SetStoreDown(store, true);
+    for (size_t store = 0; store < 3; ++store)
+      log.race.fabric.SetMachineDown(HostOf(failed, store), true);
     log.StartAppends("w", 5);
     Outcome<Status> swap = SwapToQuorum(log);
     log.race.Pass(std::chrono::seconds(5));
     CHECK_FALSE(log.AllEnded());
     CHECK_FALSE((swap->has_value() && (*swap)->ok()));
-    CHECK(log.race.cluster.chain("races")->segments().size() == 1);
-    log.parts[failed]->SetStoreDown(1, false);
-    log.parts[failed]->SetStoreDown(2, false);
+    CHECK(log.race.chain()->segments().size() == 1);
+    log.race.fabric.SetMachineDown(HostOf(failed, 1), false);
+    log.race.fabric.SetMachineDown(HostOf(failed, 2), false);
     CHECK(log.AllAcknowledged());
     CHECK(log.race.ReadAll("reader").size() == log.texts.size());
     CHECK(log.Judge() == "");
@@ -232,12 +232,13 @@ TEST_CASE("Race 18: two sealers begin at different parts of a composite while ap
     log.StartAppends("w", static_cast<int>(log.race.world.RandomBelow(8)));
     auto one = log.race.StartSwap("a", "by a");
     auto two = log.race.StartSwap("b", "by b");
+    log.race.Pass(milliseconds(seed % 20));
     log.StartAppends("w", 10);
     log.StartAppends("v", 5);
     REQUIRE(log.race.Until([&] { return one->has_value() && two->has_value(); }));
     CHECK(log.AllAcknowledged());
     auto chain = log.race.ReadChain("a");
-    ++(*chain->EndOf(SegmentIndex(0)) < Lsn(4) ? in_first : in_second);
+    ++(chain->EndOf(SegmentIndex(0)).value_or(Lsn()) < Lsn(4) ? in_first : in_second);
     CHECK(log.Judge() == "");
   }
   CHECK(in_first > 5);

@@ -152,7 +152,8 @@ TEST_CASE("Corruption: a range that can be read again is forgotten") {
   CHECK(scene.Verify().at(NodeId(1)).status.corrupt_replicas == 0);
 }
 
-TEST_CASE("Corruption: a surplus replica stays while its successor cannot be read") {
+TEST_CASE("Corruption: a surplus replica stays while its successor cannot be read",
+          "[reaches delete-refused-corrupt]") {
   Scene scene(OnFirstNode(GENERATE("sequencer", "raft")));
   scene.nodes.SetSetting("storage-scrub-every", "0s");
   for (uint64_t node : {2, 3}) scene.Restart(node);

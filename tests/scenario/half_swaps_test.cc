@@ -36,7 +36,7 @@ TEST_CASE("Half swaps: a successor that dies after its early appends is not inst
                 "pause < 15s");
 }
 
-TEST_CASE("Half swaps: a dead successor is waited for only once") {
+TEST_CASE("Half swaps: a dead successor is waited for only once", "[reaches seal-intent-refused]") {
   CheckRecovers(
       GENERATE(from_range(kTypes)),
       "when seal reaches 2 kill 4\nwhen seal reaches 2 kill 5\n20s end\nexpect pause < 8s");
@@ -220,7 +220,13 @@ class CutOffWriter : private OperatorWorld {
   bool trimmed_ = false;
 };
 
-TEST_CASE("Half swaps: early appends are stored once and in order, whatever becomes of the index") {
+TEST_CASE("Half swaps: early appends are stored once and in order, whatever becomes of the index",
+          "[reaches early-won]"
+          "[reaches early-dropped]"
+          "[reaches early-rival]"
+          "[reaches early-empty]"
+          "[reaches resolve-trimmed]"
+          "[reaches seal-meets-intent]") {
   std::map<std::string, int> outcomes;
   for (uint64_t seed = 1; seed <= 60; ++seed) {
     CAPTURE(seed);

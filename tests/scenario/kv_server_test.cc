@@ -219,7 +219,7 @@ TEST_CASE(
   world.Start("a");
   CHECK(world.Ask("ann", "a", "SET k 1") == "+OK");
   CHECK(world.Ask("ann", "a", "GET k") == "$1");
-  world.w.world.Pause(world.w.cluster.life(), world.w.world.now() + seconds(8));
+  world.w.PauseNodes(seconds(8));
   world.Send("bob", "a", "INCR k\r\n");
   world.Send("ann", "a", "READONLY\r\nGET k\r\nREADWRITE\r\nGET k\r\n");
   for (const char* answer : {"+OK", "$1", "+OK"}) CHECK(world.Hear("ann") == answer);

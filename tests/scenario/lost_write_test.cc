@@ -63,7 +63,8 @@ struct LossyWorld {
   LogContext two{env, store, factory, "log", false};
 };
 
-TEST_CASE("Lost write: a reply that is lost is no loss, and the chain is written once") {
+TEST_CASE("Lost write: a reply that is lost is no loss, and the chain is written once",
+          "[reaches chain-write-found]") {
   LossyWorld w;
   w.store.lost_replies = 1;
   REQUIRE(w.CompareAndSet(w.one, Version(0), ChainOf(1)).ok());

@@ -24,7 +24,8 @@ class ScriptedHealth final : public NodeHealth {
   Liveness Of(const loglets::NodeLife& life) override { return states_[life.node]; }
   Task<Status> AwaitChange(Instant deadline) override { return changed_.Wait(deadline); }
   Task<std::vector<Testimony>> Ask(std::vector<NodeId> witnesses,
-                                   std::vector<loglets::NodeLife> lives) override {
+                                   std::vector<loglets::NodeLife> lives,
+                                   size_t /*enough*/) override {
     ++asked;
     std::vector<Testimony> testimonies;
     for (NodeId witness : witnesses) {

@@ -7,33 +7,90 @@ namespace vlog::testing {
 using checker::Op;
 
 namespace {
+
 constexpr char kLog[] = "races";
+
+// The metastore as one process reaches it.
+class DistantMetastore final : public metastore::Metastore {
+ public:
+  DistantMetastore(env::SimEnv& env, env::SimFabric& fabric, Metastore& store)
+      : env_(env), fabric_(fabric), store_(store) {}
+
+  Task<StatusOr<metastore::Versioned>> Read(std::string log) override {
+    Status there = co_await Travel();
+    if (absl::IsCancelled(there)) co_return there;
+    co_return co_await store_.Read(log);
+  }
+  Task<StatusOr<Version>> Write(std::string log, std::string value, Version expected) override {
+    Status there = co_await Travel();
+    VLOG_CO_RETURN_IF_ERROR(there);
+    StatusOr<Version> written = co_await store_.Write(log, std::move(value), expected);
+    Status back = co_await Travel();
+    VLOG_CO_RETURN_IF_ERROR(back);
+    co_return written;
+  }
+  Task<StatusOr<Version>> AwaitChange(std::string log, Version known, Instant deadline) override {
+    while (env_.scheduler().Now() < deadline) {
+      StatusOr<metastore::Versioned> read = co_await Read(log);
+      if (read.ok() && read->version > known) co_return read->version;
+      Status slept = co_await env_.scheduler().Sleep(std::chrono::milliseconds(5));
+      VLOG_CO_RETURN_IF_ERROR(slept);
+    }
+    co_return absl::DeadlineExceededError("the chain did not change before the timeout");
+  }
+  Task<StatusOr<std::vector<std::string>>> List() override { return store_.List(); }
+
+ private:
+  // Mostly quick, and now and then late enough to be overtaken by a whole reconfiguration.
+  Task<Status> Travel() {
+    env::SimWorld& world = fabric_.world();
+    const std::chrono::microseconds delay(20 +
+                                          world.RandomBelow(world.Chance(0.05) ? 20'000 : 400));
+    Status slept = co_await env_.scheduler().Sleep(delay);
+    if (slept.ok() && world.Chance(fabric_.loss()))
+      slept = absl::UnknownError("no reply from the metastore");
+    co_return slept;
+  }
+
+  env::SimEnv& env_;
+  env::SimFabric& fabric_;
+  Metastore& store_;
+};
+
 }  // namespace
 
 struct RaceWorld::Client {
   Client(RaceWorld& race, const std::string& client, const std::string& name)
       : host(name),
         env(race.world, race.image, name, &race.fabric),
-        metastore(NewFakeMetastore(env, race.cluster)) {
-    factory.Register(NewFakeQuorumKind(env, race.cluster));
+        peers(env, ClientIdentity(env), nullptr, rpc::PeersOptions()),
+        metastore(std::make_unique<DistantMetastore>(env, race.fabric, race.watched_)) {
+    for (const auto& [node, address] : race.nodes.book()) peers.SetAddress(node, address);
+    factory.Register(
+        loglets::NewSequencerKind(env, peers, {.nodes = {NodeId(1), NodeId(2), NodeId(3)}}));
     if (race.more_kinds_) race.more_kinds_(client, env, factory);
   }
   ~Client() { env.Crash(); }
 
   const std::string host;
   env::SimEnv env;
+  rpc::Peers peers;
   std::unique_ptr<metastore::Metastore> metastore;
   loglets::LogletFactory factory;
   std::unique_ptr<virtuallog::SharedLog> log;
   std::unique_ptr<virtuallog::Appender> appender;
 };
 
-RaceWorld::RaceWorld(uint64_t seed)
-    : world(seed),
-      fabric(world),
-      image(world),
-      cluster(world),
-      history(world, checker::Options()) {}
+RaceWorld::RaceWorld(uint64_t seed, uint64_t node_count)
+    : nodes(seed, node_count), image(world), history(world, checker::Options()) {
+  VLOG_CHECK(nodes.AwaitNodes(), "the nodes start");
+}
+
+void RaceWorld::PauseNodes(Duration time) {
+  for (const auto& [node, address] : nodes.book()) nodes.PauseNode(node.value(), time);
+}
+
+const virtuallog::Chain* RaceWorld::chain() const { return watched_.chain(kLog); }
 
 RaceWorld::~RaceWorld() = default;
 
@@ -151,18 +208,14 @@ std::shared_ptr<const virtuallog::Chain> RaceWorld::ReadChain(const std::string&
 }
 
 std::string RaceWorld::Judge() {
-  cluster.SetLoss(0);
-  cluster.Mend();
-  for (int number = 0; number < kStores; ++number) {
-    cluster.SetStoreDown(number, false);
-    cluster.SetStoreDeaf(number, false);
-  }
+  SetLoss(0);
+  fabric.HealAll();
   Pass(std::chrono::seconds(2));
   ReadAll("judge");
   Append("judge", "the last word");
   ReadAll("judge");
   ReadChain("judge");
-  if (!cluster.violation().ok()) return cluster.violation().ToString();
+  if (!watched_.violation().ok()) return watched_.violation().ToString();
   const checker::Report& report = history.Finish();
   return report.ok ? "" : report.violation + ": " + report.explanation;
 }

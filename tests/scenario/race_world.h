@@ -1,4 +1,4 @@
-// A few client processes of one log, on the fake quorum loglet if not told otherwise, driven step
+// A few client processes of one log, on sequencer loglets if not told otherwise, driven step
 // by step; every append, read, trim and tail check is written down and judged at the end.
 #ifndef VLOG_TESTS_SCENARIO_RACE_WORLD_H_
 #define VLOG_TESTS_SCENARIO_RACE_WORLD_H_
@@ -8,7 +8,9 @@
 #include <string>
 #include <vector>
 
-#include "sim/world/fake_quorum.h"
+#include "metastore/memory/memory_metastore.h"
+#include "scenario/cluster_world.h"
+#include "sim/world/chain_watch.h"
 #include "sim/world/history_recorder.h"
 #include "sim/world/run_task.h"
 #include "virtuallog/shared_log.h"
@@ -19,12 +21,13 @@ using AppendOutcome = std::shared_ptr<std::optional<StatusOr<Lsn>>>;
 
 class RaceWorld {
  public:
-  explicit RaceWorld(uint64_t seed = 1);
+  // Loglets live on nodes 1 to 3 unless they name others. The metastore is in memory.
+  explicit RaceWorld(uint64_t seed = 1, uint64_t node_count = 3);
   ~RaceWorld();
 
   using RegisterKinds = std::function<void(const std::string& client, env::SimEnv& env,
                                            loglets::LogletFactory& factory)>;
-  // The log begins with a loglet of this kind, and clients know these kinds beside the fake quorum.
+  // The log begins with a loglet of this kind, and clients know these kinds beside the sequencer.
   // REQUIRES: no client is named yet.
   void UseKind(std::string first_kind, RegisterKinds more_kinds);
 
@@ -56,7 +59,7 @@ class RaceWorld {
   // Lets time pass, also when nobody has anything to do.
   void Pass(Duration time) {
     auto over = std::make_shared<bool>(false);
-    cluster.SendAfter(cluster.life(), time, [over] { *over = true; });
+    world.StartTimer(home_.life(), world.now() + time, [over] { *over = true; });
     world.RunUntil([over] { return *over; }, world.now() + 2 * time);
   }
   template <typename T>
@@ -69,17 +72,25 @@ class RaceWorld {
   // Waits for every append, reads everything, and judges; "" if all is well.
   std::string Judge();
 
-  env::SimWorld world;
-  env::SimFabric fabric;  // for what clients say to each other
+  void PauseNodes(Duration time);
+  // Of messages, and of the requests and replies of the metastore.
+  void SetLoss(double share) { fabric.SetLoss(share, std::chrono::milliseconds(50)); }
+  const virtuallog::Chain* chain() const;
+
+  ClusterWorld nodes;
+  env::SimWorld& world = nodes.world;
+  env::SimFabric& fabric = nodes.fabric;
   env::SimDiskImage image;
-  FakeCluster cluster;
   HistoryRecorder history;
 
  private:
   struct Client;
   Client& Get(const std::string& name);
 
-  std::string first_kind_ = kFakeQuorumKind;
+  env::SimEnv home_{world, image, "metastore"};
+  metastore::MemoryMetastore registers_{home_.scheduler()};
+  WatchedMetastore watched_{home_, registers_};
+  std::string first_kind_ = loglets::kSequencerKind;
   RegisterKinds more_kinds_;
   std::map<std::string, std::unique_ptr<Client>> clients_;
   uint64_t generation_ = 0;

@@ -422,7 +422,8 @@ TEST_CASE("Retired: a log is closed at once although its register is being watch
   CHECK(world.world.now() - began < milliseconds(50));
 }
 
-TEST_CASE("Retired: a plan that was withdrawn is not carried out by a helper") {
+TEST_CASE("Retired: a plan that was withdrawn is not carried out by a helper",
+          "[reaches seal-intent-withdrawn]") {
   RetiredWorld world;
   world.Append(world.old, "a");
   // "old" cannot prepare what it plans; "fresh" can, but takes longer.

@@ -132,7 +132,8 @@ TEST_CASE("Early appends: they count once the chain holds the successor, which i
   CHECK(world.log->known_chain()->last().made.fail_overs == 0);
 }
 
-TEST_CASE("Early appends: they are in no log if a rival gets the index, and are sent again") {
+TEST_CASE("Early appends: they are in no log if a rival gets the index, and are sent again",
+          "[reaches delete-loser]") {
   HalfSwapped world("sequencer");
   REQUIRE(world.AppendEarly());
   world.nodes.Kill(2);

@@ -274,7 +274,7 @@ TEST_CASE("Replicas: a check is as old as the machine was suspended since") {
   Replicas r;
   auto a = r.Start("a");
   REQUIRE(r.Sync("a", *a).ok());
-  r.w.cluster.SetLoss(1);
+  r.w.PauseNodes(seconds(60));
   auto within_a_minute = [&] {
     return r.w.Run("a", a->replica->SyncWithin(seconds(60), r.w.world.now() + seconds(1)));
   };

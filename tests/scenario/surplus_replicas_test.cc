@@ -56,7 +56,25 @@ TEST_CASE("Surplus replica: it is deleted, and the node can take the segment bac
   world.CheckAll();
 }
 
-TEST_CASE("Surplus replica: it stays while a named one is down, or a node has an older version") {
+TEST_CASE("Surplus replica: a trim that only it knows survives its deletion",
+          "[reaches delete-carries-trim]") {
+  Moves world(GENERATE("sequencer", "raft"), 4);
+  world.MoveOff(1);
+  const virtuallog::Segment first =
+      world.user.Run(world.log->ReadChain()).value()->segments().front();
+  const Replica surplus = world.nodes.node(1)->status().identity.replica();
+  REQUIRE(world.user
+              .Run(world.log->ReleaseReplica({"a", first.index, first.made.id}, surplus, Offset(2)))
+              .ok());
+  Person other(world.nodes, "other");
+  other.Connect(2);
+  const std::unique_ptr<virtuallog::Reader> reader =
+      other.Run(other.cluster->OpenLog("a")).value()->NewReader(Lsn());
+  CHECK(other.Run(reader->Next()).value().gap.value_or(virtuallog::Gap()).end == Lsn(2));
+}
+
+TEST_CASE("Surplus replica: it stays while a named one is down, or a node has an older version",
+          "[reaches delete-refused-incomplete]") {
   bool older = GENERATE(false, true);
   Moves world(GENERATE("sequencer", "raft"), 4);
   auto restart = [&world](Protocol newest) {

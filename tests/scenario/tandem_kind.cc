@@ -60,6 +60,7 @@ class TandemKind final : public LogletKind {
       VLOG_CO_RETURN_IF_ERROR(kind);
       loglets::ProposeRequest wish;
       wish.wish = request.wish;
+      if (!options_.nodes[i].empty()) wish.wish.nodes = options_.nodes[i];
       StatusOr<std::string> proposed = co_await (*kind)->ProposeParams(std::move(wish));
       VLOG_CO_RETURN_IF_ERROR(proposed);
       params.params[i] = *std::move(proposed);
@@ -122,6 +123,10 @@ class TandemKind final : public LogletKind {
 std::unique_ptr<LogletKind> NewTandemKind(env::Env& env, loglets::LogletFactory& factory,
                                           TandemOptions options) {
   return std::make_unique<TandemKind>(env, factory, std::move(options));
+}
+
+std::string PartParams(const std::string& params, size_t number) {
+  return Decode(params)->params[number];
 }
 
 LogletId PartId(const LogletId& id, size_t number) {

@@ -16,9 +16,10 @@ namespace vlog::testing {
 inline constexpr char kTandemKind[] = "tandem";
 
 struct TandemOptions {
-  std::array<std::string, kParts> kinds;  // of the parts, in the factory
-  uint64_t limit = 4;                     // as TandemParts
-  size_t seals_first = 0;                 // by this process
+  std::array<std::string, kParts> kinds;               // of the parts, in the factory
+  uint64_t limit = 4;                                  // as TandemParts
+  size_t seals_first = 0;                              // by this process
+  std::array<std::vector<NodeId>, kParts> nodes = {};  // of the parts; none: as requested
 };
 
 // The Env, the factory and the parts' kinds outlive it.
@@ -27,6 +28,8 @@ std::unique_ptr<loglets::LogletKind> NewTandemKind(env::Env& env, loglets::Logle
 
 // The loglet that is part `number` of the tandem loglet `id`.
 LogletId PartId(const LogletId& id, size_t number);
+// Its parameters, from those of the tandem loglet.
+std::string PartParams(const std::string& params, size_t number);
 
 }  // namespace vlog::testing
 

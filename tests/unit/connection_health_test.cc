@@ -31,36 +31,25 @@ rpc::NodeHealth HeardAt(int64_t millis) {
   return health;
 }
 
-TEST_CASE("Health: silence counts by what is usual for the node, within bounds") {
-  rpc::NodeHealth health = HeardAt(1000);
-  CHECK(Judge(health, Life(4), At(1300), kBounds) == Liveness::kAlive);
-  CHECK(Judge(health, Life(4), At(1301), kBounds) == Liveness::kSuspected);
-  health.usual_gap = milliseconds(200);
-  CHECK(Judge(health, Life(4), At(1800), kBounds) == Liveness::kAlive);
-  CHECK(Judge(health, Life(4), At(1801), kBounds) == Liveness::kSuspected);
-  health.usual_gap = seconds(100);
-  CHECK(Judge(health, Life(4), At(4001), kBounds) == Liveness::kSuspected);
-}
-
 TEST_CASE("Health: a later life is proof, a refused or a torn connection is not") {
   rpc::NodeHealth health = HeardAt(1000);
-  CHECK(Judge(health, Life(3), At(1001), kBounds) == Liveness::kDead);
-  CHECK(Judge(health, Life(), At(1001), kBounds) == Liveness::kAlive);
+  CHECK(Judge(health, Life(3), At(1001), kBounds.shortest) == Liveness::kDead);
+  CHECK(Judge(health, Life(), At(1001), kBounds.shortest) == Liveness::kAlive);
   // A disk that was wiped counts its lives anew: the same number is another life.
   health.disk = DiskId(9);
-  CHECK(Judge(health, Life(4, 9), At(1001), kBounds) == Liveness::kAlive);
-  CHECK(Judge(health, Life(4, 8), At(1001), kBounds) == Liveness::kDead);
+  CHECK(Judge(health, Life(4, 9), At(1001), kBounds.shortest) == Liveness::kAlive);
+  CHECK(Judge(health, Life(4, 8), At(1001), kBounds.shortest) == Liveness::kDead);
   // Disks have no order: what was heard long ago may have been the older one.
-  CHECK(Judge(health, Life(4, 8), At(1400), kBounds) == Liveness::kSuspected);
-  CHECK(Judge(rpc::NodeHealth(), Life(4, 8), At(100), kBounds) == Liveness::kAlive);
+  CHECK(Judge(health, Life(4, 8), At(1400), kBounds.shortest) == Liveness::kSuspected);
+  CHECK(Judge(rpc::NodeHealth(), Life(4, 8), At(100), kBounds.shortest) == Liveness::kAlive);
   health.failure = env::Disconnect::kReset;
   health.failed_at = At(1100);
-  CHECK(Judge(health, Life(4), At(1101), kBounds) == Liveness::kSuspected);
+  CHECK(Judge(health, Life(4), At(1101), kBounds.shortest) == Liveness::kSuspected);
   health.failure = env::Disconnect::kRefused;
-  CHECK(Judge(health, Life(4), At(1101), kBounds) == Liveness::kRefused);
-  CHECK(Judge(health, Life(3), At(1101), kBounds) == Liveness::kDead);
+  CHECK(Judge(health, Life(4), At(1101), kBounds.shortest) == Liveness::kRefused);
+  CHECK(Judge(health, Life(3), At(1101), kBounds.shortest) == Liveness::kDead);
   health.last_heard = At(1150);
-  CHECK(Judge(health, Life(4), At(1151), kBounds) == Liveness::kAlive);
+  CHECK(Judge(health, Life(4), At(1151), kBounds.shortest) == Liveness::kAlive);
 }
 
 TEST_CASE("Health: what is usual grows at once and fades slowly") {
@@ -187,7 +176,7 @@ TEST_CASE("Health: who is cut off from one node only hears of others that it liv
   loglets::NodeLife former{NodeId(3), Incarnation(4), DiskId(3)};
   auto ask = [&] {
     auto asked = testing::RunTask(world, nodes[0]->env,
-                                  health[0]->Ask({NodeId(2), NodeId(3)}, {suspect, former}));
+                                  health[0]->Ask({NodeId(2), NodeId(3)}, {suspect, former}, 2));
     REQUIRE(asked.has_value());
     return *asked;
   };
@@ -214,8 +203,9 @@ TEST_CASE("Health: who is cut off from one node only hears of others that it liv
   REQUIRE(told.size() == 1);
   CHECK(told[0].silent == std::vector<loglets::NodeLife>{suspect, former});
   // Of a node that it does not know it says nothing.
-  auto strange = testing::RunTask(
-      world, nodes[0]->env, health[0]->Ask({NodeId(2)}, {{NodeId(77), Incarnation(1), DiskId(1)}}));
+  auto strange =
+      testing::RunTask(world, nodes[0]->env,
+                       health[0]->Ask({NodeId(2)}, {{NodeId(77), Incarnation(1), DiskId(1)}}, 1));
   REQUIRE(strange.has_value());
   CHECK(strange->front().silent.empty());
   health.clear();

@@ -53,6 +53,7 @@ TEST_CASE("Scenario: each event is read as what it says") {
       {"pause leader for 2s", Pause{leader, For(seconds(2))}},
       {"cut 1 | 2 3 for 2s", Cut{{one}, {two, three}, false, For(seconds(2))}},
       {"cut 1 > 2", Cut{{one}, {two}, true, {}}},
+      {"lose 15 % at 2 for 1s", Lose{{15'000}, For(seconds(1)), NodeId(2)}},
       {"lose 0.5 % for 1s", Lose{{500}, For(seconds(1))}},
       {"disk 2 slow for 1s", Disk{two, Disk::State::kSlow, For(seconds(1))}},
       {"disk 2 full", Disk{two, Disk::State::kFull, {}}},

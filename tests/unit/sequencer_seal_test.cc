@@ -143,7 +143,9 @@ TEST_CASE("Seal: R2, the tail is the highest of a seal quorum and repaired befor
   CHECK_FALSE(cluster.result().under_replicated());
 }
 
-TEST_CASE("Seal: one restarted server of three does not decide, and does not lower the tail") {
+TEST_CASE("Seal: one restarted server of three does not decide, and does not lower the tail",
+          "[reaches seal-few-copies]"
+          "[reaches seal-needs-witness]") {
   Cluster cluster(3, 3);
   cluster.params.min_in_sync = GENERATE(0, 2);
   cluster.restarted = true;
@@ -158,7 +160,7 @@ TEST_CASE("Seal: one restarted server of three does not decide, and does not low
   SECTION("a second one returns") {
     cluster.down = {2};
     if (GENERATE(false, true)) cluster.full = {0};
-    cluster.Wait(200);
+    cluster.Wait(1000);  // the pause between requests has grown
     cluster.Wait(2000);
     CHECK(cluster.result().tail == Offset(5));
     CHECK(cluster.result().least_copies == 2 - cluster.full.size());
@@ -169,6 +171,10 @@ TEST_CASE("Seal: one restarted server of three does not decide, and does not low
     cluster.Exchange();
     for (int i = 0; i < 2; ++i) cluster.Wait(2000);
     CHECK(cluster.result().tail == Offset(2));
+  }
+  SECTION("no second one returns") {
+    cluster.Wait(7000);
+    CHECK_THAT(Message(cluster.error()), Catch::Contains("only one log server is reachable"));
   }
   SECTION("a second disk is gone") {
     cluster.core->OnLost(1, cluster.now);
@@ -270,7 +276,8 @@ TEST_CASE(
   CHECK(cluster.result().least_copies == 2);
 }
 
-TEST_CASE("Seal: what only full disks keep from W servers was never acknowledged, and is cut off") {
+TEST_CASE("Seal: what only full disks keep from W servers was never acknowledged, and is cut off",
+          "[reaches seal-cuts-tail]") {
   Cluster cluster;
   cluster.Fill(0, 5, 2);
   for (size_t server : {1, 2}) cluster.Fill(server, 3, 2);
@@ -329,7 +336,9 @@ TEST_CASE("Seal: a source that is lost leads to another seal, whose tail may be 
   CHECK(cluster.result().tail == Offset(2));
 }
 
-TEST_CASE("Seal: damage does not lower the tail while the others cannot seal alone") {
+TEST_CASE("Seal: damage does not lower the tail while the others cannot seal alone",
+          "[reaches repair-no-source]"
+          "[reaches seal-doubtful-source]") {
   Cluster cluster;
   cluster.Fill(0, 4);
   cluster.at(0).core.NoteHole(Offset(2), Offset(4));
@@ -358,6 +367,37 @@ TEST_CASE("Seal: servers that know exactly what they acknowledged seal without a
   CHECK(cluster.result().tail == Offset(3));
 }
 
+TEST_CASE("Seal: what a corrupt server may have acknowledged is not cut off",
+          "[reaches seal-corrupt-tail]") {
+  Cluster cluster;
+  LogServerState state;
+  state.Damaged(9);
+  cluster.at(0).core = LogServerCore(cluster.at(0).disk, state);
+  cluster.Fill(1, 2);
+  cluster.down = {2};
+  cluster.Begin();
+  cluster.Exchange();
+  for (int i = 0; i < 20 && !cluster.core->result(); ++i) cluster.Wait(300);
+  CHECK(absl::IsUnavailable(cluster.error()));
+}
+
+TEST_CASE("Seal: a server whose tail is inside a batch gets no repair",
+          "[reaches repair-foreign-tail]") {
+  Cluster cluster(3, 3);
+  ServerWord word;
+  word.sealed = true;
+  RepairCore repair(cluster.params, {}, Offset(0), Offset(2), "", cluster.now);
+  for (size_t server : {0, 1, 2}) {
+    word.durable_tail = Offset(server);
+    repair.AddServer(server, word, {Placed(0, 2)});
+  }
+  repair.Advance(cluster.now);
+  const RepairCore::Output output = repair.TakeOutput();
+  REQUIRE(output.writes.size() == 1);
+  CHECK(output.writes[0].server == 0);
+  CHECK(repair.holders() == 1);
+}
+
 TEST_CASE("Seal: three failures in a row end in an error that names the range") {
   Cluster cluster;
   for (size_t server : {0, 1, 2}) {
@@ -371,7 +411,8 @@ TEST_CASE("Seal: three failures in a row end in an error that names the range") 
   CHECK(Message(cluster.error()).find("[1, 3)") != std::string::npos);
 }
 
-TEST_CASE("Seal: damage everywhere does not stop it while the servers have it all together") {
+TEST_CASE("Seal: damage everywhere does not stop it while the servers have it all together",
+          "[reaches repair-from-pieces]") {
   Cluster cluster;
   for (size_t server : {0, 1, 2}) {
     cluster.Fill(server, 4);
@@ -388,7 +429,8 @@ TEST_CASE("Seal: damage everywhere does not stop it while the servers have it al
   CHECK(cluster.writes == 0);
 }
 
-TEST_CASE("Seal: race 27, what is trimmed meanwhile need not be repaired and the seal ends") {
+TEST_CASE("Seal: race 27, what is trimmed meanwhile need not be repaired and the seal ends",
+          "[reaches repair-source-trimmed]") {
   Cluster cluster;
   cluster.Fill(0, 0);
   cluster.Fill(1, 4);

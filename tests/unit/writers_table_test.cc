@@ -103,7 +103,9 @@ TEST_CASE("Writers' table: the newest batches are duplicates, older ones are nev
   }
 }
 
-TEST_CASE("Writers' table: what was ever taken is never called untaken nor taken again") {
+TEST_CASE("Writers' table: what was ever taken is never called untaken nor taken again",
+          "[reaches append-duplicate]"
+          "[reaches append-too-old]") {
   for (uint32_t seed = 0; seed < 50; ++seed) {
     CAPTURE(seed);
     std::mt19937 random(seed);

@@ -8,6 +8,7 @@ from .source import find_close, split_arguments
 
 RULES = {
     "test-name": "Test names have no [ ] ; \\ and are unique within their directory.",
+    "rare-branch": "Each RareBranch(NAME) has a test with the tag [reaches NAME].",
 }
 
 _MACRO = re.compile(r"\b((?:TEMPLATE_(?:PRODUCT_|LIST_)?)?TEST_CASE(_METHOD)?(?:_SIG)?"
@@ -19,6 +20,7 @@ _BANNED = re.compile(r"[\[\];\\]")
 
 
 def check(tree):
+    yield from _unreached(tree)
     first = {}
     for file in tree.cpp_files:
         if "TEST_CASE" not in file.code and "SCENARIO" not in file.code and \
@@ -36,6 +38,14 @@ def check(tree):
             if where != f"{file.path}:{file.line_of(offset)}":
                 yield file.finding_at(offset, "test-name",
                                       f"the name of {where} again (say what is different here)")
+
+
+def _unreached(tree):
+    reached = {name for file in tree.cpp_files for name in re.findall(r"\[reaches ([\w-]+)\]", file.code_with_strings)}
+    for file in tree.cpp_files:
+        for match in re.finditer(r'RareBranch\("([\w-]+)"', file.code_with_strings):
+            if match[1] not in reached:
+                yield file.finding_at(match.start(), "rare-branch", f"no test has the tag [reaches {match[1]}]")
 
 
 def _names(file):

@@ -10,10 +10,9 @@
 namespace vlog::cli {
 namespace {
 
-constexpr Duration kRetry = std::chrono::milliseconds(20);
 // After so many retries the directory is opened again: its writer may have recycled what the view
 // of it stood on.
-constexpr int kRetriesBeforeReopen = 10;
+constexpr int kRetriesBeforeReopen = 5;
 // Without --follow, how long the next record may be out of reach.
 constexpr Duration kPatience = std::chrono::seconds(3);
 
@@ -74,6 +73,7 @@ class ReadRun {
   Task<Status> ReadRange() {
     reader_ = log_->NewReader(next_);
     int retries = 0;
+    env::Retry retry(log_->env());
     Instant since = shell_.scheduler().Now();
     while (next_ < to_ && shell_.out().status().ok()) {
       bool waits = arguments_.follow || endless_.ok();
@@ -83,6 +83,7 @@ class ReadRun {
         Print(*item);
         next_ = reader_->position();
         retries = 0;
+        retry.Reset();
         since = shell_.scheduler().Now();
         continue;
       }
@@ -102,7 +103,7 @@ class ReadRun {
         Status again = co_await Reopen();
         VLOG_CO_RETURN_IF_ERROR(again);
       }
-      Status slept = co_await shell_.scheduler().Sleep(kRetry);
+      Status slept = co_await retry.Pause();
       VLOG_CO_RETURN_IF_ERROR(slept);
     }
     co_return absl::OkStatus();

@@ -5,6 +5,7 @@
 #include "engine/etcd/etcd.pb.h"
 #include "engine/etcd/grpc_client.h"
 #include "env/real/quiet_thread.h"
+#include "env/retry.h"
 
 #if GRPC_CPP_VERSION_MAJOR * 1000 + GRPC_CPP_VERSION_MINOR >= 1065
 #define VLOG_GRPC_LOGS_WITH_ABSEIL
@@ -23,7 +24,6 @@ constexpr char kDeleteMethod[] = "/etcdserverpb.KV/DeleteRange";
 constexpr char kStatusMethod[] = "/etcdserverpb.Maintenance/Status";
 constexpr char kWatchMethod[] = "/etcdserverpb.Watch/Watch";
 constexpr int64_t kListPage = 10'000;
-constexpr Duration kRepeatPause = std::chrono::milliseconds(50);
 // The size of the database is read again after this time, or after so many bytes were written.
 constexpr Duration kSizeAge = std::chrono::seconds(1);
 constexpr Duration kDeniedAge = std::chrono::seconds(30);
@@ -50,6 +50,7 @@ class EtcdEngine final : public Engine {
  public:
   EtcdEngine(env::Env& env, Location where)
       : Engine(std::move(where)),
+        env_(env),
         scheduler_(env.scheduler()),
         prefix_(location().prefix + "/"),
         client_(env, location()),
@@ -283,11 +284,11 @@ class EtcdEngine final : public Engine {
   // For requests that may be repeated whatever became of them.
   Task<Status> Repeat(const char* method, std::string request, google::protobuf::Message* reply) {
     Instant deadline = scheduler_.Now() + location().patience();
-    for (;;) {
+    for (env::Retry retry(env_);;) {
       Status sent = co_await Send(method, request, reply);
       if (!absl::IsUnknown(sent)) co_return sent;
       if (scheduler_.Now() >= deadline) co_return absl::UnavailableError(Message(sent));
-      sent = co_await scheduler_.Sleep(kRepeatPause);
+      sent = co_await retry.Pause(deadline);
       VLOG_CO_RETURN_IF_ERROR(sent);
     }
   }
@@ -312,6 +313,7 @@ class EtcdEngine final : public Engine {
     co_return absl::UnavailableError(Message(done.ok() ? NotEtcd() : done));
   }
 
+  env::Env& env_;
   async::Scheduler& scheduler_;
   const std::string prefix_;
   etcd::GrpcClient client_;

@@ -116,6 +116,20 @@ Duration SimFabric::DrawDelay(const std::string& from, const std::string& to) {
   return delay;
 }
 
+Duration SimFabric::DrawRetransmissions(const std::string& from, const std::string& to,
+                                        Duration timeout) {
+  constexpr Duration kLongest = std::chrono::minutes(2);
+  Duration lost(0);
+  for (const auto& [host, share] : packet_losses_) {
+    if (share <= 0 || (host == from) == (host == to)) continue;
+    for (; lost < kLongest && RandomOf(from, to).Chance(share); timeout *= 2) {
+      Count("retransmission");
+      lost += timeout;
+    }
+  }
+  return lost;
+}
+
 // Streams share the line evenly, so a short message does not wait for another stream's backlog.
 Instant SimFabric::Line::Pass(uint64_t stream, Instant now, Duration alone) {
   std::erase_if(streams, [now](const auto& each) { return each.second <= now; });
@@ -200,7 +214,8 @@ void SimFabric::Connect(std::shared_ptr<SimAttempt> attempt) {
              DisconnectError(Disconnect::kSilent, attempt->to.ToString() + ": no answer in time"));
     });
   }
-  Instant arrival = world_.now() + DrawDelay(attempt->from, attempt->to.host);
+  Instant arrival = world_.now() + DrawDelay(attempt->from, attempt->to.host) +
+                    DrawRetransmissions(attempt->from, attempt->to.host, std::chrono::seconds(1));
   At(arrival, [this, attempt] { Knock(attempt); });
 }
 

@@ -105,6 +105,9 @@ class SimFabric {
   void SetLoss(double probability, Duration longest_stall = std::chrono::seconds(5)) {
     loss_ = probability, longest_stall_ = longest_stall;
   }
+  // The host's link loses this share of the pieces in each direction. TCP sends them again, after a
+  // timeout that doubles with each loss in a row.
+  void SetPacketLoss(const std::string& host, double share) { packet_losses_[host] = share; }
   // All that one Write() call sent arrives twice, with this probability. The first call of each
   // side, which shakes hands, is spared.
   void SetDuplication(double probability) { duplication_ = probability; }
@@ -151,6 +154,8 @@ class SimFabric {
   // Chance on the way from one host to the other.
   RandomStream& RandomOf(const std::string& from, const std::string& to);
   Duration DrawDelay(const std::string& from, const std::string& to);
+  // The time that packet loss adds, with this first timeout.
+  Duration DrawRetransmissions(const std::string& from, const std::string& to, Duration timeout);
   // Counts bytes that set out now on `stream`, and returns when the last of them arrives.
   Instant Transmit(const std::string& from, const std::string& to, uint64_t stream, size_t bytes);
   // Queues a message for the CPU, and returns when it has been paid for; none: it is free.
@@ -214,6 +219,7 @@ class SimFabric {
   std::set<std::string> shortages_;
   std::set<std::string> exact_;
   std::map<std::string, std::shared_ptr<const Certificate>> certificates_;
+  std::map<std::string, double> packet_losses_;
   double loss_ = 0;
   Duration longest_stall_{0};
   double duplication_ = 0;

@@ -49,6 +49,14 @@ void SimLink::StartRead(int side, size_t at_least, ReadDone done) {
   Pump(1 - side);  // a large read opens the window
 }
 
+void SimLink::StartCompute(int side, Instant until, SentDone done) {
+  const LifeId life = owner(side).life;
+  fabric_.world().SetBusy(life, until);
+  fabric_.At(until, [&world = fabric_.world(), life, done = std::move(done)]() mutable {
+    world.Post(life, [done = std::move(done)]() mutable { done(absl::OkStatus()); });
+  });
+}
+
 void SimLink::Consume(int side, size_t bytes) {
   Bytes& buffer = sides_[side].buffer;
   buffer = buffer.Slice(bytes, buffer.size() - bytes);
@@ -138,6 +146,8 @@ void SimLink::Fly(int side, Bytes bytes, End end) {
   Side& me = sides_[side];
   Instant arrival =
       fabric_.Transmit(me.owner.host, other(side).owner.host, stream(side), bytes.size());
+  arrival =
+      arrival + fabric_.DrawRetransmissions(me.owner.host, other(side).owner.host, kRetransmission);
   if (fabric_.loss() > 0 && chance(side).Chance(fabric_.loss())) DrawLoss(side, arrival);
   if (!me.flight.empty()) arrival = std::max(arrival, me.flight.back().arrival);
   me.flight_bytes += bytes.size();

@@ -40,6 +40,7 @@ class SimLink : public std::enable_shared_from_this<SimLink> {
   const Owner& owner(int side) const { return sides_[side].owner; }
 
   std::optional<Instant> Compute(int side) { return fabric_.Compute(owner(side).host); }
+  void StartCompute(int side, Instant until, SentDone done);
 
   // --- what the fabric does ---
   size_t queued(int side) const {

@@ -34,7 +34,10 @@ class SimConnection final : public Connection {
     std::optional<Instant> paid;
     if (ready->ok() && !std::exchange(charged_, true)) paid = link_->Compute(side_);
     if (!paid) co_return *std::move(ready);
-    Status slept = co_await scheduler_.SleepUntil(*paid);
+    auto compute = [link = link_, side = side_, until = *paid](SimLink::SentDone done) {
+      link->StartCompute(side, until, std::move(done));
+    };
+    Status slept = co_await SimLink::SentDone::Await(scheduler_, std::move(compute));
     VLOG_CO_RETURN_IF_ERROR(slept);
     co_return *link_->TryRead(side_, at_least);
   }

@@ -66,6 +66,7 @@ LifeId SimWorld::BeginLife() {
 
 void SimWorld::EndLife(LifeId life) {
   alive_.erase(life);
+  busy_.erase(life);
   // Destroying work can destroy coroutines, whose unwinding comes back through Post() and is
   // discarded there; so the containers are emptied before anything in them is destroyed.
   std::vector<Ready> dropped;
@@ -144,10 +145,13 @@ bool SimWorld::NextMoment() {
   if (timers_.empty()) return false;
   auto node = timers_.extract(timers_.begin());
   now_ = node.key().first;
-  if (auto paused = paused_.find(node.mapped().life); paused != paused_.end()) {
+  const auto paused = paused_.find(node.mapped().life);
+  const auto busy = busy_.find(node.mapped().life);
+  if (paused != paused_.end() ||
+      (busy != busy_.end() && busy->second > now_ && !std::exchange(node.mapped().late, true))) {
     // It waits as a timer, so that it can still be cancelled.
-    node.key().first = paused->second.until;
-    timer_when_[node.key().second] = paused->second.until;
+    node.key().first = paused != paused_.end() ? paused->second.until : busy->second;
+    timer_when_[node.key().second] = node.key().first;
     timers_.insert(std::move(node));
     return true;
   }

@@ -85,6 +85,8 @@ class SimWorld final : public boost::asio::execution_context {
   void Pause(LifeId life, Instant until) { paused_[life].until = until; }
   // Ends a pause that would last longer.
   void Resume(LifeId life);
+  // The life's CPU has work until then, which a timer that comes due has to wait for.
+  void SetBusy(LifeId life, Instant until) { busy_[life] = until; }
 
   void Post(LifeId life, async::Work work);
   async::TimerId StartTimer(LifeId life, Instant when, async::Work work);
@@ -130,6 +132,7 @@ class SimWorld final : public boost::asio::execution_context {
   struct Timer {
     LifeId life;
     async::Work work;
+    bool late = false;  // it has waited for the CPU
   };
   struct Paused {
     Instant until;
@@ -152,6 +155,7 @@ class SimWorld final : public boost::asio::execution_context {
   LifeId next_life_ = 1;
   std::set<LifeId> alive_;
   std::map<LifeId, Paused> paused_;
+  std::map<LifeId, Instant> busy_;
   absl::AnyInvocable<void(LifeId)> step_hook_;
   absl::AnyInvocable<void(const std::string&)> fault_hook_;
   uint64_t trace_hash_ = 0xcbf29ce484222325;

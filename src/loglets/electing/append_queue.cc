@@ -115,7 +115,7 @@ void AppendQueue::Answered(const Sent& sent, StatusOr<ReplicaReply> reply) {
                                                    ": failover to the elected leader, node ",
                                                    client_->NodeOf(sent.member).value()));
   }
-  if (next == Next::kGoOn) failures_ = 0;
+  if (next == Next::kGoOn && std::exchange(failed_, false)) retry_.Reset();
   if (sent.epoch == epoch_ && next != Next::kGoOn) {
     if (!leads) search_->Failed(sent.member, word.leader);
     Break(next == Next::kAgain);
@@ -204,12 +204,8 @@ void AppendQueue::Break(bool at_once) {
   unsent_ = outbox_->first();
   if (pausing_) return;
   pausing_ = true;
-  const ClientTiming timing = client_->timing();
-  Duration backoff{0};
-  if (failures_ > 0 || !at_once) {
-    backoff = Backoff{timing.min_backoff, timing.max_backoff}.After(failures_);
-  }
-  ++failures_;
+  const Duration backoff =
+      std::exchange(failed_, true) || !at_once ? retry_.NextPause() : Duration(0);
   auto resume = [self = shared_from_this()] {
     self->pausing_ = false;
     self->Resume();

@@ -12,6 +12,7 @@
 #include <optional>
 #include <vector>
 
+#include "env/retry.h"
 #include "loglets/electing/leader_search.h"
 #include "loglets/on_nodes/append_outbox.h"
 
@@ -63,7 +64,8 @@ class AppendQueue : public std::enable_shared_from_this<AppendQueue> {
   bool sending_soon_ = false;
   bool pausing_ = false;    // a timer resumes
   bool searching_ = false;  // a leader is wanted
-  int failures_ = 0;        // since the last success
+  env::Retry retry_{client_->env};
+  bool failed_ = false;  // since the last success
   bool watching_ = false;
   Instant heard_at_;  // when the leader last answered, or owed nothing
 };

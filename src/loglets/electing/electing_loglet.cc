@@ -182,8 +182,8 @@ void ElectingLoglet::Watched(size_t member, Offset beyond, const StatusOr<Replic
     if (self->watchers_ > 0) self->Watch();
   };
   // Who refuses at once must not be asked at once.
-  Instant when = client_->Now();
-  if (!served) when = when + client_->timing().min_backoff;
+  if (served) watch_retry_.Reset();
+  const Instant when = served ? client_->Now() : watch_retry_.NextAttempt();
   client_->env.scheduler().StartTimer(when, std::move(again));
 }
 
@@ -265,6 +265,7 @@ Task<StatusOr<Offset>> ElectingLoglet::Trim(Offset to) {
   ReplicaRequest request;
   request.to = to;
   request.wait = client->timing().lead;
+  env::Retry retry(client->env);
   do {
     std::shared_ptr<Poll> poll =
         AskAll(client, kTrimVerb, request, request.wait + client->timing().answer);
@@ -280,7 +281,7 @@ Task<StatusOr<Offset>> ElectingLoglet::Trim(Offset to) {
     if (done()) co_return client->trim_in_force();
     // Those that are behind must hear of what was decided.
     search_->Poke();
-    Status slept = co_await client->env.scheduler().Sleep(client->timing().pause);
+    Status slept = co_await retry.Pause(deadline);
     VLOG_CO_RETURN_IF_ERROR(slept);
   } while (client->Now() < deadline);
   co_return absl::UnavailableError(

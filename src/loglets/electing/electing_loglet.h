@@ -64,6 +64,7 @@ class ElectingLoglet final : public Loglet, public std::enable_shared_from_this<
   size_t reads_from_ = 0;  // the member that served the last read
   size_t watched_ = 0;     // the one that tells of news
   bool watching_ = false;
+  env::Retry watch_retry_{client_->env};
   std::optional<std::pair<Offset, Instant>> idle_;  // the known tail, and since when
 
   size_t watchers_ = 0;

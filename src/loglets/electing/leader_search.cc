@@ -4,11 +4,6 @@
 #include <utility>
 
 namespace vlog::loglets::electing {
-namespace {
-
-constexpr int kMostDoublings = 4;  // of the pause between rounds
-
-}  // namespace
 
 LeaderSearch::LeaderSearch(std::shared_ptr<ReplicaClient> client)
     : client_(std::move(client)),
@@ -22,6 +17,7 @@ void LeaderSearch::Want() {
 
 void LeaderSearch::Worked(size_t member) {
   hints_followed_ = 0;
+  retry_.Reset();
   if (leader_ != member) return;
   failed_.reset();
   ForgetRound();
@@ -58,6 +54,7 @@ void LeaderSearch::Begin() {
 void LeaderSearch::Ask(std::optional<size_t> at_once) {
   ForgetRound();
   quiet_ = true;
+  answers_ = 0;
   for (size_t member = 0; member < client_->members(); ++member) {
     bool doubted = leader_ == member && failed_ == member;
     // Whoever only votes never leads.
@@ -66,11 +63,11 @@ void LeaderSearch::Ask(std::optional<size_t> at_once) {
     ReplicaRequest request;
     request.at_once = at_once == member;
     if (failed_) request.except = client_->NodeOf(*failed_);
-    request.wait = client_->timing().campaign;
+    request.wait = PauseInOutage(client_->timing().campaign, retry_.lasted());
     auto heard = [weak = weak_from_this(), member, round = round_](StatusOr<ReplicaReply> reply) {
       if (std::shared_ptr<LeaderSearch> self = weak.lock()) self->Heard(member, round, reply);
     };
-    Duration patience = client_->timing().campaign + client_->timing().answer;
+    Duration patience = request.wait + client_->timing().answer;
     client_->Ask(member, kCampaignVerb, std::move(request), patience, std::move(heard));
   }
 }
@@ -83,7 +80,7 @@ void LeaderSearch::Heard(size_t member, uint64_t round, const StatusOr<ReplicaRe
   // Whoever may not ask hears so from any member.
   if (absl::IsPermissionDenied(reply.status())) return Found(member);
   if (reply.ok() && reply->word.code == Code::kOk) {
-    heard_ = true;
+    ++answers_;
     const Word& word = reply->word;
     std::optional<size_t> named = client_->params.Find(word.leader);
     if (word.sealed) return Found(member);
@@ -94,11 +91,18 @@ void LeaderSearch::Heard(size_t member, uint64_t round, const StatusOr<ReplicaRe
     bool first = client_->NodeOf(member) == client_->params.first_leader;
     if (first || !volunteer_) volunteer_ = member;
   }
+  // A failover does not wait for a slow minority.
+  const bool lost =
+      failed_ && (leader_ == failed_ || !client_->peers.Hears(client_->NodeOf(*failed_)));
+  if (lost && 2 * answers_ > client_->members()) ForgetRound();
   if (asking_ == 0) EndRound();
 }
 
 void LeaderSearch::EndRound() {
   if (!quiet_) volunteer_.reset();
+  // A replica that answers has held the request, so no longer pause is needed.
+  Duration pause = retry_.NextPause();
+  if (answers_ > 0) pause = client_->timing().pause;
   if (wanted_ == 0 || leader_) return;
   pausing_ = true;
   auto again = [weak = weak_from_this()] {
@@ -107,14 +111,11 @@ void LeaderSearch::EndRound() {
     self->pausing_ = false;
     self->Begin();
   };
-  // Where nobody answers at all, nobody is asked a hundred times a second.
-  silent_rounds_ = std::exchange(heard_, false) ? 0 : std::min(silent_rounds_ + 1, kMostDoublings);
-  const Backoff pauses{client_->timing().pause, client_->timing().max_backoff};
-  client_->peers.Retry(client_->params.first_leader, pauses.After(silent_rounds_ + 1),
-                       std::move(again));
+  client_->peers.Retry(client_->params.first_leader, pause, std::move(again));
 }
 
 void LeaderSearch::Found(size_t member) {
+  retry_.Reset();
   bool news = leader_ != member;
   leader_ = member;
   failed_.reset();
@@ -132,6 +133,7 @@ Task<StatusOr<ReplicaReply>> LeaderSearch::AskLeader(std::shared_ptr<LeaderSearc
   std::shared_ptr<ReplicaClient> client = self->client_;
   Instant deadline = client->Now() + bound;
   Status why = absl::UnavailableError("the loglet has no leader");
+  env::Retry retry(client->env);
   while (client->Now() < deadline) {
     if (!self->leader_) {
       self->Want();
@@ -165,7 +167,7 @@ Task<StatusOr<ReplicaReply>> LeaderSearch::AskLeader(std::shared_ptr<LeaderSearc
     if (code == Code::kMalformed)
       co_return absl::InvalidArgumentError("the replica reported a malformed request");
     why = absl::UnavailableError("the loglet's leader could not complete the request");
-    Status slept = co_await client->env.scheduler().Sleep(client->timing().min_backoff);
+    Status slept = co_await retry.Pause(deadline);
     VLOG_CO_RETURN_IF_ERROR(slept);
   }
   co_return absl::UnavailableError("no leader answered: " + Message(why));

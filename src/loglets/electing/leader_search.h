@@ -8,6 +8,7 @@
 #include <memory>
 #include <optional>
 
+#include "env/retry.h"
 #include "loglets/electing/replica_client.h"
 
 namespace vlog::loglets::electing {
@@ -65,8 +66,8 @@ class LeaderSearch : public std::enable_shared_from_this<LeaderSearch> {
   size_t asking_ = 0;                // members of this round that have not answered
   bool pausing_ = false;             // between two rounds
   bool quiet_ = true;                // nobody in this round knew any leader
-  bool heard_ = false;               // somebody answered in this round
-  int silent_rounds_ = 0;            // in which nobody did, up to a few
+  size_t answers_ = 0;               // in this round
+  env::Retry retry_{client_->env};   // of the rounds since a leader was last found
   std::optional<size_t> volunteer_;  // of those, the one that is to campaign at once next
 };
 

@@ -201,7 +201,6 @@ void HostedReplica::Campaign(const ReplicaRequest& request, rpc::Responder respo
 }
 
 void HostedReplica::Peer(ReplicaRequest request, Replica from, rpc::Responder respond) {
-  heard_at_ = Clock();
   ReplyTo to = next_reply_++;
   peers_waiting_.emplace(to, std::move(respond));
   core_->OnRequest(from, std::move(request.peer), to, Clock());

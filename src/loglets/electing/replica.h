@@ -148,7 +148,7 @@ class HostedReplica : public std::enable_shared_from_this<HostedReplica> {
   // False if an election has to wait for its turn on this node; Tick() runs then.
   bool MayElect();
   void Tick();
-  bool MustAbdicate() const;
+  bool MustReplaceLeader() const;
   void SettleSoon();
   void Settle();
   void Persist(ReplicaCore::Persist persist);
@@ -157,7 +157,6 @@ class HostedReplica : public std::enable_shared_from_this<HostedReplica> {
   void Sent(CallId call, StatusOr<rpc::Reply> reply);
   void Reply(ReplicaCore::Reply reply);
   void Answer(const electing::Answer& answer);
-  Instant NextTick() const;
   void Arm();
 
   static Task<void> RunLoad(std::shared_ptr<HostedReplica> self, ReplicaCore::Load load);
@@ -182,7 +181,7 @@ class HostedReplica : public std::enable_shared_from_this<HostedReplica> {
   Stage stage_ = Stage::kLive;
   bool settling_soon_ = false;
   Instant armed_ = Instant::Max();
-  Instant heard_at_;  // from another replica
+  NodeId last_leader_;
   Instant asked_at_;  // when it was last asked anything
 
   std::map<Token, Asked> asked_;

@@ -20,9 +20,6 @@ struct ClientTiming {
   Duration append = std::chrono::seconds(2);
   // A leader that owes answers for so long: the others are asked whether it still leads.
   Duration doubt = std::chrono::milliseconds(100);
-  // Between two attempts to append; doubles from the first to the second.
-  Duration min_backoff = std::chrono::milliseconds(10);
-  Duration max_backoff = std::chrono::milliseconds(200);
   // How long a replica keeps a client that looks for a leader, and the pause between two rounds.
   Duration campaign = std::chrono::milliseconds(100);
   Duration pause = std::chrono::milliseconds(10);
@@ -42,15 +39,15 @@ struct ClientTiming {
   ClientTiming Stretched(RoundTrip trip) const {
     ClientTiming out = *this;
     out.append = trip.Handover(append);
-    out.doubt = trip.Nested(doubt);
-    out.campaign = trip.Nested(campaign);
+    out.doubt = trip.Needed().Nested(doubt);
+    out.campaign = trip.Needed().Nested(campaign);
     out.answer = trip.Nested(answer);
     out.lead = trip.Handover(lead);
     out.tail_check = trip.Operation(tail_check);
     out.seal = trip.Operation(seal);
     out.read = trip.Handover(read);
     out.trim = trip.Operation(trim);
-    out.grace = trip.Nested(grace);
+    out.grace = trip.Needed().Nested(grace);
     return out;
   }
 };

@@ -123,7 +123,7 @@ class ReplicaCore {
   // it, without waiting for silence if `at_once` (a new loglet's first leader). Sets the election
   // clock going in any case; a leader that rests must show itself or is replaced.
   virtual void Campaign(bool at_once, Instant now) = 0;
-  // The host of `node` refuses connections. If it led, nobody has to wait out its silence; the sign
+  // The host of `node` refuses connections or is silent. If it led, an election begins; the sign
   // may be wrong, so the others are asked as ever.
   virtual void NodeGone(NodeId, Instant) {}
   // Clients cannot use this node, and the others can do without it. REQUIRES: it leads.

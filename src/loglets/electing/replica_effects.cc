@@ -77,14 +77,13 @@ bool HostedReplica::MayElect() {
 
 void HostedReplica::Tick() {
   FollowRoundTrip();
-  if (NextTick() <= std::max(Clock(), core_->next_tick())) core_->Tick(Clock());
+  core_->Tick(Clock());
   Settle();
 }
 
-bool HostedReplica::MustAbdicate() const {
+bool HostedReplica::MustReplaceLeader() const {
   const rpc::Peers& peers = context_->peers;
-  const NodeId self = context_->self().node;
-  if (core_->leader() != self || core_->sealed() || peers.ImpairmentOf(self).empty()) return false;
+  if (core_->sealed() || peers.ImpairmentOf(core_->leader()).empty()) return false;
   size_t voters = 0;
   bool successor = false;
   for (const Member& member : params_.members) {
@@ -101,7 +100,19 @@ bool HostedReplica::MustAbdicate() const {
 void HostedReplica::Settle() {
   if (ended()) return;
   FollowRoundTrip();
-  if (MustAbdicate()) core_->Abdicate(Clock());
+  if (const NodeId leader = core_->leader(); leader != NodeId() && leader != last_leader_) {
+    if (leader == context_->self().node)
+      context_->peers.health().detector().TookOver(last_leader_, Clock());
+    last_leader_ = leader;
+  }
+  if (MustReplaceLeader()) {
+    // Followers do not wait for silence, because the leader's backlog may arrive for long.
+    if (last_leader_ == context_->self().node) {
+      core_->Abdicate(Clock());
+    } else {
+      core_->NodeGone(last_leader_, Clock());
+    }
+  }
   ReplicaCore::Output output = core_->TakeOutput();
   for (ReplicaCore::Persist& persist : output.persist) Persist(std::move(persist));
   for (ReplicaCore::Send& send : output.send) Send(std::move(send));
@@ -233,16 +244,8 @@ void HostedReplica::Answer(const electing::Answer& answer) {
   call.respond(Encode(reply));
 }
 
-// A follower's timer may have been set before its leader's link was known to be congested.
-Instant HostedReplica::NextTick() const {
-  const NodeId leader = core_->leader();
-  const bool follows = leader != NodeId() && leader != context_->self().node;
-  if (!follows || trip_.stall() == Duration(0)) return core_->next_tick();
-  return std::max(core_->next_tick(), heard_at_ + trip_.stall());
-}
-
 void HostedReplica::Arm() {
-  Instant next = NextTick();
+  Instant next = core_->next_tick();
   if (next >= armed_ || queued_) return;
   armed_ = next;
   auto tick = [weak = weak_from_this(), next] {

@@ -45,7 +45,7 @@ ReplicaHost::ReplicaHost(HostContext context, ReplicaKind kind)
       tombstones_(context.journal, shared_->kind.tombstones),
       leaving_(context.env.scheduler(), context.journal, shared_->kind.tombstones) {
   shared_->forget = [this](const LogletId& id) { ForgetIfEmpty(id); };
-  listener_ = context_.peers.health().OnRefused([this](NodeId node) {
+  listener_ = context_.peers.health().OnSuspected([this](NodeId node) {
     for (auto& [id, replica] : replicas_) replica->NodeGone(node);
   });
 }

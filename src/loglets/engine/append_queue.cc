@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "async/task_group.h"
+#include "env/retry.h"
 
 namespace vlog::loglets::on_engine {
 namespace {
@@ -16,7 +17,6 @@ constexpr uint64_t kSlotOverhead = 550;             // of a znode in ZooKeeper's
 constexpr uint64_t kMostWriters = 10'000;
 constexpr int kConflictsBeforeTurn = 3;
 constexpr Duration kTurnPatience = std::chrono::milliseconds(250);
-constexpr Duration kAppendPause = std::chrono::milliseconds(50);
 
 }  // namespace
 
@@ -33,16 +33,18 @@ void AppendQueue::Add(Batch batch, AppendDone done) {
 Task<void> AppendQueue::Pump(std::shared_ptr<AppendQueue> self) {
   async::Scheduler& scheduler = self->state_->env.scheduler();
   Instant progress = scheduler.Now();
+  env::Retry retry(self->state_->env);
   while (!self->queue_.empty()) {
     bool resends = self->undecided_.has_value();
     Status round = co_await self->Round();
-    if (round.ok() && !resends) progress = scheduler.Now();
-    if (round.ok()) continue;
-    bool may_pass = absl::IsUnavailable(round) || absl::IsUnknown(round);
-    if (may_pass && scheduler.Now() < progress + self->state_->engine.location().patience()) {
-      round = co_await scheduler.Sleep(kAppendPause);
-      if (round.ok()) continue;
+    if (round.ok() && !resends) {
+      progress = scheduler.Now();
+      retry.Reset();
     }
+    if (round.ok()) continue;
+    const bool again =
+        co_await retry.After(round, progress + self->state_->engine.location().patience());
+    if (again) continue;
     if (absl::IsUnknown(round)) round = absl::UnavailableError(Message(round));
     std::vector<StatusOr<Offset>> answers;
     for (const Pending& each : self->queue_) {

@@ -13,7 +13,7 @@ namespace {
 struct Asked {
   explicit Asked(async::Scheduler& scheduler) : heard(scheduler) {}
   void Take(NodeId node, const StatusOr<rpc::Reply>& reply) {
-    --waiting;
+    result.late.erase(node);
     heard.NotifyAll();
     StatusOr<NodeAnswer> answer = absl::UnavailableError(Message(reply.status()));
     if (reply.ok()) answer = DecodeNodeAnswer(reply->header);
@@ -26,7 +26,6 @@ struct Asked {
 
   async::Event heard;
   CensusResult result;
-  size_t waiting = 0;
 };
 
 }  // namespace
@@ -35,14 +34,14 @@ Task<StatusOr<CensusResult>> TakeCensus(env::Env& env, rpc::Peers& peers, Census
   async::Scheduler& scheduler = env.scheduler();
   auto asked = std::make_shared<Asked>(scheduler);
   Instant deadline = scheduler.Now() + peers.round_trip().Nested(request.patience);
-  Duration stragglers = peers.round_trip().Silence(request.stragglers);
+  Duration stragglers = request.trip.value_or(peers.round_trip()).Silence(request.stragglers);
   for (NodeId node : request.nodes) {
-    ++asked->waiting;
+    asked->result.late.insert(node);
     auto answered = [asked, node](StatusOr<rpc::Reply> reply) { asked->Take(node, reply); };
     rpc::Call call(request.method, std::string(), rpc::Payload(), deadline);
     peers.Share(node, std::move(call), std::move(answered));
   }
-  while (asked->waiting > 0) {
+  while (!asked->result.late.empty()) {
     bool enough = request.enough && request.enough(asked->result.nodes);
     auto awaited = [&](NodeId node) {
       return !asked->result.nodes.contains(node) && !peers.SeemsSilent(node);

@@ -3,6 +3,8 @@
 #define VLOG_LOGLETS_ON_NODES_CENSUS_H_
 
 #include <functional>
+#include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -21,11 +23,14 @@ struct CensusRequest {
   // Once those who have answered are enough, the others have this long. Null: all are waited for.
   Enough enough = {};
   Duration stragglers{0};
+  // Stretches `stragglers`; none: that of all nodes.
+  std::optional<RoundTrip> trip;
 };
 
 struct CensusResult {
   Census nodes;
-  std::string refusals;  // "; node 3: ..." for each that refused, for people
+  std::string refusals;   // "; node 3: ..." for each that refused, for people
+  std::set<NodeId> late;  // their calls were still in flight
 };
 
 // Env and peers outlive it.

@@ -10,9 +10,19 @@ constexpr int kHurries = 5;
 }  // namespace
 
 void ElectionCore::HeardLeader(const Ballot& ballot, Duration rest, Instant now) {
+  candidate_ = Ballot();
+  patience_ = 1;
   leader_ = ballot;
   heard_at_ = now;
   Rearm(now, std::min(rest, electing::RestOptions::kLongestBorne));
+}
+
+void ElectionCore::HeardCandidate(const Ballot& ballot, Instant now) {
+  constexpr int kMostPatience = 8;
+  if (!candidate_.none() && candidate_ != ballot)
+    patience_ = std::min(2 * patience_, kMostPatience);
+  candidate_ = ballot;
+  Rearm(now);
 }
 
 void ElectionCore::Rearm(Instant now, Duration rest) {
@@ -20,7 +30,7 @@ void ElectionCore::Rearm(Instant now, Duration rest) {
   rest_ = rest;
   auto spread = static_cast<uint64_t>((options_.silence_max - options_.silence_min).count());
   Duration more(static_cast<int64_t>(random_() % (spread + 1)));
-  deadline_ = now + (rest + options_.silence_min + more);
+  deadline_ = now + (rest + patience_ * (options_.silence_min + more));
   probing_ = false;
 }
 
@@ -59,7 +69,7 @@ void ElectionCore::Stop() {
 
 void ElectionCore::CapDeadline(Instant now) {
   if (deadline_ == Instant::Max()) return;
-  deadline_ = std::min(deadline_, now + (rest_ + options_.silence_max));
+  deadline_ = std::min(deadline_, now + (rest_ + patience_ * options_.silence_max));
 }
 
 void ElectionCore::BeginProbe(bool own_vote, Instant now) {

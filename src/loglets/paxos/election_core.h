@@ -21,6 +21,9 @@ class ElectionCore {
 
   // A leader's message was admitted; `rest`: as it says there.
   void HeardLeader(const Ballot& ballot, Duration rest, Instant now);
+  // A candidate is in phase 1, which may have to move many records. Each ballot that follows
+  // another without a leader in between gets twice the time.
+  void HeardCandidate(const Ballot& ballot, Instant now);
   // Some sign of life that says: wait a little longer, and for so much more while the loglet rests.
   void Rearm(Instant now, Duration rest = Duration(0));
   // A leader that rests may have died unnoticed: the usual silence counts from now on. False if it
@@ -59,6 +62,8 @@ class ElectionCore {
   const PaxosOptions& options_;
   RandomSource random_;
   Instant deadline_ = Instant::Max();  // off
+  Ballot candidate_;                   // since a leader was last heard
+  int patience_ = 1;                   // a multiple of the usual silence
   Ballot leader_;
   Instant heard_at_;
   Duration rest_{0};

@@ -46,15 +46,17 @@ struct PaxosOptions {
   size_t cache_bytes = 4 << 20;  // of applied commands, for laggards
   // Beyond: seals itself, so that a successor takes over; this table fits into one message.
   size_t max_writers = 10'000;
-  Duration distance{0};  // see SendWindow
+  Duration quorum_grace{0};  // a leader waits for a quorum this much longer than silence_max
+  Duration distance{0};      // see SendWindow
 
   PaxosOptions Stretched(RoundTrip trip) const {
     PaxosOptions out = *this;
     out.distance = DistanceOf(trip);
-    out.heartbeat = trip.Heartbeat(heartbeat);
-    out.silence_min = trip.ElectionMin(silence_min);
-    out.silence_max = trip.ElectionMax(silence_max);
-    out.turn = trip.Exchange(turn);
+    out.heartbeat = trip.Needed().Heartbeat(heartbeat);
+    out.silence_min = trip.Needed().ElectionMin(silence_min);
+    out.silence_max = trip.Needed().ElectionMax(silence_max);
+    out.quorum_grace = std::max(trip.ElectionMax(silence_max) - out.silence_max, Duration(0));
+    out.turn = trip.Needed().Exchange(turn);
     out.prepare_bound = trip.ElectionMax(prepare_bound);
     out.patience = trip.Handover(patience);
     out.beat_patience = trip.Nested(beat_patience);

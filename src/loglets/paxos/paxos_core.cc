@@ -47,7 +47,7 @@ void PaxosCore::Step(size_t from, Request request, ReplyAddress to, Instant now)
   };
   auto on_prepare = [&](const Prepare& prepare) {
     NoteBallot(prepare.ballot);
-    if (!own && prepare.ballot >= log_.promised()) election_.Rearm(now);
+    if (!own && prepare.ballot >= log_.promised()) election_.HeardCandidate(prepare.ballot, now);
     acceptor_.Step(prepare, to);
   };
   auto on_accept = [&](const Accept& accept) {

@@ -184,7 +184,7 @@ Instant ProposerCore::QuorumLostAt(Instant now) const {
   consensus::Quorums quorums = group_.quorums();
   size_t needed = std::max(quorums.read, quorums.write);
   std::sort(heard.begin(), heard.end(), std::greater<>());
-  return heard[needed - 1] + options_.silence_max;
+  return heard[needed - 1] + options_.silence_max + options_.quorum_grace;
 }
 
 }  // namespace vlog::loglets::paxos

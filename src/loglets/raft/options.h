@@ -36,10 +36,10 @@ struct RaftOptions {
   RaftOptions Stretched(RoundTrip trip) const {
     RaftOptions out = *this;
     out.flow.distance = DistanceOf(trip);
-    out.flow.heartbeat = trip.Heartbeat(flow.heartbeat);
-    out.election_min = trip.ElectionMin(election_min);
-    out.election_max = trip.ElectionMax(election_max);
-    out.election_turn = trip.Exchange(election_turn);
+    out.flow.heartbeat = trip.Needed().Heartbeat(flow.heartbeat);
+    out.election_min = trip.Needed().ElectionMin(election_min);
+    out.election_max = trip.Needed().ElectionMax(election_max);
+    out.election_turn = trip.Needed().Exchange(election_turn);
     out.check_quorum = trip.ElectionMax(check_quorum);
     out.silent_after = trip.Handover(silent_after);
     out.seal_patience = trip.Nested(seal_patience);

@@ -111,7 +111,7 @@ void AppendQueue::Answered(const Sent& sent, StatusOr<rpc::Reply> reply) {
     if (!answer.ok()) {
       pending->result = MayBeStored(answer.status());
     } else if (const StatusOr<Offset>& result = answer->results[i]; result.ok()) {
-      failures_ = 0;
+      retry_.Reset();
       silent_ = false;
       // It acknowledges in order: all below is committed as well.
       client_->LearnTail(std::max(*result + pending->batch.header.count, answer->committed));
@@ -174,12 +174,10 @@ void AppendQueue::Refused(uint64_t number, uint64_t epoch, const Status& status)
 void AppendQueue::Break() {
   ++epoch_;
   pausing_ = true;
-  const ClientTiming timing = client_->timing();
-  Duration backoff = Backoff{timing.min_backoff, timing.max_backoff}.After(++failures_);
   silent_ = true;
   Probe();
   auto resume = [self = shared_from_this()] { self->Resume(); };
-  client_->peers.Retry(client_->params.sequencer.node, backoff, std::move(resume));
+  client_->peers.Retry(client_->params.sequencer.node, retry_.NextPause(), std::move(resume));
 }
 
 void AppendQueue::Resume() {

@@ -10,6 +10,7 @@
 #include <memory>
 
 #include <vector>
+#include "env/retry.h"
 #include "loglets/on_nodes/append_outbox.h"
 #include "loglets/sequencer/loglet_client.h"
 
@@ -61,7 +62,7 @@ class AppendQueue : public std::enable_shared_from_this<AppendQueue> {
   bool pausing_ = false;
   bool watching_ = false;
   bool silent_ = false;  // the sequencer, since the last success
-  int failures_ = 0;     // since the last success
+  env::Retry retry_{client_->env};
 };
 
 }  // namespace vlog::loglets::sequencer

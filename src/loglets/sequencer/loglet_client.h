@@ -22,9 +22,6 @@ struct ClientTiming {
   SealOptions seal;
   // Without an answer to an append for so long, the log servers are asked for a seal.
   Duration append = std::chrono::seconds(1);
-  // Between two attempts to append; doubles from the first to the second.
-  Duration min_backoff = std::chrono::milliseconds(10);
-  Duration max_backoff = std::chrono::milliseconds(200);
   // One question to one log server that answers at once.
   Duration answer = std::chrono::milliseconds(400);
   // How long a log server keeps a reader that waits for news.
@@ -43,9 +40,9 @@ struct ClientTiming {
     out.seal = seal.Stretched(trip);
     out.append = trip.Handover(append);
     out.answer = trip.Nested(answer);
-    out.refresh = trip.Exchange(refresh);
+    out.refresh = trip.Needed().Exchange(refresh);
     out.trim = trip.Nested(trim);
-    out.grace = trip.Nested(grace);
+    out.grace = trip.Needed().Nested(grace);
     return out;
   }
 };

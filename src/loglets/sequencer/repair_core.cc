@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/check.h"
+#include "base/rare.h"
 
 namespace vlog::loglets::sequencer {
 
@@ -118,6 +119,7 @@ bool RepairCore::FindUnread() {
   readable_ = std::max(readable_, known_);
   auto it = batches_.find(readable_);
   while (it != batches_.end()) {
+    RareBranch("repair-from-pieces");
     readable_ += it->second.header.count;
     batches_.erase(it);
     it = batches_.find(readable_);
@@ -137,6 +139,7 @@ void RepairCore::AskForBatch(Instant now) {
     if (better) source = i;
   }
   if (!source) {
+    RareBranch("repair-no-source");
     state_ = State::kFailed;
     return;
   }
@@ -163,6 +166,7 @@ void RepairCore::OnRead(QuestionId id, const ReadReply& reply, Instant now) {
       break;
     }
     case ReadCode::kTrimmed:
+      RareBranch("repair-source-trimmed");
       Learn(reply.word.known_tail);
       if (known_ <= at_) source.lacks = at_;
       break;
@@ -203,6 +207,7 @@ void RepairCore::WriteBatches(Instant now) {
     }
     bool fits = !write.request.batches.empty() && write.request.batches[0].first == from;
     if (!fits) {
+      RareBranch("repair-foreign-tail");
       server.lost = true;  // its tail is none of ours
       continue;
     }

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <map>
 
+#include "base/rare.h"
+
 namespace vlog::loglets::sequencer {
 
 SealCore::SealCore(Params params, SealOptions options, std::string proposal, bool ask_sequencer,
@@ -123,12 +125,14 @@ void SealCore::Judge(Instant now) {
     bool few = repair_->holders() < params_.write_quorum && repair_->needed();
     bool keeps = DoubtsATail() || (in_sync && repair_->holders() >= params_.min_in_sync);
     if (few && !keeps && MostAcknowledged() < tail_) {
+      RareBranch("seal-cuts-tail");
       BeginRepair(MostAcknowledged(), now);
       return Judge(now);
     }
     SealResult result{tail_, KeptProposal()};
     // What no server has alone the servers have together, so that each record is on one of them.
     if (few) result.least_copies = std::max(1U, static_cast<uint32_t>(repair_->holders()));
+    RareBranch("seal-few-copies", few);
     done_ = std::move(result);
   } else if (repair_->state() == RepairCore::State::kFailed) {
     Fail(now);
@@ -152,7 +156,9 @@ std::optional<Offset> SealCore::ChooseTail(bool waited) const {
   if (sure.size() >= needed) return NthLargest(sure, 1);
   bool all = possible.size() == params_.replica_count();
   if (!waited && !all) return std::nullopt;
+  RareBranch("seal-doubtful-source", exact.size() >= needed);
   if (exact.size() >= needed) return NthLargest(exact, 1);
+  RareBranch("seal-corrupt-tail", possible.size() >= needed);
   // Where damage took entries, all counts that may have been acknowledged.
   if (possible.size() >= needed) return NthLargest(possible, 1);
   return std::nullopt;
@@ -261,13 +267,14 @@ void SealCore::Tick(Instant now) {
   if (attempt_ == 0) return;
   if (now >= pause_until_) BeginAttempt(now);
   if (pause_until_ == Instant::Max() && now >= resend_at_) {
-    resend_at_ = now + options_.resend;
+    resend_at_ = now + PauseInOutage(options_.resend, now - (give_up_at_ - options_.give_up));
     SendSeals();
   }
   if (repair_) repair_->Tick(now);
   Judge(now);
   if (done_ || repair_ || now < give_up_at_) return;
   if (params_.seal_quorum() == 1 && NeedsWitness()) {
+    RareBranch("seal-needs-witness");
     done_ = absl::UnavailableError(
         "only one log server is reachable, and it has crashed since its last write; start a second "
         "one, or restart that node cleanly to rely on its disk alone");

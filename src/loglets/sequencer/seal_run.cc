@@ -40,7 +40,7 @@ Task<StatusOr<SealResult>> SealRun::Run(std::shared_ptr<SealRun> self) {
 
 bool SealRun::IsAlive(size_t server) const {
   const NodeId node = client_->params.replicas[server].node;
-  return client_->peers.Hears(node) && client_->peers.ImpairmentOf(node).empty();
+  return client_->peers.Hears(node) && !client_->peers.IsUnusable(node);
 }
 
 void SealRun::Stop() {

@@ -56,8 +56,10 @@ SequencerTiming SequencerLife::timing() const {
 void SequencerLife::FollowLoad() {
   // A process that was paused reads the waiting replies before it gives up on them.
   const Instant now = Now();
-  if (armed_ < now - 2 * RoundTrip::kUsualLoad) paused_.Raise(now - armed_, now);
-  core_.SetRoundTrip(RoundTripOf(peers_, core_.params()).WithLoad(paused_.At(now)));
+  if (armed_ < now - 2 * RoundTrip::kUsualLoad)
+    paused_until_ =
+        std::max(paused_until_, now + 2 * std::min(now - armed_, RoundTrip::kHighestLoad));
+  core_.SetRoundTrip(RoundTripOf(peers_, core_.params()).WithLoad((paused_until_ - now) / 2));
 }
 
 void SequencerLife::Start() {

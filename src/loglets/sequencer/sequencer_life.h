@@ -176,7 +176,7 @@ class SequencerLife : public std::enable_shared_from_this<SequencerLife> {
   bool resting_ = false;
   bool settling_soon_ = false;
   Instant armed_ = Instant::Max();
-  rpc::Stall paused_;
+  Instant paused_until_;
   std::optional<Instant> welcomed_at_;  // by W log servers
   std::optional<CacheBudget::Account> cache_;
   bool started_ = false;

@@ -156,9 +156,11 @@ void SequencerLoglet::Watched(StatusOr<ServerAnswer> answer) {
   };
   // Who refuses at once must not be asked at once.
   bool served = answer.ok() && answer->word.code == ServerCode::kOk;
-  Instant when = client_->Now();
+  if (served) watch_retry_.Reset();
+  Instant when = served ? client_->Now() : watch_retry_.NextAttempt();
   // And the answer to an append of this handle tells the tail without a watch.
-  if (!served || !appends_->empty()) when = when + client_->timing().min_backoff;
+  constexpr Duration kAppendTime = std::chrono::milliseconds(10);
+  if (served && !appends_->empty()) when = when + kAppendTime;
   client_->env.scheduler().StartTimer(when, std::move(again));
 }
 

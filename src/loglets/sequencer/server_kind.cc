@@ -53,6 +53,28 @@ Task<StatusOr<std::string>> ServerKind::ProposeParams(ProposeRequest request) {
   co_return EncodeParams(*params);
 }
 
+// In a failover, a node that is later than the quorum `needed` should neither lead nor join an
+// in-sync set. A replica keeps its place even if its answer has not arrived.
+static void AvoidLateNodes(rpc::Peers& peers, const Params& previous, RoundTrip needed,
+                           CensusResult* census) {
+  const rpc::Detector& detector = peers.health().detector();
+  for (auto& [node, answer] : census->nodes) {
+    const rpc::Detector::Estimate& peer = detector.Of(node);
+    const bool stays = previous.write_quorum == previous.replica_count() &&
+                       std::ranges::count(previous.replicas, node, &Replica::node) > 0;
+    if (!stays && peer.delay.recurring() + peer.load.disk > needed.Nested(RoundTrip::kUsualLoad))
+      answer.impaired = true;
+  }
+  for (const Replica& each : previous.replicas) {
+    const auto [disk, incarnation] = detector.Of(each.node).life;
+    if (!census->late.contains(each.node) || !peers.Hears(each.node) || disk != each.disk) continue;
+    on_nodes::NodeAnswer& answer = census->nodes[each.node];
+    answer.incarnation = incarnation;
+    answer.disk = disk;
+    answer.impaired = true;
+  }
+}
+
 Task<StatusOr<ServerKind::Roll>> ServerKind::CallRoll(Wanted wanted) {
   std::vector<NodeId> candidates = co_await FindCandidates(wanted);
   for (NodeId node : candidates) {
@@ -70,8 +92,16 @@ Task<StatusOr<ServerKind::Roll>> ServerKind::CallRoll(Wanted wanted) {
   NodeId wished = wanted.wish.sequencer;
   if (wished != NodeId() && !on_nodes::Contains(asked, wished)) asked.push_back(wished);
   on_nodes::Enough enough = [&wanted](const Census& nodes) { return IsEnough(wanted, nodes); };
-  StatusOr<CensusResult> census = co_await AskNodes(std::move(asked), enough);
+  // A failover waits only for the nodes that the log needs.
+  std::optional<RoundTrip> trip;
+  auto unheard = [this](const Replica& each) { return !peers_.Hears(each.node); };
+  if (wanted.previous && wanted.wish.nodes.empty() &&
+      std::ranges::any_of(wanted.previous->replicas, unheard)) {
+    trip = peers_.round_trip(wanted.previous->replicas, wanted.previous->write_quorum).Needed();
+  }
+  StatusOr<CensusResult> census = co_await AskNodes(std::move(asked), enough, trip);
   VLOG_CO_RETURN_IF_ERROR(census);
+  if (trip && wanted.previous) AvoidLateNodes(peers_, *wanted.previous, *trip, &*census);
   wanted.zones = peers_.health().zones();
   co_return Roll{std::move(wanted), std::move(candidates), *std::move(census)};
 }
@@ -100,9 +130,8 @@ Task<std::vector<NodeId>> ServerKind::FindCandidates(Wanted wanted) const {
 Task<StatusOr<Params>> ServerKind::ChooseSequencer(Copies copies,
                                                    std::vector<SequencerId> sequencers,
                                                    Census census) {
-  std::stable_partition(sequencers.begin(), sequencers.end(), [this](const SequencerId& each) {
-    return peers_.ImpairmentOf(each.node).empty();
-  });
+  std::stable_partition(sequencers.begin(), sequencers.end(),
+                        [&census](const SequencerId& each) { return !census[each.node].impaired; });
   using Answer = std::optional<Status>;
   auto answers = std::make_shared<std::vector<Answer>>(sequencers.size());
   auto heard = std::make_shared<async::Event>(env_.scheduler());
@@ -206,7 +235,7 @@ Task<StatusOr<Rehomed>> ServerKind::Rehome(RehomeRequest request) {
   VLOG_CO_RETURN_IF_ERROR(census);
   wanted.zones = peers_.health().zones();
   // A node whose disk hangs answers, but stores nothing.
-  std::erase_if(census->nodes, [](const auto& each) { return each.second.impaired; });
+  std::erase_if(census->nodes, [this](const auto& each) { return peers_.IsUnusable(each.first); });
   wanted.most_per_zone = on_nodes::ZoneLimit(request.policy, NeedsOfParams(*from));
   StatusOr<Home> home = ChooseHome(wanted, census->nodes);
   VLOG_CO_RETURN_IF_ERROR(home);
@@ -265,12 +294,14 @@ std::shared_ptr<LogletClient> ServerKind::NewClient(LogletId id, Params params) 
 }
 
 Task<StatusOr<CensusResult>> ServerKind::AskNodes(std::vector<NodeId> nodes,
-                                                  on_nodes::Enough enough) {
+                                                  on_nodes::Enough enough,
+                                                  std::optional<RoundTrip> trip) {
   on_nodes::CensusRequest request;
   request.method = kNodeMethod;
   request.nodes = std::move(nodes);
   request.patience = options_.census;
   request.enough = std::move(enough);
+  request.trip = trip;
   request.stragglers = options_.stragglers;
   return on_nodes::TakeCensus(env_, peers_, std::move(request));
 }

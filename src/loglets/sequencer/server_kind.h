@@ -51,7 +51,8 @@ class ServerKind : public LogletKind {
                                          on_nodes::Census census);
   // Until all have answered, or a moment longer than until they are `enough`.
   Task<StatusOr<on_nodes::CensusResult>> AskNodes(std::vector<NodeId> nodes,
-                                                  on_nodes::Enough enough);
+                                                  on_nodes::Enough enough,
+                                                  std::optional<RoundTrip> trip = std::nullopt);
   std::shared_ptr<LogletClient> NewClient(LogletId id, Params params);
 
  protected:

@@ -89,6 +89,7 @@ void TailCheckCore::Tick(Instant now) {
     return;
   }
   if (now < resend_at_) return;
+  options_.resend *= 2;
   resend_at_ = now + options_.resend;
   AskAll();
 }

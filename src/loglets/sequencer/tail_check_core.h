@@ -29,7 +29,7 @@ namespace vlog::loglets::sequencer {
 
 struct TailCheckOptions {
   Duration bound = std::chrono::seconds(1);          // then kUnavailable: reconfigure
-  Duration resend = std::chrono::milliseconds(100);  // questions or notices get lost
+  Duration resend = std::chrono::milliseconds(100);  // doubles each time
 
   TailCheckOptions Stretched(RoundTrip trip) const {
     TailCheckOptions out = *this;
@@ -69,7 +69,7 @@ class TailCheckCore {
   void Judge();
 
   const Params params_;
-  const TailCheckOptions options_;
+  TailCheckOptions options_;
   std::vector<std::optional<Offset>> tails_;  // of unsealed servers, as told in this round
   std::set<size_t> restarted_;                // see ServerWord
   std::vector<bool> lost_;                    // other disks

@@ -26,9 +26,9 @@ struct RegisterTiming {
 
   RegisterTiming Stretched(RoundTrip trip) const {
     RegisterTiming out = *this;
-    out.retry = trip.Write(retry);
+    out.retry = trip.Needed().Write(retry);
     out.longest_retry = trip.Nested(longest_retry);
-    out.pause = trip.Write(pause);
+    out.pause = trip.Needed().Write(pause);
     out.call_timeout = trip.Nested(call_timeout);
     return out;
   }

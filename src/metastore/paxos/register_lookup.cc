@@ -3,6 +3,7 @@
 
 #include "consensus/quorum.h"
 #include "consensus/reachable.h"
+#include "env/retry.h"
 #include "metastore/paxos/paxos_metastore.h"
 
 namespace vlog::metastore {
@@ -17,7 +18,7 @@ Task<Status> PaxosMetastore::Join(Instant deadline) {
   // the newest word of several counts. Whoever is here again could not use what he was told: ask
   // all.
   size_t enough = first_acceptors_.empty() ? consensus::Majority(seeds.size()) : seeds.size();
-  for (;;) {
+  for (env::Retry retry(env_);;) {
     Duration wait = std::min(context_->timing().call_timeout, deadline - env_.scheduler().Now());
     std::vector<NodeInfo> infos = co_await AskNodes(context_, seeds, enough, wait);
     if (context_->closed) co_return absl::CancelledError("the metastore is closed");
@@ -28,7 +29,7 @@ Task<Status> PaxosMetastore::Join(Instant deadline) {
     }
     if (!first_acceptors_.empty() && known_.contains(kDirectoryLog)) co_return absl::OkStatus();
     VLOG_CO_RETURN_IF_ERROR(refused);
-    Status slept = co_await env_.scheduler().Sleep(context_->timing().retry);
+    Status slept = co_await retry.Pause(deadline);
     VLOG_CO_RETURN_IF_ERROR(slept);
     if (env_.scheduler().Now() >= deadline) {
       co_return absl::UnavailableError("no node of the cluster answers");

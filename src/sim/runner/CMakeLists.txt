@@ -4,7 +4,7 @@ vlog_library(lab
           client_work.cc clients.cc coverage.cc disk_copies.cc embedded_sim.cc expectations.cc
           experiment.cc experiment_end.cc faults.cc faults_disks.cc hardware.cc leader.cc lifecycle.cc
           machine_trials.cc observations.cc operators.cc other_logs.cc play.cc play_result.cc
-          progress_watch.cc quorum_sim.cc run_key.cc run_report.cc seed_runs.cc shrink.cc shrink_run.cc
+          progress_watch.cc run_key.cc run_report.cc seed_runs.cc shrink.cc shrink_run.cc
           sim.cc sim_main.cc status_line.cc trace.cc workload_set.cc
   DEPS vlog_measure vlog_workloads
   HEADERS VirtualLogDeps::cli11)
@@ -15,7 +15,7 @@ if(NOT TARGET vlog_lab)
 endif()
 
 set(built_in "")
-foreach(name cluster cluster-lossy cluster-disks cluster-kinds cluster-kinds-disks
+foreach(name quorum quorum-lossy cluster cluster-lossy cluster-disks cluster-kinds cluster-kinds-disks
              cluster-certificates cluster-rivals raft-rivals consumers workflows replicas replica-mistakes kv
              far-swaps random)
   file(READ built_in/${name}.vlog text)

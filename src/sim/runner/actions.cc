@@ -49,7 +49,7 @@ struct Actions::Doing {
   }
   Status operator()(const scenario::Cut& cut) const { return self.Cut(cut, lasts); }
   Status operator()(const scenario::Lose& lose) const {
-    return self.faults_.Lose(lose.percent.value() / 100, lasts);
+    return self.faults_.Lose(lose.percent.value() / 100, lasts, lose.node);
   }
   Status operator()(const scenario::Disk& disk) const { return self.faults_.Break(disk, lasts); }
   Status operator()(const scenario::Clock& clock) const {

@@ -96,7 +96,8 @@ bool Faults::HasSoundQuorum(const std::vector<NodeId>& replicas, size_t least) c
   std::vector<uint64_t> sound;
   for (uint64_t node : members_) {
     bool runs = nodes_.IsUp(node) && !IsFrozen(nodes_.env(node).life());
-    if (runs && !bad_disks_.contains(node) && !leaving_.contains(node)) sound.push_back(node);
+    if (runs && !lossy_.contains(node) && !bad_disks_.contains(node) && !leaving_.contains(node))
+      sound.push_back(node);
   }
   // Grows a group from each node in turn. It may miss one, which only excuses a stall.
   for (uint64_t first : sound) {
@@ -270,7 +271,16 @@ void Faults::SetLoss() {
   nodes_.fabric.SetStragglers(share > 0 ? 0.3 : 0, std::chrono::milliseconds(50));
 }
 
-Status Faults::Lose(double share, Lasts lasts) {
+Status Faults::Lose(double share, Lasts lasts, NodeId node) {
+  if (const uint64_t number = node.value(); number != 0) {
+    if (!lossy_.insert(number).second) return NotNow("the node is losing packets already");
+    nodes_.fabric.SetPacketLoss(NodeWorld::Host(number), share);
+    UndoAt(EndOf(world_.now(), lasts), [this, number] {
+      lossy_.erase(number);
+      nodes_.fabric.SetPacketLoss(NodeWorld::Host(number), 0);
+    });
+    return absl::OkStatus();
+  }
   losses_.insert(share);
   SetLoss();
   UndoAt(EndOf(world_.now(), lasts), [this, share] {

@@ -47,7 +47,7 @@ class Faults {
   Status Cut(const scenario::Cut& cut, Lasts lasts);
   // Between a client's host and the nodes `cut.to`.
   void CutClient(const std::string& host, const scenario::Cut& cut, Lasts lasts);
-  Status Lose(double share, Lasts lasts);
+  Status Lose(double share, Lasts lasts, NodeId node = NodeId());
   Status Break(const scenario::Disk& disk, Lasts lasts);
   Status JumpClock(const scenario::Process& who, Duration by);
   // A copy of a disk is being tried, which other faults would interrupt.
@@ -123,6 +123,7 @@ class Faults {
   std::map<env::LifeId, int> pauses_;                  // how many hold each process
   std::map<std::pair<std::string, std::string>, int> client_cuts_;
   std::multiset<double> losses_;
+  std::set<uint64_t> lossy_;  // nodes
   std::map<uint64_t, Duration> clocks_;
   std::set<uint64_t> bad_disks_;  // nodes that may give up
   std::set<uint64_t> leaving_;

@@ -3,15 +3,13 @@
 #include "absl/strings/str_split.h"
 #include "base/check.h"
 #include "sim/runner/embedded_sim.h"
-#include "sim/runner/quorum_sim.h"
 
 namespace vlog::testing {
 namespace {
 
-constexpr auto kQuorum = SimScenario::World::kQuorum;
 constexpr auto kCluster = SimScenario::World::kCluster;
 
-// One process and its disk, or several clients of a quorum loglet.
+// One process and its disk.
 std::vector<SimScenario> SmallWorlds() {
   return {
       {.name = "crashes",
@@ -46,18 +44,6 @@ std::vector<SimScenario> SmallWorlds() {
        .expected_faults = {"crash", "disk full", "conflict", "take-over"},
        .rivals = true},
       {.name = "calm", .about = "clean shutdowns and restarts, without faults", .crashes = false},
-      {.name = "quorum",
-       .about = "competing clients on a quorum loglet, with message delays and client crashes",
-       .world = kQuorum,
-       .steps_a_life = 15'000,
-       .expected_faults = {"crash"}},
-      {.name = "quorum-lossy",
-       .about = "'quorum' with lost replies and unreachable stores",
-       .world = kQuorum,
-       .steps_a_life = 15'000,
-       .message_loss = true,
-       .stores_down = true,
-       .expected_faults = {"crash", "lost message", "store down"}},
   };
 }
 
@@ -94,9 +80,6 @@ const SimScenario* FindSimScenario(const std::string& name) {
 }
 
 SimVerdict RunSim(const SimScenario& scenario, uint64_t seed, bool keep_history) {
-  if (scenario.world == SimScenario::World::kQuorum) {
-    return RunQuorumSim(scenario, seed, keep_history);
-  }
   VLOG_CHECK(scenario.world != kCluster, "RunExperiment() runs scenario files");
   return RunEmbeddedSim(scenario, seed, keep_history);
 }

@@ -16,7 +16,6 @@ struct SimScenario {
   enum class World {
     kEmbedded,  // one process and its disk: file metastore, local loglets
     kCluster,   // a scenario file
-    kQuorum,    // several client processes, three stores, a register behind a bad network
   };
   World world = World::kEmbedded;
   int lives = 5;
@@ -27,8 +26,6 @@ struct SimScenario {
   bool slow_disk = false;
   bool bit_rot = false;
   bool recycling = false;  // small segments that are used again and again, equal records
-  bool message_loss = false;
-  bool stores_down = false;
   // Fault counters that must be above zero over all seeds of a run.
   std::vector<std::string> expected_faults;
   bool rivals = false;    // the writers append conditionally

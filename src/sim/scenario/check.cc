@@ -91,6 +91,9 @@ struct NamesChecker {
   Status operator()(const Clock& e) const {
     return e.who ? Check(*e.who) : CheckNode(scenario, e.node);
   }
+  Status operator()(const Lose& e) const {
+    return e.node == NodeId() ? absl::OkStatus() : CheckNode(scenario, e.node);
+  }
   Status operator()(const Load&) const {
     return Needs(scenario.write.writers > 0, "write 2 writers");
   }

@@ -91,6 +91,7 @@ struct Cut {  // `cut 1 | 2 3 for 2s`: no message passes between the two sides
 struct Lose {       // `lose 1 %`: so many of all messages
   Decimal percent;  // > 0, at most 100
   std::optional<Span> lasts;
+  NodeId node = {};  // `lose 15 % at 4`: packets of this node only, which TCP sends again
   friend bool operator==(const Lose&, const Lose&) = default;
 };
 

@@ -76,7 +76,8 @@ struct EventPrinter {
     return absl::StrCat(who, e.one_way ? " > " : " | ", scenario::Text(e.to), Lasts(e.lasts));
   }
   std::string operator()(const Lose& e) const {
-    return "lose " + scenario::Text(e.percent) + " %" + Lasts(e.lasts);
+    return "lose " + scenario::Text(e.percent) + " %" +
+           (e.node == NodeId() ? "" : absl::StrCat(" at ", e.node.value())) + Lasts(e.lasts);
   }
   std::string operator()(const Disk& e) const {
     return absl::StrCat("disk ", e.node == NodeId() ? "any" : std::to_string(e.node.value()), " ",

@@ -83,6 +83,7 @@ Event ReadLose(LineReader& in) {
   Lose lose;
   lose.percent = ReadDecimal(in, kPercent);
   in.Expect("%");
+  if (in.Accept("at")) lose.node = ReadNode(in);
   lose.lasts = ReadLasts(in);
   return lose;
 }

@@ -69,7 +69,7 @@ class ConsumerSim final : public Workload {
         process->consumer = *std::move(opened);
         co_return absl::OkStatus();
       }
-      if (!consume::IsTransient(opened.status())) co_return opened.status();
+      if (!env::IsRetryable(opened.status())) co_return opened.status();
     }
   }
 

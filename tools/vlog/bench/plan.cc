@@ -147,7 +147,9 @@ bool IsForSimulator(const scenario::Event& event) {
   const auto* cut = std::get_if<scenario::Cut>(&event);
   const auto* swap = std::get_if<scenario::Swap>(&event);
   const auto* slow = std::get_if<scenario::Slow>(&event);
+  const auto* lose = std::get_if<scenario::Lose>(&event);
   return std::holds_alternative<scenario::Disk>(event) ||
+         (lose != nullptr && lose->node != NodeId()) ||
          std::holds_alternative<scenario::Outage>(event) ||
          std::holds_alternative<scenario::Throttle>(event) ||
          std::holds_alternative<scenario::Firewall>(event) ||

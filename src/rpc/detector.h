@@ -1,0 +1,145 @@
+// The failure detector of a process. It has one estimate for each node, and decides which nodes are
+// silent or impaired and how long timeouts are. Pure. Nothing here affects safety.
+//
+// Invariant: while one other peer is prompt, the time until a node with idle links is suspected
+// depends on no third node. The node itself can extend it only after it has replaced a late leader.
+#ifndef VLOG_RPC_DETECTOR_H_
+#define VLOG_RPC_DETECTOR_H_
+
+#include <map>
+#include <span>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "base/ids.h"
+#include "base/round_trip.h"
+#include "rpc/lateness.h"
+
+namespace vlog::rpc {
+
+// What a node reports about itself in its pings.
+struct NodeLoad {
+  // These three are 0 up to RoundTrip::kUsualLoad.
+  Duration disk{0};              // that a write needs, with its time in the queue
+  Duration links{0};             // that bytes wait on its way to a majority
+  Duration hung{0};              // for which no write has finished, once that is seconds
+  std::vector<NodeId> unusable;  // nodes that it hears, but that take no new connection from it
+  Duration lag{0};        // the recurring lateness of its timers, of all its links, or of its disk
+  bool writes = false;    // its disk is in use, so the lag covers it
+  bool slow = false;      // it has stayed much slower than other nodes
+  bool relieves = false;  // it has replaced a late leader, so its own lateness may be overload
+  friend bool operator==(const NodeLoad&, const NodeLoad&) = default;
+};
+
+// The settings timeouts.suspect_min and timeouts.suspect_max.
+struct SuspicionBounds {
+  Duration shortest = std::chrono::milliseconds(300);
+  Duration longest = std::chrono::seconds(3);
+};
+
+class Detector {
+ public:
+  using Nodes = std::span<const NodeId>;
+  // A timeout allows for so many times a delay, because each loss in a row doubles it.
+  static constexpr int kTimesDelay = 4;
+  // What "much slower" means.
+  static constexpr int kTimesSlower = 5;
+
+  struct Estimate {
+    Instant heard;                      // Instant(): never
+    bool failed = false;                // a connection to it, since then
+    Duration interval{0};               // between its pings; 0: it has not said
+    std::vector<Duration> round_trips;  // the last few, oldest first
+    Instant sampled;                    // when the last one was added
+    Duration distance{0};               // their minimum, which ignores pauses and queues
+    Duration farthest{0};               // its own longest distance, as it reports
+    Lateness delay;                     // of echoed pings, beyond twice the distance
+    Duration backlog{0};                // for which bulk data has waited on the link, and moved
+    Instant backlog_until;
+    NodeLoad load;
+    std::pair<DiskId, Incarnation> life;
+    uint64_t version = 0;  // of `load` in that life; reports overtake each other
+    Instant late_until;    // its delay or lag was unusual a moment ago
+
+    Duration BacklogAt(Instant now) const { return now < backlog_until ? backlog : Duration(0); }
+  };
+
+  // `self` is 0 in a client. Peers that name no interval are taken to have this one.
+  void SetSelf(NodeId self, Duration interval);
+  void SetBounds(SuspicionBounds bounds) { bounds_ = bounds; }
+
+  // --- Evidence. The caller bounds the number of nodes. ---
+  // A handshake with another life of the node discards its reports and delays.
+  void Meet(NodeId node, DiskId disk, Incarnation incarnation);
+  void Heard(NodeId node, Instant now);
+  void Failed(NodeId node) { nodes_[node].failed = true; }
+  void SetInterval(NodeId node, Duration interval) { nodes_[node].interval = interval; }
+  // Times a request that the node answered at once.
+  void Sample(NodeId node, Duration round_trip);
+  // Times a ping. This covers queues, retransmissions and both event loops.
+  void Echoed(NodeId node, Duration round_trip, Instant now);
+  void Backlog(NodeId node, Duration waited, Instant now);
+  void SetFarthest(NodeId node, Duration round_trip);
+  void Reported(NodeId node, Incarnation incarnation, uint64_t version, NodeLoad load, Instant now);
+  void Forget(NodeId node);
+  const Estimate& Of(NodeId node) const;
+  const std::map<NodeId, Estimate>& estimates() const { return nodes_; }
+
+  // --- Silence and timeouts ---
+  // The formula of docs/concepts/guarantees.md.
+  Duration SilenceBound(NodeId node, Instant now) const;
+  // The part of it that delays add.
+  Duration Allowance(NodeId node, Instant now) const;
+  // It was heard once, and not within that bound.
+  bool IsSilent(NodeId node, Instant now) const;
+  bool Hears(NodeId node, Instant now) const;
+  // For work that needs `quorum` of `nodes`, and `leader` unless that is 0.
+  RoundTrip Among(Nodes nodes, size_t quorum, NodeId leader, Instant now) const;
+  // How long bulk data waits on its way to a majority of `nodes`.
+  Duration LinkDelay(Nodes nodes, Instant now) const;
+  // The longest distance of this process, and of any node.
+  Duration longest() const { return longest_; }
+  Duration farthest() const { return farthest_; }
+  // No node reports a slow disk, a slow link or an impairment.
+  bool calm() const { return calm_; }
+
+  // --- Impaired nodes, in detector_impaired.cc. `members` includes this node. ---
+  // Why the node is of no use although it is up, or "". With `or_slow`, also why it should not
+  // lead. A majority is never impaired.
+  std::string ImpairmentOf(NodeId node, Nodes members, bool or_slow, Instant now) const;
+  // Completes and adopts this node's report. It is called many times a second, with the lateness
+  // of that timer and the age of the unfinished write.
+  void Review(NodeLoad own, Duration timer, Duration write, Nodes members, Instant now);
+  // This node has taken that one's place in a log.
+  void TookOver(NodeId from, Instant now);
+
+ private:
+  enum class Part { kDistance, kDisk, kBacklog };
+
+  Duration OfQuorum(Part part, Nodes nodes, size_t quorum, Instant now) const;
+  Duration UsualSilence(const Estimate& peer) const;
+  bool ReportHolds(NodeId node, Instant now) const;
+  std::string ComplaintAbout(NodeId node, Nodes members, bool or_slow, Instant now) const;
+  void Summarize();
+
+  NodeId self_;
+  Duration interval_{0};
+  SuspicionBounds bounds_;
+  std::map<NodeId, Estimate> nodes_;  // this node's delay is that of its timers
+  Estimate none_;
+  Duration longest_{0};
+  Duration farthest_{0};
+  bool calm_ = true;
+  Instant delays_until_;  // afterwards no estimate has a delay or a backlog
+
+  Lateness writes_;
+  Instant reviewed_;
+  Duration slow_for_{0};  // rises while this node is much slower than others, and falls otherwise
+  NodeId relieved_;       // whose place it took; 0 once the slowness is known to have followed
+  Instant relief_until_;
+};
+
+}  // namespace vlog::rpc
+
+#endif  // VLOG_RPC_DETECTOR_H_

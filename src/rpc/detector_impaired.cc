@@ -1,0 +1,93 @@
+// Which nodes are up, but should not lead or be waited for.
+#include <algorithm>
+
+#include "absl/strings/str_cat.h"
+#include "rpc/detector.h"
+
+namespace vlog::rpc {
+namespace {
+
+// A move under load is expensive, so it comes as late as a failover within 15 s allows.
+constexpr Duration kSlowAfter = std::chrono::seconds(11);
+constexpr Duration kRelief = std::chrono::seconds(30);
+// One witness cannot tell which end of its link is at fault.
+constexpr size_t kLeastWitnesses = 2;
+
+}  // namespace
+
+void Detector::TookOver(NodeId from, Instant now) {
+  const bool late = now < Of(from).late_until || Of(from).load.lag > RoundTrip::kUsualLoad;
+  if (from == self_ || !late || now < relief_until_) return;
+  relieved_ = from;
+  relief_until_ = now + kRelief;
+}
+
+void Detector::Review(NodeLoad own, Duration timer, Duration write, Nodes members, Instant now) {
+  Estimate& self = nodes_[self_];
+  self.delay.Add(timer, now);
+  writes_.Add(write, now);
+
+  // Nodes at work are the better comparison, and the only one for a disk.
+  std::vector<NodeId> others;
+  std::vector<NodeId> writers;
+  Duration echo = Duration::max();
+  for (NodeId node : members) {
+    if (node == self_ || Of(node).version == 0 || !ReportHolds(node, now - timer)) continue;
+    others.push_back(node);
+    if (Of(node).load.writes) writers.push_back(node);
+    echo = std::min(echo, Of(node).delay.current());
+  }
+  own.lag = std::max(self.delay.current(), others.empty() ? Duration(0) : echo);
+  if (writers.size() >= kLeastWitnesses) {
+    others = writers;
+    writers.push_back(self_);
+    own.lag = std::max({own.lag, writes_.current(), LinkDelay(writers, now)});
+  }
+
+  auto faster = [&](NodeId node) {
+    // A backlog beside other late nodes is on a link that they share.
+    if (own.links > Duration(0) && Of(node).load.lag > RoundTrip::kUsualLoad) return false;
+    return kTimesSlower * std::max(Of(node).load.lag, Lateness::kNoise) < own.lag;
+  };
+  const bool lags = std::cmp_greater_equal(std::ranges::count_if(others, faster), kLeastWitnesses);
+  const Duration passed = now - std::exchange(reviewed_, now);
+  slow_for_ = std::clamp(slow_for_ + (lags ? std::min(passed, 2 * own.lag) : -passed), Duration(0),
+                         kSlowAfter);
+  own.slow = self.load.slow && slow_for_ > Duration(0);
+  if (slow_for_ == kSlowAfter) {
+    // If the last leader has recovered, the slowness has followed the leadership.
+    if (ReportHolds(relieved_, now - timer) && faster(relieved_)) relieved_ = NodeId();
+    own.slow = now >= relief_until_ || relieved_ != NodeId();
+  }
+  own.relieves = now < relief_until_ && !own.slow;
+  if (!own.relieves || lags) relief_until_ = own.relieves ? now + kRelief : Instant();
+  if (own != self.load || self.version == 0)
+    Reported(self_, self.life.second, self.version + 1, std::move(own), now);
+}
+
+std::string Detector::ComplaintAbout(NodeId node, Nodes members, bool or_slow, Instant now) const {
+  const NodeLoad& load = Of(node).load;
+  if (load.hung > Duration(0) && Hears(node, now) &&
+      OfQuorum(Part::kDisk, members, members.size() / 2 + 1, now) < load.hung / kTimesSlower)
+    return "its disk hangs";
+  size_t witnesses = 0;
+  size_t failed = 0;
+  for (NodeId witness : members) {
+    if (witness == node || !Hears(witness, now)) continue;
+    ++witnesses;
+    failed += std::ranges::count(Of(witness).load.unusable, node) > 0 ? 1 : 0;
+  }
+  if (failed >= kLeastWitnesses && 2 * failed > witnesses)
+    return absl::StrCat(failed, " other nodes could not use a new connection to it");
+  return or_slow && load.slow && ReportHolds(node, now) ? "it is much slower than other nodes" : "";
+}
+
+std::string Detector::ImpairmentOf(NodeId node, Nodes members, bool or_slow, Instant now) const {
+  std::string why = ComplaintAbout(node, members, or_slow, now);
+  if (why.empty()) return why;
+  auto sound = [&](NodeId each) { return ComplaintAbout(each, members, or_slow, now).empty(); };
+  if (2 * std::ranges::count_if(members, sound) > std::ssize(members)) return why;
+  return or_slow ? ImpairmentOf(node, members, false, now) : "";
+}
+
+}  // namespace vlog::rpc

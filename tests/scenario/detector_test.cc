@@ -1,0 +1,243 @@
+// The failover guarantees of docs/concepts/guarantees.md. All times are simulated.
+#include <list>
+
+#include "scenario/loaded_world.h"
+#include "smr/replica.h"
+
+namespace vlog::testing::detector_test {
+namespace {
+
+using namespace lifecycle;  // NOLINT(google-build-using-namespace)
+using namespace loaded;     // NOLINT(google-build-using-namespace)
+using std::chrono::milliseconds;
+using std::chrono::seconds;
+
+std::set<NodeId> Leaders(OperatorWorld& world) {
+  const client::LogHealth health = [&] {
+    const client::ClusterView view = View(world);
+    return client::HealthOf(view, view.logs.at(0));
+  }();
+  std::set<NodeId> nodes;
+  if (health.leader) nodes.insert(*health.leader);
+  for (const loglets::NodeLife& each : health.sequencers) nodes.insert(each.node);
+  return nodes;
+}
+
+void Freeze(OperatorWorld& world, uint64_t node, Duration time) {
+  world.nodes.world.Pause(world.nodes.env(node).life(), world.nodes.world.now() + time);
+}
+
+// Two writers, so that neither owns a ledger.
+struct Active : OperatorWorld {
+  Active(const std::string& kind, uint64_t count) : OperatorWorld(1, count, OfKind(kind)) {
+    for (const char* host : {"w1", "w2"}) writers.emplace_back(nodes, host).goes_on = false;
+  }
+  void Write(
+      Duration time, const std::function<void()>& each_100ms = [] {}) {
+    for (const Instant end = nodes.world.now() + time; nodes.world.now() < end;) {
+      each_100ms();
+      for (Writer& each : writers) each.Keep(1, 100);
+      nodes.RunFor(milliseconds(100));
+    }
+  }
+  std::list<Writer> writers;
+};
+
+TEST_CASE("Detector: no node without a replica delays a failover") {
+  const std::string kind = GENERATE(Kinds());
+  const std::string fault = GENERATE("1s lose 15 % at 4", "1s slow 4 by 300ms", "1s disk 4 hangs",
+                                     "every 1s pause 4 for 800ms");
+  const RunReport report =
+      Passes(kind + ", on 1 2 3", "nodes 5\nwrite 2 writers, 20000 B, 10/s\nwarmup 7s\n" + fault +
+                                      "\n8s pause leader\n10s end\nexpect pause < 1s");
+  if (fault.starts_with("1s lose")) CHECK(report.faults.at("retransmission").fired > 100);
+}
+
+TEST_CASE("Detector: no replica outside the healthy quorum delays a failover") {
+  // An in-sync set, and a stripe of three replicas, would need the second node.
+  const std::string kind = GENERATE("sequencer", "raft", "paxos", "ledger");
+  const std::string fault =
+      GENERATE("1s lose 15 % at 2", "1s slow 2 by 300ms", "6s disk 2 slow by 1s");
+  Passes(kind + ", on 1 2 3 4 5", "nodes 5\nwrite 2 writers, 100 B, 20/s\nwarmup 7s\n" + fault +
+                                      "\n8s pause leader\n10s end\nexpect pause < 1s");
+}
+
+TEST_CASE("Detector: earlier pauses of the leader or a follower do not delay a failover") {
+  const std::string kind = GENERATE(Kinds());
+  const std::string fault =
+      GENERATE("2s pause 3 for 700ms", "1s pause 1 for 140ms\n2s pause 1 for 140ms");
+  Passes(kind, "write 2 writers, 100 B, 50/s\nwarmup 2800ms\n" + fault +
+                   "\n3s crash leader\n5s end\nexpect pause < 500ms");
+}
+
+TEST_CASE("Detector: a slow leader is replaced within 15 s, and the status names it alone") {
+  const std::string kind = GENERATE(Kinds());
+  const std::string fault = GENERATE("pauses", "loss", "disk");
+  CAPTURE(kind, fault);
+  Active world(kind, 3);
+  world.Write(seconds(1));
+  REQUIRE(Leaders(world).contains(NodeId(1)));
+  if (fault == "loss") world.nodes.fabric.SetPacketLoss("n1", 0.15);
+  if (fault == "disk") world.nodes.image(1).SetLatency(milliseconds(70), milliseconds(70));
+  world.Write(seconds(14), [&] {
+    if (fault == "pauses") Freeze(world, 1, milliseconds(80));
+  });
+  // An in-sync set drops a slow disk at once, and an idle disk shows no delay.
+  if (kind != "isr" || fault != "disk")
+    CHECK_THAT(world.nodes.node(1)->status().load.problem, Catch::Contains("much slower"));
+  for (uint64_t node : {2, 3}) CHECK(world.nodes.node(node)->status().load.problem.empty());
+  CHECK_FALSE(Leaders(world).contains(NodeId(1)));
+
+  world.nodes.fabric.SetPacketLoss("n1", 0);
+  world.nodes.image(1).SetLatency(milliseconds(1), milliseconds(1));
+  world.Write(seconds(14));
+  CHECK(world.nodes.node(1)->status().load.problem.empty());
+}
+
+TEST_CASE("Detector: a leader that is only far away stays") {
+  Active world(GENERATE("sequencer", "raft"), 3);
+  world.nodes.fabric.AddDelay("n1", "", milliseconds(50));
+  world.Write(seconds(20), [&] { REQUIRE_FALSE(world.nodes.node(1)->status().load.impaired); });
+  CHECK(Leaders(world) == std::set{NodeId(1)});
+}
+
+TEST_CASE("Detector: slowness that follows the leadership costs one failover") {
+  const std::string kind = GENERATE("sequencer", "raft", "paxos", "ledger", "isr");
+  const bool loses = GENERATE(false, true);
+  CAPTURE(kind, loses);
+  Active world(kind, 5);
+  uint64_t leader = 1;
+  int moves = 0;
+  for (int second = 0; second < 70; ++second) {
+    world.nodes.fabric.SetPacketLoss(NodeWorld::Host(leader), loses ? 0.05 : 0);
+    world.Write(seconds(1), [&] { Freeze(world, leader, milliseconds(80)); });
+    world.nodes.fabric.SetPacketLoss(NodeWorld::Host(leader), 0);
+    for (NodeId now : Leaders(world))
+      moves += std::exchange(leader, now.value()) != now.value() ? 1 : 0;
+  }
+  std::string reasons;
+  const auto chain = world.user.Run(world.log->ReadChain()).value();
+  for (const virtuallog::Segment& each : chain->segments()) reasons += each.made.reason + "\n";
+  INFO(reasons);
+  CHECK(moves == 1);
+}
+
+TEST_CASE("Detector: full links cost at most one failover in a minute") {
+  const std::string kind = GENERATE("sequencer", "ledger", "isr", "striped");
+  Passes(kind,
+         "links 1 MB/s\nbatches 64 KiB\nwrite 4 writers, 20000 B, 10 outstanding\n60s end\n"
+         "expect no failed appends\nexpect segments <= " +
+             std::string(kind == "isr" ? "3" : "2"));
+}
+
+TEST_CASE("Detector: an election ends although the backlog takes many timeouts to move") {
+  Passes(GENERATE("raft", "paxos"),
+         "links 0.1 MB/s\nwrite 20 writers, 50000 B, 20 outstanding\n0s lose 3 % at 1\n"
+         "0s lose 3 % at 2\n90s end\nexpect pause < 60s");
+}
+
+TEST_CASE("Detector: each valid timeout setting keeps connections and bounds the failover") {
+  const std::string kind = GENERATE("sequencer", "raft", "paxos");
+  const auto [ping, least, most] = GENERATE(table<int, int, int>(
+      {{100, 300, 300}, {100, 200, 200}, {5, 10, 10}, {100, 2000, 9000}, {4000, 8000, 8000}}));
+  CAPTURE(kind, ping, least, most);
+  NodeWorld nodes(1, 3);
+  nodes.SetSetting("timeouts-keep-alive", absl::StrCat(ping, "ms"));
+  nodes.SetSetting("timeouts-suspect-min", absl::StrCat(least, "ms"));
+  nodes.SetSetting("timeouts-suspect-max", absl::StrCat(most, "ms"));
+  nodes.StartAll();
+  REQUIRE(nodes.AwaitJoined());
+  Person user(nodes, "user");
+  user.Connect(2);
+  virtuallog::SharedLog* log = user.Run(user.cluster->CreateLog("a", OfKind(kind))).value();
+  const std::unique_ptr<virtuallog::Appender> appender = log->NewAppender();
+  auto append = [&] { REQUIRE(user.Run(appender->Append(std::string("x"))).ok()); };
+  auto connection = [&] { return user.cluster->nodes().peers().To(NodeId(1))->peer(); };
+  append();
+  const std::shared_ptr<const rpc::Peer> first = connection();
+  nodes.RunFor(seconds(9));
+  append();
+  CHECK(connection() == first);
+  CHECK(log->known_chain()->last().index == SegmentIndex(0));
+
+  const Instant began = nodes.world.now();
+  nodes.world.Pause(nodes.env(1).life(), began + seconds(100));
+  append();
+  // A client that has waited for long polls less often.
+  CHECK(nodes.world.now() - began < milliseconds(least + least / 4 + 400));
+  if (least > 300) CHECK(nodes.world.now() - began > milliseconds(least / 2));
+}
+
+struct NoState final : smr::SmallMachine {
+  std::string Apply(const smr::Entry& /*entry*/) override { return ""; }
+  std::string Save() const override { return ""; }
+  Status Restore(std::string_view /*saved*/) override { return absl::OkStatus(); }
+};
+
+TEST_CASE("Detector: a client in an outage sends at most 20 requests a second, and then goes on") {
+  const std::string kind = GENERATE(Kinds());
+  const std::string outage = GENERATE("no successor", "no majority", "partition");
+  CAPTURE(kind, outage);
+  if (outage == "no successor" && kind == "raft") return;
+  client::NewLog made = OfKind(kind);
+  if (outage == "no successor")
+    made.policy = loglets::Policy{.kind = kind, .copies = 3, .write_quorum = 3, .least_copies = 3};
+  // The nodes' own requests are those of a run in which the client has gone.
+  auto requests = [&](bool waits) {
+    OperatorWorld world(1, 3, made);
+    NoState machine;
+    const std::unique_ptr<smr::Replica> replica =
+        world.user.Run(smr::Replica::Start(*world.log, machine, {})).value();
+    for (const char* host : {"n3", "n2"}) {
+      if (outage == "partition") {
+        for (const char* other : {"n1", "n2"})
+          world.nodes.fabric.Refuse(host, other), world.nodes.fabric.Refuse(other, host);
+      } else if (outage == "no majority" || host[1] == '3') {
+        world.nodes.fabric.Isolate({host});
+      }
+    }
+    const auto write = StartTask(*world.user.env, replica->Propose("x", Instant::Max()));
+    const auto read = StartTask(*world.user.env, replica->Sync(Instant::Max()));
+    world.nodes.RunFor(seconds(12));
+    if (!waits) world.user.env->Crash();
+    auto served = [&] {
+      uint64_t sum = 0;
+      for (uint64_t node : {1, 2, 3}) sum += world.nodes.node(node)->status().rpc.requests;
+      return static_cast<int64_t>(sum);
+    };
+    int64_t count = -served();
+    world.nodes.RunFor(seconds(10));
+    count += served();
+    CHECK_FALSE(write->has_value());
+    world.nodes.fabric.HealAll();
+    world.nodes.RunFor(seconds(5));
+    if (waits)
+      CHECK((write->value_or(absl::UnknownError("")).ok() &&
+             read->value_or(absl::UnknownError("")).ok()));
+    world.user.env->Crash();
+    return count;
+  };
+  CHECK((requests(true) - requests(false)) / 10 <= 20);
+}
+
+TEST_CASE("Detector: a new chain ends the pause of a waiting writer") {
+  client::NewLog made = OfKind("sequencer");
+  made.policy = loglets::Policy{.kind = "sequencer", .copies = 3, .write_quorum = 3};
+  OperatorWorld world(GENERATE(1, 2, 3), 3, made);
+  Writer writer(world.nodes, "writer");
+  world.nodes.Kill(3);
+  world.appender->Append("ends the segment", [](const StatusOr<Lsn>&) {});
+  world.nodes.RunFor(seconds(5));
+  writer.Keep(1, 10);
+  world.nodes.RunFor(seconds(20));
+  REQUIRE(writer.acked == 0);
+  virtuallog::ReconfigureRequest request;
+  request.placement.nodes = {NodeId(1), NodeId(2)};
+  request.placement.write_quorum = 2;
+  REQUIRE(world.user.Run(world.log->Reconfigure(request)).ok());
+  world.nodes.RunFor(milliseconds(150));
+  CHECK(writer.acked > 0);
+}
+
+}  // namespace
+}  // namespace vlog::testing::detector_test

@@ -1,0 +1,94 @@
+// The formula of the failure detector, and the simulator's late timers.
+#include <catch2/catch.hpp>
+
+#include "env/sim/sim_world.h"
+#include "rpc/peer_health.h"
+
+namespace vlog::rpc::detector_core_test {
+namespace {
+
+using std::chrono::milliseconds;
+using std::chrono::seconds;
+
+// Node 1, which hears nodes 2 and 3.
+struct Observer {
+  Observer() {
+    detector.SetSelf(NodeId(1), milliseconds(100));
+    Second(0, 0);
+  }
+  // Each of them answers one ping at once, and one so many milliseconds late.
+  void Second(int late2, int late3) {
+    now = now + seconds(1);
+    for (const auto& [node, late] : {std::pair(NodeId(2), late2), std::pair(NodeId(3), late3)}) {
+      detector.Heard(node, now);
+      detector.Echoed(node, milliseconds(late), now);
+      detector.Echoed(node, Duration(0), now);
+    }
+  }
+  int64_t Bound() const { return detector.SilenceBound(NodeId(2), now) / milliseconds(1); }
+
+  Detector detector;
+  Instant now{seconds(100)};
+};
+
+TEST_CASE("Detector core: only a recurring delay that all peers show extends the bound") {
+  const auto [late2, late3, bound] = GENERATE(table<int, int, int>(
+      {{0, 0, 300}, {200, 0, 300}, {0, 800, 300}, {200, 100, 700}, {800, 800, 3000}}));
+  Observer one;
+  one.Second(late2, late3);
+  CHECK(one.Bound() == 300);
+  one.Second(late2, late3);
+  CHECK(one.Bound() == bound);
+  CHECK_FALSE(one.detector.IsSilent(NodeId(2), one.now + milliseconds(bound)));
+  CHECK(one.detector.IsSilent(NodeId(2), one.now + milliseconds(3001)));
+  for (int i = 0; i < 9; ++i) one.Second(0, 0);
+  CHECK(one.Bound() == 300);
+}
+
+TEST_CASE("Detector core: a peer's own delay counts while its link has a backlog") {
+  Observer one;
+  one.Second(200, 0);
+  one.detector.Backlog(NodeId(2), milliseconds(100), one.now);
+  CHECK(one.Bound() == 1100);
+  one.Second(200, 0);
+  one.Second(200, 0);
+  CHECK(one.Bound() == 300);
+}
+
+TEST_CASE("Detector core: no report of a third node changes what a failover waits for") {
+  Observer one;
+  const NodeId third(4);
+  const Duration hour = std::chrono::hours(1);
+  one.detector.Heard(third, one.now);
+  one.detector.Sample(third, hour);
+  one.detector.SetFarthest(third, hour);
+  one.detector.Reported(third, Incarnation(), 1,
+                        {hour, hour, hour, {NodeId(3)}, hour, true, true, true}, one.now);
+  const std::vector<NodeId> nodes = {NodeId(1), NodeId(2), NodeId(3), third};
+  const RoundTrip trip = one.detector.Among(nodes, 3, NodeId(2), one.now);
+  CHECK(one.Bound() == 300);
+  CHECK(trip.Needed() == RoundTrip());
+  CHECK(trip.Nested(seconds(0)) > seconds(60));
+  CHECK(one.detector.ImpairmentOf(NodeId(3), nodes, true, one.now).empty());
+}
+
+TEST_CASE("Detector core: programs for 0.1.5 still see the reports") {
+  PeerHealth health;
+  health.detector().Reported(NodeId(2), Incarnation(), 1, {seconds(1)}, Instant());
+  CHECK(health.load().Of(NodeId(2)).load.disk == seconds(1));
+}
+
+TEST_CASE("Detector core: a simulated timer waits once for a busy CPU") {
+  env::SimWorld world(1);
+  const env::LifeId life = world.BeginLife();
+  Instant fired;
+  world.SetBusy(life, Instant(seconds(3)));
+  world.StartTimer(life, Instant(seconds(1)), [&] { fired = world.now(); });
+  world.StartTimer(world.BeginLife(), Instant(seconds(2)),
+                   [&] { world.SetBusy(life, Instant(seconds(9))); });
+  world.RunUntil([] { return false; }, Instant(seconds(20)));
+  CHECK(fired == Instant(seconds(3)));
+}
+
+}  // namespace
+}  // namespace vlog::rpc::detector_core_test
