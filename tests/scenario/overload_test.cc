@@ -73,9 +73,9 @@ TEST_CASE("Overload: appends, large reads, swaps and snapshots finish on slow li
   for (const std::string& lines : {std::string("links 0.25 MB/s\n4s kill client 1 for 3s\n10s end"),
                                    slow_disks + "0s kill client 1 for 60s\n120s end"}) {
     CAPTURE(kind, lines);
-    // In some runs, the replicas have stores and need no snapshot to restart.
+    // With odd seeds the replicas have stores, and with others a restart may precede the snapshot.
     uint64_t loaded = 0;
-    for (uint64_t seed = 1; seed <= 8 && loaded == 0; ++seed)
+    for (uint64_t seed = 2; seed <= 32 && loaded == 0; seed += 2)
       loaded = Passes(kind, "run replicas, 2 clients\n" + lines, seed).faults["image loaded"].fired;
     CHECK(loaded > 0);
   }
