@@ -52,13 +52,11 @@ void Detector::Echoed(NodeId node, Duration round_trip, Instant now) {
 }
 
 void Detector::Backlog(NodeId node, Duration waited, Instant now) {
-  // A peak outlasts the retransmission timeouts of a congested link.
-  constexpr Duration kShortestPeak = std::chrono::seconds(1);
-  constexpr Duration kLongestPeak = std::chrono::seconds(4);
+  constexpr Duration kPeakHolds = std::chrono::milliseconds(1500);
   Estimate& peer = nodes_[node];
-  if (waited < peer.backlog && now + kShortestPeak / 2 < peer.backlog_until) return;
+  if (waited < peer.backlog && now + kPeakHolds / 2 < peer.backlog_until) return;
   peer.backlog = waited;
-  peer.backlog_until = now + std::min(kShortestPeak + waited, kLongestPeak);
+  peer.backlog_until = now + kPeakHolds;
   delays_until_ = std::max(delays_until_, peer.backlog_until);
 }
 
@@ -107,13 +105,15 @@ Duration Detector::UsualSilence(const Estimate& peer) const {
 Duration Detector::Allowance(NodeId node, Instant now) const {
   const Estimate& peer = Of(node);
   Duration delay = peer.delay.recurring();
-  if (peer.load.relieves || peer.load.links > Duration(0) || peer.heard < peer.backlog_until) {
+  const bool overloaded = peer.load.relieves && peer.load.lag + peer.delay.current() > Duration(0);
+  if (overloaded || peer.load.links > Duration(0) || peer.BacklogAt(peer.heard) > Duration(0)) {
     delay = std::max({peer.delay.peak(), peer.load.links, peer.BacklogAt(peer.heard)});
   } else if (delay > Duration(0)) {
     // A delay that all peers show is not this peer's fault.
     for (const auto& [each, other] : nodes_) {
-      if (each != self_ && !other.failed && now - other.heard <= UsualSilence(other))
-        delay = std::min(delay, other.delay.recurring());
+      if (each != self_ && each != node && !other.failed &&
+          now - other.heard <= UsualSilence(other))
+        delay = std::min(delay, other.delay.current());
     }
   }
   return std::max(std::min(kTimesDelay * delay, bounds_.longest - UsualSilence(peer)), Duration(0));

@@ -9,7 +9,9 @@ namespace {
 
 // A move under load is expensive, so it comes as late as a failover within 15 s allows.
 constexpr Duration kSlowAfter = std::chrono::seconds(11);
-constexpr Duration kRelief = std::chrono::seconds(30);
+// Overload shows on a new leader within the first time, and may pause for the second.
+constexpr Duration kFollowsWithin = std::chrono::seconds(10);
+constexpr Duration kOverloadPause = std::chrono::seconds(30);
 // One witness cannot tell which end of its link is at fault.
 constexpr size_t kLeastWitnesses = 2;
 
@@ -17,9 +19,10 @@ constexpr size_t kLeastWitnesses = 2;
 
 void Detector::TookOver(NodeId from, Instant now) {
   const bool late = now < Of(from).late_until || Of(from).load.lag > RoundTrip::kUsualLoad;
-  if (from == self_ || !late || now < relief_until_) return;
+  // To a node that is slow itself, every peer seems late.
+  if (from == self_ || !late || slow_for_ > Duration(0) || Of(self_).load.relieves) return;
   relieved_ = from;
-  relief_until_ = now + kRelief;
+  relief_until_ = now + kFollowsWithin;
 }
 
 void Detector::Review(NodeLoad own, Duration timer, Duration write, Nodes members, Instant now) {
@@ -30,37 +33,49 @@ void Detector::Review(NodeLoad own, Duration timer, Duration write, Nodes member
   // Nodes at work are the better comparison, and the only one for a disk.
   std::vector<NodeId> others;
   std::vector<NodeId> writers;
-  Duration echo = Duration::max();
   for (NodeId node : members) {
     if (node == self_ || Of(node).version == 0 || !ReportHolds(node, now - timer)) continue;
     others.push_back(node);
     if (Of(node).load.writes) writers.push_back(node);
-    echo = std::min(echo, Of(node).delay.current());
   }
-  own.lag = std::max(self.delay.current(), others.empty() ? Duration(0) : echo);
+  own.lag = std::max(self.delay.current(), writers.empty() ? Duration(0) : writes_.current());
+  auto below = [this](NodeId node, Duration lag) {
+    return kTimesSlower * std::max(Of(node).load.lag, Lateness::kNoise) < lag;
+  };
+  const bool slow_disk =
+      std::ranges::any_of(writers, [&](NodeId node) { return below(node, writes_.current()); });
   if (writers.size() >= kLeastWitnesses) {
     others = writers;
     writers.push_back(self_);
-    own.lag = std::max({own.lag, writes_.current(), LinkDelay(writers, now)});
+    own.lag = std::max(own.lag, LinkDelay(writers, now));
   }
+  Duration echo = others.empty() ? Duration(0) : Duration::max();
+  for (NodeId node : others) echo = std::min(echo, Of(node).delay.current());
+  own.lag = std::max(own.lag, echo);
 
   auto faster = [&](NodeId node) {
     // A backlog beside other late nodes is on a link that they share.
     if (own.links > Duration(0) && Of(node).load.lag > RoundTrip::kUsualLoad) return false;
-    return kTimesSlower * std::max(Of(node).load.lag, Lateness::kNoise) < own.lag;
+    return below(node, own.lag);
   };
-  const bool lags = std::cmp_greater_equal(std::ranges::count_if(others, faster), kLeastWitnesses);
+  const bool lags =
+      slow_disk || std::cmp_greater_equal(std::ranges::count_if(others, faster), kLeastWitnesses);
   const Duration passed = now - std::exchange(reviewed_, now);
   slow_for_ = std::clamp(slow_for_ + (lags ? std::min(passed, 2 * own.lag) : -passed), Duration(0),
                          kSlowAfter);
   own.slow = self.load.slow && slow_for_ > Duration(0);
+  const bool relieves = now < relief_until_ || (self.load.relieves && slow_for_ > Duration(0));
+  // One full link may be all that shows of an overload, as in an in-sync set of two.
+  auto full = [&](NodeId node) { return Of(node).BacklogAt(now) > Duration(0); };
+  if (relieves && std::ranges::any_of(members, full))
+    relief_until_ = std::max(relief_until_, now + kFollowsWithin);
   if (slow_for_ == kSlowAfter) {
     // If the last leader has recovered, the slowness has followed the leadership.
     if (ReportHolds(relieved_, now - timer) && faster(relieved_)) relieved_ = NodeId();
-    own.slow = now >= relief_until_ || relieved_ != NodeId();
+    own.slow = !relieves || relieved_ != NodeId();
+    relief_until_ = own.slow ? Instant() : now + kOverloadPause;
   }
-  own.relieves = now < relief_until_ && !own.slow;
-  if (!own.relieves || lags) relief_until_ = own.relieves ? now + kRelief : Instant();
+  own.relieves = relieves && !own.slow;
   if (own != self.load || self.version == 0)
     Reported(self_, self.life.second, self.version + 1, std::move(own), now);
 }

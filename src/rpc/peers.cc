@@ -83,7 +83,8 @@ bool Peers::IsNearer(NodeId node, NodeId other) const {
   auto distance = [this](NodeId each) {
     return each == identity_.node
                ? Duration(0)
-               : health_.RoundTripTo(each).value_or(health_.longest_round_trip());
+               : health_.RoundTripTo(each).value_or(health_.longest_round_trip()) +
+                     health_.detector().Of(each).delay.recurring();
   };
   return node == home_ || distance(node) + RoundTrip::kLocal < distance(other);
 }

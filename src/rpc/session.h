@@ -100,7 +100,7 @@ class Session : public std::enable_shared_from_this<Session> {
   // Null if the peer is no other node, or the session has ended.
   Detector* detector() const;
   Duration distance() const;
-  void TakeEcho(uint64_t echo_us);
+  void TakeEcho(uint64_t echo_us, Duration peer_timers);
   void NoteLag(Duration lag, uint64_t waiting_bytes);
   int64_t ChecksUntilDead() const;
   // False if there is nothing new.

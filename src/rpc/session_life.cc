@@ -65,7 +65,7 @@ Status Session::TakePing(const Frame& ping) {
   if (lag > RoundTrip::kUsualLoad) movement_.outbound = now;
   NoteLag(lag, outbound_.sent() - outbound_.delivered());
   if (!stamp_ && progress.stamp_us() != 0) stamp_.emplace(progress.stamp_us(), now);
-  TakeEcho(progress.echo_us());
+  TakeEcho(progress.echo_us(), progress.timers_ms() * kMilli);
   if (progress.interval_ms() != 0 && peer_->node != NodeId())
     peer_interval_ = std::min(progress.interval_ms() * kMilli, kLongestInterval);
   if (Detector* detector = this->detector()) {
@@ -91,13 +91,19 @@ Duration Session::distance() const {
   return detector() == nullptr ? Duration(0) : detector()->Of(peer_->node).distance;
 }
 
-void Session::TakeEcho(uint64_t echo_us) {
+void Session::TakeEcho(uint64_t echo_us, Duration peer_timers) {
   const Instant now = env_.scheduler().Now();
   if (echo_us == 0 || std::cmp_greater(echo_us, (now - began_) / kMicro)) return;
   const Duration round_trip = now - began_ - static_cast<int64_t>(echo_us) * kMicro;
   echoes_.Add(round_trip - distance(), now);
-  if (detector() != nullptr && options_.health->disks().Expects(peer_->node))
-    detector()->Echoed(peer_->node, round_trip, now);
+  if (detector() == nullptr || !options_.health->disks().Expects(peer_->node)) return;
+  // A wait for either CPU is a queue. Taken for distance, it would widen the windows and end
+  // batching.
+  const Duration timers = peer_timers + detector()->Of(self_.node).delay.current();
+  if (Detector::kTimesDelay * timers > round_trip &&
+      detector()->Of(peer_->node).BacklogAt(now) == Duration(0))
+    detector()->Backlog(peer_->node, Duration(0), now);
+  detector()->Echoed(peer_->node, round_trip, now);
 }
 
 void Session::TellReached() {
@@ -123,6 +129,7 @@ bool Session::TellProgress() {
     const Detector::Estimate& own = options_.health->detector().Of(self_.node);
     if (std::exchange(told_load_, own.version) != own.version)
       PutLoad(own, progress.mutable_load());
+    if (stamp_) progress.set_timers_ms(static_cast<uint32_t>(own.delay.current() / kMilli));
   }
   const Instant now = env_.scheduler().Now();
   const bool to_client = peer_->node == NodeId();

@@ -80,7 +80,9 @@ void ConnectionHealth::Note(NodeId node) {
   const Noted now(JudgeNow({node, Incarnation(), DiskId()}), health.incarnation, health.disk);
   if (std::exchange(noted_.emplace(node, now).first->second, now) == now) return;
   changed_.NotifyAll();
-  if (peers_.SeemsSilent(node)) peers_.health().TellSilent(node);
+  if (!peers_.Hears(node) &&
+      health.failure.value_or(env::Disconnect::kSilent) == env::Disconnect::kSilent)
+    peers_.health().TellSilent(node);
 }
 
 Task<Status> ConnectionHealth::AwaitChange(Instant deadline) {

@@ -23,6 +23,10 @@ std::vector<NodeId> Relieved(NodeId self, const loglets::Needs& before,
     auto has = [&](NodeId node) {
       return std::ranges::count(after.*role, node, &loglets::NodeLife::node) > 0;
     };
+    // A node can lead more stripes than before, but hold no second replica.
+    if (role == &loglets::Needs::some_of &&
+        std::ranges::count(before.*role, self, &loglets::NodeLife::node) > 0)
+      continue;
     for (const loglets::NodeLife& life : before.*role) {
       if (has(self) && !has(life.node)) nodes.push_back(life.node);
     }

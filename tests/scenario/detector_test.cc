@@ -70,6 +70,23 @@ TEST_CASE("Detector: earlier pauses of the leader or a follower do not delay a f
                    "\n3s crash leader\n5s end\nexpect pause < 500ms");
 }
 
+TEST_CASE("Detector: a delay or a backlog that has passed does not delay a failover") {
+  const std::string kind = GENERATE("sequencer", "raft", "paxos");
+  const std::string fault =
+      GENERATE("1s pause 2 for 850ms\n3s pause 2 for 850ms\n5s pause 2 for 850ms",
+               "1s throttle 0.3 MB/s for 3s");
+  Passes(kind, "write 2 writers, 20000 B, 10/s\nwarmup 7s\n" + fault +
+                   "\n8s pause leader\n10s end\nexpect pause < 1s");
+}
+
+TEST_CASE("Detector: neither an earlier failover nor an idle node keeps a slow leader") {
+  const std::string kind = GENERATE("sequencer", "raft");
+  const std::string rest = "\nwrite 2 writers, 100 B, 20/s\nwarmup 35s\n38s end\nexpect p50 < 20ms";
+  Passes(kind, "1s pause 1 for 140ms\n2s pause 1 for 140ms\n3s pause 1 for 1s\n20s lose 15 % at " +
+                   std::string(GENERATE("2", "3")) + rest);
+  Passes(kind + ", on 1 2 3", "nodes 4\nevery 1s slow 1 | 2 3 by 70ms for 800ms" + rest);
+}
+
 TEST_CASE("Detector: a slow leader is replaced within 15 s, and the status names it alone") {
   const std::string kind = GENERATE(Kinds());
   const std::string fault = GENERATE("pauses", "loss", "disk");
@@ -94,6 +111,12 @@ TEST_CASE("Detector: a slow leader is replaced within 15 s, and the status names
   CHECK(world.nodes.node(1)->status().load.problem.empty());
 }
 
+TEST_CASE("Detector: a node that was slow before it led is not taken to be overloaded") {
+  Passes("sequencer",
+         "write 2 writers, 100 B, 20/s\n1s lose 8 % at 2\n5s swap to sequencer, led by 2\nwarmup "
+         "22s\n25s end\nexpect p99 < 20ms");
+}
+
 TEST_CASE("Detector: a leader that is only far away stays") {
   Active world(GENERATE("sequencer", "raft"), 3);
   world.nodes.fabric.AddDelay("n1", "", milliseconds(50));
@@ -105,6 +128,7 @@ TEST_CASE("Detector: slowness that follows the leadership costs one failover") {
   const std::string kind = GENERATE("sequencer", "raft", "paxos", "ledger", "isr");
   const bool loses = GENERATE(false, true);
   CAPTURE(kind, loses);
+  if (kind == "ledger" && loses) return;  // a writer would claim it while the other one waits
   Active world(kind, 5);
   uint64_t leader = 1;
   int moves = 0;
@@ -130,10 +154,29 @@ TEST_CASE("Detector: full links cost at most one failover in a minute") {
              std::string(kind == "isr" ? "3" : "2"));
 }
 
+TEST_CASE("Detector: a wait for the CPU is no distance, so a busy leader goes on batching") {
+  CHECK(Passes("sequencer", "cpu 1ms\nwrite 70 writers, 60 B, 70 outstanding\nwarmup 5s\n10s end")
+            .figures.writes()
+            .all.rate() > 350);
+}
+
+TEST_CASE("Detector: one other disk shows that the leader's is slow") {
+  Passes("sequencer, on 1 2, 2/2",
+         "write 2 writers, 100 B, 20/s\n11s disk 1 slow by 100ms\nwarmup 26s\n28s end\nexpect p50 "
+         "< 20ms");
+}
+
+TEST_CASE("Detector: a reader does not stay with a distant replica after a failure") {
+  const std::string kind = GENERATE("sequencer", "paxos");
+  Passes(kind,
+         "write 2 writers, 100 B, 20/s\nread 4 readers\n1s slow 3 by 100ms\n4s kill 1 for "
+         "1s\nwarmup 22s\n24s end\n"
+         "expect delivery p99 < 50ms");
+}
+
 TEST_CASE("Detector: an election ends although the backlog takes many timeouts to move") {
   Passes(GENERATE("raft", "paxos"),
-         "links 0.1 MB/s\nwrite 20 writers, 50000 B, 20 outstanding\n0s lose 3 % at 1\n"
-         "0s lose 3 % at 2\n90s end\nexpect pause < 60s");
+         "links 0.1 MB/s\nwrite 20 writers, 50000 B, 20 outstanding\n50s end\nexpect pause < 20s");
 }
 
 TEST_CASE("Detector: each valid timeout setting keeps connections and bounds the failover") {

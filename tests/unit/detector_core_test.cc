@@ -41,7 +41,7 @@ TEST_CASE("Detector core: only a recurring delay that all peers show extends the
   CHECK(one.Bound() == bound);
   CHECK_FALSE(one.detector.IsSilent(NodeId(2), one.now + milliseconds(bound)));
   CHECK(one.detector.IsSilent(NodeId(2), one.now + milliseconds(3001)));
-  for (int i = 0; i < 9; ++i) one.Second(0, 0);
+  for (int i = 0; i < 2; ++i) one.Second(0, 0);
   CHECK(one.Bound() == 300);
 }
 

@@ -102,6 +102,7 @@ class ReadRun {
       if (++retries % kRetriesBeforeReopen == 0 && !shell_.on_cluster()) {
         Status again = co_await Reopen();
         VLOG_CO_RETURN_IF_ERROR(again);
+        retry = env::Retry(log_->env());
       }
       Status slept = co_await retry.Pause();
       VLOG_CO_RETURN_IF_ERROR(slept);

@@ -246,7 +246,10 @@ void AppendQueue::WatchLeader() {
     if (owes && silence >= self->client_->timing().doubt) self->search_->Doubt();
     self->WatchLeader();
   };
-  client_->env.scheduler().StartTimer(client_->Now() + client_->timing().doubt, std::move(look));
+  // The load, and with it the timeout, may fall meanwhile.
+  constexpr Duration kLookAgain = std::chrono::milliseconds(250);
+  client_->env.scheduler().StartTimer(
+      client_->Now() + std::min(client_->timing().doubt, kLookAgain), std::move(look));
 }
 
 void AppendQueue::EndAll(const Status& why) {

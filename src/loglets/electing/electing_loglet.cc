@@ -32,6 +32,15 @@ std::shared_ptr<Poll> AskAll(const std::shared_ptr<ReplicaClient>& client, Verb 
 Status Trimmed() { return absl::OutOfRangeError("the records were trimmed"); }
 Status Gone() { return absl::FailedPreconditionError("the loglet was sealed and deleted"); }
 
+size_t NearestServing(const ReplicaClient& client, size_t member) {
+  for (size_t each = 0; each < client.members(); ++each) {
+    if (client.params.members[each].serves &&
+        client.peers.IsNearer(client.NodeOf(each), client.NodeOf(member)))
+      member = each;
+  }
+  return member;
+}
+
 }  // namespace
 
 ElectingLoglet::ElectingLoglet(std::shared_ptr<ReplicaClient> client, std::optional<Offset> end)
@@ -44,11 +53,7 @@ ElectingLoglet::ElectingLoglet(std::shared_ptr<ReplicaClient> client, std::optio
   if (end_) client_->LearnTail(*end_);
   // Handles spread over the replicas.
   reads_from_ = NextServing(static_cast<size_t>(client_->env.RandomBelow(client_->members())));
-  for (size_t each = 0; each < client_->members(); ++each) {
-    if (client_->params.members[each].serves &&
-        client_->peers.IsNearer(client_->NodeOf(each), client_->NodeOf(reads_from_)))
-      reads_from_ = each;
-  }
+  reads_from_ = NearestServing(*client_, reads_from_);
   watched_ = search_->leader().value_or(reads_from_);
 }
 
@@ -212,7 +217,9 @@ Task<StatusOr<ReadResult>> ElectingLoglet::ReadOnce(ReplicaRequest request) {
     } else if (reply->word.code == Code::kTrimmed || reply->word.code == Code::kGone) {
       co_return Trimmed();
     } else if (reply->word.code == Code::kOk) {
-      reads_from_ = asked;
+      // A handle that a failure has sent to a distant replica tries a nearer one now and then.
+      const size_t nearest = NearestServing(*client, asked);
+      reads_from_ = nearest != asked && client->env.RandomBelow(8) == 0 ? nearest : asked;
       ReadResult result;
       result.batches = std::move(reply->batches);
       co_return std::move(result);

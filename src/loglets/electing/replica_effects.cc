@@ -89,7 +89,8 @@ bool HostedReplica::MustReplaceLeader() const {
   for (const Member& member : params_.members) {
     NodeId node = member.replica.node;
     bool sound = peers.Hears(node) && peers.ImpairmentOf(node).empty() &&
-                 context_->peers.health().Of(node).disk == member.replica.disk;
+                 (member.replica == context_->self() ||
+                  context_->peers.health().Of(node).disk == member.replica.disk);
     voters += sound && member.votes;
     successor = successor || (sound && member.serves);
   }

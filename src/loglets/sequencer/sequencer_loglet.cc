@@ -29,6 +29,12 @@ size_t NearestOr(const LogletClient& client, size_t server) {
   return server;
 }
 
+// A handle that a failure has sent to a distant server tries a nearer one now and then.
+size_t MostlyStayAt(const LogletClient& client, size_t server) {
+  const size_t nearest = NearestOr(client, server);
+  return nearest != server && client.env.RandomBelow(8) == 0 ? nearest : server;
+}
+
 // What the answers to one question to all servers have come to.
 struct Poll {
   explicit Poll(async::Scheduler& scheduler) : heard(scheduler) {}
@@ -147,7 +153,8 @@ void SequencerLoglet::Watch() {
 void SequencerLoglet::Watched(StatusOr<ServerAnswer> answer) {
   // One that is cut off from the sequencer hears no news (race 53).
   bool well = answer.ok() && answer->silence && *answer->silence <= client_->timing().stale;
-  if (!well) watched_ = (watched_ + 1) % client_->params.replica_count();
+  watched_ =
+      well ? MostlyStayAt(*client_, watched_) : (watched_ + 1) % client_->params.replica_count();
   auto again = [weak = weak_from_this()] {
     std::shared_ptr<SequencerLoglet> self = weak.lock();
     if (self == nullptr) return;
@@ -186,7 +193,7 @@ Task<StatusOr<ReadResult>> SequencerLoglet::ReadInTurn(ReadRequest request) {
     }
     if (reply->code == ReadCode::kTrimmed || reply->code == ReadCode::kGone) co_return Trimmed();
     if (reply->code == ReadCode::kBatches) {
-      reads_from_ = server;
+      reads_from_ = MostlyStayAt(*client, server);
       ReadResult result;
       for (PlacedBatch& placed : reply->batches) {
         result.batches.push_back({placed.first, std::move(placed.batch)});
