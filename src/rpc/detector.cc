@@ -1,6 +1,7 @@
 #include "rpc/detector.h"
 
 #include <algorithm>
+#include <optional>
 
 #include "absl/container/inlined_vector.h"
 
@@ -47,7 +48,7 @@ void Detector::Echoed(NodeId node, Duration round_trip, Instant now) {
   if (round_trip < peer.distance) Summarize();
   peer.delay.Add(round_trip - 2 * peer.distance, now);
   if (peer.delay.peak() > Duration(0))
-    delays_until_ = std::max(delays_until_, now + bounds_.longest);
+    delays_until_ = std::max(delays_until_, now + Lateness::kMemory);
   if (peer.delay.current() > RoundTrip::kUsualLoad) peer.late_until = now + Lateness::kMemory;
 }
 
@@ -177,7 +178,13 @@ RoundTrip Detector::Among(Nodes nodes, size_t quorum, NodeId leader, Instant now
   Duration links(0);
   Duration stall(0);
   Duration least = Duration::max();
+  // A delay that all peers show is a queue, which every call has to pass.
+  std::optional<std::pair<Duration, Duration>> queue;  // at present, and of late
   for (NodeId node : nodes) {
+    if (const Estimate& peer = Of(node); node != self_ && !peer.failed && ReportHolds(node, now)) {
+      const std::pair late(peer.delay.current(), peer.delay.recurring());
+      queue = std::min(queue.value_or(late), late);
+    }
     if (!Hears(node, now)) continue;
     links = std::max({links, Of(node).BacklogAt(now), Of(node).load.links});
     if (node == self_) continue;
@@ -186,7 +193,9 @@ RoundTrip Detector::Among(Nodes nodes, size_t quorum, NodeId leader, Instant now
     least = std::min(least, allowance);
   }
   const Duration disk = OfQuorum(Part::kDisk, nodes, quorum, now);
-  const Duration backlog = OfQuorum(Part::kBacklog, nodes, quorum, now);
+  const Duration backlog =
+      std::max(OfQuorum(Part::kBacklog, nodes, quorum, now), queue ? queue->first : Duration(0));
+  if (queue) links = std::max(links, queue->second);
   needed = needed
                .WithLoad(disk + std::max(backlog,
                                          Hears(leader, now) ? Of(leader).load.links : Duration(0)))

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <map>
 
+#include "base/backoff.h"
 #include "base/rare.h"
 
 namespace vlog::loglets::sequencer {
