@@ -22,6 +22,7 @@ struct Losses {
   uint32_t copies = 0;         // of what a seal saved, if there are too few
   bool trims = true;           // enough copies answer to trim
   std::vector<Offset> reads;   // where each read began
+  bool cut_off = false;        // a loglet with records is sealed, and the next sealer finds none
 };
 
 // A loglet whose tail hint is only as new as its last refresh, as a client's on another node is.
@@ -47,7 +48,9 @@ class LossyLoglet final : public Loglet {
     co_return;
   }
   Task<StatusOr<loglets::Tail>> AwaitTail(Offset beyond, Instant deadline) override {
-    return inner_->AwaitTail(beyond, deadline);
+    StatusOr<loglets::Tail> tail = co_await inner_->AwaitTail(beyond, deadline);
+    if (tail.ok() && losses_.cut_off) tail->sealed = true;
+    co_return tail;
   }
   Task<StatusOr<ReadResult>> Read(Offset from, Offset to, size_t max_bytes) override {
     losses_.reads.push_back(from);
@@ -62,6 +65,7 @@ class LossyLoglet final : public Loglet {
   Task<StatusOr<loglets::Sealed>> Seal(std::string proposal) override {
     StatusOr<loglets::Sealed> sealed = co_await inner_->Seal(std::move(proposal));
     if (sealed.ok()) sealed->least_copies = losses_.copies;
+    if (sealed.ok() && losses_.cut_off) sealed->tail = Offset();
     co_return sealed;
   }
 
@@ -138,6 +142,16 @@ struct LossyLog {
   std::unique_ptr<virtuallog::Appender> busy;
   std::unique_ptr<virtuallog::Appender> lossy;
 };
+
+TEST_CASE("Reader: it is clamped to the segment's end, whatever the sealed loglet holds") {
+  LossyLog f(1);
+  REQUIRE(f.Append(*f.busy).ok());  // stands for a record that a losing sealer has repaired
+  f.losses.cut_off = true;
+  const std::unique_ptr<virtuallog::Reader> reader = f.log->NewReader(Lsn());
+  const auto read = RunTask(f.world, f.env, reader->Next(f.world.now() + seconds(1)));
+  CHECK(absl::IsDeadlineExceeded(read->status()));
+  CHECK(f.log->known_chain()->last().index == SegmentIndex(1));
+}
 
 TEST_CASE("Appender: one that was idle looks for its batch only in what came since it sent it") {
   for (bool stored : {true, false}) {

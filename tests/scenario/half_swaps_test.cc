@@ -225,8 +225,7 @@ TEST_CASE("Half swaps: early appends are stored once and in order, whatever beco
           "[reaches early-dropped]"
           "[reaches early-rival]"
           "[reaches early-empty]"
-          "[reaches resolve-trimmed]"
-          "[reaches seal-meets-intent]") {
+          "[reaches resolve-trimmed]") {
   std::map<std::string, int> outcomes;
   for (uint64_t seed = 1; seed <= 60; ++seed) {
     CAPTURE(seed);

@@ -35,6 +35,28 @@ TEST_CASE("Race 2: whoever swaps may die at any step and somebody else finishes"
   }
 }
 
+TEST_CASE("Race 2: a helper never ignores an intent that arrives while it works",
+          "[reaches seal-meets-intent]") {
+  for (int micros = 0; micros < 50'000; micros += 500) {
+    CAPTURE(micros);
+    RaceWorld race(2);
+    race.Append("helper", "one");
+    race.Log("planner");
+    race.SealOnly("sealer");
+    AppendOutcome append = race.StartAppend("helper", "two");
+    race.Pass(std::chrono::microseconds(micros + 1));
+    if (race.chain()->segments().size() > 1) break;
+    race.world.Pause(race.Life("helper"), race.world.now() + seconds(10));
+    race.StartSwap("planner", "planned");
+    REQUIRE(race.Until([&] { return race.chain()->intent().has_value(); }));
+    const bool first = race.chain()->segments().size() == 1;
+    race.Crash("planner");
+    race.world.Resume(race.Life("helper"));
+    REQUIRE(race.Until([&] { return append->has_value(); }));
+    if (first) CHECK(race.chain()->last().made.reason == "planned");
+  }
+}
+
 TEST_CASE("Race 3: an append is acknowledged just while the seal reaches its quorum") {
   for (uint64_t seed = 1; seed <= 100; ++seed) {
     CAPTURE(seed);
