@@ -1,0 +1,4 @@
+void Seal() {
+  RareBranch("tested");
+  RareBranch("untested");  // BAD
+}

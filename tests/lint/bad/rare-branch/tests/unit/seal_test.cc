@@ -1,0 +1,1 @@
+TEST_CASE("Seal: it ends", "[reaches tested]") {}
