@@ -156,7 +156,8 @@ void Session::NoteLag(Duration lag, uint64_t waiting_bytes) {
 }
 
 Duration Session::grace() const {
-  Duration delay = echoes_.recurring();
+  // If the node answers promptly on another connection, this one is broken and not late.
+  Duration delay = (detector() != nullptr ? detector()->Of(peer_->node).delay : echoes_).current();
   if (options_.health != nullptr && ended_.ok())
     delay = std::max(delay, options_.health->detector().Of(self_.node).load.lag);
   if (detector() != nullptr) delay = std::max(delay, detector()->Of(peer_->node).load.lag);
