@@ -14,6 +14,52 @@ size_t Count(const std::vector<std::string>& texts, const std::string& text) {
   return static_cast<size_t>(std::count(texts.begin(), texts.end(), text));
 }
 
+// Node 1 reaches no write quorum, so it cannot lead the successor.
+Outcome<Status> SwapToSecond(RaceWorld& race, const std::string& client, std::string reason) {
+  virtuallog::ReconfigureRequest request;
+  request.reason = std::move(reason);
+  request.placement.sequencer = NodeId(2);
+  return StartTask(race.Env(client), race.Log(client).Reconfigure(std::move(request)));
+}
+
+// The batch "x" lies on node 1 alone, and nobody has acknowledged it.
+AppendOutcome LeaveOnOneStore(RaceWorld& race, const std::string& client) {
+  race.fabric.Cut("n1", "n2");
+  race.fabric.Cut("n1", "n3");
+  AppendOutcome append = race.StartAppend(client, "x");
+  race.Pass(milliseconds(30));
+  CHECK_FALSE(append->has_value());
+  return append;
+}
+
+TEST_CASE("Race 1: two sealers learn different tails and the chain picks one") {
+  int with = 0;
+  int without = 0;
+  for (uint64_t seed = 1; seed <= 60; ++seed) {
+    CAPTURE(seed);
+    RaceWorld race(seed);
+    race.Append("writer", "before");
+    race.Log("a");
+    race.Log("b");
+    AppendOutcome x = LeaveOnOneStore(race, "writer");
+    race.fabric.Cut(race.HostOf("a"), "n3");  // sees "x" on node 1
+    race.fabric.Cut(race.HostOf("b"), "n1");  // does not
+    auto one = SwapToSecond(race, "a", "by a");
+    auto two = SwapToSecond(race, "b", "by b");
+    REQUIRE(race.Until([&] { return one->has_value() && two->has_value(); }));
+    auto chain = race.ReadChain("a");
+    Lsn end = *chain->EndOf(SegmentIndex(0));
+    CHECK((end == Lsn(1) || end == Lsn(2)));
+    ++(end == Lsn(2) ? with : without);
+    REQUIRE(race.Until([&] { return x->has_value(); }));
+    REQUIRE((*x)->ok());
+    CHECK(Count(race.ReadAll("b"), "x") == 1);
+    CHECK(race.Judge().empty());
+  }
+  CHECK(with > 5);
+  CHECK(without > 5);
+}
+
 TEST_CASE("Race 2: whoever swaps may die at any step and somebody else finishes") {
   for (uint64_t steps = 0; steps < 160; ++steps) {
     CAPTURE(steps);
@@ -209,6 +255,37 @@ TEST_CASE("Race 42: the range that would resolve an append was trimmed") {
   CHECK(((*x)->ok() || absl::IsUnknown((*x)->status())));
   CHECK(Count(race.ReadAll("swapper"), "x") <= 1);
   CHECK(race.Judge().empty());
+}
+
+TEST_CASE("Race 43: the raised tail of a sealed and repaired server is no proof") {
+  int told_of_first = 0;
+  for (uint64_t seed = 1; seed <= 40; ++seed) {
+    CAPTURE(seed);
+    RaceWorld race(seed);
+    race.Append("writer", "a");
+    race.Log("loser");
+    race.Log("winner");
+    race.Log("looker");
+    AppendOutcome x = LeaveOnOneStore(race, "writer");
+    // The loser repairs "x" to a sealed server; the winner publishes the shorter end.
+    race.fabric.Refuse(race.HostOf("loser"), "n3");
+    race.fabric.Refuse(race.HostOf("winner"), "n1");
+    auto lost = SwapToSecond(race, "loser", "longer");
+    auto won = SwapToSecond(race, "winner", "shorter");
+    // Of a later segment it may tell of "x" before the writer has heard.
+    Lsn seen_of_first;
+    while (!lost->has_value() || !won->has_value()) {
+      Lsn seen = race.Tail("looker");
+      bool of_first = race.Log("looker").known_chain()->last().index == SegmentIndex(0);
+      if (of_first) seen_of_first = std::max(seen_of_first, seen);
+      told_of_first += of_first ? 1 : 0;
+      race.Pass(std::chrono::microseconds(100));
+    }
+    Lsn end = *race.ReadChain("looker")->EndOf(SegmentIndex(0));
+    CHECK(seen_of_first <= end);
+    CHECK(race.Judge().empty());
+  }
+  CHECK(told_of_first > 10);
 }
 
 TEST_CASE("Race 48: sixty-four helpers at once leave one successor") {
