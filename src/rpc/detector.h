@@ -111,6 +111,8 @@ class Detector {
   // Completes and adopts this node's report. It is called many times a second, with the lateness
   // of that timer and the age of the unfinished write.
   void Review(NodeLoad own, Duration timer, Duration write, Nodes members, Instant now);
+  // A recent write of this node was much slower than those of a node at work.
+  bool doubts_disk() const { return doubts_disk_; }
   // This node has taken that one's place in a log.
   void TookOver(NodeId from, Instant now);
 
@@ -134,6 +136,7 @@ class Detector {
   Instant delays_until_;  // afterwards no estimate has a delay or a backlog
 
   Lateness writes_;
+  bool doubts_disk_ = false;
   Instant reviewed_;
   Duration slow_for_{0};  // rises while this node is much slower than others, and falls otherwise
   NodeId relieved_;       // whose place it took; 0 once the slowness is known to have followed

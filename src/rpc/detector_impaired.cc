@@ -44,6 +44,8 @@ void Detector::Review(NodeLoad own, Duration timer, Duration write, Nodes member
   };
   const bool slow_disk =
       std::ranges::any_of(writers, [&](NodeId node) { return below(node, writes_.current()); });
+  doubts_disk_ =
+      std::ranges::any_of(writers, [&](NodeId node) { return below(node, 2 * writes_.peak()); });
   if (writers.size() >= kLeastWitnesses) {
     others = writers;
     writers.push_back(self_);

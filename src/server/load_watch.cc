@@ -48,7 +48,11 @@ void LoadWatch::Look(Duration late) {
     Examine(node, suspect);
     if (Now() < suspect.unusable_until) own.unusable.push_back(node);
   }
-  own.writes = stalled > Duration(0) || write_rate_ > 0 || journal_.stats().bytes > measured_bytes_;
+  const bool idle = std::exchange(entries_, journal_.stats().entries) == journal_.stats().entries;
+  if (!idle) writes_until_ = Now() + kMeasureWritesOver;
+  own.writes = Now() < writes_until_ + stalled;
+  // A slow disk may lose all its work, and would then seem healthy.
+  if (idle && detector.doubts_disk()) journal_.Probe();
   PaceCatchUp(own.links > Duration(0) ||
               (own.disk > Duration(0) && journal_.QueuedBytes() > kCongestedBytes));
   detector.Review(std::move(own), late, stalled, members, Now());

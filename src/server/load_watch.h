@@ -19,7 +19,7 @@ namespace vlog::server {
 // Thread rule: the Env's executor. Env, journal and peers outlive it.
 class LoadWatch {
  public:
-  LoadWatch(env::Env& env, const storage::Journal& journal, rpc::Peers& peers, Logger log)
+  LoadWatch(env::Env& env, storage::Journal& journal, rpc::Peers& peers, Logger log)
       : env_(env), journal_(journal), peers_(peers), log_(std::move(log)) {}
 
   // Called many times a second, by a timer that is so late.
@@ -49,7 +49,7 @@ class LoadWatch {
   Instant Now() const { return env_.scheduler().Now(); }
 
   env::Env& env_;
-  const storage::Journal& journal_;
+  storage::Journal& journal_;
   rpc::Peers& peers_;
   Logger log_;
   std::map<NodeId, Suspect> suspects_;
@@ -57,6 +57,8 @@ class LoadWatch {
   Instant measured_at_;
   uint64_t measured_bytes_ = 0;  // that the journal had written by then
   uint64_t write_rate_ = 0;
+  uint64_t entries_ = 0;  // that the journal had written at the last look
+  Instant writes_until_;
   Instant log_at_;
   bool logged_ = false;
 };

@@ -119,6 +119,10 @@ class Journal {
   bool backlogged() const {
     return queued_bytes_ + 2 * sizeof(Pending) * queue_.size() > options_.backlog_bytes;
   }
+  // Writes a mark soon, so that load() also measures an idle disk.
+  void Probe() {
+    if (marked_dirty_ && !std::exchange(mark_due_, true)) work_.NotifyAll();
+  }
   const WriteLoad& load() const { return load_; }
   size_t segment_count() const { return contents_.segments.size(); }
 

@@ -204,16 +204,15 @@ Task<void> Monitor::WakeLogs() {
 Task<void> Monitor::TellChain(Watched* watched) {
   SharedLog* log = watched->log.get();
   Status changed;
+  loglets::Needs before;  // of the last segment that a node has led
   while (!absl::IsCancelled(changed)) {
     if (options_.kept && log->known_chain()->keeping() != nullptr) options_.kept(log->name());
-    const Proposal before = log->known_chain()->last().made;
-    changed = co_await log->AwaitChainChange(log->chain_version(), Instant::Max());
-    const StatusOr<loglets::LogletKind*> kind = factory_.Find(before.kind);
-    const StatusOr<loglets::Needs> after = NeedsOf(*log->known_chain());
-    if (kind.ok() && after.ok()) {
-      for (NodeId node : Relieved(options_.self, (*kind)->NeedsOf(before.params), *after))
-        health_.TookOver(node);
+    if (StatusOr<loglets::Needs> now = NeedsOf(*log->known_chain());
+        now.ok() && now->owner.empty()) {
+      for (NodeId node : Relieved(options_.self, before, *now)) health_.TookOver(node);
+      before = *std::move(now);
     }
+    changed = co_await log->AwaitChainChange(log->chain_version(), Instant::Max());
     watched->news->Tell();
   }
 }

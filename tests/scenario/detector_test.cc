@@ -99,9 +99,7 @@ TEST_CASE("Detector: a slow leader is replaced within 15 s, and the status names
   world.Write(seconds(14), [&] {
     if (fault == "pauses") Freeze(world, 1, milliseconds(80));
   });
-  // An in-sync set drops a slow disk at once, and an idle disk shows no delay.
-  if (kind != "isr" || fault != "disk")
-    CHECK_THAT(world.nodes.node(1)->status().load.problem, Catch::Contains("much slower"));
+  CHECK_THAT(world.nodes.node(1)->status().load.problem, Catch::Contains("much slower"));
   for (uint64_t node : {2, 3}) CHECK(world.nodes.node(node)->status().load.problem.empty());
   CHECK_FALSE(Leaders(world).contains(NodeId(1)));
 
@@ -128,7 +126,6 @@ TEST_CASE("Detector: slowness that follows the leadership costs one failover") {
   const std::string kind = GENERATE("sequencer", "raft", "paxos", "ledger", "isr");
   const bool loses = GENERATE(false, true);
   CAPTURE(kind, loses);
-  if (kind == "ledger" && loses) return;  // a writer would claim it while the other one waits
   Active world(kind, 5);
   uint64_t leader = 1;
   int moves = 0;
