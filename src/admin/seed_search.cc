@@ -4,13 +4,13 @@
 #include <utility>
 
 #include "async/event.h"
+#include "env/retry.h"
 
 namespace vlog::server {
 namespace {
 
 // A seed that has not answered in so long is joined by the next one.
 constexpr Duration kNextSeedAfter = std::chrono::milliseconds(250);
-constexpr int kMostSeedRounds = 4;
 
 // What the seeds that were asked have said. The calls do not keep it alive.
 struct Search {
@@ -73,7 +73,7 @@ void AskSeed(env::Env& env, const rpc::Identity& self, const env::Address& seed,
 
 Task<StatusOr<SeedAnswer>> AskSeeds(env::Env& env, rpc::Identity self,
                                     std::vector<env::Address> seeds, Instant deadline) {
-  for (int round = 0;; round = std::min(round + 1, kMostSeedRounds)) {
+  for (env::Retry retry(env);;) {
     auto search = std::make_shared<Search>(env.scheduler());
     for (const env::Address& seed : seeds) {
       AskSeed(env, self, seed, deadline, search);
@@ -87,7 +87,7 @@ Task<StatusOr<SeedAnswer>> AskSeeds(env::Env& env, rpc::Identity self,
       if (search->found) co_return *std::move(search->found);
     }
     if (search->refused) co_return absl::PermissionDeniedError(search->reasons);
-    Instant again = env.scheduler().Now() + kNextSeedAfter * (round + 1);
+    Instant again = retry.NextAttempt();
     if (!search->busy || again >= deadline) {
       co_return absl::UnavailableError("no node answers: " + search->reasons);
     }

@@ -7,7 +7,6 @@
 namespace vlog::client {
 
 // Between looks at the root while the engine or the nodes do not answer, or a detach goes on.
-constexpr Duration kFollowPause = std::chrono::milliseconds(500);
 
 Task<Status> Cluster::FindEngine() {
   StatusOr<std::shared_ptr<engine::Engine>> opened =
@@ -86,6 +85,7 @@ Task<void> Cluster::FollowEngine() {
   async::Scheduler& scheduler = env_->scheduler();
   std::vector<std::string> keys(1, engine::kRootKey);
   engine::KeyWatch watch(*engine_, scheduler, keys);
+  env::Retry retry(*env_);
   for (Status waited; !absl::IsCancelled(waited) && !scheduler.stopping();) {
     uint64_t hints = watch.hints();
     Status read = co_await on_engine_->RefreshRoot();
@@ -102,7 +102,7 @@ Task<void> Cluster::FollowEngine() {
         co_return;
       }
     }
-    Instant next = calm && found.ok() ? Instant::Max() : scheduler.Now() + kFollowPause;
+    Instant next = calm && found.ok() ? Instant::Max() : retry.NextAttempt();
     waited = co_await watch.Wait(hints, next);
   }
 }

@@ -10,7 +10,6 @@ namespace {
 // Each round does all that a look at the cluster shows; more than a few are needed only while
 // others change it as well.
 constexpr int kMostRounds = 10;
-constexpr Duration kBetweenRounds = std::chrono::milliseconds(100);
 // A node that has just come back is not reached by everybody at once.
 constexpr Duration kMovePatience = std::chrono::seconds(3);
 
@@ -81,7 +80,7 @@ std::string Text(const metastore::MemberChange& change) {
   return parts.empty() ? "the member list is updated" : absl::StrJoin(parts, "; ");
 }
 
-Task<Status> CarryOut(Cluster& cluster, MembershipPlan plan, Progress tell) {
+Task<Status> CarryOut(Cluster& cluster, MembershipPlan plan, Progress tell, env::Retry* retry) {
   if (plan.changes_members) {
     std::string text = Text(plan.members);
     Status changed = co_await cluster.metastore().ChangeMembers(std::move(plan.members));
@@ -94,13 +93,13 @@ Task<Status> CarryOut(Cluster& cluster, MembershipPlan plan, Progress tell) {
     stale = stale || absl::IsAborted(moved);
     if (!moved.ok() && !absl::IsAborted(moved)) co_return moved;
   }
-  if (stale) co_return co_await cluster.env().scheduler().Sleep(kBetweenRounds);
+  if (stale) co_return co_await retry->Pause();
   for (LogMove& move : plan.logs) {
     Status moved = co_await MoveLog(cluster, std::move(move), tell);
     stale = stale || absl::IsAborted(moved);
     if (!moved.ok() && !absl::IsAborted(moved)) co_return moved;
   }
-  if (stale) co_return co_await cluster.env().scheduler().Sleep(kBetweenRounds);
+  if (stale) co_return co_await retry->Pause();
   co_return absl::OkStatus();
 }
 
@@ -130,6 +129,7 @@ Task<Status> VerifyLastVoters(Cluster& cluster, NodeId going, MakePlan make, Pro
 // The view in which nothing is left to do.
 Task<StatusOr<ClusterView>> Run(Cluster& cluster, NodeId node, MakePlan make, Progress tell,
                                 OperationResult* result) {
+  env::Retry retry(cluster.env());
   for (int round = 0; round < kMostRounds; ++round) {
     LookOptions options;
     ClusterView view = co_await Look(cluster, options);
@@ -144,7 +144,7 @@ Task<StatusOr<ClusterView>> Run(Cluster& cluster, NodeId node, MakePlan make, Pr
     result->notes = plan.notes;
     if (plan.nothing_to_do()) co_return std::move(view);
     result->changed = true;
-    Status done = co_await CarryOut(cluster, std::move(plan), tell);
+    Status done = co_await CarryOut(cluster, std::move(plan), tell, &retry);
     VLOG_CO_RETURN_IF_ERROR(done);
   }
   co_return absl::UnavailableError(
@@ -161,12 +161,13 @@ Task<StatusOr<OperationResult>> Drain(Cluster& cluster, NodeId node, Progress te
   LookOptions options;
   options.survey = true;
   // Followers learn of a seal a moment after their leader.
+  env::Retry retry(cluster.env());
   for (int round = 0; round < kMostRounds; ++round) {
     *view = co_await Look(cluster, options);
     result.sealed = SealedCopiesOn(*view, node);
     auto is_late = [](const SealedCopy& copy) { return copy.incomplete && copy.least > copy.lost; };
     if (std::none_of(result.sealed.begin(), result.sealed.end(), is_late)) break;
-    Status slept = co_await cluster.env().scheduler().Sleep(kBetweenRounds);
+    Status slept = co_await retry.Pause();
     VLOG_CO_RETURN_IF_ERROR(slept);
   }
   result.unsafe = ReasonsToKeep(*view, node);

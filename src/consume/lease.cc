@@ -9,7 +9,7 @@ using virtuallog::ConsumerState;
 
 // Waits are cut into pieces of this length, so that Close() need not wait longer.
 constexpr Duration kLeasePiece = std::chrono::milliseconds(500);
-// A standby reads the state, and a failed call is repeated, at most this often.
+// A standby reads the state at most this often.
 constexpr Duration kLeasePause = std::chrono::milliseconds(50);
 // A holder that writes more often than this notices a rival by its next write.
 constexpr Duration kBusy = std::chrono::milliseconds(100);
@@ -160,6 +160,7 @@ Task<void> Lease::TrimTo(Lsn to) {
 }
 
 Task<void> Lease::Renew() {
+  env::Retry retry(log_.env(), &stop_);
   while (!closing_ && !scheduler().stopping()) {
     Instant now = scheduler().Now();
     Instant due = wrote_at_ + length_ / 3;
@@ -170,18 +171,18 @@ Task<void> Lease::Renew() {
     } else if (now < wrote_at_ + kBusy) {
       (void)co_await stop_.Wait(std::min(due, wrote_at_ + kBusy));
     } else {
-      co_await WatchForRival(std::min(due, now + kLeasePiece));
+      co_await WatchForRival(std::min(due, now + kLeasePiece), &retry);
     }
   }
 }
 
-Task<void> Lease::WatchForRival(Instant until) {
+Task<void> Lease::WatchForRival(Instant until, env::Retry* retry) {
   if (watch_ == nullptr || watch_->position() != tail_) watch_ = log_.NewReader(tail_);
   Status more = co_await watch_->AwaitMore(until);
   if (more.ok() || !env::IsRetryable(more)) {
     if (!writing_ && watch_->position() == tail_) SetOwned(false);
   } else if (!absl::IsDeadlineExceeded(more)) {
-    (void)co_await stop_.Wait(std::min(until, scheduler().Now() + kLeasePause));
+    (void)co_await retry->Pause(until);
   }
 }
 

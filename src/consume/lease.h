@@ -58,7 +58,7 @@ class Lease {
   Task<Status> Write();
   void SetOwned(bool owned);
   Task<void> Renew();
-  Task<void> WatchForRival(Instant until);
+  Task<void> WatchForRival(Instant until, env::Retry* retry);
   Task<void> TrimTo(Lsn to);
   async::Scheduler& scheduler() const { return log_.env().scheduler(); }
 

@@ -16,11 +16,10 @@ constexpr char kJournal[] = "journal";
 constexpr char kChains[] = "chains";
 constexpr char kNodeIdentity[] = "identity";  // only a cluster's node has this file
 constexpr char kLock[] = "LOCK";
-constexpr int kOpenAttempts = 20;
+constexpr int kOpenAttempts = 10;
 constexpr int kUnwindTurns = 16;
 // A batch of the largest size fits a segment, and the next one, four times over.
 constexpr uint64_t kMinSegmentBytes = 4 << 20;
-constexpr Duration kOpenRetry = std::chrono::milliseconds(20);
 
 // A node cannot start on a journal that an embedded log has written to.
 Task<Status> CheckNoNode(env::Disk* disk) {
@@ -138,12 +137,13 @@ Task<Status> Directory::OpenForReading() {
   // The writer may recycle a segment, or make the journal, at this very moment: look again.
   StatusOr<std::unique_ptr<storage::JournalView>> view =
       absl::UnavailableError("the journal is not open yet");
+  env::Retry retry(*env_);
   for (int attempt = 0; attempt < kOpenAttempts; ++attempt) {
     view = co_await storage::JournalView::Open(*env_, kJournal, loglets::NewLocalStreamState);
     bool final =
         view.ok() || absl::IsNotFound(view.status()) || absl::IsInvalidArgument(view.status());
     if (final) break;
-    Status slept = co_await env_->scheduler().Sleep(kOpenRetry);
+    Status slept = co_await retry.Pause();
     VLOG_CO_RETURN_IF_ERROR(slept);
   }
   if (absl::IsNotFound(view.status())) {

@@ -4,8 +4,6 @@
 
 namespace vlog::keep {
 
-constexpr Duration kOpenAgain = std::chrono::seconds(1);
-
 Keepers::Keepers(env::Env& env, metastore::Metastore& metastore, loglets::LogletFactory& factory,
                  KeepOptions options)
     : context_(env, factory, std::move(options)),
@@ -20,7 +18,7 @@ void Keepers::Keep(const std::string& log) {
 }
 
 Task<void> Keepers::Run(std::string name) {
-  while (!stopping_) {
+  for (env::Retry retry(context_.env, &stop_); !stopping_;) {
     asked_.erase(name);
     StatusOr<Log> log = co_await context_.options.open(name, std::nullopt);
     Status read = log.status();
@@ -37,7 +35,7 @@ Task<void> Keepers::Run(std::string name) {
       keepers_[name] = nullptr;
     }
     if (stopping_) break;
-    Status waited = co_await stop_.Wait(context_.env.scheduler().Now() + kOpenAgain);
+    Status waited = co_await retry.Pause();
     if (absl::IsCancelled(waited)) break;
   }
   if (!stopping_) keepers_.erase(name);

@@ -21,8 +21,7 @@ namespace {
 constexpr Duration kStartPoll = std::chrono::milliseconds(20);
 constexpr Duration kQuietStart = std::chrono::seconds(1);  // then it says what it waits for
 constexpr Duration kAskPeers = std::chrono::seconds(1);
-constexpr Duration kRepairPause = std::chrono::seconds(1);
-constexpr int kRehomeAttempts = 5;
+constexpr int kRehomeAttempts = 20;
 
 // A node on a thread of its own. Its calls wait for that thread.
 class NodeThread {
@@ -177,10 +176,11 @@ class MemberHome final : public blocking::StoreHome {
           " never ran, or replace_disk if it lost its disk");
     }
     StatusOr<server::Members> others = co_await AskPeers();
+    env::Retry retry(*env_);
     while (options_.replace_disk &&
            (others.ok() ? others->voters.empty() : absl::IsUnavailable(others.status()))) {
       Status paused =
-          co_await Pause("replace_disk is waiting for another node to answer", kRepairPause);
+          co_await Pause("replace_disk is waiting for another node to answer", retry.NextPause());
       VLOG_CO_RETURN_IF_ERROR(paused);
       others = co_await AskPeers();
     }
@@ -245,22 +245,25 @@ class MemberHome final : public blocking::StoreHome {
 
   Task<Status> ReplaceDisk() {
     client::Progress tell = [this](const std::string& step) { env_->Warn(Self() + ": " + step); };
+    env::Retry retry(*env_);
     for (;;) {
       StatusOr<client::OperationResult> replaced =
           co_await client::ReplaceDisk(cluster_->cluster(), config_.node.id, tell);
       if (replaced.ok()) break;
       Status why = Annotate(replaced.status(), "replace_disk");
       if (!env::IsTransient(why)) co_return why;
-      Status paused = co_await Pause(Message(why), kRepairPause);
+      Status paused = co_await Pause(Message(why), retry.NextPause());
       VLOG_CO_RETURN_IF_ERROR(paused);
     }
     client::RehomeOptions own;
     own.node = config_.node.id;
+    retry.Reset();
     for (int attempt = 0; attempt < kRehomeAttempts; ++attempt) {
       StatusOr<client::RehomeResult> copied =
           co_await client::Rehome(cluster_->cluster(), own, tell);
       if (copied.ok() && copied->stayed == 0) co_return absl::OkStatus();
-      Status paused = co_await Pause("replace_disk is still copying sealed segments", kRepairPause);
+      Status paused =
+          co_await Pause("replace_disk is still copying sealed segments", retry.NextPause());
       VLOG_CO_RETURN_IF_ERROR(paused);
     }
     co_return absl::UnavailableError(

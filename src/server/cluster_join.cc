@@ -7,6 +7,7 @@
 #include "admin/new_disk.h"
 #include "async/task_group.h"
 #include "consensus/quorum.h"
+#include "env/retry.h"
 #include "server/member_table.h"
 #include "server/node_identity_core.h"
 #include "server/own_lives.h"
@@ -19,7 +20,6 @@ constexpr Duration kAnswerTimeout = std::chrono::seconds(1);
 // The same while the node waits to serve: a silent peer holds it up for so long.
 constexpr Duration kShowTimeout = std::chrono::milliseconds(200);
 // Between rounds.
-constexpr Duration kJoinPause = std::chrono::milliseconds(50);
 constexpr Duration kWatchPause = std::chrono::seconds(1);
 
 // A node that waits to join names the peers that it cannot reach at this interval.
@@ -182,7 +182,7 @@ Status ClusterJoin::JudgeRound(const Round& round) {
 
 Task<Status> ClusterJoin::FindOrigin() {
   Instant named = env_.scheduler().Now();
-  while (!stopped_) {
+  for (env::Retry retry(env_, &stop_); !stopped_;) {
     std::shared_ptr<Round> round = co_await AskAll(kAnswerTimeout);
     if (stopped_) break;
     Status judged = JudgeRound(*round);
@@ -193,14 +193,14 @@ Task<Status> ClusterJoin::FindOrigin() {
     Tell(strange ? StrangersText() : round->WithDistrust(verdict.waiting),
          strange || verdict.conflict);
     round->NameUnreachable(log_, env_.scheduler().Now(), &named);
-    Status paused = co_await Pause(kJoinPause);
+    Status paused = co_await retry.Pause(env_.scheduler().Now() + kWatchPause / 4);
     VLOG_CO_RETURN_IF_ERROR(paused);
   }
   co_return absl::CancelledError("this node is stopping");
 }
 
 Task<Status> ClusterJoin::AwaitRestore() {
-  while (!stopped_) {
+  for (env::Retry retry(env_, &stop_); !stopped_;) {
     std::shared_ptr<Round> round = co_await AskAll(kAnswerTimeout);
     Status judged = JudgeRound(*round);
     VLOG_CO_RETURN_IF_ERROR(judged);
@@ -222,7 +222,7 @@ Task<Status> ClusterJoin::AwaitRestore() {
         "without the file 'peers'; waiting for nodes" +
             missing,
         /*conflict=*/true);
-    Status paused = co_await Pause(kJoinPause);
+    Status paused = co_await retry.Pause(env_.scheduler().Now() + kWatchPause / 4);
     VLOG_CO_RETURN_IF_ERROR(paused);
   }
   co_return absl::CancelledError("this node is stopping");
@@ -245,7 +245,7 @@ std::set<NodeId> ClusterJoin::Everybody() const {
 Task<Status> ClusterJoin::Show() {
   std::set<NodeId> witnesses{self_.node};
   Instant named = env_.scheduler().Now();
-  while (!stopped_) {
+  for (env::Retry retry(env_, &stop_); !stopped_;) {
     // Once in any case: whoever is there may know better, also where nobody's word is needed.
     std::shared_ptr<Round> round = co_await AskAll(kShowTimeout);
     Status judged = JudgeRound(*round);
@@ -268,7 +268,7 @@ Task<Status> ClusterJoin::Show() {
     if (!round->other.ok()) waiting = Message(round->other);
     Tell(round->WithDistrust(waiting), /*conflict=*/!strangers_.empty());
     round->NameUnreachable(log_, env_.scheduler().Now(), &named);
-    Status paused = co_await Pause(kJoinPause);
+    Status paused = co_await retry.Pause(env_.scheduler().Now() + kWatchPause / 4);
     VLOG_CO_RETURN_IF_ERROR(paused);
   }
   co_return absl::CancelledError("this node is stopping");
@@ -280,18 +280,11 @@ Task<Status> ClusterJoin::Watch() {
     // Who hears another process may be the one that was fooled: what serves goes on.
     disk_is_old_ |= round->proven;
     VLOG_CO_RETURN_IF_ERROR(round->refused);
-    Status paused = co_await Pause(kWatchPause);
-    VLOG_CO_RETURN_IF_ERROR(paused);
+    Status paused =
+        co_await stop_.Wait(env_.scheduler().Now() + Jittered(kWatchPause, env_.RandomId()));
+    if (absl::IsCancelled(paused)) co_return paused;
   }
   co_return absl::CancelledError("this node is stopping");
-}
-
-// Up to twice as long, at random, so that nodes that start together do not stay in step.
-Task<Status> ClusterJoin::Pause(Duration duration) {
-  Duration more(env_.RandomBelow(static_cast<uint64_t>(duration.count())));
-  Status waited = co_await stop_.Wait(env_.scheduler().Now() + duration + more);
-  if (absl::IsCancelled(waited)) co_return waited;
-  co_return absl::OkStatus();
 }
 
 void ClusterJoin::Stop() {

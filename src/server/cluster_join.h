@@ -81,7 +81,6 @@ class ClusterJoin {
   std::set<NodeId> KnownVoters() const;
   // Who is asked: these, the configured ones, and itself.
   std::set<NodeId> Everybody() const;
-  Task<Status> Pause(Duration duration);
   Task<Status> Settle(OriginVerdict verdict);
   void Tell(const std::string& waiting, bool conflict);
   // What is wrong with strangers_ and what to do about it.

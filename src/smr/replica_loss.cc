@@ -80,7 +80,11 @@ Task<Status> Replica::Impl::Rebuild(Self self) {
   const char* why = self->rebuilds;
   Status rebuilding = self->halted;
   StatusOr<Lsn> tail = co_await self->log.CheckTail();
-  if (env::IsTransient(tail.status())) co_return co_await self->scheduler.Sleep(kLook);
+  for (env::Retry retry = self->log.NewRetry(); env::IsTransient(tail.status());) {
+    Status paused = co_await retry.Pause();
+    if (!paused.ok() || self->ended()) co_return paused;
+    tail = co_await self->log.CheckTail();
+  }
   VLOG_CO_RETURN_IF_ERROR(tail);
   StatusOr<bool> loaded = co_await LoadImage(self, *tail);
   // StoreFails() has taken over, and the record that asked for this comes again.

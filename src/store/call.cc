@@ -64,7 +64,7 @@ Task<bool> StoreCall::Pause(Status error) {
     Status available = co_await loop_.home().CheckAvailable();
     if (std::exchange(refused_, !env::IsTransient(available)) && refused_) co_return false;
   }
-  if (!retry_) retry_.emplace(loop_.store().env());
+  if (!retry_) retry_ = loop_.NewRetry(op_.name);
   Status slept = co_await retry_->Pause();
   pausing_ = false;
   co_return slept.ok() && !ended_ && (op_.writes() || !loop_.closed()) &&

@@ -91,6 +91,13 @@ Task<StatusOr<HandleId>> StoreLoop::Keep(std::shared_ptr<Handle> handle) {
   co_return next_handle_++;
 }
 
+env::Retry StoreLoop::NewRetry(const std::string& log) {
+  for (auto& [open, session] : sessions_) {
+    if (open->name() == log && !open->deleted()) return open->NewRetry();
+  }
+  return env::Retry(store_->env());
+}
+
 Task<Status> StoreLoop::AwaitLog(LogSession* session) {
   auto call =
       std::make_shared<StoreCall>(*this, Op(Late::kFailed, "opening log", session->log.name()));

@@ -140,6 +140,8 @@ class StoreLoop {
   }
   // The session lives as long as this.
   Task<StatusOr<LogSession*>> OpenLog(std::string name, bool create);
+  // If a log of this name is open, a new chain of it ends the pauses.
+  env::Retry NewRetry(const std::string& log);
   // Waits out an outage of the log, before work that cannot be repeated.
   Task<Status> AwaitLog(LogSession* session);
   // kCancelled: the store is being closed, and so was the handle.

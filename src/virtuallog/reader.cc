@@ -10,8 +10,6 @@ namespace {
 constexpr Duration kReadTimeout = std::chrono::milliseconds(300);
 constexpr Duration kMaxReadTimeout = std::chrono::seconds(5);
 
-constexpr Duration kStorePause = std::chrono::milliseconds(100);
-
 class Reading {
  public:
   explicit Reading(bool& reading) : reading_(reading) { reading_ = true; }
@@ -188,8 +186,7 @@ Task<StatusOr<std::optional<ReadItem>>> Reader::ReadArchive() {
     co_return absl::UnavailableError(Message(reply.status()));
   }
   // A store can fail at once, unlike a loglet, and callers retry without a pause of their own.
-  if (absl::IsUnavailable(reply.status()))
-    (void)co_await context_.env().scheduler().Sleep(kStorePause);
+  if (absl::IsUnavailable(reply.status())) (void)co_await retry_.Pause();
   VLOG_CO_RETURN_IF_ERROR(reply);
   if (reply->runs.empty()) {
     if (reply->next <= next_)

@@ -77,6 +77,7 @@ class Reader {
   Reconfigurer& reconfigurer_;
   Lsn next_;
   bool loglets_only_;
+  env::Retry retry_ = context_.NewRetry();  // of the archive
   size_t read_bytes_ = 1 << 20;
   // While nothing comes: since when, or since the tail was checked; and until the next check.
   std::optional<Instant> quiet_since_;

@@ -16,7 +16,6 @@ namespace {
 // How long a writer waits for copies of what the end of a segment left on too few servers. Their
 // processes often come back within that; behind it come its later appends.
 constexpr Duration kCopiesPatience = std::chrono::seconds(3);
-constexpr Duration kCopiesRetry = std::chrono::milliseconds(250);
 
 // 0 unless the segment's replicas are an in-sync set.
 size_t MinInSync(const LogContext& context, SegmentIndex index) {
@@ -279,6 +278,7 @@ Task<bool> AwaitCopies(LogContext& context, SegmentIndex segment) {
     StatusOr<bool> there = co_await context.acts()->AwaitCopies(context.log(), segment);
     co_return there.ok() && *there;
   }
+  env::Retry retry = context.NewRetry();
   for (bool first = true; !HasCopies(context, segment); first = false) {
     RehomeOrder order;
     order.segment = segment;
@@ -293,7 +293,7 @@ Task<bool> AwaitCopies(LogContext& context, SegmentIndex segment) {
     (void)moved;
     if (HasCopies(context, segment)) break;
     if (scheduler.Now() >= until) co_return false;
-    Instant again = std::min(until, scheduler.Now() + kCopiesRetry);
+    Instant again = std::min(until, retry.NextAttempt());
     Status changed = co_await context.AwaitChange(context.version(), again);
     if (absl::IsCancelled(changed)) co_return false;
   }

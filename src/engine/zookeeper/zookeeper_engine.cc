@@ -4,6 +4,7 @@
 #include <set>
 
 #include "engine/zookeeper/session.h"
+#include "env/retry.h"
 
 namespace vlog::engine {
 namespace {
@@ -172,7 +173,7 @@ class ZooKeeperEngine final : public Engine {
   // For requests that may be repeated, and that may find their znode present or absent.
   Task<StatusOr<std::vector<Reply>>> Run(std::vector<Request> requests) {
     Instant deadline = env_.scheduler().Now() + location().patience();
-    for (;;) {
+    for (env::Retry retry(env_);;) {
       StatusOr<std::vector<Reply>> replies = co_await session_.Send(requests);
       Status done = replies.status();
       for (size_t i = 0; done.ok() && i < replies->size(); ++i) {
@@ -183,9 +184,9 @@ class ZooKeeperEngine final : public Engine {
       }
       if (done.ok()) co_return replies;
       // The library may be waiting for a member that is frozen.
-      bool may_pass = absl::IsUnknown(done) || (absl::IsUnavailable(done) && !session_.closed());
-      if (!may_pass) co_return done;
-      if (env_.scheduler().Now() >= deadline) co_return absl::UnavailableError(Message(done));
+      if (!env::IsTransient(done) || session_.closed()) co_return done;
+      const bool again = co_await retry.After(done, deadline);
+      if (!again) co_return absl::UnavailableError(Message(done));
     }
   }
 

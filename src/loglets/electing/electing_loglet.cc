@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "env/retry.h"
+
 namespace vlog::loglets::electing {
 namespace {
 
@@ -245,13 +247,12 @@ Task<StatusOr<ReadResult>> ElectingLoglet::Read(Offset from, Offset to, size_t m
   request.to = to;
   request.max_bytes = std::max<size_t>(max_bytes, 1);
   Instant deadline = client->Now() + client->timing().read;
-  for (;;) {
+  for (env::Retry retry(client->env);;) {
     StatusOr<ReadResult> read = co_await ReadOnce(request);
-    bool retry = absl::IsUnavailable(read.status()) && client->Now() < deadline;
-    if (!retry) co_return read;
+    if (!absl::IsUnavailable(read.status()) || client->Now() >= deadline) co_return read;
     // After a restart nobody may know yet what is committed: somebody has to lead.
     search_->Poke();
-    Status slept = co_await client->env.scheduler().Sleep(client->timing().campaign);
+    Status slept = co_await retry.Pause(deadline);
     VLOG_CO_RETURN_IF_ERROR(slept);
   }
 }

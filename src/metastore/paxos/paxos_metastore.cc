@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "env/retry.h"
 #include "metastore/interrupted.h"
 
 namespace vlog::metastore {
@@ -252,7 +253,7 @@ void PaxosMetastore::TakeReservation(const std::string& log, RunningOperation& o
 Task<StatusOr<Version>> PaxosMetastore::AwaitChange(std::string log, Version known,
                                                     Instant deadline) {
   uint64_t ends = EndsOf(log);
-  for (;;) {
+  for (env::Retry retry(env_);;) {
     Status fine = CheckCall(log == kDirectoryLog ? "names" : log);
     VLOG_CO_RETURN_IF_ERROR(fine);
     auto cached = known_.find(log);
@@ -274,6 +275,7 @@ Task<StatusOr<Version>> PaxosMetastore::AwaitChange(std::string log, Version kno
       co_return now.status();
     }
     Status waited = co_await AwaitRegister(log, std::move(watched), above, deadline);
+    if (absl::IsUnavailable(waited)) waited = co_await retry.Pause(deadline);
     VLOG_CO_RETURN_IF_ERROR(waited);
   }
 }
@@ -321,11 +323,7 @@ bool PaxosMetastore::VotesHere(const std::vector<Replica>& acceptors) const {
 Task<Status> PaxosMetastore::AwaitRegister(std::string waiter, std::string log, Version known,
                                            Instant deadline) {
   auto it = known_.find(log);
-  if (it == known_.end()) {
-    // Nobody who knows it answers: try again after a while.
-    Instant later = env_.scheduler().Now() + context_->timing().longest_retry;
-    co_return co_await env_.scheduler().SleepUntil(std::min(later, deadline));
-  }
+  if (it == known_.end()) co_return absl::UnavailableError("no acceptor of the register answers");
   Duration wait = std::min(options_.watch, deadline - env_.scheduler().Now());
   Version from = std::max(known, it->second.version);
   auto news = std::make_shared<News>(env_.scheduler(), log);
@@ -360,14 +358,7 @@ Task<Status> PaxosMetastore::AwaitRegister(std::string waiter, std::string log, 
   // successors.
   Instant until = due ? Patience() : std::min(deadline, Patience());
   StatusOr<Chosen> read = co_await ReadLog(log, until);
-  if (!read.ok() && !absl::IsNotFound(read.status()) && !absl::IsUnavailable(read.status())) {
-    co_return read.status();
-  }
-  if (absl::IsUnavailable(read.status())) {
-    Instant later = env_.scheduler().Now() + context_->timing().retry;
-    co_return co_await env_.scheduler().SleepUntil(std::min(later, deadline));
-  }
-  co_return absl::OkStatus();
+  co_return absl::IsNotFound(read.status()) ? absl::OkStatus() : read.status();
 }
 
 }  // namespace vlog::metastore
