@@ -187,6 +187,7 @@ vlog_test(cluster
           scenario/dying_swapper.cc scenario/replication_test.cc scenario/surplus_replicas_test.cc
   DEPS vlog_backup vlog_testing)
 vlog_test(detector SOURCES scenario/detector_test.cc unit/detector_core_test.cc DEPS vlog_sim vlog_testing)
+vlog_test(reading SOURCES scenario/reading_costs_test.cc scenario/reading_crowd_test.cc scenario/reading_rules_test.cc DEPS vlog_sim vlog_testing)
 vlog_test(overload SOURCES scenario/half_swaps_test.cc scenario/overload_test.cc scenario/round_trips_test.cc scenario/scale_test.cc DEPS vlog_sim vlog_testing)
 vlog_test(damage
   SOURCES scenario/corruption_test.cc scenario/damage_test.cc scenario/damage_world.cc

@@ -159,6 +159,9 @@ void Put(const rpc::ServerStats& stats, pb::RpcStatus* out) {
   out->set_replies(stats.replies);
   out->set_errors(stats.errors);
   out->set_unknown_methods(stats.unknown_methods);
+  out->set_streams(stats.streams);
+  out->set_pushes(stats.pushes);
+  out->set_pushed_bytes(stats.pushed_bytes);
   out->set_paused_reads(stats.paused_reads);
   out->set_accept_failures(stats.accept_failures);
   out->set_expired(stats.expired);
@@ -177,6 +180,9 @@ rpc::ServerStats Get(const pb::RpcStatus& in) {
   stats.replies = in.replies();
   stats.errors = in.errors();
   stats.unknown_methods = in.unknown_methods();
+  stats.streams = in.streams();
+  stats.pushes = in.pushes();
+  stats.pushed_bytes = in.pushed_bytes();
   stats.paused_reads = in.paused_reads();
   stats.accept_failures = in.accept_failures();
   stats.expired = in.expired();

@@ -43,7 +43,9 @@ inline constexpr Protocol kRecallsRecords{10};
 inline constexpr Protocol kPurgesNames{11};
 // A prepared loglet may get appends before the chain holds it.
 inline constexpr Protocol kAppendsEarly{11};
-inline constexpr Protocol kNewestProtocol{11};
+// A call may carry a stream of messages, replicas push records, and idle connections rest.
+inline constexpr Protocol kPushesRecords{12};
+inline constexpr Protocol kNewestProtocol{12};
 
 // The loglet types that came with kMoreKinds.
 inline constexpr char kLedgerKind[] = "ledger";

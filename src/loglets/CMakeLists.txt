@@ -10,6 +10,8 @@ vlog_library(loglet_on_nodes
   SOURCES on_nodes/append_outbox.cc on_nodes/census.cc on_nodes/copies_core.cc
           on_nodes/copy_poll.cc on_nodes/home_core.cc on_nodes/patch_state_core.cc
           on_nodes/append_gate.cc on_nodes/patches.cc on_nodes/wire.cc
+          on_nodes/feed.cc on_nodes/feed_reads.cc on_nodes/feed_watch.cc on_nodes/feeds.cc
+          on_nodes/push_wire.cc on_nodes/subscriptions.cc
   PROTOS on_nodes/on_nodes.proto
   DEPS vlog_loglets vlog_rpc
   ALIASES loglet_on_nodes_core loglet_on_nodes_proto)
@@ -23,7 +25,7 @@ vlog_library(loglet_sequencer
           sequencer/seal_run.cc sequencer/sequencer_core.cc sequencer/sequencer_host.cc
           sequencer/sequencer_kind.cc sequencer/sequencer_kind_host.cc sequencer/sequencer_life.cc sequencer/sequencer_links.cc
           sequencer/sequencer_loglet.cc sequencer/served_loglet.cc sequencer/server_flow_core.cc
-          sequencer/tail_check_core.cc sequencer/tail_rounds.cc sequencer/wire.cc
+          sequencer/tail_check_core.cc sequencer/tail_round.cc sequencer/wire.cc
   PROTOS sequencer/sequencer.proto
   DEPS vlog_loglet_on_nodes
   ALIASES loglet_sequencer_core loglet_sequencer_proto)
@@ -31,7 +33,7 @@ vlog_library(loglet_sequencer
 vlog_library(loglet_variants
   SOURCES isr/isr_kind.cc isr/members_core.cc ledger/ledger_kind.cc ledger/owner.cc
           striped/layout_core.cc striped/pointer_core.cc striped/striped_kind.cc
-          striped/striped_loglet.cc
+          striped/striped_loglet.cc striped/striped_subscription.cc
   DEPS vlog_loglet_sequencer)
 
 # Code shared by the loglet types that elect a leader.

@@ -72,6 +72,8 @@ struct LogBudget {
   // Outages are logged at a bounded rate; see virtuallog::OutageWatch.
   Instant outages_since;
   uint64_t outages = 0;
+  // Bytes that readers have buffered or given as credit; see virtuallog::ReadAhead.
+  const std::shared_ptr<size_t> read_ahead = std::make_shared<size_t>(0);
 };
 
 // Any of them may be null.

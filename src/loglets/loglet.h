@@ -65,6 +65,9 @@ inline Status OffsetAhead() {
   return absl::InvalidArgumentError("out of order: the expected offset is beyond the tail");
 }
 
+struct Subscriber;
+class Subscription;
+
 class Loglet {
  public:
   virtual ~Loglet() = default;
@@ -128,6 +131,13 @@ class Loglet {
   virtual bool takes_early_appends() { return false; }
   // No chain will ever hold this loglet, so its appends need no more retries.
   virtual void StopAppends() {}
+
+  // Optional, and internal; see loglets/subscription.h. Without them, and whenever Subscribe()
+  // returns null, readers use AwaitTail() and Read().
+  virtual bool pushes() const { return false; }
+  virtual std::shared_ptr<Subscription> Subscribe(const Subscriber& /*subscriber*/) {
+    return nullptr;
+  }
 };
 
 }  // namespace vlog::loglets

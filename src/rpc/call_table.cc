@@ -50,15 +50,29 @@ uint64_t CallTable::Add(const Call& call, CallDone done) {
   entry.deadline = call.deadline;
   entry.bytes = call.header.size() + call.payload.size();
   bytes_ += entry.bytes;
+  entry.added = scheduler_.Now();
+  if (call.stream != nullptr) streams_[id] = call.stream;
   if (call.deadline != Instant::Max()) {
-    entry.expiry = call.expiry;
-    entry.added = scheduler_.Now();
+    entry.expiry = call.stream != nullptr ? Expiry::kWithConnection : call.expiry;
     if (call.expiry == Expiry::kWithoutProgress) entry.timeout = call.deadline - scheduler_.Now();
     entry.deadline = call.deadline - postponed_;
     deadlines_.emplace(entry.deadline, id);
     Arm();
   }
   return id;
+}
+
+std::shared_ptr<Stream> CallTable::StreamOf(uint64_t id) const {
+  auto open = streams_.find(id);
+  return open == streams_.end() ? nullptr : open->second;
+}
+
+Instant CallTable::WaitsSince() const {
+  constexpr Duration kLongWait = std::chrono::seconds(20);
+  for (const auto& [id, entry] : calls_) {
+    if (entry.timeout < kLongWait && !streams_.contains(id)) return entry.added;
+  }
+  return Instant::Max();
 }
 
 void CallTable::MarkSent(uint64_t id, uint64_t end) {
@@ -75,6 +89,7 @@ CallTable::Entry CallTable::Take(std::map<uint64_t, Entry>::iterator it) {
   Entry entry = std::move(it->second);
   if (entry.deadline != Instant::Max()) deadlines_.erase({entry.deadline, it->first});
   bytes_ -= entry.bytes;
+  streams_.erase(it->first);
   calls_.erase(it);
   return entry;
 }

@@ -43,6 +43,12 @@ class CallTable : public std::enable_shared_from_this<CallTable> {
   // Moves the deadlines of all calls later.
   void Postpone(Duration time) { postponed_ += time; }
 
+  // The stream of an open call; null if there is none.
+  std::shared_ptr<Stream> StreamOf(uint64_t id) const;
+  const std::map<uint64_t, std::shared_ptr<Stream>>& streams() const { return streams_; }
+  // When the oldest call was made that is neither a stream nor a long wait for news.
+  Instant WaitsSince() const;
+
   bool Has(uint64_t id) const { return calls_.contains(id); }
   size_t bytes() const { return bytes_; }
   size_t size() const { return calls_.size(); }
@@ -68,6 +74,7 @@ class CallTable : public std::enable_shared_from_this<CallTable> {
   async::Scheduler& scheduler_;
   uint64_t next_id_ = 1;
   std::map<uint64_t, Entry> calls_;
+  std::map<uint64_t, std::shared_ptr<Stream>> streams_;
   std::set<std::pair<Instant, uint64_t>> deadlines_;
   // Deadlines are stored as of a clock that is behind by this much.
   Duration postponed_{0};

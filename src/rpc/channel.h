@@ -45,6 +45,8 @@ struct Call {
   // one connects at once, unless a certificate was refused.
   bool skips_backoff = false;
   Expiry expiry = Expiry::kFixed;
+  // Internal. With it the call lasts as long as the connection. kUnimplemented: the peer is older.
+  std::shared_ptr<Stream> stream;
 };
 
 using CallDone = absl::AnyInvocable<void(StatusOr<Reply>)>;

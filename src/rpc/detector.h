@@ -75,6 +75,8 @@ class Detector {
   void Heard(NodeId node, Instant now);
   void Failed(NodeId node) { nodes_[node].failed = true; }
   void SetInterval(NodeId node, Duration interval) { nodes_[node].interval = interval; }
+  // Its pings are no longer timed, so their last delay would hold for ever.
+  void ForgetDelay(NodeId node) { nodes_[node].delay = Lateness(); }
   // Times a request that the node answered at once.
   void Sample(NodeId node, Duration round_trip);
   // Times a ping. This covers queues, retransmissions and both event loops.

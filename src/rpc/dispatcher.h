@@ -83,6 +83,9 @@ class Dispatcher {
   // The method reads records. A server bounds the number of such requests, and lets them yield.
   void MarkRead(Method method) { reads_.insert(method); }
   bool IsRead(Method method) const { return reads_.contains(method); }
+  // Internal. A request of this method that comes over a connection has a Request::stream.
+  void MarkStream(Method method) { streams_.insert(method); }
+  bool IsStream(Method method) const { return streams_.contains(method); }
   // From the next request on.
   void SetGuard(Guard guard) { guard_ = std::make_shared<const Guard>(std::move(guard)); }
   // All that are registered, and for whom.
@@ -107,6 +110,7 @@ class Dispatcher {
   std::function<Status(Method)> gate_;
   std::function<Status()> payload_gate_;
   std::set<Method> reads_;
+  std::set<Method> streams_;
   std::shared_ptr<const Guard> guard_ = std::make_shared<const Guard>();
   std::map<Method, std::shared_ptr<const Entry>> entries_;
   uint64_t unknown_methods_ = 0;

@@ -31,6 +31,7 @@ enum class FrameType : uint8_t {
   kError = 4,  // the answer to one request: an error
   kPing = 5,  // a sign of life; it may report progress, or that the request with its id has expired
   kGoodbye = 6,  // why the sender closes the connection: an error for all
+  kStream = 7,   // a message inside an open call, in either direction; see stream.h
 };
 
 inline constexpr uint8_t kPayloadCheckedByReceiver = 1;  // flag

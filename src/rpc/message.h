@@ -60,6 +60,8 @@ struct Peer {
   bool closed = false;                                  // the connection has ended
 };
 
+class Stream;
+
 // A request as its handler gets it.
 struct Request {
   std::shared_ptr<const Peer> peer;
@@ -69,6 +71,7 @@ struct Request {
   // Crc32c(payload), verified; not set if the sender said that the receiver checks.
   std::optional<uint32_t> payload_crc;
   std::shared_ptr<Inquiry> inquiry = nullptr;  // null: the peer may do everything
+  std::shared_ptr<Stream> stream = nullptr;    // see Dispatcher::MarkStream()
 
   // OK: the peer has the right on `log` that the method is registered for. The handler of such a
   // method asks once it has decoded the name, before it does anything; kPermissionDenied is then

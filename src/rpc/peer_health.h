@@ -76,6 +76,10 @@ class PeerHealth {
     if (trouble_) trouble_();
   }
 
+  // A call of this client takes long, so none of its connections rests before `until`.
+  void StayAwake(Instant until) { awake_until_ = until; }
+  Instant awake_until() const { return awake_until_; }
+
   // The zone that each node named in its last handshake.
   const std::map<NodeId, std::string>& zones() const { return zones_; }
   void SetZone(NodeId node, std::string zone) { zones_[node] = std::move(zone); }
@@ -104,6 +108,7 @@ class PeerHealth {
   }
 
   std::function<void()> trouble_;
+  Instant awake_until_;
   Trust trust_;
   std::function<void()> changed_;
   std::map<uint64_t, std::function<void(NodeId)>> refused_;

@@ -9,6 +9,7 @@
 #include "async/task_group.h"
 #include "base/backoff.h"
 #include "rpc/call_table.h"
+#include "rpc/remote_channel_state.h"
 #include "rpc/session.h"
 
 namespace vlog::rpc {
@@ -25,81 +26,6 @@ constexpr int kMostDoublings = 3;
 constexpr size_t kBacklogBytes = 64 << 10;
 
 }  // namespace
-
-// Kept alive by its loop, which ends soon after the channel is gone.
-class RemoteChannel::State : public std::enable_shared_from_this<State> {
- public:
-  State(env::Env& env, Identity identity, ChannelOptions options, PeerHealth* health)
-      : env_(env),
-        identity_(std::move(identity)),
-        options_(std::move(options)),
-        health_(health),
-        calls_(std::make_shared<CallTable>(env.scheduler())),
-        wake_(env.scheduler()) {}
-
-  void Start(Call call, CallDone done);
-  void SetAddress(env::Address address);
-  void ConnectOnce() {
-    wanted_ = true;
-    wake_.NotifyAll();
-  }
-  void OnBacklog(std::function<void()> backlog) { backlog_ = std::move(backlog); }
-  void KeepConnected();
-  void TellReached() {
-    if (session_ != nullptr) session_->TellReached();
-  }
-  void Shut();
-  static Task<void> Loop(std::shared_ptr<State> self);
-
-  async::Scheduler& scheduler() { return env_.scheduler(); }
-  const CallTable& calls() const { return *calls_; }
-  std::shared_ptr<const Peer> peer() const { return session_ ? session_->peer() : nullptr; }
-  Instant last_heard() const { return session_ ? session_->last_heard() : last_heard_; }
-  const Status& last_error() const { return last_error_; }
-
- private:
-  struct Queued {
-    uint64_t id;
-    Call call;
-  };
-  void Refuse(CallDone done, Status why);
-  void SendNow(uint64_t id, Call call);
-  Status CheckMeant(const Call& call) const;
-  Task<StatusOr<std::shared_ptr<Session>>> Connect();
-  Task<Status> ReadReplies(std::shared_ptr<Session> session);
-  Status OnFrame(Session& session, Frame frame);
-  void Up(std::shared_ptr<Session> session);
-  void Failed(Status why);
-  void Pause();
-  Duration ConnectTimeout() const;
-  // A refused certificate is shown again after a long pause, or once there is another one.
-  bool MayConnect() const;
-  bool RefusedByCertificate() const { return RefusalOf(last_error_) == Refusal::kCertificate; }
-  Instant Now() const { return env_.scheduler().Now(); }
-
-  env::Env& env_;
-  const Identity identity_;
-  ChannelOptions options_;
-  PeerHealth* const health_;
-  std::shared_ptr<CallTable> calls_;
-  std::deque<Queued> queue_;          // wait for the connection
-  std::shared_ptr<Session> session_;  // up, else null
-  std::weak_ptr<Session> shaking_;    // ends with the channel too, because `health_` may
-  Status last_error_;
-  Instant last_heard_;
-  Duration backoff_{0};                            // of the next failure; zero after a success
-  Instant retry_at_;                               // no attempt before
-  std::shared_ptr<const env::Certificate> shown_;  // at the last attempt
-  std::function<void()> backlog_;
-  size_t overdue_ = 0;  // calls on this connection that expired and have no reply yet
-  bool wanted_ = false;
-  bool got_reply_ = false;
-  bool was_up_ = false;
-  int timeouts_ = 0;  // of attempts before the first connection
-  Instant up_since_;
-  bool shut_ = false;
-  async::Event wake_;
-};
 
 // ---- calls ----
 
@@ -135,13 +61,17 @@ void RemoteChannel::State::Refuse(CallDone done, Status why) {
 }
 
 void RemoteChannel::State::SendNow(uint64_t id, Call call) {
+  if (call.stream != nullptr || !call.payload.pieces.empty()) session_->Wake();
   session_->Send(FrameType::kRequest, call.method, id, call.header, call.payload);
   calls_->MarkSent(id, session_->sent());
+  if (call.stream != nullptr) call.stream->Attach(session_, id);
   if (backlog_ && !call.payload.pieces.empty() && calls_->bytes() > kBacklogBytes) backlog_();
 }
 
 Status RemoteChannel::State::CheckMeant(const Call& call) const {
   const Peer& peer = *session_->peer();
+  if (call.stream != nullptr && peer.protocol < kPushesRecords)
+    return absl::UnimplementedError("the node runs a version without streams");
   if (call.disk != DiskId() && call.disk != peer.disk) {
     return WithRefusal(absl::NotFoundError(absl::StrFormat(
                            "node %d has disk %016x now, not %016x: its disk was replaced",
@@ -227,6 +157,13 @@ void RemoteChannel::State::Up(std::shared_ptr<Session> session) {
   session_ = std::move(session);
   session_->OnHeld([calls = calls_](Duration time) { calls->Postpone(time); });
   session_->OnBacklog(backlog_);
+  session_->FollowUse(
+      [calls = calls_] {
+        return Session::Use{!calls->streams().empty(), calls->WaitsSince()};
+      },
+      [calls = calls_] {
+        for (const auto& [id, stream] : std::map(calls->streams())) stream->Take("", Bytes());
+      });
   // Only a call that was sent on this session gets here, and it ends with the session.
   calls_->Follow([this] { return session_->SampleMovement(); },
                  [this](uint64_t id) {
@@ -263,6 +200,10 @@ Task<Status> RemoteChannel::State::ReadReplies(std::shared_ptr<Session> session)
     got_reply_ = true;
     Frame taken = *std::move(frame);
     uint64_t id = taken.fixed.request_id;
+    if (taken.fixed.type == FrameType::kStream) {
+      if (const auto stream = calls_->StreamOf(id)) stream->Take(taken.header, taken.payload);
+      continue;
+    }
     if (!calls_->Has(id)) {
       overdue_ -= overdue_ > 0;
       if (health_ != nullptr) health_->Trouble();

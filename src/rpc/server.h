@@ -56,6 +56,9 @@ struct ServerStats {
   size_t connections = 0;        // now
   size_t bytes = 0;              // now, counted against max_total_bytes
   uint64_t expired = 0;          // requests that were skipped, because their callers had given up
+  size_t streams = 0;            // now
+  uint64_t pushes = 0;           // messages sent on them
+  uint64_t pushed_bytes = 0;
 };
 
 // A connection that sends anything malformed is told why, counted and closed; the others do not

@@ -13,8 +13,8 @@ ServerBudget::ServerBudget(async::Scheduler& scheduler, const ServerOptions& giv
       changed(scheduler) {
   if (given.catch_up == nullptr) return;
   catch_up = std::make_shared<Pacer>(scheduler, given.catch_up, [this] {
-    for (const auto& [number, read] : reads) {
-      if (ServerLink* link = links.at(read.link); link->HasPacedRead()) link->TellDelayed();
+    for (const auto& [number, link] : links) {
+      if (link->HasPacedRead()) link->TellDelayed();
     }
   });
 }

@@ -46,6 +46,8 @@ ServerLink::~ServerLink() {
   budget_->links.erase(number_);
   std::erase_if(budget_->reads, [this](const auto& each) { return each.second.link == number_; });
   GiveBack(request_bytes_ + unsent_);
+  budget_->unsent -= unsent_;
+  budget_->stats.streams -= streams_.size();
   budget_->clients -= admitted_ && client_;
   if (name_ != nullptr) --name_->connections;
   budget_->requests -= requests_;
@@ -151,6 +153,7 @@ Task<void> ServerLink::Serve() {
   budget_->stats.refused_connections += refusal == Refusal::kTooMany;
   budget_->stats.refused_handshakes += refusal != Refusal::kNone && refusal != Refusal::kTooMany;
   while (status.ok() && !stop_reading_) status = co_await TakeOne();
+  CloseStreams();
   if (absl::IsDataLoss(status)) ++budget_->stats.malformed;
   if (env::DisconnectOf(session_->status()) == env::Disconnect::kSilent) ++budget_->stats.silent;
 }
@@ -159,6 +162,9 @@ Task<Status> ServerLink::TakeOne() {
   StatusOr<FrameHeader> header = co_await session_->NextHeader();
   if (!header.ok()) co_return header.status();
   size_t bytes = header->frame_bytes() + kRequestCost;
+  if (header->type == FrameType::kStream ||
+      (dispatcher_.IsStream(header->method) && bytes <= kSmallRequest))
+    co_return co_await TakeStreamFrame(*header);
   const uint64_t read = dispatcher_.IsRead(header->method) ? budget_->next_read++ : 0;
   if (read != 0) budget_->reads[read] = {number_, env_.scheduler().Now()};
   Status room = co_await AwaitRoom(bytes, read != 0);
@@ -342,7 +348,9 @@ void ServerLink::Answer(uint64_t request_id, size_t bytes, bool paced, StatusOr<
 }
 
 void ServerLink::CountUnsent() {
-  size_t unsent = session_->unsent() + (reads_ == nullptr ? 0 : reads_->waiting_bytes());
+  size_t unsent =
+      session_->unsent() + std::max(held_bytes_, reads_ == nullptr ? 0 : reads_->waiting_bytes());
+  budget_->unsent += unsent - unsent_;
   GiveBack(unsent_);
   Use(unsent);
   unsent_ = unsent;

@@ -28,6 +28,7 @@ struct ServerBudget {
   const size_t max_clients;
   size_t bytes = 0;         // of requests without an answer and of answers that wait to be sent
   size_t client_bytes = 0;  // of them, those of clients
+  size_t unsent = 0;        // of them, those that wait to be sent
   size_t clients = 0;       // connections of clients that have shaken hands
   size_t large[2] = {};     // requests above kSmallRequest without an answer: of nodes, of clients
   size_t requests = 0;      // without an answer
@@ -63,13 +64,13 @@ struct ServerBudget {
 };
 
 // Thread rule: the scheduler's executor. Responders hold it weakly.
-class ServerLink : public std::enable_shared_from_this<ServerLink> {
+class ServerLink : public Stream::Carrier, public std::enable_shared_from_this<ServerLink> {
  public:
   // `connection`: that of the session, which closes it.
   ServerLink(env::Env& env, std::shared_ptr<Session> session,
              std::weak_ptr<env::Connection> connection, Dispatcher& dispatcher,
              std::shared_ptr<ServerBudget> budget);
-  ~ServerLink();
+  ~ServerLink() override;
 
   // Shakes hands and takes requests until the connection ends or StopReading() is called.
   Task<void> Serve();
@@ -81,7 +82,9 @@ class ServerLink : public std::enable_shared_from_this<ServerLink> {
   void Recheck();
   void CountUnsent();
   void TellDelayed();
-  bool HasPacedRead() const { return !ready_reads_.empty(); }
+  bool HasPacedRead() const { return !ready_reads_.empty() || held_bytes_ > 0; }
+  void Carry(uint64_t id, const Message& message, bool catches_up) override;
+  bool MayCarry(uint64_t id, size_t bytes) override;
   bool IsSecondaryOf(const NameUse* name) const {
     return secondary_ && client_ && admitted_ && !ended() &&
            (name == nullptr || name == name_.get());
@@ -108,6 +111,13 @@ class ServerLink : public std::enable_shared_from_this<ServerLink> {
   void Use(size_t bytes);
   void GiveBack(size_t bytes);
   void StartPacing();
+  // In server_streams.cc. An open stream does not count as a request.
+  Task<Status> TakeStreamFrame(FrameHeader header);
+  void OpenStream(const Frame& frame);
+  void ReleasePush(uint64_t id, bool paid);
+  void Push(uint64_t id, const Message& message);
+  void EndStream(uint64_t id, const StatusOr<Message>& reply);
+  void CloseStreams();
 
   void Dispatch(Request request, Responder responder);
   // `paced`: the reply counts against the client's read limit.
@@ -135,6 +145,12 @@ class ServerLink : public std::enable_shared_from_this<ServerLink> {
   size_t unsent_ = 0;         // as last counted in the budget
   size_t open_reads_ = 0;
   std::map<uint64_t, std::pair<Responder, StatusOr<Message>>> ready_reads_;  // of them
+  struct OpenedStream {
+    std::shared_ptr<Stream> stream;
+    std::optional<Message> held = {};  // by a rate limit
+  };
+  std::map<uint64_t, OpenedStream> streams_;
+  size_t held_bytes_ = 0;
   bool secondary_ = false;
   bool client_ = true;
   bool admitted_ = false;  // and counted, if it is a client

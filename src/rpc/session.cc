@@ -15,7 +15,8 @@ namespace {
 constexpr int kLivelyPings = 3;
 
 bool IsCall(FrameType type) {
-  return type == FrameType::kRequest || type == FrameType::kReply || type == FrameType::kError;
+  return type == FrameType::kRequest || type == FrameType::kReply || type == FrameType::kError ||
+         type == FrameType::kStream;
 }
 
 }  // namespace
@@ -160,6 +161,17 @@ Task<StatusOr<FrameHeader>> Session::NextHeader() {
     if (!fixed.ok()) co_return Malformed(fixed.status());
     *window = Bytes();  // or the buffer could not be used again
     if (IsCall(fixed->type)) {
+      ++frames_;
+      // A resting server checks the certificate too rarely.
+      if (Status valid = options_.server && rests() ? CheckProtection() : Status(); !valid.ok()) {
+        End(valid);
+        co_return valid;
+      }
+      if (fixed->type == FrameType::kStream) {
+        if (!options_.server || fixed->frame_bytes() <= kFixedHeaderBytes + kMostNoteBytes)
+          co_return fixed;
+        co_return Malformed(absl::DataLossError("a client's stream message is too large"));
+      }
       // Each side has its half of the protocol.
       if (options_.server == (fixed->type == FrameType::kRequest)) co_return fixed;
       co_return Malformed(absl::DataLossError(
@@ -194,6 +206,7 @@ Task<StatusOr<Frame>> Session::TakeFrame(FrameHeader header) {
   if (frame_since_ < last_heard_ - RoundTrip::kUsualLoad) SampleMovement();
   taken_ += std::exchange(arriving_, 0);
   frame_since_.reset();
+  if (header.payload_bytes > 0) pushed_at_ = std::max(pushed_at_, last_heard_);
   VLOG_CO_RETURN_IF_ERROR(window);
   StatusOr<Frame> frame = DecodeFrame(header, *window);
   if (!frame.ok()) co_return Malformed(frame.status());
@@ -220,7 +233,8 @@ void Session::Send(FrameType type, Method method, uint64_t request_id, const std
   BytesList pieces = EncodeFrame(type, method, request_id, header, payload);
   const uint64_t before = written_;
   for (const Bytes& piece : pieces) written_ += piece.size();
-  if (IsCall(type)) outbound_.Sent(written_ - before, env_.scheduler().Now());
+  written_at_ = env_.scheduler().Now();
+  if (IsCall(type)) outbound_.Sent(written_ - before, written_at_);
   connection_->Write(std::move(pieces));
 }
 

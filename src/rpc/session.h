@@ -17,8 +17,12 @@
 #include "rpc/limits.h"
 #include "rpc/link_progress.h"
 #include "rpc/peer_health.h"
+#include "rpc/stream.h"
 
 namespace vlog::rpc {
+
+// Between the pings of a resting client, and those of its server unless it has streams.
+inline constexpr Duration kLongestRest = std::chrono::seconds(15);
 
 struct SessionOptions {
   KeepAlive keep_alive;
@@ -34,7 +38,7 @@ using Admission = std::function<Status(const Identity& peer)>;
 
 // Thread rule: the scheduler's executor. Env outlives it. Held by shared pointer; destroying it
 // drops the connection.
-class Session : public std::enable_shared_from_this<Session> {
+class Session : public Stream::Carrier, public std::enable_shared_from_this<Session> {
  public:
   Session(env::Env& env, Identity self, std::shared_ptr<env::Connection> connection,
           SessionOptions options);
@@ -73,6 +77,19 @@ class Session : public std::enable_shared_from_this<Session> {
   // Whether that notice has arrived behind the request that was just taken.
   bool HasExpired(uint64_t request_id) const { return expired_.contains(request_id); }
 
+  // --- The calling end; in session_rest.cc ---
+  struct Use {
+    bool streams = false;
+    Instant waits_since = Instant::Max();  // of the oldest call that expects a prompt reply
+  };
+  // Lets a client's connection rest while `use` shows little. `silent` is called when streams
+  // should move to another node.
+  void FollowUse(std::function<Use()> use, std::function<void()> silent);
+  // Pings become frequent again.
+  void Wake();
+  void Carry(uint64_t id, const Message& message, bool catches_up) override;
+  Instant MovedAt() override;
+
   size_t unsent() const { return connection_->unsent(); }
 
   // The frame that is being received comes so slowly that nobody should have to wait for its room.
@@ -110,6 +127,12 @@ class Session : public std::enable_shared_from_this<Session> {
   void Tick();
   bool PeerIsSilent();
   bool PeerIsStuck();
+  void ReviewRest();
+  void AskToRest(Duration interval);
+  void TakeRest(Duration interval);
+  bool rests() const { return rest_ > Duration(0); }
+  Duration RestingInterval() const;
+  Instant NextTick() const;
 
   env::Env& env_;
   const Identity self_;
@@ -151,6 +174,15 @@ class Session : public std::enable_shared_from_this<Session> {
   uint64_t told_load_ = 0;  // its version
   size_t scanned_ = 0;      // bytes ahead that FindExpired() has seen
   std::set<uint64_t> expired_;
+
+  std::function<Use()> use_;
+  std::function<void()> silent_;
+  Duration rest_{0};  // between the server's pings while the connection rests
+  Instant tick_at_;
+  Instant written_at_;
+  Instant awake_until_;
+  Instant pushed_at_;  // see MovedAt()
+  size_t frames_ = 0;  // of calls and streams, received since the last tick
 };
 
 }  // namespace vlog::rpc

@@ -57,6 +57,7 @@ Status Session::TakePing(const Frame& ping) {
     return Malformed(absl::DataLossError("cannot parse a heartbeat"));
   }
   if (held_ && progress.held_ns() > 0) {
+    pushed_at_ = last_heard_ + 2 * RoundTrip::kUsualLoad;
     held_(Duration(std::min<uint64_t>(progress.held_ns(), Duration(kFrameTimeout).count())));
   }
   const Instant now = env_.scheduler().Now();
@@ -68,8 +69,10 @@ Status Session::TakePing(const Frame& ping) {
   TakeEcho(progress.echo_us(), progress.timers_ms() * kMilli);
   if (progress.interval_ms() != 0 && peer_->node != NodeId())
     peer_interval_ = std::min(progress.interval_ms() * kMilli, kLongestInterval);
+  if (progress.rest_ms() != 0) TakeRest(progress.rest_ms() * kMilli);
   if (Detector* detector = this->detector()) {
-    if (peer_interval_ > Duration(0)) detector->SetInterval(peer_->node, peer_interval_);
+    if (peer_interval_ > Duration(0))
+      detector->SetInterval(peer_->node, std::max(peer_interval_, rest_));
     if (progress.has_load())
       detector->Reported(peer_->node, peer_->incarnation, progress.load().version(),
                          LoadOf(progress.load()), now);
@@ -93,7 +96,7 @@ Duration Session::distance() const {
 
 void Session::TakeEcho(uint64_t echo_us, Duration peer_timers) {
   const Instant now = env_.scheduler().Now();
-  if (echo_us == 0 || std::cmp_greater(echo_us, (now - began_) / kMicro)) return;
+  if (echo_us == 0 || rests() || std::cmp_greater(echo_us, (now - began_) / kMicro)) return;
   const Duration round_trip = now - began_ - static_cast<int64_t>(echo_us) * kMicro;
   echoes_.Add(round_trip - distance(), now);
   if (detector() == nullptr || !options_.health->disks().Expects(peer_->node)) return;
@@ -133,7 +136,8 @@ bool Session::TellProgress() {
   }
   const Instant now = env_.scheduler().Now();
   const bool to_client = peer_->node == NodeId();
-  if (stamp_ || !to_client) progress.set_stamp_us((now - began_) / kMicro);
+  if (rests()) stamp_.reset();
+  if (stamp_ || (!to_client && !rests())) progress.set_stamp_us((now - began_) / kMicro);
   if (const auto stamp = std::exchange(stamp_, std::nullopt))
     progress.set_echo_us(stamp->first + (now - stamp->second) / kMicro);
   // Pings to many clients must not fill a congested link.
@@ -199,9 +203,10 @@ void Session::Heard() {
 }
 
 void Session::ArmTick() {
-  Instant next = env_.scheduler().Now() + options_.keep_alive.ping_every;
-  env_.scheduler().StartTimer(next, [weak = weak_from_this()] {
-    if (std::shared_ptr<Session> self = weak.lock()) self->Tick();
+  tick_at_ = NextTick();
+  env_.scheduler().StartTimer(tick_at_, [weak = weak_from_this(), at = tick_at_] {
+    std::shared_ptr<Session> self = weak.lock();
+    if (self != nullptr && self->tick_at_ == at) self->Tick();
   });
 }
 
@@ -236,8 +241,9 @@ void Session::Tick() {
     return;
   }
   SampleMovement();
-  if (env_.scheduler().Now() >= ping_at_) {
-    if (!TellProgress() && written_ == written_at_check_)
+  if (use_) ReviewRest();
+  if (env_.scheduler().Now() >= (rests() ? written_at_ + RestingInterval() : ping_at_)) {
+    if (!TellProgress() && (rests() || written_ == written_at_check_))
       Send(FrameType::kPing, 0, 0, "", Payload());
     written_at_check_ = written_;
   }
@@ -288,7 +294,9 @@ bool Session::PeerIsSilent() {
   if (received != dated_bytes_) Heard();
   heard_bytes_ = received;
   silent_checks_ = heard || !reading_ ? 0 : silent_checks_ + 1;
-  return silent_checks_ >= ChecksUntilDead();
+  if (!rests()) return silent_checks_ >= ChecksUntilDead();
+  const Duration interval = options_.server ? kLongestRest : rest_;
+  return silent_checks_ > 1 && env_.scheduler().Now() - last_heard_ > 3 * interval + grace();
 }
 
 bool Session::PeerIsStuck() {

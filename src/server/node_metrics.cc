@@ -121,6 +121,10 @@ void AddRpc(const rpc::ServerStats& stats, Page* page) {
     page->Count(figure.metric, figure.help, figure.value);
   }
   page->Measure("vlog_rpc_connections", "Connections that are open.", uint64_t{stats.connections});
+  page->Measure("vlog_subscriptions", "Subscriptions of readers that are open.",
+                uint64_t{stats.streams});
+  page->Count("vlog_pushes_total", "Messages pushed to subscribed readers.", stats.pushes);
+  page->Count("vlog_pushed_bytes_total", "Bytes of records in those messages.", stats.pushed_bytes);
   page->Measure("vlog_rpc_bytes", "Bytes of requests and replies that the node works on.",
                 uint64_t{stats.bytes});
 }

@@ -15,6 +15,7 @@ constexpr uint64_t kStepBytes = uint64_t{32} << 20;
 constexpr uint64_t kLongestStep = 1 << 16;
 
 constexpr size_t kMostVerdicts = 256;
+constexpr size_t kMostKeptBytes = 1 << 20;
 
 }  // namespace
 
@@ -32,12 +33,15 @@ static Task<StatusOr<virtuallog::ReadItem>> NextItem(virtuallog::SharedLog& log,
   co_return absl::CancelledError("the log is closed");
 }
 
-Task<Status> Scan(virtuallog::SharedLog& log, Lsn from, Lsn to, const Visit* visit) {
+Task<Status> Scan(virtuallog::SharedLog& log, Lsn from, Lsn to, const Visit* visit,
+                  const std::function<void(const virtuallog::RecordRun&)>* keep) {
   std::unique_ptr<virtuallog::Reader> reader = log.NewReader(from);
+  reader->set_expected_end(to);
   while (reader->position() < to) {
     StatusOr<virtuallog::ReadItem> item = co_await NextItem(log, reader.get());
     VLOG_CO_RETURN_IF_ERROR(item);
     for (const virtuallog::RecordRun& run : item->runs) {
+      if (keep != nullptr) (*keep)(run);
       run.ForEach([&](Lsn at, std::string_view record) {
         if (at < to) (*visit)(at, record);
       });
@@ -48,6 +52,7 @@ Task<Status> Scan(virtuallog::SharedLog& log, Lsn from, Lsn to, const Visit* vis
 
 void Survey::Note(Lsn at, std::string_view record) {
   std::optional<Record> ours = DecodeRecord(record);
+  has_first = has_first || at == Lsn();
   has_foreign = has_foreign || !ours;
   if (!ours) return;
   auto kind = static_cast<RecordKind>(ours->kind);
@@ -131,12 +136,18 @@ Task<StatusOr<Survey>> FindImage(virtuallog::SharedLog& log, Lsn from, Lsn tail,
   SearchNotes notes;
   if (keep_chunks) notes.commands.chunks = std::make_shared<FoundChunks>();
   Visit take = [&notes](Lsn at, std::string_view record) { notes.Take(at, record); };
+  size_t kept = keep_chunks ? 0 : kMostKeptBytes;
+  const std::function keep = [&](const virtuallog::RecordRun& run) {
+    kept += sizeof(run) + run.body.size();
+    notes.commands.runs.push_back(run);
+    if (kept > kMostKeptBytes) notes.commands.runs.clear();
+  };
   Lsn begin = tail;
   for (uint64_t step = kFirstStep;;) {
     const Lsn end = begin;
     begin = from < end && end - from > step ? Lsn(end.value() - step) : from;
     if (!notes.approved.empty()) begin = std::max(from, *notes.approved.rbegin());
-    Status scanned = co_await Scan(log, begin, end, &take);
+    Status scanned = co_await Scan(log, begin, end, &take, &keep);
     VLOG_CO_RETURN_IF_ERROR(scanned);
     // Whatever was claimed later than an image lies in what has been read.
     if (std::erase_if(notes.approved, [begin](Lsn claim) { return claim >= begin; }) > 0 ||
@@ -178,6 +189,7 @@ ImageReader::ImageReader(virtuallog::SharedLog& log, const ClaimsCore::Claim& cl
   for (; found != nullptr && !found->empty(); found->erase(found->begin()))
     Take(found->begin()->first, found->begin()->second);
   reader_ = log.NewReader(chunks_ == claim.chunks ? claim.end : claim.first_chunk);
+  reader_->set_expected_end(claim.end);
 }
 
 std::string ImageReader::Name() const {

@@ -18,7 +18,8 @@ using Visit = std::function<void(Lsn at, std::string_view record)>;
 
 // Shows [from, to) to `visit`, which outlives the call; what is trimmed or lost is left out.
 // REQUIRES: the log had reached `to`. kCancelled: the log closes.
-Task<Status> Scan(virtuallog::SharedLog& log, Lsn from, Lsn to, const Visit* visit);
+Task<Status> Scan(virtuallog::SharedLog& log, Lsn from, Lsn to, const Visit* visit,
+                  const std::function<void(const virtuallog::RecordRun&)>* keep = nullptr);
 
 // A replica's part in a snapshot.
 struct Verdict {
@@ -41,6 +42,9 @@ struct Survey {
   bool has_foreign = false;
   bool has_own = false;                 // records of a machine, other than `owner`
   std::shared_ptr<FoundChunks> chunks;  // may be null
+  std::vector<virtuallog::RecordRun>
+      runs;                // with them, all that the search has read, if that is little
+  bool has_first = false;  // the record at LSN 0
 
   void Note(Lsn at, std::string_view record);
   // The owner at the tail, if `owner` is that at `from`.

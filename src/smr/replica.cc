@@ -109,9 +109,12 @@ Task<StatusOr<std::unique_ptr<Replica>>> Replica::Start(virtuallog::SharedLog& l
     co_return absl::InvalidArgumentError(
         "a state machine needs a limits.record of at least 128KiB; raise it on all nodes");
   }
-  StatusOr<Lsn> tail = co_await log.CheckTail();
-  VLOG_CO_RETURN_IF_ERROR(tail);
   auto impl = std::make_shared<Impl>(log, machine, options);
+  async::TaskGroup beside(impl->scheduler);
+  if (!impl->reads_only()) beside.Spawn(Impl::CheckClockAtStart(impl));
+  StatusOr<Lsn> tail = co_await log.CheckTail();
+  co_await beside.Join();
+  VLOG_CO_RETURN_IF_ERROR(tail);
   std::unique_ptr<Replica> replica(new Replica(impl));
   impl->Begin(impl, *tail);
   while (!impl->ended() && (!impl->opened || impl->place().position < impl->replays_until)) {

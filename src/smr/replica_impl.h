@@ -77,6 +77,8 @@ struct Replica::Impl : std::enable_shared_from_this<Replica::Impl>,
   // ---- what is checked now and then, in replica_upkeep.cc ----
   void Upkeep();
   static Task<Status> CheckClock(Self self);
+  // Beside the first tail check. Prepare() repeats a check that has confirmed nothing.
+  static Task<void> CheckClockAtStart(Self self) { (void)co_await CheckClock(self); }
   static Task<void> CheckClockAgain(Self self);
   Status CheckDowntime() const;
   void WarnOfLead();
@@ -200,6 +202,7 @@ struct Replica::Impl : std::enable_shared_from_this<Replica::Impl>,
   static Task<Status> Sync(Self self, Instant deadline);
   // One check after the other, as long as somebody waits for one.
   static Task<void> Check(Self self);
+  static Task<void> CheckFor(Self self, std::shared_ptr<FreshReads::Round> round);
   // The time is told by a record of its own. False: the log did not take it.
   static Task<bool> Tick(Self self);
   // Without reads somebody has to tell the machine that it is time.
@@ -227,6 +230,7 @@ struct Replica::Impl : std::enable_shared_from_this<Replica::Impl>,
   ReplicaStats stats;      // what is counted of them
   FreshReads reads;
   bool checking = false;
+  int checks = 0;  // that run
   struct Checked {
     Instant began;  // by NowWithSleep()
     Lsn tail;

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "base/send_window.h"
+
 namespace vlog::smr {
 namespace {
 
@@ -9,6 +11,8 @@ namespace {
 constexpr Duration kTickPause = std::chrono::milliseconds(100);
 constexpr uint64_t kTickSpreadMicros = 5000;
 constexpr int64_t kLongestTimerMillis = 3'600'000;
+constexpr int kChecksPerTrip = 16;
+constexpr int kMostChecks = 4 * kChecksPerTrip;
 
 }  // namespace
 
@@ -45,23 +49,37 @@ Task<void> Replica::Impl::Check(Self self) {
   while (!self->ended()) {
     std::shared_ptr<FreshReads::Round> round = self->reads.Begin();
     if (round == nullptr) break;
-    // As fresh as a check, and it tells the time.
-    bool told = false;
-    if (self->wakes() <= self->MachineNow()) told = co_await Tick(self);
-    if (told) continue;
-    Instant began = self->log.env().NowWithSleep();
-    StatusOr<Lsn> tail = co_await self->log.CheckTail();
-    if (self->ended()) break;
-    if (!tail.ok()) {
-      FreshReads::End(*round, tail.status());
+    // Over a long distance the checks overlap, so that no read waits for an earlier one.
+    const Duration distance = DistanceOf(self->log.round_trip());
+    if (++self->checks >= kMostChecks || distance == Duration(0) ||
+        self->wakes() <= self->MachineNow()) {
+      co_await CheckFor(self, round);
     } else {
-      round->tail = *tail;
-      self->checked = {began, *tail};
+      self->log.Spawn(CheckFor(self, round));
+      (void)co_await self->scheduler.Sleep(distance / kChecksPerTrip);
     }
-    self->reads.Applied(self->place().position, self->own_end);
   }
   self->checking = false;
   if (self->ended()) self->reads.EndAll(self->WhyEnded());
+}
+
+Task<void> Replica::Impl::CheckFor(Self self, std::shared_ptr<FreshReads::Round> round) {
+  // As fresh as a check, and it tells the time.
+  bool told = self->ended();
+  if (!told && self->wakes() <= self->MachineNow()) told = co_await Tick(self);
+  const Instant began = self->log.env().NowWithSleep();
+  StatusOr<Lsn> tail;
+  if (!told) tail = co_await self->log.CheckTail();
+  --self->checks;
+  if (self->ended()) self->reads.EndAll(self->WhyEnded());
+  if (told || self->ended()) co_return;
+  if (!tail.ok()) {
+    FreshReads::End(*round, tail.status());
+  } else {
+    round->tail = *tail;
+    if (!self->checked || self->checked->began <= began) self->checked = {began, *tail};
+  }
+  self->reads.Applied(self->place().position, self->own_end);
 }
 
 Task<bool> Replica::Impl::Tick(Self self) {

@@ -20,6 +20,7 @@ Task<StatusOr<Owner>> FindOwner(virtuallog::SharedLog* log, Lsn* tail, bool keep
     VLOG_CO_RETURN_IF_ERROR(found);
     *survey = *std::move(found);
     if (survey->claims.newest() == nullptr) {
+      if (survey->has_first) co_return survey->OwnerAfter(Owner(), Lsn());
       // All images below `tail` may have been trimmed during the search.
       StatusOr<FirstRecord> first = co_await ReadFirstRecord(*log, *tail, Instant::Max());
       VLOG_CO_RETURN_IF_ERROR(first);
@@ -49,7 +50,8 @@ Task<Status> Replica::Impl::Prepare(Self self, Lsn tail) {
   VLOG_CO_RETURN_IF_ERROR(store);
   const Place& place = store->place;
   if (!self->reads_only()) {
-    Status checked = co_await CheckClock(self);
+    Status checked;
+    if (!self->clock_confirmed) checked = co_await CheckClock(self);
     VLOG_CO_RETURN_IF_ERROR(checked);
     StatusOr<Lsn> claimed = tail;
     if (tail == Lsn()) claimed = co_await ClaimLog(self);
@@ -89,6 +91,7 @@ Task<Status> Replica::Impl::Prepare(Self self, Lsn tail) {
   // The effect of a command that was skipped too late comes only from a snapshot.
   if (!loads && ahead->last_kept < std::optional(place.position)) co_return absl::OkStatus();
   StatusOr<bool> loaded = co_await LoadImage(self, tail, &*ahead);
+  for (virtuallog::RecordRun& run : newest.runs) self->Take(std::move(run));
   co_return loaded.status();
 }
 

@@ -4,5 +4,5 @@ vlog_library(virtuallog
           find_batches.cc log_context.cc outage_watch.cc
           log_names.cc monitor.cc monitor_failover.cc monitor_core.cc reader.cc reconciler_core.cc reconfigurer.cc reconfigurer_help.cc
           rehomer.cc repairer.cc segment_loglet.cc shared_log.cc shared_log_keeping.cc
-          shared_log_trim.cc replica_check.cc swap_guard.cc
+          shared_log_trim.cc replica_check.cc swap_guard.cc read_ahead.cc read_aheads.cc
   DEPS vlog_loglets vlog_metastore)

@@ -1,5 +1,7 @@
 #include "virtuallog/check_tail.h"
 
+#include "base/send_window.h"
+
 namespace vlog::virtuallog {
 
 Task<StatusOr<Lsn>> CheckTail(LogContext& context, Reconfigurer& reconfigurer) {
@@ -7,6 +9,8 @@ Task<StatusOr<Lsn>> CheckTail(LogContext& context, Reconfigurer& reconfigurer) {
     if (context.deleted()) co_return context.Deleted();
     Segment last = context.chain()->last();
     if (last.is_marker()) co_return last.base;
+    // The check tells the hints, which saves a distant client a round trip.
+    if (DistanceOf(context.round_trip()) > Duration(0)) context.OpenAtOnce(last);
     StatusOr<std::shared_ptr<loglets::Loglet>> opened = co_await context.Open(last);
     VLOG_CO_RETURN_IF_ERROR(opened);
     std::shared_ptr<loglets::Loglet> loglet = *opened;

@@ -6,6 +6,7 @@
 #include "base/user_text.h"
 #include "metastore/interrupted.h"
 #include "virtuallog/acts.h"
+#include "virtuallog/read_aheads.h"
 
 namespace vlog::virtuallog {
 namespace {
@@ -75,6 +76,14 @@ void LogContext::Learn(Version version, std::shared_ptr<const Chain> chain) {
   }
   changed_.NotifyAll();
   for (auto& [id, loglet] : open_) loglet->ChainChanged();
+  if (read_aheads_ == nullptr) return;
+  read_aheads_->Discard(deleted() ? Lsn(UINT64_MAX) : chain_->first_lsn());
+  read_aheads_->WakeAll();
+}
+
+ReadAheads& LogContext::read_aheads() {
+  if (read_aheads_ == nullptr) read_aheads_ = std::make_shared<ReadAheads>(*this);
+  return *read_aheads_;
 }
 
 void LogContext::LearnEncoded(Version version, Chain chain, const std::string& encoded) {
@@ -158,6 +167,7 @@ Status LogContext::LearnValue(const StatusOr<metastore::Versioned>& result) {
     broken_ = Annotate(fine, "log '" + log_ + "'");
     broken_version_ = std::max(broken_version_, read.version);
     changed_.NotifyAll();
+    read_aheads().WakeAll();
     return broken_;
   }
   if (chain_ == nullptr && chain->deleted()) {
@@ -370,6 +380,7 @@ Task<Status> LogContext::DropDead() {
 Task<void> LogContext::Close() {
   closing_ = true;
   changed_.NotifyAll();
+  read_aheads().Close();
   metastore_.EndWaits(log_);
   budget().refreshes->Release(log_);
   budget().recoveries->Release(log_);

@@ -22,6 +22,7 @@
 namespace vlog::virtuallog {
 
 class Acts;
+class ReadAheads;
 
 // Thread rule: the Env's executor. Env, metastore and factory outlive it.
 class LogContext {
@@ -38,6 +39,7 @@ class LogContext {
   uint64_t spread() const { return loglets::SpreadOf(log_, metastore_.known_logs()); }
   const std::string& log() const { return log_; }
   OutageWatch& outage() { return outage_; }
+  ReadAheads& read_aheads();
   bool read_only() const { return read_only_; }
   // Who is asked for what changes the log; null: it is done here. Outlives the context.
   void set_acts(Acts* acts) { acts_ = acts; }
@@ -157,6 +159,7 @@ class LogContext {
   async::Event changed_;
   async::Event done_;  // an opening or a refresh has ended
   async::TaskGroup tasks_;
+  std::shared_ptr<ReadAheads> read_aheads_;  // null until it is needed
 };
 
 }  // namespace vlog::virtuallog

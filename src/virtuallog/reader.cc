@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include "base/user_text.h"
+#include "virtuallog/read_aheads.h"
 
 namespace vlog::virtuallog {
 namespace {
@@ -9,6 +10,13 @@ namespace {
 // Without anything new for so long the tail is checked; doubles while all stays quiet.
 constexpr Duration kReadTimeout = std::chrono::milliseconds(300);
 constexpr Duration kMaxReadTimeout = std::chrono::seconds(5);
+
+constexpr Duration kLeastTransferTime = std::chrono::seconds(2);
+
+Status StillInTransfer() {
+  return absl::UnavailableError(
+      "the records have not arrived by the deadline; read again to continue");
+}
 
 class Reading {
  public:
@@ -27,7 +35,7 @@ struct Reader::Transfer {
   Transfer(async::Scheduler& scheduler, std::shared_ptr<loglets::Loglet> loglet, Offset from)
       : loglet(std::move(loglet)),
         from(from),
-        least(scheduler.Now() + std::chrono::seconds(2)),
+        least(scheduler.Now() + kLeastTransferTime),
         ended(scheduler) {}
 
   static Task<void> Run(std::shared_ptr<Transfer> self, Offset to, size_t max_bytes) {
@@ -59,8 +67,7 @@ Task<StatusOr<loglets::ReadResult>> Reader::ReadLoglet(std::shared_ptr<loglets::
   if (transfer->result) co_return *std::move(transfer->result);
   if (absl::IsCancelled(waited)) co_return waited;
   transfer_ = std::move(transfer);
-  co_return absl::UnavailableError(
-      "the records have not arrived by the deadline; read again to continue");
+  co_return StillInTransfer();
 }
 
 Task<StatusOr<ReadItem>> Reader::Next(Instant deadline) { return Read(deadline, deadline); }
@@ -75,7 +82,7 @@ Task<StatusOr<ReadItem>> Reader::Read(Instant deadline, Instant transfer_deadlin
     if (!tried.ok() || tried->has_value()) context_.outage().Read(tried.status());
     VLOG_CO_RETURN_IF_ERROR(tried);
     if (tried->has_value()) co_return **std::move(tried);
-    if (context_.env().scheduler().Now() >= deadline) {
+    if (!behind_since_ && context_.env().scheduler().Now() >= deadline) {
       co_return absl::DeadlineExceededError("no record to read before the deadline");
     }
   }
@@ -96,12 +103,13 @@ Task<Status> Reader::AwaitMore(Instant deadline) {
 void Reader::SkipTo(Lsn to) {
   VLOG_CHECK(to >= next_, "a reader never goes back");
   VLOG_CHECK(!reading_, "whoever reads would take what it finds for what follows there");
-  if (to > next_) quiet_since_.reset();
+  if (to > next_) quiet_since_ = behind_since_ = std::nullopt;
   next_ = to;
 }
 
 Task<StatusOr<std::optional<ReadItem>>> Reader::TryNext(Instant deadline, What what) {
   std::shared_ptr<const Chain> chain = context_.chain();
+  const std::optional<Instant> behind_since = std::exchange(behind_since_, std::nullopt);
   if (chain->deleted()) co_return context_.Deleted();
   // The loglets may not know of a trim of an archived log.
   if (chain->archive() != nullptr) context_.WatchSoon();
@@ -111,25 +119,69 @@ Task<StatusOr<std::optional<ReadItem>>> Reader::TryNext(Instant deadline, What w
     if (next_ >= first) co_return co_await ReadArchive();
     co_return std::optional<ReadItem>(TakeGap(first, Gap::Why::kTrimmed));
   }
-  Segment segment = *chain->Find(next_);
+  const Segment& segment = *chain->Find(next_);
   if (segment.is_marker()) {
     co_return absl::FailedPreconditionError("the log is permanently sealed: " +
                                             Printable(segment.made.reason));
   }
-  StatusOr<std::shared_ptr<loglets::Loglet>> opened = co_await context_.Open(segment);
+  // A subscription tells the tail, so a reader that can wait for it saves that round trip.
+  const bool follows = ahead_ != nullptr && segment.index == chain->last().index &&
+                       deadline > context_.env().scheduler().Now() + kReadTimeout / 3;
+  StatusOr<std::shared_ptr<loglets::Loglet>> opened =
+      follows ? context_.OpenAtOnce(segment) : nullptr;
+  if (*opened == nullptr) opened = co_await context_.Open(segment);
   VLOG_CO_RETURN_IF_ERROR(opened);
   std::shared_ptr<loglets::Loglet> loglet = *opened;
   // The chain's end counts, never a closed loglet's own tail (protocols 4.3).
   std::optional<Lsn> end = chain->EndOf(segment.index);
   Offset limit = end ? Offset(*end - segment.base) : loglet->TailHint();
   Offset at(next_ - segment.base);
-  if (at < limit) {
-    quiet_since_.reset();
-    if (what == What::kLook) co_return std::optional<ReadItem>(ReadItem());
-    co_return co_await ReadSegment(loglet, segment, limit);
-  }
   // What follows here stands in a chain that cannot be read.
-  if (absl::IsDataLoss(context_.broken())) co_return context_.broken();
+  if (at >= limit && absl::IsDataLoss(context_.broken())) co_return context_.broken();
+  if (at < limit) quiet_since_.reset();
+  if (at < limit && what == What::kLook) co_return std::optional<ReadItem>(ReadItem());
+  // No news of a chain that came during the opening would end a wait.
+  const bool pushes =
+      loglet->pushes() && !loglets_only_ && chain == context_.chain() && transfer_ == nullptr;
+  if (pushes && ahead_ == nullptr) ahead_ = context_.read_aheads().Lend(next_);
+  if (pushes) ahead_->Follow(segment, loglet, at, limit, expected_end_);
+  if (pushes && at < limit && ahead_->has_batches())
+    co_return std::optional(TakeBatches(ahead_->Take(read_bytes_), segment.base, limit));
+  Status waited;
+  if (pushes && ahead_->subscribed()) {
+    quiet_since_.reset();
+    if (at < limit) behind_since_ = behind_since.value_or(context_.env().scheduler().Now());
+    waited = co_await AwaitPush(deadline, at < limit);
+  } else if (at < limit) {
+    co_return co_await ReadSegment(loglet, segment, limit);
+  } else {
+    transfer_ = nullptr;
+    waited = co_await Poll(loglet, segment, deadline);
+  }
+  VLOG_CO_RETURN_IF_ERROR(waited);
+  co_return std::optional<ReadItem>();
+}
+
+Task<Status> Reader::AwaitPush(Instant deadline, bool behind) {
+  if (behind) {
+    const Instant urge_at = ahead_->Urge(*behind_since_);
+    if (!ahead_->subscribed()) co_return absl::OkStatus();
+    deadline = std::min(urge_at, std::max(transfer_deadline_, *behind_since_ + kLeastTransferTime));
+  } else {
+    context_.WatchSoon();
+  }
+  const std::shared_ptr<ReadAhead> ahead = ahead_;
+  const Reading waiting(ahead->waiting);
+  Status waited = co_await ahead->changed().Wait(deadline);
+  if (!absl::IsDeadlineExceeded(waited)) co_return waited;
+  if (behind && deadline >= std::max(transfer_deadline_, *behind_since_ + kLeastTransferTime))
+    co_return StillInTransfer();
+  co_return absl::OkStatus();
+}
+
+Task<Status> Reader::Poll(std::shared_ptr<loglets::Loglet> loglet, Segment segment,
+                          Instant deadline) {
+  const Offset at(next_ - segment.base);
   Instant now = context_.env().scheduler().Now();
   if (!quiet_since_) {
     quiet_since_ = now;
@@ -138,10 +190,8 @@ Task<StatusOr<std::optional<ReadItem>>> Reader::TryNext(Instant deadline, What w
   Instant look_at = *quiet_since_ + patience_;
   StatusOr<loglets::Tail> tail = co_await loglet->AwaitTail(at, std::min(deadline, look_at));
   if (absl::IsDeadlineExceeded(tail.status())) {
-    if (context_.env().scheduler().Now() < look_at) co_return std::optional<ReadItem>();
-    Status looked = co_await LookAgain(loglet, segment);
-    VLOG_CO_RETURN_IF_ERROR(looked);
-    co_return std::optional<ReadItem>();
+    if (context_.env().scheduler().Now() < look_at) co_return absl::OkStatus();
+    co_return co_await LookAgain(loglet, segment);
   }
   VLOG_CO_RETURN_IF_ERROR(tail);
   if (tail->sealed) {
@@ -149,19 +199,21 @@ Task<StatusOr<std::optional<ReadItem>>> Reader::TryNext(Instant deadline, What w
     Status helped = co_await reconfigurer_.HelpUntil(segment.index, deadline);
     if (!helped.ok() && !absl::IsUnavailable(helped)) co_return helped;
   }
-  co_return std::optional<ReadItem>();
+  co_return absl::OkStatus();
 }
 
 Task<Status> Reader::LookAgain(std::shared_ptr<loglets::Loglet> loglet, Segment segment) {
   quiet_since_ = context_.env().scheduler().Now();
   patience_ = std::min(2 * patience_, kMaxReadTimeout);
   context_.RefreshSoon();
+  if (context_.read_only() && ahead_ != nullptr) ahead_->Polled({}, Lsn());
   if (context_.read_only()) co_return absl::OkStatus();
   // What it finds shows in the hint. Without an answer there is nothing to do but to wait on: the
   // monitor, or whoever appends, lets another segment follow.
   StatusOr<loglets::Tail> tail = co_await loglet->CheckTail();
   context_.outage().Read(tail.status());
   if (absl::IsPermissionDenied(tail.status())) co_return tail.status();
+  if (tail.ok() && !tail->sealed && ahead_ != nullptr) ahead_->Polled({}, Lsn());
   if (!tail.ok() || !tail->sealed) co_return absl::OkStatus();
   Status helped = co_await reconfigurer_.HelpUntil(segment.index, Instant());
   co_return absl::IsUnavailable(helped) ? absl::OkStatus() : helped;
@@ -226,20 +278,26 @@ Task<StatusOr<std::optional<ReadItem>>> Reader::ReadSegment(std::shared_ptr<logl
     Lsn lost_end = segment.base + std::min(read->lost_end, limit).value();
     co_return std::optional<ReadItem>(TakeGap(lost_end, Gap::Why::kDataLoss));
   }
+  if (ahead_ != nullptr) ahead_->Polled(read->batches, segment.base);
+  co_return std::optional(TakeBatches(std::move(read->batches), segment.base, limit));
+}
+
+ReadItem Reader::TakeBatches(std::vector<loglets::StoredBatch> batches, Lsn base, Offset limit) {
   ReadItem item;
-  for (loglets::StoredBatch& stored : read->batches) {
+  item.runs.reserve(batches.size());
+  for (loglets::StoredBatch& stored : batches) {
     if (stored.first >= limit) break;
     RecordRun run;
     run.begin = next_;
-    run.skipped = next_ - (segment.base + stored.first.value());
+    run.skipped = next_ - (base + stored.first.value());
     Offset stored_end = stored.first + stored.batch.header.count;
-    run.end = segment.base + std::min(stored_end, limit).value();
+    run.end = base + std::min(stored_end, limit).value();
     run.first_id = {stored.batch.header.writer, stored.batch.header.first + run.skipped};
     run.body = std::move(stored.batch.body);
     next_ = run.end;
     item.runs.push_back(std::move(run));
   }
-  co_return std::optional<ReadItem>(std::move(item));
+  return item;
 }
 
 ReadItem Reader::TakeGap(Lsn end, Gap::Why why) {

@@ -11,6 +11,8 @@
 
 namespace vlog::virtuallog {
 
+class ReadAhead;
+
 // Positions that cannot be read: [begin, end).
 struct Gap {
   enum class Why { kTrimmed, kDataLoss };
@@ -53,6 +55,8 @@ class Reader {
   void SkipTo(Lsn to);
   // About this many bytes of payload are read at once.
   void set_read_bytes(size_t bytes) { read_bytes_ = bytes; }
+  // The caller will stop at about this position, so little is read ahead beyond it.
+  void set_expected_end(Lsn end) { expected_end_ = end; }
 
  private:
   // Only looking it returns an empty item instead of what it would read.
@@ -62,6 +66,11 @@ class Reader {
   Task<StatusOr<loglets::ReadResult>> ReadLoglet(std::shared_ptr<loglets::Loglet> loglet,
                                                  Offset from, Offset to);
   Task<StatusOr<std::optional<ReadItem>>> TryNext(Instant deadline, What what);
+  // `behind`: the next record is known to be committed.
+  Task<Status> AwaitPush(Instant deadline, bool behind);
+  // Waits for the tail without a subscription.
+  Task<Status> Poll(std::shared_ptr<loglets::Loglet> loglet, Segment segment, Instant deadline);
+  ReadItem TakeBatches(std::vector<loglets::StoredBatch> batches, Lsn base, Offset limit);
   // These two return no item if the chain has moved on, so that the caller decides again.
   Task<StatusOr<std::optional<ReadItem>>> ReadSegment(std::shared_ptr<loglets::Loglet> loglet,
                                                       Segment segment, Offset limit);
@@ -85,6 +94,9 @@ class Reader {
   Instant transfer_deadline_;
   std::shared_ptr<Transfer> transfer_;  // that has outlasted its call
   bool reading_ = false;                // Next() or AwaitMore() is under way
+  Lsn expected_end_{UINT64_MAX};
+  std::shared_ptr<ReadAhead> ahead_;     // null until it meets a loglet that pushes
+  std::optional<Instant> behind_since_;  // while a committed record is being pushed
 };
 
 }  // namespace vlog::virtuallog

@@ -61,6 +61,10 @@ class SegmentLoglet final : public loglets::Loglet,
   Offset TrimHint() override;
   Task<StatusOr<loglets::Sealed>> Seal(std::string proposal) override;
   bool takes_early_appends() override { return loglet_->takes_early_appends(); }
+  bool pushes() const override { return loglet_->pushes(); }
+  std::shared_ptr<loglets::Subscription> Subscribe(const loglets::Subscriber& subscriber) override {
+    return pushes() && !intended_ && HomeNow() == home_ ? loglet_->Subscribe(subscriber) : nullptr;
+  }
 
   // The context has learnt a newer chain.
   void ChainChanged();

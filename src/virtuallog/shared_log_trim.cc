@@ -3,6 +3,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "virtuallog/consumer_log.h"
+#include "virtuallog/read_aheads.h"
 #include "virtuallog/shared_log.h"
 
 namespace vlog::virtuallog {
@@ -72,7 +73,9 @@ Task<StatusOr<Lsn>> SharedLog::AskToTrim(Lsn to,
   Status same = co_await context_.Look();
   VLOG_CO_RETURN_IF_ERROR(same);
   Task<StatusOr<Lsn>> asked = (acts->*trim)(name(), to);
-  co_return co_await std::move(asked);
+  StatusOr<Lsn> point = co_await std::move(asked);
+  context_.read_aheads().Discard(point.value_or(to));
+  co_return point;
 }
 
 Task<StatusOr<std::optional<ConsumerHold>>> SharedLog::FindHold() {

@@ -163,6 +163,8 @@ class Bench(fixture.Cluster):
                 continue
             self.assertGreater(peer["got_per_second"], 0, peer)
             self.assertGreater(peer["latency_ms"]["p50"], 0)
+            self.assertGreater(peer["server_cpu_percent"], 0)
+            self.assertEqual("delivery" in str(peer["operations"]), "libnghttp2" in peer["terms"])
         self.assertNotIn("error", beside["floor"])
         _, err = self.run_vlog("--cluster", "127.0.0.1:1", "bench", "--beside", "etcd", code=2)
         self.assertIn("leave out --cluster", err)

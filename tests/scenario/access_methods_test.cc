@@ -7,6 +7,7 @@
 #include "admin/node_wire.h"
 #include "loglets/electing/params.h"
 #include "loglets/electing/wire.h"
+#include "loglets/on_nodes/push_wire.h"
 #include "loglets/sequencer/wire.h"
 #include "metastore/paxos/register_wire.h"
 #include "scenario/access_world.h"
@@ -46,6 +47,8 @@ void AddSequencer(Rows* rows) {
   sequencer::ReadRequest read;
   read.to = Offset(1);
   (*rows)[sequencer::kReadMethod] = {Access::kRead, sequencer::Encode(kLoglet, read)};
+  (*rows)[sequencer::kSubscribeMethod] = {
+      Access::kRead, rpc::Message(loglets::on_nodes::EncodeSubscribe({kLoglet, "", {}}))};
   for (rpc::Method method :
        {sequencer::kStoreMethod, sequencer::kSealMethod, sequencer::kRepairMethod,
         sequencer::kPatchMethod, sequencer::kTrimMethod, sequencer::kWelcomeMethod,
@@ -68,6 +71,8 @@ void AddElecting(rpc::Method base, Rows* rows) {
                               electing::kCampaignVerb, electing::kStatusVerb}) {
     (*rows)[base + verb] = {Access::kRead, electing::Encode(request)};
   }
+  (*rows)[base + electing::kSubscribeVerb] = {
+      Access::kRead, rpc::Message(loglets::on_nodes::EncodeSubscribe({kLoglet, "", {}}))};
   for (electing::Verb verb : {electing::kPeerVerb, electing::kSealVerb, electing::kTrimVerb,
                               electing::kNodeVerb, electing::kFillVerb, electing::kPatchVerb}) {
     (*rows)[base + verb] = {Access::kNode, rpc::Message()};

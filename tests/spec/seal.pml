@@ -205,7 +205,7 @@ active proctype TailCheck() {
   word[1] = durable[1];
   words = 3;
 #endif
-  before = acked; /* RoundJoinCore::Join: only a round that begins after the call */
+  before = acked; /* TailChecks::Join: only a round that begins after the call */
   do
   :: Ask(0)
   :: Ask(1)

@@ -135,24 +135,6 @@ TEST_CASE("Tail check: race 10, with a dead sequencer and no agreement it ends a
   CHECK(check.next_tick() == Instant::Max());
 }
 
-TEST_CASE("Tail check: race 44, a call joins only a round that starts after it") {
-  RoundJoinCore rounds;
-  RoundJoinCore::Joined first = rounds.Join();
-  CHECK(first.start);
-  RoundJoinCore::Joined second = rounds.Join();
-  RoundJoinCore::Joined third = rounds.Join();
-  CHECK(second.round == first.round + 1);
-  CHECK(third.round == second.round);
-  CHECK_FALSE(second.start);
-  CHECK(rounds.Finished() == second.round);
-  RoundJoinCore::Joined fourth = rounds.Join();
-  CHECK(fourth.round == second.round + 1);
-  CHECK(rounds.Finished() == fourth.round);
-  CHECK_FALSE(rounds.Finished());
-  CHECK_FALSE(rounds.running());
-  CHECK(rounds.Join().start);
-}
-
 TEST_CASE("Trim: the point in force is the highest that W servers hold") {
   TrimCore trim(ThreeServers());
   TrimRequest request = trim.RequestFor(1, Offset(5), Offset(8));

@@ -10,6 +10,9 @@ namespace {
 
 // What may be on its way or unread at the receiver before the sender has to wait.
 constexpr size_t kWindowBytes = 256 * 1024;
+// As in Linux, the window of a long link that has no bandwidth limit grows up to this.
+constexpr size_t kWidestWindow = size_t{3} << 20;
+constexpr Duration kDelayPerWindow = std::chrono::milliseconds(4);
 constexpr size_t kPacketBytes = 1460;
 constexpr size_t kPiecesASecond = 500;
 constexpr Duration kRetransmission = std::chrono::milliseconds(200);
@@ -107,7 +110,7 @@ void SimLink::Write(int side, BytesList pieces) {
 void SimLink::Pump(int side) {
   Side& me = sides_[side];
   if (me.queue.empty()) return;
-  size_t window = std::max(kWindowBytes, other(side).wanted);
+  size_t window = std::max({kWindowBytes, me.window, other(side).wanted});
   std::string chunk;
   while (!me.queue.empty()) {
     size_t used = me.flight_bytes + other(side).unread() + chunk.size();
@@ -146,6 +149,8 @@ void SimLink::Fly(int side, Bytes bytes, End end) {
   Side& me = sides_[side];
   Instant arrival =
       fabric_.Transmit(me.owner.host, other(side).owner.host, stream(side), bytes.size());
+  const auto windows = static_cast<size_t>((arrival - fabric_.world().now()) / kDelayPerWindow);
+  me.window = fabric_.bandwidth() > 0 ? 0 : std::min(windows * kWindowBytes, kWidestWindow);
   arrival =
       arrival + fabric_.DrawRetransmissions(me.owner.host, other(side).owner.host, kRetransmission);
   if (fabric_.loss() > 0 && chance(side).Chance(fabric_.loss())) DrawLoss(side, arrival);

@@ -73,6 +73,7 @@ class SimLink : public std::enable_shared_from_this<SimLink> {
 
     std::deque<Bytes> queue;  // written, not taken by the window
     size_t unsent = 0;
+    size_t window = 0;           // if that is wider than usual
     std::deque<Segment> flight;  // towards the other side, by arrival
     size_t flight_bytes = 0;
     bool stalled = false;             // a piece was lost: nothing of it arrives any more

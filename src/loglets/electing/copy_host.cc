@@ -44,6 +44,33 @@ std::vector<HostedLoglet> CopyHost::Rows() const {
 
 // ---- clients ----
 
+class CopyHost::Source final : public on_nodes::FeedSource {
+ public:
+  Source(Self host, LogletId id) : host_(std::move(host)), id_(std::move(id)) {}
+
+  Standing Stand() const override {
+    const CopyState* copy = host_->Find(id_);
+    if (copy == nullptr) return {storage::StreamId(), Offset(), Offset(), /*sealed=*/true};
+    return {host_->StreamFor(id_), copy->tail(), copy->trim_point(), /*sealed=*/true};
+  }
+  std::pair<uint64_t, uint64_t> Locate(Offset from, Offset to) const override {
+    const auto [begin, end] = host_->Find(id_)->Find(from, to);
+    return {begin, end};
+  }
+  std::vector<StoredBatch> BatchesOf(const storage::Entry& entry) const override {
+    StatusOr<StoredBatch> stored = CopyState::ToBatch(entry);
+    return stored.ok() ? std::vector{*std::move(stored)} : std::vector<StoredBatch>();
+  }
+
+ private:
+  const Self host_;
+  const LogletId id_;
+};
+
+std::shared_ptr<on_nodes::FeedSource> CopyHost::SourceOf(const LogletId& id) {
+  return std::make_shared<Source>(shared_from_this(), id);
+}
+
 void CopyHost::Serve(Verb verb, ReplicaRequest request, rpc::Responder respond) {
   ReplicaReply reply = Now(request.loglet);
   switch (verb) {

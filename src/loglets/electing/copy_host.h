@@ -26,10 +26,12 @@ class CopyHost : public std::enable_shared_from_this<CopyHost> {
   void Fill(ReplicaRequest request, rpc::Responder respond);
   // Any other verb. REQUIRES: Find(request.loglet).
   void Serve(Verb verb, ReplicaRequest request, rpc::Responder respond);
+  std::shared_ptr<on_nodes::FeedSource> SourceOf(const LogletId& id);
   // Those that the journal has.
   std::vector<HostedLoglet> Rows() const;
 
  private:
+  class Source;
   using Self = std::shared_ptr<CopyHost>;
   static Task<void> RunFill(Self self, ReplicaRequest request, rpc::Responder respond);
   static Task<void> RunTrim(Self self, ReplicaRequest request, rpc::Responder respond);

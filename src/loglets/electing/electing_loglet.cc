@@ -50,7 +50,7 @@ ElectingLoglet::ElectingLoglet(std::shared_ptr<ReplicaClient> client, std::optio
       end_(end),
       search_(std::make_shared<LeaderSearch>(client_)),
       appends_(std::make_shared<AppendQueue>(client_, search_)),
-      round_over_(client_->env.scheduler()) {
+      checks_(client_->env.scheduler(), [this] { return RunTailRound(); }) {
   appends_->Start();
   if (end_) client_->LearnTail(*end_);
   // Handles spread over the replicas.
@@ -105,38 +105,49 @@ void ElectingLoglet::Append(Batch batch, AppendDone done) {
 
 // ---- tails ----
 
-Task<void> ElectingLoglet::RunTailRound() {
-  ++rounds_started_;
+Task<StatusOr<Tail>> ElectingLoglet::RunTailRound() {
   ReplicaRequest request;
   StatusOr<ReplicaReply> reply = co_await LeaderSearch::AskLeader(
       search_, kTailVerb, std::move(request), client_->timing().tail_check);
-  if (!reply.ok()) {
-    round_result_ = reply.status();
-  } else {
-    bool sealed = reply->word.sealed || reply->word.code == Code::kGone;
-    if (!sealed) client_->LearnTail(reply->offset);
-    round_result_ = Tail{std::max(reply->offset, client_->known_tail()), sealed};
-    if (!sealed) round_result_->offset = reply->offset;
-  }
-  rounds_finished_ = rounds_started_;
-  round_over_.NotifyAll();
+  VLOG_CO_RETURN_IF_ERROR(reply);
+  if (reply->word.sealed || reply->word.code == Code::kGone)
+    co_return Tail{std::max(reply->offset, client_->known_tail()), true};
+  client_->LearnTail(reply->offset);
+  co_return Tail{reply->offset, false};
 }
 
 Task<StatusOr<Tail>> ElectingLoglet::CheckTail() {
   std::shared_ptr<ElectingLoglet> self = shared_from_this();
   // Sealed once is sealed for ever; the offset is then no answer.
   if (end_ || client_->sealed()) co_return Tail{client_->known_tail(), true};
-  // Only a round that starts after this call will do (race 44).
-  uint64_t mine = rounds_started_ + 1;
-  while (rounds_finished_ < mine) {
-    if (rounds_started_ == rounds_finished_) {
-      co_await RunTailRound();
-      continue;
+  co_return co_await checks_.Join(DistanceOf(client_->peers.health().round_trip()));
+}
+
+std::shared_ptr<Subscription> ElectingLoglet::Subscribe(const Subscriber& subscriber) {
+  if (client_->subscriptions == nullptr) {
+    on_nodes::Subscriptions::Setup setup;
+    setup.method = client_->base + kSubscribeVerb;
+    setup.loglet = client_->id;
+    setup.params = client_->encoded_params;
+    for (const Member& member : client_->params.members) {
+      if (member.serves) setup.replicas.push_back(member.replica);
     }
-    Status waited = co_await round_over_.Wait();
-    VLOG_CO_RETURN_IF_ERROR(waited);
+    setup.learn_tail = [weak = client_->weak_from_this()](Offset tail) {
+      if (const auto client = weak.lock()) client->LearnTail(tail);
+    };
+    setup.left = [weak = weak_from_this()](NodeId node) {
+      const std::shared_ptr<ElectingLoglet> self = weak.lock();
+      if (self == nullptr) return;
+      for (size_t* member : {&self->watched_, &self->reads_from_}) {
+        if (self->client_->NodeOf(*member) == node) *member = self->NextServing(*member);
+      }
+    };
+    client_->subscriptions =
+        std::make_shared<on_nodes::Subscriptions>(client_->env, client_->peers, std::move(setup));
   }
-  co_return round_result_;
+  // The leader knows first what is committed.
+  return client_->subscriptions->Open(subscriber,
+                                      end_ ? client_->NodeOf(reads_from_) : client_->leader());
 }
 
 Task<StatusOr<Tail>> ElectingLoglet::AwaitTail(Offset beyond, Instant deadline) {

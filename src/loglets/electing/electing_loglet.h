@@ -10,6 +10,7 @@
 #include "loglets/electing/leader_search.h"
 #include "loglets/electing/replica_client.h"
 #include "loglets/loglet.h"
+#include "loglets/on_nodes/tail_checks.h"
 
 namespace vlog::loglets::electing {
 
@@ -41,25 +42,23 @@ class ElectingLoglet final : public Loglet, public std::enable_shared_from_this<
     return client_->peers.Speaks(client_->params.first_leader, kAppendsEarly);
   }
   void StopAppends() override { appends_->Stop(); }
+  // A node reads its own replica, to which it has no connection.
+  bool pushes() const override { return client_->peers.identity().node == NodeId(); }
+  std::shared_ptr<Subscription> Subscribe(const Subscriber& subscriber) override;
 
  private:
   // Keeps one replica telling of news as long as somebody waits for them.
   void Watch();
   void Watched(size_t member, Offset beyond, const StatusOr<ReplicaReply>& reply);
   size_t NextServing(size_t member) const;
-  Task<void> RunTailRound();
+  Task<StatusOr<Tail>> RunTailRound();
   Task<StatusOr<ReadResult>> ReadOnce(ReplicaRequest request);
 
   std::shared_ptr<ReplicaClient> client_;
   const std::optional<Offset> end_;
   std::shared_ptr<LeaderSearch> search_;
   std::shared_ptr<AppendQueue> appends_;
-
-  // Tail checks: one round runs, those who came after its start share the next one.
-  uint64_t rounds_started_ = 0;
-  uint64_t rounds_finished_ = 0;
-  StatusOr<Tail> round_result_;  // of the last one that finished
-  async::Event round_over_;
+  on_nodes::TailChecks checks_;
 
   size_t reads_from_ = 0;  // the member that served the last read
   size_t watched_ = 0;     // the one that tells of news

@@ -51,7 +51,7 @@ HostedReplica::HostedReplica(std::shared_ptr<ReplicaContext> context, LogletId i
 }
 
 bool HostedReplica::forgettable() const {
-  if (stream_ != storage::StreamId(0) || !asked_.empty()) return false;
+  if (stream_ != storage::StreamId(0) || !asked_.empty() || !feed_.expired()) return false;
   if (!waiters_.empty() || !peers_waiting_.empty() || settling_soon_) return false;
   bool pristine = core_->next_tick() == Instant::Max() && core_->leader() == NodeId();
   return pristine || Clock() - asked_at_ >= trip_.Operation(kLinger);
@@ -279,6 +279,8 @@ void HostedReplica::Release() {
 }
 
 void HostedReplica::AnswerAll(const std::function<void(rpc::Responder&)>& answer) {
+  if (const auto feed = feed_.lock())
+    feed->EndAll(absl::UnavailableError("the replica has stopped"));
   for (auto& [number, waiter] : std::exchange(waiters_, {})) answer(waiter.respond);
   for (auto& [to, respond] : std::exchange(peers_waiting_, {})) answer(respond);
   appending_.Clear();

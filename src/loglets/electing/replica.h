@@ -15,6 +15,7 @@
 #include "loglets/electing/replica_kind.h"
 #include "loglets/electing/wire.h"
 #include "loglets/host.h"
+#include "loglets/on_nodes/feed.h"
 #include "loglets/on_nodes/patches.h"
 #include "loglets/open_questions.h"
 #include "loglets/stream_key.h"
@@ -64,7 +65,8 @@ inline LogletId ParseReplicaStreamKey(const std::string& stream_kind, const std:
 // none comes any more: the node stops.
 //
 // Thread rule: the Env's executor.
-class HostedReplica : public std::enable_shared_from_this<HostedReplica> {
+class HostedReplica : public on_nodes::FeedSource,
+                      public std::enable_shared_from_this<HostedReplica> {
  public:
   // Takes up what the journal has. REQUIRES: the node is a member.
   HostedReplica(std::shared_ptr<ReplicaContext> context, LogletId id, Params params);
@@ -86,6 +88,11 @@ class HostedReplica : public std::enable_shared_from_this<HostedReplica> {
   void Stop();
   // Answers no one any more and sends nothing.
   void End();
+
+  Standing Stand() const override;
+  std::pair<uint64_t, uint64_t> Locate(Offset from, Offset to) const override;
+  std::vector<StoredBatch> BatchesOf(const storage::Entry& entry) const override;
+  void SetFeed(const std::shared_ptr<on_nodes::Feed>& feed) override;
 
   // Nothing would be forgotten if this object went away.
   bool forgettable() const;
@@ -182,6 +189,8 @@ class HostedReplica : public std::enable_shared_from_this<HostedReplica> {
   bool settling_soon_ = false;
   Instant armed_ = Instant::Max();
   NodeId last_leader_;
+  bool leads_ = false;
+  std::weak_ptr<on_nodes::Feed> feed_;
   Instant asked_at_;  // when it was last asked anything
 
   std::map<Token, Asked> asked_;

@@ -31,6 +31,7 @@ ReplicaClient::ReplicaClient(env::Env& env, rpc::Peers& peers, rpc::Method base,
 void ReplicaClient::LearnTail(Offset committed) {
   if (committed <= known_tail_) return;
   known_tail_ = committed;
+  if (subscriptions != nullptr) subscriptions->TailGrew(committed);
   changed_.NotifyAll();
 }
 

@@ -11,6 +11,7 @@
 #include "env/env.h"
 #include "loglets/electing/params.h"
 #include "loglets/electing/wire.h"
+#include "loglets/on_nodes/subscriptions.h"
 #include "rpc/peers.h"
 
 namespace vlog::loglets::electing {
@@ -92,6 +93,7 @@ class ReplicaClient : public std::enable_shared_from_this<ReplicaClient> {
   ClientTiming timing() const { return timing_.Stretched(RoundTripOf(peers, params, leader_)); }
   Instant Now() const { return env.scheduler().Now(); }
   NodeId NodeOf(size_t member) const { return params.members[member].replica.node; }
+  NodeId leader() const { return leader_; }
   size_t members() const { return params.members.size(); }
 
   env::Env& env;
@@ -100,6 +102,7 @@ class ReplicaClient : public std::enable_shared_from_this<ReplicaClient> {
   const LogletId id;
   const Params params;
   const std::string encoded_params;
+  std::shared_ptr<on_nodes::Subscriptions> subscriptions;  // null until the first one
 
  private:
   void Learn(size_t member, const Word& word);

@@ -126,6 +126,12 @@ void HostedReplica::Settle() {
     if (context_->report) context_->report(id_, what);
   }
   if (!waiters_.empty()) TellWaiters();
+  const bool led = std::exchange(leads_, core_->leader() == context_->self().node);
+  if (const auto feed = feed_.lock()) {
+    feed->Changed();
+    if (led && !leads_ && !core_->sealed())
+      feed->EndAll(absl::UnavailableError("the replica no longer leads"));
+  }
   if (core_->trim_point() > trimmed_) {
     trimmed_ = core_->trim_point();
     context_->journal.ReclaimSoon();
@@ -143,6 +149,7 @@ void HostedReplica::Settle() {
 void HostedReplica::Persist(ReplicaCore::Persist persist) {
   Create();
   persist.entry.stream = stream_;
+  if (const auto feed = feed_.lock()) feed->Remember(persist.entry);
   storage::EntryClass entry_class =
       persist.control ? storage::EntryClass::kControl : storage::EntryClass::kData;
   if (persist.relief) entry_class = storage::EntryClass::kRelief;
@@ -159,6 +166,7 @@ void HostedReplica::Persisted(Ticket ticket, const Status& status) {
   if (status.ok()) {
     core_->Persisted(ticket, Clock());
   } else if (refused) {
+    if (const auto feed = feed_.lock()) feed->DropCache();
     core_->Refused(ticket, Clock());  // certainly not done, and the journal goes on
   } else {
     return;  // the journal has stopped, and with it this node

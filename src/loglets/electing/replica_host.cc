@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "loglets/electing/electing_loglet.h"
 #include "loglets/electing/patched_replica.h"
 
 namespace vlog::loglets::electing {
@@ -30,6 +31,7 @@ rpc::Access AccessOf(Verb verb) {
     case kWatchVerb:
     case kCampaignVerb:
     case kStatusVerb:
+    case kSubscribeVerb:
       return rpc::Access::kRead;
     default:
       return rpc::Access::kNode;
@@ -43,7 +45,16 @@ ReplicaHost::ReplicaHost(HostContext context, ReplicaKind kind)
       shared_(std::make_shared<ReplicaContext>(context, std::move(kind))),
       copies_(std::make_shared<CopyHost>(shared_)),
       tombstones_(context.journal, shared_->kind.tombstones),
-      leaving_(context.env.scheduler(), context.journal, shared_->kind.tombstones) {
+      leaving_(context.env.scheduler(), context.journal, shared_->kind.tombstones),
+      feeds_(context_,
+             [this](const LogletId& id, const std::string& encoded) -> std::shared_ptr<Loglet> {
+               StatusOr<Params> params = DecodeParams(encoded);
+               if (!params.ok()) return nullptr;
+               return std::make_shared<ElectingLoglet>(
+                   std::make_shared<ReplicaClient>(context_.env, context_.peers, shared_->kind.base,
+                                                   id, *std::move(params), ClientTiming()),
+                   std::nullopt);
+             }) {
   shared_->forget = [this](const LogletId& id) { ForgetIfEmpty(id); };
   listener_ = context_.peers.health().OnSuspected([this](NodeId node) {
     for (auto& [id, replica] : replicas_) replica->NodeGone(node);
@@ -61,6 +72,7 @@ void ReplicaHost::Register(Verb verb, rpc::Handler handler) {
   rpc::Method method = shared_->kind.base + verb;
   methods_.push_back(method);
   if (verb == kReadVerb) context_.dispatcher.MarkRead(method);
+  if (verb == kSubscribeVerb) context_.dispatcher.MarkStream(method);
   context_.dispatcher.Register(method, AccessOf(verb), std::move(handler));
 }
 
@@ -73,6 +85,16 @@ Task<Status> ReplicaHost::Start() {
       Serve(verb, std::move(in), std::move(respond));
     });
   }
+  Register(kSubscribeVerb, [this](const rpc::Request& in, rpc::Responder respond) {
+    const StatusOr<on_nodes::SubscribeRequest> wanted = on_nodes::DecodeSubscribe(in.header);
+    if (!wanted.ok()) return respond(wanted.status());
+    if (Status may = in.Check(wanted->loglet.log); !may.ok()) return respond(may);
+    ReplicaRequest request;
+    request.loglet = wanted->loglet;
+    request.disk = shared_->self().disk;
+    request.params = wanted->params;
+    Route(kSubscribeVerb, in, std::move(request), std::move(respond));
+  });
   Register(kNodeVerb, [this](rpc::Request, rpc::Responder respond) {
     const rpc::Identity& self = context_.peers.identity();
     respond(Encode(on_nodes::NodeAnswer{self.disk, self.incarnation}));
@@ -98,6 +120,7 @@ Task<void> ReplicaHost::Stop() {
   ended_ = true;
   replicas = replicas_;
   for (auto& [id, replica] : replicas) replica->Stop();
+  co_await feeds_.Stop();
   co_await shared_->tasks.Join();
 }
 
@@ -149,6 +172,8 @@ void ReplicaHost::Route(Verb verb, const rpc::Request& in, ReplicaRequest reques
         AnswerPatch(shared_, std::move(request), is_copy, std::move(respond)));
   }
   respond = WithPatches(shared_, verb, request, is_copy, std::move(respond));
+  if (is_copy && verb == kSubscribeVerb)
+    return feeds_.Subscribe(copies_->SourceOf(request.loglet), in, std::move(respond));
   if (is_copy) return copies_->Serve(verb, std::move(request), std::move(respond));
   if (!replicas_.contains(request.loglet)) {
     std::optional<ReplicaReply> stored;
@@ -164,7 +189,11 @@ void ReplicaHost::Route(Verb verb, const rpc::Request& in, ReplicaRequest reques
   bool stranger = verb == kPeerVerb && !(*replica)->HasMember(from);
   if (stranger) return respond(CodeReply(Code::kMalformed));
   LogletId id = request.loglet;
-  (*replica)->Serve(verb, std::move(request), from, std::move(respond));
+  if (verb == kSubscribeVerb) {
+    feeds_.Subscribe(*replica, in, std::move(respond));
+  } else {
+    (*replica)->Serve(verb, std::move(request), from, std::move(respond));
+  }
   ForgetIfEmpty(id);
 }
 

@@ -11,6 +11,7 @@
 #include "loglets/electing/replica.h"
 #include "loglets/host.h"
 #include "loglets/on_nodes/append_gate.h"
+#include "loglets/on_nodes/feeds.h"
 #include "loglets/tombstones.h"
 
 namespace vlog::loglets::electing {
@@ -67,6 +68,7 @@ class ReplicaHost final : public KindHost {
   std::shared_ptr<CopyHost> copies_;
   Tombstones tombstones_;
   Leaving leaving_;
+  on_nodes::Feeds feeds_;
   std::vector<rpc::Method> methods_;
   uint64_t listener_ = 0;  // of the peers' health
   std::map<LogletId, std::shared_ptr<HostedReplica>> replicas_;

@@ -56,6 +56,27 @@ Task<void> HostedReplica::RunLoad(std::shared_ptr<HostedReplica> self, ReplicaCo
   self->SettleSoon();
 }
 
+HostedReplica::Standing HostedReplica::Stand() const {
+  return {stream_, core_->applied_end(), core_->trim_point(), core_->sealed()};
+}
+
+std::pair<uint64_t, uint64_t> HostedReplica::Locate(Offset from, Offset to) const {
+  const ReplicaCore::Place place = core_->FindRecords(from, to);
+  return {place.from, place.to};
+}
+
+std::vector<StoredBatch> HostedReplica::BatchesOf(const storage::Entry& entry) const {
+  std::vector<StoredBatch> batches;
+  if (auto batch = core_->ToBatch(entry))
+    batches.push_back({batch->first, std::move(batch->second)});
+  return batches;
+}
+
+void HostedReplica::SetFeed(const std::shared_ptr<on_nodes::Feed>& feed) {
+  feed_ = feed;
+  if (!ended()) SettleSoon();
+}
+
 // What can be said now: the answer, complete unless it says kOk; then `place` is to be read.
 ReplicaReply HostedReplica::PlanRead(const ReplicaRequest& request,
                                      ReplicaCore::Place* place) const {

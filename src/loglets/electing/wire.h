@@ -28,6 +28,7 @@ enum Verb : rpc::Method {
   kFillVerb = 11,      // of any node: holds these batches of a sealed loglet from now on
   kAppendAtVerb = 12,  // kAppendVerb, and some batch has an expected offset
   kPatchVerb = 13,     // as kFillVerb, for corrupt records; `next` is the first one from `begin` on
+  kSubscribeVerb = 14,  // of a replica that serves; see on_nodes/push_wire.h
 };
 
 constexpr bool IsAppend(Verb verb) { return verb == kAppendVerb || verb == kAppendAtVerb; }

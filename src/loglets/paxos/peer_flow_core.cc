@@ -17,9 +17,8 @@ void PeerFlow::OnSent(uint64_t tag, const Sent& sent, Instant now) {
   (in_flight_[tag] = sent).overtakes = sent.beat && requests_ > 0;
   // Entries that queue behind unanswered ones do not replace a beat.
   if (sent.beat || requests_ == 0 || last_heard_ >= last_sent_) last_sent_ = now;
-  beat_in_flight_ = beat_in_flight_ || sent.beat;
   requests_ += !sent.beat;
-  if (!sent.beat) window_.Sent(now);
+  (sent.beat ? beats_ : window_).Sent(now);
   bytes_ += sent.bytes;
   next_ = std::max(next_, sent.to);
   announced_ = std::max(announced_, sent.announced);
@@ -32,7 +31,6 @@ std::optional<PeerFlow::Sent> PeerFlow::OnReply(uint64_t tag, Instant now) {
   if (it == in_flight_.end()) return std::nullopt;
   Sent sent = it->second;
   in_flight_.erase(it);
-  if (sent.beat) beat_in_flight_ = false;
   requests_ -= !sent.beat;
   bytes_ -= sent.bytes;
   last_heard_ = std::max(last_heard_, now);

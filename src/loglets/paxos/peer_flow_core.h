@@ -1,8 +1,8 @@
 // A leader's flow to one member: what was sent, what is unanswered, what the member reported, and
 // when something is due. Pure; part of ProposerCore, which forms the messages.
 //
-// Invariants: at most a SendWindow of requests with entries and one beat are unanswered; after a
-// failure one at a time until the member answers again.
+// Invariants: at most a SendWindow of requests with entries and one of beats are unanswered; after
+// a failure one at a time until the member answers again.
 #ifndef VLOG_LOGLETS_PAXOS_PEER_FLOW_CORE_H_
 #define VLOG_LOGLETS_PAXOS_PEER_FLOW_CORE_H_
 
@@ -34,7 +34,9 @@ class PeerFlow {
 
   // --- What may be sent ---
   Instant RoomAt(Duration distance) const;
-  bool MayBeat() const { return !beat_in_flight_; }
+  Instant BeatRoomAt(Duration distance) const {
+    return beats_.OpensAt(in_flight_.size() - requests_, distance);
+  }
   void OnSent(uint64_t tag, const Sent& sent, Instant now);
   // A laggard's commands are being read from the journal. REQUIRES for Help(): idle().
   bool helping() const { return helping_; }
@@ -92,7 +94,7 @@ class PeerFlow {
   std::map<uint64_t, Sent> in_flight_;
   size_t requests_ = 0;  // with entries, unanswered
   size_t bytes_ = 0;     // of entries, unanswered
-  bool beat_in_flight_ = false;
+  SendWindow beats_{1, 32};
   bool helping_ = false;
   uint32_t failures_ = 0;  // since the last answer
   bool full_ = false;

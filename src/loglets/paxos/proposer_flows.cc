@@ -45,13 +45,6 @@ void ProposerCore::PumpFlow(size_t member, Instant now) {
   while (SendEntries(member, now)) {
   }
   if (BeatDue(member, now)) SendAccept(member, {}, std::nullopt, true, now);
-  // Over a long distance a beat is nearly always in flight, and the seal must not wait for its
-  // reply.
-  const PeerFlow& flow = flows_[member];
-  const bool untold = log_.applied().sealed() && flow.announced() < log_.chosen().slot;
-  if (untold && options_.distance > Duration(0) && member != group_.self && !flow.idle() &&
-      !flow.failing())
-    SendAccept(member, {}, std::nullopt, false, now);
 }
 
 // True if it sent some and there may be more.
@@ -124,14 +117,14 @@ std::vector<BallotRun> ProposerCore::Announcement(size_t member) const {
 
 bool ProposerCore::BeatDue(size_t member, Instant now) const {
   if (member == group_.self || Retired(member, now)) return false;
-  return flows_[member].MayBeat() && now >= BeatAt(member);
+  return now >= BeatAt(member);
 }
 
 // When something will be due to a member although nothing else happens.
 Instant ProposerCore::FlowDue(size_t member, Instant now) const {
   const PeerFlow& flow = flows_[member];
   Instant at = Instant::Max();
-  bool beats = member != group_.self && !Retired(member, now) && flow.MayBeat();
+  bool beats = member != group_.self && !Retired(member, now);
   if (beats) at = BeatAt(member);
   if (flow.next() < proposals_.next() && now < RetryAt(member)) at = std::min(at, RetryAt(member));
   const Instant room = flow.RoomAt(options_.distance);
@@ -145,11 +138,17 @@ Instant ProposerCore::BeatAt(size_t member) const {
   Instant at = flow.last_sent() + std::max(options_.heartbeat, PauseOf(member));
   bool asks = !checks_.empty() && flow.round_sent() < checks_.back().round;
   if (asks) at = Instant();
-  if (flow.idle() && flow.announced() < log_.chosen().slot) {
+  // Over a long distance something is nearly always in flight, and tail checks, readers and the
+  // seal must not wait for its reply. A laggard is helped only once nothing is.
+  const bool untold = flow.announced() < log_.chosen().slot;
+  const bool overlaps = (asks || untold) && !flow.failing() && flow.next() >= log_.chosen().slot;
+  const Duration distance = overlaps ? options_.distance : Duration(0);
+  if (untold && (flow.idle() || distance > Duration(0))) {
     // Whoever seals waits for those that do not know it yet.
     Duration pause = log_.applied().sealed() ? Duration(0) : options_.announce;
     at = std::min(at, chosen_at_ + pause);
   }
+  at = std::max(at, flow.BeatRoomAt(distance));
   return asks && flow.full() ? at : std::max(at, RetryAt(member));
 }
 

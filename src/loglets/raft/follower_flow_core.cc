@@ -79,8 +79,8 @@ FollowerFlow::Next FollowerFlow::MoveUp(const Leader& leader, CallId call, Insta
 }
 
 FollowerFlow::Next FollowerFlow::Heartbeat(const Leader& leader, CallId call, Instant now) {
-  bool due = round_sent_ < leader.round || now >= HeartbeatDue(leader);
-  if (!due || heartbeats_ >= options_.most_heartbeats || state_ == State::kLost) return Next();
+  if (now < HeartbeatDue(leader) || state_ == State::kLost) return Next();
+  beats_.Sent(now);
   // At what it surely has, so that the commit point can go with it.
   bool known = leader.log.state().TermAt(match_).has_value();
   AppendRequest request = Begin(leader, known ? match_ : Index(), now);
@@ -92,10 +92,13 @@ Instant FollowerFlow::HeartbeatDue(const Leader& leader) const {
   bool known = leader.log.state().TermAt(match_).has_value();
   bool untold = known && commit_sent_ < std::min(leader.log.commit(), match_);
   Duration pause = std::max({options_.heartbeat, leader.heartbeat, Pause(leader)});
-  if (untold && with_entries_ == 0) pause = options_.commit_delay;
+  // Over a long distance entries are nearly always in flight, and readers must not wait for them.
+  if (untold && (with_entries_ == 0 || leader.distance > Duration(0)))
+    pause = options_.commit_delay;
   // Whoever seals waits for those that do not know that SEAL is decided.
   if (untold && leader.log.state().log().applied().sealed()) pause = Duration(0);
-  return last_sent_ + pause;
+  if (round_sent_ < leader.round) pause = Duration(0);
+  return std::max(last_sent_ + pause, beats_.OpensAt(heartbeats_, leader.distance));
 }
 
 // Who does not answer is not tried more often than the others while the loglet rests.
@@ -113,7 +116,7 @@ Duration FollowerFlow::Pause(const Leader& leader) const {
 Instant FollowerFlow::due(const Leader& leader) const {
   if (leader.quiet) return Instant::Max();
   Instant due = Instant::Max();
-  if (heartbeats_ < options_.most_heartbeats && state_ != State::kLost) due = HeartbeatDue(leader);
+  if (state_ != State::kLost) due = HeartbeatDue(leader);
   const bool streams = state_ == State::kStream;
   if ((!streams || next_ <= leader.last_sendable) && !waiting_for_)
     due = std::min(due, std::max(WorkDue(leader), streams ? RoomAt(leader) : Instant()));

@@ -141,6 +141,7 @@ class FollowerFlow {
 
   FlowOptions options_;
   SendWindow window_{options_.window};
+  SendWindow beats_{options_.most_heartbeats, 4 * options_.most_heartbeats};
   State state_ = State::kProbe;
   Index match_;
   Offset match_end_;  // of the records up to match_

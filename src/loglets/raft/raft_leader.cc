@@ -61,8 +61,10 @@ void RaftCore::CountCopies() {
   bool own_term = reached > log_.commit() && log_.state().TermAt(reached) == term();
   if (own_term) log_.Commit(reached);
   if (std::ranges::min(copies) == log_.last().value()) log_.DropCache();
+  // On a local network, calls rather share the next round than cause more heartbeats.
+  const size_t most_rounds = options_.flow.distance > Duration(0) ? SIZE_MAX : 1;
   // A new leader does not know how much is decided before it has decided something (8).
-  if (log_.commit() >= first_of_term_ && rounds_.Start()) ConfirmRounds();
+  if (log_.commit() >= first_of_term_ && rounds_.Start(most_rounds)) ConfirmRounds();
   if (log_.commit() <= log_.durable()) {
     disk_behind_since_.reset();
   } else if (!disk_behind_since_) {

@@ -23,7 +23,7 @@ ServerWord LogServerCore::Word(ServerCode code) const {
   word.holds_from = durable_.HoldsFrom();
   word.trim = durable_.trim_point();
   word.proposal = durable_.proposal();
-  word.waiters = !waiters_.empty();
+  word.waiters = followed_ || !waiters_.empty();
   if (OnlyAwaitsSync()) word.syncing_from = durable_.journal_end();
   return word;
 }

@@ -58,6 +58,8 @@ class LogServerCore {
   // The
   // sequencer's window then bounds what waits for the disk.
   void SetBacklogged(bool backlogged) { backlogged_ = backlogged; }
+  // Subscribers wait for the known tail to grow.
+  void SetFollowed(bool followed) { followed_ = followed; }
   void Step(SealRequest request, ReplyTo to);
   void Step(RepairRequest request, ReplyTo to);
   void Step(const TrimRequest& request, ReplyTo to);
@@ -144,6 +146,7 @@ class LogServerCore {
   std::optional<SequencerId> sequencer_;  // who may store
   bool refusing_ = false;                 // data was refused and some is still on its way
   bool backlogged_ = false;
+  bool followed_ = false;
   Ticket next_ticket_ = 1;
 
   std::optional<Instant> heard_at_;

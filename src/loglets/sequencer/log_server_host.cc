@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "loglets/sequencer/owner_store.h"
+#include "loglets/sequencer/sequencer_loglet.h"
 
 namespace vlog::loglets::sequencer {
 namespace {
@@ -27,7 +28,16 @@ LogServerHost::LogServerHost(HostContext context)
       serving_(std::make_shared<ServingContext>(context)),
       fetchers_(context.peers),
       tombstones_(context.journal, kTombstones),
-      leaving_(context.env.scheduler(), context.journal, kTombstones) {
+      leaving_(context.env.scheduler(), context.journal, kTombstones),
+      feeds_(context_,
+             [this](const LogletId& id, const std::string& encoded) -> std::shared_ptr<Loglet> {
+               StatusOr<Params> params = DecodeParams(encoded);
+               if (!params.ok()) return nullptr;
+               return std::make_shared<SequencerLoglet>(
+                   std::make_shared<LogletClient>(context_.env, context_.peers, id,
+                                                  *std::move(params), ClientTiming()),
+                   std::nullopt);
+             }) {
   serving_->forget = [this](const LogletId& id) { ForgetIfEmpty(id); };
 }
 
@@ -82,6 +92,11 @@ void LogServerHost::Start(std::function<std::vector<NodeId>()> laggards) {
   context_.dispatcher.MarkRead(kReadMethod);
   Register(kReadMethod, rpc::Access::kRead,
            [this](rpc::Request in, rpc::Responder respond) { ServeRead(in, std::move(respond)); });
+  context_.dispatcher.MarkStream(kSubscribeMethod);
+  Register(kSubscribeMethod, rpc::Access::kRead,
+           [this](const rpc::Request& in, rpc::Responder respond) {
+             Subscribe(in, std::move(respond));
+           });
   Register(kWelcomeMethod, rpc::Access::kNode, [this](rpc::Request in, rpc::Responder respond) {
     ServeWelcome(DecodeWelcome(in.header), std::move(respond));
   });
@@ -100,6 +115,7 @@ Task<void> LogServerHost::Stop() {
   fetchers_.Stop();
   std::map<LogletId, std::shared_ptr<ServedLoglet>> loglets = loglets_;
   for (auto& [id, loglet] : loglets) loglet->Release();
+  co_await feeds_.Stop();
   co_await serving_->tasks.Join();
 }
 
@@ -136,6 +152,19 @@ void LogServerHost::ServeRead(const rpc::Request& in, rpc::Responder respond) {
   if (IsVacant(request->loglet)) return respond(GoneRead(ReadCode::kWrongDisk));
   Find(request->loglet, false)->Read(request->request, std::move(respond));
   ForgetIfEmpty(request->loglet);
+}
+
+void LogServerHost::Subscribe(const rpc::Request& in, rpc::Responder respond) {
+  const StatusOr<on_nodes::SubscribeRequest> request = on_nodes::DecodeSubscribe(in.header);
+  if (!request.ok()) return respond(request.status());
+  const LogletId& id = request->loglet;
+  if (Status may = in.Check(id.log); !may.ok()) return respond(may);
+  if (Status ready = Ready(id); !ready.ok()) return respond(ready);
+  if (dead().Contains(id) || IsVacant(id))
+    return respond(absl::UnavailableError("the replica was deleted"));
+  if (context_.awaited) context_.awaited(id.log);
+  feeds_.Subscribe(Find(id, false), in, std::move(respond));
+  ForgetIfEmpty(id);
 }
 
 void LogServerHost::ServeWelcome(StatusOr<Addressed<DiskId>> request, rpc::Responder respond) {

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "loglets/host.h"
+#include "loglets/on_nodes/feeds.h"
 #include "loglets/sequencer/pull.h"
 #include "loglets/sequencer/served_loglet.h"
 #include "loglets/tombstones.h"
@@ -50,6 +51,7 @@ class LogServerHost {
   void Serve(const rpc::Request& in, StatusOr<Addressed<Request>> request, Verb<Request> verb,
              rpc::Responder respond);
   void ServeRead(const rpc::Request& in, rpc::Responder respond);
+  void Subscribe(const rpc::Request& in, rpc::Responder respond);
   void ServeWelcome(StatusOr<Addressed<DiskId>> request, rpc::Responder respond);
   void Register(rpc::Method method, rpc::Access access, rpc::Handler handler);
   std::shared_ptr<ServedLoglet> Find(const LogletId& id, bool new_for_sure);
@@ -66,6 +68,7 @@ class LogServerHost {
   Fetchers fetchers_;
   Tombstones tombstones_;
   Leaving leaving_;
+  on_nodes::Feeds feeds_;
   std::vector<rpc::Method> methods_;
   std::map<LogletId, std::shared_ptr<ServedLoglet>> loglets_;
   size_t look_at_ = 1024;  // so many loglets are looked through for empty ones

@@ -18,6 +18,7 @@ LogletClient::LogletClient(env::Env& env, rpc::Peers& peers, LogletId id, Params
 void LogletClient::LearnTail(Offset committed) {
   if (committed <= known_tail_) return;
   known_tail_ = committed;
+  if (subscriptions != nullptr) subscriptions->TailGrew(committed);
   changed_.NotifyAll();
 }
 

@@ -9,6 +9,7 @@
 #include "async/event.h"
 #include "base/round_trip.h"
 #include "env/env.h"
+#include "loglets/on_nodes/subscriptions.h"
 #include "loglets/sequencer/seal_core.h"
 #include "loglets/sequencer/tail_check_core.h"
 #include "loglets/sequencer/trim_core.h"
@@ -101,6 +102,7 @@ class LogletClient : public std::enable_shared_from_this<LogletClient> {
   const LogletId id;
   const Params params;
   const std::string encoded_params;
+  std::shared_ptr<on_nodes::Subscriptions> subscriptions;  // null until the first one
   // Takes the appends to an owned loglet, in the owner's process. `done` runs later.
   std::function<void(std::vector<Batch> batches, rpc::CallDone done)> own_sequencer;
 

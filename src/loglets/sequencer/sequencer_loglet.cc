@@ -70,7 +70,7 @@ SequencerLoglet::SequencerLoglet(std::shared_ptr<LogletClient> client, std::opti
     : client_(std::move(client)),
       end_(end),
       appends_(std::make_shared<AppendQueue>(client_)),
-      rounds_(std::make_shared<TailRounds>(client_)) {
+      checks_(client_->env.scheduler(), [this] { return TailRound::Run(client_, &last_round_); }) {
   if (end_) client_->LearnTail(*end_);
   // Handles spread over the servers.
   size_t servers = client_->params.replica_count();
@@ -98,9 +98,8 @@ void SequencerLoglet::Append(Batch batch, AppendDone done) {
 Task<StatusOr<Tail>> SequencerLoglet::CheckTail() {
   // Sealed once is sealed for ever; the offset is then no answer.
   if (end_ || client_->sealed()) co_return Tail{client_->known_tail(), true};
-  std::shared_ptr<TailRounds> rounds = rounds_;
-  StatusOr<Tail> tail = co_await TailRounds::Check(rounds);
-  co_return tail;
+  std::shared_ptr<SequencerLoglet> self = shared_from_this();
+  co_return co_await checks_.Join(DistanceOf(client_->peers.health().round_trip()));
 }
 
 Task<void> SequencerLoglet::RefreshTailHint() {
@@ -118,6 +117,31 @@ Task<void> SequencerLoglet::RefreshTailHint() {
 }
 
 // ---- waiting for news ----
+
+std::shared_ptr<Subscription> SequencerLoglet::Subscribe(const Subscriber& subscriber) {
+  const Params& params = client_->params;
+  if (client_->subscriptions == nullptr) {
+    auto learn = [weak = client_->weak_from_this()](Offset tail) {
+      if (const auto client = weak.lock()) client->LearnTail(tail);
+    };
+    auto left = [weak = weak_from_this()](NodeId node) {
+      const std::shared_ptr<SequencerLoglet> self = weak.lock();
+      if (self == nullptr) return;
+      const std::vector<Replica>& replicas = self->client_->params.replicas;
+      for (size_t* server : {&self->watched_, &self->reads_from_}) {
+        if (replicas[*server].node == node) *server = (*server + 1) % replicas.size();
+      }
+    };
+    client_->subscriptions = std::make_shared<on_nodes::Subscriptions>(
+        client_->env, client_->peers,
+        on_nodes::Subscriptions::Setup{kSubscribeMethod, client_->id, client_->encoded_params,
+                                       params.replicas, learn, left});
+  }
+  // The sequencer's node hears of a commit first, which matters only over a long distance.
+  const bool far = !end_ && DistanceOf(client_->peers.health().round_trip()) > Duration(0);
+  return client_->subscriptions->Open(
+      subscriber, far ? params.sequencer.node : params.replicas[reads_from_].node);
+}
 
 Task<StatusOr<Tail>> SequencerLoglet::AwaitTail(Offset beyond, Instant deadline) {
   std::shared_ptr<SequencerLoglet> self = shared_from_this();

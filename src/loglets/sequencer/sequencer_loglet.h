@@ -7,9 +7,10 @@
 #include <string>
 
 #include "loglets/loglet.h"
+#include "loglets/on_nodes/tail_checks.h"
 #include "loglets/sequencer/append_queue.h"
 #include "loglets/sequencer/loglet_client.h"
-#include "loglets/sequencer/tail_rounds.h"
+#include "loglets/sequencer/tail_round.h"
 
 namespace vlog::loglets::sequencer {
 
@@ -43,6 +44,9 @@ class SequencerLoglet : public Loglet, public std::enable_shared_from_this<Seque
     return client_->peers.Speaks(client_->params.sequencer.node, kAppendsEarly);
   }
   void StopAppends() override { appends_->Stop(); }
+  // A node reads its own replica, to which it has no connection.
+  bool pushes() const override { return client_->peers.identity().node == NodeId(); }
+  std::shared_ptr<Subscription> Subscribe(const Subscriber& subscriber) override;
 
  protected:
   const std::shared_ptr<LogletClient>& client() const { return client_; }
@@ -57,7 +61,8 @@ class SequencerLoglet : public Loglet, public std::enable_shared_from_this<Seque
   std::shared_ptr<LogletClient> client_;
   const std::optional<Offset> end_;
   std::shared_ptr<AppendQueue> appends_;
-  std::shared_ptr<TailRounds> rounds_;
+  TailRound::Last last_round_;
+  on_nodes::TailChecks checks_;
   size_t reads_from_ = 0;  // the log server that served the last read
   size_t watched_ = 0;     // the one that tells of news
   bool watching_ = false;

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "loglets/on_nodes/feed.h"
+
 namespace vlog::loglets::sequencer {
 namespace {
 
@@ -50,7 +52,7 @@ void ServedLoglet::Recover(bool new_for_sure) {
 }
 
 bool ServedLoglet::forgettable() const {
-  if (stream_ != storage::StreamId(0) || !asked_.empty()) return false;
+  if (stream_ != storage::StreamId(0) || !asked_.empty() || !feed_.expired()) return false;
   std::optional<Instant> heard = core_.sequencer_heard_at();
   return !heard || context_->env.scheduler().Now() - *heard > kSequencerGone;
 }
@@ -145,6 +147,8 @@ void ServedLoglet::Release() {
 
 void ServedLoglet::MarkGone(ServerCode code) {
   gone_ = true;
+  if (const auto feed = feed_.lock())
+    feed->EndAll(absl::UnavailableError("the replica was deleted"));
   core_.MarkGone(code);
   Flush();
 }
@@ -155,6 +159,7 @@ void ServedLoglet::Flush(storage::EntryClass small) {
   LogServerCore::Output output = core_.TakeOutput();
   for (LogServerCore::Persist& persist : output.persist) Persist(std::move(persist), small);
   for (const LogServerCore::Reply& reply : output.send) Answer(reply);
+  if (const auto feed = feed_.lock()) feed->Changed();
 }
 
 void ServedLoglet::Persist(LogServerCore::Persist persist, storage::EntryClass small) {
@@ -163,6 +168,7 @@ void ServedLoglet::Persist(LogServerCore::Persist persist, storage::EntryClass s
   if (persist.entry.type == kSettleEntry) entry_class = storage::EntryClass::kRelief;
   Create(small);
   persist.entry.stream = stream_;
+  if (const auto feed = feed_.lock()) feed->Remember(persist.entry);
   bool trim = persist.entry.type == kTrimEntry;
   auto written = [self = shared_from_this(), ticket = persist.ticket, trim](const Status& status) {
     self->Persisted(ticket, trim, status);
@@ -279,6 +285,30 @@ Task<StatusOr<ReadReply>> ServedLoglet::ReadJournal(ReadRequest request, Offset 
   }
   reply.next = reply.batches.back().end();
   co_return reply;
+}
+
+// ---- subscribers ----
+
+ServedLoglet::Standing ServedLoglet::Stand() const {
+  const LogServerState& state = core_.durable();
+  return {stream_, state.known_tail(), state.trim_point(), state.sealed(), /*takes_proofs=*/true};
+}
+
+std::pair<uint64_t, uint64_t> ServedLoglet::Locate(Offset from, Offset to) const {
+  const LogServerState& state = core_.durable();
+  const Offset held = state.HeldUntil(from);
+  const bool grows = std::max(from, held) >= state.journal_end() && !state.sealed();
+  return {from.value(), (grows ? to : std::min(held, to)).value()};
+}
+
+std::vector<StoredBatch> ServedLoglet::BatchesOf(const storage::Entry& entry) const {
+  return LogServerState::ToBatches(entry, Offset(), kMaxOffset);
+}
+
+void ServedLoglet::SetFeed(const std::shared_ptr<on_nodes::Feed>& feed) {
+  feed_ = feed;
+  core_.SetFollowed(feed != nullptr);
+  if (!gone_ && forgettable() && context_->forget) context_->forget(id_);
 }
 
 // ---- patches ----

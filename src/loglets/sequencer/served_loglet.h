@@ -10,6 +10,7 @@
 
 #include "async/task_group.h"
 #include "loglets/host.h"
+#include "loglets/on_nodes/feed_source.h"
 #include "loglets/on_nodes/patches.h"
 #include "loglets/sequencer/log_server_core.h"
 #include "loglets/sequencer/wire.h"
@@ -39,7 +40,8 @@ struct ServingContext {
 // none comes any more: the node stops.
 //
 // Thread rule: the Env's executor.
-class ServedLoglet : public std::enable_shared_from_this<ServedLoglet> {
+class ServedLoglet : public on_nodes::FeedSource,
+                     public std::enable_shared_from_this<ServedLoglet> {
  public:
   ServedLoglet(std::shared_ptr<ServingContext> context, LogletId id);
   // Takes up what the journal has. REQUIRES: once, before anything else. `new_for_sure`: this
@@ -62,6 +64,11 @@ class ServedLoglet : public std::enable_shared_from_this<ServedLoglet> {
   void MarkGone(ServerCode code = ServerCode::kGone);
   // Tells those who wait how it stands now.
   void Release();
+
+  Standing Stand() const override;
+  std::pair<uint64_t, uint64_t> Locate(Offset from, Offset to) const override;
+  std::vector<StoredBatch> BatchesOf(const storage::Entry& entry) const override;
+  void SetFeed(const std::shared_ptr<on_nodes::Feed>& feed) override;
 
   // Nothing would be forgotten if this object went away.
   bool forgettable() const;
@@ -101,6 +108,7 @@ class ServedLoglet : public std::enable_shared_from_this<ServedLoglet> {
   LogServerCore core_;
   bool patched_;  // it may have patches
   bool gone_ = false;
+  std::weak_ptr<on_nodes::Feed> feed_;
   std::map<ReplyTo, Asked> asked_;
   ReplyTo next_reply_ = 1;
 };

@@ -66,14 +66,20 @@ std::optional<ServerFlowCore::Request> ServerFlowCore::Next(BatchLogCore& log, I
     prompt_ = now - committed_at_ < kPromptWithin ? prompt_ + 1 : 0;
     return request;
   }
-  // A known tail is pushed one at a time; what follows it carries the next.
+  // On a local network a known tail is pushed one at a time; what follows it carries the next.
   Offset known = std::min(log.committed(), next_);
-  bool push = waiters_ && known > known_sent_ && in_flight_.size() == with_batches_;
+  bool push = waiters_ && known > known_sent_;
+  if (const Instant opens = pushes_.OpensAt(in_flight_.size() - with_batches_, distance_);
+      push && now < opens) {
+    push_at_ = opens;
+    push = false;
+  }
   if (push && prompt_ >= kPromptRequests && now < committed_at_ + kPromptWithin) {
     push_at_ = committed_at_ + kPromptWithin;
     push = false;
   }
   bool beat = in_flight_.empty() && now >= next_beat();
+  if (push) pushes_.Sent(now);
   if (push || beat) return Make(known, now);
   return std::nullopt;
 }

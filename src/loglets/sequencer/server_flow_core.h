@@ -94,6 +94,7 @@ class ServerFlowCore {
 
   FlowOptions options_;
   SendWindow window_;
+  SendWindow pushes_{1, 32};  // of known tails alone
   Duration distance_{0};
   Instant opens_at_ = Instant::Max();  // for batches that wait
   State state_ = State::kDown;

@@ -79,37 +79,6 @@ class TailCheckCore {
   std::vector<Ask> output_;
 };
 
-// Who joins which round: a call joins only a round that starts after it; one runs, one waits.
-// Rounds are numbered from 1.
-class RoundJoinCore {
- public:
-  // The round whose answer this call takes. If it is to be started now, `start` is set.
-  struct Joined {
-    uint64_t round;
-    bool start;
-  };
-  Joined Join() {
-    if (!running_) {
-      running_ = true;
-      return {++current_, true};
-    }
-    next_wanted_ = true;
-    return {current_ + 1, false};
-  }
-  // The running round is over. Returns the number of the round to start now, if calls wait for one.
-  std::optional<uint64_t> Finished() {
-    running_ = std::exchange(next_wanted_, false);
-    if (!running_) return std::nullopt;
-    return ++current_;
-  }
-  bool running() const { return running_; }
-
- private:
-  uint64_t current_ = 0;  // the last that was started
-  bool running_ = false;
-  bool next_wanted_ = false;
-};
-
 }  // namespace vlog::loglets::sequencer
 
 #endif  // VLOG_LOGLETS_SEQUENCER_TAIL_CHECK_CORE_H_

@@ -32,6 +32,8 @@ inline constexpr rpc::Method kPatchMethod = rpc::kLogServerBase + 9;
 inline constexpr rpc::Method kOwnerStoreMethod = rpc::kLogServerBase + 10;
 // Has a follower pull from its leader, and is answered when that ends; see pull.h.
 inline constexpr rpc::Method kFollowMethod = rpc::kLogServerBase + 11;
+// See on_nodes/push_wire.h.
+inline constexpr rpc::Method kSubscribeMethod = rpc::kLogServerBase + 12;
 // Of a sequencer.
 inline constexpr rpc::Method kAppendMethod = rpc::kSequencerBase + 1;
 inline constexpr rpc::Method kHandOverMethod = rpc::kSequencerBase + 2;

@@ -186,7 +186,6 @@ Task<StatusOr<ReadResult>> StripedLoglet::Read(Offset from, Offset to, size_t ma
   StatusOr<ReadResult> read = co_await SequencerLoglet::Read(from, to, order_bytes);
   if (!read.ok() || read->batches.empty()) co_return read;
   std::vector<StoredBatch>& batches = read->batches;
-  std::vector<std::vector<Pointer>> pointers(stripes_.size());
   size_t taken = 0;
   order_bytes = 0;
   for (size_t bytes = 0; taken < batches.size() && (taken == 0 || bytes < max_bytes); ++taken) {
@@ -194,13 +193,22 @@ Task<StatusOr<ReadResult>> StripedLoglet::Read(Offset from, Offset to, size_t ma
     order_bytes += batch.body.size();
     Pointer pointer = IsPointer(batch) ? ReadPointer(batch) : Pointer();
     bytes += std::max<size_t>(pointer.bytes, batch.body.size());
-    bool valid = pointer.stripe - 1 < stripes_.size() && pointer.offset < sequencer::kHighestTail;
-    if (valid) pointers[pointer.stripe - 1].push_back(pointer);
   }
   order_read_bytes_ =
       std::max(kLeastOrderRead, taken < batches.size() ? order_bytes : 4 * order_bytes);
   batches.resize(taken);
+  co_return co_await WithBodies(*std::move(read));
+}
 
+Task<StatusOr<ReadResult>> StripedLoglet::WithBodies(ReadResult ordered) {
+  std::shared_ptr<StripedLoglet> self = Self();
+  std::vector<StoredBatch>& batches = ordered.batches;
+  std::vector<std::vector<Pointer>> pointers(stripes_.size());
+  for (const StoredBatch& stored : batches) {
+    Pointer pointer = IsPointer(stored.batch) ? ReadPointer(stored.batch) : Pointer();
+    bool valid = pointer.stripe - 1 < stripes_.size() && pointer.offset < sequencer::kHighestTail;
+    if (valid) pointers[pointer.stripe - 1].push_back(pointer);
+  }
   std::vector<Bodies> bodies(stripes_.size());
   async::TaskGroup reading(client()->env.scheduler());
   for (size_t i = 0; i < stripes_.size(); ++i) {
@@ -225,10 +233,10 @@ Task<StatusOr<ReadResult>> StripedLoglet::Read(Offset from, Offset to, size_t ma
     // The replica that had the pointer has missed a trim, and the others tell how far it goes.
     if (i == 0 && absl::IsOutOfRange(body.status())) co_await WarmUp(client());
     if (i == 0 && !body.ok()) co_return body.status();
-    if (i == 0) read->lost_end = batches[0].end();
+    if (i == 0) ordered.lost_end = batches[0].end();
     batches.resize(i);
   }
-  co_return read;
+  co_return std::move(ordered);
 }
 
 // ---- trims ----

@@ -30,8 +30,10 @@ class StripedLoglet final : public sequencer::SequencerLoglet {
   Task<StatusOr<Sealed>> Seal(std::string proposal) override;
   bool takes_early_appends() override;
   void StopAppends() override;
+  std::shared_ptr<Subscription> Subscribe(const Subscriber& subscriber) override;
 
  private:
+  class Resolver;
   struct Stripe {
     std::shared_ptr<sequencer::LogletClient> client;
     std::shared_ptr<Loglet> loglet;
@@ -62,6 +64,8 @@ class StripedLoglet final : public sequencer::SequencerLoglet {
   void StoreBodies();
   void Stored(uint64_t number, size_t stripe, const StatusOr<Offset>& offset);
   void Order();
+  // Replaces the pointers by their bodies, up to the first one that cannot be read. As Read().
+  Task<StatusOr<ReadResult>> WithBodies(ReadResult ordered);
   static Task<void> ReadBodies(std::shared_ptr<Loglet> stripe, std::vector<Pointer> pointers,
                                Bodies* bodies);
   Task<Status> FindReaches(Offset from);

@@ -55,6 +55,10 @@ void FrameReader::Note(uint64_t number, Stream& stream, const rpc::FrameHeader& 
     auto asked = open_.extract({number ^ 1, fixed.request_id});
     if (!asked.empty()) frame->question = std::move(asked.mapped());
   }
+  if (fixed.type == rpc::FrameType::kStream) {
+    auto asked = open_.find({number ^ 1, fixed.request_id});
+    if (asked != open_.end()) frame->question = asked->second;
+  }
   if (keep_) frames_.push_back(std::move(frame));
 }
 

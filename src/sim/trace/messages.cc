@@ -19,30 +19,32 @@ struct Known {
   What what;
 };
 
-constexpr std::array<Known, 21> kKnown{{{rpc::kNodeBase + 1, "status", What::kLookup},
-                                        {rpc::kNodeBase + 2, "members", What::kLookup},
-                                        {rpc::kNodeBase + 3, "origin", What::kLookup},
-                                        {rpc::kNodeBase + 16, "testimony", What::kLookup},
-                                        {rpc::kMetastorePaxosBase + 2, "watch", What::kLookup},
-                                        {rpc::kMetastorePaxosBase + 3, "info", What::kLookup},
-                                        {rpc::kSequencerBase + 1, "append", What::kData},
-                                        {rpc::kSequencerBase + 2, "hand-over", What::kSeal},
-                                        {rpc::kSequencerBase + 3, "make", What::kChain},
-                                        {rpc::kSequencerBase + 4, "reach", What::kLookup},
-                                        {rpc::kLogServerBase + 1, "store", What::kData},
-                                        {rpc::kLogServerBase + 2, "seal", What::kSeal},
-                                        {rpc::kLogServerBase + 3, "repair", What::kSeal},
-                                        {rpc::kLogServerBase + 4, "trim", What::kData},
-                                        {rpc::kLogServerBase + 5, "tail", What::kLookup},
-                                        {rpc::kLogServerBase + 6, "read", What::kData},
-                                        {rpc::kLogServerBase + 7, "welcome", What::kLookup},
-                                        {rpc::kLogServerBase + 8, "node", What::kLookup},
-                                        {rpc::kLogServerBase + 10, "store", What::kData},
-                                        {rpc::kLogServerBase + 11, "follow", What::kLookup},
-                                        {rpc::kSequencerBase + 6, "fetch", What::kData}}};
+constexpr std::array<Known, 22> kKnown{
+    {{rpc::kNodeBase + 1, "status", What::kLookup},
+     {rpc::kNodeBase + 2, "members", What::kLookup},
+     {rpc::kNodeBase + 3, "origin", What::kLookup},
+     {rpc::kNodeBase + 16, "testimony", What::kLookup},
+     {rpc::kMetastorePaxosBase + 2, "watch", What::kLookup},
+     {rpc::kMetastorePaxosBase + 3, "info", What::kLookup},
+     {rpc::kSequencerBase + 1, "append", What::kData},
+     {rpc::kSequencerBase + 2, "hand-over", What::kSeal},
+     {rpc::kSequencerBase + 3, "make", What::kChain},
+     {rpc::kSequencerBase + 4, "reach", What::kLookup},
+     {rpc::kLogServerBase + 1, "store", What::kData},
+     {rpc::kLogServerBase + 2, "seal", What::kSeal},
+     {rpc::kLogServerBase + 3, "repair", What::kSeal},
+     {rpc::kLogServerBase + 4, "trim", What::kData},
+     {rpc::kLogServerBase + 5, "tail", What::kLookup},
+     {rpc::kLogServerBase + 6, "read", What::kData},
+     {rpc::kLogServerBase + 7, "welcome", What::kLookup},
+     {rpc::kLogServerBase + 8, "node", What::kLookup},
+     {rpc::kLogServerBase + 10, "store", What::kData},
+     {rpc::kLogServerBase + 12, "read", What::kData},  // a subscription
+     {rpc::kLogServerBase + 11, "follow", What::kLookup},
+     {rpc::kSequencerBase + 6, "fetch", What::kData}}};
 
 // Of Raft and Paxos loglets, between clients and replicas.
-constexpr std::array<Known, 10> kElecting{{{2, "append", What::kData},
+constexpr std::array<Known, 11> kElecting{{{2, "append", What::kData},
                                            {3, "tail", What::kLookup},
                                            {4, "seal", What::kSeal},
                                            {5, "trim", What::kData},
@@ -51,6 +53,7 @@ constexpr std::array<Known, 10> kElecting{{{2, "append", What::kData},
                                            {8, "campaign", What::kElection},
                                            {9, "status", What::kLookup},
                                            {10, "node", What::kLookup},
+                                           {14, "read", What::kData},  // a subscription
                                            {11, "fill", What::kData}}};
 constexpr rpc::Method kPeerVerb = 1;
 

@@ -6,6 +6,7 @@ vlog_library(bench_engine
           segment_facts.cc swapper.cc verdict.cc verifier.cc writers.cc beside/etcd.cc beside/floor.cc
           beside/engine_writer.cc beside/floor_server.cc beside/peer.cc
           beside/processes.cc beside/redis.cc beside/run.cc beside/writer.cc beside/zookeeper.cc
+          beside/watchers.cc
           ../wires/pipe.cc ../wires/wires.cc ../output.cc ../own_nodes.cc
   DEPS vlog_client vlog_engines vlog_local_cluster vlog_measure)
 vlog_can_build(with_dialog "the lean etcd client of 'vlog bench'" NEEDS vlog_etcd VirtualLogDeps::nghttp2)

@@ -13,7 +13,7 @@ namespace {
 
 constexpr uint32_t kMostWriters = 1000;
 constexpr uint32_t kMostRuns = 1000;
-constexpr uint32_t kMostReaders = 100;
+constexpr uint32_t kMostReaders = 2000;
 constexpr uint64_t kMostOutstanding = 1'000'000;
 constexpr double kMostRate = 10e6;
 constexpr uint64_t kMostBytes = 1 << 20;
@@ -51,7 +51,7 @@ Status Check(const Arguments& arguments, bool own_nodes) {
   const Setup& setup = arguments.setup;
   if (setup.writers < 1 || setup.writers > kMostWriters) return Bad("--writers must be 1 to 1000");
   // One always follows, for it is what verifies.
-  if (setup.readers > kMostReaders) return Bad("--readers must be 0 to 100");
+  if (setup.readers > kMostReaders) return Bad("--readers must be 0 to 2000");
   if (setup.record_bytes < RecordHead::kBytes || setup.record_bytes > kMostBytes) {
     return Bad(absl::StrCat("--size must be ", RecordHead::kBytes,
                             " B to 1MiB: each record begins with a unique ID"));

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <set>
 
+#include "env/real/process_stats.h"
 #include "env/real/text_file.h"
 #include "sim/measure/tables.h"
 #include "sim/scenario/parse.h"
@@ -163,6 +164,7 @@ namespace vlog::cli {
 
 int RunBench(Shell& shell, bench::Arguments arguments) {
   if (!arguments.floor.empty()) return Fail(bench::beside::ServeFloor(arguments.floor));
+  env::RaiseOpenFileLimit();  // each reader may have connections of its own
   if (shell.arguments().words == std::vector<std::string>{"bench"}) {
     arguments.report = bench::kUsualReport;
     Status writable = bench::CheckRunFiles(arguments);

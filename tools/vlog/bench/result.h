@@ -113,6 +113,7 @@ struct PeerResult {
   bool rate_reached = true;
   Latencies latency;
   measure::Figures figures = {};
+  std::optional<double> server_cores = {};  // as Result's
 };
 
 struct Result {
@@ -137,6 +138,8 @@ struct Result {
   std::vector<std::string> not_checked;  // the same for expectations
   std::vector<PeerResult> beside;
   std::vector<SentAppend> appends;  // if the setup keeps them; by their beginning
+  // CPU time of the servers per second after the warm-up; none if that is not known.
+  std::optional<double> server_cores;
 };
 
 inline double GotPerSecond(const Result& result) { return result.figures.writes().all.rate(); }

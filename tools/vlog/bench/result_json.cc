@@ -54,6 +54,7 @@ class Writer {
     json.Raw("duration_ms", Short(Millis(std::max(result_.took, result_.ran))));
     AddSeries(&json);
     json.Raw("segments", SegmentsJson()).Raw("events", EventsJson());
+    if (result_.server_cores) json.Raw("server_cpu_percent", Short(100 * *result_.server_cores));
     if (!result_.beside.empty()) json.Raw("beside", BesideJson());
     AddOperations(result_.figures, &json);
     return json.Finish();
@@ -229,6 +230,8 @@ class Writer {
       json.Text("version", peer.version).Text("terms", peer.terms);
       json.Raw("got_per_second", Short(peer.per_second)).Bool("rate_reached", peer.rate_reached);
       if (peer.rate_reached) json.Raw("latency_ms", Quantiles(peer.latency));
+      if (peer.server_cores) json.Raw("server_cpu_percent", Short(100 * *peer.server_cores));
+      AddOperations(peer.figures, &json);
       peers.Raw(json.Finish());
     }
     return peers.Finish();

@@ -160,12 +160,28 @@ std::string BesideRow(const std::string& name, double per_second, const Latencie
   return row + "\n";
 }
 
+// The deliveries to readers, and what the whole load has cost.
+std::string BesideCosts(const measure::Figures& figures, std::optional<double> server_cores) {
+  std::string rows;
+  if (const measure::OperationFigures* found = figures.Find(measure::Operation::kDelivery)) {
+    rows = absl::StrFormat("%-18s %12s", "  deliveries", Grouped(std::llround(found->all.rate())));
+    for (size_t column : {0, 2, 3, 4})  // all but p90
+      absl::StrAppendFormat(&rows, " %8.2f", Millis(found->all.latency.at(column)));
+    rows += found->saturated ? "  the readers fell behind\n" : "\n";
+  }
+  if (server_cores)
+    absl::StrAppendFormat(&rows, "%-18s %10.1f %% of a core\n", "  servers' CPU",
+                          100 * *server_cores);
+  return rows;
+}
+
 std::string BesideTable(const Result& result) {
   if (result.beside.empty()) return "";
   std::string out = absl::StrFormat("\n%-18s %12s %8s %8s %8s %8s\n", "THE SAME LOAD, ms",
                                     "RECORDS/s", "p50", "p99", "p99.9", "max");
   const Latencies& own = result.meter.latency();
   out += BesideRow("this log", GotPerSecond(result), RateReached(result) ? &own : nullptr);
+  out += BesideCosts(result.figures, result.server_cores);
   std::string terms;
   for (const PeerResult& peer : result.beside) {
     std::string name = peer.version.empty() ? peer.name : peer.name + " " + peer.version;
@@ -174,6 +190,7 @@ std::string BesideTable(const Result& result) {
       continue;
     }
     out += BesideRow(name, peer.per_second, peer.rate_reached ? &peer.latency : nullptr);
+    out += BesideCosts(peer.figures, peer.server_cores);
     absl::StrAppend(&terms, name, ": ", peer.terms, ".\n");
   }
   size_t events = result.events.size();

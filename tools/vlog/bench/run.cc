@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "local_cluster/process.h"
 #include "vlog/bench/segment_facts.h"
 
 namespace vlog::cli::bench {
@@ -63,6 +64,14 @@ measure::Outlets BenchRun::Record(measure::Outlets outlets) {
 }
 
 Means BenchRun::WithClients(Means means) {
+  if (means.own != nullptr) {
+    load_.MeasureCpu([own = means.own, nodes = result_->setup.nodes] {
+      std::vector<pid_t> pids;
+      for (uint32_t node = 1; node <= nodes; ++node)
+        pids.push_back(own->processes().pid(NodeId(node)));
+      return local_cluster::CpuSecondsOf(pids);
+    });
+  }
   means.set_load = [this](const scenario::Load& load) { load_.SetLoad(load); };
   means.verified_end = [this] {
     Lsn end = kMaxLsn;
@@ -81,6 +90,8 @@ Task<void> BenchRun::Run(std::vector<Action> actions) {
   Instant start = scheduler_.Now();
   Instant end = start + result_->setup.time;
   load_.Start(start, end);
+  // The CPU time of a node ends with its process.
+  if (std::ranges::any_of(actions, IsFault, &Action::event)) load_.MeasureCpu(nullptr);
   meter_->NoteChain(*log_.known_chain(), start);
   looking_.Spawn(WatchChain());
   looking_.Spawn(live_.Run());

@@ -41,7 +41,15 @@ void Writers::Start(Instant now, Instant end) {
 }
 
 Task<void> Writers::Run() {
+  std::optional<std::pair<Instant, double>> warm;
+  const async::TimerId timer = scheduler_.StartTimer(result_->meter.times().warm, [this, &warm] {
+    if (cpu_seconds_) warm.emplace(scheduler_.Now(), cpu_seconds_());
+  });
   co_await load_.Run(result_->meter.times().end);
+  scheduler_.CancelTimer(timer);
+  if (warm)
+    result_->server_cores =
+        1000 * (cpu_seconds_() - warm->second) / Millis(scheduler_.Now() - warm->first);
   result_->meter.End(scheduler_.Now());
 }
 

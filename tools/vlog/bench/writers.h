@@ -24,6 +24,8 @@ class Writers {
 
   // Starts the meter and the schedule.
   void Start(Instant now, Instant end);
+  // Before Run(). `seconds` is the CPU time of the servers so far.
+  void MeasureCpu(std::function<double()> seconds) { cpu_seconds_ = std::move(seconds); }
   // Sends until that end, the setup's last record or Stop(). Without a plan, it also stops at the
   // first append that fails.
   Task<void> Run();
@@ -43,6 +45,7 @@ class Writers {
   std::vector<Written> written_;
   measure::Schedule schedule_;
   measure::Load load_;
+  std::function<double()> cpu_seconds_;
 };
 
 }  // namespace vlog::cli::bench

@@ -5,6 +5,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -25,6 +26,10 @@ class Dialog {
 
   // A record to be stored.
   virtual void Write(std::string_view record) = 0;
+  // If Peer::watches(): one more watch of all records. `seen` first gets an empty one, once the
+  // server has confirmed the watch.
+  using Seen = std::function<void(std::string_view record)>;
+  virtual void Watch(const Seen& /*seen*/) {}
   // Takes whole messages off the front of `bytes` and returns how many bytes they had. What is left
   // is the beginning of a message, and is given again when more has come. Adds to `answers`, in any
   // order. An error is final: nothing more is to be expected of this connection.

@@ -50,6 +50,7 @@ class EtcdPeer final : public Peer {
 #ifdef VLOG_HAS_NGHTTP2
   static constexpr const char* kClient = "libnghttp2";
   bool has_dialog() const override { return true; }
+  bool watches() const override { return true; }
   uint32_t ConnectionsFor(uint32_t) const override { return 1; }
   std::unique_ptr<Dialog> NewDialog(const std::string& address, const std::string&,
                                     uint32_t) const override {

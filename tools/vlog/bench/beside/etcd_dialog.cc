@@ -7,6 +7,7 @@
 
 #include "base/check.h"
 #include "engine/etcd/etcd.pb.h"
+#include "vlog/bench/beside/big_endian.h"
 
 namespace vlog::cli::bench::beside {
 namespace {
@@ -31,10 +32,13 @@ class EtcdDialog final : public Dialog {
     VLOG_CHECK(nghttp2_session_callbacks_new(&callbacks) == 0, "there is memory for a session");
     nghttp2_session_callbacks_set_on_header_callback(callbacks, OnHeader);
     nghttp2_session_callbacks_set_on_stream_close_callback(callbacks, OnClose);
+    nghttp2_session_callbacks_set_on_data_chunk_recv_callback(callbacks, OnData);
     VLOG_CHECK(nghttp2_session_client_new(&session_, callbacks, this) == 0,
                "there is memory for a session");
     nghttp2_session_callbacks_del(callbacks);
-    nghttp2_submit_settings(session_, NGHTTP2_FLAG_NONE, nullptr, 0);
+    const nghttp2_settings_entry window{NGHTTP2_SETTINGS_INITIAL_WINDOW_SIZE,
+                                        NGHTTP2_MAX_WINDOW_SIZE};
+    nghttp2_submit_settings(session_, NGHTTP2_FLAG_NONE, &window, 1);
     nghttp2_session_set_local_window_size(session_, NGHTTP2_FLAG_NONE, 0, NGHTTP2_MAX_WINDOW_SIZE);
   }
   EtcdDialog(const EtcdDialog&) = delete;
@@ -42,26 +46,16 @@ class EtcdDialog final : public Dialog {
   ~EtcdDialog() override { nghttp2_session_del(session_); }
 
   void Write(std::string_view record) override {
-    const std::array fields = {Field(":method", "POST"),
-                               Field(":scheme", "http"),
-                               Field(":path", "/etcdserverpb.KV/Put"),
-                               Field(":authority", address_),
-                               Field("content-type", "application/grpc"),
-                               Field("te", "trailers")};
-    const nghttp2_data_provider body{{}, ReadBody};
-    const int32_t stream =
-        nghttp2_submit_request(session_, nullptr, fields.data(), fields.size(), &body, nullptr);
-    if (stream < 0)
-      return answers_.push_back({written_++, absl::UnavailableError(nghttp2_strerror(stream))});
     request_.set_key(KeyOf(written_));
     request_.set_value(record.data(), record.size());
-    Put& put = puts_[stream];
-    put.record = written_++;
-    // A gRPC message begins with a zero and its length in four bytes.
-    const uint64_t length = request_.ByteSizeLong();
-    for (unsigned shift : {32, 24, 16, 8, 0})
-      put.body.push_back(static_cast<char>(length >> shift));
-    request_.AppendToString(&put.body);
+    Submit("/etcdserverpb.KV/Put", request_, {.record = written_++});
+  }
+
+  void Watch(const Seen& seen) override {
+    engine::etcd::pb::WatchRequest request;
+    request.mutable_create()->set_key(KeyOf(0));
+    request.mutable_create()->set_range_end("l");  // above all keys of records
+    Submit("/etcdserverpb.Watch/Watch", request, {.seen = seen});
   }
 
   StatusOr<size_t> Receive(std::string_view bytes, std::vector<Answer>* answers) override {
@@ -81,45 +75,87 @@ class EtcdDialog final : public Dialog {
   }
 
  private:
-  struct Put {
+  struct Call {
     uint64_t record = 0;
-    std::string body;
+    std::string body = {};
     size_t sent = 0;
     bool stored = false;
-    std::string error;
+    std::string error = {};
+    Seen seen = {};  // of a watch
+    std::string received = {};
   };
+  // A gRPC message begins with a zero and its length in four bytes.
+  static constexpr size_t kPrefixBytes = 5;
 
-  static Put& PutOf(void* self, int32_t stream) {
-    return static_cast<EtcdDialog*>(self)->puts_[stream];
+  void Submit(std::string_view path, const google::protobuf::MessageLite& request, Call call) {
+    const std::array fields = {Field(":method", "POST"),
+                               Field(":scheme", "http"),
+                               Field(":path", path),
+                               Field(":authority", address_),
+                               Field("content-type", "application/grpc"),
+                               Field("te", "trailers")};
+    const nghttp2_data_provider body{{}, ReadBody};
+    const int32_t stream =
+        nghttp2_submit_request(session_, nullptr, fields.data(), fields.size(), &body, nullptr);
+    if (stream < 0)
+      return answers_.push_back({call.record, absl::UnavailableError(nghttp2_strerror(stream))});
+    PutBig(&call.body, request.ByteSizeLong(), kPrefixBytes);
+    request.AppendToString(&call.body);
+    calls_[stream] = std::move(call);
+  }
+
+  static int OnData(nghttp2_session*, uint8_t, int32_t stream, const uint8_t* data, size_t size,
+                    void* self) {
+    Call& call = CallOf(self, stream);
+    if (!call.seen) return 0;
+    std::string_view left = call.received += TextOf(data, size);
+    engine::etcd::pb::WatchResponse& response = static_cast<EtcdDialog*>(self)->response_;
+    while (left.size() >= kPrefixBytes &&
+           left.size() - kPrefixBytes >= GetBig(left, 0, kPrefixBytes)) {
+      const std::string_view message = left.substr(kPrefixBytes, GetBig(left, 0, kPrefixBytes));
+      if (!response.ParseFromArray(message.data(), static_cast<int>(message.size())) ||
+          response.canceled())
+        return NGHTTP2_ERR_CALLBACK_FAILURE;
+      if (response.created()) call.seen("");
+      for (const auto& event : response.events()) call.seen(event.kv().value());
+      left.remove_prefix(kPrefixBytes + message.size());
+    }
+    call.received.erase(0, call.received.size() - left.size());
+    return 0;
+  }
+
+  static Call& CallOf(void* self, int32_t stream) {
+    return static_cast<EtcdDialog*>(self)->calls_[stream];
   }
 
   static ssize_t ReadBody(nghttp2_session*, int32_t stream, uint8_t* out, size_t room,
                           uint32_t* flags, nghttp2_data_source*, void* self) {
-    Put& put = PutOf(self, stream);
-    const std::string_view next = std::string_view(put.body).substr(put.sent, room);
+    Call& call = CallOf(self, stream);
+    const std::string_view next = std::string_view(call.body).substr(call.sent, room);
     std::copy_n(Octets(next), next.size(), out);
-    put.sent += next.size();
-    if (put.sent == put.body.size()) *flags |= NGHTTP2_DATA_FLAG_EOF;
+    call.sent += next.size();
+    if (call.sent == call.body.size()) *flags |= NGHTTP2_DATA_FLAG_EOF;
+    if (call.seen) *flags |= NGHTTP2_DATA_FLAG_NO_END_STREAM;
     return static_cast<ssize_t>(next.size());
   }
 
   static int OnHeader(nghttp2_session*, const nghttp2_frame* frame, const uint8_t* name,
                       size_t name_size, const uint8_t* value, size_t value_size, uint8_t,
                       void* self) {
-    Put& put = PutOf(self, frame->hd.stream_id);
-    if (TextOf(name, name_size) == "grpc-status") put.stored = TextOf(value, value_size) == "0";
-    if (TextOf(name, name_size) == "grpc-message") put.error = TextOf(value, value_size);
+    Call& call = CallOf(self, frame->hd.stream_id);
+    if (TextOf(name, name_size) == "grpc-status") call.stored = TextOf(value, value_size) == "0";
+    if (TextOf(name, name_size) == "grpc-message") call.error = TextOf(value, value_size);
     return 0;
   }
 
   static int OnClose(nghttp2_session*, int32_t stream, uint32_t, void* self) {
     auto* dialog = static_cast<EtcdDialog*>(self);
-    if (auto ended = dialog->puts_.extract(stream)) {
-      const Put& put = ended.mapped();
+    if (auto ended = dialog->calls_.extract(stream)) {
+      const Call& call = ended.mapped();
       dialog->answers_.push_back(
-          {put.record, put.stored
-                           ? absl::OkStatus()
-                           : absl::UnknownError("etcd did not confirm a put: " + put.error)});
+          {call.record, call.stored
+                            ? absl::OkStatus()
+                            : absl::UnknownError("etcd did not confirm a call: " + call.error)});
     }
     return 0;
   }
@@ -127,7 +163,8 @@ class EtcdDialog final : public Dialog {
   const std::string address_;
   nghttp2_session* session_ = nullptr;
   engine::etcd::pb::PutRequest request_;
-  std::map<int32_t, Put> puts_;  // by stream
+  engine::etcd::pb::WatchResponse response_;
+  std::map<int32_t, Call> calls_;  // by stream
   std::vector<Answer> answers_;
   uint64_t written_ = 0;
 };

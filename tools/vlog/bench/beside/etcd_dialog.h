@@ -1,5 +1,5 @@
-// Puts to etcd over one HTTP/2 connection of libnghttp2. gRPC's C++ library would take so much CPU
-// time from servers on the same host that they reach only 0.6 of their rate.
+// Puts and watches of etcd over one HTTP/2 connection of libnghttp2. gRPC's C++ library would take
+// so much CPU time from servers on the same host that they reach only 0.6 of their rate.
 #ifndef VLOG_TOOLS_VLOG_BENCH_BESIDE_ETCD_DIALOG_H_
 #define VLOG_TOOLS_VLOG_BENCH_BESIDE_ETCD_DIALOG_H_
 

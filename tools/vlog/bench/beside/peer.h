@@ -71,6 +71,8 @@ class Peer {
   virtual std::string scheme() const { return ""; }
   // Without a Dialog, it is written through its engine's driver.
   virtual bool has_dialog() const { return scheme().empty(); }
+  // Whether it gets the readers too.
+  virtual bool watches() const { return false; }
   // Of one connection to `address`; `writer`: its number, from 0.
   virtual std::unique_ptr<Dialog> NewDialog(const std::string& /*address*/,
                                             const std::string& /*version*/,

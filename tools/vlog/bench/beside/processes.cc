@@ -55,7 +55,7 @@ Processes::Processes(env::Env& env, const Peer& peer, std::string folder) : env_
 }
 
 double Processes::CpuSeconds() const {
-  std::vector<pid_t> pids = {::getpid()};
+  std::vector<pid_t> pids;
   for (const local_cluster::ChildProcess& process : processes_) pids.push_back(process.pid());
   return local_cluster::CpuSecondsOf(pids);
 }

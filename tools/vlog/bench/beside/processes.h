@@ -31,7 +31,8 @@ class Processes {
   // Of an engine: its leader, and a prefix.
   std::string url() const { return peer_.scheme() + "://" + targets_.front().ToString() + "/vlog"; }
   const std::string& version() const { return version_; }
-  // CPU time of the servers and this process so far.
+  env::Address AddressOf(size_t number) const;
+  // CPU time of the servers so far.
   double CpuSeconds() const;
 
  private:
@@ -40,7 +41,6 @@ class Processes {
   // Whether all are ready; else which one is not.
   Task<std::optional<size_t>> FindLacking();
   Status NotReady(size_t number) const;
-  env::Address AddressOf(size_t number) const;
   std::string LogOf(size_t number) const { return place_.FolderOf(number) + ".log"; }
 
   env::Env& env_;

@@ -1,10 +1,13 @@
 #include "vlog/bench/beside/run.h"
 
+#include <unistd.h>
 #include <algorithm>
 #include <utility>
 
 #include "env/real/real_env.h"
+#include "local_cluster/process.h"
 #include "vlog/bench/beside/engine_writer.h"
+#include "vlog/bench/beside/watchers.h"
 #include "vlog/bench/beside/writer.h"
 #include "vlog/bench/live.h"
 
@@ -50,13 +53,17 @@ Task<Status> PeerRun::Measure(PeerResult* result) {
   Status written = co_await Write(std::min(kWarmUp, setup_.time), &warm_up);
   VLOG_CO_RETURN_IF_ERROR(written);
   Result run;
-  double cpu = processes_.CpuSeconds();
+  auto cpu_now = [this] {
+    return processes_.CpuSeconds() + local_cluster::CpuSecondsOf({::getpid()});
+  };
+  double cpu = cpu_now();
   written = co_await Write(setup_.time, &run);
   VLOG_CO_RETURN_IF_ERROR(written);
-  result->cpu_micros = (processes_.CpuSeconds() - cpu) * 1e6 / run.meter.acked();
+  result->cpu_micros = (cpu_now() - cpu) * 1e6 / run.meter.acked();
   result->per_second = GotPerSecond(run);
   result->rate_reached = RateReached(run);
   result->figures = run.figures;
+  result->server_cores = run.server_cores;
   result->latency = run.meter.latency();
   co_return absl::OkStatus();
 }
@@ -64,13 +71,27 @@ Task<Status> PeerRun::Measure(PeerResult* result) {
 Task<Status> PeerRun::Write(Duration time, Result* result) {
   result->setup = setup_;
   result->setup.time = time;
+  const bool watches =
+      setup_.readers > 0 && peer_.watches() && setup_.read_percent == scenario::Decimal();
+  measure::Deliveries deliveries(&result->meter);
+  Watchers watchers(*env_, deliveries);
+  Status done;
+  if (watches) done = co_await watchers.Start(&peer_, &processes_, setup_);
+  measure::Deliveries* watched = watches ? &deliveries : nullptr;
+  if (done.ok()) done = co_await Load(result, watched);
+  Status closed = co_await watchers.Close();
+  co_return done.ok() ? closed : done;
+}
+
+Task<Status> PeerRun::Load(Result* result, measure::Deliveries* deliveries) {
   StatusOr<measure::Outlets> outlets = co_await Connect();
   VLOG_CO_RETURN_IF_ERROR(outlets);
   async::Scheduler& scheduler = env_->scheduler();
-  Writers load(scheduler, *std::move(outlets), result);
+  Writers load(scheduler, *std::move(outlets), result, deliveries);
   load_ = &load;
   Instant start = scheduler.Now();
-  load.Start(start, start + time);
+  load.Start(start, start + result->setup.time);
+  load.MeasureCpu([this] { return processes_.CpuSeconds(); });
   result->meter.NoteSegment(SegmentIndex(0), Lsn(0), peer_.name(), start);
   Live live(scheduler, result);
   async::TaskGroup looking(scheduler);
@@ -91,7 +112,8 @@ Task<StatusOr<measure::Outlets>> PeerRun::Connect() {
   async::Scheduler& scheduler = env_->scheduler();
   size_t needed = peer_.copies() ? 1 : kMajority;
   measure::Outlets outlets;
-  for (uint32_t i = 0; i < peer_.ConnectionsFor(setup_.writers); ++i) {
+  for (uint32_t i = 0;
+       i < (setup_.own_connections ? setup_.writers : peer_.ConnectionsFor(setup_.writers)); ++i) {
     std::vector<Link> links;
     for (const env::Address& address : processes_.targets()) {
       StatusOr<std::shared_ptr<env::Connection>> connection =

@@ -25,6 +25,7 @@ class PeerRun {
   Task<Status> Measure(PeerResult* result);
   // The same load for `time`; false: an append failed, or it was stopped.
   Task<Status> Write(Duration time, Result* result);
+  Task<Status> Load(Result* result, measure::Deliveries* deliveries);
   Task<StatusOr<measure::Outlets>> Connect();
 
   const std::unique_ptr<env::Env> env_;

@@ -1,0 +1,60 @@
+// Shares linearizable tail checks among the callers of one opened loglet.
+//
+// A call takes only the result of a round that starts after it (race 44). On a local network one
+// round runs at a time. Over a long distance they overlap, so that no call waits for an earlier
+// one.
+#ifndef VLOG_LOGLETS_ON_NODES_TAIL_CHECKS_H_
+#define VLOG_LOGLETS_ON_NODES_TAIL_CHECKS_H_
+
+#include <functional>
+
+#include "async/event.h"
+#include "base/send_window.h"
+#include "loglets/loglet.h"
+
+namespace vlog::loglets::on_nodes {
+
+// Thread rule: the scheduler's executor. It outlives its calls.
+class TailChecks {
+ public:
+  TailChecks(async::Scheduler& scheduler, std::function<Task<StatusOr<Tail>>()> round)
+      : scheduler_(scheduler), round_(std::move(round)), ended_(scheduler) {}
+
+  Task<StatusOr<Tail>> Join(Duration distance) {
+    const uint64_t mine = started_ + 1;
+    while (finished_ < mine) {
+      const Instant opens = started_ < mine ? window_.OpensAt(running_, distance) : Instant::Max();
+      if (scheduler_.Now() < opens) {
+        Status waited = co_await ended_.Wait(opens);
+        if (absl::IsCancelled(waited)) co_return waited;
+        continue;
+      }
+      window_.Sent(scheduler_.Now());
+      started_ = mine;
+      ++running_;
+      StatusOr<Tail> tail = co_await round_();
+      --running_;
+      if (mine > finished_) result_ = tail;
+      finished_ = std::max(finished_, mine);
+      ended_.NotifyAll();
+      if (tail.ok()) co_return tail;
+    }
+    co_return result_;
+  }
+
+ private:
+  static constexpr size_t kMostRounds = 64;
+
+  async::Scheduler& scheduler_;
+  const std::function<Task<StatusOr<Tail>>()> round_;
+  SendWindow window_{1, kMostRounds};
+  size_t running_ = 0;
+  uint64_t started_ = 0;
+  uint64_t finished_ = 0;  // the newest round that has
+  StatusOr<Tail> result_;  // of that round
+  async::Event ended_;
+};
+
+}  // namespace vlog::loglets::on_nodes
+
+#endif  // VLOG_LOGLETS_ON_NODES_TAIL_CHECKS_H_

@@ -1,0 +1,93 @@
+// A client's connection rests while it has little to do: both ends then ping rarely, and any
+// frame counts as a ping. The client decides, and tells the server.
+#include <algorithm>
+
+#include "rpc/rpc.pb.h"
+#include "rpc/session.h"
+
+namespace vlog::rpc {
+namespace {
+
+// A reader of a record a second needs no pings, and still leaves a frozen node within three
+// seconds.
+constexpr Duration kStreamRest = std::chrono::milliseconds(1100);
+constexpr Duration kNoRest = std::chrono::milliseconds(1);
+constexpr Duration kAwakeFor = std::chrono::milliseconds(1200);
+// More replies and messages between two ticks cost more than the pings do.
+constexpr size_t kFewFrames = 4;
+// A server checks its resting connections together, so that it wakes up rarely.
+constexpr Duration kRestGrid = std::chrono::milliseconds(250);
+
+}  // namespace
+
+void Session::FollowUse(std::function<Use()> use, std::function<void()> silent) {
+  if (self_.node != NodeId() || detector() == nullptr || peer_->protocol < kPushesRecords) return;
+  use_ = std::move(use);
+  silent_ = std::move(silent);
+  Wake();
+}
+
+void Session::Wake() {
+  if (!use_) return;
+  awake_until_ = env_.scheduler().Now() + kAwakeFor;
+  AskToRest(Duration(0));
+}
+
+void Session::ReviewRest() {
+  const Instant now = env_.scheduler().Now();
+  const Use use = use_();
+  // After a pause of this process, the silence may be its own.
+  if (use.streams && silent_checks_ > (now - tick_at_ > RoundTrip::kUsualLoad ? 1 : 0) &&
+      detector()->IsSilent(peer_->node, now))
+    return silent_();
+  if (use.waits_since < now - 2 * distance() - RoundTrip::kUsualLoad)
+    options_.health->StayAwake(now + kAwakeFor);
+  // Timeouts follow the load of a node, so its report must not become stale.
+  const NodeLoad& load = detector()->Of(peer_->node).load;
+  const bool loaded = load.disk + load.links + load.hung > Duration(0) || load.slow;
+  if (std::exchange(frames_, 0) > kFewFrames || frame_since_ || loaded || self_.secondary ||
+      now < options_.health->awake_until())
+    return Wake();
+  if (now >= awake_until_ && silent_checks_ == 0)
+    AskToRest(use.streams ? kStreamRest : kLongestRest);
+}
+
+void Session::AskToRest(Duration interval) {
+  if (detector() == nullptr || std::exchange(rest_, interval) == interval) return;
+  pb::Progress progress;
+  progress.set_rest_ms(static_cast<uint32_t>(std::max(interval, kNoRest) / kNoRest));
+  Send(FrameType::kPing, 0, 0, progress.SerializeAsString(), Payload());
+  // Only the silence from now on can be judged by the new interval.
+  silent_checks_ = 0;
+  detector()->Heard(peer_->node, env_.scheduler().Now());
+  detector()->SetInterval(peer_->node, std::max(peer_interval_, rest_));
+  detector()->ForgetDelay(peer_->node);
+}
+
+void Session::TakeRest(Duration interval) {
+  if (!options_.server || peer_->node != NodeId()) return;
+  rest_ = interval == kNoRest ? Duration(0) : std::clamp(interval, kStreamRest, kLongestRest);
+  silent_checks_ = 0;
+  echoes_ = Lateness();
+  if (NextTick() < tick_at_) ArmTick();
+}
+
+Duration Session::RestingInterval() const { return options_.server ? rest_ : kLongestRest; }
+
+Instant Session::NextTick() const {
+  const Instant usual = env_.scheduler().Now() + options_.keep_alive.ping_every;
+  if (!options_.server || !rests() || frame_since_ || stuck_checks_ > 0) return usual;
+  const Duration due = std::max(written_at_ + rest_, env_.scheduler().Now()).since_start();
+  return Instant((due / kRestGrid + 1) * kRestGrid);
+}
+
+void Session::Carry(uint64_t id, const Message& message, bool /*catches_up*/) {
+  Send(FrameType::kStream, 0, id, message.header, message.payload);
+}
+
+Instant Session::MovedAt() {
+  const Movement movement = SampleMovement();
+  return std::max(movement.inbound, pushed_at_) + movement.stall;
+}
+
+}  // namespace vlog::rpc
