@@ -194,7 +194,9 @@ Task<Status> RemoteChannel::State::ReadReplies(std::shared_ptr<Session> session)
   for (;;) {
     StatusOr<FrameHeader> header = co_await session->NextHeader();
     if (!header.ok()) co_return header.status();
-    StatusOr<Frame> frame = co_await session->TakeFrame(*header);
+    const bool arrived = session->arrived();
+    StatusOr<Frame> frame = arrived ? session->TakeArrived(*header) : Frame();
+    if (!arrived) frame = co_await session->TakeFrame(*header);
     if (!frame.ok()) co_return frame.status();
     if (shut_) co_return absl::CancelledError("the connection was closed locally");
     got_reply_ = true;

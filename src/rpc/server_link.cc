@@ -167,7 +167,9 @@ Task<Status> ServerLink::TakeOne() {
     co_return co_await TakeStreamFrame(*header);
   const uint64_t read = dispatcher_.IsRead(header->method) ? budget_->next_read++ : 0;
   if (read != 0) budget_->reads[read] = {number_, env_.scheduler().Now()};
-  Status room = co_await AwaitRoom(bytes, read != 0);
+  const bool at_once = session_->arrived() && HasRoom(bytes, read != 0);
+  Status room;
+  if (!at_once) room = co_await AwaitRoom(bytes, read != 0);
   VLOG_CO_RETURN_IF_ERROR(room);
   // From here on the memory for it may be in use, whether or not it has arrived.
   Charge(bytes);
@@ -180,7 +182,8 @@ Task<Status> ServerLink::TakeOne() {
   Responder responder(std::move(answer));
   if (read != 0) responder = AsRead(read, std::move(responder));
   arriving_ = bytes;
-  StatusOr<Frame> frame = co_await session_->TakeFrame(*header);
+  StatusOr<Frame> frame = at_once ? session_->TakeArrived(*header) : Frame();
+  if (!at_once) frame = co_await session_->TakeFrame(*header);
   arriving_ = 0;
   if (!frame.ok()) co_return frame.status();
   if (stop_reading_) {

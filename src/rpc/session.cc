@@ -132,34 +132,41 @@ Status Session::Judge(const Hello& hello, const Admission& admit) {
 Task<StatusOr<Bytes>> Session::ReadBytes(size_t at_least) {
   VLOG_CO_RETURN_IF_ERROR(ended_);
   StatusOr<Bytes> window = co_await connection_->Read(at_least);
-  VLOG_CO_RETURN_IF_ERROR(ended_);
-  if (absl::IsPermissionDenied(window.status())) {
+  if (Status read = CheckRead(window.status()); !read.ok()) co_return read;
+  co_return window;
+}
+
+Status Session::CheckRead(const Status& read) {
+  VLOG_RETURN_IF_ERROR(ended_);
+  if (absl::IsPermissionDenied(read)) {
     // The peer has not been told yet.
-    Status why = Annotate(window.status(), absl::StrCat("node ", self_.node.value()));
+    Status why = Annotate(read, absl::StrCat("node ", self_.node.value()));
     End(WithRefusal(std::move(why), Refusal::kCertificate));
-    co_return ended_;
+    return ended_;
   }
-  if (!window.ok()) {
-    Ended(window.status());
-    co_return window;
+  if (!read.ok()) {
+    Ended(read);
+    return read;
   }
   Heard();
   Status believed = presence_ == nullptr ? absl::OkStatus() : PeerDisks::Check(*presence_);
   if (!believed.ok()) {
     End(believed);
-    co_return believed;
+    return believed;
   }
-  co_return window;
+  return read;
 }
 
 Task<StatusOr<FrameHeader>> Session::NextHeader() {
   std::shared_ptr<Session> self = shared_from_this();
   for (;;) {
-    StatusOr<Bytes> window = co_await ReadBytes(kFixedHeaderBytes);
-    VLOG_CO_RETURN_IF_ERROR(window);
+    VLOG_CO_RETURN_IF_ERROR(ended_);
+    StatusOr<Bytes> window = co_await connection_->Read(kFixedHeaderBytes);
+    if (Status read = CheckRead(window.status()); !read.ok()) co_return read;
     StatusOr<FrameHeader> fixed = DecodeFixedHeader(window->view(), options_.frame_limits);
     if (!fixed.ok()) co_return Malformed(fixed.status());
-    *window = Bytes();  // or the buffer could not be used again
+    if (window->size() >= fixed->frame_bytes()) arrived_ = *std::move(window);
+    window = Bytes();  // or the buffer could not be used again
     if (IsCall(fixed->type)) {
       ++frames_;
       // A resting server checks the certificate too rarely.
@@ -199,21 +206,29 @@ Task<StatusOr<FrameHeader>> Session::NextHeader() {
 
 Task<StatusOr<Frame>> Session::TakeFrame(FrameHeader header) {
   std::shared_ptr<Session> self = shared_from_this();
+  arrived_ = Bytes();  // more may have come since
   frame_since_ = env_.scheduler().Now();
   frame_from_ = connection_->received();
   if (peer_ != nullptr && IsCall(header.type)) arriving_ = header.frame_bytes();
   StatusOr<Bytes> window = co_await ReadBytes(header.frame_bytes());
   if (frame_since_ < last_heard_ - RoundTrip::kUsualLoad) SampleMovement();
-  taken_ += std::exchange(arriving_, 0);
+  arriving_ = 0;
   frame_since_.reset();
-  if (header.payload_bytes > 0) pushed_at_ = std::max(pushed_at_, last_heard_);
   VLOG_CO_RETURN_IF_ERROR(window);
-  StatusOr<Frame> frame = DecodeFrame(header, *window);
-  if (!frame.ok()) co_return Malformed(frame.status());
+  arrived_ = *std::move(window);
+  co_return TakeArrived(header);
+}
+
+StatusOr<Frame> Session::TakeArrived(const FrameHeader& header) {
+  const Bytes window = std::exchange(arrived_, Bytes());
+  if (peer_ != nullptr && IsCall(header.type)) taken_ += header.frame_bytes();
+  if (header.payload_bytes > 0) pushed_at_ = std::max(pushed_at_, last_heard_);
+  StatusOr<Frame> frame = DecodeFrame(header, window);
+  if (!frame.ok()) return Malformed(frame.status());
   scanned_ -= std::min(scanned_, header.frame_bytes());
-  if (options_.server) FindExpired(window->view().substr(header.frame_bytes()));
+  if (options_.server) FindExpired(window.view().substr(header.frame_bytes()));
   connection_->Consume(header.frame_bytes());
-  co_return frame;
+  return frame;
 }
 
 // A server that has fallen behind finds the notices in what it has received and not taken yet.

@@ -54,6 +54,10 @@ class Session : public Stream::Carrier, public std::enable_shared_from_this<Sess
   Task<StatusOr<FrameHeader>> NextHeader();
   // The rest of it. REQUIRES: `header` is what NextHeader() returned last.
   Task<StatusOr<Frame>> TakeFrame(FrameHeader header);
+  // The same without a wait, for the usual frame that has come with its header. REQUIRES:
+  // arrived().
+  bool arrived() const { return !arrived_.empty(); }
+  StatusOr<Frame> TakeArrived(const FrameHeader& header);
 
   // Nothing happens once the session has ended.
   void Send(FrameType type, Method method, uint64_t request_id, const std::string& header,
@@ -106,6 +110,7 @@ class Session : public Stream::Carrier, public std::enable_shared_from_this<Sess
  private:
   Task<StatusOr<Hello>> ReadHello();
   Task<StatusOr<Bytes>> ReadBytes(size_t at_least);
+  Status CheckRead(const Status& read);
   Status Malformed(const Status& why);
   Status Judge(const Hello& hello, const Admission& admit);
   Status TakePing(const Frame& ping);
@@ -147,6 +152,7 @@ class Session : public Stream::Carrier, public std::enable_shared_from_this<Sess
   Status ended_;
   bool reading_ = true;
 
+  Bytes arrived_;
   std::optional<Instant> frame_since_;  // a frame is being received
   uint64_t frame_from_ = 0;             // what had been received when it began
   Instant last_heard_;

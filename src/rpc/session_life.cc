@@ -71,7 +71,7 @@ Status Session::TakePing(const Frame& ping) {
     peer_interval_ = std::min(progress.interval_ms() * kMilli, kLongestInterval);
   if (progress.rest_ms() != 0) TakeRest(progress.rest_ms() * kMilli);
   if (Detector* detector = this->detector()) {
-    if (peer_interval_ > Duration(0))
+    if (peer_interval_ > Duration(0) && !(self_.secondary && use_))
       detector->SetInterval(peer_->node, std::max(peer_interval_, rest_));
     if (progress.has_load())
       detector->Reported(peer_->node, peer_->incarnation, progress.load().version(),

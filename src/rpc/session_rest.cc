@@ -40,13 +40,14 @@ void Session::ReviewRest() {
   if (use.streams && silent_checks_ > (now - tick_at_ > RoundTrip::kUsualLoad ? 1 : 0) &&
       detector()->IsSilent(peer_->node, now))
     return silent_();
-  if (use.waits_since < now - 2 * distance() - RoundTrip::kUsualLoad)
+  // The detector follows the first connection to a node, which then must not rest either.
+  if (use.waits_since < now - 2 * distance() - RoundTrip::kUsualLoad || frame_since_ ||
+      (self_.secondary && use.streams))
     options_.health->StayAwake(now + kAwakeFor);
   // Timeouts follow the load of a node, so its report must not become stale.
   const NodeLoad& load = detector()->Of(peer_->node).load;
   const bool loaded = load.disk + load.links + load.hung > Duration(0) || load.slow;
-  if (std::exchange(frames_, 0) > kFewFrames || frame_since_ || loaded || self_.secondary ||
-      now < options_.health->awake_until())
+  if (std::exchange(frames_, 0) > kFewFrames || loaded || now < options_.health->awake_until())
     return Wake();
   if (now >= awake_until_ && silent_checks_ == 0)
     AskToRest(use.streams ? kStreamRest : kLongestRest);
@@ -59,6 +60,7 @@ void Session::AskToRest(Duration interval) {
   Send(FrameType::kPing, 0, 0, progress.SerializeAsString(), Payload());
   // Only the silence from now on can be judged by the new interval.
   silent_checks_ = 0;
+  if (self_.secondary) return;
   detector()->Heard(peer_->node, env_.scheduler().Now());
   detector()->SetInterval(peer_->node, std::max(peer_interval_, rest_));
   detector()->ForgetDelay(peer_->node);

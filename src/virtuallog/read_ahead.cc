@@ -40,10 +40,8 @@ void ReadAhead::Follow(const Segment& segment, const std::shared_ptr<loglets::Lo
   came_ = true;
   position_ = segment.base + at.value();
   for (; !lanes_.empty() && lanes_.front()->index < segment.index; lanes_.pop_front())
-    window_.Took(2 * ReadWindow::kLeast, DistanceOf(context_.round_trip()), Now());
-  if (engaged() &&
-      (lanes_.front()->index != segment.index || lanes_.front()->id != segment.made.id))
-    lanes_.clear();
+    Took(2 * ReadWindow::kLeast);
+  if (!Follows(segment)) lanes_.clear();
   const std::pair stage(segment.index, segment.index < context_.chain()->last().index);
   if (!engaged()) {
     // A single read needs no subscription, and a failed one waits until the loglet works again.
@@ -166,7 +164,11 @@ void ReadAhead::Count(const std::vector<loglets::StoredBatch>& batches, Lsn base
   record_bytes_ = bytes / std::max<uint64_t>(batches.back().end() - batches.front().first, 1) + 1;
   taken_ += bytes;
   wasted_ -= std::min(wasted_, kWorthSkipping * (bytes + batches.size() * ReadWindow::kLeast));
-  window_.Took(bytes, DistanceOf(context_.round_trip()), Now());
+  Took(bytes);
+}
+
+void ReadAhead::Took(size_t bytes) {
+  if (window_.Took(bytes)) window_.Adapt(bytes, DistanceOf(context_.round_trip()), Now());
 }
 
 void ReadAhead::Stop() {

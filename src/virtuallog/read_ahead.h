@@ -25,6 +25,11 @@ class ReadAhead : public std::enable_shared_from_this<ReadAhead> {
   void Follow(const Segment& segment, const std::shared_ptr<loglets::Loglet>& loglet, Offset at,
               Offset limit, Lsn until);
 
+  // Null unless it follows this segment.
+  [[nodiscard]] std::shared_ptr<loglets::Loglet> LogletOf(const Segment& segment) const {
+    return Follows(segment) ? lanes_.front()->loglet : nullptr;
+  }
+
   // --- After Follow() ---
   [[nodiscard]] bool has_batches() const {
     return !lanes_.empty() && !lanes_.front()->batches.empty();
@@ -80,6 +85,10 @@ class ReadAhead : public std::enable_shared_from_this<ReadAhead> {
     bool ended = false;
   };
 
+  [[nodiscard]] bool Follows(const Segment& segment) const {
+    return engaged() && lanes_.front()->index == segment.index &&
+           lanes_.front()->id == segment.made.id;
+  }
   // False: the lane is of no further use.
   bool Advance(Lane& lane, Offset at);
   // Raises what the lane holds to about `bytes`, as far as the process has room.
@@ -91,6 +100,7 @@ class ReadAhead : public std::enable_shared_from_this<ReadAhead> {
   static Task<void> Open(std::shared_ptr<ReadAhead> self, std::weak_ptr<Lane> lane,
                          Segment segment);
   void Count(const std::vector<loglets::StoredBatch>& batches, Lsn base);
+  void Took(size_t bytes);
   [[nodiscard]] Instant Now() const { return context_.env().scheduler().Now(); }
 
   LogContext& context_;

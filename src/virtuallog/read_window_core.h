@@ -29,12 +29,12 @@ class ReadWindow {
     least_ = std::clamp(2 * batch, least_, kMost);
     bytes_ = std::max(bytes_, least_);
   }
-  // `distance` is 0 on a local network.
-  void Took(size_t bytes, Duration distance, Instant now) {
+  // True: it is time to adapt.
+  bool Took(size_t bytes) { return 2 * (taken_ += bytes) >= bytes_; }
+  // `bytes` were taken last. `distance` is 0 on a local network.
+  void Adapt(size_t bytes, Duration distance, Instant now) {
     constexpr Duration kLocalTime = std::chrono::milliseconds(20);
     constexpr size_t kGrowth = 4;
-    taken_ += bytes;
-    if (2 * taken_ < bytes_) return;
     const Duration quick = distance + distance / 2 + kLocalTime;
     if (now - since_ <= quick)
       bytes_ =

@@ -124,11 +124,12 @@ Task<StatusOr<std::optional<ReadItem>>> Reader::TryNext(Instant deadline, What w
     co_return absl::FailedPreconditionError("the log is permanently sealed: " +
                                             Printable(segment.made.reason));
   }
-  // A subscription tells the tail, so a reader that can wait for it saves that round trip.
-  const bool follows = ahead_ != nullptr && segment.index == chain->last().index &&
-                       deadline > context_.env().scheduler().Now() + kReadTimeout / 3;
   StatusOr<std::shared_ptr<loglets::Loglet>> opened =
-      follows ? context_.OpenAtOnce(segment) : nullptr;
+      ahead_ == nullptr ? nullptr : ahead_->LogletOf(segment);
+  // A subscription tells the tail, so a reader that can wait for it saves that round trip.
+  if (*opened == nullptr && ahead_ != nullptr && segment.index == chain->last().index &&
+      deadline > context_.env().scheduler().Now() + kReadTimeout / 3)
+    opened = context_.OpenAtOnce(segment);
   if (*opened == nullptr) opened = co_await context_.Open(segment);
   VLOG_CO_RETURN_IF_ERROR(opened);
   std::shared_ptr<loglets::Loglet> loglet = *opened;

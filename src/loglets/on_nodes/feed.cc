@@ -114,9 +114,9 @@ std::optional<Status> Feed::Serve(uint64_t number, Reader& reader, const Standin
   if (from < standing.trim) return absl::OkStatus();
   // The shared chunk stays as it is for the next reader.
   for (Chunk own; from < limit; chunk = &own) {
-    if (reader.credit() < reader.needs || !HasRoom(reader, 0)) return std::nullopt;
+    if (reader.credit() < reader.needs) return std::nullopt;
     if (chunk->from != from || chunk->batches.empty()) {
-      if (reader.loads_since != Instant::Max()) return std::nullopt;
+      if (reader.loads_since != Instant::Max() || !HasRoom(reader, 0)) return std::nullopt;
       const std::pair<uint64_t, uint64_t> place = source_->Locate(from, limit);
       if (place.first >= place.second)
         return absl::UnavailableError("the replica lacks the next record");

@@ -59,9 +59,10 @@ class SequencerCore {
   // REQUIRES: params are valid and name this process; this is its first core for the loglet.
   SequencerCore(Params params, SequencerOptions options);
 
-  void SetRoundTrip(RoundTrip trip) {
+  // `measured`: of the network alone; 0 if it is not known.
+  void SetRoundTrip(RoundTrip trip, Duration measured = Duration(0)) {
     trip_ = trip;
-    for (ServerFlowCore& flow : flows_) flow.SetDistance(DistanceOf(trip));
+    for (ServerFlowCore& flow : flows_) flow.SetDistance(DistanceOf(trip), measured);
   }
   // Grows when the servers answer and commit nothing in time. It outlives the core.
   void ShareCommitBound(GrowingBound* bound) { bound_ = bound; }

@@ -59,7 +59,8 @@ void SequencerLife::FollowLoad() {
   if (armed_ < now - 2 * RoundTrip::kUsualLoad)
     paused_until_ =
         std::max(paused_until_, now + 2 * std::min(now - armed_, RoundTrip::kHighestLoad));
-  core_.SetRoundTrip(RoundTripOf(peers_, core_.params()).WithLoad((paused_until_ - now) / 2));
+  core_.SetRoundTrip(RoundTripOf(peers_, core_.params()).WithLoad((paused_until_ - now) / 2),
+                     peers_.health().longest_round_trip());
 }
 
 void SequencerLife::Start() {

@@ -11,6 +11,8 @@ namespace {
 // While writers append right after each commit, their next batch carries the known tail for free.
 constexpr Duration kPromptWithin = std::chrono::microseconds(400);
 constexpr uint64_t kPromptRequests = 8;
+constexpr size_t kManyBatches = 4;
+constexpr size_t kSmallStore = 16 << 10;
 
 }  // namespace
 
@@ -85,7 +87,11 @@ std::optional<ServerFlowCore::Request> ServerFlowCore::Next(BatchLogCore& log, I
 }
 
 std::optional<ServerFlowCore::Request> ServerFlowCore::NextBatches(BatchLogCore& log, Instant now) {
-  const bool waits = next_ < log.next() && bytes_ < options_.window_bytes;
+  // If the disk takes most of the time, a second request would only wait there. The batches of many
+  // writers then rather share the next one.
+  const bool gathers = crowded_ && with_batches_ > 0 && distance_ == Duration(0) &&
+                       network_ > Duration(0) && reply_time_ > 4 * network_;
+  const bool waits = !gathers && next_ < log.next() && bytes_ < options_.window_bytes;
   opens_at_ = waits ? window_.OpensAt(with_batches_, distance_) : Instant::Max();
   if (now < opens_at_) return std::nullopt;
   opens_at_ = Instant::Max();
@@ -104,6 +110,9 @@ std::optional<ServerFlowCore::Request> ServerFlowCore::NextBatches(BatchLogCore&
   InFlight& sent = in_flight_[request.id];
   sent.batches = batches.size();
   for (const PlacedBatch& placed : batches) sent.bytes += placed.batch.body.size();
+  sent.sent = now;
+  crowded_ = sent.batches >= kManyBatches && sent.bytes < kSmallStore &&
+             batches.front().batch.header.writer != batches.back().batch.header.writer;
   ++with_batches_;
   window_.Sent(now);
   bytes_ += sent.bytes;
@@ -143,6 +152,7 @@ void ServerFlowCore::OnReply(RequestId id, const ServerWord& word, Offset assign
   if (it->second.batches > 0) {
     if (word.code == ServerCode::kOk) full_ = false;
     --with_batches_;
+    reply_time_ = now - it->second.sent;
     bytes_ -= it->second.bytes;
   }
   in_flight_.erase(it);

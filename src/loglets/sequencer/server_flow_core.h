@@ -47,7 +47,10 @@ class ServerFlowCore {
   };
 
   explicit ServerFlowCore(FlowOptions options) : options_(options), window_(options.window) {}
-  void SetDistance(Duration distance) { distance_ = distance; }
+  void SetDistance(Duration distance, Duration network) {
+    distance_ = distance;
+    network_ = network;
+  }
 
   // A new connection; answers that come from older ones are not passed on. A lost one.
   void Connected(Instant now);
@@ -86,6 +89,7 @@ class ServerFlowCore {
   struct InFlight {
     size_t batches;
     size_t bytes;
+    Instant sent = {};
   };
   void Restart(Instant at);
   std::optional<Request> NextBatches(BatchLogCore& log, Instant now);
@@ -96,6 +100,9 @@ class ServerFlowCore {
   SendWindow window_;
   SendWindow pushes_{1, 32};  // of known tails alone
   Duration distance_{0};
+  Duration network_{0};
+  Duration reply_time_{0};  // of the last request with batches
+  bool crowded_ = false;    // that was sent last: it had the small batches of many writers
   Instant opens_at_ = Instant::Max();  // for batches that wait
   State state_ = State::kDown;
   Offset acked_;       // durable on this server
