@@ -43,7 +43,7 @@ TEST_CASE("Bench arguments: what cannot be is refused") {
   bad.setup.record_bytes = RecordHead::kBytes - 1;
   CHECK(absl::IsInvalidArgument(Check(bad)));
   bad = good;
-  bad.setup.readers = 101;
+  bad.setup.readers = 2001;
   CHECK(absl::IsInvalidArgument(Check(bad)));
   bad = good;
   bad.expect = {scenario::ParseExpectation("violation I4").value()};

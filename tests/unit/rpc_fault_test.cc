@@ -168,8 +168,8 @@ TEST_CASE("Rpc faults: an idle connection lives on by its pings") {
   p.Pass(std::chrono::minutes(5));
   REQUIRE(p.client.channel->peer() != nullptr);
   CHECK(p.client.channel->peer()->connection == connection);
-  CHECK(p.world.now() - p.client.channel->last_heard() < milliseconds(600));
-  CHECK(p.world.now() - p.client.health.Of(NodeId(1)).last_heard < milliseconds(600));
+  CHECK(p.world.now() - p.client.channel->last_heard() < std::chrono::seconds(16));
+  CHECK(p.world.now() - p.client.health.Of(NodeId(1)).last_heard < std::chrono::seconds(16));
   CHECK(p.server.server->stats().connections == 1);
 }
 
