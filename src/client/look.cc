@@ -20,9 +20,11 @@ Task<void> AskNode(Cluster& cluster, NodeId node, Instant deadline, std::string 
   StatusOr<server::NodeStatus> status =
       co_await server::AskStatus(cluster.nodes().peers().Beside(node), deadline, logs);
   // Meanwhile the node may have been found at another address, or its link to be congested.
+  // An idle connection learns only now that its node has been restarted.
   rpc::Peers& peers = cluster.nodes().peers();
   if (!status.ok() &&
-      (peers.AddressOf(node) != address || peers.round_trip().stall() > Duration(0))) {
+      (env::DisconnectOf(status.status()) == env::Disconnect::kReset ||
+       peers.AddressOf(node) != address || peers.round_trip().stall() > Duration(0))) {
     deadline = cluster.env().scheduler().Now() + peers.round_trip().Nested(std::chrono::seconds(1));
     status = co_await server::AskStatus(cluster.nodes().peers().Beside(node), deadline, logs);
   }

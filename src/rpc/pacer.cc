@@ -15,8 +15,8 @@ Pacer::Pacer(async::Scheduler& scheduler, std::shared_ptr<RateBucket> bucket,
              std::function<void()> delayed)
     : scheduler_(scheduler), bucket_(std::move(bucket)), delayed_(std::move(delayed)) {}
 
-void Pacer::Add(size_t bytes, async::Work work) {
-  waiting_.push_back({bytes, std::move(work)});
+void Pacer::Add(size_t bytes, async::Work work, Owner owner) {
+  waiting_.push_back({bytes, std::move(work), std::move(owner)});
   waiting_bytes_ += bytes;
   if (!busy_) RunDue();
 }
@@ -38,6 +38,10 @@ void Pacer::RunDue() {
   busy_ = true;
   Instant now = scheduler_.Now();
   while (!waiting_.empty()) {
+    if (const Owner& owner = waiting_.front().owner; owner && owner->expired()) {
+      RunFirst();
+      continue;
+    }
     if (!reserved_ || reserved_->rate != bucket_->rate()) {
       reserved_ = {bucket_->Reserve(waiting_.front().bytes, now), bucket_->rate()};
     }

@@ -22,8 +22,10 @@ class Pacer : public std::enable_shared_from_this<Pacer> {
 
   // Whether work would have to go through Add().
   bool limits() const { return bucket_->rate() > 0 || !waiting_.empty(); }
-  // Runs `work` once its bytes are paid for, which may be at once.
-  void Add(size_t bytes, async::Work work);
+  // Runs `work` once its bytes are paid for, which may be at once. Once `owner` has
+  // expired, it costs nothing.
+  using Owner = std::optional<std::weak_ptr<void>>;
+  void Add(size_t bytes, async::Work work, Owner owner = std::nullopt);
   // Runs all work now.
   void Flush();
   size_t waiting_bytes() const { return waiting_bytes_; }
@@ -32,6 +34,7 @@ class Pacer : public std::enable_shared_from_this<Pacer> {
   struct Waiting {
     size_t bytes = 0;
     async::Work work;
+    Owner owner;
   };
   struct Reservation {
     Instant due;

@@ -75,9 +75,12 @@ void ServerLink::Carry(uint64_t id, const Message& message, bool catches_up) {
   held_bytes_ += size;
   CountUnsent();
   if (!yields) return ReleasePush(id, /*paid=*/false);
-  pacer->Add(std::min(size, kMostPacedPush), [weak = weak_from_this(), id] {
-    if (const auto self = weak.lock()) self->ReleasePush(id, /*paid=*/false);
-  });
+  pacer->Add(
+      std::min(size, kMostPacedPush),
+      [weak = weak_from_this(), id] {
+        if (const auto self = weak.lock()) self->ReleasePush(id, /*paid=*/false);
+      },
+      streams_.at(id).stream);
 }
 
 void ServerLink::ReleasePush(uint64_t id, bool paid) {
@@ -85,7 +88,9 @@ void ServerLink::ReleasePush(uint64_t id, bool paid) {
   if (open == streams_.end() || !open->second.held) return;
   const Message message = open->second.held.value_or(Message());
   if (!paid && reads_ != nullptr && reads_->limits())
-    return reads_->Add(message.payload.size(), [this, id] { ReleasePush(id, /*paid=*/true); });
+    return reads_->Add(
+        message.payload.size(), [this, id] { ReleasePush(id, /*paid=*/true); },
+        open->second.stream);
   held_bytes_ -= message.payload.size();
   open->second.held.reset();
   Push(id, message);

@@ -1,5 +1,6 @@
 // Whether a replica is fresh: who asks waits until all is applied that anybody was told before.
-// Those who ask while a tail check runs share the next one. Pure; the replica checks and applies.
+// Those who ask after a tail check has begun share the next one. Pure; the replica checks and
+// applies.
 #ifndef VLOG_SMR_FRESH_READS_H_
 #define VLOG_SMR_FRESH_READS_H_
 
@@ -57,6 +58,15 @@ class FreshReads {
     if (next_) begun_.push_back(std::exchange(next_, nullptr));
     for (const std::shared_ptr<Round>& round : std::exchange(begun_, {})) End(*round, why);
   }
+
+  // The replica's tail checks.
+  bool checking = false;
+  int checks = 0;  // that run
+  struct Checked {
+    Instant began;  // by NowWithSleep()
+    Lsn tail;
+  };
+  std::optional<Checked> checked;  // the last tail check
 
  private:
   async::Scheduler& scheduler_;

@@ -171,7 +171,7 @@ Task<Status> Replica::Sync(Instant deadline) { return Impl::Sync(impl_, deadline
 
 Task<Status> Replica::SyncWithin(Duration age, Instant deadline) {
   std::shared_ptr<Impl> impl = impl_;
-  std::optional<Impl::Checked> checked = impl->checked;
+  std::optional<FreshReads::Checked> checked = impl->reads.checked;
   bool young = checked && impl->log.env().NowWithSleep() - checked->began <= age;
   if (!young) co_return co_await Impl::Sync(impl, deadline);
   while (!impl->ended() && impl->halted.ok() && impl->place().position < checked->tail) {

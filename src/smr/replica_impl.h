@@ -229,13 +229,6 @@ struct Replica::Impl : std::enable_shared_from_this<Replica::Impl>,
   WallTime held_all;       // when that was so the last time, by the log's clock
   ReplicaStats stats;      // what is counted of them
   FreshReads reads;
-  bool checking = false;
-  int checks = 0;  // that run
-  struct Checked {
-    Instant began;  // by NowWithSleep()
-    Lsn tail;
-  };
-  std::optional<Checked> checked;  // the last tail check
 
   std::optional<LostRange> hole;   // that this replica stands before, or stood last
   const char* rebuilds = nullptr;  // why it has to

@@ -26,7 +26,7 @@ Task<Status> Replica::Impl::Sync(Self self, Instant deadline) {
     if (self->ended()) co_return self->WhyEnded();
     if (!self->halted.ok()) co_return self->halted;
     std::shared_ptr<FreshReads::Round> round = self->reads.Join(self->appender->next_seq());
-    if (!std::exchange(self->checking, true)) self->log.Spawn(Check(self));
+    if (!std::exchange(self->reads.checking, true)) self->log.Spawn(Check(self));
     while (!round->result) {
       Status waited = co_await round->ended.Wait(deadline);
       VLOG_CO_RETURN_IF_ERROR(waited);
@@ -51,7 +51,7 @@ Task<void> Replica::Impl::Check(Self self) {
     if (round == nullptr) break;
     // Over a long distance the checks overlap, so that no read waits for an earlier one.
     const Duration distance = DistanceOf(self->log.round_trip());
-    if (++self->checks >= kMostChecks || distance == Duration(0) ||
+    if (++self->reads.checks >= kMostChecks || distance == Duration(0) ||
         self->wakes() <= self->MachineNow()) {
       co_await CheckFor(self, round);
     } else {
@@ -59,7 +59,7 @@ Task<void> Replica::Impl::Check(Self self) {
       (void)co_await self->scheduler.Sleep(distance / kChecksPerTrip);
     }
   }
-  self->checking = false;
+  self->reads.checking = false;
   if (self->ended()) self->reads.EndAll(self->WhyEnded());
 }
 
@@ -70,14 +70,15 @@ Task<void> Replica::Impl::CheckFor(Self self, std::shared_ptr<FreshReads::Round>
   const Instant began = self->log.env().NowWithSleep();
   StatusOr<Lsn> tail;
   if (!told) tail = co_await self->log.CheckTail();
-  --self->checks;
+  --self->reads.checks;
   if (self->ended()) self->reads.EndAll(self->WhyEnded());
   if (told || self->ended()) co_return;
   if (!tail.ok()) {
     FreshReads::End(*round, tail.status());
   } else {
     round->tail = *tail;
-    if (!self->checked || self->checked->began <= began) self->checked = {began, *tail};
+    if (!self->reads.checked || self->reads.checked->began <= began)
+      self->reads.checked = {began, *tail};
   }
   self->reads.Applied(self->place().position, self->own_end);
 }

@@ -40,7 +40,7 @@ void ReadAhead::Follow(const Segment& segment, const std::shared_ptr<loglets::Lo
   came_ = true;
   position_ = segment.base + at.value();
   for (; !lanes_.empty() && lanes_.front()->index < segment.index; lanes_.pop_front())
-    Took(2 * ReadWindow::kLeast);
+    Took(ReadWindow::kUsual / 2);
   if (!Follows(segment)) lanes_.clear();
   const std::pair stage(segment.index, segment.index < context_.chain()->last().index);
   if (!engaged()) {
@@ -60,7 +60,9 @@ void ReadAhead::Follow(const Segment& segment, const std::shared_ptr<loglets::Lo
     Grant(lane, std::max(BytesFor(position_, end), std::min(2 * lane.needs, window_.bytes())));
     if (begins) Subscribe(lanes_.front());
     if (lane.live()) lane.subscription->Update(lane.demand);
-    if (has_batches() || (lane.live() && lane.held >= lane.needs)) return LookAhead(until);
+    // The update may have delivered batches at once.
+    if (Advance(lane, at) && (has_batches() || (lane.live() && lane.held >= lane.needs)))
+      return LookAhead(until);
   }
   lanes_.clear();
   failed_in_ = stage;
@@ -94,6 +96,7 @@ void ReadAhead::Grant(Lane& lane, size_t bytes) {
 }
 
 void ReadAhead::Subscribe(const std::shared_ptr<Lane>& lane) {
+  context_.WatchSoon();  // for swaps, trims and a deletion
   // A lane owns its subscription, and this object its lanes.
   auto deliver = [this, lane = lane.get()](loglets::Delivery delivery) {
     if (delivery.needs > 0 || !delivery.batches.empty()) lane->needs = delivery.needs;

@@ -40,7 +40,9 @@ class ReadWindow {
       bytes_ =
           std::min(kGrowth * std::max(bytes_, bytes), distance > Duration(0) ? kMost : kMostLocal);
     if (now - since_ > 8 * quick) bytes_ /= 2;
-    bytes_ = std::max(bytes_, least_);
+    // A reader that stops has then wasted no more than it has read.
+    total_ = std::min(total_ + taken_, kMost);
+    bytes_ = std::clamp(bytes_, least_, least_ + total_);
     taken_ = 0;
     since_ = now;
   }
@@ -49,6 +51,7 @@ class ReadWindow {
   size_t least_;
   size_t bytes_;
   size_t taken_ = 0;
+  size_t total_ = 0;
   Instant since_;
 };
 

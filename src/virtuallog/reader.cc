@@ -141,9 +141,11 @@ Task<StatusOr<std::optional<ReadItem>>> Reader::TryNext(Instant deadline, What w
   if (at >= limit && absl::IsDataLoss(context_.broken())) co_return context_.broken();
   if (at < limit) quiet_since_.reset();
   if (at < limit && what == What::kLook) co_return std::optional<ReadItem>(ReadItem());
-  // No news of a chain that came during the opening would end a wait.
-  const bool pushes =
-      loglet->pushes() && !loglets_only_ && chain == context_.chain() && transfer_ == nullptr;
+  // Reads of single batches need no read-ahead. No news of a chain that came during the opening
+  // would end a wait.
+  const bool pushes = loglet->pushes() && !loglets_only_ &&
+                      (read_bytes_ > 1 || at >= limit || ahead_ != nullptr) &&
+                      chain == context_.chain() && transfer_ == nullptr;
   if (pushes && ahead_ == nullptr) ahead_ = context_.read_aheads().Lend(next_);
   if (pushes) ahead_->Follow(segment, loglet, at, limit, expected_end_);
   if (pushes && at < limit && ahead_->has_batches())
@@ -168,8 +170,6 @@ Task<Status> Reader::AwaitPush(Instant deadline, bool behind) {
     const Instant urge_at = ahead_->Urge(*behind_since_);
     if (!ahead_->subscribed()) co_return absl::OkStatus();
     deadline = std::min(urge_at, std::max(transfer_deadline_, *behind_since_ + kLeastTransferTime));
-  } else {
-    context_.WatchSoon();
   }
   const std::shared_ptr<ReadAhead> ahead = ahead_;
   const Reading waiting(ahead->waiting);

@@ -138,7 +138,8 @@ TEST_CASE("Detector: slowness that follows the leadership costs one failover") {
   }
   std::string reasons;
   const auto chain = world.user.Run(world.log->ReadChain()).value();
-  for (const virtuallog::Segment& each : chain->segments()) reasons += each.made.reason + "\n";
+  for (const virtuallog::Segment& each : chain->segments())
+    reasons += each.made.reason + " by " + each.made.who + "\n";
   INFO(reasons);
   CHECK(moves == 1);
 }

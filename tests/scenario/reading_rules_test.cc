@@ -105,6 +105,22 @@ TEST_CASE("Reading, rule 2: buffered records are not shown after a trim, a skip 
   world.CatchUp(follower);
 }
 
+TEST_CASE("Reading, rule 2: a skip passes the batches of a striped loglet that wait for credit") {
+  World world("striped");
+  Follower& follower = world.NewFollower("reader");
+  follower.Start(1);
+  world.nodes.RunFor(seconds(1));
+  world.Write(1);
+  world.CatchUp(follower);
+  world.Write(3, 20'000);
+  world.Write(5, 10'000);
+  world.nodes.RunFor(milliseconds(50));
+  follower.next = 7;
+  follower.reader->SkipTo(Lsn(7));
+  follower.Start();
+  world.CatchUp(follower);
+}
+
 TEST_CASE("Reading, rule 3: the node notices that its replica has missed a commit or a seal") {
   const std::string kind = GENERATE(Protocols());
   const std::string fault = GENERATE("cut", "one link", "seal");
@@ -129,7 +145,7 @@ TEST_CASE("Reading, rule 3: a hole in the reader's replica is no gap") {
   REQUIRE(world.nodes.AwaitJoined());
   world.Write(3);
   Follower& follower = world.NewFollower("reader", 3);
-  follower.reader->set_read_bytes(1);
+  follower.reader->set_read_bytes(10);
   follower.Start();
   world.CatchUp(follower);
 }
@@ -226,11 +242,13 @@ TEST_CASE("Reading, rule 6: a node bounds what waits for slow readers") {
   for (const Follower& each : world.followers) world.CatchUp(each);
   world.nodes.RunFor(milliseconds(100));
   for (Person& each : world.people) {
-    if (&each != world.user) world.nodes.world.Pause(each.env->life(), world.now() + seconds(1));
+    if (&each != world.user && &each != &world.people.back())
+      world.nodes.world.Pause(each.env->life(), world.now() + seconds(1));
   }
   world.Write(10, 200'000);
   CHECK(world.Stats(1).bytes > 1'000'000);
   CHECK(world.Stats(1).bytes < 6'000'000);
+  CHECK(world.CatchUp(world.followers.back()) < milliseconds(200));
   for (const Follower& each : world.followers) world.CatchUp(each);
 }
 

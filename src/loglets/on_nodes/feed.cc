@@ -123,16 +123,13 @@ std::optional<Status> Feed::Serve(uint64_t number, Reader& reader, const Standin
       *chunk = FromCache(reader, limit, place);
     }
     if (!chunk->batches.empty()) {
-      if (!Send(reader, standing, chunk)) return std::nullopt;
+      if (!Send(reader, standing, chunk)) return Blocked(reader);
       const auto rest = chunk->batches.begin() + static_cast<ptrdiff_t>(chunk->encoded);
       own = Chunk{from, {rest, chunk->batches.end()}, reader.position, chunk->from_disk};
       continue;
     }
     if (chunk->position >= DurableEnd(standing.stream)) return Lag(reader, standing);
-    if (!HasRoom(reader, kMostPushBytes)) {
-      if (reader.told <= from && reader.told < standing.committed) Tell(reader, standing, 0);
-      return std::nullopt;
-    }
+    if (!HasRoom(reader, kMostPushBytes)) return Blocked(reader);
     reader.loads_since = Now();
     LookAt(Now() + kLongestLag);
     if (feeds_.Enqueue(Load(weak_from_this(), number))) return std::nullopt;
@@ -153,6 +150,15 @@ std::optional<Status> Feed::Lag(Reader& reader, const Standing& standing) {
   if (Now() >= until) return absl::UnavailableError("the replica lags behind the log's tail");
   PumpAt(until);
   return std::nullopt;
+}
+
+// If its connection is empty, other readers have taken the room, and this one is better off
+// polling.
+std::optional<Status> Feed::Blocked(Reader& reader) {
+  const bool starves = reader.credit() >= reader.needs && reader.request.stream->HasRoom(0);
+  reader.blocked_since = starves ? std::min(reader.blocked_since, Now()) : Instant::Max();
+  if (reader.blocked_since > Now() - kLongestLag) return std::nullopt;
+  return absl::ResourceExhaustedError("too many pushed records wait for other readers");
 }
 
 bool Feed::HasRoom(const Reader& reader, size_t bytes) {
@@ -177,18 +183,14 @@ bool Feed::Send(Reader& reader, const Standing& standing, Chunk* chunk) {
     ++count;
   }
   if (count > 0) {
-    if (!HasRoom(reader, bytes)) {
-      if (reader.told <= reader.demand.from && reader.told < standing.committed)
-        Tell(reader, standing, 0);
-      return false;
-    }
+    if (!HasRoom(reader, bytes)) return false;
     if (std::exchange(chunk->encoded, count) != count)
       chunk->message =
           EncodePush(std::span(chunk->batches).first(count), standing.committed, standing.trim, 0);
     reader.request.stream->Send(chunk->message, chunk->from_disk);
     reader.used += bytes;
     reader.needs = 0;
-    reader.told = standing.committed;
+    reader.blocked_since = Instant::Max();
     reader.demand.from = chunk->batches[count - 1].end();
     reader.position = chunk->position + (reader.demand.from - chunk->from);
   }
@@ -200,7 +202,6 @@ void Feed::Tell(Reader& reader, const Standing& standing, size_t needs) {
   if (!HasRoom(reader, 0)) return;
   reader.request.stream->Send(EncodePush({}, standing.committed, standing.trim, needs));
   reader.needs = needs;
-  reader.told = standing.committed;
   reader.told_trim = standing.trim;
 }
 

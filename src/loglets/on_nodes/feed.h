@@ -43,10 +43,10 @@ class Feed : public std::enable_shared_from_this<Feed> {
     uint64_t used = 0;      // of the credit
     size_t needs = 0;       // for the next batch, as it was told
     uint64_t position = 0;  // in the stream, of what it has got
-    Offset told = {};       // as committed
     Offset told_trim = {};
     Offset goal = {};  // which this replica could not serve at `goal_at`
     Instant goal_at = {};
+    Instant blocked_since = Instant::Max();
     Instant loads_since = Instant::Max();
 
     [[nodiscard]] uint64_t credit() const { return demand.credit - used; }
@@ -69,6 +69,7 @@ class Feed : public std::enable_shared_from_this<Feed> {
   std::optional<Status> Serve(uint64_t number, Reader& reader, const Standing& standing,
                               Chunk* chunk);
   std::optional<Status> Lag(Reader& reader, const Standing& standing);
+  std::optional<Status> Blocked(Reader& reader);
   // False: the reader has no room or credit for the first batch.
   bool Send(Reader& reader, const Standing& standing, Chunk* chunk);
   void Tell(Reader& reader, const Standing& standing, size_t needs);

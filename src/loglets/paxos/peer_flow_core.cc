@@ -18,7 +18,8 @@ void PeerFlow::OnSent(uint64_t tag, const Sent& sent, Instant now) {
   // Entries that queue behind unanswered ones do not replace a beat.
   if (sent.beat || requests_ == 0 || last_heard_ >= last_sent_) last_sent_ = now;
   requests_ += !sent.beat;
-  (sent.beat ? beats_ : window_).Sent(now);
+  if (sent.beat) beats_.Sent(now);
+  if (!sent.beat) window_.Sent(now);
   bytes_ += sent.bytes;
   next_ = std::max(next_, sent.to);
   announced_ = std::max(announced_, sent.announced);

@@ -10,6 +10,7 @@
 #include <map>
 #include <optional>
 
+#include "loglets/on_nodes/notice_window.h"
 #include "loglets/paxos/messages.h"
 #include "loglets/paxos/options.h"
 
@@ -94,7 +95,7 @@ class PeerFlow {
   std::map<uint64_t, Sent> in_flight_;
   size_t requests_ = 0;  // with entries, unanswered
   size_t bytes_ = 0;     // of entries, unanswered
-  SendWindow beats_{1, 32};
+  on_nodes::NoticeWindow beats_;
   bool helping_ = false;
   uint32_t failures_ = 0;  // since the last answer
   bool full_ = false;

@@ -148,7 +148,8 @@ Instant ProposerCore::BeatAt(size_t member) const {
     Duration pause = log_.applied().sealed() ? Duration(0) : options_.announce;
     at = std::min(at, chosen_at_ + pause);
   }
-  at = std::max(at, flow.BeatRoomAt(distance));
+  if (!untold || !log_.applied().sealed() || distance == Duration(0))
+    at = std::max(at, flow.BeatRoomAt(distance));
   return asks && flow.full() ? at : std::max(at, RetryAt(member));
 }
 

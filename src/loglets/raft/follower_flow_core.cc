@@ -93,8 +93,9 @@ Instant FollowerFlow::HeartbeatDue(const Leader& leader) const {
   bool untold = known && commit_sent_ < std::min(leader.log.commit(), match_);
   Duration pause = std::max({options_.heartbeat, leader.heartbeat, Pause(leader)});
   // Over a long distance entries are nearly always in flight, and readers must not wait for them.
-  if (untold && (with_entries_ == 0 || leader.distance > Duration(0)))
-    pause = options_.commit_delay;
+  if (untold && leader.distance > Duration(0))
+    pause = std::min(pause, beats_.Spacing(leader.distance));
+  if (untold && with_entries_ == 0) pause = options_.commit_delay;
   // Whoever seals waits for those that do not know that SEAL is decided.
   if (untold && leader.log.state().log().applied().sealed()) pause = Duration(0);
   if (round_sent_ < leader.round) pause = Duration(0);

@@ -22,6 +22,7 @@
 #include "base/send_window.h"
 #include "base/time.h"
 #include "loglets/electing/rest_core.h"
+#include "loglets/on_nodes/notice_window.h"
 #include "loglets/raft/raft_log_core.h"
 
 namespace vlog::loglets::raft {
@@ -141,7 +142,7 @@ class FollowerFlow {
 
   FlowOptions options_;
   SendWindow window_{options_.window};
-  SendWindow beats_{options_.most_heartbeats, 4 * options_.most_heartbeats};
+  on_nodes::NoticeWindow beats_{options_.most_heartbeats};
   State state_ = State::kProbe;
   Index match_;
   Offset match_end_;  // of the records up to match_

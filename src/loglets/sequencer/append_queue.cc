@@ -177,7 +177,13 @@ void AppendQueue::Break() {
   silent_ = true;
   Probe();
   auto resume = [self = shared_from_this()] { self->Resume(); };
-  client_->peers.Retry(client_->params.sequencer.node, retry_.NextPause(), std::move(resume));
+  // Attempts to connect have their own backoff, and nothing announces the end of a partition.
+  constexpr Duration kLongestUnconnected = std::chrono::milliseconds(300);
+  const NodeId node = client_->params.sequencer.node;
+  Duration pause = retry_.NextPause();
+  if (env::DisconnectOf(client_->peers.LastErrorOf(node)) == env::Disconnect::kSilent)
+    pause = std::min(pause, kLongestUnconnected);
+  client_->peers.Retry(node, pause, std::move(resume));
 }
 
 void AppendQueue::Resume() {

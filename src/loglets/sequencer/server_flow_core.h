@@ -17,6 +17,7 @@
 
 #include "base/send_window.h"
 #include "base/time.h"
+#include "loglets/on_nodes/notice_window.h"
 #include "loglets/sequencer/batch_log_core.h"
 #include "loglets/sequencer/messages.h"
 
@@ -98,7 +99,7 @@ class ServerFlowCore {
 
   FlowOptions options_;
   SendWindow window_;
-  SendWindow pushes_{1, 32};  // of known tails alone
+  on_nodes::NoticeWindow pushes_;  // of known tails alone
   Duration distance_{0};
   Duration network_{0};
   Duration reply_time_{0};  // of the last request with batches

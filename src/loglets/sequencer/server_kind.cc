@@ -91,7 +91,13 @@ Task<StatusOr<ServerKind::Roll>> ServerKind::CallRoll(Wanted wanted) {
   std::vector<NodeId> asked = candidates;
   NodeId wished = wanted.wish.sequencer;
   if (wished != NodeId() && !on_nodes::Contains(asked, wished)) asked.push_back(wished);
-  on_nodes::Enough enough = [&wanted](const Census& nodes) { return IsEnough(wanted, nodes); };
+  // An overloaded leader answers late, and moving the log again would not help.
+  const NodeId leader = wanted.previous ? wanted.previous->sequencer.node : NodeId();
+  const bool overloaded = peers_.health().detector().Of(leader).load.relieves;
+  on_nodes::Enough enough = [&](const Census& nodes) {
+    return IsEnough(wanted, nodes) &&
+           (!overloaded || nodes.contains(leader) || !peers_.Hears(leader));
+  };
   // A failover waits only for the nodes that the log needs.
   std::optional<RoundTrip> trip;
   auto unheard = [this](const Replica& each) { return !peers_.Hears(each.node); };

@@ -22,11 +22,12 @@ class StripedLoglet::Resolver final : public Subscription,
   }
 
   void Update(const Demand& demand) override {
+    const bool more = std::exchange(outer_.demand, demand).credit < demand.credit;
+    Advance(Delivery(), /*wakes=*/false);
     // The order loglet gets no credit for what the bodies have taken.
-    if (std::exchange(outer_.demand, demand).credit < demand.credit)
+    if (more || order_needs_ > 0)
       order_credit_ = std::max(order_credit_, order_used_ + (demand.credit - used_));
     order_->Update({demand.from, demand.proven, order_credit_});
-    Advance(Delivery(), /*wakes=*/false);
   }
   // Reads of bodies have deadlines of their own.
   Instant Urge(Instant since) override {
@@ -75,6 +76,8 @@ class StripedLoglet::Resolver final : public Subscription,
 
   void Advance(Delivery out, bool wakes) {
     if (ended_) return;
+    for (; !waiting_.empty() && waiting_.front().end() <= outer_.demand.from; waiting_.pop_front())
+      order_used_ += CreditFor(waiting_.front().batch.body.size());
     do {
       for (; !ended_ && !pieces_.empty() && pieces_.front()->ready; pieces_.pop_front()) {
         for (StoredBatch& stored : pieces_.front()->read.batches)
@@ -85,7 +88,9 @@ class StripedLoglet::Resolver final : public Subscription,
     out.ended = ended_ = ended_ || (order_ended_ && waiting_.empty() && pieces_.empty());
     if (pieces_.empty())
       out.needs = waiting_.empty() ? order_needs_ : CostOf(waiting_.front().batch);
-    if (wakes || ended_ || !out.batches.empty()) outer_.deliver(std::move(out));
+    if (std::exchange(told_needs_, out.needs) != out.needs || wakes || ended_ ||
+        !out.batches.empty())
+      outer_.deliver(std::move(out));
   }
 
   static Task<void> Fetch(std::weak_ptr<Resolver> weak, std::shared_ptr<StripedLoglet> loglet,
@@ -102,6 +107,7 @@ class StripedLoglet::Resolver final : public Subscription,
   const std::shared_ptr<StripedLoglet> loglet_;
   Subscriber outer_;
   uint64_t used_ = 0;  // of its credit
+  size_t told_needs_ = 0;
   bool ended_ = false;
   std::shared_ptr<Subscription> order_;
   uint64_t order_credit_ = 0;

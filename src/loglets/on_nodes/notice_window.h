@@ -1,0 +1,37 @@
+// When a leader may add a message without records to those in flight: a commit point, or the
+// heartbeat of a tail check. Pure.
+//
+// Over a long distance they overlap, so that readers do not wait for a round trip. A replica that
+// answers later than its distance explains gets no more of them.
+#ifndef VLOG_LOGLETS_ON_NODES_NOTICE_WINDOW_H_
+#define VLOG_LOGLETS_ON_NODES_NOTICE_WINDOW_H_
+
+#include <algorithm>
+
+#include "base/time.h"
+
+namespace vlog::loglets::on_nodes {
+
+class NoticeWindow {
+ public:
+  explicit NoticeWindow(size_t local = 1) : local_(local) {}
+
+  static Duration Spacing(Duration distance) {
+    return std::max<Duration>(distance / 16, std::chrono::milliseconds(5));
+  }
+  void Sent(Instant now) { sent_at_ = now; }
+  // `distance` is 0 on a local network. Instant::Max(): not before a reply.
+  [[nodiscard]] Instant OpensAt(size_t in_flight, Duration distance) const {
+    if (in_flight < local_) return {};
+    const auto more = static_cast<size_t>(distance / Spacing(distance));
+    return in_flight < local_ + more ? sent_at_ + Spacing(distance) : Instant::Max();
+  }
+
+ private:
+  size_t local_;
+  Instant sent_at_;
+};
+
+}  // namespace vlog::loglets::on_nodes
+
+#endif  // VLOG_LOGLETS_ON_NODES_NOTICE_WINDOW_H_
