@@ -177,6 +177,15 @@ TEST_CASE("Detector: an election ends although the backlog takes many timeouts t
          "links 0.1 MB/s\nwrite 20 writers, 50000 B, 20 outstanding\n50s end\nexpect pause < 20s");
 }
 
+TEST_CASE("Detector: an impaired node does not keep the others from electing a leader") {
+  StatusOr<scenario::Scenario> parsed = scenario::ParseScenario(
+      "log paxos, on 1 2 3\nwrite 1 writers, 2000 B, 50/s\nread 6 readers\nconnections own\ndelay "
+      "40ms\n"
+      "links 1 MB/s\n5s throttle 0.1 MB/s for 4s\n15s swap to raft\n30s end\nexpect swaps >= 1",
+      "a.vlog");
+  CHECK(RunExperiment(parsed.value(), GENERATE(5, 6, 7), RunOptions()).ok());
+}
+
 TEST_CASE("Detector: each valid timeout setting keeps connections and bounds the failover") {
   const std::string kind = GENERATE("sequencer", "raft", "paxos");
   const auto [ping, least, most] = GENERATE(table<int, int, int>(

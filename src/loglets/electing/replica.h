@@ -155,7 +155,8 @@ class HostedReplica : public on_nodes::FeedSource,
   // False if an election has to wait for its turn on this node; Tick() runs then.
   bool MayElect();
   void Tick();
-  bool MustReplaceLeader() const;
+  // That node is impaired, and the others can do without it.
+  bool MustNotLead(NodeId leader) const;
   void SettleSoon();
   void Settle();
   void Persist(ReplicaCore::Persist persist);

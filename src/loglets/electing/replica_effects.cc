@@ -81,9 +81,9 @@ void HostedReplica::Tick() {
   Settle();
 }
 
-bool HostedReplica::MustReplaceLeader() const {
+bool HostedReplica::MustNotLead(NodeId leader) const {
   const rpc::Peers& peers = context_->peers;
-  if (core_->sealed() || peers.ImpairmentOf(core_->leader()).empty()) return false;
+  if (core_->sealed() || peers.ImpairmentOf(leader).empty()) return false;
   size_t voters = 0;
   bool successor = false;
   for (const Member& member : params_.members) {
@@ -106,7 +106,7 @@ void HostedReplica::Settle() {
       context_->peers.health().detector().TookOver(last_leader_, Clock());
     last_leader_ = leader;
   }
-  if (MustReplaceLeader()) {
+  if (MustNotLead(core_->leader())) {
     // Followers do not wait for silence, because the leader's backlog may arrive for long.
     if (last_leader_ == context_->self().node) {
       core_->Abdicate(Clock());
