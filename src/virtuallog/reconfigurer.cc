@@ -279,6 +279,14 @@ Task<StatusOr<Reconfigurer::Choice>> Reconfigurer::ChooseSuccessor(Segment last,
     refused = "; intent of " + choice.successor.who + " refused: " + Message(prepared);
   }
   std::optional<Proposal> kept = DecodeProposal(kept_proposal);
+  // An end without an intent is a deletion. Readers would take it for a seal, so its initiator gets
+  // the time to complete it.
+  if (kept && kept->kind == kMarkerKind && !chain->intent()) {
+    constexpr Duration kDeletionTime = std::chrono::milliseconds(500);
+    const Instant until = Now() + context_.round_trip().Handover(kDeletionTime);
+    if (!context_.deleted()) (void)co_await context_.AwaitChange(context_.version(), until);
+    if (context_.deleted()) co_return absl::AbortedError("superseded: the log was deleted");
+  }
   if (kept && kept->id != choice.refused) {
     Status prepared = co_await Prepare(*kept, index);
     if (!prepared.ok()) refused += "; proposal of " + kept->who + " refused: " + Message(prepared);

@@ -8,7 +8,8 @@ namespace {
 // The sizes of the guarantees take minutes.
 bool AtFullSize() { return std::getenv("VLOG_FULL_SIZE") != nullptr; }
 
-TEST_CASE("Reading in a crowd: all continue after a swap, a killed node and a full restart") {
+TEST_CASE("Reading in a crowd: all continue after a swap, a killed node and a full restart",
+          "[crowd]") {
   const bool tls = GENERATE(false, true);
   const size_t count = AtFullSize() ? 1000 : 100;
   CAPTURE(tls);
@@ -42,7 +43,8 @@ TEST_CASE("Reading in a crowd: all continue after a swap, a killed node and a fu
   CHECK(world.Stats().streams == count);
 }
 
-TEST_CASE("Reading in a crowd: a process that follows many logs has a bounded read-ahead") {
+TEST_CASE("Reading in a crowd: a process that follows many logs has a bounded read-ahead",
+          "[crowd]") {
   const size_t count = AtFullSize() ? 5000 : 1100;
   World world("sequencer");
   Person& user = *world.user;

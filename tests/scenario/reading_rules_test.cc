@@ -294,6 +294,15 @@ TEST_CASE("Reading, rule 7: a Raft leader answers only the rounds that a majorit
   CHECK(rounds.Confirmed(3).size() == 2);
 }
 
+TEST_CASE("Reading: a reader does not take the seal of a deletion for the end of the log") {
+  World world(GENERATE(Protocols()));
+  const Follower& follower = world.Subscribed();
+  world.nodes.fabric.AddDelay("user", "", milliseconds(30));
+  REQUIRE(world.user->Run(world.user->cluster->DeleteLog("a", {})).ok());
+  world.nodes.RunFor(seconds(1));
+  CHECK(follower.status().code() == absl::StatusCode::kNotFound);
+}
+
 TEST_CASE("Reading: nodes of 0.1.5 are polled, and a newer one among them pushes") {
   const uint64_t older = GENERATE(2, 3);
   World world(GENERATE(Protocols()), false, [older](NodeWorld& nodes) {

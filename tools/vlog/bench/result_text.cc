@@ -152,7 +152,7 @@ std::string LatencyTable(const Result& result) {
 }
 
 std::string BesideRow(const std::string& name, double per_second, const Latencies* latency) {
-  std::string row = absl::StrFormat("%-18s %12s", name, Grouped(static_cast<uint64_t>(per_second)));
+  std::string row = absl::StrFormat("%-18s %12s", name, Grouped(std::llround(per_second)));
   if (latency == nullptr) return row + "  the rate was not reached\n";
   for (double q : {0.5, 0.99, 0.999, 1.0}) {
     absl::StrAppendFormat(&row, " %8.2f", MillisAt(*latency, q));
@@ -191,7 +191,9 @@ std::string BesideTable(const Result& result) {
     }
     out += BesideRow(name, peer.per_second, peer.rate_reached ? &peer.latency : nullptr);
     out += BesideCosts(peer.figures, peer.server_cores);
-    absl::StrAppend(&terms, name, ": ", peer.terms, ".\n");
+    const bool unread =
+        result.setup.readers > 0 && peer.figures.Find(measure::Operation::kDelivery) == nullptr;
+    absl::StrAppend(&terms, name, ": ", peer.terms, unread ? ". It had no readers.\n" : ".\n");
   }
   size_t events = result.events.size();
   if (events > 0)
