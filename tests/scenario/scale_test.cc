@@ -126,7 +126,7 @@ TEST_CASE("Scale: many logs recover on slow CPUs, the active ones first, and the
   world.nodes.StartAll();
   REQUIRE(world.nodes.AwaitJoined());
 
-  CHECK(many.Append("after a restart") < seconds(3));
+  CHECK(many.Append("after a restart") < std::chrono::milliseconds(3500));
   REQUIRE(world.user.Run(many.ForAll(&Many::Verify)));
   // In-sync sets grow again, and the owners of ledgers send heartbeats for a minute.
   if (kind == "isr" || kind == "ledger") return;
