@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "async/yield.h"
 #include "base/send_window.h"
 
 namespace vlog::smr {
@@ -42,10 +43,7 @@ Task<Status> Replica::Impl::Sync(Self self, Instant deadline) {
 
 Task<void> Replica::Impl::Check(Self self) {
   // All who ask in this turn of the loop share the check.
-  auto later = [&scheduler = self->scheduler](async::Completer<Status> go_on) {
-    scheduler.Post([go_on = std::move(go_on)]() mutable { go_on(absl::OkStatus()); });
-  };
-  (void)co_await async::Completer<Status>::Await(self->scheduler, std::move(later));
+  (void)co_await async::Yield(self->scheduler);
   while (!self->ended()) {
     std::shared_ptr<FreshReads::Round> round = self->reads.Begin();
     if (round == nullptr) break;

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "async/yield.h"
 #include "base/send_window.h"
 
 namespace vlog::virtuallog {
@@ -96,7 +97,6 @@ void ReadAhead::Grant(Lane& lane, size_t bytes) {
 }
 
 void ReadAhead::Subscribe(const std::shared_ptr<Lane>& lane) {
-  context_.WatchSoon();  // for swaps, trims and a deletion
   // A lane owns its subscription, and this object its lanes.
   auto deliver = [this, lane = lane.get()](loglets::Delivery delivery) {
     if (delivery.needs > 0 || !delivery.batches.empty()) lane->needs = delivery.needs;
@@ -136,6 +136,7 @@ void ReadAhead::LookAhead(Lsn until) {
 
 Task<void> ReadAhead::Open(std::shared_ptr<ReadAhead> self, std::weak_ptr<Lane> lane,
                            Segment segment) {
+  (void)co_await async::Yield(self->context_.env().scheduler());
   if (lane.expired()) co_return;
   if (segment.index == self->context_.chain()->last().index) self->context_.OpenAtOnce(segment);
   const StatusOr<std::shared_ptr<loglets::Loglet>> loglet = co_await self->context_.Open(segment);

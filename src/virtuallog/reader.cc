@@ -141,6 +141,7 @@ Task<StatusOr<std::optional<ReadItem>>> Reader::TryNext(Instant deadline, What w
   if (at >= limit && absl::IsDataLoss(context_.broken())) co_return context_.broken();
   if (at < limit) quiet_since_.reset();
   if (at < limit && what == What::kLook) co_return std::optional<ReadItem>(ReadItem());
+  if (loglet->pushes() && (at >= limit || ahead_ != nullptr)) context_.WatchSoon();
   // Reads of single batches need no read-ahead. No news of a chain that came during the opening
   // would end a wait.
   const bool pushes = loglet->pushes() && !loglets_only_ &&

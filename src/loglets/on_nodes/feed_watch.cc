@@ -2,6 +2,8 @@
 // the tail of a quiet loglet, once for all of them.
 #include "loglets/on_nodes/feeds.h"
 
+#include "async/yield.h"
+
 namespace vlog::loglets::on_nodes {
 namespace {
 
@@ -63,6 +65,7 @@ void Feed::Look() {
 // The result is never adopted or passed on. It only sends the readers to check for themselves.
 Task<void> Feed::CheckTail(std::shared_ptr<Feed> self) {
   const HostContext& context = self->feeds_.context_;
+  (void)co_await async::Yield(context.env.scheduler());
   const StatusOr<Tail> tail = co_await self->checker_->CheckTail();
   if (!tail.ok() || tail->sealed) {
     self->EndAll(tail.ok() ? absl::OkStatus() : absl::UnavailableError(Message(tail.status())));

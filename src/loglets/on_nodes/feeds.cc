@@ -1,5 +1,7 @@
 #include "loglets/on_nodes/feeds.h"
 
+#include "async/yield.h"
+
 namespace vlog::loglets::on_nodes {
 
 void Feeds::Subscribe(const std::shared_ptr<FeedSource>& source, const rpc::Request& request,
@@ -32,6 +34,8 @@ Task<void> Feeds::RunLoads() {
   while (!loads_.empty()) {
     Task<void> load = std::move(loads_.front());
     loads_.pop_front();
+    // A read from the page cache does not wait.
+    (void)co_await async::Yield(context_.env.scheduler());
     co_await std::move(load);
   }
   --loaders_;

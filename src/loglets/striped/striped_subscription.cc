@@ -2,6 +2,7 @@
 // name are read from the stripes, many at a time.
 #include <deque>
 
+#include "async/yield.h"
 #include "loglets/on_nodes/push_wire.h"
 #include "loglets/striped/striped_loglet.h"
 
@@ -95,6 +96,7 @@ class StripedLoglet::Resolver final : public Subscription,
 
   static Task<void> Fetch(std::weak_ptr<Resolver> weak, std::shared_ptr<StripedLoglet> loglet,
                           std::shared_ptr<Piece> piece) {
+    (void)co_await async::Yield(loglet->client()->env.scheduler());
     const size_t count = piece->read.batches.size();
     Task<StatusOr<ReadResult>> reading = loglet->WithBodies(std::move(piece->read));
     StatusOr<ReadResult> read = co_await std::move(reading);
