@@ -61,6 +61,7 @@ void RemoteChannel::State::Refuse(CallDone done, Status why) {
 }
 
 void RemoteChannel::State::SendNow(uint64_t id, Call call) {
+  session_->Verify();
   if (call.stream != nullptr || !call.payload.pieces.empty()) session_->Wake();
   session_->Send(FrameType::kRequest, call.method, id, call.header, call.payload);
   calls_->MarkSent(id, session_->sent());

@@ -91,6 +91,8 @@ class Session : public Stream::Carrier, public std::enable_shared_from_this<Sess
   void FollowUse(std::function<Use()> use, std::function<void()> silent);
   // Pings become frequent again.
   void Wake();
+  // Precedes a call. A connection may have broken during a long rest, so the server must ping now.
+  void Verify();
   void Carry(uint64_t id, const Message& message, bool catches_up) override;
   Instant MovedAt() override;
 
@@ -187,8 +189,9 @@ class Session : public Stream::Carrier, public std::enable_shared_from_this<Sess
   Instant tick_at_;
   Instant written_at_;
   Instant awake_until_;
-  Instant pushed_at_;  // see MovedAt()
-  size_t frames_ = 0;  // of calls and streams, received since the last tick
+  Instant verify_by_ = Instant::Max();  // the connection ends unless something arrives by then
+  Instant pushed_at_;                   // see MovedAt()
+  size_t frames_ = 0;                   // of calls and streams, received since the last tick
 };
 
 }  // namespace vlog::rpc

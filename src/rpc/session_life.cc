@@ -196,6 +196,7 @@ bool Session::trickles() const {
 void Session::Heard() {
   last_heard_ = env_.scheduler().Now();
   dated_bytes_ = connection_->received();
+  verify_by_ = Instant::Max();
   if (presence_ != nullptr) presence_->last_heard = last_heard_;
   if (options_.health != nullptr && peer_ != nullptr) {
     options_.health->Heard(peer_->node, last_heard_);
@@ -294,6 +295,9 @@ bool Session::PeerIsSilent() {
   if (received != dated_bytes_) Heard();
   heard_bytes_ = received;
   silent_checks_ = heard || !reading_ ? 0 : silent_checks_ + 1;
+  // If this check is late, the answer may have arrived unread.
+  if (tick_at_ >= verify_by_ && env_.scheduler().Now() - tick_at_ <= RoundTrip::kUsualLoad)
+    return true;
   if (!rests()) return silent_checks_ >= ChecksUntilDead();
   const Duration interval = options_.server ? kLongestRest : rest_;
   return silent_checks_ > 1 && env_.scheduler().Now() - last_heard_ > 3 * interval + grace();

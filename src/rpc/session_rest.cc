@@ -33,6 +33,16 @@ void Session::Wake() {
   AskToRest(Duration(0));
 }
 
+void Session::Verify() {
+  const Instant now = env_.scheduler().Now();
+  if (!rests() || now - last_heard_ <= ChecksUntilDead() * options_.keep_alive.ping_every) return;
+  const Duration interval =
+      peer_interval_ > Duration(0) ? peer_interval_ : options_.keep_alive.ping_every;
+  verify_by_ = now + 3 * interval + 2 * distance() + grace();
+  Wake();
+  if (verify_by_ < tick_at_) ArmTick();
+}
+
 void Session::ReviewRest() {
   const Instant now = env_.scheduler().Now();
   const Use use = use_();
@@ -78,6 +88,7 @@ Duration Session::RestingInterval() const { return options_.server ? rest_ : kLo
 
 Instant Session::NextTick() const {
   const Instant usual = env_.scheduler().Now() + options_.keep_alive.ping_every;
+  if (verify_by_ > env_.scheduler().Now() && verify_by_ < usual) return verify_by_;
   if (!options_.server || !rests() || frame_since_ || stuck_checks_ > 0) return usual;
   const Duration due = std::max(written_at_ + rest_, env_.scheduler().Now()).since_start();
   return Instant((due / kRestGrid + 1) * kRestGrid);

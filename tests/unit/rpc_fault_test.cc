@@ -173,6 +173,30 @@ TEST_CASE("Rpc faults: an idle connection lives on by its pings") {
   CHECK(p.server.server->stats().connections == 1);
 }
 
+TEST_CASE("Rpc faults: a connection that broke while idle is given up after three pings") {
+  int broken = 0;
+  for (uint64_t seed = 1; seed <= 40; ++seed) {
+    CAPTURE(seed);
+    Pair p(seed);
+    REQUIRE(p.Call("warm").ok());
+    p.Pass(std::chrono::seconds(15));
+    p.fabric.Cut("server", "client");
+    p.Pass(std::chrono::seconds(3));
+    p.fabric.Heal("server", "client");
+    p.Pass(std::chrono::seconds(5));
+    const Instant called = p.world.now();
+    broken += !p.Call("first").ok();
+    CHECK(p.world.now() - called < milliseconds(1600));
+    REQUIRE(p.Call("second").ok());
+    const uint64_t connection = p.client.channel->peer()->connection;
+    p.Pass(std::chrono::seconds(5));
+    REQUIRE(p.client.channel->peer() != nullptr);
+    CHECK(p.client.channel->peer()->connection == connection);
+  }
+  CHECK(broken > 0);
+  CHECK(broken < 20);
+}
+
 TEST_CASE("Rpc faults: a cut in either direction ends in silence, and heals") {
   int unsent = 0;
   for (uint64_t seed = 1; seed <= 40; ++seed) {
