@@ -6,8 +6,6 @@
 
 namespace vlog::client {
 
-// Between looks at the root while the engine or the nodes do not answer, or a detach goes on.
-
 Task<Status> Cluster::FindEngine() {
   StatusOr<std::shared_ptr<engine::Engine>> opened =
       engine::Open(*env_, options_.engine_url, options_.engine);

@@ -42,8 +42,8 @@ struct Survey {
   bool has_foreign = false;
   bool has_own = false;                 // records of a machine, other than `owner`
   std::shared_ptr<FoundChunks> chunks;  // may be null
-  std::vector<virtuallog::RecordRun>
-      runs;                // with them, all that the search has read, if that is little
+  // All that the search has read, if that is little.
+  std::vector<virtuallog::RecordRun> runs;
   bool has_first = false;  // the record at LSN 0
 
   void Note(Lsn at, std::string_view record);
