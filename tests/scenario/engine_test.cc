@@ -95,6 +95,21 @@ TEST_CASE("Loglet and metastore contracts: the simulated engine") {
   }
 }
 
+TEST_CASE("Engine loglet: concurrent tail checks share their reads") {
+  Scene scene(1);
+  Loglet& loglet = scene.Open(scene.Connect());
+  auto check = [](Loglet* loglet, async::Scheduler* clock, std::set<Instant>* ends) -> Task<void> {
+    const StatusOr<loglets::Tail> tail = co_await loglet->CheckTail();
+    if (tail.ok()) ends->insert(clock->Now());
+  };
+  std::set<Instant> ends;
+  async::TaskGroup checks(scene.env().scheduler());
+  for (int i = 0; i < 100; ++i) checks.Spawn(check(&loglet, &scene.env().scheduler(), &ends));
+  scene.Pass(milliseconds(500));
+  // Each read of the engine takes a random time.
+  CHECK(ends.size() == 2);
+}
+
 // Three handles append under faults while a fourth seals or drops the loglet. Afterwards every late
 // transaction is applied, and the answers are compared with what is stored.
 TEST_CASE("Engine loglet: every answer holds under faults, seals and drops") {

@@ -1,8 +1,8 @@
 // The seven rules of docs/internals/reading.md.
 #include "loglets/on_nodes/push_wire.h"
-#include "loglets/on_nodes/tail_checks.h"
 #include "loglets/raft/read_rounds_core.h"
 #include "loglets/sequencer/wire.h"
+#include "loglets/tail_checks.h"
 #include "rpc/stream.h"
 #include "scenario/reading_world.h"
 
@@ -264,7 +264,7 @@ TEST_CASE("Reading, rule 7: race 44, a call joins only a round that starts after
   NodeWorld nodes(1);
   Person user(nodes, "user");
   int rounds = 0;
-  loglets::on_nodes::TailChecks checks(user.env->scheduler(), [&] {
+  loglets::TailChecks checks(user.env->scheduler(), [&] {
     ++rounds;
     return SlowRound(user.env.get());
   });

@@ -10,7 +10,7 @@
 #include "loglets/electing/leader_search.h"
 #include "loglets/electing/replica_client.h"
 #include "loglets/loglet.h"
-#include "loglets/on_nodes/tail_checks.h"
+#include "loglets/tail_checks.h"
 
 namespace vlog::loglets::electing {
 
@@ -58,7 +58,7 @@ class ElectingLoglet final : public Loglet, public std::enable_shared_from_this<
   const std::optional<Offset> end_;
   std::shared_ptr<LeaderSearch> search_;
   std::shared_ptr<AppendQueue> appends_;
-  on_nodes::TailChecks checks_;
+  TailChecks checks_;
 
   size_t reads_from_ = 0;  // the member that served the last read
   size_t watched_ = 0;     // the one that tells of news

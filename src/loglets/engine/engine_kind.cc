@@ -4,6 +4,7 @@
 #include "loglets/dead_segments.h"
 #include "loglets/engine/append_queue.h"
 #include "loglets/engine/slot_store.h"
+#include "loglets/tail_checks.h"
 
 namespace vlog::loglets {
 namespace {
@@ -16,7 +17,8 @@ class EngineLoglet final : public Loglet, public std::enable_shared_from_this<En
   explicit EngineLoglet(std::shared_ptr<LogletState> state)
       : state_(std::move(state)),
         appends_(std::make_shared<on_engine::AppendQueue>(state_)),
-        slots_(*state_) {}
+        slots_(*state_),
+        checks_(state_->env.scheduler(), [this] { return ReadTail(); }) {}
 
   void Append(Batch batch, AppendDone done) override {
     appends_->Add(std::move(batch), std::move(done));
@@ -25,9 +27,8 @@ class EngineLoglet final : public Loglet, public std::enable_shared_from_this<En
 
   Task<StatusOr<Tail>> CheckTail() override {
     auto self = shared_from_this();
-    StatusOr<View> view = co_await state_->Read();
-    VLOG_CO_RETURN_IF_ERROR(view);
-    co_return Tail{view->dead ? TailHint() : view->head.tail, view->sealed()};
+    // One round at a time, because appends would queue behind many reads in a slow engine.
+    co_return co_await checks_.Join(Duration(0));
   }
   Offset TailHint() override { return state_->head().tail; }
   Task<void> RefreshTailHint() override { (void)co_await CheckTail(); }
@@ -52,9 +53,16 @@ class EngineLoglet final : public Loglet, public std::enable_shared_from_this<En
   }
 
  private:
+  Task<StatusOr<Tail>> ReadTail() {
+    StatusOr<View> view = co_await state_->Read();
+    VLOG_CO_RETURN_IF_ERROR(view);
+    co_return Tail{view->dead ? TailHint() : view->head.tail, view->sealed()};
+  }
+
   const std::shared_ptr<LogletState> state_;
   const std::shared_ptr<on_engine::AppendQueue> appends_;
   on_engine::SlotStore slots_;
+  TailChecks checks_;
 };
 
 class EngineKind final : public LogletKind {

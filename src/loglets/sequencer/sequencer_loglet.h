@@ -7,10 +7,10 @@
 #include <string>
 
 #include "loglets/loglet.h"
-#include "loglets/on_nodes/tail_checks.h"
 #include "loglets/sequencer/append_queue.h"
 #include "loglets/sequencer/loglet_client.h"
 #include "loglets/sequencer/tail_round.h"
+#include "loglets/tail_checks.h"
 
 namespace vlog::loglets::sequencer {
 
@@ -62,7 +62,7 @@ class SequencerLoglet : public Loglet, public std::enable_shared_from_this<Seque
   const std::optional<Offset> end_;
   std::shared_ptr<AppendQueue> appends_;
   TailRound::Last last_round_;
-  on_nodes::TailChecks checks_;
+  TailChecks checks_;
   size_t reads_from_ = 0;  // the log server that served the last read
   size_t watched_ = 0;     // the one that tells of news
   bool watching_ = false;

@@ -3,8 +3,8 @@
 // A call takes only the result of a round that starts after it (race 44). On a local network one
 // round runs at a time. Over a long distance they overlap, so that no call waits for an earlier
 // one.
-#ifndef VLOG_LOGLETS_ON_NODES_TAIL_CHECKS_H_
-#define VLOG_LOGLETS_ON_NODES_TAIL_CHECKS_H_
+#ifndef VLOG_LOGLETS_TAIL_CHECKS_H_
+#define VLOG_LOGLETS_TAIL_CHECKS_H_
 
 #include <functional>
 
@@ -12,7 +12,7 @@
 #include "base/send_window.h"
 #include "loglets/loglet.h"
 
-namespace vlog::loglets::on_nodes {
+namespace vlog::loglets {
 
 // Thread rule: the scheduler's executor. It outlives its calls.
 class TailChecks {
@@ -55,6 +55,6 @@ class TailChecks {
   async::Event ended_;
 };
 
-}  // namespace vlog::loglets::on_nodes
+}  // namespace vlog::loglets
 
-#endif  // VLOG_LOGLETS_ON_NODES_TAIL_CHECKS_H_
+#endif  // VLOG_LOGLETS_TAIL_CHECKS_H_
