@@ -1,5 +1,5 @@
 # The uses of the library, built and run by the tests.
-foreach(example coroutines blocking consumer counter workflow)
+foreach(example coroutines blocking consumer counter records workflow)
   add_executable(example-${example} ${example}.cc)
   target_link_libraries(example-${example} PRIVATE VirtualLog::embedded)
 endforeach()

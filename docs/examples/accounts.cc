@@ -5,7 +5,7 @@
 
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_split.h"
-#include "embedded/open_replica.h"
+#include "embedded/open_store.h"
 #include "smr/rocks.h"
 
 class Accounts final : public vlog::smr::StoredMachine {
@@ -59,7 +59,9 @@ vlog::StatusOr<std::string> Transfer(const std::string& directory, const std::st
   VLOG_RETURN_IF_ERROR(opened);
   std::unique_ptr<rocksdb::DB> goes_last(db);
   Accounts accounts(db);
-  auto replica = vlog::embedded::OpenReplica(directory, accounts);
+  auto store = vlog::embedded::OpenStore(directory);
+  VLOG_RETURN_IF_ERROR(store);
+  auto replica = (*store)->OpenReplica("default", accounts);
   VLOG_RETURN_IF_ERROR(replica);
   return (*replica)->Propose(command);
 }

@@ -1,9 +1,9 @@
 // A replicated state machine: a counter that each command makes larger. Programs that run it on the
-// same log of a cluster (client::OpenReplica) all have the same count.
+// same log of a cluster (client::OpenStore) all have the same count.
 #include <cstdio>
 
 #include "absl/strings/numbers.h"
-#include "embedded/open_replica.h"
+#include "embedded/open_store.h"
 
 class Counter final : public vlog::smr::SmallMachine {
  public:
@@ -19,13 +19,17 @@ class Counter final : public vlog::smr::SmallMachine {
   uint64_t total = 0;
 };
 
+int Fail(const vlog::Status& why) {
+  std::fprintf(stderr, "%s\n", why.ToString().c_str());
+  return 1;
+}
+
 int main(int argc, char** argv) {
+  auto store = vlog::embedded::OpenStore(argc > 1 ? argv[1] : "example-log");
+  if (!store.ok()) return Fail(store.status());
   Counter counter;
-  auto replica = vlog::embedded::OpenReplica(argc > 1 ? argv[1] : "example-log", counter);
-  if (!replica.ok()) {
-    std::fprintf(stderr, "%s\n", replica.status().ToString().c_str());
-    return 1;
-  }
+  auto replica = (*store)->OpenReplica("default", counter);
+  if (!replica.ok()) return Fail(replica.status());
   auto result = (*replica)->Propose("hello");  // durable, and applied here, once
   auto total = (*replica)->Read([&counter] { return counter.total; });
   if (!result.ok() || !total.ok()) return 1;

@@ -5,7 +5,7 @@
 #include <sstream>
 #include <thread>
 
-#include "client/open_replica.h"
+#include "client/open_store.h"
 
 class Lease final : public vlog::smr::SmallMachine {
  public:
@@ -51,10 +51,10 @@ vlog::StatusOr<std::string> ProposeWithRetries(vlog::smr::BlockingReplica& repli
 }
 
 vlog::StatusOr<std::string> Run(const std::string& nodes, const std::string& command) {
+  auto store = vlog::client::OpenStore(nodes);
+  if (!store.ok()) return store.status();
   Lease lease;  // must outlive the replica
-  vlog::client::BlockingOptions options;
-  options.log = "lease";
-  auto replica = vlog::client::OpenReplica(nodes, lease, options);
+  auto replica = (*store)->OpenReplica("lease", lease);
   if (!replica.ok()) return replica.status();
   return ProposeWithRetries(**replica, command);
 }

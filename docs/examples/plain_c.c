@@ -1,7 +1,7 @@
 /* The log in a C program: two appends, a live reconfiguration between them, and all is read. */
 #include <inttypes.h>
 #include <stdio.h>
-#include <vlog.h>
+#include <vlog_store.h>
 
 static void print(const vlog_record* record) {
   if (record->gap) {
@@ -27,13 +27,12 @@ static int use(vlog_log* log, vlog_error* error) {
 }
 
 int main(int argc, char** argv) {
-  vlog_log* log;
   vlog_error error;
-  int code = vlog_open(argc > 1 ? argv[1] : "example-log", NULL, &log, &error);
-  if (code == VLOG_OK) {
-    code = use(log, &error);
-    vlog_close(log, NULL);
-  }
+  vlog_store* store = vlog_take(vlog_store_open(argc > 1 ? argv[1] : "example-log", NULL), &error);
+  vlog_log* log = store != NULL ? vlog_take(vlog_store_log(store, "default", 0), &error) : NULL;
+  int code = log != NULL ? use(log, &error) : error.code;
+  vlog_close(log, NULL);
+  vlog_store_free(store);
   if (code == VLOG_UNKNOWN) fputs("it may have been done all the same: ", stderr);
   if (code != VLOG_OK) fprintf(stderr, "%s\n", error.text);
   return code == VLOG_OK ? 0 : 1;

@@ -6,8 +6,8 @@
 #include <cstdio>
 #include <sstream>
 
-#include "client/open_replica.h"
-#include "embedded/open_replica.h"
+#include "client/open_store.h"
+#include "embedded/open_store.h"
 #include "sim/workloads/check_machine.h"
 #include "smr/metrics.h"
 
@@ -46,8 +46,9 @@ vlog::Status Check() {
 vlog::Status Run(const std::string& place, const std::string& what) {
   Counter counter;
   bool cluster = place.find(':') != std::string::npos;  // "127.0.0.1:7401"
-  auto replica = cluster ? vlog::client::OpenReplica(place, counter)
-                         : vlog::embedded::OpenReplica(place, counter);
+  auto store = cluster ? vlog::client::OpenStore(place) : vlog::embedded::OpenStore(place);
+  if (!store.ok()) return store.status();
+  auto replica = (*store)->OpenReplica("default", counter);
   if (!replica.ok()) return replica.status();
   if (what == "enable") return (*replica)->Enable(1);
   if (what == "metrics") {

@@ -2,7 +2,10 @@
 """Runs the examples, and looks at what the embedded library links.
 
 usage: examples_test.py EXAMPLE_COROUTINES EXAMPLE_BLOCKING EXAMPLE_COUNTER
+
+example-records must be in the same directory.
 """
+import os
 import re
 import subprocess
 import sys
@@ -10,6 +13,7 @@ import tempfile
 import unittest
 
 COROUTINES, BLOCKING, COUNTER = sys.argv[1:4]
+RECORDS = os.path.join(os.path.dirname(BLOCKING), "example-records")
 
 
 class Examples(unittest.TestCase):
@@ -24,14 +28,15 @@ class Examples(unittest.TestCase):
                 self.assertEqual((done.returncode, done.stdout), (0, expected))
 
     def test_blocking(self):
-        with tempfile.TemporaryDirectory() as folder:
-            done = self.run_example(BLOCKING, folder + "/log")
-            self.assertEqual((done.returncode, done.stdout), (0, "0 hello\n1 world\n"))
-            done = self.run_example(BLOCKING, folder + "/log")
-            self.assertEqual((done.returncode, done.stdout), (0, "2 hello\n3 world\n"))
+        for program in (BLOCKING, RECORDS):
+            with tempfile.TemporaryDirectory() as folder:
+                done = self.run_example(program, folder + "/log")
+                self.assertEqual((done.returncode, done.stdout), (0, "0 hello\n1 world\n"))
+                done = self.run_example(program, folder + "/log")
+                self.assertEqual((done.returncode, done.stdout), (0, "2 hello\n3 world\n"))
 
     def test_errors_are_told(self):
-        for program in (COROUTINES, BLOCKING, COUNTER):
+        for program in (COROUTINES, BLOCKING, COUNTER, RECORDS):
             done = self.run_example(program, "/dev/null/log")
             self.assertEqual(done.returncode, 1)
             self.assertIn("/dev/null", done.stdout)
