@@ -96,6 +96,11 @@ void Detector::Summarize() {
     calm_ = calm_ && load.disk + load.links + load.hung == Duration(0) && load.unusable.empty() &&
             !load.slow;
   }
+  // A client knows only its fastest ping. Above this, most round trips may be far longer, so it
+  // needs the wider windows of a distant one.
+  constexpr Duration kNear = std::chrono::milliseconds(2);
+  if (self_ == NodeId() && longest_ > kNear)
+    farthest_ = std::max(farthest_, RoundTrip::kLocal + Duration(1));
 }
 
 Duration Detector::UsualSilence(const Estimate& peer) const {

@@ -72,6 +72,15 @@ TEST_CASE("Detector core: no report of a third node changes what a failover wait
   CHECK(one.detector.ImpairmentOf(NodeId(3), nodes, true, one.now).empty());
 }
 
+TEST_CASE("Detector core: one fast ping does not make a client of distant nodes local") {
+  Detector client;
+  const std::vector<NodeId> nodes = {NodeId(1)};
+  for (int millis : {7, 3, 6}) client.Echoed(NodeId(1), milliseconds(millis), Instant());
+  CHECK(client.Among(nodes, 1, NodeId(1), Instant()) != RoundTrip());
+  client.Echoed(NodeId(1), milliseconds(1), Instant());
+  CHECK(client.Among(nodes, 1, NodeId(1), Instant()) == RoundTrip());
+}
+
 TEST_CASE("Detector core: programs for 0.1.5 still see the reports") {
   PeerHealth health;
   health.detector().Reported(NodeId(2), Incarnation(), 1, {seconds(1)}, Instant());
