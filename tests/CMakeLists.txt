@@ -195,7 +195,7 @@ vlog_test(damage
 vlog_test(smr
   SOURCES contract/handles_contract_test.cc contract/stored_map_test.cc
           scenario/smr_images_test.cc scenario/smr_loss_test.cc scenario/smr_replica_test.cc
-          scenario/smr_mistakes_test.cc scenario/smr_stored_test.cc
+          scenario/smr_mistakes_test.cc scenario/smr_slow_test.cc scenario/smr_stored_test.cc
           scenario/smr_upgrade_test.cc unit/smr_images_test.cc
           unit/smr_test.cc
   DEPS vlog_scenario vlog_check_machine vlog_machine_suite)
@@ -281,9 +281,9 @@ foreach(name applications archive consume container flow guards members python r
 endforeach()
 # With the objects of libvlog.so, because a process can hold the Protobuf messages only once.
 vlog_program(thread-cases
-  SOURCES integration/threads_test.cc unit/workflows_test.cc $<TARGET_OBJECTS:vlog_c>
+  SOURCES integration/calls_test.cc integration/threads_test.cc unit/workflows_test.cc $<TARGET_OBJECTS:vlog_c>
   DEPS $<TARGET_PROPERTY:vlog_c,LINK_LIBRARIES> Catch2::Catch2WithMain)
-target_include_directories(thread-cases PRIVATE ${PROJECT_SRC}/c)
+target_include_directories(thread-cases PRIVATE ${PROJECT_SRC}/c ${CMAKE_CURRENT_SOURCE_DIR})
 vlog_program(guard-call SOURCES integration/guard_call.cc $<TARGET_OBJECTS:vlog_c>
   DEPS $<TARGET_PROPERTY:vlog_c,LINK_LIBRARIES>)
 target_include_directories(guard-call PRIVATE ${PROJECT_SRC}/c)

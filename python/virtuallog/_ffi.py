@@ -103,9 +103,9 @@ _FUNCTIONS = """
     consumer_free:vp consumer_list:pp consumer_seek:ppsl consumer_delete:pps
     consumer_start_record:ip consumer_stop:pp consumer_return:pp store_flush:ppu store_close_later:ppu lease_pin:pp
     lease_open:ppsu lease_acquire:ppu lease_check:pp lease_close:pp lease_free:vp
-    replica_open_with:pppp replica_propose:ppsz replica_read:ppsz replica_status:pp replica_enable:ppu
-    replica_snapshot:pp replica_close:pp replica_free:vp replica_read_local:ppsz replica_metrics:pp
-    check_machine:ippsszlp
+    replica_open_with:pppp replica_propose:ppsz replica_status:pp replica_enable:ppu
+    replica_snapshot:pp replica_close:pp replica_free:vp replica_metrics:pp
+    replica_read_within:ppszu replica_rebase_clock:pp store_in_callback:ip check_machine:ippsszlp
     flows_open:pp flows_start:ppssszl flows_signal:ppssszs flows_cancel:ppsi flows_retry:pps
     flows_result:ppsu flows_describe:pps flows_list:pps flows_close:pp flows_free:vp
     worker_open:ppsszuu worker_next:ppu worker_call:pplisszul worker_stop:pp worker_close:pp
@@ -216,7 +216,13 @@ def pack(records: Iterable[Data]) -> tuple[bytes, bytes, int]:
     return b"".join(listed), array("L", map(len, listed)).tobytes(), len(listed)
 
 
+def bytes_of(view: Result | Input) -> bytes:
+    if view.size < 2**31:  # string_at() takes the size as a C int
+        return ctypes.string_at(view.data, view.size)
+    return bytes((ctypes.c_char * view.size).from_address(view.data))
+
+
 def unpack(result: Result) -> list[bytes]:
-    joined = ctypes.string_at(result.data, result.size)
+    joined = bytes_of(result)
     ends = list(itertools.accumulate(result.sizes[:result.count], initial=0))
     return [joined[begin:end] for begin, end in itertools.pairwise(ends)]

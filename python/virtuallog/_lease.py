@@ -3,6 +3,7 @@
 import asyncio
 import collections
 import concurrent.futures
+import contextvars
 import itertools
 import threading
 import time
@@ -24,7 +25,17 @@ class Turn(concurrent.futures.Future[None]):
         self.number = next(_numbers)
 
 
-def _caller() -> object:
+class _ThreadUse:
+    """One acquisition on a thread. A pool may lend that thread to another request before the block ends."""
+
+    def __init__(self) -> None:
+        self.thread = threading.current_thread()
+
+
+_uses: contextvars.ContextVar[tuple[weakref.ref[_ThreadUse], ...]] = contextvars.ContextVar("uses", default=())
+
+
+def _runner() -> object:
     with suppress(RuntimeError):
         if task := asyncio.current_task():
             return task
@@ -70,7 +81,7 @@ class Lease:
         """Returns the fencing token. Raises Timeout if another process, thread or task still holds the lease."""
         self._session.check_may_wait()
         left = _countdown(timeout)
-        caller, first = self._blocking_caller(), self._first()
+        caller, first = self._acquirer(self._blocking_caller()), self._first()
         if (isinstance(caller, asyncio.Task) and isinstance(first, asyncio.Task) and first is not caller
                 and first.get_loop() is caller.get_loop() and timeout is None):
             raise _errors.invalid("another task of this event loop holds the lease; use 'async with' to wait for it")
@@ -82,7 +93,8 @@ class Lease:
             return self.token
 
     def acquire_async(self, timeout: float | None = None) -> Coroutine[Any, Any, int]:
-        return self._acquire_for(_caller(), _countdown(timeout))  # wait_for() may run it as another task
+        # wait_for() may run it as another task.
+        return self._acquire_for(self._acquirer(self._caller()), _countdown(timeout))
 
     async def _acquire_for(self, caller: object, left: Callable[[], float | None]) -> int:
         with self._queued(caller) as turn:
@@ -97,10 +109,11 @@ class Lease:
     @contextmanager
     def _queued(self, caller: object) -> Iterator[Turn]:
         """The caller leaves the queue if its first attempt fails."""
+        runner = caller.thread if isinstance(caller, _ThreadUse) else caller
         with self._lock:
             again = caller in self._turns
             turn = self._turns.setdefault(caller, Turn())
-            self._refused.pop(caller, None)
+            self._refused.pop(runner, None)
 
         def wake() -> None:
             _grant(turn)
@@ -112,7 +125,7 @@ class Lease:
             yield turn
         except BaseException as error:
             if not again:
-                self._refused[caller] = next(_numbers)
+                self._refused[runner] = next(_numbers)
                 # After a timeout, the handle remembers how long the holder has been silent.
                 if opened := self._leave(caller, keep_handle=isinstance(error, _errors.Timeout)):
                     self._session.begin(lsn_of, "lease_close", opened.handle)
@@ -129,11 +142,23 @@ class Lease:
             return next(iter(self._turns), None)
 
     def _blocking_caller(self) -> object:
-        return threading.current_thread() if self._first() is threading.current_thread() else _caller()
+        """The holder, if this thread has acquired the lease and is still inside its `with` block, if any."""
+        with self._lock:
+            holder = self._first()
+            own = (isinstance(holder, _ThreadUse) and holder.thread is threading.current_thread()
+                   and (holder not in self._blocks or weakref.ref(holder) in _uses.get()))
+            return holder if own else _runner()
+
+    def _caller(self) -> object:
+        return _runner() if isinstance(_runner(), asyncio.Task) else self._blocking_caller()
+
+    @staticmethod
+    def _acquirer(caller: object) -> object:
+        return _ThreadUse() if isinstance(caller, threading.Thread) else caller
 
     def _is_rival(self) -> bool:
         with self._lock:
-            return bool(self._turns) and self._turns[self._first()].number < self._refused.get(_caller(), -1)
+            return bool(self._turns) and self._turns[self._first()].number < self._refused.get(_runner(), -1)
 
     def _end_hold(self) -> _LeaseHandle | None:
         with self._lock:
@@ -156,8 +181,12 @@ class Lease:
     def held(self) -> bool:
         """False from the moment at which another process may have acquired it. It uses no network."""
         opened = None if self._is_rival() else self._open
+        if opened is None:
+            return False
         try:
-            return opened is not None and self._session.call(lsn_of, "lease_check", opened.handle) >= 0
+            check = self._session.begin(lsn_of, "lease_check", opened.handle)
+            check._wait(None)  # also inside a machine's callback, which the answer does not depend on
+            return check.result() >= 0
         except _errors.NotDone:
             return False
 
@@ -173,6 +202,8 @@ class Lease:
     def _begin_block(self, caller: object) -> "Lease":
         with self._lock:
             self._blocks[caller] += 1
+            if isinstance(caller, _ThreadUse):
+                _uses.set((*(use for use in _uses.get() if use() not in (None, caller)), weakref.ref(caller)))
             self._session.handling[self, caller] = threading.get_ident()
             if self._open is not None:
                 self._session.begin(lsn_of, "lease_pin", self._open.handle)
@@ -182,7 +213,7 @@ class Lease:
     def _end_block(self) -> Iterator[_LeaseHandle | None]:
         with self._lock:
             # Frameworks may enter and leave a block on different threads.
-            caller = _caller() if _caller() in self._blocks else next(iter(self._blocks), None)
+            caller = self._caller() if self._caller() in self._blocks else next(iter(self._blocks), None)
             self._blocks -= collections.Counter([caller])
             nested = caller in self._blocks
             opened = None if nested else self._leave(caller)
@@ -203,7 +234,7 @@ class Lease:
 
     async def __aenter__(self) -> "Lease":
         await self.acquire_async()
-        return self._begin_block(_caller())
+        return self._begin_block(self._caller())
 
     async def __aexit__(self, *exception: object) -> None:
         with self._end_block() as opened:

@@ -43,7 +43,7 @@ class Session:
         self.deferred: dict[int, list[Callable[[], None]]] = {}  # by thread
         self.on_close: set[Callable[[], None]] = set()
         self.closed = False
-        self.callback_threads: set[int] = set()
+        self.store: Any = None  # until it is closed
         self.kept: set[object] = set()  # what the library may call until the store is closed
 
     def check_process(self) -> None:
@@ -52,9 +52,12 @@ class Session:
 
     def check_may_wait(self) -> None:
         self.check_process()
-        if threading.get_ident() in self.callback_threads:
-            raise _errors.invalid("a call on the store inside apply(), save(), restore() or read() "
-                                  "would deadlock")
+        self.check_thread()
+
+    def check_thread(self) -> None:
+        if self.kept and (store := self.store) and self.lib.vlog_store_in_callback(store._handle):
+            raise _errors.invalid("a blocking call on the store is not allowed inside apply(), save(), restore() "
+                                  "or read(), where it would deadlock; make it on another thread")
 
     def begin(self, convert: Callable[[_ffi.Result], T], name: str, *arguments: object) -> "Pending[T]":
         self.check_process()
@@ -91,6 +94,7 @@ class Session:
         return False
 
     async def close_async(self, name: str, handle: int) -> bool:
+        self.check_thread()
         with suppress(_errors.Closed):
             await self.begin(nothing, name, handle)
             return True
@@ -160,6 +164,8 @@ def handle_of(result: _ffi.Result) -> int:
 
 
 _OPENINGS = ("store_open", "store_connect", "store_member")
+# These would take records, a lease or a directory, or run a replica, that no caller receives.
+_ENDED_BY_CANCEL = ("consumer_next", "lease_acquire", "replica_open_with", *_OPENINGS)
 _tags = itertools.count()
 
 
@@ -192,10 +198,10 @@ class Pending(Generic[T]):
     def __await__(self) -> Generator[Any, None, T]:
         try:
             if not self.done():
+                self._session.check_thread()
                 yield from _Waker.of_running_loop().wait(self).__await__()
         except asyncio.CancelledError:
-            # These would take records, a lease or a directory that nobody receives.
-            if self._name in ("consumer_next", "lease_acquire", *_OPENINGS) and self._outcome is None:
+            if self._name in _ENDED_BY_CANCEL and self._outcome is None:
                 self._outcome = _errors.Closed("the call was cancelled")
                 self._give_up()
             raise

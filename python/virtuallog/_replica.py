@@ -4,7 +4,6 @@ import abc
 import ctypes
 import itertools
 import math
-import threading
 import weakref
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass
@@ -99,10 +98,6 @@ class ReplicaStatus(NamedTuple):
     stopped: str  # why nothing is applied; "" while it runs
 
 
-def _bytes(result: _ffi.Result) -> bytes:
-    return ctypes.string_at(result.data, result.size)
-
-
 def _status(result: _ffi.Result) -> ReplicaStatus:
     status = json_of(result)
     return ReplicaStatus(*(status[field] for field in ReplicaStatus._fields))
@@ -172,20 +167,16 @@ class _Callbacks:
 
     def wrap(self, method: Callable[[_ffi.Input, bytes], bytes]) -> Any:
         def call(context: int | None, pointer: Any, output: int) -> int:
-            thread = threading.get_ident()
-            self.session.callback_threads.add(thread)
             try:
                 given = pointer.contents
                 self.machine = self.machines[context]
                 # A machine without versions may use the attribute for something else.
                 if self.machine.known_version:
                     self.machine.version = given.version
-                code, result = 0, method(given, ctypes.string_at(given.data, given.size))
+                code, result = 0, method(given, _ffi.bytes_of(given))
             except BaseException as error:
                 _ffi.logger.exception("the machine's %s() failed", method.__name__)
                 code, result = 1, f"{type(error).__name__}: {error}".encode(errors="replace")
-            finally:
-                self.session.callback_threads.discard(thread)
             self.session.lib.vlog_buffer_append(output, result, len(result))
             return code
 
@@ -237,7 +228,6 @@ class Replica(Generic[M]):
         self._session = session
         self._machine = machine
         self._callbacks = _Callbacks(session, machine)
-        self._closing = False
         self._numbers = itertools.count()
         session.kept.add(self)
         self._handle = 0
@@ -259,13 +249,18 @@ class Replica(Generic[M]):
 
     def propose_async(self, command: _ffi.Data) -> Pending[bytes]:
         data = _ffi.data(command, "a command")
-        return self._session.begin(_bytes, "replica_propose", self._handle, data, len(data))
+        return self._session.begin(_ffi.bytes_of, "replica_propose", self._handle, data, len(data))
 
-    def read_async(self, function: Callable[[M], T], *, local: bool = False) -> Pending[T]:
+    def read_async(self, function: Callable[[M], T], *, local: bool = False,
+                   within: float | None = None) -> Pending[T]:
         """Calls `function` on the machine's thread, once it has applied all acknowledged commands.
 
-        With `local` it sees the state as it is here, which may be stale, and needs no other node.
+        With `local` it sees the state as it is here, which may be stale, and needs no other node. With `within`
+        the state may lack what was acknowledged in so many seconds before the call.
         """
+        if local and within is not None:
+            raise _errors.invalid("a read is either local or of bounded staleness; pass only one of local and within")
+        age_ms = _ffi.millis(None if local else 0 if within is None else within, "within")
         results: list[T] = []
         errors: list[Exception] = []
 
@@ -282,8 +277,7 @@ class Replica(Generic[M]):
 
         key = b"%d" % next(self._numbers)
         self._callbacks.queries[key] = query
-        return self._session.begin(outcome, "replica_read_local" if local else "replica_read", self._handle,
-                                   key, len(key))
+        return self._session.begin(outcome, "replica_read_within", self._handle, key, len(key), age_ms)
 
     read = blocking(read_async)
 
@@ -311,16 +305,19 @@ class Replica(Generic[M]):
 
     snapshot = blocking(snapshot_async)
 
+    def rebase_clock_async(self) -> Pending[None]:
+        """Sets the log's clock back to this host's, if it is ahead; see TimedMachine.rebased()."""
+        return self._session.begin(nothing, "replica_rebase_clock", self._handle)
+
+    rebase_clock = blocking(rebase_clock_async)
+
     def close(self) -> None:
         """Waits for the proposals in flight. Raises OutcomeUnknown if it has to abandon some."""
-        first, self._closing = not self._closing, True
-        # Only the first call waits until no callback runs any more.
-        if self._session.close("replica_close", self._handle) and first:
+        if self._session.close("replica_close", self._handle):
             self._session.kept.discard(self)
 
     async def close_async(self) -> None:
-        first, self._closing = not self._closing, True
-        if await self._session.close_async("replica_close", self._handle) and first:
+        if await self._session.close_async("replica_close", self._handle):
             self._session.kept.discard(self)
 
     async def __aenter__(self) -> "Replica[M]":

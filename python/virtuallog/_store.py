@@ -11,7 +11,7 @@ from typing import TypeVar
 
 from . import _ffi
 from ._cluster import _Operations
-from ._errors import Closed, Error, OutcomeUnknown
+from ._errors import FAILED_PRECONDITION, Closed, Error, OutcomeUnknown
 from ._flows import Workflows
 from ._lease import Lease
 from ._log import Log
@@ -37,6 +37,7 @@ class Store(_Operations):
         self._handle = handle
         self._timeout = timeout
         session.own(self, "store_free", handle)
+        session.store = self
         _open_stores.add(self)
 
     def log_async(self, name: str, *, create: bool = True) -> Pending[Log]:
@@ -133,6 +134,8 @@ class Store(_Operations):
         try:
             closing._finish()
         except Error as error:
+            if error.code == FAILED_PRECONDITION:  # in a callback of another store, which this one waits for
+                raise
             self._closed()
             if not isinstance(error, Closed):  # only calls without effects were given up
                 raise
@@ -140,6 +143,7 @@ class Store(_Operations):
 
     def _closed(self) -> None:
         self._session.closed = True
+        self._session.store = None
         self._session.kept.clear()
         for wake in list(self._session.on_close):
             wake()
@@ -147,6 +151,7 @@ class Store(_Operations):
 
     async def close_async(self, timeout: float | None = None) -> None:
         """As close(). It waits for the handlers of other tasks, so call close() inside a handler."""
+        self._session.check_thread()
         await on_own_thread(lambda: self.close(timeout))
 
     def __enter__(self) -> "Store":

@@ -44,7 +44,7 @@ void Publish(vlog_op& op) {
 }  // namespace
 
 void OpState::Finish(StatusOr<Outcome> result) {
-  if (std::exchange(finished_, true)) {
+  if (finished_.exchange(true)) {
     if (result.ok() && result->undo) result->undo();
     return;
   }
@@ -89,13 +89,16 @@ vlog_op* FailedOp(Status why) {
   return NewOp(nullptr, state, /*interrupts=*/false);
 }
 
-vlog_op* CloseKept(const OnLoop* handle, bool at_once) {
+vlog_op* CloseKept(const OnLoop* handle, bool at_once, const void* machine) {
   return Guarded([=]() -> StatusOr<vlog_op*> {
     if (handle == nullptr) return Missing("handle");
-    StoreLoop* loop = handle->loop.get();
-    return BeginTask(handle->loop, Late::kNever, [=, id = handle->id, thread = env::ThisThread()] {
-      return at_once ? loop->Release(id) : loop->Finish(id, thread);
+    auto state = std::make_shared<OpState>();
+    state->needs = {handle->loop.get(), machine};
+    handle->loop->CloseHandle(handle->id, at_once, [state](const Status& closed) {
+      if (!closed.ok()) return state->Finish(closed);
+      state->Finish(Outcome());
     });
+    return NewOp(handle->loop, state, /*interrupts=*/false);
   });
 }
 
@@ -131,9 +134,22 @@ std::vector<std::string> ToStrings(const store::Packed& records) {
 int vlog_wait(vlog_op* op, uint32_t wait_ms, const vlog_result** result, vlog_error* error) {
   if (result != nullptr) *result = nullptr;
   if (op == nullptr) return vlog::c::Tell(VLOG_RESOURCE_EXHAUSTED, "out of memory", error);
-  if (!op->state->completion.Wait(vlog::c::WaitOf(wait_ms))) {
-    return vlog::c::Tell(VLOG_PENDING, "the operation is still in flight", error);
+  bool ended = false;
+  const int refused = vlog::c::Run(error, [&] {
+    const vlog::env::CallbackWait waiting(op->state->needs);
+    ended = op->state->completion.Wait(vlog::c::WaitOf(waiting.allowed().ok() ? wait_ms : 0));
+    if (ended || wait_ms == 0) return absl::OkStatus();
+    if (waiting.allowed().ok() || !op->state->writes) return waiting.allowed();
+    return absl::UnknownError("it may still take effect; " + vlog::Message(waiting.allowed()));
+  });
+  if (refused != VLOG_OK) {
+    op->interrupts = false;  // a close goes on in order
+    op->result.text = "";
+    op->result.lsn = VLOG_ANYWHERE;
+    if (result != nullptr) *result = &op->result;
+    return refused;
   }
+  if (!ended) return vlog::c::Tell(VLOG_PENDING, "the operation is still in flight", error);
   return vlog::c::Run(error, [op, result] {
     if (!op->seen) vlog::c::Publish(*op);
     op->seen = true;

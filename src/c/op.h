@@ -48,14 +48,17 @@ class OpState {
   void Finish(StatusOr<Outcome> outcome);
   // On the loop, after the flag was set: the caller will not look at it.
   void Undo();
+  [[nodiscard]] bool finished() const { return finished_; }
 
   const blocking::CancelFlag abandoned = std::make_shared<std::atomic<bool>>(false);
   std::shared_ptr<blocking::StoreCall> call;  // on the loop; null if it never began
+  env::CallbackThreads needs;                 // whose callbacks cannot wait for it
+  bool writes = false;
   env::Completion completion;
   StatusOr<Outcome> outcome;  // the caller's after the completion, except `undo`
 
  private:
-  bool finished_ = false;
+  std::atomic<bool> finished_ = false;
 };
 
 inline Outcome ToOutcome(Lsn lsn) {
@@ -138,7 +141,7 @@ vlog_op* Guarded(Begin begin) noexcept {
 }
 
 // The _close and _free of a handle, which may be null.
-vlog_op* CloseKept(const OnLoop* handle, bool at_once = false);
+vlog_op* CloseKept(const OnLoop* handle, bool at_once = false, const void* machine = nullptr);
 template <typename CHandle>
 void FreeKept(CHandle* handle) noexcept {
   std::unique_ptr<CHandle> owned(handle);

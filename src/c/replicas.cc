@@ -5,7 +5,9 @@
 #include "smr/metrics.h"
 #include "store/replica_handle.h"
 
-struct vlog_replica : vlog::c::OnLoop {};
+struct vlog_replica : vlog::c::OnLoop {
+  std::shared_ptr<vlog::smr::Machine> machine;
+};
 
 struct vlog_buffer {
   std::string bytes;
@@ -15,6 +17,7 @@ struct vlog_buffer {
 namespace vlog::c {
 namespace {
 
+using smr::ReplicaCall;
 using smr::ReplicaHandle;
 
 class SavedState final : public smr::Image {
@@ -171,34 +174,50 @@ Outcome OutcomeOfBytes(std::string bytes) {
   return outcome;
 }
 
-Task<StatusOr<std::string>> Query(StoreLoop* loop, HandleId id, std::string query, bool local) {
-  std::shared_ptr<ReplicaHandle> handle = loop->Find<ReplicaHandle>(id);
-  if (handle == nullptr) co_return ReplicaHandle::Closed();
-  auto read = [machine = std::static_pointer_cast<CallbackMachine>(handle->machine),
-               query = std::move(query)] { return machine->Query(query); };
-  if (local) {
-    auto result = std::make_shared<StatusOr<std::string>>();
-    absl::AnyInvocable<void()> visit = [result, read] { *result = read(); };
-    Status visited = co_await ReplicaHandle::VisitLocal(handle->replica.get(), std::move(visit));
-    VLOG_CO_RETURN_IF_ERROR(visited);
-    co_return std::move(*result);
-  }
-  Instant deadline = loop->scheduler().Now() + loop->patience().value_or(Duration::max());
-  auto answer = co_await handle->replica->Read(std::move(read), deadline);
-  VLOG_CO_RETURN_IF_ERROR(answer);
-  co_return *std::move(answer);
+using Answer = StatusOr<std::string>;
+
+// The result is in `read` if that is not null.
+vlog_op* BeginCall(const vlog_replica& replica, ReplicaCall call,
+                   std::shared_ptr<OpState> state = std::make_shared<OpState>(),
+                   std::shared_ptr<Answer> read = nullptr) {
+  state->needs = {replica.loop.get(), replica.machine.get()};
+  state->writes = call.op.writes();
+  vlog_op* op = NewOp(replica.loop, state, /*interrupts=*/false);
+  blocking::CancelFlag cancel = state->abandoned;
+  std::move(call).Start(replica.loop.get(), replica.id, std::move(cancel),
+                        [state = std::move(state), read = std::move(read)](Answer answer) {
+                          if (answer.ok() && read != nullptr) answer = std::move(*read);
+                          if (!answer.ok()) return state->Finish(answer.status());
+                          state->Finish(OutcomeOfBytes(*std::move(answer)));
+                        });
+  return op;
 }
 
-vlog_op* BeginQuery(vlog_replica* replica, const void* query, size_t size, bool local) {
+// `make(log)` returns a StatusOr<ReplicaCall>.
+template <typename Make>
+vlog_op* BeginWrite(vlog_replica* replica, Make make) {
+  return Guarded([&]() -> StatusOr<vlog_op*> {
+    if (replica == nullptr) return Missing("replica");
+    StatusOr<ReplicaCall> call = make(replica->log);
+    VLOG_RETURN_IF_ERROR(call);
+    return BeginCall(*replica, *std::move(call));
+  });
+}
+
+vlog_op* BeginQuery(vlog_replica* replica, const void* query, size_t size, Duration age) {
   return Guarded([=]() -> StatusOr<vlog_op*> {
     if (replica == nullptr) return Missing("replica");
     StatusOr<std::string> bytes = TakeBytes(query, size);
     VLOG_RETURN_IF_ERROR(bytes);
-    auto make = [local, loop = replica->loop.get(), id = replica->id,
-                 bytes = *std::move(bytes)](const auto&) { return Query(loop, id, bytes, local); };
-    return BeginTask<std::string>(replica->loop,
-                                  {Late::kFailed, "reading the replica of log", replica->log},
-                                  std::move(make), OutcomeOfBytes);
+    auto state = std::make_shared<OpState>();
+    auto answer = std::make_shared<Answer>();
+    auto read = [state, answer,
+                 machine = std::static_pointer_cast<CallbackMachine>(replica->machine),
+                 bytes = *std::move(bytes)] {
+      if (!*state->abandoned && !state->finished()) *answer = machine->Query(bytes);
+    };
+    return BeginCall(*replica, ReplicaCall::Read(replica->log, age, std::move(read)), state,
+                     answer);
   });
 }
 
@@ -214,26 +233,14 @@ Outcome OutcomeOfStatus(const smr::ReplicaStatus& status) {
 
 // `use(Replica&, state)` finishes the operation.
 template <typename Use>
-vlog_op* BeginOnReplica(vlog_replica* replica, Op op, Use use) {
+vlog_op* BeginOnReplica(vlog_replica* replica, Use use) {
   return BeginOp(
-      replica->loop, std::move(op),
+      replica->loop, Late::kNever,
       [loop = replica->loop.get(), id = replica->id, use = std::move(use)](const auto& state) {
         std::shared_ptr<ReplicaHandle> handle = loop->Find<ReplicaHandle>(id);
         if (handle == nullptr) return state->Finish(ReplicaHandle::Closed());
         use(*handle->replica, state);
       });
-}
-
-// `call(Replica&)` returns a Task<Status>.
-template <typename Call>
-vlog_op* BeginReplicaTask(vlog_replica* replica, const char* doing, Call call) {
-  return Guarded([&]() -> StatusOr<vlog_op*> {
-    if (replica == nullptr) return Missing("replica");
-    return BeginTask(replica->loop, {Late::kUnknown, doing, replica->log},
-                     [loop = replica->loop.get(), id = replica->id, call] {
-                       return ReplicaHandle::With<Status>(loop, id, call);
-                     });
-  });
 }
 
 }  // namespace
@@ -265,48 +272,44 @@ vlog_op* vlog_replica_open_with(vlog_log* log, const vlog_machine* machine,
     StatusOr<smr::ReplicaOptions> wanted = TakeReplicaOptions(options);
     VLOG_RETURN_IF_ERROR(wanted);
     StoreLoop* loop = log->log->loop().get();
-    auto make = [loop, wanted, session = log->log->session(),
-                 rules = std::make_shared<CallbackMachine>(*taken)](const auto&) {
-      return ReplicaHandle::Open(loop, session, rules, *wanted);
+    std::shared_ptr<smr::Machine> rules = std::make_shared<CallbackMachine>(*taken);
+    blocking::LogSession* session = log->log->session();
+    auto make = [=](const blocking::CancelFlag& cancel) {
+      return ReplicaHandle::Open(loop, session, rules, *wanted, cancel);
     };
-    return BeginTask<HandleId>(log->log->loop(), Late::kNever, make,
-                               [loop, session = log->log->session()](HandleId id) {
-                                 return KeptAs<vlog_replica>(loop, id, session->log.name());
-                               });
+    return BeginTask<HandleId>(log->log->loop(), Late::kNever, make, [=](HandleId id) {
+      return KeptAs<vlog_replica>(loop, id, session->log.name(), rules);
+    });
   });
 }
 
 vlog_op* vlog_replica_propose(vlog_replica* replica, const void* command, size_t size) {
-  return Guarded([=]() -> StatusOr<vlog_op*> {
-    if (replica == nullptr) return Missing("replica");
+  return BeginWrite(replica, [=](const std::string& log) -> StatusOr<ReplicaCall> {
     StatusOr<std::string> bytes = TakeBytes(command, size);
     VLOG_RETURN_IF_ERROR(bytes);
-    auto propose = [bytes = *std::move(bytes)](smr::Replica& open, const auto& state) {
-      open.Propose(bytes, [state](StatusOr<std::string> result) {
-        if (!result.ok()) return state->Finish(result.status());
-        state->Finish(OutcomeOfBytes(*std::move(result)));
-      });
-    };
-    return BeginOnReplica(replica, {Late::kUnknown, "proposing to log", replica->log},
-                          std::move(propose));
+    return ReplicaCall::Propose(log, *std::move(bytes));
   });
 }
 
 vlog_op* vlog_replica_read(vlog_replica* replica, const void* query, size_t size) {
-  return BeginQuery(replica, query, size, /*local=*/false);
+  return BeginQuery(replica, query, size, ReplicaCall::kLinearizable);
 }
 
 vlog_op* vlog_replica_read_local(vlog_replica* replica, const void* query, size_t size) {
-  return BeginQuery(replica, query, size, /*local=*/true);
+  return BeginQuery(replica, query, size, ReplicaCall::kLocal);
+}
+
+vlog_op* vlog_replica_read_within(vlog_replica* replica, const void* query, size_t size,
+                                  uint32_t age_ms) {
+  return BeginQuery(replica, query, size, WaitOf(age_ms));
 }
 
 vlog_op* vlog_replica_metrics(vlog_replica* replica) {
   return Guarded([=]() -> StatusOr<vlog_op*> {
     if (replica == nullptr) return Missing("replica");
-    return BeginOnReplica(
-        replica, Late::kNever, [log = replica->log](smr::Replica& open, const auto& state) {
-          state->Finish(Outcome{.text = smr::MetricsText({{log, open.status()}})});
-        });
+    return BeginOnReplica(replica, [log = replica->log](smr::Replica& open, const auto& state) {
+      state->Finish(Outcome{.text = smr::MetricsText({{log, open.status()}})});
+    });
   });
 }
 
@@ -336,23 +339,29 @@ int vlog_check_machine(const vlog_machine* machine, void* (*create)(void* contex
 vlog_op* vlog_replica_status(vlog_replica* replica) {
   return Guarded([=]() -> StatusOr<vlog_op*> {
     if (replica == nullptr) return Missing("replica");
-    return BeginOnReplica(replica, Late::kNever, [](smr::Replica& open, const auto& state) {
+    return BeginOnReplica(replica, [](smr::Replica& open, const auto& state) {
       state->Finish(OutcomeOfStatus(open.status()));
     });
   });
 }
 
 vlog_op* vlog_replica_enable(vlog_replica* replica, uint32_t version) {
-  return BeginReplicaTask(replica, "enabling a version on log",
-                          [version](smr::Replica& open) { return open.Enable(version); });
+  return BeginWrite(
+      replica, [version](const std::string& log) { return ReplicaCall::Enable(log, version); });
 }
 
 vlog_op* vlog_replica_snapshot(vlog_replica* replica) {
-  return BeginReplicaTask(replica, "making a snapshot of log",
-                          [](smr::Replica& open) { return open.MakeImage(); });
+  return BeginWrite(replica, ReplicaCall::Snapshot);
 }
 
-vlog_op* vlog_replica_close(vlog_replica* replica) { return CloseKept(replica); }
+vlog_op* vlog_replica_rebase_clock(vlog_replica* replica) {
+  return BeginWrite(replica, ReplicaCall::RebaseClock);
+}
+
+vlog_op* vlog_replica_close(vlog_replica* replica) {
+  return CloseKept(replica, /*at_once=*/false,
+                   replica == nullptr ? nullptr : replica->machine.get());
+}
 
 void vlog_replica_free(vlog_replica* replica) { FreeKept(replica); }
 

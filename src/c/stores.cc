@@ -48,6 +48,7 @@ vlog_op* BeginClose(vlog_store* store, uint32_t wait_ms, uint64_t thread) {
   return Guarded([=]() -> StatusOr<vlog_op*> {
     if (store == nullptr) return Missing("store");
     auto state = std::make_shared<OpState>();
+    state->needs = env::CallbackThreads::AllOf(store->loop.get());
     std::optional<Duration> wait;
     if (wait_ms != VLOG_FOR_EVER) wait = WaitOf(wait_ms);
     store->loop->Close(wait, thread, [state](const Status& closed) {
@@ -167,7 +168,16 @@ vlog_op* vlog_store_close_later(vlog_store* store, uint32_t wait_ms) {
 
 void vlog_store_free(vlog_store* store) {
   std::unique_ptr<vlog_store> owned(store);
-  Run(nullptr, [store] { return store == nullptr ? absl::OkStatus() : store->loop->Close(); });
+  Run(nullptr, [store] {
+    if (store != nullptr) store->loop->CloseOrBegin();
+    return absl::OkStatus();
+  });
+}
+
+int vlog_store_in_callback(const vlog_store* store) {
+  return store != nullptr && env::IsCallbackThread(env::CallbackThreads::AllOf(store->loop.get()))
+             ? 1
+             : 0;
 }
 
 vlog_op* vlog_store_log(vlog_store* store, const char* name, uint32_t flags) {

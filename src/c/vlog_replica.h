@@ -24,7 +24,8 @@ typedef int (*vlog_callback)(void* context, const vlog_input* input, vlog_buffer
 int vlog_buffer_append(vlog_buffer* buffer, const void* data, size_t size);
 
 /* The callbacks run one at a time on a thread of the replica's own, until the replica or its store
- * is closed, and must not wait for that store. An error of `apply` halts the replica. */
+ * is closed. There, vlog_wait refuses to wait for the replica or for a close. An error of `apply`
+ * halts the replica. */
 typedef struct vlog_machine {
   size_t size;
   const char* name; /* a log belongs to one name */
@@ -62,7 +63,8 @@ int vlog_check_machine(const vlog_machine* machine, void* (*create)(void* contex
                        const void* commands, const size_t* sizes, size_t count, uint64_t seed,
                        vlog_error* error);
 
-/* Ends when the machine, which is empty before, has caught up. Result: handle, a vlog_replica. */
+/* Ends when the machine, which is empty before, has caught up. Result: handle, a vlog_replica.
+ * Freeing it earlier ends the catch-up soon; keep the machine until the store is closed. */
 vlog_op* vlog_replica_open(vlog_log* log, const vlog_machine* machine);
 vlog_op* vlog_replica_open_with(vlog_log* log, const vlog_machine* machine,
                                 const vlog_replica_options* options);
@@ -71,12 +73,16 @@ vlog_op* vlog_replica_propose(vlog_replica* replica, const void* command, size_t
 vlog_op* vlog_replica_read(vlog_replica* replica, const void* query, size_t size);
 /* The same on the state as it is here, which may be stale. */
 vlog_op* vlog_replica_read_local(vlog_replica* replica, const void* query, size_t size);
+/* The same on a state that may lack what was acknowledged within the last `age_ms`. */
+vlog_op* vlog_replica_read_within(vlog_replica* replica, const void* query, size_t size,
+                                  uint32_t age_ms);
 /* Result: text, in the format of Prometheus. */
 vlog_op* vlog_replica_metrics(vlog_replica* replica);
 /* Result: text, a JSON object. */
 vlog_op* vlog_replica_status(vlog_replica* replica);
 vlog_op* vlog_replica_enable(vlog_replica* replica, uint32_t version);
 vlog_op* vlog_replica_snapshot(vlog_replica* replica);
+vlog_op* vlog_replica_rebase_clock(vlog_replica* replica);
 /* Waits for the proposals in flight, as vlog_store_close does. */
 vlog_op* vlog_replica_close(vlog_replica* replica);
 void vlog_replica_free(vlog_replica* replica);

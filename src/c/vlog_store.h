@@ -68,6 +68,8 @@ vlog_op* vlog_store_close(vlog_store* store, uint32_t wait_ms);
 vlog_op* vlog_store_close_later(vlog_store* store, uint32_t wait_ms);
 /* Closes it if that was not done, and waits for that. */
 void vlog_store_free(vlog_store* store);
+/* 1 inside a callback of one of its state machines, else 0. */
+int vlog_store_in_callback(const vlog_store* store);
 
 /* Result: handle, a vlog_log for the functions of both headers; vlog_close frees it and does not
  * wait. Creates a missing log, unless `flags` has VLOG_MUST_EXIST. */

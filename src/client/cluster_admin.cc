@@ -96,7 +96,9 @@ Task<StatusOr<Notes>> AddNode(virtuallog::LogStore* cluster, uint64_t node, std:
     VLOG_CO_RETURN_IF_ERROR(parsed);
     Status found = co_await (*nodes)->nodes().Introduce(NodeId(node), *parsed);
     VLOG_CO_RETURN_IF_ERROR(found);
-  } else if (!(*nodes)->members().nodes.contains(NodeId(node))) {
+  } else if (const server::Members& known = (*nodes)->members();
+             !known.nodes.contains(NodeId(node)) &&
+             std::ranges::count(known.removed, NodeId(node)) == 0) {
     co_return absl::InvalidArgumentError(
         absl::StrCat("node ", node,
                      " is not known here (it is not in the cluster's member list); start it, and "

@@ -18,6 +18,11 @@ bool NodeServes(const ClusterView& view, NodeId node) {
 
 std::string WhyUnknown(const ClusterView& view, NodeId node) {
   if (view.nodes.contains(node)) return "";
+  if (Contains(view.directory.retired, metastore::RemovalOf(node))) {
+    return absl::StrCat(
+        "node ", node.value(),
+        " was removed from this cluster; give a new node an ID that was never used");
+  }
   std::vector<NodeId> all;
   for (const auto& [number, each] : view.nodes) all.push_back(number);
   return absl::StrCat("there is no node ", node.value(), " in this cluster; its nodes are ",

@@ -3,7 +3,7 @@ vlog_library(env
   DEPS vlog_async absl::cord)
 vlog_library(env_real
   SOURCES real/child_runs.cc real/completion.cc real/connect_race.cc real/descriptor_reserve.cc
-          real/direct_tail.cc real/disk_thread.cc real/fork_guard.cc real/logging.cc
+          real/callback_threads.cc real/direct_tail.cc real/disk_thread.cc real/fork_guard.cc real/logging.cc
           real/entry_watchdog.cc real/handshakes.cc real/line_writer.cc real/name_lookup.cc real/posix_files.cc
           real/process_stats.cc real/quiet_thread.cc real/real_file.cc real/run_queue.cc
           real/real_blocking_file.cc real/real_connection.cc real/tcp_stats.cc real/real_disk.cc real/real_env.cc

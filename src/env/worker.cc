@@ -32,8 +32,9 @@ class LoopFeed final : public Feed {
 
 class LoopWorker final : public Worker {
  public:
-  LoopWorker(async::Scheduler& scheduler, absl::AnyInvocable<Duration()> delay)
-      : Worker(scheduler), delay_(std::move(delay)) {}
+  LoopWorker(async::Scheduler& scheduler, absl::AnyInvocable<Duration()> delay,
+             absl::AnyInvocable<Duration(async::Work&)> run)
+      : Worker(scheduler), delay_(std::move(delay)), run_(std::move(run)) {}
 
   void Start(async::Work call, async::Work ended) override {
     waiting_.push_back({std::move(call), std::move(ended)});
@@ -51,11 +52,12 @@ class LoopWorker final : public Worker {
     auto work = [this, alive = std::weak_ptr<bool>(alive_), step] {
       if (!alive.expired()) (this->*step)();
     };
-    scheduler_.StartTimer(scheduler_.Now() + delay_(), std::move(work));
+    scheduler_.StartTimer(std::max(scheduler_.Now(), busy_until_) + delay_(), std::move(work));
   }
 
   void RunNext() {
-    waiting_.front().call();
+    const Duration took = run_(waiting_.front().call);
+    busy_until_ = scheduler_.Now() + took;
     ended_.push_back(std::move(waiting_.front()));
     waiting_.pop_front();
     Later(&LoopWorker::TellNext);
@@ -70,6 +72,8 @@ class LoopWorker final : public Worker {
   }
 
   absl::AnyInvocable<Duration()> delay_;
+  absl::AnyInvocable<Duration(async::Work&)> run_;
+  Instant busy_until_;
   std::deque<Job> waiting_;
   std::deque<Job> ended_;  // and not told
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
@@ -79,7 +83,16 @@ class LoopWorker final : public Worker {
 
 std::unique_ptr<Worker> NewLoopWorker(async::Scheduler& scheduler,
                                       absl::AnyInvocable<Duration()> delay) {
-  return std::make_unique<LoopWorker>(scheduler, std::move(delay));
+  return NewLoopWorker(scheduler, std::move(delay), [](async::Work& call) {
+    call();
+    return Duration(0);
+  });
+}
+
+std::unique_ptr<Worker> NewLoopWorker(async::Scheduler& scheduler,
+                                      absl::AnyInvocable<Duration()> delay,
+                                      absl::AnyInvocable<Duration(async::Work&)> run) {
+  return std::make_unique<LoopWorker>(scheduler, std::move(delay), std::move(run));
 }
 
 std::unique_ptr<Worker> Env::NewWorker() {

@@ -52,6 +52,10 @@ class Worker {
   // For one call. It ends with kCancelled when the worker goes.
   virtual std::shared_ptr<Feed> NewFeed() = 0;
 
+  // Waits for the call that runs, without blocking the executor, and even if the node stops. Other
+  // calls may be dropped. Afterwards the destructor does not wait.
+  virtual Task<void> Stop() { co_return; }
+
   // What `call` returns: a Status or a StatusOr. kCancelled: the worker went or the node stops; the
   // call may have run and may still do so, so it owns what it touches. Give a lambda a name before
   // it goes into a co_await: g++ 12 destroys temporaries there twice.
@@ -74,6 +78,10 @@ class Worker {
 // `delay` after it could begin; so late is its end told, too.
 std::unique_ptr<Worker> NewLoopWorker(async::Scheduler& scheduler,
                                       absl::AnyInvocable<Duration()> delay);
+// The same, but `run` makes each call, and returns how long it has taken in simulated time.
+std::unique_ptr<Worker> NewLoopWorker(async::Scheduler& scheduler,
+                                      absl::AnyInvocable<Duration()> delay,
+                                      absl::AnyInvocable<Duration(async::Work&)> run);
 
 }  // namespace vlog::env
 

@@ -163,6 +163,12 @@ Task<Status> ClusterJoin::Join() {
     log_.Warning("this node does not count as a replica or voter",
                  {{"reason", "it " + NewDiskText(self_.node)}});
   }
+  if (shown.ok() && std::ranges::count(members_.roster().Removed(), self_.node) > 0) {
+    log_.Warning(
+        "this node does not count as a replica or voter",
+        {{"reason",
+          "its ID was removed from the cluster; start it with a new ID on an empty directory"}});
+  }
   co_return shown;
 }
 

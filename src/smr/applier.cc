@@ -16,6 +16,8 @@ StatusOr<std::string> Applied::TakeAnswer() {
 
 StatusOr<Applied> Applier::Apply(std::string_view record) {
   Applied applied;
+  place_.applied_bytes += record.size();
+  place_.heartbeats.Count(record.size());
   std::optional<Record> ours = DecodeRecord(record);
   if (!ours) {
     ++place_.foreign_records;
@@ -99,6 +101,11 @@ Status Applier::Adopt(std::string_view body) {
 
 void Applier::ApplyImageRecord(const Record& record, Applied* applied) {
   auto kind = static_cast<RecordKind>(record.kind);
+  if (kind == RecordKind::kHere) applied->heartbeat = DecodeHeartbeat(record.body);
+  if (applied->heartbeat) {
+    applied->image = kind;
+    return place_.heartbeats.Take(*applied->heartbeat, place_.claims, place_.time);
+  }
   // A record that demands a rebuild changes nothing, so that a store never commits past it.
   ClaimsCore claims = place_.claims;
   std::optional<ClaimsCore::Step> step = claims.Take(position(), kind, record.body);
@@ -119,6 +126,7 @@ void Applier::ApplyImageRecord(const Record& record, Applied* applied) {
   place_.claims = std::move(claims);
   applied->image = kind;
   applied->step = *step;
+  if (step->counts && !step->range) place_.heartbeats.Prune(place_.claims, place_.time);
 }
 
 Status Applier::CheckVersion(Lsn from, uint32_t version) const {

@@ -22,6 +22,7 @@ struct Applied {
   // Of a record of the snapshot protocol.
   std::optional<RecordKind> image;
   ClaimsCore::Step step;
+  std::optional<Heartbeat> heartbeat;
   // Not null: the record was not applied, because it makes this state invalid, for this reason. The
   // replica has to start again from a snapshot.
   const char* rebuild = nullptr;

@@ -22,6 +22,8 @@ class ImageSource {
   ImageSource(const Place& place, std::unique_ptr<Image> image);
   // "": the end. An error is the machine's.
   StatusOr<std::string> NextChunk();
+  // NextChunk() will not call the machine.
+  bool buffered() const { return rest_.size() - taken_ >= kChunkBytes; }
   // The machine's image is not touched any more, and this is of no use.
   void Drop() { image_ = nullptr; }
   uint32_t chunks() const { return chunks_; }

@@ -32,6 +32,8 @@ constexpr Family kFamilies[] = {
      [](const ReplicaStatus& s) { return double(s.image_due_after); }},
     {"images_made_total", "Valid snapshots that this replica wrote.",
      [](const ReplicaStatus& s) { return double(s.stats.images_made); }},
+    {"snapshot_attempts", "Snapshots begun since the newest one; above 1, one was abandoned.",
+     [](const ReplicaStatus& s) { return double(s.snapshot_attempts); }},
     {"images_loaded_total", "Snapshots that this replica loaded.",
      [](const ReplicaStatus& s) { return double(s.stats.images_loaded); }},
     {"images_differing_total", "Snapshots at which this replica's state differed from another's.",

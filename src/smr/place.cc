@@ -9,6 +9,14 @@ constexpr uint8_t kFormat = 2;
 
 }  // namespace
 
+Lsn Place::safe_trim() const {
+  Lsn safe = covered();
+  for (const Heartbeat& each : heartbeats.all()) {
+    if (Heartbeats::Holds(each, claims, time)) safe = std::min(safe, *each.needs);
+  }
+  return safe;
+}
+
 std::string EncodePlace(const Place& place) {
   std::string fields;
   PutFixed(&fields, place.format);

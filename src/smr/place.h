@@ -10,6 +10,7 @@
 #include "base/status.h"
 #include "base/time.h"
 #include "smr/claims_core.h"
+#include "smr/heartbeats.h"
 #include "smr/held_parts.h"
 #include "smr/owner.h"
 
@@ -31,6 +32,8 @@ struct Place {
   // What only this replica knows. A store keeps it in rows, and no snapshot holds it.
   std::optional<Lsn> mismatch = {};  // the last verdict that found different states
   Ranges passed = {};                // lost or skipped entries that were not applied
+  Heartbeats heartbeats = {};
+  uint64_t applied_bytes = 0;  // since this place was loaded; no row
 
   WallTime machine_time() const { return {time.unix_millis - clock_offset}; }
   // Until a snapshot is approved that was claimed after the last mismatch.
@@ -38,7 +41,9 @@ struct Place {
     return mismatch && (claims.newest() == nullptr || claims.newest()->at < *mismatch);
   }
   // The log may be trimmed up to here.
-  Lsn safe_trim() const {
+  Lsn safe_trim() const;
+  // The same without regard to slow replicas.
+  Lsn covered() const {
     return diverged() || claims.second() == nullptr ? Lsn() : claims.second()->at;
   }
 };

@@ -55,7 +55,8 @@ Task<StatusOr<bool>> AwaitImage(virtuallog::SharedLog* log, Survey survey, Lsn n
     survey.Note(at, record);
     std::optional<Record> ours = DecodeRecord(record);
     auto kind = ours ? static_cast<RecordKind>(ours->kind) : RecordKind::kCommand;
-    if (kind != RecordKind::kClaim && kind != RecordKind::kChunk) return;
+    const auto beat = kind == RecordKind::kHere ? DecodeHeartbeat(ours->body) : std::nullopt;
+    if (kind != RecordKind::kClaim && kind != RecordKind::kChunk && !(beat && beat->saving)) return;
     begun = true;
     heard = scheduler.Now();
   };

@@ -44,6 +44,7 @@ void Replica::Impl::AppendProposal(RecordKind kind, std::string_view body, Done 
   // Follow() keeps all this until the appender is closed; and two words need no allocation.
   auto appended = [this, seq](const StatusOr<Lsn>& lsn) {
     if (gone || !proposals.Waits(seq)) return;
+    if (!lsn.ok() && absl::IsResourceExhausted(lsn.status())) log_full = true;
     // What is in the log is told once it is applied.
     if (lsn.ok() && *lsn >= place().position) return proposals.Placed(seq, *lsn);
     proposals.Tell(seq, lsn.ok() ? Covered() : lsn.status());
@@ -105,6 +106,13 @@ Status Replica::Impl::Refusal(RecordKind kind, std::string_view body) const {
 
 Task<StatusOr<std::unique_ptr<Replica>>> Replica::Start(virtuallog::SharedLog& log,
                                                         Machine& machine, ReplicaOptions options) {
+  return Start(log, machine, options, CallLimit(), nullptr);
+}
+
+Task<StatusOr<std::unique_ptr<Replica>>> Replica::Start(virtuallog::SharedLog& log,
+                                                        Machine& machine, ReplicaOptions options,
+                                                        CallLimit limit,
+                                                        std::function<void()> on_thread) {
   if (log.max_record_bytes() < kLeastRecordLimit) {
     co_return absl::InvalidArgumentError(
         "a state machine needs a limits.record of at least 128KiB; raise it on all nodes");
@@ -116,14 +124,18 @@ Task<StatusOr<std::unique_ptr<Replica>>> Replica::Start(virtuallog::SharedLog& l
   co_await beside.Join();
   VLOG_CO_RETURN_IF_ERROR(tail);
   std::unique_ptr<Replica> replica(new Replica(impl));
+  impl->on_thread = std::move(on_thread);
   impl->Begin(impl, *tail);
-  while (!impl->ended() && (!impl->opened || impl->place().position < impl->replays_until)) {
-    Status waited = co_await impl->moved.Wait();
-    VLOG_CO_RETURN_IF_ERROR(waited);
-  }
-  Status ended = impl->WhyEnded();
+  Status ended;
+  while (ended.ok() && !impl->ended() &&
+         (!impl->opened || impl->place().position < impl->replays_until))
+    ended = co_await impl->Await(&impl->moved, limit);
+  if (ended.ok()) ended = impl->WhyEnded();
   if (ended.ok()) ended = impl->CheckDowntime();
-  VLOG_CO_RETURN_IF_ERROR(ended);
+  if (!ended.ok()) {
+    co_await Impl::Release(impl);
+    co_return ended;
+  }
   impl->started = true;
   impl->uncovered_from = impl->place().claims.commands();
   impl->WarnOfLead();
@@ -132,7 +144,18 @@ Task<StatusOr<std::unique_ptr<Replica>>> Replica::Start(virtuallog::SharedLog& l
   co_return std::move(replica);
 }
 
-Replica::~Replica() { impl_->LetGo(); }
+Replica::~Replica() {
+  impl_->LetGo();
+  if (impl_->releasing) return;
+  impl_->worker = nullptr;  // waits for the call that runs
+  impl_->persister = nullptr;
+}
+
+void Replica::StopAt(Instant deadline) {
+  impl_->stop_at = std::min(impl_->stop_at.load(), deadline);
+}
+
+Task<void> Replica::Release() { return Impl::Release(impl_); }
 
 void Replica::Propose(std::string_view command, Done done) {
   impl_->Propose(RecordKind::kCommand, command, std::move(done));
@@ -167,26 +190,14 @@ Task<StatusOr<std::string>> Replica::Propose(std::string command, Instant deadli
   return Impl::Ask(impl_, RecordKind::kCommand, std::move(command), deadline);
 }
 
-Task<Status> Replica::Sync(Instant deadline) { return Impl::Sync(impl_, deadline); }
+Task<Status> Replica::Sync(Instant deadline) { return Impl::Sync(impl_, {deadline}); }
 
 Task<Status> Replica::SyncWithin(Duration age, Instant deadline) {
-  std::shared_ptr<Impl> impl = impl_;
-  std::optional<FreshReads::Checked> checked = impl->reads.checked;
-  bool young = checked && impl->log.env().NowWithSleep() - checked->began <= age;
-  if (!young) co_return co_await Impl::Sync(impl, deadline);
-  while (!impl->ended() && impl->halted.ok() && impl->place().position < checked->tail) {
-    Status waited = co_await impl->moved.Wait(deadline);
-    VLOG_CO_RETURN_IF_ERROR(waited);
-  }
-  if (impl->ended()) co_return impl->WhyEnded();
-  co_return impl->halted;
+  return Impl::SyncWithin(impl_, age, {deadline});
 }
 
 Task<Status> Replica::SyncAndVisit(absl::AnyInvocable<void()> visit, Instant deadline) {
-  std::shared_ptr<Impl> impl = impl_;
-  Status fresh = co_await Impl::Sync(impl, deadline);
-  VLOG_CO_RETURN_IF_ERROR(fresh);
-  co_return co_await Impl::Visit(impl, std::move(visit));
+  return VisitWithin(Duration(0), std::move(visit), {deadline});
 }
 
 Task<Status> Replica::Visit(absl::AnyInvocable<void()> visit) {
@@ -223,6 +234,13 @@ ReplicaStatus Replica::status() const {
   status.clock_lead = impl_->clock.Lead();
   status.image_time = impl_->image_time;
   status.stats = impl_->Stats();
+  status.snapshot_attempts = impl_->attempts;
+  for (const Heartbeat& each : place.heartbeats.all()) {
+    const bool holds = Heartbeats::Holds(each, place.claims, place.time);
+    if (each.idle() || (each.SilentAt(impl_->clock.Now()) && !(holds && each.blocks))) continue;
+    status.busy.push_back({each.replica.value(), each.saving, each.loading, each.loads,
+                           holds ? each.needs : std::nullopt});
+  }
   return status;
 }
 
@@ -257,19 +275,21 @@ Task<Status> Replica::Enable(uint32_t version) {
 Task<Status> Replica::Adopt() {
   std::shared_ptr<Impl> impl = impl_;
   if (impl->place().owner.log_id != 0) co_return absl::OkStatus();
-  OwnerRecord owner{impl->machine.name(), impl->log.env().RandomId(), /*adopts=*/true};
+  OwnerRecord owner{impl->name, impl->log.env().RandomId(), /*adopts=*/true};
   StatusOr<std::string> adopted =
       co_await Impl::Ask(impl, RecordKind::kOwner, EncodeOwner(owner), Instant::Max());
   co_return adopted.status();
 }
 
+Task<Status> Replica::RebaseClock() { return RebaseClock(CallLimit()); }
+
 // A record that is in flight may bring a later timestamp, so this repeats until no lead is left.
-Task<Status> Replica::RebaseClock() {
+Task<Status> Replica::RebaseClock(CallLimit limit) {
   constexpr Duration kNoLead = std::chrono::milliseconds(100);
   constexpr int kMostRebases = 10;
   std::shared_ptr<Impl> impl = impl_;
   for (int round = 0; round < kMostRebases; ++round) {
-    Status fresh = co_await Impl::Sync(impl, Instant::Max());
+    Status fresh = co_await Impl::Sync(impl, limit);
     Duration lead = impl->clock.Lead();
     // Within the tolerance another replica's clock may just be a little ahead.
     Duration tolerated = round == 0 ? kNoLead : std::max(kNoLead, 2 * impl->options.max_clock_skew);
@@ -277,7 +297,7 @@ Task<Status> Replica::RebaseClock() {
     std::string body;
     PutFixed<int64_t>(&body, impl->place().clock_offset + lead / std::chrono::milliseconds(1));
     StatusOr<std::string> rebased =
-        co_await Impl::Ask(impl, RecordKind::kRebase, std::move(body), Instant::Max());
+        co_await Impl::Ask(impl, RecordKind::kRebase, std::move(body), limit.deadline);
     VLOG_CO_RETURN_IF_ERROR(rebased);
   }
   co_return absl::AbortedError(
@@ -294,7 +314,8 @@ Task<Status> Replica::Close(Instant deadline) {
   }
   constexpr Duration kFinishImage = std::chrono::seconds(30);
   co_await Impl::FinishImage(impl, std::min(deadline, impl->scheduler.Now() + kFinishImage));
-  impl->LetGo();
+  impl->stop_at = std::min(impl->stop_at.load(), deadline);
+  co_await Impl::Release(impl);
   co_return waited;
 }
 

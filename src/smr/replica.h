@@ -4,11 +4,13 @@
 #ifndef VLOG_SMR_REPLICA_H_
 #define VLOG_SMR_REPLICA_H_
 
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
 #include <type_traits>
+#include <vector>
 
 #include "async/task.h"
 #include "smr/machine.h"
@@ -69,6 +71,15 @@ struct ReplicaStats {
   uint64_t rebuilds = 0;          // after `skip`, `resolve` or `accept-loss`
 };
 
+// A replica that has told the log that it is slow.
+struct BusyReplica {
+  uint64_t id = 0;
+  bool saving = false;            // the snapshot that it has claimed
+  bool loading = false;           // a snapshot
+  uint32_t loads = 0;             // since it was last up to date; above 1 it has had to start over
+  std::optional<Lsn> holds = {};  // the log keeps the records from here on for it
+};
+
 struct ReplicaStatus {
   Lsn position;   // the first entry that is not applied
   WallTime time;  // the log's clock there
@@ -90,6 +101,15 @@ struct ReplicaStatus {
   Status trim_error = {};                 // why the last attempt failed
   Duration clock_lead{0};                 // of the log's clock over the wall clock
   WallTime image_time = {};               // by the log's clock, of `image`; 0: not known
+  uint32_t snapshot_attempts = 0;         // claims since `image`; above 1 an attempt was abandoned
+  std::vector<BusyReplica> busy = {};
+};
+
+// When a call stops waiting.
+struct CallLimit {
+  Instant deadline = Instant::Max();
+  // It is asked five times a second, and outlives the call. True ends that with kCancelled.
+  const std::function<bool()>* cancelled = nullptr;
 };
 
 // Thread rule: the Env's executor. Log and machine outlive it. Between two co_awaits a machine in
@@ -106,8 +126,14 @@ class Replica {
   static Task<StatusOr<std::unique_ptr<Replica>>> Start(virtuallog::SharedLog& log,
                                                         Machine& machine,
                                                         ReplicaOptions options = ReplicaOptions());
+  // The same within `limit`. `on_thread`, if set, runs first on each thread of a StoredMachine.
+  static Task<StatusOr<std::unique_ptr<Replica>>> Start(virtuallog::SharedLog& log,
+                                                        Machine& machine, ReplicaOptions options,
+                                                        CallLimit limit,
+                                                        std::function<void()> on_thread);
   // Lets go: the machine is not touched any more, commands that wait end with kUnknown, reads with
-  // kCancelled. Closing the log does the same.
+  // kCancelled. Closing the log does the same. It blocks while a call of a StoredMachine runs, so
+  // await Close() or Release() first.
   ~Replica();
 
   // OK: applied here, exactly once. kUnknown: perhaps in the log, and what it did will not be told:
@@ -139,12 +165,15 @@ class Replica {
 
   // Runs `visit` where the machine lives, on the state as it is now, which may be stale.
   Task<Status> Visit(absl::AnyInvocable<void()> visit);
+  // The same after SyncWithin(age). An age of 0 is Sync(), and Duration::max() needs no other node.
+  Task<Status> VisitWithin(Duration age, absl::AnyInvocable<void()> visit, CallLimit limit);
 
   // The log's clock now, as a command that is proposed now would see it.
   WallTime Now() const;
   // Sets a log's clock that is ahead back to this replica's; see Machine::Rebased(). Starts
   // format 2.
   Task<Status> RebaseClock();
+  Task<Status> RebaseClock(CallLimit limit);
   // Records the machine's name in a log that has no owner yet. Starts format 2.
   Task<Status> Adopt();
 
@@ -167,6 +196,10 @@ class Replica {
   // Waits for the answers of all that was proposed, calls FinishImage() for up to 30 s, and lets
   // go.
   Task<Status> Close(Instant deadline = Instant::Max());
+  // No further entry is applied from `deadline` on, however busy the executor is.
+  void StopAt(Instant deadline);
+  // Lets go at once, and awaits the machine's running call without blocking the executor.
+  Task<void> Release();
 
  private:
   Task<Status> SyncAndVisit(absl::AnyInvocable<void()> visit, Instant deadline);

@@ -16,8 +16,8 @@ constexpr Duration kTurn = std::chrono::milliseconds(1);
 constexpr Duration kOwnAnswer = std::chrono::milliseconds(1);
 // Who waited for so long for more had all until then.
 constexpr Duration kWaited = std::chrono::milliseconds(1);
-// After so many entries it is asked how late it is.
-constexpr uint64_t kLookAtClock = 16;
+// After a turn this long, connections and timers get a whole turn for themselves.
+constexpr Duration kLongTurn = std::chrono::milliseconds(10);
 
 // No entry will ever be read again.
 bool IsFinal(const Status& status) {
@@ -46,21 +46,26 @@ void Replica::Impl::Begin(const Self& self, Lsn tail) {
   if (stored != nullptr) {
     worker = log.env().NewWorker();
     persister = log.env().NewWorker();
+    if (on_thread) worker->Start(on_thread, [] {});
+    if (on_thread) persister->Start(on_thread, [] {});
   }
   if (!reads_only()) {
     appender = NewAppender();
     images = NewAppender();
   }
+  current_at = scheduler.Now();
+  if (!options.only_status) Pulse();
   log.Spawn(Follow(self, tail));
 }
 
 Task<Status> Replica::Impl::FollowOnce(Self self, virtuallog::Reader* reader) {
   if (self->place().position > reader->position()) reader->SkipTo(self->place().position);
-  self->caught_up = self->memory.empty();
+  self->caught_up = self->memory.empty() && !self->turning;
   Instant began = self->scheduler.Now();
   Status more = co_await reader->AwaitMore(began + kLook);
   bool waited = self->caught_up && self->scheduler.Now() - began >= kWaited;
   if (waited) self->held_all = self->clock.Now();
+  if (waited && !self->mark) self->current_at = began;
   self->caught_up = false;
   if (more.ok() && !self->ended()) co_return co_await ReadOn(self, reader);
   co_return more;
@@ -136,6 +141,7 @@ Task<void> Replica::Impl::Follow(Self self, Lsn tail) {
   // What is under way may take as long as the cluster does.
   Status why = absl::CancelledError("the replica has stopped");
   self->appender->GiveUp(why);
+  co_await FlushBeat(self);  // ends its hold
   self->images->GiveUp(why);
   co_await self->appender->Close();
   self->appender.reset();
@@ -196,20 +202,28 @@ void Replica::Impl::Apply() {
       memory.erase(memory.begin());
     }
     if (memory.empty() || memory.begin()->first > applier.position()) break;
-    if (bytes >= kTurnBytes || scheduler.Now() >= turn_over) {
-      apply_posted = true;
-      scheduler.Post([self] {
-        self->apply_posted = false;
-        self->Apply();
-      });
-      break;
-    }
+    const Instant now = scheduler.Now();
+    if (now >= stop_at.load()) break;
+    apply_posted = bytes >= kTurnBytes || now >= turn_over;
+    if (apply_posted) break;
     virtuallog::RecordRun run = std::move(memory.extract(memory.begin()).mapped());
     bytes += run.body.size();
     ApplyRun(std::move(run), turn_over);
   }
   applying = false;
-  if (bytes > 0) apply_time += scheduler.Now() - began;
+  const Duration took = bytes > 0 ? scheduler.Now() - began : Duration(0);
+  apply_time += took;
+  stalls = stalls || took >= kSlowCall;
+  auto resume = [self] {
+    self->apply_posted = false;
+    self->Apply();
+  };
+  if (took >= kLongTurn) {
+    apply_posted = true;
+    scheduler.StartTimer(began + took + kTurn, std::move(resume));
+  } else if (apply_posted) {
+    scheduler.Post(std::move(resume));
+  }
   if (!gone) Progress();
 }
 
@@ -220,7 +234,6 @@ void Replica::Impl::ApplyRun(virtuallog::RecordRun run, Instant turn_over) {
   RecordCursor records(run.body.view());
   records.Skip(run.skipped + done_before);
   SeqNo seq = run.first_id.seq + done_before;
-  uint64_t applied = 0;
   for (; applier.position() < run.end && records.Next(); seq += 1) {
     StatusOr<Applied> entry = applier.Apply(records.payload());
     if (!entry.ok()) return Stop(entry.status());
@@ -232,13 +245,14 @@ void Replica::Impl::ApplyRun(virtuallog::RecordRun run, Instant turn_over) {
       proposals.Tell(seq, entry->TakeAnswer());
       if (ended()) return;
     }
-    if (++applied % kLookAtClock == 0 && scheduler.Now() >= turn_over) break;
+    if (scheduler.Now() >= turn_over) break;
   }
   clock.Reached(applier.place().time, applier.place().clock_offset);
   if (applier.position() < run.end) Take(std::move(run));
 }
 
 void Replica::Impl::Progress() {
+  PassMark();
   reads.Applied(place().position, own_end);
   moved.NotifyAll();
   WakeLater();
@@ -276,14 +290,29 @@ void Replica::Impl::TellAll(const Status& why) {
 
 void Replica::Impl::LetGo() {
   if (std::exchange(gone, true)) return;
-  worker = nullptr;  // awaits the call that runs
-  persister = nullptr;
+  stop_at = Instant();
+  if (pulse_timer != 0) scheduler.CancelTimer(pulse_timer);
   if (wake_timer != 0) scheduler.CancelTimer(wake_timer);
   memory.clear();
   DropKept();
   reads.EndAll(absl::CancelledError("the replica is closed"));
   TellAll(absl::UnknownError("command outcome unknown: the replica was closed"));
   moved.NotifyAll();
+}
+
+Task<void> Replica::Impl::Release(Self self) {
+  const Instant deadline = self->stop_at;
+  self->LetGo();
+  if (self->worker != nullptr && !std::exchange(self->releasing, true)) {
+    Task<void> persisted = self->persister->Stop();
+    co_await self->worker->Stop();
+    co_await std::move(persisted);
+    self->worker = nullptr;
+    self->persister = nullptr;
+    self->moved.NotifyAll();
+  }
+  while (self->worker != nullptr) (void)co_await self->moved.Wait();  // another call awaits it
+  co_await FlushBeat(self, deadline);
 }
 
 }  // namespace vlog::smr

@@ -8,29 +8,35 @@ namespace {
 
 // All replicas see at once that an image is due.
 constexpr uint64_t kClaimSpreadMillis = 1000;
-// A claim is abandoned if it has had no record for this long, besides the grace period.
-constexpr Duration kAbandonedAfter = std::chrono::seconds(30);
+// A claimant may take this many times as long to save as this replica, without any record.
+constexpr int kSlowerClaimant = 4;
 constexpr Duration kPauseAfterRefusal = std::chrono::seconds(2);
 constexpr Duration kClosingGrace = std::chrono::seconds(2);
 // Applying may cost this many times as much as the last image before the next one is due.
 constexpr int kApplyPerImageCost = 10;
-// Commands end when so many times as much is covered by no image as makes one due.
-constexpr uint64_t kMostDue = 8;
-constexpr uint64_t kAlwaysRoom = 64 << 20;
+// A passive replica claims at this multiple of the threshold.
+constexpr uint64_t kPassiveDue = 4;
+// Heartbeats are no commands, but must not fill the log either.
+constexpr uint64_t kBeatsPerImage = 10'000;
 
 }  // namespace
 
 Duration Replica::Impl::Grace() const {
   if (options.alone) return Duration(0);
-  return closing ? std::min(options.image_grace, kClosingGrace) : options.image_grace;
+  return closes_by ? std::min(options.image_grace, kClosingGrace) : options.image_grace;
 }
 
 bool Replica::Impl::ClaimIsAlive() const {
   if (place().claims.undecided() != open_claim.claim) return false;
   // In a directory, a claim from before this replica's start is of a process that has exited.
   if (options.alone && open_claim.replica != id && open_claim.claim < replays_until) return false;
-  Duration silent = std::chrono::milliseconds(clock.Now().unix_millis - open_heard.unix_millis);
-  return silent < kAbandonedAfter + options.image_grace;
+  // Once the claim has let the log reach its limit, only the snapshot's own records count.
+  const bool log_wins = open_below_limit && TooMuchToReplay();
+  const WallTime heard = log_wins ? open_heard : std::max(open_heard, open_beat);
+  // What this replica has not read yet is not silence.
+  const WallTime now = std::max(place().time, verified);
+  const Duration patience = kReplicaSilence + options.image_grace + kSlowerClaimant * image_cost;
+  return now.unix_millis - heard.unix_millis < patience / std::chrono::milliseconds(1);
 }
 
 uint64_t Replica::Impl::ImageEvery() const {
@@ -49,13 +55,25 @@ bool Replica::Impl::ClaimDue() {
   }
   uint64_t uncovered = now.claims.commands() - (newest == nullptr ? 0 : newest->commands);
   bool due = uncovered >= std::max(ImageEvery(), now.claims.image_bytes()) ||
-             apply_time >= std::max(options.image_every_time, kApplyPerImageCost * image_cost);
-  if (passive) due = uncovered >= kMostDue / 2 * std::max(ImageEvery(), now.claims.image_bytes());
+             apply_time >= std::max(options.image_every_time, kApplyPerImageCost * image_cost) ||
+             beats >= kBeatsPerImage;
+  if (passive) due = uncovered >= kPassiveDue * std::max(ImageEvery(), now.claims.image_bytes());
   // Nothing is written into a log that holds only another application's records.
-  if (!wanted && (!due || now.foreign_records == now.position.value())) return false;
-  bool behind = now.position < replays_until || claimed_at >= std::optional(now.position);
-  return !behind && halted.ok() && !now.diverged() && scheduler.Now() >= claim_pause_until &&
-         !ClaimIsAlive() && (kept == nullptr || !kept->writes);
+  due = wanted || (due && now.foreign_records != now.position.value());
+  if (!due || ClaimIsAlive()) {
+    due_since.reset();
+    return false;
+  }
+  const Instant time = scheduler.Now();
+  if (!due_since) due_since = time;
+  // A backlog may hold another replica's snapshot.
+  const bool behind = now.position < replays_until || claimed_at >= std::optional(now.position) ||
+                      (Lagging() && current_at < *due_since && !options.alone);
+  const bool works = freezes > 0 || (kept != nullptr && kept->writes);
+  // All replicas would save for a snapshot that this one cannot finish.
+  const bool leaves = closes_by && time + 2 * image_cost > *closes_by;
+  return !behind && !works && !leaves && halted.ok() && !now.diverged() &&
+         time >= claim_pause_until;
 }
 
 void Replica::Impl::ClaimSoon() {
@@ -66,7 +84,7 @@ void Replica::Impl::ClaimSoon() {
   if (claiming || !ClaimDue()) return;
   claiming = true;
   Duration spread = std::chrono::milliseconds(log.env().RandomBelow(kClaimSpreadMillis));
-  if (hurries || closing || options.alone) spread = Duration(0);
+  if (hurries || closes_by || options.alone) spread = Duration(0);
   scheduler.StartTimer(scheduler.Now() + spread, [weak = weak_from_this()] {
     if (Self self = weak.lock()) self->Claim();
   });
@@ -80,6 +98,7 @@ void Replica::Impl::Claim() {
     if (self == nullptr) return;
     self->claiming = false;
     self->claim_error = lsn.status();
+    self->log_full = self->log_full || absl::IsResourceExhausted(lsn.status());
     if (lsn.ok()) self->claimed_at = *lsn;
     if (!lsn.ok()) self->claim_pause_until = self->scheduler.Now() + kPauseAfterRefusal;
     self->moved.NotifyAll();
@@ -96,7 +115,7 @@ bool Replica::Impl::TooMuchToReplay() const {
   uint64_t covered = newest == nullptr ? uncovered_from : newest->commands;
   uint64_t due = std::max(options.image_every_bytes, claims.image_bytes());
   uint64_t uncovered = claims.commands() - std::min(covered, claims.commands());
-  return uncovered > std::max(kMostDue * due, kAlwaysRoom);
+  return uncovered > UntrimmedLimit(due);
 }
 
 Task<Status> Replica::Impl::MakeImage(Self self, Instant deadline) {
@@ -126,7 +145,7 @@ Task<Status> Replica::Impl::MakeImage(Self self, Instant deadline) {
 
 Task<void> Replica::Impl::FinishImage(Self self, Instant deadline) {
   if (self->reads_only()) co_return;
-  self->closing = true;
+  self->closes_by = deadline;
   self->check_trim_at = Instant();
   while (!self->ended() && self->halted.ok() && self->scheduler.Now() < deadline) {
     self->Upkeep();

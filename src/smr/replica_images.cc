@@ -1,5 +1,6 @@
 #include <algorithm>
 
+#include "absl/strings/str_format.h"
 #include "smr/catch_all.h"
 #include "smr/replica_impl.h"
 
@@ -31,7 +32,7 @@ Task<StatusOr<std::string>> Replica::Impl::NextChunk(Self self, std::shared_ptr<
   Instant began = self->scheduler.Now();
   absl::AnyInvocable<StatusOr<std::string>()> next = [kept] { return kept->source.NextChunk(); };
   StatusOr<std::string> chunk;
-  if (self->worker == nullptr) {
+  if (self->stored == nullptr || kept->source.buffered()) {
     chunk = next();
   } else {
     chunk = co_await self->worker->Call<StatusOr<std::string>>(std::move(next));
@@ -44,9 +45,16 @@ Task<StatusOr<std::string>> Replica::Impl::NextChunk(Self self, std::shared_ptr<
 }
 
 void Replica::Impl::OnImageRecord(const Applied& applied) {
+  if (const std::optional<Heartbeat>& beat = applied.heartbeat) {
+    ++beats;
+    // A time far ahead would keep a dead replica's claim alive.
+    if (beat->saving && !beat->relayed && beat->replica == open_claim.replica)
+      open_beat = std::max(std::min(beat->time, clock.Now()), place().time);
+    return;
+  }
   const ImageWord& word = applied.step.word;
   bool own = word.replica == id;
-  if (applied.claim_counts()) open_claim = word;
+  if (applied.claim_counts()) OpenClaim(word);
   if (word.claim == open_claim.claim && !applied.step.range) open_heard = place().time;
   bool of_kept = kept != nullptr && kept->claim == word.claim;
   switch (*applied.image) {
@@ -65,6 +73,7 @@ void Replica::Impl::OnImageRecord(const Applied& applied) {
     case RecordKind::kGood:
       if (!applied.step.counts) return;
       image_time = place().machine_time();
+      attempts = word.claim < open_claim.claim ? 1 : 0;
       if (written == word.claim) ++stats.images_made;
       if (own) check_trim_at = Instant();
       return;
@@ -82,13 +91,32 @@ void Replica::Impl::OnImageRecord(const Applied& applied) {
   }
 }
 
+void Replica::Impl::OpenClaim(const ImageWord& claim) {
+  if (++attempts > 1 && started && claim.claim >= replays_until) {
+    Warn(absl::StrFormat(
+        "the snapshot that replica %016x claimed at entry %d was not completed, so replica %016x "
+        "begins attempt %d; see 'vlog smr status'",
+        open_claim.replica.value(), open_claim.claim.value(), claim.replica.value(), attempts));
+  }
+  open_claim = claim;
+  open_below_limit = !TooMuchToReplay();
+  apply_time = Duration(0);
+  beats = 0;
+}
+
 // The latest claim wins, so that two claimants never approve their own images.
 void Replica::Impl::OnClaim(const ImageWord& claim, bool resolves) {
-  apply_time = Duration(0);
   if (!started || appender == nullptr || claim.claim < replays_until) return;
   if (place().diverged() && !resolves) return;
   DropKept();
-  if ((resolves || passive) && claim.replica != id) return;
+  // Saving for each claim that was made during a slow save or load, it would never catch up.
+  const bool stale = place().time < slow_until;
+  if ((resolves || passive || stale) && claim.replica != id) return;
+  for (Heartbeat beat : place().heartbeats.all()) {
+    beat.relayed = true;
+    if (claim.replica == id && beat.needs) AppendBeat(beat, [](const StatusOr<Lsn>&) {});
+  }
+  ++freezes;
   struct Freezing {
     std::unique_ptr<Image> image;
     Status frozen;
@@ -100,11 +128,12 @@ void Replica::Impl::OnClaim(const ImageWord& claim, bool resolves) {
         CatchAll("the state machine", [&] { freezing->image = self->machine.Freeze(); });
   };
   auto keep = [self, freezing, claim, resolves, at = place(), began = scheduler.Now()] {
+    --self->freezes;
     if (self->ended() || self->kept != nullptr) return;
     if (!freezing->frozen.ok() && claim.replica == self->id) self->claim_error = freezing->frozen;
     if (!freezing->frozen.ok())
       return self->Warn("no snapshot was taken: " + Message(freezing->frozen));
-    self->image_cost = self->scheduler.Now() - began;
+    self->NoteCost(began);
     self->Keep(std::make_shared<Kept>(Kept{claim.claim, ImageSource(at, std::move(freezing->image)),
                                            claim.replica == self->id, resolves, at.format < 2}));
   };
@@ -151,7 +180,10 @@ Task<void> Replica::Impl::WriteImage(Self self, std::shared_ptr<Kept> kept) {
     auto taken = [weak = self->weak_from_this(), kept](const StatusOr<Lsn>& lsn) {
       --kept->under_way;
       kept->failed = kept->failed || !lsn.ok();
-      if (Self alive = weak.lock()) alive->moved.NotifyAll();
+      Self alive = weak.lock();
+      if (alive == nullptr) return;
+      alive->log_full = alive->log_full || absl::IsResourceExhausted(lsn.status());
+      alive->moved.NotifyAll();
     };
     self->AppendImageRecord(RecordKind::kChunk, EncodeChunk({kept->claim, number, *bytes}),
                             std::move(taken));

@@ -3,7 +3,6 @@
 #ifndef VLOG_SMR_REPLICA_IMPL_H_
 #define VLOG_SMR_REPLICA_IMPL_H_
 
-#include <map>
 #include <memory>
 #include <optional>
 #include <string_view>
@@ -27,7 +26,9 @@ struct Survey;
 
 // Thread rule: as Replica.
 struct Replica::Impl : std::enable_shared_from_this<Replica::Impl>,
+                       ApplyState,
                        ImageState,
+                       HeartbeatState,
                        StoreState,
                        ClockState {
   using Self = std::shared_ptr<Impl>;
@@ -36,6 +37,7 @@ struct Replica::Impl : std::enable_shared_from_this<Replica::Impl>,
       : log(log),
         scheduler(log.env().scheduler()),
         machine(machine),
+        name(machine.name()),
         options(options),
         stored(dynamic_cast<StoredMachine*>(&machine)),
         id(log.env().RandomId()),
@@ -86,6 +88,19 @@ struct Replica::Impl : std::enable_shared_from_this<Replica::Impl>,
   static Task<void> CheckTrim(Self self);
   static Task<Status> TrimToSafePoint(Self self);
 
+  // ---- heartbeats, in replica_heartbeats.cc ----
+  void Pulse();  // twice a second
+  static Task<void> MarkTail(Self self);
+  void PassMark();
+  bool Lagging() const;
+  // Appends one if there is news, or if it is time.
+  void Beat();
+  // The same, and waits a moment until the log has it.
+  static Task<void> FlushBeat(Self self, Instant deadline = Instant::Max());
+  void AppendBeat(const Heartbeat& beat, virtuallog::RecordDone done);
+  // A save or a load has ended.
+  void NoteCost(Instant began);
+
   // ---- the log ----
 
   // What it has appended is applied from memory.
@@ -116,13 +131,16 @@ struct Replica::Impl : std::enable_shared_from_this<Replica::Impl>,
   // Later, not inside a call.
   void TellAll(const Status& why);
   void LetGo();
+  static Task<void> Release(Self self);
+  // Event::Wait(), which may also end early with OK.
+  Task<Status> Await(async::Event* event, CallLimit limit);
 
   // ---- a machine with a store: `applier` and machine belong to its thread ----
 
   // On the machine's thread: its rows, and the applier stands there.
   StatusOr<StorePlace> OpenStore();
   void StartTurn();
-  void EndTurn(StoredTurn& turn, size_t bytes);
+  void EndTurn(StoredTurn& turn);
   void Publish(StorePlace stands);
   void Persist();
   void StoreFails(Status why);
@@ -160,6 +178,7 @@ struct Replica::Impl : std::enable_shared_from_this<Replica::Impl>,
   static Task<StatusOr<std::string>> NextChunk(Self self, std::shared_ptr<Kept> kept);
   // A record of an image was applied, just now.
   void OnImageRecord(const Applied& applied);
+  void OpenClaim(const ImageWord& claim);
   void OnClaim(const ImageWord& claim, bool resolves);
   // Whether some replica still works on the open claim.
   bool ClaimIsAlive() const;
@@ -199,7 +218,8 @@ struct Replica::Impl : std::enable_shared_from_this<Replica::Impl>,
 
   // ---- fresh reads ----
 
-  static Task<Status> Sync(Self self, Instant deadline);
+  static Task<Status> Sync(Self self, CallLimit limit);
+  static Task<Status> SyncWithin(Self self, Duration age, CallLimit limit);
   // One check after the other, as long as somebody waits for one.
   static Task<void> Check(Self self);
   static Task<void> CheckFor(Self self, std::shared_ptr<FreshReads::Round> round);
@@ -212,6 +232,7 @@ struct Replica::Impl : std::enable_shared_from_this<Replica::Impl>,
   virtuallog::SharedLog& log;
   async::Scheduler& scheduler;
   Machine& machine;
+  const std::string name;  // the machine's
   const ReplicaOptions options;
   StoredMachine* const stored;  // null: the state is in memory
   const ReplicaId id;
@@ -219,26 +240,8 @@ struct Replica::Impl : std::enable_shared_from_this<Replica::Impl>,
   Directions directions;
   Applier applier;
   LogClock clock;
-  std::unique_ptr<virtuallog::Appender> appender;  // null: the log is only read, or it ended
-  std::unique_ptr<virtuallog::Appender> images;    // the same, for the records of images
-  Proposals proposals;
-  SeqNo own_end;                                // own records below are applied
-  std::map<Lsn, virtuallog::RecordRun> memory;  // read or acknowledged, not applied; by begin
-  bool applying = false, apply_posted = false;
-  bool caught_up = false;  // nothing is known that is not applied
-  WallTime held_all;       // when that was so the last time, by the log's clock
-  ReplicaStats stats;      // what is counted of them
   FreshReads reads;
 
-  std::optional<LostRange> hole;   // that this replica stands before, or stood last
-  const char* rebuilds = nullptr;  // why it has to
-  Lsn replays_until;               // the tail at the last survey
-  bool opened = false;             // and an image loaded if there was one
-  bool rewound = false;            // it stands at an earlier entry than its reader
-  Status halted;         // for now nothing is applied: the store fails, or entries are lost
-  bool started = false;  // what Start() waits for is applied; before that nothing is appended
-  Status stopped;
-  bool gone = false;
   async::Event moved;  // something was applied or told, or it ended
 };
 

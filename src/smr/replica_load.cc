@@ -68,8 +68,11 @@ Task<StatusOr<bool>> Replica::Impl::LoadImage(Self self, Lsn tail, const Survey*
     if (newest == nullptr) co_return false;
     self->Foresee(*found, tail);
     auto image = std::make_shared<ImageReader>(self->log, *newest, found->chunks.get());
+    const Instant began = self->scheduler.Now();
     Status loaded = co_await Load(self, image, &*found);
+    self->loading_from.reset();
     if (self->ended()) co_return self->WhyEnded();  // the machine may be gone too
+    self->NoteCost(began);
     if (!image->trimmed()) {
       VLOG_CO_RETURN_IF_ERROR(loaded);
       break;
@@ -79,11 +82,15 @@ Task<StatusOr<bool>> Replica::Impl::LoadImage(Self self, Lsn tail, const Survey*
     if (!now.ok() && !env::IsTransient(now.status())) co_return now.status();
   }
   ++self->stats.images_loaded;
+  self->attempts = 0;
+  self->sent_bytes = 0;
+  self->apply_time = Duration(0);
   self->TellCovered();
   if (self->ended()) co_return self->WhyEnded();
   self->image_time = self->place().machine_time();
   self->clock.Reached(self->place().time, self->place().clock_offset);
   self->Progress();
+  if (self->sent.loading) self->Beat();
   self->Apply();
   co_return true;
 }
@@ -96,9 +103,15 @@ Task<Status> Replica::Impl::Load(Self self, std::shared_ptr<ImageReader> image,
   // The log may have got another owner in what this replica has missed.
   Status owned = self->CheckOwner(survey->OwnerAfter(place->owner, place->position), Survey());
   VLOG_CO_RETURN_IF_ERROR(owned);
-  if (self->stored != nullptr) co_return co_await Replace(self, *std::move(place), image);
-  if (self->options.only_status)
+  if (self->options.only_status && self->stored == nullptr)
     co_return self->applier.Reset(*std::move(place), /*from_image=*/true);
+  self->loading_from = survey->claims.newest()->at;
+  if (++self->loads > 1 || (self->started && self->halted.ok())) {
+    self->Warn(absl::StrCat(
+        "the log was trimmed before this replica had caught up, so it loads the snapshot at entry ",
+        self->loading_from->value(), " (attempt ", self->loads, "); see 'vlog smr status'"));
+  }
+  if (self->stored != nullptr) co_return co_await Replace(self, *std::move(place), image);
   LoadedImage whole;
   for (bool more = true; more;) {
     StatusOr<std::string> piece = co_await image->Next();
@@ -106,6 +119,8 @@ Task<Status> Replica::Impl::Load(Self self, std::shared_ptr<ImageReader> image,
     more = !piece->empty();
     whole.Add(*std::move(piece));
   }
+  // Nothing can be sent while this machine loads. Short-lived clients first try without a hold.
+  if (!self->passive || self->loads > 1) co_await FlushBeat(self);
   if (self->ended()) co_return self->WhyEnded();
   self->DropKept();
   co_return self->applier.Load(*std::move(place), whole);

@@ -17,7 +17,29 @@ constexpr int kMostChecks = 4 * kChecksPerTrip;
 
 }  // namespace
 
-Task<Status> Replica::Impl::Sync(Self self, Instant deadline) {
+Task<Status> Replica::Impl::Await(async::Event* event, CallLimit limit) {
+  if (limit.cancelled == nullptr) co_return co_await event->Wait(limit.deadline);
+  if ((*limit.cancelled)()) co_return absl::CancelledError("the call was cancelled");
+  const Instant until = std::min(limit.deadline, scheduler.Now() + kLook);
+  Status waited = co_await event->Wait(until);
+  co_return absl::IsDeadlineExceeded(waited) && until < limit.deadline ? absl::OkStatus() : waited;
+}
+
+Task<Status> Replica::Impl::SyncWithin(Self self, Duration age, CallLimit limit) {
+  std::optional<FreshReads::Checked> checked = self->reads.checked;
+  bool young =
+      checked && age > Duration(0) && self->log.env().NowWithSleep() - checked->began <= age;
+  if (!young) co_return co_await Sync(self, limit);
+  while (!self->ended() && self->halted.ok() && self->place().position < checked->tail) {
+    Status waited = co_await self->Await(&self->moved, limit);
+    VLOG_CO_RETURN_IF_ERROR(waited);
+  }
+  if (self->ended()) co_return self->WhyEnded();
+  co_return self->halted;
+}
+
+Task<Status> Replica::Impl::Sync(Self self, CallLimit limit) {
+  const Instant deadline = limit.deadline;
   if (self->reads_only()) {
     co_return absl::FailedPreconditionError(
         "cannot sync with the log's tail: this replica is read-only");
@@ -29,7 +51,7 @@ Task<Status> Replica::Impl::Sync(Self self, Instant deadline) {
     std::shared_ptr<FreshReads::Round> round = self->reads.Join(self->appender->next_seq());
     if (!std::exchange(self->reads.checking, true)) self->log.Spawn(Check(self));
     while (!round->result) {
-      Status waited = co_await round->ended.Wait(deadline);
+      Status waited = co_await self->Await(&round->ended, limit);
       VLOG_CO_RETURN_IF_ERROR(waited);
     }
     Status result = *round->result;
@@ -92,8 +114,9 @@ Task<bool> Replica::Impl::Tick(Self self) {
 }
 
 void Replica::Impl::WakeLater() {
+  if (appender == nullptr || passive || !started || ended()) return;
   WallTime wakes = this->wakes();
-  if (appender == nullptr || passive || !started || ended() || wakes == woken_for) return;
+  if (wakes == woken_for) return;
   woken_for = wakes;
   if (wake_timer != 0) scheduler.CancelTimer(std::exchange(wake_timer, 0));
   if (wakes.unix_millis == INT64_MAX) return;

@@ -41,7 +41,7 @@ Task<StatusOr<Owner>> FindOwner(virtuallog::SharedLog* log, Lsn* tail, bool keep
 }  // namespace
 
 Task<Status> Replica::Impl::Prepare(Self self, Lsn tail) {
-  if (self->machine.name().size() > kMaxNameBytes) {
+  if (self->name.size() > kMaxNameBytes) {
     co_return absl::InvalidArgumentError(
         absl::StrCat("the name of a state machine must be at most ", kMaxNameBytes, " bytes"));
   }
@@ -53,12 +53,16 @@ Task<Status> Replica::Impl::Prepare(Self self, Lsn tail) {
     Status checked;
     if (!self->clock_confirmed) checked = co_await CheckClock(self);
     VLOG_CO_RETURN_IF_ERROR(checked);
+    if (self->ended()) co_return self->WhyEnded();
     StatusOr<Lsn> claimed = tail;
     if (tail == Lsn()) claimed = co_await ClaimLog(self);
     VLOG_CO_RETURN_IF_ERROR(claimed);
     tail = *claimed;
   }
 
+  const auto checked_ago =
+      (self->scheduler.Now() - self->current_at) / std::chrono::milliseconds(1);
+  self->mark = {tail, self->current_at, {self->clock.Now().unix_millis - checked_ago}};
   StatusOr<bool> same_log = false;
   if (store->last && !store->loading) same_log = co_await CheckOrigin(self, *store->last);
   VLOG_CO_RETURN_IF_ERROR(same_log);
@@ -133,7 +137,7 @@ Task<StatusOr<bool>> Replica::Impl::CheckOrigin(Self self, RecordId last) {
 // If two machines start at once, the record at LSN 0 decides.
 Task<StatusOr<Lsn>> Replica::Impl::ClaimLog(Self self) {
   auto outcome = std::make_shared<std::optional<Status>>();
-  OwnerRecord owner{self->machine.name(), self->log.env().RandomId()};
+  OwnerRecord owner{self->name, self->log.env().RandomId()};
   self->AppendImageRecord(RecordKind::kOwner, EncodeOwner(owner),
                           [weak = self->weak_from_this(), outcome](const StatusOr<Lsn>& lsn) {
                             *outcome = lsn.status();
@@ -149,7 +153,6 @@ Task<StatusOr<Lsn>> Replica::Impl::ClaimLog(Self self) {
 
 Status Replica::Impl::CheckOwner(const Owner& owner, const Survey& survey) const {
   if (options.only_status) return absl::OkStatus();
-  std::string name = machine.name();
   if (!owner.Admits(name)) {
     return absl::FailedPreconditionError(
         absl::StrCat("the log '", log.name(), "' belongs to ", DescribeMachine(owner.name),

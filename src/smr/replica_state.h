@@ -1,7 +1,10 @@
-// The members of a Replica::Impl that belong to snapshots, to time, and to a machine's store.
+// The members of a Replica::Impl, by topic.
 #ifndef VLOG_SMR_REPLICA_STATE_H_
 #define VLOG_SMR_REPLICA_STATE_H_
 
+#include <atomic>
+#include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 
@@ -9,6 +12,7 @@
 #include "env/worker.h"
 #include "smr/image_pieces.h"
 #include "smr/place.h"
+#include "smr/replica.h"
 
 namespace vlog::smr {
 
@@ -26,10 +30,36 @@ struct Kept {
   bool failed = false;                    // one of them, or the machine
 };
 
+struct ApplyState {
+  std::unique_ptr<virtuallog::Appender> appender;  // null: the log is only read, or it ended
+  std::unique_ptr<virtuallog::Appender> images;    // the same, for the records of images
+  Proposals proposals;
+  SeqNo own_end;                                // own records below are applied
+  std::map<Lsn, virtuallog::RecordRun> memory;  // read or acknowledged, not applied; by begin
+  bool applying = false, apply_posted = false;
+  bool caught_up = false;  // nothing is known that is not applied
+  WallTime held_all;       // when that was so the last time, by the log's clock
+  ReplicaStats stats;      // what is counted of them
+
+  std::optional<LostRange> hole;   // that this replica stands before, or stood last
+  const char* rebuilds = nullptr;  // why it has to
+  Lsn replays_until;               // the tail at the last survey
+  bool opened = false;             // and an image loaded if there was one
+  bool rewound = false;            // it stands at an earlier entry than its reader
+  Status halted;         // for now nothing is applied: the store fails, or entries are lost
+  bool started = false;  // what Start() waits for is applied; before that nothing is appended
+  Status stopped;
+  bool gone = false;
+};
+
 struct ImageState {
-  std::shared_ptr<Kept> kept;  // one at most
-  ImageWord open_claim;        // the last claim that counted
-  WallTime open_heard;         // the timestamp of its last record
+  std::shared_ptr<Kept> kept;     // one at most
+  ImageWord open_claim;           // the last claim that counted
+  WallTime open_heard;            // the timestamp of its last record
+  WallTime open_beat;             // and of its claimant's last heartbeat
+  bool open_below_limit = false;  // commands were accepted at that claim
+  uint32_t attempts = 0;          // claims since the newest snapshot
+  int freezes = 0;                // in flight
   WallTime image_time;
 
   bool passive = false;           // see ReplicaOptions
@@ -39,7 +69,8 @@ struct ImageState {
   Instant claim_pause_until;      // after that
   std::optional<Lsn> wanted;      // an image from here on, whether or not one is due
   bool hurries = false;           // a caller waits for it
-  bool closing = false;
+  std::optional<Instant> closes_by;
+  std::optional<Instant> due_since;
   Duration apply_time{0};       // since the last claim
   Duration image_cost{0};       // of reading the last frozen state
   uint64_t uncovered_from = 0;  // without any image: the bytes of commands at the start
@@ -51,6 +82,34 @@ struct ImageState {
   bool checking_trim = false;
   Instant check_trim_at;
   Status trim_error;
+  bool log_full = false;  // an append has found no room since the last trim
+};
+
+struct HeartbeatState {
+  // All that the log held at this moment is applied.
+  Instant current_at;
+  // The same by tail checks alone, because a quiet reader may be disconnected.
+  WallTime verified;
+  struct Mark {
+    Lsn tail;
+    Instant at;
+    WallTime time;
+  };
+  std::optional<Mark> mark;  // a tail that is not reached yet
+  bool marking = false;
+
+  std::optional<Lsn> loading_from;  // the claim of the snapshot that is being loaded
+  uint32_t loads = 0;               // as in Heartbeat
+  WallTime slow_until;              // the end of the last slow save or load
+  bool stalls = false;              // a machine in memory has held up the executor
+
+  Heartbeat sent;
+  Instant sent_at;
+  uint64_t sent_bytes = 0;  // Place::applied_bytes then
+  bool beating = false;     // one is in flight
+  bool beat_failed = false;
+  uint64_t beats = 0;  // of all replicas, since the last claim
+  async::TimerId pulse_timer = 0;
 };
 
 struct ClockState {
@@ -66,11 +125,14 @@ struct ClockState {
 struct StoreState {
   std::unique_ptr<env::Worker> worker;
   std::unique_ptr<env::Worker> persister;
+  std::function<void()> on_thread;                // see Replica::Start()
+  std::atomic<Instant> stop_at = Instant::Max();  // see Replica::StopAt()
+  bool releasing = false;
   Status whole;  // of the machine's thread: else it holds what no Commit() has taken
   Place published;
   WallTime published_wakes{INT64_MAX};
-  bool turning = false;  // a turn is under way, or the state is replaced
-  Instant turn_began;
+  bool turning = false;    // a turn is under way, or the state is replaced
+  size_t visits = 0;       // that the worker has been given
   bool must_load = false;  // what is there is no whole state
   uint64_t unpersisted = 0;
 };

@@ -9,6 +9,8 @@ namespace vlog::smr {
 namespace {
 
 constexpr size_t kStoredTurnBytes = 1 << 20;
+// Further reads wait on the executor, where a timeout frees their memory.
+constexpr size_t kMostVisits = 4096;
 // What a crash may have to apply again.
 constexpr uint64_t kPersistBytes = 64 << 20;
 constexpr Duration kFirstReopen = std::chrono::seconds(1);
@@ -30,14 +32,30 @@ StatusOr<StorePlace> Replica::Impl::OpenStore() {
 }
 
 Task<Status> Replica::Impl::Visit(Self self, absl::AnyInvocable<void()> visit) {
+  if (self->gone || self->scheduler.Now() >= self->stop_at.load())
+    co_return absl::CancelledError("the replica is closed");
   if (self->stored == nullptr) co_return CatchAll("the read callback", [&] { visit(); });
-  if (self->worker == nullptr) co_return self->WhyEnded();
   absl::AnyInvocable<Status()> call = [self, visit = std::move(visit)]() mutable {
+    if (self->scheduler.Now() >= self->stop_at.load())
+      return absl::CancelledError("the replica is closed");
     // The turn behind which it has waited may have failed.
     if (!self->whole.ok()) return Annotate(self->whole, "the state machine's store");
     return CatchAll("the read callback", [&] { visit(); });
   };
-  co_return co_await self->worker->Call<Status>(std::move(call));
+  ++self->visits;
+  Status visited = co_await self->worker->Call<Status>(std::move(call));
+  if (--self->visits == kMostVisits / 2) self->moved.NotifyAll();
+  co_return visited;
+}
+
+Task<Status> Replica::VisitWithin(Duration age, absl::AnyInvocable<void()> visit, CallLimit limit) {
+  std::shared_ptr<Impl> self = impl_;
+  Status ready = self->stopped.ok() ? self->halted : self->stopped;
+  if (age != Duration::max()) ready = co_await Impl::SyncWithin(self, age, limit);
+  while (ready.ok() && self->visits >= kMostVisits)
+    ready = co_await self->Await(&self->moved, limit);
+  VLOG_CO_RETURN_IF_ERROR(ready);
+  co_return co_await Impl::Visit(self, std::move(visit));
 }
 
 void Replica::Impl::Publish(StorePlace stands) {
@@ -61,24 +79,25 @@ void Replica::Impl::StartTurn() {
   if (turn->runs.empty()) return;
   if (appender != nullptr) turn->own = appender->writer();
   turn->directions = directions;
-  turn_began = scheduler.Now();
   turning = true;
   Self self = shared_from_this();
   auto run = [self, turn] {
-    RunTurn(self->applier, *self->stored, *turn);
+    RunTurn(self->applier, *self->stored, *turn, self->scheduler, self->stop_at);
     self->whole = turn->committed;
   };
-  worker->Start(std::move(run), [self, turn, bytes] { self->EndTurn(*turn, bytes); });
+  worker->Start(std::move(run), [self, turn] { self->EndTurn(*turn); });
 }
 
-void Replica::Impl::EndTurn(StoredTurn& turn, size_t bytes) {
+void Replica::Impl::EndTurn(StoredTurn& turn) {
+  if (absl::IsCancelled(turn.stopped)) return;  // no turn follows StopAt()
   turning = false;
   if (ended()) return;
   if (absl::IsInternal(turn.stopped)) return Stop(turn.stopped);
-  apply_time += scheduler.Now() - turn_began;
+  apply_time += turn.took;
   ++(turn.committed.ok() ? stats.commits : stats.failed_commits);
   if (!turn.committed.ok()) return StoreFails(turn.committed);
   stats.applied += turn.stored.place.position - published.position;
+  unpersisted += turn.stored.place.applied_bytes - published.applied_bytes;
   Publish(std::move(turn.stored));
   for (virtuallog::RecordRun& run : turn.runs) Take(std::move(run));
   for (const Applied& image : turn.images) OnImageRecord(image);
@@ -89,7 +108,6 @@ void Replica::Impl::EndTurn(StoredTurn& turn, size_t bytes) {
   }
   if (!turn.stopped.ok()) return Stop(turn.stopped);
   if (turn.rebuild != nullptr) return BeginRebuild(turn.rebuild);
-  unpersisted += bytes;
   bool claimed = !turn.images.empty() && turn.images.back().claim_counts();
   if (unpersisted >= kPersistBytes || claimed) Persist();
   Progress();

@@ -113,7 +113,8 @@ Task<Status> Replica::Impl::TrimToSafePoint(Self self) {
   };
   if (!covered()) {
     // The image that covers it may be one that this replica has not reached yet.
-    Status fresh = co_await Sync(self, self->scheduler.Now() + kFirstRecordTimeout);
+    const CallLimit limit{self->scheduler.Now() + kFirstRecordTimeout};
+    Status fresh = co_await Sync(self, limit);
     if (!fresh.ok()) co_return self->trim_error;
   }
   if (!covered() && self->wanted < std::optional(first->trim_point)) {
@@ -123,7 +124,11 @@ Task<Status> Replica::Impl::TrimToSafePoint(Self self) {
     self->wanted = first->trim_point;
   }
 
-  Lsn safe = self->place().safe_trim();
+  // A snapshot does not hold the heartbeats; they follow its claim.
+  if (self->place().position < self->replays_until) co_return self->trim_error;
+  // A full log would never reach the limit that ends a hold.
+  Lsn safe =
+      std::exchange(self->log_full, false) ? self->place().covered() : self->place().safe_trim();
   bool trims = self->options.trim && (!self->passive || self->written);
   if (!trims || safe <= first->trim_point) co_return absl::OkStatus();
   if (first->foreign == true) {

@@ -8,6 +8,8 @@ namespace vlog::smr {
 
 // Waits that nobody ends are looked at after this.
 inline constexpr Duration kLook = std::chrono::milliseconds(200);
+// A call of the machine that takes this long is slow.
+inline constexpr Duration kSlowCall = std::chrono::seconds(1);
 
 }  // namespace vlog::smr
 

@@ -10,6 +10,9 @@ constexpr char kLastRow[] = "last";
 constexpr char kLoadingRow[] = "loading";
 constexpr char kSkippedRow[] = "skipped";
 constexpr char kMismatchRow[] = "mismatch";
+constexpr char kHeartbeatsRow[] = "heartbeats";
+
+constexpr Duration kStoredTurn = std::chrono::milliseconds(10);
 
 }  // namespace
 
@@ -31,6 +34,8 @@ Rows EncodeRows(const StorePlace& stored, const Place& before) {
     std::string& row = rows[kMismatchRow];
     if (place.mismatch) PutFixed(&row, place.mismatch->value());
   }
+  if (!place.heartbeats.all().empty() || !before.heartbeats.all().empty())
+    rows[kHeartbeatsRow] = place.heartbeats.Encode();
   for (const auto& [key, piece] : before.parts.pieces()) {
     if (!place.parts.pieces().contains(key)) rows[key] = "";
   }
@@ -69,6 +74,7 @@ StatusOr<StorePlace> DecodeRows(const Rows& rows) {
     }
     if (row.empty()) continue;
     if (key == kMismatchRow) stored.place.mismatch = Lsn(in.Fixed<uint64_t>());
+    if (key == kHeartbeatsRow) valid = stored.place.heartbeats.Decode(row);
     if (key.starts_with(HeldParts::kKeyPrefix)) valid = stored.place.parts.Restore(key, row);
     if (!valid || !in.ok())
       return absl::DataLossError(
@@ -77,35 +83,39 @@ StatusOr<StorePlace> DecodeRows(const Rows& rows) {
   return stored;
 }
 
-void RunTurn(Applier& applier, StoredMachine& machine, StoredTurn& turn) {
+void RunTurn(Applier& applier, StoredMachine& machine, StoredTurn& turn,
+             const async::Scheduler& clock, const std::atomic<Instant>& stop_at) {
+  const Instant began = clock.Now();
   applier.Direct(turn.directions);
   const Place before = applier.place();
   std::optional<RecordId> last;
-  bool wanted = false;  // the state right here
-  while (!turn.runs.empty() && turn.stopped.ok() && turn.rebuild == nullptr && !wanted) {
+  bool over = began >= stop_at.load();
+  while (!turn.runs.empty() && turn.stopped.ok() && turn.rebuild == nullptr && !over) {
     virtuallog::RecordRun& run = turn.runs.front();
     uint64_t done_before = applier.position() - run.begin;
     RecordCursor records(run.body.view());
     records.Skip(run.skipped + done_before);
     RecordId record{run.first_id.writer, run.first_id.seq + done_before};
-    for (; applier.position() < run.end && !wanted && records.Next(); record.seq += 1) {
+    for (; applier.position() < run.end && !over && records.Next(); record.seq += 1) {
       StatusOr<Applied> entry = applier.Apply(records.payload());
       turn.stopped = entry.status();
       if (entry.ok()) turn.rebuild = entry->rebuild;
       if (!entry.ok() || turn.rebuild != nullptr) break;
       last = record;
-      wanted = entry->claim_counts();
+      over = entry->claim_counts() || clock.Now() >= std::min(began + kStoredTurn, stop_at.load());
       if (record.writer == turn.own) turn.told.emplace_back(record.seq, entry->TakeAnswer());
       if (entry->image) turn.images.push_back(*std::move(entry));
     }
     if (applier.position() >= run.end) turn.runs.pop_front();
   }
-  if (absl::IsInternal(turn.stopped)) {
+  if (clock.Now() >= stop_at.load()) turn.stopped = absl::CancelledError("the replica is closed");
+  if (absl::IsInternal(turn.stopped) || absl::IsCancelled(turn.stopped)) {
     turn.committed = turn.stopped;
     return;
   }
   turn.stored = {applier.place(), last, false, machine.wakes()};
   if (last) turn.committed = machine.Commit(EncodeRows(turn.stored, before));
+  turn.took = clock.Now() - began;
 }
 
 }  // namespace vlog::smr

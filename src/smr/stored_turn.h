@@ -3,12 +3,14 @@
 #ifndef VLOG_SMR_STORED_TURN_H_
 #define VLOG_SMR_STORED_TURN_H_
 
+#include <atomic>
 #include <deque>
 #include <optional>
 #include <string>
 #include <utility>
 #include <vector>
 
+#include "async/scheduler.h"
 #include "smr/applier.h"
 #include "virtuallog/record_run.h"
 
@@ -36,11 +38,14 @@ struct StoredTurn {
   StorePlace stored;
   const char* rebuild = nullptr;  // as in Applied
   Status stopped;                 // as Applier::Apply(); after an exception nothing is committed
-  Status committed;               // else nothing of all this counts
+  Duration took{0};
+  Status committed;  // else nothing of all this counts
 };
 
-// REQUIRES: the runs follow the applier's position.
-void RunTurn(Applier& applier, StoredMachine& machine, StoredTurn& turn);
+// It ends after some milliseconds, so that results and reads do not wait behind a backlog. From
+// `stop_at` on it calls the machine no more. REQUIRES: the runs follow the applier's position.
+void RunTurn(Applier& applier, StoredMachine& machine, StoredTurn& turn,
+             const async::Scheduler& clock, const std::atomic<Instant>& stop_at);
 
 }  // namespace vlog::smr
 

@@ -1,5 +1,6 @@
 #include "store/blocking_replica.h"
 
+#include "absl/cleanup/cleanup.h"
 #include "env/real/logging.h"
 #include "smr/catch_all.h"
 #include "store/replica_handle.h"
@@ -18,34 +19,92 @@ void Complete(absl::AnyInvocable<void(R)>& done, R result) {
   if (!threw.ok()) env::LogLine(Severity::kError, Message(threw));
 }
 
+using Answer = StatusOr<std::string>;
+
+// The function of a read may refer to its caller's stack. So a read that fails must either keep the
+// function from starting, or wait for its end.
+enum class ReadStage { kWaiting, kRunning, kOver };
+using ReadGate = std::shared_ptr<std::atomic<ReadStage>>;
+
+// False: the function is running.
+bool ShutGate(const ReadGate& gate) {
+  ReadStage stage = ReadStage::kWaiting;
+  return gate->compare_exchange_strong(stage, ReadStage::kOver) || stage == ReadStage::kOver;
+}
+
+// It is destroyed on the loop, once the machine's thread has let go of it.
+struct PendingRead {
+  ~PendingRead() { Complete(done, returned ? absl::OkStatus() : result); }
+
+  void Run() {
+    ReadStage stage = ReadStage::kWaiting;
+    if (!gate->compare_exchange_strong(stage, ReadStage::kRunning)) return;
+    auto over = absl::MakeCleanup([this] { *gate = ReadStage::kOver; });
+    read();
+    returned = true;
+  }
+  void End(Status status) {
+    result = std::move(status);
+    if (!ShutGate(gate)) return;
+    Complete(done, returned ? absl::OkStatus() : result);
+    done = nullptr;
+  }
+
+  ReadGate gate = std::make_shared<std::atomic<ReadStage>>(ReadStage::kWaiting);
+  absl::AnyInvocable<void()> read;
+  absl::AnyInvocable<void(Status)> done;
+  Status result;
+  bool returned = false;
+};
+
+// A callback that gives `future` its value.
+template <typename R>
+absl::AnyInvocable<void(R)> Fulfilling(std::future<R>* future) {
+  std::promise<R> promise;
+  *future = promise.get_future();
+  return [promise = std::move(promise)](R result) mutable { promise.set_value(std::move(result)); };
+}
+
 }  // namespace
 
 struct BlockingReplica::Impl {
-  // Not OK on a thread that the call would have to wait for.
-  Status MayBlock() const {
-    if (env::ThisThread() != machine_thread) return loop->MayBlock();
-    return absl::FailedPreconditionError(
-        "a blocking call to a replica inside its Apply() or Read() would deadlock");
+  blocking::Op Start(ReplicaCall call, Duration patience, Done done) const {
+    if (patience != Duration::max()) call.op.timeout = patience;
+    // Without a timeout these calls are not retried, and closing does not wait for them.
+    if (call.task && !loop->TimeoutOf(call.op)) call.op.late = StoreLoop::Late::kNever;
+    blocking::Op op = call.op;
+    std::move(call).Start(loop.get(), id, nullptr, std::move(done));
+    return op;
   }
 
-  // Waits for the task that `call(Replica&)` returns.
-  template <typename Call>
-  Status Run(Call call) {
-    Status may = MayBlock();
-    VLOG_RETURN_IF_ERROR(may);
-    return loop->Run<Status>(StoreLoop::Late::kNever, [this, &call] {
-      return ReplicaHandle::With<Status>(loop.get(), id, std::move(call));
-    });
+  Answer Run(ReplicaCall call, Duration patience = Duration::max()) const {
+    const env::CallbackWait waiting(threads);
+    VLOG_RETURN_IF_ERROR(waiting.allowed());
+    std::future<Answer> answer;
+    const blocking::Op op = Start(std::move(call), patience, Fulfilling(&answer));
+    return loop->Await(std::move(answer), op);
   }
 
-  static Task<Status> SyncAndVisit(Replica* replica, absl::AnyInvocable<void()> visit,
-                                   Instant deadline) {
-    auto read = [visit = std::move(visit)]() mutable {
-      visit();
-      return true;
+  std::pair<blocking::Op, ReadGate> StartRead(Duration age, absl::AnyInvocable<void()> read,
+                                              absl::AnyInvocable<void(Status)> done,
+                                              Duration patience) const {
+    auto pending = std::make_shared<PendingRead>();
+    pending->read = std::move(read);
+    pending->done = std::move(done);
+    ReadGate gate = pending->gate;
+    ReplicaCall call = ReplicaCall::Read(log, age, [pending] { pending->Run(); });
+    auto end = [pending = std::move(pending)](const Answer& answer) {
+      pending->End(answer.status());
     };
-    auto visited = co_await replica->Read(std::move(read), deadline);
-    co_return visited.status();
+    return {Start(std::move(call), patience, std::move(end)), std::move(gate)};
+  }
+
+  Status Close(bool at_once) const {
+    const env::CallbackWait waiting(threads);
+    VLOG_RETURN_IF_ERROR(waiting.allowed());
+    std::future<Status> closed;
+    loop->CloseHandle(id, at_once, Fulfilling(&closed));
+    return closed.get();
   }
 
   ReplicaStatus StatusNow() const {
@@ -58,7 +117,8 @@ struct BlockingReplica::Impl {
 
   std::shared_ptr<StoreLoop> loop;
   blocking::HandleId id = 0;
-  uint64_t machine_thread = 0;  // set before any user has this replica
+  std::string log;
+  env::CallbackThreads threads;
 };
 
 BlockingReplica::BlockingReplica(std::unique_ptr<Impl> impl) : impl_(std::move(impl)) {}
@@ -69,122 +129,82 @@ StatusOr<std::unique_ptr<BlockingReplica>> BlockingReplica::Start(std::shared_pt
                                                                   ReplicaOptions options) {
   std::shared_ptr<Machine> borrowed(std::shared_ptr<void>(), &machine);
   auto id = loop->Run<StatusOr<blocking::HandleId>>(StoreLoop::Late::kNever, [&] {
-    return ReplicaHandle::Open(loop.get(), session, borrowed, options);
+    return ReplicaHandle::Open(loop.get(), session, borrowed, options, nullptr);
   });
   VLOG_RETURN_IF_ERROR(id);
-  std::unique_ptr<BlockingReplica> replica(
-      new BlockingReplica(std::make_unique<Impl>(Impl{std::move(loop), *id})));
-  Impl* impl = replica->impl_.get();
-  Status noted = impl->Run([impl](Replica& started) {
-    return started.Visit([impl] { impl->machine_thread = env::ThisThread(); });
-  });
-  VLOG_RETURN_IF_ERROR(noted);
-  return replica;
+  const env::CallbackThreads threads{loop.get(), &machine};
+  return std::unique_ptr<BlockingReplica>(new BlockingReplica(
+      std::make_unique<Impl>(Impl{std::move(loop), *id, session->log.name(), threads})));
 }
 
 BlockingReplica::~BlockingReplica() {
-  StoreLoop& loop = *impl_->loop;
-  VLOG_CHECK(impl_->MayBlock().ok(), "a replica is not destroyed inside its Apply() or Read()");
-  Status released =
-      loop.Run<Status>(StoreLoop::Late::kNever, [&] { return loop.Release(impl_->id); });
-  // Another thread is closing the store, and the machine is in use until that has ended.
-  if (!released.ok()) released = loop.Close();
+  const Status closed = impl_->Close(/*at_once=*/true);
+  VLOG_CHECK(!absl::IsFailedPrecondition(closed),
+             "a replica is not destroyed inside its Apply() or Read()");
 }
 
 StatusOr<std::string> BlockingReplica::Propose(std::string_view command, Duration patience) {
-  Status may = impl_->MayBlock();
-  VLOG_RETURN_IF_ERROR(may);
-  std::future<StatusOr<std::string>> answer = ProposeAsync(command);
-  bool late = patience != Duration::max() && answer.wait_for(patience) != std::future_status::ready;
-  if (late)
-    return absl::UnknownError(
-        "the proposal timed out, but it may still be applied; check the cluster with 'vlog "
-        "status'");
-  return answer.get();
+  return impl_->Run(ReplicaCall::Propose(impl_->log, std::string(command)), patience);
 }
 
 std::future<StatusOr<std::string>> BlockingReplica::ProposeAsync(std::string_view command) {
-  auto promise = std::make_shared<std::promise<StatusOr<std::string>>>();
-  std::future<StatusOr<std::string>> answer = promise->get_future();
-  ProposeAsync(command,
-               [promise](StatusOr<std::string> result) { promise->set_value(std::move(result)); });
-  if (impl_->MayBlock().ok()) return answer;
-  auto get = [impl = impl_.get(), answer = std::move(answer)]() mutable -> StatusOr<std::string> {
+  std::future<Answer> answer;
+  impl_->Start(ReplicaCall::Propose(impl_->log, std::string(command)), Duration::max(),
+               Fulfilling(&answer));
+  if (!env::IsCallbackThread(impl_->threads)) return answer;
+  auto get = [threads = impl_->threads, answer = std::move(answer)]() mutable -> Answer {
+    const env::CallbackWait waiting(threads);
     bool ready = answer.wait_for(Duration(0)) == std::future_status::ready;
-    if (ready || impl->MayBlock().ok()) return answer.get();
-    return absl::UnknownError("the command may still be applied; " + Message(impl->MayBlock()));
+    if (ready || waiting.allowed().ok()) return answer.get();
+    return absl::UnknownError("the command may still be applied; " + Message(waiting.allowed()));
   };
   return std::async(  // lint: allow(determinism-thread): a deferred call starts no thread
       std::launch::deferred, std::move(get));
 }
 
-Status BlockingReplica::SyncAndVisit(absl::AnyInvocable<void()> visit, Duration patience) {
-  return impl_->Run([&](Replica& replica) {
-    return Impl::SyncAndVisit(&replica, std::move(visit),
-                              impl_->loop->scheduler().Now() + patience);
-  });
-}
-
 void BlockingReplica::ProposeAsync(std::string_view command,
                                    absl::AnyInvocable<void(StatusOr<std::string>)> done) {
-  StoreLoop* loop = impl_->loop.get();
-  loop->Post(
-      [loop, id = impl_->id, command = std::string(command), done = std::move(done)]() mutable {
-        std::shared_ptr<ReplicaHandle> handle = loop->Find<ReplicaHandle>(id);
-        if (handle == nullptr || loop->closed())
-          return Complete<StatusOr<std::string>>(done, ReplicaHandle::Closed());
-        loop->BeginWrite();
-        handle->replica->Propose(
-            command, [loop, done = std::move(done)](StatusOr<std::string> result) mutable {
-              if (Status error = loop->EndWrite(result.status()); !error.ok())
-                result = std::move(error);
-              Complete(done, std::move(result));
-            });
-      });
+  impl_->Start(
+      ReplicaCall::Propose(impl_->log, std::string(command)), Duration::max(),
+      [done = std::move(done)](Answer answer) mutable { Complete(done, std::move(answer)); });
+}
+
+Status BlockingReplica::Visit(Duration age, absl::AnyInvocable<void()> visit, Duration patience) {
+  const env::CallbackWait waiting(impl_->threads);
+  VLOG_RETURN_IF_ERROR(waiting.allowed());
+  std::future<Status> visited;
+  auto [op, gate] = impl_->StartRead(age, std::move(visit), Fulfilling(&visited), patience);
+  if (impl_->loop->EndsInTime(visited, op) || !ShutGate(gate)) return visited.get();
+  return op.Explain(op.TimedOut());
 }
 
 void BlockingReplica::ReadAsync(absl::AnyInvocable<void()> read,
                                 absl::AnyInvocable<void(Status)> done, Duration patience) {
-  StoreLoop* loop = impl_->loop.get();
-  auto visit = [loop, patience, read = std::move(read)](Replica& replica) mutable {
-    return Impl::SyncAndVisit(&replica, std::move(read), loop->scheduler().Now() + patience);
-  };
-  auto make = [loop, id = impl_->id, visit = std::move(visit)]() mutable {
-    return ReplicaHandle::With<Status>(loop, id, std::move(visit));
-  };
-  loop->Start<Status>(
-      StoreLoop::Late::kNever, std::move(make),
-      [done = std::move(done)](Status result) mutable { Complete(done, std::move(result)); });
-}
-
-Status BlockingReplica::VisitLocal(absl::AnyInvocable<void()> visit) {
-  return impl_->Run(
-      [&](Replica& replica) { return ReplicaHandle::VisitLocal(&replica, std::move(visit)); });
+  impl_->StartRead(ReplicaCall::kLinearizable, std::move(read), std::move(done), patience);
 }
 
 Status BlockingReplica::Close() {
-  Status may = impl_->MayBlock();
-  VLOG_RETURN_IF_ERROR(may);
-  StoreLoop& loop = *impl_->loop;
-  Status closed = loop.Run<Status>(StoreLoop::Late::kNever,
-                                   [&] { return loop.Finish(impl_->id, /*thread=*/0); });
-  return absl::IsCancelled(closed) ? loop.Close() : closed;
+  Status closed = impl_->Close(/*at_once=*/false);
+  if (!absl::IsCancelled(closed)) return closed;
+  // The store has closed it, and knows whether writes were abandoned.
+  closed = impl_->loop->Close();
+  return absl::IsFailedPrecondition(closed) ? absl::OkStatus() : closed;
 }
 
 Status BlockingReplica::Enable(uint32_t version) {
-  return impl_->Run([version](Replica& replica) { return replica.Enable(version); });
+  return impl_->Run(ReplicaCall::Enable(impl_->log, version)).status();
 }
 
 Status BlockingReplica::MakeImage() {
-  return impl_->Run([](Replica& replica) { return replica.MakeImage(); });
+  return impl_->Run(ReplicaCall::Snapshot(impl_->log)).status();
 }
 
 Status BlockingReplica::RebaseClock() {
-  return impl_->Run([](Replica& replica) { return replica.RebaseClock(); });
+  return impl_->Run(ReplicaCall::RebaseClock(impl_->log)).status();
 }
 
 ReplicaStatus BlockingReplica::status() {
-  if (!impl_->loop->MayBlock().ok()) return impl_->StatusNow();
+  if (env::IsCallbackThread({impl_->loop.get()})) return impl_->StatusNow();
   std::promise<ReplicaStatus> promise;
   impl_->loop->Post([&] { promise.set_value(impl_->StatusNow()); });
   return promise.get_future().get();

@@ -21,8 +21,8 @@ namespace vlog::smr {
 
 // Runs log and machine on a thread of its own; the machine is touched there and inside Read() only,
 // and outlives this. Store::OpenReplica() and the OpenReplica() functions make one. Errors are
-// those of Replica; `patience` is how long a call waits. A call that would wait inside Apply() or
-// Read() fails with kFailedPrecondition.
+// those of Replica. A call waits for its `patience`, or else for the store's. One that would
+// deadlock inside Apply() or Read() fails with kFailedPrecondition.
 class BlockingReplica {
  public:
   static StatusOr<std::unique_ptr<BlockingReplica>> Start(
@@ -44,18 +44,27 @@ class BlockingReplica {
   // `read()` on the machine's thread, once the machine holds all that anybody was told before.
   template <typename Fn>
   StatusOr<std::invoke_result_t<Fn&>> Read(Fn read, Duration patience = Duration::max()) {
+    return ReadWithin(Duration(0), std::move(read), patience);
+  }
+  // The same, but the state may lack what was acknowledged within the last `age`.
+  template <typename Fn>
+  StatusOr<std::invoke_result_t<Fn&>> ReadWithin(Duration age, Fn read,
+                                                 Duration patience = Duration::max()) {
     std::optional<std::invoke_result_t<Fn&>> result;
-    Status visited = SyncAndVisit([&] { result = read(); }, patience);
+    Status visited = Visit(
+        age, [&] { result = read(); }, patience);
     VLOG_RETURN_IF_ERROR(visited);
     return *std::move(result);
+  }
+  // After OK, ReadLocal() sees such a state.
+  Status SyncWithin(Duration age, Duration patience = Duration::max()) {
+    return Visit(
+        age, [] {}, patience);
   }
   // `read()` on the state as it is here, which may be stale. It needs no other node.
   template <typename Fn>
   StatusOr<std::invoke_result_t<Fn&>> ReadLocal(Fn read) {
-    std::optional<std::invoke_result_t<Fn&>> result;
-    Status visited = VisitLocal([&] { result = read(); });
-    VLOG_RETURN_IF_ERROR(visited);
-    return *std::move(result);
+    return ReadWithin(Duration::max(), std::move(read));
   }
   // As the destructor, but it first waits for the commands in flight, as Store::Close() does.
   Status Close();
@@ -70,8 +79,7 @@ class BlockingReplica {
  private:
   struct Impl;
   explicit BlockingReplica(std::unique_ptr<Impl> impl);
-  Status SyncAndVisit(absl::AnyInvocable<void()> visit, Duration patience);
-  Status VisitLocal(absl::AnyInvocable<void()> visit);
+  Status Visit(Duration age, absl::AnyInvocable<void()> visit, Duration patience);
   std::unique_ptr<Impl> impl_;
 };
 

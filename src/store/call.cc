@@ -24,21 +24,22 @@ StoreCall::StoreCall(StoreLoop& loop, Op op) : loop_(loop), op_(std::move(op)) {
     loop.BeginWrite();
     epoch_ = loop.write_epoch();
   }
-  if (op_.retries()) retry_until_ = loop.DefaultDeadline();
+  const std::optional<Duration> timeout = loop.TimeoutOf(op_);
+  if (timeout) deadline_ = loop.scheduler().Now() + *timeout + op_.wait;
+  if (op_.retries()) retry_until_ = timeout ? deadline_ : loop.DefaultDeadline();
 }
 
 std::shared_ptr<StoreCall> StoreCall::Begin(StoreLoop& loop, Op op,
                                             absl::AnyInvocable<void(Status)> timed_out) {
   auto call = std::make_shared<StoreCall>(loop, std::move(op));
-  if (!call->op_.times_out() || !loop.patience() || call->op_.wait == Duration::max()) return call;
+  if (call->deadline_ == Instant::Max()) return call;
   auto expire = [call, timed_out = std::move(timed_out)]() mutable {
     const bool not_done = !call->last_error_.ok() && (call->pausing_ || !call->op_.writes());
     Status error =
         call->End(not_done ? Annotate(call->last_error_, "timed out") : call->op_.TimedOut());
     if (timed_out) timed_out(std::move(error));
   };
-  call->timer_ =
-      loop.scheduler().StartTimer(loop.DefaultDeadline() + call->op_.wait, std::move(expire));
+  call->timer_ = loop.scheduler().StartTimer(call->deadline_, std::move(expire));
   return call;
 }
 

@@ -53,6 +53,7 @@ struct Op {
   const char* doing;
   std::string name;
   Duration wait;
+  std::optional<Duration> timeout;  // instead of the store's
 };
 
 // Thread rule: the loop's.
@@ -71,6 +72,7 @@ class StoreCall {
   }
   // Returns the error to report. Only the first call has an effect.
   Status End(const Status& result);
+  [[nodiscard]] Instant deadline() const { return deadline_; }
   [[nodiscard]] bool ended() const { return ended_; }
 
  private:
@@ -91,6 +93,7 @@ class StoreCall {
 
   StoreLoop& loop_;
   const Op op_;
+  Instant deadline_ = Instant::Max();
   Instant retry_until_;
   async::TimerId timer_ = 0;
   Status last_error_;

@@ -177,11 +177,15 @@ Task<StatusOr<Lsn>> AcquireLease(StoreLoop* loop, HandleId lease, Duration wait,
   co_return absl::CancelledError("the caller has cancelled the wait");
 }
 
-Task<StatusOr<Lsn>> CheckLease(StoreLoop* loop, HandleId lease) {
-  std::shared_ptr<LeaseHandle> handle = loop->Find<LeaseHandle>(lease);
+StatusOr<Lsn> TokenOfLease(const StoreLoop& loop, HandleId lease) {
+  std::shared_ptr<LeaseHandle> handle = loop.Find<LeaseHandle>(lease);
   if (handle != nullptr && handle->object->held() && !(handle->pinned && handle->stopped))
-    co_return handle->object->token();
-  co_return absl::AbortedError("the lease is not held by this process");
+    return handle->object->token();
+  return absl::AbortedError("the lease is not held by this process");
+}
+
+Task<StatusOr<Lsn>> CheckLease(StoreLoop* loop, HandleId lease) {
+  co_return TokenOfLease(*loop, lease);
 }
 
 Task<Status> PinLease(StoreLoop* loop, HandleId lease, uint64_t thread) {

@@ -67,6 +67,7 @@ Task<StatusOr<blocking::HandleId>> OpenLease(blocking::StoreLoop* loop, std::str
 Task<StatusOr<Lsn>> AcquireLease(blocking::StoreLoop* loop, blocking::HandleId lease, Duration wait,
                                  blocking::CancelFlag cancel);
 Task<StatusOr<Lsn>> CheckLease(blocking::StoreLoop* loop, blocking::HandleId lease);
+StatusOr<Lsn> TokenOfLease(const blocking::StoreLoop& loop, blocking::HandleId lease);
 
 // Closing the store waits for the release of the lease, as for a handler on `thread`.
 Task<Status> PinLease(blocking::StoreLoop* loop, blocking::HandleId lease, uint64_t thread);

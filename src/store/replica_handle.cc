@@ -1,17 +1,43 @@
 #include "store/replica_handle.h"
 
+#include "absl/cleanup/cleanup.h"
+#include "smr/retry.h"
+
 namespace vlog::smr {
+namespace {
+
+using blocking::Late;
+
+Task<Status> AttemptOnReplica(std::shared_ptr<ReplicaHandle> handle,
+                              std::function<Task<Status>(Replica&, CallLimit)> task,
+                              Instant deadline, blocking::CancelFlag cancel) {
+  const std::function<bool()> cancelled = [&cancel] { return cancel->load(); };
+  const CallLimit limit{deadline, cancel == nullptr ? nullptr : &cancelled};
+  co_return co_await task(*handle->replica, limit);
+}
+
+}  // namespace
 
 Task<StatusOr<blocking::HandleId>> ReplicaHandle::Open(blocking::StoreLoop* loop,
                                                        blocking::LogSession* session,
                                                        std::shared_ptr<Machine> machine,
-                                                       ReplicaOptions options) {
-  Status available = co_await loop->AwaitLog(session);
+                                                       ReplicaOptions options,
+                                                       blocking::CancelFlag cancel) {
+  Status available = co_await loop->AwaitLog(session, cancel);
   VLOG_CO_RETURN_IF_ERROR(available);
   // In a directory that only one replica uses, nobody else approves a snapshot.
   options.alone = options.alone || loop->store().lock_id() != 0;
+  if (loop->closed()) co_return blocking::StoreLoop::ClosedError();
+  auto opened = absl::MakeCleanup([loop, id = loop->Reserve()] { loop->MarkClosed(id); });
+  const std::function<bool()> cancelled = [&] {
+    return loop->closed() || (cancel != nullptr && *cancel);
+  };
+  const CallLimit limit{.cancelled = &cancelled};
+  const std::function<void()> mark = [as = env::CallbackThreads{loop, machine.get()}] {
+    env::MarkCallbackThread(as);
+  };
   StatusOr<std::unique_ptr<Replica>> started =
-      co_await Replica::Start(session->log, *machine, options);
+      co_await Replica::Start(session->log, *machine, options, limit, mark);
   VLOG_CO_RETURN_IF_ERROR(started);
   auto handle = std::make_shared<ReplicaHandle>();
   handle->log = &session->log;
@@ -22,8 +48,9 @@ Task<StatusOr<blocking::HandleId>> ReplicaHandle::Open(blocking::StoreLoop* loop
 
 Task<void> ReplicaHandle::Close(Instant deadline) {
   constexpr Duration kFinishImage = std::chrono::seconds(30);
+  replica->StopAt(deadline);
   co_await replica->FinishImage(std::min(deadline, log->env().scheduler().Now() + kFinishImage));
-  replica.reset();
+  co_await replica->Release();
 }
 
 size_t ReplicaHandle::writes() const { return replica->status().stats.waiting_commands; }
@@ -34,10 +61,56 @@ Status ReplicaHandle::health() const {
                     : Annotate(ended, "the replica of log '" + log->name() + "' has stopped");
 }
 
-Task<Status> ReplicaHandle::VisitLocal(Replica* replica, absl::AnyInvocable<void()> visit) {
-  Status halted = replica->status().stopped;
-  VLOG_CO_RETURN_IF_ERROR(halted);
-  co_return co_await replica->Visit(std::move(visit));
+ReplicaCall ReplicaCall::Propose(std::string log, std::string command) {
+  return {{Late::kUnknown, "proposing to log", std::move(log)}, nullptr, std::move(command)};
+}
+
+ReplicaCall ReplicaCall::Read(std::string log, Duration age, std::function<void()> read) {
+  return {{Late::kFailed, "reading the replica of log", std::move(log)},
+          [age, read = std::move(read)](Replica& replica, CallLimit limit) {
+            return replica.VisitWithin(age, read, limit);
+          }};
+}
+
+ReplicaCall ReplicaCall::Enable(std::string log, uint32_t version) {
+  return {{Late::kUnknown, "enabling a version on log", std::move(log)},
+          [version](Replica& replica, CallLimit) { return replica.Enable(version); }};
+}
+
+ReplicaCall ReplicaCall::Snapshot(std::string log) {
+  return {{Late::kUnknown, "making a snapshot of log", std::move(log)},
+          [](Replica& replica, CallLimit limit) { return replica.MakeImage(limit.deadline); }};
+}
+
+ReplicaCall ReplicaCall::RebaseClock(std::string log) {
+  return {{Late::kUnknown, "rebasing the clock of log", std::move(log)},
+          [](Replica& replica, CallLimit limit) { return replica.RebaseClock({limit.deadline}); }};
+}
+
+void ReplicaCall::Start(blocking::StoreLoop* loop, blocking::HandleId id,
+                        blocking::CancelFlag cancel, Done done) && {
+  loop->Post([loop, id, self = std::move(*this), cancel = std::move(cancel),
+              report = std::make_shared<Done>(std::move(done))]() mutable {
+    std::shared_ptr<ReplicaHandle> handle = loop->Find<ReplicaHandle>(id);
+    if (handle == nullptr || loop->closed()) return (*report)(ReplicaHandle::Closed());
+    auto call = blocking::StoreCall::Begin(*loop, std::move(self.op),
+                                           [report](Status why) { (*report)(std::move(why)); });
+    auto end = [call, report](StatusOr<std::string> result) {
+      if (call->ended()) return;
+      if (Status error = call->End(result.status()); !error.ok()) result = std::move(error);
+      (*report)(std::move(result));
+    };
+    if (!self.task) return handle->replica->Propose(self.command, std::move(end));
+    // The task gives up after the call, whose timer reports the right error.
+    auto attempt = [handle, cancel, task = std::move(self.task),
+                    deadline = call->deadline() + kLook] {
+      return AttemptOnReplica(handle, task, deadline, cancel);
+    };
+    loop->Spawn<Status>(blocking::StoreCall::Attempt<Status>(call, std::move(attempt), cancel),
+                        [end = std::move(end)](const Status& result) {
+                          result.ok() ? end(std::string()) : end(result);
+                        });
+  });
 }
 
 }  // namespace vlog::smr

@@ -1,8 +1,10 @@
-// A replica on a StoreLoop.
+// A replica on a StoreLoop, and its operations as C++, C and Python offer them.
 #ifndef VLOG_STORE_REPLICA_HANDLE_H_
 #define VLOG_STORE_REPLICA_HANDLE_H_
 
+#include <functional>
 #include <memory>
+#include <string>
 
 #include "smr/replica.h"
 #include "store/store_loop.h"
@@ -11,31 +13,47 @@ namespace vlog::smr {
 
 // Thread rule: the loop's.
 struct ReplicaHandle final : blocking::Handle {
-  // Starts the replica and gives it to the loop.
+  // Starts the replica and gives it to the loop. `cancel`, which may be null, and closing the store
+  // end the catch-up. After an error the machine is not in use.
   static Task<StatusOr<blocking::HandleId>> Open(blocking::StoreLoop* loop,
                                                  blocking::LogSession* session,
                                                  std::shared_ptr<Machine> machine,
-                                                 ReplicaOptions options);
-  // Runs `call(Replica&)`, which returns a Task<R>. kCancelled once the replica is closed.
-  template <typename R, typename Call>
-  static Task<R> With(blocking::StoreLoop* loop, blocking::HandleId id, Call call) {
-    std::shared_ptr<ReplicaHandle> handle = loop->Find<ReplicaHandle>(id);
-    if (handle == nullptr) co_return Closed();
-    Task<R> task = call(*handle->replica);
-    co_return co_await std::move(task);
-  }
+                                                 ReplicaOptions options,
+                                                 blocking::CancelFlag cancel);
   static Status Closed() { return absl::CancelledError("the replica is closed"); }
 
-  // Finishes a snapshot that is due, for up to 30 s, and lets go of the machine.
+  void StopAt(Instant deadline) override { replica->StopAt(deadline); }
+  // Finishes a snapshot that is due, for up to 30 s, and awaits the machine's running call.
   Task<void> Close(Instant deadline) override;
   [[nodiscard]] size_t writes() const override;
   [[nodiscard]] Status health() const override;
-  // Runs `visit` on the state as it is, unless the replica is halted.
-  static Task<Status> VisitLocal(Replica* replica, absl::AnyInvocable<void()> visit);
 
   virtuallog::SharedLog* log = nullptr;
   std::shared_ptr<Machine> machine;
   std::unique_ptr<Replica> replica;
+};
+
+// One operation, with the rule for its timeout. From any thread.
+struct ReplicaCall {
+  static constexpr Duration kLinearizable{0};
+  static constexpr Duration kLocal = Duration::max();
+
+  static ReplicaCall Propose(std::string log, std::string command);
+  // `read` sees all commands that were acknowledged up to `age` ago. It may still run after an
+  // error.
+  static ReplicaCall Read(std::string log, Duration age, std::function<void()> read);
+  static ReplicaCall Enable(std::string log, uint32_t version);
+  static ReplicaCall Snapshot(std::string log);
+  static ReplicaCall RebaseClock(std::string log);
+
+  // `done` runs once, on the loop, at the timeout at the latest. Only a proposal has a result.
+  // `cancel` may be null; it ends a read, whereas a write goes on.
+  void Start(blocking::StoreLoop* loop, blocking::HandleId id, blocking::CancelFlag cancel,
+             Done done) &&;
+
+  blocking::Op op;
+  std::function<Task<Status>(Replica&, CallLimit)> task;  // null: it proposes `command`
+  std::string command = {};
 };
 
 }  // namespace vlog::smr

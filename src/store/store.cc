@@ -44,13 +44,13 @@ StatusOr<Lsn> BlockingLease::Acquire(Duration wait) {
 }
 
 bool BlockingLease::held() {
+  if (env::IsCallbackThread({loop_.get()}))
+    return !loop_->closed() && store::TokenOfLease(*loop_, id_).ok();
   auto check = [this] { return store::CheckLease(loop_.get(), id_); };
   return loop_->Run<StatusOr<Lsn>>(Late::kNever, check).ok();
 }
 
-Store::~Store() {
-  Status closed = Close();  // whoever wants to know calls Close()
-}
+Store::~Store() { loop_->CloseOrBegin(); }
 
 StatusOr<std::unique_ptr<blocking::BlockingLog>> Store::OpenLog(const std::string& name,
                                                                 bool create) {

@@ -11,7 +11,8 @@ StoreLoop::StoreLoop(std::unique_ptr<StoreHome> home, std::optional<Duration> pa
 }
 
 StoreLoop::~StoreLoop() {
-  VLOG_CHECK(MayBlock().ok(), "a store is not destroyed inside Apply() or Read()");
+  VLOG_CHECK(!env::IsCallbackThread(env::CallbackThreads::AllOf(this)),
+             "a store is not destroyed inside Apply() or Read()");
   Status closed = Close();  // whoever wants to know calls Close()
   // What lives on the loop's thread dies there.
   std::promise<void> destroyed;
@@ -25,15 +26,9 @@ StoreLoop::~StoreLoop() {
   destroyed.get_future().wait();
 }
 
-Status StoreLoop::MayBlock() const {
-  if (env::ThisThread() != thread_) return absl::OkStatus();
-  return absl::FailedPreconditionError(
-      "a blocking call to a replica or its store inside Apply() or Read() would deadlock");
-}
-
 void StoreLoop::Open(std::optional<FirstLog> first, Done<StatusOr<LogSession*>> done) {
   loop_.Post([this, first = std::move(first), done = std::move(done)]() mutable {
-    thread_ = env::ThisThread();
+    env::MarkCallbackThread({this});
     opening_ = true;
     Done<StatusOr<LogSession*>> opened = [this, done = std::move(done)](auto result) mutable {
       opening_ = false;
@@ -87,8 +82,15 @@ Task<StatusOr<HandleId>> StoreLoop::Keep(std::shared_ptr<Handle> handle) {
     co_return ClosedError();
   }
   if (closing_) handle->Stop();
-  handles_[next_handle_] = std::move(handle);
-  co_return next_handle_++;
+  handle->StopAt(close_by_);
+  const HandleId id = Reserve();
+  handles_[id] = std::move(handle);
+  co_return id;
+}
+
+HandleId StoreLoop::Reserve() {
+  unclosed_.try_emplace(next_handle_);
+  return next_handle_++;
 }
 
 env::Retry StoreLoop::NewRetry(const std::string& log) {
@@ -98,11 +100,11 @@ env::Retry StoreLoop::NewRetry(const std::string& log) {
   return env::Retry(store_->env());
 }
 
-Task<Status> StoreLoop::AwaitLog(LogSession* session) {
+Task<Status> StoreLoop::AwaitLog(LogSession* session, CancelFlag cancel) {
   auto call =
       std::make_shared<StoreCall>(*this, Op(Late::kFailed, "opening log", session->log.name()));
   auto check = [session] { return session->log.CheckTail(); };
-  StatusOr<Lsn> tail = co_await StoreCall::Attempt<StatusOr<Lsn>>(call, check, nullptr);
+  StatusOr<Lsn> tail = co_await StoreCall::Attempt<StatusOr<Lsn>>(call, check, cancel);
   co_return call->End(tail.status());
 }
 

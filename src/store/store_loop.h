@@ -11,6 +11,7 @@
 #include <set>
 #include <string>
 
+#include "env/real/callback_threads.h"
 #include "env/real/real_env.h"
 #include "store/call.h"
 #include "store/log_session.h"
@@ -25,6 +26,8 @@ class Handle {
   // Closing has these steps: Stop(), a wait for busy() and then for writes(), and Close().
   // Hands out no more records or runs.
   virtual void Stop() {}
+  // Begins no callback after this, even if those keep the loop from closing it in time.
+  virtual void StopAt(Instant /*deadline*/) {}
   // The user's code is working on one.
   [[nodiscard]] virtual bool busy() const { return false; }
   [[nodiscard]] virtual size_t writes() const { return 0; }
@@ -64,6 +67,11 @@ class StoreLoop {
   // The handlers on `thread` are not waited for.
   void Close(std::optional<Duration> wait, uint64_t thread, Done<Status> done);
   Status Close();
+  // For destructors: where Close() would deadlock, the store closes in the background.
+  void CloseOrBegin();
+  // Finish(), or Release() if `at_once`. `done` runs once the handle is closed, also if another
+  // call or the store closes it. kCancelled: the store did.
+  void CloseHandle(HandleId id, bool at_once, Done<Status> done);
   // Ends the waits of Open() and Close() for other processes.
   void Interrupt();
 
@@ -105,18 +113,25 @@ class StoreLoop {
   // Keeps the timeout even if the loop is stuck in the user's code.
   template <typename R>
   R Await(std::future<R> future, const Op& op) const {
+    if (EndsInTime(future, op)) return future.get();
+    return op.Explain(op.TimedOut());
+  }
+  template <typename R>
+  bool EndsInTime(const std::future<R>& future, const Op& op) const {
     // A clock can still be ahead so far.
     constexpr Duration kForEver = std::chrono::hours(24 * 365);
     const Duration slack =
         std::chrono::milliseconds(op.retries() ? 100 : 0);  // the loop knows the cause
-    bool told =
-        !patience_ || !op.times_out() ||
-        future.wait_for(std::min(*patience_, kForEver) + slack) == std::future_status::ready;
-    if (told) return future.get();
-    return op.Explain(op.TimedOut());
+    const std::optional<Duration> timeout = TimeoutOf(op);
+    return !timeout ||
+           future.wait_for(std::min(*timeout, kForEver) + slack) == std::future_status::ready;
+  }
+  std::optional<Duration> TimeoutOf(const Op& op) const {
+    if (!op.times_out()) return std::nullopt;
+    return op.timeout ? op.timeout : patience_;
   }
   // Not OK on the loop's thread, where a wait would never end.
-  Status MayBlock() const;
+  Status MayBlock() const { return env::CallbackWait({this}).allowed(); }
   std::optional<Duration> patience() const { return patience_; }
   static Status ClosedError() { return absl::CancelledError("the log is closed"); }
 
@@ -143,7 +158,10 @@ class StoreLoop {
   // If a log of this name is open, a new chain of it ends the pauses.
   env::Retry NewRetry(const std::string& log);
   // Waits out an outage of the log, before work that cannot be repeated.
-  Task<Status> AwaitLog(LogSession* session);
+  Task<Status> AwaitLog(LogSession* session, CancelFlag cancel = nullptr);
+  // Closing waits for what is reserved until MarkClosed().
+  HandleId Reserve();
+  void MarkClosed(HandleId id);
   // kCancelled: the store is being closed, and so was the handle.
   Task<StatusOr<HandleId>> Keep(std::shared_ptr<Handle> handle);
   // Null once it is released. REQUIRES: it is a T.
@@ -155,7 +173,7 @@ class StoreLoop {
   // Closes the handle at once, unless that was done.
   Task<Status> Release(HandleId id);
   // The same with all steps of closing, for a caller on `thread`. kUnknown: writes were abandoned.
-  Task<Status> Finish(HandleId id, uint64_t thread);
+  Task<Status> Finish(HandleId id, uint64_t thread, Instant began);
   // The first two of those steps.
   Task<void> Drain(std::shared_ptr<Handle> handle, uint64_t thread, Instant deadline);
   // Returns when the home or a handle has failed, or with OK when the store is being closed.
@@ -169,7 +187,8 @@ class StoreLoop {
   }
   Task<StatusOr<LogSession*>> OpenHome(std::optional<FirstLog> first);
   Task<Status> CloseHome();
-  void LimitClose(Duration wait);
+  Task<void> CloseNow(HandleId id, std::shared_ptr<Handle> handle, Instant deadline);
+  void LimitClose(Instant began, Duration wait);
   void GiveUp();
   bool HandlersRun() const;
   // One pause of a wait during closing. False: the time is over.
@@ -177,11 +196,11 @@ class StoreLoop {
   void CloseIfWanted();
 
   const std::optional<Duration> patience_;
-  std::atomic<uint64_t> thread_ = 0;
   std::unique_ptr<StoreHome> home_;
   virtuallog::LogStore* store_ = nullptr;
   std::map<virtuallog::SharedLog*, LogSession> sessions_;
   std::map<HandleId, std::shared_ptr<Handle>> handles_;
+  std::map<HandleId, std::vector<async::Work>> unclosed_;  // with those who wait for that
   HandleId next_handle_ = 1;
   std::unique_ptr<async::TaskGroup> calls_;  // in flight, except appends
   std::unique_ptr<async::Event> ended_;
@@ -190,6 +209,7 @@ class StoreLoop {
   bool closed_ = false;
   bool closing_ = false;
   bool closing_home_ = false;
+  Instant close_began_;
   Duration close_wait_ = Duration::max();
   Instant close_by_ = Instant::Max();
   Instant handlers_by_ = Instant::Max();  // a little earlier, so that their leases can be released
@@ -200,7 +220,6 @@ class StoreLoop {
   };
   std::shared_ptr<Epoch> epoch_ = std::make_shared<Epoch>();
   size_t writes_ = 0;
-  size_t releasing_ = 0;  // handles that are being closed by themselves
   size_t abandoned_ = 0;
   std::optional<Status> close_result_;
   std::vector<Done<Status>> closers_;

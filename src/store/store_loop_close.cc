@@ -1,6 +1,7 @@
 // How a StoreLoop closes its handles and itself.
 #include <algorithm>
 
+#include "async/await_always.h"
 #include "store/store_loop.h"
 
 namespace vlog::blocking {
@@ -13,10 +14,6 @@ constexpr Duration kCloseCleanup = std::chrono::seconds(2);
 constexpr const char* kHandlerAbandoned =
     "closing timed out before a handler, step or lease holder had finished and its result was "
     "stored; another process may now repeat that work";
-
-Task<void> CloseHandle(std::shared_ptr<Handle> handle, Instant deadline) {
-  co_await handle->Close(deadline);
-}
 
 Status WritesAbandoned(env::Env& env, const char* what, size_t count) {
   if (count == 0) return absl::OkStatus();
@@ -57,13 +54,31 @@ Task<Status> StoreLoop::Flush(Duration wait) {
       "writes are still in flight after the timeout, and may or may not take effect");
 }
 
+void StoreLoop::MarkClosed(HandleId id) {
+  auto closed = unclosed_.extract(id);
+  for (async::Work& waiter : closed.mapped()) Post(std::move(waiter));
+}
+
+Task<void> StoreLoop::CloseNow(HandleId id, std::shared_ptr<Handle> handle, Instant deadline) {
+  co_await handle->Close(deadline);
+  MarkClosed(id);
+}
+
+void StoreLoop::CloseHandle(HandleId id, bool at_once, Done<Status> done) {
+  auto close = [this, id, at_once, thread = env::ThisThread(), began = env::MonotonicNow()] {
+    return at_once ? Release(id) : Finish(id, thread, began);
+  };
+  Start<Status>(
+      Late::kNever, close, [this, id, done = std::move(done)](const Status& result) mutable {
+        auto closing = unclosed_.find(id);
+        if (closing == unclosed_.end()) return done(result);
+        closing->second.emplace_back([done = std::move(done), result]() mutable { done(result); });
+      });
+}
+
 Task<Status> StoreLoop::Release(HandleId id) {
   std::shared_ptr<Handle> handle = Find<Handle>(id);
-  handles_.erase(id);
-  if (handle == nullptr) co_return absl::OkStatus();
-  ++releasing_;
-  co_await handle->Close(DefaultDeadline());
-  --releasing_;
+  if (handles_.erase(id) > 0) co_await CloseNow(id, handle, DefaultDeadline());
   co_return absl::OkStatus();
 }
 
@@ -75,30 +90,30 @@ Task<void> StoreLoop::Drain(std::shared_ptr<Handle> handle, uint64_t thread, Ins
   }
 }
 
-Task<Status> StoreLoop::Finish(HandleId id, uint64_t thread) {
+Task<Status> StoreLoop::Finish(HandleId id, uint64_t thread, Instant began) {
   std::shared_ptr<Handle> handle = Find<Handle>(id);
   if (handle == nullptr) co_return absl::OkStatus();
-  const Instant deadline = DefaultDeadline();
+  const Instant deadline = began + patience_.value_or(kDefaultWait);
+  handle->StopAt(deadline);
   co_await Drain(handle, thread, deadline);
   if (handles_.erase(id) == 0) co_return absl::OkStatus();
-  ++releasing_;
   for (bool waits = true; waits && handle->writes() > 0;) waits = co_await PauseUntil(deadline);
   const size_t abandoned = handle->writes();
-  co_await handle->Close(deadline);
-  --releasing_;
+  co_await CloseNow(id, handle, deadline);
   co_return WritesAbandoned(store_->env(), "replica", abandoned);
 }
 
 void StoreLoop::Interrupt() {
   loop_.Post([this] {
     if (!closing_ || store_ == nullptr) return home_->Interrupt();
-    if (!close_result_) LimitClose(Duration(0));
+    if (!close_result_) LimitClose(scheduler().Now(), Duration(0));
   });
 }
 
 void StoreLoop::Close(std::optional<Duration> wait, uint64_t thread, Done<Status> done) {
-  loop_.Post([this, wait, thread, done = std::move(done)]() mutable {
+  loop_.Post([this, wait, thread, began = env::MonotonicNow(), done = std::move(done)]() mutable {
     if (close_result_) return done(absl::OkStatus());
+    close_began_ = began;
     close_wait_ = wait.value_or(Duration::max());
     closing_threads_.insert(thread);
     closers_.push_back(std::move(done));
@@ -111,14 +126,19 @@ void StoreLoop::Close(std::optional<Duration> wait, uint64_t thread, Done<Status
 }
 
 Status StoreLoop::Close() {
-  Status may = MayBlock();
-  VLOG_RETURN_IF_ERROR(may);
+  const env::CallbackWait waiting(env::CallbackThreads::AllOf(this));
+  VLOG_RETURN_IF_ERROR(waiting.allowed());
   std::promise<Status> promise;
   std::future<Status> future = promise.get_future();
   Close(patience_, env::ThisThread(), [promise = std::move(promise)](Status closed) mutable {
     promise.set_value(std::move(closed));
   });
   return future.get();
+}
+
+void StoreLoop::CloseOrBegin() {
+  if (absl::IsFailedPrecondition(Close()))
+    Close(patience_, env::ThisThread(), [](const Status&) {});
 }
 
 bool StoreLoop::HandlersRun() const {
@@ -130,7 +150,7 @@ bool StoreLoop::HandlersRun() const {
 
 void StoreLoop::CloseIfWanted() {
   if (closers_.empty() || opening_) return;
-  if (store_ != nullptr) LimitClose(close_wait_);
+  if (store_ != nullptr) LimitClose(close_began_, close_wait_);
   if (std::exchange(closing_, true)) return;
   Done<Status> tell = [this](Status closed) {
     close_result_ = std::move(closed);
@@ -139,13 +159,13 @@ void StoreLoop::CloseIfWanted() {
   async::SpawnRoot(loop_.executor(), Deliver(CloseHome(), std::move(tell)));
 }
 
-void StoreLoop::LimitClose(Duration wait) {
-  const Instant now = scheduler().Now();
+void StoreLoop::LimitClose(Instant began, Duration wait) {
   const Duration reserve = std::min<Duration>(wait / 4, std::chrono::seconds(1));
   handlers_by_ =
-      std::min(handlers_by_, now + (wait == Duration::max() ? kDefaultWait : wait - reserve));
-  if (now + wait >= close_by_) return;
-  close_by_ = now + wait;
+      std::min(handlers_by_, began + (wait == Duration::max() ? kDefaultWait : wait - reserve));
+  if (began + wait >= close_by_) return;
+  close_by_ = began + wait;
+  for (const auto& [id, handle] : handles_) handle->StopAt(close_by_);
   scheduler().CancelTimer(close_timer_);
   close_timer_ = scheduler().StartTimer(close_by_, [this] { GiveUp(); });
 }
@@ -173,11 +193,15 @@ Task<Status> StoreLoop::CloseHome() {
   for (bool waits = true; waits && writes_ > 0;) waits = co_await PauseUntil(handlers_by_);
   async::TaskGroup closing(scheduler());
   for (auto& [id, handle] : std::exchange(handles_, {}))
-    closing.Spawn(CloseHandle(handle, close_by_));
+    closing.Spawn(CloseNow(id, handle, close_by_));
   for (auto& [log, session] : sessions_) co_await session.appender->Flush();
+  // A running callback outlasts the timeout, after which every other wait would spin.
+  auto enlist = [this](async::Work resume) {
+    unclosed_.begin()->second.push_back(std::move(resume));
+  };
+  while (!unclosed_.empty()) co_await async::AwaitAlways(enlist);
   co_await closing.Join();
-  for (bool waits = true; waits && writes_ + releasing_ > 0;)
-    waits = co_await PauseUntil(Instant::Max());
+  for (bool waits = true; waits && writes_ > 0;) waits = co_await PauseUntil(Instant::Max());
 
   scheduler().StartTimer(scheduler().Now() + kCloseCleanup, [this] { home_->Interrupt(); });
   for (auto& [log, session] : sessions_) co_await session.appender->Close();

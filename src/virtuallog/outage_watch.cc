@@ -12,13 +12,16 @@ constexpr Duration kOutageWindow = std::chrono::seconds(10);
 
 void OutageWatch::AppendsStalled(Duration waited) {
   if (!since_) since_ = env_.scheduler().Now() - waited;
-  of_appends_ = true;
+  failing_ = Call::kAppend;
   Begin(absl::StrCat("no append was acknowledged for ", waited / std::chrono::seconds(1), " s"));
 }
 
-void OutageWatch::Read(const Status& result) {
-  if (result.ok() && since_ && !of_appends_) End();
+void OutageWatch::Observe(Call call, const Status& result) {
+  // One replica can serve old records, and the last segment can work while they are unreachable.
+  const bool ends = logged_ && failing_ == Call::kRead ? call == failing_ : call >= failing_;
+  if (result.ok() && since_ && ends) End();
   if (!absl::IsUnavailable(result)) return;
+  failing_ = std::max(failing_, call);
   const Instant now = env_.scheduler().Now();
   if (!since_) since_ = now;
   if (now - *since_ >= kShortestOutage) Begin(Message(result));
@@ -54,7 +57,8 @@ void OutageWatch::End() {
                            (env_.scheduler().Now() - *since_) / std::chrono::seconds(1), " s"));
   }
   since_.reset();
-  of_appends_ = logged_ = false;
+  failing_ = Call::kRead;
+  logged_ = false;
 }
 
 }  // namespace vlog::virtuallog

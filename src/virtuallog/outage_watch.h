@@ -20,13 +20,17 @@ class OutageWatch {
 
   void AppendsStalled(Duration waited);
   void Appended() {
-    if (since_) End();
+    if (since_) Observe(Call::kAppend, absl::OkStatus());
   }
-  // The result of a read or a tail check. A single failure is not an outage.
-  void Read(const Status& result);
+  // A single failure is not an outage.
+  void Read(const Status& result) { Observe(Call::kRead, result); }
+  // The result of a tail check. A record that arrives at the tail proves as much.
+  void Checked(const Status& result) { Observe(Call::kCheck, result); }
   void NewSegment(const Segment& last);
 
  private:
+  enum class Call { kRead, kCheck, kAppend };  // each needs more of the cluster than the last
+  void Observe(Call call, const Status& result);
   void Begin(const std::string& symptom);
   void End();
 
@@ -34,7 +38,7 @@ class OutageWatch {
   loglets::LogletFactory& factory_;
   const std::string& log_;
   std::optional<Instant> since_;
-  bool of_appends_ = false;  // then a successful read does not end it
+  Call failing_ = Call::kRead;
   bool logged_ = false;
 };
 

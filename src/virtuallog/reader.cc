@@ -140,6 +140,8 @@ Task<StatusOr<std::optional<ReadItem>>> Reader::TryNext(Instant deadline, What w
   // What follows here stands in a chain that cannot be read.
   if (at >= limit && absl::IsDataLoss(context_.broken())) co_return context_.broken();
   if (at < limit) quiet_since_.reset();
+  if (at < limit && std::exchange(check_failed_, false))
+    context_.outage().Checked(absl::OkStatus());
   if (at < limit && what == What::kLook) co_return std::optional<ReadItem>(ReadItem());
   if (loglet->pushes() && (at >= limit || ahead_ != nullptr)) context_.WatchSoon();
   // Reads of single batches need no read-ahead. No news of a chain that came during the opening
@@ -213,7 +215,11 @@ Task<Status> Reader::LookAgain(std::shared_ptr<loglets::Loglet> loglet, Segment 
   // What it finds shows in the hint. Without an answer there is nothing to do but to wait on: the
   // monitor, or whoever appends, lets another segment follow.
   StatusOr<loglets::Tail> tail = co_await loglet->CheckTail();
-  context_.outage().Read(tail.status());
+  // Neither a sealed tail nor a record that is known already shows that the log is available.
+  if (!tail.ok() || !tail->sealed) {
+    check_failed_ = !tail.ok() && segment.base + loglet->TailHint().value() <= next_;
+    context_.outage().Checked(tail.status());
+  }
   if (absl::IsPermissionDenied(tail.status())) co_return tail.status();
   if (tail.ok() && !tail->sealed && ahead_ != nullptr) ahead_->Polled({}, Lsn());
   if (!tail.ok() || !tail->sealed) co_return absl::OkStatus();

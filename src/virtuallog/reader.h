@@ -97,6 +97,7 @@ class Reader {
   Lsn expected_end_{UINT64_MAX};
   std::shared_ptr<ReadAhead> ahead_;     // null until it meets a loglet that pushes
   std::optional<Instant> behind_since_;  // while a committed record is being pushed
+  bool check_failed_ = false;            // its own last tail check
 };
 
 }  // namespace vlog::virtuallog

@@ -53,11 +53,17 @@ Task<StatusOr<Proposal>> Reconfigurer::Propose(ReconfigureRequest request, Segme
   propose.policy = std::move(policy);
   propose.wish = request.placement;
   propose.spread = context_.spread();
-  // A swap to another type keeps the replicas of a log that has more than new logs get.
+  // A swap to another type keeps the number of replicas, unless roles or a quorum need more.
   if (auto before = context_.factory().Find(last.made.kind);
       before.ok() && other_kind && propose.policy.copies == 0) {
     const size_t had = (*before)->NeedsOf(last.made.params).groups()[0].some_of.size();
-    if (had > loglets::kMostDefaultCopies) propose.policy.copies = static_cast<uint32_t>(had);
+    const size_t kept = std::max(had, loglets::kUsualCopies);
+    const bool suffices = had > 0 && propose.wish.nodes.empty() && propose.wish.options.empty() &&
+                          propose.policy.options.empty() &&
+                          std::max(propose.wish.write_quorum, propose.policy.write_quorum) < kept &&
+                          propose.policy.candidates.size() <= kept;
+    if (suffices || had > loglets::kMostDefaultCopies)
+      propose.policy.copies = static_cast<uint32_t>(kept);
   }
   propose.previous_kind = last.made.kind;
   propose.previous_params = last.made.params;

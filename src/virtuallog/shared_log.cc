@@ -238,7 +238,7 @@ std::unique_ptr<Reader> SharedLog::NewReader(Lsn from) {
 
 Task<StatusOr<Lsn>> SharedLog::CheckTail() {
   StatusOr<Lsn> tail = co_await virtuallog::CheckTail(context_, reconfigurer_);
-  context_.outage().Read(tail.status());
+  context_.outage().Checked(tail.status());
   co_return tail;
 }
 

@@ -3,6 +3,7 @@
 
 import asyncio
 import contextlib
+import contextvars
 import json
 import pickle
 import random
@@ -174,6 +175,17 @@ class InADirectory(Rig):
             thread.result(PATIENCE)
         self.assertEqual((tokens[::2], len(set(tokens))), (tokens[1::2], 4))
 
+    def test_requests_that_share_a_pool_thread_take_turns_at_a_lease(self):
+        lease = self.store.lease("l")
+        with lease:  # before the requests' contexts are copied
+            pass
+        first, second = contextvars.copy_context(), contextvars.copy_context()
+        token = first.run(lease.__enter__).token
+        self.assertRaises(vl.Timeout, second.run, lease.acquire, 0.01)
+        self.assertEqual(first.copy().run(lease.acquire, 0), token)
+        self.background(lease.__exit__).result()
+        self.assertGreater(second.run(lease.acquire), token)
+
     def test_close_waits_for_the_block_of_a_lease(self):
         with self.store.lease("l") as lease:
             self.store.close()
@@ -287,6 +299,21 @@ class OnACluster(Rig):
         with calls[3].result() as late:
             self.assertEqual(late.log("a").tail(), 101)
 
+    def test_an_old_record_does_not_end_an_outage(self):
+        ports = free_ports(2)
+        starts = [vl.member_async(id, f"1=127.0.0.1:{ports[0]},2=127.0.0.1:{ports[1]}", self.path(f"m{id}"), init=True)
+                  for id in (1, 2)]
+        store, other = [self.enterContext(start.result()) for start in starts]
+        log = store.log("a")
+        log.append(b"x")
+        with self.assertLogs("virtuallog") as logs:
+            other.close()
+            tail = log.tail_async()
+            self.await_line(logs, "log a is unavailable")
+            self.assertEqual(log.read_async(0).result(), [(0, b"x")])
+            self.assertRaises(TimeoutError, tail.result, 0.5)
+        self.assertNotIn("available again", "".join(logs.output))
+
     def test_requests_to_a_frozen_node_are_repeated(self):
         node = self.secure(1)
         store = self.connect(timeout=PATIENCE)
@@ -352,6 +379,9 @@ class OnACluster(Rig):
             self.assertRaisesRegex(vl.InvalidArgument, "not of node 9", store.add_node, 9, addresses[id])
             notes = operate(store.add_node, id, addresses[id])
         self.assertIn("--replication 3/5", notes[-1])
+        for kind in ("raft", "isr", "paxos", "sequencer"):
+            operate(log.reconfigure, kind)
+            self.assertEqual(len(store.status().logs[0].replicas), 3, kind)
         operate(store.set_replication, "a", 5)
         poll(lambda: (status := store.status()).replicated and len(status.logs[0].replicas) == 5, store.status)
         self.assertRaises(vl.NotDone, store.set_replication, "a", 3)
@@ -363,6 +393,11 @@ class OnACluster(Rig):
         except vl.NotDone as error:  # It has already heard of its removal.
             self.assertIn("was removed", str(error))
         members[1].close()
+        with self.assertLogs("virtuallog") as logs:
+            again = vl.member(1, f"1={addresses[1]},3={addresses[3]}", self.path("again"), init=True)
+            self.await_line(logs, "its ID was removed")
+        with again:
+            self.assertRaisesRegex(vl.InvalidArgument, "node 1 was removed", store.add_node, 1, addresses[1])
         self.assertEqual([(node.id, node.up) for node in store.status().nodes if not node.in_service], [(2, False)])
         self.assertEqual((log.append(b"y"), next(log.read()).data), (1, b"x"))
 

@@ -504,6 +504,8 @@ class S3(AnyS3, Rig):
         proxy.answer = lambda method, path: asked.append(path) or 503
         self.assertIn("503 SlowDown", self.vlog(*where, "archive", "on", "cold", code=1))
         self.assertEqual(len(asked), 5)
+        proxy.answer = lambda method, path: "expired token"
+        self.assertIn("renew the credentials", self.vlog(*where, "archive", "on", "cold", code=1))
         # A slow command may already start the upload, which must be left for the next one.
         proxy.answer = lambda method, path: asked.append(path) or (503 if len(asked) % 3 or ".parquet" in path else 0)
         self.vlog(*where, "archive", "on", "cold")

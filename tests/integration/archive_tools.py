@@ -133,6 +133,8 @@ class _Relay(http.server.BaseHTTPRequestHandler):
         body = self.rfile.read(int(self.headers.get("content-length", 0)))
         status = answer = self.server.answer(self.command, self.path)
         code = {400: b"RequestTimeout", 403: b"AccessDenied"}.get(answer, b"SlowDown")
+        if answer == "expired token":
+            status, code = 400, b"ExpiredToken"
         data, span = b"<Error><Code>%s</Code></Error>" % code, None
         if answer is None:
             self.server.over.wait()

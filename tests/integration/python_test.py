@@ -2,6 +2,8 @@
 """The Python package, and through it vlog_store.h: python_test.py BUILD_DIR [TEST...]"""
 
 import asyncio
+import ctypes
+import mmap
 import os
 import pathlib
 import signal
@@ -175,6 +177,23 @@ class InADirectory(embedding_rig.Rig):
         replica.enable(1)
         self.assertEqual(replica.propose(b"3"), b"32")
 
+    def test_a_callback_may_check_a_lease_but_not_wait_or_close(self):
+        with self.store.replica("t", Total()) as replica, self.store.lease("l") as lease:
+            self.assertTrue(replica.read(lambda _: lease.held))
+            for call in (replica.close, replica.snapshot, self.store.close, self.store.logs,
+                         lambda: asyncio.run(self.store.close_async()), lambda: asyncio.run(replica.close_async())):
+                self.assertRaisesRegex(vl.InvalidArgument, "not allowed", replica.read, lambda _, call=call: call())
+            replica.rebase_clock()
+            self.assertEqual(replica.propose(b"2"), b"2")
+            self.assertEqual(replica.read(lambda machine: machine.total, within=60), 2)
+            self.assertRaises(vl.InvalidArgument, replica.read, str, within=-1)
+
+    def test_a_snapshot_above_2_gib_is_copied_whole(self):
+        memory = mmap.mmap(-1, 2**31 + 1, mmap.MAP_PRIVATE)
+        memory[-1] = 7
+        copied = vl._ffi.bytes_of(vl._ffi.Input(ctypes.addressof(ctypes.c_char.from_buffer(memory)), len(memory)))
+        self.assertEqual((len(copied), copied[-1]), (2**31 + 1, 7))
+
     def test_an_exception_halts_the_replica_and_is_never_a_result(self):
         replica = self.store.replica("m", Total())
         with self.assertLogs("virtuallog"):
@@ -194,7 +213,7 @@ class InADirectory(embedding_rig.Rig):
             for i in range(100):
                 log.append_async(b"parent")
         """)
-        self.assertEqual((program.wait(), program.said().count("fork")), (0, 1), program.said())
+        self.assertEqual((program.wait(), program.said().count("parent process")), (0, 1), program.said())
         self.assertEqual(self.vlog("--dir", self.path("other"), "--log", "a", "read"), "parent\n" * 100)
 
     def test_the_other_examples_run(self):

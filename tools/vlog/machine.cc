@@ -16,6 +16,26 @@ const char* VerdictText(const smr::Verdict& verdict) {
   return verdict.kind == smr::RecordKind::kGood ? "agrees" : "differs";
 }
 
+const char* ActivityText(const smr::BusyReplica& replica) {
+  if (replica.loading) return "restoring";
+  return replica.saving ? "saving" : "applying";
+}
+
+std::string DescribeSlowWork(const smr::ReplicaStatus& status) {
+  std::string text;
+  if (status.snapshot_attempts > 0) {
+    absl::StrAppend(&text, "\nnext snapshot   attempt ", status.snapshot_attempts,
+                    status.snapshot_attempts > 1 ? " (REPEATED)" : "", " is not complete yet");
+  }
+  for (const smr::BusyReplica& each : status.busy) {
+    absl::StrAppend(&text, "\nslow replica    ", ReplicaText(smr::ReplicaId(each.id)), " is ",
+                    ActivityText(each));
+    if (each.loads > 1) absl::StrAppend(&text, "; restore attempt ", each.loads, " (REPEATED)");
+    if (each.holds) absl::StrAppend(&text, "; the log is kept from entry ", each.holds->value());
+  }
+  return text;
+}
+
 std::string Describe(const smr::LogReport& report) {
   const smr::ReplicaStatus& status = report.status;
   std::string owner = status.owner ? JsonString(*status.owner) : "not recorded";
@@ -33,7 +53,8 @@ std::string Describe(const smr::LogReport& report) {
   if (status.image) {
     absl::StrAppend(&text, "; the next snapshot is due after ", status.image_due_after);
   }
-  absl::StrAppend(&text, "\nsafe to trim    below ", status.safe_trim.value());
+  absl::StrAppend(&text, "\nsafe to trim    below ", status.safe_trim.value(),
+                  DescribeSlowWork(status));
   if (status.foreign_records > 0) {
     absl::StrAppend(&text, "\nforeign records ", status.foreign_records, ", which change nothing");
   }
@@ -61,6 +82,13 @@ Task<int> ShowMachine(Shell* shell, virtuallog::SharedLog* log) {
     one.Number("snapshot", each.claim.value()).Text("replica", ReplicaText(each.replica));
     verdicts.Raw(one.Text("verdict", VerdictText(each)).Finish());
   }
+  JsonArray busy;
+  for (const smr::BusyReplica& each : status.busy) {
+    JsonObject one;
+    one.Text("replica", ReplicaText(smr::ReplicaId(each.id))).Text("activity", ActivityText(each));
+    if (each.holds) one.Number("holds_from", each.holds->value());
+    busy.Raw(one.Number("restore_attempts", each.loads).Finish());
+  }
   JsonObject json;
   json.Number("position", status.position.value())
       .Number("clock_millis", static_cast<uint64_t>(status.time.unix_millis))
@@ -73,6 +101,7 @@ Task<int> ShowMachine(Shell* shell, virtuallog::SharedLog* log) {
       .Raw("verdicts", verdicts.Finish());
   if (status.image) json.Number("image", status.image->value());
   if (status.owner) json.Text("state_machine", *status.owner);
+  json.Number("snapshot_attempts", status.snapshot_attempts).Raw("slow_replicas", busy.Finish());
   shell->Answer(Describe(*report), json);
   co_return status.differs ? kDamage : kDone;
 }

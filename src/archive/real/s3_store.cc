@@ -185,6 +185,8 @@ class S3Store final : public BlockingStore {
     std::string advice;
     if (reply.status == 403) advice = "; check " + config_.credentials_file + " and the clock";
     if (reply.status / 100 == 3 || reply.status == 400) advice = "; check endpoint and region";
+    if (code == "ExpiredToken" || code == "InvalidToken" || code == "TokenRefreshRequired")
+      advice = "; renew the credentials in " + config_.credentials_file;
     if (code == "NoSuchBucket") advice = "; create the bucket, or correct the store's url";
     return absl::UnavailableError(absl::StrCat(request.method, " ", scheme_, host_, root_,
                                                request.key, ": HTTP ", reply.status, " ",

@@ -7,6 +7,8 @@
 #include <mutex>
 #include <utility>
 
+#include "async/await_always.h"
+
 namespace vlog::env {
 namespace {
 
@@ -91,7 +93,8 @@ struct RealWorker::Jobs {
 
   std::mutex mutex;
   Queue waiting;
-  Queue ended;  // and not told
+  Queue ended;    // and not told
+  Queue dropped;  // they may hold what the running call uses
 };
 
 RealWorker::RealWorker(async::Scheduler& scheduler)
@@ -99,17 +102,26 @@ RealWorker::RealWorker(async::Scheduler& scheduler)
   thread_.emplace("vlog-worker");
 }
 
-RealWorker::~RealWorker() {
-  Jobs::Queue dropped;
+void RealWorker::DropWaiting() {
   {
     std::lock_guard lock(jobs_->mutex);
-    dropped.swap(jobs_->waiting);
+    while (!jobs_->waiting.empty()) jobs_->dropped.push_back(Jobs::Pop(jobs_->waiting));
   }
   for (const std::weak_ptr<Feed>& each : feeds_) {
     if (std::shared_ptr<Feed> feed = each.lock())
       feed->End(absl::CancelledError("the worker thread is stopping"));
   }
+}
+
+Task<void> RealWorker::Stop() {
+  DropWaiting();
+  return async::AwaitAlways([this](async::Work resume) { Start([] {}, std::move(resume)); });
+}
+
+RealWorker::~RealWorker() {
+  DropWaiting();
   thread_.reset();  // waits for the call that runs
+  Jobs::Queue dropped = std::exchange(jobs_->dropped, {});
   // Unlocked before the jobs are destroyed, whose destructors are anybody's.
   std::lock_guard lock(jobs_->mutex);
   for (auto& job : jobs_->ended) dropped.push_back(std::move(job));

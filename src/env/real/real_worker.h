@@ -17,9 +17,12 @@ class RealWorker final : public Worker {
   ~RealWorker() override;
   void Start(async::Work call, async::Work ended) override;
   std::shared_ptr<Feed> NewFeed() override;
+  Task<void> Stop() override;
 
  private:
   struct Jobs;
+  void DropWaiting();
+
   std::shared_ptr<Jobs> jobs_;
   std::vector<std::weak_ptr<Feed>> feeds_;  // a call may wait for one
   std::optional<DiskThread> thread_;

@@ -48,9 +48,22 @@ uint64_t SimEnv::RandomId() {
   return id == 0 ? 1 : id;
 }
 
+void SimEnv::Spend(Duration time) {
+  if (time <= Duration(0)) return;
+  scheduler_.busy_until = scheduler_.Now() + time;
+  if (!in_worker_) world_.Pause(life_, scheduler_.busy_until);
+}
+
 std::unique_ptr<Worker> SimEnv::NewWorker() {
-  return NewLoopWorker(scheduler_, [&random = random_] {
+  auto delay = [&random = random_] {
     return Duration(static_cast<int64_t>(random.Below(kWorkerDelay.count())));
+  };
+  return NewLoopWorker(scheduler_, delay, [this](async::Work& call) {
+    const Instant began = scheduler_.busy_until = scheduler_.Now();
+    in_worker_ = true;
+    call();
+    in_worker_ = false;
+    return std::exchange(scheduler_.busy_until, began) - began;
   });
 }
 

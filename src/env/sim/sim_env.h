@@ -30,6 +30,8 @@ class SimEnv final : public Env {
   // The machine has been suspended for so long, just now: timers do not notice, the wall clock and
   // NowWithSleep() do.
   void Suspend(Duration time) { slept_ += time; }
+  // The code that is running takes so long. That holds up its worker, or else the whole process.
+  void Spend(Duration time);
   bool alive() const { return alive_; }
   // For new connections of a host that has a certificate (SimFabric::SetCertificate).
   void SetTls(SimTls rules) { network_->SetTls(rules); }
@@ -38,7 +40,7 @@ class SimEnv final : public Env {
   Disk& disk() override { return disk_; }
   Network& network() override { return *network_; }
   WallTime WallNow() override;
-  Instant NowWithSleep() override { return world_.now() + slept_; }
+  Instant NowWithSleep() override { return scheduler_.Now() + slept_; }
   uint64_t RandomId() override;
   std::unique_ptr<Worker> NewWorker() override;
   std::string ProcessName() override { return name_; }
@@ -48,13 +50,15 @@ class SimEnv final : public Env {
    public:
     SimScheduler(SimWorld& world, LifeId life)
         : Scheduler(SimWorld::Executor(&world, life)), world_(world), life_(life) {}
-    Instant Now() const override { return world_.now(); }
+    Instant Now() const override { return std::max(world_.now(), busy_until); }
     void Post(async::Work work) override { world_.Post(life_, std::move(work)); }
     async::TimerId StartTimer(Instant when, async::Work work) override {
       return world_.StartTimer(life_, when, std::move(work));
     }
     void CancelTimer(async::TimerId timer) override { world_.CancelTimer(timer); }
     void Drop() { DropWaits(); }
+
+    Instant busy_until;  // see Spend()
 
    private:
     SimWorld& world_;
@@ -66,6 +70,7 @@ class SimEnv final : public Env {
   RandomStream& random_;
   LifeId life_;
   bool alive_ = true;
+  bool in_worker_ = false;
   Duration wall_error_{0};
   Duration slept_{0};
   SimScheduler scheduler_;

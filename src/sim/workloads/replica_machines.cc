@@ -34,6 +34,7 @@ StatusOr<JudgedState> Decode(std::string_view encoded) {
 }  // namespace
 
 std::string JudgedMachine::Judge(const smr::Entry& entry, uint32_t version, JudgedState* state) {
+  Delay(Call::kApply);
   std::string command(entry.command);
   if (command == kNondeterministicCommand || command == kPoisonCommand) {
     state->unjudged += command == kPoisonCommand ? 1 : quirks_.noise;
@@ -56,11 +57,13 @@ Status JudgedMachine::CheckLoaded(const StatusOr<JudgedState>& state, uint32_t v
   if (state->version > version)
     return absl::DataLossError(
         "a snapshot's state is newer than its declared state machine version");
+  Delay(Call::kRestore);
   ++loaded_;
   return absl::OkStatus();
 }
 
 std::string MachineInMemory::Save() const {
+  Delay(Call::kSave);
   return Encode(state_) + std::string(state_.sum % kBallast, 'b');
 }
 

@@ -3,6 +3,7 @@
 #ifndef VLOG_SIM_WORKLOADS_REPLICA_MACHINES_H_
 #define VLOG_SIM_WORKLOADS_REPLICA_MACHINES_H_
 
+#include <functional>
 #include <memory>
 #include <string>
 
@@ -42,10 +43,16 @@ class JudgedMachine {
   uint32_t knows() const { return knows_; }
   void set_quirks(MachineQuirks quirks) { quirks_ = std::move(quirks); }
   const MachineQuirks& quirks() const { return quirks_; }
+  enum class Call { kApply, kSave, kRestore };
+  // It runs inside each of these calls, and may let simulated time pass.
+  void set_delay(std::function<void(Call)> delay) { delay_ = std::move(delay); }
   std::optional<Lsn> threw_at() const { return threw_at_; }
   uint64_t loaded() const { return loaded_; }  // images
 
  protected:
+  void Delay(Call call) const {
+    if (delay_) delay_(call);
+  }
   // The command's result, and `state` behind it.
   std::string Judge(const smr::Entry& entry, uint32_t version, JudgedState* state);
   // An image that had `state` was loaded.
@@ -55,6 +62,7 @@ class JudgedMachine {
   MachineJudge& judge_;
   const uint32_t knows_;
   MachineQuirks quirks_;
+  std::function<void(Call)> delay_;
   std::optional<Lsn> threw_at_;
   uint64_t loaded_ = 0;
 };
@@ -84,7 +92,10 @@ class MachineWithStore final : public JudgedMachine, public smr::StoredMachine {
   JudgedState state() const override;
 
   std::string Apply(const smr::Entry& entry) override;
-  std::unique_ptr<smr::Image> Freeze() override { return map_.Freeze(); }
+  std::unique_ptr<smr::Image> Freeze() override {
+    Delay(Call::kSave);
+    return map_.Freeze();
+  }
   Status Load(smr::Image& image) override;
   uint32_t known_version() const override { return knows(); }
   std::string name() const override { return quirks().name; }

@@ -52,6 +52,7 @@ class ReplicaSim final : public Workload {
 
   Task<Status> Finish(LabClient* driver) override {
     (void)co_await driver->env().scheduler().Sleep(kRecoveryTime);
+    if (slow_until_ > Instant()) co_await AwaitSlowReplicas(driver);
     if (mistakes_) {
       settling_ = true;
       RestartClients();
@@ -101,7 +102,32 @@ class ReplicaSim final : public Workload {
           judge_, knows, std::make_unique<env::SimBlockingFile>(*store, "map"));
     }
     if (mistakes_) program.machine->set_quirks(mistakes_->QuirksOf(number));
+    if (!user_ && !makes_mistakes_ && context().seed % 3 == 0)
+      program.machine->set_delay([this, client](JudgedMachine::Call call) { Delay(client, call); });
     return program;
+  }
+
+  // From a millisecond to over a minute, which outlasts every timeout of a replica.
+  void Delay(LabClient* client, JudgedMachine::Call call) {
+    const bool slow =
+        call == JudgedMachine::Call::kApply
+            ? Happens("slow apply", 0.01)
+            : Happens(call == JudgedMachine::Call::kSave ? "slow save" : "slow restore", 0.5);
+    if (!slow) return;
+    client->env().Spend(std::chrono::milliseconds(int64_t{1} << world().RandomBelow(17)));
+    slow_until_ = std::max(slow_until_, client->env().scheduler().Now());
+  }
+
+  // They serve again without a restart.
+  Task<void> AwaitSlowReplicas(LabClient* driver) {
+    (void)co_await driver->env().scheduler().SleepUntil(slow_until_);
+    for (const std::weak_ptr<ReplicaProcess>& each : processes_) {
+      const std::weak_ptr<ReplicaProcess> life = each;
+      if (life.expired() || !life.lock()->started()) continue;
+      auto checked = StartTask(life.lock()->env(), life.lock()->FinalCheck());
+      while (!checked->has_value() && !life.expired()) (void)co_await Nap(driver, 50);
+      Check(Annotate(checked->value_or(absl::OkStatus()), "a command or read after a slow call"));
+    }
   }
 
   // Until the replica stops.
@@ -166,6 +192,7 @@ class ReplicaSim final : public Workload {
   Phase phase_ = Phase::kWork;
   bool settling_ = false;  // the replicas work until the mistakes are repaired
   std::set<uint32_t> checked_;
+  Instant slow_until_;
 };
 
 }  // namespace
