@@ -82,12 +82,13 @@ class Gap(Error):
                 f"read from {self.end} to skip them")
 
 
+UNKNOWN = 2
 INVALID_ARGUMENT = 3
 DEADLINE_EXCEEDED = 4
 FAILED_PRECONDITION = 9
 ABORTED = 10
 _BY_CODE: dict[int, type[Error]] = {
-    1: Closed, 2: OutcomeUnknown, INVALID_ARGUMENT: InvalidArgument, DEADLINE_EXCEEDED: Timeout, 5: NotFound,
+    1: Closed, UNKNOWN: OutcomeUnknown, INVALID_ARGUMENT: InvalidArgument, DEADLINE_EXCEEDED: Timeout, 5: NotFound,
     6: AlreadyExists, 7: PermissionDenied, 14: Unavailable,
 }
 

@@ -142,19 +142,24 @@ class Lease:
             return next(iter(self._turns), None)
 
     def _blocking_caller(self) -> object:
-        """The holder, if this thread has acquired the lease and is still inside its `with` block, if any."""
+        """The holder, if this thread has acquired the lease in this context."""
         with self._lock:
             holder = self._first()
             own = (isinstance(holder, _ThreadUse) and holder.thread is threading.current_thread()
-                   and (holder not in self._blocks or weakref.ref(holder) in _uses.get()))
+                   and weakref.ref(holder) in _uses.get())
             return holder if own else _runner()
 
     def _caller(self) -> object:
         return _runner() if isinstance(_runner(), asyncio.Task) else self._blocking_caller()
 
-    @staticmethod
-    def _acquirer(caller: object) -> object:
-        return _ThreadUse() if isinstance(caller, threading.Thread) else caller
+    def _acquirer(self, caller: object) -> object:
+        if not isinstance(caller, threading.Thread):
+            return caller
+        # A block that has released the lease may acquire it again.
+        uses = [use for ref in _uses.get() if (use := ref())]
+        use = next((use for use in uses if use.thread is caller and use in self._blocks), _ThreadUse())
+        _uses.set(tuple(map(weakref.ref, {*uses, use})))
+        return use
 
     def _is_rival(self) -> bool:
         with self._lock:
@@ -202,8 +207,6 @@ class Lease:
     def _begin_block(self, caller: object) -> "Lease":
         with self._lock:
             self._blocks[caller] += 1
-            if isinstance(caller, _ThreadUse):
-                _uses.set((*(use for use in _uses.get() if use() not in (None, caller)), weakref.ref(caller)))
             self._session.handling[self, caller] = threading.get_ident()
             if self._open is not None:
                 self._session.begin(lsn_of, "lease_pin", self._open.handle)

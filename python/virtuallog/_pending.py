@@ -189,7 +189,12 @@ class Pending(Generic[T]):
     def result(self, timeout: float | None = None) -> T:
         """The call's result or error. After `timeout` it raises TimeoutError, and the call goes on."""
         if self._outcome is None:
-            self._session.check_may_wait()
+            try:
+                self._session.check_may_wait()
+            except _errors.InvalidArgument as refused:
+                if self._name in _ENDED_BY_CANCEL:
+                    raise
+                raise _errors.of_code(_errors.UNKNOWN, f"the call may still take effect; {refused}") from None
             self._wait(timeout)
         if isinstance(self._outcome, tuple):
             return self._outcome[0]

@@ -98,7 +98,8 @@ class Store(_Operations):
     def close(self, timeout: float | None = None) -> None:
         """Lets running handlers and steps finish, waits for the writes in flight, and releases the leases.
 
-        It takes at most `timeout`, or else the store's, and one second during Ctrl-C. It raises OutcomeUnknown
+        It takes at most `timeout`, or else the store's, and one second during Ctrl-C, but it always waits for a
+        machine's running callback. It raises OutcomeUnknown
         if it abandons writes. On the thread of a running handler it waits only for the writes, and the rest
         follows when the handler has returned.
         """

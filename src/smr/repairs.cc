@@ -1,5 +1,6 @@
 #include "smr/repairs.h"
 
+#include <algorithm>
 #include <memory>
 #include <utility>
 
@@ -46,8 +47,13 @@ Task<StatusOr<Lsn>> AppendOrder(virtuallog::SharedLog* log, RecordKind kind, std
 }
 
 // Follows the log from `next`, where `survey` ends, until an image at `claim` or above is approved.
-// False: the snapshot protocol has fallen silent.
-Task<StatusOr<bool>> AwaitImage(virtuallog::SharedLog* log, Survey survey, Lsn next, Lsn claim) {
+// False: the snapshot protocol has fallen silent, and so have the slow replicas that could write
+// it: `chosen`, or without one, those that have passed `claim`.
+Task<StatusOr<bool>> AwaitImage(virtuallog::SharedLog* log, Survey survey, Lsn next, Lsn claim,
+                                ReplicaId chosen = ReplicaId()) {
+  auto could_write = [=](ReplicaId replica, std::optional<Lsn> position) {
+    return chosen == ReplicaId() ? position > std::optional(claim) : replica == chosen;
+  };
   async::Scheduler& scheduler = log->env().scheduler();
   bool begun = survey.claims.undecided().has_value();
   Instant heard = scheduler.Now();
@@ -56,12 +62,21 @@ Task<StatusOr<bool>> AwaitImage(virtuallog::SharedLog* log, Survey survey, Lsn n
     std::optional<Record> ours = DecodeRecord(record);
     auto kind = ours ? static_cast<RecordKind>(ours->kind) : RecordKind::kCommand;
     const auto beat = kind == RecordKind::kHere ? DecodeHeartbeat(ours->body) : std::nullopt;
-    if (kind != RecordKind::kClaim && kind != RecordKind::kChunk && !(beat && beat->saving)) return;
+    const bool works = beat && (beat->saving || could_write(beat->replica, beat->needs));
+    if (kind != RecordKind::kClaim && kind != RecordKind::kChunk && !works) return;
     begun = true;
     heard = scheduler.Now();
   };
   while (survey.claims.newest() == nullptr || survey.claims.newest()->at < claim) {
-    if (scheduler.Now() - heard > (begun ? kNextSign : kFirstSign)) co_return false;
+    if (scheduler.Now() - heard > (begun ? kNextSign : kFirstSign)) {
+      if (std::exchange(begun, true)) co_return false;
+      StatusOr<ReplicaStatus> status = co_await ReadStatus(log);
+      if (env::IsTransient(status.status())) co_return status.status();
+      auto is_awaited = [&](const BusyReplica& each) {
+        return could_write(ReplicaId(each.id), each.holds);
+      };
+      if (!status.ok() || std::ranges::none_of(status->busy, is_awaited)) co_return false;
+    }
     Status slept = co_await scheduler.Sleep(kLook);
     VLOG_CO_RETURN_IF_ERROR(slept);
     StatusOr<Lsn> tail = co_await log->CheckTail();
@@ -153,7 +168,7 @@ Task<Status> Resolve(virtuallog::SharedLog& log, ReplicaId replica) {
   ImageClaim claim{replica, 0, /*asked=*/true};
   StatusOr<Lsn> at = co_await AppendOrder(&log, RecordKind::kResolve, EncodeClaim(claim));
   VLOG_CO_RETURN_IF_ERROR(at);
-  StatusOr<bool> approved = co_await AwaitImage(&log, Survey(), *at, *at);
+  StatusOr<bool> approved = co_await AwaitImage(&log, Survey(), *at, *at, replica);
   if (!approved.ok() || *approved) co_return approved.status();
   // A claim for no replica withdraws the order, which a slow replica would still carry out.
   claim.replica = ReplicaId();

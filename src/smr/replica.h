@@ -199,6 +199,7 @@ class Replica {
   // No further entry is applied from `deadline` on, however busy the executor is.
   void StopAt(Instant deadline);
   // Lets go at once, and awaits the machine's running call without blocking the executor.
+  // REQUIRES: the machine outlives this task, even if the replica does not.
   Task<void> Release();
 
  private:

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "async/await_always.h"
+
 namespace vlog::smr {
 namespace {
 
@@ -9,15 +11,12 @@ namespace {
 // the window fills as usual.
 constexpr Duration kGather = std::chrono::milliseconds(2);
 
-// What is applied in one turn of the loop: so much, or for so long.
+// What is applied in one turn of the loop: so much, or for kTurn.
 constexpr size_t kTurnBytes = 1 << 20;
-constexpr Duration kTurn = std::chrono::milliseconds(1);
 // Own commands are applied from memory; only if their answers take longer the log is read.
 constexpr Duration kOwnAnswer = std::chrono::milliseconds(1);
 // Who waited for so long for more had all until then.
 constexpr Duration kWaited = std::chrono::milliseconds(1);
-// After a turn this long, connections and timers get a whole turn for themselves.
-constexpr Duration kLongTurn = std::chrono::milliseconds(10);
 
 // No entry will ever be read again.
 bool IsFinal(const Status& status) {
@@ -309,9 +308,10 @@ Task<void> Replica::Impl::Release(Self self) {
     co_await std::move(persisted);
     self->worker = nullptr;
     self->persister = nullptr;
-    self->moved.NotifyAll();
+    for (async::Work& resume : std::exchange(self->releasers, {})) resume();
   }
-  while (self->worker != nullptr) (void)co_await self->moved.Wait();  // another call awaits it
+  auto enlist = [&self](async::Work resume) { self->releasers.push_back(std::move(resume)); };
+  if (self->worker != nullptr) co_await async::AwaitAlways(enlist);
   co_await FlushBeat(self, deadline);
 }
 

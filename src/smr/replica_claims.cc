@@ -30,12 +30,15 @@ bool Replica::Impl::ClaimIsAlive() const {
   if (place().claims.undecided() != open_claim.claim) return false;
   // In a directory, a claim from before this replica's start is of a process that has exited.
   if (options.alone && open_claim.replica != id && open_claim.claim < replays_until) return false;
-  // Once the claim has let the log reach its limit, only the snapshot's own records count.
-  const bool log_wins = open_below_limit && TooMuchToReplay();
+  // At the log's limit only the snapshot's own records count. Whoever takes over learns what a save
+  // costs, so the fastest replica keeps its claim.
+  const bool log_wins = TooMuchToReplay() || beats >= kBeatsPerImage;
+  const bool given_up = open_saves_no_more && place().format >= 2;  // format 1 awaits a comparer
+  const Duration cost = given_up || (log_wins && cost_is_of_load) ? Duration(0) : image_cost;
   const WallTime heard = log_wins ? open_heard : std::max(open_heard, open_beat);
   // What this replica has not read yet is not silence.
   const WallTime now = std::max(place().time, verified);
-  const Duration patience = kReplicaSilence + options.image_grace + kSlowerClaimant * image_cost;
+  const Duration patience = kReplicaSilence + options.image_grace + kSlowerClaimant * cost;
   return now.unix_millis - heard.unix_millis < patience / std::chrono::milliseconds(1);
 }
 

@@ -10,6 +10,8 @@ namespace {
 constexpr Duration kPulse = std::chrono::milliseconds(500);
 constexpr Duration kBeatEvery = kReplicaSilence / 6;
 constexpr Duration kFlushBeat = std::chrono::seconds(2);
+// Ending a hold that does not expire may exceed the deadline by this much.
+constexpr Duration kLastBeat = std::chrono::milliseconds(100);
 
 }  // namespace
 
@@ -47,9 +49,11 @@ bool Replica::Impl::Lagging() const {
   return scheduler.Now() - current_at > kSlowCall + kPulse + 2 * DistanceOf(log.round_trip());
 }
 
-void Replica::Impl::NoteCost(Instant began) {
+void Replica::Impl::NoteCost(Instant began, bool of_load) {
   image_cost = scheduler.Now() - began;
-  if (image_cost >= kSlowCall) slow_until = clock.Now();
+  cost_is_of_load = of_load;
+  const int64_t rest = of_load ? 0 : image_cost / std::chrono::milliseconds(1);
+  if (image_cost >= kSlowCall) slow_until = {clock.Now().unix_millis + rest};
 }
 
 void Replica::Impl::Beat() {
@@ -72,10 +76,10 @@ void Replica::Impl::Beat() {
   const bool news = beat.needs.has_value() != sent.needs.has_value() ||
                     beat.saving != sent.saving || beat.loading != sent.loading ||
                     (beat.needs && (beat.blocks != sent.blocks || beat.loads != sent.loads));
-  // A hold that does not expire only has to move on with the snapshots.
+  // A hold that does not expire only has to move on with a backlog or the snapshots.
   const bool renews =
       beat.saving ||
-      (beat.needs && (!beat.blocks || sent.needs < std::optional(place().covered())));
+      (beat.needs && (!beat.blocks || Lagging() || sent.needs < std::optional(place().covered())));
   const bool is_time = scheduler.Now() - sent_at >= kBeatEvery;
   if (!news && !(is_time && (renews || beat_failed))) return;
 
@@ -94,7 +98,8 @@ void Replica::Impl::Beat() {
 }
 
 Task<void> Replica::Impl::FlushBeat(Self self, Instant deadline) {
-  deadline = std::min(deadline, self->scheduler.Now() + kFlushBeat);
+  const Instant now = self->scheduler.Now();
+  deadline = std::clamp(deadline, now + (self->stalls ? kLastBeat : Duration(0)), now + kFlushBeat);
   self->Beat();
   while (self->beating) {
     Status waited = co_await self->moved.Wait(deadline);

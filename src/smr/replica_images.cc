@@ -47,9 +47,10 @@ Task<StatusOr<std::string>> Replica::Impl::NextChunk(Self self, std::shared_ptr<
 void Replica::Impl::OnImageRecord(const Applied& applied) {
   if (const std::optional<Heartbeat>& beat = applied.heartbeat) {
     ++beats;
+    if (beat->relayed || beat->replica != open_claim.replica) return;
+    open_saves_no_more = !beat->saving && open_beat != WallTime();
     // A time far ahead would keep a dead replica's claim alive.
-    if (beat->saving && !beat->relayed && beat->replica == open_claim.replica)
-      open_beat = std::max(std::min(beat->time, clock.Now()), place().time);
+    if (beat->saving) open_beat = std::max(std::min(beat->time, clock.Now()), place().time);
     return;
   }
   const ImageWord& word = applied.step.word;
@@ -92,14 +93,16 @@ void Replica::Impl::OnImageRecord(const Applied& applied) {
 }
 
 void Replica::Impl::OpenClaim(const ImageWord& claim) {
-  if (++attempts > 1 && started && claim.claim >= replays_until) {
+  attempts = claim.replica == ReplicaId() ? 0 : attempts + 1;  // an operator withdraws an order
+  if (attempts > 1 && started && claim.claim >= replays_until) {
     Warn(absl::StrFormat(
         "the snapshot that replica %016x claimed at entry %d was not completed, so replica %016x "
         "begins attempt %d; see 'vlog smr status'",
         open_claim.replica.value(), open_claim.claim.value(), claim.replica.value(), attempts));
   }
   open_claim = claim;
-  open_below_limit = !TooMuchToReplay();
+  open_beat = WallTime();
+  open_saves_no_more = false;
   apply_time = Duration(0);
   beats = 0;
 }
@@ -109,7 +112,7 @@ void Replica::Impl::OnClaim(const ImageWord& claim, bool resolves) {
   if (!started || appender == nullptr || claim.claim < replays_until) return;
   if (place().diverged() && !resolves) return;
   DropKept();
-  // Saving for each claim that was made during a slow save or load, it would never catch up.
+  // A slow replica that saved for every claim would never catch up.
   const bool stale = place().time < slow_until;
   if ((resolves || passive || stale) && claim.replica != id) return;
   for (Heartbeat beat : place().heartbeats.all()) {
@@ -133,7 +136,7 @@ void Replica::Impl::OnClaim(const ImageWord& claim, bool resolves) {
     if (!freezing->frozen.ok() && claim.replica == self->id) self->claim_error = freezing->frozen;
     if (!freezing->frozen.ok())
       return self->Warn("no snapshot was taken: " + Message(freezing->frozen));
-    self->NoteCost(began);
+    self->NoteCost(began, /*of_load=*/false);
     self->Keep(std::make_shared<Kept>(Kept{claim.claim, ImageSource(at, std::move(freezing->image)),
                                            claim.replica == self->id, resolves, at.format < 2}));
   };

@@ -99,7 +99,7 @@ struct Replica::Impl : std::enable_shared_from_this<Replica::Impl>,
   static Task<void> FlushBeat(Self self, Instant deadline = Instant::Max());
   void AppendBeat(const Heartbeat& beat, virtuallog::RecordDone done);
   // A save or a load has ended.
-  void NoteCost(Instant began);
+  void NoteCost(Instant began, bool of_load);
 
   // ---- the log ----
 

@@ -72,7 +72,7 @@ Task<StatusOr<bool>> Replica::Impl::LoadImage(Self self, Lsn tail, const Survey*
     Status loaded = co_await Load(self, image, &*found);
     self->loading_from.reset();
     if (self->ended()) co_return self->WhyEnded();  // the machine may be gone too
-    self->NoteCost(began);
+    self->NoteCost(began, /*of_load=*/true);
     if (!image->trimmed()) {
       VLOG_CO_RETURN_IF_ERROR(loaded);
       break;

@@ -7,14 +7,21 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <vector>
 
 #include "async/scheduler.h"
 #include "env/worker.h"
 #include "smr/image_pieces.h"
 #include "smr/place.h"
 #include "smr/replica.h"
+#include "smr/stored_turn.h"
 
 namespace vlog::smr {
+
+// A machine in memory keeps the executor for one turn at a time.
+inline constexpr Duration kTurn = std::chrono::milliseconds(1);
+// After a turn this long, connections and timers get a whole turn for themselves.
+inline constexpr Duration kLongTurn = std::chrono::milliseconds(10);
 
 // A state right behind a claim that counts.
 struct Kept {
@@ -37,6 +44,8 @@ struct ApplyState {
   SeqNo own_end;                                // own records below are applied
   std::map<Lsn, virtuallog::RecordRun> memory;  // read or acknowledged, not applied; by begin
   bool applying = false, apply_posted = false;
+  Duration visit_time{0};  // in memory, since reads last paused
+  Instant visits_resume;
   bool caught_up = false;  // nothing is known that is not applied
   WallTime held_all;       // when that was so the last time, by the log's clock
   ReplicaStats stats;      // what is counted of them
@@ -53,13 +62,13 @@ struct ApplyState {
 };
 
 struct ImageState {
-  std::shared_ptr<Kept> kept;     // one at most
-  ImageWord open_claim;           // the last claim that counted
-  WallTime open_heard;            // the timestamp of its last record
-  WallTime open_beat;             // and of its claimant's last heartbeat
-  bool open_below_limit = false;  // commands were accepted at that claim
-  uint32_t attempts = 0;          // claims since the newest snapshot
-  int freezes = 0;                // in flight
+  std::shared_ptr<Kept> kept;       // one at most
+  ImageWord open_claim;             // the last claim that counted
+  WallTime open_heard;              // the timestamp of its last record
+  WallTime open_beat;               // and of its claimant's last heartbeat
+  bool open_saves_no_more = false;  // as the claimant says
+  uint32_t attempts = 0;            // claims since the newest snapshot
+  int freezes = 0;                  // in flight
   WallTime image_time;
 
   bool passive = false;           // see ReplicaOptions
@@ -71,9 +80,10 @@ struct ImageState {
   bool hurries = false;           // a caller waits for it
   std::optional<Instant> closes_by;
   std::optional<Instant> due_since;
-  Duration apply_time{0};       // since the last claim
-  Duration image_cost{0};       // of reading the last frozen state
-  uint64_t uncovered_from = 0;  // without any image: the bytes of commands at the start
+  Duration apply_time{0};        // since the last claim
+  Duration image_cost{0};        // of reading the last frozen state
+  bool cost_is_of_load = false;  // or of loading one, if that was later
+  uint64_t uncovered_from = 0;   // without any image: the bytes of commands at the start
 
   std::optional<Lsn> written;  // the last image that this replica wrote or compared
   std::optional<Lsn> compared;
@@ -100,7 +110,7 @@ struct HeartbeatState {
 
   std::optional<Lsn> loading_from;  // the claim of the snapshot that is being loaded
   uint32_t loads = 0;               // as in Heartbeat
-  WallTime slow_until;              // the end of the last slow save or load
+  WallTime slow_until;              // it compares no snapshot that is claimed earlier
   bool stalls = false;              // a machine in memory has held up the executor
 
   Heartbeat sent;
@@ -128,6 +138,8 @@ struct StoreState {
   std::function<void()> on_thread;                // see Replica::Start()
   std::atomic<Instant> stop_at = Instant::Max();  // see Replica::StopAt()
   bool releasing = false;
+  std::vector<async::Work> releasers;  // who wait for the first Release()
+  TurnHistory turns;                   // of the machine's thread
   Status whole;  // of the machine's thread: else it holds what no Commit() has taken
   Place published;
   WallTime published_wakes{INT64_MAX};

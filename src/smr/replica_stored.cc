@@ -54,8 +54,19 @@ Task<Status> Replica::VisitWithin(Duration age, absl::AnyInvocable<void()> visit
   if (age != Duration::max()) ready = co_await Impl::SyncWithin(self, age, limit);
   while (ready.ok() && self->visits >= kMostVisits)
     ready = co_await self->Await(&self->moved, limit);
+  while (ready.ok() && self->scheduler.Now() < self->visits_resume) {
+    ready = co_await self->scheduler.SleepUntil(self->visits_resume);
+    ready.Update(self->stopped.ok() ? self->halted : self->stopped);
+  }
   VLOG_CO_RETURN_IF_ERROR(ready);
-  co_return co_await Impl::Visit(self, std::move(visit));
+  const Instant began = self->scheduler.Now();
+  Status visited = co_await Impl::Visit(self, std::move(visit));
+  if (self->stored == nullptr) self->visit_time += self->scheduler.Now() - began;
+  if (self->visit_time >= kLongTurn) {
+    self->visit_time = Duration(0);
+    self->visits_resume = self->scheduler.Now() + kTurn;
+  }
+  co_return visited;
 }
 
 void Replica::Impl::Publish(StorePlace stands) {
@@ -82,7 +93,7 @@ void Replica::Impl::StartTurn() {
   turning = true;
   Self self = shared_from_this();
   auto run = [self, turn] {
-    RunTurn(self->applier, *self->stored, *turn, self->scheduler, self->stop_at);
+    RunTurn(self->applier, *self->stored, *turn, self->turns, self->scheduler, self->stop_at);
     self->whole = turn->committed;
   };
   worker->Start(std::move(run), [self, turn] { self->EndTurn(*turn); });

@@ -13,6 +13,8 @@ constexpr char kMismatchRow[] = "mismatch";
 constexpr char kHeartbeatsRow[] = "heartbeats";
 
 constexpr Duration kStoredTurn = std::chrono::milliseconds(10);
+// A turn may last this many times as long as the last commit.
+constexpr int kTurnPerCommit = 10;
 
 }  // namespace
 
@@ -83,12 +85,14 @@ StatusOr<StorePlace> DecodeRows(const Rows& rows) {
   return stored;
 }
 
-void RunTurn(Applier& applier, StoredMachine& machine, StoredTurn& turn,
+void RunTurn(Applier& applier, StoredMachine& machine, StoredTurn& turn, TurnHistory& history,
              const async::Scheduler& clock, const std::atomic<Instant>& stop_at) {
   const Instant began = clock.Now();
+  const Instant ends = began + std::max(kStoredTurn, kTurnPerCommit * history.commit_cost);
   applier.Direct(turn.directions);
   const Place before = applier.place();
   std::optional<RecordId> last;
+  bool commits = false;
   bool over = began >= stop_at.load();
   while (!turn.runs.empty() && turn.stopped.ok() && turn.rebuild == nullptr && !over) {
     virtuallog::RecordRun& run = turn.runs.front();
@@ -102,7 +106,9 @@ void RunTurn(Applier& applier, StoredMachine& machine, StoredTurn& turn,
       if (entry.ok()) turn.rebuild = entry->rebuild;
       if (!entry.ok() || turn.rebuild != nullptr) break;
       last = record;
-      over = entry->claim_counts() || clock.Now() >= std::min(began + kStoredTurn, stop_at.load());
+      // A slow commit of a heartbeat would cause the next heartbeat.
+      (entry->heartbeat ? history.uncommitted_beats : commits) = true;
+      over = entry->claim_counts() || clock.Now() >= std::min(ends, stop_at.load());
       if (record.writer == turn.own) turn.told.emplace_back(record.seq, entry->TakeAnswer());
       if (entry->image) turn.images.push_back(*std::move(entry));
     }
@@ -114,7 +120,14 @@ void RunTurn(Applier& applier, StoredMachine& machine, StoredTurn& turn,
     return;
   }
   turn.stored = {applier.place(), last, false, machine.wakes()};
-  if (last) turn.committed = machine.Commit(EncodeRows(turn.stored, before));
+  if (commits) {
+    Rows rows = EncodeRows(turn.stored, before);
+    if (std::exchange(history.uncommitted_beats, false))
+      rows[kHeartbeatsRow] = turn.stored.place.heartbeats.Encode();
+    const Instant applied = clock.Now();
+    turn.committed = machine.Commit(rows);
+    history.commit_cost = clock.Now() - applied;
+  }
   turn.took = clock.Now() - began;
 }
 

@@ -42,9 +42,15 @@ struct StoredTurn {
   Status committed;  // else nothing of all this counts
 };
 
+// What one turn leaves for the next.
+struct TurnHistory {
+  Duration commit_cost{0};
+  bool uncommitted_beats = false;
+};
+
 // It ends after some milliseconds, so that results and reads do not wait behind a backlog. From
 // `stop_at` on it calls the machine no more. REQUIRES: the runs follow the applier's position.
-void RunTurn(Applier& applier, StoredMachine& machine, StoredTurn& turn,
+void RunTurn(Applier& applier, StoredMachine& machine, StoredTurn& turn, TurnHistory& history,
              const async::Scheduler& clock, const std::atomic<Instant>& stop_at);
 
 }  // namespace vlog::smr

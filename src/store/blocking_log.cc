@@ -63,8 +63,8 @@ R BlockingLog::Run(Late late, const char* doing, Make make) {
 }
 
 StatusOr<Lsn> BlockingLog::Append(std::string_view payload) {
-  Status may = loop_->MayBlock();
-  VLOG_RETURN_IF_ERROR(may);
+  const env::CallbackWait waiting({loop_.get()});
+  VLOG_RETURN_IF_ERROR(waiting.allowed());
   return loop_->Await(AppendAsync(payload), AppendOp(*session_));
 }
 
@@ -102,8 +102,8 @@ StatusOr<Lsn> BlockingLog::AppendAt(Lsn tail, std::vector<std::string> records) 
 std::optional<Duration> BlockingLog::patience() const { return loop_->patience(); }
 
 StatusOr<LogRead> BlockingLog::Read(Lsn from, size_t max_bytes, Duration patience) {
-  Status may = loop_->MayBlock();
-  VLOG_RETURN_IF_ERROR(may);
+  const env::CallbackWait waiting({loop_.get()});
+  VLOG_RETURN_IF_ERROR(waiting.allowed());
   return ReadAsync(from, max_bytes, patience).get();
 }
 

@@ -57,6 +57,12 @@ struct PendingRead {
   bool returned = false;
 };
 
+ReplicaStatus StoppedBy(Status why) {
+  ReplicaStatus status;
+  status.stopped = std::move(why);
+  return status;
+}
+
 // A callback that gives `future` its value.
 template <typename R>
 absl::AnyInvocable<void(R)> Fulfilling(std::future<R>* future) {
@@ -73,6 +79,8 @@ struct BlockingReplica::Impl {
     // Without a timeout these calls are not retried, and closing does not wait for them.
     if (call.task && !loop->TimeoutOf(call.op)) call.op.late = StoreLoop::Late::kNever;
     blocking::Op op = call.op;
+    // In such a store, closing waits for a proposal even after its caller has left.
+    if (!call.task && !loop->patience()) call.op.timeout.reset();
     std::move(call).Start(loop.get(), id, nullptr, std::move(done));
     return op;
   }
@@ -109,10 +117,7 @@ struct BlockingReplica::Impl {
 
   ReplicaStatus StatusNow() const {
     std::shared_ptr<ReplicaHandle> handle = loop->Find<ReplicaHandle>(id);
-    if (handle != nullptr) return handle->replica->status();
-    ReplicaStatus closed;
-    closed.stopped = ReplicaHandle::Closed();
-    return closed;
+    return handle != nullptr ? handle->replica->status() : StoppedBy(ReplicaHandle::Closed());
   }
 
   std::shared_ptr<StoreLoop> loop;
@@ -205,6 +210,8 @@ Status BlockingReplica::RebaseClock() {
 
 ReplicaStatus BlockingReplica::status() {
   if (env::IsCallbackThread({impl_->loop.get()})) return impl_->StatusNow();
+  const env::CallbackWait waiting({impl_->loop.get()});
+  if (!waiting.allowed().ok()) return StoppedBy(waiting.allowed());
   std::promise<ReplicaStatus> promise;
   impl_->loop->Post([&] { promise.set_value(impl_->StatusNow()); });
   return promise.get_future().get();

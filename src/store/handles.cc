@@ -88,7 +88,8 @@ std::vector<std::string_view> Packed::Views() const {
 void ReleaseHandle(StoreLoop& loop, HandleId id) {
   std::future<Status> released =
       loop.Call<Status>(blocking::Late::kNever, [&loop, id] { return loop.Release(id); });
-  if (loop.MayBlock().ok()) released.wait();
+  const env::CallbackWait waiting({&loop});
+  if (waiting.allowed().ok()) released.wait();
 }
 
 Task<StatusOr<OpenedConsumer>> OpenConsumer(StoreLoop* loop, std::string log,

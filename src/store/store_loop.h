@@ -107,7 +107,8 @@ class StoreLoop {
   using Late = blocking::Late;
   template <typename R, typename Make>
   R Run(const Op& op, Make make) {
-    if (Status may = MayBlock(); !may.ok()) return may;
+    const env::CallbackWait waiting({this});
+    if (!waiting.allowed().ok()) return waiting.allowed();
     return Await(Call<R>(op, std::move(make)), op);
   }
   // Keeps the timeout even if the loop is stuck in the user's code.
@@ -161,7 +162,7 @@ class StoreLoop {
   Task<Status> AwaitLog(LogSession* session, CancelFlag cancel = nullptr);
   // Closing waits for what is reserved until MarkClosed().
   HandleId Reserve();
-  void MarkClosed(HandleId id);
+  void MarkClosed(HandleId id, const Status& outcome = {});
   // kCancelled: the store is being closed, and so was the handle.
   Task<StatusOr<HandleId>> Keep(std::shared_ptr<Handle> handle);
   // Null once it is released. REQUIRES: it is a T.
@@ -200,7 +201,7 @@ class StoreLoop {
   virtuallog::LogStore* store_ = nullptr;
   std::map<virtuallog::SharedLog*, LogSession> sessions_;
   std::map<HandleId, std::shared_ptr<Handle>> handles_;
-  std::map<HandleId, std::vector<async::Work>> unclosed_;  // with those who wait for that
+  std::map<HandleId, std::vector<Done<Status>>> unclosed_;  // with those who wait for that
   HandleId next_handle_ = 1;
   std::unique_ptr<async::TaskGroup> calls_;  // in flight, except appends
   std::unique_ptr<async::Event> ended_;
@@ -221,6 +222,7 @@ class StoreLoop {
   std::shared_ptr<Epoch> epoch_ = std::make_shared<Epoch>();
   size_t writes_ = 0;
   size_t abandoned_ = 0;
+  std::optional<Status> given_up_;  // the failure before GiveUp(), which causes others
   std::optional<Status> close_result_;
   std::vector<Done<Status>> closers_;
   env::LoopThread loop_;  // last, so that it has run dry before the rest is destroyed

@@ -10,6 +10,8 @@ namespace {
 constexpr Duration kClosePoll = std::chrono::milliseconds(2);
 // Once all writes have ended, reads and background work get so long.
 constexpr Duration kCloseCleanup = std::chrono::seconds(2);
+// If a callback has kept the loop past the timeout, the remaining steps get so long.
+constexpr Duration kLateClose = std::chrono::milliseconds(100);
 
 constexpr const char* kHandlerAbandoned =
     "closing timed out before a handler, step or lease holder had finished and its result was "
@@ -54,9 +56,10 @@ Task<Status> StoreLoop::Flush(Duration wait) {
       "writes are still in flight after the timeout, and may or may not take effect");
 }
 
-void StoreLoop::MarkClosed(HandleId id) {
+void StoreLoop::MarkClosed(HandleId id, const Status& outcome) {
   auto closed = unclosed_.extract(id);
-  for (async::Work& waiter : closed.mapped()) Post(std::move(waiter));
+  for (Done<Status>& waiter : closed.mapped())
+    Post([waiter = std::move(waiter), outcome]() mutable { waiter(outcome); });
 }
 
 Task<void> StoreLoop::CloseNow(HandleId id, std::shared_ptr<Handle> handle, Instant deadline) {
@@ -72,7 +75,9 @@ void StoreLoop::CloseHandle(HandleId id, bool at_once, Done<Status> done) {
       Late::kNever, close, [this, id, done = std::move(done)](const Status& result) mutable {
         auto closing = unclosed_.find(id);
         if (closing == unclosed_.end()) return done(result);
-        closing->second.emplace_back([done = std::move(done), result]() mutable { done(result); });
+        closing->second.emplace_back([done = std::move(done), result](const Status& first) mutable {
+          done(first.ok() ? result : first);
+        });
       });
 }
 
@@ -97,10 +102,15 @@ Task<Status> StoreLoop::Finish(HandleId id, uint64_t thread, Instant began) {
   handle->StopAt(deadline);
   co_await Drain(handle, thread, deadline);
   if (handles_.erase(id) == 0) co_return absl::OkStatus();
-  for (bool waits = true; waits && handle->writes() > 0;) waits = co_await PauseUntil(deadline);
-  const size_t abandoned = handle->writes();
-  co_await CloseNow(id, handle, deadline);
-  co_return WritesAbandoned(store_->env(), "replica", abandoned);
+  size_t left = handle->writes();
+  for (bool waits = true; waits && left > 0;) {
+    waits = co_await PauseUntil(deadline);
+    if (!given_up_) left = handle->writes();  // giving up ends them too
+  }
+  co_await handle->Close(deadline);
+  const Status outcome = WritesAbandoned(store_->env(), "replica", left);
+  MarkClosed(id, outcome);
+  co_return outcome;
 }
 
 void StoreLoop::Interrupt() {
@@ -167,13 +177,18 @@ void StoreLoop::LimitClose(Instant began, Duration wait) {
   close_by_ = began + wait;
   for (const auto& [id, handle] : handles_) handle->StopAt(close_by_);
   scheduler().CancelTimer(close_timer_);
-  close_timer_ = scheduler().StartTimer(close_by_, [this] { GiveUp(); });
+  close_timer_ = scheduler().StartTimer(close_by_, [this] {
+    const Instant now = scheduler().Now();
+    if (now < close_by_ + kLateClose) return GiveUp();
+    close_timer_ = scheduler().StartTimer(now + kLateClose, [this] { GiveUp(); });
+  });
 }
 
 void StoreLoop::GiveUp() {
   // A directory that has no more writes is closed cleanly, however long its disk takes.
   if (closing_home_) return home_->Interrupt();
   closed_ = true;
+  given_up_ = failure_;
   bool queued = false;  // also appends whose callers have timed out
   for (auto& [log, session] : sessions_) {
     queued = queued || session.appender->waiting_bytes() > 0;
@@ -197,7 +212,8 @@ Task<Status> StoreLoop::CloseHome() {
   for (auto& [log, session] : sessions_) co_await session.appender->Flush();
   // A running callback outlasts the timeout, after which every other wait would spin.
   auto enlist = [this](async::Work resume) {
-    unclosed_.begin()->second.push_back(std::move(resume));
+    unclosed_.begin()->second.emplace_back(
+        [resume = std::move(resume)](const Status&) mutable { resume(); });
   };
   while (!unclosed_.empty()) co_await async::AwaitAlways(enlist);
   co_await closing.Join();
@@ -209,7 +225,7 @@ Task<Status> StoreLoop::CloseHome() {
   closing_home_ = true;
   Status closed = co_await home_->Close(close_by_);
   Status abandoned = WritesAbandoned(store_->env(), "store", abandoned_ + writes_);
-  co_return abandoned.ok() ? closed : abandoned;
+  co_return abandoned.ok() ? given_up_.value_or(closed) : abandoned;
 }
 
 }  // namespace vlog::blocking

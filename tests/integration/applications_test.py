@@ -185,6 +185,13 @@ class InADirectory(Rig):
         self.assertEqual(first.copy().run(lease.acquire, 0), token)
         self.background(lease.__exit__).result()
         self.assertGreater(second.run(lease.acquire), token)
+        self.assertRaises(vl.Timeout, first.run, lease.acquire, 0.01)
+
+    def test_a_block_releases_a_lease_that_it_acquired_again(self):
+        with self.store.lease("l") as lease:
+            lease.release()
+            lease.acquire()
+        self.assertFalse(lease.held)
 
     def test_close_waits_for_the_block_of_a_lease(self):
         with self.store.lease("l") as lease:

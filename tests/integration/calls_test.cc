@@ -288,6 +288,74 @@ TEST_CASE("Calls: a cancelled opening stops applying") {
   CHECK(rig.c_spare.applied < 100);
 }
 
+TEST_CASE("Calls: a close overtakes slow reads, and its timeout is no disk error") {
+  env::TempDirectory folder;
+  Hooked machine;
+  embedded::BlockingOptions options;
+  options.patience = milliseconds(2000);
+  auto store = embedded::OpenStore(folder.path(), options).value();
+  auto replica = store->OpenReplica("machine", machine).value();
+  std::atomic<int> reads = 0;
+  auto read = [&] {
+    ++reads;
+    std::this_thread::sleep_for(milliseconds(2500));
+  };
+  for (int i = 0; i < 20; ++i) replica->ReadAsync(read, nullptr, std::chrono::hours(1));
+  while (reads == 0) std::this_thread::yield();
+  CHECK(store->Close().ok());
+  CHECK(reads < 5);
+}
+
+TEST_CASE("Calls: every concurrent close of a replica reports its abandoned proposals") {
+  Rig rig(/*in_memory=*/false, 0);
+  Gate gate(rig.c_machine);
+  vlog_op* proposal = vlog_replica_propose(rig.c_replica, "hook", 4);
+  gate.entered.wait();
+  const std::array closes = {vlog_replica_close(rig.c_replica), vlog_replica_close(rig.c_replica),
+                             vlog_store_close(rig.c_store, 100)};
+  CHECK(absl::IsUnknown(Finish(proposal)));
+  gate.Open();
+  for (vlog_op* each : closes) CHECK(absl::IsUnknown(Finish(each)));
+}
+
+TEST_CASE("Calls: without a store timeout, a close waits for proposals that have timed out") {
+  Rig rig(/*in_memory=*/false, 0);
+  rig.machine.inner.hook = [] { std::this_thread::sleep_for(milliseconds(200)); };
+  for (int i = 0; i < 5; ++i) rig.replica->Propose("hook", milliseconds(1)).IgnoreError();
+  CHECK(rig.store->Close().ok());
+  CHECK(rig.machine.inner.applied == 5);
+}
+
+TEST_CASE("Calls: a callback cannot close a store whose callback waits for it") {
+  std::array<env::TempDirectory, 2> folders;
+  Hooked closer;
+  Hooked waiter;
+  auto own = embedded::OpenStore(folders[0].path()).value();
+  auto other = embedded::OpenStore(folders[1].path()).value();
+  auto log = own->OpenLog("log").value();
+  auto closing = own->OpenReplica("machine", closer).value();
+  auto waiting = other->OpenReplica("machine", waiter).value();
+  const std::array<std::function<Status()>, 3> waits = {[&] { return log->Append("x").status(); },
+                                                        [&] { return log->Tail().status(); },
+                                                        [&] { return closing->status().stopped; }};
+  const size_t wait = GENERATE(0, 1, 2);
+  std::array<Status, 2> results;
+  std::latch entered(2);
+  closer.hook = [&] {
+    entered.arrive_and_wait();
+    std::this_thread::sleep_for(milliseconds(50));
+    results[0] = other->Close();
+  };
+  waiter.hook = [&] {
+    entered.arrive_and_wait();
+    results[1] = waits[wait]();
+  };
+  auto first = closing->ProposeAsync("hook");
+  REQUIRE(waiting->Propose("hook").ok());
+  REQUIRE(first.get().ok());
+  CHECK(std::ranges::count_if(results, SaysNotAllowed) == 1);
+}
+
 TEST_CASE("Calls: of two callbacks that close each other's store, one is refused") {
   std::array<env::TempDirectory, 2> folders;
   std::array<OnThread, 2> machines;

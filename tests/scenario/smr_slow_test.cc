@@ -17,6 +17,7 @@ struct Times {
   Duration apply{0};
   Duration save{0};
   Duration restore{0};
+  Duration commit{0};
 };
 
 struct Counter final : smr::SmallMachine {
@@ -50,6 +51,7 @@ struct OnWorker final : smr::StoredMachine {
   Status Load(smr::Image& image) override { return counter.Load(image); }
   StatusOr<smr::Rows> Open() override { return rows; }
   Status Commit(const smr::Rows& changed) override {
+    counter.env->Spend(counter.times.commit);
     for (const auto& [key, row] : changed) rows[key] = row;
     return absl::OkStatus();
   }
@@ -113,6 +115,9 @@ struct World {
   smr::ReplicaStatus Inspect() {
     return w.Run("operator", smr::InspectLog(w.Log("operator"))).value().status;
   }
+  void FillLog(Process& p) {
+    for (int i = 0; i < 80 && Propose(p, 1'000'000).ok();) ++i;
+  }
   Lsn TrimPoint() { return w.Run("operator", w.Log("operator").TrimPoint()).value(); }
 
   const bool on_worker;
@@ -164,6 +169,84 @@ TEST_CASE("Slow machines: a claimant loses its claim once the log has reached it
   r.w.Pass(seconds(5));
   CHECK(other.replica().status().image.has_value());
   CHECK(r.Propose(other, 1).ok());
+}
+
+TEST_CASE("Slow machines: a claim that was made above the limit is lost too") {
+  World r(/*on_worker=*/true);
+  Process& dead = r.Start({.save = hours(10)});
+  Process& hung = r.Start();
+  Process& other = r.Start();
+  r.Snapshot(dead);
+  r.w.Pass(seconds(1));
+  r.Kill(dead);
+  r.FillLog(other);
+  hung.counter.times.save = hours(10);
+  r.Snapshot(hung);
+  r.w.Pass(seconds(100));
+  CHECK(r.Propose(other, 1).ok());
+}
+
+TEST_CASE("Slow machines: equally slow replicas save once above the limit") {
+  World r(/*on_worker=*/true);
+  for (int time : {150, 100, 120}) r.Start({.save = seconds(time)});
+  for (int i = 0; i < 25; ++i) {
+    for (Process& p : r.processes)
+      p.replica().Propose(std::string(1'000'000, '.'), [](const auto&) {});
+  }
+  smr::Replica& fastest = std::next(r.processes.begin())->replica();
+  REQUIRE(r.w.Until([&] { return fastest.status().image.has_value(); }, seconds(200)));
+  for (Process& p : r.processes) CHECK(p.counter.saves == 1);
+}
+
+TEST_CASE("Slow machines: a slow restore does not prolong a dead claim at the limit") {
+  World r(/*on_worker=*/true);
+  Process& dead = r.Start();
+  r.Load(dead, 6);
+  r.w.Pass(seconds(5));
+  dead.counter.times.save = seconds(10);
+  r.Snapshot(dead);
+  r.w.Pass(seconds(1));
+  r.Kill(dead);
+  Process& next = r.Start({.restore = seconds(100)});
+  r.FillLog(next);
+  r.w.Pass(seconds(10));
+  CHECK(r.Propose(next, 1).ok());
+}
+
+TEST_CASE("Slow machines: slow commits are few, and end when the commands do") {
+  World r(/*on_worker=*/true);
+  r.options.image_every_bytes = 1 << 26;
+  Process& slow = r.Start({.apply = milliseconds(1), .commit = seconds(3)});
+  for (int i = 0; i < 3000; ++i) slow.replica().Propose("+", [](const auto&) {});
+  r.w.Pass(seconds(100));
+  CHECK(slow.counter.total == 3000);
+  const Lsn end = r.Inspect().position;
+  r.w.Pass(seconds(100));
+  CHECK(r.Inspect().position == end);
+}
+
+TEST_CASE("Slow machines: a close that times out ends the hold") {
+  World r(/*on_worker=*/false);
+  Process& first = r.Start();
+  Process& slow = r.Start({.apply = seconds(2)});
+  r.Load(first, 10);
+  REQUIRE(r.Inspect().busy.size() == 1);
+  r.w.Run(slow.name, slow.replica().Close(r.w.world.now() + seconds(1))).IgnoreError();
+  r.Kill(slow);
+  CHECK(r.Inspect().busy.empty());
+}
+
+TEST_CASE("Slow machines: a skip waits for a survivor that has a backlog") {
+  World r(GENERATE(false, true));
+  CAPTURE(r.on_worker);
+  Process& slow = r.Start({.apply = seconds(2)});
+  REQUIRE(r.Propose(slow, 1).ok());
+  for (int i = 0; i < 60; ++i) slow.replica().Propose("+", [](const auto&) {});
+  r.w.Pass(seconds(3));
+  auto asked = StartTask(r.w.Env("operator"),
+                         smr::AwaitSurvivor(r.w.Log("operator"), Lsn(1), /*alone=*/false));
+  REQUIRE(r.w.Until([&] { return asked->has_value(); }, seconds(300)));
+  CHECK(asked->value().value());
 }
 
 TEST_CASE("Slow machines: a restore outlasts many snapshots and the replicas that knew of it") {
