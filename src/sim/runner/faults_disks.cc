@@ -46,6 +46,7 @@ Status Faults::Break(const Disk& disk, Lasts lasts) {
                  : NotNow("this disk fault needs three serving nodes");
     case Disk::State::kFails:
       image.FailNextSync();
+      failed_starts_.erase(node);  // its data is intact, so that is no reason to replace it
       return absl::OkStatus();
     case Disk::State::kRots:
     case Disk::State::kMisdirects:
