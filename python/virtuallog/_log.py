@@ -120,6 +120,7 @@ class Log:
 
     def tail(self) -> int:
         """The first unwritten LSN, above all that was acknowledged before the call."""
+        self._session.check_may_wait()
         return self.tail_async().result()
 
     def tail_async(self) -> Pending[int]:
@@ -156,6 +157,7 @@ class Log:
         position = 0 if start is None else _ffi.number(start, "start")
         while position < end:
             try:
+                self._session.check_may_wait()
                 records = self.read_async(position, timeout=timeout).result()
             except _errors.Error as error:
                 position = _resume_at(error, start)
