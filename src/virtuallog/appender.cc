@@ -275,6 +275,8 @@ Task<void> Appender::Close() {
   if (watch_) context_.env().scheduler().CancelTimer(*watch_);
   watch_.reset();
   co_await tasks_.Join();
+  // The pump would start tasks for the records that a stopped scheduler has left.
+  if (!core_.all_told()) GiveUp(absl::CancelledError("shutting down"));
   // Whoever told the last results, and the pump that follows, still refer to this handle.
   PumpSoon();
   while (pump_posted_ || delivering_) co_await settled_.Wait();
