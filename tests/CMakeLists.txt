@@ -186,6 +186,7 @@ vlog_test(cluster
           scenario/operations_test.cc scenario/rehome_test.cc scenario/cluster_scene.cc
           scenario/dying_swapper.cc scenario/replication_test.cc scenario/surplus_replicas_test.cc
   DEPS vlog_backup vlog_testing)
+vlog_test(placement SOURCES scenario/operator_pairs_test.cc scenario/placement_test.cc DEPS vlog_backup vlog_harness)
 vlog_test(detector SOURCES scenario/detector_test.cc unit/detector_core_test.cc DEPS vlog_sim vlog_testing)
 vlog_test(reading SOURCES scenario/reading_costs_test.cc scenario/reading_crowd_test.cc scenario/reading_rules_test.cc DEPS vlog_sim vlog_testing)
 vlog_test(overload SOURCES scenario/half_swaps_test.cc scenario/overload_test.cc scenario/round_trips_test.cc scenario/scale_test.cc DEPS vlog_sim vlog_testing)
@@ -207,7 +208,7 @@ vlog_test(archive
   SOURCES scenario/archive_faults_test.cc scenario/archive_loss_test.cc scenario/archive_test.cc
           scenario/retention_test.cc
   DEPS vlog_archive vlog_backup vlog_harness)
-foreach(long_simulations archive cluster damage overload)
+foreach(long_simulations archive cluster damage overload placement)
   vlog_fast_malloc(test_${long_simulations})
 endforeach()
 # These two cannot share a program: one replaces functions of libc, the other links libvlog.so.

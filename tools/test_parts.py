@@ -33,7 +33,8 @@ CI = [
     CORE,
     Part("components", "RPC, the metastore, nodes, clusters, consumers, workflows and tools in C++",
          targets="fuzz-seeded", tests="fuzz",
-         programs="rpc env real_system metastore electing node cluster detector reading overload damage consume flow tools"),
+         programs="rpc env real_system metastore electing node cluster detector reading overload damage consume flow "
+                  "tools placement"),
     Part("simulation", "20 seeds of each built-in simulation, and the example scenarios",
          targets="vlog-sim buggy-machine", tests="simulation swaps-of-kinds scenario-files experiments machines"),
     Part("operations", "settings, TLS, backups and operator commands on real nodes", setup="openssl yaml",
@@ -113,6 +114,8 @@ PARTS = [
          command="python3 tests/integration/last_release_test.py build"),
     Part("crowds", "1,000 simulated readers of one log, and one reader of 5,000 logs", targets="test_reading",
          command="env VLOG_FULL_SIZE=1 build/bin/test_reading [crowd]"),
+    Part("pairs", "every pair of operator commands overlaps in the simulator", targets="test_placement",
+         command="env VLOG_FULL_SIZE=1 build/bin/test_placement [pairs]"),
     Part("toolchains", "the current clang and libraries of conda-forge (needs micromamba)",
          command="tools/toolchains"),
     *(Part(name, about, setup="bootstrap git", command="tools/other_systems " + name) for name, about in (

@@ -79,6 +79,7 @@ loglets::Policy Get(const Policy& in) {
 void Put(const metastore::MemberChange& change, acts::pb::MemberChange* out) {
   Put(change.join, out->mutable_join());
   Put(change.leave, out->mutable_leave());
+  Put(change.expected, out->mutable_expected());
   Put(change.retire, out->mutable_retire());
   for (const auto& [node, address] : change.addresses) {
     acts::pb::Address* added = out->add_addresses();
@@ -91,6 +92,7 @@ metastore::MemberChange Get(const acts::pb::MemberChange& in) {
   metastore::MemberChange change;
   change.join = GetReplicas(in.join());
   change.leave = GetReplicas(in.leave());
+  change.expected = GetReplicas(in.expected());
   change.retire = GetReplicas(in.retire());
   for (const acts::pb::Address& each : in.addresses()) {
     change.addresses[NodeId(each.node())] = each.address();

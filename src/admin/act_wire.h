@@ -29,7 +29,7 @@ inline constexpr rpc::Method kAccessMethod = rpc::kClientBase + 7;
 // kLook checks, kDo attaches and kDelete detaches; `version` is the engine's id.
 inline constexpr rpc::Method kEngineMethod = rpc::kClientBase + 8;
 // Retention and archives: `keep`, answered by a KeepReply in `value`.
-inline constexpr rpc::Method kKeepMethod = rpc::kClientBase + 9;
+inline constexpr rpc::Method kKeepMethod = rpc::kArchiveMethod;
 
 // Each method uses some of these.
 struct ActRequest {

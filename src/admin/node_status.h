@@ -73,6 +73,11 @@ struct LogletStatus {
   loglets::HostedLoglet loglet;
 };
 
+struct LogSize {
+  std::string log;
+  uint64_t bytes = 0;  // an estimate, without trimmed records
+};
+
 struct ConsumerStatus {
   std::string log;
   std::string name;
@@ -165,6 +170,7 @@ struct NodeStatus {
   std::vector<ConsumerStatus> consumers;  // the same
   std::vector<KeptStatus> kept;           // the same
   LoadStatus load = {};
+  std::vector<LogSize> largest_logs = {};  // on its disk; at most 20, the largest first
 };
 
 struct Member {

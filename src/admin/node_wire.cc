@@ -262,6 +262,11 @@ rpc::Message EncodeStatus(const NodeStatus& status) {
   Put(status.tls, out.mutable_tls());
   for (const PeerStatus& peer : status.peers) Put(peer, out.add_peers());
   out.set_loglet_count(status.loglet_count);
+  for (const LogSize& each : status.largest_logs) {
+    auto* added = out.add_largest_logs();
+    added->set_log(each.log);
+    added->set_stored_bytes(each.bytes);
+  }
   for (const LogletStatus& loglet : status.loglets) Put(loglet, out.add_loglets());
   return rpc::Message(std::string(), rpc::Payload(Bytes(out.SerializeAsString())));
 }
@@ -296,6 +301,8 @@ StatusOr<NodeStatus> DecodeStatus(const rpc::Reply& reply) {
   status.rpc = Get(in.rpc());
   status.tls = Get(in.tls());
   for (const pb::PeerStatus& peer : in.peers()) status.peers.push_back(Get(peer));
+  for (const auto& each : in.largest_logs())
+    status.largest_logs.push_back({each.log(), each.stored_bytes()});
   status.loglet_count = in.loglet_count();
   for (const pb::Loglet& loglet : in.loglets()) status.loglets.push_back(Get(loglet));
   return status;

@@ -91,6 +91,7 @@ class StoreArchiver final : public keep::Archiver {
     commit.mutable_trim()->set_floor(keeping.floor.value());
     commit.mutable_trim()->set_tail(keeping.floor_tail.value());
     *commit.mutable_settings() = SettingsOf(*log->known_chain(), options);
+    commit.mutable_settings()->set_copies(log->IntendedPolicy().copies);
     commit.mutable_settings()->mutable_origin()->set_writer(limits_.writer);
     commit.mutable_settings()->mutable_origin()->set_created(commit.time());
     std::string text = CommitText(pb::State(), commit);

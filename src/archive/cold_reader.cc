@@ -12,7 +12,7 @@ namespace {
 using virtuallog::ArchivedRun;
 
 constexpr size_t kDecoders = 2;
-constexpr size_t kMostFetches = 8;
+constexpr size_t kMostFetches = 8;  // for each store, so that a hung one delays only its readers
 constexpr uint64_t kMostReadBytes = (1 << 20) + (32 << 10);
 constexpr size_t kRunBytes = 32 << 10;  // a reader gets about what it asks for
 // Most records are read once, so occasional readers would otherwise fill the whole cache.
@@ -115,7 +115,8 @@ Task<ColdReader::Loaded> ColdReader::Fetch(std::shared_ptr<Table> table, pb::Fil
 Task<ColdReader::Loaded> ColdReader::Load(std::shared_ptr<Table> table, pb::File file,
                                           std::optional<pb::Index::Group> group) {
   std::string key = KeyOf(file, group ? group->offset() : file.index_offset());
-  while (!cache_.contains(key) && fetching_ == kMostFetches) {
+  size_t& fetching = fetching_[table->store()->Url("")];
+  while (!cache_.contains(key) && fetching == kMostFetches) {
     Status waited = co_await fetched_.Wait();
     VLOG_CO_RETURN_IF_ERROR(waited);
   }
@@ -129,9 +130,10 @@ Task<ColdReader::Loaded> ColdReader::Load(std::shared_ptr<Table> table, pb::File
     co_return *entry->block;
   }
   entry = cache_[key] = std::make_shared<Entry>();
-  ++fetching_;
-  Loaded block = co_await Fetch(std::move(table), std::move(file), std::move(group));
-  --fetching_;
+  ++fetching;
+  auto fetch = [&] { return Fetch(table, file, group); };
+  Loaded block = co_await RereadIfCorrupt(fetch);
+  --fetching;
   entry->block = block;
   fetched_.NotifyAll();
   if (!block.ok()) {

@@ -62,7 +62,7 @@ class ColdReader {
 
   async::Scheduler& scheduler_;
   const uint64_t cache_bytes_;
-  size_t fetching_ = 0;
+  std::map<std::string, size_t> fetching_;  // by store
   std::map<std::string, std::shared_ptr<Entry>> cache_;
   Queue active_;    // indexes, and row groups in which a reader will continue
   Queue finished_;  // row groups whose last read reached their end

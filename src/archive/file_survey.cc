@@ -60,7 +60,10 @@ Task<StatusOr<bool>> FileSurvey::Step() {
   }
   const uint64_t begin = *BeginOf(unknown_[read_]);
   std::string path = "data/" + unknown_[read_++];
-  StatusOr<Bytes> data = co_await table_->Get(path, 0, kMostFileBytes);
+  pb::File unknown;
+  unknown.set_path(path);
+  unknown.set_size(kMostFileBytes - 1);
+  StatusOr<Bytes> data = co_await table_->GetFile(unknown);
   if (absl::IsDataLoss(data.status())) co_return true;  // a sweep has deleted it
   VLOG_CO_RETURN_IF_ERROR(data);
   auto describe = [path, file = *std::move(data)] { return DescribeFile(path, file.view()); };

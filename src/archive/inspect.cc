@@ -24,6 +24,7 @@ Status Note(const Status& status, KeepReply* reply) {
 
 Task<Status> CheckObject(std::shared_ptr<Table> table, std::string object, std::string digest) {
   StatusOr<Bytes> data = co_await table->Get(object);
+  if (data.ok() && Sha256(data->view()) != digest) data = co_await table->Get(object);
   VLOG_CO_RETURN_IF_ERROR(data);
   if (Sha256(data->view()) == digest) co_return absl::OkStatus();
   co_return table->Corrupt(absl::DataLossError("its SHA-256 does not match the recorded digest"),

@@ -112,7 +112,8 @@ Task<StatusOr<pb::Trim>> Restoration::FindFloor(Lsn cut) {
   }
   StatusOr<bool> machine = false;
   bool all_files = state.digest().empty() && cut == Lsn(state.end());
-  if (!request_.from && floor != Lsn() && !all_files) machine = co_await IsOfMachine();
+  auto look = [this] { return IsOfMachine(); };
+  if (!request_.from && floor != Lsn() && !all_files) machine = co_await RereadIfCorrupt(look);
   VLOG_CO_RETURN_IF_ERROR(machine);
   if (*machine) {
     uint64_t first = state.trims().empty() ? state.end() : state.trims(0).tail();

@@ -99,6 +99,9 @@ Task<StatusOr<Bytes>> Table::Get(std::string object, uint64_t offset, uint64_t l
 Task<StatusOr<Bytes>> Table::GetFile(pb::File file) {
   // One byte more shows a file that has grown.
   StatusOr<Bytes> data = co_await Get(file.path(), 0, file.size() + 1);
+  auto check = [file, data] { return data.ok() ? CheckDigest(file, data->view()) : Status(); };
+  Status intact = co_await Compute<Status>(std::move(check));
+  if (absl::IsDataLoss(intact)) data = co_await Get(file.path(), 0, file.size() + 1);
   if (!absl::IsDataLoss(data.status())) co_return data;
   co_return WithCauses(
       Annotate(data.status(), absl::StrCat("records [", file.begin(), ", ", file.end(), ")")),
@@ -117,6 +120,10 @@ Task<Status> Table::CheckFile(pb::File file) {
 }
 
 Task<Status> Table::CheckRows(pb::File file, Lsn from, Lsn to) {
+  return RereadIfCorrupt([=, this] { return CheckRowsOnce(file, from, to); });
+}
+
+Task<Status> Table::CheckRowsOnce(pb::File file, Lsn from, Lsn to) {
   StatusOr<Bytes> data = co_await Get(file.path(), file.index_offset(), file.index_size());
   VLOG_CO_RETURN_IF_ERROR(data);
   StatusOr<pb::Index> index = DecodeIndex(file, data->view());
@@ -199,6 +206,13 @@ Task<Status> Table::Delete(std::string object) {
 }
 
 Task<StatusOr<pb::Commit>> Table::ReadCommit(uint64_t number, std::string* digest) {
+  return RereadIfCorrupt([=, this, expected = *digest] {
+    *digest = expected;
+    return ReadCommitOnce(number, digest);
+  });
+}
+
+Task<StatusOr<pb::Commit>> Table::ReadCommitOnce(uint64_t number, std::string* digest) {
   StatusOr<Bytes> text = co_await Get(CommitName(number));
   VLOG_CO_RETURN_IF_ERROR(text);
   std::string found = Sha256(text->view());

@@ -17,6 +17,15 @@
 
 namespace vlog::archive {
 
+// Runs the task that `read()` returns, and once more after kDataLoss, because a broken reply looks
+// like a corrupt object.
+template <typename Read>
+std::invoke_result_t<Read> RereadIfCorrupt(Read read) {
+  auto result = co_await read();
+  if (absl::IsDataLoss(internal::ToStatus(result))) result = co_await read();
+  co_return result;
+}
+
 // Errors name the store and the object. A missing or corrupt object is kDataLoss only while the
 // table's marker can be read; all else that goes wrong in the store is kUnavailable.
 //
@@ -76,6 +85,8 @@ class Table {
   Status Corrupt(const Status& status, const pb::File& file) const;
 
  private:
+  Task<Status> CheckRowsOnce(pb::File file, Lsn from, Lsn to);
+  Task<StatusOr<pb::Commit>> ReadCommitOnce(uint64_t number, std::string* digest);
   struct Read {
     pb::Commit commit;
     std::string digest;

@@ -107,7 +107,7 @@ pb::Settings SettingsOf(const Chain& chain, const virtuallog::ArchiveOptions& op
   return settings;
 }
 
-Task<StatusOr<pb::Access>> ReadAccess(std::shared_ptr<Table> table) {
+static Task<StatusOr<pb::Access>> ReadAccessOnce(std::shared_ptr<Table> table) {
   pb::Access access;
   StatusOr<Bytes> data = co_await table->store()->Get(table->name() + "/" + kAccessObject, 0, 0);
   if (absl::IsNotFound(data.status())) co_return access;
@@ -116,6 +116,10 @@ Task<StatusOr<pb::Access>> ReadAccess(std::shared_ptr<Table> table) {
     co_return access;
   co_return table->Corrupt(absl::DataLossError("its SHA-256 does not match the recorded digest"),
                            kAccessObject);
+}
+
+Task<StatusOr<pb::Access>> ReadAccess(std::shared_ptr<Table> table) {
+  return RereadIfCorrupt([table = std::move(table)] { return ReadAccessOnce(table); });
 }
 
 Status TableWriter::CheckCurrent() const {
@@ -204,6 +208,7 @@ Task<Status> TableWriter::AddRecords(virtuallog::Marks times) {
 
 void TableWriter::AddSettings() {
   pb::Settings settings = SettingsOf(*chain_, chain_->archive()->options);
+  settings.set_copies(log_.IntendedPolicy().copies);
   *settings.mutable_origin() = table_->state().settings().origin();
   settings.mutable_origin()->set_writer(limits_.writer);
   if (chain_->ended() && chain_->last().base == Lsn(commit_.end())) {

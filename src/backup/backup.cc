@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_join.h"
 #include "base/crc32c.h"
+#include "client/access.h"
 #include "loglets/local/local_core.h"
 #include "loglets/local/local_host.h"
 #include "metastore/engine/engine_metastore.h"
@@ -62,29 +63,55 @@ Task<StatusOr<std::unique_ptr<env::DiskLock>>> ClaimEmpty(env::Env* target) {
 }
 
 Task<StatusOr<CopiedLog>> CopyOne(env::Env* target, storage::Journal* journal,
-                                  const BackupSource* source, std::string name) {
+                                  const BackupSource* source, std::string name,
+                                  CursorBirths* births) {
   StatusOr<std::unique_ptr<LogSource>> log = co_await source->open(name);
   VLOG_CO_RETURN_IF_ERROR(log);
   SegmentFormat format = LocalFormat();
   loglets::Policy none;
-  co_return co_await CopyLog(target, journal, std::move(format), name, log->get(), none);
+  co_return co_await CopyLog(target, journal, std::move(format), name, log->get(), none, births);
 }
 
+Task<Status> StoreChain(env::Env* target, std::string name, std::string chain) {
+  // One metastore for all logs would keep a file open for each.
+  metastore::FileMetastore chains(*target, kBackupChains,
+                                  metastore::FileMetastore::Access::kReadWrite);
+  StatusOr<Version> stored = co_await chains.Write(name, std::move(chain), Version());
+  co_return Annotate(stored.status(), "log " + name);
+}
+
+// `left_out` gets the errors of the logs that cannot be read.
 Task<Status> CopyAll(env::Env* target, storage::Journal* journal, const BackupSource* source,
-                     LogProgress tell, Manifest* manifest) {
+                     LogProgress tell, Manifest* manifest, Status* left_out) {
+  CursorBirths births;
   for (const std::string& name : source->logs) {
-    StatusOr<CopiedLog> copied = co_await CopyOne(target, journal, source, name);
+    StatusOr<CopiedLog> copied = co_await CopyOne(target, journal, source, name, &births);
     if (absl::IsNotFound(copied.status())) continue;
-    if (!copied.ok()) co_return Annotate(copied.status(), "log " + name);
-    // One metastore for all logs would keep a file open for each.
-    metastore::FileMetastore chains(*target, kBackupChains,
-                                    metastore::FileMetastore::Access::kReadWrite);
-    StatusOr<Version> stored = co_await chains.Write(name, copied->chain, Version());
-    if (!stored.ok()) co_return Annotate(stored.status(), "log " + name);
+    if (!copied.ok()) {
+      const Status why = Annotate(copied.status(), "log " + name);
+      bool goes_on = source->is_available && journal->status().ok() &&
+                     (env::IsTransient(why) || absl::IsDataLoss(why));
+      if (goes_on) goes_on = co_await source->is_available();
+      if (!goes_on) co_return why;
+      *left_out =
+          left_out->ok() ? why : Status(left_out->code(), Message(*left_out) + "; " + Message(why));
+      continue;
+    }
+    Status stored = co_await StoreChain(target, name, copied->chain);
+    VLOG_CO_RETURN_IF_ERROR(stored);
     tell(copied->summary);
     manifest->logs.push_back(std::move(copied->summary));
   }
-  co_return absl::OkStatus();
+  for (const auto& grave : births.Graves(*target, manifest->logs)) {
+    Status stored = co_await StoreChain(target, grave.first, grave.second);
+    VLOG_CO_RETURN_IF_ERROR(stored);
+  }
+  co_return manifest->logs.empty() ? *left_out : absl::OkStatus();
+}
+
+Task<bool> ListsLogs(Task<StatusOr<std::vector<std::string>>> list) {
+  StatusOr<std::vector<std::string>> logs = co_await std::move(list);
+  co_return logs.ok();
 }
 
 Task<StatusOr<std::unique_ptr<LogSource>>> ReadOpened(Task<StatusOr<virtuallog::SharedLog*>> open) {
@@ -95,7 +122,6 @@ Task<StatusOr<std::unique_ptr<LogSource>>> ReadOpened(Task<StatusOr<virtuallog::
 
 Task<Status> WriteChosen(env::Env* target, BackupSource source, std::string only,
                          LogProgress tell) {
-  PutCursorsFirst(&source.logs);
   if (!only.empty()) {
     StatusOr<std::unique_ptr<LogSource>> log = co_await source.open(only);
     VLOG_CO_RETURN_IF_ERROR(log);
@@ -119,16 +145,20 @@ Task<Status> WriteBackup(env::Env* target, BackupSource source, LogProgress tell
   manifest.cluster = source.cluster;
   manifest.taken = target->WallNow();
   manifest.access = source.access;
-  Status copied = co_await CopyAll(target, journal->get(), &source, std::move(tell), &manifest);
+  PutCursorsFirst(&source.logs);
+  Status left_out;
+  Status copied =
+      co_await CopyAll(target, journal->get(), &source, std::move(tell), &manifest, &left_out);
   Status closed = co_await (*journal)->Close();
   VLOG_CO_RETURN_IF_ERROR(copied);
   VLOG_CO_RETURN_IF_ERROR(closed);
-  co_return co_await WriteManifest(*target, std::move(manifest));
+  Status written = co_await WriteManifest(*target, std::move(manifest));
+  co_return written.ok() ? left_out : written;
 }
 
 Task<Status> BackUpCluster(env::Env* target, client::Cluster* cluster, std::string only,
                            LogProgress tell) {
-  Status whole = CheckSeesAllLogs(cluster->env());
+  Status whole = co_await CheckMayBackUp(cluster);
   VLOG_CO_RETURN_IF_ERROR(whole);
   BackupSource source;
   StatusOr<std::vector<std::string>> logs = co_await cluster->metastore().List();
@@ -140,6 +170,7 @@ Task<Status> BackUpCluster(env::Env* target, client::Cluster* cluster, std::stri
     source.cluster = cluster->members().cluster;
     source.access = directory->access;
   }
+  source.is_available = [cluster] { return ListsLogs(cluster->metastore().List()); };
   source.open = [cluster](std::string name) {
     return ReadOpened(cluster->OpenLog(std::move(name)));
   };
@@ -152,18 +183,24 @@ Task<Status> BackUpDirectory(env::Env* target, embedded::Directory* directory, s
   VLOG_CO_RETURN_IF_ERROR(logs);
   BackupSource source;
   source.logs = *std::move(logs);
+  source.is_available = [directory] { return ListsLogs(directory->Logs()); };
   source.open = [directory](std::string name) {
     return ReadOpened(directory->OpenLog(std::move(name), /*create=*/false));
   };
   co_return co_await WriteChosen(target, std::move(source), std::move(only), std::move(tell));
 }
 
-Status CheckSeesAllLogs(env::Env& env) {
-  std::shared_ptr<const env::Certificate> certificate = env.network().certificate();
-  if (certificate == nullptr || certificate->kind != env::PeerKind::kClient)
-    return absl::OkStatus();
-  return absl::PermissionDeniedError(
-      "a backup needs an operator's certificate, because a client may not see every log");
+Task<Status> CheckMayBackUp(client::Cluster* cluster) {
+  std::shared_ptr<const env::Certificate> own = cluster->env().network().certificate();
+  if (own == nullptr || own->kind != env::PeerKind::kClient) co_return absl::OkStatus();
+  StatusOr<metastore::Directory> directory = co_await cluster->metastore().ReadDirectory();
+  VLOG_CO_RETURN_IF_ERROR(directory);
+  const std::string what = "all logs and permissions, which a backup needs";
+  Status may =
+      client::CheckOwnRight(*cluster, directory->access, rpc::Right::kOperate, rpc::kCluster, what);
+  may.Update(
+      client::CheckOwnRight(*cluster, directory->access, rpc::Right::kRead, rpc::kAllLogs, what));
+  co_return may;
 }
 
 void PutCursorsFirst(std::vector<std::string>* logs) {

@@ -23,22 +23,25 @@ struct BackupSource {
   std::vector<std::string> logs;
   // kNotFound from this or from the log: it was deleted meanwhile, and is left out.
   std::function<Task<StatusOr<std::unique_ptr<LogSource>>>(std::string name)> open;
+  // Whether the other logs are worth trying after one has failed. Null: they are not.
+  std::function<Task<bool>()> is_available;
 };
 
 // All functions write to the root of `target`, which runs on the caller's executor.
-// kInvalidArgument: it is not empty. After any other error it has no manifest.
+// kInvalidArgument: it is not empty. After any other error it has a manifest only if
+// the logs that the error names were left out, and all others copied.
 Task<Status> WriteBackup(env::Env* target, BackupSource source, LogProgress tell);
 
 // Holds every record that was acknowledged before the call and is not trimmed. Each log has its own
-// tail. kPermissionDenied: the client's certificate is no operator's, so it may not see all logs.
+// tail. kPermissionDenied: as CheckMayBackUp().
 // Unless `only` is empty, just that log is copied; kNotFound if it does not exist.
 Task<Status> BackUpCluster(env::Env* target, client::Cluster* cluster, std::string only,
                            LogProgress tell);
 Task<Status> BackUpDirectory(env::Env* target, embedded::Directory* directory, std::string only,
                              LogProgress tell);
 
-// kPermissionDenied if the program's certificate is a client's.
-Status CheckSeesAllLogs(env::Env& env);
+// kPermissionDenied for a client without the permission `operate`.
+Task<Status> CheckMayBackUp(client::Cluster* cluster);
 // The order of a backup. A cursor that was ahead of its restored log would skip the next records.
 void PutCursorsFirst(std::vector<std::string>* logs);
 

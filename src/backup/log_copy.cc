@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/crc32c.h"
+#include "virtuallog/consumer_log.h"
 
 namespace vlog::backup {
 namespace {
@@ -39,8 +40,13 @@ Batch BatchOf(const RecordRun& run) {
 class SegmentWriter final : public keep::LogSink {
  public:
   SegmentWriter(env::Env* env, storage::Journal* journal, SegmentFormat format, std::string name,
-                SegmentIndex born)
-      : env_(env), journal_(journal), format_(std::move(format)), born_(born) {
+                SegmentIndex born, CursorBirths* births)
+      : env_(env),
+        journal_(journal),
+        format_(std::move(format)),
+        born_(born),
+        births_(births),
+        consumer_(virtuallog::ParseConsumerLog(name)) {
     summary_.name = std::move(name);
   }
 
@@ -70,6 +76,7 @@ class SegmentWriter final : public keep::LogSink {
 
   Task<Status> Write(std::vector<RecordRun> runs) override {
     for (const RecordRun& run : runs) {
+      if (consumer_) run.ForEach([this](Lsn, std::string_view record) { NoteCursor(record); });
       Batch batch = BatchOf(run);
       auto known = writers_.find(batch.header.writer);
       bool fits = known == writers_.end() ? writers_.size() < kMostWriters
@@ -116,6 +123,15 @@ class SegmentWriter final : public keep::LogSink {
       chain = chain->Extend(chain->last().index, segment.base, segment.made, now);
       VLOG_RETURN_IF_ERROR(chain);
     }
+    // A recovery may find a cursor of a later log of this name. Empty segments use up its index.
+    constexpr uint64_t kMostSkipped = 1 << 20;
+    const auto named = births_->highest.find(summary_.name);
+    for (uint64_t i = 0;
+         named != births_->highest.end() && i < kMostSkipped && chain->last().index < named->second;
+         ++i) {
+      chain = chain->Extend(chain->last().index, position(), Propose(format_.active), now);
+      VLOG_RETURN_IF_ERROR(chain);
+    }
     Proposal last = Propose(format_.active);
     if (extent.ended) {
       last.kind = virtuallog::kMarkerKind;
@@ -134,6 +150,13 @@ class SegmentWriter final : public keep::LogSink {
     Proposal made;
     storage::StreamId stream;
   };
+
+  void NoteCursor(std::string_view record) {
+    const StatusOr<virtuallog::ConsumerState> state = virtuallog::DecodeState(record);
+    if (!state.ok() || state->source_born.value() >= virtuallog::kOrphanedBirth) return;
+    SegmentIndex& highest = births_->highest[consumer_->source];
+    highest = std::max(highest, state->source_born);
+  }
 
   Proposal Propose(Proposal proposal) {
     proposal.id = ProposalId(env_->RandomId());
@@ -182,6 +205,8 @@ class SegmentWriter final : public keep::LogSink {
   storage::Journal* journal_;
   const SegmentFormat format_;
   const SegmentIndex born_;
+  CursorBirths* const births_;
+  const std::optional<virtuallog::ConsumerName> consumer_;
   SavedLog summary_;
   std::vector<Written> segments_;
   int restarts_ = 0;
@@ -224,11 +249,26 @@ Task<Status> AppendEntries(env::Env* env, storage::Journal* journal, storage::St
   co_return co_await async::Completer<Status>::Await(env->scheduler(), std::move(append));
 }
 
+std::map<std::string, std::string> CursorBirths::Graves(env::Env& env,
+                                                        const std::vector<SavedLog>& copied) const {
+  std::map<std::string, SegmentIndex> missing = highest;
+  for (const SavedLog& log : copied) missing.erase(log.name);
+  std::map<std::string, std::string> graves;
+  for (const auto& [name, born] : missing) {
+    const Proposal why{ProposalId(env.RandomId()), virtuallog::kMarkerKind, "",
+                       "it is not in the backup", env.ProcessName()};
+    graves[name] = Chain::Begin(why, env.WallNow(), born).Delete(why, env.WallNow()).Encode();
+  }
+  return graves;
+}
+
 Task<StatusOr<CopiedLog>> CopyLog(env::Env* env, storage::Journal* journal, SegmentFormat format,
-                                  std::string name, LogSource* source, loglets::Policy policy) {
-  SegmentWriter writer(env, journal, std::move(format), std::move(name), source->born());
+                                  std::string name, LogSource* source, loglets::Policy policy,
+                                  CursorBirths* births) {
+  SegmentWriter writer(env, journal, std::move(format), std::move(name), source->born(), births);
   StatusOr<LogSource::Extent> extent =
       co_await keep::CopyRecords(&env->scheduler(), source, &writer);
+  if (!extent.ok()) writer.Restart(Lsn());
   VLOG_CO_RETURN_IF_ERROR(extent);
   Status sealed = co_await writer.Seal();
   VLOG_CO_RETURN_IF_ERROR(sealed);

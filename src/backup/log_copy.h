@@ -3,6 +3,7 @@
 #define VLOG_BACKUP_LOG_COPY_H_
 
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -34,11 +35,22 @@ struct CopiedLog {
   std::string chain;  // encoded; the caller stores it
 };
 
+// By log, the highest Chain::born() that a copied cursor names. No later log of that name may get
+// it.
+struct CursorBirths {
+  // The encoded chains, as of deleted logs, for those names that are not among `copied`.
+  [[nodiscard]] std::map<std::string, std::string> Graves(
+      env::Env& env, const std::vector<SavedLog>& copied) const;
+
+  std::map<std::string, SegmentIndex> highest;
+};
+
 // The records are durable when this returns. If a trim overtakes the copy, it starts again with a
 // newer tail, because a state machine's snapshot may lie above the old one. The chain gets
-// `policy`.
+// `policy`. It adds to `births`, so cursors must be copied before their logs.
 Task<StatusOr<CopiedLog>> CopyLog(env::Env* env, storage::Journal* journal, SegmentFormat format,
-                                  std::string name, LogSource* source, loglets::Policy policy);
+                                  std::string name, LogSource* source, loglets::Policy policy,
+                                  CursorBirths* births);
 
 // Returns when all entries are durable, or with the first error. Sets their stream.
 Task<Status> AppendEntries(env::Env* env, storage::Journal* journal, storage::StreamId stream,

@@ -235,10 +235,12 @@ class Survivors {
     StatusOr<virtuallog::Chain> chain = ChainOf(log);
     VLOG_CO_RETURN_IF_ERROR(chain);
     std::vector<std::vector<SalvagedPart>> parts;
+    size_t replicas = 0;
     for (const virtuallog::Segment& segment : chain->segments()) {
+      if (!segment.is_marker()) replicas = WitnessesOf(segment.made).replicas.size();
       parts.push_back(PartsOf(log, segment));
     }
-    std::unique_ptr<LogSource> disks = ReadSalvagedLog(*chain, std::move(parts));
+    std::unique_ptr<LogSource> disks = ReadSalvagedLog(*chain, std::move(parts), replicas);
     if (chain->archive() == nullptr) co_return std::move(disks);
     Status read = co_await OpenTable(*chain);
     if (!read.ok()) {

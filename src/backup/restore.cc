@@ -10,6 +10,7 @@
 #include "metastore/paxos/acceptor_server.h"
 #include "server/kinds.h"
 #include "server/node.h"
+#include "virtuallog/consumer_log.h"
 
 namespace vlog::backup {
 namespace {
@@ -94,6 +95,11 @@ class Restorer {
       if (!written.ok()) co_return Annotate(written, "log " + saved.name);
       directory.logs[saved.name] = {Version(), {self_}};
     }
+    for (const auto& grave : births_.Graves(*target_, manifest_.logs)) {
+      written = co_await Decide(grave.first, grave.second);
+      VLOG_CO_RETURN_IF_ERROR(written);
+      directory.logs[grave.first] = {Version(), {self_}};
+    }
     co_return co_await Decide(metastore::kDirectoryLog, metastore::EncodeDirectory(directory));
   }
 
@@ -103,7 +109,7 @@ class Restorer {
     std::unique_ptr<LogSource> source = ReadLiveLog(*log, saved.records.end);
     SegmentFormat format = NodeFormat(self_, saved.policy.kind);
     StatusOr<CopiedLog> copied = co_await CopyLog(target_, journal_, std::move(format), saved.name,
-                                                  source.get(), saved.policy);
+                                                  source.get(), saved.policy, &births_);
     VLOG_CO_RETURN_IF_ERROR(copied);
     if (copied->summary.records != saved.records || copied->summary.checksum != saved.checksum) {
       co_return absl::DataLossError(
@@ -142,6 +148,7 @@ class Restorer {
   const Manifest manifest_;
   const uint64_t segment_bytes_;
   const LogProgress tell_;
+  CursorBirths births_;
   Replica self_;
   storage::Journal* journal_ = nullptr;
   storage::StreamId acceptor_;
@@ -165,6 +172,9 @@ Task<StatusOr<server::NodeIdentity>> Restore(env::Env* target, std::shared_ptr<e
                                              LogProgress tell) {
   StatusOr<Manifest> manifest = co_await ReadManifest(*backup);
   VLOG_CO_RETURN_IF_ERROR(manifest);
+  std::ranges::stable_partition(manifest->logs, [](const SavedLog& log) {
+    return virtuallog::ParseConsumerLog(log.name).has_value();
+  });
   embedded::DirectoryOptions options;
   options.access = embedded::DirectoryOptions::Access::kRead;
   auto directory = co_await embedded::Directory::OpenOn(std::move(backup), options);

@@ -83,9 +83,12 @@ Task<Status> ResolvePointers(const std::vector<SalvagedPart>* stripes,
 
 class SalvagedLog final : public LogSource {
  public:
-  SalvagedLog(const virtuallog::Chain& chain, std::vector<std::vector<SalvagedPart>> parts)
+  SalvagedLog(const virtuallog::Chain& chain, std::vector<std::vector<SalvagedPart>> parts,
+              size_t replicas)
       : born_(chain.born()), first_(chain.first_lsn()) {
     extent_.policy = chain.policy();
+    if (extent_.policy.copies == 0 && replicas > loglets::kUsualCopies)
+      extent_.policy.copies = static_cast<uint32_t>(replicas);
     if (chain.ended()) extent_.ended = chain.last().made.reason;
     for (size_t i = 0; i < parts.size(); ++i) {
       const virtuallog::Segment& segment = chain.segments()[i];
@@ -242,8 +245,9 @@ std::vector<SalvagedPart> Salvage(storage::JournalView* journal, const LogletId&
 }
 
 std::unique_ptr<LogSource> ReadSalvagedLog(const virtuallog::Chain& chain,
-                                           std::vector<std::vector<SalvagedPart>> parts) {
-  return std::make_unique<SalvagedLog>(chain, std::move(parts));
+                                           std::vector<std::vector<SalvagedPart>> parts,
+                                           size_t replicas) {
+  return std::make_unique<SalvagedLog>(chain, std::move(parts), replicas);
 }
 
 }  // namespace vlog::backup

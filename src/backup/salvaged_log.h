@@ -25,7 +25,8 @@ std::vector<SalvagedPart> Salvage(storage::JournalView* journal, const LogletId&
 // `parts` has one entry for each segment of `chain`. Committed records are merged from all parts.
 // The last segment also keeps the undecided suffix of the replica that would win an election.
 std::unique_ptr<LogSource> ReadSalvagedLog(const virtuallog::Chain& chain,
-                                           std::vector<std::vector<SalvagedPart>> parts);
+                                           std::vector<std::vector<SalvagedPart>> parts,
+                                           size_t replicas = 0);
 
 }  // namespace vlog::backup
 

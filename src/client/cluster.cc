@@ -286,7 +286,7 @@ std::string Cluster::UsualKind() const {
 }
 
 // Without names the kind chooses among the nodes in service, anew at each attempt: so a node that
-// is drained meanwhile gets no new log, unless it is named.
+// is drained meanwhile gets no new log.
 virtuallog::OpenOptions Cluster::OptionsOf(NewLog made) const {
   virtuallog::OpenOptions options;
   options.create_with_kind = made.kind.empty() ? UsualKind() : std::move(made.kind);

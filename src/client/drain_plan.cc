@@ -21,28 +21,6 @@ void NoteNarrow(const std::string& what, const std::vector<NodeId>& nodes, size_
                                      "), so none of them may fail"));
 }
 
-// The nodes for the next segment of a log: those it has but `node`, and others in service up to as
-// many as now, its policy's candidates first.
-std::vector<NodeId> NodesWithout(const ClusterView& view, const LogView& log, NodeId node) {
-  const Needs& needs = log.open_segment()->needs;
-  std::vector<NodeId> nodes;
-  std::vector<NodeId> now = NodesWithCopies(needs);
-  for (NodeId each : now) {
-    if (each != node) nodes.push_back(each);
-  }
-  std::vector<NodeId> in_service = view.InService();
-  auto preferred = [&log](NodeId each) { return Contains(log.policy.candidates, each); };
-  std::erase_if(in_service, [&](NodeId spare) {
-    return spare == node || Contains(nodes, spare) || !NodeServes(view, spare);
-  });
-  in_service = loglets::SpreadOverZones(view.Zones(), nodes, std::move(in_service));
-  std::stable_partition(in_service.begin(), in_service.end(), preferred);
-  for (NodeId spare : in_service) {
-    if (nodes.size() < now.size()) nodes.push_back(spare);
-  }
-  return nodes;
-}
-
 void DrainMembers(const ClusterView& view, NodeId node, MembershipPlan* plan) {
   for (const Replica& voter : view.directory.default_acceptors) {
     if (voter.node == node) plan->members.leave.push_back(voter);
@@ -58,10 +36,9 @@ void DrainMembers(const ClusterView& view, NodeId node, MembershipPlan* plan) {
 // Whether the other nodes in service can hold all replicas of each part without crowding a zone.
 bool SpreadsWithout(const ClusterView& view, const Needs& needs, NodeId node) {
   size_t most = loglets::MostPerZone(needs.groups()[0]);
-  std::vector<NodeId> others = view.InService();
-  std::erase(others, node);
-  others = loglets::SpreadOverZones(view.Zones(), {}, std::move(others));
-  others.resize(std::min(others.size(), needs.groups()[0].some_of.size()));
+  auto fitness = [node](NodeId each) { return loglets::FitIf(each != node); };
+  const std::vector<NodeId> others = loglets::ChooseNodes({view.InService(), fitness, view.Zones()},
+                                                          {}, needs.groups()[0].some_of.size());
   return most == 0 || !loglets::FindCrowdedZone(view.Zones(), others, most);
 }
 
@@ -75,8 +52,13 @@ void DrainLogs(const ClusterView& view, NodeId node, bool allow_fewer_copies,
     size_t quorum = needs.acknowledging();
     // What was planned before the node left would bring it back.
     bool returns = HasNode(log.planned.all_of, node) || HasNode(log.planned.some_of, node);
-    if (HasNode(needs.all_of, node) || Contains(nodes, node) || returns) {
-      nodes = NodesWithout(view, log, node);
+    loglets::NodeChoice choice = ChoiceFor(view, log);
+    std::erase(choice.pool, node);
+    // A node that another drain has taken out of service counts as gone too.
+    auto is_gone = [&choice](NodeId each) { return !Contains(choice.pool, each); };
+    const size_t count = nodes.size();
+    if (std::erase_if(nodes, is_gone) > 0 || HasNode(needs.all_of, node) || returns) {
+      nodes = ChooseNodes(choice, std::move(nodes), count);
       quorum = virtuallog::QuorumAfterDrain(log.policy, needs, nodes.size(), allow_fewer_copies);
       mover.Move(log, nodes, node, quorum);
       if (log.policy.strict_zones && !SpreadsWithout(view, needs, node)) {
@@ -121,7 +103,7 @@ void WidenLogs(const ClusterView& view, NodeId node, MembershipPlan* plan) {
       continue;
     }
     virtuallog::Target target = virtuallog::TargetOf(log.policy, needs);
-    if (copies >= target.replicas || Contains(nodes, node)) continue;
+    if (copies >= target.replicas || Contains(nodes, node) || NodeIsFull(view, node)) continue;
     if (copies + 1 < target.first_step) continue;  // the monitor adds several replicas at once
     if (log.policy.strict_zones) {
       plan->notes.push_back("log " + log.name + " has strict zones: the nodes add its replicas " +
@@ -150,10 +132,13 @@ MembershipPlan PlanDrainAllowing(const ClusterView& view, NodeId node, bool allo
   }
   DrainMembers(view, node, &plan);
   if (view.InService() == std::vector<NodeId>{node} && !plan.refusals.empty()) return plan;
-  MoveRegisters(
-      view, [node](std::vector<Replica> acceptors) { return Without(std::move(acceptors), node); },
-      &plan);
-  std::vector<NodeId> voters = NodesOf(Without(view.voters.acceptors, node));
+  const std::vector<Replica> staying = Without(view.directory.default_acceptors, node);
+  auto next = [&staying, nodes = NodesOf(staying)](const std::vector<Replica>& acceptors) {
+    auto stays = [&nodes](const Replica& each) { return Contains(nodes, each.node); };
+    return std::ranges::all_of(acceptors, stays) ? acceptors : staying;
+  };
+  MoveRegisters(view, next, &plan);
+  std::vector<NodeId> voters = NodesOf(next(view.voters.acceptors));
   if (!voters.empty()) {
     NoteNarrow("metastore", voters, consensus::Majority(voters.size()), &plan);
   }

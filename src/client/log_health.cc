@@ -314,7 +314,9 @@ bool QuorumsLive(const ClusterView& view) {
 
 bool IsReplicated(const ClusterView& view) {
   auto is_clean = [&view](const LogView& log) { return ProblemsOf(view, log).empty(); };
-  auto impaired = [](const auto& node) { return node.second.status.load.impaired; };
+  auto impaired = [](const auto& node) {
+    return node.second.status.load.impaired || !node.second.status.journal.scrub.problem.empty();
+  };
   return view.whole.ok() && QuorumsLive(view) && std::ranges::none_of(view.nodes, impaired) &&
          DisksToReplace(view).empty() && std::all_of(view.logs.begin(), view.logs.end(), is_clean);
 }
@@ -322,10 +324,14 @@ bool IsReplicated(const ClusterView& view) {
 std::string ProblemOfNode(const ClusterView& view, NodeId node) {
   const server::NodeStatus& status = view.nodes.at(node).status;
   if (const Status& answer = view.nodes.at(node).answer; !answer.ok()) return Message(answer);
+  const std::string& skipped = status.journal.scrub.problem;
   const uint64_t corrupt = status.journal.scrub.corrupt_replicas;
-  for (const std::string& problem :
-       {status.problem, status.journal.full, status.unreached,
-        corrupt > 0 ? absl::StrCat("corrupt replicas: ", corrupt) : "", ImpairmentOf(view, node)}) {
+  for (const std::string& problem : {status.problem, status.journal.full, status.unreached,
+                                     corrupt > 0 ? absl::StrCat("corrupt replicas: ", corrupt) : "",
+                                     skipped.empty() ? ""
+                                                     : "the scrub is incomplete (" + skipped +
+                                                           "); correct that, and run 'vlog verify'",
+                                     ImpairmentOf(view, node)}) {
     if (!problem.empty()) return problem;
   }
   return status.load.problem;

@@ -84,6 +84,7 @@ Task<Status> CarryOut(Cluster& cluster, MembershipPlan plan, Progress tell, env:
   if (plan.changes_members) {
     std::string text = Text(plan.members);
     Status changed = co_await cluster.metastore().ChangeMembers(std::move(plan.members));
+    if (absl::IsAborted(changed)) co_return co_await retry->Pause();
     VLOG_CO_RETURN_IF_ERROR(changed);
     tell(text);
   }

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <set>
 
+#include "loglets/choose_nodes.h"
 #include "virtuallog/swap_guard.h"
 
 namespace vlog::client {
@@ -69,13 +70,12 @@ StatusOr<loglets::Placement> PlaceNewLog(const ClusterView& view, NewPlacement p
   }
   std::vector<NodeId> in_service = view.InService();
   if (placed.nodes.empty() && copies == 0) placed.nodes = in_service;
-  for (NodeId node : in_service) {
-    if (placed.nodes.size() < copies && Serves(view, node)) placed.nodes.push_back(node);
-  }
+  auto fitness = [&view](NodeId node) { return loglets::FitIf(Serves(view, node)); };
+  placed.nodes = loglets::ChooseNodes({in_service, fitness}, std::move(placed.nodes), copies);
   if (placed.nodes.size() < copies) {
     return absl::UnavailableError(absl::StrCat(
         "only ", placed.nodes.size(), " nodes in service are available (", Listed(placed.nodes),
-        "), ", copies, " are needed; start or 'vlog undrain' some, or name them with --nodes"));
+        "), ", copies, " are needed; start or 'vlog undrain' some"));
   }
   Status fine = CheckWish(view, placed);
   VLOG_RETURN_IF_ERROR(fine);

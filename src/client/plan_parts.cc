@@ -16,6 +16,18 @@ bool NodeServes(const ClusterView& view, NodeId node) {
   return view.Lives({node, Incarnation(), DiskId()});
 }
 
+bool NodeIsFull(const ClusterView& view, NodeId node) {
+  return view.nodes.contains(node) && !view.nodes.at(node).status.journal.full.empty();
+}
+
+loglets::NodeChoice ChoiceFor(const ClusterView& view, const LogView& log) {
+  auto fitness = [&view](NodeId node) {
+    return loglets::FitIf(NodeServes(view, node) && !NodeIsFull(view, node));
+  };
+  return {view.InService(), fitness, view.Zones(), log.policy.candidates,
+          loglets::SpreadOf(log.name, view.logs.size())};
+}
+
 std::string WhyUnknown(const ClusterView& view, NodeId node) {
   if (view.nodes.contains(node)) return "";
   if (Contains(view.directory.retired, metastore::RemovalOf(node))) {
@@ -69,7 +81,8 @@ void LogMover::Move(const LogView& log, std::vector<NodeId> nodes, NodeId avoid,
   const Needs& needs = log.open_segment()->needs;
   if (!needs.all_of.empty()) {
     const NodeLife& sequencer = needs.all_of.front();
-    bool stays = view_.Lives(sequencer) && sequencer.node != avoid;
+    bool stays = view_.Lives(sequencer) && sequencer.node != avoid &&
+                 (avoid == NodeId() || Contains(view_.InService(), sequencer.node));
     move.to.sequencer = stays ? sequencer.node : LeastLoaded(nodes);
   }
   if (write_quorum == 0) write_quorum = needs.acknowledging();
@@ -171,6 +184,7 @@ void RecordAddresses(const ClusterView& view, NodeId node, MembershipPlan* plan)
 }
 
 void JudgeMembers(const ClusterView& view, MembershipPlan* plan) {
+  plan->members.expected = view.directory.default_acceptors;
   StatusOr<metastore::Directory> after = metastore::Change(view.directory, plan->members);
   if (!after.ok()) plan->refusals.push_back(Message(after.status()));
   plan->changes_members = after.ok() && *after != view.directory;

@@ -1,4 +1,4 @@
-// What plans of membership have in common. Pure; used by them only.
+// What plans of membership have in common. Pure.
 #ifndef VLOG_CLIENT_PLAN_PARTS_H_
 #define VLOG_CLIENT_PLAN_PARTS_H_
 
@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "client/membership_plan.h"
+#include "loglets/choose_nodes.h"
 
 namespace vlog::client {
 
@@ -20,6 +21,10 @@ bool Contains(const std::vector<T>& list, const T& item) {
 bool HasNode(const std::vector<loglets::NodeLife>& lives, NodeId node);
 // In whichever life, on whichever disk.
 bool NodeServes(const ClusterView& view, NodeId node);
+
+bool NodeIsFull(const ClusterView& view, NodeId node);
+// Among the nodes in service that serve and have room. The view outlives it.
+loglets::NodeChoice ChoiceFor(const ClusterView& view, const LogView& log);
 
 // "" if the view has the node; else a sentence that names those it has.
 std::string WhyUnknown(const ClusterView& view, NodeId node);

@@ -8,6 +8,7 @@
 #include "async/for_each.h"
 #include "client/cluster.h"
 #include "client/log_health.h"
+#include "client/plan_parts.h"
 
 namespace vlog::client {
 namespace {
@@ -28,9 +29,11 @@ class Balance {
  public:
   explicit Balance(const ClusterView& view) : zones_(view.Zones()) {
     for (const Replica& each : view.directory.default_acceptors) {
-      if (view.Serves(each) && ImpairmentOf(view, each.node).empty() &&
-          view.nodes.at(each.node).status.journal.full.empty())
+      if (view.Serves(each) && NodeIsFull(view, each.node)) {
+        full_.insert(each.node);
+      } else if (view.Serves(each) && ImpairmentOf(view, each.node).empty()) {
         usable_.insert(each.node);
+      }
     }
   }
 
@@ -41,17 +44,26 @@ class Balance {
   bool Usable(const std::vector<NodeId>& nodes) const {
     return std::ranges::all_of(nodes, [this](NodeId node) { return usable_.contains(node); });
   }
+  // Some are full, and all others usable.
+  bool LackRoom(std::vector<NodeId> nodes) const {
+    return std::erase_if(nodes, [this](NodeId node) { return full_.contains(node); }) > 0 &&
+           Usable(nodes);
+  }
 
-  // Each returns whether it has changed something. Every change makes its counts more even, so
-  // repeating them ends.
+  // Each returns whether it has changed something. Every change leaves a full node or evens out the
+  // counts, so repeating them ends.
   bool MoveReplicas(loglets::Placement& log) {
     bool moved = false;
     for (NodeId& from : log.nodes) {
-      NodeId to = from;
-      for (NodeId node : usable_) {
-        if (replicas_[node] < replicas_[to] && MayReplace(log.nodes, from, node)) to = node;
-      }
-      if (replicas_[to] + 1 >= replicas_[from]) continue;
+      auto fitness = [&](NodeId node) {
+        return loglets::FitIf((full_.contains(from) || replicas_[node] + 1 < replicas_[from]) &&
+                              MayReplace(log.nodes, from, node));
+      };
+      loglets::NodeChoice choice{{usable_.begin(), usable_.end()}, fitness};
+      std::ranges::stable_sort(choice.pool, {}, [this](NodeId node) { return replicas_[node]; });
+      const std::vector<NodeId> chosen = ChooseNodes(choice, {}, 1);
+      if (chosen.empty()) continue;
+      const NodeId to = chosen.front();
       if (log.sequencer == from) Shift(leads_, log.sequencer, to);
       Shift(replicas_, from, to);
       moved = true;
@@ -60,7 +72,8 @@ class Balance {
   }
   bool MoveLeader(loglets::Placement& log) {
     const NodeId to = std::ranges::min(log.nodes, {}, [this](NodeId node) { return leads_[node]; });
-    if (log.sequencer == NodeId() || leads_[to] + 1 >= leads_[log.sequencer]) return false;
+    if (log.sequencer == NodeId() || full_.contains(to) || leads_[to] + 1 >= leads_[log.sequencer])
+      return false;
     Shift(leads_, log.sequencer, to);
     return true;
   }
@@ -81,6 +94,7 @@ class Balance {
 
   loglets::Zones zones_;
   std::set<NodeId> usable_;
+  std::set<NodeId> full_;
   std::map<NodeId, size_t> replicas_;
   std::map<NodeId, size_t> leads_;
 };
@@ -109,7 +123,8 @@ std::vector<Movable> FindMovable(const ClusterView& view, Balance& balance, Reba
     if (!log.policy.candidates.empty() || !open->needs.owner.empty() ||
         (parts == 0 && !log.policy.options.empty())) {
       ++plan.pinned;
-    } else if (!health.problem.empty() || !balance.Usable(now.nodes)) {
+    } else if ((!health.problem.empty() || !balance.Usable(now.nodes)) &&
+               !balance.LackRoom(now.nodes)) {
       ++plan.unhealthy;
     } else {
       movable.push_back({{log.name, open->index, now},
@@ -130,7 +145,7 @@ Task<Status> SwapTo(Cluster* cluster, RebalanceMove move) {
   co_return co_await (*log)->Reconfigure(std::move(request));
 }
 
-// A swap accepts the nodes that it is told, even if they are down or drained by now.
+// A swap accepts the nodes that it is told, even if they are down by now.
 Task<Status> CheckTargets(Cluster* cluster, std::vector<NodeId> nodes) {
   rpc::Peers& peers = cluster->nodes().peers();
   for (NodeId node : nodes) {
@@ -185,6 +200,10 @@ RebalancePlan PlanRebalance(const ClusterView& view) {
   }
   for (Movable& each : movable) {
     const loglets::Placement& to = each.move.to;
+    if (!balance.Usable(to.nodes) && to.nodes == each.from.nodes) {
+      ++plan.unhealthy;
+      continue;
+    }
     if (each.lopsided || to.sequencer != each.from.sequencer ||
         !std::ranges::is_permutation(to.nodes, each.from.nodes))
       plan.moves.push_back(std::move(each.move));
@@ -205,8 +224,7 @@ Task<StatusOr<RebalanceResult>> Rebalance(Cluster* cluster, bool dry_run, Progre
     VLOG_CO_RETURN_IF_ERROR(in_service);
     if (*in_service != view.InService())
       co_return absl::UnavailableError(
-          "the rebalance has stopped, because the nodes in service have changed; repeat any drain "
-          "that ran meanwhile");
+          "the rebalance has stopped, because the nodes in service have changed; run it again");
     VLOG_CO_RETURN_IF_ERROR(run.stopped);
     if (first >= moves) break;
     async::IndexedWork move = [&run, first](size_t number) { return run.Move(first + number); };

@@ -21,11 +21,12 @@ loglets::Placement PlacementOf(const loglets::Needs& needs, loglets::Placement w
 // as there are, or as logs usually have if these are more, unless the policy says, where they are
 // as far as that goes.
 loglets::Policy NearTo(const loglets::Needs& before, loglets::Policy policy) {
-  for (NodeId node : NodesOf(before.some_of)) {
+  for (NodeId node : NodesOf(before.groups()[0].some_of)) {
     std::vector<NodeId>& first = policy.candidates;
     if (std::find(first.begin(), first.end(), node) == first.end()) first.push_back(node);
   }
   size_t copies = std::max(before.groups()[0].some_of.size(), loglets::CopiesWanted(policy));
+  if (before.beside.empty()) copies = virtuallog::TargetOf(policy, before).replicas;
   if (policy.copies == 0) policy.copies = static_cast<uint32_t>(copies);
   return policy;
 }

@@ -257,6 +257,15 @@ Task<StatusOr<Lsn>> Seek(LogStore& store, ConsumerName name, Lsn to) {
   }
 }
 
+Task<Status> Orphan(SharedLog* states, LastState last) {
+  const uint64_t born = last.state->source_born.value();
+  if (born >= virtuallog::kOrphanedBirth) co_return absl::OkStatus();
+  last.state->source_born = SegmentIndex(born + virtuallog::kOrphanedBirth);
+  last.state->holder_id = 0;
+  StatusOr<bool> written = co_await WriteState(states, std::move(last));
+  co_return written.status();
+}
+
 Task<Status> TrimOldStates(SharedLog& log) {
   StatusOr<LastState> first = co_await virtuallog::ReadLastState(log);
   if (!first.ok() || !first->state) co_return first.status();

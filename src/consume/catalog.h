@@ -44,6 +44,9 @@ Task<StatusOr<std::vector<ConsumerInfo>>> ListConsumers(virtuallog::LogStore& st
 // Sets the cursor, between the trim point and the tail (kMaxLsn), and fences the holder. The
 // outputs go on at the output log's tail. Returns the cursor.
 Task<StatusOr<Lsn>> Seek(virtuallog::LogStore& store, virtuallog::ConsumerName name, Lsn to);
+// The cursor in `states` applies to no log until the next Seek(). Nothing happens unless `last` is
+// still its newest state.
+Task<Status> Orphan(virtuallog::SharedLog* states, virtuallog::LastState last);
 // Trims all that the log of a consumer or a lease holds now. A holder is not disturbed: its next
 // renewal is awaited. Without one, the state is written again.
 Task<Status> TrimOldStates(virtuallog::SharedLog& log);

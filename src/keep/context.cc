@@ -101,19 +101,18 @@ void Context::Close() {
 }
 
 Task<Status> CheckMayExpire(virtuallog::SharedLog* log) {
-  if (virtuallog::ParseConsumerLog(log->name())) {
-    StatusOr<virtuallog::LastState> last = co_await virtuallog::ReadLastState(*log);
-    VLOG_CO_RETURN_IF_ERROR(last);
-    if (last->state) {
-      co_return absl::InvalidArgumentError(
-          "'" + log->name() + "' holds a consumer's cursor, and the consumer trims it");
-    }
-  }
   StatusOr<Lsn> first = co_await log->TrimPoint();
   VLOG_CO_RETURN_IF_ERROR(first);
   StatusOr<Lsn> tail = co_await log->CheckTail();
   VLOG_CO_RETURN_IF_ERROR(tail);
   if (*first >= *tail) co_return absl::OkStatus();
+  StatusOr<bool> has_state = co_await virtuallog::HoldsState(*log, *tail);
+  VLOG_CO_RETURN_IF_ERROR(has_state);
+  if (*has_state) {
+    co_return absl::InvalidArgumentError("'" + log->name() +
+                                         "' holds a consumer's cursor or a lease, whose holder "
+                                         "trims it; 'vlog retention --off' removes a limit");
+  }
   // The oldest record on the nodes stands in for the first, so that expiry needs no store.
   const virtuallog::Keeping* keeping = log->known_chain()->keeping();
   if (keeping != nullptr && keeping->evicted < *tail) first = std::max(*first, keeping->evicted);

@@ -30,7 +30,7 @@ class LiveLog final : public LogSource {
     Extent extent;
     extent.tail = extent.confirmed = std::min(*tail, tail_.value_or(*tail));
     if (chain->keeping() != nullptr) extent.retention = chain->keeping()->retention;
-    extent.policy = chain->policy();
+    extent.policy = log_->IntendedPolicy();
     if (chain->ended() && chain->last().base == extent.tail)
       extent.ended = chain->last().made.reason;
     co_return extent;

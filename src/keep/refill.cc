@@ -23,6 +23,7 @@ Task<Status> Refill::Begin() {
   VLOG_CO_RETURN_IF_ERROR(kind);
   kind_ = *kind;
   loglets::ProposeRequest request;
+  request.spread = loglets::StableHash(order_.log);
   request.policy = {made.kind, order_.policy.copies, order_.policy.write_quorum,
                     order_.policy.least_copies, order_.policy.candidates};
   StatusOr<std::string> params = co_await kind_->ProposeParams(request);

@@ -1,7 +1,7 @@
 # The contract, and the loglet types that need no network.
 vlog_library(loglets
   SOURCES copies.cc dead_segments.cc factory.cc kind.cc remains.cc stream_key.cc tombstones.cc
-          writers_table.cc zones.cc memory/memory_loglet.cc local/local_core.cc local/local_host.cc
+          writers_table.cc choose_nodes.cc zones.cc memory/memory_loglet.cc local/local_core.cc local/local_host.cc
           local/local_loglet.cc
   DEPS vlog_storage
   ALIASES loglet_tombstones loglet_memory loglet_local)

@@ -136,7 +136,8 @@ struct RehomeRequest {
   // Asked now and then while it copies: true ends it soon, with kCancelled. May be null.
   std::function<bool()> give_up = {};
   Resize resize = {};
-  size_t part = 0;  // the one of Needs::groups() to move
+  size_t part = 0;      // the one of Needs::groups() to move
+  uint64_t spread = 0;  // as ProposeRequest::spread
 };
 
 // What became of it.

@@ -14,7 +14,9 @@ inline constexpr Method kSequencerBase = 0x0300;       // sequencers
 inline constexpr Method kLogServerBase = 0x0400;       // log servers
 inline constexpr Method kPaxosLogletBase = 0x0500;
 inline constexpr Method kRaftLogletBase = 0x0600;
-inline constexpr Method kClientBase = 0x0700;   // whole-log calls of thin clients
+inline constexpr Method kClientBase = 0x0700;  // whole-log calls of thin clients
+inline constexpr Method kArchiveMethod =
+    kClientBase + 9;                            // the only one there that returns records
 inline constexpr Method kTestBase = 0x7f00;     // tests
 inline constexpr Method kForeignBase = 0x8000;  // from here on: programs outside this repository
 

@@ -8,6 +8,7 @@
 #include <cstdint>
 
 #include <utility>
+#include <vector>
 #include "base/time.h"
 #include "rpc/server.h"
 
@@ -43,6 +44,15 @@ struct NameUse {
   size_t bytes = 0;  // of requests without an answer, and of answers that wait to be sent
   RateBucket append;
   RateBucket read;
+  // The part of `bytes` that waits for those rates.
+  size_t delayed_appends = 0;
+  size_t delayed_reads = 0;
+  std::vector<uint64_t> line;  // the connections that wait to append, in order
+
+  // More than a second's worth waits in the client, and not in the budget that all clients share.
+  static bool MayDelay(const RateBucket& bucket, size_t delayed, size_t max_name_bytes) {
+    return bucket.rate() == 0 || delayed <= std::min<uint64_t>(bucket.rate(), max_name_bytes / 16);
+  }
 
   void SetRates(const NameRates& rates) {
     append.SetRate(rates.append);

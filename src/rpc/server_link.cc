@@ -10,8 +10,6 @@ namespace {
 
 // How often a connection that waits for room looks at what others have sent meanwhile.
 constexpr Duration kRoomCheck = std::chrono::milliseconds(100);
-// A delay is announced this far in advance.
-constexpr Duration kDelayAhead = std::chrono::milliseconds(100);
 
 // Reads in progress: of one connection, and by the bytes of the budget that each stands for. A
 // connection may always have one.
@@ -20,11 +18,6 @@ constexpr size_t kBytesPerRead = 4 << 20;
 // A reader that gets this much at once is catching up. It pays for no more than the second.
 constexpr size_t kCatchUpBytes = 256 << 10;
 constexpr size_t kMostPacedBytes = 1 << 20;
-
-// Rate limits count records, not chains or status reports.
-bool CarriesRecords(Method method) {
-  return method >= kNodeEnd && (method < kClientBase || method >= kTestBase);
-}
 
 }  // namespace
 
@@ -50,6 +43,7 @@ ServerLink::~ServerLink() {
   budget_->stats.streams -= streams_.size();
   budget_->clients -= admitted_ && client_;
   if (name_ != nullptr) --name_->connections;
+  if (name_ != nullptr) name_->delayed_reads -= delayed_reads_;
   budget_->requests -= requests_;
   budget_->large[client_] -= large_;
   budget_->changed.NotifyAll();
@@ -107,24 +101,6 @@ Status ServerLink::AdmitOwner() {
   return absl::OkStatus();
 }
 
-void ServerLink::StartPacing() {
-  auto pacer = [this](RateBucket* bucket) {
-    return std::make_shared<Pacer>(env_.scheduler(), std::shared_ptr<RateBucket>(name_, bucket),
-                                   [this] { TellDelayed(); });
-  };
-  appends_ = pacer(&name_->append);
-  reads_ = pacer(&name_->read);
-}
-
-// The client extends its deadlines. Otherwise it would send its appends again, and pay for them
-// again.
-void ServerLink::TellDelayed() {
-  Instant now = env_.scheduler().Now();
-  if (told_until_ > now + kDelayAhead / 2) return;
-  session_->TellHeld(now + kDelayAhead - std::max(told_until_, now));
-  told_until_ = now + kDelayAhead;
-}
-
 void ServerLink::Recheck() {
   const ServerOptions& options = budget_->options;
   if (owner_ == nullptr || ended()) return;
@@ -165,6 +141,10 @@ Task<Status> ServerLink::TakeOne() {
   if (header->type == FrameType::kStream ||
       (dispatcher_.IsStream(header->method) && bytes <= kSmallRequest))
     co_return co_await TakeStreamFrame(*header);
+  const bool paced = IsPaced(header->method);
+  StatusOr<std::shared_ptr<void>> turn = std::shared_ptr<void>();
+  if (paced && (appends_->limits() || reads_->limits())) turn = co_await AwaitTurn(*header);
+  VLOG_CO_RETURN_IF_ERROR(turn);
   const uint64_t read = dispatcher_.IsRead(header->method) ? budget_->next_read++ : 0;
   if (read != 0) budget_->reads[read] = {number_, env_.scheduler().Now()};
   const bool at_once = session_->arrived() && HasRoom(bytes, read != 0);
@@ -174,7 +154,6 @@ Task<Status> ServerLink::TakeOne() {
   // From here on the memory for it may be in use, whether or not it has arrived.
   Charge(bytes);
   uint64_t id = header->request_id;
-  bool paced = name_ != nullptr && CarriesRecords(header->method);
   auto answer = [weak = weak_from_this(), id, bytes, paced](StatusOr<Message> reply) {
     std::shared_ptr<ServerLink> self = weak.lock();
     if (self != nullptr) self->Answer(id, bytes, paced, std::move(reply));
@@ -205,10 +184,10 @@ Task<Status> ServerLink::TakeOne() {
   request.payload = std::move(taken.payload);
   size_t size = request.payload.size();
   if (paced && size > 0 && appends_->limits()) {
-    appends_->Add(size,
-                  [this, request = std::move(request), responder = std::move(responder)]() mutable {
-                    Dispatch(std::move(request), std::move(responder));
-                  });
+    appends_->Add(size, [this, turn, request = std::move(request),
+                         responder = std::move(responder)]() mutable {
+      Dispatch(std::move(request), std::move(responder));
+    });
   } else {
     intake_->Take(std::move(request), std::move(responder));
   }
@@ -353,6 +332,9 @@ void ServerLink::Answer(uint64_t request_id, size_t bytes, bool paced, StatusOr<
 void ServerLink::CountUnsent() {
   size_t unsent =
       session_->unsent() + std::max(held_bytes_, reads_ == nullptr ? 0 : reads_->waiting_bytes());
+  if (reads_ != nullptr)
+    name_->delayed_reads +=
+        reads_->waiting_bytes() - std::exchange(delayed_reads_, reads_->waiting_bytes());
   budget_->unsent += unsent - unsent_;
   GiveBack(unsent_);
   Use(unsent);

@@ -104,6 +104,11 @@ class ServerLink : public Stream::Carrier, public std::enable_shared_from_this<S
   Task<Status> TakeOne();
   Task<Status> AwaitRoom(size_t bytes, bool read);
   bool HasRoom(size_t bytes, bool read);
+  // Rate limits count records, also archived ones, but not chains or status reports.
+  [[nodiscard]] bool IsPaced(Method method) const;
+  [[nodiscard]] bool IsThrottled(const FrameHeader& header) const;
+  // Returns what counts the request as delayed for as long as it exists.
+  Task<StatusOr<std::shared_ptr<void>>> AwaitTurn(FrameHeader header);
   Responder AsRead(uint64_t read, Responder responder);
   void EndRead(uint64_t read);
   bool IsCrowded(size_t bytes) const;
@@ -143,6 +148,7 @@ class ServerLink : public Stream::Carrier, public std::enable_shared_from_this<S
   size_t large_ = 0;          // those of them above kSmallRequest
   size_t arriving_ = 0;       // of the request that is being received
   size_t unsent_ = 0;         // as last counted in the budget
+  size_t delayed_reads_ = 0;  // its part of NameUse::delayed_reads
   size_t open_reads_ = 0;
   std::map<uint64_t, std::pair<Responder, StatusOr<Message>>> ready_reads_;  // of them
   struct OpenedStream {

@@ -56,7 +56,9 @@ bool ServerLink::MayCarry(uint64_t id, size_t bytes) {
   if (unsent_ >= kMostUnsentPushes) return false;
   auto fits = [this] {
     return budget_->unsent < budget_->max_bytes / 4 &&
-           (name_ == nullptr || name_->bytes < limits_.max_name_bytes / 2);
+           (name_ == nullptr ||
+            (name_->bytes < limits_.max_name_bytes / 2 &&
+             (name_->read.rate() == 0 || name_->delayed_reads <= limits_.max_name_bytes / 16)));
   };
   if (const Instant now = env_.scheduler().Now();
       !fits() && now - budget_->counted_at >= kRecountEvery) {

@@ -4,6 +4,7 @@
 
 #include "env/trust.h"
 #include "server/act_rights.h"
+#include "server/audit_fields.h"
 #include "smr/repairs.h"
 
 namespace vlog::server {
@@ -55,6 +56,8 @@ Task<StatusOr<rpc::Message>> ActServer::Run(rpc::Request request, Act act) {
   StatusOr<ActRequest> asked = DecodeActRequest(request);
   VLOG_CO_RETURN_IF_ERROR(asked);
   std::optional<Audit::Entry> entry = Audit::Describe(request.method, *asked);
+  if (entry) entry->request = FieldsText(*asked);
+  const rpc::Method method = request.method;
   std::shared_ptr<const rpc::Peer> peer = request.peer;
   StatusOr<ActReply> reply = NotYet();
   std::string cut_off = options_.cut_off ? options_.cut_off() : "";
@@ -68,6 +71,7 @@ Task<StatusOr<rpc::Message>> ActServer::Run(rpc::Request request, Act act) {
     --running_;
     idle_.NotifyAll();
   }
+  if (entry && reply.ok() && !entry->only_if_denied) entry->result = ResultText(method, *reply);
   if (entry && peer != nullptr) audit_.Acts(*peer, *entry, reply.status());
   VLOG_CO_RETURN_IF_ERROR(reply);
   co_return Encode(*reply);

@@ -121,7 +121,9 @@ void Audit::Acts(const rpc::Peer& peer, const Entry& entry, const Status& outcom
                {"what", entry.what},
                {"about", entry.about},
                {"why", entry.why},
-               {"outcome", outcome}});
+               {"outcome", outcome},
+               {"request", entry.request},
+               {"result", entry.result}});
 }
 
 }  // namespace vlog::server

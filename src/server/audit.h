@@ -30,6 +30,8 @@ class Audit {
     std::string about;  // a log, or "cluster"
     std::string why;
     bool only_if_denied = false;
+    std::string request = {};  // see audit_fields.h
+    std::string result = {};
   };
   static std::optional<Entry> Describe(rpc::Method method, const ActRequest& act);
   // One line for each such request, also a refused one.

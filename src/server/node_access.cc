@@ -42,6 +42,9 @@ std::vector<std::string> OldClients(const rpc::Server& server, Protocol needed) 
 
 NodeStatus Node::StatusFor(const rpc::Request& request) const {
   NodeStatus told = status(request.header);
+  std::erase_if(told.largest_logs, [&request](const LogSize& each) {
+    return !request.Check(rpc::Right::kRead, each.log).ok();
+  });
   std::erase_if(told.loglets, [&request](const LogletStatus& each) {
     return !request.Check(rpc::Right::kRead, each.loglet.id.log).ok();
   });
@@ -58,6 +61,9 @@ StatusOr<NodeStatus> Node::StatusFor(const env::Certificate& who) const {
   std::erase_if(told.consumers, [this, &who](const ConsumerStatus& each) {
     return !acts_->Check(who, rpc::Right::kRead, virtuallog::StateLogOf({each.log, each.name}))
                 .ok();
+  });
+  std::erase_if(told.largest_logs, [this, &who](const LogSize& each) {
+    return !acts_->Check(who, rpc::Right::kRead, each.log).ok();
   });
   std::erase_if(told.kept, [this, &who](const KeptStatus& each) {
     return !acts_->Check(who, rpc::Right::kRead, each.log).ok();

@@ -237,6 +237,11 @@ std::string MetricsText(const NodeStatus& status, const ProcessStats& process) {
   AddLoglets(status, &page);
   AddConsumers(status.consumers, &page);
   AddKeptLogs(status.kept, &page);
+  for (const LogSize& each : status.largest_logs) {
+    page.Measure("vlog_log_stored_bytes",
+                 "Estimated untrimmed bytes on this disk, for the 20 largest logs.", each.bytes,
+                 {{"log", each.log}});
+  }
   AddProcess(process, &page);
   return page.Text();
 }

@@ -8,6 +8,7 @@
 #include "server/member_table.h"
 #include "server/node.h"
 #include "server/scrubber.h"
+#include "server/stream_owners.h"
 #include "server/tls_watch.h"
 
 namespace vlog::server {
@@ -30,6 +31,22 @@ std::vector<std::string> PlainPeers(const rpc::Server& server) {
     names.insert(name + " at " + peer->address.substr(0, peer->address.rfind(':')));
   }
   return std::vector<std::string>(names.begin(), names.end());
+}
+
+std::vector<LogSize> LargestLogs(const Hostables& kinds, const storage::StreamTable& streams) {
+  constexpr size_t kShown = 20;
+  std::map<std::string, uint64_t> by_log;
+  for (const auto& [number, stream] : streams.streams()) {
+    if (stream.StoredBytes() == 0) continue;
+    if (std::optional<LogletId> id = FindLogletOf(kinds, stream))
+      by_log[id->log] += stream.StoredBytes();
+  }
+  std::vector<LogSize> logs;
+  logs.reserve(by_log.size());
+  for (const auto& [log, bytes] : by_log) logs.push_back({log, bytes});
+  std::ranges::stable_sort(logs, std::greater(), &LogSize::bytes);
+  logs.resize(std::min(logs.size(), kShown));
+  return logs;
 }
 
 }  // namespace
@@ -63,7 +80,9 @@ Task<void> Node::WatchJournal() {
 }
 
 Task<void> Node::WatchDisk() {
+  constexpr int kFilesPerWatch = 32;
   bool was_full = false;
+  uint64_t uncounted = UINT64_MAX;  // the files from before this start
   while (!stopping_ && failure_.ok()) {
     StatusOr<uint64_t> free = co_await env_.disk().FreeBytes();
     if (free.ok()) disk_free_ = *free;
@@ -76,6 +95,8 @@ Task<void> Node::WatchDisk() {
     Status waited;
     while (waited.ok() && !stopping_ && failure_.ok()) waited = co_await changed_.Wait(next);
     if (absl::IsCancelled(waited)) co_return;
+    for (int i = 0; i < kFilesPerWatch && uncounted > 0 && !stopping_; ++i)
+      uncounted = co_await journal_->CountFile(uncounted);
   }
 }
 
@@ -151,6 +172,7 @@ NodeStatus Node::status(const std::string& logs) const {
   if (backlog > 0 && status.load.problem.empty())
     status.load.problem = absl::StrCat(backlog, " logs wait to be checked or recovered");
   AddLoglets(logs, &status);
+  status.largest_logs = LargestLogs(kinds_, journal_->streams());
   if (watch_ != nullptr) status.consumers = watch_->consumers();
   if (acts_ != nullptr) status.kept = acts_->kept_logs();
   virtuallog::FaultCounts faults = {};

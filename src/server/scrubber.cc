@@ -68,6 +68,8 @@ Task<void> Scrubber::Load() {
     stream->corrupt = corrupt;
     stream->corrupt.Remove(stream->state->end(), UINT64_MAX);
   }
+  if (!running() && record_.finished_at < record_.begun_at)
+    status_.problem = "the last pass skipped data that it could not read";
   // Even between passes, the indexes show whether a file went missing while the node was down.
   pass_ = journal_.NewScrubPass(running() ? record_.resume_at : UINT64_MAX);
   Review();
@@ -108,7 +110,7 @@ void Scrubber::BeginPass() {
   record_.begun_at = env_.WallNow();
   record_.resume_at = 0;
   bad_ranges_ = 0;
-  status_.problem.clear();
+  skipped_ = false;
   watched_until_ = wanted_until_;
   pass_ = journal_.NewScrubPass(0);
 }
@@ -131,7 +133,7 @@ Task<void> Scrubber::Step() {
   if (delay > RoundTrip::kUsualLoad) step_at_ = step_at_ + std::min(delay, kScrubTick);
   if (!stepped.ok()) step_at_ = Now() + kScrubTick;
   if (running()) {
-    record_.resume_at = pass_->resume_at();
+    if (!skipped_) record_.resume_at = pass_->resume_at();  // a restart must not forget a skip
     status_.files = pass_->files();
     status_.files_done = pass_->files_done();
     status_.bytes = pass_->bytes();
@@ -144,6 +146,7 @@ void Scrubber::NoteFailure(const Status& why) {
   if (++failures_ < kScrubAttempts) return;
   if (MayLog()) log_.Error("the scrubber skipped data that it cannot read", {{"reason", why}});
   status_.problem = Message(why);
+  skipped_ = true;
   failures_ = 0;
   pass_->Skip();
 }
@@ -158,6 +161,7 @@ Task<void> Scrubber::EndPass() {
   if (status_.found == found_before_ && bad_ranges_ > known) status_.found += bad_ranges_ - known;
   found_before_ = status_.found;
   lost_file_ = co_await FindLostFile(&env_);
+  if (!skipped_) status_.problem.clear();
   // A pass that has finished means that the node would survive a crash.
   Instant deadline = Now() + kCheckpointPatience;
   while (journal_.rewrites_checkpoints() && !stopping_ && status_.problem.empty()) {
@@ -167,7 +171,7 @@ Task<void> Scrubber::EndPass() {
   }
   Review();
   record_.finished = record_.begun;
-  record_.finished_at = env_.WallNow();
+  if (!skipped_) record_.finished_at = std::max(env_.WallNow(), record_.begun_at);
   log_.Info("finished a scrub pass",
             {{"bytes", status_.bytes}, {"corrupt_replicas", status_.corrupt_replicas}});
 }

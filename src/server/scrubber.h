@@ -68,6 +68,7 @@ class Scrubber {
   ScrubStatus status_;  // apart from what record_ holds
   std::unique_ptr<storage::ScrubPass> pass_;
   bool saw_damage_ = false;  // in this pass
+  bool skipped_ = false;     // this pass has left something out
   bool unsaved_ = false;
   uint64_t bad_ranges_ = 0;    // of bytes, in this pass
   uint64_t found_before_ = 0;  // at the end of the last pass

@@ -279,4 +279,24 @@ Task<void> Journal::ReclaimAll() {
   }
 }
 
+Task<uint64_t> Journal::CountFile(uint64_t below) {
+  const uint64_t active = contents_.active->segment();
+  auto after = std::ranges::lower_bound(contents_.segments, std::min(below, active + 1));
+  if (after == contents_.segments.begin()) co_return 0;
+  const uint64_t segment = *--after;
+  StatusOr<std::shared_ptr<SegmentIndex>> index = contents_.active;
+  if (segment != active) index = co_await reader_.IndexOf(segment);
+  if (!index.ok() || !(*index)->sized()) co_return segment;
+  for (const auto& [id, end] : (*index)->ends()) {
+    Stream* stream = contents_.streams.Find(id);
+    if (stream == nullptr || stream->size.positions >= stream->untrimmed()) continue;
+    const uint64_t from = std::max(stream->state->trim(), (*index)->StartOf(id).value_or(0));
+    // The newest positions are counted already.
+    const uint64_t to = std::min(end, stream->state->end() - stream->size.positions);
+    if (from < to)
+      stream->Count(to - from, (*index)->BytesFrom(id, from) / (end - from) * (to - from));
+  }
+  co_return segment;
+}
+
 }  // namespace vlog::storage

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "storage/compactor.h"
+#include "storage/state_room.h"
 
 namespace vlog::storage {
 namespace {
@@ -11,8 +12,8 @@ namespace {
 constexpr uint64_t kMarkBytes = 256;
 // Of the written blocks of a full disk's last segment: what relief alone may use.
 constexpr uint64_t kReliefBytes = 128 * 1024;
-// Room for all but data, in written blocks; a new segment begins with as many.
-constexpr uint64_t kKeptBytes = 256 * 1024;
+// States of cursors leave so much of the rest to control entries.
+constexpr uint64_t kControlBytes = 64 * 1024;
 
 }  // namespace
 
@@ -75,6 +76,7 @@ Task<Status> Journal::AppendControl(Entry entry, EntryClass entry_class) {
 }
 
 Task<void> Journal::WriteLoop() {
+  state_room_ = std::make_shared<StateRoom>();
   while (stopped_.ok() && !env_.scheduler().stopping()) {
     if (!queue_.empty()) {
       load_.Begin(queue_.front().since, env_.scheduler().Now());
@@ -103,8 +105,8 @@ Task<void> Journal::WriteNextGroup(bool mark_only) {
   Status ready = absl::OkStatus();
   if (!mark_only) {
     const Pending& first = queue_.front();
-    ready =
-        co_await PrepareToWrite(kGroupFrameBytes + EntryFrameBytes(first.entry), first.entry_class);
+    ready = co_await PrepareToWrite(kGroupFrameBytes + EntryFrameBytes(first.entry),
+                                    first.entry_class, state_room_->Admits(first.entry));
     if (ready.ok()) group = TakeGroup();
   } else {
     ready =
@@ -159,15 +161,17 @@ uint64_t Journal::ControlEnd() const {
 }
 
 // Whether a group of this class may end there, in the active segment.
-bool Journal::HasRoom(EntryClass entry_class, uint64_t end) const {
+bool Journal::HasRoom(EntryClass entry_class, uint64_t end, bool state) const {
   // Data waits until there is room behind it for the others, should the disk be full: a further
   // segment, or blocks of this one, which has them from the start if it was recycled.
   if (next_ready_ || entry_class == EntryClass::kRelief) return true;
-  if (solid_blocks_ >= end + std::min(kKeptBytes, options_.segment_bytes / 2)) return true;
+  if (solid_blocks_ >= end + std::min(contents_.files.first_stretch(), options_.segment_bytes / 2))
+    return true;
+  if (state && !full_.ok() && end + kControlBytes <= ControlEnd()) return true;
   return entry_class == EntryClass::kControl && (full_.ok() || end <= ControlEnd());
 }
 
-Task<Status> Journal::PrepareToWrite(uint64_t bytes, EntryClass entry_class) {
+Task<Status> Journal::PrepareToWrite(uint64_t bytes, EntryClass entry_class, bool state) {
   if (!marked_dirty_) {
     Status dirty = co_await WriteMeta(std::nullopt);
     VLOG_CO_RETURN_IF_ERROR(dirty);
@@ -177,7 +181,7 @@ Task<Status> Journal::PrepareToWrite(uint64_t bytes, EntryClass entry_class) {
   for (;;) {
     uint64_t end = write_end_.offset + bytes;
     bool fits = end <= capacity_;
-    if (fits && HasRoom(entry_class, end)) co_return absl::OkStatus();
+    if (fits && HasRoom(entry_class, end, state)) co_return absl::OkStatus();
     Status done = co_await AwaitNextSegment();
     VLOG_CO_RETURN_IF_ERROR(done);
     if (fits) continue;
@@ -226,6 +230,7 @@ Task<Status> Journal::Roll() {
 std::vector<Journal::Pending> Journal::TakeGroup() {
   std::vector<Pending> group;
   group.reserve(queue_.size());
+  if (full_.ok()) state_room_->Reset();
   uint64_t most = std::min(options_.max_group_bytes, capacity_ - write_end_.offset);
   uint64_t bytes = kGroupFrameBytes;
   while (!queue_.empty()) {
@@ -233,8 +238,10 @@ std::vector<Journal::Pending> Journal::TakeGroup() {
     uint64_t size = EntryFrameBytes(next.entry);
     if (!group.empty() && bytes + size > most) break;
     // What the first one may use, others may not.
-    bool fits = group.empty() || HasRoom(next.entry_class, write_end_.offset + bytes + size);
-    if (!fits) break;
+    const bool state = !full_.ok() && state_room_->Admits(next.entry);
+    if (!group.empty() && !HasRoom(next.entry_class, write_end_.offset + bytes + size, state))
+      break;
+    if (state) state_room_->Charge(next.entry);
     bytes += size;
     queued_bytes_ -= size;
     group.push_back(std::move(next));
@@ -307,9 +314,16 @@ void Journal::RefuseLowest(std::vector<Pending> group, const Status& why) {
   std::vector<Pending> refused;
   std::deque<Pending> kept;
   std::set<StreamId> unmade;  // nothing of a stream is kept that will not exist
+  // A stream of which only states wait is not refused for another stream's sake.
+  std::set<StreamId> blocked;
+  for (const Pending& pending : queue_) {
+    if (pending.entry_class == lowest && (blocked.empty() || !state_room_->Admits(pending.entry)))
+      blocked.insert(pending.entry.stream);
+  }
   auto sort_out = [&](Pending& pending) {
+    const bool spared = group.empty() && !blocked.contains(pending.entry.stream);
     std::optional<StreamId> made = StreamTable::CreatedBy(pending.entry);
-    if (pending.entry_class == lowest || unmade.contains(pending.entry.stream)) {
+    if ((pending.entry_class == lowest && !spared) || unmade.contains(pending.entry.stream)) {
       if (made) unmade.insert(*made);
       refused.push_back(std::move(pending));
     } else {

@@ -33,6 +33,7 @@ namespace vlog::storage {
 
 class Compactor;
 class ScrubPass;
+class StateRoom;
 
 // From the first to be refused on a full disk to the last.
 enum class EntryClass {
@@ -99,6 +100,8 @@ class Journal {
   void OnCorruption(CorruptionListener found) { contents_.on_corruption = std::move(found); }
   // For a node's scrubber. The journal outlives the pass.
   std::unique_ptr<ScrubPass> NewScrubPass(uint64_t from_segment);
+  // Adds the newest file below `below` to Stream::size, and returns its number; 0: none is left.
+  Task<uint64_t> CountFile(uint64_t below);
   // Replaces both checkpoints soon, so that no recovery replays what has been written so far.
   void RewriteCheckpoints();
   bool rewrites_checkpoints() const { return !stale_checkpoints_.empty() || rewriting_; }
@@ -143,8 +146,8 @@ class Journal {
   // Writing; in journal.cc.
   Task<void> WriteLoop();
   Task<void> WriteNextGroup(bool mark_only);
-  Task<Status> PrepareToWrite(uint64_t bytes, EntryClass entry_class);
-  bool HasRoom(EntryClass entry_class, uint64_t end) const;
+  Task<Status> PrepareToWrite(uint64_t bytes, EntryClass entry_class, bool state = false);
+  bool HasRoom(EntryClass entry_class, uint64_t end, bool state) const;
   uint64_t ControlEnd() const;
   Task<Status> AwaitNextSegment();
   Task<Status> Roll();
@@ -195,6 +198,7 @@ class Journal {
   std::set<StreamId> unmarked_;      // streams that moved since the last mark
   std::deque<Pending> queue_;
   uint64_t queued_bytes_ = 0;
+  std::shared_ptr<StateRoom> state_room_;
   WriteLoad load_;
   std::deque<AppendDone> delivered_;  // durable and applied, to be told
   Status stopped_;

@@ -52,6 +52,7 @@ struct JournalContents {
     Status applied = streams.Apply(entry);
     Stream* stream = entry.count > 0 ? streams.Find(entry.stream) : nullptr;
     if (stream != nullptr) stream->places.Add(active->segment(), entry.first);
+    if (stream != nullptr) stream->Count(entry.count, EntryFrameBytes(entry));
     return applied;
   }
   void NoteCorrupt(StreamId owner, uint64_t from, uint64_t to) {

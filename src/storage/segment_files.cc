@@ -10,7 +10,6 @@
 namespace vlog::storage {
 namespace {
 
-constexpr uint64_t kFirstStretch = 256 * 1024;
 constexpr uint64_t kZeroBlock = 1 << 20;
 
 std::string StemOf(const PackName& name) {
@@ -167,7 +166,7 @@ Task<Status> SegmentFiles::GiveFile(std::string name) {
   }
   StatusOr<std::shared_ptr<env::File>> file = co_await CreateTemporary(env_, name + ".new");
   VLOG_CO_RETURN_IF_ERROR(file);
-  Status done = co_await WriteZeros(*file, 0, std::min(kFirstStretch, segment_bytes_));
+  Status done = co_await WriteZeros(*file, 0, std::min(first_stretch(), segment_bytes_));
   if (done.ok()) co_return co_await env_.disk().Rename(name + ".new", name);
   Status removed = co_await env_.disk().Remove(name + ".new");
   co_return removed.ok() ? done : Annotate(done, "and " + Message(removed));

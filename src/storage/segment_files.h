@@ -65,6 +65,10 @@ class SegmentFiles {
   // Makes the pack's name durable first. The files are never recycled: readers may have them open.
   Task<Status> RemoveSuperseded(std::vector<std::string> names);
 
+  // The blocks that a new segment has from the start, which are all the room on a full disk.
+  uint64_t first_stretch() const {
+    return std::clamp<uint64_t>(segment_bytes_ / 64, 256 << 10, 1 << 20);
+  }
   // Adds up to 1 MiB to DIR/reserve. True: it has half the size of a segment.
   Task<StatusOr<bool>> GrowReserve();
   Task<Status> DropReserve() { return RemoveIfThere("reserve"); }

@@ -57,6 +57,23 @@ struct Stream {
   // Positions whose entries were written and could not be read back. It may include intact ones
   // between them, so reads do not rely on it.
   RangeSet corrupt = {};
+
+  // Of the entries that this process has written or counted; older ones fade as they are trimmed.
+  struct Size {
+    uint64_t positions = 0;
+    uint64_t bytes = 0;
+  } size = {};
+  uint64_t untrimmed() const { return state->end() - std::min(state->end(), state->trim()); }
+  void Count(uint64_t positions, uint64_t bytes) {
+    const uint64_t older = untrimmed() - std::min(untrimmed(), positions);
+    if (size.positions > older) size = {older, BytesOf(older)};
+    size = {size.positions + positions, size.bytes + bytes};
+  }
+  // An estimate for the untrimmed records.
+  uint64_t StoredBytes() const { return BytesOf(std::min(size.positions, untrimmed())); }
+  uint64_t BytesOf(uint64_t positions) const {
+    return positions == 0 ? 0 : size.bytes / size.positions * positions;
+  }
 };
 
 // Makes the empty state of a stream kind; null if the kind is unknown.

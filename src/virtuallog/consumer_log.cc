@@ -1,12 +1,12 @@
 #include "virtuallog/consumer_log.h"
 
 #include "base/coding.h"
+#include "base/state_record.h"
 
 namespace vlog::virtuallog {
 namespace {
 
 constexpr std::string_view kConsumerInfix = ".consumer.";
-constexpr std::string_view kStateMagic = "\xffVLCS";
 constexpr uint8_t kStateFormat = 1;
 constexpr Duration kStateReadTimeout = std::chrono::seconds(5);
 
@@ -52,7 +52,34 @@ Task<Status> ScanFromTrimPoint(SharedLog* log, LastState* last) {
   co_return co_await ScanStates(log, *first, /*whole=*/true, last);
 }
 
+// Of the first record from `lsn` on that is not trimmed, if that is below `tail`.
+Task<StatusOr<bool>> IsStateAt(SharedLog* log, Lsn lsn, Lsn tail) {
+  std::unique_ptr<Reader> reader = log->NewReader(lsn);
+  reader->set_read_bytes(1);
+  bool found = false;
+  for (bool trimmed = true; trimmed && reader->position() < tail;) {
+    StatusOr<ReadItem> item =
+        co_await reader->Fetch(log->env().scheduler().Now() + kStateReadTimeout);
+    VLOG_CO_RETURN_IF_ERROR(item);
+    trimmed = item->gap && item->gap->why == Gap::Why::kTrimmed;
+    for (const RecordRun& run : item->runs)
+      run.ForEach([&](Lsn, std::string_view record) { found |= record.starts_with(kStateMagic); });
+  }
+  co_return found;
+}
+
 }  // namespace
+
+Task<StatusOr<bool>> HoldsState(SharedLog& log, Lsn tail) {
+  if (tail == Lsn()) co_return false;
+  StatusOr<bool> newest = co_await IsStateAt(&log, Lsn(tail.value() - 1), tail);
+  if (newest.value_or(false)) co_return true;
+  // The oldest record on the nodes stands in for the first, so that this needs no object store.
+  const Keeping* keeping = log.known_chain()->keeping();
+  const Lsn first = keeping != nullptr && keeping->evicted < tail ? keeping->evicted : Lsn();
+  StatusOr<bool> oldest = co_await IsStateAt(&log, first, tail);
+  co_return oldest.ok() ? oldest : newest;
+}
 
 std::string StateLogOf(const ConsumerName& consumer) {
   return consumer.source + std::string(kConsumerInfix) + consumer.name;

@@ -49,6 +49,9 @@ struct ConsumerState {
   PendingOutput pending;
 };
 
+// Added to the `source_born` of a cursor that was restored without its log. No log gets so high.
+inline constexpr uint64_t kOrphanedBirth = uint64_t{1} << 62;
+
 // What a state needs beside the pending records and 4 bytes for each.
 inline constexpr size_t kStateOverheadBytes = 1024;
 inline constexpr size_t kMostStateTextBytes = 300;  // of the holder and of the last error
@@ -62,6 +65,10 @@ struct LastState {
   std::optional<ConsumerState> state;  // none: the log is empty, or it is no consumer's
   Lsn at = {};                         // of the state
 };
+
+// Whether the log is a cursor's or a lease's, by its newest and its oldest record below `tail`. It
+// fails if it can read neither.
+Task<StatusOr<bool>> HoldsState(SharedLog& log, Lsn tail);
 
 // The newest state, linearizably. Stray records after it are skipped. The log outlives the task.
 Task<StatusOr<LastState>> ReadLastState(SharedLog& log);

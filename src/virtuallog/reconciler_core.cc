@@ -4,6 +4,8 @@
 #include <set>
 #include <utility>
 
+#include "loglets/choose_nodes.h"
+
 namespace vlog::virtuallog {
 namespace {
 
@@ -144,26 +146,23 @@ Step ReplacementOf(const loglets::Needs& needs, const ClusterState& cluster) {
   return step;
 }
 
-// `nodes`, followed by the nodes in service that answer and have no replica, up to `count` in all.
-// Preferred ones come first, and then those of the zones with the fewest. Empty if there is none.
+loglets::NodeChoice ChoiceIn(const ClusterState& cluster, const Target& target) {
+  auto fitness = [&cluster](NodeId node) {
+    return loglets::FitIf(IsUp(cluster, node) && !IsListed(cluster.full, node));
+  };
+  return {cluster.in_service.value_or(std::vector<NodeId>()), fitness, cluster.zones,
+          target.policy.candidates, cluster.spread};
+}
+
+// `nodes`, followed by nodes without a replica, up to `count` in all. Empty if there is none.
 std::vector<NodeId> WithSpares(std::vector<NodeId> nodes, size_t count, const Target& target,
                                const loglets::Needs& needs, const ClusterState& cluster) {
-  std::vector<NodeId> spares = cluster.in_service.value_or(std::vector<NodeId>());
-  for (const NodeLife& life : ReplicasOf(needs)) std::erase(spares, life.node);
-  std::erase_if(spares, [&cluster](NodeId node) { return !IsUp(cluster, node); });
-  spares = loglets::SpreadOverZones(cluster.zones, nodes, std::move(spares));
-  std::stable_partition(spares.begin(), spares.end(), [&target](NodeId node) {
-    return IsListed(target.policy.candidates, node);
-  });
-  size_t kept = nodes.size();
-  for (NodeId spare : spares) {
-    if (nodes.size() >= count) break;
-    nodes.push_back(spare);
-    bool refused =
-        target.policy.strict_zones && needs.parts.empty() &&
-        loglets::FindCrowdedZone(cluster.zones, nodes, std::max<size_t>(1, (count - 1) / 2));
-    if (refused) nodes.pop_back();
-  }
+  loglets::NodeChoice choice = ChoiceIn(cluster, target);
+  for (const NodeLife& life : ReplicasOf(needs)) std::erase(choice.pool, life.node);
+  if (target.policy.strict_zones && needs.parts.empty())
+    choice.most_per_zone = std::max<size_t>(1, (count - 1) / 2);
+  const size_t kept = nodes.size();
+  nodes = ChooseNodes(choice, std::move(nodes), count);
   return nodes.size() > kept ? nodes : std::vector<NodeId>();
 }
 
@@ -172,8 +171,7 @@ std::optional<Step> StepForZones(const Target& target, const loglets::Needs& nee
                                  const ClusterState& cluster, const Verdict& verdict) {
   const Problem* problem = FindFault(verdict, Fault::kZone);
   if (problem == nullptr || FindFault(verdict, Fault::kUnavailable) != nullptr) return std::nullopt;
-  std::vector<NodeId> spares = cluster.in_service.value_or(std::vector<NodeId>());
-  std::erase_if(spares, [&cluster](NodeId node) { return !IsUp(cluster, node); });
+  const std::vector<NodeId> spares = ChooseNodes(ChoiceIn(cluster, target), {}, SIZE_MAX);
   std::vector<NodeId> nodes = SpreadNodes(target, needs, cluster.zones, spares);
   if (nodes.empty()) return std::nullopt;
   return Step{Fault::kZone, "spread over the zones: " + problem->text, nodes};

@@ -54,6 +54,8 @@ struct ClusterState {
   std::optional<std::vector<NodeId>> in_service;  // none: not asked
   std::map<loglets::NodeLife, Duration> overdue;  // replicas that have been away for too long
   loglets::Zones zones = {};
+  std::vector<NodeId> full = {};
+  uint64_t spread = 0;
 };
 
 enum class Fault {

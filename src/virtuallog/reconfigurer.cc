@@ -6,6 +6,7 @@
 #include "base/user_text.h"
 #include "virtuallog/acts.h"
 #include "virtuallog/monitor_core.h"
+#include "virtuallog/reconciler_core.h"
 #include "virtuallog/swap_guard.h"
 
 namespace vlog::virtuallog {
@@ -56,8 +57,10 @@ Task<StatusOr<Proposal>> Reconfigurer::Propose(ReconfigureRequest request, Segme
   // A swap to another type keeps the number of replicas, unless roles or a quorum need more.
   if (auto before = context_.factory().Find(last.made.kind);
       before.ok() && other_kind && propose.policy.copies == 0) {
-    const size_t had = (*before)->NeedsOf(last.made.params).groups()[0].some_of.size();
-    const size_t kept = std::max(had, loglets::kUsualCopies);
+    const loglets::Needs needs = (*before)->NeedsOf(last.made.params);
+    const size_t had = needs.groups()[0].some_of.size();
+    const size_t kept = needs.beside.empty() ? TargetOf(context_.chain()->policy(), needs).replicas
+                                             : std::max(had, loglets::kUsualCopies);
     const bool suffices = had > 0 && propose.wish.nodes.empty() && propose.wish.options.empty() &&
                           propose.policy.options.empty() &&
                           std::max(propose.wish.write_quorum, propose.policy.write_quorum) < kept &&
@@ -70,6 +73,11 @@ Task<StatusOr<Proposal>> Reconfigurer::Propose(ReconfigureRequest request, Segme
   StatusOr<std::string> params = co_await (*kind)->ProposeParams(std::move(propose));
   VLOG_CO_RETURN_IF_ERROR(params);
   proposal.params = *std::move(params);
+  // An in-sync set shrinks, and then no longer shows how many replicas the log should have.
+  const loglets::Needs after = (*kind)->NeedsOf(proposal.params);
+  if (other_kind && proposal.policy && proposal.policy->copies == 0 && after.min_in_sync > 0 &&
+      after.replica_count() > loglets::kUsualCopies)
+    proposal.policy->copies = static_cast<uint32_t>(after.replica_count());
   co_return std::move(proposal);
 }
 
@@ -98,6 +106,7 @@ Task<Status> Reconfigurer::Reconfigure(ReconfigureRequest request) {
   }
   Proposal proposal;
   std::optional<SegmentIndex> proposed_on;
+  bool may_choose_again = true;
   for (;;) {
     std::shared_ptr<const Chain> chain = context_.chain();
     if (chain->Holds(proposal.id)) {
@@ -134,7 +143,17 @@ Task<Status> Reconfigurer::Reconfigure(ReconfigureRequest request) {
       VLOG_CO_RETURN_IF_ERROR(fresh);
       continue;
     }
-    Status declared = co_await DeclareIntent(proposal);
+    const Version version = context_.version();
+    // A repair plans again, and so does this call if it has chosen the nodes itself.
+    const bool named = !request.placement.nodes.empty() || request.placement.sequencer != NodeId();
+    const auto refusal =
+        named && !request.repair ? absl::StatusCode::kInvalidArgument : absl::StatusCode::kAborted;
+    Status declared = co_await CheckInService(&context_.factory(), last.made, proposal, refusal);
+    if (absl::IsAborted(declared) && !named && std::exchange(may_choose_again, false))
+      proposed_on.reset();
+    if (!proposed_on || context_.version() != version) continue;
+    VLOG_CO_RETURN_IF_ERROR(declared);
+    declared = co_await DeclareIntent(proposal);
     if (absl::IsAborted(declared)) {
       fresh = co_await context_.Refresh();
       VLOG_CO_RETURN_IF_ERROR(fresh);

@@ -9,6 +9,7 @@
 #include "base/rare.h"
 #include "virtuallog/acts.h"
 #include "virtuallog/replica_check.h"
+#include "virtuallog/swap_guard.h"
 
 namespace vlog::virtuallog {
 namespace {
@@ -53,7 +54,10 @@ Task<Status> WriteChain(LogContext& context, Segment old, loglets::Rehomed rehom
     StatusOr<Chain> next = chain->Modify(old.index, old.made.params, rehomed.params,
                                          rehomed.least_copies, rehoming, proposal);
     VLOG_CO_RETURN_IF_ERROR(next);
-    Status written = co_await context.CompareAndSet(version, *std::move(next));
+    Status written = co_await CheckInService(
+        &context.factory(), old.made, next->Find(old.index)->made, absl::StatusCode::kAborted);
+    VLOG_CO_RETURN_IF_ERROR(written);
+    written = co_await context.CompareAndSet(version, *std::move(next));
     if (!absl::IsAborted(written)) co_return written;
     Status fresh = co_await context.Refresh();
     VLOG_CO_RETURN_IF_ERROR(fresh);
@@ -143,6 +147,7 @@ Task<StatusOr<RehomeReport>> RehomePart(LogContext& context, RehomeOrder order, 
   *parts = (*kind)->PartsOf(segment.made.params).size();
   loglets::RehomeRequest request;
   request.part = part;
+  request.spread = context.spread();
   request.id = context.IdOf(segment);
   request.params = segment.made.params;
   request.end = Offset(*end - segment.base);

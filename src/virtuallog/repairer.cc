@@ -195,9 +195,10 @@ Task<Verdict> Repairer::Confirm(const SharedLog* log, Target target, SegmentStat
   if (cluster.in_service) {
     StatusOr<std::vector<NodeId>> told = co_await options_.spares();
     cluster.in_service.reset();
-    if (told.ok())
-      cluster.in_service =
-          loglets::InSpreadOrder(*std::move(told), loglets::SpreadOf(log->name(), minded_.size()));
+    if (told.ok()) cluster.in_service = *told;
+    cluster.spread = loglets::SpreadOf(log->name(), minded_.size());
+    if (told.ok() && factory_.services().full_nodes)
+      cluster.full = co_await factory_.services().full_nodes(*std::move(told));
   }
   co_return stopping_ ? Verdict() : Reconcile(target, segment, cluster);
 }

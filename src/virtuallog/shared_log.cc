@@ -4,12 +4,26 @@
 #include "base/user_text.h"
 #include "virtuallog/check_tail.h"
 #include "virtuallog/conditional_writer.h"
+#include "virtuallog/reconciler_core.h"
 #include "virtuallog/swap_guard.h"
 
 namespace vlog::virtuallog {
 namespace {
 
 constexpr int kCreateAttempts = 5;
+
+// A loglet type chooses only nodes in service, but accepts any that the caller names.
+Task<StatusOr<std::string>> ProposeFirst(loglets::LogletFactory* factory, loglets::LogletKind* kind,
+                                         loglets::ProposeRequest request) {
+  const bool named = !request.wish.nodes.empty() || request.wish.sequencer != NodeId();
+  StatusOr<std::string> params = co_await kind->ProposeParams(std::move(request));
+  if (!params.ok() || !named) co_return params;
+  const Proposal none;
+  const Proposal first{.kind = kind->name(), .params = *params};
+  Status usable = co_await CheckInService(factory, none, first, absl::StatusCode::kInvalidArgument);
+  VLOG_CO_RETURN_IF_ERROR(usable);
+  co_return params;
+}
 
 }  // namespace
 
@@ -63,8 +77,7 @@ Task<Status> SharedLog::Create(OpenOptions options) {
   if (options.create_origin.reason != Origin().reason) propose.policy.strict_zones = false;
   if (context_.version() == Version()) {
     // What is refused gets no name.
-    loglets::ProposeRequest same = propose;
-    StatusOr<std::string> possible = co_await (*kind)->ProposeParams(std::move(same));
+    StatusOr<std::string> possible = co_await ProposeFirst(&context_.factory(), *kind, propose);
     VLOG_CO_RETURN_IF_ERROR(possible);
     // A drain moves the logs whose names it finds: nodes that were chosen before that may have
     // left.
@@ -72,7 +85,8 @@ Task<Status> SharedLog::Create(OpenOptions options) {
     VLOG_CO_RETURN_IF_ERROR(named);
   }
   propose.spread = context_.spread();
-  StatusOr<std::string> params = co_await (*kind)->ProposeParams(std::move(propose));
+  StatusOr<std::string> params =
+      co_await ProposeFirst(&context_.factory(), *kind, std::move(propose));
   VLOG_CO_RETURN_IF_ERROR(params);
   Proposal first;
   first.id = ProposalId(context_.env().RandomId());
@@ -294,6 +308,16 @@ Task<StatusOr<std::shared_ptr<const Chain>>> SharedLog::ReadChain() {
 
 Task<StatusOr<Explanation>> SharedLog::Explain(Lsn lsn) {
   return virtuallog::Explain(context_, reconfigurer_, lsn);
+}
+
+loglets::Policy SharedLog::IntendedPolicy() const {
+  const std::shared_ptr<const Chain> chain = context_.chain();
+  const auto& segments = chain->segments();
+  const Segment& last = chain->ended() && segments.size() > 1 ? segments.end()[-2] : chain->last();
+  loglets::Policy policy = chain->policy();
+  const size_t replicas = TargetOf(policy, NeedsOfProposal(context_.factory(), last.made)).replicas;
+  if (replicas > loglets::kUsualCopies) policy.copies = static_cast<uint32_t>(replicas);
+  return policy;
 }
 
 Task<void> SharedLog::Close() {

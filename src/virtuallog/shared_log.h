@@ -190,6 +190,8 @@ class SharedLog {
   env::Env& env() { return context_.env(); }
   const loglets::AskClocks& clocks() { return context_.factory().services().clocks; }
   RoundTrip round_trip() const { return context_.round_trip(); }
+  // The policy for a copy of this log, with a number of replicas that only its segments show.
+  loglets::Policy IntendedPolicy() const;
   bool read_only() const { return context_.read_only(); }
   // All that is left to do is to close it.
   bool deleted() const { return context_.deleted(); }

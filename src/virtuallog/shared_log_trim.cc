@@ -40,7 +40,10 @@ Task<StatusOr<StateHold>> SharedLog::FindStateHold() {
   // The chain is too long for a successor, and only a trim of its sealed segments helps.
   if (absl::IsInvalidArgument(tail.status())) tail = context_.chain()->last().base;
   VLOG_CO_RETURN_IF_ERROR(tail);
-  if (ParseConsumerLog(name())) {
+  StatusOr<bool> has_state = co_await HoldsState(*this, *tail);
+  if (!has_state.ok())
+    co_return CannotTell("a consumer, a lease or a state machine", has_state.status());
+  if (*has_state) {
     StatusOr<LastState> last = co_await ReadLastState(*this);
     if (!last.ok()) co_return CannotTell("a consumer", last.status());
     if (last->state) co_return StateHold{StateHold::Owner::kCursor, last->at};

@@ -30,18 +30,42 @@ Status CheckSwap(const loglets::LogletFactory& factory, const ReconfigureRequest
                  const Proposal& last, const Proposal& next) {
   // Repairs and claims follow the log's policy, as failovers do.
   if (request.allow_fewer_copies || request.repair || request.claim != 0) return absl::OkStatus();
-  auto needs_of = [&factory](const Proposal& made) {
-    StatusOr<loglets::LogletKind*> kind = factory.Find(made.kind);
-    return kind.ok() ? (*kind)->NeedsOf(made.params) : loglets::Needs();
-  };
-  loglets::Needs after = needs_of(next);
+  loglets::Needs after = NeedsOfProposal(factory, next);
   size_t named = request.placement.write_quorum;
   if (named == 0 && request.policy) named = request.policy->write_quorum;
-  Status kept = CheckKeepsQuorum(needs_of(last), after);
+  Status kept = CheckKeepsQuorum(NeedsOfProposal(factory, last), after);
   if (kept.ok() || (named > 0 && named <= after.promised())) return absl::OkStatus();
   return absl::InvalidArgumentError(Message(kept) +
                                     "; nothing was changed. To accept that, set allow_fewer_copies "
                                     "or use the 'force' form of this call");
+}
+
+loglets::Needs NeedsOfProposal(const loglets::LogletFactory& factory, const Proposal& made) {
+  StatusOr<loglets::LogletKind*> kind = factory.Find(made.kind);
+  return kind.ok() ? (*kind)->NeedsOf(made.params) : loglets::Needs();
+}
+
+static std::vector<NodeId> NodesNeeded(const loglets::Needs& needs) {
+  std::vector<NodeId> nodes;
+  for (const auto* lives : {&needs.all_of, &needs.some_of, &needs.beside}) {
+    for (const loglets::NodeLife& life : *lives) nodes.push_back(life.node);
+  }
+  return nodes;
+}
+
+Task<Status> CheckInService(loglets::LogletFactory* factory, Proposal last, Proposal next,
+                            absl::StatusCode refusal) {
+  std::vector<NodeId> coming = NodesNeeded(NeedsOfProposal(*factory, next));
+  for (NodeId node : NodesNeeded(NeedsOfProposal(*factory, last))) std::erase(coming, node);
+  if (coming.empty() || !factory->services().in_service) co_return absl::OkStatus();
+  StatusOr<std::vector<NodeId>> in_service = co_await factory->services().in_service();
+  VLOG_CO_RETURN_IF_ERROR(in_service);
+  for (NodeId node : *in_service) std::erase(coming, node);
+  if (coming.empty()) co_return absl::OkStatus();
+  co_return Status(refusal,
+                   absl::StrCat("node ", coming[0].value(),
+                                " is not in service; choose another node, or run 'vlog undrain ",
+                                coming[0].value(), "'"));
 }
 
 }  // namespace vlog::virtuallog

@@ -13,12 +13,21 @@ namespace vlog::virtuallog {
 // kInvalidArgument if a user has named the marker as a loglet type.
 Status CheckNamedKind(const std::string& kind);
 
+// Empty for a loglet type that is not registered.
+loglets::Needs NeedsOfProposal(const loglets::LogletFactory& factory, const Proposal& made);
+
 // kInvalidArgument if fewer nodes would hold a record when it is acknowledged.
 Status CheckKeepsQuorum(const loglets::Needs& before, const loglets::Needs& after);
 
 // The same for a swap from `last` to `next`, unless the request overrides it.
 Status CheckSwap(const loglets::LogletFactory& factory, const ReconfigureRequest& request,
                  const Proposal& last, const Proposal& next);
+
+// `refusal` if `next` has a node that `last` lacks and that is not in service. A drain takes its
+// node out of service and then writes every chain's register. So a chain that is written on a
+// version from before this check cannot bring a drained node back.
+Task<Status> CheckInService(loglets::LogletFactory* factory, Proposal last, Proposal next,
+                            absl::StatusCode refusal);
 
 }  // namespace vlog::virtuallog
 

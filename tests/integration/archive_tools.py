@@ -113,7 +113,7 @@ class Proxy(http.server.ThreadingHTTPServer):
     """Passes a request on if `answer(method, path)` returns 0. It may also return an HTTP status, None to hang,
     or one of BREAKS."""
 
-    BREAKS = ("lost request", "lost reply", "half a reply", 400, 500)
+    BREAKS = ("lost request", "lost reply", "half a reply", "half the headers", 400, 500)
     daemon_threads = True
 
     def __init__(self, test, server):
@@ -146,7 +146,9 @@ class _Relay(http.server.BaseHTTPRequestHandler):
             status, data, span = reply.status, reply.read(), reply.getheader("content-range")
             target.close()
         self.close_connection = isinstance(answer, str)
-        if answer in ("lost request", "lost reply"):
+        if answer == "half the headers":
+            self.wfile.write(b"HTTP/1.1 200 OK\r\nServer: proxy\r\n")
+        if answer in ("lost request", "lost reply", "half the headers"):
             return
         self.send_response(status)
         self.send_header("content-length", str(len(data)))

@@ -91,6 +91,30 @@ class Backup(fixture.Cluster):
         self.vlog("--log", "jobs", "consume", "fresh", *consume)
         self.assertIn("created again", self.run_vlog("--log", "jobs", "consume", "stale", *consume, code=1).stderr)
 
+    def test_a_restored_cursor_does_not_apply_to_the_next_log_of_a_deleted_name(self):
+        self.start(1)
+        consume = ("--log", "jobs", "consume", "stale", "--until-tail", "--", "true")
+        self.append("jobs", 3)
+        self.vlog(*consume)
+        self.vlog("delete", "jobs", "--yes")
+        self.vlog("backup", "saved")
+        self.kill_all()
+        fixture.run("--recover", self.path("recovered"), self.nodes[0].directory)
+        for backup in "saved", "recovered":
+            self.restore(backup)
+            self.append("jobs", 5)
+            self.assertIn("created again", self.vlog(*consume, code=1))
+
+    def test_a_backup_goes_on_without_a_lost_log_and_keeps_five_replicas(self):
+        self.start(5)
+        self.vlog("create", "lost", "--nodes", "5")
+        for log in "lost", "wide":
+            self.append(log, 3)
+        self.nodes[4].stop(signal.SIGKILL)
+        self.assertRegex(self.vlog("backup", "saved", code=1), "(?s)log lost.*INCOMPLETE")
+        self.restore("saved")
+        self.assertRegex(self.vlog("status"), r"(?m)^wide +\d+ +sequencer +3 +3/5 ")
+
     def test_a_restored_node_works_after_a_restart_and_beside_the_original(self):
         self.start(3)
         for kind in KINDS:

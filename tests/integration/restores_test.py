@@ -173,6 +173,17 @@ class Restores(archive_test.Rig):
             self.vlog(*new, "keep")
             self.assertEqual(self.vlog(*new, "read").count("x"), 3000)
 
+    def test_a_cursor_without_its_log_applies_to_no_later_log(self):
+        where, new = map(self.fresh, ("old", "new"))
+        consume = ("consume", "mail", "--until-tail", "--", "true")
+        self.vlog(*where, "append", "handled")
+        self.vlog(*where, *consume)
+        self.vlog(*where, "delete", "default", "--yes")
+        self.vlog(*where, "backup", "--store", "cold")
+        self.vlog(*new, "restore", "cold", "--all")
+        self.vlog(*new, "append", "not handled")
+        self.assertIn("created again", self.vlog(*new, *consume, code=1))
+
     def test_the_housekeeping_of_delta_tools_deletes_no_commit(self):
         where = self.fresh("d")
         for record in "abc":

@@ -218,6 +218,18 @@ class Security(fixture.Cluster):
         access("revoke", os.path.join(self.certs, "client-billing.crt"))
         self.assertIn("was revoked", self.run_vlog("--as", "billing", "read", code=1)[1])
 
+    def test_the_audit_trail_has_the_fields_and_the_result_of_a_request(self) -> None:
+        (node,) = self.start(1, tls=True)
+        self.append()
+        self.vlog("consume", "mail", "--until-tail", "--", "true")
+        self.append()
+        self.vlog("trim", "2", code=None)
+        node.await_log("lsn=2.*trim_point=1")
+        self.vlog("trim", "2", "--force")
+        node.await_log("lsn=2 force=true.*trim_point=2")
+        self.vlog("retention", "--keep-for", "1h")
+        node.await_log("keep_for=3600000ms")
+
     def test_certificates_are_made_once_and_for_names_that_can_be_one(self) -> None:
         first, said = self.run_vlog("cert", "make", self.certs, "--nodes", "2")
         self.assertEqual(len(first.splitlines()), 3)

@@ -52,6 +52,18 @@ class Verify(fixture.Cluster):
         self.assertIn("node 3: not verified", self.vlog("verify", code=1))
         self.assertIn("can read all records", self.verify_directory(node, 0))
 
+    def test_a_scrub_that_skipped_a_file_is_not_clean(self):
+        (node,) = self.start(1)
+        self.fill()
+        file = min(pathlib.Path(node.directory).glob("journal/*.seg"))
+        moved = file.rename(self.path("moved"))
+        file.symlink_to(file)  # opening it fails with ELOOP
+        self.vlog("verify", code=1)
+        self.assertIn("the scrub is incomplete", self.vlog("status", "--check", code=1))
+        moved.rename(file)
+        self.vlog("verify")
+        self.await_clean()
+
     def test_stopped_nodes(self):
         first, second, _ = self.start(3)
         self.fill()

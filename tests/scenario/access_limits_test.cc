@@ -85,6 +85,40 @@ TEST_CASE("Limits: a bulk writer and a bulk reader get their rates, on every log
   took_about_30_s(began);
 }
 
+TEST_CASE("Limits: throttled writers leave the shared budget to others") {
+  AccessWorld world(1, 1);
+  world.nodes.Crash(1);
+  world.nodes.SetSetting("limits-in-flight", "32MiB");
+  world.nodes.SetSetting("limits-client-in-flight", "8MiB");
+  world.nodes.Start(1);
+  REQUIRE(world.nodes.AwaitJoined());
+  auto ann = world.Operator("ann");
+  std::vector<std::unique_ptr<Person>> writers;
+  std::vector<std::unique_ptr<virtuallog::Appender>> appenders;
+  auto append = [&](const std::string& name, int* acked) {
+    Person& writer = *writers.emplace_back(world.Client(name));
+    virtuallog::SharedLog* log = writer.Run(writer.cluster->OpenOrCreateLog(name)).value();
+    for (int i = 0; i < 10; ++i) {
+      appenders.emplace_back(log->NewAppender())
+          ->Append(std::string(1'000'000, 'x'),
+                   [acked](const StatusOr<Lsn>& at) { *acked += at.ok(); });
+    }
+  };
+  int throttled = 0;
+  for (const std::string name : {"a", "b", "c", "d"}) {
+    AccessChange change;
+    change.rates = {{"client/" + name, 10'000, 0}};
+    REQUIRE(world.Change(*ann, std::move(change)).ok());
+    append(name, &throttled);
+  }
+  int unlimited = 0;
+  append("other", &unlimited);
+  world.nodes.RunFor(seconds(3));
+  CHECK(unlimited == 10);
+  CHECK(throttled <= 4);
+  for (const auto& each : writers) each->env->Crash();
+}
+
 TEST_CASE("Limits: one name has so many connections to a node, whatever they call themselves") {
   AccessWorld world(1);
   env::SimDiskImage image(world.nodes.world);

@@ -56,6 +56,30 @@ TEST_CASE("Archive: evicted records keep their LSNs and ids, and leave the chain
   CHECK_THAT(world.user.Run(world.log->Explain(Lsn(40)))->archived, Contains("segment 1 (raft"));
 }
 
+TEST_CASE("Archive: a read limit covers evicted records") {
+  ArchiveWorld world(1);
+  world.Append(50, 10'000);
+  world.TurnOn();
+  world.nodes.RunFor(seconds(30));
+  REQUIRE(world.Kept().evicted == Lsn(50));
+  metastore::AccessChange change;
+  change.rates = {{"client/slow", 0, 10'000}};
+  REQUIRE(world.user.Run(world.user.cluster->metastore().ChangeAccess(change, {})).ok());
+  world.nodes.RunFor(seconds(2));
+  world.nodes.fabric.SetCertificate("slow",
+                                    NodeWorld::CertificateOf(env::PeerKind::kClient, "slow"));
+  for (uint64_t node : {1, 2, 3})
+    world.nodes.fabric.SetCertificate(
+        NodeWorld::Host(node),
+        NodeWorld::CertificateOf(env::PeerKind::kNode, std::to_string(node)));
+  Person slow(world.nodes, "slow");
+  slow.Connect(1);
+  const Instant began = world.nodes.world.now();
+  CHECK(slow.Run(ContentsOf(slow.Run(slow.cluster->OpenLog("a")).value())).value() ==
+        world.written);
+  CHECK(world.nodes.world.now() - began > seconds(15));
+}
+
 TEST_CASE("Archive: a quiet log is uploaded, and an idle one makes no requests") {
   ArchiveWorld world(2);
   REQUIRE(world.user.Run(world.log->SetArchive({"cold"})).ok());

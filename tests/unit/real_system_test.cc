@@ -102,6 +102,10 @@ struct World {
   std::unique_ptr<Env> env = NewRealEnv(loop.get_executor(), folder.path());
 };
 
+TEST_CASE("Real system: corruption that the file system reports is data loss") {
+  for (int error : {EIO, EUCLEAN, EBADMSG}) CHECK(absl::IsDataLoss(ErrnoStatus(error, "read")));
+}
+
 TEST_CASE("Real disk: an early end of a read that does not wait is not the end of the file") {
   World world;
   std::string contents(10'000, 'r');

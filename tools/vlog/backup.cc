@@ -49,9 +49,13 @@ Task<int> RunBackup(Shell* shell, env::Env* target) {
   Status written = co_await WriteBackupTo(shell, target, std::move(tell));
   if (absl::IsInvalidArgument(written)) co_return Fail(written);
   if (!written.ok()) {
+    StatusOr<backup::Manifest> partial = co_await backup::ReadManifest(*target);
+    if (partial.ok())
+      co_return Fail(
+          written, "the backup is INCOMPLETE: it lacks the logs named here, and holds all others");
     std::string advice = "no backup was made; delete what it has written and run it again";
     if (absl::IsUnavailable(written) || absl::IsDeadlineExceeded(written)) {
-      advice += " when 'vlog status' shows no problem, or copy the other logs with --log NAME";
+      advice += " when 'vlog status' shows no problem";
     }
     co_return Fail(written, advice);
   }
@@ -96,7 +100,8 @@ Task<StatusOr<backup::SavedLog>> ArchiveOne(virtuallog::LogStore* logs, std::str
 Task<int> BackUpToStore(Shell* shell, std::string store) {
   StatusOr<virtuallog::LogStore*> logs = co_await shell->OpenStore(Shell::Access::kWrite);
   if (!logs.ok()) co_return Fail(logs.status());
-  Status whole = backup::CheckSeesAllLogs((*logs)->env());
+  Status whole;
+  if (shell->on_cluster()) whole = co_await backup::CheckMayBackUp(&shell->cluster());
   if (!whole.ok()) co_return Fail(whole);
   StatusOr<std::vector<std::string>> names = co_await (*logs)->Logs();
   if (!names.ok()) co_return Fail(names.status());

@@ -48,8 +48,8 @@ Task<int> Trim(Shell& shell, Lsn to, bool force) {
     co_return Fail(hold.status());
   Owner harmed = hold.ok() && to > hold->from ? hold->owner : Owner::kNone;
   if (harmed == Owner::kCursor && !force) {
-    co_return Fail(absl::InvalidArgumentError("this log holds a consumer's cursor"),
-                   "the consumer trims it; 'vlog consumers delete NAME' deletes both");
+    co_return Fail(absl::InvalidArgumentError("this log holds a consumer's cursor or a lease"),
+                   "its holder trims it; 'vlog consumers delete NAME' deletes a consumer");
   }
   bool harms = harmed == Owner::kStateMachine;
   if (harms && force) {

@@ -44,18 +44,33 @@ metastore::AccessChange ChangeTo(const metastore::AccessTable& saved) {
 // A restored log is a new one to the consumers of the original, which it would refuse and not wait
 // for. And each log is archived by itself, so a cursor may be beyond the end of its log.
 Task<Status> AdoptConsumer(virtuallog::LogStore* store, virtuallog::ConsumerName name,
-                           std::optional<SegmentIndex> original) {
-  StatusOr<virtuallog::SharedLog*> log = co_await store->OpenLog(name.source, /*create=*/false);
-  VLOG_CO_RETURN_IF_ERROR(log);
+                           std::optional<SegmentIndex> original, bool restored) {
   StatusOr<virtuallog::SharedLog*> states = co_await store->OpenLog(StateLogOf(name), false);
   VLOG_CO_RETURN_IF_ERROR(states);
   StatusOr<virtuallog::LastState> last = co_await virtuallog::ReadLastState(**states);
   if (!last.ok() || !last->state) co_return last.status();
+  StatusOr<virtuallog::SharedLog*> log = co_await store->OpenLog(name.source, /*create=*/false);
+  if (absl::IsNotFound(log.status())) co_return co_await consume::Orphan(*states, *last);
+  VLOG_CO_RETURN_IF_ERROR(log);
   StatusOr<Lsn> tail = co_await (*log)->CheckTail();
   VLOG_CO_RETURN_IF_ERROR(tail);
-  Lsn cursor = last->state->cursor;
-  bool bound = last->state->source_born == (*log)->known_chain()->born();
-  if (bound ? cursor <= *tail : last->state->source_born != original) co_return absl::OkStatus();
+  const Lsn cursor = last->state->cursor;
+  const SegmentIndex named = last->state->source_born;
+  const bool follows = SegmentIndex(named.value() % virtuallog::kOrphanedBirth) == original;
+  const bool bound = named == (*log)->known_chain()->born();
+  // A log that was created in this cluster after the cursor's last write is another one.
+  const virtuallog::Segment first = (*log)->known_chain()->segments().front();
+  const bool same =
+      bound && !original &&
+      (first.made.reason.starts_with("restored") || first.made_at <= last->state->written);
+  if (restored && !follows && !same && named.value() < virtuallog::kOrphanedBirth) {
+    Say(absl::StrCat("the cursor of the consumer '", name.name,
+                     "' may be of another log than the present ", name.source,
+                     ". If it is of this one, run: vlog --log ", name.source, " consumers seek ",
+                     name.name, " ", cursor.value()));
+    co_return co_await consume::Orphan(*states, *last);
+  }
+  if (bound ? cursor <= *tail : !follows) co_return absl::OkStatus();
   StatusOr<Lsn> moved = co_await consume::Seek(*store, name, std::min(cursor, *tail));
   if (!moved.ok()) co_return Annotate(moved.status(), "consumer '" + name.name + "'");
   Say(absl::StrCat("the consumer '", name.name, "' of ", name.source, " was at ", cursor.value(),
@@ -72,7 +87,7 @@ Task<Status> AdoptConsumers(virtuallog::LogStore* store, Births births) {
     if (!name) continue;
     std::optional<SegmentIndex> original;
     if (births.contains(name->source)) original = births[name->source];
-    Status adopted = co_await AdoptConsumer(store, *name, original);
+    Status adopted = co_await AdoptConsumer(store, *name, original, births.contains(log));
     if (!absl::IsNotFound(adopted)) done.Update(adopted);
     if (!adopted.ok() || !births.contains(log)) continue;
     Say(absl::StrCat("if the consumer '", name->name,
@@ -258,6 +273,13 @@ class RestoreRun {
         .name = request.log, .records = {range.begin, range.end}, .confirmed = range.end};
     for (const ArchivedRange& gap : reply->gaps) saved.missing.push_back({gap.begin, gap.end});
     if (request.log == virtuallog::LogOfTable(table)) births_[request.log] = range.born;
+    // A cursor without its log must not wait for the end of a long restore.
+    const auto consumer = virtuallog::ParseConsumerLog(request.log);
+    auto is_source = [&](const StoredTable& each) {
+      return virtuallog::LogOfTable(each.range.name) == consumer->source;
+    };
+    if (consumer && std::ranges::none_of(chosen_, is_source))
+      (void)co_await AdoptConsumer(&shell_.store(), *consumer, std::nullopt, /*restored=*/true);
     ++restored_;
     present_.insert(request.log);
     if (whole && !request.more.with_retention && reply->origin.retention.any())

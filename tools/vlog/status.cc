@@ -46,7 +46,9 @@ Task<std::vector<consume::ConsumerInfo>> ConsumersIn(client::Cluster* cluster,
                                                      const client::ClusterView* view) {
   std::set<std::string> stalled;
   for (const client::LogView& log : view->logs) {
-    if (!log.ended && !client::HealthOf(*view, log).has_quorum) stalled.insert(log.name);
+    const client::LogHealth health = client::HealthOf(*view, log);
+    const bool readable = health.has_quorum || health.problem.starts_with("no space");
+    if (!log.ended && !readable) stalled.insert(log.name);
   }
   std::vector<consume::ConsumerInfo> consumers;
   for (const client::LogView& log : view->logs) {

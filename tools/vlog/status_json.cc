@@ -94,6 +94,10 @@ std::string NodeJson(const ClusterView& view, NodeId number, const NodeView& nod
         .Text("load_problem", status.load.problem);
     json.Number("corrupt_replicas", status.journal.scrub.corrupt_replicas)
         .Bool("replace_disk", status.lost_votes || !status.journal.scrub.beyond_repair.empty());
+    JsonArray largest;
+    for (const server::LogSize& each : status.largest_logs)
+      largest.Raw(JsonObject().Text("log", each.log).Number("bytes", each.bytes).Finish());
+    json.Raw("largest_logs", largest.Finish()).Text("scrub_problem", status.journal.scrub.problem);
     if (status.journal.disk_free) json.Number("disk_free", *status.journal.disk_free);
   }
   return json.Finish();

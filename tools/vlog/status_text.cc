@@ -110,6 +110,21 @@ std::string NodeTable(const ClusterView& view, const std::vector<LogHealth>& log
   return Table(rows, {"NODE", "LEADS", "COPIES", "LAG", "BOOT", "UP"});
 }
 
+std::string LargestLogsText(const ClusterView& view) {
+  constexpr size_t kShown = 3;
+  std::string text;
+  for (const auto& [number, node] : view.nodes) {
+    const std::vector<server::LogSize>& logs = node.status.largest_logs;
+    std::string line;
+    for (size_t i = 0; i < std::min(kShown, logs.size()) && logs[i].bytes >> 20 > 0; ++i)
+      absl::StrAppend(&line, i == 0 ? "" : ", ", Printable(logs[i].log), " ", logs[i].bytes >> 20,
+                      " MiB");
+    if (!line.empty())
+      absl::StrAppend(&text, "largest logs on node ", number.value(), ": ", line, "\n");
+  }
+  return text;
+}
+
 // What is wrong with certificates, and who comes without one: each once, with its nodes.
 std::string TlsText(const ClusterView& view) {
   std::map<std::string, std::vector<NodeId>> nodes;
@@ -260,7 +275,7 @@ std::string StatusTable(const ClusterView& view, bool all_problems) {
   std::vector<LogHealth> logs = HealthOfAll(view);
   std::string text = "cluster " + server::HexIdText(view.cluster.value()) + "\n" +
                      Printable(MetastoreLine(view)) + "\n\n" + NodeTable(view, logs);
-  text += MembershipText(view) + TlsText(view);
+  text += MembershipText(view) + TlsText(view) + LargestLogsText(view);
   if (!view.whole.ok()) text += "partial view: " + Message(view.whole) + "\n";
   if (!logs.empty()) text += "\n" + LogTable(view, logs);
   for (const LogView& log : view.logs) {

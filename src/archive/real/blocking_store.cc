@@ -51,7 +51,7 @@ class ThreadedStore final : public ObjectStore {
   Task<T> Run(uint64_t bytes, std::function<T(BlockingStore&)> call) {
     auto on_thread = [stores = stores_, call](size_t slot) { return call(*(*stores)[slot]); };
     // The margin lets a request that has its own deadline report why it failed.
-    return workers_.Run<T>(on_thread, env_.scheduler().Now() + RequestTime(bytes) + RequestTime(0));
+    return workers_.Run<T>(on_thread, env_.scheduler().Now() + RequestTime(bytes) + kRepeatWithin);
   }
 
   using Stores = std::vector<std::unique_ptr<BlockingStore>>;

@@ -28,6 +28,8 @@ using StopFlag = std::shared_ptr<std::atomic<bool>>;
 
 // How long a request that moves so many bytes may take.
 Duration RequestTime(uint64_t bytes);
+// A request is repeated for so long, which covers one attempt that gets no reply.
+inline constexpr Duration kRepeatWithin = std::chrono::seconds(28);
 
 std::unique_ptr<BlockingStore> NewFolderStore(std::string root);
 std::unique_ptr<BlockingStore> NewS3Store(keep::StoreConfig config, StopFlag stop);

@@ -15,6 +15,7 @@
 #include "base/backoff.h"
 #include "base/user_text.h"
 #include "config/flat_file.h"
+#include "env/real/callback_threads.h"
 #include "env/real/text_file.h"
 
 namespace vlog::archive {
@@ -41,7 +42,8 @@ struct S3Reply {
   long status = 0;
   std::string body;
   std::string content_range;
-  Status broken;  // the transfer began and failed, so it may be repeated
+  bool has_headers = false;  // up to their final blank line
+  Status broken;             // the transfer failed, so it may be repeated
 };
 
 // As AWS Signature Version 4 requires.
@@ -197,6 +199,7 @@ class S3Store final : public BlockingStore {
   StatusOr<S3Reply> Send(const S3Request& request) {
     std::string digest = Sha256(request.body);
     constexpr Backoff kPauses{std::chrono::milliseconds(100), std::chrono::minutes(1)};
+    const Instant began = env::MonotonicNow();
     for (int tried = 1;; ++tried) {
       StatusOr<Pairs> keys = ReadCredentials(config_.credentials_file);
       if (!keys.ok()) return absl::UnavailableError(Message(keys.status()));
@@ -207,7 +210,7 @@ class S3Store final : public BlockingStore {
           !reply->broken.ok() || status == 408 || status == 409 || status == 429 ||
           (status >= 500 && status != 501) ||
           (status == 400 && ParseXml(reply->body).get("Error.Code", "") == "RequestTimeout");
-      if (!busy || tried == kTries || *stop_) {
+      if (!busy || tried == kTries || env::MonotonicNow() - began >= kRepeatWithin || *stop_) {
         VLOG_RETURN_IF_ERROR(reply->broken);
         return reply;
       }
@@ -254,12 +257,14 @@ class S3Store final : public BlockingStore {
     return size;
   }
 
-  static size_t ReceiveHeader(char* data, size_t /*one*/, size_t size, void* range) {
+  static size_t ReceiveHeader(char* data, size_t /*one*/, size_t size, void* receiver) {
+    auto* reply = static_cast<S3Reply*>(receiver);
     constexpr std::string_view kName = "content-range:";
     std::string line = absl::AsciiStrToLower(std::string(data, size));
+    if (line.starts_with("http/")) reply->has_headers = false;
+    if (line == "\r\n" || line == "\n") reply->has_headers = true;
     if (line.starts_with(kName))
-      *static_cast<std::string*>(range) =
-          std::string(absl::StripAsciiWhitespace(line.substr(kName.size())));
+      reply->content_range = std::string(absl::StripAsciiWhitespace(line.substr(kName.size())));
     return size;
   }
 
@@ -313,21 +318,19 @@ class S3Store final : public BlockingStore {
     curl_easy_setopt(curl_.get(), CURLOPT_HTTPHEADER, headers);
     curl_easy_setopt(curl_.get(), CURLOPT_WRITEDATA, &reply.body);
     curl_easy_setopt(curl_.get(), CURLOPT_HEADERFUNCTION, &ReceiveHeader);
-    curl_easy_setopt(curl_.get(), CURLOPT_HEADERDATA, &reply.content_range);
+    curl_easy_setopt(curl_.get(), CURLOPT_HEADERDATA, &reply);
     CURLcode done = curl_easy_perform(curl_.get());
     curl_slist_free_all(headers);
     curl_easy_getinfo(curl_.get(), CURLINFO_RESPONSE_CODE, &reply.status);
+    // libcurl reports success if the connection closes inside the headers.
+    if (done == CURLE_OK && !reply.has_headers) done = CURLE_PARTIAL_FILE;
     if (done == CURLE_OK) return reply;
     bool trust = done == CURLE_PEER_FAILED_VERIFICATION || done == CURLE_SSL_CACERT_BADFILE;
     reply.broken = absl::UnavailableError(absl::StrCat(request.method, " ", scheme_, host_, path,
                                                        ": ", curl_easy_strerror(done),
                                                        trust ? "; check ca_file" : ""));
-    for (CURLcode passing :
-         {CURLE_PARTIAL_FILE, CURLE_GOT_NOTHING, CURLE_SEND_ERROR, CURLE_RECV_ERROR,
-          CURLE_SSL_CONNECT_ERROR, CURLE_HTTP2, CURLE_HTTP2_STREAM}) {
-      if (done == passing) return reply;
-    }
-    return reply.broken;
+    const bool permanent = trust || done == CURLE_URL_MALFORMAT || done == CURLE_WRITE_ERROR;
+    return permanent ? StatusOr<S3Reply>(reply.broken) : reply;
   }
 
   const keep::StoreConfig config_;

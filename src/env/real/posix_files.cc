@@ -35,6 +35,8 @@ Status ErrnoStatus(int error, const std::string& what) {
     case EFBIG:
       return absl::ResourceExhaustedError(message);
     case EIO:
+    case EUCLEAN:  // ext4 and XFS report corrupt metadata with these two
+    case EBADMSG:
       return absl::DataLossError(message);
     case EMFILE:
     case ENFILE:

@@ -143,6 +143,7 @@ class ElectingKind final : public LogletKind {
     wanted.preferred = request.policy.candidates;
     wanted.replace_silent = request.replace_silent;
     wanted.resize = request.resize;
+    wanted.spread = request.spread;
     wanted.most_per_zone = on_nodes::ZoneLimit(request.policy, NeedsOf(request.params));
     wanted.in_service = co_await InService();
     if (wanted.in_service.empty()) {

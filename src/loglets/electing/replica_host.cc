@@ -97,7 +97,8 @@ Task<Status> ReplicaHost::Start() {
   });
   Register(kNodeVerb, [this](rpc::Request, rpc::Responder respond) {
     const rpc::Identity& self = context_.peers.identity();
-    respond(Encode(on_nodes::NodeAnswer{self.disk, self.incarnation}));
+    respond(
+        Encode(on_nodes::NodeAnswer{self.disk, self.incarnation, !context_.journal.full().ok()}));
   });
   co_return absl::OkStatus();
 }

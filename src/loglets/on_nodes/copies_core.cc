@@ -1,8 +1,9 @@
 #include "loglets/on_nodes/copies_core.h"
 
 #include <algorithm>
-#include <array>
 #include <utility>
+
+#include "loglets/choose_nodes.h"
 
 namespace vlog::loglets::on_nodes {
 namespace {
@@ -80,33 +81,27 @@ size_t LeastAnswers(const Wanted& wanted, const Before& before, size_t voters) {
 std::vector<Replica> ChooseReplicas(const Wanted& wanted, const Before& before,
                                     const std::vector<NodeId>& candidates, size_t count,
                                     const Census& census) {
-  // Answering nodes that the operator named, other answering ones, and silent ones. An impaired
-  // node counts as silent where every replica is needed.
-  std::array<std::vector<NodeId>, 3> tiers;
-  for (NodeId node : candidates) {
-    if (census.contains(node)) {
-      size_t tier = Contains(wanted.policy.candidates, node) ? 0 : 1;
-      tiers[census.at(node).impaired && before.write_quorum == before.voters ? 2 : tier].push_back(
-          node);
-    } else if (DiskOf(wanted, before, node) != DiskId()) {
-      tiers[2].push_back(node);
-    }
-  }
-  for (size_t tier = 1; wanted.policy.strict_zones && tier < tiers.size(); ++tier) {
-    for (NodeId node : std::exchange(tiers[tier], {})) tiers[0].push_back(node);
-  }
-  std::vector<NodeId> chosen;
-  for (const std::vector<NodeId>& tier : tiers) {
-    for (NodeId node : SpreadOverZones(wanted.zones, chosen, tier)) {
-      if (chosen.size() < count) chosen.push_back(node);
-    }
-  }
+  auto fitness = [&](NodeId node) {
+    if (!census.contains(node))
+      return DiskOf(wanted, before, node) == DiskId() ? Fitness::kUnfit : Fitness::kSilent;
+    // An impaired node counts as silent where every replica is needed.
+    if (census.at(node).impaired && before.write_quorum == before.voters) return Fitness::kSilent;
+    // A log stays on its full nodes, or one runaway log would fill every disk.
+    const bool stays = std::ranges::count(before.replicas, node, &Replica::node) > 0 ||
+                       Contains(wanted.policy.candidates, node) || Contains(wanted.holders, node);
+    return census.at(node).full && !stays ? Fitness::kFull : Fitness::kFit;
+  };
+  NodeChoice choice{candidates, fitness, wanted.zones, wanted.policy.candidates};
+  choice.zones_first = wanted.policy.strict_zones;
+  const std::vector<NodeId> chosen = ChooseNodes(choice, {}, count);
   std::vector<Replica> replicas;
   for (NodeId node : candidates) {
-    if (Contains(chosen, node) && census.contains(node)) {
+    if (Contains(chosen, node) && census.contains(node))
       replicas.push_back({node, census.at(node).disk});
-    }
   }
+  // The first one usually leads.
+  std::ranges::stable_partition(
+      replicas, [&](const Replica& each) { return fitness(each.node) != Fitness::kFull; });
   for (NodeId node : chosen) {
     if (!census.contains(node)) replicas.push_back({node, DiskOf(wanted, before, node)});
   }

@@ -35,6 +35,7 @@ struct Wanted {
   std::map<NodeId, DiskId> disks;
   Zones zones = {};
   uint64_t spread = 0;
+  std::vector<NodeId> holders = {};  // of any part of the predecessor
 
   // 0: nobody says.
   uint32_t write_quorum() const {

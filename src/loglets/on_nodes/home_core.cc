@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <optional>
 
+#include "loglets/choose_nodes.h"
+
 namespace vlog::loglets::on_nodes {
 namespace {
 
@@ -23,15 +25,13 @@ std::string WhyLeave(const HomeWanted& wanted, const Census& answers, const Repl
   return Contains(wanted.in_service, replica.node) ? "" : "is not in service";
 }
 
-// Nodes without a copy that could take one, the preferred first.
-std::vector<Replica> SparesOf(const HomeWanted& wanted, const Census& answers) {
-  std::vector<Replica> spares;
-  for (NodeId node : HomeCandidates(wanted)) {
-    auto known = answers.find(node);
-    bool may = known != answers.end() && Contains(wanted.in_service, node);
-    if (may && !HasCopy(wanted, node)) spares.push_back({node, known->second.disk});
-  }
-  return spares;
+// Among the nodes without a copy that could take one.
+NodeChoice SparesOf(const HomeWanted& wanted, const Census& answers) {
+  auto fitness = [&](NodeId node) {
+    return FitIf(answers.contains(node) && !answers.at(node).full && !HasCopy(wanted, node));
+  };
+  return {HomeCandidates(wanted), fitness,       wanted.zones,
+          wanted.preferred,       wanted.spread, wanted.most_per_zone};
 }
 
 std::vector<NodeId> NodesOf(const std::vector<Replica>& replicas) {
@@ -41,30 +41,9 @@ std::vector<NodeId> NodesOf(const std::vector<Replica>& replicas) {
   return nodes;
 }
 
-// Removes and returns the spare that best joins `others`: a preferred one, else one from the zone
-// with the fewest replicas.
-std::optional<Replica> TakeSpare(const HomeWanted& wanted, const std::vector<NodeId>& others,
-                                 std::vector<Replica>* spares) {
-  std::vector<NodeId> order = SpreadOverZones(wanted.zones, others, NodesOf(*spares));
-  std::stable_partition(order.begin(), order.end(),
-                        [&wanted](NodeId node) { return Contains(wanted.preferred, node); });
-  for (NodeId node : order) {
-    std::vector<NodeId> with = others;
-    with.push_back(node);
-    size_t most = wanted.most_per_zone;
-    if (most > 0 && FindCrowdedZone(wanted.zones, with, most)) continue;
-    auto found = std::ranges::find(*spares, node, &Replica::node);
-    Replica spare = *found;
-    spares->erase(found);
-    return spare;
-  }
-  return std::nullopt;
-}
-
 // Who takes the place of `replica`, one of `all`; none if nobody can.
 std::optional<Replica> SuccessorOf(const HomeWanted& wanted, const Census& answers,
-                                   const std::vector<Replica>& all, const Replica& replica,
-                                   std::vector<Replica>* spares) {
+                                   const std::vector<Replica>& all, const Replica& replica) {
   auto known = answers.find(replica.node);
   bool other_disk = known != answers.end() && known->second.disk != replica.disk;
   if (other_disk && Contains(wanted.in_service, replica.node)) {
@@ -72,15 +51,17 @@ std::optional<Replica> SuccessorOf(const HomeWanted& wanted, const Census& answe
   }
   std::vector<NodeId> others = NodesOf(all);
   std::erase(others, replica.node);
-  return TakeSpare(wanted, others, spares);
+  others = ChooseNodes(SparesOf(wanted, answers), std::move(others), all.size());
+  if (others.size() < all.size()) return std::nullopt;
+  return Replica{others.back(), answers.at(others.back()).disk};
 }
 
 void NoteChange(NodeId node, const std::string& what, Home* home) {
   absl::StrAppend(&home->what, home->what.empty() ? "" : "; ", "node ", node.value(), " ", what);
 }
 
-// Drops the replicas that are out of service and have no successor, or adds some from `spares`.
-Home Resized(const HomeWanted& wanted, std::vector<Replica> spares, Home home) {
+// Drops the replicas that are out of service and have no successor, or adds some.
+Home Resized(const HomeWanted& wanted, const Census& answers, Home home) {
   for (size_t place = home.replicas.size(); place-- > 0;) {
     Replica replica = home.replicas[place];
     bool may = wanted.resize.fewest > 0 && home.replicas.size() > wanted.resize.fewest;
@@ -93,11 +74,11 @@ Home Resized(const HomeWanted& wanted, std::vector<Replica> spares, Home home) {
     home.comes.erase(home.comes.begin() + at);
     home.was.erase(home.was.begin() + at);
   }
-  while (home.replicas.size() < wanted.resize.most) {
-    std::optional<Replica> spare = TakeSpare(wanted, NodesOf(home.replicas), &spares);
-    if (!spare) break;
-    NoteChange(spare->node, "gets a replica", &home);
-    home.replicas.push_back(*spare);
+  const std::vector<NodeId> nodes =
+      ChooseNodes(SparesOf(wanted, answers), NodesOf(home.replicas), wanted.resize.most);
+  for (NodeId node : std::span(nodes).subspan(home.replicas.size())) {
+    NoteChange(node, "gets a replica", &home);
+    home.replicas.push_back({node, answers.at(node).disk});
     home.lives.push_back(true);
     home.comes.push_back(true);
   }
@@ -105,10 +86,14 @@ Home Resized(const HomeWanted& wanted, std::vector<Replica> spares, Home home) {
   return home;
 }
 
-// Moves replicas from crowded zones to `spares`.
-void Spread(const HomeWanted& wanted, const std::vector<Replica>& spares, Home* home) {
+// Moves replicas out of crowded zones.
+void Spread(const HomeWanted& wanted, const Census& answers, Home* home) {
+  NodeChoice choice = SparesOf(wanted, answers);
+  choice.most_per_zone = 0;
+  std::vector<NodeId> spares = ChooseNodes(choice, {}, SIZE_MAX);
+  for (const Replica& replica : home->replicas) std::erase(spares, replica.node);
   std::vector<NodeId> nodes =
-      Rebalance(wanted.zones, NodesOf(home->replicas), NodesOf(spares), wanted.preferred);
+      Rebalance(wanted.zones, NodesOf(home->replicas), spares, wanted.preferred);
   for (size_t place = 0; place < nodes.size(); ++place) {
     Replica& replica = home->replicas[place];
     if (nodes[place] == replica.node || !home->lives[place] || home->comes[place]) continue;
@@ -116,7 +101,7 @@ void Spread(const HomeWanted& wanted, const std::vector<Replica>& spares, Home* 
                absl::StrCat("shares its zone, node ", nodes[place].value(), " takes its place"),
                home);
     home->leaving.push_back(replica);
-    replica = *std::ranges::find(spares, nodes[place], &Replica::node);
+    replica = {nodes[place], answers.at(nodes[place]).disk};
     home->comes[place] = true;
   }
 }
@@ -139,11 +124,10 @@ std::vector<NodeId> HomeCandidates(const HomeWanted& wanted) {
 StatusOr<Home> ChooseHome(const HomeWanted& wanted, const Census& answers) {
   Home home;
   home.replicas = wanted.from;
-  std::vector<Replica> spares = SparesOf(wanted, answers);
   for (Replica& replica : home.replicas) {
     std::string why = WhyLeave(wanted, answers, replica);
     std::optional<Replica> successor;
-    if (!why.empty()) successor = SuccessorOf(wanted, answers, home.replicas, replica, &spares);
+    if (!why.empty()) successor = SuccessorOf(wanted, answers, home.replicas, replica);
     if (successor) {
       NoteChange(replica.node,
                  absl::StrCat(why, ", node ", successor->node.value(), " takes its place"), &home);
@@ -154,10 +138,10 @@ StatusOr<Home> ChooseHome(const HomeWanted& wanted, const Census& answers) {
     home.comes.push_back(successor.has_value());
     home.lives.push_back(Serves(answers, replica));
   }
-  Home resized = Resized(wanted, spares, home);
+  Home resized = Resized(wanted, answers, home);
   bool all_live = std::count(resized.lives.begin(), resized.lives.end(), false) == 0;
   if (resized.resized && all_live) return resized;
-  if (wanted.resize.most > 0) Spread(wanted, spares, &home);
+  if (wanted.resize.most > 0) Spread(wanted, answers, &home);
   auto living = static_cast<size_t>(std::count(home.lives.begin(), home.lives.end(), true));
   if (living < wanted.least) {
     return absl::UnavailableError(

@@ -22,6 +22,7 @@ struct HomeWanted {
   Resize resize = {};              // if it may add replicas, it also evens out the zones
   Zones zones = {};
   size_t most_per_zone = 0;  // no spare makes a zone hold more; 0: no limit
+  uint64_t spread = 0;
 };
 
 struct Home {

@@ -21,6 +21,7 @@ struct HomeWanted {
   Resize resize = {};
   Zones zones = {};
   size_t most_per_zone = 0;
+  uint64_t spread = 0;
 };
 
 // As on_nodes::Home.

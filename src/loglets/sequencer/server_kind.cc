@@ -242,6 +242,7 @@ Task<StatusOr<Rehomed>> ServerKind::Rehome(RehomeRequest request) {
   wanted.zones = peers_.health().zones();
   // A node whose disk hangs answers, but stores nothing.
   std::erase_if(census->nodes, [this](const auto& each) { return peers_.IsUnusable(each.first); });
+  wanted.spread = request.spread;
   wanted.most_per_zone = on_nodes::ZoneLimit(request.policy, NeedsOfParams(*from));
   StatusOr<Home> home = ChooseHome(wanted, census->nodes);
   VLOG_CO_RETURN_IF_ERROR(home);

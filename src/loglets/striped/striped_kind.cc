@@ -92,6 +92,7 @@ class StripedKind final : public LogletKind {
       for (const NodeLife& life : before.some_of) {
         wanted.previous->replicas.push_back({life.node, life.disk});
         wanted.disks[life.node] = life.disk;
+        wanted.holders.push_back(life.node);
       }
     }
     auto roll = co_await part_kind_.CallRoll(std::move(wanted));

@@ -29,6 +29,8 @@ bool Contains(const std::vector<Replica>& list, const Replica& replica) {
 }  // namespace
 
 StatusOr<Directory> Change(Directory directory, const MemberChange& change) {
+  if (!change.expected.empty() && change.expected != directory.default_acceptors)
+    return absl::AbortedError("nothing was changed, because the nodes in service have changed");
   std::vector<Replica> voters = change.join;
   for (const Replica& joining : change.join) {
     if (!Contains(directory.retired, joining)) continue;

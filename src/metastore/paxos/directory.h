@@ -65,6 +65,8 @@ struct MemberChange {
   std::vector<Replica> retire;  // leave, for good
   std::map<NodeId, std::string> addresses;
   std::optional<Act> act = {};  // what is written down of it, if all nodes can read that
+  // The disks in service that its plan saw; with others it fails with kAborted. Empty: any.
+  std::vector<Replica> expected = {};
 };
 // The directory after that; the same once it is done. kFailedPrecondition: nobody would be left to
 // vote, or a disk would join that was retired. kInvalidArgument: a node would vote twice.

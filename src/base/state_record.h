@@ -1,0 +1,33 @@
+// How layers below the consumers recognize the state of a cursor or a lease; see
+// virtuallog/consumer_log.h. Pure.
+#ifndef VLOG_BASE_STATE_RECORD_H_
+#define VLOG_BASE_STATE_RECORD_H_
+
+#include <optional>
+#include <string_view>
+#include <utility>
+
+#include "base/coding.h"
+
+namespace vlog {
+
+inline constexpr std::string_view kStateMagic = "\xffVLCS";
+
+// The holder's ID and the cursor, both of which a renewal leaves as they are.
+using StateProgress = std::pair<uint64_t, uint64_t>;
+
+// None: it is some other record.
+inline std::optional<StateProgress> ProgressOfState(std::string_view record) {
+  if (!record.starts_with(kStateMagic)) return std::nullopt;
+  Decoder in(record.substr(kStateMagic.size()));
+  in.Fixed<uint8_t>();
+  const auto holder = in.Fixed<uint64_t>();
+  in.String();
+  in.Raw(4 * sizeof(uint64_t));
+  const auto cursor = in.Fixed<uint64_t>();
+  return in.ok() ? std::optional(StateProgress(holder, cursor)) : std::nullopt;
+}
+
+}  // namespace vlog
+
+#endif  // VLOG_BASE_STATE_RECORD_H_

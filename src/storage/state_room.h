@@ -1,0 +1,53 @@
+// Which records may use the room that a full disk keeps: small states of cursors and leases, so
+// that a consumer can catch up and retention can free the disk. Pure.
+#ifndef VLOG_STORAGE_STATE_ROOM_H_
+#define VLOG_STORAGE_STATE_ROOM_H_
+
+#include <map>
+
+#include "base/state_record.h"
+#include "storage/format.h"
+
+namespace vlog::storage {
+
+class StateRoom {
+ public:
+  [[nodiscard]] bool Admits(const Entry& entry) const {
+    const std::optional<StateProgress> progress = ProgressOf(entry);
+    if (!progress) return false;
+    const auto use = uses_.find(entry.stream);
+    return use == uses_.end() || use->second.progress != *progress ||
+           use->second.count < kMostRenewals;
+  }
+  // REQUIRES: Admits(entry).
+  void Charge(const Entry& entry) {
+    Use& use = uses_[entry.stream];
+    const StateProgress progress = ProgressOf(entry).value_or(StateProgress());
+    use = {progress, use.progress == progress ? use.count + 1 : 1};
+  }
+  // The disk has room again.
+  void Reset() { uses_.clear(); }
+
+ private:
+  // Idle holders would otherwise use up the room before a consumer returns.
+  static constexpr int kMostRenewals = 16;
+  static constexpr size_t kLargestState = 2048;
+
+  // A loglet type puts only a few bytes before a batch's one record.
+  static std::optional<StateProgress> ProgressOf(const Entry& entry) {
+    if (entry.count != 1 || entry.payload.size() > kLargestState) return std::nullopt;
+    const size_t at = entry.payload.view().substr(0, 128).find(kStateMagic);
+    if (at == std::string_view::npos) return std::nullopt;
+    return ProgressOfState(entry.payload.view().substr(at));
+  }
+
+  struct Use {
+    StateProgress progress;
+    int count = 0;
+  };
+  std::map<StreamId, Use> uses_;
+};
+
+}  // namespace vlog::storage
+
+#endif  // VLOG_STORAGE_STATE_ROOM_H_
