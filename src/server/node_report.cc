@@ -37,9 +37,9 @@ std::vector<LogSize> LargestLogs(const Hostables& kinds, const storage::StreamTa
   constexpr size_t kShown = 20;
   std::map<std::string, uint64_t> by_log;
   for (const auto& [number, stream] : streams.streams()) {
-    if (stream.StoredBytes() == 0) continue;
-    if (std::optional<LogletId> id = FindLogletOf(kinds, stream))
-      by_log[id->log] += stream.StoredBytes();
+    if (stream->StoredBytes() == 0) continue;
+    if (std::optional<LogletId> id = FindLogletOf(kinds, *stream))
+      by_log[id->log] += stream->StoredBytes();
   }
   std::vector<LogSize> logs;
   logs.reserve(by_log.size());

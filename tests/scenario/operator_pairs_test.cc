@@ -17,7 +17,7 @@ using client::Cluster;
 template <typename T>
 Task<Status> StatusOf(Task<T> task) {
   T result = co_await std::move(task);
-  co_return internal::ToStatus(result);
+  co_return vlog::internal::ToStatus(result);
 }
 
 Task<Status> Swap(Cluster* cluster, client::SwapWish wish) {
