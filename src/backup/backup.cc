@@ -10,6 +10,7 @@
 #include "loglets/local/local_host.h"
 #include "metastore/engine/engine_metastore.h"
 #include "metastore/file/file_metastore.h"
+#include "storage/state_file.h"
 #include "virtuallog/consumer_log.h"
 
 namespace vlog::backup {
@@ -152,6 +153,11 @@ Task<Status> WriteBackup(env::Env* target, BackupSource source, LogProgress tell
   Status closed = co_await (*journal)->Close();
   VLOG_CO_RETURN_IF_ERROR(copied);
   VLOG_CO_RETURN_IF_ERROR(closed);
+  if (!left_out.ok()) {
+    std::string why = Message(left_out).substr(0, 2000);
+    auto marked = co_await storage::StateFile::Create(*target, kIncompleteFile, std::move(why));
+    VLOG_CO_RETURN_IF_ERROR(marked);
+  }
   Status written = co_await WriteManifest(*target, std::move(manifest));
   co_return written.ok() ? left_out : written;
 }

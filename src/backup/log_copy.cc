@@ -126,9 +126,10 @@ class SegmentWriter final : public keep::LogSink {
     // A recovery may find a cursor of a later log of this name. Empty segments use up its index.
     constexpr uint64_t kMostSkipped = 1 << 20;
     const auto named = births_->highest.find(summary_.name);
-    for (uint64_t i = 0;
-         named != births_->highest.end() && i < kMostSkipped && chain->last().index < named->second;
-         ++i) {
+    while (named != births_->highest.end() && chain->last().index < named->second) {
+      if (named->second - chain->last().index > kMostSkipped)
+        return absl::DataLossError(
+            "a consumer's cursor is of a much later log of this name; delete that consumer");
       chain = chain->Extend(chain->last().index, position(), Propose(format_.active), now);
       VLOG_RETURN_IF_ERROR(chain);
     }

@@ -35,6 +35,9 @@ struct CopiedLog {
   std::string chain;  // encoded; the caller stores it
 };
 
+// In a backup that lacks some logs; it says why.
+inline constexpr const char* kIncompleteFile = "INCOMPLETE";
+
 // By log, the highest Chain::born() that a copied cursor names. No later log of that name may get
 // it.
 struct CursorBirths {

@@ -10,6 +10,7 @@
 #include "metastore/paxos/acceptor_server.h"
 #include "server/kinds.h"
 #include "server/node.h"
+#include "storage/state_file.h"
 #include "virtuallog/consumer_log.h"
 
 namespace vlog::backup {
@@ -172,6 +173,8 @@ Task<StatusOr<server::NodeIdentity>> Restore(env::Env* target, std::shared_ptr<e
                                              LogProgress tell) {
   StatusOr<Manifest> manifest = co_await ReadManifest(*backup);
   VLOG_CO_RETURN_IF_ERROR(manifest);
+  auto lacks = co_await storage::StateFile::Open(*backup, kIncompleteFile, env::OpenMode::kRead);
+  if (lacks.ok()) backup->Warn("this backup is INCOMPLETE, because it lacks " + (*lacks)->value());
   std::ranges::stable_partition(manifest->logs, [](const SavedLog& log) {
     return virtuallog::ParseConsumerLog(log.name).has_value();
   });

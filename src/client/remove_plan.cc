@@ -5,12 +5,12 @@
 namespace vlog::client {
 namespace {
 
-// Calls `visit` for each segment that names the node as one of its replicas.
+// Calls `visit` for each segment that names the node as one of its replicas; 0: for all.
 template <typename Visit>
 void ForSegmentsOn(const ClusterView& view, NodeId node, const Visit& visit) {
   for (const LogView& log : view.logs) {
     for (const SegmentView& segment : log.segments) {
-      if (Contains(NodesWithCopies(segment.needs), node)) visit(log, segment);
+      if (node == NodeId() || Contains(NodesWithCopies(segment.needs), node)) visit(log, segment);
     }
   }
 }
@@ -41,20 +41,23 @@ MembershipPlan PlanDrainToRemove(const ClusterView& view, NodeId node, bool allo
   if (WasRemoved(view, node)) return MembershipPlan();
   MembershipPlan plan = PlanDrainAllowing(view, node, allow_fewer_copies);
   std::vector<NodeId> others = view.InService();
-  std::erase(others, node);
+  // A node in service may be the spare that another removal counts on.
+  const bool in_service = std::erase(others, node) > 0;
   const LogView* told = nullptr;
-  ForSegmentsOn(view, node, [&](const LogView& log, const SegmentView& segment) {
-    size_t copies = 0;
-    for (const loglets::Needs& part : segment.needs.groups()) {
-      copies = std::max(copies, NodesWithCopies(part).size());
-    }
-    size_t fewest = virtuallog::FewestReplicas(log.policy, allow_fewer_copies);
-    if (std::min(copies, fewest) <= others.size() || std::exchange(told, &log) == &log) return;
-    plan.refusals.push_back(absl::StrCat("log ", log.name, ": segment ", segment.index.value(),
-                                         " has ", copies, " replicas, but only ", others.size(),
-                                         " nodes would remain; add a node first, or accept fewer "
-                                         "replicas with --allow-fewer-copies"));
-  });
+  ForSegmentsOn(
+      view, in_service ? NodeId() : node, [&](const LogView& log, const SegmentView& segment) {
+        size_t copies = 0;
+        for (const loglets::Needs& part : segment.needs.groups()) {
+          copies = std::max(copies, NodesWithCopies(part).size());
+        }
+        size_t fewest = virtuallog::FewestReplicas(log.policy, allow_fewer_copies);
+        if (std::min(copies, fewest) <= others.size() || std::exchange(told, &log) == &log) return;
+        plan.refusals.push_back(
+            absl::StrCat("log ", log.name, ": segment ", segment.index.value(), " has ", copies,
+                         " replicas, but only ", others.size(),
+                         " nodes would remain; add a node first, or accept fewer "
+                         "replicas with --allow-fewer-copies"));
+      });
   return plan;
 }
 

@@ -120,6 +120,11 @@ std::string ConsumersJson(const std::vector<ConsumerInfo>& consumers) {
 
 Status CheckSource(const virtuallog::ConsumerState& state, const SharedLog& source) {
   if (state.source_born == source.known_chain()->born()) return absl::OkStatus();
+  if (state.source_born.value() >= virtuallog::kOrphanedBirth) {
+    return absl::FailedPreconditionError(
+        "the cursor was restored without the log '" + source.name() +
+        "', which may have been created again; seek or delete the consumer");
+  }
   return absl::FailedPreconditionError("the log '" + source.name() +
                                        "' was deleted and created again, so the cursor is no "
                                        "longer valid; seek or delete the consumer");

@@ -34,6 +34,8 @@ bool ServerLink::IsPaced(Method method) const {
 }
 
 bool ServerLink::IsThrottled(const FrameHeader& header) const {
+  // A pause delays all requests of the connection, so it begins only when memory is needed.
+  if (budget_->FreeFor(client_) > budget_->max_bytes / 2) return false;
   if (header.payload_bytes > 0)
     return !NameUse::MayDelay(name_->append, name_->delayed_appends, limits_.max_name_bytes);
   return (dispatcher_.IsRead(header.method) || header.method == kArchiveMethod) &&

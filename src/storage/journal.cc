@@ -76,7 +76,7 @@ Task<Status> Journal::AppendControl(Entry entry, EntryClass entry_class) {
 }
 
 Task<void> Journal::WriteLoop() {
-  state_room_ = std::make_shared<StateRoom>();
+  state_room_ = std::make_shared<StateRoom>(contents_.files.first_stretch() - 3 * kControlBytes);
   while (stopped_.ok() && !env_.scheduler().stopping()) {
     if (!queue_.empty()) {
       load_.Begin(queue_.front().since, env_.scheduler().Now());

@@ -12,21 +12,27 @@ namespace vlog::storage {
 
 class StateRoom {
  public:
+  explicit StateRoom(uint64_t bytes) : bytes_(bytes) { Reset(); }
+
   [[nodiscard]] bool Admits(const Entry& entry) const {
     const std::optional<StateProgress> progress = ProgressOf(entry);
     if (!progress) return false;
     const auto use = uses_.find(entry.stream);
     return use == uses_.end() || use->second.progress != *progress ||
-           use->second.count < kMostRenewals;
+           use->second.count < kMostRenewals || spare_renewals_ > 0;
   }
   // REQUIRES: Admits(entry).
   void Charge(const Entry& entry) {
     Use& use = uses_[entry.stream];
     const StateProgress progress = ProgressOf(entry).value_or(StateProgress());
     use = {progress, use.progress == progress ? use.count + 1 : 1};
+    if (use.count > kMostRenewals) --spare_renewals_;
   }
   // The disk has room again.
-  void Reset() { uses_.clear(); }
+  void Reset() {
+    uses_.clear();
+    spare_renewals_ = bytes_ / 1024;
+  }
 
  private:
   // Idle holders would otherwise use up the room before a consumer returns.
@@ -45,6 +51,8 @@ class StateRoom {
     StateProgress progress;
     int count = 0;
   };
+  const uint64_t bytes_;
+  uint64_t spare_renewals_ = 0;  // for slow handlers of any stream: about a third of the room
   std::map<StreamId, Use> uses_;
 };
 

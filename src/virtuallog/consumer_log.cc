@@ -63,7 +63,8 @@ Task<StatusOr<bool>> IsStateAt(SharedLog* log, Lsn lsn, Lsn tail) {
     VLOG_CO_RETURN_IF_ERROR(item);
     trimmed = item->gap && item->gap->why == Gap::Why::kTrimmed;
     for (const RecordRun& run : item->runs)
-      run.ForEach([&](Lsn, std::string_view record) { found |= record.starts_with(kStateMagic); });
+      run.ForEach(
+          [&](Lsn, std::string_view record) { found |= ProgressOfState(record).has_value(); });
   }
   co_return found;
 }

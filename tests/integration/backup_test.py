@@ -112,6 +112,8 @@ class Backup(fixture.Cluster):
             self.append(log, 3)
         self.nodes[4].stop(signal.SIGKILL)
         self.assertRegex(self.vlog("backup", "saved", code=1), "(?s)log lost.*INCOMPLETE")
+        self.assertIn("INCOMPLETE", fixture.run("--init", "--node-id", "1", "--node-data-dir", self.path("trial"),
+                                                "--restore", self.path("saved"))[2])
         self.restore("saved")
         self.assertRegex(self.vlog("status"), r"(?m)^wide +\d+ +sequencer +3 +3/5 ")
 

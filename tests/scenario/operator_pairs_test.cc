@@ -49,15 +49,15 @@ Command Swapping(const char* name, const char* kind, loglets::Placement placemen
 }
 
 // Every run pairs the first few.
-constexpr size_t kAlwaysPaired = 5;
+constexpr size_t kAlwaysPaired = 6;
 std::vector<Command> Commands() {
   return {OnNode("drain", client::Drain, 2),
           OnNode("drain", client::Drain, 3),
           OnNode("remove", lifecycle::Remove, 2),
+          OnNode("remove", lifecycle::Remove, 4),
           OnNode("undrain", client::Undrain, 2),
           Swapping("move", "", {{NodeId(1), NodeId(2), NodeId(4)}}),
           OnNode("remove", lifecycle::Remove, 3),
-          OnNode("remove", lifecycle::Remove, 4),
           OnNode("undrain", client::Undrain, 4),
           OnNode("replace-disk", client::ReplaceDisk, 3),
           Swapping("swap", "paxos", {}),

@@ -114,7 +114,7 @@ TEST_CASE("Placement: naming a drained node does not bring it back") {
 
 TEST_CASE("Placement: swaps keep five replicas") {
   Scene scene(1, 5);
-  for (const char* kind : {"raft", "isr", "ledger", "paxos", "sequencer"}) {
+  for (const char* kind : {"raft", "ledger", "paxos", "sequencer", "isr"}) {
     CAPTURE(kind);
     REQUIRE(scene.user.Run(scene.log->Reconfigure(kind, "a test")).ok());
     CHECK(scene.log->IntendedPolicy().copies == 5);

@@ -44,7 +44,9 @@ metastore::AccessChange ChangeTo(const metastore::AccessTable& saved) {
 // A restored log is a new one to the consumers of the original, which it would refuse and not wait
 // for. And each log is archived by itself, so a cursor may be beyond the end of its log.
 Task<Status> AdoptConsumer(virtuallog::LogStore* store, virtuallog::ConsumerName name,
-                           std::optional<SegmentIndex> original, bool restored) {
+                           const Births* births, bool restored) {
+  std::optional<SegmentIndex> original;
+  if (births->contains(name.source)) original = births->at(name.source);
   StatusOr<virtuallog::SharedLog*> states = co_await store->OpenLog(StateLogOf(name), false);
   VLOG_CO_RETURN_IF_ERROR(states);
   StatusOr<virtuallog::LastState> last = co_await virtuallog::ReadLastState(**states);
@@ -58,12 +60,7 @@ Task<Status> AdoptConsumer(virtuallog::LogStore* store, virtuallog::ConsumerName
   const SegmentIndex named = last->state->source_born;
   const bool follows = SegmentIndex(named.value() % virtuallog::kOrphanedBirth) == original;
   const bool bound = named == (*log)->known_chain()->born();
-  // A log that was created in this cluster after the cursor's last write is another one.
-  const virtuallog::Segment first = (*log)->known_chain()->segments().front();
-  const bool same =
-      bound && !original &&
-      (first.made.reason.starts_with("restored") || first.made_at <= last->state->written);
-  if (restored && !follows && !same && named.value() < virtuallog::kOrphanedBirth) {
+  if (restored && !follows && named.value() < virtuallog::kOrphanedBirth) {
     Say(absl::StrCat("the cursor of the consumer '", name.name,
                      "' may be of another log than the present ", name.source,
                      ". If it is of this one, run: vlog --log ", name.source, " consumers seek ",
@@ -78,16 +75,15 @@ Task<Status> AdoptConsumer(virtuallog::LogStore* store, virtuallog::ConsumerName
   co_return absl::OkStatus();
 }
 
-Task<Status> AdoptConsumers(virtuallog::LogStore* store, Births births) {
+Task<Status> AdoptConsumers(virtuallog::LogStore* store, Births births,
+                            std::set<std::string> unchecked) {
   StatusOr<std::vector<std::string>> logs = co_await store->Logs();
   VLOG_CO_RETURN_IF_ERROR(logs);
   Status done;
   for (const std::string& log : *logs) {
     std::optional<virtuallog::ConsumerName> name = virtuallog::ParseConsumerLog(log);
     if (!name) continue;
-    std::optional<SegmentIndex> original;
-    if (births.contains(name->source)) original = births[name->source];
-    Status adopted = co_await AdoptConsumer(store, *name, original, births.contains(log));
+    Status adopted = co_await AdoptConsumer(store, *name, &births, unchecked.contains(log));
     if (!absl::IsNotFound(adopted)) done.Update(adopted);
     if (!adopted.ok() || !births.contains(log)) continue;
     Say(absl::StrCat("if the consumer '", name->name,
@@ -115,14 +111,22 @@ class RestoreRun {
     if (new_nodes && shell_.on_cluster() && !chosen_.empty()) ready = co_await RestorePermissions();
     if (!ready.ok()) co_return FailInStore(ready);
     ProgressLine progress(shell_.scheduler(), "restoring all logs");
-    async::IndexedWork restore = [&](size_t i) {
-      progress.Tell(i, chosen_.size());
-      return RestoreOne(chosen_[i].range.name);
+    // Cursors come last, so that each can be checked against its log at once.
+    const size_t cursors =
+        std::ranges::stable_partition(chosen_, [](const StoredTable& each) {
+          return !virtuallog::ParseConsumerLog(virtuallog::LogOfTable(each.range.name));
+        }).size();
+    size_t first = 0;
+    const async::IndexedWork restore = [&](size_t i) {
+      progress.Tell(first + i, chosen_.size());
+      return RestoreOne(chosen_[first + i].range.name);
     };
-    co_await async::ForEach(&shell_.scheduler(), chosen_.size(), kRestoresAtOnce,
-                            std::move(restore));
+    co_await async::ForEach(&shell_.scheduler(), chosen_.size() - cursors, kRestoresAtOnce,
+                            restore);
+    first = chosen_.size() - cursors;
+    co_await async::ForEach(&shell_.scheduler(), cursors, kRestoresAtOnce, restore);
     if (restored_ == 0 && !arguments_.all) co_return code_;
-    Status rewound = co_await AdoptConsumers(&shell_.store(), births_);
+    Status rewound = co_await AdoptConsumers(&shell_.store(), births_, unchecked_);
     if (!rewound.ok())
       code_ = Fail(
           Annotate(rewound, "the consumers' cursors were not checked against the restored logs"));
@@ -273,13 +277,11 @@ class RestoreRun {
         .name = request.log, .records = {range.begin, range.end}, .confirmed = range.end};
     for (const ArchivedRange& gap : reply->gaps) saved.missing.push_back({gap.begin, gap.end});
     if (request.log == virtuallog::LogOfTable(table)) births_[request.log] = range.born;
-    // A cursor without its log must not wait for the end of a long restore.
-    const auto consumer = virtuallog::ParseConsumerLog(request.log);
-    auto is_source = [&](const StoredTable& each) {
-      return virtuallog::LogOfTable(each.range.name) == consumer->source;
-    };
-    if (consumer && std::ranges::none_of(chosen_, is_source))
-      (void)co_await AdoptConsumer(&shell_.store(), *consumer, std::nullopt, /*restored=*/true);
+    if (const auto consumer = virtuallog::ParseConsumerLog(request.log)) {
+      Status adopted =
+          co_await AdoptConsumer(&shell_.store(), *consumer, &births_, /*restored=*/true);
+      if (!adopted.ok()) unchecked_.insert(request.log);
+    }
     ++restored_;
     present_.insert(request.log);
     if (whole && !request.more.with_retention && reply->origin.retention.any())
@@ -312,6 +314,7 @@ class RestoreRun {
   const RestoreArguments arguments_;
   std::vector<StoredTable> chosen_;
   Births births_;
+  std::set<std::string> unchecked_;                         // restored cursors
   std::set<std::string> present_;                           // logs
   std::map<std::string, std::set<std::string>> cursors_;    // the logs of each log's consumers
   std::map<std::string, virtuallog::Retention> retention_;  // that waits for them
