@@ -193,6 +193,9 @@ void Restoration::ChooseSettings() {
     settings.set_local_for_ns(virtuallog::ArchiveOptions().local_for.count());
   }
   settings.set_keeps_commits(true);
+  // The reply names only another writer, whose numbers for its logs mean nothing here.
+  if (settings.origin().writer() != tools_.limits.writer)
+    restored_.reply.origin.writer = settings.origin().writer();
   settings.mutable_origin()->set_writer(tools_.limits.writer);
   settings.mutable_origin()->set_created(commit_.time());
   settings.mutable_origin()->set_source(request_.table);

@@ -80,12 +80,15 @@ std::string Text(const metastore::MemberChange& change) {
   return parts.empty() ? "the member list is updated" : absl::StrJoin(parts, "; ");
 }
 
-Task<Status> CarryOut(Cluster& cluster, MembershipPlan plan, Progress tell, env::Retry* retry) {
+// Sets `changed_members` once that step has succeeded.
+Task<Status> CarryOut(Cluster& cluster, MembershipPlan plan, Progress tell, env::Retry* retry,
+                      bool* changed_members) {
   if (plan.changes_members) {
     std::string text = Text(plan.members);
     Status changed = co_await cluster.metastore().ChangeMembers(std::move(plan.members));
     if (absl::IsAborted(changed)) co_return co_await retry->Pause();
     VLOG_CO_RETURN_IF_ERROR(changed);
+    *changed_members = true;
     tell(text);
   }
   bool stale = false;
@@ -131,6 +134,7 @@ Task<Status> VerifyLastVoters(Cluster& cluster, NodeId going, MakePlan make, Pro
 Task<StatusOr<ClusterView>> Run(Cluster& cluster, NodeId node, MakePlan make, Progress tell,
                                 OperationResult* result) {
   env::Retry retry(cluster.env());
+  bool changed_members = false;
   for (int round = 0; round < kMostRounds; ++round) {
     LookOptions options;
     ClusterView view = co_await Look(cluster, options);
@@ -144,8 +148,16 @@ Task<StatusOr<ClusterView>> Run(Cluster& cluster, NodeId node, MakePlan make, Pr
     }
     result->notes = plan.notes;
     if (plan.nothing_to_do()) co_return std::move(view);
+    // Opposite commands would undo each other's work again and again, so the later one wins.
+    const bool in_service = std::ranges::count(view.InService(), node) > 0;
+    if (changed_members &&
+        (in_service ? !plan.members.leave.empty() : !plan.members.join.empty())) {
+      co_return absl::UnavailableError(absl::StrCat(
+          "another command has ", in_service ? "undrained" : "drained", " node ", node.value(),
+          " meanwhile; when it has ended, repeat the one that you want"));
+    }
     result->changed = true;
-    Status done = co_await CarryOut(cluster, std::move(plan), tell, &retry);
+    Status done = co_await CarryOut(cluster, std::move(plan), tell, &retry, &changed_members);
     VLOG_CO_RETURN_IF_ERROR(done);
   }
   co_return absl::UnavailableError(

@@ -116,6 +116,9 @@ class Backup(fixture.Cluster):
                                                 "--restore", self.path("saved"))[2])
         self.restore("saved")
         self.assertRegex(self.vlog("status"), r"(?m)^wide +\d+ +sequencer +3 +3/5 ")
+        self.vlog("create", "new")
+        self.vlog("--log", "new", "reconfigure", "--to", "striped")
+        self.assertRegex(self.vlog("status"), r"(?m)^new +\d+ +striped +0 +3/5 ")
 
     def test_a_restored_node_works_after_a_restart_and_beside_the_original(self):
         self.start(3)

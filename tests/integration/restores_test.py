@@ -184,6 +184,21 @@ class Restores(archive_test.Rig):
         self.vlog(*new, "append", "not handled")
         self.assertIn("created again", self.vlog(*new, *consume, code=1))
 
+    def test_cursors_and_logs_of_different_directories_do_not_mix(self):
+        where, early, cut = map(self.fresh, ("old", "early", "cut"))
+        consume = ("consume", "mail", "--until-tail", "--", "true")
+        for each in where, early:
+            self.vlog(*each, "append", "--lines", "-", text="a\nb\n")
+            self.vlog(*each, *consume)
+        table = self.back_up(where)
+        self.vlog(*cut, "restore", "cold", table, "--until", "1")
+        self.vlog(*cut, "append", "not handled")
+        self.assertIn("consumers seek mail 2", self.vlog(*cut, "restore", "cold", "--all"))
+        self.vlog(*early, "delete", "default", "--yes")
+        self.assertIn("consumers seek mail 2", self.vlog(*early, "restore", "cold", table))
+        for each in cut, early:
+            self.assertIn("created again", self.vlog(*each, *consume, code=1))
+
     def test_the_housekeeping_of_delta_tools_deletes_no_commit(self):
         where = self.fresh("d")
         for record in "abc":

@@ -24,7 +24,11 @@ using virtuallog::KeepReply;
 using virtuallog::KeepRequest;
 
 // The logs that were restored under their own names, with the Chain::born() of each original.
-using Births = std::map<std::string, SegmentIndex>;
+struct Birth {
+  SegmentIndex born;
+  bool foreign = false;  // in another cluster or directory
+};
+using Births = std::map<std::string, Birth>;
 
 constexpr size_t kRestoresAtOnce = 4;
 
@@ -45,7 +49,7 @@ metastore::AccessChange ChangeTo(const metastore::AccessTable& saved) {
 // for. And each log is archived by itself, so a cursor may be beyond the end of its log.
 Task<Status> AdoptConsumer(virtuallog::LogStore* store, virtuallog::ConsumerName name,
                            const Births* births, bool restored) {
-  std::optional<SegmentIndex> original;
+  std::optional<Birth> original;
   if (births->contains(name.source)) original = births->at(name.source);
   StatusOr<virtuallog::SharedLog*> states = co_await store->OpenLog(StateLogOf(name), false);
   VLOG_CO_RETURN_IF_ERROR(states);
@@ -58,13 +62,17 @@ Task<Status> AdoptConsumer(virtuallog::LogStore* store, virtuallog::ConsumerName
   VLOG_CO_RETURN_IF_ERROR(tail);
   const Lsn cursor = last->state->cursor;
   const SegmentIndex named = last->state->source_born;
-  const bool follows = SegmentIndex(named.value() % virtuallog::kOrphanedBirth) == original;
+  const bool orphaned = named.value() >= virtuallog::kOrphanedBirth;
+  const bool matches =
+      original && original->born == SegmentIndex(named.value() % virtuallog::kOrphanedBirth);
+  const bool follows = matches && (restored || orphaned || !original->foreign);
   const bool bound = named == (*log)->known_chain()->born();
-  if (restored && !follows && named.value() < virtuallog::kOrphanedBirth) {
+  if (!follows && !orphaned && (restored || (matches && !bound))) {
     Say(absl::StrCat("the cursor of the consumer '", name.name,
                      "' may be of another log than the present ", name.source,
                      ". If it is of this one, run: vlog --log ", name.source, " consumers seek ",
                      name.name, " ", cursor.value()));
+    if (!restored) co_return absl::OkStatus();
     co_return co_await consume::Orphan(*states, *last);
   }
   if (bound ? cursor <= *tail : !follows) co_return absl::OkStatus();
@@ -165,6 +173,12 @@ class RestoreRun {
   // Only a cursor that is restored and adopted holds retention back.
   Task<void> ResumeRetention(std::string name, virtuallog::Retention retention) {
     if (!std::ranges::includes(present_, cursors_[name])) co_return;
+    for (const std::string& cursor : cursors_[name]) {
+      const auto consumer =
+          virtuallog::ParseConsumerLog(cursor).value_or(virtuallog::ConsumerName());
+      const consume::ConsumerInfo info = co_await consume::Describe(shell_.store(), consumer);
+      if (!info.problem.ok()) co_return;
+    }
     StatusOr<virtuallog::SharedLog*> log = co_await shell_.store().OpenLog(name, false);
     Status set = log.status();
     if (set.ok()) set = co_await (*log)->SetRetention(retention, /*force=*/true);
@@ -276,7 +290,8 @@ class RestoreRun {
     backup::SavedLog saved{
         .name = request.log, .records = {range.begin, range.end}, .confirmed = range.end};
     for (const ArchivedRange& gap : reply->gaps) saved.missing.push_back({gap.begin, gap.end});
-    if (request.log == virtuallog::LogOfTable(table)) births_[request.log] = range.born;
+    if (request.log == virtuallog::LogOfTable(table))
+      births_[request.log] = {range.born, !reply->origin.writer.empty()};
     if (const auto consumer = virtuallog::ParseConsumerLog(request.log)) {
       Status adopted =
           co_await AdoptConsumer(&shell_.store(), *consumer, &births_, /*restored=*/true);

@@ -68,6 +68,11 @@ StatusOr<size_t> ParseStripes(const std::string& options, size_t otherwise) {
 StatusOr<std::vector<PartPlan>> PlanParts(sequencer::Wanted wanted, std::vector<NodeId> pool,
                                           const on_nodes::Census& census, size_t stripes) {
   size_t had = wanted.previous ? wanted.previous->replica_count() : 0;
+  // A quorum that the policy does not name is a majority of the replicas that the log should have.
+  size_t quorum = wanted.wish.write_quorum;
+  if (quorum == 0 && wanted.previous && wanted.policy.options.empty())
+    quorum = wanted.previous->write_quorum;
+  if (wanted.policy.write_quorum == 0 && quorum > 0) had = std::max(had, 2 * quorum - 1);
   if (wanted.policy.copies == 0)
     wanted.policy.copies = static_cast<uint32_t>(std::max(had, kUsualCopies));
   if (wanted.wish.nodes.empty()) KeepToNamed(wanted.policy, census, wanted.policy.copies, &pool);
