@@ -127,7 +127,7 @@ class SegmentWriter final : public keep::LogSink {
     constexpr uint64_t kMostSkipped = 1 << 20;
     const auto named = births_->highest.find(summary_.name);
     while (named != births_->highest.end() && chain->last().index < named->second) {
-      if (named->second - chain->last().index > kMostSkipped)
+      if (named->second.value() - chain->last().index.value() > kMostSkipped)
         return absl::DataLossError(
             "a consumer's cursor is of a much later log of this name; delete that consumer");
       chain = chain->Extend(chain->last().index, position(), Propose(format_.active), now);
