@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "keep/free_names.h"
 #include "keep/keepers.h"
 
 namespace vlog::keep {
@@ -19,38 +20,6 @@ std::string RestoreReason(const KeepRequest& request) { return "restored from " 
 
 auto TransferKey(const KeepRequest& request) {
   return std::tuple_cat(KeepRequest::Fields(request), KeepRequest::More::Fields(request.more));
-}
-
-// The register of a name without a log.
-struct FreeName {
-  Version version;
-  SegmentIndex next;  // above all segments that logs of this name have had
-};
-
-Task<StatusOr<FreeName>> ReadFreeName(metastore::Metastore* metastore, std::string log) {
-  StatusOr<metastore::Versioned> read = co_await metastore->Read(log);
-  if (absl::IsNotFound(read.status())) co_return FreeName();
-  VLOG_CO_RETURN_IF_ERROR(read);
-  if (read->value.empty()) co_return FreeName{read->version, SegmentIndex()};
-  StatusOr<Chain> chain = Chain::Decode(read->value);
-  VLOG_CO_RETURN_IF_ERROR(chain);
-  if (!chain->deleted())
-    co_return WithCauses(absl::AlreadyExistsError("there is a log '" + log + "' already"),
-                         kCauseLogExists);
-  co_return FreeName{read->version, SegmentIndex(chain->last().index.value() + 1)};
-}
-
-// Frees the copy of a failed restore as a deleted log, so that no other restore can still use it.
-Task<void> DiscardCopy(Context* context, metastore::Metastore* metastore, std::string log,
-                       virtuallog::Segment copy) {
-  StatusOr<FreeName> name = co_await ReadFreeName(metastore, log);
-  if (!name.ok() || name->next > copy.index) co_return;
-  virtuallog::Proposal why{copy.made.id, virtuallog::kMarkerKind, "", "its restore failed",
-                           copy.made.who};
-  Chain grave = Chain::Begin(copy.made, copy.made_at, copy.index).Delete(why, copy.made_at);
-  StatusOr<Version> written = co_await metastore->Write(log, grave.Encode(), name->version);
-  loglets::LogletKind* kind = *context->factory.Find(copy.made.kind);
-  if (written.ok()) (void)co_await kind->Drop(log, SegmentIndex(), grave.last().index);
 }
 
 Status SwitchTable(const std::string& old, const Keeping& repaired, Keeping& keeping) {
@@ -143,15 +112,8 @@ Task<Status> Keepers::PlanRestore(Transfer* transfer) {
   } while (!transfer->planned && !request.more.reads_notes);
   const virtuallog::Origin& origin = transfer->table->restored().origin;
   if (!transfer->planned || origin.keeping.evicted == origin.base) co_return absl::OkStatus();
-  StatusOr<FreeName> name = co_await ReadFreeName(&metastore_, request.log);
+  StatusOr<FreeName> name = co_await ReserveFreeName(&metastore_, request.log);
   VLOG_CO_RETURN_IF_ERROR(name);
-  // After a purge, the first index is known only once the name is in the catalog.
-  StatusOr<metastore::Versioned> empty = co_await metastore_.Read(request.log);
-  if (metastore::IsPurged(empty.status())) {
-    (void)co_await metastore_.Reserve(request.log, Version());
-    empty = co_await metastore_.Read(request.log);
-  }
-  if (empty.ok() && empty->value.empty()) name->next = metastore::FirstIndexAt(empty->version);
   Refill::Order order{request.log,
                       {std::max(name->next, origin.born), origin.keeping.floor},
                       origin.base,
@@ -170,20 +132,33 @@ Keepers::Step Keepers::Restore(Transfer* transfer) {
   VLOG_CO_RETURN_IF_ERROR(done);
   if (*done) co_return KeepReply();
   Status step;
+  bool discards = false;
   if (!transfer->planned) {
     step = co_await PlanRestore(transfer);
   } else if (!transfer->refilled.done) {
     StatusOr<KeepReply> refilled = co_await transfer->refill->Step();
     step = refilled.status();
     if (step.ok()) transfer->refilled = *refilled;
-    if (absl::IsResourceExhausted(step) || absl::IsDataLoss(step) || absl::IsAborted(step)) {
-      co_await DiscardCopy(&context_, &metastore_, transfer->request.log,
-                           transfer->refill->segment());
-    }
+    discards = absl::IsResourceExhausted(step) || absl::IsDataLoss(step) || absl::IsAborted(step);
   } else {
     done = co_await transfer->table->Copy();
     step = done.status();
     if (done.ok() && *done) step = co_await CreateRestored(transfer);
+  }
+  if (!step.ok() && transfer->refill != nullptr) {
+    // The restore of a cursor may have retired the index of the copy. The next step begins anew.
+    StatusOr<FreeName> name = co_await ReadFreeName(&metastore_, transfer->request.log);
+    if (name.ok() && name->next > transfer->refill->segment().index) {
+      KeepReply again = transfer->table->restored().reply;
+      again.done = transfer->planned = false;
+      transfer->refill = nullptr;
+      transfer->table = nullptr;
+      co_return again;
+    }
+  }
+  if (discards) {
+    co_await DiscardCopy(&context_, &metastore_, transfer->request.log,
+                         transfer->refill->segment());
   }
   VLOG_CO_RETURN_IF_ERROR(step);
   KeepReply reply = transfer->table->restored().reply;
@@ -208,6 +183,8 @@ Task<Status> Keepers::CreateRestored(Transfer* transfer) {
   request.table = origin.keeping.archive ? origin.keeping.archive->table : "";
   request.force = true;  // no client has this log open
   Status done = co_await CheckNodes(request);
+  if (done.ok())
+    done = co_await RetireSourceBirth(&context_.env, &metastore_, request.log, &*transfer->table);
   VLOG_CO_RETURN_IF_ERROR(done);
   StatusOr<std::unique_ptr<SharedLog>> log =
       absl::InvalidArgumentError("no loglet type is configured for the restored log");

@@ -3,6 +3,7 @@
 //   2. A repair, a recall, a restore and a recovery keep the LSN of every record.
 #include "backup/recover.h"
 #include "scenario/archive_world.h"
+#include "virtuallog/consumer_log.h"
 
 namespace vlog::testing::archive_loss_test {
 namespace {
@@ -199,6 +200,61 @@ TEST_CASE("Restore: with read-only keys it fills the nodes, and goes on where it
   CHECK((world.bucket->objects == before));
   world.log = world.user.Run(world.user.cluster->OpenLog("a")).value();
   CheckHome(world, 2);
+}
+
+TEST_CASE("Restore: no later log gets the birth that a restored cursor names") {
+  // So many steps of the log's own restore precede the cursor's.
+  const int steps = GENERATE(0, 1, 2);
+  CAPTURE(steps);
+  ArchiveWorld world(6);
+  world.TurnOn();
+  virtuallog::ConsumerState state;
+  state.source_born = SegmentIndex(7);
+  world.written[0] = EncodeState(state);
+  REQUIRE(world.user.Run(world.appender->Append(world.written[0])).ok());
+  AppendAndArchive(world, 5);
+  virtuallog::KeepService* service = world.user.cluster->keep_service();
+  KeepRequest source = world.FromTable();
+  source.what = What::kRestoreReadOnly;
+  source.log = "b";
+  for (int step = 0; step < steps; ++step) {
+    const KeepReply reply = world.user.Run(service->Serve(source)).value();
+    REQUIRE_FALSE(reply.done);
+    source.from = reply.ranges.at(0).begin;
+    source.until = reply.ranges.at(0).end;
+  }
+  KeepRequest cursor = source;
+  cursor.log = "b.consumer.mail";
+  REQUIRE(Message(world.user.Run(RunRestore(service, cursor))).empty());
+  world.nodes.RunFor(minutes(1));
+  if (steps > 0) REQUIRE(Message(world.user.Run(RunRestore(service, source))).empty());
+  virtuallog::SharedLog* log = world.user.Run(world.user.cluster->OpenOrCreateLog("b")).value();
+  CHECK(log->known_chain()->born() > state.source_born);
+  CHECK(world.user.Run(ContentsOf(log)).value() == (steps > 0 ? world.written : Contents()));
+}
+
+TEST_CASE("Restore: the copies of many logs spread evenly") {
+  constexpr size_t kLogs = 300;
+  ArchiveWorld world(6, SmallLimits(), 7);
+  REQUIRE(world.user.Run(world.user.cluster->DeleteLog("a")).ok());
+  const client::NewLog three{"sequencer", {}, loglets::Policy{"sequencer", 3}};
+  REQUIRE(world.user.Run(world.user.cluster->CreateLog("a", three)).ok());
+  world.Create();
+  world.TurnOn();
+  AppendAndArchive(world, 1);
+  KeepRequest request = world.FromTable();
+  request.what = What::kRestoreReadOnly;
+  for (size_t i = 1; i < kLogs; ++i) {
+    request.log = absl::StrCat("log", i);
+    REQUIRE(world.user.Run(RunRestore(world.user.cluster->keep_service(), request)).ok());
+  }
+  std::map<NodeId, size_t> replicas;
+  const client::ClusterView view = world.user.Run(client::Look(*world.user.cluster, {}));
+  for (const client::LogView& log : view.logs) {
+    for (NodeId node : client::NodesWithCopies(log.segments.front().needs)) ++replicas[node];
+  }
+  CHECK(replicas.size() == 7);
+  for (const auto& [node, count] : replicas) CHECK(count <= 3 * kLogs * 3 / 2 / 7);
 }
 
 TEST_CASE("Restore: onto the nodes, a missing file is refused or becomes an exact gap") {

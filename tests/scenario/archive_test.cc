@@ -1,4 +1,5 @@
 // What an archive does in each situation that docs/operate/archive.md lists, and restores.
+#include "absl/cleanup/cleanup.h"
 #include "client/log_health.h"
 #include "scenario/archive_world.h"
 #include "smr/record.h"
@@ -78,6 +79,44 @@ TEST_CASE("Archive: a read limit covers evicted records") {
   CHECK(slow.Run(ContentsOf(slow.Run(slow.cluster->OpenLog("a")).value())).value() ==
         world.written);
   CHECK(world.nodes.world.now() - began > seconds(15));
+}
+
+TEST_CASE("Archive: a hung store delays only its own readers") {
+  ArchiveWorld world(1);
+  Bucket other(world.nodes.world);
+  other.url = "other://";
+  embedded::DirectoryOptions options;
+  options.archive_driver = [&](env::Env& env, const keep::Stores*) {
+    auto find = [&](const std::string& name) -> StatusOr<std::shared_ptr<archive::ObjectStore>> {
+      return std::make_shared<SimStore>(env, name == "cold" ? *world.bucket : other, "host");
+    };
+    return archive::NewArchiver(env, find, SmallLimits());
+  };
+  Person user(world.nodes, "embedded");
+  const auto directory = user.Run(embedded::Directory::OpenOn(user.env, options)).value();
+  const absl::Cleanup crash = [&user] { user.env->Crash(); };
+  std::vector<virtuallog::SharedLog*> logs;
+  for (int i = 0; i < 13; ++i) {
+    logs.push_back(user.Run(directory->OpenLog(absl::StrCat("log", i), true)).value());
+    const virtuallog::ArchiveOptions evict{i == 0 ? "other" : "cold", seconds(1), Duration(0)};
+    REQUIRE(user.Run(logs[i]->SetArchive(evict)).ok());
+    REQUIRE(user.Run(logs[i]->AppendAt(Lsn(), {"record"})).ok());
+  }
+  world.nodes.RunFor(seconds(30));
+  size_t hanging = 0;
+  world.bucket->hook = [&hanging](const std::string&, const std::string& object) {
+    const bool data = object.ends_with(".parquet");
+    hanging += data ? 1 : 0;
+    return data ? seconds(15) : seconds(0);
+  };
+  for (size_t i = 1; i < logs.size(); ++i) StartTask(*user.env, ContentsOf(logs[i]));
+  world.nodes.RunFor(seconds(1));
+  REQUIRE(hanging == 8);
+  const Instant began = world.nodes.world.now();
+  const uint64_t requests = other.requests;
+  CHECK(user.Run(ContentsOf(logs[0])).value() == Contents{{0, "record"}});
+  CHECK(other.requests > requests);
+  CHECK(world.nodes.world.now() - began < seconds(1));
 }
 
 TEST_CASE("Archive: a quiet log is uploaded, and an idle one makes no requests") {

@@ -84,8 +84,8 @@ struct Embedded : Person {
 
 // Three nodes and the log "a".
 struct ArchiveWorld {
-  explicit ArchiveWorld(uint64_t seed, archive::Limits limits = SmallLimits())
-      : nodes(seed), bucket(std::make_unique<Bucket>(nodes.world)), user(nodes, "user") {
+  explicit ArchiveWorld(uint64_t seed, archive::Limits limits = SmallLimits(), uint64_t count = 3)
+      : nodes(seed, count), bucket(std::make_unique<Bucket>(nodes.world)), user(nodes, "user") {
     nodes.SetArchiveDriver(DriverOf(*bucket, std::move(limits)));
     nodes.StartAll();
     REQUIRE(nodes.AwaitJoined());
@@ -94,7 +94,7 @@ struct ArchiveWorld {
   }
   ~ArchiveWorld() {
     user.env->Crash();
-    for (uint64_t node : {1, 2, 3}) nodes.Crash(node);
+    for (uint64_t node = 1; node <= 3 || nodes.IsUp(node); ++node) nodes.Crash(node);
   }
 
   // Repeats a call while the cluster or the store is unavailable.

@@ -46,7 +46,8 @@ struct Scene : OperatorWorld {
     CHECK(counts.size() == eligible);
     size_t sum = 0;
     for (const auto& [node, count] : counts) {
-      CHECK(count <= 3 * logs.size() * 3 / 2 / eligible);
+      // Less than the guarantee, which one crowded spare would still meet.
+      CHECK(count <= 3 * logs.size() * 5 / 4 / eligible);
       sum += count;
     }
     CHECK(sum == 3 * logs.size());

@@ -39,6 +39,7 @@ struct Bucket {
   uint64_t requests = 0;
   // Runs when a request has taken effect, and returns how long its reply takes.
   std::function<Duration(const std::string& host, const std::string& object)> hook;
+  std::string url = "sim://";
 };
 
 class SimStore final : public archive::ObjectStore {
@@ -88,7 +89,7 @@ class SimStore final : public archive::ObjectStore {
       return absl::OkStatus();
     });
   }
-  std::string Url(const std::string& name) const override { return "sim://" + name; }
+  std::string Url(const std::string& name) const override { return bucket_.url + name; }
   void Close() override { closed_.NotifyAll(); }
 
  private:
