@@ -150,13 +150,13 @@ if(VIRTUALLOG_ROCKSDB AND NOT VIRTUALLOG_ROCKSDB STREQUAL "AUTO")
 endif()
 vlog_find(RocksDB VirtualLogDeps::rocksdb RocksDB librocksdb-dev
           HEADER rocksdb/utilities/write_batch_with_index.h LIBRARIES rocksdb PC rocksdb ${needed})
+vlog_find(nghttp2 VirtualLogDeps::nghttp2 libnghttp2 libnghttp2-dev
+          HEADER nghttp2/nghttp2.h LIBRARIES nghttp2 PC libnghttp2)
 
 if(VLOG_BUILDS_PROGRAMS)
   find_package(Python3 QUIET COMPONENTS Interpreter)
   vlog_dependency(Python3::Interpreter "Python 3" python3 REQUIRED)
   vlog_find(mimalloc VirtualLogDeps::mimalloc mimalloc libmimalloc-dev HEADER mimalloc.h LIBRARIES mimalloc)
-  vlog_find(nghttp2 VirtualLogDeps::nghttp2 libnghttp2 libnghttp2-dev
-            HEADER nghttp2/nghttp2.h LIBRARIES nghttp2 PC libnghttp2)
   find_package(Catch2 QUIET)
   vlog_dependency(Catch2::Catch2WithMain Catch2 "libcatch2-dev or catch2")
 endif()

@@ -50,7 +50,7 @@ function(vlog_install_package)
   endif()
   # VLOG_USES tells the package which of the documented libraries need each dependency.
   set(dependencies "")
-  foreach(name client member node engines archive lab sim smr_rocks)
+  foreach(name client member node engines archive lab sim smr_rocks vlog_main)
     set(VLOG_LINKED "")
     if(TARGET vlog_${name})
       vlog_collect_linked(vlog_${name})

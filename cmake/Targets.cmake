@@ -74,7 +74,8 @@ endfunction()
 # vlog_library(NAME SOURCES ... DEPS ... [PRIVATE ...] [HEADERS ...] [PROTOS ...] [ALIASES ...]): the
 # static library vlog_NAME, which is left out if a dependency is missing. Users of the library link
 # the PRIVATE dependencies without seeing their headers, and do not need those in HEADERS at all.
-# Libraries under src/ are exported. ALIASES are released target names that now mean this library.
+# Those under src/ and tools/ are exported.
+# ALIASES are released target names that now mean this library.
 function(vlog_library name)
   cmake_parse_arguments(ARG "" "" "SOURCES;DEPS;PRIVATE;HEADERS;PROTOS;ALIASES" ${ARGN})
   set(needs ${ARG_DEPS} ${ARG_PRIVATE} ${ARG_HEADERS})
@@ -99,10 +100,13 @@ function(vlog_library name)
     vlog_add_protos(vlog_${name} ${ARG_PROTOS})
   endif()
   cmake_path(IS_PREFIX PROJECT_SRC ${CMAKE_CURRENT_SOURCE_DIR} in_src)
-  if(in_src)
+  set(tools ${PROJECT_SOURCE_DIR}/tools)
+  cmake_path(IS_PREFIX tools ${CMAKE_CURRENT_SOURCE_DIR} in_tools)
+  if(in_src OR in_tools)
     vlog_export(${name})
-  else()
-    target_include_directories(vlog_${name} PUBLIC ${PROJECT_SOURCE_DIR}/tools)
+  endif()
+  if(NOT in_src)
+    target_include_directories(vlog_${name} PUBLIC "$<BUILD_INTERFACE:${tools}>")
   endif()
   foreach(alias ${ARG_ALIASES})
     add_library(vlog_${alias} INTERFACE)
@@ -134,4 +138,16 @@ function(vlog_program name)
   target_compile_definitions(${name} PRIVATE VLOG_VERSION="${PROJECT_VERSION}")
   target_link_libraries(${name} PRIVATE ${ARG_DEPS} VirtualLogDeps::cli11)
   vlog_compile(${name})
+endfunction()
+
+# vlog_extensible_program(NAME FUNCTION SOURCES ... DEPS ...): a program whose main() only calls
+# FUNCTION. Users link its library, VirtualLog::NAME_main, to add loglet types.
+function(vlog_extensible_program name function)
+  string(REPLACE - _ library ${name}_main)
+  vlog_library(${library} ${ARGN} HEADERS VirtualLogDeps::cli11)
+  target_compile_definitions(vlog_${library} PRIVATE VLOG_VERSION="${PROJECT_VERSION}")
+  vlog_cold(vlog_${library})
+  vlog_program(${name} SOURCES ${PROJECT_SOURCE_DIR}/tools/start.cc DEPS vlog_${library})
+  target_compile_definitions(${name} PRIVATE VLOG_MAIN=${function})
+  vlog_fast_malloc(${name})
 endfunction()

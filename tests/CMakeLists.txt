@@ -70,7 +70,7 @@ function(vlog_not_built name package)
 endfunction()
 
 # The contract suite of loglets as others use it, for kinds that live elsewhere.
-add_library(vlog_loglet_suite STATIC contract/loglet_suite.cc)
+add_library(vlog_loglet_suite STATIC contract/loglet_suite.cc contract/registered_suite.cc)
 target_include_directories(vlog_loglet_suite PUBLIC $<BUILD_INTERFACE:${PROJECT_SOURCE_DIR}/tests>
                                                     "$<INSTALL_INTERFACE:${VLOG_HEADER_DIRS}>")
 target_link_libraries(vlog_loglet_suite PUBLIC vlog_harness Catch2::Catch2WithMain)
@@ -187,6 +187,7 @@ vlog_test(cluster
           scenario/dying_swapper.cc scenario/replication_test.cc scenario/surplus_replicas_test.cc
   DEPS vlog_backup vlog_testing)
 vlog_test(placement SOURCES scenario/operator_pairs_test.cc scenario/placement_test.cc DEPS vlog_backup vlog_harness)
+vlog_test(protocols SOURCES scenario/protocols_test.cc DEPS vlog_lab vlog_loglet_suite)
 vlog_test(detector SOURCES scenario/detector_test.cc unit/detector_core_test.cc DEPS vlog_sim vlog_testing)
 vlog_test(reading SOURCES scenario/reading_costs_test.cc scenario/reading_crowd_test.cc scenario/reading_rules_test.cc DEPS vlog_sim vlog_testing)
 vlog_test(overload SOURCES scenario/half_swaps_test.cc scenario/overload_test.cc scenario/round_trips_test.cc scenario/scale_test.cc DEPS vlog_sim vlog_testing)

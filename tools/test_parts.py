@@ -34,7 +34,7 @@ CI = [
     Part("components", "RPC, the metastore, nodes, clusters, consumers, workflows and tools in C++",
          targets="fuzz-seeded", tests="fuzz",
          programs="rpc env real_system metastore electing node cluster detector reading overload damage consume flow "
-                  "tools placement"),
+                  "tools placement protocols"),
     Part("simulation", "20 seeds of each built-in simulation, and the example scenarios",
          targets="vlog-sim buggy-machine", tests="simulation swaps-of-kinds scenario-files experiments machines"),
     Part("operations", "settings, TLS, backups and operator commands on real nodes", setup="openssl yaml",

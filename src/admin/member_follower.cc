@@ -172,6 +172,7 @@ Task<void> MemberFollower::Ask(std::shared_ptr<MemberFollower> self, NodeId node
 void MemberFollower::TakeMembers(const Members& told) {
   peers_->SetRemoved(told.removed);
   members_.max_record_bytes = told.max_record_bytes;
+  if (!told.protocols.empty()) members_.protocols = told.protocols;
   members_.removed = told.removed;
   for (NodeId node : told.removed) members_.nodes.erase(node);
   if (!told.voters.empty()) members_.voters = told.voters;

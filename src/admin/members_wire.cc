@@ -33,6 +33,8 @@ rpc::Message EncodeMembers(const Members& members, const Vitals& vitals) {
   out.mutable_new_logs()->set_write_quorum(members.new_logs.write_quorum);
   out.set_max_record_bytes(members.max_record_bytes);
   if (members.tls_grace) out.set_tls_grace_ns(members.tls_grace->count());
+  for (const auto& [name, all] : members.protocols)
+    all ? out.add_in_sync_protocols(name) : out.add_majority_protocols(name);
   out.set_cluster_incarnation(members.cluster_incarnation);
   for (NodeId node : members.voters) out.add_voters(node.value());
   for (NodeId node : members.removed) out.add_removed(node.value());
@@ -64,6 +66,8 @@ StatusOr<Members> DecodeMembers(const rpc::Reply& reply, Vitals* vitals) {
   members.new_logs.write_quorum = in.new_logs().write_quorum();
   members.max_record_bytes = in.max_record_bytes();
   if (in.has_tls_grace_ns()) members.tls_grace = Duration(in.tls_grace_ns());
+  for (const std::string& name : in.majority_protocols()) members.protocols[name] = false;
+  for (const std::string& name : in.in_sync_protocols()) members.protocols[name] = true;
   members.cluster_incarnation = in.cluster_incarnation();
   for (uint64_t node : in.voters()) members.voters.emplace_back(node);
   for (uint64_t node : in.removed()) members.removed.emplace_back(node);

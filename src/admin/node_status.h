@@ -198,8 +198,9 @@ struct Members {
   uint64_t cluster_incarnation = 0;  // see rpc::Identity
   std::vector<NodeId> voters = {};
   std::vector<NodeId> removed = {};
-  uint64_t max_record_bytes = 0;           // limits.record; 0: of an older version
-  std::optional<Duration> tls_grace = {};  // tls.grace, of a node with certificates
+  uint64_t max_record_bytes = 0;               // limits.record; 0: of an older version
+  std::optional<Duration> tls_grace = {};      // tls.grace, of a node with certificates
+  std::map<std::string, bool> protocols = {};  // that it has registered; true: with Quorum::kAll
   friend bool operator==(const Members&, const Members&) = default;
 };
 

@@ -94,7 +94,8 @@ pb::Settings SettingsOf(const Chain& chain, const virtuallog::ArchiveOptions& op
   settings.set_write_quorum(chain.policy().write_quorum);
   settings.set_least_copies(chain.policy().least_copies);
   settings.set_strict_zones(chain.policy().strict_zones);
-  if (chain.policy().kind == kStripedKind) settings.set_options(chain.policy().options);
+  // Other options name nodes of this cluster.
+  if (chain.policy().options.starts_with("stripes=")) settings.set_options(chain.policy().options);
   settings.set_every_ns(options.every.count());
   settings.set_local_for_ns(options.local_for.count());
   settings.set_local_bytes(options.local_bytes);

@@ -10,12 +10,13 @@
 #include "backup/restore.h"
 #include "backup/salvaged_log.h"
 #include "backup/stopped_node.h"
-#include "loglets/electing/params.h"
-#include "loglets/striped/layout_core.h"
+#include "client/kinds.h"
 #include "metastore/paxos/acceptor_server.h"
+#include "server/foreign_streams.h"
 #include "server/kinds.h"
 #include "server/node.h"
 #include "server/origin_core.h"
+#include "virtuallog/swap_guard.h"
 
 namespace vlog::backup {
 namespace {
@@ -31,27 +32,26 @@ struct Witnesses {
   size_t quorum = 1;  // so many of them hold every acknowledged record
 };
 
-Witnesses WitnessesOf(const virtuallog::Proposal& made) {
+Witnesses WitnessesOf(const loglets::Needs& needs) {
+  const loglets::Needs& first = needs.groups()[0];
   Witnesses witnesses;
-  if (made.kind == "raft" || made.kind == "paxos") {
-    auto params = loglets::electing::DecodeParams(made.params);
-    if (!params.ok()) return witnesses;
-    for (const auto& member : params->members) witnesses.replicas.push_back(member.replica);
-    witnesses.quorum = params->members.size() - params->write_quorum + 1;
-    return witnesses;
+  for (const auto* lives : {&first.some_of, &first.beside}) {
+    for (const loglets::NodeLife& life : *lives)
+      witnesses.replicas.push_back({life.node, life.disk});
   }
-  auto params = loglets::sequencer::DecodeParams(made.params);
-  if (made.kind == kStripedKind) {
-    auto parts = loglets::striped::DecodeParts(made.params);
-    if (parts.ok()) params = parts->front();
-  }
-  return params.ok() ? Witnesses{params->replicas, params->seal_quorum()} : witnesses;
+  witnesses.quorum +=
+      witnesses.replicas.size() - std::min(witnesses.replicas.size(), first.acknowledging());
+  return witnesses;
 }
 
 class Survivors {
  public:
-  Survivors(std::function<void(const std::string&)> warn, keep::Archiver* archiver)
-      : warn_(std::move(warn)), archiver_(archiver) {}
+  Survivors(env::Env& env, std::function<void(const std::string&)> warn, keep::Archiver* archiver)
+      : warn_(std::move(warn)),
+        archiver_(archiver),
+        no_peers_(env, rpc::Identity(), nullptr, rpc::PeersOptions()) {
+    client::RegisterKinds(env, no_peers_, {}, nullptr, &types_);
+  }
 
   Task<Status> Add(env::Env* disk) {
     std::string name = disk->disk().RootName();
@@ -68,6 +68,8 @@ class Survivors {
     if (!node.ok()) co_return Annotate(node.status(), name);
     std::string damage = node->DescribeDamage();
     if (!damage.empty()) warn_("disk " + name + " is damaged: " + damage);
+    if (auto skipped = server::DescribeForeignStreams(node->journal->streams()); !skipped.empty())
+      warn_("disk " + name + ": " + skipped + "; that data is skipped, so keep the disk");
     const metastore::AcceptorCore* acceptor = metastore::FindAcceptor(node->journal->streams());
     bool anonymous = node->identity.cluster == ClusterId();
     unknown_disk_ = unknown_disk_ || anonymous;
@@ -194,7 +196,7 @@ class Survivors {
               : "");
     }
     if (chain.ended()) return "";
-    Witnesses witnesses = WitnessesOf(chain.last().made);
+    Witnesses witnesses = WitnessesOf(NeedsOfProposal(types_, chain.last().made));
     std::set<Replica> intact;
     bool damaged = unknown_disk_;
     for (const StoppedNode& node : nodes_) {
@@ -237,7 +239,8 @@ class Survivors {
     std::vector<std::vector<SalvagedPart>> parts;
     size_t replicas = 0;
     for (const virtuallog::Segment& segment : chain->segments()) {
-      if (!segment.is_marker()) replicas = WitnessesOf(segment.made).replicas.size();
+      if (!segment.is_marker())
+        replicas = WitnessesOf(NeedsOfProposal(types_, segment.made)).replicas.size();
       parts.push_back(PartsOf(log, segment));
     }
     std::unique_ptr<LogSource> disks = ReadSalvagedLog(*chain, std::move(parts), replicas);
@@ -276,7 +279,7 @@ class Survivors {
     std::vector<SalvagedPart> parts;
     for (const StoppedNode& node : nodes_) {
       for (SalvagedPart& part :
-           Salvage(node.journal.get(), id, segment.made.kind, segment.made.params)) {
+           Salvage(node.journal.get(), id, NeedsOfProposal(types_, segment.made))) {
         parts.push_back(std::move(part));
       }
     }
@@ -285,6 +288,8 @@ class Survivors {
 
   const std::function<void(const std::string&)> warn_;
   keep::Archiver* const archiver_;
+  rpc::Peers no_peers_;
+  loglets::LogletFactory types_;               // only to read parameters
   std::unique_ptr<keep::TableRestore> table_;  // of the log that is being copied
   ClusterId cluster_;
   std::vector<StoppedNode> nodes_;
@@ -300,7 +305,7 @@ class Survivors {
 
 Task<StatusOr<bool>> Recover(env::Env* target, std::vector<env::Env*> disks, LogProgress tell,
                              std::function<void(const std::string&)> warn, Archives archives) {
-  Survivors survivors(std::move(warn), archives.archiver);
+  Survivors survivors(*target, std::move(warn), archives.archiver);
   for (env::Env* disk : disks) {
     Status added = co_await survivors.Add(disk);
     VLOG_CO_RETURN_IF_ERROR(added);

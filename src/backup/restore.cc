@@ -3,11 +3,11 @@
 #include <utility>
 #include <vector>
 
-#include "loglets/electing/params.h"
 #include "loglets/sequencer/log_server_state_core.h"
 #include "loglets/sequencer/sequencer_kind.h"
-#include "loglets/striped/layout_core.h"
 #include "metastore/paxos/acceptor_server.h"
+#include "registry/registry.h"
+#include "server/foreign_streams.h"
 #include "server/kinds.h"
 #include "server/node.h"
 #include "storage/state_file.h"
@@ -29,17 +29,10 @@ SegmentFormat NodeFormat(Replica self, const std::string& kind) {
   format.sealed.params =
       sequencer::EncodeParams({{self}, 1, {self.node, Incarnation(1), self.disk}});
   format.active = format.sealed;
-  if (NeedsMoreKinds(kind)) {
-    sequencer::Params params = *sequencer::DecodeParams(format.sealed.params);
-    if (kind == kIsrKind) params.min_in_sync = 1;
+  if (const registry::LogletType* type = registry::Find(kind);
+      type != nullptr && type->restored_params) {
     format.active.kind = kind;
-    format.active.params = kind == kStripedKind ? loglets::striped::EncodeParts({params, params})
-                                                : sequencer::EncodeParams(params);
-  }
-  if (kind == "raft" || kind == "paxos") {
-    format.active.kind = kind;
-    format.active.params =
-        loglets::electing::EncodeParams({{{self, Incarnation(1)}}, 1, self.node});
+    format.active.params = type->restored_params(self);
   }
   format.stream_kind = sequencer::kLogServerStreamKind;
   format.stream_key = sequencer::LogServerStreamKey;
@@ -159,13 +152,7 @@ class Restorer {
 
 storage::StateFactory NodeStreamStates() {
   auto kinds = std::make_shared<decltype(server::HostableKinds())>(server::HostableKinds());
-  return [kinds](const std::string& kind) {
-    std::unique_ptr<storage::StreamState> state = metastore::NewAcceptorStreamState(kind);
-    for (const auto& hostable : *kinds) {
-      if (state == nullptr) state = hostable->NewStreamState(kind);
-    }
-    return state;
-  };
+  return [kinds](const std::string& kind) { return server::NewStreamState(*kinds, kind); };
 }
 
 Task<StatusOr<server::NodeIdentity>> Restore(env::Env* target, std::shared_ptr<env::Env> backup,

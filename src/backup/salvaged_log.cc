@@ -7,6 +7,7 @@
 #include "loglets/striped/layout_core.h"
 #include "loglets/striped/pointer_core.h"
 #include "server/kinds.h"
+#include "server/stream_owners.h"
 
 namespace vlog::backup {
 namespace {
@@ -98,7 +99,8 @@ class SalvagedLog final : public LogSource {
       std::vector<SalvagedPart> bodies(of_stripes, parts[i].end());
       parts[i].erase(of_stripes, parts[i].end());
       Add(segment.base, chain.EndOf(segment.index), std::move(parts[i]));
-      if (segment.made.kind == kStripedKind) segments_.back().stripes = std::move(bodies);
+      if (loglets::striped::DecodeParts(segment.made.params).ok())
+        segments_.back().stripes = std::move(bodies);
     }
     if (const virtuallog::Keeping* keeping = chain.keeping()) {
       first_ = std::min(std::max({first_, keeping->floor, keeping->evicted}), extent_.tail);
@@ -228,18 +230,13 @@ class SalvagedLog final : public LogSource {
 }  // namespace
 
 std::vector<SalvagedPart> Salvage(storage::JournalView* journal, const LogletId& id,
-                                  const std::string& kind, const std::string& params) {
-  size_t count = 1;
-  if (kind == kStripedKind)
-    count = loglets::striped::DecodeParts(params).value_or(loglets::striped::Parts()).size();
+                                  const loglets::Needs& needs) {
+  const server::Hostables kinds = server::HostableKinds();
   std::vector<SalvagedPart> parts;
-  for (const auto& hostable : server::HostableKinds()) {
-    for (uint32_t part = 0; part < count && hostable->Serves(kind); ++part) {
-      for (loglets::Remains& remains :
-           hostable->Salvage(journal->streams(), loglets::PartOf(id, part))) {
-        parts.push_back({journal, std::move(remains), part});
-      }
-    }
+  for (uint32_t part = 0; part < needs.groups().size(); ++part) {
+    for (loglets::Remains& remains :
+         server::FindRemains(kinds, journal->streams(), loglets::PartOf(id, part)))
+      parts.push_back({journal, std::move(remains), part});
   }
   return parts;
 }

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "backup/log_copy.h"
+#include "loglets/copies.h"
 #include "loglets/remains.h"
 #include "storage/journal_view.h"
 
@@ -18,9 +19,9 @@ struct SalvagedPart {
   uint32_t stripe = 0;  // not 0: it holds bodies that the other parts point to
 };
 
-// What the journal holds of the loglet `id`, which is of this type and has these parameters.
+// What the journal holds of the loglet `id` and of its parts.
 std::vector<SalvagedPart> Salvage(storage::JournalView* journal, const LogletId& id,
-                                  const std::string& kind, const std::string& params);
+                                  const loglets::Needs& needs);
 
 // `parts` has one entry for each segment of `chain`. Committed records are merged from all parts.
 // The last segment also keeps the undecided suffix of the replica that would win an election.

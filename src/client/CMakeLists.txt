@@ -5,7 +5,7 @@ vlog_library(client
           operations.cc placement_plan.cc plan_parts.cc rehome.cc remove_plan.cc replace_disk_plan.cc
           purge.cc rebalance.cc scrub.cc sealed_copies.cc swap.cc
   DEPS vlog_store vlog_admin vlog_env_tls vlog_virtuallog vlog_metastore_cluster vlog_loglet_engine
-       vlog_loglet_sequencer vlog_loglet_variants vlog_loglet_raft vlog_loglet_paxos)
+       vlog_registry)
 vlog_cold(vlog_client)
 # The client uses nothing of the node, but released programs host a node and link only the client.
 if(TARGET vlog_client AND TARGET vlog_node)

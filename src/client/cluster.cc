@@ -7,6 +7,7 @@
 #include "base/backoff.h"
 #include "client/asked_acts.h"
 #include "client/asked_keeper.h"
+#include "client/cluster_types.h"
 #include "client/cluster_view.h"
 #include "client/following_metastore.h"
 #include "client/kinds.h"
@@ -172,6 +173,14 @@ void Cluster::UseNodes(std::unique_ptr<server::NodeClient> nodes) {
   auto in_service = [this] { return metastore_->NodesInService(); };
   if (!options_.register_kinds) options_.register_kinds = RegisterKinds;
   options_.register_kinds(*env_, nodes_->peers(), nodes_->peers().Nodes(), in_service, &factory_);
+  const registry::ClientContext context{*env_, nodes_->peers(), nodes_->peers().Nodes(),
+                                        in_service};
+  factory_.services().learn_kind = [this, context](const std::string& name,
+                                                   const std::string& params) {
+    const auto type = IsNodeKind(name) ? std::nullopt : TypeOn(members(), name, params);
+    return type ? type->client(context) : nullptr;
+  };
+  for (const auto& [name, all] : members().protocols) (void)factory_.Find(name);
   if (members().tls_grace) env_->network().SetNodeGrace(*members().tls_grace);
   factory_.services().clocks = [this] {
     return server::AskNodeClocks(env_.get(), &nodes_->peers(), members().voters);
@@ -179,16 +188,21 @@ void Cluster::UseNodes(std::unique_ptr<server::NodeClient> nodes) {
 }
 
 bool Cluster::AsksFor(const std::string& kind) const {
-  return metastore_->asks() || (engine_ != nullptr && IsNodeKind(kind));
+  return metastore_->asks() || (engine_ != nullptr && TypeOn(members(), kind));
 }
 
 Task<Status> Cluster::LoadKind(std::string kind) {
   if (IsNodeKind(kind)) co_return co_await AwaitNodes();
   if (nodes_ == nullptr) {
+    const Status found = co_await AwaitNodes();
+    if (on_engine_->root().cluster != ClusterId()) co_return found;
+  }
+  if (nodes_ == nullptr) {
     co_return absl::InvalidArgumentError(
         Message(factory_.Find(kind).status()) +
         "; attached nodes add others, such as sequencer and raft (see 'vlog engine --help')");
   }
+  if (!engine::IsEngineKind(kind)) co_await nodes_->Refresh();  // they may have a new protocol
   if (engine_ != nullptr || !engine::IsEngineKind(kind)) co_return absl::OkStatus();
   co_return absl::InvalidArgumentError("segments on " + kind +
                                        " need the engine's URL instead of the nodes' addresses; "
@@ -292,7 +306,7 @@ virtuallog::OpenOptions Cluster::OptionsOf(NewLog made) const {
   options.create_with_kind = made.kind.empty() ? UsualKind() : std::move(made.kind);
   NewPlacement named;
   named.wish = made.placement;
-  named.pool = options.create_with_kind == kStripedKind;
+  named.pool = registry::TraitsOf(options.create_with_kind).pool;
   options.create_policy = made.policy.value_or(PolicyOf(WithUsual(named, members().new_logs)));
   options.create_placement = std::move(made.placement);
   return options;

@@ -1,33 +1,58 @@
 #include "client/kinds.h"
 
-#include "loglets/isr/isr_kind.h"
-#include "loglets/ledger/ledger_kind.h"
 #include "loglets/on_nodes/census.h"
-#include "loglets/paxos/paxos_kind.h"
-#include "loglets/raft/raft_kind.h"
 #include "loglets/sequencer/sequencer_kind.h"
 #include "loglets/sequencer/wire.h"
-#include "loglets/striped/striped_kind.h"
+#include "registry/lookup.h"
 
 namespace vlog::client {
 namespace {
 
-Task<std::vector<NodeId>> FindFullNodes(env::Env* env, rpc::Peers* peers,
-                                        std::vector<NodeId> nodes) {
+Task<loglets::on_nodes::Census> AskLogServers(env::Env* env, rpc::Peers* peers,
+                                              std::vector<NodeId> nodes) {
   loglets::on_nodes::CensusRequest request;
   request.method = loglets::sequencer::kNodeMethod;
-  request.nodes = std::exchange(nodes, {});
+  request.nodes = std::move(nodes);
   request.patience = request.stragglers = loglets::SequencerKindOptions().census;
   request.enough = [](const auto&) { return true; };  // silent nodes are not waited for
   auto census = co_await loglets::on_nodes::TakeCensus(*env, *peers, std::move(request));
-  if (!census.ok()) co_return nodes;
-  for (const auto& [node, answer] : census->nodes) {
+  co_return census.ok() ? census->nodes : loglets::on_nodes::Census();
+}
+
+Task<std::vector<NodeId>> FindFullNodes(env::Env* env, rpc::Peers* peers,
+                                        std::vector<NodeId> nodes) {
+  const auto census = co_await AskLogServers(env, peers, nodes);
+  nodes.clear();
+  for (const auto& [node, answer] : census) {
     if (answer.full) nodes.push_back(node);
   }
   co_return nodes;
 }
 
+Task<Status> CheckNodesServe(env::Env* env, rpc::Peers* peers, std::string kind, std::string params,
+                             std::vector<NodeId> nodes) {
+  // A type that only clients have registered may be a wrapper around the built-in ones.
+  const std::optional<registry::LogletType> type = registry::TypeOf(kind, params);
+  if (!type || registry::IsBuiltIn(kind)) co_return absl::OkStatus();
+  const auto decoded = loglets::sequencer::DecodeParams(params);
+  const bool routed = decoded.ok() && decoded->routed();
+  if (!routed && !type->host) co_return absl::OkStatus();
+  const auto census = co_await AskLogServers(env, peers, std::move(nodes));
+  for (const auto& [node, answer] : census) {
+    // Older nodes list no types, and have no protocols.
+    if (std::ranges::count(answer.added_types, kind) > 0 ||
+        !(routed || peers->Speaks(node, kPushesRecords)))
+      continue;
+    co_return absl::InvalidArgumentError(absl::StrCat(
+        "the program of node ", node.value(), " lacks the loglet type '", kind,
+        "'; restart it with one that has the type, or name other nodes. Nothing was changed"));
+  }
+  co_return absl::OkStatus();
+}
+
 }  // namespace
+
+bool IsNodeKind(const std::string& kind) { return registry::Find(kind) != nullptr; }
 
 void RegisterKinds(env::Env& env, rpc::Peers& peers, std::vector<NodeId> nodes,
                    loglets::NodesInService in_service, loglets::LogletFactory* factory) {
@@ -36,19 +61,14 @@ void RegisterKinds(env::Env& env, rpc::Peers& peers, std::vector<NodeId> nodes,
   factory->services().full_nodes = [&env, &peers](std::vector<NodeId> asked) {
     return FindFullNodes(&env, &peers, std::move(asked));
   };
-  if (in_service) nodes.clear();
-  loglets::SequencerKindOptions sequencer;
-  sequencer.nodes = nodes;
-  sequencer.in_service = in_service;
-  factory->RegisterDefault(loglets::NewLedgerKind(env, peers, sequencer));
-  factory->RegisterDefault(loglets::NewIsrKind(env, peers, sequencer));
-  factory->RegisterDefault(loglets::NewStripedKind(env, peers, sequencer));
-  factory->Register(loglets::NewSequencerKind(env, peers, std::move(sequencer)));
-  loglets::ElectingKindOptions electing;
-  electing.nodes = std::move(nodes);
-  electing.in_service = std::move(in_service);
-  factory->Register(loglets::NewRaftKind(env, peers, electing));
-  factory->Register(loglets::NewPaxosKind(env, peers, std::move(electing)));
+  factory->services().check_hosted = std::bind_front(CheckNodesServe, &env, &peers);
+  const registry::ClientContext context{env, peers, std::move(nodes), std::move(in_service)};
+  for (const registry::LogletType& type : registry::Types())
+    factory->RegisterDefault(type.client(context));
+  factory->services().learn_kind = [context](const std::string& name, const std::string& params) {
+    const std::optional<registry::LogletType> type = registry::TypeOf(name, params);
+    return type ? type->client(context) : nullptr;
+  };
 }
 
 }  // namespace vlog::client

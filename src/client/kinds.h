@@ -13,12 +13,10 @@
 namespace vlog::client {
 
 // Whether RegisterKinds() registers it.
-inline bool IsNodeKind(const std::string& kind) {
-  return kind == "sequencer" || kind == "raft" || kind == "paxos" || NeedsMoreKinds(kind);
-}
+bool IsNodeKind(const std::string& kind);
 
-// One line a kind. Loglets live on the nodes that are in service; without `in_service`, on `nodes`.
-// Env and peers, and what `in_service` asks, outlive the factory.
+// Registers the types of registry/registry.h. Loglets live on the nodes that are in service;
+// without `in_service`, on `nodes`. Env and peers, and what `in_service` asks, outlive the factory.
 void RegisterKinds(env::Env& env, rpc::Peers& peers, std::vector<NodeId> nodes,
                    loglets::NodesInService in_service, loglets::LogletFactory* factory);
 

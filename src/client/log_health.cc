@@ -4,6 +4,7 @@
 #include <span>
 
 #include "base/user_text.h"
+#include "registry/lookup.h"
 
 namespace vlog::client {
 namespace {
@@ -49,7 +50,7 @@ Offset Committed(const ClusterView& view, const LogView& log, size_t number = 0)
   }
   // A ledger's owner and its tail checks count what a write quorum has before any node knows that.
   const loglets::Needs& needs = log.open_segment()->needs;
-  if (log.open_segment()->kind != kLedgerKind || needs.acknowledging() == 0 ||
+  if (!registry::TraitsOf(log.open_segment()->kind).owned || needs.acknowledging() == 0 ||
       tails.size() < needs.acknowledging())
     return committed;
   std::ranges::sort(tails);

@@ -75,7 +75,7 @@ Status CheckVoters(const ClusterView& view) {
 }
 
 loglets::Needs NeedsOf(const loglets::LogletFactory& factory, const virtuallog::Proposal& made) {
-  StatusOr<loglets::LogletKind*> kind = factory.Find(made.kind);
+  StatusOr<loglets::LogletKind*> kind = factory.KindOf(made);
   if (kind.ok()) return (*kind)->NeedsOf(made.params);
   loglets::Needs needs;
   needs.external = engine::IsEngineKind(made.kind);
@@ -130,7 +130,7 @@ Task<void> SurveySegments(Cluster& cluster, const ClusterView* view,
     SegmentView* segment = left->back().second;
     LogletId id{std::move(left->back().first), segment->index, segment->proposal};
     left->pop_back();
-    StatusOr<loglets::LogletKind*> kind = cluster.factory().Find(segment->kind);
+    StatusOr<loglets::LogletKind*> kind = cluster.factory().KindOf(*segment);
     if (!kind.ok()) continue;
     std::vector<NodeId> nodes = NodesWithCopies(segment->needs);
     std::erase_if(nodes, [view](NodeId node) { return view->DiskOf(node) == DiskId(); });

@@ -116,8 +116,7 @@ Status CheckLeastCopies(uint32_t least_copies, size_t write_quorum) {
 
 StatusOr<loglets::Policy> PolicyAfter(loglets::Policy policy, const PolicyChange& change) {
   size_t nodes = change.wish.nodes.size();
-  std::string kind = change.kind.empty() ? policy.kind : change.kind;
-  bool pool = kind == kStripedKind;
+  bool pool = change.traits.pool;
   if (nodes > 0 && change.copies > 0 && (pool ? change.copies > nodes : change.copies != nodes)) {
     return absl::InvalidArgumentError(absl::StrCat("a replication factor of ", change.copies,
                                                    " does not match the given ", nodes, " nodes (",
@@ -142,7 +141,7 @@ StatusOr<loglets::Policy> PolicyAfter(loglets::Policy policy, const PolicyChange
   // What was allowed to become fewer than a quorum that is now smaller itself.
   bool moot = policy.write_quorum > 0 && policy.least_copies >= policy.write_quorum;
   // For an in-sync set it also says that no member may be left out.
-  if (moot && (kind != kIsrKind || policy.least_copies > policy.write_quorum)) {
+  if (moot && (!change.traits.in_sync || policy.least_copies > policy.write_quorum)) {
     Status fits = CheckLeastCopies(change.least_copies, policy.write_quorum);
     VLOG_RETURN_IF_ERROR(fits);
     policy.least_copies = 0;

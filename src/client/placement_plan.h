@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "client/cluster_view.h"
+#include "registry/registry.h"
 
 namespace vlog::client {
 
@@ -37,6 +38,7 @@ struct PolicyChange {
   uint32_t copies = 0;        // N
   uint32_t least_copies = 0;  // a fail-over may go down to
   std::optional<bool> strict_zones = {};
+  registry::Traits traits = {};  // of the type afterwards
 };
 // kInvalidArgument: the numbers do not fit each other.
 StatusOr<loglets::Policy> PolicyAfter(loglets::Policy policy, const PolicyChange& change);

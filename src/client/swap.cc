@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "client/cluster_types.h"
 #include "client/log_health.h"
 
 namespace vlog::client {
@@ -63,7 +64,7 @@ Task<StatusOr<SwapPlan>> PlanSwap(Cluster& cluster, std::string log, SwapWish wi
   plan.to_kind = request.kind.empty() ? plan.from_kind : request.kind;
   StatusOr<loglets::LogletKind*> kind = co_await cluster.factory().Load(plan.to_kind);
   VLOG_CO_RETURN_IF_ERROR(kind);
-  StatusOr<loglets::LogletKind*> before = cluster.factory().Find(plan.from_kind);
+  StatusOr<loglets::LogletKind*> before = cluster.factory().KindOf(last->made);
   if (before.ok()) plan.swap.before = (*before)->NeedsOf(last->made.params);
   plan.swap.wish = request.placement;
   plan.swap.allow_fewer_copies = wish.allow_fewer_copies;
@@ -71,6 +72,7 @@ Task<StatusOr<SwapPlan>> PlanSwap(Cluster& cluster, std::string log, SwapWish wi
   VLOG_CO_RETURN_IF_ERROR(fine);
   PolicyChange change;
   change.kind = plan.to_kind;
+  change.traits = TraitsOn(cluster.members(), plan.to_kind);
   change.wish = request.placement;
   change.copies = wish.copies;
   change.least_copies = wish.least_copies;
@@ -87,7 +89,7 @@ Task<StatusOr<SwapPlan>> PlanSwap(Cluster& cluster, std::string log, SwapWish wi
   propose.previous_params = last->made.params;
   if (plan.to_kind != plan.from_kind) propose.policy = NearTo(plan.swap.before, *policy);
   // Stripes are spread over all nodes, unless the operator has named some.
-  if (plan.to_kind == kStripedKind) propose.policy.candidates = policy->candidates;
+  if (change.traits.pool) propose.policy.candidates = policy->candidates;
   StatusOr<std::string> params =
       co_await cluster.ProposeParams(log, plan.to_kind, std::move(propose));
   VLOG_CO_RETURN_IF_ERROR(params);

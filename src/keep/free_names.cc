@@ -67,7 +67,7 @@ Task<void> DiscardCopy(Context* context, metastore::Metastore* metastore, std::s
                                  copy.made.who};
   const Chain grave = Chain::Begin(copy.made, copy.made_at, copy.index).Delete(why, copy.made_at);
   const StatusOr<Version> written = co_await metastore->Write(log, grave.Encode(), name->version);
-  loglets::LogletKind* kind = *context->factory.Find(copy.made.kind);
+  loglets::LogletKind* kind = *context->factory.KindOf(copy.made);
   if (written.ok()) (void)co_await kind->Drop(log, SegmentIndex(), grave.last().index);
 }
 

@@ -26,6 +26,8 @@ vlog_library(loglet_sequencer
           sequencer/sequencer_kind.cc sequencer/sequencer_kind_host.cc sequencer/sequencer_life.cc sequencer/sequencer_links.cc
           sequencer/sequencer_loglet.cc sequencer/served_loglet.cc sequencer/server_flow_core.cc
           sequencer/tail_check_core.cc sequencer/tail_round.cc sequencer/wire.cc
+          sequencer/route_wire.cc sequencer/router.cc sequencer/router_links.cc sequencer/routers.cc
+          sequencer/sequencer_routes.cc
   PROTOS sequencer/sequencer.proto
   DEPS vlog_loglet_on_nodes
   ALIASES loglet_sequencer_core loglet_sequencer_proto)
@@ -33,7 +35,7 @@ vlog_library(loglet_sequencer
 vlog_library(loglet_variants
   SOURCES isr/isr_kind.cc isr/members_core.cc ledger/ledger_kind.cc ledger/owner.cc
           striped/layout_core.cc striped/pointer_core.cc striped/striped_kind.cc
-          striped/striped_loglet.cc striped/striped_subscription.cc
+          striped/striped_loglet.cc striped/striped_subscription.cc routed/routed_kind.cc
   DEPS vlog_loglet_sequencer)
 
 # Code shared by the loglet types that elect a leader.

@@ -42,6 +42,7 @@ struct Needs {
   // Of a loglet that consists of several, in the order of LogletKind::PartsOf(). Each needs its own
   // quorum. The lists above are then their union, and the numbers are those of the first.
   std::vector<Needs> parts = {};
+  NodeId first_leader = {};  // of a loglet that elects its leaders; 0: the type does not say
 
   size_t acknowledging() const { return write_quorum > 0 ? write_quorum : least; }
   // The fewest replicas that acknowledge a record, here and after any failover.

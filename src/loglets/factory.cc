@@ -16,9 +16,19 @@ void LogletFactory::RegisterDefault(std::unique_ptr<LogletKind> kind) {
   if (kinds_.emplace(name, std::move(kind)).second) defaults_.insert(name);
 }
 
-StatusOr<LogletKind*> LogletFactory::Find(const std::string& name) const {
+StatusOr<LogletKind*> LogletFactory::Find(const std::string& name) const { return Find(name, ""); }
+
+StatusOr<LogletKind*> LogletFactory::Find(const std::string& name,
+                                          const std::string& params) const {
+  constexpr size_t kMostKinds = 1024;
   auto it = kinds_.find(name);
   if (it != kinds_.end()) return it->second.get();
+  if (services_.learn_kind && kinds_.size() < kMostKinds) {
+    if (std::unique_ptr<LogletKind> learned = services_.learn_kind(name, params)) {
+      defaults_.insert(name);
+      return (kinds_[name] = std::move(learned)).get();
+    }
+  }
   std::string known;
   for (const std::string& other : names()) known += (known.empty() ? "" : ", ") + other;
   return absl::InvalidArgumentError("loglet type '" + name +

@@ -28,6 +28,11 @@ class LogletFactory {
   void RegisterDefault(std::unique_ptr<LogletKind> kind);
   // kInvalidArgument, with the names of those that exist, if there is no such kind.
   StatusOr<LogletKind*> Find(const std::string& name) const;
+  // The same for a segment, whose parameters may describe its type; see LogServices::learn_kind.
+  StatusOr<LogletKind*> Find(const std::string& name, const std::string& params) const;
+  StatusOr<LogletKind*> KindOf(const auto& segment) const {
+    return Find(segment.kind, segment.params);
+  }
   std::vector<std::string> names() const;
 
   // As Find(), but for a kind that is missing it first awaits LogServices::load_kind.
@@ -59,8 +64,8 @@ class LogletFactory {
   virtuallog::KeepService* keep_service() const { return services_.keep; }
 
  private:
-  std::map<std::string, std::unique_ptr<LogletKind>> kinds_;
-  std::set<std::string> defaults_;
+  mutable std::map<std::string, std::unique_ptr<LogletKind>> kinds_;
+  mutable std::set<std::string> defaults_;
   LogServices services_;
   std::shared_ptr<LogBudget> budget_;
 };

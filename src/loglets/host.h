@@ -41,6 +41,9 @@ struct HostContext {
   std::shared_ptr<CacheBudget> cache = std::make_shared<CacheBudget>();  // one for the whole node
   // A client may be waiting for this log. May be null.
   std::function<void(const std::string& log)> awaited = {};
+  // Reports a stall or a mistake of a loglets::Replicator. May be null.
+  std::function<void(const LogletId& id, const std::string& what)> stalled = {};
+  std::vector<std::string> added_types = {};  // that this node serves beside the built-in ones
 
   Status Takes(const LogletId& id) const {
     if (takes_new == nullptr || takes_new(id)) return absl::OkStatus();
@@ -70,7 +73,8 @@ struct HostContext {
 // One loglet on one node, for people.
 struct HostedLoglet {
   LogletId id;
-  std::string role;  // "log server", "sequencer", "acceptor", "leader", ...
+  std::string
+      role;  // any word; "leader" marks an elected leader, "sequencer" one without a replica
   Offset trim;
   Offset tail;        // durable here
   Offset known_tail;  // committed, as far as this node knows

@@ -22,6 +22,8 @@ class SharedLog;
 
 namespace vlog::loglets {
 
+class LogletKind;
+
 // A node whose disk has no room for more records.
 struct FullDisk {
   NodeId node;
@@ -101,6 +103,12 @@ struct LogServices {
   std::function<Task<StatusOr<std::vector<NodeId>>>()> in_service;
   // Those of these nodes that report a full disk.
   std::function<Task<std::vector<NodeId>>(std::vector<NodeId>)> full_nodes;
+  // Makes a loglet type that is not registered, or returns null. `params`: of a segment, or "".
+  std::function<std::unique_ptr<LogletKind>(const std::string& name, const std::string& params)>
+      learn_kind;
+  // kInvalidArgument if one of these nodes says that it lacks the loglet type.
+  std::function<Task<Status>(std::string kind, std::string params, std::vector<NodeId>)>
+      check_hosted;
 };
 
 }  // namespace vlog::loglets

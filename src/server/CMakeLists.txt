@@ -11,9 +11,9 @@ vlog_library(node
           node.cc node_access.cc node_limits.cc node_lives.cc node_metrics.cc
           node_pages.cc node_report.cc open_logs.cc origin_core.cc own_lives.cc peer_memory.cc
           segment_sweep.cc surplus_replicas.cc node_http.cc node_services.cc tls_watch.cc
-          scrub_file.cc scrubber.cc stream_owners.cc
+          scrub_file.cc scrubber.cc stream_owners.cc foreign_streams.cc node_hosts.cc
   PROTOS health.proto
-  DEPS vlog_server vlog_admin vlog_consume vlog_keep vlog_loglet_sequencer vlog_loglet_raft vlog_loglet_paxos
+  DEPS vlog_server vlog_admin vlog_consume vlog_keep vlog_registry
        vlog_loglet_engine vlog_metastore_cluster vlog_env_tls vlog_env_uring vlog_http_server
   ALIASES health health_proto node_tls)
 vlog_cold(vlog_node)

@@ -1,4 +1,4 @@
-// The kinds of loglets that vlogd hosts. A program of its own lists its own kinds.
+// The node's halves of the loglet types in registry/registry.h.
 #ifndef VLOG_SERVER_KINDS_H_
 #define VLOG_SERVER_KINDS_H_
 

@@ -37,8 +37,8 @@ bool KnownChains::Holds(const LogletId& id, std::optional<std::string_view> para
   const virtuallog::Proposal* made = known.chain ? ProposalAt(*known.chain, id.segment) : nullptr;
   if (made != nullptr && made->id == id.proposal && (!params || made->params == *params))
     return true;
-  if (made != nullptr && factory_.Find(made->kind).ok()) {
-    std::vector<std::string> parts = (*factory_.Find(made->kind))->PartsOf(made->params);
+  if (made != nullptr && factory_.KindOf(*made).ok()) {
+    std::vector<std::string> parts = (*factory_.KindOf(*made))->PartsOf(made->params);
     uint64_t part = id.proposal.value() - made->id.value();
     if (part < parts.size() && (!params || parts[part] == *params)) return true;
   }

@@ -7,6 +7,7 @@
 #include "server/act_server.h"
 #include "server/audit.h"
 #include "server/engine_link.h"
+#include "server/foreign_streams.h"
 #include "server/health_wire.h"
 #include "server/known_directory.h"
 #include "server/load_watch.h"
@@ -31,6 +32,7 @@ Node::Node(env::Env& env, NodeOptions options, Logger log)
       needs_default_http_(options.needs_default_http),
       engine_driver_(std::move(options.engine_driver)),
       archive_driver_(std::move(options.archive_driver)),
+      on_stall_(std::move(options.on_stall)),
       log_(std::move(log)),
       started_(env.scheduler().Now()),
       dispatcher_(env),
@@ -94,14 +96,6 @@ Task<Status> Node::OpenDirectory() {
   co_return absl::OkStatus();
 }
 
-std::unique_ptr<storage::StreamState> Node::NewStreamState(const std::string& kind) const {
-  std::unique_ptr<storage::StreamState> state = metastore::NewAcceptorStreamState(kind);
-  for (const auto& hostable : kinds_) {
-    if (state == nullptr) state = hostable->NewStreamState(kind);
-  }
-  return state;
-}
-
 Task<Status> Node::OpenJournal() {
   Status there = co_await directory_->CheckJournal(kJournalDirectory);
   VLOG_CO_RETURN_IF_ERROR(there);
@@ -109,7 +103,8 @@ Task<Status> Node::OpenJournal() {
   options.segment_bytes = config_.storage.segment_size;
   options.compact_at_close = Duration(0);
   options.backlog_bytes = config_.limits.in_flight / 8;
-  auto factory = [this](const std::string& kind) { return NewStreamState(kind); };
+  options.check_streams = CheckForeignStreams;
+  auto factory = [this](const std::string& kind) { return NewStreamState(kinds_, kind); };
   StatusOr<std::unique_ptr<storage::Journal>> journal =
       co_await storage::Journal::Open(env_, kJournalDirectory, options, factory);
   if (absl::IsDataLoss(journal.status())) {
@@ -183,31 +178,7 @@ Task<Status> Node::StartHosts() {
     return absl::UnavailableError(absl::StrCat("node ", identity().node.value(),
                                                " is not ready yet: ", join_->waiting_for()));
   });
-  auto cache = std::make_shared<loglets::CacheBudget>();
-  for (const auto& kind : kinds_) {
-    loglets::HostContext context{env_, *journal_, dispatcher_, *peers_};
-    context.cache = cache;
-    context.awaited = [this](const std::string& log) {
-      if (watch_ != nullptr) watch_->NoteAwaited(log);
-    };
-    context.report = [log = log_.Component(kind->name())](const LogletId& id,
-                                                          const std::string& what) {
-      log.Error("detected a violation of the replication protocol",
-                {{"loglet", ToString(id)}, {"reason", what}});
-    };
-    context.takes_new = [this](const LogletId& id) {
-      return watch_ == nullptr || watch_->sweep().Takes(id);
-    };
-    context.in_chain = [this](const LogletId& id) { return acts_->InChain(id, std::nullopt); };
-    context.as_in_chain = [this](const LogletId& id, std::string_view params) {
-      return acts_->InChain(id, params);
-    };
-    if (config_.limits.record > 0) context.max_record_bytes = config_.limits.record;
-    HostedKind hosted;
-    hosted.name = kind->name();
-    hosted.host = kind->Host(context);
-    hosts_.push_back(std::move(hosted));
-  }
+  MakeHosts();
   for (HostedKind& hosted : hosts_) {
     Status started = co_await hosted.host->Start();
     if (!started.ok()) co_return Annotate(started, "cannot start loglets of type " + hosted.name);

@@ -65,8 +65,9 @@ struct NodeOptions {
   bool strict_access = false;  // see rpc::Guard; for simulations
   // Whether the start fails if network.http has its default and that address is in use.
   bool needs_default_http = false;
-  engine::Driver engine_driver = nullptr;  // for engine.url
-  keep::Driver archive_driver = nullptr;   // for [stores]
+  engine::Driver engine_driver = nullptr;                 // for engine.url
+  keep::Driver archive_driver = nullptr;                  // for [stores]
+  std::function<void(const std::string&)> on_stall = {};  // as HostContext::stalled
 };
 
 // Checks the files in tls.dir, if it is set, and takes cluster.id from the certificate. An error
@@ -150,7 +151,7 @@ class Node {
   Task<void> WatchDisk();
   Task<void> LoadScrubber();
   Task<void> WatchComplaints();  // in node_report.cc
-  std::unique_ptr<storage::StreamState> NewStreamState(const std::string& kind) const;
+  void MakeHosts();
   void RegisterMethods();
   rpc::Guard MakeGuard() const;
   rpc::ServerOptions MakeServerOptions() const;
@@ -194,6 +195,7 @@ class Node {
   const bool needs_default_http_;
   const engine::Driver engine_driver_;
   const keep::Driver archive_driver_;
+  const decltype(NodeOptions::on_stall) on_stall_;
   Logger log_;
   const Instant started_;
   bool serving_ = false;

@@ -3,6 +3,7 @@
 #include <bit>
 #include <set>
 
+#include "registry/lookup.h"
 #include "server/act_server.h"
 #include "server/load_watch.h"
 #include "server/member_table.h"
@@ -259,6 +260,11 @@ Members Node::members() const {
   members.nodes[identity().node] = {config_.node.name, Advertised()};
   members.max_record_bytes = config_.limits.record;
   if (tls_watch_ != nullptr) members.tls_grace = config_.tls.grace;
+  for (const auto& [name, make] : registry::Protocols()) {
+    for (const auto& kind : kinds_) {
+      if (kind->Serves(name)) members.protocols[name] = registry::TraitsOf(name).in_sync;
+    }
+  }
   members.new_logs.kind = config_.new_logs.kind;
   members.new_logs.replicas = static_cast<uint32_t>(config_.new_logs.replicas);
   members.new_logs.write_quorum = static_cast<uint32_t>(config_.new_logs.write_quorum);

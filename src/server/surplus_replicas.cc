@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "base/backoff.h"
-#include "server/kinds.h"
+#include "registry/lookup.h"
 #include "virtuallog/reconciler_core.h"
 #include "virtuallog/shared_log.h"
 
@@ -18,12 +18,6 @@ constexpr Duration kFirstVacatePause = std::chrono::seconds(1);
 constexpr Duration kLongestVacatePause = std::chrono::minutes(1);
 // Each deletion writes the chain, so this bounds the load on the metastore.
 constexpr size_t kDeletionsPerSweep = 32;
-
-bool IsBuiltIn(const std::string& kind) {
-  auto kinds = HostableKinds();
-  return std::any_of(kinds.begin(), kinds.end(),
-                     [&kind](const auto& each) { return each->Serves(kind); });
-}
 
 }  // namespace
 
@@ -39,7 +33,7 @@ std::optional<Offset> SurplusReplicas::EndIfSurplus(const loglets::HostedLoglet&
                                                     const virtuallog::Chain& chain) const {
   const virtuallog::Segment* segment = chain.Find(loglet.id.segment);
   if (segment == nullptr) return std::nullopt;
-  StatusOr<loglets::LogletKind*> kind = factory_.Find(segment->made.kind);
+  StatusOr<loglets::LogletKind*> kind = factory_.KindOf(segment->made);
   if (!kind.ok()) return std::nullopt;
   virtuallog::SegmentState state;
   state.end = chain.EndOf(segment->index);
@@ -51,7 +45,8 @@ std::optional<Offset> SurplusReplicas::EndIfSurplus(const loglets::HostedLoglet&
     // A loser's records are early appends, unless a restore or a recall fills it for this index.
     const bool filled = segment->index == chain.born() || segment->is_recalled() ||
                         (segment == &chain.segments().front() && chain.archive() != nullptr);
-    bool lost = IsBuiltIn(segment->made.kind) && (loglet.tail == Offset() || !filled);
+    bool lost = registry::TraitsOf(segment->made.kind, segment->made.params).lists_parts &&
+                (loglet.tail == Offset() || !filled);
     return lost ? std::optional(Offset()) : std::nullopt;
   }
   state.needs = *group;

@@ -102,6 +102,10 @@ Task<Status> Journal::OpenContents() {
   }
   StatusOr<Recovered> recovered = co_await Recover(&contents_, meta->clean_end, false);
   VLOG_CO_RETURN_IF_ERROR(recovered);
+  if (options_.check_streams != nullptr) {
+    Status usable = options_.check_streams(contents_.streams);
+    VLOG_CO_RETURN_IF_ERROR(usable);
+  }
   if (meta->clean_end && recovered->plan.end < *meta->clean_end) {
     co_return NeedsRestore(absl::StrCat(
         env_.disk().RootName(), "/", files.directory(), " ends at ", ToString(recovered->plan.end),

@@ -4,9 +4,12 @@
 
 #include <cstdint>
 
+#include "base/status.h"
 #include "base/time.h"
 
 namespace vlog::storage {
+
+class StreamTable;
 
 struct JournalOptions {
   uint64_t segment_bytes = uint64_t{64} << 20;
@@ -25,6 +28,8 @@ struct JournalOptions {
   Duration compact_at_close = std::chrono::seconds(5);
   // With more than this in the queue, writers that could run ahead of the disk wait for it.
   uint64_t backlog_bytes = uint64_t{32} << 20;
+  // May refuse the recovered streams, before anything is written.
+  Status (*check_streams)(const StreamTable&) = nullptr;
 };
 
 }  // namespace vlog::storage

@@ -210,7 +210,7 @@ Task<void> Appender::AskWhy() {
 std::string Appender::NoRoom(const loglets::FullDisks& full) const {
   if (moving_ && !full.engine.empty()) return full.engine;
   const Proposal& made = context_.chain()->last().made;
-  StatusOr<loglets::LogletKind*> kind = context_.factory().Find(made.kind);
+  StatusOr<loglets::LogletKind*> kind = context_.factory().KindOf(made);
   loglets::Needs needs;
   if (kind.ok()) needs = (*kind)->NeedsOf(made.params);
   // On the way to another segment the chain has to change.

@@ -15,14 +15,14 @@ constexpr size_t kMostClaimDoublings = 12;
 constexpr Duration kRefusedClaimWait = std::chrono::minutes(1);
 
 std::string OwnerOf(const loglets::LogletFactory& factory, const Segment& segment) {
-  StatusOr<loglets::LogletKind*> kind = factory.Find(segment.made.kind);
+  StatusOr<loglets::LogletKind*> kind = factory.KindOf(segment.made);
   return kind.ok() && (*kind)->ownable() ? (*kind)->NeedsOf(segment.made.params).owner : "";
 }
 
 }  // namespace
 
 bool Claimer::IsClaimable(const Segment& segment) const {
-  StatusOr<loglets::LogletKind*> kind = context_.factory().Find(segment.made.kind);
+  StatusOr<loglets::LogletKind*> kind = context_.factory().KindOf(segment.made);
   return kind.ok() && (*kind)->ownable() && owned_ != segment.index && !context_.read_only();
 }
 
@@ -76,7 +76,7 @@ Task<void> Claimer::Run(SegmentIndex replaces) {
     ReconfigureRequest request;
     request.reason = "claimed by a writer";
     request.replaces = replaces;
-    request.claim = (*context_.factory().Find(last.made.kind))->NewClaim();
+    request.claim = (*context_.factory().KindOf(last.made))->NewClaim();
     if (request.claim != 0) claimed = co_await reconfigurer_.Reconfigure(std::move(request));
   }
   last = context_.chain()->last();

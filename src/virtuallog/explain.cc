@@ -96,7 +96,7 @@ Task<void> ReadIt(LogContext& context, Reconfigurer& reconfigurer, Explanation* 
 
 Task<void> AskCopies(LogContext& context, Explanation* explanation) {
   const Segment& segment = *explanation->segment;
-  StatusOr<loglets::LogletKind*> kind = context.factory().Find(segment.made.kind);
+  StatusOr<loglets::LogletKind*> kind = context.factory().KindOf(segment.made);
   if (!kind.ok()) {
     explanation->problem = Message(kind.status());
     co_return;

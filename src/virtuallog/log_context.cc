@@ -315,7 +315,7 @@ Task<void> LogContext::Watch() {
 Task<StatusOr<std::shared_ptr<loglets::Loglet>>> LogContext::Open(Segment segment) {
   VLOG_CHECK(!segment.is_marker(), "a marker holds no records");
   LogletId id = IdOf(segment);
-  StatusOr<loglets::LogletKind*> kind = factory_.Find(segment.made.kind);
+  StatusOr<loglets::LogletKind*> kind = factory_.KindOf(segment.made);
   if (!kind.ok()) kind = co_await factory_.Load(segment.made.kind);
   VLOG_CO_RETURN_IF_ERROR(kind);
   while (opening_.contains(id)) {
@@ -341,7 +341,7 @@ Task<StatusOr<std::shared_ptr<loglets::Loglet>>> LogContext::Open(Segment segmen
 std::shared_ptr<loglets::Loglet> LogContext::OpenAtOnce(const Segment& segment) {
   const LogletId id = IdOf(segment);
   if (auto known = open_.find(id); known != open_.end()) return known->second;
-  StatusOr<loglets::LogletKind*> kind = factory_.Find(segment.made.kind);
+  StatusOr<loglets::LogletKind*> kind = factory_.KindOf(segment.made);
   if (!kind.ok() || opening_.contains(id)) return nullptr;
   std::shared_ptr<loglets::Loglet> loglet = (*kind)->OpenAtOnce(id, segment.made.params);
   if (loglet == nullptr) return nullptr;

@@ -231,7 +231,7 @@ Duration Monitor::Calm(SharedLog* log) const {
 
 StatusOr<loglets::Needs> Monitor::NeedsOf(const Chain& chain) const {
   if (chain.ended()) return loglets::Needs();
-  StatusOr<loglets::LogletKind*> kind = factory_.Find(chain.last().made.kind);
+  StatusOr<loglets::LogletKind*> kind = factory_.KindOf(chain.last().made);
   VLOG_RETURN_IF_ERROR(kind);
   return (*kind)->NeedsOf(chain.last().made.params);
 }

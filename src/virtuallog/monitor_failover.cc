@@ -114,7 +114,7 @@ Task<Status> Monitor::WatchOwner(Watched* watched, Segment segment, loglets::Nee
   Duration bound = trip.Handover(kOwnerSilence) + TurnOf(options_.self, needs, liveness_, trip);
   if (now - watched->owned->second < bound) co_return absl::OkStatus();
   LogletId id{log->name(), segment.index, segment.made.id};
-  loglets::LogletKind* kind = *factory_.Find(segment.made.kind);
+  loglets::LogletKind* kind = *factory_.KindOf(segment.made);
   Duration silence = co_await kind->OwnerSilence(std::move(id), segment.made.params);
   if (silence < bound || stopping_) co_return absl::OkStatus();
   Diagnosis diagnosis{Liveness::kSuspected, "the owner " + Printable(needs.owner) + " is silent"};

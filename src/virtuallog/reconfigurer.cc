@@ -31,7 +31,7 @@ Task<StatusOr<Proposal>> Reconfigurer::Propose(ReconfigureRequest request, Segme
   proposal.who = request.who.empty() ? context_.env().ProcessName() : request.who;
   proposal.fail_overs = request.fail_overs;
   if (proposal.kind == kMarkerKind) co_return std::move(proposal);
-  StatusOr<loglets::LogletKind*> kind = context_.factory().Find(proposal.kind);
+  StatusOr<loglets::LogletKind*> kind = context_.factory().Find(proposal.kind, last.made.params);
   VLOG_CO_RETURN_IF_ERROR(kind);
   if (request.claim != 0 && !(*kind)->ownable()) {
     co_return absl::InvalidArgumentError(
@@ -55,7 +55,7 @@ Task<StatusOr<Proposal>> Reconfigurer::Propose(ReconfigureRequest request, Segme
   propose.wish = request.placement;
   propose.spread = context_.spread();
   // A swap to another type keeps the number of replicas, unless roles or a quorum need more.
-  if (auto before = context_.factory().Find(last.made.kind);
+  if (auto before = context_.factory().KindOf(last.made);
       before.ok() && other_kind && propose.policy.copies == 0) {
     const loglets::Needs needs = (*before)->NeedsOf(last.made.params);
     const size_t had = needs.groups()[0].some_of.size();
@@ -73,6 +73,10 @@ Task<StatusOr<Proposal>> Reconfigurer::Propose(ReconfigureRequest request, Segme
   StatusOr<std::string> params = co_await (*kind)->ProposeParams(std::move(propose));
   VLOG_CO_RETURN_IF_ERROR(params);
   proposal.params = *std::move(params);
+  if (proposal.kind != last.made.kind || !request.placement.nodes.empty()) {
+    Status hosted = co_await CheckHosted(&context_.factory(), proposal);
+    VLOG_CO_RETURN_IF_ERROR(hosted);
+  }
   // An in-sync set shrinks, and then no longer shows how many replicas the log should have.
   const loglets::Needs after = (*kind)->NeedsOf(proposal.params);
   if (other_kind && proposal.policy && proposal.policy->copies == 0 && after.min_in_sync > 0 &&
@@ -220,7 +224,7 @@ Task<Status> Reconfigurer::DeclareIntent(Proposal proposal) {
 
 Task<Status> Reconfigurer::Prepare(Proposal proposal, SegmentIndex index) {
   if (proposal.kind == kMarkerKind) co_return absl::OkStatus();
-  StatusOr<loglets::LogletKind*> kind = context_.factory().Find(proposal.kind);
+  StatusOr<loglets::LogletKind*> kind = context_.factory().KindOf(proposal);
   VLOG_CO_RETURN_IF_ERROR(kind);
   LogletId id{context_.log(), index, proposal.id};
   co_return co_await (*kind)->Prepare(std::move(id), proposal.params);

@@ -22,7 +22,7 @@ constexpr Duration kCopiesPatience = std::chrono::seconds(3);
 size_t MinInSync(const LogContext& context, SegmentIndex index) {
   const Segment* segment = context.chain()->Find(index);
   if (segment == nullptr) return 0;
-  StatusOr<loglets::LogletKind*> kind = context.factory().Find(segment->made.kind);
+  StatusOr<loglets::LogletKind*> kind = context.factory().KindOf(segment->made);
   return kind.ok() ? (*kind)->NeedsOf(segment->made.params).min_in_sync : 0;
 }
 
@@ -68,7 +68,7 @@ Task<Status> WriteChain(LogContext& context, Segment old, loglets::Rehomed rehom
 // Who trims looks at the chain once more; this is for those who looked before it was written. What
 // fails here is made good by the next trim.
 Task<void> CarryTrim(LogContext& context, Segment old, Offset end) {
-  StatusOr<loglets::LogletKind*> kind = context.factory().Find(old.made.kind);
+  StatusOr<loglets::LogletKind*> kind = context.factory().KindOf(old.made);
   if (!kind.ok()) co_return;
   StatusOr<std::shared_ptr<loglets::Loglet>> before =
       co_await (*kind)->Open(context.IdOf(old), old.made.params, end);
@@ -140,7 +140,7 @@ Task<StatusOr<RehomeReport>> RehomePart(LogContext& context, RehomeOrder order, 
   if (!end)
     co_return absl::FailedPreconditionError(
         "the segment is not sealed yet, so it cannot be re-replicated");
-  StatusOr<loglets::LogletKind*> kind = context.factory().Find(segment.made.kind);
+  StatusOr<loglets::LogletKind*> kind = context.factory().KindOf(segment.made);
   VLOG_CO_RETURN_IF_ERROR(kind);
   Status known = co_await context.CheckProtocol((*kind)->RehomeProtocol());
   VLOG_CO_RETURN_IF_ERROR(known);
@@ -159,7 +159,7 @@ Task<StatusOr<RehomeReport>> RehomePart(LogContext& context, RehomeOrder order, 
   request.resize.fewest = order.fewest_replicas;
   if (order.grow) {
     const Proposal& last = chain->last().made;
-    StatusOr<loglets::LogletKind*> active = context.factory().Find(last.kind);
+    StatusOr<loglets::LogletKind*> active = context.factory().KindOf(last);
     loglets::Needs needs = active.ok() ? (*active)->NeedsOf(last.params) : loglets::Needs();
     request.resize.most = TargetOf(chain->policy(), needs).replicas;
   }
@@ -220,7 +220,7 @@ Task<Status> VerifyAndRelease(LogContext& context, LogletId id, Replica self, Of
   const Segment* found = chain->Find(id.segment);
   if (found == nullptr) co_return absl::AbortedError("the segment is not in the log's chain");
   Segment segment = *found;
-  StatusOr<loglets::LogletKind*> kind = context.factory().Find(segment.made.kind);
+  StatusOr<loglets::LogletKind*> kind = context.factory().KindOf(segment.made);
   VLOG_CO_RETURN_IF_ERROR(kind);
   loglets::Needs whole = (*kind)->NeedsOf(segment.made.params);
   const loglets::Needs* group = whole.FindGroup(segment.made.id, id.proposal);

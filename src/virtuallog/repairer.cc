@@ -93,7 +93,7 @@ Task<void> Repairer::MindSealed(Minded* minded, std::shared_ptr<LogNews> news) {
 // ---- inputs ----
 
 loglets::Needs Repairer::NeedsOf(const Segment& segment) const {
-  StatusOr<loglets::LogletKind*> kind = factory_.Find(segment.made.kind);
+  StatusOr<loglets::LogletKind*> kind = factory_.KindOf(segment.made);
   return kind.ok() ? (*kind)->NeedsOf(segment.made.params) : loglets::Needs();
 }
 
@@ -136,7 +136,7 @@ void Repairer::Track(const SharedLog& log, const Chain& chain, const Segment& se
 }
 
 Task<void> Repairer::Survey(SharedLog* log, Segment segment, Tracked* tracked) {
-  StatusOr<loglets::LogletKind*> kind = factory_.Find(segment.made.kind);
+  StatusOr<loglets::LogletKind*> kind = factory_.KindOf(segment.made);
   if (!kind.ok()) co_return;
   LogletId id{log->name(), segment.index, segment.made.id};
   std::vector<NodeId> nodes = LivingReplicas(tracked->state.needs, liveness_);

@@ -131,7 +131,7 @@ Task<StatusOr<std::shared_ptr<Loglet>>> SegmentLoglet::Current() {
   if (ended_ && !end_) co_return Trimmed();
   std::string home = HomeNow();
   if (!end_ || (opened_with_end_ && home == home_)) co_return loglet_;
-  StatusOr<loglets::LogletKind*> kind = context_.factory().Find(segment_.made.kind);
+  StatusOr<loglets::LogletKind*> kind = context_.factory().KindOf(segment_.made);
   VLOG_CO_RETURN_IF_ERROR(kind);
   StatusOr<std::shared_ptr<Loglet>> opened =
       co_await (*kind)->Open(context_.IdOf(segment_), home, end_);

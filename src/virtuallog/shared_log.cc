@@ -17,10 +17,12 @@ Task<StatusOr<std::string>> ProposeFirst(loglets::LogletFactory* factory, loglet
                                          loglets::ProposeRequest request) {
   const bool named = !request.wish.nodes.empty() || request.wish.sequencer != NodeId();
   StatusOr<std::string> params = co_await kind->ProposeParams(std::move(request));
-  if (!params.ok() || !named) co_return params;
+  VLOG_CO_RETURN_IF_ERROR(params);
   const Proposal none;
   const Proposal first{.kind = kind->name(), .params = *params};
-  Status usable = co_await CheckInService(factory, none, first, absl::StatusCode::kInvalidArgument);
+  Status usable = co_await CheckHosted(factory, first);
+  if (usable.ok() && named)
+    usable = co_await CheckInService(factory, none, first, absl::StatusCode::kInvalidArgument);
   VLOG_CO_RETURN_IF_ERROR(usable);
   co_return params;
 }
@@ -196,7 +198,7 @@ size_t SharedLog::max_record_bytes() const {
 }
 
 uint64_t SharedLog::segment_capacity() const {
-  StatusOr<loglets::LogletKind*> kind = context_.factory().Find(context_.chain()->last().made.kind);
+  StatusOr<loglets::LogletKind*> kind = context_.factory().KindOf(context_.chain()->last().made);
   return kind.ok() ? (*kind)->capacity() : 0;
 }
 

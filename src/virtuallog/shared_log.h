@@ -189,6 +189,7 @@ class SharedLog {
   const std::string& name() const { return context_.log(); }
   env::Env& env() { return context_.env(); }
   const loglets::AskClocks& clocks() { return context_.factory().services().clocks; }
+  const loglets::LogletFactory& factory() { return context_.factory(); }
   RoundTrip round_trip() const { return context_.round_trip(); }
   // The policy for a copy of this log, with a number of replicas that only its segments show.
   loglets::Policy IntendedPolicy() const;

@@ -100,7 +100,7 @@ Task<StatusOr<Proposal>> SharedLog::SealEmpty(Segment last) {
   Proposal next = last.made;
   next.id = ProposalId(env().RandomId());
   if (last.is_marker()) co_return next;
-  StatusOr<loglets::LogletKind*> kind = context_.factory().Find(next.kind);
+  StatusOr<loglets::LogletKind*> kind = context_.factory().KindOf(next);
   VLOG_CO_RETURN_IF_ERROR(kind);
   loglets::ProposeRequest request{{}, context_.chain()->policy(), next.kind, next.params};
   StatusOr<std::string> params = co_await (*kind)->ProposeParams(std::move(request));

@@ -220,7 +220,7 @@ Task<StatusOr<Lsn>> SharedLog::TrimSegmentOnce(Segment segment, Lsn to) {
 // The trim is in force already. What fails here only leaves the space to a later one.
 Task<void> SharedLog::EndTrimmedSegment(Lsn to, Released in) {
   Segment last = context_.chain()->last();
-  StatusOr<loglets::LogletKind*> kind = context_.factory().Find(last.made.kind);
+  StatusOr<loglets::LogletKind*> kind = context_.factory().KindOf(last.made);
   if (to <= last.base || !kind.ok()) co_return;
   Duration age = std::chrono::milliseconds(
       std::clamp<int64_t>(env().WallNow().unix_millis - last.made_at.unix_millis, 0, INT32_MAX));

@@ -41,7 +41,7 @@ Status CheckSwap(const loglets::LogletFactory& factory, const ReconfigureRequest
 }
 
 loglets::Needs NeedsOfProposal(const loglets::LogletFactory& factory, const Proposal& made) {
-  StatusOr<loglets::LogletKind*> kind = factory.Find(made.kind);
+  StatusOr<loglets::LogletKind*> kind = factory.KindOf(made);
   return kind.ok() ? (*kind)->NeedsOf(made.params) : loglets::Needs();
 }
 
@@ -51,6 +51,12 @@ static std::vector<NodeId> NodesNeeded(const loglets::Needs& needs) {
     for (const loglets::NodeLife& life : *lives) nodes.push_back(life.node);
   }
   return nodes;
+}
+
+Task<Status> CheckHosted(loglets::LogletFactory* factory, Proposal next) {
+  if (!factory->services().check_hosted) co_return absl::OkStatus();
+  std::vector<NodeId> nodes = NodesNeeded(NeedsOfProposal(*factory, next));
+  co_return co_await factory->services().check_hosted(next.kind, next.params, std::move(nodes));
 }
 
 Task<Status> CheckInService(loglets::LogletFactory* factory, Proposal last, Proposal next,

@@ -23,6 +23,9 @@ Status CheckKeepsQuorum(const loglets::Needs& before, const loglets::Needs& afte
 Status CheckSwap(const loglets::LogletFactory& factory, const ReconfigureRequest& request,
                  const Proposal& last, const Proposal& next);
 
+// kInvalidArgument if a node of `next` lacks its loglet type.
+Task<Status> CheckHosted(loglets::LogletFactory* factory, Proposal next);
+
 // `refusal` if `next` has a node that `last` lacks and that is not in service. A drain takes its
 // node out of service and then writes every chain's register. So a chain that is written on a
 // version from before this check cannot bring a drained node back.

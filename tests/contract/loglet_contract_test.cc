@@ -11,6 +11,7 @@ namespace {
 
 struct MemoryProcess final : LogletProcess {
   explicit MemoryProcess(ContractWorld& world) : kind_(loglets::NewMemoryKind(world.env())) {}
+  Restart restart() const override { return Restart::kLosesAll; }
   loglets::LogletKind& kind() override { return *kind_; }
   std::unique_ptr<loglets::LogletKind> kind_;
 };

@@ -18,25 +18,6 @@ using loglets::Sealed;
 using loglets::StoredBatch;
 using loglets::Tail;
 
-// Cases that a kind is excused from, with the reason. There is no other way to be excused.
-const std::map<std::string, std::set<std::string>>& NotApplicable() {
-  static const std::map<std::string, std::set<std::string>> excused = {
-      // A memory loglet lives in one process: it has no restart.
-      {"memory",
-       {"restart keeps data", "restart goes on", "restart keeps the seal",
-        "restart keeps the trim point", "restart keeps the writers' table"}},
-      // A sequencer lives as long as its process, and so does its table: after a restart the loglet
-      // is sealed and gets a successor.
-      {"sequencer", {"restart goes on", "restart keeps the writers' table"}},
-      {"ledger", {"restart goes on", "restart keeps the writers' table"}},
-      {"isr", {"restart goes on", "restart keeps the writers' table"}},
-      {"striped", {"restart goes on", "restart keeps the writers' table"}},
-      // A writer keeps to one handle.
-      {"tandem", {"restart goes on", "restart keeps the writers' table"}},
-  };
-  return excused;
-}
-
 class Fixture {
  public:
   Fixture(ContractWorld& world, const StartLoglets& start) : world_(world), start_(start) {
@@ -44,8 +25,21 @@ class Fixture {
     loglet = Open(id_);
   }
 
+  // There is no other way to be excused from a case.
+  bool Excuses(std::string_view name) const {
+    using Restart = LogletProcess::Restart;
+    if (process_->restart() == Restart::kLosesAll) return name.starts_with("restart ");
+    auto mortal = [](const loglets::NodeLife& life) { return life.incarnation != Incarnation(); };
+    const bool ends = process_->restart() == Restart::kEndsAppends || !needs.owner.empty() ||
+                      std::ranges::any_of(needs.all_of, mortal);
+    return ends && (name == "restart goes on" || name == "restart keeps the writers' table");
+  }
+  loglets::Needs needs;
+
   std::shared_ptr<Loglet> Open(const LogletId& id) {
-    auto opened = world_.Run(process_->kind().Open(id, Params(), std::nullopt));
+    const std::string params = Params();
+    needs = process_->kind().NeedsOf(params);
+    auto opened = world_.Run(process_->kind().Open(id, params, std::nullopt));
     REQUIRE(opened.has_value());
     REQUIRE(opened->ok());
     return **opened;
@@ -538,16 +532,15 @@ const std::vector<Case>& Cases() {
 
 void RunLogletSuite(const std::string& kind, const StartLoglets& start,
                     const std::function<std::unique_ptr<ContractWorld>()>& new_world) {
-  auto excused = NotApplicable().find(kind);
   for (const Case& each : Cases()) {
     std::unique_ptr<ContractWorld> world = new_world();
-    bool skip = excused != NotApplicable().end() && excused->second.contains(each.name);
+    INFO(kind << ", " << world->name() << ": " << each.name);
+    Fixture fixture(*world, start);
+    bool skip = fixture.Excuses(each.name);
     std::printf("%-8s %-10s %-48s %s\n", kind.c_str(), world->name().c_str(), each.name,
                 skip ? "not applicable" : "");
     std::fflush(stdout);
     if (skip) continue;
-    INFO(kind << ", " << world->name() << ": " << each.name);
-    Fixture fixture(*world, start);
     each.run(fixture);
   }
 }

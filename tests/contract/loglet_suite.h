@@ -17,12 +17,18 @@ namespace vlog::testing {
 struct LogletProcess {
   virtual ~LogletProcess() = default;
   virtual loglets::LogletKind& kind() = 0;
+  // What a restart leaves of a loglet. By default it goes on, unless its Needs name one incarnation
+  // of a node, or an owner.
+  enum class Restart { kAsNeeded, kEndsAppends, kLosesAll };
+  virtual Restart restart() const { return Restart::kAsNeeded; }
 };
 using StartLoglets = std::function<std::unique_ptr<LogletProcess>(ContractWorld&)>;
 
 // Runs every case, each in a world of its own, and prints kind x case.
 void RunLogletSuite(const std::string& kind, const StartLoglets& start,
                     const std::function<std::unique_ptr<ContractWorld>()>& new_world);
+// The same for a type of registry/registry.h, on three simulated nodes.
+void RunLogletSuite(const std::string& kind, uint64_t seed);
 
 }  // namespace vlog::testing
 

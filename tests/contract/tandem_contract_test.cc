@@ -24,6 +24,9 @@ struct TandemProcess final : LogletProcess {
     factory_.Register(NewTandemKind(world.env(), factory_, options));
   }
   loglets::LogletKind& kind() override { return **factory_.Find(kTandemKind); }
+  Restart restart() const override {
+    return Restart::kEndsAppends;
+  }  // a writer keeps to one handle
   std::unique_ptr<storage::Journal> journal_;
   loglets::LogletFactory factory_;
 };

@@ -18,6 +18,9 @@ class ClaimingKind final : public loglets::LogletKind {
     request.claim = ledger_->NewClaim();
     return ledger_->ProposeParams(std::move(request));
   }
+  [[nodiscard]] loglets::Needs NeedsOf(const std::string& params) const override {
+    return ledger_->NeedsOf(params);
+  }
   Task<Status> Prepare(LogletId id, std::string params) override {
     return ledger_->Prepare(id, claimed_.emplace(id, params).first->second);
   }

@@ -53,7 +53,8 @@ void AddSequencer(Rows* rows) {
        {sequencer::kStoreMethod, sequencer::kSealMethod, sequencer::kRepairMethod,
         sequencer::kPatchMethod, sequencer::kTrimMethod, sequencer::kWelcomeMethod,
         sequencer::kNodeMethod, sequencer::kHandOverMethod, sequencer::kPrepareMethod,
-        sequencer::kReachMethod, sequencer::kFollowMethod, sequencer::kFetchMethod}) {
+        sequencer::kReachMethod, sequencer::kFollowMethod, sequencer::kFetchMethod,
+        sequencer::kRouteMethod}) {
     (*rows)[method] = {Access::kNode, rpc::Message()};
   }
 }

@@ -1,7 +1,7 @@
 add_subdirectory(bench)
 add_subdirectory(console)
 add_subdirectory(report)
-vlog_program(vlog
+vlog_extensible_program(vlog VlogMain
   SOURCES access.cc access_commands.cc append.cc append_run.cc archive.cc archive_commands.cc
           archive_text.cc restore.cc store_tables.cc time_text.cc backup.cc cert.cc chain.cc
           chain_text.cc consume.cc consumer_commands.cc consumers.cc handler_process.cc
@@ -16,5 +16,3 @@ vlog_program(vlog
           bench/one_run.cc bench/run_files.cc
   DEPS vlog_archive vlog_backup vlog_bench_engine vlog_console_core vlog_embedded vlog_engines vlog_http_server vlog_report
        vlog_stop_signals)
-vlog_cold(vlog)
-vlog_fast_malloc(vlog)

@@ -84,7 +84,7 @@ std::string PolicyText(const loglets::Policy& policy) {
   if (!policy.candidates.empty()) {
     absl::StrAppend(&text, ", preferably on nodes ", client::Listed(policy.candidates));
   }
-  const char* options = policy.kind == kStripedKind ? ", " : ", roles ";
+  const char* options = policy.options.starts_with("stripes=") ? ", " : ", roles ";
   if (!policy.options.empty()) absl::StrAppend(&text, options, Printable(policy.options));
   if (policy.strict_zones) text += ", strict zones";
   return text;

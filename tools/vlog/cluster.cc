@@ -4,7 +4,7 @@
 
 #include "base/user_text.h"
 #include "chain_text.h"
-#include "client/kinds.h"
+#include "client/cluster_types.h"
 #include "client/swap.h"
 #include "commands.h"
 #include "config/values.h"
@@ -81,7 +81,7 @@ std::string PlanJson(const std::string& log, const client::SwapPlan& plan) {
 // Whether a segment of `kind` ("": the usual one) would be on the client's engine.
 bool IsOnEngine(client::Cluster* cluster, const std::string& kind) {
   return cluster->on_engine() != nullptr &&
-         !client::IsNodeKind(kind.empty() ? cluster->UsualKind() : kind);
+         !client::TypeOn(cluster->members(), kind.empty() ? cluster->UsualKind() : kind);
 }
 
 Status CheckNoCopies(uint32_t copies, uint32_t least_copies) {
@@ -124,6 +124,7 @@ Task<int> CreateLog(Shell& shell, CreateArguments arguments) {
   if (!cluster.ok()) co_return Fail(cluster.status());
   // After a detach, this is how the client learns that new logs are the nodes'.
   if ((*cluster)->on_engine() != nullptr) (void)co_await (*cluster)->OpenLog(arguments.name);
+  if (!arguments.made.kind.empty()) (void)co_await (*cluster)->factory().Load(arguments.made.kind);
   if (IsOnEngine(*cluster, arguments.made.kind)) {
     Status fine = CheckNoCopies(arguments.copies, arguments.least_copies);
     if (!fine.ok()) co_return Fail(fine);
@@ -138,12 +139,14 @@ Task<int> CreateLog(Shell& shell, CreateArguments arguments) {
   wanted.copies = arguments.copies;
   client::NewLog made = arguments.made;
   if (made.kind.empty()) made.kind = (*cluster)->UsualKind();
-  wanted.pool = made.kind == kStripedKind;
+  const registry::Traits traits = client::TraitsOn((*cluster)->members(), made.kind);
+  wanted.pool = traits.pool;
   StatusOr<loglets::Placement> placed = client::PlaceNewLog(view, wanted);
   if (!placed.ok()) co_return Fail(placed.status());
   wanted = client::WithUsual(wanted, (*cluster)->members().new_logs);
   client::PolicyChange change;
   change.kind = made.kind;
+  change.traits = traits;
   change.least_copies = arguments.least_copies;
   change.strict_zones = arguments.strict_zones;
   StatusOr<loglets::Policy> policy = client::PolicyAfter(client::PolicyOf(wanted), change);
@@ -151,7 +154,7 @@ Task<int> CreateLog(Shell& shell, CreateArguments arguments) {
   size_t copies = placed->nodes.size();
   if (policy->copies > 0) copies = std::min<size_t>(copies, policy->copies);
   size_t quorum = policy->write_quorum > 0 ? policy->write_quorum : copies / 2 + 1;
-  if (made.kind == kIsrKind && policy->write_quorum == 0)
+  if (traits.in_sync && policy->write_quorum == 0)
     quorum = std::min(copies, loglets::CopiesWanted(*policy));
   Status fits = client::CheckLeastCopies(arguments.least_copies, quorum);
   if (!fits.ok()) co_return Fail(fits);
@@ -164,14 +167,16 @@ Task<int> ReconfigureOnCluster(Shell& shell, ReconfigureArguments arguments) {
   StatusOr<client::Cluster*> cluster = co_await shell.OpenCluster();
   if (!cluster.ok()) co_return Fail(cluster.status());
   std::string name = shell.arguments().log;
-  if ((*cluster)->on_engine() != nullptr && !client::IsNodeKind(arguments.request.kind)) {
+  if ((*cluster)->on_engine() != nullptr && registry::Find(arguments.request.kind) == nullptr) {
     if (!arguments.request.kind.empty()) {
       auto kind = co_await (*cluster)->factory().Load(arguments.request.kind);
       if (!kind.ok()) co_return Fail(kind.status());
     }
     StatusOr<virtuallog::SharedLog*> log = co_await shell.OpenLog(Shell::Access::kWrite);
     if (!log.ok()) co_return Fail(log.status());
-    bool stays = !client::IsNodeKind((*log)->known_chain()->last().made.kind);
+    const virtuallog::Proposal last = (*log)->known_chain()->last().made;
+    bool stays = !registry::TypeOf(last.kind, last.params) &&
+                 !client::TypeOn((*cluster)->members(), arguments.request.kind);
     if (stays) co_return co_await SwapOnEngine(shell, *log, std::move(arguments));
   }
   client::SwapWish wish;

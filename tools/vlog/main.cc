@@ -13,6 +13,7 @@
 #include "engine/drivers/drivers.h"
 #include "engine/engine.h"
 #include "exit_code.h"
+#include "registry/programs.h"
 #include "stop_signals/stop_signals.h"
 
 namespace vlog::cli {
@@ -174,7 +175,7 @@ int Main(int argc, char** argv) {
 }  // namespace
 }  // namespace vlog::cli
 
-int main(int argc, char** argv) {
+int vlog::VlogMain(int argc, char** argv) {
   vlog::tools::LeavePidOne();
   vlog::tools::CatchSignals();
   return vlog::cli::Main(argc, argv);

@@ -3,6 +3,7 @@
 #include "commands.h"
 #include "env/real/real_env.h"
 #include "exit_code.h"
+#include "server/foreign_streams.h"
 #include "server/node_identity_core.h"
 
 #include <filesystem>
@@ -67,6 +68,8 @@ class VerifyRun {
       json.Text("log", id.log).Number("segment", id.segment.value());
       logs_.Raw(json.Number("corrupt_records", count).Finish());
     }
+    if (auto skipped = server::DescribeForeignStreams(node->journal->streams()); !skipped.empty())
+      Say(skipped + "; missing records of that type are not detected");
     std::string damage = node->DescribeDamage();
     JsonObject json;
     json.Bool("ok", !replace && !repair).Number("node", node->identity.node.value());

@@ -1,5 +1,3 @@
-vlog_program(vlog-sim
+vlog_extensible_program(vlog-sim VlogSimMain
   SOURCES main.cc
   DEPS vlog_sim vlog_stop_signals)
-vlog_cold(vlog-sim)
-vlog_fast_malloc(vlog-sim)

@@ -2,11 +2,12 @@
 #include <CLI/CLI.hpp>
 
 #include "help/layout.h"
+#include "registry/programs.h"
 #include "sim/runner/arguments.h"
 #include "sim/runner/simulate.h"
 #include "stop_signals/stop_signals.h"
 
-int main(int argc, char** argv) {
+int vlog::VlogSimMain(int argc, char** argv) {
   vlog::tools::LeavePidOne();
   CLI::App app;
   app.formatter(std::make_shared<vlog::tools::HelpLayout>());

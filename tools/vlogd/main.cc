@@ -13,6 +13,7 @@
 #include "env/real/text_file.h"
 #include "program.h"
 #include "recovery.h"
+#include "registry/programs.h"
 #include "server/kinds.h"
 #include "server/node.h"
 #include "stop_signals/stop_signals.h"
@@ -239,7 +240,7 @@ int Main(int argc, char** argv) {
 }  // namespace
 }  // namespace vlog::vlogd
 
-int main(int argc, char** argv) {
+int vlog::VlogdMain(int argc, char** argv) {
   vlog::tools::LeavePidOne();
   return vlog::vlogd::Main(argc, argv);
 }

@@ -87,6 +87,9 @@ Task<StatusOr<Tail>> SingleLoglet::AwaitTail(Offset beyond, Instant deadline) {
     if (over) co_return Tail{link->tail(), true};
     // A home that is away may come back; who waits decides how long.
     if (!answer.ok() && !absl::IsUnavailable(answer.status())) co_return answer.status();
+    if (answer.ok()) continue;
+    Status slept = co_await link->env.scheduler().Sleep(std::min(left, kPause));
+    VLOG_CO_RETURN_IF_ERROR(slept);
   }
   co_return Tail{link->tail(), false};
 }

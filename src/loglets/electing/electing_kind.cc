@@ -79,6 +79,7 @@ class ElectingKind final : public LogletKind {
       lives.push_back({member.replica.node, Incarnation(), member.replica.disk});
     }
     needs.least = std::max<size_t>(decoded->write_quorum, decoded->election_quorum());
+    needs.first_leader = decoded->first_leader;
     // The seal is an entry like any other.
     needs.to_seal = needs.write_quorum = decoded->write_quorum;
     return needs;

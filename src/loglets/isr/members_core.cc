@@ -22,12 +22,12 @@ size_t MinInSync(const sequencer::Wanted& wanted, size_t count) {
   return std::min(least, capped ? count : std::max<size_t>(count, wanted.previous->min_in_sync));
 }
 
+}  // namespace
+
 bool IsInSync(NodeId node, const on_nodes::Census& census) {
   auto names = [node](const auto& each) { return on_nodes::Contains(each.second.laggards, node); };
   return !census.at(node).full && !census.at(node).impaired && std::ranges::none_of(census, names);
 }
-
-}  // namespace
 
 StatusOr<sequencer::Copies> ChooseMembers(const sequencer::Wanted& wanted,
                                           std::vector<NodeId> candidates,

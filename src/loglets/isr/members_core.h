@@ -8,6 +8,9 @@
 
 namespace vlog::loglets::isr {
 
+// It is not full or impaired, and has not just held a commit back. REQUIRES: it has answered.
+bool IsInSync(NodeId node, const on_nodes::Census& census);
+
 // Up to the policy's N, or three, of the candidates that answer. Nodes that are full or have just
 // lagged are taken only if they were wished, or to reach the minimum.
 //

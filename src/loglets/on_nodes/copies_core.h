@@ -23,7 +23,8 @@ struct NodeAnswer {
   bool full = false;  // its disk has no room for records
   // Nodes that have just held back an in-sync set that this node led.
   std::vector<NodeId> laggards = {};
-  bool impaired = false;  // as the asker finds; see rpc::Peers::ImpairmentOf()
+  bool impaired = false;                      // as the asker finds; see rpc::Peers::ImpairmentOf()
+  std::vector<std::string> added_types = {};  // as HostContext's
 };
 // The nodes that have answered.
 using Census = std::map<NodeId, NodeAnswer>;

@@ -105,6 +105,7 @@ void LogServerHost::Start(std::function<std::vector<NodeId>()> laggards) {
       [this, laggards = std::move(laggards)](rpc::Request, rpc::Responder respond) {
         const rpc::Identity& self = context_.peers.identity();
         on_nodes::NodeAnswer answer{self.disk, self.incarnation, !context_.journal.full().ok()};
+        answer.added_types = context_.added_types;
         if (laggards) answer.laggards = laggards();
         respond(Encode(answer));
       });

@@ -11,7 +11,8 @@ namespace vlog::loglets::sequencer {
 namespace {
 
 constexpr uint16_t kPlainParams = 2;
-constexpr uint16_t kParamsVersion = 3;  // with an owner or an in-sync set
+constexpr uint16_t kVariantParams = 3;  // with an owner or an in-sync set
+constexpr uint16_t kParamsVersion = 4;  // with a protocol
 
 }  // namespace
 
@@ -62,8 +63,8 @@ Status Validate(const Params& params) {
 
 std::string EncodeParams(const Params& params) {
   std::string out;
-  bool plain = !params.owned() && params.min_in_sync == 0;
-  PutFixed(&out, plain ? kPlainParams : kParamsVersion);
+  bool plain = !params.owned() && params.min_in_sync == 0 && !params.routed();
+  PutFixed(&out, plain ? kPlainParams : params.routed() ? kParamsVersion : kVariantParams);
   PutFixed(&out, params.write_quorum);
   PutFixed(&out, params.sequencer.node.value());
   PutFixed(&out, params.sequencer.incarnation.value());
@@ -76,13 +77,17 @@ std::string EncodeParams(const Params& params) {
   if (plain) return out;
   PutString(&out, params.owner);
   PutFixed(&out, params.min_in_sync);
+  if (!params.routed()) return out;
+  PutString(&out, params.protocol);
+  for (const Replica& replica : params.replicas)
+    PutString(&out, params.zones.contains(replica.node) ? params.zones.at(replica.node) : "");
   return out;
 }
 
 StatusOr<Params> DecodeParams(std::string_view data) {
   Decoder in(data);
   auto version = in.Fixed<uint16_t>();
-  if (in.ok() && version != kPlainParams && version != kParamsVersion) {
+  if (in.ok() && (version < kPlainParams || version > kParamsVersion)) {
     bool older = version < kPlainParams;
     return absl::InvalidArgumentError(
         absl::StrCat("a sequencer loglet in format ", version, " was written by ",
@@ -103,10 +108,14 @@ StatusOr<Params> DecodeParams(std::string_view data) {
     replica.disk = DiskId(in.Fixed<uint64_t>());
     params.replicas.push_back(replica);
   }
-  if (version == kParamsVersion) {
+  if (version >= kVariantParams) {
     params.owner = std::string(in.String());
     // Version 0.1.4 kept the minimum when it dropped replicas.
     params.min_in_sync = std::min(in.Fixed<uint32_t>(), count);
+  }
+  if (version == kParamsVersion) {
+    params.protocol = std::string(in.String());
+    for (const Replica& replica : params.replicas) params.zones[replica.node] = in.String();
   }
   if (!in.done()) return absl::DataLossError("malformed parameters of a sequencer loglet");
   Status valid = Validate(params);

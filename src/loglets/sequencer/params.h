@@ -10,6 +10,7 @@
 
 #include <compare>
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -41,7 +42,11 @@ struct Params {
   SequencerId sequencer;
   std::string owner = {};    // of a ledger: the client that is the sequencer; "": a node is
   uint32_t min_in_sync = 0;  // not 0: an in-sync set, whose members pull and all acknowledge
+  // Not "": this loglets::Replicator routes the batches, and the sequencer runs on replica 0.
+  std::string protocol = {};
+  std::map<NodeId, std::string> zones = {};  // for the protocol
 
+  bool routed() const { return !protocol.empty(); }
   bool owned() const { return !owner.empty(); }
   // A successor may do without one of its members.
   bool may_shrink() const { return min_in_sync > 0 && replicas.size() > min_in_sync; }

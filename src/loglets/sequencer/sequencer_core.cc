@@ -20,6 +20,7 @@ SequencerCore::SequencerCore(Params params, SequencerOptions options)
       sealed_(params_.replica_count()),
       seal_sent_(params_.replica_count()) {
   VLOG_CHECK(Validate(params_).ok(), "a sequencer works with valid parameters");
+  if (params_.routed()) PumpRoutes(Instant());
 }
 
 // ---- appends ----
@@ -147,6 +148,8 @@ bool SequencerCore::lacks_room() const {
     answering += flow.may_acknowledge() && flow.state() != ServerFlowCore::State::kDown;
     full += flow.may_acknowledge() && flow.full();
   }
+  // A protocol may forward only what its leader has stored. A new leader is full only if all are.
+  if (params_.routed() && flows_[0].full() && proven_ == Offset()) return true;
   // An in-sync set tries once to go on without its full members.
   bool evicts = params_.may_shrink() || (params_.min_in_sync > 0 && log_.committed() > Offset());
   if (evicts && full < flows_.size()) return false;
@@ -155,8 +158,7 @@ bool SequencerCore::lacks_room() const {
 
 Instant SequencerCore::commit_deadline() const {
   Duration bound = params_.may_shrink() ? options_.lag_bound : options_.commit_bound;
-  return waiting_since_ +
-         trip_.Nested(bound_ == nullptr ? bound : bound_->Of(bound, waiting_since_));
+  return waiting_since_ + ForAllHops(bound_ == nullptr ? bound : bound_->Of(bound, waiting_since_));
 }
 
 void SequencerCore::GiveUpWaiting(Instant now) {
@@ -164,8 +166,9 @@ void SequencerCore::GiveUpWaiting(Instant now) {
   bool shrinks = params_.may_shrink() && proven_ > log_.committed();
   if (bound_ != nullptr && !shrinks) bound_->Expired(waiting_since_, now);
   BeginDrain("nothing was committed for too long", now);
-  if (params_.min_in_sync == 0) return;
+  if (params_.min_in_sync == 0 && !params_.routed()) return;
   drain_until_ = now;
+  if (params_.routed()) return ExplainStall();
   for (size_t server = 0; server < flows_.size(); ++server) {
     bool lags = flows_[server].acked() <= log_.committed() && proven_ > log_.committed();
     if (lags) laggards_.push_back(params_.replicas[server].node);
@@ -182,7 +185,7 @@ void SequencerCore::Settle(Instant now) {
   if (!log_.waiting() || state_ == State::kStopped) AnswerLate();
   Offset stored = log_.committed();
   for (const ServerFlowCore& flow : flows_) stored = std::min(stored, flow.acked());
-  log_.DropKept(options_.max_kept_bytes, stored);
+  log_.DropKept(params_.routed() ? 0 : options_.max_kept_bytes, stored);
 }
 
 void SequencerCore::Commit(Instant now) {
@@ -200,6 +203,7 @@ void SequencerCore::Commit(Instant now) {
 }
 
 void SequencerCore::Pump(Instant now) {
+  if (params_.routed()) PumpRoutes(now);
   for (size_t server = 0; server < flows_.size(); ++server) {
     while (std::optional<ServerFlowCore::Request> request = flows_[server].Next(log_, now)) {
       request->store.disk = params_.replicas[server].disk;
@@ -207,7 +211,7 @@ void SequencerCore::Pump(Instant now) {
       output_.stores.push_back({server, request->id, std::move(request->store)});
     }
   }
-  if (!hand_overs_.empty()) PumpSeals();
+  if (!hand_overs_.empty() || seals_late_) PumpSeals();
 }
 
 void SequencerCore::PumpSeals() {
@@ -231,7 +235,7 @@ void SequencerCore::PumpSeals() {
 void SequencerCore::BeginDrain(const std::string& why, Instant now) {
   if (state_ != State::kRunning) return;  // a hand-over expects its servers to be sealed
   state_ = State::kDraining;
-  drain_until_ = now + trip_.Nested(options_.drain_bound);
+  drain_until_ = now + ForAllHops(options_.drain_bound);
   seal_wanted_ = true;
   stop_reason_ = why;
   CutUnsent();
@@ -281,7 +285,7 @@ bool SequencerCore::hopeful() const {
 
 void SequencerCore::HandOverTo(std::string proposal, HandOverToken token, Instant now) {
   if (hand_overs_.empty()) {
-    hand_over_until_ = now + trip_.Nested(options_.drain_bound);
+    hand_over_until_ = now + ForAllHops(options_.drain_bound);
     proposal_ = std::move(proposal);
   }
   hand_overs_.push_back(token);
@@ -306,6 +310,7 @@ void SequencerCore::SettleHandOver(Instant now) {
   if (!done && !failed) return;
   if (done && state_ == State::kHandingOver) state_ = State::kStopped;
   seal_wanted_ = !done;
+  seals_late_ = done && params_.routed();
   StatusOr<HandOver> result = HandOver{log_.next(), kept_proposal_};
   if (!done) result = absl::UnavailableError("the sequencer could not seal the loglet");
   for (HandOverToken token : std::exchange(hand_overs_, {})) {
@@ -321,7 +326,7 @@ void SequencerCore::Release() {
 void SequencerCore::Tick(Instant now) { Settle(now); }
 
 Instant SequencerCore::next_tick() const {
-  Instant next = Instant::Max();
+  Instant next = routes_at_;
   for (const ServerFlowCore& flow : flows_) next = std::min(next, flow.due());
   if (state_ == State::kRunning && log_.waiting()) {
     next = std::min(next, commit_deadline());

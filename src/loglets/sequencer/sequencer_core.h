@@ -89,6 +89,7 @@ class SequencerCore {
     std::vector<Seal> seals;
     std::vector<Appended> appended;  // those of one writer in the order of its appends
     std::vector<HandedOver> handed_over;
+    std::vector<StoreRequest> routed;  // for the protocol, instead of stores with batches
   };
   Output TakeOutput() { return std::exchange(output_, {}); }
 
@@ -117,6 +118,8 @@ class SequencerCore {
   void Disconnected(size_t server, Instant now);
   void OnStoreReply(size_t server, RequestId id, const ServerWord& word, Instant now);
   void OnSealReply(size_t server, const ServerWord& word, Instant now);
+  // What a server answered to a store of the protocol, on any connection.
+  void OnRoutedWord(size_t server, const ServerWord& word, Instant now);
 
   // Gives back the memory of all batches: they are sent to nobody any more. What it says of them,
   // to retries and to hand-overs, stays right. REQUIRES: kStopped.
@@ -142,6 +145,8 @@ class SequencerCore {
   bool successor_wanted() const { return successor_wanted_; }
   // The members of an in-sync set that held back a commit until it gave up.
   const std::vector<NodeId>& laggards() const { return laggards_; }
+  // What the protocol had not delivered when that ended the segment; "" if it did not.
+  const std::string& stall() const { return stall_; }
   const ServerFlowCore& flow(size_t server) const { return flows_[server]; }
 
   void CheckInvariants() const;
@@ -171,6 +176,10 @@ class SequencerCore {
   bool lacks_room() const;
   Instant commit_deadline() const;
   void GiveUpWaiting(Instant now);
+  // With a protocol; in sequencer_routes.cc.
+  Duration ForAllHops(Duration local) const;
+  void PumpRoutes(Instant now);
+  void ExplainStall();
 
   const Params params_;
   const SequencerOptions options_;
@@ -199,6 +208,16 @@ class SequencerCore {
   std::string proposal_;       // of the first one who asked
   std::string kept_proposal_;  // what the first server that was sealed keeps
   Instant hand_over_until_;
+  bool seals_late_ = false;  // the hand-over was done before the protocol reached every server
+
+  struct Routed {
+    Offset end;
+    size_t bytes;
+  };
+  std::vector<Routed> routed_;  // given to the protocol, and not committed
+  SendWindow route_window_{2 * options_.flow.window};
+  Instant routes_at_ = Instant::Max();
+  std::string stall_;
   Output output_;
 };
 

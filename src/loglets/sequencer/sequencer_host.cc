@@ -26,20 +26,29 @@ SequencerId Self(const HostContext& context) {
 }  // namespace
 
 SequencerHost::SequencerHost(HostContext context, std::function<const DeadSegments&()> dead,
-                             SequencerOptions options, SequencerTiming timing)
+                             SequencerOptions options, SequencerTiming timing,
+                             Replicators protocols)
     : context_(context),
       dead_(std::move(dead)),
       options_(options),
       timing_(timing),
       lives_(Self(context)),
       tasks_(context.env.scheduler()),
-      closed_(context.env.scheduler()) {}
+      closed_(context.env.scheduler()) {
+  auto tell = [this](const LogletId& id, const Params& params, size_t member,
+                     const ServerWord& word) {
+    auto known = sequencers_.find(id);
+    if (known == sequencers_.end() || known->second->core().params() != params) return;
+    std::shared_ptr(known->second)->OnRoutedWord(member, word);
+  };
+  routers_ = std::make_shared<Routers>(Routing{context, tell}, std::move(protocols));
+}
 
 SequencerHost::~SequencerHost() {
   for (auto& [id, life] : sequencers_) life->End();
   if (!started_) return;
   for (rpc::Method method : {kAppendMethod, kAppendAtMethod, kHandOverMethod, kPrepareMethod,
-                             kReachMethod, kFetchMethod}) {
+                             kReachMethod, kFetchMethod, kRouteMethod}) {
     context_.dispatcher.Unregister(method);
   }
 }
@@ -56,6 +65,11 @@ void SequencerHost::Start() {
   context_.dispatcher.Register(kFetchMethod, rpc::Access::kNode,
                                [this](rpc::Request in, rpc::Responder respond) {
                                  Fetch(std::move(in), std::move(respond));
+                               });
+  context_.dispatcher.Register(kRouteMethod, rpc::Access::kNode,
+                               [this](const rpc::Request& in, rpc::Responder respond) {
+                                 const Status taken = Relay(in);
+                                 taken.ok() ? respond(rpc::Message()) : respond(taken);
                                });
   context_.dispatcher.Register(kHandOverMethod, rpc::Access::kNode,
                                [this](rpc::Request in, rpc::Responder respond) {
@@ -86,6 +100,7 @@ Task<void> SequencerHost::Stop() {
     if (!slept.ok()) break;
   }
   for (auto& [id, life] : sequencers_) life->End();
+  routers_ = nullptr;
   co_await tasks_.Join();
 }
 
@@ -104,13 +119,20 @@ StatusOr<std::shared_ptr<SequencerLife>> SequencerHost::Get(const rpc::Request& 
   Status claimed = lives_.Claim(request.loglet, *params);
   if (absl::IsAlreadyExists(claimed))
     return absl::AbortedError("the sequencer has stopped: " + Message(claimed));
+  if (claimed.ok() && params->routed()) claimed = routers_->Check(*params);
   VLOG_RETURN_IF_ERROR(claimed);
   auto life = std::make_shared<SequencerLife>(context_.env, context_.peers, request.loglet,
                                               *std::move(params), options_, timing_, *this);
-  // Over a long distance, waiting for a fetch would cost a round trip.
-  if (life->core().params().min_in_sync > 0 &&
-      DistanceOf(context_.peers.round_trip()) == Duration(0))
+  if (const Params& own = life->core().params(); own.routed()) {
+    // A parcel that is refused stalls the segment, like one that the protocol drops.
+    auto route = [this, id = request.loglet, encoded = request.params](StoreRequest store) {
+      (void)routers_->Receive(context_.peers.identity().node, {id, encoded, std::move(store), {}});
+    };
+    life->LetRoute(std::move(route), &commit_bounds_[own.protocol]);
+  } else if (own.min_in_sync > 0 && DistanceOf(context_.peers.round_trip()) == Duration(0)) {
+    // Over a long distance, waiting for a fetch would cost a round trip.
     life->LetPull(pull_sessions_);
+  }
   life->UseCache(context_.cache);
   sequencers_[request.loglet] = life;
   return life;
@@ -153,6 +175,13 @@ void SequencerHost::Fetch(rpc::Request in, rpc::Responder respond) {
   }
   std::shared_ptr<SequencerLife> life = known->second;
   life->Fetch(in.peer->node, *std::move(pulled), std::move(respond));
+}
+
+Status SequencerHost::Relay(const rpc::Request& in) {
+  if (routers_ == nullptr) return absl::UnavailableError("this node is stopping");
+  StatusOr<Route> route = DecodeRoute(in.header, in.payload);
+  if (!route.ok() || dead_().Contains(route->loglet)) return route.status();
+  return routers_->Receive(in.peer == nullptr ? NodeId() : in.peer->node, *std::move(route));
 }
 
 void SequencerHost::HandOver(rpc::Request in, rpc::Responder respond) {
@@ -217,6 +246,8 @@ void SequencerHost::SealWanted(const LogletId& id) {
   for (NodeId node : sequencers_.at(id)->core().laggards()) {
     lagged_at_[node] = context_.env.scheduler().Now();
   }
+  const std::string& stall = sequencers_.at(id)->core().stall();
+  if (!stall.empty() && context_.stalled) context_.stalled(id, stall);
   if (!closing_) tasks_.Spawn(FinishSeal(id, sequencers_.at(id)->core().params()));
 }
 

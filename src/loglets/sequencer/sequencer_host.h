@@ -12,6 +12,7 @@
 #include "loglets/dead_segments.h"
 #include "loglets/host.h"
 #include "loglets/on_nodes/append_gate.h"
+#include "loglets/sequencer/routers.h"
 #include "loglets/sequencer/seal_run.h"
 #include "loglets/sequencer/sequencer_life.h"
 #include "loglets/sequencer/sequencer_lives_core.h"
@@ -40,7 +41,8 @@ class SequencerHost final : public SequencerOwner {
  public:
   // `dead`: what this node has dropped; outlives the host.
   SequencerHost(HostContext context, std::function<const DeadSegments&()> dead,
-                SequencerOptions options = {}, SequencerTiming timing = {});
+                SequencerOptions options = {}, SequencerTiming timing = {},
+                Replicators protocols = {});
   ~SequencerHost() override;
 
   void Start();
@@ -58,6 +60,7 @@ class SequencerHost final : public SequencerOwner {
   void Append(rpc::Request in, rpc::Responder respond);
   void Order(const rpc::Request& in, SequencerRequest request, rpc::Responder respond);
   void Fetch(rpc::Request in, rpc::Responder respond);
+  Status Relay(const rpc::Request& in);
   void HandOver(rpc::Request in, rpc::Responder respond);
   void Prepare(rpc::Request in, rpc::Responder respond);
   void Reach(rpc::Request in, rpc::Responder respond);
@@ -78,6 +81,9 @@ class SequencerHost final : public SequencerOwner {
   std::map<LogletId, std::shared_ptr<SealRun>> seals_;
   const std::shared_ptr<size_t> pull_sessions_ = std::make_shared<size_t>(0);
   std::map<NodeId, Instant> lagged_at_;
+  std::shared_ptr<Routers> routers_;
+  // By protocol, so that its stalls do not delay the failovers of other types.
+  std::map<std::string, GrowingBound> commit_bounds_;
   async::TaskGroup tasks_;
   async::Event closed_;
   bool started_ = false;

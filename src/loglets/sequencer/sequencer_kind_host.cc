@@ -14,10 +14,11 @@ using sequencer::SequencerHost;
 
 class SequencerKindHost final : public KindHost {
  public:
-  SequencerKindHost(HostContext context, sequencer::SequencerOptions options)
+  SequencerKindHost(HostContext context, sequencer::SequencerOptions options, Replicators protocols)
       : log_servers_(context),
         sequencers_(
-            context, [this]() -> const DeadSegments& { return log_servers_.dead(); }, options) {}
+            context, [this]() -> const DeadSegments& { return log_servers_.dead(); }, options, {},
+            std::move(protocols)) {}
 
   Task<Status> Start() override {
     log_servers_.Start([this] { return sequencers_.Laggards(); });
@@ -63,17 +64,20 @@ class SequencerKindHost final : public KindHost {
 
 class SequencerHostable final : public HostableKind {
  public:
-  explicit SequencerHostable(sequencer::SequencerOptions options) : options_(options) {}
+  SequencerHostable(sequencer::SequencerOptions options, Replicators protocols)
+      : options_(options), protocols_(std::move(protocols)) {}
   std::string name() const override { return kSequencerKind; }
   std::vector<std::string> names() const override {
-    return {kSequencerKind, kLedgerKind, kIsrKind, kStripedKind};
+    std::vector<std::string> all = {kSequencerKind, kLedgerKind, kIsrKind, kStripedKind};
+    for (const auto& [protocol, make] : protocols_) all.push_back(protocol);
+    return all;
   }
   std::unique_ptr<storage::StreamState> NewStreamState(const std::string& kind) const override {
     if (IsTombstoneKind(kind, sequencer::kTombstones)) return std::make_unique<TombstoneState>();
     return sequencer::NewSequencerStreamState(kind);
   }
   std::unique_ptr<KindHost> Host(HostContext context) override {
-    return std::make_unique<SequencerKindHost>(context, options_);
+    return std::make_unique<SequencerKindHost>(context, options_, protocols_);
   }
 
   std::vector<Remains> Salvage(const storage::StreamTable& streams,
@@ -95,12 +99,14 @@ class SequencerHostable final : public HostableKind {
 
  private:
   const sequencer::SequencerOptions options_;
+  const Replicators protocols_;
 };
 
 }  // namespace
 
-std::unique_ptr<HostableKind> NewSequencerHostable(sequencer::SequencerOptions options) {
-  return std::make_unique<SequencerHostable>(options);
+std::unique_ptr<HostableKind> NewSequencerHostable(sequencer::SequencerOptions options,
+                                                   Replicators protocols) {
+  return std::make_unique<SequencerHostable>(options, std::move(protocols));
 }
 
 }  // namespace vlog::loglets

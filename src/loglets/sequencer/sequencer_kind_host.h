@@ -5,12 +5,14 @@
 #include <memory>
 
 #include "loglets/host.h"
+#include "loglets/replicator.h"
 #include "loglets/sequencer/sequencer_core.h"
 
 namespace vlog::loglets {
 
 // `options`: of all its sequencers.
-std::unique_ptr<HostableKind> NewSequencerHostable(sequencer::SequencerOptions options = {});
+std::unique_ptr<HostableKind> NewSequencerHostable(sequencer::SequencerOptions options = {},
+                                                   Replicators protocols = {});
 
 }  // namespace vlog::loglets
 

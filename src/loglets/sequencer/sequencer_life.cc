@@ -208,6 +208,9 @@ void SequencerLife::Settle() {
   bool silent = finished() && output.appended.empty() && output.handed_over.empty();
   if (!silent) {
     for (SequencerCore::Store& store : output.stores) Send(std::move(store));
+    for (StoreRequest& store : output.routed) route_(std::move(store));
+  }
+  if (!silent || route_) {
     for (SequencerCore::Seal& seal : output.seals) Send(std::move(seal));
   }
   bool stopped = core_.state() == SequencerCore::State::kStopped;
@@ -279,7 +282,7 @@ void SequencerLife::Arm() {
     auto heard = [&self](const Replica& each) { return self->peers_.Hears(each.node); };
     const Params& params = self->core_.params();
     bool connected = std::ranges::count_if(params.replicas, heard) >= params.write_quorum;
-    self->core_.ShareCommitBound(connected ? &self->peers_.commit_bound() : nullptr);
+    self->core_.ShareCommitBound(connected ? self->commit_bound_ : nullptr);
     self->core_.Tick(self->Now());
     self->Settle();
   };

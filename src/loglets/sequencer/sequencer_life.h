@@ -75,6 +75,12 @@ class SequencerLife : public std::enable_shared_from_this<SequencerLife> {
   // The other nodes' log servers fetch their stores. REQUIRES: before anything else.
   void LetPull(const std::shared_ptr<size_t>& sessions);
   void Fetch(NodeId follower, Pulled pulled, rpc::Responder respond);
+  // A protocol routes its batches. `bound` outlives it. REQUIRES: before anything else.
+  void LetRoute(std::function<void(StoreRequest)> route, GrowingBound* bound) {
+    route_ = std::move(route);
+    commit_bound_ = bound;
+  }
+  void OnRoutedWord(size_t server, const ServerWord& word);
   // Connects to the log servers now.
   void Start();
   // Answered as Loglet::Append() says, in order. Once it has stopped it acknowledges nothing any
@@ -179,6 +185,8 @@ class SequencerLife : public std::enable_shared_from_this<SequencerLife> {
   Instant paused_until_;
   std::optional<Instant> welcomed_at_;  // by W log servers
   std::optional<CacheBudget::Account> cache_;
+  std::function<void(StoreRequest)> route_;
+  GrowingBound* commit_bound_ = &peers_.commit_bound();
   bool started_ = false;
   bool ended_ = false;
 };

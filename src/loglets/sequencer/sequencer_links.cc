@@ -62,6 +62,12 @@ void SequencerLife::Send(SequencerCore::Store store) {
   links_[server].Start(std::move(call), std::move(answered));
 }
 
+void SequencerLife::OnRoutedWord(size_t server, const ServerWord& word) {
+  if (ended_) return;
+  core_.OnRoutedWord(server, word, Now());
+  Settle();
+}
+
 void SequencerLife::Beat() {
   if (ended_ || idle() || core_.state() != SequencerCore::State::kRunning) return;
   for (size_t server = 0; server < links_.size(); ++server) {

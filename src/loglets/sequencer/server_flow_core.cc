@@ -64,7 +64,10 @@ std::optional<ServerFlowCore::Request> ServerFlowCore::Next(BatchLogCore& log, I
   if (state_ != State::kOpen) return std::nullopt;
   if (std::exchange(committed_, log.committed()) != log.committed()) committed_at_ = now;
   push_at_ = Instant::Max();
-  if (std::optional<Request> request = NextBatches(log, now)) {
+  if (route_lag_) {
+    if (acked_ >= committed_) kept_up_at_ = now;
+    next_ = std::max(next_, now - kept_up_at_ > *route_lag_ ? committed_ : acked_);
+  } else if (std::optional<Request> request = NextBatches(log, now)) {
     prompt_ = now - committed_at_ < kPromptWithin ? prompt_ + 1 : 0;
     return request;
   }
@@ -142,7 +145,25 @@ void ServerFlowCore::OnWord(const ServerWord& word, Offset assigned) {
   waiters_ = word.waiters;
   if (word.sealed && state_ != State::kLost) state_ = State::kSealed;
   // Only an unsealed server acknowledges: a sealed one may have been repaired.
-  if (!word.sealed) acked_ = std::max(acked_, word.durable_tail);
+  if (!word.sealed) stored_ = std::max(stored_, word.durable_tail);
+  // A heartbeat commits nothing for a protocol, or it would hide that protocol's cost and mistakes.
+  acked_ = std::max(acked_, route_lag_ ? std::min(stored_, committed_) : stored_);
+}
+
+void ServerFlowCore::OnRouted(Offset begin, Instant now) {
+  if (acked_ >= begin) last_sent_ = now;
+  last_news_ = now;
+}
+
+void ServerFlowCore::OnRoutedWord(const ServerWord& word, Offset assigned, Instant now) {
+  OnWord(word, assigned);
+  if (word.code == ServerCode::kFull) full_ = true;
+  const bool counts = word.code == ServerCode::kOk && !word.sealed && word.durable_tail <= assigned;
+  if (!counts || word.durable_tail <= routed_) return;
+  routed_ = word.durable_tail;
+  acked_ = std::max(acked_, routed_);
+  full_ = false;
+  last_sent_ = last_news_ = kept_up_at_ = now;
 }
 
 void ServerFlowCore::OnReply(RequestId id, const ServerWord& word, Offset assigned, Instant now) {

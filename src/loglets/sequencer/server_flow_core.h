@@ -76,6 +76,14 @@ class ServerFlowCore {
   // What the server said about itself, in any answer.
   void OnWord(const ServerWord& word, Offset assigned);
 
+  // A protocol carries the batches and their acknowledgements, and this flow everything else. A
+  // server that stays behind the commits for `lag` is told to skip them.
+  void LetRoute(Duration lag) { route_lag_ = lag; }
+  void OnRouted(Offset begin, Instant now);
+  void OnRoutedWord(const ServerWord& word, Offset assigned, Instant now);
+  // As acked(), but also by the replies on this flow.
+  Offset stored() const { return stored_; }
+
   State state() const { return state_; }
   Offset acked() const { return acked_; }
   // It answers, and its disk had no room for the last batches.
@@ -124,6 +132,10 @@ class ServerFlowCore {
   Instant push_at_ = Instant::Max();
   bool waiters_ = false;  // at the server
   bool full_ = false;
+  Offset stored_;
+  Offset routed_;  // acknowledged through the protocol
+  std::optional<Duration> route_lag_;
+  Instant kept_up_at_;  // with the protocol
 };
 
 }  // namespace vlog::loglets::sequencer

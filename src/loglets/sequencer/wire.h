@@ -44,6 +44,8 @@ inline constexpr rpc::Method kReachMethod = rpc::kSequencerBase + 4;
 // An append in which some batch has an expected offset.
 inline constexpr rpc::Method kAppendAtMethod = rpc::kSequencerBase + 5;
 inline constexpr rpc::Method kFetchMethod = rpc::kSequencerBase + 6;
+// Between the members of a protocol; see router.h.
+inline constexpr rpc::Method kRouteMethod = rpc::kSequencerBase + 7;
 
 using on_nodes::kMaxProposalBytes;
 // Bodies in one answer to a read, whatever the reader asks for; one larger batch goes alone.

@@ -102,10 +102,11 @@ AdminProcess::AdminProcess(NodeWorld& nodes, std::vector<env::Address> seeds, Ad
     : image_(nodes.world),
       env_(std::make_shared<env::SimEnv>(nodes.world, image_, "vlog", &nodes.fabric)),
       command_(std::move(command)),
-      result_(StartTask(*env_, Run(std::move(seeds)))) {}
+      result_(StartTask(*env_, Run(std::move(seeds), nodes.client_kinds()))) {}
 
-Task<Status> AdminProcess::Run(std::vector<env::Address> seeds) {
+Task<Status> AdminProcess::Run(std::vector<env::Address> seeds, NodeWorld::ClientKinds kinds) {
   client::ClusterOptions options;
+  options.register_kinds = std::move(kinds);
   options.seeds = std::move(seeds);
   StatusOr<std::unique_ptr<Cluster>> found = co_await Cluster::ConnectOn(env_, std::move(options));
   VLOG_CO_RETURN_IF_ERROR(found);

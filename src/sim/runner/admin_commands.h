@@ -28,7 +28,7 @@ class AdminProcess {
   [[nodiscard]] const std::optional<Status>& result() const { return *result_; }
 
  private:
-  Task<Status> Run(std::vector<env::Address> seeds);
+  Task<Status> Run(std::vector<env::Address> seeds, NodeWorld::ClientKinds kinds);
 
   env::SimDiskImage image_;
   std::shared_ptr<env::SimEnv> env_;

@@ -42,7 +42,7 @@ bool MayServe(const scenario::Scenario& scenario, Clients& clients, Faults& faul
   }
   if (waiting == 0 || seen.segments().empty()) return false;
   const virtuallog::Proposal& open = seen.segments().rbegin()->second.segment.made;
-  StatusOr<loglets::LogletKind*> kind = clients.FactoryOf(waiting).Find(open.kind);
+  StatusOr<loglets::LogletKind*> kind = clients.FactoryOf(waiting).KindOf(open);
   if (!kind.ok()) return false;
   loglets::Needs needs = (*kind)->NeedsOf(open.params);
   // A type without quorums needs all of its nodes.
@@ -56,7 +56,8 @@ bool MayServe(const scenario::Scenario& scenario, Clients& clients, Faults& faul
   });
 }
 
-Availability::Availability(const scenario::Scenario& scenario) {
+Availability::Availability(const scenario::Scenario& scenario)
+    : may_overload_(TransferTime(scenario) > Duration(0)) {
   Duration one_way =
       std::max(scenario.delay.most, scenario.zone_delay.value_or(scenario.delay).most);
   for (const scenario::TimedEvent& each : scenario.events) {
@@ -80,6 +81,11 @@ void Availability::OnEvent(Duration at, const scenario::Event& event) {
                   std::holds_alternative<scenario::End>(event) ||
                   std::holds_alternative<scenario::Heal>(event);
   if (!harmless) excused_until_ = at + stall_limit_;
+}
+
+void Availability::OnStall(Duration at, const std::string& what, RunReport* report) {
+  if (at <= excused_until_ || std::exchange(may_overload_, false)) return;
+  report->Fail("stall", "at " + Milliseconds(at) + " and without a fault, " + what);
 }
 
 void Availability::OnFailure(Duration at, const std::string& what, const Status& why,

@@ -45,8 +45,11 @@ class Availability {
   // `what`, as "an append", has failed at that time. REQUIRES: no fault began since the last
   // Look() or OnEvent().
   void OnFailure(Duration at, const std::string& what, const Status& why, RunReport* report) const;
+  // The same for a stall of a registered protocol. The onset of an overload may cause one.
+  void OnStall(Duration at, const std::string& what, RunReport* report);
 
  private:
+  bool may_overload_;
   Duration stall_limit_;
   Duration excused_until_{-1};
   Duration moved_at_{0};  // the last acknowledgement, or the last time that none was due

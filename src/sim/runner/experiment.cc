@@ -260,6 +260,9 @@ void Experiment::JudgeAvailability() {
   counters_.Sample(world().now() - seen_.start());
   bool may_serve = !lifecycle_.busy() && MayServe(scenario_, *clients_, faults_, seen_);
   availability_.Look({at, faults_.any() || lifecycle_.busy(), may_serve, seen_.acked()}, &report_);
+  for (const std::string& stall : nodes_.TakeStalls()) {
+    if (!options_.kinds.allow_stalls) availability_.OnStall(at, stall, &report_);
+  }
   for (; swaps_judged_ < Swaps().size() && Swaps()[swaps_judged_].result; ++swaps_judged_) {
     const Status& result = *Swaps()[swaps_judged_].result;
     // Of competing swaps, one may lose.

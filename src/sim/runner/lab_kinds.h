@@ -20,7 +20,7 @@ using Workloads = std::map<std::string, std::function<std::unique_ptr<Workload>(
 // All but kv.
 Workloads BuiltInWorkloads();
 
-// Those of vlogd, unless somebody has more.
+// By default those of registry/registry.h.
 struct LabKinds {
   NodeWorld::MakeKinds hosted = server::HostableKinds;
   NodeWorld::ClientKinds clients = client::RegisterKinds;
@@ -30,6 +30,8 @@ struct LabKinds {
   Workloads workloads = BuiltInWorkloads();
   std::function<keep::Driver(Bucket&)> archiver = {};
   const SimMachine* machine = nullptr;  // set by SimulateMachine()
+  std::string loglet = {};              // --loglet
+  bool allow_stalls = false;            // --allow-stalls
 };
 
 }  // namespace vlog::testing

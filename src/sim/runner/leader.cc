@@ -38,7 +38,7 @@ RoleFinder::RoleFinder(NodeWorld& nodes, const std::set<uint64_t>& members,
 }
 
 Roles RoleFinder::Find(const std::string& log, const virtuallog::Segment& segment) const {
-  StatusOr<loglets::LogletKind*> kind = factory_.Find(segment.made.kind);
+  StatusOr<loglets::LogletKind*> kind = factory_.KindOf(segment.made);
   loglets::Needs needs = kind.ok() ? (*kind)->NeedsOf(segment.made.params) : loglets::Needs();
   Roles roles;
   roles.owner = needs.owner;

@@ -89,6 +89,7 @@ StatusOr<std::vector<scenario::Scenario>> ReadScenarios(std::string_view text,
     if (each.archive_every > Duration(0) && !kinds.archiver)
       return absl::InvalidArgumentError(
           file + ": this program has no archives; link VirtualLog::sim and use WithAllFeatures()");
+    if (!kinds.loglet.empty()) scenario::Prefer(kinds.loglet, &each);
     bool named = std::ranges::count(each.runs, kMachineWorkload, &scenario::Run::name) > 0;
     if (named || !has_machine) continue;
     if (built_in) each.runs.clear();
@@ -211,7 +212,9 @@ void Play::TellHowToRepeat(const std::string& file, const scenario::Scenario& sc
   StatusOr<uint32_t> program = ChecksumOfProgram();
   if (!program.ok()) return;
   RunKey key{seed, ChecksumOf(scenario), *program};
-  Say(absl::StrCat("  again: ", options_.program, " ", file, " --replay ", Print(key), "\n"));
+  Say(absl::StrCat("  again: ", options_.program, " ", file,
+                   kinds_.loglet.empty() ? "" : " --loglet ", kinds_.loglet,
+                   kinds_.allow_stalls ? " --allow-stalls" : "", " --replay ", Print(key), "\n"));
 }
 
 Status Play::WriteRun(const std::string& file, const scenario::Scenario& scenario, uint64_t seed,

@@ -6,6 +6,7 @@
 #include "absl/strings/numbers.h"
 #include "base/units.h"
 #include "base/user_text.h"
+#include "registry/registry.h"
 #include "sim/runner/arguments.h"
 #include "sim/runner/built_in_runs.h"
 #include "sim/runner/play.h"
@@ -165,6 +166,15 @@ int RunSimProgram(CLI::App& app, int argc, char** argv, LabKinds kinds) {
   lab.play.program = argv[0];
   lab.run.program = name;
   AddArguments(app, &lab);
+  app.add_option("--loglet", kinds.loglet,
+                 "With FILE: start each log on this loglet type, and make every other swap\n"
+                 "return to it")
+      ->needs("FILE")
+      ->check(CLI::IsMember(server::NamesOf(kinds.hosted())));
+  app.add_flag("--allow-stalls", kinds.allow_stalls,
+               "Do not fail a run in which a registered protocol stalls without a fault");
+  for (const registry::LogletType& type : registry::Types())
+    kinds.messages.insert(type.messages.begin(), type.messages.end());
   AddBuiltInArguments(app, &lab);
   Status fits = CheckArgumentLengths(argc, argv);
   try {

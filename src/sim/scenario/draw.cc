@@ -39,4 +39,14 @@ Scenario Drawn(Scenario scenario, uint64_t seed, const std::vector<std::string>&
   return scenario;
 }
 
+void Prefer(const std::string& kind, Scenario* scenario) {
+  scenario->log.kind = kind;
+  for (TimedEvent& each : scenario->events) {
+    auto* swap = std::get_if<Swap>(&each.event);
+    if (swap == nullptr || !Repeats(each.when)) continue;
+    for (const std::string& other : std::exchange(swap->kinds, {}))
+      swap->kinds.insert(swap->kinds.end(), {kind, other});
+  }
+}
+
 }  // namespace vlog::scenario

@@ -16,6 +16,9 @@ namespace vlog::scenario {
 Scenario Drawn(Scenario scenario, uint64_t seed, const std::vector<std::string>& kinds,
                std::vector<size_t>* kept);
 
+// The log starts on this loglet type, and every other swap of a repeated line returns to it.
+void Prefer(const std::string& kind, Scenario* scenario);
+
 }  // namespace vlog::scenario
 
 #endif  // VLOG_SIM_SCENARIO_DRAW_H_

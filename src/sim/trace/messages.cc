@@ -19,7 +19,7 @@ struct Known {
   What what;
 };
 
-constexpr std::array<Known, 22> kKnown{
+constexpr std::array<Known, 23> kKnown{
     {{rpc::kNodeBase + 1, "status", What::kLookup},
      {rpc::kNodeBase + 2, "members", What::kLookup},
      {rpc::kNodeBase + 3, "origin", What::kLookup},
@@ -41,6 +41,7 @@ constexpr std::array<Known, 22> kKnown{
      {rpc::kLogServerBase + 10, "store", What::kData},
      {rpc::kLogServerBase + 12, "read", What::kData},  // a subscription
      {rpc::kLogServerBase + 11, "follow", What::kLookup},
+     {rpc::kSequencerBase + 7, "route", What::kData},
      {rpc::kSequencerBase + 6, "fetch", What::kData}}};
 
 // Of Raft and Paxos loglets, between clients and replicas.

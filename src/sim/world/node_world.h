@@ -64,6 +64,9 @@ class NodeWorld {
   // The same kinds as clients see them, for the monitors of nodes from their next start on; the
   // built-in ones unless set.
   void SetClientKinds(ClientKinds kinds) { client_kinds_ = std::move(kinds); }
+  const ClientKinds& client_kinds() const { return client_kinds_; }
+  // What loglets::HostContext::stalled has reported since the last call.
+  std::vector<std::string> TakeStalls() { return std::exchange(stalls_, {}); }
   // When copies of sealed segments are moved, from the next start of a node on; as configured
   // unless set.
   void SetRehomeAfter(Duration after) { rehome_after_ = after; }
@@ -171,6 +174,7 @@ class NodeWorld {
   server::SweepBounds sweep_;
   std::map<std::string, std::string> settings_;
   std::string log_;
+  std::vector<std::string> stalls_;
 };
 
 }  // namespace vlog::testing

@@ -9,6 +9,7 @@
 #include "backup/salvaged_log.h"
 #include "loglets/tombstones.h"
 #include "metastore/paxos/acceptor_server.h"
+#include "registry/lookup.h"
 #include "server/stream_owners.h"
 
 namespace vlog::testing {
@@ -32,7 +33,7 @@ std::vector<loglets::Remains> StoredReplicas::PartsOf(const DiskCopy& disk, cons
   std::vector<loglets::Remains> parts;
   if (disk.journal == nullptr) return parts;
   LogletId id{log, segment.index, segment.proposal};
-  for (auto& part : backup::Salvage(disk.journal.get(), id, segment.kind, segment.params)) {
+  for (auto& part : backup::Salvage(disk.journal.get(), id, segment.needs)) {
     if (part.stripe == group) parts.push_back(std::move(part.remains));
   }
   return parts;
@@ -74,6 +75,7 @@ std::string StoredReplicas::FindUnderReplicated(const std::string& log,
 std::string StoredReplicas::FindUnderReplicated(const client::LogView& log, Lsn tail,
                                                 size_t wanted) const {
   for (const client::SegmentView& segment : log.segments) {
+    if (!registry::TraitsOf(segment.kind, segment.params).lists_parts) continue;
     for (size_t group = 0; group < segment.needs.groups().size(); ++group) {
       std::string found = FindUnderReplicated(log.name, segment, group, tail, wanted);
       if (!found.empty()) return found;
@@ -96,6 +98,14 @@ std::string StoredReplicas::FindMissedTrim(const client::LogView& log) const {
   return "";
 }
 
+// Only then do the chains tell whether a stream is in use.
+static bool IsOfListedPart(const storage::Stream& stream) {
+  return std::ranges::any_of(server::HostableKinds(), [&stream](const auto& host) {
+    return registry::TraitsOf(host->name()).lists_parts &&
+           host->NewStreamState(stream.kind) != nullptr;
+  });
+}
+
 std::string StoredReplicas::FindUnassigned(const std::vector<client::LogView>& logs) const {
   for (const auto& [node, disk] : disks_) {
     if (disk.journal == nullptr) continue;
@@ -116,7 +126,7 @@ std::string StoredReplicas::FindUnassigned(const std::vector<client::LogView>& l
     for (const auto& [id, stream] : disk.journal->streams().streams()) {
       bool is_replica = metastore::NewAcceptorStreamState(stream->kind) == nullptr &&
                         dynamic_cast<loglets::TombstoneState*>(stream->state.get()) == nullptr;
-      if (!is_replica || assigned.contains(id)) continue;
+      if (!is_replica || assigned.contains(id) || !IsOfListedPart(*stream)) continue;
       // A prepared successor stays until the chain has passed it, because it may still be chosen.
       std::optional<LogletId> loglet = server::FindLogletOf(server::HostableKinds(), *stream);
       auto precedes = [&loglet](const client::LogView& log) {

@@ -5,6 +5,7 @@
 #include <random>
 
 #include "env/real/temp_directory.h"
+#include "registry/lookup.h"
 #include "sim/scenario/parse.h"
 #include "sim/trace/messages.h"
 #include "sim/trace/placement.h"
@@ -25,15 +26,16 @@ namespace vlog::cli::bench {
 namespace {
 
 std::vector<std::string> OwnKinds(const GlobalArguments& global) {
-  std::vector<std::string> kinds(kNodeKinds.begin(), kNodeKinds.end());
+  std::vector<std::string> kinds = registry::Names();
   if (!global.engine.empty()) kinds.push_back(global.engine);
   return kinds;
 }
 
 // Without a plan, the log begins with its first kind.
 Stage StageOf(const Arguments& arguments, bool own_nodes, std::vector<std::string> kinds) {
-  std::stable_partition(kinds.begin(), kinds.end(),
-                        [](const std::string& kind) { return kind == kNodeKinds[0]; });
+  std::stable_partition(kinds.begin(), kinds.end(), [](const std::string& kind) {
+    return kind == registry::Types().front().name;
+  });
   std::stable_partition(kinds.begin(), kinds.end(), engine::IsEngineKind);
   auto draw = [] {
     static std::mt19937_64 random{std::random_device()()};
@@ -294,7 +296,7 @@ class OneRun {
     made.policy = trace::PolicyOf(arguments_.scenario.log.place, made.kind, {});
     StatusOr<virtuallog::SharedLog*> log = co_await cluster->CreateLog(log_, std::move(made));
     VLOG_CO_RETURN_IF_ERROR(log);
-    setup.copies_before_ack = FactsOf((*log)->known_chain()->last()).write_quorum;
+    setup.copies_before_ack = FactsOf(**log, (*log)->known_chain()->last()).write_quorum;
     if (engine_ != nullptr) setup.copies_before_ack = beside::kServers / 2 + 1;
     co_return log;
   }

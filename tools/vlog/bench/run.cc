@@ -181,7 +181,7 @@ void BenchRun::Conclude() {
                    [](const DoneEvent& a, const DoneEvent& b) { return a.at < b.at; });
   std::shared_ptr<const virtuallog::Chain> chain = log_.known_chain();
   for (const virtuallog::Segment& segment : chain->segments()) {
-    SegmentFacts facts = FactsOf(segment);
+    SegmentFacts facts = FactsOf(log_, segment);
     result_->segments.push_back({segment.index, segment.base, chain->EndOf(segment.index),
                                  segment.made.kind, segment.made.reason, facts.leader});
   }

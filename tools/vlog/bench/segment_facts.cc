@@ -1,9 +1,7 @@
 #include "vlog/bench/segment_facts.h"
 
 #include "client/cluster_view.h"
-#include "loglets/electing/params.h"
-#include "loglets/sequencer/params.h"
-#include "loglets/striped/layout_core.h"
+#include "virtuallog/swap_guard.h"
 
 namespace vlog::cli::bench {
 namespace {
@@ -29,26 +27,15 @@ Task<std::vector<NodeId>> LeadersOf(client::Cluster& cluster, LogletId id) {
 
 }  // namespace
 
-SegmentFacts FactsOf(const virtuallog::Segment& segment) {
+SegmentFacts FactsOf(virtuallog::SharedLog& log, const virtuallog::Segment& segment) {
+  const loglets::Needs whole = NeedsOfProposal(log.factory(), segment.made);
+  const loglets::Needs& needs = whole.groups()[0];
   SegmentFacts facts;
-  if (segment.made.kind == "sequencer" || NeedsMoreKinds(segment.made.kind)) {
-    auto params = loglets::sequencer::DecodeParams(segment.made.params);
-    auto parts = loglets::striped::DecodeParts(segment.made.params);
-    if (segment.made.kind == kStripedKind && parts.ok()) params = parts->front();
-    if (!params.ok()) return facts;
-    if (!params->owned()) facts.leader = params->sequencer.node;
-    facts.replicas = client::NodesOf(params->replicas);
-    facts.copies = static_cast<uint32_t>(params->replicas.size());
-    facts.write_quorum = params->write_quorum;
-    return facts;
-  }
-  auto params = loglets::electing::DecodeParams(segment.made.params);
-  if (!params.ok()) return facts;
-  facts.leader = params->first_leader;
-  facts.elects = true;
-  for (const auto& member : params->members) facts.replicas.push_back(member.replica.node);
-  facts.copies = static_cast<uint32_t>(params->members.size());
-  facts.write_quorum = params->write_quorum;
+  facts.leader = needs.all_of.empty() ? needs.first_leader : needs.all_of.front().node;
+  facts.elects = needs.all_of.empty() && needs.owner.empty();
+  facts.replicas = client::NodesWithCopies(needs);
+  facts.copies = static_cast<uint32_t>(facts.replicas.size());
+  facts.write_quorum = static_cast<uint32_t>(needs.acknowledging());
   return facts;
 }
 
@@ -58,7 +45,7 @@ Task<StatusOr<NodeId>> FindNode(client::Cluster& cluster, virtuallog::SharedLog&
   if (who.role == Role::kNode) co_return NodeId(who.number);
   StatusOr<NodeId> node = co_await FindLeader(cluster, log);
   if (node.ok() && who.role == Role::kFollower) {
-    std::vector<NodeId> others = FactsOf(log.known_chain()->last()).replicas;
+    std::vector<NodeId> others = FactsOf(log, log.known_chain()->last()).replicas;
     std::erase(others, *node);
     if (others.empty())
       co_return absl::FailedPreconditionError(
@@ -77,7 +64,7 @@ Task<StatusOr<NodeId>> FindLeader(client::Cluster& cluster, virtuallog::SharedLo
   Instant end = scheduler.Now() + kLeaderTimeout;
   while (scheduler.Now() < end) {
     virtuallog::Segment last = log.known_chain()->last();
-    SegmentFacts facts = FactsOf(last);
+    SegmentFacts facts = FactsOf(log, last);
     if (facts.copies > 0 && !facts.elects) co_return facts.leader;
     LogletId id{log.name(), last.index, last.made.id};
     std::vector<NodeId> leaders = co_await LeadersOf(cluster, std::move(id));

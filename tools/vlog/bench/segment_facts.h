@@ -2,16 +2,10 @@
 #ifndef VLOG_TOOLS_VLOG_BENCH_SEGMENT_FACTS_H_
 #define VLOG_TOOLS_VLOG_BENCH_SEGMENT_FACTS_H_
 
-#include <array>
-
 #include "client/cluster.h"
 #include "sim/scenario/event.h"
 
 namespace vlog::cli::bench {
-
-// The loglet types that vlogd has, the default first.
-inline constexpr std::array<const char*, 6> kNodeKinds = {"sequencer", "paxos",  "raft",
-                                                          kLedgerKind, kIsrKind, kStripedKind};
 
 struct SegmentFacts {
   NodeId leader;              // the sequencer, or who led first
@@ -20,7 +14,7 @@ struct SegmentFacts {
   std::vector<NodeId> replicas = {};
   bool elects = false;
 };
-SegmentFacts FactsOf(const virtuallog::Segment& segment);
+SegmentFacts FactsOf(virtuallog::SharedLog& log, const virtuallog::Segment& segment);
 
 // The node that `who` stands for now: itself, the leader, or a follower.
 Task<StatusOr<NodeId>> FindNode(client::Cluster& cluster, virtuallog::SharedLog& log,

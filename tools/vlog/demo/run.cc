@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "registry/lookup.h"
 #include "vlog/bench/segment_facts.h"
 
 namespace vlog::cli {
@@ -102,10 +103,10 @@ Task<std::string> DemoRun::SwapToNext() {
   std::string what = absl::StrCat("swap ", report_->events.size() + 1);
   scenario::Swap swap{.kinds = {from}};
   if (own_ != nullptr) {
-    uint64_t leader = bench::FactsOf(Last()).leader.value();
+    uint64_t leader = bench::FactsOf(log_, Last()).leader.value();
     uint64_t next = leader % 3 + 1;
     if (NodeId(next) == killed_) next = next % 3 + 1;
-    const auto& kinds = bench::kNodeKinds;
+    const std::vector<std::string> kinds = registry::Names();
     auto place = static_cast<size_t>(std::ranges::find(kinds, from) - kinds.begin());
     swap.kinds = {kinds[(place + 1) % kinds.size()]};
     swap.place.led_by = NodeId(next);
@@ -128,7 +129,7 @@ Task<std::string> DemoRun::KillSequencer() {
       Stop(Annotate(changed, "waiting for another sequencer to replace the killed one"));
   }
   co_return absl::StrCat("SIGKILL of node ", killed_.value(), ", then sequencer ",
-                         bench::FactsOf(Last()).leader.value());
+                         bench::FactsOf(log_, Last()).leader.value());
 }
 
 Task<std::string> DemoRun::RestartNode() {

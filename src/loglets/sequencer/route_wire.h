@@ -1,0 +1,27 @@
+// What the members of a protocol send each other, as values and as bytes. Pure.
+#ifndef VLOG_LOGLETS_SEQUENCER_ROUTE_WIRE_H_
+#define VLOG_LOGLETS_SEQUENCER_ROUTE_WIRE_H_
+
+#include <map>
+#include <optional>
+#include <string>
+#include "loglets/sequencer/wire.h"
+
+namespace vlog::loglets::sequencer {
+
+using MemberWords = std::map<size_t, ServerWord>;  // acknowledgements and refusals
+
+struct Route {
+  LogletId loglet;
+  std::string params;
+  std::optional<StoreRequest> store;  // with at least one batch
+  MemberWords words;
+};
+
+rpc::Message EncodeRoute(const LogletId& loglet, const std::string& params,
+                         const StoreRequest* store, const MemberWords& words);
+StatusOr<Route> DecodeRoute(const std::string& header, const Bytes& payload);
+
+}  // namespace vlog::loglets::sequencer
+
+#endif  // VLOG_LOGLETS_SEQUENCER_ROUTE_WIRE_H_

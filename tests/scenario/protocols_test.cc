@@ -1,0 +1,142 @@
+// Registered replication protocols: a mistake stalls a segment, and never loses a record.
+#include <catch2/catch.hpp>
+#include "contract/loglet_suite.h"
+#include "loglets/sequencer/sequencer_kind_host.h"
+#include "scenario/lifecycle.h"
+#include "scenario/test_protocols.h"
+#include "sim/runner/experiment.h"
+#include "sim/scenario/parse.h"
+#include "sim/world/stored_replicas.h"
+
+namespace vlog::testing::protocols {
+namespace {
+
+using Catch::Contains;
+using std::chrono::seconds;
+
+const bool kRegistered = Add<Chain>("chain").ok() && Add<Careful>("careful").ok() &&
+                         Add<Mute>("mute").ok() && Add<Thrower>("thrower").ok() &&
+                         Add<Hoarder>("hoarder").ok() && Add<Chaos>("chaos").ok();
+
+RunReport Play(const std::string& kind, const std::string& rest, uint64_t seed = 1,
+               bool allow_stalls = false) {
+  RunOptions options;
+  options.kinds.allow_stalls = allow_stalls;
+  Chaos::Pile<Parcel>::stolen.reset();
+  Chaos::Pile<Ack>::stolen.reset();
+  const auto parsed = scenario::ParseScenario("log " + kind + "\n" + rest, "a.vlog");
+  REQUIRE(Message(parsed.status()).empty());
+  return RunExperiment(*parsed, seed, options);
+}
+
+TEST_CASE("Protocols: a name is checked when it is registered") {
+  REQUIRE(kRegistered);
+  for (const char* name : {"", "Chain", "a b", "1st", "chain", "raft", "marker", "any"})
+    CHECK(absl::IsInvalidArgument(Add<Chain>(name)));
+  CHECK(
+      absl::IsInvalidArgument(registry::RegisterProtocol("none", loglets::Quorum::kAll, nullptr)));
+}
+
+TEST_CASE("Protocols: both quorum rules keep the loglet contract") {
+  for (const char* kind : {"chain", "chain-most", "careful"}) RunLogletSuite(kind, 1);
+  SUCCEED();
+}
+
+TEST_CASE("Protocols: one that drops, repeats and misroutes loses no record") {
+  const std::string kind = GENERATE("chaos", "chaos-most");
+  const uint64_t seed = GENERATE(range(1, 9));
+  CAPTURE(kind, seed);
+  const RunReport report =
+      Play(kind,
+           std::string(seed % 2 == 0 ? "nodes 5\n" : "") +
+               "write 3 writers, 1..2000 B, 300/s\nread 2 readers\nevery 400ms swap to " + kind +
+               "\nsometimes crash any for 20..300ms, 1/s\nsometimes cut any for 0.1..0.5s, "
+               "0.5/s\n3s end\n",
+           seed, /*allow_stalls=*/true);
+  CHECK(report.why.empty());
+  CHECK(report.acked > 100);
+}
+
+TEST_CASE("Protocols: the simulator explains a stall") {
+  const auto [kind, load, text] = GENERATE(table<std::string, std::string, std::string>(
+      {{"mute", "100 B", "has stored it, but its Ack has not reached member 0"},
+       {"mute-most", "100 B", "which needs 2 acknowledgements"},
+       {"thrower", "100 B", "on member 0: it threw an exception: oops"},
+       {"hoarder", "1000 KiB", "exceed the memory limit"}}));
+  const RunReport report = Play(kind, "write 1 writer, " + load + ", 50/s\n2s end\n");
+  CHECK(report.rule == "stall");
+  CHECK_THAT(report.why, Contains(text));
+}
+
+TEST_CASE("Protocols: the successor does not depend on the member that failed") {
+  const std::string kind = GENERATE("chain", "chain-most", "careful", "careful-most");
+  const std::string fault = GENERATE("crash 1", "crash 2", "crash 3", "cut 1 | 2 for 4s",
+                                     "cut 2 | 3 for 4s", "disk 2 hangs for 4s", "pause 2 for 4s");
+  CAPTURE(kind, fault);
+  CHECK(Play(kind + ", on 1 2 3, led by 1",
+             "write 1 writer, 100/s\nread 1 reader\n1s " + fault +
+                 "\n4s end\nexpect no failed appends\nexpect pause < 1500ms\n")
+            .why.empty());
+}
+
+TEST_CASE("Protocols: a long route over a long distance does not stall") {
+  const std::string kind = GENERATE("careful, 5/5", "chain-most, 3/5");
+  CHECK(Play(kind, "nodes 5\ndelay 100ms\nwrite 2 writers, 100/s\nread 1 reader\n8s end\n")
+            .why.empty());
+}
+
+TEST_CASE("Protocols: a member that returns gets the records that it missed") {
+  OperatorWorld world(1, 3, lifecycle::OfKind(GENERATE("chain", "chain-most")));
+  world.Append();
+  world.nodes.Crash(3);
+  world.Append();
+  world.nodes.Start(3);
+  world.nodes.RunFor(seconds(5));
+  world.Append();
+  world.nodes.RunFor(seconds(120));
+  world.Append();
+  CHECK(world.OpenNeeds().some_of.size() == 3);
+  const client::ClusterView view = world.user.Run(client::Look(*world.user.cluster, {}));
+  const size_t wanted = world.OpenNeeds().min_in_sync > 0 ? 2 : 3;
+  CHECK(StoredReplicas(world.nodes, {1, 2, 3})
+            .FindUnderReplicated(view.logs[0], Lsn(3), wanted)
+            .empty());
+  world.CheckAll();
+}
+
+TEST_CASE("Protocols: a node without the type refuses a swap, and is left out of a failover") {
+  uint64_t starts = 0;
+  NodeWorld nodes(1, 4, [&starts] {
+    auto kinds = server::HostableKinds();
+    if (starts == 4) kinds[0] = loglets::NewSequencerHostable();
+    return kinds;
+  });
+  nodes.OnStart([&starts](uint64_t node, env::SimEnv&) { starts = node; });
+  nodes.StartAll();
+  REQUIRE(nodes.AwaitJoined());
+  Person user(nodes, "user");
+  user.Connect(1);
+  virtuallog::SharedLog* log = user.Run(user.cluster->CreateLog("a")).value();
+  virtuallog::ReconfigureRequest request;
+  request.kind = GENERATE("chain", "chain-most");
+  request.reason = "a test";
+  request.allow_fewer_copies = true;
+  const Version version = log->chain_version();
+  CHECK_THAT(Message(user.Run(log->Reconfigure(request))),
+             Contains("node 4 lacks the loglet type"));
+  REQUIRE(user.Run(log->AppendAt(Lsn(0), {"x"})).ok());
+  CHECK(log->chain_version() == version);
+  request.placement.nodes = {NodeId(1), NodeId(2), NodeId(3)};
+  REQUIRE(user.Run(log->Reconfigure(request)).ok());
+  nodes.Crash(1);
+  REQUIRE(user.Run(log->AppendAt(Lsn(1), {"y"})).ok());
+  nodes.RunFor(seconds(200));
+  const client::ClusterView view = user.Run(client::Look(*user.cluster, {}));
+  CHECK(std::ranges::count(client::NodesWithCopies(view.logs[0].open_segment()->needs),
+                           NodeId(4)) == 0);
+  CHECK(view.logs[0].open_segment()->index < SegmentIndex(6));
+}
+
+}  // namespace
+
+}  // namespace vlog::testing::protocols
