@@ -296,6 +296,7 @@ vlog_script_test(machines integration/machines_test.py ${CMAKE_BINARY_DIR})
 vlog_script_test(own-loglet integration/own_loglet_test.py ${PROJECT_SOURCE_DIR}
                 ${CMAKE_BINARY_DIR} ${CMAKE_CXX_COMPILER})
 set_tests_properties(own-loglet PROPERTIES TIMEOUT 1800)
+vlog_script_test(own-protocol integration/own_protocol_test.py ${CMAKE_BINARY_DIR})
 # The library as a part of another project, fetched with git.
 vlog_script_test(subproject integration/subproject_test.py ${PROJECT_SOURCE_DIR}
                 ${CMAKE_CXX_COMPILER})

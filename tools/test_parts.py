@@ -61,7 +61,8 @@ CI = [
                "docs-experiments docs-links docs-maintenance docs-quick_start docs-reference docs-scenarios "
                "docs-security docs-snippets", waits=True),
     Part("packaging", "Debian packages, use as a subproject, and a loglet outside the repository",
-         setup="git man rocksdb", targets="installable", tests="debian-packages subproject dependencies own-loglet"),
+         setup="git man rocksdb", targets="installable",
+         tests="debian-packages subproject dependencies own-loglet own-protocol"),
     Part("compatibility", "declarations, C symbols, Python signatures, flags and settings of each release",
          setup="libclang rocksdb", targets=f"{NODES} vlog-sim vlog-kv vlog_c",
          tests="released-interfaces released-programs interface-checker"),

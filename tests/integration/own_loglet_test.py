@@ -17,7 +17,9 @@ import sys
 import tempfile
 import unittest
 import urllib.request
+from unittest import mock
 
+import fixture
 from fixture import environment, free_ports
 
 SOURCE, BUILD, COMPILER = map(os.path.abspath, sys.argv[1:4])
@@ -214,6 +216,39 @@ class OwnLoglet(Installed):
         failed = set(re.findall(r"^  single, simulated: (.*)$", output, re.M))
         self.assertEqual(failed, {"a seal under load covers the acknowledged"}, output)
 
+    def check_the_way_back_to_the_stock_programs(self):
+        rig = fixture.Cluster()
+        rig.setUp()
+        self.addCleanup(rig.doCleanups)
+        fixture.use_build(BUILD)
+        own = mock.patch.multiple(fixture, VLOG=self.work + "/lab/vlog", VLOGD=self.work + "/lab/vlogd")
+        with own:
+            node, = rig.start(1)
+            for log, kind in (("plain", "sequencer"), ("own", "single")):
+                rig.vlog("create", log, "--kind", kind)
+                rig.vlog("--log", log, "append", log + " record")
+            rig.vlog("backup", "saved")
+            rig.vlog("bench", "--time", "2s", "--at", "1s swap to single")
+        self.assertIn("own record", rig.vlog("--dir", "saved", "--log", "own", "read"))
+        for how in (signal.SIGKILL, signal.SIGTERM):
+            node.stop(how)
+            self.assertIn("nothing was deleted", fixture.run(*node.flags())[2])
+            recovery = rig.run_program(fixture.VLOGD, "--recover", how.name, node.directory, code=4)
+            self.assertIn("streams of type 'single'", recovery.stdout)
+            self.assertIn("plain record", rig.vlog("--dir", how.name, "--log", "plain", "read"))
+            with own:
+                rig.restart(node)
+                self.assertIn("own record", rig.vlog("--log", "own", "read"))
+        with own:
+            rig.vlog("delete", "own", "--yes")
+        fixture.poll(lambda: '"home"' not in node.get("/status")[1], node.log)
+        for _ in range(2):
+            rig.restart(node)
+            self.assertIn("plain record", rig.vlog("--log", "plain", "read"))
+            node.stop()
+        with own:
+            rig.restart(node)
+
     def test_5_the_laboratory_finds_cuts_and_draws_the_planted_bug(self):
         code, output = self.run_block("sim")
         self.assertEqual(code, 0, output)
@@ -221,6 +256,7 @@ class OwnLoglet(Installed):
         links += glob.glob(self.work + "/*/build.ninja")
         self.assertIn("libvlog_lab.a", "".join(map(read, links)))
         self.assertNotRegex("".join(map(read, links)), "libvlog_kv|-llua")
+        self.check_the_way_back_to_the_stock_programs()
         code, output = self.run_block("hunt")
         self.assertEqual(code, 0, output)
         lines = read(os.path.join(self.work, "smallest.vlog")).splitlines()

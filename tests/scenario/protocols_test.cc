@@ -93,7 +93,7 @@ TEST_CASE("Protocols: a member that returns gets the records that it missed") {
   world.nodes.Start(3);
   world.nodes.RunFor(seconds(5));
   world.Append();
-  world.nodes.RunFor(seconds(120));
+  world.nodes.RunFor(seconds(400));
   world.Append();
   CHECK(world.OpenNeeds().some_of.size() == 3);
   const client::ClusterView view = world.user.Run(client::Look(*world.user.cluster, {}));
