@@ -37,15 +37,21 @@ Task<Status> CheckNodesServe(env::Env* env, rpc::Peers* peers, std::string kind,
   const auto decoded = loglets::sequencer::DecodeParams(params);
   const bool routed = decoded.ok() && decoded->routed();
   if (!routed && !type->host) co_return absl::OkStatus();
-  const auto census = co_await AskLogServers(env, peers, std::move(nodes));
-  for (const auto& [node, answer] : census) {
+  const auto census = co_await AskLogServers(env, peers, nodes);
+  for (const NodeId node : nodes) {
+    if (!census.contains(node)) {
+      co_return absl::UnavailableError(
+          absl::StrCat("node ", node.value(), " is unreachable, so it may lack the loglet type '",
+                       kind, "'; start it, or name other nodes"));
+    }
+    const loglets::on_nodes::NodeAnswer& answer = census.at(node);
     // Older nodes list no types, and have no protocols.
     if (std::ranges::count(answer.added_types, kind) > 0 ||
         !(routed || peers->Speaks(node, kPushesRecords)))
       continue;
-    co_return absl::InvalidArgumentError(absl::StrCat(
-        "the program of node ", node.value(), " lacks the loglet type '", kind,
-        "'; restart it with one that has the type, or name other nodes. Nothing was changed"));
+    co_return absl::InvalidArgumentError(
+        absl::StrCat("the program of node ", node.value(), " lacks the loglet type '", kind,
+                     "'; restart it with one that has the type, or name other nodes"));
   }
   co_return absl::OkStatus();
 }

@@ -229,6 +229,16 @@ std::vector<LogProblem> ProblemsOf(const ClusterView& view, const LogView& log) 
                                     " replicas; 'vlog undrain' the nodes that are not in service");
     problems.push_back({{Fault::kTooFew, text}, {log.segments.back().index}});
   }
+  // A built-in type fails over at once. For another one, the nodes may have restarted without it.
+  if (const SegmentView* open = log.open_segment();
+      open != nullptr && !registry::IsBuiltIn(open->kind) &&
+      !std::ranges::all_of(open->needs.all_of,
+                           [&view](const NodeLife& life) { return view.Lives(life); })) {
+    problems.push_back(
+        {{Fault::kUnknown, "its leader is gone, and a failover needs nodes with the loglet type '" +
+                               Printable(open->kind) + "'"},
+         {open->index}});
+  }
   if (!IsTailKnown(view, log) && !log.open_segment()->needs.external) {
     problems.push_back({{Fault::kUnknown, "it has no leader that has determined the log's tail"},
                         {log.open_segment()->index}});

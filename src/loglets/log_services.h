@@ -106,7 +106,7 @@ struct LogServices {
   // Makes a loglet type that is not registered, or returns null. `params`: of a segment, or "".
   std::function<std::unique_ptr<LogletKind>(const std::string& name, const std::string& params)>
       learn_kind;
-  // kInvalidArgument if one of these nodes says that it lacks the loglet type.
+  // kInvalidArgument if one of these nodes lacks the loglet type; kUnavailable if it may.
   std::function<Task<Status>(std::string kind, std::string params, std::vector<NodeId>)>
       check_hosted;
 };

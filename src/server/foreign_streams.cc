@@ -12,7 +12,8 @@ class ForeignState final : public storage::StreamState {
  public:
   [[nodiscard]] bool CanCarry(const storage::Stream& stream) const {
     const bool named_so = stream.key == stream.kind || stream.kind.ends_with("-replica");
-    if (dead_ && named_so && (!saved_.empty() || !HasRecords(stream))) return true;
+    if (dead_ && named_so && (!dead_->Encode().empty() || (restored_ && !HasRecords(stream))))
+      return true;
     return restored_ && !changed_ && !HasRecords(stream);
   }
 

@@ -74,7 +74,7 @@ Task<StatusOr<Proposal>> Reconfigurer::Propose(ReconfigureRequest request, Segme
   VLOG_CO_RETURN_IF_ERROR(params);
   proposal.params = *std::move(params);
   if (proposal.kind != last.made.kind || !request.placement.nodes.empty()) {
-    Status hosted = co_await CheckHosted(&context_.factory(), proposal);
+    Status hosted = co_await CheckHosted(&context_.factory(), last.made, proposal);
     VLOG_CO_RETURN_IF_ERROR(hosted);
   }
   // An in-sync set shrinks, and then no longer shows how many replicas the log should have.

@@ -20,7 +20,7 @@ Task<StatusOr<std::string>> ProposeFirst(loglets::LogletFactory* factory, loglet
   VLOG_CO_RETURN_IF_ERROR(params);
   const Proposal none;
   const Proposal first{.kind = kind->name(), .params = *params};
-  Status usable = co_await CheckHosted(factory, first);
+  Status usable = co_await CheckHosted(factory, none, first);
   if (usable.ok() && named)
     usable = co_await CheckInService(factory, none, first, absl::StatusCode::kInvalidArgument);
   VLOG_CO_RETURN_IF_ERROR(usable);

@@ -53,9 +53,12 @@ static std::vector<NodeId> NodesNeeded(const loglets::Needs& needs) {
   return nodes;
 }
 
-Task<Status> CheckHosted(loglets::LogletFactory* factory, Proposal next) {
+Task<Status> CheckHosted(loglets::LogletFactory* factory, Proposal last, Proposal next) {
   if (!factory->services().check_hosted) co_return absl::OkStatus();
   std::vector<NodeId> nodes = NodesNeeded(NeedsOfProposal(*factory, next));
+  if (last.kind == next.kind) {
+    for (NodeId node : NodesNeeded(NeedsOfProposal(*factory, last))) std::erase(nodes, node);
+  }
   co_return co_await factory->services().check_hosted(next.kind, next.params, std::move(nodes));
 }
 

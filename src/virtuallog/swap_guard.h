@@ -23,8 +23,8 @@ Status CheckKeepsQuorum(const loglets::Needs& before, const loglets::Needs& afte
 Status CheckSwap(const loglets::LogletFactory& factory, const ReconfigureRequest& request,
                  const Proposal& last, const Proposal& next);
 
-// kInvalidArgument if a node of `next` lacks its loglet type.
-Task<Status> CheckHosted(loglets::LogletFactory* factory, Proposal next);
+// LogServices::check_hosted for the nodes that are new to the loglet type of `next`.
+Task<Status> CheckHosted(loglets::LogletFactory* factory, Proposal last, Proposal next);
 
 // `refusal` if `next` has a node that `last` lacks and that is not in service. A drain takes its
 // node out of service and then writes every chain's register. So a chain that is written on a

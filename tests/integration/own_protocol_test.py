@@ -77,7 +77,7 @@ class OwnProtocol(fixture.Cluster):
         self.nodes[0].stop(signal.SIGKILL)
         read = self.run_program(sys.executable, "-c", PYTHON, self.addresses(2, 3)).stdout
         self.assertEqual(read, "first second python\n")
-        self.assertEqual(json.loads(self.orders("--json", "chain"))["segments"][-1]["kind"], "chain")
+        self.assertEqual(json.loads(self.orders("chain", "--format", "json"))["segments"][-1]["kind"], "chain")
         self.vlog("backup", "saved")
         for node in self.nodes[1:]:
             node.stop()
@@ -94,6 +94,7 @@ class OwnProtocol(fixture.Cluster):
             node.start()
         for node in self.nodes:
             node.await_ready()
+        self.assertIn("needs nodes with the loglet type 'chain'", self.vlog("status", "--check", code=1))
         self.orders("reconfigure", "--to", "sequencer")
         self.orders("append", "last")
         self.assertRegex(self.orders("read"), r"(?s)first.*second.*python.*last")

@@ -16,7 +16,8 @@ using std::chrono::seconds;
 
 const bool kRegistered = Add<Chain>("chain").ok() && Add<Careful>("careful").ok() &&
                          Add<Mute>("mute").ok() && Add<Thrower>("thrower").ok() &&
-                         Add<Hoarder>("hoarder").ok() && Add<Chaos>("chaos").ok();
+                         Add<Hoarder>("hoarder").ok() && Add<Chaos>("chaos").ok() &&
+                         Add<Forgetful>("forgetful").ok() && Add<Gossip>("gossip").ok();
 
 RunReport Play(const std::string& kind, const std::string& rest, uint64_t seed = 1,
                bool allow_stalls = false) {
@@ -61,6 +62,7 @@ TEST_CASE("Protocols: the simulator explains a stall") {
   const auto [kind, load, text] = GENERATE(table<std::string, std::string, std::string>(
       {{"mute", "100 B", "has stored it, but its Ack has not reached member 0"},
        {"mute-most", "100 B", "which needs 2 acknowledgements"},
+       {"forgetful-most", "100 B", "has delivered no Parcel to member 2"},
        {"thrower", "100 B", "on member 0: it threw an exception: oops"},
        {"hoarder", "1000 KiB", "exceed the memory limit"}}));
   const RunReport report = Play(kind, "write 1 writer, " + load + ", 50/s\n2s end\n");
@@ -77,6 +79,36 @@ TEST_CASE("Protocols: the successor does not depend on the member that failed") 
              "write 1 writer, 100/s\nread 1 reader\n1s " + fault +
                  "\n4s end\nexpect no failed appends\nexpect pause < 1500ms\n")
             .why.empty());
+}
+
+TEST_CASE("Protocols: a relay that cannot forward moves back") {
+  CHECK(Play("chain-most, on 1 2 3 4 5, led by 1",
+             "nodes 5\nwrite 1 writer, 50/s\n1s cut 2 | 3 4 5\n8s end\nexpect segments <= 2\n")
+            .why.empty());
+}
+
+TEST_CASE("Protocols: a member behind a dead one does not starve") {
+  OperatorWorld world(1, 5, lifecycle::OfKind("chain-most"));
+  world.Append();
+  world.nodes.RunFor(seconds(1));
+  const NodeId relay = world.OpenNeeds().some_of.at(3).node;
+  world.nodes.Kill(relay.value());
+  for (int i = 0; i < 8; ++i) {
+    world.Append();
+    world.nodes.RunFor(seconds(1));
+  }
+  CHECK(world.OpenNeeds().some_of.at(4).node == relay);
+  CHECK(world.log->known_chain()->segments().size() == 2);
+}
+
+TEST_CASE("Protocols: repeated messages keep no sealed segment busy") {
+  OperatorWorld world(1, 3, lifecycle::OfKind("gossip"));
+  world.Append();
+  REQUIRE(world.user.Run(world.log->Reconfigure("raft", "a test")).ok());
+  world.nodes.RunFor(seconds(30));
+  CHECK(std::exchange(Gossip::rounds, 0) > 0);
+  world.nodes.RunFor(seconds(1));
+  CHECK(Gossip::rounds == 0);
 }
 
 TEST_CASE("Protocols: a long route over a long distance does not stall") {
@@ -126,6 +158,11 @@ TEST_CASE("Protocols: a node without the type refuses a swap, and is left out of
              Contains("node 4 lacks the loglet type"));
   REQUIRE(user.Run(log->AppendAt(Lsn(0), {"x"})).ok());
   CHECK(log->chain_version() == version);
+  CHECK(user.Run(user.cluster->CreateLog("b", lifecycle::OfKind(request.kind))).ok());
+  nodes.Kill(4);
+  if (request.kind == "chain-most")
+    CHECK_THAT(Message(user.Run(log->Reconfigure(request))), Contains("node 4 is unreachable"));
+  nodes.Start(4);
   request.placement.nodes = {NodeId(1), NodeId(2), NodeId(3)};
   REQUIRE(user.Run(log->Reconfigure(request)).ok());
   nodes.Crash(1);

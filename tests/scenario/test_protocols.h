@@ -35,6 +35,29 @@ struct Mute : Chain {
   void OnStored(Group& /*group*/, const Parcel& /*parcel*/, const Ack& /*ack*/) override {}
 };
 
+struct Forgetful : Chain {
+  void OnParcel(Group& group, size_t /*from*/, const Parcel& parcel) override {
+    group.Send(1, parcel);
+  }
+};
+
+struct Gossip : Chain {
+  void OnStored(Group& group, const Parcel& /*parcel*/, const Ack& ack) override {
+    OnAck(group, 0, ack);
+  }
+  void OnAck(Group& group, size_t /*from*/, const Ack& ack) override {
+    last = ack;
+    OnTimer(group);
+  }
+  void OnTimer(Group& group) override {
+    for (size_t to = 0; to < group.members().size(); ++to) group.Send(to, *last);
+    group.SetTimer(std::chrono::milliseconds(50));
+    ++rounds;
+  }
+  std::optional<Ack> last;
+  static inline int rounds = 0;
+};
+
 struct Thrower : Chain {
   void OnAck(Group& /*group*/, size_t /*from*/, const Ack& /*ack*/) override {
     throw std::runtime_error("oops");

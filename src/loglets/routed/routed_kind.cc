@@ -1,5 +1,6 @@
 #include "loglets/routed/routed_kind.h"
 #include <algorithm>
+#include "absl/strings/str_join.h"
 #include "loglets/isr/members_core.h"
 #include "loglets/sequencer/server_kind.h"
 
@@ -13,20 +14,27 @@ class RoutedKind final : public sequencer::ServerKind {
       : ServerKind(std::move(name), env, peers, std::move(options)), quorum_(quorum) {}
 
  private:
-  // A successor takes a node without the protocol for unreachable. An operator's swap is refused.
+  // Nodes without the protocol count as unreachable. If the operator names such a node, or too few
+  // others remain for a first segment, they stay, and LogServices::check_hosted refuses the result.
   StatusOr<sequencer::Copies> ChooseMembers(Roll& roll) const {
     const sequencer::Wanted& wanted = roll.wanted;
-    const size_t lacking = std::erase_if(roll.census.nodes, [&](const auto& each) {
-      return wanted.previous && wanted.wish.nodes.empty() &&
-             std::ranges::count(each.second.added_types, name()) == 0;
-    });
+    std::vector<uint64_t> lacking;
+    for (const auto& [node, answer] : roll.census.nodes) {
+      if (std::ranges::count(answer.added_types, name()) == 0) lacking.push_back(node.value());
+    }
+    const bool enough = roll.census.nodes.size() - lacking.size() >= CopiesWanted(wanted.policy);
+    if (!wanted.wish.nodes.empty() || !(wanted.previous || enough)) lacking.clear();
+    for (const uint64_t node : lacking) {
+      roll.census.nodes.erase(NodeId(node));
+      if (!wanted.HoldsAll({NodeId(node)})) std::erase(roll.candidates, NodeId(node));
+    }
     const bool all = wanted.previous ? wanted.previous->min_in_sync > 0 : quorum_ == Quorum::kAll;
     auto copies = all ? isr::ChooseMembers(wanted, roll.candidates, roll.census.nodes)
                       : sequencer::ChooseCopies(wanted, roll.candidates, roll.census.nodes);
-    if (copies.ok() || lacking == 0) return copies;
+    if (copies.ok() || lacking.empty()) return copies;
     return absl::UnavailableError(absl::StrCat(
-        "too few nodes have the loglet type '", name(), "', which the programs of ", lacking,
-        " lack; start them with it, or run 'vlog reconfigure --to sequencer'"));
+        "these nodes lack the loglet type '", name(), "': ", absl::StrJoin(lacking, ", "),
+        "; start them with it, or run 'vlog reconfigure --to sequencer'"));
   }
 
   Task<StatusOr<sequencer::Params>> ChooseParams(ProposeRequest /*request*/, Roll roll) override {
@@ -44,6 +52,15 @@ class RoutedKind final : public sequencer::ServerKind {
       if (!census.contains(each.node)) return 3;
       return isr::IsInSync(each.node, census) ? 0 : 1 + static_cast<int>(census.at(each.node).full);
     });
+    // No order avoids every broken link, so each successor tries another one among the laggards.
+    std::vector<Replica*> laggards;
+    for (Replica& each : copies->replicas) {
+      if (!census.contains(each.node) || isr::IsInSync(each.node, census) ||
+          census.at(each.node).full)
+        continue;
+      laggards.push_back(&each);
+      std::swap(each, *laggards[env().RandomBelow(laggards.size())]);
+    }
     if (census.contains(wished) &&
         std::ranges::count(copies->replicas, wished, &Replica::node) == 0) {
       co_return absl::InvalidArgumentError(

@@ -42,7 +42,8 @@ Router::Router(Routing& routing, LogletId id, Params params, size_t self, const 
       self_(self),
       account_(std::make_shared<RouterAccount>(RouterAccount{routing.bytes})),
       links_(params_.replica_count()),
-      acked_(params_.replica_count()) {
+      acked_(params_.replica_count()),
+      used_at_(scheduler().Now()) {
   for (const Replica& each : params_.replicas)
     members_.push_back({each.node, params_.zones.at(each.node)});
   Call([&] { protocol_ = make(); });
@@ -51,14 +52,14 @@ Router::Router(Routing& routing, LogletId id, Params params, size_t self, const 
 }
 
 Status Router::Receive(size_t from, std::optional<StoreRequest> store, const MemberWords& words) {
-  used_at_ = scheduler().Now();
   for (const auto& [member, word] : words) {
     if (member < members_.size() && member != self_) TakeWord(from, member, word);
   }
   if (!store) return absl::OkStatus();
   committed_ = std::max(committed_, store->known_tail);
   const bool fits =
-      account_->bytes < kMostSegmentParcelBytes && *routing_.bytes < kMostNodeParcelBytes;
+      account_->bytes < kMostSegmentParcelBytes + 3 * routing_.host.max_record_bytes &&
+      *routing_.bytes < kMostNodeParcelBytes;
   if (fits) {
     const Parcel parcel(std::make_shared<ParcelData>(account_, *std::move(store)));
     early_.try_emplace(parcel.begin(), from, parcel);
@@ -75,6 +76,7 @@ void Router::Deliver() {
     const std::pair<size_t, Parcel> next = early_.extract(early_.begin()).mapped();
     if (next.second.end() <= delivered_) continue;
     delivered_ = next.second.end();
+    used_at_ = scheduler().Now();
     Queue(self_, next.second);
     Call([&] { protocol_->OnParcel(*this, next.first, next.second); });
   }
@@ -83,6 +85,7 @@ void Router::Deliver() {
 void Router::TakeWord(size_t from, size_t member, const ServerWord& word) {
   const bool acknowledges = word.code == ServerCode::kOk && !word.sealed;
   if (acknowledges && word.durable_tail <= acked_[member]) return;
+  used_at_ = scheduler().Now();
   if (acknowledges) {
     acked_[member] = word.durable_tail;
     const Ack ack(std::make_shared<AckData>(AckData{account_, member, word}));
@@ -102,10 +105,7 @@ void Router::Stored(const Parcel& parcel, const ServerWord& word) {
   if (self_ == 0) routing_.tell_sequencer(id_, params_, self_, word);
 }
 
-bool Router::IdleSince(Instant then) const {
-  return used_at_ <= then &&
-         std::ranges::all_of(links_, [](const Link& each) { return each.calls == 0; });
-}
+bool Router::IdleSince(Instant then) const { return used_at_ <= then && links_[self_].calls == 0; }
 
 bool Router::MaySend(size_t to, const std::shared_ptr<RouterAccount>& account) {
   if (to >= members_.size()) {

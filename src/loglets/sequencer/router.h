@@ -61,7 +61,7 @@ class Router final : public Group, public std::enable_shared_from_this<Router> {
   Status Receive(size_t from, std::optional<StoreRequest> store, const MemberWords& words);
   const Params& params() const { return params_; }
   const std::string& encoded_params() const { return encoded_params_; }
-  // Nothing has arrived since then, and nothing waits for this node's disk or for a reply.
+  // Nothing new has arrived since then, and nothing waits for this node's disk.
   bool IdleSince(Instant then) const;
 
   const std::vector<Member>& members() const override { return members_; }

@@ -2,11 +2,17 @@
 #include <algorithm>
 #include <utility>
 #include "base/user_text.h"
+#include "loglets/sequencer/log_server_state_core.h"
 
 namespace vlog::loglets::sequencer {
 namespace {
 
 constexpr Duration kRouterIdle = std::chrono::seconds(10);
+
+bool IsSealed(const storage::Journal& journal, const LogletId& id) {
+  const storage::Stream* stream = journal.streams().Find(LogServerStreamKey(id));
+  return stream != nullptr && static_cast<const LogServerState&>(*stream->state).sealed();
+}
 
 // The number of replicas if the node has none.
 size_t MemberOf(const Params& params, NodeId node) {
@@ -34,9 +40,16 @@ Status Routers::Receive(NodeId from, Route route) {
   const LogletId& id = route.loglet;
   auto found = routers_.find(id);
   if (found == routers_.end()) {
+    // Members that repeat their messages would otherwise revive each other after the seal.
+    if (IsSealed(routing_.host.journal, id)) return absl::OkStatus();
     const StatusOr<Params> params = DecodeParams(route.params);
     VLOG_RETURN_IF_ERROR(params);
     Status fine = Check(*params);
+    const Instant now = routing_.host.env.scheduler().Now();
+    if (!fine.ok() && routing_.host.stalled && now >= warn_at_) {
+      warn_at_ = now + kRouterIdle;
+      routing_.host.stalled(id, Message(fine));
+    }
     if (fine.ok()) fine = routing_.host.Takes(id);
     VLOG_RETURN_IF_ERROR(fine);
     // Only the predecessor's parcels may still be on their way.

@@ -27,6 +27,7 @@ class Routers : public std::enable_shared_from_this<Routers> {
   const Replicators protocols_;
   std::map<LogletId, std::shared_ptr<Router>> routers_;
   bool expiring_ = false;
+  Instant warn_at_;
 };
 
 }  // namespace vlog::loglets::sequencer

@@ -90,6 +90,7 @@ class SequencerCore {
     std::vector<Appended> appended;  // those of one writer in the order of its appends
     std::vector<HandedOver> handed_over;
     std::vector<StoreRequest> routed;  // for the protocol, instead of stores with batches
+    std::vector<std::string> stalls;   // what the protocol has not delivered, for people
   };
   Output TakeOutput() { return std::exchange(output_, {}); }
 
@@ -145,8 +146,6 @@ class SequencerCore {
   bool successor_wanted() const { return successor_wanted_; }
   // The members of an in-sync set that held back a commit until it gave up.
   const std::vector<NodeId>& laggards() const { return laggards_; }
-  // What the protocol had not delivered when that ended the segment; "" if it did not.
-  const std::string& stall() const { return stall_; }
   const ServerFlowCore& flow(size_t server) const { return flows_[server]; }
 
   void CheckInvariants() const;
@@ -179,6 +178,7 @@ class SequencerCore {
   // With a protocol; in sequencer_routes.cc.
   Duration ForAllHops(Duration local) const;
   void PumpRoutes(Instant now);
+  void WatchStarvation(Instant now);
   void ExplainStall();
 
   const Params params_;
@@ -217,7 +217,7 @@ class SequencerCore {
   std::vector<Routed> routed_;  // given to the protocol, and not committed
   SendWindow route_window_{2 * options_.flow.window};
   Instant routes_at_ = Instant::Max();
-  std::string stall_;
+  bool told_starvation_ = false;
   Output output_;
 };
 

@@ -246,8 +246,6 @@ void SequencerHost::SealWanted(const LogletId& id) {
   for (NodeId node : sequencers_.at(id)->core().laggards()) {
     lagged_at_[node] = context_.env.scheduler().Now();
   }
-  const std::string& stall = sequencers_.at(id)->core().stall();
-  if (!stall.empty() && context_.stalled) context_.stalled(id, stall);
   if (!closing_) tasks_.Spawn(FinishSeal(id, sequencers_.at(id)->core().params()));
 }
 

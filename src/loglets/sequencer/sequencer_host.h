@@ -67,6 +67,9 @@ class SequencerHost final : public SequencerOwner {
   static Task<void> AnswerPrepare(std::shared_ptr<SequencerLife> life, rpc::Responder respond);
   Task<void> AnswerReach(Params params, rpc::Responder respond);
   void SealWanted(const LogletId& id) override;
+  void Stalled(const LogletId& id, const std::string& what) override {
+    if (context_.stalled) context_.stalled(id, what);
+  }
   void Over(const LogletId& id) override;
   Task<void> FinishSeal(LogletId id, Params params);
   StatusOr<std::shared_ptr<SequencerLife>> Get(const rpc::Request& in,

@@ -213,6 +213,7 @@ void SequencerLife::Settle() {
   if (!silent || route_) {
     for (SequencerCore::Seal& seal : output.seals) Send(std::move(seal));
   }
+  for (const std::string& stall : output.stalls) owner_.Stalled(id_, stall);
   bool stopped = core_.state() == SequencerCore::State::kStopped;
   if (stopped && core_.seal_wanted() && !std::exchange(seal_asked_, true)) owner_.SealWanted(id_);
   for (SequencerCore::Appended& appended : output.appended) Answer(std::move(appended));

@@ -56,6 +56,8 @@ class SequencerOwner {
   virtual ~SequencerOwner() = default;
   // It has stopped by itself: the loglet is to be sealed by its log servers. Once.
   virtual void SealWanted(const LogletId& id) = 0;
+  // As HostContext::stalled.
+  virtual void Stalled(const LogletId& /*id*/, const std::string& /*what*/) {}
   // Nobody needs it any more: let it go. Later requests are answered "dead".
   virtual void Over(const LogletId& id) = 0;
 };

@@ -18,6 +18,7 @@ Duration SequencerCore::ForAllHops(Duration local) const {
 
 void SequencerCore::PumpRoutes(Instant now) {
   for (ServerFlowCore& flow : flows_) flow.LetRoute(ForAllHops(kRouteLag));
+  WatchStarvation(now);
   std::erase_if(routed_, [this](const Routed& each) { return each.end <= log_.committed(); });
   size_t bytes = 0;
   for (const Routed& each : routed_) bytes += each.bytes;
@@ -45,8 +46,9 @@ void SequencerCore::OnRoutedWord(size_t server, const ServerWord& word, Instant 
 
 void SequencerCore::ExplainStall() {
   const Offset at = log_.committed();
-  stall_ = absl::StrCat("the protocol '", params_.protocol, "' did not commit offset ", at.value(),
-                        ", which needs ", params_.write_quorum, " acknowledgements");
+  std::string stall =
+      absl::StrCat("the protocol '", params_.protocol, "' did not commit offset ", at.value(),
+                   ", which needs ", params_.write_quorum, " acknowledgements");
   std::vector<NodeId> lacking;
   std::vector<NodeId> unheard;
   for (size_t server = 0; server < flows_.size(); ++server) {
@@ -54,16 +56,40 @@ void SequencerCore::ExplainStall() {
     if (flow.acked() > at) continue;
     const NodeId node = params_.replicas[server].node;
     const bool open = flow.state() == ServerFlowCore::State::kOpen;
-    absl::StrAppend(&stall_, "; member ", server, " (node ", node.value(), ") ",
+    absl::StrAppend(&stall, "; member ", server, " (node ", node.value(), ") ",
                     flow.stored() > at ? "has stored it, but its Ack has not reached member 0"
                     : flow.full()      ? "has a full disk"
                     : open             ? "has not received or not yet stored the Parcel"
                                        : "is unavailable");
     (flow.stored() > at ? unheard : lacking).push_back(node);
   }
-  // The later members may only have waited for the first one.
+  output_.stalls.push_back(std::move(stall));
   if (lacking.empty()) lacking = unheard;
-  if (proven_ > at && !lacking.empty()) laggards_.push_back(lacking.front());
+  if (proven_ <= at || lacking.empty()) return;
+  // The later members may only have waited for the first one.
+  laggards_.push_back(lacking.front());
+  if (params_.may_shrink()) return;
+  // The successor keeps all members. It also moves those back that may have failed to forward, and
+  // the leader too if this order has never worked.
+  for (const Replica& earlier : params_.replicas) {
+    if (earlier.node == lacking.front()) break;
+    if (earlier.node != params_.sequencer.node || at == Offset()) laggards_.push_back(earlier.node);
+  }
+}
+
+// A majority commits without a member that the protocol does not reach.
+void SequencerCore::WatchStarvation(Instant now) {
+  bool relay_lost = false;
+  for (size_t server = 1; server < flows_.size() && state_ == State::kRunning; ++server) {
+    const ServerFlowCore& flow = flows_[server];
+    relay_lost = relay_lost || (flow.was_reached() && flow.state() == ServerFlowCore::State::kDown);
+    if (!flow.starves()) continue;
+    if (relay_lost) BeginDrain("a member gets no records since an earlier one has failed", now);
+    if (flow.was_reached() || std::exchange(told_starvation_, true)) continue;
+    output_.stalls.push_back(absl::StrCat("the protocol '", params_.protocol,
+                                          "' has delivered no Parcel to member ", server, " (node ",
+                                          params_.replicas[server].node.value(), "), which is up"));
+  }
 }
 
 }  // namespace vlog::loglets::sequencer

@@ -143,6 +143,8 @@ void ServerFlowCore::OnWord(const ServerWord& word, Offset assigned) {
     return;
   }
   waiters_ = word.waiters;
+  lacks_newest_ =
+      word.holds_from >= word.durable_tail && word.durable_tail > word.trim && !word.syncing_from;
   if (word.sealed && state_ != State::kLost) state_ = State::kSealed;
   // Only an unsealed server acknowledges: a sealed one may have been repaired.
   if (!word.sealed) stored_ = std::max(stored_, word.durable_tail);
@@ -177,6 +179,7 @@ void ServerFlowCore::OnReply(RequestId id, const ServerWord& word, Offset assign
     bytes_ -= it->second.bytes;
   }
   in_flight_.erase(it);
+  if (word.durable_tail > std::max(stored_, word.known_tail)) kept_up_at_ = now;
   OnWord(word, assigned);
   Instant again = now + (word.code == ServerCode::kFull ? options_.full_retry : options_.retry);
   if (state_ == State::kHello && !restart_) {

@@ -83,6 +83,9 @@ class ServerFlowCore {
   void OnRoutedWord(const ServerWord& word, Offset assigned, Instant now);
   // As acked(), but also by the replies on this flow.
   Offset stored() const { return stored_; }
+  bool was_reached() const { return routed_ > Offset(); }  // by the protocol
+  // It answers and has room, but had to skip the newest records.
+  bool starves() const { return lacks_newest_ && state_ == State::kOpen && !full_; }
 
   State state() const { return state_; }
   Offset acked() const { return acked_; }
@@ -132,6 +135,7 @@ class ServerFlowCore {
   Instant push_at_ = Instant::Max();
   bool waiters_ = false;  // at the server
   bool full_ = false;
+  bool lacks_newest_ = false;
   Offset stored_;
   Offset routed_;  // acknowledged through the protocol
   std::optional<Duration> route_lag_;

@@ -71,6 +71,7 @@ static void AvoidLateNodes(rpc::Peers& peers, const Params& previous, RoundTrip 
     on_nodes::NodeAnswer& answer = census->nodes[each.node];
     answer.incarnation = incarnation;
     answer.disk = disk;
+    if (previous.routed()) answer.added_types = {previous.protocol};
     answer.impaired = true;
   }
 }
