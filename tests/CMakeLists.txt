@@ -370,6 +370,11 @@ vlog_script_test(pages pages/report_test.py
 vlog_script_test(lab-pages pages/lab_test.py
                 $<TARGET_FILE:vlog>)
 vlog_script_test(console-page integration/console_test.py ${CMAKE_BINARY_DIR})
+# Debian installs jsonschema and PyYAML for its own Python only.
+vlog_extra_test(gateway /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/integration/gateway_test.py
+                ${CMAKE_BINARY_DIR})
+vlog_extra_test(gateway-faults /usr/bin/python3 -B
+                ${CMAKE_CURRENT_SOURCE_DIR}/integration/gateway_faults_test.py ${CMAKE_BINARY_DIR})
 vlog_extra_test(page-types ${PROJECT_SOURCE_DIR}/tests/pages/check_types)
 # Models of the protocols, in all their states.
 vlog_script_test(models spec/check.py)
@@ -396,7 +401,8 @@ endforeach()
 set_tests_properties(archive operations-on-nodes docs-scenarios PROPERTIES COST 500)
 # These mostly wait for servers, and tolerate delays.
 set_tests_properties(c-interface container docs-alerts docs-archive docs-deployment docs-embedding
-                     docs-maintenance docs-quick_start docs-security http repairs verify PROPERTIES PROCESSORS 1)
+                     docs-maintenance docs-quick_start docs-security gateway http repairs verify
+                     PROPERTIES PROCESSORS 1)
 
 get_property(programs GLOBAL PROPERTY VLOG_TEST_PROGRAMS)
 get_property(extra GLOBAL PROPERTY VLOG_EXTRA_TESTS)

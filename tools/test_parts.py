@@ -55,10 +55,12 @@ CI = [
          tests="engines engine-programs docs-engines", waits=True),
     Part("browser", "the report, the diagrams and the console in Chromium", setup="browser",
          targets=f"{NODES} vlog-sim", tests="pages lab-pages console-page", waits=True),
+    Part("gateway", "'vlog serve' with curl, Node and Chromium", setup="browser gateway openssl yaml",
+         targets=f"{NODES} vlog_c", tests="gateway gateway-faults", waits=True),
     Part("docs", "the commands, snippets and links of the manual", setup="docs kv openssl rocksdb",
          targets=f"{NODES} vlog-sim vlog-kv vlog_c examples",
          tests="readme smr-tutorial docs-alerts docs-archive docs-backup docs-deployment docs-embedding "
-               "docs-experiments docs-links docs-maintenance docs-quick_start docs-reference docs-scenarios "
+               "docs-experiments docs-http docs-links docs-maintenance docs-quick_start docs-reference docs-scenarios "
                "docs-security docs-snippets", waits=True),
     Part("packaging", "Debian packages, use as a subproject, and a loglet outside the repository",
          setup="git man rocksdb", targets="installable",
@@ -85,7 +87,7 @@ ASAN_PROTOCOLS = [
 _NO_UNITY = ["vlog_node", f"{NODES} vlog-sim vlog-kv",
              " ".join("test_" + name for name in CORE.programs.split()),
              " ".join("test_" + name for name in CI[1].programs.split()), "all"]
-_BENCHMARKS = ["embedded kv python", "cluster", "flows engines archive"]
+_BENCHMARKS = ["embedded kv python", "cluster", "flows engines gateway archive"]
 
 PARTS = [
     *CI,

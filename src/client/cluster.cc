@@ -336,6 +336,14 @@ Task<StatusOr<virtuallog::SharedLog*>> Cluster::Open(std::string name,
   co_return entry->second.get();
 }
 
+Task<StatusOr<std::unique_ptr<virtuallog::SharedLog>>> Cluster::OpenOwnedLog(std::string name,
+                                                                             bool create) {
+  virtuallog::OpenOptions options = create ? OptionsOf(NewLog()) : virtuallog::OpenOptions();
+  options.acts = acts_.get();
+  return virtuallog::SharedLog::Open(*env_, *metastore_, factory_, std::move(name),
+                                     std::move(options));
+}
+
 Task<StatusOr<std::vector<std::string>>> Cluster::Logs() {
   return virtuallog::ListLogs(*env_, *metastore_);
 }

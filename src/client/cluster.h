@@ -88,6 +88,9 @@ class Cluster : public virtuallog::LogStore {
   Task<StatusOr<virtuallog::SharedLog*>> OpenLog(std::string name, bool create) override {
     return create ? OpenOrCreateLog(std::move(name)) : OpenLog(std::move(name));
   }
+  // As OpenLog(), but the caller owns the object, and closes it before this one.
+  Task<StatusOr<std::unique_ptr<virtuallog::SharedLog>>> OpenOwnedLog(std::string name,
+                                                                      bool create);
   // Makes a log. kAlreadyExists: there is one of this name.
   Task<StatusOr<virtuallog::SharedLog*>> CreateLog(std::string name, NewLog made);
   Task<StatusOr<virtuallog::SharedLog*>> CreateLog(std::string name);
@@ -112,6 +115,8 @@ class Cluster : public virtuallog::LogStore {
   std::string UsualKind() const;
   // The nodes as they are known now. The list may change whenever the caller awaits something.
   const server::Members& members() const;
+  // Not OK once the nodes have turned out to be rolled back or restored. It is of no more use then.
+  const Status& lost() const { return lost_; }
   env::Env& env() override { return *env_; }
   virtuallog::KeepService* keep_service() override { return keeper_.get(); }
 

@@ -31,6 +31,13 @@ Task<Status> CheckNoNode(env::Disk* disk) {
       " is the data directory of a cluster's node: connect to the cluster (--cluster HOST:PORT)");
 }
 
+virtuallog::OpenOptions OptionsToOpen(const DirectoryOptions& directory, bool create) {
+  virtuallog::OpenOptions options;
+  options.read_only = directory.access == DirectoryOptions::Access::kRead;
+  if (create && !options.read_only) options.create_with_kind = loglets::kLocalKind;
+  return options;
+}
+
 }  // namespace
 
 Directory::Directory(std::shared_ptr<env::Env> env, DirectoryOptions options)
@@ -165,11 +172,8 @@ Task<StatusOr<virtuallog::SharedLog*>> Directory::OpenLog(std::string name, bool
     deleted_.push_back(std::move(it->second));
     logs_.erase(it);
   }
-  virtuallog::OpenOptions options;
-  options.read_only = options_.access == DirectoryOptions::Access::kRead;
-  if (create && !options.read_only) options.create_with_kind = loglets::kLocalKind;
-  StatusOr<std::unique_ptr<virtuallog::SharedLog>> log =
-      co_await virtuallog::SharedLog::Open(*env_, *metastore_, factory_, name, options);
+  const virtuallog::OpenOptions options = OptionsToOpen(options_, create);
+  auto log = co_await virtuallog::SharedLog::Open(*env_, *metastore_, factory_, name, options);
   VLOG_CO_RETURN_IF_ERROR(log);
   // Another caller may have opened it meanwhile; its object counts.
   auto [entry, added] = logs_.emplace(name, nullptr);
@@ -180,6 +184,14 @@ Task<StatusOr<virtuallog::SharedLog*>> Directory::OpenLog(std::string name, bool
   }
   if (entry->second->known_chain()->keeping() != nullptr) keepers_->Keep(name);
   co_return entry->second.get();
+}
+
+Task<StatusOr<std::unique_ptr<virtuallog::SharedLog>>> Directory::OpenOwnedLog(std::string name,
+                                                                               bool create) {
+  const virtuallog::OpenOptions options = OptionsToOpen(options_, create);
+  auto log = co_await virtuallog::SharedLog::Open(*env_, *metastore_, factory_, name, options);
+  if (log.ok() && (*log)->known_chain()->keeping() != nullptr) keepers_->Keep(name);
+  co_return std::move(log);
 }
 
 Task<StatusOr<std::vector<std::string>>> Directory::Logs() {

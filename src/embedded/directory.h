@@ -57,6 +57,9 @@ class Directory : public virtuallog::LogStore {
   // The log of this name, opened once and owned by the directory. With `create`, a log that does
   // not exist is made; without, kNotFound.
   Task<StatusOr<virtuallog::SharedLog*>> OpenLog(std::string name, bool create) override;
+  // As OpenLog(), but the caller owns the object, and closes it before this one.
+  Task<StatusOr<std::unique_ptr<virtuallog::SharedLog>>> OpenOwnedLog(std::string name,
+                                                                      bool create);
   Task<StatusOr<std::vector<std::string>>> Logs() override;
   // See SharedLog::Delete(). REQUIRES: kReadWrite.
   Task<Status> DeleteLog(std::string name, virtuallog::DeleteOrder order);
@@ -69,6 +72,8 @@ class Directory : public virtuallog::LogStore {
   Task<StatusOr<std::vector<storage::Damage>>> Verify();
   // Damage that was met when the journal was opened.
   const std::vector<storage::Damage>& damage() const;
+  // Random, and made with the directory.
+  uint64_t id() const { return (journal_ != nullptr ? journal_->id() : view_->id()).value(); }
   // What the journal did since it was opened; REQUIRES: kReadWrite.
   const storage::JournalStats& stats() const { return journal_->stats(); }
 

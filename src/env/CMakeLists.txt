@@ -25,9 +25,9 @@ vlog_library(env_sim
 vlog_library(env_tls
   SOURCES real/tls/tls_context.cc real/tls/tls_files.cc real/tls/tls_folder.cc
           real/tls/tls_issuer.cc real/tls/tls_security.cc real/tls/tls_session.cc
-          real/tls/tls_text.cc
+          real/tls/tls_text.cc real/tls/web_security.cc
   DEPS vlog_env_real OpenSSL::SSL OpenSSL::Crypto)
 vlog_library(http_server
-  SOURCES real/http/http_request.cc real/http/http_server.cc real/http/http_stream.cc
+  SOURCES real/http/http_request.cc real/http/http_server.cc real/http/http_session.cc real/http/http_stream.cc
   DEPS vlog_env_real)
 vlog_cold(vlog_http_server)

@@ -32,6 +32,7 @@ class JournalView {
   Task<Status> Refresh();
   Task<StatusOr<JournalRead>> Read(StreamId stream, uint64_t from, uint64_t to, size_t max_bytes);
   const StreamTable& streams() const { return contents_.streams; }
+  JournalId id() const { return contents_.id; }
   const std::vector<Damage>& damage() const { return contents_.damage; }
   // Reads every segment from its start, and its index, and reports all damage below what is
   // durable, also where opening did not look. It also fills Stream::corrupt.

@@ -12,7 +12,7 @@ constexpr uint64_t kMinSegmentBytes = 4 << 20;  // a record may have 1 MiB
 
 // The headings of --help, with their commands.
 constexpr std::array<std::pair<const char*, const char*>, 7> kTasks{
-    {{"Write and read records", "append read tail trim"},
+    {{"Write and read records", "append read tail trim serve"},
      {"Run consumers, workflows and state machines", "consume consumers flow smr"},
      {"Manage logs", "create logs chain explain reconfigure seal delete purge"},
      {"Protect and retain data", "verify backup retention archive restore keep"},
@@ -90,6 +90,7 @@ CommandLine::CommandLine()
       "  vlog demo words.txt\n"
       "  vlog bench\n");
   AddRecordCommands(*this);
+  AddServeCommand(*this);
   AddConsumerCommands(*this);
   AddFlowCommand(*this);
   AddLogCommands(*this);

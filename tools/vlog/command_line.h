@@ -87,6 +87,7 @@ void AddAccessCommands(CommandLine& line);
 void AddOtherCommands(CommandLine& line);
 void AddBenchCommand(CommandLine& line);
 void AddConsoleCommand(CommandLine& line);
+void AddServeCommand(CommandLine& line);
 
 }  // namespace vlog::cli
 

@@ -22,4 +22,14 @@ std::string JsonOfMachine(std::string_view payload) {
   return json;
 }
 
+std::string RecordJson(Lsn lsn, std::string_view payload) {
+  return absl::StrCat("{\"lsn\":", lsn.value(), ",", JsonPayload(payload), JsonOfMachine(payload),
+                      "}");
+}
+
+std::string GapJson(const virtuallog::Gap& gap) {
+  return absl::StrCat("{\"gap\":[", gap.begin.value(), ",", gap.end.value(), "],\"why\":\"",
+                      gap.why == virtuallog::Gap::Why::kTrimmed ? "trimmed" : "data_loss", "\"}");
+}
+
 }  // namespace vlog::cli

@@ -138,8 +138,7 @@ class ReadRun {
         out.Line(payload);
         break;
       case ReadArguments::Format::kJson:
-        out.Line(absl::StrCat("{\"lsn\":", lsn.value(), ",", JsonPayload(payload),
-                              JsonOfMachine(payload), "}"));
+        out.Line(RecordJson(lsn, payload));
         break;
       case ReadArguments::Format::kRaw:
         out.Write(payload);
@@ -156,8 +155,7 @@ class ReadRun {
                      : shell_.on_cluster() ? "are lost: no replica can read them"
                                            : "are lost: the directory is damaged"));
     if (arguments_.format != ReadArguments::Format::kJson) return;
-    shell_.out().Line(absl::StrCat("{\"gap\":[", gap.begin.value(), ",", end, "],\"why\":\"",
-                                   trimmed ? "trimmed" : "data_loss", "\"}"));
+    shell_.out().Line(GapJson({gap.begin, Lsn(end), gap.why}));
   }
 
   Shell& shell_;

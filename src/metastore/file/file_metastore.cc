@@ -50,7 +50,11 @@ Task<Status> FileMetastore::Lock(std::string log) {
 }
 
 void FileMetastore::Unlock(const std::string& log) {
+  // Bounds the open files, and the memory for names that have no log.
+  constexpr size_t kMostOpenRegisters = 512;
   registers_[log].busy = false;
+  if (registers_[log].file == nullptr || registers_.size() > kMostOpenRegisters)
+    registers_.erase(log);
   unlocked_.NotifyAll();
 }
 

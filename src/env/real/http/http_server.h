@@ -1,5 +1,5 @@
-// A small HTTP/1.1 server for a node's status pages: GET and HEAD of fixed paths, answered at once
-// on the loop; POST where a program asks for it.
+// An HTTP/1.1 server. A node routes GET, HEAD and POST of fixed paths to handlers that answer at
+// once. A gateway takes each request as an HttpExchange, and answers later or with a stream.
 //
 //   404  no such path      405  another method      400  malformed, a GET with a body, or no TLS
 //   413  the body is too long      421  another Host      431  the header is too long
@@ -12,6 +12,8 @@
 #define VLOG_ENV_REAL_HTTP_HTTP_SERVER_H_
 
 #include <boost/asio/any_io_executor.hpp>
+#include <functional>
+#include <map>
 #include <memory>
 #include <string>
 #include <vector>
@@ -49,12 +51,46 @@ struct HttpRequest {
   std::string content_type = {};
   std::string body = {};
   std::string remote = {};  // the client's IP address
+  std::string method = {};
+  // By lower-case name. Repeated ones are joined with commas.
+  std::map<std::string, std::string> headers = {};
+
+  std::string Header(const std::string& name) const {
+    return headers.contains(name) ? headers.at(name) : "";
+  }
 };
 
 struct HttpResponse {
   int status = 200;
   std::string content_type = "text/plain; charset=utf-8";
   std::string body;
+  std::vector<std::pair<std::string, std::string>> headers = {};
+};
+
+// One request, from its header to the end of its answer. One operation runs at a time, and its
+// `done` runs later, with an error if the client is gone or too slow. If the exchange is dropped
+// before its end, the connection closes, so the client sees that the answer is incomplete.
+class HttpExchange {
+ public:
+  using Done = absl::AnyInvocable<void(Status)>;
+  virtual ~HttpExchange() = default;
+
+  // Valid until the answer has ended.
+  virtual HttpRequest& request() = 0;
+  // Fills request().body. kOutOfRange: it has more than `most` bytes. kDeadlineExceeded: too slow.
+  // kInvalidArgument: malformed or incomplete.
+  virtual void ReadBody(size_t most, Done done) = 0;
+  virtual void Respond(const HttpResponse& response, Done done) = 0;
+  // Starts an answer whose body follows in pieces. An empty piece ends it.
+  virtual void Begin(const HttpResponse& response, Done done) = 0;
+  virtual void Write(std::string_view piece, Done done) = 0;
+  virtual void Abort() = 0;
+};
+
+struct HttpService {
+  std::function<void(std::shared_ptr<HttpExchange>)> serve;
+  // The answer to a request that the server itself refuses.
+  std::function<HttpResponse(int status, const std::string& why)> refuse;
 };
 
 // Answers at once: it runs on the loop.
@@ -86,6 +122,10 @@ class HttpServer {
   void Route(std::string path, HttpHandler handler);
   // The same for POST; a path may have a handler for each.
   void RoutePost(std::string path, HttpHandler handler);
+  // Instead of routes: it gets every request that is well formed.
+  void Serve(HttpService service);
+  // Accepts no more connections. Each open one closes after its next answer.
+  void Drain();
 
   // "127.0.0.1:7480", with the port that it got.
   std::string address() const;

@@ -66,7 +66,7 @@ class HttpStream {
         tcp_.async_write_some(from, std::move(own_handler));
         return;
       }
-      std::string plain(std::min(boost::asio::buffer_size(from), SealedBytes::kMostPlain), '\0');
+      std::string plain(std::min(boost::asio::buffer_size(from), size_t{32} << 10), '\0');
       boost::asio::buffer_copy(boost::asio::buffer(plain), from);
       Write(plain, std::move(own_handler));
     };

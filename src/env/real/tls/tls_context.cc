@@ -108,6 +108,14 @@ StatusOr<std::shared_ptr<const TlsContext>> TlsContext::New(const TlsTexts& text
   return std::shared_ptr<const TlsContext>(std::move(context));
 }
 
+StatusOr<std::shared_ptr<const TlsContext>> TlsContext::ForWeb(const TlsTexts& texts) {
+  std::shared_ptr<TlsContext> context(new TlsContext());
+  context->ssl_ = NewSslContext();
+  Status proven = context->Prove(texts);
+  VLOG_RETURN_IF_ERROR(proven);
+  return std::shared_ptr<const TlsContext>(std::move(context));
+}
+
 Status TlsContext::Trust(const std::string& authorities) {
   StatusOr<std::vector<X509Ptr>> known = ReadCertificates(authorities);
   if (!known.ok()) return Annotate(known.status(), "the CA certificates");
@@ -153,6 +161,7 @@ Status TlsContext::Prove(const TlsTexts& texts) {
     return absl::InvalidArgumentError(
         "the key does not match the certificate; copy both files again");
   }
+  if (authorities_.empty()) return absl::OkStatus();  // ForWeb()
   // As a peer will: whatever it would refuse is said here first.
   StoreContextPtr store(X509_STORE_CTX_new());
   X509_STORE_CTX_init(store.get(), SSL_CTX_get_cert_store(ssl_.get()), own, between.get());

@@ -27,6 +27,8 @@ class TlsContext {
   // kInvalidArgument: what does not fit, key, chain or name, or why a handshake with these files
   // fails. Dates are the caller's to judge.
   static StatusOr<std::shared_ptr<const TlsContext>> New(const TlsTexts& texts);
+  // With any certificate, for a server that asks its clients for none. self() is null.
+  static StatusOr<std::shared_ptr<const TlsContext>> ForWeb(const TlsTexts& texts);
 
   const std::shared_ptr<const Certificate>& self() const { return self_; }
   WallTime begins() const { return begins_; }

@@ -31,7 +31,8 @@ class TlsSession final : public SecureSession {
     BIO_set_data(pipe, this);
     BIO_set_init(pipe, 1);
     SSL_set_bio(ssl_.get(), pipe, pipe);
-    SSL_set_verify(ssl_.get(), SSL_VERIFY_PEER, nullptr);
+    SSL_set_verify(ssl_.get(), context_->self() != nullptr ? SSL_VERIFY_PEER : SSL_VERIFY_NONE,
+                   nullptr);
     if (server_) {
       SSL_set_accept_state(ssl_.get());
     } else {

@@ -1,0 +1,164 @@
+#include "vlog/serve/command.h"
+#include <boost/asio/ip/address.hpp>
+#include "absl/strings/ascii.h"
+#include "env/real/process_stats.h"
+#include "env/real/text_file.h"
+#include "env/real/tls/web_security.h"
+#include "metastore/engine/engine_metastore.h"
+#include "vlog/exit_code.h"
+#include "vlog/serve/problem.h"
+
+namespace vlog::cli::serve {
+namespace {
+
+StatusOr<std::string> ReadToken(const std::string& file) {
+  StatusOr<std::string> token = env::ReadUserFile(file, /*most_mib=*/1);
+  if (!token.ok()) return Annotate(token.status(), "--token-file");
+  absl::StripAsciiWhitespace(&*token);
+  if (token->size() >= 16 && token->size() <= 1024 &&
+      std::ranges::all_of(*token, absl::ascii_isgraph))
+    return token;
+  return absl::InvalidArgumentError(file +
+                                    " must hold one token of 16 to 1024 ASCII characters without "
+                                    "spaces; create one with 'openssl rand -hex 32'");
+}
+
+class ServeCommand {
+ public:
+  ServeCommand(Shell& shell, ServeArguments arguments)
+      : shell_(shell), arguments_(std::move(arguments)) {}
+
+  Task<Status> Run() {
+    Status done = Configure();
+    VLOG_CO_RETURN_IF_ERROR(done);
+    while (done.ok() && !stopped_) {
+      const StatusOr<Backend> backend = co_await OpenBackend();
+      VLOG_CO_RETURN_IF_ERROR(backend);
+      if (server_ == nullptr) done = Listen();
+      VLOG_CO_RETURN_IF_ERROR(done);
+      gateway_.emplace(*backend, arguments_.gateway);
+      for (auto& exchange : std::exchange(waiting_, {})) gateway_->Serve(std::move(exchange));
+      done = co_await Watch();
+      if (stopped_ || !done.ok()) server_->Drain();
+      co_await gateway_->Stop();
+      gateway_.reset();
+      done.Update(co_await shell_.Close());
+    }
+    co_return done;
+  }
+
+ private:
+  Status Configure() {
+    const StatusOr<std::string> numeric = env::HttpServer::LookUp(arguments_.listen);
+    if (!numeric.ok()) return Annotate(numeric.status(), "--listen");
+    address_ = *numeric;
+    const bool local =
+        boost::asio::ip::make_address(env::Address::Parse(address_)->host).is_loopback();
+    if (!local && (arguments_.token_file.empty() || arguments_.tls_key.empty())) {
+      return absl::InvalidArgumentError(arguments_.listen +
+                                        " is not a loopback address, so the gateway needs "
+                                        "--token-file, --tls-cert and --tls-key");
+    }
+    if (!arguments_.token_file.empty()) {
+      const StatusOr<std::string> token = ReadToken(arguments_.token_file);
+      VLOG_RETURN_IF_ERROR(token);
+      arguments_.gateway.access.token = *token;
+    }
+    if (!arguments_.tls_key.empty()) {
+      const auto security = env::OpenWebSecurity(arguments_.tls_certificate, arguments_.tls_key);
+      VLOG_RETURN_IF_ERROR(security);
+      http_.security = *security;
+    }
+    env::RaiseOpenFileLimit();
+    // The logs need file descriptors too.
+    http_.max_connections =
+        std::min<uint64_t>(arguments_.gateway.connections, env::OpenFileLimit() / 2);
+    if (std::exchange(arguments_.gateway.connections, http_.max_connections) >
+        http_.max_connections)
+      Say(absl::StrCat("the limit on open files allows only ", http_.max_connections,
+                       " connections"));
+    http_.max_header_bytes = 16 << 10;
+    http_.hosts = arguments_.hosts;
+    http_.hosts.push_back(env::Address::Parse(arguments_.listen)->host);
+    return absl::OkStatus();
+  }
+
+  Task<StatusOr<Backend>> OpenBackend() {
+    if (!shell_.on_cluster()) {
+      const auto access =
+          arguments_.gateway.access.read_only ? Shell::Access::kRead : Shell::Access::kAppend;
+      const StatusOr<embedded::Directory*> directory = co_await shell_.OpenDirectory(access);
+      VLOG_CO_RETURN_IF_ERROR(directory);
+      co_return Backend{*directory, std::bind_front(&embedded::Directory::OpenOwnedLog, *directory),
+                        (*directory)->id()};
+    }
+    const StatusOr<client::Cluster*> opened = co_await shell_.OpenCluster();
+    VLOG_CO_RETURN_IF_ERROR(opened);
+    client::Cluster* cluster = *opened;
+    metastore::EngineMetastore* engine = cluster->on_engine();
+    const bool logs_in = engine != nullptr && (!shell_.arguments().engine_config.empty() ||
+                                               std::getenv("VLOG_ENGINE_CONFIG") != nullptr);
+    if ((cluster->env().network().certificate() != nullptr || logs_in) &&
+        arguments_.token_file.empty()) {
+      co_return absl::InvalidArgumentError(
+          "the gateway would lend its credentials to every local user, so it needs --token-file; "
+          "create a token with 'openssl rand -hex 32'");
+    }
+    co_return Backend{
+        cluster, std::bind_front(&client::Cluster::OpenOwnedLog, cluster),
+        engine != nullptr ? engine->root().id.value() : cluster->members().cluster_incarnation};
+  }
+
+  Status Listen() {
+    auto server = env::HttpServer::Listen(shell_.executor(), address_, http_);
+    if (!server.ok())
+      return absl::InvalidArgumentError(Message(server.status()) +
+                                        "; choose another address with --listen");
+    server_ = *std::move(server);
+    auto serve = [this](std::shared_ptr<env::HttpExchange> exchange) {
+      gateway_ ? gateway_->Serve(std::move(exchange)) : waiting_.push_back(std::move(exchange));
+    };
+    server_->Serve({serve, [](int status, const std::string& why) {
+                      return ProblemResponse(Refusal(status, why));
+                    }});
+    const std::string url =
+        (http_.security != nullptr ? "https://" : "http://") + server_->address() + "/v1/logs";
+    shell_.Answer(url, JsonObject().Text("url", url));
+    shell_.out().Flush();
+    return absl::OkStatus();
+  }
+
+  // Returns when the gateway must stop, or its directory must be opened again.
+  Task<Status> Watch() {
+    while (!stopped_) {
+      Status fine = co_await shell_.scheduler().Sleep(std::chrono::milliseconds(200));
+      if (shell_.on_cluster()) fine.Update(shell_.cluster().lost());
+      VLOG_CO_RETURN_IF_ERROR(fine);
+      gateway_->CloseIdle();
+      // The directory's writer may have recycled the files that this process knows.
+      if (!shell_.on_cluster() && arguments_.gateway.access.read_only && gateway_->saw_outage())
+        break;
+    }
+    co_return absl::OkStatus();
+  }
+
+  Shell& shell_;
+  ServeArguments arguments_;
+  std::string address_;
+  env::HttpServerOptions http_;
+  std::optional<Gateway> gateway_;
+  std::vector<std::shared_ptr<env::HttpExchange>> waiting_;  // while the directory is opened again
+  std::unique_ptr<env::HttpServer> server_;
+  bool stopped_ = false;
+  tools::GracefulStop stop_{shell_.executor(), [this] { stopped_ = true; }};
+};
+
+}  // namespace
+
+Task<int> Serve(Shell* shell, ServeArguments arguments) {
+  ServeCommand command(*shell, std::move(arguments));
+  const Status done = co_await command.Run();
+  co_return done.ok() ? kDone : Fail(done);
+}
+
+}  // namespace vlog::cli::serve

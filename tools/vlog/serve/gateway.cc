@@ -1,0 +1,196 @@
+#include "vlog/serve/gateway.h"
+#include "base/json_text.h"
+#include "virtuallog/consumer_log.h"
+#include "vlog/serve/problem.h"
+#include "vlog/serve/stream.h"
+
+namespace vlog::cli::serve {
+namespace {
+
+using Verb = Order::Verb;
+
+// Each one reads the chains of all logs, and holds their names.
+constexpr size_t kMostLists = 4;
+constexpr Duration kStopPoll = std::chrono::milliseconds(20);
+
+Task<Status> RespondWithTail(Call* call, Handle* handle, int status) {
+  const StatusOr<Lsn> tail = co_await handle->log->CheckTail();
+  if (!tail.ok()) co_return WithoutEffect(tail.status());
+  env::HttpResponse response = JsonResponse(status, JsonObject()
+                                                        .Number("tail", tail->value())
+                                                        .Text("position", handle->PositionOf(*tail))
+                                                        .Finish());
+  co_return co_await call->Respond(std::move(response));
+}
+
+}  // namespace
+
+Gateway::Gateway(Backend backend, GatewayOptions options)
+    : store_(*backend.store),
+      scheduler_(store_.env().scheduler()),
+      options_(std::move(options)),
+      handles_(std::move(backend)),
+      freed_(scheduler_),
+      tasks_(scheduler_) {}
+
+void Gateway::Serve(std::shared_ptr<env::HttpExchange> exchange) {
+  Headers headers;
+  StatusOr<Order> order = ReadOrder(options_.access, exchange->request(), &headers);
+  auto call = std::make_unique<Call>(scheduler_, std::move(exchange), order.value_or(Order()),
+                                     std::move(headers));
+  if (!order.ok()) return call->Refuse(order.status());
+  if (stopping_) return call->Refuse(absl::UnavailableError("the gateway is stopping"));
+  // Requests that have timed out count until their work ends. Followers leave room for the others.
+  if (calls_.size() >= options_.connections ||
+      (order->verb == Verb::kFollow && followers_ >= options_.connections * 3 / 4))
+    return call->Refuse(
+        absl::UnavailableError("the gateway has too many requests; see --max-connections"));
+  calls_.insert(call.get());
+  followers_ += order->verb == Verb::kFollow ? 1 : 0;
+  tasks_.Spawn(Run(std::move(call)));
+}
+
+Status Gateway::Limit(Call* call, bool has_effect) {
+  static const Status kUnknown =
+      absl::UnknownError("the nodes did not answer in time; repeat the request");
+  static const Status kNotDone =
+      absl::DeadlineExceededError("the log did not answer in time, or the gateway is overloaded");
+  if (call->answered()) return kNotDone;
+  call->FailAt(scheduler_.Now() + options_.timeout, has_effect ? kUnknown : kNotDone);
+  return absl::OkStatus();
+}
+
+Task<void> Gateway::Run(std::unique_ptr<Call> call) {
+  Upload upload;
+  const Status done = co_await Perform(call.get(), &upload);
+  upload.records.clear();
+  Reserve(&upload, 0);
+  saw_outage_ = saw_outage_ || absl::IsUnavailable(done);
+  if (!done.ok() && !call->streams()) (void)co_await call->Fail(done);
+  followers_ -= call->order.verb == Verb::kFollow ? 1 : 0;
+  calls_.erase(call.get());
+}
+
+Task<Status> Gateway::Perform(Call* call, Upload* upload) {
+  const Order& order = call->order;
+  if (order.verb == Verb::kPreflight) co_return co_await call->RespondEmpty();
+  // Their logs are empty at first, so only the name tells.
+  if (order.writes() && (virtuallog::ParseConsumerLog(order.log) || order.log.ends_with(".lease")))
+    co_return Refusal(
+        403,
+        "this name is reserved for a consumer's cursor or a lease, so the gateway only reads it");
+  Status done = Limit(call, /*has_effect=*/false);
+  if (order.verb == Verb::kList) co_return co_await List(call);
+  // An open handle may belong to a deleted log whose name is in use again.
+  for (int attempt = 0; attempt < 2; ++attempt) {
+    const StatusOr<std::shared_ptr<Handle>> opened =
+        co_await handles_.Open(order.log, /*create=*/false);
+    if (absl::IsNotFound(opened.status()) && order.verb == Verb::kCreate)
+      co_return co_await Create(call);
+    if (!opened.ok()) co_return WithoutEffect(opened.status());
+    Handle* handle = opened->get();
+    Task<Status> work = order.verb == Verb::kDelete   ? Delete(call, handle)
+                        : order.verb >= Verb::kAppend ? Append(call, handle, upload)
+                        : order.verb == Verb::kRead || order.verb == Verb::kFollow
+                            ? Read(call, handle)
+                            : RespondWithTail(call, handle, 200);
+    done = co_await std::move(work);
+    if (call->streams() || !(absl::IsNotFound(done) || absl::IsFailedPrecondition(done))) break;
+    if (!Limit(call, /*has_effect=*/false).ok()) break;
+    (void)co_await handle->log->ReadChain();
+    if (!handle->log->deleted()) break;
+  }
+  co_return done;
+}
+
+Task<Status> Gateway::List(Call* call) {
+  while (lists_ >= kMostLists) {
+    const Status waited = co_await freed_.Wait();
+    if (!waited.ok() || call->answered()) co_return waited;
+  }
+  ++lists_;
+  const StatusOr<std::vector<std::string>> names = co_await store_.Logs();
+  Status done = WithoutEffect(names.status());
+  if (names.ok()) {
+    JsonArray logs;
+    for (const std::string& name : *names) logs.Raw(JsonString(name));
+    env::HttpResponse response =
+        JsonResponse(200, JsonObject().Raw("logs", logs.Finish()).Finish());
+    done = co_await call->Respond(std::move(response));
+  }
+  --lists_;
+  freed_.NotifyAll();
+  co_return done;
+}
+
+Task<Status> Gateway::Create(Call* call) {
+  Status done = Limit(call, /*has_effect=*/true);
+  VLOG_CO_RETURN_IF_ERROR(done);
+  const StatusOr<std::shared_ptr<Handle>> handle =
+      co_await handles_.Open(call->order.log, /*create=*/true);
+  done = handle.status();
+  if (done.ok()) done = co_await RespondWithTail(call, handle->get(), 201);
+  co_return done.ok() || HttpStatusOf(done) < 500 ? done : absl::UnknownError(Message(done));
+}
+
+Task<Status> Gateway::Delete(Call* call, Handle* handle) {
+  Status done = (co_await handle->log->ReadChain()).status();
+  if (done.ok()) done = co_await handle->CheckPlain(/*fresh=*/true);
+  if (done.ok()) done = Limit(call, /*has_effect=*/true);
+  if (!done.ok()) co_return WithoutEffect(done);
+  done = co_await store_.DeleteLog(call->order.log);
+  if (!done.ok()) co_return HttpStatusOf(done) < 500 ? done : absl::UnknownError(Message(done));
+  (void)co_await handle->log->ReadChain();
+  co_return co_await call->RespondEmpty();
+}
+
+Status Gateway::CheckPrefix(const Handle& handle, const std::optional<Position>& position) {
+  if (!position || position->prefix.empty() || position->prefix == handle.prefix)
+    return absl::OkStatus();
+  return Refusal(410,
+                 "the log was created again or restored since this position was returned, so its "
+                 "LSNs may name other records; start again without the position");
+}
+
+Task<Status> Gateway::Read(Call* call, Handle* handle) {
+  const Order& order = call->order;
+  const StatusOr<Lsn> trim_point = co_await handle->log->TrimPoint();
+  if (!trim_point.ok()) co_return WithoutEffect(trim_point.status());
+  const StatusOr<Lsn> tail = co_await handle->log->CheckTail();
+  if (!tail.ok()) co_return WithoutEffect(tail.status());
+  Status fine = CheckPrefix(*handle, order.from);
+  fine.Update(CheckPrefix(*handle, order.to));
+  if (stopping_) fine.Update(absl::CancelledError("the gateway is stopping"));
+  VLOG_CO_RETURN_IF_ERROR(fine);
+  Range range{order.from ? order.from->lsn : *trim_point, kMaxLsn, *trim_point};
+  if (range.from == kMaxLsn) range.from = *tail;
+  if (range.from > *tail)
+    co_return Refusal(
+        416, absl::StrCat("LSN ", range.from.value(), " is above the tail, ", tail->value()));
+  if (order.from && order.to && order.to->lsn < range.from)
+    co_return Refusal(400, "'to' is below 'from'");
+  if (order.verb == Verb::kRead) {
+    range.to = std::min(order.to ? order.to->lsn : kMaxLsn, *tail);
+  } else if (const auto chain = handle->log->known_chain();
+             chain->ended() && range.from == chain->last().base) {
+    co_return absl::FailedPreconditionError(
+        "the log is permanently sealed, and has no more records");
+  }
+  co_return co_await StreamRecords(call, handle, range, options_.timeout);
+}
+
+Task<void> Gateway::Stop() {
+  stopping_ = true;
+  handles_.StopReads();
+  const Instant late = scheduler_.Now() + options_.timeout;
+  for (Status slept; slept.ok() && !calls_.empty();) {
+    slept = co_await scheduler_.Sleep(kStopPoll);
+    for (Call* call : calls_) {
+      if (call->streams() || scheduler_.Now() >= late) call->Interrupt();
+    }
+  }
+  co_await tasks_.Join();
+  co_await handles_.Close();
+}
+
+}  // namespace vlog::cli::serve

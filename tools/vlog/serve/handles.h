@@ -1,0 +1,73 @@
+// The logs that the gateway has open. One that no request uses is closed after a while.
+#ifndef VLOG_TOOLS_VLOG_SERVE_HANDLES_H_
+#define VLOG_TOOLS_VLOG_SERVE_HANDLES_H_
+
+#include <functional>
+#include <map>
+#include <memory>
+#include <string>
+#include "virtuallog/log_store.h"
+#include "vlog/serve/shared_reads.h"
+
+namespace vlog::cli::serve {
+
+// A directory or a cluster. It outlives the gateway.
+struct Backend {
+  virtuallog::LogStore* store = nullptr;
+  std::function<Task<StatusOr<std::unique_ptr<virtuallog::SharedLog>>>(std::string name,
+                                                                       bool create)>
+      open;
+  uint64_t incarnation = 0;  // changes when it is restored or created again
+};
+
+struct Handle {
+  Handle(std::unique_ptr<virtuallog::SharedLog> opened, uint64_t incarnation, ReadBudget& budget);
+  // Refuses the log of a state machine, workflow, cursor or lease. Unless it is to be `fresh`, the
+  // verdict on a log with records holds for a few seconds.
+  Task<Status> CheckPlain(bool fresh);
+  [[nodiscard]] std::string PositionOf(Lsn lsn) const { return absl::StrCat(prefix, lsn.value()); }
+
+  const std::unique_ptr<virtuallog::SharedLog> log;
+  const std::string prefix;  // as Position's
+  const std::unique_ptr<virtuallog::Appender> appender;
+  SharedReads reads;
+  Instant used_at;
+  std::optional<Status> verdict;
+  Instant verdict_until;
+  bool checking = false;
+  async::Event checked;
+};
+
+// Thread rule: the store's executor. Await Close() before destroying it.
+class Handles {
+ public:
+  explicit Handles(Backend backend);
+
+  // A handle stays open while the caller holds it.
+  Task<StatusOr<std::shared_ptr<Handle>>> Open(std::string name, bool create);
+  // Call it about once a second.
+  void CloseIdle();
+  void StopReads();
+  // REQUIRES: no caller holds a handle.
+  Task<void> Close();
+
+ private:
+  struct Opening {
+    explicit Opening(async::Scheduler& scheduler) : done(scheduler) {}
+    async::Event done;
+    Status result;
+  };
+  void CloseUnusedSince(Instant then);
+
+  const Backend backend_;
+  async::Scheduler& scheduler_;
+  ReadBudget budget_;
+  std::multimap<std::string, std::shared_ptr<Handle>>
+      open_;  // all but the last of a name are deleted
+  std::map<std::string, std::shared_ptr<Opening>> opening_;
+  async::TaskGroup closing_;
+};
+
+}  // namespace vlog::cli::serve
+
+#endif  // VLOG_TOOLS_VLOG_SERVE_HANDLES_H_
