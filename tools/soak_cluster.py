@@ -75,8 +75,7 @@ class Cluster:
                 f'[network]\nlisten = "{HOST}:{self.ports[number]}"\nhttp = ""\n'
                 f'[tls]\ndir = "{self.certificates}"\n[storage]\nsegment_size = "4MiB"\n')
         text += peer_tables(self.ports)
-        if self.programs == self.servers.programs:  # earlier releases have no archive
-            text += f'[stores.cold]\nurl = "file://{self.servers.path("cold")}"\n'
+        text += f'[stores.cold]\nurl = "file://{self.servers.path("cold")}"\n'
         with open(self.data(number) + ".toml", "w", encoding="utf-8") as file:
             file.write(text)
         return [self.program("vlogd"), "--config", self.data(number) + ".toml"]
