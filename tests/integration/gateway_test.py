@@ -44,6 +44,7 @@ class Endpoints(Case):
         start = ask("PUT", "/b", status=201).body["position"]
         self.assertEqual(ask("PUT", "/b").body, {"tail": 0, "position": start})
         self.assertEqual(ask("GET", "").body, {"logs": ["a", "b"]})
+        ask("GET", "/a/records?from=" + start, status=410)
         events = gateway.follow("/b/events")
         self.assertEqual(ask("POST", "/b/records?at=" + start, b"x=1&y\r\n").body["lsn"], 0)
         self.assertEqual(ask("POST", "/b/records?at=" + start, b"late", 409).body["tail"], 1)
@@ -100,6 +101,33 @@ class Endpoints(Case):
         self.vlog("--log", "a", "seal", "--reason", "test", "--yes")
         gateway.ask("POST", "/a/records", b"6", 423)
         self.assertEqual([data["status"] for _, data in events], [423])
+        self.vlog("delete", "a", "--yes")
+        gateway.ask("PUT", "/a", status=201)
+
+    def test_a_stream_ends_if_its_log_is_out_of_reach(self):
+        node, = self.start(1)
+        events = self.serve().follow("/a/events")
+        node.stop()
+        self.assertEqual([data["status"] for _, data in events], [503])
+
+    def test_appends_do_not_need_the_archive(self):
+        node, = self.make(1)
+        store = pathlib.Path(self.path("cold"))
+        store.mkdir()
+        with open(self.path("nodes.toml"), "a") as config:
+            config.write(f'[stores.cold]\nurl = "{store.as_uri()}"\n')
+        node.start()
+        node.await_ready()
+        self.vlog("--log", "a", "append", "evicted")
+        self.vlog("--log", "a", "archive", "on", "cold", "--local-for", "1s", "--every", "1s")
+        status = ("--log", "a", "archive", "status", "--format", "json")
+        fixture.poll(lambda: json.loads(self.vlog(*status))["evicted"], lambda: self.vlog(*status))
+        store.rename(self.path("away"))
+        self.restart(node)
+        self.vlog("--log", "a", "append", "local")
+        gateway = self.serve("--timeout", "40s")
+        self.assertEqual(gateway.ask("POST", "/a/records", b"x").body["lsn"], 2)
+        gateway.ask("DELETE", "/a", status=503)
 
     def test_a_position_does_not_apply_to_a_restored_cluster(self):
         node, = self.start(1)
@@ -117,9 +145,9 @@ class Endpoints(Case):
     def test_payloads_inject_nothing(self):
         gateway = self.serve()
         text = "\n\nid: 9\r\revent: problem\ndata: <script>&\u2028\0"
-        gateway.ask("POST", "/a/records", text.encode())
+        gateway.ask("POST", "/a/batch", json.dumps({"records": [{"text": text}, {"text": '\\":\\'}]}))
         self.assertEqual(next(gateway.follow("/a/events"))[1], {"lsn": 0, "text": text})
-        for path in ("/a/records", "/<script>/tail", "/a/tail?<b>"):
+        for path in ("/a/records?to=1", "/<script>/tail", "/a/tail?<b>"):
             response = gateway.open("GET", path)
             self.assertEqual(response.headers["X-Content-Type-Options"], "nosniff")
             self.assertNotRegex(response.read().decode().rstrip(), "[<>&\r\n\u2028]")
@@ -135,9 +163,11 @@ class Endpoints(Case):
             refused = pool.submit(gateway.ask, "POST", "/b/records", b"refused", 503)
             gateway.ask("POST", "/a/records", b"unknown", 504)
             refused.result()
+        gateway.ask("POST", "/a/records", b"refused", 503)
         node.process.send_signal(signal.SIGCONT)
         fixture.poll(lambda: gateway.ask("POST", "/a/records", b"last", None).status == 200, lambda: "no append")
-        self.assertLessEqual(self.vlog("--log", "a", "read").count("unknown"), 1)
+        self.assertIn([each["text"] for each in gateway.ask("GET", "/a/records?from=2").body if each["text"] != "last"],
+                      ([], ["unknown"]))
         self.assertEqual(gateway.ask("GET", "/b/records").body, [])
 
 
@@ -191,8 +221,12 @@ class Guards(Case):
         events = reader.follow("/a/events")
         for method, path in (("PUT", "/b"), ("DELETE", "/a"), ("POST", "/a/records"), ("POST", "/a/batch")):
             reader.ask(method, path, status=403)
-        writer.ask("POST", "/a/records", b"new")
-        self.assertEqual(next(events)[1], {"lsn": 0, "text": "new"})
+        for lsn in range(10):
+            position = writer.ask("POST", "/a/records", b"new").body["position"]
+            self.assertEqual(reader.ask("GET", "/a/records?from=" + position).body, [])
+            self.assertEqual(next(events)[1], {"lsn": lsn, "text": "new"})
+        pathlib.Path(self.path("data")).rename(self.path("old"))
+        self.assertNotEqual(reader.process.wait(fixture.PATIENCE), 0)
 
     def test_logs_that_hold_state_are_only_read(self):
         import virtuallog as vl
@@ -223,12 +257,14 @@ class Limits(Case):
                 ("records?at=0&at=0", "", 400), ("records", "x" * (2**20 + 1), 413),
                 ("records", iter([b"x" * 600000] * 2), 413), ("batch", json.dumps({"records": [half] * 2}), 413),
                 ("batch", '{"records":[]}', 400), ("batch", '{"records":[{"text":"a"},{"b64":"?"}]}', 400),
+                ("batch", '{"records":[{"text":"a"}],"records":[{"text":"b"}]}', 400),
                 ("batch", "[" * 100000, 400), ("tail", "", 405), ("record", "", 404)):
             gateway.ask("POST", "/a/" + path, body, status)
         gateway.ask("POST", "/a/records", b"x", 400, Idempotency_Key="1")
         gateway.ask("POST", "/a/records", b"x", 415, Content_Encoding="gzip")
         gateway.ask("GET", "/a/events?from=1", status=416)
         for text, status in (("nonsense\r\n\r\n", 400), (POST + "X: " + "x" * 40000, 431),
+                             (POST + "X:\r\n" * 200 + "\r\n", 431),
                              (POST + "Content-Length: 99999999999\r\n\r\n", 413),
                              (POST + "Content-Length: 1\r\nTransfer-Encoding: chunked\r\n\r\n0\r\n\r\n", 400)):
             self.assertEqual(validate(answer_on(gateway.send(text))[1], "Problem")["status"], status)
@@ -247,6 +283,16 @@ class Limits(Case):
             self.assertEqual(next(events)[1]["lsn"], lsn)
         self.assertLess(gateway.peak_mib(), 190)
         self.assertTrue(next(gateway.follow("/a/events?from=1"))[1]["text"] == "0001" * 250000)
+
+    def test_reads_that_exceed_the_cache_are_not_repeated_for_each_piece(self):
+        node, = self.start(1)
+        gateway = self.serve()
+        for _ in range(12):
+            gateway.ask("POST", "/a/records", b"\1" * 2**20)  # 6 MiB as JSON
+        with ThreadPoolExecutor(12) as pool:
+            for read in pool.map(lambda lsn: gateway.ask("GET", f"/a/records?from={lsn}&to={lsn + 1}"), range(12)):
+                self.assertEqual(len(read.body[0]["text"]), 2**20)
+        self.assertIn(node.metric("vlog_pushed_bytes_total") // 2**20, range(1, 200))
 
     def test_followers_leave_room_for_appends(self):
         gateway = self.serve("--max-connections", "8")

@@ -1,7 +1,5 @@
 // The gateway's appends.
 #include "base/json_text.h"
-#include "base/state_record.h"
-#include "smr/record.h"
 #include "vlog/serve/gateway.h"
 #include "vlog/serve/problem.h"
 
@@ -18,7 +16,7 @@ Status CheckRecords(const std::vector<std::string>& records, size_t record_bytes
     bytes += RecordBytes(record.size());
     if (record.size() > record_bytes)
       return Refusal(413, absl::StrCat("a record has more than ", record_bytes, " bytes"));
-    if (record.starts_with(kStateMagic) || smr::DecodeRecord(record))
+    if (IsStateRecord(record))
       return Refusal(403,
                      "a record has the format of a state machine, a cursor or a lease, which the "
                      "gateway does not write");
@@ -41,7 +39,14 @@ Task<Status> Gateway::Receive(Call* call, size_t record_bytes, Upload* upload) {
   const size_t most = batch ? 2 * std::max(record_bytes, kDefaultMaxRecordBytes) : record_bytes;
   if (const uint64_t bytes = call->length.value_or(most);
       bytes > kSmallBodyBytes && bytes <= most) {
-    while (body_bytes_ >= kMostBodyBytes && !call->answered()) {
+    // Chunked bodies reserve far more than most of them need, so they leave room for the others.
+    const size_t room = call->length ? kMostBodyBytes : kMostBodyBytes * 3 / 4;
+    if (body_bytes_ >= room) {
+      call->FailAt(
+          scheduler_.Now() + options_.timeout,
+          absl::UnavailableError("other uploads hold all of the gateway's memory for bodies"));
+    }
+    while (body_bytes_ >= room && !call->answered()) {
       Status waited = co_await freed_.Wait();
       VLOG_CO_RETURN_IF_ERROR(waited);
     }
@@ -69,7 +74,7 @@ Task<Status> Gateway::Append(Call* call, Handle* handle, Upload* upload) {
   if (fine.ok() && !CheckPrefix(*handle, at).ok())
     fine = (co_await handle->log->ReadChain()).status();
   if (fine.ok()) fine = CheckPrefix(*handle, at);
-  if (fine.ok()) fine = co_await handle->CheckPlain(/*fresh=*/false);
+  if (fine.ok()) fine = co_await handle->CheckAppend();
   if (!fine.ok() || call->answered()) co_return WithoutEffect(fine);
 
   // From here on only the log knows the outcome.
@@ -86,6 +91,7 @@ Task<Status> Gateway::Append(Call* call, Handle* handle, Upload* upload) {
     first = co_await handle->appender->AppendAll(upload->records);
     call->StopTimer();
   }
+  if (absl::IsUnknown(first.status())) handle->NoteUnknownAppend();
   VLOG_CO_RETURN_IF_ERROR(first);
   const size_t count = std::exchange(upload->records, {}).size();
   Reserve(upload, 0);

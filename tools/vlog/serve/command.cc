@@ -1,4 +1,6 @@
 #include "vlog/serve/command.h"
+#include <dirent.h>
+#include <sys/stat.h>
 #include <boost/asio/ip/address.hpp>
 #include "absl/strings/ascii.h"
 #include "env/real/process_stats.h"
@@ -21,6 +23,13 @@ StatusOr<std::string> ReadToken(const std::string& file) {
   return absl::InvalidArgumentError(file +
                                     " must hold one token of 16 to 1024 ASCII characters without "
                                     "spaces; create one with 'openssl rand -hex 32'");
+}
+
+bool IsAt(DIR* directory, const std::string& path) {
+  struct stat open = {};
+  struct stat named = {};
+  return fstat(dirfd(directory), &open) == 0 && stat(path.c_str(), &named) == 0 &&
+         open.st_ino == named.st_ino;
 }
 
 class ServeCommand {
@@ -49,6 +58,9 @@ class ServeCommand {
 
  private:
   Status Configure() {
+    if (shell_.arguments().log_named)
+      return absl::InvalidArgumentError(
+          "--log does not apply, because the gateway serves all logs that its certificate allows");
     const StatusOr<std::string> numeric = env::HttpServer::LookUp(arguments_.listen);
     if (!numeric.ok()) return Annotate(numeric.status(), "--listen");
     address_ = *numeric;
@@ -130,9 +142,14 @@ class ServeCommand {
 
   // Returns when the gateway must stop, or its directory must be opened again.
   Task<Status> Watch() {
+    // While it is open, no new directory gets its inode.
+    const std::string& path = shell_.arguments().directory;
+    const std::unique_ptr<DIR, int (*)(DIR*)> directory(opendir(path.c_str()), closedir);
     while (!stopped_) {
       Status fine = co_await shell_.scheduler().Sleep(std::chrono::milliseconds(200));
       if (shell_.on_cluster()) fine.Update(shell_.cluster().lost());
+      if (directory != nullptr && !IsAt(directory.get(), path))
+        fine = absl::NotFoundError(path + " was removed or replaced; start the gateway again");
       VLOG_CO_RETURN_IF_ERROR(fine);
       gateway_->CloseIdle();
       // The directory's writer may have recycled the files that this process knows.

@@ -14,8 +14,8 @@ constexpr size_t kMostLists = 4;
 constexpr Duration kStopPoll = std::chrono::milliseconds(20);
 
 Task<Status> RespondWithTail(Call* call, Handle* handle, int status) {
-  const StatusOr<Lsn> tail = co_await handle->log->CheckTail();
-  if (!tail.ok()) co_return WithoutEffect(tail.status());
+  const StatusOr<Lsn> tail = co_await handle->Tail();
+  VLOG_CO_RETURN_IF_ERROR(tail);
   env::HttpResponse response = JsonResponse(status, JsonObject()
                                                         .Number("tail", tail->value())
                                                         .Text("position", handle->PositionOf(*tail))
@@ -134,8 +134,7 @@ Task<Status> Gateway::Create(Call* call) {
 }
 
 Task<Status> Gateway::Delete(Call* call, Handle* handle) {
-  Status done = (co_await handle->log->ReadChain()).status();
-  if (done.ok()) done = co_await handle->CheckPlain(/*fresh=*/true);
+  Status done = co_await handle->CheckDelete();
   if (done.ok()) done = Limit(call, /*has_effect=*/true);
   if (!done.ok()) co_return WithoutEffect(done);
   done = co_await store_.DeleteLog(call->order.log);
@@ -148,22 +147,29 @@ Status Gateway::CheckPrefix(const Handle& handle, const std::optional<Position>&
   if (!position || position->prefix.empty() || position->prefix == handle.prefix)
     return absl::OkStatus();
   return Refusal(410,
-                 "the log was created again or restored since this position was returned, so its "
-                 "LSNs may name other records; start again without the position");
+                 "this position is from another log, or the log was created again or restored "
+                 "since, so its LSN may name another record; start again without the position");
 }
 
 Task<Status> Gateway::Read(Call* call, Handle* handle) {
   const Order& order = call->order;
   const StatusOr<Lsn> trim_point = co_await handle->log->TrimPoint();
   if (!trim_point.ok()) co_return WithoutEffect(trim_point.status());
-  const StatusOr<Lsn> tail = co_await handle->log->CheckTail();
-  if (!tail.ok()) co_return WithoutEffect(tail.status());
+  StatusOr<Lsn> tail = co_await handle->Tail();
+  VLOG_CO_RETURN_IF_ERROR(tail);
   Status fine = CheckPrefix(*handle, order.from);
   fine.Update(CheckPrefix(*handle, order.to));
   if (stopping_) fine.Update(absl::CancelledError("the gateway is stopping"));
   VLOG_CO_RETURN_IF_ERROR(fine);
   Range range{order.from ? order.from->lsn : *trim_point, kMaxLsn, *trim_point};
   if (range.from == kMaxLsn) range.from = *tail;
+  // A directory's reader can lag behind the writer that has returned the position.
+  if (range.from > *tail && handle->log->read_only() && order.from && !order.from->prefix.empty()) {
+    const auto before = co_await handle->reads.Get(Lsn(range.from.value() - 1),
+                                                   scheduler_.Now() + options_.timeout);
+    if (!before.ok()) co_return WithoutEffect(before.status());
+    tail = range.from;
+  }
   if (range.from > *tail)
     co_return Refusal(
         416, absl::StrCat("LSN ", range.from.value(), " is above the tail, ", tail->value()));

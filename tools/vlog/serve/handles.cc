@@ -1,10 +1,14 @@
 #include "vlog/serve/handles.h"
+#include "base/crc32c.h"
+#include "base/state_record.h"
+#include "smr/record.h"
 #include "vlog/serve/problem.h"
 
 namespace vlog::cli::serve {
 namespace {
 
 constexpr Duration kVerdictTime = std::chrono::seconds(5);
+constexpr Duration kVerdictWait = std::chrono::seconds(1);
 constexpr Duration kHandleIdle = std::chrono::seconds(30);
 constexpr size_t kManyHandles = 1024;
 
@@ -16,33 +20,92 @@ Task<void> CloseHandle(std::shared_ptr<Handle> handle) {
 
 }  // namespace
 
+bool IsStateRecord(std::string_view record) {
+  return record.starts_with(kStateMagic) || smr::DecodeRecord(record);
+}
+
 Handle::Handle(std::unique_ptr<virtuallog::SharedLog> opened, uint64_t incarnation,
                ReadBudget& budget)
     : log(std::move(opened)),
-      prefix(absl::StrCat(absl::Hex(incarnation), "-", log->known_chain()->born().value(), "-")),
+      prefix(absl::StrCat(absl::Hex(incarnation ^ Crc32c(log->name())), "-",
+                          log->known_chain()->born().value(), "-")),
       appender(log->NewAppender()),
       reads(*log, budget),
-      checked(log->env().scheduler()) {}
+      judged_(log->env().scheduler()) {
+  if (!log->read_only()) log->WatchChain();
+}
 
-Task<Status> Handle::CheckPlain(bool fresh) {
-  async::Scheduler& scheduler = log->env().scheduler();
-  if (!fresh && checking)
-    (void)co_await checked.Wait();
-  else if (fresh || scheduler.Now() >= verdict_until) {
-    checking = true;
-    const StatusOr<virtuallog::StateHold> hold = co_await log->FindStateHold();
-    checking = false;
-    checked.NotifyAll();
-    verdict = WithoutEffect(hold.status());
-    if (hold.ok() && hold->owner != virtuallog::StateHold::Owner::kNone) {
-      verdict = Refusal(403, "the log '" + log->name() +
-                                 "' belongs to a state machine, workflow, consumer or lease, so "
-                                 "the gateway only reads it");
-    }
-    const bool lasts = hold.ok() && (!verdict->ok() || hold->from > Lsn());
-    verdict_until = lasts ? scheduler.Now() + kVerdictTime : Instant();
+Task<StatusOr<Lsn>> Handle::Tail() {
+  // These would not meet the seal of a deletion.
+  if (log->read_only() || log->known_chain()->ended()) {
+    const auto chain = co_await log->ReadChain();
+    if (!chain.ok()) co_return WithoutEffect(chain.status());
   }
-  co_return verdict.value_or(absl::CancelledError("the gateway is stopping"));
+  StatusOr<Lsn> tail = co_await log->CheckTail();
+  if (!tail.ok()) co_return WithoutEffect(tail.status());
+  doubtful_ = false;
+  co_return tail;
+}
+
+Status Handle::VerdictOn(const StatusOr<bool>& has_state) const {
+  if (!has_state.value_or(false)) return WithoutEffect(has_state.status());
+  return Refusal(403, "the log '" + log->name() +
+                          "' belongs to a state machine, workflow, consumer or lease, so the "
+                          "gateway only reads it");
+}
+
+Task<Status> Handle::CheckDelete() {
+  const StatusOr<Lsn> tail = co_await Tail();
+  VLOG_CO_RETURN_IF_ERROR(tail);
+  const StatusOr<virtuallog::StateHold> hold = co_await log->FindStateHold();
+  if (hold.ok()) co_return VerdictOn(hold->owner != virtuallog::StateHold::Owner::kNone);
+  co_return absl::UnavailableError(
+      "the records that show whether the log holds state cannot be read; try again, or use 'vlog "
+      "delete'");
+}
+
+Task<Status> Handle::CheckAppend() {
+  if (doubtful_) {
+    const StatusOr<Lsn> tail = co_await Tail();
+    VLOG_CO_RETURN_IF_ERROR(tail);
+  }
+  if (!await_until_ && (!judged_at_ || Now() >= *judged_at_ + kVerdictTime)) {
+    // A busy log does not wait for the new verdict, and one that was idle waits briefly.
+    await_until_ = !judged_at_                              ? Instant::Max()
+                   : Now() < *judged_at_ + 2 * kVerdictTime ? Now()
+                                                            : Now() + kVerdictWait;
+    log->Spawn(Judge());
+  }
+  if (await_until_ && Now() < *await_until_) {
+    Status waited = co_await judged_.Wait(*await_until_);
+    if (absl::IsCancelled(waited)) co_return waited;
+  }
+  co_return verdict_;
+}
+
+Task<void> Handle::Judge() {
+  const StatusOr<virtuallog::StateHold> hold = co_await log->FindStateHold();
+  StatusOr<bool> has_state = hold.ok() && hold->owner != virtuallog::StateHold::Owner::kNone;
+  const bool empty = hold.ok() && !*has_state && hold->from == Lsn();
+  // Appends must not depend on the archive that holds the oldest records.
+  if (!hold.ok()) has_state = co_await EndsWithState();
+  if (has_state.ok() || !judged_at_) verdict_ = VerdictOn(has_state);
+  if (judged_at_ || (has_state.ok() && !empty)) judged_at_ = Now();
+  await_until_.reset();
+  judged_.NotifyAll();
+}
+
+Task<StatusOr<bool>> Handle::EndsWithState() {
+  const StatusOr<Lsn> tail = co_await Tail();
+  VLOG_CO_RETURN_IF_ERROR(tail);
+  if (*tail == Lsn()) co_return false;
+  const std::unique_ptr<virtuallog::Reader> reader = log->NewReader(Lsn(tail->value() - 1));
+  const StatusOr<virtuallog::ReadItem> item = co_await reader->Fetch(Now() + kVerdictTime);
+  VLOG_CO_RETURN_IF_ERROR(item);
+  bool found = false;
+  for (const virtuallog::RecordRun& run : item->runs)
+    run.ForEach([&found](Lsn, std::string_view record) { found = found || IsStateRecord(record); });
+  co_return found;
 }
 
 Handles::Handles(Backend backend)

@@ -20,11 +20,21 @@ struct Backend {
   uint64_t incarnation = 0;  // changes when it is restored or created again
 };
 
-struct Handle {
+// Whether it has the format of a state machine, workflow, cursor or lease.
+bool IsStateRecord(std::string_view record);
+
+class Handle {
+ public:
   Handle(std::unique_ptr<virtuallog::SharedLog> opened, uint64_t incarnation, ReadBudget& budget);
-  // Refuses the log of a state machine, workflow, cursor or lease. Unless it is to be `fresh`, the
-  // verdict on a log with records holds for a few seconds.
-  Task<Status> CheckPlain(bool fresh);
+
+  // Both refuse the log of a state machine, workflow, cursor or lease. For an append, the verdict
+  // on a log with records may be some seconds old.
+  Task<Status> CheckDelete();
+  Task<Status> CheckAppend();
+  // Appends wait until the log answers again, because the client library may still hold this one.
+  void NoteUnknownAppend() { doubtful_ = true; }
+  // kNotFound if the log is deleted.
+  Task<StatusOr<Lsn>> Tail();
   [[nodiscard]] std::string PositionOf(Lsn lsn) const { return absl::StrCat(prefix, lsn.value()); }
 
   const std::unique_ptr<virtuallog::SharedLog> log;
@@ -32,10 +42,18 @@ struct Handle {
   const std::unique_ptr<virtuallog::Appender> appender;
   SharedReads reads;
   Instant used_at;
-  std::optional<Status> verdict;
-  Instant verdict_until;
-  bool checking = false;
-  async::Event checked;
+
+ private:
+  Task<void> Judge();
+  Task<StatusOr<bool>> EndsWithState();
+  [[nodiscard]] Status VerdictOn(const StatusOr<bool>& has_state) const;
+  [[nodiscard]] Instant Now() const { return log->env().scheduler().Now(); }
+
+  Status verdict_;
+  std::optional<Instant> judged_at_;    // none until a verdict rests on records
+  std::optional<Instant> await_until_;  // set while Judge() runs
+  async::Event judged_;
+  bool doubtful_ = false;
 };
 
 // Thread rule: the store's executor. Await Close() before destroying it.

@@ -1,4 +1,5 @@
 #include "vlog/serve/problem.h"
+#include <algorithm>
 #include <map>
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_replace.h"
@@ -19,7 +20,7 @@ const std::map<int, std::pair<const char*, const char*>> kProblems = {
     {405, {"method", "The endpoint has no such method"}},
     {408, {"slow", "The request arrived too slowly"}},
     {409, {"conflict", "The tail is not at the expected position"}},
-    {410, {"other-log", "The position belongs to another log of this name"}},
+    {410, {"other-log", "The position belongs to another log"}},
     {413, {"too-large", "The body is too large"}},
     {415, {"encoding", "The body's encoding is not supported"}},
     {416, {"beyond-tail", "The position is above the tail"}},
@@ -71,7 +72,8 @@ env::HttpResponse JsonResponse(int http_status, const std::string& json) {
 }
 
 std::string WithoutMarkup(const std::string& json) {
-  if (json.find_first_of("<>&\xE2") == std::string::npos) return json;
+  auto occurs = [&json](char c) { return json.find(c) != std::string::npos; };
+  if (std::ranges::none_of(std::string_view("<>&\xE2"), occurs)) return json;
   // Some clients split lines at the last two.
   return absl::StrReplaceAll(json, {{"<", "\\u003c"},
                                     {">", "\\u003e"},

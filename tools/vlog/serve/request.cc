@@ -123,6 +123,17 @@ Status CheckWrite(const Access& access, const env::HttpRequest& request) {
   return absl::OkStatus();
 }
 
+// Of valid JSON. Its parser silently keeps only the last of equal keys.
+size_t CountKeys(const std::string& json) {
+  size_t keys = 0;
+  bool quoted = false;
+  for (size_t i = 0; i < json.size(); i += json[i] == '\\' ? 2 : 1) {
+    quoted = quoted != (json[i] == '"');
+    keys += !quoted && json[i] == ':' ? 1 : 0;
+  }
+  return keys;
+}
+
 }  // namespace
 
 StatusOr<Order> ReadOrder(const Access& access, const env::HttpRequest& request, Headers* headers) {
@@ -188,6 +199,8 @@ StatusOr<std::vector<std::string>> ParseBatch(const std::string& body) {
                                        R"(] must have one string, either "text" or valid "b64")"));
     }
   }
+  if (CountKeys(body) != records.size() + 1)
+    return Refusal(400, "an object of the body repeats a key");
   return records;
 }
 

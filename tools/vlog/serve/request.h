@@ -19,7 +19,7 @@ struct Access {
   bool read_only = false;
 };
 
-// An LSN, alone or as "STORE-BORN-LSN". The prefix tells logs of the same name apart.
+// An LSN, alone or as "ID-BORN-LSN". The ID stands for the store and the log's name.
 struct Position {
   std::string prefix;  // with its last '-'; "": any log
   Lsn lsn;             // kMaxLsn: the tail

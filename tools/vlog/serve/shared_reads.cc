@@ -13,6 +13,8 @@ constexpr size_t kMostFetches = 32;
 constexpr size_t kMostFetchesOfLog = 4;
 // A reader that no request waits for ends after so long.
 constexpr Duration kReaderIdle = std::chrono::seconds(1);
+// Only a tail check tells a quiet log from one that this gateway cannot reach.
+constexpr Duration kQuietCheck = std::chrono::seconds(10);
 
 std::shared_ptr<const Block> Format(const virtuallog::ReadItem& item) {
   if (item.gap) return std::make_shared<Block>(Block{item.gap->begin, item.gap->end, item.gap});
@@ -23,6 +25,7 @@ std::shared_ptr<const Block> Format(const virtuallog::ReadItem& item) {
       block->starts.push_back(block->text.size());
     });
   }
+  block->text.shrink_to_fit();
   return block;
 }
 
@@ -66,12 +69,18 @@ Task<StatusOr<std::shared_ptr<const Block>>> SharedReads::Get(Lsn lsn, Instant d
 Task<void> SharedReads::Run(Lsn lsn) {
   const std::unique_ptr<virtuallog::Reader> reader = log_.NewReader(lsn);
   reader->set_read_bytes(kFetchBytes);
-  for (;;) {
+  for (Instant heard = scheduler().Now();;) {
     const std::shared_ptr<Load> load = loads_.at(lsn);
     if (load->waiters == 0 && !stopped_)
       (void)co_await load->changed.Wait(scheduler().Now() + kReaderIdle);
     if (load->waiters == 0 || stopped_) break;
-    const StatusOr<std::shared_ptr<const Block>> block = co_await Fetch(reader.get(), load.get());
+    StatusOr<std::shared_ptr<const Block>> block = co_await Fetch(reader.get(), load.get());
+    if (absl::IsDeadlineExceeded(block.status())) {
+      if (scheduler().Now() < heard + kQuietCheck) continue;
+      const StatusOr<Lsn> tail = co_await log_.CheckTail();
+      if (!tail.ok()) block = absl::AbortedError(Message(tail.status()));
+    }
+    heard = scheduler().Now();
     if (absl::IsDeadlineExceeded(block.status())) continue;
     // A repair may fill a gap.
     if (block.ok() && !(*block)->gap) budget_.Cache(blocks_, *block);

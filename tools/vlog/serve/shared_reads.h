@@ -33,12 +33,14 @@ using Blocks = std::map<Lsn, std::shared_ptr<const Block>>;  // by their ends
 // What the logs of a process share.
 class ReadBudget {
  public:
-  explicit ReadBudget(async::Scheduler& scheduler) : freed(scheduler) {}
+  explicit ReadBudget(async::Scheduler& scheduler) : freed(scheduler), unpinned(scheduler) {}
   // Adds the block, and evicts the oldest ones of any log.
   void Cache(const std::shared_ptr<Blocks>& blocks, const std::shared_ptr<const Block>& block);
 
   size_t fetches = 0;
   async::Event freed;
+  size_t pinned = 0;  // bytes of the blocks that streams hold outside the cache
+  async::Event unpinned;
 
  private:
   struct Cached {
@@ -56,10 +58,11 @@ class SharedReads {
   SharedReads(virtuallog::SharedLog& log, ReadBudget& budget)
       : log_(log), budget_(budget), tasks_(log.env().scheduler()) {}
 
-  // The block with `lsn`; null if none is cached. The caller does not keep it across a wait.
+  // The block with `lsn`; null if none is cached. A caller that keeps it counts it as pinned.
   [[nodiscard]] std::shared_ptr<const Block> Find(Lsn lsn) const;
   // The same, but it reads or waits for it. Errors as virtuallog::Reader::Next().
   Task<StatusOr<std::shared_ptr<const Block>>> Get(Lsn lsn, Instant deadline);
+  [[nodiscard]] ReadBudget& budget() const { return budget_; }
   // Get() fails from now on.
   void Stop();
   Task<void> Close();

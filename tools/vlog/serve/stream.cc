@@ -6,6 +6,7 @@ namespace vlog::cli::serve {
 namespace {
 
 constexpr size_t kPieceBytes = 32 << 10;
+constexpr size_t kMostPinnedBytes = size_t{32} << 20;
 // Keeps proxies from closing a quiet stream, and shows when its client is gone.
 constexpr Duration kHeartbeat = std::chrono::seconds(5);
 
@@ -13,6 +14,9 @@ class Stream {
  public:
   Stream(Call& call, Handle& handle, Range range, Duration timeout)
       : call_(call), handle_(handle), range_(range), timeout_(timeout), next_(range.from) {}
+  Stream(const Stream&) = delete;
+  Stream& operator=(const Stream&) = delete;
+  ~Stream() { Unpin(); }
 
   Task<Status> SendLines() {
     // An error at the first record still gets its status.
@@ -62,13 +66,8 @@ class Stream {
       AddGap({next_, range_.trim_point});
       co_return absl::OkStatus();
     }
-    const Instant deadline = handle_.log->env().scheduler().Now() + patience;
-    StatusOr<std::shared_ptr<const Block>> block = co_await handle_.reads.Get(next_, deadline);
-    for (env::Retry retry = handle_.log->NewRetry(); absl::IsUnavailable(block.status());) {
-      const bool again = co_await retry.After(block.status(), deadline);
-      if (!again) break;
-      block = co_await handle_.reads.Get(next_, deadline);
-    }
+    StatusOr<std::shared_ptr<const Block>> block = pinned_ ? pinned_ : handle_.reads.Find(next_);
+    if (*block == nullptr) block = co_await Load(patience);
     if (!block.ok()) co_return WithoutEffect(block.status());
     if (const std::optional<virtuallog::Gap>& gap = (*block)->gap) {
       if (sent_ > 0) co_return absl::AbortedError("the record was trimmed while it was sent");
@@ -77,9 +76,47 @@ class Stream {
     }
     while (*block != nullptr && next_ < range_.to && piece_.size() < kPieceBytes) {
       Add((*block)->Line(next_), next_ + 1);
-      if (next_ == (*block)->end) block = handle_.reads.Find(next_);
+      if (next_ < (*block)->end) continue;
+      Unpin();
+      block = handle_.reads.Find(next_);
     }
+    unfinished_ = *block == nullptr ? 0 : (*block)->text.capacity();
     co_return absl::OkStatus();
+  }
+
+  // A block that was evicted while this stream sent it is pinned, or each piece might read it
+  // again. If slow clients hold all room for that, the stream rereads at most 1 MB a second.
+  Task<StatusOr<std::shared_ptr<const Block>>> Load(Duration patience) {
+    async::Scheduler& scheduler = handle_.log->env().scheduler();
+    ReadBudget& budget = handle_.reads.budget();
+    const size_t bytes = std::exchange(unfinished_, 0);
+    Instant deadline = scheduler.Now() + std::chrono::microseconds(bytes);
+    Status room;
+    while (bytes > 0 && room.ok() && budget.pinned >= kMostPinnedBytes)
+      room = co_await budget.unpinned.Wait(deadline);
+    reserved_ = room.ok() ? bytes : 0;
+    budget.pinned += reserved_;
+
+    deadline = scheduler.Now() + patience;
+    StatusOr<std::shared_ptr<const Block>> block = co_await handle_.reads.Get(next_, deadline);
+    for (env::Retry retry = handle_.log->NewRetry(); absl::IsUnavailable(block.status());) {
+      const bool again = co_await retry.After(block.status(), deadline);
+      if (!again) break;
+      block = co_await handle_.reads.Get(next_, deadline);
+    }
+    if (reserved_ > 0 && block.ok() && !(*block)->gap && (*block)->text.size() <= reserved_) {
+      pinned_ = *block;
+    } else {
+      Unpin();
+    }
+    co_return block;
+  }
+
+  void Unpin() {
+    if (reserved_ == 0) return;
+    pinned_ = nullptr;
+    handle_.reads.budget().pinned -= std::exchange(reserved_, 0);
+    handle_.reads.budget().unpinned.NotifyAll();
   }
 
   void AddGap(virtuallog::Gap gap) {
@@ -106,6 +143,9 @@ class Stream {
   Lsn next_;
   size_t sent_ = 0;  // of the line of next_
   std::string piece_;
+  size_t unfinished_ = 0;  // the size of the block in which the last piece ended
+  size_t reserved_ = 0;    // of the budget, for pinned_
+  std::shared_ptr<const Block> pinned_;
 };
 
 }  // namespace

@@ -1,4 +1,5 @@
 #include "env/real/http/http_session.h"
+#include <netinet/tcp.h>
 #include <boost/asio/post.hpp>
 #include <boost/beast/http/read.hpp>
 #include "absl/strings/ascii.h"
@@ -14,6 +15,10 @@ using SteadyClock = std::chrono::steady_clock;
 // Closing with unread bytes would reset the connection before the client has seen its refusal.
 constexpr size_t kMostDroppedBytes = size_t{64} << 20;
 constexpr std::chrono::seconds kDropTime(2);
+// A parsed field takes far more memory than its text.
+constexpr std::ptrdiff_t kMostFields = 100;
+// The kernel would queue megabytes for each slow client, and hide its progress from the timeout.
+constexpr int kMostUnsentBytes = 64 << 10;
 constexpr size_t kReadBytes = 16 << 10;
 // Beside the usual timeout, a body gets this long for each byte: it needs about 16 KiB a second.
 constexpr std::chrono::microseconds kTimePerByte(60);
@@ -30,6 +35,8 @@ void HttpSession::Start() {
   ErrorCode gone;
   remote_ = stream_.tcp().socket().remote_endpoint(gone).address().to_string();
   stream_.tcp().socket().set_option(boost::asio::ip::tcp::no_delay(true), gone);
+  setsockopt(stream_.tcp().socket().native_handle(), IPPROTO_TCP, TCP_NOTSENT_LOWAT,
+             &kMostUnsentBytes, sizeof kMostUnsentBytes);
   stream_.tcp().expires_after(host_->options.idle_timeout);
   stream_.Begin([self = shared_from_this()](const ErrorCode& error, size_t) {
     if (!error && !self->host_->stopped) self->Read();
@@ -68,7 +75,9 @@ void HttpSession::HaveHeader(const ErrorCode& error) {
     Refuse(408, "the request's header arrived too slowly");
   } else if (late_ || error == http::error::end_of_stream) {
     Close();
-  } else if (error == http::error::header_limit) {
+  } else if (error == http::error::header_limit ||
+             std::distance(parser_->get().begin(), parser_->get().end()) > kMostFields) {
+    parser_->get().clear();
     Refuse(431, "the header is too long");
   } else if (error == http::error::bad_version) {
     Refuse(505, "only HTTP/1.0 and HTTP/1.1 are supported");
