@@ -207,8 +207,8 @@ struct RetiredWorld {
   ~RetiredWorld() { env.Crash(); }
 
   template <typename T>
-  T Run(Task<T> task) {
-    std::optional<T> result = testing::RunTask(world, env, std::move(task), seconds(5));
+  T Run(Task<T> task, Duration limit = seconds(5)) {
+    std::optional<T> result = testing::RunTask(world, env, std::move(task), limit);
     REQUIRE(result.has_value());
     return *std::move(result);
   }
@@ -253,7 +253,8 @@ TEST_CASE("Retired: an idle handle whose nodes are gone does all it is asked for
   world.old.reach->away = {1, 2, 3};  // the last segment is on node 4
   SECTION("append") { CHECK(world.Append(world.old, "b") == Lsn(4)); }
   SECTION("tail") { CHECK(*world.Run(world.old.log->CheckTail()) == Lsn(4)); }
-  SECTION("trim") { CHECK(*world.Run(world.old.log->Trim(Lsn(4))) == Lsn(4)); }
+  // A trim waits up to 5 s for the oldest record, which tells whether the log holds a lease.
+  SECTION("trim") { CHECK(*world.Run(world.old.log->Trim(Lsn(4)), seconds(10)) == Lsn(4)); }
   SECTION("read") { CHECK(world.Next(*world.old.log->NewReader(Lsn(3))) == "n2"); }
   SECTION("swap") {
     CHECK(world.Run(world.old.log->Reconfigure(ReconfigureRequest())).ok());
