@@ -58,8 +58,11 @@ Task<StatusOr<bool>> IsStateAt(SharedLog* log, Lsn lsn, Lsn tail) {
   reader->set_read_bytes(1);
   bool found = false;
   for (bool trimmed = true; trimmed && reader->position() < tail;) {
-    StatusOr<ReadItem> item =
-        co_await reader->Fetch(log->env().scheduler().Now() + kStateReadTimeout);
+    const Instant deadline = log->env().scheduler().Now() + kStateReadTimeout;
+    // The nodes of an older record may be gone, so only the newest one gets all the time it needs.
+    Task<StatusOr<ReadItem>> read =
+        lsn + 1 == tail ? reader->Fetch(deadline) : reader->Next(deadline);
+    StatusOr<ReadItem> item = co_await std::move(read);
     VLOG_CO_RETURN_IF_ERROR(item);
     trimmed = item->gap && item->gap->why == Gap::Why::kTrimmed;
     for (const RecordRun& run : item->runs)

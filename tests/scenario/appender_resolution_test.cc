@@ -50,6 +50,7 @@ class LossyLoglet final : public Loglet {
   Task<StatusOr<loglets::Tail>> AwaitTail(Offset beyond, Instant deadline) override {
     StatusOr<loglets::Tail> tail = co_await inner_->AwaitTail(beyond, deadline);
     if (tail.ok() && losses_.cut_off) tail->sealed = true;
+    if (tail.ok() && !tail->sealed) hint_ = std::max(hint_, tail->offset);
     co_return tail;
   }
   Task<StatusOr<ReadResult>> Read(Offset from, Offset to, size_t max_bytes) override {
