@@ -167,13 +167,13 @@ Task<StatusOr<FrameHeader>> Session::NextHeader() {
     if (!fixed.ok()) co_return Malformed(fixed.status());
     if (window->size() >= fixed->frame_bytes()) arrived_ = *std::move(window);
     window = Bytes();  // or the buffer could not be used again
+    // A resting server checks the certificate too rarely. A ping may end the rest before a call.
+    if (Status valid = options_.server && rests() ? CheckProtection() : Status(); !valid.ok()) {
+      End(valid);
+      co_return valid;
+    }
     if (IsCall(fixed->type)) {
       ++frames_;
-      // A resting server checks the certificate too rarely.
-      if (Status valid = options_.server && rests() ? CheckProtection() : Status(); !valid.ok()) {
-        End(valid);
-        co_return valid;
-      }
       if (fixed->type == FrameType::kStream) {
         if (!options_.server || fixed->frame_bytes() <= kFixedHeaderBytes + kMostNoteBytes)
           co_return fixed;

@@ -110,6 +110,7 @@ TEST_CASE("Certificates: a client's connections end with its certificate, and an
   User user(cluster, "user", kDay);
   REQUIRE(user.Open().ok());
   REQUIRE(user.Append());
+  cluster.RunFor(seconds(GENERATE(0, 4, 7)));  // an idle connection rests
   cluster.PassDays(2);
   cluster.RunFor(seconds(5));
   auto appended = StartTask(*user.env, user.appender->Append("late"));

@@ -128,6 +128,8 @@ Status TlsContext::Trust(const std::string& authorities) {
     X509_STORE_add_cert(store, authority.get());
     authorities_.push_back(Describe(authority.get()));
   }
+  // A context without a CA verifies no peer.
+  if (authorities_.empty()) return absl::InvalidArgumentError("there is no usable CA certificate");
   return absl::OkStatus();
 }
 
