@@ -121,6 +121,13 @@ Task<Status> CheckMayExpire(virtuallog::SharedLog* log) {
   co_return co_await CheckRecordAt(log, Lsn(tail->value() - 1));
 }
 
+Status CheckSameTable(const std::string& table, const virtuallog::Archive& archive) {
+  if (table.empty() || table == archive.table) return absl::OkStatus();
+  return absl::InvalidArgumentError(
+      "the log's archive was replaced after this command began; check 'vlog archive status', and "
+      "run it again");
+}
+
 Status NotArchived(const std::string& log) {
   return absl::InvalidArgumentError("the log '" + log +
                                     "' has no archive; 'vlog archive on STORE' starts one");

@@ -66,6 +66,9 @@ Task<Status> CheckMayExpire(virtuallog::SharedLog* log);
 
 // The error of a request that needs an archive.
 Status NotArchived(const std::string& log);
+// A request that has waited on a paused node must not turn off a later archive. Older clients name
+// no table.
+Status CheckSameTable(const std::string& table, const virtuallog::Archive& archive);
 
 }  // namespace vlog::keep
 

@@ -49,6 +49,8 @@ Status ChangeArchive(const KeepRequest& request, const Chain& chain, Keeping& ke
     if (!keeping.Unsaved(tail, chain.ended())) return absl::OkStatus();
     keeping.archive->due = std::max(keeping.archive->due.value_or(tail), tail);
     keeping.fault = {};
+  } else if (Status same = CheckSameTable(request.table, *keeping.archive); !same.ok()) {
+    return same;
   } else if (keeping.floor < keeping.evicted && !request.force) {
     return absl::InvalidArgumentError(absl::StrCat(
         "the records [", keeping.floor.value(), ", ", keeping.evicted.value(),

@@ -244,10 +244,12 @@ Task<Status> Keepers::PlanRecall(Transfer* transfer) {
   request.more.needed = kRecallsRecords;
   Status done = co_await CheckNodes(request);
   Keeping kept;
-  SharedLog::KeepingChange hold = [&kept](const Chain&, Keeping& keeping) {
+  SharedLog::KeepingChange hold = [&kept, transfer](const Chain&, Keeping& keeping) {
     if (!keeping.archive)
       return absl::AbortedError(
           "the archive was turned off during the recall of its records to the nodes");
+    Status same = CheckSameTable(transfer->request.table, *keeping.archive);
+    VLOG_RETURN_IF_ERROR(same);
     keeping.archive->options.local_for = virtuallog::kForever;
     keeping.archive->options.local_bytes = 0;
     if (keeping.byte_limit() == 0) keeping.sizes = {};
@@ -290,6 +292,7 @@ Keepers::Step Keepers::Recall(Transfer* transfer) {
   if (chain->archive() == nullptr || chain->keeping()->evicted <= chain->keeping()->floor) {
     KeepRequest off;
     off.what = KeepRequest::What::kArchiveOff;
+    off.table = transfer->request.table;
     Status done = co_await Change(transfer->log, std::move(off));
     VLOG_CO_RETURN_IF_ERROR(done);
     co_return KeepReply();

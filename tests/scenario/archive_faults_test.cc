@@ -104,7 +104,7 @@ struct Model {
 };
 
 void TurnOffAndOn(ArchiveWorld& world, Model* model) {
-  KeepRequest off = RequestTo(KeepRequest::What::kArchiveOff);
+  KeepRequest off = RequestTo(KeepRequest::What::kArchiveOff, world.Kept().archive->table);
   off.force = true;
   (void)world.Retry([&] { return world.log->AskKeeper(off); });
   model->trim_point = world.Retry([&] { return world.log->TrimPoint(); })->value();

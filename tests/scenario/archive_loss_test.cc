@@ -135,6 +135,19 @@ TEST_CASE("Recall: evicted records come home, for each type and each state of th
   CHECK(world.log->known_chain()->ended() == (first == "ended"));
 }
 
+TEST_CASE("Recall: a delayed request does not turn off a later archive") {
+  ArchiveWorld world(4);
+  world.TurnOn();
+  KeepRequest late =
+      RequestTo(GENERATE(What::kRecall, What::kArchiveOff), world.Kept().archive->table);
+  late.force = true;
+  REQUIRE(world.user.Run(world.log->AskKeeper(late)).ok());
+  GENERATE(false, true) ? (void)EvictEight(world) : world.TurnOn();
+  CHECK(absl::IsInvalidArgument(world.user.Run(world.log->AskKeeper(late)).status()));
+  CHECK(world.Kept().archive.value().options.local_for != virtuallog::kForever);
+  world.CheckReads(0);
+}
+
 TEST_CASE("Recall: writers go on, and it can be repeated after a crash at any moment") {
   for (uint64_t seed = 1; seed <= 60; ++seed) {
     CAPTURE(seed);

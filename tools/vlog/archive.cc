@@ -153,6 +153,7 @@ Task<Status> RepairArchive(Shell& shell, SharedLog* log, bool accept_gaps) {
 Task<int> TurnOff(Shell& shell, SharedLog* log, ArchiveArguments arguments) {
   Keeping keeping = KeepingOf(*log);
   KeepRequest request = RequestTo(KeepRequest::What::kArchiveOff);
+  if (keeping.archive) request.table = keeping.archive->table;
   request.force = arguments.discard || arguments.force;
   if (arguments.recall) request.what = KeepRequest::What::kRecall;
   StatusOr<KeepReply> reply = co_await Transfer(shell, log, request, "recalled");
