@@ -355,8 +355,17 @@ class Folder(AnyStore, Rig):
         log = self.connect().log("default")
         log.set_archive("cold", every=3600)
         record = random.Random(1).randbytes(500_000)
+
+        def appended(number):
+            """An append gives up on full disks after five seconds, which an eviction can exceed."""
+            try:
+                return log.append(b"%d" % number + record, at=number) == number
+            except vl.Error as error:
+                self.assertTrue(isinstance(error, vl.Conflict) or "disk is full" in str(error), error)
+                return isinstance(error, vl.Conflict)
         for number in range(500):
-            self.assertEqual(log.append(b"%d" % number + record), number)
+            poll(lambda: appended(number), lambda: "the disks stay full")
+        self.assertEqual(log.tail(), 500)
         self.assertTrue(all(each.data == b"%d" % each.lsn + record for each in log.read()))
 
     def test_retention_in_a_directory(self):
