@@ -13,8 +13,8 @@ PUBLIC_HEADER = re.compile(r"<vlog/([\w/]+\.h)>")
 
 class Snippets(manual.TestCase):
     def test_code_is_an_excerpt_of_an_example(self) -> None:
-        for language, suffix in (("cpp", "cc"), ("c", "c"), ("python", "py")):
-            sources = [path.read_text(encoding="utf-8")
+        for language, suffixes in (("cpp", ["cc", "h"]), ("c", ["c"]), ("python", ["py"])):
+            sources = [PUBLIC_HEADER.sub(r'"\1"', path.read_text(encoding="utf-8")) for suffix in suffixes
                        for path in manual.ROOT.glob(f"docs/examples/**/*.{suffix}")]
             shown = [(page, code) for page in manual.pages()
                      for code in manual.blocks(page, language)]
