@@ -158,11 +158,18 @@ class Cases:
 
         # It is paused while its segment is dropped, and until its session of 6 s has expired.
         sleeper = self.python("""
-            log = vl.connect(os.environ["VLOG_ENGINE"]).log("default")
+            store = vl.connect(os.environ["VLOG_ENGINE"])
+            log = store.log("default")
             print("at", log.append(b"before"))
             os.kill(os.getpid(), signal.SIGSTOP)
             import time
             time.sleep(2)  # a request on a session that is just expiring has an unknown outcome
+            while True:
+                try:
+                    store.logs()
+                    break
+                except vl.NotDone:
+                    time.sleep(0.1)
             print("at", log.append(b"after"))""")
         sleeper.await_text("at 3")
         self.servers.kill(self.servers.leader())
