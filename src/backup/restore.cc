@@ -162,7 +162,7 @@ Task<StatusOr<server::NodeIdentity>> Restore(env::Env* target, std::shared_ptr<e
   VLOG_CO_RETURN_IF_ERROR(manifest);
   auto lacks = co_await storage::StateFile::Open(*backup, kIncompleteFile, env::OpenMode::kRead);
   if (lacks.ok()) backup->Warn("this backup is INCOMPLETE, because it lacks " + (*lacks)->value());
-  std::ranges::stable_partition(manifest->logs, [](const SavedLog& log) {
+  std::stable_partition(manifest->logs.begin(), manifest->logs.end(), [](const SavedLog& log) {
     return virtuallog::ParseConsumerLog(log.name).has_value();
   });
   embedded::DirectoryOptions options;

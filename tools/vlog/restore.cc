@@ -121,9 +121,10 @@ class RestoreRun {
     ProgressLine progress(shell_.scheduler(), "restoring all logs");
     // Cursors come last, so that each can be checked against its log at once.
     const size_t cursors =
-        std::ranges::stable_partition(chosen_, [](const StoredTable& each) {
+        chosen_.end() -
+        std::stable_partition(chosen_.begin(), chosen_.end(), [](const StoredTable& each) {
           return !virtuallog::ParseConsumerLog(virtuallog::LogOfTable(each.range.name));
-        }).size();
+        });
     size_t first = 0;
     const async::IndexedWork restore = [&](size_t i) {
       progress.Tell(first + i, chosen_.size());

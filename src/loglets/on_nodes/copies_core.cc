@@ -100,8 +100,8 @@ std::vector<Replica> ChooseReplicas(const Wanted& wanted, const Before& before,
       replicas.push_back({node, census.at(node).disk});
   }
   // The first one usually leads.
-  std::ranges::stable_partition(
-      replicas, [&](const Replica& each) { return fitness(each.node) != Fitness::kFull; });
+  std::stable_partition(replicas.begin(), replicas.end(),
+                        [&](const Replica& each) { return fitness(each.node) != Fitness::kFull; });
   for (NodeId node : chosen) {
     if (!census.contains(node)) replicas.push_back({node, DiskOf(wanted, before, node)});
   }

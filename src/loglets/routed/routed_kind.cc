@@ -39,14 +39,14 @@ class RoutedKind final : public sequencer::ServerKind {
 
   Task<StatusOr<sequencer::Params>> ChooseParams(ProposeRequest /*request*/, Roll roll) override {
     const NodeId wished = roll.wanted.wish.sequencer;
-    std::ranges::stable_partition(roll.candidates,
-                                  [wished](NodeId node) { return node == wished; });
+    std::stable_partition(roll.candidates.begin(), roll.candidates.end(),
+                          [wished](NodeId node) { return node == wished; });
     StatusOr<sequencer::Copies> copies = ChooseMembers(roll);
     VLOG_CO_RETURN_IF_ERROR(copies);
     const on_nodes::Census& census = roll.census.nodes;
     const NodeId led = roll.wanted.previous ? roll.wanted.previous->sequencer.node : NodeId();
-    std::ranges::stable_partition(copies->replicas,
-                                  [led](const Replica& each) { return each.node == led; });
+    std::stable_partition(copies->replicas.begin(), copies->replicas.end(),
+                          [led](const Replica& each) { return each.node == led; });
     // Others may depend on an early member, so those that might stall again go last.
     std::ranges::stable_sort(copies->replicas, {}, [&census](const Replica& each) {
       if (!census.contains(each.node)) return 3;
@@ -71,9 +71,9 @@ class RoutedKind final : public sequencer::ServerKind {
     auto leaders = sequencer::SequencersOf(roll.wanted, copies->replicas, census);
     StatusOr<sequencer::Params> params = co_await ChooseSequencer(*copies, leaders, census);
     VLOG_CO_RETURN_IF_ERROR(params);
-    std::ranges::stable_partition(params->replicas, [&params](const Replica& each) {
-      return each.node == params->sequencer.node;
-    });
+    std::stable_partition(
+        params->replicas.begin(), params->replicas.end(),
+        [&params](const Replica& each) { return each.node == params->sequencer.node; });
     params->protocol = name();
     params->zones = roll.wanted.zones;
     co_return params;
