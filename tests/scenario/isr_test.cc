@@ -47,6 +47,22 @@ TEST_CASE("Isr: what only the leader has is not acknowledged, and a seal copies 
   world.CrashNode(1);
   auto read = world.Run(*world.other, world.Theirs().Read(Offset(0), sealed.tail, 1 << 20));
   CHECK(read.value().batches.size() == 2);
+  // The chain may end the segment where another sealer found its tail.
+  read = world.Run(*world.other, world.Theirs().Read(Offset(0), Offset(1), 1 << 20));
+  CHECK(read.value().batches.size() == 1);
+}
+
+TEST_CASE("Isr: a seal is not sent again while its reply is due") {
+  Pair world;
+  loglets::Loglet& loglet = world.Theirs();
+  world.CrashNode(1);
+  world.image(2).SetLatency(milliseconds(500), milliseconds(500));
+  const std::string proposal(4000, 'p');
+  const uint64_t before = world.fabric.TrafficOf("n2").received;
+  auto sealed = StartTask(world.other->env, loglet.Seal(proposal));
+  REQUIRE(world.Run(*world.other, world.other->env.scheduler().Sleep(milliseconds(450))).ok());
+  CHECK_FALSE(sealed->has_value());
+  CHECK((world.fabric.TrafficOf("n2").received - before) / proposal.size() == 1);
 }
 
 TEST_CASE("Isr: a node with another disk is no member, and cannot end the segment") {

@@ -145,6 +145,47 @@ TEST_CASE("Images: a log that others read too is not trimmed") {
   CHECK(r.w.Run("a", r.w.Log("a").TrimPoint()).value() == Lsn());
 }
 
+TEST_CASE("Images: an acknowledged command that an image jumps over ends as unknown") {
+  Replicas r(1, Small());
+  auto a = r.Start("a");
+  auto b = r.Start("b");
+  auto overtake = [&] {
+    r.w.world.Pause(r.w.Life("b"), r.w.world.now() + seconds(1000));
+    for (const char* node : {"n1", "n2", "n3"}) r.w.fabric.ResetConnections(r.w.HostOf("b"), node);
+    Fill(r, "a", *a, 250);
+    r.w.Pass(seconds(60));
+    Fill(r, "a", *a, 5);
+    r.w.Trim("a", a->replica->status().image.value());
+    r.w.world.Resume(r.w.Life("b"));
+  };
+  overtake();
+  const Answers answers = std::make_shared<Answers::element_type>();
+  // The command is acknowledged long before the image has arrived.
+  r.w.fabric.SetBandwidth(100'000);
+  const uint64_t count = a->machine.count;
+  Replicas::ProposeSoon(*b, "x", answers);
+  REQUIRE(r.w.Until([&] { return b->machine.restored == 1; }));
+  REQUIRE(a->machine.count == count + 1);
+  REQUIRE(answers->empty());
+  r.w.fabric.SetBandwidth(0);
+  overtake();
+  REQUIRE(r.w.Until([&] { return !answers->empty(); }));
+  CHECK(b->machine.restored == 2);
+  CHECK_THAT(answers->front().status().ToString(), Catch::StartsWith("UNKNOWN: result unknown"));
+}
+
+TEST_CASE("Images: two replicas in a directory respect each other's claims") {
+  Replicas r(1, Small());
+  r.options.alone = true;
+  auto a = r.Start("a");
+  auto b = r.Start("b");
+  r.w.fabric.SetBandwidth(1'000'000);
+  const Lsn due = r.w.Tail("a");
+  REQUIRE(r.Propose("a", *a, std::string(30'000, 'x')).ok());
+  r.w.Pass(seconds(20));
+  CHECK(a->replica->status().image.value().value() == due.value() + 1);
+}
+
 TEST_CASE("Images: who slept behind a trim goes on from one, and its commands end as unknown") {
   for (uint64_t seed = 1; seed <= 20; ++seed) {
     CAPTURE(seed);
