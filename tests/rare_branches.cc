@@ -15,9 +15,21 @@ namespace {
 std::mutex mutex;
 std::map<std::string, uint64_t> counts;
 
-class Listener final : public Catch::TestEventListenerBase {
+#if CATCH_VERSION_MAJOR >= 3
+using ListenerBase = Catch::EventListenerBase;
+const Catch::TestCaseInfo& InfoOf(const Catch::TestCaseStats& stats) { return *stats.testInfo; }
+std::string TextOf(const Catch::Tag& tag) { return std::string(tag.original); }
+#else
+using ListenerBase = Catch::TestEventListenerBase;
+const Catch::TestCaseInfo& InfoOf(const Catch::TestCaseStats& stats) { return stats.testInfo; }
+std::string TextOf(const std::string& tag) { return tag; }
+#endif
+
+class Listener final : public ListenerBase {
  public:
-  explicit Listener(const Catch::ReporterConfig& config) : TestEventListenerBase(config) {
+  using ListenerBase::ListenerBase;
+
+  void testRunStarting(const Catch::TestRunInfo& /*info*/) override {
     count_rare_branch = [](const char* name) {
       const std::lock_guard lock(mutex);
       ++counts[name];
@@ -27,14 +39,15 @@ class Listener final : public Catch::TestEventListenerBase {
   void testCaseEnded(const Catch::TestCaseStats& stats) override {
     constexpr std::string_view kTag = "reaches ";
     const std::lock_guard lock(mutex);
-    for (const std::string& tag : stats.testInfo.tags) {
+    for (const auto& each : InfoOf(stats).tags) {
+      const std::string tag = TextOf(each);
       if (!tag.starts_with(kTag) || counts.contains(tag.substr(kTag.size()))) continue;
-      std::cout << "FAILED: '" << stats.testInfo.name << "' no longer " << tag << std::endl;
+      std::cout << "FAILED: '" << InfoOf(stats).name << "' no longer " << tag << std::endl;
       missed_ = true;
     }
     for (const auto& [name, count] : counts) {
       if (prints_)
-        std::cout << "rare\t" << name << "\t" << count << "\t" << stats.testInfo.name << "\n";
+        std::cout << "rare\t" << name << "\t" << count << "\t" << InfoOf(stats).name << "\n";
     }
     counts.clear();
   }
