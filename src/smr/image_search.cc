@@ -34,14 +34,14 @@ static Task<StatusOr<virtuallog::ReadItem>> NextItem(virtuallog::SharedLog& log,
 }
 
 Task<Status> Scan(virtuallog::SharedLog& log, Lsn from, Lsn to, const Visit* visit,
-                  const std::function<void(const virtuallog::RecordRun&)>* keep) {
+                  const std::function<void(const virtuallog::ReadItem&)>* see) {
   std::unique_ptr<virtuallog::Reader> reader = log.NewReader(from);
   reader->set_expected_end(to);
   while (reader->position() < to) {
     StatusOr<virtuallog::ReadItem> item = co_await NextItem(log, reader.get());
     VLOG_CO_RETURN_IF_ERROR(item);
+    if (see != nullptr) (*see)(*item);
     for (const virtuallog::RecordRun& run : item->runs) {
-      if (keep != nullptr) (*keep)(run);
       run.ForEach([&](Lsn at, std::string_view record) {
         if (at < to) (*visit)(at, record);
       });
@@ -52,7 +52,6 @@ Task<Status> Scan(virtuallog::SharedLog& log, Lsn from, Lsn to, const Visit* vis
 
 void Survey::Note(Lsn at, std::string_view record) {
   std::optional<Record> ours = DecodeRecord(record);
-  has_first = has_first || at == Lsn();
   has_foreign = has_foreign || !ours;
   if (!ours) return;
   auto kind = static_cast<RecordKind>(ours->kind);
@@ -130,16 +129,20 @@ struct SearchNotes {
   uint64_t bytes = 0;
 };
 
-}  // namespace
-
-Task<StatusOr<Survey>> FindImage(virtuallog::SharedLog& log, Lsn from, Lsn tail, bool keep_chunks) {
+Task<StatusOr<Survey>> SearchBelow(virtuallog::SharedLog& log, Lsn from, Lsn tail,
+                                   bool keep_chunks) {
   SearchNotes notes;
+  notes.commands.tail = tail;
   if (keep_chunks) notes.commands.chunks = std::make_shared<FoundChunks>();
   Visit take = [&notes](Lsn at, std::string_view record) { notes.Take(at, record); };
   size_t kept = keep_chunks ? 0 : kMostKeptBytes;
-  const std::function keep = [&](const virtuallog::RecordRun& run) {
-    kept += sizeof(run) + run.body.size();
-    notes.commands.runs.push_back(run);
+  const std::function keep = [&](const virtuallog::ReadItem& item) {
+    if (item.gap && item.gap->why == virtuallog::Gap::Why::kTrimmed)
+      notes.commands.trim_point = std::max(notes.commands.trim_point, item.gap->end);
+    for (const virtuallog::RecordRun& run : item.runs) {
+      kept += sizeof(run) + run.body.size();
+      notes.commands.runs.push_back(run);
+    }
     if (kept > kMostKeptBytes) notes.commands.runs.clear();
   };
   Lsn begin = tail;
@@ -160,6 +163,27 @@ Task<StatusOr<Survey>> FindImage(virtuallog::SharedLog& log, Lsn from, Lsn tail,
     const uint64_t each = std::exchange(notes.bytes, 0) / (end - begin);
     step = std::min(step, tail.value() / kStepGrows + 1) * kStepGrows;
     if (each > 0) step = std::min({step, kLongestStep, kStepBytes / each + 1});
+  }
+}
+
+}  // namespace
+
+Task<StatusOr<Survey>> FindImage(virtuallog::SharedLog& log, Lsn from, Lsn tail, bool keep_chunks) {
+  // Only a further trim causes a further search, so a forced trim that left no image ends it.
+  for (Lsn trim_point;;) {
+    StatusOr<Survey> found = co_await SearchBelow(log, from, tail, keep_chunks);
+    if (!found.ok() || found->claims.newest() != nullptr || found->trim_point <= trim_point)
+      co_return found;
+    trim_point = found->trim_point;
+    StatusOr<Lsn> now = co_await log.CheckTail();
+    for (env::Retry retry = log.NewRetry(); env::IsTransient(now.status()) && !log.closing();) {
+      Status paused = co_await retry.Pause();
+      VLOG_CO_RETURN_IF_ERROR(paused);
+      now = co_await log.CheckTail();
+    }
+    VLOG_CO_RETURN_IF_ERROR(now);
+    if (*now == tail) co_return found;
+    tail = *now;
   }
 }
 

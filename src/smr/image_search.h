@@ -19,7 +19,7 @@ using Visit = std::function<void(Lsn at, std::string_view record)>;
 // Shows [from, to) to `visit`, which outlives the call; what is trimmed or lost is left out.
 // REQUIRES: the log had reached `to`. kCancelled: the log closes.
 Task<Status> Scan(virtuallog::SharedLog& log, Lsn from, Lsn to, const Visit* visit,
-                  const std::function<void(const virtuallog::RecordRun&)>* keep = nullptr);
+                  const std::function<void(const virtuallog::ReadItem&)>* see = nullptr);
 
 // A replica's part in a snapshot.
 struct Verdict {
@@ -44,7 +44,8 @@ struct Survey {
   std::shared_ptr<FoundChunks> chunks;  // may be null
   // All that the search has read, if that is little.
   std::vector<virtuallog::RecordRun> runs;
-  bool has_first = false;  // the record at LSN 0
+  Lsn tail;        // where FindImage() began its last search
+  Lsn trim_point;  // the end of the highest trim gap that this search met
 
   void Note(Lsn at, std::string_view record);
   // The owner at the tail, if `owner` is that at `from`.
@@ -54,7 +55,9 @@ struct Survey {
 // Of all of [from, tail). kCancelled: the log closes.
 Task<StatusOr<Survey>> SurveyAll(virtuallog::SharedLog& log, Lsn from, Lsn tail);
 // Of enough of it to hold the newest image. It reads backwards from the tail, each range once, so
-// what it costs does not depend on how old the log is.
+// what it costs does not depend on how old the log is. If a trim has overtaken the search, the
+// image that allowed the trim may lie above `tail`, so the search is repeated from the current
+// tail.
 Task<StatusOr<Survey>> FindImage(virtuallog::SharedLog& log, Lsn from, Lsn tail,
                                  bool keep_chunks = false);
 

@@ -199,7 +199,7 @@ Task<StatusOr<bool>> AwaitSurvivor(virtuallog::SharedLog& log, Lsn entry, bool a
   LostRange range{entry, entry + 1};
   StatusOr<Lsn> asked = co_await AppendOrder(&log, RecordKind::kWanted, EncodeRange(range));
   VLOG_CO_RETURN_IF_ERROR(asked);
-  co_return co_await AwaitImage(&log, *std::move(survey), *tail, entry);
+  co_return co_await AwaitImage(&log, *survey, survey->tail, entry);
 }
 
 Task<StatusOr<std::string>> ReadCommand(virtuallog::SharedLog& log, Lsn entry) {

@@ -66,6 +66,7 @@ Task<StatusOr<bool>> Replica::Impl::LoadImage(Self self, Lsn tail, const Survey*
           "restart with an empty store");
     }
     if (newest == nullptr) co_return false;
+    tail = std::max(tail, found->tail);
     self->Foresee(*found, tail);
     auto image = std::make_shared<ImageReader>(self->log, *newest, found->chunks.get());
     const Instant began = self->scheduler.Now();

@@ -15,23 +15,16 @@ Status OfAnotherLog(const std::string& why) {
 // The owner at the tail, by the newest image and the records since. Fills `survey`.
 Task<StatusOr<Owner>> FindOwner(virtuallog::SharedLog* log, Lsn* tail, bool keep_chunks,
                                 Survey* survey) {
-  for (Lsn trim_point;;) {
+  for (;;) {
     StatusOr<Survey> found = co_await FindImage(*log, Lsn(), *tail, keep_chunks);
     VLOG_CO_RETURN_IF_ERROR(found);
     *survey = *std::move(found);
-    if (survey->claims.newest() == nullptr) {
-      if (survey->has_first) co_return survey->OwnerAfter(Owner(), Lsn());
-      // All images below `tail` may have been trimmed during the search.
-      StatusOr<FirstRecord> first = co_await ReadFirstRecord(*log, *tail, Instant::Max());
-      VLOG_CO_RETURN_IF_ERROR(first);
-      if (first->trim_point <= trim_point) co_return survey->OwnerAfter(Owner(), Lsn());
-      trim_point = first->trim_point;
-    } else {
-      ImageReader image(*log, *survey->claims.newest());
-      StatusOr<Place> place = co_await image.ReadPlace();
-      if (place.ok()) co_return survey->OwnerAfter(place->owner, place->position);
-      if (!image.trimmed()) co_return place.status();
-    }
+    *tail = survey->tail;
+    if (survey->claims.newest() == nullptr) co_return survey->OwnerAfter(Owner(), Lsn());
+    ImageReader image(*log, *survey->claims.newest());
+    StatusOr<Place> place = co_await image.ReadPlace();
+    if (place.ok()) co_return survey->OwnerAfter(place->owner, place->position);
+    if (!image.trimmed()) co_return place.status();
     StatusOr<Lsn> now = co_await log->CheckTail();
     VLOG_CO_RETURN_IF_ERROR(now);
     *tail = *now;

@@ -145,20 +145,52 @@ TEST_CASE("Images: a log that others read too is not trimmed") {
   CHECK(r.w.Run("a", r.w.Log("a").TrimPoint()).value() == Lsn());
 }
 
+// While "b" is paused, "a" writes an image, and everything before that is trimmed.
+void OvertakeB(Replicas& r, Member<Summary>& a) {
+  r.w.world.Pause(r.w.Life("b"), r.w.world.now() + seconds(1000));
+  for (const char* node : {"n1", "n2", "n3"}) r.w.fabric.ResetConnections(r.w.HostOf("b"), node);
+  Fill(r, "a", a, 250);
+  r.w.Pass(seconds(60));
+  Fill(r, "a", a, 5);
+  r.w.Trim("a", a.replica->status().image.value());
+  r.w.world.Resume(r.w.Life("b"));
+}
+
+TEST_CASE("Images: a replica goes on if a trim overtakes its search") {
+  Replicas r(1, Small());
+  auto a = r.Start("a");
+  auto b = r.Start("b");
+  OvertakeB(r, *a);
+  // The search has its tail by then, and needs two seconds for the image.
+  r.w.fabric.SetBandwidth(100'000);
+  r.w.Pass(milliseconds(GENERATE(200, 600, 1200)));
+  REQUIRE(b->machine.restored == 0);
+  r.w.fabric.SetBandwidth(0);
+  OvertakeB(r, *a);
+  CHECK(r.Sync("b", *b) == absl::OkStatus());
+  CHECK(b->machine.sum == a->machine.sum);
+}
+
+TEST_CASE("Images: a search looks above a trimmed tail, and ends if no image is left") {
+  Replicas r(1, Small());
+  auto a = r.Start("a");
+  Fill(r, "a", *a, 5);
+  const Lsn stale = r.w.Tail("b");
+  OvertakeB(r, *a);
+  auto search = [&] { return r.w.Run("b", smr::FindImage(r.w.Log("b"), Lsn(), stale)).value(); };
+  const smr::Survey found = search();
+  REQUIRE(found.claims.newest() != nullptr);
+  CHECK(found.claims.newest()->at == a->replica->status().image);
+  r.Kill("a", std::move(a));
+  r.w.Trim("b", r.w.Tail("b"));
+  CHECK(search().claims.newest() == nullptr);
+}
+
 TEST_CASE("Images: an acknowledged command that an image jumps over ends as unknown") {
   Replicas r(1, Small());
   auto a = r.Start("a");
   auto b = r.Start("b");
-  auto overtake = [&] {
-    r.w.world.Pause(r.w.Life("b"), r.w.world.now() + seconds(1000));
-    for (const char* node : {"n1", "n2", "n3"}) r.w.fabric.ResetConnections(r.w.HostOf("b"), node);
-    Fill(r, "a", *a, 250);
-    r.w.Pass(seconds(60));
-    Fill(r, "a", *a, 5);
-    r.w.Trim("a", a->replica->status().image.value());
-    r.w.world.Resume(r.w.Life("b"));
-  };
-  overtake();
+  OvertakeB(r, *a);
   const Answers answers = std::make_shared<Answers::element_type>();
   // The command is acknowledged long before the image has arrived.
   r.w.fabric.SetBandwidth(100'000);
@@ -168,7 +200,7 @@ TEST_CASE("Images: an acknowledged command that an image jumps over ends as unkn
   REQUIRE(a->machine.count == count + 1);
   REQUIRE(answers->empty());
   r.w.fabric.SetBandwidth(0);
-  overtake();
+  OvertakeB(r, *a);
   REQUIRE(r.w.Until([&] { return !answers->empty(); }));
   CHECK(b->machine.restored == 2);
   CHECK_THAT(answers->front().status().ToString(), Catch::StartsWith("UNKNOWN: result unknown"));
