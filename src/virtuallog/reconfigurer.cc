@@ -14,6 +14,9 @@ namespace {
 
 // An intent that nobody finished by then may be cleared; a planned swap takes milliseconds.
 constexpr Duration kIntentTime = std::chrono::seconds(10);
+// An intent may only seem expired, because two wall clocks differ. Its initiator gets this long, by
+// the monotonic clock, before another planned swap replaces it.
+constexpr Duration kExpiredIntentGrace = std::chrono::seconds(2);
 // For the chain to be read once somebody else has changed it.
 constexpr Duration kShow = std::chrono::seconds(1);
 
@@ -111,6 +114,8 @@ Task<Status> Reconfigurer::Reconfigure(ReconfigureRequest request) {
   Proposal proposal;
   std::optional<SegmentIndex> proposed_on;
   bool may_choose_again = true;
+  ProposalId expired;
+  Instant grace_ends;
   for (;;) {
     std::shared_ptr<const Chain> chain = context_.chain();
     if (chain->Holds(proposal.id)) {
@@ -148,6 +153,15 @@ Task<Status> Reconfigurer::Reconfigure(ReconfigureRequest request) {
       continue;
     }
     const Version version = context_.version();
+    if (intent && intent->successor.id != proposal.id) {
+      if (std::exchange(expired, intent->successor.id) != intent->successor.id)
+        grace_ends = Now() + context_.round_trip().Operation(kExpiredIntentGrace);
+      if (Now() < grace_ends) {
+        Status changed = co_await context_.AwaitChange(version, grace_ends);
+        if (!changed.ok() && !absl::IsDeadlineExceeded(changed)) co_return changed;
+        continue;
+      }
+    }
     // A repair plans again, and so does this call if it has chosen the nodes itself.
     const bool named = !request.placement.nodes.empty() || request.placement.sequencer != NodeId();
     const auto refusal =

@@ -327,6 +327,28 @@ TEST_CASE("Race 49: an intent from long ago does not bind today's fail-over") {
   CHECK(race.Judge().empty());
 }
 
+TEST_CASE("Race 49: a repair whose clock is ahead lets an operator's swap finish") {
+  const bool abandoned = GENERATE(false, true);
+  RaceWorld race(49);
+  race.Append("node", "a");
+  race.Env("node").SetWallClockError(seconds(60));
+  auto swap = race.StartSwap("operator", "planned");
+  REQUIRE(race.Until([&] { return race.chain()->intent().has_value(); }));
+  race.world.Pause(race.Life("operator"), race.world.now() + seconds(1));
+  if (abandoned) race.Crash("operator");
+  virtuallog::ReconfigureRequest repair;
+  repair.reason = "copies restored";
+  repair.replaces = SegmentIndex(0);
+  repair.repair = true;
+  const Status repaired = race.Run("node", race.Log("node").Reconfigure(repair));
+  CHECK(repaired.code() == (abandoned ? absl::StatusCode::kOk : absl::StatusCode::kAborted));
+  CHECK(race.chain()->last().made.reason == (abandoned ? "copies restored" : "planned"));
+  if (abandoned) return;
+  REQUIRE(race.Until([&] { return swap->has_value(); }));
+  CHECK(swap->value().ok());
+  CHECK(race.Judge().empty());
+}
+
 TEST_CASE("Race 50: a truncate between intent and compare-and-set spoils neither") {
   for (uint64_t seed = 1; seed <= 60; ++seed) {
     CAPTURE(seed);
