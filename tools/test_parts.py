@@ -98,7 +98,12 @@ PARTS = [
          command='first=${FIRST_SEED:-$((1000000 + SRANDOM))} count=${SEEDS:-60}\n'
                  'echo "test: seeds $first..$((first + count - 1)); repeat them with'
                  ' FIRST_SEED=$first SEEDS=$count tools/test fresh-seeds"\n'
-                 'exec build/bin/vlog-sim --jobs 2 --first "$first" --seeds "$count"'),
+                 'exec build/bin/vlog-sim --first "$first" --seeds "$count"'),
+    Part("explore", "the same on all processors for MINUTES (default: 30); run it before a release", targets="vlog-sim",
+         command='first=${FIRST_SEED:-$((1000000 + SRANDOM))}\n'
+                 'each=$((${MINUTES:-30} * 60 / $(build/bin/vlog-sim --list | wc -l)))\n'
+                 'echo "test: each simulation runs for $each s, from seed $first"\n'
+                 'exec build/bin/vlog-sim --first "$first" --seeds 1000000000 --seconds "$each"'),
     Part("damage", "every block and file of one disk is damaged in turn, for each loglet type", targets="test_damage",
          command="printf '%s\\n' sequencer ledger isr striped raft paxos |"
                  " DAMAGE_ONE_IN=1 xargs -P2 -I{} build/bin/test_damage '*under {}'"),

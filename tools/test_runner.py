@@ -4,7 +4,8 @@ Without arguments, it runs the part 'core', which needs only the packages of the
 
 environment:
   SEEDS=N       seeds for each built-in simulation
-  FIRST_SEED=N  repeat a run of the part 'fresh-seeds'
+  FIRST_SEED=N  repeat a run of the part 'fresh-seeds' or 'explore'
+  MINUTES=N     the duration of the part 'explore'
   SANITIZE=all  also run the parts 'asan', 'asan-simulator' and 'asan-protocols'
   CI=true       compiler warnings and skipped tests are errors
 """
@@ -96,7 +97,8 @@ def print_list() -> None:
 
 def fingerprint() -> str:
     """Changes with the sources, and with the settings that decide what a part checks."""
-    digest = hashlib.sha256(repr([os.environ.get(name, "") for name in ("SEEDS", "FIRST_SEED", "CI")]).encode())
+    settings = [os.environ.get(name, "") for name in ("SEEDS", "FIRST_SEED", "MINUTES", "CI")]
+    digest = hashlib.sha256(repr(settings).encode())
     folders = ("bench", "cmake", "docs", "packaging", "python", "src", "tests", "tools")
     patterns = ("CMake*", "README.md", "pyproject.toml", ".clang-*", *(folder + "/**/*" for folder in folders))
     for path in sorted(path for pattern in patterns for path in Path().glob(pattern)):
@@ -254,7 +256,7 @@ def summarize(outcomes: dict[Part, str]) -> None:
 
 
 def choose(parser: argparse.ArgumentParser, arguments: argparse.Namespace) -> list[Part]:
-    for variable in ("SEEDS", "FIRST_SEED"):
+    for variable in ("SEEDS", "FIRST_SEED", "MINUTES"):
         if not re.fullmatch(r"([1-9][0-9]{0,14})?", os.environ.get(variable, "")):
             parser.error(f"{variable} is '{os.environ[variable]}'; set it to a positive number of up to 15 digits")
     chosen = [*(PARTS if arguments.full else CI if arguments.ci else [])]

@@ -6,6 +6,7 @@
 #include "absl/strings/numbers.h"
 #include "base/units.h"
 #include "base/user_text.h"
+#include "env/real/child_runs.h"
 #include "registry/registry.h"
 #include "sim/runner/arguments.h"
 #include "sim/runner/built_in_runs.h"
@@ -53,7 +54,7 @@ void AddBuiltInArguments(CLI::App& app, LabArguments* arguments) {
       ->group(built_in);
   app.add_flag("--stop-at-failure", run.stop_at_failure,
                "With --seeds: print each seed before running it, and stop at the first\n"
-               "failure")
+               "failure; the default of --jobs is then 1")
       ->group(built_in);
   app.add_option("--swaps-a-pair", run.swaps_a_pair,
                  "With --seeds: stop after this many swaps under load for every pair of\n"
@@ -147,7 +148,8 @@ StatusOr<int> RunArguments(LabArguments lab, LabKinds kinds) {
   run.one_seed = lab.seed != 0;
   run.trace = run.trace && run.one_seed;
   if (play->first > 1 || run.one_seed) run.first = play->first;
-  run.jobs = std::max(play->jobs, 1);
+  if (!run.stop_at_failure) run.jobs = env::Processors();
+  if (play->jobs > 0) run.jobs = play->jobs;
   StatusOr<bool> ok = RunBuiltIn(run, kinds);
   VLOG_RETURN_IF_ERROR(ok);
   return *ok ? 0 : 4;
