@@ -495,6 +495,23 @@ TEST_CASE("Paxos: what full disks keep from being chosen hides the tail from nob
   CHECK(cluster.violation() == "");
 }
 
+TEST_CASE("Paxos: a tail check pauses between attempts on a full member that has failed") {
+  PaxosCluster cluster("bbb");
+  cluster.Lead(0);
+  cluster.Run();
+  cluster.node(1).slow = cluster.node(2).slow = true;
+  cluster.Append(0, MakeBatch('a', 0, 1, std::nullopt));
+  cluster.Run();
+  cluster.Refuse(1);
+  cluster.Run();
+  electing::Token tail = cluster.CheckTail(0);
+  REQUIRE(cluster.LoseLink(0, 1, /*first_only=*/true) == 1);
+  CHECK(cluster.LoseLink(0, 1, /*first_only=*/true) == 0);
+  cluster.Refuse(2);
+  cluster.Wait(std::chrono::milliseconds(50));
+  CHECK(OK(cluster, tail, 0));
+}
+
 TEST_CASE("Paxos: a full disk refuses, keeps what it has, and goes on") {
   PaxosCluster cluster("b");
   cluster.Lead(0);

@@ -39,6 +39,8 @@ std::optional<PeerFlow::Sent> PeerFlow::OnReply(uint64_t tag, Instant now) {
 }
 
 void PeerFlow::Rewind(const Sent& sent, Instant now) {
+  // Tail checks skip the pause of a member with a full disk, but only while it grants their beats.
+  if (sent.beat) full_ = false;
   // What fails together counts once.
   if (now >= retry_at_) {
     failures_ = std::min(failures_ + 1, 4u);
