@@ -16,6 +16,8 @@ constexpr uint64_t kMinAcked = 200;       // of a seed, on average
 constexpr uint64_t kRepeatEvery = 50;     // one seed in so many runs twice and must hash equal
 constexpr uint64_t kMostFailures = 5;     // then it is plain enough
 constexpr uint64_t kSeedsForFaults = 20;  // fewer need not show every fault
+// A time limit ends a run at any count, and 20 arbitrary seeds can miss a fault by chance.
+constexpr uint64_t kTimedSeedsForFaults = 200;
 // With fewer swaps, chance alone can leave a pair of kinds out.
 constexpr uint64_t kSwapsToExpectAPair = 20;
 
@@ -136,8 +138,9 @@ class ScenarioRunner {
     if (!pairs_.empty())
       absl::PrintF("%-14s swaps under load%s\n", scenario_.name, TallyText(pairs_));
     // A user's machine has replaced the workloads that cause some of the faults.
-    const bool many =
-        ok && seeds_run_ >= kSeedsForFaults && !options_.kinds.workloads.contains(kMachineWorkload);
+    const bool many = ok &&
+                      seeds_run_ >= (run_.seconds > 0 ? kTimedSeedsForFaults : kSeedsForFaults) &&
+                      !options_.kinds.workloads.contains(kMachineWorkload);
     for (const std::string& fault : scenario_.expected_faults) {
       if (many && faults_[fault] == 0) fail("the fault '" + fault + "' fired in no seed");
     }
