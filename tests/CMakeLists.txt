@@ -262,7 +262,7 @@ vlog_extra_test(simulation nice -n 19 sh -c ${simulate} 20)
 set_tests_properties(simulation PROPERTIES TIMEOUT 86400 COST 2000 PROCESSORS 1)
 # Other seeds than those of the simulation.
 vlog_extra_test(swaps-of-kinds $<TARGET_FILE:vlog-sim> --scenario cluster-kinds --first 100001
-                --seeds 300 --swaps-a-pair 50)
+                --seeds 300 --jobs 1 --swaps-a-pair 50)
 
 vlog_script_test(examples integration/examples_test.py
                 $<TARGET_FILE:example-coroutines> $<TARGET_FILE:example-blocking>

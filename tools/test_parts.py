@@ -99,9 +99,9 @@ PARTS = [
                  'echo "test: seeds $first..$((first + count - 1)); repeat them with'
                  ' FIRST_SEED=$first SEEDS=$count tools/test fresh-seeds"\n'
                  'exec build/bin/vlog-sim --first "$first" --seeds "$count"'),
-    Part("explore", "the same on all processors for MINUTES (default: 30); run it before a release", targets="vlog-sim",
+    Part("explore", "the same for MINUTES (default: 30); run it before a release", targets="vlog-sim",
          command='first=${FIRST_SEED:-$((1000000 + SRANDOM))}\n'
-                 'each=$((${MINUTES:-30} * 60 / $(build/bin/vlog-sim --list | wc -l)))\n'
+                 'each=$((1 + (${MINUTES:-30} * 60 - 1) / $(build/bin/vlog-sim --list | wc -l)))\n'
                  'echo "test: each simulation runs for $each s, from seed $first"\n'
                  'exec build/bin/vlog-sim --first "$first" --seeds 1000000000 --seconds "$each"'),
     Part("damage", "every block and file of one disk is damaged in turn, for each loglet type", targets="test_damage",

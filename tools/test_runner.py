@@ -195,7 +195,7 @@ def run_together(parts: list[Part]) -> dict[Part, str]:
     """Runs one part with a command, or parts of the same preset without one."""
     first = parts[0]
     if first.command:
-        limit = "0" if os.environ.get("SEEDS") else COMMAND_TIMEOUT
+        limit = "0" if os.environ.get("SEEDS") or first.name == "explore" else COMMAND_TIMEOUT
         status = call(["timeout", "--verbose", "--foreground", "--kill-after=1m", limit,
                        "bash", "-euo", "pipefail", "-c", first.command])
         return {first: {0: PASSED, SKIP_STATUS: skip_outcome()}.get(status, FAILED)}

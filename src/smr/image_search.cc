@@ -176,7 +176,8 @@ Task<StatusOr<Survey>> FindImage(virtuallog::SharedLog& log, Lsn from, Lsn tail,
       co_return found;
     trim_point = found->trim_point;
     StatusOr<Lsn> now = co_await log.CheckTail();
-    for (env::Retry retry = log.NewRetry(); env::IsTransient(now.status()) && !log.closing();) {
+    for (env::Retry retry = log.NewRetry(); env::IsTransient(now.status());) {
+      if (log.closing()) co_return absl::CancelledError("the log is closed");
       Status paused = co_await retry.Pause();
       VLOG_CO_RETURN_IF_ERROR(paused);
       now = co_await log.CheckTail();
