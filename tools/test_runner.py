@@ -258,7 +258,7 @@ def summarize(outcomes: dict[Part, str]) -> None:
 def choose(parser: argparse.ArgumentParser, arguments: argparse.Namespace) -> list[Part]:
     for variable in ("SEEDS", "FIRST_SEED", "MINUTES"):
         if not re.fullmatch(r"([1-9][0-9]{0,14})?", os.environ.get(variable, "")):
-            parser.error(f"{variable} is '{os.environ[variable]}'; set it to a positive number of up to 15 digits")
+            parser.error(f"{variable} is '{os.environ[variable]}'; set it to a positive integer of up to 15 digits")
     chosen = [*(PARTS if arguments.full else CI if arguments.ci else [])]
     for name in arguments.parts:
         if not find(name):

@@ -91,6 +91,11 @@ class Input(unittest.TestCase):
         for text in ("every 1ms trim\n100000h end\n", "write 1 MiB, 1000000 outstanding\n1s end\n"):
             self.assertIn("more than", self.call("vlog-sim", self.file(text.encode()), code=2))
 
+    def test_seeds_are_run_as_given_or_refused(self) -> None:
+        for flags in (["--seed", "-1"], ["--seeds", "3", "--first", str(2**64 - 2)]):
+            self.assertIn("seeds must be", self.call("vlog-sim", "--scenario", "calm", *flags, code=2))
+        self.assertIn("seed 900", self.call("vlog-sim", self.file(SCENARIO.encode()), "--seeds", "1", "--first", "900"))
+
     def test_a_bom_crlf_and_blank_lines_change_nothing(self) -> None:
         config = self.file(as_windows_saves('[node]\nid = 7\n'))
         self.assertIn("id = 7", self.call("vlogd", "--check-config", "--config", config))

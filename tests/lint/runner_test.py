@@ -161,7 +161,7 @@ class Runner(unittest.TestCase):
     def test_mistakes_are_refused_before_anything_runs(self):
         self.assertIn("did you mean 'other'?", self.call("core", "othre", code=2))
         self.assertEqual(self.calls, [])
-        self.assertIn("positive number", self.call(code=2, SEEDS="many"))
+        self.assertIn("positive integer", self.call(code=2, SEEDS="many"))
 
 
 if __name__ == "__main__":

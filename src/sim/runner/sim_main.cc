@@ -122,6 +122,10 @@ StatusOr<PlayOptions> ReadArguments(const LabArguments& arguments) {
         "--seeds must be a count such as 20, or a range such as 7..30");
   }
   play.seeds = last - play.first + 1;
+  if (play.first == 1 && arguments.seed == 0)
+    play.first = std::max<uint64_t>(arguments.run.first, 1);
+  if (play.seeds > UINT64_MAX - play.first)
+    return absl::InvalidArgumentError(absl::StrCat("seeds must be from 1 to ", UINT64_MAX - 1));
   return play;
 }
 
