@@ -114,8 +114,7 @@ Task<Status> Reconfigurer::Reconfigure(ReconfigureRequest request) {
   Proposal proposal;
   std::optional<SegmentIndex> proposed_on;
   bool may_choose_again = true;
-  ProposalId expired;
-  Instant grace_ends;
+  ProposalId abandoned;
   for (;;) {
     std::shared_ptr<const Chain> chain = context_.chain();
     if (chain->Holds(proposal.id)) {
@@ -144,24 +143,13 @@ Task<Status> Reconfigurer::Reconfigure(ReconfigureRequest request) {
       continue;
     }
     const std::optional<Intent>& intent = chain->intent();
-    if (intent && Counts(*intent, last) && intent->successor.id != proposal.id) {
-      // Somebody else's swap is under way: finish it, then do ours.
-      Status helped = co_await HelpIntent(last, intent->successor);
-      if (!helped.ok() && !absl::IsAborted(helped)) co_return helped;
-      fresh = co_await context_.Refresh();
-      VLOG_CO_RETURN_IF_ERROR(fresh);
+    if (intent && intent->successor.id != proposal.id && intent->successor.id != abandoned) {
+      StatusOr<ProposalId> yielded = co_await YieldTo(*intent, last);
+      VLOG_CO_RETURN_IF_ERROR(yielded);
+      abandoned = *yielded;
       continue;
     }
     const Version version = context_.version();
-    if (intent && intent->successor.id != proposal.id) {
-      if (std::exchange(expired, intent->successor.id) != intent->successor.id)
-        grace_ends = Now() + context_.round_trip().Operation(kExpiredIntentGrace);
-      if (Now() < grace_ends) {
-        Status changed = co_await context_.AwaitChange(version, grace_ends);
-        if (!changed.ok() && !absl::IsDeadlineExceeded(changed)) co_return changed;
-        continue;
-      }
-    }
     // A repair plans again, and so does this call if it has chosen the nodes itself.
     const bool named = !request.placement.nodes.empty() || request.placement.sequencer != NodeId();
     const auto refusal =
@@ -178,22 +166,44 @@ Task<Status> Reconfigurer::Reconfigure(ReconfigureRequest request) {
       continue;
     }
     VLOG_CO_RETURN_IF_ERROR(declared);
-    times.Planned(Now());
-    // Half of the chain's next write is done while appends still flow.
-    context_.tasks().Spawn(ReserveBeside());
-    Status prepared = co_await Prepare(proposal, SegmentIndex(last.index.value() + 1));
-    if (!prepared.ok()) co_return co_await Withdraw(proposal, last, prepared);
-    times.Prepared(Now());
-    Choice choice;
-    choice.successor = proposal;
-    choice.times = &times;
-    Status swapped = co_await SealAndExtend(last, std::move(choice), EncodeProposal(proposal));
-    if (swapped.ok() && times.written == times.sealed) times.Written(Now());  // by somebody else
-    bool superseded = absl::IsAborted(swapped) && context_.chain()->last().index > last.index;
-    if (swapped.ok() || superseded) co_return swapped;
-    // The plan stands: whoever finds the segment sealed carries it out.
-    co_return absl::UnknownError("the reconfiguration may still happen: " + Message(swapped));
+    co_return co_await CarryOut(std::move(proposal), std::move(last), &times);
   }
+}
+
+Task<StatusOr<ProposalId>> Reconfigurer::YieldTo(Intent intent, Segment last) {
+  if (Counts(intent, last)) {
+    Status helped = co_await HelpIntent(last, intent.successor);
+    if (!helped.ok() && !absl::IsAborted(helped)) co_return helped;
+    Status fresh = co_await context_.Refresh();
+    VLOG_CO_RETURN_IF_ERROR(fresh);
+    co_return ProposalId();
+  }
+  const ProposalId id = intent.successor.id;
+  const Instant grace_ends = Now() + context_.round_trip().Operation(kExpiredIntentGrace);
+  while (context_.chain()->intent() && context_.chain()->intent()->successor.id == id) {
+    if (Now() >= grace_ends) co_return id;
+    Status changed = co_await context_.AwaitChange(context_.version(), grace_ends);
+    if (!changed.ok() && !absl::IsDeadlineExceeded(changed)) co_return changed;
+  }
+  co_return ProposalId();
+}
+
+Task<Status> Reconfigurer::CarryOut(Proposal proposal, Segment last, ReconfigureTimes* times) {
+  times->Planned(Now());
+  // Half of the chain's next write is done while appends still flow.
+  context_.tasks().Spawn(ReserveBeside());
+  Status prepared = co_await Prepare(proposal, SegmentIndex(last.index.value() + 1));
+  if (!prepared.ok()) co_return co_await Withdraw(proposal, last, prepared);
+  times->Prepared(Now());
+  Choice choice;
+  choice.successor = proposal;
+  choice.times = times;
+  Status swapped = co_await SealAndExtend(last, std::move(choice), EncodeProposal(proposal));
+  if (swapped.ok() && times->written == times->sealed) times->Written(Now());  // by somebody else
+  bool superseded = absl::IsAborted(swapped) && context_.chain()->last().index > last.index;
+  if (swapped.ok() || superseded) co_return swapped;
+  // The plan stands: whoever finds the segment sealed carries it out.
+  co_return absl::UnknownError("the reconfiguration may still happen: " + Message(swapped));
 }
 
 Task<Status> Reconfigurer::HelpIntent(Segment last, Proposal successor) {

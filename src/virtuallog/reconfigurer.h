@@ -87,7 +87,12 @@ class Reconfigurer {
   bool Counts(const Intent& intent, const Segment& last);
   Task<StatusOr<Proposal>> Propose(ReconfigureRequest request, Segment last);
 
+  // Completes the swap of another process, or waits for it if its intent seems expired. Returns the
+  // ID of the proposal if the intent outlasted that wait and may be replaced, and otherwise 0.
+  Task<StatusOr<ProposalId>> YieldTo(Intent intent, Segment last);
   Task<Status> DeclareIntent(Proposal proposal);
+  // Completes the swap whose intent this process has just declared.
+  Task<Status> CarryOut(Proposal proposal, Segment last, ReconfigureTimes* times);
   Task<Status> Prepare(Proposal proposal, SegmentIndex index);
   Task<StatusOr<Choice>> ChooseSuccessor(Segment last, std::string kept_proposal);
   // Carries out the intent of somebody else.
