@@ -33,6 +33,17 @@ static Task<StatusOr<virtuallog::ReadItem>> NextItem(virtuallog::SharedLog& log,
   co_return absl::CancelledError("the log is closed");
 }
 
+Task<StatusOr<Lsn>> LearnTail(virtuallog::SharedLog& log, const std::function<bool()>* stopped) {
+  env::Retry retry = log.NewRetry();
+  while ((stopped == nullptr || !(*stopped)()) && !log.closing()) {
+    StatusOr<Lsn> tail = co_await log.CheckTail();
+    if (!env::IsTransient(tail.status())) co_return tail;
+    Status slept = co_await retry.Pause();
+    VLOG_CO_RETURN_IF_ERROR(slept);
+  }
+  co_return absl::CancelledError("the log or the replica is closed");
+}
+
 Task<Status> Scan(virtuallog::SharedLog& log, Lsn from, Lsn to, const Visit* visit,
                   const std::function<void(const virtuallog::ReadItem&)>* see) {
   std::unique_ptr<virtuallog::Reader> reader = log.NewReader(from);
@@ -175,13 +186,7 @@ Task<StatusOr<Survey>> FindImage(virtuallog::SharedLog& log, Lsn from, Lsn tail,
     if (!found.ok() || found->claims.newest() != nullptr || found->trim_point <= trim_point)
       co_return found;
     trim_point = found->trim_point;
-    StatusOr<Lsn> now = co_await log.CheckTail();
-    for (env::Retry retry = log.NewRetry(); env::IsTransient(now.status());) {
-      if (log.closing()) co_return absl::CancelledError("the log is closed");
-      Status paused = co_await retry.Pause();
-      VLOG_CO_RETURN_IF_ERROR(paused);
-      now = co_await log.CheckTail();
-    }
+    StatusOr<Lsn> now = co_await LearnTail(log);
     VLOG_CO_RETURN_IF_ERROR(now);
     if (*now == tail) co_return found;
     tail = *now;

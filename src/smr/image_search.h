@@ -21,6 +21,11 @@ using Visit = std::function<void(Lsn at, std::string_view record)>;
 Task<Status> Scan(virtuallog::SharedLog& log, Lsn from, Lsn to, const Visit* visit,
                   const std::function<void(const virtuallog::ReadItem&)>* see = nullptr);
 
+// Checks the tail, and retries transient errors. kCancelled: the log closes, or `stopped`, which
+// outlives the call, returns true.
+Task<StatusOr<Lsn>> LearnTail(virtuallog::SharedLog& log,
+                              const std::function<bool()>* stopped = nullptr);
+
 // A replica's part in a snapshot.
 struct Verdict {
   Lsn claim;

@@ -79,12 +79,9 @@ void Replica::Impl::BeginRebuild(const char* why) {
 Task<Status> Replica::Impl::Rebuild(Self self) {
   const char* why = self->rebuilds;
   Status rebuilding = self->halted;
-  StatusOr<Lsn> tail = co_await self->log.CheckTail();
-  for (env::Retry retry = self->log.NewRetry(); env::IsTransient(tail.status());) {
-    Status paused = co_await retry.Pause();
-    if (!paused.ok() || self->ended()) co_return paused;
-    tail = co_await self->log.CheckTail();
-  }
+  const std::function stopped = [&self] { return self->ended(); };
+  StatusOr<Lsn> tail = co_await LearnTail(self->log, &stopped);
+  if (self->ended()) co_return absl::OkStatus();
   VLOG_CO_RETURN_IF_ERROR(tail);
   StatusOr<bool> loaded = co_await LoadImage(self, *tail);
   // StoreFails() has taken over, and the record that asked for this comes again.
