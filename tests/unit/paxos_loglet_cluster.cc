@@ -274,6 +274,9 @@ electing::Token PaxosCluster::Append(size_t i, Batch batch) {
 
 electing::Token PaxosCluster::CheckTail(size_t i) {
   electing::Token token = next_token_++;
+  for (const Node& each : nodes_) {
+    if (each.up && each.core->log().applied().sealed()) after_seal_.insert(token);
+  }
   core(i).CheckTail(token, now_);
   Flush(i);
   return token;
@@ -324,6 +327,8 @@ void PaxosCluster::Flush(size_t i) {
   for (const electing::Answer& answer : output.answers) {
     results_.emplace(answer.token, answer.result);
     const StatusOr<Offset>& result = answer.result;
+    if (result.ok() && after_seal_.contains(answer.token) && !core(i).log().applied().sealed())
+      Check("a tail check missed a seal that was applied before it");
     Say("request " + std::to_string(answer.token) + " is answered: " +
         (result.ok() ? std::to_string(result->value())
                      : absl::StatusCodeToString(result.status().code())));

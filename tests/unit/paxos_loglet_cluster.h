@@ -108,6 +108,7 @@ class PaxosCluster {
   std::vector<Wire> wires_;
   std::map<std::pair<size_t, electing::ReplyTo>, Wire> asked_;
   std::map<electing::Token, StatusOr<Offset>> results_;
+  std::set<electing::Token> after_seal_;  // tail checks that must see it
   uint64_t next_id_ = 1;
   electing::Token next_token_ = 1;
   Truth truth_;

@@ -272,6 +272,9 @@ Token RaftCluster::Append(size_t number, const Batch& batch) {
 Token RaftCluster::CheckTail(size_t number) {
   Token token = next_token_++;
   at_least_[token] = floor_;
+  for (size_t each = 0; each < size(); ++each) {
+    if (node(each).up && core(each).sealed()) after_seal_.emplace(token, number);
+  }
   core(number).CheckTail(token, now_);
   Flush(number);
   return token;

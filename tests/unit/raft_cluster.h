@@ -156,7 +156,8 @@ class RaftCluster {
   std::map<Offset, RecordId> records_;     // as acknowledged or shown
   std::map<RecordId, Offset> places_;
   std::map<Token, BatchHeader> appends_;
-  std::map<Token, Offset> at_least_;  // of a tail check: what was known when it began
+  std::map<Token, Offset> at_least_;    // of a tail check: what was known when it began
+  std::map<Token, size_t> after_seal_;  // tail checks that must see it, and whom they asked
   std::set<Token> seals_;
   Offset trimmed_;  // the highest point that a trim asked for
   Offset floor_;    // what was acknowledged, or told as the tail

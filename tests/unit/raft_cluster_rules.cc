@@ -77,6 +77,8 @@ void RaftCluster::Judge(Token token, const StatusOr<Offset>& result) {
     if (*result < check->second) Violate("a tail check missed what was acknowledged before it");
     floor_ = std::max(floor_, *result);
     ++counts.tails;
+    if (after_seal_.contains(token) && !core(after_seal_[token]).sealed())
+      Violate("a tail check missed a seal that was applied before it");
   }
   if (seals_.contains(token)) {
     if (sealed_at_ && *sealed_at_ != *result) Violate("two sealed tails");

@@ -68,6 +68,23 @@ TEST_CASE("Raft at rest: a seal waits for all replicas that live") {
   for (size_t i = 0; i < 3; ++i) CHECK(cluster.core(i).seal_proven());
 }
 
+TEST_CASE("Race 55: a Raft leader with a slow disk reports no open tail after a committed seal") {
+  Resting resting;
+  RaftCluster& cluster = resting.cluster;
+  cluster.slow_disks = {0};
+  cluster.Seal(0, "by 1");
+  cluster.Run(milliseconds(100));
+  REQUIRE(cluster.Result(cluster.Seal(1, "by 2"))->ok());
+  REQUIRE_FALSE(cluster.core(0).sealed());
+  const Token tail = cluster.CheckTail(0);
+  cluster.Settle();
+  cluster.slow_disks.clear();
+  cluster.Settle();
+  REQUIRE(cluster.Result(tail));
+  CHECK(cluster.Result(tail)->ok());
+  CHECK(cluster.violation() == "");
+}
+
 TEST_CASE("Raft at rest: a dead leader is replaced soon after a client misses it") {
   Resting resting;
   RaftCluster& cluster = resting.cluster;

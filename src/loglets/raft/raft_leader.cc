@@ -74,6 +74,9 @@ void RaftCore::CountCopies() {
 
 void RaftCore::ConfirmRounds() {
   if (role_ != Role::kLeader) return;
+  // Followers can commit SEAL before this disk has it, and the next segment may then have records.
+  // A reply would still call the loglet open, so it waits until the committed entries are applied.
+  if (log_.state().log().sealed() && log_.applied() < log_.commit()) return;
   std::vector<uint64_t> rounds = {rounds_.round()};
   for (const auto& [replica, flow] : flows_) rounds.push_back(flow.acked_round());
   uint64_t confirmed = *consensus::HighestReachedBy(rounds, majority());
