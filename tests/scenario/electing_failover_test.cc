@@ -207,6 +207,27 @@ TEST_CASE("Fail-over: answers about a leader that failed meanwhile do not end th
   });
 }
 
+TEST_CASE("Fail-over: tail checks and seals leave a replaced leader before their calls expire") {
+  namespace electing = loglets::electing;
+  const electing::Verb verb = GENERATE(electing::kTailVerb, electing::kSealVerb);
+  ForEachKind([verb](const ReplicaKind& kind, uint64_t seed) {
+    Scene s(seed, kind);
+    s.Fill(0, 3);
+    electing::ClientTiming timing;
+    timing.lead = seconds(20);  // as with the grace period for late heartbeats
+    auto search = std::make_shared<electing::LeaderSearch>(
+        std::make_shared<electing::ReplicaClient>(s.two->env, s.two->peers, kind.base, s.w.id,
+                                                  *electing::DecodeParams(s.params), timing));
+    REQUIRE(s.CheckTail().ok());
+    s.w.PauseNode(s.Leader(), seconds(30));
+    REQUIRE(s.w.Append(*s.log, 1, 3)->value() == 3);
+    const auto reply =
+        s.w.Run(*s.two, electing::LeaderSearch::AskLeader(search, verb, {}, seconds(1)));
+    REQUIRE(reply.status() == absl::OkStatus());
+    CHECK(reply->offset == Offset(4));
+  });
+}
+
 TEST_CASE("Race 24: a leader that clients reach and followers do not is left") {
   ForEachKind([](const ReplicaKind& kind, uint64_t seed) {
     Scene s(seed, kind);

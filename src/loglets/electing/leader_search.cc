@@ -1,7 +1,9 @@
 #include "loglets/electing/leader_search.h"
 
 #include <algorithm>
+#include <bitset>
 #include <utility>
+#include <vector>
 
 namespace vlog::loglets::electing {
 
@@ -128,12 +130,37 @@ void LeaderSearch::Found(size_t member) {
 
 // ---- questions to the leader ----
 
+// One request, of which each member gets at most one copy at a time. A reply still counts after
+// another leader was named, because that hint may have been stale.
+struct LeaderSearch::Question {
+  explicit Question(async::Scheduler& scheduler) : replied(scheduler) {}
+
+  std::bitset<kMaxMembers> asked;
+  std::vector<std::pair<size_t, StatusOr<ReplicaReply>>> replies;  // with their members
+  async::Event replied;
+};
+
+// A leader that is cut off from its followers may not notice for seconds that it was replaced, and
+// a call outlasts its timeout while that node reports late heartbeats.
+Task<Status> LeaderSearch::AwaitReplyOrSuccessor(size_t leader, Question* question) {
+  Status waited;
+  Want();
+  while (question->replies.empty() && leader_.value_or(leader) == leader &&
+         !absl::IsCancelled(waited)) {
+    if (absl::IsDeadlineExceeded(waited)) Doubt();
+    waited = co_await question->replied.Wait(client_->Now() + client_->timing().doubt);
+  }
+  Release();
+  co_return absl::IsCancelled(waited) ? waited : absl::OkStatus();
+}
+
 Task<StatusOr<ReplicaReply>> LeaderSearch::AskLeader(std::shared_ptr<LeaderSearch> self, Verb verb,
                                                      ReplicaRequest request, Duration bound) {
   std::shared_ptr<ReplicaClient> client = self->client_;
   Instant deadline = client->Now() + bound;
   Status why = absl::UnavailableError("the loglet has no leader");
   env::Retry retry(client->env);
+  auto question = std::make_shared<Question>(client->env.scheduler());
   while (client->Now() < deadline) {
     if (!self->leader_) {
       self->Want();
@@ -143,9 +170,25 @@ Task<StatusOr<ReplicaReply>> LeaderSearch::AskLeader(std::shared_ptr<LeaderSearc
       VLOG_CO_RETURN_IF_ERROR(waited);
       continue;
     }
-    size_t member = *self->leader_;
-    Duration patience = std::min(client->timing().lead, deadline - client->Now());
-    StatusOr<ReplicaReply> reply = co_await client->Run(member, verb, request, patience);
+    const size_t leader = *self->leader_;
+    if (!question->asked.test(leader)) {
+      question->asked.set(leader);
+      auto take = [weak = std::weak_ptr(question), leader](StatusOr<ReplicaReply> reply) {
+        if (std::shared_ptr<Question> open = weak.lock()) {
+          open->replies.emplace_back(leader, std::move(reply));
+          open->replied.NotifyAll();
+        }
+      };
+      Duration patience = std::min(client->timing().lead, deadline - client->Now());
+      client->Ask(leader, verb, request, patience, std::move(take));
+    }
+    Status waited = co_await self->AwaitReplyOrSuccessor(leader, question.get());
+    VLOG_CO_RETURN_IF_ERROR(waited);
+    if (question->replies.empty()) continue;
+    const size_t member = question->replies.back().first;
+    StatusOr<ReplicaReply> reply = std::move(question->replies.back().second);
+    question->replies.pop_back();
+    question->asked.reset(member);
     if (!reply.ok()) {
       if (client->env.scheduler().stopping()) co_return reply.status();
       bool final =

@@ -46,6 +46,9 @@ class LeaderSearch : public std::enable_shared_from_this<LeaderSearch> {
                                                 ReplicaRequest request, Duration bound);
 
  private:
+  struct Question;
+
+  Task<Status> AwaitReplyOrSuccessor(size_t leader, Question* question);
   void Begin();
   void Ask(std::optional<size_t> at_once);
   void Heard(size_t member, uint64_t round, const StatusOr<ReplicaReply>& reply);
