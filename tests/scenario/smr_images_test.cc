@@ -186,6 +186,25 @@ TEST_CASE("Images: a search looks above a trimmed tail, and ends if no image is 
   CHECK(search().claims.newest() == nullptr);
 }
 
+TEST_CASE("Images: the tail check of a search waits through an outage, unless it is stopped") {
+  Replicas r(1, Small());
+  auto a = r.Start("a");
+  Fill(r, "a", *a, 5);
+  const Lsn before = r.w.Tail("b");
+  r.w.fabric.Isolate({r.w.HostOf("b")});
+  bool stop = false;
+  const std::function stopped = [&stop] { return stop; };
+  auto patient = StartTask(r.w.Env("b"), smr::LearnTail(r.w.Log("b")));
+  auto stoppable = StartTask(r.w.Env("b"), smr::LearnTail(r.w.Log("b"), &stopped));
+  REQUIRE_FALSE(r.w.Run("b", r.w.Log("b").CheckTail()).ok());
+  stop = true;
+  REQUIRE(r.w.Until([&] { return stoppable->has_value(); }));
+  CHECK(absl::IsCancelled(stoppable->value().status()));
+  r.w.fabric.HealAll();
+  REQUIRE(r.w.Until([&] { return patient->has_value(); }));
+  CHECK(patient->value().value() >= before);
+}
+
 TEST_CASE("Images: an acknowledged command that an image jumps over ends as unknown") {
   Replicas r(1, Small());
   auto a = r.Start("a");
