@@ -40,6 +40,7 @@ std::string EncodeHello(const Identity& self, NodeId expected_node) {
   hello.set_process(self.process.substr(0, 256));
   hello.set_zone(self.zone);
   hello.set_secondary(self.secondary);
+  hello.set_starting(IsStarting(self));
   hello.set_expected_node(expected_node.value());
   hello.set_begin(self.past.begin);
   hello.set_forgotten(self.past.forgotten.value());
@@ -69,6 +70,7 @@ StatusOr<Hello> DecodeHello(std::string_view header) {
   hello.identity.disk = DiskId(parsed.disk());
   hello.identity.instance = parsed.instance();
   hello.identity.secondary = parsed.secondary();
+  if (parsed.starting()) hello.identity.reached = std::make_shared<uint64_t>(0);
   hello.identity.process = parsed.process();
   hello.identity.zone = parsed.zone().substr(0, 256);
   hello.expected_node = NodeId(parsed.expected_node());

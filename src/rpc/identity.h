@@ -32,6 +32,11 @@ struct Identity {
   bool secondary = false;
 };
 
+// The process of a node has not served yet, and will announce it when it does.
+inline bool IsStarting(const Identity& who) {
+  return who.past.begin > 0 && who.reached != nullptr && *who.reached == 0;
+}
+
 }  // namespace vlog::rpc
 
 #endif  // VLOG_RPC_IDENTITY_H_

@@ -122,7 +122,7 @@ Status PeerDisks::Admit(const Identity& peer, Instant now) {
   VLOG_RETURN_IF_ERROR(descent);
   for (const std::shared_ptr<Presence>& other : others) other->successor = peer.incarnation;
   // It says by itself when it serves; until then the life before it is the last one.
-  if (tells) return absl::OkStatus();
+  if (tells || IsStarting(peer)) return absl::OkStatus();
   KnownLife& known = Life(peer);
   if (known.instance == peer.instance) return absl::OkStatus();
   known = {peer.incarnation, peer.instance, /*named=*/false, known.reached, peer.protocols.newest};

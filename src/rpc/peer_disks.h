@@ -31,8 +31,9 @@ class PeerDisks {
  public:
   using Known = std::map<Replica, KnownLife>;
 
-  // Until this is called, all that counts are the boot numbers that handshakes told: clients keep
-  // no disk on which they could remember more.
+  // Until this is called, all that counts are the boot numbers of admitted processes: clients keep
+  // no disk on which they could remember more. A process that IsStarting() may turn out to run on a
+  // stale disk, so its number counts only once it serves and is admitted again.
   // `changed` is called whenever known() has changed; `soon`: by more than the progress of a life.
   void Remember(Known known, std::function<void(bool soon)> changed);
   // It belongs to the cluster: what is known of it is never given up. Of others, who only say that

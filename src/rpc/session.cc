@@ -74,6 +74,7 @@ Task<Status> Session::Handshake(Instant deadline, Admission admit) {
   peer->certificate = connection_->certificate();
   closed_ = &peer->closed;
   peer_ = std::move(peer);
+  owes_start_ = peer_->node == NodeId() && IsStarting(self_);
   Heard();
   ArmTick();
   TellReached();
@@ -120,7 +121,10 @@ Status Session::Judge(const Hello& hello, const Admission& admit) {
   VLOG_RETURN_IF_ERROR(checked);
   if (options_.health == nullptr || hello.identity.node == NodeId()) return absl::OkStatus();
   Instant now = env_.scheduler().Now();
-  Status judged = options_.health->Connected(hello.identity, now);
+  Identity peer = hello.identity;
+  if (Common(self_.protocols, peer.protocols) < kTellsProgress) peer.reached = nullptr;
+  if (self_.node == NodeId() && IsStarting(peer)) starting_peer_ = std::make_unique<Identity>(peer);
+  Status judged = options_.health->Connected(peer, now);
   VLOG_RETURN_IF_ERROR(judged);
   Duration lively = kLivelyPings * options_.keep_alive.ping_every;
   presence_ = options_.health->disks().Enter(hello.identity, lively, now);
@@ -245,6 +249,7 @@ void Session::FindExpired(std::string_view window) {
 void Session::Send(FrameType type, Method method, uint64_t request_id, const std::string& header,
                    const Payload& payload) {
   if (!ended_.ok()) return;
+  if (owes_start_ && IsCall(type)) TellReached();
   BytesList pieces = EncodeFrame(type, method, request_id, header, payload);
   const uint64_t before = written_;
   for (const Bytes& piece : pieces) written_ += piece.size();

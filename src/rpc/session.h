@@ -62,7 +62,8 @@ class Session : public Stream::Carrier, public std::enable_shared_from_this<Sess
   // Nothing happens once the session has ended.
   void Send(FrameType type, Method method, uint64_t request_id, const std::string& header,
             const Payload& payload);
-  // Tells a peer that is a node how far this one has got, if this one serves.
+  // Tells a peer that is a node how far this one has got, if this one serves. A client is told
+  // once, and only if it connected before that.
   void TellReached();
   // Tells a client that its rate limit has delayed its calls by this much more.
   void TellHeld(Duration time);
@@ -148,6 +149,9 @@ class Session : public Stream::Carrier, public std::enable_shared_from_this<Sess
   const std::shared_ptr<const env::Certificate> shown_;  // by this end; may be null
   std::shared_ptr<const Peer> peer_;
   std::shared_ptr<Presence> presence_;  // of a node, while the session lasts
+  // A client learns that a node has begun to serve before it gets the first reply from then on.
+  bool owes_start_ = false;                  // on the node
+  std::unique_ptr<Identity> starting_peer_;  // on the client
   std::function<void(Duration)> held_;
   std::function<void()> backlog_;
   bool* closed_ = nullptr;  // in `peer_`

@@ -77,8 +77,14 @@ Status Session::TakePing(const Frame& ping) {
       detector->Reported(peer_->node, peer_->incarnation, progress.load().version(),
                          LoadOf(progress.load()), now);
   }
-  if (presence_ == nullptr || progress.reached() == 0) return absl::OkStatus();
-  Status believed = options_.health->disks().Serves(*presence_, progress.reached());
+  if (progress.reached() == 0) return absl::OkStatus();
+  Status believed;
+  if (presence_ != nullptr) {
+    believed = options_.health->disks().Serves(*presence_, progress.reached());
+  } else if (const std::unique_ptr<Identity> started = std::move(starting_peer_)) {
+    started->reached = nullptr;
+    believed = options_.health->disks().Admit(*started, now);
+  }
   if (!believed.ok()) End(believed);
   return believed;
 }
@@ -110,8 +116,9 @@ void Session::TakeEcho(uint64_t echo_us, Duration peer_timers) {
 }
 
 void Session::TellReached() {
-  if (peer_ == nullptr || peer_->node == NodeId() || peer_->protocol < kTellsProgress) return;
+  if (peer_ == nullptr || peer_->protocol < kTellsProgress) return;
   if (self_.reached == nullptr || *self_.reached == 0) return;
+  if (peer_->node == NodeId() && !std::exchange(owes_start_, false)) return;
   pb::Progress progress;
   progress.set_reached(*self_.reached);
   Send(FrameType::kPing, 0, 0, progress.SerializeAsString(), Payload());

@@ -30,8 +30,10 @@ struct Node {
     if (number == 0) return;
     rpc::ServerOptions options;
     options.limits = limits;
-    server = rpc::NewServer(*env, NodeIdentity(*env, number, incarnation), service->dispatcher,
-                            options, &health);
+    rpc::Identity self = NodeIdentity(*env, number, incarnation);
+    self.reached = reached;
+    self.past.begin = reached == nullptr ? 0 : 1;
+    server = rpc::NewServer(*env, self, service->dispatcher, options, &health);
     REQUIRE(RunTask(world, *env, server->Listen({name, 7000}))->ok());
   }
   void Crash() {
@@ -59,6 +61,7 @@ struct Node {
   const uint64_t number;  // 0: a client
   env::SimDiskImage image;
   uint64_t incarnation = 0;
+  std::shared_ptr<uint64_t> reached;  // null: the disk does not record its incarnations
   rpc::ServerLimits limits;
   std::unique_ptr<env::SimEnv> env;
   rpc::PeerHealth health;
@@ -370,6 +373,26 @@ TEST_CASE("Rpc faults: a process on an old copy of its disk is refused") {
   }
   CHECK(rpc::RefusalOf(status) == rpc::Refusal::kOldCopy);
   CHECK(p.server.service->started.empty());
+}
+
+TEST_CASE("Rpc faults: a client remembers an incarnation only once it has served") {
+  const bool served = GENERATE(false, true);
+  CAPTURE(served);
+  Pair p(9);
+  auto start_second_incarnation = [&p] {
+    p.server.Crash();
+    p.server.incarnation = 1;
+    p.server.reached = std::make_shared<uint64_t>(0);
+    p.server.Boot();
+    p.Pass(seconds(60));
+    return p.Call("x").status();
+  };
+  REQUIRE(start_second_incarnation().ok());
+  if (served) *p.server.reached = 1;
+  REQUIRE(p.Call("y").ok());
+  const Status on_other_copy = start_second_incarnation();
+  CHECK(on_other_copy.ok() == !served);
+  if (served) CHECK(rpc::RefusalOf(on_other_copy) == rpc::Refusal::kOldCopy);
 }
 
 TEST_CASE("Rpc faults: a client that takes no replies is closed and gives its bytes back") {
