@@ -34,12 +34,6 @@ Session::Session(env::Env& env, Identity self, std::shared_ptr<env::Connection> 
 
 namespace {
 
-// Nodes treat every peer as starting until it reports progress, so only clients are told.
-std::string HelloToNode(Identity self, NodeId expected) {
-  self.reached = nullptr;
-  return EncodeHello(self, expected);
-}
-
 // Ends a session that has not shaken hands by then.
 void CloseAt(env::Env& env, std::weak_ptr<Session> session, Instant deadline) {
   if (deadline == Instant::Max()) return;
@@ -57,7 +51,7 @@ Task<Status> Session::Handshake(Instant deadline, Admission admit) {
   CloseAt(env_, self, deadline);
   // A server shows itself only to who speaks the protocol.
   if (!options_.server) {
-    Send(FrameType::kHello, 0, 0, HelloToNode(self_, options_.expected_node), Payload());
+    Send(FrameType::kHello, 0, 0, EncodeHello(self_, options_.expected_node), Payload());
   }
   StatusOr<Hello> hello = co_await ReadHello();
   VLOG_CO_RETURN_IF_ERROR(hello);
@@ -67,9 +61,7 @@ Task<Status> Session::Handshake(Instant deadline, Admission admit) {
     co_return judged;
   }
   if (options_.server) {
-    const bool to_client = hello->identity.node == NodeId();
-    Send(FrameType::kHello, 0, 0,
-         to_client ? EncodeHello(self_, NodeId()) : HelloToNode(self_, NodeId()), Payload());
+    Send(FrameType::kHello, 0, 0, EncodeHello(self_, NodeId()), Payload());
   }
   auto peer = std::make_shared<Peer>();
   peer->node = hello->identity.node;
