@@ -61,6 +61,8 @@ class Detector {
     std::pair<DiskId, Incarnation> life;
     uint64_t version = 0;  // of `load` in that life; reports overtake each other
     Instant late_until;    // its delay or lag was unusual a moment ago
+    // This node has replaced it, and may learn until then that it was late.
+    Instant replaced_until;
 
     Duration BacklogAt(Instant now) const { return now < backlog_until ? backlog : Duration(0); }
   };

@@ -18,9 +18,11 @@ constexpr size_t kLeastWitnesses = 2;
 }  // namespace
 
 void Detector::TookOver(NodeId from, Instant now) {
-  const bool late = now < Of(from).late_until || Of(from).load.lag > RoundTrip::kUsualLoad;
   // To a node that is slow itself, every peer seems late.
-  if (from == self_ || !late || slow_for_ > Duration(0) || Of(self_).load.relieves) return;
+  if (from == self_ || !nodes_.contains(from) || slow_for_ > Duration(0) || Of(self_).load.relieves)
+    return;
+  nodes_[from].replaced_until = now + kFollowsWithin;
+  if (now >= Of(from).late_until && Of(from).load.lag <= RoundTrip::kUsualLoad) return;
   relieved_ = from;
   relief_until_ = now + kFollowsWithin;
 }
@@ -66,6 +68,15 @@ void Detector::Review(NodeLoad own, Duration timer, Duration write, Nodes member
   slow_for_ = std::clamp(slow_for_ + (lags ? std::min(passed, 2 * own.lag) : -passed), Duration(0),
                          kSlowAfter);
   own.slow = self.load.slow && slow_for_ > Duration(0);
+  // A stall can cause the failover before the old leader knows that it is late. From then on only
+  // its own report counts, because this node may have become slow itself.
+  for (NodeId node : members) {
+    const Estimate& old = Of(node);
+    if (self.load.relieves || now >= old.replaced_until || old.load.lag <= RoundTrip::kUsualLoad)
+      continue;
+    relieved_ = node;
+    relief_until_ = old.replaced_until;
+  }
   const bool relieves = now < relief_until_ || (self.load.relieves && slow_for_ > Duration(0));
   // One full link may be all that shows of an overload, as in an in-sync set of two.
   auto full = [&](NodeId node) { return Of(node).BacklogAt(now) > Duration(0); };

@@ -72,6 +72,35 @@ TEST_CASE("Detector core: no report of a third node changes what a failover wait
   CHECK(one.detector.ImpairmentOf(NodeId(3), nodes, true, one.now).empty());
 }
 
+TEST_CASE("Detector core: a successor is presumed overloaded if the old leader turns out late") {
+  const auto [event, after, relieves] =
+      GENERATE(table<std::string, int, bool>({{"reports a lag", 1, true},
+                                              {"reports a lag", 11, false},
+                                              {"restarts and reports a lag", 1, false},
+                                              {"only seems late", 1, false}}));
+  CAPTURE(event, after);
+  Observer one;
+  const NodeId old(2);
+  const std::vector<NodeId> members = {NodeId(1), old, NodeId(3)};
+  auto reviewed = [&] {
+    one.detector.Review({}, Duration(0), Duration(0), members, one.now);
+    return one.detector.Of(NodeId(1)).load.relieves;
+  };
+  one.detector.TookOver(old, one.now);
+  CHECK_FALSE(reviewed());
+  for (int i = 0; i < after; ++i) one.Second(0, 0);
+  const Incarnation life(event.starts_with("restarts") ? 1 : 0);
+  one.detector.Meet(old, DiskId(), life);
+  if (event.ends_with("lag")) {
+    one.detector.Reported(old, life, 1, {.lag = milliseconds(200)}, one.now);
+  } else {
+    for (int i = 0; i < 2; ++i) one.Second(200, 200);
+  }
+  CHECK(reviewed() == relieves);
+  for (int i = 0; i < 10; ++i) one.Second(0, 0);
+  CHECK_FALSE(reviewed());
+}
+
 TEST_CASE("Detector core: one fast ping does not make a client of distant nodes local") {
   Detector client;
   const std::vector<NodeId> nodes = {NodeId(1)};
