@@ -156,7 +156,8 @@ vlog_test(electing
 vlog_test(paxos
   SOURCES contract/paxos_contract_test.cc golden/paxos_golden_test.cc
           scenario/paxos_loglet_races_test.cc unit/paxos_loglet_model_test.cc
-          unit/paxos_loglet_rest_test.cc unit/paxos_loglet_rules_test.cc
+          unit/paxos_loglet_election_test.cc unit/paxos_loglet_rest_test.cc
+          unit/paxos_loglet_rules_test.cc
           unit/paxos_loglet_state_test.cc unit/paxos_loglet_wire_test.cc golden/golden.cc
           golden/paxos_world.cc unit/paxos_loglet_cluster.cc unit/paxos_loglet_model.cc
           unit/paxos_loglet_model_clients.cc unit/paxos_loglet_model_end.cc

@@ -112,7 +112,12 @@ std::shared_ptr<Channel> Peers::ChannelOf(NodeId node, Lane lane) {
   if (it != secondaries_.end() && it->second.channel->peer() != nullptr) return it->second.channel;
   std::shared_ptr<Channel> first = To(node);
   bool stuck = it != secondaries_.end() && first->pending_bytes() > kMuchUnanswered;
-  if (stuck) OpenSecondary(node, lane);
+  // A node that wins an election under load has a backlog before it can notice one, and a heartbeat
+  // behind that backlog would cost it the leadership.
+  const bool expected = lane == Lane::kControl && identity_.node != NodeId() &&
+                        node != identity_.node && !health_.detector().calm() &&
+                        first->peer() != nullptr;
+  if (stuck || expected) OpenSecondary(node, lane);
   return first;
 }
 

@@ -124,9 +124,15 @@ TEST_CASE("Detector: a leader that is only far away stays") {
 
 TEST_CASE("Detector: slowness that follows the leadership costs one failover") {
   const std::string kind = GENERATE("sequencer", "raft", "paxos", "ledger", "isr");
-  const bool loses = GENERATE(false, true);
-  CAPTURE(kind, loses);
+  const std::string load = GENERATE("pauses", "pauses and loss", "a stall, then pauses");
+  const bool loses = load.ends_with("loss");
+  CAPTURE(kind, load);
   Active world(kind, 5);
+  if (load.starts_with("a stall")) {
+    // This causes the failover before any delay has recurred.
+    Freeze(world, 1, milliseconds(500));
+    world.Write(milliseconds(500));
+  }
   uint64_t leader = 1;
   int moves = 0;
   for (int second = 0; second < 70; ++second) {
@@ -175,6 +181,13 @@ TEST_CASE("Detector: a reader does not stay with a distant replica after a failu
 TEST_CASE("Detector: an election ends although the backlog takes many timeouts to move") {
   Passes(GENERATE("raft", "paxos"),
          "links 0.1 MB/s\nwrite 20 writers, 50000 B, 20 outstanding\n50s end\nexpect pause < 20s");
+}
+
+TEST_CASE("Detector: candidates on full links do not preempt each other after the leader's death") {
+  Passes("paxos",
+         "links 0.1 MB/s\nwrite 20 writers, 50000 B, 20 outstanding\n20s kill leader for 2s\n"
+         "50s end\nexpect pause < 20s",
+         GENERATE(2, 3, 4, 5));
 }
 
 TEST_CASE("Detector: an impaired node does not keep the others from electing a leader") {

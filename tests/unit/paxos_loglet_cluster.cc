@@ -110,7 +110,8 @@ PaxosCluster::PaxosCluster(const std::string& roles, uint32_t write_quorum) {
 
 void PaxosCluster::Lead(size_t i) {
   now_ = now_ + options_.silence_min;
-  core(i).Campaign(true, now_);
+  core(i).Campaign(false, now_);
+  if (group_.members[i].serves && !core(i).log().applied().sealed()) core(i).BeginBallot(now_);
   Flush(i);
 }
 

@@ -23,6 +23,7 @@ ModelWorld::ModelWorld(uint64_t seed, ModelCounts& counts)
   options_.window = 1 + Below(3);
   options_.request_bytes = 1 + Below(60);
   options_.window_bytes = 20 + Below(100);  // pages of phase 1, too
+  options_.brief_bytes = options_.window_bytes % 50;
   options_.cache_bytes = Below(2) * 600;
   options_.forget_silent = milliseconds(400);
   if (Below(2) == 0) options_.rest.after = milliseconds(150);
@@ -73,7 +74,12 @@ void ModelWorld::Step() {
   } else if (what < 96) {
     Advance();
   } else if (what < 98 && nodes_[node].up) {
-    nodes_[node].core->Campaign(Chance(0.3), now_);
+    PaxosCore& core = *nodes_[node].core;
+    const bool at_once = Chance(0.3);
+    core.Campaign(at_once, now_);
+    // Safety must not depend on the probe.
+    const bool may_lead = core.group().members[node].serves && !core.log().applied().sealed();
+    if (at_once && may_lead && core.leader() == NodeId()) core.BeginBallot(now_);
     Flush(node);
   }
   if (Chance(seal_)) StartSeal(PickServer());

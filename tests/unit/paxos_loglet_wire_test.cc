@@ -65,7 +65,11 @@ TEST_CASE("Paxos wire: the other messages arrive as they were sent") {
   REQUIRE(prepare.ok());
   CHECK(std::get<Prepare>(*prepare).from == Slot(3));
   CHECK(std::get<Prepare>(*prepare).ballot == kBallot);
-  CHECK(std::holds_alternative<Probe>(*DecodeRequest(Encode(Request(Probe{})))));
+  for (bool set : {false, true}) {
+    CHECK(std::get<Prepare>(*DecodeRequest(Encode(Request(Prepare{kBallot, Slot(), set})))).brief ==
+          set);
+    CHECK(std::get<Probe>(*DecodeRequest(Encode(Request(Probe{set})))).receiving == set);
+  }
   StatusOr<Request> fetch = DecodeRequest(Encode(Request(Fetch{{Slot(3), Offset(8)}})));
   REQUIRE(fetch.ok());
   CHECK(std::get<Fetch>(*fetch).from == ChosenPoint{Slot(3), Offset(8)});

@@ -55,11 +55,17 @@ std::optional<PrepareReply> AcceptorCore::Answer(const WaitingPrepare& waiting) 
   // The promise may have been refused by the disk, or overtaken by a higher one.
   reply.granted = log_.promised() == reply.ballot && log_.PromisedDurably(reply.ballot);
   if (reply.granted) {
-    std::optional<ReplicaLog::Accepted> page = log_.AcceptedFrom(waiting.request.from, page_bytes_);
+    const Prepare& request = waiting.request;
+    std::optional<ReplicaLog::Accepted> page =
+        log_.AcceptedFrom(request.from, request.brief ? brief_bytes_ : page_bytes_);
     if (!page) {
       wants_bodies_ = true;
       return std::nullopt;
     }
+    // Only the first entry of a page can exceed its size.
+    if (request.brief && !page->entries.empty() &&
+        page->entries.front().command.body.size() > brief_bytes_)
+      page = ReplicaLog::Accepted{.next = request.from, .complete = false};
     reply.accepted = std::move(page->entries);
     reply.next = page->next;
     reply.complete = page->complete;

@@ -28,8 +28,8 @@ struct ReplyAddress {
 class AcceptorCore {
  public:
   // `log` outlives it. `votes`: the group's parameters say that it is an acceptor.
-  AcceptorCore(ReplicaLog& log, bool votes, size_t page_bytes)
-      : log_(log), votes_(votes), page_bytes_(page_bytes) {}
+  AcceptorCore(ReplicaLog& log, bool votes, size_t page_bytes, size_t brief_bytes)
+      : log_(log), votes_(votes), page_bytes_(page_bytes), brief_bytes_(brief_bytes) {}
 
   // Each is answered once, now or later.
   void Step(const Prepare& request, ReplyAddress to);
@@ -69,6 +69,7 @@ class AcceptorCore {
   ReplicaLog& log_;
   bool votes_;
   size_t page_bytes_;
+  size_t brief_bytes_;
   bool wants_bodies_ = false;
   std::vector<WaitingPrepare> prepares_;
   std::vector<WaitingAccept> accepts_;

@@ -25,6 +25,11 @@ void ElectionCore::HeardCandidate(const Ballot& ballot, Instant now) {
   Rearm(now);
 }
 
+void ElectionCore::HeardReceiving(Instant now) {
+  receiving_until_ = now + options_.silence_min;
+  Rearm(now);
+}
+
 void ElectionCore::Rearm(Instant now, Duration rest) {
   hurries_ = 0;
   rest_ = rest;
@@ -95,6 +100,7 @@ bool ElectionCore::OnProbeReply(size_t member, uint64_t probe, const ProbeReply&
 }
 
 bool ElectionCore::LeaderAlive(Instant now) const {
+  if (now < receiving_until_) return true;
   return !leader_.none() && now < heard_at_ + (rest_ + options_.silence_min);
 }
 

@@ -24,6 +24,8 @@ class ElectionCore {
   // A candidate is in phase 1, which may have to move many records. Each ballot that follows
   // another without a leader in between gets twice the time.
   void HeardCandidate(const Ballot& ballot, Instant now);
+  // A candidate is receiving records. It counts as a live leader, but clients are not sent to it.
+  void HeardReceiving(Instant now);
   // Some sign of life that says: wait a little longer, and for so much more while the loglet rests.
   void Rearm(Instant now, Duration rest = Duration(0));
   // A leader that rests may have died unnoticed: the usual silence counts from now on. False if it
@@ -43,6 +45,7 @@ class ElectionCore {
   // A new round; answers to older ones do not count. `own_vote`: this replica votes.
   void BeginProbe(bool own_vote, Instant now);
   uint64_t probe() const { return probe_; }
+  bool probing() const { return probing_; }
   // True if a ballot may begin now.
   bool OnProbeReply(size_t member, uint64_t probe, const ProbeReply& reply, Instant now);
   bool MayBegin() const;
@@ -66,6 +69,7 @@ class ElectionCore {
   int patience_ = 1;                   // a multiple of the usual silence
   Ballot leader_;
   Instant heard_at_;
+  Instant receiving_until_;
   Duration rest_{0};
   int hurries_ = 0;  // probes that do not wait for silence
   int turn_ = 0;     // of this replica among those that are left

@@ -88,12 +88,18 @@ struct Checkpoint {
 
 // Has anybody heard of a leader? Binds nobody. Asked before a ballot is begun after silence, so
 // that who is cut off from the leader alone does not disturb it.
-struct Probe {};
+struct Probe {
+  // The sender is a candidate that is receiving records in phase 1, and should not be preempted.
+  bool receiving = false;
+};
 
 // Phase 1a, for all slots from `from` on.
 struct Prepare {
   Ballot ballot;
   Slot from;
+  // The reply must be small, even if it then has no entry, because it shares a connection with
+  // heartbeats and votes. Releases up to 0.1.5 ignore this.
+  bool brief = false;
 };
 
 // Phase 2a, and what else a leader tells: what is chosen, entries that a laggard lacks (below the
@@ -127,7 +133,7 @@ struct Standing {
 
 struct ProbeReply {
   Standing standing;
-  bool leader_alive = false;  // heard of within the shortest silence
+  bool leader_alive = false;  // or a receiving candidate, heard of within the shortest silence
 };
 
 // Phase 1b.

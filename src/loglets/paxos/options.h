@@ -26,7 +26,9 @@ struct PaxosOptions {
   Duration announce = std::chrono::milliseconds(2);         // idle for so long: tell what is chosen
   Duration retry = std::chrono::milliseconds(20);           // to one replica after a failed request
   Duration prepare_bound = std::chrono::milliseconds(500);  // of phase 1 without any progress
-  Duration patience = std::chrono::milliseconds(1000);      // for the answer to a request
+  // Does not grow with the load, because the members' timers allow only for a leader's delay.
+  Duration ask_for_time = std::chrono::milliseconds(60);
+  Duration patience = std::chrono::milliseconds(1000);  // for the answer to a request
   Duration beat_patience = std::chrono::milliseconds(150);
   Duration forget_silent = std::chrono::seconds(3);  // once sealed: who is silent is left alone
   // A seal waits for members for no longer, and for none that was silent for so long.
@@ -38,6 +40,7 @@ struct PaxosOptions {
   size_t window_bytes = 1 << 20;
   size_t request_bytes = 256 << 10;  // of bodies in one; a larger command goes alone
   size_t request_entries = 512;
+  size_t brief_bytes = 16 << 10;  // of entries in the reply to a brief Prepare
 
   // Of the leader's memory.
   size_t max_waiting_bytes = 64 << 20;  // proposed and not applied

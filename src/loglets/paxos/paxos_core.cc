@@ -21,7 +21,8 @@ PaxosCore::PaxosCore(Group group, PaxosOptions options, const PaxosState& recove
     : group_(std::move(group)),
       local_options_(options),
       log_(recovered, options_.cache_bytes),
-      acceptor_(log_, group_.members[group_.self].votes, options_.window_bytes),
+      acceptor_(log_, group_.members[group_.self].votes, options_.window_bytes,
+                options_.brief_bytes),
       learner_(log_, options_),
       proposer_(group_, options_, log_),
       election_(group_, options_, std::move(random)),
@@ -39,7 +40,8 @@ void PaxosCore::OnRequest(size_t from, Request request, electing::ReplyTo to, In
 
 void PaxosCore::Step(size_t from, Request request, ReplyAddress to, Instant now) {
   bool own = from == group_.self;
-  auto on_probe = [&](const Probe&) {
+  auto on_probe = [&](const Probe& probe) {
+    if (probe.receiving) election_.HeardReceiving(now);
     // Somebody misses its leader.
     proposer_.NoteUse(now);
     DoubtLeader(now);
@@ -117,6 +119,9 @@ void PaxosCore::WatchPrefix(Instant now) {
 // Whoever was to give what is missing here may be unable to read it: asks one after the other.
 void PaxosCore::FetchMissing(Instant now) {
   fetch_at_ = now + options_.patience;
+  // A reply that a full link delays would only be sent twice.
+  if (calls_.contains(fetch_call_)) return;
+  fetch_call_ = next_call_;
   fetch_from_ = (fetch_from_ + 1) % group_.members.size();
   if (fetch_from_ == group_.self) fetch_from_ = (fetch_from_ + 1) % group_.members.size();
   Put(fetch_from_, Fetch{log_.chosen()}, options_.patience, {fetch_from_, 0, false});
@@ -339,7 +344,8 @@ bool PaxosCore::CarryOut(ProposerCore::Output output) {
 
 NodeId PaxosCore::leader() const {
   if (leading()) return group_.members[group_.self].replica.node;
-  bool heard = !election_.leader().none() &&
+  // Under load the silence is long, and a preempted leader would draw the clients' records.
+  bool heard = !election_.leader().none() && election_.leader() >= log_.promised() &&
                now_ < election_.heard_at() + (election_.rest() + options_.silence_max);
   return heard ? election_.leader().node : NodeId();
 }

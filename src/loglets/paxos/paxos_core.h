@@ -74,6 +74,9 @@ class PaxosCore {
   void Seal(std::string proposal, electing::Token token, Instant now);
   void Trim(Offset to, electing::Token token, Instant now);
   void Campaign(bool at_once, Instant now);
+  // Starts phase 1 without asking whether a leader lives, unless a ballot of this replica runs.
+  // REQUIRES: this member serves, and the loglet is not sealed.
+  void BeginBallot(Instant now);
   void NodeGone(NodeId node, Instant now);
   void Abdicate(Instant now);
   void Persisted(Ticket ticket, Instant now);
@@ -116,7 +119,6 @@ class PaxosCore {
   void CatchUp(size_t member, const Standing& standing);
   void BeginProbe(Instant now);
   void DoubtLeader(Instant now);
-  void BeginBallot(Instant now);
   void Settle(Instant now);
   bool SettleOnce(Instant now);
   void ResignIfOutbid(Instant now);
@@ -125,7 +127,9 @@ class PaxosCore {
   bool CarryOut(ProposerCore::Output output);
   void SettleTrims(Instant now);
   void Put(size_t to, Request request, Duration patience, Call call);
-  bool leader_alive(Instant now) const { return leading() || election_.LeaderAlive(now); }
+  bool leader_alive(Instant now) const {
+    return leading() || proposer_.receiving() || election_.LeaderAlive(now);
+  }
 
   Group group_;
   const PaxosOptions local_options_;
@@ -152,6 +156,7 @@ class PaxosCore {
   Slot stuck_at_;                      // the first of them that is not here
   Instant fetch_at_ = Instant::Max();  // for so long
   size_t fetch_from_ = 0;
+  electing::CallId fetch_call_ = 0;
   bool told_contradiction_ = false;
   Output output_;
 };

@@ -62,7 +62,14 @@ void PaxosCore::Campaign(bool at_once, Instant now) {
   bool serves = group_.members[group_.self].serves;
   bool busy = proposer_.state() != ProposerCore::State::kIdle || leader_alive(now);
   if (!log_.applied().sealed()) election_.Wake(now);
-  if (serves && at_once && !busy && !log_.applied().sealed()) BeginBallot(now);
+  if (serves && at_once && !busy && !log_.applied().sealed()) {
+    // After the first ballot there may be a leader whose heartbeats are only late at this replica.
+    if (highest_seen_.none()) {
+      BeginBallot(now);
+    } else if (!election_.probing()) {
+      BeginProbe(now);
+    }
+  }
   DoubtLeader(now);
   Settle(now);
 }

@@ -26,6 +26,14 @@ const PaxosState& StateOf(const electing::CoreSetup& setup) {
   return static_cast<const PaxosState&>(setup.recovered);
 }
 
+// Neither the request nor its reply carries bulk data.
+bool IsControl(const Request& request) {
+  if (const auto* prepare = std::get_if<Prepare>(&request)) return prepare->brief;
+  if (const auto* accept = std::get_if<Accept>(&request))
+    return accept->entries.empty() && !accept->checkpoint;
+  return std::holds_alternative<Probe>(request);
+}
+
 }  // namespace
 
 PaxosReplica::PaxosReplica(electing::CoreSetup setup, PaxosOptions options)
@@ -39,10 +47,8 @@ PaxosReplica::Output PaxosReplica::TakeOutput() {
   output.persist = std::move(taken.persist);
   for (PaxosCore::Send& send : taken.send) {
     const Replica& to = members_[send.to].replica;
-    const auto* accept = std::get_if<Accept>(&send.request);
-    bool control = accept != nullptr ? accept->entries.empty() && !accept->checkpoint
-                                     : !std::holds_alternative<Fetch>(send.request);
-    output.send.push_back({send.call, to, Encode(send.request), send.patience, control});
+    output.send.push_back(
+        {send.call, to, Encode(send.request), send.patience, IsControl(send.request)});
   }
   output.replies = std::exchange(malformed_, {});
   for (const PaxosCore::Answered& answered : taken.replies) {

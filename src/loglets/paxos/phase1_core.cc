@@ -17,12 +17,14 @@ Phase1::Phase1(const Group& group, Ballot ballot, Slot from)
 
 void Phase1::OnPromise(size_t member, const PrepareReply& reply) {
   if (!reply.granted || reply.ballot != ballot_) return;
-  Promise& promise = promises_.try_emplace(member, Promise{false, false, from_}).first->second;
+  Promise& promise = promises_.try_emplace(member, Promise{.next = from_}).first->second;
   promise.votes = reply.standing.votes && group_.members[member].votes;
   promise.next = std::max(promise.next, reply.next);
   promise.complete = promise.complete || reply.complete;
-  if (reply.standing.chosen > highest_chosen_) {
-    highest_chosen_ = reply.standing.chosen;
+  // A restart between two pages may lower the chosen point, below which the first one was silent.
+  promise.chosen = std::max(promise.chosen, reply.standing.chosen);
+  if (promise.complete && promise.chosen > highest_chosen_) {
+    highest_chosen_ = promise.chosen;
     knows_most_ = member;
   }
   for (const SlotEntry& entry : reply.accepted) {
@@ -40,7 +42,7 @@ void Phase1::OnPromise(size_t member, const PrepareReply& reply) {
 
 std::optional<Prepare> Phase1::NextPage(size_t member) const {
   auto it = promises_.find(member);
-  if (it == promises_.end()) return Prepare{ballot_, from_};
+  if (it == promises_.end()) return Prepare{ballot_, from_, /*brief=*/member != group_.self};
   if (it->second.complete) return std::nullopt;
   return Prepare{ballot_, it->second.next};
 }

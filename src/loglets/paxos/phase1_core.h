@@ -33,7 +33,8 @@ class Phase1 {
   // What that was, once; "": nothing.
   std::string TakeContradiction() { return std::exchange(told_, {}); }
 
-  // Who of those that promised knows most as chosen.
+  // Who of those that have told all knows most as chosen. The quorum does not rely on the others,
+  // such as a former leader whose link is full.
   ChosenPoint highest_chosen() const { return highest_chosen_; }
   size_t knows_most() const { return knows_most_; }
   const Ballot& ballot() const { return ballot_; }
@@ -50,6 +51,7 @@ class Phase1 {
     bool votes = false;
     bool complete = false;
     Slot next;
+    ChosenPoint chosen;
   };
   const Group& group_;
   Ballot ballot_;

@@ -18,12 +18,15 @@ void ProposerCore::Begin(const Ballot& ballot, Instant now) {
   phase1_.emplace(group_, ballot, log_.chosen().slot);
   asked_at_.assign(group_.members.size(), Instant());
   first_tag_ = next_tag_;
+  receiving_.reset();
   fetch_.reset();
   fetch_at_ = now;
   progress_at_ = now;
 }
 
+// A transfer is not limited here, because its call fails once it stops moving.
 Instant ProposerCore::GiveUpAt() const {
+  if (receiving() || fetch_) return Instant::Max();
   return progress_at_ + ballot_bound_.Of(options_.prepare_bound, progress_at_);
 }
 
@@ -33,10 +36,12 @@ void ProposerCore::PumpPhase1(Instant now) {
     if (!asked || now < asked_at_[member]) continue;
     std::optional<Prepare> page = phase1_->NextPage(member);
     if (!page) continue;
+    receiving_[member] = !page->brief && member != group_.self && asked_at_[member] <= progress_at_;
     asked_at_[member] = Instant::Max();
     output_.sends.push_back({member, next_tag_++, *page, options_.patience});
   }
-  if (!phase1_->complete()) return;
+  if (!phase1_->complete()) return AskForTime(now);
+  receiving_.reset();
   // Below the chosen point of those who promised they report nothing: learn it first.
   if (log_.chosen().slot >= phase1_->highest_chosen().slot) return Lead(now);
   bool learnt = log_.chosen().slot > fetched_;
@@ -48,7 +53,19 @@ void ProposerCore::PumpPhase1(Instant now) {
       {phase1_->knows_most(), *fetch_, Fetch{log_.chosen()}, options_.patience});
 }
 
+// Another candidate would need the same records, and its copy would wait behind this one. A
+// candidate that lacks chosen commands does not ask, because the member that has them needs less.
+void ProposerCore::AskForTime(Instant now) {
+  if (!receiving() || now < ask_for_time_at_) return;
+  ask_for_time_at_ = now + options_.ask_for_time;
+  for (size_t member = 0; member < group_.members.size(); ++member) {
+    if (member == group_.self || !group_.members[member].votes) continue;
+    output_.sends.push_back({member, 0, Probe{.receiving = true}, options_.beat_patience});
+  }
+}
+
 void ProposerCore::OnPromise(size_t member, const StatusOr<Reply>& reply, Instant now) {
+  receiving_.reset(member);
   asked_at_[member] = now;
   const PrepareReply* promise = reply.ok() ? std::get_if<PrepareReply>(&*reply) : nullptr;
   if (promise == nullptr || !promise->granted) {
@@ -68,6 +85,7 @@ void ProposerCore::OnFetched(const StatusOr<Reply>& reply, Instant now) {
   bool useful = fetched != nullptr && (!fetched->chosen.empty() || fetched->checkpoint);
   if (useful) progress_at_ = now;
   // Without an answer this ballot gives up after its bound, and the next one asks again.
+  if (!useful) fetch_at_ = now + options_.retry;
 }
 
 void ProposerCore::Lead(Instant now) {
@@ -356,6 +374,7 @@ Instant ProposerCore::due(Instant now) const {
       bool asked = group_.members[member].votes || member == group_.self;
       if (asked && phase1_->NextPage(member)) at = std::min(at, asked_at_[member]);
     }
+    if (receiving()) at = std::min(at, ask_for_time_at_);
     if (phase1_->complete() && !fetch_) at = std::min(at, fetch_at_);
     return at;
   }

@@ -18,6 +18,7 @@
 #ifndef VLOG_LOGLETS_PAXOS_PROPOSER_CORE_H_
 #define VLOG_LOGLETS_PAXOS_PROPOSER_CORE_H_
 
+#include <bitset>
 #include <deque>
 #include <optional>
 #include <string>
@@ -94,6 +95,8 @@ class ProposerCore {
 
   State state() const { return state_; }
   const Ballot& ballot() const { return ballot_; }
+  // Phase 1 waits for records that a member has accepted, which a full link may delay for long.
+  bool receiving() const { return state_ == State::kPreparing && receiving_.any(); }
   size_t waiting_bytes() const { return proposals_.waiting_bytes(); }
   const Proposals& proposals() const { return proposals_; }
   void CheckInvariants() const;
@@ -120,6 +123,7 @@ class ProposerCore {
   void OnPromise(size_t member, const StatusOr<Reply>& reply, Instant now);
   void OnFetched(const StatusOr<Reply>& reply, Instant now);
   void PumpPhase1(Instant now);
+  void AskForTime(Instant now);
   Instant GiveUpAt() const;
   void Lead(Instant now);
   // Phase 2; in proposer_flows.cc.
@@ -165,6 +169,8 @@ class ProposerCore {
   Instant fetch_at_;               // not before, unless something was learnt
   Slot fetched_;                   // what was known at the last one
   Instant progress_at_;
+  std::bitset<64> receiving_;  // members that owe a page, and have not failed since progress_at_
+  Instant ask_for_time_at_;
   GrowingBound ballot_bound_;
   std::deque<Queued> queued_;
 

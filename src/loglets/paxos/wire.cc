@@ -216,9 +216,12 @@ electing::PeerMessage Encode(const Request& request) {
   electing::PeerMessage message;
   pb::Request out;
   out.set_kind(static_cast<uint32_t>(request.index()));
-  if (const Prepare* prepare = std::get_if<Prepare>(&request)) {
+  if (const Probe* probe = std::get_if<Probe>(&request)) {
+    out.set_receiving(probe->receiving);
+  } else if (const Prepare* prepare = std::get_if<Prepare>(&request)) {
     Put(prepare->ballot, out.mutable_ballot());
     out.set_slot(prepare->from.value());
+    out.set_brief(prepare->brief);
   } else if (const Accept* accept = std::get_if<Accept>(&request)) {
     Put(*accept, &out, &message.bodies);
   } else if (const Fetch* fetch = std::get_if<Fetch>(&request)) {
@@ -252,9 +255,9 @@ StatusOr<Request> DecodeRequest(const electing::PeerMessage& message) {
   BodyReader bodies(message.bodies);
   switch (in.kind()) {
     case kProbe:
-      return Request(Probe{});
+      return Request(Probe{in.receiving()});
     case kPrepare:
-      return Request(Prepare{Get(in.ballot()), Slot(in.slot())});
+      return Request(Prepare{Get(in.ballot()), Slot(in.slot()), in.brief()});
     case kAccept:
       return GetAccept(in, bodies);
     case kFetch:
