@@ -12,6 +12,9 @@ constexpr Duration kSlowAfter = std::chrono::seconds(11);
 // Overload shows on a new leader within the first time, and may pause for the second.
 constexpr Duration kFollowsWithin = std::chrono::seconds(10);
 constexpr Duration kOverloadPause = std::chrono::seconds(30);
+// A leader that was replaced after a stall reports its delays within this time. A later one would
+// count as recurring only because of that stall.
+constexpr Duration kReportsWithin = std::chrono::seconds(2);
 // One witness cannot tell which end of its link is at fault.
 constexpr size_t kLeastWitnesses = 2;
 
@@ -21,7 +24,7 @@ void Detector::TookOver(NodeId from, Instant now) {
   // To a node that is slow itself, every peer seems late.
   if (from == self_ || !nodes_.contains(from) || slow_for_ > Duration(0) || Of(self_).load.relieves)
     return;
-  nodes_[from].replaced_until = now + kFollowsWithin;
+  nodes_[from].replaced_until = now + kReportsWithin;
   if (now >= Of(from).late_until && Of(from).load.lag <= RoundTrip::kUsualLoad) return;
   relieved_ = from;
   relief_until_ = now + kFollowsWithin;
@@ -75,7 +78,7 @@ void Detector::Review(NodeLoad own, Duration timer, Duration write, Nodes member
     if (self.load.relieves || now >= old.replaced_until || old.load.lag <= RoundTrip::kUsualLoad)
       continue;
     relieved_ = node;
-    relief_until_ = old.replaced_until;
+    relief_until_ = old.replaced_until + (kFollowsWithin - kReportsWithin);
   }
   const bool relieves = now < relief_until_ || (self.load.relieves && slow_for_ > Duration(0));
   // One full link may be all that shows of an overload, as in an in-sync set of two.

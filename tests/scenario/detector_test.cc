@@ -115,6 +115,12 @@ TEST_CASE("Detector: a node that was slow before it led is not taken to be overl
          "22s\n25s end\nexpect p99 < 20ms");
 }
 
+TEST_CASE("Detector: a later pause of the old leader does not keep a slow successor") {
+  Passes("sequencer",
+         "write 2 writers, 100 B, 10/s\n1s pause 1 for 1s\n4s lose 15 % at 2\n8s pause 1 for 80ms\n"
+         "warmup 22s\n25s end\nexpect p50 < 20ms");
+}
+
 TEST_CASE("Detector: a leader that is only far away stays") {
   Active world(GENERATE("sequencer", "raft"), 3);
   world.nodes.fabric.AddDelay("n1", "", milliseconds(50));
@@ -156,6 +162,17 @@ TEST_CASE("Detector: full links cost at most one failover in a minute") {
          "links 1 MB/s\nbatches 64 KiB\nwrite 4 writers, 20000 B, 10 outstanding\n60s end\n"
          "expect no failed appends\nexpect segments <= " +
              std::string(kind == "isr" ? "3" : "2"));
+}
+
+TEST_CASE("Detector: the records of an election do not make the new leader seem slow before it") {
+  // A second failover would come about 24 s after the start, and delay an append by 200 ms more.
+  StatusOr<scenario::Scenario> parsed = scenario::ParseScenario(
+      "nodes 5\nlog paxos, acceptors 1 2 3, learners 4 5\nlinks 1 MB/s\n"
+      "write 4 writers, 50 kB, 3/s\nwarmup 18s\n30s end\nexpect max < 250ms",
+      "a.vlog");
+  const RunReport report = RunExperiment(parsed.value(), 1, RunOptions());
+  INFO(report.rule << ": " << report.why);
+  CHECK(report.ok());
 }
 
 TEST_CASE("Detector: a wait for the CPU is no distance, so a busy leader goes on batching") {

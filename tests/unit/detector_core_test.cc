@@ -75,7 +75,7 @@ TEST_CASE("Detector core: no report of a third node changes what a failover wait
 TEST_CASE("Detector core: a successor is presumed overloaded if the old leader turns out late") {
   const auto [event, after, relieves] =
       GENERATE(table<std::string, int, bool>({{"reports a lag", 1, true},
-                                              {"reports a lag", 11, false},
+                                              {"reports a lag", 3, false},
                                               {"restarts and reports a lag", 1, false},
                                               {"only seems late", 1, false}}));
   CAPTURE(event, after);

@@ -94,6 +94,18 @@ TEST_CASE("Paxos elections: a candidate whose transfers fail lets another replic
   CHECK(cluster.violation() == "");
 }
 
+TEST_CASE("Paxos elections: a candidate that can send but not receive does not hold up a quorum") {
+  Orphaned cluster;
+  cluster.Lead(1);
+  cluster.Start(0);
+  HoldRecords(cluster, milliseconds(100));
+  REQUIRE(cluster.core(1).proposer().receiving());
+  cluster.cut = {{0, 1}, {2, 1}};
+  HoldRecords(cluster, milliseconds(500));
+  CHECK_FALSE(cluster.core(1).proposer().receiving());
+  CHECK(cluster.core(2).log().promised().node != NodeId(2));
+}
+
 TEST_CASE("Paxos elections: only a complete promise makes the candidate fetch chosen commands") {
   Group group;
   for (uint64_t node : {1, 2, 3}) group.members.push_back({{NodeId(node), DiskId(node)}});

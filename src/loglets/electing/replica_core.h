@@ -147,6 +147,8 @@ class ReplicaCore {
   virtual const std::string& proposal() const = 0;
   // Who leads, as far as this replica knows; node 0: nobody it knows of.
   virtual NodeId leader() const = 0;
+  // A quorum hears no leader, and this replica collects the records that it needs in order to lead.
+  virtual bool taking_over() const { return false; }
   virtual std::string role() const = 0;  // "leader", "follower", "acceptor", "learner", ...
   // It lost its state or part of it and takes no part in votes: why; "" while it does.
   virtual std::string impaired() const = 0;

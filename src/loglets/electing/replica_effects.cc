@@ -101,11 +101,11 @@ bool HostedReplica::MustNotLead(NodeId leader) const {
 void HostedReplica::Settle() {
   if (ended()) return;
   FollowRoundTrip();
-  if (const NodeId leader = core_->leader(); leader != NodeId() && leader != last_leader_) {
-    if (leader == context_->self().node)
-      context_->peers.health().detector().TookOver(last_leader_, Clock());
-    last_leader_ = leader;
-  }
+  const NodeId leader = core_->leader();
+  // Collecting records can make a node late, and it would then seem to have been slow already.
+  if (core_->taking_over() || (leader == context_->self().node && leader != last_leader_))
+    context_->peers.health().detector().TookOver(last_leader_, Clock());
+  if (leader != NodeId()) last_leader_ = leader;
   if (MustNotLead(core_->leader())) {
     // Followers do not wait for silence, because the leader's backlog may arrive for long.
     if (last_leader_ == context_->self().node) {

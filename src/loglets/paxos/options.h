@@ -28,7 +28,8 @@ struct PaxosOptions {
   Duration prepare_bound = std::chrono::milliseconds(500);  // of phase 1 without any progress
   // Does not grow with the load, because the members' timers allow only for a leader's delay.
   Duration ask_for_time = std::chrono::milliseconds(60);
-  Duration patience = std::chrono::milliseconds(1000);  // for the answer to a request
+  Duration reply_bound = std::chrono::milliseconds(200);  // after which it no longer asks
+  Duration patience = std::chrono::milliseconds(1000);    // for the answer to a request
   Duration beat_patience = std::chrono::milliseconds(150);
   Duration forget_silent = std::chrono::seconds(3);  // once sealed: who is silent is left alone
   // A seal waits for members for no longer, and for none that was silent for so long.
@@ -61,6 +62,7 @@ struct PaxosOptions {
     out.quorum_grace = std::max(trip.ElectionMax(silence_max) - out.silence_max, Duration(0));
     out.turn = trip.Needed().Exchange(turn);
     out.prepare_bound = trip.ElectionMax(prepare_bound);
+    out.reply_bound = trip.Needed().Exchange(reply_bound);
     out.patience = trip.Handover(patience);
     out.beat_patience = trip.Nested(beat_patience);
     out.forget_silent = trip.Handover(forget_silent);

@@ -47,6 +47,9 @@ class PaxosReplica final : public electing::ReplicaCore {
   bool seal_applied() const override { return core_.log().applied().sealed(); }
   const std::string& proposal() const override { return core_.log().applied().proposal(); }
   NodeId leader() const override { return core_.leader(); }
+  bool taking_over() const override {
+    return core_.proposer().state() == ProposerCore::State::kPreparing;
+  }
   std::string role() const override { return core_.role(); }
   std::string impaired() const override { return core_.impaired(); }
   size_t bytes_in_memory() const override { return core_.bytes_in_memory(); }

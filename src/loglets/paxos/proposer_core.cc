@@ -56,6 +56,8 @@ void ProposerCore::PumpPhase1(Instant now) {
 // Another candidate would need the same records, and its copy would wait behind this one. A
 // candidate that lacks chosen commands does not ask, because the member that has them needs less.
 void ProposerCore::AskForTime(Instant now) {
+  // A candidate that can send but not receive must not keep the others from electing a leader.
+  if (now >= replied_at_ + options_.reply_bound) receiving_.reset();
   if (!receiving() || now < ask_for_time_at_) return;
   ask_for_time_at_ = now + options_.ask_for_time;
   for (size_t member = 0; member < group_.members.size(); ++member) {
@@ -74,6 +76,7 @@ void ProposerCore::OnPromise(size_t member, const StatusOr<Reply>& reply, Instan
   }
   if (promise->ballot != ballot_) return;
   progress_at_ = now;
+  if (member != group_.self && !promise->complete) replied_at_ = now;
   phase1_->OnPromise(member, *promise);
   std::string odd = phase1_->TakeContradiction();
   if (!odd.empty()) output_.odd.push_back(std::move(odd));
@@ -317,6 +320,7 @@ void ProposerCore::AnswerSeals(Instant now) {
 // ---- what happens to it ----
 
 void ProposerCore::OnReply(size_t member, uint64_t tag, const StatusOr<Reply>& reply, Instant now) {
+  if (reply.ok() && receiving_[member]) replied_at_ = now;
   if (state_ == State::kIdle || tag < first_tag_) return;
   if (state_ == State::kLeading) return OnAccepted(member, tag, reply, now);
   if (fetch_ == tag) return OnFetched(reply, now);

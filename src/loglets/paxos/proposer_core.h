@@ -170,6 +170,7 @@ class ProposerCore {
   Slot fetched_;                   // what was known at the last one
   Instant progress_at_;
   std::bitset<64> receiving_;  // members that owe a page, and have not failed since progress_at_
+  Instant replied_at_;         // when one of them last replied to anything
   Instant ask_for_time_at_;
   GrowingBound ballot_bound_;
   std::deque<Queued> queued_;
