@@ -63,7 +63,7 @@ vlog_library(loglet_paxos
           paxos/mapped_log_core.cc paxos/paxos_core.cc paxos/paxos_elections.cc
           paxos/paxos_kind.cc paxos/paxos_replica.cc paxos/paxos_state_core.cc
           paxos/peer_flow_core.cc paxos/phase1_core.cc paxos/proposals_core.cc
-          paxos/proposer_core.cc paxos/proposer_flows.cc paxos/reach_core.cc
+          paxos/proposer_core.cc paxos/proposer_flows.cc paxos/proposer_phase1.cc paxos/reach_core.cc
           paxos/replica_log_core.cc paxos/wire.cc
   PROTOS paxos/paxos_loglet.proto
   DEPS vlog_loglet_electing vlog_consensus

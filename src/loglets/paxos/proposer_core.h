@@ -119,7 +119,7 @@ class ProposerCore {
     std::optional<std::string> seal;
   };
 
-  // Phase 1; in proposer_core.cc.
+  // Phase 1; in proposer_phase1.cc.
   void OnPromise(size_t member, const StatusOr<Reply>& reply, Instant now);
   void OnFetched(const StatusOr<Reply>& reply, Instant now);
   void PumpPhase1(Instant now);
