@@ -62,7 +62,7 @@ TEST_CASE("Paxos elections: the first promise is small, and a second request get
   cluster.Wait(milliseconds(10));
   CHECK(cluster.core(1).leading());
   CHECK(cluster.core(1).log().applied().end() == Offset(1));
-  CHECK(cluster.violation() == "");
+  CHECK_THAT(cluster.violation(), Catch::Equals(""));
 }
 
 TEST_CASE("Paxos elections: a candidate keeps its ballot while it receives records") {
@@ -80,7 +80,7 @@ TEST_CASE("Paxos elections: a candidate keeps its ballot while it receives recor
   cluster.Wait(milliseconds(10));
   CHECK(cluster.core(1).leading());
   CHECK(cluster.core(1).proposer().ballot() == ballot);
-  CHECK(cluster.violation() == "");
+  CHECK_THAT(cluster.violation(), Catch::Equals(""));
 }
 
 TEST_CASE("Paxos elections: a candidate whose transfers fail lets another replica lead") {
@@ -91,7 +91,7 @@ TEST_CASE("Paxos elections: a candidate whose transfers fail lets another replic
     cluster.LoseLink(2, 1);
   }
   CHECK(cluster.core(2).leading());
-  CHECK(cluster.violation() == "");
+  CHECK_THAT(cluster.violation(), Catch::Equals(""));
 }
 
 TEST_CASE("Paxos elections: a candidate that can send but not receive does not hold up a quorum") {
