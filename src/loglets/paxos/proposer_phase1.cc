@@ -48,8 +48,8 @@ void ProposerCore::PumpPhase1(Instant now) {
       {phase1_->knows_most(), *fetch_, Fetch{log_.chosen()}, options_.patience});
 }
 
-// Another candidate would need the same records, and its copy would wait behind this one. A
-// candidate that lacks chosen commands does not ask, because the member that has them needs less.
+// Another candidate would need the same records, and its copy would wait behind this one. The
+// later fetch of chosen commands gets no such protection, because their holder would lead sooner.
 void ProposerCore::AskForTime(Instant now) {
   // A candidate that can send but not receive must not keep the others from electing a leader.
   if (now >= replied_at_ + options_.reply_bound) receiving_.reset();
