@@ -118,7 +118,7 @@ PARTS = [
          command="VLOG_BUILD= python3 tests/integration/python_test.py build -k git_url"),
     Part("upgrade", "a rolling upgrade from 0.1.0, built from the history", setup="git", targets=NODES,
          command="python3 tests/integration/upgrade_test.py build"),
-    Part("last-release", "readers of 0.1.5 and of today during a rolling upgrade and a rollback", setup="git", targets=NODES,
+    Part("last-release", "readers of 0.1.6 and of today during a rolling upgrade and a rollback", setup="git", targets=NODES,
          command="python3 tests/integration/last_release_test.py build"),
     Part("crowds", "1,000 simulated readers of one log, and one reader of 5,000 logs", targets="test_reading",
          command="env VLOG_FULL_SIZE=1 build/bin/test_reading [crowd]"),

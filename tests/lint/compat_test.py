@@ -10,8 +10,9 @@ sys.path.append(str(Path(__file__).resolve().parents[2] / "tools"))
 from interfaces import declarations, facts, programs, python_package  # noqa: E402
 
 TREE = {
-    "cmake/public_headers.txt": "a/log.h\na/ids.h\n# ---- Part 2\na/inner.h\n",
+    "cmake/public_headers.txt": "virtuallog.h\na/log.h\na/ids.h\n# ---- Part 2\na/inner.h\n",
     "src/boost/asio.hpp": "",
+    "src/virtuallog.h": '#include "a/log.h"\n',
     "src/a/ids.h": "#pragma once\nnamespace vlog { struct Id {}; enum class Kind { kRaft, kPaxos }; }\n",
     "src/a/inner.h": "#pragma once\nnamespace vlog { struct Limits { int most; }; void Hidden(); }\n",
     "src/a/log.h": """#pragma once
@@ -93,6 +94,13 @@ class Compat(unittest.TestCase):
             with self.subTest(change):
                 found = facts.breaks(released, self.read(*change))
                 self.assertEqual(bool(found), change in BREAKS, found)
+
+    def test_a_new_record_promises_no_indirect_include_and_an_old_one_keeps_its_own(self):
+        self.assertEqual({fact.split()[0] for fact in self.read() if fact.endswith(" supplies vlog::Id")},
+                         {"a/ids.h", "virtuallog.h"})
+        old = {"a/log.h supplies vlog::Id"}
+        self.assertEqual(facts.breaks(old, self.read("int secret_;", "")), [])
+        self.assertTrue(facts.breaks(old, self.read('#include "a/ids.h"', "")))
 
     def test_a_known_break_excuses_only_its_release_and_must_occur(self):
         releases = {"1": {"a exists"}, "2": {"a exists"}}

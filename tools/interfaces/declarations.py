@@ -18,6 +18,7 @@ FUNCTIONS = (Kind.FUNCTION_DECL, Kind.CXX_METHOD, Kind.CONSTRUCTOR, Kind.CONVERS
 TEMPLATE_PARAMETERS = (Kind.TEMPLATE_TYPE_PARAMETER, Kind.TEMPLATE_NON_TYPE_PARAMETER)
 ALIASES = (Kind.TYPEDEF_DECL, Kind.TYPE_ALIAS_DECL)
 PROTECTED = "access from a derived class"
+UMBRELLA = "virtuallog.h"
 LIBRARIES = ("boost/", "google/protobuf/", "openssl/", "catch2/", "rocksdb/")
 # What the declarations do not show, because the compiler provides it.
 TRAITS = {"an aggregate": "__is_aggregate(T)", "default-constructible": "__is_constructible(T)",
@@ -225,7 +226,10 @@ def macro_facts(header: str, text: str) -> Iterator[tuple[str, str]]:
 
 
 def read(root: Path, promised_only: bool) -> set[str]:
-    """With `promised_only`, internal headers contribute only the data types that public ones use."""
+    """With `promised_only`, internal headers contribute only the data types that public ones use.
+
+    A name is then promised only of the header that declares it, and of virtuallog.h.
+    """
     headers = Headers(root)
     described: dict[str, set[str]] = defaultdict(set)  # the facts by top-level name
     declared: dict[str, set[str]] = defaultdict(set)  # the top-level names by header
@@ -255,7 +259,8 @@ def read(root: Path, promised_only: bool) -> set[str]:
     facts |= {exists(header) for header in headers.texts}
     for header in public:
         included = headers.closure(header)
-        facts |= {f"{header} supplies {name}" for each in included for name in declared[each] & names if name}
+        suppliers = {header} if promised_only and header != UMBRELLA else included
+        facts |= {f"{header} supplies {name}" for each in suppliers for name in declared[each] & names if name}
         facts |= {f"{header} compiles without {library}" for library in LIBRARIES
                   if not any(each.startswith(library) for each in included)}
     return facts
