@@ -183,7 +183,8 @@ vlog_test(node
 vlog_test(cluster
   SOURCES scenario/cluster_intent_test.cc scenario/cluster_races_client_test.cc
           scenario/cluster_races_swap_test.cc scenario/cluster_races_test.cc
-          scenario/full_disk_test.cc scenario/leader_death_test.cc scenario/membership_test.cc
+          scenario/full_disk_test.cc scenario/identity_test.cc
+          scenario/leader_death_test.cc scenario/membership_test.cc
           scenario/operations_test.cc scenario/rehome_test.cc scenario/cluster_scene.cc
           scenario/dying_swapper.cc scenario/replication_test.cc scenario/surplus_replicas_test.cc
   DEPS vlog_backup vlog_testing)

@@ -109,8 +109,10 @@ Task<Status> MemberFollower::Introduce(std::shared_ptr<MemberFollower> self, Nod
                      ", not of node ", node.value()));
   }
   Members known = self->members_;
+  if (self->peers_ == nullptr) co_return absl::OkStatus();
+  known.cluster_incarnation = *self->peers_->identity().cluster_incarnation;
   known.nodes[node] = found->members.nodes[node];
-  if (self->peers_ != nullptr) self->TakeMembers(known);
+  self->TakeMembers(known);
   co_return absl::OkStatus();
 }
 
@@ -170,6 +172,9 @@ Task<void> MemberFollower::Ask(std::shared_ptr<MemberFollower> self, NodeId node
 }
 
 void MemberFollower::TakeMembers(const Members& told) {
+  // A node that has not joined may be about to form another cluster.
+  if (told.cluster_incarnation != *peers_->identity().cluster_incarnation) return;
+  members_.cluster_incarnation = told.cluster_incarnation;
   peers_->SetRemoved(told.removed);
   members_.max_record_bytes = told.max_record_bytes;
   if (!told.protocols.empty()) members_.protocols = told.protocols;

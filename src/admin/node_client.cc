@@ -53,7 +53,8 @@ Task<StatusOr<Members>> NodeClient::FindMembers(Instant deadline) {
   VLOG_CO_RETURN_IF_ERROR(found);
   if (follower_ != nullptr) follower_->Stop();
   rpc::Identity self = IdentityIn(found->members.cluster);
-  self.cluster_incarnation = std::make_shared<uint64_t>(found->members.cluster_incarnation);
+  self.learned_incarnation = std::make_shared<uint64_t>(found->members.cluster_incarnation);
+  self.cluster_incarnation = self.learned_incarnation;
   // The nodes set the limits; a record of any size that they accept has to fit.
   rpc::PeersOptions options;
   options.limits.max_payload_bytes += kMostRecordBytes;

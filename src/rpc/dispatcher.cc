@@ -124,6 +124,10 @@ Status Dispatcher::Admit(Access access, Request* request, Responder* responder) 
 // ---- Intake ----
 
 void Intake::Take(Request request, Responder responder) {
+  if (dispatcher_.gate_) {
+    Status admitted = dispatcher_.gate_(request.method);
+    if (!admitted.ok()) return responder(std::move(admitted));
+  }
   auto it = dispatcher_.entries_.find(request.method);
   if (it == dispatcher_.entries_.end()) {
     ++dispatcher_.unknown_methods_;
@@ -134,10 +138,6 @@ void Intake::Take(Request request, Responder responder) {
                        request.method)),
                    kCauseUnknownMethod));
     return;
-  }
-  if (dispatcher_.gate_) {
-    Status admitted = dispatcher_.gate_(request.method);
-    if (!admitted.ok()) return responder(std::move(admitted));
   }
   if (dispatcher_.payload_gate_ && !request.payload.empty()) {
     if (Status room = dispatcher_.payload_gate_(); !room.ok()) return responder(std::move(room));

@@ -24,12 +24,15 @@ struct Identity {
   // before it serves, and for others. The node keeps it up to date, and every new connection to a
   // node begins with it.
   std::shared_ptr<const uint64_t> reached;
-  // Tells apart clusters that were bootstrapped separately with one ID. Null or 0: not known yet;
-  // matches any. A node sets it when it joins.
+  // Tells apart clusters that were bootstrapped separately with one ID. Null or 0: not known yet.
+  // A node sets it when it joins, and it never changes after that.
   std::shared_ptr<const uint64_t> cluster_incarnation;
   std::string zone;  // node.zone
   // Of a connection beside the first to a node. It gives way at the connection limits.
   bool secondary = false;
+  // The same object as `cluster_incarnation`, for a client that learns it from the first node that
+  // knows it. Such a client sends other nodes nothing but discovery calls.
+  std::shared_ptr<uint64_t> learned_incarnation = nullptr;
 };
 
 // The process of a node has not served yet, and will announce it when it does.

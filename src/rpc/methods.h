@@ -20,6 +20,10 @@ inline constexpr Method kArchiveMethod =
 inline constexpr Method kTestBase = 0x7f00;     // tests
 inline constexpr Method kForeignBase = 0x8000;  // from here on: programs outside this repository
 
+// Status, members and origin. Only these may be called before both ends of a connection know that
+// they belong to the same incarnation of a cluster.
+constexpr bool IsDiscovery(Method method) { return method > kNodeBase && method <= kNodeBase + 3; }
+
 }  // namespace vlog::rpc
 
 #endif  // VLOG_RPC_METHODS_H_

@@ -9,6 +9,7 @@
 #include "async/task_group.h"
 #include "base/backoff.h"
 #include "rpc/call_table.h"
+#include "rpc/methods.h"
 #include "rpc/remote_channel_state.h"
 #include "rpc/session.h"
 
@@ -22,6 +23,7 @@ namespace {
 constexpr Duration kRefusedPause = std::chrono::seconds(1);
 constexpr Duration kLongestRefusedPause = std::chrono::seconds(20);
 constexpr Duration kLookForCertificate = std::chrono::seconds(1);
+constexpr Duration kHandshakePause = std::chrono::milliseconds(100);
 constexpr int kMostDoublings = 3;
 constexpr size_t kBacklogBytes = 64 << 10;
 
@@ -36,6 +38,7 @@ void RemoteChannel::State::Start(Call call, CallDone done) {
     admitted = absl::CancelledError("the process is shutting down");
   } else if (admitted.ok() && session_ != nullptr) {
     admitted = CheckMeant(call);
+    if (!admitted.ok() && !session_->cluster().allows_data()) RepeatHandshake(admitted);
     if (overdue_ >= options_.limits.max_overdue_calls)
       admitted = NotSent(env::DisconnectError(
           Disconnect::kSilent, "the peer has too many overdue requests that it has not answered"));
@@ -71,6 +74,11 @@ void RemoteChannel::State::SendNow(uint64_t id, Call call) {
 
 Status RemoteChannel::State::CheckMeant(const Call& call) const {
   const Peer& peer = *session_->peer();
+  if (!IsDiscovery(call.method) && !session_->cluster().allows_data()) {
+    return absl::UnavailableError(absl::StrCat("node ", peer.node.value(),
+                                               " is not ready yet: it has not joined this cluster; "
+                                               "'vlog status' shows what it waits for"));
+  }
   if (call.stream != nullptr && peer.protocol < kPushesRecords)
     return absl::UnimplementedError("the node runs a version without streams");
   if (call.disk != DiskId() && call.disk != peer.disk) {
@@ -89,6 +97,13 @@ Status RemoteChannel::State::CheckMeant(const Call& call) const {
 }
 
 // ---- the connection ----
+
+// The node may have joined since. Nodes before 0.1.7 say so only in a handshake.
+void RemoteChannel::State::RepeatHandshake(const Status& why) {
+  if (calls_->size() > 0 || Now() - up_since_ < kHandshakePause) return;
+  backoff_ = Duration(0);
+  session_->End(why);
+}
 
 Task<void> RemoteChannel::State::Loop(std::shared_ptr<State> self) {
   async::Scheduler& scheduler = self->env_.scheduler();

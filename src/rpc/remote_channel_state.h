@@ -50,6 +50,7 @@ class RemoteChannel::State : public std::enable_shared_from_this<State> {
   void Refuse(CallDone done, Status why);
   void SendNow(uint64_t id, Call call);
   Status CheckMeant(const Call& call) const;
+  void RepeatHandshake(const Status& why);
   Task<StatusOr<std::shared_ptr<Session>>> Connect();
   Task<Status> ReadReplies(std::shared_ptr<Session> session);
   Status OnFrame(Session& session, Frame frame);

@@ -102,6 +102,7 @@ Status ServerLink::AdmitOwner() {
 }
 
 void ServerLink::Recheck() {
+  session_->RecheckCluster();
   const ServerOptions& options = budget_->options;
   if (owner_ == nullptr || ended()) return;
   if (name_ != nullptr && options.rates) name_->SetRates(options.rates(*owner_));

@@ -60,6 +60,7 @@ Task<Status> Session::Handshake(Instant deadline, Admission admit) {
     End(judged);
     co_return judged;
   }
+  cluster_.Meet(hello->identity);
   if (options_.server) {
     Send(FrameType::kHello, 0, 0, EncodeHello(self_, NodeId()), Payload());
   }
@@ -131,6 +132,12 @@ Status Session::Judge(const Hello& hello, const Admission& admit) {
   return absl::OkStatus();
 }
 
+void Session::RecheckCluster() {
+  // The next handshake is refused with an error that names both ends.
+  if (cluster_.differs())
+    End(absl::UnavailableError("the connection joins two clusters that were created separately"));
+}
+
 // ---- frames ----
 
 Task<StatusOr<Bytes>> Session::ReadBytes(size_t at_least) {
@@ -141,6 +148,7 @@ Task<StatusOr<Bytes>> Session::ReadBytes(size_t at_least) {
 }
 
 Status Session::CheckRead(const Status& read) {
+  RecheckCluster();
   VLOG_RETURN_IF_ERROR(ended_);
   if (absl::IsPermissionDenied(read)) {
     // The peer has not been told yet.
@@ -249,7 +257,7 @@ void Session::FindExpired(std::string_view window) {
 void Session::Send(FrameType type, Method method, uint64_t request_id, const std::string& header,
                    const Payload& payload) {
   if (!ended_.ok()) return;
-  if (owes_start_ && IsCall(type)) TellReached();
+  if (IsCall(type) && (options_.server ? owes_start_ : cluster_.owes_announcement())) TellReached();
   BytesList pieces = EncodeFrame(type, method, request_id, header, payload);
   const uint64_t before = written_;
   for (const Bytes& piece : pieces) written_ += piece.size();

@@ -12,6 +12,7 @@
 #include "async/task.h"
 #include "env/env.h"
 #include "env/network.h"
+#include "rpc/cluster_match.h"
 #include "rpc/frame.h"
 #include "rpc/handshake.h"
 #include "rpc/limits.h"
@@ -48,6 +49,9 @@ class Session : public Stream::Carrier, public std::enable_shared_from_this<Sess
   Task<Status> Handshake(Instant deadline, Admission admit = nullptr);
   // REQUIRES: Handshake() succeeded.
   const std::shared_ptr<const Peer>& peer() const { return peer_; }
+  const ClusterMatch& cluster() const { return cluster_; }
+  // Ends the session if the two ends have turned out to belong to different incarnations.
+  void RecheckCluster();
 
   // The fixed part of the next request or reply; what keeps the connection alive is dealt with
   // inside. kDataLoss: malformed (told to the peer, closed), else why the connection ended.
@@ -147,6 +151,7 @@ class Session : public Stream::Carrier, public std::enable_shared_from_this<Sess
   const std::shared_ptr<env::Connection> connection_;
   const SessionOptions options_;
   const std::shared_ptr<const env::Certificate> shown_;  // by this end; may be null
+  ClusterMatch cluster_{self_};
   std::shared_ptr<const Peer> peer_;
   std::shared_ptr<Presence> presence_;  // of a node, while the session lasts
   // A client learns that a node has begun to serve before it gets the first reply from then on.

@@ -56,6 +56,9 @@ Status Session::TakePing(const Frame& ping) {
   if (!progress.ParseFromString(ping.header)) {
     return Malformed(absl::DataLossError("cannot parse a heartbeat"));
   }
+  cluster_.Hear(progress.cluster_incarnation());
+  RecheckCluster();
+  VLOG_RETURN_IF_ERROR(ended_);
   if (held_ && progress.held_ns() > 0) {
     pushed_at_ = last_heard_ + 2 * RoundTrip::kUsualLoad;
     held_(Duration(std::min<uint64_t>(progress.held_ns(), Duration(kFrameTimeout).count())));
@@ -121,6 +124,7 @@ void Session::TellReached() {
   if (peer_->node == NodeId() && !std::exchange(owes_start_, false)) return;
   pb::Progress progress;
   progress.set_reached(*self_.reached);
+  progress.set_cluster_incarnation(cluster_.TakeAnnouncement());
   Send(FrameType::kPing, 0, 0, progress.SerializeAsString(), Payload());
 }
 

@@ -173,8 +173,9 @@ Task<Status> Node::StartHosts() {
   RegisterMethods();
   // What it says before it knows that its disk is not an old copy may contradict what it said.
   dispatcher_.SetGate([this](rpc::Method method) {
-    bool open = joined() || (method >= rpc::kNodeBase && method < rpc::kNodeEnd);
-    if (open) return absl::OkStatus();
+    const bool of_node = method >= rpc::kNodeBase && method < rpc::kNodeEnd;
+    if (joined() || rpc::IsDiscovery(method) || (of_node && *cluster_incarnation_ != 0))
+      return absl::OkStatus();
     return absl::UnavailableError(absl::StrCat("node ", identity().node.value(),
                                                " is not ready yet: ", join_->waiting_for()));
   });
@@ -241,6 +242,7 @@ Task<Status> Node::Listen() {
 
 Task<void> Node::Join() {
   Status joined = co_await join_->Join();
+  server_->Recheck();  // Requests may be queued from before the incarnation was known.
   if (joined.ok()) joined = co_await BeginToServe();
   if (joined.ok()) {
     if (client_kinds_ && !stopping_) StartWatch();

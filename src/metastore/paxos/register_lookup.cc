@@ -44,6 +44,12 @@ Status PaxosMetastore::TakeInfo(const NodeInfo& info) {
         absl::StrCat("node ", info.record.self.node.value(), " belongs to cluster ",
                      info.record.cluster.value(), ", not ", context_->cluster.value()));
   }
+  // Everything that this object has cached belongs to the cluster with these founders.
+  if (!first_acceptors_.empty() && first_acceptors_ != info.record.acceptors) {
+    return absl::DataLossError(absl::StrCat("node ", info.record.self.node.value(),
+                                            " belongs to a cluster that was created again with "
+                                            "the same ID; restart this client"));
+  }
   auto known = known_.find(kDirectoryLog);
   uint64_t from = known == known_.end() ? 0 : known->second.version.value();
   if (!consensus::IsReachable(info.directory_version.value(), from)) {
