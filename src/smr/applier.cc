@@ -60,7 +60,8 @@ StatusOr<Applied> Applier::Apply(std::string_view record) {
 void Applier::Run(const Record& record, Applied* applied) {
   auto kind = static_cast<RecordKind>(record.kind);
   Entry entry{place_.position, place_.machine_time(), std::string_view()};
-  if (entry.time >= machine_.wakes()) machine_.Tick(entry);
+  applied->ticked = entry.time >= machine_.wakes();
+  if (applied->ticked) machine_.Tick(entry);
   if (kind == RecordKind::kRebase) return Rebase(record.body);
   if (kind != RecordKind::kCommand && kind != RecordKind::kPart) return;
   place_.parts.Expire(place_.claims.commands());

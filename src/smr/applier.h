@@ -26,6 +26,7 @@ struct Applied {
   // Not null: the record was not applied, because it makes this state invalid, for this reason. The
   // replica has to start again from a snapshot.
   const char* rebuild = nullptr;
+  bool ticked = false;  // a timer of the machine ran, which any record can cause
 
   // The state right behind it is wanted.
   bool claim_counts() const {

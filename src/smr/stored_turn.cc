@@ -107,7 +107,8 @@ void RunTurn(Applier& applier, StoredMachine& machine, StoredTurn& turn, TurnHis
       if (!entry.ok() || turn.rebuild != nullptr) break;
       last = record;
       // A slow commit of a heartbeat would cause the next heartbeat.
-      (entry->heartbeat ? history.uncommitted_beats : commits) = true;
+      const bool unchanged = entry->heartbeat && !entry->ticked;
+      (unchanged ? history.uncommitted_beats : commits) = true;
       over = entry->claim_counts() || clock.Now() >= std::min(ends, stop_at.load());
       if (record.writer == turn.own) turn.told.emplace_back(record.seq, entry->TakeAnswer());
       if (entry->image) turn.images.push_back(*std::move(entry));

@@ -43,6 +43,12 @@ void MachineJudge::Read(Lsn began, Lsn position, uint64_t state) {
   Spanned(began, position, position, "a read");
 }
 
+void MachineJudge::SawTicks(Lsn position, Lsn seen) {
+  const auto missed = ticks_.lower_bound(seen);
+  if (missed != ticks_.end() && *missed < position)
+    Fail("a read missed the timer that ran at entry " + std::to_string(missed->value()));
+}
+
 void MachineJudge::Refused(const std::string& command) {
   if (places_.contains(command)) Fail("'" + command + "' was rejected after it was applied");
   refused_.insert(command);

@@ -26,6 +26,13 @@ class MachineJudge {
   // The call said that it is applied nowhere.
   void Refused(const std::string& command);
 
+  // A replica ran a timer at this entry.
+  void Ticked(Lsn at) { ticks_.insert(at); }
+  // The position after the last timer that any replica has run.
+  Lsn ticks_end() const { return ticks_.empty() ? Lsn() : *ticks_.rbegin() + 1; }
+  // A state that must show all timers below `position` shows those below `seen`.
+  void SawTicks(Lsn position, Lsn seen);
+
   const std::string& violation() const { return violation_; }
   size_t commands() const { return entries_.size(); }
 
@@ -42,6 +49,7 @@ class MachineJudge {
   std::map<Lsn, Entry> entries_;
   std::map<std::string, Lsn> places_;  // of each command
   std::set<std::string> refused_;
+  std::set<Lsn> ticks_;
   Lsn ended_;  // the highest end of a call that has ended
   std::string violation_;
 };

@@ -17,6 +17,8 @@ std::string Encode(const JudgedState& state) {
   PutFixed(&encoded, state.sum);
   PutFixed(&encoded, state.version);
   PutFixed(&encoded, state.unjudged);
+  PutFixed(&encoded, state.wakes.unix_millis);
+  PutFixed(&encoded, state.ticks_end.value());
   return encoded;
 }
 
@@ -27,6 +29,8 @@ StatusOr<JudgedState> Decode(std::string_view encoded) {
   state.sum = in.Fixed<uint64_t>();
   state.version = in.Fixed<uint32_t>();
   state.unjudged = in.Fixed<uint64_t>();
+  state.wakes.unix_millis = in.Fixed<int64_t>();
+  state.ticks_end = Lsn(in.Fixed<uint64_t>());
   if (!in.ok()) return absl::DataLossError("the snapshot is truncated");
   return state;
 }
@@ -45,11 +49,20 @@ std::string JudgedMachine::Judge(const smr::Entry& entry, uint32_t version, Judg
   std::string result;
   PutFixed(&result, entry.lsn.value());
   state->end = entry.lsn + 1;
-  state->sum = Crc64(command, Crc64(result, state->sum + version));
+  state->sum = Crc64(command, Crc64(result, state->sum + version + state->ticks_end.value()));
+  // Most timers are due at once, so they run at the next record, whatever its type.
+  if (quirks_.timers && state->sum % 4 != 0)
+    state->wakes.unix_millis = entry.time.unix_millis + (state->sum % 4 == 1 ? 50 : 0);
   state->version = version;
   judge_.Applied(entry.lsn, command, state->sum);
   PutFixed(&result, state->sum);
   return result;
+}
+
+void JudgedMachine::JudgeTick(const smr::Entry& entry, JudgedState* state) {
+  state->wakes = {INT64_MAX};
+  state->ticks_end = entry.lsn + 1;
+  judge_.Ticked(entry.lsn);
 }
 
 Status JudgedMachine::CheckLoaded(const StatusOr<JudgedState>& state, uint32_t version) {
@@ -73,7 +86,7 @@ Status MachineInMemory::Restore(std::string_view saved) {
   return CheckLoaded(state, version());
 }
 
-JudgedState MachineWithStore::state() const {
+JudgedState MachineWithStore::applied() const {
   auto held = map_.values().find(kState);
   return held == map_.values().end() ? JudgedState() : Decode(held->second).value();
 }
@@ -85,17 +98,35 @@ void MachineWithStore::Put(const smr::Entry& entry, const std::string& key,
 }
 
 std::string MachineWithStore::Apply(const smr::Entry& entry) {
-  JudgedState now = state();
+  JudgedState now = applied();
   std::string result = Judge(entry, version(), &now);
   Put(entry, kState, Encode(now));
   Put(entry, std::to_string(now.sum % kCommandsKept), entry.command);
   return result;
 }
 
+void MachineWithStore::Tick(const smr::Entry& entry) {
+  JudgedState now = applied();
+  JudgeTick(entry, &now);
+  Put(entry, kState, Encode(now));
+}
+
+StatusOr<smr::Rows> MachineWithStore::Open() {
+  StatusOr<smr::Rows> rows = map_.Open();
+  if (rows.ok()) committed_ = applied();
+  return rows;
+}
+
+Status MachineWithStore::Commit(const smr::Rows& changed) {
+  Status written = map_.Commit(changed);
+  if (written.ok()) committed_ = applied();
+  return written;
+}
+
 Status MachineWithStore::Load(smr::Image& image) {
   Status loaded = map_.Load(image);
   VLOG_RETURN_IF_ERROR(loaded);
-  return CheckLoaded(state(), version());
+  return CheckLoaded(applied(), version());
 }
 
 }  // namespace vlog::testing

@@ -19,6 +19,8 @@ struct JudgedState {
   uint32_t version = 0;  // of the rules at the last command
   // What the two commands below have done. The judge does not see it, but images hold it.
   uint64_t unjudged = 0;
+  WallTime wakes = {INT64_MAX};
+  Lsn ticks_end = {};  // right after the entry at which the last timer ran
 };
 
 inline constexpr char kNondeterministicCommand[] = "depends on the replica";
@@ -29,6 +31,7 @@ struct MachineQuirks {
   std::string name = "judged";
   uint64_t noise = 0;   // what kNondeterministicCommand adds
   bool throws = false;  // at kPoisonCommand
+  bool timers = false;  // some commands set one
 };
 
 class JudgedMachine {
@@ -37,7 +40,7 @@ class JudgedMachine {
   JudgedMachine(MachineJudge& judge, uint32_t knows) : judge_(judge), knows_(knows) {}
   virtual ~JudgedMachine() = default;
   virtual smr::Machine& machine() = 0;
-  // Of a machine with a store: between two turns.
+  // Of a machine with a store: what it has committed.
   virtual JudgedState state() const = 0;
 
   uint32_t knows() const { return knows_; }
@@ -55,6 +58,7 @@ class JudgedMachine {
   }
   // The command's result, and `state` behind it.
   std::string Judge(const smr::Entry& entry, uint32_t version, JudgedState* state);
+  void JudgeTick(const smr::Entry& entry, JudgedState* state);
   // An image that had `state` was loaded.
   Status CheckLoaded(const StatusOr<JudgedState>& state, uint32_t version);
 
@@ -74,6 +78,8 @@ class MachineInMemory final : public JudgedMachine, public smr::SmallMachine {
   JudgedState state() const override { return state_; }
 
   std::string Apply(const smr::Entry& entry) override { return Judge(entry, version(), &state_); }
+  WallTime wakes() const override { return state_.wakes; }
+  void Tick(const smr::Entry& entry) override { JudgeTick(entry, &state_); }
   std::string Save() const override;
   Status Restore(std::string_view saved) override;
   uint32_t known_version() const override { return knows(); }
@@ -89,8 +95,10 @@ class MachineWithStore final : public JudgedMachine, public smr::StoredMachine {
   MachineWithStore(MachineJudge& judge, uint32_t knows, std::unique_ptr<env::BlockingFile> file)
       : JudgedMachine(judge, knows), map_(std::move(file)) {}
   smr::Machine& machine() override { return *this; }
-  JudgedState state() const override;
+  JudgedState state() const override { return committed_; }
 
+  WallTime wakes() const override { return applied().wakes; }
+  void Tick(const smr::Entry& entry) override;
   std::string Apply(const smr::Entry& entry) override;
   std::unique_ptr<smr::Image> Freeze() override {
     Delay(Call::kSave);
@@ -99,14 +107,16 @@ class MachineWithStore final : public JudgedMachine, public smr::StoredMachine {
   Status Load(smr::Image& image) override;
   uint32_t known_version() const override { return knows(); }
   std::string name() const override { return quirks().name; }
-  StatusOr<smr::Rows> Open() override { return map_.Open(); }
-  Status Commit(const smr::Rows& changed) override { return map_.Commit(changed); }
+  StatusOr<smr::Rows> Open() override;
+  Status Commit(const smr::Rows& changed) override;
   Status Persist() override { return map_.Persist(); }
 
  private:
   void Put(const smr::Entry& entry, const std::string& key, std::string_view value);
+  JudgedState applied() const;
 
   StoredMap map_;
+  JudgedState committed_;
 };
 
 }  // namespace vlog::testing

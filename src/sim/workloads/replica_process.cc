@@ -56,9 +56,11 @@ Task<Status> ReplicaProcess::Propose(Duration patience) {
 
 Task<Status> ReplicaProcess::Read(Duration patience) {
   Lsn began = judge_.Began();
+  const Lsn ticks = judge_.ticks_end();
   auto look = [this] { return machine().state(); };
   StatusOr<JudgedState> seen = co_await replica_->Read(look, env().scheduler().Now() + patience);
   if (seen.ok()) judge_.Read(began, seen->end, seen->sum);
+  if (seen.ok()) judge_.SawTicks(ticks, seen->ticks_end);
   co_return seen.status();
 }
 

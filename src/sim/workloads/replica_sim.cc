@@ -102,6 +102,9 @@ class ReplicaSim final : public Workload {
           judge_, knows, std::make_unique<env::SimBlockingFile>(*store, "map"));
     }
     if (mistakes_) program.machine->set_quirks(mistakes_->QuirksOf(number));
+    // A due timer replaces the tail check of a read, so some seeds have none.
+    if (!user_ && !makes_mistakes_ && context().seed % 3 != 1)
+      program.machine->set_quirks({.timers = true});
     if (!user_ && !makes_mistakes_ && context().seed % 3 == 0)
       program.machine->set_delay([this, client](JudgedMachine::Call call) { Delay(client, call); });
     return program;
@@ -145,6 +148,9 @@ class ReplicaSim final : public Workload {
         context().fail("replicas differ",
                        "two replicas have made different snapshots at the same LSN");
       }
+      // An application may read its store at any time.
+      if (process->machine().quirks().timers)
+        judge_.SawTicks(status.position, process->machine().state().ticks_end);
       if (healing() && !settling_) process->Rest();
       const uint64_t millis = healing() ? 200 : 20;
       (void)co_await Nap(client, millis);
