@@ -377,6 +377,8 @@ vlog_extra_test(gateway /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/integrat
                 ${CMAKE_BINARY_DIR})
 vlog_extra_test(gateway-faults /usr/bin/python3 -B
                 ${CMAKE_CURRENT_SOURCE_DIR}/integration/gateway_faults_test.py ${CMAKE_BINARY_DIR})
+vlog_extra_test(gateway-proxies /usr/bin/python3 -B
+                ${CMAKE_CURRENT_SOURCE_DIR}/integration/gateway_proxies_test.py ${CMAKE_BINARY_DIR})
 vlog_extra_test(page-types ${PROJECT_SOURCE_DIR}/tests/pages/check_types)
 # Models of the protocols, in all their states.
 vlog_script_test(models spec/check.py)

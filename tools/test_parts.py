@@ -55,8 +55,8 @@ CI = [
          tests="engines engine-programs docs-engines", waits=True),
     Part("browser", "the report, the diagrams and the console in Chromium", setup="browser",
          targets=f"{NODES} vlog-sim", tests="pages lab-pages console-page", waits=True),
-    Part("gateway", "'vlog serve' with curl, Node and Chromium", setup="browser gateway openssl yaml",
-         targets=f"{NODES} vlog_c", tests="gateway gateway-faults", waits=True),
+    Part("gateway", "'vlog serve' with curl, Node, Chromium, nginx and HAProxy", setup="browser gateway openssl yaml",
+         targets=f"{NODES} vlog_c", tests="gateway gateway-faults gateway-proxies", waits=True),
     Part("docs", "the commands, snippets and links of the manual", setup="docs kv openssl rocksdb",
          targets=f"{NODES} vlog-sim vlog-kv vlog_c examples",
          tests="readme smr-tutorial docs-alerts docs-archive docs-backup docs-deployment docs-embedding "

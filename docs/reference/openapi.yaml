@@ -10,6 +10,33 @@ security:
   - token: []
   - {}
 paths:
+  /healthz:
+    get:
+      operationId: getHealth
+      summary: Report whether the gateway can use its store. HEAD and OPTIONS do the same.
+      security: []
+      responses:
+        "200":
+          description: The store has answered within the last six seconds.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [healthy]
+                properties:
+                  healthy: {type: boolean}
+        default: {$ref: "#/components/responses/NotDone"}
+  /metrics:
+    get:
+      operationId: getMetrics
+      summary: Return the gateway's metrics.
+      responses:
+        "200":
+          description: The text format of Prometheus.
+          content:
+            text/plain:
+              schema: {type: string}
+        default: {$ref: "#/components/responses/NotDone"}
   /v1/logs:
     get:
       operationId: listLogs
@@ -116,6 +143,10 @@ paths:
       summary: Follow the log as server-sent events.
       parameters:
         - $ref: "#/components/parameters/from"
+        - name: start_event
+          in: query
+          description: Begin with an event of the type `start`, whose data has the field `position`.
+          schema: {type: boolean, default: false}
         - name: Last-Event-ID
           in: header
           description: Where to resume. It takes precedence over `from`.

@@ -28,24 +28,18 @@ Sequence SequenceOf(unsigned char lead) {
   return {0, 0, 0};
 }
 
-std::string EscapedByte(char c) {
-  switch (c) {
-    case '"':
-      return "\\\"";
-    case '\\':
-      return "\\\\";
-    case '\n':
-      return "\\n";
-    case '\r':
-      return "\\r";
-    case '\t':
-      return "\\t";
-    default:
-      break;
+bool IsPlainAscii(char c) { return c >= 0x20 && c < 0x7f && c != '"' && c != '\\'; }
+
+// Of a code point below U+0100.
+void AppendEscape(char c, std::string* out) {
+  constexpr std::string_view kShort = "\"\\\n\r\t";
+  constexpr std::string_view kHex = "0123456789abcdef";
+  const auto byte = static_cast<unsigned char>(c);
+  if (const size_t at = kShort.find(c); at != std::string_view::npos) {
+    out->append({'\\', R"("\nrt)"[at]});
+  } else {
+    out->append({'\\', 'u', '0', '0', kHex[byte >> 4], kHex[byte & 15]});
   }
-  auto byte = static_cast<unsigned char>(c);
-  if (byte < 0x20 || byte == 0x7f) return absl::StrFormat("\\u%04x", byte);
-  return std::string(1, c);
 }
 
 }  // namespace
@@ -64,7 +58,7 @@ size_t CodePointLength(std::string_view text) {
 
 bool IsUtf8(std::string_view text) {
   while (!text.empty()) {
-    size_t length = CodePointLength(text);
+    size_t length = static_cast<unsigned char>(text[0]) < 0x80 ? 1 : CodePointLength(text);
     if (length == 0) return false;
     text.remove_prefix(length);
   }
@@ -73,20 +67,25 @@ bool IsUtf8(std::string_view text) {
 
 std::string JsonString(std::string_view text) {
   std::string out = "\"";
+  out.reserve(text.size() + 2);
   while (!text.empty()) {
     size_t length = CodePointLength(text);
-    if (length == 0) {
+    if (IsPlainAscii(text[0])) {
+      while (length < text.size() && IsPlainAscii(text[length])) ++length;
+      out += text.substr(0, length);
+    } else if (length == 0) {
       out += "\\ufffd";
     } else if (length == 1) {
-      out += EscapedByte(text[0]);
+      AppendEscape(text[0], &out);
     } else if (text[0] == '\xC2' && static_cast<unsigned char>(text[1]) < 0xA0) {
-      out += absl::StrFormat("\\u%04x", static_cast<unsigned char>(text[1]));  // a C1 control
+      AppendEscape(text[1], &out);  // a C1 control
     } else {
       out += text.substr(0, length);
     }
     text.remove_prefix(std::max<size_t>(length, 1));
   }
-  return out + "\"";
+  out += '"';
+  return out;
 }
 
 std::string JsonNumber(double value) {

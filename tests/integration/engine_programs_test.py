@@ -1,5 +1,6 @@
 """The programs on real etcd and ZooKeeper: engine_programs_test.py BUILD_DIR [TEST...]"""
 
+import http.client
 import json
 import pathlib
 import shutil
@@ -61,6 +62,24 @@ class Rig(embedding_rig.Rig):
         store = vl.connect(self.url, timeout=2 * PATIENCE, **options)
         self.addCleanup(store.close)
         return store
+
+    def gateway(self, *place):
+        """Starts one, and returns a function that gives the status and the body for a path below the log 'a'."""
+        port, = free_ports(1)
+        token = "0123456789abcdef"
+        pathlib.Path(self.path("token")).write_text(token)
+        self.spawn(program("vlog"), *place, "serve", "--listen", f"{fixture.HOST}:{port}",
+                   "--token-file", self.path("token")).await_text("/v1/logs")
+
+        def get(path):
+            connection = http.client.HTTPConnection(fixture.HOST, port, timeout=PATIENCE)
+            self.addCleanup(connection.close)
+            connection.request("GET", path if path[0] == "/" else "/v1/logs/a/" + path,
+                               headers={"Authorization": "Bearer " + token})
+            response = connection.getresponse()
+            return response.status, json.loads(response.read() or "null")
+        poll(lambda: get("/healthz")[0] == 200, lambda: get("/healthz"))
+        return get
 
     def insist(self, *arguments):
         said = []
@@ -237,6 +256,31 @@ class Etcd(Cases, Rig):
         for log in logs:
             self.swap(log, "sequencer")
             self.assertEqual([record.data for record in log.read()], [log.name.encode()])
+
+    def test_the_positions_of_a_gateway_name_the_store(self):
+        self.serve(1)
+        self.prepare(1)
+        other = ("--engine", self.url + "-other")
+        for place in ((), other):
+            self.vlog(*place, "engine", "init")
+            self.vlog(*place, "--log", "a", "append", "first")
+        get = self.gateway()
+        position = get("tail")[1]["position"]
+        released = "c1d04330-" + position.split("-", 1)[1]  # as 0.1.6 wrote it
+        self.assertEqual(self.gateway(*other)("records?from=" + position)[0], 410)
+        self.launch("--engine-url", self.url)
+        self.insist("engine", "attach", self.addresses())
+        self.insist("--log", "a", "reconfigure", "--to", "raft")
+        self.vlog("--log", "a", "trim", "1")
+        self.vlog("--log", "a", "append", "second")
+        self.insist("engine", "detach")
+        on_nodes = self.gateway("--cluster", self.addresses())
+        poll(lambda: get("tail") == on_nodes("tail"), lambda: "new positions do not name the cluster")
+        status, problem = on_nodes("records?from=" + position)
+        self.assertEqual(status, 410)
+        self.assertIn("use the LSN 1 ", problem["detail"])
+        for route, start in ((get, position), (get, released), (on_nodes, "1")):
+            self.assertEqual(route("records?from=" + start), (200, {"lsn": 1, "text": "second"}))
 
     def test_budget_quota_and_compaction(self):
         self.serve(3, ["--quota-backend-bytes", str(6 << 20)])

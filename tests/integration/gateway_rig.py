@@ -22,6 +22,10 @@ def validate(value, schema):
     return value
 
 
+def full(path):
+    return path if path in ("/healthz", "/metrics") else "/v1/logs" + path
+
+
 class Answer(NamedTuple):
     status: int
     body: Any
@@ -60,13 +64,13 @@ class Gateway:
         connection = (http.client.HTTPSConnection(**address, context=self.tls) if self.tls
                       else http.client.HTTPConnection(**address))
         self.test.addCleanup(connection.close)
-        connection.request(method, "/v1/logs" + path, body,
+        connection.request(method, full(path), body,
                            {**self.headers, **{name.replace("_", "-"): text for name, text in headers.items()}})
         return connection.getresponse()
 
     def described(self, method, path, response):
         """The schema of the response's body."""
-        template = "/v1/logs" + re.sub("^/[^/]+", "/{name}", path.split("?")[0])
+        template = re.sub("(?<=^/v1/logs/)[^/]+", "{name}", full(path).split("?")[0])
         operation = API["paths"].get(template, {}).get(method.lower())
         if operation is None:
             return "Problem"
@@ -77,7 +81,7 @@ class Gateway:
             found = API["components"]["responses"][found["$ref"].split("/")[-1]]
         for name, header in found.get("headers", {}).items():
             validate(response.headers[name], header["schema"])
-        return None if response.status == 204 else found["content"][response.headers["Content-Type"]]["schema"]
+        return None if response.status == 204 else found["content"][response.headers.get_content_type()]["schema"]
 
     def ask(self, method, path, body=None, status=200, **headers):
         """Expects `status`, or any for None."""
@@ -87,9 +91,14 @@ class Gateway:
         schema = self.described(method, path, response)
         if response.headers["Content-Type"] == "application/x-ndjson":
             value = [validate(json.loads(line), "Item") for line in text.split("\n")[:-1]]
+        elif response.headers.get_content_type() == "text/plain":
+            value = validate(text, schema)
         else:
             value = None if response.status == 204 else validate(json.loads(text), schema)
         return Answer(response.status, value, response.headers)
+
+    def await_health(self, status):
+        fixture.poll(lambda: self.ask("GET", "/healthz", status=None).status == status, lambda: f"no status {status}")
 
     def follow(self, path, **headers):
         """Yields the ID and the data of each event, from the moment of this call."""

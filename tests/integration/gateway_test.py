@@ -1,12 +1,15 @@
 """The endpoints, guards and limits of 'vlog serve': gateway_test.py BUILD_DIR [TEST...]"""
 
+import base64
 import http.client
 import itertools
 import json
 import pathlib
 import signal
+import socket
 import ssl
 import sys
+import time
 from concurrent.futures import ThreadPoolExecutor
 
 import jsonschema
@@ -71,6 +74,12 @@ class Endpoints(Case):
         ask("POST", "/b/records?at=" + start, b"x", 410)
         ask("GET", "/b/events", status=410, Last_Event_ID=start)
         self.assertEqual(ask("GET", "/b/records").body, [])
+        gateway.await_health(200)
+        metrics = ask("GET", "/metrics").body
+        self.run_program("promtool", "check", "metrics", text=metrics)
+        for line in ('responses_total{operation="append",status="409"} 1', "appended_records_total 4", "healthy 1",
+                     'response_seconds_count{operation="batch"} 2', "cut_reads_total 0"):
+            self.assertIn(f"\nvlog_gateway_{line}\n", metrics)
         self.assertEqual(gateway.operations, {operation["operationId"] for path in API["paths"].values()
                                               for method, operation in path.items() if method != "parameters"})
         gateway.process.terminate()
@@ -106,9 +115,44 @@ class Endpoints(Case):
 
     def test_a_stream_ends_if_its_log_is_out_of_reach(self):
         node, = self.start(1)
-        events = self.serve().follow("/a/events")
+        gateway = self.serve()
+        events = gateway.follow("/a/events")
         node.stop()
         self.assertEqual([data["status"] for _, data in events], [503])
+        gateway.await_health(503)
+        gateway.ask("OPTIONS", "/healthz", status=503)
+        node.start()
+        gateway.await_health(200)
+
+    def test_the_first_event_has_data_only_on_request(self):
+        gateway = self.serve()
+        position = gateway.ask("POST", "/a/records", b"x").body["position"]
+        for query, fields in (("", ""), ("&start_event=true", f'event: start\ndata: {{"position":"{position}"}}\n')):
+            response = gateway.open("GET", "/a/events?from=tail" + query)
+            self.assertEqual(response.headers.get_content_charset(), "utf-8")
+            expected = f"retry: 1000\n{fields}id: {position}\n\n"
+            self.assertEqual(response.read(len(expected)).decode(), expected)
+        gateway.ask("GET", "/a/events?start_event=yes", status=400)
+
+    def test_a_gateway_that_is_older_than_its_cluster_gives_the_same_positions(self):
+        first, second = self.make(2)
+        first.start()
+        first.await_log("listens")
+        early = Gateway(self)
+        early.ask("GET", "/healthz", status=503)
+        second.start()
+        early.await_health(200)
+        self.assertEqual(self.serve().ask("GET", "/a/tail").body, early.ask("GET", "/a/tail").body)
+
+    def test_a_long_record_is_escaped_the_same_wherever_its_parts_end(self):
+        gateway = self.serve()
+        texts = ["x" * shift + '\0é\u2028<😀\x85"' * 9000 for shift in range(14)]
+        binaries = [bytes(range(256)) * 300 + b"x" * more for more in range(3)]
+        for record in [text.encode() for text in texts] + binaries:
+            gateway.ask("POST", "/a/records", record)
+        read = gateway.ask("GET", "/a/records").body
+        self.assertTrue([each.get("text") or base64.b64decode(each["b64"]) for each in read] == texts + binaries)
+        self.assertNotRegex(gateway.open("GET", "/a/records").read().decode(), "[<\u2028\x85]")
 
     def test_appends_do_not_need_the_archive(self):
         node, = self.make(1)
@@ -173,8 +217,10 @@ class Endpoints(Case):
 
 class Guards(Case):
     def test_hosts_and_origins(self):
-        gateway = self.serve("--host", "logs.example", "--allow-origin", "https://App.example:443/")
+        gateway = self.serve("--host", "logs.example", "--host", "proxy.example:8443",
+                             "--allow-origin", "https://App.example:443/")
         gateway.ask("GET", "", Host="logs.example")
+        gateway.ask("GET", "", Host="proxy.example:8443")
         gateway.ask("GET", "", status=421, Host="rebound.example")
         for origin in ("https://other.example", "null", "http://app.example"):
             refused = gateway.ask("POST", "/a/records", b"x", 403, Origin=origin)
@@ -206,6 +252,8 @@ class Guards(Case):
         gateway = Gateway(self, "--token-file", "token", "--tls-cert", "crt", "--tls-key", "key",
                           tls=ssl.create_default_context(cafile=self.path("crt")), **web)
         gateway.ask("GET", "/a/events?access_token=" + TOKEN, status=401)
+        gateway.ask("GET", "/metrics", status=401)
+        gateway.await_health(200)
         for wrong in (TOKEN, "Bearer ", "Bearer " + TOKEN[:-1], "Bearer " + TOKEN[::-1]):
             gateway.ask("POST", "/a/records", b"x", 401, Authorization=wrong)
         self.assertEqual(answer_on(gateway.send(f"{POST}Authorization: Bearer {TOKEN}\r\n\r\n"))[0], 400)
@@ -247,6 +295,9 @@ class Guards(Case):
             gateway.ask("POST", "/a/batch", json.dumps({"records": [copy]}), 403)
 
 
+LARGE_RECORDS = ("--limits-record", "16MiB", "--limits-frame", "32MiB", "--storage-segment-size", "128MiB")
+
+
 class Limits(Case):
     def test_bad_requests_are_refused_and_append_nothing(self):
         gateway = self.serve()
@@ -285,14 +336,54 @@ class Limits(Case):
         self.assertTrue(next(gateway.follow("/a/events?from=1"))[1]["text"] == "0001" * 250000)
 
     def test_reads_that_exceed_the_cache_are_not_repeated_for_each_piece(self):
-        node, = self.start(1)
+        node, = self.start(1, *LARGE_RECORDS)
         gateway = self.serve()
         for _ in range(12):
-            gateway.ask("POST", "/a/records", b"\1" * 2**20)  # 6 MiB as JSON
+            gateway.ask("POST", "/a/records", b"x" * 6 * 2**20)
         with ThreadPoolExecutor(12) as pool:
             for read in pool.map(lambda lsn: gateway.ask("GET", f"/a/records?from={lsn}&to={lsn + 1}"), range(12)):
-                self.assertEqual(len(read.body[0]["text"]), 2**20)
-        self.assertIn(node.metric("vlog_pushed_bytes_total") // 2**20, range(1, 200))
+                self.assertEqual(len(read.body[0]["text"]), 6 * 2**20)
+        self.assertIn(node.metric("vlog_pushed_bytes_total") // (6 * 2**20), range(1, 200))
+
+    def test_escaping_takes_no_memory(self):
+        self.start(1, *LARGE_RECORDS)
+        self.serve().ask("POST", "/a/records", bytes(2**24))
+        gateway = Gateway(self)
+        self.assertTrue(gateway.ask("GET", "/a/records").body == [{"lsn": 0, "text": "\0" * 2**24}])
+        self.assertLess(gateway.peak_mib(), 6 * 16 + 16)
+
+    def test_requests_may_arrive_byte_by_byte(self):
+        gateway = self.serve()
+        chunked = POST + "Transfer-Encoding: chunked\r\n\r\n"
+        statuses = {chunked + "0\r\n\r\n": 200, chunked + "00\r\n\r\n": 200, chunked + "0;a=b\r\nX: y\r\n\r\n": 200,
+                    chunked + "1\r\na\r\n2;x\r\nbc\r\n0\r\n\r\n": 200, POST + "Content-Length: 2\r\n\r\nde": 200,
+                    chunked + "0\r\n": 400, chunked + "0\r\n\r": 400, chunked + "0\r\nX": 400, chunked + "z\r\n": 400}
+
+        def trickle(text):
+            connection = gateway.send("")
+            connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+            for character in text:
+                connection.sendall(character.encode())
+                time.sleep(0.02)
+            connection.shutdown(socket.SHUT_WR)
+            return answer_on(connection)[0]
+        with ThreadPoolExecutor(len(statuses)) as pool:
+            self.assertEqual(list(pool.map(trickle, statuses)), list(statuses.values()))
+        self.assertCountEqual([each["text"] for each in gateway.ask("GET", "/a/records").body], ["", "", "", "abc", "de"])
+
+    def test_a_read_over_http_1_0_is_complete_or_an_error(self):
+        self.vlog("--dir", "data", "--log", "a", "append", "--lines", "-", text=("x" * 10000 + "\n") * 2000)
+        for how in (None, signal.SIGTERM, signal.SIGKILL):
+            gateway = self.serve()
+            response = http.client.HTTPResponse(gateway.send("GET /v1/logs/a/records HTTP/1.0\r\n\r\n"))
+            response.begin()
+            if how:
+                gateway.process.send_signal(how)
+                gateway.process.wait(fixture.PATIENCE)
+                self.assertRaises(ConnectionResetError, response.read)
+            else:
+                self.assertEqual(response.read().count(b"\n"), 2000)
+            gateway.kill()
 
     def test_followers_leave_room_for_appends(self):
         gateway = self.serve("--max-connections", "8")

@@ -5,26 +5,50 @@
 
 namespace vlog::cli {
 
-std::string JsonPayload(std::string_view payload) {
-  if (IsUtf8(payload)) return "\"text\":" + JsonString(payload);
-  std::string encoded = absl::Base64Escape(absl::string_view(payload.data(), payload.size()));
-  return "\"b64\":\"" + encoded + "\"";
+void RecordWriter::Open(std::string_view payload, std::string* out) {
+  text_ = IsUtf8(payload);
+  left_ = payload.size();
+  *out += text_ ? R"("text":")" : R"("b64":")";
 }
 
-std::string JsonOfMachine(std::string_view payload) {
-  std::optional<smr::Record> record = smr::DecodeRecord(payload);
-  if (!record) return "";
-  std::string_view kind = "unknown";
-  if (smr::IsKnown(record->kind)) kind = smr::NameOf(static_cast<smr::RecordKind>(record->kind));
-  std::string json = ",\"smr\":" + JsonString(kind);
-  bool command = record->kind == static_cast<uint8_t>(smr::RecordKind::kCommand);
-  if (command) absl::StrAppend(&json, ",\"command\":{", JsonPayload(record->body), "}");
-  return json;
+bool RecordWriter::Write(Lsn lsn, std::string_view record, size_t most, std::string* out) {
+  if (!unfinished()) {
+    absl::StrAppend(out, "{\"lsn\":", lsn.value(), ",");
+    Open(record, out);
+  }
+  const std::string_view rest = record.substr(record.size() - left_);
+  size_t size = std::min(most, left_);
+  while (size < left_ && (text_ ? (rest[size] & 0xC0) == 0x80 : size % 3 != 0)) --size;
+  if (text_) {
+    const std::string quoted = JsonString(rest.substr(0, size));
+    out->append(quoted, 1, quoted.size() - 2);
+  } else {
+    *out += absl::Base64Escape({rest.data(), size});
+  }
+  left_ -= size;
+  if (left_ > 0) return false;
+  *out += '"';
+  if (std::exchange(in_command_, false)) {
+    *out += '}';
+  } else if (const std::optional<smr::Record> ours = smr::DecodeRecord(record)) {
+    const auto kind = static_cast<smr::RecordKind>(ours->kind);
+    *out += ",\"smr\":" + JsonString(smr::IsKnown(ours->kind) ? smr::NameOf(kind) : "unknown");
+    if (kind == smr::RecordKind::kCommand) {
+      in_command_ = true;
+      *out += ",\"command\":{";
+      Open(ours->body, out);
+      return false;
+    }
+  }
+  *out += '}';
+  return true;
 }
 
 std::string RecordJson(Lsn lsn, std::string_view payload) {
-  return absl::StrCat("{\"lsn\":", lsn.value(), ",", JsonPayload(payload), JsonOfMachine(payload),
-                      "}");
+  std::string json;
+  for (RecordWriter writer;;) {
+    if (writer.Write(lsn, payload, SIZE_MAX, &json)) return json;
+  }
 }
 
 std::string GapJson(const virtuallog::Gap& gap) {

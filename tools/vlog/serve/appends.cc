@@ -71,9 +71,8 @@ Task<Status> Gateway::Append(Call* call, Handle* handle, Upload* upload) {
   const Instant deadline = scheduler_.Now() + options_.timeout;
   if (fine.ok()) fine = Limit(call, /*has_effect=*/false);
   // The position may be newer than the handle.
-  if (fine.ok() && !CheckPrefix(*handle, at).ok())
-    fine = (co_await handle->log->ReadChain()).status();
-  if (fine.ok()) fine = CheckPrefix(*handle, at);
+  if (fine.ok() && !handle->Check(at).ok()) fine = (co_await handle->log->ReadChain()).status();
+  if (fine.ok()) fine = handle->Check(at);
   if (fine.ok()) fine = co_await handle->CheckAppend();
   if (!fine.ok() || call->answered()) co_return WithoutEffect(fine);
 
@@ -94,6 +93,7 @@ Task<Status> Gateway::Append(Call* call, Handle* handle, Upload* upload) {
   if (absl::IsUnknown(first.status())) handle->NoteUnknownAppend();
   VLOG_CO_RETURN_IF_ERROR(first);
   const size_t count = std::exchange(upload->records, {}).size();
+  metrics_.appended.Add(count);
   Reserve(upload, 0);
   JsonObject json;
   json.Number("lsn", first->value())

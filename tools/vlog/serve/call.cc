@@ -18,23 +18,31 @@ std::string ProblemEvent(const Status& why) {
   return "event: problem\ndata: " + ProblemResponse(why).body + "\n";
 }
 
-Call::Call(async::Scheduler& scheduler, std::shared_ptr<env::HttpExchange> exchange, Order asked,
-           Headers headers)
+Call::Call(async::Scheduler& scheduler, Metrics& metrics,
+           std::shared_ptr<env::HttpExchange> exchange, Order asked, Headers headers)
     : order(std::move(asked)),
       length(LengthOf(exchange->request())),
       scheduler_(scheduler),
+      metrics_(metrics),
       exchange_(std::move(exchange)),
       headers_(std::move(headers)),
       event_source_(order.verb == Order::Verb::kFollow &&
-                    absl::StrContains(exchange_->request().Header("accept"), kEventStream)) {}
+                    absl::StrContains(exchange_->request().Header("accept"), "text/event-stream")) {
+}
+
+Call::~Call() {
+  StopTimer();
+  if (order.verb == Order::Verb::kRead && streams_ && !answered()) metrics_.cut_reads.Add();
+}
 
 void Call::FailAt(Instant deadline, Status why) {
   RunAt(deadline, [this, why = std::move(why)] { Refuse(why); });
 }
 
 void Call::Refuse(const Status& why) {
-  if (!answered())
-    std::exchange(exchange_, nullptr)->Respond(WithHeaders(ResponseTo(why)), [](const Status&) {});
+  if (answered()) return;
+  const env::HttpResponse response = Prepare(ResponseTo(why));
+  std::exchange(exchange_, nullptr)->Respond(response, [](const Status&) {});
 }
 
 void Call::RunAt(Instant deadline, async::Work expire) {
@@ -60,7 +68,8 @@ env::HttpResponse Call::ResponseTo(const Status& why) const {
   return {200, kEventStream, kRetryField + id + ProblemEvent(why)};
 }
 
-env::HttpResponse Call::WithHeaders(env::HttpResponse response) const {
+env::HttpResponse Call::Prepare(env::HttpResponse response) {
+  if (!answered()) metrics_.Count(order.verb, response.status, scheduler_.Now() - began_);
   response.headers.insert(response.headers.end(), headers_.begin(), headers_.end());
   return response;
 }
@@ -91,20 +100,21 @@ Task<StatusOr<std::string>> Call::ReadBody(size_t most) {
 }
 
 Task<Status> Call::Respond(env::HttpResponse response) {
-  return Await([whole = WithHeaders(std::move(response))](
+  return Await([whole = Prepare(std::move(response))](
                    auto& exchange, auto done) { exchange.Respond(whole, std::move(done)); },
                true);
 }
 
 Task<Status> Call::Begin(env::HttpResponse response) {
   streams_ = true;
-  return Await([head = WithHeaders(std::move(response))](
+  return Await([head = Prepare(std::move(response))](
                    auto& exchange, auto done) { exchange.Begin(head, std::move(done)); },
                false);
 }
 
 Task<Status> Call::Write(std::string piece) {
   const bool last = piece.empty();
+  metrics_.streamed_bytes.Add(piece.size());
   return Await([text = std::move(piece)](auto& exchange,
                                          auto done) { exchange.Write(text, std::move(done)); },
                last);

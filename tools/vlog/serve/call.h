@@ -5,6 +5,7 @@
 #include <functional>
 #include <memory>
 #include "async/scheduler.h"
+#include "vlog/serve/metrics.h"
 #include "vlog/serve/request.h"
 
 namespace vlog::cli::serve {
@@ -12,11 +13,11 @@ namespace vlog::cli::serve {
 // Each call gets at most one answer; later ones are dropped. Thread rule: the scheduler's executor.
 class Call {
  public:
-  Call(async::Scheduler& scheduler, std::shared_ptr<env::HttpExchange> exchange, Order asked,
-       Headers headers);
+  Call(async::Scheduler& scheduler, Metrics& metrics, std::shared_ptr<env::HttpExchange> exchange,
+       Order asked, Headers headers);
   Call(const Call&) = delete;
   Call& operator=(const Call&) = delete;
-  ~Call() { StopTimer(); }
+  ~Call();
 
   // At `deadline` the client gets `why`, while the work goes on.
   void FailAt(Instant deadline, Status why);
@@ -43,12 +44,15 @@ class Call {
 
  private:
   [[nodiscard]] env::HttpResponse ResponseTo(const Status& why) const;
-  [[nodiscard]] env::HttpResponse WithHeaders(env::HttpResponse response) const;
+  // Adds the common headers, and counts the response.
+  env::HttpResponse Prepare(env::HttpResponse response);
   // Runs one operation of the exchange.
   Task<Status> Await(std::function<void(env::HttpExchange&, env::HttpExchange::Done)> start,
                      bool last);
 
   async::Scheduler& scheduler_;
+  Metrics& metrics_;
+  const Instant began_ = scheduler_.Now();
   std::shared_ptr<env::HttpExchange> exchange_;
   const Headers headers_;
   const bool event_source_;
@@ -57,7 +61,7 @@ class Call {
   bool waits_ = false;
 };
 
-inline constexpr char kEventStream[] = "text/event-stream";
+inline constexpr char kEventStream[] = "text/event-stream; charset=utf-8";
 // Begins a stream of events: a browser reconnects after a second.
 inline constexpr char kRetryField[] = "retry: 1000\n";
 std::string ProblemEvent(const Status& why);

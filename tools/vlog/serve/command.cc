@@ -32,6 +32,29 @@ bool IsAt(DIR* directory, const std::string& path) {
          open.st_ino == named.st_ino;
 }
 
+// False from the detach on.
+bool UsesEngine(client::Cluster* cluster) {
+  return cluster->on_engine() != nullptr && engine::IsEngineKind(cluster->UsualKind());
+}
+
+std::vector<uint64_t> IdentitiesOf(client::Cluster* cluster) {
+  std::vector<uint64_t> identities;
+  // Version 0.1.6 named every engine 0.
+  if (cluster->on_engine() != nullptr) identities = {cluster->on_engine()->id().value(), 0};
+  if (cluster->members().cluster != ClusterId()) {
+    identities.insert(UsesEngine(cluster) ? identities.end() : identities.begin(),
+                      *cluster->nodes().peers().identity().cluster_incarnation);
+  }
+  return identities;
+}
+
+// A quorum read that every valid certificate may make.
+Task<Status> ProbeMetastore(client::Cluster* cluster) {
+  if (UsesEngine(cluster)) co_return co_await cluster->on_engine()->RefreshRoot();
+  const auto voters = co_await cluster->metastore().ReadAcceptors(metastore::kDirectoryLog);
+  co_return voters.status();
+}
+
 class ServeCommand {
  public:
   ServeCommand(Shell& shell, ServeArguments arguments)
@@ -45,7 +68,7 @@ class ServeCommand {
       VLOG_CO_RETURN_IF_ERROR(backend);
       if (server_ == nullptr) done = Listen();
       VLOG_CO_RETURN_IF_ERROR(done);
-      gateway_.emplace(*backend, arguments_.gateway);
+      gateway_.emplace(*backend, arguments_.gateway, metrics_);
       for (auto& exchange : std::exchange(waiting_, {})) gateway_->Serve(std::move(exchange));
       done = co_await Watch();
       if (stopped_ || !done.ok()) server_->Drain();
@@ -102,7 +125,7 @@ class ServeCommand {
       const StatusOr<embedded::Directory*> directory = co_await shell_.OpenDirectory(access);
       VLOG_CO_RETURN_IF_ERROR(directory);
       co_return Backend{*directory, std::bind_front(&embedded::Directory::OpenOwnedLog, *directory),
-                        (*directory)->id()};
+                        [id = (*directory)->id()] { return std::vector{id}; }};
     }
     const StatusOr<client::Cluster*> opened = co_await shell_.OpenCluster();
     VLOG_CO_RETURN_IF_ERROR(opened);
@@ -116,9 +139,9 @@ class ServeCommand {
           "the gateway would lend its credentials to every local user, so it needs --token-file; "
           "create a token with 'openssl rand -hex 32'");
     }
-    co_return Backend{
-        cluster, std::bind_front(&client::Cluster::OpenOwnedLog, cluster),
-        engine != nullptr ? engine->root().id.value() : cluster->members().cluster_incarnation};
+    co_return Backend{cluster, std::bind_front(&client::Cluster::OpenOwnedLog, cluster),
+                      std::bind_front(IdentitiesOf, cluster),
+                      std::bind_front(ProbeMetastore, cluster)};
   }
 
   Status Listen() {
@@ -130,7 +153,8 @@ class ServeCommand {
     auto serve = [this](std::shared_ptr<env::HttpExchange> exchange) {
       gateway_ ? gateway_->Serve(std::move(exchange)) : waiting_.push_back(std::move(exchange));
     };
-    server_->Serve({serve, [](int status, const std::string& why) {
+    server_->Serve({serve, [this](int status, const std::string& why) {
+                      metrics_.Count(Order().verb, status, Duration(0));
                       return ProblemResponse(Refusal(status, why));
                     }});
     const std::string url =
@@ -151,7 +175,7 @@ class ServeCommand {
       if (directory != nullptr && !IsAt(directory.get(), path))
         fine = absl::NotFoundError(path + " was removed or replaced; start the gateway again");
       VLOG_CO_RETURN_IF_ERROR(fine);
-      gateway_->CloseIdle();
+      gateway_->Tick();
       // The directory's writer may have recycled the files that this process knows.
       if (!shell_.on_cluster() && arguments_.gateway.access.read_only && gateway_->saw_outage())
         break;
@@ -163,6 +187,7 @@ class ServeCommand {
   ServeArguments arguments_;
   std::string address_;
   env::HttpServerOptions http_;
+  Metrics metrics_;
   std::optional<Gateway> gateway_;
   std::vector<std::shared_ptr<env::HttpExchange>> waiting_;  // while the directory is opened again
   std::unique_ptr<env::HttpServer> server_;

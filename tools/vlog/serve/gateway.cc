@@ -25,19 +25,28 @@ Task<Status> RespondWithTail(Call* call, Handle* handle, int status) {
 
 }  // namespace
 
-Gateway::Gateway(Backend backend, GatewayOptions options)
+Gateway::Gateway(Backend backend, GatewayOptions options, Metrics& metrics)
     : store_(*backend.store),
       scheduler_(store_.env().scheduler()),
       options_(std::move(options)),
+      metrics_(metrics),
+      health_(store_.env(), backend.probe),
       handles_(std::move(backend)),
       freed_(scheduler_),
-      tasks_(scheduler_) {}
+      tasks_(scheduler_) {
+  health_.Tick();
+}
+
+void Gateway::Tick() {
+  handles_.Tick();
+  health_.Tick();
+}
 
 void Gateway::Serve(std::shared_ptr<env::HttpExchange> exchange) {
   Headers headers;
   StatusOr<Order> order = ReadOrder(options_.access, exchange->request(), &headers);
-  auto call = std::make_unique<Call>(scheduler_, std::move(exchange), order.value_or(Order()),
-                                     std::move(headers));
+  auto call = std::make_unique<Call>(scheduler_, metrics_, std::move(exchange),
+                                     order.value_or(Order()), std::move(headers));
   if (!order.ok()) return call->Refuse(order.status());
   if (stopping_) return call->Refuse(absl::UnavailableError("the gateway is stopping"));
   // Requests that have timed out count until their work ends. Followers leave room for the others.
@@ -74,6 +83,8 @@ Task<void> Gateway::Run(std::unique_ptr<Call> call) {
 Task<Status> Gateway::Perform(Call* call, Upload* upload) {
   const Order& order = call->order;
   if (order.verb == Verb::kPreflight) co_return co_await call->RespondEmpty();
+  if (order.verb == Verb::kHealth) co_return co_await ShowHealth(call);
+  if (order.verb == Verb::kMetrics) co_return co_await ShowMetrics(call);
   // Their logs are empty at first, so only the name tells.
   if (order.writes() && (virtuallog::ParseConsumerLog(order.log) || order.log.ends_with(".lease")))
     co_return Refusal(
@@ -101,6 +112,23 @@ Task<Status> Gateway::Perform(Call* call, Upload* upload) {
     if (!handle->log->deleted()) break;
   }
   co_return done;
+}
+
+// It needs no token, so it does not say why.
+Task<Status> Gateway::ShowHealth(Call* call) {
+  if (health_.passes()) return call->Respond(JsonResponse(200, R"({"healthy":true})"));
+  return call->Fail(
+      absl::UnavailableError("the gateway cannot use its store; its standard error says why"));
+}
+
+Task<Status> Gateway::ShowMetrics(Call* call) {
+  metrics_.healthy.Set(health_.passes() ? 1 : 0);
+  metrics_.requests.Set(static_cast<double>(calls_.size() - 1));
+  metrics_.followers.Set(static_cast<double>(followers_));
+  metrics_.logs.Set(static_cast<double>(handles_.size()));
+  metrics_.record_bytes.Set(static_cast<double>(handles_.record_bytes()));
+  metrics_.body_bytes.Set(static_cast<double>(body_bytes_));
+  return call->Respond({200, server::kMetricsContentType, metrics_.registry.Text()});
 }
 
 Task<Status> Gateway::List(Call* call) {
@@ -143,22 +171,14 @@ Task<Status> Gateway::Delete(Call* call, Handle* handle) {
   co_return co_await call->RespondEmpty();
 }
 
-Status Gateway::CheckPrefix(const Handle& handle, const std::optional<Position>& position) {
-  if (!position || position->prefix.empty() || position->prefix == handle.prefix)
-    return absl::OkStatus();
-  return Refusal(410,
-                 "this position is from another log, or the log was created again or restored "
-                 "since, so its LSN may name another record; start again without the position");
-}
-
 Task<Status> Gateway::Read(Call* call, Handle* handle) {
   const Order& order = call->order;
   const StatusOr<Lsn> trim_point = co_await handle->log->TrimPoint();
   if (!trim_point.ok()) co_return WithoutEffect(trim_point.status());
   StatusOr<Lsn> tail = co_await handle->Tail();
   VLOG_CO_RETURN_IF_ERROR(tail);
-  Status fine = CheckPrefix(*handle, order.from);
-  fine.Update(CheckPrefix(*handle, order.to));
+  Status fine = handle->Check(order.from);
+  fine.Update(handle->Check(order.to));
   if (stopping_) fine.Update(absl::CancelledError("the gateway is stopping"));
   VLOG_CO_RETURN_IF_ERROR(fine);
   Range range{order.from ? order.from->lsn : *trim_point, kMaxLsn, *trim_point};
@@ -197,6 +217,7 @@ Task<void> Gateway::Stop() {
   }
   co_await tasks_.Join();
   co_await handles_.Close();
+  co_await health_.Close();
 }
 
 }  // namespace vlog::cli::serve

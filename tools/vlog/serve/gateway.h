@@ -9,6 +9,7 @@
 #include <set>
 #include "vlog/serve/call.h"
 #include "vlog/serve/handles.h"
+#include "vlog/serve/health.h"
 
 namespace vlog::cli::serve {
 
@@ -21,11 +22,12 @@ struct GatewayOptions {
 // Thread rule: the store's executor. Await Stop() before destroying it.
 class Gateway {
  public:
-  Gateway(Backend backend, GatewayOptions options);
+  // The metrics outlive it.
+  Gateway(Backend backend, GatewayOptions options, Metrics& metrics);
 
   void Serve(std::shared_ptr<env::HttpExchange> exchange);
   // Call it about once a second.
-  void CloseIdle() { handles_.CloseIdle(); }
+  void Tick();
   // Whether a request has found the store unavailable.
   [[nodiscard]] bool saw_outage() const { return saw_outage_; }
   // Answers the requests in flight, and ends the streams.
@@ -40,6 +42,8 @@ class Gateway {
 
   Task<void> Run(std::unique_ptr<Call> call);
   Task<Status> Perform(Call* call, Upload* upload);
+  Task<Status> ShowHealth(Call* call);
+  Task<Status> ShowMetrics(Call* call);
   Task<Status> List(Call* call);
   Task<Status> Create(Call* call);
   Task<Status> Delete(Call* call, Handle* handle);
@@ -51,11 +55,12 @@ class Gateway {
 
   // Starts the timeout of a step. Fails if the client has its answer already.
   Status Limit(Call* call, bool has_effect);
-  static Status CheckPrefix(const Handle& handle, const std::optional<Position>& position);
 
   virtuallog::LogStore& store_;
   async::Scheduler& scheduler_;
   const GatewayOptions options_;
+  Metrics& metrics_;
+  Health health_;
   Handles handles_;
   std::set<Call*> calls_;
   size_t followers_ = 0;

@@ -24,15 +24,34 @@ bool IsStateRecord(std::string_view record) {
   return record.starts_with(kStateMagic) || smr::DecodeRecord(record);
 }
 
-Handle::Handle(std::unique_ptr<virtuallog::SharedLog> opened, uint64_t incarnation,
+Handle::Handle(std::unique_ptr<virtuallog::SharedLog> opened, const Backend& backend,
                ReadBudget& budget)
     : log(std::move(opened)),
-      prefix(absl::StrCat(absl::Hex(incarnation ^ Crc32c(log->name())), "-",
-                          log->known_chain()->born().value(), "-")),
       appender(log->NewAppender()),
       reads(*log, budget),
+      backend_(backend),
+      born_(log->known_chain()->born()),
       judged_(log->env().scheduler()) {
+  RenewPrefix();
   if (!log->read_only()) log->WatchChain();
+}
+
+std::string Handle::PrefixOf(uint64_t store) const {
+  return absl::StrCat(absl::Hex(store ^ Crc32c(log->name())), "-", born_.value(), "-");
+}
+
+Status Handle::Check(const std::optional<Position>& position) const {
+  if (!position || position->prefix.empty()) return absl::OkStatus();
+  for (const uint64_t store : backend_.identities()) {
+    if (position->prefix == PrefixOf(store)) return absl::OkStatus();
+  }
+  return Refusal(
+      410,
+      absl::StrCat(
+          "this position is from another log, or the log was created again or restored since, so "
+          "its LSN may name another record; start again without the position. If the log has only "
+          "moved from etcd or ZooKeeper to nodes, its LSNs are unchanged: use the LSN ",
+          position->lsn.value(), " in place of the position"));
 }
 
 Task<StatusOr<Lsn>> Handle::Tail() {
@@ -135,12 +154,15 @@ Task<StatusOr<std::shared_ptr<Handle>>> Handles::Open(std::string name, bool cre
   own->done.NotifyAll();
   VLOG_CO_RETURN_IF_ERROR(log);
   if (open_.size() >= kManyHandles) CloseUnusedSince(Instant::Max());
-  auto handle = std::make_shared<Handle>(*std::move(log), backend_.incarnation, budget_);
+  auto handle = std::make_shared<Handle>(*std::move(log), backend_, budget_);
   handle->used_at = scheduler_.Now();
   co_return open_.emplace(name, std::move(handle))->second;
 }
 
-void Handles::CloseIdle() { CloseUnusedSince(scheduler_.Now() - kHandleIdle); }
+void Handles::Tick() {
+  CloseUnusedSince(scheduler_.Now() - kHandleIdle);
+  for (const auto& [name, handle] : open_) handle->RenewPrefix();
+}
 
 void Handles::CloseUnusedSince(Instant then) {
   std::erase_if(open_, [&](const auto& each) {

@@ -7,6 +7,7 @@
 #include <memory>
 #include <string>
 #include "virtuallog/log_store.h"
+#include "vlog/serve/request.h"
 #include "vlog/serve/shared_reads.h"
 
 namespace vlog::cli::serve {
@@ -17,7 +18,10 @@ struct Backend {
   std::function<Task<StatusOr<std::unique_ptr<virtuallog::SharedLog>>>(std::string name,
                                                                        bool create)>
       open;
-  uint64_t incarnation = 0;  // changes when it is restored or created again
+  // What positions may name the store by, once a log is open. New positions get the first, which
+  // changes when the store is restored or created again.
+  std::function<std::vector<uint64_t>()> identities;
+  std::function<Task<Status>()> probe = nullptr;  // see Health
 };
 
 // Whether it has the format of a state machine, workflow, cursor or lease.
@@ -25,7 +29,7 @@ bool IsStateRecord(std::string_view record);
 
 class Handle {
  public:
-  Handle(std::unique_ptr<virtuallog::SharedLog> opened, uint64_t incarnation, ReadBudget& budget);
+  Handle(std::unique_ptr<virtuallog::SharedLog> opened, const Backend& backend, ReadBudget& budget);
 
   // Both refuse the log of a state machine, workflow, cursor or lease. For an append, the verdict
   // on a log with records may be some seconds old.
@@ -35,10 +39,12 @@ class Handle {
   void NoteUnknownAppend() { doubtful_ = true; }
   // kNotFound if the log is deleted.
   Task<StatusOr<Lsn>> Tail();
-  [[nodiscard]] std::string PositionOf(Lsn lsn) const { return absl::StrCat(prefix, lsn.value()); }
+  [[nodiscard]] std::string PositionOf(Lsn lsn) const { return absl::StrCat(prefix_, lsn.value()); }
+  // Status 410 for a position of another log.
+  [[nodiscard]] Status Check(const std::optional<Position>& position) const;
+  void RenewPrefix() { prefix_ = PrefixOf(backend_.identities().front()); }
 
   const std::unique_ptr<virtuallog::SharedLog> log;
-  const std::string prefix;  // as Position's
   const std::unique_ptr<virtuallog::Appender> appender;
   SharedReads reads;
   Instant used_at;
@@ -48,7 +54,11 @@ class Handle {
   Task<StatusOr<bool>> EndsWithState();
   [[nodiscard]] Status VerdictOn(const StatusOr<bool>& has_state) const;
   [[nodiscard]] Instant Now() const { return log->env().scheduler().Now(); }
+  [[nodiscard]] std::string PrefixOf(uint64_t store) const;
 
+  const Backend& backend_;
+  const SegmentIndex born_;
+  std::string prefix_;  // as Position's
   Status verdict_;
   std::optional<Instant> judged_at_;    // none until a verdict rests on records
   std::optional<Instant> await_until_;  // set while Judge() runs
@@ -64,7 +74,9 @@ class Handles {
   // A handle stays open while the caller holds it.
   Task<StatusOr<std::shared_ptr<Handle>>> Open(std::string name, bool create);
   // Call it about once a second.
-  void CloseIdle();
+  void Tick();
+  [[nodiscard]] size_t size() const { return open_.size(); }
+  [[nodiscard]] size_t record_bytes() const { return budget_.bytes(); }
   void StopReads();
   // REQUIRES: no caller holds a handle.
   Task<void> Close();

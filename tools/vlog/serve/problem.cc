@@ -71,7 +71,7 @@ env::HttpResponse JsonResponse(int http_status, const std::string& json) {
   return {http_status, "application/json", json + "\n"};
 }
 
-std::string WithoutMarkup(const std::string& json) {
+std::string WithoutMarkup(std::string json) {
   auto occurs = [&json](char c) { return json.find(c) != std::string::npos; };
   if (std::ranges::none_of(std::string_view("<>&\xE2"), occurs)) return json;
   // Some clients split lines at the last two.

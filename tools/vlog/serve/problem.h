@@ -16,7 +16,7 @@ int HttpStatusOf(const Status& status);
 env::HttpResponse ProblemResponse(const Status& status);
 env::HttpResponse JsonResponse(int http_status, const std::string& json);
 // The same JSON value without the characters that mean something in HTML.
-std::string WithoutMarkup(const std::string& json);
+std::string WithoutMarkup(std::string json);
 
 }  // namespace vlog::cli::serve
 

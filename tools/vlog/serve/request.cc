@@ -15,20 +15,24 @@ namespace {
 using Verb = Order::Verb;
 
 struct Endpoint {
+  const char* name;
   const char* method;
-  const char* path;  // after /v1/logs, with * for the log's name
+  const char* path;  // with * for the log's name
   Verb verb;
   std::set<std::string> parameters = {};
 };
 
-const std::array<Endpoint, 8> kEndpoints = {{{"GET", "", Verb::kList},
-                                             {"PUT", "/*", Verb::kCreate},
-                                             {"DELETE", "/*", Verb::kDelete},
-                                             {"GET", "/*/tail", Verb::kTail},
-                                             {"GET", "/*/records", Verb::kRead, {"from", "to"}},
-                                             {"POST", "/*/records", Verb::kAppend, {"at"}},
-                                             {"POST", "/*/batch", Verb::kBatch, {"at"}},
-                                             {"GET", "/*/events", Verb::kFollow, {"from"}}}};
+const std::array<Endpoint, 10> kEndpoints = {
+    {{"health", "GET", "/healthz", Verb::kHealth},
+     {"metrics", "GET", "/metrics", Verb::kMetrics},
+     {"list", "GET", "/v1/logs", Verb::kList},
+     {"create", "PUT", "/v1/logs/*", Verb::kCreate},
+     {"delete", "DELETE", "/v1/logs/*", Verb::kDelete},
+     {"tail", "GET", "/v1/logs/*/tail", Verb::kTail},
+     {"read", "GET", "/v1/logs/*/records", Verb::kRead, {"from", "to"}},
+     {"append", "POST", "/v1/logs/*/records", Verb::kAppend, {"at"}},
+     {"batch", "POST", "/v1/logs/*/batch", Verb::kBatch, {"at"}},
+     {"follow", "GET", "/v1/logs/*/events", Verb::kFollow, {"from", "start_event"}}}};
 
 Status CheckOrigin(const Access& access, const env::HttpRequest& request, Headers* headers) {
   const std::string origin = request.Header("origin");
@@ -60,11 +64,11 @@ Status CheckToken(const std::string& token, const std::string& header) {
 
 StatusOr<const Endpoint*> FindEndpoint(const env::HttpRequest& request, Order* order,
                                        Headers* headers) {
-  const std::string root = "/v1/logs";
-  std::string path = request.path.starts_with(root) ? request.path.substr(root.size()) : "?";
-  if (path.size() > 1 && path[0] == '/') {
-    order->log = path.substr(1, path.find('/', 1) - 1);
-    path.replace(1, order->log.size(), "*");
+  const std::string root = "/v1/logs/";
+  std::string path = request.path;
+  if (path.size() > root.size() && path.starts_with(root)) {
+    order->log = path.substr(root.size(), path.find('/', root.size()) - root.size());
+    path.replace(root.size(), order->log.size(), "*");
   }
   std::string allowed;
   for (const Endpoint& each : kEndpoints) {
@@ -74,7 +78,8 @@ StatusOr<const Endpoint*> FindEndpoint(const env::HttpRequest& request, Order* o
   }
   if (allowed.empty())
     return Refusal(404,
-                   "the endpoints are /v1/logs and /v1/logs/NAME, and below that tail, records, "
+                   "the endpoints are /healthz, /metrics, /v1/logs and /v1/logs/NAME, and below "
+                   "that tail, records, "
                    "batch and events");
   headers->emplace_back("Allow", allowed);
   return Refusal(405, "this endpoint has the methods " + allowed);
@@ -101,6 +106,12 @@ Status ParseQuery(const std::string& query, std::set<std::string> open, Order* o
     if (open.erase(name) == 0)
       return Refusal(400,
                      "the parameter '" + name + "' is repeated, or this endpoint does not have it");
+    if (name == "start_event") {
+      if (value != "true" && value != "false")
+        return Refusal(400, "'start_event' must be true or false");
+      order->start_event = value == "true";
+      continue;
+    }
     Status parsed = ParsePosition(name, value,
                                   name == "from" ? &order->from
                                   : name == "to" ? &order->to
@@ -136,10 +147,19 @@ size_t CountKeys(const std::string& json) {
 
 }  // namespace
 
+const char* NameOf(Verb verb) {
+  const auto* found = std::ranges::find(kEndpoints, verb, &Endpoint::verb);
+  return found == kEndpoints.end() ? "other" : found->name;
+}
+
 StatusOr<Order> ReadOrder(const Access& access, const env::HttpRequest& request, Headers* headers) {
   Status fine = CheckOrigin(access, request, headers);
   VLOG_RETURN_IF_ERROR(fine);
   Order order;
+  // Load balancers have no token, and HAProxy asks with OPTIONS by default.
+  if (request.path == "/healthz" &&
+      (request.method == "GET" || request.method == "HEAD" || request.method == "OPTIONS"))
+    return Order{Verb::kHealth};
   if (request.method == "OPTIONS") {
     headers->emplace_back("Access-Control-Allow-Methods", "GET, PUT, POST, DELETE");
     headers->emplace_back("Access-Control-Allow-Headers",
@@ -152,7 +172,7 @@ StatusOr<Order> ReadOrder(const Access& access, const env::HttpRequest& request,
   const StatusOr<const Endpoint*> endpoint = FindEndpoint(request, &order, headers);
   VLOG_RETURN_IF_ERROR(endpoint);
   order.verb = (*endpoint)->verb;
-  if (order.verb != Verb::kList) fine = metastore::CheckLogName(order.log);
+  if (order.verb > Verb::kList) fine = metastore::CheckLogName(order.log);
   fine.Update(ParseQuery(request.query, (*endpoint)->parameters, &order));
   if (const std::string last = request.Header("last-event-id");
       order.verb == Verb::kFollow && !last.empty()) {

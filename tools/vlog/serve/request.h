@@ -26,16 +26,31 @@ struct Position {
 };
 
 struct Order {
-  enum class Verb { kPreflight, kList, kTail, kRead, kFollow, kCreate, kDelete, kAppend, kBatch };
+  enum class Verb {
+    kPreflight,
+    kHealth,
+    kMetrics,
+    kList,
+    kTail,
+    kRead,
+    kFollow,
+    kCreate,
+    kDelete,
+    kAppend,
+    kBatch
+  };
   Verb verb = Verb::kPreflight;
   std::string log;
   std::optional<Position> from;
   std::optional<Position> to;
   std::optional<Position> at;
+  bool start_event = false;
 
   [[nodiscard]] bool writes() const { return verb >= Verb::kCreate; }
 };
 
+// For metrics. A preflight and a request that ReadOrder() refuses are "other".
+const char* NameOf(Order::Verb verb);
 // Adds the headers that every answer to this request needs, also a refusal.
 StatusOr<Order> ReadOrder(const Access& access, const env::HttpRequest& request, Headers* headers);
 // The records of {"records":[{"text":"..."},{"b64":"..."}]}.

@@ -1,6 +1,4 @@
 #include "vlog/serve/shared_reads.h"
-#include "vlog/json_text.h"
-#include "vlog/serve/problem.h"
 
 namespace vlog::cli::serve {
 namespace {
@@ -16,16 +14,16 @@ constexpr Duration kReaderIdle = std::chrono::seconds(1);
 // Only a tail check tells a quiet log from one that this gateway cannot reach.
 constexpr Duration kQuietCheck = std::chrono::seconds(10);
 
-std::shared_ptr<const Block> Format(const virtuallog::ReadItem& item) {
+std::shared_ptr<const Block> BlockOf(const virtuallog::ReadItem& item) {
   if (item.gap) return std::make_shared<Block>(Block{item.gap->begin, item.gap->end, item.gap});
   auto block = std::make_shared<Block>(Block{item.runs.front().begin, item.runs.back().end});
   for (const virtuallog::RecordRun& run : item.runs) {
-    run.ForEach([&block](Lsn lsn, std::string_view payload) {
-      block->text += WithoutMarkup(RecordJson(lsn, payload));
-      block->starts.push_back(block->text.size());
+    run.ForEach([&block](Lsn, std::string_view payload) {
+      block->bytes += payload;
+      block->starts.push_back(block->bytes.size());
     });
   }
-  block->text.shrink_to_fit();
+  block->bytes.shrink_to_fit();
   return block;
 }
 
@@ -36,7 +34,7 @@ void ReadBudget::Cache(const std::shared_ptr<Blocks>& blocks,
   (*blocks)[block->end] = block;
   cached_.push_back(
       {blocks, block,
-       block->text.capacity() + block->starts.capacity() * sizeof(size_t) + kBytesBesideBlock});
+       block->bytes.capacity() + block->starts.capacity() * sizeof(size_t) + kBytesBesideBlock});
   for (bytes_ += cached_.back().bytes; bytes_ > kCacheBytes && cached_.size() > 1;
        cached_.pop_front()) {
     bytes_ -= cached_.front().bytes;
@@ -108,7 +106,7 @@ Task<StatusOr<std::shared_ptr<const Block>>> SharedReads::Fetch(virtuallog::Read
   --budget_.fetches, --fetches_;
   budget_.freed.NotifyAll();
   VLOG_CO_RETURN_IF_ERROR(item);
-  co_return Format(*item);
+  co_return BlockOf(*item);
 }
 
 void SharedReads::Stop() {

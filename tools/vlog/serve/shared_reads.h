@@ -1,4 +1,4 @@
-// The records of one log as JSON lines, read and formatted once for all who ask for them.
+// The records of one log, read once for all who ask for them.
 //
 // Requests for one position share a reader, and a cache of the process holds the newest blocks. No
 // client has a queue: one that falls behind the cache has its records read again.
@@ -20,12 +20,12 @@ struct Block {
   Lsn begin;
   Lsn end;
   std::optional<virtuallog::Gap> gap = {};
-  std::string text = {};
-  std::vector<size_t> starts = {0};  // in `text`, of each record and of the end
+  std::string bytes = {};
+  std::vector<size_t> starts = {0};  // in `bytes`, of each record and of the end
 
-  [[nodiscard]] std::string_view Line(Lsn lsn) const {
-    return std::string_view(text).substr(starts[lsn - begin],
-                                         starts[lsn - begin + 1] - starts[lsn - begin]);
+  [[nodiscard]] std::string_view Record(Lsn lsn) const {
+    return std::string_view(bytes).substr(starts[lsn - begin],
+                                          starts[lsn - begin + 1] - starts[lsn - begin]);
   }
 };
 using Blocks = std::map<Lsn, std::shared_ptr<const Block>>;  // by their ends
@@ -36,6 +36,7 @@ class ReadBudget {
   explicit ReadBudget(async::Scheduler& scheduler) : freed(scheduler), unpinned(scheduler) {}
   // Adds the block, and evicts the oldest ones of any log.
   void Cache(const std::shared_ptr<Blocks>& blocks, const std::shared_ptr<const Block>& block);
+  [[nodiscard]] size_t bytes() const { return bytes_ + pinned; }
 
   size_t fetches = 0;
   async::Event freed;

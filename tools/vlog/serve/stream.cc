@@ -6,6 +6,8 @@ namespace vlog::cli::serve {
 namespace {
 
 constexpr size_t kPieceBytes = 32 << 10;
+// Of a record at a time. Escaping makes up to six bytes of each.
+constexpr size_t kPartBytes = 2 << 10;
 constexpr size_t kMostPinnedBytes = size_t{32} << 20;
 // Keeps proxies from closing a quiet stream, and shows when its client is gone.
 constexpr Duration kHeartbeat = std::chrono::seconds(5);
@@ -37,18 +39,23 @@ class Stream {
     head.headers.emplace_back("X-Accel-Buffering", "no");
     Status done = co_await call_.Begin(std::move(head));
     // With this ID, a client that reconnects before its first record misses none.
-    piece_ = absl::StrCat(kRetryField, "id: ", handle_.PositionOf(next_), "\n\n");
+    const std::string start = handle_.PositionOf(next_);
+    piece_ = kRetryField;
+    if (call_.order.start_event)
+      absl::StrAppend(&piece_,
+                      "event: start\ndata: ", JsonObject().Text("position", start).Finish(), "\n");
+    absl::StrAppend(&piece_, "id: ", start, "\n\n");
     Status read;
     while (done.ok() && read.ok()) {
       done = co_await Flush();
-      const Duration patience = sent_ > 0 ? timeout_ : kHeartbeat;
+      const Duration patience = writer_.unfinished() ? timeout_ : kHeartbeat;
       if (done.ok()) read = co_await Fill(patience);
-      if (!absl::IsDeadlineExceeded(read) || sent_ > 0) continue;
+      if (!absl::IsDeadlineExceeded(read) || writer_.unfinished()) continue;
       read = absl::OkStatus();
       piece_ = ":\n";
     }
     VLOG_CO_RETURN_IF_ERROR(done);
-    if (sent_ > 0) co_return read;
+    if (writer_.unfinished()) co_return read;
     piece_ = ProblemEvent(read);
     done = co_await Flush();
     if (done.ok()) (void)co_await Flush();
@@ -70,17 +77,18 @@ class Stream {
     if (*block == nullptr) block = co_await Load(patience);
     if (!block.ok()) co_return WithoutEffect(block.status());
     if (const std::optional<virtuallog::Gap>& gap = (*block)->gap) {
-      if (sent_ > 0) co_return absl::AbortedError("the record was trimmed while it was sent");
+      if (writer_.unfinished())
+        co_return absl::AbortedError("the record was trimmed while it was sent");
       AddGap(*gap);
       co_return absl::OkStatus();
     }
     while (*block != nullptr && next_ < range_.to && piece_.size() < kPieceBytes) {
-      Add((*block)->Line(next_), next_ + 1);
+      AddPart((*block)->Record(next_));
       if (next_ < (*block)->end) continue;
       Unpin();
       block = handle_.reads.Find(next_);
     }
-    unfinished_ = *block == nullptr ? 0 : (*block)->text.capacity();
+    unfinished_ = *block == nullptr ? 0 : (*block)->bytes.capacity();
     co_return absl::OkStatus();
   }
 
@@ -104,7 +112,7 @@ class Stream {
       if (!again) break;
       block = co_await handle_.reads.Get(next_, deadline);
     }
-    if (reserved_ > 0 && block.ok() && !(*block)->gap && (*block)->text.size() <= reserved_) {
+    if (reserved_ > 0 && block.ok() && !(*block)->gap && (*block)->bytes.size() <= reserved_) {
       pinned_ = *block;
     } else {
       Unpin();
@@ -121,19 +129,23 @@ class Stream {
 
   void AddGap(virtuallog::Gap gap) {
     gap.end = std::min(gap.end, range_.to);
-    Add(GapJson(gap), gap.end);
+    absl::StrAppend(&piece_, follows() ? "data: " : "", GapJson(gap));
+    EndLine(gap.end);
   }
 
-  // A long line goes in several pieces. JSON has no raw line break, so it cannot end an event.
-  void Add(std::string_view line, Lsn end) {
-    const std::string_view part = line.substr(sent_, kPieceBytes - piece_.size());
-    piece_.append(follows() && sent_ == 0 ? "data: " : "").append(part);
-    sent_ += part.size();
-    if (sent_ < line.size()) return;
-    sent_ = 0;
+  // JSON has no raw line break, so a record cannot end an event.
+  void AddPart(std::string_view record) {
+    if (follows() && !writer_.unfinished()) piece_ += "data: ";
+    std::string part;
+    const bool complete = writer_.Write(next_, record, kPartBytes, &part);
+    piece_ += WithoutMarkup(std::move(part));
+    if (complete) EndLine(next_ + 1);
+  }
+
+  void EndLine(Lsn end) {
     next_ = end;
     piece_ += '\n';
-    if (follows()) absl::StrAppend(&piece_, "id: ", handle_.prefix, end.value(), "\n\n");
+    if (follows()) absl::StrAppend(&piece_, "id: ", handle_.PositionOf(end), "\n\n");
   }
 
   Call& call_;
@@ -141,7 +153,7 @@ class Stream {
   const Range range_;
   const Duration timeout_;
   Lsn next_;
-  size_t sent_ = 0;  // of the line of next_
+  RecordWriter writer_;  // of the record at next_
   std::string piece_;
   size_t unfinished_ = 0;  // the size of the block in which the last piece ended
   size_t reserved_ = 0;    // of the budget, for pinned_

@@ -1,6 +1,7 @@
 #include "env/real/http/http_session.h"
 #include <netinet/tcp.h>
 #include <boost/asio/post.hpp>
+#include <boost/asio/read.hpp>
 #include <boost/beast/http/read.hpp>
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
@@ -22,6 +23,8 @@ constexpr int kMostUnsentBytes = 64 << 10;
 constexpr size_t kReadBytes = 16 << 10;
 // Beside the usual timeout, a body gets this long for each byte: it needs about 16 KiB a second.
 constexpr std::chrono::microseconds kTimePerByte(60);
+// The shortest chunked body. The parser of Boost 1.81 fails an assertion on a part of it.
+constexpr size_t kLeastChunkedBytes = sizeof "0\r\n\r\n" - 1;
 
 }  // namespace
 
@@ -135,12 +138,24 @@ void HttpSession::ReadBody(size_t most, Done done) {
   auto begin = [self = shared_from_this(), done = std::move(done)](const Status& sent) mutable {
     if (!sent.ok()) return done(sent);
     self->LimitRead(SteadyClock::now() + self->host_->options.idle_timeout);
-    self->ReadMore(std::move(done));
+    self->ReadFirst(std::move(done));
   };
   if (version_ < 11 || !absl::EqualsIgnoreCase(request_.Header("expect"), "100-continue"))
     return begin(absl::OkStatus());
   out_ = "HTTP/1.1 100 Continue\r\n\r\n";
   Send(0, /*last=*/false, std::move(begin));
+}
+
+void HttpSession::ReadFirst(Done done) {
+  if (!parser_->chunked() || buffer_.size() >= kLeastChunkedBytes) return ReadMore(std::move(done));
+  auto read = [self = shared_from_this(), done = std::move(done)](const ErrorCode& error,
+                                                                  size_t bytes) mutable {
+    // After an error the next read fails too, and reports it.
+    error ? self->buffer_.clear() : self->buffer_.commit(bytes);
+    self->ReadMore(std::move(done));
+  };
+  boost::asio::async_read(stream_, buffer_.prepare(kLeastChunkedBytes - buffer_.size()),
+                          std::move(read));
 }
 
 void HttpSession::ReadMore(Done done) {
@@ -197,7 +212,16 @@ void HttpSession::Respond(const HttpResponse& response, Done done) {
   Send(0, /*last=*/true, std::move(done));
 }
 
+// Asio's own option would be undone when the socket is destroyed.
+void HttpSession::ResetOnClose(bool reset) {
+  const linger option{reset ? 1 : 0, 0};
+  setsockopt(stream_.tcp().socket().native_handle(), SOL_SOCKET, SO_LINGER, &option, sizeof option);
+}
+
 void HttpSession::Begin(const HttpResponse& response, Done done) {
+  // An HTTP/1.0 body ends with its connection, so only a reset shows that it was cut. The kernel
+  // also sends it if this process is killed.
+  if (version_ < 11) ResetOnClose(true);
   PutHead(response, /*whole=*/false);
   Send(0, /*last=*/false, std::move(done));
 }
@@ -224,6 +248,7 @@ void HttpSession::Send(size_t from, bool last, Done done) {
 }
 
 void HttpSession::Close() {
+  if (version_ < 11) ResetOnClose(false);
   if (stream_.Shutdown() || !unread_) return;
   stream_.tcp().expires_after(kDropTime);
   out_.resize(kReadBytes);

@@ -50,11 +50,13 @@ class HttpSession final : public HttpExchange, public std::enable_shared_from_th
   void Read();
   void HaveHeader(const ErrorCode& error);
   void Judge();
+  void ReadFirst(Done done);
   void ReadMore(Done done);
   // Cancels the read at `deadline`. Unlike the stream's timeout, it leaves the socket open.
   void LimitRead(std::chrono::steady_clock::time_point deadline);
   void PutHead(const HttpResponse& response, bool whole);
   void Send(size_t from, bool last, Done done);
+  void ResetOnClose(bool reset);
   void Close();
   void DropInput();
 
