@@ -1,4 +1,4 @@
-// What a gateway exports to Prometheus; see docs/reference/metrics.md.
+// What a gateway exports to Prometheus; see docs/develop/http.md.
 #ifndef VLOG_TOOLS_VLOG_SERVE_METRICS_H_
 #define VLOG_TOOLS_VLOG_SERVE_METRICS_H_
 
