@@ -360,9 +360,11 @@ endif()
 vlog_script_test(readme integration/readme_test.py ${PROJECT_SOURCE_DIR}
                 $<TARGET_FILE:vlog>)
 # What the documentation offers to play with.
-vlog_extra_test(scenario-files sh -c "exec \"$0\" --seeds 4 --shrink 0 --coverage *.vlog"
+vlog_extra_test(scenario-files sh -c "exec \"$0\" --seeds 1 --shrink 0 *.vlog" $<TARGET_FILE:vlog-sim>)
+vlog_extra_test(scenario-coverage sh -c "exec \"$0\" --seeds 4 --shrink 0 --coverage *.vlog"
                 $<TARGET_FILE:vlog-sim>)
-set_tests_properties(scenario-files PROPERTIES PROCESSORS 4
+set_tests_properties(scenario-coverage PROPERTIES PROCESSORS 4)
+set_tests_properties(scenario-files scenario-coverage PROPERTIES
                      WORKING_DIRECTORY ${PROJECT_SOURCE_DIR}/docs/examples/scenarios)
 vlog_script_test(experiments integration/experiments_test.py $<TARGET_FILE:vlog-sim>)
 set_tests_properties(experiments PROPERTIES PROCESSORS 4)

@@ -35,7 +35,7 @@ CI = [
          targets="fuzz-seeded", tests="fuzz",
          programs="rpc env real_system metastore electing node cluster detector reading overload damage consume flow "
                   "tools placement protocols"),
-    Part("simulation", "20 seeds of each built-in simulation, and the example scenarios",
+    Part("simulation", "20 seeds of each built-in simulation, and one of each example scenario",
          targets="vlog-sim buggy-machine", tests="simulation swaps-of-kinds scenario-files experiments machines"),
     Part("operations", "settings, TLS, backups and operator commands on real nodes", setup="openssl yaml",
          targets=f"{NODES} vlog-sim vlog-kv test_node http-probe repair-program",
@@ -53,8 +53,8 @@ CI = [
     Part("engines", "logs on etcd and ZooKeeper", setup="engines kv openssl",
          targets=f"{NODES} vlog-kv vlog_c engine-contract", programs="engine",
          tests="engines engine-programs docs-engines", waits=True),
-    Part("browser", "the report, the diagrams and the console in Chromium", setup="browser",
-         targets=f"{NODES} vlog-sim", tests="pages lab-pages console-page", waits=True),
+    Part("browser", "the report and the console in Chromium", setup="browser",
+         targets=f"{NODES} vlog-sim", tests="pages console-page", waits=True),
     Part("gateway", "'vlog serve' with curl, Node, Chromium, nginx and HAProxy", setup="browser gateway openssl yaml",
          targets=f"{NODES} vlog_c", tests="gateway gateway-faults gateway-proxies", waits=True),
     Part("docs", "the commands, snippets and links of the manual", setup="docs kv openssl rocksdb",
@@ -62,19 +62,45 @@ CI = [
          tests="readme smr-tutorial docs-alerts docs-archive docs-backup docs-deployment docs-embedding "
                "docs-experiments docs-http docs-links docs-maintenance docs-quick_start docs-reference docs-scenarios "
                "docs-security docs-snippets", waits=True),
-    Part("packaging", "Debian packages, use as a subproject, and a loglet outside the repository",
+    Part("packaging", "Debian packages, and a loglet outside the repository",
          setup="git man rocksdb", targets="installable",
-         tests="debian-packages subproject dependencies own-loglet own-protocol"),
+         tests="debian-packages dependencies own-loglet own-protocol"),
     Part("compatibility", "declarations, C symbols, Python signatures, flags and settings of each release",
          setup="libclang rocksdb", targets=f"{NODES} vlog-sim vlog-kv vlog_c",
          tests="released-interfaces released-programs interface-checker"),
     Part("models", "the Spin models of the protocols", setup="spin", tests="models"),
     Part("lint", "linters, type checkers and the tests of the scripts in tools/", setup="git lint", targets="protos",
          tests="lint lint-new lint-examples page-types checks mutations-apply build-output setup test-runner"),
-    Part("bench", "'vlog bench' with etcd and Redis as references; the benchmarks compile", setup="references",
-         targets=f"{NODES} vlog-bench vlog-cluster-bench", tests="bench", waits=True),
+    Part("bench", "'vlog bench' with etcd and Redis as references", setup="references",
+         targets=NODES, tests="bench", waits=True),
     Part("asan", "the code that parses bytes, with AddressSanitizer and UndefinedBehaviorSanitizer",
          preset="asan", targets="fuzz-seeded", programs="storage rpc", tests="fuzz"),
+]
+
+RELEASE = [
+    Part("whole-lint", "the linters and type checkers on unchanged files too", setup="git lint", targets="protos",
+         command="tools/lint_new --all --build build"),
+    Part("lab", "the example scenarios reach each of their faults; the diagrams in Chromium", setup="browser",
+         targets=f"{NODES} vlog-sim", tests="scenario-coverage lab-pages"),
+    Part("other-builds", "the library compiles as a subproject, and the benchmarks compile", setup="git",
+         targets="vlog-bench vlog-cluster-bench", tests="subproject"),
+    Part("explore", "the simulations from a random seed, for MINUTES (default: 30)", targets="vlog-sim",
+         command='first=${FIRST_SEED:-$((1000000 + SRANDOM))}\n'
+                 'each=$((1 + (${MINUTES:-30} * 60 - 1) / $(build/bin/vlog-sim --list | wc -l)))\n'
+                 'echo "test: each simulation runs for $each s, from seed $first"\n'
+                 'exec build/bin/vlog-sim --first "$first" --seeds 1000000000 --seconds "$each"'),
+    Part("last-release", "readers of 0.1.6 and of today during a rolling upgrade and a rollback", setup="git", targets=NODES,
+         command="python3 tests/integration/last_release_test.py build"),
+    Part("toolchains", "the current clang and libraries of conda-forge (needs micromamba)",
+         command="tools/toolchains"),
+    *(Part(name, about, setup="bootstrap git", command="tools/other_systems " + name) for name, about in (
+        ("debian13", "the README's commands as an ordinary user, on a new Debian 13"),
+        ("old-boost", "the demo on a new Debian 12 that has Boost 1.74, which must stay installed"),
+        ("gcc13", "the programs and libvlog.so compile with g++ 13, and run the demo"))),
+    Part("arm64", "a cross-build runs the demo under qemu-user, and gives the same simulated histories",
+         setup="arm64 bootstrap", targets="vlog-sim", command="tools/other_systems arm64"),
+    Part("release", "the tarball and the wheel on a bare Debian 13, and three nodes from the image (needs root)",
+         setup="bootstrap yaml", command="tools/release; python3 tests/integration/release_test.py build"),
 ]
 
 ASAN_PROTOCOLS = [
@@ -91,6 +117,7 @@ _BENCHMARKS = ["embedded kv python", "cluster", "flows engines gateway archive"]
 
 PARTS = [
     *CI,
+    *RELEASE,
     *ASAN_PROTOCOLS,
     Part("tsan", "the blocking layer, Member and the C interface with ThreadSanitizer", preset="tsan",
          targets="thread-cases", programs="c_interface", tests="threads"),
@@ -99,11 +126,6 @@ PARTS = [
                  'echo "test: seeds $first..$((first + count - 1)); repeat them with'
                  ' FIRST_SEED=$first SEEDS=$count tools/test fresh-seeds"\n'
                  'exec build/bin/vlog-sim --first "$first" --seeds "$count"'),
-    Part("explore", "the same for MINUTES (default: 30); run it before a release", targets="vlog-sim",
-         command='first=${FIRST_SEED:-$((1000000 + SRANDOM))}\n'
-                 'each=$((1 + (${MINUTES:-30} * 60 - 1) / $(build/bin/vlog-sim --list | wc -l)))\n'
-                 'echo "test: each simulation runs for $each s, from seed $first"\n'
-                 'exec build/bin/vlog-sim --first "$first" --seeds 1000000000 --seconds "$each"'),
     Part("damage", "every block and file of one disk is damaged in turn, for each loglet type", targets="test_damage",
          command="printf '%s\\n' sequencer ledger isr striped raft paxos |"
                  " DAMAGE_ONE_IN=1 xargs -P2 -I{} build/bin/test_damage '*under {}'"),
@@ -118,22 +140,10 @@ PARTS = [
          command="VLOG_BUILD= python3 tests/integration/python_test.py build -k git_url"),
     Part("upgrade", "a rolling upgrade from 0.1.0, built from the history", setup="git", targets=NODES,
          command="python3 tests/integration/upgrade_test.py build"),
-    Part("last-release", "readers of 0.1.6 and of today during a rolling upgrade and a rollback", setup="git", targets=NODES,
-         command="python3 tests/integration/last_release_test.py build"),
     Part("crowds", "1,000 simulated readers of one log, and one reader of 5,000 logs", targets="test_reading",
          command="env VLOG_FULL_SIZE=1 build/bin/test_reading [crowd]"),
     Part("pairs", "every pair of operator commands overlaps in the simulator", targets="test_placement",
          command="env VLOG_FULL_SIZE=1 build/bin/test_placement [pairs]"),
-    Part("toolchains", "the current clang and libraries of conda-forge (needs micromamba)",
-         command="tools/toolchains"),
-    *(Part(name, about, setup="bootstrap git", command="tools/other_systems " + name) for name, about in (
-        ("debian13", "the README's commands as an ordinary user, on a new Debian 13"),
-        ("old-boost", "the demo on a new Debian 12 that has Boost 1.74, which must stay installed"),
-        ("gcc13", "the programs and libvlog.so compile with g++ 13, and run the demo"))),
-    Part("arm64", "a cross-build runs the demo under qemu-user, and gives the same simulated histories",
-         setup="arm64 bootstrap", targets="vlog-sim", command="tools/other_systems arm64"),
-    Part("release", "the tarball and the wheel on a bare Debian 13, and three nodes from the image (needs root)",
-         setup="bootstrap yaml", command="tools/release; python3 tests/integration/release_test.py build"),
     *(Part(f"long-simulation-{k}", "1,000 seeds of each built-in simulation", targets="vlog-sim",
            command=f'count=$(((${{SEEDS:-1000}} + {SEED_SHARDS - 1}) / {SEED_SHARDS}))\n'
                    f'exec build/bin/vlog-sim --jobs 2 --first $((1 + {k - 1} * count)) --seeds "$count"')

@@ -29,7 +29,7 @@ from concurrent.futures import Future, ThreadPoolExecutor
 from pathlib import Path
 from xml.etree import ElementTree
 
-from test_parts import ASAN_PROTOCOLS, CI, CORE, PARTS, Part
+from test_parts import ASAN_PROTOCOLS, CI, CORE, PARTS, RELEASE, Part
 
 PASSED, INCOMPLETE, FAILED = "passed", "skipped some or all tests", "FAILED"
 STAMPS = Path("build/passed-parts")
@@ -87,7 +87,8 @@ def with_earlier(parts: Iterable[Part]) -> set[Part]:
 
 
 def print_list() -> None:
-    for heading, parts in (("In CI (--ci)", CI), ("\nAlso in --full", PARTS[len(CI):])):
+    for heading, parts in (("In CI (--ci)", CI), ("\nAlso in --release", RELEASE),
+                           ("\nAlso in --full", PARTS[len(CI + RELEASE):])):
         print(heading + ":")
         for name, group in itertools.groupby(parts, family):
             shards = list(group)
@@ -259,7 +260,7 @@ def choose(parser: argparse.ArgumentParser, arguments: argparse.Namespace) -> li
     for variable in ("SEEDS", "FIRST_SEED", "MINUTES"):
         if not re.fullmatch(r"([1-9][0-9]{0,14})?", os.environ.get(variable, "")):
             parser.error(f"{variable} is '{os.environ[variable]}'; set it to a positive integer of up to 15 digits")
-    chosen = [*(PARTS if arguments.full else CI if arguments.ci else [])]
+    chosen = [*(PARTS if arguments.full else CI + RELEASE if arguments.release else CI if arguments.ci else [])]
     for name in arguments.parts:
         if not find(name):
             close = difflib.get_close_matches(name, {*map(family, PARTS)}, 1)
@@ -269,7 +270,7 @@ def choose(parser: argparse.ArgumentParser, arguments: argparse.Namespace) -> li
             parser.error(f"there is no part '{name}'; {hint}--list shows all parts")
         chosen += find(name)
     if arguments.resume and not chosen:
-        parser.error("--resume needs --full, --ci or the names of parts")
+        parser.error("--resume needs --full, --release, --ci or the names of parts")
     chosen = chosen or [CORE]
     if os.environ.get("SANITIZE") == "all":
         chosen += find("asan") + ASAN_PROTOCOLS
@@ -282,6 +283,7 @@ def main() -> int:
     parser.add_argument("parts", nargs="*", metavar="PART", help="the parts to run")
     parser.add_argument("--list", action="store_true", help="describe all parts")
     parser.add_argument("--ci", action="store_true", help="run the parts that CI runs")
+    parser.add_argument("--release", action="store_true", help="also run the checks before a release, which need root")
     parser.add_argument("--full", action="store_true", help="run all parts, which takes many hours")
     parser.add_argument("--resume", action="store_true",
                         help="omit the parts that have passed with the same sources and environment")

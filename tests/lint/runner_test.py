@@ -21,13 +21,14 @@ import test_parts  # noqa: E402
 FAKE_PARTS = """
 CORE = Part("core", "", tests="one", targets="a")
 CI = [CORE, Part("other", "", setup="spin", tests="two", targets="b")]
-PARTS = [*CI, Part("long-1", "", command="sh first"), Part("long-2", "", command="sh second", after="long-1")]
+RELEASE = [Part("long-1", "", command="sh first")]
+PARTS = [*CI, *RELEASE, Part("long-2", "", command="sh second", after="long-1")]
 """
 
 
 class Table(unittest.TestCase):
-    def test_ci_runs_every_test_of_the_build(self):
-        parts = [part for part in test_parts.CI if part.preset == "release"]
+    def test_every_test_of_the_build_runs_before_a_release(self):
+        parts = [part for part in test_parts.CI + test_parts.RELEASE if part.preset == "release"]
         programs = {name for part in parts for name in part.programs.split()}
         tests = {name for part in parts for name in part.tests.split()} | {"test-count"}
         built = set(re.findall(r"/test_(\w+)$", (BUILD / "test_programs.txt").read_text(), re.M))
@@ -76,6 +77,9 @@ class Runner(unittest.TestCase):
         self.calls = (self.root / "calls").read_text().splitlines()
         self.ran = [call for call in self.calls if not call.startswith("tools/")]
         return done.stdout
+
+    def test_the_checks_before_a_release_include_those_of_ci(self):
+        self.assertIn("passed: core other long-1\ntest: not run: long-2\n", self.call("--release"))
 
     def test_a_part_gets_only_what_it_needs_and_the_others_are_named(self):
         self.assertIn("passed: core\ntest: not run: other long\n", self.call())
