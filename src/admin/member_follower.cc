@@ -165,6 +165,8 @@ Task<void> MemberFollower::Ask(std::shared_ptr<MemberFollower> self, NodeId node
   Vitals vitals;
   StatusOr<Members> members = DecodeMembers(*reply, &vitals);
   if (!members.ok()) co_return;
+  // A node that has not joined may be about to form another cluster.
+  if (members->cluster_incarnation != *self->peers_->identity().cluster_incarnation) co_return;
   ++*answers;
   if (idle) self->peers_->health().Sample(node, self->env_.scheduler().Now() - began);
   self->TakeMembers(*members);
@@ -172,7 +174,6 @@ Task<void> MemberFollower::Ask(std::shared_ptr<MemberFollower> self, NodeId node
 }
 
 void MemberFollower::TakeMembers(const Members& told) {
-  // A node that has not joined may be about to form another cluster.
   if (told.cluster_incarnation != *peers_->identity().cluster_incarnation) return;
   members_.cluster_incarnation = told.cluster_incarnation;
   peers_->SetRemoved(told.removed);

@@ -110,6 +110,7 @@ TEST_CASE("Identity: old clients reconnect at each stage of the next cluster's s
     REQUIRE(nodes.RunUntil([&] { return nodes.node(node)->members().cluster_incarnation != 0; }));
   };
   Person fresh(nodes, "fresh");
+  std::unique_ptr<virtuallog::Appender> appender;
   const std::vector<std::function<void()>> steps = {
       [&] { start(3, seconds(2)); },
       [&] { start(2, seconds(2)); },
@@ -120,7 +121,7 @@ TEST_CASE("Identity: old clients reconnect at each stage of the next cluster's s
       [&] { REQUIRE(nodes.AwaitJoined()); },
       [&] {
         fresh.Connect(1);
-        const auto appender = fresh.Run(fresh.cluster->CreateLog("second")).value()->NewAppender();
+        appender = fresh.Run(fresh.cluster->CreateLog("second")).value()->NewAppender();
         REQUIRE(fresh.Run(appender->Append("new")).ok());
       },
       [&] { nodes.RunFor(seconds(2)); }};
@@ -175,7 +176,9 @@ TEST_CASE("Identity: a client that is older than its cluster stays with the firs
   nodes.Start(2);
   nodes.Start(3);
   REQUIRE(nodes.RunUntil([&] { return created->has_value(); }));
-  REQUIRE((*created)->status() == absl::OkStatus());
+  REQUIRE(((*created)->ok() || absl::IsUnavailable((*created)->status())));
+  REQUIRE(nodes.AwaitJoined());
+  REQUIRE(early.Run(early.cluster->OpenOrCreateLog("first")).status() == absl::OkStatus());
   Succeed(nodes, "created");
   nodes.StartAll();
   std::vector<std::string> successes;
