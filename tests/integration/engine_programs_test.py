@@ -279,6 +279,8 @@ class Etcd(Cases, Rig):
         status, problem = on_nodes("records?from=" + position)
         self.assertEqual(status, 410)
         self.assertIn("use the LSN 1 ", problem["detail"])
+        restarted = self.gateway()
+        self.assertEqual([restarted("records?from=" + start)[0] for start in (position, released)], [410, 200])
         for route, start in ((get, position), (get, released), (on_nodes, "1")):
             self.assertEqual(route("records?from=" + start), (200, {"lsn": 1, "text": "second"}))
 

@@ -111,6 +111,17 @@ class Shipped:
             old.sendall(b"GET /v1/logs/a/records?from=0 HTTP/1.0\r\n\r\n")
             self.assertIn(b" 505 ", old.recv(100))
 
+    def test_curl_sees_a_cut_with_the_protocol_that_it_prefers(self):
+        self.vlog("--log", "a", "append", "--lines", "-", text=("\1" * 10000 + "\n") * 1500)
+        with subprocess.Popen(["curl", "-s", "--noproxy", "*", "--cacert", self.path("gateway-ca.pem"),
+                               "--oauth2-bearer", TOKEN, f"https://{fixture.HOST}:{self.port}/v1/logs/a/records"],
+                              stdout=subprocess.PIPE) as curl:
+            self.assertEqual(curl.stdout.read(8), b'{"lsn":0')
+            for gateway in self.gateways:
+                gateway.kill()
+            curl.stdout.read()
+        self.assertNotEqual(curl.returncode, 0)
+
     def append(self, writer):
         for turn in itertools.takewhile(lambda _: self.running, itertools.count()):
             if self.status_of("POST", "/a/records", f"{writer} {turn}") == 200:
@@ -169,6 +180,10 @@ class DefaultNginx(Rig):
         # Without a temporary file, nginx cannot fetch the whole response before the kill.
         self.launch_nginx(f"server {{ listen {fixture.HOST}:{self.port}; proxy_max_temp_file_size 0;"
                           f" location / {{ proxy_pass http://{fixture.HOST}:{self.gateways[0].port}; }} }}")
+        self.cut_reads()
+
+    def test_the_same_holds_for_a_gateway_with_tls(self):
+        self.launch_nginx(self.shipped("nginx.conf").replace("proxy_http_version 1.1;", ""))
         self.cut_reads()
 
 

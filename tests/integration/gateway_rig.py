@@ -91,7 +91,7 @@ class Gateway:
         schema = self.described(method, path, response)
         if response.headers["Content-Type"] == "application/x-ndjson":
             value = [validate(json.loads(line), "Item") for line in text.split("\n")[:-1]]
-        elif response.headers.get_content_type() == "text/plain":
+        elif response.status != 204 and response.headers.get_content_type() == "text/plain":
             value = validate(text, schema)
         else:
             value = None if response.status == 204 else validate(json.loads(text), schema)

@@ -357,7 +357,8 @@ class Limits(Case):
         chunked = POST + "Transfer-Encoding: chunked\r\n\r\n"
         statuses = {chunked + "0\r\n\r\n": 200, chunked + "00\r\n\r\n": 200, chunked + "0;a=b\r\nX: y\r\n\r\n": 200,
                     chunked + "1\r\na\r\n2;x\r\nbc\r\n0\r\n\r\n": 200, POST + "Content-Length: 2\r\n\r\nde": 200,
-                    chunked + "0\r\n": 400, chunked + "0\r\n\r": 400, chunked + "0\r\nX": 400, chunked + "z\r\n": 400}
+                    chunked + "0\r\n": 400, chunked + "0\r\n\r": 400, chunked + "0\r\nX": 400, chunked + "z\r\n": 400,
+                    chunked + "1": 408}
 
         def trickle(text):
             connection = gateway.send("")
@@ -365,7 +366,8 @@ class Limits(Case):
             for character in text:
                 connection.sendall(character.encode())
                 time.sleep(0.02)
-            connection.shutdown(socket.SHUT_WR)
+            if statuses[text] != 408:
+                connection.shutdown(socket.SHUT_WR)
             return answer_on(connection)[0]
         with ThreadPoolExecutor(len(statuses)) as pool:
             self.assertEqual(list(pool.map(trickle, statuses)), list(statuses.values()))

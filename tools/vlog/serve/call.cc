@@ -22,6 +22,7 @@ Call::Call(async::Scheduler& scheduler, Metrics& metrics,
            std::shared_ptr<env::HttpExchange> exchange, Order asked, Headers headers)
     : order(std::move(asked)),
       length(LengthOf(exchange->request())),
+      needs_length(exchange->request().secure && !exchange->request().takes_chunks),
       scheduler_(scheduler),
       metrics_(metrics),
       exchange_(std::move(exchange)),

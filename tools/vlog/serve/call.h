@@ -41,6 +41,9 @@ class Call {
 
   const Order order;
   const std::optional<uint64_t> length;  // of the body, if it was announced
+  // HTTP/1.0 over TLS. Only a Content-Length shows a cut there, because nginx and Python take a
+  // reset for the end of the stream.
+  const bool needs_length;
 
  private:
   [[nodiscard]] env::HttpResponse ResponseTo(const Status& why) const;

@@ -37,10 +37,14 @@ bool UsesEngine(client::Cluster* cluster) {
   return cluster->on_engine() != nullptr && engine::IsEngineKind(cluster->UsualKind());
 }
 
-std::vector<uint64_t> IdentitiesOf(client::Cluster* cluster) {
+// After the detach, the engine would also lead to a cluster that was created again. Its ID
+// therefore counts only in a gateway that was running before.
+std::vector<uint64_t> IdentitiesOf(client::Cluster* cluster, bool began_on_engine) {
   std::vector<uint64_t> identities;
+  if (began_on_engine || UsesEngine(cluster))
+    identities.push_back(cluster->on_engine()->id().value());
   // Version 0.1.6 named every engine 0.
-  if (cluster->on_engine() != nullptr) identities = {cluster->on_engine()->id().value(), 0};
+  if (cluster->on_engine() != nullptr) identities.push_back(0);
   if (cluster->members().cluster != ClusterId()) {
     identities.insert(UsesEngine(cluster) ? identities.end() : identities.begin(),
                       *cluster->nodes().peers().identity().cluster_incarnation);
@@ -140,7 +144,7 @@ class ServeCommand {
           "create a token with 'openssl rand -hex 32'");
     }
     co_return Backend{cluster, std::bind_front(&client::Cluster::OpenOwnedLog, cluster),
-                      std::bind_front(IdentitiesOf, cluster),
+                      std::bind_front(IdentitiesOf, cluster, UsesEngine(cluster)),
                       std::bind_front(ProbeMetastore, cluster)};
   }
 

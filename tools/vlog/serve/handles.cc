@@ -49,8 +49,8 @@ Status Handle::Check(const std::optional<Position>& position) const {
       410,
       absl::StrCat(
           "this position is from another log, or the log was created again or restored since, so "
-          "its LSN may name another record; start again without the position. If the log has only "
-          "moved from etcd or ZooKeeper to nodes, its LSNs are unchanged: use the LSN ",
+          "its LSN may name another record; start again without the position. Only if you know "
+          "that the log has moved from etcd or ZooKeeper to nodes, and nothing else, use the LSN ",
           position->lsn.value(), " in place of the position"));
 }
 

@@ -10,6 +10,9 @@ constexpr Duration kProbeHolds = std::chrono::seconds(6);
 }  // namespace
 
 void Health::Tick() {
+  const bool silent = !passes() && passes_until_ != Instant();
+  if (silent && !std::exchange(failing_, true))
+    env_.Warn("the gateway cannot use its store: it does not answer");
   if (!probe_ || env_.scheduler().Now() < next_probe_) return;
   next_probe_ = Instant::Max();
   tasks_.Spawn(Probe());

@@ -20,14 +20,31 @@ class Stream {
   Stream& operator=(const Stream&) = delete;
   ~Stream() { Unpin(); }
 
-  Task<Status> SendLines() {
+  // The size of the body that SendLines() would send.
+  Task<StatusOr<uint64_t>> Measure() {
+    uint64_t bytes = 0;
+    while (next_ < range_.to) {
+      if (call_.answered()) co_return absl::CancelledError("the request has timed out");
+      const Status filled = co_await Fill(timeout_);
+      VLOG_CO_RETURN_IF_ERROR(filled);
+      bytes += std::exchange(piece_, {}).size();
+      (void)co_await handle_.log->env().scheduler().Sleep(Duration(0));
+    }
+    co_return bytes;
+  }
+
+  Task<Status> SendLines(std::optional<uint64_t> length) {
     // An error at the first record still gets its status.
     Status done = co_await Fill(timeout_);
     VLOG_CO_RETURN_IF_ERROR(done);
     env::HttpResponse head{200, "application/x-ndjson", ""};
     head.headers.emplace_back("Vlog-Position", handle_.PositionOf(range_.to));
+    if (length) head.headers.emplace_back("Content-Length", std::to_string(*length));
     done = co_await call_.Begin(std::move(head));
-    while (done.ok() && !call_.answered()) {
+    for (uint64_t sent = 0; done.ok() && !call_.answered();) {
+      sent += piece_.size();
+      if (length && (next_ < range_.to ? sent >= *length : sent != *length))
+        co_return absl::AbortedError("the records were trimmed while they were sent");
       done = co_await Flush();
       if (done.ok()) done = co_await Fill(timeout_);
     }
@@ -163,8 +180,15 @@ class Stream {
 }  // namespace
 
 Task<Status> StreamRecords(Call* call, Handle* handle, Range range, Duration timeout) {
+  std::optional<uint64_t> length;
+  if (call->needs_length && range.to != kMaxLsn) {
+    Stream trial(*call, *handle, range, timeout);
+    const StatusOr<uint64_t> bytes = co_await trial.Measure();
+    VLOG_CO_RETURN_IF_ERROR(bytes);
+    length = *bytes;
+  }
   Stream stream(*call, *handle, range, timeout);
-  Task<Status> sending = range.to == kMaxLsn ? stream.SendEvents() : stream.SendLines();
+  Task<Status> sending = range.to == kMaxLsn ? stream.SendEvents() : stream.SendLines(length);
   co_return co_await std::move(sending);
 }
 

@@ -54,6 +54,7 @@ struct HttpRequest {
   std::string method = {};
   // By lower-case name. Repeated ones are joined with commas.
   std::map<std::string, std::string> headers = {};
+  bool takes_chunks = true;  // false in HTTP/1.0
 
   std::string Header(const std::string& name) const {
     return headers.contains(name) ? headers.at(name) : "";

@@ -26,6 +26,11 @@ constexpr std::chrono::microseconds kTimePerByte(60);
 // The shortest chunked body. The parser of Boost 1.81 fails an assertion on a part of it.
 constexpr size_t kLeastChunkedBytes = sizeof "0\r\n\r\n" - 1;
 
+Status BodyError(bool late) {
+  return late ? absl::DeadlineExceededError("the body arrived too slowly")
+              : absl::InvalidArgumentError("the body is malformed or incomplete");
+}
+
 }  // namespace
 
 HttpSession::HttpSession(std::shared_ptr<HttpHost> host, boost::asio::ip::tcp::socket socket)
@@ -107,6 +112,7 @@ void HttpSession::Judge() {
   request_.secure = stream_.secure();
   request_.who = stream_.peer();
   request_.remote = remote_;
+  request_.takes_chunks = version_ == 11;
   const Security* security = host_->options.security.get();
   const std::string coding = request_.Header("transfer-encoding");
   if ((request_.method == "GET" || request_.method == "HEAD") && has_body()) {
@@ -150,9 +156,10 @@ void HttpSession::ReadFirst(Done done) {
   if (!parser_->chunked() || buffer_.size() >= kLeastChunkedBytes) return ReadMore(std::move(done));
   auto read = [self = shared_from_this(), done = std::move(done)](const ErrorCode& error,
                                                                   size_t bytes) mutable {
-    // After an error the next read fails too, and reports it.
-    error ? self->buffer_.clear() : self->buffer_.commit(bytes);
-    self->ReadMore(std::move(done));
+    self->buffer_.commit(bytes);
+    if (!error && !self->late_) return self->ReadMore(std::move(done));
+    self->reading_ = false;
+    done(BodyError(self->late_));
   };
   boost::asio::async_read(stream_, buffer_.prepare(kLeastChunkedBytes - buffer_.size()),
                           std::move(read));
@@ -163,10 +170,10 @@ void HttpSession::ReadMore(Done done) {
                done = std::move(done)](const ErrorCode& error, size_t) mutable {
     self->reading_ = false;
     std::string& body = self->parser_->get().body();
-    if (self->late_) return done(absl::DeadlineExceededError("the body arrived too slowly"));
+    if (self->late_) return done(BodyError(/*late=*/true));
     if (error == http::error::body_limit)
       return done(absl::OutOfRangeError("the body is too long"));
-    if (error) return done(absl::InvalidArgumentError("the body is malformed or incomplete"));
+    if (error) return done(BodyError(/*late=*/false));
     if (!self->has_body()) {
       self->request_.body = std::move(body);
       return done(absl::OkStatus());
