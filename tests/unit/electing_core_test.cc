@@ -416,7 +416,7 @@ TEST_CASE("Applied history: points are few, and fewer while tables are large or 
   CHECK(large.history.Choose(large.index, large.state.end()).index == large.index);
 }
 
-TEST_CASE("Applied history: a point costs no more than the commands since the last one") {
+TEST_CASE("Applied history: the cost of points is bounded for each command") {
   Logged log(5'000);
   log.Apply(5'000);
   uint64_t kept = 0;
@@ -426,7 +426,17 @@ TEST_CASE("Applied history: a point costs no more than the commands since the la
     log.history.Keep(log.index, log.state);  // as at a trim of everything
     kept += log.history.Choose(log.index, log.state.end()).index != newest;
   }
-  CHECK(kept <= 2);
+  CHECK(kept <= AppliedHistory::kWritersPerCommand * 11 / 10);
+}
+
+TEST_CASE("Applied history: the base follows a retention although each writer appends once") {
+  Logged log(10'000);
+  log.Apply(100);
+  while (log.index < 9'900) {
+    log.Apply(20);
+    log.history.SetBase(log.history.Choose(log.index, Offset(log.index - 100)).index);
+    REQUIRE(log.index - log.history.base().index <= 300);
+  }
 }
 
 TEST_CASE("Applied history: a checkpoint has all of it") {

@@ -35,7 +35,7 @@ void AppliedHistory::Note(uint64_t index, const AppliedState& state) {
 void AppliedHistory::Keep(uint64_t index, const AppliedState& state) {
   VLOG_CHECK(index >= points_.back().index, "points are taken in order");
   uint64_t since = index - points_.back().index;
-  if (since == 0 || since < state.writers()) return;
+  if (since == 0 || since < state.writers() / kWritersPerCommand) return;
   points_.push_back({index, std::make_shared<AppliedState>(state)});
   while (points_.size() > limit() && DropOne()) {
   }

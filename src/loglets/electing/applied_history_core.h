@@ -10,7 +10,8 @@
 // eighth of the log apart, or a trim into the middle of a log would free nothing.
 //
 // Invariants: points rise; at most kMaxPoints of them, and fewer where tables of writers are large
-// or the log is sealed; taking one costs no more than the commands since the last one did.
+// or the log is sealed; taking one copies about kWritersPerCommand writers for each command since
+// the last one, at most.
 #ifndef VLOG_LOGLETS_ELECTING_APPLIED_HISTORY_CORE_H_
 #define VLOG_LOGLETS_ELECTING_APPLIED_HISTORY_CORE_H_
 
@@ -28,6 +29,8 @@ namespace vlog::loglets::electing {
 class AppliedHistory {
  public:
   static constexpr size_t kMaxPoints = 16;
+  // Far above 1, or writers that append only once would prevent every point.
+  static constexpr size_t kWritersPerCommand = 256;
 
   // `index` counts commands as the kind does.
   struct Point {
