@@ -124,11 +124,11 @@ std::string EncodeIndexFile(JournalId journal, const SegmentIndex& index) {
   return out;
 }
 
-StatusOr<SegmentIndex> DecodeIndexFile(JournalId journal, std::string_view data) {
+StatusOr<SegmentIndex> DecodeIndexFile(JournalId journal, std::string_view data, StreamId only) {
   StatusOr<Decoder> in = Open(journal, data);
   VLOG_RETURN_IF_ERROR(in);
   auto magic = in->Fixed<uint64_t>();
-  if (magic == kIndex) return SegmentIndex::Decode(in->Raw(in->remaining()));
+  if (magic == kIndex) return SegmentIndex::DecodeFor(only, in->Raw(in->remaining()));
   if (magic != kFormat1) return absl::DataLossError("the file is not a journal index");
   bool closed = false;
   StatusOr<Checkpoint> checkpoint = DecodeBody(*in, 1, &closed);

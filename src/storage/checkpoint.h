@@ -36,7 +36,8 @@ StatusOr<Checkpoint> DecodeCheckpoint(JournalId journal, std::string_view data);
 
 std::string EncodeIndexFile(JournalId journal, const SegmentIndex& index);
 // kDataLoss as above. kNotFound: intact, but of format 1 and written before the segment was closed.
-StatusOr<SegmentIndex> DecodeIndexFile(JournalId journal, std::string_view data);
+StatusOr<SegmentIndex> DecodeIndexFile(JournalId journal, std::string_view data,
+                                       StreamId only = StreamId());
 
 }  // namespace vlog::storage
 

@@ -18,6 +18,8 @@ constexpr size_t kOverhead = 1024;  // beside the payload of a small read
 
 // For one reply, because each may cost a seek.
 constexpr size_t kMostReads = 128;
+// After this time, a read returns what it has, so that its caller sees progress on a slow disk.
+constexpr Duration kReplyAfter = std::chrono::milliseconds(100);
 
 // Copies payloads that would keep a buffer of more than twice their size alive.
 void Unpin(std::span<Entry> entries, size_t buffer_bytes) {
@@ -67,7 +69,14 @@ struct JournalReader::Scan {
   JournalRead result;
   JournalPosition stopped_at;
 
+  Instant reply_at;
+  size_t reads = 0;
   bool complete = false;
+
+  // Counts one more read of the disk, and tells whether to reply instead.
+  bool HasEnough(Instant now) {
+    return (++reads > kMostReads || now >= reply_at) && !result.entries.empty();
+  }
 
   // Takes the entry if it is the next one.
   void Take(Entry entry) {
@@ -87,7 +96,8 @@ struct JournalReader::Scan {
 };
 
 void JournalReader::Remember(std::shared_ptr<SegmentIndex> index) {
-  Forget(index->segment());
+  std::erase_if(indexes_, [&](const auto& each) { return each->segment() == index->segment(); });
+  std::erase_if(open_files_, [&](const auto& file) { return file.first == index->segment(); });
   indexes_.push_front(std::move(index));
   if (indexes_.size() > kCachedIndexes) indexes_.pop_back();
 }
@@ -122,7 +132,8 @@ Task<StatusOr<std::shared_ptr<env::File>>> JournalReader::FileOf(uint64_t segmen
   co_return file;
 }
 
-Task<StatusOr<std::shared_ptr<SegmentIndex>>> JournalReader::IndexOf(uint64_t segment) {
+Task<StatusOr<std::shared_ptr<SegmentIndex>>> JournalReader::LoadIndex(uint64_t segment,
+                                                                       StreamId only) {
   if (IsActive(segment)) co_return contents_.active;
   for (auto it = indexes_.begin(); it != indexes_.end(); ++it) {
     if ((*it)->segment() != segment) continue;
@@ -133,10 +144,10 @@ Task<StatusOr<std::shared_ptr<SegmentIndex>>> JournalReader::IndexOf(uint64_t se
   StatusOr<Bytes> data = co_await contents_.files.ReadIndex(segment);
   if (changes != changes_) co_return FileWasReplaced();
   if (data.ok()) {
-    StatusOr<SegmentIndex> read = DecodeIndexFile(contents_.id, data->view());
+    StatusOr<SegmentIndex> read = DecodeIndexFile(contents_.id, data->view(), only);
     if (read.ok()) {
       auto index = std::make_shared<SegmentIndex>(*std::move(read));
-      Remember(index);
+      if (only == StreamId()) Remember(index);
       co_return index;
     }
   }
@@ -253,7 +264,8 @@ Task<StatusOr<JournalRead>> JournalReader::Read(StreamId stream, uint64_t from, 
               .next = from,
               .to = to,
               .bytes_left = std::max<size_t>(max_bytes, 1),
-              .source = source};
+              .source = source,
+              .reply_at = contents_.files.Now() + kReplyAfter};
     Status read = co_await ReadOnce(&scan);
     if (changes != changes_) {
       hints_.erase(stream);
@@ -282,7 +294,8 @@ Task<Status> JournalReader::ReadOnce(Scan* scan) {
       co_return absl::OutOfRangeError("the records were trimmed");
     }
     VLOG_CO_RETURN_IF_ERROR(complete);
-    if (*complete || !scan->result.entries.empty()) break;
+    // Among many streams, each file holds little of this one. Its index counts as a read.
+    if (*complete || scan->HasEnough(contents_.files.Now())) break;
     const auto& segments = contents_.segments;
     auto above = std::upper_bound(segments.begin(), segments.end(), at->segment);
     if (above == segments.end()) break;
@@ -298,7 +311,9 @@ Task<Status> JournalReader::ReadOnce(Scan* scan) {
 }
 
 Task<StatusOr<bool>> JournalReader::ScanSegment(Scan* scan, JournalPosition at) {
-  StatusOr<std::shared_ptr<SegmentIndex>> index = co_await IndexOf(at.segment);
+  // A read that passes through many files must not displace the cached indexes.
+  const StreamId only = scan->result.entries.empty() ? StreamId() : scan->stream;
+  StatusOr<std::shared_ptr<SegmentIndex>> index = co_await LoadIndex(at.segment, only);
   if (absl::IsNotFound(index.status())) co_return false;
   VLOG_CO_RETURN_IF_ERROR(index);
   if (!(*index)->ends().contains(scan->stream)) co_return false;
@@ -311,12 +326,13 @@ Task<StatusOr<bool>> JournalReader::ScanSegment(Scan* scan, JournalPosition at) 
   VLOG_CO_RETURN_IF_ERROR(file);
   uint64_t cut = 0;  // the size of a frame that did not fit the last read
   for (size_t reads = 0;; ++reads) {
-    if (reads >= kMostReads && !scan->result.entries.empty()) co_return true;
+    if (scan->HasEnough(contents_.files.Now())) co_return true;
     at.offset = std::max(at.offset, (*index)->Seek(scan->stream, scan->next).value_or(0));
+    // The kernel does not read ahead for uncached reads.
+    const uint64_t first = scan->source == ReadFrom::kMedium ? 4 * kChunk : kChunk;
     const uint64_t most =
-        reads > 0
-            ? kChunk
-            : std::min<uint64_t>(kChunk, std::min<uint64_t>(scan->bytes_left, kChunk) + kOverhead);
+        reads > 0 ? kChunk
+                  : std::min(first, std::min<uint64_t>(scan->bytes_left, first) + kOverhead);
     const uint64_t want =
         std::max(cut, (*index)->ReadSize(scan->stream, scan->next, at.offset, most));
     bool durable_ends_here =

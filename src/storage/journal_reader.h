@@ -40,7 +40,9 @@ class JournalReader {
                                    ReadFrom source = ReadFrom::kCache);
 
   // The index of a closed segment; rebuilt by a scan if its file is damaged.
-  Task<StatusOr<std::shared_ptr<SegmentIndex>>> IndexOf(uint64_t segment);
+  Task<StatusOr<std::shared_ptr<SegmentIndex>>> IndexOf(uint64_t segment) {
+    return LoadIndex(segment, StreamId());
+  }
   // The same with byte counts; an index without them is rebuilt.
   Task<StatusOr<std::shared_ptr<SegmentIndex>>> SizedIndexOf(uint64_t segment);
   // Where the last group of a closed segment ends, as the next segment's first group says; none if
@@ -62,6 +64,8 @@ class JournalReader {
   };
   struct Scan;
   Task<Status> ReadOnce(Scan* scan);
+  // Unless `only` is 0, the index may lack the other streams.
+  Task<StatusOr<std::shared_ptr<SegmentIndex>>> LoadIndex(uint64_t segment, StreamId only);
   // A view may lag so far that the segment it takes for the active one has been compacted.
   bool IsActive(uint64_t segment) const {
     return segment == contents_.active->segment() && !contents_.files.IsPack(segment);

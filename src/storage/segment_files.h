@@ -33,6 +33,7 @@ class SegmentFiles {
  public:
   SegmentFiles(env::Env& env, std::string directory, uint64_t segment_bytes)
       : env_(env), directory_(std::move(directory)), segment_bytes_(segment_bytes) {}
+  Instant Now() const { return env_.scheduler().Now(); }
 
   // The segments that exist, in order; also finds the spare and removes unfinished files and
   // those that a pack supersedes.

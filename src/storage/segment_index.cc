@@ -79,30 +79,45 @@ void SegmentIndex::EncodeTo(std::string* out) const {
   }
 }
 
-void SegmentIndex::DecodePoints(Decoder& in) {
+void SegmentIndex::DecodePoints(Decoder& in, StreamId only) {
+  uint64_t skipped_before = 0;  // points
+  uint64_t skipped_after = 0;
   auto streams = in.Fixed<uint64_t>();
   for (uint64_t i = 0; i < streams && in.ok(); ++i) {
     StreamId stream(in.Fixed<uint64_t>());
-    ends_[stream] = in.Fixed<uint64_t>();
-    std::vector<Point>& points = points_[stream];
+    auto end = in.Fixed<uint64_t>();
     auto count = in.Fixed<uint64_t>();
-    if (count == 0) in.Raw(in.remaining() + 1);  // malformed: whatever is held has its place
+    // Malformed: whatever is held has its place.
+    if (count == 0 || count > in.remaining()) in.Raw(in.remaining() + 1);
+    if (only != StreamId() && stream != only) {
+      in.Raw(count * 2 * sizeof(uint64_t));
+      (points_.empty() ? skipped_before : skipped_after) += count;
+      continue;
+    }
+    ends_[stream] = end;
+    std::vector<Point>& points = points_[stream];
     for (uint64_t k = 0; k < count && in.ok(); ++k) {
       auto first = in.Fixed<uint64_t>();
       points.push_back({first, in.Fixed<uint64_t>()});
     }
   }
-  sized_ = points_.empty() || in.remaining() > 0;
+  sized_ = streams == 0 || in.remaining() > 0;
   if (!sized_) return;
+  in.Raw(skipped_before * sizeof(uint64_t));
   for (auto& [stream, points] : points_) {
     for (Point& point : points) point.bytes = in.Fixed<uint64_t>();
   }
+  in.Raw(skipped_after * sizeof(uint64_t));
 }
 
 StatusOr<SegmentIndex> SegmentIndex::Decode(std::string_view data) {
+  return DecodeFor(StreamId(), data);
+}
+
+StatusOr<SegmentIndex> SegmentIndex::DecodeFor(StreamId only, std::string_view data) {
   Decoder in(data);
   SegmentIndex index(in.Fixed<uint64_t>());
-  index.DecodePoints(in);
+  index.DecodePoints(in, only);
   if (!in.done()) return absl::DataLossError("malformed index of a journal file");
   return index;
 }

@@ -44,6 +44,8 @@ class SegmentIndex {
   void EncodeTo(std::string* out) const;
   // kDataLoss.
   static StatusOr<SegmentIndex> Decode(std::string_view data);
+  // Leaves out all other streams, unless `only` is 0. Among many streams, that is far cheaper.
+  static StatusOr<SegmentIndex> DecodeFor(StreamId only, std::string_view data);
   static StatusOr<SegmentIndex> DecodeFormat1(std::string_view data);
 
  private:
@@ -52,7 +54,7 @@ class SegmentIndex {
     uint64_t offset;
     uint64_t bytes = 0;  // of the stream's frames up to its next point
   };
-  void DecodePoints(Decoder& in);
+  void DecodePoints(Decoder& in, StreamId only = StreamId());
 
   uint64_t segment_;
   bool sized_ = true;

@@ -119,6 +119,20 @@ TEST_CASE("Checkpoint: one of format 1 is read, and its streams may lie in any s
   }
 }
 
+TEST_CASE("Index file: one stream can be decoded alone") {
+  SegmentIndex index(7);
+  for (uint64_t i = 0; i < 30; ++i)
+    index.Add(StreamId(1 + i % 3), i / 3, i / 3 + 1, i << 20, 100 + i);
+  const std::string file = EncodeIndexFile(JournalId(5), index);
+  for (const StreamId stream : {StreamId(1), StreamId(2), StreamId(3)}) {
+    const SegmentIndex part = DecodeIndexFile(JournalId(5), file, stream).value();
+    CHECK(part.ends().size() == 1);
+    CHECK(part.Seek(stream, 4) == index.Seek(stream, 4));
+    CHECK(part.BytesFrom(stream, 4) == index.BytesFrom(stream, 4));
+  }
+  CHECK(DecodeIndexFile(JournalId(5), file, StreamId(4)).value().ends().empty());
+}
+
 TEST_CASE("Index file: it comes back, and of format 1 only if the segment was closed") {
   SegmentIndex index = SomeCheckpoint().index;
   StatusOr<SegmentIndex> decoded =
