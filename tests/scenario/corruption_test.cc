@@ -122,6 +122,7 @@ TEST_CASE("Corruption: an entry with the records of many writers is repaired") {
   CHECK(scene.Verify().at(NodeId(3)).found == 1);
   scene.nodes.RunFor(minutes(1));
   scene.Restart(3);
+  scene.nodes.RunFor(seconds(1));  // for the reader to reconnect
   scene.Flip(1, 210);
   scene.Flip(2, 190);
   scene.CheckAll();
