@@ -189,6 +189,7 @@ vlog_test(cluster
           scenario/dying_swapper.cc scenario/replication_test.cc scenario/surplus_replicas_test.cc
   DEPS vlog_backup vlog_testing)
 vlog_test(placement SOURCES scenario/operator_pairs_test.cc scenario/placement_test.cc DEPS vlog_backup vlog_harness)
+vlog_test(size SOURCES scenario/long_chain_test.cc scenario/long_work_test.cc DEPS vlog_archive vlog_backup vlog_harness)
 vlog_test(protocols SOURCES scenario/protocols_test.cc DEPS vlog_lab vlog_loglet_suite)
 vlog_test(detector SOURCES scenario/detector_test.cc unit/detector_core_test.cc DEPS vlog_sim vlog_testing)
 vlog_test(reading SOURCES scenario/reading_costs_test.cc scenario/reading_crowd_test.cc scenario/reading_rules_test.cc DEPS vlog_sim vlog_testing)
@@ -211,7 +212,7 @@ vlog_test(archive
   SOURCES scenario/archive_faults_test.cc scenario/archive_loss_test.cc scenario/archive_test.cc
           scenario/retention_test.cc
   DEPS vlog_archive vlog_backup vlog_harness)
-foreach(long_simulations archive cluster damage overload placement)
+foreach(long_simulations archive cluster damage overload placement size)
   vlog_fast_malloc(test_${long_simulations})
 endforeach()
 # These two cannot share a program: one replaces functions of libc, the other links libvlog.so.
@@ -280,7 +281,7 @@ vlog_script_test(c-interface integration/c_interface_test.py ${PROJECT_SOURCE_DI
                 $<TARGET_FILE:vlog_c> $<TARGET_FILE:vlogd> $<TARGET_FILE:example-plain-c>
                 $<TARGET_FILE:example-cluster>)
 # The Python package, archives, consumers, workflows and members on real processes.
-foreach(name applications archive consume container flow guards members python restores verify)
+foreach(name applications archive consume container flow guards members python rehome restores verify)
   vlog_script_test(${name} integration/${name}_test.py ${CMAKE_BINARY_DIR})
 endforeach()
 # With the objects of libvlog.so, because a process can hold the Protobuf messages only once.
@@ -407,7 +408,7 @@ endforeach()
 set_tests_properties(archive operations-on-nodes docs-scenarios PROPERTIES COST 500)
 # These mostly wait for servers, and tolerate delays.
 set_tests_properties(c-interface container docs-alerts docs-archive docs-deployment docs-embedding
-                     docs-maintenance docs-quick_start docs-security gateway http repairs verify
+                     docs-maintenance docs-quick_start docs-security gateway http rehome repairs verify
                      PROPERTIES PROCESSORS 1)
 
 get_property(programs GLOBAL PROPERTY VLOG_TEST_PROGRAMS)

@@ -49,6 +49,18 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The disk of {{ $labels.instance }} is slow or overloaded."
+      - alert: VlogFsyncSlow
+        expr: histogram_quantile(0.99, rate(vlog_journal_fsync_seconds_bucket[5m])) > 0.25
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "More than 1% of the fsyncs on {{ $labels.instance }} take over 0.25 s."
+      - alert: VlogCommitSlow
+        expr: histogram_quantile(0.99, rate(vlog_commit_seconds_bucket[5m])) > 0.5
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "More than 1% of the commits on {{ $labels.instance }} take over 0.5 s."
       - alert: VlogLinksOverloaded
         expr: vlog_link_delay_seconds > 0.5
         for: 5m

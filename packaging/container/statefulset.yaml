@@ -62,7 +62,7 @@ spec:
             - {name: rpc, containerPort: 7400}
             - {name: https, containerPort: 7480}
           readinessProbe:
-            httpGet: {path: /readyz, port: https, scheme: HTTPS}
+            httpGet: {path: /readyz/strict, port: https, scheme: HTTPS}
             periodSeconds: 5
             timeoutSeconds: 5
           resources:

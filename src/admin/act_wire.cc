@@ -208,6 +208,7 @@ rpc::Message Encode(const ActReply& reply) {
   out.set_written_ns(Nanos(times.written, times.began));
   out.set_least_copies(reply.least_copies);
   out.set_bytes_copied(reply.bytes_copied);
+  out.set_max_chain_bytes(reply.max_chain_bytes);
   out.set_text(reply.text);
   Put(reply.acceptors, out.mutable_acceptors());
   rpc::Payload payload;
@@ -233,6 +234,7 @@ StatusOr<ActReply> DecodeActReply(const rpc::Reply& received) {
   reply.times.written = After(in.written_ns());
   reply.least_copies = in.least_copies();
   reply.bytes_copied = in.bytes_copied();
+  reply.max_chain_bytes = in.max_chain_bytes();
   reply.text = in.text();
   reply.acceptors = GetReplicas(in.acceptors());
   return reply;

@@ -92,6 +92,7 @@ struct ActReply {
   uint64_t bytes_copied = 0;
   std::string text;  // what was moved; parameters
   std::vector<Replica> acceptors;
+  uint64_t max_chain_bytes = 0;  // 0: the node does not say
 };
 rpc::Message Encode(const ActReply& reply);
 StatusOr<ActReply> DecodeActReply(const rpc::Reply& reply);

@@ -171,6 +171,12 @@ struct NodeStatus {
   std::vector<KeptStatus> kept;           // the same
   LoadStatus load = {};
   std::vector<LogSize> largest_logs = {};  // on its disk; at most 20, the largest first
+  // The rest is only for the node's own pages.
+  uint64_t under_replicated_bytes = 0;  // of the segments that this node repairs
+  uint64_t rehome_bytes = 0;            // read and written since the start
+  std::shared_ptr<const Histogram> fsync_nanos = {};
+  std::shared_ptr<const Histogram> commit_nanos = {};
+  std::string catching_up = {};  // what its readiness waits for; "" if nothing
 };
 
 struct Member {

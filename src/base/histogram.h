@@ -22,6 +22,9 @@ struct HistogramScale {
   int last = 30;
 };
 
+// Recorded in nanoseconds, shown in seconds from 8 us to 69 s.
+inline constexpr HistogramScale kNanoseconds{1e-9, 13, 36};
+
 class Histogram {
  public:
   // REQUIRES: 0 <= first <= last < 64.

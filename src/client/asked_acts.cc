@@ -8,8 +8,8 @@ namespace {
 using server::ActReply;
 using What = server::ActRequest::What;
 
-// For what reads and copies many records.
-constexpr Duration kLongWork = std::chrono::hours(1);
+// A copy has no deadline. The node ends it when it stalls, and a silent node loses its connection.
+constexpr Duration kLongWork = std::chrono::years(10);
 
 // The node's clock began elsewhere: the steps took as long as it says, up to now.
 void Put(const virtuallog::ReconfigureTimes& told, Instant now,

@@ -42,8 +42,11 @@ ActCall EngineCallOf(metastore::EngineStep step, EngineId engine) {
   return call;
 }
 
-StatusOr<metastore::Versioned> ValueOf(StatusOr<ActReply> reply) {
+}  // namespace
+
+StatusOr<metastore::Versioned> AskedMetastore::ValueOf(StatusOr<ActReply> reply) {
   VLOG_RETURN_IF_ERROR(reply);
+  if (reply->max_chain_bytes > 0) max_value_bytes_ = reply->max_chain_bytes;
   if (reply->done) return metastore::Purged(absl::NotFoundError(reply->text));
   metastore::Versioned read;
   read.version = reply->version;
@@ -51,8 +54,6 @@ StatusOr<metastore::Versioned> ValueOf(StatusOr<ActReply> reply) {
   read.may_be_old = reply->may_be_old;
   return read;
 }
-
-}  // namespace
 
 Task<StatusOr<metastore::Versioned>> AskedMetastore::Read(std::string log) {
   ActCall call = ReadOf(std::move(log));

@@ -25,6 +25,7 @@ class AskedMetastore final : public metastore::ClusterMetastore {
                                                   Instant deadline) override;
   void EndWaits(const std::string& log) override { caller_.EndReads(log); }
   Task<StatusOr<std::vector<std::string>>> List() override;
+  size_t max_value_bytes() const override { return max_value_bytes_; }
 
   Task<StatusOr<Version>> ChangeAcceptors(std::string log, std::vector<Replica> acceptors,
                                           Version expected) override;
@@ -40,8 +41,11 @@ class AskedMetastore final : public metastore::ClusterMetastore {
   Task<Status> CheckEngineOn(NodeId node, EngineId engine);
 
  private:
+  StatusOr<metastore::Versioned> ValueOf(StatusOr<server::ActReply> reply);
+
   env::Env& env_;
   ActCaller& caller_;
+  size_t max_value_bytes_ = SIZE_MAX;  // until a node has told it
 };
 
 }  // namespace vlog::client

@@ -12,6 +12,7 @@
 #include "loglets/copies.h"
 #include "loglets/placement.h"
 #include "metastore/paxos/directory.h"
+#include "virtuallog/chain_room.h"
 #include "virtuallog/reconciler_core.h"
 
 namespace vlog::client {
@@ -51,6 +52,7 @@ struct LogView {
   loglets::Needs planned;             // of a swap that is under way, or was given up
   bool deleted = false;               // only its register is left, for the next log of its name
   std::optional<virtuallog::Keeping> keeping = {};
+  virtuallog::ChainRoom room = {};
 
   // Where appends go; null for a log that has ended.
   const SegmentView* open_segment() const {

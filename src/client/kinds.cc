@@ -1,6 +1,7 @@
 #include "client/kinds.h"
 
 #include "loglets/on_nodes/census.h"
+#include "loglets/on_nodes/move_wire.h"
 #include "loglets/sequencer/sequencer_kind.h"
 #include "loglets/sequencer/wire.h"
 #include "registry/lookup.h"
@@ -68,6 +69,9 @@ void RegisterKinds(env::Env& env, rpc::Peers& peers, std::vector<NodeId> nodes,
     return FindFullNodes(&env, &peers, std::move(asked));
   };
   factory->services().check_hosted = std::bind_front(CheckNodesServe, &env, &peers);
+  factory->services().report_move =
+      std::bind_front(loglets::on_nodes::SendMoveReport, &env.scheduler(), &peers,
+                      loglets::on_nodes::kReportMoveMethod);
   const registry::ClientContext context{env, peers, std::move(nodes), std::move(in_service)};
   for (const registry::LogletType& type : registry::Types())
     factory->RegisterDefault(type.client(context));

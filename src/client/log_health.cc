@@ -246,6 +246,13 @@ std::vector<LogProblem> ProblemsOf(const ClusterView& view, const LogView& log) 
   return problems;
 }
 
+uint64_t UnderReplicatedBytes(const ClusterView& view, const LogView& log) {
+  uint64_t bytes = 0;
+  for (const SegmentView& segment : log.segments)
+    bytes += VerdictOf(view, log, segment).under_replicated_bytes;
+  return bytes;
+}
+
 LogHealth HealthOf(const ClusterView& view, const LogView& log) {
   LogHealth health;
   for (const SegmentView& segment : log.segments) {
@@ -319,12 +326,17 @@ std::string ImpairmentOf(const ClusterView& view, NodeId node) {
 }
 
 bool QuorumsLive(const ClusterView& view) {
-  auto live = [&view](const LogView& log) { return HealthOf(view, log).has_quorum; };
+  auto live = [&view](const LogView& log) {
+    return HealthOf(view, log).has_quorum && log.room.level() < virtuallog::ChainRoom::Level::kFull;
+  };
   return view.metastore.ok() && view.unreadable.empty() && std::ranges::all_of(view.logs, live);
 }
 
 bool IsReplicated(const ClusterView& view) {
-  auto is_clean = [&view](const LogView& log) { return ProblemsOf(view, log).empty(); };
+  auto is_clean = [&view](const LogView& log) {
+    return ProblemsOf(view, log).empty() &&
+           log.room.level() < virtuallog::ChainRoom::Level::kReserve;
+  };
   auto impaired = [](const auto& node) {
     return node.second.status.load.impaired || !node.second.status.journal.scrub.problem.empty();
   };

@@ -53,6 +53,8 @@ struct LogProblem {
 };
 // All of them. The view must come from a survey; otherwise every replica is unknown.
 std::vector<LogProblem> ProblemsOf(const ClusterView& view, const LogView& log);
+// The estimated size of the segments that lack a complete replica.
+uint64_t UnderReplicatedBytes(const ClusterView& view, const LogView& log);
 
 // For a log that has ended: its tail, and what is wrong with its segments.
 LogHealth HealthOf(const ClusterView& view, const LogView& log);

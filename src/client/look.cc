@@ -97,6 +97,7 @@ Task<StatusOr<LogView>> LookAtLog(Cluster& cluster, std::string name, bool on_no
     VLOG_CO_RETURN_IF_ERROR(chain);
     // Of one that was deleted only the votes are left, as of one that was never finished.
     log = ViewOf(cluster, std::move(log.name), *chain);
+    log.room = {value->value.size(), cluster.metastore().max_value_bytes()};
   }
   if (!on_nodes) co_return std::move(log);
   StatusOr<metastore::Anchor> acceptors = co_await cluster.metastore().ReadAcceptors(name);

@@ -1,6 +1,7 @@
 #include "client/operations.h"
 
 #include "absl/strings/str_join.h"
+#include "async/for_each.h"
 #include "client/rehome.h"
 #include "client/scrub.h"
 
@@ -10,6 +11,7 @@ namespace {
 // Each round does all that a look at the cluster shows; more than a few are needed only while
 // others change it as well.
 constexpr int kMostRounds = 10;
+constexpr size_t kStepsAtOnce = 32;
 // A node that has just come back is not reached by everybody at once.
 constexpr Duration kMovePatience = std::chrono::seconds(3);
 
@@ -80,6 +82,22 @@ std::string Text(const metastore::MemberChange& change) {
   return parts.empty() ? "the member list is updated" : absl::StrJoin(parts, "; ");
 }
 
+using PlanStep = std::function<Task<Status>(size_t)>;
+
+Task<void> TakeStep(const PlanStep* step, size_t index, Status* outcome) {
+  if (!outcome->ok() && !absl::IsAborted(*outcome)) co_return;
+  Status done = co_await (*step)(index);
+  if (!done.ok() && (outcome->ok() || absl::IsAborted(*outcome))) *outcome = done;
+}
+
+// Steps for different logs. A few run in order; many overlap, and share their writes of the log
+// catalog. An error other than kAborted stops them.
+Task<void> TakeSteps(Cluster& cluster, size_t count, PlanStep step, Status* outcome) {
+  async::IndexedWork work = [&](size_t index) { return TakeStep(&step, index, outcome); };
+  co_await async::ForEach(&cluster.env().scheduler(), count,
+                          std::clamp<size_t>(count / 8, 1, kStepsAtOnce), std::move(work));
+}
+
 // Sets `changed_members` once that step has succeeded.
 Task<Status> CarryOut(Cluster& cluster, MembershipPlan plan, Progress tell, env::Retry* retry,
                       bool* changed_members) {
@@ -91,20 +109,17 @@ Task<Status> CarryOut(Cluster& cluster, MembershipPlan plan, Progress tell, env:
     *changed_members = true;
     tell(text);
   }
-  bool stale = false;
-  for (RegisterMove& move : plan.registers) {
-    Status moved = co_await MoveRegister(cluster, std::move(move), tell);
-    stale = stale || absl::IsAborted(moved);
-    if (!moved.ok() && !absl::IsAborted(moved)) co_return moved;
+  Status outcome;
+  PlanStep move = [&](size_t i) { return MoveRegister(cluster, plan.registers[i], tell); };
+  if (!plan.registers.empty()) {
+    // The catalog's own register is the last one, and moves after the others.
+    co_await TakeSteps(cluster, plan.registers.size() - 1, move, &outcome);
+    co_await TakeStep(&move, plan.registers.size() - 1, &outcome);
   }
-  if (stale) co_return co_await retry->Pause();
-  for (LogMove& move : plan.logs) {
-    Status moved = co_await MoveLog(cluster, std::move(move), tell);
-    stale = stale || absl::IsAborted(moved);
-    if (!moved.ok() && !absl::IsAborted(moved)) co_return moved;
-  }
-  if (stale) co_return co_await retry->Pause();
-  co_return absl::OkStatus();
+  move = [&](size_t i) { return MoveLog(cluster, plan.logs[i], tell); };
+  if (outcome.ok()) co_await TakeSteps(cluster, plan.logs.size(), move, &outcome);
+  if (absl::IsAborted(outcome)) co_return co_await retry->Pause();
+  co_return outcome;
 }
 
 // With fewer than three voters, the chains depend on each remaining disk. Those are scrubbed
@@ -195,7 +210,7 @@ Task<StatusOr<OperationResult>> Undrain(Cluster& cluster, NodeId node, Progress 
 }
 
 Task<StatusOr<OperationResult>> Remove(Cluster& cluster, NodeId node, Progress tell,
-                                       bool allow_fewer_copies) {
+                                       bool allow_fewer_copies, ByteProgress progress) {
   OperationResult result;
   MakePlan drain = [allow_fewer_copies](const ClusterView& now, NodeId going) {
     return PlanDrainToRemove(now, going, allow_fewer_copies);
@@ -209,6 +224,7 @@ Task<StatusOr<OperationResult>> Remove(Cluster& cluster, NodeId node, Progress t
   VLOG_CO_RETURN_IF_ERROR(view);
   RehomeOptions options;
   options.node = node;
+  options.progress = std::move(progress);
   options.allow_fewer_copies = allow_fewer_copies;
   // What stays on the node is named by the plan that follows.
   StatusOr<RehomeResult> moved = co_await Rehome(cluster, std::move(options), tell);

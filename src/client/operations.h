@@ -18,6 +18,8 @@ namespace vlog::client {
 
 // Is told each step when it is done, one line for people.
 using Progress = std::function<void(const std::string&)>;
+// Is told twice a second how far re-replication has come, in estimated bytes. May be null.
+using ByteProgress = std::function<void(uint64_t done, uint64_t total)>;
 
 struct OperationResult {
   bool changed = false;             // something was done
@@ -38,7 +40,7 @@ Task<StatusOr<OperationResult>> ReplaceDisk(Cluster& cluster, NodeId node, Progr
 // Drains the node, re-replicates its sealed segments, retires its disk and forgets its address.
 // `allow_fewer_copies`: logs may be left with fewer than three replicas, or than their policy.
 Task<StatusOr<OperationResult>> Remove(Cluster& cluster, NodeId node, Progress tell,
-                                       bool allow_fewer_copies = false);
+                                       bool allow_fewer_copies = false, ByteProgress progress = {});
 
 }  // namespace vlog::client
 

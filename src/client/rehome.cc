@@ -1,15 +1,18 @@
 #include "client/rehome.h"
 
+#include <algorithm>
 #include <set>
 
+#include "async/for_each.h"
 #include "client/log_health.h"
-
-#include <algorithm>
+#include "client/move_meter.h"
+#include "loglets/move_session.h"
 
 namespace vlog::client {
 namespace {
 
-// Another move, or a node that deletes a surplus replica, may come in between.
+// Another move, or a node that deletes a surplus replica, may come in between. The connection to a
+// node that moves the segment for this client may break.
 constexpr int kAttempts = 5;
 
 std::string WhyMisplaced(const ClusterView& view, const LogView& log, const SegmentView& segment) {
@@ -75,10 +78,43 @@ Task<StatusOr<virtuallog::RehomeReport>> Move(Cluster& cluster, Misplaced each,
   order.fewest_replicas =
       static_cast<uint32_t>(virtuallog::FewestReplicas(each.policy, options.allow_fewer_copies));
   StatusOr<virtuallog::RehomeReport> report = co_await (*log)->Rehome(order);
-  for (int i = 1; i < kAttempts && absl::IsAborted(report.status()); ++i) {
+  for (int i = 1;
+       i < kAttempts && (absl::IsAborted(report.status()) || absl::IsUnknown(report.status()));
+       ++i) {
     report = co_await (*log)->Rehome(order);
   }
   co_return report;
+}
+
+// What the moves of one command share.
+struct MoveBatch {
+  Cluster& cluster;
+  const RehomeOptions& options;
+  const Progress& tell;
+  RehomeResult& result;
+  std::shared_ptr<MoveMeter> meter;
+  std::set<std::pair<std::string, SegmentIndex>> unchanged = {};
+};
+
+Task<void> MoveAndTell(MoveBatch* batch, Misplaced each) {
+  const LogletId id{each.log, each.index, ProposalId()};
+  const bool dry_run = batch->options.dry_run;
+  batch->meter->Begin(id, each.bytes);
+  StatusOr<virtuallog::RehomeReport> report = co_await Move(batch->cluster, each, batch->options);
+  batch->meter->End(id, report.ok());
+  bool idle = report.ok() && !report->changed && report->bytes == 0;
+  if (idle && !each.why.empty()) {
+    batch->unchanged.emplace(each.log, each.index);
+    co_return;
+  }
+  if (!report.ok()) {
+    batch->tell(NameOf(each) + "stays: " + (each.why.empty() ? "" : each.why + "; ") +
+                Message(report.status()));
+  } else {
+    batch->tell(NameOf(each) + Told(*report, each, dry_run));
+  }
+  if (!report.ok() || (report->least_copies > 0 && !dry_run)) ++batch->result.stayed;
+  if (report.ok() && !idle) ++batch->result.moved;
 }
 
 }  // namespace
@@ -97,6 +133,7 @@ std::vector<Misplaced> FindMisplaced(const ClusterView& view, const RehomeOption
       }
       if (why.empty() && !options.segment) continue;
       found.push_back({log.name, segment.index, segment.base, *segment.end, why, log.policy});
+      found.back().bytes = VerdictOf(view, log, segment).bytes;
       auto corrupt = [&](const loglets::Inventory& each) {
         return each.corrupt_at && segment.base + each.corrupt_at->value() < *segment.end;
       };
@@ -127,30 +164,21 @@ Task<StatusOr<RehomeResult>> Rehome(Cluster& cluster, RehomeOptions options, Pro
   RehomeResult result;
   if (!options.segment && options.node == NodeId())
     result.stayed = TellCorruptOpenSegments(view, tell);
-  std::set<std::pair<std::string, SegmentIndex>> unchanged;
-  for (const Misplaced& each : misplaced) {
-    StatusOr<virtuallog::RehomeReport> report = co_await Move(cluster, each, options);
-    bool idle = report.ok() && !report->changed && report->bytes == 0;
-    if (idle && !each.why.empty()) {
-      unchanged.emplace(each.log, each.index);
-      continue;
-    }
-    if (!report.ok()) {
-      tell(NameOf(each) + "stays: " + (each.why.empty() ? "" : each.why + "; ") +
-           Message(report.status()));
-    } else {
-      tell(NameOf(each) + Told(*report, each, options.dry_run));
-    }
-    bool stays = !report.ok() || (report->least_copies > 0 && !options.dry_run);
-    if (stays) ++result.stayed;
-    if (report.ok() && !idle) ++result.moved;
-  }
-  if (unchanged.empty()) co_return result;
+  uint64_t bytes = 0;
+  for (const Misplaced& each : misplaced) bytes += each.bytes;
+  MoveBatch batch{cluster, options, tell, result,
+                  std::make_shared<MoveMeter>(cluster, bytes, options.progress)};
+  if (!options.dry_run) batch.meter->Tick();
+  async::IndexedWork move = [&](size_t i) { return MoveAndTell(&batch, misplaced[i]); };
+  const size_t width = options.dry_run ? 1 : loglets::kMovesAtOnce;
+  co_await async::ForEach(&cluster.env().scheduler(), misplaced.size(), width, std::move(move));
+  batch.meter = nullptr;
+  if (batch.unchanged.empty()) co_return result;
   // Either nothing can be done, or a monitor was quicker.
   view = co_await Look(cluster, look);
   if (view.metastore.ok() && view.unreadable.empty()) misplaced = FindMisplaced(view, options);
   for (const Misplaced& each : misplaced) {
-    if (each.why.empty() || !unchanged.contains({each.log, each.index})) continue;
+    if (each.why.empty() || !batch.unchanged.contains({each.log, each.index})) continue;
     tell(NameOf(each) + Told(virtuallog::RehomeReport(), each, options.dry_run));
     ++result.stayed;
   }

@@ -17,6 +17,7 @@ struct RehomeOptions {
   bool dry_run = false;                 // says what would be done
   NodeId node = {};                     // only segments with a copy on this node; 0: all
   bool allow_fewer_copies = false;      // than three, or than the log's policy
+  ByteProgress progress = {};
 };
 
 // A sealed segment that should be moved.
@@ -28,6 +29,7 @@ struct Misplaced {
   std::string why;              // for people
   loglets::Policy policy = {};  // of the log
   bool corrupt = false;         // a replica is
+  uint64_t bytes = 0;           // an estimate
 };
 // Those in which the reconciler finds a problem. Pure.
 std::vector<Misplaced> FindMisplaced(const ClusterView& view, const RehomeOptions& options);
@@ -37,7 +39,7 @@ struct RehomeResult {
   size_t stayed = 0;  // that should be moved, and could not be
 };
 
-// One segment after the other; each is told when it is done. The cluster outlives the task. What
+// Several segments at a time; each is told when it is done. The cluster outlives the task. What
 // was done before an interruption stays, and is not done again. Errors are those of looking at the
 // cluster; kInvalidArgument: there is no such log or sealed segment.
 Task<StatusOr<RehomeResult>> Rehome(Cluster& cluster, RehomeOptions options, Progress tell);

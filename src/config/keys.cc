@@ -278,6 +278,12 @@ std::vector<Row> OtherRows() {
                 "that was under-replicated when it was sealed is repaired as soon as enough of its "
                 "nodes are available.",
                 VLOG_CONFIG_FIELD(monitor.rehome_after))),
+      Bytes(64 * kKiB, 64 * kGiB,
+            Name("monitor.rehome_rate", "256MiB",
+                 "Maximum bytes per second that re-replication reads and writes on this node. A "
+                 "new replica counts twice, because it is written and then verified. 64GiB is "
+                 "in effect unlimited. SIGHUP applies a change.",
+                 VLOG_CONFIG_FIELD(monitor.rehome_rate))),
       Choice({"debug", "info", "warning", "error"},
              Name("logging.level", "info",
                   "Minimum severity of log messages. Audit lines are always written.",

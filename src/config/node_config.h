@@ -82,6 +82,7 @@ struct NodeConfig {
   struct {
     Duration replace_after{0};
     Duration rehome_after{0};
+    uint64_t rehome_rate = uint64_t{256} << 20;
   } monitor;
   struct {
     std::string level;

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "loglets/stall_watch.h"
+
 namespace vlog::keep {
 namespace {
 
@@ -126,8 +128,15 @@ Task<StatusOr<virtuallog::KeepReply>> Refill::Step() {
   Status done;
   if (filler_ == nullptr) done = co_await Begin();
   if (done.ok() && filled_ == nullptr) done = co_await Fill(until);
-  while (done.ok() && filled_ != nullptr && checked_ < order_.end && scheduler.Now() < until)
+  while (done.ok() && filled_ != nullptr && checked_ < order_.end && scheduler.Now() < until) {
     done = co_await ReadBack();
+    if (done.ok()) stalled_since_ = Instant::Max();
+    if (!absl::IsUnavailable(done)) continue;
+    // An error would discard what has been verified.
+    stalled_since_ = std::min(stalled_since_, scheduler.Now());
+    if (scheduler.Now() - stalled_since_ < loglets::StallWatch::kLimit)
+      done = co_await scheduler.Sleep(kRefillStep / 4);
+  }
   VLOG_CO_RETURN_IF_ERROR(done);
   progress_.worked = OffsetOf(position_).value() + OffsetOf(checked_).value();
   progress_.total = 2 * OffsetOf(order_.end).value();

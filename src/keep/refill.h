@@ -58,6 +58,7 @@ class Refill final : private LogSink {
   std::vector<loglets::StoredBatch> batches_;
   std::shared_ptr<loglets::Loglet> filled_;
   Lsn checked_;
+  Instant stalled_since_ = Instant::Max();  // the verification
   virtuallog::KeepReply progress_;
 };
 

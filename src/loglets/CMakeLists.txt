@@ -1,6 +1,6 @@
 # The contract, and the loglet types that need no network.
 vlog_library(loglets
-  SOURCES copies.cc dead_segments.cc factory.cc kind.cc remains.cc stream_key.cc tombstones.cc
+  SOURCES copies.cc dead_segments.cc factory.cc kind.cc move_session.cc remains.cc stream_key.cc tombstones.cc
           writers_table.cc choose_nodes.cc zones.cc memory/memory_loglet.cc local/local_core.cc local/local_host.cc
           local/local_loglet.cc
   DEPS vlog_storage
@@ -11,7 +11,7 @@ vlog_library(loglet_on_nodes
           on_nodes/copy_poll.cc on_nodes/home_core.cc on_nodes/patch_state_core.cc
           on_nodes/append_gate.cc on_nodes/patches.cc on_nodes/wire.cc
           on_nodes/feed.cc on_nodes/feed_reads.cc on_nodes/feed_watch.cc on_nodes/feeds.cc
-          on_nodes/push_wire.cc on_nodes/subscriptions.cc
+          on_nodes/move_wire.cc on_nodes/push_wire.cc on_nodes/subscriptions.cc
   PROTOS on_nodes/on_nodes.proto
   DEPS vlog_loglets vlog_rpc
   ALIASES loglet_on_nodes_core loglet_on_nodes_proto)

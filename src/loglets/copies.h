@@ -7,15 +7,19 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <optional>
 #include <span>
 #include <string>
 #include <vector>
 
 #include "base/ids.h"
+#include "base/time.h"
 #include "loglets/placement.h"
 
 namespace vlog::loglets {
+
+class MoveSession;
 
 // One life of a node on one disk; incarnation or disk 0: whichever it has now.
 struct NodeLife {
@@ -100,6 +104,7 @@ struct Inventory {
   bool damaged = false;  // it may have acknowledged records above `tail`
   size_t part = 0;  // the one of Needs::groups() that it is a replica of, whose offsets these are
   std::optional<Offset> corrupt_at = {};  // set while it is corrupt: the first record that it lacks
+  uint64_t bytes = 0;  // an estimate for its untrimmed records; 0 if the node does not say
 };
 
 // A read of [from, to) from the replica on one node.
@@ -110,12 +115,14 @@ struct ReplicaRead {
   NodeId node;
   Offset from;
   Offset to;
+  Duration timeout = std::chrono::seconds(2);  // on a local network
 };
 
 // The records from ReplicaRead::from up to `end`.
 struct ReplicaRange {
   Offset end;
-  bool intact = false;  // or trimmed; otherwise the replica cannot read them
+  bool intact = false;                 // or trimmed; otherwise the replica cannot read them
+  uint64_t bytes = uint64_t{1} << 20;  // that were read
 };
 
 // How far a move may change the number of a sealed segment's replicas.
@@ -137,8 +144,9 @@ struct RehomeRequest {
   // Asked now and then while it copies: true ends it soon, with kCancelled. May be null.
   std::function<bool()> give_up = {};
   Resize resize = {};
-  size_t part = 0;      // the one of Needs::groups() to move
-  uint64_t spread = 0;  // as ProposeRequest::spread
+  size_t part = 0;                            // the one of Needs::groups() to move
+  uint64_t spread = 0;                        // as ProposeRequest::spread
+  std::shared_ptr<MoveSession> session = {};  // internal; may be null
 };
 
 // What became of it.

@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "base/batch.h"
+#include "base/histogram.h"
 #include "base/ids.h"
 #include "env/env.h"
 #include "loglets/cache_budget.h"
@@ -43,7 +44,19 @@ struct HostContext {
   std::function<void(const std::string& log)> awaited = {};
   // Reports a stall or a mistake of a loglets::Replicator. May be null.
   std::function<void(const LogletId& id, const std::string& what)> stalled = {};
-  std::vector<std::string> added_types = {};  // that this node serves beside the built-in ones
+  std::vector<std::string> added_types = {};     // that this node serves beside the built-in ones
+  std::shared_ptr<Histogram> commit_nanos = {};  // may be null
+
+  // Wraps the responder of an append, so that the node's metrics show its latency.
+  rpc::Responder TimeCommit(rpc::Responder respond) const {
+    if (commit_nanos == nullptr) return respond;
+    return rpc::Responder([nanos = commit_nanos, clock = &env.scheduler(),
+                           since = env.scheduler().Now(),
+                           respond = std::move(respond)](StatusOr<rpc::Message> reply) mutable {
+      if (reply.ok()) nanos->Record(static_cast<uint64_t>((clock->Now() - since).count()));
+      respond(std::move(reply));
+    });
+  }
 
   Status Takes(const LogletId& id) const {
     if (takes_new == nullptr || takes_new(id)) return absl::OkStatus();

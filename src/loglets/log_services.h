@@ -23,6 +23,12 @@ class SharedLog;
 namespace vlog::loglets {
 
 class LogletKind;
+struct MoveAdvice;
+struct MoveReport;
+
+// Internal; see MoveSession.
+using MoveAdvised = std::function<void(const StatusOr<MoveAdvice>&)>;
+using ReportMove = std::function<void(NodeId, const MoveReport&, MoveAdvised)>;
 
 // A node whose disk has no room for more records.
 struct FullDisk {
@@ -76,6 +82,7 @@ struct LogBudget {
   uint64_t outages = 0;
   // Bytes that readers have buffered or given as credit; see virtuallog::ReadAhead.
   const std::shared_ptr<size_t> read_ahead = std::make_shared<size_t>(0);
+  size_t moves = 0;  // of sealed segments, in progress
 };
 
 // Any of them may be null.
@@ -109,6 +116,7 @@ struct LogServices {
   // kInvalidArgument if one of these nodes lacks the loglet type; kUnavailable if it may.
   std::function<Task<Status>(std::string kind, std::string params, std::vector<NodeId>)>
       check_hosted;
+  ReportMove report_move;
 };
 
 }  // namespace vlog::loglets

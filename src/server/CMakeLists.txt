@@ -7,7 +7,7 @@ vlog_library(node
   SOURCES act_rights.cc act_server.cc act_server_cluster.cc act_server_keep.cc
           audit.cc audit_fields.cc cluster_join.cc cluster_watch.cc complaints.cc
           connection_health.cc consumer_watch.cc engine_link.cc health_wire.cc kinds.cc known_chains.cc known_directory.cc
-          lives_format.cc load_watch.cc member_table.cc
+          lives_format.cc load_watch.cc member_table.cc move_table.cc
           node.cc node_access.cc node_limits.cc node_lives.cc node_metrics.cc
           node_pages.cc node_report.cc open_logs.cc origin_core.cc own_lives.cc peer_memory.cc
           segment_sweep.cc surplus_replicas.cc node_http.cc node_services.cc tls_watch.cc

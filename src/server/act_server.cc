@@ -198,6 +198,7 @@ Task<StatusOr<ActReply>> ActServer::ReadChain(rpc::Request request, ActRequest a
   VLOG_CO_RETURN_IF_ERROR(read);
   reply.version = read->version;
   reply.may_be_old = read->may_be_old;
+  reply.max_chain_bytes = store_->max_value_bytes();
   reply.value = std::move(read->value);
   co_return std::move(reply);
 }

@@ -34,8 +34,10 @@ ClusterWatch::ClusterWatch(env::Env& env, rpc::Peers& peers, loglets::LogletFact
           metastore::NewClusterMetastore(env, peers, MetastoreOptions(peers), options.engine)),
       health_(env, peers, options.bounds),
       monitor_(env, *metastore_, factory, health_, MakeOptions(peers, options)),
-      surplus_(env, *metastore_, factory,
-               {{peers.identity().node, peers.identity().disk}, options.rehome_after}, log_),
+      surplus_(
+          env, *metastore_, factory,
+          {{peers.identity().node, peers.identity().disk}, options.rehome_after, options.moves},
+          log_),
       sweep_(env, *metastore_, std::move(hosts), surplus_,
              KeepingPurged(metastore_.get(), std::move(options.sweep)), log_),
       consumers_(env, *metastore_, factory, std::move(options.consumers)),

@@ -28,6 +28,7 @@ struct WatchOptions {
   ConsumerWatch::Known consumers;
   const metastore::NodeEngine* engine = nullptr;
   decltype(virtuallog::MonitorOptions::kept) kept = {};
+  MoveTable* moves = nullptr;  // required
 };
 
 // Thread rule: the Env's executor. Env, peers and factory outlive it; Stop() is awaited before it

@@ -8,9 +8,8 @@ namespace vlog::server {
 
 using vlog::Histogram;
 using vlog::HistogramScale;
+using vlog::kNanoseconds;
 
-// Recorded in nanoseconds, shown in seconds from 8 us to 69 s.
-inline constexpr HistogramScale kNanoseconds{1e-9, 13, 36};
 // Recorded and shown in bytes, from 64 B to 64 MiB.
 inline constexpr HistogramScale kBytes{1, 6, 26};
 // Small counts, such as records in a batch: from 1 to 1 Mi.

@@ -12,6 +12,7 @@
 #include "server/known_directory.h"
 #include "server/load_watch.h"
 #include "server/member_table.h"
+#include "server/move_table.h"
 #include "server/node_limits.h"
 #include "server/scrubber.h"
 #include "server/tls_watch.h"
@@ -276,6 +277,7 @@ void Node::StartWatch() {
   options.bounds = {config_.timeouts.suspect_min, config_.timeouts.suspect_max};
   options.replace_after = config_.monitor.replace_after;
   options.rehome_after = config_.monitor.rehome_after;
+  options.moves = moves_.get();
   options.sweep.known_version = [this](const std::string& log) {
     return acceptor_->core().version(log);
   };

@@ -45,6 +45,7 @@ class Audit;
 class EngineLink;
 class LoadWatch;
 class MemberTable;
+class MoveTable;
 class Scrubber;
 class TlsWatch;
 
@@ -104,8 +105,8 @@ class Node {
   // that. Once.
   Task<Status> Stop(Instant deadline);
 
-  // Reads the certificates again and applies tls.mode and [stores], as vlogd does on SIGHUP. Logs
-  // an error in `fresh`, and the changed settings that need a restart.
+  // Reads the certificates again and applies tls.mode, monitor.rehome_rate and [stores], as vlogd
+  // does on SIGHUP. Logs an error in `fresh`, and the changed settings that need a restart.
   void Reload(const StatusOr<LoadedConfig>& fresh);
 
   const NodeIdentity& identity() const { return directory_->identity(); }
@@ -170,6 +171,8 @@ class Node {
   Task<void> KeepMemory();
   Task<void> RefuseForGood(Status why);
 
+  // Without the parts whose cost grows with the logs and segments.
+  NodeStatus BriefStatus() const;
   std::string Advertised() const;
   std::string Unreached() const;  // NodeStatus::unreached
   std::vector<PeerStatus> PeerStatuses() const;
@@ -214,6 +217,8 @@ class Node {
   PeerMemory memory_;
   std::unique_ptr<rpc::Peers> peers_;
   std::unique_ptr<LoadWatch> load_;
+  std::unique_ptr<MoveTable> moves_;
+  const std::shared_ptr<Histogram> commit_nanos_ = std::make_shared<Histogram>(kNanoseconds);
   std::unique_ptr<metastore::AcceptorServer> acceptor_;
   const std::shared_ptr<uint64_t> cluster_incarnation_ = std::make_shared<uint64_t>(0);
   std::unique_ptr<MemberTable> members_;

@@ -2,15 +2,20 @@
 #include "registry/lookup.h"
 #include "server/act_server.h"
 #include "server/kinds.h"
+#include "server/move_table.h"
 #include "server/node.h"
 
 namespace vlog::server {
 
 void Node::MakeHosts() {
+  moves_ = std::make_unique<MoveTable>(env_.scheduler(), dispatcher_, *peers_,
+                                       config_.monitor.rehome_after);
+  moves_->SetRate(config_.monitor.rehome_rate);
   auto cache = std::make_shared<loglets::CacheBudget>();
   for (const auto& kind : kinds_) {
     loglets::HostContext context{env_, *journal_, dispatcher_, *peers_};
     context.cache = cache;
+    context.commit_nanos = commit_nanos_;
     context.awaited = [this](const std::string& log) {
       if (watch_ != nullptr) watch_->NoteAwaited(log);
     };

@@ -39,12 +39,16 @@ StatusOr<NodeStatus> StatusShownTo(const HttpRequest& request, const NodePages& 
 
 void RoutePages(env::HttpServer& http, const NodePages& pages) {
   http.Route("/livez", [](const HttpRequest&) { return TextPage(200, "ok\n"); });
-  for (const char* path : {"/readyz", "/healthz"}) {
-    http.Route(path, [status = pages.status](const HttpRequest&) {
-      Health health = HealthOf(status());
+  auto probe = [&](const std::string& path, std::function<Health(const NodeStatus&)> judge) {
+    http.Route(path, [brief = pages.brief, judge = std::move(judge)](const HttpRequest&) {
+      Health health = judge(brief());
       return TextPage(health.healthy ? 200 : 503, std::move(health.text));
     });
-  }
+  };
+  auto readiness = std::make_shared<Readiness>();
+  probe("/healthz", HealthOf);
+  probe("/readyz", std::bind_front(&Readiness::Plain, readiness));
+  probe("/readyz/strict", std::bind_front(&Readiness::Strict, readiness));
   auto guarded = [&](const std::string& path, HttpResponse (*page)(const NodeStatus&)) {
     http.Route(path, [pages, page](const HttpRequest& request) {
       StatusOr<NodeStatus> shown = StatusShownTo(request, pages);

@@ -1,4 +1,4 @@
-// The HTTP endpoints of a node: /livez, /readyz (also /healthz), /status and /metrics.
+// The HTTP endpoints of a node: /livez, /healthz, /readyz, /readyz/strict, /status and /metrics.
 #ifndef VLOG_SERVER_NODE_HTTP_H_
 #define VLOG_SERVER_NODE_HTTP_H_
 
@@ -12,6 +12,7 @@ namespace vlog::server {
 
 struct NodePages {
   std::function<NodeStatus()> status;
+  std::function<NodeStatus()> brief;  // enough for the probes
   // The status without the logs that `who` may not read. An error: the certificate is revoked.
   std::function<StatusOr<NodeStatus>(const env::Certificate& who)> status_for;
   std::function<void(const env::HttpRequest& request, const Status& why)> refused;

@@ -45,6 +45,9 @@ class Page {
   void Measure(const char* name, const char* help, uint64_t value, Labels labels = {}) {
     Measure(name, help, static_cast<double>(value), std::move(labels));
   }
+  void Show(const char* name, const char* help, const std::shared_ptr<const Histogram>& values) {
+    if (values != nullptr) registry_.AddHistogram(name, help, values->scale()) = *values;
+  }
   std::string Text() const { return registry_.Text(); }
 
  private:
@@ -166,6 +169,12 @@ void AddLoglets(const NodeStatus& status, Page* page) {
                   "Segments with this replication problem, of those that this node repairs.",
                   segments, {{"problem", problem}});
   }
+  page->Measure(
+      "vlog_under_replicated_bytes",
+      "Estimated size of the segments that lack a replica, of those that this node repairs.",
+      status.under_replicated_bytes);
+  page->Count("vlog_rehome_bytes_total", "Bytes that re-replication has read and written here.",
+              status.rehome_bytes);
   page->Measure("vlog_loglets", "Loglets on this node; those beyond 1000 have no lines here.",
                 status.loglet_count);
   for (const LogletStatus& each : status.loglets) {
@@ -231,6 +240,9 @@ std::string MetricsText(const NodeStatus& status, const ProcessStats& process) {
   AddNode(status, &page);
   AddJournal(status.journal, &page);
   AddLoad(status.load, &page);
+  page.Show("vlog_journal_fsync_seconds", "Time to write and fsync a group.", status.fsync_nanos);
+  page.Show("vlog_commit_seconds", "Time from an append's arrival at its leader to the reply.",
+            status.commit_nanos);
   AddRpc(status.rpc, &page);
   AddTls(status.tls, &page);
   AddPeers(status.peers, &page);

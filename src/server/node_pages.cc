@@ -144,4 +144,29 @@ Health HealthOf(const NodeStatus& status) {
   return health;
 }
 
+Health Readiness::Plain(const NodeStatus& status) {
+  Health health = HealthOf(status);
+  if (!health.healthy) return health;
+  // A log server's tail includes the committed records that still wait for its disk.
+  constexpr uint64_t kUsualQueue = 256 << 10;
+  const uint64_t written = status.journal.stats.bytes;
+  const bool received = status.catching_up.empty();
+  if (received) backlog_end_ = std::min(backlog_end_, written + status.load.queued_bytes);
+  passed_ = passed_ || written + kUsualQueue >= backlog_end_ || !status.journal.full.empty() ||
+            !status.unreached.empty() || HasNewDisk(status.identity.replica(), status.voters);
+  if (passed_) return health;
+  return {false,
+          "catching up: " + (received ? "records wait for the disk" : status.catching_up) + "\n"};
+}
+
+Health Readiness::Strict(const NodeStatus& status) {
+  Health health = Plain(status);
+  const Replica self = status.identity.replica();
+  if (health.healthy && HasNewDisk(self, status.voters))
+    return {false, "this node " + NewDiskText(self.node) + "\n"};
+  if (health.healthy && status.lost_votes)
+    return {false, "this node's journal has lost entries; replace its disk\n"};
+  return health;
+}
+
 }  // namespace vlog::server

@@ -25,6 +25,19 @@ struct Health {
 };
 Health HealthOf(const NodeStatus& status);
 
+// The answers of /readyz and /readyz/strict.
+class Readiness {
+ public:
+  // As HealthOf(), but it passes for the first time only when the node has caught up or cannot.
+  Health Plain(const NodeStatus& status);
+  // It also fails while the node's disk counts in no quorum.
+  Health Strict(const NodeStatus& status);
+
+ private:
+  bool passed_ = false;
+  uint64_t backlog_end_ = UINT64_MAX;  // in the journal's written bytes
+};
+
 }  // namespace vlog::server
 
 #endif  // VLOG_SERVER_NODE_PAGES_H_

@@ -7,6 +7,7 @@
 #include "server/act_server.h"
 #include "server/load_watch.h"
 #include "server/member_table.h"
+#include "server/move_table.h"
 #include "server/node.h"
 #include "server/scrubber.h"
 #include "server/stream_owners.h"
@@ -121,7 +122,7 @@ Task<void> Node::WatchComplaints() {
   }
 }
 
-NodeStatus Node::status(const std::string& logs) const {
+NodeStatus Node::BriefStatus() const {
   NodeStatus status;
   status.identity = identity();
   status.name = config_.node.name;
@@ -172,7 +173,17 @@ NodeStatus Node::status(const std::string& logs) const {
   const size_t backlog = watch_ == nullptr ? 0 : watch_->monitor().backlog();
   if (backlog > 0 && status.load.problem.empty())
     status.load.problem = absl::StrCat(backlog, " logs wait to be checked or recovered");
+  if (watch_ != nullptr) status.catching_up = watch_->monitor().catch_up().WaitsFor();
+  return status;
+}
+
+NodeStatus Node::status(const std::string& logs) const {
+  NodeStatus status = BriefStatus();
   AddLoglets(logs, &status);
+  status.fsync_nanos = std::make_shared<Histogram>(journal_->load().write_nanos());
+  status.commit_nanos = std::make_shared<Histogram>(*commit_nanos_);
+  status.rehome_bytes = moves_->bytes();
+  if (watch_ != nullptr) status.under_replicated_bytes = watch_->monitor().under_replicated_bytes();
   status.largest_logs = LargestLogs(kinds_, journal_->streams());
   if (watch_ != nullptr) status.consumers = watch_->consumers();
   if (acts_ != nullptr) status.kept = acts_->kept_logs();

@@ -9,6 +9,7 @@
 #include "env/real/uring/uring.h"
 #include "server/audit.h"
 #include "server/engine_link.h"
+#include "server/move_table.h"
 #include "server/node.h"
 #include "server/node_http.h"
 #include "server/node_limits.h"
@@ -29,7 +30,8 @@ std::string ChangedSettings(NodeConfig was, NodeConfig is) {
   std::string changed;
   for (const auto& row : NodeRows()) {
     bool same = ConfigFieldText(row.key, row.field(was)) == ConfigFieldText(row.key, row.field(is));
-    if (!same && row.key.key != "tls.mode") changed += (changed.empty() ? "" : ", ") + row.key.key;
+    const bool applied = row.key.key == "tls.mode" || row.key.key == "monitor.rehome_rate";
+    if (!same && !applied) changed += (changed.empty() ? "" : ", ") + row.key.key;
   }
   if (was.peers != is.peers) changed += changed.empty() ? "peers" : ", peers";
   return changed;
@@ -121,6 +123,11 @@ void Node::Reload(const StatusOr<LoadedConfig>& fresh) {
     config_.stores = fresh->config.stores;
     log_.Info("reloaded the object store settings", {{"stores", uint64_t{config_.stores.size()}}});
   }
+  if (fresh.ok() && config_.monitor.rehome_rate != fresh->config.monitor.rehome_rate) {
+    config_.monitor.rehome_rate = fresh->config.monitor.rehome_rate;
+    moves_->SetRate(config_.monitor.rehome_rate);
+    log_.Info("reloaded monitor.rehome_rate", {{"bytes", config_.monitor.rehome_rate}});
+  }
   if (tls_watch_ == nullptr) return;
   if (fresh.ok()) tls_watch_->Reconfigure(fresh->config);
   tls_watch_->Look(true);
@@ -157,6 +164,7 @@ Status Node::ListenForPages(const env::Address& at) {
   http_ = *std::move(http);
   NodePages pages;
   pages.status = [this] { return status(); };
+  pages.brief = [this] { return BriefStatus(); };
   pages.status_for = [this](const env::Certificate& who) { return StatusFor(who); };
   pages.refused = [this](const env::HttpRequest& request, const Status& why) {
     rpc::Peer peer;

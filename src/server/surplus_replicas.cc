@@ -6,13 +6,15 @@
 
 #include "base/backoff.h"
 #include "registry/lookup.h"
+#include "server/move_table.h"
 #include "virtuallog/reconciler_core.h"
 #include "virtuallog/shared_log.h"
 
 namespace vlog::server {
 namespace {
 
-// A complete replica stays this long, because its mover may be about to write the chain.
+// A complete replica stays this long, for readers with an older chain and for movers of version
+// 0.1.6, which do not report to the MoveTable.
 constexpr Duration kKeepComplete = std::chrono::seconds(5);
 constexpr Duration kFirstVacatePause = std::chrono::seconds(1);
 constexpr Duration kLongestVacatePause = std::chrono::minutes(1);
@@ -69,6 +71,7 @@ void SurplusReplicas::Note(const std::vector<HostedReplica>& hosted,
     std::optional<Offset> end = EndIfSurplus(each.loglet, chain);
     if (!end) {
       surplus_.erase(each.loglet.id);
+      options_.moves->Release(each.loglet.id);
       continue;
     }
     Surplus surplus{*end, each.loglet.tail, Instant(), kFirstVacatePause};
@@ -100,8 +103,9 @@ Task<void> SurplusReplicas::DeleteSome(HostedLogs logs, const bool* stopping) {
   for (const auto& [when, each] : FindDue(logs)) {
     if (*stopping || deleted++ == kDeletionsPerSweep) break;
     const LogletId& id = each->loglet.id;
-    Task<Status> release = Release(id, each->loglet.trim, stopping);
-    Status vacated = co_await each->host->Vacate(id, std::move(release));
+    // An earlier deletion may have taken hours.
+    if (!surplus_.contains(id)) continue;
+    Status vacated = co_await Delete(each, stopping);
     if (vacated.ok()) {
       log_.Info("deleted a surplus replica", {{"log", id.log}, {"segment", id.segment}});
       surplus_.erase(id);
@@ -109,6 +113,10 @@ Task<void> SurplusReplicas::DeleteSome(HostedLogs logs, const bool* stopping) {
     }
     if (!surplus_.contains(id)) continue;
     Surplus& surplus = surplus_.at(id);
+    if (absl::IsAlreadyExists(vacated)) {
+      surplus.due = env_.scheduler().Now() + kKeepComplete;
+      continue;
+    }
     surplus.due = env_.scheduler().Now() + surplus.pause;
     surplus.pause = Backoff{surplus.pause, kLongestVacatePause}.After(2);
     // An attempt that fails may have waited for a timeout, so `logs` is out of date.
@@ -117,11 +125,30 @@ Task<void> SurplusReplicas::DeleteSome(HostedLogs logs, const bool* stopping) {
   deleting_ = false;
 }
 
-Task<Status> SurplusReplicas::Release(LogletId id, Offset trim, const bool* stopping) {
+Task<Status> SurplusReplicas::Delete(const HostedReplica* replica, const bool* stopping) {
+  const LogletId& id = replica->loglet.id;
+  const std::set<uint64_t> holders = options_.moves->Holders(id);
+  if (!holders.empty()) {
+    StatusOr<metastore::Versioned> read = co_await metastore_.Read(id.log);
+    VLOG_CO_RETURN_IF_ERROR(read);
+    const StatusOr<virtuallog::Chain> chain = virtuallog::Chain::Decode(read->value);
+    VLOG_CO_RETURN_IF_ERROR(chain);
+    const virtuallog::Segment* segment = chain->Find(id.segment);
+    if (segment != nullptr && holders.contains(loglets::MoveKey(segment->made.params)))
+      co_return absl::AlreadyExistsError("the replica is the target of a move");
+  }
+  // A move that begins meanwhile can use the replica.
+  std::function<bool()> give_up = [this, id, holders, stopping] {
+    return *stopping || !std::ranges::includes(holders, options_.moves->Holders(id));
+  };
+  Task<Status> release = Release(id, replica->loglet.trim, std::move(give_up));
+  co_return co_await replica->host->Vacate(id, std::move(release));
+}
+
+Task<Status> SurplusReplicas::Release(LogletId id, Offset trim, std::function<bool()> give_up) {
   StatusOr<std::unique_ptr<virtuallog::SharedLog>> log =
       co_await virtuallog::SharedLog::Open(env_, metastore_, factory_, id.log);
   VLOG_CO_RETURN_IF_ERROR(log);
-  std::function<bool()> give_up = [stopping] { return *stopping; };
   Status released = co_await (*log)->VerifyAndRelease(std::move(id), options_.self, trim, give_up);
   co_await (*log)->Close();
   co_return released;

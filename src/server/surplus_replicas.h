@@ -22,6 +22,8 @@
 
 namespace vlog::server {
 
+class MoveTable;
+
 struct HostedReplica {
   loglets::KindHost* host = nullptr;
   loglets::HostedLoglet loglet;
@@ -35,6 +37,7 @@ class SurplusReplicas {
     Replica self;
     // An incomplete replica stays this long after it last grew, so that a move can resume.
     Duration keep_incomplete{};
+    MoveTable* moves = nullptr;  // outlives it
   };
 
   SurplusReplicas(env::Env& env, metastore::Metastore& metastore, loglets::LogletFactory& factory,
@@ -43,8 +46,7 @@ class SurplusReplicas {
   // Compares what the node holds of one log with its chain.
   void Note(const std::vector<HostedReplica>& hosted, const virtuallog::Chain& chain);
   // Deletes some of those that are due, given what the node holds now. That reads whole segments,
-  // so
-  // Note() may be called meanwhile. REQUIRES: has_work().
+  // so Note() may be called meanwhile. REQUIRES: has_work().
   Task<void> DeleteSome(HostedLogs logs, const bool* stopping);
   [[nodiscard]] bool has_work() const { return !surplus_.empty() && !deleting_; }
 
@@ -61,7 +63,9 @@ class SurplusReplicas {
                                                    const virtuallog::Chain& chain) const;
   [[nodiscard]] Instant DueAt(const Surplus& surplus) const;
   std::multimap<Instant, const HostedReplica*> FindDue(const HostedLogs& logs);
-  Task<Status> Release(LogletId id, Offset trim, const bool* stopping);
+  // kAlreadyExists: a move needs the replica.
+  Task<Status> Delete(const HostedReplica* replica, const bool* stopping);
+  Task<Status> Release(LogletId id, Offset trim, std::function<bool()> give_up);
 
   env::Env& env_;
   metastore::Metastore& metastore_;

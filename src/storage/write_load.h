@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <optional>
 
+#include "base/histogram.h"
 #include "base/time.h"
 
 namespace vlog::storage {
@@ -18,11 +19,14 @@ class WriteLoad {
     began_ = now;
   }
   void End(Instant now) {
+    write_nanos_.Record(static_cast<uint64_t>(Stalled(now).count()));
     recent_ = std::max(now - oldest_, recent_ / 2);
     recent_until_ = now + std::min(2 * recent_, kLongest);
     began_.reset();
   }
 
+  // Of each group, with its fsync.
+  [[nodiscard]] const Histogram& write_nanos() const { return write_nanos_; }
   // For how long the present write has not finished; 0 if there is none.
   Duration Stalled(Instant now) const { return now - began_.value_or(now); }
   // The time that an append needs at present. It rises during the first slow write.
@@ -39,6 +43,7 @@ class WriteLoad {
   Instant oldest_;
   Duration recent_{0};
   Instant recent_until_;
+  Histogram write_nanos_{kNanoseconds};
 };
 
 }  // namespace vlog::storage

@@ -126,6 +126,8 @@ Task<Status> Appender::EnterLastSegment() {
     co_return absl::FailedPreconditionError("the log is permanently sealed: " +
                                             Printable(chain->last().made.reason));
   }
+  Status room = context_.room().CheckBelow(ChainRoom::Level::kFull, context_.log());
+  VLOG_CO_RETURN_IF_ERROR(room);
   Segment last = chain->last();
   // The replicas of a segment that has just begun have nothing to tell.
   const WallTime now = context_.env().WallNow();

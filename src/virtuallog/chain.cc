@@ -207,6 +207,19 @@ StatusOr<Chain> Chain::Modify(SegmentIndex index, const std::string& from, std::
   return next;
 }
 
+void Chain::DropTexts(size_t bytes) {
+  auto shorten = [&bytes](std::string& text) {
+    if (bytes > 0) bytes -= std::min(bytes, std::exchange(text, {}).size());
+  };
+  for (size_t i = 0; i + 1 < segments_.size() && bytes > 0; ++i) {
+    Segment& segment = segments_[i];
+    if (segment.rehomed) shorten(segment.rehomed->reason);
+    if (segment.rehomed) shorten(segment.rehomed->who);
+    if (!segment.is_recalled()) shorten(segment.made.reason);
+    shorten(segment.made.who);
+  }
+}
+
 void Chain::Remember(ProposalId proposal) {
   recent_.push_back(proposal);
   if (recent_.size() > kRecent) recent_.erase(recent_.begin());

@@ -157,6 +157,10 @@ class Chain {
   // CHECKs what is said above.
   void CheckInvariants() const;
 
+  // Frees this many bytes, if it can, by emptying the reasons and authors of the oldest segments.
+  // It lets a chain at its limit take the changes that lead out of that state.
+  void DropTexts(size_t bytes);
+
  private:
   // The invariant that does not hold; "" if all do.
   std::string_view BrokenRule() const;

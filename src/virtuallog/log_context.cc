@@ -103,14 +103,10 @@ void LogContext::Abandon(Status why) {
         std::make_shared<const Chain>(chain_->Delete(std::move(end), env_.WallNow())));
 }
 
-Status LogContext::CheckRoomForSwap() const {
-  size_t limit = metastore_.max_value_bytes();
-  if (limit == SIZE_MAX) return absl::OkStatus();
-  size_t bytes = encoded_.empty() ? chain_->Encode().size() : encoded_.size();
-  if (bytes <= limit - limit / 8) return absl::OkStatus();
-  return absl::InvalidArgumentError(absl::StrCat(
-      "the chain of '", log_, "' uses ", bytes, " of ", limit,
-      " bytes, and the rest is reserved for failovers: trim the log to shorten its chain"));
+ChainRoom LogContext::room() const {
+  const size_t limit = metastore_.max_value_bytes();
+  if (limit == SIZE_MAX) return {};
+  return {encoded_.empty() ? chain_->Encode().size() : encoded_.size(), limit};
 }
 
 Status LogContext::Deleted() const {
@@ -238,6 +234,10 @@ Task<Status> LogContext::CompareAndSet(Version expected, Chain next) {
     VLOG_CO_RETURN_IF_ERROR(known);
   }
   std::string value = next.Encode();
+  if (const size_t limit = metastore_.max_value_bytes(); value.size() > limit) {
+    next.DropTexts(value.size() - limit);
+    value = next.Encode();
+  }
   bool unknown = false;
   env::Retry retry = NewRetry();
   for (;;) {

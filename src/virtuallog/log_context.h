@@ -15,6 +15,7 @@
 #include "loglets/factory.h"
 #include "metastore/metastore.h"
 #include "virtuallog/chain.h"
+#include "virtuallog/chain_room.h"
 #include "virtuallog/keep_service.h"
 #include "virtuallog/outage_watch.h"
 #include "virtuallog/segment_loglet.h"
@@ -88,7 +89,8 @@ class LogContext {
   // reply was lost is proposed again until it is decided. kAborted: another won; refresh.
   Task<Status> CompareAndSet(Version expected, Chain next);
   // kInvalidArgument if the chain is so large that its remaining room must be kept for failovers.
-  Status CheckRoomForSwap() const;
+  Status CheckRoomForSwap() const { return room().CheckBelow(ChainRoom::Level::kReserve, log_); }
+  ChainRoom room() const;
   // Prepares the metastore for a compare-and-set on the newest known version; see Metastore.
   Task<Status> Reserve() { return metastore_.Reserve(log_, version_); }
   // Before anything comes into the chain that only programs which speak `protocol` can use. OK: all

@@ -57,6 +57,7 @@ Monitor::Monitor(env::Env& env, metastore::Metastore& metastore, loglets::Loglet
       options_(std::move(options)),
       liveness_([this](const loglets::NodeLife& life) { return health_.Of(life); }),
       repairer_(env, factory, health, RepairOptions(options_)),
+      catch_up_(env, factory, options_.self, liveness_),
       queue_(factory.budget(env.scheduler()).recoveries),
       stop_(env.scheduler()),
       tasks_(env.scheduler()) {}
@@ -71,6 +72,7 @@ Task<void> Monitor::Stop() {
   for (const std::string& log : absent_) metastore_.EndWaits(log);
   metastore_.EndWaits(metastore_.names_log());
   repairer_.Stop();
+  catch_up_.Stop();
   co_await tasks_.Join();
 }
 
@@ -87,6 +89,8 @@ Task<void> Monitor::FindLogs() {
   Version seen;
   while (!stopping_) {
     StatusOr<std::vector<std::string>> logs = co_await metastore_.List();
+    // Without a metastore, the node must become ready so that the others can be started.
+    logs.ok() ? catch_up_.Begin(*logs) : catch_up_.Begin({});
     if (logs.ok() && !stopping_) {
       for (const std::string& log : *logs) {
         auto [entry, added] = watched_.emplace(log, nullptr);
@@ -137,6 +141,7 @@ Task<void> Monitor::Watch(std::string name) {
     queue_->Leave(ticket);
     Status why = opened.status();
     if (opened.ok()) co_await Mind(*std::move(opened), watched_[name]);
+    catch_up_.Skip(name);
     if (absl::IsNotFound(why) && !metastore::IsPurged(why)) why = co_await AwaitMade(name);
     if (metastore::IsPurged(why)) break;
     bool odd = absl::IsDataLoss(why) || absl::IsInvalidArgument(why);
@@ -153,6 +158,7 @@ Task<void> Monitor::Mind(std::unique_ptr<SharedLog> opened, std::shared_ptr<LogN
   async::TaskGroup keeping(env_.scheduler());
   async::TaskGroup telling(env_.scheduler());
   keeping.Spawn(repairer_.Mind(log, watched.news));
+  keeping.Spawn(catch_up_.Follow(log));
   telling.Spawn(TellChain(&watched));
   co_await LookOn(&watched);
   watched.news->Tell();

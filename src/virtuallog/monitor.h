@@ -11,6 +11,7 @@
 #include <string>
 
 #include "async/task_group.h"
+#include "virtuallog/catch_up_watch.h"
 #include "virtuallog/monitor_core.h"
 #include "virtuallog/repairer.h"
 #include "virtuallog/shared_log.h"
@@ -62,6 +63,8 @@ class Monitor {
   uint64_t replacements() const { return repairer_.replacements(); }
   // Of the segments that this node is in charge of.
   FaultCounts faults() const { return repairer_.faults(); }
+  uint64_t under_replicated_bytes() const { return repairer_.under_replicated_bytes(); }
+  const CatchUpWatch& catch_up() const { return catch_up_; }
   void SetCorrupt(SegmentSet segments);
   // A client has asked about this log, so its failover goes before those of idle logs.
   void NoteAwaited(const std::string& log);
@@ -120,6 +123,7 @@ class Monitor {
   const MonitorOptions options_;
   LivenessOf liveness_;
   Repairer repairer_;
+  CatchUpWatch catch_up_;
   const std::shared_ptr<async::WorkQueue> queue_;
   bool waking_ = false;
   uint64_t changes_ = 0;  // of liveness

@@ -126,6 +126,11 @@ void FindProblems(const Target& target, const SegmentState& segment, const Clust
   }
 }
 
+bool LacksReplica(const Problem& problem) {
+  return problem.fault == Fault::kIncomplete || problem.fault == Fault::kUnavailable ||
+         problem.fault == Fault::kTooFew;
+}
+
 const Problem* FindFault(const Verdict& verdict, Fault fault) {
   for (const Problem& problem : verdict.problems) {
     if (problem.fault == fault) return &problem;
@@ -369,6 +374,10 @@ Verdict Reconcile(const Target& target, const SegmentState& segment, const Clust
     FindProblems(target, part, cluster, &own.problems);
     if (segment.end && !verdict.step) verdict.step = StepForSealed(target, part, cluster, own);
     verdict.living = std::min(verdict.living, own.living);
+    for (const Inventory& each : part.inventories) own.bytes = std::max(own.bytes, each.bytes);
+    verdict.bytes += own.bytes;
+    if (std::ranges::any_of(own.problems, LacksReplica))
+      verdict.under_replicated_bytes += own.bytes;
     for (Problem& problem : own.problems) {
       bool known = std::ranges::count(verdict.problems, problem.text, &Problem::text) > 0;
       if (!known) verdict.problems.push_back(std::move(problem));

@@ -93,6 +93,8 @@ struct Verdict {
   size_t living = 0;  // replicas; segments with the fewest are repaired first
   // The verdict depends on which nodes are in service, and ClusterState did not say.
   bool wants_nodes = false;
+  uint64_t bytes = 0;                   // an estimate for one replica of each part
+  uint64_t under_replicated_bytes = 0;  // the same for the parts that lack a complete replica
 };
 
 // Judges every part of the segment.

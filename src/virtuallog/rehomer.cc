@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/rare.h"
+#include "loglets/stall_watch.h"
 #include "virtuallog/acts.h"
 #include "virtuallog/replica_check.h"
 #include "virtuallog/swap_guard.h"
@@ -17,6 +18,7 @@ namespace {
 // How long a writer waits for copies of what the end of a segment left on too few servers. Their
 // processes often come back within that; behind it come its later appends.
 constexpr Duration kCopiesPatience = std::chrono::seconds(3);
+constexpr Duration kMoveQueuePoll = std::chrono::milliseconds(50);
 
 // 0 unless the segment's replicas are an in-sync set.
 size_t MinInSync(const LogContext& context, SegmentIndex index) {
@@ -39,6 +41,28 @@ std::optional<int64_t> LastMoveOf(const Segment& segment) {
   return segment.rehomed->at.unix_millis;
 }
 
+// See ReplicaCheck::key.
+uint64_t CheckKeyOf(const Segment& segment, const std::string& purpose) {
+  return loglets::MoveKey(absl::StrCat(LastMoveOf(segment).value_or(0), " ", purpose));
+}
+
+std::shared_ptr<loglets::MoveSession> BeginMove(LogContext& context,
+                                                const loglets::RehomeRequest& request, size_t parts,
+                                                bool urgent) {
+  constexpr int kRandomBits = 16;
+  loglets::MoveReport subject{loglets::PartOf(request.id, request.part),
+                              loglets::MoveKey(request.params)};
+  if (!urgent) {
+    subject.mover = static_cast<uint64_t>(context.env().WallNow().unix_millis) << kRandomBits |
+                    context.env().RandomBelow(1 << kRandomBits);
+  }
+  return std::make_shared<loglets::MoveSession>(
+      context.env().scheduler(),
+      loglets::MoveSession::Options{std::move(subject), context.factory().services().report_move,
+                                    request.give_up, urgent, request.part,
+                                    std::max<size_t>(parts, 1)});
+}
+
 // Makes it count. Appends, swaps and truncates that come in between only cost another attempt.
 Task<Status> WriteChain(LogContext& context, Segment old, loglets::Rehomed rehomed,
                         Rehoming rehoming) {
@@ -51,11 +75,15 @@ Task<Status> WriteChain(LogContext& context, Segment old, loglets::Rehomed rehom
     if (now != nullptr && (now->made.id != old.made.id || LastMoveOf(*now) != LastMoveOf(old))) {
       co_return absl::AbortedError("superseded: the segment's replicas changed concurrently");
     }
+    const ChainRoom room = context.room();
+    if (room.level() >= ChainRoom::Level::kReserve) rehoming.reason = rehoming.who = "";
     StatusOr<Chain> next = chain->Modify(old.index, old.made.params, rehomed.params,
                                          rehomed.least_copies, rehoming, proposal);
     VLOG_CO_RETURN_IF_ERROR(next);
-    Status written = co_await CheckInService(
-        &context.factory(), old.made, next->Find(old.index)->made, absl::StatusCode::kAborted);
+    Status written = room.CheckBelow(ChainRoom::Level::kFailovers, context.log());
+    if (!written.ok() && next->Encode().size() > room.bytes) co_return written;
+    written = co_await CheckInService(&context.factory(), old.made, next->Find(old.index)->made,
+                                      absl::StatusCode::kAborted);
     VLOG_CO_RETURN_IF_ERROR(written);
     written = co_await context.CompareAndSet(version, *std::move(next));
     if (!absl::IsAborted(written)) co_return written;
@@ -103,7 +131,7 @@ std::vector<NodeId> HeirsOf(const loglets::Needs& before, const loglets::Needs& 
 
 // LogletKind::Rehome(), which goes by what the replicas say, and then the proof.
 Task<StatusOr<loglets::Rehomed>> MoveAndCheck(async::Scheduler* scheduler,
-                                              loglets::LogletKind* kind,
+                                              loglets::LogletKind* kind, Segment segment,
                                               loglets::RehomeRequest request) {
   uint64_t bytes = 0;
   for (bool repaired = false;; repaired = true) {
@@ -118,7 +146,8 @@ Task<StatusOr<loglets::Rehomed>> MoveAndCheck(async::Scheduler* scheduler,
                        group,
                        request.end,
                        HeirsOf(before.groups()[group], after.groups()[group]),
-                       request.give_up};
+                       request.session,
+                       CheckKeyOf(segment, moved->params)};
     Status intact = co_await CheckReplicas(scheduler, kind, std::move(check));
     if (intact.ok()) co_return std::move(moved);
     // The reads have made the corruption known, so a second move repairs it.
@@ -163,8 +192,24 @@ Task<StatusOr<RehomeReport>> RehomePart(LogContext& context, RehomeOrder order, 
     loglets::Needs needs = active.ok() ? (*active)->NeedsOf(last.params) : loglets::Needs();
     request.resize.most = TargetOf(chain->policy(), needs).replicas;
   }
+  // The first move of a segment lengthens the chain. A repair in place does not.
+  Status room = context.room().CheckBelow(ChainRoom::Level::kFailovers, context.log());
+  if (!room.ok() && !segment.rehomed) {
+    loglets::RehomeRequest trial = request;
+    trial.only_plan = true;
+    StatusOr<loglets::Rehomed> plan = co_await (*kind)->Rehome(std::move(trial));
+    if (plan.ok() && plan->params != request.params) co_return room;
+  }
+  request.session = BeginMove(context, request, *parts, order.urgent);
   StatusOr<loglets::Rehomed> rehomed =
-      co_await MoveAndCheck(&context.env().scheduler(), *kind, request);
+      co_await MoveAndCheck(&context.env().scheduler(), *kind, segment, request);
+  const bool yielded = !rehomed.ok() && request.session->yielded();
+  Status turn;
+  if (yielded) turn = co_await request.session->AwaitTurn();
+  request.session->End();
+  VLOG_CO_RETURN_IF_ERROR(turn);
+  // The other mover may have finished, failed, or had another goal.
+  if (yielded) co_return co_await RehomePart(context, std::move(order), part, parts);
   if (absl::IsFailedPrecondition(rehomed.status())) {
     co_return absl::AbortedError(Message(rehomed.status()));  // a truncate was quicker
   }
@@ -181,7 +226,14 @@ Task<StatusOr<RehomeReport>> RehomePart(LogContext& context, RehomeOrder order, 
   if (!report.what.empty()) absl::StrAppend(&rehoming.reason, ": ", report.what);
   rehoming.who = order.who.empty() ? context.env().ProcessName() : order.who;
   rehoming.at = context.env().WallNow();
-  Status written = co_await WriteChain(context, segment, *std::move(rehomed), std::move(rehoming));
+  Status written;
+  loglets::StallWatch watch(context.env().scheduler());
+  for (bool again = true; again;) {
+    written = co_await WriteChain(context, segment, *rehomed, rehoming);
+    watch.Note(written);
+    again = absl::IsUnavailable(written) && !order.urgent && !(order.give_up && order.give_up());
+    if (again) again = co_await watch.Retry();
+  }
   VLOG_CO_RETURN_IF_ERROR(written);
   co_await CarryTrim(context, segment, request.end);
   co_return std::move(report);
@@ -191,6 +243,13 @@ Task<StatusOr<RehomeReport>> RehomePart(LogContext& context, RehomeOrder order, 
 
 // Each part counts once it has moved, so one that is slow or stuck holds up no other.
 Task<StatusOr<RehomeReport>> RehomeSegment(LogContext& context, RehomeOrder order) {
+  const bool bounded = !order.urgent && !order.only_plan;
+  while (bounded && context.budget().moves >= loglets::kMovesAtOnce) {
+    Status slept = co_await context.env().scheduler().Sleep(kMoveQueuePoll);
+    if (!slept.ok() || (order.give_up && order.give_up()))
+      co_return absl::CancelledError("re-replication was cancelled");
+  }
+  if (bounded) ++context.budget().moves;
   RehomeReport report;
   Status failed;
   for (size_t part = 0, parts = 1; part < parts && !absl::IsCancelled(failed); ++part) {
@@ -203,6 +262,7 @@ Task<StatusOr<RehomeReport>> RehomeSegment(LogContext& context, RehomeOrder orde
     if (report.what.find(moved->what) != std::string::npos) continue;
     absl::StrAppend(&report.what, report.what.empty() ? "" : "; ", moved->what);
   }
+  if (bounded) --context.budget().moves;
   VLOG_CO_RETURN_IF_ERROR(failed);
   co_return std::move(report);
 }
@@ -257,13 +317,20 @@ Task<Status> VerifyAndRelease(LogContext& context, LogletId id, Replica self, Of
     co_return absl::UnavailableError(problem->text);
   }
 
+  const uint64_t key = CheckKeyOf(segment, absl::StrCat("release by ", self.node.value()));
+  auto session = std::make_shared<loglets::MoveSession>(
+      context.env().scheduler(),
+      loglets::MoveSession::Options{
+          {id, key}, context.factory().services().report_move, std::move(give_up)});
   ReplicaCheck check{context.IdOf(segment),
                      segment.made.params,
                      id.proposal.value() - segment.made.id.value(),
                      Offset(*state.end - state.base),
                      LivingReplicas(*group, all),
-                     std::move(give_up)};
+                     session,
+                     key};
   Status intact = co_await CheckReplicas(&context.env().scheduler(), *kind, std::move(check));
+  session->End();
   RareBranch("delete-refused-corrupt", !intact.ok());
   VLOG_CO_RETURN_IF_ERROR(intact);
   loglets::Rehomed same;
@@ -290,6 +357,7 @@ Task<bool> AwaitCopies(LogContext& context, SegmentIndex segment) {
     order.reason = "too few replicas were up when it was sealed";
     // A spare needs the whole segment. If that takes long, waiting for the replica is quicker.
     order.replace_silent = first;
+    order.urgent = true;
     order.give_up = [&scheduler, first, half = until - kCopiesPatience / 2] {
       return scheduler.stopping() || (first && scheduler.Now() >= half);
     };

@@ -25,7 +25,8 @@ struct RehomeOrder {
   std::function<bool()> give_up = {};  // the same
   // Replicas on nodes out of service may be dropped down to this number; 0: none may.
   uint32_t fewest_replicas = 0;
-  bool grow = false;  // adds replicas up to the log's target, and spreads them over the zones
+  bool grow = false;    // adds replicas up to the log's target, and spreads them over the zones
+  bool urgent = false;  // internal: a writer waits for it
 };
 
 struct RehomeReport {

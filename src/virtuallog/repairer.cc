@@ -9,29 +9,22 @@
 namespace vlog::virtuallog {
 namespace {
 
-// The times between looks at an active segment: without a problem, with one, and at the least.
+// The times between looks at an active segment: without a problem, and with one.
 constexpr Duration kCalmLook = std::chrono::seconds(10);
 constexpr Duration kTroubledLook = std::chrono::seconds(1);
-constexpr Duration kShortestLook = std::chrono::milliseconds(100);
-// Sealed segments without a problem are looked at this many times less often.
-constexpr int kCalmFactor = 5;
 // An operator who has just added a node also adds its replicas, and goes first.
 constexpr Duration kOperatorsTurn = std::chrono::milliseconds(500);
-// The pause after a step on a sealed segment doubles while its problem remains.
-constexpr Duration kShortestRest = std::chrono::seconds(10);
-constexpr Duration kLongestRest = std::chrono::minutes(10);
 // Reads find corruption at any time, so inventories are taken again even without a node event.
 constexpr Duration kSurveyEvery = std::chrono::minutes(10);
-constexpr size_t kSurveysAtOnce = 8;    // of all logs
-constexpr size_t kSurveysPerLook = 64;  // of one log
-
-void CountFaults(const Verdict& verdict, FaultCounts* counts) {
-  std::set<Fault> faults;
-  for (const Problem& problem : verdict.problems) faults.insert(problem.fault);
-  for (Fault fault : faults) ++(*counts)[static_cast<size_t>(fault)];
-}
 
 }  // namespace
+
+void Repairer::Tally::Add(const Verdict& verdict) {
+  std::set<Fault> distinct;
+  for (const Problem& problem : verdict.problems) distinct.insert(problem.fault);
+  for (Fault fault : distinct) ++faults[static_cast<size_t>(fault)];
+  under_replicated_bytes += verdict.under_replicated_bytes;
+}
 
 Repairer::Repairer(env::Env& env, loglets::LogletFactory& factory, NodeHealth& health,
                    RepairerOptions options)
@@ -51,9 +44,17 @@ FaultCounts Repairer::faults() const {
   FaultCounts sum = {};
   for (const Minded* minded : minded_) {
     for (size_t i = 0; i < sum.size(); ++i) {
-      sum[i] += minded->active_faults[i] + minded->sealed_faults[i];
+      sum[i] += minded->active_faults.faults[i] + minded->sealed_faults.faults[i];
     }
   }
+  return sum;
+}
+
+uint64_t Repairer::under_replicated_bytes() const {
+  uint64_t sum = 0;
+  for (const Minded* minded : minded_)
+    sum +=
+        minded->active_faults.under_replicated_bytes + minded->sealed_faults.under_replicated_bytes;
   return sum;
 }
 
@@ -65,7 +66,7 @@ Task<void> Repairer::Mind(SharedLog* log, std::shared_ptr<LogNews> news) {
   Minded minded(log, options_.replace_after);
   minded_.insert(&minded);
   async::TaskGroup sealed(env_.scheduler());
-  sealed.Spawn(MindSealed(&minded, news));
+  sealed.Spawn(MindSealed(&minded, news, &sealed));
   while (!stopping_ && !log->deleted()) {
     uint64_t seen = news->count;
     Duration pause = co_await RepairActive(&minded);
@@ -75,19 +76,6 @@ Task<void> Repairer::Mind(SharedLog* log, std::shared_ptr<LogNews> news) {
   }
   co_await sealed.Join();
   minded_.erase(&minded);
-}
-
-Task<void> Repairer::MindSealed(Minded* minded, std::shared_ptr<LogNews> news) {
-  Duration pause = Troubled(options_.look_every);
-  while (!stopping_ && !minded->log->deleted()) {
-    Instant until = Now() + pause;
-    for (Status waited; waited.ok();) {
-      waited = co_await news->told.Wait(until);
-      if (absl::IsCancelled(waited) || stopping_ || minded->log->deleted()) co_return;
-      if (waited.ok()) until = std::min(until, Now() + Troubled(kCalmFactor * options_.look_every));
-    }
-    pause = co_await RepairSealed(minded);
-  }
 }
 
 // ---- inputs ----
@@ -220,8 +208,10 @@ Task<Duration> Repairer::RepairActive(Minded* minded) {
     co_await Survey(minded->log, chain->last(), &active);
     // Followers of an elected leader catch up by themselves and have no holes. They can only miss
     // a trim, or be corrupt.
-    auto intact = [](const loglets::Inventory& each) { return !each.corrupt_at; };
-    if (ElectsItsLeader(needs)) std::erase_if(active.state.inventories, intact);
+    auto lost = [](const loglets::Inventory& each) {
+      return each.state == loglets::Inventory::State::kLost;
+    };
+    if (ElectsItsLeader(needs)) std::erase_if(active.state.inventories, lost);
   }
   ClusterState cluster = NewClusterState();
   minded->absences.Note(needs, liveness_, Now());
@@ -238,7 +228,7 @@ Task<Duration> Repairer::RepairActive(Minded* minded) {
   std::erase_if(verdict.problems,
                 [](const Problem& each) { return each.fault == Fault::kUnknown; });
   minded->active_faults = {};
-  if (InCharge(needs)) CountFaults(verdict, &minded->active_faults);
+  if (InCharge(needs)) minded->active_faults.Add(verdict);
 
   // A loglet type may be unable to have the policy's write quorum. One attempt shows that.
   bool futile = verdict.step && verdict.step->cause == Fault::kLowQuorum &&
@@ -302,98 +292,6 @@ Task<void> Repairer::Swap(Minded* minded, Target target, ClusterState cluster) {
   if (swapped.ok() && !verdict.step->gone.empty()) ++replacements_;
   if (!swapped.ok()) active.rest_until = Now() + 2 * kTroubledLook;
   Report(log, swapped.ok() ? verdict.step->reason : "cannot repair the open segment", swapped);
-}
-
-// ---- sealed segments ----
-
-ClusterState Repairer::TrackSealed(const Chain& chain, Minded* minded) {
-  std::erase_if(minded->sealed, [&chain](const auto& entry) {
-    return entry.first < chain.segments().front().index;
-  });
-  std::map<loglets::NodeLife, Instant> away;
-  for (const Segment& segment : chain.segments()) {
-    if (segment.index == chain.last().index) break;
-    Tracked& tracked = minded->sealed[segment.index];
-    Track(*minded->log, chain, segment, &tracked);
-    for (const loglets::NodeLife& life : tracked.state.needs.some_of) {
-      if (liveness_(life) == Liveness::kAlive) continue;
-      auto known = minded->away_since.find(life);
-      away.emplace(life, known == minded->away_since.end() ? Now() : known->second);
-    }
-  }
-  minded->away_since = std::move(away);
-  ClusterState cluster = NewClusterState();
-  for (const auto& [life, since] : minded->away_since) {
-    if (Now() - since >= options_.rehome_after) cluster.overdue[life] = Now() - since;
-  }
-  return cluster;
-}
-
-Task<Duration> Repairer::RepairSealed(Minded* minded) {
-  std::shared_ptr<const Chain> chain = minded->log->known_chain();
-  ClusterState cluster = TrackSealed(*chain, minded);
-  Target target = TargetOf(chain->policy(), NeedsOf(chain->last()));
-  FaultCounts faults = {};
-  Tracked* first = nullptr;
-  size_t fewest = 0;
-  size_t surveyed = 0;
-  bool calm = minded->away_since.empty();
-  for (auto& [index, tracked] : minded->sealed) {
-    if (stopping_) co_return options_.look_every;
-    bool in_charge = InCharge(tracked.state.needs);
-    if (!in_charge && !tracked.corrupt_here) continue;
-    bool stale = Now() >= tracked.survey_at;
-    if (stale && surveyed < kSurveysPerLook && surveys_ < kSurveysAtOnce) {
-      ++surveyed;
-      co_await Survey(minded->log, *chain->Find(index), &tracked);
-    }
-    Verdict verdict = Reconcile(target, tracked.state, cluster);
-    if (verdict.wants_nodes) {
-      cluster.in_service = co_await LikelyInService();
-      verdict = Reconcile(target, tracked.state, cluster);
-    }
-    if (in_charge) CountFaults(verdict, &faults);
-    calm = calm && !stale && !verdict.step;
-    if (verdict.problems.empty()) tracked.rest = Duration(0);
-    bool due = verdict.step && Now() >= tracked.rest_until;
-    if (!due || (first != nullptr && verdict.living >= fewest)) continue;
-    first = &tracked;
-    fewest = verdict.living;
-  }
-  minded->sealed_faults = faults;
-  if (first == nullptr || copying_)
-    co_return calm ? Calm(kCalmFactor * options_.look_every) : Troubled(options_.look_every);
-  copying_ = true;
-  Verdict verdict = co_await Confirm(minded->log, target, first->state, cluster);
-  if (verdict.step) co_await Rehome(minded->log, *verdict.step, first);
-  copying_ = false;
-  first->rest = Backoff{kShortestRest, kLongestRest}.Following(first->rest);
-  first->rest_until = Now() + first->rest;
-  co_return std::min(options_.look_every, kShortestLook);
-}
-
-Task<void> Repairer::Rehome(SharedLog* log, Step step, Tracked* tracked) {
-  RehomeOrder order;
-  order.segment = tracked->state.index;
-  order.reason = step.reason;
-  order.replace_silent = !step.gone.empty();
-  order.grow = step.cause == Fault::kTooFew || step.cause == Fault::kZone;
-  order.give_up = [this] { return stopping_; };
-  StatusOr<RehomeReport> report = co_await log->Rehome(std::move(order));
-  tracked->survey_at = Now();
-  // Somebody else did it, or it cannot be done by anybody.
-  bool nothing = absl::IsAborted(report.status()) || absl::IsUnimplemented(report.status()) ||
-                 absl::IsCancelled(report.status());
-  if (nothing) co_return;
-  std::string segment = absl::StrCat("segment ", tracked->state.index.value());
-  if (!report.ok()) {
-    Report(log, "cannot move " + segment, report.status());
-  } else if (report->changed || report->bytes > 0) {
-    Report(log,
-           absl::StrCat("moved ", segment, ": ", step.reason, report->what.empty() ? "" : ": ",
-                        report->what, "; ", report->bytes, " bytes copied"),
-           absl::OkStatus());
-  }
 }
 
 }  // namespace vlog::virtuallog

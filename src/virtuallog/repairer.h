@@ -67,12 +67,24 @@ class Repairer {
 
   uint64_t replacements() const { return replacements_; }
   FaultCounts faults() const;
+  uint64_t under_replicated_bytes() const;
   // Pauses between the looks at one log, lengthened so that a node makes about 100 looks a second
   // at all logs without a problem, and 500 at the others.
   Duration Calm(Duration pause) const { return Spread(pause, std::chrono::milliseconds(10)); }
   Duration Troubled(Duration pause) const { return Spread(pause, std::chrono::milliseconds(2)); }
 
  private:
+  static constexpr Duration kShortestLook = std::chrono::milliseconds(100);
+  // The pause after a step on a sealed segment doubles while its problem remains.
+  static constexpr Duration kShortestRest = std::chrono::seconds(10);
+  static constexpr size_t kSurveysAtOnce = 8;  // of all logs
+
+  struct Tally {
+    void Add(const Verdict& verdict);
+
+    FaultCounts faults = {};
+    uint64_t under_replicated_bytes = 0;
+  };
   struct Tracked {
     ProposalId id;
     std::string params;  // that `state` was made from
@@ -90,12 +102,13 @@ class Repairer {
 
     SharedLog* log;
     std::map<SegmentIndex, Tracked> sealed;
+    std::set<SegmentIndex> moving;                    // a step on them is in progress
     std::map<loglets::NodeLife, Instant> away_since;  // replicas of sealed segments
-    FaultCounts sealed_faults = {};
+    Tally sealed_faults;
     Tracked active;
     Absences absences;                             // replicas of the active segment
     std::optional<std::pair<Fault, Instant>> due;  // the cause of its step, and since when
-    FaultCounts active_faults = {};
+    Tally active_faults;
   };
 
   Duration Spread(Duration pause, Duration per_log) const {
@@ -118,12 +131,13 @@ class Repairer {
 
   // Each returns the time until the next look.
   Task<Duration> RepairActive(Minded* minded);
-  Task<Duration> RepairSealed(Minded* minded);
-  Task<void> MindSealed(Minded* minded, std::shared_ptr<LogNews> news);
+  Task<Duration> RepairSealed(Minded* minded, async::TaskGroup* steps);
+  Task<void> MindSealed(Minded* minded, std::shared_ptr<LogNews> news, async::TaskGroup* steps);
   ClusterState TrackSealed(const Chain& chain, Minded* minded);
   Task<void> SwapInTurn(Minded* minded, Target target, ClusterState cluster);
   Task<void> Swap(Minded* minded, Target target, ClusterState cluster);
-  Task<void> Rehome(SharedLog* log, Step step, Tracked* tracked);
+  Task<void> TakeStep(Minded* minded, Target target, ClusterState cluster, SegmentState segment);
+  Task<Status> Rehome(SharedLog* log, Step step, SegmentIndex index);
   void Report(SharedLog* log, const std::string& what, const Status& status) const;
   Instant Now() const { return env_.scheduler().Now(); }
 
@@ -138,8 +152,8 @@ class Repairer {
   Instant in_service_until_;
   uint64_t epoch_ = 0;
   uint64_t replacements_ = 0;
-  size_t surveys_ = 0;    // that are running
-  bool copying_ = false;  // one segment of all logs is copied at a time
+  size_t surveys_ = 0;  // that are running
+  size_t steps_ = 0;    // on sealed segments of all logs
   bool stopping_ = false;
   async::Event stop_;
 };

@@ -45,6 +45,17 @@ class Alerts(example_cluster.TestCase):
         self.check({"interval": "1m", "input_series": series, "alert_rule_test": [
             {"eval_time": "25m", "alertname": "VlogConsumerStalled", "exp_alerts": [raised]}]})
 
+    def test_only_a_slow_percentile_raises_the_latency_alerts(self):
+        for alert, metric, what, limit in (("VlogFsyncSlow", "journal_fsync", "fsyncs", 0.25),
+                                           ("VlogCommitSlow", "commit", "commits", 0.5)):
+            series = [{"series": f'vlog_{metric}_seconds_bucket{{instance="{node}",le="{end}"}}', "values": f"0+{count}x30"}
+                      for node, fast in (("good", 995), ("slow", 900))
+                      for end, count in (("0.01", fast), ("1", 1000), ("+Inf", 1000))]
+            raised = {"exp_labels": {"severity": "warning", "instance": "slow"},
+                      "exp_annotations": {"summary": f"More than 1% of the {what} on slow take over {limit} s."}}
+            self.check({"interval": "1m", "input_series": series,
+                        "alert_rule_test": [{"eval_time": "25m", "alertname": alert, "exp_alerts": [raised]}]})
+
     def test_a_node_exports_everything_that_the_rules_use(self):
         page = self.on_cluster(example_cluster.ADD_CONSUMER, example_cluster.ADD_ARCHIVE,
                                "curl -sf http://127.0.0.1:7481/metrics")

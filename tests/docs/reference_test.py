@@ -24,12 +24,17 @@ class Reference(example_cluster.TestCase):
     def test_metrics_are_exactly_those_that_a_node_exports(self):
         text = self.on_cluster(example_cluster.ADD_CONSUMER, example_cluster.ADD_ARCHIVE,
                                "for n in 1 2 3; do curl -sf http://127.0.0.1:748$n/metrics; done")
+        histograms = re.findall(r"^# TYPE (\w+) histogram", text, re.M)
+        for name in histograms:
+            self.assertRegex(text, rf"{name}_count [1-9]")
+            text = re.sub(rf"{name}_(sum|count) .*\n", "", text).replace(name + "_bucket", name)
         exported = {name: set(re.findall(r'(\w+)="', labels))
                     for name, labels in re.findall(r"^(\w+)(\{.*\})? ", text, re.M)}
         documented = {name: set(code_in(row[1])) for row in rows(METRICS) for name in code_in(row[0])}
         self.assertEqual(documented, exported)
         for name, kind in re.findall(r"^# TYPE (\w+) (\w+)", text, re.M):
-            self.assertEqual(kind, "counter" if name.endswith("_total") else "gauge", name)
+            other = "histogram" if "le" in documented[name] else "gauge"
+            self.assertEqual(kind, "counter" if name.endswith("_total") else other, name)
         for name in re.findall(r"vlog_\w+", manual.read("docs/operate/monitoring.md", "Alerts")):
             self.assertIn(name, exported)
 

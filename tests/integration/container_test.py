@@ -109,7 +109,7 @@ class Nodes(fixture.Cluster):
             for node in nodes:
                 self.assertEqual("formatted" in node.log(), record == "first")
                 self.assertIn(f"msg=ready node={node.number} ", node.log())
-                self.assertEqual(node.get("/readyz")[0], 200)
+                fixture.poll(lambda: node.get("/readyz/strict")[0] == 200, lambda: node.get("/readyz/strict"))
             self.assertEqual([node.stop() for node in nodes], [0, 0, 0])
 
     def test_an_emptied_volume_is_not_the_old_replica(self):
@@ -125,6 +125,7 @@ class Nodes(fixture.Cluster):
         # These two would be a majority that has never seen the second record.
         one.await_log("has a new disk")
         self.assertIn("ok, but this node has a new disk", one.get("/readyz")[1])
+        self.assertEqual(one.get("/readyz/strict")[0], 503)
         self.assertIn("node 1: has a new disk", self.attempt("status")[1])
         self.assertIn("quorum is 2", self.vlog("tail", code=1))
         with subprocess.Popen([fixture.VLOG, "append", "over the second record"], env=self.variables(), text=True,

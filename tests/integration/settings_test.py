@@ -254,6 +254,7 @@ TABLE: dict[str, Row] = {
     "timeouts.http_idle": http_idle,
     "monitor.replace_after": simulated,
     "monitor.rehome_after": simulated,
+    "monitor.rehome_rate": simulated,
     "logging.level": observes("error", lambda rig: "msg=listens" in rig.nodes[0].log(), False),
     "logging.format": observes("json", is_json, True),
     "peers.id": peers,

@@ -7,6 +7,7 @@
 #include "admin/node_wire.h"
 #include "loglets/electing/params.h"
 #include "loglets/electing/wire.h"
+#include "loglets/on_nodes/move_wire.h"
 #include "loglets/on_nodes/push_wire.h"
 #include "loglets/sequencer/wire.h"
 #include "metastore/paxos/register_wire.h"
@@ -108,6 +109,9 @@ Rows AllRows() {
   rows[server::kScrubMethod] = {Access::kOperate, rpc::Message()};
   rows[server::kOriginMethod] = {Access::kNode, rpc::Message()};
   rows[server::kTestimonyMethod] = {Access::kNode, rpc::Message()};
+  const rpc::Message report = loglets::on_nodes::EncodeMoveReport({kLoglet});
+  rows[loglets::on_nodes::kReportMoveMethod] = {Access::kNode, report};
+  rows[loglets::on_nodes::kMoveProgressMethod] = {Access::kRead, report};
   for (rpc::Method method :
        {metastore::kVoteMethod, metastore::kWatchMethod, metastore::kInfoMethod}) {
     rows[method] = {Access::kNode, rpc::Message()};

@@ -28,7 +28,6 @@ struct Scene {
   Scene(uint64_t seed, const ReplicaKind& kind, uint64_t nodes = 5, uint64_t members = 3)
       : w(seed, nodes, kind) {
     w.options().rehome.chunk_bytes = 64;
-    w.options().rehome.pace = milliseconds(1);
     client = w.NewClient("c1");
     loglets::ProposeRequest request;
     for (uint64_t node = 1; node <= members; ++node) request.wish.nodes.emplace_back(node);

@@ -24,7 +24,6 @@ constexpr uint64_t kSeeds = 10;
 struct Scene {
   explicit Scene(uint64_t seed, uint32_t write_quorum = 2, uint64_t nodes = 5) : w(seed, nodes) {
     w.options().rehome.repair.chunk_bytes = 64;
-    w.options().rehome.pace = milliseconds(1);
     client = w.NewClient("c1");
     loglets::ProposeRequest request;
     request.wish.nodes = {NodeId(1), NodeId(2), NodeId(3)};

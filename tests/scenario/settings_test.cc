@@ -146,6 +146,19 @@ TEST_CASE("Setting monitor.rehome_after") {
   CHECK(until_moved({{"monitor-rehome-after", "20s"}}) < seconds(60));
 }
 
+TEST_CASE("Setting monitor.rehome_rate") {
+  auto until_moved = [](const std::string& rate) {
+    World world({{"monitor-rehome-after", "1s"}, {"monitor-rehome-rate", rate}}, 4);
+    const auto writer = world.log->NewAppender();
+    REQUIRE(world.user.Run(writer->Append(std::string(1'000'000, 'x'))).ok());
+    REQUIRE(world.user.Run(world.log->Reconfigure("", "a test")).ok());
+    world.nodes.Crash(3);
+    return world.TimeUntil([&] { return world.Chain()->segments().front().rehomed.has_value(); });
+  };
+  CHECK(until_moved("256MiB") < seconds(15));
+  CHECK(until_moved("64KiB") > seconds(30));
+}
+
 TEST_CASE("Setting limits.frame") {
   auto takes = [](const Settings& settings, size_t bytes) {
     World world(settings);

@@ -70,6 +70,7 @@ std::string RehomedJson(const Segment& segment) {
 
 std::string RehomedText(const Segment& segment) {
   if (!segment.rehomed) return "";
+  if (segment.rehomed->who.empty()) return "moved " + IsoTime(segment.rehomed->at);
   return absl::StrCat("moved ", IsoTime(segment.rehomed->at), " by ",
                       Printable(segment.rehomed->who), ": ", Printable(segment.rehomed->reason));
 }

@@ -5,6 +5,7 @@
 #include "client/rebalance.h"
 #include "commands.h"
 #include "exit_code.h"
+#include "progress_bar.h"
 
 namespace vlog::cli {
 namespace {
@@ -60,8 +61,9 @@ JsonObject ResultJson(NodeId node, const client::OperationResult& result) {
 }
 
 // Each step as it is done, even into a pipe.
-client::Progress PrintTo(Shell& shell) {
-  return [&shell](const std::string& line) {
+client::Progress PrintTo(Shell& shell, ProgressBar* bar = nullptr) {
+  return [&shell, bar](const std::string& line) {
+    if (bar != nullptr) bar->Clear();
     shell.Answer(line, JsonObject().Text("step", line));
     shell.out().Flush();
   };
@@ -118,9 +120,12 @@ Task<int> UndrainNode(Shell& shell, NodeId node) {
 Task<int> RemoveNode(Shell& shell, NodeId node, bool allow_fewer_copies) {
   StatusOr<client::Cluster*> cluster = co_await shell.OpenNodes();
   if (!cluster.ok()) co_return Fail(cluster.status());
-  client::Progress tell = PrintTo(shell);
+  ProgressBar bar(shell.scheduler());
+  client::Progress tell = PrintTo(shell, &bar);
+  client::ByteProgress progress = std::bind_front(&ProgressBar::Show, &bar);
   StatusOr<client::OperationResult> result =
-      co_await client::Remove(**cluster, node, std::move(tell), allow_fewer_copies);
+      co_await client::Remove(**cluster, node, std::move(tell), allow_fewer_copies, progress);
+  bar.Clear();
   if (!result.ok()) co_return FailOperation(result.status());
   if (!shell.json()) PrintNotes(*result, shell.out());
   std::string end = result->changed ? " is removed" : " was removed already";
@@ -154,9 +159,12 @@ Task<int> ReplaceDisk(Shell& shell, NodeId node) {
 Task<int> RehomeSegments(Shell& shell, client::RehomeOptions options) {
   StatusOr<client::Cluster*> cluster = co_await shell.OpenNodes();
   if (!cluster.ok()) co_return Fail(cluster.status());
-  client::Progress tell = PrintTo(shell);
+  ProgressBar bar(shell.scheduler());
+  client::Progress tell = PrintTo(shell, &bar);
+  options.progress = std::bind_front(&ProgressBar::Show, &bar);
   StatusOr<client::RehomeResult> result =
       co_await client::Rehome(**cluster, options, std::move(tell));
+  bar.Clear();
   if (!result.ok()) co_return FailOperation(result.status());
   bool idle = result->moved == 0 && result->stayed == 0;
   if (idle && !shell.json()) shell.out().Line("nothing to move");

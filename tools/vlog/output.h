@@ -45,6 +45,7 @@ class Progress {
  public:
   Progress();
   ~Progress() { Clear(); }
+  bool visible() const { return visible_; }
   // True at most a few times a second: time to call Show().
   bool Due(Instant now);
   void Show(const std::string& line);

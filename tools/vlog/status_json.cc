@@ -134,6 +134,8 @@ std::string LogJson(const ClusterView& view, const LogView& log, const LogHealth
   if (log.keeping) json.Raw("keeping", KeepingJson(*log.keeping));
   json.Bool("ended", log.ended).Number("tail", health.tail.value());
   json.Bool("tail_known", health.tail_known).Raw("problems", ProblemsJson(view, log));
+  json.Number("under_replicated_bytes", client::UnderReplicatedBytes(view, log));
+  json.Number("chain_bytes", log.room.bytes).Text("chain_warning", log.room.Text());
   JsonArray flagged;
   for (const client::SegmentView& segment : health.under_replicated) {
     JsonObject one;

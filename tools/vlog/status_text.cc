@@ -278,10 +278,16 @@ std::string StatusTable(const ClusterView& view, bool all_problems) {
   text += MembershipText(view) + TlsText(view) + LargestLogsText(view);
   if (!view.whole.ok()) text += "partial view: " + Message(view.whole) + "\n";
   if (!logs.empty()) text += "\n" + LogTable(view, logs);
+  uint64_t lacking = 0;
   for (const LogView& log : view.logs) {
     text += ProblemsText(view, log, all_problems);
     for (const client::SegmentView& segment : log.segments) text += FlagText(log, segment);
+    if (const std::string room = log.room.Text(); !room.empty())
+      absl::StrAppend(&text, "log ", log.name, ": warning: its chain ", room, "\n");
+    lacking += client::UnderReplicatedBytes(view, log);
   }
+  if (lacking > 0)
+    text += "under-replicated: about " + Grouped(lacking) + " bytes lack a replica\n";
   for (const LogView& log : view.unfinished) {
     if (log.deleted) continue;
     absl::StrAppend(&text, "log ", log.name, ": its creation never ended; 'vlog create ", log.name,

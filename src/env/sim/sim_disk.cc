@@ -246,7 +246,7 @@ class SimFile final : public File {
 
   Task<StatusOr<Bytes>> Read(uint64_t offset, size_t length) override {
     auto inode = inode_;
-    Status waited = co_await disk_.Latency();
+    Status waited = co_await disk_.Latency(/*reads=*/true);
     VLOG_CO_RETURN_IF_ERROR(waited);
     if (offset >= inode->current.size()) co_return Bytes();
     auto broken = inode->broken.lower_bound(offset / kSectorBytes);

@@ -48,6 +48,8 @@ class SimDiskImage {
   void SetHung(bool hung) { hung_ = hung; }
   // A write also takes the time for its bytes. 0: none.
   void SetBandwidth(uint64_t bytes_per_second) { bandwidth_ = bytes_per_second; }
+  // Each read of a file takes this much longer.
+  void SetReadDelay(Duration delay) { read_delay_ = delay; }
   // Without the zeros that preallocate a file, which come in large steps.
   uint64_t bytes_written() const { return bytes_written_; }
   // Whether File::WriteTail() writes whole blocks, as a direct write does.
@@ -116,6 +118,7 @@ class SimDiskImage {
   bool hung_ = false;
   uint64_t holes_ = 0;
   uint64_t bandwidth_ = 0;
+  Duration read_delay_{0};
   uint64_t bytes_written_ = 0;
   uint64_t capacity_ = UINT64_MAX;
   Duration min_latency_{std::chrono::microseconds(50)};
@@ -145,7 +148,7 @@ class SimDisk final : public Disk {
   // Waits for the operation's turn and its latency. Operations that change the disk run one after
   // the other, in the order of their calls, like those of a disk thread.
   Task<Status> Turn(uint64_t written_bytes = 0);
-  Task<Status> Latency();
+  Task<Status> Latency(bool reads = false);
   Task<Status> Occupy(uint64_t written_bytes);
   Task<Status> TurnAfterHang(uint64_t ticket, uint64_t written_bytes);
 

@@ -10,7 +10,11 @@ Duration SimDisk::DrawLatency() {
   return image_.min_latency_ + Duration(static_cast<int64_t>(image_.random_->Below(spread + 1)));
 }
 
-Task<Status> SimDisk::Latency() { return image_.hung_ ? Turn() : scheduler_.Sleep(DrawLatency()); }
+Task<Status> SimDisk::Latency(bool reads) {
+  return image_.hung_
+             ? Turn()
+             : scheduler_.Sleep(DrawLatency() + (reads ? image_.read_delay_ : Duration(0)));
+}
 
 Task<Status> SimDisk::Turn(uint64_t written_bytes) {
   return image_.hung_ || served_ < tickets_ ? TurnAfterHang(tickets_++, written_bytes)

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "loglets/move_session.h"
 #include "loglets/on_nodes/copies_core.h"
 #include "loglets/on_nodes/copy_poll.h"
 
@@ -97,6 +98,7 @@ Task<std::vector<Inventory>> SurveyMembers(std::shared_ptr<ReplicaClient> client
     inventory.trim = word.code == Code::kGone ? kMaxOffset : word.trim;
     inventory.tail = word.applied_end;
     inventory.corrupt_at = word.corrupt_at;
+    inventory.bytes = word.bytes;
   }
   co_return inventories;
 }
@@ -109,13 +111,14 @@ Task<StatusOr<ReplicaRange>> ReadMember(std::shared_ptr<ReplicaClient> client, R
   request.to = read.to;
   request.max_bytes = on_nodes::kReplicaReadBytes;
   request.uncached = true;
-  StatusOr<ReplicaReply> reply =
-      co_await client->Run(*member, kReadVerb, std::move(request), client->timing().answer);
+  StatusOr<ReplicaReply> reply = co_await client->Run(
+      *member, kReadVerb, std::move(request), client->peers.round_trip().Nested(read.timeout));
   VLOG_CO_RETURN_IF_ERROR(reply);
   ReplicaRange range{read.to, reply->word.code == Code::kGone};
   if (reply->word.code == Code::kLacks) range.end = reply->next;
   if (reply->word.code == Code::kTrimmed) range = {reply->word.trim, true};
   if (!reply->batches.empty()) range = {reply->batches.back().end(), true};
+  range.bytes = BodyBytesOf(reply->batches);
   co_return range;
 }
 

@@ -165,7 +165,7 @@ class ElectingKind final : public LogletKind {
     for (const Replica& replica : wanted.from) {
       order.somebody_silent = order.somebody_silent || !census->nodes.contains(replica.node);
     }
-    order.give_up = std::move(request.give_up);
+    order.session = MoveSession::Of(order.before->env.scheduler(), request);
     auto run = std::make_shared<RehomeRun>(std::move(order),
                                            options_.rehome.Stretched(peers_.round_trip()));
     StatusOr<electing::RehomeResult> result = co_await RehomeRun::Run(std::move(run));

@@ -219,8 +219,11 @@ Task<StatusOr<ReadResult>> ElectingLoglet::ReadOnce(ReplicaRequest request) {
   size_t member = first;
   do {
     if (request.from < TrimHint()) co_return Trimmed();
-    StatusOr<ReplicaReply> reply =
-        co_await client->Run(member, kReadVerb, request, client->timing().answer);
+    const Instant began = client->Now();
+    StatusOr<ReplicaReply> reply = co_await client->Run(
+        member, kReadVerb, request, read_timeout_.AtLeast(client->timing().answer));
+    if (!reply.ok() || !reply->batches.empty())
+      read_timeout_.Note(reply.ok(), client->peers, client->NodeOf(member), began, client->Now());
     size_t asked = member;
     member = NextServing(member);
     if (absl::IsPermissionDenied(reply.status())) co_return reply.status();

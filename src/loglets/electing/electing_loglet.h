@@ -10,6 +10,7 @@
 #include "loglets/electing/leader_search.h"
 #include "loglets/electing/replica_client.h"
 #include "loglets/loglet.h"
+#include "loglets/on_nodes/read_timeout.h"
 #include "loglets/tail_checks.h"
 
 namespace vlog::loglets::electing {
@@ -61,7 +62,8 @@ class ElectingLoglet final : public Loglet, public std::enable_shared_from_this<
   TailChecks checks_;
 
   size_t reads_from_ = 0;  // the member that served the last read
-  size_t watched_ = 0;     // the one that tells of news
+  on_nodes::ReadTimeout read_timeout_;
+  size_t watched_ = 0;  // the one that tells of news
   bool watching_ = false;
   env::Retry watch_retry_{client_->env};
   std::optional<std::pair<Offset, Instant>> idle_;  // the known tail, and since when

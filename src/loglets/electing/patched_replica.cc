@@ -9,11 +9,16 @@
 namespace vlog::loglets::electing {
 namespace {
 
+const storage::Stream* MainStream(const ReplicaContext& context, const LogletId& id, bool is_copy) {
+  const ReplicaKind& kind = context.kind;
+  return context.journal.streams().Find(
+      ReplicaStreamKey(is_copy ? kind.copies : kind.stream_kind, id));
+}
+
 storage::RangeSet CorruptRecords(const ReplicaContext& context, const LogletId& id, bool is_copy) {
   const storage::StreamTable& streams = context.journal.streams();
   const ReplicaKind& kind = context.kind;
-  const storage::Stream* main =
-      streams.Find(ReplicaStreamKey(is_copy ? kind.copies : kind.stream_kind, id));
+  const storage::Stream* main = MainStream(context, id, is_copy);
   if (main == nullptr || (!is_copy && !kind.salvage)) return {};
   std::vector<Remains> all;
   on_nodes::AddPatchRemains(streams, id, &all);
@@ -28,17 +33,20 @@ storage::RangeSet CorruptRecords(const ReplicaContext& context, const LogletId& 
 
 rpc::Responder WithPatches(const std::shared_ptr<ReplicaContext>& context, Verb verb,
                            const ReplicaRequest& request, bool is_copy, rpc::Responder respond) {
-  storage::RangeSet corrupt;
-  if (verb == kStatusVerb) corrupt = CorruptRecords(*context, request.loglet, is_copy);
   bool trims = verb == kTrimVerb && !context->patches.KeysOf(request.loglet).empty();
-  if (corrupt.empty() && !trims) return respond;
-  return rpc::Responder([context, verb, id = request.loglet, first = Offset(corrupt.NextInside(0)),
+  if (verb != kStatusVerb && !trims) return respond;
+  return rpc::Responder([context, verb, id = request.loglet, is_copy,
                          respond = std::move(respond)](StatusOr<rpc::Message> answer) mutable {
     if (!answer.ok()) return respond(std::move(answer));
     StatusOr<ReplicaReply> reply = DecodeReply(verb, answer->header, Bytes());
     if (!reply.ok() || reply->word.code != Code::kOk) return respond(std::move(answer));
     if (verb == kTrimVerb) context->patches.Trim(id, reply->word.trim);
-    if (verb == kStatusVerb) reply->word.corrupt_at = first;
+    if (const storage::Stream* main = MainStream(*context, id, is_copy);
+        main != nullptr && verb == kStatusVerb) {
+      reply->word.bytes = main->StoredBytes();
+      const storage::RangeSet corrupt = CorruptRecords(*context, id, is_copy);
+      if (!corrupt.empty()) reply->word.corrupt_at = Offset(corrupt.NextInside(0));
+    }
     respond(Encode(*reply));
   });
 }

@@ -6,8 +6,9 @@
 namespace vlog::loglets::electing {
 namespace {
 
-// A trim that comes in between ends an attempt.
+// A trim that comes in between ends an attempt. This many in a row may copy nothing.
 constexpr int kAttempts = 3;
+constexpr Duration kLaggardPoll = std::chrono::milliseconds(20);
 
 struct RehomePoll {
   explicit RehomePoll(async::Scheduler& scheduler) : heard(scheduler) {}
@@ -18,10 +19,17 @@ struct RehomePoll {
 }  // namespace
 
 RehomeRun::RehomeRun(Order order, RehomeTiming timing)
-    : order_(std::move(order)), timing_(timing), scheduler_(order_.before->env.scheduler()) {
+    : order_(std::move(order)),
+      timing_(timing),
+      scheduler_(order_.before->env.scheduler()),
+      watch_(scheduler_) {}
+
+void RehomeRun::TakeSeats() {
   const on_nodes::Home& home = order_.home;
+  seats_.clear();
   for (size_t place = 0; place < home.replicas.size(); ++place) {
     bool comes = home.comes[place];
+    if (comes) order_.session->Hold(home.replicas[place].node);
     seats_.push_back(
         {comes ? order_.after : order_.before, comes ? place : home.was[place], place, {}, false});
   }
@@ -56,7 +64,14 @@ Params RehomeRun::ParamsOf(const Params& before, const on_nodes::Home& home) {
 
 Task<StatusOr<RehomeResult>> RehomeRun::Run(std::shared_ptr<RehomeRun> self) {
   for (int attempt = 1; attempt <= kAttempts; ++attempt) {
+    const uint64_t before = self->result_.bytes;
     StatusOr<Outcome> outcome = co_await self->Attempt();
+    bool again = outcome.ok() ? *outcome == Outcome::kDone && self->LeftIncomplete()
+                              : absl::IsUnavailable(outcome.status());
+    again = again && self->order_.session->may_retry();
+    if (again) again = co_await self->watch_.Retry();
+    if (again || self->result_.bytes > before) attempt = 0;
+    if (again) continue;
     VLOG_CO_RETURN_IF_ERROR(outcome);
     if (*outcome == Outcome::kDone) co_return self->result_;
   }
@@ -64,6 +79,8 @@ Task<StatusOr<RehomeResult>> RehomeRun::Run(std::shared_ptr<RehomeRun> self) {
 }
 
 Task<StatusOr<RehomeRun::Outcome>> RehomeRun::Attempt() {
+  TakeSeats();
+  unpatched_ = false;
   Status asked = co_await Survey();
   VLOG_CO_RETURN_IF_ERROR(asked);
   Status woken = co_await WakeLaggards();
@@ -101,6 +118,12 @@ bool RehomeRun::IsBehind(const Seat& seat) const {
   return member && seat.word && seat.word->code == Code::kOk && !IsWhole(seat);
 }
 
+bool RehomeRun::LeftIncomplete() const {
+  return unpatched_ || std::ranges::any_of(seats_, [this](const Seat& seat) {
+           return seat.place && Lives(seat) && !IsWhole(seat);
+         });
+}
+
 Offset RehomeRun::trimmed() const {
   Offset highest = std::max(order_.before->highest_trim(), order_.after->highest_trim());
   return std::min(highest, order_.end);
@@ -116,6 +139,10 @@ Task<Status> RehomeRun::Ask(Verb verb, ReplicaRequest request, Duration patience
       std::optional<Word>& word = self->seats_[i].word;
       word.reset();
       if (reply.ok()) word = reply->word;
+      if (word && word->code == Code::kUnavailable) reply = absl::UnavailableError("it is busy");
+      if (word && word->code == Code::kFull)
+        reply = absl::ResourceExhaustedError("the disk is full");
+      if (self->seats_[i].place) self->watch_.Note(reply.status());
       self->gone_ = self->gone_ || (word && word->code == Code::kGone);
       poll->heard.NotifyAll();
     };
@@ -132,7 +159,8 @@ Task<Status> RehomeRun::Ask(Verb verb, ReplicaRequest request, Duration patience
 Task<Status> RehomeRun::Survey() {
   ReplicaRequest request;
   auto lives = [this](const Seat& seat) { return Lives(seat); };
-  return Ask(kStatusVerb, std::move(request), order_.before->timing().answer, lives);
+  return Ask(kStatusVerb, std::move(request), watch_.Timeout(order_.before->timing().answer),
+             lives);
 }
 
 // Who was away when the loglet was sealed hears the end from the others, as long as a quorum of
@@ -141,13 +169,20 @@ Task<Status> RehomeRun::WakeLaggards() {
   Whom behind = [this](const Seat& seat) { return IsBehind(seat); };
   Instant deadline = scheduler_.Now() + timing_.catch_up;
   if (std::none_of(seats_.begin(), seats_.end(), behind)) co_return absl::OkStatus();
+  uint64_t applied = 0;
   while (std::any_of(seats_.begin(), seats_.end(), behind) && scheduler_.Now() < deadline) {
     ReplicaRequest request;
     request.wait = order_.before->timing().campaign;
     Status woken = co_await Ask(kCampaignVerb, std::move(request), timing_.answer, behind);
     VLOG_CO_RETURN_IF_ERROR(woken);
-    Status slept = co_await scheduler_.Sleep(timing_.pace);
+    Status slept = co_await scheduler_.Sleep(kLaggardPoll);
+    slept.Update(order_.session->Check());
     VLOG_CO_RETURN_IF_ERROR(slept);
+    // A copy beside a replica that is catching up would store the records twice.
+    uint64_t now = 0;
+    for (const Seat& seat : seats_) now += seat.word ? seat.word->applied_end.value() : 0;
+    if (now > applied) deadline = scheduler_.Now() + timing_.catch_up;
+    applied = std::max(applied, now);
   }
   // One that refused to be woken still tells how it stands.
   Task<Status> again = Survey();
@@ -170,8 +205,6 @@ Task<StatusOr<RehomeRun::Outcome>> RehomeRun::Copy(Offset begin) {
   Status begun = co_await Fill(begin, begin, std::move(nothing));
   VLOG_CO_RETURN_IF_ERROR(begun);
   for (;;) {
-    if (order_.give_up && order_.give_up())
-      co_return absl::CancelledError("re-replication was cancelled");
     Offset at = order_.end;
     for (Seat& seat : seats_) {
       seat.fills = seat.fills && seat.word && seat.word->code == Code::kOk;
@@ -184,8 +217,6 @@ Task<StatusOr<RehomeRun::Outcome>> RehomeRun::Copy(Offset begin) {
     if (batches->front().first != at) co_return Outcome::kAgain;  // trimmed beyond that
     Status filled = co_await Fill(begin, at, *std::move(batches));
     VLOG_CO_RETURN_IF_ERROR(filled);
-    Status slept = co_await scheduler_.Sleep(timing_.pace);
-    VLOG_CO_RETURN_IF_ERROR(slept);
   }
 }
 
@@ -194,17 +225,24 @@ Task<Status> RehomeRun::Fill(Offset begin, Offset at, std::vector<StoredBatch> b
   request.begin = begin;
   request.from = at;
   request.to = order_.end;
-  uint64_t bytes = 0;
-  for (StoredBatch& stored : batches) {
-    bytes += stored.batch.body.size();
-    request.batches.push_back(std::move(stored.batch));
+  const uint64_t bytes = BodyBytesOf(batches);
+  for (StoredBatch& stored : batches) request.batches.push_back(std::move(stored.batch));
+  std::vector<const Seat*> takers;
+  for (const Seat& seat : seats_) {
+    if (seat.fills && (batches.empty() || seat.word->applied_end == at)) takers.push_back(&seat);
   }
-  auto stands_there = [this, at, all = batches.empty()](const Seat& seat) {
-    return seat.fills && (all || seat.word->applied_end == at);
-  };
-  result_.bytes +=
-      bytes * static_cast<uint64_t>(std::count_if(seats_.begin(), seats_.end(), stands_there));
-  return Ask(kFillVerb, std::move(request), timing_.answer, stands_there);
+  Whom takes = [&takers](const Seat& seat) { return std::ranges::count(takers, &seat) > 0; };
+  Status done = co_await Ask(kFillVerb, std::move(request), timeout(), takes);
+  VLOG_CO_RETURN_IF_ERROR(done);
+  const uint64_t before = result_.bytes;
+  for (const Seat& seat : seats_) {
+    if (!takes(seat) || !seat.word || seat.word->applied_end <= at) continue;
+    Count(seat, bytes);
+    result_.bytes += bytes;
+  }
+  done = co_await order_.session->PaceCopy(ShareOf(begin, at, order_.end));
+  if (result_.bytes > before) watch_.Advanced();
+  co_return done;
 }
 
 Task<StatusOr<std::vector<StoredBatch>>> RehomeRun::ReadAt(Offset at, size_t max_bytes) {
@@ -220,8 +258,11 @@ Task<StatusOr<std::vector<StoredBatch>>> RehomeRun::ReadAt(Offset at, size_t max
     const Seat& seat = seats_[number];
     silent = silent || (!seat.word && Lives(seat));
     if (!seat.word) continue;
+    Status wanted = order_.session->Check();
+    VLOG_CO_RETURN_IF_ERROR(wanted);
     StatusOr<ReplicaReply> reply =
-        co_await seat.client->Run(seat.member, kReadVerb, request, order_.before->timing().answer);
+        co_await seat.client->Run(seat.member, kReadVerb, request, timeout());
+    watch_.Note(reply.status());
     silent = silent || !reply.ok();
     if (!reply.ok()) continue;
     if (reply->word.code == Code::kTrimmed)
@@ -229,6 +270,7 @@ Task<StatusOr<std::vector<StoredBatch>>> RehomeRun::ReadAt(Offset at, size_t max
     if (reply->word.code == Code::kLacks) readable_from_ = std::min(readable_from_, reply->next);
     if (reply->word.code != Code::kOk) continue;
     reads_from_ = number;
+    Count(seat, BodyBytesOf(reply->batches));
     co_return std::move(reply->batches);
   }
   std::string message = absl::StrCat("no reachable node has the records [", at.value(), ", ",
@@ -241,8 +283,6 @@ Task<Status> RehomeRun::Patch(Seat seat) {
   if (!seat.place || !seat.word) co_return absl::OkStatus();
   for (Offset at = seat.word->corrupt_at.value_or(kMaxOffset);
        std::max(at, trimmed()) < order_.end;) {
-    if (order_.give_up && order_.give_up())
-      co_return absl::CancelledError("re-replication was cancelled");
     StatusOr<std::vector<StoredBatch>> batches = co_await ReadAt(at, timing_.chunk_bytes);
     if (absl::IsOutOfRange(batches.status())) co_return batches.status();
     ReplicaRequest request;
@@ -253,13 +293,17 @@ Task<Status> RehomeRun::Patch(Seat seat) {
       bytes += request.batches.emplace_back((*batches)[i].batch).body.size();
     }
     StatusOr<ReplicaReply> reply =
-        co_await seat.client->Run(seat.member, kPatchVerb, request, timing_.answer);
+        co_await seat.client->Run(seat.member, kPatchVerb, request, timeout());
+    watch_.Note(reply.status());
+    unpatched_ = unpatched_ || !batches.ok() || !reply.ok();
     // A replica with a full disk stays corrupt, and the next survey says so.
     if (!reply.ok() || reply->word.code != Code::kOk) break;
     result_.bytes += bytes;
     at = std::max(reply->next, request.begin);
-    Status slept = co_await scheduler_.Sleep(timing_.pace);
-    VLOG_CO_RETURN_IF_ERROR(slept);
+    Count(seat, bytes);
+    Status paced = co_await order_.session->PaceCopy(ShareOf(trimmed(), at, order_.end));
+    VLOG_CO_RETURN_IF_ERROR(paced);
+    if (bytes > 0) watch_.Advanced();
   }
   co_return absl::OkStatus();
 }
@@ -277,7 +321,7 @@ Task<Status> RehomeRun::SettleHome() {
     whole.push_back(IsWhole(seat));
   }
   Whom holds = [this](const Seat& seat) { return seat.place && IsWhole(seat); };
-  Status asked = co_await Ask(kTrimVerb, std::move(request), timing_.answer, holds);
+  Status asked = co_await Ask(kTrimVerb, std::move(request), timeout(), holds);
   VLOG_CO_RETURN_IF_ERROR(asked);
   for (size_t place = 0; place < whole.size(); ++place) {
     result_.holds[place] = IsWhole(seats_[place]) && seats_[place].word->trim >= trim;
@@ -286,7 +330,7 @@ Task<Status> RehomeRun::SettleHome() {
     const char* why = whole[place] ? " stored the segment but did not confirm that it serves it"
                                    : " did not store a complete replica of the segment";
     co_return absl::UnavailableError(
-        absl::StrCat("node ", order_.home.replicas[place].node.value(), why));
+        absl::StrCat("node ", order_.home.replicas[place].node.value(), why, watch_.Cause()));
   }
   co_return absl::OkStatus();
 }

@@ -20,15 +20,15 @@
 
 #include "base/round_trip.h"
 #include "loglets/electing/replica_client.h"
+#include "loglets/move_session.h"
 #include "loglets/on_nodes/home_core.h"
+#include "loglets/stall_watch.h"
 
 namespace vlog::loglets::electing {
 
 struct RehomeTiming {
   size_t chunk_bytes = 1 << 20;
-  // Between two reads: what a re-homing leaves of disks and links to others.
-  Duration pace = std::chrono::milliseconds(20);
-  Duration answer = std::chrono::seconds(2);  // to a piece that is written
+  Duration answer = std::chrono::seconds(2);  // to a request, until one has timed out
   // For members that may hear of the end from the others.
   Duration catch_up = std::chrono::seconds(2);
 
@@ -53,8 +53,8 @@ class RehomeRun : public std::enable_shared_from_this<RehomeRun> {
     std::shared_ptr<ReplicaClient> after;   // and with those of `home`
     on_nodes::Home home;
     Offset end;
-    bool somebody_silent = false;        // of those that may have a copy
-    std::function<bool()> give_up = {};  // see RehomeRequest
+    bool somebody_silent = false;  // of those that may have a copy
+    std::shared_ptr<MoveSession> session = {};
   };
   RehomeRun(Order order, RehomeTiming timing);
   // The parameters of a loglet that lives at `home` from now on.
@@ -75,6 +75,7 @@ class RehomeRun : public std::enable_shared_from_this<RehomeRun> {
   };
   using Whom = std::function<bool(const Seat&)>;
   Task<StatusOr<Outcome>> Attempt();
+  void TakeSeats();
   Task<Status> Survey();
   Task<Status> WakeLaggards();
   // Where the batch that covers `trim` begins.
@@ -95,10 +96,18 @@ class RehomeRun : public std::enable_shared_from_this<RehomeRun> {
   // It sleeps, as far as anybody knows: others may tell it the end.
   bool IsBehind(const Seat& seat) const;
   Offset trimmed() const;
+  // Whether a seat of the new home that should answer lacks records.
+  bool LeftIncomplete() const;
+  Duration timeout() const { return watch_.Timeout(timing_.answer); }
+  void Count(const Seat& seat, uint64_t bytes) {
+    order_.session->Count(seat.client->NodeOf(seat.member), bytes);
+  }
 
   const Order order_;
   const RehomeTiming timing_;
   async::Scheduler& scheduler_;
+  StallWatch watch_;
+  bool unpatched_ = false;   // this attempt could not replace all corrupt records
   std::vector<Seat> seats_;  // those of the new home by place, then those that leave
   size_t reads_from_ = 0;    // the seat that had what was read last
   Offset readable_from_;     // after a ReadAt() that failed: the next record that any seat may have

@@ -140,13 +140,16 @@ void ReplicaHost::Serve(Verb verb, rpc::Request in, rpc::Responder respond) {
     Status fits = CheckRecordSizes(request->batches[i], context_.max_record_bytes);
     if (!fits.ok()) return respond(fits);
   }
-  if (verb != kAppendVerb || gate_->Ignores(bytes))
+  const bool copies = verb == kFillVerb || verb == kPatchVerb;
+  on_nodes::AppendGate& gate = copies ? *copy_gate_ : *gate_;
+  if (verb == kAppendVerb) respond = context_.TimeCommit(std::move(respond));
+  if ((verb != kAppendVerb && !copies) || gate.Ignores(bytes))
     return Route(verb, in, *std::move(request), std::move(respond));
-  const LogletId id = request->loglet;
-  gate_->Add(id, in.peer, bytes, std::move(respond),
-             [this, in, append = *std::move(request)](rpc::Responder admitted) mutable {
-               Route(kAppendVerb, in, std::move(append), std::move(admitted));
-             });
+  const LogletId id = copies ? LogletId() : request->loglet;
+  gate.Add(id, in.peer, bytes, std::move(respond),
+           [this, verb, in, write = *std::move(request)](rpc::Responder admitted) mutable {
+             Route(verb, in, std::move(write), std::move(admitted));
+           });
 }
 
 void ReplicaHost::Route(Verb verb, const rpc::Request& in, ReplicaRequest request,

@@ -75,6 +75,8 @@ class ReplicaHost final : public KindHost {
   bool ended_ = false;
   const std::shared_ptr<on_nodes::AppendGate> gate_ =
       std::make_shared<on_nodes::AppendGate>(context_.env.scheduler());
+  const std::shared_ptr<on_nodes::AppendGate> copy_gate_ = std::make_shared<on_nodes::AppendGate>(
+      context_.env.scheduler(), on_nodes::AppendGate::kCopyBytes);
 };
 
 }  // namespace vlog::loglets::electing

@@ -131,6 +131,7 @@ rpc::Message Encode(const ReplicaReply& reply) {
   out.set_trim(reply.word.trim.value());
   out.set_sealed(reply.word.sealed);
   if (reply.word.corrupt_at) out.set_corrupt_at(reply.word.corrupt_at->value());
+  out.set_stored_bytes(reply.word.bytes);
   out.set_leader(reply.word.leader.value());
   out.set_proposal(reply.word.proposal);
   out.set_offset(reply.offset.value());
@@ -158,6 +159,7 @@ StatusOr<ReplicaReply> DecodeReply(Verb verb, const std::string& header, Bytes p
   reply.word.trim = Offset(in.trim());
   reply.word.sealed = in.sealed();
   if (in.has_corrupt_at()) reply.word.corrupt_at = Offset(in.corrupt_at());
+  reply.word.bytes = in.stored_bytes();
   reply.word.leader = NodeId(in.leader());
   reply.word.proposal = std::move(*in.mutable_proposal());
   reply.offset = Offset(in.offset());

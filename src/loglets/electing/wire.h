@@ -61,6 +61,7 @@ struct Word {
   NodeId leader;                          // as far as it knows; node 0: nobody it knows of
   std::string proposal;                   // of the first SEAL, in answers to a seal
   std::optional<Offset> corrupt_at = {};  // as Inventory's, in answers to kStatusVerb
+  uint64_t bytes = 0;                     // the same
 };
 
 using on_nodes::kMaxProposalBytes;

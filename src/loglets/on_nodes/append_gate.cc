@@ -5,8 +5,6 @@
 namespace vlog::loglets::on_nodes {
 namespace {
 
-// In progress at one loglet; enough to fill the windows to its replicas.
-constexpr size_t kMostServedBytes = size_t{4} << 20;
 // A connection may always have this much in progress.
 constexpr size_t kLightWriterBytes = size_t{16} << 10;
 
@@ -35,7 +33,7 @@ AppendGate::Writer* AppendGate::ChooseNext(Queue& queue) {
     Writer& writer = it->second;
     if (writer.peer->closed) waiting_ -= std::exchange(writer.waiting, {}).size();
     bool may = !writer.waiting.empty() &&
-               (queue.serving < kMostServedBytes ||
+               (queue.serving < most_bytes_ ||
                 writer.serving + writer.waiting.front().bytes <= kLightWriterBytes);
     if (may && (next == nullptr || rank(writer) < rank(*next))) next = &writer;
     it = writer.waiting.empty() && writer.serving == 0 ? queue.writers.erase(it) : std::next(it);

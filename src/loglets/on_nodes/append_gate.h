@@ -19,7 +19,14 @@ class AppendGate : public std::enable_shared_from_this<AppendGate> {
  public:
   using Serve = absl::AnyInvocable<void(rpc::Responder)>;
 
-  explicit AppendGate(async::Scheduler& scheduler) : scheduler_(scheduler) {}
+  // In progress at one loglet; enough to fill the windows to its replicas.
+  static constexpr size_t kAppendBytes = size_t{4} << 20;
+  // Re-replicated records of all loglets share one queue of this size, under an empty ID. However
+  // many segments move, an append then finds little of them ahead of it on the disk.
+  static constexpr size_t kCopyBytes = size_t{1} << 20;
+
+  explicit AppendGate(async::Scheduler& scheduler, size_t most_bytes = kAppendBytes)
+      : scheduler_(scheduler), most_bytes_(most_bytes) {}
 
   // Whether an append of this size may be served without Add().
   bool Ignores(size_t bytes) const;
@@ -50,6 +57,7 @@ class AppendGate : public std::enable_shared_from_this<AppendGate> {
   void Finish(const LogletId& loglet, uint64_t connection, size_t bytes);
 
   async::Scheduler& scheduler_;
+  const size_t most_bytes_;
   std::map<LogletId, Queue> queues_;
   size_t waiting_ = 0;
   uint64_t next_number_ = 0;

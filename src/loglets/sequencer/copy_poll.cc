@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "loglets/move_session.h"
 #include "loglets/on_nodes/copies_core.h"
 #include "loglets/on_nodes/copy_poll.h"
 
@@ -98,6 +99,7 @@ Task<std::vector<Inventory>> SurveyServers(std::shared_ptr<LogletClient> client,
     inventory.sealed = word.sealed;
     inventory.damaged = !word.exact();
     inventory.corrupt_at = word.corrupt_at;
+    inventory.bytes = word.bytes;
   }
   co_return inventories;
 }
@@ -110,12 +112,14 @@ Task<StatusOr<ReplicaRange>> ReadServer(std::shared_ptr<LogletClient> client, Re
   ReadRequest request{server->disk, read.from, read.to, on_nodes::kReplicaReadBytes,
                       /*uncached=*/true};
   StatusOr<ReadReply> reply =
-      co_await client->Read(static_cast<size_t>(server - replicas.begin()), request);
+      co_await client->Read(static_cast<size_t>(server - replicas.begin()), request,
+                            client->peers.round_trip().Nested(read.timeout));
   VLOG_CO_RETURN_IF_ERROR(reply);
   ReplicaRange range{read.to, reply->code == ReadCode::kGone};
   if (reply->code == ReadCode::kLacks) range.end = reply->next;
   if (reply->code == ReadCode::kTrimmed) range = {reply->word.trim, true};
   if (!reply->batches.empty()) range = {reply->batches.back().end(), true};
+  range.bytes = BodyBytesOf(reply->batches);
   co_return range;
 }
 

@@ -71,15 +71,8 @@ void LogServerHost::Start(std::function<std::vector<NodeId>()> laggards) {
     Serve(in, DecodeSeal(in.header), client ? &ServedLoglet::SealForClient : &ServedLoglet::Seal,
           std::move(respond));
   });
-  Register(kRepairMethod, rpc::Access::kNode, [this](rpc::Request in, rpc::Responder respond) {
-    Serve(in, DecodeRepair(in.header, in.payload), &ServedLoglet::Repair, std::move(respond));
-  });
-  Register(kPatchMethod, rpc::Access::kNode, [this](rpc::Request in, rpc::Responder respond) {
-    StatusOr<Addressed<RepairRequest>> request = DecodeRepair(in.header, in.payload);
-    if (request.ok() && dead().Contains(request->loglet)) return respond(GoneRead());
-    if (request.ok() && IsVacant(request->loglet)) return respond(GoneRead(ReadCode::kWrongDisk));
-    Serve(in, std::move(request), &ServedLoglet::Patch, std::move(respond));
-  });
+  for (rpc::Method method : {kRepairMethod, kPatchMethod})
+    Register(method, rpc::Access::kNode, std::bind_front(&LogServerHost::ServeCopy, this));
   Register(kTrimMethod, rpc::Access::kNode, [this](rpc::Request in, rpc::Responder respond) {
     Serve(in, DecodeTrim(in.header), &ServedLoglet::Trim, std::move(respond));
   });
@@ -142,6 +135,22 @@ void LogServerHost::Serve(const rpc::Request& in, StatusOr<Addressed<Request>> r
   std::shared_ptr<ServedLoglet> loglet = Find(request->loglet, false);
   ((*loglet).*verb)(std::move(request->request), std::move(respond));
   ForgetIfEmpty(request->loglet);
+}
+
+void LogServerHost::ServeCopy(const rpc::Request& in, rpc::Responder respond) {
+  StatusOr<Addressed<RepairRequest>> request = DecodeRepair(in.header, in.payload);
+  if (!request.ok()) return respond(request.status());
+  // A failover's repair has a proposal, and appends wait for it.
+  const bool urgent = !request->request.proposal.empty() || copy_gate_->Ignores(in.payload.size());
+  auto serve = [this, in, request = std::move(request)](rpc::Responder admitted) mutable {
+    const bool patch = in.method == kPatchMethod;
+    if (patch && dead().Contains(request->loglet)) return admitted(GoneRead());
+    if (patch && IsVacant(request->loglet)) return admitted(GoneRead(ReadCode::kWrongDisk));
+    Serve(in, std::move(request), patch ? &ServedLoglet::Patch : &ServedLoglet::Repair,
+          std::move(admitted));
+  };
+  if (urgent) return serve(std::move(respond));
+  copy_gate_->Add(LogletId(), in.peer, in.payload.size(), std::move(respond), std::move(serve));
 }
 
 void LogServerHost::ServeRead(const rpc::Request& in, rpc::Responder respond) {

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "loglets/host.h"
+#include "loglets/on_nodes/append_gate.h"
 #include "loglets/on_nodes/feeds.h"
 #include "loglets/sequencer/pull.h"
 #include "loglets/sequencer/served_loglet.h"
@@ -50,6 +51,7 @@ class LogServerHost {
   template <typename Request>
   void Serve(const rpc::Request& in, StatusOr<Addressed<Request>> request, Verb<Request> verb,
              rpc::Responder respond);
+  void ServeCopy(const rpc::Request& in, rpc::Responder respond);
   void ServeRead(const rpc::Request& in, rpc::Responder respond);
   void Subscribe(const rpc::Request& in, rpc::Responder respond);
   void ServeWelcome(StatusOr<Addressed<DiskId>> request, rpc::Responder respond);
@@ -72,6 +74,8 @@ class LogServerHost {
   std::vector<rpc::Method> methods_;
   std::map<LogletId, std::shared_ptr<ServedLoglet>> loglets_;
   size_t look_at_ = 1024;  // so many loglets are looked through for empty ones
+  const std::shared_ptr<on_nodes::AppendGate> copy_gate_ = std::make_shared<on_nodes::AppendGate>(
+      context_.env.scheduler(), on_nodes::AppendGate::kCopyBytes);
 };
 
 }  // namespace vlog::loglets::sequencer

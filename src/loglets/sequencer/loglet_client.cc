@@ -75,9 +75,10 @@ void LogletClient::Start(size_t server, rpc::Method method, rpc::Message message
   Call(replica.node, std::move(call), std::move(answered));
 }
 
-void LogletClient::AskRead(size_t server, ReadRequest request, ReadDone done) {
+void LogletClient::AskRead(size_t server, ReadRequest request, ReadDone done, Duration patience) {
   request.disk = params.replicas[server].disk;
-  StartRead(server, kReadMethod, Encode(id, request), timing().answer, std::move(done));
+  StartRead(server, kReadMethod, Encode(id, request), std::max(patience, timing().answer),
+            std::move(done));
 }
 
 void LogletClient::StartRead(size_t server, rpc::Method method, rpc::Message message,
@@ -102,10 +103,11 @@ void LogletClient::StartRead(size_t server, rpc::Method method, rpc::Message mes
   Call(replica.node, std::move(call), std::move(answered));
 }
 
-Task<StatusOr<ReadReply>> LogletClient::Read(size_t server, ReadRequest request) {
+Task<StatusOr<ReadReply>> LogletClient::Read(size_t server, ReadRequest request,
+                                             Duration patience) {
   using Completer = async::Completer<StatusOr<ReadReply>>;
-  auto start = [self = shared_from_this(), server, request](Completer completer) {
-    self->AskRead(server, request, std::move(completer));
+  auto start = [self = shared_from_this(), server, request, patience](Completer completer) {
+    self->AskRead(server, request, std::move(completer), patience);
   };
   return Completer::Await(env.scheduler(), std::move(start));
 }

@@ -87,8 +87,8 @@ class LogletClient : public std::enable_shared_from_this<LogletClient> {
     Start(server, method, Encode(id, request), patience, std::move(done));
   }
   // The same for a read.
-  void AskRead(size_t server, ReadRequest request, ReadDone done);
-  Task<StatusOr<ReadReply>> Read(size_t server, ReadRequest request);
+  void AskRead(size_t server, ReadRequest request, ReadDone done, Duration patience = {});
+  Task<StatusOr<ReadReply>> Read(size_t server, ReadRequest request, Duration patience = {});
   // See kPatchMethod.
   Task<StatusOr<ReadReply>> Patch(size_t server, RepairRequest request, Duration patience);
   void AskSequencer(rpc::Method method, std::vector<Batch> batches, std::string proposal,

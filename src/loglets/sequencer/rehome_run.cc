@@ -6,21 +6,30 @@
 namespace vlog::loglets::sequencer {
 namespace {
 
-// A trim that comes in between, or a server that goes silent, ends an attempt.
+// A trim that comes in between ends an attempt. This many in a row may copy nothing.
 constexpr int kAttempts = 3;
+
+Status OutcomeOfWrite(const StatusOr<ServerAnswer>& answer) {
+  const bool full = answer.ok() && answer->word.code == ServerCode::kFull;
+  return full ? absl::ResourceExhaustedError("the disk is full") : answer.status();
+}
 
 }  // namespace
 
 RehomeRun::RehomeRun(std::shared_ptr<LogletClient> client, Home home, Offset end,
-                     RehomeTiming timing, std::function<bool()> give_up)
+                     RehomeTiming timing, std::shared_ptr<MoveSession> session)
     : client_(std::move(client)),
       home_(std::move(home)),
       end_(end),
       timing_(timing),
-      give_up_(std::move(give_up)),
+      session_(std::move(session)),
+      watch_(client_->env.scheduler()),
       words_(client_->params.replica_count()),
       moved_(client_->env.scheduler()) {
   result_.holds.resize(home_.params.replica_count());
+  for (size_t server = 0; server < home_.comes.size(); ++server) {
+    if (home_.comes[server]) session_->Hold(home_.params.replicas[server].node);
+  }
 }
 
 Params RehomeRun::Union(const Home& home) {
@@ -30,10 +39,23 @@ Params RehomeRun::Union(const Home& home) {
 }
 
 Task<StatusOr<RehomeResult>> RehomeRun::Run(std::shared_ptr<RehomeRun> self) {
-  for (int attempt = 1;; ++attempt) {
+  for (int attempt = 1, setbacks = 0;; ++attempt) {
+    const uint64_t before = self->result_.bytes;
     StatusOr<Outcome> outcome = co_await self->Attempt();
-    if (outcome.ok() && *outcome == Outcome::kDone) co_return self->result_;
+    const bool done = outcome.ok() && *outcome == Outcome::kDone;
+    if (done && !self->LeftIncomplete()) co_return self->result_;
+    bool again =
+        self->session_->may_retry() && (outcome.ok() || absl::IsUnavailable(outcome.status()));
+    if (again) again = co_await self->watch_.Retry();
+    if (self->result_.bytes > before) attempt = 0;
+    if (again) continue;
+    if (done) co_return self->result_;
+    Status wanted = self->session_->Check();
+    VLOG_CO_RETURN_IF_ERROR(wanted);
     if (outcome.ok() && attempt < kAttempts) continue;
+    // A target that found corruption in its new replica gets patches in the next attempt.
+    const bool setback = attempt == 0 && absl::IsUnavailable(outcome.status());
+    if (setback && self->session_->may_retry() && ++setbacks < kAttempts) continue;
     VLOG_CO_RETURN_IF_ERROR(outcome);
     if (!self->repair_)
       co_return absl::UnavailableError(
@@ -45,6 +67,13 @@ Task<StatusOr<RehomeResult>> RehomeRun::Run(std::shared_ptr<RehomeRun> self) {
     if (repair.nobody_silent()) co_return absl::DataLossError(message);
     co_return absl::UnavailableError(message);
   }
+}
+
+bool RehomeRun::LeftIncomplete() const {
+  for (size_t server = 0; member(server); ++server) {
+    if (home_.lives[server] && !result_.holds[server]) return true;
+  }
+  return false;
 }
 
 Task<StatusOr<RehomeRun::Outcome>> RehomeRun::Attempt() {
@@ -72,9 +101,35 @@ Task<StatusOr<RehomeRun::Outcome>> RehomeRun::Attempt() {
     if (!needed || result_.holds[server]) continue;
     co_return absl::UnavailableError(
         absl::StrCat("node ", home_.params.replicas[server].node.value(),
-                     " did not store a complete replica of the segment"));
+                     " did not store a complete replica of the segment", watch_.Cause()));
   }
   co_return Outcome::kDone;
+}
+
+// ---- progress ----
+
+Task<StatusOr<ReadReply>> RehomeRun::Read(size_t server, ReadRequest request) {
+  StatusOr<ReadReply> reply = co_await client_->Read(server, request, timeout());
+  NoteRead(server, reply);
+  co_return reply;
+}
+
+void RehomeRun::NoteRead(size_t server, const StatusOr<ReadReply>& reply) {
+  watch_.Note(reply.status());
+  if (reply.ok())
+    session_->Count(client_->params.replicas[server].node, BodyBytesOf(reply->batches));
+}
+
+void RehomeRun::NoteStored(size_t server, uint64_t bytes) {
+  session_->Count(client_->params.replicas[server].node, bytes);
+  result_.bytes += bytes;
+  stored_ = stored_ || bytes > 0;
+}
+
+Task<Status> RehomeRun::Pace(double share) {
+  Status paced = co_await session_->PaceCopy(share);
+  if (std::exchange(stored_, false)) watch_.Advanced();
+  co_return paced;
 }
 
 // ---- one question to many servers ----
@@ -85,6 +140,7 @@ void RehomeRun::Ask(size_t server, rpc::Method method, const Request& request) {
   words_[server].reset();
   auto answered = [self = shared_from_this(), server](StatusOr<ServerAnswer> answer) {
     --self->waiting_;
+    if (self->member(server)) self->watch_.Note(OutcomeOfWrite(answer));
     if (answer.ok()) {
       const ServerWord& word = answer->word;
       self->gone_ = self->gone_ || word.code == ServerCode::kGone;
@@ -93,7 +149,7 @@ void RehomeRun::Ask(size_t server, rpc::Method method, const Request& request) {
     }
     self->moved_.NotifyAll();
   };
-  client_->Ask(server, method, request, timing_.answer, std::move(answered));
+  client_->Ask(server, method, request, timeout(), std::move(answered));
 }
 
 Task<Status> RehomeRun::AwaitAnswers() {
@@ -124,7 +180,7 @@ Task<StatusOr<Offset>> RehomeRun::FindBegin(Offset trim) {
   Status silent = absl::UnavailableError("no log server is reachable");
   for (size_t server = 0; server < words_.size(); ++server) {
     if (!words_[server] || words_[server]->durable_tail <= trim) continue;
-    StatusOr<ReadReply> reply = co_await client_->Read(server, request);
+    StatusOr<ReadReply> reply = co_await Read(server, request);
     if (!reply.ok()) {
       silent = reply.status();
     } else if (reply->code == ReadCode::kBatches && !reply->batches.empty()) {
@@ -169,20 +225,17 @@ Task<Status> RehomeRun::PatchHoles(size_t server, Offset trim) {
   request.known_tail = trim;
   for (;;) {
     Offset from = request.known_tail;
-    uint64_t bytes = 0;
-    for (const PlacedBatch& placed : request.batches) bytes += placed.batch.body.size();
-    StatusOr<ReadReply> reply = co_await client_->Patch(server, request, timing_.answer);
+    StatusOr<ReadReply> reply = co_await client_->Patch(server, request, timeout());
+    watch_.Note(reply.status());
     // A server of an older version or with a full disk keeps its holes, and counts as incomplete.
     if (!reply.ok() || reply->code != ReadCode::kLacks) co_return absl::OkStatus();
-    result_.bytes += bytes;
+    NoteStored(server, BodyBytesOf(request.batches));
     words_[server] = reply->word;
     Offset at = std::max(reply->next, from);
     // Holes above the end of the segment do not matter.
     if (from == trim && at >= end_) words_[server]->holds_from = trim;
-    if (at >= end_) co_return absl::OkStatus();
-    if (give_up_ && give_up_()) co_return absl::CancelledError("re-replication was cancelled");
-    Status slept = co_await client_->env.scheduler().Sleep(timing_.pace);
-    VLOG_CO_RETURN_IF_ERROR(slept);
+    Status paced = co_await Pace(ShareOf(trim, at, end_));
+    if (!paced.ok() || at >= end_) co_return paced;
     request = co_await ReadPatch(server, at);
   }
 }
@@ -196,7 +249,7 @@ Task<RepairRequest> RehomeRun::ReadPatch(size_t server, Offset at) {
   patch.known_tail = end_;
   for (size_t source = 0; source < words_.size(); ++source) {
     if (source == server || !words_[source]) continue;
-    StatusOr<ReadReply> reply = co_await client_->Read(source, read);
+    StatusOr<ReadReply> reply = co_await Read(source, read);
     if (!reply.ok()) continue;
     std::vector<PlacedBatch>& batches = reply->batches;
     std::erase_if(batches, [this](const PlacedBatch& placed) { return placed.end() > end_; });
@@ -222,15 +275,25 @@ Task<StatusOr<RehomeRun::Outcome>> RehomeRun::Copy(Offset begin, Offset trim) {
   repair_->Advance(client_->Now());
   Pump();
   while (repair_->state() == RepairCore::State::kWorking) {
-    if (give_up_ && give_up_()) co_return absl::CancelledError("re-replication was cancelled");
+    Status wanted = session_->Check();
+    if (read_) wanted = co_await Pace(ShareOf(trim, read_->request.from, end_));
+    VLOG_CO_RETURN_IF_ERROR(wanted);
+    if (read_) {
+      repair_->Prolong(client_->Now());
+      Send(*std::exchange(read_, std::nullopt));
+      continue;
+    }
     Status waited = co_await moved_.Wait(repair_->next_tick());
-    if (waited.ok()) continue;
+    if (waited.ok() || read_) continue;
     if (!absl::IsDeadlineExceeded(waited)) co_return waited;
     if (transfers_ > 0) repair_->Prolong(client_->Now());
     repair_->Tick(client_->Now());
     Pump();
   }
   bool done = repair_->state() == RepairCore::State::kDone;
+  const double share = done ? 1 : ShareOf(trim, repair_->lost_from(), end_);
+  Status paced = co_await Pace(share);
+  VLOG_CO_RETURN_IF_ERROR(paced);
   co_return done ? Outcome::kDone : Outcome::kAgain;
 }
 
@@ -242,43 +305,35 @@ void RehomeRun::Moved() {
 void RehomeRun::Pump() {
   RepairCore::Output output = repair_->TakeOutput();
   for (RepairCore::Write& write : output.writes) Send(std::move(write));
-  for (RepairCore::Read& read : output.reads) {
-    async::Scheduler& scheduler = client_->env.scheduler();
-    Instant when = std::max(scheduler.Now(), read_at_);
-    read_at_ = when + timing_.pace;
-    auto send = [weak = weak_from_this(), attempt = attempt_, read = std::move(read)]() mutable {
-      std::shared_ptr<RehomeRun> self = weak.lock();
-      if (self != nullptr && self->attempt_ == attempt) self->Send(std::move(read));
-    };
-    scheduler.StartTimer(when, std::move(send));
-  }
+  if (!output.reads.empty()) read_ = output.reads.back();  // The core has one at a time.
 }
 
 void RehomeRun::Send(RepairCore::Read read) {
-  auto answered = [self = shared_from_this(), id = read.id,
+  auto answered = [self = shared_from_this(), id = read.id, server = read.server,
                    attempt = attempt_](StatusOr<ReadReply> answer) {
     --self->transfers_;
+    self->NoteRead(server, answer);
     if (!answer.ok() || attempt != self->attempt_) return;  // silence is noticed
     self->repair_->OnRead(id, *answer, self->client_->Now());
     self->Moved();
   };
   ++transfers_;
-  client_->AskRead(read.server, read.request, std::move(answered));
+  client_->AskRead(read.server, read.request, std::move(answered), timeout());
 }
 
 void RehomeRun::Send(RepairCore::Write write) {
-  uint64_t bytes = 0;
-  for (const PlacedBatch& placed : write.request.batches) bytes += placed.batch.body.size();
-  auto answered = [self = shared_from_this(), id = write.id, bytes,
+  auto answered = [self = shared_from_this(), id = write.id, server = write.server,
+                   bytes = BodyBytesOf(write.request.batches),
                    attempt = attempt_](StatusOr<ServerAnswer> answer) {
     --self->transfers_;
+    self->watch_.Note(OutcomeOfWrite(answer));
     if (!answer.ok() || attempt != self->attempt_) return;  // silence is noticed
-    if (answer->word.code == ServerCode::kOk) self->result_.bytes += bytes;
+    if (answer->word.code == ServerCode::kOk) self->NoteStored(server, bytes);
     self->repair_->OnWritten(id, answer->word, self->client_->Now());
     self->Moved();
   };
   ++transfers_;
-  client_->Ask(write.server, kRepairMethod, write.request, timing_.answer, std::move(answered));
+  client_->Ask(write.server, kRepairMethod, write.request, timeout(), std::move(answered));
 }
 
 }  // namespace vlog::loglets::sequencer

@@ -15,22 +15,21 @@
 #ifndef VLOG_LOGLETS_SEQUENCER_REHOME_RUN_H_
 #define VLOG_LOGLETS_SEQUENCER_REHOME_RUN_H_
 
-#include <functional>
 #include <memory>
 #include <optional>
 #include <vector>
 
 #include "base/round_trip.h"
+#include "loglets/move_session.h"
 #include "loglets/sequencer/loglet_client.h"
 #include "loglets/sequencer/rehome_core.h"
+#include "loglets/stall_watch.h"
 
 namespace vlog::loglets::sequencer {
 
 struct RehomeTiming {
   RepairOptions repair{1 << 20, std::chrono::seconds(2), std::chrono::milliseconds(300)};
-  // Between two reads of repair.chunk_bytes: what a re-homing leaves of disks and links to others.
-  Duration pace = std::chrono::milliseconds(20);
-  Duration answer = std::chrono::seconds(2);  // to a seal or a trim
+  Duration answer = std::chrono::seconds(2);  // to a request, until one has timed out
 
   RehomeTiming Stretched(RoundTrip trip) const {
     RehomeTiming out = *this;
@@ -50,9 +49,8 @@ struct RehomeResult {
 class RehomeRun : public std::enable_shared_from_this<RehomeRun> {
  public:
   // `client`: of the loglet on all servers: those of `home` in their order, then those that leave.
-  // `give_up`: see RehomeRequest.
   RehomeRun(std::shared_ptr<LogletClient> client, Home home, Offset end, RehomeTiming timing,
-            std::function<bool()> give_up);
+            std::shared_ptr<MoveSession> session);
   // The loglet's parameters for that.
   static Params Union(const Home& home);
 
@@ -81,6 +79,13 @@ class RehomeRun : public std::enable_shared_from_this<RehomeRun> {
   void Send(RepairCore::Write write);
   void Send(RepairCore::Read read);
   void Moved();
+  Task<StatusOr<ReadReply>> Read(size_t server, ReadRequest request);
+  void NoteRead(size_t server, const StatusOr<ReadReply>& reply);
+  void NoteStored(size_t server, uint64_t bytes);
+  Task<Status> Pace(double share);
+  // Whether a server of the new home that should answer lacks records.
+  bool LeftIncomplete() const;
+  Duration timeout() const { return watch_.Timeout(timing_.answer); }
   bool member(size_t server) const { return server < home_.params.replica_count(); }
   DiskId DiskOf(size_t server) const { return client_->params.replicas[server].disk; }
 
@@ -88,13 +93,15 @@ class RehomeRun : public std::enable_shared_from_this<RehomeRun> {
   const Home home_;
   const Offset end_;
   const RehomeTiming timing_;
-  const std::function<bool()> give_up_;
+  const std::shared_ptr<MoveSession> session_;
+  StallWatch watch_;
   std::vector<std::optional<ServerWord>> words_;  // of sealed servers; none: it gave no answer
   bool gone_ = false;                             // somebody said so
   size_t waiting_ = 0;
   int attempt_ = 0;  // answers of an earlier one count no more
   std::optional<RepairCore> repair_;
-  Instant read_at_;  // the next read is not sent before
+  std::optional<RepairCore::Read> read_;  // it waits for the nodes' rates
+  bool stored_ = false;                   // a server has taken records since the last Pace()
   RehomeResult result_;
   async::Event moved_;
   size_t transfers_ = 0;  // reads and writes that rpc has not given up

@@ -187,7 +187,8 @@ void RepairCore::WriteBatches(Instant now) {
   Offset end = at_;
   for (auto it = batches_.find(at_); it != batches_.end() && it->first == end; ++it) {
     bytes += it->second.body.size();
-    bool full = bytes > options_.chunk_bytes || chunk.size() == kMaxBatches;
+    // A read ends a little above the chunk size, and the rest should not cost a second fsync.
+    bool full = bytes > options_.chunk_bytes * (rehoming_ ? 2 : 1) || chunk.size() == kMaxBatches;
     if (!chunk.empty() && full) break;
     chunk.push_back({it->first, it->second});
     end = chunk.back().end();

@@ -151,6 +151,7 @@ void SequencerHost::Append(rpc::Request in, rpc::Responder respond) {
         "a batch of ", batch.body.size(), " bytes exceeds the log server's limit of ", most)));
   }
   const size_t bytes = in.payload.size();
+  respond = context_.TimeCommit(std::move(respond));
   if (gate_->Ignores(bytes)) return Order(in, *std::move(request), std::move(respond));
   const LogletId id = request->loglet;
   gate_->Add(id, in.peer, bytes, std::move(respond),

@@ -209,7 +209,12 @@ Task<StatusOr<ReadResult>> SequencerLoglet::ReadInTurn(ReadRequest request) {
   // Each server once: other reads may move reads_from_ meanwhile.
   for (size_t server : InTurnFrom(*client, reads_from_)) {
     if (from < TrimHint()) co_return Trimmed();
-    StatusOr<ReadReply> reply = co_await client->Read(server, request);
+    const Instant began = client->Now();
+    StatusOr<ReadReply> reply =
+        co_await client->Read(server, request, read_timeout_.AtLeast(client->timing().answer));
+    if (!reply.ok() || !reply->batches.empty())
+      read_timeout_.Note(reply.ok(), client->peers, client->params.replicas[server].node, began,
+                         client->Now());
     if (absl::IsPermissionDenied(reply.status())) co_return reply.status();
     if (!reply.ok()) {
       silent = reply.status();

@@ -7,6 +7,7 @@
 #include <string>
 
 #include "loglets/loglet.h"
+#include "loglets/on_nodes/read_timeout.h"
 #include "loglets/sequencer/append_queue.h"
 #include "loglets/sequencer/loglet_client.h"
 #include "loglets/sequencer/tail_round.h"
@@ -64,7 +65,8 @@ class SequencerLoglet : public Loglet, public std::enable_shared_from_this<Seque
   TailRound::Last last_round_;
   TailChecks checks_;
   size_t reads_from_ = 0;  // the log server that served the last read
-  size_t watched_ = 0;     // the one that tells of news
+  on_nodes::ReadTimeout read_timeout_;
+  size_t watched_ = 0;  // the one that tells of news
   bool watching_ = false;
   env::Retry watch_retry_{client_->env};
   std::optional<std::pair<Offset, Instant>> idle_;  // the known tail, and since when

@@ -193,6 +193,7 @@ ServerAnswer ServedLoglet::Now(ServerWord word) const {
   ServerAnswer answer;
   answer.word = std::move(word);
   const storage::Stream* stream = context_->journal.streams().Find(stream_);
+  if (stream != nullptr) answer.word.bytes = stream->StoredBytes();
   if (stream != nullptr && (patched_ || !stream->corrupt.empty())) {
     Holdings held = Held();
     storage::RangeSet missing = Missing(held);

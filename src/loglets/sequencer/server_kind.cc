@@ -257,8 +257,9 @@ Task<StatusOr<Rehomed>> ServerKind::Move(RehomeRequest request, Home home) {
   rehomed.what = home.what;
   if (request.only_plan) co_return std::move(rehomed);
   auto client = NewClient(request.id, RehomeRun::Union(home));
-  auto run = std::make_shared<RehomeRun>(
-      client, home, request.end, options_.rehome.Stretched(peers_.round_trip()), request.give_up);
+  auto run = std::make_shared<RehomeRun>(client, home, request.end,
+                                         options_.rehome.Stretched(peers_.round_trip()),
+                                         MoveSession::Of(client->env.scheduler(), request));
   StatusOr<RehomeResult> result = co_await RehomeRun::Run(std::move(run));
   VLOG_CO_RETURN_IF_ERROR(result);
   rehomed.bytes = result->bytes;

@@ -76,6 +76,7 @@ void Put(const ServerWord& word, pb::ServerReply* out) {
   out->set_waiters(word.waiters);
   out->set_clean_start(word.clean_start);
   if (word.corrupt_at) out->set_corrupt_at(word.corrupt_at->value());
+  out->set_stored_bytes(word.bytes);
   if (word.syncing_from) out->set_syncing_from(word.syncing_from->value());
 }
 
@@ -91,6 +92,7 @@ ServerWord GetWord(const pb::ServerReply& in) {
   word.waiters = in.waiters();
   word.clean_start = in.clean_start();
   if (in.has_corrupt_at()) word.corrupt_at = Offset(in.corrupt_at());
+  word.bytes = in.stored_bytes();
   if (in.has_syncing_from()) word.syncing_from = Offset(in.syncing_from());
   return word;
 }
