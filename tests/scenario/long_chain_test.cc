@@ -123,7 +123,8 @@ TEST_CASE(
   for (uint64_t lsn = kFirst; lsn < kFirst + 5; ++lsn) {
     BatchBuilder batch(WriterId{}, SeqNo(lsn));
     batch.Add(written[lsn] = std::to_string(lsn));
-    REQUIRE(world.user.Run(filler->Write({{Offset(lsn), std::move(batch).Finish()}})).ok());
+    const loglets::StoredBatch stored{Offset(lsn), std::move(batch).Finish()};
+    REQUIRE(world.user.Run(filler->Write({stored})).ok());
   }
   REQUIRE(world.user.Run(filler->Finish(Offset(kFirst + 5))).ok());
   const Chain chain = Chain::Begin({ProposalId(1), "sequencer", params, "", ""}, world.Now())
