@@ -261,6 +261,9 @@ Task<StatusOr<Lsn>> SharedLog::FindTrimPoint(bool ask) {
   Status fresh = co_await context_.Look();
   VLOG_CO_RETURN_IF_ERROR(fresh);
   if (context_.chain()->archive() != nullptr) co_return context_.chain()->keeping()->floor;
+  // After an archive is turned off, the chain keeps its floor only until the loglets are trimmed.
+  const Keeping* before = context_.chain()->keeping();
+  const Lsn floor = before == nullptr ? Lsn() : before->floor;
   Segment first = context_.chain()->segments().front();
   if (first.is_marker()) co_return first.base;
   StatusOr<std::shared_ptr<loglets::Loglet>> opened = co_await context_.Open(first);
@@ -285,7 +288,7 @@ Task<StatusOr<Lsn>> SharedLog::FindTrimPoint(bool ask) {
   if (ask && trimmed > Offset()) fresh = co_await context_.Look();
   VLOG_CO_RETURN_IF_ERROR(fresh);
   const Keeping* keeping = context_.chain()->keeping();
-  if (keeping == nullptr) co_return point;
+  if (keeping == nullptr) co_return std::max(point, floor);
   co_return keeping->archive ? keeping->floor : std::max(point, keeping->floor);
 }
 
