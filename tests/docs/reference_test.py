@@ -24,7 +24,7 @@ class Reference(example_cluster.TestCase):
     def test_metrics_are_exactly_those_that_a_node_exports(self):
         text = self.on_cluster(example_cluster.ADD_CONSUMER, example_cluster.ADD_ARCHIVE,
                                "for n in 1 2 3; do curl -sf http://127.0.0.1:748$n/metrics; done")
-        histograms = re.findall(r"^# TYPE (\w+) histogram", text, re.M)
+        histograms = set(re.findall(r"^# TYPE (\w+) histogram", text, re.M))
         for name in histograms:
             self.assertRegex(text, rf"{name}_count [1-9]")
             text = re.sub(rf"{name}_(sum|count) .*\n", "", text).replace(name + "_bucket", name)
