@@ -155,9 +155,59 @@ Task<StatusOr<loglets::Rehomed>> MoveAndCheck(async::Scheduler* scheduler,
   }
 }
 
-// `parts`: is set to how many the segment has.
+// REQUIRES: the segment is sealed.
+loglets::RehomeRequest RequestFor(LogContext& context, const Chain& chain, const Segment& segment,
+                                  const RehomeOrder& order) {
+  loglets::RehomeRequest request;
+  request.spread = context.spread();
+  request.id = context.IdOf(segment);
+  request.params = segment.made.params;
+  request.end = Offset(*chain.EndOf(segment.index) - segment.base);
+  request.least_copies = segment.least_copies;
+  request.policy = chain.policy();
+  request.replace_silent = order.replace_silent;
+  request.only_plan = order.only_plan;
+  request.give_up = order.give_up;
+  request.resize.fewest = order.fewest_replicas;
+  if (order.grow) {
+    const Proposal& last = chain.last().made;
+    StatusOr<loglets::LogletKind*> active = context.factory().KindOf(last);
+    loglets::Needs needs = active.ok() ? (*active)->NeedsOf(last.params) : loglets::Needs();
+    request.resize.most = TargetOf(chain.policy(), needs).replicas;
+  }
+  return request;
+}
+
+Task<StatusOr<RehomeReport>> RecordMove(LogContext& context, RehomeOrder order, Segment segment,
+                                        loglets::RehomeRequest request, loglets::Rehomed rehomed) {
+  RehomeReport report;
+  report.changed = rehomed.params != request.params || rehomed.least_copies != request.least_copies;
+  report.least_copies = rehomed.least_copies;
+  report.bytes = rehomed.bytes;
+  report.what = rehomed.what;
+  if (!report.changed || order.only_plan) co_return std::move(report);
+  Rehoming rehoming;
+  rehoming.reason = order.reason;
+  if (!report.what.empty()) absl::StrAppend(&rehoming.reason, ": ", report.what);
+  rehoming.who = order.who.empty() ? context.env().ProcessName() : order.who;
+  rehoming.at = context.env().WallNow();
+  Status written;
+  loglets::StallWatch watch(context.env().scheduler());
+  for (bool again = true; again;) {
+    written = co_await WriteChain(context, segment, rehomed, rehoming);
+    watch.Note(written);
+    again = absl::IsUnavailable(written) && !order.urgent && !(order.give_up && order.give_up());
+    if (again) again = co_await watch.Retry();
+  }
+  VLOG_CO_RETURN_IF_ERROR(written);
+  co_await CarryTrim(context, segment, request.end);
+  co_return std::move(report);
+}
+
+// Sets `parts` to how many the segment has. Sets `again` if it has waited for another mover, which
+// may have finished, failed, or had another goal.
 Task<StatusOr<RehomeReport>> RehomePart(LogContext& context, RehomeOrder order, size_t part,
-                                        size_t* parts) {
+                                        size_t* parts, bool* again) {
   Status fresh = co_await context.Refresh();
   VLOG_CO_RETURN_IF_ERROR(fresh);
   std::shared_ptr<const Chain> chain = context.chain();
@@ -165,8 +215,7 @@ Task<StatusOr<RehomeReport>> RehomePart(LogContext& context, RehomeOrder order, 
   if (found == nullptr)
     co_return absl::AbortedError("the segment to re-replicate is not in the log's chain");
   Segment segment = *found;
-  std::optional<Lsn> end = chain->EndOf(segment.index);
-  if (!end)
+  if (!chain->EndOf(segment.index))
     co_return absl::FailedPreconditionError(
         "the segment is not sealed yet, so it cannot be re-replicated");
   StatusOr<loglets::LogletKind*> kind = context.factory().KindOf(segment.made);
@@ -174,24 +223,8 @@ Task<StatusOr<RehomeReport>> RehomePart(LogContext& context, RehomeOrder order, 
   Status known = co_await context.CheckProtocol((*kind)->RehomeProtocol());
   VLOG_CO_RETURN_IF_ERROR(known);
   *parts = (*kind)->PartsOf(segment.made.params).size();
-  loglets::RehomeRequest request;
+  loglets::RehomeRequest request = RequestFor(context, *chain, segment, order);
   request.part = part;
-  request.spread = context.spread();
-  request.id = context.IdOf(segment);
-  request.params = segment.made.params;
-  request.end = Offset(*end - segment.base);
-  request.least_copies = segment.least_copies;
-  request.policy = chain->policy();
-  request.replace_silent = order.replace_silent;
-  request.only_plan = order.only_plan;
-  request.give_up = order.give_up;
-  request.resize.fewest = order.fewest_replicas;
-  if (order.grow) {
-    const Proposal& last = chain->last().made;
-    StatusOr<loglets::LogletKind*> active = context.factory().KindOf(last);
-    loglets::Needs needs = active.ok() ? (*active)->NeedsOf(last.params) : loglets::Needs();
-    request.resize.most = TargetOf(chain->policy(), needs).replicas;
-  }
   // The first move of a segment lengthens the chain. A repair in place does not.
   Status room = context.room().CheckBelow(ChainRoom::Level::kFailovers, context.log());
   if (!room.ok() && !segment.rehomed) {
@@ -208,35 +241,13 @@ Task<StatusOr<RehomeReport>> RehomePart(LogContext& context, RehomeOrder order, 
   if (yielded) turn = co_await request.session->AwaitTurn();
   request.session->End();
   VLOG_CO_RETURN_IF_ERROR(turn);
-  // The other mover may have finished, failed, or had another goal.
-  if (yielded) co_return co_await RehomePart(context, std::move(order), part, parts);
+  *again = yielded;
   if (absl::IsFailedPrecondition(rehomed.status())) {
     co_return absl::AbortedError(Message(rehomed.status()));  // a truncate was quicker
   }
   VLOG_CO_RETURN_IF_ERROR(rehomed);
-  RehomeReport report;
-  report.changed =
-      rehomed->params != request.params || rehomed->least_copies != request.least_copies;
-  report.least_copies = rehomed->least_copies;
-  report.bytes = rehomed->bytes;
-  report.what = rehomed->what;
-  if (!report.changed || order.only_plan) co_return std::move(report);
-  Rehoming rehoming;
-  rehoming.reason = order.reason;
-  if (!report.what.empty()) absl::StrAppend(&rehoming.reason, ": ", report.what);
-  rehoming.who = order.who.empty() ? context.env().ProcessName() : order.who;
-  rehoming.at = context.env().WallNow();
-  Status written;
-  loglets::StallWatch watch(context.env().scheduler());
-  for (bool again = true; again;) {
-    written = co_await WriteChain(context, segment, *rehomed, rehoming);
-    watch.Note(written);
-    again = absl::IsUnavailable(written) && !order.urgent && !(order.give_up && order.give_up());
-    if (again) again = co_await watch.Retry();
-  }
-  VLOG_CO_RETURN_IF_ERROR(written);
-  co_await CarryTrim(context, segment, request.end);
-  co_return std::move(report);
+  co_return co_await RecordMove(context, std::move(order), std::move(segment), std::move(request),
+                                *std::move(rehomed));
 }
 
 }  // namespace
@@ -253,7 +264,9 @@ Task<StatusOr<RehomeReport>> RehomeSegment(LogContext& context, RehomeOrder orde
   RehomeReport report;
   Status failed;
   for (size_t part = 0, parts = 1; part < parts && !absl::IsCancelled(failed); ++part) {
-    StatusOr<RehomeReport> moved = co_await RehomePart(context, order, part, &parts);
+    StatusOr<RehomeReport> moved;
+    for (bool again = true; std::exchange(again, false);)
+      moved = co_await RehomePart(context, order, part, &parts, &again);
     failed.Update(moved.status());
     if (!moved.ok()) continue;
     report.changed = report.changed || moved->changed;
