@@ -1,6 +1,7 @@
 // Work that grows with the data has no deadline: moves, catch-up, backups and archives on slow
 // disks.
-#include "backup/backup.h"
+#include "backup/recover.h"
+#include "backup/restore.h"
 #include "client/rehome.h"
 #include "scenario/archive_world.h"
 #include "scenario/lifecycle.h"
@@ -11,6 +12,17 @@ namespace {
 
 constexpr size_t kRecordBytes = 100'000;
 constexpr Duration kRehomeAfter = seconds(20);
+
+// From now on the nodes move segments for the operator.
+void Certify(NodeWorld& nodes) {
+  for (const auto& host : {"operator", "other"})
+    nodes.fabric.SetCertificate(host, NodeWorld::CertificateOf(env::PeerKind::kOperator, host));
+  for (uint64_t node = 1; node <= 4; ++node) {
+    nodes.fabric.SetCertificate(
+        NodeWorld::Host(node),
+        NodeWorld::CertificateOf(env::PeerKind::kNode, std::to_string(node)));
+  }
+}
 
 // The log "a" on nodes 1 to 3. Node 4 can be added.
 struct World : OperatorWorld {
@@ -23,16 +35,6 @@ struct World : OperatorWorld {
       acknowledged.push_back(std::to_string(acknowledged.size()));
       acknowledged.back().resize(kRecordBytes, 'x');
       REQUIRE(user.Run(appender->Append(acknowledged.back())).ok());
-    }
-  }
-  // From now on the nodes move segments for the operator.
-  void Certify() {
-    for (const auto& host : {"operator", "other"})
-      nodes.fabric.SetCertificate(host, NodeWorld::CertificateOf(env::PeerKind::kOperator, host));
-    for (uint64_t node = 1; node <= 4; ++node) {
-      nodes.fabric.SetCertificate(
-          NodeWorld::Host(node),
-          NodeWorld::CertificateOf(env::PeerKind::kNode, std::to_string(node)));
     }
   }
   void AddAndDrain() {
@@ -79,7 +81,7 @@ TEST_CASE("Long work: copying and verification each outlast every timer") {
   CAPTURE(kind, certificates);
   World world(kind);
   world.Write(12);
-  if (certificates) world.Certify();
+  if (certificates) Certify(world.nodes);
   world.AddAndDrain();
   for (uint64_t node = 1; node <= 3; ++node) world.nodes.image(node).SetReadDelay(seconds(2));
   world.nodes.image(4).SetReadDelay(seconds(7));
@@ -213,9 +215,11 @@ TEST_CASE("Long work: a node is ready when it has caught up, or has nothing to w
 
 TEST_CASE("Long work: a rolling restart that waits for readiness stalls no writer for a catch-up") {
   const std::string kind = GENERATE("sequencer", "ledger", "isr", "striped", "raft", "paxos");
-  CAPTURE(kind);
+  const bool certificates = GENERATE(false, true);
+  CAPTURE(kind, certificates);
   World world(kind);
   world.Write(1);
+  if (certificates) Certify(world.nodes);
   REQUIRE(world.nodes.Stop(3).ok());
   world.Write(25);
   world.nodes.image(3).SetBandwidth(1'000'000);
@@ -230,26 +234,72 @@ TEST_CASE("Long work: a rolling restart that waits for readiness stalls no write
   CHECK(world.nodes.world.now() - began < seconds(3));
 }
 
-TEST_CASE("Long work: backup, eviction and recall succeed although each read is slow") {
-  ArchiveWorld world(1, archive::Limits());
+void FillAndSlowDown(ArchiveWorld& world) {
   world.Swap(GENERATE("sequencer", "raft"));
   world.Append(120, kRecordBytes);
   world.Swap("");
+  if (GENERATE(false, true)) Certify(world.nodes);
   for (const uint64_t node : {1, 2, 3}) world.nodes.image(node).SetReadDelay(seconds(2));
-  Person saver(world.nodes, "operator");
-  saver.Connect(1);
-  Lsn saved;
-  const auto note = [&saved](const backup::SavedLog& log) { saved = log.records.end; };
-  CHECK(saver.Run(backup::BackUpCluster(saver.env.get(), saver.cluster.get(), "", note)) ==
-        absl::OkStatus());
-  CHECK(saved == Lsn(120));
-  world.TurnOn();
-  CHECK(world.user.Run(world.log->ArchiveNow()).status() == absl::OkStatus());
+}
+
+TEST_CASE("Long work: eviction and recall succeed although each read is slow") {
+  ArchiveWorld world(1, archive::Limits());
+  FillAndSlowDown(world);
+  Person keeper(world.nodes, "operator");
+  keeper.Connect(1);
+  virtuallog::SharedLog* log = keeper.Run(keeper.cluster->OpenOrCreateLog("a")).value();
+  REQUIRE(keeper.Run(log->SetArchive({"cold", seconds(1), Duration(0), 0, virtuallog::kForever})) ==
+          absl::OkStatus());
+  CHECK(keeper.Run(log->ArchiveNow()).status() == absl::OkStatus());
   world.nodes.RunFor(seconds(30));
   CHECK(world.Kept().evicted == Lsn(120));
-  CHECK(world.user.Run(world.Transfer(KeepRequest::What::kRecall)) == absl::OkStatus());
+  KeepRequest recall = RequestTo(KeepRequest::What::kRecall, world.Kept().archive.value().table);
+  recall.log = "a";
+  CHECK(keeper.Run(RunRestore(keeper.cluster->keep_service(), recall)) == absl::OkStatus());
   CHECK_FALSE(world.Kept().archive.has_value());
   world.CheckReads(0);
+}
+
+TEST_CASE("Long work: backup, recovery and restore succeed although each read is slow") {
+  ArchiveWorld world(1, archive::Limits());
+  FillAndSlowDown(world);
+  NodeWorld& nodes = world.nodes;
+  const bool recovers = GENERATE(false, true);
+  const auto quiet = [](const auto&) {};
+  Person saver(nodes, "operator");
+  saver.image.SetBandwidth(100'000);
+  if (!recovers) {
+    saver.Connect(1);
+    REQUIRE(saver.Run(backup::BackUpCluster(saver.env.get(), saver.cluster.get(), "", quiet)) ==
+            absl::OkStatus());
+  }
+  for (const uint64_t node : {1, 2, 3}) nodes.Crash(node);
+  if (recovers) {
+    env::SimEnv disk(nodes.world, nodes.image(1), "operator");
+    REQUIRE(saver.Run(backup::Recover(saver.env.get(), {&disk}, quiet, quiet)).status() ==
+            absl::OkStatus());
+  }
+  saver.image.SetReadDelay(seconds(7));
+  nodes.SwapDisk(1, std::make_unique<env::SimDiskImage>(nodes.world));
+  nodes.image(1).SetBandwidth(100'000);
+  {
+    env::SimEnv target(nodes.world, nodes.image(1), "operator");
+    const auto source = std::make_shared<env::SimEnv>(nodes.world, saver.image, "operator");
+    server::FormatRequest request;
+    request.node = NodeId(1);
+    request.cluster = nodes.cluster();
+    const Instant began = nodes.world.now();
+    REQUIRE(saver.Run(backup::Restore(&target, source, request, 4 << 20, quiet)).status() ==
+            absl::OkStatus());
+    CHECK(nodes.world.now() - began > minutes(2));
+  }
+  nodes.image(1).SetBandwidth(100'000'000);
+  nodes.Start(1);
+  REQUIRE(nodes.AwaitJoined());
+  Person reader(nodes, "other");
+  reader.Connect(1);
+  virtuallog::SharedLog* log = reader.Run(reader.cluster->OpenOrCreateLog("a")).value();
+  CHECK((reader.Run(ContentsOf(log)).value() == world.written));
 }
 
 }  // namespace
