@@ -91,6 +91,7 @@ struct MoveBatch {
   Cluster& cluster;
   const RehomeOptions& options;
   const Progress& tell;
+  const Progress& tell_stay;
   RehomeResult& result;
   std::shared_ptr<MoveMeter> meter;
   std::set<std::pair<std::string, SegmentIndex>> unchanged = {};
@@ -108,8 +109,8 @@ Task<void> MoveAndTell(MoveBatch* batch, Misplaced each) {
     co_return;
   }
   if (!report.ok()) {
-    batch->tell(NameOf(each) + "stays: " + (each.why.empty() ? "" : each.why + "; ") +
-                Message(report.status()));
+    batch->tell_stay(NameOf(each) + "stays: " + (each.why.empty() ? "" : each.why + "; ") +
+                     Message(report.status()));
   } else {
     batch->tell(NameOf(each) + Told(*report, each, dry_run));
   }
@@ -144,7 +145,11 @@ std::vector<Misplaced> FindMisplaced(const ClusterView& view, const RehomeOption
   return found;
 }
 
-Task<StatusOr<RehomeResult>> Rehome(Cluster& cluster, RehomeOptions options, Progress tell) {
+namespace {
+
+// Adds a line to `stays` for each segment that it does not move.
+Task<StatusOr<RehomeResult>> RehomeOnce(Cluster& cluster, RehomeOptions options, Progress tell,
+                                        std::vector<std::string>* stays) {
   LookOptions look;
   look.only = options.only;
   look.survey = true;
@@ -162,12 +167,14 @@ Task<StatusOr<RehomeResult>> Rehome(Cluster& cluster, RehomeOptions options, Pro
         absl::StrCat("log ", options.only, " has no sealed segment ", options.segment->value()));
   }
   RehomeResult result;
+  const Progress tell_stay = [stays](const std::string& line) { stays->push_back(line); };
   if (!options.segment && options.node == NodeId())
-    result.stayed = TellCorruptOpenSegments(view, tell);
+    result.stayed = TellCorruptOpenSegments(view, tell_stay);
   uint64_t bytes = 0;
   for (const Misplaced& each : misplaced) bytes += each.bytes;
-  MoveBatch batch{cluster, options, tell, result,
-                  std::make_shared<MoveMeter>(cluster, bytes, options.progress)};
+  MoveBatch batch{cluster, options,
+                  tell,    tell_stay,
+                  result,  std::make_shared<MoveMeter>(cluster, bytes, options.progress)};
   if (!options.dry_run) batch.meter->Tick();
   async::IndexedWork move = [&](size_t i) { return MoveAndTell(&batch, misplaced[i]); };
   const size_t width = options.dry_run ? 1 : loglets::kMovesAtOnce;
@@ -179,10 +186,30 @@ Task<StatusOr<RehomeResult>> Rehome(Cluster& cluster, RehomeOptions options, Pro
   if (view.metastore.ok() && view.unreadable.empty()) misplaced = FindMisplaced(view, options);
   for (const Misplaced& each : misplaced) {
     if (each.why.empty() || !batch.unchanged.contains({each.log, each.index})) continue;
-    tell(NameOf(each) + Told(virtuallog::RehomeReport(), each, options.dry_run));
+    tell_stay(NameOf(each) + Told(virtuallog::RehomeReport(), each, options.dry_run));
     ++result.stayed;
   }
   co_return result;
+}
+
+}  // namespace
+
+// Among many moves, a few meet a moment in which a node does not answer. They are repeated for as
+// long as that leaves fewer behind.
+Task<StatusOr<RehomeResult>> Rehome(Cluster& cluster, RehomeOptions options, Progress tell) {
+  RehomeResult all;
+  for (all.stayed = SIZE_MAX;;) {
+    std::vector<std::string> stays;
+    StatusOr<RehomeResult> pass = co_await RehomeOnce(cluster, options, tell, &stays);
+    VLOG_CO_RETURN_IF_ERROR(pass);
+    const bool progress = pass->stayed < std::exchange(all.stayed, pass->stayed) && pass->moved > 0;
+    all.moved += pass->moved;
+    if (stays.empty() || !progress || options.dry_run) {
+      for (const std::string& line : stays) tell(line);
+      co_return all;
+    }
+    tell("trying again after this result: " + stays.front());
+  }
 }
 
 }  // namespace vlog::client

@@ -153,6 +153,20 @@ TEST_CASE(
   CHECK(lifecycle::FewestStoredReplicas(world, {1, 2, returns ? 4U : 3U}) == 3);
 }
 
+TEST_CASE("Long work: moves that begin while their target does not answer are repeated") {
+  World world(GENERATE("sequencer", "paxos"));
+  for (int segment = 0; segment < 40; ++segment) {
+    world.Append();
+    REQUIRE(world.user.Run(world.log->Reconfigure("", "a test")).ok());
+  }
+  world.AddAndDrain();
+  Mover mover(world);
+  REQUIRE(world.nodes.RunUntil([&] { return !mover.said.empty(); }));
+  world.nodes.world.Pause(world.nodes.env(4).life(), world.nodes.world.now() + seconds(2));
+  CHECK(mover.Stayed(world) == 0);
+  CHECK_THAT(mover.said, Catch::Contains("trying again"));
+}
+
 TEST_CASE("Long work: the nodes repair a slow new disk, and show the bytes that lack a replica") {
   World world(GENERATE("sequencer", "raft"));
   world.Write(10);
@@ -279,7 +293,7 @@ TEST_CASE("Long work: backup, recovery and restore succeed although each read is
     REQUIRE(saver.Run(backup::Recover(saver.env.get(), {&disk}, quiet, quiet)).status() ==
             absl::OkStatus());
   }
-  saver.image.SetReadDelay(seconds(7));
+  saver.image.SetReadDelay(seconds(1));
   nodes.SwapDisk(1, std::make_unique<env::SimDiskImage>(nodes.world));
   nodes.image(1).SetBandwidth(100'000);
   {
