@@ -44,7 +44,7 @@ void Replica::Impl::AppendProposal(RecordKind kind, std::string_view body, Done 
   // Follow() keeps all this until the appender is closed; and two words need no allocation.
   auto appended = [this, seq](const StatusOr<Lsn>& lsn) {
     if (gone || !proposals.Waits(seq)) return;
-    if (!lsn.ok() && absl::IsResourceExhausted(lsn.status())) log_full = true;
+    if (!lsn.ok()) snapshots.NoteRoom(lsn.status());
     // What is in the log is told once it is applied.
     if (lsn.ok() && *lsn >= place().position) return proposals.Placed(seq, *lsn);
     proposals.Tell(seq, lsn.ok() ? Covered() : lsn.status());
@@ -84,7 +84,7 @@ Status Replica::Impl::Refusal(RecordKind kind, std::string_view body) const {
         "a command of ", body.size(), " bytes is larger than ", most,
         place().format >= 2 ? "" : "; larger ones need a log that 'vlog smr adopt' has upgraded"));
   }
-  if (kind == RecordKind::kCommand && TooMuchToReplay() &&
+  if (kind == RecordKind::kCommand && snapshots.TooMuchToReplay(place()) &&
       (options.is_urgent == nullptr || !options.is_urgent(body))) {
     if (place().diverged()) {
       return absl::ResourceExhaustedError(
@@ -137,7 +137,7 @@ Task<StatusOr<std::unique_ptr<Replica>>> Replica::Start(virtuallog::SharedLog& l
     co_return ended;
   }
   impl->started = true;
-  impl->uncovered_from = impl->place().claims.commands();
+  impl->snapshots.Started(impl->place());
   impl->WarnOfLead();
   impl->WakeLater();
   impl->Upkeep();
@@ -205,7 +205,7 @@ Task<Status> Replica::Visit(absl::AnyInvocable<void()> visit) {
 }
 
 void Replica::Activate() {
-  impl_->passive = false;
+  impl_->snapshots.Activate();
   impl_->WakeLater();
 }
 
@@ -223,7 +223,7 @@ ReplicaStatus Replica::status() const {
     status.commands_to_replay -= newest->commands;
   }
   status.version = place.version;
-  uint64_t every = impl_->ImageEvery();
+  uint64_t every = impl_->snapshots.EveryBytes(impl_->log.segment_capacity());
   if (impl_->reads_only() && place.claims.every() > 0) every = place.claims.every();
   status.image_due_after = std::max(every, place.claims.image_bytes());
   status.differs = place.diverged();
@@ -232,9 +232,9 @@ ReplicaStatus Replica::status() const {
   status.safe_trim = place.safe_trim();
   status.trim_error = impl_->trim_error;
   status.clock_lead = impl_->clock.Lead();
-  status.image_time = impl_->image_time;
+  status.image_time = impl_->snapshots.stats().image_time;
   status.stats = impl_->Stats();
-  status.snapshot_attempts = impl_->attempts;
+  status.snapshot_attempts = impl_->snapshots.attempts();
   for (const Heartbeat& each : place.heartbeats.all()) {
     const bool holds = Heartbeats::Holds(each, place.claims, place.time);
     if (each.idle() || (each.SilentAt(impl_->clock.Now()) && !(holds && each.blocks))) continue;
@@ -246,6 +246,8 @@ ReplicaStatus Replica::status() const {
 
 ReplicaStats Replica::Impl::Stats() const {
   ReplicaStats now = stats;
+  now.images_made = snapshots.stats().made;
+  now.images_differing = snapshots.stats().differing;
   now.waiting_commands = proposals.count();
   now.waiting_bytes = proposals.bytes();
   WallTime held = std::max(held_all, place().time);

@@ -41,7 +41,6 @@ std::unique_ptr<virtuallog::Appender> Replica::Impl::NewAppender() {
 }
 
 void Replica::Impl::Begin(const Self& self, Lsn tail) {
-  passive = options.passive;
   if (stored != nullptr) {
     worker = log.env().NewWorker();
     persister = log.env().NewWorker();
@@ -52,7 +51,7 @@ void Replica::Impl::Begin(const Self& self, Lsn tail) {
     appender = NewAppender();
     images = NewAppender();
   }
-  current_at = scheduler.Now();
+  snapshots.lag().Idle(scheduler.Now());
   if (!options.only_status) Pulse();
   log.Spawn(Follow(self, tail));
 }
@@ -64,7 +63,7 @@ Task<Status> Replica::Impl::FollowOnce(Self self, virtuallog::Reader* reader) {
   Status more = co_await reader->AwaitMore(began + kLook);
   bool waited = self->caught_up && self->scheduler.Now() - began >= kWaited;
   if (waited) self->held_all = self->clock.Now();
-  if (waited && !self->mark) self->current_at = began;
+  if (waited) self->snapshots.lag().Idle(began);
   self->caught_up = false;
   if (more.ok() && !self->ended()) co_return co_await ReadOn(self, reader);
   co_return more;
@@ -211,8 +210,7 @@ void Replica::Impl::Apply() {
   }
   applying = false;
   const Duration took = bytes > 0 ? scheduler.Now() - began : Duration(0);
-  apply_time += took;
-  stalls = stalls || took >= kSlowCall;
+  snapshots.SpentApplying(took);
   auto resume = [self] {
     self->apply_posted = false;
     self->Apply();
@@ -251,7 +249,7 @@ void Replica::Impl::ApplyRun(virtuallog::RecordRun run, Instant turn_over) {
 }
 
 void Replica::Impl::Progress() {
-  PassMark();
+  snapshots.lag().Applied(place().position);
   reads.Applied(place().position, own_end);
   moved.NotifyAll();
   WakeLater();

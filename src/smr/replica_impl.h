@@ -17,6 +17,7 @@
 #include "smr/replica.h"
 #include "smr/replica_state.h"
 #include "smr/retry.h"
+#include "smr/snapshot_core.h"
 #include "smr/stored_turn.h"
 
 namespace vlog::smr {
@@ -27,8 +28,7 @@ struct Survey;
 // Thread rule: as Replica.
 struct Replica::Impl : std::enable_shared_from_this<Replica::Impl>,
                        ApplyState,
-                       ImageState,
-                       HeartbeatState,
+                       UpkeepState,
                        StoreState,
                        ClockState {
   using Self = std::shared_ptr<Impl>;
@@ -46,6 +46,7 @@ struct Replica::Impl : std::enable_shared_from_this<Replica::Impl>,
         applier(machine),
         clock(log.env()),
         reads(scheduler),
+        snapshots(SnapshotOptions()),
         moved(scheduler) {}
 
   // Nothing is applied any more.
@@ -91,15 +92,11 @@ struct Replica::Impl : std::enable_shared_from_this<Replica::Impl>,
   // ---- heartbeats, in replica_heartbeats.cc ----
   void Pulse();  // twice a second
   static Task<void> MarkTail(Self self);
-  void PassMark();
-  bool Lagging() const;
   // Appends one if there is news, or if it is time.
   void Beat();
   // The same, and waits a moment until the log has it.
   static Task<void> FlushBeat(Self self, Instant deadline = Instant::Max());
   void AppendBeat(const Heartbeat& beat, virtuallog::RecordDone done);
-  // A save or a load has ended.
-  void NoteCost(Instant began, bool of_load);
 
   // ---- the log ----
 
@@ -173,23 +170,16 @@ struct Replica::Impl : std::enable_shared_from_this<Replica::Impl>,
   static Task<Status> Pour(Self self, std::shared_ptr<ImageReader> image,
                            std::shared_ptr<Loading> loading);
   void StartLoading(std::shared_ptr<Loading> loading);
-  void Keep(std::shared_ptr<Kept> frozen);
+  SnapshotCore::Options SnapshotOptions() const;
+  SnapshotCore::View view() const;
+  void CarryOut(const SnapshotCore::Output& output);
   void DropKept();
   static Task<StatusOr<std::string>> NextChunk(Self self, std::shared_ptr<Kept> kept);
   // A record of an image was applied, just now.
   void OnImageRecord(const Applied& applied);
-  void OpenClaim(const ImageWord& claim);
-  void OnClaim(const ImageWord& claim, bool resolves);
-  // Whether some replica still works on the open claim.
-  bool ClaimIsAlive() const;
   // Claims one if it is due, a moment later: all replicas see it at once.
   void ClaimSoon();
   void Claim();
-  uint64_t ImageEvery() const;
-  bool ClaimDue();
-  // A trim needs an image, which a full disk would refuse, so commands are refused before that.
-  bool TooMuchToReplay() const;
-  Duration Grace() const;
   void AppendImageRecord(RecordKind kind, std::string_view body, virtuallog::RecordDone done);
   void Say(RecordKind kind, Lsn claim);
   // The chunks and the end of the image that this replica has claimed.
@@ -200,7 +190,6 @@ struct Replica::Impl : std::enable_shared_from_this<Replica::Impl>,
   static Task<void> Look(Self self, Duration longest = kLook);
   // Adds up this replica's own state, and compares it once the end is there.
   static Task<void> CheckImage(Self self, std::shared_ptr<Kept> kept);
-  void Judge();
   static Task<Status> MakeImage(Self self, Instant deadline);
   static Task<void> FinishImage(Self self, Instant deadline);
 
@@ -241,6 +230,8 @@ struct Replica::Impl : std::enable_shared_from_this<Replica::Impl>,
   Applier applier;
   LogClock clock;
   FreshReads reads;
+  SnapshotCore snapshots;
+  std::shared_ptr<Kept> kept;  // null in SnapshotCore::Phase::kIdle
 
   async::Event moved;  // something was applied or told, or it ended
 };

@@ -71,9 +71,8 @@ Task<StatusOr<bool>> Replica::Impl::LoadImage(Self self, Lsn tail, const Survey*
     auto image = std::make_shared<ImageReader>(self->log, *newest, found->chunks.get());
     const Instant began = self->scheduler.Now();
     Status loaded = co_await Load(self, image, &*found);
-    self->loading_from.reset();
+    self->snapshots.EndLoad(self->view(), began);
     if (self->ended()) co_return self->WhyEnded();  // the machine may be gone too
-    self->NoteCost(began, /*of_load=*/true);
     if (!image->trimmed()) {
       VLOG_CO_RETURN_IF_ERROR(loaded);
       break;
@@ -83,15 +82,12 @@ Task<StatusOr<bool>> Replica::Impl::LoadImage(Self self, Lsn tail, const Survey*
     if (!now.ok() && !env::IsTransient(now.status())) co_return now.status();
   }
   ++self->stats.images_loaded;
-  self->attempts = 0;
-  self->sent_bytes = 0;
-  self->apply_time = Duration(0);
+  self->snapshots.Loaded(self->place());
   self->TellCovered();
   if (self->ended()) co_return self->WhyEnded();
-  self->image_time = self->place().machine_time();
   self->clock.Reached(self->place().time, self->place().clock_offset);
   self->Progress();
-  if (self->sent.loading) self->Beat();
+  if (self->snapshots.beats().sent().loading) self->Beat();
   self->Apply();
   co_return true;
 }
@@ -106,11 +102,12 @@ Task<Status> Replica::Impl::Load(Self self, std::shared_ptr<ImageReader> image,
   VLOG_CO_RETURN_IF_ERROR(owned);
   if (self->options.only_status && self->stored == nullptr)
     co_return self->applier.Reset(*std::move(place), /*from_image=*/true);
-  self->loading_from = survey->claims.newest()->at;
-  if (++self->loads > 1 || (self->started && self->halted.ok())) {
+  const Lsn claim = survey->claims.newest()->at;
+  const uint32_t loads = self->snapshots.BeginLoad(claim);
+  if (loads > 1 || (self->started && self->halted.ok())) {
     self->Warn(absl::StrCat(
         "the log was trimmed before this replica had caught up, so it loads the snapshot at entry ",
-        self->loading_from->value(), " (attempt ", self->loads, "); see 'vlog smr status'"));
+        claim.value(), " (attempt ", loads, "); see 'vlog smr status'"));
   }
   if (self->stored != nullptr) co_return co_await Replace(self, *std::move(place), image);
   LoadedImage whole;
@@ -120,8 +117,8 @@ Task<Status> Replica::Impl::Load(Self self, std::shared_ptr<ImageReader> image,
     more = !piece->empty();
     whole.Add(*std::move(piece));
   }
-  // Nothing can be sent while this machine loads. Short-lived clients first try without a hold.
-  if (!self->passive || self->loads > 1) co_await FlushBeat(self);
+  // Nothing can be sent while this machine loads.
+  if (self->snapshots.HoldsForLoad()) co_await FlushBeat(self);
   if (self->ended()) co_return self->WhyEnded();
   self->DropKept();
   co_return self->applier.Load(*std::move(place), whole);

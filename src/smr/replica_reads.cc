@@ -114,7 +114,7 @@ Task<bool> Replica::Impl::Tick(Self self) {
 }
 
 void Replica::Impl::WakeLater() {
-  if (appender == nullptr || passive || !started || ended()) return;
+  if (appender == nullptr || snapshots.passive() || !started || ended()) return;
   WallTime wakes = this->wakes();
   if (wakes == woken_for) return;
   woken_for = wakes;

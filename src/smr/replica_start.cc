@@ -53,9 +53,10 @@ Task<Status> Replica::Impl::Prepare(Self self, Lsn tail) {
     tail = *claimed;
   }
 
+  LagMeter& lag = self->snapshots.lag();
   const auto checked_ago =
-      (self->scheduler.Now() - self->current_at) / std::chrono::milliseconds(1);
-  self->mark = {tail, self->current_at, {self->clock.Now().unix_millis - checked_ago}};
+      (self->scheduler.Now() - lag.current_at()) / std::chrono::milliseconds(1);
+  lag.Set({tail, lag.current_at(), {self->clock.Now().unix_millis - checked_ago}});
   StatusOr<bool> same_log = false;
   if (store->last && !store->loading) same_log = co_await CheckOrigin(self, *store->last);
   VLOG_CO_RETURN_IF_ERROR(same_log);

@@ -27,14 +27,8 @@ inline constexpr Duration kLongTurn = std::chrono::milliseconds(10);
 struct Kept {
   Lsn claim;
   ImageSource source;
-  bool writes = false;    // this replica made the claim
-  bool resolves = false;  // or an operator made it for this replica
-  bool elects = false;    // format 1: only the first replica to say `here` compares
-  bool checks = false;
-  bool summed = false;                    // all of `source` was read
-  std::optional<ImageSum> expected = {};  // once the end is applied
-  int under_way = 0;                      // chunks
-  bool failed = false;                    // one of them, or the machine
+  int under_way = 0;    // chunks
+  bool failed = false;  // one of them, or the machine
 };
 
 struct ApplyState {
@@ -61,64 +55,12 @@ struct ApplyState {
   bool gone = false;
 };
 
-struct ImageState {
-  std::shared_ptr<Kept> kept;       // one at most
-  ImageWord open_claim;             // the last claim that counted
-  WallTime open_heard;              // the timestamp of its last record
-  WallTime open_beat;               // and of its claimant's last heartbeat
-  bool open_saves_no_more = false;  // as the claimant says
-  uint32_t attempts = 0;            // claims since the newest snapshot
-  int freezes = 0;                  // in flight
-  WallTime image_time;
-
-  bool passive = false;           // see ReplicaOptions
-  bool claiming = false;          // soon, or on its way
-  std::optional<Lsn> claimed_at;  // where the last own claim landed
-  Status claim_error;             // why it did not
-  Instant claim_pause_until;      // after that
-  std::optional<Lsn> wanted;      // an image from here on, whether or not one is due
-  bool hurries = false;           // a caller waits for it
-  std::optional<Instant> closes_by;
-  std::optional<Instant> due_since;
-  Duration apply_time{0};        // since the last claim
-  Duration image_cost{0};        // of reading the last frozen state
-  bool cost_is_of_load = false;  // or of loading one, if that was later
-  uint64_t uncovered_from = 0;   // without any image: the bytes of commands at the start
-
-  std::optional<Lsn> written;  // the last image that this replica wrote or compared
-  std::optional<Lsn> compared;
+struct UpkeepState {
   bool told_diverged = false;
-
   bool checking_trim = false;
   Instant check_trim_at;
   Status trim_error;
-  bool log_full = false;  // an append has found no room since the last trim
-};
-
-struct HeartbeatState {
-  // All that the log held at this moment is applied.
-  Instant current_at;
-  // The same by tail checks alone, because a quiet reader may be disconnected.
-  WallTime verified;
-  struct Mark {
-    Lsn tail;
-    Instant at;
-    WallTime time;
-  };
-  std::optional<Mark> mark;  // a tail that is not reached yet
-  bool marking = false;
-
-  std::optional<Lsn> loading_from;  // the claim of the snapshot that is being loaded
-  uint32_t loads = 0;               // as in Heartbeat
-  WallTime slow_until;              // it compares no snapshot that is claimed earlier
-  bool stalls = false;              // a machine in memory has held up the executor
-
-  Heartbeat sent;
-  Instant sent_at;
-  uint64_t sent_bytes = 0;  // Place::applied_bytes then
-  bool beating = false;     // one is in flight
-  bool beat_failed = false;
-  uint64_t beats = 0;  // of all replicas, since the last claim
+  bool checking_lag = false;
   async::TimerId pulse_timer = 0;
 };
 

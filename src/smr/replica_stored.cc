@@ -104,7 +104,7 @@ void Replica::Impl::EndTurn(StoredTurn& turn) {
   turning = false;
   if (ended()) return;
   if (absl::IsInternal(turn.stopped)) return Stop(turn.stopped);
-  apply_time += turn.took;
+  snapshots.SpentApplying(turn.took);
   ++(turn.committed.ok() ? stats.commits : stats.failed_commits);
   if (!turn.committed.ok()) return StoreFails(turn.committed);
   stats.applied += turn.stored.place.position - published.position;

@@ -117,20 +117,16 @@ Task<Status> Replica::Impl::TrimToSafePoint(Self self) {
     Status fresh = co_await Sync(self, limit);
     if (!fresh.ok()) co_return self->trim_error;
   }
-  if (!covered() && self->wanted < std::optional(first->trim_point)) {
+  if (!covered() && self->snapshots.Want(first->trim_point, /*caller_waits=*/false)) {
     self->Warn(absl::StrCat(
         "the log was trimmed up to ", first->trim_point.value(),
         ", which no snapshot covers. Keep this replica running until 'vlog smr status' shows one"));
-    self->wanted = first->trim_point;
   }
 
   // A snapshot does not hold the heartbeats; they follow its claim.
   if (self->place().position < self->replays_until) co_return self->trim_error;
-  // A full log would never reach the limit that ends a hold.
-  Lsn safe =
-      std::exchange(self->log_full, false) ? self->place().covered() : self->place().safe_trim();
-  bool trims = self->options.trim && (!self->passive || self->written);
-  if (!trims || safe <= first->trim_point) co_return absl::OkStatus();
+  const Lsn safe = self->snapshots.TakeTrim(self->place());
+  if (safe <= first->trim_point) co_return absl::OkStatus();
   if (first->foreign == true) {
     co_return absl::FailedPreconditionError(
         "the log begins with another application's records, which a replica never trims");

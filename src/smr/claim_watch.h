@@ -1,0 +1,59 @@
+// Follows the signs of life of the last claim that counted. Pure.
+#ifndef VLOG_SMR_CLAIM_WATCH_H_
+#define VLOG_SMR_CLAIM_WATCH_H_
+
+#include <algorithm>
+
+#include "smr/heartbeats.h"
+
+namespace vlog::smr {
+
+// All times are those of the log's clock.
+class ClaimWatch {
+ public:
+  void Open(const ImageWord& claim) {
+    attempts_ = claim.replica == ReplicaId() ? 0 : attempts_ + 1;  // an operator withdraws an order
+    claim_ = claim;
+    beat_ = WallTime();
+    given_up_ = false;
+    beats_ = 0;
+  }
+  // A record of this claim's snapshot was applied.
+  void Heard(Lsn claim, WallTime applied) {
+    if (claim == claim_.claim) heard_ = applied;
+  }
+  void Heard(const Heartbeat& beat, WallTime applied, WallTime now) {
+    ++beats_;
+    if (beat.relayed || beat.replica != claim_.replica) return;
+    given_up_ = !beat.saving && beat_ != WallTime();
+    // A time far ahead would keep a dead replica's claim alive.
+    if (beat.saving) beat_ = std::max(std::min(beat.time, now), applied);
+  }
+  void Approved(Lsn claim) { attempts_ = claim < claim_.claim ? 1 : 0; }
+  void Loaded() { attempts_ = 0; }
+
+  [[nodiscard]] Lsn at() const { return claim_.claim; }
+  [[nodiscard]] ReplicaId claimant() const { return claim_.replica; }
+  [[nodiscard]] WallTime last_record() const { return heard_; }
+  [[nodiscard]] WallTime last_sign() const { return std::max(heard_, beat_); }
+  // The claimant says that it saves no more.
+  [[nodiscard]] bool given_up() const { return given_up_; }
+  // The number of claims since the newest snapshot.
+  [[nodiscard]] uint32_t attempts() const { return attempts_; }
+  // Heartbeats are no commands, but must not fill the log either.
+  [[nodiscard]] bool too_many_beats() const { return beats_ >= kBeatsPerImage; }
+
+ private:
+  static constexpr uint64_t kBeatsPerImage = 10'000;
+
+  ImageWord claim_;
+  WallTime heard_;
+  WallTime beat_;
+  bool given_up_ = false;
+  uint32_t attempts_ = 0;
+  uint64_t beats_ = 0;  // of all replicas, since the claim
+};
+
+}  // namespace vlog::smr
+
+#endif  // VLOG_SMR_CLAIM_WATCH_H_
