@@ -69,7 +69,7 @@ struct JournalReader::Scan {
   JournalRead result;
   JournalPosition stopped_at;
 
-  Instant reply_at;
+  Instant reply_at = {};
   size_t reads = 0;
   bool complete = false;
 
@@ -227,6 +227,8 @@ Task<StatusOr<JournalPosition>> JournalReader::Locate(StreamId stream, uint64_t 
     return contents_.files.LastOf(s) < places->first || s > places->last;
   });
   if (segments.empty()) co_return JournalPosition{places->first, 0};  // recycled
+  // A search among more files than the cache holds would decode each index in whole, every time.
+  const StreamId only = segments.size() > kCachedIndexes ? stream : StreamId();
   size_t best = 0;
   size_t low = 1;
   size_t high = segments.size();  // the answer is `best` or in [low, high)
@@ -236,7 +238,7 @@ Task<StatusOr<JournalPosition>> JournalReader::Locate(StreamId stream, uint64_t 
     size_t probe = middle + 1;
     std::optional<uint64_t> start;
     while (!start && probe > low) {
-      StatusOr<std::shared_ptr<SegmentIndex>> index = co_await IndexOf(segments[--probe]);
+      StatusOr<std::shared_ptr<SegmentIndex>> index = co_await LoadIndex(segments[--probe], only);
       if (absl::IsNotFound(index.status())) continue;  // recycled meanwhile
       VLOG_CO_RETURN_IF_ERROR(index);
       start = (*index)->StartOf(stream);
@@ -264,8 +266,7 @@ Task<StatusOr<JournalRead>> JournalReader::Read(StreamId stream, uint64_t from, 
               .next = from,
               .to = to,
               .bytes_left = std::max<size_t>(max_bytes, 1),
-              .source = source,
-              .reply_at = contents_.files.Now() + kReplyAfter};
+              .source = source};
     Status read = co_await ReadOnce(&scan);
     if (changes != changes_) {
       hints_.erase(stream);
@@ -287,6 +288,8 @@ Task<Status> JournalReader::ReadOnce(Scan* scan) {
   const uint64_t from = scan->next;
   StatusOr<JournalPosition> at = co_await Locate(stream, from);
   VLOG_CO_RETURN_IF_ERROR(at);
+  // Otherwise a slow search would shorten the reply, and cause more searches.
+  scan->reply_at = contents_.files.Now() + kReplyAfter;
   while (at->segment <= contents_.active->segment()) {
     StatusOr<bool> complete = co_await ScanSegment(scan, *at);
     Stream* live = contents_.streams.Find(stream);
