@@ -194,21 +194,23 @@ Task<StatusOr<RehomeResult>> RehomeOnce(Cluster& cluster, RehomeOptions options,
 
 }  // namespace
 
-// Among many moves, a few meet a moment in which a node does not answer. They are repeated for as
-// long as that leaves fewer behind.
+// Among many moves, a few meet a moment in which a node does not answer. They fail, or give the
+// only spare to that node's replica. So passes follow each other for as long as they find less to
+// do.
 Task<StatusOr<RehomeResult>> Rehome(Cluster& cluster, RehomeOptions options, Progress tell) {
   RehomeResult all;
-  for (all.stayed = SIZE_MAX;;) {
+  for (size_t found = SIZE_MAX;;) {
     std::vector<std::string> stays;
     StatusOr<RehomeResult> pass = co_await RehomeOnce(cluster, options, tell, &stays);
     VLOG_CO_RETURN_IF_ERROR(pass);
-    const bool progress = pass->stayed < std::exchange(all.stayed, pass->stayed) && pass->moved > 0;
+    const size_t before = std::exchange(found, pass->moved + pass->stayed);
+    all.stayed = pass->stayed;
     all.moved += pass->moved;
-    if (stays.empty() || !progress || options.dry_run) {
+    if (pass->moved == 0 || found >= before || options.dry_run || options.segment) {
       for (const std::string& line : stays) tell(line);
       co_return all;
     }
-    tell("trying again after this result: " + stays.front());
+    if (!stays.empty()) tell("trying again after this result: " + stays.front());
   }
 }
 

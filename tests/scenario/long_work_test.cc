@@ -153,7 +153,7 @@ TEST_CASE(
   CHECK(lifecycle::FewestStoredReplicas(world, {1, 2, returns ? 4U : 3U}) == 3);
 }
 
-TEST_CASE("Long work: moves that begin while their target does not answer are repeated") {
+TEST_CASE("Long work: moves that begin while a node does not answer are repeated") {
   World world(GENERATE("sequencer", "paxos"));
   for (int segment = 0; segment < 40; ++segment) {
     world.Append();
@@ -162,9 +162,11 @@ TEST_CASE("Long work: moves that begin while their target does not answer are re
   world.AddAndDrain();
   Mover mover(world);
   REQUIRE(world.nodes.RunUntil([&] { return !mover.said.empty(); }));
-  world.nodes.world.Pause(world.nodes.env(4).life(), world.nodes.world.now() + seconds(2));
+  world.nodes.world.Pause(world.nodes.env(GENERATE(1, 4)).life(),
+                          world.nodes.world.now() + seconds(2));
   CHECK(mover.Stayed(world) == 0);
-  CHECK_THAT(mover.said, Catch::Contains("trying again"));
+  CHECK_THAT(mover.said, Catch::Contains("trying again") || Catch::Contains("1 does not answer"));
+  CHECK(lifecycle::FewestStoredReplicas(world, {1, 2, 4}) == 3);
 }
 
 TEST_CASE("Long work: the nodes repair a slow new disk, and show the bytes that lack a replica") {
