@@ -147,9 +147,13 @@ std::vector<Misplaced> FindMisplaced(const ClusterView& view, const RehomeOption
 
 namespace {
 
-// Adds a line to `stays` for each segment that it does not move.
+struct PassNotes {
+  std::vector<std::string> stays;  // a line for each segment that was not moved
+  bool repeatable = false;         // a moved segment would not be selected again
+};
+
 Task<StatusOr<RehomeResult>> RehomeOnce(Cluster& cluster, RehomeOptions options, Progress tell,
-                                        std::vector<std::string>* stays) {
+                                        PassNotes* notes) {
   LookOptions look;
   look.only = options.only;
   look.survey = true;
@@ -166,8 +170,10 @@ Task<StatusOr<RehomeResult>> RehomeOnce(Cluster& cluster, RehomeOptions options,
     co_return absl::InvalidArgumentError(
         absl::StrCat("log ", options.only, " has no sealed segment ", options.segment->value()));
   }
+  notes->repeatable = !options.dry_run && !options.segment &&
+                      std::ranges::count(view.InService(), options.node) == 0;
   RehomeResult result;
-  const Progress tell_stay = [stays](const std::string& line) { stays->push_back(line); };
+  const Progress tell_stay = [notes](const std::string& line) { notes->stays.push_back(line); };
   if (!options.segment && options.node == NodeId())
     result.stayed = TellCorruptOpenSegments(view, tell_stay);
   uint64_t bytes = 0;
@@ -200,17 +206,17 @@ Task<StatusOr<RehomeResult>> RehomeOnce(Cluster& cluster, RehomeOptions options,
 Task<StatusOr<RehomeResult>> Rehome(Cluster& cluster, RehomeOptions options, Progress tell) {
   RehomeResult all;
   for (size_t found = SIZE_MAX;;) {
-    std::vector<std::string> stays;
-    StatusOr<RehomeResult> pass = co_await RehomeOnce(cluster, options, tell, &stays);
+    PassNotes notes;
+    StatusOr<RehomeResult> pass = co_await RehomeOnce(cluster, options, tell, &notes);
     VLOG_CO_RETURN_IF_ERROR(pass);
     const size_t before = std::exchange(found, pass->moved + pass->stayed);
     all.stayed = pass->stayed;
     all.moved += pass->moved;
-    if (pass->moved == 0 || found >= before || options.dry_run || options.segment) {
-      for (const std::string& line : stays) tell(line);
+    if (pass->moved == 0 || found >= before || !notes.repeatable) {
+      for (const std::string& line : notes.stays) tell(line);
       co_return all;
     }
-    if (!stays.empty()) tell("trying again after this result: " + stays.front());
+    if (!notes.stays.empty()) tell("trying again after this result: " + notes.stays.front());
   }
 }
 
