@@ -40,6 +40,7 @@ rpc::Message EncodeMembers(const Members& members, const Vitals& vitals) {
   for (NodeId node : members.removed) out.add_removed(node.value());
   out.set_round_trip_ns(static_cast<uint64_t>(vitals.round_trip.count()));
   out.set_wall_millis(vitals.now.unix_millis);
+  if (vitals.disk_free) out.set_disk_free(*vitals.disk_free);
   for (const auto& [replica, life] : vitals.served) {
     pb::ServedLife* added = out.add_served();
     added->set_node(replica.node.value());
@@ -73,6 +74,7 @@ StatusOr<Members> DecodeMembers(const rpc::Reply& reply, Vitals* vitals) {
   for (uint64_t node : in.removed()) members.removed.emplace_back(node);
   if (vitals == nullptr) return members;
   vitals->now.unix_millis = in.wall_millis();
+  if (in.has_disk_free()) vitals->disk_free = in.disk_free();
   vitals->round_trip = Duration(std::min<uint64_t>(in.round_trip_ns(), Duration::max().count()));
   for (const pb::ServedLife& life : in.served()) {
     vitals->served[{NodeId(life.node()), DiskId(life.disk())}] = {

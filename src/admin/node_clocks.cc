@@ -21,12 +21,11 @@ struct ClockPoll {
   async::Event heard;
   size_t waiting = 0;
   loglets::NodeClocks clocks;
+  std::map<NodeId, uint64_t> free_bytes;
 };
 
-}  // namespace
-
-Task<loglets::NodeClocks> AskNodeClocks(env::Env* env, rpc::Peers* peers,
-                                        std::vector<NodeId> voters) {
+Task<std::shared_ptr<ClockPoll>> PollVitals(env::Env* env, rpc::Peers* peers,
+                                            std::vector<NodeId> voters) {
   if (voters.empty()) voters = peers->Nodes();
   async::Scheduler& scheduler = env->scheduler();
   auto poll = std::make_shared<ClockPoll>(scheduler);
@@ -42,6 +41,7 @@ Task<loglets::NodeClocks> AskNodeClocks(env::Env* env, rpc::Peers* peers,
       open->heard.NotifyAll();
       Vitals vitals;
       if (!reply.ok() || !DecodeMembers(*reply, &vitals).ok()) return;
+      if (vitals.disk_free) open->free_bytes[node] = *vitals.disk_free;
       if (vitals.now == WallTime()) return (void)++open->clocks.older;
       Instant now = env->NowWithSleep();
       std::chrono::milliseconds wall(
@@ -59,7 +59,21 @@ Task<loglets::NodeClocks> AskNodeClocks(env::Env* env, rpc::Peers* peers,
     }
     waited = co_await poll->heard.Wait(deadline);
   }
+  co_return poll;
+}
+
+}  // namespace
+
+Task<loglets::NodeClocks> AskNodeClocks(env::Env* env, rpc::Peers* peers,
+                                        std::vector<NodeId> voters) {
+  const std::shared_ptr<ClockPoll> poll = co_await PollVitals(env, peers, std::move(voters));
   co_return poll->clocks;
+}
+
+Task<std::map<NodeId, uint64_t>> AskFreeBytes(env::Env* env, rpc::Peers* peers,
+                                              std::vector<NodeId> nodes) {
+  const std::shared_ptr<ClockPoll> poll = co_await PollVitals(env, peers, std::move(nodes));
+  co_return poll->free_bytes;
 }
 
 }  // namespace vlog::server

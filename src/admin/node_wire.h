@@ -44,6 +44,7 @@ struct Vitals {
   Duration round_trip{0};        // rpc::PeerHealth::longest_round_trip()
   rpc::PeerDisks::Known served;  // the last life of each disk that is known to have served
   WallTime now = {};             // 0 from older versions
+  std::optional<uint64_t> disk_free = {};  // bytes
 };
 
 // What a node knows about the beginning of its cluster.

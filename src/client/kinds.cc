@@ -1,5 +1,6 @@
 #include "client/kinds.h"
 
+#include "admin/node_clocks.h"
 #include "loglets/on_nodes/census.h"
 #include "loglets/on_nodes/move_wire.h"
 #include "loglets/sequencer/sequencer_kind.h"
@@ -68,6 +69,7 @@ void RegisterKinds(env::Env& env, rpc::Peers& peers, std::vector<NodeId> nodes,
   factory->services().full_nodes = [&env, &peers](std::vector<NodeId> asked) {
     return FindFullNodes(&env, &peers, std::move(asked));
   };
+  factory->services().free_bytes = std::bind_front(server::AskFreeBytes, &env, &peers);
   factory->services().check_hosted = std::bind_front(CheckNodesServe, &env, &peers);
   factory->services().report_move =
       std::bind_front(loglets::on_nodes::SendMoveReport, &env.scheduler(), &peers,

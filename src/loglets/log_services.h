@@ -3,6 +3,7 @@
 #define VLOG_LOGLETS_LOG_SERVICES_H_
 
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -117,6 +118,8 @@ struct LogServices {
   std::function<Task<Status>(std::string kind, std::string params, std::vector<NodeId>)>
       check_hosted;
   ReportMove report_move;
+  // The free disk space of those of these nodes that report it soon.
+  std::function<Task<std::map<NodeId, uint64_t>>(std::vector<NodeId>)> free_bytes;
 };
 
 }  // namespace vlog::loglets

@@ -240,6 +240,7 @@ void Node::AddLoglets(const std::string& logs, NodeStatus* status) const {
 Vitals Node::vitals() const {
   Vitals vitals;
   vitals.now = env_.WallNow();
+  vitals.disk_free = disk_free_;
   vitals.round_trip = peers_->health().longest_round_trip();
   for (const auto& [replica, life] : peers_->health().disks().known()) {
     if (life.named && peers_->AddressOf(replica.node)) vitals.served[replica] = life;
