@@ -16,9 +16,12 @@ StatusOr<std::string> Applied::TakeAnswer() {
 
 StatusOr<Applied> Applier::Apply(std::string_view record) {
   Applied applied;
-  place_.applied_bytes += record.size();
-  place_.heartbeats.Count(record.size());
   std::optional<Record> ours = DecodeRecord(record);
+  // SeenRecords drops the bytes of chunks, which take room in the log all the same.
+  const std::optional<ImageChunk> chunk = ChunkOf(ours);
+  const size_t bytes = record.size() + (chunk && chunk->bytes.empty() ? kChunkBytes : 0);
+  place_.applied_bytes += bytes;
+  place_.heartbeats.Count(bytes);
   if (!ours) {
     ++place_.foreign_records;
     place_.claims.Command(record.size());
@@ -31,6 +34,7 @@ StatusOr<Applied> Applier::Apply(std::string_view record) {
                      " has a record type that requires a newer program; upgrade this one"));
   }
   auto kind = static_cast<RecordKind>(ours->kind);
+  const uint32_t version = place_.version;
   Status done;
   if (kind == RecordKind::kEnable) done = Enable(ours->body);
   if (kind == RecordKind::kOwner) done = Adopt(ours->body);
@@ -45,7 +49,10 @@ StatusOr<Applied> Applier::Apply(std::string_view record) {
   place_.time = std::max(place_.time, ours->time);
 
   if (directions_.watch != nullptr) directions_.watch->Begin(position().value());
-  done = CatchAll("the state machine", [&] { Run(*ours, &applied); });
+  done = CatchAll("the state machine", [&] {
+    if (place_.version != version) machine_.VersionEnabled(version);
+    Run(*ours, &applied);
+  });
   if (directions_.watch != nullptr) directions_.watch->End();
   if (!done.ok()) {
     uint64_t at = position().value();
@@ -158,8 +165,7 @@ Status Applier::Reset(Place place, bool from_image) {
 Status Applier::Load(Place place, Image& image) {
   Status loaded = Reset(std::move(place), /*from_image=*/true);
   VLOG_RETURN_IF_ERROR(loaded);
-  Status threw = CatchAll("loading a snapshot", [&] { loaded = machine_.Load(image); });
-  return threw.ok() ? loaded : threw;
+  return CallMachine("loading a snapshot", [&] { return machine_.Load(image); });
 }
 
 }  // namespace vlog::smr

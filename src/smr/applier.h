@@ -72,10 +72,11 @@ class Applier {
   }
   // The machine's state stands at `place`. kFailedPrecondition: as for Load(), and nothing changed.
   Status Reset(Place place, bool from_image = false);
+  // The check of both. Any thread may call it.
+  Status CheckVersion(Lsn from, uint32_t version) const;
 
  private:
   Status Enable(std::string_view body);
-  Status CheckVersion(Lsn from, uint32_t version) const;
   Status Adopt(std::string_view body);
   void ApplyImageRecord(const Record& record, Applied* applied);
   // The functions below call the machine.

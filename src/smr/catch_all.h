@@ -25,6 +25,17 @@ Status CatchAll(const char* what, const Call& call) {
   }
 }
 
+// For a method that returns a Status or a StatusOr. An error or an exception names the method.
+template <typename Call>
+auto CallMachine(const char* method, const Call& call) -> decltype(call()) {
+  decltype(call()) result;
+  const Status threw = CatchAll(method, [&] { result = call(); });
+  if (!threw.ok()) return threw;
+  if (!result.ok())
+    return Annotate(vlog::internal::ToStatus(result), std::string(method) + " failed");
+  return result;
+}
+
 }  // namespace vlog::smr
 
 #endif  // VLOG_SMR_CATCH_ALL_H_

@@ -3,17 +3,24 @@
 #define VLOG_SMR_CLAIM_WATCH_H_
 
 #include <algorithm>
+#include <cmath>
 
 #include "smr/heartbeats.h"
 
 namespace vlog::smr {
 
+// From one chunk to the next, at 32 MiB/s, unless the log takes twice as much.
+inline constexpr Duration kChunkTime = std::chrono::milliseconds(2);
+// A claimant may take this many times as long to save as this replica.
+inline constexpr int kSlowerClaimant = 4;
+
 // All times are those of the log's clock.
 class ClaimWatch {
  public:
-  void Open(const ImageWord& claim) {
+  void Open(const ImageWord& claim, WallTime applied) {
     attempts_ = claim.replica == ReplicaId() ? 0 : attempts_ + 1;  // an operator withdraws an order
     claim_ = claim;
+    began_ = heard_ = applied;
     beat_ = WallTime();
     given_up_ = false;
     beats_ = 0;
@@ -32,6 +39,23 @@ class ClaimWatch {
   void Approved(Lsn claim) { attempts_ = claim < claim_.claim ? 1 : 0; }
   void Loaded() { attempts_ = 0; }
 
+  // Whether a replica that reads about `bytes` in the time `cost` would finish long before the
+  // claimant. Each attempt gets twice as long, in case it is the log that is slow.
+  [[nodiscard]] bool IsSlow(const ClaimsCore& claims, uint64_t bytes, Duration cost,
+                            WallTime now) const {
+    using Seconds = std::chrono::duration<double>;
+    const ClaimsCore::Claim* claim = claims.Find(at());
+    if (claim == nullptr || claim->sum) return false;
+    const uint64_t chunks = std::max(bytes, claims.image_bytes()) / kChunkBytes;
+    const double done = claim->chunks;
+    const double all = std::max(done, static_cast<double>(chunks));
+    const Seconds own = cost + all * kChunkTime;
+    const Seconds taken = std::chrono::milliseconds(now.unix_millis - began_.unix_millis);
+    const bool ends_sooner = done < all && taken * (all - done) < own * done;
+    return !ends_sooner &&
+           taken > (Seconds(2) + kSlowerClaimant * own) * std::exp2(attempts_ - 1.0);
+  }
+
   [[nodiscard]] Lsn at() const { return claim_.claim; }
   [[nodiscard]] ReplicaId claimant() const { return claim_.replica; }
   [[nodiscard]] WallTime last_record() const { return heard_; }
@@ -47,6 +71,7 @@ class ClaimWatch {
   static constexpr uint64_t kBeatsPerImage = 10'000;
 
   ImageWord claim_;
+  WallTime began_;
   WallTime heard_;
   WallTime beat_;
   bool given_up_ = false;

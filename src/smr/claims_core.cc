@@ -49,6 +49,11 @@ std::optional<ClaimsCore::Step> ClaimsCore::Take(Lsn at, RecordKind kind, std::s
     step.word.claim = end->claim;
     step.sum = end->sum;
     End(at, *end);
+  } else if (kind == RecordKind::kDigest) {
+    std::optional<ImageDigest> digest = DecodeDigest(body);
+    if (!digest) return std::nullopt;
+    step.word.claim = digest->claim;
+    step.sum = digest->sum;
   } else if (kind == RecordKind::kWanted || kind == RecordKind::kLoss ||
              kind == RecordKind::kSkip) {
     step.range = DecodeRange(body);
@@ -115,6 +120,11 @@ void ClaimsCore::End(Lsn at, const ImageEnd& end) {
   claim->end = at;
   image_bytes_ = end.sum.bytes;
   Heard(end.claim);
+}
+
+void ClaimsCore::Assume(const ImageEnd& end) {
+  Claimed(end.claim, {ReplicaId(), every_, /*asked=*/true});
+  claims_.back().chunks = end.chunks;
 }
 
 void ClaimsCore::Here(const ImageWord& word) {
@@ -193,6 +203,14 @@ const ClaimsCore::Claim* ClaimsCore::second() const {
   auto found = std::find_if(claims_.rbegin(), claims_.rend(), good);
   if (found != claims_.rend()) found = std::find_if(std::next(found), claims_.rend(), good);
   return found == claims_.rend() ? nullptr : &*found;
+}
+
+std::vector<uint64_t> ClaimsCore::Unfinished() const {
+  std::vector<uint64_t> sizes;
+  for (auto each = claims_.rbegin(); each != claims_.rend() && !each->good; ++each) {
+    if (each->chunks > kFewChunks) sizes.push_back(each->chunks * kChunkBytes);
+  }
+  return sizes;
 }
 
 void ClaimsCore::EncodeTo(std::string* out) const {

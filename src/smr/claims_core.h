@@ -34,7 +34,7 @@ class ClaimsCore {
   struct Step {
     bool counts = false;  // a claim, a loss or a skip is in force; a `good` was the first verdict
     ImageWord word;       // of a claim, an end or a verdict
-    std::optional<ImageSum> sum;     // of an end
+    std::optional<ImageSum> sum;     // of an end or a digest
     std::optional<LostRange> range;  // of `wanted`, `loss` and `skip`
   };
   // Dispatches to the functions below. None: it is malformed, and therefore void.
@@ -46,6 +46,8 @@ class ClaimsCore {
   bool Claimed(Lsn at, const ImageClaim& claim);
   void Chunk(Lsn at, const ImageChunk& chunk);
   void End(Lsn at, const ImageEnd& end);
+  // Stands for the claim and the chunks before this end, which a search has not read.
+  void Assume(const ImageEnd& end);
   void Here(const ImageWord& word);
   // `good` or `differs`.
   void Judged(const ImageWord& word, bool good);
@@ -65,6 +67,8 @@ class ClaimsCore {
   // The highest image that exists, and the one before; null: none.
   const Claim* newest() const;
   const Claim* second() const;
+  // The sizes in bytes of the large, unapproved images since the newest one.
+  std::vector<uint64_t> Unfinished() const;
   // What counts now: only one image is made at a time. It ends with its `good` or `differs`, with a
   // claim that was asked for, or when as many bytes pass without a record of it as make one due.
   std::optional<Lsn> in_force() const;

@@ -8,18 +8,28 @@ ImageSource::ImageSource(const Place& place, std::unique_ptr<Image> image)
   if (place.format >= 2) PutString(&rest_, place.parts.Encode());
 }
 
+Status ImageSource::ReadPiece() {
+  StatusOr<std::string> piece = CallMachine("taking a snapshot", [this] { return image_->Next(); });
+  VLOG_RETURN_IF_ERROR(piece);
+  rest_.erase(0, std::exchange(taken_, 0));
+  if (piece->empty()) image_ = nullptr;
+  rest_ += *piece;
+  return absl::OkStatus();
+}
+
+StatusOr<bool> ImageSource::Skim() {
+  Status read = image_ == nullptr || taken_ < rest_.size() ? absl::OkStatus() : ReadPiece();
+  VLOG_RETURN_IF_ERROR(read);
+  const std::string_view part = std::string_view(rest_).substr(taken_, kChunkBytes);
+  taken_ += part.size();
+  sum_.Add(part);
+  return !part.empty();
+}
+
 StatusOr<std::string> ImageSource::NextChunk() {
-  while (image_ != nullptr && rest_.size() - taken_ < kChunkBytes) {
-    StatusOr<std::string> piece;
-    Status threw = CatchAll("taking a snapshot", [&] { piece = image_->Next(); });
-    VLOG_RETURN_IF_ERROR(threw);
-    VLOG_RETURN_IF_ERROR(piece);
-    rest_.erase(0, std::exchange(taken_, 0));
-    if (piece->empty()) {
-      image_ = nullptr;
-    } else {
-      rest_ += *piece;
-    }
+  while (image_ != nullptr && !buffered()) {
+    Status read = ReadPiece();
+    VLOG_RETURN_IF_ERROR(read);
   }
   // A machine may hand out all of its state at once.
   std::string chunk = rest_.substr(taken_, kChunkBytes);
@@ -27,6 +37,24 @@ StatusOr<std::string> ImageSource::NextChunk() {
   if (!chunk.empty()) ++chunks_;
   sum_.Add(chunk);
   return chunk;
+}
+
+Status FrozenState::Freeze(Machine& machine, const Place& place, bool saves) {
+  return CatchAll("the state machine", [&] {
+    const bool comparable = machine.has_comparable_images();
+    if (comparable || saves) image.emplace(place, machine.Freeze());
+    if (comparable) {
+      comparison = Comparison::kBytes;
+    } else if (std::unique_ptr<Image> logical = machine.FreezeDigest()) {
+      comparison = Comparison::kDigest;
+      digest.emplace(place, std::move(logical));
+    }
+  });
+}
+
+void FrozenState::Drop() {
+  if (digest) digest->Drop();
+  if (image) image->Drop();
 }
 
 StatusOr<Place> LoadedImage::TakePlaceOff() {

@@ -4,6 +4,7 @@
 
 #include <deque>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 
@@ -13,8 +14,6 @@
 
 namespace vlog::smr {
 
-inline constexpr size_t kChunkBytes = 64 << 10;
-
 // A state as it stood at `place`, cut into chunks: the place, in format 2 its held parts, and then
 // the machine's own bytes.
 class ImageSource {
@@ -22,6 +21,8 @@ class ImageSource {
   ImageSource(const Place& place, std::unique_ptr<Image> image);
   // "": the end. An error is the machine's.
   StatusOr<std::string> NextChunk();
+  // Instead of that: adds the next piece to sum(). False: the end.
+  StatusOr<bool> Skim();
   // NextChunk() will not call the machine.
   bool buffered() const { return rest_.size() - taken_ >= kChunkBytes; }
   // The machine's image is not touched any more, and this is of no use.
@@ -30,11 +31,24 @@ class ImageSource {
   const ImageSum& sum() const { return sum_; }  // of what was handed out
 
  private:
+  Status ReadPiece();
+
   std::string rest_;  // of it [taken_, end) is not handed out yet
   size_t taken_ = 0;
   std::unique_ptr<Image> image_;  // null: its end was seen
   uint32_t chunks_ = 0;
   ImageSum sum_;
+};
+
+// What a replica freezes for a snapshot. Both functions run where the machine lives.
+struct FrozenState {
+  // Unless the replica `saves`, it freezes only what is compared.
+  Status Freeze(Machine& machine, const Place& place, bool saves);
+  void Drop();
+
+  Comparison comparison = Comparison::kNothing;
+  std::optional<ImageSource> image;
+  std::optional<ImageSource> digest;
 };
 
 // Pieces of an image on their way to the machine that loads them.

@@ -66,6 +66,23 @@ std::optional<ImageEnd> DecodeEnd(std::string_view body) {
   return in.done() ? std::optional(end) : std::nullopt;
 }
 
+std::string EncodeDigest(const ImageDigest& digest) {
+  std::string body;
+  PutFixed(&body, digest.claim.value());
+  if (!digest.sum) return body;
+  PutFixed(&body, digest.sum->bytes);
+  PutFixed(&body, digest.sum->crc);
+  return body;
+}
+
+std::optional<ImageDigest> DecodeDigest(std::string_view body) {
+  Decoder in(body);
+  ImageDigest digest;
+  digest.claim = Lsn(in.Fixed<uint64_t>());
+  if (!in.done()) digest.sum = ImageSum{in.Fixed<uint64_t>(), in.Fixed<uint64_t>()};
+  return in.done() ? std::optional(digest) : std::nullopt;
+}
+
 std::string EncodeWord(const ImageWord& word) {
   std::string body;
   PutFixed(&body, word.claim.value());

@@ -15,8 +15,13 @@
 #include <vector>
 
 #include "base/ids.h"
+#include "smr/record.h"
 
 namespace vlog::smr {
+
+inline constexpr size_t kChunkBytes = 64 << 10;
+// An image of up to this many chunks is cheap to read or to repeat.
+inline constexpr uint32_t kFewChunks = 16;
 
 // Random, one for each replica that starts.
 using ReplicaId = Id<struct ReplicaIdTag>;
@@ -37,6 +42,10 @@ struct ImageChunk {
 };
 std::string EncodeChunk(const ImageChunk& chunk);
 std::optional<ImageChunk> DecodeChunk(std::string_view body);
+inline std::optional<ImageChunk> ChunkOf(const std::optional<Record>& record) {
+  if (!record || record->kind != static_cast<uint8_t>(RecordKind::kChunk)) return std::nullopt;
+  return DecodeChunk(record->body);
+}
 
 // Equal states have equal sums.
 struct ImageSum {
@@ -53,7 +62,20 @@ struct ImageEnd {
 std::string EncodeEnd(const ImageEnd& end);
 std::optional<ImageEnd> DecodeEnd(std::string_view body);
 
+// What replicas compare.
+enum class Comparison { kBytes, kDigest, kNothing };
+// It precedes the chunks of an image whose bytes are not compared.
+struct ImageDigest {
+  Lsn claim;
+  std::optional<ImageSum> sum;  // none: Comparison::kNothing
+};
+std::string EncodeDigest(const ImageDigest& digest);
+std::optional<ImageDigest> DecodeDigest(std::string_view body);
+
 // `here`, `good`, `differs` and `mismatch`: a replica's word on an image.
+//
+// A `good` without a timestamp also *vouches* that no record between the claim and the end cancels
+// the claim, replaces it or changes the owner. A search can then stop at the end.
 struct ImageWord {
   Lsn claim;
   ReplicaId replica;

@@ -1,7 +1,6 @@
 #include "smr/image_search.h"
 
 #include <algorithm>
-#include <set>
 
 #include "smr/record.h"
 #include "smr/retry.h"
@@ -12,16 +11,16 @@ namespace {
 constexpr uint64_t kFirstStep = 128;  // records
 constexpr uint64_t kStepGrows = 4;
 constexpr uint64_t kStepBytes = uint64_t{32} << 20;
+// A step begins with small reads, because it may be given up.
+constexpr uint64_t kProbeBytes = 4 * kChunkBytes;
 constexpr uint64_t kLongestStep = 1 << 16;
 
 constexpr size_t kMostVerdicts = 256;
-constexpr size_t kMostKeptBytes = 1 << 20;
 
 }  // namespace
 
-// What cannot be read now is tried again. kCancelled: the log closes.
-static Task<StatusOr<virtuallog::ReadItem>> NextItem(virtuallog::SharedLog& log,
-                                                     virtuallog::Reader* reader) {
+Task<StatusOr<virtuallog::ReadItem>> NextItem(virtuallog::SharedLog& log,
+                                              virtuallog::Reader* reader) {
   async::Scheduler& scheduler = log.env().scheduler();
   env::Retry retry = log.NewRetry();
   while (!log.closing()) {
@@ -44,14 +43,12 @@ Task<StatusOr<Lsn>> LearnTail(virtuallog::SharedLog& log, const std::function<bo
   co_return absl::CancelledError("the log or the replica is closed");
 }
 
-Task<Status> Scan(virtuallog::SharedLog& log, Lsn from, Lsn to, const Visit* visit,
-                  const std::function<void(const virtuallog::ReadItem&)>* see) {
+Task<Status> Scan(virtuallog::SharedLog& log, Lsn from, Lsn to, const Visit* visit) {
   std::unique_ptr<virtuallog::Reader> reader = log.NewReader(from);
   reader->set_expected_end(to);
   while (reader->position() < to) {
     StatusOr<virtuallog::ReadItem> item = co_await NextItem(log, reader.get());
     VLOG_CO_RETURN_IF_ERROR(item);
-    if (see != nullptr) (*see)(*item);
     for (const virtuallog::RecordRun& run : item->runs) {
       run.ForEach([&](Lsn at, std::string_view record) {
         if (at < to) (*visit)(at, record);
@@ -78,6 +75,7 @@ void Survey::Note(Lsn at, std::string_view record) {
     last_kept = std::max(last_kept.value_or(Lsn()), step->range->from);
   }
   if (kind == RecordKind::kLoss) lost.Add(*step->range);
+  if (kind == RecordKind::kDigest && !step->sum) uncompared = step->word.claim;
 
   bool is_verdict = kind != RecordKind::kHere && kind != RecordKind::kResolve;
   if (step->word.replica == ReplicaId() || !is_verdict) return;
@@ -105,92 +103,134 @@ Task<StatusOr<Survey>> SurveyAll(virtuallog::SharedLog& log, Lsn from, Lsn tail)
   co_return survey;
 }
 
-namespace {
-
-// What a backward search keeps of the ranges that it has read.
-struct SearchNotes {
-  void Take(Lsn at, std::string_view record) {
-    bytes += record.size();
+Task<StatusOr<ImageSearch::StepResult>> ImageSearch::Step(Lsn begin, bool probes) {
+  StepResult result;
+  std::map<Lsn, std::string> records;
+  const auto take = [&](Lsn at, std::string_view record) {
+    if (at >= read_.begin) return;
+    result.bytes += record.size();
     const std::optional<Record> ours = DecodeRecord(record);
     const auto kind = static_cast<RecordKind>(ours ? ours->kind : 0);
-    if (!ours || (kind != RecordKind::kOwner && !IsOfImage(kind))) return commands.Note(at, record);
-    if (auto word = kind == RecordKind::kGood ? DecodeWord(ours->body) : std::nullopt)
-      approved.insert(word->claim);
-    if (auto chunk = kind == RecordKind::kChunk ? DecodeChunk(ours->body) : std::nullopt) {
-      // A snapshot without an approval is kept until the end of its range, where one may follow.
-      if (commands.chunks != nullptr && (approved.empty() || chunk->claim == *approved.rbegin()))
-        by_claim[chunk->claim].emplace(at, record);
+    if (kind != RecordKind::kOwner && !IsOfImage(kind)) return read_.commands.Note(at, record);
+    if (const std::optional<ImageChunk> chunk = ChunkOf(ours)) {
+      if (probes && chunk->number >= kFewChunks && !read_.claims[chunk->claim].chunks)
+        result.chunk = at;
       record.remove_suffix(chunk->bytes.size());
     }
     records.emplace(at, record);
-  }
-
-  Survey Replay() {
-    Survey survey = commands;
-    for (const auto& [at, record] : records) survey.Note(at, record);
-    if (survey.chunks != nullptr && survey.claims.newest() != nullptr)
-      *survey.chunks = std::move(by_claim[survey.claims.newest()->at]);
-    return survey;
-  }
-
-  Survey commands;
-  std::map<Lsn, std::string> records;  // all others, chunks without their bytes
-  std::set<Lsn> approved;              // claims that the search has not reached yet
-  std::map<Lsn, FoundChunks> by_claim;
-  uint64_t bytes = 0;
-};
-
-Task<StatusOr<Survey>> SearchBelow(virtuallog::SharedLog& log, Lsn from, Lsn tail,
-                                   bool keep_chunks) {
-  SearchNotes notes;
-  notes.commands.tail = tail;
-  if (keep_chunks) notes.commands.chunks = std::make_shared<FoundChunks>();
-  Visit take = [&notes](Lsn at, std::string_view record) { notes.Take(at, record); };
-  size_t kept = keep_chunks ? 0 : kMostKeptBytes;
-  const std::function keep = [&](const virtuallog::ReadItem& item) {
-    if (item.gap && item.gap->why == virtuallog::Gap::Why::kTrimmed)
-      notes.commands.trim_point = std::max(notes.commands.trim_point, item.gap->end);
-    for (const virtuallog::RecordRun& run : item.runs) {
-      kept += sizeof(run) + run.body.size();
-      notes.commands.runs.push_back(run);
-    }
-    if (kept > kMostKeptBytes) notes.commands.runs.clear();
   };
-  Lsn begin = tail;
-  for (uint64_t step = kFirstStep;;) {
-    const Lsn end = begin;
-    begin = from < end && end - from > step ? Lsn(end.value() - step) : from;
-    if (!notes.approved.empty()) begin = std::max(from, *notes.approved.rbegin());
-    Status scanned = co_await Scan(log, begin, end, &take, &keep);
-    VLOG_CO_RETURN_IF_ERROR(scanned);
-    // Whatever was claimed later than an image lies in what has been read.
-    if (std::erase_if(notes.approved, [begin](Lsn claim) { return claim >= begin; }) > 0 ||
-        begin == from) {
-      Survey survey = notes.Replay();
-      if (survey.claims.newest() != nullptr || begin == from) co_return survey;
+  std::unique_ptr<virtuallog::Reader> reader = log_.NewReader(begin);
+  reader->set_expected_end(read_.begin);
+  reader->set_read_bytes(kProbeBytes);
+  while (reader->position() < read_.begin) {
+    if (result.chunk) {
+      read_.seen.DropBelow(read_.begin);
+      co_return result;
     }
-    std::erase_if(notes.by_claim,
-                  [&notes](const auto& each) { return !notes.approved.contains(each.first); });
-    const uint64_t each = std::exchange(notes.bytes, 0) / (end - begin);
-    step = std::min(step, tail.value() / kStepGrows + 1) * kStepGrows;
-    if (each > 0) step = std::min({step, kLongestStep, kStepBytes / each + 1});
+    StatusOr<virtuallog::ReadItem> item = co_await NextItem(log_, reader.get());
+    VLOG_CO_RETURN_IF_ERROR(item);
+    reader->set_read_bytes(
+        std::clamp<uint64_t>(result.bytes, kProbeBytes, kFewChunks * kChunkBytes));
+    Survey& noted = read_.commands;
+    if (item->gap && item->gap->why == virtuallog::Gap::Why::kTrimmed) {
+      noted.trim_point = std::max(noted.trim_point, item->gap->end);
+    } else if (item->gap && (!noted.gap || noted.gap->to <= item->gap->end)) {
+      noted.gap = LostRange{item->gap->begin, item->gap->end};
+    }
+    for (const virtuallog::RecordRun& run : item->runs) {
+      run.ForEach(take);
+      read_.seen.Add(run, read_.begin);
+    }
+  }
+  for (const auto& [at, record] : records) Trace(at, *DecodeRecord(record));
+  read_.records.merge(records);
+  read_.begin = std::min(begin, read_.begin);
+  result.chunk.reset();
+  co_return result;
+}
+
+void ImageSearch::Trace(Lsn at, const Record& record) {
+  const auto kind = static_cast<RecordKind>(record.kind);
+  read_.has_loss = read_.has_loss || kind == RecordKind::kLoss;
+  if (auto chunk = ChunkOf(record)) read_.claims[chunk->claim].chunks = true;
+  if (auto end = kind == RecordKind::kEnd ? DecodeEnd(record.body) : std::nullopt)
+    read_.claims[end->claim].end = at;
+  if (auto word = kind == RecordKind::kGood ? DecodeWord(record.body) : std::nullopt) {
+    read_.approved.insert(word->claim);
+    read_.claims[word->claim].vouched |= record.time == WallTime();
   }
 }
 
-}  // namespace
+Survey ImageSearch::Replay(Lsn from, std::optional<ImageEnd> assumed) const {
+  Survey survey = read_.commands;
+  if (assumed) survey.claims.Assume(*assumed);
+  for (auto each = read_.records.lower_bound(from); each != read_.records.end(); ++each)
+    survey.Note(each->first, each->second);
+  return survey;
+}
 
-Task<StatusOr<Survey>> FindImage(virtuallog::SharedLog& log, Lsn from, Lsn tail, bool keep_chunks) {
+bool ImageSearch::Conclude() {
+  // Whatever was claimed later than an image lies in what has been read.
+  const bool all = begin() <= from_;
+  if (std::erase_if(read_.approved, [this](Lsn claim) { return claim >= begin(); }) > 0 || all) {
+    survey_ = Replay(begin());
+    if (survey_.claims.newest() != nullptr || all) return true;
+  }
+  if (read_.approved.empty() || read_.has_loss || read_.commands.gap) return false;
+  const Lsn claim = *read_.approved.rbegin();
+  const Traces& traces = read_.claims[claim];
+  if (!traces.vouched || !traces.end || claim < std::max(from_, verify_below_)) return false;
+  survey_ = Replay(*traces.end, DecodeEnd(DecodeRecord(read_.records.at(*traces.end))->body));
+  return survey_.claims.newest() != nullptr;
+}
+
+Task<Status> ImageSearch::SearchBelow(Lsn tail) {
+  read_ = Stretch();
+  read_.begin = read_.commands.tail = tail;
+  // A step that lands inside of a large image is given up, and later ones bisect for its end.
+  Lsn inside = kMaxLsn;
+  for (uint64_t step = kFirstStep; !Conclude();) {
+    const Lsn end = begin();
+    if (inside < end) step = std::min(step, std::max<uint64_t>((end - inside) / 2, kFewChunks));
+    Lsn next(end.value() - std::min(step, end - from_));
+    const bool verifies = !read_.approved.empty() && read_.claims[*read_.approved.rbegin()].end;
+    if (verifies) next = std::max(from_, *read_.approved.rbegin());
+    StatusOr<StepResult> read = co_await Step(next, !verifies && end - next > kFewChunks);
+    VLOG_CO_RETURN_IF_ERROR(read);
+    const uint64_t each = read->bytes / (end - next);
+    step = std::min(step, tail.value() / kStepGrows + 1) * kStepGrows;
+    if (each > 0) step = std::min({step, kLongestStep, kStepBytes / each + 1});
+    if (read->chunk && end == tail) step = kFewChunks;
+    inside = read->chunk.value_or(inside);
+  }
+  co_return absl::OkStatus();
+}
+
+Task<Status> ImageSearch::Find(Lsn tail) {
   // Only a further trim causes a further search, so a forced trim that left no image ends it.
   for (Lsn trim_point;;) {
-    StatusOr<Survey> found = co_await SearchBelow(log, from, tail, keep_chunks);
-    if (!found.ok() || found->claims.newest() != nullptr || found->trim_point <= trim_point)
-      co_return found;
-    trim_point = found->trim_point;
-    StatusOr<Lsn> now = co_await LearnTail(log);
+    Status searched = co_await SearchBelow(tail);
+    if (!searched.ok() || survey_.claims.newest() != nullptr || survey_.trim_point <= trim_point)
+      co_return searched;
+    trim_point = survey_.trim_point;
+    StatusOr<Lsn> now = co_await LearnTail(log_);
     VLOG_CO_RETURN_IF_ERROR(now);
-    if (*now == tail) co_return found;
+    if (*now == tail) co_return searched;
     tail = *now;
   }
+}
+
+Task<StatusOr<Survey>> ImageSearch::SurveyFrom(Lsn from) {
+  StatusOr<StepResult> read = co_await Step(from, /*probes=*/false);
+  VLOG_CO_RETURN_IF_ERROR(read);
+  co_return Replay(from);
+}
+
+Task<StatusOr<Survey>> FindImage(virtuallog::SharedLog& log, Lsn from, Lsn tail) {
+  ImageSearch search(log, from, /*verify_below=*/kMaxLsn);
+  Status searched = co_await search.Find(tail);
+  VLOG_CO_RETURN_IF_ERROR(searched);
+  co_return search.survey();
 }
 
 Task<StatusOr<FirstRecord>> ReadFirstRecord(virtuallog::SharedLog& log, Lsn end, Instant deadline) {
@@ -211,75 +251,6 @@ Task<StatusOr<FirstRecord>> ReadFirstRecord(virtuallog::SharedLog& log, Lsn end,
     break;
   }
   co_return first;
-}
-
-ImageReader::ImageReader(virtuallog::SharedLog& log, const ClaimsCore::Claim& claim,
-                         FoundChunks* found)
-    : log_(log), claim_(claim) {
-  for (; found != nullptr && !found->empty(); found->erase(found->begin()))
-    Take(found->begin()->first, found->begin()->second);
-  reader_ = log.NewReader(chunks_ == claim.chunks ? claim.end : claim.first_chunk);
-  reader_->set_expected_end(claim.end);
-}
-
-std::string ImageReader::Name() const {
-  return absl::StrCat("the snapshot at entry ", claim_.at.value());
-}
-
-Status ImageReader::Trimmed() {
-  trimmed_ = true;
-  return absl::OutOfRangeError(Name() + " was trimmed while it was being read");
-}
-
-void ImageReader::Take(Lsn at, std::string_view record) {
-  std::optional<Record> ours = DecodeRecord(record);
-  bool may_be = at < claim_.end && ours && ours->kind == static_cast<uint8_t>(RecordKind::kChunk);
-  if (!may_be) return;
-  std::optional<ImageChunk> chunk = DecodeChunk(ours->body);
-  if (!chunk || chunk->claim != claim_.at || chunk->number != chunks_) return;
-  ++chunks_;
-  sum_.Add(chunk->bytes);
-  pieces_.Add(std::string(chunk->bytes));
-}
-
-Task<Status> ImageReader::ReadOn() {
-  StatusOr<virtuallog::ReadItem> item = co_await NextItem(log_, reader_.get());
-  VLOG_CO_RETURN_IF_ERROR(item);
-  for (const virtuallog::RecordRun& run : item->runs) {
-    run.ForEach([this](Lsn at, std::string_view record) { Take(at, record); });
-  }
-  co_return absl::OkStatus();
-}
-
-Task<StatusOr<Place>> ImageReader::ReadPlace() {
-  while (chunks_ == 0 && reader_->position() < claim_.end) {
-    Status read = co_await ReadOn();
-    VLOG_CO_RETURN_IF_ERROR(read);
-  }
-  if (chunks_ == 0) co_return Trimmed();
-  StatusOr<Place> place = pieces_.TakePlaceOff();
-  while (place.ok() && place->format >= 2) {
-    StatusOr<bool> whole = pieces_.TakePartsOff(&place->parts);
-    VLOG_CO_RETURN_IF_ERROR(whole);
-    if (*whole) break;
-    if (reader_->position() >= claim_.end) co_return Trimmed();
-    Status read = co_await ReadOn();
-    VLOG_CO_RETURN_IF_ERROR(read);
-  }
-  co_return place;
-}
-
-Task<StatusOr<std::string>> ImageReader::Next() {
-  for (;;) {
-    StatusOr<std::string> piece = pieces_.Next();
-    if (!piece.ok() || !piece->empty()) co_return piece;
-    if (reader_->position() >= claim_.end) break;
-    Status read = co_await ReadOn();
-    VLOG_CO_RETURN_IF_ERROR(read);
-  }
-  if (chunks_ < claim_.chunks) co_return Trimmed();
-  if (sum_ != claim_.sum) co_return absl::DataLossError(Name() + " is corrupt: checksum mismatch");
-  co_return std::string();
 }
 
 }  // namespace vlog::smr

@@ -1,4 +1,4 @@
-// Finds the newest image that a log holds, and reads it.
+// Finds the newest image that a log holds.
 #ifndef VLOG_SMR_IMAGE_SEARCH_H_
 #define VLOG_SMR_IMAGE_SEARCH_H_
 
@@ -6,10 +6,12 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 
 #include "smr/claims_core.h"
 #include "smr/image_pieces.h"
 #include "smr/owner.h"
+#include "smr/seen_records.h"
 #include "virtuallog/shared_log.h"
 
 namespace vlog::smr {
@@ -18,8 +20,10 @@ using Visit = std::function<void(Lsn at, std::string_view record)>;
 
 // Shows [from, to) to `visit`, which outlives the call; what is trimmed or lost is left out.
 // REQUIRES: the log had reached `to`. kCancelled: the log closes.
-Task<Status> Scan(virtuallog::SharedLog& log, Lsn from, Lsn to, const Visit* visit,
-                  const std::function<void(const virtuallog::ReadItem&)>* see = nullptr);
+Task<Status> Scan(virtuallog::SharedLog& log, Lsn from, Lsn to, const Visit* visit);
+// Retries transient errors. kCancelled: the log closes.
+Task<StatusOr<virtuallog::ReadItem>> NextItem(virtuallog::SharedLog& log,
+                                              virtuallog::Reader* reader);
 
 // Checks the tail, and retries transient errors. kCancelled: the log closes, or `stopped`, which
 // outlives the call, returns true.
@@ -33,9 +37,6 @@ struct Verdict {
   RecordKind kind;  // kClaim: it wrote the snapshot
 };
 
-// The records of a snapshot that a search has read, so that they are not downloaded again.
-using FoundChunks = std::map<Lsn, std::string>;
-
 // What a stretch of the log up to its tail says, without a machine.
 struct Survey {
   ClaimsCore claims;
@@ -45,12 +46,11 @@ struct Survey {
   std::vector<std::pair<Lsn, OwnerRecord>> owners;
   std::vector<Verdict> verdicts;  // since the newest approved claim
   bool has_foreign = false;
-  bool has_own = false;                 // records of a machine, other than `owner`
-  std::shared_ptr<FoundChunks> chunks;  // may be null
-  // All that the search has read, if that is little.
-  std::vector<virtuallog::RecordRun> runs;
-  Lsn tail;        // where FindImage() began its last search
-  Lsn trim_point;  // the end of the highest trim gap that this search met
+  bool has_own = false;           // records of a machine, other than `owner`
+  std::optional<Lsn> uncompared;  // the last claim with Comparison::kNothing
+  std::optional<LostRange> gap;   // the highest lost entries that a search met
+  Lsn tail;                       // where FindImage() began its last search
+  Lsn trim_point;                 // the end of the highest trim gap that this search met
 
   void Note(Lsn at, std::string_view record);
   // The owner at the tail, if `owner` is that at `from`.
@@ -63,8 +63,61 @@ Task<StatusOr<Survey>> SurveyAll(virtuallog::SharedLog& log, Lsn from, Lsn tail)
 // what it costs does not depend on how old the log is. If a trim has overtaken the search, the
 // image that allowed the trim may lie above `tail`, so the search is repeated from the current
 // tail.
-Task<StatusOr<Survey>> FindImage(virtuallog::SharedLog& log, Lsn from, Lsn tail,
-                                 bool keep_chunks = false);
+Task<StatusOr<Survey>> FindImage(virtuallog::SharedLog& log, Lsn from, Lsn tail);
+
+// FindImage() for a replica, which goes on to use the records. The log outlives it.
+class ImageSearch {
+ public:
+  // It stops at the end of an image that is vouched for, unless its claim is below `verify_below`.
+  // The chunks of such an image may turn out to be trimmed or lost.
+  ImageSearch(virtuallog::SharedLog& log, Lsn from, Lsn verify_below)
+      : log_(log), from_(from), verify_below_(verify_below) {}
+
+  Task<Status> Find(Lsn tail);
+
+  // ---- after Find() ----
+  [[nodiscard]] const Survey& survey() const { return survey_; }
+  // As SurveyAll(), but it reads only what lies below begin().
+  Task<StatusOr<Survey>> SurveyFrom(Lsn from);
+  // All from here to the tail has been read.
+  [[nodiscard]] Lsn begin() const { return read_.begin; }
+  SeenRecords& seen() { return read_.seen; }
+
+ private:
+  // What is known of a claim.
+  struct Traces {
+    bool chunks = false;
+    std::optional<Lsn> end;
+    bool vouched = false;
+  };
+  struct Stretch {
+    Lsn begin;
+    Survey commands;
+    std::map<Lsn, std::string> records;  // all others, chunks without their bytes
+    std::map<Lsn, Traces> claims;
+    std::set<Lsn> approved;  // claims that the search has not judged yet
+    bool has_loss = false;
+    SeenRecords seen;
+  };
+  struct StepResult {
+    uint64_t bytes = 0;
+    std::optional<Lsn> chunk;  // at which it gave up, and kept nothing
+  };
+
+  Task<Status> SearchBelow(Lsn tail);
+  // Reads [begin, begin()). One that `probes` gives up inside of a large, unknown image.
+  Task<StatusOr<StepResult>> Step(Lsn begin, bool probes);
+  void Trace(Lsn at, const Record& record);
+  // True: `survey_` is the result.
+  bool Conclude();
+  [[nodiscard]] Survey Replay(Lsn from, std::optional<ImageEnd> assumed = std::nullopt) const;
+
+  virtuallog::SharedLog& log_;
+  const Lsn from_;
+  const Lsn verify_below_;
+  Stretch read_;
+  Survey survey_;
+};
 
 struct FirstRecord {
   Lsn trim_point;
@@ -72,36 +125,6 @@ struct FirstRecord {
 };
 // The beginning of a log that has reached `end`. Errors as Reader::Next().
 Task<StatusOr<FirstRecord>> ReadFirstRecord(virtuallog::SharedLog& log, Lsn end, Instant deadline);
-
-// Reads an image piece by piece. The log outlives it.
-class ImageReader {
- public:
-  // REQUIRES: FindImage() found `claim`. Empties `found`.
-  ImageReader(virtuallog::SharedLog& log, const ClaimsCore::Claim& claim,
-              FoundChunks* found = nullptr);
-
-  // Where the image stands, which it begins with. REQUIRES: the first call.
-  Task<StatusOr<Place>> ReadPlace();
-  // "": that was all, and it is what its end says. kOutOfRange: it was trimmed meanwhile.
-  // kDataLoss: it is damaged. kCancelled: the log closes.
-  Task<StatusOr<std::string>> Next();
-  // kOutOfRange was said: another image may be there.
-  bool trimmed() const { return trimmed_; }
-
- private:
-  Task<Status> ReadOn();
-  void Take(Lsn at, std::string_view record);
-  std::string Name() const;
-  Status Trimmed();
-
-  virtuallog::SharedLog& log_;
-  const ClaimsCore::Claim claim_;
-  std::unique_ptr<virtuallog::Reader> reader_;
-  LoadedImage pieces_;  // read, and not handed out
-  uint32_t chunks_ = 0;
-  ImageSum sum_;
-  bool trimmed_ = false;
-};
 
 }  // namespace vlog::smr
 

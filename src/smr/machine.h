@@ -26,7 +26,7 @@ struct Entry {
 };
 
 // A whole state as it was at one position, in pieces; "" is the end. The bytes follow from the
-// state alone, not from how it came about: replicas compare them.
+// state alone, not from how it came about, unless Machine::has_comparable_images() is false.
 class Image {
  public:
   virtual ~Image() = default;
@@ -63,6 +63,16 @@ class Machine {
   // The version in force at this place of the log, see Replica::Enable(); during Load() that of the
   // image, which is in the format of this version.
   uint32_t version() const { return version_; }
+  // version() has just risen from `before`, perhaps by several. It may change the state as Apply()
+  // does, for example to migrate a schema.
+  virtual void VersionEnabled(uint32_t before) { (void)before; }
+
+  // False: equal states may have different images, as the files of a database do. Replicas then
+  // compare FreezeDigest(). Such an image stops replicas of 0.1.6.
+  virtual bool has_comparable_images() const { return true; }
+  // Frozen and read as an Image, but only checksummed: any bytes that follow from the logical state
+  // alone, such as a hash or all rows in order. Null: states are not compared.
+  virtual std::unique_ptr<Image> FreezeDigest() { return nullptr; }
 
  private:
   friend class Applier;
@@ -86,16 +96,21 @@ using Rows = std::map<std::string, std::string>;
 //
 // Apply() cannot tell that the store is broken: the machine keeps that error and returns it from
 // the next Commit(). No result since the last good Commit() is told to anybody.
+//
+// If Open(), Commit(), Persist() or Load() fails or throws after the start, the replica logs that,
+// calls Open() after a pause, and continues from what the store then holds.
 class StoredMachine : public Machine {
  public:
   // Drops all that was applied and not committed, and an error that was kept. The rows of the last
-  // Commit() that survived; none: a new store. Called at the start and after a failed Commit().
+  // Commit() that survived; none: a new store. No Image exists and no Persist() runs meanwhile.
   virtual StatusOr<Rows> Open() = 0;
   // All that was applied since the last Commit() and these changed rows ("": the row is gone) in
   // one atomic write. Needs no sync: the log has it all.
   virtual Status Commit(const Rows& changed) = 0;
   // Makes all Commits before the call durable. On a second thread, beside the other calls.
   virtual Status Persist() = 0;
+  // False: the store is empty after a restart, so snapshots must also bound the time of a replay.
+  virtual bool has_durable_store() const { return true; }
 };
 
 }  // namespace vlog::smr

@@ -28,6 +28,7 @@ struct Owner {
   Lsn since;            // of the first record that counted
 
   void Take(Lsn at, const OwnerRecord& record);
+  friend bool operator==(const Owner&, const Owner&) = default;
   [[nodiscard]] bool Admits(std::string_view machine) const {
     return log_id == 0 || name == machine;
   }

@@ -9,8 +9,8 @@ constexpr uint8_t kFormat = 2;
 
 }  // namespace
 
-Lsn Place::safe_trim() const {
-  Lsn safe = covered();
+Lsn Place::safe_trim(bool keep_one) const {
+  Lsn safe = covered(keep_one);
   for (const Heartbeat& each : heartbeats.all()) {
     if (Heartbeats::Holds(each, claims, time)) safe = std::min(safe, *each.needs);
   }

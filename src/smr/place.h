@@ -40,11 +40,12 @@ struct Place {
   bool diverged() const {
     return mismatch && (claims.newest() == nullptr || claims.newest()->at < *mismatch);
   }
-  // The log may be trimmed up to here.
-  Lsn safe_trim() const;
-  // The same without regard to slow replicas.
-  Lsn covered() const {
-    return diverged() || claims.second() == nullptr ? Lsn() : claims.second()->at;
+  // The log may be trimmed up to here; see ReplicaOptions::keep_one_image.
+  Lsn safe_trim(bool keep_one = false) const;
+  // The same without regard to slow replicas. In format 1 the newest image can still be revoked.
+  Lsn covered(bool keep_one = false) const {
+    const ClaimsCore::Claim* oldest = keep_one && format >= 2 ? claims.newest() : claims.second();
+    return diverged() || oldest == nullptr ? Lsn() : oldest->at;
   }
 };
 

@@ -12,9 +12,10 @@ constexpr std::string_view kOurs("\xC5smr", 4);
 }  // namespace
 
 std::string_view NameOf(RecordKind kind) {
-  constexpr std::array<std::string_view, 18> kNames = {
-      "unknown", "command", "tick", "enable", "claim",    "chunk",   "end",  "here",   "good",
-      "differs", "wanted",  "loss", "owner",  "mismatch", "resolve", "skip", "rebase", "part"};
+  constexpr std::array<std::string_view, 19> kNames = {
+      "unknown", "command", "tick",    "enable", "claim", "chunk", "end",
+      "here",    "good",    "differs", "wanted", "loss",  "owner", "mismatch",
+      "resolve", "skip",    "rebase",  "part",   "digest"};
   auto number = static_cast<uint8_t>(kind);
   return kNames[IsKnown(number) ? number : 0];
 }

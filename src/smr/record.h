@@ -32,16 +32,18 @@ enum class RecordKind : uint8_t {
   kResolve = 14,   // a claim for the replica that an operator trusts
   kSkip = 15,
   kRebase = 16,
-  kPart = 17,  // of a large command
+  kPart = 17,    // of a large command
+  kDigest = 18,  // of a snapshot whose bytes are not compared; programs up to 0.1.6 stop at it
 };
 
 // Whether it is part of the snapshot protocol.
 constexpr bool IsOfImage(RecordKind kind) {
-  return kind >= RecordKind::kClaim && kind <= RecordKind::kSkip && kind != RecordKind::kOwner;
+  return (kind >= RecordKind::kClaim && kind <= RecordKind::kSkip && kind != RecordKind::kOwner) ||
+         kind == RecordKind::kDigest;
 }
 constexpr bool IsKnown(uint8_t kind) {
   return kind >= static_cast<uint8_t>(RecordKind::kCommand) &&
-         kind <= static_cast<uint8_t>(RecordKind::kPart);
+         kind <= static_cast<uint8_t>(RecordKind::kDigest);
 }
 
 struct Record {

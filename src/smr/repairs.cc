@@ -6,9 +6,23 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
-#include "smr/retry.h"
+#include "smr/image_room.h"
+#include "smr/replica_impl.h"
 
 namespace vlog::smr {
+
+struct Inspector {
+  // REQUIRES: ReplicaOptions::only_status.
+  static LogReport ReportOf(const Replica& replica) {
+    const Replica::Impl& impl = *replica.impl_;
+    LogReport report{replica.status(), impl.surveyed->verdicts};
+    const std::optional<Lsn> uncompared = impl.surveyed->uncompared;
+    report.compared = !uncompared || uncompared < report.status.image;
+    report.next_image_bytes = RoomToCheck(impl.place(), impl.clock.Now());
+    return report;
+  }
+};
+
 namespace {
 
 constexpr uint64_t kRecentRecords = 1024;
@@ -28,13 +42,19 @@ class AnyMachine final : public Machine {
   [[nodiscard]] uint32_t known_version() const override { return UINT32_MAX; }
 };
 
-Task<StatusOr<ReplicaStatus>> ReadStatus(virtuallog::SharedLog* log) {
+Task<StatusOr<LogReport>> ReadReport(virtuallog::SharedLog* log) {
   AnyMachine machine;
   ReplicaOptions options;
   options.only_status = true;
   StatusOr<std::unique_ptr<Replica>> replica = co_await Replica::Start(*log, machine, options);
   VLOG_CO_RETURN_IF_ERROR(replica);
-  co_return (*replica)->status();
+  co_return Inspector::ReportOf(**replica);
+}
+
+Task<StatusOr<ReplicaStatus>> ReadStatus(virtuallog::SharedLog* log) {
+  StatusOr<LogReport> report = co_await ReadReport(log);
+  VLOG_CO_RETURN_IF_ERROR(report);
+  co_return std::move(report->status);
 }
 
 // The record tells no time, because this program does not know the log's clock.
@@ -128,12 +148,10 @@ bool EndsCommand(std::string_view record) {
 }  // namespace
 
 Task<StatusOr<LogReport>> InspectLog(virtuallog::SharedLog& log) {
-  StatusOr<ReplicaStatus> status = co_await ReadStatus(&log);
-  VLOG_CO_RETURN_IF_ERROR(status);
-  StatusOr<Survey> survey =
-      co_await SurveyAll(log, status->image.value_or(Lsn()), status->position);
-  VLOG_CO_RETURN_IF_ERROR(survey);
-  co_return LogReport{*std::move(status), std::move(survey->verdicts)};
+  StatusOr<LogReport> report = co_await ReadReport(&log);
+  if (report.ok())
+    report->status.room_error = co_await CheckImageRoom(&log, report->next_image_bytes);
+  co_return std::move(report);
 }
 
 Task<StatusOr<std::optional<Lsn>>> FindSafeTrim(virtuallog::SharedLog& log, Lsn tail) {

@@ -13,6 +13,8 @@ namespace vlog::smr {
 struct LogReport {
   ReplicaStatus status;
   std::vector<Verdict> verdicts;
+  bool compared = true;           // false: the machine supplies nothing to compare its snapshots by
+  uint64_t next_image_bytes = 0;  // see RoomToCheck()
 };
 // Errors as Replica::Start().
 Task<StatusOr<LogReport>> InspectLog(virtuallog::SharedLog& log);

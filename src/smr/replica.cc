@@ -57,8 +57,7 @@ void Replica::Impl::AppendProposal(RecordKind kind, std::string_view body, Done 
 Status Replica::Impl::Covered() {
   return absl::UnknownError(
       "result unknown: the command is in the log, but this replica loaded a later state from a "
-      "snapshot instead of "
-      "applying it");
+      "snapshot or from its store instead of applying it");
 }
 
 void Replica::Impl::TellCovered() {
@@ -128,7 +127,7 @@ Task<StatusOr<std::unique_ptr<Replica>>> Replica::Start(virtuallog::SharedLog& l
   impl->Begin(impl, *tail);
   Status ended;
   while (ended.ok() && !impl->ended() &&
-         (!impl->opened || impl->place().position < impl->replays_until))
+         (!impl->opened || impl->must_load || impl->place().position < impl->replays_until))
     ended = co_await impl->Await(&impl->moved, limit);
   if (ended.ok()) ended = impl->WhyEnded();
   if (ended.ok()) ended = impl->CheckDowntime();
@@ -229,7 +228,8 @@ ReplicaStatus Replica::status() const {
   status.differs = place.diverged();
   status.id = impl_->id.value();
   if (place.owner.log_id != 0) status.owner = place.owner.name;
-  status.safe_trim = place.safe_trim();
+  status.safe_trim = place.safe_trim(impl_->options.keep_one_image);
+  status.room_error = impl_->room_error;
   status.trim_error = impl_->trim_error;
   status.clock_lead = impl_->clock.Lead();
   status.image_time = impl_->snapshots.stats().image_time;

@@ -39,6 +39,7 @@ struct ReplicaOptions {
   // For whoever wants status() alone: the machine is given no image, and nothing is written.
   bool only_status = false;
   // An image is also due after this much time in Apply(), or ten times what the last one took.
+  // A machine with a durable store uses this only if it differs from the default.
   Duration image_every_time = std::chrono::seconds(10);
   // No other replica can write to the log, as in a directory, so none is waited for.
   bool alone = false;
@@ -53,6 +54,9 @@ struct ReplicaOptions {
   // Selects small, rare commands, such as lease renewals, that are accepted even while others have
   // to wait for a snapshot. It must not throw.
   bool (*is_urgent)(std::string_view command) = nullptr;
+  // Trims up to the newest image, instead of the one before it. That needs less space, but leaves
+  // nothing to fall back on.
+  bool keep_one_image = false;
 };
 
 // Of this replica, since its start, and what is before it now.
@@ -103,6 +107,7 @@ struct ReplicaStatus {
   WallTime image_time = {};               // by the log's clock, of `image`; 0: not known
   uint32_t snapshot_attempts = 0;         // claims since `image`; above 1 an attempt was abandoned
   std::vector<BusyReplica> busy = {};
+  Status room_error = {};  // a node has no room for another image
 };
 
 // When a call stops waiting.
@@ -205,6 +210,7 @@ class Replica {
  private:
   Task<Status> SyncAndVisit(absl::AnyInvocable<void()> visit, Instant deadline);
 
+  friend struct Inspector;
   struct Impl;
   explicit Replica(std::shared_ptr<Impl> impl) : impl_(std::move(impl)) {}
   std::shared_ptr<Impl> impl_;

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "async/await_always.h"
+#include "smr/image_reader.h"
 
 namespace vlog::smr {
 namespace {
@@ -58,6 +59,10 @@ void Replica::Impl::Begin(const Self& self, Lsn tail) {
 
 Task<Status> Replica::Impl::FollowOnce(Self self, virtuallog::Reader* reader) {
   if (self->place().position > reader->position()) reader->SkipTo(self->place().position);
+  if (self->place().position < self->seen_until) {
+    co_await Look(self);
+    co_return absl::OkStatus();
+  }
   self->caught_up = self->memory.empty() && !self->turning;
   Instant began = self->scheduler.Now();
   Status more = co_await reader->AwaitMore(began + kLook);
@@ -69,62 +74,54 @@ Task<Status> Replica::Impl::FollowOnce(Self self, virtuallog::Reader* reader) {
   co_return more;
 }
 
+Task<Status> Replica::Impl::PassGap(Self self, Status why) {
+  self->rewound = true;
+  StatusOr<bool> passed = false;
+  if (absl::IsOutOfRange(why)) {
+    // The others went on, and trimmed what their images cover.
+    const std::function stopped = [&self] { return self->ended(); };
+    StatusOr<Lsn> tail = co_await LearnTail(self->log, &stopped);
+    VLOG_CO_RETURN_IF_ERROR(tail);
+    passed = co_await LoadImage(self, *tail, nullptr);
+    VLOG_CO_RETURN_IF_ERROR(passed);
+  } else {
+    self->Halt(why);
+    passed = co_await PassHole(self);
+    if (passed.value_or(false) && !self->ended()) self->Resume();
+  }
+  co_return passed.value_or(false) || self->must_load ? absl::OkStatus() : why;
+}
+
 Task<void> Replica::Impl::Follow(Self self, Lsn tail) {
   Status opened = co_await Prepare(self, tail);
-  StatusOr<bool> loaded = false;
   if (!opened.ok() && !self->ended()) self->Stop(opened);
   self->opened = true;
   if (!self->ended()) self->Progress();  // a store may hold all of the log
   if (!self->ended()) self->Apply();
   std::unique_ptr<virtuallog::Reader> reader = self->log.NewReader(self->place().position);
   env::Retry retry(self->log.env(), &self->moved);
+  const auto stop_on_error = [&self](const Status& result) {
+    // A store that has failed is opened again.
+    if (!result.ok() && self->store_error.ok() && !self->ended()) self->Stop(result);
+  };
   while (!self->ended()) {
-    if (self->rebuilds != nullptr) {
-      Status rebuilt = co_await Rebuild(self);
-      // A store that fails is opened again.
-      if (!rebuilt.ok() && self->rebuilds != nullptr && !self->ended()) self->Stop(rebuilt);
+    if (!self->store_error.ok()) {
+      co_await Reopen(self);
+      continue;
+    }
+    if (self->rebuilds != nullptr || self->must_load) {
+      stop_on_error(co_await Rebuild(self));
       continue;
     }
     self->Upkeep();
-    if (!self->halted.ok()) {  // until the store is open again
-      co_await Look(self);
-      continue;
-    }
     if (std::exchange(self->rewound, false)) reader = self->log.NewReader(self->place().position);
     Status more = co_await FollowOnce(self, reader.get());
     if (self->ended()) break;
     if (more.ok()) retry.Reset();
-    if (more.ok() || absl::IsDeadlineExceeded(more)) continue;
-    if (absl::IsOutOfRange(more)) {
-      // The others went on, and trimmed what their images cover.
-      StatusOr<Lsn> now = co_await self->log.CheckTail();
-      if (now.ok()) loaded = co_await LoadImage(self, *now);
-      if (self->ended()) break;
-      reader = self->log.NewReader(self->place().position);
-      bool passed = now.ok() && loaded.ok() && *loaded;
-      if (passed) continue;
-      if (!now.ok()) more = now.status();
-      // What may pass was tried again inside; a store is opened again.
-      if (!loaded.ok() && self->halted.ok()) {
-        self->Stop(loaded.status());
-        break;
-      }
-      if (!loaded.ok()) continue;
-    }
-    if (absl::IsDataLoss(more) && self->hole) {
-      self->Halt(more);
-      StatusOr<bool> passed = co_await PassHole(self);
-      if (self->ended()) break;
-      if (passed.ok() && *passed) {
-        self->halted = absl::OkStatus();
-        self->hole.reset();
-        reader = self->log.NewReader(self->place().position);
-        self->TellCovered();
-        if (self->ended()) break;
-        self->Progress();
-        self->Apply();
-        continue;
-      }
+    if (more.ok() || absl::IsDeadlineExceeded(more) || self->rewound) continue;
+    if (absl::IsOutOfRange(more) || (absl::IsDataLoss(more) && self->hole)) {
+      stop_on_error(co_await PassGap(self, more));
+      continue;
     }
     if (IsFinal(more)) {
       self->Stop(more);
@@ -185,6 +182,13 @@ Status Replica::Impl::Missing(const virtuallog::Gap& gap) {
 void Replica::Impl::Take(virtuallog::RecordRun run) {
   virtuallog::RecordRun& held = memory[run.begin];
   if (run.end > held.end) held = std::move(run);
+}
+
+void Replica::Impl::TakeSeen(FoundImage& found) {
+  for (virtuallog::RecordRun& run : found.search.seen().From(place().position)) {
+    seen_until = run.end;
+    Take(std::move(run));
+  }
 }
 
 void Replica::Impl::Apply() {
@@ -261,6 +265,16 @@ void Replica::Impl::Halt(Status why) {
   DropKept();
   reads.EndAll(halted);
   moved.NotifyAll();
+}
+
+void Replica::Impl::Resume() {
+  halted = store_error;
+  hole.reset();
+  rewound = true;
+  TellCovered();
+  if (ended()) return;
+  Progress();
+  Apply();
 }
 
 void Replica::Impl::Stop(Status why) {

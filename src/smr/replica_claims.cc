@@ -13,12 +13,16 @@ constexpr uint64_t kClaimSpreadMillis = 1000;
 }  // namespace
 
 SnapshotCore::Options Replica::Impl::SnapshotOptions() const {
+  // The time bounds a replay, which a durable store does not make.
+  const bool timed = stored == nullptr || !stored->durable() ||
+                     options.image_every_time != ReplicaOptions().image_every_time;
   return {.id = id,
           .every_bytes = options.image_every_bytes,
-          .every_time = options.image_every_time,
+          .every_time = timed ? options.image_every_time : Duration::max(),
           .grace = options.image_grace,
           .alone = options.alone,
           .trim = options.trim,
+          .keep_one = options.keep_one_image,
           .passive = options.passive,
           .on_executor = stored == nullptr};
 }
@@ -32,7 +36,7 @@ SnapshotCore::View Replica::Impl::view() const {
           .distance = gone ? Duration(0) : DistanceOf(log.round_trip()),
           .segment_capacity = gone ? 0 : log.segment_capacity(),
           .appends = appender != nullptr,
-          .applies = opened && halted.ok(),
+          .applies = opened && halted.ok() && !must_load,
           .ended = ended()};
 }
 
@@ -44,20 +48,21 @@ void Replica::Impl::ClaimSoon() {
   Duration spread = std::chrono::milliseconds(log.env().RandomBelow(kClaimSpreadMillis));
   if (snapshots.hurries()) spread = Duration(0);
   scheduler.StartTimer(scheduler.Now() + spread, [weak = weak_from_this()] {
-    if (Self self = weak.lock()) self->Claim();
+    const Self self = weak.lock();
+    if (self == nullptr) return;
+    self->CarryOut(self->snapshots.Claim(self->view()));
+    self->moved.NotifyAll();
   });
 }
 
-void Replica::Impl::Claim() {
-  const std::optional<ImageClaim> claim = snapshots.Claim(view());
-  if (!claim) return moved.NotifyAll();
+void Replica::Impl::Claim(const ImageClaim& claim) {
   auto claimed = [weak = weak_from_this()](const StatusOr<Lsn>& lsn) {
     Self self = weak.lock();
     if (self == nullptr) return;
     self->snapshots.Claimed(lsn, self->scheduler.Now());
     self->moved.NotifyAll();
   };
-  AppendImageRecord(RecordKind::kClaim, EncodeClaim(*claim), std::move(claimed));
+  AppendImageRecord(RecordKind::kClaim, EncodeClaim(claim), std::move(claimed));
 }
 
 Task<Status> Replica::Impl::MakeImage(Self self, Instant deadline) {

@@ -1,84 +1,98 @@
 #include <algorithm>
 
-#include "smr/catch_all.h"
 #include "smr/replica_impl.h"
 
 namespace vlog::smr {
 namespace {
 
-// From one chunk to the next, at 32 MiB/s, unless the log takes twice as much.
-constexpr Duration kChunkTime = std::chrono::milliseconds(2);
 constexpr int kMostChunks = 16;  // under way
 
 }  // namespace
 
-// Pieces of an image are read where the machine lives, and let go of there.
 void Replica::Impl::DropKept() {
   snapshots.Dropped();
+  Thaw();
+}
+
+// Pieces of an image are read where the machine lives, and let go of there.
+void Replica::Impl::Thaw() {
   std::shared_ptr<Kept> dropped = std::exchange(kept, nullptr);
   if (dropped == nullptr) return;
-  if (worker == nullptr) return dropped->source.Drop();
+  if (worker == nullptr) return dropped->Drop();
   // Also if the thread ends before it comes to that.
   struct Dropping {
     explicit Dropping(std::shared_ptr<Kept> kept) : kept(std::move(kept)) {}
-    ~Dropping() { kept->source.Drop(); }
+    ~Dropping() { kept->Drop(); }
     std::shared_ptr<Kept> kept;
   };
   auto dropping = std::make_shared<Dropping>(std::move(dropped));
-  worker->Start([dropping] { dropping->kept->source.Drop(); }, [] {});
-}
-
-Task<StatusOr<std::string>> Replica::Impl::NextChunk(Self self, std::shared_ptr<Kept> kept) {
-  Instant began = self->scheduler.Now();
-  absl::AnyInvocable<StatusOr<std::string>()> next = [kept] { return kept->source.NextChunk(); };
-  StatusOr<std::string> chunk;
-  if (self->stored == nullptr || kept->source.buffered()) {
-    chunk = next();
-  } else {
-    chunk = co_await self->worker->Call<StatusOr<std::string>>(std::move(next));
-  }
-  self->snapshots.SpentSaving(self->scheduler.Now() - began);
-  if (chunk.ok() || self->kept != kept) co_return chunk;
-  self->CarryOut(self->snapshots.Failed(chunk.status()));
-  co_return chunk;
+  worker->Start([dropping] { dropping->kept->Drop(); }, [] {});
 }
 
 void Replica::Impl::CarryOut(const SnapshotCore::Output& output) {
   if (!output.warning.empty()) Warn(output.warning);
-  if (output.say) Say(output.say->kind, output.say->claim);
-  if (output.drop) DropKept();
+  if (output.say) Say(*output.say);
+  if (output.drop) Thaw();
   for (const Heartbeat& beat : output.relay) AppendBeat(beat, [](const StatusOr<Lsn>&) {});
+  if (output.claim) Claim(*output.claim);
+  if (output.freeze) Freeze(*output.freeze, output.saves);
   if (output.write) log.Spawn(WriteImage(shared_from_this(), kept));
   if (output.read) log.Spawn(CheckImage(shared_from_this(), kept));
   if (output.check_trim) check_trim_at = Instant();
 }
 
-void Replica::Impl::OnImageRecord(const Applied& applied) {
-  const SnapshotCore::Output output = snapshots.Take(view(), applied);
-  CarryOut(output);
-  if (!output.freeze) return;
-  const SnapshotCore::Freezing what{applied.step.word, applied.image == RecordKind::kResolve,
-                                    place().format < 2, scheduler.Now()};
-  struct Freezing {
-    std::unique_ptr<Image> image;
-    Status frozen;
-  };
-  auto freezing = std::make_shared<Freezing>();
+void Replica::Impl::Freeze(Lsn claim, bool saves) {
+  kept = std::make_shared<Kept>();
+  kept->claim = claim;
   Self self = shared_from_this();
-  auto freeze = [self, freezing] {
-    freezing->frozen =
-        CatchAll("the state machine", [&] { freezing->image = self->machine.Freeze(); });
+  auto freeze = [self, state = kept, saves, at = place()] {
+    // A rehearsal may have waited behind a turn that failed.
+    state->frozen = self->whole.ok() ? state->Freeze(self->machine, at, saves) : self->whole;
   };
-  auto keep = [self, freezing, what, at = place()] {
-    const SnapshotCore::Output next = self->snapshots.Frozen(self->view(), what, freezing->frozen);
-    if (next.say || next.write || next.read)
-      self->kept = std::make_shared<Kept>(
-          Kept{what.claim.claim, ImageSource(at, std::move(freezing->image))});
-    self->CarryOut(next);
+  auto report = [self, state = kept] {
+    if (self->kept != state || self->ended()) return;
+    self->CarryOut(state->frozen.ok() ? self->snapshots.Frozen(self->view(), state->comparison)
+                                      : self->snapshots.Failed(self->view(), state->frozen));
   };
-  if (stored != nullptr) return worker->Start(std::move(freeze), std::move(keep));
+  if (stored != nullptr) return worker->Start(std::move(freeze), std::move(report));
   freeze();
-  keep();
+  report();
+}
+
+Task<bool> Replica::Impl::ReadKept(Self self, std::shared_ptr<Kept> kept,
+                                   std::function<Status()> read) {
+  if (self->kept != kept) co_return false;
+  const Instant began = self->scheduler.Now();
+  absl::AnyInvocable<Status()> call = [kept, read = std::move(read)] { return read(); };
+  Status result;
+  if (self->stored == nullptr) {
+    result = call();
+  } else {
+    result = co_await self->worker->Call<Status>(std::move(call));
+  }
+  if (self->kept != kept) co_return false;
+  self->snapshots.SpentSaving(self->scheduler.Now() - began);
+  if (!result.ok()) self->CarryOut(self->snapshots.Failed(self->view(), result));
+  co_return result.ok();
+}
+
+Task<bool> Replica::Impl::SkimAll(Self self, std::shared_ptr<Kept> kept, ImageSource* source) {
+  auto more = std::make_shared<StatusOr<bool>>(true);
+  const std::function<Status()> skim = [self, source, more] {
+    const Instant until = self->scheduler.Now() + (self->stored == nullptr ? kTurn / 4 : kLongTurn);
+    const uint64_t enough = source->sum().bytes + kFewChunks * kChunkBytes;
+    do {
+      *more = source->Skim();
+    } while (more->value_or(false) && source->sum().bytes < enough &&
+             self->scheduler.Now() < until);
+    return more->status();
+  };
+  for (;;) {
+    const bool read = co_await ReadKept(self, kept, skim);
+    if (!read || !**more) co_return read;
+    Status others = co_await self->scheduler.Sleep(Duration(0));  // come first
+    if (!others.ok()) co_return false;
+  }
 }
 
 // `done` must not own the replica, which owns it until the append ends.
@@ -87,60 +101,73 @@ void Replica::Impl::AppendImageRecord(RecordKind kind, std::string_view body,
   if (images != nullptr) images->Append(EncodeRecord(kind, clock.Now(), body), std::move(done));
 }
 
-void Replica::Impl::Say(RecordKind kind, Lsn claim) {
-  auto said = [weak = weak_from_this(), kind, claim](const StatusOr<Lsn>& lsn) {
+void Replica::Impl::Say(SnapshotCore::Word word) {
+  auto said = [weak = weak_from_this(), word](const StatusOr<Lsn>& lsn) {
     Self self = weak.lock();
-    if (self == nullptr || lsn.ok() || kind != RecordKind::kHere) return;
-    bool offered = self->kept != nullptr && self->kept->claim == claim;
+    if (self == nullptr || lsn.ok() || word.kind != RecordKind::kHere) return;
+    bool offered = self->kept != nullptr && self->kept->claim == word.claim;
     if (offered) self->DropKept();
   };
-  AppendImageRecord(kind, EncodeWord({claim, id}), std::move(said));
+  const WallTime time = word.vouches ? WallTime() : std::max(clock.Now(), WallTime{1});
+  images->Append(EncodeRecord(word.kind, time, EncodeWord({word.claim, id})), std::move(said));
+}
+
+void Replica::Impl::AppendForKept(RecordKind kind, std::string_view body) {
+  ++kept->under_way;
+  AppendImageRecord(kind, body, [weak = weak_from_this(), state = kept](const StatusOr<Lsn>& lsn) {
+    --state->under_way;
+    Self self = weak.lock();
+    if (self == nullptr) return;
+    self->snapshots.NoteRoom(lsn.status());
+    if (!lsn.ok() && self->kept == state)
+      self->CarryOut(self->snapshots.Failed(self->view(), lsn.status()));
+    self->moved.NotifyAll();
+  });
 }
 
 Task<void> Replica::Impl::WriteImage(Self self, std::shared_ptr<Kept> kept) {
-  bool more = true;
-  while (more && !kept->failed && self->kept == kept) {
-    Instant began = self->scheduler.Now();
-    uint32_t number = kept->source.chunks();
-    StatusOr<std::string> bytes = co_await NextChunk(self, kept);
-    if (self->kept != kept) co_return;
-    more = bytes.ok() && !bytes->empty();
-    kept->failed = kept->failed || !bytes.ok();
-    if (!more) break;
-    ++kept->under_way;
-    auto taken = [weak = self->weak_from_this(), kept](const StatusOr<Lsn>& lsn) {
-      --kept->under_way;
-      kept->failed = kept->failed || !lsn.ok();
-      Self alive = weak.lock();
-      if (alive == nullptr) return;
-      alive->snapshots.NoteRoom(lsn.status());
-      alive->moved.NotifyAll();
-    };
-    self->AppendImageRecord(RecordKind::kChunk, EncodeChunk({kept->claim, number, *bytes}),
-                            std::move(taken));
+  bool works = self->kept == kept;
+  if (kept->digest) works = co_await SkimAll(self, kept, &*kept->digest);
+  if (!works) co_return;
+  ImageDigest digest{kept->claim, std::nullopt};
+  if (kept->digest) digest.sum = kept->digest->sum();
+  if (kept->comparison != Comparison::kBytes)
+    self->AppendForKept(RecordKind::kDigest, EncodeDigest(digest));
+
+  ImageSource& image = *kept->image;
+  auto chunk = std::make_shared<StatusOr<std::string>>();
+  const std::function<Status()> next = [&image, chunk] {
+    return (*chunk = image.NextChunk()).status();
+  };
+  while (self->kept == kept) {
+    const Instant began = self->scheduler.Now();
+    if (image.buffered()) {
+      works = next().ok();
+    } else {
+      works = co_await ReadKept(self, kept, next);
+    }
+    if (!works || (*chunk)->empty()) break;
+    self->AppendForKept(RecordKind::kChunk,
+                        EncodeChunk({kept->claim, image.chunks() - 1, **chunk}));
     co_await GiveWay(self, kept, began);
   }
   while (kept->under_way > 0 && self->kept == kept) co_await Look(self);
-  if (self->kept == kept && !kept->failed) {
-    self->snapshots.Wrote();
-    ImageEnd end{kept->claim, kept->source.chunks(), kept->source.sum()};
-    self->AppendImageRecord(RecordKind::kEnd, EncodeEnd(end),
-                            [kept](const StatusOr<Lsn>& lsn) { kept->failed = !lsn.ok(); });
-    co_await AwaitVerdict(self, kept);
-  }
+  if (self->kept != kept) co_return;
+  self->snapshots.Wrote(image.sum());
+  self->AppendForKept(RecordKind::kEnd, EncodeEnd({kept->claim, image.chunks(), image.sum()}));
+  co_await AwaitVerdict(self, kept);
   if (self->kept == kept) self->DropKept();
 }
 
 // The writer approves its own image if no other replica judges it in time.
 Task<void> Replica::Impl::AwaitVerdict(Self self, std::shared_ptr<Kept> kept) {
-  while (self->kept == kept && !kept->failed &&
-         self->snapshots.phase() == SnapshotCore::Phase::kWriting)
+  while (self->kept == kept && self->snapshots.phase() == SnapshotCore::Phase::kWriting)
     co_await Look(self);
   Instant ended = self->scheduler.Now();
-  while (self->kept == kept && !kept->failed) {
+  while (self->kept == kept) {
     const std::optional<Duration> left = self->snapshots.GraceLeft(self->view(), ended);
     if (!left) co_return;
-    if (left == Duration(0)) co_return self->Say(RecordKind::kGood, kept->claim);
+    if (left == Duration(0)) co_return self->Say(self->snapshots.Approval(self->place()));
     const Duration pause = std::min(*left, kLook);
     co_await Look(self, pause);
   }
@@ -170,15 +197,12 @@ Task<void> Replica::Impl::Look(Self self, Duration longest) {
 }
 
 Task<void> Replica::Impl::CheckImage(Self self, std::shared_ptr<Kept> kept) {
-  while (self->kept == kept) {
-    StatusOr<std::string> chunk = co_await NextChunk(self, kept);
-    if (self->kept != kept) co_return;
-    if (!chunk.ok()) co_return self->DropKept();
-    if (chunk->empty())
-      co_return self->CarryOut(self->snapshots.Read(self->view(), kept->source.sum()));
-    Status others = co_await self->scheduler.Sleep(Duration(0));  // come first
-    if (!others.ok()) co_return;
-  }
+  bool read = true;
+  if (kept->digest) read = co_await SkimAll(self, kept, &*kept->digest);
+  if (kept->image && read) read = co_await SkimAll(self, kept, &*kept->image);
+  if (read)
+    self->CarryOut(
+        self->snapshots.Read(self->view(), (kept->image ? kept->image : kept->digest)->sum()));
 }
 
 }  // namespace vlog::smr

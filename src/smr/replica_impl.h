@@ -22,8 +22,7 @@
 
 namespace vlog::smr {
 
-class ImageReader;
-struct Survey;
+struct FoundImage;
 
 // Thread rule: as Replica.
 struct Replica::Impl : std::enable_shared_from_this<Replica::Impl>,
@@ -39,7 +38,7 @@ struct Replica::Impl : std::enable_shared_from_this<Replica::Impl>,
         machine(machine),
         name(machine.name()),
         options(options),
-        stored(dynamic_cast<StoredMachine*>(&machine)),
+        stored(StoreOf(machine)),
         id(log.env().RandomId()),
         watch(log.env().WatchEntries(log.name())),
         directions{.self = id, .watch = watch.get()},
@@ -88,6 +87,7 @@ struct Replica::Impl : std::enable_shared_from_this<Replica::Impl>,
   // Trims to the safe point, and asks for an image if somebody else has trimmed past it.
   static Task<void> CheckTrim(Self self);
   static Task<Status> TrimToSafePoint(Self self);
+  static Task<void> CheckRoom(Self self);
 
   // ---- heartbeats, in replica_heartbeats.cc ----
   void Pulse();  // twice a second
@@ -99,7 +99,6 @@ struct Replica::Impl : std::enable_shared_from_this<Replica::Impl>,
   void AppendBeat(const Heartbeat& beat, virtuallog::RecordDone done);
 
   // ---- the log ----
-
   // What it has appended is applied from memory.
   std::unique_ptr<virtuallog::Appender> NewAppender();
   // `tail`: how far the log reached at the call of Start().
@@ -112,12 +111,14 @@ struct Replica::Impl : std::enable_shared_from_this<Replica::Impl>,
   static Task<Status> FollowOnce(Self self, virtuallog::Reader* reader);
   // REQUIRES: something lies at the reader's position. It outlives the call.
   static Task<Status> ReadOn(Self self, virtuallog::Reader* reader);
+  // Goes on after the trimmed or lost entries that `why` reports. An error stops the replica.
+  static Task<Status> PassGap(Self self, Status why);
   // A gap that others' records or own ones in memory did not fill.
   Status Missing(const virtuallog::Gap& gap);
 
   // ---- applying ----
-
   void Take(virtuallog::RecordRun run);
+  void TakeSeen(FoundImage& found);
   // What follows in memory, in the order of the log.
   void Apply();
   // Until the turn is over; what is left of it stays in memory.
@@ -133,7 +134,7 @@ struct Replica::Impl : std::enable_shared_from_this<Replica::Impl>,
   Task<Status> Await(async::Event* event, CallLimit limit);
 
   // ---- a machine with a store: `applier` and machine belong to its thread ----
-
+  static std::unique_ptr<GuardedStore> StoreOf(Machine& machine);
   // On the machine's thread: its rows, and the applier stands there.
   StatusOr<StorePlace> OpenStore();
   void StartTurn();
@@ -141,14 +142,14 @@ struct Replica::Impl : std::enable_shared_from_this<Replica::Impl>,
   void Publish(StorePlace stands);
   void Persist();
   void StoreFails(Status why);
-  // Until `halted` is OK again.
   void Halt(Status why);
+  void Resume();  // unless the store has failed meanwhile
+  // One attempt, after a pause.
   static Task<void> Reopen(Self self);
   // On the machine's thread, between two turns.
   static Task<Status> Visit(Self self, absl::AnyInvocable<void()> visit);
 
   // ---- lost entries ----
-
   // Goes on behind the hole: with an image, or where an operator said that it is void. Asks the
   // others for an image. False: at a start nobody helped in time.
   static Task<StatusOr<bool>> PassHole(Self self);
@@ -158,43 +159,47 @@ struct Replica::Impl : std::enable_shared_from_this<Replica::Impl>,
   static Task<Status> Rebuild(Self self);
 
   // ---- images ----
-
-  // Loads the newest image in [position, tail) and goes on behind it. False: there is none.
-  static Task<StatusOr<bool>> LoadImage(Self self, Lsn tail, const Survey* known = nullptr);
+  // Loads the newest image in [position, tail) and goes on behind it. False: there is none. `found`
+  // may be null.
+  using Found = std::shared_ptr<FoundImage>;
+  static Task<StatusOr<bool>> LoadImage(Self self, Lsn tail, Found found);
   // A machine in memory is given an image that is there as a whole, a store one in pieces while
   // they are read.
-  static Task<Status> Load(Self self, std::shared_ptr<ImageReader> image, const Survey* survey);
-  static Task<Status> Replace(Self self, Place place, std::shared_ptr<ImageReader> image);
+  static Task<Status> Load(Self self, Found found);
+  static Task<Status> Replace(Self self, Found found);
   struct Loading;
   // An error is that of the image.
-  static Task<Status> Pour(Self self, std::shared_ptr<ImageReader> image,
-                           std::shared_ptr<Loading> loading);
+  static Task<Status> Pour(Self self, Found found, std::shared_ptr<Loading> loading);
   void StartLoading(std::shared_ptr<Loading> loading);
   SnapshotCore::Options SnapshotOptions() const;
   SnapshotCore::View view() const;
   void CarryOut(const SnapshotCore::Output& output);
   void DropKept();
-  static Task<StatusOr<std::string>> NextChunk(Self self, std::shared_ptr<Kept> kept);
+  void Thaw();
+  void Freeze(Lsn claim, bool saves);
+  // Runs `read` where the machine lives. False: it has failed, or `kept` was dropped.
+  static Task<bool> ReadKept(Self self, std::shared_ptr<Kept> kept, std::function<Status()> read);
+  static Task<bool> SkimAll(Self self, std::shared_ptr<Kept> kept, ImageSource* source);
   // A record of an image was applied, just now.
-  void OnImageRecord(const Applied& applied);
+  void OnImageRecord(const Applied& applied) { CarryOut(snapshots.Take(view(), applied)); }
   // Claims one if it is due, a moment later: all replicas see it at once.
   void ClaimSoon();
-  void Claim();
+  void Claim(const ImageClaim& claim);
   void AppendImageRecord(RecordKind kind, std::string_view body, virtuallog::RecordDone done);
-  void Say(RecordKind kind, Lsn claim);
+  void Say(SnapshotCore::Word word);
+  void AppendForKept(RecordKind kind, std::string_view body);
   // The chunks and the end of the image that this replica has claimed.
   static Task<void> WriteImage(Self self, std::shared_ptr<Kept> kept);
   static Task<void> AwaitVerdict(Self self, std::shared_ptr<Kept> kept);
   static Task<void> GiveWay(Self self, std::shared_ptr<Kept> kept, Instant began);
   // Until something has moved, or for a moment.
   static Task<void> Look(Self self, Duration longest = kLook);
-  // Adds up this replica's own state, and compares it once the end is there.
+  // Reads all that is frozen, and appends none of it.
   static Task<void> CheckImage(Self self, std::shared_ptr<Kept> kept);
   static Task<Status> MakeImage(Self self, Instant deadline);
   static Task<void> FinishImage(Self self, Instant deadline);
 
   // ---- proposals ----
-
   void Propose(RecordKind kind, std::string_view body, Done done);
   void AppendProposal(RecordKind kind, std::string_view body, Done done);
   Status Refusal(RecordKind kind, std::string_view body) const;
@@ -206,7 +211,6 @@ struct Replica::Impl : std::enable_shared_from_this<Replica::Impl>,
                                          Instant deadline);
 
   // ---- fresh reads ----
-
   static Task<Status> Sync(Self self, CallLimit limit);
   static Task<Status> SyncWithin(Self self, Duration age, CallLimit limit);
   // One check after the other, as long as somebody waits for one.
@@ -223,7 +227,7 @@ struct Replica::Impl : std::enable_shared_from_this<Replica::Impl>,
   Machine& machine;
   const std::string name;  // the machine's
   const ReplicaOptions options;
-  StoredMachine* const stored;  // null: the state is in memory
+  const std::unique_ptr<GuardedStore> stored;  // null: the state is in memory
   const ReplicaId id;
   const std::unique_ptr<StepWatch> watch;
   Directions directions;

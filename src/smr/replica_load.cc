@@ -1,5 +1,5 @@
 // An image on its way from the log into the machine.
-#include "smr/image_search.h"
+#include "smr/image_reader.h"
 #include "smr/replica_impl.h"
 
 namespace vlog::smr {
@@ -18,7 +18,7 @@ class FedImage final : public Image {
 };
 
 // On the machine's thread. `from`: where it stands.
-StatusOr<StorePlace> ReplaceState(StoredMachine& machine, Applier& applier, StorePlace from,
+StatusOr<StorePlace> ReplaceState(GuardedStore& machine, Applier& applier, StorePlace from,
                                   Place place, Image& image) {
   from.loading = true;  // a crash in between loads again
   Status done = machine.Commit(EncodeRows(from, from.place));
@@ -31,8 +31,9 @@ StatusOr<StorePlace> ReplaceState(StoredMachine& machine, Applier& applier, Stor
     more = rest.ok() && !rest->empty();
   }
   VLOG_RETURN_IF_ERROR(done);
-  StorePlace now{applier.place(), std::nullopt, false, machine.wakes()};
-  done = machine.Commit(EncodeRows(now, from.place));
+  StorePlace now{applier.place(), std::nullopt};
+  done = machine.ReadWakes(&now.wakes);
+  if (done.ok()) done = machine.Commit(EncodeLoadedRows(now, from.place));
   if (done.ok()) done = machine.Persist();
   VLOG_RETURN_IF_ERROR(done);
   return now;
@@ -47,40 +48,33 @@ struct Replica::Impl::Loading {
   bool ended = false;  // and `result` may be read
 };
 
-Task<StatusOr<bool>> Replica::Impl::LoadImage(Self self, Lsn tail, const Survey* known) {
-  for (;;) {
+Task<StatusOr<bool>> Replica::Impl::LoadImage(Self self, Lsn tail, Found found) {
+  for (Lsn verify_below = self->hole ? kMaxLsn : Lsn();; found = nullptr) {
     // Any image will do for a state that is invalid.
-    bool any = self->must_load || self->rebuilds != nullptr;
-    StatusOr<Survey> found = known == nullptr ? Survey() : *known;
-    if (std::exchange(known, nullptr) == nullptr) {
-      Lsn from = any ? Lsn() : self->place().position;
-      found = co_await FindImage(self->log, from, tail,
-                                 self->stored == nullptr && !self->options.only_status);
-    }
-    VLOG_CO_RETURN_IF_ERROR(found);
-    const ClaimsCore::Claim* newest = found->claims.newest();
-    if (newest == nullptr && self->must_load) {
-      co_return absl::DataLossError(
-          "loading a snapshot into the state machine's store was interrupted, and the log no "
-          "longer has a snapshot; "
-          "restart with an empty store");
-    }
-    if (newest == nullptr) co_return false;
-    tail = std::max(tail, found->tail);
-    self->Foresee(*found, tail);
-    auto image = std::make_shared<ImageReader>(self->log, *newest, found->chunks.get());
+    const Lsn from = self->must_load || self->rebuilds != nullptr ? Lsn() : self->place().position;
+    StatusOr<Found> opened = found;
+    if (found == nullptr) opened = co_await OpenImage(self->log, from, tail, verify_below);
+    VLOG_CO_RETURN_IF_ERROR(opened);
+    if (self->ended()) co_return self->WhyEnded();
+    found = *opened;
+    const Survey& survey = found->search.survey();
+    if (!found->reader && self->must_load && !self->hole) self->hole = survey.gap;
+    if (!found->reader) co_return false;
+    self->Foresee(survey, survey.tail);
     const Instant began = self->scheduler.Now();
-    Status loaded = co_await Load(self, image, &*found);
+    Status loaded = co_await Load(self, found);
     self->snapshots.EndLoad(self->view(), began);
     if (self->ended()) co_return self->WhyEnded();  // the machine may be gone too
-    if (!image->trimmed()) {
+    if (!found->reader->incomplete()) {
       VLOG_CO_RETURN_IF_ERROR(loaded);
       break;
     }
+    verify_below = std::max(verify_below, found->place.position);
     StatusOr<Lsn> now = co_await self->log.CheckTail();
-    if (now.ok()) tail = *now;
+    tail = now.value_or(survey.tail);
     if (!now.ok() && !env::IsTransient(now.status())) co_return now.status();
   }
+  self->TakeSeen(*found);
   ++self->stats.images_loaded;
   self->snapshots.Loaded(self->place());
   self->TellCovered();
@@ -92,27 +86,25 @@ Task<StatusOr<bool>> Replica::Impl::LoadImage(Self self, Lsn tail, const Survey*
   co_return true;
 }
 
-Task<Status> Replica::Impl::Load(Self self, std::shared_ptr<ImageReader> image,
-                                 const Survey* survey) {
-  StatusOr<Place> place = co_await image->ReadPlace();
-  VLOG_CO_RETURN_IF_ERROR(place);
-  if (self->ended()) co_return self->WhyEnded();
+Task<Status> Replica::Impl::Load(Self self, Found found) {
+  const Place& place = found->place;
   // The log may have got another owner in what this replica has missed.
-  Status owned = self->CheckOwner(survey->OwnerAfter(place->owner, place->position), Survey());
-  VLOG_CO_RETURN_IF_ERROR(owned);
+  Status fits = self->CheckOwner(found->owner(), Survey());
+  if (fits.ok()) fits = self->applier.CheckVersion(place.position, place.version);
+  VLOG_CO_RETURN_IF_ERROR(fits);
   if (self->options.only_status && self->stored == nullptr)
-    co_return self->applier.Reset(*std::move(place), /*from_image=*/true);
-  const Lsn claim = survey->claims.newest()->at;
+    co_return self->applier.Reset(place, /*from_image=*/true);
+  const Lsn claim = found->claim().at;
   const uint32_t loads = self->snapshots.BeginLoad(claim);
-  if (loads > 1 || (self->started && self->halted.ok())) {
+  if ((loads > 1 || self->started) && self->halted.ok()) {
     self->Warn(absl::StrCat(
         "the log was trimmed before this replica had caught up, so it loads the snapshot at entry ",
         claim.value(), " (attempt ", loads, "); see 'vlog smr status'"));
   }
-  if (self->stored != nullptr) co_return co_await Replace(self, *std::move(place), image);
+  if (self->stored != nullptr) co_return co_await Replace(self, found);
   LoadedImage whole;
   for (bool more = true; more;) {
-    StatusOr<std::string> piece = co_await image->Next();
+    StatusOr<std::string> piece = co_await found->reader->Next();
     VLOG_CO_RETURN_IF_ERROR(piece);
     more = !piece->empty();
     whole.Add(*std::move(piece));
@@ -121,22 +113,20 @@ Task<Status> Replica::Impl::Load(Self self, std::shared_ptr<ImageReader> image,
   if (self->snapshots.HoldsForLoad()) co_await FlushBeat(self);
   if (self->ended()) co_return self->WhyEnded();
   self->DropKept();
-  co_return self->applier.Load(*std::move(place), whole);
+  co_return self->applier.Load(place, whole);
 }
 
-Task<Status> Replica::Impl::Replace(Self self, Place place, std::shared_ptr<ImageReader> image) {
-  while (self->turning && !self->ended()) co_await Look(self);
+Task<Status> Replica::Impl::Replace(Self self, Found found) {
+  while ((self->turning || self->persisting) && !self->ended()) co_await Look(self);
   if (self->ended()) co_return self->WhyEnded();
+  VLOG_CO_RETURN_IF_ERROR(self->store_error);
   self->turning = true;
   self->DropKept();
-  absl::AnyInvocable<Status()> nothing = [] { return absl::OkStatus(); };
-  Status idle = co_await self->persister->Call<Status>(std::move(nothing));
-  if (self->ended()) co_return self->WhyEnded();
   self->must_load = true;
   auto loading = std::make_shared<Loading>();
-  loading->place = std::move(place);
+  loading->place = found->place;
   loading->feed = self->worker->NewFeed();
-  Status read = co_await Pour(self, image, loading);
+  Status read = co_await Pour(self, found, loading);
   while (!loading->ended && !self->ended()) co_await Look(self);
   if (self->ended()) co_return self->WhyEnded();
   self->turning = false;
@@ -144,16 +134,14 @@ Task<Status> Replica::Impl::Replace(Self self, Place place, std::shared_ptr<Imag
   const StatusOr<StorePlace>& now = loading->result;
   self->must_load = !now.ok();
   if (now.ok()) self->Publish(*now);
-  bool reopen = !now.ok() && !absl::IsFailedPrecondition(now.status());
-  if (reopen) self->StoreFails(now.status());
+  if (!now.ok()) self->StoreFails(now.status());
   co_return now.status();
 }
 
-Task<Status> Replica::Impl::Pour(Self self, std::shared_ptr<ImageReader> image,
-                                 std::shared_ptr<Loading> loading) {
+Task<Status> Replica::Impl::Pour(Self self, Found found, std::shared_ptr<Loading> loading) {
   bool begun = false;
   for (bool more = true; more && !loading->ended;) {
-    StatusOr<std::string> piece = co_await image->Next();
+    StatusOr<std::string> piece = co_await found->reader->Next();
     if (self->ended()) co_return self->WhyEnded();
     more = piece.ok() && !piece->empty();
     if (more) {

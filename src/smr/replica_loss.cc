@@ -20,15 +20,17 @@ Task<StatusOr<bool>> Replica::Impl::PassHole(Self self) {
   const Instant began = self->scheduler.Now();
   std::optional<Instant> asked;
   while (!self->ended()) {
+    VLOG_CO_RETURN_IF_ERROR(self->store_error);
     StatusOr<Lsn> tail = co_await self->log.CheckTail();
     StatusOr<bool> passed = false;
-    if (tail.ok()) passed = co_await LoadImage(self, *tail);
+    if (tail.ok()) passed = co_await LoadImage(self, *tail, nullptr);
     if (!passed.ok() || *passed) co_return passed;
     StatusOr<Survey> later = Survey();
     if (tail.ok()) later = co_await SurveyAll(self->log, hole.to, *tail);
     VLOG_CO_RETURN_IF_ERROR(later);
     if (self->ended()) break;
     if (later->lost.Covers(hole)) {
+      if (self->must_load) co_return false;
       self->Foresee(*later, *tail);
       Status skipped = co_await Skip(self, hole.to);
       VLOG_CO_RETURN_IF_ERROR(skipped);
@@ -51,6 +53,7 @@ Task<Status> Replica::Impl::Skip(Self self, Lsn to) {
     self->applier.Skip(to);
     co_return absl::OkStatus();
   }
+  VLOG_CO_RETURN_IF_ERROR(self->store_error);
   absl::AnyInvocable<Status()> skip = [self, to] {
     Place before = self->applier.place();
     self->applier.Skip(to);
@@ -60,7 +63,8 @@ Task<Status> Replica::Impl::Skip(Self self, Lsn to) {
   };
   Status skipped = co_await self->worker->Call<Status>(std::move(skip));
   if (self->ended()) co_return self->WhyEnded();
-  if (!skipped.ok()) co_return skipped;
+  if (!skipped.ok()) self->StoreFails(skipped);
+  VLOG_CO_RETURN_IF_ERROR(skipped);
   StorePlace stands{self->published, std::nullopt, false, self->published_wakes};
   stands.place.passed.Add({stands.place.position, to});
   stands.place.position = to;
@@ -72,32 +76,42 @@ void Replica::Impl::BeginRebuild(const char* why) {
   rebuilds = why;
   rewound = true;
   memory.clear();
+  seen_until = Lsn();
   Halt(absl::UnavailableError(absl::StrCat("the replica is loading a snapshot, because ", why)));
   TellAll(absl::UnknownError("command outcome unknown: " + Message(halted)));
 }
 
 Task<Status> Replica::Impl::Rebuild(Self self) {
   const char* why = self->rebuilds;
-  Status rebuilding = self->halted;
+  if (self->halted.ok()) self->Halt(absl::UnavailableError("a snapshot is only partly loaded"));
   const std::function stopped = [&self] { return self->ended(); };
   StatusOr<Lsn> tail = co_await LearnTail(self->log, &stopped);
   if (self->ended()) co_return absl::OkStatus();
   VLOG_CO_RETURN_IF_ERROR(tail);
-  StatusOr<bool> loaded = co_await LoadImage(self, *tail);
-  // StoreFails() has taken over, and the record that asked for this comes again.
-  if (self->halted != rebuilding) self->rebuilds = nullptr;
+  StatusOr<bool> loaded = co_await LoadImage(self, *tail, nullptr);
+  if (!loaded.value_or(true) && self->must_load && self->hole) loaded = co_await PassHole(self);
   VLOG_CO_RETURN_IF_ERROR(loaded);
+  if (self->ended()) co_return absl::OkStatus();
+  if (!*loaded && self->must_load) {
+    const std::string lost = self->hole ? absl::StrCat("; the entries [", self->hole->from.value(),
+                                                       ", ", self->hole->to.value(), ") are lost")
+                                        : "";
+    co_return absl::DataLossError(
+        "loading a snapshot into the state machine's store was interrupted, and the log no longer "
+        "has a snapshot" +
+        lost + "; restart with an empty store");
+  }
   if (!*loaded) {
     co_return absl::FailedPreconditionError(
         absl::StrCat("at entry ", self->place().position.value(), " ", why,
                      ", and the log has no snapshot: start it again (with an empty store, if the "
                      "state machine has one)"));
   }
-  self->Warn(absl::StrCat("this replica has loaded a snapshot, because ", why));
-  ++self->stats.rebuilds;
-  self->rebuilds = nullptr;
-  self->halted = absl::OkStatus();
-  self->moved.NotifyAll();
+  if (std::exchange(self->rebuilds, nullptr) != nullptr) {
+    self->Warn(absl::StrCat("this replica has loaded a snapshot, because ", why));
+    ++self->stats.rebuilds;
+  }
+  self->Resume();
   co_return absl::OkStatus();
 }
 

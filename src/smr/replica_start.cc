@@ -1,6 +1,6 @@
 // The start of a replica: whose log it is, whose store, and which commands are to be skipped.
 #include "absl/strings/str_cat.h"
-#include "smr/image_search.h"
+#include "smr/image_reader.h"
 #include "smr/replica_impl.h"
 
 namespace vlog::smr {
@@ -12,23 +12,14 @@ Status OfAnotherLog(const std::string& why) {
       why);
 }
 
-// The owner at the tail, by the newest image and the records since. Fills `survey`.
-Task<StatusOr<Owner>> FindOwner(virtuallog::SharedLog* log, Lsn* tail, bool keep_chunks,
-                                Survey* survey) {
-  for (;;) {
-    StatusOr<Survey> found = co_await FindImage(*log, Lsn(), *tail, keep_chunks);
-    VLOG_CO_RETURN_IF_ERROR(found);
-    *survey = *std::move(found);
-    *tail = survey->tail;
-    if (survey->claims.newest() == nullptr) co_return survey->OwnerAfter(Owner(), Lsn());
-    ImageReader image(*log, *survey->claims.newest());
-    StatusOr<Place> place = co_await image.ReadPlace();
-    if (place.ok()) co_return survey->OwnerAfter(place->owner, place->position);
-    if (!image.trimmed()) co_return place.status();
-    StatusOr<Lsn> now = co_await log->CheckTail();
-    VLOG_CO_RETURN_IF_ERROR(now);
-    *tail = *now;
-  }
+// A replay downloads the snapshot too, so it pays only if little precedes that.
+bool IsFarBehind(const Place& store, const FoundImage& found) {
+  const ClaimsCore& claims = found.place.claims;
+  uint64_t missed = claims.commands() - store.claims.commands();
+  if (claims.newest() != nullptr && claims.newest()->end > store.position)
+    missed += claims.newest()->sum->bytes;
+  return missed > std::clamp<uint64_t>(found.claim().sum->bytes / 4, kFewChunks * kChunkBytes,
+                                       SeenRecords::kMostBytes / 2);
 }
 
 }  // namespace
@@ -60,36 +51,41 @@ Task<Status> Replica::Impl::Prepare(Self self, Lsn tail) {
   StatusOr<bool> same_log = false;
   if (store->last && !store->loading) same_log = co_await CheckOrigin(self, *store->last);
   VLOG_CO_RETURN_IF_ERROR(same_log);
-  Survey newest;
-  StatusOr<Owner> owner = Owner();
-  if (!*same_log)
-    owner = co_await FindOwner(&self->log, &tail,
-                               self->stored == nullptr && !self->options.only_status, &newest);
-  VLOG_CO_RETURN_IF_ERROR(owner);
+  const Lsn from = *same_log ? place.position : Lsn();
+  const Lsn verify_below = self->options.only_status ? kMaxLsn : Lsn();
+  StatusOr<Found> opened = co_await OpenImage(self->log, from, tail, verify_below);
+  VLOG_CO_RETURN_IF_ERROR(opened);
+  FoundImage& found = **opened;
+  const Survey& newest = found.search.survey();
+  if (self->options.only_status) self->surveyed = std::make_shared<Survey>(newest);
 
   bool loads = place.position == Lsn() || store->loading;
+  if (found.place.position > place.position && !loads)
+    loads = !*same_log || (self->options.trim && IsFarBehind(place, found));
   StatusOr<Survey> ahead = newest;
-  if (!loads) ahead = co_await SurveyAll(self->log, place.position, tail);
+  if (!loads) ahead = co_await found.search.SurveyFrom(place.position);
   VLOG_CO_RETURN_IF_ERROR(ahead);
   if (self->ended()) co_return self->WhyEnded();
+  Owner owner = found.owner();
   // A forced trim can remove every trace of the owner. A store that stands at the trim point then
   // holds the only copy of the state, and one that stands before it cannot go on anyway.
-  bool untraceable = store->last && !loads && owner->log_id == 0 && !newest.has_foreign &&
+  bool untraceable = store->last && !loads && owner.log_id == 0 && !newest.has_foreign &&
                      newest.claims.newest() == nullptr;
-  if (*same_log || untraceable) owner = ahead->OwnerAfter(place.owner, place.position);
+  if ((*same_log && !loads) || untraceable) owner = ahead->OwnerAfter(place.owner, place.position);
   // A store without a log ID has to stand before the first owner.
-  bool knows_id = place.owner.log_id != 0 || (owner->log_id != 0 && owner->since < place.position);
-  if (knows_id && place.owner.log_id != owner->log_id) {
+  bool knows_id = place.owner.log_id != 0 || (owner.log_id != 0 && owner.since < place.position);
+  if (knows_id && place.owner.log_id != owner.log_id) {
     co_return OfAnotherLog("the stored and the actual log IDs differ");
   }
-  Status owned = self->CheckOwner(*owner, newest);
+  Status owned = self->CheckOwner(owner, *same_log ? Survey() : newest);
   VLOG_CO_RETURN_IF_ERROR(owned);
 
-  self->Foresee(*ahead, tail);
+  self->Foresee(*ahead, newest.tail);
   // The effect of a command that was skipped too late comes only from a snapshot.
-  if (!loads && ahead->last_kept < std::optional(place.position)) co_return absl::OkStatus();
-  StatusOr<bool> loaded = co_await LoadImage(self, tail, &*ahead);
-  for (virtuallog::RecordRun& run : newest.runs) self->Take(std::move(run));
+  StatusOr<bool> loaded = false;
+  if (loads || ahead->last_kept >= std::optional(place.position))
+    loaded = co_await LoadImage(self, newest.tail, *opened);
+  if (!loaded.value_or(true) && !self->must_load) self->TakeSeen(found);
   co_return loaded.status();
 }
 
@@ -113,6 +109,7 @@ Task<StatusOr<StorePlace>> Replica::Impl::Open(Self self, Lsn tail) {
 Task<StatusOr<bool>> Replica::Impl::CheckOrigin(Self self, RecordId last) {
   Lsn at(self->published.position.value() - 1);
   std::unique_ptr<virtuallog::Reader> reader = self->log.NewReader(at);
+  reader->set_read_bytes(1);
   StatusOr<virtuallog::ReadItem> item =
       absl::UnavailableError("the last applied entry has not been read yet");
   env::Retry retry = self->log.NewRetry();

@@ -18,17 +18,18 @@
 
 namespace vlog::smr {
 
+struct Survey;
+
 // A machine in memory keeps the executor for one turn at a time.
 inline constexpr Duration kTurn = std::chrono::milliseconds(1);
 // After a turn this long, connections and timers get a whole turn for themselves.
 inline constexpr Duration kLongTurn = std::chrono::milliseconds(10);
 
-// A state right behind a claim that counts.
-struct Kept {
+// The state that SnapshotCore works on.
+struct Kept : FrozenState {
   Lsn claim;
-  ImageSource source;
-  int under_way = 0;    // chunks
-  bool failed = false;  // one of them, or the machine
+  Status frozen;
+  int under_way = 0;  // records
 };
 
 struct ApplyState {
@@ -44,11 +45,13 @@ struct ApplyState {
   WallTime held_all;       // when that was so the last time, by the log's clock
   ReplicaStats stats;      // what is counted of them
 
-  std::optional<LostRange> hole;   // that this replica stands before, or stood last
-  const char* rebuilds = nullptr;  // why it has to
-  Lsn replays_until;               // the tail at the last survey
-  bool opened = false;             // and an image loaded if there was one
-  bool rewound = false;            // it stands at an earlier entry than its reader
+  std::optional<LostRange> hole;     // that this replica stands before, or stood last
+  const char* rebuilds = nullptr;    // why it has to
+  Lsn replays_until;                 // the tail at the last survey
+  Lsn seen_until;                    // a search has put the records below it into `memory`
+  std::shared_ptr<Survey> surveyed;  // only for ReplicaOptions::only_status
+  bool opened = false;               // and an image loaded if there was one
+  bool rewound = false;              // it stands at an earlier entry than its reader
   Status halted;         // for now nothing is applied: the store fails, or entries are lost
   bool started = false;  // what Start() waits for is applied; before that nothing is appended
   Status stopped;
@@ -60,6 +63,8 @@ struct UpkeepState {
   bool checking_trim = false;
   Instant check_trim_at;
   Status trim_error;
+  Instant check_room_at;
+  Status room_error;
   bool checking_lag = false;
   async::TimerId pulse_timer = 0;
 };
@@ -89,6 +94,11 @@ struct StoreState {
   size_t visits = 0;       // that the worker has been given
   bool must_load = false;  // what is there is no whole state
   uint64_t unpersisted = 0;
+  bool persisting = false;
+  bool persist_failed = false;
+  Status store_error;  // until the store is open again
+  Duration reopen_pause{0};
+  Lsn failed_at;  // a commit beyond it ends the backoff
 };
 
 }  // namespace vlog::smr

@@ -13,19 +13,24 @@ constexpr size_t kStoredTurnBytes = 1 << 20;
 constexpr size_t kMostVisits = 4096;
 // What a crash may have to apply again.
 constexpr uint64_t kPersistBytes = 64 << 20;
-constexpr Duration kFirstReopen = std::chrono::seconds(1);
-constexpr Duration kLongestReopen = std::chrono::minutes(1);
+constexpr Backoff kReopening{std::chrono::seconds(1), std::chrono::minutes(1)};
 
 }  // namespace
 
+std::unique_ptr<GuardedStore> Replica::Impl::StoreOf(Machine& machine) {
+  auto* with_store = dynamic_cast<StoredMachine*>(&machine);
+  return with_store == nullptr ? nullptr : std::make_unique<GuardedStore>(*with_store);
+}
+
 StatusOr<StorePlace> Replica::Impl::OpenStore() {
+  whole = absl::UnavailableError("it is not open");
   StatusOr<Rows> rows = stored->Open();
   VLOG_RETURN_IF_ERROR(rows);
   StatusOr<StorePlace> stands = DecodeRows(*rows);
   VLOG_RETURN_IF_ERROR(stands);
   Status set = applier.Reset(stands->place);
+  if (set.ok() && !stands->loading) set = stored->ReadWakes(&stands->wakes);
   VLOG_RETURN_IF_ERROR(set);
-  stands->wakes = stored->wakes();
   whole = stands->loading ? absl::UnavailableError("a snapshot is only partly loaded")
                           : absl::OkStatus();
   return stands;
@@ -105,11 +110,14 @@ void Replica::Impl::EndTurn(StoredTurn& turn) {
   if (ended()) return;
   if (absl::IsInternal(turn.stopped)) return Stop(turn.stopped);
   snapshots.SpentApplying(turn.took);
-  ++(turn.committed.ok() ? stats.commits : stats.failed_commits);
+  if (turn.commits) ++(turn.committed.ok() ? stats.commits : stats.failed_commits);
   if (!turn.committed.ok()) return StoreFails(turn.committed);
   stats.applied += turn.stored.place.position - published.position;
   unpersisted += turn.stored.place.applied_bytes - published.applied_bytes;
   Publish(std::move(turn.stored));
+  const bool works = turn.commits && store_error.ok() && published.position > failed_at;
+  if (works && std::exchange(reopen_pause, Duration(0)) > Duration(0))
+    Warn("the state machine's store works again");
   for (virtuallog::RecordRun& run : turn.runs) Take(std::move(run));
   for (const Applied& image : turn.images) OnImageRecord(image);
   for (auto& [seq, result] : turn.told) {
@@ -125,46 +133,67 @@ void Replica::Impl::EndTurn(StoredTurn& turn) {
   StartTurn();
 }
 
-// What fails is tried again with the next; Commit() tells what is wrong with the store.
 void Replica::Impl::Persist() {
-  unpersisted = 0;
-  persister->Start([self = shared_from_this()] { (void)self->stored->Persist(); }, [] {});
+  // While one runs, a later turn tries again.
+  unpersisted = persisting ? kPersistBytes : 0;
+  if (!store_error.ok() || std::exchange(persisting, true)) return;
+  auto result = std::make_shared<Status>();
+  Self self = shared_from_this();
+  auto done = [self, result] {
+    self->persisting = false;
+    self->persist_failed = !result->ok();
+    if (!result->ok() && !self->ended()) self->StoreFails(*result);
+  };
+  persister->Start([self, result] { *result = self->stored->Persist(); }, std::move(done));
 }
 
 void Replica::Impl::StoreFails(Status why) {
   why = Annotate(why, "the state machine's store");
   if (!started) return Stop(why);  // nobody could ask why Start() does not end
-  Halt(why);
-  memory.clear();
-  log.Spawn(Reopen(shared_from_this()));
+  reopen_pause = kReopening.Following(reopen_pause);
+  Warn(absl::StrCat(Message(why), "; this replica waits at entry ", published.position.value(),
+                    ", and reopens the store in ", reopen_pause / std::chrono::seconds(1), " s"));
+  if (snapshots.phase() == SnapshotCore::Phase::kWriting)
+    CarryOut(snapshots.Failed(view(), absl::UnavailableError(Message(why))));
+  store_error = why;
+  rewound = true;
+  Halt(std::move(why));
 }
 
 Task<void> Replica::Impl::Reopen(Self self) {
-  Duration pause = kFirstReopen;
-  while (!self->ended()) {
-    Instant until = self->scheduler.Now() + pause;
-    while (!self->ended() && self->scheduler.Now() < until) {
-      Status waited = co_await self->moved.Wait(until);
-      if (absl::IsCancelled(waited)) co_return;
-    }
-    if (self->ended()) co_return;
-    absl::AnyInvocable<StatusOr<StorePlace>()> open = [self] { return self->OpenStore(); };
-    StatusOr<StorePlace> stored =
-        co_await self->worker->Call<StatusOr<StorePlace>>(std::move(open));
-    if (self->ended()) co_return;
-    if (stored.ok()) {
-      self->must_load = stored->loading;
-      self->Publish(*std::move(stored));
-      self->TellCovered();
-      if (self->ended()) co_return;
-      self->rewound = true;
-      self->halted = absl::OkStatus();
-      self->moved.NotifyAll();
-      co_return;
-    }
-    self->halted = Annotate(stored.status(), "the state machine's store");
-    pause = Backoff{kFirstReopen, kLongestReopen}.Following(pause);
+  const Instant until = self->scheduler.Now() + self->reopen_pause;
+  while (!self->ended() && (self->scheduler.Now() < until || self->turning || self->persisting)) {
+    self->Upkeep();
+    co_await Look(self);
   }
+  if (self->ended()) co_return;
+  self->memory.clear();
+  self->seen_until = Lsn();
+  self->failed_at = std::max(self->failed_at, self->published.position);
+  // The store may have lost commits, and no claim is answered twice.
+  self->replays_until = std::max(self->replays_until, self->failed_at);
+  absl::AnyInvocable<StatusOr<StorePlace>()> open = [self, persists = self->persist_failed] {
+    StatusOr<StorePlace> stands = self->OpenStore();
+    const Status persisted = stands.ok() && persists ? self->stored->Persist() : absl::OkStatus();
+    if (!persisted.ok()) stands = persisted;
+    return stands;
+  };
+  StatusOr<StorePlace> stored = co_await self->worker->Call<StatusOr<StorePlace>>(std::move(open));
+  if (self->ended()) co_return;
+  if (!stored.ok()) co_return self->StoreFails(stored.status());
+  // An operator may have replaced or deleted the store meanwhile.
+  const Place& was = self->published;
+  const Place& now = stored->place;
+  if (now.owner.log_id != was.owner.log_id &&
+      std::min(now.position, was.position) > std::max(now.owner.since, was.owner.since))
+    co_return self->StoreFails(absl::FailedPreconditionError("it belongs to another log"));
+  const bool emptied = now.position == Lsn() && was.claims.newest() != nullptr;
+  self->store_error = absl::OkStatus();
+  self->persist_failed = false;
+  // A failed Load() may have removed the rows too.
+  self->must_load = self->must_load || stored->loading || emptied;
+  self->Publish(*std::move(stored));
+  if (!self->must_load && self->rebuilds == nullptr) self->Resume();
 }
 
 }  // namespace vlog::smr

@@ -1,6 +1,7 @@
 // What a replica checks now and then: its clock, the trim point, and whether the log has diverged.
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
+#include "smr/image_room.h"
 #include "smr/image_search.h"
 #include "smr/replica_impl.h"
 
@@ -34,6 +35,10 @@ void Replica::Impl::Upkeep() {
     checking_trim = true;
     check_trim_at = now + kCheckTrimEvery;
     log.Spawn(CheckTrim(shared_from_this()));
+  }
+  if (now >= check_room_at) {
+    check_room_at = Instant::Max();
+    log.Spawn(CheckRoom(shared_from_this()));
   }
   if (now >= check_clock_at) {
     check_clock_at = Instant::Max();
@@ -90,6 +95,14 @@ Status Replica::Impl::CheckDowntime() const {
 }
 
 // ---- trims ----
+
+Task<void> Replica::Impl::CheckRoom(Self self) {
+  const uint64_t bytes = self->ended() ? 0 : RoomToCheck(self->place(), self->clock.Now());
+  Status room = co_await CheckImageRoom(&self->log, bytes);
+  self->check_room_at = self->scheduler.Now() + kCheckTrimEvery;
+  if (!room.ok() && self->room_error.ok()) self->Warn(Message(room));
+  self->room_error = std::move(room);
+}
 
 Task<void> Replica::Impl::CheckTrim(Self self) {
   Status trimmed = co_await TrimToSafePoint(self);

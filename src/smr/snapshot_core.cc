@@ -4,12 +4,11 @@
 #include <utility>
 
 #include "absl/strings/str_format.h"
+#include "base/check.h"
 
 namespace vlog::smr {
 namespace {
 
-// A claimant may take this many times as long to save as this replica, without any record.
-constexpr int kSlowerClaimant = 4;
 constexpr Duration kPauseAfterRefusal = std::chrono::seconds(2);
 constexpr Duration kClosingGrace = std::chrono::seconds(2);
 // Applying may cost this many times as much as the last snapshot before the next one is due.
@@ -33,20 +32,28 @@ SnapshotCore::Output SnapshotCore::Take(const View& view, const Applied& applied
   if (applied.claim_counts()) return OnClaim(view, word, applied.image == RecordKind::kResolve);
   if (!applied.step.range) open_.Heard(word.claim, view.place.time);
   const bool own = word.replica == options_.id;
-  const bool of_work = phase_ != Phase::kIdle && work_.claim.claim == word.claim;
+  const bool of_work = phase_ != Phase::kIdle && work_.claim == word.claim;
   switch (*applied.image) {
     case RecordKind::kHere:
       if (!of_work || phase_ != Phase::kOffered) return {};
-      if (own) phase_ = Phase::kReading;
+      phase_ = own ? Phase::kReading : Phase::kIdle;
       return {.drop = !own, .read = own};
+    case RecordKind::kDigest:
+      if (!of_work) return {};
+      work_.expected = applied.step.sum;
+      work_.theirs = work_.expected ? Comparison::kDigest : Comparison::kNothing;
+      return {};
     case RecordKind::kEnd:
-      if (of_work) expected_ = applied.step.sum;
-      if (of_work && writes()) phase_ = Phase::kWritten;
+      if (!of_work) return {};
+      work_.ended = true;
+      if (work_.theirs == Comparison::kBytes) work_.expected = applied.step.sum;
+      if (phase_ == Phase::kWriting) phase_ = Phase::kWritten;
       return Judge(view);
     case RecordKind::kGood:
       if (!applied.step.counts) return {};
       stats_.image_time = view.place.machine_time();
       open_.Approved(word.claim);
+      history_.Approved();
       if (written_ == word.claim) ++stats_.made;
       return {.check_trim = own};
     case RecordKind::kDiffers:
@@ -67,8 +74,7 @@ SnapshotCore::Output SnapshotCore::Take(const View& view, const Applied& applied
 SnapshotCore::Output SnapshotCore::OnClaim(const View& view, const ImageWord& claim,
                                            bool resolves) {
   const ClaimWatch before = open_;
-  open_.Open(claim);
-  open_.Heard(claim.claim, view.place.time);
+  open_.Open(claim, view.place.time);
   apply_time_ = Duration(0);
   Output out;
   if (!started() || claim.claim < view.replays_until) return out;
@@ -78,33 +84,33 @@ SnapshotCore::Output SnapshotCore::OnClaim(const View& view, const ImageWord& cl
         "begins attempt %d; see 'vlog smr status'",
         before.claimant().value(), before.at().value(), claim.replica.value(), attempts());
   }
-  if (!view.appends || (view.place.diverged() && !resolves)) return out;
-  out.drop = true;
+  if (!view.appends || !view.applies || (view.place.diverged() && !resolves)) return out;
+  out = End(std::move(out));
   const bool own = claim.replica == options_.id;
-  // A slow replica that saved for every claim would never catch up.
-  if (!own && (resolves || options_.passive || view.place.time < slow_until_)) return out;
+  if (!own && (resolves || options_.passive || !history_.Compares(view.place.time))) return out;
   for (Heartbeat beat : view.place.heartbeats.all()) {
     beat.relayed = true;
     if (own && beat.needs) out.relay.push_back(beat);
   }
-  ++freezes_;
-  out.freeze = true;
+  out = Begin(view, own ? Role::kWriter : Role::kComparer, claim.claim, std::move(out));
+  work_.resolves = resolves;
   return out;
 }
 
-bool SnapshotCore::TooMuchToReplay(const Place& place) const {
-  if (!started() || !options_.trim) return false;
+double SnapshotCore::Fullness(const Place& place) const {
+  if (!started() || !options_.trim) return 0;
   const ClaimsCore& claims = place.claims;
   const uint64_t covered =
       claims.newest() == nullptr ? *uncovered_from_ : claims.newest()->commands;
   const uint64_t uncovered = claims.commands() - std::min(covered, claims.commands());
-  return uncovered > UntrimmedLimit(std::max(options_.every_bytes, claims.image_bytes()));
+  const uint64_t limit = UntrimmedLimit(std::max(options_.every_bytes, claims.image_bytes()));
+  return static_cast<double>(uncovered) / static_cast<double>(limit);
 }
 
 bool SnapshotCore::IsAwaited(const View& view) const {
   // The claimant of format 1 waits for the replica that compares.
-  return writes() || (phase_ != Phase::kIdle && work_.elects) || claiming_ || ClaimIsAhead(view) ||
-         (open_.claimant() == options_.id && ClaimIsAlive(view));
+  return (phase_ != Phase::kIdle && (!Is(Role::kComparer) || work_.elects)) || claiming_ ||
+         ClaimIsAhead(view) || (open_.claimant() == options_.id && ClaimIsAlive(view));
 }
 
 uint64_t SnapshotCore::EveryBytes(uint64_t segment_capacity) const {
@@ -117,6 +123,7 @@ uint64_t SnapshotCore::EveryBytes(uint64_t segment_capacity) const {
 
 bool SnapshotCore::ClaimIsAlive(const View& view) const {
   if (view.place.claims.undecided() != open_.at()) return false;
+  if (open_.claimant() == options_.id && !Is(Role::kWriter) && written_ != open_.at()) return false;
   // In a directory, a claim from before this replica's start is of a process that has exited.
   if (options_.alone && open_.claimant() != options_.id && open_.at() < view.replays_until)
     return false;
@@ -124,12 +131,21 @@ bool SnapshotCore::ClaimIsAlive(const View& view) const {
   // a save costs, so the fastest one keeps its claim.
   const bool log_wins = TooMuchToReplay(view.place) || open_.too_many_beats();
   const bool given_up = open_.given_up() && view.place.format >= 2;  // format 1 awaits a comparer
-  const Duration cost = given_up || (log_wins && cost_is_of_load_) ? Duration(0) : cost_;
+  const Duration cost =
+      given_up || (log_wins && history_.cost_is_of_load()) ? Duration(0) : history_.cost();
   const WallTime heard = log_wins ? open_.last_record() : open_.last_sign();
   // What this replica has not read yet is not silence.
   const WallTime now = std::max(view.place.time, lag_.verified());
   const Duration patience = kReplicaSilence + options_.grace + kSlowerClaimant * cost;
   return now.unix_millis - heard.unix_millis < patience / std::chrono::milliseconds(1);
+}
+
+// At half the limit, so that the new snapshot can end before commands are refused.
+bool SnapshotCore::Overtakes(const View& view) const {
+  const bool ready = phase_ == Phase::kIdle || phase_ == Phase::kRead;
+  return ready && open_.claimant() != options_.id && Fullness(view.place) > 0.5 &&
+         open_.IsSlow(view.place.claims, history_.bytes(), history_.cost(),
+                      std::max(view.place.time, lag_.verified()));
 }
 
 bool SnapshotCore::ClaimDue(const View& view) {
@@ -143,11 +159,11 @@ bool SnapshotCore::ClaimDue(const View& view) {
   const uint64_t threshold =
       std::max(EveryBytes(view.segment_capacity), place.claims.image_bytes());
   bool due = uncovered >= threshold || open_.too_many_beats() ||
-             apply_time_ >= std::max(options_.every_time, kApplyPerImageCost * cost_);
+             apply_time_ >= std::max(options_.every_time, kApplyPerImageCost * history_.cost());
   if (options_.passive) due = uncovered >= kPassiveDue * threshold;
   // Nothing is written into a log that holds only another application's records.
   due = wanted_ || (due && place.foreign_records != place.position.value());
-  if (!due || ClaimIsAlive(view)) {
+  if (!due || (ClaimIsAlive(view) && !Overtakes(view))) {
     due_since_.reset();
     return false;
   }
@@ -155,9 +171,10 @@ bool SnapshotCore::ClaimDue(const View& view) {
   // A backlog may hold another replica's snapshot.
   const bool behind = place.position < view.replays_until || ClaimIsAhead(view) ||
                       (Lagging(view) && lag_.current_at() < *due_since_ && !options_.alone);
-  const bool works = freezes_ > 0 || writes();
+  const bool works =
+      phase_ == Phase::kFreezing || Is(Role::kWriter) || Is(Role::kRehearser) || loading_from_;
   // All replicas would save for a snapshot that this one cannot finish.
-  const bool leaves = closes_by_ && view.now + 2 * cost_ > *closes_by_;
+  const bool leaves = closes_by_ && view.now + 2 * history_.cost() > *closes_by_;
   return !behind && !works && !leaves && view.applies && !place.diverged() &&
          view.now >= pause_until_;
 }
@@ -175,12 +192,15 @@ bool SnapshotCore::PlanClaim(const View& view) {
   return claiming_;
 }
 
-std::optional<ImageClaim> SnapshotCore::Claim(const View& view) {
-  claiming_ = !view.ended && ClaimDue(view);
-  if (!claiming_) return std::nullopt;
-  // Only a claim that says so takes over from an abandoned one.
-  return ImageClaim{options_.id, EveryBytes(view.segment_capacity),
-                    /*asked=*/view.place.claims.undecided().has_value()};
+SnapshotCore::Output SnapshotCore::Claim(const View& view) {
+  claiming_ = false;
+  if (view.ended || !ClaimDue(view)) return {};
+  if (history_.MustRehearse(view.place.claims))
+    return Begin(view, Role::kRehearser, kMaxLsn, End({}));
+  claiming_ = true;
+  // Only a claim that says so takes over from another one.
+  const bool asked = view.place.claims.undecided().has_value();
+  return {.claim = ImageClaim{options_.id, EveryBytes(view.segment_capacity), asked}};
 }
 
 void SnapshotCore::Claimed(const StatusOr<Lsn>& at, Instant now) {
@@ -193,63 +213,75 @@ void SnapshotCore::Claimed(const StatusOr<Lsn>& at, Instant now) {
 
 // ---- the frozen state ----
 
-SnapshotCore::Output SnapshotCore::Frozen(const View& view, const Freezing& freezing,
-                                          const Status& result) {
-  --freezes_;
-  if (view.ended || phase_ != Phase::kIdle) return {};
-  work_ = freezing;
-  expected_.reset();
-  if (!result.ok()) return Failed(result);
-  NoteCost(view, freezing.began, /*of_load=*/false);
-  phase_ = work_.elects ? Phase::kOffered : Phase::kReading;
-  if (work_.claim.replica == options_.id) phase_ = Phase::kWriting;
-  if (phase_ == Phase::kOffered) return {.say = Word{RecordKind::kHere, work_.claim.claim}};
-  return {.write = writes(), .read = !writes()};
+SnapshotCore::Output SnapshotCore::Begin(const View& view, Role role, Lsn claim, Output out) {
+  phase_ = Phase::kFreezing;
+  work_ = {role, claim, view.now, view.place.owner, view.place.format < 2};
+  out.freeze = claim;
+  out.saves = role != Role::kComparer;
+  return out;
 }
 
-SnapshotCore::Output SnapshotCore::Failed(const Status& why) {
-  if (work_.claim.replica == options_.id) error_ = why;
-  return {.warning = "no snapshot was taken: " + Message(why)};
+SnapshotCore::Output SnapshotCore::Frozen(const View& view, Comparison comparison) {
+  VLOG_CHECK(phase_ == Phase::kFreezing, "only the latest freeze is reported");
+  if (Is(Role::kComparer) && comparison == Comparison::kNothing) return End({});
+  work_.own = comparison;
+  work_.elects = work_.elects && comparison == Comparison::kBytes;
+  history_.Took(view.now - work_.began, /*of_load=*/false, view.time);
+  phase_ = work_.elects ? Phase::kOffered : Phase::kReading;
+  if (!Is(Role::kComparer)) phase_ = Is(Role::kWriter) ? Phase::kWriting : Phase::kRehearsing;
+  if (phase_ == Phase::kOffered) return {.say = Word{RecordKind::kHere, work_.claim}};
+  return {.write = Is(Role::kWriter), .read = !Is(Role::kWriter)};
+}
+
+SnapshotCore::Output SnapshotCore::Failed(const View& view, const Status& why) {
+  if (!Is(Role::kComparer)) error_ = why;
+  pause_until_ = view.now + history_.Failed();
+  return End({.warning = "no snapshot was taken: " + Message(why)});
 }
 
 SnapshotCore::Output SnapshotCore::Read(const View& view, ImageSum sum) {
+  if (Is(Role::kRehearser) || work_.own == Comparison::kBytes) history_.ReadWhole(sum.bytes);
+  if (Is(Role::kRehearser)) return End({});
   phase_ = Phase::kRead;
-  own_sum_ = sum;
+  work_.sum = sum;
   return Judge(view);
 }
 
 SnapshotCore::Output SnapshotCore::Judge(const View& view) {
-  if (phase_ != Phase::kRead || !expected_) return {};
-  const ClaimsCore::Claim* claim = view.place.claims.Find(work_.claim.claim);
-  const bool same = expected_ == own_sum_;
+  if (phase_ != Phase::kRead || !work_.ended) return {};
+  // During an upgrade, two programs may compare different things.
+  if (work_.own != work_.theirs) return End({});
+  const ClaimsCore::Claim* claim = view.place.claims.Find(work_.claim);
+  const bool same = work_.expected == work_.sum;
   // A verdict that decides nothing any more still tells the operator who agrees with whom.
-  if (same && claim != nullptr && !claim->good && view.place.diverged()) return {.drop = true};
-  compared_ = work_.claim.claim;
-  const RecordKind differs = work_.elects ? RecordKind::kDiffers : RecordKind::kMismatch;
-  return {.say = Word{same ? RecordKind::kGood : differs, *compared_}, .drop = true};
+  if (same && claim != nullptr && !claim->good && view.place.diverged()) return End({});
+  compared_ = work_.claim;
+  const Word differs{work_.elects ? RecordKind::kDiffers : RecordKind::kMismatch, work_.claim};
+  return End({.say = same ? Approval(view.place) : differs});
+}
+
+SnapshotCore::Word SnapshotCore::Approval(const Place& place) const {
+  const ClaimsCore::Claim* claim = place.claims.Find(work_.claim);
+  const bool intact = claim != nullptr && claim->sum && open_.at() == work_.claim;
+  return {RecordKind::kGood, work_.claim, intact && place.owner == work_.owner};
 }
 
 std::optional<Duration> SnapshotCore::GraceLeft(const View& view, Instant written_at) const {
-  const ClaimsCore::Claim* claim = view.place.claims.Find(work_.claim.claim);
+  const ClaimsCore::Claim* claim = view.place.claims.Find(work_.claim);
   if (claim == nullptr || claim->good || (view.place.diverged() && !work_.resolves))
     return std::nullopt;
   // In format 1 a late `differs` would revoke the snapshot after a trim has relied on it.
   if (work_.elects && view.place.claims.Answered(claim->at))
     return ClaimIsAlive(view) ? std::optional(Duration::max()) : std::nullopt;
-  if (work_.resolves || options_.alone) return Duration(0);
+  if (work_.resolves || options_.alone || work_.own == Comparison::kNothing) return Duration(0);
+  // Commands do not wait for the verdict of a replica that was too slow to write.
+  if (attempts() > 1 && !work_.elects && TooMuchToReplay(view.place)) return Duration(0);
   const Duration grace = closes_by_ ? std::min(options_.grace, kClosingGrace) : options_.grace;
   return std::max(Duration(0), written_at + grace - view.now);
 }
 
 bool SnapshotCore::InVain(const View& view) const {
-  return phase_ != Phase::kIdle && !writes() && !expected_ && !ClaimIsAlive(view);
-}
-
-void SnapshotCore::NoteCost(const View& view, Instant began, bool of_load) {
-  cost_ = view.now - began;
-  cost_is_of_load_ = of_load;
-  const int64_t rest = of_load ? 0 : cost_ / std::chrono::milliseconds(1);
-  if (cost_ >= kSlowCall) slow_until_ = {view.time.unix_millis + rest};
+  return Is(Role::kComparer) && phase_ != Phase::kFreezing && !work_.ended && !ClaimIsAlive(view);
 }
 
 // ---- loading ----
@@ -261,7 +293,7 @@ uint32_t SnapshotCore::BeginLoad(Lsn claim) {
 
 void SnapshotCore::EndLoad(const View& view, Instant began) {
   loading_from_.reset();
-  NoteCost(view, began, /*of_load=*/true);
+  history_.Took(view.now - began, /*of_load=*/true, view.time);
 }
 
 void SnapshotCore::Loaded(const Place& place) {
@@ -291,18 +323,19 @@ std::optional<Heartbeat> SnapshotCore::Beat(const View& view) {
     if (view.applies && (behind || stalls_)) beat.needs = view.place.position;
     if (loading_from_) beat.needs = loading_from_;
     beat.loading = loading_from_.has_value();
-    beat.saving = (view.applies && ClaimIsAhead(view)) || phase_ == Phase::kWriting ||
-                  (freezes_ > 0 && open_.claimant() == options_.id);
+    beat.saving = (view.applies && ClaimIsAhead(view)) || (Is(Role::kWriter) && !work_.ended);
   }
   // A hold that does not expire only has to move on with a backlog or the snapshots.
-  const bool moves = !beat.blocks || Lagging(view) || held < std::optional(view.place.covered());
+  const bool moves =
+      !beat.blocks || Lagging(view) || held < std::optional(view.place.covered(options_.keep_one));
   return beats_.Offer(beat, beat.saving || (beat.needs && moves), view.place.applied_bytes,
                       view.now);
 }
 
 Lsn SnapshotCore::TakeTrim(const Place& place) {
   // A full log would never reach the limit that ends a hold.
-  const Lsn safe = std::exchange(log_full_, false) ? place.covered() : place.safe_trim();
+  const Lsn safe = std::exchange(log_full_, false) ? place.covered(options_.keep_one)
+                                                   : place.safe_trim(options_.keep_one);
   return options_.trim && (!options_.passive || written_) ? safe : Lsn();
 }
 

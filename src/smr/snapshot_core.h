@@ -2,10 +2,11 @@
 // heartbeats say, and how far it trims. Pure: the replica reports events and carries out the
 // results.
 //
-// It works on at most one frozen state, that of the latest claim:
+// It works on at most one frozen state, and a new claim ends that work in any phase:
 //
-//   own claim        kWriting -> kWritten -> kIdle
-//   another's claim  (kOffered ->) kReading -> kRead -> kIdle
+//   own claim        kFreezing -> kWriting -> kWritten -> kIdle
+//   another's claim  kFreezing -> (kOffered ->) kReading -> kRead -> kIdle
+//   after a failure  kFreezing -> kRehearsing -> kIdle
 #ifndef VLOG_SMR_SNAPSHOT_CORE_H_
 #define VLOG_SMR_SNAPSHOT_CORE_H_
 
@@ -17,6 +18,7 @@
 #include "smr/beat_pacer.h"
 #include "smr/claim_watch.h"
 #include "smr/lag_meter.h"
+#include "smr/save_history.h"
 
 namespace vlog::smr {
 
@@ -30,6 +32,7 @@ class SnapshotCore {
     Duration grace{0};
     bool alone = false;
     bool trim = true;
+    bool keep_one = false;
     bool passive = false;
     bool on_executor = false;  // the machine's calls hold up heartbeats
   };
@@ -47,6 +50,8 @@ class SnapshotCore {
   };
   enum class Phase {
     kIdle,
+    kFreezing,
+    kRehearsing,  // it reads a whole image, and appends nothing
     kWriting,
     kWritten,  // its `end` is applied, and it awaits a verdict
     kOffered,  // format 1: only the first replica to say `here` compares
@@ -56,14 +61,17 @@ class SnapshotCore {
   struct Word {
     RecordKind kind;
     Lsn claim;
+    bool vouches = false;  // see ImageWord
   };
   // What the replica does next, in this order.
   struct Output {
     std::string warning = {};
     std::optional<Word> say = {};
-    bool drop = false;  // the frozen state; Dropped() follows
+    bool drop = false;  // the frozen state
     std::vector<Heartbeat> relay = {};
-    bool freeze = false;  // Frozen() follows
+    std::optional<ImageClaim> claim = {};  // Claimed() follows
+    std::optional<Lsn> freeze = {};        // for this claim; Frozen() or Failed() follows
+    bool saves = false;  // the freeze needs the image, even if that is not compared
     bool write = false;
     bool read = false;  // Read() follows
     bool check_trim = false;
@@ -84,7 +92,7 @@ class SnapshotCore {
   // For each record of the snapshot protocol, once it is applied.
   Output Take(const View& view, const Applied& applied);
   // A trim needs a snapshot, which a full disk would refuse, so commands are refused before that.
-  [[nodiscard]] bool TooMuchToReplay(const Place& place) const;
+  [[nodiscard]] bool TooMuchToReplay(const Place& place) const { return Fullness(place) > 1; }
   // Whether other replicas would wait for this one if it closed now.
   [[nodiscard]] bool IsAwaited(const View& view) const;
   [[nodiscard]] uint64_t EveryBytes(uint64_t segment_capacity) const;
@@ -95,28 +103,30 @@ class SnapshotCore {
   // ---- claims ----
   // Asks for a snapshot from `from` on, whether or not one is due. False: that was known.
   bool Want(Lsn from, bool caller_waits);
-  void ForgetError() { error_ = absl::OkStatus(); }
+  // A caller's request does not wait for the pause after a failure.
+  void ForgetError() {
+    error_ = absl::OkStatus();
+    pause_until_ = Instant();
+  }
   // Why the last own attempt failed.
   [[nodiscard]] const Status& error() const { return error_; }
   // True: Claim() follows, after a random pause unless hurries().
   bool PlanClaim(const View& view);
   [[nodiscard]] bool hurries() const { return caller_waits_ || closes_by_ || options_.alone; }
-  // The record to append, if it is still due. Claimed() then follows.
-  std::optional<ImageClaim> Claim(const View& view);
+  Output Claim(const View& view);
   void Claimed(const StatusOr<Lsn>& at, Instant now);
 
   // ---- the frozen state ----
-  struct Freezing {
-    ImageWord claim;
-    bool resolves = false;  // an operator made the claim
-    bool elects = false;    // format 1
-    Instant began;
-  };
-  Output Frozen(const View& view, const Freezing& freezing, const Status& result);
-  void SpentSaving(Duration time) { cost_ += time; }
-  Output Failed(const Status& why);
+  Output Frozen(const View& view, Comparison comparison);
+  void SpentSaving(Duration time) { history_.SpentReading(time); }
+  Output Failed(const View& view, const Status& why);
+  // `sum` is that of the image if that was frozen, and else that of the digest.
   Output Read(const View& view, ImageSum sum);
-  void Wrote() { written_ = work_.claim.claim; }
+  void Wrote(ImageSum sum) {
+    written_ = work_.claim;
+    history_.ReadWhole(sum.bytes);
+  }
+  [[nodiscard]] Word Approval(const Place& place) const;
   // How long the writer still waits for a verdict. At 0 it approves its own snapshot. None: it is
   // done.
   [[nodiscard]] std::optional<Duration> GraceLeft(const View& view, Instant written_at) const;
@@ -149,10 +159,23 @@ class SnapshotCore {
   Lsn TakeTrim(const Place& place);
 
  private:
+  enum class Role { kWriter, kComparer, kRehearser };
+  struct Work {
+    Role role = Role::kComparer;
+    Lsn claim;
+    Instant began;
+    Owner owner;
+    bool elects = false;    // format 1
+    bool resolves = false;  // an operator made the claim
+    Comparison own = Comparison::kBytes;
+    Comparison theirs = Comparison::kBytes;
+    ImageSum sum = {};  // in kRead
+    std::optional<ImageSum> expected = {};
+    bool ended = false;  // the `end` is applied
+  };
+
+  [[nodiscard]] bool Is(Role role) const { return phase_ != Phase::kIdle && work_.role == role; }
   [[nodiscard]] bool started() const { return uncovered_from_.has_value(); }
-  [[nodiscard]] bool writes() const {
-    return phase_ == Phase::kWriting || phase_ == Phase::kWritten;
-  }
   [[nodiscard]] bool Lagging(const View& view) const {
     return lag_.Lagging(view.now, view.distance);
   }
@@ -161,10 +184,18 @@ class SnapshotCore {
   }
   // Whether some replica still works on the open claim.
   [[nodiscard]] bool ClaimIsAlive(const View& view) const;
+  [[nodiscard]] bool Overtakes(const View& view) const;
+  // The commands since the newest snapshot, as a share of their limit.
+  [[nodiscard]] double Fullness(const Place& place) const;
   bool ClaimDue(const View& view);
   Output OnClaim(const View& view, const ImageWord& claim, bool resolves);
   Output Judge(const View& view);
-  void NoteCost(const View& view, Instant began, bool of_load);
+  Output Begin(const View& view, Role role, Lsn claim, Output out);
+  Output End(Output out) {
+    phase_ = Phase::kIdle;
+    out.drop = true;
+    return out;
+  }
 
   Options options_;
   Stats stats_;
@@ -182,15 +213,10 @@ class SnapshotCore {
   Instant pause_until_;
 
   Phase phase_ = Phase::kIdle;
-  int freezes_ = 0;  // in flight
-  Freezing work_;
-  ImageSum own_sum_;                  // in kRead
-  std::optional<ImageSum> expected_;  // once the `end` is applied
-  std::optional<Lsn> written_;        // the last snapshot that this replica wrote
+  Work work_;
+  std::optional<Lsn> written_;  // the last snapshot that this replica wrote
   std::optional<Lsn> compared_;
-  Duration cost_{0};              // of reading the last frozen state
-  bool cost_is_of_load_ = false;  // or of loading one, if that was later
-  WallTime slow_until_;           // it compares no snapshot that is claimed earlier
+  SaveHistory history_;
 
   LagMeter lag_;
   BeatPacer beats_;

@@ -48,6 +48,12 @@ Rows EncodeRows(const StorePlace& stored, const Place& before) {
   return rows;
 }
 
+Rows EncodeLoadedRows(const StorePlace& stored, const Place& before) {
+  Rows rows = EncodeRows(stored, before);
+  for (const char* name : {kSkippedRow, kMismatchRow, kHeartbeatsRow}) rows.try_emplace(name);
+  return rows;
+}
+
 StatusOr<StorePlace> DecodeRows(const Rows& rows) {
   StorePlace stored;
   auto place = rows.find(kPlaceRow);
@@ -85,14 +91,13 @@ StatusOr<StorePlace> DecodeRows(const Rows& rows) {
   return stored;
 }
 
-void RunTurn(Applier& applier, StoredMachine& machine, StoredTurn& turn, TurnHistory& history,
+void RunTurn(Applier& applier, GuardedStore& machine, StoredTurn& turn, TurnHistory& history,
              const async::Scheduler& clock, const std::atomic<Instant>& stop_at) {
   const Instant began = clock.Now();
   const Instant ends = began + std::max(kStoredTurn, kTurnPerCommit * history.commit_cost);
   applier.Direct(turn.directions);
   const Place before = applier.place();
   std::optional<RecordId> last;
-  bool commits = false;
   bool over = began >= stop_at.load();
   while (!turn.runs.empty() && turn.stopped.ok() && turn.rebuild == nullptr && !over) {
     virtuallog::RecordRun& run = turn.runs.front();
@@ -106,9 +111,11 @@ void RunTurn(Applier& applier, StoredMachine& machine, StoredTurn& turn, TurnHis
       if (entry.ok()) turn.rebuild = entry->rebuild;
       if (!entry.ok() || turn.rebuild != nullptr) break;
       last = record;
-      // A slow commit of a heartbeat would cause the next heartbeat.
-      const bool unchanged = entry->heartbeat && !entry->ticked;
-      (unchanged ? history.uncommitted_beats : commits) = true;
+      // A slow commit of a heartbeat would cause the next heartbeat, and commits of chunks would
+      // slow the snapshot down.
+      const bool unchanged =
+          (entry->heartbeat || entry->image == RecordKind::kChunk) && !entry->ticked;
+      (unchanged ? history.uncommitted_beats : turn.commits) = true;
       over = entry->claim_counts() || clock.Now() >= std::min(ends, stop_at.load());
       if (record.writer == turn.own) turn.told.emplace_back(record.seq, entry->TakeAnswer());
       if (entry->image) turn.images.push_back(*std::move(entry));
@@ -120,8 +127,9 @@ void RunTurn(Applier& applier, StoredMachine& machine, StoredTurn& turn, TurnHis
     turn.committed = turn.stopped;
     return;
   }
-  turn.stored = {applier.place(), last, false, machine.wakes()};
-  if (commits) {
+  turn.stored = {applier.place(), last};
+  turn.committed = machine.ReadWakes(&turn.stored.wakes);
+  if (turn.commits && turn.committed.ok()) {
     Rows rows = EncodeRows(turn.stored, before);
     if (std::exchange(history.uncommitted_beats, false))
       rows[kHeartbeatsRow] = turn.stored.place.heartbeats.Encode();

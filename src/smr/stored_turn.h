@@ -12,6 +12,7 @@
 
 #include "async/scheduler.h"
 #include "smr/applier.h"
+#include "smr/guarded_store.h"
 #include "virtuallog/record_run.h"
 
 namespace vlog::smr {
@@ -25,6 +26,8 @@ struct StorePlace {
 };
 // The rows that differ from those of `before`, and those that always do.
 Rows EncodeRows(const StorePlace& stored, const Place& before);
+// The same after a Load(), which may have brought another replica's rows along.
+Rows EncodeLoadedRows(const StorePlace& stored, const Place& before);
 // kDataLoss: malformed; kFailedPrecondition: a newer program wrote them.
 StatusOr<StorePlace> DecodeRows(const Rows& rows);
 
@@ -39,7 +42,8 @@ struct StoredTurn {
   const char* rebuild = nullptr;  // as in Applied
   Status stopped;                 // as Applier::Apply(); after an exception nothing is committed
   Duration took{0};
-  Status committed;  // else nothing of all this counts
+  bool commits = false;  // the turn needed a Commit()
+  Status committed;      // else nothing of all this counts
 };
 
 // What one turn leaves for the next.
@@ -50,7 +54,7 @@ struct TurnHistory {
 
 // It ends after some milliseconds, so that results and reads do not wait behind a backlog. From
 // `stop_at` on it calls the machine no more. REQUIRES: the runs follow the applier's position.
-void RunTurn(Applier& applier, StoredMachine& machine, StoredTurn& turn, TurnHistory& history,
+void RunTurn(Applier& applier, GuardedStore& machine, StoredTurn& turn, TurnHistory& history,
              const async::Scheduler& clock, const std::atomic<Instant>& stop_at);
 
 }  // namespace vlog::smr

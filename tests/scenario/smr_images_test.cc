@@ -215,13 +215,13 @@ TEST_CASE("Images: an acknowledged command that an image jumps over ends as unkn
   r.w.fabric.SetBandwidth(100'000);
   const uint64_t count = a->machine.count;
   Replicas::ProposeSoon(*b, "x", answers);
-  REQUIRE(r.w.Until([&] { return b->machine.restored == 1; }));
+  r.w.Pass(milliseconds(1500));
   REQUIRE(a->machine.count == count + 1);
   REQUIRE(answers->empty());
   r.w.fabric.SetBandwidth(0);
   OvertakeB(r, *a);
   REQUIRE(r.w.Until([&] { return !answers->empty(); }));
-  CHECK(b->machine.restored == 2);
+  CHECK(b->machine.restored == 1);
   CHECK_THAT(answers->front().status().ToString(), Catch::StartsWith("UNKNOWN: result unknown"));
 }
 

@@ -56,6 +56,7 @@ struct OnWorker final : smr::StoredMachine {
     return absl::OkStatus();
   }
   Status Persist() override { return absl::OkStatus(); }
+  [[nodiscard]] bool has_durable_store() const override { return false; }
 
   Counter counter;
   smr::Rows rows;
@@ -157,13 +158,13 @@ TEST_CASE("Slow machines: a live claimant keeps its claim, and a dead one loses 
   CHECK(r.Inspect().snapshot_attempts == 0);
 }
 
-TEST_CASE("Slow machines: a claimant loses its claim once the log has reached its limit") {
+TEST_CASE("Slow machines: a claimant loses its claim once the log has reached half its limit") {
   World r(/*on_worker=*/true);
   Process& hung = r.Start({.save = hours(10)});
   Process& other = r.Start();
   r.Snapshot(hung);
   r.w.Pass(seconds(1));
-  r.Load(other, 66, 1'000'000);
+  r.Load(other, 32, 1'000'000);
   CHECK_FALSE(other.replica().status().image.has_value());
   r.Load(other, 2, 1'000'000);
   r.w.Pass(seconds(5));

@@ -55,6 +55,13 @@ std::string Describe(const smr::LogReport& report) {
   }
   absl::StrAppend(&text, "\nsafe to trim    below ", status.safe_trim.value(),
                   DescribeSlowWork(status));
+  if (!report.compared) {
+    absl::StrAppend(
+        &text,
+        "\ncomparison      states are not compared, because the state machine supplies no digest");
+  }
+  if (!status.room_error.ok())
+    absl::StrAppend(&text, "\nNO ROOM         ", Message(status.room_error));
   if (status.foreign_records > 0) {
     absl::StrAppend(&text, "\nforeign records ", status.foreign_records, ", which change nothing");
   }
@@ -102,6 +109,8 @@ Task<int> ShowMachine(Shell* shell, virtuallog::SharedLog* log) {
   if (status.image) json.Number("image", status.image->value());
   if (status.owner) json.Text("state_machine", *status.owner);
   json.Number("snapshot_attempts", status.snapshot_attempts).Raw("slow_replicas", busy.Finish());
+  json.Bool("states_compared", report->compared);
+  if (!status.room_error.ok()) json.Text("no_room", Message(status.room_error));
   shell->Answer(Describe(*report), json);
   co_return status.differs ? kDamage : kDone;
 }
