@@ -44,8 +44,13 @@ class SimEnv final : public Env {
   uint64_t RandomId() override;
   std::unique_ptr<Worker> NewWorker() override;
   std::string ProcessName() override { return name_; }
+  void Warn(const std::string& line) override {
+    if (see_warning_) see_warning_(line);
+  }
+  void SeeWarnings(std::function<void(const std::string&)> see) { see_warning_ = std::move(see); }
 
  private:
+  std::function<void(const std::string&)> see_warning_;
   class SimScheduler final : public async::Scheduler {
    public:
     SimScheduler(SimWorld& world, LifeId life)

@@ -68,7 +68,11 @@ std::unique_ptr<smr::Machine> MachineDriver::Make() const {
   std::unique_ptr<smr::Machine> machine = user_.make();
   VLOG_CHECK(machine != nullptr, "SimMachine::make must return a machine");
   if (auto* stored = dynamic_cast<smr::StoredMachine*>(machine.get()))
-    Guard("opening the store", [stored] { return stored->Open().status(); });
+    Guard("opening the store", [stored] {
+      Status opened = stored->Open().status();
+      if (opened.ok()) (void)stored->wakes();
+      return opened;
+    });
   return machine;
 }
 
@@ -121,15 +125,31 @@ std::string MachineDriver::BytesOf(std::unique_ptr<smr::Image> image) const {
   return bytes;
 }
 
-void MachineDriver::Load(smr::Machine& machine, std::string_view bytes) const {
-  PiecesOf pieces(bytes);
+std::unique_ptr<smr::Image> MachineDriver::FreezeDigest(smr::Machine& machine) const {
+  std::unique_ptr<smr::Image> image;
+  Guard("the digest", [&] {
+    if (!machine.has_comparable_images()) image = machine.FreezeDigest();
+    return absl::OkStatus();
+  });
+  return image;
+}
+
+MachineDriver::Saved MachineDriver::Save(smr::Machine& machine) const {
+  Saved saved{BytesOf(Freeze(machine)), std::nullopt};
+  if (!machine.has_comparable_images()) saved.digest = StateOf(machine);
+  return saved;
+}
+
+void MachineDriver::Load(smr::Machine& machine, const Saved& saved) const {
+  PiecesOf pieces(saved.bytes);
   Status loaded = absl::CancelledError("it has thrown an exception");
   Guard("loading its own snapshot", [&] {
     loaded = machine.Load(pieces);
+    if (loaded.ok()) (void)machine.wakes();
     return loaded.ok() ? CommitIfStored(machine) : loaded;
   });
   if (!loaded.ok()) return;
-  Compare("the state after a snapshot was loaded", SnapshotOf(machine), bytes,
+  Compare("the state after a snapshot was loaded", StateOf(machine), saved.state(),
           "; loading must replace the whole state");
   CheckInvariant(machine, "after a snapshot was loaded");
 }

@@ -4,6 +4,7 @@
 
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -34,9 +35,19 @@ class MachineDriver {
   // Null after a failure, for which BytesOf() gives "".
   std::unique_ptr<smr::Image> Freeze(smr::Machine& machine) const;
   std::string BytesOf(std::unique_ptr<smr::Image> image) const;
-  std::string SnapshotOf(smr::Machine& machine) const { return BytesOf(Freeze(machine)); }
-  // Also checks that the machine then saves the same bytes, and its invariant.
-  void Load(smr::Machine& machine, std::string_view bytes) const;
+  std::unique_ptr<smr::Image> FreezeDigest(smr::Machine& machine) const;
+  // What replicas compare: the snapshot, or else the digest, or else nothing.
+  std::string StateOf(smr::Machine& machine) const {
+    return BytesOf(machine.has_comparable_images() ? Freeze(machine) : FreezeDigest(machine));
+  }
+  struct Saved {
+    std::string bytes;
+    std::optional<std::string> digest;  // if the bytes are not comparable
+    const std::string& state() const { return digest ? *digest : bytes; }
+  };
+  Saved Save(smr::Machine& machine) const;
+  // Also checks that the machine then has the same state, and its invariant.
+  void Load(smr::Machine& machine, const Saved& saved) const;
   void CheckInvariant(const smr::Machine& machine, const std::string& when) const;
   void Compare(const std::string& what, std::string_view found, std::string_view expected,
                const std::string& note = "") const;

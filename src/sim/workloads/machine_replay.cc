@@ -28,8 +28,8 @@ class Replayer {
 
   Transcript Run(const MachineScript& script) {
     if (Begin("a new machine")) machine_ = driver_.Make();
-    if (Begin("the snapshot of a new machine")) empty_ = driver_.SnapshotOf(*machine_);
-    See("the snapshots of a new machine differ", empty_);
+    if (Begin("the snapshot of a new machine")) empty_ = driver_.Save(*machine_);
+    See("the snapshots of a new machine differ", empty_.state());
     const size_t one_in = std::min(script.size() / kSnapshots + 1, kMostEntriesPerSnapshot);
     std::mt19937_64 dice(script.empty() ? 0 : script.back().time.unix_millis);
     for (size_t i = 0; i < script.size() && transcript_.rule.empty(); ++i) {
@@ -65,9 +65,7 @@ class Replayer {
       See("the results differ for " + what, driver_.Feed(*machine_, entry, /*command=*/true));
     if (!Begin("the checks after " + what)) return what;
     driver_.CheckInvariant(*machine_, "after " + what);
-    if (frozen_ != nullptr)
-      driver_.Compare("a snapshot that was frozen before " + what,
-                      driver_.BytesOf(std::exchange(frozen_, nullptr)), saved_);
+    if (frozen_ != nullptr) CheckFrozen(what);
     std::mt19937_64 dice(entry.lsn.value());
     for (int i = 0;
          pass_ == Pass::kQueries && i < kQueriesPerEntry && Begin("a query after " + what); ++i)
@@ -77,15 +75,28 @@ class Replayer {
     return what;
   }
 
+  void CheckFrozen(const std::string& what) {
+    const std::string digest = driver_.BytesOf(std::exchange(frozen_digest_, nullptr));
+    const std::string bytes = driver_.BytesOf(std::exchange(frozen_, nullptr));
+    driver_.Compare("a snapshot that was frozen before " + what, saved_.digest ? digest : bytes,
+                    saved_.state());
+    if (!saved_.digest) return;
+    // Only a load shows which state such bytes hold.
+    const MachineDriver::Saved now = driver_.Save(*machine_);
+    if (transcript_.rule.empty()) driver_.Load(*machine_, {bytes, digest});
+    if (transcript_.rule.empty()) driver_.Load(*machine_, now);
+  }
+
   void Save(const std::string& what) {
-    if (Begin("the snapshot after " + what)) saved_ = driver_.SnapshotOf(*machine_);
-    See("the snapshots differ after " + what, saved_);
+    if (Begin("the snapshot after " + what)) saved_ = driver_.Save(*machine_);
+    See("the snapshots differ after " + what, saved_.state());
     if (pass_ != Pass::kRestarts || !Begin("the restart after " + what)) return;
     driver_.Load(*machine_, empty_);
     machine_.reset();
     machine_ = driver_.Make();
     if (transcript_.rule.empty()) driver_.Load(*machine_, saved_);
     if (transcript_.rule.empty()) frozen_ = driver_.Freeze(*machine_);
+    if (frozen_ != nullptr) frozen_digest_ = driver_.FreezeDigest(*machine_);
   }
 
   const Pass pass_;
@@ -93,9 +104,10 @@ class Replayer {
   const MachineDriver driver_;
   Transcript transcript_;
   std::unique_ptr<smr::Machine> machine_;
-  std::string empty_;
-  std::string saved_;
+  MachineDriver::Saved empty_;
+  MachineDriver::Saved saved_;
   std::unique_ptr<smr::Image> frozen_;  // of saved_, and read only after the next entry
+  std::unique_ptr<smr::Image> frozen_digest_;
 };
 
 }  // namespace

@@ -118,13 +118,14 @@ StatusOr<smr::Rows> MachineWithStore::Open() {
 }
 
 Status MachineWithStore::Commit(const smr::Rows& changed) {
-  Status written = map_.Commit(changed);
+  Status written = OrFail(absl::OkStatus());
+  if (written.ok()) written = OrFail(map_.Commit(changed));
   if (written.ok()) committed_ = applied();
   return written;
 }
 
 Status MachineWithStore::Load(smr::Image& image) {
-  Status loaded = map_.Load(image);
+  Status loaded = OrFail(map_.Load(image));
   VLOG_RETURN_IF_ERROR(loaded);
   return CheckLoaded(applied(), version());
 }

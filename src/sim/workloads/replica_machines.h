@@ -32,6 +32,9 @@ struct MachineQuirks {
   uint64_t noise = 0;   // what kNondeterministicCommand adds
   bool throws = false;  // at kPoisonCommand
   bool timers = false;  // some commands set one
+  // Of a machine with a store.
+  bool digest = false;               // replicas compare that instead of the snapshots
+  std::function<bool()> fails = {};  // this call of the store
 };
 
 class JudgedMachine {
@@ -109,9 +112,14 @@ class MachineWithStore final : public JudgedMachine, public smr::StoredMachine {
   std::string name() const override { return quirks().name; }
   StatusOr<smr::Rows> Open() override;
   Status Commit(const smr::Rows& changed) override;
-  Status Persist() override { return map_.Persist(); }
+  Status Persist() override { return OrFail(map_.Persist()); }
+  bool has_comparable_images() const override { return !quirks().digest; }
+  std::unique_ptr<smr::Image> FreezeDigest() override { return map_.Freeze(); }
 
  private:
+  Status OrFail(const Status& result) const {
+    return quirks().fails && quirks().fails() ? absl::AbortedError("an injected failure") : result;
+  }
   void Put(const smr::Entry& entry, const std::string& key, std::string_view value);
   JudgedState applied() const;
 

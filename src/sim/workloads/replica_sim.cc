@@ -52,7 +52,8 @@ class ReplicaSim final : public Workload {
 
   Task<Status> Finish(LabClient* driver) override {
     (void)co_await driver->env().scheduler().Sleep(kRecoveryTime);
-    if (slow_until_ > Instant()) co_await AwaitSlowReplicas(driver);
+    if (slow_until_ > Instant() || (stores_[0] != nullptr && !mistakes_))
+      co_await AwaitSlowReplicas(driver);
     if (mistakes_) {
       settling_ = true;
       RestartClients();
@@ -102,9 +103,15 @@ class ReplicaSim final : public Workload {
           judge_, knows, std::make_unique<env::SimBlockingFile>(*store, "map"));
     }
     if (mistakes_) program.machine->set_quirks(mistakes_->QuirksOf(number));
+    const auto fails = [this, number] {
+      const std::shared_ptr<ReplicaProcess> process = processes_[number].lock();
+      return context().seed % 4 == 3 && process && process->started() &&
+             Happens("failed store", 0.002);
+    };
     // A due timer replaces the tail check of a read, so some seeds have none.
-    if (!user_ && !makes_mistakes_ && context().seed % 3 != 1)
-      program.machine->set_quirks({.timers = true});
+    if (!user_ && !makes_mistakes_)
+      program.machine->set_quirks(
+          {.timers = context().seed % 3 != 1, .digest = context().seed % 5 < 2, .fails = fails});
     if (!user_ && !makes_mistakes_ && context().seed % 3 == 0)
       program.machine->set_delay([this, client](JudgedMachine::Call call) { Delay(client, call); });
     return program;
@@ -127,6 +134,8 @@ class ReplicaSim final : public Workload {
     for (const std::weak_ptr<ReplicaProcess>& each : processes_) {
       const std::weak_ptr<ReplicaProcess> life = each;
       if (life.expired() || !life.lock()->started()) continue;
+      while (!life.expired() && !life.lock()->status().stopped.ok()) (void)co_await Nap(driver, 50);
+      if (life.expired()) continue;
       auto checked = StartTask(life.lock()->env(), life.lock()->FinalCheck());
       while (!checked->has_value() && !life.expired()) (void)co_await Nap(driver, 50);
       Check(Annotate(checked->value_or(absl::OkStatus()), "a command or read after a slow call"));
@@ -140,7 +149,8 @@ class ReplicaSim final : public Workload {
       for (; loaded < process->machine().loaded(); ++loaded) world().TellFault(load);
       smr::ReplicaStatus status = process->status();
       bool rebuilds = mistakes_ && absl::IsUnavailable(status.stopped);
-      if (!status.stopped.ok() && !rebuilds)
+      const bool reopens = absl::IsAborted(status.stopped) && process->replica().ended().ok();
+      if (!status.stopped.ok() && !rebuilds && !reopens)
         co_return absl::InternalError("a replica has stopped: " + Message(status.stopped));
       if (mistakes_) {
         mistakes_->Observe(status);

@@ -24,14 +24,17 @@ class UserMachines::Copy final : public JudgedMachine, public smr::SmallMachine 
     return Judge(entry, 0, &state_);
   }
 
+  bool has_comparable_images() const override { return own_->has_comparable_images(); }
+  std::unique_ptr<smr::Image> FreezeDigest() override { return all_.driver_.FreezeDigest(*own_); }
   std::string Save() const override {
     std::string saved;
     PutFixed(&saved, state_.end.value());
     PutFixed(&saved, state_.sum);
-    std::string bytes = all_.driver_.SnapshotOf(*own_);
+    const MachineDriver::Saved own = all_.driver_.Save(*own_);
     bool level = at_ && *at_ == all_.results_.rbegin()->first;
-    if (level) Compare("the snapshot", bytes, all_.driver_.SnapshotOf(*all_.reference_));
-    return saved + bytes;
+    if (level) Compare("the snapshot", own.state(), all_.driver_.StateOf(*all_.reference_));
+    if (own.digest) PutString(&saved, *own.digest);
+    return saved + own.bytes;
   }
 
   Status Restore(std::string_view saved) override {
@@ -39,7 +42,10 @@ class UserMachines::Copy final : public JudgedMachine, public smr::SmallMachine 
     state_.end = Lsn(in.Fixed<uint64_t>());
     state_.sum = in.Fixed<uint64_t>();
     at_.reset();
-    all_.driver_.Load(*own_, in.Raw(in.remaining()));
+    MachineDriver::Saved own;
+    if (!has_comparable_images()) own.digest = in.String();
+    own.bytes = in.Raw(in.remaining());
+    all_.driver_.Load(*own_, own);
     return CheckLoaded(state_, 0);
   }
 
