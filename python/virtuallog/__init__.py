@@ -21,8 +21,9 @@ from ._errors import (AlreadyExists, Cancelled, Closed, Conflict, Error, Failed,
 from ._flows import JournalEntry, RunInfo, Workflows
 from ._lease import Lease
 from ._log import Log, Record, Writer
+from ._machine import Entry, Machine, StoredMachine, TimedMachine, check_machine
 from ._pending import Pending
-from ._replica import Entry, Machine, Replica, ReplicaOptions, ReplicaStatus, TimedMachine, check_machine
+from ._replica import Replica, ReplicaOptions, ReplicaStatus
 from ._run import Run
 from ._store import Store, connect, connect_async, member, member_async, open, open_async
 
@@ -31,6 +32,6 @@ __all__ = [
     "Delivery", "Entry", "Error", "Failed", "Gap", "InvalidArgument", "JournalEntry", "Lease",
     "LibraryNotFound", "Log", "LogStatus", "Machine", "NodeStatus", "NotDone", "NotFound", "OutcomeUnknown",
     "Parked", "Pending", "PermissionDenied", "Record", "Replica", "ReplicaOptions", "ReplicaStatus", "Run",
-    "RunInfo", "Store", "TimedMachine", "Timeout", "Unavailable", "Workflows", "Writer", "check_machine",
-    "connect", "connect_async", "member", "member_async", "open", "open_async",
+    "RunInfo", "Store", "StoredMachine", "TimedMachine", "Timeout", "Unavailable", "Workflows", "Writer",
+    "check_machine", "connect", "connect_async", "member", "member_async", "open", "open_async",
 ]

@@ -72,9 +72,14 @@ class ArchiveOptions(Options):
                 ("local_for_ms", c_uint64), ("local_bytes", c_uint64), ("history_ms", c_uint64)]
 
 
+class Row(ctypes.Structure):
+    _fields_ = [("name", c_char_p), ("data", c_void_p), ("size", c_size_t)]
+
+
 class Input(ctypes.Structure):
     _fields_ = [("data", c_void_p), ("size", c_size_t), ("lsn", c_uint64), ("time_ms", c_int64),
-                ("version", c_uint32)]
+                ("version", c_uint32), ("previous_version", c_uint32), ("rows", POINTER(Row)),
+                ("row_count", c_size_t), ("snapshot", c_void_p)]
 
 
 Callback = ctypes.CFUNCTYPE(c_int, c_void_p, POINTER(Input), c_void_p)
@@ -83,14 +88,17 @@ Callback = ctypes.CFUNCTYPE(c_int, c_void_p, POINTER(Input), c_void_p)
 class MachineCallbacks(Options):
     _fields_ = [("size", c_size_t), ("name", c_char_p), ("context", c_void_p), ("apply", Callback),
                 ("save", Callback), ("restore", Callback), ("query", Callback),
-                ("known_version", c_uint64), ("wakes", Callback), ("tick", Callback), ("rebased", Callback)]
+                ("known_version", c_uint64), ("wakes", Callback), ("tick", Callback), ("rebased", Callback),
+                ("version_enabled", Callback), ("open", Callback), ("commit", Callback), ("persist", Callback),
+                ("freeze", Callback), ("next", Callback), ("release", Callback), ("load", Callback),
+                ("freeze_digest", Callback), ("flags", c_uint64)]
 
 
 # The result and the parameters of each function, a letter each.
 _TYPES: dict[str, Any] = {"v": None, "i": c_int, "u": c_uint32, "l": c_uint64, "z": c_size_t,
                           "s": c_char_p, "p": c_void_p}
 _FUNCTIONS = """
-    wait:ipupp op_free:vp close:ipp buffer_append:ipsz set_log_callback:vpp
+    wait:ipupp op_free:vp close:ipp buffer_append:ipsz buffer_add_row:ipssz snapshot_next:ipppp set_log_callback:vpp
     queue_new:p queue_fd:ip queue_add:ippl queue_take:zppz queue_free:vp
     cluster_status:pp cluster_add:ppls cluster_drain:ppl cluster_remove:ppli cluster_set_replication:ppsp
     store_open:psp store_connect:psp store_member:ppp store_wait:pp store_close:ppu store_free:vp
@@ -216,7 +224,7 @@ def pack(records: Iterable[Data]) -> tuple[bytes, bytes, int]:
     return b"".join(listed), array("L", map(len, listed)).tobytes(), len(listed)
 
 
-def bytes_of(view: Result | Input) -> bytes:
+def bytes_of(view: Result | Input | Row) -> bytes:
     if view.size < 2**31:  # string_at() takes the size as a C int
         return ctypes.string_at(view.data, view.size)
     return bytes((ctypes.c_char * view.size).from_address(view.data))

@@ -15,9 +15,10 @@ from ._errors import FAILED_PRECONDITION, Closed, Error, OutcomeUnknown
 from ._flows import Workflows
 from ._lease import Lease
 from ._log import Log
+from ._machine import Machine, check_type
 from ._pending import (INTERRUPTED_WAIT, P, Pending, Session, blocking, describe_as_blocking, handle_of, interrupted,
                        nothing, on_own_thread, texts_of)
-from ._replica import Machine, Replica, ReplicaOptions, check_type
+from ._replica import Replica, ReplicaOptions
 
 M = TypeVar("M", bound=Machine)
 Path = str | os.PathLike[str]

@@ -1,5 +1,6 @@
-// State machines whose rules are C callbacks.
+// The calls on replicas.
 #include "base/json_text.h"
+#include "c/callback_machine.h"
 #include "c/op.h"
 #include "sim/workloads/check_machine.h"
 #include "smr/metrics.h"
@@ -9,145 +10,18 @@ struct vlog_replica : vlog::c::OnLoop {
   std::shared_ptr<vlog::smr::Machine> machine;
 };
 
-struct vlog_buffer {
-  std::string bytes;
-  bool failed = false;  // there was no memory for some of them
-};
-
 namespace vlog::c {
 namespace {
 
 using smr::ReplicaCall;
 using smr::ReplicaHandle;
 
-class SavedState final : public smr::Image {
- public:
-  explicit SavedState(StatusOr<std::string> saved) : rest_(std::move(saved)) {}
-  StatusOr<std::string> Next() override { return std::exchange(rest_, std::string()); }
-
- private:
-  StatusOr<std::string> rest_;
-};
-
-// A StoredMachine, because these get a thread of their own: a callback that waits, as for Python's
-// interpreter lock, then holds up no connection. Its store is memory, and no commit fails.
-class CallbackMachine final : public smr::StoredMachine {
- public:
-  explicit CallbackMachine(const vlog_machine& callbacks)
-      : callbacks_(callbacks), name_(TextOr(callbacks.name)) {}
-
-  std::string name() const override { return name_; }
-  uint32_t known_version() const override {
-    return static_cast<uint32_t>(callbacks_.known_version);
-  }
-
-  std::string Apply(const smr::Entry& entry) override { return Change(callbacks_.apply, entry); }
-
-  WallTime wakes() const override { return wakes_; }
-  void Tick(const smr::Entry& entry) override { Change(callbacks_.tick, entry); }
-  void Rebased(Duration delta) override {
-    if (callbacks_.rebased != nullptr)
-      Change(callbacks_.rebased, {Lsn(), WallTime{delta / std::chrono::milliseconds(1)}, ""});
-  }
-
-  std::unique_ptr<smr::Image> Freeze() override {
-    return std::make_unique<SavedState>(Call(callbacks_.save, {}));
-  }
-
-  Status Load(smr::Image& image) override {
-    std::string saved;
-    for (;;) {
-      StatusOr<std::string> piece = image.Next();
-      VLOG_RETURN_IF_ERROR(piece);
-      if (piece->empty()) break;
-      saved += *piece;
-    }
-    Status restored = Call(callbacks_.restore, {Lsn(), WallTime(), saved}).status();
-    return restored.ok() ? AskWakes() : restored;
-  }
-
-  StatusOr<std::string> Query(std::string_view query) {
-    if (callbacks_.query == nullptr) return Missing("vlog_machine.query");
-    return Call(callbacks_.query, {Lsn(), WallTime(), query});
-  }
-
-  StatusOr<smr::Rows> Open() override {
-    Status asked = AskWakes();
-    VLOG_RETURN_IF_ERROR(asked);
-    return rows_;
-  }
-  Status Commit(const smr::Rows& changed) override {
-    for (const auto& [key, row] : changed) {
-      if (row.empty()) {
-        rows_.erase(key);
-      } else {
-        rows_[key] = row;
-      }
-    }
-    return absl::OkStatus();
-  }
-  Status Persist() override { return absl::OkStatus(); }
-
- private:
-  std::string Change(vlog_callback callback, const smr::Entry& entry) {
-    StatusOr<std::string> result = Call(callback, entry);
-    Status changed = result.ok() ? AskWakes() : result.status();
-    if (!changed.ok()) throw std::runtime_error(Message(changed));
-    return *std::move(result);
-  }
-
-  Status AskWakes() {
-    if (callbacks_.wakes == nullptr) return absl::OkStatus();
-    StatusOr<std::string> time = Call(callbacks_.wakes, {});
-    VLOG_RETURN_IF_ERROR(time);
-    if (!time->empty() && time->size() != sizeof(int64_t))
-      return absl::InternalError(
-          "the callback 'wakes' must output one int64_t or nothing: the Unix time in ms of the "
-          "state machine's next timer, if it has one");
-    wakes_ = {INT64_MAX};
-    std::memcpy(&wakes_.unix_millis, time->data(), time->size());
-    return absl::OkStatus();
-  }
-
-  StatusOr<std::string> Call(vlog_callback callback, const smr::Entry& entry) {
-    vlog_input input = {entry.command.data(), entry.command.size(), entry.lsn.value(),
-                        entry.time.unix_millis, version()};
-    vlog_buffer output;
-    int code = callback(callbacks_.context, &input, &output);
-    if (output.failed) return absl::ResourceExhaustedError("out of memory");
-    if (code == 0) return std::move(output.bytes);
-    return absl::InternalError(output.bytes.empty()
-                                   ? "a callback of the state machine failed without a message"
-                                   : output.bytes);
-  }
-
-  const vlog_machine callbacks_;
-  const std::string name_;
-  smr::Rows rows_;
-  WallTime wakes_{INT64_MAX};
-};
-
-StatusOr<vlog_machine> TakeMachine(const vlog_machine* machine) {
-  constexpr size_t kFirst = offsetof(vlog_machine, known_version) + sizeof(uint64_t);
-  if (machine == nullptr) return Missing("machine");
-  StatusOr<vlog_machine> taken = TakeStruct(machine, kFirst, "vlog_machine");
-  VLOG_RETURN_IF_ERROR(taken);
-  if (taken->apply == nullptr || taken->save == nullptr || taken->restore == nullptr) {
-    return absl::InvalidArgumentError(
-        "a state machine needs apply, save and restore callbacks in its vlog_machine");
-  }
-  if ((taken->wakes == nullptr) != (taken->tick == nullptr))
-    return absl::InvalidArgumentError(
-        "a state machine with timers needs both wakes and tick callbacks in its vlog_machine");
-  return taken;
-}
-
 StatusOr<smr::ReplicaOptions> TakeReplicaOptions(const vlog_replica_options* given) {
   constexpr size_t kFirst = offsetof(vlog_replica_options, flags) + sizeof(uint64_t);
   StatusOr<vlog_replica_options> taken = TakeStruct(given, kFirst, "vlog_replica_options");
   VLOG_RETURN_IF_ERROR(taken);
-  if ((taken->flags &
-       ~uint64_t{VLOG_READ_ONLY | VLOG_NO_TRIM | VLOG_PASSIVE | VLOG_NO_CLOCK_CHECK}) != 0)
+  if ((taken->flags & ~uint64_t{VLOG_READ_ONLY | VLOG_NO_TRIM | VLOG_PASSIVE | VLOG_NO_CLOCK_CHECK |
+                                VLOG_KEEP_ONE_SNAPSHOT}) != 0)
     return UnknownOption();
   smr::ReplicaOptions options;
   auto set = [](Duration& time, uint64_t ms) {
@@ -164,6 +38,7 @@ StatusOr<smr::ReplicaOptions> TakeReplicaOptions(const vlog_replica_options* giv
   options.only_reads = (taken->flags & VLOG_READ_ONLY) != 0;
   options.trim = (taken->flags & VLOG_NO_TRIM) == 0;
   options.passive = (taken->flags & VLOG_PASSIVE) != 0;
+  options.keep_one_image = (taken->flags & VLOG_KEEP_ONE_SNAPSHOT) != 0;
   return options;
 }
 
@@ -247,17 +122,6 @@ vlog_op* BeginOnReplica(vlog_replica* replica, Use use) {
 
 // C linkage makes these the functions of the header, whatever the namespace.
 extern "C" {
-
-int vlog_buffer_append(vlog_buffer* buffer, const void* data, size_t size) {
-  if (buffer == nullptr) return VLOG_INVALID_ARGUMENT;
-  int code = Run(nullptr, [=] {
-    if (data == nullptr && size != 0) return Missing("data");
-    if (size != 0) buffer->bytes.append(static_cast<const char*>(data), size);
-    return absl::OkStatus();
-  });
-  buffer->failed = buffer->failed || code != VLOG_OK;
-  return code;
-}
 
 vlog_op* vlog_replica_open(vlog_log* log, const vlog_machine* machine) {
   return vlog_replica_open_with(log, machine, nullptr);

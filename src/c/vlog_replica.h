@@ -10,18 +10,37 @@ extern "C" {
 
 typedef struct vlog_replica vlog_replica;
 typedef struct vlog_buffer vlog_buffer;
+typedef struct vlog_snapshot vlog_snapshot;
+
+/* The replica's metadata in a machine's store, such as its applied position. */
+typedef struct vlog_row {
+  const char* name; /* ASCII */
+  const void* value;
+  size_t size; /* 0: the row is to be deleted */
+} vlog_row;
 
 typedef struct vlog_input {
   const void* data; /* a command, a snapshot or a query; valid during the callback */
   size_t size;
-  uint64_t lsn;     /* of a command */
-  int64_t time_ms;  /* the log's clock at a command, since 1970 */
-  uint32_t version; /* of the rules in force */
+  uint64_t lsn;              /* of a command */
+  int64_t time_ms;           /* the log's clock at a command, since 1970 */
+  uint32_t version;          /* of the rules in force */
+  uint32_t previous_version; /* for `version_enabled` */
+  const vlog_row* rows;      /* for `commit` */
+  size_t row_count;
+  vlog_snapshot* snapshot; /* for `load` */
 } vlog_input;
 
 /* Returns 0 with its result in `output`, or another number with an error message there. */
 typedef int (*vlog_callback)(void* context, const vlog_input* input, vlog_buffer* output);
 int vlog_buffer_append(vlog_buffer* buffer, const void* data, size_t size);
+/* For `open`. */
+int vlog_buffer_add_row(vlog_buffer* buffer, const char* name, const void* value, size_t size);
+/* For `load`: waits for the next piece, which is valid until the next call. A size of 0 is the end,
+ * and only then has the checksum been verified. */
+int vlog_snapshot_next(vlog_snapshot* snapshot, const void** data, size_t* size, vlog_error* error);
+
+enum { VLOG_NOT_COMPARABLE = 1 }; /* equal states may have different snapshots */
 
 /* The callbacks run one at a time on a thread of the replica's own, until the replica or its store
  * is closed. There, vlog_wait refuses to wait for the replica or for a close. An error of `apply`
@@ -40,9 +59,34 @@ typedef struct vlog_machine {
   vlog_callback wakes;
   vlog_callback tick;
   vlog_callback rebased;
+  vlog_callback version_enabled; /* may change the state as `apply` does; may be NULL */
+  /* A durable store, as in vlog::smr::StoredMachine; all three or none. `open` discards what is not
+   * committed, and outputs the rows. `commit` writes all changes and the given rows atomically.
+   * `persist` makes the commits durable, and may run on a second thread beside other callbacks. */
+  vlog_callback open;
+  vlog_callback commit;
+  vlog_callback persist;
+  /* Streamed snapshots, instead of `save` and `restore`; all four or none. `freeze` pins the state
+   * and outputs a token, such as a pointer, which `next` and `release` get as their data. `next`
+   * outputs a piece, or nothing at the end. `release` follows each successful `freeze`, and may run
+   * on the store's thread if the replica closes. */
+  vlog_callback freeze;
+  vlog_callback next;
+  vlog_callback release;
+  vlog_callback load;
+  /* With VLOG_NOT_COMPARABLE, replicas compare this stream instead. It works as `freeze` does, and
+   * its bytes must follow from the logical state alone. NULL: states are not compared. */
+  vlog_callback freeze_digest;
+  uint64_t flags;
 } vlog_machine;
 
-enum { VLOG_READ_ONLY = 1, VLOG_NO_TRIM = 2, VLOG_PASSIVE = 4, VLOG_NO_CLOCK_CHECK = 8 };
+enum {
+  VLOG_READ_ONLY = 1,
+  VLOG_NO_TRIM = 2,
+  VLOG_PASSIVE = 4,
+  VLOG_NO_CLOCK_CHECK = 8,
+  VLOG_KEEP_ONE_SNAPSHOT = 16
+};
 
 /* As vlog::smr::ReplicaOptions. */
 typedef struct vlog_replica_options {
@@ -63,7 +107,8 @@ int vlog_check_machine(const vlog_machine* machine, void* (*create)(void* contex
                        const void* commands, const size_t* sizes, size_t count, uint64_t seed,
                        vlog_error* error);
 
-/* Ends when the machine, which is empty before, has caught up. Result: handle, a vlog_replica.
+/* Ends when the machine, which is empty before unless it has a store, has caught up.
+ * Result: handle, a vlog_replica.
  * Freeing it earlier ends the catch-up soon; keep the machine until the store is closed. */
 vlog_op* vlog_replica_open(vlog_log* log, const vlog_machine* machine);
 vlog_op* vlog_replica_open_with(vlog_log* log, const vlog_machine* machine,
