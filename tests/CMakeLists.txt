@@ -201,9 +201,9 @@ vlog_test(smr
   SOURCES contract/handles_contract_test.cc contract/stored_map_test.cc
           scenario/smr_images_test.cc scenario/smr_loss_test.cc scenario/smr_replica_test.cc
           scenario/smr_mistakes_test.cc scenario/smr_slow_test.cc scenario/smr_stored_test.cc
-          scenario/smr_upgrade_test.cc unit/smr_images_test.cc
+          scenario/smr_database_test.cc scenario/smr_upgrade_test.cc unit/smr_images_test.cc
           unit/smr_test.cc
-  DEPS vlog_scenario vlog_check_machine vlog_machine_suite)
+  DEPS vlog_scenario vlog_check_machine vlog_harness vlog_machine_suite)
 vlog_test(consume SOURCES scenario/conditional_append_test.cc scenario/consumer_test.cc
           DEPS vlog_harness)
 vlog_test(flow SOURCES scenario/flow_worker_test.cc unit/flow_test.cc unit/workflows_test.cc
@@ -281,7 +281,8 @@ vlog_script_test(c-interface integration/c_interface_test.py ${PROJECT_SOURCE_DI
                 $<TARGET_FILE:vlog_c> $<TARGET_FILE:vlogd> $<TARGET_FILE:example-plain-c>
                 $<TARGET_FILE:example-cluster>)
 # The Python package, archives, consumers, workflows and members on real processes.
-foreach(name applications archive consume container flow guards members python rehome restores verify)
+foreach(name applications archive consume container flow guards members python rehome restores sqlite
+             verify)
   vlog_script_test(${name} integration/${name}_test.py ${CMAKE_BINARY_DIR})
 endforeach()
 # With the objects of libvlog.so, because a process can hold the Protobuf messages only once.

@@ -1,0 +1,399 @@
+// Replicas of a large state on a disk: failing stores, failing and slow snapshots, and downloads.
+#include <list>
+
+#include "base/coding.h"
+#include "scenario/operator_world.h"
+#include "smr/repairs.h"
+
+namespace vlog::testing::smr_database_test {
+namespace {
+
+using smr::Comparison;
+using std::chrono::milliseconds;
+using std::chrono::minutes;
+using std::chrono::seconds;
+
+constexpr size_t kMegabyte = 1'000'000;
+
+// Counts commands. Open() goes back to the last Persist(), as after a power loss.
+struct Database final : smr::StoredMachine {
+  struct State {
+    uint64_t count = 0;
+    smr::Rows rows;
+  };
+  struct Pieces final : smr::Image {
+    Pieces(Database& db, int megabytes, char filler) : db(db), left(megabytes), filler(filler) {
+      ++db.images;
+    }
+    ~Pieces() override { --db.images; }
+    StatusOr<std::string> Next() override {
+      std::string piece;
+      if (count) PutFixed(&piece, *std::exchange(count, std::nullopt));
+      if (!piece.empty()) return piece;
+      db.env->Spend(db.piece_time);
+      if (left-- > 0) return std::string(kMegabyte, filler);
+      const Status ended = db.Call("Next");
+      VLOG_RETURN_IF_ERROR(ended);
+      return piece;
+    }
+    Database& db;
+    int left;
+    char filler;
+    std::optional<uint64_t> count = db.applied;
+  };
+
+  Status Call(const std::string& method) const {
+    ++calls[method];
+    if (method != fails || spared-- > 0) return absl::OkStatus();
+    ++failures;
+    if (throws) throw std::runtime_error("injected");
+    return absl::FailedPreconditionError("injected");
+  }
+  std::string Apply(const smr::Entry& /*entry*/) override { return std::to_string(++applied); }
+  WallTime wakes() const override {
+    Call("wakes").IgnoreError();
+    return {INT64_MAX};
+  }
+  bool has_durable_store() const override { return durable; }
+  bool has_comparable_images() const override { return comparison == Comparison::kBytes; }
+  std::unique_ptr<smr::Image> Freeze() override {
+    Call("Freeze").IgnoreError();
+    return std::make_unique<Pieces>(*this, megabytes,
+                                    has_comparable_images() ? '.' : env->ProcessName().back());
+  }
+  std::unique_ptr<smr::Image> FreezeDigest() override {
+    Call("FreezeDigest").IgnoreError();
+    return comparison == Comparison::kDigest ? std::make_unique<Pieces>(*this, 0, '.') : nullptr;
+  }
+  Status Load(smr::Image& image) override {
+    applied = committed.count = persisted.count = 999'999;
+    const StatusOr<std::string> first = image.Next();
+    const Status loaded = first.ok() ? Call("Load") : first.status();
+    if (loaded.ok()) applied = Decoder(*first).Fixed<uint64_t>();
+    return loaded;
+  }
+  StatusOr<smr::Rows> Open() override {
+    CHECK(images == 0);
+    const Status opened = Call("Open");
+    VLOG_RETURN_IF_ERROR(opened);
+    committed = persisted;
+    applied = committed.count;
+    return committed.rows;
+  }
+  Status Commit(const smr::Rows& changed) override {
+    env->Spend(commit_time);
+    // Only a failed call leads to an Open().
+    const Status done = fails == "Open" ? absl::InternalError("broken") : Call("Commit");
+    VLOG_RETURN_IF_ERROR(done);
+    committed.count = applied;
+    for (const auto& [name, row] : changed) committed.rows[name] = row;
+    return absl::OkStatus();
+  }
+  Status Persist() override {
+    Status done = Call("Persist");
+    if (done.ok()) persisted = committed;
+    return done;
+  }
+
+  env::SimEnv* env = nullptr;
+  int megabytes = 0;
+  Comparison comparison = Comparison::kBytes;
+  bool durable = true;
+  Duration piece_time{0};
+  Duration commit_time{0};
+  std::string fails;
+  bool throws = false;
+  mutable int spared = 0;  // calls before the first failure
+  mutable int failures = 0;
+  mutable std::map<std::string, int> calls;
+  int images = 0;
+  uint64_t applied = 0;
+  State committed;
+  State persisted;
+};
+
+struct Service {
+  Service(NodeWorld& nodes, const std::string& host) : host(host), person(nodes, host) {
+    person.Connect(1);
+    log = person.Run(person.cluster->OpenOrCreateLog("db")).value();
+    person.env->SeeWarnings([this](const std::string& line) { warnings += line + "\n"; });
+  }
+  ~Service() { person.env->Crash(); }
+
+  Status Start() {
+    db.env = person.env.get();
+    auto started = person.Run(smr::Replica::Start(*log, db, options));
+    if (started.ok()) replica = *std::move(started);
+    return started.status();
+  }
+  void Stop() {
+    REQUIRE(person.Run(replica->Close()).ok());
+    replica.reset();
+  }
+  Status Propose(size_t bytes = 1) {
+    return person.Run(replica->Propose(std::string(bytes, 'c'))).status();
+  }
+  void Snapshot() { REQUIRE(person.Run(replica->MakeImage()) == absl::OkStatus()); }
+  uint64_t Count() {
+    UNSCOPED_INFO(warnings);
+    const auto count = person.Run(replica->Read([this] { return db.committed.count; }));
+    REQUIRE(count.status() == absl::OkStatus());
+    return *count;
+  }
+  smr::LogReport Inspect() { return person.Run(smr::InspectLog(*log)).value(); }
+  uint64_t Tail() { return person.Run(log->CheckTail()).value().value(); }
+  // In megabytes since the last call.
+  double Received() {
+    const uint64_t now = person.nodes.fabric.TrafficOf(host).received;
+    return static_cast<double>(now - std::exchange(received, now)) / kMegabyte;
+  }
+
+  const std::string host;
+  std::string warnings;
+  Database db;
+  smr::ReplicaOptions options;
+  Person person;
+  virtuallog::SharedLog* log = nullptr;
+  std::unique_ptr<smr::Replica> replica;
+  uint64_t received = 0;
+};
+
+struct World {
+  explicit World(int megabytes = 0) {
+    model.megabytes = megabytes;
+    options.image_grace = seconds(1);
+    nodes.StartAll();
+    REQUIRE(nodes.AwaitJoined());
+  }
+  Service& Add() {
+    Service& service = services.emplace_back(nodes, absl::StrCat("service", services.size()));
+    service.db = model;
+    service.options = options;
+    return service;
+  }
+  Service& Start() {
+    REQUIRE(Add().Start() == absl::OkStatus());
+    return services.back();
+  }
+
+  NodeWorld nodes{1};
+  Database model;
+  smr::ReplicaOptions options;
+  std::list<Service> services;
+};
+
+TEST_CASE("Databases: each method fails in each phase, by an error and by an exception") {
+  const auto row = GENERATE(table<std::string, std::vector<std::string>>(
+      {{"opening", {"Open", "Commit", "Persist", "Load", "wakes"}},
+       {"applying", {"Open", "Commit"}},
+       {"saving", {"Open", "Commit", "Persist", "Freeze", "FreezeDigest", "Next"}},
+       {"comparing", {"Open", "Commit", "Persist", "FreezeDigest", "Next"}},
+       {"catching up", {"Open", "Commit", "Persist", "Load", "wakes"}},
+       {"rebuilding", {"Open", "Commit", "Persist", "Load"}}}));
+  const std::string phase = std::get<0>(row);
+  const std::string method = GENERATE_COPY(from_range(std::get<1>(row)));
+  const bool throws = GENERATE(false, true);
+  if (!throws && (method.starts_with("Freeze") || method == "wakes"))
+    return;  // they have no status
+  const int spared = method == "Commit" || method == "Persist" ? GENERATE(0, 1) : 0;
+  CAPTURE(phase, method, throws, spared);
+  World world;
+  world.model.comparison = Comparison::kDigest;
+  Service& healthy = world.Start();
+  Service& failing = phase == "opening" ? world.Add() : world.Start();
+  if (phase == "rebuilding") ++failing.db.applied;
+  REQUIRE(healthy.Propose().ok());
+  CHECK(healthy.person.Run(healthy.replica->MakeImage()).ok() == (phase != "rebuilding"));
+  world.nodes.RunFor(seconds(2));
+  failing.db.fails = method;
+  failing.db.throws = throws;
+  failing.db.spared = spared;
+  if (phase == "catching up") world.nodes.fabric.Isolate({failing.host});
+  if (phase == "catching up") world.nodes.RunFor(minutes(1));
+  if (phase == "catching up") healthy.Snapshot();
+  if (phase == "rebuilding")
+    REQUIRE(
+        healthy.person.Run(smr::Resolve(*healthy.log, smr::ReplicaId(healthy.replica->status().id)))
+            .ok());
+  for (int round = 0; round < 2; ++round) {
+    if (phase == "saving") StartTask(*failing.person.env, failing.replica->MakeImage());
+    if (phase == "comparing" || phase == "catching up") healthy.Snapshot();
+    world.nodes.RunFor(seconds(2));
+    REQUIRE(healthy.Propose().ok());
+  }
+  world.nodes.fabric.HealAll();
+  if (phase == "opening") failing.warnings = Message(failing.Start());
+  world.nodes.RunFor(minutes(1));
+  CHECK_THAT(failing.warnings, Catch::Contains("injected"));
+  CHECK(failing.db.failures <= 8);
+
+  failing.db.fails.clear();
+  if (phase == "opening") REQUIRE(failing.Start() == absl::OkStatus());
+  world.nodes.RunFor(seconds(65));
+  CHECK(failing.Count() == 3);
+  failing.Snapshot();
+  CHECK_FALSE(healthy.replica->status().differs);
+}
+
+TEST_CASE("Databases: a store that is deleted or exchanged while it fails is not trusted") {
+  World world;
+  Service& other = world.Add();
+  other.log = other.person.Run(other.person.cluster->OpenOrCreateLog("other")).value();
+  REQUIRE(other.Start().ok());
+  world.model.persisted.count = 100;  // imported
+  Service& service = world.Start();
+  service.Snapshot();
+  service.db.fails = "Commit";
+  service.replica->Propose("c", [](const auto&) {});
+  world.nodes.RunFor(milliseconds(500));
+  service.db.fails.clear();
+  service.db.persisted = other.db.committed;
+  world.nodes.RunFor(seconds(5));
+  CHECK_THAT(Message(service.replica->status().stopped), Catch::Contains("another log"));
+  service.db.persisted = {};
+  world.nodes.RunFor(seconds(10));
+  CHECK(service.Count() == 101);
+}
+
+TEST_CASE("Databases: time makes a snapshot due only on request, or without a durable store") {
+  World world;
+  world.model.durable = GENERATE(false, true);
+  world.model.commit_time = milliseconds(500);
+  const bool requested = GENERATE(false, true);
+  if (requested) world.options.image_every_time = seconds(11);
+  Service& service = world.Start();
+  for (int i = 0; i < 30; ++i) REQUIRE(service.Propose().ok());
+  CHECK(service.db.calls["Freeze"] == (requested || !world.model.durable ? 1 : 0));
+}
+
+TEST_CASE("Databases: snapshots that fail do not pile up, even across restarts") {
+  World world(4);
+  world.model.fails = "Next";
+  world.options.image_every_bytes = 1000;
+  const bool restarts = GENERATE(false, true);
+  Service& service = world.Start();
+  REQUIRE(service.Propose(2000).ok());
+  for (int minute = 0; minute < 5; ++minute) {
+    world.nodes.RunFor(minutes(1));
+    if (restarts) service.Stop();
+    if (restarts) REQUIRE(service.Start().ok());
+  }
+  CHECK(service.Tail() < (restarts ? 140 : 70));
+  service.db.fails.clear();
+  world.nodes.RunFor(seconds(70));
+  CHECK(service.replica->status().image.has_value());
+}
+
+TEST_CASE("Databases: a slow claimant does not stop a healthy replica") {
+  World world(8);
+  world.model.comparison = GENERATE(Comparison::kBytes, Comparison::kDigest, Comparison::kNothing);
+  world.options.image_every_bytes = 8 * kMegabyte;
+  Service& healthy = world.Start();
+  Service& slow = world.Start();
+  slow.db.piece_time = seconds(15);
+  StartTask(*slow.person.env, slow.replica->MakeImage());
+  for (int i = 0; i < 75; ++i) {
+    world.nodes.RunFor(milliseconds(300));
+    REQUIRE(healthy.Propose(kMegabyte) == absl::OkStatus());
+  }
+}
+
+TEST_CASE("Databases: a snapshot is downloaded once, and its chunks are not committed") {
+  World world(30);
+  const int later = GENERATE(0, 3000);
+  const int missed = GENERATE(1, 2, 3);
+  CAPTURE(later, missed);
+  Service& stays = world.Start();
+  Service& away = world.Start();
+  REQUIRE(away.Propose().ok());
+  away.Stop();
+  away.db.persisted = away.db.committed;
+  for (int i = 1; i < missed; ++i) stays.Snapshot();
+  CHECK(stays.db.calls["Commit"] < 20);
+  for (auto made = StartTask(*stays.person.env, stays.replica->MakeImage()); !made->has_value();) {
+    world.nodes.RunFor(milliseconds(20));
+    if (later > 0) REQUIRE(stays.Propose().ok());
+  }
+  for (int i = 0; i < later; ++i)
+    stays.replica->Propose(std::string(2000, 'c'), [](const auto&) {});
+  REQUIRE(stays.Propose().ok());
+  const uint64_t count = stays.Count();
+  const double most = 1.3 * 30 + later * 0.002;
+  away.Received();
+  REQUIRE(away.Start().ok());
+  CHECK(away.Count() == count);
+  CHECK(away.Received() < most);
+  CHECK(away.db.calls["Load"] == (missed > 1 ? 1 : 0));
+  Service& fresh = world.Start();
+  CHECK(fresh.Count() == count);
+  CHECK(fresh.Received() < most);
+  CHECK(fresh.Inspect().status.image == stays.replica->status().image);
+  CHECK(fresh.Received() < most);
+  fresh.Snapshot();
+}
+
+TEST_CASE("Databases: a replica catches up over more commands than it keeps in memory") {
+  World world(2);
+  Service& first = world.Start();
+  first.Snapshot();
+  for (int i = 0; i < 80; ++i) REQUIRE(first.Propose(kMegabyte).ok());
+  CHECK(world.Start().Count() == 80);
+  CHECK(world.services.back().Received() < 110);
+}
+
+TEST_CASE("Databases: a search does not miss a repair between the chunks") {
+  World world(12);
+  Service& first = world.Start();
+  world.Start();
+  REQUIRE(first.Propose().ok());
+  first.Snapshot();
+  const Lsn approved = first.replica->status().image.value();
+  const uint64_t before = first.Tail();
+  StartTask(*first.person.env, first.replica->MakeImage());
+  while (first.Tail() < before + 20) world.nodes.RunFor(milliseconds(1));
+  REQUIRE(first.person.Run(smr::Skip(*first.log, Lsn(1))).ok());
+  first.db.fails = "Freeze";
+  first.db.throws = true;
+  world.nodes.RunFor(seconds(5));
+  smr::ImageSearch search(*first.log, Lsn(), Lsn());
+  REQUIRE(first.person.Run(search.Find(Lsn(first.Tail()))).ok());
+  CHECK(search.survey().claims.newest()->at == approved);
+}
+
+TEST_CASE("Databases: files are compared by a digest, or not at all") {
+  World world(1);
+  const Comparison writer = GENERATE(Comparison::kBytes, Comparison::kDigest, Comparison::kNothing);
+  const Comparison other = GENERATE(Comparison::kBytes, Comparison::kDigest, Comparison::kNothing);
+  CAPTURE(writer, other);
+  world.model.comparison = writer;
+  Service& first = world.Start();
+  world.model.comparison = other;
+  Service& second = world.Start();
+  REQUIRE(first.Propose().ok());
+  first.Snapshot();
+  CHECK(second.db.calls["Freeze"] == (other == Comparison::kBytes ? 1 : 0));
+  CHECK(first.Inspect().compared == (writer != Comparison::kNothing));
+  ++second.db.applied;
+  const bool compares = writer == other && writer != Comparison::kNothing;
+  CHECK(first.person.Run(first.replica->MakeImage()).ok() == !compares);
+  CHECK(first.Inspect().status.differs == compares);
+  CHECK(world.Start().Count() == 1);
+}
+
+TEST_CASE("Databases: a lack of room is reported, and one snapshot is kept on request") {
+  World world(10);
+  world.options.keep_one_image = GENERATE(false, true);
+  Service& service = world.Start();
+  service.Snapshot();
+  world.nodes.RunFor(seconds(15));
+  CHECK((service.person.Run(service.log->TrimPoint()).value() == service.replica->status().image) ==
+        world.options.keep_one_image);
+  CHECK(service.Inspect().status.room_error.ok());
+  world.nodes.image(2).SetCapacity(world.nodes.image(2).used() + 5 * kMegabyte);
+  world.nodes.RunFor(seconds(15));
+  CHECK_THAT(service.warnings, Catch::Contains("node 2 has no room"));
+  CHECK(absl::IsResourceExhausted(service.Inspect().status.room_error));
+}
+
+}  // namespace
+}  // namespace vlog::testing::smr_database_test
