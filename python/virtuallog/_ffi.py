@@ -78,8 +78,7 @@ class Row(ctypes.Structure):
 
 class Input(ctypes.Structure):
     _fields_ = [("data", c_void_p), ("size", c_size_t), ("lsn", c_uint64), ("time_ms", c_int64),
-                ("version", c_uint32), ("previous_version", c_uint32), ("rows", POINTER(Row)),
-                ("row_count", c_size_t), ("snapshot", c_void_p)]
+                ("version", c_uint32), ("previous_version", c_uint32)]
 
 
 Callback = ctypes.CFUNCTYPE(c_int, c_void_p, POINTER(Input), c_void_p)

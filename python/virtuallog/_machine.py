@@ -197,7 +197,8 @@ class Callbacks:
         return {_ffi.text(name, "a row's name"): _ffi.data(value, "a row") for name, value in rows.items()}
 
     def commit(self, given: _ffi.Input, data: bytes) -> bytes:
-        self.machine.commit({row.name.decode(): _ffi.bytes_of(row) for row in given.rows[:given.row_count]})
+        rows = (_ffi.Row * given.size).from_address(given.data or 0)
+        self.machine.commit({row.name.decode(): _ffi.bytes_of(row) for row in rows})
         return b""
 
     def persist(self, given: _ffi.Input, data: bytes) -> bytes:
@@ -224,7 +225,7 @@ class Callbacks:
         return b""
 
     def load(self, given: _ffi.Input, data: bytes) -> bytes:
-        snapshot, start, size, error = given.snapshot, ctypes.c_void_p(), ctypes.c_size_t(), _ffi.ErrorText()
+        snapshot, start, size, error = given.data, ctypes.c_void_p(), ctypes.c_size_t(), _ffi.ErrorText()
 
         def read() -> bytes:
             if self.session.lib.vlog_snapshot_next(snapshot, ctypes.byref(start), ctypes.byref(size), ctypes.byref(error)):

@@ -14,7 +14,7 @@ struct vlog_buffer {
 
 struct vlog_snapshot {
   vlog::smr::Image& image;
-  std::string piece = {};
+  mutable std::string piece = {};
 };
 
 namespace vlog::c {
@@ -171,7 +171,7 @@ Status CallbackMachine::Load(smr::Image& image) {
   if (callbacks_.load != nullptr) {
     vlog_snapshot snapshot{image};
     vlog_input input = InputWith();
-    input.snapshot = &snapshot;
+    input.data = &snapshot;
     return Call(callbacks_.load, input).status();
   }
   for (std::string saved;;) {
@@ -204,8 +204,8 @@ Status CallbackMachine::Commit(const smr::Rows& changed) {
   }
   if (!has_durable_store()) return absl::OkStatus();
   vlog_input input = InputWith();
-  input.rows = rows.data();
-  input.row_count = rows.size();
+  input.data = rows.data();
+  input.size = rows.size();
   return Call(callbacks_.commit, input).status();
 }
 
@@ -231,7 +231,7 @@ int vlog_buffer_add_row(vlog_buffer* buffer, const char* name, const void* value
   });
 }
 
-int vlog_snapshot_next(vlog_snapshot* snapshot, const void** data, size_t* size,
+int vlog_snapshot_next(const vlog_snapshot* snapshot, const void** data, size_t* size,
                        vlog_error* error) {
   return Run(error, [=]() -> Status {
     if (snapshot == nullptr || data == nullptr || size == nullptr)

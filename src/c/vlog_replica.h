@@ -19,6 +19,7 @@ typedef struct vlog_row {
   size_t size; /* 0: the row is to be deleted */
 } vlog_row;
 
+/* For `commit`, `data` is an array of `size` vlog_row. For `load`, it is the vlog_snapshot. */
 typedef struct vlog_input {
   const void* data; /* a command, a snapshot or a query; valid during the callback */
   size_t size;
@@ -26,9 +27,6 @@ typedef struct vlog_input {
   int64_t time_ms;           /* the log's clock at a command, since 1970 */
   uint32_t version;          /* of the rules in force */
   uint32_t previous_version; /* for `version_enabled` */
-  const vlog_row* rows;      /* for `commit` */
-  size_t row_count;
-  vlog_snapshot* snapshot; /* for `load` */
 } vlog_input;
 
 /* Returns 0 with its result in `output`, or another number with an error message there. */
@@ -38,7 +36,8 @@ int vlog_buffer_append(vlog_buffer* buffer, const void* data, size_t size);
 int vlog_buffer_add_row(vlog_buffer* buffer, const char* name, const void* value, size_t size);
 /* For `load`: waits for the next piece, which is valid until the next call. A size of 0 is the end,
  * and only then has the checksum been verified. */
-int vlog_snapshot_next(vlog_snapshot* snapshot, const void** data, size_t* size, vlog_error* error);
+int vlog_snapshot_next(const vlog_snapshot* snapshot, const void** data, size_t* size,
+                       vlog_error* error);
 
 enum { VLOG_NOT_COMPARABLE = 1 }; /* equal states may have different snapshots */
 

@@ -29,7 +29,7 @@ Status CatchAll(const char* what, const Call& call) {
 template <typename Call>
 auto CallMachine(const char* method, const Call& call) -> decltype(call()) {
   decltype(call()) result;
-  const Status threw = CatchAll(method, [&] { result = call(); });
+  Status threw = CatchAll(method, [&] { result = call(); });
   if (!threw.ok()) return threw;
   if (!result.ok())
     return Annotate(vlog::internal::ToStatus(result), std::string(method) + " failed");

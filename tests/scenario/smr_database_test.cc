@@ -68,7 +68,7 @@ struct Database final : smr::StoredMachine {
   Status Load(smr::Image& image) override {
     applied = committed.count = persisted.count = 999'999;
     const StatusOr<std::string> first = image.Next();
-    const Status loaded = first.ok() ? Call("Load") : first.status();
+    Status loaded = first.ok() ? Call("Load") : first.status();
     if (loaded.ok()) applied = Decoder(*first).Fixed<uint64_t>();
     return loaded;
   }
@@ -123,8 +123,9 @@ struct Service {
   Status Start() {
     db.env = person.env.get();
     auto started = person.Run(smr::Replica::Start(*log, db, options));
-    if (started.ok()) replica = *std::move(started);
-    return started.status();
+    VLOG_RETURN_IF_ERROR(started);
+    replica = *std::move(started);
+    return absl::OkStatus();
   }
   void Stop() {
     REQUIRE(person.Run(replica->Close()).ok());
