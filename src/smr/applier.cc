@@ -64,6 +64,19 @@ StatusOr<Applied> Applier::Apply(std::string_view record) {
   return applied;
 }
 
+void Applier::Count(const CommandSpan& span) {
+  place_.applied_bytes += span.bytes;
+  place_.heartbeats.Count(span.bytes);
+  place_.claims.Command(span.bytes);
+  place_.foreign_records += span.foreign_records;
+  place_.time = std::max(place_.time, span.time);
+  for (const LostRange& range : directions_.skipped.all()) {
+    const LostRange here{std::max(range.from, position()), std::min(range.to, span.end)};
+    if (here.from < here.to) place_.passed.Add(here);
+  }
+  place_.position = span.end;
+}
+
 void Applier::Run(const Record& record, Applied* applied) {
   auto kind = static_cast<RecordKind>(record.kind);
   Entry entry{place_.position, place_.machine_time(), std::string_view()};

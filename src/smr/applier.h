@@ -44,6 +44,14 @@ struct Directions {
   StepWatch* watch = nullptr;
 };
 
+// Consecutive commands, ticks and foreign records without their contents.
+struct CommandSpan {
+  Lsn end;
+  uint64_t bytes = 0;
+  uint64_t foreign_records = 0;
+  WallTime time;  // the latest
+};
+
 // The machine outlives it.
 class Applier {
  public:
@@ -65,6 +73,8 @@ class Applier {
   // Replaces the state by that of `image`, which stands at `place`. After an error only another
   // Load() follows. kFailedPrecondition: the rules there are those of a newer program.
   Status Load(Place place, Image& image);
+  // Counts the records from position() on, for a machine whose state does not matter.
+  void Count(const CommandSpan& span);
   // What lies below `position` is lost, and void.
   void Skip(Lsn position) {
     place_.passed.Add({place_.position, position});

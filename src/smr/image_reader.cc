@@ -5,9 +5,12 @@ namespace vlog::smr {
 ImageReader::ImageReader(virtuallog::SharedLog& log, ImageSearch& search)
     : log_(log), search_(search), claim_(*search.survey().claims.newest()) {
   Lsn next = claim_.at;
+  Lsn end = claim_.end;
   for (const virtuallog::RecordRun& run : search.seen().From(next)) {
     run.ForEach([&](Lsn at, std::string_view record) {
-      if (at == next && at < claim_.end && Take(record)) next += 1;
+      if (at < next || at >= end) return;
+      next = at + 1;
+      if (!Take(record)) next = end = at;
     });
   }
   reader_ = log.NewReader(next);
@@ -78,9 +81,10 @@ Task<StatusOr<std::string>> ImageReader::Next() {
 }
 
 Task<StatusOr<std::shared_ptr<FoundImage>>> OpenImage(virtuallog::SharedLog& log, Lsn from,
-                                                      Lsn tail, Lsn verify_below) {
+                                                      Lsn tail, Lsn verify_below, bool counts) {
   for (;;) {
-    auto found = std::make_shared<FoundImage>(FoundImage{ImageSearch(log, from, verify_below)});
+    auto found =
+        std::make_shared<FoundImage>(FoundImage{ImageSearch(log, from, verify_below, counts)});
     Status searched = co_await found->search.Find(tail);
     VLOG_CO_RETURN_IF_ERROR(searched);
     if (found->search.survey().claims.newest() == nullptr) co_return found;

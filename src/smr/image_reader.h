@@ -52,7 +52,7 @@ struct FoundImage {
 };
 // Searches as ImageSearch does, and reads the image's place.
 Task<StatusOr<std::shared_ptr<FoundImage>>> OpenImage(virtuallog::SharedLog& log, Lsn from,
-                                                      Lsn tail, Lsn verify_below);
+                                                      Lsn tail, Lsn verify_below, bool counts);
 
 }  // namespace vlog::smr
 

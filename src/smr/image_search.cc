@@ -186,6 +186,7 @@ bool ImageSearch::Conclude() {
 
 Task<Status> ImageSearch::SearchBelow(Lsn tail) {
   read_ = Stretch();
+  read_.seen = SeenRecords(counts_);
   read_.begin = read_.commands.tail = tail;
   // A step that lands inside of a large image is given up, and later ones bisect for its end.
   Lsn inside = kMaxLsn;
@@ -227,7 +228,7 @@ Task<StatusOr<Survey>> ImageSearch::SurveyFrom(Lsn from) {
 }
 
 Task<StatusOr<Survey>> FindImage(virtuallog::SharedLog& log, Lsn from, Lsn tail) {
-  ImageSearch search(log, from, /*verify_below=*/kMaxLsn);
+  ImageSearch search(log, from, /*verify_below=*/kMaxLsn, /*counts=*/true);
   Status searched = co_await search.Find(tail);
   VLOG_CO_RETURN_IF_ERROR(searched);
   co_return search.survey();

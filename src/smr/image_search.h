@@ -69,9 +69,9 @@ Task<StatusOr<Survey>> FindImage(virtuallog::SharedLog& log, Lsn from, Lsn tail)
 class ImageSearch {
  public:
   // It stops at the end of an image that is vouched for, unless its claim is below `verify_below`.
-  // The chunks of such an image may turn out to be trimmed or lost.
-  ImageSearch(virtuallog::SharedLog& log, Lsn from, Lsn verify_below)
-      : log_(log), from_(from), verify_below_(verify_below) {}
+  // The chunks of such an image may turn out to be trimmed or lost. `counts`: see SeenRecords.
+  ImageSearch(virtuallog::SharedLog& log, Lsn from, Lsn verify_below, bool counts)
+      : log_(log), from_(from), verify_below_(counts ? kMaxLsn : verify_below), counts_(counts) {}
 
   Task<Status> Find(Lsn tail);
 
@@ -115,6 +115,7 @@ class ImageSearch {
   virtuallog::SharedLog& log_;
   const Lsn from_;
   const Lsn verify_below_;
+  const bool counts_;
   Stretch read_;
   Survey survey_;
 };

@@ -185,6 +185,7 @@ void Replica::Impl::Take(virtuallog::RecordRun run) {
 }
 
 void Replica::Impl::TakeSeen(FoundImage& found) {
+  spans = found.search.seen().spans();
   for (virtuallog::RecordRun& run : found.search.seen().From(place().position)) {
     seen_until = run.end;
     Take(std::move(run));
@@ -200,6 +201,11 @@ void Replica::Impl::Apply() {
   Instant began = scheduler.Now();
   Instant turn_over = began + kTurn;
   while (!ended() && rebuilds == nullptr) {
+    while (auto span = spans.extract(applier.position())) {
+      stats.applied += span.mapped().end - span.key();
+      applier.Count(span.mapped());
+      clock.Reached(applier.place().time, applier.place().clock_offset);
+    }
     while (!memory.empty() && memory.begin()->second.end <= applier.position()) {
       memory.erase(memory.begin());
     }

@@ -56,6 +56,7 @@ struct Replica::Impl : std::enable_shared_from_this<Replica::Impl>,
     return !stopped.ok() || !log.closing() ? stopped : absl::CancelledError("the log is closed");
   }
 
+  bool only_counts() const { return options.only_status && stored == nullptr; }
   bool reads_only() const { return log.read_only() || options.only_reads || options.only_status; }
   ReplicaStats Stats() const;
   // Up to where entries are applied, and committed if the machine has a store.

@@ -53,7 +53,8 @@ Task<StatusOr<bool>> Replica::Impl::LoadImage(Self self, Lsn tail, Found found) 
     // Any image will do for a state that is invalid.
     const Lsn from = self->must_load || self->rebuilds != nullptr ? Lsn() : self->place().position;
     StatusOr<Found> opened = found;
-    if (found == nullptr) opened = co_await OpenImage(self->log, from, tail, verify_below);
+    if (found == nullptr)
+      opened = co_await OpenImage(self->log, from, tail, verify_below, self->only_counts());
     VLOG_CO_RETURN_IF_ERROR(opened);
     if (self->ended()) co_return self->WhyEnded();
     found = *opened;
@@ -92,8 +93,7 @@ Task<Status> Replica::Impl::Load(Self self, Found found) {
   Status fits = self->CheckOwner(found->owner(), Survey());
   if (fits.ok()) fits = self->applier.CheckVersion(place.position, place.version);
   VLOG_CO_RETURN_IF_ERROR(fits);
-  if (self->options.only_status && self->stored == nullptr)
-    co_return self->applier.Reset(place, /*from_image=*/true);
+  if (self->only_counts()) co_return self->applier.Reset(place, /*from_image=*/true);
   const Lsn claim = found->claim().at;
   const uint32_t loads = self->snapshots.BeginLoad(claim);
   if ((loads > 1 || self->started) && self->halted.ok()) {

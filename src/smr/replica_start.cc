@@ -53,7 +53,8 @@ Task<Status> Replica::Impl::Prepare(Self self, Lsn tail) {
   VLOG_CO_RETURN_IF_ERROR(same_log);
   const Lsn from = *same_log ? place.position : Lsn();
   const Lsn verify_below = self->options.only_status ? kMaxLsn : Lsn();
-  StatusOr<Found> opened = co_await OpenImage(self->log, from, tail, verify_below);
+  StatusOr<Found> opened =
+      co_await OpenImage(self->log, from, tail, verify_below, self->only_counts());
   VLOG_CO_RETURN_IF_ERROR(opened);
   FoundImage& found = **opened;
   const Survey& newest = found.search.survey();

@@ -14,7 +14,7 @@ size_t MemoryOf(const virtuallog::RecordRun& run) {
 
 void SeenRecords::Add(const virtuallog::RecordRun& run, Lsn end) {
   run.ForEach([&](Lsn at, std::string_view record) {
-    if (at >= end) return;
+    if (at >= end || (counts_ && Count(at, record))) return;
     const std::optional<ImageChunk> chunk = ChunkOf(DecodeRecord(record));
     if (chunk && chunk->number >= kFewChunks) record.remove_suffix(chunk->bytes.size());
     const RecordId id{run.first_id.writer, run.first_id.seq + (at - run.begin)};
@@ -32,6 +32,21 @@ void SeenRecords::Add(const virtuallog::RecordRun& run, Lsn end) {
   });
 }
 
+bool SeenRecords::Count(Lsn at, std::string_view record) {
+  const std::optional<Record> ours = DecodeRecord(record);
+  const auto kind = ours ? static_cast<RecordKind>(ours->kind) : RecordKind::kCommand;
+  if (kind != RecordKind::kCommand && kind != RecordKind::kPart && kind != RecordKind::kTick)
+    return false;
+  const auto next = spans_.lower_bound(at);
+  const bool continues = next != spans_.begin() && std::prev(next)->second.end == at;
+  CommandSpan& span = continues ? std::prev(next)->second : spans_[at];
+  span.end = at + 1;
+  span.bytes += record.size();
+  span.foreign_records += ours ? 0 : 1;
+  if (ours) span.time = std::max(span.time, ours->time);
+  return true;
+}
+
 void SeenRecords::FinishRun() {
   if (!builder_) return;
   virtuallog::RecordRun& run = runs_.emplace(open_.begin, open_)->second;
@@ -43,6 +58,7 @@ void SeenRecords::FinishRun() {
 }
 
 void SeenRecords::DropBelow(Lsn position) {
+  spans_.erase(spans_.begin(), spans_.lower_bound(position));
   FinishRun();
   for (; !runs_.empty() && runs_.begin()->second.end <= position; runs_.erase(runs_.begin()))
     bytes_ -= MemoryOf(runs_.begin()->second);
@@ -52,6 +68,7 @@ std::vector<virtuallog::RecordRun> SeenRecords::From(Lsn position) {
   FinishRun();
   std::vector<virtuallog::RecordRun> runs;
   for (const auto& [begin, run] : runs_) {
+    while (spans_.contains(position)) position = spans_.at(position).end;
     if (begin > position) break;
     if (run.end > position) position = runs.emplace_back(run).end;
   }

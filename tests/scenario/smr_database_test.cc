@@ -342,6 +342,19 @@ TEST_CASE("Databases: a replica catches up over more commands than it keeps in m
   CHECK(world.services.back().Received() < 110);
 }
 
+TEST_CASE("Databases: the status reads any amount of commands once") {
+  World world(2);
+  Service& first = world.Start();
+  if (GENERATE(false, true)) first.Snapshot();
+  for (int i = 0; i < 30; ++i) REQUIRE(first.Propose(3 * kMegabyte).ok());
+  REQUIRE(first.Propose().ok());
+  first.Received();
+  const smr::ReplicaStatus status = first.Inspect().status;
+  CHECK(first.Received() < 96);
+  CHECK(status.commands_to_replay == first.replica->status().commands_to_replay);
+  CHECK(status.time == first.replica->status().time);
+}
+
 TEST_CASE("Databases: a search does not miss a repair between the chunks") {
   World world(12);
   Service& first = world.Start();
@@ -356,7 +369,7 @@ TEST_CASE("Databases: a search does not miss a repair between the chunks") {
   first.db.fails = "Freeze";
   first.db.throws = true;
   world.nodes.RunFor(seconds(5));
-  smr::ImageSearch search(*first.log, Lsn(), Lsn());
+  smr::ImageSearch search(*first.log, Lsn(), Lsn(), false);
   REQUIRE(first.person.Run(search.Find(Lsn(first.Tail()))).ok());
   CHECK(search.survey().claims.newest()->at == approved);
 }
