@@ -365,7 +365,16 @@ TEST_CASE("Databases: a search does not miss a repair between the chunks") {
   const uint64_t before = first.Tail();
   StartTask(*first.person.env, first.replica->MakeImage());
   while (first.Tail() < before + 20) world.nodes.RunFor(milliseconds(1));
-  REQUIRE(first.person.Run(smr::Skip(*first.log, Lsn(1))).ok());
+  const auto appender = first.log->NewAppender();
+  if (GENERATE(false, true)) {
+    REQUIRE(first.person.Run(smr::Skip(*first.log, Lsn(1))).ok());
+  } else {
+    // A chunk out of order cancels the claim, although the other replica agrees with its end.
+    const auto seen = first.person.Run(smr::SurveyAll(*first.log, Lsn(before), Lsn(before + 20)));
+    const std::string chunk = smr::EncodeChunk({seen->claims.undecided().value(), 0, "x"});
+    const std::string record = smr::EncodeRecord(smr::RecordKind::kChunk, WallTime(), chunk);
+    REQUIRE(first.person.Run(appender->Append(record)).ok());
+  }
   first.db.fails = "Freeze";
   first.db.throws = true;
   world.nodes.RunFor(seconds(5));
