@@ -8,6 +8,11 @@ bool Peers::Hears(NodeId node) const {
   return health_.detector().Hears(node, env_.scheduler().Now());
 }
 
+bool Peers::HearsMajority() const {
+  const auto heard = std::ranges::count_if(voters_, [this](NodeId node) { return Hears(node); });
+  return voters_.empty() || 2 * static_cast<size_t>(heard) > voters_.size();
+}
+
 bool Peers::SeemsSilent(NodeId node) const {
   return health_.detector().IsSilent(node, env_.scheduler().Now()) && !health_.Of(node).failure;
 }

@@ -182,6 +182,8 @@ Task<Diagnosis> Monitor::Confirm(Watched* watched, loglets::Needs needs, Diagnos
 Task<Status> Monitor::FailOver(SharedLog* log, SegmentIndex broken, Diagnosis diagnosis) {
   std::shared_ptr<const Chain> chain = log->known_chain();
   if (stopping_ || chain->last().index != broken) co_return absl::OkStatus();
+  const Status can_seal = CheckCanSeal(NeedsOf(*chain).value_or(loglets::Needs()), liveness_);
+  VLOG_CO_RETURN_IF_ERROR(can_seal);
   ReconfigureRequest request;
   request.reason = "fail-over: " + diagnosis.reason;
   request.fail_overs = NextFailOver(*chain, env_.WallNow());

@@ -249,6 +249,13 @@ Task<Duration> Repairer::RepairActive(Minded* minded) {
     if (cause == Fault::kIncomplete) {
       grace = active.corrupt_here ? options_.replace_after : options_.rehome_after;
     }
+    // An in-sync set at its minimum can drop a full member only once it has grown.
+    if (cause == Fault::kTooFew && needs.some_of.size() == needs.min_in_sync && InCharge(needs) &&
+        factory_.services().full_nodes) {
+      std::vector<NodeId> members = LivingReplicas(needs, liveness_);
+      const std::vector<NodeId> full = co_await factory_.services().full_nodes(std::move(members));
+      if (!full.empty()) grace = Duration(0);
+    }
     bool due = Now() >= minded->due->second + grace && Now() >= active.rest_until;
     if (due) co_await SwapInTurn(minded, target, cluster);
   }
@@ -287,7 +294,8 @@ Task<void> Repairer::Swap(Minded* minded, Target target, ClusterState cluster) {
   request.replaces = active.state.index;
   request.repair = verdict.step->cause != Fault::kIncomplete;
   request.allow_fewer_copies = true;  // the policy decides
-  Status swapped = co_await log->Reconfigure(std::move(request));
+  Status swapped = CheckCanSeal(active.state.needs, liveness_);
+  if (swapped.ok()) swapped = co_await log->Reconfigure(std::move(request));
   if (absl::IsAborted(swapped)) co_return;  // somebody else did
   if (swapped.ok() && !verdict.step->gone.empty()) ++replacements_;
   if (!swapped.ok()) active.rest_until = Now() + 2 * kTroubledLook;

@@ -106,14 +106,9 @@ void HostedReplica::Settle() {
   if (core_->taking_over() || (leader == context_->self().node && leader != last_leader_))
     context_->peers.health().detector().TookOver(last_leader_, Clock());
   if (leader != NodeId()) last_leader_ = leader;
-  if (MustNotLead(core_->leader())) {
-    // Followers do not wait for silence, because the leader's backlog may arrive for long.
-    if (last_leader_ == context_->self().node) {
-      core_->Abdicate(Clock());
-    } else {
-      core_->NodeGone(last_leader_, Clock());
-    }
-  }
+  // Followers do not wait for silence, because the leader's backlog may arrive for long. The leader
+  // serves until they have won, because it cannot know whether they reach each other.
+  if (leader != context_->self().node && MustNotLead(leader)) core_->NodeGone(leader, Clock());
   ReplicaCore::Output output = core_->TakeOutput();
   for (ReplicaCore::Persist& persist : output.persist) Persist(std::move(persist));
   for (ReplicaCore::Send& send : output.send) Send(std::move(send));

@@ -97,8 +97,9 @@ Task<Status> ReplicaHost::Start() {
   });
   Register(kNodeVerb, [this](rpc::Request, rpc::Responder respond) {
     const rpc::Identity& self = context_.peers.identity();
-    respond(
-        Encode(on_nodes::NodeAnswer{self.disk, self.incarnation, !context_.journal.full().ok()}));
+    on_nodes::NodeAnswer answer{self.disk, self.incarnation, !context_.journal.full().ok()};
+    answer.isolated = !context_.peers.HearsMajority();
+    respond(Encode(answer));
   });
   co_return absl::OkStatus();
 }

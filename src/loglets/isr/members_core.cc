@@ -45,6 +45,9 @@ StatusOr<sequencer::Copies> ChooseMembers(const sequencer::Wanted& wanted,
   auto out_of_sync = std::stable_partition(candidates.begin(), candidates.end(), [&](NodeId node) {
     return wished || IsInSync(node, census);
   });
+  // If the minimum needs one of the others, a slow node is better than one that stores nothing.
+  std::stable_partition(out_of_sync, candidates.end(),
+                        [&](NodeId node) { return !census.at(node).full; });
   candidates.resize(std::min(
       candidates.size(), std::max(least, static_cast<size_t>(out_of_sync - candidates.begin()))));
   if (candidates.size() < least) {

@@ -17,6 +17,8 @@ struct Asked {
     heard.NotifyAll();
     StatusOr<NodeAnswer> answer = absl::UnavailableError(Message(reply.status()));
     if (reply.ok()) answer = DecodeNodeAnswer(reply->header);
+    if (answer.ok() && answer->isolated)
+      answer = absl::UnavailableError("it cannot reach a majority of the nodes");
     if (answer.ok()) {
       result.nodes[node] = *answer;
     } else {
@@ -44,7 +46,7 @@ Task<StatusOr<CensusResult>> TakeCensus(env::Env& env, rpc::Peers& peers, Census
   while (!asked->result.late.empty()) {
     bool enough = request.enough && request.enough(asked->result.nodes);
     auto awaited = [&](NodeId node) {
-      return !asked->result.nodes.contains(node) && !peers.SeemsSilent(node);
+      return asked->result.late.contains(node) && !peers.SeemsSilent(node);
     };
     if (enough && std::none_of(request.nodes.begin(), request.nodes.end(), awaited)) break;
     if (enough) deadline = std::min(deadline, scheduler.Now() + stragglers);

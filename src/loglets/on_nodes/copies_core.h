@@ -25,6 +25,7 @@ struct NodeAnswer {
   std::vector<NodeId> laggards = {};
   bool impaired = false;                      // as the asker finds; see rpc::Peers::ImpairmentOf()
   std::vector<std::string> added_types = {};  // as HostContext's
+  bool isolated = false;                      // it hears no majority of the voters
 };
 // The nodes that have answered.
 using Census = std::map<NodeId, NodeAnswer>;

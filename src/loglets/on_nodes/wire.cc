@@ -151,6 +151,7 @@ rpc::Message Encode(const NodeAnswer& answer) {
   out.set_disk(answer.disk.value());
   out.set_incarnation(answer.incarnation.value());
   out.set_full(answer.full);
+  out.set_isolated(answer.isolated);
   for (NodeId node : answer.laggards) out.add_laggards(node.value());
   for (const std::string& type : answer.added_types) out.add_added_types(type);
   return rpc::Message(out.SerializeAsString());
@@ -162,6 +163,7 @@ StatusOr<NodeAnswer> DecodeNodeAnswer(const std::string& header) {
   NodeAnswer answer{DiskId(in.disk()), Incarnation(in.incarnation()), in.full()};
   for (uint64_t node : in.laggards()) answer.laggards.emplace_back(node);
   answer.added_types.assign(in.added_types().begin(), in.added_types().end());
+  answer.isolated = in.isolated();
   return answer;
 }
 

@@ -99,6 +99,7 @@ void LogServerHost::Start(std::function<std::vector<NodeId>()> laggards) {
         const rpc::Identity& self = context_.peers.identity();
         on_nodes::NodeAnswer answer{self.disk, self.incarnation, !context_.journal.full().ok()};
         answer.added_types = context_.added_types;
+        answer.isolated = !context_.peers.HearsMajority();
         if (laggards) answer.laggards = laggards();
         respond(Encode(answer));
       });
