@@ -39,6 +39,17 @@ void RemoteChannel::State::Start(Call call, CallDone done) {
   } else if (admitted.ok() && session_ != nullptr) {
     admitted = CheckMeant(call);
     if (!admitted.ok() && !session_->cluster().allows_data()) RepeatHandshake(admitted);
+    // A connection can outlive its peer's power loss. It then proves nothing about a later
+    // incarnation, so a new connection has to tell.
+    if (call.incarnation > session_->peer()->incarnation &&
+        RefusalOf(admitted) == Refusal::kOtherIncarnation) {
+      if (call.incarnation > doubted_) {
+        doubted_ = call.incarnation;
+        backoff_ = Duration(0);
+        session_->End(env::DisconnectError(Disconnect::kReset, "the node has restarted"));
+      }
+      if (!session_->status().ok()) admitted = NotSent(session_->status());
+    }
     if (overdue_ >= options_.limits.max_overdue_calls)
       admitted = NotSent(env::DisconnectError(
           Disconnect::kSilent, "the peer has too many overdue requests that it has not answered"));

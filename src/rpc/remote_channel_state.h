@@ -81,7 +81,8 @@ class RemoteChannel::State : public std::enable_shared_from_this<State> {
   bool wanted_ = false;
   bool got_reply_ = false;
   bool was_up_ = false;
-  int timeouts_ = 0;  // of attempts before the first connection
+  int timeouts_ = 0;     // of attempts before the first connection
+  Incarnation doubted_;  // the highest one for whose sake a connection was ended
   Instant up_since_;
   bool shut_ = false;
   async::Event wake_;

@@ -156,6 +156,8 @@ void TheMeantProcessIsChecked(Fixture& f) {
   CHECK(rpc::RefusalOf(other_disk) == Refusal::kOtherDisk);
   rpc::Call life = MakeCall(f.env(), kEcho, "wrong");
   life.incarnation = Incarnation(2);
+  // A connection to an earlier incarnation may be stale, so only a new one is proof.
+  CHECK(absl::IsUnavailable(f.Run(life).status()));
   CHECK(rpc::RefusalOf(f.Run(life).status()) == Refusal::kOtherIncarnation);
   CHECK(f.service.started == std::vector<std::string>{"x", "right"});
 }
