@@ -9,6 +9,9 @@ namespace vlog::client {
 namespace {
 
 constexpr Duration kLookForSilence = std::chrono::milliseconds(25);
+// A node that is up may not reach the metastore, and its faults can stretch the call's timeout. A
+// read therefore goes to one more node after each such time.
+constexpr Duration kAskAnother = std::chrono::seconds(1);
 // Each takes room on a connection. Further logs learn of a new chain when they meet the seal.
 constexpr size_t kMostWatches = 1000;
 
@@ -89,8 +92,7 @@ Task<StatusOr<server::ActReply>> ActCaller::Run(ActCall call) {
     StatusOr<rpc::Reply> reply =
         co_await Ask(node, &call, now + std::min(deadline - now, node_patience));
     if (reply.ok()) {
-      preferred_ = node;
-      failed_over_ = failed_over_ || i > 0;
+      failed_over_ = failed_over_ || i > 0 || preferred_ != node;
       co_return server::DecodeActReply(*reply);
     }
     // A first connection that timed out gets another turn, with a longer timeout.
@@ -109,8 +111,24 @@ Task<StatusOr<server::ActReply>> ActCaller::Run(ActCall call) {
   co_return failed;
 }
 
+void ActCaller::Send(NodeId node, const ActCall& call, Instant deadline,
+                     const std::shared_ptr<Pending>& pending) {
+  auto heard = [weak = std::weak_ptr<Pending>(pending), node](StatusOr<rpc::Reply> reply) {
+    const std::shared_ptr<Pending> asked = weak.lock();
+    if (asked == nullptr || asked->reply || (node != asked->node && !reply.ok())) return;
+    asked->node = node;
+    asked->reply = std::move(reply);
+    asked->heard.NotifyAll();
+  };
+  rpc::Message message = server::Encode(call.request);
+  rpc::Call sent(call.method, std::move(message.header), std::move(message.payload), deadline);
+  // Archived records come this way too.
+  const rpc::Lane lane =
+      call.method == server::kKeepMethod ? rpc::Lane::kBulk : rpc::Lane::kControl;
+  peers_->Start(node, lane, std::move(sent), std::move(heard));
+}
+
 Task<StatusOr<rpc::Reply>> ActCaller::Ask(NodeId node, const ActCall* call, Instant deadline) {
-  rpc::Message message = server::Encode(call->request);
   auto pending = std::make_shared<Pending>(env_.scheduler());
   pending->node = node;
   if (call->method == server::kReadChainMethod) pending->read = call->request.log;
@@ -125,29 +143,31 @@ Task<StatusOr<rpc::Reply>> ActCaller::Ask(NodeId node, const ActCall* call, Inst
                     : waited);
   }
   watches_ += watch;
-  auto heard = [weak = std::weak_ptr<Pending>(pending)](StatusOr<rpc::Reply> reply) {
-    std::shared_ptr<Pending> asked = weak.lock();
-    if (asked == nullptr || asked->reply) return;
-    asked->reply = std::move(reply);
-    asked->heard.NotifyAll();
-  };
-  rpc::Call sent(call->method, std::move(message.header), std::move(message.payload), deadline);
-  // Archived records come this way too.
-  rpc::Lane lane = call->method == server::kKeepMethod ? rpc::Lane::kBulk : rpc::Lane::kControl;
-  peers_->Start(node, lane, std::move(sent), std::move(heard));
+  Send(node, *call, deadline, pending);
   Status waited;
   // Watches are many and long, so only plain reads look for silence. A writer that waits makes one.
   bool looks = !pending->read.empty() && call->request.wait == Duration(0);
+  std::vector<NodeId> others = looks && call->only == NodeId() ? InOrder() : std::vector<NodeId>();
+  std::erase(others, node);
+  Instant asked_at = env_.scheduler().Now();
   while (waited.ok() && !pending->reply) {
     Instant until = looks ? env_.scheduler().Now() + kLookForSilence : Instant::Max();
     waited = co_await pending->heard.Wait(until);
     if (!absl::IsDeadlineExceeded(waited)) continue;
     waited = absl::OkStatus();
     LeaveSilent();
+    const Instant now = env_.scheduler().Now();
+    if (others.empty() || now < asked_at + peers_->round_trip().Exchange(kAskAnother) ||
+        !peers_->MayPoll())
+      continue;
+    Send(others.front(), *call, deadline, pending);
+    others.erase(others.begin());
+    asked_at = now;
   }
   watches_ -= watch;
   pending_.erase(place);
   if (!waited.ok()) co_return waited;
+  if (pending->reply->ok()) preferred_ = pending->node;
   co_return *std::move(pending->reply);
 }
 

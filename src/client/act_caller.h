@@ -53,6 +53,9 @@ class ActCaller {
     async::Event heard;
   };
   void Use(rpc::Peers* peers);
+  // Of another node than that of `pending`, only a success counts.
+  void Send(NodeId node, const ActCall& call, Instant deadline,
+            const std::shared_ptr<Pending>& pending);
   Task<StatusOr<rpc::Reply>> Ask(NodeId node, const ActCall* call, Instant deadline);
   // Those that seem silent, and those whose last connection failed, come last.
   std::vector<NodeId> InOrder() const;
