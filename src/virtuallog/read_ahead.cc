@@ -40,10 +40,13 @@ void ReadAhead::Follow(const Segment& segment, const std::shared_ptr<loglets::Lo
                        Offset at, Offset limit, Lsn until) {
   came_ = true;
   position_ = segment.base + at.value();
-  for (; !lanes_.empty() && lanes_.front()->index < segment.index; lanes_.pop_front())
-    Took(ReadWindow::kUsual / 2);
+  for (; !lanes_.empty() && lanes_.front()->index < segment.index; lanes_.pop_front()) {
+    window_.Grow(ReadWindow::kUsual / 2);
+    Arrived(ReadWindow::kUsual / 2);
+  }
   if (!Follows(segment)) lanes_.clear();
   const std::pair stage(segment.index, segment.index < context_.chain()->last().index);
+  behind_ = stage.second || limit > (has_batches() ? lanes_.front()->batches.back().end() : at);
   if (!engaged()) {
     // A single read needs no subscription, and a failed one waits until the loglet works again.
     const bool waits = failed_in_ == stage && (!polled_ || Now() < retry_at_);
@@ -85,27 +88,44 @@ size_t ReadAhead::BytesFor(Lsn from, Lsn to) const {
   return std::min(window_.bytes(), (to - from) * record_bytes_ * 5 / 4 + ReadWindow::kLeast);
 }
 
-void ReadAhead::Grant(Lane& lane, size_t bytes) {
+void ReadAhead::Grant(Lane& lane, size_t bytes) const {
+  // A reader leaves as much free as it holds, so the shares of many readers even out.
+  const size_t wanted = std::min(bytes, (ReadWindow::kProcess - *in_use_ + lane.held) / 2);
+  const size_t most = std::min(wanted, lane.buffered + window_.in_transit());
   // Small steps would cost a message each.
-  if (lane.ended || (lane.held > bytes - bytes / 4 && lane.held >= lane.needs) ||
-      lane.held >= bytes)
-    return;
-  // No reader takes all that is left.
-  const size_t more = std::min(bytes - lane.held, (ReadWindow::kProcess - *lane.in_use) / 2);
-  lane.demand.credit += more;
-  lane.Hold(lane.held + more);
+  const size_t step = lane.held < lane.needs ? 1 : std::min(wanted, window_.in_transit()) / 4;
+  if (!lane.ended && most >= lane.held + step) {
+    lane.demand.credit += most - lane.held;
+    lane.Hold(most);
+  }
+  lane.withheld = std::max(most, lane.held) < wanted ? wanted - lane.held : 0;
+}
+
+void ReadAhead::Receive(const std::shared_ptr<Lane>& lane, loglets::Delivery delivery) {
+  if (delivery.needs > 0 || !delivery.batches.empty()) lane->needs = delivery.needs;
+  const size_t before = lane->buffered;
+  for (loglets::StoredBatch& stored : delivery.batches)
+    lane->buffered += CreditOf(lane->batches.emplace_back(std::move(stored)));
+  if (lane->buffered > before) Arrived(lane->buffered - before);
+  lane->trim = std::max(lane->trim, delivery.trim);
+  lane->ended = delivery.ended;
+  if (lane->ended) lane->Hold(lane->buffered);
+  changed_.NotifyAll();
+  if (waiting || lane->withheld == 0 || lane != lanes_.front()) return;
+  // The buffer goes on filling while the application works.
+  context_.env().scheduler().Post([this, weak = std::weak_ptr(lane)] {
+    const std::shared_ptr<Lane> open = weak.lock();
+    if (open == nullptr || !open->live()) return;
+    window_.Fit(open->needs);
+    Grant(*open, open->held + open->withheld);
+    open->subscription->Update(open->demand);
+  });
 }
 
 void ReadAhead::Subscribe(const std::shared_ptr<Lane>& lane) {
   // A lane owns its subscription, and this object its lanes.
-  auto deliver = [this, lane = lane.get()](loglets::Delivery delivery) {
-    if (delivery.needs > 0 || !delivery.batches.empty()) lane->needs = delivery.needs;
-    for (loglets::StoredBatch& stored : delivery.batches)
-      lane->buffered += CreditOf(lane->batches.emplace_back(std::move(stored)));
-    lane->trim = std::max(lane->trim, delivery.trim);
-    lane->ended = delivery.ended;
-    if (lane->ended) lane->Hold(lane->buffered);
-    changed_.NotifyAll();
+  auto deliver = [this, weak = std::weak_ptr(lane)](loglets::Delivery delivery) {
+    if (const std::shared_ptr<Lane> open = weak.lock()) Receive(open, std::move(delivery));
   };
   auto spawn = [this](Task<void> task) { context_.tasks().Spawn(std::move(task)); };
   if (lane->held >= ReadWindow::kLeast)
@@ -116,9 +136,13 @@ void ReadAhead::LookAhead(Lsn until) {
   const std::shared_ptr<const Chain> chain = context_.chain();
   if (lanes_.back()->index == chain->last().index) return;
   size_t held = 0;
-  for (const std::shared_ptr<Lane>& lane : lanes_) held += std::max(lane->held, ReadWindow::kLeast);
-  while (lanes_.size() < kMostLanes && 2 * held <= window_.bytes() &&
-         *in_use_ < ReadWindow::kProcess / 2) {
+  size_t room = window_.in_transit();
+  for (const std::shared_ptr<Lane>& lane : lanes_) {
+    held += std::max(lane->held, ReadWindow::kLeast);
+    room += lane->buffered;
+  }
+  room = std::min(room, window_.bytes());
+  while (lanes_.size() < kMostLanes && 2 * held <= room && *in_use_ < ReadWindow::kProcess / 2) {
     if (chain->Find(lanes_.back()->index) == nullptr) return;
     const Lsn begin = chain->EndOf(lanes_.back()->index).value_or(until);
     const Segment* next = begin < until ? chain->Find(begin) : nullptr;
@@ -126,9 +150,9 @@ void ReadAhead::LookAhead(Lsn until) {
     const std::optional<Lsn> end = chain->EndOf(next->index);
     Lane& lane = *lanes_.emplace_back(std::make_shared<Lane>(*next, in_use_));
     lane.demand.proven = Offset(end.value_or(begin) - begin);
-    Grant(lane, std::max(std::min(BytesFor(begin, std::min(until, end.value_or(until))),
-                                  window_.bytes() - held),
-                         ReadWindow::kLeast));
+    Grant(lane,
+          std::max(std::min(BytesFor(begin, std::min(until, end.value_or(until))), room - held),
+                   ReadWindow::kLeast));
     held += lane.held;
     context_.tasks().Spawn(Open(shared_from_this(), lanes_.back(), *next));
   }
@@ -157,10 +181,10 @@ std::vector<loglets::StoredBatch> ReadAhead::Take(size_t max_bytes) {
 
 void ReadAhead::Polled(const std::vector<loglets::StoredBatch>& batches, Lsn base) {
   polled_ = true;
-  if (!batches.empty()) Count(batches, base);
+  if (!batches.empty()) Arrived(Count(batches, base));
 }
 
-void ReadAhead::Count(const std::vector<loglets::StoredBatch>& batches, Lsn base) {
+size_t ReadAhead::Count(const std::vector<loglets::StoredBatch>& batches, Lsn base) {
   size_t bytes = 0;
   for (const loglets::StoredBatch& stored : batches) bytes += CreditOf(stored);
   came_ = true;
@@ -168,11 +192,12 @@ void ReadAhead::Count(const std::vector<loglets::StoredBatch>& batches, Lsn base
   record_bytes_ = bytes / std::max<uint64_t>(batches.back().end() - batches.front().first, 1) + 1;
   taken_ += bytes;
   wasted_ -= std::min(wasted_, kWorthSkipping * (bytes + batches.size() * ReadWindow::kLeast));
-  Took(bytes);
+  if (behind_) window_.Grow(bytes);
+  return bytes;
 }
 
-void ReadAhead::Took(size_t bytes) {
-  if (window_.Took(bytes)) window_.Adapt(bytes, DistanceOf(context_.round_trip()), Now());
+void ReadAhead::Arrived(size_t bytes) {
+  window_.Arrived(bytes, DistanceOf(context_.round_trip()), Now());
 }
 
 void ReadAhead::Stop() {

@@ -81,6 +81,7 @@ class ReadAhead : public std::enable_shared_from_this<ReadAhead> {
     size_t buffered = 0;
     size_t held = 0;  // that, and the credit that is left
     size_t needs = 0;
+    size_t withheld = 0;  // credit that follows when less is in transit
     Offset trim;
     bool ended = false;
   };
@@ -91,16 +92,17 @@ class ReadAhead : public std::enable_shared_from_this<ReadAhead> {
   }
   // False: the lane is of no further use.
   bool Advance(Lane& lane, Offset at);
-  // Raises what the lane holds to about `bytes`, as far as the process has room.
-  static void Grant(Lane& lane, size_t bytes);
+  // Raises what the lane holds to about `bytes`, as far as the process and the link have room.
+  void Grant(Lane& lane, size_t bytes) const;
+  void Receive(const std::shared_ptr<Lane>& lane, loglets::Delivery delivery);
   // Of the window, for the records in [from, to).
   [[nodiscard]] size_t BytesFor(Lsn from, Lsn to) const;
   void Subscribe(const std::shared_ptr<Lane>& lane);
   void LookAhead(Lsn until);
   static Task<void> Open(std::shared_ptr<ReadAhead> self, std::weak_ptr<Lane> lane,
                          Segment segment);
-  void Count(const std::vector<loglets::StoredBatch>& batches, Lsn base);
-  void Took(size_t bytes);
+  size_t Count(const std::vector<loglets::StoredBatch>& batches, Lsn base);
+  void Arrived(size_t bytes);
   [[nodiscard]] Instant Now() const { return context_.env().scheduler().Now(); }
 
   LogContext& context_;
@@ -109,6 +111,7 @@ class ReadAhead : public std::enable_shared_from_this<ReadAhead> {
   std::deque<std::shared_ptr<Lane>> lanes_;
   async::Event changed_;
   Lsn position_;
+  bool behind_ = false;      // committed records wait beyond the buffer
   size_t record_bytes_ = 0;  // of late; 0: it has read nothing
   size_t wasted_ = 0;        // rises with batches that the reader skips
   std::optional<std::pair<SegmentIndex, bool>> failed_in_;  // and whether it had ended

@@ -18,6 +18,14 @@ Status StillInTransfer() {
       "the records have not arrived by the deadline; read again to continue");
 }
 
+// A reader may have helped with a seal or a write of the chain, but reading has no outcome that
+// could be unknown to its caller.
+Status ForCaller(const Status& error) {
+  const bool passes =
+      absl::IsUnknown(error) || absl::IsAborted(error) || absl::IsResourceExhausted(error);
+  return passes ? absl::UnavailableError(error.message()) : error;
+}
+
 class Reading {
  public:
   explicit Reading(bool& reading) : reading_(reading) { reading_ = true; }
@@ -80,7 +88,7 @@ Task<StatusOr<ReadItem>> Reader::Read(Instant deadline, Instant transfer_deadlin
   for (;;) {
     StatusOr<std::optional<ReadItem>> tried = co_await TryNext(deadline, What::kRead);
     if (!tried.ok() || tried->has_value()) context_.outage().Read(tried.status());
-    VLOG_CO_RETURN_IF_ERROR(tried);
+    if (!tried.ok()) co_return ForCaller(tried.status());
     if (tried->has_value()) co_return **std::move(tried);
     if (!behind_since_ && context_.env().scheduler().Now() >= deadline) {
       co_return absl::DeadlineExceededError("no record to read before the deadline");
@@ -92,7 +100,7 @@ Task<Status> Reader::AwaitMore(Instant deadline) {
   Reading reading(reading_);
   for (;;) {
     StatusOr<std::optional<ReadItem>> tried = co_await TryNext(deadline, What::kLook);
-    VLOG_CO_RETURN_IF_ERROR(tried);
+    if (!tried.ok()) co_return ForCaller(tried.status());
     if (tried->has_value()) co_return absl::OkStatus();
     if (context_.env().scheduler().Now() >= deadline) {
       co_return absl::DeadlineExceededError("no new record before the deadline");

@@ -41,6 +41,7 @@ class Reader {
   // What follows, beginning at position(); waits for it. kDeadlineExceeded: nothing by then.
   // kFailedPrecondition: the log has ended and all of it was read. kNotFound: it was deleted.
   // kUnavailable: try again. kDataLoss: an object of the archive is missing or corrupt.
+  // kPermissionDenied: the client may not read this log. kCancelled: the log is closed.
   // A read gets at least two seconds. If it outlasts those and the deadline, the result is
   // kUnavailable, and the next call takes up the same read.
   Task<StatusOr<ReadItem>> Next(Instant deadline = Instant::Max());

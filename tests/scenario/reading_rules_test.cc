@@ -136,6 +136,32 @@ TEST_CASE("Reading, rule 3: the node notices that its replica has missed a commi
   CHECK(world.CatchUp(follower) < seconds(2));
 }
 
+TEST_CASE("Reading, rule 3: a reader leaves a replica that lags or is cut off, and stays current") {
+  const std::string kind = GENERATE(Protocols());
+  const bool cut = GENERATE(false, true);
+  const Duration trip = milliseconds(GENERATE(0, 100));
+  CAPTURE(kind, cut, trip);
+  const auto delay = [](NodeWorld& nodes, const char* host, Duration by) {
+    for (const char* other : {"n1", "n2"}) nodes.fabric.AddDelay(host, other, by);
+  };
+  World world(kind, false, [&](NodeWorld& nodes) { delay(nodes, "n3", trip / 2); });
+  const Follower& follower = world.Subscribed(3);
+  world.Write(1);
+  world.nodes.RunFor(milliseconds(200));
+  if (cut) world.CutOff(3);
+  for (int i = 0; i < 300; ++i) {
+    if (!cut) delay(world.nodes, "n3", milliseconds(40));
+    world.Send();
+    world.nodes.RunFor(milliseconds(100));
+  }
+  world.CatchUp(follower);
+  Duration worst{0};
+  for (size_t i = 0; i < world.acked.size(); ++i)
+    worst = std::max(worst, follower.times[i] - world.acked[i]);
+  // The lag grows to 12 s, and raises the round trip that the node measures.
+  CHECK(worst < seconds(2) + 4 * (cut ? trip : RoundTrip::kLongest));
+}
+
 TEST_CASE("Reading, rule 3: a hole in the reader's replica is no gap") {
   World world("sequencer");
   world.Write(2);
@@ -232,6 +258,45 @@ TEST_CASE("Reading, rule 6: credit starts small, and a reader that stops holds n
   CHECK(ReadAheadOf(world.people.back()) == 0);
   follower.Start();
   world.CatchUp(follower);
+}
+
+TEST_CASE("Reading, rule 6: a slow application gets full reads of a backlog") {
+  World world(GENERATE(Kinds()));
+  const Duration work = milliseconds(GENERATE(30, 2000));
+  world.Write(240, 50'000);
+  const Follower& follower = world.NewFollower("reader");
+  int reads = 0;
+  for (; follower.reader->position() < Lsn(240); ++reads) {
+    REQUIRE(world.people.back().Run(follower.reader->Next()).ok());
+    world.nodes.RunFor(work);
+  }
+  CHECK(reads <= 15);
+}
+
+TEST_CASE("Reading, rule 6: a reader keeps its speed when its route gets longer") {
+  World world("sequencer");
+  const Follower& follower = world.Subscribed();
+  world.nodes.fabric.AddDelay("reader", "", milliseconds(35));
+  for (int i = 0; i < 1200; ++i) {
+    world.Send(50'000);
+    world.nodes.RunFor(std::chrono::microseconds(2500));
+  }
+  CHECK(world.CatchUp(follower) < milliseconds(200));
+}
+
+TEST_CASE("Reading, rule 6: pushes on a slow link do not hold up acknowledgements") {
+  World world("sequencer");
+  world.Write(1000, 20'000);
+  world.nodes.fabric.SetBandwidth(1'000'000);
+  Follower& follower = world.followers.emplace_back(*world.log, Lsn());
+  follower.Start();
+  world.nodes.RunFor(seconds(4));
+  for (const Instant end = world.now() + seconds(10); world.now() < end;) {
+    const Instant began = world.now();
+    world.Write(1);
+    REQUIRE(world.now() - began < seconds(1));
+  }
+  CHECK(follower.next > 500);
 }
 
 TEST_CASE("Reading, rule 6: a node bounds what waits for slow readers") {

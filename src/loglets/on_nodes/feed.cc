@@ -77,6 +77,7 @@ void Feed::Pump(Chunk chunk) {
   const Standing standing = source_->Stand();
   if (std::exchange(committed_, standing.committed) != standing.committed) {
     quiet_since_ = Now();
+    active_since_ = std::min(active_since_, quiet_since_);
     if (std::exchange(quiet_checks_, 0) > 0) LookAt(Now());
   }
   const std::optional<Offset> only = chunk.from_disk ? std::optional(chunk.from) : std::nullopt;
@@ -135,13 +136,21 @@ std::optional<Status> Feed::Serve(uint64_t number, Reader& reader, const Standin
     if (feeds_.Enqueue(Load(weak_from_this(), number))) return std::nullopt;
     return absl::ResourceExhaustedError("too many subscriptions wait for the disk");
   }
-  if (from < reader.demand.proven) return Lag(reader, standing);
+  // A reader that returns to a replica too early leaves it again before it needs a record.
+  if (from < reader.demand.proven || Lacks(reader.demand.proven, standing))
+    return Lag(reader, standing);
   // The reply must not overtake a push that a rate limit holds.
   return standing.sealed && HasRoom(reader, 0) ? std::optional(absl::OkStatus()) : std::nullopt;
 }
 
+bool Feed::Lacks(Offset end, const Standing& standing) const {
+  if (standing.sealed || end <= std::max(standing.committed, standing.trim)) return false;
+  return !standing.takes_proofs ||
+         source_->Locate(Offset(end.value() - 1), end).first >= DurableEnd(standing.stream);
+}
+
 std::optional<Status> Feed::Lag(Reader& reader, const Standing& standing) {
-  if (reader.goal <= reader.demand.from) {
+  if (reader.goal <= reader.demand.from && !Lacks(reader.goal, standing)) {
     reader.goal = std::max(standing.committed, reader.demand.proven);
     reader.goal_at = Now();
   }

@@ -75,6 +75,8 @@ class Feed : public std::enable_shared_from_this<Feed> {
   void Tell(Reader& reader, const Standing& standing, size_t needs);
   bool HasRoom(const Reader& reader, size_t bytes);
   void Remove(uint64_t number, const Status& why);
+  // Whether this replica of an open loglet could not serve the record before `end`.
+  [[nodiscard]] bool Lacks(Offset end, const Standing& standing) const;
   static Offset LimitOf(const Reader& reader, const Standing& standing);
   [[nodiscard]] Instant Now() const;
 
@@ -90,6 +92,7 @@ class Feed : public std::enable_shared_from_this<Feed> {
   // In feed_watch.cc.
   void LookAt(Instant when);
   void Look();
+  void Judge();
   static Task<void> CheckTail(std::shared_ptr<Feed> self);
   void EndIf(const std::function<Status(const Reader&)>& fault);
 
@@ -110,7 +113,10 @@ class Feed : public std::enable_shared_from_this<Feed> {
   int64_t quiet_checks_ = 0;
   Instant look_at_ = Instant::Max();
   std::shared_ptr<Loglet> checker_;
-  bool checking_ = false;
+  Instant active_since_ = Instant::Max();  // the first commit since the last tail check
+  // The replica has to reach the result of that check by then. Instant::Max(): it has.
+  Instant verdict_at_ = Instant::Max();
+  Offset checked_;  // kMaxOffset: the result has not come
 };
 
 }  // namespace vlog::loglets::on_nodes

@@ -1,13 +1,17 @@
-// Subscribers do not poll, and a replica can miss a commit or a seal (race 53). So the node checks
-// the tail of a quiet loglet, once for all of them.
+// Subscribers do not poll, and a replica can fall behind, or miss a commit or a seal (race 53). So
+// the node checks the tail for all of them, and serves an open loglet only while its replica
+// reaches the results. These times ignore the node's load, which a faulty link or disk raises.
 #include "loglets/on_nodes/feeds.h"
 
 #include "async/yield.h"
+#include "base/send_window.h"
 
 namespace vlog::loglets::on_nodes {
 namespace {
 
 constexpr Backoff kQuietChecks{std::chrono::milliseconds(300), std::chrono::seconds(5)};
+constexpr Duration kActiveChecks = std::chrono::seconds(1);
+constexpr Duration kTimeToReach = std::chrono::milliseconds(500);
 constexpr Duration kLongestLoad = std::chrono::seconds(1);
 
 }  // namespace
@@ -28,19 +32,35 @@ void Feed::EndIf(const std::function<Status(const Reader&)>& fault) {
   }
 }
 
+void Feed::Judge() {
+  if (verdict_at_ == Instant::Max()) return;
+  const bool reached = checked_ <= source_->Stand().committed;
+  if (!reached && Now() < verdict_at_) return LookAt(verdict_at_);
+  verdict_at_ = Instant::Max();
+  if (reached) return;
+  // A log server may have records without knowing that they are committed.
+  const bool lacks = checked_ == kMaxOffset || Lacks(checked_, source_->Stand());
+  EndIf([&](const Reader& reader) {
+    return !lacks && std::max(reader.demand.from, reader.demand.proven) >= checked_
+               ? absl::OkStatus()
+               : absl::UnavailableError("the replica has not reached the log's tail in time");
+  });
+}
+
 void Feed::Look() {
   look_at_ = Instant::Max();
+  Judge();
   const HostContext& context = feeds_.context_;
   const RoundTrip trip = context.peers.round_trip();
   const Instant now = Now();
-  const Duration patience = trip.Nested(kQuietChecks.After(quiet_checks_ + 1));
-  const bool quiet = now >= quiet_since_ + patience;
-  const bool checks = quiet && !checking_ && !source_->Stand().sealed;
+  const bool quiet = now >= quiet_since_ + kQuietChecks.After(quiet_checks_ + 1);
+  const bool due = quiet || active_since_ <= now - kActiveChecks;
+  const bool checks = due && verdict_at_ == Instant::Max() && !source_->Stand().sealed;
   EndIf([&](const Reader& reader) {
     if (reader.loads_since < now - trip.Nested(kLongestLoad))
       return absl::UnavailableError("the replica's disk is too slow for the subscription");
     if (reader.loads_since != Instant::Max()) LookAt(now + kQuietChecks.first);
-    if (!quiet) return absl::OkStatus();
+    if (!due) return absl::OkStatus();
     Status may = reader.request.Check(id_.log);
     if (!may.ok() || !checks || checker_ != nullptr) return may;
     may = context.Believes(reader.request, id_, reader.params);
@@ -56,10 +76,13 @@ void Feed::Look() {
     DropCache();
   }
   if (checks) {
-    checking_ = true;
+    active_since_ = Instant::Max();
+    checked_ = kMaxOffset;
+    verdict_at_ = now + kTimeToReach + 4 * DistanceOf(trip);
+    LookAt(verdict_at_);
     feeds_.tasks_.Spawn(CheckTail(shared_from_this()));
   }
-  LookAt(quiet_since_ + trip.Nested(kQuietChecks.After(quiet_checks_ + 1)));
+  LookAt(quiet_since_ + kQuietChecks.After(quiet_checks_ + 1));
 }
 
 // The result is never adopted or passed on. It only sends the readers to check for themselves.
@@ -71,20 +94,7 @@ Task<void> Feed::CheckTail(std::shared_ptr<Feed> self) {
     self->EndAll(tail.ok() ? absl::OkStatus() : absl::UnavailableError(Message(tail.status())));
     co_return;
   }
-  self->checking_ = false;
-  if (tail->offset <= self->source_->Stand().committed) co_return;
-  // The news of that commit may be on its way.
-  const Instant until =
-      self->Now() + context.peers.round_trip().Needed().Nested(RoundTrip::kUsualLoad);
-  context.env.scheduler().StartTimer(until, [weak = self->weak_from_this(), tail = tail->offset] {
-    const std::shared_ptr<Feed> feed = weak.lock();
-    if (feed == nullptr || tail <= feed->source_->Stand().committed) return;
-    feed->EndIf([tail](const Reader& reader) {
-      return std::max(reader.demand.from, reader.demand.proven) >= tail
-                 ? absl::OkStatus()
-                 : absl::UnavailableError("the replica has missed a commit");
-    });
-  });
+  self->checked_ = tail->offset;
 }
 
 }  // namespace vlog::loglets::on_nodes
