@@ -8,13 +8,13 @@
 
 namespace vlog::env {
 
-void Handshakes::Start(Step step, async::Work work, const boost::asio::any_io_executor& executor,
-                       async::Work ended) {
+void Handshakes::Start(Step step, Duration timeout, async::Work work,
+                       const boost::asio::any_io_executor& executor, async::Work ended) {
   std::lock_guard lock(mutex_);
   if (closed_) return;
   if (!thread_.joinable()) thread_ = StartQuietThread("vlog-handshake", [this] { Run(); });
   auto tracked = boost::asio::prefer(executor, boost::asio::execution::outstanding_work.tracked);
-  Job job{std::move(work), std::move(ended), std::move(tracked)};
+  Job job{std::move(work), std::move(ended), std::move(tracked), Clock::now() + timeout};
   jobs_[static_cast<size_t>(step)].push_back(std::move(job));
   wake_.notify_one();
 }
@@ -50,9 +50,19 @@ void Handshakes::Note(size_t step, Clock::time_point now) {
   if (step == static_cast<size_t>(Step::kGoOn) && !open_.empty()) open_.pop_front();
 }
 
+// What a job holds is destroyed on the executor, or with the loop.
+void Handshakes::End(Job job) {
+  const boost::asio::any_io_executor executor = std::move(job.executor);
+  boost::asio::post(executor, [held = std::make_shared<Job>(std::move(job))] { held->ended(); });
+}
+
 void Handshakes::Run() {
   std::unique_lock lock(mutex_);
   while (!closed_) {
+    for (std::deque<Job>& jobs : jobs_) {
+      for (; !jobs.empty() && jobs.front().expires <= Clock::now(); jobs.pop_front())
+        End(std::move(jobs.front()));
+    }
     std::optional<size_t> step = Next(Clock::now());
     if (!step) {
       bool crowded = !jobs_[static_cast<size_t>(Step::kBegin)].empty();
@@ -64,14 +74,14 @@ void Handshakes::Run() {
       continue;
     }
     Note(*step, Clock::now());
-    // What a job holds is destroyed on the executor, or with the loop.
-    auto job = std::make_shared<Job>(std::move(jobs_[*step].front()));
-    jobs_[*step].pop_front();
+    const auto kind = static_cast<Step>(*step);
+    std::deque<Job>& jobs = jobs_[*step];
+    const auto next = kind == Step::kUrgent || kind == Step::kBegin ? jobs.end() - 1 : jobs.begin();
+    Job job = std::move(*next);
+    jobs.erase(next);
     lock.unlock();
-    job->work();
-    boost::asio::any_io_executor executor = std::move(job->executor);
-    boost::asio::post(executor, [job = std::move(job)] { job->ended(); });
-    executor = boost::asio::any_io_executor();
+    job.work();
+    End(std::move(job));
     lock.lock();
   }
 }

@@ -17,6 +17,7 @@ namespace vlog::env {
 
 // Steps run one at a time: those of this process' own connections and of nodes first, and of
 // either sort what ends a handshake before what begins one, or in a crowd all would end too late.
+// For the same reason the newest first step goes first, whose peer will wait the longest.
 // At most kMostOpen begun ones wait for their peers, beside those whose peers have been silent for
 // kStalled.
 //
@@ -38,9 +39,10 @@ class Handshakes {
   // As Close().
   ~Handshakes() { Close(); }
 
-  // Runs `work` on the thread, then `ended` on `executor`, whose loop goes on until then.
-  void Start(Step step, async::Work work, const boost::asio::any_io_executor& executor,
-             async::Work ended);
+  // Runs `work` on the thread, then `ended` on `executor`, whose loop goes on until then. A step
+  // that has waited for `timeout`, which is the same for all, ends without its work.
+  void Start(Step step, Duration timeout, async::Work work,
+             const boost::asio::any_io_executor& executor, async::Work ended);
   // kMostWaiting steps of this kind wait: who comes now is turned away.
   bool Full(Step step);
   // Waits for the step that runs, and drops the others. Idempotent.
@@ -52,10 +54,12 @@ class Handshakes {
     async::Work work;
     async::Work ended;
     boost::asio::any_io_executor executor;
+    Clock::time_point expires;
   };
   static constexpr size_t kSteps = 4;
 
   void Run();
+  static void End(Job job);
   // The step whose turn it is; none: there is nothing to do now.
   std::optional<size_t> Next(Clock::time_point now);
   void Note(size_t step, Clock::time_point now);

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "env/real/real_network.h"
 #include "env/real/real_stream.h"
 
 namespace vlog::env {
@@ -26,8 +27,10 @@ struct RealStream::ShakeStep {
   size_t taken = 0;
   std::string out;
   StatusOr<bool> over = false;
+  bool ran = false;
 
   void Run() {
+    ran = true;
     std::string_view left = arrived.view();
     over = session->Shake(&left, &out);
     taken = arrived.size() - left.size();
@@ -104,7 +107,7 @@ void RealStream::TakeStep() {
     return;
   }
   protection_->handshakes.Start(
-      turn, [step] { step->Run(); }, socket_.get_executor(),
+      turn, RealNetwork::kHandshakeTime, [step] { step->Run(); }, socket_.get_executor(),
       [self = shared_from_this(), step] { self->OnStep(*step); });
 }
 
@@ -113,6 +116,8 @@ void RealStream::OnStep(ShakeStep& step) {
   step.arrived = Bytes();
   cipher_.Consume(step.taken);
   if (!error_.ok()) return;
+  if (!step.ran)
+    return Fail(DisconnectError(Disconnect::kSilent, remote_ + ": the handshake timed out"));
   if (!step.out.empty()) sealed_ = Bytes(std::string(sealed_.view()) + step.out);
   if (!flush_pending_) Flush();
   if (!error_.ok()) return;
