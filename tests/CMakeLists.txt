@@ -104,7 +104,8 @@ vlog_test(rpc
   DEPS vlog_rpc vlog_env_real vlog_env_sim)
 vlog_test(env
   SOURCES contract/disk_contract_test.cc contract/network_contract_test.cc
-          contract/worker_contract_test.cc unit/direct_write_test.cc unit/name_lookup_test.cc
+          contract/worker_contract_test.cc unit/direct_write_test.cc unit/handshakes_test.cc
+          unit/name_lookup_test.cc
           unit/real_env_test.cc unit/run_queue_test.cc
           unit/tls_security_test.cc unit/tls_session_test.cc unit/tls_watch_test.cc
           unit/trust_test.cc contract/net_world.cc unit/test_certificates.cc
@@ -368,6 +369,8 @@ vlog_extra_test(scenario-coverage sh -c "exec \"$0\" --seeds 4 --shrink 0 --cove
 set_tests_properties(scenario-coverage PROPERTIES PROCESSORS 4)
 set_tests_properties(scenario-files scenario-coverage PROPERTIES
                      WORKING_DIRECTORY ${PROJECT_SOURCE_DIR}/docs/examples/scenarios)
+vlog_extra_test(lasting-faults sh -c "exec \"$0\" --seeds 2 --shrink 0 *.vlog" $<TARGET_FILE:vlog-sim>)
+set_tests_properties(lasting-faults PROPERTIES WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR}/scenario/lasting)
 vlog_script_test(experiments integration/experiments_test.py $<TARGET_FILE:vlog-sim>)
 set_tests_properties(experiments PROPERTIES PROCESSORS 4)
 # The pages as a browser shows them, and the types of their scripts.

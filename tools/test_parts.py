@@ -36,7 +36,8 @@ CI = [
          programs="rpc env real_system metastore electing node cluster detector reading overload damage consume flow "
                   "tools placement protocols size"),
     Part("simulation", "20 seeds of each built-in simulation, and one of each example scenario",
-         targets="vlog-sim buggy-machine", tests="simulation swaps-of-kinds scenario-files experiments machines"),
+         targets="vlog-sim buggy-machine",
+         tests="simulation swaps-of-kinds scenario-files lasting-faults experiments machines"),
     Part("operations", "settings, TLS, backups and operator commands on real nodes", setup="openssl yaml",
          targets=f"{NODES} vlog-sim vlog-kv test_node http-probe repair-program",
          tests="operations-on-nodes backup container settings certificates security user-input http rehome repairs verify",

@@ -2,7 +2,8 @@
 vlog_library(lab
   SOURCES actions.cc admin_commands.cc agenda.cc availability.cc built_in_runs.cc
           client_work.cc clients.cc coverage.cc disk_copies.cc embedded_sim.cc expectations.cc
-          experiment.cc experiment_end.cc faults.cc faults_disks.cc hardware.cc leader.cc lifecycle.cc
+          experiment.cc experiment_end.cc experiment_lasting.cc faults.cc faults_disks.cc hardware.cc
+          lasting_faults.cc leader.cc lifecycle.cc
           machine_trials.cc observations.cc operators.cc other_logs.cc play.cc play_result.cc
           progress_watch.cc run_key.cc run_report.cc seed_runs.cc shrink.cc shrink_run.cc
           sim.cc sim_main.cc status_line.cc trace.cc workload_set.cc
@@ -17,7 +18,7 @@ endif()
 set(built_in "")
 foreach(name quorum quorum-lossy cluster cluster-lossy cluster-disks cluster-kinds cluster-kinds-disks
              cluster-certificates cluster-rivals raft-rivals consumers workflows replicas replica-mistakes kv
-             far-swaps random)
+             far-swaps random lasting lasting-three)
   file(READ built_in/${name}.vlog text)
   string(APPEND built_in "{\"${name}\", R\"vlog(${text})vlog\"},\n")
   set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS built_in/${name}.vlog)

@@ -109,6 +109,7 @@ Task<void> ClientWork::LookAtTail(std::string handle) {
   if (tail.ok()) {
     history_.Ok(name_, Op::kTail, id, *tail);
     seen_tail_ = *tail;
+    seen_.OnAnswer(client_.env().ProcessName());
   } else {
     history_.Failed(name_, Op::kTail, id, tail.status());
   }

@@ -84,6 +84,7 @@ RunReport Experiment::Run() {
   counters_.Sample(world().now() - seen_.start());
   if (!seen_.segments().empty()) segments_ = seen_.segments().rbegin()->first.value() + 1;
   report_.ended = seen_.started() ? world().now() - seen_.start() : Duration(0);
+  if (scenario_.lasting > Duration(0) && Fine()) Outlast();
   bool changes = scenario_.Has<scenario::Admin>();
   for (const auto& workload : workloads_) workload->Heal();
   if (changes && Fine()) FinishChanges();
@@ -165,8 +166,12 @@ bool Experiment::Begin() {
 std::unique_ptr<Workload> Experiment::NewWorkload(const scenario::Run& run) {
   auto fail = [this](const std::string& rule, const std::string& why) { report_.Fail(rule, why); };
   auto begin = [this, watched = run.name == watched_](const std::string& host) -> Served {
-    if (watched) return seen_.OnOperation(host);
-    return [this](std::optional<Lsn> at) { served_ += !at || report_.ended > Duration(0) ? 0 : 1; };
+    const Served timed = watched ? seen_.OnOperation(host) : nullptr;
+    return [this, host, timed](std::optional<Lsn> at) {
+      if (at) seen_.OnAnswer(host);
+      if (timed) return timed(at);
+      served_ += !at || report_.ended > Duration(0) ? 0 : 1;
+    };
   };
   return options_.kinds.workloads.at(run.name)({nodes_, scenario_, history_, run, seed_,
                                                 KindsOfSwaps(scenario_, options_.kinds), fail,
@@ -222,6 +227,12 @@ bool Experiment::Step() {
   return true;
 }
 
+Actions Experiment::NewActions() {
+  return Actions(
+      nodes_, members_, faults_, lifecycle_, seen_, *operators_, *clients_, scenario_,
+      [this] { return RolesNow(); }, surroundings_, server::NamesOf(options_.kinds.hosted()));
+}
+
 void Experiment::Play() {
   LookAtChains();
   seen_.Start(scenario_);
@@ -234,9 +245,7 @@ void Experiment::Play() {
   // Time stops at each of these moments.
   for (const DueEvent& due : agenda) world().StartTimer(life_, seen_.start() + due.at, [] {});
   world().StartTimer(life_, end, [] {});
-  Actions actions(
-      nodes_, members_, faults_, lifecycle_, seen_, *operators_, *clients_, scenario_,
-      [this] { return RolesNow(); }, surroundings_, server::NamesOf(options_.kinds.hosted()));
+  Actions actions = NewActions();
   world().StartTimer(life_, seen_.start() + scenario_.warmup,
                      [this] { counters_.Sample(world().now() - seen_.start()); });
   size_t next = 0;

@@ -14,6 +14,7 @@
 #include "sim/runner/faults.h"
 #include "sim/runner/frame_tap.h"
 #include "sim/runner/hardware.h"
+#include "sim/runner/lasting_faults.h"
 #include "sim/runner/leader.h"
 #include "sim/runner/other_logs.h"
 #include "sim/runner/progress_watch.h"
@@ -56,6 +57,7 @@ class Experiment {
 
   // ---- from the start to the end ----
 
+  Actions NewActions();
   void Play();
   void JudgeAvailability();
   env::RandomStream& RandomOf(size_t event);
@@ -66,6 +68,14 @@ class Experiment {
   Roles RolesNow();
   // The newest chain that any client knows.
   void LookAtChains();
+
+  // ---- while faults last; in experiment_lasting.cc ----
+
+  using Chains = std::map<std::string, std::shared_ptr<const virtuallog::Chain>>;  // by log
+  Chains NewestChains() const;
+  bool CanServeUnder(const LastingFaults& lasting) const;
+  void Outlast();
+  void JudgeLasting(std::map<std::string, SegmentIndex> before, const std::string& faults);
 
   // ---- after the end; in experiment_end.cc ----
 

@@ -37,9 +37,13 @@ RoleFinder::RoleFinder(NodeWorld& nodes, const std::set<uint64_t>& members,
   kinds(env_, peers_, {}, nullptr, &factory_);
 }
 
-Roles RoleFinder::Find(const std::string& log, const virtuallog::Segment& segment) const {
+loglets::Needs RoleFinder::NeedsOf(const virtuallog::Segment& segment) const {
   StatusOr<loglets::LogletKind*> kind = factory_.KindOf(segment.made);
-  loglets::Needs needs = kind.ok() ? (*kind)->NeedsOf(segment.made.params) : loglets::Needs();
+  return kind.ok() ? (*kind)->NeedsOf(segment.made.params) : loglets::Needs();
+}
+
+Roles RoleFinder::Find(const std::string& log, const virtuallog::Segment& segment) const {
+  const loglets::Needs needs = NeedsOf(segment);
   Roles roles;
   roles.owner = needs.owner;
   if (!needs.all_of.empty()) roles.leader = needs.all_of.front().node.value();

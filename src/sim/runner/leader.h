@@ -30,6 +30,7 @@ class RoleFinder {
   RoleFinder& operator=(const RoleFinder&) = delete;
   ~RoleFinder() { env_.Crash(); }
 
+  loglets::Needs NeedsOf(const virtuallog::Segment& segment) const;
   Roles Find(const std::string& log, const virtuallog::Segment& segment) const;
 
  private:

@@ -55,6 +55,9 @@ class Observations {
   // An operation of a workload begins. See Served for the result.
   std::function<void(std::optional<Lsn> at)> OnOperation(const std::string& host);
   std::shared_ptr<measure::TimedCall> Time(scenario::Operation operation);
+  // A tail check of a writer or reader has succeeded, or a write of a workload's client.
+  void OnAnswer(const std::string& host) { answered_[host] = world_.now(); }
+  Instant AnsweredAt(const std::string& host) { return answered_[host]; }
   void OnStaleRead() { ++stale_reads_; }
   void OnEvent(size_t number, const scenario::Event& event);
   void OnFault(const std::string& fault, bool during_swap);
@@ -92,6 +95,7 @@ class Observations {
   measure::Deliveries deliveries_{&meter_};
   std::vector<SeenAppend> appends_;
   std::map<std::string, uint64_t> open_;  // by host
+  std::map<std::string, Instant> answered_;
   std::vector<SeenEvent> events_;
   std::map<std::string, FaultCount> faults_;  // acked_after: how many were acknowledged before
   Version version_;

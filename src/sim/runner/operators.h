@@ -41,6 +41,7 @@ class Operators {
   // After each step of the world.
   void Turn();
   void Stop() {
+    waiting_.clear();
     std::list<Operator> ended = std::exchange(all_, {});  // whose ends ask who is left
   }
 

@@ -285,6 +285,12 @@ Status CheckSetting(const Scenario& scenario, std::string_view setting) {
   if (setting == "warmup") return CheckTime(scenario, At{scenario.warmup});
   if (setting == "mix") return NeedsWriters(scenario);
   if (setting == "target") return CheckTarget(scenario);
+  if (setting == "lasting") {
+    if (scenario.nodes < 3) return Refused("'lasting' needs at least three nodes");
+    if (!scenario.Has<Admin>() && !scenario.HarmsDisks()) return absl::OkStatus();
+    return Refused(
+        "'lasting' allows no lifecycle events, and only disks that are slow, full or hang");
+  }
   if (setting == "clients" || setting == "readers") {
     Status known;
     for (const std::string& zone :

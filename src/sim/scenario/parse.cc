@@ -164,6 +164,7 @@ std::string Print(const Scenario& scenario, Settings shown) {
     setting("archive", "every " + Text(scenario.archive_every), false);
   if (scenario.rehome_after != usual.rehome_after)
     setting("rehome", "after " + Text(scenario.rehome_after), false);
+  if (scenario.lasting != usual.lasting) setting("lasting", Text(scenario.lasting), false);
   if (scenario.draw != usual.draw) setting("draw", Text(scenario.draw) + " %", false);
   if (scenario.read_percent != usual.read_percent)
     setting("mix", Text(scenario.read_percent) + " % reads", false);

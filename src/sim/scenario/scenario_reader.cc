@@ -11,9 +11,9 @@ namespace vlog::scenario {
 namespace {
 
 constexpr std::string_view kSettings[] = {
-    "nodes",  "log",     "write",  "read",   "delay",       "zones",        "links",
-    "disks",  "batches", "warmup", "logs",   "cpu",         "certificates", "archive",
-    "rehome", "draw",    "mix",    "target", "connections", "clients",      "readers"};
+    "nodes",   "log",    "write",       "read",    "delay",        "zones",   "links",  "disks",
+    "batches", "warmup", "logs",        "cpu",     "certificates", "archive", "rehome", "draw",
+    "mix",     "target", "connections", "clients", "readers",      "lasting"};
 
 std::vector<std::string> ReadZoneNames(LineReader& in) {
   in.Expect("in");
@@ -50,6 +50,7 @@ void ScenarioReader::ReadSetting(std::string_view setting, LineReader& in) {
   if (setting == "warmup") scenario_.warmup = ReadTime(in);
   if (setting == "logs")
     scenario_.logs = static_cast<uint32_t>(ReadWhole(in, {1, 20'000, "1 to 20000 logs"}));
+  if (setting == "lasting") scenario_.lasting = ReadTime(in, std::chrono::seconds(3));
   if (setting == "cpu") scenario_.cpu = ReadTime(in);
   if (setting == "target") scenario_.target = ReadTarget(in);
   if (setting == "clients") scenario_.client_zones = ReadZoneNames(in);
@@ -119,7 +120,8 @@ Status ScenarioReader::Check(const Vocabulary& known, size_t* wrong) const {
   if (!once_.contains("end")) {
     return absl::InvalidArgumentError("a line such as " + Quoted("10s end") + " is missing");
   }
-  for (const char* setting : {"zones", "delay", "warmup", "mix", "target", "clients", "readers"}) {
+  for (const char* setting :
+       {"zones", "delay", "warmup", "mix", "target", "clients", "readers", "lasting"}) {
     if (!once_.contains(setting)) continue;
     *wrong = once_.at(setting);
     Status fits = CheckSetting(scenario_, setting);

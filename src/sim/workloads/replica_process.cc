@@ -67,7 +67,7 @@ Task<Status> ReplicaProcess::Read(Duration patience) {
 Task<Status> ReplicaProcess::Run() {
   env::SimWorld& world = workload_.world();
   while (!rests_) {
-    auto pause = milliseconds(world.RandomBelow(30));
+    auto pause = milliseconds(world.RandomBelow(workload_.steady() ? 1000 : 30));
     Status slept = co_await env().scheduler().Sleep(pause);
     VLOG_CO_RETURN_IF_ERROR(slept);
     auto patience = seconds(1 + world.RandomBelow(30));

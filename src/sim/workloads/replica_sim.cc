@@ -105,14 +105,14 @@ class ReplicaSim final : public Workload {
     if (mistakes_) program.machine->set_quirks(mistakes_->QuirksOf(number));
     const auto fails = [this, number] {
       const std::shared_ptr<ReplicaProcess> process = processes_[number].lock();
-      return context().seed % 4 == 3 && process && process->started() &&
+      return context().seed % 4 == 3 && !steady() && process && process->started() &&
              Happens("failed store", 0.002);
     };
     // A due timer replaces the tail check of a read, so some seeds have none.
     if (!user_ && !makes_mistakes_)
       program.machine->set_quirks(
           {.timers = context().seed % 3 != 1, .digest = context().seed % 5 < 2, .fails = fails});
-    if (!user_ && !makes_mistakes_ && context().seed % 3 == 0)
+    if (!user_ && !makes_mistakes_ && !steady() && context().seed % 3 == 0)
       program.machine->set_delay([this, client](JudgedMachine::Call call) { Delay(client, call); });
     return program;
   }
@@ -169,7 +169,7 @@ class ReplicaSim final : public Workload {
 
   Task<Status> Operate(LabClient* driver) {
     while (!healing()) {
-      if (world().Chance(0.2)) Upgrade();
+      if (!steady() && world().Chance(0.2)) Upgrade();
       if (mistakes_) mistakes_->Turn();
       (void)co_await Nap(driver, 150);
     }

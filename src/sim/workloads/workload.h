@@ -61,6 +61,8 @@ class Workload {
     if (!status.ok()) Fail(Message(status));
   }
   void Fail(const std::string& why) const { context_.fail("workload " + context_.run.name, why); }
+  // The scenario judges progress under lasting faults, so the workload should not stall by itself.
+  bool steady() const { return context_.scenario.lasting > Duration(0); }
   const WorkloadContext& context() const { return context_; }
   env::SimWorld& world() const { return context_.nodes.world; }
 

@@ -62,6 +62,7 @@ void TakePlan(const scenario::Scenario& plan, bool own_nodes, Arguments* argumen
         std::pair(plan.certificates != scenario::Certificates::kNone, "certificates"),
         std::pair(plan.archive_every > Duration(0), "archive"),
         std::pair(plan.rehome_after > Duration(0), "rehome"),
+        std::pair(plan.lasting > Duration(0), "lasting"),
         std::pair(plan.draw.thousandths > 0, "draw")}) {
     if (given) arguments->left_out.emplace_back(setting);
   }

@@ -1,0 +1,63 @@
+#include "sim/runner/lasting_faults.h"
+
+namespace vlog::testing {
+
+LastingFaults::LastingFaults(const scenario::Scenario& scenario, uint64_t leader,
+                             env::RandomStream& random) {
+  const uint64_t count = 1 + random.Below((scenario.nodes - 1) / 2);
+  std::set<NodeId> minority;
+  if (leader != 0 && random.Chance(0.3)) minority.emplace(leader);
+  while (minority.size() < count) minority.emplace(1 + random.Below(scenario.nodes));
+  for (uint64_t node = 1; node <= scenario.nodes; ++node) {
+    if (!minority.contains(NodeId(node))) majority_.emplace_back(node);
+  }
+  for (const NodeId node : minority) {
+    Draw(node, random);
+    if (random.Chance(0.3)) Draw(node, random);
+  }
+}
+
+// Clients reach every node that is up, because no log moves for the sake of a client.
+void LastingFaults::Draw(NodeId node, env::RandomStream& random) {
+  using scenario::Cut;
+  using scenario::Disk;
+  using scenario::Process;
+  enum Fault { kDown, kPause, kHang, kSlowDisk, kSlowLink, kFull, kAlone, kLinks, kAll };
+  const Process who{Process::Role::kNode, static_cast<uint32_t>(node.value())};
+  const Duration delay = std::chrono::milliseconds(25 << random.Below(5));
+  const uint64_t fault = random.Below(kAll);
+  if (fault <= kHang) unreadable_.insert(node);
+  if (fault == kDown) events_.emplace_back(scenario::Kill{who, {}, random.Chance(0.5)});
+  if (fault == kPause) events_.emplace_back(scenario::Pause{who, {}});
+  if (fault == kHang) events_.emplace_back(Disk{node, Disk::State::kHangs, {}});
+  if (fault == kFull) events_.emplace_back(Disk{node, Disk::State::kFull, {}});
+  if (fault == kSlowDisk)
+    events_.emplace_back(Disk{node, Disk::State::kSlow, {}, scenario::Span{delay, delay}});
+  if (fault == kSlowLink) events_.emplace_back(scenario::Slow{who, {}, {delay, delay}, {}});
+  if (fault == kAlone) events_.emplace_back(Cut{{node}, majority_, false, {}});
+  for (uint64_t links = fault == kLinks ? 1 + random.Below(3) : 0; links > 0; --links) {
+    Cut cut{{node}, {majority_[random.Below(majority_.size())]}, random.Chance(0.4), {}};
+    cut.refuses = random.Chance(0.2);
+    if (random.Chance(0.5)) std::swap(cut.from, cut.to);
+    events_.emplace_back(std::move(cut));
+  }
+}
+
+bool LastingFaults::Spares(const loglets::Needs& needs, bool open) const {
+  return std::ranges::all_of(needs.groups(), [&](const loglets::Needs& group) {
+    // A type without quorums needs all of its nodes.
+    const bool replicated = !group.some_of.empty();
+    size_t healed = 0;
+    size_t unreadable = 0;
+    for (const loglets::NodeLife& life : replicated ? group.some_of : group.all_of) {
+      healed += std::ranges::count(majority_, life.node);
+      unreadable += unreadable_.count(life.node);
+    }
+    if (!replicated) return healed == group.all_of.size();
+    if (open && majority_.size() < group.promised()) return false;
+    return unreadable < group.acknowledging() &&
+           (!open || healed >= (group.to_seal > 0 ? group.to_seal : group.least));
+  });
+}
+
+}  // namespace vlog::testing

@@ -1,0 +1,35 @@
+// Draws the faults that a minority of the nodes keeps after a scenario's end.
+#ifndef VLOG_SIM_RUNNER_LASTING_FAULTS_H_
+#define VLOG_SIM_RUNNER_LASTING_FAULTS_H_
+
+#include <set>
+#include <vector>
+
+#include "env/sim/sim_world.h"
+#include "loglets/copies.h"
+#include "sim/scenario/scenario.h"
+
+namespace vlog::testing {
+
+class LastingFaults {
+ public:
+  // `leader` is likelier than the others to be among the minority; 0: there is none.
+  LastingFaults(const scenario::Scenario& scenario, uint64_t leader, env::RandomStream& random);
+
+  // None of them ends by itself.
+  [[nodiscard]] const std::vector<scenario::Event>& events() const { return events_; }
+  // Whether the other nodes can seal and succeed this segment if it is open, and clients can read
+  // all of it.
+  [[nodiscard]] bool Spares(const loglets::Needs& needs, bool open) const;
+
+ private:
+  void Draw(NodeId node, env::RandomStream& random);
+
+  std::vector<NodeId> majority_;
+  std::set<NodeId> unreadable_;
+  std::vector<scenario::Event> events_;
+};
+
+}  // namespace vlog::testing
+
+#endif  // VLOG_SIM_RUNNER_LASTING_FAULTS_H_
