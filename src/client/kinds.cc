@@ -16,6 +16,7 @@ Task<loglets::on_nodes::Census> AskLogServers(env::Env* env, rpc::Peers* peers,
   request.method = loglets::sequencer::kNodeMethod;
   request.nodes = std::move(nodes);
   request.patience = request.stragglers = loglets::SequencerKindOptions().census;
+  request.takes_isolated = true;
   request.enough = [](const auto&) { return true; };  // silent nodes are not waited for
   auto census = co_await loglets::on_nodes::TakeCensus(*env, *peers, std::move(request));
   co_return census.ok() ? census->nodes : loglets::on_nodes::Census();

@@ -160,8 +160,7 @@ TEST_CASE("Paxos elections: a replica does not send clients to a leader that it 
   cluster.Lead(1);
   cluster.Run();
   REQUIRE(cluster.core(1).leading());
-  cluster.core(1).Tick(cluster.now() + seconds(10));
-  REQUIRE(!cluster.core(1).leading());
+  cluster.core(1).Abdicate(cluster.now());
   CHECK(cluster.core(1).leader() == NodeId());
 }
 

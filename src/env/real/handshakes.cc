@@ -74,11 +74,8 @@ void Handshakes::Run() {
       continue;
     }
     Note(*step, Clock::now());
-    const auto kind = static_cast<Step>(*step);
-    std::deque<Job>& jobs = jobs_[*step];
-    const auto next = kind == Step::kUrgent || kind == Step::kBegin ? jobs.end() - 1 : jobs.begin();
-    Job job = std::move(*next);
-    jobs.erase(next);
+    Job job = std::move(jobs_[*step].front());
+    jobs_[*step].pop_front();
     lock.unlock();
     job.work();
     End(std::move(job));

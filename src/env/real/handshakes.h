@@ -17,7 +17,6 @@ namespace vlog::env {
 
 // Steps run one at a time: those of this process' own connections and of nodes first, and of
 // either sort what ends a handshake before what begins one, or in a crowd all would end too late.
-// For the same reason the newest first step goes first, whose peer will wait the longest.
 // At most kMostOpen begun ones wait for their peers, beside those whose peers have been silent for
 // kStalled.
 //

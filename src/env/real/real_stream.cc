@@ -334,6 +334,7 @@ void RealStream::TellSender() {
 void RealStream::Fail(Status why) {
   if (!error_.ok()) return;
   error_ = std::move(why);
+  given_up_ = true;
   queue_.clear();
   sealed_ = Bytes();
   unsent_ = sealed_plain_ = 0;
@@ -350,6 +351,7 @@ void RealStream::Fail(Status why) {
 void RealStream::Close() {
   if (closing_) return;
   closing_ = true;
+  given_up_ = true;
   if (pipe_) pipe_->Detach();
   if (!error_.ok()) return;
   linger_.expires_after(kCloseLinger);

@@ -6,6 +6,7 @@
 #ifndef VLOG_ENV_REAL_REAL_STREAM_H_
 #define VLOG_ENV_REAL_REAL_STREAM_H_
 
+#include <atomic>
 #include <boost/asio/ip/address.hpp>
 #include <boost/asio/ip/tcp.hpp>
 #include <boost/asio/steady_timer.hpp>
@@ -82,6 +83,7 @@ class RealStream : public std::enable_shared_from_this<RealStream> {
   struct ShakeStep;
   void Meet();
   void MeetStranger();
+  void FailUnsettledAt(std::chrono::steady_clock::time_point when);
   void TakeStep();
   void OnStep(ShakeStep& step);
   void Settle();
@@ -110,7 +112,8 @@ class RealStream : public std::enable_shared_from_this<RealStream> {
   boost::asio::steady_timer linger_;  // until it is closed: the end of the handshake
   const std::string remote_;
   const std::shared_ptr<RunQueue> work_;
-  Status error_;  // not OK: final; nothing more is received or sent
+  Status error_;                        // not OK: final; nothing more is received or sent
+  std::atomic<bool> given_up_ = false;  // tells the handshakes' thread of an error or Close()
 
   const std::shared_ptr<Protection> protection_;  // null: plain
   std::shared_ptr<SecureSession> session_;  // null: plain, or the peer's first byte is awaited

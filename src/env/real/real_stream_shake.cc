@@ -37,15 +37,19 @@ struct RealStream::ShakeStep {
   }
 };
 
-void RealStream::StartShaking(Instant deadline, SentDone done) {
-  VLOG_CHECK(protection_ != nullptr, "there are certificates");
-  called_ = false;
-  shaker_ = std::move(done);
-  linger_.expires_at(std::chrono::steady_clock::time_point(deadline.since_start()));
+void RealStream::FailUnsettledAt(std::chrono::steady_clock::time_point when) {
+  linger_.expires_at(when);
   linger_.async_wait([self = shared_from_this()](const ErrorCode& error) {
     if (error || self->settled_) return;
     self->Fail(DisconnectError(Disconnect::kSilent, self->remote_ + ": the handshake timed out"));
   });
+}
+
+void RealStream::StartShaking(Instant deadline, SentDone done) {
+  VLOG_CHECK(protection_ != nullptr, "there are certificates");
+  called_ = false;
+  shaker_ = std::move(done);
+  FailUnsettledAt(std::chrono::steady_clock::time_point(deadline.since_start()));
   session_ = protection_->security->NewSession(false);
   TakeStep();
 }
@@ -107,17 +111,25 @@ void RealStream::TakeStep() {
     return;
   }
   protection_->handshakes.Start(
-      turn, RealNetwork::kHandshakeTime, [step] { step->Run(); }, socket_.get_executor(),
-      [self = shared_from_this(), step] { self->OnStep(*step); });
+      turn, RealNetwork::kHandshakeTime,
+      [this, step] {
+        if (!given_up_) step->Run();
+      },
+      socket_.get_executor(), [self = shared_from_this(), step] { self->OnStep(*step); });
 }
 
 void RealStream::OnStep(ShakeStep& step) {
+  if (!step.ran) {
+    // The peer's own timeout comes first, after which it tries again and allows more time.
+    if (called_ && !given_up_)
+      FailUnsettledAt(std::chrono::steady_clock::now() + RealNetwork::kHandshakeTime);
+    if (!called_) FailUnsettledAt(std::chrono::steady_clock::now());
+    return;
+  }
   stepping_ = false;
   step.arrived = Bytes();
   cipher_.Consume(step.taken);
   if (!error_.ok()) return;
-  if (!step.ran)
-    return Fail(DisconnectError(Disconnect::kSilent, remote_ + ": the handshake timed out"));
   if (!step.out.empty()) sealed_ = Bytes(std::string(sealed_.view()) + step.out);
   if (!flush_pending_) Flush();
   if (!error_.ok()) return;

@@ -242,4 +242,19 @@ StatusOr<Params> ChooseParams(const Wanted& wanted, const std::vector<NodeId>& c
   return params;
 }
 
+bool CanElect(const Params& params, const on_nodes::Census& nodes) {
+  const auto hears = [&nodes](const Member& from, const Member& to) {
+    const auto answer = nodes.find(from.replica.node);
+    return answer != nodes.end() && answer->second.disk == from.replica.disk &&
+           !on_nodes::Contains(answer->second.unheard, to.replica.node);
+  };
+  return std::ranges::any_of(params.members, [&](const Member& leader) {
+    const size_t votes = std::ranges::count_if(params.members, [&](const Member& voter) {
+      return voter.votes && hears(leader, voter) && hears(voter, leader);
+    });
+    return leader.serves &&
+           votes >= std::max<size_t>(params.write_quorum, params.election_quorum());
+  });
+}
+
 }  // namespace vlog::loglets::electing

@@ -50,6 +50,9 @@ bool IsEnough(const Wanted& wanted, const Census& census);
 StatusOr<Params> ChooseParams(const Wanted& wanted, const std::vector<NodeId>& candidates,
                               const Census& census);
 
+// Whether one of these nodes may lead, and reaches enough of them to be elected and to commit.
+bool CanElect(const Params& params, const on_nodes::Census& nodes);
+
 }  // namespace vlog::loglets::electing
 
 #endif  // VLOG_LOGLETS_ELECTING_PLACEMENT_CORE_H_

@@ -193,7 +193,7 @@ void HostedReplica::Campaign(const ReplicaRequest& request, rpc::Responder respo
   NodeId leader = core_->leader();
   bool known = leader != NodeId() && leader != request.except;
   if (!known && !core_->sealed()) {
-    // One that would be replaced at once must not preempt the others again and again.
+    // One that would abdicate at once must not preempt the others again and again.
     core_->Campaign(request.at_once && !MustNotLead(context_->self().node) && MayElect(), Clock());
     if (queued_) context_->elections->Promote(id_.log, UINT64_MAX);
     SettleSoon();

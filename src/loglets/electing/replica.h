@@ -167,6 +167,7 @@ class HostedReplica : public on_nodes::FeedSource,
   void Answer(const electing::Answer& answer);
   void Arm();
 
+  static Task<void> SeekSuccessor(std::shared_ptr<HostedReplica> self);
   static Task<void> RunLoad(std::shared_ptr<HostedReplica> self, ReplicaCore::Load load);
   ReplicaReply PlanRead(const ReplicaRequest& request, ReplicaCore::Place* place) const;
   static Task<void> AnswerRead(std::shared_ptr<HostedReplica> self, ReplicaRequest request,
@@ -189,6 +190,7 @@ class HostedReplica : public on_nodes::FeedSource,
   Stage stage_ = Stage::kLive;
   bool settling_soon_ = false;
   Instant armed_ = Instant::Max();
+  Instant seeks_successor_at_;  // Instant::Max(): it is asking
   NodeId last_leader_;
   bool leads_ = false;
   std::weak_ptr<on_nodes::Feed> feed_;

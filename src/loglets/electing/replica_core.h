@@ -126,6 +126,8 @@ class ReplicaCore {
   // The host of `node` refuses connections or is silent. If it led, an election begins; the sign
   // may be wrong, so the others are asked as ever.
   virtual void NodeGone(NodeId, Instant) {}
+  // Clients cannot use this node, and the others can do without it. REQUIRES: it leads.
+  virtual void Abdicate(Instant /*now*/) {}
 
   // --- What became of effects ---
   // Durable. REQUIRES: of the entries that were not refused, this is the oldest.

@@ -2,8 +2,10 @@
 #include <optional>
 #include <utility>
 
+#include "loglets/electing/placement_core.h"
 #include "loglets/electing/replica.h"
 #include "loglets/electing/replica_client.h"
+#include "loglets/on_nodes/census.h"
 
 namespace vlog::loglets::electing {
 namespace {
@@ -98,6 +100,31 @@ bool HostedReplica::MustNotLead(NodeId leader) const {
                                        std::ranges::count(params_.members, true, &Member::votes));
 }
 
+// The messages of a busy leader interrupt every election, so it has to resign. It does so only if
+// the others say that they reach each other.
+Task<void> HostedReplica::SeekSuccessor(std::shared_ptr<HostedReplica> self) {
+  constexpr Duration kAskEvery = std::chrono::seconds(1);
+  const NodeId own = self->context_->self().node;
+  on_nodes::CensusRequest request;
+  request.method = self->context_->kind.base + kNodeVerb;
+  for (const Member& member : self->params_.members) {
+    if (member.replica.node != own) request.nodes.push_back(member.replica.node);
+  }
+  request.patience = kAskEvery;
+  request.takes_isolated = true;
+  request.enough = [&self](const on_nodes::Census& nodes) {
+    return CanElect(self->params_, nodes);
+  };
+  const StatusOr<on_nodes::CensusResult> census =
+      co_await on_nodes::TakeCensus(self->context_->env, self->context_->peers, std::move(request));
+  if (!census.ok() || self->ended()) co_return;
+  const bool has_successor = CanElect(self->params_, census->nodes);
+  self->seeks_successor_at_ = has_successor ? Instant() : self->Clock() + kAskEvery;
+  if (!has_successor || self->core_->leader() != own || !self->MustNotLead(own)) co_return;
+  self->core_->Abdicate(self->Clock());
+  self->SettleSoon();
+}
+
 void HostedReplica::Settle() {
   if (ended()) return;
   FollowRoundTrip();
@@ -106,9 +133,15 @@ void HostedReplica::Settle() {
   if (core_->taking_over() || (leader == context_->self().node && leader != last_leader_))
     context_->peers.health().detector().TookOver(last_leader_, Clock());
   if (leader != NodeId()) last_leader_ = leader;
-  // Followers do not wait for silence, because the leader's backlog may arrive for long. The leader
-  // serves until they have won, because it cannot know whether they reach each other.
-  if (leader != context_->self().node && MustNotLead(leader)) core_->NodeGone(leader, Clock());
+  if (MustNotLead(core_->leader())) {
+    // Followers do not wait for silence, because the leader's backlog may arrive for long.
+    if (last_leader_ != context_->self().node) {
+      core_->NodeGone(last_leader_, Clock());
+    } else if (Clock() >= seeks_successor_at_) {
+      seeks_successor_at_ = Instant::Max();
+      context_->tasks.Spawn(SeekSuccessor(shared_from_this()));
+    }
+  }
   ReplicaCore::Output output = core_->TakeOutput();
   for (ReplicaCore::Persist& persist : output.persist) Persist(std::move(persist));
   for (ReplicaCore::Send& send : output.send) Send(std::move(send));

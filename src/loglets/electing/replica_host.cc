@@ -99,6 +99,8 @@ Task<Status> ReplicaHost::Start() {
     const rpc::Identity& self = context_.peers.identity();
     on_nodes::NodeAnswer answer{self.disk, self.incarnation, !context_.journal.full().ok()};
     answer.isolated = !context_.peers.HearsMajority();
+    answer.unheard = context_.peers.Nodes();
+    std::erase_if(answer.unheard, [this](NodeId node) { return context_.peers.Hears(node); });
     respond(Encode(answer));
   });
   co_return absl::OkStatus();

@@ -17,7 +17,7 @@ struct Asked {
     heard.NotifyAll();
     StatusOr<NodeAnswer> answer = absl::UnavailableError(Message(reply.status()));
     if (reply.ok()) answer = DecodeNodeAnswer(reply->header);
-    if (answer.ok() && answer->isolated)
+    if (answer.ok() && answer->isolated && !takes_isolated)
       answer = absl::UnavailableError("it cannot reach a majority of the nodes");
     if (answer.ok()) {
       result.nodes[node] = *answer;
@@ -28,6 +28,7 @@ struct Asked {
 
   async::Event heard;
   CensusResult result;
+  bool takes_isolated = false;
 };
 
 }  // namespace
@@ -35,6 +36,7 @@ struct Asked {
 Task<StatusOr<CensusResult>> TakeCensus(env::Env& env, rpc::Peers& peers, CensusRequest request) {
   async::Scheduler& scheduler = env.scheduler();
   auto asked = std::make_shared<Asked>(scheduler);
+  asked->takes_isolated = request.takes_isolated;
   Instant deadline = scheduler.Now() + peers.round_trip().Nested(request.patience);
   Duration stragglers = request.trip.value_or(peers.round_trip()).Silence(request.stragglers);
   for (NodeId node : request.nodes) {

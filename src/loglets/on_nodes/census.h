@@ -25,6 +25,7 @@ struct CensusRequest {
   Duration stragglers{0};
   // Stretches `stragglers`; none: that of all nodes.
   std::optional<RoundTrip> trip;
+  bool takes_isolated = false;  // otherwise a node that hears no majority counts as unreachable
 };
 
 struct CensusResult {

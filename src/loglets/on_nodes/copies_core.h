@@ -26,6 +26,7 @@ struct NodeAnswer {
   bool impaired = false;                      // as the asker finds; see rpc::Peers::ImpairmentOf()
   std::vector<std::string> added_types = {};  // as HostContext's
   bool isolated = false;                      // it hears no majority of the voters
+  std::vector<NodeId> unheard = {};           // by it; only loglets with elections ask
 };
 // The nodes that have answered.
 using Census = std::map<NodeId, NodeAnswer>;

@@ -36,11 +36,15 @@ void Feed::Judge() {
   if (verdict_at_ == Instant::Max()) return;
   const bool reached = checked_ <= source_->Stand().committed;
   if (!reached && Now() < verdict_at_) return LookAt(verdict_at_);
-  verdict_at_ = Instant::Max();
+  // An unanswered check stays in force, so that no second one runs beside it.
+  verdict_at_ = checked_ == kMaxOffset ? Now() + kQuietChecks.first : Instant::Max();
+  LookAt(verdict_at_);
   if (reached) return;
   // A log server may have records without knowing that they are committed.
   const bool lacks = checked_ == kMaxOffset || Lacks(checked_, source_->Stand());
   EndIf([&](const Reader& reader) {
+    // A reader that is behind the replica loses nothing by it yet.
+    if (reader.demand.from < committed_) return absl::OkStatus();
     return !lacks && std::max(reader.demand.from, reader.demand.proven) >= checked_
                ? absl::OkStatus()
                : absl::UnavailableError("the replica has not reached the log's tail in time");

@@ -152,6 +152,7 @@ rpc::Message Encode(const NodeAnswer& answer) {
   out.set_incarnation(answer.incarnation.value());
   out.set_full(answer.full);
   out.set_isolated(answer.isolated);
+  for (const NodeId node : answer.unheard) out.add_unheard(node.value());
   for (NodeId node : answer.laggards) out.add_laggards(node.value());
   for (const std::string& type : answer.added_types) out.add_added_types(type);
   return rpc::Message(out.SerializeAsString());
@@ -164,6 +165,7 @@ StatusOr<NodeAnswer> DecodeNodeAnswer(const std::string& header) {
   for (uint64_t node : in.laggards()) answer.laggards.emplace_back(node);
   answer.added_types.assign(in.added_types().begin(), in.added_types().end());
   answer.isolated = in.isolated();
+  for (const uint64_t node : in.unheard()) answer.unheard.emplace_back(node);
   return answer;
 }
 

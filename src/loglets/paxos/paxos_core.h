@@ -78,6 +78,7 @@ class PaxosCore {
   // REQUIRES: this member serves, and the loglet is not sealed.
   void BeginBallot(Instant now);
   void NodeGone(NodeId node, Instant now);
+  void Abdicate(Instant now);
   void Persisted(Ticket ticket, Instant now);
   void Refused(Ticket ticket, Instant now);
   void Loaded(uint64_t id, StatusOr<std::vector<storage::Entry>> entries, Instant now);

@@ -44,6 +44,11 @@ void PaxosCore::NodeGone(NodeId node, Instant now) {
   election_.Hurry(turn, now);
 }
 
+void PaxosCore::Abdicate(Instant now) {
+  proposer_.Resign();
+  election_.Rearm(now + options_.silence_max);
+}
+
 void PaxosCore::BeginBallot(Instant now) {
   election_.Rearm(now);
   bool busy = proposer_.state() != ProposerCore::State::kIdle;

@@ -35,6 +35,7 @@ class PaxosReplica final : public electing::ReplicaCore {
   void Trim(Offset to, electing::Token token, Instant now) override;
   void Campaign(bool at_once, Instant now) override { core_.Campaign(at_once, now); }
   void NodeGone(NodeId node, Instant now) override { core_.NodeGone(node, now); }
+  void Abdicate(Instant now) override { core_.Abdicate(now); }
   void Persisted(Ticket ticket, Instant now) override { core_.Persisted(ticket, now); }
   void Refused(Ticket ticket, Instant now) override { core_.Refused(ticket, now); }
   void Loaded(uint64_t id, StatusOr<std::vector<storage::Entry>> entries, Instant now) override;

@@ -96,6 +96,7 @@ class RaftCore {
   void Trim(Offset to, Token token, Instant now);
   void Campaign(bool at_once, Instant now);
   void NodeGone(NodeId node, Instant now);
+  void Abdicate(Instant now) { StandAside(options_.longest_aside(), now); }
   void Persisted(Ticket ticket, Instant now);
   void Refused(Ticket ticket, Instant now);
   void Loaded(uint64_t id, StatusOr<std::vector<storage::Entry>> entries, Instant now);

@@ -42,6 +42,7 @@ class RaftReplica final : public ReplicaCore {
   void Trim(Offset to, Token token, Instant now) override { core_.Trim(to, token, now); }
   void Campaign(bool at_once, Instant now) override { core_.Campaign(at_once, now); }
   void NodeGone(NodeId node, Instant now) override { core_.NodeGone(node, now); }
+  void Abdicate(Instant now) override { core_.Abdicate(now); }
   void Persisted(Ticket ticket, Instant now) override { core_.Persisted(ticket, now); }
   void Refused(Ticket ticket, Instant now) override { core_.Refused(ticket, now); }
   void Loaded(uint64_t id, StatusOr<std::vector<storage::Entry>> entries, Instant now) override {

@@ -68,7 +68,7 @@ void Experiment::Outlast() {
     if (run_to(began + scenario_.lasting)) JudgeLasting(before, faults);
     return;
   }
-  Fail(kLastingRule, "the logs cannot do without any node; give them more replicas");
+  Fail(kLastingRule, "the logs cannot do without any node; use a smaller quorum or more nodes");
 }
 
 void Experiment::JudgeLasting(std::map<std::string, SegmentIndex> before,

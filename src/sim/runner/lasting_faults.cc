@@ -56,7 +56,8 @@ bool LastingFaults::Spares(const loglets::Needs& needs, bool open) const {
     if (!replicated) return healed == group.all_of.size();
     if (open && majority_.size() < group.promised()) return false;
     return unreadable < group.acknowledging() &&
-           (!open || healed >= (group.to_seal > 0 ? group.to_seal : group.least));
+           (!open || healed >= (group.to_seal > 0 && group.first_leader == NodeId() ? group.to_seal
+                                                                                    : group.least));
   });
 }
 

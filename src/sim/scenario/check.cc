@@ -287,6 +287,8 @@ Status CheckSetting(const Scenario& scenario, std::string_view setting) {
   if (setting == "target") return CheckTarget(scenario);
   if (setting == "lasting") {
     if (scenario.nodes < 3) return Refused("'lasting' needs at least three nodes");
+    if (scenario.target == Target::kLoglet)
+      return Refused("'lasting' needs a log, because a bare loglet has no failover");
     if (!scenario.Has<Admin>() && !scenario.HarmsDisks()) return absl::OkStatus();
     return Refused(
         "'lasting' allows no lifecycle events, and only disks that are slow, full or hang");
