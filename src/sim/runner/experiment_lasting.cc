@@ -65,8 +65,15 @@ void Experiment::Outlast() {
       }
     }
     world().TellFault(kLastingRule);
-    if (run_to(began + scenario_.lasting)) JudgeLasting(before, faults);
-    return;
+    if (!run_to(began + scenario_.lasting)) return;
+    // A node may have completed a scheduled swap even later, to a type that needs more nodes.
+    const auto swapped_late = [&](const auto& log) {
+      return std::ranges::any_of(log.second->segments(), [&](const virtuallog::Segment& segment) {
+        return segment.index > before[log.first] && segment.made.reason.starts_with("swap to") &&
+               !lasting.Spares(roles_.NeedsOf(segment), /*open=*/true);
+      });
+    };
+    if (std::ranges::none_of(NewestChains(), swapped_late)) return JudgeLasting(before, faults);
   }
   Fail(kLastingRule, "the logs cannot do without any node; use a smaller quorum or more nodes");
 }
