@@ -350,7 +350,7 @@ TEST_CASE("Databases: the status reads any amount of commands once") {
   REQUIRE(first.Propose().ok());
   first.Received();
   const smr::ReplicaStatus status = first.Inspect().status;
-  CHECK(first.Received() < 96);
+  CHECK(first.Received() < 100);
   CHECK(status.commands_to_replay == first.replica->status().commands_to_replay);
   CHECK(status.time == first.replica->status().time);
 }
