@@ -16,3 +16,12 @@ vlog_program(vlog-cluster-bench
 add_dependencies(vlog-cluster-bench vlogd)
 vlog_cold(vlog_bench_rows vlog-cluster-bench)
 vlog_fast_malloc(vlog-cluster-bench)
+# The drivers of bench/machines. Both keep the C library's allocator, as an embedder's program does.
+add_executable(machine-vlog EXCLUDE_FROM_ALL machine/on_vlog.cc)
+target_link_libraries(machine-vlog PRIVATE vlog_member)
+add_executable(machine-libraft EXCLUDE_FROM_ALL machine/on_libraft.cc)
+target_link_libraries(machine-libraft PRIVATE raft uv)
+foreach(driver machine-vlog machine-libraft)
+  target_include_directories(${driver} PRIVATE ${CMAKE_CURRENT_SOURCE_DIR})
+  target_compile_features(${driver} PRIVATE cxx_std_20)
+endforeach()

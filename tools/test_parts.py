@@ -70,7 +70,8 @@ CI = [
          setup="libclang rocksdb", targets=f"{NODES} vlog-sim vlog-kv vlog_c",
          tests="released-interfaces released-programs interface-checker"),
     Part("models", "the Spin models of the protocols", setup="spin", tests="models"),
-    Part("lint", "linters, type checkers and the tests of the scripts in tools/", setup="git lint", targets="protos",
+    Part("lint", "linters, type checkers and the tests of the scripts in tools/", setup="git lint libraft",
+         targets="protos",
          tests="lint lint-new lint-examples page-types checks mutations-apply build-output setup test-runner"),
     Part("bench", "'vlog bench' with etcd and Redis as references", setup="references",
          targets=NODES, tests="bench", waits=True),
@@ -79,7 +80,8 @@ CI = [
 ]
 
 RELEASE = [
-    Part("whole-lint", "the linters and type checkers on unchanged files too", setup="git lint", targets="protos",
+    Part("whole-lint", "the linters and type checkers on unchanged files too", setup="git lint libraft",
+         targets="protos",
          command="tools/lint_new --all --build build"),
     Part("lab", "the example scenarios reach each of their faults; the diagrams in Chromium", setup="browser",
          targets=f"{NODES} vlog-sim", tests="scenario-coverage lab-pages"),
