@@ -94,7 +94,7 @@ vlog_test_library(machine_suite SOURCES contract/machine_suite.cc DEPS vlog_mach
 vlog_test(storage
   SOURCES unit/base_test.cc unit/checkpoint_test.cc unit/consensus_rules_test.cc
           unit/format_test.cc unit/journal_compaction_test.cc unit/journal_full_disk_test.cc
-          unit/journal_test.cc
+          unit/group_limit_test.cc unit/journal_test.cc
           unit/segment_index_test.cc unit/state_file_test.cc
   DEPS vlog_consensus vlog_storage vlog_env_sim)
 vlog_test(rpc

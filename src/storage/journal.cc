@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "storage/compactor.h"
+#include "storage/group_limit.h"
 #include "storage/state_room.h"
 
 namespace vlog::storage {
@@ -76,6 +77,7 @@ Task<Status> Journal::AppendControl(Entry entry, EntryClass entry_class) {
 }
 
 Task<void> Journal::WriteLoop() {
+  group_limit_ = std::make_unique<GroupLimit>(options_.max_group_bytes);
   state_room_ = std::make_shared<StateRoom>(contents_.files.first_stretch() - 3 * kControlBytes);
   while (stopped_.ok() && !env_.scheduler().stopping()) {
     if (!queue_.empty()) {
@@ -140,9 +142,13 @@ Task<void> Journal::WriteNextGroup(bool mark_only) {
   // Before it leaves: nobody writes zeros over it.
   written_blocks_ = std::max(written_blocks_, at.offset + bytes);
   last_group_bytes_ = bytes;
+  const bool full = !mark_only && !queue_.empty() &&
+                    bytes + EntryFrameBytes(queue_.front().entry) > group_limit_->bytes();
+  const Instant began = env_.scheduler().Now();
   Status written = co_await file_->WriteTail(at.offset, std::move(data));
   if (written.ok()) {
     mark_due_ = !group.empty() || !unmarked_.empty();
+    group_limit_->Wrote(bytes, full, env_.scheduler().Now() - began);
     Complete(std::move(group), at, bytes);
   } else if (absl::IsResourceExhausted(written)) {
     failed_below_ = written_blocks_;
@@ -231,7 +237,7 @@ std::vector<Journal::Pending> Journal::TakeGroup() {
   std::vector<Pending> group;
   group.reserve(queue_.size());
   if (full_.ok()) state_room_->Reset();
-  uint64_t most = std::min(options_.max_group_bytes, capacity_ - write_end_.offset);
+  uint64_t most = std::min(group_limit_->bytes(), capacity_ - write_end_.offset);
   uint64_t bytes = kGroupFrameBytes;
   while (!queue_.empty()) {
     Pending& next = queue_.front();

@@ -33,6 +33,7 @@ namespace vlog::storage {
 
 class Compactor;
 class ScrubPass;
+class GroupLimit;
 class StateRoom;
 
 // From the first to be refused on a full disk to the last.
@@ -198,6 +199,7 @@ class Journal {
   std::set<StreamId> unmarked_;      // streams that moved since the last mark
   std::deque<Pending> queue_;
   uint64_t queued_bytes_ = 0;
+  std::unique_ptr<GroupLimit> group_limit_;
   std::shared_ptr<StateRoom> state_room_;
   WriteLoad load_;
   std::deque<AppendDone> delivered_;  // durable and applied, to be told

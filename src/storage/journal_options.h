@@ -13,9 +13,8 @@ class StreamTable;
 
 struct JournalOptions {
   uint64_t segment_bytes = uint64_t{64} << 20;
-  // Bytes handed to the disk at once, about 2 ms' worth, so that a seal never queues behind more;
-  // two batches of 512 KiB with their headers fit.
-  uint64_t max_group_bytes = (1 << 20) + (64 << 10);
+  // The most that one group commit takes; a larger entry goes alone. See GroupLimit.
+  uint64_t max_group_bytes = 8 << 20;
   // Checkpoints are at least so many bytes of the journal apart, and several times their own size:
   // they cost a part of what was written since. This bounds how much is read when the journal is
   // opened after a crash.
