@@ -251,7 +251,7 @@ TEST_CASE(
     }
   };
   pass(10);
-  CHECK(beats >= 3);
+  CHECK(beats == 1);  // which tells the tail
   pass(60'000);
   CHECK(beats < 40);
   run.Append(1);

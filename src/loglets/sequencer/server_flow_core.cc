@@ -11,6 +11,7 @@ namespace {
 // While writers append right after each commit, their next batch carries the known tail for free.
 constexpr Duration kPromptWithin = std::chrono::microseconds(400);
 constexpr uint64_t kPromptRequests = 8;
+constexpr Duration kQuietHeartbeat = std::chrono::seconds(1);
 constexpr size_t kManyBatches = 4;
 constexpr size_t kSmallStore = 16 << 10;
 
@@ -204,8 +205,12 @@ Instant ServerFlowCore::due() const {
 Instant ServerFlowCore::next_beat() const {
   // Pauses double at first, and then grow faster.
   const Duration idle = last_sent_ - last_news_;
-  return last_sent_ + std::clamp(idle > 4 * options_.heartbeat ? 4 * idle : idle,
-                                 options_.heartbeat, options_.rarest_heartbeat);
+  // A server that has all records and knows the tail has nothing to learn or to report.
+  const bool current = !route_lag_ && std::min(known_sent_, acked_) >= next_;
+  const Duration least =
+      current ? std::min(kQuietHeartbeat, options_.rarest_heartbeat) : options_.heartbeat;
+  return last_sent_ + std::clamp(idle > 4 * options_.heartbeat ? 4 * idle : idle, least,
+                                 options_.rarest_heartbeat);
 }
 
 void ServerFlowCore::CheckInvariants() const {
