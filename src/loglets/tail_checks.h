@@ -1,4 +1,4 @@
-// Shares linearizable tail checks among the callers of one opened loglet.
+// Shares linearizable tail checks among the callers of one opened loglet or log.
 //
 // A call takes only the result of a round that starts after it (race 44). On a local network one
 // round runs at a time. Over a long distance they overlap, so that no call waits for an earlier

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include "base/user_text.h"
+#include "loglets/tail_checks.h"
 #include "virtuallog/check_tail.h"
 #include "virtuallog/conditional_writer.h"
 #include "virtuallog/reconciler_core.h"
@@ -25,6 +26,14 @@ Task<StatusOr<std::string>> ProposeFirst(loglets::LogletFactory* factory, loglet
     usable = co_await CheckInService(factory, none, first, absl::StatusCode::kInvalidArgument);
   VLOG_CO_RETURN_IF_ERROR(usable);
   co_return params;
+}
+
+// The offset of its result is an LSN.
+Task<StatusOr<loglets::Tail>> RunTailRound(LogContext* context, Reconfigurer* reconfigurer) {
+  const StatusOr<Lsn> tail = co_await CheckTail(*context, *reconfigurer);
+  context->outage().Checked(tail.status());
+  VLOG_CO_RETURN_IF_ERROR(tail);
+  co_return loglets::Tail{Offset(tail->value())};
 }
 
 }  // namespace
@@ -253,9 +262,14 @@ std::unique_ptr<Reader> SharedLog::NewReader(Lsn from) {
 }
 
 Task<StatusOr<Lsn>> SharedLog::CheckTail() {
-  StatusOr<Lsn> tail = co_await virtuallog::CheckTail(context_, reconfigurer_);
-  context_.outage().Checked(tail.status());
-  co_return tail;
+  if (tail_checks_ == nullptr) {
+    tail_checks_ = std::make_unique<loglets::TailChecks>(
+        context_.env().scheduler(), [this] { return RunTailRound(&context_, &reconfigurer_); });
+  }
+  const StatusOr<loglets::Tail> tail =
+      co_await tail_checks_->Join(DistanceOf(context_.round_trip()));
+  VLOG_CO_RETURN_IF_ERROR(tail);
+  co_return Lsn(tail->offset.value());
 }
 
 Task<Status> SharedLog::Reconfigure(ReconfigureRequest request) {

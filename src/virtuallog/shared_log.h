@@ -19,6 +19,10 @@
 #include "virtuallog/reconfigurer.h"
 #include "virtuallog/rehomer.h"
 
+namespace vlog::loglets {
+class TailChecks;
+}  // namespace vlog::loglets
+
 namespace vlog::virtuallog {
 
 // Of the reason for a swap, seal or deletion, which every later version of the chain carries.
@@ -231,6 +235,7 @@ class SharedLog {
   LogContext context_;
   Reconfigurer reconfigurer_;
   std::unique_ptr<ConditionalWriter> conditional_;  // of AppendAt()
+  std::unique_ptr<loglets::TailChecks> tail_checks_;
 };
 
 }  // namespace vlog::virtuallog
