@@ -1,5 +1,6 @@
 // The operations on logs and writers.
 #include "c/op.h"
+#include "store/write_run.h"
 
 struct vlog_writer : vlog::c::OnLoop {};
 
@@ -69,14 +70,17 @@ Instant DeadlineOf(StoreLoop* loop) {
   return loop->scheduler().Now() + loop->patience().value_or(Duration::max());
 }
 
-// The appender keeps the timeout itself, because a writer must stop after it.
-void AppendTo(virtuallog::Appender& appender, StoreLoop* loop, const store::Packed& records,
-              const std::shared_ptr<OpState>& state) {
-  auto done = [state](const StatusOr<Lsn>& lsn) {
+virtuallog::RecordDone Finishing(std::shared_ptr<OpState> state) {
+  return [state = std::move(state)](const StatusOr<Lsn>& lsn) {
     if (!lsn.ok()) return state->Finish(lsn.status());
     state->Finish(ToOutcome(*lsn));
   };
-  appender.AppendAll(records.Views(), std::move(done), DeadlineOf(loop));
+}
+
+// The appender keeps the timeout itself, because a writer must stop after it.
+void AppendTo(virtuallog::Appender& appender, StoreLoop* loop, const store::Packed& records,
+              const std::shared_ptr<OpState>& state) {
+  appender.AppendAll(records.Views(), Finishing(state), DeadlineOf(loop));
 }
 
 // `call(SharedLog&)` returns a Task<StatusOr<Lsn>>.
@@ -110,10 +114,11 @@ vlog_op* vlog_append_many(vlog_log* log, const void* data, const size_t* sizes, 
     StoreLoop* loop = log->log->loop().get();
     LogSession* session = log->log->session();
     if (at == VLOG_ANYWHERE) {
-      return BeginOp(log->log->loop(), OnLog(Late::kWrite, "appending to log", log),
-                     [loop, session, records = *std::move(records)](const auto& state) {
-                       AppendTo(*session->appender, loop, records, state);
-                     });
+      const auto state = std::make_shared<OpState>();
+      std::unique_ptr<vlog_op> op(NewOp(log->log->loop(), state, /*interrupts=*/false));
+      blocking::SessionAppends::Submit(loop, session, loop->patience(), records->Views(),
+                                       Finishing(state));
+      return op.release();
     }
     auto make = [loop, session, at, records = ToStrings(*records)](const auto&) mutable {
       return session->log.AppendAt(Lsn(at), std::move(records), DeadlineOf(loop));

@@ -106,12 +106,18 @@ Duration WaitOf(uint32_t wait_ms) {
   return wait_ms == VLOG_FOR_EVER ? Duration::max() : std::chrono::milliseconds(wait_ms);
 }
 
-StatusOr<std::string> TakeBytes(const void* data, size_t size) {
-  if (size == 0) return std::string();
+StatusOr<std::string_view> ViewBytes(const void* data, size_t size) {
+  if (size == 0) return std::string_view();
   if (data == nullptr) return Missing("data");
   if (size > kMostCallBytes)
     return absl::InvalidArgumentError("the data of one call is limited to 128 MiB");
-  return std::string(static_cast<const char*>(data), size);
+  return std::string_view(static_cast<const char*>(data), size);
+}
+
+StatusOr<std::string> TakeBytes(const void* data, size_t size) {
+  const StatusOr<std::string_view> bytes = ViewBytes(data, size);
+  VLOG_RETURN_IF_ERROR(bytes);
+  return std::string(*bytes);
 }
 
 StatusOr<store::Packed> TakeRecords(const void* data, const size_t* sizes, size_t count) {

@@ -157,6 +157,7 @@ inline Op OnLog(Late late, const char* doing, const vlog_log* log) {
 inline std::string TextOr(const char* text) { return text == nullptr ? "" : text; }
 Duration WaitOf(uint32_t wait_ms);
 StatusOr<std::string> TakeBytes(const void* data, size_t size);
+StatusOr<std::string_view> ViewBytes(const void* data, size_t size);
 StatusOr<store::Packed> TakeRecords(const void* data, const size_t* sizes, size_t count);
 std::vector<std::string> ToStrings(const store::Packed& records);
 

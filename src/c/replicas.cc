@@ -51,19 +51,28 @@ Outcome OutcomeOfBytes(std::string bytes) {
 
 using Answer = StatusOr<std::string>;
 
+void FinishWith(OpState& state, Answer answer) {
+  if (!answer.ok()) return state.Finish(answer.status());
+  state.Finish(OutcomeOfBytes(*std::move(answer)));
+}
+
+vlog_op* NewReplicaOp(const vlog_replica& replica, const std::shared_ptr<OpState>& state,
+                      bool writes) {
+  state->needs = {replica.loop.get(), replica.machine.get()};
+  state->writes = writes;
+  return NewOp(replica.loop, state, /*interrupts=*/false);
+}
+
 // The result is in `read` if that is not null.
 vlog_op* BeginCall(const vlog_replica& replica, ReplicaCall call,
                    std::shared_ptr<OpState> state = std::make_shared<OpState>(),
                    std::shared_ptr<Answer> read = nullptr) {
-  state->needs = {replica.loop.get(), replica.machine.get()};
-  state->writes = call.op.writes();
-  vlog_op* op = NewOp(replica.loop, state, /*interrupts=*/false);
+  vlog_op* op = NewReplicaOp(replica, state, call.op.writes());
   blocking::CancelFlag cancel = state->abandoned;
   std::move(call).Start(replica.loop.get(), replica.id, std::move(cancel),
                         [state = std::move(state), read = std::move(read)](Answer answer) {
                           if (answer.ok() && read != nullptr) answer = std::move(*read);
-                          if (!answer.ok()) return state->Finish(answer.status());
-                          state->Finish(OutcomeOfBytes(*std::move(answer)));
+                          FinishWith(*state, std::move(answer));
                         });
   return op;
 }
@@ -148,10 +157,15 @@ vlog_op* vlog_replica_open_with(vlog_log* log, const vlog_machine* machine,
 }
 
 vlog_op* vlog_replica_propose(vlog_replica* replica, const void* command, size_t size) {
-  return BeginWrite(replica, [=](const std::string& log) -> StatusOr<ReplicaCall> {
-    StatusOr<std::string> bytes = TakeBytes(command, size);
+  return Guarded([=]() -> StatusOr<vlog_op*> {
+    if (replica == nullptr) return Missing("replica");
+    const StatusOr<std::string_view> bytes = ViewBytes(command, size);
     VLOG_RETURN_IF_ERROR(bytes);
-    return ReplicaCall::Propose(log, *std::move(bytes));
+    const auto state = std::make_shared<OpState>();
+    std::unique_ptr<vlog_op> op(NewReplicaOp(*replica, state, /*writes=*/true));
+    ReplicaCall::Propose(replica->loop.get(), replica->id, replica->log, std::nullopt, *bytes,
+                         [state](Answer answer) { FinishWith(*state, std::move(answer)); });
+    return op.release();
   });
 }
 

@@ -1,6 +1,6 @@
 #include "store/blocking_log.h"
 
-#include "store/store_loop.h"
+#include "store/write_run.h"
 
 namespace vlog::blocking {
 namespace {
@@ -69,19 +69,15 @@ StatusOr<Lsn> BlockingLog::Append(std::string_view payload) {
 }
 
 std::future<StatusOr<Lsn>> BlockingLog::AppendAsync(std::string_view payload) {
-  auto answer = std::make_shared<AppendAnswer>();
+  auto answer = std::make_unique<AppendAnswer>();
   std::future<StatusOr<Lsn>> future = answer->future();
-  loop_->Post([loop = loop_.get(), session = session_, closed = closed_->load(),
-               payload = std::string(payload), answer] {
-    if (closed || session->closed) return answer->Tell(StoreLoop::ClosedError());
-    loop->BeginWrite();
-    session->appender->Append(std::string_view(payload),
-                              [loop, session, answer](StatusOr<Lsn> result) {
-                                if (Status error = loop->EndWrite(result.status()); !error.ok())
-                                  result = AppendOp(*session).Explain(error);
-                                answer->Tell(std::move(result));
-                              });
-  });
+  if (*closed_) {
+    answer->Tell(StoreLoop::ClosedError());
+    return future;
+  }
+  SessionAppends::Submit(
+      loop_.get(), session_, std::nullopt, {&payload, 1},
+      [answer = std::move(answer)](StatusOr<Lsn> result) { answer->Tell(std::move(result)); });
   return future;
 }
 

@@ -1,9 +1,8 @@
 #include "store/blocking_replica.h"
 
 #include "absl/cleanup/cleanup.h"
-#include "env/real/logging.h"
-#include "smr/catch_all.h"
 #include "store/replica_handle.h"
+#include "store/write_run.h"
 
 namespace vlog::smr {
 
@@ -11,14 +10,7 @@ using blocking::StoreLoop;
 
 namespace {
 
-template <typename R>
-void Complete(absl::AnyInvocable<void(R)>& done, R result) {
-  Status threw = CatchAll("a completion callback", [&] {
-    if (done) done(std::move(result));
-  });
-  if (!threw.ok()) env::LogLine(Severity::kError, Message(threw));
-}
-
+using blocking::Complete;
 using Answer = StatusOr<std::string>;
 
 // The function of a read may refer to its caller's stack. So a read that fails must either keep the
@@ -77,19 +69,17 @@ struct BlockingReplica::Impl {
   blocking::Op Start(ReplicaCall call, Duration patience, Done done) const {
     if (patience != Duration::max()) call.op.timeout = patience;
     // Without a timeout these calls are not retried, and closing does not wait for them.
-    if (call.task && !loop->TimeoutOf(call.op)) call.op.late = StoreLoop::Late::kNever;
+    if (!loop->TimeoutOf(call.op)) call.op.late = StoreLoop::Late::kNever;
     blocking::Op op = call.op;
-    // In such a store, closing waits for a proposal even after its caller has left.
-    if (!call.task && !loop->patience()) call.op.timeout.reset();
     std::move(call).Start(loop.get(), id, nullptr, std::move(done));
     return op;
   }
 
-  Answer Run(ReplicaCall call, Duration patience = Duration::max()) const {
+  Answer Run(ReplicaCall call) const {
     const env::CallbackWait waiting(threads);
     VLOG_RETURN_IF_ERROR(waiting.allowed());
     std::future<Answer> answer;
-    const blocking::Op op = Start(std::move(call), patience, Fulfilling(&answer));
+    const blocking::Op op = Start(std::move(call), Duration::max(), Fulfilling(&answer));
     return loop->Await(std::move(answer), op);
   }
 
@@ -149,13 +139,21 @@ BlockingReplica::~BlockingReplica() {
 }
 
 StatusOr<std::string> BlockingReplica::Propose(std::string_view command, Duration patience) {
-  return impl_->Run(ReplicaCall::Propose(impl_->log, std::string(command)), patience);
+  const env::CallbackWait waiting(impl_->threads);
+  VLOG_RETURN_IF_ERROR(waiting.allowed());
+  std::optional<Duration> timeout;
+  if (patience != Duration::max()) timeout = patience;
+  std::future<Answer> answer;
+  // In a store without a timeout, closing waits for a proposal even after its caller has left.
+  ReplicaCall::Propose(impl_->loop.get(), impl_->id, impl_->log,
+                       impl_->loop->patience() ? timeout : std::nullopt, command,
+                       Fulfilling(&answer));
+  return impl_->loop->Await(std::move(answer), ReplicaCall::Proposing(impl_->log, timeout));
 }
 
 std::future<StatusOr<std::string>> BlockingReplica::ProposeAsync(std::string_view command) {
   std::future<Answer> answer;
-  impl_->Start(ReplicaCall::Propose(impl_->log, std::string(command)), Duration::max(),
-               Fulfilling(&answer));
+  ProposeAsync(command, Fulfilling(&answer));
   if (!env::IsCallbackThread(impl_->threads)) return answer;
   auto get = [threads = impl_->threads, answer = std::move(answer)]() mutable -> Answer {
     const env::CallbackWait waiting(threads);
@@ -169,9 +167,8 @@ std::future<StatusOr<std::string>> BlockingReplica::ProposeAsync(std::string_vie
 
 void BlockingReplica::ProposeAsync(std::string_view command,
                                    absl::AnyInvocable<void(StatusOr<std::string>)> done) {
-  impl_->Start(
-      ReplicaCall::Propose(impl_->log, std::string(command)), Duration::max(),
-      [done = std::move(done)](Answer answer) mutable { Complete(done, std::move(answer)); });
+  ReplicaCall::Propose(impl_->loop.get(), impl_->id, impl_->log, std::nullopt, command,
+                       std::move(done));
 }
 
 Status BlockingReplica::Visit(Duration age, absl::AnyInvocable<void()> visit, Duration patience) {

@@ -2,11 +2,28 @@
 
 #include "absl/cleanup/cleanup.h"
 #include "smr/retry.h"
+#include "store/write_run.h"
 
 namespace vlog::smr {
 namespace {
 
 using blocking::Late;
+
+struct ReplicaProposals {
+  using Result = StatusOr<std::string>;
+  Status Open(const blocking::StoreLoop& loop) {
+    const std::shared_ptr<ReplicaHandle> handle = loop.Find<ReplicaHandle>(id);
+    if (handle == nullptr || loop.closed()) return ReplicaHandle::Closed();
+    replica = handle->replica.get();
+    return absl::OkStatus();
+  }
+  void Write(std::span<const std::string_view> commands, Done done) const {
+    replica->Propose(commands.front(), std::move(done));
+  }
+
+  blocking::HandleId id = 0;
+  Replica* replica = nullptr;
+};
 
 Task<Status> AttemptOnReplica(std::shared_ptr<ReplicaHandle> handle,
                               std::function<Task<Status>(Replica&, CallLimit)> task,
@@ -61,8 +78,17 @@ Status ReplicaHandle::health() const {
                     : Annotate(ended, "the replica of log '" + log->name() + "' has stopped");
 }
 
-ReplicaCall ReplicaCall::Propose(std::string log, std::string command) {
-  return {{Late::kUnknown, "proposing to log", std::move(log)}, nullptr, std::move(command)};
+blocking::Op ReplicaCall::Proposing(std::string log, std::optional<Duration> timeout) {
+  blocking::Op op(Late::kUnknown, "proposing to log", std::move(log));
+  op.timeout = timeout;
+  return op;
+}
+
+void ReplicaCall::Propose(blocking::StoreLoop* loop, blocking::HandleId id, const std::string& log,
+                          std::optional<Duration> timeout, std::string_view command, Done done) {
+  blocking::WriteRun<ReplicaProposals>::Submit(
+      loop, {nullptr, id, timeout}, {id}, [&] { return Proposing(log, timeout); }, {&command, 1},
+      std::move(done));
 }
 
 ReplicaCall ReplicaCall::Read(std::string log, Duration age, std::function<void()> read) {
@@ -100,7 +126,6 @@ void ReplicaCall::Start(blocking::StoreLoop* loop, blocking::HandleId id,
       if (Status error = call->End(result.status()); !error.ok()) result = std::move(error);
       (*report)(std::move(result));
     };
-    if (!self.task) return handle->replica->Propose(self.command, std::move(end));
     // The task gives up after the call, whose timer reports the right error.
     auto attempt = [handle, cancel, task = std::move(self.task),
                     deadline = call->deadline() + kLook] {

@@ -38,7 +38,10 @@ struct ReplicaCall {
   static constexpr Duration kLinearizable{0};
   static constexpr Duration kLocal = Duration::max();
 
-  static ReplicaCall Propose(std::string log, std::string command);
+  // `timeout` replaces that of the store. `done` runs once, on the loop.
+  static void Propose(blocking::StoreLoop* loop, blocking::HandleId id, const std::string& log,
+                      std::optional<Duration> timeout, std::string_view command, Done done);
+  static blocking::Op Proposing(std::string log, std::optional<Duration> timeout);
   // `read` sees all commands that were acknowledged up to `age` ago. It may still run after an
   // error.
   static ReplicaCall Read(std::string log, Duration age, std::function<void()> read);
@@ -46,14 +49,13 @@ struct ReplicaCall {
   static ReplicaCall Snapshot(std::string log);
   static ReplicaCall RebaseClock(std::string log);
 
-  // `done` runs once, on the loop, at the timeout at the latest. Only a proposal has a result.
+  // `done` runs once, on the loop, at the timeout at the latest.
   // `cancel` may be null; it ends a read, whereas a write goes on.
   void Start(blocking::StoreLoop* loop, blocking::HandleId id, blocking::CancelFlag cancel,
              Done done) &&;
 
   blocking::Op op;
-  std::function<Task<Status>(Replica&, CallLimit)> task;  // null: it proposes `command`
-  std::string command = {};
+  std::function<Task<Status>(Replica&, CallLimit)> task;
 };
 
 }  // namespace vlog::smr

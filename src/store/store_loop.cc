@@ -16,7 +16,7 @@ StoreLoop::~StoreLoop() {
   Status closed = Close();  // whoever wants to know calls Close()
   // What lives on the loop's thread dies there.
   std::promise<void> destroyed;
-  loop_.Post([this, &destroyed] {
+  Post([this, &destroyed] {
     sessions_.clear();
     calls_.reset();
     ended_.reset();
@@ -27,7 +27,7 @@ StoreLoop::~StoreLoop() {
 }
 
 void StoreLoop::Open(std::optional<FirstLog> first, Done<StatusOr<LogSession*>> done) {
-  loop_.Post([this, first = std::move(first), done = std::move(done)]() mutable {
+  Post([this, first = std::move(first), done = std::move(done)]() mutable {
     env::MarkCallbackThread({this});
     opening_ = true;
     Done<StatusOr<LogSession*>> opened = [this, done = std::move(done)](auto result) mutable {

@@ -14,6 +14,7 @@
 #include "env/real/callback_threads.h"
 #include "env/real/real_env.h"
 #include "store/call.h"
+#include "store/inbox.h"
 #include "store/log_session.h"
 #include "store/store_home.h"
 
@@ -75,25 +76,25 @@ class StoreLoop {
   // Ends the waits of Open() and Close() for other processes.
   void Interrupt();
 
-  void Post(async::Work work) { loop_.Post(std::move(work)); }
+  void Post(async::Work work) { inbox_.Post(std::move(work)); }
+  Inbox& inbox() { return inbox_; }
 
   // Runs the task that `make()` returns on the loop. kCancelled once the store is closed.
   template <typename R, typename Make>
   void Start(Op op, Make make, Done<R> done) {
-    loop_.Post(
-        [this, op = std::move(op), make = std::move(make), done = std::move(done)]() mutable {
-          if (closed_) return done(ClosedError());
-          if (op.late == Late::kNever) return Spawn<R>(make(), std::move(done));
-          auto report = std::make_shared<Done<R>>(std::move(done));
-          auto call = StoreCall::Begin(*this, std::move(op),
-                                       [report](Status why) { (*report)(std::move(why)); });
-          Spawn<R>(StoreCall::Attempt<R>(call, std::move(make), nullptr), [call, report](R result) {
-            if (call->ended()) return;
-            if (Status error = call->End(internal::ToStatus(result)); !error.ok())
-              result = std::move(error);
-            (*report)(std::move(result));
-          });
-        });
+    Post([this, op = std::move(op), make = std::move(make), done = std::move(done)]() mutable {
+      if (closed_) return done(ClosedError());
+      if (op.late == Late::kNever) return Spawn<R>(make(), std::move(done));
+      auto report = std::make_shared<Done<R>>(std::move(done));
+      auto call = StoreCall::Begin(*this, std::move(op),
+                                   [report](Status why) { (*report)(std::move(why)); });
+      Spawn<R>(StoreCall::Attempt<R>(call, std::move(make), nullptr), [call, report](R result) {
+        if (call->ended()) return;
+        if (Status error = call->End(internal::ToStatus(result)); !error.ok())
+          result = std::move(error);
+        (*report)(std::move(result));
+      });
+    });
   }
   template <typename R, typename Make>
   std::future<R> Call(Op op, Make make) {
@@ -225,6 +226,7 @@ class StoreLoop {
   std::optional<Status> given_up_;  // the failure before GiveUp(), which causes others
   std::optional<Status> close_result_;
   std::vector<Done<Status>> closers_;
+  Inbox inbox_{&loop_};
   env::LoopThread loop_;  // last, so that it has run dry before the rest is destroyed
 };
 

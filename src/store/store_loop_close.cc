@@ -114,14 +114,14 @@ Task<Status> StoreLoop::Finish(HandleId id, uint64_t thread, Instant began) {
 }
 
 void StoreLoop::Interrupt() {
-  loop_.Post([this] {
+  Post([this] {
     if (!closing_ || store_ == nullptr) return home_->Interrupt();
     if (!close_result_) LimitClose(scheduler().Now(), Duration(0));
   });
 }
 
 void StoreLoop::Close(std::optional<Duration> wait, uint64_t thread, Done<Status> done) {
-  loop_.Post([this, wait, thread, began = env::MonotonicNow(), done = std::move(done)]() mutable {
+  Post([this, wait, thread, began = env::MonotonicNow(), done = std::move(done)]() mutable {
     if (close_result_) return done(absl::OkStatus());
     close_began_ = began;
     close_wait_ = wait.value_or(Duration::max());

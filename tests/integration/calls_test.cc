@@ -326,6 +326,37 @@ TEST_CASE("Calls: without a store timeout, a close waits for proposals that have
   CHECK(rig.machine.inner.applied == 5);
 }
 
+TEST_CASE("Calls: writes that wait for the loop keep their order among other calls") {
+  Rig rig(/*in_memory=*/true, 0);
+  Gate gate(rig.machine.inner);
+  auto held = rig.replica->ProposeAsync("hook");
+  gate.entered.wait();
+  const auto record = [](size_t i) {
+    return std::to_string(i) + std::string(i % 600 == 9 ? 70'000 : i % 5, '.');
+  };
+  std::vector<std::future<StatusOr<Lsn>>> appends;
+  std::vector<std::future<StatusOr<std::string>>> proposals;
+  for (size_t i = 0; i < 1500; ++i) {
+    appends.push_back(rig.log->AppendAsync(record(i)));
+    if (i % 700 < 3) proposals.push_back(rig.replica->ProposeAsync("x"));
+  }
+  vlog_op* before = vlog_append_many(rig.c_log, "x", &kOneByte, 1, VLOG_ANYWHERE);
+  const bool closes = GENERATE(false, true);
+  vlog_op* between =
+      closes ? vlog_store_close(rig.c_store, VLOG_FOR_EVER) : vlog_begin_tail(rig.c_log);
+  vlog_op* after = vlog_append_many(rig.c_log, "x", &kOneByte, 1, VLOG_ANYWHERE);
+  gate.Open();
+  CHECK(Finish(before).ok());
+  CHECK(Finish(between).ok());
+  CHECK(absl::IsCancelled(Finish(after)) == closes);
+  for (auto& each : proposals) CHECK(each.get().ok());
+  for (size_t i = 0; i < appends.size(); ++i) REQUIRE(appends[i].get().value() == Lsn(i));
+  for (size_t i = 0; i < appends.size() && !closes;) {
+    const auto read = rig.log->Read(Lsn(i), 1 << 20, kOwnWait).value();
+    for (const auto& [lsn, payload] : read.records) REQUIRE(payload == record(i++));
+  }
+}
+
 TEST_CASE("Calls: a callback cannot close a store whose callback waits for it") {
   std::array<env::TempDirectory, 2> folders;
   Hooked closer;
