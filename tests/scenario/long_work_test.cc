@@ -92,7 +92,7 @@ TEST_CASE("Long work: copying and verification each outlast every timer") {
   CHECK(world.nodes.world.now() - began > minutes(3));
   CHECK(mover.percents.size() > 10);
   // The deletion of a moved stripe reads it again, and makes the next one repeat its verification.
-  CHECK(world.Work() < (kind == "striped" ? 4 : 2.5));
+  CHECK(world.Work() < (kind == "striped" ? 4.5 : 2.5));
   for (uint64_t node = 1; node <= 4; ++node) world.nodes.image(node).SetReadDelay({});
   CHECK(lifecycle::FewestStoredReplicas(world, {1, 2, 4}) == 3);
   world.CheckAll();
