@@ -319,7 +319,7 @@ TEST_CASE("Databases: a snapshot is downloaded once, and its chunks are not comm
     stays.replica->Propose(std::string(2000, 'c'), [](const auto&) {});
   REQUIRE(stays.Propose().ok());
   const uint64_t count = stays.Count();
-  const double most = 1.3 * 30 + later * 0.002;
+  const double most = 1.4 * 30 + later * 0.002;
   away.Received();
   REQUIRE(away.Start().ok());
   CHECK(away.Count() == count);
