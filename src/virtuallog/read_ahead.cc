@@ -85,18 +85,23 @@ bool ReadAhead::Advance(Lane& lane, Offset at) {
 size_t ReadAhead::BytesFor(Lsn from, Lsn to) const {
   if (record_bytes_ == 0 || to <= from || to - from > window_.bytes() / record_bytes_)
     return window_.bytes();
-  return std::min(window_.bytes(), (to - from) * record_bytes_ * 5 / 4 + ReadWindow::kLeast);
+  const size_t bytes = (to - from) * record_bytes_;
+  return std::min(window_.bytes(), bytes + std::min(bytes / 4, kMostWaste) + ReadWindow::kLeast);
 }
 
 void ReadAhead::Grant(Lane& lane, size_t bytes) const {
   // A reader leaves as much free as it holds, so the shares of many readers even out.
   const size_t wanted = std::min(bytes, (ReadWindow::kProcess - *in_use_ + lane.held) / 2);
-  const size_t most = std::min(wanted, lane.buffered + window_.in_transit());
+  if (!behind_) lane.probe.reset();
+  const size_t most =
+      std::min(wanted, lane.buffered + (lane.probe ? lane.needs : window_.in_transit()));
   // Small steps would cost a message each.
-  const size_t step = lane.held < lane.needs ? 1 : std::min(wanted, window_.in_transit()) / 4;
+  const size_t step =
+      lane.probe || lane.held < lane.needs ? 1 : std::min(wanted, window_.in_transit()) / 4;
   if (!lane.ended && most >= lane.held + step) {
     lane.demand.credit += most - lane.held;
     lane.Hold(most);
+    if (lane.probe) lane.probe->asked = Now();
   }
   lane.withheld = std::max(most, lane.held) < wanted ? wanted - lane.held : 0;
 }
@@ -106,7 +111,13 @@ void ReadAhead::Receive(const std::shared_ptr<Lane>& lane, loglets::Delivery del
   const size_t before = lane->buffered;
   for (loglets::StoredBatch& stored : delivery.batches)
     lane->buffered += CreditOf(lane->batches.emplace_back(std::move(stored)));
-  if (lane->buffered > before) Arrived(lane->buffered - before);
+  if (const size_t bytes = lane->buffered - before; bytes > 0) {
+    if (const std::optional<Probe> probe = lane->probe; probe && probe->asked) {
+      window_.Probed(bytes, Now() - *probe->asked, probe->rate);
+      lane->probe.reset();
+    }
+    Arrived(bytes);
+  }
   lane->trim = std::max(lane->trim, delivery.trim);
   lane->ended = delivery.ended;
   if (lane->ended) lane->Hold(lane->buffered);
@@ -215,7 +226,12 @@ bool ReadAhead::Review() {
   const bool used = std::exchange(came_, false) || waiting;
   const size_t taken = std::exchange(taken_, 0);
   if (!engaged()) return used;
-  const Lane& lane = *lanes_.front();
+  Lane& lane = *lanes_.front();
+  const bool held_down = taken < 2 * std::exchange(taken_before_, taken) && lane.withheld > 0;
+  if (!std::exchange(lane.probe, std::nullopt) && held_down) {
+    lane.probe = Probe{window_.rate(), std::nullopt};
+    taken_before_ = 0;
+  }
   // Credit cannot be taken back, so a reader that no longer needs it subscribes anew.
   const bool hoards = *in_use_ > ReadWindow::kProcess * 3 / 4 &&
                       lane.demand.from >= lane.demand.proven &&

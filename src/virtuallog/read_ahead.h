@@ -56,6 +56,12 @@ class ReadAhead : public std::enable_shared_from_this<ReadAhead> {
   bool waiting = false;  // the reader waits for changed()
 
  private:
+  // A slow link and a long route both delay pushes. To tell them apart, a lane lets its credit run
+  // out, and then times a single batch.
+  struct Probe {
+    double rate = 0;  // before it
+    std::optional<Instant> asked;
+  };
   struct Lane {
     Lane(const Segment& segment, std::shared_ptr<size_t> in_use)
         : index(segment.index),
@@ -82,6 +88,7 @@ class ReadAhead : public std::enable_shared_from_this<ReadAhead> {
     size_t held = 0;  // that, and the credit that is left
     size_t needs = 0;
     size_t withheld = 0;  // credit that follows when less is in transit
+    std::optional<Probe> probe;
     Offset trim;
     bool ended = false;
   };
@@ -118,8 +125,9 @@ class ReadAhead : public std::enable_shared_from_this<ReadAhead> {
   bool polled_ = false;                                     // since then
   env::Retry retry_;
   Instant retry_at_;
-  bool came_ = true;  // since the last review
-  size_t taken_ = 0;  // the same
+  bool came_ = true;         // since the last review
+  size_t taken_ = 0;         // the same
+  size_t taken_before_ = 0;  // between the last two reviews
 };
 
 }  // namespace vlog::virtuallog

@@ -4,7 +4,7 @@
 
 #include <algorithm>
 
-#include "base/time.h"
+#include "base/round_trip.h"
 
 namespace vlog::virtuallog {
 
@@ -32,15 +32,27 @@ class ReadWindow {
     bytes_ = std::max(bytes_, least_);
   }
   void Grow(size_t taken) { bytes_ = std::min(bytes_ + taken, kMost); }
+  // Bytes per second, of late.
+  [[nodiscard]] double rate() const { return static_cast<double>(arrived_ + 1) / time_.count(); }
+  // These bytes arrived `after` they were asked for, with nothing in front of them. The part of
+  // that time which the `rate` does not explain is the route's length.
+  void Probed(size_t bytes, Duration after, double rate) {
+    route_ =
+        std::min<Seconds>(after - Seconds(static_cast<double>(bytes) / rate), RoundTrip::kLongest);
+  }
   // A known `distance` only adds to the time.
   void Arrived(size_t bytes, Duration distance, Instant now) {
-    const std::chrono::duration<double> time = kTransitTime + 2 * distance;
-    const double share = time / (time + (now - arrived_at_));
+    time_ = kTransitTime + 2 * std::max<Seconds>(distance, route_);
+    const double share = time_ / (time_ + (now - arrived_at_));
     arrived_ = static_cast<size_t>(static_cast<double>(arrived_ + bytes) * share);
     arrived_at_ = now;
   }
 
  private:
+  using Seconds = std::chrono::duration<double>;
+
+  Seconds route_{0};
+  Seconds time_ = kTransitTime;
   size_t least_;
   size_t bytes_;
   size_t arrived_ = 0;

@@ -284,6 +284,19 @@ TEST_CASE("Reading, rule 6: a reader keeps its speed when its route gets longer"
   CHECK(world.CatchUp(follower) < milliseconds(200));
 }
 
+TEST_CASE("Reading, rule 6: a much longer route is not taken for a slow link") {
+  World world("sequencer");
+  const Duration delay = milliseconds(GENERATE(150, 200, 400));
+  CAPTURE(delay.count());
+  const Follower& follower = world.Subscribed();
+  world.nodes.fabric.AddDelay("reader", "", delay);
+  for (int i = 0; i < 3000; ++i) {
+    world.Send(20'000);
+    world.nodes.RunFor(milliseconds(10));
+  }
+  CHECK(world.CatchUp(follower) < 3 * delay);
+}
+
 TEST_CASE("Reading, rule 6: pushes on a slow link do not hold up acknowledgements") {
   World world("sequencer");
   world.Write(1000, 20'000);

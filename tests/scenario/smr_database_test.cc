@@ -319,7 +319,7 @@ TEST_CASE("Databases: a snapshot is downloaded once, and its chunks are not comm
     stays.replica->Propose(std::string(2000, 'c'), [](const auto&) {});
   REQUIRE(stays.Propose().ok());
   const uint64_t count = stays.Count();
-  const double most = 1.4 * 30 + later * 0.002;
+  const double most = 1.3 * 30 + later * 0.002;
   away.Received();
   REQUIRE(away.Start().ok());
   CHECK(away.Count() == count);
@@ -350,7 +350,7 @@ TEST_CASE("Databases: the status reads any amount of commands once") {
   REQUIRE(first.Propose().ok());
   first.Received();
   const smr::ReplicaStatus status = first.Inspect().status;
-  CHECK(first.Received() < 100);
+  CHECK(first.Received() < 96);
   CHECK(status.commands_to_replay == first.replica->status().commands_to_replay);
   CHECK(status.time == first.replica->status().time);
 }
