@@ -105,10 +105,7 @@ class Completer {
 
   // Resumes the coroutine with `result`. Nothing happens if it was stopped, crashed or completed.
   void operator()(T result) {
-    if (wait_ == nullptr) return;
-    auto handler = std::move(wait_->handler);
-    delete wait_;  // also detaches this
-    handler(std::move(result));
+    if (wait_ != nullptr) wait_->Resume(std::move(result));
   }
 
   // Suspends the calling coroutine and hands its Completer to `start`, an object with
@@ -120,15 +117,27 @@ class Completer {
   }
 
  private:
-  struct Waiting final : internal::Wait {
+  struct Waiting : internal::Wait {
     Scheduler* scheduler;
     Completer* completer = nullptr;
-    absl::AnyInvocable<void(T)> handler;
-    ~Waiting() override {
-      if (completer != nullptr) completer->wait_ = nullptr;
+    // Deletes this first, which also detaches its Completer.
+    virtual void Resume(T&& result) = 0;
+  };
+
+  template <typename Handler>
+  struct WaitingWith final : Waiting {
+    explicit WaitingWith(Handler handler) : handler(std::move(handler)) {}
+    Handler handler;
+    ~WaitingWith() override {
+      if (this->completer != nullptr) this->completer->wait_ = nullptr;
+    }
+    void Resume(T&& result) override {
+      Handler resume = std::move(handler);
+      delete this;
+      resume(std::move(result));
     }
     void Cancel(Status why) override {
-      scheduler->Post([handler = std::move(handler), why]() mutable { handler(T(why)); });
+      this->scheduler->Post([handler = std::move(handler), why]() mutable { handler(T(why)); });
       delete this;
     }
   };
@@ -139,9 +148,8 @@ class Completer {
     Start start;
     template <typename Handler>
     void operator()(Handler&& handler) {
-      auto* wait = new Waiting;
+      auto* wait = new WaitingWith<std::decay_t<Handler>>(std::forward<Handler>(handler));
       wait->scheduler = scheduler;
-      wait->handler = std::forward<Handler>(handler);
       scheduler->waits_.push_back(*wait);
       Completer completer;
       completer.wait_ = wait;

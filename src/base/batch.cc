@@ -34,10 +34,13 @@ StatusOr<BatchHeader> DecodeBatchHeader(std::string_view data) {
   return header;
 }
 
-void BatchBuilder::Add(std::string_view payload) {
-  VLOG_CHECK(payload.size() <= UINT32_MAX, "a record's length fits 32 bits");
-  PutFixed(&body_, static_cast<uint32_t>(payload.size()));
-  body_.append(payload);
+void BatchBuilder::Add(std::string_view payload) { Add({}, payload); }
+
+void BatchBuilder::Add(std::string_view prefix, std::string_view rest) {
+  VLOG_CHECK(prefix.size() + rest.size() <= UINT32_MAX, "a record's length fits 32 bits");
+  PutFixed(&body_, static_cast<uint32_t>(prefix.size() + rest.size()));
+  if (!prefix.empty()) body_.append(prefix);
+  body_.append(rest);
   ++count_;
 }
 

@@ -56,6 +56,8 @@ class BatchBuilder {
   // Makes room for a body of about so many bytes.
   void Reserve(size_t body_bytes) { body_.reserve(body_bytes); }
   void Add(std::string_view payload);
+  // One record that consists of both.
+  void Add(std::string_view prefix, std::string_view rest);
   uint32_t count() const { return count_; }
   size_t body_bytes() const { return body_.size(); }
   // The finished batch, marked as the first in its loglet. REQUIRES: count() > 0.

@@ -20,7 +20,7 @@ class Bytes {
   // A window on memory that `owner` keeps alive and that nobody changes any more.
   Bytes(std::shared_ptr<const void> owner, std::string_view window)
       : owner_(std::move(owner)), view_(window) {}
-  static Bytes CopyOf(std::string_view data) { return Bytes(std::string(data)); }
+  static Bytes CopyOf(std::string_view data);
 
   std::string_view view() const { return view_; }
   const char* data() const { return view_.data(); }

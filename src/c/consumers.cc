@@ -88,7 +88,7 @@ vlog_op* vlog_consumer_ack(vlog_consumer* consumer, const void* data, const size
                            size_t count) {
   return Guarded([=]() -> StatusOr<vlog_op*> {
     if (consumer == nullptr) return Missing("consumer");
-    StatusOr<store::Packed> outputs = TakeRecords(data, sizes, count);
+    StatusOr<Records> outputs = ViewRecords(data, sizes, count);
     VLOG_RETURN_IF_ERROR(outputs);
     return BeginTask(
         consumer->loop, {Late::kUnknown, "storing a consumer's cursor for log", consumer->log},

@@ -158,7 +158,7 @@ vlog_op* vlog_worker_open(vlog_flows* flows, const void* names, const size_t* si
                           uint32_t threads, uint32_t lease_ms) {
   return Guarded([=]() -> StatusOr<vlog_op*> {
     if (flows == nullptr) return Missing("flows");
-    StatusOr<store::Packed> workflows = TakeRecords(names, sizes, count);
+    StatusOr<Records> workflows = ViewRecords(names, sizes, count);
     VLOG_RETURN_IF_ERROR(workflows);
     flow::WorkOptions options{.threads = threads};
     if (lease_ms != 0) options.lease = WaitOf(lease_ms);

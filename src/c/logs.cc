@@ -109,15 +109,14 @@ vlog_op* vlog_append_many(vlog_log* log, const void* data, const size_t* sizes, 
                           uint64_t at) {
   return Guarded([=]() -> StatusOr<vlog_op*> {
     if (log == nullptr) return Missing("log");
-    StatusOr<store::Packed> records = TakeRecords(data, sizes, count);
+    StatusOr<Records> records = ViewRecords(data, sizes, count);
     VLOG_RETURN_IF_ERROR(records);
     StoreLoop* loop = log->log->loop().get();
     LogSession* session = log->log->session();
     if (at == VLOG_ANYWHERE) {
       const auto state = std::make_shared<OpState>();
       std::unique_ptr<vlog_op> op(NewOp(log->log->loop(), state, /*interrupts=*/false));
-      blocking::SessionAppends::Submit(loop, session, loop->patience(), records->Views(),
-                                       Finishing(state));
+      blocking::SessionAppends::Submit(loop, session, loop->patience(), *records, Finishing(state));
       return op.release();
     }
     auto make = [loop, session, at, records = ToStrings(*records)](const auto&) mutable {
@@ -227,11 +226,13 @@ vlog_op* vlog_writer_append(vlog_writer* writer, const void* data, const size_t*
                             size_t count) {
   return Guarded([=]() -> StatusOr<vlog_op*> {
     if (writer == nullptr) return Missing("writer");
-    StatusOr<store::Packed> records = TakeRecords(data, sizes, count);
+    StatusOr<Records> records = ViewRecords(data, sizes, count);
     VLOG_RETURN_IF_ERROR(records);
+    store::Packed owned;
+    for (const std::string_view record : *records) owned.Add(record);
     return BeginOp(writer->loop, {Late::kWrite, "appending to log", writer->log},
                    [loop = writer->loop.get(), id = writer->id,
-                    records = *std::move(records)](const auto& state) {
+                    records = std::move(owned)](const auto& state) {
                      AppendTo(*loop->Find<WriterHandle>(id)->appender, loop, records, state);
                    });
   });

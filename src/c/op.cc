@@ -120,19 +120,21 @@ StatusOr<std::string> TakeBytes(const void* data, size_t size) {
   return std::string(*bytes);
 }
 
-StatusOr<store::Packed> TakeRecords(const void* data, const size_t* sizes, size_t count) {
+StatusOr<Records> ViewRecords(const void* data, const size_t* sizes, size_t count) {
   if (sizes == nullptr && count > 0) return Missing("sizes");
   if (count > kMostCallBytes) return absl::InvalidArgumentError("too many records for one call");
   size_t size = 0;
   for (size_t i = 0; i < count; ++i) size += std::min(sizes[i], kMostCallBytes + 1);
-  StatusOr<std::string> bytes = TakeBytes(data, size);
+  StatusOr<std::string_view> bytes = ViewBytes(data, size);
   VLOG_RETURN_IF_ERROR(bytes);
-  return store::Packed{*std::move(bytes), std::vector<size_t>(sizes, sizes + count)};
+  Records records(count);
+  for (size_t i = 0; i < count; bytes->remove_prefix(sizes[i++]))
+    records[i] = bytes->substr(0, sizes[i]);
+  return records;
 }
 
-std::vector<std::string> ToStrings(const store::Packed& records) {
-  std::vector<std::string_view> views = records.Views();
-  return {views.begin(), views.end()};
+std::vector<std::string> ToStrings(const Records& records) {
+  return {records.begin(), records.end()};
 }
 
 }  // namespace vlog::c

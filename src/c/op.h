@@ -158,8 +158,9 @@ inline std::string TextOr(const char* text) { return text == nullptr ? "" : text
 Duration WaitOf(uint32_t wait_ms);
 StatusOr<std::string> TakeBytes(const void* data, size_t size);
 StatusOr<std::string_view> ViewBytes(const void* data, size_t size);
-StatusOr<store::Packed> TakeRecords(const void* data, const size_t* sizes, size_t count);
-std::vector<std::string> ToStrings(const store::Packed& records);
+using Records = std::vector<std::string_view>;  // in the caller's memory
+StatusOr<Records> ViewRecords(const void* data, const size_t* sizes, size_t count);
+std::vector<std::string> ToStrings(const Records& records);
 
 }  // namespace vlog::c
 

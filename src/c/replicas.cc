@@ -198,7 +198,7 @@ int vlog_check_machine(const vlog_machine* machine, void* (*create)(void* contex
     if (create == nullptr) return Missing("create");
     StatusOr<vlog_machine> taken = TakeMachine(machine);
     VLOG_RETURN_IF_ERROR(taken);
-    StatusOr<store::Packed> packed = TakeRecords(commands, sizes, count);
+    StatusOr<Records> packed = ViewRecords(commands, sizes, count);
     VLOG_RETURN_IF_ERROR(packed);
     if (count == 0)
       return absl::InvalidArgumentError("the determinism check needs at least one command");
@@ -207,9 +207,7 @@ int vlog_check_machine(const vlog_machine* machine, void* (*create)(void* contex
       fresh.context = create(taken->context);
       return std::make_unique<CallbackMachine>(fresh);
     };
-    auto next = [all = packed->Views(), i = size_t{0}](uint64_t) mutable {
-      return std::string(all[i++]);
-    };
+    auto next = [all = *packed, i = size_t{0}](uint64_t) mutable { return std::string(all[i++]); };
     return testing::CheckMachine(make, next, {seed, static_cast<int>(count)});
   });
 }

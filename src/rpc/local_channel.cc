@@ -1,5 +1,6 @@
-#include <deque>
+#include <algorithm>
 #include <utility>
+#include <vector>
 
 #include "base/crc32c.h"
 #include "rpc/call_table.h"
@@ -12,6 +13,12 @@ namespace {
 Bytes Join(const Payload& payload) {
   if (payload.pieces.empty()) return Bytes();
   if (payload.pieces.size() == 1) return payload.pieces.front();
+  // The batches of one request still lie side by side in its buffer.
+  const auto apart = [](const Bytes& a, const Bytes& b) { return a.data() + a.size() != b.data(); };
+  if (std::ranges::adjacent_find(payload.pieces, apart) == payload.pieces.end()) {
+    return Bytes(std::make_shared<BytesList>(payload.pieces),
+                 {payload.pieces.front().data(), payload.size()});
+  }
   std::string joined;
   joined.reserve(payload.size());
   for (const Bytes& piece : payload.pieces) joined.append(piece.view());
@@ -38,6 +45,7 @@ class LocalState : public std::enable_shared_from_this<LocalState> {
     peer->disk = identity.disk;
     peer->process = identity.process;
     peer->address = "local";
+    peer->local = true;
     peer->protocol = identity.protocols.newest;
     peer->connection = env.RandomId();
     peer_ = std::move(peer);
@@ -129,8 +137,8 @@ class LocalState : public std::enable_shared_from_this<LocalState> {
   std::shared_ptr<CallTable> calls_;
   std::shared_ptr<Intake> intake_;
   std::shared_ptr<const Peer> peer_;
-  std::deque<std::pair<uint64_t, Call>> requests_;
-  std::deque<std::pair<uint64_t, StatusOr<Message>>> replies_;
+  std::vector<std::pair<uint64_t, Call>> requests_;
+  std::vector<std::pair<uint64_t, StatusOr<Message>>> replies_;
 };
 
 class LocalChannel final : public Channel {

@@ -58,6 +58,7 @@ struct Peer {
   uint64_t connection = 0;  // unique in this process; a reconnect is another one
   std::shared_ptr<const env::Certificate> certificate;  // null: a plain connection
   bool closed = false;                                  // the connection has ended
+  bool local = false;  // this node itself, so messages stay in memory
 };
 
 class Stream;

@@ -21,17 +21,12 @@ std::string_view NameOf(RecordKind kind) {
 }
 
 std::string EncodeRecord(RecordKind kind, WallTime time, std::string_view body) {
-  std::string record;
-  EncodeRecord(kind, time, body, &record);
+  std::string record(kOurs);
+  record.reserve(kRecordHeaderBytes + body.size());
+  PutFixed(&record, static_cast<uint8_t>(kind));
+  PutFixed(&record, time.unix_millis);
+  record.append(body);
   return record;
-}
-
-void EncodeRecord(RecordKind kind, WallTime time, std::string_view body, std::string* record) {
-  record->assign(kOurs);
-  record->reserve(kRecordHeaderBytes + body.size());
-  PutFixed(record, static_cast<uint8_t>(kind));
-  PutFixed(record, time.unix_millis);
-  record->append(body);
 }
 
 std::optional<Record> DecodeRecord(std::string_view record) {

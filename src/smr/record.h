@@ -59,8 +59,6 @@ inline constexpr size_t kRecordHeaderBytes = 13;
 std::string_view NameOf(RecordKind kind);
 
 std::string EncodeRecord(RecordKind kind, WallTime time, std::string_view body);
-// The same into `record`, whose memory is used again.
-void EncodeRecord(RecordKind kind, WallTime time, std::string_view body, std::string* record);
 // None: it is not ours.
 std::optional<Record> DecodeRecord(std::string_view record);
 

@@ -12,7 +12,6 @@ namespace {
 
 // A record has to hold a chunk of a snapshot.
 constexpr size_t kLeastRecordLimit = 2 * kChunkBytes;
-constexpr size_t kMostReusedBytes = size_t{8} << 10;
 
 // For a command in one record.
 size_t CommandRoom(const virtuallog::SharedLog& log) {
@@ -51,10 +50,7 @@ void Replica::Impl::AppendProposal(RecordKind kind, std::string_view body, Done 
     proposals.Tell(seq, lsn.ok() ? Covered() : lsn.status());
     if (!gone) moved.NotifyAll();
   };
-  std::string large;
-  std::string& record = body.size() <= kMostReusedBytes ? encoded : large;
-  EncodeRecord(kind, clock.Now(), body, &record);
-  appender->Append(std::string_view(record), std::move(appended));
+  appender->AppendPrefixed(EncodeRecord(kind, clock.Now(), ""), {&body, 1}, std::move(appended));
 }
 
 // Nobody applies it here, so nobody knows what it did.

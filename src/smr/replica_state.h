@@ -50,7 +50,6 @@ struct ApplyState {
   Lsn replays_until;                 // the tail at the last survey
   Lsn seen_until;                    // a search has put the records below it into `memory`
   std::map<Lsn, CommandSpan> spans;  // see SeenRecords
-  std::string encoded;               // the last small proposal, whose memory the next one uses
   std::shared_ptr<Survey> surveyed;  // only for ReplicaOptions::only_status
   bool opened = false;               // and an image loaded if there was one
   bool rewound = false;              // it stands at an earlier entry than its reader

@@ -12,9 +12,9 @@
 #include <string>
 
 #include "env/real/callback_threads.h"
+#include "env/real/inbox.h"
 #include "env/real/real_env.h"
 #include "store/call.h"
-#include "store/inbox.h"
 #include "store/log_session.h"
 #include "store/store_home.h"
 
@@ -77,7 +77,7 @@ class StoreLoop {
   void Interrupt();
 
   void Post(async::Work work) { inbox_.Post(std::move(work)); }
-  Inbox& inbox() { return inbox_; }
+  env::Inbox& inbox() { return inbox_; }
 
   // Runs the task that `make()` returns on the loop. kCancelled once the store is closed.
   template <typename R, typename Make>
@@ -226,7 +226,7 @@ class StoreLoop {
   std::optional<Status> given_up_;  // the failure before GiveUp(), which causes others
   std::optional<Status> close_result_;
   std::vector<Done<Status>> closers_;
-  Inbox inbox_{&loop_};
+  env::Inbox inbox_{&loop_};
   env::LoopThread loop_;  // last, so that it has run dry before the rest is destroyed
 };
 

@@ -33,8 +33,8 @@ class WriteRun
 
   // From any thread. `op()` returns the Op of a new run. `done` runs once, on the loop.
   template <typename MakeOp>
-  static void Submit(StoreLoop* loop, const Inbox::Key& key, const Target& target, const MakeOp& op,
-                     Records records, Done<Result> done) {
+  static void Submit(StoreLoop* loop, const env::Inbox::Key& key, const Target& target,
+                     const MakeOp& op, Records records, Done<Result> done) {
     size_t bytes = 0;
     for (const std::string_view record : records) bytes += record.size();
     loop->inbox().Join<WriteRun>(

@@ -40,8 +40,13 @@ void Appender::Append(std::string_view payload, RecordDone done) {
 void Appender::AppendAll(std::span<const std::string_view> payloads, RecordDone done,
                          Instant deadline) {
   if (deadline != Instant::Max()) done = WithDeadline(deadline, std::move(done));
-  Status taken =
-      closing_ ? absl::CancelledError("the log handle is closed") : core_.Submit(payloads, done);
+  AppendPrefixed({}, payloads, std::move(done));
+}
+
+void Appender::AppendPrefixed(std::string_view prefix, std::span<const std::string_view> payloads,
+                              RecordDone done) {
+  Status taken = closing_ ? absl::CancelledError("the log handle is closed")
+                          : core_.Submit(prefix, payloads, done);
   if (!taken.ok()) {
     context_.env().scheduler().Post(
         [done = std::move(done), taken]() mutable { done(std::move(taken)); });

@@ -54,6 +54,9 @@ class Appender {
                  Instant deadline = Instant::Max());
   Task<StatusOr<Lsn>> AppendAll(std::vector<std::string> payloads,
                                 Instant deadline = Instant::Max());
+  // The same, with `prefix` in front of each payload, which saves the caller a copy.
+  void AppendPrefixed(std::string_view prefix, std::span<const std::string_view> payloads,
+                      RecordDone done);
 
   // Shows each batch that is acknowledged from now on, before the first of its records is told:
   // whoever needs what he appended has it in memory. In any place between what others append; `see`

@@ -18,12 +18,13 @@ Status AfterFailure(const Status& why) {
 
 }  // namespace
 
-Status AppenderCore::Admit(std::span<const std::string_view> payloads, size_t bytes) const {
+Status AppenderCore::Admit(size_t prefix, std::span<const std::string_view> payloads,
+                           size_t bytes) const {
   VLOG_RETURN_IF_ERROR(refusing_);
   if (payloads.empty()) return absl::InvalidArgumentError("an append needs at least one record");
   for (std::string_view payload : payloads) {
-    if (payload.size() <= options_.max_record_bytes) continue;
-    return absl::InvalidArgumentError(absl::StrCat("a record of ", payload.size(),
+    if (prefix + payload.size() <= options_.max_record_bytes) continue;
+    return absl::InvalidArgumentError(absl::StrCat("a record of ", prefix + payload.size(),
                                                    " bytes is larger than the limit of ",
                                                    options_.max_record_bytes));
   }
@@ -43,10 +44,11 @@ Status AppenderCore::Admit(std::span<const std::string_view> payloads, size_t by
   return absl::OkStatus();
 }
 
-Status AppenderCore::Submit(std::span<const std::string_view> payloads, RecordDone& done) {
+Status AppenderCore::Submit(std::string_view prefix, std::span<const std::string_view> payloads,
+                            RecordDone& done) {
   size_t bytes = 0;
-  for (std::string_view payload : payloads) bytes += RecordBytes(payload.size());
-  if (Status admitted = Admit(payloads, bytes); !admitted.ok()) {
+  for (std::string_view payload : payloads) bytes += RecordBytes(prefix.size() + payload.size());
+  if (Status admitted = Admit(prefix.size(), payloads, bytes); !admitted.ok()) {
     if (!conditional()) return admitted;
     if (refusing_.ok()) refusing_ = AfterFailure(admitted);
     next_seq_ += payloads.size();
@@ -59,7 +61,7 @@ Status AppenderCore::Submit(std::span<const std::string_view> payloads, RecordDo
     forming_->Reserve(std::max(last_batch_bytes_, bytes));
     forming_done_.reserve(last_batch_calls_);
   }
-  for (std::string_view payload : payloads) forming_->Add(payload);
+  for (std::string_view payload : payloads) forming_->Add(prefix, payload);
   forming_done_.push_back({std::move(done), static_cast<uint32_t>(payloads.size())});
   waiting_bytes_ += bytes;
   next_seq_ += payloads.size();

@@ -63,7 +63,12 @@ class AppenderCore {
   // kInvalidArgument or kResourceExhausted: not taken, and `done` is untouched.
   Status Submit(std::string_view payload, RecordDone& done) { return Submit({&payload, 1}, done); }
   // The same for records that stay in one batch; `done` gets the first one's LSN.
-  Status Submit(std::span<const std::string_view> payloads, RecordDone& done);
+  Status Submit(std::span<const std::string_view> payloads, RecordDone& done) {
+    return Submit({}, payloads, done);
+  }
+  // The same, with `prefix` in front of each payload.
+  Status Submit(std::string_view prefix, std::span<const std::string_view> payloads,
+                RecordDone& done);
 
   // --- Conditional appends ---
 
@@ -137,7 +142,7 @@ class AppenderCore {
   };
   using Entries = std::deque<Entry>;
 
-  Status Admit(std::span<const std::string_view> payloads, size_t bytes) const;
+  Status Admit(size_t prefix, std::span<const std::string_view> payloads, size_t bytes) const;
   void CloseForming();
   // Of the oldest record that was not sent. REQUIRES: conditional().
   Lsn next_expected() const;

@@ -8,12 +8,12 @@
 #include <boost/asio/post.hpp>
 #include <boost/asio/steady_timer.hpp>
 #include <chrono>
-#include <map>
 #include <random>
 #include <thread>
-#include <vector>
 
+#include "absl/container/btree_map.h"
 #include "absl/container/flat_hash_map.h"
+#include "absl/container/inlined_vector.h"
 #include "env/real/entry_watchdog.h"
 #include "env/real/logging.h"
 #include "env/real/quiet_thread.h"
@@ -51,7 +51,8 @@ class RealScheduler final : public async::Scheduler {
   void CancelTimer(async::TimerId timer) override {
     auto it = when_.find(timer);
     if (it == when_.end()) return;
-    timers_.erase({it->second, timer});
+    // Destroying the work may start or cancel other timers.
+    const auto cancelled = timers_.extract({it->second, timer});
     when_.erase(it);
     if (timers_.empty()) {
       timer_.cancel();
@@ -86,7 +87,7 @@ class RealScheduler final : public async::Scheduler {
   // at once, or sockets and disks would have to wait for it.
   void RunDue() {
     Instant now = Now();
-    std::vector<std::pair<Instant, async::TimerId>> due;
+    absl::InlinedVector<std::pair<Instant, async::TimerId>, 4> due;
     for (auto it = timers_.begin(); it != timers_.end() && it->first.first <= now; ++it) {
       due.push_back(it->first);
     }
@@ -100,7 +101,7 @@ class RealScheduler final : public async::Scheduler {
 
   const std::shared_ptr<RunQueue> queue_;
   boost::asio::steady_timer timer_;
-  std::map<std::pair<Instant, async::TimerId>, async::Work> timers_;
+  absl::btree_map<std::pair<Instant, async::TimerId>, async::Work> timers_;
   absl::flat_hash_map<async::TimerId, Instant> when_;
   async::TimerId next_timer_ = 1;
   Instant armed_ = Instant::Max();

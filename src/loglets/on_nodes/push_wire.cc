@@ -41,6 +41,7 @@ rpc::Message EncodePush(std::span<const StoredBatch> batches, Offset committed, 
   rpc::Payload payload;
   payload.checked_by_receiver = true;
   out.set_first(batches.empty() ? 0 : batches.front().first.value());
+  out.mutable_rows()->reserve(batches.size() * kRowBytes);
   for (const StoredBatch& stored : batches)
     PutRow(stored.batch, out.mutable_rows(), &payload.pieces);
   out.set_committed(committed.value());

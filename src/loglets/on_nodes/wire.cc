@@ -130,12 +130,13 @@ Status VerifyNew(const Batch& batch) {
   return Malformed("a batch does not match its header");
 }
 
-StatusOr<std::vector<StoredBatch>> PlaceRows(uint64_t first, std::vector<Batch> batches) {
+StatusOr<std::vector<StoredBatch>> PlaceRows(uint64_t first, std::vector<Batch> batches,
+                                             bool verified) {
   std::vector<StoredBatch> placed;
   placed.reserve(batches.size());
   for (Batch& batch : batches) {
     if (first > UINT64_MAX - batch.header.count) return Malformed("offset out of range");
-    Status whole = VerifyBody(batch.body, batch.body_crc);
+    Status whole = verified ? Status() : VerifyBody(batch.body, batch.body_crc);
     VLOG_RETURN_IF_ERROR(whole);
     uint64_t next = first + batch.header.count;
     placed.push_back({Offset(first), std::move(batch)});

@@ -69,8 +69,9 @@ Status VerifyBody(const Bytes& body, uint32_t crc);
 // Of a batch that comes from its writer: the one place where the records of a body are counted;
 // from here on its checksum vouches. kDataLoss: it changed on its way.
 Status VerifyNew(const Batch& batch);
-// Consecutive batches at their places, each with its checksum.
-StatusOr<std::vector<StoredBatch>> PlaceRows(uint64_t first, std::vector<Batch> batches);
+// Consecutive batches at their places, each with its checksum, unless this node has `verified` it.
+StatusOr<std::vector<StoredBatch>> PlaceRows(uint64_t first, std::vector<Batch> batches,
+                                             bool verified = false);
 
 // ---- nodes ----
 

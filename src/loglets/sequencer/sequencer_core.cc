@@ -189,7 +189,10 @@ void SequencerCore::Settle(Instant now) {
 }
 
 void SequencerCore::Commit(Instant now) {
+  const auto ahead = [this](const ServerFlowCore& flow) { return flow.acked() > log_.committed(); };
+  if (std::ranges::count_if(flows_, ahead) < params_.write_quorum) return;
   std::vector<Offset> tails;
+  tails.reserve(flows_.size());
   for (const ServerFlowCore& flow : flows_) tails.push_back(std::min(flow.acked(), log_.next()));
   Offset tail = NthLargest(std::move(tails), params_.write_quorum);
   if (tail <= log_.committed()) return;

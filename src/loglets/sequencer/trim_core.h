@@ -38,7 +38,7 @@ class TrimCore {
   bool Holds(Offset to) const { return effective() >= to; }
   // The highest point that any server holds: a handle that saw a record trimmed there shows nothing
   // below it any more.
-  Offset highest() const { return NthLargest(points_, 1); }
+  Offset highest() const { return std::ranges::max(points_); }
 
  private:
   const Params params_;

@@ -28,10 +28,11 @@ rpc::Payload Put(const std::vector<PlacedBatch>& batches, pb::Batches* out) {
   return payload;
 }
 
-StatusOr<std::vector<PlacedBatch>> Get(const pb::Batches& in, const Bytes& payload) {
+StatusOr<std::vector<PlacedBatch>> Get(const pb::Batches& in, const Bytes& payload,
+                                       bool verified = false) {
   StatusOr<std::vector<Batch>> batches = on_nodes::GetRows(in.rows(), payload, kMaxBatches);
   VLOG_RETURN_IF_ERROR(batches);
-  return on_nodes::PlaceRows(in.first(), *std::move(batches));
+  return on_nodes::PlaceRows(in.first(), *std::move(batches), verified);
 }
 
 // ---- requests ----
@@ -153,10 +154,11 @@ rpc::Message Encode(const LogletId& loglet, DiskId disk) {
   return rpc::Message(Begin(loglet, disk).SerializeAsString());
 }
 
-StatusOr<Addressed<StoreRequest>> DecodeStore(const std::string& header, const Bytes& payload) {
+StatusOr<Addressed<StoreRequest>> DecodeStore(const std::string& header, const Bytes& payload,
+                                              bool verified) {
   StatusOr<Parsed> parsed = Parse(header);
   VLOG_RETURN_IF_ERROR(parsed);
-  StatusOr<std::vector<PlacedBatch>> batches = Get(parsed->in.batches(), payload);
+  StatusOr<std::vector<PlacedBatch>> batches = Get(parsed->in.batches(), payload, verified);
   VLOG_RETURN_IF_ERROR(batches);
   StoreRequest request;
   request.disk = parsed->disk;

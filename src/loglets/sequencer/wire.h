@@ -76,7 +76,8 @@ rpc::Message Encode(const LogletId& loglet, DiskId disk);
 
 // All decoders: kInvalidArgument, not what this version understands, or out of bounds; kDataLoss, a
 // body does not have its checksum.
-StatusOr<Addressed<StoreRequest>> DecodeStore(const std::string& header, const Bytes& payload);
+StatusOr<Addressed<StoreRequest>> DecodeStore(const std::string& header, const Bytes& payload,
+                                              bool verified = false);
 StatusOr<Addressed<SealRequest>> DecodeSeal(const std::string& header);
 StatusOr<Addressed<RepairRequest>> DecodeRepair(const std::string& header, const Bytes& payload);
 StatusOr<Addressed<TrimRequest>> DecodeTrim(const std::string& header);

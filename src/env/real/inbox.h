@@ -1,15 +1,15 @@
-// The way from any thread onto a store's loop. Work runs in the order of the calls. Consecutive
+// The way from any thread onto a loop. Work runs in the order of the calls. Consecutive
 // writes to one target cross as one run, which they join until the loop takes it.
-#ifndef VLOG_STORE_INBOX_H_
-#define VLOG_STORE_INBOX_H_
+#ifndef VLOG_ENV_REAL_INBOX_H_
+#define VLOG_ENV_REAL_INBOX_H_
 
 #include <memory>
-#include <mutex>  // lint: allow(determinism-thread): callers are on any thread
+#include <mutex>
 #include <optional>
 
 #include "env/real/real_env.h"
 
-namespace vlog::blocking {
+namespace vlog::env {
 
 // The loop has run dry before this is destroyed.
 class Inbox {
@@ -22,7 +22,7 @@ class Inbox {
     friend bool operator==(const Key&, const Key&) = default;
   };
 
-  explicit Inbox(env::LoopThread* loop) : loop_(loop) {}
+  explicit Inbox(LoopThread* loop) : loop_(loop) {}
 
   void Post(async::Work work) {
     const std::lock_guard lock(mutex_);
@@ -53,12 +53,12 @@ class Inbox {
     if (open_ == run) open_ = nullptr;
   }
 
-  env::LoopThread* const loop_;
-  std::mutex mutex_;      // lint: allow(determinism-thread): callers are on any thread
+  LoopThread* const loop_;
+  std::mutex mutex_;
   void* open_ = nullptr;  // the last thing that was posted, if it is a run that has not started
   Key key_;
 };
 
-}  // namespace vlog::blocking
+}  // namespace vlog::env
 
-#endif  // VLOG_STORE_INBOX_H_
+#endif  // VLOG_ENV_REAL_INBOX_H_
