@@ -20,7 +20,10 @@ class TailChecks {
   TailChecks(async::Scheduler& scheduler, std::function<Task<StatusOr<Tail>>()> round)
       : scheduler_(scheduler), round_(std::move(round)), ended_(scheduler) {}
 
-  Task<StatusOr<Tail>> Join(Duration distance) {
+  // Rounds of an earlier `segment` may wait for its replicas, so they hold up no new one.
+  Task<StatusOr<Tail>> Join(Duration distance, SegmentIndex segment = SegmentIndex()) {
+    if (segment > segment_) running_ = 0;
+    segment_ = std::max(segment_, segment);
     const uint64_t mine = started_ + 1;
     while (finished_ < mine) {
       const Instant opens = started_ < mine ? window_.OpensAt(running_, distance) : Instant::Max();
@@ -32,8 +35,9 @@ class TailChecks {
       window_.Sent(scheduler_.Now());
       started_ = mine;
       ++running_;
+      segment = segment_;
       StatusOr<Tail> tail = co_await round_();
-      --running_;
+      if (segment == segment_) --running_;
       if (mine > finished_) result_ = tail;
       finished_ = std::max(finished_, mine);
       ended_.NotifyAll();
@@ -48,7 +52,8 @@ class TailChecks {
   async::Scheduler& scheduler_;
   const std::function<Task<StatusOr<Tail>>()> round_;
   SendWindow window_{1, kMostRounds};
-  size_t running_ = 0;
+  SegmentIndex segment_;
+  size_t running_ = 0;  // rounds that began on it
   uint64_t started_ = 0;
   uint64_t finished_ = 0;  // the newest round that has
   StatusOr<Tail> result_;  // of that round

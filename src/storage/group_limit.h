@@ -20,7 +20,9 @@ class GroupLimit {
   // `full`: the limit has kept an entry out of this group.
   void Wrote(uint64_t size, bool full, Duration took) {
     if (!full && size <= kLeast) return;
-    if (limit_ == kLeast) allowed_ = took + took / 2 + kSlack;
+    // The first sample may have been slow by chance.
+    const Duration allows = took + took / 2 + kSlack;
+    allowed_ = limit_ == kLeast ? allows : std::min(allowed_, allows);
     slow_ = took > allowed_ ? slow_ + 1 : 0;
     if (++groups_ == kMeasureEvery || took > kMostShared * allowed_) {
       *this = GroupLimit(most_);

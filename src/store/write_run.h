@@ -37,6 +37,12 @@ class WriteRun
                      const MakeOp& op, Records records, Done<Result> done) {
     size_t bytes = 0;
     for (const std::string_view record : records) bytes += record.size();
+    // It would share its run with no other, so it is copied outside the inbox's lock.
+    if (bytes > kMostBytes) {
+      auto run = std::make_unique<WriteRun>(loop, target, op());
+      run->Add(records, bytes, std::move(done));
+      return loop->inbox().Post([run = std::move(run)]() mutable { Start(std::move(run)); });
+    }
     loop->inbox().Join<WriteRun>(
         key, bytes, [&] { return std::make_unique<WriteRun>(loop, target, op()); },
         [&](WriteRun& run) { run.Add(records, bytes, std::move(done)); });
@@ -64,7 +70,8 @@ class WriteRun
 
   // If an allocation fails, the earlier calls stay as they were.
   void Add(Records records, size_t bytes, Done<Result> done) {
-    bytes_.reserve(calls_.empty() ? bytes : kMostBytes);
+    bytes_.reserve(
+        calls_.empty() ? bytes : std::max(bytes_.size() + bytes, std::min(16 * bytes, kMostBytes)));
     const size_t first = records_.size();
     for (const std::string_view record : records) {
       records_.emplace_back(bytes_.size(), record.size());
@@ -89,7 +96,7 @@ class WriteRun
     const std::string bytes = std::move(bytes_);
     std::vector<std::string_view> views;
     views.reserve(records_.size());
-    for (const auto& [at, size] : records_)
+    for (const auto& [at, size] : std::exchange(records_, {}))
       views.push_back(std::string_view(bytes).substr(at, size));
     for (Call& call : calls_) {
       loop_.BeginWrite();

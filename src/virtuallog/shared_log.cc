@@ -266,8 +266,9 @@ Task<StatusOr<Lsn>> SharedLog::CheckTail() {
     tail_checks_ = std::make_unique<loglets::TailChecks>(
         context_.env().scheduler(), [this] { return RunTailRound(&context_, &reconfigurer_); });
   }
+  const SegmentIndex last = context_.chain()->last().index;
   const StatusOr<loglets::Tail> tail =
-      co_await tail_checks_->Join(DistanceOf(context_.round_trip()));
+      co_await tail_checks_->Join(DistanceOf(context_.round_trip()), last);
   VLOG_CO_RETURN_IF_ERROR(tail);
   co_return Lsn(tail->offset.value());
 }

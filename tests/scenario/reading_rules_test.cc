@@ -337,6 +337,22 @@ Task<StatusOr<loglets::Tail>> SlowRound(env::Env* env) {
   co_return loglets::Tail{began};
 }
 
+TEST_CASE("Reading, rule 7: a round on an old segment holds up no check of the new one") {
+  NodeWorld nodes(1);
+  Person user(nodes, "user");
+  int rounds = 0;
+  loglets::TailChecks checks(user.env->scheduler(), [&] {
+    ++rounds;
+    return SlowRound(user.env.get());
+  });
+  for (const uint64_t segment : {0, 0, 1, 1})
+    StartTask(*user.env, checks.Join({}, SegmentIndex(segment)));
+  REQUIRE(user.Run(user.env->scheduler().Sleep(milliseconds(1))).ok());
+  CHECK(rounds == 2);
+  nodes.RunFor(seconds(1));
+  CHECK(rounds == 3);
+}
+
 TEST_CASE("Reading, rule 7: race 44, a call joins only a round that starts after it") {
   const Duration distance = milliseconds(GENERATE(0, 100));
   NodeWorld nodes(1);

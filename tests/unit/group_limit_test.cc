@@ -27,6 +27,15 @@ TEST_CASE("Group limit: a low bandwidth lowers it, and the latency of an fsync d
   CHECK(MeanGroup(limit, 4, 500) > 7);
 }
 
+TEST_CASE("Group limit: one slow fsync does not hide a low bandwidth") {
+  GroupLimit limit(8 << 20);
+  limit.Wrote(limit.bytes(), true, std::chrono::milliseconds(300));
+  for (int i = 0; i < 30; ++i) {
+    limit.Wrote(limit.bytes(), true, std::chrono::microseconds(limit.bytes() / 20));
+    CHECK(limit.bytes() < (i < 5 ? 5 << 20 : 3 << 20));
+  }
+}
+
 TEST_CASE("Group limit: it falls at once when the disk slows down") {
   GroupLimit limit(8 << 20);
   for (int i = 0; i < 5; ++i) limit.Wrote(limit.bytes(), true, std::chrono::milliseconds(5));

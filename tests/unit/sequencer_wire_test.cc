@@ -146,6 +146,9 @@ TEST_CASE("Sequencer wire: a body without its checksum is not believed") {
     std::string damaged = bytes;
     damaged[i] ^= 1;
     CHECK(absl::IsDataLoss(DecodeStore(store.header, Bytes(damaged)).status()));
+    // A follower of an in-sync set passes what it has fetched to its own log server.
+    const NodeId follower(MakeStore().sequencer.node.value() + 1);
+    CHECK(absl::IsDataLoss(DecodeStore(store.header, Bytes(damaged), follower).status()));
   }
   CHECK(absl::IsInvalidArgument(DecodeStore(store.header, Bytes(bytes + "x")).status()));
   CHECK(absl::IsInvalidArgument(

@@ -54,10 +54,8 @@ void LogServerHost::Register(rpc::Method method, rpc::Access access, rpc::Handle
 void LogServerHost::Start(std::function<std::vector<NodeId>()> laggards) {
   DropDead();  // what a crash left of what was dropped
   Register(kStoreMethod, rpc::Access::kNode, [this](rpc::Request in, rpc::Responder respond) {
-    // This node's sequencer verified the batches on arrival, and each read verifies them again.
-    const bool verified = in.peer != nullptr && in.peer->local;
-    Serve(in, DecodeStore(in.header, in.payload, verified), &ServedLoglet::Store,
-          std::move(respond));
+    const NodeId local = in.peer != nullptr && in.peer->local ? in.peer->node : NodeId();
+    Serve(in, DecodeStore(in.header, in.payload, local), &ServedLoglet::Store, std::move(respond));
   });
   Register(kOwnerStoreMethod, rpc::Access::kAppend,
            [this](rpc::Request in, rpc::Responder respond) {

@@ -155,9 +155,10 @@ rpc::Message Encode(const LogletId& loglet, DiskId disk) {
 }
 
 StatusOr<Addressed<StoreRequest>> DecodeStore(const std::string& header, const Bytes& payload,
-                                              bool verified) {
+                                              NodeId local) {
   StatusOr<Parsed> parsed = Parse(header);
   VLOG_RETURN_IF_ERROR(parsed);
+  const bool verified = local != NodeId() && local == NodeId(parsed->in.sequencer_node());
   StatusOr<std::vector<PlacedBatch>> batches = Get(parsed->in.batches(), payload, verified);
   VLOG_RETURN_IF_ERROR(batches);
   StoreRequest request;

@@ -76,8 +76,10 @@ rpc::Message Encode(const LogletId& loglet, DiskId disk);
 
 // All decoders: kInvalidArgument, not what this version understands, or out of bounds; kDataLoss, a
 // body does not have its checksum.
+// `local` is this node if it has sent the request to itself. The batches of its own sequencer were
+// verified on arrival, so they are not verified again. Those that it has fetched are.
 StatusOr<Addressed<StoreRequest>> DecodeStore(const std::string& header, const Bytes& payload,
-                                              bool verified = false);
+                                              NodeId local = NodeId());
 StatusOr<Addressed<SealRequest>> DecodeSeal(const std::string& header);
 StatusOr<Addressed<RepairRequest>> DecodeRepair(const std::string& header, const Bytes& payload);
 StatusOr<Addressed<TrimRequest>> DecodeTrim(const std::string& header);
