@@ -141,6 +141,12 @@ Instant SimFabric::Line::Pass(uint64_t stream, Instant now, Duration alone) {
 
 Instant SimFabric::Transmit(const std::string& from, const std::string& to, uint64_t stream,
                             size_t bytes) {
+  Duration delay(0);
+  return Transmit(from, to, stream, bytes, &delay);
+}
+
+Instant SimFabric::Transmit(const std::string& from, const std::string& to, uint64_t stream,
+                            size_t bytes, Duration* delay) {
   Port& sender = ports_[from];
   Port& receiver = ports_[to];
   sender.traffic.sent += bytes;
@@ -151,7 +157,8 @@ Instant SimFabric::Transmit(const std::string& from, const std::string& to, uint
     passed =
         std::max(sender.out.Pass(stream, passed, alone), receiver.in.Pass(stream, passed, alone));
   }
-  return passed + DrawDelay(from, to);
+  *delay = DrawDelay(from, to);
+  return passed + *delay;
 }
 
 // ---- connections ----

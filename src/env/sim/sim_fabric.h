@@ -158,6 +158,9 @@ class SimFabric {
   Duration DrawRetransmissions(const std::string& from, const std::string& to, Duration timeout);
   // Counts bytes that set out now on `stream`, and returns when the last of them arrives.
   Instant Transmit(const std::string& from, const std::string& to, uint64_t stream, size_t bytes);
+  // The same; `delay` is the part of that time which is not spent in a queue.
+  Instant Transmit(const std::string& from, const std::string& to, uint64_t stream, size_t bytes,
+                   Duration* delay);
   // Queues a message for the CPU, and returns when it has been paid for; none: it is free.
   std::optional<Instant> Compute(const std::string& host);
   SimTap* tap() const { return tap_; }

@@ -147,10 +147,15 @@ void SimLink::Pump(int side) {
 
 void SimLink::Fly(int side, Bytes bytes, End end) {
   Side& me = sides_[side];
+  Duration delay(0);
   Instant arrival =
-      fabric_.Transmit(me.owner.host, other(side).owner.host, stream(side), bytes.size());
-  const auto windows = static_cast<size_t>((arrival - fabric_.world().now()) / kDelayPerWindow);
-  me.window = fabric_.bandwidth() > 0 ? 0 : std::min(windows * kWindowBytes, kWidestWindow);
+      fabric_.Transmit(me.owner.host, other(side).owner.host, stream(side), bytes.size(), &delay);
+  const auto windows = static_cast<size_t>(delay / kDelayPerWindow);
+  // Twice the bandwidth-delay product and one piece keep a limited link full.
+  const auto fills = static_cast<size_t>(
+      static_cast<double>(fabric_.bandwidth()) *
+      (2 * std::chrono::duration<double>(delay).count() + 1.0 / kPiecesASecond));
+  me.window = fabric_.bandwidth() > 0 ? fills : std::min(windows * kWindowBytes, kWidestWindow);
   arrival =
       arrival + fabric_.DrawRetransmissions(me.owner.host, other(side).owner.host, kRetransmission);
   if (fabric_.loss() > 0 && chance(side).Chance(fabric_.loss())) DrawLoss(side, arrival);
