@@ -4,6 +4,7 @@
 
 #include "base/coding.h"
 #include "loglets/on_nodes/wire.h"
+#include "loglets/paxos/message_kind.h"
 #include "loglets/paxos/paxos_loglet.pb.h"
 
 namespace vlog::loglets::paxos {
@@ -207,8 +208,6 @@ StatusOr<Reply> GetFetchReply(const pb::Reply& in, Standing standing,
   if (!bodies.done()) return Malformed("extra bytes after the last batch body of a Paxos message");
   return Reply(std::move(reply));
 }
-
-enum Kind : uint32_t { kProbe = 0, kPrepare = 1, kAccept = 2, kFetch = 3 };
 
 }  // namespace
 

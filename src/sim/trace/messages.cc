@@ -5,6 +5,7 @@
 #include <set>
 
 #include "absl/strings/str_cat.h"
+#include "loglets/paxos/message_kind.h"
 #include "rpc/methods.h"
 #include "sim/trace/proto_fields.h"
 
@@ -101,8 +102,10 @@ const Known& OfRaftPeer(const ProtoFields& peer) {
 const Known& OfPaxosPeer(const ProtoFields& peer) {
   constexpr uint32_t kKind = 1;
   constexpr uint32_t kRows = 6;
-  if (peer.Number(kKind) == 0) return kPromise;
-  if (peer.Number(kKind) != 1) return kMove;
+  // A probe asks whether an election would succeed, as Raft's pre-vote does.
+  if (peer.Number(kKind) == loglets::paxos::kProbe) return kVote;
+  if (peer.Number(kKind) == loglets::paxos::kPrepare) return kPromise;
+  if (peer.Number(kKind) != loglets::paxos::kAccept) return kMove;
   return peer.Text(kRows).empty() ? kHeartbeat : kEntries;
 }
 
