@@ -78,6 +78,13 @@ class Group {
   virtual void SetTimer(Duration delay) = 0;
   // In [0, bound); the simulator derives it from its seed.
   virtual uint64_t Random(uint64_t bound) = 0;
+
+  // How many acknowledgements commit a record, including that of member 0.
+  [[nodiscard]] virtual size_t write_quorum() const { return members().size() / 2 + 1; }
+  // Everything below it is committed. It is current on member 0, and may lag on the others.
+  [[nodiscard]] virtual Offset committed() const { return {}; }
+  // Whether this node's failure detector hears that member at present.
+  [[nodiscard]] virtual bool IsReachable(size_t member) const { return member < members().size(); }
 };
 
 // Each member has one for each segment, and gets a new one after a restart or 10 s without a

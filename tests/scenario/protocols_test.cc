@@ -14,10 +14,38 @@ namespace {
 using Catch::Contains;
 using std::chrono::seconds;
 
+// Each parcel reaches each of so many groups through a random member that is reachable.
+template <size_t kGroups>
+struct Relays final : loglets::Replicator {
+  void OnParcel(Group& group, size_t from, const Parcel& parcel) override {
+    const size_t count = group.members().size();
+    for (size_t first = 1; group.self() == 0 && first <= kGroups && first < count; ++first) {
+      const size_t relay = first + kGroups * group.Random((count - 1 - first) / kGroups + 1);
+      group.Send(group.IsReachable(relay) ? relay : first, parcel);
+    }
+    if (group.self() == 0 || from != 0) return;
+    for (size_t to = (group.self() - 1) % kGroups + 1; to < count; to += kGroups)
+      group.Send(to, parcel);
+  }
+  void OnStored(Group& group, const Parcel& /*parcel*/, const Ack& ack) override {
+    group.Send(0, ack);
+  }
+  void OnAck(Group& group, size_t /*from*/, const Ack& /*ack*/) override {
+    group.SetTimer(seconds(1));
+  }
+  void OnTimer(Group& group) override {
+    seen = absl::StrCat(group.write_quorum(), " ", group.committed().value(), " ");
+    for (size_t i = 0; i <= group.members().size(); ++i) seen += group.IsReachable(i) ? '+' : '-';
+  }
+  static inline std::string seen;
+};
+using Star = Relays<64>;
+
 const bool kRegistered = Add<Chain>("chain").ok() && Add<Careful>("careful").ok() &&
                          Add<Mute>("mute").ok() && Add<Thrower>("thrower").ok() &&
                          Add<Hoarder>("hoarder").ok() && Add<Chaos>("chaos").ok() &&
-                         Add<Forgetful>("forgetful").ok() && Add<Gossip>("gossip").ok();
+                         Add<Forgetful>("forgetful").ok() && Add<Gossip>("gossip").ok() &&
+                         Add<Star>("star").ok() && Add<Relays<2>>("relays").ok();
 
 RunReport Play(const std::string& kind, const std::string& rest, uint64_t seed = 1,
                bool allow_stalls = false) {
@@ -56,6 +84,41 @@ TEST_CASE("Protocols: one that drops, repeats and misroutes loses no record") {
            seed, /*allow_stalls=*/true);
   CHECK(report.why.empty());
   CHECK(report.acked > 100);
+}
+
+TEST_CASE("Protocols: one that routes as the sequencer does is as fast") {
+  const std::string rest =
+      absl::StrCat(", 5/9\nnodes 9\ncpu 200us\nwarmup 500ms\n2s end\nwrite 16 B, 64 outstanding, ",
+                   GENERATE(4, 16), " writers");
+  CHECK(Play("star-most" + rest, "").figures.writes().all.rate() >
+        0.9 * Play("sequencer" + rest, "").figures.writes().all.rate());
+}
+
+TEST_CASE("Protocols: a member keeps a parcel that was overtaken") {
+  const measure::Figures figures =
+      Play("relays-most, led by 1",
+           "nodes 5\nwrite 4 writers, 8 KiB, 200/s\n0s slow 5 by 20ms\nwarmup 300ms\n1300ms end\n")
+          .figures;
+  for (size_t node = 0; node < 5; ++node) CHECK(figures.hosts.at(node).written > 190 * 8192);
+}
+
+TEST_CASE("Protocols: an acknowledgement that is lost with its reply is sent again") {
+  // The only record reaches node 2 at 1.02 s, and the connection breaks while the reply returns.
+  CHECK(Play("star-most, on 1 2, led by 1, 2/2",
+             "delay 10ms\nwrite 1 writer, 1/s\n1025ms refuse 1 | 2 for 1ms\n1900ms end\n"
+             "expect segments <= 1\nexpect max < 400ms\n")
+            .why.empty());
+}
+
+TEST_CASE("Protocols: one sees the write quorum, the commit point and who is reachable") {
+  OperatorWorld world(1, 3, lifecycle::OfKind("star-most"));
+  world.Append();
+  world.nodes.RunFor(seconds(2));
+  CHECK(Star::seen == "2 1 +++-");
+  world.nodes.Crash(world.OpenNeeds().some_of.at(2).node.value());
+  world.Append();
+  world.nodes.RunFor(seconds(2));
+  CHECK(Star::seen == "2 2 ++--");
 }
 
 TEST_CASE("Protocols: the simulator explains a stall") {

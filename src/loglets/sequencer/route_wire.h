@@ -13,14 +13,18 @@ using MemberWords = std::map<size_t, ServerWord>;  // acknowledgements and refus
 
 struct Route {
   LogletId loglet;
-  std::string params;
+  std::string params;                 // "": the receiver has them
   std::optional<StoreRequest> store;  // with at least one batch
   MemberWords words;
+  bool lean = false;  // the sender takes words from the reply
 };
 
 rpc::Message EncodeRoute(const LogletId& loglet, const std::string& params,
                          const StoreRequest* store, const MemberWords& words);
 StatusOr<Route> DecodeRoute(const std::string& header, const Bytes& payload);
+// Of the reply to a lean call; its header is never empty.
+rpc::Message EncodeRouteReply(const MemberWords& words);
+StatusOr<MemberWords> DecodeRouteReply(const std::string& header);
 
 }  // namespace vlog::loglets::sequencer
 

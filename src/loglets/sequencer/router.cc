@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <exception>
 #include <utility>
+#include "loglets/sequencer/log_server_state_core.h"
 
 namespace vlog::loglets {
 
@@ -18,8 +19,14 @@ constexpr size_t kMostSegmentParcelBytes = size_t{64} << 20;
 constexpr size_t kMostNodeParcelBytes = size_t{512} << 20;
 constexpr size_t kBytesBesideBatch = 256;
 constexpr Duration kShortestTimer = std::chrono::microseconds(100);
+constexpr Duration kSkipAfter = std::chrono::seconds(1);
 
 }  // namespace
+
+const LogServerState* FindLogServer(const storage::Journal& journal, const LogletId& id) {
+  const storage::Stream* stream = journal.streams().Find(LogServerStreamKey(id));
+  return stream == nullptr ? nullptr : &static_cast<const LogServerState&>(*stream->state);
+}
 
 ParcelData::ParcelData(std::shared_ptr<RouterAccount> owner, StoreRequest request)
     : account(std::move(owner)), store(std::move(request)) {
@@ -51,38 +58,75 @@ Router::Router(Routing& routing, LogletId id, Params params, size_t self, const 
   if (failed_) Complain("its factory returned no Replicator");
 }
 
-Status Router::Receive(size_t from, std::optional<StoreRequest> store, const MemberWords& words) {
-  for (const auto& [member, word] : words) {
-    if (member < members_.size() && member != self_) TakeWord(from, member, word);
+void Router::Receive(size_t from, Route route, rpc::Responder* respond) {
+  for (const auto& [member, word] : route.words) TakeWord(from, member, word);
+  // The sender is new or has lost a call, so it may lack what replies have told it.
+  if (!route.params.empty()) {
+    for (const auto& [member, word] : links_[from].replies.TakeTold()) Queue(from, member, word);
   }
-  if (!store) return absl::OkStatus();
-  committed_ = std::max(committed_, store->known_tail);
-  const bool fits =
-      account_->bytes < kMostSegmentParcelBytes + 3 * routing_.host.max_record_bytes &&
-      *routing_.bytes < kMostNodeParcelBytes;
-  if (fits) {
-    const Parcel parcel(std::make_shared<ParcelData>(account_, *std::move(store)));
-    early_.try_emplace(parcel.begin(), from, parcel);
-  } else {
-    Complain("its parcels exceed the memory limit; release each Parcel once it is sent");
+  const bool fits = !route.store || (account_->bytes < kMostSegmentParcelBytes +
+                                                           3 * routing_.host.max_record_bytes &&
+                                     *routing_.bytes < kMostNodeParcelBytes);
+  if (!fits) Complain("its parcels exceed the memory limit; release each Parcel once it is sent");
+  if (route.store) committed_ = std::max(committed_, route.store->known_tail);
+  Offset end;
+  size_t bytes = 0;
+  if (route.store && fits) {
+    const Parcel parcel(std::make_shared<ParcelData>(account_, *std::move(route.store)));
+    early_.try_emplace(parcel.begin(), Early{from, parcel, scheduler().Now()});
+    end = parcel.end();
+    bytes = parcel.bytes();
   }
   Deliver();
-  return fits ? absl::OkStatus()
-              : absl::ResourceExhaustedError("too many parcels wait on this node");
+  if (respond == nullptr) return;
+  if (!fits) return (*respond)(absl::ResourceExhaustedError("too many parcels wait on this node"));
+  if (!route.lean) return (*respond)(rpc::Message());
+  links_[from].replies.Hold(std::min(end, delivered_), bytes, std::move(*respond));
+  FlushSoon();
+}
+
+bool Router::IsNext(const Early& early) {
+  const Offset begin = early.parcel.begin();
+  if (begin <= delivered_ || begin > committed_) return begin <= delivered_;
+  const LogServerState* stored = FindLogServer(routing_.host.journal, id_);
+  const bool crowded =
+      2 * account_->bytes > kMostSegmentParcelBytes || 2 * *routing_.bytes > kMostNodeParcelBytes;
+  if (self_ == 0 || crowded || (stored != nullptr && begin <= stored->durable_tail())) return true;
+  // The missing parcels may only have been overtaken.
+  const Instant until = early.arrived + routing_.host.peers.round_trip().Exchange(kSkipAfter);
+  if (scheduler().Now() >= until) return true;
+  if (std::exchange(skipping_later_, true)) return false;
+  scheduler().StartTimer(until, [weak = weak_from_this()] {
+    const std::shared_ptr<Router> router = weak.lock();
+    if (router == nullptr) return;
+    router->skipping_later_ = false;
+    router->Deliver();
+  });
+  return false;
 }
 
 void Router::Deliver() {
-  while (!early_.empty() && early_.begin()->first <= std::max(delivered_, committed_)) {
-    const std::pair<size_t, Parcel> next = early_.extract(early_.begin()).mapped();
-    if (next.second.end() <= delivered_) continue;
-    delivered_ = next.second.end();
+  while (!early_.empty() && IsNext(early_.begin()->second)) {
+    const Early next = early_.extract(early_.begin()).mapped();
+    if (next.parcel.end() <= delivered_) continue;
+    delivered_ = next.parcel.end();
     used_at_ = scheduler().Now();
-    Queue(self_, next.second);
-    Call([&] { protocol_->OnParcel(*this, next.first, next.second); });
+    Queue(self_, next.parcel);
+    Call([&] { protocol_->OnParcel(*this, next.from, next.parcel); });
   }
 }
 
+Offset Router::committed() const {
+  return std::max(committed_, NthLargest(acked_, params_.write_quorum));
+}
+
+bool Router::IsReachable(size_t member) const {
+  return member == self_ ||
+         (member < members_.size() && routing_.host.peers.Hears(members_[member].node));
+}
+
 void Router::TakeWord(size_t from, size_t member, const ServerWord& word) {
+  if (member >= members_.size() || member == self_) return;
   const bool acknowledges = word.code == ServerCode::kOk && !word.sealed;
   if (acknowledges && word.durable_tail <= acked_[member]) return;
   used_at_ = scheduler().Now();
@@ -96,7 +140,11 @@ void Router::TakeWord(size_t from, size_t member, const ServerWord& word) {
 
 void Router::Stored(const Parcel& parcel, const ServerWord& word) {
   used_at_ = scheduler().Now();
+  // After a refusal, later parcels may not get as far as the log server.
+  settled_ = std::max(settled_, word.code == ServerCode::kOk ? parcel.end() : delivered_);
+  FlushSoon();
   if (word.code == ServerCode::kOk && !word.sealed) {
+    acked_[self_] = std::max(acked_[self_], word.durable_tail);
     const Ack ack(std::make_shared<AckData>(AckData{account_, self_, word}));
     Call([&] { protocol_->OnStored(*this, parcel, ack); });
   } else if (self_ != 0) {

@@ -17,9 +17,13 @@
 #include "absl/functional/function_ref.h"
 #include "loglets/host.h"
 #include "loglets/replicator.h"
-#include "loglets/sequencer/route_wire.h"
+#include "loglets/sequencer/held_replies.h"
 
 namespace vlog::loglets::sequencer {
+
+class LogServerState;
+// Null if this node stores nothing of the loglet.
+const LogServerState* FindLogServer(const storage::Journal& journal, const LogletId& id);
 
 // What the routers of a node share. It outlives them.
 struct Routing {
@@ -57,8 +61,9 @@ class Router final : public Group, public std::enable_shared_from_this<Router> {
  public:
   Router(Routing& routing, LogletId id, Params params, size_t self, const NewReplicator& make);
 
-  // kResourceExhausted: the parcel was not taken.
-  Status Receive(size_t from, std::optional<StoreRequest> store, const MemberWords& words);
+  // kResourceExhausted: the parcel was not taken. `respond` is null for the sequencer's parcels.
+  void Receive(size_t from, Route route, rpc::Responder* respond);
+
   const Params& params() const { return params_; }
   const std::string& encoded_params() const { return encoded_params_; }
   // Nothing new has arrived since then, and nothing waits for this node's disk.
@@ -70,6 +75,9 @@ class Router final : public Group, public std::enable_shared_from_this<Router> {
   void Send(size_t to, const Ack& ack) override;
   void SetTimer(Duration delay) override;
   uint64_t Random(uint64_t bound) override;
+  size_t write_quorum() const override { return params_.write_quorum; }
+  Offset committed() const override;
+  bool IsReachable(size_t member) const override;
 
  private:
   // To another member, or to this node's log server.
@@ -80,10 +88,20 @@ class Router final : public Group, public std::enable_shared_from_this<Router> {
     size_t calls = 0;
     size_t sent_bytes = 0;
     bool paused = false;
-    Duration pause{0};  // the last one since a success
+    Duration pause{0};        // the last one since a success
+    bool has_params = false;  // the member needs them no more
+    bool must_call = false;   // a reply with words may have been lost
+    HeldReplies replies;
+  };
+  struct Early {
+    size_t from;
+    Parcel parcel;
+    Instant arrived;
   };
 
   void TakeWord(size_t from, size_t member, const ServerWord& word);
+  // Whether the parcels before this one are stored, or may be skipped.
+  bool IsNext(const Early& early);
   void Deliver();
   bool MaySend(size_t to, const std::shared_ptr<RouterAccount>& account);
   // Runs the protocol's code. After an exception it gets no more calls.
@@ -108,10 +126,12 @@ class Router final : public Group, public std::enable_shared_from_this<Router> {
   const size_t self_;
   const std::shared_ptr<RouterAccount> account_;
   std::vector<Member> members_;
-  std::vector<Link> links_;
-  std::vector<Offset> acked_;                          // by member, as the protocol has seen
-  std::map<Offset, std::pair<size_t, Parcel>> early_;  // with their senders
+  std::deque<Link> links_;
+  std::vector<Offset> acked_;  // by member, as the protocol has seen
+  std::map<Offset, Early> early_;
   Offset delivered_;
+  Offset settled_;  // the log server has answered for the parcels below
+  bool skipping_later_ = false;
   Offset committed_;
   Instant used_at_;
   async::TimerId timer_ = 0;

@@ -42,6 +42,7 @@ void Router::FlushSoon() {
 
 void Router::Flush(size_t to) {
   Link& link = links_[to];
+  link.replies.Release(settled_, &link.words);
   while (!link.paused && link.calls < kLinkCalls) {
     std::optional<Parcel> parcel;
     if (!link.queued.empty() && link.sent_bytes < kLinkBytes) {
@@ -49,7 +50,7 @@ void Router::Flush(size_t to) {
       link.queued_bytes -= parcel->bytes();
       link.sent_bytes += parcel->bytes();
     }
-    if (!parcel && link.words.empty()) return;
+    if (!std::exchange(link.must_call, false) && !parcel && link.words.empty()) return;
     Start(to, std::move(parcel));
   }
 }
@@ -64,9 +65,10 @@ void Router::Start(size_t to, std::optional<Parcel> parcel) {
     store.known_tail = std::min(committed_, parcel->begin());
     store.batches = parcel->data_->store.batches;
   }
-  rpc::Message message = to == self_
-                             ? Encode(id_, store)
-                             : EncodeRoute(id_, encoded_params_, parcel ? &store : nullptr, words);
+  rpc::Message message =
+      to == self_ ? Encode(id_, store)
+                  : EncodeRoute(id_, links_[to].has_params ? std::string() : encoded_params_,
+                                parcel ? &store : nullptr, words);
   rpc::Call call(to == self_ ? kStoreMethod : kRouteMethod, std::move(message.header),
                  std::move(message.payload),
                  scheduler().Now() + peers.round_trip().Nested(kLinkConnect));
@@ -84,6 +86,8 @@ void Router::Start(size_t to, std::optional<Parcel> parcel) {
       link.pause = Duration(0);
       return router->Flush(to);
     }
+    link.has_params = false;
+    link.must_call = to != router->self_;
     router->Pause(to);
     if (parcel) router->Queue(to, *parcel);
     for (const auto& [member, word] : words) router->Queue(to, member, word);
@@ -94,7 +98,14 @@ void Router::Start(size_t to, std::optional<Parcel> parcel) {
 // False: the call is to be repeated.
 bool Router::Succeeded(size_t to, const std::optional<Parcel>& parcel,
                        const StatusOr<rpc::Reply>& reply) {
-  if (!reply.ok() || to != self_ || !parcel) return reply.ok();
+  if (!reply.ok()) return false;
+  if (to != self_ || !parcel) {
+    const StatusOr<MemberWords> words = DecodeRouteReply(reply->header);
+    if (!words.ok()) return false;
+    links_[to].has_params = !reply->header.empty() && !links_[to].must_call;
+    for (const auto& [member, word] : *words) TakeWord(to, member, word);
+    return true;
+  }
   const StatusOr<ServerAnswer> answer = DecodeServerAnswer(reply->header, reply->payload);
   if (!answer.ok() || answer->word.code == ServerCode::kGap) return false;
   Stored(*parcel, answer->word);

@@ -9,11 +9,6 @@ namespace {
 
 constexpr Duration kRouterIdle = std::chrono::seconds(10);
 
-bool IsSealed(const storage::Journal& journal, const LogletId& id) {
-  const storage::Stream* stream = journal.streams().Find(LogServerStreamKey(id));
-  return stream != nullptr && static_cast<const LogServerState&>(*stream->state).sealed();
-}
-
 // The number of replicas if the node has none.
 size_t MemberOf(const Params& params, NodeId node) {
   return static_cast<size_t>(std::ranges::find(params.replicas, node, &Replica::node) -
@@ -36,12 +31,22 @@ Status Routers::Check(const Params& params) const {
       "this node or the leader is no member of the protocol's segment");
 }
 
-Status Routers::Receive(NodeId from, Route route) {
+void Routers::Receive(NodeId from, Route route, rpc::Responder* respond) {
+  const StatusOr<std::shared_ptr<Router>> router = FindOrMake(from, route);
+  if (router.ok() && *router != nullptr)
+    return (*router)->Receive(MemberOf((*router)->params(), from), std::move(route), respond);
+  if (respond != nullptr) router.ok() ? (*respond)(rpc::Message()) : (*respond)(router.status());
+}
+
+StatusOr<std::shared_ptr<Router>> Routers::FindOrMake(NodeId from, const Route& route) {
   const LogletId& id = route.loglet;
   auto found = routers_.find(id);
   if (found == routers_.end()) {
     // Members that repeat their messages would otherwise revive each other after the seal.
-    if (IsSealed(routing_.host.journal, id)) return absl::OkStatus();
+    const LogServerState* stored = FindLogServer(routing_.host.journal, id);
+    if (stored != nullptr && stored->sealed()) return nullptr;
+    if (route.params.empty())
+      return absl::UnavailableError("this member lacks the segment's parameters");
     const StatusOr<Params> params = DecodeParams(route.params);
     VLOG_RETURN_IF_ERROR(params);
     Status fine = Check(*params);
@@ -64,9 +69,10 @@ Status Routers::Receive(NodeId from, Route route) {
   }
   const std::shared_ptr<Router> router = found->second;
   const size_t sender = MemberOf(router->params(), from);
-  if (route.params != router->encoded_params() || sender == router->members().size())
+  if ((!route.params.empty() && route.params != router->encoded_params()) ||
+      sender == router->members().size())
     return absl::InvalidArgumentError("the sender is no member of the protocol's segment");
-  return router->Receive(sender, std::move(route.store), route.words);
+  return router;
 }
 
 void Routers::ExpireSoon() {

@@ -17,10 +17,12 @@ class Routers : public std::enable_shared_from_this<Routers> {
 
   // OK if this node can be a member of such a loglet.
   Status Check(const Params& params) const;
-  // From another member, or from the sequencer on this node.
-  Status Receive(NodeId from, Route route);
+  // From another member, or without `respond` from the sequencer on this node.
+  void Receive(NodeId from, Route route, rpc::Responder* respond);
 
  private:
+  // Null if the segment is sealed here.
+  StatusOr<std::shared_ptr<Router>> FindOrMake(NodeId from, const Route& route);
   void ExpireSoon();
 
   Routing routing_;

@@ -215,7 +215,7 @@ class SequencerCore {
     size_t bytes;
   };
   std::vector<Routed> routed_;  // given to the protocol, and not committed
-  SendWindow route_window_{2 * options_.flow.window};
+  SendWindow route_window_{options_.flow.window};
   Instant routes_at_ = Instant::Max();
   bool told_starvation_ = false;
   Output output_;

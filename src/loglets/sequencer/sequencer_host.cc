@@ -66,11 +66,9 @@ void SequencerHost::Start() {
                                [this](rpc::Request in, rpc::Responder respond) {
                                  Fetch(std::move(in), std::move(respond));
                                });
-  context_.dispatcher.Register(kRouteMethod, rpc::Access::kNode,
-                               [this](const rpc::Request& in, rpc::Responder respond) {
-                                 const Status taken = Relay(in);
-                                 taken.ok() ? respond(rpc::Message()) : respond(taken);
-                               });
+  context_.dispatcher.Register(
+      kRouteMethod, rpc::Access::kNode,
+      [this](const rpc::Request& in, rpc::Responder respond) { Relay(in, std::move(respond)); });
   context_.dispatcher.Register(kHandOverMethod, rpc::Access::kNode,
                                [this](rpc::Request in, rpc::Responder respond) {
                                  HandOver(std::move(in), std::move(respond));
@@ -126,7 +124,8 @@ StatusOr<std::shared_ptr<SequencerLife>> SequencerHost::Get(const rpc::Request& 
   if (const Params& own = life->core().params(); own.routed()) {
     // A parcel that is refused stalls the segment, like one that the protocol drops.
     auto route = [this, id = request.loglet, encoded = request.params](StoreRequest store) {
-      (void)routers_->Receive(context_.peers.identity().node, {id, encoded, std::move(store), {}});
+      routers_->Receive(context_.peers.identity().node, {id, encoded, std::move(store), {}},
+                        nullptr);
     };
     life->LetRoute(std::move(route), &commit_bounds_[own.protocol]);
   } else if (own.min_in_sync > 0 && DistanceOf(context_.peers.round_trip()) == Duration(0)) {
@@ -178,11 +177,12 @@ void SequencerHost::Fetch(rpc::Request in, rpc::Responder respond) {
   life->Fetch(in.peer->node, *std::move(pulled), std::move(respond));
 }
 
-Status SequencerHost::Relay(const rpc::Request& in) {
-  if (routers_ == nullptr) return absl::UnavailableError("this node is stopping");
+void SequencerHost::Relay(const rpc::Request& in, rpc::Responder respond) {
+  if (routers_ == nullptr) return respond(absl::UnavailableError("this node is stopping"));
   StatusOr<Route> route = DecodeRoute(in.header, in.payload);
-  if (!route.ok() || dead_().Contains(route->loglet)) return route.status();
-  return routers_->Receive(in.peer == nullptr ? NodeId() : in.peer->node, *std::move(route));
+  if (!route.ok()) return respond(route.status());
+  if (dead_().Contains(route->loglet)) return respond(rpc::Message());
+  routers_->Receive(in.peer == nullptr ? NodeId() : in.peer->node, *std::move(route), &respond);
 }
 
 void SequencerHost::HandOver(rpc::Request in, rpc::Responder respond) {

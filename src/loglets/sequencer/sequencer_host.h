@@ -60,7 +60,7 @@ class SequencerHost final : public SequencerOwner {
   void Append(rpc::Request in, rpc::Responder respond);
   void Order(const rpc::Request& in, SequencerRequest request, rpc::Responder respond);
   void Fetch(rpc::Request in, rpc::Responder respond);
-  Status Relay(const rpc::Request& in);
+  void Relay(const rpc::Request& in, rpc::Responder respond);
   void HandOver(rpc::Request in, rpc::Responder respond);
   void Prepare(rpc::Request in, rpc::Responder respond);
   void Reach(rpc::Request in, rpc::Responder respond);

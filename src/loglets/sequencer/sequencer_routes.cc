@@ -24,9 +24,19 @@ void SequencerCore::PumpRoutes(Instant now) {
   for (const Routed& each : routed_) bytes += each.bytes;
   for (;;) {
     const Offset begin = routed_.empty() ? log_.committed() : routed_.back().end;
-    const bool waits =
-        state_ != State::kStopped && begin < log_.next() && bytes < options_.flow.window_bytes;
-    routes_at_ = waits ? route_window_.OpensAt(routed_.size(), DistanceOf(trip_)) : Instant::Max();
+    // The nearest member decides, because the others may be several hops away.
+    const bool gathers =
+        !routed_.empty() && flows_.size() > 1 &&
+        std::all_of(flows_.begin() + 1, flows_.end(), [](const ServerFlowCore& flow) {
+          return flow.state() != ServerFlowCore::State::kOpen || flow.Gathers();
+        });
+    const bool waits = !gathers && state_ != State::kStopped && begin < log_.next() &&
+                       bytes < options_.flow.window_bytes;
+    // Small parcels have the window of a flow, so that as many records share a message. Large ones
+    // get twice that, for the further hops.
+    const bool bulk = bytes >= kParcelBytes && routed_.size() < 2 * options_.flow.window;
+    routes_at_ = waits ? route_window_.OpensAt(bulk ? 0 : routed_.size(), DistanceOf(trip_))
+                       : Instant::Max();
     if (now < routes_at_) return;
     // The batches count as sent from here on, whatever the protocol does with them (race 45).
     std::vector<PlacedBatch> batches = log_.Send(begin, kParcelBytes);
@@ -34,7 +44,7 @@ void SequencerCore::PumpRoutes(Instant now) {
     for (const PlacedBatch& placed : batches) routed_.back().bytes += placed.batch.body.size();
     bytes += routed_.back().bytes;
     route_window_.Sent(now);
-    for (ServerFlowCore& flow : flows_) flow.OnRouted(begin, now);
+    for (ServerFlowCore& flow : flows_) flow.OnRouted(batches, routed_.back().bytes, now);
     output_.routed.push_back({DiskId(), params_.sequencer, log_.committed(), std::move(batches)});
   }
 }

@@ -90,11 +90,18 @@ std::optional<ServerFlowCore::Request> ServerFlowCore::Next(BatchLogCore& log, I
   return std::nullopt;
 }
 
+void ServerFlowCore::NoteCrowding(const std::vector<PlacedBatch>& batches, size_t bytes) {
+  crowded_ = batches.size() >= kManyBatches && bytes < kSmallStore &&
+             batches.front().batch.header.writer != batches.back().batch.header.writer;
+}
+
+bool ServerFlowCore::Gathers() const {
+  return crowded_ && distance_ == Duration(0) && network_ > Duration(0) &&
+         reply_time_ > 4 * network_;
+}
+
 std::optional<ServerFlowCore::Request> ServerFlowCore::NextBatches(BatchLogCore& log, Instant now) {
-  // If the disk takes most of the time, a second request would only wait there. The batches of many
-  // writers then rather share the next one.
-  const bool gathers = crowded_ && with_batches_ > 0 && distance_ == Duration(0) &&
-                       network_ > Duration(0) && reply_time_ > 4 * network_;
+  const bool gathers = with_batches_ > 0 && Gathers();
   const bool waits = !gathers && next_ < log.next() && bytes_ < options_.window_bytes;
   opens_at_ = waits ? window_.OpensAt(with_batches_, distance_) : Instant::Max();
   if (now < opens_at_) return std::nullopt;
@@ -115,8 +122,7 @@ std::optional<ServerFlowCore::Request> ServerFlowCore::NextBatches(BatchLogCore&
   sent.batches = batches.size();
   for (const PlacedBatch& placed : batches) sent.bytes += placed.batch.body.size();
   sent.sent = now;
-  crowded_ = sent.batches >= kManyBatches && sent.bytes < kSmallStore &&
-             batches.front().batch.header.writer != batches.back().batch.header.writer;
+  NoteCrowding(batches, sent.bytes);
   ++with_batches_;
   window_.Sent(now);
   bytes_ += sent.bytes;
@@ -153,8 +159,10 @@ void ServerFlowCore::OnWord(const ServerWord& word, Offset assigned) {
   acked_ = std::max(acked_, route_lag_ ? std::min(stored_, committed_) : stored_);
 }
 
-void ServerFlowCore::OnRouted(Offset begin, Instant now) {
-  if (acked_ >= begin) last_sent_ = now;
+void ServerFlowCore::OnRouted(const std::vector<PlacedBatch>& batches, size_t bytes, Instant now) {
+  NoteCrowding(batches, bytes);
+  if (timed_.first <= routed_) timed_ = {batches.back().end(), now};
+  if (acked_ >= batches.front().first) last_sent_ = now;
   last_news_ = now;
 }
 
@@ -163,6 +171,8 @@ void ServerFlowCore::OnRoutedWord(const ServerWord& word, Offset assigned, Insta
   if (word.code == ServerCode::kFull) full_ = true;
   const bool counts = word.code == ServerCode::kOk && !word.sealed && word.durable_tail <= assigned;
   if (!counts || word.durable_tail <= routed_) return;
+  if (routed_ < timed_.first && timed_.first <= word.durable_tail)
+    reply_time_ = now - timed_.second;
   routed_ = word.durable_tail;
   acked_ = std::max(acked_, routed_);
   full_ = false;

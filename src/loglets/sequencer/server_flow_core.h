@@ -79,7 +79,10 @@ class ServerFlowCore {
   // A protocol carries the batches and their acknowledgements, and this flow everything else. A
   // server that stays behind the commits for `lag` is told to skip them.
   void LetRoute(Duration lag) { route_lag_ = lag; }
-  void OnRouted(Offset begin, Instant now);
+  // If the disk takes most of the time, a second request would only wait there. The batches of many
+  // writers then rather share the next one.
+  bool Gathers() const;
+  void OnRouted(const std::vector<PlacedBatch>& batches, size_t bytes, Instant now);
   void OnRoutedWord(const ServerWord& word, Offset assigned, Instant now);
   // As acked(), but also by the replies on this flow.
   Offset stored() const { return stored_; }
@@ -107,6 +110,7 @@ class ServerFlowCore {
   std::optional<Request> NextBatches(BatchLogCore& log, Instant now);
   Request Make(Offset known, Instant now);
   Instant next_beat() const;
+  void NoteCrowding(const std::vector<PlacedBatch>& batches, size_t bytes);
 
   FlowOptions options_;
   SendWindow window_;
@@ -137,7 +141,8 @@ class ServerFlowCore {
   bool full_ = false;
   bool lacks_newest_ = false;
   Offset stored_;
-  Offset routed_;  // acknowledged through the protocol
+  Offset routed_;                     // acknowledged through the protocol
+  std::pair<Offset, Instant> timed_;  // the end of a parcel, and when it was routed
   std::optional<Duration> route_lag_;
   Instant kept_up_at_;  // with the protocol
 };

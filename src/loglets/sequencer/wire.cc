@@ -161,13 +161,10 @@ StatusOr<Addressed<StoreRequest>> DecodeStore(const std::string& header, const B
   const bool verified = local != NodeId() && local == NodeId(parsed->in.sequencer_node());
   StatusOr<std::vector<PlacedBatch>> batches = Get(parsed->in.batches(), payload, verified);
   VLOG_RETURN_IF_ERROR(batches);
-  StoreRequest request;
-  request.disk = parsed->disk;
+  StoreRequest request{parsed->disk, {}, Offset(parsed->in.known_tail()), *std::move(batches)};
   request.sequencer.node = NodeId(parsed->in.sequencer_node());
   request.sequencer.incarnation = Incarnation(parsed->in.sequencer_incarnation());
   request.sequencer.disk = DiskId(parsed->in.sequencer_disk());
-  request.known_tail = Offset(parsed->in.known_tail());
-  request.batches = *std::move(batches);
   return Addressed<StoreRequest>{std::move(parsed->loglet), std::move(request)};
 }
 
