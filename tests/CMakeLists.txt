@@ -334,6 +334,7 @@ vlog_script_test(security integration/security_test.py ${CMAKE_BINARY_DIR})
 # It runs the vlogd that lies beside vlog.
 vlog_script_test(demo integration/demo_test.py $<TARGET_FILE:vlog>)
 vlog_script_test(bench integration/bench_test.py ${CMAKE_BINARY_DIR})
+vlog_script_test(plans integration/plans_test.py ${CMAKE_BINARY_DIR})
 vlog_script_test(operations-on-nodes integration/operations_test.py ${CMAKE_BINARY_DIR})
 vlog_script_test(backup integration/backup_test.py ${CMAKE_BINARY_DIR})
 vlog_script_test(released-data integration/released_data_test.py ${CMAKE_BINARY_DIR})

@@ -74,7 +74,7 @@ CI = [
          targets="protos",
          tests="lint lint-new lint-examples page-types checks mutations-apply build-output setup test-runner"),
     Part("bench", "'vlog bench' with etcd and Redis as references", setup="references",
-         targets=NODES, tests="bench", waits=True),
+         targets=f"{NODES} vlog-sim", tests="bench plans", waits=True),
     Part("asan", "the code that parses bytes, with AddressSanitizer and UndefinedBehaviorSanitizer",
          preset="asan", targets="fuzz-seeded", programs="storage rpc", tests="fuzz"),
 ]

@@ -83,17 +83,18 @@ TEST_CASE("Calibration: the operations of an outage wait for the rest of it") {
       (ends ? "1s pause client 1 for 2s\n1s phase out\n3s phase back"
             : "2s pause 1\n2s phase out"));
   REQUIRE(figures.operations.size() == 3);
+  const double grace = ends ? 0 : Millis(measure::Meter::kGrace);
   for (const measure::OperationFigures& each : figures.operations) {
     CAPTURE(NameOf(each.operation));
     const double rate = each.operation == Operation::kDelivery ? 1000 : 500;
     CHECK(each.all.due == Near(4 * rate));
     CHECK(each.all.rate() == Near(ends ? rate : rate / 2));
-    CHECK(Millis(each.all.latency[kP90]) == Near(1600));
-    CHECK(Millis(each.all.latency[kMax]) == Near(2000));
-    CHECK(Millis(each.stall) == Near(2000));
-    CHECK(Millis(each.phases.at(0).latency[kP50]) == Near(1000));
+    CHECK(Millis(each.all.latency[kP90]) == Near(1600 + grace));
+    CHECK(Millis(each.all.latency[kMax]) == Near(2000 + grace));
+    CHECK(Millis(each.stall) == Near(2000 + grace));
+    CHECK(Millis(each.phases.at(0).latency[kP50]) == Near(1000 + grace));
     CHECK(each.phases.at(0).answered <= 2);
-    CHECK(Millis(each.timeline.at(ends ? 15 : 25).latency[kMax]) == Near(1500));
+    CHECK(Millis(each.timeline.at(ends ? 15 : 25).latency[kMax]) == Near(1500 + grace));
   }
   CHECK(figures.rate_reached() == ends);
 }
@@ -112,13 +113,41 @@ TEST_CASE("Calibration: a link carries its capacity, and a queue above it grows 
   CHECK(Millis(below.writes().all.latency[kMax]) == Approx(10).epsilon(0.02));
   CHECK(below.rate_reached());
 
-  // A record that is due at t is answered at 2 t, or else waits until 5 s.
+  // A record that is due at t is answered at 2 t, also after the end.
   const measure::Figures above = FiguresOf(text + "200/s");
   CHECK(above.writes().all.rate() == Near(100));
-  CHECK(above.writes().all.unanswered == Near(500));
-  CHECK(Millis(above.writes().all.latency[kP50]) == Near(1500));
-  CHECK(Millis(above.writes().all.latency[kMax]) == Near(2500));
+  CHECK(above.writes().all.unanswered == 0);
+  CHECK(Millis(above.writes().all.latency[kP50]) == Near(3000));
+  CHECK(Millis(above.writes().all.latency[kMax]) == Near(5000));
   CHECK_FALSE(above.rate_reached());
+}
+
+TEST_CASE("Calibration: a link carries its capacity at any distance") {
+  const int delay = GENERATE(1, 40, 150);
+  CAPTURE(delay);
+  const Slice full =
+      FiguresOf(absl::StrCat("nodes 1\nlinks 10 MB/s\nbatches 512 KiB\nwarmup 2s\n7s end\ndelay ",
+                             delay, "ms\nwrite 1 writer, 400000 B, 12 outstanding"))
+          .writes()
+          .all;
+  CHECK(full.PerSecond(full.bytes) == Approx(10e6).epsilon(0.02));
+}
+
+TEST_CASE("Calibration: Poisson arrivals queue as in an M/D/1 system") {
+  // A record takes 10 ms. By Erlang's formula, at half the capacity a tenth wait over 15.2 ms.
+  const Slice appends = FiguresOf(
+                            "nodes 1\ndelay 0.01ms\nlinks 2 MB/s\nbatches 1 B\narrivals poisson\n"
+                            "write 1 writer, 20000 B, 50/s\n100s end")
+                            .writes()
+                            .all;
+  CHECK(appends.rate() == Approx(50).epsilon(0.05));
+  CHECK(Millis(appends.latency[kP90]) == Approx(25.2).epsilon(0.1));
+}
+
+TEST_CASE("Calibration: an unanswered operation exceeds every limit") {
+  const std::string text = "nodes 1\nwrite 1 writer, 100/s\n950ms pause 1\n1s end\n";
+  CHECK(Simulate(text + "expect p90 < 10ms").rule.empty());
+  CHECK(Simulate(text + "expect p99 < 50s").rule == "expected p99 < 50s");
 }
 
 TEST_CASE("Calibration: a long distance is no saturation, and clients pay that of their zone") {
@@ -198,7 +227,7 @@ TEST_CASE("Calibration: a late generator says so, and what it had no room to sen
   world.Pause(env.life(), world.now() + milliseconds(101));
   async::SpawnRoot(env.scheduler().executor(), load.Run(end));
   world.RunUntil([] { return false; }, end);
-  meter.End(end);
+  meter.Close(end);
   CHECK(load.sent() == 400);
   CHECK(load.lateness().Quantile(1) == milliseconds(100));
   CHECK(load.lateness().Quantile(0.5) == milliseconds(0));

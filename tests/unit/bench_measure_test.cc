@@ -164,7 +164,7 @@ TEST_CASE("Meter: an operation counts for the loglet type that was open when it 
   meter.Note(Operation::kAppend, {.due = At(2), .ended = At(42), .lsn = Lsn(1)});
   meter.Note(Operation::kAppend, {.due = At(41), .ended = At(43), .lsn = Lsn(2)});
   meter.Note(Operation::kRead, {At(50), At(51), Sample::Outcome::kFailed});
-  meter.End(At(100));
+  meter.Close(At(100));
   const Figures figures = meter.Summarize();
   std::map<std::string, double> longest;
   for (const Slice& kind : figures.writes().kinds) longest[kind.name] = Millis(kind.latency.back());

@@ -193,7 +193,7 @@ Result RunningResult() {
 }
 
 void EndAt(int millis, Result* result) {
-  result->meter.End(At(millis));
+  result->meter.Close(At(millis));
   result->meter.Finish(At(millis));
   result->figures = result->meter.Summarize();
 }

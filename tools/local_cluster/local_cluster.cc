@@ -78,8 +78,8 @@ Status LocalCluster::Begin() {
     return absl::InvalidArgumentError("cannot create " + options_.directory + ": " +
                                       error.message());
   }
-  Status done = ChoosePorts();
-  if (done.ok()) done = WriteConfig();
+  Status done = ChoosePorts(options_.nodes);
+  if (done.ok()) done = SetPeers(nodes());
   if (done.ok()) done = Format();
   for (Node& node : nodes_) {
     if (done.ok()) done = Launch(node);
@@ -90,33 +90,56 @@ Status LocalCluster::Begin() {
   return taken ? absl::AbortedError(Message(done)) : done;
 }
 
-Status LocalCluster::ChoosePorts() {
-  StatusOr<std::vector<uint16_t>> ports = FreePorts(2 * options_.nodes);
+Status LocalCluster::ChoosePorts(uint32_t count) {
+  StatusOr<std::vector<uint16_t>> ports = FreePorts(2 * count);
   VLOG_RETURN_IF_ERROR(ports);
-  nodes_.resize(options_.nodes);
-  for (uint32_t i = 0; i < options_.nodes; ++i) {
-    nodes_[i].id = NodeId(i + 1);
-    nodes_[i].port = (*ports)[2 * i];
-    nodes_[i].http_port = (*ports)[2 * i + 1];
-    nodes_[i].reached_at = {kLoopback, nodes_[i].port};
+  for (uint32_t i = 0; i < count; ++i) {
+    Node& node = nodes_.emplace_back();
+    node.id = NodeId(nodes_.size());
+    node.port = (*ports)[2 * i];
+    node.http_port = (*ports)[2 * i + 1];
+    node.reached_at = {kLoopback, node.port};
     if (options_.reached_at == nullptr) continue;
-    StatusOr<env::Address> reached = options_.reached_at(nodes_[i].id, nodes_[i].reached_at);
+    StatusOr<env::Address> reached = options_.reached_at(node.id, node.reached_at);
     VLOG_RETURN_IF_ERROR(reached);
-    nodes_[i].reached_at = *std::move(reached);
+    node.reached_at = *std::move(reached);
   }
   return absl::OkStatus();
 }
 
-Status LocalCluster::WriteConfig() {
+StatusOr<NodeId> LocalCluster::Add() {
+  Status done = ChoosePorts(1);
+  VLOG_RETURN_IF_ERROR(done);
+  nodes_.back().formats = true;
+  done = Launch(nodes_.back());
+  VLOG_RETURN_IF_ERROR(done);
+  return nodes_.back().id;
+}
+
+Status LocalCluster::Wipe(NodeId node) {
+  Find(node).formats = true;
+  std::error_code error;
+  fs::remove_all(FolderOf(Find(node)), error);
+  return error ? absl::UnavailableError("cannot wipe the node's folder: " + error.message())
+               : absl::OkStatus();
+}
+
+Status LocalCluster::SetPeers(const std::vector<NodeId>& peers) {
   config_file_ = options_.directory + "/nodes.toml";
-  std::ofstream file(config_file_);
+  // A node that is starting must not read half of it.
+  const std::string next = config_file_ + ".new";
+  std::ofstream file(next);
   file << options_.config << "\n";
-  for (const Node& node : nodes_) {
+  for (const NodeId peer : peers) {
+    const Node& node = Find(peer);
     file << "[[peers]]\nid = " << node.id.value() << "\naddress = \"" << node.reached_at.ToString()
          << "\"\n";
   }
   file.close();
-  return file ? absl::OkStatus() : absl::InvalidArgumentError("cannot write " + config_file_);
+  std::error_code error;
+  if (file) fs::rename(next, config_file_, error);
+  return file && !error ? absl::OkStatus()
+                        : absl::InvalidArgumentError("cannot write " + config_file_);
 }
 
 Status LocalCluster::Format() {
@@ -127,7 +150,7 @@ Status LocalCluster::Format() {
   for (const Node& node : nodes_) {
     StatusOr<std::string> id = FormatNode(node, cluster);
     VLOG_RETURN_IF_ERROR(id);
-    cluster = *id;
+    cluster_id_ = cluster = *id;
   }
   return absl::OkStatus();
 }
@@ -169,6 +192,8 @@ Status LocalCluster::Launch(Node& node) {
                    node.reached_at.ToString(),
                    "--network-http",
                    Listen(node.http_port)};
+  if (node.formats)
+    command.words.insert(command.words.end(), {"--init-if-empty", "--cluster-id", cluster_id_});
   if (options_.zone_of)
     command.words.insert(command.words.end(), {"--node-zone", options_.zone_of(node.id)});
   command.errors = LogOf(node);

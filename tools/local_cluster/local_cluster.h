@@ -57,6 +57,12 @@ class LocalCluster {
   // Starts it again on its folder and its ports, at once after Kill(); returns before it serves.
   // REQUIRES: it was killed. Errors as ChildProcess::Start().
   Status Restart(NodeId node);
+  // The node's next start is on an empty disk. REQUIRES: it was killed.
+  Status Wipe(NodeId node);
+  // Starts a node with the next number, which knows the others and is not in service yet.
+  StatusOr<NodeId> Add();
+  // The peers of the nodes that start from now on.
+  Status SetPeers(const std::vector<NodeId>& peers);
   // Whether it says that it does all its work. Blocks until it answers, a second at most.
   bool Serves(NodeId node) const { return Health(Find(node)).ok(); }
   // Waits for that. kUnavailable as Start().
@@ -71,13 +77,14 @@ class LocalCluster {
     uint16_t http_port = 0;
     env::Address reached_at;
     ChildProcess process;
+    bool formats = false;  // its disk, if that is empty when it starts
   };
 
   explicit LocalCluster(LocalClusterOptions options) : options_(std::move(options)) {}
   // kAborted: another process has taken a port.
   Status Begin();
-  Status ChoosePorts();
-  Status WriteConfig();
+  // Of `count` further nodes.
+  Status ChoosePorts(uint32_t count);
   Status Format();
   StatusOr<std::string> FormatNode(const Node& node, const std::string& cluster);
   Status Launch(Node& node);
@@ -91,6 +98,7 @@ class LocalCluster {
 
   LocalClusterOptions options_;
   std::string config_file_;
+  std::string cluster_id_;
   std::vector<Node> nodes_;
 };
 

@@ -10,15 +10,22 @@ constexpr Duration kLookEvery = std::chrono::milliseconds(10);
 }  // namespace
 
 Task<StatusOr<Duration>> OwnNodes::Return(NodeId node) {
-  async::Scheduler& scheduler = cluster_->env().scheduler();
-  Instant begin = scheduler.Now();
   Status started = processes_->Restart(node);
   VLOG_CO_RETURN_IF_ERROR(started);
+  co_return co_await AwaitServing(node);
+}
+
+Task<StatusOr<Duration>> OwnNodes::AwaitServing(NodeId node) {
+  async::Scheduler& scheduler = cluster_->env().scheduler();
+  Instant begin = scheduler.Now();
+  const pid_t pid = processes_->pid(node);
   while (true) {
     Instant deadline = scheduler.Now() + kAnswer;
     StatusOr<server::NodeStatus> status = co_await cluster_->nodes().StatusOf(node, deadline);
     bool serves = status.ok() && status->state == server::NodeState::kServing;
     if (serves) co_return scheduler.Now() - begin;
+    if (pid == 0 || processes_->pid(node) != pid)
+      co_return absl::AbortedError("the node was killed again");
     bool late = scheduler.Now() > begin + kPatience;
     if (late || !processes_->Running(node)) co_return processes_->NotServing(node);
     Status slept = co_await scheduler.Sleep(kLookEvery);

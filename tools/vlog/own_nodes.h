@@ -20,6 +20,8 @@ class OwnNodes {
   // Starts a node that was killed. Returns how long it took until it served and this process, which
   // tried in vain before, had a connection to it again. Does not block the loop.
   Task<StatusOr<Duration>> Return(NodeId node);
+  // The same for a node that has been started. kAborted: it was killed again.
+  Task<StatusOr<Duration>> AwaitServing(NodeId node);
 
   client::Cluster& cluster() { return *cluster_; }
   local_cluster::LocalCluster& processes() { return *processes_; }

@@ -8,6 +8,7 @@
 #include "absl/strings/str_format.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_replace.h"
+#include "absl/strings/str_split.h"
 #include "sim/measure/latency.h"
 
 namespace vlog::measure {
@@ -27,18 +28,26 @@ std::string CsvText(const std::string& text) {
   return absl::StrCat("\"", formula ? "'" : "", absl::StrReplaceAll(text, {{"\"", "\"\""}}), "\"");
 }
 
+std::vector<std::pair<const char*, uint64_t>> CountsOf(const Figures& figures) {
+  std::vector<std::pair<const char*, uint64_t>> counts = figures.events.Values();
+  counts.emplace_back("cluster_nodes", figures.replication.nodes);
+  counts.emplace_back("log_replicas", figures.replication.replicas);
+  counts.emplace_back("log_write_quorum", figures.replication.write_quorum);
+  return counts;
+}
+
 // The columns stand in this order, and within a group in the order of their first use.
-enum class CsvGroup { kFile, kChoices, kRun, kHosts, kOperations };
+enum class CsvGroup { kFile, kChoices, kRun, kHosts, kOperations, kOrigin };
 using CsvColumn = std::pair<CsvGroup, std::string>;
 
-std::vector<std::pair<CsvColumn, std::string>> CsvCells(const std::string& file,
+std::vector<std::pair<CsvColumn, std::string>> CsvCells(const ComparedFile& file,
                                                         const Variant& variant,
                                                         const ComparedRun& run) {
   std::vector<std::pair<CsvColumn, std::string>> cells;
   auto add = [&cells](CsvGroup group, const std::string& key, const std::string& value) {
     cells.emplace_back(CsvColumn(group, key), value);
   };
-  add(CsvGroup::kFile, "file", CsvText(file));
+  add(CsvGroup::kFile, "file", CsvText(file.name));
   for (const scenario::Choice& choice : variant.choices)
     add(CsvGroup::kChoices, choice.name, CsvText(choice.value));
   add(CsvGroup::kRun, "seed", std::to_string(run.seed));
@@ -61,6 +70,12 @@ std::vector<std::pair<CsvColumn, std::string>> CsvCells(const std::string& file,
         add(CsvGroup::kOperations, prefix + key, absl::StrFormat("%.3f", value));
     }
   }
+  for (const auto& [key, count] : CountsOf(run.figures))
+    add(CsvGroup::kOrigin, key, std::to_string(count));
+  add(CsvGroup::kOrigin, "vlog_version", CsvText(file.version));
+  add(CsvGroup::kOrigin, "host_machine", CsvText(file.machine));
+  add(CsvGroup::kOrigin, "scenario_text",
+      CsvText(absl::StrJoin(absl::StrSplit(variant.scenario, '\n', absl::SkipEmpty()), "; ")));
   return cells;
 }
 
@@ -79,6 +94,7 @@ std::string RunJson(const ComparedRun& run) {
   }
   json.Raw("hosts", hosts.Finish()).Bool("rate_reached", run.figures.rate_reached());
   json.Real("generator_late_p99_ms", Millis(run.figures.generator_late));
+  for (const auto& [key, count] : CountsOf(run.figures)) json.Number(key, count);
   AddOperations(run.figures, &json);
   return json.Finish();
 }
@@ -91,7 +107,7 @@ std::string VariantJson(const Variant& variant) {
   JsonArray left_out;
   for (const std::string& line : variant.left_out) left_out.Raw(JsonString(line));
   JsonObject json;
-  json.Text("name", variant.Label()).Text("kind", variant.kind);
+  json.Text("name", variant.Label()).Text("kind", variant.kind).Text("scenario", variant.scenario);
   json.Real("seconds", Millis(variant.period) / 1000).Raw("runs", runs.Finish());
   return json.Raw("choices", choices.Finish()).Raw("left_out", left_out.Finish()).Finish();
 }
@@ -158,7 +174,7 @@ std::string ComparisonCsv(const std::vector<ComparedFile>& files) {
   auto for_rows = [&files](auto take) {
     for (const ComparedFile& file : files) {
       for (const Variant& variant : file.variants) {
-        for (const ComparedRun& run : variant.runs) take(CsvCells(file.name, variant, run));
+        for (const ComparedRun& run : variant.runs) take(CsvCells(file, variant, run));
       }
     }
   };
@@ -170,7 +186,7 @@ std::string ComparisonCsv(const std::vector<ComparedFile>& files) {
     }
   };
   for_rows(add_columns);
-  if (columns.empty()) add_columns(CsvCells("", {}, {}));
+  if (columns.empty()) add_columns(CsvCells({}, {}, {}));
   std::ranges::stable_sort(columns, {}, &CsvColumn::first);
   std::string text;
   for (const CsvColumn& column : columns) text += CsvText(column.second) + ",";
@@ -192,6 +208,7 @@ std::string ComparisonJson(const std::vector<ComparedFile>& files) {
     for (const Variant& variant : file.variants) variants.Raw(VariantJson(variant));
     JsonObject json;
     json.Text("name", file.name).Raw("variants", variants.Finish());
+    json.Text("version", file.version).Text("machine", file.machine);
     all.Raw(json.Bool("simulated", file.simulated).Finish());
   }
   return JsonObject().Text("format", "vlog-comparison/1").Raw("files", all.Finish()).Finish() +

@@ -27,6 +27,7 @@ struct Variant {
   Duration period{0};                      // that is to be measured
   std::vector<std::string> left_out = {};  // lines that the program could not run or check
   std::vector<ComparedRun> runs = {};      // by seed
+  std::string scenario = {};  // its text, or the command line of a benchmark without a plan
 
   std::string Label() const;
   // A run that ended in its warm-up is left out. Only the lowest seed keeps its timelines.
@@ -37,6 +38,8 @@ struct ComparedFile {
   std::string name;
   bool simulated = true;
   std::vector<Variant> variants = {};
+  std::string version = {};
+  std::string machine = {};
 };
 
 // One row for each run.

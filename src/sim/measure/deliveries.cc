@@ -5,10 +5,12 @@
 namespace vlog::measure {
 
 Deliveries::Deliveries(Meter* meter)
-    : meter_(meter), at_end_(meter, [this](Instant now) { Abandon(now); }) {}
+    : meter_(meter),
+      at_end_(
+          meter, [this](Instant now) { Abandon(now); }, [this] { return waiting_ > 0; }) {}
 
 void Deliveries::Expect(const RecordHead& head, Instant due, uint32_t readers) {
-  if (!meter_->running()) return;
+  if (!meter_->running() && !meter_->in_grace()) return;
   Stream& stream = streams_[{head.writer, head.run}];
   stream.waiting.push_back({due, readers});
   if (++waiting_ > kMostWaiting)
@@ -33,6 +35,8 @@ void Deliveries::Settle(const RecordHead& head, Sample sample) {
   sample.due = sample.sent = record.due;
   sample.count = std::min<uint64_t>(sample.count, record.readers);
   record.readers -= static_cast<uint32_t>(sample.count);
+  if (meter_->in_grace())
+    meter_->NoteBacklog(Operation::kDelivery, meter_->times().end - record.due);
   meter_->Note(Operation::kDelivery, sample);
   for (; !stream.waiting.empty() && stream.waiting.front().readers == 0; ++stream.first, --waiting_)
     stream.waiting.pop_front();
@@ -41,7 +45,7 @@ void Deliveries::Settle(const RecordHead& head, Sample sample) {
 void Deliveries::Abandon(Instant now) {
   for (const auto& [writer, stream] : streams_) {
     if (!stream.waiting.empty())
-      meter_->NoteBacklog(Operation::kDelivery, now - stream.waiting.front().due);
+      meter_->NoteBacklog(Operation::kDelivery, meter_->times().end - stream.waiting.front().due);
     for (const Waiting& record : stream.waiting)
       meter_->Note(Operation::kDelivery,
                    {record.due, now, Sample::Outcome::kAbandoned, record.readers});

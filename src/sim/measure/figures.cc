@@ -3,7 +3,9 @@
 #include <algorithm>
 #include <type_traits>
 
+#include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
+#include "env/real/machine.h"
 #include "sim/measure/latency.h"
 
 namespace vlog::measure {
@@ -15,13 +17,14 @@ void ForEachField(Io& io, T& value) {
   auto fields = [&io](auto&... each) { (ForEachField(io, each), ...); };
   using Type = std::remove_const_t<T>;
   if constexpr (std::is_same_v<Type, Figures>) {
-    fields(value.operations, value.marks, value.hosts, value.traffic, value.generator_late);
+    fields(value.operations, value.marks, value.hosts, value.traffic, value.generator_late,
+           value.events, value.replication);
   } else if constexpr (std::is_same_v<Type, OperationFigures>) {
     fields(value.operation, value.all, value.stall, value.saturated, value.phases, value.kinds,
            value.timeline);
   } else if constexpr (std::is_same_v<Type, Slice>) {
     fields(value.name, value.period, value.due, value.unanswered, value.latency, value.answered,
-           value.bytes);
+           value.bytes, value.worst);
   } else if constexpr (std::is_same_v<Type, HostBytes>) {
     fields(value.host, value.sent, value.received, value.written, value.queued);
   } else if constexpr (std::is_same_v<Type, Mark>) {
@@ -72,6 +75,12 @@ std::vector<std::pair<std::string, double>> Slice::Values() const {
   return values;
 }
 
+std::string EventCounts::Text() const {
+  if (failed + unstarted + skipped == 0) return "";
+  return absl::StrCat(failed, " of ", due, " events failed, ", unstarted, " never began, and ",
+                      skipped, skipped == 1 ? " was" : " were", " skipped");
+}
+
 std::vector<Slice> OperationFigures::Rows() const {
   std::vector<Slice> rows;
   const std::string name = NameOf(operation);
@@ -102,6 +111,13 @@ std::optional<double> Figures::CostOf(scenario::CostAtMost::What what) const {
            std::max(static_cast<double>(traffic.record_bytes), 1.0);
   if (hosts.empty()) return std::nullopt;
   return static_cast<double>(std::ranges::max(hosts, {}, &HostBytes::queued).queued) / (1 << 20);
+}
+
+std::string OriginText(const std::string& scenario, const Replication& replication) {
+  return absl::StrCat("# VirtualLog ", env::ThisVersion(), " on ", env::ThisMachine().Text(),
+                      "\n# The log began with ", replication.replicas,
+                      " replicas and a write quorum of ", replication.write_quorum, ".\n",
+                      scenario);
 }
 
 void AddOperations(const Figures& figures, JsonObject* json) {

@@ -1,4 +1,4 @@
-// What one run measured, simulated or real, as plain values. Pure.
+// What one run measured, simulated or real, as plain values.
 #ifndef VLOG_SIM_MEASURE_FIGURES_H_
 #define VLOG_SIM_MEASURE_FIGURES_H_
 
@@ -30,6 +30,8 @@ struct Slice {
   // Of the operations that succeeded in the period.
   uint64_t answered = 0;
   uint64_t bytes = 0;
+  // As `latency`, but the unanswered operations count as Duration::max() instead of with their age.
+  std::array<Duration, scenario::kPercentiles.size()> worst = {};
 
   double PerSecond(uint64_t count) const {
     return period <= Duration(0)
@@ -80,12 +82,38 @@ struct Mark {
   std::string text;
 };
 
+// What became of the occurrences of a scenario's events.
+struct EventCounts {
+  uint64_t due = 0;
+  uint64_t failed = 0;
+  uint64_t unstarted = 0;
+  uint64_t skipped = 0;  // by the rules for lifecycle procedures and stale disks
+
+  std::vector<std::pair<const char*, uint64_t>> Values() const {
+    return {{"events_due", due},
+            {"events_failed", failed},
+            {"events_unstarted", unstarted},
+            {"events_skipped", skipped}};
+  }
+  // "" if all have succeeded.
+  std::string Text() const;
+};
+
+// At the start of a run; 0: not known.
+struct Replication {
+  uint32_t nodes = 0;
+  uint32_t replicas = 0;
+  uint32_t write_quorum = 0;
+};
+
 struct Figures {
   std::vector<OperationFigures> operations = {{}};  // the writes, then the others that occurred
   std::vector<Mark> marks;
   std::vector<HostBytes> hosts;  // of a simulation: nodes, then clients
   Traffic traffic;
   Duration generator_late{0};  // at p99, on a real machine
+  EventCounts events;
+  Replication replication;
 
   const OperationFigures& writes() const { return operations.front(); }
   // Null if none occurred.
@@ -94,6 +122,9 @@ struct Figures {
   // In the unit of its expectation; none if it was not measured.
   std::optional<double> CostOf(scenario::CostAtMost::What what) const;
 };
+
+// The scenario, below comments with the version, the machine and the replication.
+std::string OriginText(const std::string& scenario, const Replication& replication);
 
 // Adds the fields `operations` and `marks`.
 void AddOperations(const Figures& figures, JsonObject* json);

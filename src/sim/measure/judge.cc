@@ -69,11 +69,13 @@ struct Judges {
     if (slice.due == slice.unanswered)
       return {"no " + NameOf(OperationOf(wanted.scope)) + " succeeded", false};
     const Duration latency = slice.latency.at(wanted.percentile);
-    std::string text = absl::StrFormat("it was %.3f ms", Millis(latency));
-    if (latency >= wanted.limit && slice.unanswered > 0)
+    const Duration worst = slice.worst.at(wanted.percentile);
+    std::string text =
+        absl::StrFormat("it was %s%.3f ms", worst > latency ? "at least " : "", Millis(latency));
+    if (worst >= wanted.limit && slice.unanswered > 0)
       absl::StrAppend(&text, ", and ", slice.unanswered, " of ", slice.due,
                       " operations had no answer at the end");
-    return {text, latency < wanted.limit};
+    return {text, worst < wanted.limit};
   }
 
   Judgement operator()(const scenario::GoodputAtLeast& wanted) const {

@@ -12,22 +12,22 @@ void Latencies::Allocate(size_t octave) {
 void Latencies::Add(const Latencies& other) {
   for (const std::vector<Bucket>& buckets : other.octaves_) {
     for (const Bucket& bucket : buckets) {
-      if (bucket.count > 0) Record(bucket.largest, bucket.count);
+      if (bucket.count > 0) Record(bucket.largest, bucket.count, bucket.unanswered);
     }
   }
 }
 
-Duration Latencies::Quantile(double share) const {
+std::optional<Duration> Latencies::Find(double share, bool only_answered) const {
   const auto rank =
       static_cast<uint64_t>(std::max(std::ceil(share * static_cast<double>(count_)), 1.0));
   uint64_t seen = 0;
   for (const std::vector<Bucket>& buckets : octaves_) {
     for (const Bucket& bucket : buckets) {
-      seen += bucket.count;
+      seen += bucket.count - (only_answered ? bucket.unanswered : 0);
       if (seen >= rank) return bucket.largest;
     }
   }
-  return Duration(0);
+  return std::nullopt;
 }
 
 LatencyRows Latencies::Rows() const {

@@ -6,6 +6,7 @@
 #include <bit>
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <vector>
 
 #include "base/time.h"
@@ -28,13 +29,15 @@ class Latencies {
   Latencies() = default;
   explicit Latencies(int bits) : bits_(bits) {}
 
-  void Record(Duration latency, uint64_t count = 1) {
+  // For the `unanswered` ones among them, the latency is a lower bound.
+  void Record(Duration latency, uint64_t count = 1, uint64_t unanswered = 0) {
     const auto value = static_cast<uint64_t>(std::max<int64_t>(latency.count(), 0));
     const auto octave = static_cast<size_t>(std::bit_width(value >> bits_));
     if (octaves_.size() <= octave || octaves_[octave].empty()) Allocate(octave);
     Bucket& bucket =
         octaves_[octave][(octave == 0 ? value : value >> (octave - 1)) & ((1U << bits_) - 1)];
     bucket.count += count;
+    bucket.unanswered += unanswered;
     bucket.largest = std::max(bucket.largest, latency);
     count_ += count;
   }
@@ -42,15 +45,23 @@ class Latencies {
 
   uint64_t count() const { return count_; }
   // The value of rank ceil(share * count); 0 if there is none.
-  Duration Quantile(double share) const;
+  Duration Quantile(double share) const {
+    return Find(share, /*only_answered=*/false).value_or(Duration(0));
+  }
+  // The same with the unanswered ones counted as Duration::max().
+  Duration WorstQuantile(double share) const {
+    return Find(share, /*only_answered=*/true).value_or(Duration::max());
+  }
   LatencyRows Rows() const;
 
  private:
   struct Bucket {
     uint64_t count = 0;
+    uint64_t unanswered = 0;
     Duration largest{0};
   };
 
+  std::optional<Duration> Find(double share, bool only_answered) const;
   void Allocate(size_t octave);
 
   int bits_ = 8;

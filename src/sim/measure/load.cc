@@ -30,7 +30,7 @@ struct Abandoner {
   void Note(Operation operation, Instant due, uint64_t count) const {
     options.meter->Note(operation, {due, now, Sample::Outcome::kAbandoned, count});
     if (at_end && count > 0 && schedule.open_loop())
-      options.meter->NoteBacklog(operation, now - due);
+      options.meter->NoteBacklog(operation, options.meter->times().end - due);
   }
 
   void NoteUnsent(Instant due, uint64_t count, uint64_t* credit) const {
@@ -61,7 +61,8 @@ void NoteNeverOpened(const Schedule& schedule, const LoadOptions& options, Insta
   for (uint64_t open = 0; schedule.HasRoom(options.first, options.clients, open); ++open)
     abandon.NoteUnsent(*options.since, 1, &credit);
   abandon.NoteBacklog(schedule.NextOf(options.first, options.clients, *options.since),
-                      schedule.CountDue(now), options.clients, credit);
+                      schedule.CountDue(std::min(now, options.meter->times().end)), options.clients,
+                      credit);
 }
 
 Load::Load(async::Scheduler& scheduler, Outlets outlets, const Schedule* schedule,
@@ -75,7 +76,13 @@ Load::Load(async::Scheduler& scheduler, Outlets outlets, const Schedule* schedul
       sizes_(options_.seed),
       changed_(scheduler),
       reading_(scheduler),
-      at_end_(meter_, [this](Instant now) { Abandon(now, /*at_end=*/true); }) {
+      at_end_(
+          meter_,
+          [this](Instant now) {
+            Abandon(now, /*at_end=*/true);
+            Wake();
+          },
+          [this] { return Waits(); }) {
   for (uint32_t i = 0; i < clients_.size(); ++i) {
     clients_[i].outlet = std::move(outlets[i]);
     clients_[i].index = options_.first + i;
@@ -105,7 +112,7 @@ Task<void> Load::Run(Instant end) {
   while (!stopped_ && ended_ < options_.records) {
     const Instant now = scheduler_.Now();
     Instant next = end;
-    for (Client& client : clients_) next = std::min(next, SendDue(&client, now, end));
+    for (Client& client : clients_) next = std::min(next, SendDue(&client, now));
     options_.since.reset();
     if (now >= end) break;
     Status waited = co_await changed_.Wait(next);
@@ -114,10 +121,27 @@ Task<void> Load::Run(Instant end) {
   running_ = false;
 }
 
-Instant Load::SendDue(Client* client, Instant now, Instant end) {
+Task<void> Load::Drain() {
+  const Instant until = scheduler_.Now() + Meter::kGrace;
+  while (!stopped_ && meter_ != nullptr && meter_->Waits() && scheduler_.Now() < until) {
+    const Instant now = scheduler_.Now();
+    Instant next = now + kRetryAfter;
+    for (Client& client : clients_) next = std::min(next, SendDue(&client, now));
+    const Status waited = co_await changed_.Wait(next);
+    if (absl::IsCancelled(waited)) break;
+  }
+}
+
+bool Load::Waits() const {
+  const auto behind = [this](const Client& each) { return schedule_->DueAt(each.next) < Limit(); };
+  return meter_ != nullptr && (ended_ < sent_ || std::ranges::any_of(clients_, behind));
+}
+
+Instant Load::SendDue(Client* client, Instant now) {
   for (size_t i = 0; i <= kTurn / clients_.size(); ++i, client->next += stride_) {
     const Instant due = schedule_->DueAt(client->next);
-    if (due > now || due >= end) {
+    if (due > now || due >= Limit()) {
+      if (in_grace()) return Instant::Max();
       if (client->retry_at > now) return std::min(client->retry_at, due);
       Refill(client, now);
       return std::max(due, now + options_.tick);
@@ -125,7 +149,7 @@ Instant Load::SendDue(Client* client, Instant now, Instant end) {
     if (!HasRoom(*client)) {
       held_back_ = true;
       client->held_until = Instant::Max();
-      return end;
+      return Instant::Max();
     }
     client->held_until = std::min(client->held_until, now);
     if (due > client->held_until) lateness_.Record(now - due);
@@ -135,7 +159,7 @@ Instant Load::SendDue(Client* client, Instant now, Instant end) {
 }
 
 void Load::Refill(Client* client, Instant now) {
-  while (running_ && !stopped_ && sent_ < options_.records) {
+  while (running_ && !stopped_ && !in_grace() && sent_ < options_.records) {
     if (source_) client = &clients_[sent_ % clients_.size()];
     const bool room =
         !source_ ? schedule_->HasRoom(client->index, stride_, client->open)
@@ -241,14 +265,16 @@ void Load::Note(const Call& call, Sample::Outcome outcome, Instant now, Lsn at) 
     chain_noted_ = log->chain_version();
     meter_->NoteChain(*log->known_chain(), now);
   }
-  meter_->Note(call.read ? Operation::kRead : meter_->writes(),
-               {call.due, now, outcome, 1, call.bytes, call.sent, at});
+  const Operation operation = call.read ? Operation::kRead : meter_->writes();
+  if (in_grace() && schedule_->open_loop())
+    meter_->NoteBacklog(operation, meter_->times().end - call.due);
+  meter_->Note(operation, {call.due, now, outcome, 1, call.bytes, call.sent, at});
   if (!call.read && options_.readers > 0 && outcome == Sample::Outcome::kFailed)
     options_.deliveries->Drop(HeadOf(call), outcome, now);
 }
 
 void Load::Abandon(Instant now, bool at_end) {
-  if (meter_ == nullptr || !meter_->running()) return;
+  if (meter_ == nullptr || (!meter_->running() && !in_grace())) return;
   const Abandoner abandon{*schedule_, options_, now, at_end};
   for (const Call& call : calls_) {
     if (call.client == nullptr) continue;
@@ -256,7 +282,7 @@ void Load::Abandon(Instant now, bool at_end) {
     if (!at_end && !call.read && options_.readers > 0)
       options_.deliveries->Drop(HeadOf(call), Sample::Outcome::kAbandoned, now);
   }
-  const uint64_t due = schedule_->CountDue(std::min(now, end_));
+  const uint64_t due = schedule_->CountDue(std::min(now, Limit()));
   for (const Client& client : clients_)
     abandon.NoteBacklog(client.next, due, stride_, client.read_credit);
 }

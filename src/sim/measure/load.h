@@ -49,8 +49,11 @@ class Load {
   Load(async::Scheduler& scheduler, Outlets outlets, const Schedule* schedule, LoadOptions options);
   ~Load();
 
-  // Sends until `end`, the last record or Stop().
+  // Sends until `end`, the last record or Stop(). While the meter is in its grace period, it sends
+  // only what was due before.
   Task<void> Run(Instant end);
+  // After Run() and the meter's End(): goes on until the meter waits no more, or may not.
+  Task<void> Drain();
   // The schedule has changed.
   void Wake() { changed_.NotifyAll(); }
   // Goes on with this schedule, and measures nothing any more.
@@ -99,7 +102,7 @@ class Load {
   };
 
   // Returns when to call it again.
-  Instant SendDue(Client* client, Instant now, Instant end);
+  Instant SendDue(Client* client, Instant now);
   // Fills the window of a closed loop.
   void Refill(Client* client, Instant now);
   bool HasRoom(const Client& client) const;
@@ -108,6 +111,10 @@ class Load {
   Task<void> Read(size_t slot);
   void OnEnd(size_t slot, const StatusOr<Lsn>& result);
   void Note(const Call& call, Sample::Outcome outcome, Instant now, Lsn at);
+  bool in_grace() const { return meter_ != nullptr && meter_->in_grace(); }
+  // No operation is due from then on.
+  Instant Limit() const { return in_grace() ? std::min(end_, meter_->times().end) : end_; }
+  bool Waits() const;
   // Counts the operations that are open, or due and not sent.
   void Abandon(Instant now, bool at_end);
   RecordHead HeadOf(const Call& call) const {

@@ -5,8 +5,9 @@
 
 namespace vlog::measure {
 
-Meter::AtEnd::AtEnd(Meter* meter, std::function<void(Instant)> count) : meter_(meter) {
-  if (meter_ != nullptr) place_ = meter_->at_end_.insert(meter_->at_end_.end(), std::move(count));
+Meter::AtEnd::AtEnd(Meter* meter, std::function<void(Instant)> count, std::function<bool()> waits)
+    : meter_(meter), count_(std::move(count)), waits_(std::move(waits)) {
+  if (meter_ != nullptr) place_ = meter_->at_end_.insert(meter_->at_end_.end(), this);
 }
 
 Meter::AtEnd::~AtEnd() {
@@ -24,11 +25,22 @@ void Meter::Start(Instant now, Instant planned_end, Duration warmup, Operation w
 }
 
 void Meter::End(Instant now) {
-  if (state_ == State::kEnded) return;
   if (state_ == State::kNew) Start(now);
+  if (!running()) return;
   times_.end = now;
-  for (const auto& count : at_end_) count(now);
-  state_ = State::kEnded;
+  state_ = State::kGrace;
+}
+
+bool Meter::Waits() const {
+  return in_grace() &&
+         std::ranges::any_of(at_end_, [](const AtEnd* each) { return each->waits_(); });
+}
+
+void Meter::Close(Instant now) {
+  End(now);
+  if (!in_grace()) return;
+  for (const AtEnd* each : at_end_) each->count_(now);
+  state_ = State::kClosed;
 }
 
 void Meter::Finish(Instant now) {
@@ -38,7 +50,8 @@ void Meter::Finish(Instant now) {
 void Meter::Note(Operation operation, const Sample& sample) {
   if (state_ == State::kNew || sample.count == 0) return;
   Series& series = SeriesOf(operation);
-  if (running() && sample.due >= times_.start) series.Add(sample, times_);
+  const bool counts = running() || (in_grace() && sample.due <= times_.end);
+  if (counts && sample.due >= times_.start) series.Add(sample, times_, in_grace());
   if (sample.outcome != Sample::Outcome::kAnswered) return;
   series.NoteAnswer(sample.sent, sample.ended, times_);
   if (operation == writes_) NoteAck(sample);
@@ -108,12 +121,15 @@ Figures Meter::Summarize() const {
   return figures;
 }
 
-TimedCall::TimedCall(Meter* meter, Operation operation, std::function<Instant()> now)
+TimedCall::TimedCall(Meter* meter, Operation operation, std::function<Instant()> now,
+                     std::optional<Instant> due)
     : meter_(meter),
       operation_(operation),
       now_(std::move(now)),
-      due_(now_()),
-      at_end_(meter, [this](Instant end) { Note(Sample::Outcome::kAbandoned, end); }) {}
+      due_(due.value_or(now_())),
+      at_end_(
+          meter, [this](Instant end) { Note(Sample::Outcome::kAbandoned, end); },
+          [this] { return meter_ != nullptr && due_ <= meter_->times().end; }) {}
 
 void TimedCall::Note(Sample::Outcome outcome, Instant now) {
   if (meter_ != nullptr) std::exchange(meter_, nullptr)->Note(operation_, {due_, now, outcome});

@@ -26,27 +26,37 @@ struct MeteredSegment {
   std::optional<Instant> first_ack = {};
 };
 
-// Call Start(), End() and Finish() in this order. Answers after End() only close the last stall
+// Call Start(), End(), Close() and Finish() in this order. Between End() and Close(), the
+// operations that were due earlier still get their latency. Later answers only close the last stall
 // and count in acked(), acks() and samples().
 class Meter {
  public:
-  // While it exists, End() calls `count`, which notes its owner's open operations as abandoned.
+  // The longest time from End() to Close().
+  static constexpr Duration kGrace = std::chrono::seconds(10);
+
+  // While it exists, Close() calls `count`, which notes its owner's open operations as abandoned.
   class AtEnd {
    public:
-    // `meter` may be null.
-    AtEnd(Meter* meter, std::function<void(Instant)> count);
+    // `waits` says whether there are any. `meter` may be null.
+    AtEnd(Meter* meter, std::function<void(Instant)> count, std::function<bool()> waits);
     AtEnd(const AtEnd&) = delete;
     AtEnd& operator=(const AtEnd&) = delete;
     ~AtEnd();
 
    private:
     Meter* const meter_;
-    std::list<std::function<void(Instant)>>::iterator place_;
+    friend class Meter;
+    const std::function<void(Instant)> count_;
+    const std::function<bool()> waits_;
+    std::list<const AtEnd*>::iterator place_;
   };
 
   void Start(Instant now, Instant planned_end = Instant::Max(), Duration warmup = Duration(0),
              Operation writes = Operation::kAppend);
   void End(Instant now);
+  // Whether an operation that was due before the end is still open.
+  bool Waits() const;
+  void Close(Instant now);
   // Nobody has waited for an answer since `now`.
   void Finish(Instant now);
 
@@ -62,9 +72,10 @@ class Meter {
   // Before the first event: samples() stays empty.
   void KeepNoSamples() { keeps_samples_ = false; }
 
-  // REQUIRES: End() was called.
+  // REQUIRES: Close() was called.
   Figures Summarize() const;
   bool running() const { return state_ == State::kRunning; }
+  bool in_grace() const { return state_ == State::kGrace; }
   const RunTimes& times() const { return times_; }
   Instant started() const { return times_.start; }
   const Series& series(Operation operation) const {
@@ -85,7 +96,7 @@ class Meter {
   Latencies TakeRecent();
 
  private:
-  enum class State { kNew, kRunning, kEnded };
+  enum class State { kNew, kRunning, kGrace, kClosed };
 
   Series& SeriesOf(Operation operation) { return series_.at(static_cast<size_t>(operation)); }
   void NoteAck(const Sample& sample);
@@ -94,7 +105,7 @@ class Meter {
   Operation writes_ = Operation::kAppend;
   RunTimes times_;
   std::array<Series, scenario::kOperations.size()> series_;
-  std::list<std::function<void(Instant)>> at_end_;
+  std::list<const AtEnd*> at_end_;
   std::vector<MeteredSegment> segments_;
   uint64_t acked_ = 0;
   Instant last_ack_;
@@ -106,10 +117,12 @@ class Meter {
   std::vector<size_t> unsettled_;  // events of which samples_ does not know that they are over
 };
 
-// Times one operation from its construction on. Without End(), it counts as abandoned.
+// Times one operation from when it was `due`, or else from its construction. Without End(), it
+// counts as abandoned.
 class TimedCall {
  public:
-  TimedCall(Meter* meter, Operation operation, std::function<Instant()> now);
+  TimedCall(Meter* meter, Operation operation, std::function<Instant()> now,
+            std::optional<Instant> due = {});
   TimedCall(const TimedCall&) = delete;
   TimedCall& operator=(const TimedCall&) = delete;
   ~TimedCall() { Note(Sample::Outcome::kAbandoned, now_()); }

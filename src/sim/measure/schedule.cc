@@ -26,7 +26,7 @@ double Schedule::PositionAt(Instant now) const {
 Instant Schedule::DueAt(uint64_t operation) const {
   constexpr double kMostNanos = 1e18;
   if (steps_.empty()) return Instant::Max();
-  const auto position = static_cast<double>(operation);
+  const double position = poisson_ ? poisson_->TimeOf(operation) : static_cast<double>(operation);
   const Step& step = *std::prev(std::ranges::upper_bound(steps_, position, {}, &Step::position));
   if (step.rate == 0) return Instant::Max();
   return step.from +
@@ -34,6 +34,7 @@ Instant Schedule::DueAt(uint64_t operation) const {
 }
 
 uint64_t Schedule::CountDue(Instant now) const {
+  if (poisson_) return poisson_->CountBefore(PositionAt(now));
   return static_cast<uint64_t>(std::ceil(PositionAt(now)));
 }
 

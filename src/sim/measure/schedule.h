@@ -1,12 +1,14 @@
-// The load of all clients together over time. Operations of an open loop are numbered from 0 and
-// evenly spaced, and the clients take them in turn. Pure.
+// The load of all clients together over time. Operations of an open loop are numbered from 0,
+// and the clients take them in turn. Pure.
 #ifndef VLOG_SIM_MEASURE_SCHEDULE_H_
 #define VLOG_SIM_MEASURE_SCHEDULE_H_
 
 #include <cstdint>
+#include <optional>
 #include <vector>
 
 #include "base/time.h"
+#include "sim/measure/arrivals.h"
 #include "sim/scenario/event.h"
 
 namespace vlog::measure {
@@ -14,6 +16,8 @@ namespace vlog::measure {
 // Nothing is due before the first call of Set(), whose `now` never goes back.
 class Schedule {
  public:
+  // The operations of an open loop are evenly spaced, unless this is called first.
+  void UsePoissonArrivals(uint64_t seed) { poisson_.emplace(seed); }
   // An open loop has a rate per second, and a closed one a number of operations in flight.
   void Set(Instant now, double rate, uint64_t outstanding);
   void Set(Instant now, const scenario::Load& load);
@@ -43,6 +47,7 @@ class Schedule {
   double PositionAt(Instant now) const;
 
   std::vector<Step> steps_;
+  mutable std::optional<PoissonArrivals> poisson_;  // in positions
   uint64_t outstanding_ = 0;
 };
 

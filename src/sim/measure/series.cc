@@ -15,8 +15,10 @@ Tally& TallyAt(std::vector<Tally>& tallies, size_t index) {
 Slice SliceOf(std::string name, Duration period, const Tally& tally) {
   Slice slice{std::move(name), period,     tally.latency.count(), tally.unanswered, {},
               tally.answered,  tally.bytes};
-  for (size_t i = 0; i < slice.latency.size(); ++i)
+  for (size_t i = 0; i < slice.latency.size(); ++i) {
     slice.latency[i] = tally.latency.Quantile(scenario::kPercentiles[i].share);
+    slice.worst[i] = tally.latency.WorstQuantile(scenario::kPercentiles[i].share);
+  }
   return slice;
 }
 
@@ -66,20 +68,20 @@ Tally Series::all() const {
   return sum;
 }
 
-void Series::Add(const Sample& sample, const RunTimes& times) {
+void Series::Add(const Sample& sample, const RunTimes& times, bool late) {
   const bool answered = sample.outcome == Sample::Outcome::kAnswered;
   const bool lasts = sample.outcome == Sample::Outcome::kFailed && times.end != Instant::Max();
-  const Duration latency = (lasts ? times.end : sample.ended) - sample.due;
+  const Duration latency = (lasts ? std::max(times.end, sample.ended) : sample.ended) - sample.due;
   auto for_tallies = [&](Instant at, auto count) {
     count(TickAt(at - times.start));
     if (const size_t phase = times.phases.At(at).name; phase > 0) count(TallyAt(phases_, phase));
     if (at >= times.warm) count(TallyAt(kinds_, times.kinds.At(at).name));
   };
   for_tallies(sample.due, [&](Tally& tally) {
-    tally.latency.Record(latency, sample.count);
+    tally.latency.Record(latency, sample.count, answered ? 0 : sample.count);
     tally.unanswered += answered ? 0 : sample.count;
   });
-  if (!answered) return;
+  if (!answered || late) return;
   for_tallies(sample.ended, [&](Tally& tally) {
     tally.answered += sample.count;
     tally.bytes += sample.bytes;

@@ -71,8 +71,8 @@ class Series {
  public:
   static constexpr size_t kMostTicks = 300;
 
-  // REQUIRES: the sample lies within the run.
-  void Add(const Sample& sample, const RunTimes& times);
+  // One that ended `late`, after the run, adds no throughput. REQUIRES: it was due within the run.
+  void Add(const Sample& sample, const RunTimes& times, bool late = false);
   // For stalls. The one that spans the end of the run lasts until the next answer.
   void NoteAnswer(Instant sent, Instant now, const RunTimes& times);
   void FinishStalls(Instant now, const RunTimes& times);

@@ -122,20 +122,52 @@ std::string Notes(const ComparedFile& file, const char* what,
   return text;
 }
 
+// Where a variant has run differently from what its text suggests.
+std::string Deviations(const ComparedFile& file, bool detailed) {
+  std::string text;
+  for (const Variant& variant : file.variants) {
+    EventCounts sum;
+    for (const ComparedRun& run : variant.runs) {
+      sum.due += run.figures.events.due;
+      sum.failed += run.figures.events.failed;
+      sum.unstarted += run.figures.events.unstarted;
+      sum.skipped += run.figures.events.skipped;
+    }
+    if (!sum.Text().empty())
+      absl::StrAppend(&text, "  ", variant.Label(), ", all runs: ", sum.Text(), ".\n");
+    const Replication log =
+        variant.runs.empty() ? Replication() : variant.runs[0].figures.replication;
+    if ((detailed || file.variants.size() > 1) && log.replicas > 0 && log.replicas < log.nodes)
+      absl::StrAppend(&text, "  ", variant.Label(), ": the log began with ", log.replicas,
+                      " replicas among ", log.nodes, " nodes, and a write quorum of ",
+                      log.write_quorum, ".\n");
+  }
+  return text.empty() ? text : "\n" + text;
+}
+
+bool HasUnanswered(const Figures& figures) {
+  return std::ranges::any_of(figures.operations, [](const OperationFigures& each) {
+    return each.operation < Operation::kSwap && each.all.unanswered > 0;
+  });
+}
+
 }  // namespace
 
 std::string Tables(const ComparedFile& file, bool detailed) {
   std::string text = ColumnTable(file, /*of_load=*/false);
   if (detailed) text += ColumnTable(file, /*of_load=*/true);
   if (detailed && !HoldsForAllRuns(file, [](const ComparedRun& run) {
-        return run.figures.operations.size() == 1 && OperationRows(run).size() <= 1;
+        return run.figures.operations.size() == 1 && OperationRows(run).size() <= 1 &&
+               !HasUnanswered(run.figures);
       })) {
     text += TableOf(file,
                     {"median (lowest..highest)", "operation", "due", "unanswered", "answers/s",
                      "p50 ms", "p99 ms", "max ms"},
                     OperationRows);
   }
-  return text +
+  return text + Deviations(file, detailed) +
+         Notes(file, "some operations got no answer, so the latencies are lower bounds.",
+               HasUnanswered) +
          Notes(file, "the rate was not reached, so the latencies grow with the length of the run.",
                [](const Figures& figures) { return !figures.rate_reached(); }) +
          Notes(file, "the load generator itself was late, so the latencies are too high.",

@@ -28,10 +28,19 @@ Clients::Clients(const scenario::Scenario& scenario, env::SimWorld& world, Histo
       seen_(seen),
       new_client_(std::move(new_client)),
       all_(scenario.write.writers + scenario.readers),
-      at_end_(&seen.meter(), [this](Instant) {
-        for (uint32_t number = 1; number <= all_.size(); ++number)
-          NoteIfOpening(number, /*at_end=*/true);
-      }) {
+      at_end_(
+          &seen.meter(),
+          [this](Instant) {
+            for (uint32_t number = 1; number <= all_.size(); ++number)
+              NoteIfOpening(number, /*at_end=*/true);
+          },
+          [this] {
+            for (uint32_t number = 1; number <= all_.size(); ++number) {
+              if (IsOpening(number)) return true;
+            }
+            return false;
+          }) {
+  if (scenario.poisson) schedule_.UsePoissonArrivals(world.Stream("arrivals").Next());
   for (const auto& workload : workloads) {
     for (uint32_t index = 0; index < workload->context().run.clients; ++index) {
       all_.emplace_back().workload = workload.get();
@@ -64,10 +73,13 @@ measure::LoadOptions Clients::LoadOf(uint32_t writer) const {
   return options;
 }
 
-void Clients::NoteIfOpening(uint32_t number, bool at_end) {
+bool Clients::IsOpening(uint32_t number) const {
   const ClientWork* work = all_[number - 1].work.get();
-  if (number <= scenario_.write.writers && IsUp(number) && (work == nullptr || !work->ready()))
-    NoteNeverOpened(schedule_, LoadOf(number), world_.now(), at_end);
+  return number <= scenario_.write.writers && IsUp(number) && (work == nullptr || !work->ready());
+}
+
+void Clients::NoteIfOpening(uint32_t number, bool at_end) {
+  if (IsOpening(number)) NoteNeverOpened(schedule_, LoadOf(number), world_.now(), at_end);
 }
 
 void Clients::Start(uint32_t number) {

@@ -74,6 +74,7 @@ class Clients {
   void Connect(uint32_t number);
   measure::LoadOptions LoadOf(uint32_t writer) const;
   void NoteIfOpening(uint32_t number, bool at_end);
+  bool IsOpening(uint32_t number) const;
   void Work(uint32_t number);
   void Supervise(uint32_t number);
 

@@ -18,8 +18,6 @@ using scenario::TimedEvent;
 
 // Only a livelock takes so many steps for a second of virtual time.
 constexpr uint64_t kMostStepsASecond = 5'000'000;
-// monitor.rehome_after in runs with lifecycle events, so that nodes re-replicate within a run.
-constexpr Duration kRehomeAfter = std::chrono::seconds(15);
 constexpr Duration kSampleEvery = std::chrono::milliseconds(50);
 constexpr uint64_t kLookEvery = 16;  // steps
 
@@ -56,7 +54,7 @@ Experiment::Experiment(const scenario::Scenario& scenario, uint64_t seed, const 
   if (options.history) history_.KeepLines();
   nodes_.SetClientKinds(options.kinds.clients);
   SetUpHardware(scenario, &nodes_);
-  if (scenario.Has<scenario::Admin>()) nodes_.SetRehomeAfter(kRehomeAfter);
+  if (scenario.Has<scenario::Admin>()) nodes_.SetRehomeAfter(scenario::kLifecycleRehomeAfter);
   if (scenario.rehome_after > Duration(0)) nodes_.SetRehomeAfter(scenario.rehome_after);
   surroundings_.Certify("vlog", env::PeerKind::kOperator);
   bool waits = std::any_of(scenario.events.begin(), scenario.events.end(), WaitsForMessage);
@@ -84,6 +82,7 @@ RunReport Experiment::Run() {
   counters_.Sample(world().now() - seen_.start());
   if (!seen_.segments().empty()) segments_ = seen_.segments().rbegin()->first.value() + 1;
   report_.ended = seen_.started() ? world().now() - seen_.start() : Duration(0);
+  AwaitAnswers();
   if (scenario_.lasting > Duration(0) && Fine()) Outlast();
   bool changes = scenario_.Has<scenario::Admin>();
   for (const auto& workload : workloads_) workload->Heal();
@@ -236,6 +235,12 @@ Actions Experiment::NewActions() {
 void Experiment::Play() {
   LookAtChains();
   seen_.Start(scenario_);
+  if (!seen_.segments().empty()) {
+    const loglets::Needs needs = roles_.NeedsOf(seen_.segments().rbegin()->second.segment);
+    replication_ = {scenario_.nodes,
+                    static_cast<uint32_t>(client::NodesWithCopies(needs.groups()[0]).size()),
+                    static_cast<uint32_t>(needs.groups()[0].acknowledging())};
+  }
   clients_->SetLoad({scenario_.write.load});
   Instant end = world().now() + scenario_.end;
   std::vector<DueEvent> agenda = MakeAgenda(scenario_, [this](size_t event) {
@@ -304,11 +309,18 @@ void Experiment::Happen(size_t number, Actions& actions) {
   Event event = scenario::Turn(scenario_.events[number].event, times_[number]);
   // A repeating procedure is skipped while another runs, or the queue would grow without bound.
   bool repeats = scenario::Repeats(scenario_.events[number].when);
-  if (repeats && std::holds_alternative<scenario::Admin>(event) && lifecycle_.busy()) return;
-  if (repeats && faults_.tries_a_copy() && !std::holds_alternative<scenario::Swap>(event)) return;
+  const bool procedure = std::holds_alternative<scenario::Admin>(event);
+  ++events_.due;
+  if (repeats && ((procedure && lifecycle_.busy()) ||
+                  (faults_.tries_a_copy() && !std::holds_alternative<scenario::Swap>(event)))) {
+    ++events_.skipped;
+    return;
+  }
   Duration at = world().now() - seen_.start();  // some take a while
-  Status done = actions.Do(&event, RandomOf(number));
-  if (!done.ok()) return;
+  if (!actions.Do(&event, RandomOf(number)).ok()) {
+    ++(procedure ? events_.skipped : events_.failed);
+    return;
+  }
   ++times_[number];
   history_.Note(scenario::Print(event));
   seen_.OnEvent(number, event);

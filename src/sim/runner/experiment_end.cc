@@ -11,6 +11,33 @@ namespace vlog::testing {
 // Connections are made again and dead leaders replaced within this; then everything must work.
 constexpr Duration kRecovery = std::chrono::seconds(5);
 
+void Experiment::AwaitAnswers() {
+  measure::Meter& meter = seen_.meter();
+  waited_until_ = world().now();
+  // Workloads never pause, so a run that only checks them goes straight on to the healing.
+  if (seen_.started() && (scenario_.Measures() || scenario_.runs.empty())) {
+    RunUntil([&] { return !meter.Waits(); }, measure::Meter::kGrace);
+    if (seen_.HasOpenAppends()) waited_until_ = world().now();
+  }
+  meter.Close(world().now());
+}
+
+void Experiment::CountEvents() {
+  for (const SwapRun& run : Swaps()) {
+    if (run.result) ++(run.result->ok() ? report_.swaps : events_.failed);
+    if (run.begun == Instant::Max()) ++events_.unstarted;
+    // One that still has its call was stopped by the end of the run, and not killed by an event.
+    if (run.begun != Instant::Max() && run.call != nullptr) ++events_.failed;
+  }
+  for (size_t i = 0; i < times_.size(); ++i) {
+    if (times_[i] > 0 || !std::holds_alternative<scenario::WhenReaches>(scenario_.events[i].when))
+      continue;
+    ++events_.due;
+    ++events_.unstarted;
+  }
+  report_.figures.events = events_;
+}
+
 void Experiment::AwaitOperator() {
   // After many failovers, an in-sync set waits up to eleven minutes before it grows.
   bool done = RunUntil([this] { return !lifecycle_.busy(); }, 3 * kFinalLimit);
@@ -134,11 +161,12 @@ void Experiment::CountSwapsAndMoves() {
 
 void Experiment::Judge() {
   measure::Meter& meter = seen_.meter();
-  meter.Finish(meter.times().end);
+  meter.Finish(waited_until_);
   report_.figures = meter.Summarize();
   counters_.AddTo(&report_.figures);
   report_.longest_pause = meter.pauses().Longest()->length;
-  for (const SwapRun& run : Swaps()) report_.swaps += run.result && run.result->ok();
+  report_.figures.replication = replication_;
+  CountEvents();
   measure::Facts facts{meter,     report_.figures, {}, report_.swaps, open_kind_,
                        segments_, report_.failed};
   for (const SeenEvent& each : seen_.events()) {
@@ -169,17 +197,19 @@ void Experiment::Finish() {
   report_.faults = seen_.Faults();
   if (options_.history) report_.history = absl::StrJoin(history_.lines(), "\n") + "\n";
   if (options_.trace) {
-    TraceInput input{scenario_,
-                     seen_,
-                     Swaps(),
-                     faults_.troubles(),
-                     tap_->frames(),
-                     report_.ended,
-                     report_.rule,
-                     report_.why,
-                     judged.lines,
-                     options_,
-                     lifecycle_.highest_node()};
+    TraceInput input{
+        scenario_,
+        seen_,
+        Swaps(),
+        faults_.troubles(),
+        tap_->frames(),
+        report_.ended,
+        report_.rule,
+        report_.why,
+        judged.lines,
+        options_,
+        lifecycle_.highest_node(),
+        OriginText(absl::StrCat("# Seed ", seed_, "\n", scenario::Print(scenario_)), replication_)};
     report_.trace = MakeTrace(input);
   }
 }

@@ -79,6 +79,9 @@ class Experiment {
 
   // ---- after the end; in experiment_end.cc ----
 
+  // The operations that were due before the end get some time, while the faults stay.
+  void AwaitAnswers();
+  void CountEvents();
   void AwaitOperator();
   // The clients that lived through the changes must still be served.
   void FinishChanges();
@@ -111,6 +114,9 @@ class Experiment {
   Availability availability_;
   Instant next_sample_;
   size_t swaps_judged_ = 0;
+  measure::EventCounts events_;
+  measure::Replication replication_;
+  Instant waited_until_;         // for the last write
   std::vector<uint64_t> times_;  // how often each event has happened
   const env::LifeId life_;       // of the timers that stop time where an event is due
   const std::string watched_ = WatchedLog(scenario_);

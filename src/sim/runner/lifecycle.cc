@@ -14,7 +14,6 @@ namespace {
 using Verb = scenario::Admin::Verb;
 
 constexpr Duration kAdminRetry = std::chrono::seconds(1);
-constexpr size_t kDefaultReplicas = 3;
 
 Task<Status> ArchiveAgain(client::Cluster* cluster, Duration every) {
   StatusOr<virtuallog::SharedLog*> log = co_await cluster->OpenLog(kLabLog);
@@ -34,31 +33,14 @@ Lifecycle::Lifecycle(NodeWorld& nodes, const scenario::Scenario& scenario,
       faults_(faults),
       report_(report),
       clients_know_(std::move(clients_know)),
-      planned_(members),
-      highest_node_(scenario.nodes) {}
+      planned_(scenario.nodes) {}
 
 // ---- procedures ----
-
-Status Lifecycle::CheckSafe(const scenario::Admin& admin, uint64_t node) const {
-  size_t in_service = planned_.size() - drained_.size();
-  size_t others = in_service - (drained_.contains(node) ? 0 : 1);
-  bool safe = !admin.names_node() || planned_.contains(node);
-  if (admin.verb == Verb::kRemove) safe = safe && others >= std::max<size_t>(policy_, 1);
-  if (admin.verb == Verb::kMove) safe = safe && planned_.size() > 1;
-  if (admin.verb == Verb::kPolicy) safe = admin.replicas.least <= in_service;
-  if (admin.verb == Verb::kDrain || admin.verb == Verb::kReplace) {
-    safe = safe && drained_.empty() && in_service >= kDefaultReplicas;
-  }
-  if (admin.verb == Verb::kReplace) safe = safe && (policy_ == 0 || policy_ >= kDefaultReplicas);
-  return safe ? absl::OkStatus()
-              : absl::FailedPreconditionError(
-                    "the cluster's current nodes do not allow this operation safely");
-}
 
 Status Lifecycle::Do(const scenario::Admin& admin, Faults::Lasts lasts) {
   StatusOr<uint64_t> node = admin.names_node() ? faults_.NumberOf(admin.who) : uint64_t{0};
   VLOG_RETURN_IF_ERROR(node);
-  Status safe = CheckSafe(admin, *node);
+  Status safe = planned_.CheckSafe(admin, *node);
   VLOG_RETURN_IF_ERROR(safe);
   switch (admin.verb) {
     case Verb::kAdd:
@@ -80,12 +62,13 @@ Status Lifecycle::Do(const scenario::Admin& admin, Faults::Lasts lasts) {
       steps_.push_back({"rehome", RehomeCommand()});
       break;
     case Verb::kPolicy:
-      policy_ = admin.replicas.least;
+      planned_.policy = admin.replicas.least;
       for (const std::string& log : logs_)
-        steps_.push_back({scenario::Print(scenario::Event(admin)), PolicyCommand(log, policy_)});
+        steps_.push_back(
+            {scenario::Print(scenario::Event(admin)), PolicyCommand(log, planned_.policy)});
       break;
     case Verb::kRecreate:
-      if (logs_ == std::vector<std::string>{kLabLog}) policy_ = 0;
+      if (logs_ == std::vector<std::string>{kLabLog}) planned_.policy = 0;
       steps_.push_back({"delete", DeleteCommand()});
       steps_.push_back({"create", CreateCommand(scenario_.log.kind)});
       if (Duration every = scenario_.archive_every; every > Duration(0))
@@ -104,8 +87,7 @@ Status Lifecycle::Do(const scenario::Admin& admin, Faults::Lasts lasts) {
 }
 
 void Lifecycle::Add() {
-  uint64_t node = ++highest_node_;
-  planned_.insert(node);
+  uint64_t node = planned_.Add();
   Then("start", [this, node] {
     nodes_.Format(node);
     nodes_.SetPeers(node, {*members_.rbegin()});
@@ -118,9 +100,7 @@ void Lifecycle::Add() {
 }
 
 void Lifecycle::Remove(uint64_t node) {
-  planned_.erase(node);
-  drained_.erase(node);
-  bool fewer = planned_.size() - drained_.size() < kDefaultReplicas;
+  const bool fewer = planned_.Remove(node);
   AwaitClients(node);
   Then("announce", [this, node] { faults_.Excuse(node); });
   steps_.push_back({absl::StrCat("remove ", node), RemoveCommand(node, fewer)});
@@ -132,10 +112,10 @@ void Lifecycle::Remove(uint64_t node) {
 }
 
 void Lifecycle::Drain(uint64_t node, Faults::Lasts lasts) {
-  drained_.insert(node);
+  planned_.drained.insert(node);
   steps_.push_back({absl::StrCat("drain ", node), DrainCommand(node)});
   faults_.UndoAt(lasts ? nodes_.world.now() + *lasts : Instant::Max(), [this, node] {
-    if (drained_.erase(node) == 0) return;
+    if (planned_.drained.erase(node) == 0) return;
     steps_.push_back({absl::StrCat("undrain ", node), UndrainCommand(node)});
   });
 }
@@ -156,10 +136,10 @@ void Lifecycle::Move(uint64_t node) {
   AwaitClients(node);
   Then("change the address", [this, node] { nodes_.ChangePort(node); });
   Restart(node);
-  for (uint64_t other : planned_) {
+  for (uint64_t other : planned_.nodes) {
     if (other != node) Restart(other);
   }
-  if (drained_.contains(node)) return;
+  if (planned_.drained.contains(node)) return;
   steps_.push_back({absl::StrCat("record the address of ", node), UndrainCommand(node)});
 }
 
@@ -202,7 +182,8 @@ void Lifecycle::CheckStatus(bool optional) {
 Status Lifecycle::JudgeReplicas() {
   for (const client::LogView& log : seen_.logs) {
     size_t wanted = log.policy.copies;
-    if (wanted == 0) wanted = std::min(kDefaultReplicas, seen_.in_service);
+    if (wanted == 0)
+      wanted = std::min(scenario::PlannedCluster::kDefaultReplicas, seen_.in_service);
     std::string missing = stored_->FindUnderReplicated(log, seen_.tails[log.name], wanted);
     if (!missing.empty())
       report_.Fail("replication",

@@ -14,6 +14,7 @@
 #include "sim/runner/admin_commands.h"
 #include "sim/runner/faults.h"
 #include "sim/runner/run_report.h"
+#include "sim/scenario/planned_cluster.h"
 #include "sim/world/stored_replicas.h"
 
 namespace vlog::testing {
@@ -39,7 +40,7 @@ class Lifecycle {
   [[nodiscard]] bool busy() const { return !steps_.empty(); }
   // The step that is running, and why it last failed. REQUIRES: busy().
   [[nodiscard]] std::string Waiting() const;
-  [[nodiscard]] uint64_t highest_node() const { return highest_node_; }
+  [[nodiscard]] uint64_t highest_node() const { return planned_.highest; }
 
  private:
   // The command runs, and then `after` if it was OK. Either may be null. The step is repeated until
@@ -52,7 +53,6 @@ class Lifecycle {
     uint64_t seed = 0;  // the node that the command is sent to; 0: the members
   };
 
-  [[nodiscard]] Status CheckSafe(const scenario::Admin& admin, uint64_t node) const;
   void Add();
   void Remove(uint64_t node);
   void Drain(uint64_t node, Faults::Lasts lasts);
@@ -75,12 +75,7 @@ class Lifecycle {
   RunReport& report_;
   const std::function<bool(uint64_t node)> clients_know_;
 
-  // The cluster after all queued steps.
-  std::set<uint64_t> planned_;
-  std::set<uint64_t> drained_;
-  uint32_t policy_ = 0;  // replicas; 0: the default
-  uint64_t highest_node_;
-
+  scenario::PlannedCluster planned_;
   std::vector<std::string> logs_;
   std::deque<Step> steps_;
   std::unique_ptr<AdminProcess> process_;

@@ -5,12 +5,15 @@
 #include <optional>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_format.h"
 #include "absl/strings/str_replace.h"
 #include "base/user_text.h"
 #include "env/real/child_runs.h"
+#include "env/real/machine.h"
 #include "env/real/text_file.h"
 #include "sim/measure/tables.h"
 #include "sim/runner/coverage.h"
+#include "sim/runner/experiment.h"
 #include "sim/runner/run_key.h"
 #include "sim/runner/shrink.h"
 #include "sim/runner/shrink_run.h"
@@ -19,13 +22,13 @@
 #include "sim/scenario/check.h"
 #include "sim/scenario/draw.h"
 #include "sim/scenario/parse.h"
-#include "sim/trace/messages.h"
 
 namespace vlog::testing {
 namespace {
 
 constexpr int kUsage = 2;
 constexpr uint64_t kSeedsForARepeat = 10;  // fewer are for a quick look
+constexpr uint64_t kMostBriefFailures = 5;
 
 void Say(const std::string& text) {
   std::fputs(PrintableLines(text).c_str(), stdout);
@@ -45,6 +48,22 @@ SeedRuns::NextSeed From(uint64_t first, uint64_t count) {
   return [seed = first, end = first + count]() mutable -> std::optional<uint64_t> {
     return seed < end ? std::optional<uint64_t>(seed++) : std::nullopt;
   };
+}
+
+void Warn(const std::string& file, const std::string& what) {
+  std::fprintf(stderr, "%s: warning: %s\n", PrintableLines(file).c_str(), what.c_str());
+}
+
+RunReport ReportOfVerdict(const SimVerdict& verdict) {
+  RunReport report;
+  if (!verdict.ok) report.Fail("violation", verdict.why);
+  report.trace_hash = verdict.trace_hash;
+  report.steps = verdict.steps;
+  report.acked = verdict.acked;
+  report.swaps_by_kinds["local to local"] = verdict.swaps_under_load;
+  for (const auto& [name, count] : verdict.faults) report.faults[name].fired = count;
+  for (const std::string& line : verdict.history) absl::StrAppend(&report.history, line, "\n");
+  return report;
 }
 
 // Whether a file goes to the standard output.
@@ -69,65 +88,86 @@ bool KillsNodesWithoutCrash(const std::vector<scenario::Scenario>& all) {
 
 }  // namespace
 
-StatusOr<std::vector<scenario::Scenario>> ReadScenarios(std::string_view text,
-                                                        const std::string& file,
-                                                        const std::vector<std::string>& set,
-                                                        const LabKinds& kinds) {
-  scenario::Vocabulary known{server::NamesOf(kinds.hosted()), trace::MessageWords(kinds.messages)};
-  for (const auto& [name, make] : kinds.workloads) known.workloads.push_back(name);
-  const bool has_machine = kinds.workloads.contains(kMachineWorkload);
-  const bool built_in = FindSimScenario(file) != nullptr;
-  auto all = scenario::ParseScenarios(text, file, set, known);
-  // This fails if the file has that line already.
-  if (has_machine && !built_in) {
-    auto extended =
-        scenario::ParseScenarios(std::string(text) + "\nrun machine\n", file, set, known);
-    if (extended.ok()) all = std::move(extended);
-  }
-  VLOG_RETURN_IF_ERROR(all);
-  for (scenario::Scenario& each : *all) {
-    if (each.archive_every > Duration(0) && !kinds.archiver)
-      return absl::InvalidArgumentError(
-          file + ": this program has no archives; link VirtualLog::sim and use WithAllFeatures()");
-    if (!kinds.loglet.empty()) scenario::Prefer(kinds.loglet, &each);
-    bool named = std::ranges::count(each.runs, kMachineWorkload, &scenario::Run::name) > 0;
-    if (named || !has_machine) continue;
-    if (built_in) each.runs.clear();
-    each.runs.push_back({kMachineWorkload});
-  }
-  return all;
-}
-
 Play::Play(LabKinds kinds, PlayOptions options)
     : kinds_(std::move(kinds)), options_(std::move(options)) {}
 
-SeedRuns Play::Runs(bool recorded, const std::string& title) const {
-  RunOptions options{kinds_, recorded, recorded, title};
-  return SeedRuns(std::move(options), options_.jobs > 0 ? options_.jobs : env::Processors());
+SeedRuns Play::Runs() const {
+  const int usual = options_.stop_at_failure ? 1 : env::Processors();
+  return SeedRuns({kinds_, false, false, ""}, options_.jobs > 0 ? options_.jobs : usual);
+}
+
+std::function<RunReport(uint64_t)> Play::Runner(const scenario::Scenario& scenario,
+                                                RunOptions options) const {
+  const auto once = [this, &scenario, options = std::move(options)](uint64_t seed) {
+    return on_directory() ? ReportOfVerdict(RunSim(*built_in_, seed, options.history))
+                          : RunExperiment(scenario, seed, options);
+  };
+  return [this, once](uint64_t seed) {
+    RunReport report = once(seed);
+    const bool repeats = brief() && report.ok() && seed % SeedTally::kRepeatEvery == 0;
+    if (repeats && once(seed).trace_hash != report.trace_hash)
+      report.Fail("not deterministic",
+                  "a second run with the same seed has a different trace hash");
+    return report;
+  };
+}
+
+SeedRuns::NextSeed Play::Seeds(uint64_t first, uint64_t count, const PlayResult& result,
+                               const SeedTally& tally) const {
+  return [&, next = From(first, count),
+          began = std::optional<Instant>()]() mutable -> std::optional<uint64_t> {
+    const uint64_t most = options_.stop_at_failure ? 1 : brief() ? kMostBriefFailures : UINT64_MAX;
+    const bool late = options_.seconds > 0 && began &&
+                      env::ProgramTime() - *began > std::chrono::duration<double>(options_.seconds);
+    const bool covered = options_.swaps_a_pair > 0 && tally.has_pairs() && tally.HasAllPairs();
+    if (result.failed() >= most || late || covered) return std::nullopt;
+    began = began.value_or(env::ProgramTime());
+    const std::optional<uint64_t> seed = next();
+    if (seed && options_.stop_at_failure) Say(absl::StrCat("running ", *seed, "\n"));
+    return seed;
+  };
 }
 
 int Play::Run() {
+  const Instant began = env::ProgramTime();
   int code = 0;
   for (const std::string& file : options_.files) {
-    compared_.push_back({file});
+    compared_.push_back(
+        {.name = file, .version = env::ThisVersion(), .machine = env::ThisMachine().Text()});
     measures_ = false;
     int played = PlayFile(file);
     if (played == kUsage) return kUsage;
-    std::string tables =
-        Tables(compared_.back(), measures_) + (options_.by_host ? HostTable(compared_.back()) : "");
+    std::string tables = (brief() ? "" : Tables(compared_.back(), measures_)) +
+                         (options_.by_host ? HostTable(compared_.back()) : "");
     if (!tables.empty() && !IsOutputTaken(options_)) Say(tables + "\n");
     if (Status written = WriteFigures(); !written.ok()) return Refuse(Message(written));
     code = std::max(code, played);
   }
+  const double spent = std::chrono::duration<double>(env::ProgramTime() - began).count();
+  if (options_.brief && !options_.one_seed)
+    Say(absl::StrFormat("simulated %u seeds in %.0f s: %.1f seeds a second\n", seeds_run_, spent,
+                        static_cast<double>(seeds_run_) / spent));
   return options_.coverage ? std::max(code, TellCoverage()) : code;
 }
 
 int Play::PlayFile(const std::string& file) {
-  StatusOr<std::string> text = env::ReadUserFile(file, scenario::kMostFileMib);
-  const SimScenario* built_in = FindSimScenario(file);
-  if (!text.ok() && built_in != nullptr && !built_in->text.empty()) text = built_in->text;
+  StatusOr<std::string> text;
+  if (!options_.brief) text = env::ReadUserFile(file, scenario::kMostFileMib);
+  built_in_ = text.ok() ? nullptr : FindSimScenario(file);
+  if (built_in_ != nullptr) text = built_in_->text;
   if (!text.ok()) return Refuse(Message(text.status()));
-  StatusOr<std::vector<scenario::Scenario>> all = ReadScenarios(*text, file, options_.set, kinds_);
+  StatusOr<std::vector<scenario::Scenario>> all =
+      absl::InvalidArgumentError(file + ": it has no cluster to run a state machine on");
+  if (on_directory() && !kinds_.workloads.contains(kMachineWorkload)) {
+    for (const std::string& flag : options_.cluster_flags)
+      Warn(file, flag + " has no effect, because this simulation has no cluster");
+    return PlayScenario(file, scenario::Scenario(), options_.first, options_.seeds);
+  }
+  if (!on_directory()) all = ReadScenarios(*text, file, options_.set, kinds_);
+  if (!all.ok() && options_.all && (on_directory() || !kinds_.workloads.contains("kv"))) {
+    Say("skipped: " + Message(all.status()) + "\n");
+    return 0;
+  }
   if (!all.ok()) return Refuse(Message(all.status()));
   for (const scenario::Scenario& each : *all) {
     measures_ = measures_ || each.Measures();
@@ -136,7 +176,7 @@ int Play::PlayFile(const std::string& file) {
   }
   if (Status written = WriteFigures(); !written.ok()) return Refuse(Message(written));
   if (!options_.replay.empty()) return Replay(file, *all);
-  if (KillsNodesWithoutCrash(*all)) {
+  if (built_in_ == nullptr && KillsNodesWithoutCrash(*all)) {
     std::fprintf(stderr,
                  "%s: note: since 0.1.4, 'kill' never loses unsynced writes; use 'crash' to test "
                  "a power loss\n",
@@ -176,35 +216,64 @@ int Play::PlayScenario(const std::string& file, const scenario::Scenario& scenar
   uint64_t first_hash = 0;
   std::vector<measure::Variant>& variants = compared_.back().variants;
   variants.push_back({scenario.choices, scenario.log.kind, scenario.end - scenario.warmup});
-  runs.EchoOutput(seeds == 1);
-  runs.Run(scenario, From(first, seeds), [&](uint64_t seed, const RunReport& report) {
+  variants.back().scenario = on_directory() ? "" : scenario::Print(scenario);
+  SeedTally tally(NameOf(file, scenario), KindsOfSwaps(scenario, kinds_), options_.swaps_a_pair);
+  if (options_.swaps_a_pair > 0 && !tally.has_pairs())
+    Warn(file,
+         "--swaps-a-pair has no effect, because it does not swap between several loglet types");
+  const bool has_machine = kinds_.workloads.contains(kMachineWorkload);
+  // In the brief format, the history comes before the seed's line.
+  const bool prints_history = brief() && options_.one_seed && options_.history == "-";
+  runs.EchoOutput(seeds == 1 && !brief());
+  const auto run = Runner(scenario, {kinds_, prints_history, false, "", wants_figures()});
+  runs.Run(run, Seeds(first, seeds, result, tally), [&](uint64_t seed, const RunReport& report) {
     if (seed == first) first_hash = report.trace_hash;
+    ++seeds_run_;
     result.Add(seed, report);
-    variants.back().Add({seed, report.ok(), report.failed, report.figures});
+    if (wants_figures()) variants.back().Add({seed, report.ok(), report.failed, report.figures});
+    TellSeed(tally.Add(seed, report), seed, report);
+    if (brief()) return true;
     status.Show(absl::StrCat(NameOf(file, scenario), ": ", result.seeds(), " of ", seeds,
                              " seeds, ", result.failed(), " failed"));
     return report.rule != kNoProgress;
   });
-  if (result.ok() && (seeds >= kSeedsForARepeat || kinds_.workloads.contains(kMachineWorkload))) {
+  if (!brief() && result.ok() && (result.seeds() >= kSeedsForARepeat || has_machine)) {
     Runs().Run(scenario, From(first, 1), [&](uint64_t seed, const RunReport& report) {
       if (report.trace_hash != first_hash) result.AddUnlike(seed);
       return true;
     });
   }
-  result.Finish();
+  if (!brief()) result.Finish();
   status.Clear();
   const BrokenRule* broken = result.FirstFailure();
   if (broken != nullptr && broken->report.rule == "log") {
     return Refuse(NameOf(file, scenario) + ": the 'log' line was rejected: " + broken->report.why);
   }
-  Say(result.Text());
+  // A user's machine has replaced the workloads that cause some of the faults.
+  const bool as_written = brief() && !has_machine && kinds_.loglet.empty();
+  const std::string gaps =
+      options_.one_seed ? "" : tally.Gaps(as_written ? built_in_ : nullptr, options_.seconds > 0);
+  Say((!brief() ? result.Text() : options_.one_seed ? "" : tally.Summary()) + gaps);
   for (const auto& [fault, count] : result.faults()) faults_[fault].Add(count);
   uint64_t shown = broken != nullptr ? broken->seed : first;
-  if (broken != nullptr) TellHowToRepeat(file, scenario, shown);
+  if (broken != nullptr && !brief()) TellHowToRepeat(file, scenario, shown);
   Status written = WriteRun(file, scenario, shown, broken != nullptr);
   if (!written.ok()) return Refuse(Message(written));
-  if (broken != nullptr) TellSmallest(scenario, *broken, result.seeds());
-  return result.exit_code();
+  if (broken != nullptr && !on_directory()) TellSmallest(scenario, *broken, result.seeds());
+  const int code = std::max(result.exit_code(), gaps.empty() ? 0 : 1);
+  return brief() && code != 0 ? 4 : code;
+}
+
+void Play::TellSeed(const std::string& line, uint64_t seed, const RunReport& report) const {
+  if (!brief() || (report.ok() && !options_.one_seed)) return;
+  std::fputs(report.history.c_str(), stdout);
+  Say(line);
+  if (report.ok()) return;
+  const std::string run = absl::StrCat(built_in_->name, kinds_.loglet.empty() ? "" : " --loglet ",
+                                       kinds_.loglet, " --seed ", seed);
+  Say(absl::StrCat("  ", report.rule, ": ", report.why, "\n  replay: ", options_.program,
+                   " --scenario ", run, " --trace\n"));
+  if (!on_directory()) Say(absl::StrCat("  shrink: ", options_.program, " ", run, "\n"));
 }
 
 void Play::TellHowToRepeat(const std::string& file, const scenario::Scenario& scenario,
@@ -220,18 +289,21 @@ void Play::TellHowToRepeat(const std::string& file, const scenario::Scenario& sc
 Status Play::WriteRun(const std::string& file, const scenario::Scenario& scenario, uint64_t seed,
                       bool failed) {
   bool late = failed ? failure_written_ : written_;
-  if (late || (options_.trace.empty() && options_.history.empty())) return absl::OkStatus();
+  const bool traces = !options_.trace.empty() && !on_directory();
+  const bool records =
+      !options_.history.empty() && !(brief() && options_.one_seed && options_.history == "-");
+  if (late || (!traces && !records)) return absl::OkStatus();
   written_ = true;
   failure_written_ = failed;
   Status written;
-  Runs(true, NameOf(file, scenario))
-      .Run(scenario, From(seed, 1), [&](uint64_t, const RunReport& report) {
-        if (!options_.trace.empty()) written = env::WriteTextFile(options_.trace, report.trace);
-        if (written.ok() && !options_.history.empty()) {
-          written = env::WriteTextFile(options_.history, report.history);
-        }
-        return true;
-      });
+  Runs().Run(Runner(scenario, {kinds_, true, true, NameOf(file, scenario)}), From(seed, 1),
+             [&](uint64_t, const RunReport& report) {
+               if (traces) written = env::WriteTextFile(options_.trace, report.trace);
+               if (written.ok() && records) {
+                 written = env::WriteTextFile(options_.history, report.history);
+               }
+               return true;
+             });
   return written;
 }
 

@@ -12,6 +12,7 @@
 #include "sim/runner/lab_kinds.h"
 #include "sim/runner/play_result.h"
 #include "sim/runner/seed_runs.h"
+#include "sim/runner/seed_tally.h"
 
 namespace vlog::testing {
 
@@ -31,6 +32,15 @@ struct PlayOptions {
   bool by_host = false;      // also print the bytes of each host
   Duration shrink_for{0};    // 0: not at all
   bool coverage = false;     // tell all kinds of faults; one that never fired is a failure
+  bool brief = false;        // the files are built-in simulations, and each gets one line
+  bool all = false;          // they are all there are, so those that the program lacks are skipped
+  bool one_seed = false;     // in the brief format, the seed's line replaces the summary
+  double seconds = 0;        // no seed of a simulation starts later; 0: no limit
+  bool stop_at_failure = false;
+  // Of each ordered pair of the scenario's kinds: once there were so many, no more seeds are run,
+  // and fewer over all seeds are a failure. 0: all seeds are run.
+  uint64_t swaps_a_pair = 0;
+  std::vector<std::string> cluster_flags = {};  // that were given, and need a simulated cluster
 };
 
 inline constexpr char kMachineWorkload[] = "machine";
@@ -54,6 +64,17 @@ class Play {
   int Replay(const std::string& file, const std::vector<scenario::Scenario>& all);
   int PlayScenario(const std::string& file, const scenario::Scenario& scenario, uint64_t first,
                    uint64_t seeds);
+  // Of the current file.
+  std::function<RunReport(uint64_t seed)> Runner(const scenario::Scenario& scenario,
+                                                 RunOptions options) const;
+  SeedRuns::NextSeed Seeds(uint64_t first, uint64_t count, const PlayResult& result,
+                           const SeedTally& tally) const;
+  void TellSeed(const std::string& line, uint64_t seed, const RunReport& report) const;
+  bool on_directory() const { return built_in_ != nullptr && built_in_->text.empty(); }
+  bool brief() const { return options_.brief || on_directory(); }
+  bool wants_figures() const {
+    return !brief() || options_.by_host || !options_.csv.empty() || !options_.results.empty();
+  }
   void TellHowToRepeat(const std::string& file, const scenario::Scenario& scenario, uint64_t seed);
   // What was asked for of the run with this seed, if it is the first that failed, or the first
   // of all.
@@ -64,7 +85,7 @@ class Play {
   Status WriteSmallest(const scenario::Scenario& smallest, const std::string& head = "") const;
   Status WriteFigures() const;
   int TellCoverage() const;
-  SeedRuns Runs(bool recorded = false, const std::string& title = "") const;
+  SeedRuns Runs() const;
 
   const LabKinds kinds_;
   const PlayOptions options_;
@@ -72,7 +93,9 @@ class Play {
   std::vector<measure::ComparedFile> compared_;
   bool written_ = false;  // the files of a run
   bool failure_written_ = false;
-  bool measures_ = false;  // the current file does
+  bool measures_ = false;                  // the current file does
+  const SimScenario* built_in_ = nullptr;  // the current file, if it is one
+  uint64_t seeds_run_ = 0;
 };
 
 }  // namespace vlog::testing

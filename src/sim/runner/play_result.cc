@@ -45,6 +45,7 @@ void PlayResult::Add(uint64_t seed, const RunReport& report) {
   acked_ += report.acked;
   failed_appends_ += report.failed;
   swaps_ += report.swaps;
+  swaps_under_load_ += report.SwapsUnderLoad();
   if (report.longest_pause > longest_pause_) {
     longest_pause_ = report.longest_pause;
     pause_seed_ = seed;
@@ -105,6 +106,9 @@ std::string PlayResult::Text() const {
     absl::StrAppend(&text, ", longest pause ", Milliseconds(longest_pause_), " (seed ", pause_seed_,
                     ")");
   }
+  if (swaps_under_load_ > swaps_)
+    absl::StrAppend(&text, "; with the workloads' own, ", swaps_under_load_,
+                    " swaps were under load");
   text += "\n";
   for (const auto& [rule, broken] : broken_) text += Text(rule, broken);
   for (size_t event : missing_) {

@@ -55,6 +55,7 @@ class PlayResult {
   uint64_t acked_ = 0;
   uint64_t failed_appends_ = 0;
   uint64_t swaps_ = 0;
+  uint64_t swaps_under_load_ = 0;
   Duration longest_pause_{0};
   uint64_t pause_seed_ = 0;
   std::vector<uint64_t> happened_;  // of the scenario's events

@@ -55,6 +55,12 @@ struct RunReport {
   std::optional<MachineFinding> machine;           // set by the parent process, and not encoded
 
   bool ok() const { return rule.empty(); }
+  // By any process, whereas `swaps` counts those of the scenario's events.
+  uint64_t SwapsUnderLoad() const {
+    uint64_t sum = 0;
+    for (const auto& [kinds, count] : swaps_by_kinds) sum += count;
+    return sum;
+  }
   // Notes the first failure.
   void Fail(std::string broken, std::string reason) {
     if (!ok()) return;

@@ -9,7 +9,6 @@
 #include "env/real/child_runs.h"
 #include "registry/registry.h"
 #include "sim/runner/arguments.h"
-#include "sim/runner/built_in_runs.h"
 #include "sim/runner/play.h"
 #include "sim/runner/sim.h"
 
@@ -36,38 +35,33 @@ struct LabArguments {
   double shrink_minutes = 10;
   uint64_t seed = 0;
   bool list = false;
-  SimRun run;
+  bool trace = false;
+  std::string scenario;
 };
 
-void AddBuiltInArguments(CLI::App& app, LabArguments* arguments) {
-  SimRun& run = arguments->run;
+void AddSeedArguments(CLI::App& app, LabArguments* arguments) {
+  PlayOptions& play = arguments->play;
   app.add_option("--seed", arguments->seed, "Run only this seed")->excludes("--seeds");
-  app.add_flag("--trace", run.trace, "With --seed: print the history, one event per line");
-  std::string built_in = "Built-in simulations";
-  app.add_option("--scenario", run.name, "Run only this simulation (see --list)")->group(built_in);
-  app.add_option("--seconds", run.seconds,
-                 "With --seeds: time limit for each simulation, in real seconds")
-      ->transform(InUnit("s"))
-      ->group(built_in);
-  app.add_option("--first", run.first, "With --seeds: first seed to run")
-      ->capture_default_str()
-      ->group(built_in);
-  app.add_flag("--stop-at-failure", run.stop_at_failure,
-               "With --seeds: print each seed before running it, and stop at the first\n"
-               "failure; the default of --jobs is then 1")
-      ->group(built_in);
-  app.add_option("--swaps-a-pair", run.swaps_a_pair,
-                 "With --seeds: stop after this many swaps under load for every pair of\n"
-                 "loglet types; fail if the seeds run out first (cluster-kinds)")
-      ->group(built_in);
-  app.add_flag("--list", arguments->list, "List the built-in simulations")->group(built_in);
+  app.add_flag("--trace", arguments->trace, "With --seed: print the history, one event per line");
+  app.add_option("--seconds", play.seconds, "Time limit for each simulation, in real seconds")
+      ->transform(InUnit("s"));
+  app.add_option("--first", play.first, "First seed to run")->capture_default_str();
+  app.add_flag("--stop-at-failure", play.stop_at_failure,
+               "Print each seed before running it, and stop a simulation at its first\n"
+               "failure; the default of --jobs is then 1");
+  app.add_option("--swaps-a-pair", play.swaps_a_pair,
+                 "Stop after this many swaps under load for every pair of loglet types;\n"
+                 "fail if the seeds run out first");
+  app.add_option("--scenario", arguments->scenario,
+                 "Without FILE: run only this built-in simulation, with brief output");
+  app.add_flag("--list", arguments->list, "List the built-in simulations");
 }
 
 void AddArguments(CLI::App& app, LabArguments* arguments) {
   PlayOptions& play = arguments->play;
   app.add_option("FILE", play.files,
                  "Scenario files (see docs/experiment/scenarios.md), or names of built-in\n"
-                 "simulations of a cluster");
+                 "simulations");
   app.add_option("--seeds", arguments->seeds,
                  "Number of seeds to run for each scenario, or a range A..B");
   app.add_option("--set", play.set,
@@ -110,6 +104,7 @@ StatusOr<PlayOptions> ReadArguments(const LabArguments& arguments) {
   if (!play.csv.empty() && play.csv == play.results) {
     return absl::InvalidArgumentError("--csv and --results need different files");
   }
+  play.first = std::clamp<uint64_t>(play.first, 1, UINT64_MAX - play.seeds);
   if (arguments.seeds.empty()) return play;
   size_t dots = arguments.seeds.find("..");
   bool range = dots != std::string::npos;
@@ -123,13 +118,38 @@ StatusOr<PlayOptions> ReadArguments(const LabArguments& arguments) {
   }
   play.seeds = last - play.first + 1;
   if (play.first == 1 && arguments.seed == 0)
-    play.first = std::max<uint64_t>(arguments.run.first, 1);
+    play.first = std::max<uint64_t>(arguments.play.first, 1);
   if (play.seeds > UINT64_MAX - play.first)
     return absl::InvalidArgumentError(absl::StrCat("seeds must be from 1 to ", UINT64_MAX - 1));
   return play;
 }
 
-StatusOr<int> RunArguments(LabArguments lab, LabKinds kinds) {
+// Those that depend on the simulation get their warnings from Play.
+void WarnOfUnusedFlags(const CLI::App& app, const LabArguments& lab) {
+  const auto unused = [&app](bool holds, const std::vector<std::string>& flags, const char* when) {
+    for (const std::string& flag : flags) {
+      if (holds && app.count(flag) > 0)
+        std::fprintf(stderr, "%s: warning: %s has no effect %s\n", app.get_name().c_str(),
+                     flag.c_str(), when);
+    }
+  };
+  for (const CLI::Option* option : app.get_options())
+    unused(lab.list && option->get_name() != "--list", {option->get_name()}, "with --list");
+  if (lab.list) return;
+  const bool files = !lab.play.files.empty();
+  const bool range = lab.seeds.find("..") != std::string::npos && !lab.seeds.starts_with("1..");
+  unused(files, {"--scenario"}, "with a FILE");
+  unused(!files && lab.seed == 0, {"--trace"}, "without --seed");
+  unused(lab.trace && (files || lab.seed != 0), {"--history"}, "with --trace");
+  unused(lab.seed == 0, {"--seed"}, "with 0, because seeds begin at 1");
+  unused(range, {"--first"}, "with a range of seeds");
+  unused(lab.seed != 0, {"--first", "--seconds", "--swaps-a-pair"}, "with --seed");
+  unused(!lab.play.replay.empty(), {"--seed", "--seeds", "--first", "--seconds"}, "with --replay");
+  unused(lab.shrink_minutes == 0, {"--smallest"}, "with --shrink 0");
+}
+
+StatusOr<int> RunArguments(const CLI::App& app, LabArguments lab, LabKinds kinds) {
+  WarnOfUnusedFlags(app, lab);
   if (lab.list) {
     for (const SimScenario& scenario : SimScenarios())
       std::printf("%-14s %s\n", scenario.name.c_str(), scenario.about.c_str());
@@ -138,25 +158,28 @@ StatusOr<int> RunArguments(LabArguments lab, LabKinds kinds) {
   if (lab.seed != 0) lab.seeds = absl::StrCat(lab.seed, "..", lab.seed);
   StatusOr<PlayOptions> play = ReadArguments(lab);
   VLOG_RETURN_IF_ERROR(play);
-  SimRun& run = lab.run;
-  if (!play->files.empty()) {
-    if (run.trace) play->history = "-";
-    return Play(std::move(kinds), *std::move(play)).Run();
+  play->brief = play->files.empty();
+  play->one_seed = lab.seed != 0;
+  if (lab.trace && (play->one_seed || !play->brief)) play->history = "-";
+  for (const char* flag : {"--set", "--replay", "--json", "--csv", "--results", "--by-host",
+                           "--shrink", "--smallest", "--loglet", "--allow-stalls"}) {
+    if (app.count(flag) > 0) play->cluster_flags.emplace_back(flag);
   }
-  if (!run.name.empty() && FindSimScenario(run.name) == nullptr)
-    return absl::InvalidArgumentError("there is no scenario '" + run.name + "'; --list names them");
-  if (lab.seeds.empty())
-    return absl::InvalidArgumentError(
-        "specify a scenario file, --seed S or --seeds N; --help has examples");
-  run.seeds = play->seeds;
-  run.one_seed = lab.seed != 0;
-  run.trace = run.trace && run.one_seed;
-  if (play->first > 1 || run.one_seed) run.first = play->first;
-  if (!run.stop_at_failure) run.jobs = env::Processors();
-  if (play->jobs > 0) run.jobs = play->jobs;
-  StatusOr<bool> ok = RunBuiltIn(run, kinds);
-  VLOG_RETURN_IF_ERROR(ok);
-  return *ok ? 0 : 4;
+  if (play->brief) {
+    play->all = lab.scenario.empty();
+    play->program = app.get_name();
+    if (app.count("--shrink") + app.count("--smallest") == 0) play->shrink_for = Duration(0);
+    for (const SimScenario& each : SimScenarios()) {
+      if (play->all || each.name == lab.scenario) play->files.push_back(each.name);
+    }
+    if (play->files.empty())
+      return absl::InvalidArgumentError("there is no scenario '" + lab.scenario +
+                                        "'; --list names them");
+    if (lab.seeds.empty() && (play->all || play->replay.empty()))
+      return absl::InvalidArgumentError(
+          "specify a scenario file, --seed S or --seeds N; --help has examples");
+  }
+  return Play(std::move(kinds), *std::move(play)).Run();
 }
 
 }  // namespace
@@ -170,25 +193,23 @@ int RunSimProgram(CLI::App& app, int argc, char** argv, LabKinds kinds) {
                           " --seeds 200\n  ", name, " --scenario cluster --seed 17 --trace"));
   LabArguments lab;
   lab.play.program = argv[0];
-  lab.run.program = name;
   AddArguments(app, &lab);
   app.add_option("--loglet", kinds.loglet,
-                 "With FILE: start each log on this loglet type, and make every other swap\n"
+                 "Start each log on this loglet type, and make every other swap\n"
                  "return to it")
-      ->needs("FILE")
       ->check(CLI::IsMember(server::NamesOf(kinds.hosted())));
   app.add_flag("--allow-stalls", kinds.allow_stalls,
                "Do not fail a run in which a registered protocol stalls without a fault");
   for (const registry::LogletType& type : registry::Types())
     kinds.messages.insert(type.messages.begin(), type.messages.end());
-  AddBuiltInArguments(app, &lab);
+  AddSeedArguments(app, &lab);
   Status fits = CheckArgumentLengths(argc, argv);
   try {
     if (fits.ok()) app.parse(argc, argv);
   } catch (const CLI::ParseError& error) {
     return app.exit(error) == 0 ? 0 : 2;
   }
-  StatusOr<int> code = fits.ok() ? RunArguments(std::move(lab), std::move(kinds)) : fits;
+  StatusOr<int> code = fits.ok() ? RunArguments(app, std::move(lab), std::move(kinds)) : fits;
   if (!code.ok())
     std::fprintf(stderr, "%s: %s\n", name.c_str(), PrintableLines(Message(code.status())).c_str());
   return code.value_or(2);

@@ -62,6 +62,7 @@ std::string MakeTrace(const TraceInput& input) {
   trace::Run run;
   Instant start = input.seen.start();
   run.title = input.options.title;
+  run.origin = input.origin;
   run.start = start;
   run.end = start + input.end;
   run.lanes = LanesOf(input);

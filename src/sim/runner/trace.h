@@ -27,6 +27,7 @@ struct TraceInput {
   std::vector<uint64_t> lines;  // of the history that show it
   const RunOptions& options;
   uint64_t nodes = 0;  // with those that were added
+  std::string origin;
 };
 
 std::string MakeTrace(const TraceInput& input);

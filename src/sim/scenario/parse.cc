@@ -170,6 +170,7 @@ std::string Print(const Scenario& scenario, Settings shown) {
     setting("mix", Text(scenario.read_percent) + " % reads", false);
   if (scenario.target != usual.target)
     setting("target", kTargets.at(static_cast<size_t>(scenario.target)), false);
+  if (scenario.poisson) setting("arrivals", "poisson", false);
   if (scenario.own_connections) setting("connections", "own", false);
   if (!scenario.client_zones.empty())
     setting("clients", "in " + absl::StrJoin(scenario.client_zones, " "), false);

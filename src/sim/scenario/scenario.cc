@@ -10,7 +10,7 @@ bool Scenario::Measures() const {
   };
   return warmup > Duration(0) || link_bytes_per_second > 0 || zone_delay || batch_bytes > 0 ||
          disks != Disks() || cpu > Duration(0) || logs > 1 || read_percent != Decimal() ||
-         target != Target::kLog || std::ranges::any_of(expect, is_figure);
+         target != Target::kLog || poisson || std::ranges::any_of(expect, is_figure);
 }
 
 std::string Scenario::ZoneOfClient(uint32_t number) const {

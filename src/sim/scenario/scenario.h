@@ -202,7 +202,8 @@ struct Scenario {
   bool own_connections = false;                // `connections own`
   std::vector<std::string> client_zones = {};  // `clients in a b`; empty: the first zone
   std::vector<std::string> reader_zones = {};  // `readers in c`; empty: as the other clients
-  Duration lasting{0};  // `lasting 30s`: a minority stays faulty for so long after the end
+  Duration lasting{0};   // `lasting 30s`: a minority stays faulty for so long after the end
+  bool poisson = false;  // `arrivals poisson`, in place of `arrivals even`
 
   // Whether it is about performance. Its journal files and batches then have their real sizes, and
   // no checker sends requests of its own.

@@ -11,9 +11,9 @@ namespace vlog::scenario {
 namespace {
 
 constexpr std::string_view kSettings[] = {
-    "nodes",   "log",    "write",       "read",    "delay",        "zones",   "links",  "disks",
-    "batches", "warmup", "logs",        "cpu",     "certificates", "archive", "rehome", "draw",
-    "mix",     "target", "connections", "clients", "readers",      "lasting"};
+    "nodes",   "log",    "write",       "read",    "delay",        "zones",   "links",   "disks",
+    "batches", "warmup", "logs",        "cpu",     "certificates", "archive", "rehome",  "draw",
+    "mix",     "target", "connections", "clients", "readers",      "lasting", "arrivals"};
 
 std::vector<std::string> ReadZoneNames(LineReader& in) {
   in.Expect("in");
@@ -62,6 +62,9 @@ void ScenarioReader::ReadSetting(std::string_view setting, LineReader& in) {
   } else if (setting == "connections") {
     scenario_.own_connections = in.Accept("own");
     if (!scenario_.own_connections) in.Expect("default");
+  } else if (setting == "arrivals") {
+    scenario_.poisson = in.Accept("poisson");
+    if (!scenario_.poisson) in.Expect("even");
   } else if (setting == "certificates") {
     bool optional = in.Accept("optional");
     if (!optional) in.Expect("required");

@@ -37,7 +37,10 @@ class Printer {
     std::string lanes = Lanes();
     std::string messages = Messages();  // fills names_ and leads_
     JsonObject out;
-    out.Text("format", "vlog-trace/1").Text("title", run_.title).Raw("end", Us(run_.end));
+    out.Text("format", "vlog-trace/1")
+        .Text("title", run_.title)
+        .Text("origin", run_.origin)
+        .Raw("end", Us(run_.end));
     out.Raw("lanes", lanes).Raw("classes", Classes()).Raw("names", Names());
     out.Raw("messages", messages).Raw("ops", Ops()).Raw("segments", Segments());
     out.Raw("marks", Marks()).Raw("changes", Changes()).Raw("leads", Leads());

@@ -66,6 +66,7 @@ struct Gap {  // without an acknowledgement
 
 struct Run {
   std::string title;
+  std::string origin;  // the version, the machine, the replicas and the scenario
   Instant start;
   Instant end;
   std::vector<Lane> lanes;

@@ -162,3 +162,13 @@ function redrawOnChange(draw) {
   matchMedia('(prefers-color-scheme: dark)').addEventListener('change', draw);
   look();
 }
+
+/**
+ * Adds lines of the user's text as they are.
+ * @param {Element} parent
+ * @param {string} text
+ */
+function addListing(parent, text) {
+  html('pre', {style: 'white-space: pre-wrap; overflow-wrap: anywhere; margin: 4px 0'}, parent,
+    text.trim().split('\n').map((line) => printable(line)).join('\n'));
+}

@@ -15,6 +15,27 @@ function sweptVariable(variants) {
   return swept;
 }
 
+/** @type {Record<string, number>[]} */
+const UNIT_FAMILIES = [
+  {us: 1, ms: 1e3, s: 1e6, min: 6e7},
+  {B: 1, kB: 1e3, KB: 1e3, KiB: 2 ** 10, MB: 1e6, MiB: 2 ** 20, GB: 1e9, GiB: 2 ** 30},
+];
+
+/**
+ * @param {string[]} values
+ * @returns {{numbers: number[], unit: string} | undefined} in the unit of the last one, if all are comparable numbers
+ */
+function asNumbers(values) {
+  const units = values.map((value) => /^[\d.]+ ?([A-Za-z%/]*)$/.exec(value)?.[1]);
+  const unit = units[units.length - 1];
+  if (unit === undefined || values.some((value) => value.includes('..'))) return undefined;
+  /** @type {(name: string) => string} */
+  const base = (name) => name.replace('/s', '');
+  const sizes = UNIT_FAMILIES.find((family) => base(unit) in family) ?? {[base(unit)]: 1};
+  const numbers = values.map((value, i) => parseFloat(value) * sizes[base(units[i] ?? '?')] / sizes[base(unit)]);
+  return numbers.every(Number.isFinite) ? {numbers, unit} : undefined;
+}
+
 /**
  * @param {SimRun} run
  * @returns {number} its writes and reads per second
@@ -30,8 +51,12 @@ function throughput(run) {
 function addCurves(section, variants) {
   const swept = sweptVariable(variants);
   if (!swept) return;
+  const numeric = asNumbers(swept.values);
   /** @type {(variant: Variant) => number} */
-  const place = ({choices}) => swept.values.indexOf(choices?.[swept.name] ?? '');
+  const place = ({choices}) => {
+    const index = swept.values.indexOf(choices?.[swept.name] ?? '');
+    return numeric?.numbers[index] ?? index;
+  };
   /** @type {(variant: Variant) => string} */
   const lineOf = ({choices, kind}) => Object.entries(choices ?? {}).filter(([name]) => name !== swept.name)
     .map((choice) => choice.join('=')).join(' ') || kind;
@@ -56,7 +81,8 @@ function addCurves(section, variants) {
     lines: lines((run) => clientOperations(run).filter((each) => each.name === name).map((each) => [throughput(run), each[`${percentile}_ms`]])),
   })));
   charts.push({
-    caption: 'Writes and reads per second', across: swept.name, categories: swept.values,
+    caption: 'Writes and reads per second', across: numeric?.unit ? `${swept.name}, ${numeric.unit}` : swept.name,
+    categories: numeric ? undefined : swept.values,
     lines: lines((run, variant) => [[place(variant), throughput(run)]]),
   });
   html('h3', {}, section, 'Latency against throughput');

@@ -1,6 +1,6 @@
 // Puts the page together: for each scenario file its plots, its hosts and its table.
 
-/** @type {{name: string, variants: Variant[], simulated?: unknown, about?: string}[]} */
+/** @type {{name: string, variants: Variant[], simulated?: unknown, about?: string, version?: string, machine?: string}[]} */
 const files = JSON.parse(byId('runs').textContent ?? '').files;
 
 const PLOTTED = [
@@ -72,6 +72,21 @@ function addTable(section, variants) {
   }
 }
 
+/**
+ * @param {HTMLElement} section
+ * @param {Variant[]} variants
+ */
+function addScenarios(section, variants) {
+  if (!variants.some(({scenario}) => scenario)) return;
+  html('h3', {}, section, 'What ran');
+  for (const {name, scenario, runs: [run]} of variants) {
+    const details = html('details', variants.length === 1 ? {open: ''} : {}, section);
+    html('summary', {}, details, printable(name) + (run.log_replicas ? `: ${counted(run.cluster_nodes, 'node')}, ${
+      counted(run.log_replicas, 'replica')} and a write quorum of ${run.log_write_quorum} at the start` : ''));
+    addListing(details, scenario ?? '');
+  }
+}
+
 function drawComparison() {
   byId('files').replaceChildren();
   for (const file of files) {
@@ -79,6 +94,11 @@ function drawComparison() {
     html('h2', {}, section, printable(file.name));
     html('p', {}, section, `${file.simulated === false ? 'These figures are from real processes.' : 'These figures are simulated.'} ${
       printable(file.about ?? '')}`);
+    if (file.version) html('p', {class: 'soft'}, section, printable(`VirtualLog ${file.version} ran on ${file.machine}.`, 300));
+    for (const {name, runs} of file.variants) {
+      const text = `${eventsText(runs)} ${lowerBoundsText(runs)}`.trim();
+      if (text) html('p', {class: 'bad'}, section, `${printable(name)}: ${text}`);
+    }
     for (const line of new Set(file.variants.flatMap((variant) => variant.left_out ?? []))) {
       html('p', {class: 'bad'}, section, `Left out or not checked: ${printable(line, 200)}`);
     }
@@ -99,6 +119,7 @@ function drawComparison() {
       .forEach((node, i) => drawSeeds(node, variants, plotted[i][0]));
     if (variants[0].runs[0].hosts.length > 0) addHosts(section, variants);
     addTable(section, variants);
+    addScenarios(section, variants);
   }
 }
 

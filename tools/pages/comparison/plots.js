@@ -2,7 +2,10 @@
 
 /** @typedef {{host: string, sent: number, received: number, written: number}} HostBytes */
 /** @typedef {Record<string, number> & {seed: number, ok: number} & {hosts: HostBytes[]} & Measured} SimRun */
-/** @typedef {{name: string, kind: string, seconds: number, runs: SimRun[], choices?: Record<string, string>, left_out?: string[]}} Variant */
+/**
+ * @typedef {{name: string, kind: string, seconds: number, runs: SimRun[], choices?: Record<string, string>, left_out?: string[],
+ *   scenario?: string}} Variant
+ */
 
 const ROW = 24;
 

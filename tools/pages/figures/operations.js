@@ -39,6 +39,27 @@ function timelineCharts(measured) {
 }
 
 /**
+ * @param {Record<string, number | undefined>[]} runs
+ * @returns {string} what became of their events, or nothing if all succeeded
+ */
+function eventsText(runs) {
+  const [due, failed, unstarted, skipped] = ['due', 'failed', 'unstarted', 'skipped']
+    .map((name) => runs.reduce((sum, run) => sum + (run[`events_${name}`] ?? 0), 0));
+  if (failed + unstarted + skipped === 0) return '';
+  return `${count(failed)} of ${counted(due, 'event')} failed, ${count(unstarted)} never began, and ${count(skipped)} ${
+    skipped === 1 ? 'was' : 'were'} skipped.`;
+}
+
+/**
+ * @param {Measured[]} runs
+ * @returns {string} a warning, or nothing if all operations were answered
+ */
+function lowerBoundsText(runs) {
+  const open = runs.flatMap(clientOperations).reduce((sum, {unanswered}) => sum + unanswered, 0);
+  return open > 0 ? `${counted(open, 'operation')} got no answer, so the latencies are lower bounds.` : '';
+}
+
+/**
  * Adds a table of the medians over some runs, by operation, phase and loglet type.
  * @param {HTMLElement} parent
  * @param {Measured[]} runs

@@ -8,6 +8,7 @@
  * @typedef {object} RunEvent
  * @property {string} kind 'swap', 'kill', 'pause', 'return', ...
  * @property {number} at_ms when it began, since the start of the run
+ * @property {number} [due_ms]
  * @property {string} [what] the event in the scenario language; of a heal, the fault that ended
  * @property {number} [call_ms] until it was done
  * @property {string} [from] of a swap: the kind of loglet before
@@ -56,6 +57,7 @@
  * @property {unknown} [command]
  * @property {unknown} [version]
  * @property {unknown} [machine]
+ * @property {string} [scenario]
  * @property {{ [name: string]: unknown }} [setup]
  */
 
@@ -130,7 +132,7 @@ const swaps = swapsOf(run.events);
 const failedSwaps = swaps.filter((swap) => swap.error !== undefined);
 /** The longest pause first. */
 const worstSwaps = swaps.filter(paused).sort((a, b) => b.gap_ms - a.gap_ms);
-const endings = ['return', 'resume', 'heal'];
+const endings = ['return', 'resume', 'heal', 'undrain'];
 /** Those that failed never happened; the table has them. */
 const faults = run.events.filter((event) => event.kind !== 'swap' && !endings.includes(event.kind)
   && event.error === undefined);
@@ -158,6 +160,8 @@ function faultText(fault) {
  * @returns {number} when it was over, in milliseconds since the start
  */
 function faultEnd(fault) {
+  // A procedure lasts as long as its commands.
+  if (fault.call_ms && fault.kind !== 'drain') return Math.min((fault.due_ms ?? fault.at_ms) + fault.call_ms, run.duration_ms);
   const over = run.events.find((event) => endings.includes(event.kind) && event.at_ms > fault.at_ms
     && event.node === fault.node && event.error === undefined
     && (event.kind !== 'heal' || event.what === fault.what));

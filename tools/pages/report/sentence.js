@@ -70,6 +70,7 @@ function warnings() {
   for (const event of run.events.filter((each) => each.kind !== 'swap' && each.error).slice(0, 3)) {
     found.push(`${capital(faultText(event))} did not happen: ${printable(event.error ?? '', 200)}`);
   }
+  found.push(...[eventsText([run.verdict]), missedRate ? '' : lowerBoundsText([run])].filter((text) => text));
   const late = run.generator_late_ms?.[1] ?? 0;
   if (late > 5) {
     found.push(`The load generator ran ${ms(late)} behind schedule (p99). The machine was `

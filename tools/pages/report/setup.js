@@ -35,6 +35,7 @@ function factsOf(origin) {
     ['machine', origin.machine], ['setup', origin.setup]])) {
     add(name, value);
   }
+  if (origin.scenario) facts.set('scenario', origin.scenario);
   return facts;
 }
 
@@ -52,7 +53,8 @@ function writeSetup() {
     html('th', { scope: 'row', class: 'soft' }, row, name);
     for (const facts of older ? [now, before] : [now]) {
       const text = facts.get(name) ?? '–';
-      const cell = html('td', { class: 'text' }, row, name === 'command' ? null : text);
+      const cell = html('td', { class: 'text' }, row, name === 'command' || name === 'scenario' ? null : text);
+      if (name === 'scenario') addListing(cell, text);
       if (name === 'command') html('code', {}, cell, text);
       if (differs && facts === before) html('strong', {}, cell, ' ≠');
     }

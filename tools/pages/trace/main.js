@@ -24,6 +24,8 @@ function writeSentence() {
   byId('verdict').textContent = `${run.violation ? `${printable(run.violation.why, 1000)}. ` : pause}`
     + 'Drag to pan. Scroll or press + and − to zoom. Click a message to show its causal history, '
     + 'and press Escape to clear the selection.';
+  byId('origin').hidden = !run.origin;
+  addListing(byId('origin'), run.origin ?? '');
 }
 
 function offerClasses() {

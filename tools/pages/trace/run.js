@@ -16,6 +16,7 @@
 /**
  * @typedef {object} Experiment
  * @property {string} title
+ * @property {string} [origin]
  * @property {number} end
  * @property {Lane[]} lanes
  * @property {string[]} classes of messages

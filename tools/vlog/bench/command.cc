@@ -64,6 +64,8 @@ class Sweep {
     code_ = WorseCode(code_, failed);
     if (failed != kDone) return false;
     const Result& result = outcome.result;
+    for (size_t i = 0; i <= first_.beside.size(); ++i)
+      variant[i].scenario = result.setup.planned ? result.setup.scenario : result.setup.command;
     // Later runs keep the rate that the first has chosen.
     variants_[index].setup.rate = result.setup.rate;
     variants_[index].rate_given = true;
@@ -98,7 +100,10 @@ class Sweep {
   const Arguments& first_ = variants_.front();
   const bool single_ = variants_.size() * first_.runs == 1;
   measure::ComparedFile compared_{first_.plan.empty() ? "vlog bench" : first_.plan,
-                                  /*simulated=*/false};
+                                  /*simulated=*/false,
+                                  {},
+                                  env::ThisVersion(),
+                                  env::ThisMachine().Text()};
   int code_ = kDone;
   bool written_ = false;
 };

@@ -11,6 +11,13 @@ namespace vlog::cli::bench {
 namespace {
 
 constexpr int kSwapAttempts = 5;
+constexpr size_t kMostCalls = 64;
+// After the end of the run and the healing.
+constexpr Duration kLastProcedures = std::chrono::minutes(5);
+
+Status RunEnded() {
+  return absl::DeadlineExceededError("the run ended before this event could start");
+}
 
 }  // namespace
 
@@ -20,113 +27,76 @@ Director::Director(virtuallog::SharedLog& log, Means means, Meter* meter)
       means_(means),
       meter_(meter),
       changed_(scheduler_),
-      tasks_(scheduler_) {}
+      tasks_(scheduler_) {
+  if (means.own == nullptr) return;
+  faults_ = std::make_unique<Faults>(*means.own, means.wires, [this](DoneEvent ending) {
+    ending.phase = phase_;
+    if (ending.at < stopped_at_ || !ending.status.ok()) done_.push_back(std::move(ending));
+  });
+  if (means.commands != nullptr)
+    procedures_ = std::make_unique<Procedures>(*means.own, *faults_, *means.commands);
+}
 
 Task<void> Director::Run(std::vector<Action> actions, Instant start) {
-  std::vector<Action> swaps;
-  std::vector<Action> others;
-  std::vector<Action> waiting;
-  for (Action& action : actions) {
-    bool swap = std::holds_alternative<scenario::Swap>(action.event);
-    std::vector<Action>& list = action.when ? waiting : swap ? swaps : others;
-    list.push_back(std::move(action));
+  kills_operators_ = KillsOperators(actions);
+  std::ranges::copy_if(actions, std::back_inserter(waiting_),
+                       [](const Action& each) { return each.when.has_value(); });
+  for (const Action& action : actions) {
+    if (action.when) continue;
+    const Instant due = start + action.at;
+    while (scheduler_.Now() < std::min(due, stopped_at_) && !scheduler_.stopping())
+      (void)co_await changed_.Wait(due);
+    if (due > stopped_at_) break;
+    tasks_.Spawn(Perform(action.event, Due(action, due), action.repeats));
   }
-  tasks_.Spawn(RunReached(std::move(waiting)));
-  tasks_.Spawn(RunSwaps(std::move(swaps), start));
-  tasks_.Spawn(RunOthers(std::move(others), start));
-  co_await tasks_.Join();
 }
 
 void Director::Stop() {
-  stopped_ = true;
+  stopped_at_ = std::min(stopped_at_, scheduler_.Now());
   changed_.NotifyAll();
-}
-
-Task<bool> Director::Await(Instant time) {
-  while (!stopped_ && scheduler_.Now() < time) {
-    Status waited = co_await changed_.Wait(time);
-    if (absl::IsCancelled(waited)) co_return false;
-  }
-  co_return !stopped_;
-}
-
-Task<void> Director::RunSwaps(std::vector<Action> swaps, Instant start) {
-  for (const Action& action : swaps) {
-    bool now = co_await Await(start + action.at);
-    if (now) {
-      co_await Do(action.event);
-      continue;
-    }
-    // One whose time had come waited for the swap before it.
-    if (scheduler_.Now() < start + action.at) break;
-    DoneEvent missed = Begin("swap");
-    missed.to = std::get<scenario::Swap>(action.event).kinds.front();
-    End(std::move(missed),
-        absl::DeadlineExceededError("the run ended before this swap could start"));
-  }
-}
-
-Task<void> Director::RunOthers(std::vector<Action> others, Instant start) {
-  for (const Action& action : others) {
-    bool now = co_await Await(start + action.at);
-    if (!now) break;
-    co_await Do(action.event);
-  }
-}
-
-void Director::Reached(const scenario::WhenReaches& message) {
-  reached_.push_back(message);
-  changed_.NotifyAll();
-}
-
-Task<void> Director::RunReached(std::vector<Action> waiting) {
-  while (!waiting.empty() && !stopped_) {
-    std::vector<scenario::WhenReaches> reached = std::exchange(reached_, {});
-    for (const scenario::WhenReaches& message : reached) {
-      auto first = std::find_if(waiting.begin(), waiting.end(),
-                                [&](const Action& action) { return action.when == message; });
-      if (first == waiting.end()) continue;
-      scenario::Event event = std::move(first->event);
-      waiting.erase(first);
-      co_await Do(event);
-    }
-    if (!reached_.empty()) continue;
-    Status waited = co_await changed_.Wait();
-    if (!waited.ok()) break;
-  }
-  for (const Action& action : waiting) {
-    End(Begin("nothing", action.event),
+  for (const Action& action : std::exchange(waiting_, {})) {
+    DoneEvent event = Due(action, stopped_at_);
+    event.kind = "nothing";
+    End(std::move(event),
         absl::NotFoundError("the triggering message was never seen: " + action.when->message));
   }
 }
 
-Task<void> Director::Do(scenario::Event event) {
-  if (const auto* phase = std::get_if<scenario::Phase>(&event)) {
-    phase_ = phase->name;
-    meter_->BeginPhase(phase_, scheduler_.Now());
-  }
-  if (const auto* swap = std::get_if<scenario::Swap>(&event)) co_await Swap(*swap);
-  if (const auto* kill = std::get_if<scenario::Kill>(&event)) {
-    co_await Strike(event, kill->who, kill->lasts);
-  }
-  if (const auto* pause = std::get_if<scenario::Pause>(&event)) {
-    co_await Strike(event, pause->who, pause->lasts);
-  }
-  if (const auto* cut = std::get_if<scenario::Cut>(&event)) co_await Cut(*cut);
-  if (const auto* lose = std::get_if<scenario::Lose>(&event)) Lose(*lose);
-  if (const auto* slow = std::get_if<scenario::Slow>(&event)) co_await Slow(*slow);
-  if (const auto* load = std::get_if<scenario::Load>(&event)) means_.set_load(*load);
-  if (std::holds_alternative<scenario::Trim>(event)) tasks_.Spawn(Trim());
-  if (std::holds_alternative<scenario::Heal>(event)) co_await Heal();
+void Director::Interrupt() {
+  Stop();
+  if (procedures_ != nullptr) procedures_->GiveUpAt(scheduler_.Now());
 }
 
-DoneEvent Director::Begin(const std::string& kind, std::optional<scenario::Event> asked) {
-  DoneEvent event;
-  event.kind = kind;
-  event.phase = phase_;
-  event.at = scheduler_.Now();
-  event.asked = std::move(asked);
+Task<void> Director::Finish() {
+  if (faults_ != nullptr) faults_->Heal();
+  if (procedures_ != nullptr) procedures_->GiveUpAt(scheduler_.Now() + kLastProcedures);
+  co_await tasks_.Join();
+  if (faults_ != nullptr) co_await faults_->Join();
+}
+
+void Director::Reached(const scenario::WhenReaches& message) {
+  const auto first = std::ranges::find(waiting_, message, &Action::when);
+  if (first == waiting_.end()) return;
+  tasks_.Spawn(Perform(first->event, Due(*first, scheduler_.Now()), /*repeats=*/false));
+  waiting_.erase(first);
+}
+
+Task<void> Director::Do(scenario::Event event) {
+  return Perform(event, Due({Duration(0), event}, scheduler_.Now()), /*repeats=*/false);
+}
+
+DoneEvent Director::Due(const Action& action, Instant due) {
+  const std::string text = scenario::Print(action.event);
+  DoneEvent event{text.substr(0, text.find(' ')), phase_, due, Status(), NodeId(), action.event};
+  if (const auto* swap = std::get_if<scenario::Swap>(&action.event)) event.to = swap->kinds.front();
+  event.planned = {++occurrences_, action.line, due, DoneEvent::Fate::kUnstarted};
   return event;
+}
+
+void Director::Begin(DoneEvent* event) {
+  event->at = scheduler_.Now();
+  event->phase = phase_;
+  event->planned.fate = DoneEvent::Fate::kBegan;
 }
 
 void Director::End(DoneEvent event, const Status& status) {
@@ -134,18 +104,52 @@ void Director::End(DoneEvent event, const Status& status) {
   done_.push_back(std::move(event));
 }
 
-Task<void> Director::Swap(scenario::Swap swap) {
-  DoneEvent event = Begin("swap", swap);
+Task<void> Director::Perform(scenario::Event what, DoneEvent event, bool repeats) {
+  const StatusOr<Nodes> targets = co_await FindTargets(what);
+  if (stopped_at_ != Instant::Max()) co_return End(std::move(event), RunEnded());
+  const auto* swap = std::get_if<scenario::Swap>(&what);
+  if (swap != nullptr || std::holds_alternative<scenario::Trim>(what)) {
+    if (calls_ == kMostCalls)
+      co_return End(std::move(event), absl::ResourceExhaustedError(absl::StrCat(
+                                          calls_, " earlier swaps and trims were still running")));
+    ++calls_;
+    Begin(&event);
+    Task<void> call = swap != nullptr ? Swap(*swap, event) : Trim(event);
+    co_await std::move(call);
+    --calls_;
+    co_return;
+  }
+  if (const auto* admin = std::get_if<scenario::Admin>(&what); admin != nullptr && targets.ok()) {
+    if (!targets->empty()) event.node = targets->front();
+    co_return co_await RunProcedure(*admin, event, repeats);
+  }
+  Begin(&event);
+  if (!targets.ok()) co_return End(std::move(event), targets.status());
+  if (const auto* phase = std::get_if<scenario::Phase>(&what)) {
+    phase_ = phase->name;
+    meter_->BeginPhase(phase_, event.planned.due);
+  } else if (const auto* load = std::get_if<scenario::Load>(&what)) {
+    means_.set_load(*load);
+  } else if (std::holds_alternative<scenario::Heal>(what)) {
+    faults_->Heal();
+  } else {
+    co_return Inject(what, *targets, std::move(event));
+  }
+  event.listed = false;
+  End(std::move(event), absl::OkStatus());
+}
+
+Task<void> Director::Swap(scenario::Swap swap, DoneEvent event) {
   event.measured = meter_->BeginEvent(PauseFinder::Until::kNextAck, event.at);
-  measure::TimedCall call = Time(Operation::kSwap);
+  measure::TimedCall call = Time(Operation::kSwap, event.planned.due);
   Status done;
   for (int attempt = 0; attempt < kSwapAttempts; ++attempt) {
     done = co_await SwapOnce(swap, &event);
-    // A monitor was first: its choice stands, and the swap starts from there.
+    // A monitor or another swap was first: its choice stands, and the swap starts from there.
     if (!absl::IsAborted(done)) break;
   }
   Instant now = scheduler_.Now();
-  event.call = now - event.at;
+  event.call = now - event.planned.due;
   if (!absl::IsCancelled(done)) call.End(done.ok());
   meter_->EndEvent(*event.measured, now);
   if (absl::IsCancelled(done)) {
@@ -158,10 +162,9 @@ Task<void> Director::Swap(scenario::Swap swap) {
 
 Task<Status> Director::SwapOnce(scenario::Swap swap, DoneEvent* event) {
   event->from = log_.known_chain()->last().made.kind;
-  event->to = swap.kinds.front();
-  if (means_.swapper != nullptr) {
+  if (kills_operators_) {
     event->times.Began(scheduler_.Now());
-    Status done = co_await means_.swapper->Swap(std::move(swap));
+    Status done = co_await means_.commands->Swap(swap);
     event->times.Written(scheduler_.Now());
     auto chain = co_await log_.ReadChain();
     if (done.ok() && chain.ok()) event->segment = (*chain)->last().index;
@@ -179,167 +182,123 @@ Task<Status> Director::SwapOnce(scenario::Swap swap, DoneEvent* event) {
   co_return done;
 }
 
-std::optional<Instant> Director::EndOf(const std::optional<scenario::Span>& lasts) {
-  if (!lasts) return std::nullopt;
-  return scheduler_.Now() + Draw(*lasts);
-}
-
-Duration Director::Draw(const scenario::Span& span) {
-  auto range = static_cast<uint64_t>((span.most - span.least).count()) + 1;
-  return span.least + Duration(static_cast<int64_t>(log_.env().RandomBelow(range)));
-}
-
-Task<void> Director::Strike(scenario::Event asked, scenario::Process who,
-                            std::optional<scenario::Span> lasts) {
-  if (who.role == scenario::Process::Role::kOperator) co_return KillOperator(std::move(asked));
-  bool kill = std::holds_alternative<scenario::Kill>(asked);
-  StatusOr<NodeId> node = co_await FindNode(means_.own->cluster(), log_, who);
-  DoneEvent event = Begin(kill ? "kill" : "pause", std::move(asked));
-  if (!node.ok()) co_return End(std::move(event), node.status());
-  event.node = *node;
-  bool away = killed_.contains(*node) || paused_.contains(*node);
-  if (away) {
-    co_return End(std::move(event),
-                  absl::FailedPreconditionError("the node is already killed or paused"));
-  }
-  event.measured = meter_->BeginEvent(PauseFinder::Until::kAnswer, event.at);
-  (kill ? killed_ : paused_).insert(*node);
-  Status closed;
-  if (kill) means_.own->processes().Kill(*node);
-  if (kill && means_.wires != nullptr) closed = means_.wires->Close(*node);
-  if (!kill) means_.own->processes().Pause(*node);
-  meter_->EndEvent(*event.measured, scheduler_.Now());
-  std::optional<Instant> end = EndOf(lasts);
-  if (end) tasks_.Spawn(ReturnAt(*node, *end));
-  End(std::move(event), closed);
-}
-
-void Director::KillOperator(scenario::Event asked) {
-  DoneEvent event = Begin("kill", std::move(asked));
-  means_.swapper->Kill();
-  End(std::move(event), absl::OkStatus());
-}
-
-Task<void> Director::Cut(scenario::Cut cut) {
-  if (cut.who) {
-    client::Cluster& cluster = means_.own->cluster();
-    StatusOr<NodeId> node = co_await FindNode(cluster, log_, *cut.who);
-    if (!node.ok()) co_return End(Begin("cut", cut), node.status());
-    cut.who.reset();
-    cut.from.assign(1, *node);
-    if (cut.to.empty()) cut.to = cluster.nodes().peers().Nodes();
-    std::erase(cut.to, *node);
-  }
-  Impair("cut", cut, cut.lasts);
-}
-
-Task<void> Director::Slow(scenario::Slow slow) {
-  if (slow.who.role != scenario::Process::Role::kClient) {
-    StatusOr<NodeId> node = co_await FindNode(means_.own->cluster(), log_, slow.who);
-    if (!node.ok()) co_return End(Begin("slow", slow), node.status());
-    slow.who = {scenario::Process::Role::kNode, static_cast<uint32_t>(node->value())};
-  }
-  slow.by.least = slow.by.most = Draw(slow.by);
-  Impair("slow", slow, slow.lasts);
-}
-
-void Director::Impair(const std::string& kind, scenario::Event fault,
-                      std::optional<scenario::Span> lasts) {
-  if (stopped_) return;
-  DoneEvent event = Begin(kind, fault);
-  event.measured = meter_->BeginEvent(PauseFinder::Until::kAnswer, event.at);
-  link_faults_.push_back(fault);
-  means_.wires->SetFaults(link_faults_);
-  meter_->EndEvent(*event.measured, scheduler_.Now());
-  std::optional<Instant> end = EndOf(lasts);
-  if (end) tasks_.Spawn(MendAt(std::move(fault), *end));
-  End(std::move(event), absl::OkStatus());
-}
-
-Task<void> Director::Trim() {
-  DoneEvent event = Begin("trim", scenario::Trim());
-  measure::TimedCall call = Time(Operation::kTrim);
+Task<void> Director::Trim(DoneEvent event) {
+  measure::TimedCall call = Time(Operation::kTrim, event.planned.due);
   StatusOr<Lsn> trimmed = co_await log_.Trim(means_.verified_end());
   call.End(trimmed.ok());
-  if (!trimmed.ok()) End(std::move(event), trimmed.status());
+  event.listed = !trimmed.ok();
+  End(std::move(event), trimmed.status());
 }
 
-measure::TimedCall Director::Time(Operation operation) {
-  return {meter_, operation, [this] { return scheduler_.Now(); }};
+measure::TimedCall Director::Time(Operation operation, Instant due) {
+  return {meter_, operation, [this] { return scheduler_.Now(); }, due};
 }
 
-void Director::Lose(scenario::Lose lose) {
-  EndLoss();
-  DoneEvent event = Begin("lose", lose);
-  event.measured = meter_->BeginEvent(PauseFinder::Until::kAnswer, event.at);
-  loss_ = event;
-  constexpr double kWhole = 100;  // percent
-  means_.wires->Lose(lose.percent.value() / kWhole);
-  std::optional<Instant> end = EndOf(lose.lasts);
-  if (end) tasks_.Spawn(MendAt(std::move(lose), *end));
-  End(std::move(event), absl::OkStatus());
-}
-
-Task<void> Director::MendAt(scenario::Event event, Instant time) {
-  bool now = co_await Await(time);
-  if (!now) co_return;
-  if (loss_ && loss_->asked == event) EndLoss();
-  Mend(event);
-}
-
-void Director::Mend(const scenario::Event& fault) {
-  auto same = std::ranges::find(link_faults_, fault);
-  if (same == link_faults_.end()) return;  // healed
-  if (!stopped_) End(Begin("heal", fault), absl::OkStatus());
-  link_faults_.erase(same);
-  means_.wires->SetFaults(link_faults_);
-}
-
-// Message loss can stall the writers at any time, so it is charged for as long as it lasts.
-void Director::EndLoss() {
-  if (!loss_) return;
-  means_.wires->Lose(0);
-  meter_->EndEvent(*loss_->measured, scheduler_.Now());
-  if (!stopped_) End(Begin("heal", loss_->asked), absl::OkStatus());
-  loss_.reset();
-}
-
-// When the run is over it is Heal() that does it.
-Task<void> Director::ReturnAt(NodeId node, Instant time) {
-  bool now = co_await Await(time);
-  if (now) co_await Return(node);
-}
-
-Task<void> Director::Return(NodeId node) {
-  if (paused_.erase(node) > 0) {
-    means_.own->processes().Resume(node);
-    TellBack("resume", node, absl::OkStatus());
+Task<void> Director::RunProcedure(scenario::Admin admin, DoneEvent event, bool repeats) {
+  if (const Status safe = procedures_->Check(admin, event.node, repeats); !safe.ok()) {
+    event.planned.fate = DoneEvent::Fate::kSkipped;
+    co_return End(std::move(event), safe);
   }
-  bool starts = killed_.contains(node) && returning_.insert(node).second;
-  if (!starts) co_return;
-  if (means_.wires != nullptr) {
-    Status opened = means_.wires->Open(node);
-    if (!opened.ok()) co_return TellBack("return", node, opened);
-  }
-  StatusOr<Duration> served = co_await means_.own->Return(node);
-  returning_.erase(node);
-  killed_.erase(node);
-  TellBack("return", node, served.status());
+  if (admin.verb == scenario::Admin::Verb::kDrain)
+    faults_->UndoAfter(admin.lasts, [this, node = event.node] { tasks_.Spawn(Undrain(node)); });
+  const std::function<void()> began = [this, &event] {
+    Begin(&event);
+    event.measured = meter_->BeginEvent(PauseFinder::Until::kAnswer, event.at);
+  };
+  Task<Status> procedure = procedures_->Run(admin, event.node, began);
+  const Status done = co_await std::move(procedure);
+  event.call = scheduler_.Now() - event.planned.due;
+  if (event.measured) meter_->EndEvent(*event.measured, scheduler_.Now());
+  End(std::move(event), done);
 }
 
-void Director::TellBack(const std::string& kind, NodeId node, const Status& status) {
-  if (stopped_ && status.ok()) return;
-  DoneEvent event = Begin(kind);
-  event.node = node;
+Task<void> Director::Undrain(NodeId node) {
+  const Status done = co_await procedures_->Undrain(node);
+  if (!done.ok() || scheduler_.Now() < stopped_at_)
+    done_.push_back({"undrain", phase_, scheduler_.Now(), done, node});
+}
+
+Task<StatusOr<Director::Nodes>> Director::FindTargets(scenario::Event what) {
+  using Role = scenario::Process::Role;
+  const std::optional<scenario::Process> who = TargetOf(what);
+  if (!who || who->role == Role::kClient || who->role == Role::kOperator) co_return Nodes();
+  if (who->role == Role::kNode) co_return Nodes(1, NodeId(who->number));
+  Nodes nodes = faults_->members();
+  if (who->role == Role::kZone) {
+    std::erase_if(nodes, [&](NodeId each) { return means_.zone_of(each) != who->zone; });
+    if (nodes.empty()) co_return absl::FailedPreconditionError("the zone has no node");
+    co_return nodes;
+  }
+  if (who->role != Role::kAny) {
+    const StatusOr<NodeId> leader = co_await FindLeader(means_.own->cluster(), log_);
+    VLOG_CO_RETURN_IF_ERROR(leader);
+    if (who->role == Role::kLeader && *leader == NodeId())
+      co_return absl::FailedPreconditionError(
+          "no node is the leader: the benchmark's client owns the ledger");
+    if (who->role == Role::kLeader) co_return Nodes(1, *leader);
+    nodes = FactsOf(log_, log_.known_chain()->last()).replicas;
+    std::erase_if(nodes, [&](NodeId each) { return each == *leader || !faults_->IsUp(each); });
+    if (nodes.empty())
+      co_return absl::FailedPreconditionError("the segment has no follower that is up");
+  }
+  co_return Nodes(1, nodes[log_.env().RandomBelow(nodes.size())]);
+}
+
+void Director::Inject(const scenario::Event& what, const Nodes& targets, DoneEvent event) {
+  if (const auto* lose = std::get_if<scenario::Lose>(&what))
+    return Impair(what, lose->lasts, event);
+  if (const auto* throttle = std::get_if<scenario::Throttle>(&what))
+    return Impair(what, throttle->lasts, event);
+  if (const auto* asked = std::get_if<scenario::Cut>(&what)) {
+    scenario::Cut cut = *asked;
+    cut.who.reset();
+    if (cut.from.empty()) cut.from = targets;
+    if (cut.to.empty()) cut.to = faults_->members();
+    for (const NodeId node : cut.from) std::erase(cut.to, node);
+    if (!cut.to.empty()) return Impair(cut, cut.lasts, event);
+    return End(event,
+               absl::FailedPreconditionError("no node is on the other side of the partition"));
+  }
+  if (const auto* asked = std::get_if<scenario::Slow>(&what)) {
+    scenario::Slow slow = *asked;
+    slow.by.least = slow.by.most = faults_->Draw(slow.by);
+    if (targets.empty()) Impair(slow, slow.lasts, event);
+    for (const NodeId node : targets) {
+      slow.who = {scenario::Process::Role::kNode, static_cast<uint32_t>(node.value())};
+      Impair(slow, slow.lasts, event);
+    }
+    return;
+  }
+  if (targets.empty()) {
+    means_.commands->KillSwaps();
+    return End(std::move(event), absl::OkStatus());
+  }
+  const auto* kill = std::get_if<scenario::Kill>(&what);
+  const auto* pause = std::get_if<scenario::Pause>(&what);
+  const bool wipes = std::holds_alternative<scenario::Disk>(what);
+  if (wipes) event.kind = "wipe";
+  for (const NodeId node : targets) {
+    event.node = node;
+    Injected(event, kill != nullptr    ? faults_->Kill(node, kill->lasts)
+                    : pause != nullptr ? faults_->Pause(node, pause->lasts)
+                                       : faults_->Restart(node, wipes));
+  }
+}
+
+void Director::Injected(DoneEvent event, const Status& status) {
+  if (status.ok()) {
+    event.measured = meter_->BeginEvent(PauseFinder::Until::kAnswer, event.at);
+    // Message loss can stall the writers at any time, so it is charged for as long as it lasts.
+    if (event.kind != "lose") meter_->EndEvent(*event.measured, scheduler_.Now());
+  }
   End(std::move(event), status);
 }
 
-Task<void> Director::Heal() {
-  while (!link_faults_.empty()) Mend(link_faults_.front());
-  EndLoss();
-  std::set<NodeId> away = paused_;
-  away.insert(killed_.begin(), killed_.end());
-  for (NodeId node : away) co_await Return(node);
+void Director::Impair(const scenario::Event& fault, const Faults::Lasts& lasts, DoneEvent event) {
+  event.asked = fault;
+  Injected(std::move(event), faults_->Impair(fault, lasts, [this, place = done_.size()] {
+    if (done_[place].kind == "lose") meter_->EndEvent(*done_[place].measured, scheduler_.Now());
+  }));
 }
 
 }  // namespace vlog::cli::bench

@@ -9,8 +9,8 @@
 #include "async/task_group.h"
 #include "client/cluster.h"
 #include "vlog/bench/plan.h"
+#include "vlog/bench/procedures.h"
 #include "vlog/bench/result.h"
-#include "vlog/bench/swapper.h"
 #include "vlog/own_nodes.h"
 #include "vlog/wires/wires.h"
 
@@ -18,83 +18,73 @@ namespace vlog::cli::bench {
 
 // What events are made with.
 struct Means {
-  OwnNodes* own = nullptr;     // null where the nodes are somebody else's: nothing but swaps there
-  Wires* wires = nullptr;      // between own nodes; null where no event needs them
-  Swapper* swapper = nullptr;  // who swaps; null: this process
+  OwnNodes* own = nullptr;  // null where the nodes are somebody else's: nothing but swaps there
+  Wires* wires = nullptr;   // between own nodes; null where no event needs them
+  Operator* commands = nullptr;  // for procedures, and for swaps that may be killed
   virtuallog::SharedLog* other_client = nullptr;  // swaps the log; null: the writers' client does
   const char* reason = "bench: ";  // prefix of the reason that a swap records in the chain
   std::function<void(const scenario::Load&)> set_load = {};
   std::function<Lsn()> verified_end = {};  // a trim goes this far
+  std::function<std::string(NodeId)> zone_of = {};
 };
 
-// Swaps follow each other; faults happen at their time, also during a swap.
+// Each event begins at its time, whatever the earlier ones are doing, so swaps may compete.
 //
 // Thread rule: the shell's loop, on the main thread. All that it is given outlives it.
 class Director {
  public:
   Director(virtuallog::SharedLog& log, Means means, Meter* meter);
 
-  // Returns when all has happened, nodes that were to return later included. What was not begun
-  // when Stop() is called does not happen.
+  // Returns when the last event has begun, or after Stop(). Finish() follows.
   Task<void> Run(std::vector<Action> actions, Instant start);
   // Performs one event now.
   Task<void> Do(scenario::Event event);
+  // No further event begins, and the faults stay.
   void Stop();
+  // The same, and procedures are given up.
+  void Interrupt();
   // Such a message has come to its node.
   void Reached(const scenario::WhenReaches& message);
-  // Lets all nodes run again that are killed or paused, and all messages pass. Also beside Run().
-  Task<void> Heal();
+  // Ends all faults, and waits for the events that have begun or are queued.
+  Task<void> Finish();
 
   // In the order in which they ended.
   const std::vector<DoneEvent>& done() const { return done_; }
 
  private:
-  Task<void> RunSwaps(std::vector<Action> swaps, Instant start);
-  Task<void> RunOthers(std::vector<Action> others, Instant start);
-  // Those that wait for a message, in the order in which these come.
-  Task<void> RunReached(std::vector<Action> waiting);
-  // Whether that time has come, and not Stop().
-  Task<bool> Await(Instant time);
+  using Nodes = std::vector<NodeId>;
 
-  Task<void> Swap(scenario::Swap swap);
+  // An occurrence of the action, which has not begun.
+  DoneEvent Due(const Action& action, Instant due);
+  Task<void> Perform(scenario::Event what, DoneEvent event, bool repeats);
+  Task<void> Swap(scenario::Swap swap, DoneEvent event);
   Task<Status> SwapOnce(scenario::Swap swap, DoneEvent* event);
-  // Kills or pauses a node.
-  Task<void> Strike(scenario::Event event, scenario::Process who,
-                    std::optional<scenario::Span> lasts);
-  void KillOperator(scenario::Event event);
-  Task<void> Cut(scenario::Cut cut);
-  void Lose(scenario::Lose lose);
-  Task<void> Slow(scenario::Slow slow);
-  Task<void> Trim();
-  measure::TimedCall Time(Operation operation);
-  // Begins and ends a cut or a slow link.
-  void Impair(const std::string& kind, scenario::Event fault, std::optional<scenario::Span> lasts);
-  void Mend(const scenario::Event& fault);
-  void EndLoss();
-  // When what begins now is over; none: not before Heal().
-  std::optional<Instant> EndOf(const std::optional<scenario::Span>& lasts);
-  Duration Draw(const scenario::Span& span);
-  Task<void> MendAt(scenario::Event event, Instant time);
-  Task<void> ReturnAt(NodeId node, Instant time);
-  Task<void> Return(NodeId node);
-  // A node is back. After the run that is no event any more.
-  void TellBack(const std::string& kind, NodeId node, const Status& status);
-  DoneEvent Begin(const std::string& kind, std::optional<scenario::Event> asked = std::nullopt);
+  Task<void> Trim(DoneEvent event);
+  Task<void> RunProcedure(scenario::Admin admin, DoneEvent event, bool repeats);
+  Task<void> Undrain(NodeId node);
+  // Empty unless the event names nodes by a role, or one by its number.
+  Task<StatusOr<Nodes>> FindTargets(scenario::Event what);
+  void Inject(const scenario::Event& what, const Nodes& targets, DoneEvent event);
+  // Records a fault that has begun at `event.at`, or why it has not.
+  void Injected(DoneEvent event, const Status& status);
+  void Impair(const scenario::Event& fault, const Faults::Lasts& lasts, DoneEvent event);
+  measure::TimedCall Time(Operation operation, Instant due);
+  void Begin(DoneEvent* event);
   void End(DoneEvent event, const Status& status);
 
   virtuallog::SharedLog& log_;
   async::Scheduler& scheduler_;
   const Means means_;
   Meter* const meter_;
+  std::unique_ptr<Faults> faults_;  // these two of own nodes
+  std::unique_ptr<Procedures> procedures_;
   std::string phase_;
-  std::set<NodeId> killed_;
-  std::set<NodeId> paused_;
-  std::set<NodeId> returning_;  // killed, and being started
-  std::vector<scenario::Event> link_faults_;
-  std::optional<DoneEvent> loss_;               // the message loss that is in effect
-  std::vector<scenario::WhenReaches> reached_;  // and not looked at yet
+  std::vector<Action> waiting_;  // for a message
   std::vector<DoneEvent> done_;
-  bool stopped_ = false;
+  size_t occurrences_ = 0;
+  size_t calls_ = 0;  // swaps and trims in flight
+  bool kills_operators_ = false;
+  Instant stopped_at_ = Instant::Max();
   async::Event changed_;
   async::TaskGroup tasks_;
 };

@@ -19,8 +19,8 @@ std::vector<trace::Away> AwayIn(const Result& result) {
       auto struck = std::find_if(away.rbegin(), away.rend(),
                                  [&host](const trace::Away& each) { return each.host == host; });
       if (struck != away.rend()) struck->to = event.at;
-    } else if (event.asked) {
-      bool down = event.kind == "kill";
+    } else if (event.asked && !std::holds_alternative<scenario::Admin>(*event.asked)) {
+      bool down = event.kind != "pause";
       away.push_back({host, event.at, Instant::Max(), down, scenario::Print(*event.asked)});
     }
   }
@@ -45,13 +45,17 @@ std::string DrawingOf(const Result& result, trace::SeenFrames frames) {
   const Meter& meter = result.meter;
   trace::Run run;
   run.title = result.setup.title;
+  run.origin = OriginText(result.setup.planned ? result.setup.scenario : result.setup.command,
+                          result.figures.replication);
   run.start = meter.started();
   run.end = meter.started() + result.ran;
   run.lanes.push_back({"client", "client", "writers"});
   bool operators = std::any_of(frames.begin(), frames.end(),
                                [](const auto& frame) { return frame->from == "operator"; });
   if (operators) run.lanes.push_back({"operator", "admin", "operator"});
-  for (uint64_t node = 1; node <= result.setup.nodes; ++node) {
+  const auto added = static_cast<uint64_t>(std::ranges::count_if(
+      result.events, [](const DoneEvent& each) { return each.kind == "add" && each.measured; }));
+  for (uint64_t node = 1; node <= result.setup.nodes + added; ++node) {
     std::string host = Wires::HostOf(NodeId(node));
     run.lanes.push_back({host, host, absl::StrCat("node ", node), true});
   }

@@ -97,7 +97,8 @@ void AddPlan(CLI::App* bench, bench::Arguments* arguments) {
     plan->excludes(bench->get_option(said));
   }
   bench->add_flag("--strict", arguments->setup.strict,
-                  "Exit with status 1 if a line of the plan is left out or not checked");
+                  "Exit with status 1 if a line of the plan is left out, is not checked or never\n"
+                  "succeeds, or if an event never begins");
   bench
       ->add_option("--set", arguments->set,
                    "Run only this value of an 'each' variable (default: all variants)")

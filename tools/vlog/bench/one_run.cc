@@ -12,7 +12,6 @@
 #include "stop_signals/stop_signals.h"
 #include "vlog/bench/beside/run.h"
 #include "vlog/bench/drawing.h"
-#include "vlog/bench/machine.h"
 #include "vlog/bench/own_engine.h"
 #include "vlog/bench/rate_trial.h"
 #include "vlog/bench/run.h"
@@ -41,11 +40,19 @@ Stage StageOf(const Arguments& arguments, bool own_nodes, std::vector<std::strin
     static std::mt19937_64 random{std::random_device()()};
     return std::uniform_real_distribution<double>()(random);
   };
-  return {arguments.setup.time, own_nodes, arguments.scenario.nodes,
-          std::move(kinds),     draw,      arguments.setup.writers + arguments.setup.readers};
+  const bool on_engine = engine::IsEngineKind(kinds.front());
+  return {arguments.setup.time,
+          own_nodes,
+          arguments.scenario.nodes,
+          std::move(kinds),
+          draw,
+          arguments.setup.writers + arguments.setup.readers,
+          !arguments.scenario.zones.empty(),
+          on_engine};
 }
 
-bool SlowsAClient(const scenario::TimedEvent& timed) {
+bool NeedsOwnLinks(const scenario::TimedEvent& timed) {
+  if (std::holds_alternative<scenario::Throttle>(timed.event)) return true;
   const auto* slow = std::get_if<scenario::Slow>(&timed.event);
   return slow != nullptr && slow->who.role == scenario::Process::Role::kClient;
 }
@@ -58,7 +65,7 @@ class OneRun {
         on_own_nodes_(!shell.on_cluster()),
         outcome_(outcome) {
     result_.setup = arguments_.setup;
-    result_.setup.own_connections |= std::ranges::any_of(arguments_.events, SlowsAClient);
+    result_.setup.own_connections |= std::ranges::any_of(arguments_.events, NeedsOwnLinks);
     result_.setup.keeps_appends = !arguments_.messages.empty();
   }
 
@@ -147,8 +154,10 @@ class OneRun {
       for (const std::unique_ptr<measure::Outlet>& outlet : clients.writers)
         co_await outlet->Close();
     } else {
-      std::unique_ptr<Swapper> swapper = MakeSwapper(cluster, actions);
-      Means means{own_.get(), wires_.get(), swapper.get()};
+      Operator commands(cluster->env().scheduler(), shell_.arguments().cluster, log_,
+                        on_own_nodes_ ? scratch_->path() : "");
+      Means means{own_.get(), wires_.get(), &commands};
+      means.zone_of = [this](NodeId node) { return arguments_.scenario.ZoneOf(node); };
       BenchRun run(*log, std::move(clients), means, &result_);
       run_ = &run;
       co_await run.Run(std::move(actions));
@@ -167,7 +176,8 @@ class OneRun {
     options.counts = std::ranges::any_of(arguments_.expect, [](const scenario::Expectation& each) {
       return std::holds_alternative<scenario::CostAtMost>(each);
     });
-    const bool delays = options.delay.most > Duration(0) || options.plan.zone_delay;
+    const bool delays = options.delay.most > Duration(0) || options.plan.zone_delay ||
+                        options.plan.link_bytes_per_second > 0;
     if (!delays && !options.keep && !options.counts && !NeedsWires(actions)) return;
     std::vector<scenario::WhenReaches> awaited;
     for (const Action& action : actions) {
@@ -188,13 +198,6 @@ class OneRun {
       };
     }
     wires_ = std::make_unique<Wires>(std::move(options));
-  }
-
-  std::unique_ptr<Swapper> MakeSwapper(client::Cluster* cluster,
-                                       const std::vector<Action>& actions) {
-    if (!KillsOperators(actions)) return nullptr;
-    return std::make_unique<Swapper>(cluster->env().scheduler(), shell_.arguments().cluster, log_,
-                                     scratch_->path() + "/operators.log");
   }
 
   void Interrupt() {
@@ -247,6 +250,14 @@ class OneRun {
     local_cluster::LocalClusterOptions options;
     options.directory = scratch_->path();
     options.nodes = arguments_.scenario.nodes;
+    Duration rehome_after = arguments_.scenario.rehome_after;
+    for (const scenario::TimedEvent& each : arguments_.events) {
+      if (rehome_after == Duration(0) && std::holds_alternative<scenario::Admin>(each.event))
+        rehome_after = scenario::kLifecycleRehomeAfter;
+    }
+    if (rehome_after > Duration(0))
+      options.config =
+          absl::StrFormat("[monitor]\nrehome_after = \"%.0fms\"\n", Millis(rehome_after));
     if (!arguments_.scenario.zones.empty())
       options.zone_of = [this](NodeId node) { return arguments_.scenario.ZoneOf(node); };
     if (wires_ != nullptr) {
@@ -282,7 +293,7 @@ class OneRun {
   // A new one, so that nobody else's records are in it.
   Task<StatusOr<virtuallog::SharedLog*>> MakeLog(client::Cluster* cluster) {
     WallTime now = cluster->env().WallNow();
-    result_.machine = ThisMachine();
+    result_.machine = env::ThisMachine();
     Setup& setup = result_.setup;
     constexpr size_t kToTheMinute = 16;
     setup.title = "vlog bench, " + IsoTime(now).substr(0, kToTheMinute) + "Z";
@@ -296,7 +307,9 @@ class OneRun {
     made.policy = trace::PolicyOf(arguments_.scenario.log.place, made.kind, {});
     StatusOr<virtuallog::SharedLog*> log = co_await cluster->CreateLog(log_, std::move(made));
     VLOG_CO_RETURN_IF_ERROR(log);
-    setup.copies_before_ack = FactsOf(**log, (*log)->known_chain()->last()).write_quorum;
+    const SegmentFacts first = FactsOf(**log, (*log)->known_chain()->last());
+    setup.replicas = engine_ != nullptr ? beside::kServers : first.copies;
+    setup.copies_before_ack = first.write_quorum;
     if (engine_ != nullptr) setup.copies_before_ack = beside::kServers / 2 + 1;
     co_return log;
   }

@@ -26,7 +26,7 @@ struct Checks {
   Status operator()(const scenario::Swap& swap) const {
     for (const std::string& kind : swap.kinds) {
       bool known = std::find(stage.kinds.begin(), stage.kinds.end(), kind) != stage.kinds.end();
-      if (!known) {
+      if (!known && kind != scenario::kAnyKind) {
         return Refused(event, "there is no loglet type '" + kind + "'; there are " +
                                   absl::StrJoin(stage.kinds, ", "));
       }
@@ -38,16 +38,11 @@ struct Checks {
     bool led = swap.place.led_by != NodeId();
     return led && !Exists(swap.place.led_by) ? NoNode(swap.place.led_by) : absl::OkStatus();
   }
-  Status operator()(const scenario::Kill& kill) const {
-    return kill.power ? Refused(event, "only the simulator, vlog-sim, can do that")
-                      : Check(kill.who);
+  Status operator()(const scenario::Admin&) const {
+    return stage.on_engine ? Refused(event, "lifecycle events need a run without --engine")
+                           : absl::OkStatus();
   }
-  Status operator()(const scenario::Pause& pause) const { return Check(pause.who); }
-  Status operator()(const scenario::Heal&) const { return absl::OkStatus(); }
-  Status operator()(const scenario::Phase&) const { return absl::OkStatus(); }
   Status operator()(const scenario::Cut& cut) const {
-    if (cut.from.empty() && !cut.who) return Refused(event, "name the nodes to partition");
-    if (Status known = cut.who ? Check(*cut.who) : absl::OkStatus(); !known.ok()) return known;
     for (const std::vector<NodeId>* side : {&cut.from, &cut.to}) {
       for (NodeId node : *side) {
         if (!Exists(node)) return NoNode(node);
@@ -55,14 +50,11 @@ struct Checks {
     }
     return absl::OkStatus();
   }
-  Status operator()(const scenario::Lose&) const { return absl::OkStatus(); }
-  Status operator()(const scenario::Load&) const { return absl::OkStatus(); }
-  Status operator()(const scenario::Trim&) const { return absl::OkStatus(); }
   Status operator()(const scenario::Slow& slow) const {
     for (NodeId node : slow.to) {
       if (!Exists(node)) return NoNode(node);
     }
-    if (slow.who.role != scenario::Process::Role::kClient) return Check(slow.who);
+    if (slow.who.role != scenario::Process::Role::kClient) return absl::OkStatus();
     if (slow.who.number <= stage.clients) return absl::OkStatus();
     return Refused(event, absl::StrCat("there are only ", stage.clients, " writers and readers"));
   }
@@ -71,10 +63,9 @@ struct Checks {
   }
   template <typename Other>
   Status operator()(const Other&) const {
-    return Refused(event, "only the simulator, vlog-sim, can do that");
+    return absl::OkStatus();
   }
 
- private:
   bool Exists(NodeId node) const { return node.value() >= 1 && node.value() <= stage.nodes; }
   Status NoNode(NodeId node) const {
     return Refused(event,
@@ -82,13 +73,11 @@ struct Checks {
   }
   Status Check(const scenario::Process& who) const {
     using Role = scenario::Process::Role;
-    if (who.role == Role::kLeader || who.role == Role::kOperator) return absl::OkStatus();
-    if (who.role == Role::kFollower) return absl::OkStatus();
-    if (who.role == Role::kNode) {
-      return Exists(NodeId(who.number)) ? absl::OkStatus() : NoNode(NodeId(who.number));
-    }
-    if (who.role == Role::kAny || who.role == Role::kZone)
-      return Refused(event, "name the node by its number or role, such as leader");
+    if (who.role == Role::kNode && !Exists(NodeId(who.number))) return NoNode(NodeId(who.number));
+    if (who.role == Role::kZone && !stage.has_zones)
+      return Refused(event, "the nodes have no zones; use --plan with a 'zones' line");
+    if (who.role != Role::kClient || std::holds_alternative<scenario::Slow>(event))
+      return absl::OkStatus();
     return Refused(event, "the writers run inside the benchmark process; name a node");
   }
 };
@@ -100,6 +89,8 @@ Status Check(const scenario::Event& event, const Stage& stage) {
         "faults can be injected only into nodes that the benchmark starts; leave out --cluster");
   }
   Status possible = std::visit(Checks{stage, event}, event);
+  if (const std::optional<scenario::Process> who = TargetOf(event))
+    possible.Update(Checks{stage, event}.Check(*who));
   return possible.ok() && IsForSimulator(event)
              ? Refused(event, "only the simulator, vlog-sim, can do that")
              : possible;
@@ -112,6 +103,17 @@ Duration Next(const scenario::When& when, Duration last, const Stage& stage) {
   double a_second = std::get<scenario::Sometimes>(when).a_second.value();
   double seconds = -std::log(1 - stage.draw()) / a_second;
   return last + std::chrono::duration_cast<Duration>(std::chrono::duration<double>(seconds));
+}
+
+// Draws what `any` stands for, where that does not depend on the cluster's state.
+scenario::Event Drawn(scenario::Event event, const Stage& stage, NodeId weak_disk) {
+  if (auto* swap = std::get_if<scenario::Swap>(&event);
+      swap != nullptr && swap->kinds[0] == scenario::kAnyKind)
+    swap->kinds[0] =
+        stage.kinds[static_cast<size_t>(stage.draw() * static_cast<double>(stage.kinds.size()))];
+  if (auto* disk = std::get_if<scenario::Disk>(&event); disk != nullptr && disk->node == NodeId())
+    disk->node = weak_disk;
+  return event;
 }
 
 scenario::Event SwapTo(const std::string& kind, NodeId led_by) {
@@ -137,31 +139,42 @@ bool IsFault(const scenario::Event& event) {
          !std::holds_alternative<scenario::Trim>(event);
 }
 
-bool IsForSimulator(const scenario::Event& event) {
-  using Role = scenario::Process::Role;
-  auto is_unknown = [](const scenario::Process& who) {
-    return who.role == Role::kClient || who.role == Role::kAny || who.role == Role::kZone;
+std::optional<scenario::Process> TargetOf(const scenario::Event& event) {
+  using scenario::Process;
+  const auto numbered = [](NodeId node) {
+    return Process{node == NodeId() ? Process::Role::kAny : Process::Role::kNode,
+                   static_cast<uint32_t>(node.value())};
   };
-  const auto* kill = std::get_if<scenario::Kill>(&event);
-  const auto* pause = std::get_if<scenario::Pause>(&event);
-  const auto* cut = std::get_if<scenario::Cut>(&event);
-  const auto* swap = std::get_if<scenario::Swap>(&event);
-  const auto* slow = std::get_if<scenario::Slow>(&event);
-  const auto* lose = std::get_if<scenario::Lose>(&event);
-  return std::holds_alternative<scenario::Disk>(event) ||
-         (lose != nullptr && lose->node != NodeId()) ||
-         std::holds_alternative<scenario::Outage>(event) ||
-         std::holds_alternative<scenario::Throttle>(event) ||
+  if (const auto* disk = std::get_if<scenario::Disk>(&event)) return numbered(disk->node);
+  if (const auto* restart = std::get_if<scenario::Restart>(&event)) return numbered(restart->node);
+  if (const auto* cut = std::get_if<scenario::Cut>(&event); cut != nullptr && cut->from.empty())
+    return cut->who.value_or(numbered(NodeId()));
+  if (const auto* admin = std::get_if<scenario::Admin>(&event);
+      admin != nullptr && !admin->names_node())
+    return std::nullopt;
+  return std::visit(
+      [](const auto& each) -> std::optional<Process> {
+        if constexpr (requires { each.who; }) return each.who;
+        return std::nullopt;
+      },
+      event);
+}
+
+bool IsForSimulator(const scenario::Event& event) {
+  using Verb = scenario::Admin::Verb;
+  if (const auto who = TargetOf(event); who && who->role == scenario::Process::Role::kClient)
+    return who->number == 0 || !std::holds_alternative<scenario::Slow>(event);
+  if (const auto* kill = std::get_if<scenario::Kill>(&event)) return kill->power;
+  if (const auto* lose = std::get_if<scenario::Lose>(&event)) return lose->node != NodeId();
+  if (const auto* restart = std::get_if<scenario::Restart>(&event)) return restart->older;
+  if (const auto* disk = std::get_if<scenario::Disk>(&event))
+    return disk->state != scenario::Disk::State::kWiped;
+  if (const auto* admin = std::get_if<scenario::Admin>(&event))
+    return admin->verb > Verb::kReplace && admin->verb != Verb::kRehome;
+  return std::holds_alternative<scenario::Outage>(event) ||
          std::holds_alternative<scenario::Firewall>(event) ||
          std::holds_alternative<scenario::Secure>(event) ||
-         (swap != nullptr && std::ranges::count(swap->kinds, scenario::kAnyKind) > 0) ||
-         (cut != nullptr && cut->refuses) || std::holds_alternative<scenario::Clock>(event) ||
-         std::holds_alternative<scenario::Restart>(event) ||
-         (slow != nullptr && is_unknown(slow->who) && slow->who.number == 0) ||
-         std::holds_alternative<scenario::Admin>(event) ||
-         (cut != nullptr && (cut->who ? is_unknown(*cut->who) : cut->from.empty())) ||
-         (kill != nullptr && (kill->power || is_unknown(kill->who))) ||
-         (pause != nullptr && is_unknown(pause->who));
+         std::holds_alternative<scenario::Clock>(event);
 }
 
 bool OutlastsRun(const Action& action, Duration time) {
@@ -176,6 +189,7 @@ bool NeedsWires(const std::vector<Action>& actions) {
   return std::any_of(actions.begin(), actions.end(), [](const Action& action) {
     return action.when || std::holds_alternative<scenario::Cut>(action.event) ||
            std::holds_alternative<scenario::Lose>(action.event) ||
+           std::holds_alternative<scenario::Throttle>(action.event) ||
            std::holds_alternative<scenario::Slow>(action.event);
   });
 }
@@ -190,8 +204,19 @@ bool KillsOperators(const std::vector<Action>& actions) {
 StatusOr<std::vector<Action>> PlanActions(const std::vector<scenario::TimedEvent>& events,
                                           const Stage& stage) {
   std::vector<Action> actions;
+  Stage grown = stage;
   for (const scenario::TimedEvent& timed : events) {
-    Status possible = Check(timed.event, stage);
+    constexpr uint32_t kManyNodes = 100;
+    const auto* admin = std::get_if<scenario::Admin>(&timed.event);
+    if (admin != nullptr && admin->verb == scenario::Admin::Verb::kAdd)
+      grown.nodes += scenario::Repeats(timed.when) ? kManyNodes : 1;
+  }
+  const bool has_disks = std::ranges::any_of(
+      events, [](const auto& each) { return std::holds_alternative<scenario::Disk>(each.event); });
+  const NodeId weak_disk(has_disks ? 1 + static_cast<uint64_t>(stage.draw() * stage.nodes) : 0);
+  for (size_t line = 0; line < events.size(); ++line) {
+    const scenario::TimedEvent& timed = events[line];
+    Status possible = Check(timed.event, grown);
     VLOG_RETURN_IF_ERROR(possible);
     if (const auto* when = std::get_if<scenario::WhenReaches>(&timed.when)) {
       if (!stage.own_nodes) {
@@ -199,7 +224,8 @@ StatusOr<std::vector<Action>> PlanActions(const std::vector<scenario::TimedEvent
             timed.event,
             "message triggers work only on nodes that the benchmark starts; leave out --cluster");
       }
-      actions.push_back(Action{Duration(0), scenario::Turn(timed.event, 0), *when});
+      actions.push_back(Action{Duration(0), Drawn(scenario::Turn(timed.event, 0), stage, weak_disk),
+                               *when, line});
       continue;
     }
     const auto* at = std::get_if<scenario::At>(&timed.when);
@@ -208,7 +234,8 @@ StatusOr<std::vector<Action>> PlanActions(const std::vector<scenario::TimedEvent
     }
     uint64_t turn = 0;
     for (Duration time = Next(timed.when, Duration(0), stage); time < stage.time;) {
-      actions.push_back(Action{time, scenario::Turn(timed.event, turn++)});
+      actions.push_back(Action{time, Drawn(scenario::Turn(timed.event, turn++), stage, weak_disk),
+                               std::nullopt, line, at == nullptr});
       if (at != nullptr) break;
       time = Next(timed.when, time, stage);
     }

@@ -18,6 +18,8 @@ struct Action {
   scenario::Event event;
   // As soon as such a message has arrived instead; once.
   std::optional<scenario::WhenReaches> when = {};
+  size_t line = 0;  // the same for the occurrences of one line
+  bool repeats = false;
 };
 
 struct Stage {
@@ -28,8 +30,12 @@ struct Stage {
   // Uniform in [0, 1), for what happens at random moments.
   std::function<double()> draw = [] { return 0.5; };
   uint32_t clients = 0;
+  bool has_zones = false;
+  bool on_engine = false;
 };
 
+// The process that an event names by its role or number, if it names one.
+std::optional<scenario::Process> TargetOf(const scenario::Event& event);
 // Whether it affects more than the benchmark's own log.
 bool IsFault(const scenario::Event& event);
 // Whether the simulator alone can do it, on any stage.

@@ -20,11 +20,14 @@ void TakeLoad(const scenario::Scenario& plan, Setup* setup) {
   setup->warmup = plan.warmup;
   setup->read_percent = plan.read_percent;
   setup->target = plan.target;
-  setup->own_connections |= plan.own_connections || plan.target == scenario::Target::kMachine ||
+  setup->own_connections |= plan.own_connections || plan.link_bytes_per_second > 0 ||
+                            plan.target == scenario::Target::kMachine ||
                             !plan.client_zones.empty() || !plan.reader_zones.empty();
   setup->record_bytes = std::max<uint64_t>(plan.write.bytes.most, RecordHead::kBytes);
   setup->time = plan.end;
   setup->planned = true;
+  setup->scenario = scenario::Print(plan);
+  setup->poisson = plan.poisson;
   setup->rate = 0;
   setup->outstanding = 0;
   if (const auto* rate = std::get_if<scenario::Writers::Rate>(&plan.write.load)) {
@@ -56,12 +59,13 @@ void TakePlan(const scenario::Scenario& plan, bool own_nodes, Arguments* argumen
         std::pair(!own_nodes && delays, "delay, on an existing cluster"),
         std::pair(beside && delays, "delay, for the systems of --beside"),
         std::pair(beside && plan.Has<scenario::Load>(), "load, for the systems of --beside"),
-        std::pair(plan.link_bytes_per_second > 0, "links"),
+        std::pair(!own_nodes && plan.link_bytes_per_second > 0, "links, on an existing cluster"),
+        std::pair(beside && plan.link_bytes_per_second > 0, "links, for the systems of --beside"),
         std::pair(plan.disks != scenario::Disks(), "disks"), std::pair(!plan.runs.empty(), "run"),
         std::pair(plan.logs > 1, "logs"), std::pair(plan.cpu > Duration(0), "cpu"),
         std::pair(plan.certificates != scenario::Certificates::kNone, "certificates"),
         std::pair(plan.archive_every > Duration(0), "archive"),
-        std::pair(plan.rehome_after > Duration(0), "rehome"),
+        std::pair(!own_nodes && plan.rehome_after > Duration(0), "rehome, on an existing cluster"),
         std::pair(plan.lasting > Duration(0), "lasting"),
         std::pair(plan.draw.thousandths > 0, "draw")}) {
     if (given) arguments->left_out.emplace_back(setting);

@@ -1,8 +1,38 @@
 #include "vlog/bench/result.h"
 
 #include <algorithm>
+#include <map>
+
+#include "sim/scenario/parse.h"
 
 namespace vlog::cli::bench {
+
+void TakeEvents(std::vector<DoneEvent> events, Result* result) {
+  std::ranges::stable_sort(events, {}, &DoneEvent::at);
+  // Of each occurrence and each line, an entry that succeeded, or else the first.
+  std::map<size_t, const DoneEvent*> occurrences;
+  std::map<size_t, const DoneEvent*> lines;
+  for (const DoneEvent& event : events) {
+    if (event.listed) result->events.push_back(event);
+    if (event.planned.occurrence == 0) continue;
+    for (const DoneEvent** best :
+         {&occurrences[event.planned.occurrence], &lines[event.planned.line]}) {
+      if (*best == nullptr || event.status.ok()) *best = &event;
+    }
+  }
+  measure::EventCounts& counts = result->figures.events;
+  counts.due = occurrences.size();
+  for (const auto& [number, event] : occurrences) {
+    const DoneEvent::Fate fate = event->planned.fate;
+    if (event->status.ok()) continue;
+    ++(fate == DoneEvent::Fate::kBegan     ? counts.failed
+       : fate == DoneEvent::Fate::kSkipped ? counts.skipped
+                                           : counts.unstarted);
+  }
+  for (const auto& [line, event] : lines) {
+    if (!event->status.ok()) result->never_succeeded.push_back(scenario::Print(*event->asked));
+  }
+}
 
 bool RateReached(const Result& result) {
   return !result.figures.writes().saturated && (result.setup.rate == 0 || result.failed == 0);

@@ -8,6 +8,7 @@
 
 #include "base/ids.h"
 #include "base/status.h"
+#include "env/real/machine.h"
 #include "sim/measure/judge.h"
 #include "sim/scenario/event.h"
 #include "virtuallog/reconfigure_times.h"
@@ -54,7 +55,10 @@ struct Setup {
   scenario::Decimal read_percent = {};
   scenario::Target target = scenario::Target::kLog;
   bool own_connections = false;
-  bool strict = false;  // a line of the plan that is left out fails the run
+  bool strict = false;  // a line of the plan that is left out or does not happen fails the run
+  bool poisson = false;
+  uint32_t replicas = 0;      // of the first segment
+  std::string scenario = {};  // the text of the plan's variant
 };
 
 // An append as it went, for a drawing.
@@ -66,7 +70,7 @@ struct SentAppend {
 
 // Something that was done to the log or its nodes.
 struct DoneEvent {
-  std::string kind;   // "swap", "kill", "return", "pause", "resume", "cut", "lose", "heal"
+  std::string kind;   // its first word, or "wipe", "return", "resume", "undrain" or "heal"
   std::string phase;  // that was under way; "": none was begun
   Instant at;
   Status status;  // not OK: it did not happen, or not to its end
@@ -84,6 +88,16 @@ struct DoneEvent {
   Duration call{0};
   virtuallog::ReconfigureTimes times = {};
 
+  enum class Fate { kBegan, kUnstarted, kSkipped };
+  struct Planned {
+    size_t occurrence = 0;  // from 1; one that names a zone has an entry for each node
+    size_t line = 0;
+    Instant due;
+    Fate fate = Fate::kBegan;
+  } planned = {};
+  bool listed = true;  // false: the results only count it
+
+  Instant due() const { return planned.occurrence > 0 ? planned.due : at; }
   bool swap() const { return kind == "swap"; }
 };
 
@@ -96,11 +110,7 @@ struct ChainSegment {
   NodeId leader;  // that it began with; 0: its kind does not say
 };
 
-struct Machine {
-  uint32_t cores = 0;
-  std::string system;  // as "Linux 6.1.0 x86_64"
-  double load = 0;     // tasks that wanted to run in the minute before
-};
+using env::Machine;
 
 // What servers of somebody else made of the same load.
 struct PeerResult {
@@ -132,6 +142,7 @@ struct Result {
   uint64_t low_tails = 0;  // reads that lay below what was acknowledged before
   std::string violation;   // that the checker found in the history of a plan
   std::vector<DoneEvent> events;
+  std::vector<std::string> never_succeeded;  // lines of the plan
   std::vector<ChainSegment> segments;
   std::vector<Judgement> expectations;
   std::vector<std::string> left_out;     // settings and events of the plan that it cannot run
@@ -143,6 +154,8 @@ struct Result {
 };
 
 inline double GotPerSecond(const Result& result) { return result.figures.writes().all.rate(); }
+// Takes the events that are listed, and counts all.
+void TakeEvents(std::vector<DoneEvent> events, Result* result);
 // Whether a run got what it asked for. Where it did not, latencies grow with the length of the run
 // and say nothing. Always true of a closed loop.
 bool RateReached(const Result& result);

@@ -46,7 +46,9 @@ class Writer {
     JsonObject json;
     const Setup& setup = result_.setup;
     json.Text("format", "vlog-bench/1").Text("title", setup.title).Text("command", setup.command);
-    json.Text("version", setup.version).Raw("machine", MachineJson());
+    json.Text("version", setup.version)
+        .Raw("machine", MachineJson())
+        .Text("scenario", setup.scenario);
     json.Number("buckets_per_octave", measure::kBucketsPerOctave);
     json.Raw("setup", SetupJson()).Raw("verdict", VerdictJson());
     AddOutcome(&json);
@@ -66,14 +68,18 @@ class Writer {
   std::string MachineJson() const {
     const Machine& machine = result_.machine;
     JsonObject json;
-    json.Number("cores", machine.cores).Text("system", machine.system);
+    json.Number("cores", machine.cores)
+        .Text("system", machine.system)
+        .Text("processor", machine.processor);
     return json.Raw("load", Short(machine.load)).Finish();
   }
 
   std::string SetupJson() const {
     const Setup& setup = result_.setup;
     JsonObject json;
-    json.Number("nodes", setup.nodes).Number("copies_before_ack", setup.copies_before_ack);
+    json.Number("nodes", setup.nodes)
+        .Number("replicas", setup.replicas)
+        .Number("copies_before_ack", setup.copies_before_ack);
     json.Number("writers", setup.writers).Number("readers", setup.readers);
     json.Text("loop", setup.rate > 0 ? "open" : "closed");
     if (setup.rate > 0) json.Raw("rate", Short(setup.rate));
@@ -98,6 +104,7 @@ class Writer {
     json.Number("reordered", findings.reordered).Number("foreign", findings.foreign);
     json.Number("failed", result_.failed).Number("unknown", result_.unknown);
     json.Number("violations", result_.violation.empty() ? 0 : 1);
+    for (const auto& [key, count] : result_.figures.events.Values()) json.Number(key, count);
     return json.Number("low_tails", result_.low_tails).Finish();
   }
 
@@ -180,7 +187,8 @@ class Writer {
     JsonArray events;
     for (const DoneEvent& event : result_.events) {
       JsonObject json;
-      json.Text("kind", event.kind).Raw("at_ms", At(event.at));
+      json.Text("kind", event.kind).Raw("at_ms", At(event.at)).Raw("due_ms", At(event.due()));
+      if (!event.swap() && event.call > Duration(0)) json.Raw("call_ms", Short(Millis(event.call)));
       if (event.asked) json.Text("what", scenario::Print(*event.asked));
       if (!event.phase.empty()) json.Text("phase", event.phase);
       if (!event.status.ok()) json.Text("error", Message(event.status));

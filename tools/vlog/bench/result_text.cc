@@ -9,6 +9,7 @@ namespace vlog::cli::bench {
 namespace {
 
 constexpr double kSparseMillis = 10;  // between two records: as long as many a pause
+constexpr double kLateEventMillis = 50;
 constexpr char kTooLong[] = ": this machine was overloaded, so all times below are too high.\n";
 
 bool HasLatencies(const Result& result, const measure::OperationFigures& figures) {
@@ -23,6 +24,10 @@ std::string Warnings(const Result& result) {
                           kTooLong);
   }
   for (const measure::OperationFigures& each : result.figures.operations) {
+    if (HasLatencies(result, each) && each.operation < Operation::kSwap && each.all.unanswered > 0)
+      absl::StrAppend(&out, "The ", NameOf(each.operation), " latencies are lower bounds, because ",
+                      Grouped(each.all.unanswered), " of ", Grouped(each.all.due),
+                      " got no answer.\n");
     if (HasLatencies(result, each)) continue;
     const bool writes = each.operation == result.meter.writes();
     absl::StrAppendFormat(&out,
@@ -76,6 +81,8 @@ std::string Verdict(const Result& result) {
     absl::StrAppend(&out, Grouped(result.failed), " appends failed, ", Grouped(result.unknown),
                     " of them with an unknown outcome; the first: ", Message(result.failure), "\n");
   }
+  if (const std::string events = result.figures.events.Text(); !events.empty())
+    out += events + ".\n";
   return out;
 }
 
@@ -95,6 +102,11 @@ std::string NameOf(const DoneEvent& event) {
   return absl::StrCat(event.from.empty() ? "swap" : event.from, " to ", event.to);
 }
 
+std::string FailureText(const DoneEvent& event) {
+  constexpr std::array kFates = {" FAILED: ", " NEVER BEGAN: ", " SKIPPED: "};
+  return kFates.at(static_cast<size_t>(event.planned.fate)) + Message(event.status);
+}
+
 std::string PauseText(const Result& result, const DoneEvent& event) {
   std::optional<Pause> pause = PauseOf(result, event);
   if (!pause) return absl::StrFormat(" %9s", "-");
@@ -111,7 +123,9 @@ std::string EventTable(const Result& result) {
     absl::StrAppendFormat(&out, "%7.2f  ", at);
     out += event.measured ? absl::StrFormat("%-22s", NameOf(event)) : NameOf(event);
     if (event.measured) out += PauseText(result, event);
-    if (!event.status.ok()) absl::StrAppend(&out, "  FAILED: ", Message(event.status));
+    if (!event.status.ok()) absl::StrAppend(&out, " ", FailureText(event));
+    if (!event.swap() && event.status.ok() && event.call > Duration(0))
+      absl::StrAppendFormat(&out, " %9.1f", Millis(event.call));
     if (event.swap() && event.status.ok()) {
       const virtuallog::ReconfigureTimes& times = event.times;
       absl::StrAppendFormat(
@@ -121,6 +135,8 @@ std::string EventTable(const Result& result) {
       std::optional<Duration> append = FirstAppend(result, event);
       out += append ? absl::StrFormat(" %7.1f", Millis(*append)) : absl::StrFormat(" %7s", "-");
     }
+    if (const double late = Millis(event.at - event.due()); late > kLateEventMillis)
+      absl::StrAppendFormat(&out, "  began %.0f ms late", late);
     out += "\n";
   }
   return out;
@@ -219,7 +235,8 @@ std::string LoadLines(const Result& result) {
         Grouped(static_cast<uint64_t>(setup.rate)), MillisAt(result.late, 0.5),
         MillisAt(result.late, 0.99));
     double between = 1000 / setup.rate;
-    if (between >= kSparseMillis) {
+    if (setup.poisson) out += "Arrivals are a Poisson process.\n";
+    if (between >= kSparseMillis && !setup.poisson) {
       absl::StrAppendFormat(&out, "Records are due every %.0f ms; shorter pauses cannot be seen.\n",
                             between);
     }
@@ -243,6 +260,12 @@ std::string ExpectationLines(const Result& result) {
     out += (each.met ? "ok: " : "NOT SO: ") + each.text + "\n";
   }
   for (const std::string& line : result.not_checked) out += "NOT CHECKED: " + line + "\n";
+  for (const std::string& line : result.never_succeeded) out += "NEVER SUCCEEDED: " + line + "\n";
+  if (result.setup.planned &&
+      (result.figures.events.unstarted > 0 || !result.never_succeeded.empty()))
+    out += result.setup.strict
+               ? "Some events did not happen, so --strict fails the run.\n"
+               : "Some events did not happen, which always fails a run with --strict.\n";
   if (result.left_out.size() + result.not_checked.size() > 0) {
     out += "Some lines of the plan were left out or not checked, ";
     out += result.setup.strict ? "so --strict fails the run.\n"
@@ -254,8 +277,7 @@ std::string ExpectationLines(const Result& result) {
 std::string ShortResultText(const Result& result) {
   std::string out = Warnings(result) + Verdict(result);
   for (const DoneEvent& event : result.events) {
-    if (!event.status.ok())
-      absl::StrAppend(&out, NameOf(event), " FAILED: ", Message(event.status), "\n");
+    if (!event.status.ok()) absl::StrAppend(&out, NameOf(event), FailureText(event), "\n");
   }
   for (const PeerResult& peer : result.beside) {
     if (!peer.status.ok()) absl::StrAppend(&out, peer.name, ": ", Message(peer.status), "\n");

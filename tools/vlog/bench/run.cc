@@ -83,7 +83,7 @@ Means BenchRun::WithClients(Means means) {
 
 void BenchRun::Stop() {
   load_.Stop();
-  director_.Stop();
+  director_.Interrupt();
 }
 
 Task<void> BenchRun::Run(std::vector<Action> actions) {
@@ -103,9 +103,10 @@ Task<void> BenchRun::Run(std::vector<Action> actions) {
   const measure::Traffic traffic = wires_ == nullptr ? cold_ : wires_->CountTraffic().Since(cold_);
   if (tails_ != nullptr) tails_->Stop();
   director_.Stop();
-  // Without a majority nothing that is under way would ever end.
-  co_await director_.Heal();
   co_await acting_.Join();
+  co_await load_.Drain();
+  // Without a majority nothing that is under way would ever end.
+  co_await director_.Finish();
   co_await load_.Finish();
   result_->figures.traffic = traffic;
   over_ = true;
@@ -176,9 +177,9 @@ void BenchRun::Conclude() {
     const checker::Report& judged = history_->Finish();
     if (!judged.ok) result_->violation = judged.violation + ": " + judged.explanation;
   }
-  result_->events = director_.done();
-  std::stable_sort(result_->events.begin(), result_->events.end(),
-                   [](const DoneEvent& a, const DoneEvent& b) { return a.at < b.at; });
+  TakeEvents(director_.done(), result_);
+  const Setup& setup = result_->setup;
+  result_->figures.replication = {setup.nodes, setup.replicas, setup.copies_before_ack};
   std::shared_ptr<const virtuallog::Chain> chain = log_.known_chain();
   for (const virtuallog::Segment& segment : chain->segments()) {
     SegmentFacts facts = FactsOf(log_, segment);

@@ -39,26 +39,6 @@ SegmentFacts FactsOf(virtuallog::SharedLog& log, const virtuallog::Segment& segm
   return facts;
 }
 
-Task<StatusOr<NodeId>> FindNode(client::Cluster& cluster, virtuallog::SharedLog& log,
-                                scenario::Process who) {
-  using Role = scenario::Process::Role;
-  if (who.role == Role::kNode) co_return NodeId(who.number);
-  StatusOr<NodeId> node = co_await FindLeader(cluster, log);
-  if (node.ok() && who.role == Role::kFollower) {
-    std::vector<NodeId> others = FactsOf(log, log.known_chain()->last()).replicas;
-    std::erase(others, *node);
-    if (others.empty())
-      co_return absl::FailedPreconditionError(
-          "the segment has no follower for the event to target");
-    co_return others[cluster.env().RandomBelow(others.size())];
-  }
-  if (node.ok() && *node == NodeId()) {
-    co_return absl::FailedPreconditionError(
-        "no node is the leader: the benchmark's client owns the ledger");
-  }
-  co_return node;
-}
-
 Task<StatusOr<NodeId>> FindLeader(client::Cluster& cluster, virtuallog::SharedLog& log) {
   async::Scheduler& scheduler = cluster.env().scheduler();
   Instant end = scheduler.Now() + kLeaderTimeout;

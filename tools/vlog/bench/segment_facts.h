@@ -16,10 +16,6 @@ struct SegmentFacts {
 };
 SegmentFacts FactsOf(virtuallog::SharedLog& log, const virtuallog::Segment& segment);
 
-// The node that `who` stands for now: itself, the leader, or a follower.
-Task<StatusOr<NodeId>> FindNode(client::Cluster& cluster, virtuallog::SharedLog& log,
-                                scenario::Process who);
-
 // Who orders the records of the log's last segment now; 0: a client. kUnavailable: nobody does, or
 // more than one node says so, for 5 s.
 Task<StatusOr<NodeId>> FindLeader(client::Cluster& cluster, virtuallog::SharedLog& log);

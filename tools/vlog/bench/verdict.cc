@@ -1,6 +1,7 @@
 #include "vlog/bench/verdict.h"
 
 #include <algorithm>
+#include <set>
 
 #include "sim/scenario/parse.h"
 
@@ -30,11 +31,13 @@ Status CheckExpectation(const scenario::Expectation& expectation, bool own_nodes
 
 Judgement Judge(const scenario::Expectation& expectation, const Result& result) {
   measure::Facts facts{.meter = result.meter, .figures = result.figures, .failed = result.failed};
+  std::set<size_t> seen;
   for (const DoneEvent& event : result.events) {
     if (event.swap() && event.status.ok()) ++facts.swaps;
     if (event.kind == "heal" || (!event.status.ok() && !event.measured)) continue;
+    if (event.planned.occurrence > 0 && !seen.insert(event.planned.occurrence).second) continue;
     facts.events.push_back(
-        {event.asked ? scenario::Print(*event.asked) : event.kind, event.at, event.measured});
+        {event.asked ? scenario::Print(*event.asked) : event.kind, event.due(), event.measured});
   }
   if (!result.segments.empty()) {
     facts.open_kind = result.segments.back().kind;
@@ -55,12 +58,15 @@ ExitCode ExitCodeOf(const Result& result, const std::vector<Judgement>& judgemen
   for (const DoneEvent& event : result.events) {
     // As in the simulator: among random faults a swap may fail, and a victim be away already.
     bool misses = event.swap() || event.kind == "trim" ||
-                  ((event.kind == "kill" || event.kind == "pause") && !event.measured);
+                  (event.asked && event.kind != "nothing" && !event.measured);
+    if (event.planned.fate == DoneEvent::Fate::kSkipped) continue;
     if (!event.status.ok() && !(planned && misses)) return kNotDone;
   }
   for (const Judgement& judgement : judgements) {
     if (!judgement.met) return kNotDone;
   }
+  const bool off_plan = result.figures.events.unstarted > 0 || !result.never_succeeded.empty();
+  if (off_plan && (result.setup.strict || !planned)) return kNotDone;
   if (result.setup.strict && result.left_out.size() + result.not_checked.size() > 0)
     return kNotDone;
   return result.failed == 0 && result.read_back.ok() ? kDone : kNotDone;

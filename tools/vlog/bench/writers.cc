@@ -37,6 +37,7 @@ measure::LoadOptions Writers::OptionsWith(measure::Deliveries* deliveries) {
 void Writers::Start(Instant now, Instant end) {
   const Setup& setup = result_->setup;
   result_->meter.Start(now, end, setup.warmup, WritesOf(setup.target));
+  if (setup.poisson) schedule_.UsePoissonArrivals(static_cast<uint64_t>(now.since_start().count()));
   schedule_.Set(now, setup.rate, setup.outstanding);
 }
 
@@ -53,6 +54,11 @@ Task<void> Writers::Run() {
   result_->meter.End(scheduler_.Now());
 }
 
+Task<void> Writers::Drain() {
+  co_await load_.Drain();
+  result_->meter.Close(scheduler_.Now());
+}
+
 void Writers::SetLoad(const scenario::Load& load) {
   schedule_.Set(scheduler_.Now(), load);
   load_.Wake();
@@ -62,6 +68,7 @@ Task<void> Writers::Finish() {
   Meter& meter = result_->meter;
   meter.End(scheduler_.Now());
   const bool complete = co_await load_.Finish();
+  meter.Close(scheduler_.Now());
   meter.Finish(complete ? meter.times().end : scheduler_.Now());
   result_->figures = meter.Summarize();
   result_->late = load_.lateness();

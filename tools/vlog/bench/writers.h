@@ -29,6 +29,8 @@ class Writers {
   // Sends until that end, the setup's last record or Stop(). Without a plan, it also stops at the
   // first append that fails.
   Task<void> Run();
+  // Optional, after Run(): gives all that was due a bounded time, and then closes the meter.
+  Task<void> Drain();
   void Stop() { load_.Stop(); }
   void SetLoad(const scenario::Load& load);
   Task<void> Finish();

@@ -18,10 +18,11 @@ constexpr char kFamily[] = "vlog-bench/";
 
 // What the page reads (docs/experiment/report.md); null takes anything.
 constexpr char kShape[] = R"({
-  "title?": "", "command?": null, "version?": null, "machine?": null,
+  "title?": "", "command?": null, "version?": null, "machine?": null, "scenario?": "",
   "setup?": {"*": null},
   "verdict": {"acked": 0, "read?": 0, "lost?": 0, "twice?": 0, "reordered?": 0, "foreign?": 0,
-              "failed?": 0, "unknown?": 0, "low_tails?": 0, "violations?": 0},
+              "failed?": 0, "unknown?": 0, "low_tails?": 0, "violations?": 0, "events_due?": 0,
+              "events_failed?": 0, "events_unstarted?": 0, "events_skipped?": 0},
   "got_per_second?": 0, "rate_reached?": null, "generator_late_ms?": [0,0,0],
   "longest_gap_ms?": 0, "longest_gap_at_ms?": 0,
   "expectations?": [{"text": "", "met": null}], "left_out?": [""], "not_checked?": [""],
@@ -30,7 +31,8 @@ constexpr char kShape[] = R"({
   "buckets_per_octave?": 0, "latency_tick_ms?": 0, "latency?": [[[0,0]]], "kinds?": {"*": [[0,0]]},
   "segments?": [{"kind": "", "from_ms": 0, "to_ms": 0, "leader?": 0, "base?": 0, "end?": 0,
                  "why?": ""}],
-  "events": [{"kind": "", "at_ms": 0, "call_ms?": 0, "from?": "", "to?": "", "node?": 0,
+  "events": [{"kind": "", "at_ms": 0, "due_ms?": 0,
+              "call_ms?": 0, "from?": "", "to?": "", "node?": 0,
               "gap_ms?": 0, "gap_at_ms?": 0, "seal_at_ms?": 0, "what?": "", "error?": "",
               "parts_ms?": {"plan": 0, "prepare": 0, "seal": 0, "write_chain": 0,
                             "first_append": 0},
@@ -39,7 +41,7 @@ constexpr char kShape[] = R"({
                "latency_ms?": {"p50": 0, "p99": 0, "p999": 0, "max": 0}}]
 })";
 constexpr char kShapeToCompare[] = R"({
-  "title?": "", "command?": null, "version?": null, "machine?": null,
+  "title?": "", "command?": null, "version?": null, "machine?": null, "scenario?": "",
   "setup?": null,
   "events": [{"kind": "", "at_ms": 0, "from?": "", "to?": "", "gap_ms?": 0, "error?": ""}]
 })";

@@ -17,7 +17,8 @@ constexpr std::string_view kTraceMark = "@RUN@";
 
 // What the page reads.
 constexpr char kTraceShape[] = R"({
-  "title?": "", "end": 0, "lanes": [{"id": "", "label": "", "kind": ""}], "classes": [""], "names": [""],
+  "title?": "", "origin?": "", "end": 0,
+  "lanes": [{"id": "", "label": "", "kind": ""}], "classes": [""], "names": [""],
   "messages": [[0,0,0,0,0,0,0,0,0]], "ops": [[0]],
   "segments": [{"index": 0, "kind": "", "from": 0, "to": 0, "why?": ""}],
   "marks": [{"t": 0, "lane": 0, "kind": "", "text": ""}],

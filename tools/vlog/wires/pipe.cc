@@ -7,6 +7,8 @@ namespace vlog::cli {
 namespace {
 
 constexpr size_t kMostHeld = 4 << 20;  // bytes; then the sender has to wait, as with a full socket
+// The next piece is booked this early, so that a late timer leaves no link idle.
+constexpr Duration kBookAhead = std::chrono::milliseconds(4);
 
 }  // namespace
 
@@ -21,17 +23,21 @@ Task<void> Pipe::Fill(std::shared_ptr<Pipe> self) {
   for (;;) {
     StatusOr<Bytes> read = co_await self->ends_.in->Read(1);
     if (!read.ok()) break;
-    self->ends_.in->Consume(read->size());
+    size_t size = read->size();
+    const Instant carried = self->rules_.Carry(self->stream_, &size);
+    self->ends_.in->Consume(size);
     // The window that was read belongs to the connection.
-    Bytes bytes = Bytes::CopyOf(read->view());
+    Bytes bytes = Bytes::CopyOf(read->view().substr(0, size));
     self->rules_.OnSent(self->stream_, self->ends_.from, self->ends_.to, bytes.view());
     // Nothing overtakes.
-    Instant due = self->env_.scheduler().Now() + self->rules_.Delay(self->stream_);
+    Instant due = carried + self->rules_.Delay(self->stream_);
     self->last_due_ = std::max(self->last_due_, due);
     self->bytes_ += bytes.size();
     self->pieces_.push_back({self->last_due_, std::move(bytes)});
     self->changed_.NotifyAll();
-    while (self->bytes_ > kMostHeld) {
+    if (carried - kBookAhead > self->env_.scheduler().Now())
+      (void)co_await self->env_.scheduler().SleepUntil(carried - kBookAhead);
+    while (self->bytes_ > kMostHeld && !self->ended_) {
       Status waited = co_await self->changed_.Wait();
       if (!waited.ok()) break;
     }
@@ -72,6 +78,8 @@ Task<void> Pipe::Drain(std::shared_ptr<Pipe> self) {
     Status sent = co_await self->ends_.out->AwaitUnsent(kMostHeld);
     if (!sent.ok()) break;
   }
+  self->ended_ = true;
+  self->changed_.NotifyAll();
   self->ends_.out->Close();
   self->ends_.in->Close();
 }

@@ -16,6 +16,8 @@ namespace vlog::cli {
 class WireRules {
  public:
   virtual ~WireRules() = default;
+  // Lowers `bytes` to one piece, and returns when the links of both hosts have carried it.
+  virtual Instant Carry(uint64_t stream, size_t* bytes) = 0;
   // How long it travels.
   virtual Duration Delay(uint64_t stream) = 0;
   // Whether nothing passes now. Changes are told by `changed`.

@@ -54,6 +54,23 @@ class Board final : public WireRules {
         changed_(env_->scheduler()),
         tasks_(env_->scheduler()) {}
 
+  // A stream books one piece at a time, so the streams of a host share its link evenly.
+  Instant Carry(uint64_t stream, size_t* bytes) override {
+    constexpr uint64_t kPacketBytes = 1460;
+    constexpr uint64_t kPiecesASecond = 500;
+    const Instant now = env_->scheduler().Now();
+    if (bandwidth_ == 0 || stopping_) return now;
+    *bytes = std::min(*bytes, std::max(kPacketBytes, bandwidth_ / kPiecesASecond));
+    const Link& link = links_.at(stream / 2);
+    const bool asks = stream % 2 == 0;
+    Instant& caller =
+        busy_[{link.caller.node, link.caller.node == NodeId() ? link.caller.instance : 0, asks}];
+    Instant& called = busy_[{link.called, 0, !asks}];
+    const Duration time(static_cast<int64_t>(*bytes * 1'000'000'000 / bandwidth_));
+    caller = std::max(caller, now) + time;
+    called = std::max(called, now) + time;
+    return std::max(caller, called);
+  }
   Duration Delay(uint64_t stream) override {
     const Link& link = links_.at(stream / 2);
     const uint32_t client = clients_[link.caller.instance];
@@ -123,16 +140,20 @@ class Board final : public WireRules {
   Task<Done> SetFaults(std::vector<scenario::Event> faults) {
     cuts_.clear();
     slows_.clear();
+    refusals_.clear();
+    lost_ = 0;
+    bandwidth_ = options_.plan.link_bytes_per_second;
     for (const scenario::Event& fault : faults) {
-      if (const auto* cut = std::get_if<scenario::Cut>(&fault)) cuts_.merge(PairsOf(*cut));
+      if (const auto* cut = std::get_if<scenario::Cut>(&fault))
+        (cut->refuses ? refusals_ : cuts_).merge(PairsOf(*cut));
       if (const auto* slow = std::get_if<scenario::Slow>(&fault)) slows_.push_back(*slow);
+      if (const auto* lose = std::get_if<scenario::Lose>(&fault))
+        lost_ = std::max(lost_, lose->percent.value() / 100);
+      if (const auto* throttle = std::get_if<scenario::Throttle>(&fault))
+        bandwidth_ = throttle->bytes_per_second;
     }
+    for (const auto& [number, link] : links_) CloseIfRefused(link);
     changed_.NotifyAll();
-    co_return Done();
-  }
-
-  Task<Done> Lose(double share) {
-    lost_ = share;
     co_return Done();
   }
 
@@ -162,6 +183,12 @@ class Board final : public WireRules {
     NodeId called;
     rpc::Identity caller = {};
   };
+
+  void CloseIfRefused(const Link& link) const {
+    if (!refusals_.contains({Wires::HostOf(link.caller.node), Wires::HostOf(link.called)})) return;
+    link.in->Close();
+    link.out->Close();
+  }
 
   void OnFrame(const trace::SeenFrame& frame) {
     if (frame.fixed.type == rpc::FrameType::kRequest) ++requests_;
@@ -198,6 +225,7 @@ class Board final : public WireRules {
     if (!called.ok() || stopping_) co_return;  // the caller's connection breaks
     links_[number] = {caller, *called, node};
     std::string who = co_await WhoCalls(caller, &links_[number].caller);
+    CloseIfRefused(links_[number]);
     clients_.try_emplace(links_[number].caller.instance, who == "client" ? clients_[0] : 0);
     // TCP's own handshake takes a round trip. Without it, a client would think its seed nearer.
     const Instant open = env_->scheduler().Now() + Delay(2 * number) + Delay(2 * number + 1);
@@ -237,6 +265,10 @@ class Board final : public WireRules {
   trace::FrameReader reader_;
   std::map<NodeId, Port> ports_;
   std::set<HostPair> cuts_;
+  std::set<HostPair> refusals_;
+  uint64_t bandwidth_ = options_.plan.link_bytes_per_second;
+  // Until when a link is booked: by node or else a client's instance, and whether it is outbound.
+  std::map<std::tuple<NodeId, uint64_t, bool>, Instant> busy_;
   std::vector<scenario::Slow> slows_;
   std::map<uint64_t, uint32_t> clients_;  // by instance
   uint64_t requests_ = 0;
@@ -300,11 +332,6 @@ void Wires::SetFaults(std::vector<scenario::Event> faults) {
 measure::Traffic Wires::CountTraffic() {
   Board* board = state_->board.get();
   return state_->Run<measure::Traffic>([board] { return board->CountTraffic(); });
-}
-
-void Wires::Lose(double share) {
-  Board* board = state_->board.get();
-  state_->Run<Done>([board, share] { return board->Lose(share); });
 }
 
 trace::SeenFrames Wires::TakeFrames() {

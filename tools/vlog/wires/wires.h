@@ -18,7 +18,7 @@ struct WiresOptions {
   bool keep = false;                               // what was sent, for TakeFrames()
   // A message has arrived. Called on a thread of the wires. May be null.
   trace::FrameReader::Arrived arrived = nullptr;
-  scenario::Scenario plan = {};  // for its zones and the delay between them
+  scenario::Scenario plan = {};  // for its zones, the delay between them and its links
   bool counts = false;           // for CountTraffic()
 };
 
@@ -43,12 +43,9 @@ class Wires {
   // The connections of this rpc::Identity::instance are those of the scenario's client `number`.
   // Instance 0 stands for all of this process that have not connected yet.
   void NameClient(uint64_t instance, uint32_t number);
-  // The cuts and slow links that are in effect, which name nodes and clients by number. What is
-  // sent across a cut is held until that ends.
+  // The cuts, slow links, losses and throttles that are in effect, which name nodes and clients by
+  // number. What is sent across a cut is held until that ends.
   void SetFaults(std::vector<scenario::Event> faults);
-  // So many of all messages come late, as after a loss that the sender's system makes good. 0:
-  // none.
-  void Lose(double share);
 
   trace::SeenFrames TakeFrames();
   measure::Traffic CountTraffic();

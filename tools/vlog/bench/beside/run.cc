@@ -97,6 +97,7 @@ Task<Status> PeerRun::Load(Result* result, measure::Deliveries* deliveries) {
   async::TaskGroup looking(scheduler);
   looking.Spawn(live.Run());
   co_await load.Run();
+  co_await load.Drain();
   live.End();
   co_await looking.Join();
   co_await load.Finish();
