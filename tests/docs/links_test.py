@@ -42,10 +42,11 @@ class Links(manual.TestCase):
         if broken:
             self.fail("broken links:\n" + "\n".join(broken))
 
-    def test_the_readme_lists_every_page(self) -> None:
-        table = manual.read("README.md", "Documentation")
-        unlisted = [page for page in manual.pages() if f"]({page})" not in table]
-        self.assertEqual(unlisted, ["README.md"])
+    def test_the_index_lists_every_page(self) -> None:
+        index = manual.ROOT / "docs/README.md"
+        listed = {(index.parent / link).resolve() for link in links(index)}
+        unlisted = [page for page in manual.pages() if manual.ROOT / page not in listed]
+        self.assertEqual(unlisted, ["docs/README.md"])
 
     def test_broken_links_are_detected(self) -> None:
         page = self.folder / "page.md"
