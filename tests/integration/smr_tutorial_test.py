@@ -34,7 +34,7 @@ class Tutorial(manual.TestCase):
         """On the page, "..." stands for any text."""
         self.shell(manual.script("docs/quick_start.md", "Start a cluster"))
         self.environment["VLOG_CERTS"] = str(self.folder / "v" / "certs")
-        transcript = "".join(manual.blocks(PAGE, "console"))
+        transcript = "".join(manual.blocks(PAGE, "console") + manual.blocks("docs/operate/replicas.md", "console"))
         steps = re.findall(r"^\$ (.*)\n((?:[^$\n].*\n)*)", transcript, re.M)
         self.assertGreater(len(steps), 5)
         for command, expected in steps:
