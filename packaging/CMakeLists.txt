@@ -44,7 +44,7 @@ file(CONFIGURE OUTPUT node.toml @ONLY
 install(FILES ${CMAKE_CURRENT_BINARY_DIR}/node.toml DESTINATION /etc/vlogd
         COMPONENT system EXCLUDE_FROM_ALL)
 install(FILES vlogd.service DESTINATION lib/systemd/system COMPONENT system EXCLUDE_FROM_ALL)
-install(FILES ${PROJECT_SOURCE_DIR}/README.md DESTINATION share/doc/vlog
+install(FILES ${PROJECT_SOURCE_DIR}/README.md ${PROJECT_SOURCE_DIR}/CHANGELOG.md DESTINATION share/doc/vlog
         COMPONENT system EXCLUDE_FROM_ALL)
 install(DIRECTORY ${PROJECT_SOURCE_DIR}/docs DESTINATION share/doc/vlog
         COMPONENT system EXCLUDE_FROM_ALL)
@@ -62,7 +62,7 @@ if(complete)
   set(bundle COMPONENT bundle EXCLUDE_FROM_ALL)
   install(PROGRAMS $<TARGET_FILE:vlog_c> DESTINATION lib RENAME libvlog.so.0 ${bundle})
   install(DIRECTORY ../src/c/ DESTINATION include ${bundle} FILES_MATCHING PATTERN "vlog*.h")
-  install(FILES ../README.md ../LICENSE DESTINATION . ${bundle})
+  install(FILES ../README.md ../CHANGELOG.md ../LICENSE DESTINATION . ${bundle})
   install(DIRECTORY ../docs DESTINATION . ${bundle})
   install(FILES container/compose.yaml container/statefulset.yaml DESTINATION packaging/container ${bundle})
   # One file of each library that has only headers, by which its license is found.

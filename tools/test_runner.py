@@ -101,7 +101,7 @@ def fingerprint() -> str:
     settings = [os.environ.get(name, "") for name in ("SEEDS", "FIRST_SEED", "MINUTES", "CI")]
     digest = hashlib.sha256(repr(settings).encode())
     folders = ("bench", "cmake", "docs", "packaging", "python", "src", "tests", "tools")
-    patterns = ("CMake*", "README.md", "pyproject.toml", ".clang-*", *(folder + "/**/*" for folder in folders))
+    patterns = ("CMake*", "*.md", "pyproject.toml", ".clang-*", *(folder + "/**/*" for folder in folders))
     for path in sorted(path for pattern in patterns for path in Path().glob(pattern)):
         if path.is_file() and not {"__pycache__", ".mypy_cache"} & set(path.parts):
             digest.update(bytes(path) + hashlib.sha256(path.read_bytes()).digest())

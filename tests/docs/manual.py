@@ -33,8 +33,8 @@ _ADDRESS = re.compile(r"\b\d+\.\d+\.\d+\.\d+\b|\b[A-Za-z][\w.-]*(?=:(?:74|63)\d)
 
 
 def pages() -> list[str]:
-    """The README and every page under docs/, relative to ROOT."""
-    return ["README.md"] + sorted(str(path.relative_to(ROOT)) for path in ROOT.glob("docs/**/*.md"))
+    """The README, the changelog and every page under docs/, relative to ROOT."""
+    return ["README.md", "CHANGELOG.md"] + sorted(str(path.relative_to(ROOT)) for path in ROOT.glob("docs/**/*.md"))
 
 
 def without_blocks(text: str) -> str:
