@@ -30,13 +30,19 @@ class Reference(example_cluster.TestCase):
             text = re.sub(rf"{name}_(sum|count) .*\n", "", text).replace(name + "_bucket", name)
         exported = {name: set(re.findall(r'(\w+)="', labels))
                     for name, labels in re.findall(r"^(\w+)(\{.*\})? ", text, re.M)}
-        documented = {name: set(code_in(row[1])) for row in rows(METRICS) for name in code_in(row[0])}
+        documented = {name: set(code_in(row[1])) for row in rows(METRICS) for name in code_in(row[0])
+                      if not name.startswith("vlog_replica_")}
         self.assertEqual(documented, exported)
         for name, kind in re.findall(r"^# TYPE (\w+) (\w+)", text, re.M):
             other = "histogram" if "le" in documented[name] else "gauge"
             self.assertEqual(kind, "counter" if name.endswith("_total") else other, name)
         for name in re.findall(r"vlog_\w+", manual.read("docs/operate/monitoring.md", "Alerts")):
             self.assertIn(name, exported)
+
+    def test_replica_metrics_are_exactly_those_that_a_replica_exports(self) -> None:
+        text = self.shell("example-upgraded-counter tally metrics")
+        documented = [name for row in rows(METRICS, "State machine replicas") for name in code_in(row[0])]
+        self.assertCountEqual(documented, re.findall(r"^# TYPE (\w+)", text, re.M))
 
     def test_every_command_is_listed(self):
         listing = self.shell("vlog --help").partition("Subcommands:\n")[2].partition("\n\n")[0]
