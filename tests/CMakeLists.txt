@@ -377,6 +377,7 @@ set_tests_properties(experiments PROPERTIES PROCESSORS 4)
 # The pages as a browser shows them, and the types of their scripts.
 vlog_script_test(pages pages/report_test.py
                 $<TARGET_FILE:vlog>)
+vlog_script_test(site pages/site_test.py)
 vlog_script_test(lab-pages pages/lab_test.py
                 $<TARGET_FILE:vlog>)
 vlog_script_test(console-page integration/console_test.py ${CMAKE_BINARY_DIR})

@@ -85,6 +85,7 @@ RELEASE = [
          command="tools/lint_new --all --build build"),
     Part("lab", "the example scenarios reach each of their faults; the diagrams in Chromium", setup="browser",
          targets=f"{NODES} vlog-sim", tests="scenario-coverage lab-pages"),
+    Part("site", "the site of the manual, with its links and its search in Chromium", setup="browser site", tests="site"),
     Part("other-builds", "the library compiles as a subproject, and the benchmarks compile", setup="git",
          targets="vlog-bench vlog-cluster-bench", tests="subproject"),
     Part("explore", "the simulations from a random seed, for MINUTES (default: 30)", targets="vlog-sim",

@@ -1,0 +1,107 @@
+"""The generated reference of tools/site: Doxygen's pages for the headers, and one page for Python."""
+
+import importlib
+import inspect
+import re
+import subprocess
+import sys
+from collections.abc import Iterator
+from pathlib import Path
+from typing import Any
+from xml.etree import ElementTree
+
+ROOT = Path(__file__).resolve().parents[1]
+# String literals are matched too, because they may contain "//".
+COMMENT = re.compile(r'"(?:\\.|[^"\\\n])*"|(?P<own>(?:^ *//[^\n]*\n)+|^ */\*.*?\*/)|(?P<trailing>//[^\n]*|/\*.*?\*/)',
+                     re.M | re.S)
+DOXYFILE = """
+RECURSIVE = YES
+EXTRACT_ALL = YES
+HIDE_FRIEND_COMPOUNDS = YES
+EXCLUDE_SYMBOLS = internal *_H_
+SORT_MEMBER_DOCS = NO
+STRIP_FROM_INC_PATH = .
+VERBATIM_HEADERS = NO
+GENERATE_LATEX = NO
+GENERATE_TAGFILE = tags.xml
+HAVE_DOT = NO
+QUIET = YES
+"""
+
+
+def with_doc_comments(header: str) -> str:
+    """Turn ordinary comments, which Doxygen ignores, into documentation comments."""
+    def convert(found: re.Match[str]) -> str:
+        if not found.lastgroup or re.match(r" *(//|/\*) *(namespace|NOLINT|lint:|----|VLOG_\w+_H_)", found[0]):
+            return found[0]
+        lines = re.sub(r"^ *(//|/?\*) ?", "", found[0].removesuffix("*/"), flags=re.M)
+        text = "\n\n".join(f"@verbatim\n{part}\n@endverbatim" if re.search(r"^  ", part, re.M)
+                           else re.sub(r"[\\@<>#%&]", r"\\\g<0>", part) for part in lines.split("\n\n"))
+        mark = "<" if found["trailing"] else " @file\n" if found.start() == 0 else ""
+        return f"/**{mark} {text.replace('*/', '* /')} */\n"
+    return COMMENT.sub(convert, header)
+
+
+def header_page(language: str, heading: str, output: Path, scratch: Path) -> str:
+    """Run Doxygen on the headers of one section of headers.md, and return a page that links to their names.
+
+    That page lets the search of the manual find them.
+    """
+    listing = (ROOT / "docs/reference/headers.md").read_text(encoding="utf-8")
+    section = listing.split(f"\n## {heading}\n")[1].partition("\n## ")[0]
+    work = scratch / output.name
+    for name in re.findall(r"`<(.+?)>`", section):
+        source = ROOT / "src/c" / name if language == "C" else ROOT / "src" / name.removeprefix("vlog/")
+        (work / name).parent.mkdir(parents=True, exist_ok=True)
+        (work / name).write_text(with_doc_comments(source.read_text(encoding="utf-8")), encoding="utf-8")
+    (work / "main.dox").write_text(f'/** @mainpage\nReturn to the <a href="../{output.name}.html">manual</a>. */')
+    settings = (f'{DOXYFILE}PROJECT_NAME = "VirtualLog for {language}"\nHTML_OUTPUT = "{output}"\n'
+                f'OPTIMIZE_OUTPUT_FOR_C = {"YES" if language == "C" else "NO"}\n')
+    subprocess.run(["doxygen", "-"], input=settings, text=True, cwd=work, check=True)
+
+    parts = [f"# {language} reference", "Each name links to its declaration in the [headers](../docs/reference/headers.md)."]
+    compounds = ElementTree.parse(work / "tags.xml").getroot()
+    for kind in ("file", "struct") if language == "C" else ("class", "namespace", "struct"):
+        for compound in compounds.findall(f"compound[@kind='{kind}']"):
+            members = {member.findtext("name"): f"{member.findtext('anchorfile')}#{member.findtext('anchor')}"
+                       for member in compound.findall("member") if not member.get("protection")
+                       and not member.findtext("name", "").startswith(("~", "operator", "@"))}
+            if members:
+                parts += [f"## {compound.findtext('name')}",
+                          f"This [{kind}]({output.name}/{compound.findtext('filename')}) declares " +
+                          ", ".join(f"[`{name}`]({output.name}/{link})" for name, link in members.items()) + "."]
+    return "\n\n".join(parts)
+
+
+def declaration(name: str, value: Any) -> str:
+    if inspect.isclass(value):
+        bases = ", ".join(base.__name__ for base in value.__bases__ if base is not object and base.__name__[0] != "_")
+        fields = [f"\n    {field}: {inspect.formatannotation(kind)}"
+                  for field, kind in inspect.get_annotations(value).items() if field[0] != "_"]
+        return f"class {name}{f'({bases})' if bases else ''}" + "".join(fields)
+    if isinstance(value, property):
+        return "@property\n" + declaration(name, value.fget)
+    return f"{'async ' if inspect.iscoroutinefunction(value) else ''}def {name}{inspect.signature(value)}"
+
+
+def describe(name: str, value: Any) -> Iterator[str]:
+    """The paragraphs for a function, or for a class and its methods."""
+    yield f"{'###' if '.' in name else '##'} {name}"
+    code = re.sub(r"\b(virtuallog\._\w+|collections\.abc|typing)\.", "", declaration(name.rpartition(".")[2], value))
+    yield f"```signature\n{code}\n```"
+    if value.__doc__ and not value.__doc__.startswith(name + "("):  # A named tuple's default only repeats its fields.
+        yield inspect.cleandoc(value.__doc__)
+    if inspect.isclass(value):
+        for member, method in inspect.getmembers(value):
+            if member[0] != "_" and (inspect.isfunction(method) or isinstance(method, property)):
+                yield from describe(f"{name}.{member}", method)
+
+
+def python_page() -> str:
+    """Doxygen would miss the blocking calls, which the package derives from the asynchronous ones when it is imported."""
+    sys.path.insert(0, str(ROOT / "python"))
+    package = importlib.import_module("virtuallog")
+    parts = ["# Python reference", package.__doc__ or ""]
+    for name in sorted(package.__all__, key=lambda name: name[0].isupper()):
+        parts += describe(name, getattr(package, name))
+    return "\n\n".join(parts)
