@@ -11,9 +11,9 @@ from typing import Any
 from xml.etree import ElementTree
 
 ROOT = Path(__file__).resolve().parents[1]
-# String literals are matched too, because they may contain "//".
-COMMENT = re.compile(r'"(?:\\.|[^"\\\n])*"|(?P<own>(?:^ *//[^\n]*\n)+|^ */\*.*?\*/)|(?P<trailing>//[^\n]*|/\*.*?\*/)',
-                     re.M | re.S)
+# String literals are matched too, because they may contain "//". A deeply indented comment continues a trailing one.
+COMMENT = re.compile(r'"(?:\\.|[^"\\\n])*"|(?P<own>(?:^ *//[^\n]*\n)+|^ */\*.*?\*/)'
+                     r"|(?P<trailing>//[^\n]*(?:\n {9,}//[^\n]*)*|/\*.*?\*/)", re.M | re.S)
 DOXYFILE = """
 RECURSIVE = YES
 EXTRACT_ALL = YES
@@ -102,6 +102,6 @@ def python_page() -> str:
     sys.path.insert(0, str(ROOT / "python"))
     package = importlib.import_module("virtuallog")
     parts = ["# Python reference", package.__doc__ or ""]
-    for name in sorted(package.__all__, key=lambda name: name[0].isupper()):
+    for name in sorted(package.__all__, key=str.swapcase):  # The functions come first.
         parts += describe(name, getattr(package, name))
     return "\n\n".join(parts)

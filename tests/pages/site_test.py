@@ -42,7 +42,7 @@ class Site(unittest.TestCase):
     def test_links_resolve(self) -> None:
         broken = []
         for page in [self.folder / "index.html", *self.folder.glob("docs/**/*.html"), *self.folder.glob("api/*.html")]:
-            for link in re.findall(r'(?:href|src)="([^":]+)"', read(page)):
+            for link in re.findall(r'(?:href|src)="([^":]+)"', re.sub(r"(?s)<!--.*?-->", "", read(page))):
                 path, _, anchor = html.unescape(link).partition("#")
                 target = (page.parent / path).resolve() if path else page
                 if not target.exists() or (anchor and f'id="{anchor}"' not in read(target)):
