@@ -93,13 +93,16 @@ class Replicator {
  public:
   virtual ~Replicator() = default;
   // The parcel has reached this member, which begins to store it. Parcels come once and in order,
-  // but a member that falls behind skips committed ones. Member 0 gets each new parcel from itself.
+  // but none waits for a missing one that is committed. Member 0 gets each new parcel from itself.
   virtual void OnParcel(Group& group, size_t from, const Parcel& parcel) = 0;
   // This member acknowledges the parcel. The acknowledgement of member 0 counts by itself.
   virtual void OnStored(Group& group, const Parcel& parcel, const Ack& ack) = 0;
   // Another member's acknowledgement has arrived, and is its newest one here.
   virtual void OnAck(Group& /*group*/, size_t /*from*/, const Ack& /*ack*/) {}
   virtual void OnTimer(Group& /*group*/) {}
+  // A parcel that OnParcel() has skipped has arrived after all, and this member stores it. Forward
+  // it here if other members may depend on this one for it.
+  virtual void OnOvertakenParcel(Group& /*group*/, size_t /*from*/, const Parcel& /*parcel*/) {}
 };
 
 // Whose acknowledgements commit a record.

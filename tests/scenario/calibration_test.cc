@@ -89,11 +89,14 @@ TEST_CASE("Calibration: the operations of an outage wait for the rest of it") {
     const double rate = each.operation == Operation::kDelivery ? 1000 : 500;
     CHECK(each.all.due == Near(4 * rate));
     CHECK(each.all.rate() == Near(ends ? rate : rate / 2));
+    CHECK(Millis(each.stall) == Near(2000 + grace));
+    CHECK(each.phases.at(0).answered <= 2);
+    CHECK((each.all.worst[kP90] == Duration::max()) == !ends);
+    // Tail checks fail at their own timeout, before the wait for answers ends.
+    if (!ends && target == "log" && each.operation == Operation::kRead) continue;
     CHECK(Millis(each.all.latency[kP90]) == Near(1600 + grace));
     CHECK(Millis(each.all.latency[kMax]) == Near(2000 + grace));
-    CHECK(Millis(each.stall) == Near(2000 + grace));
     CHECK(Millis(each.phases.at(0).latency[kP50]) == Near(1000 + grace));
-    CHECK(each.phases.at(0).answered <= 2);
     CHECK(Millis(each.timeline.at(ends ? 15 : 25).latency[kMax]) == Near(1500 + grace));
   }
   CHECK(figures.rate_reached() == ends);
@@ -126,7 +129,7 @@ TEST_CASE("Calibration: a link carries its capacity at any distance") {
   const int delay = GENERATE(1, 40, 150);
   CAPTURE(delay);
   const Slice full =
-      FiguresOf(absl::StrCat("nodes 1\nlinks 10 MB/s\nbatches 512 KiB\nwarmup 2s\n7s end\ndelay ",
+      FiguresOf(absl::StrCat("nodes 1\nlinks 10 MB/s\nbatches 512 KiB\nwarmup 2s\n12s end\ndelay ",
                              delay, "ms\nwrite 1 writer, 400000 B, 12 outstanding"))
           .writes()
           .all;

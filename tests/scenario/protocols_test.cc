@@ -37,6 +37,8 @@ struct Relays final : loglets::Replicator {
     seen = absl::StrCat(group.write_quorum(), " ", group.committed().value(), " ");
     for (size_t i = 0; i <= group.members().size(); ++i) seen += group.IsReachable(i) ? '+' : '-';
   }
+  void OnOvertakenParcel(Group&, size_t, const Parcel&) override { ++overtaken; }
+  static inline int overtaken = 0;
   static inline std::string seen;
 };
 using Star = Relays<64>;
@@ -100,12 +102,20 @@ TEST_CASE("Protocols: a member keeps a parcel that was overtaken") {
            "nodes 5\nwrite 4 writers, 8 KiB, 200/s\n0s slow 5 by 20ms\nwarmup 300ms\n1300ms end\n")
           .figures;
   for (size_t node = 0; node < 5; ++node) CHECK(figures.hosts.at(node).written > 190 * 8192);
+  CHECK(Relays<2>::overtaken > 0);
+}
+
+TEST_CASE("Protocols: a member that returns does not wait for parcels that were dropped") {
+  const std::string away = GENERATE("1s refuse 1 | 3 for 150ms", "1s kill 3 for 100ms");
+  CHECK(
+      Play("star-most, led by 1", away + "\n1500ms pause 2\n3s end\nexpect pause < 100ms\n").why ==
+      "");
 }
 
 TEST_CASE("Protocols: an acknowledgement that is lost with its reply is sent again") {
-  // The only record reaches node 2 at 1.02 s, and the connection breaks while the reply returns.
-  CHECK(Play("star-most, on 1 2, led by 1, 2/2",
-             "delay 10ms\nwrite 1 writer, 1/s\n1025ms refuse 1 | 2 for 1ms\n1900ms end\n"
+  // The last record reaches node 3 at 1.03 s, and the connection breaks while the reply returns.
+  CHECK(Play("chain, on 1 2 3, led by 1",
+             "delay 10ms\nwrite 1 writer, 1/s\n1035ms refuse 2 | 3 for 1ms\n1900ms end\n"
              "expect segments <= 1\nexpect max < 400ms\n")
             .why.empty());
 }

@@ -110,7 +110,9 @@ void SimLink::Write(int side, BytesList pieces) {
 void SimLink::Pump(int side) {
   Side& me = sides_[side];
   if (me.queue.empty()) return;
-  size_t window = std::max({kWindowBytes, me.window, other(side).wanted});
+  // A limited link does not run empty while the end of a large message travels.
+  const size_t beyond = fabric_.bandwidth() > 0 ? me.window : 0;
+  size_t window = std::max({kWindowBytes, me.window, other(side).wanted + beyond});
   std::string chunk;
   while (!me.queue.empty()) {
     size_t used = me.flight_bytes + other(side).unread() + chunk.size();

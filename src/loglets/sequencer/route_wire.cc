@@ -39,10 +39,11 @@ StatusOr<MemberWords> DecodeRouteReply(const std::string& header) {
 }
 
 rpc::Message EncodeRoute(const LogletId& loglet, const std::string& params,
-                         const StoreRequest* store, const MemberWords& words) {
+                         const StoreRequest* store, const MemberWords& words, Offset skipped) {
   rpc::Message inner = store == nullptr ? rpc::Message() : Encode(loglet, *store);
   pb::Route out = RouteWith(words);
   if (store == nullptr || !params.empty()) on_nodes::Put(loglet, out.mutable_loglet());
+  out.set_skipped(skipped.value());
   out.set_params(params);
   out.set_store(std::move(inner.header));
   return rpc::Message(out.SerializeAsString(), std::move(inner.payload));
@@ -52,7 +53,8 @@ StatusOr<Route> DecodeRoute(const std::string& header, const Bytes& payload) {
   pb::Route in;
   StatusOr<MemberWords> words = ParseRoute(header, &in);
   VLOG_RETURN_IF_ERROR(words);
-  Route route{{}, std::move(*in.mutable_params()), {}, *std::move(words), in.lean()};
+  Route route{
+      {}, std::move(*in.mutable_params()), {}, *std::move(words), in.lean(), Offset(in.skipped())};
   if (in.has_loglet() || in.store().empty()) {
     StatusOr<LogletId> loglet = on_nodes::Get(in.loglet());
     VLOG_RETURN_IF_ERROR(loglet);

@@ -48,11 +48,11 @@ Router::Router(Routing& routing, LogletId id, Params params, size_t self, const 
       encoded_params_(EncodeParams(params_)),
       self_(self),
       account_(std::make_shared<RouterAccount>(RouterAccount{routing.bytes})),
-      links_(params_.replica_count()),
       acked_(params_.replica_count()),
       used_at_(scheduler().Now()) {
   for (const Replica& each : params_.replicas)
     members_.push_back({each.node, params_.zones.at(each.node)});
+  while (links_.size() < members_.size()) links_.emplace_back(routing.held);
   Call([&] { protocol_ = make(); });
   failed_ = protocol_ == nullptr;
   if (failed_) Complain("its factory returned no Replicator");
@@ -69,11 +69,16 @@ void Router::Receive(size_t from, Route route, rpc::Responder* respond) {
                                      *routing_.bytes < kMostNodeParcelBytes);
   if (!fits) Complain("its parcels exceed the memory limit; release each Parcel once it is sent");
   if (route.store) committed_ = std::max(committed_, route.store->known_tail);
+  skipped_ = std::max(skipped_, route.skipped);
   Offset end;
   size_t bytes = 0;
   if (route.store && fits) {
     const Parcel parcel(std::make_shared<ParcelData>(account_, *std::move(route.store)));
-    early_.try_emplace(parcel.begin(), Early{from, parcel, scheduler().Now()});
+    const bool added =
+        parcel.end() > delivered_ &&
+        early_.try_emplace(parcel.begin(), Early{from, parcel, scheduler().Now()}).second;
+    if (added && parcel.begin() < shown_)
+      Call([&] { protocol_->OnOvertakenParcel(*this, from, parcel); });
     end = parcel.end();
     bytes = parcel.bytes();
   }
@@ -91,7 +96,9 @@ bool Router::IsNext(const Early& early) {
   const LogServerState* stored = FindLogServer(routing_.host.journal, id_);
   const bool crowded =
       2 * account_->bytes > kMostSegmentParcelBytes || 2 * *routing_.bytes > kMostNodeParcelBytes;
-  if (self_ == 0 || crowded || (stored != nullptr && begin <= stored->durable_tail())) return true;
+  if (self_ == 0 || crowded || begin <= skipped_ ||
+      (stored != nullptr && begin <= stored->durable_tail()))
+    return true;
   // The missing parcels may only have been overtaken.
   const Instant until = early.arrived + routing_.host.peers.round_trip().Exchange(kSkipAfter);
   if (scheduler().Now() >= until) return true;
@@ -106,13 +113,19 @@ bool Router::IsNext(const Early& early) {
 }
 
 void Router::Deliver() {
+  // Two members that relay for each other would otherwise wait for each other at every parcel.
+  for (auto next = early_.lower_bound(shown_);
+       next != early_.end() && next->first <= std::max(shown_, committed_); ++next) {
+    shown_ = next->second.parcel.end();
+    Call([&] { protocol_->OnParcel(*this, next->second.from, next->second.parcel); });
+  }
   while (!early_.empty() && IsNext(early_.begin()->second)) {
     const Early next = early_.extract(early_.begin()).mapped();
     if (next.parcel.end() <= delivered_) continue;
+    if (next.parcel.begin() > delivered_) skipped_ = std::max(skipped_, next.parcel.begin());
     delivered_ = next.parcel.end();
     used_at_ = scheduler().Now();
     Queue(self_, next.parcel);
-    Call([&] { protocol_->OnParcel(*this, next.from, next.parcel); });
   }
 }
 

@@ -31,6 +31,7 @@ struct Routing {
   std::function<void(const LogletId&, const Params&, size_t member, const ServerWord&)>
       tell_sequencer;
   std::shared_ptr<size_t> bytes = std::make_shared<size_t>(0);  // of all parcels
+  std::shared_ptr<size_t> held = std::make_shared<size_t>(0);   // see HeldReplies
 };
 
 // Identifies a Router, also after its end.
@@ -84,6 +85,7 @@ class Router final : public Group, public std::enable_shared_from_this<Router> {
   struct Link {
     std::map<Offset, Parcel> queued;
     size_t queued_bytes = 0;
+    Offset dropped;  // the end of the last parcel that left the queue unsent
     MemberWords words;
     size_t calls = 0;
     size_t sent_bytes = 0;
@@ -92,6 +94,8 @@ class Router final : public Group, public std::enable_shared_from_this<Router> {
     bool has_params = false;  // the member needs them no more
     bool must_call = false;   // a reply with words may have been lost
     HeldReplies replies;
+
+    explicit Link(std::shared_ptr<size_t> held) : replies(std::move(held)) {}
   };
   struct Early {
     size_t from;
@@ -129,8 +133,10 @@ class Router final : public Group, public std::enable_shared_from_this<Router> {
   std::deque<Link> links_;
   std::vector<Offset> acked_;  // by member, as the protocol has seen
   std::map<Offset, Early> early_;
-  Offset delivered_;
-  Offset settled_;  // the log server has answered for the parcels below
+  Offset shown_;      // to the protocol
+  Offset delivered_;  // to the log server
+  Offset skipped_;    // missing parcels below it will not come
+  Offset settled_;    // the log server has answered for the parcels below
   bool skipping_later_ = false;
   Offset committed_;
   Instant used_at_;

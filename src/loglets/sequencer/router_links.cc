@@ -19,8 +19,10 @@ void Router::Queue(size_t to, const Parcel& parcel) {
   if (link.queued.emplace(parcel.begin(), parcel).second) link.queued_bytes += parcel.bytes();
   // A member that is down or slow skips what is committed, and a repair fills that gap.
   const size_t kept = link.pause > kLinkBackoff.first ? 0 : kLinkBytes;
-  while (link.queued_bytes > kept && link.queued.begin()->second.end() <= committed_)
+  while (link.queued_bytes > kept && link.queued.begin()->second.end() <= committed_) {
+    link.dropped = std::max(link.dropped, link.queued.begin()->second.end());
     link.queued_bytes -= link.queued.extract(link.queued.begin()).mapped().bytes();
+  }
   FlushSoon();
 }
 
@@ -66,9 +68,10 @@ void Router::Start(size_t to, std::optional<Parcel> parcel) {
     store.batches = parcel->data_->store.batches;
   }
   rpc::Message message =
-      to == self_ ? Encode(id_, store)
-                  : EncodeRoute(id_, links_[to].has_params ? std::string() : encoded_params_,
-                                parcel ? &store : nullptr, words);
+      to == self_
+          ? Encode(id_, store)
+          : EncodeRoute(id_, links_[to].has_params ? std::string() : encoded_params_,
+                        parcel ? &store : nullptr, words, std::max(skipped_, links_[to].dropped));
   rpc::Call call(to == self_ ? kStoreMethod : kRouteMethod, std::move(message.header),
                  std::move(message.payload),
                  scheduler().Now() + peers.round_trip().Nested(kLinkConnect));

@@ -113,6 +113,7 @@ struct Figures {
   Traffic traffic;
   Duration generator_late{0};  // at p99, on a real machine
   EventCounts events;
+  std::string failed_event;  // one of them, with the reason
   Replication replication;
 
   const OperationFigures& writes() const { return operations.front(); }

@@ -128,7 +128,10 @@ class TimedCall {
   ~TimedCall() { Note(Sample::Outcome::kAbandoned, now_()); }
 
   void End(bool succeeded) {
-    Note(succeeded ? Sample::Outcome::kAnswered : Sample::Outcome::kFailed, now_());
+    // No client goes on waiting for a swap or trim that has failed.
+    const auto failure =
+        operation_ < Operation::kSwap ? Sample::Outcome::kFailed : Sample::Outcome::kAbandoned;
+    Note(succeeded ? Sample::Outcome::kAnswered : failure, now_());
   }
 
  private:

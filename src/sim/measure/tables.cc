@@ -127,7 +127,9 @@ std::string Deviations(const ComparedFile& file, bool detailed) {
   std::string text;
   for (const Variant& variant : file.variants) {
     EventCounts sum;
+    std::string example;
     for (const ComparedRun& run : variant.runs) {
+      if (example.empty()) example = run.figures.failed_event;
       sum.due += run.figures.events.due;
       sum.failed += run.figures.events.failed;
       sum.unstarted += run.figures.events.unstarted;
@@ -135,6 +137,7 @@ std::string Deviations(const ComparedFile& file, bool detailed) {
     }
     if (!sum.Text().empty())
       absl::StrAppend(&text, "  ", variant.Label(), ", all runs: ", sum.Text(), ".\n");
+    if (!example.empty()) absl::StrAppend(&text, "    ", example, "\n");
     const Replication log =
         variant.runs.empty() ? Replication() : variant.runs[0].figures.replication;
     if ((detailed || file.variants.size() > 1) && log.replicas > 0 && log.replicas < log.nodes)

@@ -82,6 +82,7 @@ RunReport Experiment::Run() {
   counters_.Sample(world().now() - seen_.start());
   if (!seen_.segments().empty()) segments_ = seen_.segments().rbegin()->first.value() + 1;
   report_.ended = seen_.started() ? world().now() - seen_.start() : Duration(0);
+  events_.unstarted += lifecycle_.queued();
   AwaitAnswers();
   if (scenario_.lasting > Duration(0) && Fine()) Outlast();
   bool changes = scenario_.Has<scenario::Admin>();
@@ -317,7 +318,8 @@ void Experiment::Happen(size_t number, Actions& actions) {
     return;
   }
   Duration at = world().now() - seen_.start();  // some take a while
-  if (!actions.Do(&event, RandomOf(number)).ok()) {
+  if (const Status done = actions.Do(&event, RandomOf(number)); !done.ok()) {
+    failed_event_ = scenario::Print(TimedEvent{scenario::At{at}, event}) + ": " + Message(done);
     ++(procedure ? events_.skipped : events_.failed);
     return;
   }

@@ -23,8 +23,13 @@ void Experiment::AwaitAnswers() {
 }
 
 void Experiment::CountEvents() {
+  // One swap may be in progress at the end. Any others have lost to their rivals until then.
+  int late = 0;
   for (const SwapRun& run : Swaps()) {
-    if (run.result) ++(run.result->ok() ? report_.swaps : events_.failed);
+    const bool won =
+        run.result && run.result->ok() && (run.ended <= seen_.meter().times().end || late++ == 0);
+    if (run.result) ++(won ? report_.swaps : events_.failed);
+    if (run.result && !run.result->ok()) failed_event_ = "a swap: " + Message(*run.result);
     if (run.begun == Instant::Max()) ++events_.unstarted;
     // One that still has its call was stopped by the end of the run, and not killed by an event.
     if (run.begun != Instant::Max() && run.call != nullptr) ++events_.failed;
@@ -36,6 +41,7 @@ void Experiment::CountEvents() {
     ++events_.unstarted;
   }
   report_.figures.events = events_;
+  report_.figures.failed_event = failed_event_;
 }
 
 void Experiment::AwaitOperator() {

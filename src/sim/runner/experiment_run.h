@@ -115,6 +115,7 @@ class Experiment {
   Instant next_sample_;
   size_t swaps_judged_ = 0;
   measure::EventCounts events_;
+  std::string failed_event_;
   measure::Replication replication_;
   Instant waited_until_;         // for the last write
   std::vector<uint64_t> times_;  // how often each event has happened

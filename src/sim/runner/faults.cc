@@ -141,10 +141,10 @@ Status Faults::Kill(const scenario::Process& who, bool power, Lasts lasts) {
     nodes_.Kill(*node);
   }
   std::function<void()> over = Tell(Trouble::Kind::kDown, *node, power ? "power loss" : "killed");
-  UndoAt(EndOf(world_.now(), lasts), [this, node = *node, power, over] {
+  UndoAt(EndOf(world_.now(), lasts), [this, node = *node, power, over, kill = ++kills_[*node]] {
     over();
     if (power) nodes_.fabric.SetMachineDown(NodeWorld::Host(node), false);
-    Start(node);
+    if (kill == kills_[node]) Start(node);  // else another fault has started it meanwhile
   });
   return absl::OkStatus();
 }

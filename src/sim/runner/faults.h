@@ -121,6 +121,7 @@ class Faults {
   std::set<uint64_t> hung_;
   std::map<std::pair<uint64_t, uint64_t>, int> cuts_;  // how many cuts hold each direction
   std::map<env::LifeId, int> pauses_;                  // how many hold each process
+  std::map<uint64_t, uint64_t> kills_;                 // by node
   std::map<std::pair<std::string, std::string>, int> client_cuts_;
   std::multiset<double> losses_;
   std::set<uint64_t> lossy_;  // nodes

@@ -42,6 +42,7 @@ Status Lifecycle::Do(const scenario::Admin& admin, Faults::Lasts lasts) {
   VLOG_RETURN_IF_ERROR(node);
   Status safe = planned_.CheckSafe(admin, *node);
   VLOG_RETURN_IF_ERROR(safe);
+  const size_t first = steps_.size();
   switch (admin.verb) {
     case Verb::kAdd:
       Add();
@@ -83,6 +84,7 @@ Status Lifecycle::Do(const scenario::Admin& admin, Faults::Lasts lasts) {
   if (!scenario_.HarmsDisks()) {
     CheckStatus(/*optional=*/true);
   }
+  if (first < steps_.size()) steps_[first].first = true;
   return absl::OkStatus();
 }
 

@@ -38,6 +38,10 @@ class Lifecycle {
   void Turn();
 
   [[nodiscard]] bool busy() const { return !steps_.empty(); }
+  // How many procedures wait for an earlier one.
+  [[nodiscard]] uint64_t queued() const {
+    return busy() ? std::ranges::count(steps_.begin() + 1, steps_.end(), true, &Step::first) : 0;
+  }
   // The step that is running, and why it last failed. REQUIRES: busy().
   [[nodiscard]] std::string Waiting() const;
   [[nodiscard]] uint64_t highest_node() const { return planned_.highest; }
@@ -50,7 +54,8 @@ class Lifecycle {
     AdminCommand command = {};
     std::function<Status()> after = {};
     bool optional = false;
-    uint64_t seed = 0;  // the node that the command is sent to; 0: the members
+    uint64_t seed = 0;   // the node that the command is sent to; 0: the members
+    bool first = false;  // of a procedure
   };
 
   void Add();

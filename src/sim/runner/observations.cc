@@ -22,6 +22,7 @@ std::shared_ptr<measure::TimedCall> Observations::Time(scenario::Operation opera
 
 std::function<void(std::optional<Lsn>)> Observations::OnOperation(const std::string& host) {
   return [this, host, began = world_.now(), call = Time(meter_.writes())](std::optional<Lsn> at) {
+    if (end_ != Instant::Max() && !meter_.in_grace()) return;
     call->End(at.has_value());
     if (!at || end_ != Instant::Max()) return;
     const uint64_t number = OnAppend(host);

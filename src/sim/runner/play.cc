@@ -137,17 +137,21 @@ int Play::Run() {
     measures_ = false;
     int played = PlayFile(file);
     if (played == kUsage) return kUsage;
+    code = std::max(code, played);
+    if (on_directory()) {
+      compared_.pop_back();
+      continue;
+    }
     std::string tables = (brief() ? "" : Tables(compared_.back(), measures_)) +
                          (options_.by_host ? HostTable(compared_.back()) : "");
     if (!tables.empty() && !IsOutputTaken(options_)) Say(tables + "\n");
     if (Status written = WriteFigures(); !written.ok()) return Refuse(Message(written));
-    code = std::max(code, played);
   }
   const double spent = std::chrono::duration<double>(env::ProgramTime() - began).count();
   if (options_.brief && !options_.one_seed)
     Say(absl::StrFormat("simulated %u seeds in %.0f s: %.1f seeds a second\n", seeds_run_, spent,
                         static_cast<double>(seeds_run_) / spent));
-  return options_.coverage ? std::max(code, TellCoverage()) : code;
+  return options_.coverage && !compared_.empty() ? std::max(code, TellCoverage()) : code;
 }
 
 int Play::PlayFile(const std::string& file) {
@@ -155,7 +159,9 @@ int Play::PlayFile(const std::string& file) {
   if (!options_.brief) text = env::ReadUserFile(file, scenario::kMostFileMib);
   built_in_ = text.ok() ? nullptr : FindSimScenario(file);
   if (built_in_ != nullptr) text = built_in_->text;
-  if (!text.ok()) return Refuse(Message(text.status()));
+  const bool bare = file.find_first_of("./") == std::string::npos;
+  if (!text.ok())
+    return Refuse(Message(text.status()) + (bare ? "; --list names the built-in simulations" : ""));
   StatusOr<std::vector<scenario::Scenario>> all =
       absl::InvalidArgumentError(file + ": it has no cluster to run a state machine on");
   if (on_directory() && !kinds_.workloads.contains(kMachineWorkload)) {
@@ -163,7 +169,9 @@ int Play::PlayFile(const std::string& file) {
       Warn(file, flag + " has no effect, because this simulation has no cluster");
     return PlayScenario(file, scenario::Scenario(), options_.first, options_.seeds);
   }
-  if (!on_directory()) all = ReadScenarios(*text, file, options_.set, kinds_);
+  if (!on_directory())
+    all = ReadScenarios(*text, file,
+                        built_in_ == nullptr ? options_.set : std::vector<std::string>(), kinds_);
   if (!all.ok() && options_.all && (on_directory() || !kinds_.workloads.contains("kv"))) {
     Say("skipped: " + Message(all.status()) + "\n");
     return 0;

@@ -138,6 +138,8 @@ void WarnOfUnusedFlags(const CLI::App& app, const LabArguments& lab) {
   if (lab.list) return;
   const bool files = !lab.play.files.empty();
   const bool range = lab.seeds.find("..") != std::string::npos && !lab.seeds.starts_with("1..");
+  const auto built_in = [](const std::string& name) { return FindSimScenario(name) != nullptr; };
+  unused(std::ranges::all_of(lab.play.files, built_in), {"--set"}, "in a built-in simulation");
   unused(files, {"--scenario"}, "with a FILE");
   unused(!files && lab.seed == 0, {"--trace"}, "without --seed");
   unused(lab.trace && (files || lab.seed != 0), {"--history"}, "with --trace");
@@ -161,12 +163,13 @@ StatusOr<int> RunArguments(const CLI::App& app, LabArguments lab, LabKinds kinds
   play->brief = play->files.empty();
   play->one_seed = lab.seed != 0;
   if (lab.trace && (play->one_seed || !play->brief)) play->history = "-";
-  for (const char* flag : {"--set", "--replay", "--json", "--csv", "--results", "--by-host",
+  for (const char* flag : {"--coverage", "--replay", "--json", "--csv", "--results", "--by-host",
                            "--shrink", "--smallest", "--loglet", "--allow-stalls"}) {
     if (app.count(flag) > 0) play->cluster_flags.emplace_back(flag);
   }
   if (play->brief) {
     play->all = lab.scenario.empty();
+    if (!play->one_seed && play->first == 1) play->first = lab.play.first;  // which may be 0
     play->program = app.get_name();
     if (app.count("--shrink") + app.count("--smallest") == 0) play->shrink_for = Duration(0);
     for (const SimScenario& each : SimScenarios()) {

@@ -68,7 +68,7 @@ function warnings() {
     found.push(`${what} because only the simulator supports it: ${printable(line, 200)}`);
   }
   for (const event of run.events.filter((each) => each.kind !== 'swap' && each.error).slice(0, 3)) {
-    found.push(`${capital(faultText(event))} did not happen: ${printable(event.error ?? '', 200)}`);
+    found.push(`${capital(faultText(event))} at ${(event.at_ms / 1000).toFixed(2)} s did not happen: ${printable(event.error ?? '', 200)}`);
   }
   found.push(...[eventsText([run.verdict]), missedRate ? '' : lowerBoundsText([run])].filter((text) => text));
   const late = run.generator_late_ms?.[1] ?? 0;

@@ -13,7 +13,7 @@ namespace {
 constexpr int kSwapAttempts = 5;
 constexpr size_t kMostCalls = 64;
 // After the end of the run and the healing.
-constexpr Duration kLastProcedures = std::chrono::minutes(5);
+constexpr Duration kLastProcedures = std::chrono::minutes(1);
 
 Status RunEnded() {
   return absl::DeadlineExceededError("the run ended before this event could start");
@@ -53,6 +53,7 @@ Task<void> Director::Run(std::vector<Action> actions, Instant start) {
 
 void Director::Stop() {
   stopped_at_ = std::min(stopped_at_, scheduler_.Now());
+  if (procedures_ != nullptr) procedures_->Stop();
   changed_.NotifyAll();
   for (const Action& action : std::exchange(waiting_, {})) {
     DoneEvent event = Due(action, stopped_at_);
@@ -69,6 +70,8 @@ void Director::Interrupt() {
 
 Task<void> Director::Finish() {
   if (faults_ != nullptr) faults_->Heal();
+  // The log is read back without a limit on the bandwidth.
+  if (means_.wires != nullptr) means_.wires->SetFaults({scenario::Throttle()});
   if (procedures_ != nullptr) procedures_->GiveUpAt(scheduler_.Now() + kLastProcedures);
   co_await tasks_.Join();
   if (faults_ != nullptr) co_await faults_->Join();
@@ -143,10 +146,12 @@ Task<void> Director::Swap(scenario::Swap swap, DoneEvent event) {
   event.measured = meter_->BeginEvent(PauseFinder::Until::kNextAck, event.at);
   measure::TimedCall call = Time(Operation::kSwap, event.planned.due);
   Status done;
-  for (int attempt = 0; attempt < kSwapAttempts; ++attempt) {
+  for (int attempt = 0; attempt < kSwapAttempts;) {
+    const SegmentIndex before = log_.known_chain()->last().index;
     done = co_await SwapOnce(swap, &event);
     // A monitor or another swap was first: its choice stands, and the swap starts from there.
-    if (!absl::IsAborted(done)) break;
+    if (!absl::IsAborted(done) || stopped_at_ != Instant::Max()) break;
+    if (log_.known_chain()->last().index == before) ++attempt;
   }
   Instant now = scheduler_.Now();
   event.call = now - event.planned.due;
@@ -176,6 +181,7 @@ Task<Status> Director::SwapOnce(scenario::Swap swap, DoneEvent* event) {
   request.policy = trace::PolicyOf(swap.place, request.kind, log_.known_chain()->policy());
   request.reason = means_.reason + scenario::Print(scenario::Event(swap));
   request.allow_fewer_copies = true;  // the experiment asks for this swap
+  request.replaces = log_.known_chain()->last().index;
   request.times = &event->times;
   Status done = co_await log_.Reconfigure(std::move(request));
   if (done.ok()) event->segment = log_.known_chain()->last().index;

@@ -45,7 +45,7 @@ class Director {
   void Interrupt();
   // Such a message has come to its node.
   void Reached(const scenario::WhenReaches& message);
-  // Ends all faults, and waits for the events that have begun or are queued.
+  // Ends all faults, and waits for the events that have begun.
   Task<void> Finish();
 
   // In the order in which they ended.

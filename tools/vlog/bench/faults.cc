@@ -54,7 +54,9 @@ Status Faults::CheckUp(NodeId node) const {
 Status Faults::Kill(NodeId node, const Lasts& lasts) {
   if (!IsUp(node)) return CheckUp(node);
   Stop(node);
-  UndoAfter(lasts, [this, node] { Start(node); });
+  UndoAfter(lasts, [this, node, kill = ++kills_[node]] {
+    if (kill == kills_[node]) Start(node);  // else another fault has started it meanwhile
+  });
   return absl::OkStatus();
 }
 

@@ -63,6 +63,7 @@ class Faults {
   const Tell tell_;
   std::vector<NodeId> members_;
   std::set<NodeId> down_;
+  std::map<NodeId, uint64_t> kills_;
   std::set<NodeId> unexpected_;
   std::map<pid_t, int> pauses_;
   std::vector<scenario::Event> link_faults_;

@@ -229,8 +229,8 @@ class OneRun {
     VLOG_RETURN_IF_ERROR(actions);
     for (const Action& action : *actions) {
       if (!OutlastsRun(action, stage.time)) continue;
-      Say("warning: the end of the run cuts '" + scenario::Print(action.event) +
-          "' short; raise --time to measure all of it");
+      Say("warning: the end of the run cuts '" + scenario::Print(action.event) + "' short; " +
+          (arguments_.plan.empty() ? "raise --time" : "move 'end'") + " to measure all of it");
     }
     return actions;
   }

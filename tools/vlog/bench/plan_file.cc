@@ -13,8 +13,10 @@ namespace {
 void TakeLoad(const scenario::Scenario& plan, Setup* setup) {
   setup->writers = plan.write.writers;
   setup->checks_history = !plan.Measures();
-  // A measurement is verified afterwards, unless it trims.
-  setup->readers = std::max<uint32_t>(plan.readers, !plan.Measures() || plan.Has<scenario::Trim>());
+  // A measurement is verified afterwards, unless it trims. A reader would also take bandwidth.
+  setup->readers =
+      std::max<uint32_t>(plan.readers, (!plan.Measures() && !plan.Has<scenario::Throttle>()) ||
+                                           plan.Has<scenario::Trim>());
   setup->least_record_bytes = plan.write.bytes.least;
   setup->batch_bytes = plan.batch_bytes;
   setup->warmup = plan.warmup;

@@ -47,7 +47,8 @@ Task<Status> Procedures::InTurn(Task<Status> work, std::function<void()> began) 
     VLOG_CO_RETURN_IF_ERROR(waited);
   }
   Status done = absl::DeadlineExceededError("the run ended while an earlier procedure was running");
-  if (!over()) {
+  if (stopped_ && !began) done = absl::OkStatus();
+  if (!stopped_) {
     if (began) began();
     done = co_await std::move(work);
   }
@@ -84,6 +85,7 @@ Task<Status> Procedures::Add() {
   const StatusOr<NodeId> node = own_.processes().Add();
   VLOG_CO_RETURN_IF_ERROR(node);
   faults_.Admit(*node);
+  faults_.ExpectServing(*node, false);  // the client may not know its address for a while
   adding_ = *node;
   const Status done = co_await Command("undrain", *node);
   adding_ = NodeId();
@@ -101,7 +103,8 @@ Task<Status> Procedures::Remove(NodeId node, bool allow_fewer_copies) {
 Task<Status> Procedures::Replace(NodeId node) {
   const std::function<Task<Status>()> check = [this, node] { return CheckOthers(node); };
   Status done = co_await Repeat(check);
-  if (done.ok()) done = faults_.Restart(node, /*wiped=*/true);
+  if (!done.ok()) co_return Annotate(done, "waiting for the other nodes");
+  done = faults_.Restart(node, /*wiped=*/true);
   if (done.ok()) done = co_await Command("replace-disk", node);
   if (done.ok()) faults_.ExpectServing(node, true);
   co_return done;
@@ -113,6 +116,11 @@ Task<Status> Procedures::CheckOthers(NodeId node) {
   const client::ClusterView view = co_await client::Look(own_.cluster(), options);
   VLOG_CO_RETURN_IF_ERROR(view.metastore);
   if (!view.unreadable.empty()) co_return view.unreadable.front().why;
+  for (const Replica& voter : view.voters.acceptors) {
+    if (voter.node != node && (!faults_.IsUp(voter.node) || view.DiskOf(voter.node) != voter.disk))
+      co_return absl::UnavailableError(
+          absl::StrCat("node ", voter.node.value(), " is down or has lost its disk"));
+  }
   for (const client::LogView& log : view.logs) {
     for (const client::LogProblem& each : client::ProblemsOf(view, log)) {
       if (each.problem.node != node) co_return absl::UnavailableError(each.problem.text);

@@ -16,10 +16,13 @@ class Procedures {
 
   // Not OK: why this occurrence is skipped.
   [[nodiscard]] Status Check(const scenario::Admin& admin, NodeId node, bool repeats) const;
-  // Waits for its turn, and calls `began` unless the time is up. REQUIRES: Check() was OK just now.
+  // Waits for its turn, and calls `began` unless Stop() came first. REQUIRES: Check() was OK just
+  // now.
   Task<Status> Run(scenario::Admin admin, NodeId node, std::function<void()> began);
   // Ends a drain, in its turn.
   Task<Status> Undrain(NodeId node);
+  // No further procedure begins.
+  void Stop() { stopped_ = true; }
   // No command runs after `time`.
   void GiveUpAt(Instant time) { limit_ = std::min(limit_, time); }
 
@@ -30,7 +33,7 @@ class Procedures {
   Task<Status> Add();
   Task<Status> Remove(NodeId node, bool allow_fewer_copies);
   Task<Status> Replace(NodeId node);
-  // Fails while a log has a problem that is not about this node.
+  // Fails while a log or the metastore has a problem that is not about this node.
   Task<Status> CheckOthers(NodeId node);
   Status UpdatePeers();
   [[nodiscard]] std::string AddressOf(NodeId node) const;
@@ -44,6 +47,7 @@ class Procedures {
   uint64_t queued_ = 0;
   uint64_t ended_ = 0;
   NodeId adding_;  // only this node knows of itself
+  bool stopped_ = false;
   Instant limit_ = Instant::Max();
   async::Event changed_;
 };
