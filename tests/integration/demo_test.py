@@ -94,6 +94,14 @@ class DemoTest(unittest.TestCase):
 
 
 class OnNodes(DemoTest):
+    def test_it_runs_without_a_file(self):
+        process = self.start("demo", "--swaps", "6", "--format", "json")
+        self.addCleanup(process.kill)
+        out, err = process.communicate(timeout=PATIENCE)
+        self.assertEqual(process.returncode, 0, err)
+        self.assertEqual(json.loads(out)["lines"], 200_000)
+        self.nothing_is_left()
+
     def test_the_text_survives_moves_and_the_death_of_the_sequencers_node(self):
         summary, out = self.kept_demo(words(20_000), "--writers", "5", "--swaps", "9",
                                       lines=20_000, logs=LOGS)

@@ -52,7 +52,7 @@ class Bare(unittest.TestCase):
         shutil.copy(released("linux-*.tar.gz"), self.home / "files.tar.gz")
         said = self.shell(
             "if command -v cc; then exit 1; fi; tar xf files.tar.gz; mv virtuallog-*/ 'moved here'; ln -s moved*/bin/* .;"
-            "./vlog demo moved*/README.md; ./vlog-sim --scenario kv --seeds 1; ./vlog-kv --version")
+            "./vlog demo; ./vlog-sim --scenario kv --seeds 1; ./vlog-kv --version")
         self.assertIn("they are the text, byte for byte", said)
         bundle = self.home / "moved here"
         subprocess.run(["cc", bundle / "docs/examples/plain_c.c", "-I", bundle / "include", "-L", bundle / "lib", "-lvlog",

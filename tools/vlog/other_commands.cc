@@ -39,6 +39,7 @@ void AddDemo(CommandLine& line) {
   auto arguments = std::make_shared<DemoArguments>();
   CLI::App* demo =
       line.Add("demo", "Run three nodes through live swaps and a sequencer crash",
+               "  vlog demo\n"
                "  vlog demo words.txt --writers 8 --swaps 50\n"
                "  vlog demo words.txt --keep result\n"
                "  vlog demo words.txt --embedded\n\n"
@@ -46,7 +47,8 @@ void AddDemo(CommandLine& line) {
                "the records read are compared with the input. The demo's own nodes go through all\n"
                "loglet types; with --cluster or --embedded the log keeps its type.\n",
                [arguments](Shell& shell) { return RunDemo(shell, *arguments); });
-  demo->add_option("FILE", arguments->file, "Text file to append")->required();
+  demo->add_option("FILE", arguments->file,
+                   "Text file to append (default: 200,000 generated lines)");
   AddNumber(demo, "--writers", &arguments->writers, "Number of concurrent writers (default: 8)");
   AddNumber(demo, "--swaps", &arguments->swaps,
             "Number of reconfigurations under load (default: 50)");

@@ -68,12 +68,24 @@ class DemoCommand {
   }
 
  private:
+  Status GenerateInput() {
+    constexpr int kLines = 200'000;
+    auto made = env::TempDirectory::Make("", "vlog-input");
+    VLOG_RETURN_IF_ERROR(made);
+    generated_ = *std::move(made);
+    arguments_.file = generated_->Path("generated.txt");
+    std::string text = "record 1";
+    for (int line = 2; line <= kLines; ++line) absl::StrAppend(&text, "\nrecord ", line);
+    return WriteFile(arguments_.file, text);
+  }
+
   Status PrepareFolders() {
     bool in_folder = arguments_.embedded || !shell_.arguments().directory.empty();
     if (arguments_.console.open && in_folder) {
       return absl::InvalidArgumentError(
           "--console needs a cluster, but this demo runs in a local directory");
     }
+    if (Status made = arguments_.file.empty() ? GenerateInput() : Status(); !made.ok()) return made;
     StatusOr<MappedFile> text = MappedFile::Open(arguments_.file);
     VLOG_RETURN_IF_ERROR(text);
     text_ = *std::move(text);
@@ -213,6 +225,7 @@ class DemoCommand {
   std::string kept_;  // folder of what --keep keeps, or else the scratch folder
   std::unique_ptr<OwnNodes> own_;
   std::unique_ptr<console::Console> console_;
+  std::unique_ptr<env::TempDirectory> generated_;
   MappedFile text_;
   DemoReport report_;
   DemoRun* run_ = nullptr;  // while it runs
