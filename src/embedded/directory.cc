@@ -199,7 +199,9 @@ Task<StatusOr<std::vector<std::string>>> Directory::Logs() {
 }
 
 Task<Status> Directory::DeleteLog(std::string name, virtuallog::DeleteOrder order) {
-  VLOG_CHECK(journal_ != nullptr, "a directory that is opened for reading stays as it is");
+  if (journal_ == nullptr)
+    co_return absl::InvalidArgumentError(
+        "the directory is open for reading; open it for writing to delete a log");
   Status deleted =
       co_await virtuallog::SharedLog::Delete(*env_, *metastore_, factory_, name, std::move(order));
   // Whoever has it open here is to know.
@@ -216,8 +218,10 @@ Task<Status> Directory::DeleteLog(std::string name) {
 }
 
 Task<StatusOr<std::vector<storage::Damage>>> Directory::Verify() {
-  VLOG_CHECK(view_ != nullptr, "verify reads a directory that is opened for reading");
-  return view_->Verify();
+  if (view_ == nullptr)
+    co_return absl::InvalidArgumentError(
+        "the directory is open for writing; open it for reading to verify it");
+  co_return co_await view_->Verify();
 }
 
 uint64_t Directory::lock_id() const {

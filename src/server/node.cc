@@ -150,7 +150,7 @@ Task<Status> Node::OpenPeers() {
   load_ = std::make_unique<LoadWatch>(env_, *journal_, *peers_, log_.Component("load"));
   for (const PeerConfig& peer : config_.peers) {
     StatusOr<env::Address> address = env::Address::Parse(peer.address);
-    VLOG_CHECK(address.ok(), "the configuration has only addresses");
+    VLOG_CO_RETURN_IF_ERROR(address);
     peers_->SetAddress(peer.id, *std::move(address));
   }
   co_return co_await memory_.Load(peers_->health().disks());
@@ -328,7 +328,7 @@ Task<void> Node::StopServer(std::shared_ptr<rpc::Server> server, Instant deadlin
 // The server reads nothing more before the hosts go, so that nobody is told of a missing method;
 // the hosts end what still waits in them, or the server would wait for that until the deadline.
 Task<Status> Node::Stop(Instant deadline) {
-  VLOG_CHECK(!stopping_, "a node is stopped once");
+  if (stopping_) co_return absl::InvalidArgumentError("Stop() was already called on this node");
   stopping_ = true;
   changed_.NotifyAll();
   progress_.NotifyAll();

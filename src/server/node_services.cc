@@ -1,4 +1,5 @@
 // The parts of a node that only the real world has: certificate files, HTTP endpoints and engines.
+#include <set>
 #include <utility>
 
 #include "config/keys.h"
@@ -65,6 +66,10 @@ Status Node::ApplySettings() {
     return !value.empty() && value != DefaultOf(key);
   };
   const auto& [level, format] = config_.logging;
+  if (!std::set<std::string>{"", "debug", "info", "warning", "error"}.contains(level))
+    return absl::InvalidArgumentError("logging.level must be debug, info, warning or error");
+  if (!format.empty() && format != "json" && format != "logfmt")
+    return absl::InvalidArgumentError("logging.format must be json or logfmt");
   if (is_set(level, "logging.level")) log_.SetLevel(ParseLogLevel(level));
   if (is_set(format, "logging.format")) log_.SetFormat(ParseLogFormat(format));
 

@@ -54,6 +54,8 @@ void Journal::DropStream(StreamId stream, AppendDone done) {
 void Journal::Append(Entry entry, EntryClass entry_class, AppendDone done) {
   Status refused = stopped_;
   if (refused.ok() && closing_) refused = absl::CancelledError("the journal is closing");
+  if (refused.ok() && entry.meta.size() > UINT16_MAX)
+    refused = absl::InvalidArgumentError("the metadata of an entry is limited to 65535 bytes");
   if (refused.ok() && entry.payload.size() + entry.meta.size() > MaxEntryBytes()) {
     refused = absl::InvalidArgumentError(absl::StrCat(
         "an entry of ", entry.payload.size(), " bytes does not fit in a journal file of ",

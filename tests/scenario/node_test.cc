@@ -2,6 +2,7 @@
 #include <catch2/catch.hpp>
 
 #include "async/event.h"
+#include "embedded/directory.h"
 #include "sim/world/node_world.h"
 
 namespace vlog::testing::node_test {
@@ -83,6 +84,37 @@ TEST_CASE("Node: however nodes crash while they begin, all have one list of who 
   for (uint64_t seed = 100; seed < 160; ++seed) CheckOneList(seed, &met);
   CHECK(met.nobody_joined > 60);
   CHECK(met.some_joined > 60);
+}
+
+TEST_CASE("Node: a caller's mistake is an error, and no abort") {
+  NodeWorld cluster(1, 1);
+  cluster.StartAll();
+  REQUIRE(cluster.AwaitJoined());
+  const auto run = [&](auto task) {
+    return RunTask(cluster.world, cluster.env(1), std::move(task)).value();
+  };
+  CHECK(run(cluster.node(1)->Stop(cluster.world.now() + std::chrono::seconds(5))).ok());
+  CHECK(absl::IsInvalidArgument(run(cluster.node(1)->Stop(cluster.world.now()))));
+  server::NodeOptions options;
+  (GENERATE(false, true) ? options.config.logging.level : options.config.logging.format) = "loud";
+  const server::Logger log({}, server::StderrSink(), [] { return WallTime(); });
+  CHECK_THAT(Message(run(Node::Start(cluster.env(1), std::move(options), log)).status()),
+             Catch::Contains("logging."));
+}
+
+TEST_CASE("Directory: a call that needs the other access is an error, and no abort") {
+  env::SimWorld world(1);
+  env::SimDiskImage image(world);
+  const auto env = std::make_shared<env::SimEnv>(world, image, "user");
+  const auto run = [&](auto task) { return RunTask(world, *env, std::move(task)).value(); };
+  embedded::DirectoryOptions options;
+  const auto writer = run(embedded::Directory::OpenOn(env, options)).value();
+  CHECK(run(writer->OpenLog("a", true)).ok());
+  CHECK(absl::IsInvalidArgument(run(writer->Verify()).status()));
+  options.access = embedded::DirectoryOptions::Access::kRead;
+  const auto reader = run(embedded::Directory::OpenOn(env, options)).value();
+  CHECK(absl::IsInvalidArgument(run(reader->DeleteLog("a"))));
+  env->Crash();
 }
 
 TEST_CASE("Node: a new cluster waits for every node that is configured, and says for whom") {
