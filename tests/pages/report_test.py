@@ -98,13 +98,13 @@ class Verdicts(Page):
         plan, page = (os.path.join(self.folder, name) for name in ("plan.vlog", "page.html"))
         with open(plan, "w", encoding="utf-8") as file:
             file.write("log raft\n200ms cut 3 | 1 2 for 1s\n400ms lose 5 % for 200ms\n"
-                       "1s rehome\n4s end\nexpect swaps >= 1\n")
+                       "1s status\n4s end\nexpect swaps >= 1\n")
         ran = subprocess.run([VLOG, "bench", "--plan", plan, "--report", page], capture_output=True,
                              text=True)
         self.assertEqual(ran.returncode, 1, ran.stdout + ran.stderr)
         self.look_at(page)
         self.assertEqual(self.text("h1.bad"), "Failed: expected swaps >= 1: there were 0.")
-        self.assertRegex(self.text("#warnings"), "Left out .*: 1s rehome")
+        self.assertRegex(self.text("#warnings"), "Left out .*: 1s status")
         self.assertIn("cut 3 | 1 2", self.text("#events-table"))
         ends = CHROMIUM.run("return Object.fromEntries(faults.map((f) => [f.what, faultEnd(f)]))")
         heals = CHROMIUM.run("return run.events.filter((event) => event.kind === 'heal')")

@@ -85,7 +85,9 @@ void Director::Reached(const scenario::WhenReaches& message) {
 }
 
 Task<void> Director::Do(scenario::Event event) {
-  return Perform(event, Due({Duration(0), event}, scheduler_.Now()), /*repeats=*/false);
+  const DoneEvent due = Due({Duration(0), event}, scheduler_.Now());
+  co_await Perform(event, due, /*repeats=*/false);
+  if (faults_ != nullptr) co_await faults_->Join();
 }
 
 DoneEvent Director::Due(const Action& action, Instant due) {

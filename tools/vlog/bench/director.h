@@ -37,7 +37,7 @@ class Director {
 
   // Returns when the last event has begun, or after Stop(). Finish() follows.
   Task<void> Run(std::vector<Action> actions, Instant start);
-  // Performs one event now.
+  // Performs one event now, and waits until the nodes that it restarts serve.
   Task<void> Do(scenario::Event event);
   // No further event begins, and the faults stay.
   void Stop();
