@@ -107,9 +107,8 @@ TEST_CASE("Protocols: a member keeps a parcel that was overtaken") {
 
 TEST_CASE("Protocols: a member that returns does not wait for parcels that were dropped") {
   const std::string away = GENERATE("1s refuse 1 | 3 for 150ms", "1s kill 3 for 100ms");
-  CHECK(
-      Play("star-most, led by 1", away + "\n1500ms pause 2\n3s end\nexpect pause < 100ms\n").why ==
-      "");
+  CHECK(Play("star-most, led by 1", away + "\n1500ms pause 2\n3s end\nexpect pause < 100ms\n")
+            .why.empty());
 }
 
 TEST_CASE("Protocols: an acknowledgement that is lost with its reply is sent again") {

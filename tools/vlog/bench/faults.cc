@@ -78,7 +78,7 @@ Status Faults::Restart(NodeId node, bool wiped) {
   if (!IsUp(node) && !(wiped && down_.contains(node))) return CheckUp(node);
   Stop(node);
   if (wiped) ExpectServing(node, false);
-  const Status done = wiped ? own_.processes().Wipe(node) : Status();
+  Status done = wiped ? own_.processes().Wipe(node) : Status();
   Start(node);
   return done;
 }
