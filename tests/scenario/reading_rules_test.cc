@@ -345,9 +345,10 @@ TEST_CASE("Reading, rule 7: a round on an old segment holds up no check of the n
     ++rounds;
     return SlowRound(user.env.get());
   });
-  for (const uint64_t segment : {0, 0, 1, 1})
+  for (const uint64_t segment : {0, 0, 1, 1}) {
     StartTask(*user.env, checks.Join({}, SegmentIndex(segment)));
-  REQUIRE(user.Run(user.env->scheduler().Sleep(milliseconds(1))).ok());
+    REQUIRE(user.Run(user.env->scheduler().Sleep(milliseconds(1))).ok());
+  }
   CHECK(rounds == 2);
   nodes.RunFor(seconds(1));
   CHECK(rounds == 3);
