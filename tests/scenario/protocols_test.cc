@@ -43,11 +43,24 @@ struct Relays final : loglets::Replicator {
 };
 using Star = Relays<64>;
 
-const bool kRegistered = Add<Chain>("chain").ok() && Add<Careful>("careful").ok() &&
-                         Add<Mute>("mute").ok() && Add<Thrower>("thrower").ok() &&
-                         Add<Hoarder>("hoarder").ok() && Add<Chaos>("chaos").ok() &&
-                         Add<Forgetful>("forgetful").ok() && Add<Gossip>("gossip").ok() &&
-                         Add<Star>("star").ok() && Add<Relays<2>>("relays").ok();
+// A chain whose acknowledgements return on the links that the parcels took.
+struct Echo final : loglets::Replicator {
+  void OnParcel(Group& group, size_t /*from*/, const Parcel& parcel) override {
+    if (group.self() + 1 < group.members().size()) group.Send(group.self() + 1, parcel);
+  }
+  void OnStored(Group& group, const Parcel& /*parcel*/, const Ack& ack) override {
+    OnAck(group, 0, ack);
+  }
+  void OnAck(Group& group, size_t /*from*/, const Ack& ack) override {
+    if (group.self() > 0) group.Send(group.self() - 1, ack);
+  }
+};
+
+const bool kRegistered =
+    Add<Chain>("chain").ok() && Add<Careful>("careful").ok() && Add<Mute>("mute").ok() &&
+    Add<Thrower>("thrower").ok() && Add<Hoarder>("hoarder").ok() && Add<Chaos>("chaos").ok() &&
+    Add<Forgetful>("forgetful").ok() && Add<Gossip>("gossip").ok() && Add<Star>("star").ok() &&
+    Add<Echo>("echo").ok() && Add<Relays<2>>("relays").ok();
 
 RunReport Play(const std::string& kind, const std::string& rest, uint64_t seed = 1,
                bool allow_stalls = false) {
@@ -112,10 +125,13 @@ TEST_CASE("Protocols: a member that returns does not wait for parcels that were 
 }
 
 TEST_CASE("Protocols: an acknowledgement that is lost with its reply is sent again") {
-  // The last record reaches node 3 at 1.03 s, and the connection breaks while the reply returns.
-  CHECK(Play("chain, on 1 2 3, led by 1",
-             "delay 10ms\nwrite 1 writer, 1/s\n1035ms refuse 2 | 3 for 1ms\n1900ms end\n"
-             "expect segments <= 1\nexpect max < 400ms\n")
+  // The last record reaches the last member at about 1.03 s, whose reply then waits for the disk.
+  const int at = GENERATE(range(1010, 1070, 4));
+  CAPTURE(at);
+  CHECK(Play("echo, on 1 2 3, led by 1",
+             absl::StrCat("delay 10ms\ndisks 5ms\nwrite 1 writer, 1/s\n", at,
+                          "ms refuse 2 | 3 for 1ms\n1900ms end\n"
+                          "expect segments <= 1\nexpect max < 400ms\n"))
             .why.empty());
 }
 
