@@ -93,7 +93,11 @@ TEST_CASE("Calibration: the operations of an outage wait for the rest of it") {
     CHECK(each.phases.at(0).answered <= 2);
     CHECK((each.all.worst[kP90] == Duration::max()) == !ends);
     // Tail checks fail at their own timeout, before the wait for answers ends.
-    if (!ends && target == "log" && each.operation == Operation::kRead) continue;
+    if (!ends && target == "log" && each.operation == Operation::kRead) {
+      CHECK(Millis(each.all.latency[kP90]) >= 1600);
+      CHECK(Millis(each.all.latency[kMax]) >= 2000);
+      continue;
+    }
     CHECK(Millis(each.all.latency[kP90]) == Near(1600 + grace));
     CHECK(Millis(each.all.latency[kMax]) == Near(2000 + grace));
     CHECK(Millis(each.phases.at(0).latency[kP50]) == Near(1000 + grace));
@@ -183,6 +187,16 @@ TEST_CASE("Calibration: an expectation is about its own operation, phase and log
 TEST_CASE("Calibration: the unanswered operations of a workload count too") {
   CHECK(Simulate("run mixed\n500ms pause 1\n500ms pause 2\n500ms pause 3\n3s end\nexpect max < 2s")
             .rule == "expected max < 2s");
+}
+
+TEST_CASE("Calibration: the end of a run does not cut a workload's stall short") {
+  const std::string head =
+      std::string("nodes 1\nrun mixed\n1s end\n") + GENERATE("", "warmup 100ms\n");
+  CHECK(Simulate(head + "900ms pause 1\nexpect pause < 2s").rule == "expected pause < 2s");
+  const Duration stall = Simulate(head + "900ms pause 1 for 1500ms").longest_pause;
+  CHECK(stall >= milliseconds(1490));
+  CHECK(stall < seconds(3));
+  CHECK(Simulate(head).longest_pause < milliseconds(500));
 }
 
 TEST_CASE("Calibration: neither a failover nor a restarted writer hides an outage") {

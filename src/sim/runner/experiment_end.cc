@@ -14,9 +14,14 @@ constexpr Duration kRecovery = std::chrono::seconds(5);
 void Experiment::AwaitAnswers() {
   measure::Meter& meter = seen_.meter();
   waited_until_ = world().now();
-  // Workloads never pause, so a run that only checks them goes straight on to the healing.
-  if (seen_.started() && (scenario_.Measures() || scenario_.runs.empty())) {
-    RunUntil([&] { return !meter.Waits(); }, measure::Meter::kGrace);
+  auto answered = [&] {
+    if (seen_.HasOpenOperations()) waited_until_ = world().now();
+    if (scenario_.Measures() || scenario_.runs.empty()) return !meter.Waits();
+    // Such a run may trim records that no reader has seen, and it reports only its writes.
+    return !seen_.HasOpenOperations() && !seen_.HasOpenAppends();
+  };
+  if (seen_.started()) {
+    RunUntil(answered, measure::Meter::kGrace);
     if (seen_.HasOpenAppends()) waited_until_ = world().now();
   }
   meter.Close(world().now());

@@ -21,7 +21,10 @@ std::shared_ptr<measure::TimedCall> Observations::Time(scenario::Operation opera
 }
 
 std::function<void(std::optional<Lsn>)> Observations::OnOperation(const std::string& host) {
-  return [this, host, began = world_.now(), call = Time(meter_.writes())](std::optional<Lsn> at) {
+  const std::shared_ptr<measure::TimedCall> call = Time(meter_.writes());
+  if (end_ == Instant::Max()) open_operations_.insert(call);
+  return [this, host, began = world_.now(), call](std::optional<Lsn> at) {
+    open_operations_.erase(call);
     if (end_ != Instant::Max() && !meter_.in_grace()) return;
     call->End(at.has_value());
     if (!at || end_ != Instant::Max()) return;
@@ -56,6 +59,10 @@ void Observations::OnAppended(uint64_t number, const StatusOr<Lsn>& result) {
 
 bool Observations::HasOpenAppends() const {
   return std::any_of(open_.begin(), open_.end(), [](const auto& each) { return each.second > 0; });
+}
+
+bool Observations::HasOpenOperations() const {
+  return std::ranges::any_of(open_operations_, [](const auto& call) { return !call.expired(); });
 }
 
 void Observations::OnEvent(size_t number, const scenario::Event& event) {

@@ -4,6 +4,8 @@
 #define VLOG_SIM_RUNNER_OBSERVATIONS_H_
 
 #include <map>
+#include <memory>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -73,6 +75,8 @@ class Observations {
   const std::vector<SeenEvent>& events() const { return events_; }
   // By index.
   const std::map<SegmentIndex, SeenSegment>& segments() const { return segments_; }
+  // Of workloads, from before the end.
+  bool HasOpenOperations() const;
   bool HasOpenAppends() const;
   bool HasOpenAppends(const std::string& host) const {
     return open_.contains(host) && open_.at(host) > 0;
@@ -95,6 +99,8 @@ class Observations {
   measure::Deliveries deliveries_{&meter_};
   std::vector<SeenAppend> appends_;
   std::map<std::string, uint64_t> open_;  // by host
+  // Those of a killed client have expired.
+  std::set<std::weak_ptr<measure::TimedCall>, std::owner_less<>> open_operations_;
   std::map<std::string, Instant> answered_;
   std::vector<SeenEvent> events_;
   std::map<std::string, FaultCount> faults_;  // acked_after: how many were acknowledged before
