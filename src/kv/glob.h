@@ -13,7 +13,6 @@ bool GlobMatches(std::string_view pattern, std::string_view text, bool ignore_ca
 struct GlobSteps {
   uint64_t most = UINT64_MAX;
   uint64_t taken = 0;
-  bool exceeded() const { return taken > most; }
 };
 // False too once the steps are exceeded.
 bool GlobMatches(std::string_view pattern, std::string_view text, GlobSteps& steps,

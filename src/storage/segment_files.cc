@@ -47,8 +47,6 @@ std::string SegmentFiles::Name(uint64_t segment) const {
   return directory_ + "/" + DataFileOf(NameOf(segment));
 }
 
-std::string SegmentFiles::IndexName(uint64_t segment) { return IndexFileOf({segment, segment, 0}); }
-
 std::string SegmentFiles::IndexNameOf(uint64_t segment) const {
   return IndexFileOf(NameOf(segment));
 }

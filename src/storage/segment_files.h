@@ -84,7 +84,6 @@ class SegmentFiles {
   // and after an error there may be none. REQUIRES: the other checkpoint is there.
   Task<Status> WriteCheckpointInstead(size_t number, std::string contents);
   Task<StatusOr<Bytes>> ReadCheckpoint(size_t number);
-  static std::string IndexName(uint64_t segment);  // of a plain segment
   std::string IndexNameOf(uint64_t segment) const;
   std::string DataNameOf(uint64_t segment) const;
   static std::string CheckpointName(size_t number);  // 0 is the first

@@ -132,8 +132,6 @@ class StoreLoop {
     if (!op.times_out()) return std::nullopt;
     return op.timeout ? op.timeout : patience_;
   }
-  // Not OK on the loop's thread, where a wait would never end.
-  Status MayBlock() const { return env::CallbackWait({this}).allowed(); }
   std::optional<Duration> patience() const { return patience_; }
   static Status ClosedError() { return absl::CancelledError("the log is closed"); }
 

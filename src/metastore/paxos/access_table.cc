@@ -121,12 +121,6 @@ AccessRate RateOf(const AccessTable& table, const std::string& who) {
   return AccessRate();
 }
 
-bool IsRevoked(const AccessTable& table, const std::string& serial) {
-  env::Certificate who;
-  who.serial = serial;
-  return !CheckRevoked(table, who).ok();
-}
-
 bool Revokes(const Revoked& entry, const env::Certificate& who) {
   auto number = [](std::string_view serial) {
     return serial.substr(std::min(serial.find_first_not_of('0'), serial.size()));

@@ -86,7 +86,6 @@ const AccessRule* FindRule(const AccessTable& table, std::string_view who, rpc::
 Status CheckRight(const AccessTable& table, const env::Certificate& who, rpc::Right right,
                   const std::string& log);
 AccessRate RateOf(const AccessTable& table, const std::string& who);
-bool IsRevoked(const AccessTable& table, const std::string& serial);
 bool Revokes(const Revoked& entry, const env::Certificate& who);
 // kPermissionDenied if an entry revokes it; says how to get a new one.
 Status CheckRevoked(const AccessTable& table, const env::Certificate& who);

@@ -13,6 +13,7 @@ vlog_library(checker
     records.cc
     trim_rules.cc
   DEPS
+    vlog_base
     absl::flat_hash_map
     absl::status
     absl::statusor

@@ -21,7 +21,7 @@ bool MayServe(const scenario::Scenario& scenario, Clients& clients, Faults& faul
 
 // The rules, which hold without an `expect`:
 // - No append and no swap fails without a fault.
-// - While a connected majority could serve, appends do not wait longer than stall_limit() without
+// - While a connected majority could serve, appends do not wait longer than the stall limit without
 //   any being acknowledged.
 // Pure.
 class Availability {
@@ -31,7 +31,6 @@ class Availability {
   explicit Availability(const scenario::Scenario& scenario);
 
   // Failures can follow a fault for so long, and a failover can take so long.
-  Duration stall_limit() const { return stall_limit_; }
 
   struct Sample {
     Duration at{0};          // since the start
