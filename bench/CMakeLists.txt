@@ -10,7 +10,7 @@ vlog_program(vlog-bench
   DEPS vlog_bench_rows vlog_embedded)
 vlog_program(vlog-cluster-bench
   SOURCES cluster/bare_stream.cc cluster/idle.cc cluster/main.cc cluster/memory.cc
-          cluster/opened_cluster.cc cluster/progress.cc cluster/reading.cc cluster/stalls.cc cluster/swaps.cc
+          cluster/opened_cluster.cc cluster/progress.cc cluster/reading.cc cluster/swaps.cc
           cluster/throughput.cc cluster/unread_run.cc cluster/tls.cc cluster/scrub.cc cluster/members.cc
   DEPS vlog_bench_rows vlog_member)
 add_dependencies(vlog-cluster-bench vlogd)

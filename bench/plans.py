@@ -1,6 +1,9 @@
 """Runs scenario files in the simulator or on real processes, and reads their results."""
 
+import itertools
 import json
+import os
+import shlex
 import statistics
 import subprocess
 import sys
@@ -26,6 +29,25 @@ def run(programs: Path, plan: Path, runs: int, results: Path, flags: Sequence[st
     if done.returncode != 0 or not all(variant["runs"] for variant in read(results)["variants"]):
         results.unlink(missing_ok=True)
         sys.exit(f"{plan.name} failed:\n{log.read_text()[-3000:]}")
+
+
+def variants(plan: Path) -> list[dict[str, str]]:
+    """The values of its variables, of which the last changes fastest."""
+    lines = [shlex.split(line) for line in plan.read_text().splitlines() if line.startswith("each ")]
+    return [dict(each) for each in itertools.product(*([(words[1], value) for value in words[2:]] for words in lines))]
+
+
+def run_once(programs: Path, folder: str, *flags: str) -> Json:
+    """One run of 'vlog bench' with its servers in `folder`. Unlike a comparison, its result has the events and CPU times."""
+    done = subprocess.run([programs / "vlog", "bench", "--json", "-", *flags], text=True, capture_output=True,
+                          env={**os.environ, "TMPDIR": folder}, check=False)
+    if done.returncode != 0:
+        sys.exit(f"'vlog bench {shlex.join(flags)}' failed:\n{done.stderr[-3000:]}")
+    result: Json = json.loads(done.stdout)
+    for peer in result.get("beside", []):
+        if "error" in peer:
+            sys.exit(f"{peer['name']}: {peer['error']}")
+    return result
 
 
 def read(results: Path) -> Json:

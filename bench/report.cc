@@ -3,8 +3,11 @@
 #include <algorithm>
 #include <cmath>
 #include <cstdio>
+#include <cstdlib>
+#include <fstream>
 
 #include "base/check.h"
+#include "base/json_text.h"
 
 namespace vlog::bench {
 namespace {
@@ -23,6 +26,16 @@ std::string Short(double value) {
   return absl::StrFormat("%.*f%s", digits, value, suffix);
 }
 
+// In the format of figures.py.
+void Record(const Row& row) {
+  const char* path = std::getenv("BENCH_FIGURES");
+  if (path == nullptr) return;
+  JsonObject json;
+  json.Text("name", row.name).Text("unit", row.unit).Real("value", row.ours);
+  if (!row.reference_name.empty()) json.Real("reference", row.reference).Real("ratio", row.ratio);
+  std::ofstream(path, std::ios::app) << json.Finish() << '\n';
+}
+
 }  // namespace
 
 double Quantile(std::vector<double> values, double q) {
@@ -39,12 +52,13 @@ double Rounds::Ratio() const {
 }
 
 void PrintHeader() {
-  std::printf("%-50s %14s  %-30s %7s %9s %9s  %s\n", "row", "ours", "reference",
-              "ratio", "syncs/s", "B/sync", "note");
+  std::printf("%-50s %14s  %-30s %7s %9s %9s  %s\n", "row", "ours", "reference", "ratio", "syncs/s",
+              "B/sync", "note");
   std::fflush(stdout);
 }
 
 void Print(const Row& row) {
+  Record(row);
   std::string reference;
   if (!row.reference_name.empty()) {
     reference = row.reference_name + " " + Short(row.reference) + " " + row.unit;

@@ -333,6 +333,7 @@ vlog_script_test(user-input integration/input_test.py $<TARGET_FILE_DIR:vlog>)
 vlog_script_test(security integration/security_test.py ${CMAKE_BINARY_DIR})
 # It runs the vlogd that lies beside vlog.
 vlog_script_test(demo integration/demo_test.py $<TARGET_FILE:vlog>)
+vlog_script_test(bench-page integration/bench_page_test.py ${CMAKE_BINARY_DIR})
 vlog_script_test(bench integration/bench_test.py ${CMAKE_BINARY_DIR})
 vlog_script_test(plans integration/plans_test.py ${CMAKE_BINARY_DIR})
 vlog_script_test(operations-on-nodes integration/operations_test.py ${CMAKE_BINARY_DIR})

@@ -73,8 +73,8 @@ CI = [
     Part("lint", "linters, type checkers and the tests of the scripts in tools/", setup="git lint libraft",
          targets="protos",
          tests="lint lint-new lint-examples page-types checks mutations-apply build-output setup test-runner"),
-    Part("bench", "'vlog bench' with etcd and Redis as references", setup="references",
-         targets=f"{NODES} vlog-sim", tests="bench plans", waits=True),
+    Part("bench", "'vlog bench' with etcd and Redis as references", setup="git references",
+         targets=f"{NODES} vlog-sim", tests="bench bench-page plans", waits=True),
     Part("asan", "the code that parses bytes, with AddressSanitizer and UndefinedBehaviorSanitizer",
          preset="asan", targets="fuzz-seeded", programs="storage rpc", tests="fuzz"),
 ]

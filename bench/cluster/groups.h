@@ -8,21 +8,13 @@
 
 namespace vlog::bench {
 
-Status RunClusterSpeed(const Settings& settings);
 Status RunClusterWriters(const Settings& settings);
 Status RunClusterFloor(const Settings& settings);
-Status RunClusterKinds(const Settings& settings);
-Status RunClusterVariants(const Settings& settings);
 Status RunClusterReading(const Settings& settings);
 Status RunClusterConditional(const Settings& settings);
 Status RunClusterConsumers(const Settings& settings);
-Status RunClusterMoves(const Settings& settings);
-Status RunClusterKill(const Settings& settings);
-Status RunClusterPause(const Settings& settings);
-Status RunClusterDegraded(const Settings& settings);
 Status RunClusterMemory(const Settings& settings);
 Status RunClusterIdle(const Settings& settings);
-Status RunClusterPairs(const Settings& settings);
 Status RunClusterSwaps(const Settings& settings);
 Status RunClusterTls(const Settings& settings);
 Status RunClusterMembers(const Settings& settings);

@@ -1,4 +1,4 @@
-// vlog-cluster-bench: three real nodes against a three-node etcd, and under faults.
+// vlog-cluster-bench: the benchmarks of three real nodes that no scenario file can express.
 #include <cstdio>
 #include "cluster/groups.h"
 #include "program.h"
@@ -10,14 +10,8 @@ namespace {
 const std::vector<Group>& ClusterGroups() {
   constexpr uint64_t kGiB = uint64_t{1} << 30;
   static const std::vector<Group> groups = {
-      {"cluster-speed", "appends compared with etcd: throughput, latency, CPU", 8 * kGiB, 24 * kGiB,
-       RunClusterSpeed},
-      {"cluster-kinds", "sequencer, paxos, raft and etcd, with 1 and 1,024 appends in flight",
-       8 * kGiB, 24 * kGiB, RunClusterKinds},
-      {"cluster-variants", "ledger, isr and striped beside sequencer", 4 * kGiB, 12 * kGiB,
-       RunClusterVariants},
-      {"cluster-writers", "64 writers with one append in flight each, compared with etcd", 4 * kGiB,
-       4 * kGiB, RunClusterWriters},
+      {"cluster-writers", "64 writers with a log each, compared with etcd", 4 * kGiB, 4 * kGiB,
+       RunClusterWriters},
       {"cluster-floor", "latency and throughput, compared with bare writes and fsyncs", 4 * kGiB,
        8 * kGiB, RunClusterFloor},
       {"cluster-reading", "sequential reading through the cluster", 4 * kGiB, 8 * kGiB,
@@ -26,17 +20,7 @@ const std::vector<Group>& ClusterGroups() {
        RunClusterConditional},
       {"cluster-consumers", "consumers compared with a reader and a writer", 4 * kGiB, 8 * kGiB,
        RunClusterConsumers},
-      {"cluster-moves", "planned moves of the sequencer under load", 4 * kGiB, 8 * kGiB,
-       RunClusterMoves},
-      {"cluster-pairs", "planned swaps between all loglet types", 4 * kGiB, 4 * kGiB,
-       RunClusterPairs},
       {"cluster-swaps", "cost of many swaps without a trim", kGiB, 4 * kGiB, RunClusterSwaps},
-      {"cluster-kill", "SIGKILL of the sequencer's or the leader's node under load", 4 * kGiB,
-       16 * kGiB, RunClusterKill},
-      {"cluster-pause", "SIGSTOP of the sequencer's or the leader's node under load", 4 * kGiB,
-       8 * kGiB, RunClusterPause},
-      {"cluster-degraded", "one failed or one slow log server", 8 * kGiB, 16 * kGiB,
-       RunClusterDegraded},
       {"cluster-memory", "memory of a node under overload", 4 * kGiB, 4 * kGiB, RunClusterMemory},
       {"cluster-idle", "resource use of idle logs", kGiB, 16 * kGiB, RunClusterIdle},
       {"cluster-tls", "TLS compared with plaintext", 4 * kGiB, 8 * kGiB, RunClusterTls},
@@ -57,8 +41,10 @@ int main(int argc, char** argv) {
   text.about =
       "Benchmark a cluster of three vlogd processes on loopback, with this process as its client.\n"
       "Each append is one record, fsynced on two nodes and acknowledged individually.";
-  text.quick = "Run fewer rounds and faults";
-  text.examples = "Example:\n  vlog-cluster-bench --quick --only cluster-speed --dir DIR";
+  text.quick = "Run fewer rounds";
+  text.examples =
+      "Example:\n  vlog-cluster-bench --quick --only cluster-tls --dir DIR\n\n"
+      "bench/run also runs the groups in bench/scenarios, such as cluster-speed.";
   vlog::bench::Program program(std::move(text), vlog::bench::ClusterGroups());
 
   // What the memory group runs as a process of its own.

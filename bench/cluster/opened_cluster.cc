@@ -3,7 +3,6 @@
 #include "env/real/temp_directory.h"
 #include "env/real/tls/tls_folder.h"
 #include "run_on.h"
-#include "sim/scenario/parse.h"
 
 namespace vlog::bench {
 namespace {
@@ -30,7 +29,6 @@ Task<Status> OpenAndMeasure(boost::asio::any_io_executor executor, Settings sett
   opened.client = *std::move(client);
   opened.own = std::make_unique<cli::OwnNodes>(*std::move(nodes), opened.client.get());
   client::NewLog made{.kind = trial.kind, .placement = {.sequencer = NodeId(1)}};
-  for (uint32_t node = 1; node <= trial.replicas; ++node) made.placement.nodes.emplace_back(node);
   auto log = co_await opened.client->CreateLog(kLogName, std::move(made));
   Status measured = log.status();
   if (log.ok()) {
@@ -67,11 +65,6 @@ Task<void> OpenedCluster::Sleep(Duration duration) {
 }
 
 Task<Status> OpenedCluster::Run(Trial trial, TrialResult* result) {
-  std::vector<scenario::TimedEvent> events;
-  for (const std::string& line : trial.events)
-    events.push_back(scenario::ParseTimedEvent(line).value());
-  auto actions = cli::bench::PlanActions(events, {trial.time, true, 3, client->factory().names()});
-  VLOG_CO_RETURN_IF_ERROR(actions);
   cli::bench::Result& run = result->run;
   run.setup = {.writers = trial.writers,
                .readers = 0,
@@ -79,27 +72,18 @@ Task<Status> OpenedCluster::Run(Trial trial, TrialResult* result) {
                .record_bytes = trial.record_bytes,
                .time = trial.time,
                .live = false};
-  // Another client swaps, so that the writers learn of the new chain from the nodes.
-  auto other = co_await client::Cluster::Connect(scheduler().executor(), options);
-  VLOG_CO_RETURN_IF_ERROR(other);
-  auto other_log = co_await (*other)->OpenLog(kLogName);
-  cli::bench::BenchRun engine(*log, {measure::OutletsOf(*log, trial.writers)},
-                              {.own = own.get(), .other_client = other_log.value_or(log)}, &run);
+  cli::bench::BenchRun engine(*log, {measure::OutletsOf(*log, trial.writers)}, {.own = own.get()},
+                              &run);
   auto cpu = [this] { return CpuSeconds() + local_cluster::CpuSecondsOf(Processes()); };
   double cpu_before = cpu();
   async::TaskGroup running(scheduler());
-  running.Spawn(engine.Run(*std::move(actions)));
+  running.Spawn(engine.Run(std::vector<cli::bench::Action>()));
   co_await Sleep(trial.time);  // The CPU time excludes reading the log back.
   result->cpu_micros = (cpu() - cpu_before) * 1e6 / static_cast<double>(run.meter.acked());
   co_await running.Join();
-  co_await (*other)->Close();
   auto node = co_await client->nodes().StatusOf(NodeId(1), scheduler().Now() + trial.time);
   if (node.ok()) result->journal = node->journal.stats;
   if (!run.findings.clean()) co_return absl::DataLossError("the log differs from what was written");
-  for (const cli::bench::DoneEvent& event : run.events) {
-    if (event.measured) VLOG_CO_RETURN_IF_ERROR(event.status);
-  }
-  VLOG_CO_RETURN_IF_ERROR(other_log);
   co_return run.failure.ok() ? run.read_back : run.failure;
 }
 
@@ -111,7 +95,7 @@ Status MeasureCluster(const Settings& settings, Measurement measure, Trial trial
 
 Status RunTrial(const Settings& settings, const Trial& trial, TrialResult* result) {
   auto run = [&](OpenedCluster& cluster, const Settings&) {
-    bool reads = trial.apart == Apart::kNothing && !trial.trimmed;
+    bool reads = !trial.log_each && !trial.trimmed;
     return reads ? cluster.Run(trial, result) : cluster.RunUnread(trial, result);
   };
   return MeasureCluster(settings, run, trial);

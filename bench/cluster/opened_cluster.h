@@ -15,27 +15,22 @@ namespace vlog::bench {
 inline constexpr char kLogName[] = "bench";
 inline constexpr const char* kLogletTypes[] = {"sequencer", "paxos", "raft"};
 
-// What each writer has of its own, besides its append handle.
-enum class Apart { kNothing, kConnection, kLog };
-
 // One run of the benchmark engine with a closed loop.
 struct Trial {
   std::string kind = "sequencer";  // of the first segment, which node 1 leads
-  uint32_t replicas = 0;           // 0: three
   uint32_t writers = 1;
   uint64_t outstanding = 1024;
   uint64_t record_bytes = 100;
   Duration time = std::chrono::seconds(1);
-  std::vector<std::string> events;  // in the scenario language
   bool tls = false;
-  Apart apart = Apart::kNothing;
-  bool trimmed = false;  // all the time, so that the nodes recycle their journal files
+  bool log_each = false;  // each writer has a log of its own
+  bool trimmed = false;   // all the time, so that the nodes recycle their journal files
 };
 
 struct TrialResult {
   cli::bench::Result run;
   double cpu_micros = 0;          // per record, of the client and the nodes
-  storage::JournalStats journal;  // of node 1, if the trial has no events
+  storage::JournalStats journal;  // of node 1
 };
 
 // Thread rule: the main thread, which runs the client's loop.
@@ -50,9 +45,9 @@ struct OpenedCluster {
   async::Scheduler& scheduler() const { return client->env().scheduler(); }
   std::vector<pid_t> Processes() const;
   Task<void> Sleep(Duration duration);
-  // Fails if an append or a swap fails, or a record is not read back. REQUIRES: the log is empty.
+  // Fails if an append fails, or a record is not read back. REQUIRES: the log is empty.
   Task<Status> Run(Trial trial, TrialResult* result);
-  // For writers that are apart, or a log that is trimmed. It has no events, and checks only that
+  // For writers with a log each, or a log that is trimmed. It checks only that
   // the tails match the acknowledgements.
   Task<Status> RunUnread(Trial trial, TrialResult* result);
 };

@@ -1,4 +1,4 @@
-// Throughput and latency, in alternating rounds with etcd or with a healthy plaintext cluster.
+// Throughput and latency, in alternating rounds with etcd or with a plaintext cluster.
 #include "cluster/groups.h"
 #include "env/real/temp_directory.h"
 #include "report.h"
@@ -19,7 +19,7 @@ Task<Status> RunPeer(boost::asio::any_io_executor executor, const cli::bench::be
   co_return absl::IsNotFound(result->status) ? absl::OkStatus() : result->status;
 }
 
-// Runs the trial's load on etcd or a baseline, or on a cluster without its events and TLS.
+// Runs the trial's load on etcd or a baseline, or on a cluster without TLS.
 Status RunReference(const Settings& settings, const std::string& reference, Trial trial,
                     const cli::bench::Setup& setup, PeerResult* result) {
   namespace beside = cli::bench::beside;
@@ -28,12 +28,7 @@ Status RunReference(const Settings& settings, const std::string& reference, Tria
     boost::asio::io_context context(1);
     return RunOn(context, RunPeer(context.get_executor(), peer, settings.directory, setup, result));
   }
-  trial.events.clear();
   trial.tls = false;
-  if (reference == "sequencer") {
-    trial.kind = reference;
-    trial.replicas = 0;
-  }
   TrialResult plain;
   Status ran = RunTrial(settings, trial, &plain);
   *result = {.per_second = GotPerSecond(plain.run),
@@ -45,8 +40,7 @@ Status RunReference(const Settings& settings, const std::string& reference, Tria
 Status Compare(const Settings& settings, std::string name, const std::string& reference,
                Trial trial) {
   if (trial.writers > 1) absl::StrAppend(&name, ", ", trial.writers, " writers");
-  if (trial.apart == Apart::kConnection) name += " with a connection each";
-  if (trial.apart == Apart::kLog) name += " with a log each";
+  if (trial.log_each) name += " with a log each";
   if (trial.trimmed) name += ", trimmed";
   absl::StrAppend(&name, ", ", cli::Grouped(trial.outstanding), " outstanding, ",
                   trial.record_bytes, " B");
@@ -93,28 +87,15 @@ Status CompareEach(const Settings& settings, const std::string& name, const std:
                    const std::vector<Trial>& trials) {
   Status done;
   for (const Trial& trial : trials) {
-    if (done.ok()) done = Compare(settings, name.empty() ? trial.kind : name, reference, trial);
+    if (done.ok()) done = Compare(settings, name, reference, trial);
   }
   return done;
 }
 
 }  // namespace
 
-Status RunClusterSpeed(const Settings& settings) {
-  return CompareEach(settings, "cluster", "etcd",
-                     {{.outstanding = 1},
-                      {.outstanding = 64},
-                      {.outstanding = 256},
-                      {.outstanding = 1024},
-                      {.record_bytes = 1024}});
-}
-
 Status RunClusterWriters(const Settings& settings) {
-  std::vector<Trial> trials;
-  for (Apart apart : {Apart::kNothing, Apart::kConnection, Apart::kLog}) {
-    trials.push_back({.writers = 64, .outstanding = 64, .apart = apart});
-  }
-  return CompareEach(settings, "cluster", "etcd", trials);
+  return Compare(settings, "cluster", "etcd", {.writers = 64, .outstanding = 64, .log_each = true});
 }
 
 Status RunClusterFloor(const Settings& settings) {
@@ -122,32 +103,6 @@ Status RunClusterFloor(const Settings& settings) {
       CompareEach(settings, "cluster", "floor",
                   {{.outstanding = 1}, {.writers = 64, .outstanding = 64}, {.trimmed = true}});
   return done.ok() ? Compare(settings, "cluster", "growing-floor", {}) : done;
-}
-
-Status RunClusterKinds(const Settings& settings) {
-  std::vector<Trial> trials;
-  for (uint64_t outstanding : {1, 1024}) {
-    for (const char* kind : kLogletTypes)
-      trials.push_back({.kind = kind, .outstanding = outstanding});
-  }
-  return CompareEach(settings, "", "etcd", trials);
-}
-
-Status RunClusterVariants(const Settings& settings) {
-  // A ledger is claimed after its first second.
-  return CompareEach(settings, "", "sequencer",
-                     {{.kind = "ledger", .outstanding = 1, .time = std::chrono::seconds(5)},
-                      {.kind = "isr", .replicas = 2},
-                      {.kind = "striped", .outstanding = 1},
-                      {.kind = "striped", .record_bytes = 1024}});
-}
-
-Status RunClusterDegraded(const Settings& settings) {
-  Status dead =
-      Compare(settings, "cluster, one dead log server", "healthy", {.events = {"1ms kill 3"}});
-  VLOG_RETURN_IF_ERROR(dead);
-  return Compare(settings, "cluster, one slow log server", "healthy",
-                 {.events = {"every 100ms pause 3 for 80ms"}});
 }
 
 Status RunClusterTls(const Settings& settings) {

@@ -1,6 +1,4 @@
-// Trials whose records are not read back: writers with a connection or a log each, and trimmed
-// logs.
-#include <memory>
+// Trials whose records are not read back: writers with a log each, and trimmed logs.
 #include <utility>
 #include <vector>
 
@@ -13,27 +11,16 @@
 namespace vlog::bench {
 namespace {
 
-struct WrittenLogs {
-  std::vector<std::unique_ptr<client::Cluster>> clients;
-  std::vector<virtuallog::SharedLog*> logs;  // one for each writer, or one for all
-};
+// One for each writer, or one for all.
+using WrittenLogs = std::vector<virtuallog::SharedLog*>;
 
 Task<Status> OpenLogs(OpenedCluster* cluster, Trial trial, WrittenLogs* opened) {
-  if (trial.apart == Apart::kNothing) opened->logs.push_back(cluster->log);
-  for (uint32_t i = 0; trial.apart != Apart::kNothing && i < trial.writers; ++i) {
-    StatusOr<virtuallog::SharedLog*> log;
-    if (trial.apart == Apart::kLog) {
-      client::NewLog made{.kind = trial.kind, .placement = {.sequencer = NodeId(1)}};
-      log = co_await cluster->client->CreateLog(absl::StrCat(kLogName, i), std::move(made));
-    } else {
-      auto own =
-          co_await client::Cluster::Connect(cluster->scheduler().executor(), cluster->options);
-      VLOG_CO_RETURN_IF_ERROR(own);
-      opened->clients.push_back(*std::move(own));
-      log = co_await opened->clients.back()->OpenLog(kLogName);
-    }
+  if (!trial.log_each) opened->push_back(cluster->log);
+  for (uint32_t i = 0; trial.log_each && i < trial.writers; ++i) {
+    client::NewLog made{.kind = trial.kind, .placement = {.sequencer = NodeId(1)}};
+    auto log = co_await cluster->client->CreateLog(absl::StrCat(kLogName, i), std::move(made));
     VLOG_CO_RETURN_IF_ERROR(log);
-    opened->logs.push_back(*log);
+    opened->push_back(*log);
   }
   co_return absl::OkStatus();
 }
@@ -58,7 +45,7 @@ Task<Status> WriteLogs(OpenedCluster* cluster, Trial trial, const WrittenLogs* o
                .live = false};
   measure::Outlets outlets;
   for (uint32_t i = 0; i < trial.writers; ++i) {
-    virtuallog::SharedLog& log = *opened->logs[i % opened->logs.size()];
+    virtuallog::SharedLog& log = *opened->at(i % opened->size());
     outlets.push_back(std::move(measure::OutletsOf(log, 1).front()));
   }
   async::Scheduler& scheduler = cluster->scheduler();
@@ -77,12 +64,12 @@ Task<Status> WriteLogs(OpenedCluster* cluster, Trial trial, const WrittenLogs* o
   co_return run.failure.ok() ? trimmed : run.failure;
 }
 
-Task<Status> CheckTails(const WrittenLogs* opened, Apart apart, uint64_t acked) {
+Task<Status> CheckTails(const WrittenLogs* opened, uint64_t acked) {
   uint64_t stored = 0;
-  for (virtuallog::SharedLog* log : opened->logs) {
+  for (virtuallog::SharedLog* log : *opened) {
     StatusOr<Lsn> tail = co_await log->CheckTail();
     VLOG_CO_RETURN_IF_ERROR(tail);
-    stored = tail->value() + (apart == Apart::kLog ? stored : 0);
+    stored += tail->value();
   }
   if (stored == acked) co_return absl::OkStatus();
   co_return absl::DataLossError(absl::StrCat(acked, " appends left ", stored, " records"));
@@ -98,8 +85,7 @@ Task<Status> OpenedCluster::RunUnread(Trial trial, TrialResult* result) {
   if (done.ok() && trial.trimmed) done = co_await WriteLogs(this, trial, &opened, &warm_up);
   if (done.ok()) done = co_await WriteLogs(this, trial, &opened, result);
   uint64_t acked = warm_up.run.meter.acked() + result->run.meter.acked();
-  if (done.ok()) done = co_await CheckTails(&opened, trial.apart, acked);
-  for (const std::unique_ptr<client::Cluster>& each : opened.clients) co_await each->Close();
+  if (done.ok()) done = co_await CheckTails(&opened, acked);
   co_return done;
 }
 

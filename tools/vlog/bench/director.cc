@@ -22,7 +22,7 @@ Status RunEnded() {
 }  // namespace
 
 Director::Director(virtuallog::SharedLog& log, Means means, Meter* meter)
-    : log_(means.other_client != nullptr ? *means.other_client : log),
+    : log_(log),
       scheduler_(log.env().scheduler()),
       means_(means),
       meter_(meter),

@@ -20,8 +20,7 @@ namespace vlog::cli::bench {
 struct Means {
   OwnNodes* own = nullptr;  // null where the nodes are somebody else's: nothing but swaps there
   Wires* wires = nullptr;   // between own nodes; null where no event needs them
-  Operator* commands = nullptr;  // for procedures, and for swaps that may be killed
-  virtuallog::SharedLog* other_client = nullptr;  // swaps the log; null: the writers' client does
+  Operator* commands = nullptr;    // for procedures, and for swaps that may be killed
   const char* reason = "bench: ";  // prefix of the reason that a swap records in the chain
   std::function<void(const scenario::Load&)> set_load = {};
   std::function<Lsn()> verified_end = {};  // a trim goes this far

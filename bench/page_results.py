@@ -1,0 +1,130 @@
+"""The measurements of bench/page. Each is stored with what it depends on, so that a page never mixes commits or machines."""
+
+import contextlib
+import fcntl
+import hashlib
+import json
+import os
+import platform
+import re
+import signal
+import subprocess
+import sys
+import tempfile
+from pathlib import Path
+from typing import Any
+
+SOURCES = ["CMakeLists.txt", "CMakePresets.json", "bench", "cmake", "docs/examples", "python", "src", "tools",
+           ":!bench/page*", ":!*.md"]
+BLOCK = re.compile(r"(<!-- bench/page: (\S+) -->\n).*?(<!-- end -->)", re.S)
+
+
+def output_of(root: Path, *command: str) -> str:
+    done = subprocess.run(command, cwd=root, capture_output=True, text=True, check=False)
+    if done.returncode != 0:
+        sys.exit(f"bench/page: {command[0]} failed: {done.stderr.strip()}")
+    return done.stdout.rstrip()
+
+
+def run_tool(root: Path, command: str) -> None:
+    if subprocess.call(command.split(), cwd=root) != 0:
+        sys.exit(f"bench/page: '{command}' failed")
+
+
+def describe_machine(disk: Path) -> str:
+    models = re.findall(r"model name\s*: (.*)", Path("/proc/cpuinfo").read_text()) or [platform.machine()]
+    memory = os.sysconf("SC_PHYS_PAGES") * os.sysconf("SC_PAGE_SIZE") / 2**30
+    return (f"{len(os.sched_getaffinity(0))} cores of {models[0]}, {memory:.0f} GiB of memory, "
+            f"{output_of(disk, 'findmnt', '-nfo', 'FSTYPE', '-T', '.')}, Linux {platform.release().partition('-')[0]} "
+            f"and {platform.freedesktop_os_release()['PRETTY_NAME']}")
+
+
+def replace_blocks(pages: list[Path], blocks: dict[str, str]) -> None:
+    texts = {page: page.read_text(encoding="utf-8") for page in pages}
+    if odd := {found[2] for text in texts.values() for found in BLOCK.finditer(text)} ^ set(blocks):
+        sys.exit(f"bench/page: these need both a table and a pair of markers in a page: {' '.join(sorted(odd))}")
+    for page, text in texts.items():
+        draft = page.with_suffix(".new")
+        draft.write_text(BLOCK.sub(lambda found: f"{found[1]}\n{blocks[found[2]]}\n\n{found[3]}", text), encoding="utf-8")
+        draft.replace(page)
+
+
+class Results:
+    def __init__(self, root: Path, disk: Path, folder: Path, commands: dict[str, str]) -> None:
+        self.root, self.disk, self.folder, self.commands = root, disk, folder, commands
+        self.machine = describe_machine(disk)
+        self.commit = self.git("log", "-1", "--format=%h")
+        self.files = [line.split(None, 3) for line in self.git("ls-files", "--stage").splitlines()]
+
+    def git(self, *words: str) -> str:
+        return output_of(self.root, "git", *words, "--", *SOURCES)
+
+    def origin(self) -> str:
+        return f"All tables were measured at commit `{self.commit}`, on one machine with {self.machine}."
+
+    def key(self, name: str) -> str:
+        """Covers all sources but the scripts that only other measurements run."""
+        def scripts(command: str) -> set[str]:
+            words = command.split()
+            return {words[0], f"bench/{words[-1]}", f"bench/scenarios/{words[-1]}.vlog"}
+
+        others = set().union(*map(scripts, self.commands.values())) - scripts(self.commands[name])
+        files = [file for file in self.files if file[3] not in others]
+        return hashlib.sha256(repr((self.commands[name], self.machine, str(self.disk), files)).encode()).hexdigest()
+
+    def read(self, name: str) -> Any:
+        """None unless it is complete."""
+        with contextlib.suppress(FileNotFoundError, ValueError):
+            return json.loads((self.folder / f"{name}.json").read_text())
+        return None
+
+    def has(self, name: str) -> bool:
+        return (self.read(name) or {}).get("key") == self.key(name)
+
+    def figure(self, name: str, figure: str) -> Any:
+        """The largest, if the measurement has recorded it several times."""
+        found = [each for each in self.read(name)["figures"] if each["name"] == figure]
+        if not found:
+            sys.exit(f"bench/page: {name} has no figure '{figure}'; see {self.folder / name}.txt, and repeat it with --again {name}")
+        return max(found, key=lambda each: float(each["value"]))
+
+    def check_sources(self) -> None:
+        if changes := self.git("status", "--porcelain"):
+            sys.exit(f"bench/page: the page names a commit, so commit or stash these changes first:\n{changes}")
+        if self.git("log", "-1", "--format=%h") != self.commit:
+            sys.exit("bench/page: the sources have changed during the run; start it again")
+
+    def begin(self, again: list[str]) -> None:
+        self.check_sources()
+        self.folder.mkdir(parents=True, exist_ok=True)
+        try:
+            fcntl.flock(os.open(self.folder, os.O_RDONLY), fcntl.LOCK_EX | fcntl.LOCK_NB)
+        except BlockingIOError:
+            sys.exit(f"bench/page: another run is using {self.folder}; wait for it")
+        for name in again:
+            (self.folder / f"{name}.json").unlink(missing_ok=True)
+
+    def measure(self, name: str) -> bool:
+        """The command runs in the folder of the results."""
+        program, *words = self.commands[name].split()
+        log = self.folder / f"{name}.txt"
+        os.sync()  # The last measurement's writes must not delay this one's.
+        with tempfile.TemporaryDirectory(prefix="bench.", dir=self.disk) as scratch, log.open("w") as output:
+            lines = Path(scratch, "figures")
+            lines.touch()
+            with subprocess.Popen([self.root / program, *words, "--dir", scratch], cwd=self.folder, stdout=output, stderr=output,
+                                  env={**os.environ, "BENCH_FIGURES": str(lines)}, start_new_session=True) as process:
+                try:
+                    process.wait()
+                finally:
+                    with contextlib.suppress(ProcessLookupError):
+                        os.killpg(process.pid, signal.SIGTERM)
+                    process.wait()
+            figures = lines.read_text().splitlines()
+        self.check_sources()
+        if process.returncode != 0 or not figures:
+            print(f"bench/page: {name} failed; {log} ends with:\n{log.read_text(errors='replace')[-1000:]}", file=sys.stderr)
+            return False
+        stored = {"key": self.key(name), "figures": [json.loads(line) for line in figures]}
+        (self.folder / f"{name}.json").write_text(json.dumps(stored, indent=1))
+        return True
