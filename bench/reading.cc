@@ -9,6 +9,7 @@
 #include "groups.h"
 #include "load.h"
 #include "report.h"
+#include "sim/measure/record_head.h"
 
 namespace vlog::bench {
 namespace {
@@ -64,15 +65,12 @@ std::vector<std::string> SegmentFilesOf(const std::string& path) {
   return names;
 }
 
-Task<Status> Measure(boost::asio::any_io_executor executor, std::string path, Case what,
-                     int rounds) {
-  StatusOr<OpenedLog> opened = co_await OpenLog(std::move(executor), path);
-  VLOG_CO_RETURN_IF_ERROR(opened);
+Task<Status> MeasureOpened(OpenedLog* opened, std::string path, Case what, int rounds) {
   Load load;
   load.payload_bytes = what.payload_bytes;
   load.outstanding = what.outstanding;
   load.records = what.records;
-  StatusOr<LoadResult> written = co_await RunLoad(&*opened, Style::kCallbacks, load);
+  StatusOr<LoadResult> written = co_await RunLoad(opened, Style::kCallbacks, load);
   VLOG_CO_RETURN_IF_ERROR(written);
   co_await opened->Settle();
   double unit = what.in_records ? 1.0 : static_cast<double>(what.payload_bytes) / kMega;
@@ -88,7 +86,7 @@ Task<Status> Measure(boost::asio::any_io_executor executor, std::string path, Ca
     double seconds = watch.Seconds();
     bool complete = seen.records == what.records &&
                     seen.bytes == what.records * what.payload_bytes &&
-                    seen.last_bytes == what.records * '.';
+                    seen.last_bytes == what.records * measure::RecordHead::kPadding;
     if (!complete) co_return absl::DataLossError("records are missing");
     if (round > 0) cpu += CpuSeconds() - cpu_before;
     StatusOr<double> bare = ReadFiles(files, kBareRead);
@@ -106,7 +104,16 @@ Task<Status> Measure(boost::asio::any_io_executor executor, std::string path, Ca
                              cpu * 1e9 / static_cast<double>(what.records) / rounds,
                              written->BytesPerSync());
   Print(row);
-  co_return co_await opened->Close();
+  co_return absl::OkStatus();
+}
+
+Task<Status> Measure(boost::asio::any_io_executor executor, std::string path, Case what,
+                     int rounds) {
+  StatusOr<OpenedLog> opened = co_await OpenLog(std::move(executor), path);
+  VLOG_CO_RETURN_IF_ERROR(opened);
+  Status measured = co_await MeasureOpened(&*opened, path, what, rounds);
+  measured.Update(co_await opened->Close());
+  co_return measured;
 }
 
 }  // namespace
