@@ -7,10 +7,10 @@ import json
 import os
 import platform
 import re
+import shutil
 import signal
 import subprocess
 import sys
-import tempfile
 from pathlib import Path
 from typing import Any
 
@@ -29,6 +29,14 @@ def output_of(root: Path, *command: str) -> str:
 def run_tool(root: Path, command: str) -> None:
     if subprocess.call(command.split(), cwd=root) != 0:
         sys.exit(f"bench/page: '{command}' failed")
+
+
+def stop(process: subprocess.Popen[bytes]) -> None:
+    """Ends its whole group, after giving it time to stop its servers."""
+    for number in (signal.SIGTERM, signal.SIGKILL):
+        with contextlib.suppress(ProcessLookupError, subprocess.TimeoutExpired):
+            os.killpg(process.pid, number)
+            process.wait(30)
 
 
 def describe_machine(disk: Path) -> str:
@@ -50,8 +58,11 @@ def replace_blocks(pages: list[Path], blocks: dict[str, str]) -> None:
 
 
 class Results:
-    def __init__(self, root: Path, disk: Path, folder: Path, commands: dict[str, str]) -> None:
+    def __init__(self, root: Path, disk: Path, folder: Path, commands: dict[str, str], own_files: dict[str, set[str]]) -> None:
+        self.own_files = own_files
         self.root, self.disk, self.folder, self.commands = root, disk, folder, commands
+        self.edited: list[int] | None = None
+        self.lock = -1
         self.machine = describe_machine(disk)
         self.commit = self.git("log", "-1", "--format=%h")
         self.files = [line.split(None, 3) for line in self.git("ls-files", "--stage").splitlines()]
@@ -60,17 +71,13 @@ class Results:
         return output_of(self.root, "git", *words, "--", *SOURCES)
 
     def origin(self) -> str:
-        return f"All tables were measured at commit `{self.commit}`, on one machine with {self.machine}."
+        return f"All figures of real processes were measured at commit `{self.commit}`, on one machine with {self.machine}."
 
     def key(self, name: str) -> str:
-        """Covers all sources but the scripts that only other measurements run."""
-        def scripts(command: str) -> set[str]:
-            words = command.split()
-            return {words[0], f"bench/{words[-1]}", f"bench/scenarios/{words[-1]}.vlog"}
-
-        others = set().union(*map(scripts, self.commands.values())) - scripts(self.commands[name])
+        """Covers all sources but those that only other measurements use."""
+        others = {path for paths in self.own_files.values() for path in paths} - self.own_files[name]
         files = [file for file in self.files if file[3] not in others]
-        return hashlib.sha256(repr((self.commands[name], self.machine, str(self.disk), files)).encode()).hexdigest()
+        return hashlib.sha256(repr((self.commands[name], self.machine, platform.node(), str(self.disk), files)).encode()).hexdigest()
 
     def read(self, name: str) -> Any:
         """None unless it is complete."""
@@ -88,17 +95,21 @@ class Results:
             sys.exit(f"bench/page: {name} has no figure '{figure}'; see {self.folder / name}.txt, and repeat it with --again {name}")
         return max(found, key=lambda each: float(each["value"]))
 
+    def edit_times(self) -> list[int]:
+        return [(self.root / file[3]).lstat().st_mtime_ns for file in self.files]
+
     def check_sources(self) -> None:
         if changes := self.git("status", "--porcelain"):
             sys.exit(f"bench/page: the page names a commit, so commit or stash these changes first:\n{changes}")
-        if self.git("log", "-1", "--format=%h") != self.commit:
+        if self.git("log", "-1", "--format=%h") != self.commit or self.edited not in (None, self.edit_times()):
             sys.exit("bench/page: the sources have changed during the run; start it again")
 
     def begin(self, again: list[str]) -> None:
         self.check_sources()
         self.folder.mkdir(parents=True, exist_ok=True)
+        self.edited, self.lock = self.edit_times(), os.open(self.folder, os.O_RDONLY)
         try:
-            fcntl.flock(os.open(self.folder, os.O_RDONLY), fcntl.LOCK_EX | fcntl.LOCK_NB)
+            fcntl.flock(self.lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
         except BlockingIOError:
             sys.exit(f"bench/page: another run is using {self.folder}; wait for it")
         for name in again:
@@ -108,18 +119,21 @@ class Results:
         """The command runs in the folder of the results."""
         program, *words = self.commands[name].split()
         log = self.folder / f"{name}.txt"
+        # The name is the same in each run, so that the data of a killed one is removed too.
+        scratch = self.disk / f"bench.{hashlib.sha256(bytes(self.folder)).hexdigest()[:8]}"
+        shutil.rmtree(scratch, ignore_errors=True)
         os.sync()  # The last measurement's writes must not delay this one's.
-        with tempfile.TemporaryDirectory(prefix="bench.", dir=self.disk) as scratch, log.open("w") as output:
-            lines = Path(scratch, "figures")
+        lines = scratch / "figures"
+        environment = {key: value for key, value in os.environ.items() if not key.startswith(("VLOG_", "VLOGD_"))}
+        with contextlib.ExitStack() as stack, log.open("w") as output:
+            scratch.mkdir()
+            stack.callback(shutil.rmtree, scratch, ignore_errors=True)
             lines.touch()
-            with subprocess.Popen([self.root / program, *words, "--dir", scratch], cwd=self.folder, stdout=output, stderr=output,
-                                  env={**os.environ, "BENCH_FIGURES": str(lines)}, start_new_session=True) as process:
-                try:
-                    process.wait()
-                finally:
-                    with contextlib.suppress(ProcessLookupError):
-                        os.killpg(process.pid, signal.SIGTERM)
-                    process.wait()
+            # It shares the lock, so that no later run measures beside it.
+            process = subprocess.Popen([self.root / program, *words, "--dir", scratch], cwd=self.folder, stdout=output, stderr=output,
+                                       env={**environment, "BENCH_FIGURES": str(lines)}, start_new_session=True, pass_fds=[self.lock])
+            stack.callback(stop, process)
+            process.wait()
             figures = lines.read_text().splitlines()
         self.check_sources()
         if process.returncode != 0 or not figures:

@@ -22,6 +22,7 @@ echo '{"name": "count", "value": '"$(wc -l < ran)}" > "$BENCH_FIGURES"
 [ ! -e "../$1.sh" ] || . "../$1.sh"
 """
 TABLES = """COMMANDS = {"a": "bench/a a", "b": "bench/b b"}
+OWN_FILES = {name: {"bench/" + name} for name in COMMANDS}
 def tables(figure):
     return {name: str(figure(name, "count")["value"]) for name in COMMANDS}
 """
@@ -91,10 +92,9 @@ class Page(fixture.Cluster):
         self.assertIn(f"commit `{commit}`", self.text(PAGE))
 
     def test_it_drops_a_measurement_during_which_the_sources_changed(self):
-        self.put("build/a.sh", "echo > ../../src/log.cc")
+        self.put("build/a.sh", "echo > ../../src/log.cc; : > ../../src/log.cc")
         self.assertEqual(self.page(code=1), "a")
         self.put("build/a.sh", "")
-        self.put("src/log.cc", "")
         self.assertEqual(self.page(), "aab")
 
     def test_a_lost_marker_costs_no_text(self):
