@@ -84,7 +84,7 @@ Task<StatusOr<server::ActReply>> ActCaller::Run(ActCall call) {
   }
   std::vector<NodeId> order = InOrder();
   if (call.only != NodeId()) order = {call.only};
-  for (size_t i = 0; i < order.size(); ++i) {
+  for (size_t i = 0, first_turns = order.size(); i < order.size(); ++i) {
     NodeId node = order[i];
     Instant now = env_.scheduler().Now();
     if (closed_ || now >= deadline) break;
@@ -98,7 +98,11 @@ Task<StatusOr<server::ActReply>> ActCaller::Run(ActCall call) {
     // A first connection that timed out gets another turn, with a longer timeout.
     bool slow = env::DisconnectOf(reply.status()) == env::Disconnect::kSilent &&
                 env_.scheduler().Now() > now;
-    if (connecting && slow) order.push_back(node);
+    // So does one that had broken unnoticed, as all have after a long pause of this process.
+    const std::optional<env::Disconnect> ended = env::DisconnectOf(reply.status());
+    const bool broken = absl::IsUnknown(reply.status()) &&
+                        (ended == env::Disconnect::kReset || ended == env::Disconnect::kClosed);
+    if ((connecting && slow) || (broken && i < first_turns)) order.push_back(node);
     // What may have been done once is not said to be undone because the next node is away.
     bool lost = absl::IsUnknown(failed) && absl::IsUnavailable(reply.status());
     // Nor does a node that is away hide the reason that another one gave.

@@ -89,6 +89,15 @@ TEST_CASE("Access: a client goes on with the next node when the one that acts fo
   CHECK(ReadAll(*app, *log, written.size()) == written);
 }
 
+TEST_CASE("Access: a client reads the chain although all its connections have broken unnoticed") {
+  AccessWorld world(GENERATE(range(1, 7)), GENERATE(1, 3));
+  auto app = world.Client("app");
+  virtuallog::SharedLog* log = Make(*app, "orders");
+  world.nodes.RunFor(seconds(1));
+  for (const char* node : {"n1", "n2", "n3"}) world.nodes.fabric.ResetConnections("app", node);
+  CHECK(app->Run(log->ReadChain()).status() == absl::OkStatus());
+}
+
 TEST_CASE("Access: a right that is taken away under load ends appends on open connections") {
   uint64_t seed = GENERATE(range(1, 7));
   CAPTURE(seed);
