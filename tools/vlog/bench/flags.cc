@@ -141,8 +141,8 @@ void AddBenchCommand(CommandLine& line) {
       "writes bench.html. On an existing cluster, it uses a temporary log, injects no\n"
       "node faults and deletes the log afterwards. With --engine etcd or --engine zookeeper,\n"
       "it also starts three such servers, and swaps between them and the sequencer.\n\n"
-      "Exits with status 1 if a swap or an expectation failed, and 4 if a record was\n"
-      "lost, duplicated or reordered. See docs/experiment/bench.md.\n",
+      "Exits with status 1 if a swap or an expectation failed, 3 if an outcome is unknown,\n"
+      "and 4 if a record was lost, duplicated or reordered. See docs/experiment/bench.md.\n",
       [arguments](Shell& shell) { return RunBench(shell, *arguments); });
   AddLoad(command, arguments.get());
   AddEvents(command, arguments.get());
