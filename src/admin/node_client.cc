@@ -72,7 +72,8 @@ const Members& NodeClient::members() const { return follower_->members(); }
 Task<void> NodeClient::Refresh() { return MemberFollower::Refresh(follower_); }
 
 Task<Status> NodeClient::Introduce(NodeId node, env::Address address) {
-  return MemberFollower::Introduce(follower_, node, std::move(address));
+  if (peers_ == nullptr) co_return absl::InvalidArgumentError("call FindMembers() first");
+  co_return co_await MemberFollower::Introduce(follower_, node, std::move(address));
 }
 
 void NodeClient::OnLost(std::function<void(const Status&)> lost) {
@@ -80,7 +81,7 @@ void NodeClient::OnLost(std::function<void(const Status&)> lost) {
 }
 
 Task<StatusOr<NodeStatus>> NodeClient::StatusOf(NodeId node, Instant deadline) {
-  VLOG_CHECK(peers_ != nullptr, "the members are known");
+  if (peers_ == nullptr) co_return absl::InvalidArgumentError("call FindMembers() first");
   co_return co_await AskStatus(peers_->Beside(node), deadline);
 }
 

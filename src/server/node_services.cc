@@ -44,9 +44,17 @@ Status CheckCertificates(NodeConfig* config, std::vector<std::string>* warnings)
   return OpenCertificates(config, warnings).status();
 }
 
+// A configuration that was built in code has not passed the loader.
+static Status CheckClusterId(const NodeConfig& config) {
+  if (config.cluster.id.empty()) return absl::OkStatus();
+  const Status parsed = ParseHexId(config.cluster.id).status();
+  return parsed.ok() ? parsed : Annotate(parsed, "cluster.id");
+}
+
 Task<StatusOr<NodeIdentity>> FormatNode(env::Env& env, NodeConfig config) {
   std::vector<std::string> unused;
-  Status usable = CheckCertificates(&config, &unused);
+  Status usable = CheckClusterId(config);
+  if (usable.ok()) usable = CheckCertificates(&config, &unused);
   VLOG_CO_RETURN_IF_ERROR(usable);
   FormatRequest request = FormatRequestOf(config);
   co_return co_await FormatDataDirectory(env, std::move(request));
@@ -61,6 +69,8 @@ FormatRequest FormatRequestOf(const NodeConfig& config) {
 }
 
 Status Node::ApplySettings() {
+  const Status id = CheckClusterId(config_);
+  VLOG_RETURN_IF_ERROR(id);
   // The caller's LogOptions hold unless the configuration asks for something else.
   auto is_set = [](const std::string& value, const char* key) {
     return !value.empty() && value != DefaultOf(key);

@@ -93,6 +93,13 @@ TEST_CASE("Stored machines: CheckMachine opens and commits them") {
   INFO(checked.ToString());
   CHECK(checked.ok());
   CHECK(maps > 3);
+  CHECK(absl::IsInvalidArgument(CheckMachine(make, nullptr)));
+  CHECK(absl::IsInvalidArgument(CheckMachine(nullptr, MapCommand)));
+  for (const int good : {0, 2}) {
+    const int last = maps + good;
+    CHECK_THAT(Message(CheckMachine([&] { return maps < last ? make() : nullptr; }, MapCommand)),
+               Catch::Contains("returned no machine"));
+  }
 }
 
 }  // namespace

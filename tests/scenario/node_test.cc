@@ -1,6 +1,7 @@
 // Whole nodes in the simulated world: how they begin together, serve, fail, stop and come back.
 #include <catch2/catch.hpp>
 
+#include "admin/node_client.h"
 #include "async/event.h"
 #include "embedded/directory.h"
 #include "sim/world/node_world.h"
@@ -100,6 +101,15 @@ TEST_CASE("Node: a caller's mistake is an error, and no abort") {
   const server::Logger log({}, server::StderrSink(), [] { return WallTime(); });
   CHECK_THAT(Message(run(Node::Start(cluster.env(1), std::move(options), log)).status()),
              Catch::Contains("logging."));
+  server::NodeOptions malformed;
+  malformed.config.cluster.id = "xyz";
+  CHECK_THAT(Message(run(server::FormatNode(cluster.env(1), malformed.config)).status()),
+             Catch::Contains("cluster.id"));
+  CHECK_THAT(Message(run(Node::Start(cluster.env(1), std::move(malformed), log)).status()),
+             Catch::Contains("cluster.id"));
+  server::NodeClient client(cluster.env(1), {});
+  CHECK(absl::IsInvalidArgument(run(client.StatusOf(NodeId(1), Instant::Max())).status()));
+  CHECK(absl::IsInvalidArgument(run(client.Introduce(NodeId(1), {}))));
 }
 
 TEST_CASE("Directory: a call that needs the other access is an error, and no abort") {

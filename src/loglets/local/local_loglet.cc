@@ -207,9 +207,11 @@ StatusOr<ReadResult> ToReadResult(StatusOr<storage::JournalRead> read) {
 
 Task<StatusOr<ReadResult>> LocalLoglet::Read(Offset from, Offset to, size_t max_bytes) {
   if (gone_ || from < TrimHint()) co_return absl::OutOfRangeError("the records were trimmed");
+  if (from >= to || (to > TailHint() && !journal_.streams().lost_bound()))
+    co_return absl::InvalidArgumentError(
+        "a read must cover at least one record, and end at or before the tail");
   if (to > TailHint()) {
     // The chain knows of more than the journal does: damage has swallowed the rest.
-    VLOG_CHECK(journal_.streams().lost_bound(), "a read ends at a committed tail");
     if (from >= TailHint()) {
       ReadResult lost;
       lost.lost_end = to;
@@ -217,7 +219,6 @@ Task<StatusOr<ReadResult>> LocalLoglet::Read(Offset from, Offset to, size_t max_
     }
     to = TailHint();
   }
-  VLOG_CHECK(from < to, "a read covers at least one record");
   StatusOr<storage::JournalRead> read =
       co_await journal_.Read(stream_, from.value(), to.value(), max_bytes);
   co_return ToReadResult(std::move(read));

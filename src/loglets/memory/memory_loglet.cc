@@ -41,7 +41,9 @@ class MemoryLoglet final : public Loglet {
 
   Task<StatusOr<ReadResult>> Read(Offset from, Offset to, size_t max_bytes) override {
     if (gone_ || from < trim_) co_return absl::OutOfRangeError("the records were trimmed");
-    VLOG_CHECK(from < to && to <= tail_, "a read ends at a committed tail");
+    if (from >= to || to > tail_)
+      co_return absl::InvalidArgumentError(
+          "a read must cover at least one record, and end at or before the tail");
     ReadResult result;
     auto it = std::upper_bound(batches_.begin(), batches_.end(), from,
                                [](Offset o, const StoredBatch& b) { return o < b.first; });

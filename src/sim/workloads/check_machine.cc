@@ -9,6 +9,8 @@ namespace vlog::testing {
 Status CheckMachine(const std::function<std::unique_ptr<smr::Machine>()>& make,
                     const std::function<std::string(uint64_t random)>& command,
                     CheckMachineOptions options) {
+  if (!make || !command)
+    return absl::InvalidArgumentError("CheckMachine needs both `make` and `command`");
   constexpr uint64_t kMaxPauseMs = 1000;  // between two commands, by the log's clock
   std::mt19937_64 dice(options.seed);
   MachineScript script;

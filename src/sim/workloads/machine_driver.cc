@@ -66,7 +66,7 @@ void MachineDriver::Guard(const std::string& what, absl::FunctionRef<Status()> c
 
 std::unique_ptr<smr::Machine> MachineDriver::Make() const {
   std::unique_ptr<smr::Machine> machine = user_.make();
-  VLOG_CHECK(machine != nullptr, "SimMachine::make must return a machine");
+  if (machine == nullptr) fail_("the machine fails", "`make` returned no machine");
   if (auto* stored = dynamic_cast<smr::StoredMachine*>(machine.get()))
     Guard("opening the store", [stored] {
       Status opened = stored->Open().status();

@@ -12,7 +12,9 @@ namespace vlog::testing {
 class UserMachines::Copy final : public JudgedMachine, public smr::SmallMachine {
  public:
   Copy(UserMachines& all, MachineJudge& judge)
-      : JudgedMachine(judge, 0), all_(all), own_(all.driver_.Make()) {}
+      : JudgedMachine(judge, 0), all_(all), own_(all.driver_.Make()) {
+    VLOG_CHECK(own_ != nullptr, "SimMachine::make must return a machine");
+  }
 
   smr::Machine& machine() override { return *this; }
   JudgedState state() const override { return state_; }
@@ -80,7 +82,9 @@ class UserMachines::Copy final : public JudgedMachine, public smr::SmallMachine 
 };
 
 UserMachines::UserMachines(SimMachine user, const WorkloadContext& context)
-    : driver_(std::move(user), context.fail), reference_(driver_.Make()) {}
+    : driver_(std::move(user), context.fail), reference_(driver_.Make()) {
+  VLOG_CHECK(reference_ != nullptr, "SimMachine::make must return a machine");
+}
 
 std::unique_ptr<JudgedMachine> UserMachines::NewReplica(MachineJudge& judge) {
   return std::make_unique<Copy>(*this, judge);
