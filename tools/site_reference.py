@@ -60,6 +60,10 @@ def header_page(language: str, heading: str, output: Path, scratch: Path) -> str
     subprocess.run(["doxygen", "-"], input=settings, text=True, cwd=work, check=True)
 
     parts = [f"# {language} reference", "Each name links to its declaration in the [headers](../docs/reference/headers.md)."]
+    if language == "C++":
+        parts.append("Start with [Member](cpp/classvlog_1_1Member.html) or `OpenStore`, which give you a [Store](cpp/classvlog_1_1Store.html)."
+                     " For a state machine, see [SmallMachine](cpp/classvlog_1_1smr_1_1SmallMachine.html)"
+                     " and [BlockingReplica](cpp/classvlog_1_1smr_1_1BlockingReplica.html).")
     compounds = ElementTree.parse(work / "tags.xml").getroot()
     for kind in ("file", "struct") if language == "C" else ("class", "namespace", "struct"):
         for compound in compounds.findall(f"compound[@kind='{kind}']"):

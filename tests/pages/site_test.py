@@ -62,6 +62,7 @@ class Site(unittest.TestCase):
         window = browser.Browser()
         self.addCleanup(window.close)
         for word, page in (("poison", "operate/replicas"), ("ProposeAsync", "api/cpp"),
+                           ("Member::Start", "develop/embedded_nodes"), ("--init", "operate/deploy"),
                            ("vlog_store_open", "api/c"), ("append_all", "api/python")):
             window.visit(f"{self.url}search.html?q={word}")
             deadline = time.monotonic() + browser.PATIENCE
