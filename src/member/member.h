@@ -13,7 +13,7 @@
 namespace vlog {
 
 // The node has a thread of its own, so a slow Apply() causes no failover. The library installs no
-// signal handler and never exits. Close() and the destructor close the replicas, then the node.
+// signal handler. Close() and the destructor close the replicas, then the node.
 class Member final : public Store {
  public:
   // Returns when the cluster serves. A new cluster needs all its nodes and later starts a majority;

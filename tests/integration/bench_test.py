@@ -55,6 +55,10 @@ class Bench(fixture.Cluster):
         self.assertTrue("raft" in made and "paxos" in made, run["segments"])
         self.assertTrue(os.path.exists(os.path.join(self.folder, "run.html")))
 
+    def test_it_says_that_its_own_nodes_ignore_certificates(self):
+        _, err = self.run_vlog("--certs", "certs", "bench", "--calm", "--rate", "100", "--time", "1s")
+        self.assertIn("do not use TLS", err)
+
     def test_what_cannot_be_is_refused_before_anything_begins(self):
         for arguments, hint in [
                 (["--rate", "fast"], "50k"), (["--rate", "5", "--outstanding", "5"], "excludes"),

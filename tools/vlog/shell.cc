@@ -87,6 +87,8 @@ Task<StatusOr<std::unique_ptr<OwnNodes>>> Shell::StartOwnNodes(
     if (!attaches)
       absl::StrAppend(&arguments_.cluster, on_cluster() ? "," : "", address.ToString());
   }
+  if (!arguments_.credentials.folder.empty())
+    Say("the temporary nodes do not use TLS, so --certs and VLOG_CERTS have no effect");
   arguments_.credentials = client::Credentials();
   StatusOr<client::Cluster*> opened = co_await OpenCluster();
   VLOG_CO_RETURN_IF_ERROR(opened);
