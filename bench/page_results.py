@@ -2,6 +2,7 @@
 
 import contextlib
 import fcntl
+import functools
 import hashlib
 import json
 import os
@@ -129,10 +130,15 @@ class Results:
             scratch.mkdir()
             stack.callback(shutil.rmtree, scratch, ignore_errors=True)
             lines.touch()
+            # A signal before its stop is registered would leave the process running.
+            mask = signal.pthread_sigmask(signal.SIG_BLOCK, {signal.SIGINT, signal.SIGTERM, signal.SIGHUP})
+            unblock = functools.partial(signal.pthread_sigmask, signal.SIG_SETMASK, mask)
             # It shares the lock, so that no later run measures beside it.
             process = subprocess.Popen([self.root / program, *words, "--dir", scratch], cwd=self.folder, stdout=output, stderr=output,
-                                       env={**environment, "BENCH_FIGURES": str(lines)}, start_new_session=True, pass_fds=[self.lock])
+                                       env={**environment, "BENCH_FIGURES": str(lines)}, start_new_session=True,
+                                       pass_fds=[self.lock], preexec_fn=unblock)
             stack.callback(stop, process)
+            unblock()
             process.wait()
             figures = lines.read_text().splitlines()
         self.check_sources()

@@ -68,7 +68,7 @@ class Page(fixture.Cluster):
         return "".join(self.text("build/benchmarks/ran").split())
 
     def test_it_resumes_and_writes_nothing_before_all_have_succeeded(self):
-        for ending, code, ran in (("exit 1", 1, "ab"), ("kill $PPID; sleep 60", 130, "abb")):
+        for ending, code, ran in (("exit 1", 1, "ab"), ("kill $PPID; exec sleep 60", 130, "abb")):
             self.put("build/b.sh", ending)
             self.assertEqual(self.page(code=code), ran)
             self.assertEqual(self.text("README.md"), block("a"))
