@@ -59,5 +59,18 @@ TEST_CASE("Loglet contract: local in the real world") {
   RunLogletSuite("local", StartLocal, NewRealContractWorld);
 }
 
+TEST_CASE("Loglet contract: memory and local refuse a read that is empty or beyond the tail") {
+  const auto world = NewSimContractWorld(1);
+  auto process = GENERATE(false, true) ? StartMemory(*world) : StartLocal(*world);
+  const std::string params = world->Run(process->kind().ProposeParams({})).value().value();
+  auto loglet = world->Run(process->kind().Open(LogletId(), params, std::nullopt)).value().value();
+  for (const Offset to : {Offset(0), Offset(1)})
+    CHECK(absl::IsInvalidArgument(world->Run(loglet->Read(Offset(0), to, 100)).value().status()));
+  world->Kill([&] {
+    loglet.reset();
+    process.reset();
+  });
+}
+
 }  // namespace
 }  // namespace vlog::testing::loglet_contract_test
