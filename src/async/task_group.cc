@@ -22,7 +22,7 @@ void SpawnRoot(boost::asio::any_io_executor executor, Task<void> task) {
 Task<void> TaskGroup::Join() {
   // When the node stops, each wait ends at once but still as work of its own: the tasks unwind in
   // between, so this loop ends.
-  while (active_ > 0) co_await idle_.Wait();
+  while (active_ > 0) (void)co_await idle_.Wait();
 }
 
 }  // namespace vlog::async

@@ -79,7 +79,7 @@ Task<void> Journal::HousekeepLoop() {
       if (contents_.files.spares() > 1)
         until = std::min(until, env_.scheduler().Now() + kSpareTime);
       if (!full_.ok()) until = std::min(until, make_retry_);
-      co_await housekeeping_.Wait(until);
+      (void)co_await housekeeping_.Wait(until);
       // Space may have returned.
       if (!full_.ok() && env_.scheduler().Now() >= make_retry_) make_status_ = absl::OkStatus();
     }

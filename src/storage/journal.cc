@@ -90,7 +90,7 @@ Task<void> Journal::WriteLoop() {
     }
     if (closing_) break;
     if (!mark_due_) {
-      co_await work_.Wait();
+      (void)co_await work_.Wait();
       continue;
     }
     Status woken = co_await work_.Wait(env_.scheduler().Now() + options_.idle_mark);

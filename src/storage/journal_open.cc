@@ -68,7 +68,6 @@ Task<Status> Journal::OpenContents() {
   std::string meta_name = MetaFileName(files.directory());
   StatusOr<std::unique_ptr<StateFile>> meta_file =
       co_await StateFile::Open(env_, meta_name, env::OpenMode::kReadWrite);
-  std::optional<JournalPosition> clean_end;
   if (absl::IsNotFound(meta_file.status())) {
     // The meta file is made first: segments without one are not a new journal.
     if (!contents_.segments.empty()) {

@@ -284,7 +284,7 @@ Task<void> Appender::Close() {
   if (!core_.all_told()) GiveUp(absl::CancelledError("shutting down"));
   // Whoever told the last results, and the pump that follows, still refer to this handle.
   PumpSoon();
-  while (pump_posted_ || delivering_) co_await settled_.Wait();
+  while (pump_posted_ || delivering_) (void)co_await settled_.Wait();
 }
 
 }  // namespace vlog::virtuallog

@@ -467,7 +467,7 @@ class HoldHost final : public loglets::KindHost {
     stopping_ = true;
     stop_.NotifyAll();
     context_.dispatcher.Unregister(kHold);
-    while (held_ > 0) co_await stop_.Wait();
+    while (held_ > 0) (void)co_await stop_.Wait();
   }
   Task<Status> Drop(std::string, SegmentIndex, SegmentIndex) override {
     co_return absl::OkStatus();

@@ -246,8 +246,8 @@ TEST_CASE("Scenario: expectations are read and printed") {
     Expectation expectation;
   };
   const std::vector<Row> rows = {
-      {"pause < 50ms", PauseBelow{milliseconds(50), ""}},
-      {"pause < 1s in calm", PauseBelow{seconds(1), "calm"}},
+      {"pause < 50ms", PauseBelow{milliseconds(50), {""}}},
+      {"pause < 1s in calm", PauseBelow{seconds(1), {"calm"}}},
       {"appends within 1s of each event", AppendsWithin{seconds(1)}},
       {"swaps >= 10", CountAtLeast{"swap", 10}},
       {"kills >= 10", CountAtLeast{"kill", 10}},

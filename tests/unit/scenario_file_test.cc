@@ -56,7 +56,7 @@ TEST_CASE("Scenario file: all lines are read as what they say") {
   REQUIRE(scenario.events.size() == 2);
   CHECK(Print(scenario.events[0]) == "1s swap to raft, led by 2");
   CHECK(Print(scenario.events[1]) == "when seal reaches 3 kill operator");
-  CHECK((scenario.expect == std::vector<Expectation>{IsOpen{"raft"}, PauseBelow{seconds(1), ""}}));
+  CHECK((scenario.expect == std::vector<Expectation>{IsOpen{"raft"}, PauseBelow{seconds(1), {}}}));
 
   Scenario own = Parsed(
       "log single, on 1\nwrite 20 outstanding, 1..2000 B, 1 writer\nread 1 reader\n"
@@ -241,7 +241,7 @@ class Generator {
     scenario.end = kEnd;
     scenario.events.push_back({At{Time()}, Phase{"calm"}});
     for (uint64_t i = Below(12); i > 0; --i) scenario.events.push_back({SomeTime(), SomeEvent()});
-    scenario.expect = {IsOpen{scenario.log.kind}, PauseBelow{Time(), Below(2) == 0 ? "" : "calm"},
+    scenario.expect = {IsOpen{scenario.log.kind}, PauseBelow{Time(), {Below(2) == 0 ? "" : "calm"}},
                        AppendsWithin{Time()}, CountAtLeast{"swap", 1 + Below(99)},
                        Violates{static_cast<uint32_t>(1 + Below(13))}};
     return scenario;

@@ -67,7 +67,7 @@ std::vector<PlacedBatch> DecodeBundle(const Bytes& payload, Offset first, Offset
                              SeqNo(back == 0 ? 0 : seq - back)};
     const Bytes body = payload.Slice(at, bytes);
     batches.push_back({first, {header, body, Crc32c(body.view())}});
-    in.Skip(static_cast<int>(bytes));
+    if (!in.Skip(static_cast<int>(bytes))) return {};
     at += bytes;
   }
   if (first != end) batches.clear();

@@ -45,7 +45,7 @@ struct Bucket {
 class SimStore final : public archive::ObjectStore {
  public:
   SimStore(env::Env& env, Bucket& bucket, std::string host)
-      : env_(env), bucket_(bucket), host_(std::move(host)), closed_(env.scheduler()) {}
+      : bucket_(bucket), host_(std::move(host)), closed_(env.scheduler()) {}
 
   Task<Status> Put(std::string name, Bytes data, bool if_absent) override {
     return Request(name, [&bucket = bucket_, name, data, if_absent] {
@@ -117,7 +117,6 @@ class SimStore final : public archive::ObjectStore {
     co_return result;
   }
 
-  env::Env& env_;
   Bucket& bucket_;
   const std::string host_;
   async::Event closed_;

@@ -100,7 +100,7 @@ class EtcdDialog final : public Dialog {
     if (stream < 0)
       return answers_.push_back({call.record, absl::UnavailableError(nghttp2_strerror(stream))});
     PutBig(&call.body, request.ByteSizeLong(), kPrefixBytes);
-    request.AppendToString(&call.body);
+    (void)request.AppendToString(&call.body);
     calls_[stream] = std::move(call);
   }
 

@@ -6,7 +6,7 @@ namespace vlog::cli::bench::beside {
 
 PeerWriter::PeerWriter(async::Scheduler& scheduler, std::vector<Link> links, size_t needed)
     : scheduler_(scheduler), links_(std::move(links)), needed_(needed), reading_(scheduler) {
-  for (Link& link : links_) reading_.Spawn(Read(&link));
+  for (Link& link : links_) reading_.Spawn(ReadAnswers(&link));
   SendSoon();
 }
 
@@ -39,7 +39,7 @@ void PeerWriter::Send() {
   }
 }
 
-Task<void> PeerWriter::Read(Link* link) {
+Task<void> PeerWriter::ReadAnswers(Link* link) {
   size_t least = 1;
   while (true) {
     StatusOr<Bytes> bytes = co_await link->connection->Read(least);

@@ -37,7 +37,7 @@ class PeerWriter final : public measure::Outlet {
     size_t missing;  // servers; 0: it has ended
   };
 
-  Task<void> Read(Link* link);
+  Task<void> ReadAnswers(Link* link);
   StatusOr<size_t> Take(Link* link, const Bytes& bytes);
   void End(const Answer& answer);
   // What is handed over in one turn goes out together.
