@@ -153,6 +153,7 @@ Task<StatusOr<std::shared_ptr<Session>>> RemoteChannel::State::Connect() {
   }
   env::Address address = options_.address;
   shown_ = env_.network().certificate();
+  retry_at_ = Instant();  // A renewed certificate ends the pause for later calls too.
   StatusOr<std::shared_ptr<env::Connection>> connection =
       co_await env_.network().Connect(address, Now() + ConnectTimeout());
   if (absl::IsPermissionDenied(connection.status())) {

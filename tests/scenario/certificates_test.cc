@@ -121,6 +121,27 @@ TEST_CASE("Certificates: a client's connections end with its certificate, and an
   CHECK(user.Append());
 }
 
+TEST_CASE("Certificates: calls during the handshake with a renewed certificate wait for it") {
+  SecureWorld cluster(GENERATE(1, 2, 3));
+  cluster.Begin(100 * kDay);
+  REQUIRE(cluster.AwaitJoined());
+  User user(cluster, "user", kDay);
+  REQUIRE(user.Open().ok());
+  cluster.PassDays(2);
+  cluster.RunFor(seconds(20));
+  for (int i = 0; i < 5; ++i) REQUIRE_FALSE(user.Run(user.cluster->metastore().List()).ok());
+  cluster.Give("user", env::PeerKind::kOperator, "user", 100 * kDay);
+  std::vector calls{StartTask(*user.env, user.cluster->metastore().List())};
+  while (calls.size() < 20) {
+    cluster.RunFor(std::chrono::microseconds(100));
+    calls.push_back(StartTask(*user.env, user.cluster->metastore().List()));
+  }
+  for (const auto& call : calls) {
+    REQUIRE(cluster.RunUntil([&] { return call->has_value(); }));
+    CHECK(call->value().status() == absl::OkStatus());
+  }
+}
+
 TEST_CASE("Certificates: a cluster gets them while it is used, and then takes nobody without") {
   uint64_t seed = GENERATE(range(1, 5));
   CAPTURE(seed);
