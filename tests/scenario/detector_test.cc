@@ -168,12 +168,17 @@ TEST_CASE("Detector: full links cost at most one failover in a minute") {
 }
 
 TEST_CASE("Detector: the records of an election do not make the new leader seem slow before it") {
-  // A second failover would come about 24 s after the start, and delay an append by 200 ms more.
+  // A second failover would delay an append by 200 ms more.
+  const std::string load =
+      GENERATE("50 kB, 3/s\nexpect max < 250ms", "200 kB, 1/s\nexpect max < 700ms");
+  const uint64_t seed = GENERATE(1, 2, 3);
+  CAPTURE(load, seed);
   StatusOr<scenario::Scenario> parsed = scenario::ParseScenario(
       "nodes 5\nlog paxos, acceptors 1 2 3, learners 4 5\nlinks 1 MB/s\n"
-      "write 4 writers, 50 kB, 3/s\nwarmup 18s\n30s end\nexpect max < 250ms",
+      "warmup 18s\n30s end\nwrite 4 writers, " +
+          load,
       "a.vlog");
-  const RunReport report = RunExperiment(parsed.value(), 1, RunOptions());
+  const RunReport report = RunExperiment(parsed.value(), seed, RunOptions());
   INFO(report.rule << ": " << report.why);
   CHECK(report.ok());
 }

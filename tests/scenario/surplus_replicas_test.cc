@@ -93,30 +93,44 @@ TEST_CASE("Surplus replica: it stays while a named one is down, or a node has an
   CHECK_FALSE(world.Keeps(1));
 }
 
-TEST_CASE("Surplus replica: a move back that counted on it fails once it is deleted") {
-  std::string kind = GENERATE("sequencer", "raft");
-  int pause_after = GENERATE(range(0, 12));  // half milliseconds
-  CAPTURE(kind, pause_after);
+// Moves the segment back to node 1. Returns how long that took.
+Duration MoveBack(const std::string& kind, std::optional<Duration> pause_after) {
   Moves world(kind, 4);
   world.MoveOff(1);
   world.Do(client::Drain, 4);
   Person mover(world.nodes, "mover");
   mover.Connect(2);
   virtuallog::SharedLog* log = *mover.Run(mover.cluster->OpenLog("a"));
-  // The copy asks this just before its last exchange with the nodes, or the one before.
-  bool copied = false;
-  virtuallog::RehomeOrder order;
-  order.give_up = [&copied] { return !(copied = true); };
-  auto moved = StartTask(*mover.env, log->Rehome(order));
-  if (kind == "raft") REQUIRE(world.nodes.RunUntil([&] { return copied; }));
-  world.nodes.RunFor(microseconds(500 * pause_after));
-  world.nodes.world.Pause(mover.env->life(), world.nodes.world.now() + seconds(10));
+  const Instant began = world.nodes.world.now();
+  auto moved = StartTask(*mover.env, log->Rehome(virtuallog::RehomeOrder()));
+  if (pause_after) {
+    world.nodes.RunFor(*pause_after);
+    const Duration pause = seconds(30);
+    world.nodes.world.Pause(mover.env->life(), world.nodes.world.now() + pause);
+    // Node 1 answers the mover's last request, and then forgets that a move needs its replica.
+    world.nodes.RunFor(seconds(1));
+    world.nodes.Crash(1);
+    world.nodes.Start(1);
+    world.nodes.RunFor(pause);
+  }
   REQUIRE(world.nodes.RunUntil([&] { return moved->has_value(); }));
+  const Duration took = world.nodes.world.now() - began;
 
   std::vector<NodeId> named = client::NodesWithCopies(OnlyLog(world).segments[0].needs);
   std::set<uint64_t> holders;
   for (NodeId node : named) holders.insert(node.value());
   CHECK(FewestStoredReplicas(world, holders) == 3);
+  return took;
+}
+
+TEST_CASE("Surplus replica: a move back that counted on it fails once it is deleted") {
+  const std::string kind = GENERATE("sequencer", "raft");
+  // The pause must come between the verification and the write of the chain, near the move's end.
+  const Duration whole = MoveBack(kind, std::nullopt);
+  for (int step = 1; step <= 16; ++step) {
+    CAPTURE(kind, step);
+    MoveBack(kind, std::max<Duration>(whole - step * microseconds(500), Duration(0)));
+  }
 }
 
 TEST_CASE("Surplus replica: clients with the old chain neither write to it nor see a trim") {
