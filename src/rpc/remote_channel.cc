@@ -128,8 +128,9 @@ Task<void> RemoteChannel::State::Loop(std::shared_ptr<State> self) {
       continue;
     }
     StatusOr<std::shared_ptr<Session>> session = co_await self->Connect();
-    self->wanted_ = false;
     if (self->shut_) break;
+    if (self->RenewedSince(session.status())) continue;  // The calls wait for another handshake.
+    self->wanted_ = false;
     if (!session.ok()) {
       self->Failed(session.status());
       continue;
@@ -293,8 +294,11 @@ Duration RemoteChannel::State::ConnectTimeout() const {
 }
 
 bool RemoteChannel::State::MayConnect() const {
-  if (Now() >= retry_at_) return true;
-  return RefusedByCertificate() && env_.network().certificate() != shown_;
+  return Now() >= retry_at_ || RenewedSince(last_error_);
+}
+
+bool RemoteChannel::State::RenewedSince(const Status& refusal) const {
+  return RefusalOf(refusal) == Refusal::kCertificate && env_.network().certificate() != shown_;
 }
 
 void RemoteChannel::State::SetAddress(env::Address address) {

@@ -60,6 +60,7 @@ class RemoteChannel::State : public std::enable_shared_from_this<State> {
   Duration ConnectTimeout() const;
   // A refused certificate is shown again after a long pause, or once there is another one.
   bool MayConnect() const;
+  bool RenewedSince(const Status& refusal) const;
   bool RefusedByCertificate() const { return RefusalOf(last_error_) == Refusal::kCertificate; }
   Instant Now() const { return env_.scheduler().Now(); }
 

@@ -130,6 +130,12 @@ TEST_CASE("Certificates: calls during the handshake with a renewed certificate w
   cluster.PassDays(2);
   cluster.RunFor(seconds(20));
   for (int i = 0; i < 5; ++i) REQUIRE_FALSE(user.Run(user.cluster->metastore().List()).ok());
+  SECTION("It is renewed during the pause after a refusal") {}
+  SECTION("It is renewed during a handshake with the expired one") {
+    cluster.RunFor(seconds(60));
+    StartTask(*user.env, user.cluster->metastore().List());
+    cluster.RunFor(std::chrono::microseconds(GENERATE(10, 100, 300)));
+  }
   cluster.Give("user", env::PeerKind::kOperator, "user", 100 * kDay);
   std::vector calls{StartTask(*user.env, user.cluster->metastore().List())};
   while (calls.size() < 20) {
