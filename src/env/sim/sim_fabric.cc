@@ -221,8 +221,10 @@ void SimFabric::Connect(std::shared_ptr<SimAttempt> attempt) {
              DisconnectError(Disconnect::kSilent, attempt->to.ToString() + ": no answer in time"));
     });
   }
-  Instant arrival = world_.now() + DrawDelay(attempt->from, attempt->to.host) +
-                    DrawRetransmissions(attempt->from, attempt->to.host, std::chrono::seconds(1));
+  // Within one expression, the order of two draws would depend on the compiler.
+  const Duration lost =
+      DrawRetransmissions(attempt->from, attempt->to.host, std::chrono::seconds(1));
+  const Instant arrival = world_.now() + lost + DrawDelay(attempt->from, attempt->to.host);
   At(arrival, [this, attempt] { Knock(attempt); });
 }
 
