@@ -398,6 +398,21 @@ TEST_CASE("Reading: a reader does not take the seal of a deletion for the end of
   CHECK(follower.status().code() == absl::StatusCode::kNotFound);
 }
 
+TEST_CASE("Reading: a read succeeds although all connections have broken unnoticed") {
+  const std::string kind = GENERATE(Kinds());
+  CAPTURE(kind);
+  World world(kind);
+  world.Write(3, 20'000);
+  world.Swap(kind);
+  Follower& follower = world.NewFollower("reader");
+  Person& person = world.people.back();
+  follower.reader->set_read_bytes(1);
+  REQUIRE(person.Run(follower.reader->Next()).ok());
+  world.nodes.RunFor(seconds(1));
+  for (const char* node : {"n1", "n2", "n3"}) world.nodes.fabric.ResetConnections("reader", node);
+  CHECK(person.Run(follower.reader->Next()).status() == absl::OkStatus());
+}
+
 TEST_CASE("Reading: nodes of 0.1.5 are polled, and a newer one among them pushes") {
   const uint64_t older = GENERATE(2, 3);
   World world(GENERATE(Protocols()), false, [older](NodeWorld& nodes) {

@@ -206,8 +206,10 @@ Task<StatusOr<ReadResult>> SequencerLoglet::ReadInTurn(ReadRequest request) {
   Offset next = request.to;
   Status silent = absl::UnavailableError("no log server answered");
   request.max_bytes = std::max<size_t>(request.max_bytes, 1);
-  // Each server once: other reads may move reads_from_ meanwhile.
-  for (size_t server : InTurnFrom(*client, reads_from_)) {
+  // Other reads may move reads_from_ meanwhile.
+  std::vector<size_t> turns = InTurnFrom(*client, reads_from_);
+  for (size_t turn = 0; turn < turns.size(); ++turn) {
+    const size_t server = turns[turn];
     if (from < TrimHint()) co_return Trimmed();
     const Instant began = client->Now();
     StatusOr<ReadReply> reply =
@@ -218,6 +220,9 @@ Task<StatusOr<ReadResult>> SequencerLoglet::ReadInTurn(ReadRequest request) {
     if (absl::IsPermissionDenied(reply.status())) co_return reply.status();
     if (!reply.ok()) {
       silent = reply.status();
+      // An idle connection may have broken unnoticed, so only a new one shows that it is away.
+      if (turn < servers && absl::IsUnknown(silent) && env::DisconnectOf(silent))
+        turns.push_back(server);
       continue;
     }
     if (reply->code == ReadCode::kTrimmed || reply->code == ReadCode::kGone) co_return Trimmed();
