@@ -94,7 +94,7 @@ void Detector::Summarize() {
     farthest_ = std::max({farthest_, peer.distance, peer.farthest});
     const NodeLoad& load = peer.load;
     calm_ = calm_ && load.disk + load.links + load.hung == Duration(0) && load.unusable.empty() &&
-            !load.slow;
+            !load.slow && load.unheard.empty();
   }
   // A client knows only its fastest ping. Above this, most round trips may be far longer, so it
   // needs the wider windows of a distant one.

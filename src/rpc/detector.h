@@ -29,6 +29,8 @@ struct NodeLoad {
   bool writes = false;    // its disk is in use, so the lag covers it
   bool slow = false;      // it has stayed much slower than other nodes
   bool relieves = false;  // it has replaced a late leader, so its own lateness may be overload
+  bool full = false;      // its disk rejects records
+  std::vector<NodeId> unheard;  // nodes that it does not hear; told only while its disk is full
   friend bool operator==(const NodeLoad&, const NodeLoad&) = default;
 };
 

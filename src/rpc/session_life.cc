@@ -32,6 +32,8 @@ NodeLoad LoadOf(const pb::Load& told) {
   load.writes = told.writes();
   load.slow = told.slow();
   load.relieves = told.relieves();
+  load.full = told.full();
+  for (uint64_t node : told.unheard()) load.unheard.emplace_back(node);
   return load;
 }
 
@@ -45,6 +47,8 @@ void PutLoad(const Detector::Estimate& own, pb::Load* out) {
   out->set_writes(own.load.writes);
   out->set_slow(own.load.slow);
   out->set_relieves(own.load.relieves);
+  out->set_full(own.load.full);
+  for (NodeId node : own.load.unheard) out->add_unheard(node.value());
 }
 
 }  // namespace

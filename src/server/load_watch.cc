@@ -48,6 +48,10 @@ void LoadWatch::Look(Duration late) {
     Examine(node, suspect);
     if (Now() < suspect.unusable_until) own.unusable.push_back(node);
   }
+  own.full = !journal_.full().ok();
+  for (NodeId node : members) {
+    if (own.full && !peers_.Hears(node)) own.unheard.push_back(node);
+  }
   const bool idle = std::exchange(entries_, journal_.stats().entries) == journal_.stats().entries;
   if (!idle) writes_until_ = Now() + kMeasureWritesOver;
   own.writes = Now() < writes_until_ + stalled;
