@@ -4,6 +4,7 @@ no order that differs from process to process.
 """
 
 import re
+from itertools import pairwise
 
 from .source import find_close
 
@@ -15,6 +16,7 @@ RULES = {
     "determinism-files": "No file is opened, no <fstream>, no <filesystem> outside src/env/real/.",
     "determinism-asio": "No Asio timers, sockets or io_context outside src/env/real/.",
     "determinism-hash-iteration": "No loop over a hash table: its order differs in every process.",
+    "determinism-draw-order": "No two random draws side by side: their order depends on the compiler.",
 }
 
 # A call of a C function: not a member, not in a namespace other than std or the global one.
@@ -58,6 +60,8 @@ _INCLUDE_BANS = [
 ]
 
 _IO_CONTEXT = re.compile(r"io_context")
+_DRAW = re.compile(r"\b(?:Draw\w*|RandomId|RandomBelow|Below|Chance)\(")
+_UNSEQUENCED = re.compile(r"(?:[^;{}?&|()]|\([^;()]*\)|\()+")
 
 
 def check(tree):
@@ -66,6 +70,11 @@ def check(tree):
             continue
         yield from _check_bans(file)
         yield from _check_hash_iteration(tree, file)
+        for first, second in pairwise(_DRAW.finditer(file.code)):
+            between = file.code[find_close(file.code, first.end() - 1) + 1:second.start()]
+            if _UNSEQUENCED.fullmatch(between):
+                yield file.finding_at(second.start(), "determinism-draw-order",
+                                      "two random draws in one expression (give one its own statement)")
 
 
 def _check_bans(file):
