@@ -147,7 +147,6 @@ T& MetricsRegistry::Add(const std::string& name, const std::string& help, Labels
   CheckLabels(labels, type);
   auto found = family.metrics.find(labels);
   if (found == family.metrics.end()) {
-    VLOG_CHECK(family.metrics.size() < kMaxMetricsAFamily, "the values of a label are bounded");
     Metric metric = std::make_unique<T>(std::move(prototype));
     found = family.metrics.emplace(std::move(labels), std::move(metric)).first;
   }

@@ -47,12 +47,9 @@ inline constexpr char kMetricsContentType[] = "text/plain; version=0.0.4; charse
 //
 // REQUIRES, and CHECKed: valid names; one type and help a name; a counter's name ends in "_total",
 // and no other's does; a histogram has no label "le", and no other family has the name of its
-// "_bucket", "_sum" or "_count"; no label twice; at most kMaxMetricsAFamily metrics a family, so
-// that a label with unbounded values is found in tests and not by an operator.
+// "_bucket", "_sum" or "_count"; no label twice.
 class MetricsRegistry {
  public:
-  static constexpr size_t kMaxMetricsAFamily = 10'000;
-
   MetricsRegistry();
   MetricsRegistry(const MetricsRegistry&) = delete;
   MetricsRegistry& operator=(const MetricsRegistry&) = delete;

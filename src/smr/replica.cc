@@ -13,12 +13,12 @@ namespace {
 // A record has to hold a chunk of a snapshot.
 constexpr size_t kLeastRecordLimit = 2 * kChunkBytes;
 
-// For a command in one record.
-size_t CommandRoom(const virtuallog::SharedLog& log) {
-  return std::min(kMaxCommandBytes, log.max_record_bytes() - kRecordHeaderBytes);
-}
-
 }  // namespace
+
+size_t Replica::Impl::CommandRoom() const {
+  const size_t limit = std::min(appenders_limit, log.max_record_bytes());
+  return std::min(kMaxCommandBytes, limit - kRecordHeaderBytes);
+}
 
 void Replica::Impl::Propose(RecordKind kind, std::string_view body, Done done) {
   Status refused = Refusal(kind, body);
@@ -26,7 +26,7 @@ void Replica::Impl::Propose(RecordKind kind, std::string_view body, Done done) {
     scheduler.Post([done = std::move(done), refused]() mutable { done(refused); });
     return;
   }
-  size_t room = CommandRoom(log);
+  size_t room = CommandRoom();
   if (body.size() <= room) return AppendProposal(kind, body, std::move(done));
   const size_t part_bytes = room - kPartHeaderBytes;
   Part part{log.env().RandomId(), 0, static_cast<uint32_t>((body.size() - 1) / part_bytes + 1), {}};
@@ -77,7 +77,7 @@ Status Replica::Impl::Refusal(RecordKind kind, std::string_view body) const {
   if (!halted.ok()) {
     return absl::UnavailableError("this replica is not applying entries: " + Message(halted));
   }
-  size_t most = place().format >= 2 ? kMaxLargeCommandBytes : CommandRoom(log);
+  size_t most = place().format >= 2 ? kMaxLargeCommandBytes : CommandRoom();
   if (body.size() > most) {
     return absl::InvalidArgumentError(absl::StrCat(
         "a command of ", body.size(), " bytes is larger than ", most,

@@ -31,6 +31,7 @@ std::unique_ptr<virtuallog::Appender> Replica::Impl::NewAppender() {
   virtuallog::AppenderOptions unbounded;  // who uses it keeps a bound
   unbounded.max_waiting_bytes = SIZE_MAX / 2;
   unbounded.gather = kGather;
+  appenders_limit = std::min(appenders_limit, log.max_record_bytes());
   std::unique_ptr<virtuallog::Appender> made = log.NewAppender(unbounded);
   made->SeeAcknowledged([weak = weak_from_this()](virtuallog::RecordRun run) {
     Self self = weak.lock();

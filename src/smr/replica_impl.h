@@ -204,6 +204,7 @@ struct Replica::Impl : std::enable_shared_from_this<Replica::Impl>,
   void Propose(RecordKind kind, std::string_view body, Done done);
   void AppendProposal(RecordKind kind, std::string_view body, Done done);
   Status Refusal(RecordKind kind, std::string_view body) const;
+  size_t CommandRoom() const;  // for a command in one record
   static Status Covered();
   // Whoever waits for what lies below the position and was not applied here.
   void TellCovered();

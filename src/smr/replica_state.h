@@ -35,6 +35,7 @@ struct Kept : FrozenState {
 struct ApplyState {
   std::unique_ptr<virtuallog::Appender> appender;  // null: the log is only read, or it ended
   std::unique_ptr<virtuallog::Appender> images;    // the same, for the records of images
+  size_t appenders_limit = SIZE_MAX;  // for a record; it stays if the nodes raise theirs
   Proposals proposals;
   SeqNo own_end;                                // own records below are applied
   std::map<Lsn, virtuallog::RecordRun> memory;  // read or acknowledged, not applied; by begin

@@ -122,6 +122,13 @@ TEST_CASE("Metrics: an empty registry has an empty text") {
   CHECK(registry.Text().empty());
 }
 
+TEST_CASE("Metrics: a family has a series for each log that the catalog can hold") {
+  MetricsRegistry registry;
+  for (int i = 0; i < 30'000; ++i)
+    registry.AddGauge("failing", "Whether it fails.", {{"log", std::to_string(i)}}).Set(1);
+  CHECK(std::ranges::count(registry.Text(), '\n') == 2 + 30'000);
+}
+
 TEST_CASE("Metrics: the text is exactly this") {
   MetricsRegistry registry;
   registry.AddGauge("b_bytes", "Space.").Set(1.5);
