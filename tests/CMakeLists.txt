@@ -189,6 +189,9 @@ vlog_test(cluster
           scenario/operations_test.cc scenario/rehome_test.cc scenario/cluster_scene.cc
           scenario/dying_swapper.cc scenario/replication_test.cc scenario/surplus_replicas_test.cc
   DEPS vlog_backup vlog_testing)
+vlog_test(control
+  SOURCES scenario/late_requests_test.cc scenario/paused_commands_test.cc scenario/services_test.cc
+  DEPS vlog_archive vlog_harness)
 vlog_test(placement SOURCES scenario/operator_pairs_test.cc scenario/placement_test.cc DEPS vlog_backup vlog_harness)
 vlog_test(size SOURCES scenario/long_chain_test.cc scenario/long_work_test.cc DEPS vlog_archive vlog_backup vlog_harness)
 vlog_test(protocols SOURCES scenario/protocols_test.cc DEPS vlog_lab vlog_loglet_suite)

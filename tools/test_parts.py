@@ -34,7 +34,7 @@ CI = [
     Part("components", "RPC, the metastore, nodes, clusters, consumers, workflows and tools in C++",
          targets="fuzz-seeded", tests="fuzz",
          programs="rpc env real_system metastore electing node cluster detector reading overload damage consume flow "
-                  "tools placement protocols size"),
+                  "tools control placement protocols size"),
     Part("simulation", "20 seeds of each built-in simulation, and one of each example scenario",
          targets="vlog-sim buggy-machine",
          tests="simulation swaps-of-kinds scenario-files lasting-faults experiments machines"),
@@ -93,7 +93,7 @@ RELEASE = [
                  'each=$((1 + (${MINUTES:-30} * 60 - 1) / $(build/bin/vlog-sim --list | wc -l)))\n'
                  'echo "test: each simulation runs for $each s, from seed $first"\n'
                  'exec build/bin/vlog-sim --first "$first" --seeds 1000000000 --seconds "$each"'),
-    Part("last-release", "readers of 0.1.6 and of today during a rolling upgrade and a rollback", setup="git", targets=NODES,
+    Part("last-release", "readers of 0.1.7 and of today during a rolling upgrade and a rollback", setup="git", targets=NODES,
          command="python3 tests/integration/last_release_test.py build"),
     Part("toolchains", "the current clang and libraries of conda-forge (needs micromamba)",
          command="tools/toolchains"),

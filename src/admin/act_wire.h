@@ -22,6 +22,7 @@ inline constexpr rpc::Method kReadChainMethod = rpc::kClientBase + 1;
 inline constexpr rpc::Method kListLogsMethod = rpc::kClientBase + 2;
 // Lets a segment follow one that is sealed.
 inline constexpr rpc::Method kHelpMethod = rpc::kClientBase + 3;
+// kLook tells the trim point, or with `only_plan` SharedLog::LimitTrim() and `done`.
 inline constexpr rpc::Method kTrimMethod = rpc::kClientBase + 4;
 inline constexpr rpc::Method kReconfigureMethod = rpc::kClientBase + 5;
 inline constexpr rpc::Method kMembersActMethod = rpc::kClientBase + 6;
@@ -75,7 +76,20 @@ struct ActRequest {
   bool only_cursors = false;        // of a trim: SharedLog::TrimToCursors()
   bool allow_fewer_copies = false;  // as ReconfigureRequest's
   std::vector<std::string> logs;    // to purge
+  Condition condition;              // the node passes it to the change
 };
+
+// Whether a request may be sent again after its answer was lost. The lost copy can still arrive,
+// even after the caller's later calls.
+enum class Repeat {
+  kNever,
+  // It names the state that it changes. Once a copy has succeeded, a node that speaks
+  // kChecksConditions lets no other copy change anything.
+  kUnderCondition,
+  kAlways,  // a late copy changes nothing that users see
+};
+Repeat RepeatOf(rpc::Method method, const ActRequest& request);
+
 rpc::Message Encode(const ActRequest& request);
 // kInvalidArgument: not what this version understands.
 StatusOr<ActRequest> DecodeActRequest(const rpc::Request& request);
@@ -93,6 +107,7 @@ struct ActReply {
   std::string text;  // what was moved; parameters
   std::vector<Replica> acceptors;
   uint64_t max_chain_bytes = 0;  // 0: the node does not say
+  bool repeated = false;         // set by the caller: the answer to an earlier copy was lost
 };
 rpc::Message Encode(const ActReply& reply);
 StatusOr<ActReply> DecodeActReply(const rpc::Reply& reply);

@@ -45,7 +45,9 @@ inline constexpr Protocol kPurgesNames{11};
 inline constexpr Protocol kAppendsEarly{11};
 // A call may carry a stream of messages, replicas push records, and idle connections rest.
 inline constexpr Protocol kPushesRecords{12};
-inline constexpr Protocol kNewestProtocol{12};
+// Nodes check the conditions of admin requests; see base/condition.h.
+inline constexpr Protocol kChecksConditions{13};
+inline constexpr Protocol kNewestProtocol{13};
 
 // The loglet types that came with kMoreKinds.
 inline constexpr char kLedgerKind[] = "ledger";

@@ -1,5 +1,5 @@
-// How layers below the consumers recognize the state of a cursor or a lease; see
-// virtuallog/consumer_log.h. Pure.
+// How lower layers recognize the state of a cursor or a lease (virtuallog/consumer_log.h), and the
+// records of a state machine (smr/record.h). Pure.
 #ifndef VLOG_BASE_STATE_RECORD_H_
 #define VLOG_BASE_STATE_RECORD_H_
 
@@ -12,6 +12,13 @@
 namespace vlog {
 
 inline constexpr std::string_view kStateMagic = "\xffVLCS";
+
+inline constexpr std::string_view kMachineMagic = "\xC5smr";
+inline constexpr size_t kMachineHeaderBytes = 13;
+
+inline bool IsMachineRecord(std::string_view record) {
+  return record.size() >= kMachineHeaderBytes && record.starts_with(kMachineMagic);
+}
 
 // The holder's ID and the cursor, both of which a renewal leaves as they are.
 using StateProgress = std::pair<uint64_t, uint64_t>;

@@ -39,6 +39,8 @@ enum ErrorCause : uint32_t {
   kCauseObjectStore = 8,
   kCauseArchivedRecords = 16,  // a data file of an archive, as opposed to its metadata
   kCauseUnfinishedTable = 32,
+  kCauseOutdated = 64,  // see base/condition.h, also for the next one
+  kCauseUnrepeatable = 128,
 };
 Status WithCauses(Status status, uint32_t causes);
 uint32_t CausesOf(const Status& status);

@@ -36,14 +36,12 @@ Outcome OutcomeOfNotes(const client::Notes& notes) {
 }
 
 template <typename Change, typename... Arguments>
-StatusOr<vlog_op*> BeginChange(vlog_store* store, const char* doing, std::string name,
-                               Change change, Arguments... arguments) {
+StatusOr<vlog_op*> BeginChange(vlog_store* store, Op op, Change change, Arguments... arguments) {
   if (store == nullptr) return Missing("store");
   auto make = [=, loop = store->loop.get()](const auto&) {
     return change(&loop->store(), arguments...);
   };
-  return BeginTask<client::Notes>(store->loop, {Late::kRepeatable, doing, std::move(name)}, make,
-                                  OutcomeOfNotes);
+  return BeginTask<client::Notes>(store->loop, std::move(op), make, OutcomeOfNotes);
 }
 
 }  // namespace
@@ -64,21 +62,22 @@ vlog_op* vlog_cluster_status(vlog_store* store) {
 
 vlog_op* vlog_cluster_add(vlog_store* store, uint64_t node, const char* address) {
   return Guarded([=] {
-    return BeginChange(store, "adding node", absl::StrCat(node), client::AddNode, node,
-                       TextOr(address));
+    return BeginChange(store, {Late::kRepeatable, "adding node", absl::StrCat(node)},
+                       client::AddNode, node, TextOr(address));
   });
 }
 
 vlog_op* vlog_cluster_drain(vlog_store* store, uint64_t node) {
   return Guarded([=] {
-    return BeginChange(store, "draining node", absl::StrCat(node), client::DrainNode, node);
+    return BeginChange(store, {Late::kRepeatable, "draining node", absl::StrCat(node)},
+                       client::DrainNode, node);
   });
 }
 
 vlog_op* vlog_cluster_remove(vlog_store* store, uint64_t node, int allow_fewer_copies) {
   return Guarded([=] {
-    return BeginChange(store, "removing node", absl::StrCat(node), client::RemoveNode, node,
-                       allow_fewer_copies != 0);
+    return BeginChange(store, {Late::kRepeatable, "removing node", absl::StrCat(node)},
+                       client::RemoveNode, node, allow_fewer_copies != 0);
   });
 }
 
@@ -94,8 +93,8 @@ vlog_op* vlog_cluster_set_replication(vlog_store* store, const char* log,
         given->replicas, given->write_quorum, {}, given->allow_fewer_copies != 0};
     for (const uint64_t* node = given->nodes; node != nullptr && *node != 0; ++node)
       wanted.nodes.push_back(*node);
-    return BeginChange(store, "setting the replication of log", log, client::SetReplication,
-                       std::string(log), wanted);
+    return BeginChange(store, {Late::kOnce, "setting the replication of log", log},
+                       client::SetReplication, std::string(log), wanted);
   });
 }
 

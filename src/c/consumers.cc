@@ -48,10 +48,10 @@ vlog_op* vlog_consumer_open(vlog_log* log, const vlog_consumer_options* options)
     StatusOr<consume::ConsumerOptions> taken = TakeConsumer(options);
     VLOG_RETURN_IF_ERROR(taken);
     StoreLoop* loop = log->log->loop().get();
-    auto make = [loop, session = log->log->session(), taken = *taken](const auto&) {
-      return store::OpenConsumer(loop, session->log.name(), taken);
+    Op op = Op::Open("opening a consumer of log", log->log->session()->log.name());
+    auto make = [loop, op, taken = *taken](const auto&) {
+      return store::OpenConsumer(loop, op.name, taken, op.gate);
     };
-    Op op = OnLog(Late::kFailed, "opening a consumer of log", log);
     return BeginTask<store::OpenedConsumer>(
         log->log->loop(), op, make, [loop, name = op.name](const store::OpenedConsumer& opened) {
           return KeptAs<vlog_consumer>(loop, opened.id, name, opened.gate);
@@ -179,10 +179,11 @@ vlog_op* vlog_lease_open(vlog_store* store, const char* name, uint32_t lease_ms)
     if (name == nullptr) return Missing("name");
     StoreLoop* loop = store->loop.get();
     Duration length = lease_ms == 0 ? consume::ConsumerOptions().lease : WaitOf(lease_ms);
-    auto make = [loop, lease = std::string(name), length](const auto&) {
-      return store::OpenLease(loop, lease, length);
+    Op op = Op::Open("opening lease", name);
+    auto make = [loop, op, length](const auto&) {
+      return store::OpenLease(loop, op.name, length, op.gate);
     };
-    return BeginTask<HandleId>(store->loop, {Late::kFailed, "opening lease", name}, make,
+    return BeginTask<HandleId>(store->loop, op, make,
                                [loop](HandleId id) { return KeptAs<vlog_lease>(loop, id); });
   });
 }

@@ -1,5 +1,6 @@
 // The operations on logs and writers.
 #include "c/op.h"
+#include "store/repeated_trim.h"
 #include "store/write_run.h"
 
 struct vlog_writer : vlog::c::OnLoop {};
@@ -145,9 +146,8 @@ vlog_op* vlog_begin_tail(vlog_log* log) {
 }
 
 vlog_op* vlog_begin_trim(vlog_log* log, uint64_t to, int force) {
-  return BeginForLsn(log, Late::kRepeatable, "trimming log", [=](virtuallog::SharedLog& open) {
-    return force != 0 ? open.ForceTrim(Lsn(to)) : open.Trim(Lsn(to));
-  });
+  return BeginForLsn(log, Late::kRepeatable, "trimming log",
+                     blocking::RepeatedTrim(Lsn(to), force != 0));
 }
 
 vlog_op* vlog_begin_reconfigure(vlog_log* log, const char* kind, const char* reason) {
@@ -162,11 +162,11 @@ vlog_op* vlog_set_retention(vlog_log* log, uint64_t keep_for_ms, uint64_t keep_b
   return Guarded([=]() -> StatusOr<vlog_op*> {
     if (log == nullptr) return Missing("log");
     virtuallog::Retention retention{SpanOf(keep_for_ms, Duration(0)), keep_bytes};
-    return BeginTask(log->log->loop(),
-                     OnLog(Late::kRepeatable, "setting the retention of log", log),
-                     [session = log->log->session(), retention] {
-                       return session->log.SetRetention(retention);
-                     });
+    return BeginTask(
+        log->log->loop(), OnLog(Late::kRepeatable, "setting the retention of log", log),
+        [session = log->log->session(), request = RequestToSet(retention, /*force=*/false)] {
+          return session->log.ChangeSettings(request);
+        });
   });
 }
 
@@ -189,7 +189,9 @@ vlog_op* vlog_set_archive(vlog_log* log, const vlog_archive_options* options) {
                SpanOf(given->history_ms, archive.history)};
     return BeginTask(
         log->log->loop(), OnLog(Late::kRepeatable, "setting the archive of log", log),
-        [session = log->log->session(), archive] { return session->log.SetArchive(archive); });
+        [session = log->log->session(), request = RequestToSet(archive, /*force=*/false)] {
+          return session->log.ChangeSettings(request);
+        });
   });
 }
 

@@ -185,12 +185,12 @@ vlog_op* vlog_store_log(vlog_store* store, const char* name, uint32_t flags) {
     if (store == nullptr) return Missing("store");
     if (name == nullptr) return Missing("name");
     if ((flags & ~uint32_t{VLOG_MUST_EXIST}) != 0) return UnknownOption();
-    auto open = [loop = store->loop.get(), log = std::string(name), flags](const auto&) {
-      return loop->OpenLog(log, /*create=*/flags == 0);
+    Op op = Op::Open("opening log", name);
+    auto open = [loop = store->loop.get(), op, flags](const auto&) {
+      return loop->OpenLog(op.name, flags == 0 ? op.gate : nullptr);
     };
     return BeginTask<blocking::LogSession*>(
-        store->loop, {Late::kFailed, "opening log", name}, std::move(open),
-        [](blocking::LogSession* session) {
+        store->loop, op, std::move(open), [](blocking::LogSession* session) {
           Outcome outcome;
           outcome.make_handle = [session](std::shared_ptr<StoreLoop> loop) {
             return new vlog_log{std::make_shared<blocking::BlockingLog>(std::move(loop), session,

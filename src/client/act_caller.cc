@@ -16,12 +16,27 @@ constexpr Duration kAskAnother = std::chrono::seconds(1);
 constexpr size_t kMostWatches = 1000;
 
 // Whether another node may do better.
-bool MayGoOn(const Status& status, bool repeatable) {
-  bool lost = absl::IsUnknown(status) && repeatable;
+bool MayGoOn(const Status& status) {
   // A configured peer may be a node of another cluster, such as the original of a restored one.
   bool stranger = rpc::RefusalOf(status) == rpc::Refusal::kOtherBootstrap ||
                   rpc::RefusalOf(status) == rpc::Refusal::kOtherCluster;
-  return absl::IsUnavailable(status) || lost || stranger;
+  return absl::IsUnavailable(status) || absl::IsUnknown(status) || stranger;
+}
+
+// The request was not sent, because the node would ignore its condition.
+bool ChecksNoCondition(const Status& status) {
+  return absl::IsUnimplemented(status) && rpc::RefusalOf(status) == rpc::Refusal::kOtherVersion;
+}
+
+// Either end may have stopped waiting after the change had begun.
+bool MayStillApply(const Status& status) {
+  return absl::IsUnknown(status) || absl::IsCancelled(status) || absl::IsDeadlineExceeded(status);
+}
+
+Status InDoubt(const Status& lost) {
+  if (absl::IsUnknown(lost) && !env::DisconnectOf(lost)) return lost;  // the node has explained it
+  return absl::UnknownError("the request may still take effect, because its answer was lost: " +
+                            Message(lost));
 }
 
 }  // namespace
@@ -76,7 +91,11 @@ Task<StatusOr<server::ActReply>> ActCaller::Run(ActCall call) {
   }
   RoundTrip trip = peers_->round_trip();
   Instant deadline = env_.scheduler().Now() + trip.Operation(call.patience);
-  Duration node_patience = call.repeatable ? trip.Handover(call.node_patience) : Duration::max();
+  const server::Repeat repeat = server::RepeatOf(call.method, call.request);
+  const Protocol needs = repeat == server::Repeat::kUnderCondition ? kChecksConditions : Protocol();
+  const Duration node_patience =
+      repeat == server::Repeat::kNever ? Duration::max() : trip.Handover(call.node_patience);
+  Status doubt;  // not OK: a copy of this change may still take effect
   Status failed = absl::UnavailableError("the cluster has no nodes");
   LeaveSilent();
   for (NodeId node : peers_->Nodes()) {
@@ -90,10 +109,23 @@ Task<StatusOr<server::ActReply>> ActCaller::Run(ActCall call) {
     if (closed_ || now >= deadline) break;
     bool connecting = peers_->To(node)->last_heard() == Instant();
     StatusOr<rpc::Reply> reply =
-        co_await Ask(node, &call, now + std::min(deadline - now, node_patience));
+        co_await Ask(node, &call, needs, now + std::min(deadline - now, node_patience));
+    const bool older = ChecksNoCondition(reply.status());
+    if (older && call.request.condition.repeated) {
+      reply = absl::UnavailableError(Message(reply.status()));
+    } else if (older) {
+      reply = co_await Ask(node, &call, Protocol(), deadline);
+    }
     if (reply.ok()) {
       failed_over_ = failed_over_ || i > 0 || preferred_ != node;
-      co_return server::DecodeActReply(*reply);
+      StatusOr<server::ActReply> answer = server::DecodeActReply(*reply);
+      if (answer.ok()) answer->repeated = !doubt.ok();
+      co_return answer;
+    }
+    if (repeat != server::Repeat::kAlways && MayStillApply(reply.status())) {
+      doubt = InDoubt(reply.status());
+      if (repeat == server::Repeat::kNever || older) co_return Unrepeatable(doubt);
+      call.request.condition.repeated = true;
     }
     // A first connection that timed out gets another turn, with a longer timeout.
     bool slow = env::DisconnectOf(reply.status()) == env::Disconnect::kSilent &&
@@ -109,8 +141,11 @@ Task<StatusOr<server::ActReply>> ActCaller::Run(ActCall call) {
     bool hides = i > 0 && !env::DisconnectOf(failed) && absl::IsUnavailable(failed) &&
                  env::DisconnectOf(reply.status()) && absl::IsUnavailable(reply.status());
     if (!lost && !hides) failed = reply.status();
-    if (!MayGoOn(reply.status(), call.repeatable)) break;
+    if (!MayGoOn(reply.status())) break;
   }
+  if (!doubt.ok() && !MayStillApply(failed))
+    doubt = absl::UnknownError(Message(doubt) + "; its repetition failed: " + Message(failed));
+  VLOG_CO_RETURN_IF_ERROR(doubt);
   if (closed_) co_return absl::CancelledError("the client is closing");
   co_return failed;
 }
@@ -126,15 +161,18 @@ void ActCaller::Send(NodeId node, const ActCall& call, Instant deadline,
   };
   rpc::Message message = server::Encode(call.request);
   rpc::Call sent(call.method, std::move(message.header), std::move(message.payload), deadline);
+  sent.needs = pending->needs;
   // Archived records come this way too.
   const rpc::Lane lane =
       call.method == server::kKeepMethod ? rpc::Lane::kBulk : rpc::Lane::kControl;
   peers_->Start(node, lane, std::move(sent), std::move(heard));
 }
 
-Task<StatusOr<rpc::Reply>> ActCaller::Ask(NodeId node, const ActCall* call, Instant deadline) {
+Task<StatusOr<rpc::Reply>> ActCaller::Ask(NodeId node, const ActCall* call, Protocol needs,
+                                          Instant deadline) {
   auto pending = std::make_shared<Pending>(env_.scheduler());
   pending->node = node;
+  pending->needs = needs;
   if (call->method == server::kReadChainMethod) pending->read = call->request.log;
   auto place = pending_.emplace(pending->read, pending);
   const size_t watch = call->request.wait > Duration(0) ? 1 : 0;

@@ -1,5 +1,5 @@
 // Asks nodes to do what only nodes do (admin/act_wire.h): any of them will do, and the next one if
-// it is away.
+// it is away. After a lost answer, it asks the next one only if server::RepeatOf() allows that.
 #ifndef VLOG_CLIENT_ACT_CALLER_H_
 #define VLOG_CLIENT_ACT_CALLER_H_
 
@@ -24,8 +24,6 @@ struct ActCall {
   // for a local network.
   Duration patience = std::chrono::seconds(10);
   Duration node_patience = std::chrono::seconds(10);
-  // May be done twice: also a call whose answer was lost goes to the next node.
-  bool repeatable = true;
   NodeId only = {};  // not 0: no other node is asked
 };
 
@@ -38,7 +36,9 @@ class ActCaller {
   using FindPeers = std::function<Task<StatusOr<rpc::Peers*>>()>;
   ActCaller(env::Env& env, FindPeers find) : env_(env), find_(std::move(find)) {}
 
-  // Errors as the node has them, and kUnavailable: nothing was done; kUnknown: the answer was lost.
+  // Errors as the node has them, and kUnavailable: nothing was done; kUnknown: an answer was lost.
+  // Of a change, only kUnknown leaves a copy behind that can still take effect. It has
+  // kCauseUnrepeatable if no condition restrains that copy.
   Task<StatusOr<server::ActReply>> Run(ActCall call);
   // Reads of this log, and waits for its changes, end soon with kDeadlineExceeded.
   void EndReads(const std::string& log);
@@ -49,6 +49,7 @@ class ActCaller {
     explicit Pending(async::Scheduler& scheduler) : heard(scheduler) {}
     NodeId node;
     std::string read;  // the log, if it is read
+    Protocol needs;    // as rpc::Call
     std::optional<StatusOr<rpc::Reply>> reply;
     async::Event heard;
   };
@@ -56,7 +57,8 @@ class ActCaller {
   // Of another node than that of `pending`, only a success counts.
   void Send(NodeId node, const ActCall& call, Instant deadline,
             const std::shared_ptr<Pending>& pending);
-  Task<StatusOr<rpc::Reply>> Ask(NodeId node, const ActCall* call, Instant deadline);
+  Task<StatusOr<rpc::Reply>> Ask(NodeId node, const ActCall* call, Protocol needs,
+                                 Instant deadline);
   // Those that seem silent, and those whose last connection failed, come last.
   std::vector<NodeId> InOrder() const;
   bool SeemsWell(NodeId node) const;

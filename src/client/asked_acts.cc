@@ -71,7 +71,6 @@ Task<Status> AskedActs::Reconfigure(std::string log, virtuallog::ReconfigureRequ
   call.request.allow_fewer_copies = request.allow_fewer_copies;
   call.request.policy = std::move(request.policy);
   call.patience = call.node_patience = std::chrono::seconds(30);
-  call.repeatable = false;
   StatusOr<ActReply> reply = co_await caller_.Run(std::move(call));
   VLOG_CO_RETURN_IF_ERROR(reply);
   if (request.times != nullptr) Put(reply->times, env_.scheduler().Now(), request.times);
@@ -80,7 +79,14 @@ Task<Status> AskedActs::Reconfigure(std::string log, virtuallog::ReconfigureRequ
 
 Task<Status> AskedActs::Create(std::string log, std::string kind, loglets::Placement placement,
                                loglets::Policy policy) {
+  return CreateIf(std::move(log), std::move(kind), std::move(placement), std::move(policy),
+                  Condition());
+}
+
+Task<Status> AskedActs::CreateIf(std::string log, std::string kind, loglets::Placement placement,
+                                 loglets::Policy policy, Condition condition) {
   ActCall call = CallOf(server::kReconfigureMethod, std::move(log), What::kCreate);
+  call.request.condition = condition;
   call.request.kind = std::move(kind);
   call.request.placement = std::move(placement);
   call.request.policy = std::move(policy);
@@ -107,7 +113,17 @@ Task<StatusOr<Lsn>> AskedActs::AskToTrim(std::string log, Lsn to, bool force, bo
   call.request.lsn = to;
   StatusOr<ActReply> reply = co_await caller_.Run(std::move(call));
   VLOG_CO_RETURN_IF_ERROR(reply);
-  co_return reply->lsn;
+  co_return reply->repeated ? virtuallog::AfterLostTrim(to, reply->lsn) : reply->lsn;
+}
+
+Task<StatusOr<std::optional<Lsn>>> AskedActs::TrimLimit(std::string log) {
+  ActCall call = CallOf(server::kTrimMethod, std::move(log), What::kLook);
+  call.request.only_plan = true;
+  StatusOr<ActReply> reply = co_await caller_.Run(std::move(call));
+  // The refusal of the trim itself names the permission that it needs.
+  if (absl::IsPermissionDenied(reply.status())) co_return std::optional<Lsn>();
+  VLOG_CO_RETURN_IF_ERROR(reply);
+  co_return reply->done ? std::optional(reply->lsn) : std::nullopt;
 }
 
 Task<StatusOr<Lsn>> AskedActs::TrimPoint(std::string log) {
@@ -126,8 +142,8 @@ Task<StatusOr<virtuallog::RehomeReport>> AskedActs::Rehome(std::string log,
   call.request.grow = order.grow;
   call.request.keep_silent = !order.replace_silent;
   call.request.only_plan = order.only_plan;
+  if (!order.only_plan) call.request.condition = order.condition;
   call.patience = call.node_patience = kLongWork;
-  call.repeatable = false;
   StatusOr<ActReply> reply = co_await caller_.Run(std::move(call));
   VLOG_CO_RETURN_IF_ERROR(reply);
   virtuallog::RehomeReport report;
@@ -142,6 +158,7 @@ Task<Status> AskedActs::Delete(std::string log, virtuallog::DeleteOrder order) {
   ActCall call = CallOf(server::kReconfigureMethod, std::move(log), What::kDelete);
   call.request.reason = std::move(order.reason);
   call.request.unsealed = order.unsealed;
+  call.request.born = order.born;
   StatusOr<ActReply> reply = co_await caller_.Run(std::move(call));
   co_return reply.status();
 }

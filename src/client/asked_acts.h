@@ -24,6 +24,9 @@ class AskedActs final : public virtuallog::Acts {
   Task<Status> Reconfigure(std::string log, virtuallog::ReconfigureRequest request) override;
   Task<Status> Create(std::string log, std::string kind, loglets::Placement placement,
                       loglets::Policy policy) override;
+  Task<Status> CreateIf(std::string log, std::string kind, loglets::Placement placement,
+                        loglets::Policy policy, Condition condition) override;
+  Task<StatusOr<std::optional<Lsn>>> TrimLimit(std::string log) override;
   Task<StatusOr<Lsn>> Trim(std::string log, Lsn to) override;
   Task<StatusOr<Lsn>> ForceTrim(std::string log, Lsn to) override;
   Task<StatusOr<Lsn>> TrimToCursors(std::string log, Lsn to) override;

@@ -16,6 +16,7 @@ using server::ActRequest;
 constexpr Duration kNodeAnswers = std::chrono::seconds(2);
 // Longer waits are made of several.
 constexpr Duration kLongestWait = std::chrono::seconds(50);
+constexpr int kConditionalAttempts = 3;
 
 ActCall MetastoreCallOf(rpc::Method method, std::string log, ActRequest::What what) {
   ActCall call;
@@ -47,7 +48,7 @@ ActCall EngineCallOf(metastore::EngineStep step, EngineId engine) {
 StatusOr<metastore::Versioned> AskedMetastore::ValueOf(StatusOr<ActReply> reply) {
   VLOG_RETURN_IF_ERROR(reply);
   if (reply->max_chain_bytes > 0) max_value_bytes_ = reply->max_chain_bytes;
-  if (reply->done) return metastore::Purged(absl::NotFoundError(reply->text));
+  if (reply->done) return metastore::PurgedBelow(absl::NotFoundError(reply->text), reply->version);
   metastore::Versioned read;
   read.version = reply->version;
   read.value = std::move(reply->value);
@@ -104,7 +105,6 @@ Task<StatusOr<Version>> AskedMetastore::ChangeAcceptors(std::string log,
                                  ActRequest::What::kChangeAcceptors);
   call.request.acceptors = std::move(acceptors);
   call.request.version = expected;
-  call.repeatable = false;
   StatusOr<ActReply> reply = co_await caller_.Run(std::move(call));
   VLOG_CO_RETURN_IF_ERROR(reply);
   co_return reply->version;
@@ -113,9 +113,31 @@ Task<StatusOr<Version>> AskedMetastore::ChangeAcceptors(std::string log,
 Task<Status> AskedMetastore::ChangeMembers(metastore::MemberChange change) {
   ActCall call = MetastoreCallOf(server::kMembersActMethod, std::string(), ActRequest::What::kDo);
   if (change.act) call.request.reason = std::move(change.act->why);
-  call.request.members = std::move(change);
-  StatusOr<ActReply> reply = co_await caller_.Run(std::move(call));
-  co_return reply.status();
+  call.request.members = change;
+  // Each new log changes the catalog's version. If that keeps happening, the last request has no
+  // condition, and is sent only once.
+  Status changed = Outdated("the log catalog");
+  for (int attempt = 0; HasCause(changed, kCauseOutdated); ++attempt) {
+    call.request.condition = Condition();
+    if (attempt < kConditionalAttempts) {
+      const StatusOr<metastore::Anchor> catalog = co_await ReadAcceptors(metastore::kDirectoryLog);
+      if (absl::IsUnknown(catalog.status()))
+        co_return absl::UnavailableError(Message(catalog.status()));
+      VLOG_CO_RETURN_IF_ERROR(catalog);
+      call.request.condition.version = catalog->version.value();
+    }
+    changed = (co_await caller_.Run(call)).status();
+  }
+  if (!absl::IsUnknown(changed) || HasCause(changed, kCauseUnrepeatable)) co_return changed;
+  // The lost copy can no longer apply if the version has changed.
+  const StatusOr<metastore::Anchor> catalog = co_await ReadAcceptors(metastore::kDirectoryLog);
+  if (!catalog.ok() || catalog->version.value() == call.request.condition.version)
+    co_return changed;
+  const StatusOr<metastore::Directory> now = co_await ReadDirectory();
+  if (!now.ok()) co_return changed;
+  change.expected.clear();
+  const StatusOr<metastore::Directory> wanted = metastore::Change(*now, change);
+  co_return wanted.ok() && *wanted == *now ? absl::OkStatus() : changed;
 }
 
 // Who did it the node writes, from the certificate.

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "absl/strings/str_split.h"
+#include "admin/cluster_services.h"
 #include "admin/node_clocks.h"
 #include "base/backoff.h"
 #include "client/asked_acts.h"
@@ -144,9 +145,9 @@ Task<Status> Cluster::Find() {
   acts_ = std::make_unique<AskedActs>(*env_, *caller_,
                                       [this](const std::string& kind) { return AsksFor(kind); });
   metastore_ = std::make_unique<FollowingMetastore>(*env_, *caller_, [this] { ReadChainsAgain(); });
-  keeper_ = std::make_unique<AskedKeeper>(*caller_);
+  keeper_ = std::make_unique<AskedKeeper>(*caller_, *metastore_);
   factory_.services().keep = keeper_.get();
-  factory_.services().machine_hold = smr::FindSafeTrim;
+  factory_.services().machine_hold = smr::FindSafeTrim;  // an engine may have no nodes
   factory_.services().record_limit = [this] { return members().max_record_bytes; };
   factory_.services().full_disks = [this,
                                     shared = std::make_shared<SharedDisks>(env_->scheduler())] {
@@ -171,6 +172,7 @@ void Cluster::UseNodes(std::unique_ptr<server::NodeClient> nodes) {
     for (auto& [name, log] : logs_) log->Abandon(why);
   });
   auto in_service = [this] { return metastore_->NodesInService(); };
+  server::FillClusterServices(*env_, nodes_->peers(), in_service, &factory_.services());
   if (!options_.register_kinds) options_.register_kinds = RegisterKinds;
   options_.register_kinds(*env_, nodes_->peers(), nodes_->peers().Nodes(), in_service, &factory_);
   const registry::ClientContext context{*env_, nodes_->peers(), nodes_->peers().Nodes(),
@@ -349,10 +351,15 @@ Task<StatusOr<std::vector<std::string>>> Cluster::Logs() {
 }
 
 Task<Status> Cluster::DeleteLog(std::string name, virtuallog::DeleteOrder order) {
-  // This tells where the chain is. Nodes with certificates let no client seal their segments.
-  if (!metastore_->asks()) {
-    Status read = (co_await metastore_->Read(name)).status();
-    if (absl::IsUnavailable(read)) co_return read;
+  // This tells where the chain is, and which log is meant. Nodes with certificates let no client
+  // seal their segments.
+  const StatusOr<metastore::Versioned> value = co_await metastore_->Read(name);
+  if (env::IsTransient(value.status())) co_return absl::UnavailableError(Message(value.status()));
+  if (value.ok() ? value->value.empty() : absl::IsNotFound(value.status()))
+    co_return absl::NotFoundError("there is no log '" + name + "'");
+  if (value.ok() && !order.born) {
+    const StatusOr<virtuallog::Chain> chain = virtuallog::Chain::Decode(value->value);
+    if (chain.ok()) order.born = chain->born();
   }
   bool asks =
       metastore_->asks() || (engine_ != nullptr && on_engine_->root().cluster != ClusterId());

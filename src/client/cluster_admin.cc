@@ -35,8 +35,10 @@ struct OperationSteps {
     if (result.ok())
       error = absl::UnavailableError("the node is drained, but do not stop it yet: " +
                                      absl::StrJoin(result->unsafe, "; "));
-    return any ? absl::UnknownError("the change to the cluster stopped partway: " + Message(error))
-               : error;
+    if (!any) return error;
+    return WithCauses(
+        absl::UnknownError("the change to the cluster stopped partway: " + Message(error)),
+        CausesOf(error));
   }
 
   bool any = false;

@@ -15,8 +15,9 @@ namespace vlog::client {
 // Whether RegisterKinds() registers it.
 bool IsNodeKind(const std::string& kind);
 
-// Registers the types of registry/registry.h. Loglets live on the nodes that are in service;
-// without `in_service`, on `nodes`. Env and peers, and what `in_service` asks, outlive the factory.
+// Registers the types of registry/registry.h, and sets the LogServices that each process of a
+// cluster needs. Loglets live on the nodes that are in service; without `in_service`, on `nodes`.
+// Env and peers, and what `in_service` asks, outlive the factory.
 void RegisterKinds(env::Env& env, rpc::Peers& peers, std::vector<NodeId> nodes,
                    loglets::NodesInService in_service, loglets::LogletFactory* factory);
 

@@ -87,7 +87,9 @@ using PlanStep = std::function<Task<Status>(size_t)>;
 Task<void> TakeStep(const PlanStep* step, size_t index, Status* outcome) {
   if (!outcome->ok() && !absl::IsAborted(*outcome)) co_return;
   Status done = co_await (*step)(index);
-  if (!done.ok() && (outcome->ok() || absl::IsAborted(*outcome))) *outcome = done;
+  // No other error hides a step that may still take effect.
+  const bool doubtful = absl::IsUnknown(done) && !HasCause(*outcome, kCauseUnrepeatable);
+  if (doubtful || (!done.ok() && (outcome->ok() || absl::IsAborted(*outcome)))) *outcome = done;
 }
 
 // Steps for different logs. A few run in order; many overlap, and share their writes of the log
@@ -105,6 +107,8 @@ Task<Status> CarryOut(Cluster& cluster, MembershipPlan plan, Progress tell, env:
     std::string text = Text(plan.members);
     Status changed = co_await cluster.metastore().ChangeMembers(std::move(plan.members));
     if (absl::IsAborted(changed)) co_return co_await retry->Pause();
+    // Another attempt would plan anew, and could undo a command that has followed this one.
+    if (absl::IsUnknown(changed)) co_return Unrepeatable(changed);
     VLOG_CO_RETURN_IF_ERROR(changed);
     *changed_members = true;
     tell(text);

@@ -171,6 +171,7 @@ struct RebalanceRun {
     Status moved;
     if (!dry_run) moved = co_await SwapTo(cluster, move);
     result.failed += moved.ok() ? 0 : 1;
+    if (absl::IsUnknown(moved)) in_doubt.Update(Annotate(moved, "log " + move.log));
     std::string line = absl::StrCat(++done, "/", result.plan.moves.size(), " log ", move.log,
                                     ": nodes ", Listed(move.to.nodes));
     if (move.to.sequencer != NodeId())
@@ -184,6 +185,7 @@ struct RebalanceRun {
   RebalanceResult result;
   size_t done = 0;
   Status stopped = {};
+  Status in_doubt = {};  // of a swap that may still happen
 };
 
 }  // namespace
@@ -219,18 +221,21 @@ Task<StatusOr<RebalanceResult>> Rebalance(Cluster* cluster, bool dry_run, Progre
   VLOG_CO_RETURN_IF_ERROR(view.whole);
   RebalanceRun run{cluster, dry_run, std::move(tell), {PlanRebalance(view)}};
   const size_t moves = run.result.plan.moves.size();
+  Status ended;
   for (size_t first = 0;; first += kSwapsPerRound) {
     StatusOr<std::vector<NodeId>> in_service = co_await cluster->metastore().NodesInService();
-    VLOG_CO_RETURN_IF_ERROR(in_service);
-    if (*in_service != view.InService())
-      co_return absl::UnavailableError(
+    ended = in_service.status();
+    if (ended.ok() && *in_service != view.InService())
+      ended = absl::UnavailableError(
           "the rebalance has stopped, because the nodes in service have changed; run it again");
-    VLOG_CO_RETURN_IF_ERROR(run.stopped);
-    if (first >= moves) break;
+    ended.Update(run.stopped);
+    if (!ended.ok() || first >= moves) break;
     async::IndexedWork move = [&run, first](size_t number) { return run.Move(first + number); };
     co_await async::ForEach(&cluster->env().scheduler(), std::min(kSwapsPerRound, moves - first),
                             kSwapsAtOnce, std::move(move));
   }
+  VLOG_CO_RETURN_IF_ERROR(run.in_doubt);
+  VLOG_CO_RETURN_IF_ERROR(ended);
   co_return std::move(run.result);
 }
 

@@ -1,6 +1,7 @@
 #include "client/rehome.h"
 
 #include <algorithm>
+#include <map>
 #include <set>
 
 #include "async/for_each.h"
@@ -66,8 +67,12 @@ size_t TellCorruptOpenSegments(const ClusterView& view, const Progress& tell) {
   return count;
 }
 
+// The moves of one command that may still take effect, by log and segment. A later move of the same
+// segment settles one by writing the chain.
+using MovesInDoubt = std::map<std::pair<std::string, SegmentIndex>, Status>;
+
 Task<StatusOr<virtuallog::RehomeReport>> Move(Cluster& cluster, Misplaced each,
-                                              RehomeOptions options) {
+                                              RehomeOptions options, MovesInDoubt* doubts) {
   StatusOr<virtuallog::SharedLog*> log = co_await cluster.OpenLog(each.log);
   VLOG_CO_RETURN_IF_ERROR(log);
   virtuallog::RehomeOrder order;
@@ -77,11 +82,16 @@ Task<StatusOr<virtuallog::RehomeReport>> Move(Cluster& cluster, Misplaced each,
   order.grow = true;
   order.fewest_replicas =
       static_cast<uint32_t>(virtuallog::FewestReplicas(each.policy, options.allow_fewer_copies));
-  StatusOr<virtuallog::RehomeReport> report = co_await (*log)->Rehome(order);
-  for (int i = 1;
-       i < kAttempts && (absl::IsAborted(report.status()) || absl::IsUnknown(report.status()));
-       ++i) {
+  const std::pair key(each.log, each.index);
+  StatusOr<virtuallog::RehomeReport> report;
+  for (int i = 0; i < kAttempts; ++i) {
+    order.condition.repeated = doubts->contains(key);
+    if (order.condition.repeated && HasCause(doubts->at(key), kCauseUnrepeatable))
+      co_return doubts->at(key);
     report = co_await (*log)->Rehome(order);
+    if (report.ok()) doubts->erase(key);
+    if (absl::IsUnknown(report.status()) && !options.dry_run) (*doubts)[key] = report.status();
+    if (!absl::IsAborted(report.status()) && !absl::IsUnknown(report.status())) break;
   }
   co_return report;
 }
@@ -94,6 +104,7 @@ struct MoveBatch {
   const Progress& tell_stay;
   RehomeResult& result;
   std::shared_ptr<MoveMeter> meter;
+  MovesInDoubt* doubts;
   std::set<std::pair<std::string, SegmentIndex>> unchanged = {};
 };
 
@@ -101,7 +112,8 @@ Task<void> MoveAndTell(MoveBatch* batch, Misplaced each) {
   const LogletId id{each.log, each.index, ProposalId()};
   const bool dry_run = batch->options.dry_run;
   batch->meter->Begin(id, each.bytes);
-  StatusOr<virtuallog::RehomeReport> report = co_await Move(batch->cluster, each, batch->options);
+  StatusOr<virtuallog::RehomeReport> report =
+      co_await Move(batch->cluster, each, batch->options, batch->doubts);
   batch->meter->End(id, report.ok());
   bool idle = report.ok() && !report->changed && report->bytes == 0;
   if (idle && !each.why.empty()) {
@@ -153,7 +165,7 @@ struct PassNotes {
 };
 
 Task<StatusOr<RehomeResult>> RehomeOnce(Cluster& cluster, RehomeOptions options, Progress tell,
-                                        PassNotes* notes) {
+                                        PassNotes* notes, MovesInDoubt* doubts) {
   LookOptions look;
   look.only = options.only;
   look.survey = true;
@@ -178,9 +190,9 @@ Task<StatusOr<RehomeResult>> RehomeOnce(Cluster& cluster, RehomeOptions options,
     result.stayed = TellCorruptOpenSegments(view, tell_stay);
   uint64_t bytes = 0;
   for (const Misplaced& each : misplaced) bytes += each.bytes;
-  MoveBatch batch{cluster, options,
-                  tell,    tell_stay,
-                  result,  std::make_shared<MoveMeter>(cluster, bytes, options.progress)};
+  MoveBatch batch{cluster,   options, tell,
+                  tell_stay, result,  std::make_shared<MoveMeter>(cluster, bytes, options.progress),
+                  doubts};
   if (!options.dry_run) batch.meter->Tick();
   async::IndexedWork move = [&](size_t i) { return MoveAndTell(&batch, misplaced[i]); };
   const size_t width = options.dry_run ? 1 : loglets::kMovesAtOnce;
@@ -205,15 +217,23 @@ Task<StatusOr<RehomeResult>> RehomeOnce(Cluster& cluster, RehomeOptions options,
 // do.
 Task<StatusOr<RehomeResult>> Rehome(Cluster& cluster, RehomeOptions options, Progress tell) {
   RehomeResult all;
+  MovesInDoubt doubts;
+  auto check_settled = [&doubts] {
+    if (doubts.empty()) return absl::OkStatus();
+    const auto& [segment, why] = *doubts.begin();
+    return Unrepeatable(
+        Annotate(why, absl::StrCat("log ", segment.first, ", segment ", segment.second.value())));
+  };
   for (size_t found = SIZE_MAX;;) {
     PassNotes notes;
-    StatusOr<RehomeResult> pass = co_await RehomeOnce(cluster, options, tell, &notes);
-    VLOG_CO_RETURN_IF_ERROR(pass);
+    StatusOr<RehomeResult> pass = co_await RehomeOnce(cluster, options, tell, &notes, &doubts);
+    if (!pass.ok()) co_return doubts.empty() ? pass.status() : check_settled();
     const size_t before = std::exchange(found, pass->moved + pass->stayed);
     all.stayed = pass->stayed;
     all.moved += pass->moved;
     if (pass->moved == 0 || found >= before || !notes.repeatable) {
       for (const std::string& line : notes.stays) tell(line);
+      if (!doubts.empty()) co_return check_settled();
       co_return all;
     }
     if (!notes.stays.empty()) tell("trying again after this result: " + notes.stays.front());

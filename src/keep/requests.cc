@@ -37,6 +37,18 @@ Status CheckValues(const KeepRequest& request) {
   return absl::OkStatus();
 }
 
+Status SetArchiveOptions(const KeepRequest& request, Keeping& keeping) {
+  if (!keeping.archive) return NotArchived(request.log);
+  if (keeping.archive->options.store != request.archive.store) {
+    return absl::InvalidArgumentError(
+        "the log '" + request.log + "' is archived in the object store '" +
+        keeping.archive->options.store + "', and a log can have only one archive");
+  }
+  keeping.archive->options = request.archive;
+  if (keeping.byte_limit() == 0) keeping.sizes = {};
+  return absl::OkStatus();
+}
+
 // kArchiveOff, kArchiveSoon and kSkip.
 Status ChangeArchive(const KeepRequest& request, const Chain& chain, Keeping& keeping) {
   if (!keeping.archive) {
@@ -114,6 +126,9 @@ Task<Status> Keepers::Change(Log log, KeepRequest request) {
   Status done = CheckValues(request);
   if (done.ok()) done = (co_await log->ReadChain()).status();
   VLOG_CO_RETURN_IF_ERROR(done);
+  // A late copy creates no table, and is not refused for a reason that has arisen since.
+  if (request.condition.version && log->known_chain()->Remembers(request.condition.call))
+    co_return absl::OkStatus();
   if (request.what == What::kSetRetention) {
     done = co_await SetRetention(log, std::move(request));
   } else if (request.what == What::kSetArchive) {
@@ -168,25 +183,15 @@ Task<Status> Keepers::SetRetention(Log log, KeepRequest request) {
     if (keeping.byte_limit() == 0) keeping.sizes = {};
     return absl::OkStatus();
   };
-  co_return co_await log->ChangeKeeping(std::move(change));
+  co_return co_await log->ChangeKeepingOnce(std::move(change), request.condition);
 }
 
 Task<Status> Keepers::SetArchive(Log log, KeepRequest request) {
-  Status done;
-  if (log->known_chain()->archive() == nullptr) done = co_await StartArchive(log, request);
-  VLOG_CO_RETURN_IF_ERROR(done);
+  if (log->known_chain()->archive() == nullptr) co_return co_await StartArchive(log, request);
   SharedLog::KeepingChange change = [&request](const Chain&, Keeping& keeping) {
-    if (!keeping.archive) return NotArchived(request.log);
-    if (keeping.archive->options.store != request.archive.store) {
-      return absl::InvalidArgumentError(
-          "the log '" + request.log + "' is archived in the object store '" +
-          keeping.archive->options.store + "', and a log can have only one archive");
-    }
-    keeping.archive->options = request.archive;
-    if (keeping.byte_limit() == 0) keeping.sizes = {};
-    return absl::OkStatus();
+    return SetArchiveOptions(request, keeping);
   };
-  co_return co_await log->ChangeKeeping(std::move(change));
+  co_return co_await log->ChangeKeepingOnce(std::move(change), request.condition);
 }
 
 Task<Status> Keepers::StartArchive(Log log, KeepRequest request) {
@@ -205,18 +210,19 @@ Task<Status> Keepers::StartArchive(Log log, KeepRequest request) {
   request.table = archive->table;
   request.force = request.force || log->known_chain()->keeping() != nullptr;
   Status done = co_await CheckNodes(request);
+  bool proposed = false;
   SharedLog::KeepingChange change = [&](const Chain& chain, Keeping& keeping) {
-    if (keeping.archive) return absl::OkStatus();
+    if (keeping.archive) return SetArchiveOptions(request, keeping);
+    proposed = true;
     if (keeping == Keeping()) keeping.keeper = context_.options.self;
     keeping.archive = *archive;
     // A trim since then becomes a gap at the start of the table.
     keeping.floor = keeping.evicted = std::max({start.floor, keeping.floor, chain.first_lsn()});
     keeping.floor_tail = std::max(start.floor_tail, keeping.floor);
     keeping.floor_at = WallTime();
-    return absl::OkStatus();
+    return SetArchiveOptions(request, keeping);
   };
-  bool proposed = done.ok();
-  if (proposed) done = co_await log->ChangeKeeping(std::move(change));
+  if (done.ok()) done = co_await log->ChangeKeepingOnce(std::move(change), request.condition);
   const virtuallog::Archive* now = log->known_chain()->archive();
   // After an error of the metastore the chain may still come to name the table.
   if (!proposed || (done.ok() && now != nullptr && now->table != request.table)) {

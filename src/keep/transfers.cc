@@ -48,6 +48,7 @@ Keepers::Step Keepers::Continue(KeepRequest request) {
     if (TransferKey(paused->request) == TransferKey(request)) transfer = std::move(*paused);
     transfers_.erase(paused);
   }
+  transfer.request.condition = request.condition;
   Step (Keepers::*step)(Transfer*) = &Keepers::Restore;
   if (request.what == KeepRequest::What::kRepair) step = &Keepers::Repair;
   if (request.what == KeepRequest::What::kRecall) step = &Keepers::Recall;
@@ -61,7 +62,8 @@ Keepers::Step Keepers::Continue(KeepRequest request) {
   }
   Step task = (this->*step)(&transfer);
   StatusOr<KeepReply> reply = co_await std::move(task);
-  if (absl::IsAborted(reply.status())) reply = absl::UnavailableError(Message(reply.status()));
+  if (absl::IsAborted(reply.status()) && !HasCause(reply.status(), kCauseOutdated))
+    reply = absl::UnavailableError(Message(reply.status()));
   if (!reply.ok() || reply->done || stopping_) co_return reply;
   // The caller names the range in its next steps.
   if (!reply->ranges.empty()) {
@@ -80,6 +82,13 @@ Task<StatusOr<bool>> Keepers::IsRestored(KeepRequest request) {
   StatusOr<Log> log = co_await context_.options.open(request.log, std::nullopt);
   Status found = log.status();
   if (log.ok()) found = (co_await (*log)->ReadChain()).status();
+  if (absl::IsNotFound(found) && request.condition.version) {
+    // A late copy writes nothing to the store or the nodes.
+    const StatusOr<metastore::Versioned> name = co_await metastore_.Read(request.log);
+    if (!name.ok() && !absl::IsNotFound(name.status())) co_return name.status();
+    const Version now = name.ok() ? name->version : metastore::FloorOf(name.status());
+    if (now.value() > *request.condition.version) co_return Outdated("the log of this name");
+  }
   if (absl::IsNotFound(found)) co_return false;
   VLOG_CO_RETURN_IF_ERROR(found);
   std::shared_ptr<const Chain> chain = (*log)->known_chain();
@@ -175,6 +184,7 @@ Task<Status> Keepers::CreateRestored(Transfer* transfer) {
   const Restored& restored = transfer->table->restored();
   virtuallog::OpenOptions options;
   options.who = request.who;
+  options.create_condition = request.condition;
   virtuallog::Origin& origin = options.create_origin = restored.origin;
   origin.reason = RestoreReason(request);
   if (transfer->refill != nullptr) origin.filled = transfer->refill->segment();

@@ -86,7 +86,7 @@ struct LogBudget {
   size_t moves = 0;  // of sealed segments, in progress
 };
 
-// Any of them may be null.
+// Any of them may be null. client::RegisterKinds() sets those that each process of a cluster needs.
 struct LogServices {
   // Awaited for a loglet type that is missing. It may register the type, or return a better error.
   std::function<Task<Status>(std::string name)> load_kind;
@@ -101,7 +101,8 @@ struct LogServices {
   // Serves archived records, and outlives the logs.
   virtuallog::KeepService* keep = nullptr;
   // Finds the first record below `tail` that a state machine on the log needs, at which
-  // SharedLog::Trim() stops. None: the log has no state machine.
+  // SharedLog::Trim() stops. None: the log has no state machine. Without it, Trim() refuses the log
+  // of a state machine.
   std::function<Task<StatusOr<std::optional<Lsn>>>(virtuallog::SharedLog& log, Lsn tail)>
       machine_hold;
   // Names the nodes that a client cannot reach, or returns "". Only with it are outages and

@@ -6,10 +6,12 @@
 namespace vlog {
 namespace {
 
+using blocking::Late;
+
 template <typename Change, typename... Arguments>
-StatusOr<client::Notes> Operate(blocking::StoreLoop* loop, const char* doing, std::string name,
-                                Change change, Arguments... arguments) {
-  return loop->Run<StatusOr<client::Notes>>({blocking::Late::kRepeatable, doing, std::move(name)},
+StatusOr<client::Notes> Operate(blocking::StoreLoop* loop, blocking::Op op, Change change,
+                                Arguments... arguments) {
+  return loop->Run<StatusOr<client::Notes>>(op,
                                             [=] { return change(&loop->store(), arguments...); });
 }
 
@@ -36,22 +38,24 @@ StatusOr<client::ClusterStatus> Member::ReadStatus() {
 }
 
 StatusOr<client::Notes> Member::AddNode(uint64_t node, const std::string& address) {
-  return Operate(loop_.get(), "adding node", absl::StrCat(node), client::AddNode, node, address);
+  return Operate(loop_.get(), {Late::kRepeatable, "adding node", absl::StrCat(node)},
+                 client::AddNode, node, address);
 }
 
 StatusOr<client::Notes> Member::DrainNode(uint64_t node) {
-  return Operate(loop_.get(), "draining node", absl::StrCat(node), client::DrainNode, node);
+  return Operate(loop_.get(), {Late::kRepeatable, "draining node", absl::StrCat(node)},
+                 client::DrainNode, node);
 }
 
 StatusOr<client::Notes> Member::RemoveNode(uint64_t node, bool allow_fewer_copies) {
-  return Operate(loop_.get(), "removing node", absl::StrCat(node), client::RemoveNode, node,
-                 allow_fewer_copies);
+  return Operate(loop_.get(), {Late::kRepeatable, "removing node", absl::StrCat(node)},
+                 client::RemoveNode, node, allow_fewer_copies);
 }
 
 StatusOr<client::Notes> Member::SetReplication(const std::string& log,
                                                const client::Replication& replication) {
-  return Operate(loop_.get(), "setting the replication of log", log, client::SetReplication, log,
-                 replication);
+  return Operate(loop_.get(), {Late::kOnce, "setting the replication of log", log},
+                 client::SetReplication, log, replication);
 }
 
 }  // namespace vlog

@@ -1,10 +1,14 @@
 #include "metastore/metastore.h"
 
+#include "absl/strings/numbers.h"
+
 #include <algorithm>
 
 #include "base/payload.h"
 
 namespace vlog::metastore {
+
+constexpr char kFloorUrl[] = "vlog/floor";
 
 constexpr char kElsewherePayload[] = "vlog/elsewhere";
 
@@ -26,5 +30,14 @@ Status Elsewhere(const std::string& why) {
 }
 
 bool IsElsewhere(const Status& status) { return status.GetPayload(kElsewherePayload).has_value(); }
+
+Status PurgedBelow(Status why, Version floor) {
+  return WithPayload(Purged(std::move(why)), kFloorUrl, absl::StrCat(floor.value()));
+}
+
+Version FloorOf(const Status& status) {
+  uint64_t floor = 0;
+  return Version(absl::SimpleAtoi(PayloadOf(status, kFloorUrl).value_or(""), &floor) ? floor : 0);
+}
 
 }  // namespace vlog::metastore

@@ -98,6 +98,10 @@ bool IsElsewhere(const Status& status);
 // A kNotFound of a metastore from which names have been purged: a log of this name is gone for
 // good.
 inline Status Purged(Status why) { return WithPayload(std::move(why), "vlog/purged", "1"); }
+// The same from one that knows at which version a new register of this name would start.
+Status PurgedBelow(Status why, Version floor);
+// That version; 0 for any other status.
+Version FloorOf(const Status& status);
 inline bool IsPurged(const Status& status) { return PayloadOf(status, "vlog/purged").has_value(); }
 
 // After a purge, a new register starts empty at a floor, which is a multiple of this and above all

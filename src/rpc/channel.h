@@ -47,6 +47,8 @@ struct Call {
   Expiry expiry = Expiry::kFixed;
   // Internal. With it the call lasts as long as the connection. kUnimplemented: the peer is older.
   std::shared_ptr<Stream> stream;
+  // The call is not sent to a peer that lacks this protocol: kUnimplemented, with kOtherVersion.
+  Protocol needs;
 };
 
 using CallDone = absl::AnyInvocable<void(StatusOr<Reply>)>;

@@ -99,6 +99,7 @@ class Peers {
   // --- What the detector concludes for the members; in peers_load.cc ---
   // The voters of the metastore, which every swap needs. Until they are known, all members count.
   void SetVoters(std::vector<NodeId> voters) { voters_ = std::move(voters); }
+  const std::vector<NodeId>& voters() const { return voters_; }
   // For work that may involve any node, and needs a majority of the voters.
   RoundTrip round_trip() const;
   // For work that needs so many of these replicas.

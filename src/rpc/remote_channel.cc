@@ -92,6 +92,11 @@ Status RemoteChannel::State::CheckMeant(const Call& call) const {
   }
   if (call.stream != nullptr && peer.protocol < kPushesRecords)
     return absl::UnimplementedError("the node runs a version without streams");
+  if (peer.protocol < call.needs) {
+    return WithRefusal(absl::UnimplementedError(
+                           absl::StrCat("node ", peer.node.value(), " runs an older version")),
+                       Refusal::kOtherVersion);
+  }
   if (call.disk != DiskId() && call.disk != peer.disk) {
     return WithRefusal(absl::NotFoundError(absl::StrFormat(
                            "node %d has disk %016x now, not %016x: its disk was replaced",

@@ -5,7 +5,6 @@
 #include "env/trust.h"
 #include "server/act_rights.h"
 #include "server/audit_fields.h"
-#include "smr/repairs.h"
 
 namespace vlog::server {
 namespace {
@@ -82,7 +81,6 @@ void ActServer::Begin(rpc::Peers& peers, loglets::LogletFactory& factory, ActOpt
   factory_ = &factory;
   options_ = std::move(acts);
   factory.services().keep = this;
-  factory.services().machine_hold = smr::FindSafeTrim;
   if (env_.network().certificate() != nullptr) NeedRules();
 }
 
@@ -194,6 +192,7 @@ Task<StatusOr<ActReply>> ActServer::ReadChain(rpc::Request request, ActRequest a
   reply.done = metastore::IsPurged(read.status()) && request.peer != nullptr &&
                request.peer->protocol >= kPurgesNames;
   reply.text = Message(read.status());
+  reply.version = metastore::FloorOf(read.status());
   if (reply.done) co_return std::move(reply);
   VLOG_CO_RETURN_IF_ERROR(read);
   reply.version = read->version;
@@ -279,7 +278,9 @@ Task<StatusOr<ActReply>> ActServer::Trim(rpc::Request request, ActRequest act) {
   VLOG_CO_RETURN_IF_ERROR(may);
   auto log = co_await logs_->Open(act.log, act.born);
   VLOG_CO_RETURN_IF_ERROR(log);
-  Task<StatusOr<Lsn>> task = looks              ? (*log)->TrimPoint()
+  const bool plans = looks && act.only_plan;
+  Task<StatusOr<Lsn>> task = plans              ? (*log)->LimitTrim(kMaxLsn)
+                             : looks            ? (*log)->TrimPoint()
                              : act.force        ? (*log)->ForceTrim(act.lsn)
                              : act.only_cursors ? (*log)->TrimToCursors(act.lsn)
                                                 : (*log)->Trim(act.lsn);
@@ -287,6 +288,7 @@ Task<StatusOr<ActReply>> ActServer::Trim(rpc::Request request, ActRequest act) {
   VLOG_CO_RETURN_IF_ERROR(point);
   ActReply reply;
   reply.lsn = *point;
+  reply.done = plans;
   co_return std::move(reply);
 }
 
@@ -328,6 +330,7 @@ Task<StatusOr<ActReply>> ActServer::Create(std::string who, ActRequest act) {
   options.create_placement = std::move(act.placement);
   if (act.policy) options.create_policy = *std::move(act.policy);
   options.who = std::move(who);
+  options.create_condition = act.condition;
   StatusOr<std::unique_ptr<virtuallog::SharedLog>> made =
       co_await virtuallog::SharedLog::Open(env_, *store_, *factory_, act.log, std::move(options));
   VLOG_CO_RETURN_IF_ERROR(made);
@@ -339,6 +342,7 @@ Task<StatusOr<ActReply>> ActServer::Delete(std::string who, ActRequest act) {
   virtuallog::DeleteOrder order;
   order.reason = std::move(act.reason);
   order.unsealed = act.unsealed;
+  order.born = act.born;
   order.who = std::move(who);
   Status deleted =
       co_await virtuallog::SharedLog::Delete(env_, *store_, *factory_, act.log, std::move(order));
@@ -356,6 +360,7 @@ Task<StatusOr<ActReply>> ActServer::Rehome(std::string who, ActRequest act) {
   order.grow = act.grow;
   order.replace_silent = !act.keep_silent;
   order.only_plan = act.only_plan;
+  order.condition = act.condition;
   order.give_up = [this] { return stopping_; };
   StatusOr<virtuallog::RehomeReport> report = co_await (*log)->Rehome(std::move(order));
   VLOG_CO_RETURN_IF_ERROR(report);

@@ -92,6 +92,7 @@ Task<StatusOr<ActReply>> ActServer::ChangeMembers(rpc::Request request, ActReque
   metastore::Act record = NewAct(request, metastore::ToString(act.members), std::move(act.reason));
   bool proven = request.peer != nullptr && request.peer->certificate != nullptr;
   if (proven) act.members.act = std::move(record);
+  act.members.condition = act.condition;
   Status changed = co_await store_->ChangeMembers(std::move(act.members));
   VLOG_CO_RETURN_IF_ERROR(changed);
   co_return std::move(reply);

@@ -69,7 +69,7 @@ Task<StatusOr<KeepReply>> ActServer::Serve(KeepRequest request) {
   StatusOr<KeepReply> reply = co_await keepers_->Serve(std::move(request));
   --running_;
   idle_.NotifyAll();
-  // The client goes on to another node.
+  // The client goes on to another node if it may repeat the request.
   if (!reply.ok() && stopping_)
     co_return absl::UnknownError("outcome unknown: the node stopped during the request");
   co_return reply;
@@ -80,6 +80,7 @@ Task<StatusOr<ActReply>> ActServer::AnswerKeep(rpc::Request request, ActRequest 
   Status may = MayKeep(request, keep);
   VLOG_CO_RETURN_IF_ERROR(may);
   keep.who = request.Who();
+  keep.condition = act.condition;
   bool probes = keep.what == KeepRequest::What::kProbe;
   StatusOr<KeepReply> reply = co_await Serve(keep);
   VLOG_CO_RETURN_IF_ERROR(reply);

@@ -52,7 +52,7 @@ struct FieldList {
 void AddKeep(const virtuallog::KeepRequest& keep, FieldList& add) {
   using What = virtuallog::KeepRequest::What;
   const auto& [what, log, born, retention, archive, table, from, until, until_time, max_bytes,
-               force, who, more] = keep;
+               force, who, more, condition] = keep;
   const auto& [store, every, local_for, local_bytes, history] = archive;
   const auto& [keep_for, keep_bytes] = retention;
   const virtuallog::ArchiveOptions usual;
@@ -80,7 +80,7 @@ std::string FieldsText(const ActRequest& request) {
   const auto& [log, what, version, wait, may_be_old, segment, lsn, kind, reason, placement, policy,
                previous_kind, previous_params, unsealed, force, only_plan, fewest_replicas, grow,
                keep_silent, acceptors, members, access, born, repair, keep, claim, only_cursors,
-               allow_fewer_copies, logs] = request;
+               allow_fewer_copies, logs, condition] = request;
   const auto& [nodes, write_quorum, leader, options] = placement;
   FieldList add;
   add("version", version)("segment", segment)("lsn", lsn)("kind", kind)("previous_kind",
@@ -90,7 +90,7 @@ std::string FieldsText(const ActRequest& request) {
   add("allow_fewer_copies", allow_fewer_copies)("fewest_replicas", fewest_replicas);
   add("grow", grow)("keep_silent", keep_silent)("repair", repair)("claim", claim != 0);
   add("voters", acceptors)("in_service", members.expected)("addresses", members.addresses);
-  add("born", born.value_or(SegmentIndex()))("logs", logs);
+  add("born", born.value_or(SegmentIndex()))("logs", logs)("repeated", condition.repeated);
   if (policy) AddPolicy(*policy, add);
   if (keep) AddKeep(*keep, add);
   return add.text;

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "admin/cluster_services.h"
 #include "admin/node_wire.h"
 #include "env/real/http/http_server.h"
 #include "server/act_server.h"
@@ -271,7 +272,7 @@ void Node::TellJoined() {
 
 void Node::StartWatch() {
   auto in_service = [this] { return watch_->NodesInService(); };
-  client_factory_.services().round_trip = [this] { return peers_->round_trip(); };
+  FillClusterServices(env_, *peers_, in_service, &client_factory_.services());
   client_kinds_(env_, *peers_, peers_->Nodes(), in_service, &client_factory_);
   WatchOptions options;
   options.bounds = {config_.timeouts.suspect_min, config_.timeouts.suspect_max};

@@ -234,24 +234,4 @@ Task<StatusOr<Survey>> FindImage(virtuallog::SharedLog& log, Lsn from, Lsn tail)
   co_return search.survey();
 }
 
-Task<StatusOr<FirstRecord>> ReadFirstRecord(virtuallog::SharedLog& log, Lsn end, Instant deadline) {
-  std::unique_ptr<virtuallog::Reader> reader = log.NewReader(Lsn());
-  reader->set_read_bytes(1);
-  FirstRecord first;
-  while (first.trim_point < end) {
-    StatusOr<virtuallog::ReadItem> item = co_await reader->Fetch(deadline);
-    VLOG_CO_RETURN_IF_ERROR(item);
-    if (item->gap && item->gap->why == virtuallog::Gap::Why::kTrimmed) {
-      first.trim_point = item->gap->end;
-      continue;
-    }
-    if (item->gap) break;
-    item->runs.front().ForEach([&first](Lsn at, std::string_view record) {
-      if (at == first.trim_point) first.foreign = !DecodeRecord(record);
-    });
-    break;
-  }
-  co_return first;
-}
-
 }  // namespace vlog::smr

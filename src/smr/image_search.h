@@ -120,13 +120,6 @@ class ImageSearch {
   Survey survey_;
 };
 
-struct FirstRecord {
-  Lsn trim_point;
-  std::optional<bool> foreign;  // none: nothing below `end` is there to be read
-};
-// The beginning of a log that has reached `end`. Errors as Reader::Next().
-Task<StatusOr<FirstRecord>> ReadFirstRecord(virtuallog::SharedLog& log, Lsn end, Instant deadline);
-
 }  // namespace vlog::smr
 
 #endif  // VLOG_SMR_IMAGE_SEARCH_H_

@@ -3,13 +3,11 @@
 #include <array>
 
 #include "base/coding.h"
+#include "base/state_record.h"
 
 namespace vlog::smr {
-namespace {
 
-constexpr std::string_view kOurs("\xC5smr", 4);
-
-}  // namespace
+static_assert(kRecordHeaderBytes == kMachineHeaderBytes);
 
 std::string_view NameOf(RecordKind kind) {
   constexpr std::array<std::string_view, 19> kNames = {
@@ -21,7 +19,7 @@ std::string_view NameOf(RecordKind kind) {
 }
 
 std::string EncodeRecord(RecordKind kind, WallTime time, std::string_view body) {
-  std::string record(kOurs);
+  std::string record(kMachineMagic);
   record.reserve(kRecordHeaderBytes + body.size());
   PutFixed(&record, static_cast<uint8_t>(kind));
   PutFixed(&record, time.unix_millis);
@@ -30,8 +28,8 @@ std::string EncodeRecord(RecordKind kind, WallTime time, std::string_view body) 
 }
 
 std::optional<Record> DecodeRecord(std::string_view record) {
-  if (record.size() < kRecordHeaderBytes || !record.starts_with(kOurs)) return std::nullopt;
-  Decoder in(record.substr(kOurs.size()));
+  if (!IsMachineRecord(record)) return std::nullopt;
+  Decoder in(record.substr(kMachineMagic.size()));
   Record decoded;
   decoded.kind = in.Fixed<uint8_t>();
   decoded.time.unix_millis = in.Fixed<int64_t>();

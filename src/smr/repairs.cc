@@ -8,6 +8,7 @@
 #include "absl/strings/str_format.h"
 #include "smr/image_room.h"
 #include "smr/replica_impl.h"
+#include "virtuallog/machine_log.h"
 
 namespace vlog::smr {
 
@@ -25,8 +26,6 @@ struct Inspector {
 
 namespace {
 
-constexpr uint64_t kRecentRecords = 1024;
-constexpr uint64_t kRecentBytes = 4 << 20;
 constexpr Duration kGuardTimeout = std::chrono::seconds(10);
 // For a running replica to begin a snapshot, and between its records; that includes the time in
 // which an abandoned claim still holds others back.
@@ -107,35 +106,6 @@ Task<StatusOr<bool>> AwaitImage(virtuallog::SharedLog* log, Survey survey, Lsn n
   co_return true;
 }
 
-// Reads backwards in growing steps, so that large records do not make every trim expensive.
-Task<StatusOr<bool>> EndsWithMachine(virtuallog::SharedLog* log, Lsn first, Lsn tail) {
-  Instant deadline = log->env().scheduler().Now() + kGuardTimeout;
-  bool found = false;
-  uint64_t bytes = 0;
-  Lsn to = tail;
-  for (uint64_t count = 1; to > first && count <= kRecentRecords && bytes < kRecentBytes / 4;
-       count *= 4) {
-    Lsn from(tail.value() - std::min(tail - first, count));
-    std::unique_ptr<virtuallog::Reader> reader = log->NewReader(from);
-    if (count == 1) reader->set_read_bytes(1);
-    while (reader->position() < to && bytes < kRecentBytes) {
-      StatusOr<virtuallog::ReadItem> item = co_await reader->Fetch(deadline);
-      // The newest records decide if older ones are out of reach.
-      if (!item.ok() && to < tail) co_return false;
-      VLOG_CO_RETURN_IF_ERROR(item);
-      for (const virtuallog::RecordRun& run : item->runs) {
-        run.ForEach([&](Lsn at, std::string_view record) {
-          found = found || DecodeRecord(record).has_value();
-          bytes += at < to ? record.size() : 0;
-        });
-      }
-      if (found) co_return true;
-    }
-    to = from;
-  }
-  co_return false;
-}
-
 bool EndsCommand(std::string_view record) {
   std::optional<Record> ours = DecodeRecord(record);
   if (!ours) return false;
@@ -155,18 +125,11 @@ Task<StatusOr<LogReport>> InspectLog(virtuallog::SharedLog& log) {
 }
 
 Task<StatusOr<std::optional<Lsn>>> FindSafeTrim(virtuallog::SharedLog& log, Lsn tail) {
-  Instant deadline = log.env().scheduler().Now() + kGuardTimeout;
-  StatusOr<FirstRecord> read = co_await ReadFirstRecord(log, tail, deadline);
-  // A trim must be able to give up a first segment whose nodes are gone, but a store may return.
-  if (!read.ok() && log.known_chain()->archive() != nullptr) co_return read.status();
-  FirstRecord first = read.value_or(FirstRecord());
-  StatusOr<bool> has_machine = first.foreign == false;
-  if (!*has_machine) has_machine = co_await EndsWithMachine(&log, first.trim_point, tail);
-  VLOG_CO_RETURN_IF_ERROR(has_machine);
-  if (!*has_machine) co_return std::optional<Lsn>();
+  StatusOr<std::optional<Lsn>> start = co_await virtuallog::FindMachineStart(log, tail);
+  if (!start.ok() || !start->has_value()) co_return start;
   // Nothing more is safe to trim of a log from which no replica can start.
   StatusOr<ReplicaStatus> status = co_await ReadStatus(&log);
-  co_return std::optional(std::max(first.trim_point, status.ok() ? status->safe_trim : Lsn()));
+  co_return std::optional(std::max(**start, status.ok() ? status->safe_trim : Lsn()));
 }
 
 Task<Status> Adopt(virtuallog::SharedLog& log, std::string name) {
@@ -263,7 +226,8 @@ Task<Status> AcceptLoss(virtuallog::SharedLog& log, LostRange range) {
                      " covers these entries, and replicas continue from it"));
   }
   Instant deadline = log.env().scheduler().Now() + kGuardTimeout;
-  StatusOr<FirstRecord> first = co_await ReadFirstRecord(log, *tail, deadline);
+  StatusOr<virtuallog::FirstRecord> first =
+      co_await virtuallog::ReadFirstRecord(log, *tail, deadline);
   VLOG_CO_RETURN_IF_ERROR(first);
   if (range.from < first->trim_point) {
     co_return absl::InvalidArgumentError(

@@ -19,9 +19,8 @@ struct LogReport {
 // Errors as Replica::Start().
 Task<StatusOr<LogReport>> InspectLog(virtuallog::SharedLog& log);
 
-// How far the log may be trimmed without harm to its state machine; none if it has no machine's
-// record first or among its last 1,024 below `tail` (or about 4 MiB, if that is less). It is the
-// value of LogServices::machine_hold.
+// How far the log may be trimmed without harm to its state machine; none if
+// virtuallog::FindMachineStart() finds no machine. It is the value of LogServices::machine_hold.
 Task<StatusOr<std::optional<Lsn>>> FindSafeTrim(virtuallog::SharedLog& log, Lsn tail);
 
 // Sets or changes the name of the log's machine. Running replicas with another name stop.

@@ -4,6 +4,7 @@
 #include "smr/image_room.h"
 #include "smr/image_search.h"
 #include "smr/replica_impl.h"
+#include "virtuallog/machine_log.h"
 
 namespace vlog::smr {
 namespace {
@@ -116,8 +117,8 @@ Task<void> Replica::Impl::CheckTrim(Self self) {
 
 Task<Status> Replica::Impl::TrimToSafePoint(Self self) {
   Instant deadline = self->scheduler.Now() + kFirstRecordTimeout;
-  StatusOr<FirstRecord> first =
-      co_await ReadFirstRecord(self->log, self->place().position, deadline);
+  StatusOr<virtuallog::FirstRecord> first =
+      co_await virtuallog::ReadFirstRecord(self->log, self->place().position, deadline);
   if (!first.ok() || self->ended()) co_return self->trim_error;
 
   auto covered = [&] {

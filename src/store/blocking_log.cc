@@ -1,5 +1,6 @@
 #include "store/blocking_log.h"
 
+#include "store/repeated_trim.h"
 #include "store/write_run.h"
 
 namespace vlog::blocking {
@@ -118,7 +119,9 @@ StatusOr<Lsn> BlockingLog::Tail() {
 
 StatusOr<Lsn> BlockingLog::Trim(Lsn to) {
   return Run<StatusOr<Lsn>>(Late::kRepeatable, "trimming log",
-                            [to](LogSession& session) { return session.log.Trim(to); });
+                            [trim = RepeatedTrim(to, /*force=*/false)](LogSession& session) {
+                              return trim(session.log);
+                            });
 }
 
 Status BlockingLog::Reconfigure(const std::string& kind, const std::string& reason) {
@@ -127,8 +130,9 @@ Status BlockingLog::Reconfigure(const std::string& kind, const std::string& reas
 }
 
 StatusOr<Lsn> BlockingLog::ForceTrim(Lsn to) {
-  return Run<StatusOr<Lsn>>(Late::kRepeatable, "trimming log",
-                            [to](LogSession& session) { return session.log.ForceTrim(to); });
+  return Run<StatusOr<Lsn>>(
+      Late::kRepeatable, "trimming log",
+      [trim = RepeatedTrim(to, /*force=*/true)](LogSession& session) { return trim(session.log); });
 }
 
 Status BlockingLog::ForceReconfigure(const std::string& kind, const std::string& reason) {
@@ -144,12 +148,16 @@ Status BlockingLog::SealLog(const std::string& reason) {
 
 Status BlockingLog::SetRetention(virtuallog::Retention retention) {
   return Run<Status>(Late::kRepeatable, "setting the retention of log",
-                     [=](LogSession& session) { return session.log.SetRetention(retention); });
+                     [request = RequestToSet(retention, /*force=*/false)](LogSession& session) {
+                       return session.log.ChangeSettings(request);
+                     });
 }
 
 Status BlockingLog::SetArchive(const virtuallog::ArchiveOptions& options) {
   return Run<Status>(Late::kRepeatable, "setting the archive of log",
-                     [=](LogSession& session) { return session.log.SetArchive(options); });
+                     [request = RequestToSet(options, /*force=*/false)](LogSession& session) {
+                       return session.log.ChangeSettings(request);
+                     });
 }
 
 StatusOr<Lsn> BlockingLog::LsnAt(WallTime time) {

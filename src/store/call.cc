@@ -7,7 +7,8 @@ namespace vlog::blocking {
 
 Status Op::TimedOut() const {
   const std::string advice = "; check the disk, or the cluster with 'vlog status'";
-  if (writes()) return absl::UnknownError("timed out, but it may still take effect" + advice);
+  if (writes() || (gate != nullptr && !gate->Close()))
+    return absl::UnknownError("timed out, but it may still take effect" + advice);
   return absl::DeadlineExceededError("timed out" + advice);
 }
 
@@ -34,7 +35,9 @@ std::shared_ptr<StoreCall> StoreCall::Begin(StoreLoop& loop, Op op,
   auto call = std::make_shared<StoreCall>(loop, std::move(op));
   if (call->deadline_ == Instant::Max()) return call;
   auto expire = [call, timed_out = std::move(timed_out)]() mutable {
-    const bool not_done = !call->last_error_.ok() && (call->pausing_ || !call->op_.writes());
+    const bool creates = call->op_.gate != nullptr && !call->op_.gate->Close();
+    const bool not_done =
+        !call->last_error_.ok() && (call->pausing_ || !(call->op_.writes() || creates));
     Status error =
         call->End(not_done ? Annotate(call->last_error_, "timed out") : call->op_.TimedOut());
     if (timed_out) timed_out(std::move(error));
@@ -47,9 +50,10 @@ Status StoreCall::End(const Status& result) {
   if (std::exchange(ended_, true)) return result;
   epoch_.reset();
   if (timer_ != 0) loop_.scheduler().CancelTimer(timer_);
-  if (op_.writes())
-    return op_.Explain(loop_.EndWrite(
-        maybe_done_ && !result.ok() ? absl::UnknownError(result.message()) : result));
+  const Status outcome =
+      maybe_done_ && !result.ok() ? absl::UnknownError(result.message()) : result;
+  if (op_.writes()) return op_.Explain(loop_.EndWrite(outcome));
+  if (op_.gate != nullptr && !op_.gate->Close()) return op_.Explain(outcome);
   return op_.Explain(op_.times_out() && absl::IsUnknown(result)
                          ? absl::UnavailableError(result.message())
                          : result);
@@ -58,9 +62,12 @@ Status StoreCall::End(const Status& result) {
 Task<bool> StoreCall::Pause(Status error) {
   last_error_ = std::move(error);
   pausing_ = true;
-  if (op_.writes()) {
+  if (op_.writes() || (op_.gate != nullptr && op_.gate->passed())) {
     maybe_done_ = maybe_done_ || absl::IsUnknown(last_error_);
-    if (maybe_done_ && op_.late == Late::kOnce) co_return false;
+    if (maybe_done_ && (op_.late == Late::kOnce || HasCause(last_error_, kCauseUnrepeatable)))
+      co_return false;
+  }
+  if (op_.writes()) {
     // The same code also reports refusals, which waiting does not change.
     Status available = co_await loop_.home().CheckAvailable();
     if (std::exchange(refused_, !env::IsTransient(available)) && refused_) co_return false;

@@ -2,6 +2,7 @@
 #ifndef VLOG_STORE_CALL_H_
 #define VLOG_STORE_CALL_H_
 
+#include <atomic>
 #include <memory>
 #include <string>
 
@@ -20,10 +21,30 @@ enum class Late {
   kFailed,      // it has no effects: it is retried until then, and fails
   kWait,        // it has none and retries by itself: it fails after its own wait and the timeout
   kUnknown,     // it has effects: it ends in kUnknown, and goes on
-  kRepeatable,  // the same, but it is retried during an outage
+  kRepeatable,  // the same, but it is retried during an outage, since its attempts are conditional
   kOnce,        // the same, but only while it certainly had no effect
   kWrite,       // it has effects, and keeps its own deadline
   kNever,       // it is awaited however long it takes
+};
+
+// Decides whether a call that opens a log goes on to create it, or has ended without an effect.
+// Thread-safe.
+class CreationGate {
+ public:
+  // False: the call has ended, so nothing may be created.
+  bool Pass() { return Settle(State::kPassed); }
+  // False: a creation has begun.
+  bool Close() { return Settle(State::kClosed); }
+  [[nodiscard]] bool passed() const { return state_ == State::kPassed; }
+
+ private:
+  enum class State { kOpen, kPassed, kClosed };
+  bool Settle(State wanted) {
+    State found = State::kOpen;
+    return state_.compare_exchange_strong(found, wanted) || found == wanted;
+  }
+
+  std::atomic<State> state_ = State::kOpen;
 };
 
 struct Op {
@@ -35,6 +56,13 @@ struct Op {
   // A read that waits for new records.
   static Op Read(std::string log, Duration wait) {
     return {wait > Duration(0) ? Late::kWait : Late::kFailed, "reading log", std::move(log), wait};
+  }
+
+  // A read that becomes a write if it passes its `gate`; see StoreLoop::OpenLog().
+  static Op Open(const char* doing, std::string name) {
+    Op op(Late::kFailed, doing, std::move(name));
+    op.gate = std::make_shared<CreationGate>();
+    return op;
   }
 
   [[nodiscard]] bool writes() const {
@@ -54,6 +82,7 @@ struct Op {
   std::string name;
   Duration wait;
   std::optional<Duration> timeout;  // instead of the store's
+  std::shared_ptr<CreationGate> gate;
 };
 
 // Thread rule: the loop's.

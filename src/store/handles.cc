@@ -93,7 +93,12 @@ void ReleaseHandle(StoreLoop& loop, HandleId id) {
 }
 
 Task<StatusOr<OpenedConsumer>> OpenConsumer(StoreLoop* loop, std::string log,
-                                            consume::ConsumerOptions options) {
+                                            consume::ConsumerOptions options,
+                                            std::shared_ptr<blocking::CreationGate> gate) {
+  const std::string state_log = virtuallog::StateLogOf({log, options.name});
+  Status may = co_await loop->BeforeCreating(state_log, gate);
+  if (may.ok() && !options.to.empty()) may = co_await loop->BeforeCreating(options.to, gate);
+  VLOG_CO_RETURN_IF_ERROR(may);
   auto opening = consume::Consumer::Open(loop->store(), std::move(log), std::move(options));
   StatusOr<HandleId> id = co_await ConsumerHandle::Keep(loop, std::move(opening));
   VLOG_CO_RETURN_IF_ERROR(id);
@@ -158,8 +163,12 @@ void ReturnDelivery(StoreLoop* loop, HandleId consumer) {
   if (auto handle = loop->Find<ConsumerHandle>(consumer)) handle->object->Return();
 }
 
-Task<StatusOr<HandleId>> OpenLease(StoreLoop* loop, std::string name, Duration length) {
-  return LeaseHandle::Keep(loop, consume::Lease::Open(loop->store(), std::move(name), length));
+Task<StatusOr<HandleId>> OpenLease(StoreLoop* loop, std::string name, Duration length,
+                                   std::shared_ptr<blocking::CreationGate> gate) {
+  Status may = co_await loop->BeforeCreating(name + ".lease", std::move(gate));
+  VLOG_CO_RETURN_IF_ERROR(may);
+  auto opening = consume::Lease::Open(loop->store(), std::move(name), length);
+  co_return co_await LeaseHandle::Keep(loop, std::move(opening));
 }
 
 Task<StatusOr<Lsn>> AcquireLease(StoreLoop* loop, HandleId lease, Duration wait,

@@ -16,9 +16,9 @@ using Late = StoreLoop::Late;
 blocking::CancelFlag NeverCancelled() { return std::make_shared<std::atomic<bool>>(false); }
 
 StatusOr<LogSession*> OpenSession(StoreLoop& loop, const std::string& name, bool create) {
+  const blocking::Op op = blocking::Op::Open("opening log", name);
   return loop.Run<StatusOr<LogSession*>>(
-      {Late::kFailed, "opening log", name},
-      [&loop, name, create] { return loop.OpenLog(name, create); });
+      op, [&loop, name, gate = create ? op.gate : nullptr] { return loop.OpenLog(name, gate); });
 }
 
 StatusOr<std::vector<std::string>> Handle(const ConsumerHandler& handler,
@@ -87,9 +87,11 @@ Status Store::Consume(const std::string& log, const consume::ConsumerOptions& op
 StatusOr<std::unique_ptr<BlockingConsumer>> Store::OpenConsumer(
     const std::string& log, const consume::ConsumerOptions& options) {
   std::shared_ptr<StoreLoop> keep = loop_;  // another thread may destroy the store
+  const blocking::Op op = blocking::Op::Open("opening a consumer of log", log);
   auto opened = keep->Run<StatusOr<store::OpenedConsumer>>(
-      {Late::kFailed, "opening a consumer of log", log},
-      [loop = keep.get(), log, options] { return store::OpenConsumer(loop, log, options); });
+      op, [loop = keep.get(), log, options, gate = op.gate] {
+        return store::OpenConsumer(loop, log, options, gate);
+      });
   VLOG_RETURN_IF_ERROR(opened);
   return std::make_unique<BlockingConsumer>(std::move(keep), opened->id, opened->gate);
 }
@@ -127,9 +129,10 @@ Status BlockingConsumer::Run(const ConsumerHandler& handler) {
 
 StatusOr<std::unique_ptr<BlockingLease>> Store::OpenLease(const std::string& name,
                                                           Duration length) {
-  auto id = loop_->Run<StatusOr<HandleId>>(
-      {Late::kFailed, "opening lease", name},
-      [loop = loop_.get(), name, length] { return store::OpenLease(loop, name, length); });
+  const blocking::Op op = blocking::Op::Open("opening lease", name);
+  auto id = loop_->Run<StatusOr<HandleId>>(op, [loop = loop_.get(), name, length, gate = op.gate] {
+    return store::OpenLease(loop, name, length, gate);
+  });
   VLOG_RETURN_IF_ERROR(id);
   return std::make_unique<BlockingLease>(loop_, *id);
 }

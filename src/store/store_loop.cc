@@ -56,17 +56,30 @@ Task<StatusOr<LogSession*>> StoreLoop::OpenHome(std::optional<FirstLog> first) {
   ended_ = std::make_unique<async::Event>(scheduler());
   StatusOr<LogSession*> session = nullptr;
   if (first) {
-    auto call = std::make_shared<StoreCall>(*this, Late::kFailed);
-    auto open_log = [this, &first] { return OpenLog(first->name, first->create); };
+    const Op op = Op::Open(nullptr, "");
+    auto call = std::make_shared<StoreCall>(*this, op);
+    auto open_log = [&] { return OpenLog(first->name, first->create ? op.gate : nullptr); };
     session = co_await StoreCall::Attempt<StatusOr<LogSession*>>(call, open_log, nullptr);
+    if (Status error = call->End(session.status()); !error.ok()) session = std::move(error);
   }
   Status opened = home_->Opened(session.status());
   VLOG_CO_RETURN_IF_ERROR(opened);
   co_return session;
 }
 
-Task<StatusOr<LogSession*>> StoreLoop::OpenLog(std::string name, bool create) {
-  StatusOr<virtuallog::SharedLog*> log = co_await store_->OpenLog(std::move(name), create);
+Task<Status> StoreLoop::BeforeCreating(std::string name, std::shared_ptr<CreationGate> gate) {
+  const Status found = (co_await store_->OpenLog(std::move(name), /*create=*/false)).status();
+  if (absl::IsNotFound(found) && !gate->Pass())
+    co_return absl::CancelledError("the call has ended");
+  // The caller has better words for any other error.
+  co_return env::IsTransient(found) ? found : absl::OkStatus();
+}
+
+Task<StatusOr<LogSession*>> StoreLoop::OpenLog(std::string name,
+                                               std::shared_ptr<CreationGate> gate) {
+  StatusOr<virtuallog::SharedLog*> log = co_await store_->OpenLog(name, /*create=*/false);
+  if (absl::IsNotFound(log.status()) && gate != nullptr && gate->Pass())
+    log = co_await store_->OpenLog(name, /*create=*/true);
   VLOG_CO_RETURN_IF_ERROR(log);
   if (closed_) co_return ClosedError();
   auto it = sessions_.find(*log);

@@ -5,6 +5,7 @@
 #define VLOG_VIRTUALLOG_ACTS_H_
 
 #include <memory>
+#include <optional>
 #include <string>
 
 #include "virtuallog/reconfigurer.h"
@@ -13,8 +14,9 @@
 namespace vlog::virtuallog {
 
 // Results and errors are those of the functions that are named, with two more: kPermissionDenied,
-// nothing was done and nothing will be; and kUnknown for a change whose answer was lost. After OK
-// the chain that a client reads shows what was done.
+// nothing was done and nothing will be; and kUnknown for a change whose answer was lost, which may
+// still take effect. After any other result, no copy of the request takes effect. After OK the
+// chain that a client reads shows what was done.
 //
 // Thread rule: as SharedLog. Calls overlap.
 class Acts {
@@ -49,6 +51,15 @@ class Acts {
   // SharedLog::TrimToCursors().
   virtual Task<StatusOr<Lsn>> TrimToCursors(std::string log, Lsn to) {
     return Trim(std::move(log), to);
+  }
+  // Create() with OpenOptions::create_condition.
+  virtual Task<Status> CreateIf(std::string log, std::string kind, loglets::Placement placement,
+                                loglets::Policy policy, Condition /*condition*/) {
+    return Create(std::move(log), std::move(kind), std::move(placement), std::move(policy));
+  }
+  // SharedLog::LimitTrim() of the highest LSN. None: the caller has to check the tail itself.
+  virtual Task<StatusOr<std::optional<Lsn>>> TrimLimit(std::string /*log*/) {
+    co_return std::optional<Lsn>();
   }
 };
 

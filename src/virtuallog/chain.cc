@@ -66,8 +66,16 @@ std::optional<Lsn> Chain::EndOf(SegmentIndex index) const {
 
 bool Chain::Holds(ProposalId proposal) const {
   auto made = [&](const Segment& segment) { return segment.made.id == proposal; };
-  return std::any_of(segments_.begin(), segments_.end(), made) ||
-         std::find(recent_.begin(), recent_.end(), proposal) != recent_.end();
+  return std::any_of(segments_.begin(), segments_.end(), made) || Remembers(proposal);
+}
+
+bool Chain::Remembers(ProposalId change) const {
+  return std::find(recent_.begin(), recent_.end(), change) != recent_.end();
+}
+
+Chain Chain::WithChange(ProposalId change) && {
+  Remember(change);
+  return std::move(*this);
 }
 
 StatusOr<Chain> Chain::Extend(SegmentIndex replaces, Lsn end, Proposal successor, WallTime now,

@@ -120,6 +120,11 @@ class Chain {
   std::optional<Lsn> EndOf(SegmentIndex index) const;
   // True if this proposal made a segment or another change that the chain still remembers.
   bool Holds(ProposalId proposal) const;
+  // The chain remembers the IDs of its last 64 changes, and forgets the oldest first. So while it
+  // remembers one, it also remembers all that followed.
+  ProposalId last_change() const { return recent_.empty() ? ProposalId() : recent_.back(); }
+  bool Remembers(ProposalId change) const;
+  Chain WithChange(ProposalId change) &&;
 
   // kDataLoss if no changes lead from `older` to this chain: somebody wrote what he made up.
   Status CheckFollows(const Chain& older) const;

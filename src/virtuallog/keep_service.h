@@ -3,6 +3,7 @@
 #ifndef VLOG_VIRTUALLOG_KEEP_SERVICE_H_
 #define VLOG_VIRTUALLOG_KEEP_SERVICE_H_
 
+#include <memory>
 #include <optional>
 #include <string>
 #include <tuple>
@@ -10,6 +11,7 @@
 
 #include "async/task.h"
 #include "base/bytes.h"
+#include "base/condition.h"
 #include "base/protocol.h"
 #include "base/status.h"
 #include "virtuallog/chain_keeping.h"
@@ -63,6 +65,9 @@ struct KeepRequest {
       return std::tie(self.reads_notes, self.with_retention, self.leave_evicted, self.needed);
     }
   } more;
+  // Of new settings: on Chain::last_change(); see SharedLog::ChangeKeepingOnce(). Of a restore: as
+  // OpenOptions::create_condition.
+  Condition condition = {};
 
   static auto Fields(auto& self) {
     return std::tie(self.what, self.log, self.born, self.retention, self.archive, self.table,
@@ -151,7 +156,7 @@ struct KeepReply {
   }
 };
 
-// Thread rule: the Env's executor. Calls overlap, and each may be repeated.
+// Thread rule: the Env's executor. Calls overlap. After kUnknown, a change may still take effect.
 class KeepService {
  public:
   virtual ~KeepService() = default;
@@ -159,6 +164,10 @@ class KeepService {
   // object. kInvalidArgument says what to change.
   virtual Task<StatusOr<KeepReply>> Serve(KeepRequest request) = 0;
 };
+
+// For SharedLog::ChangeSettings().
+std::shared_ptr<KeepRequest> RequestToSet(Retention retention, bool force);
+std::shared_ptr<KeepRequest> RequestToSet(ArchiveOptions options, bool force);
 
 // "orders" for the table "orders-0123456789abcdef"; "" if that is not the name of a table.
 std::string LogOfTable(const std::string& table);

@@ -32,6 +32,8 @@ struct OpenOptions {
   // Who does what is more than to append and to read; null: this process. Outlives the log.
   Acts* acts = nullptr;
   Origin create_origin = {};
+  // On the version of the name: that of its register, or metastore::FloorOf() if it has none.
+  Condition create_condition = {};
 };
 
 struct DeleteOrder {
@@ -40,6 +42,9 @@ struct DeleteOrder {
   // moment may be acknowledged, and is gone.
   bool unsealed = false;
   std::string who = {};  // "": this process
+  // Chain::born() of the log that is meant. If that one is gone, the deletion is OK and spares a
+  // later log of the same name. None: whichever log has the name.
+  std::optional<SegmentIndex> born = {};
 };
 
 }  // namespace vlog::virtuallog

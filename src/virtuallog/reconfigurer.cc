@@ -100,12 +100,16 @@ Task<Status> Reconfigurer::Reconfigure(ReconfigureRequest request) {
     Status same = co_await context_.Look();
     VLOG_CO_RETURN_IF_ERROR(same);
     SegmentIndex before = context_.chain()->last().index;
+    const bool seals = request.kind == kMarkerKind;
     Status asked = co_await acts->Reconfigure(context_.log(), std::move(request));
     co_await context_.RefreshWithin(context_.round_trip().Nested(kShow));
     // That may have joined a read which began before the change.
     bool missed = asked.ok() && context_.chain()->last().index == before;
     if (missed) co_await context_.RefreshWithin(context_.round_trip().Nested(kShow));
-    co_return asked;
+    // A seal whose answer was lost has nothing left to change once the log has ended.
+    const bool proven = seals && absl::IsUnknown(asked) && !HasCause(asked, kCauseUnrepeatable) &&
+                        context_.chain()->ended() && !context_.deleted();
+    co_return proven ? absl::OkStatus() : asked;
   }
   if (!request.repair && request.kind != kMarkerKind) {
     Status room = context_.CheckRoomForSwap();

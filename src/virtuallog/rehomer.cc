@@ -8,33 +8,13 @@
 
 #include "base/rare.h"
 #include "loglets/stall_watch.h"
-#include "virtuallog/acts.h"
 #include "virtuallog/replica_check.h"
 #include "virtuallog/swap_guard.h"
 
 namespace vlog::virtuallog {
 namespace {
 
-// How long a writer waits for copies of what the end of a segment left on too few servers. Their
-// processes often come back within that; behind it come its later appends.
-constexpr Duration kCopiesPatience = std::chrono::seconds(3);
 constexpr Duration kMoveQueuePoll = std::chrono::milliseconds(50);
-
-// 0 unless the segment's replicas are an in-sync set.
-size_t MinInSync(const LogContext& context, SegmentIndex index) {
-  const Segment* segment = context.chain()->Find(index);
-  if (segment == nullptr) return 0;
-  StatusOr<loglets::LogletKind*> kind = context.factory().KindOf(segment->made);
-  return kind.ok() ? (*kind)->NeedsOf(segment->made.params).min_in_sync : 0;
-}
-
-bool HasCopies(const LogContext& context, SegmentIndex index) {
-  const Segment* segment = context.chain()->Find(index);
-  if (segment == nullptr || segment->least_copies == 0) return true;
-  size_t least = MinInSync(context, index);
-  if (least == 0) least = context.chain()->policy().least_copies;
-  return least > 0 && segment->least_copies >= least;
-}
 
 std::optional<int64_t> LastMoveOf(const Segment& segment) {
   if (!segment.rehomed) return std::nullopt;
@@ -64,8 +44,9 @@ std::shared_ptr<loglets::MoveSession> BeginMove(LogContext& context,
 }
 
 // Makes it count. Appends, swaps and truncates that come in between only cost another attempt.
+// `condition`, if any, then names the version that was written.
 Task<Status> WriteChain(LogContext& context, Segment old, loglets::Rehomed rehomed,
-                        Rehoming rehoming) {
+                        Rehoming rehoming, Condition* condition = nullptr) {
   ProposalId proposal(context.env().RandomId());
   for (;;) {
     std::shared_ptr<const Chain> chain = context.chain();
@@ -85,7 +66,12 @@ Task<Status> WriteChain(LogContext& context, Segment old, loglets::Rehomed rehom
     written = co_await CheckInService(&context.factory(), old.made, next->Find(old.index)->made,
                                       absl::StatusCode::kAborted);
     VLOG_CO_RETURN_IF_ERROR(written);
+    const uint64_t moved = MoveVersionOf(*next->Find(old.index));
     written = co_await context.CompareAndSet(version, *std::move(next));
+    if (written.ok() && condition != nullptr) {
+      if (condition->version) condition->version = moved;
+      condition->repeated = false;
+    }
     if (!absl::IsAborted(written)) co_return written;
     Status fresh = co_await context.Refresh();
     VLOG_CO_RETURN_IF_ERROR(fresh);
@@ -178,14 +164,15 @@ loglets::RehomeRequest RequestFor(LogContext& context, const Chain& chain, const
   return request;
 }
 
-Task<StatusOr<RehomeReport>> RecordMove(LogContext& context, RehomeOrder order, Segment segment,
+Task<StatusOr<RehomeReport>> RecordMove(LogContext& context, RehomeOrder& order, Segment segment,
                                         loglets::RehomeRequest request, loglets::Rehomed rehomed) {
   RehomeReport report;
   report.changed = rehomed.params != request.params || rehomed.least_copies != request.least_copies;
   report.least_copies = rehomed.least_copies;
   report.bytes = rehomed.bytes;
   report.what = rehomed.what;
-  if (!report.changed || order.only_plan) co_return std::move(report);
+  if ((!report.changed && !order.condition.repeated) || order.only_plan)
+    co_return std::move(report);
   Rehoming rehoming;
   rehoming.reason = order.reason;
   if (!report.what.empty()) absl::StrAppend(&rehoming.reason, ": ", report.what);
@@ -194,7 +181,7 @@ Task<StatusOr<RehomeReport>> RecordMove(LogContext& context, RehomeOrder order, 
   Status written;
   loglets::StallWatch watch(context.env().scheduler());
   for (bool again = true; again;) {
-    written = co_await WriteChain(context, segment, rehomed, rehoming);
+    written = co_await WriteChain(context, segment, rehomed, rehoming, &order.condition);
     watch.Note(written);
     again = absl::IsUnavailable(written) && !order.urgent && !(order.give_up && order.give_up());
     if (again) again = co_await watch.Retry();
@@ -206,7 +193,7 @@ Task<StatusOr<RehomeReport>> RecordMove(LogContext& context, RehomeOrder order, 
 
 // Sets `parts` to how many the segment has. Sets `again` if it has waited for another mover, which
 // may have finished, failed, or had another goal.
-Task<StatusOr<RehomeReport>> RehomePart(LogContext& context, RehomeOrder order, size_t part,
+Task<StatusOr<RehomeReport>> RehomePart(LogContext& context, RehomeOrder& order, size_t part,
                                         size_t* parts, bool* again) {
   Status fresh = co_await context.Refresh();
   VLOG_CO_RETURN_IF_ERROR(fresh);
@@ -215,6 +202,9 @@ Task<StatusOr<RehomeReport>> RehomePart(LogContext& context, RehomeOrder order, 
   if (found == nullptr)
     co_return absl::AbortedError("the segment to re-replicate is not in the log's chain");
   Segment segment = *found;
+  // WriteChain() fails if the segment differs from this one.
+  if (order.condition.version && *order.condition.version != MoveVersionOf(segment))
+    co_return Outdated("the segment's replicas");
   if (!chain->EndOf(segment.index))
     co_return absl::FailedPreconditionError(
         "the segment is not sealed yet, so it cannot be re-replicated");
@@ -246,11 +236,16 @@ Task<StatusOr<RehomeReport>> RehomePart(LogContext& context, RehomeOrder order, 
     co_return absl::AbortedError(Message(rehomed.status()));  // a truncate was quicker
   }
   VLOG_CO_RETURN_IF_ERROR(rehomed);
-  co_return co_await RecordMove(context, std::move(order), std::move(segment), std::move(request),
+  co_return co_await RecordMove(context, order, std::move(segment), std::move(request),
                                 *std::move(rehomed));
 }
 
 }  // namespace
+
+// A recall gives the index to another loglet, which has another ID.
+uint64_t MoveVersionOf(const Segment& segment) {
+  return segment.made.id.value() + static_cast<uint64_t>(LastMoveOf(segment).value_or(0));
+}
 
 // Each part counts once it has moved, so one that is slow or stuck holds up no other.
 Task<StatusOr<RehomeReport>> RehomeSegment(LogContext& context, RehomeOrder order) {
@@ -267,7 +262,7 @@ Task<StatusOr<RehomeReport>> RehomeSegment(LogContext& context, RehomeOrder orde
     StatusOr<RehomeReport> moved;
     for (bool again = true; std::exchange(again, false);)
       moved = co_await RehomePart(context, order, part, &parts, &again);
-    failed.Update(moved.status());
+    if (failed.ok() || absl::IsUnknown(moved.status())) failed = moved.status();
     if (!moved.ok()) continue;
     report.changed = report.changed || moved->changed;
     report.bytes += moved->bytes;
@@ -352,38 +347,6 @@ Task<Status> VerifyAndRelease(LogContext& context, LogletId id, Replica self, Of
                     context.env().ProcessName(), context.env().WallNow()};
   if (segment.rehomed) rehoming = *segment.rehomed;
   co_return co_await WriteChain(context, std::move(segment), std::move(same), std::move(rehoming));
-}
-
-Task<bool> AwaitCopies(LogContext& context, SegmentIndex segment) {
-  async::Scheduler& scheduler = context.env().scheduler();
-  Instant until = scheduler.Now() + context.round_trip().Handover(kCopiesPatience);
-  if (HasCopies(context, segment)) co_return true;
-
-  if (context.acts() != nullptr) {
-    StatusOr<bool> there = co_await context.acts()->AwaitCopies(context.log(), segment);
-    co_return there.ok() && *there;
-  }
-  env::Retry retry = context.NewRetry();
-  for (bool first = true; !HasCopies(context, segment); first = false) {
-    RehomeOrder order;
-    order.segment = segment;
-    order.reason = "too few replicas were up when it was sealed";
-    // A spare needs the whole segment. If that takes long, waiting for the replica is quicker.
-    order.replace_silent = first;
-    order.urgent = true;
-    order.give_up = [&scheduler, first, half = until - kCopiesPatience / 2] {
-      return scheduler.stopping() || (first && scheduler.Now() >= half);
-    };
-    // What became of it shows in the chain: the nodes do the same, and others that wait.
-    StatusOr<RehomeReport> moved = co_await RehomeSegment(context, std::move(order));
-    (void)moved;
-    if (HasCopies(context, segment)) break;
-    if (scheduler.Now() >= until) co_return false;
-    Instant again = std::min(until, retry.NextAttempt());
-    Status changed = co_await context.AwaitChange(context.version(), again);
-    if (absl::IsCancelled(changed)) co_return false;
-  }
-  co_return true;
 }
 
 }  // namespace vlog::virtuallog

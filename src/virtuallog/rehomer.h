@@ -12,6 +12,7 @@
 #include <functional>
 #include <string>
 
+#include "base/condition.h"
 #include "virtuallog/log_context.h"
 
 namespace vlog::virtuallog {
@@ -27,7 +28,11 @@ struct RehomeOrder {
   uint32_t fewest_replicas = 0;
   bool grow = false;    // adds replicas up to the log's target, and spreads them over the zones
   bool urgent = false;  // internal: a writer waits for it
+  Condition condition = {};  // on MoveVersionOf() the segment
 };
+
+// Changes with each move of the segment's replicas, and never recurs.
+uint64_t MoveVersionOf(const Segment& segment);
 
 struct RehomeReport {
   bool changed = false;       // the chain was, or would be

@@ -54,7 +54,12 @@ Task<StatusOr<std::unique_ptr<SharedLog>>> SharedLog::Open(env::Env& env,
   Status read = co_await shared->context_.Look();
   bool create = !options.create_with_kind.empty();
   for (int attempt = 0; create && attempt < kCreateAttempts && absl::IsNotFound(read); ++attempt) {
-    read = co_await shared->Create(options);
+    const Version name = std::max(shared->context_.version(), metastore::FloorOf(read));
+    if (name.value() > options.create_condition.version.value_or(UINT64_MAX))
+      co_return Outdated("the log of this name");
+    const bool asks = options.acts != nullptr && options.acts->Covers(options.create_with_kind);
+    Task<Status> creation = asks ? shared->AskToCreate(options, name) : shared->Create(options);
+    read = co_await std::move(creation);
     // Somebody else may have created it at the same moment, or moved its register.
     if (absl::IsAborted(read)) read = co_await shared->context_.Refresh();
   }
@@ -69,14 +74,19 @@ Task<StatusOr<std::unique_ptr<SharedLog>>> SharedLog::Open(env::Env& env,
   return Open(env, metastore, factory, std::move(log), OpenOptions());
 }
 
-Task<Status> SharedLog::Create(OpenOptions options) {
-  if (options.acts != nullptr && options.acts->Covers(options.create_with_kind)) {
-    Status made = co_await options.acts->Create(context_.log(), std::move(options.create_with_kind),
+Task<Status> SharedLog::AskToCreate(OpenOptions options, Version name) {
+  const Condition condition{.version = name.value()};
+  Status made = co_await options.acts->CreateIf(context_.log(), std::move(options.create_with_kind),
                                                 std::move(options.create_placement),
-                                                std::move(options.create_policy));
-    VLOG_CO_RETURN_IF_ERROR(made);
-    co_return co_await context_.Refresh();
-  }
+                                                std::move(options.create_policy), condition);
+  if (!made.ok() && (!absl::IsUnknown(made) || HasCause(made, kCauseUnrepeatable))) co_return made;
+  // Once the log exists, the condition of a lost request is false.
+  Status read = co_await context_.Refresh();
+  if (read.ok() || (made.ok() && !env::IsTransient(read))) co_return read;
+  co_return made.ok() ? absl::UnknownError("the log was created, but " + Message(read)) : made;
+}
+
+Task<Status> SharedLog::Create(OpenOptions options) {
   StatusOr<loglets::LogletKind*> kind = context_.factory().Find(options.create_with_kind);
   VLOG_CO_RETURN_IF_ERROR(kind);
   loglets::ProposeRequest propose;
@@ -142,9 +152,13 @@ Task<Status> SharedLog::Delete(env::Env& env, metastore::Metastore& metastore,
                                DeleteOrder order) {
   std::unique_ptr<SharedLog> shared(
       new SharedLog(env, metastore, factory, std::move(log), /*read_only=*/false));
-  Status deleted = co_await shared->DeleteThis(std::move(order));
+  bool begun = false;
+  Status deleted = co_await shared->DeleteThis(std::move(order), &begun);
   co_await shared->Close();
-  co_return deleted;
+  if (deleted.ok() || !begun) co_return deleted;
+  // Whoever finds one replica sealed completes the seal.
+  co_return absl::UnknownError("the log may be sealed or deleted, now or later: " +
+                               Message(deleted));
 }
 
 Task<Status> SharedLog::Delete(env::Env& env, metastore::Metastore& metastore,
@@ -154,11 +168,13 @@ Task<Status> SharedLog::Delete(env::Env& env, metastore::Metastore& metastore,
 
 // Sealed, so that nothing is acknowledged any more; then out of the chain; then off the disks. A
 // repeat goes on where an earlier attempt was interrupted.
-Task<Status> SharedLog::DeleteThis(DeleteOrder order) {
+Task<Status> SharedLog::DeleteThis(DeleteOrder order, bool* begun) {
   Status fits = CheckLength("the reason", order.reason, kMostReasonBytes);
   VLOG_CO_RETURN_IF_ERROR(fits);
   Status fresh = co_await context_.Refresh();
   if (context_.buried()) co_return co_await context_.DropDead();
+  const bool gone = fresh.ok() ? context_.chain()->born() != order.born : absl::IsNotFound(fresh);
+  if (order.born && gone) co_return absl::OkStatus();
   VLOG_CO_RETURN_IF_ERROR(fresh);
   // Once it is sealed it is too late to leave it as it was.
   Status known = co_await context_.CheckProtocol(kDeletesLogs);
@@ -173,12 +189,13 @@ Task<Status> SharedLog::DeleteThis(DeleteOrder order) {
     Version version = context_.version();
     if (!order.unsealed) {
       // Whoever finds it sealed before the chain is written ends the log.
-      Status sealed = co_await SealForGood(chain->last(), EncodeProposal(why));
+      Status sealed = co_await SealForGood(chain->last(), EncodeProposal(why), begun);
       VLOG_CO_RETURN_IF_ERROR(sealed);
     }
     if (context_.version() != version) continue;
     Chain next = chain->Delete(why, context_.env().WallNow());
     Status written = co_await context_.CompareAndSet(version, std::move(next));
+    *begun = *begun || written.ok() || absl::IsUnknown(written);
     if (!written.ok() && !absl::IsAborted(written)) co_return written;
     fresh = co_await context_.Refresh();
     if (!fresh.ok() && !context_.deleted()) co_return fresh;
@@ -187,11 +204,12 @@ Task<Status> SharedLog::DeleteThis(DeleteOrder order) {
 }
 
 // OK: it takes no more appends, or the chain has passed it.
-Task<Status> SharedLog::SealForGood(Segment last, std::string proposal) {
+Task<Status> SharedLog::SealForGood(Segment last, std::string proposal, bool* begun) {
   if (last.is_marker()) co_return absl::OkStatus();
   StatusOr<std::shared_ptr<loglets::Loglet>> opened = co_await context_.Open(last);
   VLOG_CO_RETURN_IF_ERROR(opened);
   std::shared_ptr<loglets::Loglet> loglet = *opened;
+  *begun = true;
   StatusOr<loglets::Sealed> sealed = co_await loglet->Seal(std::move(proposal));
   if (!absl::IsFailedPrecondition(sealed.status())) co_return sealed.status();
   Status fresh = co_await context_.Refresh();
@@ -220,7 +238,8 @@ std::unique_ptr<Appender> SharedLog::NewAppender() {
 std::unique_ptr<Appender> SharedLog::NewAppender(AppenderOptions options) {
   // A node refuses a whole batch; here only the record that is too large fails.
   size_t told = context_.factory().record_limit();
-  if (told > 0) options.max_record_bytes = std::min(options.max_record_bytes, told);
+  options.max_record_bytes =
+      std::min<size_t>(options.max_record_bytes, told > 0 ? told : UINT32_MAX);
   return std::make_unique<Appender>(context_, reconfigurer_, options);
 }
 
@@ -306,7 +325,10 @@ Task<StatusOr<RehomeReport>> SharedLog::Rehome(RehomeOrder order) {
   Acts* acts = context_.acts();
   if (acts == nullptr) co_return co_await RehomeSegment(context_, std::move(order));
   Status same = co_await context_.Look();
+  if (absl::IsUnknown(same)) same = absl::UnavailableError(Message(same));
   VLOG_CO_RETURN_IF_ERROR(same);
+  if (const Segment* segment = context_.chain()->Find(order.segment))
+    order.condition.version = MoveVersionOf(*segment);
   co_return co_await acts->Rehome(name(), std::move(order));
 }
 

@@ -18,6 +18,7 @@
 #include "virtuallog/reader.h"
 #include "virtuallog/reconfigurer.h"
 #include "virtuallog/rehomer.h"
+#include "virtuallog/trim_holds.h"
 
 namespace vlog::loglets {
 class TailChecks;
@@ -32,18 +33,6 @@ inline constexpr size_t kMostReasonBytes = 4096;
 struct Ownership {
   Lsn token;
   std::unique_ptr<Appender> appender;
-};
-
-struct StateHold {
-  enum class Owner { kNone, kStateMachine, kCursor };
-  Owner owner = Owner::kNone;
-  Lsn from;  // the first record that the owner needs; the tail if there is none
-};
-
-// The consumer that is furthest behind.
-struct ConsumerHold {
-  std::string consumer;
-  Lsn cursor;
 };
 
 class ConditionalWriter;
@@ -67,7 +56,8 @@ class SharedLog {
   // Gives up a log and all its records, for good. OK: there is none of this name any more; its
   // storage comes back soon, also on nodes that are away now. Whoever has it open gets kNotFound,
   // and a log that is made under its name is a new one. kNotFound: there never was one. Other
-  // errors: it may be there still, be ended, or be deleted; call again, until OK.
+  // errors: it is as it was. kUnknown: it may be there still, be ended, or be deleted, now or
+  // later; call again, until OK. A later log of the same name is not affected.
   static Task<Status> Delete(env::Env& env, metastore::Metastore& metastore,
                              loglets::LogletFactory& factory, std::string log, DeleteOrder order);
   static Task<Status> Delete(env::Env& env, metastore::Metastore& metastore,
@@ -108,6 +98,9 @@ class SharedLog {
   Task<StatusOr<Lsn>> TrimToCursors(Lsn to);
   Task<StatusOr<Lsn>> ForceTrim(Lsn to);      // without regard to consumers or state
   Task<StatusOr<StateHold>> FindStateHold();  // what a state that is stored in the log needs
+  // The lower of `to` and the tail. A caller that repeats a trim fixes its LSN with this first, so
+  // that no attempt can reach records that are appended later.
+  Task<StatusOr<Lsn>> LimitTrim(Lsn to);
   // Where Trim() stops, by the consumers that this program may read; none without consumers.
   Task<StatusOr<std::optional<ConsumerHold>>> FindHold();
   // The first position that is not trimmed, as far as the copies that answer know.
@@ -122,6 +115,9 @@ class SharedLog {
   // Returns the tail once all records below it are in the store. kUnavailable: no node can upload.
   Task<StatusOr<Lsn>> ArchiveNow();
   Task<StatusOr<Lsn>> ArchiveNow(std::function<void(Lsn archived, Lsn tail)> progress);
+  // One attempt of either. The first one sets the condition of `request`, under which further
+  // attempts are safe.
+  Task<Status> ChangeSettings(std::shared_ptr<KeepRequest> request);
   // Any other request about this log.
   Task<StatusOr<KeepReply>> AskKeeper(KeepRequest request) {
     return context_.AskKeeper(std::move(request));
@@ -131,6 +127,10 @@ class SharedLog {
   // An error of `change` ends the call.
   using KeepingChange = std::function<Status(const Chain&, Keeping&)>;
   Task<Status> ChangeKeeping(KeepingChange change);
+  // The same, and at most once for all requests with this condition. The chain then remembers
+  // Condition::call. kAborted: it has forgotten the change that the condition names, so it cannot
+  // tell whether the call has taken effect.
+  Task<Status> ChangeKeepingOnce(KeepingChange change, Condition condition);
   // Trims the loglets, but not an archived log. REQUIRES: a trim or an eviction has reached `to`.
   Task<StatusOr<Lsn>> Release(Lsn to);
   // The same for an LSN of `segment`. kAborted once that has left the chain, because the records
@@ -215,8 +215,9 @@ class SharedLog {
   SharedLog(env::Env& env, metastore::Metastore& metastore, loglets::LogletFactory& factory,
             std::string log, bool read_only);
   Task<Status> Create(OpenOptions options);
-  Task<Status> DeleteThis(DeleteOrder order);
-  Task<Status> SealForGood(Segment last, std::string proposal);
+  Task<Status> AskToCreate(OpenOptions options, Version name);
+  Task<Status> DeleteThis(DeleteOrder order, bool* begun);
+  Task<Status> SealForGood(Segment last, std::string proposal, bool* begun);
   // In the segment that holds `to`: the trim point in force there, or at least `to`.
   Task<StatusOr<Lsn>> TrimSegment(Lsn to, Released in);
   // Where its loglet is now.
@@ -236,6 +237,7 @@ class SharedLog {
   Reconfigurer reconfigurer_;
   std::unique_ptr<ConditionalWriter> conditional_;  // of AppendAt()
   std::unique_ptr<loglets::TailChecks> tail_checks_;
+  Lsn trim_limit_;  // the highest that LimitTrim() has found
 };
 
 }  // namespace vlog::virtuallog

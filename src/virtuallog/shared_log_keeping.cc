@@ -11,8 +11,25 @@ namespace {
 constexpr Duration kYieldToSwap = std::chrono::milliseconds(50);
 constexpr Duration kAskAgain = std::chrono::seconds(10);
 constexpr size_t kTableIdDigits = 16;
+constexpr int kSettingAttempts = 5;
 
 }  // namespace
+
+std::shared_ptr<KeepRequest> RequestToSet(Retention retention, bool force) {
+  auto request = std::make_shared<KeepRequest>();
+  request->what = KeepRequest::What::kSetRetention;
+  request->retention = retention;
+  request->force = force;
+  return request;
+}
+
+std::shared_ptr<KeepRequest> RequestToSet(ArchiveOptions options, bool force) {
+  auto request = std::make_shared<KeepRequest>();
+  request->what = KeepRequest::What::kSetArchive;
+  request->archive = std::move(options);
+  request->force = force;
+  return request;
+}
 
 std::string LogOfTable(const std::string& table) {
   size_t dash = table.rfind('-');
@@ -22,23 +39,34 @@ std::string LogOfTable(const std::string& table) {
 }
 
 Task<Status> SharedLog::SetRetention(Retention retention, bool force) {
-  KeepRequest request;
-  request.what = KeepRequest::What::kSetRetention;
-  request.retention = retention;
-  request.force = force;
-  StatusOr<KeepReply> reply = co_await AskKeeper(std::move(request));
-  VLOG_CO_RETURN_IF_ERROR(reply);
-  co_return co_await context_.Refresh();
+  return ChangeSettings(RequestToSet(retention, force));
 }
 
 Task<Status> SharedLog::SetArchive(ArchiveOptions options, bool force) {
-  KeepRequest request;
-  request.what = KeepRequest::What::kSetArchive;
-  request.archive = std::move(options);
-  request.force = force;
-  StatusOr<KeepReply> reply = co_await AskKeeper(std::move(request));
-  VLOG_CO_RETURN_IF_ERROR(reply);
-  co_return co_await context_.Refresh();
+  return ChangeSettings(RequestToSet(std::move(options), force));
+}
+
+Task<Status> SharedLog::ChangeSettings(std::shared_ptr<KeepRequest> request) {
+  Condition& condition = request->condition;
+  StatusOr<KeepReply> reply;
+  for (int attempt = 0; attempt < kSettingAttempts; ++attempt) {
+    // While no request is in doubt, a newer version is as safe as the old one.
+    if (!condition.repeated) {
+      Status fresh = co_await context_.Look();
+      if (absl::IsUnknown(fresh)) fresh = absl::UnavailableError(Message(fresh));
+      VLOG_CO_RETURN_IF_ERROR(fresh);
+      const ProposalId last = context_.chain()->last_change();
+      if (last != ProposalId()) condition = {last.value(), ProposalId(env().RandomId())};
+    }
+    reply = co_await AskKeeper(*request);
+    if (condition.repeated || !HasCause(reply.status(), kCauseOutdated)) break;
+  }
+  Status done = reply.status();
+  if (done.ok()) done = co_await context_.Refresh();
+  if (reply.ok() && env::IsTransient(done))
+    done = absl::UnknownError("the setting was changed, but " + Message(done));
+  condition.repeated = condition.repeated || absl::IsUnknown(done);
+  co_return done;
 }
 
 Task<StatusOr<Lsn>> SharedLog::LsnAt(WallTime time) {
@@ -144,13 +172,22 @@ Task<Status> SharedLog::ReplaceFirst(Segment first, Segment copy, Lsn end) {
 }
 
 Task<Status> SharedLog::ChangeKeeping(KeepingChange change) {
+  return ChangeKeepingOnce(std::move(change), Condition());
+}
+
+Task<Status> SharedLog::ChangeKeepingOnce(KeepingChange change, Condition condition) {
   Instant yield_until = env().scheduler().Now() + context_.round_trip().Operation(kYieldToSwap);
   Status fresh = co_await context_.Refresh();
-  for (;;) {
+  for (bool proposed = false;;) {
     if (deleted()) co_return context_.Deleted();
     VLOG_CO_RETURN_IF_ERROR(fresh);
     std::shared_ptr<const Chain> chain = context_.chain();
     Version version = context_.version();
+    if (condition.version && chain->Remembers(condition.call)) co_return absl::OkStatus();
+    if (condition.version && !chain->Remembers(ProposalId(*condition.version))) {
+      const Status outdated = Outdated("the log's chain");
+      co_return proposed ? absl::UnknownError(Message(outdated)) : outdated;
+    }
     if (chain->intent() && env().scheduler().Now() < yield_until) {
       fresh = co_await context_.AwaitChange(version, yield_until);
       if (absl::IsDeadlineExceeded(fresh)) fresh = absl::OkStatus();
@@ -159,9 +196,11 @@ Task<Status> SharedLog::ChangeKeeping(KeepingChange change) {
     const Keeping before = chain->keeping() == nullptr ? Keeping() : *chain->keeping();
     Keeping keeping = before;
     Status changed = change(*chain, keeping);
-    if (!changed.ok() || keeping == before) co_return changed;
+    if (!changed.ok() || (keeping == before && !condition.repeated)) co_return changed;
     StatusOr<Chain> next = chain->WithKeeping(std::move(keeping));
     VLOG_CO_RETURN_IF_ERROR(next);
+    if (condition.version) next = (*std::move(next)).WithChange(condition.call);
+    proposed = true;
     Status written = co_await context_.CompareAndSet(version, *std::move(next));
     if (!absl::IsAborted(written)) co_return written;
     if (context_.version() == version) fresh = co_await context_.Refresh();

@@ -3,6 +3,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "virtuallog/consumer_log.h"
+#include "virtuallog/machine_log.h"
 #include "virtuallog/read_aheads.h"
 #include "virtuallog/shared_log.h"
 
@@ -26,7 +27,32 @@ Status PartlyDone(const Status& why) {
   return absl::UnknownError("the trim may have taken effect in whole or in part: " + Message(why));
 }
 
+Task<StatusOr<Lsn>> TailToTrim(SharedLog* log) {
+  StatusOr<Lsn> tail = co_await log->CheckTail();
+  // The chain is too long for a successor, and only a trim of its sealed segments helps.
+  if (absl::IsInvalidArgument(tail.status())) tail = log->known_chain()->last().base;
+  co_return tail;
+}
+
+// Without LogServices::machine_hold, a state machine's log is recognized but cannot be judged.
+Task<Status> CheckNoMachine(SharedLog* log, Lsn tail) {
+  const StatusOr<std::optional<Lsn>> start = co_await FindMachineStart(*log, tail);
+  if (!start.ok()) co_return CannotTell("a state machine", start.status());
+  if (!start->has_value()) co_return absl::OkStatus();
+  co_return absl::InvalidArgumentError(
+      "nothing was trimmed, because the log '" + log->name() +
+      "' belongs to a state machine and this program cannot tell which records it needs; open the "
+      "log through a store or with client::RegisterKinds(), or force the trim");
+}
+
 }  // namespace
+
+StatusOr<Lsn> AfterLostTrim(Lsn to, Lsn point) {
+  if (point >= to) return point;
+  return Unrepeatable(absl::UnknownError(absl::StrCat(
+      "the log is trimmed up to LSN ", point.value(),
+      ", but an attempt whose answer was lost may still trim it up to LSN ", to.value())));
+}
 
 Task<StatusOr<Lsn>> SharedLog::Trim(Lsn to) {
   if (context_.acts() != nullptr) co_return co_await AskToTrim(to, &Acts::Trim);
@@ -35,10 +61,24 @@ Task<StatusOr<Lsn>> SharedLog::Trim(Lsn to) {
   co_return co_await TrimToCursors(std::min(to, hold->from));
 }
 
+Task<StatusOr<Lsn>> SharedLog::LimitTrim(Lsn to) {
+  if (to <= trim_limit_) co_return to;
+  StatusOr<std::optional<Lsn>> told = std::optional<Lsn>();
+  if (Acts* acts = context_.acts()) told = co_await acts->TrimLimit(name());
+  StatusOr<Lsn> limit = told.ok() ? told->value_or(Lsn()) : StatusOr<Lsn>(told.status());
+  if (told.ok() && !told->has_value()) {
+    limit = co_await TailToTrim(this);
+    // This client may trim but not read, and an older node does not tell it the tail.
+    if (absl::IsPermissionDenied(limit.status())) co_return to;
+  }
+  if (absl::IsUnknown(limit.status())) co_return absl::UnavailableError(Message(limit.status()));
+  VLOG_CO_RETURN_IF_ERROR(limit);
+  trim_limit_ = std::max(trim_limit_, *limit);
+  co_return std::min(to, *limit);
+}
+
 Task<StatusOr<StateHold>> SharedLog::FindStateHold() {
-  StatusOr<Lsn> tail = co_await CheckTail();
-  // The chain is too long for a successor, and only a trim of its sealed segments helps.
-  if (absl::IsInvalidArgument(tail.status())) tail = context_.chain()->last().base;
+  StatusOr<Lsn> tail = co_await TailToTrim(this);
   VLOG_CO_RETURN_IF_ERROR(tail);
   StatusOr<bool> has_state = co_await HoldsState(*this, *tail);
   if (!has_state.ok())
@@ -48,9 +88,13 @@ Task<StatusOr<StateHold>> SharedLog::FindStateHold() {
     if (!last.ok()) co_return CannotTell("a consumer", last.status());
     if (last->state) co_return StateHold{StateHold::Owner::kCursor, last->at};
   }
-  StatusOr<std::optional<Lsn>> needed = std::optional<Lsn>();
-  if (const auto& find = context_.factory().services().machine_hold)
-    needed = co_await find(*this, *tail);
+  const auto& find = context_.factory().services().machine_hold;
+  if (!find) {
+    Status plain = co_await CheckNoMachine(this, *tail);
+    VLOG_CO_RETURN_IF_ERROR(plain);
+    co_return StateHold{StateHold::Owner::kNone, *tail};
+  }
+  StatusOr<std::optional<Lsn>> needed = co_await find(*this, *tail);
   if (!needed.ok()) co_return CannotTell("a state machine", needed.status());
   if (needed->has_value()) co_return StateHold{StateHold::Owner::kStateMachine, **needed};
   co_return StateHold{StateHold::Owner::kNone, *tail};
@@ -75,9 +119,11 @@ Task<StatusOr<Lsn>> SharedLog::AskToTrim(Lsn to,
   // Nodes of older versions do not check which log of this name is meant.
   Status same = co_await context_.Look();
   VLOG_CO_RETURN_IF_ERROR(same);
-  Task<StatusOr<Lsn>> asked = (acts->*trim)(name(), to);
+  StatusOr<Lsn> limit = co_await LimitTrim(to);
+  VLOG_CO_RETURN_IF_ERROR(limit);
+  Task<StatusOr<Lsn>> asked = (acts->*trim)(name(), *limit);
   StatusOr<Lsn> point = co_await std::move(asked);
-  context_.read_aheads().Discard(point.value_or(to));
+  context_.read_aheads().Discard(point.value_or(*limit));
   co_return point;
 }
 

@@ -2,6 +2,8 @@
 """One table of destructive calls through every interface: guards_test.py BUILD_DIR [TEST...]"""
 
 import os
+import signal
+import time
 
 import embedding_rig
 import fixture
@@ -116,6 +118,22 @@ class Guards(embedding_rig.Rig):
     def test_with_tls(self):
         self.secure(3)
         self.run_table(self.connect())
+
+    def test_an_open_that_has_failed_creates_no_log(self):
+        nodes = self.start(3)
+        with vl.connect(self.addresses(), timeout=1) as store:
+            for node in nodes:
+                node.process.send_signal(signal.SIGSTOP)
+                self.addCleanup(node.process.send_signal, signal.SIGCONT)
+            for opening in store.log, store.lease:
+                with self.assertRaises((vl.Unavailable, TimeoutError)):
+                    opening("late")
+            for node in nodes:
+                node.process.send_signal(signal.SIGCONT)
+            # The attempts above go on in the background, and end before this creation does.
+            self.vlog("create", "other")
+            time.sleep(2)
+            self.assertEqual(self.vlog("logs").split(), ["other"])
 
     def test_in_a_directory(self):
         with vl.open(self.path("data")) as self.store:

@@ -134,7 +134,7 @@ class RestoreRun {
                             restore);
     first = chosen_.size() - cursors;
     co_await async::ForEach(&shell_.scheduler(), cursors, kRestoresAtOnce, restore);
-    if (restored_ == 0 && !arguments_.all) co_return code_;
+    if (restored_ == 0 && !arguments_.all) co_return Code();
     Status rewound = co_await AdoptConsumers(&shell_.store(), births_, unchecked_);
     if (!rewound.ok())
       code_ = Fail(
@@ -150,12 +150,12 @@ class RestoreRun {
                "name a table with 'vlog restore STORE TABLE', or choose one cluster's tables with "
                "--all --writer ID");
     }
-    if (restored_ == 0) co_return code_;
+    if (restored_ == 0) co_return Code();
     if (shell_.on_cluster() && !has_permissions_)
       Say("no permissions or revocations were restored; check 'vlog access list'");
     Say("LSNs from the end of a restored log on are used again: discard saved positions and the "
         "local stores of state machines");
-    co_return code_;
+    co_return Code();
   }
 
  private:
@@ -306,7 +306,11 @@ class RestoreRun {
     PrintSaved(shell_, saved);
   }
 
+  // No other failure hides a restore that may still take effect.
+  [[nodiscard]] int Code() const { return in_doubt_ ? kUnknownOutcome : code_; }
+
   void Report(const std::string& log, const Status& failed) {
+    in_doubt_ = in_doubt_ || absl::IsUnknown(failed);
     Status named = arguments_.all ? Annotate(failed, "log " + log) : failed;
     if (arguments_.all && absl::IsAlreadyExists(failed)) {
       Say("log " + log + ": it exists, and is left as it is");
@@ -338,6 +342,7 @@ class RestoreRun {
   size_t restored_ = 0;
   size_t refused_ = 0;
   int code_ = kDone;
+  bool in_doubt_ = false;
 };
 
 }  // namespace

@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "base/condition.h"
 #include "base/ids.h"
 #include "base/protocol.h"
 #include "base/status.h"
@@ -67,6 +68,7 @@ struct MemberChange {
   std::optional<Act> act = {};  // what is written down of it, if all nodes can read that
   // The disks in service that its plan saw; with others it fails with kAborted. Empty: any.
   std::vector<Replica> expected = {};
+  Condition condition = {};  // on the version of the log catalog
 };
 // The directory after that; the same once it is done. kFailedPrecondition: nobody would be left to
 // vote, or a disk would join that was retired. kInvalidArgument: a node would vote twice.

@@ -121,10 +121,13 @@ Task<Status> PaxosMetastore::ChangeMembers(MemberChange members) {
     if (!known.ok()) members.act.reset();
   }
   auto refused = std::make_shared<Status>();
-  auto apply = [members, refused](Directory& directory) {
-    StatusOr<Directory> next = Change(directory, members);
+  auto apply = [this, members, refused](Directory& directory) {
+    const Condition& condition = members.condition;
+    StatusOr<Directory> next = Outdated("the log catalog");
+    if (!condition.version || Version(*condition.version) == decoded_version_)
+      next = Change(directory, members);
     *refused = next.status();
-    if (!next.ok() || *next == directory) return false;
+    if (!next.ok() || *next == directory) return next.ok() && condition.repeated;
     directory = *std::move(next);
     if (members.act) directory.access.Note(*members.act);
     return true;

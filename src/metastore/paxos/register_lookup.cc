@@ -129,7 +129,7 @@ Task<StatusOr<Chosen>> PaxosMetastore::Locate(std::string log, Instant deadline)
   if (anchor == newest->logs.end() || IsPurgedAt(log, anchor->second)) {
     if (newest->engine != EngineId()) co_return OnEngine();
     Status none = absl::NotFoundError("there is no log '" + log + "'");
-    co_return newest->floor == Version() ? none : Purged(none);
+    co_return newest->floor == Version() ? none : PurgedBelow(none, newest->floor);
   }
   co_return co_await LocateByAnchor(log, anchor->second, deadline);
 }

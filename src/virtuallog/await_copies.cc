@@ -1,0 +1,64 @@
+// Waits until the records of a sealed segment have the replicas that the log promises.
+#include <algorithm>
+
+#include "virtuallog/acts.h"
+#include "virtuallog/rehomer.h"
+
+namespace vlog::virtuallog {
+namespace {
+
+// How long a writer waits for copies of what the end of a segment left on too few servers. Their
+// processes often come back within that; behind it come its later appends.
+constexpr Duration kCopiesPatience = std::chrono::seconds(3);
+
+// 0 unless the segment's replicas are an in-sync set.
+size_t MinInSync(const LogContext& context, SegmentIndex index) {
+  const Segment* segment = context.chain()->Find(index);
+  if (segment == nullptr) return 0;
+  StatusOr<loglets::LogletKind*> kind = context.factory().KindOf(segment->made);
+  return kind.ok() ? (*kind)->NeedsOf(segment->made.params).min_in_sync : 0;
+}
+
+bool HasCopies(const LogContext& context, SegmentIndex index) {
+  const Segment* segment = context.chain()->Find(index);
+  if (segment == nullptr || segment->least_copies == 0) return true;
+  size_t least = MinInSync(context, index);
+  if (least == 0) least = context.chain()->policy().least_copies;
+  return least > 0 && segment->least_copies >= least;
+}
+
+}  // namespace
+
+Task<bool> AwaitCopies(LogContext& context, SegmentIndex segment) {
+  async::Scheduler& scheduler = context.env().scheduler();
+  Instant until = scheduler.Now() + context.round_trip().Handover(kCopiesPatience);
+  if (HasCopies(context, segment)) co_return true;
+
+  if (context.acts() != nullptr) {
+    StatusOr<bool> there = co_await context.acts()->AwaitCopies(context.log(), segment);
+    co_return there.ok() && *there;
+  }
+  env::Retry retry = context.NewRetry();
+  for (bool first = true; !HasCopies(context, segment); first = false) {
+    RehomeOrder order;
+    order.segment = segment;
+    order.reason = "too few replicas were up when it was sealed";
+    // A spare needs the whole segment. If that takes long, waiting for the replica is quicker.
+    order.replace_silent = first;
+    order.urgent = true;
+    order.give_up = [&scheduler, first, half = until - kCopiesPatience / 2] {
+      return scheduler.stopping() || (first && scheduler.Now() >= half);
+    };
+    // What became of it shows in the chain: the nodes do the same, and others that wait.
+    StatusOr<RehomeReport> moved = co_await RehomeSegment(context, std::move(order));
+    (void)moved;
+    if (HasCopies(context, segment)) break;
+    if (scheduler.Now() >= until) co_return false;
+    Instant again = std::min(until, retry.NextAttempt());
+    Status changed = co_await context.AwaitChange(context.version(), again);
+    if (absl::IsCancelled(changed)) co_return false;
+  }
+  co_return true;
+}
+
+}  // namespace vlog::virtuallog
