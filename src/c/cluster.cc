@@ -2,7 +2,7 @@
 #include "base/json_text.h"
 #include "c/op.h"
 #include "c/vlog_cluster.h"
-#include "client/cluster_admin.h"
+#include "client/member_attempts.h"
 
 namespace vlog::c {
 namespace {
@@ -63,21 +63,22 @@ vlog_op* vlog_cluster_status(vlog_store* store) {
 vlog_op* vlog_cluster_add(vlog_store* store, uint64_t node, const char* address) {
   return Guarded([=] {
     return BeginChange(store, {Late::kRepeatable, "adding node", absl::StrCat(node)},
-                       client::AddNode, node, TextOr(address));
+                       client::AttemptToAdd, client::FirstAttempt(), node, TextOr(address));
   });
 }
 
 vlog_op* vlog_cluster_drain(vlog_store* store, uint64_t node) {
   return Guarded([=] {
     return BeginChange(store, {Late::kRepeatable, "draining node", absl::StrCat(node)},
-                       client::DrainNode, node);
+                       client::AttemptToDrain, client::FirstAttempt(), node);
   });
 }
 
 vlog_op* vlog_cluster_remove(vlog_store* store, uint64_t node, int allow_fewer_copies) {
   return Guarded([=] {
     return BeginChange(store, {Late::kRepeatable, "removing node", absl::StrCat(node)},
-                       client::RemoveNode, node, allow_fewer_copies != 0);
+                       client::AttemptToRemove, client::FirstAttempt(), node,
+                       allow_fewer_copies != 0);
   });
 }
 

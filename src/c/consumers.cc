@@ -48,7 +48,7 @@ vlog_op* vlog_consumer_open(vlog_log* log, const vlog_consumer_options* options)
     StatusOr<consume::ConsumerOptions> taken = TakeConsumer(options);
     VLOG_RETURN_IF_ERROR(taken);
     StoreLoop* loop = log->log->loop().get();
-    Op op = Op::Open("opening a consumer of log", log->log->session()->log.name());
+    Op op = Op::Gated(Late::kFailed, "opening a consumer of log", log->log->session()->log.name());
     auto make = [loop, op, taken = *taken](const auto&) {
       return store::OpenConsumer(loop, op.name, taken, op.gate);
     };
@@ -179,7 +179,7 @@ vlog_op* vlog_lease_open(vlog_store* store, const char* name, uint32_t lease_ms)
     if (name == nullptr) return Missing("name");
     StoreLoop* loop = store->loop.get();
     Duration length = lease_ms == 0 ? consume::ConsumerOptions().lease : WaitOf(lease_ms);
-    Op op = Op::Open("opening lease", name);
+    Op op = Op::Gated(Late::kFailed, "opening lease", name);
     auto make = [loop, op, length](const auto&) {
       return store::OpenLease(loop, op.name, length, op.gate);
     };

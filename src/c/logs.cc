@@ -146,8 +146,13 @@ vlog_op* vlog_begin_tail(vlog_log* log) {
 }
 
 vlog_op* vlog_begin_trim(vlog_log* log, uint64_t to, int force) {
-  return BeginForLsn(log, Late::kRepeatable, "trimming log",
-                     blocking::RepeatedTrim(Lsn(to), force != 0));
+  return Guarded([=]() -> StatusOr<vlog_op*> {
+    if (log == nullptr) return Missing("log");
+    LogSession* session = log->log->session();
+    const blocking::RepeatedTrim trim(session->log.name(), Lsn(to), force != 0);
+    auto make = [session, trim](const auto&) { return trim(session->log); };
+    return BeginTask<Lsn>(log->log->loop(), trim.op(), make, ToOutcome);
+  });
 }
 
 vlog_op* vlog_begin_reconfigure(vlog_log* log, const char* kind, const char* reason) {

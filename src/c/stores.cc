@@ -185,7 +185,7 @@ vlog_op* vlog_store_log(vlog_store* store, const char* name, uint32_t flags) {
     if (store == nullptr) return Missing("store");
     if (name == nullptr) return Missing("name");
     if ((flags & ~uint32_t{VLOG_MUST_EXIST}) != 0) return UnknownOption();
-    Op op = Op::Open("opening log", name);
+    Op op = Op::Gated(Late::kFailed, "opening log", name);
     auto open = [loop = store->loop.get(), op, flags](const auto&) {
       return loop->OpenLog(op.name, flags == 0 ? op.gate : nullptr);
     };
@@ -219,10 +219,9 @@ vlog_op* vlog_store_delete(vlog_store* store, const char* name) {
   return Guarded([=]() -> StatusOr<vlog_op*> {
     if (store == nullptr) return Missing("store");
     if (name == nullptr) return Missing("name");
-    return BeginTask(store->loop, {Late::kOnce, "deleting log", name},
-                     [loop = store->loop.get(), log = std::string(name)] {
-                       return loop->store().DeleteLog(log);
-                     });
+    const Op op = Op::Gated(Late::kOnce, "deleting log", name);
+    return BeginTask(store->loop, op,
+                     [loop = store->loop.get(), op] { return loop->DeleteLog(op.name, op.gate); });
   });
 }
 

@@ -120,8 +120,6 @@ Task<StatusOr<std::optional<Lsn>>> AskedActs::TrimLimit(std::string log) {
   ActCall call = CallOf(server::kTrimMethod, std::move(log), What::kLook);
   call.request.only_plan = true;
   StatusOr<ActReply> reply = co_await caller_.Run(std::move(call));
-  // The refusal of the trim itself names the permission that it needs.
-  if (absl::IsPermissionDenied(reply.status())) co_return std::optional<Lsn>();
   VLOG_CO_RETURN_IF_ERROR(reply);
   co_return reply->done ? std::optional(reply->lsn) : std::nullopt;
 }

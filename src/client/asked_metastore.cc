@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_split.h"
 #include "client/cluster_view.h"
+#include "env/retry.h"
 
 namespace vlog::client {
 namespace {
@@ -142,6 +143,10 @@ Task<Status> AskedMetastore::ChangeMembers(metastore::MemberChange change) {
 
 // Who did it the node writes, from the certificate.
 Task<Status> AskedMetastore::ChangeAccess(metastore::AccessChange change, metastore::Act act) {
+  // The change is sent only once, so a read first finds a node and a connection that work.
+  const StatusOr<metastore::Anchor> catalog = co_await ReadAcceptors(metastore::kDirectoryLog);
+  if (env::IsTransient(catalog.status()))
+    co_return absl::UnavailableError(Message(catalog.status()));
   ActCall call = MetastoreCallOf(server::kAccessMethod, std::string(), ActRequest::What::kDo);
   call.request.access = std::move(change);
   call.request.reason = std::move(act.why);

@@ -13,6 +13,7 @@
 #include "client/following_metastore.h"
 #include "client/kinds.h"
 #include "client/placement_plan.h"
+#include "client/shared_disks.h"
 #include "env/real/real_env.h"
 #include "metastore/cluster/node_metastore.h"
 #include "metastore/engine/engine_metastore.h"
@@ -27,31 +28,6 @@ constexpr char kNoDisk[] = "/nonexistent";
 constexpr int kUnwindTurns = 8;
 // Where the nodes do not say, as those of older versions.
 constexpr char kFirstKind[] = "sequencer";
-// For a node to say whether its disk is full.
-constexpr Duration kDiskAnswer = std::chrono::seconds(1);
-
-// The appenders of all logs share one question about full disks, and its answer for a while.
-struct SharedDisks {
-  explicit SharedDisks(async::Scheduler& scheduler) : scheduler(scheduler), answered(scheduler) {}
-
-  static Task<loglets::FullDisks> Get(std::shared_ptr<SharedDisks> self,
-                                      Task<loglets::FullDisks> ask) {
-    if (self->holds_until == Instant::Max()) {
-      (void)co_await self->answered.Wait();
-    } else if (self->scheduler.Now() >= self->holds_until) {
-      self->holds_until = Instant::Max();
-      self->full = co_await std::move(ask);
-      self->holds_until = self->scheduler.Now() + kDiskAnswer / 2;
-      self->answered.NotifyAll();
-    }
-    co_return self->full;
-  }
-
-  async::Scheduler& scheduler;
-  async::Event answered;
-  Instant holds_until;
-  loglets::FullDisks full;
-};
 
 // "node 2 at HOST:PORT, node 3 at HOST:PORT"
 std::string UnreachableNodes(rpc::Peers& peers) {
@@ -272,6 +248,13 @@ Task<StatusOr<virtuallog::SharedLog*>> Cluster::OpenOrCreateLog(std::string name
   return OpenOrCreateLog(std::move(name), NewLog());
 }
 
+Task<StatusOr<virtuallog::SharedLog*>> Cluster::AttemptToCreate(std::string name,
+                                                                Condition* attempts) {
+  virtuallog::OpenOptions options = OptionsOf(NewLog());
+  options.attempts = attempts;
+  return Open(std::move(name), std::move(options));
+}
+
 Task<StatusOr<virtuallog::SharedLog*>> Cluster::CreateLog(std::string name, NewLog made) {
   StatusOr<virtuallog::SharedLog*> existing = co_await OpenLog(name);
   if (existing.ok())
@@ -361,6 +344,7 @@ Task<Status> Cluster::DeleteLog(std::string name, virtuallog::DeleteOrder order)
     const StatusOr<virtuallog::Chain> chain = virtuallog::Chain::Decode(value->value);
     if (chain.ok()) order.born = chain->born();
   }
+  if (order.is_wanted && !order.is_wanted()) co_return absl::CancelledError("nothing was deleted");
   bool asks =
       metastore_->asks() || (engine_ != nullptr && on_engine_->root().cluster != ClusterId());
   Task<Status> deletion =

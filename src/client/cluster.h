@@ -88,6 +88,8 @@ class Cluster : public virtuallog::LogStore {
   Task<StatusOr<virtuallog::SharedLog*>> OpenLog(std::string name, bool create) override {
     return create ? OpenOrCreateLog(std::move(name)) : OpenLog(std::move(name));
   }
+  Task<StatusOr<virtuallog::SharedLog*>> AttemptToCreate(std::string name,
+                                                         Condition* attempts) override;
   // As OpenLog(), but the caller owns the object, and closes it before this one.
   Task<StatusOr<std::unique_ptr<virtuallog::SharedLog>>> OpenOwnedLog(std::string name,
                                                                       bool create);
@@ -95,7 +97,7 @@ class Cluster : public virtuallog::LogStore {
   Task<StatusOr<virtuallog::SharedLog*>> CreateLog(std::string name, NewLog made);
   Task<StatusOr<virtuallog::SharedLog*>> CreateLog(std::string name);
   // See SharedLog::Delete().
-  Task<Status> DeleteLog(std::string name, virtuallog::DeleteOrder order);
+  Task<Status> DeleteLog(std::string name, virtuallog::DeleteOrder order) override;
   Task<Status> DeleteLog(std::string name) override;
   Task<StatusOr<std::vector<std::string>>> Logs() override;
 

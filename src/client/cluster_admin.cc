@@ -4,6 +4,7 @@
 
 #include "absl/strings/str_join.h"
 #include "client/log_health.h"
+#include "client/member_attempts.h"
 #include "client/operations.h"
 #include "client/swap.h"
 #include "consensus/quorum.h"
@@ -91,6 +92,11 @@ Task<StatusOr<ClusterStatus>> ReadClusterStatus(virtuallog::LogStore* cluster) {
 }
 
 Task<StatusOr<Notes>> AddNode(virtuallog::LogStore* cluster, uint64_t node, std::string address) {
+  return AttemptToAdd(cluster, FirstAttempt(), node, std::move(address));
+}
+
+Task<StatusOr<Notes>> AttemptToAdd(virtuallog::LogStore* cluster, HasChanged changed, uint64_t node,
+                                   std::string address) {
   StatusOr<Cluster*> nodes = co_await NodesOfStore(cluster);
   VLOG_CO_RETURN_IF_ERROR(nodes);
   if (!address.empty()) {
@@ -107,22 +113,33 @@ Task<StatusOr<Notes>> AddNode(virtuallog::LogStore* cluster, uint64_t node, std:
                      "pass its address"));
   }
   OperationSteps steps(*nodes);
-  co_return steps.End(co_await Undrain(**nodes, NodeId(node), steps.tell));
+  co_return steps.End(co_await Undrain(**nodes, NodeId(node), steps.tell, changed.get()));
 }
 
 Task<StatusOr<Notes>> DrainNode(virtuallog::LogStore* cluster, uint64_t node) {
+  return AttemptToDrain(cluster, FirstAttempt(), node);
+}
+
+Task<StatusOr<Notes>> AttemptToDrain(virtuallog::LogStore* cluster, HasChanged changed,
+                                     uint64_t node) {
   StatusOr<Cluster*> nodes = co_await NodesOfStore(cluster);
   VLOG_CO_RETURN_IF_ERROR(nodes);
   OperationSteps steps(*nodes);
-  co_return steps.End(co_await Drain(**nodes, NodeId(node), steps.tell));
+  co_return steps.End(co_await Drain(**nodes, NodeId(node), steps.tell, changed.get()));
 }
 
 Task<StatusOr<Notes>> RemoveNode(virtuallog::LogStore* cluster, uint64_t node,
                                  bool allow_fewer_copies) {
+  return AttemptToRemove(cluster, FirstAttempt(), node, allow_fewer_copies);
+}
+
+Task<StatusOr<Notes>> AttemptToRemove(virtuallog::LogStore* cluster, HasChanged changed,
+                                      uint64_t node, bool allow_fewer_copies) {
   StatusOr<Cluster*> nodes = co_await NodesOfStore(cluster);
   VLOG_CO_RETURN_IF_ERROR(nodes);
   OperationSteps steps(*nodes);
-  co_return steps.End(co_await Remove(**nodes, NodeId(node), steps.tell, allow_fewer_copies));
+  co_return steps.End(co_await Remove(**nodes, NodeId(node), steps.tell, allow_fewer_copies,
+                                      nullptr, changed.get()));
 }
 
 Task<StatusOr<Notes>> SetReplication(virtuallog::LogStore* cluster, std::string log,

@@ -1,27 +1,15 @@
 #include "client/kinds.h"
 
 #include "admin/cluster_services.h"
-#include "client/asked_metastore.h"
 #include "registry/lookup.h"
 
 namespace vlog::client {
-namespace {
-
-Task<StatusOr<std::vector<NodeId>>> AskNodesInService(env::Env* env, rpc::Peers* peers) {
-  ActCaller caller(*env, *peers);
-  AskedMetastore asked(*env, caller);
-  co_return co_await asked.NodesInService();
-}
-
-}  // namespace
 
 bool IsNodeKind(const std::string& kind) { return registry::Find(kind) != nullptr; }
 
 void RegisterKinds(env::Env& env, rpc::Peers& peers, std::vector<NodeId> nodes,
                    loglets::NodesInService in_service, loglets::LogletFactory* factory) {
-  server::FillClusterServices(
-      env, peers, in_service ? in_service : std::bind_front(AskNodesInService, &env, &peers),
-      &factory->services());
+  server::FillClusterServices(env, peers, in_service, &factory->services());
   const registry::ClientContext context{env, peers, std::move(nodes), std::move(in_service)};
   for (const registry::LogletType& type : registry::Types())
     factory->RegisterDefault(type.client(context));

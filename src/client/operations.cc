@@ -151,9 +151,10 @@ Task<Status> VerifyLastVoters(Cluster& cluster, NodeId going, MakePlan make, Pro
 
 // The view in which nothing is left to do.
 Task<StatusOr<ClusterView>> Run(Cluster& cluster, NodeId node, MakePlan make, Progress tell,
-                                OperationResult* result) {
+                                OperationResult* result, bool* has_changed = nullptr) {
   env::Retry retry(cluster.env());
-  bool changed_members = false;
+  bool in_this_run = false;
+  bool& changed_members = has_changed != nullptr ? *has_changed : in_this_run;
   for (int round = 0; round < kMostRounds; ++round) {
     LookOptions options;
     ClusterView view = co_await Look(cluster, options);
@@ -171,9 +172,11 @@ Task<StatusOr<ClusterView>> Run(Cluster& cluster, NodeId node, MakePlan make, Pr
     const bool in_service = std::ranges::count(view.InService(), node) > 0;
     if (changed_members &&
         (in_service ? !plan.members.leave.empty() : !plan.members.join.empty())) {
-      co_return absl::UnavailableError(absl::StrCat(
-          "another command has ", in_service ? "undrained" : "drained", " node ", node.value(),
-          " meanwhile; when it has ended, repeat the one that you want"));
+      co_return WithCauses(
+          absl::UnavailableError(absl::StrCat(
+              "another command has ", in_service ? "undrained" : "drained", " node ", node.value(),
+              " meanwhile; when it has ended, repeat the one that you want")),
+          kCauseUnrepeatable);
     }
     result->changed = true;
     Status done = co_await CarryOut(cluster, std::move(plan), tell, &retry, &changed_members);
@@ -187,8 +190,14 @@ Task<StatusOr<ClusterView>> Run(Cluster& cluster, NodeId node, MakePlan make, Pr
 }  // namespace
 
 Task<StatusOr<OperationResult>> Drain(Cluster& cluster, NodeId node, Progress tell) {
+  return Drain(cluster, node, std::move(tell), nullptr);
+}
+
+Task<StatusOr<OperationResult>> Drain(Cluster& cluster, NodeId node, Progress tell,
+                                      bool* has_changed) {
   OperationResult result;
-  StatusOr<ClusterView> view = co_await Run(cluster, node, PlanDrain, std::move(tell), &result);
+  StatusOr<ClusterView> view =
+      co_await Run(cluster, node, PlanDrain, std::move(tell), &result, has_changed);
   VLOG_CO_RETURN_IF_ERROR(view);
   LookOptions options;
   options.survey = true;
@@ -207,14 +216,21 @@ Task<StatusOr<OperationResult>> Drain(Cluster& cluster, NodeId node, Progress te
 }
 
 Task<StatusOr<OperationResult>> Undrain(Cluster& cluster, NodeId node, Progress tell) {
+  return Undrain(cluster, node, std::move(tell), nullptr);
+}
+
+Task<StatusOr<OperationResult>> Undrain(Cluster& cluster, NodeId node, Progress tell,
+                                        bool* has_changed) {
   OperationResult result;
-  StatusOr<ClusterView> view = co_await Run(cluster, node, PlanUndrain, std::move(tell), &result);
+  StatusOr<ClusterView> view =
+      co_await Run(cluster, node, PlanUndrain, std::move(tell), &result, has_changed);
   VLOG_CO_RETURN_IF_ERROR(view);
   co_return std::move(result);
 }
 
 Task<StatusOr<OperationResult>> Remove(Cluster& cluster, NodeId node, Progress tell,
-                                       bool allow_fewer_copies, ByteProgress progress) {
+                                       bool allow_fewer_copies, ByteProgress progress,
+                                       bool* has_changed) {
   OperationResult result;
   MakePlan drain = [allow_fewer_copies](const ClusterView& now, NodeId going) {
     return PlanDrainToRemove(now, going, allow_fewer_copies);
@@ -224,7 +240,7 @@ Task<StatusOr<OperationResult>> Remove(Cluster& cluster, NodeId node, Progress t
   };
   Status verified = co_await VerifyLastVoters(cluster, node, drain, tell);
   VLOG_CO_RETURN_IF_ERROR(verified);
-  StatusOr<ClusterView> view = co_await Run(cluster, node, drain, tell, &result);
+  StatusOr<ClusterView> view = co_await Run(cluster, node, drain, tell, &result, has_changed);
   VLOG_CO_RETURN_IF_ERROR(view);
   RehomeOptions options;
   options.node = node;

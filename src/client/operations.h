@@ -40,7 +40,14 @@ Task<StatusOr<OperationResult>> ReplaceDisk(Cluster& cluster, NodeId node, Progr
 // Drains the node, re-replicates its sealed segments, retires its disk and forgets its address.
 // `allow_fewer_copies`: logs may be left with fewer than three replicas, or than their policy.
 Task<StatusOr<OperationResult>> Remove(Cluster& cluster, NodeId node, Progress tell,
-                                       bool allow_fewer_copies = false, ByteProgress progress = {});
+                                       bool allow_fewer_copies = false, ByteProgress progress = {},
+                                       bool* has_changed = nullptr);
+// For a command with several attempts, which share `has_changed`: whether one of them has changed
+// the members. A later attempt then does not undo another operator's contrary command.
+Task<StatusOr<OperationResult>> Drain(Cluster& cluster, NodeId node, Progress tell,
+                                      bool* has_changed);
+Task<StatusOr<OperationResult>> Undrain(Cluster& cluster, NodeId node, Progress tell,
+                                        bool* has_changed);
 
 }  // namespace vlog::client
 

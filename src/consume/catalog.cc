@@ -296,7 +296,10 @@ Task<Status> DeleteConsumer(LogStore& store, ConsumerName name) {
   VLOG_CO_RETURN_IF_ERROR(valid);
   StatusOr<LastState> last = co_await ReadIfThere(&store, StateLogOf(name));
   if (last.ok() && !last->state) co_return NoConsumer(name);
-  co_return co_await store.DeleteLog(StateLogOf(name));
+  virtuallog::DeleteOrder order;
+  const StatusOr<SharedLog*> log = co_await store.OpenLog(StateLogOf(name), /*create=*/false);
+  if (log.ok()) order.born = (*log)->known_chain()->born();
+  co_return co_await store.DeleteLog(StateLogOf(name), std::move(order));
 }
 
 Status GapError(const virtuallog::Gap& gap, const std::string& log) {

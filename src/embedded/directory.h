@@ -62,7 +62,7 @@ class Directory : public virtuallog::LogStore {
                                                                       bool create);
   Task<StatusOr<std::vector<std::string>>> Logs() override;
   // See SharedLog::Delete(). REQUIRES: kReadWrite.
-  Task<Status> DeleteLog(std::string name, virtuallog::DeleteOrder order);
+  Task<Status> DeleteLog(std::string name, virtuallog::DeleteOrder order) override;
   Task<Status> DeleteLog(std::string name) override;
   virtuallog::KeepService* keep_service() override;
   // The writing process applies the retention and fills the archives of the logs that it has open.

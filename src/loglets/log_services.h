@@ -108,7 +108,7 @@ struct LogServices {
   // Names the nodes that a client cannot reach, or returns "". Only with it are outages and
   // failovers logged.
   std::function<std::string()> unreachable;
-  // The nodes that may get new replicas, read linearizably.
+  // The nodes that may get new replicas, read linearizably. Without it, the metastore is asked.
   std::function<Task<StatusOr<std::vector<NodeId>>>()> in_service;
   // Those of these nodes that report a full disk.
   std::function<Task<std::vector<NodeId>>(std::vector<NodeId>)> full_nodes;

@@ -1,5 +1,6 @@
 #include "member/member.h"
 
+#include "client/member_attempts.h"
 #include "member/home.h"
 #include "store/store_loop.h"
 
@@ -39,17 +40,17 @@ StatusOr<client::ClusterStatus> Member::ReadStatus() {
 
 StatusOr<client::Notes> Member::AddNode(uint64_t node, const std::string& address) {
   return Operate(loop_.get(), {Late::kRepeatable, "adding node", absl::StrCat(node)},
-                 client::AddNode, node, address);
+                 client::AttemptToAdd, client::FirstAttempt(), node, address);
 }
 
 StatusOr<client::Notes> Member::DrainNode(uint64_t node) {
   return Operate(loop_.get(), {Late::kRepeatable, "draining node", absl::StrCat(node)},
-                 client::DrainNode, node);
+                 client::AttemptToDrain, client::FirstAttempt(), node);
 }
 
 StatusOr<client::Notes> Member::RemoveNode(uint64_t node, bool allow_fewer_copies) {
   return Operate(loop_.get(), {Late::kRepeatable, "removing node", absl::StrCat(node)},
-                 client::RemoveNode, node, allow_fewer_copies);
+                 client::AttemptToRemove, client::FirstAttempt(), node, allow_fewer_copies);
 }
 
 StatusOr<client::Notes> Member::SetReplication(const std::string& log,

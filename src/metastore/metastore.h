@@ -86,6 +86,11 @@ class Metastore {
 
   // The number of names as last seen, without a request; 0 if it is not known.
   virtual size_t known_logs() const { return 0; }
+
+  // The nodes that may get new replicas. kUnimplemented: this metastore belongs to no cluster.
+  virtual Task<StatusOr<std::vector<NodeId>>> NodesInService() {
+    co_return absl::UnimplementedError("this metastore has no nodes");
+  }
 };
 
 // OK if `log` may name a log: 1 to 100 letters, digits, '.', '_' or '-', not beginning with '.'.

@@ -274,11 +274,11 @@ Task<Status> ActServer::HelpOnce(std::shared_ptr<virtuallog::SharedLog> log, Seg
 
 Task<StatusOr<ActReply>> ActServer::Trim(rpc::Request request, ActRequest act) {
   bool looks = act.what == What::kLook;
-  Status may = looks ? MayLook(request, act.log) : request.Check(act.log);
+  const bool plans = looks && act.only_plan;
+  Status may = looks && !plans ? MayLook(request, act.log) : request.Check(act.log);
   VLOG_CO_RETURN_IF_ERROR(may);
   auto log = co_await logs_->Open(act.log, act.born);
   VLOG_CO_RETURN_IF_ERROR(log);
-  const bool plans = looks && act.only_plan;
   Task<StatusOr<Lsn>> task = plans              ? (*log)->LimitTrim(kMaxLsn)
                              : looks            ? (*log)->TrimPoint()
                              : act.force        ? (*log)->ForceTrim(act.lsn)

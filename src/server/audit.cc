@@ -81,6 +81,8 @@ std::optional<Audit::Entry> Audit::Describe(rpc::Method method, const ActRequest
       return of_log(
           absl::StrCat("helps to replace segment ", act.segment.value_or(SegmentIndex()).value()));
     case kTrimMethod:
+      if (act.what == What::kLook && act.only_plan)
+        return Entry{"plans a trim", act.log, act.reason, /*only_if_denied=*/true};
       if (act.what == What::kLook) return std::nullopt;
       return of_log(absl::StrCat("trims to ", act.lsn.value()));
     case kReconfigureMethod:

@@ -46,6 +46,11 @@ Task<StatusOr<LogRead>> ReadRecords(Task<StatusOr<virtuallog::ReadItem>> reading
   co_return std::move(result);
 }
 
+StatusOr<Lsn> RunTrim(StoreLoop& loop, LogSession* session, Lsn to, bool force) {
+  const RepeatedTrim trim(session->log.name(), to, force);
+  return loop.Run<StatusOr<Lsn>>(trim.op(), [session, trim] { return trim(session->log); });
+}
+
 }  // namespace
 
 BlockingLog::BlockingLog(std::shared_ptr<StoreLoop> loop, LogSession* session, bool owns_store)
@@ -118,10 +123,7 @@ StatusOr<Lsn> BlockingLog::Tail() {
 }
 
 StatusOr<Lsn> BlockingLog::Trim(Lsn to) {
-  return Run<StatusOr<Lsn>>(Late::kRepeatable, "trimming log",
-                            [trim = RepeatedTrim(to, /*force=*/false)](LogSession& session) {
-                              return trim(session.log);
-                            });
+  return *closed_ ? StoreLoop::ClosedError() : RunTrim(*loop_, session_, to, /*force=*/false);
 }
 
 Status BlockingLog::Reconfigure(const std::string& kind, const std::string& reason) {
@@ -130,9 +132,7 @@ Status BlockingLog::Reconfigure(const std::string& kind, const std::string& reas
 }
 
 StatusOr<Lsn> BlockingLog::ForceTrim(Lsn to) {
-  return Run<StatusOr<Lsn>>(
-      Late::kRepeatable, "trimming log",
-      [trim = RepeatedTrim(to, /*force=*/true)](LogSession& session) { return trim(session.log); });
+  return *closed_ ? StoreLoop::ClosedError() : RunTrim(*loop_, session_, to, /*force=*/true);
 }
 
 Status BlockingLog::ForceReconfigure(const std::string& kind, const std::string& reason) {

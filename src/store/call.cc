@@ -7,7 +7,7 @@ namespace vlog::blocking {
 
 Status Op::TimedOut() const {
   const std::string advice = "; check the disk, or the cluster with 'vlog status'";
-  if (writes() || (gate != nullptr && !gate->Close()))
+  if ((gate != nullptr && !gate->Close()) || writes())
     return absl::UnknownError("timed out, but it may still take effect" + advice);
   return absl::DeadlineExceededError("timed out" + advice);
 }
@@ -52,8 +52,9 @@ Status StoreCall::End(const Status& result) {
   if (timer_ != 0) loop_.scheduler().CancelTimer(timer_);
   const Status outcome =
       maybe_done_ && !result.ok() ? absl::UnknownError(result.message()) : result;
+  const bool passed = op_.gate != nullptr && !op_.gate->Close();
   if (op_.writes()) return op_.Explain(loop_.EndWrite(outcome));
-  if (op_.gate != nullptr && !op_.gate->Close()) return op_.Explain(outcome);
+  if (passed) return op_.Explain(outcome);
   return op_.Explain(op_.times_out() && absl::IsUnknown(result)
                          ? absl::UnavailableError(result.message())
                          : result);
@@ -64,7 +65,7 @@ Task<bool> StoreCall::Pause(Status error) {
   pausing_ = true;
   if (op_.writes() || (op_.gate != nullptr && op_.gate->passed())) {
     maybe_done_ = maybe_done_ || absl::IsUnknown(last_error_);
-    if (maybe_done_ && (op_.late == Late::kOnce || HasCause(last_error_, kCauseUnrepeatable)))
+    if ((maybe_done_ && op_.late == Late::kOnce) || HasCause(last_error_, kCauseUnrepeatable))
       co_return false;
   }
   if (op_.writes()) {

@@ -7,6 +7,7 @@
 #include <string>
 
 #include "async/scheduler.h"
+#include "base/condition.h"
 #include "store/log_session.h"
 
 namespace vlog::blocking {
@@ -27,15 +28,17 @@ enum class Late {
   kNever,       // it is awaited however long it takes
 };
 
-// Decides whether a call that opens a log goes on to create it, or has ended without an effect.
-// Thread-safe.
-class CreationGate {
+// An attempt outlives the timeout of its call. It first reads what it is going to change, and then
+// passes this gate. So it never chooses its target after the caller has gone on. Thread-safe.
+class EffectGate {
  public:
-  // False: the call has ended, so nothing may be created.
+  // False: the call has ended, so nothing may be changed.
   bool Pass() { return Settle(State::kPassed); }
-  // False: a creation has begun.
+  // False: the change has begun.
   bool Close() { return Settle(State::kClosed); }
   [[nodiscard]] bool passed() const { return state_ == State::kPassed; }
+
+  Condition creation;  // of the loop's thread; see OpenOptions::attempts
 
  private:
   enum class State { kOpen, kPassed, kClosed };
@@ -58,10 +61,10 @@ struct Op {
     return {wait > Duration(0) ? Late::kWait : Late::kFailed, "reading log", std::move(log), wait};
   }
 
-  // A read that becomes a write if it passes its `gate`; see StoreLoop::OpenLog().
-  static Op Open(const char* doing, std::string name) {
-    Op op(Late::kFailed, doing, std::move(name));
-    op.gate = std::make_shared<CreationGate>();
+  // With Late::kFailed, it is a read that becomes a write if it passes its gate.
+  static Op Gated(Late late, const char* doing, std::string name) {
+    Op op(late, doing, std::move(name));
+    op.gate = std::make_shared<EffectGate>();
     return op;
   }
 
@@ -82,7 +85,7 @@ struct Op {
   std::string name;
   Duration wait;
   std::optional<Duration> timeout;  // instead of the store's
-  std::shared_ptr<CreationGate> gate;
+  std::shared_ptr<EffectGate> gate;
 };
 
 // Thread rule: the loop's.

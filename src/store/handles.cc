@@ -94,10 +94,9 @@ void ReleaseHandle(StoreLoop& loop, HandleId id) {
 
 Task<StatusOr<OpenedConsumer>> OpenConsumer(StoreLoop* loop, std::string log,
                                             consume::ConsumerOptions options,
-                                            std::shared_ptr<blocking::CreationGate> gate) {
+                                            std::shared_ptr<blocking::EffectGate> gate) {
   const std::string state_log = virtuallog::StateLogOf({log, options.name});
   Status may = co_await loop->BeforeCreating(state_log, gate);
-  if (may.ok() && !options.to.empty()) may = co_await loop->BeforeCreating(options.to, gate);
   VLOG_CO_RETURN_IF_ERROR(may);
   auto opening = consume::Consumer::Open(loop->store(), std::move(log), std::move(options));
   StatusOr<HandleId> id = co_await ConsumerHandle::Keep(loop, std::move(opening));
@@ -164,7 +163,7 @@ void ReturnDelivery(StoreLoop* loop, HandleId consumer) {
 }
 
 Task<StatusOr<HandleId>> OpenLease(StoreLoop* loop, std::string name, Duration length,
-                                   std::shared_ptr<blocking::CreationGate> gate) {
+                                   std::shared_ptr<blocking::EffectGate> gate) {
   Status may = co_await loop->BeforeCreating(name + ".lease", std::move(gate));
   VLOG_CO_RETURN_IF_ERROR(may);
   auto opening = consume::Lease::Open(loop->store(), std::move(name), length);

@@ -49,7 +49,7 @@ void ReleaseHandle(blocking::StoreLoop& loop, blocking::HandleId id);
 // for records or for the lease ends with kCancelled once `cancel` is set.
 Task<StatusOr<OpenedConsumer>> OpenConsumer(blocking::StoreLoop* loop, std::string log,
                                             consume::ConsumerOptions options,
-                                            std::shared_ptr<blocking::CreationGate> gate);
+                                            std::shared_ptr<blocking::EffectGate> gate);
 Task<StatusOr<OwnedDelivery>> NextDelivery(blocking::StoreLoop* loop, blocking::HandleId consumer,
                                            Duration wait, blocking::CancelFlag cancel,
                                            uint64_t thread);
@@ -64,7 +64,7 @@ void ReturnDelivery(blocking::StoreLoop* loop, blocking::HandleId consumer);
 
 Task<StatusOr<blocking::HandleId>> OpenLease(blocking::StoreLoop* loop, std::string name,
                                              Duration length,
-                                             std::shared_ptr<blocking::CreationGate> gate);
+                                             std::shared_ptr<blocking::EffectGate> gate);
 // Both return the fencing token. kAborted: the lease is not held.
 Task<StatusOr<Lsn>> AcquireLease(blocking::StoreLoop* loop, blocking::HandleId lease, Duration wait,
                                  blocking::CancelFlag cancel);

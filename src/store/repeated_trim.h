@@ -3,22 +3,29 @@
 #define VLOG_STORE_REPEATED_TRIM_H_
 
 #include <memory>
+#include <string>
 
+#include "store/call.h"
 #include "virtuallog/shared_log.h"
 
 namespace vlog::blocking {
 
 // All attempts have the limit that the first one has found, so none reaches a record that was
-// appended after the call began to trim.
+// appended after the call has ended.
 class RepeatedTrim {
  public:
-  RepeatedTrim(Lsn to, bool force) : state_(std::make_shared<State>(State{to, force})) {}
+  RepeatedTrim(const std::string& log, Lsn to, bool force)
+      : state_(std::make_shared<State>(
+            State{Op::Gated(Late::kRepeatable, "trimming log", log), to, force})) {}
+
+  [[nodiscard]] const Op& op() const { return state_->op; }
 
   // Copies share their state. `log` outlives the task.
   Task<StatusOr<Lsn>> operator()(virtuallog::SharedLog& log) const { return Attempt(state_, &log); }
 
  private:
   struct State {
+    Op op;
     Lsn to;
     bool force = false;
     bool lost = false;  // an attempt has ended in kUnknown
@@ -27,6 +34,7 @@ class RepeatedTrim {
   static Task<StatusOr<Lsn>> Attempt(std::shared_ptr<State> state, virtuallog::SharedLog* log) {
     const StatusOr<Lsn> limit = co_await log->LimitTrim(state->to);
     VLOG_CO_RETURN_IF_ERROR(limit);
+    if (!state->op.gate->Pass()) co_return absl::CancelledError("the call has ended");
     state->to = *limit;
     Task<StatusOr<Lsn>> trim = state->force ? log->ForceTrim(*limit) : log->Trim(*limit);
     const StatusOr<Lsn> point = co_await std::move(trim);

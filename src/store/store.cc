@@ -16,7 +16,7 @@ using Late = StoreLoop::Late;
 blocking::CancelFlag NeverCancelled() { return std::make_shared<std::atomic<bool>>(false); }
 
 StatusOr<LogSession*> OpenSession(StoreLoop& loop, const std::string& name, bool create) {
-  const blocking::Op op = blocking::Op::Open("opening log", name);
+  const blocking::Op op = blocking::Op::Gated(Late::kFailed, "opening log", name);
   return loop.Run<StatusOr<LogSession*>>(
       op, [&loop, name, gate = create ? op.gate : nullptr] { return loop.OpenLog(name, gate); });
 }
@@ -65,8 +65,9 @@ StatusOr<std::vector<std::string>> Store::Logs() {
 }
 
 Status Store::DeleteLog(const std::string& name) {
-  return loop_->Run<Status>({Late::kOnce, "deleting log", name},
-                            [loop = loop_.get(), name] { return loop->store().DeleteLog(name); });
+  const blocking::Op op = blocking::Op::Gated(Late::kOnce, "deleting log", name);
+  return loop_->Run<Status>(op,
+                            [loop = loop_.get(), op] { return loop->DeleteLog(op.name, op.gate); });
 }
 
 StatusOr<std::unique_ptr<smr::BlockingReplica>> Store::OpenReplica(const std::string& log,
@@ -87,7 +88,7 @@ Status Store::Consume(const std::string& log, const consume::ConsumerOptions& op
 StatusOr<std::unique_ptr<BlockingConsumer>> Store::OpenConsumer(
     const std::string& log, const consume::ConsumerOptions& options) {
   std::shared_ptr<StoreLoop> keep = loop_;  // another thread may destroy the store
-  const blocking::Op op = blocking::Op::Open("opening a consumer of log", log);
+  const blocking::Op op = blocking::Op::Gated(Late::kFailed, "opening a consumer of log", log);
   auto opened = keep->Run<StatusOr<store::OpenedConsumer>>(
       op, [loop = keep.get(), log, options, gate = op.gate] {
         return store::OpenConsumer(loop, log, options, gate);
@@ -129,7 +130,7 @@ Status BlockingConsumer::Run(const ConsumerHandler& handler) {
 
 StatusOr<std::unique_ptr<BlockingLease>> Store::OpenLease(const std::string& name,
                                                           Duration length) {
-  const blocking::Op op = blocking::Op::Open("opening lease", name);
+  const blocking::Op op = blocking::Op::Gated(Late::kFailed, "opening lease", name);
   auto id = loop_->Run<StatusOr<HandleId>>(op, [loop = loop_.get(), name, length, gate = op.gate] {
     return store::OpenLease(loop, name, length, gate);
   });

@@ -56,7 +56,7 @@ Task<StatusOr<LogSession*>> StoreLoop::OpenHome(std::optional<FirstLog> first) {
   ended_ = std::make_unique<async::Event>(scheduler());
   StatusOr<LogSession*> session = nullptr;
   if (first) {
-    const Op op = Op::Open(nullptr, "");
+    const Op op = Op::Gated(Late::kFailed, nullptr, "");
     auto call = std::make_shared<StoreCall>(*this, op);
     auto open_log = [&] { return OpenLog(first->name, first->create ? op.gate : nullptr); };
     session = co_await StoreCall::Attempt<StatusOr<LogSession*>>(call, open_log, nullptr);
@@ -67,19 +67,28 @@ Task<StatusOr<LogSession*>> StoreLoop::OpenHome(std::optional<FirstLog> first) {
   co_return session;
 }
 
-Task<Status> StoreLoop::BeforeCreating(std::string name, std::shared_ptr<CreationGate> gate) {
-  const Status found = (co_await store_->OpenLog(std::move(name), /*create=*/false)).status();
-  if (absl::IsNotFound(found) && !gate->Pass())
-    co_return absl::CancelledError("the call has ended");
+Task<Status> StoreLoop::BeforeCreating(std::string name, std::shared_ptr<EffectGate> gate) {
+  StatusOr<virtuallog::SharedLog*> log =
+      co_await store_->OpenLog(std::move(name), /*create=*/false);
+  StatusOr<Lsn> tail = Lsn();
+  if (log.ok()) tail = co_await (*log)->CheckTail();
+  const Status found = log.ok() ? tail.status() : log.status();
+  const bool is_new = found.ok() ? *tail == Lsn() : absl::IsNotFound(found);
+  if (is_new && !gate->Pass()) co_return absl::CancelledError("the call has ended");
   // The caller has better words for any other error.
   co_return env::IsTransient(found) ? found : absl::OkStatus();
 }
 
-Task<StatusOr<LogSession*>> StoreLoop::OpenLog(std::string name,
-                                               std::shared_ptr<CreationGate> gate) {
+Task<Status> StoreLoop::DeleteLog(std::string name, std::shared_ptr<EffectGate> gate) {
+  virtuallog::DeleteOrder order;
+  order.is_wanted = [gate = std::move(gate)] { return gate->Pass(); };
+  return store_->DeleteLog(std::move(name), std::move(order));
+}
+
+Task<StatusOr<LogSession*>> StoreLoop::OpenLog(std::string name, std::shared_ptr<EffectGate> gate) {
   StatusOr<virtuallog::SharedLog*> log = co_await store_->OpenLog(name, /*create=*/false);
   if (absl::IsNotFound(log.status()) && gate != nullptr && gate->Pass())
-    log = co_await store_->OpenLog(name, /*create=*/true);
+    log = co_await store_->AttemptToCreate(name, &gate->creation);
   VLOG_CO_RETURN_IF_ERROR(log);
   if (closed_) co_return ClosedError();
   auto it = sessions_.find(*log);

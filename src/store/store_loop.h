@@ -155,9 +155,10 @@ class StoreLoop {
   }
   // The session lives as long as this.
   // With a `gate`, a missing log is created.
-  Task<StatusOr<LogSession*>> OpenLog(std::string name, std::shared_ptr<CreationGate> gate);
-  // Passes the gate if this log is missing. kCancelled: it is, but the call has ended.
-  Task<Status> BeforeCreating(std::string name, std::shared_ptr<CreationGate> gate);
+  Task<StatusOr<LogSession*>> OpenLog(std::string name, std::shared_ptr<EffectGate> gate);
+  Task<Status> DeleteLog(std::string name, std::shared_ptr<EffectGate> gate);
+  // Passes the gate if this log is missing or empty. kCancelled: it is, but the call has ended.
+  Task<Status> BeforeCreating(std::string name, std::shared_ptr<EffectGate> gate);
   // If a log of this name is open, a new chain of it ends the pauses.
   env::Retry NewRetry(const std::string& log);
   // Waits out an outage of the log, before work that cannot be repeated.

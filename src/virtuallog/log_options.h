@@ -2,6 +2,7 @@
 #ifndef VLOG_VIRTUALLOG_LOG_OPTIONS_H_
 #define VLOG_VIRTUALLOG_LOG_OPTIONS_H_
 
+#include <functional>
 #include <optional>
 #include <string>
 
@@ -34,6 +35,9 @@ struct OpenOptions {
   Origin create_origin = {};
   // On the version of the name: that of its register, or metastore::FloorOf() if it has none.
   Condition create_condition = {};
+  // For a call with several attempts, instead of that. A creation whose outcome is unknown leaves
+  // its condition here, so that a later attempt cannot create the log a second time.
+  Condition* attempts = nullptr;
 };
 
 struct DeleteOrder {
@@ -45,6 +49,8 @@ struct DeleteOrder {
   // Chain::born() of the log that is meant. If that one is gone, the deletion is OK and spares a
   // later log of the same name. None: whichever log has the name.
   std::optional<SegmentIndex> born = {};
+  // Asked once it is known which log is meant. False: nothing is deleted, with kCancelled.
+  std::function<bool()> is_wanted = {};
 };
 
 }  // namespace vlog::virtuallog

@@ -25,6 +25,14 @@ class LogStore {
   virtual KeepService* keep_service() { return nullptr; }
   // Not 0 if a lock keeps other processes from writing. It differs each time the lock is taken.
   virtual uint64_t lock_id() const { return 0; }
+  // DeleteLog() with options. A store of another program may ignore them.
+  virtual Task<Status> DeleteLog(std::string name, DeleteOrder /*order*/) {
+    return DeleteLog(std::move(name));
+  }
+  // OpenLog() with `create`, and with OpenOptions::attempts, which outlives the task.
+  virtual Task<StatusOr<SharedLog*>> AttemptToCreate(std::string name, Condition* /*attempts*/) {
+    return OpenLog(std::move(name), /*create=*/true);
+  }
 };
 
 }  // namespace vlog::virtuallog

@@ -158,7 +158,7 @@ Task<Status> Reconfigurer::Reconfigure(ReconfigureRequest request) {
     const bool named = !request.placement.nodes.empty() || request.placement.sequencer != NodeId();
     const auto refusal =
         named && !request.repair ? absl::StatusCode::kInvalidArgument : absl::StatusCode::kAborted;
-    Status declared = co_await CheckInService(&context_.factory(), last.made, proposal, refusal);
+    Status declared = co_await CheckInService(&context_, last.made, proposal, refusal);
     if (absl::IsAborted(declared) && !named && std::exchange(may_choose_again, false))
       proposed_on.reset();
     if (!proposed_on || context_.version() != version) continue;

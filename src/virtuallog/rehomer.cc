@@ -63,7 +63,7 @@ Task<Status> WriteChain(LogContext& context, Segment old, loglets::Rehomed rehom
     VLOG_CO_RETURN_IF_ERROR(next);
     Status written = room.CheckBelow(ChainRoom::Level::kFailovers, context.log());
     if (!written.ok() && next->Encode().size() > room.bytes) co_return written;
-    written = co_await CheckInService(&context.factory(), old.made, next->Find(old.index)->made,
+    written = co_await CheckInService(&context, old.made, next->Find(old.index)->made,
                                       absl::StatusCode::kAborted);
     VLOG_CO_RETURN_IF_ERROR(written);
     const uint64_t moved = MoveVersionOf(*next->Find(old.index));

@@ -14,16 +14,16 @@ namespace {
 constexpr int kCreateAttempts = 5;
 
 // A loglet type chooses only nodes in service, but accepts any that the caller names.
-Task<StatusOr<std::string>> ProposeFirst(loglets::LogletFactory* factory, loglets::LogletKind* kind,
+Task<StatusOr<std::string>> ProposeFirst(LogContext* context, loglets::LogletKind* kind,
                                          loglets::ProposeRequest request) {
   const bool named = !request.wish.nodes.empty() || request.wish.sequencer != NodeId();
   StatusOr<std::string> params = co_await kind->ProposeParams(std::move(request));
   VLOG_CO_RETURN_IF_ERROR(params);
   const Proposal none;
   const Proposal first{.kind = kind->name(), .params = *params};
-  Status usable = co_await CheckHosted(factory, none, first);
+  Status usable = co_await CheckHosted(&context->factory(), none, first);
   if (usable.ok() && named)
-    usable = co_await CheckInService(factory, none, first, absl::StatusCode::kInvalidArgument);
+    usable = co_await CheckInService(context, none, first, absl::StatusCode::kInvalidArgument);
   VLOG_CO_RETURN_IF_ERROR(usable);
   co_return params;
 }
@@ -53,13 +53,15 @@ Task<StatusOr<std::unique_ptr<SharedLog>>> SharedLog::Open(env::Env& env,
   shared->context_.set_acts(options.acts);
   Status read = co_await shared->context_.Look();
   bool create = !options.create_with_kind.empty();
+  Condition& condition = options.attempts != nullptr ? *options.attempts : options.create_condition;
   for (int attempt = 0; create && attempt < kCreateAttempts && absl::IsNotFound(read); ++attempt) {
     const Version name = std::max(shared->context_.version(), metastore::FloorOf(read));
-    if (name.value() > options.create_condition.version.value_or(UINT64_MAX))
+    if (name.value() > condition.version.value_or(UINT64_MAX))
       co_return Outdated("the log of this name");
     const bool asks = options.acts != nullptr && options.acts->Covers(options.create_with_kind);
     Task<Status> creation = asks ? shared->AskToCreate(options, name) : shared->Create(options);
     read = co_await std::move(creation);
+    if (absl::IsUnknown(read)) condition.version = name.value();
     // Somebody else may have created it at the same moment, or moved its register.
     if (absl::IsAborted(read)) read = co_await shared->context_.Refresh();
   }
@@ -98,7 +100,7 @@ Task<Status> SharedLog::Create(OpenOptions options) {
   if (options.create_origin.reason != Origin().reason) propose.policy.strict_zones = false;
   if (context_.version() == Version()) {
     // What is refused gets no name.
-    StatusOr<std::string> possible = co_await ProposeFirst(&context_.factory(), *kind, propose);
+    StatusOr<std::string> possible = co_await ProposeFirst(&context_, *kind, propose);
     VLOG_CO_RETURN_IF_ERROR(possible);
     // A drain moves the logs whose names it finds: nodes that were chosen before that may have
     // left.
@@ -106,8 +108,7 @@ Task<Status> SharedLog::Create(OpenOptions options) {
     VLOG_CO_RETURN_IF_ERROR(named);
   }
   propose.spread = context_.spread();
-  StatusOr<std::string> params =
-      co_await ProposeFirst(&context_.factory(), *kind, std::move(propose));
+  StatusOr<std::string> params = co_await ProposeFirst(&context_, *kind, std::move(propose));
   VLOG_CO_RETURN_IF_ERROR(params);
   Proposal first;
   first.id = ProposalId(context_.env().RandomId());
@@ -176,6 +177,7 @@ Task<Status> SharedLog::DeleteThis(DeleteOrder order, bool* begun) {
   const bool gone = fresh.ok() ? context_.chain()->born() != order.born : absl::IsNotFound(fresh);
   if (order.born && gone) co_return absl::OkStatus();
   VLOG_CO_RETURN_IF_ERROR(fresh);
+  if (order.is_wanted && !order.is_wanted()) co_return absl::CancelledError("nothing was deleted");
   // Once it is sealed it is too late to leave it as it was.
   Status known = co_await context_.CheckProtocol(kDeletesLogs);
   VLOG_CO_RETURN_IF_ERROR(known);

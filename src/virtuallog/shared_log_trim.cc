@@ -226,6 +226,7 @@ Task<StatusOr<Lsn>> SharedLog::TrimLoglets(Lsn to, Released in) {
   if (!truncated.ok()) co_return PartlyDone(truncated);
   StatusOr<Lsn> point = co_await FindTrimPoint(false);
   if (archived()) co_return co_await RaiseFloor(to, *tail);  // it was turned on meanwhile
+  if (!point.ok()) co_return PartlyDone(point.status());
   co_return point;
 }
 

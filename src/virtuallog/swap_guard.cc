@@ -62,12 +62,16 @@ Task<Status> CheckHosted(loglets::LogletFactory* factory, Proposal last, Proposa
   co_return co_await factory->services().check_hosted(next.kind, next.params, std::move(nodes));
 }
 
-Task<Status> CheckInService(loglets::LogletFactory* factory, Proposal last, Proposal next,
+Task<Status> CheckInService(LogContext* context, Proposal last, Proposal next,
                             absl::StatusCode refusal) {
+  const loglets::LogletFactory* factory = &context->factory();
   std::vector<NodeId> coming = NodesNeeded(NeedsOfProposal(*factory, next));
   for (NodeId node : NodesNeeded(NeedsOfProposal(*factory, last))) std::erase(coming, node);
-  if (coming.empty() || !factory->services().in_service) co_return absl::OkStatus();
-  StatusOr<std::vector<NodeId>> in_service = co_await factory->services().in_service();
+  if (coming.empty()) co_return absl::OkStatus();
+  const auto& ask = factory->services().in_service;
+  Task<StatusOr<std::vector<NodeId>>> asked = ask ? ask() : context->metastore().NodesInService();
+  StatusOr<std::vector<NodeId>> in_service = co_await std::move(asked);
+  if (!ask && absl::IsUnimplemented(in_service.status())) co_return absl::OkStatus();
   VLOG_CO_RETURN_IF_ERROR(in_service);
   for (NodeId node : *in_service) std::erase(coming, node);
   if (coming.empty()) co_return absl::OkStatus();

@@ -29,7 +29,7 @@ Task<Status> CheckHosted(loglets::LogletFactory* factory, Proposal last, Proposa
 // `refusal` if `next` has a node that `last` lacks and that is not in service. A drain takes its
 // node out of service and then writes every chain's register. So a chain that is written on a
 // version from before this check cannot bring a drained node back.
-Task<Status> CheckInService(loglets::LogletFactory* factory, Proposal last, Proposal next,
+Task<Status> CheckInService(LogContext* context, Proposal last, Proposal next,
                             absl::StatusCode refusal);
 
 }  // namespace vlog::virtuallog

@@ -8,6 +8,7 @@ import time
 import embedding_rig
 import fixture
 from embedding_rig import vl
+from fixture import poll
 
 INTERFACES = ["cli", "c++", "c", "c-store", "python"]
 # The log, the call, and whether it takes effect without the override and with it.
@@ -119,13 +120,24 @@ class Guards(embedding_rig.Rig):
         self.secure(3)
         self.run_table(self.connect())
 
+    @staticmethod
+    def opened(store, name):
+        try:
+            return store.log(name)
+        except (vl.Unavailable, TimeoutError):
+            return None
+
     def test_an_open_that_has_failed_creates_no_log(self):
         nodes = self.start(3)
         with vl.connect(self.addresses(), timeout=1) as store:
+            # An interrupted first open leaves the consumer's log empty.
+            for name in "source", "source.consumer.late":
+                self.vlog("create", name)
+            source = poll(lambda: self.opened(store, "source"), lambda: "the log does not open")
             for node in nodes:
                 node.process.send_signal(signal.SIGSTOP)
                 self.addCleanup(node.process.send_signal, signal.SIGCONT)
-            for opening in store.log, store.lease:
+            for opening in store.log, store.lease, source.consumer:
                 with self.assertRaises((vl.Unavailable, TimeoutError)):
                     opening("late")
             for node in nodes:
@@ -133,7 +145,8 @@ class Guards(embedding_rig.Rig):
             # The attempts above go on in the background, and end before this creation does.
             self.vlog("create", "other")
             time.sleep(2)
-            self.assertEqual(self.vlog("logs").split(), ["other"])
+            self.assertEqual(self.vlog("logs").split()[:2], ["other", "source"])
+            self.assertEqual(self.vlog("--log", "source.consumer.late", "tail").strip(), "0")
 
     def test_in_a_directory(self):
         with vl.open(self.path("data")) as self.store:

@@ -5,6 +5,7 @@
 #include <tuple>
 
 #include "absl/strings/str_join.h"
+#include "client/member_attempts.h"
 #include "client/operations.h"
 #include "client/purge.h"
 #include "client/rehome.h"
@@ -461,10 +462,51 @@ TEST_CASE("Late requests: the attempts of one call change a setting once") {
 TEST_CASE("Late requests: the attempts of one trim have one limit") {
   World w(/*seed=*/1, GENERATE(true, false));
   Create(w);
-  const blocking::RepeatedTrim trim(kMaxLsn, /*force=*/false);
+  const blocking::RepeatedTrim trim("a", kMaxLsn, /*force=*/false);
   CHECK(*w.Must(trim(w.Log())) == Lsn(5));
   Append(w);
   CHECK(*w.Must(trim(w.Log())) == Lsn(5));
+}
+
+TEST_CASE("Late requests: an attempt that finds its target after the timeout changes nothing") {
+  World w(/*seed=*/1, GENERATE(true, false));
+  Create(w);
+  const std::string before = StateOf(w);
+  const blocking::RepeatedTrim trim("a", kMaxLsn, /*force=*/true);
+  Task<StatusOr<Lsn>> attempt = trim(w.Log());
+  REQUIRE(absl::IsUnknown(trim.op().TimedOut()));
+  CHECK(absl::IsCancelled(w.Try(std::move(attempt))));
+  virtuallog::DeleteOrder order;
+  order.is_wanted = [] { return false; };
+  CHECK(absl::IsCancelled(w.Try(w.cluster().DeleteLog("a", order))));
+  CHECK(StateOf(w) == before);
+}
+
+TEST_CASE("Late requests: the attempts of one call create a log once") {
+  World w(/*seed=*/1, /*certificates=*/true);
+  Condition attempts;
+  w.on_request = [&w](const SentRequest& sent) {
+    for (uint64_t node = 1;
+         sent.fixed.method == server::kReconfigureMethod && node <= World::kNodes; ++node)
+      w.nodes.fabric.Cut(NodeWorld::Host(node), kOperatorHost);
+  };
+  REQUIRE(absl::IsUnknown(w.Try(w.cluster().AttemptToCreate("a", &attempts))));
+  w.on_request = nullptr;
+  w.nodes.fabric.HealAll();
+  w.nodes.RunFor(seconds(15));
+  Delete(w);
+  CHECK(absl::IsAborted(w.Try(w.cluster().AttemptToCreate("a", &attempts))));
+  CHECK(w.ChainOf("a") == nullptr);
+}
+
+TEST_CASE("Late requests: a further attempt of a drain does not undo an undrain") {
+  World w(/*seed=*/1, GENERATE(true, false));
+  Create(w);
+  const client::HasChanged changed = client::FirstAttempt();
+  (void)w.Must(client::AttemptToDrain(&w.cluster(), changed, 3));
+  Undrain(w);
+  CHECK(HasCause(w.Try(client::AttemptToDrain(&w.cluster(), changed, 3)), kCauseUnrepeatable));
+  CHECK(w.Must(w.cluster().metastore().NodesInService())->size() == World::kNodes);
 }
 
 TEST_CASE("Late requests: a trim that a consumer stops is unknown after a lost request") {

@@ -73,12 +73,13 @@ std::string TableLines(const KeepReply& described) {
 }
 
 // What the chain says is shown also while the store is down.
-Task<int> ShowArchive(Shell& shell, SharedLog* log) {
+Task<int> ShowArchive(Shell& shell, SharedLog* log,
+                      ExitCode (*fail_to_read)(const Status&) = Fail) {
   StatusOr<KeepReply> described = co_await log->AskKeeper(RequestTo(KeepRequest::What::kDescribe));
   StatusOr<Lsn> tail = co_await log->CheckTail();
   auto chain = co_await log->ReadChain();
   if (absl::IsUnknown(chain.status())) chain = absl::UnavailableError(Message(chain.status()));
-  if (!chain.ok()) co_return Fail(chain.status());
+  if (!chain.ok()) co_return fail_to_read(chain.status());
   Keeping keeping = KeepingOf(*log);
   if (!keeping.archive)
     co_return Fail(described.ok() ? absl::AbortedError("the log's archive is turned off")
@@ -114,7 +115,7 @@ Task<int> TurnOn(Shell& shell, SharedLog* log, ArchiveArguments arguments) {
   options.history = arguments.history.value_or(options.history);
   Status set = co_await log->SetArchive(options, arguments.force);
   if (!set.ok()) co_return FailInStore(set);
-  co_return co_await ShowArchive(shell, log);
+  co_return co_await ShowArchive(shell, log, FailAfterChange);
 }
 
 Task<StatusOr<KeepReply>> Transfer(Shell& shell, SharedLog* log, KeepRequest request,

@@ -114,7 +114,7 @@ Task<int> PrintSwap(Shell& shell, virtuallog::SharedLog& log, virtuallog::Reconf
   double seal = millis(times.sealed - times.prepared);
   double write = millis(times.written - times.sealed);
   auto chain = co_await log.ReadChain();
-  if (!chain.ok()) co_return Fail(chain.status());
+  if (!chain.ok()) co_return FailAfterChange(chain.status());
   const virtuallog::Segment& last = (*chain)->last();
   JsonObject json;
   json.Number("index", last.index.value()).Number("base", last.base.value());
@@ -144,7 +144,7 @@ Task<int> Seal(Shell& shell, std::string reason, bool yes) {
   Status done = co_await (*log)->SealLog(reason);
   if (!done.ok()) co_return Fail(done);
   auto chain = co_await (*log)->ReadChain();
-  if (!chain.ok()) co_return Fail(chain.status());
+  if (!chain.ok()) co_return FailAfterChange(chain.status());
   uint64_t end = (*chain)->last().base.value();
   shell.Answer(std::to_string(end), JsonObject().Number("end", end));
   co_return kDone;

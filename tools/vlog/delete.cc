@@ -66,6 +66,7 @@ Task<int> DeleteLog(Shell& shell, DeleteArguments arguments) {
   }
   std::string name = arguments.name;
   std::shared_ptr<const virtuallog::Chain> chain = log.ok() ? (*log)->known_chain() : nullptr;
+  if (chain != nullptr) arguments.order.born = chain->born();  // the log that was confirmed
   Status deleted = co_await DeleteNow(shell, std::move(arguments));
   if (absl::IsNotFound(deleted)) co_return Fail(log.ok() ? deleted : log.status());
   if (!deleted.ok()) co_return Fail(deleted, kDeleteAgain);

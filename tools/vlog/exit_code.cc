@@ -2,6 +2,7 @@
 
 #include <unistd.h>
 
+#include "absl/strings/str_replace.h"
 #include "base/user_text.h"
 #include "output.h"
 
@@ -21,8 +22,8 @@ const char* NextStep(const Status& status) {
     case absl::StatusCode::kResourceExhausted:
       return "the rejected write was not stored; free space and try again";
     case absl::StatusCode::kUnknown:
-      return "outcome unknown: it may or may not have happened; check with 'vlog read' or 'vlog "
-             "chain' before you try again";
+      return "outcome unknown: it may or may not have happened, and a node that did not answer can "
+             "still apply it; check the result again when 'vlog status' shows all nodes up";
     case absl::StatusCode::kDataLoss:
       return "to locate corruption, run 'vlog --dir DIR verify' or, on a cluster, see the node's "
              "log output. Replace a damaged disk; after a restore, restart the clients";
@@ -61,8 +62,17 @@ void Say(const std::string& message) {
 ExitCode Fail(const Status& status) { return Fail(status, NextStep(status)); }
 
 ExitCode Fail(const Status& status, const std::string& next_step) {
-  Say(Message(status) + "\n  " + next_step);
+  std::string message = Message(status);
+  // The lost answer was that of a read or of a preparation, so the command's outcome is known.
+  if (absl::IsUnavailable(status)) absl::StrReplaceAll({{"outcome unknown: ", ""}}, &message);
+  Say(message + "\n  " + next_step);
   return ExitCodeOf(status);
+}
+
+ExitCode FailAfterChange(const Status& status) {
+  return Fail(absl::UnknownError("the change was made, but its result could not be read: " +
+                                 Message(status)),
+              "there is no need to repeat the command; 'vlog chain' shows the log's state");
 }
 
 }  // namespace vlog::cli

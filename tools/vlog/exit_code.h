@@ -28,6 +28,8 @@ void Say(const std::string& message);
 ExitCode Fail(const Status& status);
 // The same with another word on what to do next.
 ExitCode Fail(const Status& status, const std::string& next_step);
+// For a read that fails after the command has taken effect. Exit status 1 would deny the effect.
+ExitCode FailAfterChange(const Status& status);
 
 }  // namespace vlog::cli
 

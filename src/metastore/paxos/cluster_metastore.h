@@ -52,7 +52,7 @@ class ClusterMetastore : public Metastore {
         "the node has no engine; set engine.url in its configuration and restart it");
   }
   // The nodes of its default acceptors.
-  virtual Task<StatusOr<std::vector<NodeId>>> NodesInService() = 0;
+  Task<StatusOr<std::vector<NodeId>>> NodesInService() override = 0;
   // The version and the acceptors of the next one; of kDirectoryLog as well.
   virtual Task<StatusOr<Anchor>> ReadAcceptors(std::string log) = 0;
 

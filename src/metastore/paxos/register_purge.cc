@@ -10,6 +10,11 @@
 
 namespace vlog::metastore {
 
+// No other error hides a write that may still take effect.
+static void NotePurgeError(const Status& error, Status* failure) {
+  if (failure->ok() || absl::IsUnknown(error)) *failure = error;
+}
+
 Task<void> PaxosMetastore::Retire(std::string log, Version expected, Status* failure) {
   const Instant deadline = Patience();
   StatusOr<Chosen> known = co_await Locate(log, deadline);
@@ -23,7 +28,7 @@ Task<void> PaxosMetastore::Retire(std::string log, Version expected, Status* fai
         co_await WriteRegister(log, *std::move(known), std::move(proposal), deadline);
     done = written.status();
   }
-  if (!absl::IsAborted(done) && !absl::IsNotFound(done)) failure->Update(done);
+  if (!absl::IsAborted(done) && !absl::IsNotFound(done)) NotePurgeError(done, failure);
 }
 
 Task<StatusOr<size_t>> PaxosMetastore::Purge(std::map<std::string, Version> logs,
@@ -54,7 +59,8 @@ Task<StatusOr<size_t>> PaxosMetastore::Purge(std::map<std::string, Version> logs
         directory.logs, [this](const auto& each) { return IsPurgedAt(each.first, each.second); });
     return *removed > 0;
   };
-  done.Update(co_await ChangeDirectory(change, Patience()));
+  const Status written = co_await ChangeDirectory(change, Patience());
+  NotePurgeError(written, &done);
   VLOG_CO_RETURN_IF_ERROR(done);
   co_return *removed;
 }

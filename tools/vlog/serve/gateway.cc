@@ -165,7 +165,9 @@ Task<Status> Gateway::Delete(Call* call, Handle* handle) {
   Status done = co_await handle->CheckDelete();
   if (done.ok()) done = Limit(call, /*has_effect=*/true);
   if (!done.ok()) co_return WithoutEffect(done);
-  done = co_await store_.DeleteLog(call->order.log);
+  virtuallog::DeleteOrder order;
+  order.born = handle->log->known_chain()->born();
+  done = co_await store_.DeleteLog(call->order.log, std::move(order));
   if (!done.ok()) co_return HttpStatusOf(done) < 500 ? done : absl::UnknownError(Message(done));
   (void)co_await handle->log->ReadChain();
   co_return co_await call->RespondEmpty();
