@@ -153,10 +153,12 @@ TABLES = {
         "Measurement | 0.2 GB | 2 GB",
         *(f"{label} | <database-0.2:{figure}:value> | <database-2:{figure}:value>" for label, figure in (
             ("Import, until all three serve", "import"), ("A snapshot (the slower of two)", "snapshot"),
+            ("The integrity check alone, which a snapshot includes", "integrity check"),
             ("Write p99 without a snapshot", "no snapshot, p99"), ("Write p99 during a snapshot", "snapshot, p99"),
             ("The slowest write during a snapshot", "snapshot, longest"), ("A restart, which loads no snapshot", "restart"),
             ("A new replica", "new replica"), ("A returning replica", "returning replica"),
-            ("Bytes that either receives, relative to the database", "received"), ("Peak memory of a member", "memory"),
+            ("Bytes that either receives, relative to the database", "received"),
+            ("Peak size of the files during a load, relative to the database", "load disk"), ("Peak memory of a member", "memory"),
             ("A node's directory with three snapshots and few commands", "disk")))],
     "members": [
         "Caller | Proposal | Linearizable read | Proposals, 64 threads | Reads, 64 threads",

@@ -6,7 +6,8 @@ vlog_library(smr SOURCES image_reader.cc image_room.cc image_search.cc seen_reco
                          log_clock.cc metrics.cc repairs.cc replica.cc
                          replica_apply.cc replica_claims.cc replica_start.cc replica_upkeep.cc
                          replica_images.cc replica_load.cc replica_loss.cc replica_reads.cc
-                         replica_heartbeats.cc replica_stored.cc snapshot_core.cc stored_turn.cc
+                         replica_heartbeats.cc replica_stored.cc snapshot_core.cc store_fate.cc
+                         stored_turn.cc
                  DEPS vlog_smr_machine vlog_virtuallog)
 
 # For states that lie in RocksDB, where it is installed. Nothing else needs it.

@@ -5,11 +5,11 @@
 #include <algorithm>
 #include <cmath>
 
-#include "smr/heartbeats.h"
+#include "smr/place.h"
 
 namespace vlog::smr {
 
-// From one chunk to the next, at 32 MiB/s, unless the log takes twice as much.
+// A cautious estimate of the time for one chunk, at 32 MiB/s.
 inline constexpr Duration kChunkTime = std::chrono::milliseconds(2);
 // A claimant may take this many times as long to save as this replica.
 inline constexpr int kSlowerClaimant = 4;
@@ -24,6 +24,23 @@ class ClaimWatch {
     beat_ = WallTime();
     given_up_ = false;
     beats_ = 0;
+    knows_claimant_ = true;
+  }
+  // For a place from a store, which may stand behind a claim that this process has not seen. It
+  // holds neither the claimant nor the time of its last record.
+  void Resume(const Place& place) {
+    const ClaimsCore& claims = place.claims;
+    const ClaimsCore::Claim* claim = claims.Find(claims.undecided().value_or(kMaxLsn));
+    if (claim == nullptr || (claim->at <= at() && at() != Lsn())) return;
+    // Frequent restarts must not keep a dead replica's claim alive until the log is full.
+    const uint64_t limit = UntrimmedLimit(std::max(claims.every(), claims.image_bytes()));
+    const bool alive = claims.commands() - claim->commands < limit / 2 ||
+                       std::ranges::any_of(place.heartbeats.all(), [&](const Heartbeat& beat) {
+                         return beat.saving && !beat.SilentAt(place.time);
+                       });
+    Open({claim->at, ReplicaId()}, alive ? place.time : WallTime());
+    attempts_ = 1;
+    knows_claimant_ = false;
   }
   // A record of this claim's snapshot was applied.
   void Heard(Lsn claim, WallTime applied) {
@@ -31,7 +48,7 @@ class ClaimWatch {
   }
   void Heard(const Heartbeat& beat, WallTime applied, WallTime now) {
     ++beats_;
-    if (beat.relayed || beat.replica != claim_.replica) return;
+    if (beat.relayed || (knows_claimant_ ? beat.replica != claim_.replica : !beat.saving)) return;
     given_up_ = !beat.saving && beat_ != WallTime();
     // A time far ahead would keep a dead replica's claim alive.
     if (beat.saving) beat_ = std::max(std::min(beat.time, now), applied);
@@ -75,6 +92,7 @@ class ClaimWatch {
   WallTime heard_;
   WallTime beat_;
   bool given_up_ = false;
+  bool knows_claimant_ = true;
   uint32_t attempts_ = 0;
   uint64_t beats_ = 0;  // of all replicas, since the claim
 };

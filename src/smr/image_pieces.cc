@@ -27,7 +27,7 @@ StatusOr<bool> ImageSource::Skim() {
 }
 
 StatusOr<std::string> ImageSource::NextChunk() {
-  while (image_ != nullptr && !buffered()) {
+  while (!buffered()) {
     Status read = ReadPiece();
     VLOG_RETURN_IF_ERROR(read);
   }

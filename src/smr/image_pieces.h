@@ -24,15 +24,15 @@ class ImageSource {
   // Instead of that: adds the next piece to sum(). False: the end.
   StatusOr<bool> Skim();
   // NextChunk() will not call the machine.
-  bool buffered() const { return rest_.size() - taken_ >= kChunkBytes; }
+  bool buffered() const { return rest_.size() - taken_ >= kChunkBytes || image_ == nullptr; }
+  // Calls the machine once. REQUIRES: !buffered().
+  Status ReadPiece();
   // The machine's image is not touched any more, and this is of no use.
   void Drop() { image_ = nullptr; }
   uint32_t chunks() const { return chunks_; }
   const ImageSum& sum() const { return sum_; }  // of what was handed out
 
  private:
-  Status ReadPiece();
-
   std::string rest_;  // of it [taken_, end) is not handed out yet
   size_t taken_ = 0;
   std::unique_ptr<Image> image_;  // null: its end was seen

@@ -2,6 +2,14 @@
 
 namespace vlog::smr {
 
+Status WithRepair(const Status& failed) {
+  if (failed.ok()) return failed;
+  const std::string text =
+      Message(failed) +
+      "; if the snapshot is at fault, stop the replica that wrote it and run 'vlog smr snapshot'";
+  return WithCauses(Status(failed.code(), text), CausesOf(failed));
+}
+
 ImageReader::ImageReader(virtuallog::SharedLog& log, ImageSearch& search)
     : log_(log), search_(search), claim_(*search.survey().claims.newest()) {
   Lsn next = claim_.at;
@@ -46,7 +54,8 @@ Task<Status> ImageReader::ReadOn() {
     run.ForEach(
         [&](Lsn at, std::string_view record) { empty |= at < claim_.end && !Take(record); });
   }
-  co_return empty ? absl::DataLossError(Name() + " has an empty chunk") : absl::OkStatus();
+  co_return empty ? WithRepair(absl::DataLossError(Name() + " has an empty chunk"))
+                  : absl::OkStatus();
 }
 
 Task<StatusOr<Place>> ImageReader::ReadPlace() {
@@ -76,7 +85,8 @@ Task<StatusOr<std::string>> ImageReader::Next() {
     VLOG_CO_RETURN_IF_ERROR(read);
   }
   if (chunks_ < claim_.chunks) co_return Incomplete();
-  if (sum_ != claim_.sum) co_return absl::DataLossError(Name() + " is corrupt: checksum mismatch");
+  if (sum_ != claim_.sum)
+    co_return WithRepair(absl::DataLossError(Name() + " is corrupt: checksum mismatch"));
   co_return std::string();
 }
 

@@ -6,6 +6,9 @@
 
 namespace vlog::smr {
 
+// Adds to the error of a load how an operator replaces a bad snapshot.
+Status WithRepair(const Status& failed);
+
 // Reads an image piece by piece, and adds the records between its chunks to those that the search
 // has seen. Log and search outlive it.
 class ImageReader {

@@ -65,28 +65,38 @@ Task<StatusOr<Lsn>> AppendOrder(virtuallog::SharedLog* log, RecordKind kind, std
   co_return appended;
 }
 
+// Which replicas can write the snapshot that an operator waits for.
+struct Writers {
+  ReplicaId chosen = {};
+  Lsn passed = {};  // without a chosen one: those that have passed this entry
+
+  bool operator()(ReplicaId replica, std::optional<Lsn> position) const {
+    return chosen == ReplicaId() ? position > std::optional(passed) : replica == chosen;
+  }
+};
+
 // Follows the log from `next`, where `survey` ends, until an image at `claim` or above is approved.
-// False: the snapshot protocol has fallen silent, and so have the slow replicas that could write
-// it: `chosen`, or without one, those that have passed `claim`.
+// False: the replicas differ at such a claim, or the snapshot protocol has fallen silent, and so
+// have the slow replicas that could write it. `begun`: an earlier claim is still open.
 Task<StatusOr<bool>> AwaitImage(virtuallog::SharedLog* log, Survey survey, Lsn next, Lsn claim,
-                                ReplicaId chosen = ReplicaId()) {
-  auto could_write = [=](ReplicaId replica, std::optional<Lsn> position) {
-    return chosen == ReplicaId() ? position > std::optional(claim) : replica == chosen;
-  };
+                                Writers could_write, bool begun) {
   async::Scheduler& scheduler = log->env().scheduler();
-  bool begun = survey.claims.undecided().has_value();
+  bool differs = false;
   Instant heard = scheduler.Now();
   Visit note = [&](Lsn at, std::string_view record) {
     survey.Note(at, record);
     std::optional<Record> ours = DecodeRecord(record);
     auto kind = ours ? static_cast<RecordKind>(ours->kind) : RecordKind::kCommand;
     const auto beat = kind == RecordKind::kHere ? DecodeHeartbeat(ours->body) : std::nullopt;
+    const auto verdict = kind == RecordKind::kMismatch ? DecodeWord(ours->body) : std::nullopt;
+    differs = differs || (verdict && verdict->claim >= claim);
     const bool works = beat && (beat->saving || could_write(beat->replica, beat->needs));
     if (kind != RecordKind::kClaim && kind != RecordKind::kChunk && !works) return;
     begun = true;
     heard = scheduler.Now();
   };
   while (survey.claims.newest() == nullptr || survey.claims.newest()->at < claim) {
+    if (differs) co_return false;
     if (scheduler.Now() - heard > (begun ? kNextSign : kFirstSign)) {
       if (std::exchange(begun, true)) co_return false;
       StatusOr<ReplicaStatus> status = co_await ReadStatus(log);
@@ -149,7 +159,8 @@ Task<Status> Resolve(virtuallog::SharedLog& log, ReplicaId replica) {
   ImageClaim claim{replica, 0, /*asked=*/true};
   StatusOr<Lsn> at = co_await AppendOrder(&log, RecordKind::kResolve, EncodeClaim(claim));
   VLOG_CO_RETURN_IF_ERROR(at);
-  StatusOr<bool> approved = co_await AwaitImage(&log, Survey(), *at, *at, replica);
+  const Writers chosen{.chosen = replica};
+  StatusOr<bool> approved = co_await AwaitImage(&log, Survey(), *at, *at, chosen, /*begun=*/false);
   if (!approved.ok() || *approved) co_return approved.status();
   // A claim for no replica withdraws the order, which a slow replica would still carry out.
   claim.replica = ReplicaId();
@@ -159,6 +170,38 @@ Task<Status> Resolve(virtuallog::SharedLog& log, ReplicaId replica) {
   if (!status.ok() || !status->differs) co_return status.status();
   co_return absl::DeadlineExceededError(absl::StrFormat(
       "replica %016x has written no snapshot, so the log stays diverged", replica.value()));
+}
+
+Task<Status> RequestSnapshot(virtuallog::SharedLog& log) {
+  const Status diverged = absl::FailedPreconditionError(
+      "the replicas have diverged, so they approve no snapshot; see 'vlog smr status'");
+  StatusOr<Lsn> tail = co_await log.CheckTail();
+  VLOG_CO_RETURN_IF_ERROR(tail);
+  const StatusOr<std::optional<Lsn>> start = co_await virtuallog::FindMachineStart(log, *tail);
+  VLOG_CO_RETURN_IF_ERROR(start);
+  if (!start->has_value())
+    co_return absl::InvalidArgumentError("the log '" + log.name() + "' holds no state machine");
+  // The status is unreadable if the snapshot's header is corrupt, which a new one repairs too.
+  StatusOr<ReplicaStatus> status = co_await ReadStatus(&log);
+  if (env::IsTransient(status.status())) co_return status.status();
+  if (status.ok() && status->differs) co_return diverged;
+  const Writers writers{.passed = status.ok() ? status->image.value_or(Lsn()) : Lsn()};
+  const bool begun = !status.ok() || status->snapshot_attempts > 0;
+
+  tail = co_await log.CheckTail();
+  VLOG_CO_RETURN_IF_ERROR(tail);
+  const LostRange range{*tail, *tail + 1};
+  const StatusOr<Lsn> asked = co_await AppendOrder(&log, RecordKind::kWanted, EncodeRange(range));
+  VLOG_CO_RETURN_IF_ERROR(asked);
+  const StatusOr<bool> approved = co_await AwaitImage(&log, Survey(), *tail, *tail, writers, begun);
+  if (approved.value_or(false)) co_return absl::OkStatus();
+  if (approved.ok()) status = co_await ReadStatus(&log);
+  if (status.ok() && status->differs) co_return diverged;
+  // The request stays in the log, so a replica can still answer it.
+  co_return absl::UnknownError("the snapshot was requested, but " +
+                               (approved.ok()
+                                    ? "no replica has completed it"
+                                    : "the log cannot be read: " + Message(approved.status())));
 }
 
 Task<StatusOr<bool>> AwaitSurvivor(virtuallog::SharedLog& log, Lsn entry, bool alone) {
@@ -180,7 +223,9 @@ Task<StatusOr<bool>> AwaitSurvivor(virtuallog::SharedLog& log, Lsn entry, bool a
   LostRange range{entry, entry + 1};
   StatusOr<Lsn> asked = co_await AppendOrder(&log, RecordKind::kWanted, EncodeRange(range));
   VLOG_CO_RETURN_IF_ERROR(asked);
-  co_return co_await AwaitImage(&log, *survey, survey->tail, entry);
+  const bool begun = survey->claims.undecided().has_value();
+  const Writers survivors{.passed = entry};
+  co_return co_await AwaitImage(&log, *survey, survey->tail, entry, survivors, begun);
 }
 
 Task<StatusOr<std::string>> ReadCommand(virtuallog::SharedLog& log, Lsn entry) {

@@ -31,6 +31,11 @@ Task<Status> Adopt(virtuallog::SharedLog& log, std::string name);
 // the order is withdrawn.
 Task<Status> Resolve(virtuallog::SharedLog& log, ReplicaId replica);
 
+// Asks the running replicas for an ordinary snapshot, and waits until it is approved.
+// kFailedPrecondition: the log has diverged. kUnknown: the replicas are silent, but one may still
+// take it.
+Task<Status> RequestSnapshot(virtuallog::SharedLog& log);
+
 // Asks the replicas that have passed the command at `entry` for a snapshot. True: there is one, so
 // nothing is lost by Skip(). kInvalidArgument: that is no command. `alone`: no replica can be
 // running.

@@ -127,7 +127,7 @@ Task<StatusOr<std::unique_ptr<Replica>>> Replica::Start(virtuallog::SharedLog& l
   impl->Begin(impl, *tail);
   Status ended;
   while (ended.ok() && !impl->ended() &&
-         (!impl->opened || impl->must_load || impl->place().position < impl->replays_until))
+         (!impl->opened || !impl->is_whole() || impl->place().position < impl->replays_until))
     ended = co_await impl->Await(&impl->moved, limit);
   if (ended.ok()) ended = impl->WhyEnded();
   if (ended.ok()) ended = impl->CheckDowntime();

@@ -27,15 +27,17 @@ bool IsFinal(const Status& status) {
 
 }  // namespace
 
-std::unique_ptr<virtuallog::Appender> Replica::Impl::NewAppender() {
+std::unique_ptr<virtuallog::Appender> Replica::Impl::NewAppender(bool for_images) {
   virtuallog::AppenderOptions unbounded;  // who uses it keeps a bound
   unbounded.max_waiting_bytes = SIZE_MAX / 2;
   unbounded.gather = kGather;
   appenders_limit = std::min(appenders_limit, log.max_record_bytes());
   std::unique_ptr<virtuallog::Appender> made = log.NewAppender(unbounded);
-  made->SeeAcknowledged([weak = weak_from_this()](virtuallog::RecordRun run) {
+  made->SeeAcknowledged([weak = weak_from_this(), for_images](virtuallog::RecordRun run) {
     Self self = weak.lock();
     if (self == nullptr || self->ended()) return;
+    if (for_images && !self->chunk_cache.Admit(run.end, run.body.size(), self->place().position))
+      return;
     self->Take(std::move(run));
     self->Apply();
   });
@@ -50,8 +52,8 @@ void Replica::Impl::Begin(const Self& self, Lsn tail) {
     if (on_thread) persister->Start(on_thread, [] {});
   }
   if (!reads_only()) {
-    appender = NewAppender();
-    images = NewAppender();
+    appender = NewAppender(/*for_images=*/false);
+    images = NewAppender(/*for_images=*/true);
   }
   snapshots.lag().Idle(scheduler.Now());
   if (!options.only_status) Pulse();
@@ -90,7 +92,7 @@ Task<Status> Replica::Impl::PassGap(Self self, Status why) {
     passed = co_await PassHole(self);
     if (passed.value_or(false) && !self->ended()) self->Resume();
   }
-  co_return passed.value_or(false) || self->must_load ? absl::OkStatus() : why;
+  co_return passed.value_or(false) || !self->is_whole() ? absl::OkStatus() : why;
 }
 
 Task<void> Replica::Impl::Follow(Self self, Lsn tail) {
@@ -110,7 +112,7 @@ Task<void> Replica::Impl::Follow(Self self, Lsn tail) {
       co_await Reopen(self);
       continue;
     }
-    if (self->rebuilds != nullptr || self->must_load) {
+    if (self->rebuilds != nullptr || !self->is_whole()) {
       stop_on_error(co_await Rebuild(self));
       continue;
     }

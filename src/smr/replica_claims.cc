@@ -36,7 +36,7 @@ SnapshotCore::View Replica::Impl::view() const {
           .distance = gone ? Duration(0) : DistanceOf(log.round_trip()),
           .segment_capacity = gone ? 0 : log.segment_capacity(),
           .appends = appender != nullptr,
-          .applies = opened && halted.ok() && !must_load,
+          .applies = opened && halted.ok() && is_whole(),
           .ended = ended()};
 }
 

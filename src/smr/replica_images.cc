@@ -3,11 +3,6 @@
 #include "smr/replica_impl.h"
 
 namespace vlog::smr {
-namespace {
-
-constexpr int kMostChunks = 16;  // under way
-
-}  // namespace
 
 void Replica::Impl::DropKept() {
   snapshots.Dropped();
@@ -135,21 +130,28 @@ Task<void> Replica::Impl::WriteImage(Self self, std::shared_ptr<Kept> kept) {
     self->AppendForKept(RecordKind::kDigest, EncodeDigest(digest));
 
   ImageSource& image = *kept->image;
-  auto chunk = std::make_shared<StatusOr<std::string>>();
-  const std::function<Status()> next = [&image, chunk] {
-    return (*chunk = image.NextChunk()).status();
+  // Small or slow pieces do not keep commands waiting for a whole chunk.
+  const std::function<Status()> fill = [self, &image] {
+    const Instant until = self->scheduler.Now() + kTurn;
+    Status read;
+    while (read.ok() && !image.buffered()) {
+      read = image.ReadPiece();
+      if (self->scheduler.Now() >= until) break;
+    }
+    return read;
   };
   while (self->kept == kept) {
-    const Instant began = self->scheduler.Now();
-    if (image.buffered()) {
-      works = next().ok();
-    } else {
-      works = co_await ReadKept(self, kept, next);
+    if (!image.buffered()) {
+      works = co_await ReadKept(self, kept, fill);
+      Status others = co_await self->scheduler.Sleep(Duration(0));  // come first
+      if (!works || !others.ok()) co_return;
+      continue;
     }
-    if (!works || (*chunk)->empty()) break;
-    self->AppendForKept(RecordKind::kChunk,
-                        EncodeChunk({kept->claim, image.chunks() - 1, **chunk}));
-    co_await GiveWay(self, kept, began);
+    const std::string chunk = image.NextChunk().value();
+    if (chunk.empty()) break;
+    self->AppendForKept(RecordKind::kChunk, EncodeChunk({kept->claim, image.chunks() - 1, chunk}));
+    kept->window.Sent(self->scheduler.Now());
+    co_await AwaitWindow(self, kept);
   }
   while (kept->under_way > 0 && self->kept == kept) co_await Look(self);
   if (self->kept != kept) co_return;
@@ -173,21 +175,15 @@ Task<void> Replica::Impl::AwaitVerdict(Self self, std::shared_ptr<Kept> kept) {
   }
 }
 
-// Chunks follow each other with pauses: a command that is synced together with one waits for its
-// bytes too.
-Task<void> Replica::Impl::GiveWay(Self self, std::shared_ptr<Kept> kept, Instant began) {
-  Instant next = began + kChunkTime;
-  for (;;) {
-    bool full = kept->under_way >= kMostChunks;
-    Duration left = next - self->scheduler.Now();
-    bool on = !full && left <= Duration(0);
-    if (self->kept != kept || kept->under_way == 0 || on) break;
-    if (full) left = kLook;
-    co_await Look(self, left);
+// Commands have an appender of their own, so they wait behind one window of chunks at most.
+Task<void> Replica::Impl::AwaitWindow(Self self, std::shared_ptr<Kept> kept) {
+  while (self->kept == kept) {
+    const Instant now = self->scheduler.Now();
+    const Instant opens = kept->window.OpensAt(kept->under_way, DistanceOf(self->log.round_trip()));
+    if (opens <= now) break;
+    const Duration pause = std::min(opens, now + kLook) - now;
+    co_await Look(self, pause);
   }
-  Instant now = self->scheduler.Now();
-  Duration pause = std::min(now - began, next - now);
-  if (pause > Duration(0)) (void)co_await self->scheduler.Sleep(pause);
 }
 
 Task<void> Replica::Impl::Look(Self self, Duration longest) {

@@ -68,9 +68,9 @@ struct Replica::Impl : std::enable_shared_from_this<Replica::Impl>,
 
   // ---- starting, in replica_start.cc: nothing is changed before the checks have passed ----
   static Task<Status> Prepare(Self self, Lsn tail);
-  static Task<StatusOr<StorePlace>> Open(Self self, Lsn tail);
-  // Whether the store's last record is in this log. False: it is trimmed.
-  static Task<StatusOr<bool>> CheckOrigin(Self self, RecordId last);
+  static Task<StatusOr<StorePlace>> Open(Self self);
+  // Whether the store's last record is in this log. kUnknown: it is trimmed or lost.
+  static Task<StatusOr<StoreFacts::Origin>> CheckOrigin(Self self, RecordId last);
   // Records the owner of an empty log, and returns the tail.
   static Task<StatusOr<Lsn>> ClaimLog(Self self);
   Status CheckOwner(const Owner& owner, const Survey& survey) const;
@@ -101,7 +101,7 @@ struct Replica::Impl : std::enable_shared_from_this<Replica::Impl>,
 
   // ---- the log ----
   // What it has appended is applied from memory.
-  std::unique_ptr<virtuallog::Appender> NewAppender();
+  std::unique_ptr<virtuallog::Appender> NewAppender(bool for_images);
   // `tail`: how far the log reached at the call of Start().
   void Begin(const Self& self, Lsn tail);
   // Reads what others append, and own records that are not acknowledged soon. SharedLog::Close()
@@ -192,7 +192,7 @@ struct Replica::Impl : std::enable_shared_from_this<Replica::Impl>,
   // The chunks and the end of the image that this replica has claimed.
   static Task<void> WriteImage(Self self, std::shared_ptr<Kept> kept);
   static Task<void> AwaitVerdict(Self self, std::shared_ptr<Kept> kept);
-  static Task<void> GiveWay(Self self, std::shared_ptr<Kept> kept, Instant began);
+  static Task<void> AwaitWindow(Self self, std::shared_ptr<Kept> kept);
   // Until something has moved, or for a moment.
   static Task<void> Look(Self self, Duration longest = kLook);
   // Reads all that is frozen, and appends none of it.

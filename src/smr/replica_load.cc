@@ -23,7 +23,7 @@ StatusOr<StorePlace> ReplaceState(GuardedStore& machine, Applier& applier, Store
   from.loading = true;  // a crash in between loads again
   Status done = machine.Commit(EncodeRows(from, from.place));
   if (done.ok()) done = machine.Persist();
-  if (done.ok()) done = applier.Load(std::move(place), image);
+  if (done.ok()) done = WithRepair(applier.Load(std::move(place), image));
   // Only its end tells whether it was whole, and a machine may not read so far.
   for (bool more = true; done.ok() && more;) {
     StatusOr<std::string> rest = image.Next();
@@ -35,7 +35,7 @@ StatusOr<StorePlace> ReplaceState(GuardedStore& machine, Applier& applier, Store
   done = machine.ReadWakes(&now.wakes);
   if (done.ok()) done = machine.Commit(EncodeLoadedRows(now, from.place));
   if (done.ok()) done = machine.Persist();
-  VLOG_RETURN_IF_ERROR(done);
+  if (!done.ok()) return WithRepair(done);
   return now;
 }
 
@@ -51,7 +51,8 @@ struct Replica::Impl::Loading {
 Task<StatusOr<bool>> Replica::Impl::LoadImage(Self self, Lsn tail, Found found) {
   for (Lsn verify_below = self->hole ? kMaxLsn : Lsn();; found = nullptr) {
     // Any image will do for a state that is invalid.
-    const Lsn from = self->must_load || self->rebuilds != nullptr ? Lsn() : self->place().position;
+    const Lsn from =
+        !self->is_whole() || self->rebuilds != nullptr ? Lsn() : self->place().position;
     StatusOr<Found> opened = found;
     if (found == nullptr)
       opened = co_await OpenImage(self->log, from, tail, verify_below, self->only_counts());
@@ -59,7 +60,7 @@ Task<StatusOr<bool>> Replica::Impl::LoadImage(Self self, Lsn tail, Found found) 
     if (self->ended()) co_return self->WhyEnded();
     found = *opened;
     const Survey& survey = found->search.survey();
-    if (!found->reader && self->must_load && !self->hole) self->hole = survey.gap;
+    if (!found->reader && !self->is_whole() && !self->hole) self->hole = survey.gap;
     if (!found->reader) co_return false;
     self->Foresee(survey, survey.tail);
     const Instant began = self->scheduler.Now();
@@ -113,26 +114,25 @@ Task<Status> Replica::Impl::Load(Self self, Found found) {
   if (self->snapshots.HoldsForLoad()) co_await FlushBeat(self);
   if (self->ended()) co_return self->WhyEnded();
   self->DropKept();
-  co_return self->applier.Load(place, whole);
+  co_return WithRepair(self->applier.Load(place, whole));
 }
 
 Task<Status> Replica::Impl::Replace(Self self, Found found) {
   while ((self->turning || self->persisting) && !self->ended()) co_await Look(self);
   if (self->ended()) co_return self->WhyEnded();
   VLOG_CO_RETURN_IF_ERROR(self->store_error);
-  self->turning = true;
+  self->phase = StorePhase::kLoading;
   self->DropKept();
-  self->must_load = true;
   auto loading = std::make_shared<Loading>();
   loading->place = found->place;
   loading->feed = self->worker->NewFeed();
   Status read = co_await Pour(self, found, loading);
   while (!loading->ended && !self->ended()) co_await Look(self);
   if (self->ended()) co_return self->WhyEnded();
-  self->turning = false;
+  self->phase = StorePhase::kPartial;
   VLOG_CO_RETURN_IF_ERROR(read);  // that is no fault of the store's
   const StatusOr<StorePlace>& now = loading->result;
-  self->must_load = !now.ok();
+  if (now.ok()) self->phase = StorePhase::kWhole;
   if (now.ok()) self->Publish(*now);
   if (!now.ok()) self->StoreFails(now.status());
   co_return now.status();

@@ -30,7 +30,7 @@ Task<StatusOr<bool>> Replica::Impl::PassHole(Self self) {
     VLOG_CO_RETURN_IF_ERROR(later);
     if (self->ended()) break;
     if (later->lost.Covers(hole)) {
-      if (self->must_load) co_return false;
+      if (!self->is_whole()) co_return false;
       self->Foresee(*later, *tail);
       Status skipped = co_await Skip(self, hole.to);
       VLOG_CO_RETURN_IF_ERROR(skipped);
@@ -89,10 +89,10 @@ Task<Status> Replica::Impl::Rebuild(Self self) {
   if (self->ended()) co_return absl::OkStatus();
   VLOG_CO_RETURN_IF_ERROR(tail);
   StatusOr<bool> loaded = co_await LoadImage(self, *tail, nullptr);
-  if (!loaded.value_or(true) && self->must_load && self->hole) loaded = co_await PassHole(self);
+  if (!loaded.value_or(true) && !self->is_whole() && self->hole) loaded = co_await PassHole(self);
   VLOG_CO_RETURN_IF_ERROR(loaded);
   if (self->ended()) co_return absl::OkStatus();
-  if (!*loaded && self->must_load) {
+  if (!*loaded && !self->is_whole()) {
     const std::string lost = self->hole ? absl::StrCat("; the entries [", self->hole->from.value(),
                                                        ", ", self->hole->to.value(), ") are lost")
                                         : "";

@@ -6,12 +6,6 @@
 namespace vlog::smr {
 namespace {
 
-Status OfAnotherLog(const std::string& why) {
-  return absl::FailedPreconditionError(
-      "cannot resume the state machine from its stored state: the store belongs to another log: " +
-      why);
-}
-
 // A replay downloads the snapshot too, so it pays only if little precedes that.
 bool IsFarBehind(const Place& store, const FoundImage& found) {
   const ClaimsCore& claims = found.place.claims;
@@ -30,8 +24,11 @@ Task<Status> Replica::Impl::Prepare(Self self, Lsn tail) {
         absl::StrCat("the name of a state machine must be at most ", kMaxNameBytes, " bytes"));
   }
   StatusOr<StorePlace> store = StorePlace();
-  if (self->stored != nullptr) store = co_await Open(self, tail);
+  if (self->stored != nullptr) store = co_await Open(self);
   VLOG_CO_RETURN_IF_ERROR(store);
+  StoreFacts facts{.tail = tail};
+  StatusOr<StoreFate> fate = DecideFate(*store, facts);
+  VLOG_CO_RETURN_IF_ERROR(fate);
   const Place& place = store->place;
   if (!self->reads_only()) {
     Status checked;
@@ -48,10 +45,16 @@ Task<Status> Replica::Impl::Prepare(Self self, Lsn tail) {
   const auto checked_ago =
       (self->scheduler.Now() - lag.current_at()) / std::chrono::milliseconds(1);
   lag.Set({tail, lag.current_at(), {self->clock.Now().unix_millis - checked_ago}});
-  StatusOr<bool> same_log = false;
-  if (store->last && !store->loading) same_log = co_await CheckOrigin(self, *store->last);
-  VLOG_CO_RETURN_IF_ERROR(same_log);
-  const Lsn from = *same_log ? place.position : Lsn();
+  StatusOr<StoreFacts::Origin> origin = StoreFacts::Origin::kUnknown;
+  if (store->last && !store->loading) origin = co_await CheckOrigin(self, *store->last);
+  VLOG_CO_RETURN_IF_ERROR(origin);
+  facts.origin = *origin;
+  fate = DecideFate(*store, facts);
+  VLOG_CO_RETURN_IF_ERROR(fate);
+
+  const bool same_log = *origin == StoreFacts::Origin::kSame;
+  const Lsn from =
+      same_log ? Lsn(place.position.value() - (MayBeWritersRows(*store) ? 1 : 0)) : Lsn();
   const Lsn verify_below = self->options.only_status ? kMaxLsn : Lsn();
   StatusOr<Found> opened =
       co_await OpenImage(self->log, from, tail, verify_below, self->only_counts());
@@ -60,25 +63,24 @@ Task<Status> Replica::Impl::Prepare(Self self, Lsn tail) {
   const Survey& newest = found.search.survey();
   if (self->options.only_status) self->surveyed = std::make_shared<Survey>(newest);
 
-  bool loads = place.position == Lsn() || store->loading;
-  if (found.place.position > place.position && !loads)
-    loads = !*same_log || (self->options.trim && IsFarBehind(place, found));
+  facts.snapshot = found.place.position;
+  facts.has_gap = newest.gap.has_value();
+  facts.far_behind =
+      facts.snapshot > place.position && self->options.trim && IsFarBehind(place, found);
+  Owner owner = found.owner();
+  facts.owner = owner;
+  facts.has_no_trace = owner.log_id == 0 && !newest.has_foreign && facts.snapshot == Lsn();
+  fate = DecideFate(*store, facts);
+  VLOG_CO_RETURN_IF_ERROR(fate);
+  if (self->stored != nullptr) self->phase = fate->phase();
+
+  const bool loads = fate->step != StoreFate::Step::kResume;
   StatusOr<Survey> ahead = newest;
   if (!loads) ahead = co_await found.search.SurveyFrom(place.position);
   VLOG_CO_RETURN_IF_ERROR(ahead);
   if (self->ended()) co_return self->WhyEnded();
-  Owner owner = found.owner();
-  // A forced trim can remove every trace of the owner. A store that stands at the trim point then
-  // holds the only copy of the state, and one that stands before it cannot go on anyway.
-  bool untraceable = store->last && !loads && owner.log_id == 0 && !newest.has_foreign &&
-                     newest.claims.newest() == nullptr;
-  if ((*same_log && !loads) || untraceable) owner = ahead->OwnerAfter(place.owner, place.position);
-  // A store without a log ID has to stand before the first owner.
-  bool knows_id = place.owner.log_id != 0 || (owner.log_id != 0 && owner.since < place.position);
-  if (knows_id && place.owner.log_id != owner.log_id) {
-    co_return OfAnotherLog("the stored and the actual log IDs differ");
-  }
-  Status owned = self->CheckOwner(owner, *same_log ? Survey() : newest);
+  if (fate->keeps_owner) owner = ahead->OwnerAfter(place.owner, place.position);
+  Status owned = self->CheckOwner(owner, same_log ? Survey() : newest);
   VLOG_CO_RETURN_IF_ERROR(owned);
 
   self->Foresee(*ahead, newest.tail);
@@ -86,28 +88,22 @@ Task<Status> Replica::Impl::Prepare(Self self, Lsn tail) {
   StatusOr<bool> loaded = false;
   if (loads || ahead->last_kept >= std::optional(place.position))
     loaded = co_await LoadImage(self, newest.tail, *opened);
-  if (!loaded.value_or(true) && !self->must_load) self->TakeSeen(found);
+  if (!loaded.value_or(true) && self->is_whole()) self->TakeSeen(found);
   co_return loaded.status();
 }
 
-Task<StatusOr<StorePlace>> Replica::Impl::Open(Self self, Lsn tail) {
+Task<StatusOr<StorePlace>> Replica::Impl::Open(Self self) {
   if (self->ended()) co_return self->WhyEnded();
   absl::AnyInvocable<StatusOr<StorePlace>()> open = [self] { return self->OpenStore(); };
   StatusOr<StorePlace> stored = co_await self->worker->Call<StatusOr<StorePlace>>(std::move(open));
   if (!stored.ok()) co_return Annotate(stored.status(), "the state machine's store");
   if (self->ended()) co_return self->WhyEnded();
-  Lsn position = stored->place.position;
-  if (position > tail) {
-    co_return absl::FailedPreconditionError(
-        absl::StrCat("the state machine's stored applied position is ", position.value(),
-                     ", but the log ends at ", tail.value(), ": the store belongs to another log"));
-  }
   self->Publish(*stored);
-  self->must_load = stored->loading;
+  self->snapshots.Opened(stored->place);
   co_return stored;
 }
 
-Task<StatusOr<bool>> Replica::Impl::CheckOrigin(Self self, RecordId last) {
+Task<StatusOr<StoreFacts::Origin>> Replica::Impl::CheckOrigin(Self self, RecordId last) {
   Lsn at(self->published.position.value() - 1);
   std::unique_ptr<virtuallog::Reader> reader = self->log.NewReader(at);
   reader->set_read_bytes(1);
@@ -120,10 +116,9 @@ Task<StatusOr<bool>> Replica::Impl::CheckOrigin(Self self, RecordId last) {
     if (!item.ok()) (void)co_await self->scheduler.SleepUntil(until);
   }
   VLOG_CO_RETURN_IF_ERROR(item);
-  if (item->gap) co_return false;
-  if (item->runs.front().first_id == last) co_return true;
-  co_return OfAnotherLog(absl::StrCat(
-      "entry ", at.value(), " differs from the last entry that the state machine applied"));
+  if (item->gap) co_return StoreFacts::Origin::kUnknown;
+  co_return item->runs.front().first_id == last ? StoreFacts::Origin::kSame
+                                                : StoreFacts::Origin::kDiffers;
 }
 
 // If two machines start at once, the record at LSN 0 decides.

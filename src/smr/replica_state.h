@@ -10,10 +10,13 @@
 #include <vector>
 
 #include "async/scheduler.h"
+#include "base/send_window.h"
 #include "env/worker.h"
+#include "smr/chunk_cache.h"
 #include "smr/image_pieces.h"
 #include "smr/place.h"
 #include "smr/replica.h"
+#include "smr/store_fate.h"
 #include "smr/stored_turn.h"
 
 namespace vlog::smr {
@@ -25,11 +28,16 @@ inline constexpr Duration kTurn = std::chrono::milliseconds(1);
 // After a turn this long, connections and timers get a whole turn for themselves.
 inline constexpr Duration kLongTurn = std::chrono::milliseconds(10);
 
+// The chunks of a snapshot in flight, on a local network and over any distance.
+inline constexpr size_t kLocalChunks = 16;
+inline constexpr size_t kMostChunks = 128;
+
 // The state that SnapshotCore works on.
 struct Kept : FrozenState {
   Lsn claim;
   Status frozen;
-  int under_way = 0;  // records
+  size_t under_way = 0;  // records
+  SendWindow window{kLocalChunks, kMostChunks};
 };
 
 struct ApplyState {
@@ -39,6 +47,7 @@ struct ApplyState {
   Proposals proposals;
   SeqNo own_end;                                // own records below are applied
   std::map<Lsn, virtuallog::RecordRun> memory;  // read or acknowledged, not applied; by begin
+  ChunkCache chunk_cache;
   bool applying = false, apply_posted = false;
   Duration visit_time{0};  // in memory, since reads last paused
   Instant visits_resume;
@@ -82,6 +91,8 @@ struct ClockState {
 };
 
 struct StoreState {
+  [[nodiscard]] bool is_whole() const { return phase == StorePhase::kWhole; }
+
   std::unique_ptr<env::Worker> worker;
   std::unique_ptr<env::Worker> persister;
   std::function<void()> on_thread;                // see Replica::Start()
@@ -92,9 +103,9 @@ struct StoreState {
   Status whole;  // of the machine's thread: else it holds what no Commit() has taken
   Place published;
   WallTime published_wakes{INT64_MAX};
-  bool turning = false;    // a turn is under way, or the state is replaced
-  size_t visits = 0;       // that the worker has been given
-  bool must_load = false;  // what is there is no whole state
+  StorePhase phase = StorePhase::kWhole;
+  bool turning = false;  // a turn is under way
+  size_t visits = 0;     // that the worker has been given
   uint64_t unpersisted = 0;
   bool persisting = false;
   bool persist_failed = false;

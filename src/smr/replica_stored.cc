@@ -81,7 +81,7 @@ void Replica::Impl::Publish(StorePlace stands) {
 }
 
 void Replica::Impl::StartTurn() {
-  if (turning || must_load || !opened || ended() || !halted.ok()) return;
+  if (turning || !is_whole() || !opened || ended() || !halted.ok()) return;
   auto turn = std::make_shared<StoredTurn>();
   Lsn next = place().position;
   size_t bytes = 0;
@@ -183,17 +183,20 @@ Task<void> Replica::Impl::Reopen(Self self) {
   if (!stored.ok()) co_return self->StoreFails(stored.status());
   // An operator may have replaced or deleted the store meanwhile.
   const Place& was = self->published;
-  const Place& now = stored->place;
-  if (now.owner.log_id != was.owner.log_id &&
-      std::min(now.position, was.position) > std::max(now.owner.since, was.owner.since))
-    co_return self->StoreFails(absl::FailedPreconditionError("it belongs to another log"));
-  const bool emptied = now.position == Lsn() && was.claims.newest() != nullptr;
+  const ClaimsCore::Claim* newest = was.claims.newest();
+  const StatusOr<StoreFate> fate =
+      DecideFate(*stored, {.before = self->phase,
+                           .snapshot = newest == nullptr ? Lsn() : newest->at + 1,
+                           .owner = was.owner,
+                           .owner_known_until = was.position});
+  if (!fate.ok()) co_return self->StoreFails(fate.status());
   self->store_error = absl::OkStatus();
   self->persist_failed = false;
-  // A failed Load() may have removed the rows too.
-  self->must_load = self->must_load || stored->loading || emptied;
+  self->phase = fate->phase();
   self->Publish(*std::move(stored));
-  if (!self->must_load && self->rebuilds == nullptr) self->Resume();
+  self->snapshots.Opened(self->published);
+  // Follow() loads a snapshot if the entries that a whole store needs are trimmed.
+  if (self->is_whole() && self->rebuilds == nullptr) self->Resume();
 }
 
 }  // namespace vlog::smr

@@ -79,10 +79,12 @@ SnapshotCore::Output SnapshotCore::OnClaim(const View& view, const ImageWord& cl
   Output out;
   if (!started() || claim.claim < view.replays_until) return out;
   if (attempts() > 1) {
+    const uint64_t last = before.claimant().value();
     out.warning = absl::StrFormat(
-        "the snapshot that replica %016x claimed at entry %d was not completed, so replica %016x "
-        "begins attempt %d; see 'vlog smr status'",
-        before.claimant().value(), before.at().value(), claim.replica.value(), attempts());
+        "the snapshot that %s claimed at entry %d was not completed, so replica %016x begins "
+        "attempt %d; see 'vlog smr status'",
+        last == 0 ? "a replica" : absl::StrFormat("replica %016x", last), before.at().value(),
+        claim.replica.value(), attempts());
   }
   if (!view.appends || !view.applies || (view.place.diverged() && !resolves)) return out;
   out = End(std::move(out));

@@ -85,6 +85,7 @@ class SnapshotCore {
   explicit SnapshotCore(Options options) : options_(options) {}
 
   // ---- the replica ----
+  void Opened(const Place& stored) { open_.Resume(stored); }
   void Started(const Place& place) { uncovered_from_ = place.claims.commands(); }
   void Activate() { options_.passive = false; }
   void CloseBy(Instant deadline) { closes_by_ = deadline; }

@@ -240,6 +240,13 @@ class Package(unittest.TestCase):
         run(COMPILER, source, "-o", self.path("member"), *self.flags("virtuallog-member"))
         self.assertIn("usage", run(self.path("member"), code=1))
 
+    def test_the_sqlite_example_compiles_as_it_is(self) -> None:
+        if not os.path.exists("/usr/include/sqlite3.h"):
+            self.skipTest("SQLite is not installed")
+        source = os.path.join(SOURCE, "docs/examples/sqlite/service.cc")
+        run(COMPILER, source, "-o", self.path("sqlite"), *self.flags("virtuallog-member"), "-lsqlite3")
+        self.assertIn("usage", run(self.path("sqlite"), code=1))
+
     def test_pkg_config_finds_the_c_library(self) -> None:
         if not os.path.exists(os.path.join(self.usr, "include/vlog.h")):
             self.skipTest("the packages have none")

@@ -2,6 +2,7 @@
 """The SQLite examples, and stored machines in Python: sqlite_test.py BUILD_DIR [TEST...]"""
 
 import concurrent.futures
+import contextlib
 import itertools
 import pathlib
 import random
@@ -9,6 +10,7 @@ import sqlite3
 import subprocess
 import sys
 import threading
+import unittest.mock
 
 import embedding_rig
 import fixture
@@ -18,6 +20,7 @@ from fixture import PATIENCE, poll
 sys.path[:0] = [str(ROOT / "tools"), str(ROOT / "docs/examples/sqlite")]
 
 from bank_members import Members, make_database  # noqa: E402
+import service  # noqa: E402
 from service import Bank  # noqa: E402
 
 
@@ -85,6 +88,122 @@ class Examples(embedding_rig.Rig):
     def test_python_keeps_every_write(self):
         self.check("python")
 
+    def check_files(self, language):
+        """An import of the service's own database, a second connection, a bad page, and a second replica."""
+        folder = pathlib.Path(self.folder)
+        old = folder / "old.db"
+        make_database(old, 3000)
+        with contextlib.closing(sqlite3.connect(old)) as db:
+            db.executescript("""ALTER TABLE accounts ADD deposits DEFAULT 0; CREATE TABLE _replica(name PRIMARY KEY, value);
+                INSERT INTO _replica VALUES('place', x'00'); PRAGMA page_size = 16384; VACUUM; PRAGMA journal_mode = WAL""")
+        members = Members(fixture.BUILD, folder, language, PATIENCE)
+        self.addCleanup(members.close)
+        members.found(old)
+        self.assertEqual(members.ask(2, "upgrade"), "ok")
+
+        members.kill(3)
+        second = sqlite3.connect(f"file:{folder / 'bank3.db'}?mode=ro", uri=True)
+        self.addCleanup(second.close)
+        total = "SELECT sum(balance) FROM accounts"
+        self.assertEqual(second.execute(total).fetchall(), [(3000,)])
+        self.assertEqual(members.ask(1, "deposit client 1 new 5"), "5")
+        for _ in range(2):
+            asked = members.vlog(1, "--log", "bank", "smr", "snapshot")
+            self.assertEqual(asked.returncode, 0, asked.stderr)
+        members.start(3)
+        self.assertEqual(members.ask(3, "total"), "3001 3005")
+        self.assertEqual(second.execute(total).fetchall(), [(3005,)])
+        twin = Bank(str(folder / "bank3.db"))
+        with self.assertRaisesRegex(sqlite3.OperationalError, "another replica"), twin.opened:
+            twin.open()
+
+        members.kill(1)
+        with contextlib.closing(sqlite3.connect(folder / "bank1.db")) as db:
+            (page,), = db.execute("SELECT max(pageno) FROM dbstat WHERE name LIKE '%autoindex_accounts%'")
+        with open(folder / "bank1.db", "r+b") as file:
+            file.seek((page - 1) * 4096)
+            file.write(bytes(4096))
+        members.start(1)
+        self.assertRegex(members.ask(1, "snapshot"), "error.*(corrupt|malformed)")
+
+    def test_cpp_guards_its_files(self):
+        self.check_files("c++")
+
+    def test_python_guards_its_files(self):
+        self.check_files("python")
+
+    def test_an_import_refuses_computed_defaults(self):
+        for number, default in enumerate(("CURRENT_TIMESTAMP", "(random())")):
+            source = pathlib.Path(self.path(f"{number}.db"))
+            with contextlib.closing(sqlite3.connect(source)) as db:
+                db.execute(f"CREATE TABLE accounts(name PRIMARY KEY, balance, made DEFAULT {default})")
+            with self.assertRaisesRegex(SystemExit, "defaults"):
+                Bank(self.path("bank.db")).import_from(source)
+
+    def test_a_snapshot_waits_for_its_check_without_holding_up_commands(self):
+        make_database(self.path("a.db"), 3000)
+        bank, release = Bank(self.path("a.db")), threading.Event()
+        self.addCleanup(bank.opened.close)
+        self.addCleanup(release.set)
+        bank.open()
+
+        def fail_late(reader):
+            release.wait()
+            raise sqlite3.DatabaseError("late")
+
+        with unittest.mock.patch.object(service, "check_integrity", fail_late):
+            pieces = bank.freeze()
+            self.assertEqual([len(piece) for piece in itertools.islice(pieces, 10)][-1], 1)
+            self.assertEqual(bank.apply(vl.Entry(1, 0, b"c 1 x 5")), b"5")
+            bank.commit({})
+            release.set()
+            with self.assertRaisesRegex(sqlite3.DatabaseError, "late"):
+                list(pieces)
+
+    def test_a_truncated_snapshot_does_not_replace_the_state(self):
+        make_database(self.path("a.db"), 300)
+        bank = Bank(self.path("a.db"))
+        self.addCleanup(bank.opened.close)
+        bank.open()
+        saved = bank.save()
+        for size in (0, len(saved) // 2):
+            with self.assertRaises(sqlite3.Error):
+                bank.restore(saved[:size])
+            self.assertEqual(bank.query("SELECT count(*) FROM accounts"), "300")
+
+    def test_the_check_finds_a_store_that_breaks_its_contract(self):
+        class Hasty(Bank):
+            def apply(self, entry):
+                result = super().apply(entry)
+                self.commit({})
+                return result
+
+        class Forgetful(Bank):
+            def open(self):
+                super().open()
+                return {}
+
+        numbers, commands = itertools.count(), [b"c %d x 1" % i for i in range(4)]
+        for kind, error in ((Hasty, "discard the rest"), (Forgetful, "rows of its commits")):
+            with self.assertRaisesRegex(AssertionError, error):
+                vl.check_machine(lambda kind=kind: kind(self.path(f"{next(numbers)}.db")), commands)
+
+    def test_a_snapshot_can_list_files_in_shared_storage(self):
+        shared = pathlib.Path(self.path("shared"))
+        shared.mkdir()
+
+        def run(*words):
+            command = [sys.executable, "-B", ROOT / "docs/examples/shards.py", self.path("log"), shared, *words]
+            return subprocess.run(command, capture_output=True, text=True, env=self.variables())
+
+        for key, value in (("a", "1"), ("b", "2"), ("a", "3")):
+            self.assertEqual(run(key, value).stdout, value + "\n")
+        self.assertEqual([run(key).stdout for key in "abc"], ["3\n", "2\n", "None\n"])
+        self.assertEqual(len(list(shared.iterdir())), 3)
+        for file in shared.iterdir():
+            file.unlink()
+        self.assertIn("the snapshot needs", run("a").stderr)
+
     def test_the_machine_runs_under_a_scenario(self):
         command = [fixture.BUILD / "bin/example-sqlite-sim", ROOT / "docs/examples/sqlite/faults.vlog", "--seeds", "1"]
         ran = subprocess.run(command, capture_output=True, text=True, env={**self.variables(), "TMPDIR": str(self.folder)})
@@ -108,10 +227,12 @@ class Examples(embedding_rig.Rig):
                 super().commit(rows)
 
         with vl.open(self.path("log")) as store:
-            with store.replica("bank", Counting(self.path("a.db"))) as replica:
+            first = Counting(self.path("a.db"))
+            with store.replica("bank", first) as replica:
                 replica.propose(b"c 1 x 5")
                 replica.snapshot()
                 replica.propose(b"c 2 x 5")
+            first.opened.close()
             again, new = Counting(self.path("a.db")), Counting(self.path("b.db"))
             with store.replica("bank", again) as replica, self.assertLogs("virtuallog", "WARNING"):
                 again.fail = True

@@ -152,7 +152,7 @@ void OvertakeB(Replicas& r, Member<Summary>& a) {
   Fill(r, "a", a, 250);
   r.w.Pass(seconds(60));
   Fill(r, "a", a, 5);
-  r.w.Trim("a", a.replica->status().image.value());
+  REQUIRE(r.w.Run("a", r.w.Log("a").ForceTrim(a.replica->status().image.value())).ok());
   r.w.world.Resume(r.w.Life("b"));
 }
 
@@ -182,7 +182,7 @@ TEST_CASE("Images: a search looks above a trimmed tail, and ends if no image is 
   REQUIRE(found.claims.newest() != nullptr);
   CHECK(found.claims.newest()->at == a->replica->status().image);
   r.Kill("a", std::move(a));
-  r.w.Trim("b", r.w.Tail("b"));
+  REQUIRE(r.w.Run("b", r.w.Log("b").ForceTrim(r.w.Tail("b"))).ok());
   CHECK(search().claims.newest() == nullptr);
 }
 

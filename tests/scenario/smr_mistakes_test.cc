@@ -259,7 +259,7 @@ TEST_CASE("Trims: a replica takes a snapshot when somebody trims past the last o
   r.Add("a", *a, "x");
   CHECK(r.w.Run("admin", smr::FindSafeTrim(r.Admin(), r.Tail())).value() == Lsn());
   Lsn tail = r.Tail();
-  REQUIRE(r.w.Run("admin", r.Admin().Trim(tail)).ok());
+  REQUIRE(r.w.Run("admin", r.Admin().ForceTrim(tail)).ok());
   bool closes = GENERATE(false, true);
   closes ? (void)r.w.Run("a", a->replica->Close()) : r.w.Pass(seconds(20));
   r.Kill("a", std::move(a));

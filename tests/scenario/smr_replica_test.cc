@@ -157,7 +157,7 @@ TEST_CASE("Replicas: records of others are void, and a trimmed log is told") {
   REQUIRE(r.Propose("a", *a, "x").ok());
   CHECK(a->replica->status().foreign_records == 1);
   CHECK(a->machine.entries == std::vector<std::string>{"x"});
-  r.w.Trim("c", Lsn(1));
+  REQUIRE(r.w.Run("c", r.w.Log("c").ForceTrim(Lsn(1))).ok());
   Journal late;
   Status started = r.w.Run("d", Replica::Start(r.w.Log("d"), late)).status();
   CHECK(absl::IsOutOfRange(started));

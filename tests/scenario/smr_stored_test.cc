@@ -175,7 +175,7 @@ TEST_CASE("Stored replicas: a store rescues a log that was trimmed to its tail")
   a.Fill(3);
   a.replica.reset();
   Lsn tail = w.Run("a", w.Log("a").CheckTail()).value();
-  REQUIRE(w.Run("a", w.Log("a").Trim(tail)).ok());
+  REQUIRE(w.Run("a", w.Log("a").ForceTrim(tail)).ok());
   REQUIRE(a.Start().ok());
   w.Pass(seconds(20));
   Holder b(w, "b");

@@ -100,6 +100,7 @@ void AddMachine(CommandLine& line) {
       "  vlog --dir d --log counter smr skip 107 --yes\n"
       "  vlog --dir d --log counter smr accept-loss 100 120\n\n"
       "status exits with status 4 while the replicas have diverged.\n"
+      "snapshot asks the running replicas for a snapshot, and waits until it is approved.\n"
       "adopt NAME sets or changes the name of the log's state machine.\n"
       "resolve REPLICA ends a divergence with the state of that running replica.\n"
       "skip LSN gets replicas past a command that throws, crashes or hangs.\n"
@@ -108,7 +109,7 @@ void AddMachine(CommandLine& line) {
       [arguments](Shell& shell) { return shell.Run(RunMachineCommand(shell, *arguments)); });
   machine->add_option("WHAT", arguments->what, "Action to perform")
       ->required()
-      ->check(CLI::IsMember({"status", "adopt", "resolve", "skip", "accept-loss"}));
+      ->check(CLI::IsMember({"status", "snapshot", "adopt", "resolve", "skip", "accept-loss"}));
   machine->add_option("ARGUMENTS", arguments->words, "Arguments of the action");
   machine->add_flag("--yes", arguments->yes,
                     "For skip: leave the command out if no replica has a snapshot past it.\n"

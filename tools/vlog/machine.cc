@@ -157,6 +157,18 @@ Task<int> ResolveLog(Shell* shell, virtuallog::SharedLog* log, smr::ReplicaId re
   co_return kDone;
 }
 
+Task<int> TakeSnapshot(Shell* shell, virtuallog::SharedLog* log) {
+  const Status taken = co_await smr::RequestSnapshot(*log);
+  if (absl::IsUnknown(taken) || absl::IsFailedPrecondition(taken)) {
+    co_return Fail(taken,
+                   "check that a healthy replica is running, and read its log output; then run the "
+                   "command again");
+  }
+  if (!taken.ok()) co_return Fail(taken);
+  shell->Answer("a new snapshot is approved", JsonObject().Bool("approved", true));
+  co_return kDone;
+}
+
 Task<int> RefuseSkip(virtuallog::SharedLog* log, Lsn entry) {
   constexpr size_t kShownBytes = 200;
   StatusOr<std::string> command = co_await smr::ReadCommand(*log, entry);
@@ -195,20 +207,28 @@ Task<int> RunMachineCommand(Shell& shell, MachineArguments arguments) {
   const std::string& what = arguments.what;
   const std::vector<std::string>& words = arguments.words;
   std::array<uint64_t, 2> numbers = {};
-  size_t wanted = what == "status" ? 0 : what == "accept-loss" ? 2 : 1;
+  size_t wanted = what == "status" || what == "snapshot" ? 0 : what == "accept-loss" ? 2 : 1;
   bool valid = words.size() == wanted;
   for (size_t i = 0; valid && what != "adopt" && i < wanted; ++i) {
     valid = what == "resolve" ? absl::SimpleHexAtoi(words[i], &numbers[i])
                               : absl::SimpleAtoi(words[i], &numbers[i]);
   }
   if (!valid) {
-    co_return Fail(absl::InvalidArgumentError("wrong arguments for 'smr " + what + "'"),
-                   "use status, adopt NAME, resolve REPLICA, skip LSN or accept-loss FROM TO");
+    co_return Fail(
+        absl::InvalidArgumentError("wrong arguments for 'smr " + what + "'"),
+        "use status, snapshot, adopt NAME, resolve REPLICA, skip LSN or accept-loss FROM TO");
+  }
+  if (what == "snapshot" && !shell.on_cluster()) {
+    co_return Fail(
+        absl::InvalidArgumentError(
+            "a snapshot needs a running replica, which a directory cannot have while vlog uses it"),
+        "call MakeImage() in the program, or use --cluster");
   }
   Shell::Access access = what == "status" ? Shell::Access::kRead : Shell::Access::kWrite;
   StatusOr<virtuallog::SharedLog*> log = co_await shell.OpenLog(access);
   if (!log.ok()) co_return Fail(log.status());
   if (what == "status") co_return co_await ShowMachine(&shell, *log);
+  if (what == "snapshot") co_return co_await TakeSnapshot(&shell, *log);
   if (what == "adopt") co_return co_await AdoptLog(&shell, *log, words[0], arguments.yes);
   if (what == "resolve") co_return co_await ResolveLog(&shell, *log, smr::ReplicaId(numbers[0]));
   if (what == "skip") co_return co_await SkipEntry(&shell, *log, Lsn(numbers[0]), arguments.yes);

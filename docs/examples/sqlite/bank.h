@@ -4,16 +4,18 @@
 #define VLOG_DOCS_EXAMPLES_SQLITE_BANK_H_
 
 #include <fcntl.h>
+#include <sys/file.h>
 #include <unistd.h>
+#include <vlog/smr/machine.h>
 
 #include <filesystem>
 #include <fstream>
 #include <functional>
+#include <future>
 #include <optional>
 #include <sstream>
 
 #include "absl/strings/str_join.h"
-#include "smr/machine.h"
 #include "sql.h"
 
 class Bank : public vlog::smr::StoredMachine {
@@ -45,10 +47,20 @@ class Bank : public vlog::smr::StoredMachine {
     return result;
   }
   void VersionEnabled(uint32_t /*before*/) override {
-    Change([this] { db().Run(kUpgrade); });
+    Change([this] {  // an imported database may have the column
+      if (db().Run("SELECT 1 FROM pragma_table_xinfo('accounts') WHERE name LIKE 'deposits'")
+              .empty())
+        db().Run("ALTER TABLE accounts ADD deposits INTEGER DEFAULT 0");
+    });
   }
 
   vlog::StatusOr<vlog::smr::Rows> Open() override {
+    // Two replicas on one file would apply everything twice. SQLite owns the locks of its files.
+    lock_.reset();
+    lock_.reset(fopen((path_ + ".lock").c_str(), "ae"));
+    if (!lock_) return absl::ErrnoToStatus(errno, path_ + ".lock");
+    if (flock(fileno(lock_.get()), LOCK_EX | LOCK_NB) != 0)
+      return absl::FailedPreconditionError("another replica is using " + path_);
     db_.emplace(path_);
     broken_ = absl::OkStatus();
     for (const char* sql :
@@ -82,17 +94,25 @@ class Bank : public vlog::smr::StoredMachine {
     sqlite3_wal_autocheckpoint(db().get(), 0);
     const std::shared_ptr<sqlite3> pin(db().get(),
                                        [](sqlite3* db) { sqlite3_wal_autocheckpoint(db, 1000); });
-    return std::make_unique<Pieces>([pin, reader = BeginRead(), at = int64_t{0},
-                                     size = std::filesystem::file_size(path_)]() mutable {
-      sqlite3_file* file = nullptr;  // closing a descriptor of our own would drop SQLite's locks
-      sqlite3_file_control(pin.get(), "main", SQLITE_FCNTL_FILE_POINTER, &file);
-      std::string piece(std::min<size_t>(size - at, 1 << 20), '\0');
-      const int code =
-          file->pMethods->xRead(file, piece.data(), static_cast<int>(piece.size()), at);
-      if (code != SQLITE_OK) throw SqlError(code, sqlite3_errstr(code));
-      at += std::ssize(piece);
-      return piece;
-    });
+    return std::make_unique<Pieces>(
+        [pin, check = std::make_shared<IntegrityCheck>(BeginRead()), at = int64_t{0},
+         size = static_cast<int64_t>(std::filesystem::file_size(path_))]() mutable {
+          // The snapshot must not end before the check, and this thread must not wait for it. So
+          // the last tenth of the file goes out one byte at a time while the check runs.
+          const int64_t free = size - size / 10 - at;
+          const bool checking = at < size && check->Runs(/*waits=*/free <= 0);
+          if (!checking) check->ThrowIfFailed();
+          std::string piece(
+              std::min(kPieceBytes, checking ? std::max<int64_t>(free, 1) : size - at), '\0');
+          sqlite3_file* file =
+              nullptr;  // closing a descriptor of our own would drop SQLite's locks
+          sqlite3_file_control(pin.get(), "main", SQLITE_FCNTL_FILE_POINTER, &file);
+          const int code =
+              file->pMethods->xRead(file, piece.data(), static_cast<int>(piece.size()), at);
+          if (code != SQLITE_OK) throw SqlError(code, sqlite3_errstr(code));
+          at += std::ssize(piece);
+          return piece;
+        });
   }
   std::unique_ptr<vlog::smr::Image> FreezeDigest() override {  // all rows of all tables
     Sql reader = BeginRead();
@@ -106,6 +126,7 @@ class Bank : public vlog::smr::StoredMachine {
     });
   }
   vlog::Status Load(vlog::smr::Image& image) override {
+    RemoveNew();
     std::ofstream file(path_ + ".new");
     vlog::StatusOr<std::string> piece;
     while (file && (piece = image.Next()).ok() && !piece->empty()) file << *piece;
@@ -114,13 +135,17 @@ class Bank : public vlog::smr::StoredMachine {
   }
   vlog::Status Import(const std::string& source) {
     Sql old(source, SQLITE_OPEN_READONLY);
-    for (const char* sql : {kDeposit, kUpgrade}) old.Prepare(sql);  // checks the schema
-    if (!old.Run("SELECT name FROM sqlite_schema WHERE tbl_name LIKE 'accounts' AND (type = "
-                 "'trigger' OR sql LIKE '%ON%CONFLICT%')")
-             .empty())
-      return absl::InvalidArgumentError("remove the triggers and ON CONFLICT clauses of accounts");
-    std::filesystem::remove(path_ + ".new");
+    old.Prepare(kDeposit);  // checks the schema
+    if (!old.Run(kUnsafe).empty()) {
+      return absl::InvalidArgumentError(
+          "remove the triggers, ON CONFLICT clauses and computed defaults of accounts");
+    }
+    if (old.Run("PRAGMA encoding").at(0) != "UTF-8")
+      return absl::InvalidArgumentError("convert the database to UTF-8");
+    if (vlog::Status locked = Open().status(); !locked.ok()) return locked;
+    RemoveNew();
     old.Run("VACUUM INTO ?", {path_ + ".new"});
+    Sql(path_ + ".new").Run("DROP TABLE IF EXISTS _replica");  // the position in another log
     return Install();
   }
 
@@ -128,7 +153,32 @@ class Bank : public vlog::smr::StoredMachine {
   static constexpr char kDeposit[] =
       "INSERT INTO accounts(name, balance) VALUES(?1, ?2 + 0) ON CONFLICT(name) DO UPDATE SET "
       "balance = balance + ?2 RETURNING balance";
-  static constexpr char kUpgrade[] = "ALTER TABLE accounts ADD deposits DEFAULT 0";
+  static constexpr char kUnsafe[] =
+      "SELECT name FROM sqlite_schema WHERE tbl_name LIKE 'accounts' AND (type = 'trigger' OR sql "
+      "LIKE '%ON%CONFLICT%') UNION SELECT name FROM pragma_table_xinfo('accounts') WHERE "
+      "upper(dflt_value) GLOB '*CURRENT_*' OR dflt_value LIKE '%(%'";
+  static constexpr int64_t kPieceBytes = 1 << 20;
+
+  // Checks a frozen state on a thread of its own, so that commands go on.
+  class IntegrityCheck {
+   public:
+    explicit IntegrityCheck(const Sql& reader)
+        : reader_(reader), done_(std::async(std::launch::async, [this] {
+            const std::string found = reader_.Run("PRAGMA integrity_check(1)").at(0);
+            if (found != "ok") throw SqlError(SQLITE_CORRUPT, "the database is corrupt: " + found);
+          })) {}
+    ~IntegrityCheck() {
+      while (Runs(true)) sqlite3_interrupt(reader_.get());
+    }
+    [[nodiscard]] bool Runs(bool waits) const {
+      return done_.wait_for(std::chrono::milliseconds(waits ? 1 : 0)) != std::future_status::ready;
+    }
+    void ThrowIfFailed() const { done_.get(); }  // waits for the end
+
+   private:
+    Sql reader_;
+    std::shared_future<void> done_;
+  };
 
   struct Pieces final : vlog::smr::Image {
     explicit Pieces(std::function<std::string()> next) : next(std::move(next)) {}
@@ -159,14 +209,26 @@ class Bank : public vlog::smr::StoredMachine {
       throw;
     return "refused: the schema does not allow it";  // on every replica
   }
-  // A crash in between leaves no database, and the replica loads the snapshot again.
+  // The backup API replaces the content in one transaction, so other connections see it too.
   vlog::Status Install() {
-    if (vlog::Status synced = Sync(path_ + ".new"); !synced.ok()) return synced;
-    db_.reset();
-    for (const char* suffix : {"", "-wal", "-shm"}) std::filesystem::remove(path_ + suffix);
-    std::filesystem::rename(path_ + ".new", path_);
-    const vlog::Status synced = Sync(std::filesystem::path(path_).parent_path());
-    return synced.ok() ? Open().status() : synced;
+    {
+      Sql source(path_ + ".new");
+      source.Run("PRAGMA journal_mode = OFF");
+      source.Prepare(kDeposit);  // an empty or truncated file must not replace the state
+      const Sql::Row page_size = db().Run("PRAGMA page_size");  // a WAL cannot change it
+      if (source.Run("PRAGMA page_size") != page_size) {
+        source.Run("PRAGMA page_size = " + page_size.at(0));
+        source.Run("VACUUM");
+      }
+      source.CopyTo(db());
+    }
+    RemoveNew();
+    db().Run("PRAGMA wal_checkpoint(TRUNCATE)");
+    return Open().status();
+  }
+  void RemoveNew() {
+    for (const char* suffix : {".new", ".new-wal", ".new-shm", ".new-journal"})
+      std::filesystem::remove(path_ + suffix);
   }
   static vlog::Status Sync(const std::string& path) {
     const int file = open(path.c_str(), O_RDONLY);
@@ -176,6 +238,7 @@ class Bank : public vlog::smr::StoredMachine {
   }
 
   const std::string path_;
+  std::unique_ptr<FILE, int (*)(FILE*)> lock_{nullptr, fclose};
   std::optional<Sql> db_;
   vlog::Status broken_;
 };

@@ -1,9 +1,10 @@
 // One member of a replicated SQLite service. It answers each line of standard input.
+#include <vlog/member/member.h>
+
 #include <iostream>
 
 #include "absl/strings/numbers.h"
 #include "bank.h"
-#include "member/member.h"
 
 vlog::StatusOr<std::string> Answer(vlog::smr::BlockingReplica& replica, Bank& bank,
                                    const std::string& line) {

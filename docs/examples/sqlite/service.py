@@ -2,11 +2,13 @@
 """One member of a replicated SQLite service. It answers each line of standard input."""
 
 import argparse
+import fcntl
 import os
 import re
 import sqlite3
 import sys
 from collections.abc import Callable, Iterator, Mapping
+from concurrent.futures import ThreadPoolExecutor, wait
 from contextlib import ExitStack, closing
 from pathlib import Path
 
@@ -19,10 +21,20 @@ SCHEMA = """
     CREATE TABLE IF NOT EXISTS _replica(name PRIMARY KEY, value)"""
 DEPOSIT = """INSERT INTO accounts(name, balance) VALUES(?, ?)
     ON CONFLICT(name) DO UPDATE SET balance = balance + excluded.balance RETURNING balance"""
-UPGRADE = "ALTER TABLE accounts ADD deposits DEFAULT 0"
 TABLES = """SELECT format('SELECT * FROM "%w" NOT INDEXED', name) FROM sqlite_schema
     WHERE type = 'table' AND rootpage AND name != '_replica' ORDER BY name"""
-UNSAFE = "SELECT name FROM sqlite_schema WHERE tbl_name LIKE 'accounts' AND (type = 'trigger' OR sql LIKE '%ON%CONFLICT%')"
+UNSAFE = """SELECT name FROM sqlite_schema WHERE tbl_name LIKE 'accounts' AND (type = 'trigger' OR sql LIKE '%ON%CONFLICT%')
+    UNION SELECT name FROM pragma_table_xinfo('accounts') WHERE upper(dflt_value) GLOB '*CURRENT_*' OR dflt_value LIKE '%(%'"""
+
+
+def check_integrity(reader: sqlite3.Connection) -> None:
+    if (found := reader.execute("PRAGMA integrity_check(1)").fetchall()[0][0]) != "ok":
+        raise sqlite3.DatabaseError(f"the database is corrupt: {found}")
+
+
+def fail_if_busy(status: int, remaining: int, total: int) -> None:
+    if status in (sqlite3.SQLITE_BUSY, sqlite3.SQLITE_LOCKED):
+        raise sqlite3.OperationalError("another connection is writing to the database")
 
 
 def sync(path: str) -> None:
@@ -81,10 +93,16 @@ class Bank(vl.StoredMachine):
         return result
 
     def version_enabled(self, before: int) -> None:
-        self.change(lambda: self.query(UPGRADE))
+        # An imported database may have the column.
+        self.change(lambda: self.query("SELECT 1 FROM pragma_table_xinfo('accounts') WHERE name LIKE 'deposits'")
+                    or self.query("ALTER TABLE accounts ADD deposits INTEGER DEFAULT 0"))
 
     def open(self) -> Mapping[str, bytes]:
         self.opened.close()
+        try:  # Two replicas on one file would apply everything twice. SQLite owns the locks of its files.
+            fcntl.flock(self.opened.enter_context(open(self.path + ".lock", "a")), fcntl.LOCK_EX | fcntl.LOCK_NB)
+        except BlockingIOError:
+            raise sqlite3.OperationalError("another replica is using " + self.path) from None
         # This outlives the connection, because closing any descriptor of the file would drop SQLite's locks.
         self.file = self.opened.enter_context(open(self.path, "a+b", buffering=0))
         self.db: sqlite3.Connection = self.opened.enter_context(self.connect())
@@ -112,10 +130,33 @@ class Bank(vl.StoredMachine):
         try:
             with self.connect() as reader:
                 reader.executescript("BEGIN; SELECT count(*) FROM _replica")
-                self.file.seek(0)
-                yield from iter(lambda: self.file.read(1 << 20), b"")
+                yield from self.read_checked(reader)
         finally:
             self.query("PRAGMA wal_autocheckpoint = 1000")
+
+    def read_checked(self, reader: sqlite3.Connection) -> Iterator[bytes]:
+        """The snapshot must not end before its check, and this thread must not wait for that.
+
+        So the last tenth of the file goes out one byte at a time while the check runs.
+        """
+        at, size = 0, os.path.getsize(self.path)
+        with ThreadPoolExecutor(1) as pool:
+            check = pool.submit(check_integrity, reader)
+            try:
+                while at < size:
+                    free = size - size // 10 - at
+                    checking = wait([check], 0.001 if free <= 0 else 0).not_done
+                    if not checking:
+                        check.result()
+                    piece = os.pread(self.file.fileno(), min(1 << 20, max(free, 1) if checking else size), at)
+                    if not piece:
+                        raise OSError(self.path + " has shrunk during the snapshot")
+                    at += len(piece)
+                    yield piece
+                check.result()
+            finally:
+                while wait([check], 0.001).not_done:
+                    reader.interrupt()
 
     def freeze_digest(self) -> Iterator[bytes]:
         """All rows of all tables, from one read transaction, which does not see later commits."""
@@ -127,6 +168,7 @@ class Bank(vl.StoredMachine):
                         yield ascii(rows).encode()
 
     def load(self, pieces: Iterator[bytes]) -> None:
+        self.remove_new()
         with open(self.path + ".new", "wb") as file:
             file.writelines(pieces)
         self.install()
@@ -134,22 +176,33 @@ class Bank(vl.StoredMachine):
     def import_from(self, source: Path) -> None:
         with closing(sqlite3.connect(source.resolve().as_uri() + "?mode=ro", uri=True)) as old:
             old.execute("EXPLAIN " + DEPOSIT, ["", 0]).close()  # checks the schema
-            old.execute("EXPLAIN " + UPGRADE).close()
             if old.execute(UNSAFE).fetchall():
-                sys.exit("remove the triggers and ON CONFLICT clauses of accounts")
-            Path(self.path + ".new").unlink(missing_ok=True)
+                sys.exit("remove the triggers, ON CONFLICT clauses and computed defaults of accounts")
+            if old.execute("PRAGMA encoding").fetchall() != [("UTF-8",)]:
+                sys.exit("convert the database to UTF-8")
+            self.open()
+            self.remove_new()
             old.execute("VACUUM INTO ?", [self.path + ".new"])
+        with closing(sqlite3.connect(self.path + ".new")) as copy:
+            copy.executescript("DROP TABLE IF EXISTS _replica")  # the position in another log
         self.install()
 
     def install(self) -> None:
-        """A crash in between leaves no database, and the replica loads the snapshot again."""
-        sync(self.path + ".new")
-        self.opened.close()
-        for suffix in ("", "-wal", "-shm"):
-            Path(self.path + suffix).unlink(missing_ok=True)
-        os.rename(self.path + ".new", self.path)
-        sync(os.path.dirname(self.path))
+        """The backup API replaces the content in one transaction, so other connections see it too."""
+        with closing(sqlite3.connect(self.path + ".new", isolation_level=None)) as source:
+            source.executescript("PRAGMA journal_mode = OFF")
+            source.execute("EXPLAIN " + DEPOSIT, ["", 0]).close()  # an empty or truncated file must not replace the state
+            page_size = int(self.query("PRAGMA page_size"))  # a WAL cannot change it
+            if source.execute("PRAGMA page_size").fetchall() != [(page_size,)]:
+                source.executescript(f"PRAGMA page_size = {page_size}; VACUUM")
+            source.backup(self.db, progress=fail_if_busy)
+        self.remove_new()
+        self.query("PRAGMA wal_checkpoint(TRUNCATE)")
         self.open()
+
+    def remove_new(self) -> None:
+        for suffix in (".new", ".new-wal", ".new-shm", ".new-journal"):
+            Path(self.path + suffix).unlink(missing_ok=True)
 
 
 def answer(replica: vl.Replica[Bank], line: str) -> str:

@@ -1,5 +1,5 @@
 // Runs the SQLite machine under a scenario file. Each replica has a real, temporary database.
-#include "sim/runner/simulate.h"
+#include <vlog/sim/runner/simulate.h>
 
 #include "absl/strings/str_cat.h"
 #include "bank.h"

@@ -49,6 +49,14 @@ class Sql {
     for (Row row; !(row = Next(statement)).empty();) last.swap(row);
     return last;
   }
+  void CopyTo(Sql& target) {  // replaces all of it
+    sqlite3_backup* backup = sqlite3_backup_init(target.get(), "main", get(), "main");
+    if (backup == nullptr)
+      throw SqlError(sqlite3_errcode(target.get()), sqlite3_errmsg(target.get()));
+    const int code = sqlite3_backup_step(backup, -1);
+    sqlite3_backup_finish(backup);
+    if (code != SQLITE_DONE) throw SqlError(code, sqlite3_errstr(code));
+  }
   sqlite3* get() { return db_.get(); }
 
  private:

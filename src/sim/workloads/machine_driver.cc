@@ -154,6 +154,28 @@ void MachineDriver::Load(smr::Machine& machine, const Saved& saved) const {
   CheckInvariant(machine, "after a snapshot was loaded");
 }
 
+void MachineDriver::CheckStore(smr::Machine& machine, const smr::Entry& entry) const {
+  auto* stored = dynamic_cast<smr::StoredMachine*>(&machine);
+  if (stored == nullptr || !stored->has_durable_store()) return;
+  const std::string name = "last";
+  const std::string row("\0\xff row", 6);
+  const std::string before = StateOf(machine);
+  Guard("reopening the store after " + EntryText(entry, /*command=*/true), [&] {
+    Status done = stored->Commit({{name, row}});
+    if (done.ok()) done = stored->Persist();
+    VLOG_RETURN_IF_ERROR(done);
+    if (entry.time >= stored->wakes()) stored->Tick({entry.lsn, entry.time, ""});
+    (void)stored->Apply(entry);
+    StatusOr<smr::Rows> rows = stored->Open();
+    VLOG_RETURN_IF_ERROR(rows);
+    Compare("a committed row after the store was reopened", (*rows)[name], row,
+            "; the store must return the rows of its commits");
+    return stored->Commit({{name, ""}});
+  });
+  Compare("the state after the store was reopened", StateOf(machine), before,
+          "; the store must keep what was committed, and discard the rest");
+}
+
 void MachineDriver::CheckInvariant(const smr::Machine& machine, const std::string& when) const {
   if (!user_.invariant) return;
   Guard("the invariant", [&] {

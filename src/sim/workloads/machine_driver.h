@@ -48,6 +48,9 @@ class MachineDriver {
   Saved Save(smr::Machine& machine) const;
   // Also checks that the machine then has the same state, and its invariant.
   void Load(smr::Machine& machine, const Saved& saved) const;
+  // Checks that a durable store keeps a committed row, and drops `entry`, which it does not commit.
+  // REQUIRES: no image of the machine exists.
+  void CheckStore(smr::Machine& machine, const smr::Entry& entry) const;
   void CheckInvariant(const smr::Machine& machine, const std::string& when) const;
   void Compare(const std::string& what, std::string_view found, std::string_view expected,
                const std::string& note = "") const;

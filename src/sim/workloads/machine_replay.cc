@@ -16,6 +16,7 @@ constexpr size_t kSnapshots = 100;
 constexpr size_t kMostEntriesPerSnapshot = 20;
 constexpr size_t kMostKeptBytes = 16 << 10;  // of one value
 constexpr int kQueriesPerEntry = 8;
+constexpr int kMostReopens = 16;
 
 class Replayer {
  public:
@@ -34,7 +35,8 @@ class Replayer {
     std::mt19937_64 dice(script.empty() ? 0 : script.back().time.unix_millis);
     for (size_t i = 0; i < script.size() && transcript_.rule.empty(); ++i) {
       const std::string what = Apply(script[i]);
-      if (dice() % one_in == 0 || i + 1 == script.size()) Save(what);
+      if (dice() % one_in == 0 || i + 1 == script.size())
+        Save(what, i + 1 < script.size() ? &script[i + 1] : nullptr);
     }
     return std::move(transcript_);
   }
@@ -87,7 +89,7 @@ class Replayer {
     if (transcript_.rule.empty()) driver_.Load(*machine_, now);
   }
 
-  void Save(const std::string& what) {
+  void Save(const std::string& what, const RecordedEntry* next) {
     if (Begin("the snapshot after " + what)) saved_ = driver_.Save(*machine_);
     See("the snapshots differ after " + what, saved_.state());
     if (pass_ != Pass::kRestarts || !Begin("the restart after " + what)) return;
@@ -95,6 +97,8 @@ class Replayer {
     machine_.reset();
     machine_ = driver_.Make();
     if (transcript_.rule.empty()) driver_.Load(*machine_, saved_);
+    if (transcript_.rule.empty() && next != nullptr && next->command && reopens_++ < kMostReopens)
+      driver_.CheckStore(*machine_, {next->lsn, next->time, *next->command});
     if (transcript_.rule.empty()) frozen_ = driver_.Freeze(*machine_);
     if (frozen_ != nullptr) frozen_digest_ = driver_.FreezeDigest(*machine_);
   }
@@ -103,6 +107,7 @@ class Replayer {
   const std::function<void(const std::string&)> on_call_;
   const MachineDriver driver_;
   Transcript transcript_;
+  int reopens_ = 0;
   std::unique_ptr<smr::Machine> machine_;
   MachineDriver::Saved empty_;
   MachineDriver::Saved saved_;
