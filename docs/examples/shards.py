@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""A map whose snapshot lists immutable files in shared storage: shards.py STORE FOLDER KEY [VALUE]"""
+"""A map whose snapshot lists immutable files in shared storage: shards.py LOG_DIRECTORY FOLDER KEY [VALUE]"""
 
 import hashlib
 import json
@@ -41,6 +41,7 @@ class Shards(vl.Machine):
         """The name follows from the content, so replicas with equal states list equal names."""
         name = hashlib.sha256(data).hexdigest()
         with tempfile.NamedTemporaryFile(dir=self.folder, delete=False) as file:
+            os.fchmod(file.fileno(), 0o644)  # for replicas and backups under other users
             file.write(data)
             file.flush()
             os.fsync(file.fileno())

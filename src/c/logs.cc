@@ -116,7 +116,8 @@ vlog_op* vlog_append_many(vlog_log* log, const void* data, const size_t* sizes, 
     LogSession* session = log->log->session();
     if (at == VLOG_ANYWHERE) {
       const auto state = std::make_shared<OpState>();
-      std::unique_ptr<vlog_op> op(NewOp(log->log->loop(), state, /*interrupts=*/false));
+      std::unique_ptr<vlog_op, decltype(&vlog_op_free)> op(
+          NewOp(log->log->loop(), state, /*interrupts=*/false), vlog_op_free);
       blocking::SessionAppends::Submit(loop, session, loop->patience(), *records, Finishing(state));
       return op.release();
     }

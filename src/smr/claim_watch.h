@@ -38,7 +38,8 @@ class ClaimWatch {
                        std::ranges::any_of(place.heartbeats.all(), [&](const Heartbeat& beat) {
                          return beat.saving && !beat.SilentAt(place.time);
                        });
-    Open({claim->at, ReplicaId()}, alive ? place.time : WallTime());
+    Open({claim->at, ReplicaId()}, place.time);
+    if (!alive) heard_ = WallTime();
     attempts_ = 1;
     knows_claimant_ = false;
   }

@@ -4,9 +4,9 @@ namespace vlog::smr {
 
 Status WithRepair(const Status& failed) {
   if (failed.ok()) return failed;
-  const std::string text =
-      Message(failed) +
-      "; if the snapshot is at fault, stop the replica that wrote it and run 'vlog smr snapshot'";
+  const std::string text = Message(failed) +
+                           "; if the snapshot is at fault, replace it with 'vlog smr snapshot' "
+                           "(see \"A bad snapshot\" in the manual)";
   return WithCauses(Status(failed.code(), text), CausesOf(failed));
 }
 

@@ -1,6 +1,7 @@
 #include "smr/repairs.h"
 
 #include <algorithm>
+#include <climits>
 #include <memory>
 #include <utility>
 
@@ -31,6 +32,7 @@ constexpr Duration kGuardTimeout = std::chrono::seconds(10);
 // which an abandoned claim still holds others back.
 constexpr Duration kFirstSign = std::chrono::seconds(5);
 constexpr Duration kNextSign = std::chrono::seconds(50);
+constexpr int kMostClaims = 16;  // for one request
 
 // Knows every version and has no state.
 class AnyMachine final : public Machine {
@@ -68,7 +70,8 @@ Task<StatusOr<Lsn>> AppendOrder(virtuallog::SharedLog* log, RecordKind kind, std
 // Which replicas can write the snapshot that an operator waits for.
 struct Writers {
   ReplicaId chosen = {};
-  Lsn passed = {};  // without a chosen one: those that have passed this entry
+  Lsn passed = {};            // without a chosen one: those that have passed this entry
+  int most_claims = INT_MAX;  // after which the wait ends, because their attempts keep failing
 
   bool operator()(ReplicaId replica, std::optional<Lsn> position) const {
     return chosen == ReplicaId() ? position > std::optional(passed) : replica == chosen;
@@ -82,6 +85,7 @@ Task<StatusOr<bool>> AwaitImage(virtuallog::SharedLog* log, Survey survey, Lsn n
                                 Writers could_write, bool begun) {
   async::Scheduler& scheduler = log->env().scheduler();
   bool differs = false;
+  int claims = 0;
   Instant heard = scheduler.Now();
   Visit note = [&](Lsn at, std::string_view record) {
     survey.Note(at, record);
@@ -90,13 +94,14 @@ Task<StatusOr<bool>> AwaitImage(virtuallog::SharedLog* log, Survey survey, Lsn n
     const auto beat = kind == RecordKind::kHere ? DecodeHeartbeat(ours->body) : std::nullopt;
     const auto verdict = kind == RecordKind::kMismatch ? DecodeWord(ours->body) : std::nullopt;
     differs = differs || (verdict && verdict->claim >= claim);
+    if (kind == RecordKind::kClaim) ++claims;
     const bool works = beat && (beat->saving || could_write(beat->replica, beat->needs));
     if (kind != RecordKind::kClaim && kind != RecordKind::kChunk && !works) return;
     begun = true;
     heard = scheduler.Now();
   };
   while (survey.claims.newest() == nullptr || survey.claims.newest()->at < claim) {
-    if (differs) co_return false;
+    if (differs || claims > could_write.most_claims) co_return false;
     if (scheduler.Now() - heard > (begun ? kNextSign : kFirstSign)) {
       if (std::exchange(begun, true)) co_return false;
       StatusOr<ReplicaStatus> status = co_await ReadStatus(log);
@@ -185,7 +190,8 @@ Task<Status> RequestSnapshot(virtuallog::SharedLog& log) {
   StatusOr<ReplicaStatus> status = co_await ReadStatus(&log);
   if (env::IsTransient(status.status())) co_return status.status();
   if (status.ok() && status->differs) co_return diverged;
-  const Writers writers{.passed = status.ok() ? status->image.value_or(Lsn()) : Lsn()};
+  const Writers writers{.passed = status.ok() ? status->image.value_or(Lsn()) : Lsn(),
+                        .most_claims = kMostClaims};
   const bool begun = !status.ok() || status->snapshot_attempts > 0;
 
   tail = co_await log.CheckTail();

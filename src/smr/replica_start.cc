@@ -64,6 +64,7 @@ Task<Status> Replica::Impl::Prepare(Self self, Lsn tail) {
   if (self->options.only_status) self->surveyed = std::make_shared<Survey>(newest);
 
   facts.snapshot = found.place.position;
+  facts.searched = true;
   facts.has_gap = newest.gap.has_value();
   facts.far_behind =
       facts.snapshot > place.position && self->options.trim && IsFarBehind(place, found);

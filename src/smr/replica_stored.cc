@@ -28,7 +28,9 @@ StatusOr<StorePlace> Replica::Impl::OpenStore() {
   VLOG_RETURN_IF_ERROR(rows);
   StatusOr<StorePlace> stands = DecodeRows(*rows);
   VLOG_RETURN_IF_ERROR(stands);
-  Status set = applier.Reset(stands->place);
+  Status set =
+      CatchAll("the state machine", [&] { stands->comparable = machine.has_comparable_images(); });
+  if (set.ok()) set = applier.Reset(stands->place);
   if (set.ok() && !stands->loading) set = stored->ReadWakes(&stands->wakes);
   VLOG_RETURN_IF_ERROR(set);
   whole = stands->loading ? absl::UnavailableError("a snapshot is only partly loaded")

@@ -21,10 +21,7 @@ Step StepOf(const StorePlace& store, const StoreFacts& facts) {
     return Step::kLoad;
   if (position == Lsn()) return facts.snapshot == Lsn() ? Step::kCatchUp : Step::kLoad;
   const bool is_verified = facts.origin == Origin::kSame;
-  if (MayBeWritersRows(store) && !facts.before) {
-    // The rows are the store's own only if the log proves that there was nothing to load.
-    if (facts.snapshot >= position || facts.has_gap || !is_verified) return Step::kLoad;
-  }
+  if (MayBeWritersRows(store) && !facts.before && facts.snapshot >= position) return Step::kLoad;
   const bool skips = facts.snapshot > position && (!is_verified || facts.far_behind);
   return skips ? Step::kCatchUp : Step::kResume;
 }
@@ -40,6 +37,7 @@ bool OwnersDiffer(const Place& store, const Owner& owner, Lsn known_until) {
 
 bool MayBeWritersRows(const StorePlace& store) {
   const std::optional<Lsn> claim = store.place.claims.undecided();
+  if (store.comparable) return false;
   return store.last && claim && *claim + 1 == store.place.position;
 }
 
@@ -56,6 +54,16 @@ StatusOr<StoreFate> DecideFate(const StorePlace& store, const StoreFacts& facts)
                      " differs from the last entry that the state machine applied"));
   }
   StoreFate fate{StepOf(store, facts)};
+  // Such rows are the store's own only if the log proves that there was nothing to load.
+  if (facts.searched && fate.step == Step::kResume && MayBeWritersRows(store) &&
+      (facts.has_gap || facts.origin != Origin::kSame)) {
+    return absl::FailedPreconditionError(
+        absl::StrCat("the state machine's store may hold only a part of the snapshot at entry ",
+                     position.value() - 1,
+                     ", and the entries that would tell are trimmed or lost. The store is "
+                     "unchanged; start this replica "
+                     "again when another one has taken a snapshot ('vlog smr snapshot')"));
+  }
   // A forced trim can remove every trace of the owner. A store that stands at the trim point then
   // holds the only copy of the state, and one that stands before it cannot go on anyway.
   fate.keeps_owner = fate.step == Step::kResume &&

@@ -24,6 +24,7 @@ struct StoreFacts {
   Lsn tail = kMaxLsn;
   Origin origin = Origin::kUnknown;  // of the store's last record, compared with the log's
   Lsn snapshot = {};                 // the position behind the newest one's claim; 0: none
+  bool searched = false;             // the log, for a snapshot
   bool has_gap = false;              // lost entries may hide a snapshot
   bool far_behind = false;           // a load is cheaper than a replay
   std::optional<Owner> owner = {};   // the log's, from the entries below `owner_known_until`
@@ -50,7 +51,8 @@ struct StoreFate {
 // of a completed load name none.
 bool MayBeWritersRows(const StorePlace& store);
 
-// kFailedPrecondition: the store belongs to another log. More facts never withdraw a refusal.
+// kFailedPrecondition: the store belongs to another log, or cannot be shown to be whole. More facts
+// never withdraw a refusal.
 StatusOr<StoreFate> DecideFate(const StorePlace& store, const StoreFacts& facts);
 
 }  // namespace vlog::smr

@@ -23,6 +23,7 @@ struct StorePlace {
   std::optional<RecordId> last;  // the record right below it: a store belongs to one log
   bool loading = false;          // an image was about to replace the state, and may have in part
   WallTime wakes = {INT64_MAX};  // the machine's; no row
+  bool comparable = false;       // the machine's snapshots are, so they hold no rows; no row
 };
 // The rows that differ from those of `before`, and those that always do.
 Rows EncodeRows(const StorePlace& stored, const Place& before);

@@ -138,7 +138,7 @@ class Guards(embedding_rig.Rig):
                 node.process.send_signal(signal.SIGSTOP)
                 self.addCleanup(node.process.send_signal, signal.SIGCONT)
             for opening in store.log, store.lease, source.consumer:
-                with self.assertRaises((vl.Unavailable, TimeoutError)):
+                with self.assertRaises(vl.NotDone):
                     opening("late")
             for node in nodes:
                 node.process.send_signal(signal.SIGCONT)

@@ -95,6 +95,7 @@ class Examples(embedding_rig.Rig):
         make_database(old, 3000)
         with contextlib.closing(sqlite3.connect(old)) as db:
             db.executescript("""ALTER TABLE accounts ADD deposits DEFAULT 0; CREATE TABLE _replica(name PRIMARY KEY, value);
+                CREATE TABLE old(a CHECK(a > 0)); PRAGMA ignore_check_constraints = ON; INSERT INTO old VALUES(-1);
                 INSERT INTO _replica VALUES('place', x'00'); PRAGMA page_size = 16384; VACUUM; PRAGMA journal_mode = WAL""")
         members = Members(fixture.BUILD, folder, language, PATIENCE)
         self.addCleanup(members.close)
@@ -125,6 +126,7 @@ class Examples(embedding_rig.Rig):
             file.write(bytes(4096))
         members.start(1)
         self.assertRegex(members.ask(1, "snapshot"), "error.*(corrupt|malformed)")
+        self.assertEqual(members.ask(1, "deposit client 1 new 5"), "5")
 
     def test_cpp_guards_its_files(self):
         self.check_files("c++")
@@ -170,6 +172,18 @@ class Examples(embedding_rig.Rig):
             with self.assertRaises(sqlite3.Error):
                 bank.restore(saved[:size])
             self.assertEqual(bank.query("SELECT count(*) FROM accounts"), "300")
+
+    def test_a_load_keeps_the_locks_of_a_second_connection(self):
+        bank = Bank(self.path("a.db"))
+        self.addCleanup(bank.opened.close)
+        bank.open()
+        with bank.connect() as second:
+            second.execute("SELECT * FROM accounts").fetchall()
+            bank.restore(bank.save())
+            # The last connection deletes the WAL, and without the locks this one seems to be the last.
+            code = "import sqlite3, sys; db = sqlite3.connect(sys.argv[1]); db.execute('SELECT * FROM accounts'); db.close()"
+            subprocess.run([sys.executable, "-c", code, bank.path], check=True)
+            self.assertTrue(pathlib.Path(bank.path + "-wal").exists())
 
     def test_the_check_finds_a_store_that_breaks_its_contract(self):
         class Hasty(Bank):

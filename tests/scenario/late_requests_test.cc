@@ -475,7 +475,8 @@ TEST_CASE("Late requests: an attempt that finds its target after the timeout cha
   const blocking::RepeatedTrim trim("a", kMaxLsn, /*force=*/true);
   Task<StatusOr<Lsn>> attempt = trim(w.Log());
   REQUIRE(absl::IsUnknown(trim.op().TimedOut()));
-  CHECK(absl::IsCancelled(w.Try(std::move(attempt))));
+  const Status ended = w.Try(std::move(attempt));
+  CHECK(absl::IsCancelled(ended));
   virtuallog::DeleteOrder order;
   order.is_wanted = [] { return false; };
   CHECK(absl::IsCancelled(w.Try(w.cluster().DeleteLog("a", order))));

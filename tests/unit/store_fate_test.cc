@@ -30,6 +30,11 @@ StorePlace Marked(StorePlace store) {
   return store;
 }
 
+StorePlace Comparable(StorePlace store) {
+  store.comparable = true;
+  return store;
+}
+
 std::string FateOf(const StorePlace& store, const StoreFacts& facts) {
   const StatusOr<StoreFate> fate = DecideFate(store, facts);
   if (!fate.ok()) return absl::IsFailedPrecondition(fate.status()) ? "refuse" : "error";
@@ -57,9 +62,19 @@ TEST_CASE("Store fate: one table for starting and reopening") {
       {"marked as loading", Marked(At(10)), {.origin = same}, "load"},
       {"a writer's rows", BehindClaim(10), {.origin = same, .snapshot = Lsn(10)}, "load"},
       {"a writer's rows, older", BehindClaim(10), {.origin = same, .snapshot = Lsn(15)}, "load"},
-      {"a writer's rows, a gap", BehindClaim(10), {.origin = same, .has_gap = true}, "load"},
-      {"a writer's rows, trimmed", BehindClaim(10), {}, "load"},
-      {"own rows behind an open claim", BehindClaim(10), {.origin = same}, "resume"},
+      {"a writer's rows, a gap",
+       BehindClaim(10),
+       {.origin = same, .searched = true, .has_gap = true},
+       "refuse"},
+      {"a writer's rows, trimmed", BehindClaim(10), {.searched = true}, "refuse"},
+      {"comparable snapshots hold no rows",
+       Comparable(BehindClaim(10)),
+       {.origin = same, .snapshot = Lsn(10)},
+       "resume"},
+      {"own rows behind an open claim",
+       BehindClaim(10),
+       {.origin = same, .searched = true},
+       "resume"},
       {"a completed load", BehindClaim(10, false), {.snapshot = Lsn(10), .owner = kOurs}, "resume"},
       {"beyond the tail", At(10), {.tail = Lsn(9)}, "refuse"},
       {"another last record", At(10), {.origin = Origin::kDiffers}, "refuse"},

@@ -8,6 +8,7 @@
 #include <unistd.h>
 #include <vlog/smr/machine.h>
 
+#include <algorithm>
 #include <filesystem>
 #include <fstream>
 #include <functional>
@@ -135,10 +136,11 @@ class Bank : public vlog::smr::StoredMachine {
   }
   vlog::Status Import(const std::string& source) {
     Sql old(source, SQLITE_OPEN_READONLY);
-    old.Prepare(kDeposit);  // checks the schema
+    for (const char* sql : {kDeposit, "PRAGMA integrity_check"})
+      old.Prepare(sql);  // checks the schema
     if (!old.Run(kUnsafe).empty()) {
       return absl::InvalidArgumentError(
-          "remove the triggers, ON CONFLICT clauses and computed defaults of accounts");
+          "remove the triggers, ON CONFLICT clauses and computed defaults and checks of accounts");
     }
     if (old.Run("PRAGMA encoding").at(0) != "UTF-8")
       return absl::InvalidArgumentError("convert the database to UTF-8");
@@ -155,8 +157,10 @@ class Bank : public vlog::smr::StoredMachine {
       "balance = balance + ?2 RETURNING balance";
   static constexpr char kUnsafe[] =
       "SELECT name FROM sqlite_schema WHERE tbl_name LIKE 'accounts' AND (type = 'trigger' OR sql "
-      "LIKE '%ON%CONFLICT%') UNION SELECT name FROM pragma_table_xinfo('accounts') WHERE "
-      "upper(dflt_value) GLOB '*CURRENT_*' OR dflt_value LIKE '%(%'";
+      "LIKE '%ON%CONFLICT%' OR sql LIKE '%random(%' OR sql LIKE '%randomblob(%' OR "
+      "upper(sql) GLOB '*CURRENT_[DT][AI]*') UNION SELECT name FROM pragma_table_xinfo('accounts') "
+      "WHERE "
+      "dflt_value LIKE '%(%'";
   static constexpr int64_t kPieceBytes = 1 << 20;
 
   // Checks a frozen state on a thread of its own, so that commands go on.
@@ -164,7 +168,9 @@ class Bank : public vlog::smr::StoredMachine {
    public:
     explicit IntegrityCheck(const Sql& reader)
         : reader_(reader), done_(std::async(std::launch::async, [this] {
-            const std::string found = reader_.Run("PRAGMA integrity_check(1)").at(0);
+            reader_.Run("PRAGMA ignore_check_constraints = ON");  // a row may have outlived one
+            std::string found = reader_.Run("PRAGMA integrity_check(1)").at(0);
+            std::ranges::replace(found, '\n', ' ');
             if (found != "ok") throw SqlError(SQLITE_CORRUPT, "the database is corrupt: " + found);
           })) {}
     ~IntegrityCheck() {
@@ -223,8 +229,9 @@ class Bank : public vlog::smr::StoredMachine {
       source.CopyTo(db());
     }
     RemoveNew();
-    db().Run("PRAGMA wal_checkpoint(TRUNCATE)");
-    return Open().status();
+    vlog::Status opened = Open().status();
+    if (opened.ok()) db().Run("PRAGMA wal_checkpoint(TRUNCATE)");
+    return opened;
   }
   void RemoveNew() {
     for (const char* suffix : {".new", ".new-wal", ".new-shm", ".new-journal"})

@@ -11,6 +11,7 @@ from collections.abc import Callable, Iterator, Mapping
 from concurrent.futures import ThreadPoolExecutor, wait
 from contextlib import ExitStack, closing
 from pathlib import Path
+from typing import BinaryIO
 
 import virtuallog as vl
 
@@ -23,13 +24,15 @@ DEPOSIT = """INSERT INTO accounts(name, balance) VALUES(?, ?)
     ON CONFLICT(name) DO UPDATE SET balance = balance + excluded.balance RETURNING balance"""
 TABLES = """SELECT format('SELECT * FROM "%w" NOT INDEXED', name) FROM sqlite_schema
     WHERE type = 'table' AND rootpage AND name != '_replica' ORDER BY name"""
-UNSAFE = """SELECT name FROM sqlite_schema WHERE tbl_name LIKE 'accounts' AND (type = 'trigger' OR sql LIKE '%ON%CONFLICT%')
-    UNION SELECT name FROM pragma_table_xinfo('accounts') WHERE upper(dflt_value) GLOB '*CURRENT_*' OR dflt_value LIKE '%(%'"""
+UNSAFE = """SELECT name FROM sqlite_schema WHERE tbl_name LIKE 'accounts' AND (type = 'trigger' OR sql LIKE '%ON%CONFLICT%'
+        OR sql LIKE '%random(%' OR sql LIKE '%randomblob(%' OR upper(sql) GLOB '*CURRENT_[DT][AI]*')
+    UNION SELECT name FROM pragma_table_xinfo('accounts') WHERE dflt_value LIKE '%(%'"""
 
 
 def check_integrity(reader: sqlite3.Connection) -> None:
+    reader.execute("PRAGMA ignore_check_constraints = ON")  # a row may have outlived one
     if (found := reader.execute("PRAGMA integrity_check(1)").fetchall()[0][0]) != "ok":
-        raise sqlite3.DatabaseError(f"the database is corrupt: {found}")
+        raise sqlite3.DatabaseError("the database is corrupt: " + found.replace("\n", " "))
 
 
 def fail_if_busy(status: int, remaining: int, total: int) -> None:
@@ -53,6 +56,7 @@ class Bank(vl.StoredMachine):
     def __init__(self, path: str) -> None:
         self.path, self.opened = os.path.abspath(path), ExitStack()
         self.broken: sqlite3.Error | None = None
+        self.file: BinaryIO | None = None
 
     def connect(self) -> "closing[sqlite3.Connection]":
         return closing(sqlite3.connect(self.path, timeout=0, isolation_level=None, check_same_thread=False))
@@ -103,8 +107,9 @@ class Bank(vl.StoredMachine):
             fcntl.flock(self.opened.enter_context(open(self.path + ".lock", "a")), fcntl.LOCK_EX | fcntl.LOCK_NB)
         except BlockingIOError:
             raise sqlite3.OperationalError("another replica is using " + self.path) from None
-        # This outlives the connection, because closing any descriptor of the file would drop SQLite's locks.
-        self.file = self.opened.enter_context(open(self.path, "a+b", buffering=0))
+        # This stays open, because closing any descriptor of the file would drop the locks of all connections.
+        if not (self.file and os.path.exists(self.path) and os.path.samestat(os.fstat(self.file.fileno()), os.stat(self.path))):
+            self.file = Path(self.path).open("a+b", buffering=0)
         self.db: sqlite3.Connection = self.opened.enter_context(self.connect())
         self.broken = None
         self.db.executescript(SCHEMA)
@@ -139,6 +144,7 @@ class Bank(vl.StoredMachine):
 
         So the last tenth of the file goes out one byte at a time while the check runs.
         """
+        assert self.file
         at, size = 0, os.path.getsize(self.path)
         with ThreadPoolExecutor(1) as pool:
             check = pool.submit(check_integrity, reader)
@@ -176,8 +182,9 @@ class Bank(vl.StoredMachine):
     def import_from(self, source: Path) -> None:
         with closing(sqlite3.connect(source.resolve().as_uri() + "?mode=ro", uri=True)) as old:
             old.execute("EXPLAIN " + DEPOSIT, ["", 0]).close()  # checks the schema
+            old.execute("EXPLAIN PRAGMA integrity_check").close()
             if old.execute(UNSAFE).fetchall():
-                sys.exit("remove the triggers, ON CONFLICT clauses and computed defaults of accounts")
+                sys.exit("remove the triggers, ON CONFLICT clauses and computed defaults and checks of accounts")
             if old.execute("PRAGMA encoding").fetchall() != [("UTF-8",)]:
                 sys.exit("convert the database to UTF-8")
             self.open()
@@ -197,8 +204,8 @@ class Bank(vl.StoredMachine):
                 source.executescript(f"PRAGMA page_size = {page_size}; VACUUM")
             source.backup(self.db, progress=fail_if_busy)
         self.remove_new()
-        self.query("PRAGMA wal_checkpoint(TRUNCATE)")
         self.open()
+        self.query("PRAGMA wal_checkpoint(TRUNCATE)")
 
     def remove_new(self) -> None:
         for suffix in (".new", ".new-wal", ".new-shm", ".new-journal"):
