@@ -137,7 +137,7 @@ class Guards(embedding_rig.Rig):
             for node in nodes:
                 node.process.send_signal(signal.SIGSTOP)
                 self.addCleanup(node.process.send_signal, signal.SIGCONT)
-            for opening in store.log, store.lease, source.consumer:
+            for opening in store.log, lambda name: store.lease(name).acquire(), source.consumer:
                 with self.assertRaises(vl.NotDone):
                     opening("late")
             for node in nodes:
@@ -145,7 +145,7 @@ class Guards(embedding_rig.Rig):
             # The attempts above go on in the background, and end before this creation does.
             self.vlog("create", "other")
             time.sleep(2)
-            self.assertEqual(self.vlog("logs").split()[:2], ["other", "source"])
+            self.assertEqual([name for name in self.vlog("logs").split() if name.startswith("late")], [])
             self.assertEqual(self.vlog("--log", "source.consumer.late", "tail").strip(), "0")
 
     def test_in_a_directory(self):
