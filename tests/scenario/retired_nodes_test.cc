@@ -254,8 +254,8 @@ TEST_CASE("Retired: an idle handle whose nodes are gone does all it is asked for
   SECTION("append") { CHECK(world.Append(world.old, "b") == Lsn(4)); }
   SECTION("tail") { CHECK(*world.Run(world.old.log->CheckTail()) == Lsn(4)); }
   // A trim waits up to 5 s for the oldest record, which tells whether the log holds a lease,
-  // and 10 s more to tell whether it holds a state machine.
-  SECTION("trim") { CHECK(*world.Run(world.old.log->Trim(Lsn(4)), seconds(20)) == Lsn(4)); }
+  // and 10 s each for the oldest and the recent records, which tell whether it holds a machine.
+  SECTION("trim") { CHECK(*world.Run(world.old.log->Trim(Lsn(4)), seconds(30)) == Lsn(4)); }
   SECTION("read") { CHECK(world.Next(*world.old.log->NewReader(Lsn(3))) == "n2"); }
   SECTION("swap") {
     CHECK(world.Run(world.old.log->Reconfigure(ReconfigureRequest())).ok());
