@@ -65,9 +65,10 @@ Task<StatusOr<Place>> ImageReader::ReadPlace() {
   }
   if (chunks_ == 0) co_return Incomplete();
   StatusOr<Place> place = pieces_.TakePlaceOff();
+  if (absl::IsDataLoss(place.status())) co_return WithRepair(place.status());
   while (place.ok() && place->format >= 2) {
     StatusOr<bool> whole = pieces_.TakePartsOff(&place->parts);
-    VLOG_CO_RETURN_IF_ERROR(whole);
+    if (!whole.ok()) co_return WithRepair(whole.status());
     if (*whole) break;
     if (reader_->position() >= claim_.end) co_return Incomplete();
     Status read = co_await ReadOn();
