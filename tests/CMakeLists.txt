@@ -193,6 +193,7 @@ vlog_test(control
   SOURCES scenario/late_requests_test.cc scenario/paused_commands_test.cc scenario/services_test.cc
   DEPS vlog_archive vlog_harness)
 vlog_test(placement SOURCES scenario/operator_pairs_test.cc scenario/placement_test.cc DEPS vlog_backup vlog_harness)
+vlog_test(swaps SOURCES scenario/swaps_test.cc DEPS vlog_backup vlog_sim vlog_testing)
 vlog_test(size SOURCES scenario/long_chain_test.cc scenario/long_work_test.cc DEPS vlog_archive vlog_backup vlog_harness)
 vlog_test(protocols SOURCES scenario/protocols_test.cc DEPS vlog_lab vlog_loglet_suite)
 vlog_test(detector SOURCES scenario/detector_test.cc unit/detector_core_test.cc DEPS vlog_sim vlog_testing)

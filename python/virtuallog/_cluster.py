@@ -82,12 +82,16 @@ class _Operations:
     remove_node = blocking(remove_node_async)
 
     def set_replication_async(self, log: str, replicas: int = 0, *, write_quorum: int = 0, nodes: Iterable[int] = (),
-                              allow_fewer_copies: bool = False) -> Pending[list[str]]:
-        """As 'vlog reconfigure' with --replication, --write-quorum and --nodes. The default quorum is a majority."""
+                              allow_fewer_copies: bool = False, leader: int | None = None) -> Pending[list[str]]:
+        """As 'vlog reconfigure' with --replication, --write-quorum, --nodes and --sequencer.
+
+        The default quorum is a majority. If the log names its nodes, `leader` becomes the preferred one.
+        """
         ids = [*map(_node, nodes), 0]
         policy = _ffi.Replication(replicas=_ffi.number(replicas, "replicas", most=2**32 - 1),
                                   write_quorum=_ffi.number(write_quorum, "write_quorum", most=2**32 - 1),
-                                  nodes=(ctypes.c_uint64 * len(ids))(*ids), allow_fewer_copies=bool(allow_fewer_copies))
+                                  nodes=(ctypes.c_uint64 * len(ids))(*ids), allow_fewer_copies=bool(allow_fewer_copies),
+                                  leader=0 if leader is None else _node(leader))
         return self._session.begin(texts_of, "cluster_set_replication", self._handle, _ffi.text(log, "a log's name"),
                                    ctypes.byref(policy))
 

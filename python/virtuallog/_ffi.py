@@ -58,7 +58,7 @@ class ConsumerOptions(Options):
 
 class Replication(Options):
     _fields_ = [("size", c_size_t), ("replicas", c_uint32), ("write_quorum", c_uint32),
-                ("nodes", POINTER(c_uint64)), ("allow_fewer_copies", c_uint64)]
+                ("nodes", POINTER(c_uint64)), ("allow_fewer_copies", c_uint64), ("leader", c_uint64)]
 
 
 class ReplicaOptions(Options):

@@ -197,6 +197,7 @@ rpc::Message Encode(const ActRequest& request) {
   out.set_reason(request.reason);
   Put(request.placement, out.mutable_placement());
   if (request.policy) Put(*request.policy, out.mutable_policy());
+  if (request.what == ActRequest::What::kPropose) Put(request.current, out.mutable_current());
   out.set_previous_kind(request.previous_kind);
   out.set_previous_params(request.previous_params);
   out.set_unsealed(request.unsealed);
@@ -239,6 +240,7 @@ StatusOr<ActRequest> DecodeActRequest(const rpc::Request& received) {
   request.reason = in.reason();
   request.placement = Get(in.placement());
   if (in.has_policy()) request.policy = Get(in.policy());
+  request.current = Get(in.current());
   request.previous_kind = in.previous_kind();
   request.previous_params = in.previous_params();
   request.unsealed = in.unsealed();

@@ -77,6 +77,7 @@ struct ActRequest {
   bool allow_fewer_copies = false;  // as ReconfigureRequest's
   std::vector<std::string> logs;    // to purge
   Condition condition;              // the node passes it to the change
+  loglets::Placement current;       // as ProposeRequest's
 };
 
 // Whether a request may be sent again after its answer was lost. The lost copy can still arrive,

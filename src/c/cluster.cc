@@ -91,7 +91,7 @@ vlog_op* vlog_cluster_set_replication(vlog_store* store, const char* log,
     StatusOr<vlog_replication> given = TakeStruct(replication, kFirst, "vlog_replication");
     VLOG_RETURN_IF_ERROR(given);
     client::Replication wanted{
-        given->replicas, given->write_quorum, {}, given->allow_fewer_copies != 0};
+        given->replicas, given->write_quorum, {}, given->allow_fewer_copies != 0, given->leader};
     for (const uint64_t* node = given->nodes; node != nullptr && *node != 0; ++node)
       wanted.nodes.push_back(*node);
     return BeginChange(store, {Late::kOnce, "setting the replication of log", log},

@@ -14,6 +14,7 @@ typedef struct vlog_replication {
   uint32_t write_quorum;
   const uint64_t* nodes; /* IDs up to a 0, or NULL */
   uint64_t allow_fewer_copies;
+  uint64_t leader; /* 0: unchanged */
 } vlog_replication;
 
 /* Result: text, a JSON object with the fields of ClusterStatus. */

@@ -167,6 +167,7 @@ Task<StatusOr<std::string>> AskedActs::ProposeParams(std::string log, std::strin
   call.request.kind = std::move(kind);
   call.request.placement = std::move(request.wish);
   call.request.policy = std::move(request.policy);
+  call.request.current = std::move(request.current);
   call.request.previous_kind = std::move(request.previous_kind);
   call.request.previous_params = std::move(request.previous_params);
   StatusOr<ActReply> reply = co_await caller_.Run(std::move(call));

@@ -151,6 +151,7 @@ Task<StatusOr<Notes>> SetReplication(virtuallog::LogStore* cluster, std::string 
   wish.allow_fewer_copies = replication.allow_fewer_copies;
   wish.request.reason = "the replication policy was changed";
   wish.request.placement.write_quorum = replication.write_quorum;
+  wish.request.placement.sequencer = NodeId(replication.leader);
   // The old quorum could be all of fewer replicas, so that one failure would stop the log.
   const size_t count = replication.replicas != 0 ? replication.replicas : replication.nodes.size();
   if (replication.write_quorum == 0 && count > 0)

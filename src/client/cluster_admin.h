@@ -40,6 +40,7 @@ struct Replication {
   uint32_t write_quorum = 0;         // 0: a majority of them
   std::vector<uint64_t> nodes = {};  // none: any in service
   bool allow_fewer_copies = false;   // the write quorum may become lower
+  uint64_t leader = 0;  // 0: as before. If the log names its nodes, it becomes the preferred one.
 };
 
 // What an operator should know about a change that has succeeded.

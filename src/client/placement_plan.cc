@@ -127,6 +127,7 @@ StatusOr<loglets::Policy> PolicyAfter(loglets::Policy policy, const PolicyChange
   if (!change.kind.empty()) policy.kind = change.kind;
   if (!change.wish.options.empty()) policy.options = change.wish.options;
   if (nodes > 0) policy.candidates = change.wish.nodes;
+  PreferLeader(change.wish.sequencer, &policy);
   if (nodes > 0 && (!pool || nodes < loglets::CopiesWanted(policy)))
     policy.copies = static_cast<uint32_t>(nodes);
   policy.strict_zones = change.strict_zones.value_or(policy.strict_zones);

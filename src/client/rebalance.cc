@@ -9,6 +9,7 @@
 #include "client/cluster.h"
 #include "client/log_health.h"
 #include "client/plan_parts.h"
+#include "virtuallog/preferred_leader_core.h"
 
 namespace vlog::client {
 namespace {
@@ -99,6 +100,27 @@ class Balance {
   std::map<NodeId, size_t> leads_;
 };
 
+// Where a pinned log belongs, if a failure has taken it off its nodes or its preferred leader.
+std::optional<loglets::Placement> FindHome(const LogView& log, const LogHealth& health,
+                                           const std::set<NodeId>& leaders,
+                                           const Balance& balance) {
+  const loglets::Needs& needs = log.open_segment()->needs;
+  const std::vector<NodeId>& named = log.policy.candidates;
+  const std::vector<NodeId> now = NodesWithCopies(needs);
+  loglets::Placement home{now};
+  const bool moves = named.size() == now.size() && !std::ranges::is_permutation(named, now) &&
+                     balance.Usable(named) && needs.owner.empty();
+  if (moves) home.nodes = named;
+  const NodeId leader = leaders.empty() ? needs.leader() : *leaders.begin();
+  const NodeId preferred = virtuallog::PreferredLeader(log.policy, needs);
+  // A leader without a replica was named by an operator. A node that joins may be only an acceptor.
+  const bool leads = Contains(home.nodes, preferred) && Contains(now, leader) &&
+                     (Contains(now, preferred) || log.policy.options.empty()) &&
+                     balance.Usable(home.nodes) && (moves || health.problem.empty());
+  if (leads) home.sequencer = preferred;
+  return moves || (leads && leader != preferred) ? std::optional(home) : std::nullopt;
+}
+
 std::vector<Movable> FindMovable(const ClusterView& view, Balance& balance, RebalancePlan& plan) {
   std::vector<Movable> movable;
   for (const LogView& log : view.logs) {
@@ -110,12 +132,10 @@ std::vector<Movable> FindMovable(const ClusterView& view, Balance& balance, Reba
     for (NodeId node : NodesOf(health.sequencers)) leaders.insert(node);
     if (health.leader) leaders.insert(*health.leader);
     const size_t parts = open->needs.parts.size();
-    // A failover may have taken a pinned log off its nodes.
-    const std::vector<NodeId>& named = log.policy.candidates;
-    if (named.size() == now.nodes.size() && !std::ranges::is_permutation(named, now.nodes) &&
-        balance.Usable(named) && open->needs.owner.empty()) {
-      now.nodes = named;
-      plan.moves.push_back({log.name, open->index, now});
+    if (std::optional<loglets::Placement> home = FindHome(log, health, leaders, balance)) {
+      plan.moves.push_back({log.name, open->index, *home});
+      now.nodes = home->nodes;
+      if (home->sequencer != NodeId()) leaders = {home->sequencer};
     }
     // A striped log spreads its leaders over its own nodes.
     balance.Count(now.nodes, parts == 0 ? leaders : std::set<NodeId>());

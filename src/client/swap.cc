@@ -1,10 +1,12 @@
 #include "client/swap.h"
 
 #include <algorithm>
+#include <functional>
 #include <utility>
 
 #include "client/cluster_types.h"
 #include "client/log_health.h"
+#include "virtuallog/swap_hints.h"
 
 namespace vlog::client {
 namespace {
@@ -14,22 +16,10 @@ loglets::Placement PlacementOf(const loglets::Needs& needs, loglets::Placement w
   loglets::Placement placement = std::move(wish);
   placement.nodes = NodesWithCopies(needs);
   placement.write_quorum = static_cast<uint32_t>(needs.acknowledging());
-  if (!needs.all_of.empty()) placement.sequencer = needs.all_of.front().node;
+  // A leader among the nodes stays without being named, which would make it the operator's choice.
+  if (std::ranges::count(placement.nodes, needs.leader()) == 0)
+    placement.sequencer = needs.leader();
   return placement;
-}
-
-// For the first loglet of another kind, which cannot read the old one's parameters: as many copies
-// as there are, or as logs usually have if these are more, unless the policy says, where they are
-// as far as that goes.
-loglets::Policy NearTo(const loglets::Needs& before, loglets::Policy policy) {
-  for (NodeId node : NodesOf(before.groups()[0].some_of)) {
-    std::vector<NodeId>& first = policy.candidates;
-    if (std::find(first.begin(), first.end(), node) == first.end()) first.push_back(node);
-  }
-  size_t copies = std::max(before.groups()[0].some_of.size(), loglets::CopiesWanted(policy));
-  if (before.beside.empty()) copies = virtuallog::TargetOf(policy, before).replicas;
-  if (policy.copies == 0) policy.copies = static_cast<uint32_t>(copies);
-  return policy;
 }
 
 // The chain with the parameters of its segments, which a view does not carry.
@@ -87,19 +77,22 @@ Task<StatusOr<SwapPlan>> PlanSwap(Cluster& cluster, std::string log, SwapWish wi
   propose.spread = loglets::SpreadOf(log, plan.view.directory.logs.size());
   propose.previous_kind = last->made.kind;
   propose.previous_params = last->made.params;
-  if (plan.to_kind != plan.from_kind) propose.policy = NearTo(plan.swap.before, *policy);
-  // Stripes are spread over all nodes, unless the operator has named some.
-  if (change.traits.pool) propose.policy.candidates = policy->candidates;
-  StatusOr<std::string> params =
-      co_await cluster.ProposeParams(log, plan.to_kind, std::move(propose));
+  virtuallog::Predecessor now{plan.swap.before, chain->policy(), plan.swap.before.leader()};
+  for (const LogView& each : plan.view.logs) {
+    if (each.name != log) continue;
+    const LogHealth health = HealthOf(plan.view, each);
+    plan.about = health.tail;
+    if (now.needs.all_of.empty()) now.leader = health.leader.value_or(now.leader);
+  }
+  virtuallog::Proposer proposer =
+      std::bind_front(&Cluster::ProposeParams, &cluster, log, plan.to_kind);
+  StatusOr<std::string> params = co_await virtuallog::ProposeSwap(
+      std::move(now), (*kind)->pools_nodes(), std::move(propose), std::move(proposer));
   VLOG_CO_RETURN_IF_ERROR(params);
   plan.swap.after = (*kind)->NeedsOf(*params);
   Status fits = CheckLeastCopies(wish.least_copies, plan.swap.after.acknowledging());
   VLOG_CO_RETURN_IF_ERROR(fits);
   plan.refusals = ReasonsAgainst(plan.view, plan.swap);
-  for (const LogView& each : plan.view.logs) {
-    if (each.name == log) plan.about = HealthOf(plan.view, each).tail;
-  }
   plan.request = std::move(request);
   plan.request.placement = PlacementOf(plan.swap.after, plan.swap.wish);
   plan.request.replaces = plan.replaces;

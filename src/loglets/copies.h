@@ -47,7 +47,10 @@ struct Needs {
   // quorum. The lists above are then their union, and the numbers are those of the first.
   std::vector<Needs> parts = {};
   NodeId first_leader = {};  // of a loglet that elects its leaders; 0: the type does not say
+  std::vector<NodeId> cannot_lead = {};  // replicas whose role does not allow it
 
+  // The leader that the parameters name, which an election may have replaced since; 0: none.
+  NodeId leader() const { return all_of.empty() ? first_leader : all_of.front().node; }
   size_t acknowledging() const { return write_quorum > 0 ? write_quorum : least; }
   // The fewest replicas that acknowledge a record, here and after any failover.
   size_t promised() const { return min_in_sync > 0 ? min_in_sync : acknowledging(); }

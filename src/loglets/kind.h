@@ -27,6 +27,9 @@ struct ProposeRequest {
   uint64_t claim = 0;
   std::string owner = {};
   uint64_t spread = 0;  // orders the nodes that nobody named; see SpreadOf()
+  // In a planned swap, the replicas and the leader that the log has now. A type keeps those that it
+  // can use, unless `wish` names others. `policy` then lists these replicas as its candidates.
+  Placement current = {};
 };
 
 // For kinds that understand none: kInvalidArgument if the request has options for this kind.
@@ -127,6 +130,12 @@ class LogletKind {
                                              const std::string& /*params*/) {
     return nullptr;
   }
+  // The node that leads the loglet now, found without starting an election; 0: no node does.
+  virtual Task<NodeId> FindLeader(LogletId /*id*/, std::string params) {
+    co_return NeedsOf(params).leader();
+  }
+  // Whether the policy's candidates are a pool, of which each part of a loglet takes some.
+  virtual bool pools_nodes() const { return false; }
 };
 
 }  // namespace vlog::loglets

@@ -138,6 +138,14 @@ class Loglet {
   virtual std::shared_ptr<Subscription> Subscribe(const Subscriber& /*subscriber*/) {
     return nullptr;
   }
+
+  // Optional, for a type whose Seal() goes on waiting after the tail is final. SealEarly() has the
+  // contract of Seal(), and leaves that wait out. A swap then calls both at once: it writes the
+  // chain after the early answer, and finishes after the other.
+  virtual bool seals_early() const { return false; }
+  virtual Task<StatusOr<Sealed>> SealEarly(std::string proposal) {
+    return Seal(std::move(proposal));
+  }
 };
 
 }  // namespace vlog::loglets

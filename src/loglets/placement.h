@@ -37,6 +37,12 @@ struct Policy {
   friend bool operator==(const Policy&, const Policy&) = default;
 };
 
+// Makes `leader` the first of the policy's candidates, if it is one of them.
+inline void PreferLeader(NodeId leader, Policy* policy) {
+  const auto named = std::ranges::find(policy->candidates, leader);
+  if (named != policy->candidates.end()) std::rotate(policy->candidates.begin(), named, named + 1);
+}
+
 // Copies of a log for which nobody named a number, where the cluster has so many nodes.
 inline constexpr size_t kUsualCopies = 3;
 inline size_t CopiesWanted(const Policy& policy) {

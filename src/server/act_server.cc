@@ -379,6 +379,7 @@ Task<StatusOr<ActReply>> ActServer::Propose(ActRequest act) {
   propose.wish = std::move(act.placement);
   propose.spread = loglets::SpreadOf(act.log, store_->known_logs());
   if (act.policy) propose.policy = *std::move(act.policy);
+  propose.current = std::move(act.current);
   propose.previous_kind = std::move(act.previous_kind);
   propose.previous_params = std::move(act.previous_params);
   StatusOr<std::string> params = co_await (*kind)->ProposeParams(std::move(propose));

@@ -1,13 +1,16 @@
 #include "virtuallog/reconfigurer.h"
 
 #include <algorithm>
+#include <functional>
 
 #include "base/rare.h"
 #include "base/user_text.h"
 #include "virtuallog/acts.h"
 #include "virtuallog/monitor_core.h"
-#include "virtuallog/reconciler_core.h"
+#include "virtuallog/preferred_leader_core.h"
+#include "virtuallog/segment_loglet.h"
 #include "virtuallog/swap_guard.h"
+#include "virtuallog/swap_hints.h"
 
 namespace vlog::virtuallog {
 namespace {
@@ -52,28 +55,25 @@ Task<StatusOr<Proposal>> Reconfigurer::Propose(ReconfigureRequest request, Segme
   loglets::Policy policy = request.policy.value_or(context_.chain()->policy());
   bool other_kind = policy.kind != proposal.kind;
   if (other_kind && !request.policy) policy.options.clear();
+  if (!request.policy && !request.repair) PreferLeader(request.placement.sequencer, &policy);
   policy.kind = proposal.kind;
   if (policy != context_.chain()->policy()) proposal.policy = policy;
-  propose.policy = std::move(policy);
+  propose.policy = policy;
   propose.wish = request.placement;
   propose.spread = context_.spread();
-  // A swap to another type keeps the number of replicas, unless roles or a quorum need more.
-  if (auto before = context_.factory().KindOf(last.made);
-      before.ok() && other_kind && propose.policy.copies == 0) {
-    const loglets::Needs needs = (*before)->NeedsOf(last.made.params);
-    const size_t had = needs.groups()[0].some_of.size();
-    const size_t kept = needs.beside.empty() ? TargetOf(context_.chain()->policy(), needs).replicas
-                                             : std::max(had, loglets::kUsualCopies);
-    const bool suffices = had > 0 && propose.wish.nodes.empty() && propose.wish.options.empty() &&
-                          propose.policy.options.empty() &&
-                          std::max(propose.wish.write_quorum, propose.policy.write_quorum) < kept &&
-                          propose.policy.candidates.size() <= kept;
-    if (suffices || had > loglets::kMostDefaultCopies)
-      propose.policy.copies = static_cast<uint32_t>(kept);
-  }
   propose.previous_kind = last.made.kind;
   propose.previous_params = last.made.params;
-  StatusOr<std::string> params = co_await (*kind)->ProposeParams(std::move(propose));
+  Predecessor before{NeedsOfProposal(context_.factory(), last.made), context_.chain()->policy()};
+  before.leader = before.needs.leader();
+  // A failover does not wait for hints.
+  const bool planned = request.fail_overs == 0;
+  if (auto old = context_.factory().KindOf(last.made); planned && old.ok())
+    before.leader = co_await (*old)->FindLeader(context_.IdOf(last), last.made.params);
+  Proposer proposer = std::bind_front(&loglets::LogletKind::ProposeParams, *kind);
+  Task<StatusOr<std::string>> proposing =
+      planned ? ProposeSwap(before, (*kind)->pools_nodes(), std::move(propose), proposer)
+              : proposer(std::move(propose));
+  StatusOr<std::string> params = co_await std::move(proposing);
   VLOG_CO_RETURN_IF_ERROR(params);
   proposal.params = *std::move(params);
   if (proposal.kind != last.made.kind || !request.placement.nodes.empty()) {
@@ -85,6 +85,7 @@ Task<StatusOr<Proposal>> Reconfigurer::Propose(ReconfigureRequest request, Segme
   if (other_kind && proposal.policy && proposal.policy->copies == 0 && after.min_in_sync > 0 &&
       after.replica_count() > loglets::kUsualCopies)
     proposal.policy->copies = static_cast<uint32_t>(after.replica_count());
+  if (GetsStandIn(request, last.made, before, policy, after)) proposal.reason += kStandInNote;
   co_return std::move(proposal);
 }
 
@@ -261,18 +262,21 @@ Task<Status> Reconfigurer::Prepare(Proposal proposal, SegmentIndex index) {
 Task<Status> Reconfigurer::SealAndExtend(Segment last, Choice choice, std::string kept_proposal) {
   StatusOr<std::shared_ptr<loglets::Loglet>> loglet = co_await context_.Open(last);
   VLOG_CO_RETURN_IF_ERROR(loglet);
-  std::shared_ptr<loglets::Loglet> keep = *loglet;
-  StatusOr<loglets::Sealed> sealed = co_await keep->Seal(std::move(kept_proposal));
-  if (absl::IsFailedPrecondition(sealed.status())) {
+  const auto keep = std::static_pointer_cast<SegmentLoglet>(*loglet);
+  StatusOr<loglets::Sealed> sealed = co_await keep->SealEarly(std::move(kept_proposal));
+  Status done = sealed.status();
+  if (sealed.ok()) {
+    if (choice.times != nullptr) choice.times->Sealed(Now());
+    done = co_await ExtendTo(last, *std::move(sealed), std::move(choice));
+  } else if (absl::IsFailedPrecondition(done)) {
     // Dropped, or passed: somebody finished a swap of this segment, perhaps this very one.
-    Status fresh = co_await context_.Refresh();
-    VLOG_CO_RETURN_IF_ERROR(fresh);
-    if (context_.chain()->Holds(choice.successor.id)) co_return absl::OkStatus();
-    co_return absl::AbortedError("superseded: the segment to be sealed no longer exists");
+    done = co_await context_.Refresh();
+    if (done.ok() && !context_.chain()->Holds(choice.successor.id))
+      done = absl::AbortedError("superseded: the segment to be sealed no longer exists");
   }
-  VLOG_CO_RETURN_IF_ERROR(sealed);
-  if (choice.times != nullptr) choice.times->Sealed(Now());
-  co_return co_await ExtendTo(last, *std::move(sealed), std::move(choice));
+  // Writers have waited only for the early answer.
+  if (done.ok()) co_await keep->AwaitFullSeals();
+  co_return done;
 }
 
 Task<Status> Reconfigurer::ExtendTo(Segment last, loglets::Sealed sealed, Choice choice) {

@@ -33,6 +33,7 @@ struct ReconfigureRequest {
   // A swap that lowers the write quorum is refused, unless this is set or the request names that
   // quorum itself.
   bool allow_fewer_copies = false;
+  bool after_failure = false;  // of a repair: the nodes that it leaves out have failed
 };
 
 // Thread rule: the context's. The context outlives it. Calls overlap.

@@ -5,6 +5,7 @@
 
 #include "async/task_group.h"
 #include "base/backoff.h"
+#include "virtuallog/leader_return.h"
 
 namespace vlog::virtuallog {
 namespace {
@@ -67,11 +68,13 @@ Task<void> Repairer::Mind(SharedLog* log, std::shared_ptr<LogNews> news) {
   minded_.insert(&minded);
   async::TaskGroup sealed(env_.scheduler());
   sealed.Spawn(MindSealed(&minded, news, &sealed));
+  LeaderReturn preferred(*log, factory_, health_, options_, stopping_);
   while (!stopping_ && !log->deleted()) {
     uint64_t seen = news->count;
     Duration pause = co_await RepairActive(&minded);
+    const Instant due = co_await preferred.Look(epoch_);
     if (news->count != seen || stopping_) continue;
-    Status waited = co_await news->told.Wait(Now() + pause);
+    Status waited = co_await news->told.Wait(std::min(due, Now() + pause));
     if (absl::IsCancelled(waited)) break;
   }
   co_await sealed.Join();
@@ -232,7 +235,7 @@ Task<Duration> Repairer::RepairActive(Minded* minded) {
 
   // A loglet type may be unable to have the policy's write quorum. One attempt shows that.
   bool futile = verdict.step && verdict.step->cause == Fault::kLowQuorum &&
-                verdict.step->reason == chain->last().made.reason;
+                chain->last().made.reason.starts_with(verdict.step->reason);
   auto impaired = [this](NodeId node) { return !health_.ImpairmentOf(node).empty(); };
   if (verdict.step && needs.min_in_sync > 0 && std::ranges::any_of(verdict.step->nodes, impaired))
     futile = true;
@@ -294,6 +297,7 @@ Task<void> Repairer::Swap(Minded* minded, Target target, ClusterState cluster) {
   request.replaces = active.state.index;
   request.repair = verdict.step->cause != Fault::kIncomplete;
   request.allow_fewer_copies = true;  // the policy decides
+  request.after_failure = !verdict.step->gone.empty();
   Status swapped = CheckCanSeal(active.state.needs, liveness_);
   if (swapped.ok()) swapped = co_await log->Reconfigure(std::move(request));
   if (absl::IsAborted(swapped)) co_return;  // somebody else did

@@ -48,7 +48,8 @@ SegmentLoglet::SegmentLoglet(LogContext& context, Segment segment, std::shared_p
       loglet_(std::move(loglet)),
       home_(segment_.made.params),
       opened_with_end_(opened_with_end),
-      flights_(std::make_shared<Flights>()) {
+      flights_(std::make_shared<Flights>()),
+      fully_sealed_(context.env().scheduler()) {
   ChainChanged();
 }
 
@@ -211,12 +212,31 @@ Task<StatusOr<Tail>> SegmentLoglet::AwaitTail(Offset beyond, Instant deadline) {
   co_return SealedTail();
 }
 
-Task<StatusOr<Sealed>> SegmentLoglet::Seal(std::string proposal) {
+Task<void> SegmentLoglet::SealInFull(std::shared_ptr<SegmentLoglet> self, std::string proposal) {
+  const std::shared_ptr<Loglet> loglet = self->loglet_;
+  (void)co_await loglet->Seal(std::move(proposal));
+  if (--self->full_seals_ == 0) self->fully_sealed_.NotifyAll();
+}
+
+Task<StatusOr<Sealed>> SegmentLoglet::SealEarly(std::string proposal) {
+  if (!ended_ && loglet_->seals_early()) {
+    ++full_seals_;
+    context_.tasks().Spawn(SealInFull(shared_from_this(), proposal));
+  }
+  return SealBy(&Loglet::SealEarly, std::move(proposal));
+}
+
+Task<void> SegmentLoglet::AwaitFullSeals() {
+  const std::shared_ptr<SegmentLoglet> self = shared_from_this();
+  for (Status waited; waited.ok() && full_seals_ > 0;) waited = co_await fully_sealed_.Wait();
+}
+
+Task<StatusOr<Sealed>> SegmentLoglet::SealBy(decltype(&Loglet::Seal) method, std::string proposal) {
   std::shared_ptr<SegmentLoglet> self = shared_from_this();
   if (ended_) co_return Ended();
   OpenCall waits(this);
   std::shared_ptr<Loglet> loglet = loglet_;
-  Task<StatusOr<Sealed>> call = loglet->Seal(std::move(proposal));
+  Task<StatusOr<Sealed>> call = ((*loglet).*method)(std::move(proposal));
   std::optional<StatusOr<Sealed>> sealed = co_await Race<Sealed>(loglet, std::move(call));
   if (sealed && sealed->ok()) co_return *std::move(sealed);
   if (!ended_) co_await context_.RefreshWithin(context_.round_trip().Nested(kBound));

@@ -59,7 +59,13 @@ class SegmentLoglet final : public loglets::Loglet,
   }
   Task<StatusOr<Offset>> Trim(Offset to) override;
   Offset TrimHint() override;
-  Task<StatusOr<loglets::Sealed>> Seal(std::string proposal) override;
+  Task<StatusOr<loglets::Sealed>> Seal(std::string proposal) override {
+    return SealBy(&Loglet::Seal, std::move(proposal));
+  }
+  // Also starts the loglet's full seal, which the next segment does not cut short.
+  Task<StatusOr<loglets::Sealed>> SealEarly(std::string proposal) override;
+  // Returns when those have ended, whatever their results.
+  Task<void> AwaitFullSeals();
   bool takes_early_appends() override { return loglet_->takes_early_appends(); }
   bool pushes() const override { return loglet_->pushes(); }
   std::shared_ptr<loglets::Subscription> Subscribe(const loglets::Subscriber& subscriber) override {
@@ -98,6 +104,8 @@ class SegmentLoglet final : public loglets::Loglet,
                           std::shared_ptr<Answer<T>> answer);
   Task<StatusOr<loglets::ReadResult>> ReadBy(decltype(&Loglet::Read) method, Offset from, Offset to,
                                              size_t max_bytes);
+  Task<StatusOr<loglets::Sealed>> SealBy(decltype(&Loglet::Seal) method, std::string proposal);
+  static Task<void> SealInFull(std::shared_ptr<SegmentLoglet> self, std::string proposal);
   // The answer of `loglet`; none if the segment ends first.
   template <typename T>
   Task<std::optional<StatusOr<T>>> Race(std::shared_ptr<loglets::Loglet> loglet,
@@ -129,6 +137,8 @@ class SegmentLoglet final : public loglets::Loglet,
   Instant poll_at_;
   // Of the calls that race with the end, by number.
   std::map<uint64_t, std::shared_ptr<async::Event>> races_;
+  size_t full_seals_ = 0;  // in flight
+  async::Event fully_sealed_;
 };
 
 }  // namespace vlog::virtuallog

@@ -94,6 +94,7 @@ Task<Status> SharedLog::Create(OpenOptions options) {
   loglets::ProposeRequest propose;
   loglets::Policy policy = std::move(options.create_policy);
   policy.kind = options.create_with_kind;
+  PreferLeader(options.create_placement.sequencer, &policy);
   propose.wish = std::move(options.create_placement);
   propose.policy = policy;
   // A restore does not wait for lost zones. The monitor spreads the replicas when they are back.

@@ -47,19 +47,18 @@ TEST_CASE("Round trips: an append takes one, under load and after idleness") {
       "30ms", load.ends_with("0.5/s\n") ? "3s" : "1s");
 }
 
-TEST_CASE("Round trips: a swap stalls writers for one, or for two from Raft or Paxos") {
+TEST_CASE("Round trips: a swap stalls writers for one") {
   const std::string kind = GENERATE(Kinds());
   const std::string next = GENERATE(Kinds());
   CAPTURE(kind, next);
-  CHECK(StallInTrips(kind, "1s swap to " + next + ", led by 1\nexpect swaps >= 1") <=
-        (kind == "raft" || kind == "paxos" ? 2.2 : 1.2));
+  CHECK(StallInTrips(kind, "1s swap to " + next + "\nexpect swaps >= 1") <= 1.2);
 }
 
 TEST_CASE("Round trips: neither certificates nor a longer distance add one to a swap") {
   CHECK(StallInTrips("sequencer", "certificates required\n1s swap to raft, led by 1") <= 1.2);
   CHECK(AcrossRegions("raft", kLoad + std::string("6s swap to raft, led by 1\n9s end"), "50ms")
             .figures.writes()
-            .stall < milliseconds(220));
+            .stall < milliseconds(120));
 }
 
 TEST_CASE("Round trips: a killed leader is replaced in a few") {

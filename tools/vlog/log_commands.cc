@@ -18,14 +18,15 @@ void AddPlacement(CLI::App* command, loglets::Placement* placement) {
             }
           },
           "Nodes that store replicas (cluster only; default: unchanged, or all\n"
-          "nodes, up to five, for a new log)")
+          "nodes, up to five, for a new log). The first is the preferred leader")
       ->type_name("1,2,...");
   AddNumber(command, "--write-quorum", &placement->write_quorum,
             "Replicas that must fsync a record before it is acknowledged (cluster\n"
             "only; default: a majority)");
   AddNumber(command, "--sequencer", &placement->sequencer,
             "Sequencer node or initial leader (cluster only; default for an\n"
-            "existing log: unchanged)");
+            "existing log: unchanged). If it is one of the log's --nodes, it becomes\n"
+            "the preferred leader");
   command
       ->add_option("--roles", placement->options,
                    "Paxos roles, as one argument: \"acceptors=1,2\" only vote and store\n"

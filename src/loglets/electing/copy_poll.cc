@@ -1,5 +1,8 @@
 #include "loglets/electing/copy_poll.h"
 
+#include <algorithm>
+#include <map>
+#include <set>
 #include <utility>
 
 #include "loglets/move_session.h"
@@ -77,6 +80,37 @@ Task<std::vector<CopyWord>> PollCopies(std::shared_ptr<ReplicaClient> client, Of
     client->Ask(number, kReadVerb, std::move(request), client->timing().read, std::move(heard));
   }
   return on_nodes::CopyPoll::Await(std::move(poll));
+}
+
+Task<NodeId> PollLeader(std::shared_ptr<ReplicaClient> client) {
+  struct Votes {
+    explicit Votes(async::Scheduler& scheduler) : heard(scheduler) {}
+    async::Event heard;
+    std::set<NodeId> awaited;
+    std::map<NodeId, size_t> by_leader;
+  };
+  auto votes = std::make_shared<Votes>(client->env.scheduler());
+  for (size_t member = 0; member < client->members(); ++member) {
+    const NodeId node = client->NodeOf(member);
+    votes->awaited.insert(node);
+    auto heard = [votes, node](const StatusOr<ReplicaReply>& reply) {
+      votes->awaited.erase(node);
+      if (reply.ok() && reply->word.leader != NodeId()) ++votes->by_leader[reply->word.leader];
+      votes->heard.NotifyAll();
+    };
+    client->Ask(member, kStatusVerb, ReplicaRequest(), client->timing().answer, std::move(heard));
+  }
+  const auto is_silent = [&client](NodeId node) { return client->peers.SeemsSilent(node); };
+  const Instant deadline = client->Now() + client->timing().answer;
+  NodeId leader = client->params.first_leader;
+  for (size_t most = 0; 2 * most <= client->members();) {
+    const Status waited = co_await votes->heard.Wait(deadline);
+    for (const auto& [node, count] : votes->by_leader) {
+      if (count > most) std::tie(leader, most) = std::pair(node, count);
+    }
+    if (!waited.ok() || std::ranges::all_of(votes->awaited, is_silent)) break;
+  }
+  co_return leader;
 }
 
 Task<std::vector<Inventory>> SurveyMembers(std::shared_ptr<ReplicaClient> client,

@@ -14,6 +14,9 @@ namespace vlog::loglets::electing {
 // what is applied is certain to be what was decided.
 Task<std::vector<CopyWord>> PollCopies(std::shared_ptr<ReplicaClient> client, Offset offset);
 
+// The leader that most members know, or the first leader if they know none.
+Task<NodeId> PollLeader(std::shared_ptr<ReplicaClient> client);
+
 // As LogletKind::Survey().
 Task<std::vector<Inventory>> SurveyMembers(std::shared_ptr<ReplicaClient> client,
                                            std::vector<NodeId> nodes);

@@ -77,6 +77,7 @@ class ElectingKind final : public LogletKind {
     for (const Member& member : decoded->members) {
       std::vector<NodeLife>& lives = member.votes ? needs.some_of : needs.beside;
       lives.push_back({member.replica.node, Incarnation(), member.replica.disk});
+      if (!member.serves) needs.cannot_lead.push_back(member.replica.node);
     }
     needs.least = std::max<size_t>(decoded->write_quorum, decoded->election_quorum());
     needs.first_leader = decoded->first_leader;
@@ -90,6 +91,13 @@ class ElectingKind final : public LogletKind {
     if (!decoded.ok()) co_return std::vector<CopyWord>();
     std::shared_ptr<ReplicaClient> client = NewClient(std::move(id), *decoded);
     co_return co_await electing::PollCopies(std::move(client), offset);
+  }
+
+  Task<NodeId> FindLeader(LogletId id, std::string params) override {
+    StatusOr<Params> decoded = electing::DecodeParams(params);
+    if (!decoded.ok()) co_return NodeId();
+    std::shared_ptr<ReplicaClient> client = NewClient(std::move(id), *decoded);
+    co_return co_await electing::PollLeader(std::move(client));
   }
 
   Task<std::vector<Inventory>> Survey(LogletId id, std::string params,
@@ -207,6 +215,8 @@ class ElectingKind final : public LogletKind {
     wanted.wish = std::move(request.wish);
     wanted.spread = request.spread;
     wanted.policy = std::move(request.policy);
+    wanted.leader = request.current.sequencer;
+    KeepReplicas(request.current.nodes, &wanted);
     return wanted;
   }
 

@@ -310,11 +310,12 @@ Task<StatusOr<Offset>> ElectingLoglet::Trim(Offset to) {
       absl::StrCat("fewer than the ", needed, " required replicas confirmed the trim"));
 }
 
-Task<StatusOr<Sealed>> ElectingLoglet::Seal(std::string proposal) {
+Task<StatusOr<Sealed>> ElectingLoglet::AskToSeal(std::string proposal, bool early) {
   std::shared_ptr<ElectingLoglet> self = shared_from_this();
   if (end_) co_return Sealed{*end_, std::string()};
   ReplicaRequest request;
   request.proposal = std::move(proposal);
+  request.at_once = early;
   StatusOr<ReplicaReply> reply = co_await LeaderSearch::AskLeader(
       search_, kSealVerb, std::move(request), client_->timing().seal);
   VLOG_CO_RETURN_IF_ERROR(reply);

@@ -38,7 +38,14 @@ class ElectingLoglet final : public Loglet, public std::enable_shared_from_this<
   Task<StatusOr<ReadResult>> Read(Offset from, Offset to, size_t max_bytes) override;
   Task<StatusOr<Offset>> Trim(Offset to) override;
   Offset TrimHint() override { return client_->highest_trim(); }
-  Task<StatusOr<Sealed>> Seal(std::string proposal) override;
+  Task<StatusOr<Sealed>> Seal(std::string proposal) override {
+    return AskToSeal(std::move(proposal), /*early=*/false);
+  }
+  // The leader does not wait for its followers to record that SEAL is decided.
+  bool seals_early() const override { return !end_; }
+  Task<StatusOr<Sealed>> SealEarly(std::string proposal) override {
+    return AskToSeal(std::move(proposal), /*early=*/true);
+  }
   bool takes_early_appends() override {
     return client_->peers.Speaks(client_->params.first_leader, kAppendsEarly);
   }
@@ -48,6 +55,7 @@ class ElectingLoglet final : public Loglet, public std::enable_shared_from_this<
   std::shared_ptr<Subscription> Subscribe(const Subscriber& subscriber) override;
 
  private:
+  Task<StatusOr<Sealed>> AskToSeal(std::string proposal, bool early);
   // Keeps one replica telling of news as long as somebody waits for them.
   void Watch();
   void Watched(size_t member, Offset beyond, const StatusOr<ReplicaReply>& reply);

@@ -116,6 +116,7 @@ StatusOr<NodeId> ChooseLeader(const Wanted& wanted, const Params& params, const 
   const bool any_sound =
       std::ranges::any_of(census, [&](const auto& each) { return sound(each.first); });
   auto fit = [&](NodeId node) { return any_sound ? sound(node) : may_lead(node); };
+  if (const NodeId kept = LeaderToKeep(wanted, census); fit(kept)) return kept;
   if (wanted.previous && fit(wanted.previous->first_leader)) {
     return wanted.previous->first_leader;
   }
@@ -198,6 +199,26 @@ StatusOr<Roles> ParseRoles(const std::string& text) {
     }
   }
   return roles;
+}
+
+void KeepReplicas(const std::vector<NodeId>& current, Wanted* wanted) {
+  if (current.empty() || wanted->previous || !wanted->wish.nodes.empty()) return;
+  std::vector<NodeId>& named = wanted->policy.candidates;
+  const auto name = [&named](NodeId node) {
+    if (node != NodeId() && !Contains(named, node)) named.insert(named.begin(), node);
+  };
+  std::set<NodeId> members(current.begin(), current.end());
+  for (const std::set<NodeId>* role : {&wanted->roles.acceptors, &wanted->roles.learners}) {
+    std::ranges::for_each(*role, name);
+    members.insert(role->begin(), role->end());
+  }
+  name(wanted->wish.sequencer);
+  const Roles& roles = wanted->roles;
+  const bool suffice =
+      members.size() > roles.acceptors.size() &&
+      members.size() >= roles.learners.size() + std::max(wanted->write_quorum(), 1U);
+  if (wanted->policy.copies == 0 && !roles.empty() && suffice)
+    wanted->policy.copies = static_cast<uint32_t>(std::max(members.size(), kUsualCopies));
 }
 
 std::vector<NodeId> CandidatesOf(const Wanted& wanted, const std::vector<NodeId>& spares) {

@@ -40,6 +40,9 @@ struct Wanted : on_nodes::Wanted {
   std::optional<Params> previous;
 };
 
+// In a swap from another type, the named leader and the nodes with a role join the `current`
+// replicas.
+void KeepReplicas(const std::vector<NodeId>& current, Wanted* wanted);
 // See on_nodes::CandidatesOf().
 std::vector<NodeId> CandidatesOf(const Wanted& wanted, const std::vector<NodeId>& spares);
 // Whether those who have answered can carry a successor, so that nobody is waited for much longer.

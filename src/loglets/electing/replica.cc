@@ -185,7 +185,9 @@ void HostedReplica::Tail(rpc::Responder respond) {
 }
 
 void HostedReplica::Seal(ReplicaRequest request, rpc::Responder respond) {
-  core_->Seal(std::move(request.proposal), Expect(std::move(respond), true), Clock());
+  const Token token = Expect(std::move(respond), true);
+  if (request.at_once) early_seals_.insert(token);
+  core_->Seal(std::move(request.proposal), token, Clock());
   SettleSoon();
 }
 

@@ -6,6 +6,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -197,6 +198,7 @@ class HostedReplica : public on_nodes::FeedSource,
   Instant asked_at_;  // when it was last asked anything
 
   std::map<Token, Asked> asked_;
+  std::set<Token> early_seals_;  // of those: answered as soon as this disk proves the seal
   OpenQuestions appending_;
   Token next_token_ = 1;
   std::map<ReplyTo, rpc::Responder> peers_waiting_;

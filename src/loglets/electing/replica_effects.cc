@@ -147,6 +147,8 @@ void HostedReplica::Settle() {
   for (ReplicaCore::Send& send : output.send) Send(std::move(send));
   for (ReplicaCore::Reply& reply : output.replies) Reply(std::move(reply));
   for (const electing::Answer& answer : output.answers) Answer(answer);
+  while (!early_seals_.empty() && core_->sealed())
+    Answer({*early_seals_.begin(), core_->applied_end()});
   for (const ReplicaCore::Load& load : output.loads) {
     context_->tasks.Spawn(RunLoad(shared_from_this(), load));
   }
@@ -257,6 +259,7 @@ void HostedReplica::Reply(ReplicaCore::Reply reply) {
 }
 
 void HostedReplica::Answer(const electing::Answer& answer) {
+  early_seals_.erase(answer.token);
   auto it = asked_.find(answer.token);
   if (it == asked_.end()) return;
   Asked asked = std::move(it->second);

@@ -86,7 +86,7 @@ struct ReplicaRequest {
   size_t max_bytes = 0;        // read
   Duration wait{0};            // trim, watch, campaign
   std::string proposal;        // seal
-  bool at_once = false;        // campaign: see ReplicaCore::Campaign()
+  bool at_once = false;        // campaign: see ReplicaCore::Campaign(); seal: an early answer
   NodeId except;               // campaign: who did not answer as leader
   PeerMessage peer;            // from another replica
   bool uncached = false;       // read: from the disk itself

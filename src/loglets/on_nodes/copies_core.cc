@@ -93,6 +93,9 @@ std::vector<Replica> ChooseReplicas(const Wanted& wanted, const Before& before,
   };
   NodeChoice choice{candidates, fitness, wanted.zones, wanted.policy.candidates};
   choice.zones_first = wanted.policy.strict_zones;
+  // A type whose leader needs a replica puts the named one first.
+  if (!choice.named.empty() && !candidates.empty() && candidates.front() == wanted.wish.sequencer)
+    choice.named.push_back(candidates.front());
   const std::vector<NodeId> chosen = ChooseNodes(choice, {}, count);
   std::vector<Replica> replicas;
   for (NodeId node : candidates) {
@@ -124,6 +127,11 @@ Status CheckZones(const Wanted& wanted, const Needs& before, const Needs& needs)
                                   "; start nodes in other zones, or use '--zones best-effort'");
   }
   return absl::OkStatus();
+}
+
+NodeId LeaderToKeep(const Wanted& wanted, const Census& census) {
+  const auto answer = census.find(wanted.leader);
+  return answer == census.end() || answer->second.full ? NodeId() : wanted.leader;
 }
 
 bool WishedAnswer(const Wanted& wanted, const Census& census) {

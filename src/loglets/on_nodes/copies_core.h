@@ -39,6 +39,7 @@ struct Wanted {
   Zones zones = {};
   uint64_t spread = 0;
   std::vector<NodeId> holders = {};  // of any part of the predecessor
+  NodeId leader = {};                // as in ProposeRequest::current
 
   // 0: nobody says.
   uint32_t write_quorum() const {
@@ -81,6 +82,9 @@ std::vector<Replica> ChooseReplicas(const Wanted& wanted, const Before& before,
 // kUnavailable if the policy has strict zones, and a loglet with these needs would depend on one
 // zone and have a node that its predecessor has not.
 Status CheckZones(const Wanted& wanted, const Needs& before, const Needs& needs);
+
+// The log's present leader if it answers and has disk space, and otherwise 0.
+NodeId LeaderToKeep(const Wanted& wanted, const Census& census);
 
 // Whether everybody answers whom the wish names.
 bool WishedAnswer(const Wanted& wanted, const Census& census);

@@ -1,5 +1,6 @@
 #include "loglets/routed/routed_kind.h"
 #include <algorithm>
+#include <utility>
 #include "absl/strings/str_join.h"
 #include "loglets/isr/members_core.h"
 #include "loglets/sequencer/server_kind.h"
@@ -44,7 +45,8 @@ class RoutedKind final : public sequencer::ServerKind {
     StatusOr<sequencer::Copies> copies = ChooseMembers(roll);
     VLOG_CO_RETURN_IF_ERROR(copies);
     const on_nodes::Census& census = roll.census.nodes;
-    const NodeId led = roll.wanted.previous ? roll.wanted.previous->sequencer.node : NodeId();
+    NodeId led = std::exchange(roll.wanted.leader, NodeId());
+    if (roll.wanted.previous) led = roll.wanted.previous->sequencer.node;
     std::stable_partition(copies->replicas.begin(), copies->replicas.end(),
                           [led](const Replica& each) { return each.node == led; });
     // Others may depend on an early member, so those that might stall again go last.

@@ -72,6 +72,7 @@ std::vector<SequencerId> SequencersOf(const Wanted& wanted, const std::vector<Re
   if (wanted.wish.sequencer != NodeId()) {
     nodes = {wanted.wish.sequencer};
   } else {
+    nodes = {LeaderToKeep(wanted, census)};
     if (wanted.previous) nodes.push_back(wanted.previous->sequencer.node);
     for (const Replica& replica : replicas) nodes.push_back(replica.node);
   }

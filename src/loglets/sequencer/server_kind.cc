@@ -38,6 +38,7 @@ Task<StatusOr<std::string>> ServerKind::ProposeParams(ProposeRequest request) {
   wanted.wish = request.wish;
   wanted.spread = request.spread;
   wanted.policy = request.policy;
+  wanted.leader = request.current.sequencer;
   StatusOr<Params> previous = DecodeParams(request.previous_params);
   if (request.previous_kind == name_ && previous.ok()) wanted.previous = *previous;
   StatusOr<Roll> roll = co_await CallRoll(std::move(wanted));

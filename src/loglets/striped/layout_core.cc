@@ -4,6 +4,8 @@
 #include <absl/strings/str_cat.h>
 #include <algorithm>
 #include <map>
+#include <set>
+#include <span>
 
 #include "base/coding.h"
 #include "base/user_text.h"
@@ -25,6 +27,73 @@ void KeepToNamed(const Policy& policy, const on_nodes::Census& census, size_t re
     kept.push_back(node);
   }
   *pool = std::move(kept);
+}
+
+// What all parts are placed from.
+struct Layout {
+  sequencer::Wanted wanted;
+  std::vector<NodeId> candidates;  // a part may stay on these
+  std::vector<NodeId> pool;        // and go to these
+  size_t parts = 0;
+};
+
+// Of the part that is to stay as `kept`, with the nodes of `pool` for what is missing.
+StatusOr<PartPlan> PlanPart(const Layout& layout, std::vector<NodeId> pool, const Placement& kept,
+                            const on_nodes::Census& census) {
+  sequencer::Wanted wanted = layout.wanted;
+  std::ranges::copy_if(kept.nodes, std::back_inserter(wanted.policy.candidates),
+                       [&](NodeId node) { return on_nodes::Contains(layout.candidates, node); });
+  PreferLeader(kept.sequencer, &wanted.policy);
+  const std::vector<NodeId>& staying = wanted.policy.candidates;
+  std::erase_if(pool, [&staying](NodeId node) { return on_nodes::Contains(staying, node); });
+  pool.insert(pool.begin(), staying.begin(), staying.end());
+  StatusOr<sequencer::Copies> copies = sequencer::ChooseCopies(wanted, pool, census);
+  VLOG_RETURN_IF_ERROR(copies);
+  return PartPlan{*std::move(copies), {}};
+}
+
+StatusOr<std::vector<PartPlan>> PlanAll(const Layout& layout, std::span<const Placement> current,
+                                        const on_nodes::Census& census) {
+  std::vector<NodeId> pool = layout.pool;
+  std::map<NodeId, size_t> stores;
+  std::map<NodeId, size_t> orders;
+  if (!current.empty()) {
+    // The stripes prefer the nodes that the order loglet does not have.
+    std::ranges::stable_partition(
+        pool, [&current](NodeId node) { return !on_nodes::Contains(current[0].nodes, node); });
+    if (layout.wanted.wish.sequencer == NodeId()) ++orders[current[0].sequencer];
+  }
+  std::vector<PartPlan> plans(layout.parts);
+  // The order loglet comes last, because it has the least to carry.
+  for (size_t turn = 1; turn <= plans.size(); ++turn) {
+    const size_t part = turn % plans.size();
+    const Placement kept = part < current.size() ? current[part] : Placement();
+    std::ranges::stable_sort(pool, {}, [&stores](NodeId node) { return stores[node]; });
+    StatusOr<PartPlan> plan = PlanPart(layout, pool, kept, census);
+    VLOG_RETURN_IF_ERROR(plan);
+    for (const Replica& replica : plan->copies.replicas) ++stores[replica.node];
+    sequencer::Wanted leader;
+    leader.leader = kept.sequencer;
+    if (part == 0) leader.wish.sequencer = layout.wanted.wish.sequencer;
+    plan->sequencers = sequencer::SequencersOf(leader, plan->copies.replicas, census);
+    std::ranges::stable_sort(plan->sequencers, {}, [&](const auto& each) {
+      return each.node == LeaderToKeep(leader, census) ? 0 : 1 + orders[each.node];
+    });
+    if (!plan->sequencers.empty()) ++orders[plan->sequencers.front().node];
+    plans[part] = *std::move(plan);
+  }
+  return plans;
+}
+
+// The numbers of nodes with a replica and of leaders.
+std::pair<size_t, size_t> CountNodes(const std::vector<PartPlan>& plans) {
+  std::set<NodeId> replicas;
+  std::set<NodeId> leaders;
+  for (const PartPlan& plan : plans) {
+    for (const Replica& replica : plan.copies.replicas) replicas.insert(replica.node);
+    if (!plan.sequencers.empty()) leaders.insert(plan.sequencers.front().node);
+  }
+  return {replicas.size(), leaders.size()};
 }
 
 }  // namespace
@@ -66,7 +135,8 @@ StatusOr<size_t> ParseStripes(const std::string& options, size_t otherwise) {
 }
 
 StatusOr<std::vector<PartPlan>> PlanParts(sequencer::Wanted wanted, std::vector<NodeId> pool,
-                                          const on_nodes::Census& census, size_t stripes) {
+                                          const on_nodes::Census& census, size_t stripes,
+                                          const std::vector<Placement>& current) {
   size_t had = wanted.previous ? wanted.previous->replica_count() : 0;
   // A quorum that the policy does not name is a majority of the replicas that the log should have.
   size_t quorum = wanted.wish.write_quorum;
@@ -75,28 +145,15 @@ StatusOr<std::vector<PartPlan>> PlanParts(sequencer::Wanted wanted, std::vector<
   if (wanted.policy.write_quorum == 0 && quorum > 0) had = std::max(had, 2 * quorum - 1);
   if (wanted.policy.copies == 0)
     wanted.policy.copies = static_cast<uint32_t>(std::max(had, kUsualCopies));
-  if (wanted.wish.nodes.empty()) KeepToNamed(wanted.policy, census, wanted.policy.copies, &pool);
-  wanted.wish.nodes.clear();
-  wanted.policy.candidates.clear();
-  std::map<NodeId, size_t> stores;
-  std::map<NodeId, size_t> orders;
-  std::vector<PartPlan> plans(stripes + 1);
-  // The order loglet comes last, because it has the least to carry.
-  for (size_t turn = 1; turn <= plans.size(); ++turn) {
-    PartPlan& plan = plans[turn % plans.size()];
-    std::ranges::stable_sort(pool, {}, [&stores](NodeId node) { return stores[node]; });
-    StatusOr<sequencer::Copies> copies = sequencer::ChooseCopies(wanted, pool, census);
-    VLOG_RETURN_IF_ERROR(copies);
-    plan.copies = *std::move(copies);
-    for (const Replica& replica : plan.copies.replicas) ++stores[replica.node];
-    sequencer::Wanted leader;
-    if (turn == plans.size()) leader.wish.sequencer = wanted.wish.sequencer;
-    plan.sequencers = sequencer::SequencersOf(leader, plan.copies.replicas, census);
-    std::ranges::stable_sort(plan.sequencers, {},
-                             [&orders](const auto& each) { return orders[each.node]; });
-    if (!plan.sequencers.empty()) ++orders[plan.sequencers.front().node];
-  }
-  return plans;
+  Layout layout{std::move(wanted), pool, std::move(pool), stripes + 1};
+  Policy& policy = layout.wanted.policy;
+  if (layout.wanted.wish.nodes.empty()) KeepToNamed(policy, census, policy.copies, &layout.pool);
+  layout.wanted.wish.nodes.clear();
+  policy.candidates.clear();
+  auto spread = PlanAll(layout, std::span(current).first(current.empty() ? 0 : 1), census);
+  if (!spread.ok() || current.size() != layout.parts) return spread;
+  auto kept = PlanAll(layout, current, census);
+  return kept.ok() && CountNodes(*kept) >= CountNodes(*spread) ? kept : spread;
 }
 
 }  // namespace vlog::loglets::striped

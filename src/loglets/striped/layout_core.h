@@ -31,8 +31,12 @@ struct PartPlan {
 // Each part goes to the nodes that have the fewest so far, and gets the sequencer that orders the
 // fewest. So the parts share no node if there are enough. `wanted.previous` is the predecessor's
 // order loglet. Errors as sequencer::ChooseCopies().
+//
+// `current` has the replicas and the leader of each part that a planned swap finds. The order
+// loglet keeps them. So do the stripes, unless they can be spread over more nodes or more leaders.
 StatusOr<std::vector<PartPlan>> PlanParts(sequencer::Wanted wanted, std::vector<NodeId> pool,
-                                          const on_nodes::Census& census, size_t stripes);
+                                          const on_nodes::Census& census, size_t stripes,
+                                          const std::vector<Placement>& current = {});
 
 }  // namespace vlog::loglets::striped
 

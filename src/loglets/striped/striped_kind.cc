@@ -70,6 +70,7 @@ class StripedKind final : public LogletKind {
         part_kind_(kStripedKind, env, peers, std::move(options)) {}
 
   std::string name() const override { return kStripedKind; }
+  bool pools_nodes() const override { return true; }
 
   Task<StatusOr<std::string>> ProposeParams(ProposeRequest request) override {
     Parts previous;
@@ -98,7 +99,12 @@ class StripedKind final : public LogletKind {
     auto roll = co_await part_kind_.CallRoll(std::move(wanted));
     VLOG_CO_RETURN_IF_ERROR(roll);
     if (!previous.empty()) roll->wanted.previous = previous.front();
-    auto plans = striped::PlanParts(roll->wanted, roll->candidates, roll->census.nodes, *stripes);
+    std::vector<Placement> current;
+    if (!request.current.nodes.empty()) current.push_back(request.current);
+    for (size_t part = 1; !current.empty() && part < before.parts.size(); ++part)
+      current.push_back({ServersOf(before.parts[part]), 0, before.parts[part].leader()});
+    auto plans =
+        striped::PlanParts(roll->wanted, roll->candidates, roll->census.nodes, *stripes, current);
     if (!plans.ok()) {
       co_return Status(plans.status().code(), Message(plans.status()) + roll->census.refusals);
     }

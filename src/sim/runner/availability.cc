@@ -57,7 +57,7 @@ bool MayServe(const scenario::Scenario& scenario, Clients& clients, Faults& faul
 }
 
 Availability::Availability(const scenario::Scenario& scenario)
-    : may_overload_(TransferTime(scenario) > Duration(0)) {
+    : has_bottleneck_(TransferTime(scenario) > Duration(0)), may_overload_(has_bottleneck_) {
   Duration one_way =
       std::max(scenario.delay.most, scenario.zone_delay.value_or(scenario.delay).most);
   for (const scenario::TimedEvent& each : scenario.events) {
@@ -81,6 +81,13 @@ void Availability::OnEvent(Duration at, const scenario::Event& event) {
                   std::holds_alternative<scenario::End>(event) ||
                   std::holds_alternative<scenario::Heal>(event);
   if (!harmless) excused_until_ = at + stall_limit_;
+}
+
+bool Availability::AllAreFit(Duration at) const {
+  // A node whose fault keeps returning stays impaired for up to five minutes.
+  constexpr Duration kLongestImpairment = std::chrono::minutes(5);
+  return !has_bottleneck_ &&
+         (excused_until_ < Duration(0) || at > excused_until_ + kLongestImpairment);
 }
 
 void Availability::OnStall(Duration at, const std::string& what, RunReport* report) {

@@ -46,8 +46,11 @@ class Availability {
   void OnFailure(Duration at, const std::string& what, const Status& why, RunReport* report) const;
   // The same for a stall of a registered protocol. The onset of an overload may cause one.
   void OnStall(Duration at, const std::string& what, RunReport* report);
+  // Whether no fault or overload can have made a node unfit at that time.
+  bool AllAreFit(Duration at) const;
 
  private:
+  const bool has_bottleneck_;
   bool may_overload_;
   Duration stall_limit_;
   Duration excused_until_{-1};

@@ -4,8 +4,10 @@
 #include <memory>
 #include <set>
 
+#include "registry/lookup.h"
 #include "sim/runner/agenda.h"
 #include "sim/runner/experiment_run.h"
+#include "sim/runner/swap_rule.h"
 #include "sim/scenario/draw.h"
 #include "sim/scenario/parse.h"
 #include "sim/trace/messages.h"
@@ -284,7 +286,24 @@ void Experiment::JudgeAvailability() {
     if (!result.ok() && !absl::IsAborted(result)) {
       availability_.OnFailure(at, "a swap", result, &report_);
     }
+    const auto begun = swap_starts_.extract(swaps_judged_);
+    if (begun && result.ok() && availability_.AllAreFit(at)) JudgePlacement(begun.mapped());
   }
+}
+
+void Experiment::JudgePlacement(const SwapStart& start) {
+  const auto made = seen_.segments().find(SegmentIndex(start.last.index.value() + 1));
+  if (made == seen_.segments().end()) return;
+  const virtuallog::Proposal& next = made->second.segment.made;
+  // Another swap may have come first, and a program's own loglet type places itself.
+  if (!next.reason.starts_with(start.reason) || !registry::TypeOf(next.kind, next.params) ||
+      Swaps()[swaps_judged_].segment != made->first || scenario_.log.place.strict_zones ||
+      start.place.strict_zones || (next.policy && next.policy->strict_zones))
+    return;
+  const std::string change = FindUnnamedChange(start.place, roles_.NeedsOf(start.last),
+                                               start.leader, roles_.NeedsOf(made->second.segment));
+  if (!change.empty())
+    Fail(kSwapRule, "'" + start.reason + "' changed more than it names: " + change);
 }
 
 env::RandomStream& Experiment::RandomOf(size_t event) {
@@ -318,10 +337,16 @@ void Experiment::Happen(size_t number, Actions& actions) {
     return;
   }
   Duration at = world().now() - seen_.start();  // some take a while
+  const size_t swaps = Swaps().size();
   if (const Status done = actions.Do(&event, RandomOf(number)); !done.ok()) {
     failed_event_ = scenario::Print(TimedEvent{scenario::At{at}, event}) + ": " + Message(done);
     ++(procedure ? events_.skipped : events_.failed);
     return;
+  }
+  const auto* swap = std::get_if<scenario::Swap>(&event);
+  if (swap != nullptr && !seen_.segments().empty() && availability_.AllAreFit(at)) {
+    swap_starts_[swaps] = {swap->place, scenario::Print(event),
+                           seen_.segments().rbegin()->second.segment, NodeId(RolesNow().leader)};
   }
   ++times_[number];
   history_.Note(scenario::Print(event));

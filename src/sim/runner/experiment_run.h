@@ -60,6 +60,14 @@ class Experiment {
   Actions NewActions();
   void Play();
   void JudgeAvailability();
+  // How things stood when a swap was due.
+  struct SwapStart {
+    scenario::Place place;
+    std::string reason;
+    virtuallog::Segment last;
+    NodeId leader;
+  };
+  void JudgePlacement(const SwapStart& start);
   env::RandomStream& RandomOf(size_t event);
   // A message has come to where some event waits for one like it.
   void OnFrame(const trace::SeenFrame& frame);
@@ -114,6 +122,7 @@ class Experiment {
   Availability availability_;
   Instant next_sample_;
   size_t swaps_judged_ = 0;
+  std::map<size_t, SwapStart> swap_starts_;  // by the number of a swap that is not judged yet
   measure::EventCounts events_;
   std::string failed_event_;
   measure::Replication replication_;

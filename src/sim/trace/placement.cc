@@ -29,6 +29,7 @@ std::optional<loglets::Policy> PolicyOf(const scenario::Place& place, const std:
   if (!options.empty() || policy.kind != kind) policy.options = options;
   policy.kind = kind;
   if (!place.on.empty()) policy.candidates = place.on;
+  PreferLeader(place.led_by, &policy);
   if (place.replicas > 0) {
     policy.copies = place.replicas;
     policy.write_quorum = place.write_quorum;
