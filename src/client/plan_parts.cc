@@ -83,7 +83,14 @@ void LogMover::Move(const LogView& log, std::vector<NodeId> nodes, NodeId avoid,
     const NodeLife& sequencer = needs.all_of.front();
     bool stays = view_.Lives(sequencer) && sequencer.node != avoid &&
                  (avoid == NodeId() || Contains(view_.InService(), sequencer.node));
-    move.to.sequencer = stays ? sequencer.node : LeastLoaded(nodes);
+    const std::vector<NodeId>& named = log.policy.candidates;
+    const auto preferred = std::ranges::find_if(
+        named, [&](NodeId node) { return Contains(nodes, node) && NodeServes(view_, node); });
+    if (stays) {
+      move.to.sequencer = sequencer.node;
+    } else {
+      move.to.sequencer = preferred != named.end() ? *preferred : LeastLoaded(nodes);
+    }
   }
   if (write_quorum == 0) write_quorum = needs.acknowledging();
   if (write_quorum != needs.acknowledging())

@@ -17,6 +17,8 @@ constexpr Duration kAskEvery = std::chrono::minutes(1);
 constexpr Backoff kRetry{std::chrono::seconds(1), std::chrono::minutes(1)};
 constexpr std::chrono::milliseconds kMemory = std::chrono::hours(1);
 constexpr int kMostDoublings = 6;
+// The links are checked so many times during the wait.
+constexpr int kProbes = 5;
 
 loglets::NodeLife AnyLifeOf(NodeId node) { return {node, Incarnation(), DiskId()}; }
 
@@ -31,6 +33,7 @@ void LeaderReturn::NoteSegment(const Segment& last) {
   needs_ = NeedsOfProposal(factory_, last.made);
   leader_ = needs_.leader();
   ask_at_ = ElectsItsLeader(needs_) ? Now() + kAskEvery : Instant::Max();
+  winner_ = NodeId();
   retry_at_ = Instant();
   retry_ = Duration(0);
   if (last.made.reason != kReturnReason) return;
@@ -54,7 +57,7 @@ bool LeaderReturn::InCharge(NodeId preferred) const {
 }
 
 bool LeaderReturn::HasStandIn(const Chain& chain) const {
-  return leader_ != PreferredLeader(chain.policy(), needs_) &&
+  return leader_ != PreferredLeader(chain.policy(), needs_) && leader_ != winner_ &&
          IsStandIn(leader_, chain.last().made, needs_);
 }
 
@@ -84,8 +87,9 @@ Task<Instant> LeaderReturn::Look(uint64_t epoch) {
     waiting_.reset();
   } else if (!waiting_) {
     waiting_ = Now();
+    retry_at_ = std::max(retry_at_, Now());
   }
-  const Instant next = waiting_ ? std::max(*waiting_ + Patience(*chain), retry_at_) : ask_at_;
+  const Instant next = waiting_ ? retry_at_ : ask_at_;
   if (Now() < next) co_return next;
   async::WorkQueue& queue = *factory_.budget(log_.env().scheduler()).recoveries;
   const uint64_t ticket = co_await queue.Enter(log_.name(), loglets::LogBudget::kSecondRepair);
@@ -97,6 +101,7 @@ Task<Instant> LeaderReturn::Look(uint64_t epoch) {
 Task<void> LeaderReturn::Act(std::shared_ptr<const Chain> chain) {
   leader_ = co_await FindLeader(chain->last());
   if (ElectsItsLeader(needs_)) ask_at_ = Now() + kAskEvery;
+  if (leader_ != winner_) winner_ = NodeId();
   if (!waiting_ || !HasStandIn(*chain)) co_return;
   ReconfigureRequest request;
   request.reason = kReturnReason;
@@ -104,7 +109,14 @@ Task<void> LeaderReturn::Act(std::shared_ptr<const Chain> chain) {
   const NodeId preferred = request.placement.sequencer = PreferredLeader(chain->policy(), needs_);
   request.placement.nodes = NodesForReturn(
       chain->policy(), needs_, options_.zones != nullptr ? *options_.zones : loglets::Zones());
-  const bool ready = co_await AreReady(preferred, request.placement.nodes);
+  const Duration patience = Patience(*chain);
+  bool ready = co_await AreConnected(preferred, request.placement.nodes);
+  if (!ready) waiting_ = Now();
+  if (Now() < *waiting_ + patience) {
+    retry_at_ = std::min(*waiting_ + patience, Now() + patience / kProbes);
+    co_return;
+  }
+  if (ready) ready = co_await CanTake(preferred, request.placement.nodes);
   Status swapped = absl::AbortedError("the nodes are not ready");
   if (ready && !stopping_) swapped = co_await log_.Reconfigure(std::move(request));
   retry_ = kRetry.Following(retry_);
@@ -123,11 +135,10 @@ Task<void> LeaderReturn::Act(std::shared_ptr<const Chain> chain) {
   // cause.
   NoteSegment(made);
   waiting_.reset();
-  const NodeId elected = co_await FindLeader(made);
-  if (elected != preferred) retry_at_ = Instant::Max();
+  winner_ = leader_ = co_await FindLeader(made);
 }
 
-Task<bool> LeaderReturn::AreReady(NodeId leader, std::vector<NodeId> nodes) {
+Task<bool> LeaderReturn::CanTake(NodeId leader, std::vector<NodeId> nodes) {
   if (nodes.empty()) co_return false;
   if (options_.spares) {
     const StatusOr<std::vector<NodeId>> in_service = co_await options_.spares();
@@ -137,6 +148,10 @@ Task<bool> LeaderReturn::AreReady(NodeId leader, std::vector<NodeId> nodes) {
     const std::vector<NodeId> full = co_await factory_.services().full_nodes(nodes);
     if (!full.empty()) co_return false;
   }
+  co_return true;
+}
+
+Task<bool> LeaderReturn::AreConnected(NodeId leader, std::vector<NodeId> nodes) {
   std::vector<loglets::NodeLife> lives;
   std::ranges::transform(nodes, std::back_inserter(lives), AnyLifeOf);
   std::erase(nodes, options_.self);

@@ -34,8 +34,10 @@ class LeaderReturn {
   Duration Patience(const Chain& chain) const;
   // Asks who leads, and swaps if the time has come. Runs in the node's queue of recoveries.
   Task<void> Act(std::shared_ptr<const Chain> chain);
-  // Whether all are in service and have disk space, and `leader` and the others hear each other.
-  Task<bool> AreReady(NodeId leader, std::vector<NodeId> nodes);
+  // Whether `leader` is in service, and all have disk space.
+  Task<bool> CanTake(NodeId leader, std::vector<NodeId> nodes);
+  // Whether `leader` and the others hear each other.
+  Task<bool> AreConnected(NodeId leader, std::vector<NodeId> nodes);
   Task<NodeId> FindLeader(Segment segment);
   Instant Now() const { return log_.env().scheduler().Now(); }
 
@@ -48,9 +50,10 @@ class LeaderReturn {
   ProposalId segment_;  // the active one, which the next members describe
   loglets::Needs needs_;
   NodeId leader_;                   // as last found
+  NodeId winner_;                   // of the first election after a return
   Instant ask_at_;                  // who leads, if the type elects its leaders
-  Instant retry_at_;                // after an attempt that changed nothing
-  Duration retry_{0};               // the last such pause
+  Instant retry_at_;                // of the next check or attempt, while it waits
+  Duration retry_{0};               // the pause after the last attempt
   std::optional<uint64_t> epoch_;   // of the last look
   std::optional<Instant> waiting_;  // since when a healthy preferred leader has had a stand-in
   // Trims and empty segments take returns out of the chain, so they are also counted here.

@@ -43,8 +43,9 @@ std::vector<NodeId> NodesForReturn(const loglets::Policy& policy, const loglets:
     return zones.contains(node) ? zones.at(node) : std::string();
   };
   *std::ranges::max_element(nodes, {}, [&](NodeId node) {
-    return std::tuple(std::ranges::find(named, node) - named.begin(),
-                      zone_of(node) == zone_of(named.front()));
+    const bool beside = zone_of(node) == zone_of(named.front());
+    return std::tuple(policy.strict_zones && beside, std::ranges::find(named, node) - named.begin(),
+                      beside);
   }) = named.front();
   return nodes;
 }

@@ -28,7 +28,8 @@ bool GetsStandIn(const ReconfigureRequest& request, const Proposal& last, const 
                  const loglets::Policy& policy, const loglets::Needs& after);
 
 // The nodes of the segment that the preferred leader is to lead. If it has lost its replica, it
-// takes the place of the least preferred node. Empty if the segment has to grow first.
+// takes the place of the least preferred node, which with strict zones is one of its own zone.
+// Empty if the segment has to grow first.
 std::vector<NodeId> NodesForReturn(const loglets::Policy& policy, const loglets::Needs& needs,
                                    const loglets::Zones& zones);
 

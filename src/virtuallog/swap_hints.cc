@@ -24,11 +24,15 @@ std::vector<NodeId> ReplicasOf(const Predecessor& before, const loglets::Policy&
   return nodes;
 }
 
+bool HasRoles(bool pools, const loglets::ProposeRequest& request) {
+  return !pools && !(request.wish.options.empty() && request.policy.options.empty());
+}
+
 // The number of replicas for a successor of another type; 0: the type decides.
 size_t CountToKeep(const Predecessor& before, bool pools, const loglets::ProposeRequest& request) {
   const size_t voters = before.needs.groups().front().some_of.size();
-  const bool has_roles = !pools && !(request.wish.options + request.policy.options).empty();
-  if (voters == 0 || has_roles || request.policy.kind == request.previous_kind) return 0;
+  if (voters == 0 || HasRoles(pools, request) || request.policy.kind == request.previous_kind)
+    return 0;
   const size_t count = before.needs.beside.empty() ? TargetOf(before.policy, before.needs).replicas
                                                    : std::max(voters, loglets::kUsualCopies);
   return request.wish.nodes.empty() ? count : std::min(count, request.wish.nodes.size());
@@ -51,26 +55,31 @@ Task<StatusOr<std::string>> ProposeSwap(Predecessor before, bool pools,
                                         loglets::ProposeRequest request, Proposer propose) {
   loglets::Policy& policy = request.policy;
   request.current.sequencer = before.leader;
-  const uint32_t named_count = policy.copies;
+  loglets::ProposeRequest unhinted = request;
   if (policy.candidates.empty() ||
       std::ranges::is_permutation(policy.candidates, before.policy.candidates) ||
       !request.wish.nodes.empty()) {
     request.current.nodes = ReplicasOf(before, policy);
-    if (named_count == 0)
+    if (policy.copies == 0)
       policy.copies = static_cast<uint32_t>(CountToKeep(before, pools, request));
     const NodeId leader =
         request.wish.sequencer != NodeId() ? request.wish.sequencer : before.leader;
     if (!pools && request.wish.nodes.empty() && !request.current.nodes.empty())
       NameReplicas(request.current, leader, &policy);
   }
-  StatusOr<std::string> hinted = co_await propose(request);
-  if (!absl::IsInvalidArgument(hinted.status()) || named_count > 0 ||
-      request.current.nodes.empty() || policy.kind == request.previous_kind)
-    co_return hinted;
-  policy.copies = 0;
+  const StatusOr<std::string> hinted = co_await propose(request);
+  if (request.current.nodes.empty() || policy.kind == request.previous_kind) co_return hinted;
+  // Roles that leave too few voters look like too few reachable nodes.
+  const bool has_roles = HasRoles(pools, request);
+  const auto is_refusal = [has_roles](const Status& why) {
+    return absl::IsInvalidArgument(why) || (has_roles && absl::IsUnavailable(why));
+  };
+  if (!is_refusal(hinted.status())) co_return hinted;
+  policy.copies = unhinted.policy.copies;
   request.current.nodes.clear();
-  StatusOr<std::string> wider = co_await propose(std::move(request));
-  co_return wider.ok() ? std::move(wider) : std::move(hinted);
+  StatusOr<std::string> params = co_await propose(std::move(request));
+  if (is_refusal(params.status())) params = co_await propose(std::move(unhinted));
+  co_return params.ok() ? params : hinted;
 }
 
 }  // namespace vlog::virtuallog

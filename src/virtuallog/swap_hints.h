@@ -20,8 +20,8 @@ struct Predecessor {
 // LogletKind::ProposeParams() of the new type, in this process or on a node.
 using Proposer = std::function<Task<StatusOr<std::string>>(loglets::ProposeRequest)>;
 
-// Proposes the successor with hints. If the new type cannot work with the present number of
-// replicas, it is asked again without that hint. `pools`: its LogletKind::pools_nodes().
+// Proposes the successor with hints. If the new type cannot work with the present replicas, it is
+// asked again without their number, and then without them. `pools`: its LogletKind::pools_nodes().
 Task<StatusOr<std::string>> ProposeSwap(Predecessor before, bool pools,
                                         loglets::ProposeRequest request, Proposer propose);
 

@@ -170,6 +170,16 @@ TEST_CASE("Swaps: a hint never makes a swap fail") {
   }
 }
 
+TEST_CASE("Swaps: roles that do not fit the present replicas get other ones") {
+  const std::string text = GENERATE("log raft, on 3 4 5, 2/3\n1s swap to paxos, learners 1 3",
+                                    "log sequencer, on 1 2, 2/2\n1s swap to paxos, acceptors 1 3");
+  const auto scenario =
+      scenario::ParseScenario("nodes 5\n" + text + "\n2s end\nexpect paxos is open", "a.vlog");
+  const RunReport report = RunExperiment(scenario.value(), 1, RunOptions());
+  INFO(report.why);
+  CHECK(report.ok());
+}
+
 TEST_CASE("Swaps: fewer replicas keep the leader") {
   Scene scene(5, Unnamed(GENERATE("sequencer", "raft", "isr"), {1, 2, 3, 4, 5}, 5));
   const client::Replication fewer{.replicas = 3, .allow_fewer_copies = true};
@@ -250,6 +260,38 @@ TEST_CASE("Preferred leader: it waits until all replicas are healthy and connect
   scene.nodes.fabric.HealAll();
   scene.nodes.image(follower).SetCapacity(uint64_t{1} << 40);
   CHECK(scene.SecondsUntilLedBy(1) < 100);
+}
+
+TEST_CASE("Preferred leader: a link that keeps breaking restarts the wait") {
+  Scene scene(3, Named("sequencer", {1, 2, 3}));
+  scene.Restart(1);
+  for (int i = 0; i < 15; ++i) {
+    scene.nodes.fabric.Cut("n3", "n1");
+    scene.nodes.RunFor(seconds(3));
+    scene.nodes.fabric.HealAll();
+    scene.nodes.RunFor(seconds(1));
+  }
+  CHECK(scene.Returns() == 0);
+}
+
+TEST_CASE("Preferred leader: with strict zones it replaces a node of its own zone") {
+  loglets::Needs needs;
+  for (const uint64_t node : {2, 3, 4}) needs.some_of.push_back({NodeId(node), {}, {}});
+  const loglets::Zones zones{
+      {NodeId(1), "a"}, {NodeId(2), "a"}, {NodeId(3), "b"}, {NodeId(4), "c"}};
+  const loglets::Policy policy{
+      .copies = 3, .candidates = {NodeId(1), NodeId(2), NodeId(3)}, .strict_zones = true};
+  CHECK(virtuallog::NodesForReturn(policy, needs, zones) ==
+        std::vector{NodeId(1), NodeId(3), NodeId(4)});
+}
+
+TEST_CASE("Preferred leader: a learner may be it, and a drain follows the order") {
+  client::NewLog learner = Named("paxos", {3, 1, 2, 4});
+  learner.placement.options = "learners=3";
+  CHECK(Scene(4, learner).Leader() == 3);
+  Scene scene(4, Named("sequencer", {2, 3, 1}));
+  REQUIRE(scene.user.Run(client::DrainNode(scene.user.cluster.get(), 2)).ok());
+  CHECK(scene.Leader() == 3);
 }
 
 TEST_CASE("Preferred leader: an operator's choice stays until it fails") {

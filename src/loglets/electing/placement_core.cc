@@ -120,6 +120,9 @@ StatusOr<NodeId> ChooseLeader(const Wanted& wanted, const Params& params, const 
   if (wanted.previous && fit(wanted.previous->first_leader)) {
     return wanted.previous->first_leader;
   }
+  const std::vector<NodeId>& named = wanted.wish.nodes;
+  if (!named.empty() && named == wanted.policy.candidates && fit(named.front()))
+    return named.front();
   // One that votes as well needs one answer less from others.
   for (bool votes : {true, false}) {
     for (const Member& member : params.members) {
