@@ -52,6 +52,14 @@ StatusOr<PartPlan> PlanPart(const Layout& layout, std::vector<NodeId> pool, cons
   return PartPlan{*std::move(copies), {}};
 }
 
+bool DependsOnOneZone(const Zones& zones, const sequencer::Copies& copies) {
+  Needs needs;
+  for (const Replica& each : copies.replicas) needs.some_of.push_back({each.node, {}, {}});
+  needs.least = copies.write_quorum;
+  needs.to_seal = copies.replicas.size() + 1 - copies.write_quorum;
+  return FindFatalZone(zones, needs).has_value();
+}
+
 StatusOr<std::vector<PartPlan>> PlanAll(const Layout& layout, std::span<const Placement> current,
                                         const on_nodes::Census& census) {
   std::vector<NodeId> pool = layout.pool;
@@ -71,6 +79,11 @@ StatusOr<std::vector<PartPlan>> PlanAll(const Layout& layout, std::span<const Pl
     std::ranges::stable_sort(pool, {}, [&stores](NodeId node) { return stores[node]; });
     StatusOr<PartPlan> plan = PlanPart(layout, pool, kept, census);
     VLOG_RETURN_IF_ERROR(plan);
+    // A repair names only the pool, so it cannot move a part out of its zone by naming nodes.
+    if (DependsOnOneZone(layout.wanted.zones, plan->copies)) {
+      StatusOr<PartPlan> moved = PlanPart(layout, pool, Placement(), census);
+      if (moved.ok() && !DependsOnOneZone(layout.wanted.zones, moved->copies)) plan = moved;
+    }
     for (const Replica& replica : plan->copies.replicas) ++stores[replica.node];
     sequencer::Wanted leader;
     leader.leader = kept.sequencer;

@@ -300,6 +300,7 @@ void Experiment::JudgePlacement(const SwapStart& start) {
       Swaps()[swaps_judged_].segment != made->first || scenario_.log.place.strict_zones ||
       start.place.strict_zones || (next.policy && next.policy->strict_zones))
     return;
+  if (!scenario_.zones.empty() && !roles_.NeedsOf(made->second.segment).parts.empty()) return;
   const std::string change = FindUnnamedChange(start.place, roles_.NeedsOf(start.last),
                                                start.leader, roles_.NeedsOf(made->second.segment));
   if (!change.empty())
