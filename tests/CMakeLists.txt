@@ -193,6 +193,7 @@ vlog_test(control
   SOURCES scenario/late_requests_test.cc scenario/paused_commands_test.cc scenario/services_test.cc
   DEPS vlog_archive vlog_harness)
 vlog_test(placement SOURCES scenario/operator_pairs_test.cc scenario/placement_test.cc DEPS vlog_backup vlog_harness)
+vlog_test(rest SOURCES scenario/rest_test.cc DEPS vlog_harness)
 vlog_test(swaps SOURCES scenario/swaps_test.cc DEPS vlog_backup vlog_sim vlog_testing)
 vlog_test(size SOURCES scenario/long_chain_test.cc scenario/long_work_test.cc DEPS vlog_archive vlog_backup vlog_harness)
 vlog_test(protocols SOURCES scenario/protocols_test.cc DEPS vlog_lab vlog_loglet_suite)
@@ -334,6 +335,7 @@ vlog_script_test(node-program integration/vlogd_test.py ${CMAKE_BINARY_DIR})
 vlog_script_test(settings integration/settings_test.py ${CMAKE_BINARY_DIR})
 vlog_script_test(certificates integration/certificates_test.py ${CMAKE_BINARY_DIR})
 vlog_script_test(user-input integration/input_test.py $<TARGET_FILE_DIR:vlog>)
+vlog_script_test(prometheus integration/prometheus_test.py ${CMAKE_BINARY_DIR})
 vlog_script_test(security integration/security_test.py ${CMAKE_BINARY_DIR})
 # It runs the vlogd that lies beside vlog.
 vlog_script_test(demo integration/demo_test.py $<TARGET_FILE:vlog>)

@@ -34,7 +34,7 @@ CI = [
     Part("components", "RPC, the metastore, nodes, clusters, consumers, workflows and tools in C++",
          targets="fuzz-seeded", tests="fuzz",
          programs="rpc env real_system metastore electing node cluster detector reading overload damage consume flow "
-                  "tools control placement swaps protocols size"),
+                  "tools control placement rest swaps protocols size"),
     Part("simulation", "20 seeds of each built-in simulation, and one of each example scenario",
          targets="vlog-sim buggy-machine",
          tests="simulation swaps-of-kinds scenario-files lasting-faults experiments machines"),
@@ -62,7 +62,7 @@ CI = [
          targets=f"{NODES} vlog-sim vlog-kv vlog_c examples",
          tests="readme smr-tutorial docs-alerts docs-archive docs-backup docs-deployment docs-embedding "
                "docs-experiments docs-http docs-links docs-maintenance docs-quick_start docs-reference docs-scenarios "
-               "docs-security docs-snippets", waits=True),
+               "docs-security docs-snippets prometheus", waits=True),
     Part("packaging", "Debian packages, and a loglet outside the repository",
          setup="git man rocksdb", targets="installable",
          tests="debian-packages dependencies own-loglet own-protocol"),

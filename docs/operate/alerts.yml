@@ -8,6 +8,18 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} does not serve. Read its log, then restart or replace it."
+      - alert: VlogNodeUnhealthy
+        expr: vlog_node_healthy == 0 and ignoring (state) vlog_node_state{state="serving"} == 1
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} runs but fails /healthz, whose body says why. Check its certificate."
+      - alert: VlogChainFillsUp
+        expr: max by (job) (vlog_fullest_chain_ratio) > 0.5
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "A log's chain is over half full, and a full one ends appends. 'vlog status' names the log; trim it."
       - alert: VlogPeerUnreachable
         expr: vlog_peer_failed == 1 or vlog_node_unreached == 1
         for: 5m

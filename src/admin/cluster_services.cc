@@ -33,6 +33,13 @@ Task<std::vector<NodeId>> FindFullNodes(env::Env* env, rpc::Peers* peers,
   co_return nodes;
 }
 
+Task<std::map<NodeId, uint64_t>> AskCopyRoom(env::Env* env, rpc::Peers* peers) {
+  const auto census = co_await AskLogServers(env, peers, peers->Nodes());
+  std::map<NodeId, uint64_t> room;
+  for (const auto& [node, answer] : census) room[node] = answer.copy_room;
+  co_return room;
+}
+
 Task<Status> CheckNodesServe(env::Env* env, rpc::Peers* peers, std::string kind, std::string params,
                              std::vector<NodeId> nodes) {
   // A type that only clients have registered may be a wrapper around the built-in ones.
@@ -68,6 +75,7 @@ void FillClusterServices(env::Env& env, rpc::Peers& peers, loglets::NodesInServi
   services->in_service = std::move(in_service);
   services->full_nodes = std::bind_front(FindFullNodes, &env, &peers);
   services->free_bytes = std::bind_front(AskFreeBytes, &env, &peers);
+  services->copy_room = std::bind_front(AskCopyRoom, &env, &peers);
   services->check_hosted = std::bind_front(CheckNodesServe, &env, &peers);
   services->report_move = std::bind_front(loglets::on_nodes::SendMoveReport, &env.scheduler(),
                                           &peers, loglets::on_nodes::kReportMoveMethod);

@@ -122,6 +122,7 @@ struct JournalStatus {
   std::string full;
   std::optional<uint64_t> disk_free;  // bytes, as the system tells
   ScrubStatus scrub = {};
+  std::optional<uint64_t> copy_room = {};  // as loglets::HostContext's
 };
 
 // "the disk is full: ..." and what to do about it.
@@ -177,6 +178,8 @@ struct NodeStatus {
   std::shared_ptr<const Histogram> fsync_nanos = {};
   std::shared_ptr<const Histogram> commit_nanos = {};
   std::string catching_up = {};  // what its readiness waits for; "" if nothing
+  uint64_t failovers = 0;        // that have made this node a leader, since its start
+  double fullest_chain = 0;      // the largest share of its limit that a log's chain uses
 };
 
 struct Member {

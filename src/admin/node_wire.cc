@@ -135,6 +135,7 @@ void Put(const JournalStatus& journal, pb::JournalStatus* out) {
   out->set_full(journal.full);
   Put(journal.scrub, out->mutable_scrub());
   if (journal.disk_free) out->set_disk_free(*journal.disk_free);
+  if (journal.copy_room) out->set_copy_room(*journal.copy_room);
 }
 
 JournalStatus Get(const pb::JournalStatus& in) {
@@ -146,6 +147,7 @@ JournalStatus Get(const pb::JournalStatus& in) {
   journal.full = in.full();
   journal.scrub = Get(in.scrub());
   if (in.has_disk_free()) journal.disk_free = in.disk_free();
+  if (in.has_copy_room()) journal.copy_room = in.copy_room();
   return journal;
 }
 

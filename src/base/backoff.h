@@ -43,22 +43,35 @@ class GrowingBound {
   static constexpr int kMostDoublings = 4;
   static constexpr Duration kDecay = std::chrono::seconds(15);
 
+  GrowingBound() = default;
+  // The time for a halving doubles up to `slowest` while waits keep expiring after one, so that a
+  // fault which recurs causes ever fewer expiries.
+  explicit GrowingBound(Duration slowest) : slowest_(slowest) {}
+
   Duration Of(Duration usual, Instant now) const { return usual * (1 << DoublingsAt(now)); }
   // A wait that began at `began` has expired. Waits that overlap count once.
   void Expired(Instant began, Instant now) {
     if (began < expired_at_) return;
-    doublings_ = std::min(DoublingsAt(now) + 1, kMostDoublings);
+    const int left = DoublingsAt(now);
+    if (now - expired_at_ > decay_ * (doublings_ + 1)) {
+      decay_ = kDecay;
+    } else if (left < doublings_) {
+      decay_ = std::min(2 * decay_, slowest_);
+    }
+    doublings_ = std::min(left + 1, kMostDoublings);
     expired_at_ = now;
   }
 
  private:
   int DoublingsAt(Instant now) const {
     return doublings_ -
-           static_cast<int>(std::clamp<int64_t>((now - expired_at_) / kDecay, 0, doublings_));
+           static_cast<int>(std::clamp<int64_t>((now - expired_at_) / decay_, 0, doublings_));
   }
 
   int doublings_ = 0;
   Instant expired_at_;
+  Duration decay_ = kDecay;
+  Duration slowest_ = kDecay;
 };
 
 // Limits the requests that a process makes only in case it has missed something.

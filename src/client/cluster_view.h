@@ -82,6 +82,8 @@ struct ClusterView {
   std::vector<LogView> unfinished;  // no logs, or not any more, but there are votes on them
   std::vector<UnreadableLog> unreadable;
 
+  // Whether `logs` are all logs, so that sums over them are known.
+  bool HasAllLogs() const { return metastore.ok() && whole.ok() && unreadable.empty(); }
   // Whether this disk answers and can vote now.
   bool Serves(const Replica& replica) const;
   // Whether this life answers and serves now.

@@ -196,6 +196,17 @@ virtuallog::Verdict VerdictOf(const ClusterView& view, const LogView& log,
     DiskId disk = view.DiskOf(life.node);
     return disk != DiskId() && disk != life.disk ? Liveness::kDead : Liveness::kSuspected;
   };
+  for (const auto& [number, node] : view.nodes) {
+    const std::optional<uint64_t>& room = node.status.journal.copy_room;
+    // A move that is under way has used some of its target's room.
+    const auto is_copy = [&](const server::LogletStatus& each) {
+      return each.loglet.id.segment == segment.index && each.loglet.id.log == log.name;
+    };
+    const auto may_lack = [&room](const loglets::Inventory& each) { return *room < each.bytes; };
+    if (room && (*room == 0 || (std::ranges::any_of(segment.inventories, may_lack) &&
+                                std::ranges::none_of(node.status.loglets, is_copy))))
+      cluster.copy_room[number] = *room;
+  }
   const SegmentView* open = log.open_segment();
   virtuallog::SegmentState state = static_cast<const virtuallog::SegmentState&>(segment);
   if (&segment == open) state.committed = Committed(view, log);

@@ -7,7 +7,7 @@ vlog_library(loglets
   ALIASES loglet_tombstones loglet_memory loglet_local)
 # Code shared by all loglet types that run on nodes.
 vlog_library(loglet_on_nodes
-  SOURCES on_nodes/append_outbox.cc on_nodes/census.cc on_nodes/copies_core.cc
+  SOURCES on_nodes/append_outbox.cc on_nodes/census.cc on_nodes/commit_watch.cc on_nodes/copies_core.cc
           on_nodes/copy_poll.cc on_nodes/home_core.cc on_nodes/patch_state_core.cc
           on_nodes/append_gate.cc on_nodes/patches.cc on_nodes/wire.cc
           on_nodes/feed.cc on_nodes/feed_reads.cc on_nodes/feed_watch.cc on_nodes/feeds.cc

@@ -150,6 +150,9 @@ struct RehomeRequest {
   size_t part = 0;                            // the one of Needs::groups() to move
   uint64_t spread = 0;                        // as ProposeRequest::spread
   std::shared_ptr<MoveSession> session = {};  // internal; may be null
+  // Nodes without room for the records that they lack. They get no replica, and give theirs up if
+  // another node can take it.
+  std::vector<NodeId> lack_room = {};
 };
 
 // What became of it.

@@ -46,6 +46,19 @@ struct HostContext {
   std::function<void(const LogletId& id, const std::string& what)> stalled = {};
   std::vector<std::string> added_types = {};     // that this node serves beside the built-in ones
   std::shared_ptr<Histogram> commit_nanos = {};  // may be null
+  // The bytes that re-replication may still write here, above the margin for appends. May be null.
+  std::function<uint64_t()> copy_room = {};
+  // This node has won an election. `from` led before; 0: that is not known. May be null.
+  std::function<void(const LogletId& id, NodeId from)> elected = {};
+  // This node has given up the leadership, because it has committed nothing. May be null.
+  std::function<void(const LogletId& id)> gave_up = {};
+
+  // Whether so many bytes of re-replicated records may be written. kResourceExhausted.
+  Status CheckCopyRoom(size_t bytes) const {
+    if (copy_room == nullptr || bytes == 0 || bytes <= copy_room()) return absl::OkStatus();
+    return absl::ResourceExhaustedError(
+        "the node keeps the rest of its disk for appends; free disk space there, or add a node");
+  }
 
   // Wraps the responder of an append, so that the node's metrics show its latency.
   rpc::Responder TimeCommit(rpc::Responder respond) const {

@@ -83,7 +83,8 @@ struct LogBudget {
   uint64_t outages = 0;
   // Bytes that readers have buffered or given as credit; see virtuallog::ReadAhead.
   const std::shared_ptr<size_t> read_ahead = std::make_shared<size_t>(0);
-  size_t moves = 0;  // of sealed segments, in progress
+  size_t moves = 0;                     // of sealed segments, in progress
+  std::map<NodeId, uint64_t> promised;  // bytes that those moves count on; see virtuallog::MoveRoom
 };
 
 // Any of them may be null. client::RegisterKinds() sets those that each process of a cluster needs.
@@ -121,6 +122,8 @@ struct LogServices {
   ReportMove report_move;
   // The free disk space of those of these nodes that report it soon.
   std::function<Task<std::map<NodeId, uint64_t>>(std::vector<NodeId>)> free_bytes;
+  // HostContext::copy_room of each node that answers soon.
+  std::function<Task<std::map<NodeId, uint64_t>>()> copy_room;
 };
 
 }  // namespace vlog::loglets

@@ -73,6 +73,7 @@ class MoveSession : public std::enable_shared_from_this<MoveSession> {
   // kCancelled: the work was given up. kAborted: it yields to another mover.
   [[nodiscard]] Status Check() const;
   [[nodiscard]] bool may_retry() const { return !options_.urgent && Check().ok(); }
+  [[nodiscard]] bool urgent() const { return options_.urgent; }
   [[nodiscard]] bool yielded() const { return yielded_; }
   // Waits until the other mover has ended.
   Task<Status> AwaitTurn();

@@ -88,13 +88,16 @@ const Detector::Estimate& Detector::Of(NodeId node) const {
 void Detector::Summarize() {
   longest_ = farthest_ = Duration(0);
   calm_ = true;
+  disk_trouble_ = false;
   for (auto& [node, peer] : nodes_) {
     if (!peer.round_trips.empty()) peer.distance = std::ranges::min(peer.round_trips);
     longest_ = std::max(longest_, peer.distance);
     farthest_ = std::max({farthest_, peer.distance, peer.farthest});
     const NodeLoad& load = peer.load;
     calm_ = calm_ && load.disk + load.links + load.hung == Duration(0) && load.unusable.empty() &&
-            !load.slow && load.unheard.empty();
+            !load.slow;
+    constexpr Duration kVerySlow = std::chrono::seconds(1);
+    disk_trouble_ = disk_trouble_ || load.full || load.disk >= kVerySlow;
   }
   // A client knows only its fastest ping. Above this, most round trips may be far longer, so it
   // needs the wider windows of a distant one.

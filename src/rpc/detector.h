@@ -30,7 +30,9 @@ struct NodeLoad {
   bool slow = false;      // it has stayed much slower than other nodes
   bool relieves = false;  // it has replaced a late leader, so its own lateness may be overload
   bool full = false;      // its disk rejects records
-  std::vector<NodeId> unheard;  // nodes that it does not hear; told only while its disk is full
+  // Nodes that it does not hear; reported only while it hears no majority, or any disk is full or
+  // hangs.
+  std::vector<NodeId> unheard;
   friend bool operator==(const NodeLoad&, const NodeLoad&) = default;
 };
 
@@ -109,6 +111,8 @@ class Detector {
   Duration farthest() const { return farthest_; }
   // No node reports a slow disk, a slow link or an impairment.
   bool calm() const { return calm_; }
+  // Some node has reported a full or hung disk.
+  bool disk_trouble() const { return disk_trouble_; }
 
   // --- Impaired nodes, in detector_impaired.cc. `members` includes this node. ---
   // Why the node is of no use although it is up, or "". With `or_slow`, also why it should not
@@ -139,6 +143,7 @@ class Detector {
   Duration longest_{0};
   Duration farthest_{0};
   bool calm_ = true;
+  bool disk_trouble_ = false;
   Instant delays_until_;  // afterwards no estimate has a delay or a backlog
 
   Lateness writes_;

@@ -110,13 +110,7 @@ std::string Detector::ComplaintAbout(NodeId node, Nodes members, bool or_slow, I
   }
   if (failed >= kLeastWitnesses && 2 * failed > witnesses)
     return absl::StrCat(failed, " other nodes could not use a new connection to it");
-  if (!or_slow || !ReportHolds(node, now)) return "";
-  // As a leader it would wait for space, because it cannot tell a broken link from a dead node.
-  auto has_space = [&](NodeId each) { return Hears(each, now) && !Of(each).load.full; };
-  if (std::ranges::any_of(load.unheard, has_space) &&
-      2 * std::ranges::count_if(members, has_space) > std::ssize(members))
-    return "its disk is full, and it cannot reach a node that has space";
-  return load.slow ? "it is much slower than other nodes" : "";
+  return or_slow && load.slow && ReportHolds(node, now) ? "it is much slower than other nodes" : "";
 }
 
 std::string Detector::ImpairmentOf(NodeId node, Nodes members, bool or_slow, Instant now) const {

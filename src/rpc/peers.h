@@ -118,6 +118,8 @@ class Peers {
   bool HearsMajority() const;
   // Of all sequencers in this process, because a successor gets the same hardware.
   GrowingBound& commit_bound() { return commit_bound_; }
+  // The same for the leaders of all types; see loglets::on_nodes::CommitWatch.
+  GrowingBound& give_up_bound() { return give_up_bound_; }
 
  private:
   struct Secondary {
@@ -149,7 +151,8 @@ class Peers {
   std::map<std::tuple<NodeId, Method, std::string>,
            std::pair<Instant, std::weak_ptr<std::vector<CallDone>>>>
       shared_;
-  GrowingBound commit_bound_;
+  GrowingBound commit_bound_{std::chrono::minutes(16)};
+  GrowingBound give_up_bound_{std::chrono::minutes(16)};
   mutable std::pair<Instant, RoundTrip> trip_;  // of the cluster, and until when that holds
   const std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);  // channels may outlive this
   std::shared_ptr<Channel> local_;                                    // null for clients

@@ -62,6 +62,7 @@ virtuallog::MonitorOptions ClusterWatch::MakeOptions(rpc::Peers& peers, const Wa
   options.replace_after = watch.replace_after;
   options.rehome_after = watch.rehome_after;
   options.kept = watch.kept;
+  options.leads = watch.leads;
   options.zones = &peers.health().zones();
   options.spares = [this] { return NodesInService(); };
   options.report = [this](const std::string& log, const std::string& what, const Status& status) {

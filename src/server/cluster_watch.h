@@ -29,6 +29,7 @@ struct WatchOptions {
   const metastore::NodeEngine* engine = nullptr;
   decltype(virtuallog::MonitorOptions::kept) kept = {};
   MoveTable* moves = nullptr;  // required
+  decltype(virtuallog::MonitorOptions::leads) leads = {};
 };
 
 // Thread rule: the Env's executor. Env, peers and factory outlive it; Stop() is awaited before it

@@ -49,8 +49,9 @@ void LoadWatch::Look(Duration late) {
     if (Now() < suspect.unusable_until) own.unusable.push_back(node);
   }
   own.full = !journal_.full().ok();
-  for (NodeId node : members) {
-    if (own.full && !peers_.Hears(node)) own.unheard.push_back(node);
+  if (detector.disk_trouble() || !peers_.HearsMajority()) {
+    std::ranges::copy_if(members, std::back_inserter(own.unheard),
+                         [this](NodeId node) { return !peers_.Hears(node); });
   }
   const bool idle = std::exchange(entries_, journal_.stats().entries) == journal_.stats().entries;
   if (!idle) writes_until_ = Now() + kMeasureWritesOver;

@@ -279,6 +279,9 @@ void Node::StartWatch() {
   options.replace_after = config_.monitor.replace_after;
   options.rehome_after = config_.monitor.rehome_after;
   options.moves = moves_.get();
+  options.leads = [this](const std::string& log, NodeId from, const virtuallog::Proposal& made) {
+    NoteLeadership(log, from, made.reason, made.fail_overs > 0);
+  };
   options.sweep.known_version = [this](const std::string& log) {
     return acceptor_->core().version(log);
   };

@@ -153,6 +153,9 @@ class Node {
   Task<void> LoadScrubber();
   Task<void> WatchComplaints();  // in node_report.cc
   void MakeHosts();
+  std::optional<uint64_t> CopyRoom() const;
+  void NoteLeadership(const std::string& log, NodeId from, const std::string& reason,
+                      bool failover);
   void RegisterMethods();
   rpc::Guard MakeGuard() const;
   rpc::ServerOptions MakeServerOptions() const;
@@ -214,6 +217,8 @@ class Node {
   std::unique_ptr<storage::Journal> journal_;
   std::unique_ptr<Scrubber> scrubber_;
   std::optional<uint64_t> disk_free_;  // bytes, a moment ago
+  uint64_t written_by_then_ = 0;       // bytes of the journal
+  uint64_t failovers_ = 0;
   PeerMemory memory_;
   std::unique_ptr<rpc::Peers> peers_;
   std::unique_ptr<LoadWatch> load_;

@@ -66,6 +66,12 @@ void AddNode(const NodeStatus& status, Page* page) {
     page->Measure("vlog_node_state", "One for the state that the node is in.",
                   uint64_t{state == status.state}, {{"state", ToString(state)}});
   }
+  page->Measure("vlog_node_healthy", "One while /healthz passes.",
+                uint64_t{HealthOf(status).healthy});
+  page->Count("vlog_failovers_total", "Failovers and elections that have made this node a leader.",
+              status.failovers);
+  page->Measure("vlog_fullest_chain_ratio",
+                "The largest share of its limit that a log's chain uses.", status.fullest_chain);
   page->Measure("vlog_node_boot", "How often the node has been started.",
                 identity.incarnation.value());
   page->Measure("vlog_node_uptime_seconds", "Since the node was started.",

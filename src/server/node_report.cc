@@ -86,8 +86,9 @@ Task<void> Node::WatchDisk() {
   bool was_full = false;
   uint64_t uncounted = UINT64_MAX;  // the files from before this start
   while (!stopping_ && failure_.ok()) {
+    const uint64_t written = journal_->stats().bytes;
     StatusOr<uint64_t> free = co_await env_.disk().FreeBytes();
-    if (free.ok()) disk_free_ = *free;
+    if (free.ok()) std::tie(disk_free_, written_by_then_) = std::pair(*free, written);
     bool full = !journal_->full().ok();
     if (full && !was_full)
       log_.Error("the disk is full; rejecting appends", {{"reason", FullDiskText(disk_free_)}});
@@ -161,6 +162,7 @@ NodeStatus Node::BriefStatus() const {
       status.journal.scrub.corrupt_replicas;
   if (!journal_->status().ok()) status.journal.problem = Message(journal_->status());
   status.journal.disk_free = disk_free_;
+  status.journal.copy_room = CopyRoom();
   if (!journal_->full().ok()) status.journal.full = FullDiskText(disk_free_);
   status.tls.mode = "off";
   if (tls_) status.tls = tls_();
@@ -183,6 +185,8 @@ NodeStatus Node::status(const std::string& logs) const {
   status.fsync_nanos = std::make_shared<Histogram>(journal_->load().write_nanos());
   status.commit_nanos = std::make_shared<Histogram>(*commit_nanos_);
   status.rehome_bytes = moves_->bytes();
+  status.failovers = failovers_;
+  if (watch_ != nullptr) status.fullest_chain = watch_->monitor().FullestChain();
   if (watch_ != nullptr) status.under_replicated_bytes = watch_->monitor().under_replicated_bytes();
   status.largest_logs = LargestLogs(kinds_, journal_->streams());
   if (watch_ != nullptr) status.consumers = watch_->consumers();

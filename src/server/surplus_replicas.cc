@@ -141,15 +141,20 @@ Task<Status> SurplusReplicas::Delete(const HostedReplica* replica, const bool* s
   std::function<bool()> give_up = [this, id, holders, stopping] {
     return *stopping || !std::ranges::includes(holders, options_.moves->Holders(id));
   };
-  Task<Status> release = Release(id, replica->loglet.trim, std::move(give_up));
+  // The replica may have become complete since the sweep began, and then needs more evidence.
+  const std::vector<loglets::HostedLoglet> hosted = replica->host->Loglets();
+  const auto now = std::ranges::find(hosted, id, &loglets::HostedLoglet::id);
+  Task<Status> release = Release(now == hosted.end() ? replica->loglet : *now, std::move(give_up));
   co_return co_await replica->host->Vacate(id, std::move(release));
 }
 
-Task<Status> SurplusReplicas::Release(LogletId id, Offset trim, std::function<bool()> give_up) {
+Task<Status> SurplusReplicas::Release(loglets::HostedLoglet replica,
+                                      std::function<bool()> give_up) {
   StatusOr<std::unique_ptr<virtuallog::SharedLog>> log =
-      co_await virtuallog::SharedLog::Open(env_, metastore_, factory_, id.log);
+      co_await virtuallog::SharedLog::Open(env_, metastore_, factory_, replica.id.log);
   VLOG_CO_RETURN_IF_ERROR(log);
-  Status released = co_await (*log)->VerifyAndRelease(std::move(id), options_.self, trim, give_up);
+  Status released = co_await (*log)->VerifyAndRelease(replica.id, options_.self, replica.trim,
+                                                      give_up, replica.tail);
   co_await (*log)->Close();
   co_return released;
 }

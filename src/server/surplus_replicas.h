@@ -65,7 +65,7 @@ class SurplusReplicas {
   std::multimap<Instant, const HostedReplica*> FindDue(const HostedLogs& logs);
   // kAlreadyExists: a move needs the replica.
   Task<Status> Delete(const HostedReplica* replica, const bool* stopping);
-  Task<Status> Release(LogletId id, Offset trim, std::function<bool()> give_up);
+  Task<Status> Release(loglets::HostedLoglet replica, std::function<bool()> give_up);
 
   env::Env& env_;
   metastore::Metastore& metastore_;

@@ -6,5 +6,5 @@ vlog_library(virtuallog
           rehomer.cc repairer.cc repairer_sealed.cc
           catch_up_watch.cc chain_room.cc segment_loglet.cc shared_log.cc shared_log_keeping.cc
           shared_log_trim.cc replica_check.cc swap_guard.cc swap_hints.cc
-          leader_return.cc preferred_leader_core.cc read_ahead.cc read_aheads.cc
+          inventory_core.cc leader_return.cc move_room.cc preferred_leader_core.cc read_ahead.cc read_aheads.cc
   DEPS vlog_loglets vlog_metastore)

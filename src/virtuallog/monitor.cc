@@ -165,6 +165,7 @@ Task<void> Monitor::Mind(std::unique_ptr<SharedLog> opened, std::shared_ptr<LogN
   co_await keeping.Join();
   co_await log->Close();
   co_await telling.Join();
+  watched.news->chain_share = 0;
 }
 
 // Of a log that was deleted only the register is left, and tells when another one is made.
@@ -211,16 +212,32 @@ Task<void> Monitor::TellChain(Watched* watched) {
   SharedLog* log = watched->log.get();
   Status changed;
   loglets::Needs before;  // of the last segment that a node has led
+  SegmentIndex seen = log->known_chain()->last().index;
   while (!absl::IsCancelled(changed)) {
+    const ChainRoom room = log->chain_room();
+    watched->news->chain_share =
+        log->deleted() ? 0 : static_cast<double>(room.bytes) / static_cast<double>(room.limit);
     if (options_.kept && log->known_chain()->keeping() != nullptr) options_.kept(log->name());
     if (StatusOr<loglets::Needs> now = NeedsOf(*log->known_chain());
         now.ok() && now->owner.empty()) {
       for (NodeId node : Relieved(options_.self, before, *now)) health_.TookOver(node);
+      const Segment& last = log->known_chain()->last();
+      const bool is_new = std::exchange(seen, last.index) != last.index;
+      if (is_new && options_.leads && now->leader() == options_.self &&
+          (last.made.fail_overs > 0 || before.leader() != options_.self))
+        options_.leads(log->name(), ElectsItsLeader(before) ? NodeId() : before.leader(),
+                       last.made);
       before = *std::move(now);
     }
     changed = co_await log->AwaitChainChange(log->chain_version(), Instant::Max());
     watched->news->Tell();
   }
+}
+
+double Monitor::FullestChain() const {
+  double fullest = 0;
+  for (const auto& [log, news] : watched_) fullest = std::max(fullest, news->chain_share);
+  return fullest;
 }
 
 Duration Monitor::Calm(SharedLog* log) const {

@@ -44,6 +44,9 @@ struct MonitorOptions {
   // Is told of each version of a chain that has retention or an archive. May be null.
   std::function<void(const std::string& log)> kept = {};
   const loglets::Zones* zones = nullptr;  // outlives the monitor; null: there are none
+  // This node leads the new segment `made`, which a failover has made or which follows one that
+  // another node led. `from` is 0 if no node did, or if the chain does not say. May be null.
+  std::function<void(const std::string& log, NodeId from, const Proposal& made)> leads = {};
 };
 
 // Thread rule: the Env's executor. Metastore, factory and health outlive it; Stop() is awaited
@@ -64,6 +67,8 @@ class Monitor {
   // Of the segments that this node is in charge of.
   FaultCounts faults() const { return repairer_.faults(); }
   uint64_t under_replicated_bytes() const { return repairer_.under_replicated_bytes(); }
+  // The largest share of its limit that a chain uses.
+  double FullestChain() const;
   const CatchUpWatch& catch_up() const { return catch_up_; }
   void SetCorrupt(SegmentSet segments);
   // A client has asked about this log, so its failover goes before those of idle logs.

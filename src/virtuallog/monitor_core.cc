@@ -16,9 +16,12 @@ constexpr Duration kBystandersTurn = std::chrono::seconds(2);
 // Times the patience is as long as anybody is waited for.
 constexpr int64_t kMostPatience = 6;
 
+// A leader without a replica counts too, because it may reach replicas that do not reach each
+// other.
 std::set<NodeId> ServersOf(const loglets::Needs& needs) {
   std::set<NodeId> nodes;
   for (const loglets::NodeLife& life : needs.some_of) nodes.insert(life.node);
+  if (!nodes.empty() && !needs.all_of.empty()) nodes.insert(needs.all_of.front().node);
   return nodes;
 }
 
@@ -107,6 +110,10 @@ std::vector<NodeId> WitnessesOf(NodeId self, const loglets::Needs& needs, const 
   std::set<NodeId> nodes;
   for (const loglets::NodeLife& life : needs.some_of) {
     if (life.node != self && of(life) == Liveness::kAlive) nodes.insert(life.node);
+  }
+  if (!needs.some_of.empty() && !needs.all_of.empty()) {
+    const loglets::NodeLife& leader = needs.all_of.front();
+    if (leader.node != self && of(leader) == Liveness::kAlive) nodes.insert(leader.node);
   }
   return {nodes.begin(), nodes.end()};
 }

@@ -48,6 +48,8 @@ class NodeHealth {
 
   // Why a living node should not lead, as witnesses have confirmed; "" if it may.
   virtual std::string ImpairmentOf(NodeId /*node*/) { return ""; }
+  // It is impaired by more than slowness, so its replicas cannot be read.
+  virtual bool IsUnusable(NodeId /*node*/) { return false; }
 };
 
 }  // namespace vlog::virtuallog

@@ -1,10 +1,10 @@
 #include "virtuallog/reconciler_core.h"
 
 #include <algorithm>
-#include <set>
 #include <utility>
 
 #include "loglets/choose_nodes.h"
+#include "virtuallog/inventory_core.h"
 
 namespace vlog::virtuallog {
 namespace {
@@ -12,53 +12,8 @@ namespace {
 using loglets::Inventory;
 using loglets::NodeLife;
 
-constexpr const char* kFlagged = "too few copies were made when it was sealed";
-
-std::vector<NodeLife> ReplicasOf(const loglets::Needs& needs) {
-  std::vector<NodeLife> replicas = needs.some_of;
-  replicas.insert(replicas.end(), needs.beside.begin(), needs.beside.end());
-  return replicas;
-}
-
 bool IsListed(const std::vector<NodeId>& nodes, NodeId node) {
   return std::find(nodes.begin(), nodes.end(), node) != nodes.end();
-}
-
-Problem AboutNode(Fault fault, NodeId node, const std::string& what) {
-  return {fault, absl::StrCat("node ", node.value(), " ", what), node};
-}
-
-// What is wrong with the records on a node that answers.
-std::optional<Problem> JudgeRecords(const SegmentState& segment, NodeId node) {
-  const Inventory* own = nullptr;
-  Offset trim;
-  for (const Inventory& each : segment.inventories) {
-    if (each.node == node) own = &each;
-    trim = std::max(trim, each.trim);
-  }
-  if (own == nullptr || own->state == Inventory::State::kSilent) {
-    return AboutNode(Fault::kUnknown, node, "has not reported its replica's state");
-  }
-  Offset end = segment.end ? Offset(*segment.end - segment.base) : segment.committed;
-  if (own->state == Inventory::State::kOnlyVotes || (segment.end && trim >= end)) {
-    return std::nullopt;
-  }
-  bool beyond_end = segment.end && own->corrupt_at >= end;
-  if (own->corrupt_at && !beyond_end)
-    return AboutNode(Fault::kIncomplete, node, "has corrupt records");
-  bool lacks = own->state == Inventory::State::kLost || (own->holds_from > trim && !beyond_end);
-  if (lacks || (segment.end && own->tail < end)) {
-    return AboutNode(Fault::kIncomplete, node, "lacks records");
-  }
-  if (own->tail >= end) return std::nullopt;
-  return AboutNode(Fault::kLagging, node, "is behind");
-}
-
-std::vector<NodeId> NodesIn(const std::vector<NodeLife>& lives) {
-  std::vector<NodeId> nodes;
-  nodes.reserve(lives.size());
-  for (const NodeLife& life : lives) nodes.push_back(life.node);
-  return nodes;
 }
 
 bool IsUp(const ClusterState& cluster, NodeId node) {
@@ -182,6 +137,25 @@ std::optional<Step> StepForZones(const Target& target, const loglets::Needs& nee
   return Step{Fault::kZone, "spread over the zones: " + problem->text, nodes};
 }
 
+// Why a sealed part of this size stays as it is, if that is for lack of disk space.
+std::optional<Problem> FindLackOfRoom(const Target& target, const loglets::Needs& needs,
+                                      const ClusterState& cluster, const Verdict& verdict) {
+  const auto cause = std::ranges::find_if(verdict.problems, LacksReplica);
+  if (cause == verdict.problems.end() || cluster.copy_room.empty()) return std::nullopt;
+  const auto lacks = [&cluster](NodeId node, uint64_t bytes) {
+    return cluster.copy_room.contains(node) && cluster.copy_room.at(node) < bytes;
+  };
+  loglets::NodeChoice choice = ChoiceIn(cluster, target);
+  for (const NodeLife& life : ReplicasOf(needs)) std::erase(choice.pool, life.node);
+  const std::vector<NodeId> spares = ChooseNodes(choice, {}, SIZE_MAX);
+  if (!std::ranges::all_of(spares, [&](NodeId node) { return lacks(node, verdict.bytes); }) ||
+      (spares.empty() && (cause->fault != Fault::kIncomplete || !lacks(cause->node, 1))))
+    return std::nullopt;
+  return Problem{
+      cause->fault,
+      "no node has room for the missing replica; free disk space, trim the log or add a node"};
+}
+
 std::optional<Step> StepForActive(const Target& target, const loglets::Needs& needs,
                                   const ClusterState& cluster, const Verdict& verdict) {
   // A segment that takes no appends is left to the failover.
@@ -246,7 +220,14 @@ std::optional<Step> StepForSealed(const Target& target, const SegmentState& segm
   bool can_replace =
       has_spare || std::any_of(replace.gone.begin(), replace.gone.end(), has_new_disk);
   if (away > 0 && replace.gone.size() == away && can_replace) return replace;
-  if (needs.some_of.size() - away < needs.least) return std::nullopt;
+  if (needs.some_of.size() - away < needs.least) {
+    // The members of an in-sync set can complete each other, however few of them are up.
+    const auto lacks = std::ranges::find_if(verdict.problems, [](const Problem& each) {
+      return each.fault == Fault::kIncomplete && each.node != NodeId();
+    });
+    if (needs.min_in_sync == 0 || lacks == verdict.problems.end()) return std::nullopt;
+    return Step{lacks->fault, lacks->text};
+  }
 
   if (segment.least_copies > 0)
     return Step{Fault::kIncomplete, "too few replicas were up when it was sealed"};
@@ -261,28 +242,6 @@ std::optional<Step> StepForSealed(const Target& target, const SegmentState& segm
 }
 
 }  // namespace
-
-std::vector<SegmentState> SplitIntoParts(const SegmentState& segment) {
-  std::vector<SegmentState> parts(segment.needs.groups().size());
-  for (const Inventory& each : segment.inventories) {
-    if (each.part < parts.size()) parts[each.part].inventories.push_back(each);
-  }
-  for (size_t number = 0; number < parts.size(); ++number) {
-    SegmentState& part = parts[number];
-    part.index = segment.index;
-    part.base = segment.base;
-    part.needs = segment.needs.groups()[number];
-    auto committed = segment.committed_in_parts.find(number);
-    if (committed != segment.committed_in_parts.end()) part.committed = committed->second;
-    Offset highest;
-    for (const Inventory& each : part.inventories) highest = std::max(highest, each.tail);
-    if (segment.end) part.end = segment.base + highest.value();
-  }
-  parts[0].end = segment.end;
-  parts[0].least_copies = segment.least_copies;
-  parts[0].committed = segment.committed;
-  return parts;
-}
 
 Target TargetOf(const loglets::Policy& policy, const loglets::Needs& active) {
   Target target{policy, loglets::CopiesWanted(policy)};
@@ -315,50 +274,6 @@ size_t QuorumAfterDrain(const loglets::Policy& policy, const loglets::Needs& act
   return std::min(active.acknowledging(), replicas / 2 + 1);
 }
 
-std::optional<Offset> MissedTrim(const SegmentState& segment) {
-  std::map<size_t, std::set<Offset>> trims;  // by part
-  for (const Inventory& each : segment.inventories) {
-    // kMaxOffset: the node has dropped the whole segment, as every node will.
-    if (each.state != Inventory::State::kServes || each.trim == kMaxOffset) continue;
-    trims[each.part].insert(each.trim);
-  }
-  bool missed = std::ranges::any_of(trims, [](const auto& part) { return part.second.size() > 1; });
-  return missed && trims.contains(0) ? std::optional(*trims[0].rbegin()) : std::nullopt;
-}
-
-bool IsComplete(const SegmentState& part, NodeId node) {
-  auto serves = [node](const Inventory& each) {
-    return each.node == node && each.state == Inventory::State::kServes;
-  };
-  return std::ranges::any_of(part.inventories, serves) && !JudgeRecords(part, node);
-}
-
-bool IsSurplus(const SegmentState& segment, const Replica& replica) {
-  std::vector<NodeLife> named = ReplicasOf(segment.needs);
-  auto is_it = [&replica](const NodeLife& life) {
-    return life.node == replica.node && (life.disk == DiskId() || life.disk == replica.disk);
-  };
-  return segment.end && !named.empty() && std::none_of(named.begin(), named.end(), is_it);
-}
-
-std::optional<Problem> FindIncomplete(const SegmentState& segment) {
-  if (segment.least_copies > 0) return Problem{Fault::kIncomplete, kFlagged};
-  for (const SegmentState& part : SplitIntoParts(segment)) {
-    for (const NodeLife& life : ReplicasOf(part.needs)) {
-      if (std::optional<Problem> problem = JudgeRecords(part, life.node)) return problem;
-    }
-  }
-  return std::nullopt;
-}
-
-std::vector<NodeId> LivingReplicas(const loglets::Needs& needs, const LivenessOf& of) {
-  std::vector<NodeId> nodes;
-  for (const NodeLife& life : ReplicasOf(needs)) {
-    if (of(life) == Liveness::kAlive) nodes.push_back(life.node);
-  }
-  return nodes;
-}
-
 Verdict Reconcile(const Target& target, const SegmentState& segment, const ClusterState& cluster) {
   Verdict verdict;
   if (segment.needs.external) return verdict;
@@ -376,6 +291,8 @@ Verdict Reconcile(const Target& target, const SegmentState& segment, const Clust
     verdict.living = std::min(verdict.living, own.living);
     for (const Inventory& each : part.inventories) own.bytes = std::max(own.bytes, each.bytes);
     verdict.bytes += own.bytes;
+    if (auto lack = segment.end ? FindLackOfRoom(target, part.needs, cluster, own) : std::nullopt)
+      own.problems.push_back(*std::move(lack));
     if (std::ranges::any_of(own.problems, LacksReplica))
       verdict.under_replicated_bytes += own.bytes;
     for (Problem& problem : own.problems) {

@@ -56,6 +56,7 @@ struct ClusterState {
   loglets::Zones zones = {};
   std::vector<NodeId> full = {};
   uint64_t spread = 0;
+  std::map<NodeId, uint64_t> copy_room = {};  // as HostContext's, where it is known
 };
 
 enum class Fault {
@@ -108,6 +109,12 @@ bool IsComplete(const SegmentState& part, NodeId node);
 bool IsSurplus(const SegmentState& segment, const Replica& replica);
 // Why a surplus replica must stay: a named one is incomplete or has not said what it holds.
 std::optional<Problem> FindIncomplete(const SegmentState& segment);
+// The named replicas of a part that must be read in full before a surplus one with this tail is
+// deleted. Those are all, unless the surplus one is incomplete. Then they are the reachable ones,
+// and at least two, so that a failed repair does not hold its space until it can succeed.
+// kUnavailable: it must stay.
+StatusOr<std::vector<NodeId>> ReplicasToVerify(const SegmentState& segment, size_t part,
+                                               Offset tail);
 
 // The nodes with a replica that answer, voters first.
 std::vector<NodeId> LivingReplicas(const loglets::Needs& needs, const LivenessOf& of);

@@ -8,6 +8,7 @@
 
 #include "base/rare.h"
 #include "loglets/stall_watch.h"
+#include "virtuallog/move_room.h"
 #include "virtuallog/replica_check.h"
 #include "virtuallog/swap_guard.h"
 
@@ -26,16 +27,19 @@ uint64_t CheckKeyOf(const Segment& segment, const std::string& purpose) {
   return loglets::MoveKey(absl::StrCat(LastMoveOf(segment).value_or(0), " ", purpose));
 }
 
+// See MoveReport::mover.
+uint64_t NewMover(env::Env& env) {
+  constexpr int kRandomBits = 16;
+  return static_cast<uint64_t>(env.WallNow().unix_millis) << kRandomBits |
+         env.RandomBelow(1 << kRandomBits);
+}
+
 std::shared_ptr<loglets::MoveSession> BeginMove(LogContext& context,
                                                 const loglets::RehomeRequest& request, size_t parts,
-                                                bool urgent) {
-  constexpr int kRandomBits = 16;
+                                                uint64_t mover) {
+  const bool urgent = mover == 0;
   loglets::MoveReport subject{loglets::PartOf(request.id, request.part),
-                              loglets::MoveKey(request.params)};
-  if (!urgent) {
-    subject.mover = static_cast<uint64_t>(context.env().WallNow().unix_millis) << kRandomBits |
-                    context.env().RandomBelow(1 << kRandomBits);
-  }
+                              loglets::MoveKey(request.params), mover};
   return std::make_shared<loglets::MoveSession>(
       context.env().scheduler(),
       loglets::MoveSession::Options{std::move(subject), context.factory().services().report_move,
@@ -192,9 +196,9 @@ Task<StatusOr<RehomeReport>> RecordMove(LogContext& context, RehomeOrder& order,
 }
 
 // Sets `parts` to how many the segment has. Sets `again` if it has waited for another mover, which
-// may have finished, failed, or had another goal.
-Task<StatusOr<RehomeReport>> RehomePart(LogContext& context, RehomeOrder& order, size_t part,
-                                        size_t* parts, bool* again) {
+// may have finished, failed, or had another goal. `mover` is 0 for an urgent move.
+Task<StatusOr<RehomeReport>> RehomePart(LogContext& context, RehomeOrder& order, uint64_t mover,
+                                        size_t part, size_t* parts, bool* again) {
   Status fresh = co_await context.Refresh();
   VLOG_CO_RETURN_IF_ERROR(fresh);
   std::shared_ptr<const Chain> chain = context.chain();
@@ -223,9 +227,12 @@ Task<StatusOr<RehomeReport>> RehomePart(LogContext& context, RehomeOrder& order,
     StatusOr<loglets::Rehomed> plan = co_await (*kind)->Rehome(std::move(trial));
     if (plan.ok() && plan->params != request.params) co_return room;
   }
-  request.session = BeginMove(context, request, *parts, order.urgent);
+  MoveRoom disks(context);
+  if (!order.urgent) co_await disks.Plan(*kind, &request);
+  request.session = BeginMove(context, request, *parts, mover);
   StatusOr<loglets::Rehomed> rehomed =
       co_await MoveAndCheck(&context.env().scheduler(), *kind, segment, request);
+  disks.Release();
   const bool yielded = !rehomed.ok() && request.session->yielded();
   Status turn;
   if (yielded) turn = co_await request.session->AwaitTurn();
@@ -234,6 +241,13 @@ Task<StatusOr<RehomeReport>> RehomePart(LogContext& context, RehomeOrder& order,
   *again = yielded;
   if (absl::IsFailedPrecondition(rehomed.status())) {
     co_return absl::AbortedError(Message(rehomed.status()));  // a truncate was quicker
+  }
+  const bool stuck = rehomed.ok() ? rehomed->params == request.params &&
+                                        rehomed->least_copies == request.least_copies
+                                  : absl::IsUnavailable(rehomed.status());
+  if (stuck && !request.lack_room.empty()) {
+    const Status refusal = disks.Refusal(request);
+    co_return rehomed.ok() ? refusal : Annotate(refusal, Message(rehomed.status()));
   }
   VLOG_CO_RETURN_IF_ERROR(rehomed);
   co_return co_await RecordMove(context, order, std::move(segment), std::move(request),
@@ -256,12 +270,14 @@ Task<StatusOr<RehomeReport>> RehomeSegment(LogContext& context, RehomeOrder orde
       co_return absl::CancelledError("re-replication was cancelled");
   }
   if (bounded) ++context.budget().moves;
+  // With a new ID, an attempt would yield to the claim that the last one has left at the nodes.
+  const uint64_t mover = order.urgent ? 0 : NewMover(context.env());
   RehomeReport report;
   Status failed;
   for (size_t part = 0, parts = 1; part < parts && !absl::IsCancelled(failed); ++part) {
     StatusOr<RehomeReport> moved;
     for (bool again = true; std::exchange(again, false);)
-      moved = co_await RehomePart(context, order, part, &parts, &again);
+      moved = co_await RehomePart(context, order, mover, part, &parts, &again);
     if (failed.ok() || absl::IsUnknown(moved.status())) failed = moved.status();
     if (!moved.ok()) continue;
     report.changed = report.changed || moved->changed;
@@ -280,7 +296,7 @@ Task<Status> ReleaseReplica(LogContext& context, LogletId id, Replica self, Offs
 }
 
 Task<Status> VerifyAndRelease(LogContext& context, LogletId id, Replica self, Offset trim,
-                              std::function<bool()> give_up) {
+                              std::function<bool()> give_up, Offset tail) {
   Status ready = co_await context.CheckProtocol(kDeletesReplicas);
   if (ready.ok()) ready = co_await context.Refresh();
   VLOG_CO_RETURN_IF_ERROR(ready);
@@ -320,10 +336,10 @@ Task<Status> VerifyAndRelease(LogContext& context, LogletId id, Replica self, Of
   std::vector<NodeId> nodes = LivingReplicas(state.needs, all);
   state.inventories =
       co_await (*kind)->Survey(context.IdOf(segment), segment.made.params, std::move(nodes));
-  if (std::optional<Problem> problem = FindIncomplete(state)) {
-    RareBranch("delete-refused-incomplete");
-    co_return absl::UnavailableError(problem->text);
-  }
+  const size_t part = id.proposal.value() - segment.made.id.value();
+  StatusOr<std::vector<NodeId>> to_read = ReplicasToVerify(state, part, tail);
+  RareBranch("delete-refused-incomplete", !to_read.ok());
+  VLOG_CO_RETURN_IF_ERROR(to_read);
 
   const uint64_t key = CheckKeyOf(segment, absl::StrCat("release by ", self.node.value()));
   auto session = std::make_shared<loglets::MoveSession>(
@@ -332,9 +348,9 @@ Task<Status> VerifyAndRelease(LogContext& context, LogletId id, Replica self, Of
           {id, key}, context.factory().services().report_move, std::move(give_up)});
   ReplicaCheck check{context.IdOf(segment),
                      segment.made.params,
-                     id.proposal.value() - segment.made.id.value(),
+                     part,
                      Offset(*state.end - state.base),
-                     LivingReplicas(*group, all),
+                     *std::move(to_read),
                      session,
                      key};
   Status intact = co_await CheckReplicas(&context.env().scheduler(), *kind, std::move(check));
@@ -343,6 +359,7 @@ Task<Status> VerifyAndRelease(LogContext& context, LogletId id, Replica self, Of
   VLOG_CO_RETURN_IF_ERROR(intact);
   loglets::Rehomed same;
   same.params = segment.made.params;
+  same.least_copies = segment.least_copies;
   Rehoming rehoming{absl::StrCat("node ", self.node.value(), " deleted a surplus replica"),
                     context.env().ProcessName(), context.env().WallNow()};
   if (segment.rehomed) rehoming = *segment.rehomed;

@@ -56,9 +56,10 @@ Task<StatusOr<RehomeReport>> RehomeSegment(LogContext& context, RehomeOrder orde
 // fail. REQUIRES: the node has stopped serving the replica, and serves it again only after an
 // error.
 Task<Status> ReleaseReplica(LogContext& context, LogletId id, Replica self, Offset trim);
-// The same; the reads end soon after `give_up` returns true.
+// The same; the reads end soon after `give_up` returns true. If the replica's `tail` shows
+// that it is incomplete, the reachable replicas may be enough; see ReplicasToVerify().
 Task<Status> VerifyAndRelease(LogContext& context, LogletId id, Replica self, Offset trim,
-                              std::function<bool()> give_up);
+                              std::function<bool()> give_up, Offset tail = kMaxOffset);
 
 // Whether each record of a sealed segment is on as many servers as the log promises, or on as few
 // as its policy puts up with. Has what is missing copied to those of the segment's own servers that

@@ -34,6 +34,10 @@ Repairer::Repairer(env::Env& env, loglets::LogletFactory& factory, NodeHealth& h
       health_(health),
       options_(std::move(options)),
       liveness_([this](const loglets::NodeLife& life) { return health_.Of(life); }),
+      usable_([this](const loglets::NodeLife& life) {
+        return std::max(health_.Of(life),
+                        health_.IsUnusable(life.node) ? Liveness::kSuspected : Liveness::kAlive);
+      }),
       stop_(env.scheduler()) {}
 
 void Repairer::Stop() {
@@ -96,9 +100,9 @@ ClusterState Repairer::NewClusterState() const {
 }
 
 // If no replica lives, every node reports the segment.
-bool Repairer::InCharge(const loglets::Needs& needs) const {
-  if (needs.some_of.empty()) return false;
-  std::vector<NodeId> living = LivingReplicas(needs, liveness_);
+bool Repairer::InCharge(const SegmentState& segment) const {
+  if (segment.needs.some_of.empty()) return false;
+  std::vector<NodeId> living = LivingReplicas(segment.needs, LivenessFor(segment));
   return living.empty() || *std::min_element(living.begin(), living.end()) == options_.self;
 }
 
@@ -130,7 +134,7 @@ Task<void> Repairer::Survey(SharedLog* log, Segment segment, Tracked* tracked) {
   StatusOr<loglets::LogletKind*> kind = factory_.KindOf(segment.made);
   if (!kind.ok()) co_return;
   LogletId id{log->name(), segment.index, segment.made.id};
-  std::vector<NodeId> nodes = LivingReplicas(tracked->state.needs, liveness_);
+  std::vector<NodeId> nodes = LivingReplicas(tracked->state.needs, LivenessFor(tracked->state));
   ++surveys_;
   std::vector<loglets::Inventory> inventories =
       co_await (*kind)->Survey(std::move(id), segment.made.params, std::move(nodes));
@@ -174,13 +178,17 @@ Task<Verdict> Repairer::Confirm(const SharedLog* log, Target target, SegmentStat
   loglets::Needs replicas = segment.needs;
   replicas.all_of.clear();
   std::vector<loglets::NodeLife> suspects = SuspectsOf(replicas, liveness_);
-  if (!cluster.overdue.empty() && !suspects.empty()) {
-    std::vector<NodeId> witnesses = WitnessesOf(options_.self, replicas, liveness_);
+  std::vector<NodeId> witnesses = WitnessesOf(options_.self, replicas, liveness_);
+  // The last copies of a sealed segment have too few witnesses, and a needless move loses nothing.
+  const bool last_copies = segment.end && 2 * (witnesses.size() + 1) < replicas.some_of.size();
+  if (!cluster.overdue.empty() && !suspects.empty() && !last_copies) {
     std::vector<Testimony> testimonies =
         co_await health_.Ask(std::move(witnesses), std::move(suspects), SIZE_MAX);
     LivenessOf confirmed = ConfirmedBy(options_.self, replicas, liveness_, std::move(testimonies));
-    std::erase_if(cluster.overdue, [&confirmed](const auto& entry) {
-      return confirmed(entry.first) == Liveness::kAlive;
+    std::erase_if(cluster.overdue, [&](const auto& entry) {
+      // A witness may hear a node that is of no use to a move.
+      if (segment.end && health_.IsUnusable(entry.first.node)) return false;
+      return IsDoubtful(liveness_(entry.first)) && confirmed(entry.first) == Liveness::kAlive;
     });
   }
   if (cluster.in_service) {
@@ -206,7 +214,7 @@ Task<Duration> Repairer::RepairActive(Minded* minded) {
     minded->active_faults = {};
     co_return Calm(kCalmLook);
   }
-  if ((active.corrupt_here || InCharge(needs)) && surveys_ < kSurveysAtOnce &&
+  if ((active.corrupt_here || InCharge(active.state)) && surveys_ < kSurveysAtOnce &&
       Now() >= active.survey_at) {
     co_await Survey(minded->log, chain->last(), &active);
     // Followers of an elected leader catch up by themselves and have no holes. They can only miss
@@ -231,7 +239,7 @@ Task<Duration> Repairer::RepairActive(Minded* minded) {
   std::erase_if(verdict.problems,
                 [](const Problem& each) { return each.fault == Fault::kUnknown; });
   minded->active_faults = {};
-  if (InCharge(needs)) minded->active_faults.Add(verdict);
+  if (InCharge(active.state)) minded->active_faults.Add(verdict);
 
   // A loglet type may be unable to have the policy's write quorum. One attempt shows that.
   bool futile = verdict.step && verdict.step->cause == Fault::kLowQuorum &&
@@ -253,8 +261,8 @@ Task<Duration> Repairer::RepairActive(Minded* minded) {
       grace = active.corrupt_here ? options_.replace_after : options_.rehome_after;
     }
     // An in-sync set at its minimum can drop a full member only once it has grown.
-    if (cause == Fault::kTooFew && needs.some_of.size() == needs.min_in_sync && InCharge(needs) &&
-        factory_.services().full_nodes) {
+    if (cause == Fault::kTooFew && needs.some_of.size() == needs.min_in_sync &&
+        InCharge(active.state) && factory_.services().full_nodes) {
       std::vector<NodeId> members = LivingReplicas(needs, liveness_);
       const std::vector<NodeId> full = co_await factory_.services().full_nodes(std::move(members));
       if (!full.empty()) grace = Duration(0);

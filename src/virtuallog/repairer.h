@@ -39,7 +39,8 @@ struct LogNews {
   }
 
   uint64_t count = 0;
-  bool dozing = false;  // it has something to do, but leaves it for later unless a client waits
+  bool dozing = false;     // it has something to do, but leaves it for later unless a client waits
+  double chain_share = 0;  // of its limit
 
   async::Event told;
 };
@@ -118,7 +119,11 @@ class Repairer {
   loglets::Needs NeedsOf(const Segment& segment) const;
   // With the liveness and the zones of the nodes.
   ClusterState NewClusterState() const;
-  bool InCharge(const loglets::Needs& needs) const;
+  // For a sealed segment, a node that is up but unusable counts as away.
+  const LivenessOf& LivenessFor(const SegmentState& segment) const {
+    return segment.end ? usable_ : liveness_;
+  }
+  bool InCharge(const SegmentState& segment) const;
   // Brings `tracked` up to date with the chain.
   void Track(const SharedLog& log, const Chain& chain, const Segment& segment, Tracked* tracked);
   Task<void> Survey(SharedLog* log, Segment segment, Tracked* tracked);
@@ -146,6 +151,7 @@ class Repairer {
   NodeHealth& health_;
   const RepairerOptions options_;
   LivenessOf liveness_;
+  LivenessOf usable_;
   std::set<const Minded*> minded_;
   SegmentSet corrupt_;
   std::optional<std::vector<NodeId>> in_service_;

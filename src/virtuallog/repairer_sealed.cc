@@ -41,13 +41,14 @@ ClusterState Repairer::TrackSealed(const Chain& chain, Minded* minded) {
     Tracked& tracked = minded->sealed[segment.index];
     Track(*minded->log, chain, segment, &tracked);
     for (const loglets::NodeLife& life : tracked.state.needs.some_of) {
-      if (liveness_(life) == Liveness::kAlive) continue;
+      if (usable_(life) == Liveness::kAlive) continue;
       auto known = minded->away_since.find(life);
       away.emplace(life, known == minded->away_since.end() ? Now() : known->second);
     }
   }
   minded->away_since = std::move(away);
   ClusterState cluster = NewClusterState();
+  cluster.liveness = usable_;
   for (const auto& [life, since] : minded->away_since) {
     if (Now() - since >= options_.rehome_after) cluster.overdue[life] = Now() - since;
   }
@@ -64,7 +65,7 @@ Task<Duration> Repairer::RepairSealed(Minded* minded, async::TaskGroup* steps) {
   bool calm = minded->away_since.empty();
   for (auto& [index, tracked] : minded->sealed) {
     if (stopping_) co_return options_.look_every;
-    bool in_charge = InCharge(tracked.state.needs);
+    bool in_charge = InCharge(tracked.state);
     if (!in_charge && !tracked.corrupt_here) continue;
     bool stale = Now() >= tracked.survey_at;
     if (stale && surveyed < kSurveysPerLook && surveys_ < kSurveysAtOnce) {

@@ -157,9 +157,11 @@ class SharedLog {
     return virtuallog::ReleaseReplica(context_, std::move(id), self, trim);
   }
   Task<Status> VerifyAndRelease(LogletId id, Replica self, Offset trim,
-                                std::function<bool()> give_up) {
-    return virtuallog::VerifyAndRelease(context_, std::move(id), self, trim, std::move(give_up));
+                                std::function<bool()> give_up, Offset tail = kMaxOffset) {
+    return virtuallog::VerifyAndRelease(context_, std::move(id), self, trim, std::move(give_up),
+                                        tail);
   }
+  ChainRoom chain_room() const { return context_.room(); }
   // What others ask this process to do for them: see Reconfigurer::Help() and AwaitCopies().
   Task<Status> Help(SegmentIndex sealed_segment) { return reconfigurer_.Help(sealed_segment); }
   Task<bool> AwaitCopies(SegmentIndex segment) {

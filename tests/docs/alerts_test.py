@@ -56,6 +56,15 @@ class Alerts(example_cluster.TestCase):
             self.check({"interval": "1m", "input_series": series,
                         "alert_rule_test": [{"eval_time": "25m", "alertname": alert, "exp_alerts": [raised]}]})
 
+    def test_a_chain_raises_one_alert_once_it_is_half_full(self):
+        series = [{"series": f'vlog_fullest_chain_ratio{{job="vlogd",instance="{node}"}}', "values": "0.4x9 0.6x20"}
+                  for node in (1, 2)]
+        raised = {"exp_labels": {"severity": "warning", "job": "vlogd"}, "exp_annotations": {
+            "summary": "A log's chain is over half full, and a full one ends appends. 'vlog status' names the log; trim it."}}
+        self.check({"interval": "1m", "input_series": series, "alert_rule_test": [
+            {"eval_time": "15m", "alertname": "VlogChainFillsUp", "exp_alerts": []},
+            {"eval_time": "25m", "alertname": "VlogChainFillsUp", "exp_alerts": [raised]}]})
+
     def test_a_node_exports_everything_that_the_rules_use(self):
         page = self.on_cluster(example_cluster.ADD_CONSUMER, example_cluster.ADD_ARCHIVE,
                                "curl -sf http://127.0.0.1:7481/metrics")

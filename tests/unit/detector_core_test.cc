@@ -72,22 +72,6 @@ TEST_CASE("Detector core: no report of a third node changes what a failover wait
   CHECK(one.detector.ImpairmentOf(NodeId(3), nodes, true, one.now).empty());
 }
 
-TEST_CASE("Detector core: a full node with a broken link is impaired if others have space") {
-  Observer one;
-  const std::vector<NodeId> nodes = {NodeId(1), NodeId(2), NodeId(3)};
-  auto report = [&](uint64_t node, std::vector<NodeId> unheard) {
-    one.detector.Reported(NodeId(node), Incarnation(), one.detector.Of(NodeId(node)).version + 1,
-                          {.full = true, .unheard = std::move(unheard)}, one.now);
-  };
-  report(3, {NodeId(2)});
-  CHECK_FALSE(one.detector.calm());
-  CHECK_FALSE(one.detector.ImpairmentOf(NodeId(3), nodes, true, one.now).empty());
-  SECTION("The link works again") { report(3, {}); }
-  SECTION("The peer is down") { one.detector.Failed(NodeId(2)); }
-  SECTION("Another disk is full") { report(GENERATE(1, 2), {}); }
-  CHECK(one.detector.ImpairmentOf(NodeId(3), nodes, true, one.now).empty());
-}
-
 TEST_CASE("Detector core: a successor is presumed overloaded if the old leader turns out late") {
   const auto [event, after, relieves] =
       GENERATE(table<std::string, int, bool>({{"reports a lag", 1, true},

@@ -106,6 +106,17 @@ TEST_CASE("Reconciler: a hole is repaired unless it is trimmed, and an active se
   CHECK(scene.Judge().step.has_value() == sealed);
 }
 
+TEST_CASE("Reconciler: the members of a sealed in-sync set complete each other while one is down") {
+  Scene scene({1, 2, 3}, {1, 2, 3}, true);
+  scene.segment.needs.least = 3;
+  scene.segment.needs.min_in_sync = 2;
+  scene.segment.least_copies = 1;
+  scene.Lose(1, true);
+  CHECK(scene.NextStep().reason == "none");
+  scene.segment.inventories[2].tail = Offset(99);
+  CHECK(scene.NextStep().reason == "node 3 lacks records");
+}
+
 TEST_CASE("Reconciler: a segment grows to three replicas as far as nodes are in service") {
   bool sealed = GENERATE(true, false);
   CHECK(Scene({1}, {1}, sealed).Faults().empty());

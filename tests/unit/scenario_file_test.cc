@@ -152,7 +152,7 @@ TEST_CASE("Scenario file: an error names its line and what is allowed") {
       {"log raft\n\nnods 3",
        ":3: found \"nods\"; did you mean nodes? Allowed: nodes, log, write, read, delay, zones, "
        "links, disks, batches, warmup, logs, cpu, certificates, archive, rehome, draw, mix, "
-       "target, connections, clients, readers, lasting, arrivals, run, "
+       "target, connections, clients, readers, lasting, arrivals, resting, run, "
        "expect, each, every, when, sometimes, a time such as 1.5s"},
       {"nodes 0", ":1: found \"0\" after \"nodes\"; allowed: 1 to 100 nodes"},
       {"nodes three", ":1: found \"three\" after \"nodes\"; allowed: 1 to 100 nodes"},

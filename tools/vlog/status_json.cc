@@ -40,11 +40,13 @@ std::string MetastoreJson(const ClusterView& view) {
 }
 
 // What the open segments of the logs want of a node.
-void AddRoles(NodeId node, const std::vector<LogHealth>& logs, JsonObject* json) {
+void AddRoles(const ClusterView& view, NodeId node, const std::vector<LogHealth>& logs,
+              JsonObject* json) {
   uint64_t sequencers = 0;
   uint64_t leads = 0;
   uint64_t copies = 0;
   uint64_t lag = 0;
+  bool lag_known = view.HasAllLogs();
   for (const LogHealth& log : logs) {
     sequencers += Contains(client::NodesOf(log.sequencers), node);
     leads += Contains(client::NodesOf(log.sequencers), node) || log.leader == node;
@@ -52,12 +54,16 @@ void AddRoles(NodeId node, const std::vector<LogHealth>& logs, JsonObject* json)
       if (copy.replica.node != node) continue;
       ++copies;
       lag = std::max(lag, copy.lag);
+      lag_known = lag_known && copy.serves;
     }
   }
-  json->Number("sequencers", sequencers)
-      .Number("leads", leads)
-      .Number("copies", copies)
-      .Number("lag", lag);
+  const auto figure = [](uint64_t sum, bool known) {
+    return sum > 0 || known ? std::to_string(sum) : "null";
+  };
+  json->Raw("sequencers", figure(sequencers, view.HasAllLogs()))
+      .Raw("leads", figure(leads, view.HasAllLogs()))
+      .Raw("copies", figure(copies, view.HasAllLogs()))
+      .Raw("lag", figure(lag, lag_known));
 }
 
 std::string TlsJson(const server::TlsStatus& tls) {
@@ -78,10 +84,14 @@ std::string NodeJson(const ClusterView& view, NodeId number, const NodeView& nod
   json.Text("address", node.member.address).Bool("answers", node.answer.ok());
   json.Text("state", node.answer.ok() ? server::ToString(node.status.state) : "no answer");
   json.Text("problem", node.answer.ok() ? node.status.problem : Message(node.answer));
-  json.Bool("votes", Contains(client::NodesOf(view.voters.acceptors), node.status.identity.node) &&
-                         node.status.votes);
-  json.Bool("in_service", Contains(view.InService(), number));
-  AddRoles(number, logs, &json);
+  json.Bool("votes", Contains(client::NodesOf(view.voters.acceptors), number) &&
+                         (!node.answer.ok() || node.status.votes));
+  if (view.InService().empty() && !view.metastore.ok()) {
+    json.Raw("in_service", "null");
+  } else {
+    json.Bool("in_service", Contains(view.InService(), number));
+  }
+  AddRoles(view, number, logs, &json);
   if (node.answer.ok()) {
     const server::NodeStatus& status = node.status;
     json.Text("disk", server::HexIdText(status.identity.disk.value()));

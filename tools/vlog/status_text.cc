@@ -29,6 +29,7 @@ struct Part {
   uint64_t leads = 0;   // as their sequencer, or as an elected leader
   uint64_t copies = 0;  // of open segments
   uint64_t lag = 0;     // the worst of them
+  bool lag_known = true;
 };
 
 Part PartOf(NodeId node, const std::vector<LogHealth>& logs) {
@@ -40,6 +41,7 @@ Part PartOf(NodeId node, const std::vector<LogHealth>& logs) {
       if (copy.replica.node != node) continue;
       ++part.copies;
       part.lag = std::max(part.lag, copy.lag);
+      part.lag_known = part.lag_known && copy.serves;
     }
   }
   return part;
@@ -83,12 +85,16 @@ std::string NodeTable(const ClusterView& view, const std::vector<LogHealth>& log
   if (zoned) rows[0].insert(rows[0].begin() + 2, "ZONE");
   for (const auto& [number, node] : view.nodes) {
     Part part = PartOf(number, logs);
+    const auto figure = [&view](uint64_t sum) {
+      if (view.HasAllLogs()) return std::to_string(sum);
+      return sum > 0 ? absl::StrCat(sum, "+") : "?";
+    };
     Row row = {std::to_string(number.value()),
                node.member.address,
                "no answer",
                VotesIn(view, number) ? "yes" : "no",
-               std::to_string(part.leads),
-               std::to_string(part.copies),
+               figure(part.leads),
+               figure(part.copies),
                "?",
                "?",
                "?",
@@ -98,7 +104,7 @@ std::string NodeTable(const ClusterView& view, const std::vector<LogHealth>& log
       const server::NodeStatus& status = node.status;
       row[2] = server::ToString(status.state);
       if (!status.tls.cut_off.empty()) row[2] = "cut off";
-      row[6] = std::to_string(part.lag);
+      row[6] = part.lag == 0 && !part.lag_known ? "?" : figure(part.lag);
       row[7] = server::HexIdText(status.identity.disk.value());
       row[8] = std::to_string(status.identity.incarnation.value());
       row[9] = Text(status.uptime);
@@ -277,6 +283,7 @@ std::string StatusTable(const ClusterView& view, bool all_problems) {
                      Printable(MetastoreLine(view)) + "\n\n" + NodeTable(view, logs);
   text += MembershipText(view) + TlsText(view) + LargestLogsText(view);
   if (!view.whole.ok()) text += "partial view: " + Message(view.whole) + "\n";
+  if (!view.metastore.ok()) text += "the logs cannot be listed without the metastore\n";
   if (!logs.empty()) text += "\n" + LogTable(view, logs);
   uint64_t lacking = 0;
   for (const LogView& log : view.logs) {

@@ -163,6 +163,10 @@ class ElectingKind final : public LogletKind {
     StatusOr<CensusResult> census = co_await AskNodes(HomeCandidates(wanted), all);
     VLOG_CO_RETURN_IF_ERROR(census);
     wanted.zones = peers_.health().zones();
+    wanted.lack_room = request.lack_room;
+    // A node whose disk hangs answers, but stores nothing.
+    std::erase_if(census->nodes,
+                  [this](const auto& each) { return peers_.IsUnusable(each.first); });
     StatusOr<Home> home = ChooseHome(wanted, census->nodes);
     VLOG_CO_RETURN_IF_ERROR(home);
     Params to = RehomeRun::ParamsOf(*from, *home);

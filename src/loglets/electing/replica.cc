@@ -16,6 +16,14 @@ constexpr size_t kFitsEveryJournal = (4 << 20) - (64 << 10);
 // A replica that stored nothing and that nobody asked for so long is let go of.
 constexpr Duration kLinger = std::chrono::seconds(10);
 
+on_nodes::CommitWatch WatchOf(rpc::Peers& peers, const Params& params) {
+  std::vector<NodeId> voters;
+  for (const Member& member : params.members) {
+    if (member.votes) voters.push_back(member.replica.node);
+  }
+  return {peers, std::move(voters), params.write_quorum};
+}
+
 rpc::Message Only(Code code) {
   ReplicaReply reply;
   reply.word.code = code;
@@ -29,6 +37,7 @@ HostedReplica::HostedReplica(std::shared_ptr<ReplicaContext> context, LogletId i
       id_(std::move(id)),
       params_(std::move(params)),
       encoded_params_(EncodeParams(params_)),
+      commits_(WatchOf(context_->peers, params_)),
       asked_at_(Clock()) {
   const ReplicaKind& kind = context_->kind;
   std::unique_ptr<storage::StreamState> empty;
@@ -39,6 +48,7 @@ HostedReplica::HostedReplica(std::shared_ptr<ReplicaContext> context, LogletId i
     stream_ = stream->id;
     recovered = stream->state.get();
   } else {
+    last_leader_ = params_.first_leader;
     empty = kind.new_state();
     recovered = empty.get();
   }
@@ -135,6 +145,7 @@ Token HostedReplica::Expect(rpc::Responder respond, bool wants_proposal) {
   Asked& asked = asked_[token];
   asked.respond = std::move(respond);
   asked.wants_proposal = wants_proposal;
+  if (wants_proposal) ++writes_;
   return token;
 }
 
@@ -165,6 +176,7 @@ void HostedReplica::Append(ReplicaRequest request, rpc::Responder respond) {
       Answer({earlier, absl::UnknownError("superseded by a retry of the same append")});
     }
     Asked& asked = asked_[token];
+    ++writes_;
     asked.append = call;
     asked.batch = i;
     asked.first = first;

@@ -16,6 +16,7 @@
 #include "loglets/electing/replica_kind.h"
 #include "loglets/electing/wire.h"
 #include "loglets/host.h"
+#include "loglets/on_nodes/commit_watch.h"
 #include "loglets/on_nodes/feed.h"
 #include "loglets/on_nodes/patches.h"
 #include "loglets/open_questions.h"
@@ -31,6 +32,8 @@ struct ReplicaContext {
         peers(host.peers),
         kind(std::move(kind)),
         report(host.report),
+        elected(host.elected),
+        gave_up(host.gave_up),
         max_record_bytes(host.max_record_bytes),
         patches(host.env.scheduler(), host.journal),
         tasks(host.env.scheduler()),
@@ -43,6 +46,8 @@ struct ReplicaContext {
   rpc::Peers& peers;
   const ReplicaKind kind;
   const decltype(HostContext::report) report;
+  const decltype(HostContext::elected) elected;
+  const decltype(HostContext::gave_up) gave_up;
   const size_t max_record_bytes;
   on_nodes::Patches patches;
   async::TaskGroup tasks;  // those that read the journal
@@ -158,6 +163,9 @@ class HostedReplica : public on_nodes::FeedSource,
   void Tick();
   // That node is impaired, and the others can do without it.
   bool MustNotLead(NodeId leader) const;
+  // Notes a change of the leader, and ends a leadership that is of no use.
+  void JudgeLeader();
+  void WatchCommits();
   void SettleSoon();
   void Settle();
   void Persist(ReplicaCore::Persist persist);
@@ -194,6 +202,13 @@ class HostedReplica : public on_nodes::FeedSource,
   Instant seeks_successor_at_;  // Instant::Max(): it is asking
   NodeId last_leader_;
   bool leads_ = false;
+  on_nodes::CommitWatch commits_;
+  size_t writes_ = 0;  // the appends and seals in `asked_`
+  // In this leadership: no request has succeeded yet; the last append was refused for lack of
+  // space.
+  bool unproven_ = true;
+  bool refused_ = false;
+  bool told_full_ = false;  // the core may take a member for full
   std::weak_ptr<on_nodes::Feed> feed_;
   Instant asked_at_;  // when it was last asked anything
 

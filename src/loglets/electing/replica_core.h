@@ -33,6 +33,8 @@ using CallId = uint64_t;   // of one request to a peer; chosen by the core, neve
 using ReplyTo = uint64_t;  // of one request of a peer; chosen by the shell
 using Token = uint64_t;    // of one request of a client; chosen by the shell
 
+inline constexpr Duration kLastChoiceFor = std::chrono::seconds(30);
+
 // A message between replicas. `bodies` are bodies of batches as they lie; the header holds their
 // sizes and checksums, and whoever decodes the header verifies them. A received message has all
 // bodies joined in one piece, or none.
@@ -126,7 +128,8 @@ class ReplicaCore {
   // The host of `node` refuses connections or is silent. If it led, an election begins; the sign
   // may be wrong, so the others are asked as ever.
   virtual void NodeGone(NodeId, Instant) {}
-  // Clients cannot use this node, and the others can do without it. REQUIRES: it leads.
+  // Clients cannot use this node, and the others can do without it. It is the last choice in the
+  // elections of the next kLastChoiceFor. REQUIRES: it leads.
   virtual void Abdicate(Instant /*now*/) {}
 
   // --- What became of effects ---
@@ -176,6 +179,10 @@ class ReplicaCore {
   // Durable entries that are kept in memory for lagging replicas.
   virtual size_t cached_bytes() const { return 0; }
   virtual void DropCache() {}
+  // Of a leader: changes while entries reach a quorum, also old ones that a follower has missed.
+  virtual uint64_t progress() const { return applied_end().value(); }
+  // Tells a leader whether a member's node reports a full disk.
+  virtual void SetFull(NodeId /*node*/, bool /*full*/) {}
 };
 
 }  // namespace vlog::loglets::electing

@@ -125,14 +125,36 @@ Task<void> HostedReplica::SeekSuccessor(std::shared_ptr<HostedReplica> self) {
   self->SettleSoon();
 }
 
-void HostedReplica::Settle() {
-  if (ended()) return;
-  FollowRoundTrip();
+void HostedReplica::WatchCommits() {
+  const NodeId self = context_->self().node;
+  const bool leads = core_->leader() == self && !core_->seal_applied();
+  const bool full = (leads_ || refused_) && !context_->journal.full().ok();
+  unproven_ = unproven_ || !leads;
+  refused_ = refused_ && leads && full;
+  const bool waits = leads && (writes_ > 0 || refused_ || (unproven_ && !asked_.empty()));
+  const bool stalled = commits_.Look(waits, core_->progress(), Clock()) &&
+                       std::ranges::count(params_.members, true, &Member::serves) >= 2;
+  if (stalled) core_->Abdicate(Clock());
+  // A protocol may step down by itself when its disk refuses a record.
+  const bool left = full && leads_ && core_->leader() != self && !core_->sealed();
+  if ((stalled || left) && context_->gave_up) context_->gave_up(id_);
+}
+
+void HostedReplica::JudgeLeader() {
   const NodeId leader = core_->leader();
+  rpc::Detector& detector = context_->peers.health().detector();
+  const bool leads = leader == context_->self().node;
   // Collecting records can make a node late, and it would then seem to have been slow already.
-  if (core_->taking_over() || (leader == context_->self().node && leader != last_leader_))
-    context_->peers.health().detector().TookOver(last_leader_, Clock());
+  if (core_->taking_over() || (leads && leader != last_leader_))
+    detector.TookOver(last_leader_, Clock());
+  if (leads && leader != last_leader_ && !core_->seal_applied() && context_->elected)
+    context_->elected(id_, last_leader_);
   if (leader != NodeId()) last_leader_ = leader;
+  if (leads && (std::exchange(told_full_, detector.disk_trouble()) || told_full_)) {
+    for (const Member& member : params_.members)
+      core_->SetFull(member.replica.node, detector.Of(member.replica.node).load.full);
+  }
+  WatchCommits();
   if (MustNotLead(core_->leader())) {
     // Followers do not wait for silence, because the leader's backlog may arrive for long.
     if (last_leader_ != context_->self().node) {
@@ -142,6 +164,12 @@ void HostedReplica::Settle() {
       context_->tasks.Spawn(SeekSuccessor(shared_from_this()));
     }
   }
+}
+
+void HostedReplica::Settle() {
+  if (ended()) return;
+  FollowRoundTrip();
+  JudgeLeader();
   ReplicaCore::Output output = core_->TakeOutput();
   for (ReplicaCore::Persist& persist : output.persist) Persist(std::move(persist));
   for (ReplicaCore::Send& send : output.send) Send(std::move(send));
@@ -155,6 +183,8 @@ void HostedReplica::Settle() {
   for (const std::string& what : output.odd) {
     if (context_->report) context_->report(id_, what);
   }
+  // The output may have ended the wait for a commit.
+  if (writes_ == 0 && !refused_ && !unproven_) (void)commits_.Look(false, 0, Clock());
   if (!waiters_.empty()) TellWaiters();
   const bool led = std::exchange(leads_, core_->leader() == context_->self().node);
   if (const auto feed = feed_.lock()) {
@@ -264,6 +294,11 @@ void HostedReplica::Answer(const electing::Answer& answer) {
   if (it == asked_.end()) return;
   Asked asked = std::move(it->second);
   asked_.erase(it);
+  if (asked.append != nullptr || asked.wants_proposal) {
+    --writes_;
+    refused_ = absl::IsResourceExhausted(answer.result.status());
+  }
+  unproven_ = unproven_ && !answer.result.ok();
   Code code = CodeOf(answer.result.status());
   Offset offset = answer.result.ok() ? *answer.result : Offset();
   ReplicaReply reply;
@@ -285,7 +320,7 @@ void HostedReplica::Answer(const electing::Answer& answer) {
 }
 
 void HostedReplica::Arm() {
-  Instant next = core_->next_tick();
+  Instant next = std::min(core_->next_tick(), commits_.next());
   if (next >= armed_ || queued_) return;
   armed_ = next;
   auto tick = [weak = weak_from_this(), next] {

@@ -172,6 +172,10 @@ void ReplicaHost::Route(Verb verb, const rpc::Request& in, ReplicaRequest reques
                copies_->Find(request.loglet) != nullptr;
   Status takes = known ? absl::OkStatus() : context_.Takes(in, request.loglet);
   if (!takes.ok()) return respond(takes);
+  size_t copied = 0;
+  for (const Batch& batch : request.batches) copied += batch.body.size();
+  if (verb == kFillVerb || verb == kPatchVerb) takes = context_.CheckCopyRoom(copied);
+  if (!takes.ok()) return respond(takes);
   if (verb == kFillVerb) return copies_->Fill(std::move(request), std::move(respond));
   bool is_copy = IsCopy(request.loglet);
   if (verb == kPatchVerb) {

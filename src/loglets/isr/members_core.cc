@@ -2,6 +2,7 @@
 
 #include <absl/strings/str_cat.h>
 #include <algorithm>
+#include <tuple>
 
 namespace vlog::loglets::isr {
 namespace {
@@ -45,9 +46,11 @@ StatusOr<sequencer::Copies> ChooseMembers(const sequencer::Wanted& wanted,
   auto out_of_sync = std::stable_partition(candidates.begin(), candidates.end(), [&](NodeId node) {
     return wished || IsInSync(node, census);
   });
-  // If the minimum needs one of the others, a slow node is better than one that stores nothing.
-  std::stable_partition(out_of_sync, candidates.end(),
-                        [&](NodeId node) { return !census.at(node).full; });
+  // If the minimum needs one of the others, a slow node is better than one that stores nothing. A
+  // member has failed just now, while the complaint about another node may be outdated.
+  std::ranges::stable_sort(out_of_sync, candidates.end(), {}, [&](NodeId node) {
+    return std::tuple(census.at(node).full, census.at(node).impaired, wanted.HoldsAll({node}));
+  });
   candidates.resize(std::min(
       candidates.size(), std::max(least, static_cast<size_t>(out_of_sync - candidates.begin()))));
   if (candidates.size() < least) {

@@ -27,6 +27,8 @@ struct NodeAnswer {
   std::vector<std::string> added_types = {};  // as HostContext's
   bool isolated = false;                      // it hears no majority of the voters
   std::vector<NodeId> unheard = {};           // by it; only loglets with elections ask
+  bool gave_up = false;  // it has just given up as a sequencer, so it is the last choice for one
+  uint64_t copy_room = UINT64_MAX;  // as HostContext's; only log servers tell it
 };
 // The nodes that have answered.
 using Census = std::map<NodeId, NodeAnswer>;

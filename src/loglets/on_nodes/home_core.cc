@@ -22,13 +22,15 @@ bool Serves(const Census& answers, const Replica& replica) {
 std::string WhyLeave(const HomeWanted& wanted, const Census& answers, const Replica& replica) {
   if (!answers.contains(replica.node)) return wanted.replace_silent ? "does not answer" : "";
   if (!Serves(answers, replica)) return "has another disk";
+  if (Contains(wanted.lack_room, replica.node)) return "has no room for the missing records";
   return Contains(wanted.in_service, replica.node) ? "" : "is not in service";
 }
 
 // Among the nodes without a copy that could take one.
 NodeChoice SparesOf(const HomeWanted& wanted, const Census& answers) {
   auto fitness = [&](NodeId node) {
-    return FitIf(answers.contains(node) && !answers.at(node).full && !HasCopy(wanted, node));
+    return FitIf(answers.contains(node) && !answers.at(node).full && !HasCopy(wanted, node) &&
+                 !Contains(wanted.lack_room, node));
   };
   return {HomeCandidates(wanted), fitness,       wanted.zones,
           wanted.preferred,       wanted.spread, wanted.most_per_zone};
@@ -46,7 +48,8 @@ std::optional<Replica> SuccessorOf(const HomeWanted& wanted, const Census& answe
                                    const std::vector<Replica>& all, const Replica& replica) {
   auto known = answers.find(replica.node);
   bool other_disk = known != answers.end() && known->second.disk != replica.disk;
-  if (other_disk && Contains(wanted.in_service, replica.node)) {
+  if (other_disk && Contains(wanted.in_service, replica.node) &&
+      !Contains(wanted.lack_room, replica.node)) {
     return Replica{replica.node, known->second.disk};
   }
   std::vector<NodeId> others = NodesOf(all);

@@ -23,6 +23,7 @@ struct HomeWanted {
   Zones zones = {};
   size_t most_per_zone = 0;  // no spare makes a zone hold more; 0: no limit
   uint64_t spread = 0;
+  std::vector<NodeId> lack_room = {};  // as RehomeRequest's
 };
 
 struct Home {

@@ -153,6 +153,8 @@ rpc::Message Encode(const NodeAnswer& answer) {
   out.set_incarnation(answer.incarnation.value());
   out.set_full(answer.full);
   out.set_isolated(answer.isolated);
+  out.set_gave_up(answer.gave_up);
+  if (answer.copy_room != UINT64_MAX) out.set_copy_room(answer.copy_room);
   for (const NodeId node : answer.unheard) out.add_unheard(node.value());
   for (NodeId node : answer.laggards) out.add_laggards(node.value());
   for (const std::string& type : answer.added_types) out.add_added_types(type);
@@ -166,6 +168,8 @@ StatusOr<NodeAnswer> DecodeNodeAnswer(const std::string& header) {
   for (uint64_t node : in.laggards()) answer.laggards.emplace_back(node);
   answer.added_types.assign(in.added_types().begin(), in.added_types().end());
   answer.isolated = in.isolated();
+  answer.gave_up = in.gave_up();
+  if (in.has_copy_room()) answer.copy_room = in.copy_room();
   for (const uint64_t node : in.unheard()) answer.unheard.emplace_back(node);
   return answer;
 }

@@ -35,7 +35,7 @@ void ElectionCore::Rearm(Instant now, Duration rest) {
   rest_ = rest;
   auto spread = static_cast<uint64_t>((options_.silence_max - options_.silence_min).count());
   Duration more(static_cast<int64_t>(random_() % (spread + 1)));
-  deadline_ = now + (rest + patience_ * (options_.silence_min + more));
+  deadline_ = now + (rest + Aside(now) + patience_ * (options_.silence_min + more));
   probing_ = false;
 }
 
@@ -48,7 +48,7 @@ void ElectionCore::Hurry(int turn, Instant now) {
 
 // If the one before comes to nothing.
 void ElectionCore::ArmProbe(Instant now) {
-  if (hurries_ == 0) return Rearm(now);
+  if (hurries_ == 0 || stands_aside(now)) return Rearm(now);
   --hurries_;
   auto jitter = static_cast<uint64_t>(options_.turn.count() / 4);
   deadline_ = now + (turn_ * options_.turn + Duration(static_cast<int64_t>(random_() % jitter)));
@@ -74,7 +74,7 @@ void ElectionCore::Stop() {
 
 void ElectionCore::CapDeadline(Instant now) {
   if (deadline_ == Instant::Max()) return;
-  deadline_ = std::min(deadline_, now + (rest_ + patience_ * options_.silence_max));
+  deadline_ = std::min(deadline_, now + (rest_ + Aside(now) + patience_ * options_.silence_max));
 }
 
 void ElectionCore::BeginProbe(bool own_vote, Instant now) {

@@ -36,6 +36,9 @@ class ElectionCore {
   // The clock runs from now on, unless it does.
   void Wake(Instant now);
   void Stop();
+  // Until then, each election begins without this replica.
+  void StandAside(Instant until) { aside_until_ = until; }
+  bool stands_aside(Instant now) const { return now < aside_until_; }
   // The options have changed: a running timer must not be longer than they allow.
   void CapDeadline(Instant now);
 
@@ -60,6 +63,9 @@ class ElectionCore {
 
  private:
   void ArmProbe(Instant now);
+  Duration Aside(Instant now) const {
+    return stands_aside(now) ? 2 * options_.silence_max : Duration(0);
+  }
 
   const Group& group_;
   const PaxosOptions& options_;
@@ -70,6 +76,7 @@ class ElectionCore {
   Ballot leader_;
   Instant heard_at_;
   Instant receiving_until_;
+  Instant aside_until_;
   Duration rest_{0};
   int hurries_ = 0;  // probes that do not wait for silence
   int turn_ = 0;     // of this replica among those that are left

@@ -46,7 +46,8 @@ void PaxosCore::NodeGone(NodeId node, Instant now) {
 
 void PaxosCore::Abdicate(Instant now) {
   proposer_.Resign();
-  election_.Rearm(now + options_.silence_max);
+  election_.StandAside(now + electing::kLastChoiceFor);
+  election_.Rearm(now);
 }
 
 void PaxosCore::BeginBallot(Instant now) {
@@ -62,7 +63,7 @@ void PaxosCore::Campaign(bool at_once, Instant now) {
   bool serves = group_.members[group_.self].serves;
   bool busy = proposer_.state() != ProposerCore::State::kIdle || leader_alive(now);
   if (!log_.applied().sealed()) election_.Wake(now);
-  if (serves && at_once && !busy && !log_.applied().sealed()) {
+  if (serves && at_once && !busy && !election_.stands_aside(now) && !log_.applied().sealed()) {
     // After the first ballot there may be a leader whose heartbeats are only late at this replica.
     if (highest_seen_.none()) {
       BeginBallot(now);

@@ -36,6 +36,7 @@ class PaxosReplica final : public electing::ReplicaCore {
   void Campaign(bool at_once, Instant now) override { core_.Campaign(at_once, now); }
   void NodeGone(NodeId node, Instant now) override { core_.NodeGone(node, now); }
   void Abdicate(Instant now) override { core_.Abdicate(now); }
+  uint64_t progress() const override { return core_.proposer().progress(); }
   void Persisted(Ticket ticket, Instant now) override { core_.Persisted(ticket, now); }
   void Refused(Ticket ticket, Instant now) override { core_.Refused(ticket, now); }
   void Loaded(uint64_t id, StatusOr<std::vector<storage::Entry>> entries, Instant now) override;

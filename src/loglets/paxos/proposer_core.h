@@ -69,6 +69,12 @@ class ProposerCore {
   void Append(Batch batch, electing::Token token, Instant now);
   void CheckTail(electing::Token token);
   void Seal(std::string proposal, electing::Token token);
+  // Grows while commands are chosen, or a member learns older ones.
+  uint64_t progress() const {
+    uint64_t sum = log_.chosen().slot.value();
+    for (const PeerFlow& flow : flows_) sum += flow.reported().slot.value();
+    return sum;
+  }
 
   // --- What happens to it ---
   void OnReply(size_t member, uint64_t tag, const StatusOr<Reply>& reply, Instant now);

@@ -32,17 +32,20 @@ void FollowerFlow::OnReply(CallId call, const AppendReply& reply, const RaftLog&
     return;
   }
   heard_at_ = now;
-  if (std::exchange(errors_, 0) > 0) not_before_ = now;
+  if (std::exchange(errors_, 0) > 0 && !full()) not_before_ = now;
   acked_round_ = std::max(acked_round_, sent->round);
   borne_.Agreed(reply.rest);
   sealed_ = sealed_ || reply.sealed;
-  full_ = reply.code == Code::kFull || (full_ && !(reply.code == Code::kOk && sent->entries));
   if (reply.code == Code::kOk) {
+    if (sent->entries) refusals_ = 0;
     OnAgreed(*sent, reply, log);
   } else if (reply.code == Code::kNo) {
     OnConflict(*sent, reply, log, now);
   } else {
-    Retreat(*sent, now + options_.retry);
+    // What is refused together counts once.
+    if (refusals_ == 0 || now >= not_before_) refusals_ = std::min(refusals_ + 1, 5U);
+    refused_at_ = now;
+    Retreat(*sent, now + Backoff{options_.retry, 16 * options_.retry}.After(refusals_));
   }
 }
 

@@ -104,6 +104,9 @@ Instant FollowerFlow::HeartbeatDue(const Leader& leader) const {
 
 // Who does not answer is not tried more often than the others while the loglet rests.
 Instant FollowerFlow::WorkDue(const Leader& leader) const {
+  // A move up frees space, and a seal may use the room that a full disk keeps.
+  if (stays_full() && !leader.urgent && leader.log.state().TermAt(match_))
+    return std::max(not_before_, refused_at_ + options_.full_retry);
   bool silent = errors_ > 0 || state_ == State::kLost;
   Duration rest = Pause(leader);
   return silent && rest > Duration(0) ? std::max(not_before_, last_sent_ + rest) : not_before_;
@@ -141,7 +144,8 @@ AppendRequest FollowerFlow::Begin(const Leader& leader, Index prev, Instant now)
 
 void FollowerFlow::Fill(const Leader& leader, AppendRequest* request) {
   size_t bytes = 0;
-  while (next_ <= leader.last_sendable && request->entries.size() < kMaxEntries) {
+  const size_t most = full() ? 1 : kMaxEntries;
+  while (next_ <= leader.last_sendable && request->entries.size() < most) {
     // What was read back comes first even if the cache has it too: it must not outlive its place.
     bool read = !loaded_.empty();
     const RaftLog::Cached* cached = read ? nullptr : leader.log.Find(next_);

@@ -40,6 +40,7 @@ struct FlowOptions {
   Duration commit_delay = std::chrono::milliseconds(2);
   // After an error and of a full disk; longer while errors go on.
   Duration retry = std::chrono::milliseconds(30);
+  Duration full_retry = std::chrono::seconds(30);  // while its node says that the disk is full
   Duration lost_retry = std::chrono::milliseconds(500);  // of a replica that is not one any more
   Duration distance{0};                                  // see SendWindow
 };
@@ -97,7 +98,10 @@ class FollowerFlow {
     return errors_ == 0 && now < heard_at_ + patience;
   }
   // Its disk refused the last entries.
-  bool full() const { return full_; }
+  bool full() const { return refusals_ > 0; }
+  void SetReportedFull(bool full) { reported_full_ = full; }
+  // And its node says that the disk is still full.
+  bool stays_full() const { return full() && reported_full_; }
   // What it needs cannot be read back here: somebody else should lead.
   bool unreadable() const { return unreadable_; }
   size_t bytes_in_memory() const { return loaded_bytes_; }
@@ -129,7 +133,7 @@ class FollowerFlow {
   // When more entries may be sent. What waits for room is not due: a clock that is always
   // late would leave no time for the answers.
   Instant RoomAt(const Leader& leader) const {
-    return bytes_ < options_.window_bytes && !load_
+    return bytes_ < options_.window_bytes && !load_ && (!full() || with_entries_ == 0)
                ? window_.OpensAt(with_entries_, leader.distance)
                : Instant::Max();
   }
@@ -162,7 +166,9 @@ class FollowerFlow {
   Instant heard_at_;
   electing::BorneSilence borne_;
   bool sealed_ = false;
-  bool full_ = false;
+  uint32_t refusals_ = 0;  // since it last took entries; meanwhile it gets one at a time
+  Instant refused_at_;
+  bool reported_full_ = false;
   bool unreadable_ = false;
 
   // Read back from the journal for a follower that is far behind; begins at next_.

@@ -88,6 +88,8 @@ void RaftCore::ResetElection(Instant now) {
     auto jitter = static_cast<uint64_t>(options_.election_turn.count() / 4);
     wait = turn_ * options_.election_turn + Duration(static_cast<int64_t>(random_() % jitter));
   }
+  if (now < last_choice_until_)
+    aside_until_ = std::max(aside_until_, now + 2 * options_.election_max);
   election_at_ = std::max(now + wait, aside_until_);
 }
 
@@ -239,6 +241,17 @@ void RaftCore::Loaded(uint64_t id, StatusOr<std::vector<storage::Entry>> entries
 void RaftCore::StandAside(Duration pause, Instant now) {
   aside_until_ = now + pause;
   StepDown(now);
+}
+
+void RaftCore::Abdicate(Instant now) {
+  last_choice_until_ = now + electing::kLastChoiceFor;
+  StandAside(options_.longest_aside(), now);
+}
+
+void RaftCore::SetFull(NodeId node, bool full) {
+  for (auto& [replica, flow] : flows_) {
+    if (replica.node == node) flow.SetReportedFull(full);
+  }
 }
 
 size_t RaftCore::bytes_in_memory() const {

@@ -96,7 +96,8 @@ class RaftCore {
   void Trim(Offset to, Token token, Instant now);
   void Campaign(bool at_once, Instant now);
   void NodeGone(NodeId node, Instant now);
-  void Abdicate(Instant now) { StandAside(options_.longest_aside(), now); }
+  void Abdicate(Instant now);
+  void SetFull(NodeId node, bool full);
   void Persisted(Ticket ticket, Instant now);
   void Refused(Ticket ticket, Instant now);
   void Loaded(uint64_t id, StatusOr<std::vector<storage::Entry>> entries, Instant now);
@@ -106,6 +107,7 @@ class RaftCore {
   Role role() const { return role_; }
   Term term() const { return log_.hard().term; }
   NodeId leader() const { return leader_; }  // node 0: nobody it knows of
+  uint64_t progress() const;
   const RaftLog& log() const { return log_; }
   const AppliedState& applied() const { return log_.state().log().applied(); }
   bool sealed() const { return applied().sealed(); }
@@ -196,6 +198,7 @@ class RaftCore {
   Instant now_;                           // of the last step
   Instant election_at_ = Instant::Max();  // of a follower or candidate
   Instant aside_until_;                   // others are to lead, if they can
+  Instant last_choice_until_;             // each election begins without this replica
   std::optional<Instant> heard_leader_at_;
   Duration leader_rests_{0};  // silence that it announced, beyond the usual
   int hurries_ = 0;           // so many campaigns wait for their turn only, not for silence

@@ -10,7 +10,8 @@ FollowerFlow::Leader RaftCore::View(const FollowerFlow& flow) const {
   Index sendable = log_.disk_suspect() ? log_.durable() : log_.last();
   bool urgent = log_.state().log().sealed() && !sealed();
   bool silent = now_ - std::max(flow.heard_at(), leader_since_) >= options_.silent_after;
-  bool quiet = sealed() && log_.commit() == log_.last() && (flow.sealed() || silent);
+  bool quiet =
+      sealed() && log_.commit() == log_.last() && (flow.sealed() || flow.stays_full() || silent);
   return {log_,     term(),
           sendable, rounds_.round(),
           urgent,   quiet,
@@ -70,6 +71,13 @@ void RaftCore::CountCopies() {
   } else if (!disk_behind_since_) {
     disk_behind_since_ = now_;
   }
+}
+
+// Uncommitted entries on a minority are no progress.
+uint64_t RaftCore::progress() const {
+  uint64_t sum = log_.commit().value();
+  for (const auto& [replica, flow] : flows_) sum += std::min(flow.match(), log_.commit()).value();
+  return sum;
 }
 
 void RaftCore::ConfirmRounds() {

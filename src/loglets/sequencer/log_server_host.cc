@@ -51,7 +51,7 @@ void LogServerHost::Register(rpc::Method method, rpc::Access access, rpc::Handle
   context_.dispatcher.Register(method, access, std::move(handler));
 }
 
-void LogServerHost::Start(std::function<std::vector<NodeId>()> laggards) {
+void LogServerHost::Start(std::function<void(on_nodes::NodeAnswer*)> complete) {
   DropDead();  // what a crash left of what was dropped
   Register(kStoreMethod, rpc::Access::kNode, [this](rpc::Request in, rpc::Responder respond) {
     const NodeId local = in.peer != nullptr && in.peer->local ? in.peer->node : NodeId();
@@ -96,12 +96,13 @@ void LogServerHost::Start(std::function<std::vector<NodeId>()> laggards) {
   });
   Register(
       kNodeMethod, rpc::Access::kNode,
-      [this, laggards = std::move(laggards)](rpc::Request, rpc::Responder respond) {
+      [this, complete = std::move(complete)](rpc::Request, rpc::Responder respond) {
         const rpc::Identity& self = context_.peers.identity();
         on_nodes::NodeAnswer answer{self.disk, self.incarnation, !context_.journal.full().ok()};
         answer.added_types = context_.added_types;
         answer.isolated = !context_.peers.HearsMajority();
-        if (laggards) answer.laggards = laggards();
+        if (context_.copy_room) answer.copy_room = context_.copy_room();
+        if (complete) complete(&answer);
         respond(Encode(answer));
       });
 }
@@ -146,6 +147,8 @@ void LogServerHost::ServeCopy(const rpc::Request& in, rpc::Responder respond) {
   const bool urgent = !request->request.proposal.empty() || copy_gate_->Ignores(in.payload.size());
   auto serve = [this, in, request = std::move(request)](rpc::Responder admitted) mutable {
     const bool patch = in.method == kPatchMethod;
+    const size_t copied = patch || request->request.moved ? in.payload.size() : 0;
+    if (Status room = context_.CheckCopyRoom(copied); !room.ok()) return admitted(room);
     if (patch && dead().Contains(request->loglet)) return admitted(GoneRead());
     if (patch && IsVacant(request->loglet)) return admitted(GoneRead(ReadCode::kWrongDisk));
     Serve(in, std::move(request), patch ? &ServedLoglet::Patch : &ServedLoglet::Repair,

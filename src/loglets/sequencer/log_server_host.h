@@ -29,8 +29,8 @@ class LogServerHost {
   explicit LogServerHost(HostContext context);
   ~LogServerHost();
 
-  // `laggards`: as on_nodes::NodeAnswer's. May be null.
-  void Start(std::function<std::vector<NodeId>()> laggards = nullptr);
+  // `complete` adds what the node's sequencers know to its answer to a census. May be null.
+  void Start(std::function<void(on_nodes::NodeAnswer*)> complete = nullptr);
   // Later requests are refused; those that wait for news are told how it stands.
   Task<void> Stop();
   // As KindHost::Drop().

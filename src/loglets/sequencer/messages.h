@@ -50,6 +50,7 @@ struct RepairRequest {
   std::string proposal;
   Offset known_tail;                 // K, never the sealed tail T
   std::vector<PlacedBatch> batches;  // consecutive, whole, with their old boundaries
+  bool moved = false;                // by re-replication, which must leave room for appends
 };
 
 // Gives up all below `to`. Works on a sealed loglet.

@@ -8,9 +8,9 @@ namespace {
 
 on_nodes::HomeWanted CopiesOf(const HomeWanted& wanted) {
   size_t least = wanted.from.min_in_sync > 0 ? 1 : wanted.from.write_quorum;
-  return {wanted.from.replicas,  least,         wanted.in_service, wanted.preferred,
-          wanted.replace_silent, wanted.resize, wanted.zones,      wanted.most_per_zone,
-          wanted.spread};
+  return {wanted.from.replicas,  least,           wanted.in_service, wanted.preferred,
+          wanted.replace_silent, wanted.resize,   wanted.zones,      wanted.most_per_zone,
+          wanted.spread,         wanted.lack_room};
 }
 
 }  // namespace

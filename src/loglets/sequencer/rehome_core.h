@@ -22,6 +22,7 @@ struct HomeWanted {
   Zones zones = {};
   size_t most_per_zone = 0;
   uint64_t spread = 0;
+  std::vector<NodeId> lack_room = {};
 };
 
 // As on_nodes::Home.

@@ -333,6 +333,8 @@ void RehomeRun::Send(RepairCore::Write write) {
     self->Moved();
   };
   ++transfers_;
+  // A writer may wait for what the seal could not bring to the segment's own replicas.
+  write.request.moved = !session_->urgent() || home_.comes[write.server];
   client_->Ask(write.server, kRepairMethod, write.request, timeout(), std::move(answered));
 }
 

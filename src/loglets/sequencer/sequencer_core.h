@@ -127,6 +127,17 @@ class SequencerCore {
   void Release();
 
   void Tick(Instant now);
+  // Whether batches wait that a successor might commit. An in-sync set has its own rule for space.
+  bool stalls() const {
+    return state_ == State::kRunning && log_.waiting() &&
+           (params_.min_in_sync == 0 || !lacks_room());
+  }
+  // Stops without a drain, whose bound a hung disk would stretch. REQUIRES: stalls().
+  void GiveUp(Instant now) {
+    GiveUpWaiting(now);
+    drain_until_ = now;
+    Settle(now);
+  }
   // When Tick() has something to do next.
   Instant next_tick() const;
 

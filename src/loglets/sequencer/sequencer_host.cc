@@ -15,7 +15,7 @@ constexpr Duration kStopPoll = std::chrono::milliseconds(5);
 // A log server that is silent for so long is not reached.
 constexpr Duration kReach = std::chrono::milliseconds(400);
 
-// Long enough for the successor of an in-sync set to be chosen.
+// Long enough for the successor to be chosen.
 constexpr Duration kLagMemory = std::chrono::seconds(5);
 
 SequencerId Self(const HostContext& context) {
@@ -234,16 +234,20 @@ Task<void> SequencerHost::AnswerReach(Params params, rpc::Responder respond) {
 
 // ---- the end of a life ----
 
-std::vector<NodeId> SequencerHost::Laggards() const {
-  Duration memory = context_.peers.round_trip().Operation(kLagMemory);
-  std::vector<NodeId> nodes;
+void SequencerHost::TellStalls(on_nodes::NodeAnswer* answer) const {
+  const Duration memory = context_.peers.round_trip().Operation(kLagMemory);
+  const Instant now = context_.env.scheduler().Now();
   for (auto [node, when] : lagged_at_) {
-    if (context_.env.scheduler().Now() - when < memory) nodes.push_back(node);
+    if (now - when < memory) answer->laggards.push_back(node);
   }
-  return nodes;
+  answer->gave_up = gave_up_at_ && now - *gave_up_at_ < memory;
 }
 
 void SequencerHost::SealWanted(const LogletId& id) {
+  if (sequencers_.at(id)->gave_up()) {
+    gave_up_at_ = context_.env.scheduler().Now();
+    if (context_.gave_up) context_.gave_up(id);
+  }
   for (NodeId node : sequencers_.at(id)->core().laggards()) {
     lagged_at_[node] = context_.env.scheduler().Now();
   }

@@ -53,8 +53,8 @@ class SequencerHost final : public SequencerOwner {
   // As KindHost::Forget().
   void Forget(const LogletId& id);
   std::vector<HostedLoglet> Loglets() const;
-  // As on_nodes::NodeAnswer::laggards.
-  std::vector<NodeId> Laggards() const;
+  // Fills in the laggards, and whether a sequencer has given up.
+  void TellStalls(on_nodes::NodeAnswer* answer) const;
 
  private:
   void Append(rpc::Request in, rpc::Responder respond);
@@ -84,6 +84,7 @@ class SequencerHost final : public SequencerOwner {
   std::map<LogletId, std::shared_ptr<SealRun>> seals_;
   const std::shared_ptr<size_t> pull_sessions_ = std::make_shared<size_t>(0);
   std::map<NodeId, Instant> lagged_at_;
+  std::optional<Instant> gave_up_at_;
   std::shared_ptr<Routers> routers_;
   // By protocol, so that its stalls do not delay the failovers of other types.
   std::map<std::string, GrowingBound> commit_bounds_;

@@ -21,7 +21,7 @@ class SequencerKindHost final : public KindHost {
             std::move(protocols)) {}
 
   Task<Status> Start() override {
-    log_servers_.Start([this] { return sequencers_.Laggards(); });
+    log_servers_.Start([this](on_nodes::NodeAnswer* answer) { sequencers_.TellStalls(answer); });
     sequencers_.Start();
     co_return absl::OkStatus();
   }

@@ -14,6 +14,14 @@ namespace {
 // Nobody waits for it: the sequencer itself wants the loglet sealed.
 constexpr HandOverToken kOwnWish = 0;
 
+on_nodes::CommitWatch WatchOf(rpc::Peers& peers, const Params& params) {
+  std::vector<NodeId> nodes;
+  nodes.reserve(params.replica_count());
+  for (const Replica& replica : params.replicas) nodes.push_back(replica.node);
+  const bool in_sync = params.min_in_sync > 0;
+  return {peers, std::move(nodes), in_sync ? params.min_in_sync : params.write_quorum, in_sync};
+}
+
 }  // namespace
 
 SequencerLife::SequencerLife(env::Env& env, rpc::Peers& peers, LogletId id, Params params,
@@ -26,8 +34,10 @@ SequencerLife::SequencerLife(env::Env& env, rpc::Peers& peers, LogletId id, Para
       timing_(timing),
       owner_(owner),
       core_(std::move(params), options),
+      commits_(WatchOf(peers, core_.params())),
       owner_proof_(core_.params().owned() ? OwnerProof(core_.params()) : ""),
       links_(core_.params().replica_count()) {
+  core_.ShareCommitBound(&peers_.commit_bound());
   for (size_t server = 0; server < links_.size(); ++server) {
     links_[server].channel = peers_.To(core_.params().replicas[server].node);
   }
@@ -200,6 +210,10 @@ void SequencerLife::Settle() {
   if (ended_) return;
   FollowLoad();
   ReleaseHeld();
+  if (commits_.Look(core_.stalls(), core_.committed().value(), Now())) {
+    gave_up_ = true;
+    core_.GiveUp(Now());
+  }
   if (core_.successor_wanted() && !std::exchange(successor_asked_, true)) {
     core_.HandOverTo(std::string(), kOwnWish, Now());
   }
@@ -267,7 +281,7 @@ void SequencerLife::Answer(SequencerCore::HandedOver handed_over) {
 }
 
 void SequencerLife::Arm() {
-  Instant next = core_.next_tick();
+  Instant next = std::min(core_.next_tick(), commits_.next());
   if (!held_.empty()) {
     next = std::min({next, held_.front().since + timing().hold, *outage_ + timing().outage});
   }
@@ -279,11 +293,6 @@ void SequencerLife::Arm() {
     if (self == nullptr || self->ended_ || self->armed_ != next) return;
     self->FollowLoad();
     self->armed_ = Instant::Max();
-    // More time does not help against a partition.
-    auto heard = [&self](const Replica& each) { return self->peers_.Hears(each.node); };
-    const Params& params = self->core_.params();
-    bool connected = std::ranges::count_if(params.replicas, heard) >= params.write_quorum;
-    self->core_.ShareCommitBound(connected ? self->commit_bound_ : nullptr);
     self->core_.Tick(self->Now());
     self->Settle();
   };

@@ -14,6 +14,7 @@
 #include "async/event.h"
 #include "base/round_trip.h"
 #include "loglets/cache_budget.h"
+#include "loglets/on_nodes/commit_watch.h"
 #include "loglets/open_questions.h"
 #include "loglets/sequencer/pull.h"
 #include "loglets/sequencer/sequencer_core.h"
@@ -80,7 +81,7 @@ class SequencerLife : public std::enable_shared_from_this<SequencerLife> {
   // A protocol routes its batches. `bound` outlives it. REQUIRES: before anything else.
   void LetRoute(std::function<void(StoreRequest)> route, GrowingBound* bound) {
     route_ = std::move(route);
-    commit_bound_ = bound;
+    core_.ShareCommitBound(bound);
   }
   void OnRoutedWord(size_t server, const ServerWord& word);
   // Connects to the log servers now.
@@ -100,6 +101,8 @@ class SequencerLife : public std::enable_shared_from_this<SequencerLife> {
   // Nobody waits for an answer.
   bool idle() const { return appends_.empty() && hand_overs_.empty(); }
 
+  // It has stopped after seconds without a commit; see on_nodes::CommitWatch.
+  bool gave_up() const { return gave_up_; }
   const SequencerCore& core() const { return core_; }
   // Of bodies: those that have an offset and those that wait for one.
   size_t bytes() const { return core_.bytes() + held_bytes_; }
@@ -170,6 +173,7 @@ class SequencerLife : public std::enable_shared_from_this<SequencerLife> {
   const SequencerTiming timing_;
   SequencerOwner& owner_;
   SequencerCore core_;
+  on_nodes::CommitWatch commits_;
   const std::string owner_proof_;           // "" on a node
   std::vector<Link> links_;                 // by server number
   std::map<AppendToken, Waiting> appends_;  // by the first token
@@ -181,6 +185,7 @@ class SequencerLife : public std::enable_shared_from_this<SequencerLife> {
   uint64_t next_token_ = 1;
   bool successor_asked_ = false;
   bool seal_asked_ = false;
+  bool gave_up_ = false;
   bool resting_ = false;
   bool settling_soon_ = false;
   Instant armed_ = Instant::Max();
@@ -188,7 +193,6 @@ class SequencerLife : public std::enable_shared_from_this<SequencerLife> {
   std::optional<Instant> welcomed_at_;  // by W log servers
   std::optional<CacheBudget::Account> cache_;
   std::function<void(StoreRequest)> route_;
-  GrowingBound* commit_bound_ = &peers_.commit_bound();
   bool started_ = false;
   bool ended_ = false;
 };

@@ -138,8 +138,9 @@ Task<std::vector<NodeId>> ServerKind::FindCandidates(Wanted wanted) const {
 Task<StatusOr<Params>> ServerKind::ChooseSequencer(Copies copies,
                                                    std::vector<SequencerId> sequencers,
                                                    Census census) {
-  std::stable_partition(sequencers.begin(), sequencers.end(),
-                        [&census](const SequencerId& each) { return !census[each.node].impaired; });
+  std::ranges::stable_sort(sequencers, {}, [&census](const SequencerId& each) {
+    return std::pair(census[each.node].gave_up, census[each.node].impaired);
+  });
   using Answer = std::optional<Status>;
   auto answers = std::make_shared<std::vector<Answer>>(sequencers.size());
   auto heard = std::make_shared<async::Event>(env_.scheduler());
@@ -245,6 +246,7 @@ Task<StatusOr<Rehomed>> ServerKind::Rehome(RehomeRequest request) {
   // A node whose disk hangs answers, but stores nothing.
   std::erase_if(census->nodes, [this](const auto& each) { return peers_.IsUnusable(each.first); });
   wanted.spread = request.spread;
+  wanted.lack_room = request.lack_room;
   wanted.most_per_zone = on_nodes::ZoneLimit(request.policy, NeedsOfParams(*from));
   StatusOr<Home> home = ChooseHome(wanted, census->nodes);
   VLOG_CO_RETURN_IF_ERROR(home);

@@ -81,8 +81,10 @@ void TailCheckCore::Tick(Instant now) {
       if (tail) ++reachable;
     }
     size_t needed = std::max<size_t>(params_.write_quorum, params_.seal_quorum());
-    std::string cause = reachable < needed ? absl::StrCat("the quorum is ", needed)
-                                           : std::string("their tails differ");
+    std::string cause =
+        reachable < needed
+            ? absl::StrCat("the quorum is ", needed)
+            : std::string("their tails differ; if that lasts, 'vlog reconfigure' decides the tail");
     done_ = absl::UnavailableError(absl::StrCat("cannot determine the tail: ", reachable, " of ",
                                                 params_.replica_count(),
                                                 " replicas are reachable, but ", cause));

@@ -121,6 +121,7 @@ rpc::Message Encode(const LogletId& loglet, const RepairRequest& request) {
   pb::ServerRequest out = Begin(loglet, request.disk);
   out.set_proposal(request.proposal);
   out.set_known_tail(request.known_tail.value());
+  out.set_moved(request.moved);
   rpc::Payload payload = Put(request.batches, out.mutable_batches());
   return rpc::Message(out.SerializeAsString(), std::move(payload));
 }
@@ -181,7 +182,7 @@ StatusOr<Addressed<RepairRequest>> DecodeRepair(const std::string& header, const
   StatusOr<std::vector<PlacedBatch>> batches = Get(parsed->in.batches(), payload);
   VLOG_RETURN_IF_ERROR(batches);
   RepairRequest request{parsed->disk, parsed->in.proposal(), Offset(parsed->in.known_tail()),
-                        *std::move(batches)};
+                        *std::move(batches), parsed->in.moved()};
   return Addressed<RepairRequest>{std::move(parsed->loglet), std::move(request)};
 }
 

@@ -1,8 +1,9 @@
 # Runs scenario files and the built-in simulations.
 vlog_library(lab
-  SOURCES actions.cc admin_commands.cc agenda.cc availability.cc swap_rule.cc
+  SOURCES actions.cc admin_commands.cc agenda.cc availability.cc rest_watch.cc swap_rule.cc
           client_work.cc clients.cc coverage.cc disk_copies.cc embedded_sim.cc expectations.cc
-          experiment.cc experiment_end.cc experiment_lasting.cc faults.cc faults_disks.cc hardware.cc
+          experiment.cc experiment_end.cc experiment_judge.cc experiment_lasting.cc
+          faults.cc faults_disks.cc hardware.cc
           lasting_faults.cc leader.cc lifecycle.cc
           machine_trials.cc observations.cc operators.cc other_logs.cc play.cc play_result.cc
           progress_watch.cc read_scenarios.cc run_key.cc run_report.cc seed_runs.cc seed_tally.cc shrink.cc shrink_run.cc

@@ -4,7 +4,6 @@
 #include <memory>
 #include <set>
 
-#include "registry/lookup.h"
 #include "sim/runner/agenda.h"
 #include "sim/runner/experiment_run.h"
 #include "sim/runner/swap_rule.h"
@@ -20,7 +19,6 @@ using scenario::TimedEvent;
 
 // Only a livelock takes so many steps for a second of virtual time.
 constexpr uint64_t kMostStepsASecond = 5'000'000;
-constexpr Duration kSampleEvery = std::chrono::milliseconds(50);
 constexpr uint64_t kLookEvery = 16;  // steps
 
 bool WaitsForMessage(const TimedEvent& event) {
@@ -151,7 +149,7 @@ bool Experiment::Begin() {
   const Status& problem = operators_->problem();
   if (!problem.ok())
     return Fail(absl::IsInvalidArgument(problem) ? "log" : "start", Message(problem));
-  if (!SetUpLogs()) return false;
+  if (!SetUpLogs() || (scenario_.resting > Duration(0) && !MeasureIdleness())) return false;
   clients_ = std::make_unique<Clients>(
       scenario_, world(), history_, seen_,
       [this](const std::string& host, const std::string& log) {
@@ -265,46 +263,6 @@ void Experiment::Play() {
     if (!Step()) return;
     JudgeAvailability();
   }
-}
-
-void Experiment::JudgeAvailability() {
-  Duration at = world().now() - seen_.start();
-  if (std::exchange(report_.failed, seen_.failed()) != seen_.failed()) {
-    availability_.OnFailure(at, "an append", seen_.last_failure(), &report_);
-  }
-  if (world().now() < next_sample_) return;
-  next_sample_ = world().now() + kSampleEvery;
-  counters_.Sample(world().now() - seen_.start());
-  bool may_serve = !lifecycle_.busy() && MayServe(scenario_, *clients_, faults_, seen_);
-  availability_.Look({at, faults_.any() || lifecycle_.busy(), may_serve, seen_.acked()}, &report_);
-  for (const std::string& stall : nodes_.TakeStalls()) {
-    if (!options_.kinds.allow_stalls) availability_.OnStall(at, stall, &report_);
-  }
-  for (; swaps_judged_ < Swaps().size() && Swaps()[swaps_judged_].result; ++swaps_judged_) {
-    const Status& result = *Swaps()[swaps_judged_].result;
-    // Of competing swaps, one may lose.
-    if (!result.ok() && !absl::IsAborted(result)) {
-      availability_.OnFailure(at, "a swap", result, &report_);
-    }
-    const auto begun = swap_starts_.extract(swaps_judged_);
-    if (begun && result.ok() && availability_.AllAreFit(at)) JudgePlacement(begun.mapped());
-  }
-}
-
-void Experiment::JudgePlacement(const SwapStart& start) {
-  const auto made = seen_.segments().find(SegmentIndex(start.last.index.value() + 1));
-  if (made == seen_.segments().end()) return;
-  const virtuallog::Proposal& next = made->second.segment.made;
-  // Another swap may have come first, and a program's own loglet type places itself.
-  if (!next.reason.starts_with(start.reason) || !registry::TypeOf(next.kind, next.params) ||
-      Swaps()[swaps_judged_].segment != made->first || scenario_.log.place.strict_zones ||
-      start.place.strict_zones || (next.policy && next.policy->strict_zones))
-    return;
-  if (!scenario_.zones.empty() && !roles_.NeedsOf(made->second.segment).parts.empty()) return;
-  const std::string change = FindUnnamedChange(start.place, roles_.NeedsOf(start.last),
-                                               start.leader, roles_.NeedsOf(made->second.segment));
-  if (!change.empty())
-    Fail(kSwapRule, "'" + start.reason + "' changed more than it names: " + change);
 }
 
 env::RandomStream& Experiment::RandomOf(size_t event) {

@@ -1,8 +1,10 @@
-// The phase of `lasting`: every client must be served although a minority of the nodes stays
-// faulty.
+// The phases of `lasting` and `resting`. Although a minority of the nodes stays faulty, every
+// client must be served, and then the cluster must repair itself and come to rest.
 #include "sim/runner/experiment_run.h"
 #include "sim/runner/lasting_faults.h"
 #include "sim/scenario/parse.h"
+#include "sim/scenario/values.h"
+#include "sim/world/stored_replicas.h"
 
 namespace vlog::testing {
 namespace {
@@ -12,6 +14,11 @@ constexpr uint64_t kMostNewSegments = 6;
 // A swap that began before the faults may still open a segment on the minority.
 constexpr Duration kLateSwaps = std::chrono::seconds(1);
 constexpr int kMostDraws = 100;
+
+constexpr char kRestRule[] = "rest";
+// The cluster must be at rest for one whole window.
+constexpr Duration kRestWindow = std::chrono::seconds(20);
+constexpr Duration kIdleWindow = std::chrono::seconds(3);
 
 }  // namespace
 
@@ -53,6 +60,11 @@ void Experiment::Outlast() {
       history_.Note(scenario::Print(event));
       absl::StrAppend(&faults, faults.empty() ? "" : "; ", scenario::Print(event));
     }
+    for (const auto& [node, room] : lasting.room()) {
+      env::SimDiskImage& disk = nodes_.image(node.value());
+      disk.SetCapacity(disk.used() + room);
+      absl::StrAppend(&faults, "; disk ", node.value(), " has ", room >> 20, " MiB left at first");
+    }
     const Instant began = world().now();
     std::map<std::string, SegmentIndex> before;
     for (const auto& [name, chain] : NewestChains()) before[name] = chain->last().index;
@@ -65,6 +77,11 @@ void Experiment::Outlast() {
       }
     }
     world().TellFault(kLastingRule);
+    if (scenario_.resting > Duration(0) && random.Chance(0.3)) {
+      if (!run_to(began + scenario_.lasting / 5)) return;
+      ShakeQuietLogs(actions, random);
+      faults += "; a quiet log and a short outage";
+    }
     if (!run_to(began + scenario_.lasting)) return;
     // A node may have completed a scheduled swap even later, to a type that needs more nodes.
     const auto swapped_late = [&](const auto& log) {
@@ -73,7 +90,10 @@ void Experiment::Outlast() {
                !lasting.Spares(roles_.NeedsOf(segment), /*open=*/true);
       });
     };
-    if (std::ranges::none_of(NewestChains(), swapped_late)) return JudgeLasting(before, faults);
+    if (std::ranges::any_of(NewestChains(), swapped_late)) continue;
+    JudgeLasting(before, faults);
+    if (scenario_.resting > Duration(0) && Fine()) AwaitRest(lasting, actions, faults);
+    return;
   }
   Fail(kLastingRule, "the logs cannot do without any node; use a smaller quorum or more nodes");
 }
@@ -102,6 +122,92 @@ void Experiment::JudgeLasting(std::map<std::string, SegmentIndex> before,
   }
   if (!problems.empty())
     Fail(kLastingRule, absl::StrCat(problems, "with ", open, " and these faults: ", faults));
+}
+
+void Experiment::ShakeQuietLogs(Actions& actions, env::RandomStream& random) {
+  constexpr Duration kOutage = std::chrono::milliseconds(1300);
+  clients_->SetLoad({scenario::Rate{{1000}}});
+  std::vector<NodeId> others;
+  for (const uint64_t node : members_) {
+    scenario::Event cut = scenario::Cut{{NodeId(node)}, others, false, {{kOutage, kOutage}}};
+    if (!others.empty() && actions.Do(&cut, random).ok()) history_.Note(scenario::Print(cut));
+    others.emplace_back(node);
+  }
+}
+
+bool Experiment::MeasureIdleness() {
+  const auto after_window = [this] {
+    const Instant end = world().now() + kIdleWindow;
+    RunUntil([&] { return world().now() >= end; });
+    return Activity::Of(nodes_, members_);
+  };
+  const Activity before = after_window();
+  rest_.Calibrate(before, after_window());
+  return Fine();
+}
+
+Task<Status> Experiment::ReadChains(LabClient* client, Activity* now,
+                                    std::vector<client::LogView>* logs) {
+  logs->clear();
+  for (const std::string& name : logs_) {
+    StatusOr<virtuallog::SharedLog*> log = co_await client->cluster().OpenLog(name);
+    VLOG_CO_RETURN_IF_ERROR(log);
+    const auto chain = co_await (*log)->ReadChain();
+    VLOG_CO_RETURN_IF_ERROR(chain);
+    now->chains[name] = (*log)->chain_version();
+    logs->push_back(client::ViewOf(client->cluster(), name, **chain));
+  }
+  co_return absl::OkStatus();
+}
+
+std::string Experiment::FindUnrepaired(const LastingFaults& lasting,
+                                       const std::vector<client::LogView>& logs) {
+  std::set<uint64_t> reachable = members_;
+  std::erase_if(reachable, [&](uint64_t node) { return !lasting.IsReachable(NodeId(node)); });
+  const StoredReplicas stored(nodes_, reachable);
+  for (const client::LogView& log : logs) {
+    // Strict zones may forbid the repair.
+    if (log.open_segment() == nullptr || log.policy.strict_zones) continue;
+    const size_t wanted =
+        std::min(virtuallog::TargetOf(log.policy, log.open_segment()->needs).replicas,
+                 lasting.majority().size());
+    if (std::string found = stored.FindUnrepaired(log, lasting.majority(), wanted); !found.empty())
+      return found;
+  }
+  return "";
+}
+
+void Experiment::AwaitRest(LastingFaults lasting, Actions& actions, std::string faults) {
+  env::RandomStream& random = world().Stream(kRestRule);
+  // Clients may now be unable to read some segments, so only the load's end allows this.
+  std::vector<scenario::Event> events;
+  if (random.Chance(0.2)) events = lasting.Worsen();
+  for (const scenario::Event& event : events)
+    absl::StrAppend(&faults, "; later ", scenario::Print(event));
+  for (uint32_t number = 1; number <= scenario_.CountClients(); ++number)
+    events.emplace_back(scenario::Kill{{scenario::Process::Role::kClient, number}, {}});
+  for (scenario::Event& event : events) {
+    if (actions.Do(&event, random).ok()) history_.Note(scenario::Print(event));
+  }
+  const std::unique_ptr<LabClient> observer = Connect("rest", watched_, kRestRule);
+  const Instant limit = world().now() + scenario_.resting;
+  std::vector<client::LogView> logs;
+  std::optional<Activity> before;
+  std::string unrest = "it has not been observed for a whole window";
+  while (observer != nullptr && world().now() < limit) {
+    Activity now = Activity::Of(nodes_, members_);
+    if (!Await(*observer, ReadChains(observer.get(), &now, &logs), kRestRule)) return;
+    if (before) unrest = rest_.FindUnrest(*before, now);
+    if (unrest.empty()) unrest = FindUnrepaired(lasting, logs);
+    if (unrest.empty()) return;
+    before = std::move(now);
+    const Instant end = world().now() + kRestWindow;
+    if (!RunUntil([&] { return world().now() >= end; })) return;
+  }
+  if (observer != nullptr) {
+    Fail(kRestRule, absl::StrCat(scenario::Text(scenario_.resting), " after the load has stopped, ",
+                                 unrest, ", with these faults: ", faults));
+  }
 }
 
 }  // namespace vlog::testing

@@ -18,6 +18,7 @@
 #include "sim/runner/leader.h"
 #include "sim/runner/other_logs.h"
 #include "sim/runner/progress_watch.h"
+#include "sim/runner/rest_watch.h"
 #include "sim/workloads/log_workload.h"
 
 namespace vlog::testing {
@@ -84,6 +85,14 @@ class Experiment {
   bool CanServeUnder(const LastingFaults& lasting) const;
   void Outlast();
   void JudgeLasting(std::map<std::string, SegmentIndex> before, const std::string& faults);
+  // A short outage of all links causes an election, on a log with little load.
+  void ShakeQuietLogs(Actions& actions, env::RandomStream& random);
+  bool MeasureIdleness();
+  // Stops the load, and waits until the cluster has repaired what it can and is quiet.
+  void AwaitRest(LastingFaults lasting, Actions& actions, std::string faults);
+  Task<Status> ReadChains(LabClient* client, Activity* now, std::vector<client::LogView>* logs);
+  std::string FindUnrepaired(const LastingFaults& lasting,
+                             const std::vector<client::LogView>& logs);
 
   // ---- after the end; in experiment_end.cc ----
 
@@ -120,6 +129,7 @@ class Experiment {
   Faults faults_;
   Lifecycle lifecycle_;
   Availability availability_;
+  RestWatch rest_;
   Instant next_sample_;
   size_t swaps_judged_ = 0;
   std::map<size_t, SwapStart> swap_starts_;  // by the number of a swap that is not judged yet

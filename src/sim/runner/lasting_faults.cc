@@ -5,16 +5,31 @@ namespace vlog::testing {
 LastingFaults::LastingFaults(const scenario::Scenario& scenario, uint64_t leader,
                              env::RandomStream& random) {
   const uint64_t count = 1 + random.Below((scenario.nodes - 1) / 2);
-  std::set<NodeId> minority;
-  if (leader != 0 && random.Chance(0.3)) minority.emplace(leader);
-  while (minority.size() < count) minority.emplace(1 + random.Below(scenario.nodes));
+  if (leader != 0 && random.Chance(0.3)) minority_.emplace(leader);
+  while (minority_.size() < count) minority_.emplace(1 + random.Below(scenario.nodes));
   for (uint64_t node = 1; node <= scenario.nodes; ++node) {
-    if (!minority.contains(NodeId(node))) majority_.emplace_back(node);
+    if (!minority_.contains(NodeId(node))) majority_.emplace_back(node);
   }
-  for (const NodeId node : minority) {
+  for (const NodeId node : minority_) {
     Draw(node, random);
     if (random.Chance(0.3)) Draw(node, random);
   }
+  for (const scenario::Event& event : events_) {
+    const auto* disk = std::get_if<scenario::Disk>(&event);
+    if (disk != nullptr && disk->state == scenario::Disk::State::kFull &&
+        scenario.resting > Duration(0) && random.Chance(0.5))
+      room_[disk->node] = uint64_t{1} << (20 + random.Below(6));
+  }
+}
+
+std::vector<scenario::Event> LastingFaults::Worsen() {
+  std::vector<scenario::Event> kills;
+  for (const NodeId node : minority_) {
+    const scenario::Process who{scenario::Process::Role::kNode,
+                                static_cast<uint32_t>(node.value())};
+    if (unreadable_.insert(node).second) kills.emplace_back(scenario::Kill{who, {}});
+  }
+  return kills;
 }
 
 // Clients reach every node that is up, because no log moves for the sake of a client.
@@ -27,6 +42,7 @@ void LastingFaults::Draw(NodeId node, env::RandomStream& random) {
   const Duration delay = std::chrono::milliseconds(25 << random.Below(5));
   const uint64_t fault = random.Below(kAll);
   if (fault <= kHang) unreadable_.insert(node);
+  if (fault == kAlone) alone_.insert(node);
   if (fault == kDown) events_.emplace_back(scenario::Kill{who, {}, random.Chance(0.5)});
   if (fault == kPause) events_.emplace_back(scenario::Pause{who, {}});
   if (fault == kHang) events_.emplace_back(Disk{node, Disk::State::kHangs, {}});

@@ -2,6 +2,7 @@
 #ifndef VLOG_SIM_RUNNER_LASTING_FAULTS_H_
 #define VLOG_SIM_RUNNER_LASTING_FAULTS_H_
 
+#include <map>
 #include <set>
 #include <vector>
 
@@ -22,11 +23,24 @@ class LastingFaults {
   // all of it.
   [[nodiscard]] bool Spares(const loglets::Needs& needs, bool open) const;
 
+  [[nodiscard]] const std::vector<NodeId>& majority() const { return majority_; }
+  // Whether the majority can read the node's replicas.
+  [[nodiscard]] bool IsReachable(NodeId node) const {
+    return !unreadable_.contains(node) && !alone_.contains(node);
+  }
+  // Of the disks that an event makes full: the bytes that some of them have left at first.
+  [[nodiscard]] const std::map<NodeId, uint64_t>& room() const { return room_; }
+  // Takes down the rest of the minority, and returns the events for that.
+  std::vector<scenario::Event> Worsen();
+
  private:
   void Draw(NodeId node, env::RandomStream& random);
 
   std::vector<NodeId> majority_;
+  std::set<NodeId> minority_;
   std::set<NodeId> unreadable_;
+  std::set<NodeId> alone_;
+  std::map<NodeId, uint64_t> room_;
   std::vector<scenario::Event> events_;
 };
 

@@ -98,7 +98,8 @@ class Shrinker {
     for (size_t i = now_.runs.size(); i-- > 0;)
       attempt([&](Scenario& s) { s.runs.erase(s.runs.begin() + static_cast<ptrdiff_t>(i)); });
     attempt([&](Scenario& s) { s.logs = (s.logs + 1) / 2; });
-    attempt([&](Scenario& s) { s.lasting = usual.lasting; });
+    attempt([&](Scenario& s) { s.resting = usual.resting; });
+    attempt([&](Scenario& s) { s.lasting = s.resting = usual.lasting; });
     attempt([&](Scenario& s) { s.cpu = usual.cpu; });
     attempt([&](Scenario& s) { s.certificates = usual.certificates; });
     attempt([&](Scenario& s) { s.archive_every = usual.archive_every; });

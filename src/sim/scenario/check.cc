@@ -285,6 +285,11 @@ Status CheckSetting(const Scenario& scenario, std::string_view setting) {
   if (setting == "warmup") return CheckTime(scenario, At{scenario.warmup});
   if (setting == "mix") return NeedsWriters(scenario);
   if (setting == "target") return CheckTarget(scenario);
+  if (setting == "resting") {
+    return scenario.lasting > Duration(0)
+               ? absl::OkStatus()
+               : Refused("'resting' needs 'lasting', whose faults it keeps");
+  }
   if (setting == "lasting") {
     if (scenario.nodes < 3) return Refused("'lasting' needs at least three nodes");
     if (scenario.target == Target::kLoglet)

@@ -165,6 +165,7 @@ std::string Print(const Scenario& scenario, Settings shown) {
   if (scenario.rehome_after != usual.rehome_after)
     setting("rehome", "after " + Text(scenario.rehome_after), false);
   if (scenario.lasting != usual.lasting) setting("lasting", Text(scenario.lasting), false);
+  if (scenario.resting != usual.resting) setting("resting", Text(scenario.resting), false);
   if (scenario.draw != usual.draw) setting("draw", Text(scenario.draw) + " %", false);
   if (scenario.read_percent != usual.read_percent)
     setting("mix", Text(scenario.read_percent) + " % reads", false);

@@ -204,6 +204,7 @@ struct Scenario {
   std::vector<std::string> reader_zones = {};  // `readers in c`; empty: as the other clients
   Duration lasting{0};   // `lasting 30s`: a minority stays faulty for so long after the end
   bool poisson = false;  // `arrivals poisson`, in place of `arrivals even`
+  Duration resting{0};   // `resting 5min`: after `lasting`, the cluster has so long to come to rest
 
   // Whether it is about performance. Its journal files and batches then have their real sizes, and
   // no checker sends requests of its own.

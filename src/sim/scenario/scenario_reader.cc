@@ -11,9 +11,10 @@ namespace vlog::scenario {
 namespace {
 
 constexpr std::string_view kSettings[] = {
-    "nodes",   "log",    "write",       "read",    "delay",        "zones",   "links",   "disks",
-    "batches", "warmup", "logs",        "cpu",     "certificates", "archive", "rehome",  "draw",
-    "mix",     "target", "connections", "clients", "readers",      "lasting", "arrivals"};
+    "nodes",        "log",     "write",   "read",    "delay",    "zones",
+    "links",        "disks",   "batches", "warmup",  "logs",     "cpu",
+    "certificates", "archive", "rehome",  "draw",    "mix",      "target",
+    "connections",  "clients", "readers", "lasting", "arrivals", "resting"};
 
 std::vector<std::string> ReadZoneNames(LineReader& in) {
   in.Expect("in");
@@ -51,6 +52,7 @@ void ScenarioReader::ReadSetting(std::string_view setting, LineReader& in) {
   if (setting == "logs")
     scenario_.logs = static_cast<uint32_t>(ReadWhole(in, {1, 20'000, "1 to 20000 logs"}));
   if (setting == "lasting") scenario_.lasting = ReadTime(in, std::chrono::seconds(3));
+  if (setting == "resting") scenario_.resting = ReadTime(in, std::chrono::minutes(1));
   if (setting == "cpu") scenario_.cpu = ReadTime(in);
   if (setting == "target") scenario_.target = ReadTarget(in);
   if (setting == "clients") scenario_.client_zones = ReadZoneNames(in);
@@ -124,7 +126,7 @@ Status ScenarioReader::Check(const Vocabulary& known, size_t* wrong) const {
     return absl::InvalidArgumentError("a line such as " + Quoted("10s end") + " is missing");
   }
   for (const char* setting :
-       {"zones", "delay", "warmup", "mix", "target", "clients", "readers", "lasting"}) {
+       {"zones", "delay", "warmup", "mix", "target", "clients", "readers", "lasting", "resting"}) {
     if (!once_.contains(setting)) continue;
     *wrong = once_.at(setting);
     Status fits = CheckSetting(scenario_, setting);

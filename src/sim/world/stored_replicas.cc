@@ -39,6 +39,61 @@ std::vector<loglets::Remains> StoredReplicas::PartsOf(const DiskCopy& disk, cons
   return parts;
 }
 
+static bool HoldsRecord(const std::vector<loglets::Remains>& parts, Offset at) {
+  return std::ranges::any_of(parts, [at](const loglets::Remains& part) {
+    if (at >= part.tail) return false;
+    const loglets::Remains::Place place = part.find(at, at + 1);
+    return place.from < place.to;
+  });
+}
+
+std::map<NodeId, bool> StoredReplicas::FindComplete(const std::string& log,
+                                                    const client::SegmentView& segment,
+                                                    size_t group) const {
+  std::map<NodeId, std::vector<loglets::Remains>> replicas;
+  Offset trim;
+  Offset end;
+  for (const auto& [node, disk] : disks_) {
+    for (const loglets::Remains& part :
+         replicas[NodeId(node)] = PartsOf(disk, log, segment, group)) {
+      trim = std::max(trim, part.trim);
+      end = std::max(end, part.committed);
+    }
+  }
+  if (group == 0) end = Offset(segment.end.value_or(segment.base) - segment.base);
+  std::map<NodeId, bool> complete;
+  for (const auto& [node, parts] : replicas) {
+    Offset at = trim;
+    while (at < end && HoldsRecord(parts, at)) at += 1;
+    if (at < end) continue;
+    complete[node] = std::ranges::any_of(
+        parts, [end](const loglets::Remains& part) { return !part.rank || part.committed >= end; });
+  }
+  return complete;
+}
+
+std::string StoredReplicas::FindUnrepaired(const client::LogView& log,
+                                           const std::vector<NodeId>& sources,
+                                           size_t wanted) const {
+  for (const client::SegmentView& segment : log.segments) {
+    if (!segment.end || !registry::TraitsOf(segment.kind, segment.params).lists_parts) continue;
+    for (size_t group = 0; group < segment.needs.groups().size(); ++group) {
+      const std::map<NodeId, bool> complete = FindComplete(log.name, segment, group);
+      const std::vector<NodeId> named = client::NodesWithCopies(segment.needs.groups()[group]);
+      const bool has_source = std::ranges::any_of(sources, [&](NodeId node) {
+        return complete.contains(node) && complete.at(node) && std::ranges::count(named, node) > 0;
+      });
+      // The order loglet tells where the stripes end.
+      if (!has_source && group == 0) break;
+      if (!has_source || complete.size() >= wanted) continue;
+      return absl::StrCat("part ", group, " of ", segment.kind, " segment ", segment.index.value(),
+                          " of the log ", log.name, " (nodes ", client::Listed(named), ") has ",
+                          complete.size(), " reachable, complete replicas instead of ", wanted);
+    }
+  }
+  return "";
+}
+
 std::string StoredReplicas::FindUnderReplicated(const std::string& log,
                                                 const client::SegmentView& segment, size_t group,
                                                 Lsn tail, size_t wanted) const {
@@ -56,13 +111,8 @@ std::string StoredReplicas::FindUnderReplicated(const std::string& log,
   // The log's tail says nothing about the offsets of a stripe.
   if (group > 0) end = segment.end ? committed : Offset();
   for (Offset at = trim; at < end; at += 1) {
-    auto holds = [at](const loglets::Remains& part) {
-      if (at >= part.tail) return false;
-      loglets::Remains::Place place = part.find(at, at + 1);
-      return place.from < place.to;
-    };
     size_t count = 0;
-    for (const auto& parts : replicas) count += std::any_of(parts.begin(), parts.end(), holds);
+    for (const auto& parts : replicas) count += HoldsRecord(parts, at) ? 1 : 0;
     if (count >= wanted) continue;
     std::string what = group == 0 ? absl::StrCat("record ", segment.base.value() + at.value())
                                   : absl::StrCat("offset ", at.value(), " in stripe ", group);

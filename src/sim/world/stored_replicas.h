@@ -25,6 +25,10 @@ class StoredReplicas {
   // Names the first untrimmed record below `tail` that fewer than `wanted` disks hold; "" if none.
   [[nodiscard]] std::string FindUnderReplicated(const client::LogView& log, Lsn tail,
                                                 size_t wanted) const;
+  // Names a sealed part that a disk of `sources` proves complete, and that is complete on fewer
+  // than `wanted` disks; "" if none.
+  [[nodiscard]] std::string FindUnrepaired(const client::LogView& log,
+                                           const std::vector<NodeId>& sources, size_t wanted) const;
   // Names a replica that the chain of `log`, the only log, does not assign to its node; "" if none.
   [[nodiscard]] std::string FindUnassigned(const client::LogView& log) const {
     return FindUnassigned(std::vector(1, log));
@@ -46,6 +50,11 @@ class StoredReplicas {
   [[nodiscard]] std::string FindUnderReplicated(const std::string& log,
                                                 const client::SegmentView& segment, size_t group,
                                                 Lsn tail, size_t wanted) const;
+
+  // The nodes that hold all untrimmed records of a sealed part, and whether each can prove that.
+  [[nodiscard]] std::map<NodeId, bool> FindComplete(const std::string& log,
+                                                    const client::SegmentView& segment,
+                                                    size_t group) const;
 
   std::map<uint64_t, DiskCopy> disks_;
 };
