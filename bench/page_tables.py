@@ -29,6 +29,7 @@ OWN_FILES = {name: {command.split()[0], f"bench/{name}", f"bench/scenarios/{name
                     *(f"bench/{group}.cc" for group in EMBEDDED if name in EMBEDDED)} for name, command in COMMANDS.items()}
 
 # A cell names a figure as <MEASUREMENT:FIGURE:FIELD>. The field is "value", "reference" or "ratio".
+# The field "higher" or "lower" says which ratio is better, and gives the standing.
 CELL = re.compile(r"<([^:<>]+):([^:<>]+):(\w+)>")
 ONE, MANY, LARGE = "100 B, 1 outstanding", "100 B, 1024 outstanding", "1 KiB, 1024 outstanding"
 LOG_EACH = "cluster-writers:cluster, 64 writers with a log each, 64 outstanding, 100 B"
@@ -54,19 +55,21 @@ def by_type(cell: str) -> str:
 AGAINST = "Measurement | Result | Reference | Ratio"
 TABLES = {
     "headlines": [
-        "Measurement | Result",
-        f"Throughput of one writer with 1,024 appends in flight | <cluster-speed:{MANY}, append rate:ratio> times etcd's",
-        "Throughput of 64 writers that share a client, with one append in flight each"
-        " | <cluster-writers:default, append rate:ratio> times etcd's",
-        "The same with a client each | <cluster-writers:own, append rate:ratio> times etcd's",
-        "Delivery latency of 64 readers, at 200 records a second | <cluster-readers:delivery p50:ratio> times etcd's",
-        "Delivery latency of 1,000 readers, at one record a second | <cluster-audience:delivery p50:ratio> times etcd's",
-        "Throughput of a state machine with 1,024 commands in flight"
-        " | <machines:pipelined rate:ratio> times libraft's, and <machines:large rate:ratio> times with 4 KiB commands",
-        "Its throughput with 64 threads | <machines:threads rate:ratio> times libraft's",
-        "Its latency for one command at a time | <machines:single p50:ratio> times libraft's",
-        "Its CPU time at 20 commands a second | <machines:quiet CPU:ratio> times libraft's",
-        *(f"{label} | " + ", ".join(f"<cluster-{group}:{kind}:value>" for kind in CONSENSUS) for label, group in (
+        "Measurement | Result | Standing",
+        *(f"{label} | <{figure}:ratio> times {other}'s | <{figure}:{better}>" for label, figure, other, better in (
+            ("Throughput of one writer with 1,024 appends in flight", f"cluster-speed:{MANY}, append rate", "etcd", "higher"),
+            ("Throughput of 64 writers that share a client, with one append in flight each",
+             "cluster-writers:default, append rate", "etcd", "higher"),
+            ("The same with a client each", "cluster-writers:own, append rate", "etcd", "higher"),
+            ("Delivery latency of 64 readers, at 200 records a second", "cluster-readers:delivery p50", "etcd", "lower"),
+            ("Delivery latency of 1,000 readers, at one record a second", "cluster-audience:delivery p50", "etcd", "lower"),
+            ("Throughput of a state machine with 1,024 commands in flight", "machines:pipelined rate", "libraft", "higher"),
+            ("The same with 4 KiB commands", "machines:large rate", "libraft", "higher"),
+            ("Its throughput with 64 threads", "machines:threads rate", "libraft", "higher"),
+            ("Its latency for one command at a time", "machines:single p50", "libraft", "lower"),
+            ("Its CPU time at 20 commands a second", "machines:quiet CPU", "libraft", "lower"))),
+        *(f"{label} | " + ", ".join(f"<cluster-{group}:{kind}:value>" for kind in CONSENSUS) + " | Not compared"
+          for label, group in (
             ("Write stall during a planned swap", "pairs"), ("Failover from a killed leader", "kill"),
             ("Failover from an unresponsive leader", "pause")))],
     "etcd": [
@@ -221,10 +224,19 @@ def show(value: float, unit: str) -> str:
     return (f"{rounded:,.0f}" if rounded >= 10 else f"{rounded:#.2g}") + " " * unit[:1].isalpha() + unit
 
 
+def standing(ratio: float, better: str) -> str:
+    """A difference below 25% is noise."""
+    if 1 / 1.25 < ratio < 1.25:
+        return "Level"
+    return "Ahead" if (ratio > 1) == (better == "higher") else "Behind"
+
+
 def tables(figure: Callable[[str, str], Any]) -> dict[str, str]:
     """In Markdown. `figure` finds one by its measurement and name."""
     def cell(match: re.Match[str]) -> str:
         found = figure(match[1], match[2])
+        if match[3] in ("higher", "lower"):
+            return standing(found["ratio"], match[3])
         return show(found[match[3]], "" if match[3] == "ratio" else found["unit"])
 
     return {name: "\n".join([f"| {head} |", "|---" * len(head.split("|")) + "|", *(f"| {CELL.sub(cell, row)} |" for row in rows)])

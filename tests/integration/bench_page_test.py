@@ -114,6 +114,13 @@ class Benchmarks(fixture.Cluster):
         listed = re.search(r"(?s)embedded:(.*)kv:", self.run_program(str(ROOT / "bench/run"), "--help").stdout)[1]
         self.assertEqual(set(listed.split()) - used, {"cluster:"})
 
+    def test_a_headline_says_whether_its_ratio_is_good(self):
+        for ratio, rate, latency in ((2, "Ahead", "Behind"), (1.2, "Level", "Level"), (0.5, "Behind", "Ahead")):
+            figure = {"unit": "s", "value": 1, "reference": 1, "ratio": ratio}
+            table = page_tables.tables(lambda *_, figure=figure: figure)["headlines"]
+            self.assertRegex(table, rf"throughput with 64 threads \| [^|]* \| {rate} \|")
+            self.assertRegex(table, rf"one command at a time \| [^|]* \| {latency} \|")
+
     def test_a_scenario_group_records_the_stall_of_each_type(self):
         self.run_program("env", "BENCH_FIGURES=figures", str(ROOT / "bench/scenario"), "--only", "cluster-kill", "--rounds", "1",
                          "--bin", str(pathlib.Path(fixture.VLOG).parent), "--dir", self.path(""))
