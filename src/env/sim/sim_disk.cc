@@ -224,10 +224,10 @@ class SimFile final : public File {
       bytes += piece.size();
       zeros = zeros && piece.view().find_first_not_of('\0') == std::string_view::npos;
     }
-    if (!zeros) disk.image_.bytes_written_ += bytes;
     Status turn = co_await disk.Turn(bytes);
     VLOG_CO_RETURN_IF_ERROR(turn);
     Status written = disk.image_.WriteNow(*inode, offset, data);
+    if (written.ok() && !zeros) disk.image_.bytes_written_ += bytes;
     if (!written.ok() || durability == Durability::kBuffered) co_return written;
     turn = co_await disk.Turn();
     VLOG_CO_RETURN_IF_ERROR(turn);

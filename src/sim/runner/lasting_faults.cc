@@ -22,6 +22,14 @@ LastingFaults::LastingFaults(const scenario::Scenario& scenario, uint64_t leader
   }
 }
 
+bool LastingFaults::IsReachable(NodeId node) const {
+  const auto testifies = [this](NodeId other) {
+    return !unreadable_.contains(other) && !alone_.contains(other);
+  };
+  return !unreadable_.contains(node) &&
+         (!alone_.contains(node) || std::ranges::any_of(minority_, testifies));
+}
+
 std::vector<scenario::Event> LastingFaults::Worsen() {
   std::vector<scenario::Event> kills;
   for (const NodeId node : minority_) {

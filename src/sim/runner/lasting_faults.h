@@ -24,10 +24,9 @@ class LastingFaults {
   [[nodiscard]] bool Spares(const loglets::Needs& needs, bool open) const;
 
   [[nodiscard]] const std::vector<NodeId>& majority() const { return majority_; }
-  // Whether the majority can read the node's replicas.
-  [[nodiscard]] bool IsReachable(NodeId node) const {
-    return !unreadable_.contains(node) && !alone_.contains(node);
-  }
+  // Whether the node's replicas count. A node that is cut off from the majority is not replaced
+  // while another node that the majority hears testifies that it is up.
+  [[nodiscard]] bool IsReachable(NodeId node) const;
   // Of the disks that an event makes full: the bytes that some of them have left at first.
   [[nodiscard]] const std::map<NodeId, uint64_t>& room() const { return room_; }
   // Takes down the rest of the minority, and returns the events for that.
