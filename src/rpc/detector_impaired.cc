@@ -49,8 +49,10 @@ void Detector::Review(NodeLoad own, Duration timer, Duration write, Nodes member
   };
   const bool slow_disk =
       std::ranges::any_of(writers, [&](NodeId node) { return below(node, writes_.current()); });
-  doubts_disk_ =
-      std::ranges::any_of(writers, [&](NodeId node) { return below(node, 2 * writes_.peak()); });
+  // A node whose disk hangs never stops writing.
+  doubts_disk_ = std::ranges::any_of(writers, [&](NodeId node) {
+    return Of(node).load.hung == Duration(0) && below(node, 2 * writes_.peak());
+  });
   if (writers.size() >= kLeastWitnesses) {
     others = writers;
     writers.push_back(self_);

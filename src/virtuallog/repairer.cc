@@ -186,8 +186,6 @@ Task<Verdict> Repairer::Confirm(const SharedLog* log, Target target, SegmentStat
         co_await health_.Ask(std::move(witnesses), std::move(suspects), SIZE_MAX);
     LivenessOf confirmed = ConfirmedBy(options_.self, replicas, liveness_, std::move(testimonies));
     std::erase_if(cluster.overdue, [&](const auto& entry) {
-      // A witness may hear a node that is of no use to a move.
-      if (segment.end && health_.IsUnusable(entry.first.node)) return false;
       return IsDoubtful(liveness_(entry.first)) && confirmed(entry.first) == Liveness::kAlive;
     });
   }

@@ -320,14 +320,23 @@ void HostedReplica::Answer(const electing::Answer& answer) {
 }
 
 void HostedReplica::Arm() {
+  // A candidate cannot win before its own vote is durable, and each attempt makes the others write.
+  constexpr Duration kLookAtDisk = std::chrono::seconds(1);
+  const auto cannot_win = [](const HostedReplica& self) {
+    const rpc::Detector& detector = self.context_->peers.health().detector();
+    return !self.IsLed() && !self.core_->sealed() &&
+           detector.Of(self.context_->self().node).load.hung > Duration(0);
+  };
   Instant next = std::min(core_->next_tick(), commits_.next());
+  if (cannot_win(*this)) next = std::max(next, Clock() + kLookAtDisk);
   if (next >= armed_ || queued_) return;
   armed_ = next;
-  auto tick = [weak = weak_from_this(), next] {
+  auto tick = [weak = weak_from_this(), next, cannot_win] {
     std::shared_ptr<HostedReplica> self = weak.lock();
     if (self == nullptr || self->ended() || self->armed_ != next) return;
     self->armed_ = Instant::Max();
     if (self->forgettable() && self->context_->forget) return self->context_->forget(self->id_);
+    if (cannot_win(*self)) return self->Arm();
     if (self->core_->next_tick() > self->Clock() || self->MayElect()) self->Tick();
   };
   context_->env.scheduler().StartTimer(next, std::move(tick));

@@ -56,8 +56,10 @@ Task<StatusOr<CensusResult>> TakeCensus(env::Env& env, rpc::Peers& peers, Census
     if (absl::IsDeadlineExceeded(waited)) break;
     VLOG_CO_RETURN_IF_ERROR(waited);
   }
-  for (auto& [node, answer] : asked->result.nodes)
+  for (auto& [node, answer] : asked->result.nodes) {
     answer.impaired = !peers.ImpairmentOf(node).empty();
+    answer.unusable = peers.IsUnusable(node);
+  }
   co_return asked->result;
 }
 

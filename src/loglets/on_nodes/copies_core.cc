@@ -81,14 +81,13 @@ size_t LeastAnswers(const Wanted& wanted, const Before& before, size_t voters) {
 std::vector<Replica> ChooseReplicas(const Wanted& wanted, const Before& before,
                                     const std::vector<NodeId>& candidates, size_t count,
                                     const Census& census) {
-  // A leader that has given up shows that the other replicas alone were no quorum for it.
-  bool shuns_impaired =
-      before.write_quorum == before.voters ||
-      std::ranges::any_of(census, [](const auto& each) { return each.second.gave_up; });
   auto fitness = [&](NodeId node) {
     if (!census.contains(node))
       return DiskOf(wanted, before, node) == DiskId() ? Fitness::kUnfit : Fitness::kSilent;
-    if (census.at(node).impaired && shuns_impaired) return Fitness::kSilent;
+    // A node that is only slow counts as silent where every replica is needed.
+    if (census.at(node).unusable ||
+        (census.at(node).impaired && before.write_quorum == before.voters))
+      return Fitness::kSilent;
     // A log stays on its full nodes, or one runaway log would fill every disk.
     const bool stays = std::ranges::count(before.replicas, node, &Replica::node) > 0 ||
                        Contains(wanted.policy.candidates, node) || Contains(wanted.holders, node);
@@ -99,15 +98,7 @@ std::vector<Replica> ChooseReplicas(const Wanted& wanted, const Before& before,
   // A type whose leader needs a replica puts the named one first.
   if (!choice.named.empty() && !candidates.empty() && candidates.front() == wanted.wish.sequencer)
     choice.named.push_back(candidates.front());
-  std::vector<NodeId> chosen = ChooseNodes(choice, {}, count);
-  // An impaired node counts as silent if a write quorum would need it.
-  const auto stores = [&census](NodeId node) {
-    return census.contains(node) && !census.at(node).full && !census.at(node).impaired;
-  };
-  if (std::ranges::count_if(chosen, stores) < before.write_quorum) {
-    shuns_impaired = true;
-    chosen = ChooseNodes(choice, {}, count);
-  }
+  const std::vector<NodeId> chosen = ChooseNodes(choice, {}, count);
   std::vector<Replica> replicas;
   for (NodeId node : candidates) {
     if (Contains(chosen, node) && census.contains(node))

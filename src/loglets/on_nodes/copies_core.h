@@ -29,6 +29,7 @@ struct NodeAnswer {
   std::vector<NodeId> unheard = {};           // by it; only loglets with elections ask
   bool gave_up = false;  // it has just given up as a sequencer, so it is the last choice for one
   uint64_t copy_room = UINT64_MAX;  // as HostContext's; only log servers tell it
+  bool unusable = false;            // impaired by more than slowness, as the asker finds
 };
 // The nodes that have answered.
 using Census = std::map<NodeId, NodeAnswer>;

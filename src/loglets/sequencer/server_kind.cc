@@ -74,6 +74,7 @@ static void AvoidLateNodes(rpc::Peers& peers, const Params& previous, RoundTrip 
     answer.disk = disk;
     if (previous.routed()) answer.added_types = {previous.protocol};
     answer.impaired = true;
+    answer.unusable = peers.IsUnusable(each.node);
   }
 }
 
