@@ -70,17 +70,23 @@ void Experiment::Outlast() {
     for (const auto& [name, chain] : NewestChains()) before[name] = chain->last().index;
     if (!run_to(began + kLateSwaps)) return;
     if (!CanServeUnder(lasting)) continue;
-    // The clients of a log may all have been down, and have missed some swaps.
+    world().TellFault(kLastingRule);
+    if (!run_to(began + scenario_.lasting / 5)) return;
+    // The clients of a log may all have been down, and have missed some swaps. Scheduled swaps may
+    // also have waited for each other until now.
+    std::map<std::string, SegmentIndex> planned = before;
     for (const auto& [name, chain] : NewestChains()) {
       for (const virtuallog::Segment& segment : chain->segments()) {
         if (segment.made_at < healed_at) before[name] = std::max(before[name], segment.index);
+        if (segment.made_at < healed_at || segment.made.reason.starts_with("swap to"))
+          planned[name] = std::max(planned[name], segment.index);
       }
     }
-    world().TellFault(kLastingRule);
     if (scenario_.resting > Duration(0) && random.Chance(0.3)) {
-      if (!run_to(began + scenario_.lasting / 5)) return;
       ShakeQuietLogs(actions, random);
       faults += "; a quiet log and a short outage";
+      // The outage is a second fault, with failovers of its own.
+      for (auto& [name, index] : planned) index = SegmentIndex(index.value() + kMostNewSegments);
     }
     if (!run_to(began + scenario_.lasting)) return;
     // A node may have completed a scheduled swap even later, to a type that needs more nodes.
@@ -91,7 +97,7 @@ void Experiment::Outlast() {
       });
     };
     if (std::ranges::any_of(NewestChains(), swapped_late)) continue;
-    JudgeLasting(before, faults);
+    JudgeLasting(planned, faults);
     if (scenario_.resting > Duration(0) && Fine()) AwaitRest(lasting, actions, faults);
     return;
   }
