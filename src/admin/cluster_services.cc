@@ -76,6 +76,7 @@ void FillClusterServices(env::Env& env, rpc::Peers& peers, loglets::NodesInServi
   services->full_nodes = std::bind_front(FindFullNodes, &env, &peers);
   services->free_bytes = std::bind_front(AskFreeBytes, &env, &peers);
   services->copy_room = std::bind_front(AskCopyRoom, &env, &peers);
+  services->is_unusable = [&peers](NodeId node) { return peers.IsUnusable(node); };
   services->check_hosted = std::bind_front(CheckNodesServe, &env, &peers);
   services->report_move = std::bind_front(loglets::on_nodes::SendMoveReport, &env.scheduler(),
                                           &peers, loglets::on_nodes::kReportMoveMethod);

@@ -124,6 +124,8 @@ struct LogServices {
   std::function<Task<std::map<NodeId, uint64_t>>(std::vector<NodeId>)> free_bytes;
   // HostContext::copy_room of each node that answers soon.
   std::function<Task<std::map<NodeId, uint64_t>>()> copy_room;
+  // Whether the node is impaired by more than slowness.
+  std::function<bool(NodeId)> is_unusable;
 };
 
 }  // namespace vlog::loglets

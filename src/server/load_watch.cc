@@ -36,7 +36,7 @@ std::string InSeconds(Duration time) {
 void LoadWatch::Look(Duration late) {
   rpc::Detector& detector = peers_.health().detector();
   const std::vector<NodeId> members = peers_.Nodes();
-  const Duration stalled = journal_.load().Stalled(Now());
+  const Duration stalled = Stalled();
   rpc::NodeLoad own{AboveUsual(journal_.load().Delay(Now())),
                     AboveUsual(detector.LinkDelay(members, Now())),
                     stalled >= kHungAfter ? AboveUsual(stalled) : Duration(0)};
@@ -62,6 +62,10 @@ void LoadWatch::Look(Duration late) {
               (own.disk > Duration(0) && journal_.QueuedBytes() > kCongestedBytes));
   detector.Review(std::move(own), late, stalled, members, Now());
   LogChanges();
+}
+
+Duration LoadWatch::Stalled() const {
+  return std::max(journal_.load().Stalled(Now()), Now() - std::min(writing_since_, Now()));
 }
 
 void LoadWatch::Complain(NodeId node) {
@@ -129,7 +133,7 @@ void LoadWatch::PaceCatchUp(bool congested) {
 LoadStatus LoadWatch::status() const {
   const NodeId self = peers_.identity().node;
   LoadStatus status;
-  status.stalled = journal_.load().Stalled(Now());
+  status.stalled = Stalled();
   status.disk_delay = journal_.load().Delay(Now());
   status.link_delay = peers_.LinkDelay();
   status.queued_bytes = journal_.QueuedBytes();

@@ -26,6 +26,8 @@ class LoadWatch {
   void Look(Duration late);
   // A client or a node could not use a new connection to `node`.
   void Complain(NodeId node);
+  // A write outside the journal begins or has ended.
+  void NoteWrite(bool begins) { writing_since_ = begins ? Now() : Instant::Max(); }
   LoadStatus status() const;
   // For rpc::ServerOptions.
   const std::shared_ptr<rpc::RateBucket>& catch_up() const { return catch_up_; }
@@ -42,6 +44,8 @@ class LoadWatch {
     Instant unusable_until;
   };
 
+  // For how long the oldest write in progress has not finished.
+  Duration Stalled() const;
   void Examine(NodeId node, Suspect& suspect);
   void Probe(NodeId node, Suspect& suspect);
   void PaceCatchUp(bool congested);
@@ -61,6 +65,7 @@ class LoadWatch {
   Instant writes_until_;
   Instant log_at_;
   bool logged_ = false;
+  Instant writing_since_ = Instant::Max();
 };
 
 }  // namespace vlog::server

@@ -21,7 +21,10 @@ void Node::NoteWritten(storage::JournalPosition end) {
 
 Task<Status> Node::BeginToServe() {
   const rpc::Identity& self = peers_->identity();
+  // Other nodes hear this one already, so they must learn if its disk hangs.
+  load_->NoteWrite(/*begins=*/true);
   Status named = co_await lives_->Serve(self.incarnation, self.instance);
+  load_->NoteWrite(/*begins=*/false);
   VLOG_CO_RETURN_IF_ERROR(named);
   // A disk that does not remember its lives is known by its boot number only.
   if (self.past.begin > 0) {

@@ -15,6 +15,7 @@ constexpr Duration kCatchUpLookPerLog = std::chrono::milliseconds(1);
 // election or a short outage must not make the node ready.
 constexpr Duration kUntilLeader = std::chrono::seconds(2);
 constexpr Duration kAfterLeader = std::chrono::seconds(15);
+constexpr Duration kLongestLook = std::chrono::seconds(10);
 
 }  // namespace
 
@@ -56,15 +57,19 @@ Task<void> CatchUpWatch::Follow(SharedLog* log) {
   bool waits = std::ranges::none_of(needs.all_of, dead) &&
                std::ranges::count(LivingReplicas(needs, liveness_), self_) > 0;
   async::WorkQueue& queue = *factory_.budget(env_.scheduler()).recoveries;
+  Instant changed_at = env_.scheduler().Now();
   for (Lag lag;
        waits && behind_.contains(id.log) && log->known_chain()->last().index == open.index;) {
     const uint64_t ticket = co_await queue.Enter(id.log, loglets::LogBudget::kOpening);
     if (behind_.contains(id.log)) waits = co_await Look(*kind, id, open.made.params, &lag);
     queue.Leave(ticket);
     if (!waits || !behind_.contains(id.log)) break;
-    behind_[id.log] = lag.records;
-    const Duration pause = kCatchUpLook + kCatchUpLookPerLog * static_cast<int64_t>(behind_.size());
-    const Status waited = co_await stop_.Wait(env_.scheduler().Now() + pause);
+    const Instant now = env_.scheduler().Now();
+    if (std::exchange(behind_[id.log], lag.records) != lag.records) changed_at = now;
+    // A look wakes an idle log, so a replica that is stuck looks less and less often.
+    const Duration pause = std::clamp((now - changed_at) / 8, kCatchUpLook, kLongestLook) +
+                           kCatchUpLookPerLog * static_cast<int64_t>(behind_.size());
+    const Status waited = co_await stop_.Wait(now + pause);
     waits = !absl::IsCancelled(waited);
   }
   Skip(id.log);

@@ -191,9 +191,11 @@ Duration PatienceToGrow(const Chain& chain, Duration patience, WallTime now) {
   constexpr int64_t kHourMillis = 3'600'000;
   constexpr int kMostDoublings = 6;
   int doublings = -1;
+  bool only_grown = true;  // since this segment
   for (auto each = chain.segments().rbegin(); each != chain.segments().rend(); ++each) {
     if (each->made_at.unix_millis < now.unix_millis - kHourMillis) break;
-    if (each->made.fail_overs > 0 && ++doublings == kMostDoublings) break;
+    only_grown = only_grown && each->made.reason.starts_with(kGrowthReason);
+    if ((each->made.fail_overs > 0 || only_grown) && ++doublings == kMostDoublings) break;
   }
   return patience * (1 << std::max(doublings, 0));
 }

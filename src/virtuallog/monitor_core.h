@@ -6,6 +6,7 @@
 #include <map>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "base/round_trip.h"
@@ -80,8 +81,10 @@ class Absences {
 // long ago, whoever made it.
 uint32_t NextFailOver(const Chain& chain, WallTime now);
 
+// Begins the reason of a segment that was to have more replicas than the one before.
+inline constexpr std::string_view kGrowthReason = "copies added: ";
 // How long the nodes must stay well before an in-sync set grows: `patience`, doubled for each
-// further failover in the last hour.
+// further failover in the last hour, and for each attempt to grow since the last other swap.
 Duration PatienceToGrow(const Chain& chain, Duration patience, WallTime now);
 
 // How long the next fail-over of this chain waits, so that a log never flaps: 0, 50 ms, 200 ms, 1

@@ -25,7 +25,7 @@ Task<void> Monitor::LookOn(Watched* watched) {
     uint64_t news = watched->news->count;
     Status looked = co_await LookAfter(watched);
     if (looked.ok()) {
-      watched->failures = 0;
+      if (watched->doubt == Duration(0)) watched->failures = 0;
       // There was news while it looked, or others were asked and it has waited since then.
       if (watched->news->count != news || watched->doubt > Duration(0)) continue;
       Instant until = env_.scheduler().Now() + Calm(watched->log.get());
@@ -64,6 +64,9 @@ Task<Status> Monitor::LookAfter(Watched* watched) {
                                                                       : Diagnose(*needs, liveness_);
   const Diagnosis suspected = diagnosis;
   if (IsDoubtful(diagnosis.state)) diagnosis = co_await Confirm(watched, *needs, diagnosis);
+  // The fast path writes a promise at each attempt, even on a node that is cut off from the others.
+  if (watched->failures > kPromptRetries)
+    diagnosis.state = std::min(diagnosis.state, Liveness::kSuspected);
   Status done;
   if (diagnosis.state != Liveness::kAlive) done = co_await FailOver(log, broken, diagnosis);
   queue_->Leave(ticket);

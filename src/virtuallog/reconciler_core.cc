@@ -184,8 +184,8 @@ std::optional<Step> StepForActive(const Target& target, const loglets::Needs& ne
   std::vector<NodeId> wider = WithSpares(members, target.replicas, target, needs, cluster);
   if (!wider.empty() && wider.size() >= target.first_step) {
     return Step{Fault::kTooFew,
-                absl::StrCat("copies added: it had ", members.size(), " of the ", target.replicas,
-                             " that it should have"),
+                absl::StrCat(std::string(kGrowthReason), "it had ", members.size(), " of the ",
+                             target.replicas, " that it should have"),
                 wider};
   }
   if (FindFault(verdict, Fault::kUnavailable) != nullptr) return std::nullopt;
@@ -194,7 +194,7 @@ std::optional<Step> StepForActive(const Target& target, const loglets::Needs& ne
   bool roomy = members.size() > needs.replica_count() && members.size() >= target.first_step;
   if (few != nullptr && roomy && cluster.in_service &&
       FindFault(verdict, Fault::kNotInService) == nullptr) {
-    return Step{few->fault, "copies added: " + few->text, members};
+    return Step{few->fault, std::string(kGrowthReason) + few->text, members};
   }
   const Problem* low = FindFault(verdict, Fault::kLowQuorum);
   if (low != nullptr && needs.some_of.size() >= target.first_step) {

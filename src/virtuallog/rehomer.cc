@@ -334,6 +334,9 @@ Task<Status> VerifyAndRelease(LogContext& context, LogletId id, Replica self, Of
   }
   LivenessOf all = [](const loglets::NodeLife&) { return Liveness::kAlive; };
   std::vector<NodeId> nodes = LivingReplicas(state.needs, all);
+  // No move can use this replica while it waits for the reads of a hung disk.
+  if (const auto& is_unusable = context.factory().services().is_unusable)
+    std::erase_if(nodes, is_unusable);
   state.inventories =
       co_await (*kind)->Survey(context.IdOf(segment), segment.made.params, std::move(nodes));
   const size_t part = id.proposal.value() - segment.made.id.value();

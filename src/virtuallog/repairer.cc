@@ -178,13 +178,14 @@ Task<Verdict> Repairer::Confirm(const SharedLog* log, Target target, SegmentStat
   loglets::Needs replicas = segment.needs;
   replicas.all_of.clear();
   std::vector<loglets::NodeLife> suspects = SuspectsOf(replicas, liveness_);
-  std::vector<NodeId> witnesses = WitnessesOf(options_.self, replicas, liveness_);
+  std::vector<NodeId> witnesses = WitnessesOf(options_.self, replicas, LivenessFor(segment));
   // The last copies of a sealed segment have too few witnesses, and a needless move loses nothing.
   const bool last_copies = segment.end && 2 * (witnesses.size() + 1) < replicas.some_of.size();
   if (!cluster.overdue.empty() && !suspects.empty() && !last_copies) {
     std::vector<Testimony> testimonies =
         co_await health_.Ask(std::move(witnesses), std::move(suspects), SIZE_MAX);
-    LivenessOf confirmed = ConfirmedBy(options_.self, replicas, liveness_, std::move(testimonies));
+    LivenessOf confirmed =
+        ConfirmedBy(options_.self, replicas, LivenessFor(segment), std::move(testimonies));
     std::erase_if(cluster.overdue, [&](const auto& entry) {
       return IsDoubtful(liveness_(entry.first)) && confirmed(entry.first) == Liveness::kAlive;
     });

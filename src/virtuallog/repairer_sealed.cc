@@ -15,6 +15,21 @@ constexpr int kCalmFactor = 5;
 constexpr Duration kLongestRest = std::chrono::minutes(10);
 constexpr size_t kSurveysPerLook = 64;  // of one log
 
+// Whether the node that others take to be in charge of the segment may be cut off from `self`.
+bool MayBeOverlooked(NodeId self, const loglets::Needs& needs, const ClusterState& cluster) {
+  const std::vector<NodeId> living = LivingReplicas(needs, cluster.liveness);
+  return std::ranges::count(living, self) > 0 &&
+         std::ranges::any_of(needs.some_of, [&](const loglets::NodeLife& life) {
+           return cluster.overdue.contains(life) && life.node < std::ranges::min(living);
+         });
+}
+
+bool IsIncomplete(NodeId node, const Verdict& verdict) {
+  return std::ranges::any_of(verdict.problems, [node](const Problem& each) {
+    return each.fault == Fault::kIncomplete && each.node == node;
+  });
+}
+
 }  // namespace
 
 Task<void> Repairer::MindSealed(Minded* minded, std::shared_ptr<LogNews> news,
@@ -66,7 +81,8 @@ Task<Duration> Repairer::RepairSealed(Minded* minded, async::TaskGroup* steps) {
   for (auto& [index, tracked] : minded->sealed) {
     if (stopping_) co_return options_.look_every;
     bool in_charge = InCharge(tracked.state);
-    if (!in_charge && !tracked.corrupt_here) continue;
+    const bool minds = in_charge || tracked.corrupt_here;
+    if (!minds && !MayBeOverlooked(options_.self, tracked.state.needs, cluster)) continue;
     bool stale = Now() >= tracked.survey_at;
     if (stale && surveyed < kSurveysPerLook && surveys_ < kSurveysAtOnce) {
       ++surveyed;
@@ -78,6 +94,7 @@ Task<Duration> Repairer::RepairSealed(Minded* minded, async::TaskGroup* steps) {
       verdict = Reconcile(target, tracked.state, cluster);
     }
     if (in_charge) faults.Add(verdict);
+    if (!minds && !IsIncomplete(options_.self, verdict)) verdict.step.reset();
     calm = calm && !stale && !verdict.step;
     if (verdict.problems.empty()) tracked.rest = Duration(0);
     if (verdict.step && Now() >= tracked.rest_until && !minded->moving.contains(index))

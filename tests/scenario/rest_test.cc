@@ -211,6 +211,37 @@ TEST_CASE("Repairs: a mover that has waited for a killed one does not yield to i
   CHECK(again->value_or(absl::UnknownError("")).value().stayed == 0);
 }
 
+TEST_CASE("Rest: a node that is up but of no use causes no lasting work") {
+  const std::string kind = GENERATE("sequencer", "raft", "paxos", "isr");
+  const std::string fault = GENERATE("hangs", "starts on a hung disk", "is refused");
+  CAPTURE(kind, fault);
+  OperatorWorld world(1, 3, {kind, {.sequencer = NodeId(1)}});
+  world.Append();
+  if (fault == "is refused") {
+    for (const char* other : {"n1", "n2"}) world.nodes.fabric.Refuse("n3", other);
+    world.nodes.fabric.Refuse("n2", "n3");
+  } else {
+    if (fault != "hangs") world.nodes.Kill(3);
+    world.nodes.image(3).SetHung(true);
+    if (fault != "hangs") world.nodes.Start(3);
+  }
+  REQUIRE(world.user.Run(world.appender->Append(std::string(250'000, 'x'))).ok());
+  if (fault == "hangs") REQUIRE(world.user.Run(world.log->Reconfigure({})).ok());
+  const auto work = [&world] {
+    std::pair<uint64_t, uint64_t> sum;
+    for (const uint64_t node : {1, 2, 3}) {
+      sum.first += world.nodes.fabric.TrafficOf(NodeWorld::Host(node)).sent;
+      sum.second += world.nodes.image(node).bytes_written();
+    }
+    return sum;
+  };
+  world.nodes.RunFor(minutes(4));
+  const auto [sent, written] = work();
+  world.nodes.RunFor(seconds(30));
+  CHECK(work().first - sent < 750'000);
+  CHECK(work().second - written < 100'000);
+}
+
 TEST_CASE("Leaders: each failover is logged and counted once") {
   const std::string kind = GENERATE("sequencer", "raft", "paxos", "isr");
   CAPTURE(kind);

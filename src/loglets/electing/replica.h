@@ -174,6 +174,8 @@ class HostedReplica : public on_nodes::FeedSource,
   void Sent(CallId call, StatusOr<rpc::Reply> reply);
   void Reply(ReplicaCore::Reply reply);
   void Answer(const electing::Answer& answer);
+  // It knows no leader, and its disk could not store its own vote.
+  bool CannotWin() const;
   void Arm();
 
   static Task<void> SeekSuccessor(std::shared_ptr<HostedReplica> self);
@@ -224,8 +226,9 @@ class HostedReplica : public on_nodes::FeedSource,
   Offset trimmed_;  // the trim point for which the journal was last reclaimed
   CacheBudget::Account cache_{context_->cache, [this] { core_->DropCache(); }};
   async::WorkQueue::Ticket election_ = 0;
-  bool queued_ = false;  // for an election
-  Instant counted_at_;   // in the crowd
+  bool queued_ = false;          // for an election
+  Instant counted_at_;           // in the crowd
+  Instant wanted_at_ = Clock();  // when it last had a leader, or a client that waited
 };
 
 }  // namespace vlog::loglets::electing

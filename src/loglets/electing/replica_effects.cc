@@ -319,24 +319,28 @@ void HostedReplica::Answer(const electing::Answer& answer) {
   call.respond(Encode(reply));
 }
 
+bool HostedReplica::CannotWin() const {
+  const rpc::Detector& detector = context_->peers.health().detector();
+  return !IsLed() && !core_->sealed() && detector.Of(context_->self().node).load.hung > Duration(0);
+}
+
+// Each attempt at an election wakes the other members, or makes them write a vote. So attempts that
+// keep failing become rare, unless a client waits.
 void HostedReplica::Arm() {
-  // A candidate cannot win before its own vote is durable, and each attempt makes the others write.
-  constexpr Duration kLookAtDisk = std::chrono::seconds(1);
-  const auto cannot_win = [](const HostedReplica& self) {
-    const rpc::Detector& detector = self.context_->peers.health().detector();
-    return !self.IsLed() && !self.core_->sealed() &&
-           detector.Of(self.context_->self().node).load.hung > Duration(0);
-  };
+  constexpr Duration kPromptFor = std::chrono::seconds(4);
+  constexpr Duration kLongestPause = std::chrono::seconds(20);
+  if (IsLed() || core_->sealed() || !waiters_.empty() || !asked_.empty()) wanted_at_ = Clock();
   Instant next = std::min(core_->next_tick(), commits_.next());
-  if (cannot_win(*this)) next = std::max(next, Clock() + kLookAtDisk);
+  if (const Duration futile = Clock() - wanted_at_; futile > kPromptFor || CannotWin())
+    next = std::max(next, Clock() + std::clamp(futile / 2, kPromptFor / 4, kLongestPause));
   if (next >= armed_ || queued_) return;
   armed_ = next;
-  auto tick = [weak = weak_from_this(), next, cannot_win] {
+  auto tick = [weak = weak_from_this(), next] {
     std::shared_ptr<HostedReplica> self = weak.lock();
     if (self == nullptr || self->ended() || self->armed_ != next) return;
     self->armed_ = Instant::Max();
     if (self->forgettable() && self->context_->forget) return self->context_->forget(self->id_);
-    if (cannot_win(*self)) return self->Arm();
+    if (self->CannotWin()) return self->Arm();
     if (self->core_->next_tick() > self->Clock() || self->MayElect()) self->Tick();
   };
   context_->env.scheduler().StartTimer(next, std::move(tick));

@@ -23,6 +23,8 @@ struct RestOptions {
   Duration shortest{0};
   friend bool operator==(const RestOptions&, const RestOptions&) = default;
   static constexpr Duration kLongestBorne = std::chrono::minutes(10);
+  // For so long a sealed loglet counts as used, so that slow members learn of the seal quickly.
+  static constexpr Duration kAfterSeal = std::chrono::seconds(10);
 
   // The silence that is announced at `now`, beyond the usual; 0: none. It grows with the rest.
   Duration At(Instant now, Instant used_at) const {

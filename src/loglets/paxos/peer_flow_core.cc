@@ -43,7 +43,7 @@ void PeerFlow::Rewind(const Sent& sent, Instant now) {
   if (sent.beat) full_ = false;
   // What fails together counts once.
   if (now >= retry_at_) {
-    failures_ = std::min(failures_ + 1, 4u);
+    failures_ = std::min(failures_ + 1, kMostFailures);
     retry_at_ = now + Backoff{options_.retry, 8 * options_.retry}.After(failures_);
   }
   if (sent.from < sent.to) next_ = std::min(next_, sent.from);

@@ -2,7 +2,7 @@
 // when something is due. Pure; part of ProposerCore, which forms the messages.
 //
 // Invariants: at most a SendWindow of requests with entries and one of beats are unanswered; after
-// a failure one at a time until the member answers again.
+// a failure one at a time until the member answers again, and after several only beats.
 #ifndef VLOG_LOGLETS_PAXOS_PEER_FLOW_CORE_H_
 #define VLOG_LOGLETS_PAXOS_PEER_FLOW_CORE_H_
 
@@ -81,7 +81,9 @@ class PeerFlow {
   void CheckInvariants() const;
 
  private:
-  bool Stalled() const { return failures_ > 0 && requests_ > 0; }
+  static constexpr uint32_t kMostFailures = 4;
+
+  bool Stalled() const { return failures_ == kMostFailures || (failures_ > 0 && requests_ > 0); }
   bool OnItsWay(Slot slot) const;
 
   PaxosOptions options_;

@@ -241,9 +241,10 @@ void ProposerCore::Pump(Instant now) {
   if (!queued_.empty() && std::exchange(judged_at_, proposals_.first()) != proposals_.first()) {
     for (Queued& queued : std::exchange(queued_, {})) Admit(std::move(queued), now);
   }
-  // What a sealed loglet needs has an end by itself.
   bool used = proposals_.size() > 0 || !checks_.empty() || !seals_.empty();
-  if (used || log_.applied().sealed()) NoteUse(now);
+  // A member whose disk hangs never learns of a seal.
+  if (used || (log_.applied().sealed() && now < chosen_at_ + electing::RestOptions::kAfterSeal))
+    NoteUse(now);
   if (proposals_.chosen_to() > log_.chosen().slot) {
     output_.chosen = {{first_slot_, proposals_.chosen_to(), ballot_}};
   }

@@ -84,7 +84,7 @@ void FollowerFlow::OnError(CallId call, bool lost, Instant now) {
     DropLoaded();
   } else if (sent->what != What::kHeartbeat) {
     // What fails together counts once.
-    if (errors_ == 0 || now >= not_before_) errors_ = std::min(errors_ + 1, 5u);
+    if (errors_ == 0 || now >= not_before_) errors_ = std::min(errors_ + 1, kMostErrors);
     Retreat(*sent, std::max(not_before_,
                             now + Backoff{options_.retry, 16 * options_.retry}.After(errors_)));
   }

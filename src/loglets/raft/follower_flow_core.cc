@@ -33,7 +33,8 @@ FollowerFlow::Next FollowerFlow::Probe(const Leader& leader, CallId call, Instan
     return Next();
   }
   AppendRequest request = Begin(leader, prev, now);
-  Fill(leader, &request);
+  // A follower that keeps failing gets entries only after it has answered again.
+  if (errors_ < kMostErrors) Fill(leader, &request);
   waiting_for_ = call;
   Note(call, What::kProbe, leader, request, now);
   return request;

@@ -111,6 +111,8 @@ class FollowerFlow {
   void CheckInvariants() const;
 
  private:
+  static constexpr uint32_t kMostErrors = 5;  // in a row that are counted
+
   enum class What { kEntries, kProbe, kMove, kHeartbeat };
   struct InFlight {
     What what;

@@ -19,10 +19,11 @@ FollowerFlow::Leader RaftCore::View(const FollowerFlow& flow) const {
           rest_,    options_.flow.distance};
 }
 
-// Somebody waits, or something is not done yet. What a sealed loglet needs has an end by itself.
+// Somebody waits, or something is not done yet. A follower whose disk hangs never learns of a seal.
 bool RaftCore::IsUsed() const {
   bool waits = !appends_.empty() || !seals_.empty() || !behind_seal_.empty() || !rounds_.idle();
-  return waits || log_.commit() < log_.last() || sealed();
+  return waits || log_.commit() < log_.last() ||
+         (sealed() && now_ < sealed_at_ + electing::RestOptions::kAfterSeal);
 }
 
 void RaftCore::NoteUse(Instant now) {
