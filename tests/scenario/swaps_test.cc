@@ -65,7 +65,8 @@ struct Scene : OperatorWorld {
   }
 
   void Swap(virtuallog::ReconfigureRequest request) {
-    REQUIRE(user.Run(log->Reconfigure(std::move(request))) == absl::OkStatus());
+    const Status swapped = user.Run(log->Reconfigure(std::move(request)));
+    REQUIRE(swapped == absl::OkStatus());
     Append();
   }
   // As `vlog reconfigure` does it.

@@ -67,8 +67,9 @@ StatusOr<std::vector<PartPlan>> PlanAll(const Layout& layout, std::span<const Pl
   std::map<NodeId, size_t> orders;
   if (!current.empty()) {
     // The stripes prefer the nodes that the order loglet does not have.
-    std::ranges::stable_partition(
-        pool, [&current](NodeId node) { return !on_nodes::Contains(current[0].nodes, node); });
+    std::stable_partition(pool.begin(), pool.end(), [&current](NodeId node) {
+      return !on_nodes::Contains(current[0].nodes, node);
+    });
     if (layout.wanted.wish.sequencer == NodeId()) ++orders[current[0].sequencer];
   }
   std::vector<PartPlan> plans(layout.parts);
