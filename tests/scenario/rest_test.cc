@@ -239,7 +239,7 @@ TEST_CASE("Rest: a node that is up but of no use causes no lasting work") {
   const auto [sent, written] = work();
   world.nodes.RunFor(seconds(30));
   CHECK(work().first - sent < 750'000);
-  CHECK(work().second - written < 100'000);
+  CHECK(work().second == written);
 }
 
 TEST_CASE("Leaders: each failover is logged and counted once") {
