@@ -101,6 +101,21 @@ TEST_CASE(
   flow.CheckInvariants();
 }
 
+TEST_CASE("Raft: a follower that keeps failing is probed without entries") {
+  RaftLog log(RaftState(), 1 << 20);
+  log.SetHardState({Term(1), kSelf});
+  log.Append(NoOp(1), false);
+  FollowerFlow flow(FlowOptions(), Index(0), Instant());
+  const FollowerFlow::Leader leader{log, Term(1), Index(1), 0, false, false, Instant()};
+  std::vector<size_t> entries;
+  for (CallId call = 1; call <= 7; ++call) {
+    const Instant now(std::chrono::minutes(call));
+    entries.push_back(std::get<AppendRequest>(flow.TakeNext(leader, call, now)).entries.size());
+    flow.OnError(call, /*lost=*/false, now);
+  }
+  CHECK(entries == std::vector<size_t>{1, 1, 1, 1, 1, 0, 0});
+}
+
 TEST_CASE("Raft 5.3: what a follower refused is sent again, also when its word comes late") {
   One r;
   r.Lead();
