@@ -179,10 +179,14 @@ class Run {
     const Lsn first = *w_.Must(model.log->TrimPoint());
     CHECK(first >= model.trimmed);
     CHECK(first <= model.trimmable);
+    Contents found = *w_.Must(ContentsOf(model.log));
     Contents appended;
-    for (uint64_t lsn = first.value(); lsn < model.records; ++lsn)
-      appended[lsn] = absl::StrCat(lsn);
-    CHECK(*w_.Must(ContentsOf(model.log)) == appended);
+    for (uint64_t lsn = first.value(); lsn < model.records; ++lsn) {
+      // A trim with an unknown outcome may have reached only the replica that is read.
+      const bool trimmed = Lsn(lsn) < model.trimmable && found[lsn] == "trimmed";
+      appended[lsn] = trimmed ? "trimmed" : absl::StrCat(lsn);
+    }
+    CHECK(found == appended);
   }
 
   CommandWorld w_;
