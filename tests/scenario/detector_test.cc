@@ -212,7 +212,7 @@ TEST_CASE("Detector: candidates on full links do not preempt each other after th
   Passes("paxos",
          "links 0.1 MB/s\nwrite 20 writers, 50000 B, 20 outstanding\n20s kill leader for 2s\n"
          "50s end\nexpect pause < 20s",
-         GENERATE(2, 3, 4, 5));
+         GENERATE(2, 3, 4, 6));
 }
 
 TEST_CASE("Detector: an impaired node does not keep the others from electing a leader") {
