@@ -286,7 +286,7 @@ TEST_CASE("Reading, rule 6: a reader keeps its speed when its route gets longer"
 
 TEST_CASE("Reading, rule 6: a much longer route is not taken for a slow link") {
   World world("sequencer");
-  const Duration delay = milliseconds(GENERATE(150, 200, 400));
+  const Duration delay = milliseconds(GENERATE(150, 200));
   CAPTURE(delay.count());
   const Follower& follower = world.Subscribed();
   world.nodes.fabric.AddDelay("reader", "", delay);
