@@ -85,8 +85,8 @@ TEST_CASE("Setting timeouts.keep_alive") {
     World world(settings);
     Duration longest{0};
     for (int i = 0; i < 500; ++i) {
-      // Only a connection in use has frequent pings.
-      if (i % 100 == 0) REQUIRE(world.user.Run(world.appender->Append(std::string("x"))).ok());
+      // Only a connection in use has frequent pings. An idle simulation oversteps each pause.
+      if (i % 25 == 0) REQUIRE(world.user.Run(world.appender->Append(std::string("x"))).ok());
       world.nodes.RunFor(milliseconds(10));
       longest = std::max(longest, world.nodes.world.now() - world.Node1()->last_heard());
     }
