@@ -350,6 +350,8 @@ struct HalfSealed : Scene {
       nodes.fabric.SetDelay(from, to, milliseconds(1), milliseconds(1));
     nodes.RunFor(seconds(20));
     for (int i = 0; i < 3; ++i) Append();
+    // An answer that did not wait for the leader's disk would overtake it.
+    nodes.image(1).SetLatency(milliseconds(5), milliseconds(5));
     initiator.Connect(1);
     virtuallog::SharedLog* own = initiator.Run(initiator.cluster->OpenLog("a")).value();
     swapped = StartTask(*initiator.env, own->Reconfigure({.kind = "sequencer", .times = &times}));

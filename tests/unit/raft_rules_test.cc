@@ -109,7 +109,7 @@ TEST_CASE("Raft: a follower that keeps failing is probed without entries") {
   const FollowerFlow::Leader leader{log, Term(1), Index(1), 0, false, false, Instant()};
   std::vector<size_t> entries;
   for (CallId call = 1; call <= 7; ++call) {
-    const Instant now(std::chrono::minutes(call));
+    const Instant now = Instant() + std::chrono::minutes(call);
     entries.push_back(std::get<AppendRequest>(flow.TakeNext(leader, call, now)).entries.size());
     flow.OnError(call, /*lost=*/false, now);
   }
